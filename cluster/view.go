@@ -1,9 +1,9 @@
 package cluster
 
 import (
-	"cmp"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -204,55 +204,76 @@ func (m *Map) View() *View {
 		n := m.nodes[id].Node
 		n.Slots = slices.Clone(n.Slots) // what is saved of a core shares no memory
 		v.Nodes = append(v.Nodes, n)
-	}
-	var owners [Slots]int // index + 1
-	var disputed [Slots]bool
-	for k := range v.Nodes {
-		n := &v.Nodes[k]
 		v.Open += n.Open
-		if !n.Master {
-			continue
-		}
-		for _, r := range n.Slots {
-			for slot := r.First; slot <= r.Last; slot++ {
-				was := owners[slot]
-				if was == 0 || v.Nodes[was-1].Epoch < n.Epoch {
-					owners[slot], disputed[slot] = k+1, false
-				} else if was != k+1 && v.Nodes[was-1].Epoch == n.Epoch {
-					disputed[slot] = true
-				}
-			}
-		}
 	}
-	for slot, is := range disputed {
-		if is {
-			v.Disputed = append(v.Disputed, slot)
-		}
-	}
-	v.share(&owners)
+	v.share(v.spans())
 	v.locate()
 	return v
 }
 
+// span is neighbouring slots that the same nodes claim.
+type span struct {
+	Range
+	owner    int // index of the node, + 1; 0 = none
+	disputed bool
+}
+
+// spans cuts the slots wherever a claim begins or ends, and finds the owner of each piece.
+func (v *View) spans() []span {
+	cuts := []int{0, Slots}
+	for k := range v.Nodes {
+		for _, r := range v.Nodes[k].Slots {
+			cuts = append(cuts, r.First, r.Last+1)
+		}
+	}
+	slices.Sort(cuts)
+	cuts = slices.Compact(cuts)
+	spans := make([]span, len(cuts)-1)
+	for at := range spans {
+		spans[at].Range = Range{cuts[at], cuts[at+1] - 1}
+	}
+	for k := range v.Nodes {
+		n := &v.Nodes[k]
+		if !n.Master {
+			continue
+		}
+		for _, r := range n.Slots {
+			for at, _ := slices.BinarySearch(cuts, r.First); cuts[at] <= r.Last; at++ {
+				s := &spans[at]
+				if s.owner == 0 || v.Nodes[s.owner-1].Epoch < n.Epoch {
+					s.owner, s.disputed = k+1, false
+				} else if s.owner != k+1 && v.Nodes[s.owner-1].Epoch == n.Epoch {
+					s.disputed = true
+				}
+			}
+		}
+	}
+	return spans
+}
+
 // share makes the shards of who owns which slot.
-func (v *View) share(owners *[Slots]int) {
+func (v *View) share(spans []span) {
 	v.byOwner = map[string]int{}
 	shards := make([]int, len(v.Nodes)) // of each node, + 1
-	for slot, k := range owners {
+	for _, s := range spans {
+		k := s.owner
 		if k == 0 {
 			continue
 		}
-		v.Covered++
+		v.Covered += s.Last - s.First + 1
+		for slot := s.First; s.disputed && slot <= s.Last; slot++ {
+			v.Disputed = append(v.Disputed, slot)
+		}
 		if owner := &v.Nodes[k-1]; shards[k-1] == 0 {
 			v.byOwner[owner.ID] = len(v.Shards)
 			v.Shards = append(v.Shards, Shard{Owner: owner.ID, Epoch: owner.Epoch})
 			shards[k-1] = len(v.Shards)
 		}
 		slots := &v.Shards[shards[k-1]-1].Slots
-		if n := len(*slots); n > 0 && (*slots)[n-1].Last == slot-1 {
-			(*slots)[n-1].Last = slot
+		if n := len(*slots); n > 0 && (*slots)[n-1].Last == s.First-1 {
+			(*slots)[n-1].Last = s.Last
 		} else {
-			*slots = append(*slots, Range{slot, slot})
+			*slots = append(*slots, s.Range)
 		}
 	}
 	for k := range v.Nodes {
@@ -264,7 +285,7 @@ func (v *View) share(owners *[Slots]int) {
 
 // Node finds a node by its id; nil if there is none.
 func (v *View) Node(id string) *Node {
-	k, found := slices.BinarySearchFunc(v.Nodes, id, func(n Node, id string) int { return cmp.Compare(n.ID, id) })
+	k, found := sort.Find(len(v.Nodes), func(k int) int { return strings.Compare(id, v.Nodes[k].ID) })
 	if !found {
 		return nil
 	}
