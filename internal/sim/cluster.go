@@ -27,6 +27,7 @@ type RedisCluster struct {
 	opt   ClusterOptions
 	nodes []*Instance
 	given int // shards that have got their first master
+	spare []*delivery
 }
 
 // AddCluster makes a cluster that has no nodes yet: AddInstance adds them.

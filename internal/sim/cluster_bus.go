@@ -76,20 +76,46 @@ func (b *member) send(to Addr, k packet) bool {
 	if m := b.master(); m != nil {
 		k.from.epoch, k.from.slots = m.epoch, m.slots
 	}
-	k.gossip = make([]rumour, 0, len(b.table)-1)
+	d := b.of.newDelivery()
+	k.gossip = d.gossip[:0]
 	for _, p := range b.table[1:] {
 		k.gossip = append(k.gossip, rumour{p.id, p.addr, p.pfail, p.fail, p.pongAt})
 	}
-	life, now := o.i.life, b.i.w.now
+	d.packet, d.to = k, o
+	now := b.i.w.now
 	// What is sent to one node arrives in that order.
 	at := max(now+b.i.w.latency(b.i.host, o.i.host), b.arrives[o])
 	b.arrives[o] = at
-	b.i.w.after(at-now, call(func() {
-		if o.i.life == life {
-			o.i.do(func() { o.hear(&k) })
-		}
-	}), 0)
+	b.i.w.after(at-now, d, o.i.life)
 	return true
+}
+
+// delivery is a packet on its way. It is used again when it has been heard.
+type delivery struct {
+	packet
+	to   *member
+	hear func()
+}
+
+func (c *RedisCluster) newDelivery() *delivery {
+	if n := len(c.spare); n > 0 {
+		d := c.spare[n-1]
+		c.spare = c.spare[:n-1]
+		return d
+	}
+	d := &delivery{}
+	d.hear = func() {
+		d.to.hear(&d.packet)
+		c.spare = append(c.spare, d)
+	}
+	return d
+}
+
+// fire is its arrival; it is lost if the process that it was sent to has ended.
+func (d *delivery) fire(life uint64) {
+	if d.to.i.life == life {
+		d.to.i.do(d.hear)
+	}
 }
 
 func (b *member) broadcast(kind busKind) {

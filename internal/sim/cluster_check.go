@@ -14,7 +14,6 @@ import (
 // Rule: I-50 to I-57.
 type shardWatch struct {
 	w       *World
-	between map[pair]*relation
 	nodes   map[*Instance]*condition
 	owned   map[*Instance]ownership     // of which shards it was last the owner, by its own word
 	ordered map[*Instance]time.Duration // when it was last sent a TAKEOVER
@@ -24,11 +23,6 @@ type shardWatch struct {
 	// collided is when a node was last refused a vote since another had asked in the same epoch, and one of them stood by itself.
 	collided time.Duration
 	gaveUp   time.Duration // when a leader last gave up
-}
-
-type pair struct {
-	n *Node
-	i *Instance
 }
 
 // relation tells since when something is so between a Sentinel and a node; 0 = it is not.
@@ -45,6 +39,8 @@ type condition struct {
 	ill    time.Duration // … or does not
 	illAt  time.Duration // when it last did not, for so long that Sentinels have heard it
 	master time.Duration // it owns slots
+
+	seenBy []relation // in the order of the Sentinels
 }
 
 type ownership struct {
@@ -91,7 +87,7 @@ const (
 )
 
 func newShardWatch(w *World) *shardWatch {
-	s := &shardWatch{w: w, between: map[pair]*relation{}, nodes: map[*Instance]*condition{},
+	s := &shardWatch{w: w, nodes: map[*Instance]*condition{},
 		owned: map[*Instance]ownership{}, ordered: map[*Instance]time.Duration{}, rose: map[*RedisCluster]time.Duration{}, byHand: map[*RedisCluster]time.Duration{}}
 	w.after(watchEvery, s, 0)
 	return s
@@ -124,9 +120,9 @@ func (s *shardWatch) look() {
 			note(&c.master, w.now, i.up && i.node.me.slots != 0)
 			note(&c.dead, w.now, !i.up)
 			s.owns(i)
-			for _, n := range w.nodes {
+			for k, n := range w.nodes {
 				hears := n.up && !n.paused && i.up && !i.paused && !w.blocked(n.host, i.host) && !w.blocked(i.host, n.host)
-				r := s.of(n, i)
+				r := c.relation(k)
 				note(&r.hears, w.now, hears && i.well())
 				note(&r.silent, w.now, !hears)
 				note(&r.named, w.now, n.names(i))
@@ -142,7 +138,17 @@ func (s *shardWatch) owns(i *Instance) {
 	}
 }
 
-func (s *shardWatch) of(n *Node, i *Instance) *relation { return entry(s.between, pair{n, i}) }
+func (s *shardWatch) of(n *Node, i *Instance) *relation {
+	return entry(s.nodes, i).relation(slices.Index(s.w.nodes, n))
+}
+
+// relation is that to the k-th Sentinel of the world.
+func (c *condition) relation(k int) *relation {
+	for len(c.seenBy) <= k {
+		c.seenBy = append(c.seenBy, relation{})
+	}
+	return &c.seenBy[k]
+}
 
 // entry is what a map has for a key, made if there is nothing yet.
 func entry[K comparable, V any](all map[K]*V, key K) *V {
@@ -203,8 +209,11 @@ func isTakeover(cmd []string) bool {
 
 // orders looks at what a Sentinel sends to a node.
 func (s *shardWatch) orders(n *Node, i *Instance, cmd []string) {
+	if !isTakeover(cmd) {
+		return
+	}
 	m, conf := i.node.master(), clusterIn(n.Disk.saved, i.node.of.opt.Name)
-	if !isTakeover(cmd) || m == nil || conf == nil {
+	if m == nil || conf == nil {
 		return
 	}
 	s.look() // who has just answered is not dead any more

@@ -72,31 +72,35 @@ func (l *ClusterClient) write(shard int, a *lane) {
 	n := uint64(l.of.opt.Shards)
 	id, i := l.rng.Uint64()/n/2*n+uint64(shard), a.to
 	a.open = unanswered{id, l.of.w.now, i, i.life}
-	i.do(func() {
-		i.whenWritable(func() {
-			if a.open.id != id {
-				return
-			}
-			why := i.node.refuses(id)
-			taken := i.Write(id)
-			a.open = unanswered{}
-			switch {
-			case taken && l.reaches(i):
-				l.acked = append(l.acked, ack{id, l.of.w.now, i})
-			case why != "" && i.node.ok && i.node.owner(shard) != nil:
-				a.to = l.of.w.Instance(i.node.owner(shard).addr) // it was sent there
-			default:
-				a.to = nil
-			}
-		})
-	})
+	if i.paused || i.parksWrites() {
+		i.do(func() { i.whenWritable(func() { l.answer(i, id) }) })
+		return
+	}
+	l.answer(i, id)
+}
+
+// answer has a node take or refuse a write, unless the client has given up on it.
+func (l *ClusterClient) answer(i *Instance, id uint64) {
+	shard := l.of.shardOf(id)
+	a := &l.lanes[shard]
+	if a.open.id != id {
+		return
+	}
+	a.open, a.to = unanswered{}, nil
+	switch owner := i.node.owner(shard); {
+	case i.node.ok && owner != nil && owner != i.node.me:
+		a.to = l.of.w.Instance(owner.addr) // MOVED
+	case i.Write(id) && l.reaches(i):
+		a.to, l.acked = i, append(l.acked, ack{id, l.of.w.now, i})
+	}
 }
 
 // Acked counts the writes of a shard that were acknowledged since a moment, and how many of them
 // its owner does not have now.
 func (l *ClusterClient) Acked(shard int, since time.Duration) (acked, lost int) {
-	held := map[uint64]bool{}
+	var held map[uint64]bool
 	if o := l.of.Owner(shard); o != nil {
+		held = make(map[uint64]bool, len(o.writes))
 		for _, id := range o.writes {
 			held[id] = true
 		}

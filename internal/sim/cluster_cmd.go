@@ -50,7 +50,7 @@ var clusterCommands = map[string]struct {
 }
 
 func (b *member) info() string {
-	var text infoWriter
+	text := make(infoWriter, 0, 256)
 	var assigned, good, pfail, fail int64
 	for k := range b.of.opt.Shards {
 		first, last := b.of.Slots(k)
@@ -96,6 +96,7 @@ func (b *member) shownEpoch(p *peer) uint64 {
 // nodes is the text of CLUSTER NODES.
 func (b *member) nodes() string {
 	var text strings.Builder
+	text.Grow(160 * len(b.table))
 	for _, p := range b.table {
 		role, master, link := "master", "-", "connected"
 		if p.master != "" {

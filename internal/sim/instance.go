@@ -302,7 +302,7 @@ func (i *Instance) upstream(c *conn, m *msg) {
 			i.targetAnswers(c, m)
 			return
 		}
-		i.psynced(c, m)
+		i.psynced(c, *m)
 	case msgStream:
 		i.fromStream(m)
 	}
@@ -310,7 +310,7 @@ func (i *Instance) upstream(c *conn, m *msg) {
 
 // psynced is the master's answer to PSYNC: FULL or CONTINUE with its
 // replication id, and its offset and log.
-func (i *Instance) psynced(c *conn, m *msg) {
+func (i *Instance) psynced(c *conn, m msg) {
 	how, id, _ := strings.Cut(m.value.Str, " ")
 	if how != "FULL" && how != "CONTINUE" {
 		i.dropLink()

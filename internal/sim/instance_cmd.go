@@ -12,9 +12,9 @@ import (
 const helloChannel = "__sentinel__:hello"
 
 // handle takes what comes on a connection.
-func (i *Instance) handle(c *conn, end int, m *msg) {
+func (i *Instance) handle(c *conn, end int, m msg) {
 	if end == 0 {
-		i.upstream(c, m)
+		i.upstream(c, &m)
 		return
 	}
 	if m.kind == msgAccepted {
@@ -29,7 +29,7 @@ func (i *Instance) handle(c *conn, end int, m *msg) {
 		cl.closing = true
 		i.sweep()
 	case msgRequest:
-		i.request(cl, m)
+		i.request(cl, &m)
 	case msgAck:
 		i.acknowledged(cl, m.num)
 	}

@@ -185,7 +185,7 @@ func (i *Instance) targetAnswers(c *conn, m *msg) {
 	case m.tag == 3 && !refused:
 		i.hand.state = replication.NoFailover
 		i.dropReplicas() // what they have has another name now
-		i.psynced(c, m)
+		i.psynced(c, *m)
 		i.handLater(0, i.unpark)
 	case m.tag == 3 && strings.HasPrefix(m.value.Str, "ERR"):
 		i.giveUp()
@@ -263,11 +263,15 @@ func (i *Instance) parksAlone(name string) bool {
 
 // whenWritable calls f, which writes, now or at the end of a hand-over.
 func (i *Instance) whenWritable(f func()) {
-	if i.hand.state == replication.WaitingForSync || i.holdsWrites() && !i.handingOver() {
+	if i.parksWrites() {
 		i.parked = append(i.parked, f)
 		return
 	}
 	f()
+}
+
+func (i *Instance) parksWrites() bool {
+	return i.hand.state == replication.WaitingForSync || i.holdsWrites() && !i.handingOver()
 }
 
 // unpark lets what had to wait go on, in the order in which it came.

@@ -22,7 +22,7 @@ func (w *World) host(ip string) *host {
 type process interface {
 	base() *proc
 	// handle takes what came on a connection, whose end this process is.
-	handle(c *conn, end int, m *msg)
+	handle(c *conn, end int, m msg)
 	// die forgets all that lived in memory only; the connections are gone.
 	die()
 }
@@ -74,7 +74,7 @@ func (p *proc) hand(c *conn, end int, m *msg) {
 		p.backlog = append(p.backlog, work{c: c, end: end, m: *m})
 		return
 	}
-	p.self.handle(c, end, m)
+	p.self.handle(c, end, *m)
 }
 
 // crash ends the process. Its connections are reset, unless its host is down:

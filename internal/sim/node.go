@@ -374,12 +374,12 @@ func (n *Node) resolve(name string) {
 }
 
 // handle takes what comes on a connection.
-func (n *Node) handle(c *conn, end int, m *msg) {
+func (n *Node) handle(c *conn, end int, m msg) {
 	if n.core == nil {
 		return
 	}
 	if end == 1 {
-		n.serve(c, m)
+		n.serve(c, &m)
 		return
 	}
 	l := c.ends[0].user.(*link)

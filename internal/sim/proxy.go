@@ -247,15 +247,15 @@ func (p *Proxy) pass(k kept) {
 	}
 }
 
-func (p *Proxy) handle(c *conn, _ int, m *msg) {
+func (p *Proxy) handle(c *conn, _ int, m msg) {
 	switch user := c.ends[0].user.(type) {
 	case *source:
 		if user.c == c {
-			p.fromSentinel(user, m)
+			p.fromSentinel(user, &m)
 		}
 	case *backend:
 		if p.backend == user {
-			p.fromMaster(user, m)
+			p.fromMaster(user, &m)
 		}
 	}
 }

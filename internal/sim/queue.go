@@ -17,18 +17,47 @@ func (e *event) before(o *event) bool {
 	return e.at < o.at || e.at == o.at && e.num < o.num
 }
 
-// queue holds the events to come in a binary heap. The zero queue is empty.
+// queue holds the events to come. Most are packets, which arrive before nearly all
+// timers, and would each pass them on the way in and on the way out: so they have a heap
+// of their own. The zero queue is empty.
 type queue struct {
-	heap []event
-	num  uint64
+	near, far heap
+	now       time.Duration // when the event that was taken last happened
+	num       uint64
 }
+
+// nearWithin is more than a packet takes in most worlds. The order of events does not depend on it.
+const nearWithin = 10 * time.Millisecond
 
 func (q *queue) push(at time.Duration, to target, arg uint64) {
 	q.num++
-	q.heap = append(q.heap, event{at, q.num, to, arg})
-	h := q.heap
+	h := &q.far
+	if at-q.now < nearWithin {
+		h = &q.near
+	}
+	h.push(event{at, q.num, to, arg})
+}
+
+// pop removes the earliest event, if there is one that happens no later than end.
+func (q *queue) pop(end time.Duration) (event, bool) {
+	h := &q.near
+	if len(q.near) == 0 || len(q.far) > 0 && q.far[0].before(&q.near[0]) {
+		h = &q.far
+	}
+	if len(*h) == 0 || (*h)[0].at > end {
+		return event{}, false
+	}
+	q.now = (*h)[0].at
+	return h.pop(), true
+}
+
+// heap is a binary heap, the earliest event first.
+type heap []event
+
+func (q *heap) push(e event) {
+	*q = append(*q, e)
+	h := *q
 	i := len(h) - 1
-	e := h[i]
 	for i > 0 {
 		up := (i - 1) / 2
 		if !e.before(&h[up]) {
@@ -40,15 +69,15 @@ func (q *queue) push(at time.Duration, to target, arg uint64) {
 	h[i] = e
 }
 
-// pop removes the earliest event; the queue must not be empty.
-func (q *queue) pop() event {
-	h := q.heap
+// pop removes the earliest event; the heap must not be empty.
+func (q *heap) pop() event {
+	h := *q
 	first := h[0]
 	n := len(h) - 1
 	e := h[n]
 	h[n] = event{}
 	h = h[:n]
-	q.heap = h
+	*q = h
 	if n == 0 {
 		return first
 	}

@@ -79,13 +79,13 @@ func (k *checker) intends(n *Node, e sentinel.Event) {
 //
 // Rule: E-34.
 func (k *checker) spares(n *Node, s *sentinel.Send) {
-	l := n.links[s.Link]
-	if l == nil {
-		return
-	}
 	for _, c := range s.Cmds {
+		if len(c) != 3 || c[1] != "NO" || c[2] != "ONE" || n.links[s.Link] == nil {
+			continue
+		}
+		l := n.links[s.Link]
 		name := k.w.groupOf(l.to)
-		if len(c) != 3 || c[1] != "NO" || c[2] != "ONE" || name == "" {
+		if name == "" {
 			continue
 		}
 		m := k.of(n, name)

@@ -119,7 +119,7 @@ func playAll(t *testing.T, seeds []uint64) []result {
 			for i := int(next.Add(1)) - 1; i < len(seeds); i = int(next.Add(1)) - 1 {
 				out[i] = playOne(seeds[i])
 				if len(out[i].violations) > 0 {
-					t.Logf("seed %d fails", seeds[i])
+					t.Logf("seed %d fails: %s", seeds[i], out[i].violations[0])
 				}
 				if n := done.Add(1); n%progress == 0 {
 					t.Logf("%d of %d worlds, %.1f a second", n, len(seeds), float64(n)/time.Since(began).Seconds())

@@ -159,8 +159,7 @@ func (w *World) RunUntil(limit time.Duration, done func() bool) bool {
 	if done != nil && done() {
 		return true
 	}
-	for len(w.queue.heap) > 0 && w.queue.heap[0].at <= end {
-		w.turn()
+	for w.turn(end) {
 		if done != nil && done() {
 			return true
 		}
@@ -169,15 +168,20 @@ func (w *World) RunUntil(limit time.Duration, done func() bool) bool {
 	return false
 }
 
-// turn makes the next event happen.
-func (w *World) turn() {
-	e := w.queue.pop()
+// turn makes the next event happen, and reports whether there was one till end.
+func (w *World) turn(end time.Duration) bool {
+	e, ok := w.queue.pop(end)
+	if !ok {
+		return false
+	}
 	if e.at > w.now {
 		w.now, w.sameTime = e.at, 0
 	}
-	w.sameTime++
-	invariant.That(w.sameTime < tooMany, "S2.9", "the world goes round in circles at %v", w.now)
+	if w.sameTime++; w.sameTime >= tooMany {
+		invariant.That(false, "S2.9", "the world goes round in circles at %v", w.now)
+	}
 	e.to.fire(e.arg)
+	return true
 }
 
 // SetDNS gives a name its addresses; none: it does not resolve.
@@ -190,7 +194,7 @@ func (w *World) SetDNS(name string, ips ...string) {
 
 // ip finds the address of an IP or name, "" if there is none.
 func (w *World) ip(host string) string {
-	if w.hosts[host] != nil {
+	if len(w.dns) == 0 || w.hosts[host] != nil {
 		return host
 	}
 	if ips := w.dns[host]; len(ips) > 0 {

@@ -16,16 +16,22 @@ import (
 func TestQueueKeepsOrder(t *testing.T) {
 	r := rng.New(1)
 	var q queue
-	for range 2000 {
-		q.push(time.Duration(r.IntN(50)), nil, 0)
-	}
 	last := event{at: -1}
+	push := func() { q.push(max(last.at, 0)+time.Duration(r.IntN(50))*time.Millisecond, nil, 0) }
 	for range 2000 {
-		e := q.pop()
-		require.True(t, last.before(&e), "%v %v", last, e)
-		last = e
+		push()
 	}
-	require.Empty(t, q.heap)
+	_, ok := q.pop(-1)
+	require.False(t, ok, "nothing is due yet")
+	for k := range 4000 {
+		e, ok := q.pop(time.Hour)
+		require.True(t, ok && last.before(&e), "%v %v", last, e)
+		if last = e; k < 2000 {
+			push()
+		}
+	}
+	_, ok = q.pop(time.Hour)
+	require.False(t, ok)
 }
 
 // linkCase is what happens on a link from n to m, and what n notes of it.
