@@ -144,7 +144,7 @@ stress: servers ## what is at its limit around a Sentinel, with the full numbers
 	go test -C integration -count=1 -timeout 30m -v ./stress -args -full
 
 .PHONY: partitions
-partitions: servers ## every cut of real networks, ours beside the original: the table
+partitions: build servers ## every cut of real networks, ours beside the original: the table
 	go test -C integration -count=1 -timeout 60m -v ./partition -run 'Table$$' -args -all
 
 .PHONY: planted

@@ -21,7 +21,8 @@ func TestClusterAloneIsDownForGood(t *testing.T) {
 	bed, c := start(t, testbed.RedisClusterOptions{Apart: true})
 	require.NoError(t, c.Create(bed))
 	l := write(t, c)
-	heavy := loseAndReturn(t, c, l)
+	app := fixture.NewApplication(t, bed, c)
+	heavy := loseAndReturn(t, c, l, app)
 	heavy.Kill()
 	for _, h := range c.Hosts {
 		for _, n := range h.Nodes {
@@ -36,6 +37,7 @@ func TestClusterAloneIsDownForGood(t *testing.T) {
 	_, err := orphan.Do("CLUSTER", "FAILOVER", "TAKEOVER")
 	require.NoError(t, err)
 	require.NoError(t, l.Steady(patience))
+	require.NoError(t, app.Works(patience))
 	require.NoError(t, heavy.Up(c.Events))
 	require.NoError(t, c.Settle(patience))
 }
@@ -50,9 +52,12 @@ func says(n *testbed.Node, state string) error {
 
 // loseAndReturn kills the first host and, when the cluster has got over it, starts it
 // again. It returns the host that holds two of the three masters then.
-func loseAndReturn(t *testing.T, c *testbed.RedisCluster, l *testbed.Load) *testbed.Host {
+func loseAndReturn(t *testing.T, c *testbed.RedisCluster, l *testbed.Load, app *fixture.Application) *testbed.Host {
 	t.Helper()
+	require.NoError(t, app.Works(patience))
+	require.NoError(t, c.Settle(patience))
 	c.Hosts[0].Kill()
+	require.NoError(t, app.Works(patience))
 	require.NoError(t, l.Steady(patience))
 	require.NoError(t, c.Hosts[0].Up(c.Events))
 	require.NoError(t, c.Settle(patience))

@@ -21,28 +21,33 @@ const inFlight = 20
 
 // The walk that a cluster does not survive alone, with Sentinels on its hosts: they were there
 // before the cluster, find it when redis-cli has made it, and bring it back when the host dies
-// that has most masters by then. An application that knows the cluster only goes on by itself.
+// that has most masters by then. Applications go on by themselves: one that knows the cluster, and
+// one that knows one address.
 //
-// Rule: CL-1, CL-3, CL-31, CL-33, CL-35, CL-37, CL-92.
+// Rule: CL-1, CL-3, CL-31, CL-33, CL-35, CL-37, CL-92, P-70.
 func TestClusterIsRescued(t *testing.T) {
 	t.Parallel()
 	bed, c := start(t, testbed.RedisClusterOptions{Apart: true, Kinds: three})
 	require.NoError(t, c.Create(bed))
 	seen(t, c)
 	app := application(t, c)
+	plain := fixture.NewApplication(t, bed, c)
 	l := write(t, c)
-	heavy := loseAndReturn(t, c, l)
+	heavy := loseAndReturn(t, c, l, plain)
 	seen(t, c)
 	app("after the first host")
 
 	died := time.Now()
 	heavy.Kill()
+	require.NoError(t, plain.Works(patience))
+	t.Logf("all is written and read again after %d ms", time.Since(died).Milliseconds())
 	require.NoError(t, l.Steady(patience))
 	app("after the second host")
 
 	require.NoError(t, heavy.Up(c.Events))
 	require.NoError(t, c.Settle(patience))
 	seen(t, c)
+	require.NoError(t, plain.Works(patience))
 	l.End()
 	for shard := range c.Shards() {
 		lost, err := l.LostOf(shard, died.Add(-time.Second))

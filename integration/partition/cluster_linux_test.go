@@ -22,6 +22,8 @@ type clusterCut struct {
 	off         int     // how many
 	nodeTimeout time.Duration
 	lines       []string // of each redis.conf
+	// behind is what happens in the part that is cut off, right after the cut; nil if nothing does.
+	behind func(w *clusterWorld) error
 	// command is what a person types on the other side, who does not know whether the
 	// part that is cut off serves; nil if nobody does anything.
 	command func(w *clusterWorld) error
@@ -36,25 +38,44 @@ var (
 	twoSites  = [][]int{{0, 1}, {0, 1}, {1, 0}}
 )
 
-func clusterCuts() []clusterCut {
-	takeOver := func(w *clusterWorld) error { return w.takeOver("s1") }
-	noCoverage := []string{"cluster-require-full-coverage no"}
-	return []clusterCut{
-		{name: "host with two of three masters", layout: heavyHost, off: 1, nodeTimeout: 2 * time.Second},
-		{name: "host with two of three masters, TAKEOVER", layout: heavyHost, off: 1, nodeTimeout: 2 * time.Second, command: takeOver},
-		{name: "host with two of three masters, no full coverage, TAKEOVER", layout: heavyHost, off: 1, nodeTimeout: 2 * time.Second, lines: noCoverage, command: takeOver},
-		{name: "site with two of three masters and a node of each shard, TAKEOVER", layout: twoSites, off: 1, nodeTimeout: time.Second, command: takeOver},
-		{name: "host with two of three masters, Sentinels", layout: heavyHost, off: 1, nodeTimeout: 2 * time.Second, settings: []string{}},
-		{name: "site with two of three masters and a node of each shard, Sentinels", layout: twoSites, off: 1, nodeTimeout: time.Second, settings: []string{}},
-		{name: "same, cluster-takeover always", layout: twoSites, off: 1, nodeTimeout: time.Second, settings: []string{"#gosentinel cluster-takeover drx always"}},
-		{name: "host with one master", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second},
-		{name: "host with one master, FORCE", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second, command: func(w *clusterWorld) error {
-			<-time.After(downAfter)
-			_, err := w.Node("s1").Do("CLUSTER", "FAILOVER", "FORCE")
-			return err
-		}},
-		{name: "host with one master, Sentinels of level fast", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second, settings: []string{"#gosentinel cluster-failover drx fast"}},
+// clusterCuts are those of docs/spec/cluster-facts.md, each with nobody to help, with a person, and with Sentinels.
+func clusterCuts() (all []clusterCut) {
+	add := func(cut clusterCut, typed string, command func(*clusterWorld) error, settings ...string) {
+		person, ours := cut, cut
+		person.name, person.command = cut.name+", "+typed, command
+		ours.name, ours.settings = cut.name+", Sentinels", []string{}
+		all = append(all, cut, person, ours)
+		for _, s := range settings {
+			option, value, _ := strings.Cut(s, " ")
+			ours.name, ours.settings = cut.name+", Sentinels with "+s, []string{"#gosentinel " + option + " drx " + value}
+			all = append(all, ours)
+		}
 	}
+	takeOver := func(w *clusterWorld) error { return w.takeOver("s1") }
+	force := func(w *clusterWorld) error {
+		<-time.After(downAfter)
+		_, err := w.Node("s1").Do("CLUSTER", "FAILOVER", "FORCE")
+		return err
+	}
+	raise := func(w *clusterWorld) error {
+		_, err := w.Node("m1").Do("CLUSTER", "BUMPEPOCH")
+		return err
+	}
+	restart := func(w *clusterWorld) error {
+		w.Node("m1").Kill()
+		return w.Node("m1").Start()
+	}
+	const always = "cluster-takeover always"
+	add(clusterCut{name: "host with two of three masters", layout: heavyHost, off: 1, nodeTimeout: 2 * time.Second}, "TAKEOVER", takeOver)
+	add(clusterCut{name: "that host, no full coverage", layout: heavyHost, off: 1, nodeTimeout: 2 * time.Second,
+		lines: []string{"cluster-require-full-coverage no"}}, "TAKEOVER", takeOver)
+	add(clusterCut{name: "site with two of three masters and a node of each shard", layout: twoSites, off: 1, nodeTimeout: time.Second}, "TAKEOVER", takeOver, always)
+	add(clusterCut{name: "that site raises an epoch", layout: twoSites, off: 1, nodeTimeout: time.Second, behind: raise}, "TAKEOVER", takeOver, always)
+	add(clusterCut{name: "that site, min-replicas-to-write 1", layout: twoSites, off: 1, nodeTimeout: time.Second,
+		lines: []string{"min-replicas-to-write 1", "min-replicas-max-lag 2"}}, "TAKEOVER", takeOver, always)
+	add(clusterCut{name: "host with one master", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second}, "FORCE", force, "cluster-failover fast")
+	add(clusterCut{name: "host with one master that starts anew", layout: testbed.ThreeHosts, off: 1, nodeTimeout: 5 * time.Second, behind: restart}, "FORCE", force)
+	return all
 }
 
 // clusterWorld is a Redis Cluster on hosts that can be cut off, and what is written to it.
@@ -90,10 +111,7 @@ func newClusterWorld(cut clusterCut) (*clusterWorld, error) {
 	if w.bed, err = testbed.New(fixture.Programs); err != nil {
 		return w, err
 	}
-	o := testbed.RedisClusterOptions{Layout: cut.layout, NodeTimeout: cut.nodeTimeout, Lines: cut.lines}
-	for _, h := range w.net.hosts {
-		o.Places = append(o.Places, testbed.Place{IP: h.ip, Wrapper: h.wrapper()})
-	}
+	o := testbed.RedisClusterOptions{Layout: cut.layout, NodeTimeout: cut.nodeTimeout, Lines: cut.lines, Places: w.net.places()}
 	if cut.settings != nil {
 		o.Kinds, o.DownAfter, o.SentinelLines = []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours}, downAfter, cut.settings
 	}
@@ -178,8 +196,11 @@ func playCluster(cut clusterCut) (out clusterOutcome, err error) {
 	if err := w.net.split(w.net.hosts[:cut.off], w.net.hosts[cut.off:]); err != nil {
 		return out, err
 	}
-	if cut.command != nil {
-		if err := cut.command(w); err != nil {
+	for _, do := range []func(*clusterWorld) error{cut.behind, cut.command} {
+		if do == nil {
+			continue
+		}
+		if err := do(w); err != nil {
 			return out, err
 		}
 	}
@@ -298,9 +319,11 @@ func TestClusterTable(t *testing.T) {
 	}
 	var rows []clusterOutcome
 	for _, cut := range clusterCuts() {
-		o, err := playCluster(cut)
-		require.NoError(t, err)
-		rows = append(rows, o)
+		t.Run(cut.name, func(t *testing.T) {
+			o, err := playCluster(cut)
+			require.NoError(t, err)
+			rows = append(rows, o)
+		})
 	}
 	fmt.Println(clusterTable(rows))
 }

@@ -16,6 +16,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/testbed"
 )
 
 // insideVariable marks the second run of the test program, which has
@@ -252,6 +254,17 @@ func (h *host) within(f func()) error {
 		result <- nil
 	}()
 	return <-result
+}
+
+// link sets the host's port of the bridge "down", so that nobody reaches it, not even the test program, or "up".
+func (h *host) link(state string) error { return ip("link set v" + h.name + " " + state) }
+
+// places are the hosts, for a Redis Cluster.
+func (n *network) places() (all []testbed.Place) {
+	for _, h := range n.hosts {
+		all = append(all, testbed.Place{IP: h.ip, Wrapper: h.wrapper()})
+	}
+	return all
 }
 
 // wrapper is the command that runs a program on the host.

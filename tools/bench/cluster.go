@@ -122,7 +122,11 @@ func (b *bench) ruin(bed *testbed.Bed, row *clusterRow) error {
 			return err
 		}
 	}
-	if r.load.Steady(patience) != nil {
+	var left [][]*testbed.Node
+	for shard := range r.Shards() - row.fault.gone {
+		left = append(left, r.Shard(shard))
+	}
+	if r.load.SteadyAt(patience, left...) != nil {
 		row.never = append(row.never, patience)
 		return nil
 	}
@@ -162,7 +166,7 @@ func (b *bench) account(r *ruin, row *clusterRow, hit time.Time) error {
 	r.load.End()
 	var writable, gap time.Duration
 	lost, writes := 0, 0
-	for shard := range r.Shards() {
+	for shard := range r.Shards() - row.fault.gone {
 		s := r.load.Served(shard, hit)
 		writable, gap, writes = max(writable, s.Writable), max(gap, s.Gap), writes+s.Writes
 		n, err := r.load.LostOf(shard, hit.Add(-lagBefore))

@@ -19,6 +19,7 @@ type clusterFault struct {
 	timeouts []int    // cluster-node-timeout in ms, a row each
 	helpers  []helper
 	before   time.Duration // what prepare takes
+	gone     int           // so many of the last shards die as a whole, and are not counted
 
 	prepare func(r *ruin) error // before the time is taken
 	hit     func(r *ruin) error
@@ -26,6 +27,9 @@ type clusterFault struct {
 }
 
 var everyTimeout = []int{1000, 5000, 15000}
+
+// twoReplicas is testbed.ThreeHosts with another replica in the first shard.
+var twoReplicas = [][]int{{0, 2, 1}, {1, 0}, {2, 1}}
 
 // clusterFaults are all, in the order of a run: the rows of docs/spec/cluster-facts.md, and
 // what an operator does.
@@ -57,9 +61,23 @@ func clusterFaults() []clusterFault {
 		{name: "redis1 has died and returned, then redis3 dies with two masters", timeouts: []int{2000}, helpers: []helper{alone, person, rescue, crash},
 			before: 12 * time.Second, prepare: (*ruin).loseFirstHost,
 			hit: func(r *ruin) error { r.Hosts[2].Kill(); return nil }, command: func(r *ruin) error { return r.takeOver("m1") }},
+		{name: "redis1 has died, returned and got its master back, then redis3 dies", timeouts: []int{2000}, helpers: []helper{alone, rescue, crash},
+			before: 14 * time.Second, prepare: func(r *ruin) error { return errors.Join(r.loseFirstHost(), r.handTo("m1")) },
+			hit: func(r *ruin) error { r.Hosts[2].Kill(); return nil }},
+		{name: "two masters are killed; a person takes both shards over", timeouts: []int{1000}, helpers: []helper{person}, hit: killed("m1", "m2"),
+			command: func(r *ruin) error { return errors.Join(r.takeOver("s1"), r.order("s2", "TAKEOVER")) }},
+		{name: "two masters are killed; a person takes one over and forces the other", timeouts: []int{1000}, helpers: []helper{person}, hit: killed("m1", "m2"),
+			command: (*ruin).takeOverLate},
+		{name: "a master with two replicas is killed; a person forces one amid their election", layout: twoReplicas, timeouts: []int{1000}, helpers: []helper{alone, person, rescue, crash},
+			hit: killed("m1"), command: func(r *ruin) error { return r.orderWhenDown("s1", "FORCE") }},
+		{name: "two masters are killed, one with two replicas; a person has both take over", layout: twoReplicas, timeouts: []int{1000}, helpers: []helper{alone, person, rescue, crash},
+			hit: killed("m1", "m2"), command: func(r *ruin) error { return errors.Join(r.takeOver("s1"), r.order("s1b", "TAKEOVER")) }},
+		{name: "a whole shard and another master are killed: the two other shards", gone: 1, timeouts: []int{1000}, helpers: []helper{alone, rescue}, hit: killed("m1", "m3", "s3")},
+		{name: "a whole shard and another master are killed, no full coverage: the two other shards", gone: 1, timeouts: []int{1000}, helpers: []helper{alone, person, rescue},
+			lines: []string{"cluster-require-full-coverage no"}, hit: killed("m1", "m3", "s3"), command: func(r *ruin) error { return r.takeOver("s1") }},
 		{name: "two masters died so long ago that their replicas do not stand any more", timeouts: []int{500}, helpers: []helper{alone, person, rescue}, before: 8 * time.Second,
 			lines: []string{"cluster-replica-validity-factor 1", "repl-ping-replica-period 1"}, prepare: (*ruin).waitTooLong, hit: (*ruin).startSentinels, command: (*ruin).takeOverLate},
-		{name: "the dead master had raised its epoch unheard", timeouts: []int{1000}, helpers: []helper{person, rescue}, hit: (*ruin).raiseUnheard,
+		{name: "the dead master had raised its epoch unheard", timeouts: []int{1000}, helpers: []helper{alone, person, rescue}, hit: (*ruin).raiseUnheard,
 			command: func(r *ruin) error { return r.takeOver("s1") }},
 		{name: "a master is killed to which its shard was just handed back", timeouts: []int{5000}, helpers: []helper{alone, person, rescue, crash},
 			before: 8 * time.Second, prepare: (*ruin).handBack, hit: killed("m1"), command: func(r *ruin) error { pause(downAfter); return r.order("s1", "TAKEOVER") }},
@@ -81,8 +99,10 @@ func (r *ruin) order(replica, how string) error {
 	return err
 }
 
-// takeOver waits until a replica knows that the cluster is down, and has it take over.
-func (r *ruin) takeOver(replica string) error {
+func (r *ruin) takeOver(replica string) error { return r.orderWhenDown(replica, "TAKEOVER") }
+
+// orderWhenDown waits until a replica knows that the cluster is down, and has it fail over.
+func (r *ruin) orderWhenDown(replica, how string) error {
 	err := testbed.Until(clusterPatience, func() error {
 		info, err := r.Node(replica).Info()
 		if err == nil && info["cluster_state"] != "fail" {
@@ -90,7 +110,7 @@ func (r *ruin) takeOver(replica string) error {
 		}
 		return err
 	})
-	return errors.Join(err, r.order(replica, "TAKEOVER"))
+	return errors.Join(err, r.order(replica, how))
 }
 
 // loseFirstHost kills the first host and starts it again when the cluster has got over it.
@@ -203,8 +223,11 @@ func (r *ruin) taken(next *testbed.Node) error {
 
 // handBack gives the first shard to its replica and back. The votes for that replica are kept
 // by Redis 7.0, and taken for those of its next election if that is soon.
-func (r *ruin) handBack() error {
-	for _, name := range []string{"s1", "m1"} {
+func (r *ruin) handBack() error { return r.handTo("s1", "m1") }
+
+// handTo makes some nodes the master of their shard, one after the other.
+func (r *ruin) handTo(names ...string) error {
+	for _, name := range names {
 		_, err := r.Node(name).Do("CLUSTER", "FAILOVER")
 		if err := errors.Join(err, r.taken(r.Node(name))); err != nil {
 			return err
