@@ -148,7 +148,7 @@ func (in *Info) read(key, value string, old *Info) {
 		if len(value) >= 40 {
 			in.RunID = kept(value[:40], old.RunID)
 		}
-	case "redis_mode":
+	case "redis_mode", "server_mode": // the second is Valkey's
 		in.Cluster = value == "cluster"
 	case "role":
 		switch value {

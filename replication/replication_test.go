@@ -302,3 +302,13 @@ func TestPolls(t *testing.T) {
 	require.Equal(t, 500*ms, SyncPoll(2*time.Second))
 	require.Equal(t, time.Second, SyncPoll(12*time.Second))
 }
+
+// A node of a cluster is known in the words of Redis 7.0 and of Valkey 9.1.
+//
+// Rule: E-82, CL-25.
+func TestInfoOfANode(t *testing.T) {
+	for _, key := range []string{"redis_mode", "server_mode"} {
+		require.True(t, ParseInfo([]byte(key+":cluster\r\n")).Cluster, key)
+		require.False(t, ParseInfo([]byte(key+":standalone\r\n")).Cluster, key)
+	}
+}

@@ -156,7 +156,7 @@ func TestWhatSentinelSends(t *testing.T) {
 		}
 		return all
 	}
-	node := doctor.Fields{"redis_mode": "cluster"}
+	node := doctor.Fields{"cluster_enabled": "1"}
 	require.Contains(t, rules(doctor.Instance{Master: "mm"}, false), "+slaveof")
 	require.Equal(t, strings.Fields("+client|setname +ping +info +role +publish +subscribe"), rules(doctor.Instance{Master: "mm", Info: node}, false))
 	shard := rules(doctor.Instance{Master: "drx/m1", Info: node}, false)

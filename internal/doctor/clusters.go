@@ -102,7 +102,7 @@ func (l *look) clusterNode() {
 			at := g.newest().Fields
 			l.find(Warning, g.name, "it is a shard of a Redis Cluster that is monitored like a master: Sentinels follow what the cluster does, and cannot help it",
 				fmt.Sprintf("at every Sentinel: SENTINEL REMOVE %s, and `#gosentinel cluster <name> %s %s %s` in its file, which watches all of the cluster", g.name, at["ip"], at["port"], at["quorum"]),
-				quote(i.Address, "INFO server", "redis_mode cluster"))
+				quote(i.Address, "INFO cluster", "cluster_enabled 1"))
 			break
 		}
 	}

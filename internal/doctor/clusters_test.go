@@ -24,7 +24,7 @@ func sharded() *Facts {
 	f.Instances = f.Instances[:2]
 	for k := range 2 {
 		i := &f.Instances[k]
-		i.Master, i.Info["redis_mode"], i.Config["min-replicas-to-write"] = "drx/m1", "cluster", "0"
+		i.Master, i.Info["cluster_enabled"], i.Config["min-replicas-to-write"] = "drx/m1", "1", "0"
 		other := *i
 		other.Master, other.Address = "drx/m2", strings.Replace(i.Address, "6379", "7000", 1)
 		f.Instances = append(f.Instances, other)

@@ -104,7 +104,7 @@ type Instance struct {
 }
 
 // IsNode reports whether it is a node of a Redis Cluster.
-func (i *Instance) IsNode() bool { return i.Info["redis_mode"] == "cluster" }
+func (i *Instance) IsNode() bool { return i.Info["cluster_enabled"] == "1" }
 
 // HiddenPassword is that of a default user who was made by ACL SETUSER or a `user` line.
 const HiddenPassword = "?"

@@ -173,6 +173,7 @@ func Alone(answer []byte) []byte {
 		return answer
 	}
 	text = bytes.Replace(text[:size], []byte("\nredis_mode:cluster\r"), []byte("\nredis_mode:standalone\r"), 1)
+	text = bytes.Replace(text, []byte("\nserver_mode:cluster\r"), []byte("\nserver_mode:standalone\r"), 1) // Valkey
 	text = bytes.Replace(text, []byte("\ncluster_enabled:1\r"), []byte("\ncluster_enabled:0\r"), 1)
 	out := resp.AppendHeader(nil, kind, int64(len(text)))
 	return append(append(out, text...), '\r', '\n')

@@ -243,6 +243,14 @@ func TestAlone(t *testing.T) {
 	}
 }
 
+// Valkey 9.1 calls the mode by another name.
+//
+// Rule: P-73.
+func TestValkeyAlone(t *testing.T) {
+	info := func(mode string) []byte { return resp.Append(nil, 2, resp.Str("# Server\r\nserver_mode:"+mode+"\r\n")) }
+	require.Equal(t, info("standalone"), Alone(info("cluster")))
+}
+
 // Whatever comes, nothing breaks, no key is outside of the request, and parts make the whole.
 func FuzzRequest(f *testing.F) {
 	f.Add("MSET a b c d")
