@@ -64,6 +64,11 @@ func (l *link) connect(to netip.AddrPort) error {
 	} {
 		_ = unix.SetsockoptInt(fd, o.level, o.name, o.value) // a system that has it not does without
 	}
+	if l.abortive {
+		if err := unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}); err != nil {
+			return err
+		}
+	}
 	if l.set.source.IsValid() {
 		// The choice of our own port is left to connect: with thousands of
 		// connections from one address, bind searches long for a port that

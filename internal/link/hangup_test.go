@@ -2,6 +2,7 @@ package link
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -140,4 +141,37 @@ func TestHangupIsBounded(t *testing.T) {
 	close(start)
 	err := await(b, ended)
 	require.True(t, errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE), "%v", err)
+}
+
+// An abortive link is reset, with TLS too: the kernel does not go on sending for it.
+//
+// Rule: CL-35.
+func TestAbortiveHangup(t *testing.T) {
+	ca := certificate(t, "ca", nil)
+	cert := certificate(t, "node", &ca)
+	for name, o := range map[string]Options{
+		"plain": {},
+		"TLS":   {TLS: func() *tls.Config { return VerifyChain(&tls.Config{RootCAs: pool(ca)}) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ended := make(chan error, 1)
+			b := newBed(t, o)
+			port := server(t, func(c net.Conn) {
+				if o.TLS != nil {
+					c = tls.Server(c, &tls.Config{Certificates: []tls.Certificate{cert}})
+				}
+				c.Read(make([]byte, 1))
+				io.WriteString(c, "+PONG\r\n")
+				_, err := io.ReadAll(c)
+				ended <- err
+			})
+			b.Dial(DialOptions{Link: 1, IP: "127.0.0.1", Port: port, Timeout: patience, Abortive: true})
+			b.up(1)
+			b.Send(1, 1, [][]string{{"PING"}})
+			b.Flush()
+			require.Equal(t, Answer, b.next().Kind) // nothing is left unread, which would reset any connection
+			b.Hangup(1)
+			require.ErrorIs(t, await(b, ended), syscall.ECONNRESET)
+		})
+	}
 }

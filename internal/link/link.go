@@ -45,6 +45,7 @@ type link struct {
 	phase      phase
 	pubsub     bool
 	mute       bool // nobody wants its replies
+	abortive   bool // nothing is delivered after its end
 	hungUp     bool // nobody wants to hear of it any more
 	dirty      bool // in Set.dirty
 	unread     bool // in Set.unread
@@ -155,10 +156,12 @@ func (l *link) write() {
 	}
 }
 
-// hangup has the link closed once what is queued is delivered.
+// hangup has the link closed once what is queued is delivered, an abortive one at once.
 func (l *link) hangup() {
 	l.hungUp = true
 	switch {
+	case l.abortive:
+		l.end(nil)
 	case l.phase == open:
 		l.closeSoon()
 	case l.phase == dialing && len(l.out) == 0:

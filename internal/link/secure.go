@@ -75,6 +75,12 @@ func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, erro
 	if err != nil {
 		return nil, err
 	}
+	if t.link.abortive {
+		if err := tcp.(*net.TCPConn).SetLinger(0); err != nil {
+			tcp.Close()
+			return nil, err
+		}
+	}
 	cfg := t.set.tls()
 	if cfg == nil {
 		tcp.Close()

@@ -105,6 +105,8 @@ type DialOptions struct {
 	Timeout time.Duration // for connecting and TLS together
 	PubSub  bool          // for SUBSCRIBE: what arrives are messages
 	Mute    bool          // nothing that arrives is told: some of what is sent has no reply
+	// Abortive: Hangup, and the end of the process, reset it at once, and the kernel drops what it has not delivered.
+	Abortive bool
 }
 
 // Set is all outgoing connections. Its methods must be called from one
@@ -235,7 +237,7 @@ func (s *Set) tellEnded() {
 
 // Dial starts a connection. Up or Down follows.
 func (s *Set) Dial(o DialOptions) {
-	l := &link{set: s, id: o.Link, pubsub: o.PubSub, mute: o.Mute}
+	l := &link{set: s, id: o.Link, pubsub: o.PubSub, mute: o.Mute, abortive: o.Abortive}
 	s.links[o.Link] = l
 	s.endAt(l, time.Now().Add(o.Timeout))
 	l.dial(o)
