@@ -81,6 +81,7 @@ type Lookout struct {
 	Reached   bool          // other nodes do not call its master fail? or fail
 	Silent    bool          // one of its nodes is silent, or may be
 	Answered  bool          // a node in reach has said how the cluster is since the master is down
+	Taken     string        // a node in reach that has taken over, under an epoch that does not prove it yet; "" = none
 	Witness   string        // a node in reach that has said since then that all is well; "" = none
 }
 
@@ -205,8 +206,12 @@ func (o *Outlook) takeOver(of int) Decision {
 	if s.Witness != "" && !(o.Level >= Crash && allDead) {
 		return Decision{Row: 8, Because: s.Witness + " still sees a majority of the masters"}
 	}
+	// It may be serving, and a second one would make it drop what it has acknowledged.
+	if s.Taken != "" {
+		return Decision{Row: 9, Because: s.Taken + " has taken over, and needs a higher epoch"}
+	}
 	// One at a time: with the first of them the masters may be a majority again.
-	if name := o.before(of, func(*Lookout) bool { return true }); name != "" {
+	if name := o.before(of, func(s *Lookout) bool { return s.Taken == "" }); name != "" {
 		return Decision{Row: 9, Because: "after " + name}
 	}
 	if why := o.mayServe(); why != "" && !o.Always {

@@ -38,6 +38,8 @@ func outlook(level Level, shards ...string) *Outlook {
 				s.OrderedAt = o.Now - time.Second
 			case "reached":
 				s.Reached = true
+			case "taken":
+				s.Taken = "10.0.0.3:6381"
 			case "hopeless":
 				s.Promising = false
 			case "unagreed":
@@ -97,6 +99,8 @@ func TestDecide(t *testing.T) {
 		{"… or has said nothing since", outlook(Crash, "dead", "up mute", "up"), 0, Wait, 4, false},
 		{"… of which one may have been promoted unheard", outlook(Crash, "dead", "dead ordered", "up"), 0, Wait, 11, false},
 		{"… one after the other", outlook(Rescue, "dead", "dead", "up"), 1, Wait, 9, false},
+		{"… never twice", outlook(Rescue, "dead taken", "dead", "up"), 0, Wait, 9, false},
+		{"… for which the next does not wait", outlook(Rescue, "dead taken", "dead", "up"), 1, TakeOver, 13, false},
 		{"… whose first has no replica", outlook(Rescue, "dead hopeless", "dead", "up"), 1, TakeOver, 13, false},
 		{"… of which a node knows nothing yet", outlook(Rescue, "dead ok", "dead", "up"), 0, Wait, 8, false},
 		{"… which crash does not wait for", outlook(Crash, "dead ok", "dead", "up"), 0, TakeOver, 13, false},

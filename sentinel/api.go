@@ -130,16 +130,18 @@ type (
 	// in its queue. The attempt ends with LinkDown after Timeout. PubSub says
 	// that the link is for SUBSCRIBE: what arrives on it becomes Hello inputs. Mute
 	// says that nothing that arrives becomes an input: what is sent on it may have no
-	// reply at all.
+	// reply at all. Abortive says that what has not reached the far end when the link
+	// is hung up, or the process ends, never does.
 	Dial struct {
-		Link    LinkID
-		Addr    replication.Addr
-		Timeout time.Duration
-		PubSub  bool
-		Mute    bool
+		Link     LinkID
+		Addr     replication.Addr
+		Timeout  time.Duration
+		PubSub   bool
+		Mute     bool
+		Abortive bool
 	}
 	// Hangup closes a connection, after delivering what was sent on it
-	// already; nothing is heard of that link any more. While the disk is sick
+	// already, unless it is abortive; nothing is heard of that link any more. While the disk is sick
 	// it waits for none of that which has to wait for a write (see Outbox).
 	Hangup struct{ Link LinkID }
 	// Send, handed out as a pointer, queues commands on a link, pipelined as they stand (renames, MULTI,

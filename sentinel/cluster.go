@@ -68,7 +68,7 @@ type member struct {
 	settingsAt   time.Duration // when it was asked for these two; never
 	electedAt    time.Duration // when it was seen to have become a master; never
 	masterAt     time.Duration // when it was last seen to be one; never
-	raisedAt     time.Duration // when it was told to rise, having taken over under an old epoch; never
+	raisedAt     time.Duration // when it was told to rise, as it or another had taken over under an old epoch; never
 	wrongSince   time.Duration // since when others cannot reach it, or it its master; never = they can
 	mendedAt     time.Duration // when that was last mended; never
 	askedAt      time.Duration // when it was last asked to tell of all nodes; never

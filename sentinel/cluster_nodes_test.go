@@ -137,3 +137,27 @@ func TestFailoverOfAShardByHand(t *testing.T) {
 	x.info.LinkUp, x.info.Offset, x.role = true, 10, 2
 	require.Equal(t, "-NOQUORUM", r.line("SENTINEL", "FAILOVER", "drx/0", "COORDINATED")[:9])
 }
+
+// A node that joins a shard and takes it over between two of our looks is no new shard: clients go on
+// finding it by the name that they know.
+//
+// Rule: CL-4.
+func TestOwnerThatWasNotKnown(t *testing.T) {
+	node := func(n int, flags, rest string) string {
+		return fmt.Sprintf("%s 10.0.0.%d:6379@16379 %s %s\n", nodeID(n), n, flags, rest)
+	}
+	for name, tc := range map[string]struct{ slots, follows string }{
+		"by its name":    {"0-16383", nodeID(1)},
+		"by its replica": {"1-16383", nodeID(3)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, watchedNone())
+			require.Equal(t, "+OK", r.line("SENTINEL", "CLUSTER", "drx", "MONITOR", "10.0.0.2", "6379", "2"))
+			r.answerSeed(node(1, "master", "- 0 0 1 connected 0-16383") + node(2, "myself,slave", nodeID(1)+" 0 0 1 connected"))
+			r.hears(node(1, "master,fail", "- 0 0 1 connected") + node(2, "myself,slave", tc.follows+" 0 0 2 connected") +
+				node(3, "master", "- 0 0 2 connected "+tc.slots))
+			require.Len(t, r.ask("SENTINEL", "MASTERS").Elems, 1)
+			require.Contains(t, r.line("SENTINEL", "REPLICAS", "drx/0"), "10.0.0.3:6379")
+		})
+	}
+}

@@ -62,6 +62,15 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	return true
 }
 
+// withdrawOrder ends the connection on which a node has not answered an order, so that this cannot reach it later.
+//
+// Rule: CL-35.
+func (c *Core) withdrawOrder(r *replica) {
+	if slices.ContainsFunc(r.link.cmd.pending.all(), func(p pending) bool { return p.is == sendClusterOrder }) {
+		c.renewLink(r.link)
+	}
+}
+
 // awaitsNode reports whether the master of a shard has been asked to hand over: meanwhile it
 // holds back what is published there, and all that follows on the same connection.
 func (f *failover) awaitsNode() bool { return f.tryFor > 0 && f.state == stateWaitPromotion }
@@ -108,21 +117,13 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 			continue
 		}
 		for _, r := range m.replicas {
-			n := rc.nodeAt(r.addr)
-			if n == nil || r.role != replication.Master || r.sdown || !r.connected() || !n.Owns() || c.now.Mono-rc.member(r.addr).raisedAt < time.Second {
+			if !m.hasUnprovenOwner(r) || c.now.Mono-rc.member(r.addr).raisedAt < time.Second {
 				continue
-			}
-			if rc.view.Owns(n.ID) && m.isPassedBy(n) {
-				continue
-			}
-			told := r.addr.Same(m.shard.told) && m.shard.toldAt > m.sdownSince
-			if !told && !r.wasOurs {
-				continue // one that was no replica then is a former master, whose data are old
 			}
 			rc.memberToChange(r.addr).raisedAt = c.now.Mono
-			c.confirmOwner(m, r, n.Epoch)
+			c.confirmOwner(m, r, rc.nodeAt(r.addr).Epoch)
 			// It serves: another one in its place would lose what it has taken.
-			if f := &m.failover; told && f.promoted == r && c.now.Mono-m.shard.toldAt < raisePatience {
+			if f := &m.failover; m.hasOrdered(r) && f.promoted == r && c.now.Mono-m.shard.toldAt < raisePatience {
 				f.sentAt = c.now.Mono
 				c.touch(&m.node)
 			}
@@ -130,20 +131,43 @@ func (c *Core) confirmOwners(rc *redisCluster) {
 	}
 }
 
+// hasUnprovenOwner reports whether r, which answers, has taken the place of m under an epoch that does not prove it.
+//
+// Rule: CL-35.
+func (m *master) hasUnprovenOwner(r *replica) bool {
+	if !m.sdown || r.role != replication.Master || r.sdown || !r.connected() {
+		return false
+	}
+	rc := m.shard.of
+	n := rc.nodeAt(r.addr)
+	if n == nil || !n.Owns() || rc.view.Owns(n.ID) && m.isPassedBy(n) {
+		return false
+	}
+	return m.hasOrdered(r) || r.wasOurs // one that was no replica then is a former master, whose data are old
+}
+
+// hasOrdered reports whether we have told r to take over in this outage of m.
+func (m *master) hasOrdered(r *replica) bool {
+	return r.addr.Same(m.shard.told) && m.shard.toldAt > m.sdownSince
+}
+
 // confirmOwner has r rise. It does so only if it knows of somebody above it, so that another node may have to
-// rise first: a replica, which claims nothing by that, else a master with slots of its own.
+// rise first: a replica, which claims nothing by that, or a master with slots of its own. They take turns, since r
+// may not hear some of them.
 func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 	rc, at := m.shard.of, &r.instance
 	if rc.member(r.addr).state.CurrentEpoch <= epoch {
 		rc.eachNode(func(i *instance) {
 			n := rc.nodeAt(i.addr)
-			if n == nil || !i.connected() || i.sdown || i == &r.instance {
+			if n == nil || !i.connected() || i.sdown || i == &r.instance || i.role != replication.Replica && !rc.view.Owns(n.ID) {
 				return
 			}
-			if i.role == replication.Replica || at == &r.instance && rc.view.Owns(n.ID) {
+			last, other := rc.member(i.addr).raisedAt, rc.member(at.addr).raisedAt
+			if last < other || last == other && i.role == replication.Replica {
 				at = i
 			}
 		})
+		rc.memberToChange(at.addr).raisedAt = c.now.Mono
 	}
 	c.askAnew(&r.instance) // what it knows of then
 	c.logLine(LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" has taken over under an old epoch")
@@ -207,7 +231,13 @@ func (c *Core) raiseEpochs(rc *redisCluster) {
 		return
 	}
 	if x.todo == nil {
-		x.todo, x.epoch, x.since = rc.toRaise(c), 0, never
+		x.todo, x.epoch, x.since = rc.toRaise(c), 0, c.now.Mono
+		// The first one has to know of the take-overs, or it only draws level with them.
+		for _, a := range x.taken {
+			if n := rc.nodeAt(a); n != nil {
+				x.epoch = max(x.epoch, n.Epoch)
+			}
+		}
 	}
 	if len(x.todo) == 0 {
 		*x = raising{}

@@ -394,6 +394,7 @@ func (c *Core) tryNext(m *master, why string) {
 	r := f.promoted
 	invariant.That(r != nil && r.promoted, "E-53", "a replica of %s is given up that was not chosen", m.name)
 	c.logLine(LevelWarning, fmt.Sprintf("Promotion of %s given up: %s", r.describe(c), why))
+	c.withdrawOrder(r)
 	// It may become a master yet, long after this: others must know (E-54).
 	r.promoted, r.tried = false, f.sentOne
 	r.unconfirmedPromotion = r.unconfirmedPromotion || f.sentOne

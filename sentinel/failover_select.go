@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"gosentinel/replication"
@@ -37,6 +38,16 @@ func (c *Core) candidateFor(r *replica, want *failoverRequest) replication.Candi
 // Rule: CL-36.
 func (r *replica) hasToldOwner() bool {
 	return r.of.shard == nil || r.of.shard.of.member(r.addr).toldAt > r.link.cmd.triedAt
+}
+
+// awaitsNodeAheadOf reports whether a node has more of m's data than best, and has only to tell whom it follows.
+//
+// Rule: CL-36.
+func (m *master) awaitsNodeAheadOf(best *replica) bool {
+	return m.sdown && slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		return !r.hasToldOwner() && !r.sdown && r.connected() && !r.tried && r.infoAt > m.sdownSince &&
+			r.info.ReplID == best.info.ReplID && r.info.Offset > best.info.Offset
+	})
 }
 
 // bars says why r may not be chosen, whatever it is worth, or "".
@@ -249,6 +260,9 @@ func (c *Core) selectReplica(m *master) {
 	best := c.bestReplica(m, l)
 	if best != nil && m.unsynced(best) && f.want.to.Port == 0 && c.goesBeforeEmpty(m) {
 		best = nil
+	}
+	if best != nil && c.now.Mono < c.selectEnd(m) && m.awaitsNodeAheadOf(best) {
+		return
 	}
 	if best != nil && ready && enough {
 		if c.proceed(m) {

@@ -237,7 +237,9 @@ func (c *Core) reopen(l *link, cn *conn) {
 	c.conns[cn.id] = cn
 	// An attempt that outlives down-after would hide that the host is back.
 	timeout := min(max(l.downAfter(), 500*time.Millisecond), 5*time.Second) // W-26, R-24
-	c.emitNow(Dial{Link: cn.id, Addr: addr, Timeout: timeout, PubSub: cn.pubsub})
+	// The kernel would deliver a TAKEOVER when a cut ends, long after we gave it up, and old data would win (CL-35).
+	ofShard := l.users[0].kind != kindPeer && l.users[0].of.shard != nil
+	c.emitNow(Dial{Link: cn.id, Addr: addr, Timeout: timeout, PubSub: cn.pubsub, Abortive: ofShard})
 	// Not first when it is up: the commands wait in its queue, which saves a round trip (B-110).
 	c.greet(l, cn)
 	for _, i := range l.users {

@@ -50,6 +50,7 @@ func (rc *redisCluster) masterOf(s *cluster.Shard, taken map[*master]bool) *mast
 		// have taken over since.
 		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
 		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },
+		func(m *master) bool { return rc.continues(s, m) },
 	} {
 		for _, m := range rc.shards {
 			if !taken[m] && is(m) {
@@ -58,6 +59,15 @@ func (rc *redisCluster) masterOf(s *cluster.Shard, taken map[*master]bool) *mast
 		}
 	}
 	return nil
+}
+
+// continues reports whether s is the shard of m under an owner that we had not heard of: none of m's nodes has slots
+// any more, and s has its name or one of them.
+//
+// Rule: CL-4.
+func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
+	follows := func(id string) bool { return slices.Contains(s.Replicas, id) }
+	return !slices.ContainsFunc(m.shard.nodes, rc.view.Owns) && (m.name == rc.name+"/"+rc.label(s) || slices.ContainsFunc(m.shard.nodes, follows))
 }
 
 // addShard begins to watch a shard.
@@ -250,7 +260,20 @@ func (c *Core) onlyFollows(m *master) bool {
 // Rule: CL-20.
 func (m *master) ownsShard(r *replica) bool {
 	n, x := m.shard.of.nodeAt(r.addr), m.shard.of.member(r.addr)
-	return n != nil && x.owns && x.toldAt > m.switched.at && n.ID == m.shard.owner && n.Owns() && m.isPassedBy(n) && min(r.infoAt, m.shard.of.viewAt) > m.switched.at
+	return n != nil && x.owns && x.toldAt > m.switched.at && n.ID == m.shard.owner && n.Owns() && m.isPassedBy(n) && min(r.infoAt, m.shard.of.viewAt) > m.switched.at && !m.mayHaveReplaced(r)
+}
+
+// mayHaveReplaced reports whether r may be a former owner that has started with us, and whose old table, in which
+// m is its replica, is all that we have heard. The file has no epoch of the cluster to hold against that: m has to
+// say itself that it is a replica, or be down.
+//
+// Rule: CL-20.
+func (m *master) mayHaveReplaced(r *replica) bool {
+	if m.shard.passed > 0 || r.followed || m.sdown || m.role == replication.Replica {
+		return false
+	}
+	old := m.shard.of.nodeAt(m.addr)
+	return old != nil && !old.Master
 }
 
 // isPassedBy reports whether n has a later epoch than m, and than was known when m became the master. Who
@@ -389,6 +412,9 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		if r := m.findReplica(m.shard.told); r != nil && c.sight(&r.instance) == cluster.Silent {
 			s.OrderedAt = m.shard.toldAt
 		}
+		if k := slices.IndexFunc(m.replicas, m.hasUnprovenOwner); k >= 0 {
+			s.Taken = m.replicas[k].name
+		}
 		if good > m.sdownSince {
 			s.Witness = witness
 		}
@@ -526,5 +552,6 @@ func (c *Core) nodeWentDown(i *instance) {
 		if !o.sdown {
 			c.askAnew(o) // do they see it, too?
 		}
+		c.touch(o) // all are asked more often while a master is down
 	})
 }

@@ -32,7 +32,7 @@ func (n *node) act(a sentinel.Action) {
 			ip = a.Addr.Host
 		}
 		n.links.Dial(link.DialOptions{
-			Link: uint64(a.Link), IP: ip, Port: a.Addr.Port, Timeout: a.Timeout, PubSub: a.PubSub, Mute: a.Mute,
+			Link: uint64(a.Link), IP: ip, Port: a.Addr.Port, Timeout: a.Timeout, PubSub: a.PubSub, Mute: a.Mute, Abortive: a.Abortive,
 		})
 	case sentinel.Hangup:
 		n.links.Hangup(uint64(a.Link))

@@ -156,6 +156,7 @@ type member struct {
 	ok         bool // cluster_state
 	startedAt  time.Duration
 	minorityAt time.Duration             // when it last saw no majority of the masters
+	regainedAt time.Duration             // when a master that it had missed last answered again; 0 = never
 	pingedAt   time.Duration             // when it last pinged one of its own accord
 	arrives    map[*member]time.Duration // when the last packet to a node gets there
 	greeted    []greeting

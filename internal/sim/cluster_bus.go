@@ -54,8 +54,8 @@ func (w *World) HealBus(a, b string) {
 
 // onBus is the node that listens at an address, if there is a way to it.
 func (b *member) onBus(to Addr) *member {
-	w, i := b.i.w, b.i.w.Instance(to)
-	if i == nil || !i.up || i.node == nil || w.blocked(b.i.host, i.host) || w.blocked(i.host, b.i.host) {
+	w, i := b.i.w, b.i.w.runningNode(to)
+	if i == nil || w.blocked(b.i.host, i.host) || w.blocked(i.host, b.i.host) {
 		return nil
 	}
 	x, y := b.i.host.num, i.host.num
@@ -63,6 +63,18 @@ func (b *member) onBus(to Addr) *member {
 		return nil
 	}
 	return i.node
+}
+
+// runningNode is the node of any cluster that runs at an address, or nil. They are few, and it is asked for each packet.
+func (w *World) runningNode(at Addr) *Instance {
+	for _, c := range w.clusters {
+		for _, i := range c.nodes {
+			if i.addr.Port == at.Port && i.up && i.addr.IP == at.IP {
+				return i
+			}
+		}
+	}
+	return nil
 }
 
 // send sends a packet to an address and reports whether somebody is there.
@@ -280,6 +292,9 @@ func (b *member) act(p *peer, k *packet) {
 // replica may be about to take.
 func (b *member) answered(p *peer) {
 	now := b.i.w.now
+	if p.slots != 0 && p.waits && !p.isUp() && now-p.since > b.of.opt.NodeTimeout {
+		b.regainedAt = now
+	}
 	p.waits, p.pfail, p.pongAt = false, false, now
 	if p.fail && (p.slots == 0 || now-p.failedAt > 2*b.of.opt.NodeTimeout) {
 		p.fail = false

@@ -29,7 +29,8 @@ type shardWatch struct {
 type relation struct {
 	hears  time.Duration // they reach each other
 	silent time.Duration // … or do not
-	named  time.Duration // it takes the node for the master of its shard
+	named  time.Duration // it takes the node for the master of its shard, …
+	views  uint64        // … as was found after so many changes of its view
 }
 
 // condition tells since when something is so of a node; 0 = it is not.
@@ -57,13 +58,24 @@ type takeover struct {
 	to     *Instance
 	apart  map[*Instance]cutOff // nodes that run and that it has not reached since
 	before map[*Instance]int    // how often each node had been promoted till then
+	undone bool                 // its sender has since reached a master that has those slots under a higher epoch
 }
 
 // cutOff is a node that others cannot reach, as it was then. One that starts anew there takes writes
 // till it has missed the others for a node-timeout, which nobody can know of.
 type cutOff struct {
 	epoch, life uint64
+	from        []*Instance // the nodes that it did not reach
 }
+
+func cutOffNow(i *Instance) cutOff {
+	return cutOff{i.node.me.epoch, i.life, slices.DeleteFunc(slices.Clone(i.node.of.nodes), i.node.reaches)}
+}
+
+// isOver reports whether i reaches one of those again: what it does then is a matter of its return.
+func (c cutOff) isOver(i *Instance) bool { return slices.ContainsFunc(c.from, i.node.reaches) }
+
+func (b *member) reaches(i *Instance) bool { return b.onBus(i.addr) != nil }
 
 const (
 	watchEvery = 20 * time.Millisecond
@@ -101,10 +113,14 @@ func (s *shardWatch) fire(uint64) {
 // look notes how all nodes are.
 func (s *shardWatch) look() {
 	w := s.w
-	for _, t := range s.taken {
-		for i := range t.apart { // any order: each for itself
-			if i.node.onBus(t.to.addr) != nil {
-				delete(t.apart, i) // it is told now
+	for k := range s.taken {
+		t := &s.taken[k]
+		t.undone = t.undone || slices.ContainsFunc(t.of.nodes, func(i *Instance) bool {
+			return i.node.me.slots&t.shards != 0 && i.node.me.epoch > t.to.node.me.epoch && s.of(t.by, i).hears > t.at
+		})
+		for i, was := range t.apart { // any order: each for itself
+			if was.isOver(i) {
+				delete(t.apart, i)
 			}
 		}
 	}
@@ -125,7 +141,10 @@ func (s *shardWatch) look() {
 				r := c.relation(k)
 				note(&r.hears, w.now, hears && i.well())
 				note(&r.silent, w.now, !hears)
-				note(&r.named, w.now, n.names(i))
+				if r.views != n.views {
+					r.views = n.views
+					note(&r.named, w.now, n.names(i))
+				}
 			}
 		}
 	}
@@ -249,8 +268,12 @@ func (s *shardWatch) runs(i *Instance, from process, cmd []string) {
 			if replaced && forced >= since {
 				continue
 			}
+			// Its cut has just ended, and nodes have not been asked since: that is a return, as one a moment later is.
+			if at := o.node.regainedAt; at > 0 && !isSteady(at, s.w.now) {
+				continue
+			}
 			if since > 0 && s.w.now-since > conf.DownAfter && o.up && !s.regrouped(o.node, since-refusedFor) && o != i && i.node.onBus(o.addr) != o.node {
-				t.apart[o] = cutOff{o.node.me.epoch, o.life}
+				t.apart[o] = cutOffNow(o)
 			}
 		}
 	}
@@ -272,7 +295,7 @@ func (s *shardWatch) tookUnheard(n *Node, c *RedisCluster) bool {
 func (s *shardWatch) regrouped(b *member, since time.Duration) bool {
 	return slices.ContainsFunc(b.of.nodes, func(i *Instance) bool {
 		died := entry(s.nodes, i).dead
-		return i.node.startedAt >= since && b.onBus(i.addr) != nil ||
+		return i.node.startedAt >= since && b.reaches(i) ||
 			died > 0 && died >= since && i.node.me.slots != 0 && !s.w.blocked(b.i.host, i.host)
 	})
 }
@@ -322,7 +345,7 @@ func (b *member) isDisputed() bool {
 
 // hasCompany reports whether b reaches a node on another host.
 func (b *member) hasCompany() bool {
-	return slices.ContainsFunc(b.of.nodes, func(i *Instance) bool { return i.host != b.i.host && b.onBus(i.addr) != nil })
+	return slices.ContainsFunc(b.of.nodes, func(i *Instance) bool { return i.host != b.i.host && b.reaches(i) })
 }
 
 // names reports whether a Sentinel takes i for the master of its shard.
@@ -331,13 +354,13 @@ func (n *Node) names(i *Instance) bool {
 	return ok && (Addr{n.w.ip(at.IP), at.Port}) == i.addr
 }
 
-// single: while the node that was last told to take a shard over has it, no other one is told so.
+// single: while the node that was last told to take a shard over has it, no other one is told so in the same outage.
 //
 // Rule: I-52.
 func (s *shardWatch) single(t takeover) {
 	for _, old := range s.taken {
 		if old.of == t.of && old.to != t.to && old.shards&t.shards != 0 && old.to.up && old.to.node.me.slots&t.shards != 0 &&
-			s.answers(t.by, old.to) && !old.isOver() {
+			s.answers(t.by, old.to) && !old.isOver() && !old.undone {
 			s.w.check.fail(t.by.name, "I-52", "takes over at %s, though %s has taken over", t.to.name, old.to.name)
 		}
 	}
@@ -350,7 +373,7 @@ func (s *shardWatch) single(t takeover) {
 func (s *shardWatch) wrote(i *Instance) {
 	for _, t := range s.taken {
 		was, apart := t.apart[i]
-		if !apart || i.node.me.epoch > was.epoch || i.life != was.life {
+		if !apart || i.node.me.epoch > was.epoch || i.life != was.life || was.isOver(i) {
 			continue
 		}
 		// Nobody can hear of it while who has taken over is cut off from all: who was before serves again with
@@ -358,11 +381,18 @@ func (s *shardWatch) wrote(i *Instance) {
 		if !t.to.node.hasCompany() {
 			continue
 		}
-		// Masters that start or die there afterwards make the rest of it serve for a while.
-		if t.to.up && s.w.now-i.resumed > wokenUp+t.of.opt.NodeTimeout && !s.regrouped(i.node, t.at) {
+		// Masters that start, die or go on there make the rest of it serve for a while.
+		if t.to.up && !i.node.besideWoken() && !s.regrouped(i.node, t.at) {
 			s.w.check.fail(t.by.name, "I-51", "took over at %s at %s, and %s still takes writes", t.to.name, stampText(t.at), i.name)
 		}
 	}
+}
+
+// besideWoken reports whether b, or a master that it reaches, was stopped and cannot have missed anybody yet.
+func (b *member) besideWoken() bool {
+	return slices.ContainsFunc(b.of.nodes, func(i *Instance) bool {
+		return i.resumed > 0 && i.w.now-i.resumed <= wokenUp+b.of.opt.NodeTimeout && (i == b.i || i.node.votes() && b.reaches(i))
+	})
 }
 
 // promotes: a Sentinel says that a node has become the master of a shard only if it owns the slots.

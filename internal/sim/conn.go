@@ -34,14 +34,15 @@ type msg struct {
 
 // conn is one TCP connection. End 0 dialled, end 1 accepted.
 type conn struct {
-	w     *World
-	id    uint64
-	to    Addr
-	open  bool // established
-	over  bool // no end is open
-	tries int
-	ends  [2]endpoint
-	flows [2]flow // flows[e] carries what end e sends
+	w        *World
+	id       uint64
+	to       Addr
+	open     bool // established
+	over     bool // no end is open
+	abortive bool // end 0 sends nothing again once it has closed
+	tries    int
+	ends     [2]endpoint
+	flows    [2]flow // flows[e] carries what end e sends
 }
 
 type endpoint struct {
@@ -236,10 +237,28 @@ func (c *conn) hangup(end int) {
 		return
 	}
 	c.ends[end].open = false
+	if end == 0 && c.abortive {
+		c.dropOrders()
+	}
 	if c.ends[1-end].open {
 		c.put(end, msg{kind: msgDown, text: "closed by the other side"})
 	}
 	c.settle()
+}
+
+// dropOrders takes back the orders to a node that wait for a retransmission. Questions and hellos are left to
+// arrive late, which is only harder on the Sentinels.
+func (c *conn) dropOrders() {
+	f := &c.flows[0]
+	from := len(f.queue) - f.held
+	if f.last > c.w.now+c.w.opt.Latency+c.w.opt.Jitter {
+		from = f.head // the cut is over, but TCP has not tried again yet
+	}
+	for k := from; k < len(f.queue); k++ {
+		if m := &f.queue[k]; len(m.cmds) == 1 && m.cmds[0][0] == "CLUSTER" && m.cmds[0][1] != "INFO" && m.cmds[0][1] != "NODES" {
+			m.cmds = nil
+		}
+	}
 }
 
 // hold takes back what is on its way from one end: its host lost power.

@@ -85,7 +85,11 @@ func (k *checker) noteHistory(n *Node, from Addr) {
 		return
 	}
 	name := i.opt.Group
-	in := replication.ParseInfo([]byte(k.node(n).infos[from].text))
+	// All Sentinels ask ten times a second in an outage, and mostly hear the same.
+	if text := k.node(n).infos[from].text; text != i.heardText {
+		i.heardText, i.heardInfo = text, replication.ParseInfo([]byte(text))
+	}
+	in := i.heardInfo
 	if in.Role == replication.Master && k.shows(n, name, from) ||
 		in.Role == replication.Replica && in.LinkDown >= 0 && (k.follows(n, name, in) || k.followsDown(n, name, in)) {
 		k.node(n).outages[name].history[from] = in.ReplID

@@ -65,12 +65,14 @@ type Instance struct {
 	pausedTill time.Duration // CLIENT PAUSE: till when who writes has to wait
 	parked     []func()      // what waits for the end of a hand-over
 	clients    []*client
-	infoText   string        // cached while nothing changes …
-	infoAt     time.Duration // … within one second
-	lastMaster time.Duration // when it was last a master, if it is none
-	followed   Addr          // whom it followed last, if it is a master …
-	followedAt time.Duration // … till when
-	Promotions int           // SLAVEOF NO ONE that made it a master
+	infoText   string           // cached while nothing changes …
+	infoAt     time.Duration    // … within one second
+	heardText  string           // the last INFO of it that the checker has read, …
+	heardInfo  replication.Info // … and what that says
+	lastMaster time.Duration    // when it was last a master, if it is none
+	followed   Addr             // whom it followed last, if it is a master …
+	followedAt time.Duration    // … till when
+	Promotions int              // SLAVEOF NO ONE that made it a master
 }
 
 // client is a connection to an instance.

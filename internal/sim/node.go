@@ -58,6 +58,7 @@ type Node struct {
 	silent   bool       // nothing is answered: the disk is sick
 	waiting  []func()   // what it does then
 	view     map[string]Addr
+	views    uint64 // changes of that
 	jobs     map[sentinel.JobID]uint64
 	pids     int
 	reports  []*sentinel.Report // the last of each ID
@@ -127,6 +128,7 @@ func (n *Node) Start() {
 	n.links = map[sentinel.LinkID]*link{}
 	n.requests = map[sentinel.ReqID]*request{}
 	n.view = map[string]Addr{}
+	n.views++
 	n.jobs = map[sentinel.JobID]uint64{}
 	n.out = sentinel.Outbox{}
 	n.tickDue, n.silent, n.waiting, n.ears = 0, false, nil, nil
@@ -309,7 +311,7 @@ func (n *Node) dial(a sentinel.Dial) {
 	l := &link{id: a.Link, to: Addr{a.Addr.IP, a.Addr.Port}, pubsub: a.PubSub, asked: map[sentinel.Tag]time.Duration{}, lists: map[sentinel.Tag]string{}, told: map[string]resp.Value{}}
 	n.links[a.Link] = l
 	l.c = n.w.dial(n, l.to, a.Timeout)
-	l.c.ends[0].user = l
+	l.c.ends[0].user, l.c.abortive = l, a.Abortive
 }
 
 func (n *Node) send(a *sentinel.Send) {
@@ -329,6 +331,7 @@ func (n *Node) send(a *sentinel.Send) {
 }
 
 func (n *Node) show(a sentinel.Show) {
+	n.views++
 	if a.Gone {
 		delete(n.view, a.Master)
 	} else {

@@ -23,8 +23,32 @@ var clusterDefects = []defect{
 	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
 		{"sentinel/cluster_order.go", "	if !x.waits() || ", "	if x.waits() || !x.waits() || "},
 	}},
-	{name: "a node that knows of nobody above it is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-slave-timeout`, edits: []edit{
+	{name: "a node that knows of nobody above it is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
 		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
+	}},
+	{name: "a second node takes over beside one whose epoch is too low", transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
+		{"cluster/decide.go", `if s.Taken != "" {`, "if false {"},
+	}},
+	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
+		{"sentinel/cluster_order.go", "rc.memberToChange(at.addr).raisedAt = c.now.Mono", ""},
+	}},
+	{name: "a node is made to rise before it has heard of the take-over", transcript: "cluster-equal-epoch.txt", shows: `in epoch 5;`, edits: []edit{
+		{"sentinel/cluster_order.go", "x.epoch = max(x.epoch, n.Epoch)", ""},
+	}},
+	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", edits: []edit{
+		{"sentinel/shard.go", "return rc.continues(s, m) },", "return false },"},
+	}},
+	{name: "an order is delivered when the cut ends", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
+		{"sentinel/link.go", "Abortive: ofShard", "Abortive: ofShard && false"},
+	}},
+	{name: "an order that was given up stays on its connection", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
+		{"sentinel/failover.go", "c.withdrawOrder(r)", ""},
+	}},
+	{name: "a former owner is believed after a start", rule: "I-57", first: 1002000168235, edits: []edit{
+		{"sentinel/shard.go", " && !m.mayHaveReplaced(r)", ""},
+	}},
+	{name: "a slow node that has more is passed over", rule: "B-711", first: 1002000183856, edits: []edit{
+		{"sentinel/failover_select.go", "m.awaitsNodeAheadOf(best)", "false"},
 	}},
 	{name: "a shard waits for one that nobody can save", transcript: "cluster-shard-gone.txt", shows: `5461-10922 nobody`, edits: []edit{
 		{"cluster/decide.go", "s.Lost && s.Promising && due(s)", "s.Lost && due(s)"},
@@ -46,5 +70,6 @@ var clusterDefects = []defect{
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{
 		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
 		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil },`},
+		{"sentinel/shard.go", "return rc.continues(s, m) },", "return false },"},
 	}},
 }
