@@ -135,7 +135,7 @@ func TestPageQuotes(t *testing.T) {
 	var said strings.Builder
 	for _, o := range []*Outlook{
 		outlook(Rescue, "dead", "up", "up"), outlook(Rescue, "dead ok", "dead", "up"), outlook(Rescue, "silent lately", "silent", "up"),
-		outlook(Rescue, "silent"), outlook(Rescue, "dead", "dead unagreed", "up"),
+		outlook(Rescue, "silent"), outlook(Rescue, "dead", "dead unagreed", "up"), outlook(Rescue, "dead taken"),
 	} {
 		said.WriteString(Decide(o, 0).Because + "\n")
 	}
@@ -152,7 +152,7 @@ func TestPageQuotes(t *testing.T) {
 		quotes++
 		require.Contains(t, said.String(), strings.Trim(quote, "… "))
 	}
-	require.Equal(t, 5, quotes)
+	require.Equal(t, 6, quotes)
 }
 
 // The layout that the page begins with: pairs on three hosts, after the first has been
