@@ -142,7 +142,7 @@ func (d *directive) parseEnum(args []string) (value, string) {
 func (d *directive) enumBits(word string) (int64, bool) {
 	for _, list := range [][]enumWord{d.words, d.later} {
 		for _, w := range list {
-			if w.word == word {
+			if lower(w.word) == word {
 				return w.bits, true
 			}
 		}

@@ -88,4 +88,10 @@ type TLS struct {
 	SessionCaching      bool   // `tls-session-caching`; default yes
 	SessionCacheSize    int    // `tls-session-cache-size`, sessions
 	SessionCacheTimeout time.Duration
+
+	// AuthClientsUser is `tls-auth-clients-user`: the field of a client certificate
+	// that names its ACL user, "CN" or "URI". It is "off" by default.
+	AuthClientsUser string
+	// AutoReloadInterval is `tls-auto-reload-interval`, in whole seconds; 0 = off.
+	AutoReloadInterval time.Duration
 }

@@ -131,5 +131,7 @@ func newTLS(r reader) TLS {
 		SessionCaching:      r.on("tls-session-caching"),
 		SessionCacheSize:    r.int("tls-session-cache-size"),
 		SessionCacheTimeout: r.seconds("tls-session-cache-timeout"),
+		AuthClientsUser:     r.word("tls-auth-clients-user"),
+		AutoReloadInterval:  r.seconds("tls-auto-reload-interval"),
 	}
 }

@@ -33,4 +33,7 @@ var tableLater = []directive{
 	enum("log-timestamp-format", "legacy", "legacy", "iso8601", "milliseconds"),
 	integer("prefetch-batch-max-size", 0, 128, "16"),
 	text("unixsocketgroup"),
+	// Redis 8 and Valkey 9.
+	enum("tls-auth-clients-user", "off", "CN", "URI", "off"),
+	integer("tls-auto-reload-interval", 0, maxInt32, "0"),
 }

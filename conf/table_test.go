@@ -23,7 +23,7 @@ func TestEveryDirectiveIsAccepted(t *testing.T) {
 		max-new-tls-connections-per-cycle gopher-enabled dual-channel-replication-enabled extended-redis-compatibility
 		cluster-slot-stats-enabled enable-debug-assert unixsocketgroup cluster-announce-client-ipv4
 		cluster-announce-client-ipv6 debug-context availability-zone events-per-io-thread prefetch-batch-max-size
-		cluster-blacklist-ttl log-format log-timestamp-format`), later)
+		cluster-blacklist-ttl log-format log-timestamp-format tls-auth-clients-user tls-auto-reload-interval`), later)
 	for i := range table {
 		d := &table[i]
 		for _, name := range append([]string{d.name, strings.ToUpper(d.name)}, d.aliases...) {
