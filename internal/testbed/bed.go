@@ -33,20 +33,30 @@ type Programs struct {
 	Redis    string // redis-server
 	Original string // redis-sentinel of the system
 	Ours     string // our daemon
+	CLI      string // redis-cli
+
+	Release Release // of Redis and Original
 }
 
 // Find looks the system's programs up. ours is the path of our daemon.
 func Find(ours string) Programs {
-	p := Programs{Ours: ours}
-	if abs, err := filepath.Abs(ours); err == nil && ours != "" {
-		p.Ours = abs // processes run in folders of their own
-	}
+	p := Programs{Ours: absolute(ours)}
 	p.Redis, _ = exec.LookPath("redis-server")
+	p.Release, _ = releaseOf(p.Redis)
+	p.CLI, _ = exec.LookPath("redis-cli")
 	p.Original, _ = exec.LookPath("redis-sentinel")
 	if p.Original != "" && isOurs(p.Original) {
 		p.Original = "" // we are installed in its place
 	}
 	return p
+}
+
+// absolute makes a program's path usable by processes, which run in their own folders.
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil && path != "" {
+		return abs
+	}
+	return path
 }
 
 func isOurs(path string) bool {
@@ -71,13 +81,13 @@ var errClosed = errors.New("testbed: closed")
 
 // New makes an empty Bed. The caller calls Close in any case.
 func New(programs Programs) (*Bed, error) {
-	c, err := take(os.Getpid())
+	c, err := take(os.Getpid(), programs.Release.Before(7, 0))
 	if err != nil {
 		return nil, err
 	}
 	dir, err := os.MkdirTemp("", "gosentinel-bed-")
 	if err != nil {
-		c.held.Close()
+		c.release()
 		return nil, err
 	}
 	return &Bed{Dir: dir, Programs: programs, claim: c}, nil
@@ -93,7 +103,7 @@ func (b *Bed) Close() error {
 	for _, p := range b.procs {
 		p.Kill()
 	}
-	return errors.Join(b.claim.held.Close(), os.RemoveAll(b.Dir))
+	return errors.Join(b.claim.release(), os.RemoveAll(b.Dir))
 }
 
 // Port is a port that nobody has been given yet.

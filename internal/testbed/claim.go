@@ -14,6 +14,11 @@ const (
 	firstPort  = 10000 // well below the ephemeral ports, which begin at 32768
 	blockPorts = 40
 	blocks     = 500
+
+	// busOffset is the distance from a node's port to its cluster bus port.
+	// Before Redis 7.0 it cannot be changed.
+	busOffset = 10000
+	busBlocks = busOffset / blockPorts
 )
 
 // claim is one block: ports first+1 to first+blockPorts-1 on any address, and
@@ -23,24 +28,53 @@ type claim struct {
 	first    int
 	used     int // ports handed out
 	net, sub int
+	bus      *claim // the block at busOffset, if it is reserved too
 }
 
-// take claims the first free block, trying from number start on.
-func take(start int) (*claim, error) {
-	for i := range blocks {
-		n := (start + i) % blocks
-		first := firstPort + n*blockPorts
-		held, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(first))
-		if err != nil {
+// take claims the first free block, trying from number start on. With withBus
+// it also reserves the block at busOffset.
+func take(start int, withBus bool) (*claim, error) {
+	candidates := blocks
+	if withBus {
+		candidates -= busBlocks
+	}
+	for i := range candidates {
+		n := (start + i) % candidates
+		c := takeBlock(n)
+		if c == nil {
 			continue
 		}
-		c := &claim{held: held, first: first, net: 100 + n/250, sub: 1 + n%250}
-		if c.unused() {
+		if !withBus {
 			return c, nil
 		}
-		held.Close()
+		if c.bus = takeBlock(n + busBlocks); c.bus != nil {
+			return c, nil
+		}
+		c.release()
 	}
 	return nil, errors.New("testbed: no free block of ports on 127.0.0.1")
+}
+
+// takeBlock claims block n, or returns nil if it is in use.
+func takeBlock(n int) *claim {
+	first := firstPort + n*blockPorts
+	held, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(first))
+	if err != nil {
+		return nil
+	}
+	c := &claim{held: held, first: first, net: 100 + n/250, sub: 1 + n%250}
+	if !c.unused() {
+		c.release()
+		return nil
+	}
+	return c
+}
+
+func (c *claim) release() error {
+	if c.bus != nil {
+		return errors.Join(c.held.Close(), c.bus.release())
+	}
+	return c.held.Close()
 }
 
 // unused reports whether nobody else listens within the block.

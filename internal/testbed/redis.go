@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -86,7 +87,23 @@ func (b *Bed) PrepareRedis(name string, o RedisOptions) (*Redis, error) {
 		lines = append(lines, fmt.Sprintf("replicaof %s %d", o.Master.Host, o.Master.Port))
 	}
 	lines = append(lines, o.Lines...)
+	if b.Programs.Release.Before(7, 0) {
+		lines = slices.DeleteFunc(lines, impliedBefore7)
+	}
 	return r, os.WriteFile(r.Conf, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
+}
+
+// impliedBefore7 reports whether line asks for something that Redis 6.2 always
+// does and has no directive for.
+func impliedBefore7(line string) bool {
+	name, value, _ := strings.Cut(line, " ")
+	switch name {
+	case "enable-debug-command", "enable-protected-configs", "enable-module-command":
+		return value != "no"
+	case "bind-source-addr": // it connects from its first bind address
+		return true
+	}
+	return false
 }
 
 // Up starts the server and waits until it answers.

@@ -1,6 +1,7 @@
 package testbed
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"errors"
 	"fmt"
@@ -132,7 +133,7 @@ func (b *Bed) RedisCluster(o RedisClusterOptions) (*RedisCluster, error) {
 // run before would have left there, so nobody has to introduce them.
 func (c *RedisCluster) addNodes(b *Bed, o RedisClusterOptions) error {
 	for shard, hosts := range o.Layout {
-		port, bus := b.Port(), b.Port()
+		port, bus := b.nodePorts()
 		for k, at := range hosts {
 			name := fmt.Sprintf("m%d", shard+1)
 			if k > 0 {
@@ -140,15 +141,19 @@ func (c *RedisCluster) addNodes(b *Bed, o RedisClusterOptions) error {
 			}
 			h := c.Hosts[at]
 			if slices.Contains(hosts[:k], at) {
-				port, bus = b.Port(), b.Port()
+				port, bus = b.nodePorts()
 			}
-			r, err := b.PrepareRedis(name, RedisOptions{Host: h.IP, Port: port, Wrapper: h.wrapper, Lines: append([]string{
+			lines := []string{
 				"protected-mode no", "cluster-enabled yes",
 				fmt.Sprintf("cluster-node-timeout %d", o.NodeTimeout.Milliseconds()),
-				fmt.Sprintf("cluster-port %d", bus),
-				// Else others learn 127.0.0.1 from our socket, and never come.
-				"cluster-announce-ip " + h.IP, "bind-source-addr " + h.IP,
-			}, o.Lines...)})
+				"cluster-announce-ip " + h.IP,
+			}
+			if !b.Programs.Release.Before(7, 0) {
+				// Without a source address, other nodes would see this one as 127.0.0.1.
+				// Older servers always connect from their first bind address.
+				lines = append(lines, fmt.Sprintf("cluster-port %d", bus), "bind-source-addr "+h.IP)
+			}
+			r, err := b.PrepareRedis(name, RedisOptions{Host: h.IP, Port: port, Wrapper: h.wrapper, Lines: append(lines, o.Lines...)})
 			if err != nil {
 				return err
 			}
@@ -169,6 +174,15 @@ func (c *RedisCluster) addNodes(b *Bed, o RedisClusterOptions) error {
 		}
 	}
 	return nil
+}
+
+// nodePorts returns an unused client port and cluster bus port.
+func (b *Bed) nodePorts() (port, bus int) {
+	port = b.Port()
+	if b.Programs.Release.Before(7, 0) {
+		return port, port + busOffset
+	}
+	return port, b.Port()
 }
 
 // table is the nodes.conf of a node: the lines of CLUSTER NODES, and the epochs.
@@ -238,7 +252,7 @@ func (c *RedisCluster) addSentinels(b *Bed, o RedisClusterOptions) error {
 // Create has redis-cli make the cluster of nodes that are Apart, as an operator
 // does, and learns their ids. It knows the layout ThreeHosts only.
 func (c *RedisCluster) Create(b *Bed) error {
-	argv := []string{"redis-cli", "--cluster", "create"}
+	argv := []string{cmp.Or(b.Programs.CLI, "redis-cli"), "--cluster", "create"}
 	// It spreads replicas by the order in which it meets the hosts.
 	for _, name := range []string{"m1", "m3", "m2", "s1", "s3", "s2"} {
 		argv = append(argv, c.Node(name).Addr())

@@ -38,14 +38,14 @@ func TestBedsDoNotShare(t *testing.T) {
 
 // A block in which somebody else listens is passed over.
 func TestClaimSkipsUsedPorts(t *testing.T) {
-	first, err := take(0)
+	first, err := take(0, false)
 	require.NoError(t, err)
 	number := (first.first - firstPort) / blockPorts
 	ln, err := net.Listen("tcp", hostPort("127.0.0.1", first.port()))
 	require.NoError(t, err)
 	defer ln.Close()
 	require.NoError(t, first.held.Close())
-	next, err := take(number)
+	next, err := take(number, false)
 	require.NoError(t, err)
 	defer next.held.Close()
 	require.NotEqual(t, first.first, next.first)
