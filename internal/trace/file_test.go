@@ -103,7 +103,7 @@ func TestOtherFormats(t *testing.T) {
 	}
 	_, err := play(of(1))
 	require.ErrorIs(t, err, ErrFormat)
-	require.ErrorContains(t, err, "a trace of another format: 1, and this program replays format 5")
+	require.ErrorContains(t, err, "a trace of another format: 1; this program opens formats 2 and 5")
 	_, err = play(of(6))
 	require.ErrorIs(t, err, ErrFormat)
 	_, err = play(of(5))
@@ -300,7 +300,7 @@ func TestSlowDisk(t *testing.T) {
 	core, err := sentinel.New(sentinel.Stamp{}, conf.State{}, 1)
 	require.NoError(t, err)
 	r := &Recorder{core: core, opt: Options{Size: 1 << 40}, mask: newMasker(), w: w, block: newBlock()}
-	r.header = Header{Format: format, Secrets: []string{"", ""}, Seed: 1}
+	r.header = Header{Format: format, Boot: encodeNamed(&conf.State{}), Secrets: []string{"", ""}, Seed: 1}
 	r.begin()
 	r.Start()
 	r.handOver()

@@ -14,10 +14,12 @@ const (
 	// mark begins every trace file.
 	mark = "gosentinel trace\n"
 
-	// format is the number of the form of frames and records. 1 had a frame and
-	// structs of msgpack for each record, 2 the options of a master in the middle
-	// of it, where none could be added.
+	// format is the number of the encoding that is written. Readers ignore
+	// fields appended to a struct, so appending one needs no new number.
 	format = 5
+	// format2 is the encoding of release e0ea0c9. Its records are a subset of
+	// format 5; only the boot configuration differs (released.go).
+	format2 = 2
 
 	// frameHead is length and checksum, four bytes each, little endian.
 	frameHead = 8

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"slices"
 	"strings"
 
@@ -101,6 +102,8 @@ func (k *masker) reply(v resp.Value) resp.Value {
 }
 
 // boot takes the secrets out of a State: their masks, in the order in which
+var errSecrets = errors.New("the number of masked passwords does not match")
+
 // putSecrets gives them back.
 func (k *masker) boot(st conf.State) (conf.State, []string) {
 	secrets := []string{k.text(st.RequirePass.Reveal()), k.text(st.SentinelPass.Reveal())}

@@ -102,7 +102,7 @@ func (d *decoder) record() (r record, err error) {
 		r.died = d.string()
 	}
 	if d.err != nil {
-		return r, fmt.Errorf("%w: %v", ErrCorrupt, d.err)
+		return r, d.err
 	}
 	return r, nil
 }
@@ -148,8 +148,8 @@ func (d *decoder) request() sentinel.Request {
 	var args [][]byte
 	d.each(func() { args = append(args, []byte(d.text())) })
 	in, err := sentinel.NewRequest(d.commands, id, client, args)
-	if err != nil {
-		d.fail(err)
+	if err != nil { // another build may have had this command; Player does not execute it
+		in = sentinel.Request{ID: id, Client: client, Args: args}
 	}
 	d.each(func() { in.NotExecutable = append(in.NotExecutable, d.text()) })
 	return in

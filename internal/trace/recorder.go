@@ -78,7 +78,7 @@ func NewRecorder(core *sentinel.Core, now sentinel.Stamp, boot conf.State, seed 
 		core: core, opt: o, mask: newMasker(), w: newWriter(o.Path, o.Log), now: now, block: newBlock(),
 	}
 	bare, secrets := r.mask.boot(boot)
-	r.header = Header{Format: format, Version: o.Version, Why: "start", Seed: seed, At: now, Boot: bare, Secrets: secrets}
+	r.header = Header{Format: format, Version: o.Version, Why: "start", Seed: seed, At: now, Boot: encodeNamed(&bare), Secrets: secrets}
 	r.begin()
 	return r
 }
@@ -223,6 +223,7 @@ func (r *Recorder) begin() {
 	}
 	e := newEncoder(nil)
 	e.b = make([]byte, frameHead)
+	r.header.Build = thisBuild()
 	e.put(&r.header)
 	r.header.State = nil
 	sealFrame(e.b)

@@ -34,11 +34,23 @@ func (d *Difference) Error() string {
 }
 
 // Player replays one file.
+//
+// A trace of another build is re-executed as long as this core produces the
+// recorded effects. From then on the Player returns the recorded effects, and
+// RecordedOnly says why.
 type Player struct {
 	Header Header
 	// Limit, if not 0, is the time since the file begins at which the replay
 	// ends: what came later is not replayed.
 	Limit time.Duration
+	// Strict makes a trace of another build fail where it cannot be
+	// re-executed, as a trace of this build always does.
+	Strict bool
+	// RecordedOnly is why re-execution has stopped, or nil while it continues.
+	RecordedOnly error
+	// Executed is the number of records that were re-executed with the
+	// recorded result.
+	Executed int
 
 	frames *frameReader
 	in     *decoder
@@ -48,9 +60,8 @@ type Player struct {
 	over   error
 }
 
-// Open begins the replay of a file: it makes the core in the state in which
-// the file begins. The error is ErrNotTrace, ErrFormat, ErrCut, ErrCorrupt,
-// that of r, or says that the state needs another version.
+// Open begins the replay of a file. The error is ErrNotTrace, ErrFormat,
+// ErrCut, ErrCorrupt or that of r.
 func Open(r io.Reader) (p *Player, err error) {
 	p = &Player{in: newDecoder(&seen{}), plain: [2]*encoder{newEncoder(nil), newEncoder(nil)}}
 	if p.frames, err = newFrameReader(r); err != nil {
@@ -59,51 +70,17 @@ func Open(r io.Reader) (p *Player, err error) {
 	if p.Header, err = readHeader(p.frames); err != nil {
 		return nil, err
 	}
-	h := &p.Header
-	defer func() {
-		if reason := recover(); reason != nil {
-			p, err = nil, fmt.Errorf("%w: no core can be made of its state: %v", ErrCorrupt, reason)
-		}
-	}()
-	if h.State != nil {
-		p.core, err = restoreState(h.State)
-		h.State = nil
-	} else if !putSecrets(&h.Boot, h.Secrets) {
-		err = ErrCorrupt
-	} else {
-		p.core, err = sentinel.New(h.At, h.Boot, h.Seed)
+	p.core, p.RecordedOnly = p.Header.newCore()
+	if p.RecordedOnly != nil && p.Header.sameBuild() {
+		return nil, fmt.Errorf("%w: %v", ErrCorrupt, p.RecordedOnly)
 	}
-	if err != nil {
-		return nil, err
-	}
-	p.in.last = h.At
+	p.Header.State = nil
+	p.in.last = p.Header.At
 	return p, nil
 }
 
-func readHeader(f *frameReader) (h Header, err error) {
-	body, err := f.next()
-	if err == io.EOF {
-		err = ErrCut
-	}
-	if err != nil {
-		return h, err
-	}
-	var version struct{ Format int } // all headers begin so
-	d := newDecoder(nil)
-	d.open(body)
-	d.get(&version)
-	if d.err == nil && version.Format != format {
-		return h, fmt.Errorf("%w: %d, and this program replays format %d", ErrFormat, version.Format, format)
-	}
-	d.open(body)
-	d.get(&h)
-	if d.err != nil {
-		return h, fmt.Errorf("%w: %v", ErrCorrupt, d.err)
-	}
-	return h, nil
-}
-
-// Core is the core as the last record left it. It is not to be stepped.
+// Core is the core as the last record left it, or nil once re-execution has
+// stopped. It is not to be stepped.
 func (p *Player) Core() *sentinel.Core { return p.core }
 
 // Next replays the next record. The error is io.EOF at the end, a *Difference,
@@ -121,6 +98,9 @@ func (p *Player) Next() (Moment, error) {
 }
 
 func (p *Player) next() (Moment, error) {
+	if p.Strict && p.RecordedOnly != nil {
+		return Moment{}, p.RecordedOnly
+	}
 	for !p.in.more() {
 		body, err := p.frames.next()
 		if err != nil {
@@ -130,22 +110,50 @@ func (p *Player) next() (Moment, error) {
 	}
 	r, err := p.in.record()
 	if err != nil {
-		return Moment{}, err
+		return Moment{}, p.undecodable(err)
 	}
 	since := r.at.Mono - p.Header.At.Mono
 	if p.Limit != 0 && since > p.Limit {
 		return Moment{}, io.EOF
 	}
 	p.number++
-	m := Moment{Number: p.number, Since: since, At: r.at, Input: r.in}
+	recorded := Moment{Number: p.number, Since: since, At: r.at, Input: r.in, Effects: r.effects, Died: r.died}
 	if (r.in == nil) != (p.number == 1 && p.Header.Segment == 0) {
-		return m, fmt.Errorf("%w: a start that is none", ErrCorrupt)
+		return recorded, fmt.Errorf("%w: a start that is none", ErrCorrupt)
 	}
-	m.Effects, m.Died = p.step(r.at, r.in)
-	if p.same(r.effects, m.Effects) && (m.Died != "") == (r.died != "") {
-		return m, nil
+	if p.RecordedOnly != nil {
+		return recorded, nil
 	}
-	return m, &Difference{Moment: m, Recorded: r.effects, Died: r.died}
+	m, err := p.execute(recorded)
+	if err == nil || p.Strict || p.Header.sameBuild() {
+		return m, err
+	}
+	p.core, p.RecordedOnly = nil, err
+	return recorded, nil
+}
+
+// undecodable is the error for a record that cannot be decoded although the
+// checksum of its frame is correct.
+func (p *Player) undecodable(err error) error {
+	if p.Header.sameBuild() {
+		return fmt.Errorf("%w: %v", ErrCorrupt, err)
+	}
+	return fmt.Errorf("%w: this program cannot decode record %d (%v), so use the version that recorded it",
+		ErrFormat, p.number+1, err)
+}
+
+// execute gives the core a recorded input and compares the result.
+func (p *Player) execute(recorded Moment) (Moment, error) {
+	m := recorded
+	if q, ok := m.Input.(sentinel.Request); ok && q.Command == nil {
+		return m, fmt.Errorf("record %d has a command that this build does not accept: %s", m.Number, InputText(q))
+	}
+	m.Effects, m.Died = p.step(m.At, m.Input)
+	if !p.same(recorded.Effects, m.Effects) || (m.Died != "") != (recorded.Died != "") {
+		return m, &Difference{Moment: m, Recorded: recorded.Effects, Died: recorded.Died}
+	}
+	p.Executed++
+	return m, nil
 }
 
 // same reports whether effects are the same to the last byte, as far as they

@@ -26,12 +26,16 @@ type ReportOptions struct {
 	Dump bool
 	// Explain shows there, for every master, why things stand as they do.
 	Explain bool
+	// Strict fails where a trace of another build cannot be re-executed, instead
+	// of showing the recorded effects from there on.
+	Strict bool
 }
 
-// Report replays a file, lists the events that the core told, and shows the
-// state where it ends. The error says that the file cannot be read, that it is
-// damaged, that Until was not reached, or that the core answered otherwise than
-// when it was recorded; what came before is shown all the same.
+// Report replays a file, lists its events and shows the state where it ends.
+// It fails if the file is unreadable or damaged, if Until is not reached, or if
+// the build that recorded it now produces other effects; the output up to that
+// point is still written. A trace of another build that cannot be re-executed
+// is shown as recorded, and is not an error.
 func Report(w io.Writer, o ReportOptions) error {
 	f, err := os.Open(o.Path)
 	if err != nil {
@@ -42,11 +46,17 @@ func Report(w io.Writer, o ReportOptions) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.Path, err)
 	}
-	r := reporter{w: bufio.NewWriter(w), p: p}
-	until := r.until(o.Until)
+	p.Strict = o.Strict
 	h := &p.Header
+	// Whether the state of another build can be shown is known only at the end,
+	// so a dump of its trace lists the records on the way.
+	r := reporter{w: bufio.NewWriter(w), p: p, listRecords: o.Dump && !o.Strict && !h.sameBuild()}
+	until := r.until(o.Until)
 	r.line("recorded by gosentinel %s; file %d of its process, because of: %s", h.Version, h.Segment+1, h.Why)
 	r.line("begins at %s", clockText(h.At))
+	if !h.sameBuild() {
+		r.otherBuild()
+	}
 	err = r.play(until)
 	if err == nil && o.Until != "" && p.Limit == 0 && !r.reached {
 		err = fmt.Errorf("%s: %q is not reached", o.Path, o.Until)
@@ -56,6 +66,9 @@ func Report(w io.Writer, o ReportOptions) error {
 		r.last = d.Moment
 		r.difference(d)
 		o.Dump = true
+	} else if p.RecordedOnly != nil {
+		r.line("read %d records, to %s; %d re-executed, %d shown as recorded",
+			r.last.Number, sinceText(r.last.Since), p.Executed, r.last.Number-p.Executed)
 	} else {
 		r.line("replayed %d records, to %s", r.last.Number, sinceText(r.last.Since))
 	}
@@ -68,6 +81,10 @@ type reporter struct {
 	p       *Player
 	last    Moment
 	reached bool
+
+	listRecords bool               // show every input and effect, not only the events
+	fellBack    bool               // the end of re-execution has been reported
+	reports     []*sentinel.Report // the latest recorded outage report of each master
 }
 
 // line writes a line. Errors surface at the last Flush.
@@ -105,18 +122,32 @@ func (r *reporter) play(until func(Moment) bool) error {
 			return err
 		}
 		r.last = m
-		for _, e := range m.Effects {
-			if a, ok := e.Action.(sentinel.Emit); ok {
-				r.line("%s %s #%d %s", clockText(m.At), sinceText(m.Since), m.Number, a.Event.Line())
-			}
-		}
-		if m.Died != "" {
-			r.line("%s %s #%d the core panicked, as when it was recorded, at: %s\n%s",
-				clockText(m.At), sinceText(m.Since), m.Number, InputText(m.Input), m.Died)
-		}
+		r.noteFallback()
+		r.moment(m)
 		r.reached = until(m)
 	}
 	return nil
+}
+
+// moment shows the events of a record, or all of it.
+func (r *reporter) moment(m Moment) {
+	place := func() string { return fmt.Sprintf("%s %s #%d", clockText(m.At), sinceText(m.Since), m.Number) }
+	if r.listRecords {
+		r.line("%s %s", place(), InputText(m.Input))
+	}
+	for _, e := range m.Effects {
+		if a, ok := e.Action.(sentinel.KeepReport); ok {
+			r.keep(a.Report)
+		}
+		if r.listRecords {
+			r.line("  %s", EffectText(e))
+		} else if a, ok := e.Action.(sentinel.Emit); ok {
+			r.line("%s %s", place(), a.Event.Line())
+		}
+	}
+	if m.Died != "" {
+		r.line("%s the core panicked when this was recorded, at: %s\n%s", place(), InputText(m.Input), m.Died)
+	}
 }
 
 // difference shows both answers of the core.
@@ -154,6 +185,10 @@ func (r *reporter) state(o ReportOptions) {
 		for _, e := range r.last.Effects {
 			r.line("  %s", EffectText(e))
 		}
+	}
+	if c == nil {
+		r.recordedState(o)
+		return
 	}
 	if o.Explain {
 		r.line("")

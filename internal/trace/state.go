@@ -241,7 +241,7 @@ func restoreState(data []byte) (*sentinel.Core, error) {
 // type of l.
 func restoreGraph(l *layout, data []byte) (root reflect.Value, err error) {
 	if len(data) < 4 || binary.LittleEndian.Uint32(data) != l.print {
-		return root, errors.New("the state was saved by another version, which alone can replay this file")
+		return root, errors.New("the file begins with a snapshot from another version, whose core has a different layout")
 	}
 	r := restorer{layout: l, in: data[4:], room: allocated * len(data)}
 	n := r.length(1)

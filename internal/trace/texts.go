@@ -18,6 +18,9 @@ const (
 
 	// reportSlots is how many long replies are remembered, one of a link.
 	reportSlots = 1 << 12
+	// linkShift extracts the link from a tag. It is part of the file format, so
+	// it must not follow a change of sentinel.Tag.Link.
+	linkShift = 20
 	// minReport is the length from which a bulk string is one, in bytes: INFO
 	// is, which is new every time and yet nearly the same.
 	minReport = 256
@@ -55,7 +58,7 @@ type seen struct {
 type reports [reportSlots]string
 
 // of is where the last report of the link of tag is kept.
-func (r *reports) of(tag sentinel.Tag) *string { return &r[tag.Link()%reportSlots] }
+func (r *reports) of(tag sentinel.Tag) *string { return &r[tag>>linkShift%reportSlots] }
 
 // text appends a text: 0 and the text; 2 n + 2 and the text, which is n from
 // now on; or 2 n + 1, for the text that is n.

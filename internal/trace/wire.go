@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
-	"gosentinel/conf"
 	"gosentinel/internal/resp"
 	"gosentinel/sentinel"
 )
@@ -19,25 +18,13 @@ var handle = newHandle()
 func newHandle() *codec.MsgpackHandle {
 	h := &codec.MsgpackHandle{WriteExt: true}
 	h.StructToArray = true
+	h.Raw = true // for Header.Boot
 	return h
 }
 
 // keptReply is how many bytes of a reply to a client are kept; of a longer one
 // there is a checksum.
 const keptReply = 4 << 10
-
-// Header is how a trace begins.
-type Header struct {
-	Format  int
-	Version string // of the program that recorded
-	Segment int    // 0 for the first file of a process, 1 for the next
-	Why     string // why this file was begun
-	Seed    uint64
-	At      sentinel.Stamp // when the core was made, or the state taken
-	Boot    conf.State     // without secrets; unused if there is a State
-	Secrets []string       // their masks
-	State   []byte         // nil: the records go on from the making of the core
-}
 
 // inputKind is the type of an input, or the start of the core. Numbers are
 // part of the format.
