@@ -106,7 +106,7 @@ func (b *backend) head() *request {
 func (b *backend) arrived(in []byte, q *request) arrival {
 	lines := 0 // that tell enough of it
 	switch {
-	case in[0] == '-':
+	case in[0] == '-', q != nil && q.first == setup:
 		lines = 1
 	case q != nil && q.first == role:
 		lines = 3
@@ -175,8 +175,13 @@ func (b *backend) settle(q *request, accepted bool) {
 	if q.size > 0 {
 		b.copies.drop(q.size)
 	}
-	to := q.change
+	to, awaited := q.change, q.awaited
 	b.answered++
+	if awaited {
+		if b.awaited--; b.awaited == 0 {
+			b.ready()
+		}
+	}
 	if s != nil && !s.held && (!q.own || q.class == subscribes && b.idles()) {
 		s.heldUntil = 0
 	}
@@ -202,6 +207,7 @@ func (b *backend) settle(q *request, accepted bool) {
 		return
 	}
 	switch {
+	case awaited: // reserved for s, which ready has resumed
 	case !s.pins():
 		s.b = nil
 		b.rest()
@@ -228,27 +234,20 @@ func (b *backend) hear(q *request, in []byte, accepted bool) bool {
 			b.number = bytes.Clone(bytes.TrimSpace(in[1:]))
 		}
 		b.proven = !bytes.HasPrefix(in, []byte("-NOAUTH"))
-		b.ready()
+	case q.first == setup:
+		if !accepted || bytes.HasPrefix(in, []byte("+QUEUED")) { // a client may have left the connection in MULTI
+			b.setupFailed()
+			return false
+		}
 	case q.frees != nil:
 		if string(in) == ":0\r\n" && q.frees.sock.Open() && q.frees.freed() {
 			b.free(q.frees) // the server has not read that command yet
 		}
 	case !accepted && b.client != nil:
-		b.abort() // his password has changed: as if he had connected again
+		b.abort() // the new master refuses the client's subscriptions
 		return false
 	}
 	return true
-}
-
-// ready is a new connection that can be used.
-func (b *backend) ready() {
-	b.connecting = false
-	b.r.opening--
-	b.r.retryGap, b.r.changed = 0, true
-	if s := b.client; s != nil {
-		s.held = false
-		b.r.Recall(s)
-	}
 }
 
 // abort ends b, and its client with it.

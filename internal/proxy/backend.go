@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"strconv"
 	"time"
 
 	"gosentinel/guard"
@@ -24,6 +23,7 @@ type request struct {
 	class     class
 	forever   bool     // it blocks, without a timeout
 	own       bool     // the proxy has asked, and keeps the answer
+	awaited   bool     // no client may use the connection before its reply
 	first     first    // what is asked of a new connection
 	freed     bool     // it was blocked, and has been told to end
 	frees     *backend // on which that one is
@@ -43,6 +43,7 @@ const (
 	nothing       // whatever it answers
 	role          // whether it is a master (P-14)
 	number        // what CLIENT UNBLOCK calls it
+	setup         // a change of its state, which must succeed (P-43)
 )
 
 // backend is one connection to a master, made for one configuration.
@@ -53,7 +54,9 @@ type backend struct {
 	route      guard.Route
 	client     *session // who has borrowed it; nil = nobody
 	since      time.Duration
-	connecting bool          // it is not to be used yet
+	connecting bool          // it counts toward openingMost and has connectTimeout to reply
+	awaited    int           // replies to the proxy's own commands that must arrive before a client uses it
+	pooled     bool          // it has been in the pool
 	pushing    bool          // what is being passed on answers nothing
 	keptAt     time.Duration // since when an answer waits for a lease, or a former master for its words; 0 = none does
 	former     bool          // it leads to a former master
@@ -97,19 +100,22 @@ func (s *session) borrow(c class) bool {
 		return false // else the answer that he is owed has him go on
 	}
 	if s.b == nil {
-		b := r.pick(s)
+		var b *backend
+		if !s.needsNew {
+			b = r.pick(s)
+		}
 		if b == nil {
 			if b = r.open(); b == nil {
 				s.wait()
 				return false
 			}
 		}
-		b.client, s.b = s, b
+		b.client, s.b, s.needsNew = s, b, false
 	}
-	if !s.b.connecting {
+	if !s.b.preparing() {
 		s.bring()
 	}
-	if s.b.connecting {
+	if s.b.preparing() {
 		s.wait()
 		return false
 	}
@@ -144,41 +150,6 @@ func (r *reactor) pick(s *session) *backend {
 	return b
 }
 
-// bring makes the server know s as who he is.
-func (s *session) bring() {
-	b := s.b
-	if b.newAt < s.cameAt {
-		s.renew()
-	}
-	if b.identity != s.identity {
-		s.introduce()
-	}
-	if !b.proven && s.login != "" {
-		b.prove() // it has not talked to those without a password
-	}
-}
-
-// renew has the server take a connection that others have used for a new one: a password may have been set
-// since it was made, which those who are logged in without one do not notice. A server before 6.2 knows no RESET, and
-// has to be told the rest of it. Who has to log in first gets errors for that, which say nothing.
-//
-// Rule: P-43.
-func (s *session) renew() {
-	b := s.b
-	orders := [][]string{{"RESET"}}
-	if b.proto != 0 {
-		orders = append(orders, []string{"HELLO", "2"})
-	}
-	if b.db != 0 {
-		orders = append(orders, []string{"SELECT", "0"})
-	}
-	for _, words := range orders {
-		b.ask(request{class: reads, size: noCopy, own: true, first: nothing})
-		s.r.Write(&b.sock, resp.AppendCommand(nil, words...))
-	}
-	b.identity, b.newAt = identity{}, s.r.now
-}
-
 // catchUp has WAIT be about all that was written until now, on whichever connection. To the
 // server it is about what its own has written last, for which it takes what it does now:
 // older ones a PING, newer ones only what replicas get.
@@ -189,41 +160,6 @@ func (s *session) catchUp() {
 		s.b.ask(request{class: reads, size: noCopy, own: true, first: nothing})
 		s.r.Write(&s.b.sock, resp.AppendCommand(nil, args...))
 	}
-}
-
-// forgetAll has a client that keeps what it reads drop all of it, as FLUSHALL does.
-const forgetAll = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
-
-// introduce tells the server what is different about s.
-func (s *session) introduce() {
-	b := s.b
-	if b.login != s.login {
-		b.ask(request{class: reads, size: noCopy, own: true})
-		s.r.Write(&b.sock, []byte(s.login))
-	}
-	if b.proto != s.proto {
-		s.own("HELLO", strconv.Itoa(max(2, s.proto)))
-	}
-	if b.db != s.db {
-		s.own("SELECT", strconv.Itoa(s.db))
-	}
-	if b.tracking != s.tracking {
-		b.ask(request{class: subscribes, size: noCopy, own: true})
-		order := []byte(s.tracking)
-		if s.tracking != "" {
-			s.r.Write(&s.sock, []byte(forgetAll)) // the former master tells nothing any more
-		} else {
-			order = resp.AppendCommand(nil, "CLIENT", "TRACKING", "OFF")
-		}
-		s.r.Write(&b.sock, order)
-	}
-	b.identity = s.identity
-}
-
-// own has the server carry something out whose answer s does not get.
-func (s *session) own(args ...string) {
-	s.b.ask(request{class: reads, size: noCopy, own: true})
-	s.r.Write(&s.b.sock, resp.AppendCommand(nil, args...))
 }
 
 // canOpen reports whether another connection may be made now.
@@ -258,11 +194,12 @@ func (r *reactor) open() *backend {
 //
 // Rule: P-14.
 func (b *backend) prove() {
+	if !b.connecting {
+		b.r.opening++
+	}
 	b.connecting, b.since = true, b.r.now
-	b.r.opening++
-	b.ask(request{class: reads, size: noCopy, own: true, first: role})
-	b.ask(request{class: reads, size: noCopy, own: true, first: number})
-	b.r.Write(&b.sock, resp.AppendCommand(resp.AppendCommand(nil, "ROLE"), "CLIENT", "ID"))
+	b.await(request{class: reads, first: role}, resp.AppendCommand(nil, "ROLE"))
+	b.await(request{class: reads, first: number}, resp.AppendCommand(nil, "CLIENT", "ID"))
 }
 
 // ask notes a request that is sent, or an answer that waits for its turn.
@@ -282,7 +219,7 @@ func (b *backend) ask(q request) {
 
 // rest gives b back.
 func (b *backend) rest() {
-	b.client = nil
+	b.client, b.pooled = nil, true
 	b.since = b.r.now
 	b.asked, b.answered = b.asked[:0], 0
 	if b.route != b.r.lease.Route || b.unsure {

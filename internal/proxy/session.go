@@ -36,6 +36,8 @@ type session struct {
 	leaves bool // he is closed as soon as nothing is remembered for him
 	tied   bool // the connection to the master that he has had last cannot go to another process
 
+	needsNew bool // the set-up of a pooled connection failed, so the next one must be new
+
 	multi, watch, lost bool // in MULTI; has watched keys; the master that knew of them has a successor
 	moves              bool // he is to be subscribed at another master than that of left
 	left               guard.Route
@@ -109,6 +111,7 @@ func (s *session) Work() {
 		}
 		free = free && !s.goes()
 	}
+	s.releaseUnused()
 	idle := s.b == nil || s.b.idles()
 	switch {
 	case !s.sock.Open(), s.goes() && s.isPortable():
@@ -146,7 +149,7 @@ func (s *session) unserved() bool {
 	switch {
 	case s.b == nil || s.b.idles():
 		return true
-	case s.b.connecting: // he has only just come
+	case s.b.preparing(): // he has only just come
 		return false
 	case s.long && len(s.sock.Unused()) == 0: // the rest of it will never come
 		return s.b.answered == len(s.b.asked)-1

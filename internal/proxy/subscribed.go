@@ -99,6 +99,8 @@ func (s *session) subscribeAgain() bool {
 		s.b.ask(request{class: subscribes, size: noCopy, confirmed: len(names), own: true})
 		s.r.Write(&s.b.sock, resp.AppendCommand(nil, append([]string{kind}, names...)...))
 	}
+	// The client's next command is classified as that of a subscriber, so it waits until the server agrees.
+	s.b.asked[len(s.b.asked)-1].change, s.barred = &change{names: func() {}}, true
 	return true
 }
 

@@ -78,7 +78,7 @@ func (b *backend) broken() {
 		b.r.closeIdle() // a process that dies ends one after the other
 	}
 	switch {
-	case b.connecting:
+	case b.preparing():
 		b.fail()
 	case s == nil:
 		b.close()
@@ -152,7 +152,7 @@ func (r *reactor) leave() {
 func (b *backend) moveOn() {
 	switch {
 	case b.route == b.r.lease.Route:
-	case b.connecting:
+	case b.preparing():
 		b.fail()
 	case b.client == nil:
 		b.close()
@@ -191,6 +191,7 @@ func (r *reactor) unblock() {
 		return
 	}
 	as := &session{r: r, identity: waiting[0].identity}
+	as.tracking = "" // it has no client to send invalidations to
 	if as.b = r.pick(as); as.b == nil {
 		if as.b = r.open(); as.b == nil {
 			return
@@ -215,7 +216,7 @@ func (b *backend) free(other *backend) {
 //
 // Rule: P-54.
 func (s *session) waitedTooLong() bool {
-	return s.held && s.r.now >= s.heldUntil && (s.b == nil || !s.b.connecting)
+	return s.held && s.r.now >= s.heldUntil && (s.b == nil || !s.b.preparing())
 }
 
 // refuse answers the request that has waited for too long: it was not executed. It

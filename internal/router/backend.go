@@ -21,7 +21,8 @@ type backend struct {
 	since time.Duration // when it was made, or last used
 
 	identity
-	newAt time.Duration // when it was made, or reset: it was no better than a new one
+	newAt   time.Duration // when it was made, or reset: it was no better than a new one
+	resetAt time.Duration // when renew last sent RESET
 	// unsure says that something was refused that may have been done in part: HELLO logs in before it finds
 	// fault with a name. Nobody else gets the connection.
 	unsure     bool
@@ -45,9 +46,6 @@ func (b *backend) idles() bool { return b.answered == len(b.asked) }
 
 // ask sends a call.
 func (b *backend) ask(c *call) {
-	if b.newAt < c.s.cameAt && b.identity == (identity{}) {
-		b.renew()
-	}
 	if b.idles() || b.answered >= queueMost { // else who always asks for more fills the memory
 		n := copy(b.asked, b.asked[b.answered:])
 		clear(b.asked[n:])
@@ -66,14 +64,29 @@ func (b *backend) ask(c *call) {
 	}
 }
 
-// renew has the node take b for a new connection: a password may have been set since it was made, which those who
-// are logged in without one do not notice. A server before 6.2 knows no RESET, and goes on with b as it is.
+// staleFor reports whether b is older than s and has no login. The node may have been given a password since, which
+// s would bypass on b.
 //
 // Rule: P-43.
-func (b *backend) renew() {
-	b.asked = append(b.asked, &call{}) // nobody gets the answer
+func (b *backend) staleFor(s *session) bool { return b.newAt < s.cameAt && b.identity == (identity{}) }
+
+// renew sends RESET, unless one that is recent enough for s is in flight. b stays stale until the node confirms it.
+func (b *backend) renew(s *session) {
+	if b.resetAt >= s.cameAt {
+		return
+	}
+	b.resetAt = b.r.now
+	b.asked = append(b.asked, &call{resetAt: b.resetAt}) // no client gets the reply
 	b.r.Write(&b.sock, []byte("*1\r\n$5\r\nRESET\r\n"))
-	b.newAt = b.r.now
+}
+
+// renewed handles the reply to the RESET of renew.
+func (b *backend) renewed(c *call, accepted bool) {
+	if b.r.changed = true; accepted {
+		b.newAt = c.resetAt
+		return
+	}
+	b.node.noReset, b.unsure = true, true
 }
 
 // Work passes on what the node has answered.
@@ -184,6 +197,9 @@ func (b *backend) mustWait(s *session) bool { return s.speaker != nil && s.speak
 // begins looks at the beginning of an answer: known reports whether it is more than a value that is passed on,
 // ok whether it could be taken.
 func (b *backend) begins(c *call, in []byte) (known, ok bool) {
+	if c.resetAt > 0 {
+		b.renewed(c, in[0] != '-')
+	}
 	switch {
 	case in[0] == '-':
 		if c.confirms {
@@ -278,11 +294,11 @@ func (b *backend) greeted(in []byte) bool {
 		switch {
 		case bytes.IndexByte(in, '\n') < 0 && len(in) < sockets.BufferSize:
 			return false
-		case b.greets > 1 && b.login != "":
-			b.denied()
-			return false
-		case bytes.HasPrefix(in, []byte("-LOADING ")):
+		case bytes.HasPrefix(in, []byte("-LOADING ")), bytes.HasPrefix(in, []byte("-ERR max number of clients")):
 			b.fail()
+			return false
+		case b.greets > 1: // AUTH or HELLO; the last reply is that of PING
+			b.denied()
 			return false
 		}
 	}

@@ -155,9 +155,10 @@ type fake struct {
 	asked chan order
 	ended chan int // numbers of connections that the router has ended
 
-	mu    sync.Mutex
-	pass  string
-	conns []net.Conn
+	mu     sync.Mutex
+	pass   string
+	manual string // the test replies to this command, even if it belongs to the set-up of a connection
+	conns  []net.Conn
 }
 
 func newFake(t *testing.T) *fake {
@@ -220,10 +221,11 @@ func (n *fake) serve(conn net.Conn, number int) {
 			buf = buf[k:]
 			text := strings.Join(words, " ")
 			n.mu.Lock()
-			pass := n.pass
+			pass, manual := n.pass, n.manual
 			n.mu.Unlock()
 			answer := ""
 			switch {
+			case text == manual:
 			case text == "AUTH "+pass:
 				answer, authed = "+OK\r\n", true
 			case words[0] == "AUTH":

@@ -50,9 +50,12 @@ type call struct {
 	tooLong  bool     // … and what has come instead
 	done     bool     // it is answered
 	soon     bool     // a connection is being made for it
+	renewing bool     // it waits for the reply to a RESET on its connection
 	late     bool     // it is sent when its turn has come
 	held     bool     // it is in the reactor's list of those that wait
 	kept     bool     // its answer has come before its turn
+
+	resetAt time.Duration // when it was sent, if it is the RESET of backend.renew
 
 	refusal []byte        // what a node has said that did not execute it
 	to      *node         // where that one has said that it is to be sent; nil = to the owner of slot
@@ -125,7 +128,7 @@ func (r *reactor) dispatch(c *call) {
 	if c.until == 0 {
 		c.until = r.now + time.Duration(r.p.hold.Load())
 	}
-	c.held, c.s.barred = true, true
+	c.held, c.s.barred = true, c.s.barred || !c.renewing
 	r.waiting = append(r.waiting, c)
 }
 
@@ -134,6 +137,11 @@ func (r *reactor) dispatch(c *call) {
 // Rule: P-71, P-75.
 func (r *reactor) send(c *call) bool {
 	c.soon = false
+	if c.renewing {
+		c.renewing = false
+		c.s.renewing--
+		r.Recall(c.s)
+	}
 	if r.now < c.at {
 		return false
 	}
@@ -142,7 +150,7 @@ func (r *reactor) send(c *call) bool {
 			c.s.voided(c)
 			return true
 		}
-		if !c.reads && c.via.node.Held {
+		if c.via.connecting || !c.reads && c.via.node.Held {
 			return false
 		}
 		c.via.ask(c)
@@ -161,6 +169,12 @@ func (r *reactor) send(c *call) bool {
 	}
 	b := n.connect(c)
 	if c.soon = b != nil && b.connecting; b == nil || c.soon {
+		return false
+	}
+	if b.staleFor(c.s) {
+		b.renew(c.s)
+		c.soon, c.renewing = true, true
+		c.s.renewing++
 		return false
 	}
 	b.ask(c)

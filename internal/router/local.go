@@ -74,7 +74,12 @@ func changes(s *session, q *request) {
 func (s *session) bring(b *backend, text string) {
 	c := s.newCall([]byte(text))
 	c.via, c.reads = b, true
-	c.then = func(b *backend, accepted bool) { b.identity, b.unsure = s.identity, b.unsure || !accepted }
+	c.then = func(b *backend, accepted bool) {
+		b.identity = s.identity
+		if !accepted { // the next command would run there as the previous user
+			b.unsure, s.ending = true, true
+		}
+	}
 	c.edit = func([]byte, *node) []byte { return nil } // he has the answer of another node
 	s.start(c)
 }

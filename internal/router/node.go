@@ -24,6 +24,7 @@ type node struct {
 	idle     []*backend // the one that was used last is the last
 	shared   []*backend // one of each identity
 	gone     bool       // it belongs to the cluster no more
+	noReset  bool       // it has refused RESET, so new clients need new connections
 	retryAt  time.Duration
 	retryGap time.Duration
 }
@@ -88,22 +89,27 @@ func (r *reactor) anyMaster(n *node) *node {
 func (n *node) connect(c *call) *backend {
 	s := c.s
 	if c.confirms { // messages must not come between the answers to something else
+		if b := s.listener; b != nil && b.identity != s.identity && !s.subscribed() {
+			b.close() // it was opened before the client sent RESET
+		}
 		if s.listener == nil {
-			if s.listener = n.take(s.identity); s.listener != nil {
+			if s.listener = n.take(s); s.listener != nil {
 				s.listener.s = s
 			}
 		}
 		return s.listener
 	}
 	for _, b := range s.own {
-		if b.node == n && (b.idles() || !c.late) {
+		if b.node == n && b.identity == s.identity && (b.idles() || !c.late) {
 			return b
 		}
 	}
 	if s.shares(c) {
-		return n.share(s.identity)
+		if b := n.share(s); b == nil || !n.noReset || !b.staleFor(s) {
+			return b
+		}
 	}
-	b := n.take(s.identity)
+	b := n.take(s)
 	if b == nil {
 		return nil
 	}
@@ -113,13 +119,13 @@ func (n *node) connect(c *call) *backend {
 }
 
 // share gives the connection that all of an identity use who wait for each answer.
-func (n *node) share(as identity) *backend {
+func (n *node) share(s *session) *backend {
 	for _, b := range n.shared {
-		if b.identity == as {
+		if b.identity == s.identity {
 			return b
 		}
 	}
-	b := n.take(as)
+	b := n.take(s)
 	if b == nil {
 		return nil
 	}
@@ -129,14 +135,18 @@ func (n *node) share(as identity) *backend {
 }
 
 // take gives an idle connection, or a new one, which nobody can use yet.
-func (n *node) take(as identity) *backend {
+func (n *node) take(s *session) *backend {
 	for k := len(n.idle) - 1; k >= 0; k-- {
-		if b := n.idle[k]; b.identity == as {
+		if b := n.idle[k]; b.identity == s.identity {
+			if n.noReset && b.staleFor(s) {
+				b.close() // the new one replaces it, so that the pool does not grow
+				break
+			}
 			n.idle = slices.Delete(n.idle, k, k+1)
 			return b
 		}
 	}
-	return n.open(as)
+	return n.open(s.identity)
 }
 
 // open makes a connection, or gives nil if that has to wait.

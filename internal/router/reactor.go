@@ -147,7 +147,7 @@ func (r *reactor) goOn() {
 		case c.s == nil: // he was closed
 		case c.s.sock.Ended && c.s.unserved():
 			c.s.depart()
-		case r.now >= c.until:
+		case r.now >= c.until && !c.renewing: // hold does not limit how long a node takes to reply
 			r.giveUp(c)
 		default:
 			r.dispatch(c)

@@ -41,6 +41,8 @@ type session struct {
 	ending  bool // nothing more is read of him; he is closed when he has all answers
 	leaves  bool // he is closed as soon as nothing is remembered for him
 
+	renewing int // calls that wait for the reply to a RESET; later requests must not overtake them
+
 	speaker *backend // of which he has a part of an answer
 	kept    int      // bytes of answers whose turn has not come
 
@@ -99,7 +101,7 @@ func (s *session) mayAsk() bool {
 		return true
 	}
 	// What follows must not overtake what is on its way to a node that may have lost the slot.
-	return !s.barred && s.owed() < queueMost && s.routes == s.r.routes
+	return !s.barred && s.renewing == 0 && s.owed() < queueMost && s.routes == s.r.routes
 }
 
 // unserved reports whether nothing is under way that s, who is gone, may want still: what waits
