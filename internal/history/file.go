@@ -1,17 +1,19 @@
 package history
 
 import (
-	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
+	"time"
 
+	"gosentinel/internal/observer"
 	"gosentinel/sentinel"
 )
 
@@ -19,10 +21,11 @@ import (
 // said.
 const DefaultSize = 4 << 20
 
-// Bounds of writing and reading.
 const (
-	maxWaiting = 256     // reports that wait for the disk
-	maxLine    = 1 << 20 // bytes of a line that is read
+	formatVersion = 1
+
+	maxWaiting = 256             // reports that wait for the disk
+	closeTime  = 2 * time.Second // how long a shutdown waits for the disk
 )
 
 // file writes reports to disk, in the background.
@@ -30,10 +33,15 @@ type file struct {
 	path     string
 	most     int64
 	sentinel string
+	header   []byte // the first line, with its line feed
 	log      *slog.Logger
-	queue    chan string
+	queue    chan *sentinel.Report
 	done     chan struct{}
 	failing  atomic.Bool
+
+	// skippedBytes is the length of the unreadable lines in the file. They do not
+	// count toward its size: an early rotation would discard the reports in ".1".
+	skippedBytes int64
 }
 
 // header is the first line of a file.
@@ -56,21 +64,28 @@ type Options struct {
 //
 // Rule: O-41.
 func (s *Store) Open(o Options) {
-	f := &file{path: o.Path, most: o.Size, sentinel: o.Sentinel, log: o.Log, queue: make(chan string, maxWaiting), done: make(chan struct{})}
-	if f.most == 0 {
-		f.most = DefaultSize
+	head, _ := json.Marshal(header{formatVersion, o.Sentinel}) // cannot fail
+	f := &file{
+		path: o.Path, most: cmp.Or(o.Size, DefaultSize), sentinel: o.Sentinel, header: append(head, '\n'), log: o.Log,
+		queue: make(chan *sentinel.Report, maxWaiting), done: make(chan struct{}),
 	}
 	s.file = f
+	guard := observer.NewGuard("the history file", o.Log)
 	go func() {
 		defer close(f.done)
-		s.load(f.path + ".1")
-		if ours := s.load(f.path); !ours {
-			f.fail(errors.New(filepath.Base(f.path) + " is of another Sentinel or version"))
-			f.path = ""
+		_ = guard.Run(func() { s.load(f.path + ".1") }) // already logged
+		var sc scan
+		err := guard.Run(func() { sc = s.load(f.path) })
+		if err == nil && !sc.writable() {
+			err = errors.New(filepath.Base(f.path) + " is of another Sentinel or version, or is not a history file; move it away and restart")
 		}
-		for line := range f.queue {
-			if f.path != "" {
-				f.append(line)
+		if err != nil {
+			f.fail(err)
+		}
+		f.skippedBytes = sc.skippedBytes
+		for r := range f.queue {
+			if err == nil && guard.Run(func() { f.append(r) }) != nil {
+				f.fail(observer.ErrPanicked)
 			}
 		}
 	}()
@@ -79,18 +94,23 @@ func (s *Store) Open(o Options) {
 // Failing reports whether the last report could not be written.
 func (s *Store) Failing() bool { return s.file != nil && s.file.failing.Load() }
 
-// Close writes what waits. Keep must not be called any more.
+// Close writes pending reports, but waits at most closeTime for a stalled disk.
+// Keep must not be called afterwards.
 func (s *Store) Close() {
 	if s.file != nil {
 		close(s.file.queue)
-		<-s.file.done
+		select {
+		case <-s.file.done:
+		case <-time.After(closeTime):
+			s.file.log.Warn("Writing history file " + s.file.path + " timed out; the latest reports may be missing from it")
+		}
 	}
 }
 
-// write queues a line; with too many waiting it is lost to the file.
-func (f *file) write(line string) {
+// write queues a report; with too many waiting it is lost to the file.
+func (f *file) write(r *sentinel.Report) {
 	select {
-	case f.queue <- line:
+	case f.queue <- r:
 	default:
 		f.fail(errors.New("the disk is too slow"))
 	}
@@ -103,9 +123,14 @@ func (f *file) fail(err error) {
 	}
 }
 
-// append writes a line, behind a header if the file is new.
-func (f *file) append(line string) {
-	if info, err := os.Stat(f.path); err == nil && info.Size()+int64(len(line)) > f.most {
+// append writes a report, after a header if the file is new.
+func (f *file) append(r *sentinel.Report) {
+	line, err := encodeLine(r, int(min(maxLine, f.most-int64(len(f.header)))))
+	if err != nil {
+		f.fail(fmt.Errorf("cannot write report %s: %w", r.ID, err))
+		return
+	}
+	if info, err := os.Stat(f.path); err == nil && info.Size()-f.skippedBytes+int64(len(line)) > f.most {
 		if err := os.Rename(f.path, f.path+".1"); err != nil {
 			f.fail(err)
 			return
@@ -118,12 +143,11 @@ func (f *file) append(line string) {
 	}
 	defer out.Close()
 	if end, err := out.Seek(0, io.SeekEnd); err == nil && end == 0 {
-		head, _ := json.Marshal(header{1, f.sentinel}) // it has a form
-		line = string(head) + "\n" + line
+		line, f.skippedBytes = slices.Concat(f.header, line), 0
 	} else if !endsLine(f.path, end) {
-		line = "\n" + line // behind one that a crash has torn
+		line = slices.Insert(line, 0, '\n') // behind one that a crash has torn
 	}
-	if _, err := out.WriteString(line + "\n"); err != nil {
+	if _, err := out.Write(line); err != nil {
 		f.fail(err)
 		return
 	}
@@ -142,36 +166,4 @@ func endsLine(path string, end int64) bool {
 	last := make([]byte, 1)
 	_, err = in.ReadAt(last, end-1)
 	return err != nil || last[0] == '\n'
-}
-
-// load takes the reports of a file, unless that is none of ours. One that is torn
-// is passed over; one that had no end has none any more.
-func (s *Store) load(path string) (ours bool) {
-	in, err := os.Open(path)
-	if err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			s.file.fail(err)
-		}
-		return true
-	}
-	defer in.Close()
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, maxLine)
-	var head header
-	if !lines.Scan() || json.Unmarshal(lines.Bytes(), &head) != nil || head.Version != 1 || head.Sentinel != s.file.sentinel {
-		return lines.Err() == nil && lines.Bytes() == nil // an empty file is anybody's
-	}
-	for lines.Scan() {
-		r := &sentinel.Report{}
-		if json.Unmarshal(lines.Bytes(), r) != nil || r.ID == "" {
-			continue
-		}
-		if r.Result == "unfinished" {
-			r.Marks = append(r.Marks, sentinel.Mark{Code: "ended", Who: "us", Text: "this Sentinel has ended before that was over"})
-		}
-		s.mu.Lock()
-		s.put(entry{r, len(lines.Bytes())})
-		s.mu.Unlock()
-	}
-	return true
 }

@@ -28,6 +28,12 @@ type Store struct {
 type entry struct {
 	report *sentinel.Report
 	size   int
+	lossy  bool // an earlier version wrote it, with U+FFFD for each byte that was not UTF-8
+}
+
+// about reports whether the entry belongs to a master.
+func (e entry) about(master string) bool {
+	return e.report.Master == master || e.lossy && e.report.Master == string([]rune(master))
 }
 
 // New makes a Store that keeps nothing on disk.
@@ -36,17 +42,16 @@ func New() *Store { return &Store{} }
 // Keep takes a report, in place of an earlier one with the same ID. It must not be
 // changed any more.
 func (s *Store) Keep(r *sentinel.Report) {
-	line := r.JSON()
-	s.mu.Lock()
-	s.put(entry{r, len(line)})
-	s.mu.Unlock()
+	s.put(entry{report: r, size: len(r.JSON())})
 	if s.file != nil {
-		s.file.write(line)
+		s.file.write(r)
 	}
 }
 
 // put files an entry by when it began.
 func (s *Store) put(e entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if at := slices.IndexFunc(s.entries, func(o entry) bool { return o.report.ID == e.report.ID }); at >= 0 {
 		s.bytes += e.size - s.entries[at].size
 		s.entries[at] = e
@@ -78,7 +83,7 @@ func (s *Store) List(q Query) (found []*sentinel.Report) {
 	defer s.mu.Unlock()
 	for i := len(s.entries) - 1; i >= 0 && (q.Limit == 0 || len(found) < q.Limit); i-- {
 		r := s.entries[i].report
-		if (q.Master == "" || r.Master == q.Master) && (q.Result == "" || r.Result == q.Result) && r.Began >= q.Since {
+		if (q.Master == "" || s.entries[i].about(q.Master)) && (q.Result == "" || r.Result == q.Result) && r.Began >= q.Since {
 			found = append(found, r)
 		}
 	}
