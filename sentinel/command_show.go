@@ -1,11 +1,11 @@
 package sentinel
 
 import (
-	"encoding/json"
 	"strconv"
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/escape"
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -259,7 +259,7 @@ func (c *Core) showExplanation(in Request) {
 	case rc != nil:
 		c.explainCluster(in.ID, rc, asJSON)
 	case asJSON:
-		text, _ := json.Marshal(&x) // it holds nothing that has no form
+		text, _ := escape.Marshal(&x) // it holds nothing that has no form
 		c.reply(in.ID, resp.Str(string(text)))
 	default:
 		c.reply(in.ID, resp.Str(x.Text()))

@@ -1,11 +1,12 @@
 package sentinel
 
 import (
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
+
+	"gosentinel/internal/escape"
 )
 
 // Report tells what became of one outage or one change of a master, as one
@@ -59,9 +60,11 @@ type CountedVote struct {
 	Epoch    uint64 `json:"epoch"`
 }
 
-// JSON is the report as one line of JSON.
+// JSON is the report as one line of JSON. Bytes that are not UTF-8 appear as `\xNN`.
+//
+// Rule: O-26a.
 func (r *Report) JSON() string {
-	text, _ := json.Marshal(r) // it holds nothing that has no form
+	text, _ := escape.Marshal(r) // it holds nothing that has no form
 	return string(text)
 }
 

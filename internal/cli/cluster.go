@@ -2,11 +2,11 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"gosentinel/internal/escape"
 	"gosentinel/sentinel"
 )
 
@@ -60,7 +60,7 @@ func clustersTable(all []sentinel.ClusterOverview) *table {
 // sentences about it; nil if there is no cluster of that name.
 func (s *session) explainCluster(ctx context.Context, name string) (shards []*sentinel.Explanation, text string) {
 	answers := s.AskAll(ctx, s.first, [][]string{{"SENTINEL", "EXPLAIN", name, "JSON"}, {"SENTINEL", "EXPLAIN", name}})
-	if answers[0].Err != nil || json.Unmarshal([]byte(answers[0].Text()), &shards) != nil {
+	if answers[0].Err != nil || escape.Unmarshal([]byte(answers[0].Text()), &shards) != nil {
 		return nil, ""
 	}
 	return shards, answers[1].Text()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gosentinel/internal/escape"
 	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
 )
@@ -99,7 +100,7 @@ func (p *eventPrinter) print(e survey.Event) {
 	defer p.mu.Unlock()
 	out := p.s.cmd.OutOrStdout()
 	if p.s.form.output == "json" {
-		_ = json.NewEncoder(out).Encode(map[string]any{"at": sentinel.Moment(e.At.UnixMilli()), "sentinel": e.Sentinel, "event": e.Name, "payload": e.Payload})
+		_ = json.NewEncoder(out).Encode(map[string]any{"at": sentinel.Moment(e.At.UnixMilli()), "sentinel": escape.Encode(e.Sentinel), "event": e.Name, "payload": escape.Encode(e.Payload)})
 		return
 	}
 	text := fmt.Sprintf("%s  %s  %s %s", p.s.form.clock(e.At, "15:04:05.000"), e.Sentinel, e.Name, e.Payload)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"gosentinel/internal/escape"
 )
 
 // form is how output looks.
@@ -216,7 +218,7 @@ func writeJSON(out io.Writer, v any) error {
 	e := json.NewEncoder(out)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
-	return e.Encode(v)
+	return e.Encode(escape.EncodeAll(v))
 }
 
 // orDash is text, or a dash for none.

@@ -48,6 +48,7 @@ func (s *startup) assemble() (*process, error) {
 		return nil, abort(nil)
 	}
 	p := &process{startup: s, history: history.New()}
+	p.reports = newHistoryFeed(p.history, s.log)
 	s.writePid()
 	if title, ok := s.set.Title(s.args[0], s.conf.File); ok && s.set.SetProcTitle {
 		s.title.set(title)
@@ -144,7 +145,7 @@ func (s *startup) connect(p *process, table *command.Table, users *acl.Users, ma
 	options.Table, options.Users, options.Log = table, users, s.log
 	options.Shutdown = p.stop
 	options.Proxy = p.proxyCommand
-	options.History = func(args [][]byte) resp.Value { return p.history.Command(args, server.Shows) }
+	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
 	options.MaxClients = maxClients
 	options.FileLimit = openFileLimit
 	options.ACLFile = s.absolute(s.set.ACLFile)
@@ -155,6 +156,9 @@ func (s *startup) connect(p *process, table *command.Table, users *acl.Users, ma
 	p.server = server
 	p.node.attach(server)
 	s.makeWeb(p, core)
+	if p.doors != nil {
+		p.events = newEventFeed(p.doors.server, s.log)
+	}
 	return nil
 }
 

@@ -8,9 +8,12 @@ import (
 //
 // Rule: O-10.
 func (n *node) count(in sentinel.Input) {
-	if n.metrics == nil {
-		return
+	if n.metrics != nil {
+		n.observe(func() { n.countInput(in) })
 	}
+}
+
+func (n *node) countInput(in sentinel.Input) {
 	kind := "tick"
 	switch in := in.(type) {
 	case sentinel.LinkUp:

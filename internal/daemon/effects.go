@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"gosentinel/internal/escape"
 	"gosentinel/internal/link"
 	"gosentinel/sentinel"
 )
@@ -79,11 +80,11 @@ func (n *node) emit(e sentinel.Event) {
 		n.calmAt = n.clock.now().Mono + eventful
 	}
 	if !e.LogOnly {
-		n.metrics.Event(e.Name)
+		n.observe(func() { n.metrics.Event(e.Name) })
 		n.frontend.Publish(e.Name, e.Payload)
 	}
 	if n.watcher != nil {
-		n.watcher.Event(e)
+		n.observe(func() { n.watcher.Event(e) })
 	}
 }
 
@@ -91,7 +92,7 @@ func (n *node) emit(e sentinel.Event) {
 func attributes(e sentinel.Event) (attrs []slog.Attr) {
 	for _, f := range [...]struct{ key, value string }{{"event", e.Name}, {"master", e.Master}, {"kind", e.Kind}, {"instance", e.Instance}, {"run_id", e.RunID}} {
 		if f.value != "" {
-			attrs = append(attrs, slog.String(f.key, f.value))
+			attrs = append(attrs, slog.String(f.key, escape.Encode(f.value)))
 		}
 	}
 	if e.Epoch > 0 {
@@ -105,10 +106,10 @@ func attributes(e sentinel.Event) (attrs []slog.Attr) {
 // Rule: O-40.
 func (n *node) report(r *sentinel.Report) {
 	if r.Result != "unfinished" {
-		n.log.Info("Failover report " + r.ID + ": " + r.Headline())
+		n.observe(func() { n.log.Info("Failover report " + r.ID + ": " + r.Headline()) })
 	}
-	n.metrics.Reported(r)
+	n.observe(func() { n.metrics.Reported(r) })
 	if n.watcher != nil {
-		n.watcher.Report(r)
+		n.observe(func() { n.watcher.Report(r) })
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gosentinel/internal/observer"
 	"gosentinel/internal/web"
 	"gosentinel/sentinel"
 )
@@ -20,17 +21,18 @@ const (
 type lookout struct {
 	node    *node
 	core    *sentinel.Core
+	guard   *observer.Guard
 	turn    chan struct{} // has room for one: who looks
 	waiting atomic.Int32
 }
 
 func newLookout(n *node, core *sentinel.Core) *lookout {
-	return &lookout{node: n, core: core, turn: make(chan struct{}, 1)}
+	return &lookout{node: n, core: core, guard: observer.NewGuard("a read-only HTTP query", n.log), turn: make(chan struct{}, 1)}
 }
 
 // Look calls f with the core in hand. Any goroutine may call it; f must be short, as
 // the loop waits for it. The error is web.ErrBusy if too many look, or if the loop
-// does not turn.
+// does not turn, and observer.ErrPanicked if f panics.
 func (l *lookout) Look(ctx context.Context, f func(c *sentinel.Core)) error {
 	defer l.waiting.Add(-1)
 	if l.waiting.Add(1) > maxLooking {
@@ -44,11 +46,12 @@ func (l *lookout) Look(ctx context.Context, f func(c *sentinel.Core)) error {
 		return web.ErrBusy
 	}
 	defer func() { <-l.turn }()
-	if took, eventful := l.look(f); eventful {
+	var err error
+	if took, eventful := l.look(func(c *sentinel.Core) { err = l.guard.Run(func() { f(c) }) }); eventful {
 		// As clients' commands: while something happens they get a part of the time only.
 		time.Sleep(min((clientPart-1)*took, longestRest))
 	}
-	return nil
+	return err
 }
 
 // look has the core to itself: whatever a look works out anew is no secret between

@@ -93,7 +93,7 @@ func (n *node) turn() {
 	late := time.Duration(-1)
 	if n.metrics != nil { // two looks at the clock, thousands of times a second
 		begun := n.clock.now().Mono
-		defer func() { n.metrics.Turned(n.clock.now().Mono-begun, late) }()
+		defer n.observe(func() { n.metrics.Turned(n.clock.now().Mono-begun, late) })
 	}
 	// Results and peers before clients: a failover waits for those.
 	n.items = n.inbox.take(n.items)

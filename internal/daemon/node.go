@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/command"
 	"gosentinel/internal/link"
 	"gosentinel/internal/metrics"
+	"gosentinel/internal/observer"
 	"gosentinel/sentinel"
 )
 
@@ -127,9 +128,10 @@ type node struct {
 	// hand is the loop's, but while that waits: then others may look at core.
 	hand sync.RWMutex
 
-	watcher watcher
-	metrics *metrics.Process
-	alive   func() // called at each turn
+	watcher   watcher
+	metrics   *metrics.Process
+	observers *observer.Guard // around every call of watcher and metrics
+	alive     func()          // called at each turn
 
 	// What only the loop touches, but for what Look reads.
 	outbox sentinel.Outbox
@@ -162,6 +164,7 @@ func newNode(o nodeOptions) (*node, error) {
 	n := &node{
 		clock: o.Clock, log: o.Log, setLogLevel: o.SetLogLevel, exit: o.Exit,
 		strict: o.StrictDurability, watcher: o.Watcher, metrics: o.Metrics, alive: func() {},
+		observers: observer.NewGuard("metrics or event reporting", o.Log),
 	}
 	if o.links == nil {
 		o.links = func(o link.Options) (links, error) { return link.New(o) }

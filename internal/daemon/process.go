@@ -14,7 +14,6 @@ import (
 	"gosentinel/internal/history"
 	"gosentinel/internal/listener"
 	"gosentinel/internal/trace"
-	"gosentinel/sentinel"
 )
 
 // closeTime bounds how long the end waits for clients that do not read.
@@ -29,7 +28,9 @@ type process struct {
 
 	recorder *trace.Recorder // nil: nothing is recorded
 	history  *history.Store
+	reports  *historyFeed
 	doors    *httpDoors // nil: there is no HTTP
+	events   *eventFeed // nil without HTTP
 	started  atomic.Bool
 
 	ctx  context.Context // done when the process is to end
@@ -77,21 +78,6 @@ func (p *process) begin() {
 	p.openHistory(state.MyID)
 	p.node.alive = p.sup.watchdog()
 	p.started.Store(true)
-}
-
-// Event implements watcher.
-func (p *process) Event(e sentinel.Event) {
-	if p.doors != nil {
-		p.doors.server.Event(e)
-	}
-}
-
-// Report implements watcher.
-func (p *process) Report(r *sentinel.Report) {
-	p.history.Keep(r)
-	if p.doors != nil {
-		p.doors.server.Report(r)
-	}
 }
 
 // open tells the world that the Sentinel works, and lets clients in.
@@ -143,7 +129,7 @@ func (p *process) end() {
 		_ = os.Remove(p.set.UnixSocket)
 	}
 	p.endRecording()
-	p.history.Close()
+	p.reports.close()
 	p.kept.Wait()
 	p.log.Warn("Sentinel is now ready to exit, bye bye...")
 }

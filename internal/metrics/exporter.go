@@ -68,6 +68,12 @@ func (e *Exporter) Handler() http.Handler {
 // Rule: O-25.
 func (e *Exporter) Gather() (out []*dto.MetricFamily, done func(), err error) {
 	e.mu.Lock()
+	defer func() {
+		if done == nil { // a panic must not block later scrapes or leave them partial families
+			e.masters, e.instances = newMasters(), newInstances()
+			e.mu.Unlock()
+		}
+	}()
 	fail := func(err error) ([]*dto.MetricFamily, func(), error) { return nil, e.mu.Unlock, err }
 	var all []sentinel.Overview
 	if e.level != "process" {
@@ -167,8 +173,12 @@ func (e *Exporter) vital(v *sentinel.Vitals) (out []*dto.MetricFamily) {
 	one("gosentinel_hellos_received_total", "Hellos of others that said something new.", counter, float64(v.HellosReceived))
 	one("gosentinel_hellos_dropped_total", "Hellos that did not count.", counter, float64(v.HellosDropped))
 	one("gosentinel_history_failing", "1 while reports cannot be written.", gauge, is(e.source.Failing()))
+	expiry := newFamily("gosentinel_tls_certificate_expiry_timestamp_seconds", "When a certificate ends.", gauge, "use")
 	for use, end := range e.source.Expiry() {
-		one("gosentinel_tls_certificate_expiry_timestamp_seconds", "When a certificate ends.", gauge, float64(end.Unix()), "use", use)
+		expiry.add(float64(end.Unix()), use)
+	}
+	if f := expiry.take(); f != nil {
+		out = append(out, f)
 	}
 	return append(append(out, e.proxies()...), e.instanceInfo(info), votes(v), elections(v), links(v))
 }

@@ -2,6 +2,8 @@ package metrics
 
 import (
 	dto "github.com/prometheus/client_model/go"
+
+	"gosentinel/internal/escape"
 )
 
 // family is a metric with a series for each row of something. Its memory is used
@@ -30,7 +32,9 @@ func newFamily(name, help string, kind dto.MetricType, labels ...string) *family
 	return f
 }
 
-// add gives the next series its value and the values of its labels.
+// add appends a series. Label values may contain any bytes.
+//
+// Rule: O-26a.
 func (f *family) add(value float64, labels ...string) {
 	if f.used == len(f.cells) {
 		f.cells = append(f.cells, f.newCell())
@@ -38,7 +42,9 @@ func (f *family) add(value float64, labels ...string) {
 	c := f.cells[f.used]
 	f.used++
 	c.value = value
-	copy(c.texts, labels)
+	for i := range min(len(c.texts), len(labels)) {
+		c.texts[i] = escape.Encode(labels[i])
+	}
 }
 
 // newCell makes a series whose parts point to each other once and for all.

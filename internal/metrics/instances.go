@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"net"
+	"slices"
 
 	dto "github.com/prometheus/client_model/go"
 
@@ -49,11 +50,15 @@ func (x *instances) fill(all []sentinel.Detail) (out []*dto.MetricFamily) {
 		}
 		for k := range d.SentinelList {
 			p := &d.SentinelList[k]
+			host, port, _ := net.SplitHostPort(p.Address) // it was joined from these
+			x.peer.add(1, d.Name, exporterAddress(d.Address), p.RunID, host, port, p.RunID, p.Flags)
+			// Peers that were replaced at their address all have port 0, and a series must be unique.
+			if slices.ContainsFunc(d.SentinelList[:k], func(o sentinel.PeerDetail) bool { return o.Address == p.Address }) {
+				continue
+			}
 			x.up.add(is(p.State == "up"), d.Name, "sentinel", p.Address)
 			x.pong.add(float64(p.PongAgeMS)/1000, d.Name, "sentinel", p.Address)
 			x.hello.add(float64(p.HelloAgeMS)/1000, d.Name, p.Address)
-			host, port, _ := net.SplitHostPort(p.Address) // it was joined from these
-			x.peer.add(1, d.Name, exporterAddress(d.Address), p.RunID, host, port, p.RunID, p.Flags)
 		}
 	}
 	for _, f := range []*family{x.up, x.pong, x.info, x.lag, x.promotable, x.hello, x.peer} {

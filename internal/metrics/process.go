@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"gosentinel/internal/escape"
 	"gosentinel/sentinel"
 )
 
@@ -76,6 +77,7 @@ func NewProcess() *Process {
 // meet has the counters of a master begin at 0: an alert sees the first failure only
 // then.
 func (p *Process) meet(master string) {
+	master = escape.Encode(master)
 	p.ended.WithLabelValues(master, "failed")
 	p.ended.WithLabelValues(master, "switched")
 }
@@ -152,18 +154,19 @@ func (p *Process) Reported(r *sentinel.Report) {
 	if p == nil || r.Result == "unfinished" {
 		return
 	}
+	master := escape.Encode(r.Master) // the client library panics on invalid UTF-8
 	p.failovers.WithLabelValues(r.Role, r.Cause, r.Result).Inc()
 	switch r.Result {
 	case "switched":
-		p.ended.WithLabelValues(r.Master, "switched").Inc()
+		p.ended.WithLabelValues(master, "switched").Inc()
 	case "not_elected", "no_good_replica", "promotion_timeout":
-		p.ended.WithLabelValues(r.Master, "failed").Inc()
+		p.ended.WithLabelValues(master, "failed").Inc()
 	}
 	if r.Role != "leader" || r.Result != "switched" {
 		return
 	}
 	if us, ok := r.Phases["writable_us"]; ok {
-		p.lasted.WithLabelValues(r.Master).Set(float64(us) / 1e6)
+		p.lasted.WithLabelValues(master).Set(float64(us) / 1e6)
 	}
 	for _, name := range sentinel.Phases {
 		if us, ok := r.Phases[name]; ok {

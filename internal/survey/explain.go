@@ -2,13 +2,13 @@ package survey
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"gosentinel/internal/escape"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
@@ -40,7 +40,7 @@ func (a *Asker) explained(ctx context.Context, s *Sentinel) bool {
 	}
 	for i, answer := range a.AskAll(ctx, s.Address, commands) {
 		e := &sentinel.Explanation{}
-		if answer.Err != nil || json.Unmarshal([]byte(answer.Text()), e) != nil {
+		if answer.Err != nil || escape.Unmarshal([]byte(answer.Text()), e) != nil {
 			return false
 		}
 		s.Masters[i].Explanation = e

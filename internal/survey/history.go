@@ -2,10 +2,10 @@ package survey
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strconv"
 
+	"gosentinel/internal/escape"
 	"gosentinel/sentinel"
 )
 
@@ -26,7 +26,7 @@ func (a *Asker) History(ctx context.Context, address, master string, limit int) 
 	reports := make([]sentinel.Report, len(list))
 	for i, text := range list {
 		text, _ := text.(string)
-		if err := json.Unmarshal([]byte(text), &reports[i]); err != nil {
+		if err := escape.Unmarshal([]byte(text), &reports[i]); err != nil {
 			return nil, fmt.Errorf("%s: a report: %w", address, err)
 		}
 	}

@@ -3,6 +3,8 @@ package survey
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -136,14 +138,26 @@ func (a *Asker) Survey(ctx context.Context, first string, q Query) (*Survey, err
 	return s, nil
 }
 
-// each asks several Sentinels at once.
+// each queries several Sentinels concurrently. A panic in a query is raised again
+// on the caller's goroutine, where the daemon can contain it.
 func (a *Asker) each(ctx context.Context, addresses []string, q Query) []Sentinel {
 	all := make([]Sentinel, len(addresses))
+	panics := make(chan string, len(addresses))
 	var wg sync.WaitGroup
 	for i, address := range addresses {
-		wg.Go(func() { all[i] = a.Sentinel(ctx, address, q) })
+		wg.Go(func() {
+			defer func() {
+				if reason := recover(); reason != nil {
+					panics <- fmt.Sprintf("%v\n%s", reason, debug.Stack())
+				}
+			}()
+			all[i] = a.Sentinel(ctx, address, q)
+		})
 	}
 	wg.Wait()
+	if len(panics) > 0 {
+		panic(<-panics)
+	}
 	return all
 }
 

@@ -1,14 +1,14 @@
 package web
 
 import (
-	"encoding/json"
 	"errors"
 	"net"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+
+	"gosentinel/internal/escape"
 )
 
 // route is a way into the state: who may go it, and what it answers.
@@ -16,7 +16,7 @@ type route struct {
 	pattern string
 	needs   [][]string // the commands that its reader has to be allowed; nil = nothing
 	serve   http.HandlerFunc
-	open    bool // no time limit, and for probes: no look at the Host
+	open    bool // the Host header is not checked
 }
 
 // words are commands that a reader needs, each a line.
@@ -41,6 +41,11 @@ func dress(inner http.Handler) http.Handler {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("X-Frame-Options", "DENY")
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
+		// No route takes a body. On a connection that stays open, net/http would wait
+		// for the body before it sends the response.
+		if r.ContentLength != 0 {
+			h.Set("Connection", "close")
+		}
 		inner.ServeHTTP(w, r)
 	})
 }
@@ -49,9 +54,7 @@ func dress(inner http.Handler) http.Handler {
 //
 // Rule: O-4, O-16 to O-18.
 func (s *Server) guard(r route) http.HandlerFunc {
-	return func(w http.ResponseWriter, req *http.Request) {
-		seen := &counted{ResponseWriter: w, code: http.StatusOK}
-		defer func() { s.o.Served(r.pattern, strconv.Itoa(seen.code)) }()
+	return s.contain(r.pattern, func(seen *counted, req *http.Request) {
 		if !slices.Contains(readers, req.Method) {
 			seen.Header().Set("Allow", strings.Join(readers, ", "))
 			refuse(seen, http.StatusMethodNotAllowed, "nothing can be changed over HTTP")
@@ -67,10 +70,26 @@ func (s *Server) guard(r route) http.HandlerFunc {
 				return
 			}
 		}
-		if !r.open {
-			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerTime)) // HTTP/2 has none of its own
-		}
 		r.serve(seen, req)
+	})
+}
+
+// contain turns a panic in a handler into a logged error and status 500.
+//
+// Rule: O-7a.
+func (s *Server) contain(route string, handler func(w *counted, r *http.Request)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		seen := &counted{ResponseWriter: w, code: http.StatusOK}
+		defer func() { s.o.Served(route, strconv.Itoa(seen.code)) }()
+		err := s.panics.Run(func() { handler(seen, r) })
+		if err == nil {
+			return
+		}
+		if seen.started {
+			panic(http.ErrAbortHandler) // a truncated response must not look complete
+		}
+		seen.Header().Del("Content-Encoding")
+		refuse(seen, http.StatusInternalServerError, err.Error())
 	}
 }
 
@@ -106,13 +125,20 @@ func (s *Server) knownHost(host string) bool {
 // counted remembers the status of an answer.
 type counted struct {
 	http.ResponseWriter
-	code int
+	code    int
+	started bool
 }
 
 // WriteHeader begins the answer.
 func (c *counted) WriteHeader(code int) {
-	c.code = code
+	c.code, c.started = code, true
 	c.ResponseWriter.WriteHeader(code)
+}
+
+// Write sends part of the response.
+func (c *counted) Write(p []byte) (int, error) {
+	c.started = true
+	return c.ResponseWriter.Write(p)
 }
 
 // Unwrap is for http.ResponseController.
@@ -120,9 +146,14 @@ func (c *counted) Unwrap() http.ResponseWriter { return c.ResponseWriter }
 
 // answer writes v as JSON.
 func answer(w http.ResponseWriter, code int, v any) {
+	data, err := escape.Marshal(v)
+	if err != nil {
+		refuse(w, http.StatusInternalServerError, "cannot encode the response: "+err.Error())
+		return
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(v) // whoever has gone hears nothing
+	_, _ = w.Write(append(data, '\n')) // fails only if the client is gone
 }
 
 // refuse answers with an error.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/escape"
 	"gosentinel/internal/history"
 	"gosentinel/sentinel"
 )
@@ -127,11 +128,12 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, "no such limit")
 		return
 	}
+	search := strings.ToLower(escape.Encode(escape.Decode(q.Get("q"))))
 	found := make([]sentinel.Overview, 0, len(all))
 	for i := range all {
 		o := &all[i]
-		text := strings.ToLower(o.Name + " " + o.Address + " " + o.RunID)
-		if strings.Contains(text, strings.ToLower(q.Get("q"))) && (q.Get("state") == "" || q.Get("state") == o.State) {
+		text := strings.ToLower(escape.Encode(o.Name + " " + o.Address + " " + o.RunID))
+		if strings.Contains(text, search) && (q.Get("state") == "" || q.Get("state") == o.State) {
 			found = append(found, *o)
 		}
 	}
@@ -154,14 +156,39 @@ func number(text string, usual int) (n int, bad bool) {
 	return n, err != nil || n < 0
 }
 
+// pathName returns the master that the request path names.
+func (s *Server) pathName(r *http.Request) string {
+	return s.masterName(r.Context(), r.PathValue("name"))
+}
+
+// masterName resolves a name from a URL, which is either in the escaped form that
+// JSON shows or the name's own bytes. The escaped form takes precedence, so that
+// every name in a response leads back to its own master.
+//
+// Rule: O-26a.
+func (s *Server) masterName(ctx context.Context, text string) string {
+	decoded := escape.Decode(text)
+	if decoded == text {
+		return text
+	}
+	if _, found, err := s.overview(ctx, decoded); found || err != nil {
+		return decoded
+	}
+	if _, found, _ := s.overview(ctx, text); found { // the handler's own query reports errors
+		return text
+	}
+	return decoded
+}
+
 func (s *Server) one(w http.ResponseWriter, r *http.Request) {
-	d, err := s.detail(r.Context(), r.PathValue("name"))
+	d, err := s.detail(r.Context(), s.pathName(r))
 	give(w, d, err, d.Name != "", noMaster)
 }
 
 func (s *Server) explain(w http.ResponseWriter, r *http.Request) {
 	var x sentinel.Explanation
-	err := s.o.Core.Look(r.Context(), func(c *sentinel.Core) { x, _ = c.Explanation(r.PathValue("name")) })
+	name := s.pathName(r)
+	err := s.o.Core.Look(r.Context(), func(c *sentinel.Core) { x, _ = c.Explanation(name) })
 	give(w, x, err, x.Master != "", noMaster)
 }
 
@@ -178,7 +205,7 @@ func give(w http.ResponseWriter, v any, err error, found bool, missing string) {
 }
 
 func (s *Server) views(w http.ResponseWriter, r *http.Request) {
-	v, err := s.o.Survey(r.Context(), r.PathValue("name"))
+	v, err := s.o.Survey(r.Context(), s.pathName(r))
 	give(w, v, err, v != nil, noMaster)
 }
 
@@ -198,7 +225,7 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	found := s.o.History.List(history.Query{Master: q.Get("master"), Result: q.Get("result"), Since: since, Limit: limit})
+	found := s.o.History.List(history.Query{Master: s.masterName(r.Context(), q.Get("master")), Result: q.Get("result"), Since: since, Limit: limit})
 	if found == nil {
 		found = []*sentinel.Report{}
 	}
@@ -206,6 +233,6 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) oneReport(w http.ResponseWriter, r *http.Request) {
-	found := s.o.History.Find(r.PathValue("id"))
+	found := s.o.History.Find(escape.Decode(r.PathValue("id")))
 	give(w, found, nil, found != nil, "No such report")
 }

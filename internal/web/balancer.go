@@ -107,7 +107,7 @@ func (s *Server) balanced(w http.ResponseWriter, r *http.Request) (at string, o 
 		busy(w, ErrBusy)
 		return at, o, false
 	}
-	o, ok, err := s.overview(r.Context(), r.PathValue("name"))
+	o, ok, err := s.overview(r.Context(), s.pathName(r))
 	if err != nil {
 		busy(w, err)
 		return at, o, false

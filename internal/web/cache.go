@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -99,6 +100,13 @@ func (s *Server) overviews(ctx context.Context) ([]sentinel.Overview, error) {
 			return nil, err
 		}
 	}
+	// A master that is removed and added again between two pages appears twice.
+	listed := make(map[string]bool, len(all))
+	all = slices.DeleteFunc(all, func(o sentinel.Overview) bool {
+		duplicate := listed[o.Name]
+		listed[o.Name] = true
+		return duplicate
+	})
 	c.all, c.allAt = all, time.Now()
 	return all, nil
 }

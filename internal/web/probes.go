@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/escape"
 	"gosentinel/sentinel"
 )
 
@@ -41,7 +42,7 @@ func probe(w http.ResponseWriter, r *http.Request, checks []check) {
 		case left[c.name]:
 		case c.why != "":
 			if bad++; bad <= maxProblems {
-				fmt.Fprintf(&b, "[-]%s %s\n", c.name, c.why)
+				fmt.Fprintf(&b, "[-]%s %s\n", c.name, strings.ReplaceAll(escape.Encode(c.why), "\n", " "))
 			}
 		case query.Has("verbose"):
 			fmt.Fprintf(&b, "[+]%s ok\n", c.name)
@@ -126,6 +127,10 @@ func (s *Server) each(ctx context.Context, name string, why func(o *sentinel.Ove
 
 func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 	checks := s.ready(r.Context())
+	if s.loop().why != "" { // a query would wait for the stalled loop
+		probe(w, r, append(checks, check{"core", ErrBusy.Error()}))
+		return
+	}
 	var v sentinel.Vitals
 	if err := s.o.Core.Look(r.Context(), func(c *sentinel.Core) { v = c.Vitals() }); err != nil {
 		probe(w, r, append(checks, check{"core", err.Error()}))

@@ -2,7 +2,7 @@ package web
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"gosentinel/internal/escape"
+	"gosentinel/internal/observer"
 	"gosentinel/sentinel"
 )
 
@@ -41,8 +43,9 @@ type stream struct {
 }
 
 type message struct {
-	kind string
-	data []byte
+	kind   string
+	master string
+	data   []byte
 }
 
 func newStream(s *Server) *stream {
@@ -69,11 +72,16 @@ func (t *stream) event(e sentinel.Event) {
 		return
 	}
 	t.s.masters.changed(e.Master)
+	t.put("event", e.Master, told{e.Name, e.Payload, sentinel.Moment(time.Now().UnixMilli()), levels[e.Level], e.Master, e.Kind, e.Instance, e.RunID, e.Epoch})
+	t.markChanged(e.Master)
+}
+
+// markChanged schedules a message with the current state of a master.
+func (t *stream) markChanged(master string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.put("event", told{e.Name, e.Payload, sentinel.Moment(time.Now().UnixMilli()), levels[e.Level], e.Master, e.Kind, e.Instance, e.RunID, e.Epoch})
-	if e.Master != "" && t.readers > 0 {
-		t.dirty[e.Master] = true
+	if master != "" && t.readers > 0 {
+		t.dirty[master] = true
 		if !t.looking {
 			t.looking = true
 			time.AfterFunc(coalesce, t.look)
@@ -81,19 +89,15 @@ func (t *stream) event(e sentinel.Event) {
 	}
 }
 
-func (t *stream) report(r *sentinel.Report) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.put("report", r)
-}
-
-// put adds a message; the caller holds mu.
-func (t *stream) put(kind string, v any) {
-	data, err := json.Marshal(v)
+// put adds a message about a master, or about none if master is empty.
+func (t *stream) put(kind, master string, v any) {
+	data, err := escape.Marshal(v)
 	if err != nil {
 		return // none of ours has no form
 	}
-	t.ring[t.next%ringSize] = message{kind, data}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ring[t.next%ringSize] = message{kind, master, data}
 	t.next++
 	close(t.news)
 	t.news = make(chan struct{})
@@ -113,22 +117,25 @@ func (t *stream) look() {
 	ctx, stop := context.WithTimeout(context.Background(), answerTime)
 	defer stop()
 	for _, name := range names {
-		o, ok, err := t.s.overview(ctx, name)
-		t.mu.Lock()
-		switch {
-		case err != nil:
-			t.dirty[name] = true // those who follow have not been told
-		case ok:
-			t.put("master", o)
-		default:
-			t.put("gone", map[string]string{"name": name})
-		}
-		t.mu.Unlock()
+		_ = t.s.panics.Run(func() { t.putMaster(ctx, name) }) // net/http does not recover on a timer's goroutine
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.looking = len(t.dirty) > 0 && t.readers > 0; t.looking {
 		time.AfterFunc(coalesce, t.look)
+	}
+}
+
+// putMaster adds a message with the current state of a master.
+func (t *stream) putMaster(ctx context.Context, name string) {
+	switch o, ok, err := t.s.overview(ctx, name); {
+	case errors.Is(err, observer.ErrPanicked): // a retry would fail the same way
+	case err != nil:
+		t.markChanged(name)
+	case ok:
+		t.put("master", name, o)
+	default:
+		t.put("gone", name, map[string]string{"name": name})
 	}
 }
 
@@ -140,27 +147,31 @@ func (t *stream) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer t.leave()
+	defer pin(r)()
 	control := http.NewResponseController(w)
-	_ = control.SetWriteDeadline(time.Time{}) // of a connection that goes on: HTTP/2 has none of its own
 	w.Header().Set("Content-Type", "text/event-stream")
 	fmt.Fprintf(w, "retry: %d\n\n", retryMillis)
-	master := r.URL.Query().Get("master")
+	master := t.s.masterName(r.Context(), r.URL.Query().Get("master"))
 	if v, err := t.s.vitals(r.Context()); err == nil {
-		data, _ := json.Marshal(v) // it has a form
+		data, _ := escape.Marshal(v) // it has a form
 		fmt.Fprintf(w, "event: vitals\ndata: %s\n\n", data)
 	}
 	for {
+		// Before the first write: a batch that exceeds the buffer is sent before the flush.
+		if control.SetWriteDeadline(time.Now().Add(answerTime)) != nil {
+			return
+		}
 		batch, next, gap, news := t.since(at)
 		if gap {
 			fmt.Fprintf(w, "event: gap\nid: %s-%d\ndata: {}\n\n", t.boot, next)
 		}
 		for i, m := range batch {
-			if master == "" || strings.Contains(string(m.data), strconv.Quote(master)) {
+			if master == "" || m.master == master || m.kind == "gap" {
 				fmt.Fprintf(w, "event: %s\nid: %s-%d\ndata: %s\n\n", m.kind, t.boot, next-uint64(len(batch)-i)+1, m.data)
 			}
 		}
 		at = next
-		if control.SetWriteDeadline(time.Now().Add(answerTime)) != nil || control.Flush() != nil {
+		if control.Flush() != nil {
 			return
 		}
 		select {
@@ -177,12 +188,13 @@ func (t *stream) serve(w http.ResponseWriter, r *http.Request) {
 func (t *stream) beat() {
 	ctx, stop := context.WithTimeout(context.Background(), answerTime)
 	defer stop()
-	v, err := t.s.vitals(ctx)
+	_ = t.s.panics.Run(func() { // already logged
+		if v, err := t.s.vitals(ctx); err == nil {
+			t.put("vitals", "", v)
+		}
+	})
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err == nil {
-		t.put("vitals", v)
-	}
 	if t.beating = t.readers > 0; t.beating {
 		time.AfterFunc(vitalsEvery, t.beat)
 	}

@@ -9,19 +9,18 @@ import (
 	"net/http"
 	"time"
 
-	"golang.org/x/net/netutil"
-
 	"gosentinel/internal/history"
+	"gosentinel/internal/observer"
 	"gosentinel/sentinel"
 )
 
-// Limits of all doors together.
+// Limits. maxConnections applies to each listener, maxStreams to all together.
 //
 // Rule: O-14.
 const (
 	maxConnections = 256
 	maxHeader      = 16 << 10
-	headerTime     = 5 * time.Second
+	requestTime    = 5 * time.Second
 	idleTime       = 2 * time.Minute
 	answerTime     = 10 * time.Second
 	maxStreams     = 64
@@ -31,7 +30,7 @@ const (
 var ErrBusy = errors.New("the Sentinel is busy")
 
 // Core is how the state is read. A look must be short: the loop waits for it. The
-// error is ErrBusy or that of ctx.
+// error is ErrBusy, observer.ErrPanicked or that of ctx.
 type Core interface {
 	Look(ctx context.Context, f func(c *sentinel.Core)) error
 }
@@ -70,6 +69,7 @@ type Options struct {
 type Server struct {
 	o        Options
 	http     *http.Server
+	panics   *observer.Guard
 	stream   *stream
 	masters  cache
 	clusters clusters
@@ -79,11 +79,13 @@ type Server struct {
 
 // New makes a Server that serves nobody yet.
 func New(o Options) *Server {
-	s := &Server{o: o, begun: time.Now(), ending: make(chan struct{})}
+	s := &Server{o: o, panics: observer.NewGuard("an HTTP handler", o.Log), begun: time.Now(), ending: make(chan struct{})}
 	s.stream = newStream(s)
 	s.http = &http.Server{
-		Handler: s.routes(), ReadHeaderTimeout: headerTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeader,
-		ErrorLog: slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
+		Handler: s.routes(), ReadTimeout: requestTime, WriteTimeout: answerTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeader,
+		DisableGeneralOptionsHandler: true, // it would read the request body
+		ConnContext:                  withConn,
+		ErrorLog:                     slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
 	}
 	return s
 }
@@ -91,17 +93,18 @@ func New(o Options) *Server {
 // Serve lets clients in through one socket until Close. With TLS ln speaks it
 // already.
 func (s *Server) Serve(ln net.Listener) error {
-	err := s.http.Serve(netutil.LimitListener(ln, maxConnections))
+	err := s.http.Serve(newEvictingListener(ln, maxConnections))
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
 	return err
 }
 
-// TLS is what a door needs that speaks TLS: HTTP/2 is offered there.
+// TLS returns the configuration for a TLS listener. It offers HTTP/1.1 only, because
+// the connection limit relies on one request per connection at a time.
 func TLS(config *tls.Config) *tls.Config {
 	config = config.Clone()
-	config.NextProtos = []string{"h2", "http/1.1"}
+	config.NextProtos = []string{"http/1.1"}
 	return config
 }
 
@@ -113,8 +116,14 @@ func (s *Server) Drain() { close(s.ending) }
 // Close ends all connections.
 func (s *Server) Close() { _ = s.http.Close() }
 
-// Event tells who follows the events. It never blocks.
+// Gap tells stream clients that events were dropped and that they must reload.
+func (s *Server) Gap() {
+	s.masters.changed("")
+	s.stream.put("gap", "", struct{}{})
+}
+
+// Event sends an event to stream clients. It never waits for them.
 func (s *Server) Event(e sentinel.Event) { s.stream.event(e) }
 
 // Report tells of a report that has changed.
-func (s *Server) Report(r *sentinel.Report) { s.stream.report(r) }
+func (s *Server) Report(r *sentinel.Report) { s.stream.put("report", r.Master, r) }

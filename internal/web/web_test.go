@@ -337,7 +337,7 @@ func TestProfiles(t *testing.T) {
 // Rule: O-14.
 func TestSlowAndHugeRequests(t *testing.T) {
 	b := newBed(t, nil)
-	b.http.ReadHeaderTimeout = 50 * time.Millisecond
+	b.http.ReadTimeout = 50 * time.Millisecond
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	served := make(chan error, 1)

@@ -11,9 +11,14 @@ import { ask, follow, useNow, useStore } from './store.mjs';
 
 const greyAfter = 5000; // ms without the stream
 
+/** Percent-encoded bytes that are not UTF-8 become the API's escapes. */
+function decode(text) {
+  try { return decodeURIComponent(text); } catch { return text.replace(/%([89a-f][\da-f])/gi, (_, hex) => '\\x' + hex.toLowerCase()); }
+}
+
 /** What the address asks for: #/m/<name>[/<part>], #/r/<id>, #/events. */
 function route() {
-  const [, kind, what, part] = location.hash.split('/').map(decodeURIComponent);
+  const [, kind, what, part] = location.hash.split('/').map(decode);
   return kind === 'm' ? { name: what, part } : kind === 'r' ? { id: what } : { events: kind === 'events' };
 }
 

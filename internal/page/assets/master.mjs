@@ -11,6 +11,9 @@ import { Topology, Views } from './topology.mjs';
 
 const listed = 30; // reports
 
+/** A name as one shell word. The shell turns the API's escapes back into bytes. */
+const shellWord = name => /^[\w./:@-]+$/.test(name) ? name : `$'${name.replace(/'|\\(?!x([89a-f][\da-f]|5c))/g, '\\$&')}'`;
+
 /** A command to copy. */
 function Command({ text }) {
   const [copied, set] = useState(false);
@@ -38,7 +41,7 @@ function Verdict({ m, detail, explained, last, part, count }) {
       <p class="say"><b class="mono">${m.address}</b>${sentence.startsWith('up') ? ' is ' : ': '}${sentence}. ${switched && html`It is the master since <${Time} at=${last.ended || last.began} />, when it replaced <span class="mono">${last.from}</span>${last.phases?.writable_us > 0 && html` <b>${duration(last.phases.writable_us / 1000)}</b> after that one was seen down`}.`}</p>
       ${detail?.findings?.map(f => html`<p class="finding"><${Glyph} shape="triangle" tone="warn" />${f}</p>`)}
       </div>
-      <div class="cmd"><${Command} text=${'redis-sentinel explain ' + m.name} /><${Command} text=${'redis-sentinel failover ' + m.name} /><span class="mute">this page changes nothing</span></div>
+      <div class="cmd"><${Command} text=${'redis-sentinel explain ' + shellWord(m.name)} /><${Command} text=${'redis-sentinel failover ' + shellWord(m.name)} /><span class="mute">this page changes nothing</span></div>
       <dl class="facts">
         <${Fact} name="config epoch">${m.epoch}<//>
         <${Fact} name="Sentinels usable / known" more=${`need ${m.needed}, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>

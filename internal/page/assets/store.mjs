@@ -18,7 +18,7 @@ export const store = {
   heard: 0, // when something came last
   opened: Date.now(),
   refused: {}, // errors by route
-  news: {}, // how often something came about a master, by name
+  news: Object.create(null), // how often something came about a master, by name
   flips: [], // masters that changed their state lately: { name, at, is }
   said: '', // for screen readers
 };
