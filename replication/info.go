@@ -68,6 +68,7 @@ type Info struct {
 
 	Loading bool  // it reads its data, and neither its keys nor its replication ids are true yet
 	Keys    int64 // in all data bases; 0 as well if it does not tell
+	AOFSize int64 // aof_current_size, bytes; 0 without an append-only file
 	// SecondOffset is second_repl_offset, bytes: what lies before it is of ReplID2's
 	// data set too; -1 means nothing does.
 	SecondOffset int64
@@ -124,6 +125,9 @@ func (in *Info) Read(text string) {
 		case 'l':
 			in.Loading = in.Loading || strings.HasPrefix(line, "loading:1")
 		case 'a':
+			if size, ok := strings.CutPrefix(line, "aof_current_size:"); ok {
+				in.AOFSize = number(strings.TrimSuffix(size, "\r"))
+			}
 			if zone, ok := strings.CutPrefix(line, "availability_zone:"); ok && len(zone) <= maxText {
 				in.Zone = kept(strings.TrimSuffix(zone, "\r"), old.Zone)
 			}

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -21,7 +22,9 @@ type Candidate struct {
 	RunID        string        // "" = unknown
 	Tried        bool          // already tried in this failover (E-53)
 	Foreign      bool          // its replication id is not of the master's data set
-	Unsynced     bool          // it has never had anything of the master's data
+	Unsynced     bool          // nothing shows that it has the master's data
+	Evidence     Evidence      // why, if it is Unsynced
+	Empty        bool          // it has no keys
 	Node         bool          // a node of a Redis Cluster that the master is not of
 	Preference   int           // what an operator has said of it: the lower, the better
 	Zone         int           // the place of its zone among those preferred, from 0
@@ -74,7 +77,7 @@ func Reject(c Candidate, l Limits) string {
 	case c.LinkDown > l.MaxLinkDown:
 		return fmt.Sprintf("its link to the master was down for %dms", c.LinkDown.Milliseconds())
 	case c.Unsynced && !l.ByHand:
-		return NeverSynced
+		return cmp.Or(c.Evidence.String(), NeverSynced)
 	case l.MaxLag > 0 && c.behind(l) > l.MaxLag && !l.ByHand:
 		return fmt.Sprintf("%d bytes behind, max-lag is %d", c.behind(l), l.MaxLag)
 	}
@@ -102,15 +105,17 @@ const (
 )
 
 // decide reports whether a is to be promoted rather than b, and by what: the first
-// in which they differ. One with another data set comes after all that have the
-// master's: better than no master at all, and never chosen by its priority; one
-// with nothing at all comes last.
+// in which they differ. A replica without evidence that it has the master's data
+// comes last, and one whose offset belongs to another history comes after the
+// others. Priority overrides neither.
 //
 // Rule: B-711, G-85. Departs: ADR 0004, R-14 (redis #14313).
 func decide(a, b Candidate) (first bool, by criterion) {
 	switch {
 	case a.Unsynced != b.Unsynced:
 		return b.Unsynced, bySync
+	case a.Unsynced && a.Empty != b.Empty:
+		return b.Empty, bySync
 	case a.Foreign != b.Foreign:
 		return b.Foreign, byDataSet
 	case a.Preference != b.Preference:

@@ -74,7 +74,6 @@ func (c *Core) forgetReplica(in Request, host string, port []byte) {
 // removeReplica forgets r, which is none of m any more.
 func (c *Core) removeReplica(m *master, r *replica) {
 	m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == r })
-	m.dataSet = nil // its id is one of these
 	c.retire(&r.instance)
 	c.changeMaster(m)
 	c.touch(&m.node)

@@ -62,12 +62,12 @@ func TestForgetSentinel(t *testing.T) {
 func TestForeignReplicaNever(t *testing.T) {
 	r := withReplica(t)
 	m := r.c.byName["mm"]
-	m.dataSet = map[string]bool{"a": true}
+	m.life.ReplID = "a"
 	x := m.replicas[0]
 	x.info.ReplID = "b"
 	require.Empty(t, r.c.candidate(x).Barred)
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "NEVER"))
-	m.dataSet = map[string]bool{"a": true}
+	m.life.ReplID = "a"
 	require.Equal(t, "holds another data set", r.c.candidate(x).Barred)
 	require.Equal(t, "-ERR Invalid argument 'first' for SENTINEL SET 'gosentinel-foreign-replica'", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "first"))
 }

@@ -1,43 +1,38 @@
 package sentinel
 
 import (
-	"fmt"
+	"slices"
 	"time"
 
 	"gosentinel/replication"
 )
 
-// A master that restarts without its data, or with an old snapshot of it, is up again
-// at once, and a moment later its replicas copy what it has. Those that had more are
-// asked before that; it is told, and with lost-master failover one of them takes over
-// while it still has the data.
+// A master that restarts without its data, or with an old copy, responds normally,
+// and its replicas soon replace their data with its own. The Sentinel compares them
+// before that happens and reports a loss. With lost-master failover, it also promotes
+// a replica that still has the data.
 //
 // Rule: G-40, G-41, G-42 (redis #2087).
 
-// life is what a master had when it was last well. The zero value is not known.
-type life struct {
-	runID  string
-	replID string
-	keys   int64
-}
-
-// loss is what a restarted master lacks. The zero value is nothing.
+// loss is the check of a restarted master and its result. The zero value is no restart.
 type loss struct {
-	of    life          // before
-	since time.Duration // its restart was seen then
-	text  string        // what is missing; "" = it is not known yet, or nothing is
-	ended bool          // nothing more is looked for, or done about it
+	of    replication.Process // the master before the restart
+	since time.Duration       // when the restart was seen, then when the loss was found
+	text  string              // what is missing; "" while nothing is known to be
+	ended bool                // no replica has the missing data any more
 }
 
 const (
-	// lossLook is how long replicas may take to say what they have.
+	// lossLook is how long replicas have to report their data after a restart.
 	lossLook = 10 * time.Second
-	// lossOutage is for how long a master that has lost data counts as down.
+	// lossOutage is how long a master that lost data counts as down.
 	lossOutage = time.Minute
 )
 
-// considerLife takes INFO of m itself: is it the process that it was, and has it what
-// that had?
+// failsOverOnLoss reports whether lost-master is set to failover.
+func (m *master) failsOverOnLoss() bool { return m.options.LostMaster == "failover" }
+
+// considerLife checks the master's INFO for a restart.
 //
 // Rule: G-40.
 func (c *Core) considerLife(m *master) {
@@ -45,63 +40,84 @@ func (c *Core) considerLife(m *master) {
 	if in.Role != replication.Master || in.Loading || in.RunID == "" {
 		return
 	}
-	if m.life.runID != "" && m.life.runID != in.RunID && m.life.replID != in.ReplID {
-		m.loss = loss{of: m.life, since: c.now.Mono}
+	if m.life.RunID != "" && m.life.RunID != in.RunID && m.life.ReplID != in.ReplID {
+		before := m.life
+		// In a crash loop the replicas still have the data from before the first restart.
+		if slices.ContainsFunc(m.replicas, m.keepsLostData) {
+			before = m.loss.of
+		}
+		m.loss = loss{of: before, since: c.now.Mono}
 		for _, r := range m.replicas {
 			c.askAnew(&r.instance)
 		}
 	}
-	m.life = life{in.RunID, in.ReplID, in.Keys}
+	m.life = replication.ProcessOf(in)
 	c.considerLoss(m)
 }
 
-// considerLoss compares what m has with what its replicas still have.
+// checkingRestart reports whether replicas are still being compared with a restarted master.
+func (c *Core) checkingRestart(m *master) bool {
+	l := &m.loss
+	return l.of.RunID != "" && l.text == "" && c.now.Mono-l.since <= lossLook
+}
+
+// considerLoss compares a restarted master with the replicas that have not resynchronised yet.
 //
 // Rule: G-40.
 func (c *Core) considerLoss(m *master) {
-	l := &m.loss
-	if l.of.runID == "" || l.text != "" || l.ended || c.now.Mono-l.since > lossLook || m.info.Loading {
+	if !c.checkingRestart(m) || m.info.Loading {
 		return
 	}
-	kin := m.info.ReplID2 == l.of.replID
+	l := &m.loss
 	for _, r := range m.replicas {
-		if r.sdown || !c.keeps(m, r) || r.infoAt < l.since {
+		if r.sdown || !m.keepsLostData(r) || r.infoAt < l.since {
 			continue
 		}
-		switch behind := r.info.Offset - (m.info.SecondOffset - 1); {
-		case m.info.Keys == 0 && l.of.keys > 0 && r.info.Keys > 0 && (!kin || behind > 0):
-			l.text = fmt.Sprintf("came back empty, had %d keys; %s has %d", l.of.keys, r.name, r.info.Keys)
-		case kin && behind > 0:
-			l.text = fmt.Sprintf("came back %d bytes behind %s", behind, r.name)
-		default:
-			continue
+		// Every restart from an append-only file is uncertain, so reporting those would be noise.
+		if found := replication.CompareRestarted(l.of, &m.info, &r.info, r.name); found.Certain || found.Text != "" && m.failsOverOnLoss() {
+			l.text, l.since = found.Text, c.now.Mono
+			c.logLine(LevelWarning, m.describe(c)+" "+l.text)
+			c.touch(&m.instance)
+			return
 		}
-		l.since = c.now.Mono
-		c.logLine(LevelWarning, m.describe(c)+" "+l.text)
-		c.touch(&m.instance)
-		return
 	}
 }
 
-// keeps reports whether r still has the data that m had before it restarted.
+// keepsLostData reports whether r still has the data from before the master's restart.
 //
 // Rule: G-42.
-func (c *Core) keeps(m *master, r *replica) bool {
-	return r.info.ReplID != "" && r.info.ReplID == m.loss.of.replID && r.role == replication.Replica
+func (m *master) keepsLostData(r *replica) bool {
+	return r.role == replication.Replica && r.record.Holds(&r.info, m.loss.of.ReplID)
 }
 
-// lostUntil is till when m counts as down because it has lost data; never = it does
-// not.
+// awaitsRestartCheck reports whether lost-master failover withholds leases because
+// the master may have restarted and has not been compared with its replicas yet.
+//
+// Rule: G-44.
+func (c *Core) awaitsRestartCheck(m *master) bool {
+	if !m.failsOverOnLoss() || m.life.RunID == "" || m.currentInstance() != &m.instance {
+		return false
+	}
+	// Only INFO on the current connection shows which process is running.
+	if !m.reportedOnThisConnection() || m.info.RunID != m.life.RunID {
+		return true
+	}
+	return c.now.Mono < m.lostUntil() || c.checkingRestart(m) && slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		return !r.sdown && r.infoAt < m.loss.since
+	})
+}
+
+// lostUntil is the time until which m counts as down because it lost data, or never.
 //
 // Rule: G-41, B-311.
 func (m *master) lostUntil() time.Duration {
-	if l := &m.loss; l.text == "" || l.ended || m.options.LostMaster != "failover" {
+	if l := &m.loss; l.text == "" || l.ended || !m.failsOverOnLoss() {
 		return never
 	}
 	return m.loss.since + lossOutage
 }
 
-// endLoss lets m count as up again when nobody is left who has what it lacks.
+// endLoss lets m count as up again once no replica has the data that it lost.
 //
 // Rule: G-41.
 func (c *Core) endLoss(m *master) {
@@ -109,7 +125,7 @@ func (c *Core) endLoss(m *master) {
 		return
 	}
 	for _, r := range m.replicas {
-		if !r.sdown && c.keeps(m, r) {
+		if !r.sdown && m.keepsLostData(r) {
 			return
 		}
 	}

@@ -84,7 +84,7 @@ func (c *Core) masterWentDown(m *master) {
 	for _, p := range m.peers {
 		p.answered, p.askStep, p.askedAt = false, 0, never
 	}
-	c.snapshotReplIDs(m)
+	c.snapshotFollowers(m)
 	c.recallReplicas(m)
 	for _, r := range m.replicas {
 		r.infoNow = true

@@ -327,10 +327,9 @@ func (c *Core) start(m *master, kind failoverKind) {
 		e.hurried = 0
 	}
 	e.lastAttempt = c.now.Mono
-	// The master answers, as for a failover by hand: its data set is what it has
-	// now, not what was noted at an outage before.
+	// Without an SDOWN, as in a manual failover, the last snapshot is from an earlier outage.
 	if !m.sdown {
-		c.snapshotReplIDs(m)
+		c.snapshotFollowers(m)
 	}
 	m.failover = failover{state: stateWaitStart, epoch: epoch, startedAt: c.now.Mono, stateSince: c.now.Mono, kind: kind}
 	c.sayEpoch(eventNewEpoch, epoch, m)

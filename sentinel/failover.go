@@ -303,8 +303,8 @@ func (c *Core) choose(m *master, r *replica) {
 	invariant.That(f.promoted == nil, "E-53", "%s is chosen besides another", r.name)
 	invariant.That(r.connected() && !r.sdown, "B-711", "%s is chosen and cannot be told", r.name)
 	invariant.That(r.info.Priority != 0 || r.role == replication.Master, "B-711", "%s is chosen and has priority 0", r.name)
-	if m.unsynced(r) {
-		c.logLine(LevelWarning, fmt.Sprintf("SENTINEL FAILOVER promotes %s, the best there is: %s", r.describe(c), replication.NeverSynced))
+	if e := c.evidence(r); e != replication.HasData && f.kind.takesTheEmpty() {
+		c.logLine(LevelWarning, fmt.Sprintf("SENTINEL FAILOVER promotes %s, the best there is: %s", r.describe(c), e))
 	}
 	c.event(eventSelectedSlave, &r.instance, "")
 	r.promoted = true

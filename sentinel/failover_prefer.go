@@ -79,10 +79,12 @@ func (c *Core) enoughGood(m *master) bool {
 	return least <= 1 || m.failover.kind.isManual() || c.goodReplicas(m) >= least
 }
 
+// goodReplicas counts the eligible replicas. During an outage it counts only those that
+// have replied since it began, because the others may have failed with the master.
 func (c *Core) goodReplicas(m *master) (n int) {
 	l := c.limits(m)
 	for _, r := range m.replicas {
-		if c.eligible(r, l) {
+		if c.eligible(r, l) && (!m.sdown || c.fresh(m, r)) {
 			n++
 		}
 	}

@@ -93,14 +93,13 @@ func TestAForeignReplicaIsNotChosenInHaste(t *testing.T) {
 		w.saved()
 		passing(2 * selectSome)
 		require.Equal(t, stateSelectSlave, m.failover.state)
-		want := 7000
-		if answers {
-			w.reply(7001, "INFO", ofDataSet("itsown", 1))
-			want = 7001
-		} else {
+		if !answers {
 			passing(selectAny)
+			require.Equal(t, stateSelectSlave, m.failover.state, "a replica of another data set is not promoted automatically")
+			continue
 		}
+		w.reply(7001, "INFO", ofDataSet("itsown", 1))
 		require.Equal(t, stateWaitPromotion, m.failover.state)
-		require.Equal(t, want, m.failover.promoted.addr.Port)
+		require.Equal(t, 7001, m.failover.promoted.addr.Port)
 	}
 }

@@ -16,6 +16,9 @@ const (
 	selectMax  = 2 * time.Second
 )
 
+// linkDownFactor times down-after is how long a candidate may have been without its master link (B-711).
+const linkDownFactor = 10
+
 // candidate is r as the choice sees it.
 func (c *Core) candidate(r *replica) replication.Candidate {
 	return c.candidateFor(r, &r.of.failover.want)
@@ -23,11 +26,12 @@ func (c *Core) candidate(r *replica) replication.Candidate {
 
 // candidateFor is candidate, for what somebody asks for.
 func (c *Core) candidateFor(r *replica, want *failoverRequest) replication.Candidate {
-	now := c.now.Mono
+	now, evidence := c.now.Mono, c.evidence(r)
 	return replication.Candidate{
 		Down: r.sdown, Disconnected: r.disconnectedNow(), SinceOK: now - r.link.lastOK,
 		Priority: r.info.Priority, InfoAge: now - r.infoAt, LinkDown: r.info.LinkDown,
-		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Foreign: r.of.hasForeignReplID(r), Unsynced: r.of.unsynced(r),
+		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Foreign: r.of.hasForeignReplID(r),
+		Unsynced: evidence != replication.HasData, Evidence: evidence, Empty: r.info.Empty,
 		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
 		Preference: preferenceRanks[r.candidacy()], Zone: c.zoneRank(r),
 	}
@@ -77,7 +81,7 @@ func (c *Core) bars(r *replica, want *failoverRequest) string {
 		return "never a candidate by configuration"
 	case m.options.ForeignReplica == "never" && m.hasForeignReplID(r):
 		return "holds another data set"
-	case c.now.Mono < m.lostUntil() && !c.keeps(m, r):
+	case c.now.Mono < m.lostUntil() && !m.keepsLostData(r):
 		return "already follows the restarted master"
 	}
 	return want.bars(m, r)
@@ -96,7 +100,7 @@ func (c *Core) limits(m *master) replication.Limits {
 	l := replication.Limits{
 		MaxSinceOK:  5 * c.params.pingPeriod,
 		MaxInfoAge:  3 * c.params.infoPeriod,
-		MaxLinkDown: 10 * m.downAfter,
+		MaxLinkDown: linkDownFactor * m.downAfter,
 		ByHand:      m.failover.kind.takesTheEmpty(),
 	}
 	if m.sdown {
@@ -116,7 +120,7 @@ func (c *Core) limits(m *master) replication.Limits {
 //
 // Rule: G-45.
 func (m *master) newestOffset() int64 {
-	newest := m.masterOffset()
+	newest := max(m.masterOffset(), m.life.Offset)
 	for _, r := range m.replicas {
 		if !m.hasForeignReplID(r) {
 			newest = max(newest, r.info.Offset)
@@ -258,7 +262,7 @@ func (c *Core) selectReplica(m *master) {
 	// ready tells that enough is known, best that it is good for something: else wait till selectEnd.
 	enough := c.enoughGood(m)
 	best := c.bestReplica(m, l)
-	if best != nil && m.unsynced(best) && f.want.to.Port == 0 && c.goesBeforeEmpty(m) {
+	if best != nil && c.evidence(best) != replication.HasData && f.want.to.Port == 0 && c.goesBeforeEmpty(m) {
 		best = nil
 	}
 	if best != nil && c.now.Mono < c.selectEnd(m) && m.awaitsNodeAheadOf(best) {

@@ -43,7 +43,8 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	m.replicas = nil
 	links := map[*replica]*link{}
 	var taken *link
-	dataSet, before := "", ""
+	var promoted replication.Info
+	former := replication.FormerMaster(m.life, m.history().LastServed())
 	for _, r := range replicas {
 		if r.addr.Same(addr) {
 			if taken != nil {
@@ -53,7 +54,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 			// What it reports as a replica is the data set of the old master, with which the next
 			// failover must not compare (ADR 0004).
 			if r.role == replication.Master {
-				dataSet, before = r.info.ReplID, r.info.ReplID2
+				promoted = r.info
 			}
 		}
 		links[r] = r.link
@@ -66,7 +67,8 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	c.bindName(&m.instance)
 	c.reindex(m, old)
 	c.becomeMaster(m, taken)
-	m.info.ReplID, m.info.ReplID2 = dataSet, before // its next failover may come before its next INFO (E-55)
+	// Its next failover or restart may come before its next INFO (E-55).
+	m.info.ReplID, m.info.ReplID2, m.life = promoted.ReplID, promoted.ReplID2, replication.ProcessOf(&promoted)
 	m.switched = switched{at: c.now.Mono, by: by, count: m.switched.count + 1}
 	for _, p := range m.peers { // what they said was about the old address (S-4)
 		p.agreedAt = never
@@ -78,11 +80,12 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 			// These outlast a switch: a replica tried in vain may still report to be a master
 			// (E-53), and who moves it out of the group goes on doing so.
 			anew.unconfirmedPromotion, anew.departures = r.unconfirmedPromotion, r.departures
-			anew.identity = r.identity
+			anew.identity, anew.record = r.identity, r.record.Switched(min(c.now.Mono, r.interruptedAt))
 		}
 	}
 	if !old.Same(addr) {
-		c.rebuildReplica(m, old, oldLink).identity = identity{member: oldID, masterAt: max(c.now.Mono, 1)}
+		r := c.rebuildReplica(m, old, oldLink)
+		r.identity, r.record = identity{member: oldID, masterAt: max(c.now.Mono, 1)}, former
 	} else {
 		// The master stays where it is, on the link that becomeMaster has given it: nobody needs
 		// this one.
@@ -114,7 +117,7 @@ func (c *Core) becomeMaster(m *master, taken *link) {
 	m.election.reset()
 	c.clearAttempt(m)
 	m.disputed, m.restUntil, m.abortedAt = never, never, never
-	m.life, m.loss = life{}, loss{}
+	m.life, m.loss = replication.Process{}, loss{}
 	i.runID, i.infoText = "", ""
 	i.info, i.infoAt, i.infoAsked, i.infoNext = unreported(), never, never, never
 	i.infoBusy, i.helloBusy, i.helloNext = false, false, never

@@ -241,12 +241,10 @@ func (c *Core) learn(i *instance) {
 		c.noteMove(r)
 	}
 	if i.replica != nil {
+		c.observeReplica(i.replica)
 		c.recognise(i.replica)
 	}
 	c.tellNode(i)
-	if m.sdown || m.failover.state != stateNone {
-		m.noteHistory(i) // little may have been known when they were noted
-	}
 }
 
 // hearKind tells of what has no role, and is no Redis server that anybody could

@@ -47,24 +47,24 @@ type instance struct {
 	echoes     uint8         // how many of ours its own channel has yet to send back (G-31)
 
 	// Masters and replicas only.
-	info       replication.Info
-	infoText   string
-	infoAnew   bool          // the next text is read even if it is the same: this was cut, or not all that it said is kept
-	infoAt     time.Duration // last INFO reply; never = none
-	infoBusy   bool
-	infoNext   time.Duration // no INFO before, after an error
-	node       bool          // the log knows that it is a node of a cluster
-	infoError  bool          // the last INFO was answered by an error
-	infoNow    bool          // ask at once
-	infoAsked  time.Duration // when the last INFO was asked for
-	infoEarly  time.Duration // by how much the next comes before its period
-	role       replication.Role
-	roleSince  time.Duration
-	confSince  time.Duration // when the reported master last changed
-	confMoved  bool          // … as the INFO just read says
-	noted      string        // the last refusal of an order that was logged, and when
-	notedAt    time.Duration
-	lastReplID string // the replication id of the master's data set that it told last, as of this outage
+	info      replication.Info
+	infoText  string
+	infoAnew  bool          // the next text is read even if it is the same: this was cut, or not all that it said is kept
+	infoAt    time.Duration // last INFO reply; never = none
+	infoBusy  bool
+	infoNext  time.Duration // no INFO before, after an error
+	node      bool          // the log knows that it is a node of a cluster
+	infoError bool          // the last INFO was answered by an error
+	infoNow   bool          // ask at once
+	infoAsked time.Duration // when the last INFO was asked for
+	infoEarly time.Duration // by how much the next comes before its period
+	role      replication.Role
+	roleSince time.Duration
+	confSince time.Duration // when the reported master last changed
+	confMoved bool          // … as the INFO just read says
+	noted     string        // the last refusal of an order that was logged, and when
+	notedAt   time.Duration
+	stepwise  bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
 }
 
 // replica is a replica of a monitored master.
@@ -85,6 +85,9 @@ type replica struct {
 
 	demotedAt time.Duration // when SLAVEOF was last sent to a stray master; never
 	demoting  bool          // +convert-to-slave is told once it is a replica (E-57)
+
+	record        replication.Record // what its earlier INFO replies showed about its data
+	interruptedAt time.Duration      // when it stopped responding after its last INFO; farAway = it did not
 
 	identity identity // whether it is the instance that we knew at its address
 
@@ -195,6 +198,9 @@ func (i *instance) disconnected() bool { return i.link.disconnected() }
 func (i *instance) act(c *Core) {
 	// First: what it finds may make INFO due now.
 	c.judgeDown(i)
+	if i.replica != nil {
+		c.noteInterruption(i.replica)
+	}
 	until := c.sendAheadUntil(i)
 	c.askInfo(i, until)
 	c.sendHello(i, until)

@@ -18,11 +18,12 @@ import (
 // Rule: P-20 to P-27.
 
 const (
-	leaseMax  = time.Second                    // the longest that is granted
-	leaseBoot = leaseMax + 50*time.Millisecond // how long a former life's may last
-	leaseWant = 10 * time.Second               // for how long after a request a lease counts as wanted
-	leaseFew  = 2                              // less than the part of what is asked for is not worth it
-	leaseBell = "__gosentinel__:lease"         // where holders hear that they are to ask again
+	leaseMax    = time.Second                    // the longest that is granted
+	leaseBoot   = leaseMax + 50*time.Millisecond // how long a former life's may last
+	leaseWant   = 10 * time.Second               // for how long after a request a lease counts as wanted
+	leaseMemory = 10 * time.Minute               // how long after a request a master counts as having proxies
+	leaseFew    = 2                              // less than the part of what is asked for is not worth it
+	leaseBell   = "__gosentinel__:lease"         // where holders hear that they are to ask again
 
 	maxHolder       = 40   // bytes
 	maxHolders      = 1024 // of one master
@@ -109,7 +110,7 @@ func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duratio
 // Rule: P-21, P-25.
 func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Duration) (granted time.Duration, why string) {
 	l := c.leasesOf(m)
-	l.wanted = c.now.Mono
+	l.wanted, m.proxiedUntil = c.now.Mono, c.now.Mono+leaseMemory
 	c.touch(l)
 	c.touch(&m.node) // a vote that came to nothing is to be settled now (P-28)
 	if why = c.whyNoLease(m, l); why != "" || ask == 0 {
@@ -153,8 +154,28 @@ func (c *Core) whyNoLease(m *master, l *leases) string {
 		return "save"
 	case m.currentInstance().sdown:
 		return "down"
+	case c.awaitsRestartCheck(m):
+		return "restart"
 	}
 	return ""
+}
+
+// usesLeases reports whether proxies may be writing to m under leases. A Sentinel that
+// is partitioned from its peers is probably partitioned from the proxies too, so only
+// time spent in contact with enough peers shows that the proxies are gone.
+//
+// Rule: P-29.
+func (m *master) usesLeases() bool {
+	if m.proxiedUntil == 0 {
+		return false
+	}
+	inContact := 1
+	for _, p := range m.peers {
+		if p.counts() && p.link.wellAt > m.proxiedUntil {
+			inContact++
+		}
+	}
+	return inContact == 1 || inContact < quorum.Need(m.voters(), m.options.Quorum)
 }
 
 // mayBeVotedOut reports whether a vote of ours may elect somebody for m, or for the same master under another name.

@@ -41,21 +41,22 @@ type master struct {
 	failover      failover
 	switched      switched
 	findings      findings
-	openReport    *openReport // of an outage or a change under way; nil = none
-	leases        *leases     // those under its name; nil = nobody has asked for any
-	told          budget      // for configurations that hellos tell
-	answers       budget      // for answers to hellos of older ones, on channels
-	admitted      budget      // for Sentinels that hellos make known
+	openReport    *openReport   // of an outage or a change under way; nil = none
+	leases        *leases       // those under its name; nil = nobody has asked for any
+	proxiedUntil  time.Duration // until when it counts as having proxies (P-29); 0 = no proxy is known
+	told          budget        // for configurations that hellos tell
+	answers       budget        // for answers to hellos of older ones, on channels
+	admitted      budget        // for Sentinels that hellos make known
 	lastPromotion promotion
 	view          clientView
-	guide         *guide             // whom it follows, as asked last; nil = never (E-81)
-	maintained    time.Duration      // till when it is not failed over by itself (G-80); 0 = it is
-	switches      []time.Duration    // when it was last switched, the oldest first (G-83)
-	turnedAway    []turnedAway       // hellos that did not count
-	life          life               // what it had when it was last well (G-40)
-	loss          loss               // what it lacks since it restarted
-	former        []replication.Addr // that it had before, the oldest first
-	forgotten     []replication.Addr // replicas that a RESET has forgotten, till it answers INFO (G-62)
+	guide         *guide              // whom it follows, as asked last; nil = never (E-81)
+	maintained    time.Duration       // till when it is not failed over by itself (G-80); 0 = it is
+	switches      []time.Duration     // when it was last switched, the oldest first (G-83)
+	turnedAway    []turnedAway        // hellos that did not count
+	life          replication.Process // its state when it last reported as a master (G-40)
+	loss          loss                // what it lacks since it restarted
+	former        []replication.Addr  // that it had before, the oldest first
+	forgotten     []replication.Addr  // replicas that a RESET has forgotten, till it answers INFO (G-62)
 
 	restUntil    time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)
 	restFrom     replication.Addr
@@ -64,7 +65,6 @@ type master struct {
 	abortedAt    time.Duration             // when it was told to end one, while it has not said that it has; never = it has
 	disputed     time.Duration             // since when a peer disputes our address in this config epoch; never (E-80)
 	reinstated   bool                      // it was told to be a master again, and has not said so yet
-	dataSet      map[string]bool           // the replication ids of its data set, of each history; nil = to be collected
 	badReplica   string                    // the last replica host that was no address, logged once
 
 	saved *conf.Master // as last given to Durable; nil = changed since

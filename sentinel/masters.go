@@ -106,7 +106,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 // newReplica adds a replica to m. The caller has made sure that m does not
 // have it yet, and announces it.
 func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
-	r := &replica{sentAt: never, demotedAt: never, joinedAt: never}
+	r := &replica{sentAt: never, demotedAt: never, joinedAt: never, record: replication.NewRecord(c.now.Mono), interruptedAt: farAway}
 	r.instance = newInstance(c, kindReplica, m, addr)
 	r.replica = r
 	r.name = c.replicaName(addr)
@@ -202,11 +202,11 @@ func (c *Core) resetMaster(m *master) {
 	for _, p := range m.peers {
 		c.retire(&p.instance)
 	}
-	m.replicas, m.peers, m.dataSet = nil, nil, nil
+	m.replicas, m.peers = nil, nil
 	m.link.markDown(&m.instance, false)
 	m.odown, m.rebooted, m.killSent = false, false, false
 	m.restUntil = never
-	m.life, m.loss = life{}, loss{}
+	m.life, m.loss = replication.Process{}, loss{}
 	// The epoch stays, or the same vote could be given to two (B-104, S-2).
 	m.ballot.Forget(false)
 	m.election.reset()

@@ -193,7 +193,7 @@ func anchors(page string) (names []string) {
 // that stand in their place.
 var banned = map[string]string{
 	"deafTo": "voteReplyGate", "christen": "bindName", "unname": "unbindName",
-	"notePedigree": "snapshotReplIDs", "carriedOn": "promotedByDeadLeader", "takeAlong": "sendAhead",
+	"notePedigree": "snapshotFollowers", "carriedOn": "promotedByDeadLeader", "takeAlong": "sendAhead",
 	"horizon": "sendAheadUntil", "bornAt": "discoverySince", "amnesia": "votingSuspended",
 	"payOwed": "sendAsyncReplies", "layDown": "release", "reclaim": "acquire", "passOn": "queueForLoop",
 	"BindEnd": "LockEnd", "SelfBound": "SelfLocked", "BootBind": "BootLock", "strayed": "unconfirmedPromotion",
