@@ -143,6 +143,11 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 			return nil, err
 		}
 	}
+	if boot.Leases { // the file does not record on which masters
+		for _, m := range c.masters {
+			m.proxiedUntil = now.Mono + leaseMemory
+		}
+	}
 	for _, f := range boot.Clusters {
 		if err := c.loadCluster(f); err != nil {
 			return nil, err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gosentinel/internal/invariant"
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
 )
@@ -53,18 +54,24 @@ func (c *Core) countManual(m *master) {
 	// (S-2).
 	case !c.ownVoteCounts(m):
 	case !silent || c.now.Mono >= c.forceTime(m):
-		if !f.kind.mayBeForced() || m.shard != nil {
-			what := "Coordinated failover"
-			if !f.kind.coordinates() {
-				what = "Failover" // of a shard, whose nodes obey no one Sentinel (CL-40)
-			}
-			c.logLine(LevelWarning, what+" of '"+m.name+"' given up: the votes were not given")
-			c.event(eventFailoverAbortNotElected, &m.instance, "")
-			c.endAttempt(m)
-			return
+		switch {
+		case f.kind.coordinates():
+			c.abortUnelected(m, "Coordinated failover of '"+m.name+"' given up: the votes were not given")
+		case m.shard != nil: // cluster nodes do not obey a single Sentinel (CL-40)
+			c.abortUnelected(m, "Failover of '"+m.name+"' given up: the votes were not given")
+		case f.want.protectsLeases(m):
+			c.abortUnelected(m, fmt.Sprintf("Failover of '%s' aborted with %d of %d votes. %s", m.name, m.votes(), m.need(), textNeedsForce))
+		default:
+			c.force(m)
 		}
-		c.force(m)
 	}
+}
+
+// abortUnelected ends a manual failover that did not get the votes it needs.
+func (c *Core) abortUnelected(m *master, why string) {
+	c.logLine(LevelWarning, why)
+	c.event(eventFailoverAbortNotElected, &m.instance, "")
+	c.endAttempt(m)
 }
 
 // pollManual tells what kinds of answers there are.
@@ -102,6 +109,7 @@ func (c *Core) nextManualEpoch(m *master) {
 // Rule: E-63, B-741.
 func (c *Core) force(m *master) {
 	f := &m.failover
+	invariant.That(f.kind.mayBeForced(), "E-63", "a %s failover of %s is forced", f.kind, m.name)
 	f.forced = true
 	c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' is forced in epoch %d: %d of %d votes", m.name, f.epoch, m.votes(), m.need()))
 	c.elected(m)
@@ -116,7 +124,7 @@ func (c *Core) forceTime(m *master) time.Duration {
 		r = max(r, p.link.rtt)
 	}
 	wait := quorum.ForceAfter(r)
-	if m.leases != nil {
+	if m.usesLeases() {
 		wait += leaseMax // others may have granted some, and cannot tell
 	}
 	return m.failover.startedAt + wait

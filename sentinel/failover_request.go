@@ -16,6 +16,7 @@ import (
 type failoverRequest struct {
 	coordinated bool
 	dryRun      bool
+	force       bool             // FORCE: promote without votes even where proxies use leases
 	to          replication.Addr // the zero Addr: whichever is best
 	timeout     time.Duration    // how long writers may wait; 0 = as is usual
 }
@@ -42,6 +43,8 @@ func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad st
 			want.coordinated, words = true, words[1:]
 		case word == "DRYRUN" && !want.dryRun:
 			want.dryRun, words = true, words[1:]
+		case word == "FORCE" && !want.force:
+			want.force, words = true, words[1:]
 		case word == "TO" && len(words) > 2 && host == nil:
 			host, port, words = words[1], words[2], words[3:]
 		case word == "TIMEOUT" && len(words) > 1 && timeout == nil:
@@ -52,6 +55,9 @@ func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad st
 	}
 	if timeout != nil && !want.coordinated {
 		return want, textBadFailover
+	}
+	if want.force && want.coordinated {
+		return want, "ERR FORCE cannot be combined with COORDINATED, which always needs the votes of the other Sentinels"
 	}
 	if host != nil {
 		n, ok := resp.ParseInt(port)
@@ -94,6 +100,9 @@ func (c *Core) failoverCommand(in Request) {
 		return
 	}
 	want, bad := c.readFailoverRequest(in.Args[3:])
+	if bad == "" && want.force && m.shard != nil {
+		bad = "ERR FORCE is not supported for a cluster shard, whose failover always needs the votes of the other Sentinels"
+	}
 	if m.shard != nil { // its master waits for the replica by itself (CL-40)
 		want.coordinated, want.timeout = false, 0
 	}
@@ -139,11 +148,25 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 	if c.bestFor(m, l, &failoverRequest{to: want.to}) == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil {
 		return "NOGOODSLAVE No suitable replica to promote"
 	}
-	if (want.coordinated || m.shard != nil) && c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
-		return c.quorumReply(m).Str
+	if c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
+		switch {
+		case want.coordinated || m.shard != nil:
+			return c.quorumReply(m).Str
+		case want.protectsLeases(m):
+			return c.quorumReply(m).Str + ". " + textNeedsForce
+		}
 	}
 	return ""
 }
+
+const textNeedsForce = "Proxies use leases on this master and may still be writing to it, so a failover needs votes. " +
+	"Add FORCE to promote without votes and lose those writes"
+
+// protectsLeases reports whether the failover must win an election because of proxies.
+// Leases delay only votes, so they cannot stop a promotion that needs none.
+//
+// Rule: P-29.
+func (w *failoverRequest) protectsLeases(m *master) bool { return !w.force && m.usesLeases() }
 
 // refuseTarget says what is wrong with the replica that was asked for, or "".
 //

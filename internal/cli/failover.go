@@ -26,6 +26,7 @@ type switchover struct {
 	master  string
 	to      string // host:port of the replica that it is to be; "" = the best
 	handed  bool   // the master itself hands over
+	force   bool   // promote without votes, even where proxies use leases
 	yes     bool
 	wait    bool
 	timeout time.Duration
@@ -44,6 +45,7 @@ func (w *world) failover() *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&o.yes, "yes", false, "do not ask")
 	f.BoolVar(&o.handed, "coordinated", false, "have the master hand over, so that no acknowledged write is lost (ours, Redis 6.2 and later)")
+	f.BoolVar(&o.force, "force", false, "promote without the other Sentinels' votes even where proxies use leases; acknowledged writes can be lost")
 	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port` (ours)")
 	f.BoolVar(&o.wait, "wait", true, "follow it to the end")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long to follow it")
@@ -79,11 +81,11 @@ func (o *switchover) run(ctx context.Context) error {
 //
 // Rule: O-60, G-13.
 func (o *switchover) preview(ctx context.Context, one *survey.Sentinel, m *survey.Master) error {
-	if !o.handed && o.to == "" {
+	if !o.handed && !o.force && o.to == "" {
 		return o.painter().reasons(o.cmd.ErrOrStderr(), m.Explanation.Text())
 	}
 	if one.Kind() != survey.Ours {
-		return &failure{statusNotSo, fmt.Errorf("%s is an original, which has neither --coordinated nor --to: ask another with --sentinel", o.first)}
+		return &failure{statusNotSo, fmt.Errorf("%s runs Redis Sentinel, which does not support --coordinated, --force or --to: select another Sentinel with --sentinel", o.first)}
 	}
 	words, err := o.words("DRYRUN")
 	if err != nil {
@@ -108,6 +110,9 @@ func (o *switchover) words(more ...string) ([]string, error) {
 	words := []string{"SENTINEL", "FAILOVER", o.master}
 	if o.handed {
 		words = append(words, "COORDINATED")
+	}
+	if o.force {
+		words = append(words, "FORCE")
 	}
 	if o.to != "" {
 		host, port, err := net.SplitHostPort(o.to)

@@ -50,6 +50,7 @@ func sentinelCommand() *Command {
 					group("target", str("ip"), integer("port")).after("TO").may(optional),
 					integer("milliseconds").after("TIMEOUT").may(optional),
 					word("dryrun", "DRYRUN").may(optional),
+					word("force", "FORCE").may(optional),
 				),
 			}),
 			sentinelSub("findings", -2, Docs{
@@ -209,11 +210,12 @@ EXPLAIN <master-name> [JSON]
     Show why a master counts as up or down, and what a failover waits for.
 GET-MASTER-ADDR-BY-NAME <master-name>
     Return the ip and port number of the master with that name.
-FAILOVER <master-name> [COORDINATED] [TO <ip> <port>] [TIMEOUT <ms>] [DRYRUN]
+FAILOVER <master-name> [COORDINATED] [TO <ip> <port>] [TIMEOUT <ms>] [DRYRUN] [FORCE]
     Manually failover a master node without asking for agreement from other
     Sentinels
     COORDINATED loses no write: the master itself hands over, if the others
     agree. DRYRUN changes nothing and tells what would happen.
+    Where proxies use leases, the failover needs votes unless FORCE is given.
 FINDINGS [<master-name>]
     Show what is wrong, or may turn out to be when a master dies.
 FLUSHCONFIG
