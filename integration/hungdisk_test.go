@@ -113,6 +113,9 @@ func TestHungDisk(t *testing.T) {
 				}
 			}
 			others := slices.DeleteFunc(slices.Clone(c.Sentinels), func(s *testbed.Sentinel) bool { return s == first })
+			if kind == testbed.Original {
+				fixture.OneCandidate(t, c, others[0])
+			}
 			file := filepath.Join(filepath.Dir(first.Conf), hungFile)
 			require.NoError(t, os.WriteFile(file, nil, 0o644))
 			old := must(c.Master())

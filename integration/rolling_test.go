@@ -51,6 +51,9 @@ func failsOver(t *testing.T, c *testbed.Cluster, step int) {
 	t.Helper()
 	old := must(c.Master())
 	if step%2 == 0 {
+		if candidate := ofKind(c, testbed.Original); candidate != nil && ofKind(c, testbed.Ours) == nil {
+			defer fixture.OneCandidate(t, c, candidate)()
+		}
 		old.Kill()
 	} else {
 		v, err := c.Sentinels[step%len(c.Sentinels)].Do("SENTINEL", "FAILOVER", c.Name)

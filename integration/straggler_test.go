@@ -32,6 +32,7 @@ func TestTheSwitchDoesNotWaitForAStraggler(t *testing.T) {
 			old, promoted, straggler := c.Redis[0], c.Redis[1], c.Redis[2]
 			wrong := []*testbed.Redis{straggler}
 			if kind == testbed.Original {
+				fixture.OneCandidate(t, c, c.Sentinels[0])
 				wrong = c.Redis[1:] // it does not always choose the best, since INFO may be old (W-6)
 			}
 			for _, r := range wrong {

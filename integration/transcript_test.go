@@ -20,6 +20,7 @@ import (
 //
 // Rule: B-901, B-903, R-13, R-15, R-17.
 func TestFailoverTranscripts(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name string
 		play func(t *testing.T, c *testbed.Cluster) (old *testbed.Redis)

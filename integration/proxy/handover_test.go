@@ -271,7 +271,7 @@ func TestSuccessorThatHangs(t *testing.T) {
 	require.NoError(t, err)
 	h.answered(t)
 	text(t, h.stays, "APPEND", "log", "1")
-	require.Contains(t, h.Tail(2000), "it hangs")
+	fixture.Logged(t, h.Process, "it hangs")
 	h.next.Signal(syscall.SIGCONT)
 	require.Equal(t, "1", text(t, h.goes, "GET", "key"))
 	fixture.Until(t, patience, func() error {

@@ -92,8 +92,25 @@ func (b *Bed) Cluster(o ClusterOptions) (*Cluster, error) {
 
 // Settle waits until every running Sentinel names the same master and sees all
 // replicas and all other Sentinels up, and all replicas follow that master.
+// The events that led to this state are recorded when it returns.
 func (c *Cluster) Settle(patience time.Duration) error {
-	return Until(patience, c.settled)
+	if err := Until(patience, c.settled); err != nil {
+		return err
+	}
+	return c.syncEvents()
+}
+
+// syncEvents waits until the events published so far are recorded.
+func (c *Cluster) syncEvents() error {
+	if c.Events == nil {
+		return nil
+	}
+	for _, s := range c.Sentinels {
+		if err := c.Events.Sync(s, startPatience); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *Cluster) settled() error {
@@ -160,7 +177,7 @@ func (c *Cluster) Others(r *Redis) []*Redis {
 func (c *Cluster) Best(m *Redis) *Redis { return c.Others(m)[0] }
 
 // Agree waits until every Sentinel names another master than old, and the same
-// one, and returns it.
+// one, and returns it. The events published by then are recorded.
 func (c *Cluster) Agree(old *Redis, patience time.Duration) (*Redis, error) {
 	var now *Redis
 	err := Until(patience, func() error {
@@ -174,5 +191,8 @@ func (c *Cluster) Agree(old *Redis, patience time.Duration) (*Redis, error) {
 		now = m
 		return m.IsMaster()
 	})
-	return now, err
+	if err != nil {
+		return now, err
+	}
+	return now, c.syncEvents()
 }

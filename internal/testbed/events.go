@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,8 +25,16 @@ type Events struct {
 	mu      sync.Mutex
 	all     []Event
 	clients []*Client
-	ended   map[string]chan struct{} // by node: its last reader is done
+	latest  map[string]*subscription // by node
 	wg      sync.WaitGroup
+}
+
+// subscription is the connection on which one Sentinel's events arrive.
+type subscription struct {
+	client *Client
+	ended  chan struct{} // closed when its reader is done
+
+	pings, pongs atomic.Int64
 }
 
 // Follow records every event of s from now on, until s ends or Close. After a
@@ -43,34 +52,64 @@ func (e *Events) Follow(s *Sentinel) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.clients = append(e.clients, c)
-	ended := make(chan struct{})
-	if e.ended == nil {
-		e.ended = make(map[string]chan struct{})
+	sub := &subscription{client: c, ended: make(chan struct{})}
+	if e.latest == nil {
+		e.latest = make(map[string]*subscription)
 	}
-	e.ended[s.Name] = ended
+	e.latest[s.Name] = sub
 	e.wg.Go(func() {
-		defer close(ended)
-		e.read(s.Name, c)
+		defer close(sub.ended)
+		e.read(s.Name, sub)
 	})
 	return nil
+}
+
+func (e *Events) subscription(node string) *subscription {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.latest[node]
 }
 
 // Drained waits until all is recorded that a Sentinel, which has ended now,
 // had published.
 func (e *Events) Drained(node string) {
-	e.mu.Lock()
-	ended := e.ended[node]
-	e.mu.Unlock()
-	if ended != nil {
-		<-ended
+	if sub := e.subscription(node); sub != nil {
+		<-sub.ended
 	}
 }
 
-func (e *Events) read(node string, c *Client) {
+// Sync waits until every event that s has published so far is recorded. Events
+// arrive on their own connection, so a query can show a change before its event
+// is recorded. A subscriber's PONG follows all earlier events.
+func (e *Events) Sync(s *Sentinel, patience time.Duration) error {
+	sub := e.subscription(s.Name)
+	if sub == nil {
+		return nil
+	}
+	want := sub.pings.Add(1)
+	// Client.Send is not safe while the reader is in Receive. If the write fails, the reader ends too.
+	_, _ = sub.client.conn.Write([]byte("PING\r\n"))
+	return Until(patience, func() error {
+		select {
+		case <-sub.ended:
+			return nil
+		default:
+		}
+		if sub.pongs.Load() < want {
+			return fmt.Errorf("%s has not replied to its subscriber's PING", s.Name)
+		}
+		return nil
+	})
+}
+
+func (e *Events) read(node string, sub *subscription) {
 	for {
-		v, err := c.Receive()
+		v, err := sub.client.Receive()
 		if err != nil {
 			return
+		}
+		if len(v.Elems) == 2 && v.Elems[0].Str == "pong" {
+			sub.pongs.Add(1)
 		}
 		if len(v.Elems) != 4 || v.Elems[0].Str != "pmessage" {
 			continue
