@@ -1,5 +1,5 @@
-# `make` prints the targets. What each needs beside Go is redis-server and
-# redis-sentinel, which `make servers` installs where it can.
+# `make` prints the targets. CONTRIBUTING.md describes the test tiers and what
+# each one needs.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -o pipefail -c
@@ -30,7 +30,7 @@ PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/ac
 
 .PHONY: help
 help: ## print this
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /\1\t/' | expand -t 16
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /\1\t/' | expand -t 18
 
 .PHONY: build
 build: ## build bin/redis-sentinel
@@ -63,54 +63,160 @@ demo: build servers ## show one failover on real processes; DEMO=--keep leaves i
 	@go build -C tools -o ../bin/demo ./demo
 	@bin/demo -sentinel $(BIN) $(DEMO)
 
+# A tier is two lanes of stages that run concurrently. Tests with deadlines mostly wait, and
+# run in the foreground lane. CPU-bound stages use the idle time at the lowest priority.
+# A failed stage does not stop the others.
+LANES = @$(MAKE) --no-print-directory -k -j2 foreground background
+
+.PHONY: foreground background
+foreground:
+	+@.ci/stages $(FOREGROUND)
+background:
+	+@nice -n 19 .ci/stages $(BACKGROUND)
+
 .PHONY: test
-test: check integration short ## all that CI runs
+test: servers ## lint, unit tests, a short simulation and the main real-server tests
+	+$(LANES) FOREGROUND='unit integration-main' BACKGROUND='lint sim-short'
 
-.PHONY: short
-short: ## short runs of sim, fuzz and bench, and the figures of the structure
-	$(MAKE) sim SEEDS=2000
-	$(MAKE) fuzz
-	$(MAKE) bench-packages BENCHTIME=20ms
-	$(MAKE) bench-quick
-	$(MAKE) structure
+.PHONY: test-rest
+test-rest: servers ## every stage that make test does not run
+	+$(LANES) FOREGROUND='matrix integration-rest race test-packaging test-tools integration-load bench-quick structure' \
+		BACKGROUND='mod-tidy counts invariants sim-long mutants fuzz bench-smoke'
 
-# Of the planted defects each commit looks for a third, as each is a build of the core; make planted for all.
+.PHONY: test-all
+test-all: clients ## test, then test-rest: all that CI runs
+	@status=0; for tier in test test-rest; do $(MAKE) --no-print-directory $$tier || status=1; done; exit $$status
+
 .PHONY: check
-check: servers ## gofmt, vet, staticcheck, go mod tidy, unit tests, with -race where there are goroutines
-	@test -z "$$(gofmt -l .)" || { echo "not as gofmt has it:"; gofmt -l .; exit 1; }
-	go build -C tools -o ../bin/staticcheck honnef.co/go/tools/cmd/staticcheck
-	set -e; for module in $(MODULES); do \
-		go vet -C $$module ./...; \
-		(cd $$module && $(CURDIR)/bin/staticcheck ./...); \
-		go mod tidy -C $$module -diff; \
-	done
-	go test -tags invariants -timeout 45m $(VERBOSE) $(PURE) ./internal/trace
-	go test -race -skip TestStateIsWhole -timeout 45m $(VERBOSE) $$(go list ./... | grep -vxF "$$(printf 'gosentinel%s\n' $(PURE:.%=%))")
-	go test -timeout 45m $(VERBOSE) -run 'TestNoStepGrows|MassFigure' ./sentinel ./internal/sim
-	HUNT_THIRD=$$(( $$(git rev-list --count HEAD 2>/dev/null || echo 0) % 3 )) go test -C tools -count=1 -timeout 45m $(VERBOSE) ./...
-	go test -C packaging -count=1 $(VERBOSE) ./...
+check: lint mod-tidy invariants race counts mutants test-tools test-packaging ## lint and the tests of all modules except integration
 
 .PHONY: integration
-integration: clients ## tests on real processes
-	go test -C integration -count=1 -p 1 -timeout 60m -parallel 6 $(VERBOSE) ./...
+integration: clients integration-main integration-rest integration-load ## all tests on real processes, on the server on PATH
+
+.PHONY: short
+short: sim-long fuzz bench-smoke bench-quick structure ## short runs of sim, fuzz and bench, and the figures of the structure
+
+# STAGE starts the recipe of a stage, which is one shell command, and prints its duration.
+STAGE = @trap 'status=$$?; [ $$status = 0 ] && result=passed || result=FAILED; echo "stage $@ $$result in $$SECONDS s"' EXIT;
+# EACH defines `each COMMAND`, which records a failure in $failed so that the stage can continue.
+EACH = failed=0; each() { "$$@" || failed=1; };
+# The lint stage runs go vet, so go test need not.
+TEST_FLAGS = -count=1 -vet=off -timeout 30m $(VERBOSE)
+# Trades memory for CPU time in compilers, linters and simulations.
+FEWER_GCS := GOGC=400
+
+.PHONY: lint
+lint: ## gofmt, go vet and staticcheck on all modules
+	$(STAGE) $(EACH) export $(FEWER_GCS); \
+	files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "not formatted by gofmt: $$files"; failed=1; }; \
+	go build -C tools -o ../bin/staticcheck honnef.co/go/tools/cmd/staticcheck || exit; \
+	for module in $(MODULES); do \
+		each go vet -C $$module ./...; \
+		(cd $$module && "$(CURDIR)/bin/staticcheck" ./...) || failed=1; \
+	done; exit $$failed
+
+.PHONY: mod-tidy
+mod-tidy: ## check that go.mod and go.sum of all modules are tidy
+	$(STAGE) $(EACH) for module in $(MODULES); do each go mod tidy -C $$module -diff; done; exit $$failed
+
+# These tests count work, so they skip themselves when invariant checks are compiled in.
+COUNTING := TestNoStepGrows|MassFigure
+# The longest simulations. The invariants stage runs them.
+SIMULATIONS := ^Test(Seeds|CrashPoints|StateIsWhole|FailoversWithAndWithoutProxies|SettableValuesLoad|NoMoreAttemptsThanOriginalsWithoutAReplica)$$
+
+.PHONY: unit
+unit: ## the program's tests with -short; needs only Go
+	$(STAGE) go test $(TEST_FLAGS) -short -skip '$(COUNTING)|$(SIMULATIONS)' ./...
+
+.PHONY: invariants
+invariants: ## all tests of the pure packages, with invariant checks after each step
+	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -tags invariants $(PURE) ./internal/trace
+
+.PHONY: race
+race: ## all tests of the other packages, with the race detector
+	$(STAGE) go test $(TEST_FLAGS) -race -skip TestStateIsWhole $$(go list ./... | grep -vxF "$$(printf 'gosentinel%s\n' $(PURE:.%=%))")
+
+.PHONY: counts
+counts: ## the tests that count the core's work per step
+	$(STAGE) go test $(TEST_FLAGS) -run '$(COUNTING)' ./sentinel ./internal/sim
+
+# Each mutant is a build of the core, so each commit checks a third of them. make planted checks all.
+.PHONY: mutants
+mutants: ## check that the tests detect a third of the mutants
+	$(STAGE) HUNT_THIRD=$$(( $$(git rev-list --count HEAD 2>/dev/null || echo 0) % 3 )) $(FEWER_GCS) go test -C tools $(TEST_FLAGS) ./hunt
+
+.PHONY: test-tools
+test-tools: servers ## the tests of the other tools
+	$(STAGE) go test -C tools $(TEST_FLAGS) $$(go list -C tools ./... | grep -v '/hunt$$')
+
+.PHONY: test-packaging
+test-packaging: ## the tests of the packages and deployment files
+	$(STAGE) go test -C packaging $(TEST_FLAGS) ./...
+
+# The main real-server tests are MAIN_PACKAGES and the MAIN_TESTS of the integration package.
+# They must pass on every supported server. All other tests run in integration-rest.
+MAIN_PACKAGES := ./proxy ./cluster
+MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver)$$
+# These saturate the CPU, so they run one at a time.
+LOAD_PACKAGES := ./stress ./soak
+INTEGRATION = go test -C integration $(TEST_FLAGS) -parallel 10
+# MAIN defines `main SERVER`, which runs them on one server. MAIN_TESTS mostly wait, so they
+# overlap with the packages, and their output is printed afterwards.
+MAIN = main() ( \
+	export GOSENTINEL_TEST_DEFAULT=$$1; log=$$(mktemp); status=0; \
+	$(INTEGRATION) -run '$(MAIN_TESTS)' . >"$$log" 2>&1 & \
+	$(INTEGRATION) -p 1 $(MAIN_PACKAGES) || status=1; \
+	wait $$! || status=1; cat "$$log"; rm "$$log"; exit $$status );
+
+.PHONY: integration-main
+integration-main: servers ## migration, mixed-quorum, proxy and cluster tests on the server on PATH
+	$(STAGE) $(MAIN) main "$${GOSENTINEL_TEST_DEFAULT:-PATH}"
+
+.PHONY: matrix
+matrix: ## the same tests on each server in GOSENTINEL_TEST_SERVERS
+	$(STAGE) $(EACH) $(MAIN) IFS=: read -ra folders <<<"$$GOSENTINEL_TEST_SERVERS"; \
+	[ $${#folders[@]} -gt 0 ] || echo "skipped for want of servers in GOSENTINEL_TEST_SERVERS"; \
+	for folder in "$${folders[@]}"; do echo "server: $$folder"; each main "$$folder"; done; exit $$failed
+
+.PHONY: integration-rest
+integration-rest: servers ## the other tests on real processes, except those under load
+	$(STAGE) $(INTEGRATION) -p 2 -skip '$(MAIN_TESTS)' \
+		$$(go list -C integration ./... | grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES)))")
+
+.PHONY: integration-load
+integration-load: servers ## short stress and soak tests
+	$(STAGE) $(INTEGRATION) -p 1 $(LOAD_PACKAGES)
+
+SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/sim -run '^TestSeeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
+
+.PHONY: sim-short sim-long
+sim-short: SEEDS := 100
+sim-long: SEEDS := 2000
+sim-short: ## the regression seeds and 100 random simulations
+sim-long: ## the regression seeds and 2000 random simulations
+sim-short sim-long:
+	$(STAGE) $(SIMULATE)
 
 .PHONY: sim
 sim: ## random worlds in the simulator: SEEDS=500 so many from FIRST=1 on, SEED=42 this one
-	go test -count=1 -timeout 120m $(VERBOSE) ./internal/sim -run '^TestSeeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
+	$(SIMULATE)
 
 .PHONY: fuzz
 fuzz: ## every fuzz test for FUZZTIME=10000x inputs, or a time such as 10m
-	@for dir in $$(grep -rlE '^func Fuzz' --include=*_test.go . | xargs -n1 dirname | sort -u); do \
+	$(STAGE) $(EACH) for dir in $$(grep -rlE '^func Fuzz' --include=*_test.go . | xargs -n1 dirname | sort -u); do \
 		for name in $$(grep -hoE '^func Fuzz[A-Za-z0-9]+' $$dir/*_test.go | sed 's/func //'); do \
-			go test -C $$dir -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 20x || exit 1; \
+			each go test -C $$dir -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 20x; \
 		done; \
-	done
+	done; exit $$failed
 
 BENCHTIME := 1s
-.PHONY: bench-packages
+.PHONY: bench-packages bench-smoke
+bench-smoke: BENCHTIME := 20ms
 bench-packages: ## benchmarks of the packages, BENCHTIME=1s each
-	for module in . tools; do \
-		go test -C $$module -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./... || exit 1; \
+bench-smoke: ## the same for 20 ms each, to check that they run
+bench-packages bench-smoke:
+	$(STAGE) for module in . tools; do \
+		go test -C $$module -vet=off -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./... || exit 1; \
 	done | grep -v 'no test files'
 
 BENCH := bin/bench
@@ -124,7 +230,7 @@ bench: bench-build ## ours beside the original, an hour: writes docs/benchmarks.
 
 .PHONY: bench-quick
 bench-quick: bench-build ## the same in a minute, to see that it works; writes nothing
-	$(BENCH) -sentinel $(BIN) -quick
+	$(STAGE) $(BENCH) -sentinel $(BIN) -quick
 
 .PHONY: bench-failover
 bench-failover: bench-build ## failover times only, RUNS=20 of each fault
@@ -153,10 +259,11 @@ planted: ## every planted defect of the core: in how many of SEEDS=500 worlds it
 
 .PHONY: structure
 structure: ## the figures of the structure: lines, comments inside functions, assertions, modules, who passes through which files
-	@go test -count=1 -v ./internal/tidy -run '^TestFigures$$' | grep -o 'files .*'
-	@go build -cover -covermode=atomic -o bin/covered ./cmd/redis-sentinel
-	@go build -C tools -o ../bin/paths ./paths
-	@bin/paths -sentinel bin/covered
+	$(STAGE) set -e; \
+	go test -count=1 -v ./internal/tidy -run '^TestFigures$$' | grep -o 'files .*'; \
+	go build -cover -covermode=atomic -o bin/covered ./cmd/redis-sentinel; \
+	go build -C tools -o ../bin/paths ./paths; \
+	bin/paths -sentinel bin/covered
 
 .PHONY: sim-soak
 sim-soak: ## new random worlds for an hour
