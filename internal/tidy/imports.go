@@ -18,7 +18,7 @@ type room struct {
 
 // coreRooms is what the core is made of.
 var coreRooms = []string{"cluster", "conf", "quorum", "replication", "sentinel",
-	"internal/acl", "internal/command", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}
+	"internal/acl", "internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}
 
 // rooms is the import table of S2.1. Standard library packages are free but
 // for what purity bans.
@@ -29,7 +29,7 @@ var rooms = map[string]room{
 	"replication": {pure: true, own: []string{"internal/invariant"}},
 	"guard":       {pure: true, own: []string{"replication", "internal/reply", "internal/invariant", "internal/resp"}},
 	"sentinel": {pure: true, own: []string{"cluster", "conf", "quorum", "replication",
-		"internal/command", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}},
+		"internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}},
 
 	"internal/resp":      {pure: true},
 	"internal/reply":     {pure: true, own: []string{"internal/resp"}},
@@ -39,6 +39,8 @@ var rooms = map[string]room{
 	"internal/slots":     {pure: true, own: []string{"internal/resp"}},
 	"internal/acl":       {pure: true, own: []string{"internal/command", "internal/resp"}},
 	"internal/invariant": {},
+	"internal/escape":    {pure: true},
+	"internal/observer":  {},
 
 	"internal/sim":      {pure: true, own: append([]string{"guard"}, coreRooms...)},
 	"internal/scenario": {own: append([]string{"internal/sim"}, coreRooms...)},
@@ -55,16 +57,16 @@ var rooms = map[string]room{
 	"internal/proxyd":  {own: []string{"internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/link", "internal/proxy", "internal/resp", "internal/router", "internal/sockets"}},
 	"internal/trace":   {own: coreRooms, foreign: []string{"github.com/hashicorp/go-msgpack/v2"}},
 	"internal/daemon": {own: append([]string{"internal/link", "internal/listener", "internal/proxyd", "internal/trace",
-		"internal/readlimit", "internal/web", "internal/page", "internal/history", "internal/metrics", "internal/survey"}, coreRooms...),
+		"internal/readlimit", "internal/web", "internal/page", "internal/history", "internal/metrics", "internal/observer", "internal/survey"}, coreRooms...),
 		foreign: []string{"golang.org/x/sys", "github.com/coreos/go-systemd/v22"}},
-	"internal/metrics": {own: []string{"sentinel", "internal/reply"}, foreign: []string{"github.com/prometheus/client_golang", "github.com/prometheus/client_model"}},
-	"internal/history": {own: []string{"sentinel", "internal/resp"}},
-	"internal/web":     {own: []string{"conf", "sentinel", "internal/history"}, foreign: []string{"golang.org/x/net/netutil"}},
+	"internal/metrics": {own: []string{"sentinel", "internal/escape", "internal/reply"}, foreign: []string{"github.com/prometheus/client_golang", "github.com/prometheus/client_model"}},
+	"internal/history": {own: []string{"sentinel", "internal/escape", "internal/observer", "internal/resp"}},
+	"internal/web":     {own: []string{"conf", "sentinel", "internal/escape", "internal/history", "internal/observer"}},
 	"internal/page":    {},
 	"internal/program": {own: []string{"conf", "internal/*"}, foreign: []string{"github.com/spf13/cobra"}},
-	"internal/survey":  {own: []string{"cluster", "quorum", "replication", "sentinel", "internal/reply"}, foreign: []string{"github.com/redis/go-redis/v9"}},
+	"internal/survey":  {own: []string{"cluster", "quorum", "replication", "sentinel", "internal/escape", "internal/reply"}, foreign: []string{"github.com/redis/go-redis/v9"}},
 	"internal/doctor":  {pure: true, own: []string{"quorum", "internal/reply"}},
-	"internal/cli": {own: []string{"internal/readlimit", "conf", "sentinel", "internal/daemon", "internal/link", "internal/survey", "internal/doctor", "internal/reply"},
+	"internal/cli": {own: []string{"internal/readlimit", "conf", "sentinel", "internal/daemon", "internal/escape", "internal/link", "internal/survey", "internal/doctor", "internal/reply"},
 		foreign: []string{"github.com/spf13/cobra", "github.com/schollz/progressbar/v3", "golang.org/x/term"}},
 	"cmd/redis-sentinel": {own: []string{"conf", "internal/*"}, foreign: []string{"github.com/spf13/cobra"}},
 
