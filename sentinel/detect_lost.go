@@ -43,7 +43,7 @@ func (c *Core) considerLife(m *master) {
 	if m.life.RunID != "" && m.life.RunID != in.RunID && m.life.ReplID != in.ReplID {
 		before := m.life
 		// In a crash loop the replicas still have the data from before the first restart.
-		if slices.ContainsFunc(m.replicas, m.keepsLostData) {
+		if !m.anyReplicaHolds(before.ReplID) && m.anyReplicaHolds(m.loss.of.ReplID) {
 			before = m.loss.of
 		}
 		m.loss = loss{of: before, since: c.now.Mono}
@@ -86,8 +86,14 @@ func (c *Core) considerLoss(m *master) {
 // keepsLostData reports whether r still has the data from before the master's restart.
 //
 // Rule: G-42.
-func (m *master) keepsLostData(r *replica) bool {
-	return r.role == replication.Replica && r.record.Holds(&r.info, m.loss.of.ReplID)
+func (m *master) keepsLostData(r *replica) bool { return r.holds(m.loss.of.ReplID) }
+
+func (r *replica) holds(replID string) bool {
+	return r.role == replication.Replica && r.record.Holds(&r.info, replID)
+}
+
+func (m *master) anyReplicaHolds(replID string) bool {
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.holds(replID) })
 }
 
 // awaitsRestartCheck reports whether lost-master failover withholds leases because
@@ -121,13 +127,8 @@ func (m *master) lostUntil() time.Duration {
 //
 // Rule: G-41.
 func (c *Core) endLoss(m *master) {
-	if c.now.Mono >= m.lostUntil() {
+	if c.now.Mono >= m.lostUntil() || m.anyReplicaHolds(m.loss.of.ReplID) {
 		return
-	}
-	for _, r := range m.replicas {
-		if !r.sdown && m.keepsLostData(r) {
-			return
-		}
 	}
 	m.loss.ended = true
 	c.touch(&m.instance)

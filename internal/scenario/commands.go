@@ -315,6 +315,8 @@ func (r *runner) instance(c *command) {
 			i.DenyInfo = on
 		case "ignore-role":
 			i.IgnoreRole = on
+		case "flushes-early":
+			i.FlushesEarly = on
 		case "full":
 			i.Full = on
 		case "run-id":

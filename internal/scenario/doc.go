@@ -43,7 +43,7 @@
 //	disk NAME ok|fail|stall|lie|torn [latency=200ms]
 //	cmd NAME|ADDR WORD...          a command of a client; the answer is shown when it comes
 //	instance ADDR key=value...     priority, offset, info-delay, load, password, run-id, busy, unkillable, fail-rewrite,
-//	        deny-info, ignore-role, full, deny=COMMAND,...
+//	        deny-info, ignore-role, full, flushes-early, deny=COMMAND,...
 //	write ADDR N                   N client writes
 //	writers MASTER N [every=10ms]  N clients write from now on, to a master or to all shards of a cluster, and wait for each answer; without Sentinels they try all instances
 //	reshard NAME SHARD ADDR        gives a shard, by its number, to another master

@@ -28,35 +28,38 @@ type checker struct {
 	// strangers: and Sentinels too, where a quorum is no majority of all.
 	strangers bool
 
-	leaders    map[epochOf]string // who acts as leader
-	forced     map[epochOf]bool   // by hand, without votes
-	disputed   map[string]bool    // two addresses were announced with one epoch
-	votes      map[voteOf]string  // for whom, as anybody heard
-	votedAt    map[voteOf]time.Duration
-	standing   map[voteOf]*standing
-	addresses  map[epochOf]Addr // announced with this config epoch
-	announced  map[announcement]bool
-	mistakes   map[addressOf]bool        // announced so by an original that takes another's epoch for its own
-	promoted   map[epochOf]string        // the replica announced
-	newest     map[string]uint64         // highest epoch with a leader, by master
-	watched    map[*Node]*nodeWatch      // by Sentinel
-	elections  int                       // +elected-leader
-	promotions int                       // +promoted-slave
-	late       int                       // promotions begun after a later leader (S-8)
-	outage     map[string][]Addr         // replicas promoted since one was announced, by master
-	twice      int                       // outages in which a second replica was promoted
-	answers    map[askOf]time.Duration   // when a voter last answered a candidate that it has its vote
-	asks       map[askOf]bool            // vote requests that were answered
-	inOrder    time.Duration             // since when all is in order; 0 = it is not
-	switched   map[string]handSwitch     // the last switch by hand, by master
-	begun      map[string]bool           // masters failed over since then by an attempt begun before
-	orders40   map[string][]supersession // promotions by those who were elected, by master (I-40)
-	forced40   map[string][]uint64       // epochs of those for which nobody was asked (I-41)
-	hidden40   map[*Proxy][]uint64       // epochs of those that a proxy could not learn of (I-41)
-	alone40    map[string][]uint64       // epochs of those that one original made by itself, by master
-	executed   map[uint64]ack            // writes through proxies
-	shards     *shardWatch               // nil where there is no cluster
-	forged     map[Addr]bool             // where hellos that are not true have put other names than who listens there
+	leaders     map[epochOf]string // who acts as leader
+	forced      map[epochOf]bool   // by hand, without votes
+	disputed    map[string]bool    // two addresses were announced with one epoch
+	votes       map[voteOf]string  // for whom, as anybody heard
+	votedAt     map[voteOf]time.Duration
+	standing    map[voteOf]*standing
+	addresses   map[epochOf]Addr // announced with this config epoch
+	announced   map[announcement]bool
+	mistakes    map[addressOf]bool        // announced so by an original that takes another's epoch for its own
+	promoted    map[epochOf]string        // the replica announced
+	newest      map[string]uint64         // highest epoch with a leader, by master
+	watched     map[*Node]*nodeWatch      // by Sentinel
+	elections   int                       // +elected-leader
+	promotions  int                       // +promoted-slave
+	late        int                       // promotions begun after a later leader (S-8)
+	outage      map[string][]Addr         // replicas promoted since one was announced, by master
+	twice       int                       // outages in which a second replica was promoted
+	answers     map[askOf]time.Duration   // when a voter last answered a candidate that it has its vote
+	asks        map[askOf]bool            // vote requests that were answered
+	inOrder     time.Duration             // since when all is in order; 0 = it is not
+	switched    map[string]handSwitch     // the last switch by hand, by master
+	begun       map[string]bool           // masters failed over since then by an attempt begun before
+	orders40    map[string][]supersession // promotions by those who were elected, by master (I-40)
+	forced40    map[string][]uint64       // epochs of those for which nobody was asked (I-41)
+	hidden40    map[*Proxy][]uint64       // epochs of those that a proxy could not learn of (I-41)
+	alone40     map[string][]uint64       // epochs of those that one original made by itself, by master
+	minorityLed map[epochOf]bool          // elections won without a majority of all Sentinels
+	voteLost    map[epochOf]bool          // elections of which a voter forgot its vote in a crash
+	exemptions  Exemption                 // those that the lease checks have used
+	executed    map[uint64]ack            // writes through proxies
+	shards      *shardWatch               // nil where there is no cluster
+	forged      map[Addr]bool             // where hellos that are not true have put other names than who listens there
 }
 
 // askOf is a vote request as its voter saw it.
@@ -105,64 +108,67 @@ type nodeWatch struct {
 
 // masterWatch is what was seen of one master at one Sentinel.
 type masterWatch struct {
-	epoch     uint64                 // failover epoch of the attempt that runs or ran last
-	manual    bool                   // the attempt that runs or ran last
-	forced    bool                   // its log has told that it goes on without the votes
-	asked     time.Duration          // when a manual failover was asked for, whose beginning is not told yet; 0 = none
-	manualAt  time.Duration          // when the last manual failover was asked for
-	confirms  bool                   // its attempt began while the master was up, for those who want leases (P-28)
-	silent    Addr                   // its core sees it SDOWN there; zero = it does not
-	byHand    bool                   // the attempt that its core runs or ran last
-	backTo    string                 // … and the replica that it is for, if a role goes back
-	acted     bool                   // … which has sent SLAVEOF NO ONE
-	meantAt   time.Duration          // when its core began it, which may be told later
-	electedAt time.Duration          // when its core last was elected; the same
-	met       int                    // peers that it has met since, who had no vote
-	forces    bool                   // … which goes on without the votes
-	stands    uint64                 // the epoch that its core stood in last
-	promoteIn uint64                 // … when it ordered a promotion last, which may be sent later …
-	ownWill   bool                   // … without the votes
-	wins      []uint64               // epochs of elections that its core has won and not told yet
-	spared    int                    // attempts that its core gave up because the master had recovered
-	fresh     time.Duration          // since when it has had to find its peers; 0 = its file names some
-	tryAt     time.Duration          // since when there is cause for the attempt that runs or ran last
-	shown     uint64                 // highest config epoch of an address shown to clients
-	promoting promotion              // the last SLAVEOF NO ONE …
-	promoteAt time.Duration          // … and when the first like it was sent
-	config    uint64                 // highest announced
-	told      Addr                   // last announced
-	down      Addr                   // which address it sees SDOWN; zero = none
-	downAt    time.Duration          // since when
-	downLast  map[Addr]time.Duration // when it last saw each so
+	epoch      uint64                 // failover epoch of the attempt that runs or ran last
+	manual     bool                   // the attempt that runs or ran last
+	forced     bool                   // its log has told that it goes on without the votes
+	asked      time.Duration          // when a manual failover was asked for, whose beginning is not told yet; 0 = none
+	manualAt   time.Duration          // when the last manual failover was asked for
+	confirms   bool                   // its attempt began while the master was up, for those who want leases (P-28)
+	silent     Addr                   // its core sees it SDOWN there; zero = it does not
+	byHand     bool                   // the attempt that its core runs or ran last
+	backTo     string                 // … and the replica that it is for, if a role goes back
+	acted      bool                   // … which has sent SLAVEOF NO ONE
+	meantAt    time.Duration          // when its core began it, which may be told later
+	electedAt  time.Duration          // when its core last was elected; the same
+	met        int                    // peers that it has met since, who had no vote
+	forces     bool                   // … which goes on without the votes
+	stands     uint64                 // the epoch that its core stood in last
+	promoteIn  uint64                 // … when it ordered a promotion last, which may be sent later …
+	ownWill    bool                   // … without the votes
+	leaseAsked bool                   // a proxy has asked this process for a lease
+	forceAsked bool                   // this process has received SENTINEL FAILOVER with FORCE
+	wins       []uint64               // epochs of elections that its core has won and not told yet
+	spared     int                    // attempts that its core gave up because the master had recovered
+	fresh      time.Duration          // since when it has had to find its peers; 0 = its file names some
+	tryAt      time.Duration          // since when there is cause for the attempt that runs or ran last
+	shown      uint64                 // highest config epoch of an address shown to clients
+	promoting  promotion              // the last SLAVEOF NO ONE …
+	promoteAt  time.Duration          // … and when the first like it was sent
+	config     uint64                 // highest announced
+	told       Addr                   // last announced
+	down       Addr                   // which address it sees SDOWN; zero = none
+	downAt     time.Duration          // since when
+	downLast   map[Addr]time.Duration // when it last saw each so
 }
 
 func (k *checker) init(w *World) {
 	*k = checker{
-		w:         w,
-		seen:      map[string]bool{},
-		leaders:   map[epochOf]string{},
-		forced:    map[epochOf]bool{},
-		disputed:  map[string]bool{},
-		votes:     map[voteOf]string{},
-		votedAt:   map[voteOf]time.Duration{},
-		standing:  map[voteOf]*standing{},
-		addresses: map[epochOf]Addr{},
-		announced: map[announcement]bool{},
-		mistakes:  map[addressOf]bool{},
-		promoted:  map[epochOf]string{},
-		newest:    map[string]uint64{},
-		watched:   map[*Node]*nodeWatch{},
-		outage:    map[string][]Addr{},
-		answers:   map[askOf]time.Duration{},
-		asks:      map[askOf]bool{},
-		begun:     map[string]bool{},
-		forged:    map[Addr]bool{},
-		switched:  map[string]handSwitch{},
-		orders40:  map[string][]supersession{},
-		forced40:  map[string][]uint64{},
-		hidden40:  map[*Proxy][]uint64{},
-		alone40:   map[string][]uint64{},
-		executed:  map[uint64]ack{},
+		w:           w,
+		seen:        map[string]bool{},
+		leaders:     map[epochOf]string{},
+		forced:      map[epochOf]bool{},
+		disputed:    map[string]bool{},
+		votes:       map[voteOf]string{},
+		votedAt:     map[voteOf]time.Duration{},
+		standing:    map[voteOf]*standing{},
+		addresses:   map[epochOf]Addr{},
+		announced:   map[announcement]bool{},
+		mistakes:    map[addressOf]bool{},
+		promoted:    map[epochOf]string{},
+		newest:      map[string]uint64{},
+		watched:     map[*Node]*nodeWatch{},
+		outage:      map[string][]Addr{},
+		answers:     map[askOf]time.Duration{},
+		asks:        map[askOf]bool{},
+		begun:       map[string]bool{},
+		forged:      map[Addr]bool{},
+		switched:    map[string]handSwitch{},
+		minorityLed: map[epochOf]bool{}, voteLost: map[epochOf]bool{},
+		orders40: map[string][]supersession{},
+		forced40: map[string][]uint64{},
+		hidden40: map[*Proxy][]uint64{},
+		alone40:  map[string][]uint64{},
+		executed: map[uint64]ack{},
 	}
 }
 
@@ -225,6 +231,7 @@ func (k *checker) died(n *Node) {
 func (k *checker) started(n *Node) {
 	nw := k.node(n)
 	for _, m := range nw.masters { // any order: each for itself
+		m.leaseAsked, m.forceAsked = false, false
 		m.end(k.w.now)
 		m.asked, m.manual, m.forced = 0, false, false
 	}

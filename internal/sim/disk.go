@@ -174,6 +174,7 @@ func (d *Disk) crashed() {
 	}
 	if d.excused() || d.Lying {
 		d.node.w.check.tainted = true
+		d.node.w.check.noteLostVotes(d.node)
 	}
 	d.behind = false
 	d.busy, d.dirty, d.failing, d.wait = false, false, false, 0

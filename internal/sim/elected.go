@@ -29,6 +29,10 @@ func (k *checker) elected(n *Node, name string, at Addr) {
 		k.forced[key] = true
 		k.unasked(n, name, m)
 	}
+	// Only a Sentinel that knows too few peers may be content with fewer votes than a majority of all.
+	if all := k.w.watchers(name); !m.forced && support <= all/2 && (k.reset || k.strangers) {
+		k.minorityLed[key] = true
+	}
 	old := k.leaders[key]
 	if old != "" && old != n.ID() && k.foreignEpoch(n, old, key) {
 		k.forced[key] = true // as after a forced one, all may follow that S-7 excludes

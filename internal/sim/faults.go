@@ -314,6 +314,9 @@ func (f *faults) failover() string {
 	if f.p.Handover {
 		cmd = append(cmd, "COORDINATED")
 	}
+	if f.p.Force {
+		cmd = append(cmd, "FORCE")
+	}
 	n.Command(nil, cmd...)
 	return n.name + ": " + strings.Join(cmd, " ")
 }

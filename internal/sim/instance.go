@@ -32,15 +32,16 @@ type InstanceOptions struct {
 // replication does.
 type Instance struct {
 	proc
-	InfoDelay   time.Duration // INFO and all behind it is answered late
-	Busy        bool          // a script runs for too long: -BUSY till SCRIPT KILL
-	Unkillable  bool          // SCRIPT KILL is refused
-	LoadTakes   time.Duration // after a start it answers LOADING for so long
-	FailRewrite bool          // CONFIG REWRITE fails
-	DenyInfo    bool          // INFO is answered with an error
-	IgnoreRole  bool          // SLAVEOF says +OK and does nothing
-	Full        bool          // it is at its memory limit: nothing is queued in a transaction
-	Denied      []string      // commands that its users may not call, upper case
+	InfoDelay    time.Duration // INFO and all behind it is answered late
+	Busy         bool          // a script runs for too long: -BUSY till SCRIPT KILL
+	Unkillable   bool          // SCRIPT KILL is refused
+	LoadTakes    time.Duration // after a start it answers LOADING for so long
+	FailRewrite  bool          // CONFIG REWRITE fails
+	DenyInfo     bool          // INFO is answered with an error
+	IgnoreRole   bool          // SLAVEOF says +OK and does nothing
+	Full         bool          // it is at its memory limit: nothing is queued in a transaction
+	FlushesEarly bool          // it discards its data when a full sync starts, as a diskless load does
+	Denied       []string      // commands that its users may not call, upper case
 
 	opt    InstanceOptions
 	config struct { // redis.conf: what a restart finds
@@ -58,8 +59,9 @@ type Instance struct {
 	replID2    string
 	second     int64 // up to this offset replID2 is true; -1 = none
 	writes     []uint64
-	keys       int      // those of writes, and what there was before them
-	saved      snapshot // what a restart can find
+	keys       int           // those of writes, and what there was before them
+	flushedAt  time.Duration // when it discarded its data for a full sync that has not finished; 0 = it did not
+	saved      snapshot      // what a restart can find
 	hand       handOver
 	node       *member       // nil if it is no node of a cluster
 	pausedTill time.Duration // CLIENT PAUSE: till when who writes has to wait
@@ -295,7 +297,7 @@ func (i *Instance) upstream(c *conn, m *msg) {
 		}
 		c.send(0, msg{kind: msgRequest, tag: 1, cmds: [][]string{
 			{"REPLCONF", i.addr.IP, strconv.Itoa(i.addr.Port)},
-			{"PSYNC", i.replID, strconv.FormatInt(i.offset, 10)},
+			{"PSYNC", i.psyncID(), strconv.FormatInt(i.offset, 10)},
 		}})
 	case msgRefused, msgDown:
 		i.linkLost()
@@ -320,7 +322,7 @@ func (i *Instance) psynced(c *conn, m msg) {
 	}
 	master := c.ends[1].p.(*Instance)
 	finish := func() {
-		i.link.state = linkUp
+		i.link.state, i.flushedAt = linkUp, 0
 		if id != i.replID {
 			i.replID2, i.second = i.replID, i.offset+1
 			i.replID = id
@@ -346,6 +348,7 @@ func (i *Instance) psynced(c *conn, m msg) {
 		return
 	}
 	i.link.state = linkSyncing
+	i.flushForSync()
 	i.changed()
 	round := i.link.round
 	i.w.after(takes, call(func() {
@@ -389,7 +392,7 @@ func (i *Instance) slaveOf(host string, port int) {
 	}
 	if host == "" {
 		i.replID2, i.second = i.replID, i.offset+1
-		i.replID = i.w.hex40()
+		i.replID, i.flushedAt = i.w.hex40(), 0
 		i.Promotions++
 	}
 	i.leavesRole()

@@ -45,9 +45,10 @@ func (i *Instance) StartWith(d Data) {
 	if i.up || i.host.down || i.w.procs[i.addr] != process(i) {
 		return
 	}
-	if d == SavedData && i.saved.replID == "" {
+	if d == AllData && i.flushedAt > 0 || d == SavedData && i.saved.replID == "" {
 		d = NoData
 	}
+	i.flushedAt = 0
 	if d != AllData {
 		i.pinned, i.replID, i.replID2, i.second = false, i.w.hex40(), zeroID, -1
 	}
@@ -67,6 +68,22 @@ func (i *Instance) StartWith(d Data) {
 		}
 	}
 	i.boot()
+}
+
+// flushForSync discards the data at the start of a diskless load. The replication ID
+// and master_repl_offset keep their old values, as on real servers.
+func (i *Instance) flushForSync() {
+	if i.FlushesEarly && i.flushedAt == 0 {
+		i.writes, i.keys, i.flushedAt = nil, 0, max(i.w.now, 1)
+	}
+}
+
+// psyncID is the replication ID that the instance offers its master: none after a flush.
+func (i *Instance) psyncID() string {
+	if i.flushedAt > 0 {
+		return "?"
+	}
+	return i.replID
 }
 
 // copyFrom takes over the data of a master as they were when it answered PSYNC,

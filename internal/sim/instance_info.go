@@ -80,7 +80,11 @@ func (i *Instance) infoReplica(b *infoWriter, down bool) {
 	b.line("master_link_status", status)
 	b.number("master_last_io_seconds_ago", heard)
 	b.flag("master_sync_in_progress", i.link.state == linkSyncing)
-	b.number("slave_repl_offset", i.offset)
+	offset := i.offset
+	if i.flushedAt > 0 {
+		offset = 1
+	}
+	b.number("slave_repl_offset", offset)
 	if down {
 		since := int64(-1)
 		if i.link.downSince >= 0 {

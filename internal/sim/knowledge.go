@@ -174,6 +174,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 	}
 	ours, sure := k.dataSets(n, name)
 	k.unsynced(n, at, name, &r, ours)
+	k.emptied(n, at, name)
 	foreign := func(in *replication.Info) bool { return len(ours) > 0 && !ours[in.ReplID] && !ours[in.ReplID2] }
 	least := k.leastOffset(n, name, foreign)
 	if r.Offset < least {
@@ -196,7 +197,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		}
 		switch {
 		case d.LostMaster == "failover" && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
-		case o.Offset < least || neverSynced(&o, ours): // may not be promoted
+		case o.Offset < least || o.LinkDown < 0 || o.Loading || i.flushedAt > 0: // may lack the evidence that a promotion needs
 		case sure && foreign(&r) && !foreign(&o):
 			k.fail(n.name, "B-711", "chooses %s for %s, of another data set than %s", at, name, i.addr)
 		case foreign(&o) && !foreign(&r): // comes after it, whatever its priority
@@ -263,6 +264,17 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 		}
 	}
 	k.fail(n.name, "B-711", "chooses %s for %s, which has never synchronised", at, name)
+}
+
+// emptied checks that an automatic failover does not choose a replica that had already
+// discarded its data, from a stream that had reached a write, when it last replied to INFO.
+//
+// Rule: B-711, ADR 0004.
+func (k *checker) emptied(n *Node, at Addr, name string) {
+	i := k.w.Instance(at)
+	if !k.of(n, name).byHand && i.flushedAt > 0 && i.flushedAt < k.node(n).infos[at].asked && i.offset > 1 {
+		k.fail(n.name, "B-711", "chooses %s for %s, which discarded its data at %s", at, name, stampText(i.flushedAt))
+	}
 }
 
 // neverSynced reports whether a replica has nothing of the data sets in ours, and no

@@ -16,13 +16,14 @@ type supersession struct {
 	by    *Node
 }
 
-// supersedes notes such an order. What is forced has no votes.
+// supersedes notes such an order, unless leases could not have prevented it.
 func (k *checker) supersedes(n *Node, name string, to Addr) {
 	m := k.of(n, name)
 	switch {
 	case len(k.w.proxies) == 0:
 		return
-	case m.ownWill:
+	case m.ownWill && (m.forceAsked || !m.leaseAsked):
+		k.exempt(ExemptForced)
 		k.forced40[name] = append(k.forced40[name], m.promoteIn)
 		return
 	}
@@ -30,6 +31,7 @@ func (k *checker) supersedes(n *Node, name string, to Addr) {
 	if o, ok := n.core.(*original); ok {
 		for _, om := range o.masters {
 			if om.conf.Name == name && om.force {
+				k.exempt(ExemptForced)
 				k.hides(n, name, om.failover)
 				return
 			}
@@ -75,25 +77,22 @@ func (k *checker) ran(id uint64, i *Instance) {
 
 // passedOn: a write that a proxy acknowledges was not executed by a master that had a
 // successor by then (I-40), and no two proxies may write to two masters at once (I-41).
-// Both rest on sets of voters that meet, and on votes that are not forgotten.
 //
 // Rule: I-40, I-41.
 func (k *checker) passedOn(p *Proxy, w kept) {
-	if k.tainted || k.reset || k.strangers {
-		return
-	}
 	x := k.executed[w.id]
 	for _, s := range k.orders40[p.group] {
 		if s.by.opt.Original && x.at > s.at+originalLimit(s.by, p.group) {
 			continue // it hangs, and will give up when it goes on (P-32)
 		}
-		if s.epoch > w.route.Epoch && s.at <= x.at && s.to != x.from.addr {
+		if s.epoch > w.route.Epoch && s.at <= x.at && s.to != x.from.addr && !k.leaseCannotHold(p, s.epoch) {
 			k.fail(p.name, "I-40", "acknowledges a write that %s executed at %s under epoch %d, where %s was promoted at %s in epoch %d",
 				x.from.name, stampText(x.at), w.route.Epoch, s.to, stampText(s.at), s.epoch)
 		}
 	}
 	for _, o := range k.w.proxies {
-		if o != p && o.group == p.group && o.leases() && o.lease.Route.Addr != w.route.Addr && !k.unheard(p, w.route.Epoch, o, o.lease.Route.Epoch) {
+		if o != p && o.group == p.group && o.leases() && o.lease.Route.Addr != w.route.Addr && !k.unheard(p, w.route.Epoch, o, o.lease.Route.Epoch) &&
+			!k.leaseCannotHold(p, o.lease.Route.Epoch) && !k.leaseCannotHold(o, w.route.Epoch) {
 			k.fail(p.name, "I-41", "writes to %s while %s writes to %s", w.route.Addr, o.name, o.lease.Route.Addr)
 		}
 	}

@@ -32,6 +32,8 @@ type Proxy struct {
 	backend *backend
 	kept    []kept // replies that nobody may see yet
 
+	undercountedAt time.Duration // when it last knew of too few Sentinels for its leases to block an election
+
 	Acked   int           // writes
 	ackedAt time.Duration // when the last was
 	longest time.Duration // between two of them
@@ -39,12 +41,14 @@ type Proxy struct {
 
 // source is a connection to a Sentinel.
 type source struct {
-	of      *Node
-	c       *conn
-	up      bool
-	own     string        // where an original has the master
-	looks   []resp.Value  // its answers to guard.Looks so far
-	heardAt time.Duration // when anything last came from there
+	of       *Node
+	c        *conn
+	up       bool
+	own      string        // where an original has the master
+	looks    []resp.Value  // its answers to guard.Looks so far
+	heardAt  time.Duration // when anything last came from there
+	voters   int           // how many voters it last reported
+	votersAt time.Duration
 }
 
 // backend is a connection to the master of one configuration.
@@ -131,6 +135,7 @@ func (p *Proxy) stall() time.Duration {
 
 // step gives the Guard one input and does what it says.
 func (p *Proxy) step(in guard.Input) {
+	p.countVoters()
 	for _, a := range p.guard.Step(p.clock(), in) {
 		switch a := a.(type) {
 		case guard.Ask:
@@ -282,7 +287,9 @@ func (p *Proxy) fromSentinel(s *source, m *msg) {
 		case s.of.opt.Original:
 			p.look(s, m)
 		case m.value.Kind == resp.Array:
-			p.step(guard.Answer(s.of.name, int64(m.tag), m.value))
+			in := guard.Answer(s.of.name, int64(m.tag), m.value)
+			s.voters, s.votersAt = in.Voters, p.w.now
+			p.step(in)
 		}
 	}
 }
@@ -295,6 +302,9 @@ func (p *Proxy) look(s *source, m *msg) {
 	var in guard.Seen
 	in, s.own = guard.LooksSeen(s.of.name, int64(m.tag), s.of.ID(), s.own, s.looks)
 	s.looks = nil
+	if !in.Moves {
+		s.voters, s.votersAt = in.Voters, p.w.now
+	}
 	p.step(in)
 }
 

@@ -32,6 +32,8 @@ type Plan struct {
 	Guards    bool          // settings of our own are on: in one of five, where no original takes part
 	Handover  bool          // failovers by hand are coordinated: in one of seven, where no original takes part
 	Proxies   int           // proxies write, under leases: in one of ten worlds
+	Force     bool          // manual failovers use FORCE: in one of four runs with proxies
+	Diskless  bool          // replicas discard their data when a full sync starts: in one of nine runs
 	Machines  bool          // the machines have faults of their own: in one of eight worlds
 	Cluster   *ClusterPlan  // a Redis Cluster is watched, and nothing else: from the seed ClusterWorlds on
 	Faults    []string      // what has been done, for the report
@@ -85,8 +87,9 @@ func NewPlan(seed uint64) *Plan {
 	p.ByHand, p.Handover = seed%7 == 3 && p.Originals == 0, seed%7 == 5 && p.Originals == 0
 	p.Fresh, p.Guards = seed%8 == 4 && p.Sentinels > 1, seed%5 == 2 && p.Originals == 0
 	if seed%10 == 9 || seed%20 == 6 { // the latter beside originals
-		p.Proxies = 1 + int(seed/10%3)
+		p.Proxies, p.Force = 1+int(seed/10%3), seed/20%4 == 0 && p.Originals == 0 && !p.Handover
 	}
+	p.Diskless = seed%9 == 4
 	return p
 }
 
@@ -234,6 +237,9 @@ func (p *Plan) Play(watch func(*World)) (o Outcome) {
 		return o
 	}
 	p.restrict(w)
+	for _, i := range w.insts {
+		i.FlushesEarly = p.Diskless
+	}
 	w.check.handover = p.Handover
 	f := &faults{p: p, w: w, r: rng.New(p.Seed ^ 0x5eed), priorities: map[*Instance]int{}}
 	if p.Fresh {

@@ -61,10 +61,16 @@ func TestSeeds(t *testing.T) {
 	slices.Sort(took)
 	t.Logf("%d worlds, settled after p50 %v p95 %v max %v (seed %d); %v",
 		len(took), took[len(took)/2], took[len(took)*95/100], took[len(took)-1], seeds[slowest], sum)
+	fmt.Printf("lease check I-40: %d runs with proxies, of which %d (%.1f%%) used an exemption: %d forced, %d minority, %d lost vote\n",
+		sum.proxied, sum.exempt, 100*float64(sum.exempt)/float64(max(sum.proxied, 1)), sum.forced, sum.minority, sum.lostVote)
 }
 
 // figures are counts of a world that are no violations.
-type figures struct{ simulated, elections, promotions, late, second, tried, acked, lost int }
+type figures struct {
+	simulated, elections, promotions, late, second, tried, acked, lost int
+
+	proxied, exempt, forced, minority, lostVote int // runs with proxies, and those in which the lease checks used an exemption
+}
 
 func (f *figures) add(g figures) {
 	f.simulated += g.simulated
@@ -75,6 +81,11 @@ func (f *figures) add(g figures) {
 	f.tried += g.tried
 	f.acked += g.acked
 	f.lost += g.lost
+	f.proxied += g.proxied
+	f.exempt += g.exempt
+	f.forced += g.forced
+	f.minority += g.minority
+	f.lostVote += g.lostVote
 }
 
 func (f figures) String() string {
@@ -95,6 +106,9 @@ func playOne(seed uint64) result {
 	if w := o.World; w != nil {
 		r.figures = figures{simulated: int(w.Now() / time.Second), elections: w.Elections(), promotions: w.Promotions(), late: w.LatePromotions(), second: w.SecondPromotions()}
 		r.tried, r.acked, r.lost = w.ClientWrites(w.Sentinels()[0])
+		e := w.LeaseExemptions()
+		r.proxied, r.exempt = b2i(len(w.Proxies()) > 0), b2i(e != 0)
+		r.forced, r.minority, r.lostVote = b2i(e&ExemptForced != 0), b2i(e&ExemptMinority != 0), b2i(e&ExemptLostVote != 0)
 	}
 	return r
 }
