@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 )
@@ -63,6 +64,7 @@ type Outlook struct {
 	NodeTimeout time.Duration // the largest that nodes have told; 0 = unknown
 	Partial     bool          // a silent node may serve though slots are without an owner
 	ReturnedAt  time.Duration // when a master last came back while others were down
+	Unpolled    string        // a reachable node that has not reported on slot migrations since a master went down; "" = none
 	Shards      []Lookout     // by name
 }
 
@@ -83,6 +85,7 @@ type Lookout struct {
 	Answered  bool          // a node in reach has said how the cluster is since the master is down
 	Taken     string        // a node in reach that has taken over, under an epoch that does not prove it yet; "" = none
 	Witness   string        // a node in reach that has said since then that all is well; "" = none
+	Unsafe    string        // why promoting a replica could lose keys that its master still has; "" = no known reason
 }
 
 // Act is what is to be done for a shard.
@@ -126,13 +129,6 @@ func (o *Outlook) Majority() bool {
 	return o.count(func(s *Lookout) bool { return s.Master == Up }) >= o.half()
 }
 
-// undecided reports whether there is a majority only if masters live that may have died together with
-// that of a shard: they have said nothing since that is silent. An election that they are missing in
-// could not be repeated for two node-timeouts.
-func (o *Outlook) undecided(of *Lookout) bool {
-	return o.Majority() && o.count(func(s *Lookout) bool { return s.Master == Up && !s.Doubtful && s.HeardAt > of.SilentAt }) < o.half()
-}
-
 // Timeout is NodeTimeout, or what is assumed of it.
 //
 // Rule: CL-32.
@@ -143,40 +139,109 @@ func (o *Outlook) Timeout() time.Duration {
 	return o.NodeTimeout
 }
 
+// Rows of the decision table that protect data. They take precedence over rows that would promote a replica.
+//
+// Rule: CL-31, CL-41.
+const (
+	RowUnsafe   = 14 // a promotion could lose keys that a failed master still has
+	RowUnpolled = 15 // a node that could know of such a risk has not replied yet
+)
+
+// Decide says what is to be done for the shard at an index, whose master is lost. To decide for several shards, use a
+// Decider.
+//
+// Rule: CL-31 to CL-34.
+func Decide(o *Outlook, of int) Decision { return NewDecider(o).Decide(of) }
+
+// Decider decides for any shard of an Outlook in constant time, from totals that it computes once. It is immutable,
+// and the Outlook must not change while it is in use.
+//
+// Rule: CL-44.
+type Decider struct {
+	*Outlook
+	up, silent, lost int
+	majorityHeardAt  time.Duration // a majority of the masters has certainly been up at this time or later
+	quietAt          time.Duration // see quietSince
+	serving          string        // see mayServe
+	electsItself     string        // the reason of row 7
+
+	// The index of the first shard of each kind; -1 = none.
+	firstForced, firstUntaken, firstReached, firstUnsafe int
+}
+
+// NewDecider computes the totals of an Outlook.
+func NewDecider(o *Outlook) *Decider {
+	d := &Decider{
+		Outlook:         o,
+		up:              o.count(func(s *Lookout) bool { return s.Master == Up }),
+		silent:          o.count(func(s *Lookout) bool { return s.Master == Silent }),
+		lost:            o.count(func(s *Lookout) bool { return s.Lost }),
+		majorityHeardAt: math.MinInt64,
+		quietAt:         o.quietSince(),
+		serving:         o.mayServe(),
+		electsItself:    fmt.Sprintf("the cluster elects a replica itself, within about %d ms", (o.Timeout()*3/2 + time.Second).Milliseconds()),
+		firstReached:    slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Master == Silent && s.Reached }),
+		firstUnsafe:     slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Unsafe != "" && s.Taken == "" }),
+	}
+	var heard []time.Duration
+	for k := range o.Shards {
+		if s := &o.Shards[k]; s.Master == Up && !s.Doubtful {
+			heard = append(heard, s.HeardAt)
+		}
+	}
+	if slices.Sort(heard); len(heard) >= o.half() {
+		d.majorityHeardAt = heard[len(heard)-o.half()]
+	}
+	d.firstForced = o.first(func(s *Lookout) bool { return d.elect(s).Act == Force && s.Unsafe == "" })
+	d.firstUntaken = o.first(func(s *Lookout) bool { return s.Taken == "" })
+	return d
+}
+
+// first is the index of the first lost shard for which something is to be done and can be; -1 = none.
+//
+// Rule: CL-38.
+func (o *Outlook) first(due func(*Lookout) bool) int {
+	for k := range o.Shards {
+		if s := &o.Shards[k]; s.Lost && s.Promising && due(s) {
+			return k
+		}
+	}
+	return -1
+}
+
+// Majority is Outlook.Majority in constant time.
+func (o *Decider) Majority() bool { return o.up >= o.half() }
+
 // Decide says what is to be done for the shard at an index, whose master is lost.
 //
 // Rule: CL-31 to CL-34.
-func Decide(o *Outlook, of int) Decision {
-	d := o.elect(&o.Shards[of])
-	if d.Row == 0 {
-		return o.takeOver(of)
+func (o *Decider) Decide(of int) Decision {
+	s := &o.Shards[of]
+	d := o.elect(s)
+	switch {
+	case d.Row == 0:
+		d = o.takeOver(of)
+	case d.Act == Force && s.Unsafe != "":
+		return s.hold()
+	// Replicas of two shards that request votes concurrently do so in one epoch, in which each master has one vote. The
+	// loser can retry only after four node timeouts.
+	case d.Act == Force && o.firstForced >= 0 && o.firstForced < of:
+		return Decision{Row: 9, Because: "after " + o.Shards[o.firstForced].Name}
 	}
-	if d.Act == Force {
-		// Replicas of two shards that ask for votes at once do so in one epoch, of which each master has one. Who is
-		// not elected then may ask again after four node-timeouts only.
-		forced := func(s *Lookout) bool { return o.elect(s).Act == Force }
-		if name := o.before(of, forced); name != "" {
-			return Decision{Row: 9, Because: "after " + name}
-		}
+	if d.Act != Wait && o.Unpolled != "" {
+		return Decision{Row: RowUnpolled, Because: o.Unpolled + " has not yet reported whether a slot is being migrated"}
 	}
 	return d
 }
 
-// before is the first lost shard before one, by name, for which something is to be done and can be; "" = none.
-//
-// Rule: CL-38.
-func (o *Outlook) before(of int, due func(*Lookout) bool) string {
-	for k := range o.Shards[:of] {
-		if s := &o.Shards[k]; s.Lost && s.Promising && due(s) {
-			return s.Name
-		}
-	}
-	return ""
+// hold is the decision for a shard that is unsafe to promote.
+func (s *Lookout) hold() Decision {
+	return Decision{Row: RowUnsafe, Because: s.Unsafe + ". Restart the master, or accept the loss with SENTINEL FAILOVER " + s.Name}
 }
 
 // elect decides as if no other shard were lost at the same time. The zero Decision says that the cluster cannot elect,
 // for want of masters.
-func (o *Outlook) elect(s *Lookout) Decision {
+func (o *Decider) elect(s *Lookout) Decision {
 	// A replica that still receives from its master shows that only we do not hear it.
 	hurry := !s.Linked && (o.Level == Fast || o.Level == Crash && s.Master == Dead)
 	switch {
@@ -184,10 +249,12 @@ func (o *Outlook) elect(s *Lookout) Decision {
 		return Decision{Row: 1, Because: "cluster-failover is watch"}
 	case !s.Answered:
 		return Decision{Row: 3, Because: "no node of the cluster answers"}
-	case o.undecided(s):
-		return Decision{Row: 4, Because: "a master that may be down decides whether the cluster can elect"}
 	case !o.Majority():
 		return Decision{}
+	// The majority includes masters that may have failed together with this one. An election without their votes
+	// could not be repeated for two node timeouts.
+	case o.majorityHeardAt <= s.SilentAt:
+		return Decision{Row: 4, Because: "a master that may be down decides whether the cluster can elect"}
 	case s.Stranded && s.Master == Silent && o.Now < o.ReturnedAt+regroup:
 		return Decision{Row: 4, Until: o.ReturnedAt + regroup, Because: "masters answer again, and this one may be about to"}
 	case s.Stranded:
@@ -195,14 +262,13 @@ func (o *Outlook) elect(s *Lookout) Decision {
 	case hurry:
 		return Decision{Act: Force, Row: 5, Because: "its master is gone, the masters that are up elect a replica"}
 	}
-	return Decision{Row: 7, Because: fmt.Sprintf("the cluster elects a replica itself, within about %d ms", (o.Timeout()*3/2 + time.Second).Milliseconds())}
+	return Decision{Row: 7, Because: o.electsItself}
 }
 
 // takeOver decides where the cluster cannot elect any more, for want of masters.
-func (o *Outlook) takeOver(of int) Decision {
+func (o *Decider) takeOver(of int) Decision {
 	s := &o.Shards[of]
-	lost := func(s *Lookout) bool { return s.Lost }
-	allDead := o.count(func(s *Lookout) bool { return s.Master == Silent }) == 0 // lost or not: the witness may see it
+	allDead := o.silent == 0 // lost or not: the witness may see it
 	if s.Witness != "" && !(o.Level >= Crash && allDead) {
 		return Decision{Row: 8, Because: s.Witness + " still sees a majority of the masters"}
 	}
@@ -210,24 +276,32 @@ func (o *Outlook) takeOver(of int) Decision {
 	if s.Taken != "" {
 		return Decision{Row: 9, Because: s.Taken + " has taken over, and needs a higher epoch"}
 	}
+	if s.Unsafe != "" {
+		return s.hold()
+	}
+	// A takeover gives the cluster its majority back, and the cluster then promotes replicas of all other shards.
+	if o.firstUnsafe >= 0 {
+		other := &o.Shards[o.firstUnsafe]
+		return Decision{Row: RowUnsafe, Because: "a takeover would let the cluster promote a replica of " + other.Name + ": " + other.hold().Because}
+	}
 	// One at a time: with the first of them the masters may be a majority again.
-	if name := o.before(of, func(s *Lookout) bool { return s.Taken == "" }); name != "" {
-		return Decision{Row: 9, Because: "after " + name}
+	if o.firstUntaken >= 0 && o.firstUntaken < of {
+		return Decision{Row: 9, Because: "after " + o.Shards[o.firstUntaken].Name}
 	}
-	if why := o.mayServe(); why != "" && !o.Always {
-		return Decision{Row: 10, Because: why + ": they may be serving. SENTINEL FAILOVER " + s.Name + " takes over all the same"}
+	if o.serving != "" && !o.Always {
+		return Decision{Row: 10, Because: o.serving + ": they may be serving. SENTINEL FAILOVER " + s.Name + " takes over all the same"}
 	}
-	if k := slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Master == Silent && s.Reached }); k >= 0 {
-		return Decision{Row: 11, Because: "other nodes still reach the master of " + o.Shards[k].Name}
+	if o.firstReached >= 0 {
+		return Decision{Row: 11, Because: "other nodes still reach the master of " + o.Shards[o.firstReached].Name}
 	}
-	until := o.quietSince()
+	until := o.quietAt
 	if until > o.Now {
 		return Decision{Row: 11, Until: until, Because: fmt.Sprintf("silent masters may serve for another %d ms", (until - o.Now).Milliseconds())}
 	}
-	if n := o.count(lost); n < len(o.Shards)-o.half()+1 {
-		return Decision{Row: 12, Because: fmt.Sprintf("Sentinels do not agree that a majority is lost: %d of %d masters", n, len(o.Shards))}
+	if o.lost < len(o.Shards)-o.half()+1 {
+		return Decision{Row: 12, Because: fmt.Sprintf("Sentinels do not agree that a majority is lost: %d of %d masters", o.lost, len(o.Shards))}
 	}
-	return Decision{Act: TakeOver, Row: 13, Because: fmt.Sprintf("%d of %d masters are lost: the cluster cannot elect", o.count(lost), len(o.Shards))}
+	return Decision{Act: TakeOver, Row: 13, Because: fmt.Sprintf("%d of %d masters are lost: the cluster cannot elect", o.lost, len(o.Shards))}
 }
 
 // mayServe says why the part that is not in reach may go on serving, "" if it does not:

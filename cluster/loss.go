@@ -82,7 +82,7 @@ func IfLost(o *Outlook, nodes []int, here []Home, act bool) Loss {
 		return Loss{Verdict: LossNobody}
 	}
 	then, first := *o, len(o.Shards)
-	then.Shards = slices.Clone(o.Shards)
+	then.Shards, then.Unpolled = slices.Clone(o.Shards), ""
 	for k := range then.Shards {
 		s := &then.Shards[k]
 		s.Silent = s.Silent || there[k] > 0

@@ -70,6 +70,19 @@ func FollowsNobody(nodes []Node) bool {
 	return me != nil && me.Of != "" && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == me.Of && n.Owns() })
 }
 
+// MasterSlots are the slots that the replying node lists for its own master; nil if it has no master.
+//
+// Rule: CL-41.
+func MasterSlots(nodes []Node) []Range {
+	me := Self(nodes)
+	for k := range nodes {
+		if me != nil && nodes[k].ID == me.Of {
+			return nodes[k].Slots
+		}
+	}
+	return nil
+}
+
 // Locate gives who has answered the address at which it was asked, if nobody has told it its own yet.
 func Locate(nodes []Node, at replication.Addr) {
 	if me := Self(nodes); me != nil && me.Addr.Port == 0 {

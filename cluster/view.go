@@ -178,6 +178,7 @@ type View struct {
 
 	byOwner map[string]int // index of the shard
 	byPlace map[place]int  // index of the node
+	bySlot  []span
 }
 
 // place is an IP, or a host name in lower case, and a port.
@@ -206,7 +207,8 @@ func (m *Map) View() *View {
 		v.Nodes = append(v.Nodes, n)
 		v.Open += n.Open
 	}
-	v.share(v.spans())
+	v.bySlot = v.spans()
+	v.share(v.bySlot)
 	v.locate()
 	return v
 }
@@ -292,6 +294,12 @@ func (v *View) Node(id string) *Node {
 	return &v.Nodes[k]
 }
 
+// Agrees reports whether the view has a node with the address, role, master, epoch and slots of n.
+func (v *View) Agrees(n *Node) bool {
+	o := v.Node(n.ID)
+	return o != nil && o.Addr == n.Addr && o.Master == n.Master && o.Of == n.Of && o.Epoch == n.Epoch && o.NoFailover == n.NoFailover && slices.Equal(o.Slots, n.Slots)
+}
+
 // locate notes which node is at which address: of several the first that others do not call failed.
 func (v *View) locate() {
 	v.byPlace = make(map[place]int, len(v.Nodes))
@@ -339,4 +347,13 @@ func (v *View) ShardOf(id string) *Shard {
 		id = n.Of
 	}
 	return nil
+}
+
+// shardWith is the shard that owns a slot; nil if the slot has no owner.
+func (v *View) shardWith(slot int) *Shard {
+	k := sort.Search(len(v.bySlot), func(k int) bool { return v.bySlot[k].Last >= slot })
+	if k == len(v.bySlot) || v.bySlot[k].owner == 0 {
+		return nil
+	}
+	return v.ShardOf(v.Nodes[v.bySlot[k].owner-1].ID)
 }

@@ -35,10 +35,13 @@ type redisCluster struct {
 	changedAt time.Duration // since when what nodes say of it is not what it was
 	// returnedAt is when a master last came back while others were down.
 	returnedAt time.Duration
-	members    map[nodeAddr]*member
-	complaints complaints       // about what nodes say of it
-	seen       *cluster.Outlook // that of the nodes that act now; nil = none yet
-	noAnswer   string           // why no seed has told of it; "" = somebody has
+	lastDownAt time.Duration // when a master last went down; never
+	// openChangedAt is when a node last reported other open slots than before.
+	openChangedAt time.Duration
+	members       map[nodeAddr]*member
+	complaints    complaints // about what nodes say of it
+	sweep         sweeper
+	noAnswer      string // why no seed has told of it; "" = somebody has
 
 	called   LinkID // the connection to a seed; 0 = there is none
 	calledIs replication.Addr
@@ -75,11 +78,18 @@ type member struct {
 	toldAt       time.Duration // when it last did; never
 	owns         bool          // it had slots then
 	behind       bool          // it followed one that owned nothing, as far as it knew
+
+	masterSlots   []cluster.Range     // the slots that it listed for its master
+	open          []cluster.Migration // its open slots
+	selfAt        time.Duration       // when it last reported them; never
+	imports       uint64              // keys that it has received through MIGRATE
+	importsAt     time.Duration       // when it last replied to that query; never
+	refusingSince time.Duration       // since when it has reported that it refuses queries; never = it does not
 }
 
 // unheard is a member that has said nothing. Nobody knows how that one behaves: the more
 // dangerous way counts.
-var unheard = member{strangeSince: farAway, stateAt: never, settingsAt: never, electedAt: never, masterAt: never, raisedAt: never, wrongSince: never, mendedAt: never, askedAt: never, toldAt: never, partial: true}
+var unheard = member{strangeSince: farAway, stateAt: never, settingsAt: never, electedAt: never, masterAt: never, raisedAt: never, wrongSince: never, mendedAt: never, askedAt: never, toldAt: never, selfAt: never, importsAt: never, refusingSince: never, partial: true}
 
 // shard is what makes a master that of a shard.
 type shard struct {
@@ -96,6 +106,9 @@ type shard struct {
 	toldAt time.Duration    // … and when; it may have done so though it does not answer
 	held   bool             // there was something to wait for when it was last judged
 	freeAt time.Duration    // when that was over
+
+	importedAt time.Duration // when a replica last reported newly imported keys; never
+	holdLogged bool          // the current hold has been logged
 }
 
 const (
@@ -109,7 +122,7 @@ const (
 
 // addCluster begins to watch a cluster, as the file or a command describes it.
 func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Options) *redisCluster {
-	rc := &redisCluster{name: name, seeds: seeds, members: map[nodeAddr]*member{}, viewAt: never, askedAt: never, changedAt: never, calledAt: never, wokenAt: never}
+	rc := &redisCluster{name: name, seeds: seeds, members: map[nodeAddr]*member{}, viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never}
 	rc.tending = tending{calmSince: never, movedAt: never}
 	rc.proto.options = options
 	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
@@ -128,7 +141,7 @@ func (c *Core) loadCluster(f *conf.Cluster) error {
 	for _, s := range f.Shards {
 		of := *s
 		of.Options = rc.shardOptions()
-		if err := c.load(&of, &shard{of: rc, goneAt: never, nodes: slices.Clone(s.Nodes), known: slices.Clone(s.Nodes)}); err != nil {
+		if err := c.load(&of, &shard{of: rc, goneAt: never, importedAt: never, nodes: slices.Clone(s.Nodes), known: slices.Clone(s.Nodes)}); err != nil {
 			return err
 		}
 		rc.told.Remember(s.Nodes)
@@ -199,12 +212,10 @@ func (rc *redisCluster) eachNode(f func(i *instance)) {
 	}
 }
 
-// troubled reports whether a master is down, so that news of all nodes matter.
-func (rc *redisCluster) troubled() bool {
-	return slices.ContainsFunc(rc.shards, func(m *master) bool { return m.sdown })
-}
-
 func (rc *redisCluster) act(c *Core) {
+	if c.now.Mono >= rc.sweepDue() {
+		c.touchLost(rc)
+	}
 	if c.now.Mono < rc.due(c) && rc.wokenAt != never {
 		return
 	}
@@ -225,7 +236,7 @@ func (rc *redisCluster) due(*Core) time.Duration {
 	if rc.wokenAt == never {
 		return 0
 	}
-	return rc.wokenAt + rc.period()
+	return min(rc.wokenAt+rc.period(), rc.sweepDue())
 }
 
 // period is how often it has something to do.
@@ -234,23 +245,6 @@ func (rc *redisCluster) period() time.Duration {
 		return tickEvery
 	}
 	return time.Second
-}
-
-// touchLost has the shards looked at again whose fate depends on what others say.
-func (c *Core) touchLost(rc *redisCluster) {
-	rc.seen = nil
-	for _, m := range rc.shards {
-		if m.sdown {
-			c.touch(&m.node)
-		}
-	}
-}
-
-// touchOthers does so if m is one of several shards: something has changed that others may wait for.
-func (c *Core) touchOthers(m *master) {
-	if m.shard != nil {
-		c.touchLost(m.shard.of)
-	}
 }
 
 // callSeed asks a node that is of no shard yet for the cluster, one after the other, as
@@ -316,19 +310,21 @@ func (c *Core) seedAnswer(rc *redisCluster, v resp.Value) {
 func (c *Core) askNode(i *instance) {
 	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
 	x, word := rc.memberToChange(i.addr), i.link.word("CLUSTER")
-	if now-x.stateAt >= viewPeriod || rc.troubled() || rc.raising.waits() {
+	if i.kind == kindMaster || now-x.stateAt >= viewPeriod || rc.troubled() || rc.raising.waits() {
 		c.sendNow(cn, pending{is: sendClusterInfo, inst: i}, []string{word, "INFO"})
 	}
 	// What a node says of itself decides where a shard has lost its master, or has another than we know.
-	matters := i.of.sdown && (x.toldAt <= max(i.of.sdownSince, cn.triedAt) || now-x.toldAt >= time.Second) || i.of.failover.state != stateNone || (i.kind == kindMaster) != (i.role == replication.Master) || x.wrongSince != never && x.toldAt <= x.wrongSince
+	matters := i.of.sdown && (x.toldAt <= max(i.of.sdownSince, cn.triedAt) || now-x.toldAt >= max(time.Second, rc.pollPeriod(rc.sweep.down))) || i.of.failover.state != stateNone || (i.kind == kindMaster) != (i.role == replication.Master) || x.wrongSince != never && x.toldAt <= x.wrongSince
 	news := (rc.changedAt > rc.askedAt || rc.changedAt >= rc.viewAt) && now-rc.askedAt >= time.Second
 	answers := i.connected() && !i.sdown
-	if matters || answers && (news || now-rc.askedAt >= viewPeriod && rc.isNext(i)) {
+	askNodes := matters || answers && (news || now-rc.askedAt >= viewPeriod && rc.isNext(i))
+	if askNodes {
 		if x.askedAt = now; answers {
 			rc.askedAt = now
 		}
 		c.sendNow(cn, pending{is: sendClusterNodes, inst: i}, []string{word, "NODES"})
 	}
+	c.pollMigrations(i, askNodes)
 	if now-x.settingsAt >= settingsEvery {
 		x.settingsAt = now
 		c.sendNow(cn, pending{is: sendClusterSettings, inst: i}, []string{i.link.word("CONFIG"), "GET", "cluster-*"})
@@ -337,9 +333,11 @@ func (c *Core) askNode(i *instance) {
 
 // isNext reports whether it is the turn of i to tell all of the cluster, of those that answer: each has doubts of its own.
 func (rc *redisCluster) isNext(i *instance) bool {
-	asked, next := rc.member(i.addr).askedAt, true
-	rc.eachNode(func(o *instance) { next = next && (o.sdown || !o.connected() || rc.member(o.addr).askedAt >= asked) })
-	return next
+	asked := rc.member(i.addr).askedAt
+	earlier := func(o *instance) bool { return !o.sdown && o.connected() && rc.member(o.addr).askedAt < asked }
+	return !slices.ContainsFunc(rc.shards, func(m *master) bool {
+		return earlier(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return earlier(&r.instance) })
+	})
 }
 
 // nodeReply takes the answer of a node to one of those.
@@ -353,6 +351,10 @@ func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
 		c.hearState(rc, rc.memberToChange(i.addr), v)
 	case sendClusterNodes:
 		c.hearNodes(rc, i, v)
+	case sendClusterSelf:
+		c.hearSelf(rc, i, v)
+	case sendClusterImports:
+		c.hearImports(rc, i, v)
 	case sendClusterSettings:
 		rc.memberToChange(i.addr).hearSettings(v)
 	case sendClusterOrder:
@@ -374,8 +376,14 @@ func (c *Core) hearState(rc *redisCluster, x *member, v resp.Value) {
 		rc.changedAt = c.now.Mono
 	}
 	// What is decided by it: whether all is well there, and whether it has told since a master is down.
-	news := state.OK != x.state.OK || slices.ContainsFunc(rc.shards, func(m *master) bool { return m.sdown && x.stateAt <= m.sdownSince })
+	news := state.OK != x.state.OK || rc.troubled() && x.stateAt <= rc.lastDownAt
 	x.state, x.stateAt = state, c.now.Mono
+	// Without full coverage a node reports ok, and still answers CLUSTERDOWN for slots that have no owner.
+	if state.OK && state.Covered == cluster.Slots {
+		x.refusingSince = never
+	} else if x.refusingSince == never {
+		x.refusingSince = c.now.Mono
+	}
 	if news {
 		c.touchLost(rc)
 	}
@@ -402,6 +410,13 @@ func (x *member) hearSettings(v resp.Value) {
 //
 // Rule: CL-3, CL-12.
 func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
+	if me, open, err := cluster.ParseSelf(v.Str); err == nil && i != nil {
+		c.noteOpenSlots(rc, i, open)
+		if c.skimNodes(rc, i, me, v.Str) {
+			return
+		}
+	}
+	rc.sweep.fullReads++
 	nodes, err := cluster.ParseNodes(v.Str)
 	at := rc.calledIs
 	if i != nil {
@@ -457,7 +472,8 @@ func (rc *redisCluster) noteWord(i *instance, nodes []cluster.Node, now time.Dur
 	x := rc.memberToChange(i.addr)
 	before := *x
 	x.id, x.toldAt, x.owns, x.behind = me.ID, now, me.Owns(), cluster.FollowsNobody(nodes)
-	return before.id != x.id || before.owns != x.owns || before.behind != x.behind || before.toldAt <= max(i.link.cmd.triedAt, i.of.sdownSince)
+	x.masterSlots = cluster.MasterSlots(nodes)
+	return before.id != x.id || !slices.Equal(before.masterSlots, x.masterSlots) || before.owns != x.owns || before.behind != x.behind || before.toldAt <= max(i.link.cmd.triedAt, i.of.sdownSince)
 }
 
 // viewAnew makes the view of a cluster of which something else is known now.

@@ -30,6 +30,9 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 	} else {
 		fmt.Fprintf(&b, "%s: %s; %d of %d masters up, %d needed; %d of %d slots have an owner\n", x.Name, x.State, x.Up, len(x.Shards), x.Needed, x.Covered, cluster.Slots)
 	}
+	for _, i := range rc.refusingMasters() {
+		b.WriteString(c.replicaName(i.addr) + ", the master of " + i.of.name + ", refuses queries (CLUSTERDOWN or LOADING)\n")
+	}
 	for _, name := range x.Shards {
 		_, sentence := c.verdict(c.byName[name])
 		b.WriteString(name + ": " + sentence + "\n")
@@ -61,7 +64,7 @@ func (e explainer) cluster() []Reason {
 	if m.shard == nil {
 		return nil
 	}
-	o, up := c.outlook(m.shard.of), 0
+	o, up := c.decider(m.shard.of), 0
 	r := Reason{Code: "cluster", OK: bearing(o.Majority()), Rule: "CL-31"}
 	for k := range o.Shards {
 		s := &o.Shards[k]

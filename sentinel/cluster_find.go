@@ -15,7 +15,7 @@ import (
 // Rule: CL-82.
 func (c *Core) findShard(m *master, add addFinding) {
 	rc, i := m.shard.of, &m.instance
-	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.outlook(rc).Timeout()+15*time.Second {
+	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.decider(rc).Timeout()+15*time.Second {
 		add(findingClusterStuck, i, "without a master for %d s: %s. SENTINEL FAILOVER %s takes over all the same", lasts/time.Second, c.decide(m).Because, m.name)
 	}
 	if len(m.replicas) == 0 {
@@ -39,8 +39,8 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 		if len(v.Disputed) > 0 {
 			add(findingSlotsLost, i, "%d slots are claimed by two nodes in one epoch, from slot %d on. redis-cli --cluster check shows them", len(v.Disputed), v.Disputed[0])
 		}
-		if v.Open > 0 && c.now.Mono-rc.changedAt > staleAfter {
-			add(findingSlotsLost, i, "%d slots have been on their way for over %d minutes. redis-cli --cluster fix ends that", v.Open, staleAfter/time.Minute)
+		if open := rc.openSlots(); open > 0 && c.now.Mono-rc.openChangedAt > staleAfter {
+			add(findingSlotsLost, i, "%d slots have been on their way for over %d minutes. redis-cli --cluster fix ends that", open, staleAfter/time.Minute)
 		}
 	}
 	if rc.proto.options.ClusterTakeover == "always" {
@@ -58,6 +58,11 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	})
 	if rc.troubled() {
 		return // there is more to do than to look ahead
+	}
+	for _, at := range rc.refusingMasters() {
+		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor {
+			add(findingClusterStuck, at, "has answered CLUSTERDOWN for %d s although all masters are up. redis-cli --cluster check %s shows what it disagrees on", (c.now.Mono-since)/time.Second, c.replicaName(at.addr))
+		}
 	}
 	c.findLosses(rc, add)
 	if moves := c.moves(rc); len(moves) > 0 && rc.proto.options.ClusterRoles != "restore" {

@@ -26,6 +26,7 @@ const handoverTry = 5500 * time.Millisecond
 // Rule: CL-30, CL-35, CL-40.
 func (c *Core) orderNode(m *master, r *replica) bool {
 	f := &m.failover
+	m.shard.of.sweep.decider = nil // an order needs the current state
 	var d cluster.Decision
 	cmd := []string{m.rename("CLUSTER"), "FAILOVER"}
 	switch {

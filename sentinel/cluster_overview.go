@@ -72,7 +72,7 @@ func (c *Core) clusterOverview(rc *redisCluster) ClusterOverview {
 		}
 	})
 	if rc.view != nil {
-		x.Covered, x.Open = rc.view.Covered, rc.view.Open
+		x.Covered, x.Open = rc.view.Covered, rc.openSlots()
 	}
 	x.State = c.clusterState(rc, x.Up)
 	return x

@@ -72,7 +72,7 @@ func (c *Core) tends(rc *redisCluster) bool {
 //
 // Rule: CL-52.
 func (c *Core) isCalm(rc *redisCluster) (epoch uint64, calm bool) {
-	if rc.view == nil || rc.view.Open > 0 || rc.view.Covered < cluster.Slots {
+	if rc.view == nil || rc.openSlots() > 0 || rc.view.Covered < cluster.Slots {
 		return 0, false
 	}
 	calm = true

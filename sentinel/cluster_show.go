@@ -145,7 +145,25 @@ func (c *Core) clusterState(rc *redisCluster, up int) string {
 	case up < len(rc.shards) || rc.view.Covered < cluster.Slots:
 		return "degraded"
 	}
-	return "up"
+	switch len(rc.refusingMasters()) {
+	case 0:
+		return "up"
+	case len(rc.shards):
+		return "down"
+	}
+	return "degraded"
+}
+
+// refusingMasters are the reachable masters that answer queries with CLUSTERDOWN or LOADING, as of their last poll.
+//
+// Rule: CL-80.
+func (rc *redisCluster) refusingMasters() (refusing []*instance) {
+	for _, m := range rc.shards {
+		if i := m.currentInstance(); !i.sdown && (i.info.Loading || rc.member(i.addr).refusingSince != never) {
+			refusing = append(refusing, i)
+		}
+	}
+	return refusing
 }
 
 // clusterVoters is how many Sentinels watch the cluster, could vote, and have to: as of the

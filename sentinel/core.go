@@ -283,7 +283,7 @@ func (c *Core) runDueNodes() {
 	c.work = c.work[:0]
 	c.acting = false
 	for _, rc := range c.clusters {
-		rc.seen = nil
+		rc.endStep()
 	}
 }
 

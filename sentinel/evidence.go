@@ -22,6 +22,9 @@ func (c *Core) evidence(r *replica) replication.Evidence {
 	if c.now.Mono < m.lostUntil() && m.keepsLostData(r) {
 		return replication.HasData
 	}
+	if m.shard != nil && m.shard.mayHoldOtherShard(r) {
+		return replication.OtherHistory
+	}
 	return replication.Assess(&r.info, &r.record, m.history())
 }
 

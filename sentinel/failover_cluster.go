@@ -42,6 +42,9 @@ func (m *master) ofCluster() bool {
 // Rule: E-82.
 func (c *Core) nodePeriod(i *instance) time.Duration {
 	switch {
+	case i.replica != nil && i.of.odown && i.of.shard != nil:
+		// Beyond 50 failed masters, slow down so that the total rate of polls stays the same.
+		return max(selectPoll, time.Duration(i.of.shard.of.sweep.down)*selectPoll/50)
 	case i.replica != nil && i.of.odown:
 		return selectPoll
 	case i.of.shard != nil && i.of.shard.of.troubled():

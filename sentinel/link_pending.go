@@ -47,6 +47,8 @@ const (
 	sendClusterOrder
 	sendClusterRaise
 	sendClusterForget
+	sendClusterSelf    // CLUSTER NODES, for the node's own line
+	sendClusterImports // INFO commandstats
 )
 
 // pendings are the Sends of a connection that have no answer yet, the oldest

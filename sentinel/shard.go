@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/invariant"
 	"gosentinel/replication"
 )
 
@@ -16,10 +15,16 @@ import (
 //
 // Rule: CL-4, CL-20.
 func (c *Core) arrange(rc *redisCluster) {
-	found := map[*master]bool{}
+	found, byOwner := map[*master]bool{}, make(map[string]*master, len(rc.shards))
+	for _, m := range slices.Backward(rc.shards) {
+		byOwner[m.shard.owner] = m
+	}
 	for k := range rc.view.Shards {
 		s := &rc.view.Shards[k]
-		m := rc.masterOf(s, found)
+		m := byOwner[s.Owner] // the usual case, without a search
+		if m == nil || found[m] {
+			m = rc.masterOf(s, found)
+		}
 		if m == nil {
 			m = c.addShard(rc, s)
 		}
@@ -87,7 +92,7 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 	if !isFree {
 		return nil
 	}
-	m := c.addMaster(name, at, rc.shardOptions(), &shard{of: rc, goneAt: never})
+	m := c.addMaster(name, at, rc.shardOptions(), &shard{of: rc, goneAt: never, importedAt: never})
 	c.resumeMaintenance(m)
 	c.changeMaster(m)
 	c.show(m)
@@ -161,7 +166,7 @@ func isCalled(n *cluster.Node, where string) bool {
 //
 // Rule: CL-5.
 func (c *Core) nameShards(rc *redisCluster) {
-	if rc.view == nil || rc.view.Open > 0 || c.now.Mono-rc.changedAt < settlePeriod {
+	if rc.view == nil || c.now.Mono-max(rc.changedAt, rc.openChangedAt) < settlePeriod || rc.openSlots() > 0 {
 		return
 	}
 	names := map[*master]string{}
@@ -389,9 +394,13 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 			}
 		}
 	})
+	// A shard that has switched, and only waits for the votes to be followed, is not down.
+	down := slices.DeleteFunc(slices.Clone(rc.shards), func(m *master) bool { return !m.sdown || c.successor(m) != nil })
+	risks := c.promotionRisks(rc, down)
+	o.Unpolled = c.unpolled(rc, down)
 	for _, m := range rc.shards {
 		at, lost := &m.instance, m.odown
-		if m.sdown { // it may have switched, and only wait for the votes to be followed
+		if m.sdown {
 			if r := c.successor(m); r != nil {
 				at, lost = &r.instance, false
 			}
@@ -401,7 +410,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 			Promising: lost && c.someEligible(m) && !(m.election.long && m.election.pauseUntil > c.now.Mono),
 			// Nodes are asked at once, and one that says that all is well goes before others. For a second at most: it may not answer that.
 			Answered: answered > m.sdownSince && (owed > m.sdownSince || c.now.Mono >= m.sdownSince+time.Second),
-			Doubtful: c.doubtful(at),
+			Doubtful: c.doubtful(at), Unsafe: risks[m],
 		}
 		if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
 			s.Reached = n.IsUp()
@@ -437,26 +446,7 @@ func (c *Core) decide(m *master) cluster.Decision {
 	if c.inMaintenance(m) {
 		return cluster.Decision{Act: cluster.Wait, Row: 1, Until: m.maintained, Because: c.maintenanceLeft(m)}
 	}
-	return decideBy(c.sharedOutlook(m.shard.of), m)
-}
-
-// sharedOutlook is the outlook that all shards are judged by which act in one step: with half of many masters down
-// each would cost as much as the others together. Who changes what it rests on calls touchLost. Who only looks
-// keeps nothing: several may look at once.
-func (c *Core) sharedOutlook(rc *redisCluster) *cluster.Outlook {
-	if !c.acting {
-		return c.outlook(rc)
-	}
-	if rc.seen == nil {
-		rc.seen = c.outlook(rc)
-	}
-	return rc.seen
-}
-
-func decideBy(o *cluster.Outlook, m *master) cluster.Decision {
-	k := slices.IndexFunc(o.Shards, func(s cluster.Lookout) bool { return s.Name == m.name })
-	invariant.That(k >= 0, "CL-30", "%s is no shard of its cluster", m.name)
-	return cluster.Decide(o, k)
+	return c.decideShard(m)
 }
 
 // clusterHold is till when nothing is done for m, since its cluster can help itself, or
@@ -490,16 +480,19 @@ func (c *Core) judgeShard(m *master) {
 		return
 	}
 	if !m.sdown {
-		s.stranded = false
+		s.stranded, s.holdLogged = false, false
 		return
 	}
-	if !s.stranded && !c.sharedOutlook(s.of).Majority() {
-		s.stranded, s.of.seen = true, nil
+	if !s.stranded && !c.decider(s.of).Majority() {
+		s.stranded = true
+		c.touchLost(s.of)
 	}
 	if !m.odown {
 		return
 	}
-	held := decideBy(c.sharedOutlook(s.of), m).Act == cluster.Wait
+	d := c.decideShard(m)
+	c.logHold(m, d)
+	held := d.Act == cluster.Wait
 	if s.held && !held {
 		s.freeAt = c.now.Mono
 	}
@@ -541,17 +534,14 @@ func (c *Core) nodeWentDown(i *instance) {
 	if i.kind == kindMaster && !i.sdown && slices.ContainsFunc(rc.shards, func(m *master) bool { return m.sdown }) {
 		rc.returnedAt = c.now.Mono // others may be about to
 	}
+	if i.kind == kindMaster {
+		rc.sweep.pollAll = true
+		if i.sdown {
+			rc.lastDownAt = c.now.Mono
+		}
+	}
 	c.touchLost(rc)
 	for _, r := range i.of.replicas {
 		c.touch(&r.instance) // who publishes our hellos may be another
 	}
-	if i.kind != kindMaster {
-		return
-	}
-	rc.eachNode(func(o *instance) {
-		if !o.sdown {
-			c.askAnew(o) // do they see it, too?
-		}
-		c.touch(o) // all are asked more often while a master is down
-	})
 }

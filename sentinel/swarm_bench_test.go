@@ -3,6 +3,7 @@ package sentinel
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,14 +15,13 @@ import (
 
 // swarm is a Redis Cluster of many shards with two replicas each, whose nodes answer a Core.
 type swarm struct {
-	c       *Core
-	now     Stamp
-	text    string // what all say of it, but for who has answered
-	nodes   map[string]int
-	at      map[LinkID]int
-	silent  bool // every other master is
-	mail    []letter
-	working time.Duration // in the Core
+	c      *Core
+	now    Stamp
+	text   string // what all say of it, but for who has answered
+	nodes  map[string]int
+	at     map[LinkID]int
+	silent bool // every other master is
+	mail   []letter
 }
 
 const swarmed = 3 // nodes of a shard, its master first
@@ -53,10 +53,7 @@ func newSwarm(tb testing.TB, shards int) *swarm {
 func (s *swarm) isSilent(n int) bool { return s.silent && n%(2*swarmed) == 0 }
 
 func (s *swarm) step(in Input) {
-	began := time.Now()
-	es := s.c.Step(s.now, in)
-	s.working += time.Since(began)
-	s.take(es)
+	s.take(s.c.Step(s.now, in))
 }
 
 func (s *swarm) post(in Input) { s.mail = append(s.mail, letter{s.now.Mono + crowdRTT, in}) }
@@ -93,6 +90,8 @@ func (s *swarm) answer(n int, command string) resp.Value {
 		at := strings.Index(s.text, nodeID(n+1)+" 10.")
 		at += strings.Index(s.text[at:], "@16379 ") + len("@16379 ")
 		return resp.Str(s.text[:at] + "myself," + s.text[at:])
+	case "INFO commandstats":
+		return resp.Str("# Commandstats\r\n")
 	case "CLUSTER INFO":
 		return resp.Str("cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_current_epoch:500\r\n")
 	case "CONFIG GET cluster-*":
@@ -122,22 +121,41 @@ func (s *swarm) run(d time.Duration) {
 	}
 }
 
-// Half of the masters of a Redis Cluster hang: of each second, what deciding about them takes.
+// cpuTime is the CPU time of this process, which other load on the machine does not inflate.
+func cpuTime(tb testing.TB) time.Duration {
+	var usage syscall.Rusage
+	require.NoError(tb, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// cpuPerSecond runs the swarm for some simulated seconds and returns the CPU milliseconds that each took.
+func (s *swarm) cpuPerSecond(tb testing.TB, seconds int) float64 {
+	before := cpuTime(tb)
+	s.run(time.Duration(seconds) * time.Second)
+	return (cpuTime(tb) - before).Seconds() * 1000 / float64(seconds)
+}
+
+// BenchmarkShardsDown reports CPU time per simulated second: with all nodes healthy, in the worst second while half of
+// the masters become unresponsive, and while they stay so. It includes the fake nodes and garbage collection.
 //
 // Rule: CL-11, CL-30.
 func BenchmarkShardsDown(b *testing.B) {
-	for _, shards := range []int{10, 30, 100} {
+	for _, shards := range []int{10, 30, 100, maxShards} {
 		b.Run(fmt.Sprint(shards), func(b *testing.B) {
 			s := newSwarm(b, shards)
 			s.run(10 * time.Second)
 			require.Len(b, s.c.clusters[0].shards, shards)
+			idle, onset, steady := s.cpuPerSecond(b, 10), 0.0, 0.0
 			s.silent = true
-			s.run(7 * time.Second)
-			s.working = 0
-			for b.Loop() {
-				s.run(time.Second)
+			for range 8 {
+				onset = max(onset, s.cpuPerSecond(b, 1))
 			}
-			b.ReportMetric(float64(s.working.Microseconds())/1000/float64(b.N), "ms/s")
+			for b.Loop() {
+				steady += s.cpuPerSecond(b, 1)
+			}
+			b.ReportMetric(idle, "idle-cpu-ms/s")
+			b.ReportMetric(onset, "onset-cpu-ms/s")
+			b.ReportMetric(steady/float64(b.N), "cpu-ms/s")
 		})
 	}
 }

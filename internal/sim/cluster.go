@@ -28,6 +28,8 @@ type RedisCluster struct {
 	nodes []*Instance
 	given int // shards that have got their first master
 	spare []*delivery
+
+	migrations []*Migration // that are open
 }
 
 // AddCluster makes a cluster that has no nodes yet: AddInstance adds them.
@@ -152,6 +154,8 @@ type member struct {
 	voted     uint64  // the epoch of its last vote
 	votedOwn  bool    // … which went to one that stood by itself, as nobody had told it to
 	forgotten []forgotten
+	open      []openSlot
+	imported  int // keys received through MIGRATE since the process started
 
 	ok         bool // cluster_state
 	startedAt  time.Duration
@@ -270,7 +274,7 @@ func (b *member) boot() {
 	if now > 0 {
 		b.ok, b.startedAt = false, now
 	}
-	b.greeted, b.race, b.manual = nil, race{}, manual{}
+	b.greeted, b.race, b.manual, b.imported = nil, race{}, manual{}, 0
 	b.i.w.after(b.i.w.rng.Duration(busCron), b, b.i.life)
 }
 
@@ -339,7 +343,7 @@ func (b *member) refuses(write uint64) string {
 
 // follow makes it a replica of another node.
 func (b *member) follow(p *peer) {
-	b.me.master, b.me.slots = p.id, 0
+	b.me.master, b.me.slots, b.open = p.id, 0, nil
 	b.manual = manual{}
 	b.i.reassign(p.addr)
 }

@@ -117,8 +117,14 @@ func (b *member) nodes() string {
 		if p.waits {
 			asked = b.wall(p.since)
 		}
+		slots := b.of.ranges(p.slots)
+		if p == b.me {
+			for _, o := range b.open {
+				slots += o.text
+			}
+		}
 		fmt.Fprintf(&text, "%s %s@%d %s %s %d %d %d %s%s\n", p.id, p.addr, p.addr.Port+busPort, role, master,
-			asked, b.wall(p.pongAt), b.shownEpoch(p), link, b.of.ranges(p.slots))
+			asked, b.wall(p.pongAt), b.shownEpoch(p), link, slots)
 	}
 	return text.String()
 }

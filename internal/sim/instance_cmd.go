@@ -243,6 +243,9 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		if i.DenyInfo {
 			return resp.Err("NOPERM this user has no permissions to run the 'info' command")
 		}
+		if i.node != nil && len(cmd) == 2 && strings.EqualFold(cmd[1], "commandstats") {
+			return resp.Str(i.node.commandStats())
+		}
 		return resp.Str(i.info())
 	case "SUBSCRIBE":
 		cl.pubsub = true

@@ -1,0 +1,260 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gosentinel/cluster"
+	"gosentinel/internal/resp"
+	"gosentinel/replication"
+)
+
+// This file collects the evidence that an automatic promotion in a cluster loses no more than the replication lag:
+// no slot of the shard is being migrated, and the replica holds the shard's data.
+
+// linesPerSecond is the budget for routine polls of CLUSTER NODES. Each reply has a line for every node, so polling
+// all masters at a fixed period would cost the square of the cluster's size.
+const linesPerSecond = 5000
+
+// pollPeriod is how often each of n nodes may be polled for CLUSTER NODES within that budget.
+//
+// Rule: CL-11.
+func (rc *redisCluster) pollPeriod(n int) time.Duration {
+	return time.Duration(n*len(rc.members)) * time.Second / linesPerSecond
+}
+
+// pollMigrations follows an INFO with the query that reveals slot migrations: CLUSTER NODES at a master, unless
+// askedNodes says that it was just sent, and the count of imported keys at a replica.
+//
+// Rule: CL-41, CL-42.
+func (c *Core) pollMigrations(i *instance, askedNodes bool) {
+	rc, now, cn := i.of.shard.of, c.now.Mono, &i.link.cmd
+	x := rc.memberToChange(i.addr)
+	if i.kind == kindReplica && (now-x.importsAt >= time.Second || i.of.sdown && x.importsAt <= i.of.sdownSince) {
+		c.sendNow(cn, pending{is: sendClusterImports, inst: i}, []string{i.link.word("INFO"), "commandstats"})
+	}
+	if askedNodes || i.kind != kindMaster && i.role != replication.Master {
+		return
+	}
+	period := rc.pollPeriod(len(rc.shards))
+	if len(x.open) > 0 || x.selfAt <= max(rc.lastDownAt, i.of.shard.importedAt) {
+		period = min(period, 10*rc.sweepPeriod())
+	}
+	if now-x.selfAt >= period {
+		c.sendNow(cn, pending{is: sendClusterSelf, inst: i}, []string{i.link.word("CLUSTER"), "NODES"})
+	}
+}
+
+// hearSelf handles a CLUSTER NODES reply that was requested for the node's own line. The other lines are read only if
+// that line contradicts the view.
+func (c *Core) hearSelf(rc *redisCluster, i *instance, v resp.Value) {
+	me, open, err := cluster.ParseSelf(v.Str)
+	if n := rc.nodeAt(i.addr); err != nil || n == nil || n.ID != me.ID || !slices.Equal(n.Slots, me.Slots) {
+		c.hearNodes(rc, i, v)
+		return
+	}
+	c.noteOpenSlots(rc, i, open)
+}
+
+// noteOpenSlots records the migrations that a node has just reported. They are kept while the node is down.
+func (c *Core) noteOpenSlots(rc *redisCluster, i *instance, open []cluster.Migration) {
+	x := rc.memberToChange(i.addr)
+	changed := !slices.Equal(x.open, open)
+	if changed {
+		rc.openChangedAt = c.now.Mono
+	}
+	awaited := x.selfAt <= rc.lastDownAt
+	x.open, x.selfAt = open, c.now.Mono
+	if rc.troubled() && (changed || awaited) {
+		c.touchLost(rc)
+	}
+}
+
+// hearImports handles a replica's INFO commandstats. If it has received migrated keys, its master is polled for the
+// migration that they belong to.
+//
+// Rule: CL-42.
+func (c *Core) hearImports(rc *redisCluster, i *instance, v resp.Value) {
+	m, x := i.of, rc.memberToChange(i.addr)
+	awaited := x.importsAt <= m.sdownSince
+	imports := cluster.ImportedKeys(v.Str)
+	grew := imports > 0 && imports != x.imports
+	x.imports, x.importsAt = imports, c.now.Mono
+	if grew {
+		m.shard.importedAt = c.now.Mono
+		c.askAnew(&m.instance)
+	}
+	if m.sdown && (grew || awaited) {
+		c.touchLost(rc)
+	}
+}
+
+// eachOpenSlot calls f for every unfinished migration that a node has reported, with the owners of the affected shards.
+// Valkey replicas mirror the migrations of their master; their reports count while that master is down, which is when
+// they are polled.
+//
+// Rule: CL-41.
+func (rc *redisCluster) eachOpenSlot(f func(at *instance, open cluster.Migration, owners []string)) {
+	rc.eachNode(func(i *instance) {
+		x, m := rc.members[nodeAddr{i.addr.IP, i.addr.Port}], i.of
+		if x == nil || len(x.open) == 0 {
+			return
+		}
+		n := rc.nodeAt(i.addr)
+		if n == nil || n.ID != m.shard.owner && (!m.sdown || i.sdown) {
+			return
+		}
+		for _, open := range x.open {
+			if owners := rc.view.Ends(n.ID, open); owners != nil {
+				f(i, open, owners)
+			}
+		}
+	})
+}
+
+// openSlots is the number of slots that are being migrated.
+func (rc *redisCluster) openSlots() int {
+	slots := map[int]bool{}
+	rc.eachOpenSlot(func(_ *instance, open cluster.Migration, _ []string) { slots[open.Slot] = true })
+	return len(slots)
+}
+
+// promotionRisks says, for each shard whose master is down, why promoting a replica could lose or fork keys that the
+// master still has. Shards without such a risk have no entry.
+//
+// Rule: CL-41 to CL-43.
+func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]string {
+	if len(down) == 0 {
+		return nil
+	}
+	migrating := map[string]string{} // by owner
+	rc.eachOpenSlot(func(at *instance, open cluster.Migration, owners []string) {
+		for _, id := range owners {
+			if migrating[id] == "" {
+				migrating[id] = fmt.Sprintf("slot %d is being migrated (reported by %s), and a promotion could lose or fork its keys", open.Slot, c.replicaName(at.addr))
+			}
+		}
+	})
+	// A surviving end would report the migration. If both ends are down, only the imported keys show it.
+	unseen := ""
+	for _, m := range down {
+		if len(down) > 1 && unseen == "" && m.shard.importedAt > rc.member(m.addr).selfAt {
+			unseen = m.name + " has imported keys since its master was last polled, so a slot migration between failed masters may be unfinished"
+		}
+	}
+	risks := map[*master]string{}
+	for _, m := range down {
+		for _, why := range []string{migrating[m.shard.owner], unseen, c.slotMismatch(m), c.staleReplicas(m)} {
+			if why != "" {
+				risks[m] = why
+				break
+			}
+		}
+	}
+	return risks
+}
+
+// slotMismatch describes a replica of m that lists other slots for its master than the cluster does; "" if there is
+// none. A promoted replica claims the slots in its own table, so it would undo a migration that it has missed.
+//
+// Rule: CL-41.
+func (c *Core) slotMismatch(m *master) string {
+	rc := m.shard.of
+	for _, r := range m.replicas {
+		n, x := rc.nodeAt(r.addr), rc.member(r.addr)
+		if n == nil || n.Of != m.shard.owner || r.sdown || x.behind || x.toldAt <= m.sdownSince {
+			continue
+		}
+		if s := rc.view.ShardOf(n.Of); s != nil && x.masterSlots != nil && !slices.Equal(s.Slots, x.masterSlots) {
+			return "replica " + r.name + " lists other slots for its master than the cluster does, and a promotion could undo a slot migration"
+		}
+	}
+	return ""
+}
+
+// staleReplicas describes why the replicas of m cannot be trusted with its data; "" if one can, or none is reachable.
+//
+// Rule: CL-43.
+func (c *Core) staleReplicas(m *master) string {
+	l, why := c.limits(m), ""
+	l.ByHand = false
+	for _, r := range m.replicas {
+		if r.sdown || r.role != replication.Replica || m.shard.refuses(r) {
+			continue
+		}
+		// Other reasons to reject a replica, such as its priority, say nothing about its data.
+		x := c.candidate(r)
+		if x.Evidence == replication.Unreported {
+			continue // see unpolled
+		}
+		lacks := replication.Reject(replication.Candidate{Priority: 1, LinkDown: x.LinkDown, Offset: x.Offset, Foreign: x.Foreign, Unsynced: x.Unsynced, Evidence: x.Evidence}, l)
+		switch {
+		case lacks == "" && replication.Reject(x, l) == "":
+			return ""
+		case lacks != "" && why == "":
+			why = "no replica is known to have the shard's data (" + r.name + ": " + lacks + ")"
+		}
+	}
+	return why
+}
+
+// shardsByReplID maps the replication IDs that nodes report to their shard, or to nil if several shards report one.
+func (rc *redisCluster) shardsByReplID() map[string]*master {
+	shards := map[string]*master{}
+	rc.eachNode(func(i *instance) {
+		for _, id := range []string{i.info.ReplID, i.info.ReplID2} {
+			if other, seen := shards[id]; seen && other != i.of {
+				shards[id] = nil
+			} else if id != "" && id != replication.NoReplID {
+				shards[id] = i.of
+			}
+		}
+	})
+	return shards
+}
+
+// mayHoldOtherShard reports whether r shares its replication ID with a node of another shard and was not seen to
+// receive it from its own master. This exposes a moved replica to a Sentinel that has never seen that master.
+//
+// Rule: CL-43.
+func (s *shard) mayHoldOtherShard(r *replica) bool {
+	m, seen := s.of.sweep.byReplID[r.info.ReplID]
+	return seen && m != r.of && r.of.infoAt == never && r.record.SyncedID != r.info.ReplID
+}
+
+// unpolled names a reachable node that may know of a risk and has not been heard since a master went down; "" if there
+// is none. Any surviving master can be the other end of a migration that began after the last routine poll.
+//
+// Rule: CL-41, CL-42.
+func (c *Core) unpolled(rc *redisCluster, down []*master) string {
+	if len(down) == 0 {
+		return ""
+	}
+	since := never
+	for _, m := range down {
+		since = max(since, m.sdownSince)
+		for _, r := range m.replicas {
+			if !r.sdown && r.connected() && (rc.member(r.addr).importsAt <= m.sdownSince || !r.reportedOnThisConnection()) {
+				return r.name
+			}
+		}
+	}
+	for _, m := range rc.shards {
+		if !m.sdown && rc.member(m.addr).selfAt <= since {
+			return c.replicaName(m.addr)
+		}
+	}
+	return ""
+}
+
+// logHold logs when the automatic promotion for m is put on hold because it could lose data.
+//
+// Rule: CL-85.
+func (c *Core) logHold(m *master, d cluster.Decision) {
+	held := d.Row == cluster.RowUnsafe
+	if held && !m.shard.holdLogged {
+		c.logLine(LevelWarning, "Shard '"+m.name+"': automatic promotion is on hold: "+d.Because)
+	}
+	m.shard.holdLogged = held
+}
