@@ -9,14 +9,14 @@ import (
 	"gosentinel/replication"
 )
 
-// An instance is told its role by a transaction. Where that is refused, for
-// whatever command in it (no permission, a name that is not known there, no
-// memory to queue it), the SLAVEOF is sent alone, and what only rounds it off
-// behind that, each for itself: an instance that cannot write its
-// configuration is better promoted than left a replica of a dead master. What
-// has become of it is told by INFO, never by a reply.
+// A role change is SLAVEOF plus follow-up commands (CONFIG REWRITE, CLIENT KILL).
+// They normally go in one transaction, so that no client sees the new role on an
+// old connection. If the server refuses the transaction, or is expected to
+// refuse SLAVEOF, then SLAVEOF goes alone and the follow-up commands wait for its
+// +OK: a server whose role did not change keeps its clients. Only INFO confirms
+// the new role, so that wait never delays a promotion.
 //
-// Rule: B-713, E-52.
+// Rule: B-713, E-52, G-53.
 
 // order is the change of role that an instance was told.
 type order struct {
@@ -34,28 +34,42 @@ func (c *Core) commands(m *master, o *order) [][]string {
 	return replication.Follow(m.rename, o.to.Shown(c.announceHostnames), o.to.Port)
 }
 
-// sendOrder sends the transaction. A promotion waits for no write, all else
-// for the configuration that it reveals.
+// sendOrder makes i a replica of to, or a master if to is the zero Addr.
+func (c *Core) sendOrder(i *instance, to replication.Addr) { c.changeRole(i, order{to: to}) }
+
+// changeRole sends the first attempt at o. A promotion waits for no write; any
+// other change waits until the configuration that it reveals is on disk.
 //
-// Rule: B-713, E-40, G-35.
-func (c *Core) sendOrder(i *instance, to replication.Addr) {
+// Rule: B-713, E-40, G-35, G-53.
+func (c *Core) changeRole(i *instance, o order) {
 	invariant.That(!i.isNode(), "E-83", "%s is a node of a cluster", i.name)
 	invariant.That(i.link.cmd.state != connClosed, "B-713", "%s is told its role and is not connected", i.name)
-	o := &order{to: to}
-	p := pending{is: sendOrder, inst: i, order: o}
+	cmds := c.commands(i.of, &o)
+	if o.alone = i.mayRefuseSlaveof(); o.alone {
+		cmds = replication.Alone(cmds)[:1]
+	}
+	p := pending{is: sendOrder, inst: i, order: &o}
 	if o.promotes() {
 		c.mustLead(i)
 		// Our vote is on disk since the election (S-3), and a promotion reveals nothing else.
-		c.sendNow(&i.link.cmd, p, c.commands(i.of, o)...)
+		c.sendNow(&i.link.cmd, p, cmds...)
 		return
 	}
-	cmds := c.commands(i.of, o)
 	// In the middle of one it would refuse, and its writers wait for ever. In one piece, so that
 	// none of them writes in between (G-35).
 	if i.info.Failover > replication.NoFailover {
 		cmds = append([][]string{{i.of.rename("FAILOVER"), "ABORT"}}, cmds...)
 	}
 	c.sendGated(&i.link.cmd, p, cmds...)
+}
+
+// mayRefuseSlaveof reports whether a transaction could run its follow-up commands
+// on i without changing its role. EXEC continues after a command that fails, and
+// where MULTI is refused each command runs on its own.
+//
+// Rule: G-53.
+func (i *instance) mayRefuseSlaveof() bool {
+	return i.stepwise || i.info.Loading || i.info.Failover > replication.NoFailover
 }
 
 // mustLead is the last look before i is told to be a master, which nobody can take
@@ -71,23 +85,26 @@ func (c *Core) mustLead(i *instance) {
 	invariant.That(c.ownVoteCounts(m) && !c.disk.sick, "S-3", "promotion in epoch %d, and nothing of it can be written", f.epoch)
 }
 
-// sendAlone sends what a refused transaction held, command by command. Nothing
-// is revealed that the transaction has not revealed.
-func (c *Core) sendAlone(i *instance, to replication.Addr) {
-	o := &order{to: to, alone: true}
+// sendAlone sends SLAVEOF outside a transaction; aloneReply sends the follow-up
+// commands. It reveals nothing that the refused transaction has not revealed.
+func (c *Core) sendAlone(i *instance, to replication.Addr) { c.resendAlone(i, order{to: to}) }
+
+func (c *Core) resendAlone(i *instance, o order) {
+	o.alone = true
 	if o.promotes() {
 		c.mustLead(i)
 	}
-	// Only an error to the SLAVEOF decides anything; the rest may fail, and is logged (E-52).
-	c.sendNow(&i.link.cmd, pending{is: sendOrder, inst: i, order: o}, replication.Alone(c.commands(i.of, o))[0])
-	c.sendRounding(i, o)
+	c.sendNow(&i.link.cmd, pending{is: sendOrder, inst: i, order: &o}, replication.Alone(c.commands(i.of, &o))[0])
 	// Nothing but INFO tells what has come of it, so it follows at once.
 	i.infoBusy = false
 	c.askAnew(i)
 }
 
-// sendRounding sends what rounds the SLAVEOF of an order off, each command for itself.
-func (c *Core) sendRounding(i *instance, o *order) {
+// sendFollowUps sends the commands that follow a successful role change, each on
+// its own. Their errors are only logged.
+//
+// Rule: E-52, G-53.
+func (c *Core) sendFollowUps(i *instance, o *order) {
 	for _, cmd := range replication.Alone(c.commands(i.of, o))[1:] {
 		c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, cmd)
 	}
@@ -112,10 +129,12 @@ func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
 	}
 	c.note(i, "the transaction was refused", refused)
 	if !strings.HasPrefix(refused, "EXECABORT") {
+		// The transaction was not discarded, so its follow-up commands may have run (G-53).
+		i.stepwise = true
 		// An EXEC that is not known there ends no transaction.
 		c.sendNow(&i.link.cmd, pending{}, []string{i.of.rename("DISCARD")})
 	}
-	c.repeatAlone(i, p.order.to)
+	c.repeatAlone(i, *p.order)
 }
 
 // refusal is the error of a transaction, or of the SLAVEOF in it; "" if there
@@ -134,13 +153,13 @@ func refusal(v resp.Value) string {
 // repeatAlone sends an order again, alone, if it still holds.
 //
 // Rule: E-52, E-44.
-func (c *Core) repeatAlone(i *instance, to replication.Addr) {
-	m := i.of
+func (c *Core) repeatAlone(i *instance, o order) {
+	m, to := i.of, o.to
 	switch {
 	case to.Host == "" && i.role == replication.Master && !i.isNode() && i.link.cmd.state != connClosed:
 		// Its master has handed over to it. Its file says still whom it followed, and a restart
 		// would make it a replica of its own one.
-		c.sendRounding(i, &order{})
+		c.sendFollowUps(i, &o)
 	case to.Host == "":
 		// Not sent from here: SLAVEOF NO ONE once more is a promotion, and asks whether we still
 		// lead (E-34).
@@ -151,7 +170,7 @@ func (c *Core) repeatAlone(i *instance, to replication.Addr) {
 	case i.isNode(): // it has just become one
 	case i.replica != nil && c.choosable(m, i.replica): // whom we have voted for since may just be promoting it
 	case to.Same(m.current()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:
-		c.sendAlone(i, to)
+		c.resendAlone(i, o)
 	}
 }
 
@@ -190,13 +209,15 @@ func (c *Core) aloneReply(i *instance, p *pending, v resp.Value) {
 		// It is in a transaction that it lets nobody end: only a new
 		// connection leads out.
 		c.renewCommands(i.link)
-		c.repeatAlone(i, p.order.to)
+		c.repeatAlone(i, *p.order)
 	case v.Kind == resp.Error:
 		c.note(i, "SLAVEOF was refused", v.Str)
 		if f := &m.failover; p.order.promotes() && i.replica != nil && i.replica.promoted && f.state == stateWaitPromotion {
 			// No verdict yet: an INFO asked for behind it may say role:master all the same (E-52).
 			f.refused, f.refusedAt = c.words(i.link, v.Str), p.at
 		}
+	default:
+		c.sendFollowUps(i, p.order)
 	}
 }
 

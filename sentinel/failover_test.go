@@ -98,7 +98,7 @@ func TestStrictDurability(t *testing.T) {
 // too, it is judged by the INFO behind that: a master is one, whoever made it
 // so, any other is given up at once.
 //
-// Rule: E-52, E-53.
+// Rule: E-52, E-53, G-53.
 func TestRefusedPromotion(t *testing.T) {
 	aborted := resp.Err("EXECABORT Transaction discarded because of previous errors.")
 	inCluster := resp.Err("ERR REPLICAOF not allowed in cluster mode.")
@@ -126,9 +126,13 @@ func TestRefusedPromotion(t *testing.T) {
 				require.NotContains(t, cmds, "SLAVEOF NO ONE")
 			} else {
 				at := slices.Index(cmds, "SLAVEOF NO ONE")
-				require.Equal(t, []string{"SLAVEOF NO ONE", "CONFIG REWRITE", "CLIENT KILL TYPE normal", "CLIENT KILL TYPE pubsub", "INFO"}, cmds[at:])
-				w.reply(7000, "SLAVEOF", tc.alone)
-				w.reply(7000, "CONFIG", resp.Err("NOPERM this user has no permissions to run the 'config|rewrite' command"))
+				require.Equal(t, []string{"SLAVEOF NO ONE", "INFO"}, cmds[at:])
+				if cmds = w.reply(7000, "SLAVEOF", tc.alone); tc.alone.Kind == resp.Error {
+					require.Empty(t, cmds, "no follow-up commands after a refused SLAVEOF")
+				} else {
+					require.Equal(t, []string{"CONFIG REWRITE", "CLIENT KILL TYPE normal", "CLIENT KILL TYPE pubsub"}, cmds)
+					w.reply(7000, "CONFIG", resp.Err("NOPERM this user has no permissions to run the 'config|rewrite' command"))
+				}
 				require.Equal(t, stateWaitPromotion, m.failover.state)
 			}
 			text := replicaOf1

@@ -131,6 +131,10 @@ func (i *Instance) command(cl *client, cmd []string) resp.Value {
 			cl.aborted = true
 			return unknown(cmd[0])
 		}
+		if why := i.unavailable(name); why != "" { // refused when queued, which discards the transaction
+			cl.aborted = true
+			return resp.Err(why)
+		}
 		if i.Full {
 			cl.aborted = true
 			return resp.Err("OOM command not allowed when used memory > 'maxmemory'.")
@@ -218,7 +222,9 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		cl.authed = true
 		return resp.OK
 	case "CLIENT":
-		return i.client(cl, cmd)
+		if !i.Busy || len(cmd) > 1 && strings.EqualFold(cmd[1], "SETNAME") {
+			return i.client(cl, cmd)
+		}
 	case "REPLCONF":
 		if isGetAck(cmd) {
 			return i.getAck(cmd)
@@ -235,8 +241,8 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		i.Busy = false
 		return resp.OK
 	}
-	if i.Busy {
-		return resp.Err("BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.")
+	if why := i.unavailable(name); why != "" {
+		return resp.Err(why)
 	}
 	switch name {
 	case "INFO":
@@ -251,11 +257,6 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		cl.pubsub = true
 		cl.c.send(1, msg{kind: msgPush, num: 1})
 		return resp.Value{Kind: resp.None}
-	}
-	if i.w.now < i.loadUntil {
-		return resp.Err("LOADING Redis is loading the dataset in memory")
-	}
-	switch name {
 	case "PING":
 		return resp.Status("PONG")
 	case "PUBLISH":
@@ -296,6 +297,18 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		return resp.OK
 	}
 	return unknown(cmd[0])
+}
+
+// unavailable is the error of a command that the server refuses because it is
+// running a script or loading its data, or "".
+func (i *Instance) unavailable(name string) string {
+	switch {
+	case i.Busy:
+		return "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
+	case i.w.now < i.loadUntil && !slices.Contains([]string{"CLIENT", "CONFIG", "INFO", "SUBSCRIBE"}, name):
+		return "LOADING Redis is loading the dataset in memory"
+	}
+	return ""
 }
 
 func (i *Instance) slaveOfCommand(cmd []string) resp.Value {
