@@ -50,6 +50,9 @@
 //	readdress ADDR ADDR            a node dies and gets another address; restart starts it there
 //	proxies MASTER N               N proxies pass writes on from now on, by leases; their hosts are 10.0.7.1 and so on
 //	dns NAME IP...
+//	resolver [delay=1s] [silent]   how long the Sentinels' lookups take; silent: they time out
+//	knows NAME,... MASTER HOST:PORT [RUNID]    a known-replica line in these Sentinels' files, or with RUNID a known-sentinel line
+//	acl NAME... [deny=SUBCOMMAND,...]          the SENTINEL subcommands that these Sentinels refuse to their peers
 //	script PATH [code=N] [signal=N] [takes=1s] [missing]
 //	dump NAME|ADDR|instances|figures|writers|proxies      of a Redis Cluster: who owns what, and what its clients have lost
 //	explain NAME MASTER     why things stand there as they do

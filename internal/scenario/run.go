@@ -55,6 +55,8 @@ func Run(text string, o Options) (Result, error) {
 
 // runner carries out the commands of one transcript.
 type runner struct {
+	knownLines []knownLine
+
 	opt  Options
 	w    *sim.World
 	out  strings.Builder
@@ -128,6 +130,9 @@ var handlers = map[string]handler{
 	"save":      {after, (*runner).save},
 	"reuse":     {after, (*runner).reuse},
 	"dns":       {both, (*runner).dns},
+	"resolver":  {both, (*runner).nameServer},
+	"knows":     {before, (*runner).knows},
+	"acl":       {after, (*runner).acl},
 	"script":    {both, (*runner).script},
 	"dump":      {after, (*runner).dump},
 	"explain":   {after, (*runner).explain},

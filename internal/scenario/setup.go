@@ -180,6 +180,7 @@ func (r *runner) makeWorld() error {
 		introduce(boots, r.instances)
 	}
 	for _, b := range boots {
+		r.addKnownLines(b)
 		w.AddSentinel(b)
 	}
 	r.show = filter{all: true}

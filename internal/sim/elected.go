@@ -55,7 +55,7 @@ func (k *checker) elected(n *Node, name string, at Addr) {
 		return // needs no ODOWN (S-4)
 	}
 	k.real(n, name, m.epoch, support)
-	if i := k.w.Instance(at); i != nil && i.node != nil || k.handedOver(name, at) {
+	if i := k.w.Instance(at); i != nil && i.node != nil || k.handedOver(name, Addr{k.w.meant(at.IP), at.Port}) {
 		return // it is left for who has taken its place, down or not (E-82, G-32)
 	}
 	if k.w.now-m.electedAt >= opinionAge {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -165,6 +166,10 @@ func (n *Node) ask(client string, r *request) {
 	in, err := sentinel.NewRequest(n.w.table, id, client, args)
 	if err != nil {
 		n.respond(sentinel.Respond{ID: id, Value: resp.Err(err.Error())})
+		return
+	}
+	if r.in != nil && slices.Contains(n.DeniedToPeers, in.Command.Name) {
+		n.respond(sentinel.Respond{ID: id, Value: resp.Err("NOPERM this user has no permissions to run the '" + in.Command.FullName + "' command")})
 		return
 	}
 	n.stepAlone(in)

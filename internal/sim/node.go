@@ -39,6 +39,9 @@ type Node struct {
 	proc
 	Disk Disk
 
+	// DeniedToPeers are the SENTINEL subcommands, in lower case, that its ACL refuses on connections.
+	DeniedToPeers []string
+
 	opt      SentinelOptions
 	core     Core
 	out      sentinel.Outbox
@@ -373,7 +376,11 @@ func (n *Node) resolve(name string) {
 	if len(r.IPs) == 0 {
 		r.Reason = "no such host"
 	}
-	n.later(2*n.w.opt.Latency, r)
+	takes := 2*n.w.opt.Latency + n.w.DNSDelay
+	if n.w.DNSSilent {
+		r.IPs, r.Reason, takes = nil, "timeout", 6*time.Second // the daemon's limit
+	}
+	n.later(takes, r)
 }
 
 // handle takes what comes on a connection.

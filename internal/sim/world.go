@@ -46,6 +46,9 @@ type Record struct {
 
 // World is one simulated world. Make it with New. One caller at a time.
 type World struct {
+	DNSDelay  time.Duration // added to each lookup of a Sentinel
+	DNSSilent bool          // lookups time out
+
 	opt   Options
 	now   time.Duration
 	queue queue
