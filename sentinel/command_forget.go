@@ -20,6 +20,12 @@ import (
 // announces itself every two seconds.
 const forgetQuiet = 30 * time.Second
 
+// Replies that a forwarding peer takes as an acknowledgement.
+const (
+	textNoReplica  = "ERR No such replica"
+	textNoSentinel = "ERR No such Sentinel"
+)
+
 // forgetCommand is SENTINEL FORGET.
 func (c *Core) forgetCommand(in Request) {
 	words := in.Args[3:]
@@ -34,7 +40,7 @@ func (c *Core) forgetCommand(in Request) {
 	case kind == "SENTINEL" && len(words) == 2:
 		c.forgetSentinel(in, string(words[1]), force)
 	case kind == "REPLICA" && len(words) == 3:
-		c.forgetReplica(in, string(words[1]), words[2])
+		c.forgetReplica(in, string(words[1]), words[2], force)
 	default:
 		c.refuse(in.ID, "ERR syntax error")
 	}
@@ -43,7 +49,7 @@ func (c *Core) forgetCommand(in Request) {
 // forgetReplica forgets a replica that its master does not list.
 //
 // Rule: G-60.
-func (c *Core) forgetReplica(in Request, host string, port []byte) {
+func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 	m := c.named(in)
 	if m == nil {
 		return
@@ -56,7 +62,7 @@ func (c *Core) forgetReplica(in Request, host string, port []byte) {
 	}
 	switch {
 	case r == nil:
-		c.refuse(in.ID, "ERR No such replica")
+		c.refuse(in.ID, textNoReplica)
 	case m.failover.state != stateNone:
 		c.refuse(in.ID, textInProgress)
 	case !m.sdown && m.listed(r) != nil:
@@ -64,10 +70,9 @@ func (c *Core) forgetReplica(in Request, host string, port []byte) {
 	default:
 		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' is forgotten")
 		c.removeReplica(m, r)
-		if !isLocal(in) {
-			c.forwardToPeers(m, in)
-		}
-		c.replySaved(in.ID)
+		w := &ackWaiter{id: in.ID, saved: true, force: force}
+		c.forward(w, m, in, forwarded{kind: deliverForgetReplica, replica: r.addr})
+		c.awaitAcks(w)
 	}
 }
 
@@ -105,17 +110,16 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 		gone = append(gone, p)
 	}
 	if len(gone) == 0 {
-		c.refuse(in.ID, "ERR No such Sentinel")
+		c.refuse(in.ID, textNoSentinel)
 		return
 	}
+	w := &ackWaiter{id: in.ID, saved: true, force: force}
 	for _, p := range gone {
 		c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' is forgotten")
 		c.removePeer(p)
-		if !isLocal(in) {
-			c.forwardToPeers(p.of, in)
-		}
+		c.forward(w, p.of, in, forwarded{kind: deliverForgetSentinel, runID: id})
 	}
-	c.replySaved(in.ID)
+	c.awaitAcks(w)
 }
 
 // refuseForget is why p is not forgotten, as the reply says it, or "".

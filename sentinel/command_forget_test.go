@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -32,7 +33,9 @@ func TestForgetReplica(t *testing.T) {
 	r.c.forgetCommand(request(9, "sentinel", "forget", "mm", "replica", "10.0.0.2", "7000"))
 	require.Equal(t, "-INPROG Failover already in progress", wire(r.c.finish()[0].Action.(Respond).Value))
 	m.failover.state = stateNone
-	require.Equal(t, "+OK", r.line("sentinel", "forget", "mm", "replica", "10.0.0.2", "7000"))
+	r.do("sentinel", "forget", "mm", "replica", "10.0.0.2", "7000")
+	require.Contains(t, strings.Join(told(r.wait(ackTimeout)), "\n"),
+		"reply -ERR Applied on this Sentinel but not acknowledged by Sentinel bbbbbbbb at 10.0.0.3:26379: it has not replied")
 	require.Len(t, m.replicas, 1)
 	st, _ := r.c.Durable()
 	require.Len(t, st.Masters[0].Replicas, 1, "the file forgets it too")

@@ -405,14 +405,17 @@ func opinion(down int64, leader string, epoch quorum.Epoch) resp.Value {
 // Rule: E-5, G-82.
 func (c *Core) kindReply(l *link, v resp.Value) {
 	// In doubt an original: no rank of ours waits for it, and E-25 holds for its attempts.
-	l.isGosentinel = false
+	l.isGosentinel, l.kindOn, l.kindError = false, l.cmd.id, ""
+	if v.Kind == resp.Error {
+		l.kindError = c.words(l, v.Str)
+	}
 	if v.Kind == resp.Bulk || v.Kind == resp.Verbatim {
 		l.isGosentinel = strings.Contains(v.Str, "gosentinel_version:")
 	}
 	// Ranks, slots and the guard of E-25 depend on the kind.
 	for _, i := range l.users {
 		c.touch(&i.of.node)
-		c.tellMaintenance(i.peer)
+		c.syncPeer(i.peer)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
 )
 
 // What an operator has set that holds an automatic failover back, though the master
@@ -102,31 +101,7 @@ func (c *Core) acknowledge(in Request) {
 	}
 	m.switches = nil
 	c.touch(&m.node)
-	if !local {
-		c.forwardToPeers(m, in)
-	}
-	c.reply(in.ID, resp.OK)
-}
-
-// localWord ends a command that a Sentinel of ours has passed on.
-const localWord = "LOCAL"
-
-func isLocal(in Request) bool { return equalFold(string(in.Args[len(in.Args)-1]), localWord) }
-
-// forwardToPeers sends a command about m to all Sentinels of ours that are connected, which do
-// not pass it on again.
-//
-// Rule: G-61, G-84.
-func (c *Core) forwardToPeers(m *master, in Request) {
-	words := []string{"SENTINEL", in.Command.Name}
-	for _, a := range in.Args[2:] {
-		words = append(words, string(a))
-	}
-	words = append(words, localWord)
-	words[2] = m.name // not the pattern for all
-	for _, p := range m.peers {
-		if p.connected() && p.link.isGosentinel && !p.mute() {
-			c.sendNow(&p.link.cmd, pending{}, words)
-		}
-	}
+	w := &ackWaiter{id: in.ID}
+	c.forward(w, m, in, forwarded{kind: deliverAck})
+	c.awaitAcks(w)
 }

@@ -21,8 +21,9 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	}
 	// Who is no known peer has never answered E-5's question, so it is taken for an original.
 	p := m.findPeer(string(candidate))
-	// One that is up may be failed over by hand. An original does not ask about that. What a cluster has done is only followed.
-	if c.inMaintenance(m) && !c.onlyFollows(m) && (m.sdown || p == nil || !p.link.isGosentinel) {
+	// A master that is up may be failed over manually. A request is known to be manual only if the
+	// candidate is in maintenance too. A switch that a cluster has made is only followed.
+	if c.inMaintenance(m) && !c.onlyFollows(m) && (m.sdown || p == nil || !p.ackedMaintenance()) {
 		return
 	}
 	ask := quorum.Ask{Epoch: epoch, Candidate: candidate, Known: p != nil && p.counts(), Original: p == nil || !p.link.isGosentinel}

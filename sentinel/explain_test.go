@@ -56,12 +56,12 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: 10.0.0.2:7000 disconnected", func(*Core, *master) {}},
 		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: none is known", func(_ *Core, m *master) { m.replicas = nil }},
-		{VerdictNotReady, "up; not ready to fail over: maintenance, another 60 s", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
+		{VerdictNotReady, "up; not ready to fail over: maintenance, another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
 		{VerdictNotReady, "up; not ready to fail over: a write of the file does not return", func(c *Core, _ *master) { c.disk.sick = true }},
 		{VerdictNotReady, "up; not ready to fail over: 1 of 3 Sentinels usable, 2 needed", func(_ *Core, m *master) { m.peers[0].sdown, m.peers[1].sdown = true, true }},
 		{VerdictTilt, "TILT for 0.0 ms of 30 s: nothing is judged or started", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
 		{VerdictSuspected, "we see it down for 3.00 s; 1 of 3 agree, quorum is 2", seenDown},
-		{VerdictMaintenance, "down by agreement for 2.00 s; maintenance, another 60 s", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
+		{VerdictMaintenance, "down by agreement for 2.00 s; maintenance, another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
 		{VerdictHeld, "down by agreement for 2.00 s; held back: 1 failovers within 60 s, failover-limit; SENTINEL ACK mm lifts it", func(c *Core, m *master) {
 			odown(c, m)
 			m.options.FailoverLimit, m.switches = conf.FailoverLimit{Most: 1, Within: time.Minute}, []time.Duration{c.now.Mono}

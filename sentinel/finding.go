@@ -36,6 +36,7 @@ const (
 	findingClaimed
 	findingLostMaster
 	findingHeld
+	findingUnacknowledged
 	findingUnsigned
 	findingForged
 	findingStranger
@@ -77,6 +78,7 @@ var findingKinds = [...]struct {
 	findingClaimed:         {"claimed", LevelWarning},
 	findingLostMaster:      {"lost-master", LevelWarning},
 	findingHeld:            {"held", LevelWarning},
+	findingUnacknowledged:  {"unacknowledged", LevelWarning},
 	findingUnsigned:        {"unsigned", LevelWarning},
 	findingForged:          {"forged", LevelWarning},
 	findingStranger:        {"stranger", LevelWarning},
@@ -131,7 +133,7 @@ func (c *Core) stepFindings(m *master) {
 		return
 	}
 	m.findings.next = c.now.Mono + findEvery
-	c.repeatMaintenance(m)
+	c.retryDeliveries(m)
 	for _, f := range c.findings(m) {
 		old := m.findings.find(f)
 		if old == nil {
@@ -192,6 +194,7 @@ func (c *Core) findings(m *master) (found []finding) {
 			add(findingClaimed, &r.instance, "%d other Sentinels call it their master: left alone", len(r.identity.claims))
 		}
 	}
+	c.findUnacknowledged(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "no failover: %s", why)
 	}

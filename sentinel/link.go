@@ -122,6 +122,9 @@ func (c *Core) leaveLink(i *instance) {
 	if i.sdown {
 		l.downs--
 	}
+	if i.kind == kindPeer {
+		i.peer.dropDeliveries()
+	}
 	k := slices.Index(l.users, i)
 	invariant.That(k >= 0, "B-122", "%s leaves a link that it does not share", i.name)
 	// A new list: whoever is going through the old one must not miss anybody.
@@ -479,6 +482,9 @@ func (c *Core) forget(cn *conn) {
 	invariant.That(c.conns[cn.id] == cn, "B-110", "a connection ends that is not open")
 	delete(c.conns, cn.id)
 	for _, p := range cn.pending.all() {
+		if p.is == sendDelivery {
+			c.endDelivery(p.delivery)
+		}
 		// It has another link by now, and begins anew there.
 		if p.inst == nil || p.inst.link != cn.link {
 			continue

@@ -20,6 +20,8 @@ type pending struct {
 	foreign bool   // an ask for the address that the peer knows, not ours (E-4)
 	turn    uint32 // of an ask: how many addresses the master had had before (S-4)
 	order   *order // what was told, of an order
+
+	delivery *delivery // of a command forwarded to a peer
 }
 
 type sendKind uint8
@@ -39,6 +41,7 @@ const (
 	sendName     // CLIENT SETNAME
 	sendProbe    // what fails on its arguments where it is permitted (G-12)
 	sendFailover // FAILOVER to a master (G-17)
+	sendDelivery // MAINTENANCE, FORGET or ACK to a peer (B-440)
 
 	// To nodes of a cluster that is watched.
 	sendClusterInfo
@@ -197,6 +200,8 @@ func (c *Core) inherit(l *link, p pending, v resp.Value) {
 		c.kindReply(l, v)
 	case p.is == sendIdentity:
 		c.identityReply(l, v)
+	case p.is == sendDelivery:
+		c.deliveryReply(l, p.delivery, v)
 	case p.is == sendInfo && i.kind == kindReplica:
 		busy := i.infoBusy
 		c.infoReply(i, v, p.at)

@@ -11,11 +11,12 @@ import (
 	"gosentinel/quorum"
 )
 
-// While a master is in maintenance nobody fails it over by himself: not we, and not
-// others with our vote. It is one register for each master that the Sentinels tell
-// each other, the latest word wins; it is kept over restarts, and ends by itself.
+// Maintenance suspends automatic failover of a master: this Sentinel starts none and
+// votes for none. Each master has one maintenance state, which the Sentinels send to each
+// other; the latest stamp wins. It survives restarts and expires automatically. It is
+// effective once the peers that have not acknowledged it are too few to elect a leader.
 //
-// Rule: G-80, G-81, G-82.
+// Rule: G-80, G-81, G-82, B-443.
 
 // maxMaintenance is the longest that anybody may ask for.
 const maxMaintenance = 24 * time.Hour
@@ -23,10 +24,75 @@ const maxMaintenance = 24 * time.Hour
 // inMaintenance reports whether m is not to be failed over for now.
 func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintained }
 
-// maintenanceLeft tells how long it still holds.
+// maintenanceLeft says how long maintenance lasts, and whether peers can defeat it.
 func (c *Core) maintenanceLeft(m *master) string {
-	return "maintenance, another " + strconv.FormatInt(int64((m.maintained-c.now.Mono)/time.Second), 10) + " s"
+	text := "maintenance, another " + strconv.FormatInt(int64((m.maintained-c.now.Mono)/time.Second), 10) + " s"
+	if !c.maintenanceEffective(m) {
+		text += " (not effective: " + itoa(c.outsideMaintenance(m)) + " of " + itoa(m.voters()) + " Sentinels have not acknowledged it and can fail over)"
+	}
+	return text
 }
+
+// maintenanceEffective reports whether maintenance prevents every automatic failover of m.
+//
+// Rule: B-443.
+func (c *Core) maintenanceEffective(m *master) bool {
+	return c.inMaintenance(m) && c.outsideMaintenance(m) < quorum.Need(m.voters(), m.options.Quorum)
+}
+
+// outsideMaintenance counts the voters of m that are not known to be in maintenance.
+func (c *Core) outsideMaintenance(m *master) (n int) {
+	for _, p := range m.peers {
+		if p.counts() && !p.ackedMaintenance() {
+			n++
+		}
+	}
+	return n
+}
+
+// ackedMaintenance reports whether p has confirmed, on the current connection, that its
+// master is in maintenance.
+//
+// Rule: B-440.
+func (p *peer) ackedMaintenance() bool {
+	d := p.maintenanceDelivery()
+	return d != nil && d.kind == deliverMaintenanceOn && d.ackedOn != 0 && d.ackedOn == p.link.cmd.id
+}
+
+// maintenanceDelivery returns the delivery of the current maintenance state to p, or nil.
+func (p *peer) maintenanceDelivery() *delivery {
+	d, said := p.link.deliveries.maintenance[p.of.familyName()], &p.of.options.Maintenance
+	if d == nil || d.stamp != said.Stamp || d.runID != said.By {
+		return nil
+	}
+	return d
+}
+
+// trackMaintenance returns the delivery of the current maintenance state to p, and
+// creates it if necessary.
+func (c *Core) trackMaintenance(p *peer) *delivery {
+	if d := p.maintenanceDelivery(); d != nil {
+		return d
+	}
+	m, out := p.of, &p.link.deliveries
+	said, kind, word := &m.options.Maintenance, deliverMaintenanceOff, "OFF"
+	if c.inMaintenance(m) {
+		kind, word = deliverMaintenanceOn, "ON"
+	}
+	d := &delivery{sentAt: c.now.Mono, forwarded: forwarded{
+		kind: kind, words: []string{"MAINTENANCE", m.familyName(), word},
+		expires: m.maintained, stamp: said.Stamp, runID: said.By,
+	}}
+	if out.maintenance == nil {
+		out.maintenance = map[string]*delivery{}
+	}
+	out.maintenance[m.familyName()] = d
+	return d
+}
+
+// leadsFamily reports whether m represents its maintenance state: all shards of a cluster
+// share that of the first.
+func (m *master) leadsFamily() bool { return m.shard == nil || m == m.shard.of.shards[0] }
 
 // maintenanceCommand is SENTINEL MAINTENANCE.
 //
@@ -37,7 +103,7 @@ func (c *Core) maintenanceCommand(in Request) {
 		return
 	}
 	if len(masters) > 1 { // one shard stands for all of its cluster
-		masters = slices.DeleteFunc(slices.Clone(masters), func(m *master) bool { return m.shard != nil && m != m.shard.of.shards[0] })
+		masters = slices.DeleteFunc(slices.Clone(masters), func(m *master) bool { return !m.leadsFamily() })
 	}
 	words := in.Args[3:]
 	word := ""
@@ -54,7 +120,7 @@ func (c *Core) maintenanceCommand(in Request) {
 		for _, m := range masters {
 			c.setMaintenance(m, conf.Maintenance{Stamp: c.maintenanceStamp(m), By: c.myID}, 0)
 		}
-		c.replySaved(in.ID)
+		c.awaitMaintenance(in.ID, masters)
 	case word == "TOLD" && len(words) == 4 && len(masters) == 1:
 		c.hearMaintenance(in, masters[0], words[1:])
 	default:
@@ -71,7 +137,7 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, seconds []byte, for
 	for _, m := range masters {
 		// They do not know of it, and need none of our votes.
 		if o, voters := m.originals(), m.voters(); o >= quorum.Need(voters, m.options.Quorum) && !force {
-			c.refuse(id, "ERR Maintenance would not hold: "+itoa(o)+" of "+itoa(voters)+" Sentinels can fail over alone. Repeat with FORCE")
+			c.refuse(id, "ERR Maintenance would not hold: "+itoa(o)+" of "+itoa(voters)+" Sentinels can fail over alone. Repeat with FORCE. "+c.unsupportedPeers(m))
 			return
 		}
 	}
@@ -79,7 +145,38 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, seconds []byte, for
 	for _, m := range masters {
 		c.setMaintenance(m, conf.Maintenance{End: c.now.Wall + ms(lasts), Stamp: c.maintenanceStamp(m), By: c.myID}, lasts)
 	}
-	c.replySaved(id)
+	if force {
+		c.replySaved(id)
+		return
+	}
+	c.awaitMaintenance(id, masters)
+}
+
+// unsupportedPeers names the voters of m that are not known to run gosentinel.
+func (c *Core) unsupportedPeers(m *master) string {
+	var reasons []string
+	for _, p := range m.peers {
+		if p.counts() && !p.link.isGosentinel && len(reasons) < reasonsTold {
+			_, reason := c.ackStatus(p, &delivery{})
+			reasons = append(reasons, c.peerReason(p, reason))
+		}
+	}
+	return strings.Join(reasons, ". ")
+}
+
+// awaitMaintenance replies once the peers have acknowledged the new state of masters.
+//
+// Rule: B-442.
+func (c *Core) awaitMaintenance(id ReqID, masters []*master) {
+	w := &ackWaiter{id: id, saved: true}
+	for _, m := range masters {
+		for _, p := range m.peers {
+			if p.counts() {
+				w.add(p, c.trackMaintenance(p))
+			}
+		}
+	}
+	c.awaitAcks(w)
 }
 
 // maintenanceStamp is above that of all that was said before.
@@ -89,7 +186,7 @@ func (c *Core) maintenanceStamp(m *master) int64 {
 
 // setMaintenance takes a newer word, and passes it on.
 func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Duration) {
-	was := c.inMaintenance(m)
+	was, wouldEnd := c.inMaintenance(m), m.maintained
 	c.noteMaintenance(m, said, c.now.Mono+lasts)
 	switch {
 	case lasts > 0:
@@ -98,33 +195,59 @@ func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Durat
 		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' is over")
 	}
 	for _, p := range m.peers {
+		// A peer that misses OFF stays in maintenance until the original end.
+		if lasts == 0 && (was || said.By == c.myID) {
+			c.trackMaintenance(p).expires = max(wouldEnd, c.now.Mono+deliveryLifetime)
+		}
 		c.tellMaintenance(p)
 	}
 }
 
-// tellMaintenance tells a peer of ours what was said last, with the time that is left,
-// so that clocks need not agree.
+// tellMaintenance sends the current state to p with the remaining time, so that clocks
+// need not agree. TOLD is answered with OK even if the peer keeps a newer state, so the
+// acknowledgement is the peer's status, requested in the same pipeline.
 //
-// Rule: G-82.
+// Rule: G-82, B-440.
 func (c *Core) tellMaintenance(p *peer) {
 	m := p.of
 	said := &m.options.Maintenance
-	if said.Stamp == 0 || !p.connected() || !p.link.isGosentinel || p.mute() {
+	if said.Stamp == 0 {
+		return
+	}
+	d := c.trackMaintenance(p)
+	if !p.canDeliver(d) {
 		return
 	}
 	left := max(0, ms(m.maintained-c.now.Mono))
-	c.sendGated(&p.link.cmd, pending{}, []string{"SENTINEL", "MAINTENANCE", m.familyName(), "TOLD",
-		strconv.FormatInt(left, 10), strconv.FormatInt(said.Stamp, 10), said.By})
+	c.deliver(p, d,
+		[]string{"SENTINEL", "MAINTENANCE", m.familyName(), "TOLD", strconv.FormatInt(left, 10), strconv.FormatInt(said.Stamp, 10), said.By},
+		[]string{"SENTINEL", "MAINTENANCE", m.familyName()})
 }
 
-// repeatMaintenance tells peers again while it lasts: they may have begun to watch m anew.
-func (c *Core) repeatMaintenance(m *master) {
-	if !c.inMaintenance(m) || m.shard != nil && m != m.shard.of.shards[0] {
-		return
+// maintenanceSlack is how much earlier maintenance may end at a peer. A restarted
+// Sentinel derives the end from its wall clock.
+const maintenanceSlack = 5 * time.Second
+
+// maintenanceMismatch compares a peer's reply to SENTINEL MAINTENANCE with d. It returns
+// the difference, or "" if the peer has the same state.
+//
+// Rule: B-440.
+func (c *Core) maintenanceMismatch(d *delivery, status resp.Value) string {
+	left := time.Duration(-1)
+	for fields := status.Unfold().Elems; len(fields) >= 2; fields = fields[2:] {
+		if n, ok := resp.ParseInt([]byte(fields[1].Str)); ok && fields[0].Str == "remaining-ms" {
+			left = time.Duration(min(max(n, 0), ms(maxMaintenance))) * time.Millisecond
+		}
 	}
-	for _, p := range m.peers {
-		c.tellMaintenance(p)
+	switch on := d.kind == deliverMaintenanceOn; {
+	case left < 0:
+		return "its reply is not a maintenance status"
+	case !on && left > 0:
+		return "it has a newer MAINTENANCE ON; run the command on that Sentinel"
+	case on && (left == 0 || c.now.Mono+left+maintenanceSlack < d.expires):
+		return "it has a newer maintenance setting that ends earlier; run the command on that Sentinel"
 	}
+	return ""
 }
 
 // hearMaintenance takes the word of a peer, if it is newer than ours.
@@ -188,18 +311,34 @@ func (c *Core) maintenanceDue(m *master) time.Duration {
 	return farAway
 }
 
-// showMaintenance tells what is known of it.
+// showMaintenance replies with the maintenance state of m and the peers that lack it.
+//
+// Rule: G-80, B-443.
 func (c *Core) showMaintenance(id ReqID, m *master) {
 	said, on := &m.options.Maintenance, c.inMaintenance(m)
-	known := 1
+	known, acknowledged := 1, 1
+	var missing []string
 	for _, p := range m.peers {
 		if p.link.isGosentinel && !p.mute() && p.connected() {
 			known++
+		}
+		if !p.counts() {
+			continue
+		}
+		if d := p.maintenanceDelivery(); d != nil && c.outstanding(m, d) {
+			if state, reason := c.ackStatus(p, d); d.missing(state) {
+				missing = append(missing, c.peerReason(p, reason))
+			}
+		}
+		if p.ackedMaintenance() {
+			acknowledged++
 		}
 	}
 	since := int64(0)
 	if on {
 		since = max(0, c.now.Wall-said.Stamp)
+	} else {
+		acknowledged = 0
 	}
 	t := c.printer()
 	t.startRow()
@@ -209,7 +348,9 @@ func (c *Core) showMaintenance(id ReqID, m *master) {
 	t.str("by", said.By)
 	t.num("sentinels", int64(known))
 	t.num("voters", int64(m.voters()))
-	t.str("effective", yesNo(on && m.originals() < quorum.Need(m.voters(), m.options.Quorum)))
+	t.str("effective", yesNo(c.maintenanceEffective(m)))
+	t.num("acknowledged", int64(acknowledged))
+	t.str("unacknowledged", strings.Join(missing, ". "))
 	t.endRow()
 	c.reply(id, t.maps()[0])
 }

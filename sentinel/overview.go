@@ -12,36 +12,40 @@ import (
 //
 // Rule: O-26.
 type Overview struct {
-	Name          string  `json:"name"`
-	State         string  `json:"state"` // up, suspected, down, failing_over or tilt
-	Ready         bool    `json:"ready"`
-	Verdict       Verdict `json:"verdict"`
-	Why           string  `json:"why"`
-	Address       string  `json:"address"` // host:port that clients are given
-	RunID         string  `json:"run_id,omitempty"`
-	Epoch         uint64  `json:"epoch"`
-	Replicas      int     `json:"replicas"`
-	Promotable    int     `json:"replicas_promotable"`
-	Sentinels     int     `json:"sentinels"` // known, ourselves included
-	Usable        int     `json:"sentinels_usable"`
-	Needed        int     `json:"needed"` // the larger of majority and quorum
-	Quorum        int     `json:"quorum"`
-	LastPongMS    int64   `json:"last_pong_ms"`
-	LagBytes      *int64  `json:"lag_bytes,omitempty"` // of the promotable replica that is furthest behind
-	SwitchedAt    Moment  `json:"switched_at,omitzero"`
-	Maintenance   bool    `json:"maintenance,omitempty"`
-	SDown         bool    `json:"-"`
-	ODown         bool    `json:"-"`
-	Failing       bool    `json:"-"` // an attempt of ours is under way
-	OKReplicas    int     `json:"-"` // announced and not SDOWN
-	OKSentinels   int     `json:"-"` // not SDOWN, ourselves included
-	LeaderEpoch   uint64  `json:"-"` // of our last vote
-	DownAfterMS   int64   `json:"-"`
-	TimeoutMS     int64   `json:"-"` // failover-timeout
-	ParallelSyncs int     `json:"-"`
-	RTTMicros     int64   `json:"-"` // of PING, smoothed
-	Quorate       string  `json:"-"` // the text of CKQUORUM, without a leading "-"
-	QuorateOK     bool    `json:"-"`
+	Name        string  `json:"name"`
+	State       string  `json:"state"` // up, suspected, down, failing_over or tilt
+	Ready       bool    `json:"ready"`
+	Verdict     Verdict `json:"verdict"`
+	Why         string  `json:"why"`
+	Address     string  `json:"address"` // host:port that clients are given
+	RunID       string  `json:"run_id,omitempty"`
+	Epoch       uint64  `json:"epoch"`
+	Replicas    int     `json:"replicas"`
+	Promotable  int     `json:"replicas_promotable"`
+	Sentinels   int     `json:"sentinels"` // known, ourselves included
+	Usable      int     `json:"sentinels_usable"`
+	Needed      int     `json:"needed"` // the larger of majority and quorum
+	Quorum      int     `json:"quorum"`
+	LastPongMS  int64   `json:"last_pong_ms"`
+	LagBytes    *int64  `json:"lag_bytes,omitempty"` // of the promotable replica that is furthest behind
+	SwitchedAt  Moment  `json:"switched_at,omitzero"`
+	Maintenance bool    `json:"maintenance,omitempty"`
+	// MaintenanceIneffective is set during maintenance while the peers that have not
+	// acknowledged it can fail over.
+	MaintenanceIneffective bool `json:"maintenance_ineffective,omitempty"`
+
+	SDown         bool   `json:"-"`
+	ODown         bool   `json:"-"`
+	Failing       bool   `json:"-"` // an attempt of ours is under way
+	OKReplicas    int    `json:"-"` // announced and not SDOWN
+	OKSentinels   int    `json:"-"` // not SDOWN, ourselves included
+	LeaderEpoch   uint64 `json:"-"` // of our last vote
+	DownAfterMS   int64  `json:"-"`
+	TimeoutMS     int64  `json:"-"` // failover-timeout
+	ParallelSyncs int    `json:"-"`
+	RTTMicros     int64  `json:"-"` // of PING, smoothed
+	Quorate       string `json:"-"` // the text of CKQUORUM, without a leading "-"
+	QuorateOK     bool   `json:"-"`
 }
 
 // Detail is one master with all that is known around it.
@@ -114,7 +118,8 @@ func (c *Core) overview(m *master) Overview {
 		Replicas: len(m.replicas), Sentinels: len(m.peers) + 1, Usable: c.usable(m),
 		Needed: quorum.Need(m.voters(), m.options.Quorum), Quorum: m.options.Quorum,
 		LastPongMS: ms(c.now.Mono - m.link.lastOK), SwitchedAt: c.wall(m.switched.at), Maintenance: c.inMaintenance(m),
-		SDown: m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
+		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
+		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
 		RTTMicros: micros(m.link.rtt),
 	}

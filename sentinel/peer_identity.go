@@ -33,6 +33,8 @@ func (p proof) String() string {
 // master it was heard of under. Those write it who hear from peers, not the links.
 type peerProcess struct {
 	isGosentinel bool          // it is of our kind (E-5)
+	kindOn       LinkID        // the connection on which that was last answered
+	kindError    string        // the error with which it refused to say
 	proof        proof         // what was last answered for the peer's run id (E-6) …
 	identified   bool          // … on the connection that stands
 	judgedOn     LinkID        // the connection of the last answer
@@ -40,6 +42,8 @@ type peerProcess struct {
 
 	namedAt time.Duration // the last hello of the peer that gave this address; never = none
 	moves   [2]budget     // for moves that hellos tell, on channels and to us
+
+	deliveries deliveries
 
 	voteReplyGate       Seq           // an answer to it waits for this write, and what it asks behind that answer
 	voteReplyGateOpened time.Duration // when the last such answer left; never

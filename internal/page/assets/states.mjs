@@ -18,7 +18,8 @@ const needsHelp = ['no_majority', 'no_replica', 'disputed']; // it will not end 
 /** The key in states of an overview. */
 export function stateOf(m) {
   if (m.state === 'failing_over') return 'failing';
-  if (m.maintenance || m.verdict === 'maintenance' || m.verdict === 'held') return 'held';
+  // Maintenance that the peers can defeat holds nothing, so the master shows its actual state.
+  if (!m.maintenance_ineffective && (m.maintenance || m.verdict === 'maintenance' || m.verdict === 'held')) return 'held';
   if (m.verdict === 'disputed') return 'blocked';
   if (m.state === 'down') return needsHelp.includes(m.verdict) ? 'blocked' : 'down';
   if (m.state !== 'up') return m.state;
