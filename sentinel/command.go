@@ -132,7 +132,7 @@ func (c *Core) publish(in Request) {
 		return
 	}
 	c.receiveHello(in.Args[2], nil)
-	c.emitNow(Respond{ID: in.ID, Value: resp.Int(1)}) // it shows nothing that must be on disk (E-40)
+	c.emitNow(Respond{ID: in.ID, Value: c.helloReply(in)}) // it shows nothing that must be on disk (E-40)
 }
 
 // echo is user input as an error repeats it: up to its first NUL.

@@ -411,6 +411,9 @@ func (c *Core) kindReply(l *link, v resp.Value) {
 	}
 	if v.Kind == resp.Bulk || v.Kind == resp.Verbatim {
 		l.isGosentinel = strings.Contains(v.Str, "gosentinel_version:")
+		_, rest, _ := strings.Cut(v.Str, "\nrun_id:")
+		id, _, _ := strings.Cut(rest, "\r")
+		l.processID = strings.Clone(id[:min(len(id), 40)])
 	}
 	// Ranks, slots and the guard of E-25 depend on the kind.
 	for _, i := range l.users {

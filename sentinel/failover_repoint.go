@@ -169,7 +169,7 @@ func (c *Core) fillSlots(m *master) {
 			continue
 		}
 		// Nodes re-point themselves, and nobody waits for them (E-83), nor for who is another's (G-65).
-		if r.is(m.target()) || r.isNode() || c.leavesAlone(r) || r.left && !(r.role == replication.Replica && r.followsAddr(m.restFrom)) {
+		if r.is(m.target()) || r.isNode() || c.leavesAlone(r) || r.nameUnchecked() || r.left && !(r.role == replication.Replica && r.followsAddr(m.restFrom)) {
 			c.followed(m, r)
 			continue
 		}
@@ -210,7 +210,7 @@ func (c *Core) pointTheRest(m *master) {
 	}
 	for _, r := range m.replicas {
 		// Whoever was told already, in a slot, is not told again: it may just be synchronising.
-		if r.left && r.reconf == reconfNone && r.connected() && !r.isNode() && !c.leavesAlone(r) && r.role == replication.Replica && r.followsAddr(m.restFrom) {
+		if r.left && r.reconf == reconfNone && r.connected() && !r.isNode() && !c.leavesAlone(r) && !r.nameUnchecked() && r.role == replication.Replica && r.followsAddr(m.restFrom) {
 			c.sendFollow(m, r, eventSlaveReconfSentBe)
 		}
 	}

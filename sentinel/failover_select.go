@@ -265,7 +265,7 @@ func (c *Core) selectReplica(m *master) {
 	if best != nil && c.evidence(best) != replication.HasData && f.want.to.Port == 0 && c.goesBeforeEmpty(m) {
 		best = nil
 	}
-	if best != nil && c.now.Mono < c.selectEnd(m) && m.awaitsNodeAheadOf(best) {
+	if best != nil && c.now.Mono < c.selectEnd(m) && (m.awaitsNodeAheadOf(best) || c.awaitsNames(m, best)) {
 		return
 	}
 	if best != nil && ready && enough {

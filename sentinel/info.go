@@ -26,6 +26,7 @@ func (c *Core) askInfo(i *instance, until time.Duration) {
 	c.sendNow(&i.link.cmd, pending{is: sendInfo, inst: i}, []string{i.link.word("INFO")})
 	if i.replica != nil {
 		c.askForAck(i.replica)
+		c.recheckName(i.replica)
 	}
 	if i.of.shard != nil {
 		c.askNode(i)
@@ -391,7 +392,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 		return
 	}
 	// Who was told a moment ago cannot have obeyed yet. What is left of a failover has its own slots.
-	if c.now.Mono-r.demotedAt < demoteAgain || c.outvoted(m) || r.isNode() || r.left {
+	if c.now.Mono-r.demotedAt < demoteAgain || c.outvoted(m) || r.isNode() || r.left || r.nameUnchecked() {
 		return
 	}
 	if r.role == replication.Master {

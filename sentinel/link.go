@@ -36,6 +36,10 @@ type conn struct {
 	sent     uint64
 	pending  pendings
 	ping     *Send // that of this connection, once it was needed
+
+	ip            string        // that was dialled
+	upAt          time.Duration // when it was established
+	nameConfirmed bool          // a lookup started since then has returned ip
 }
 
 // link is the way to an instance: a command connection, for masters and
@@ -69,6 +73,7 @@ type link struct {
 	refusals     int           // connects in a row that were, up to refusalsMin …
 	refusedSince time.Duration // … since then
 	renewedAt    time.Duration // when it was last opened anew for an order; never
+	movedAt      time.Duration // when its host name last left a connected IP; never
 	complaints   complaints    // what is wrong with the instance
 
 	after time.Duration // downAfter as last computed; 0 = a sharer or its option has changed
@@ -79,8 +84,8 @@ type link struct {
 
 // newLink makes the link of i, which is i's alone until others join.
 func (c *Core) newLink(i *instance, dual bool) *link {
-	l := &link{users: []*instance{i}, dual: dual, refusedAt: never, renewedAt: never,
-		peerProcess: peerProcess{accusedAt: never, namedAt: never, voteReplyGateOpened: never}}
+	l := &link{users: []*instance{i}, dual: dual, refusedAt: never, renewedAt: never, movedAt: never,
+		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, accusedAt: never, namedAt: never, voteReplyGateOpened: never}}
 	l.cmd = conn{link: l, triedAt: never}
 	l.pub = conn{link: l, triedAt: never, pubsub: true}
 	c.linked += l.connections()
@@ -145,6 +150,11 @@ func (c *Core) adopt(i *instance, l *link) {
 	l.users = []*instance{i}
 	l.after, l.downs = 0, 0
 	i.link = l
+	// A peer's hello may name the same host at a newer IP than this link was dialled to.
+	if l.cmd.state != connClosed && l.cmd.ip != i.addr.IP {
+		c.closeLink(l)
+	}
+	c.resolveAgain(i)
 	c.restartClocks(l)
 	// Else it would be dialled as late as attempts on its former role allow (W-27).
 	c.mayDial(&l.cmd)
@@ -185,6 +195,12 @@ func (l *link) disconnected() bool {
 }
 
 func (l *link) act(c *Core) {
+	if l.users[0].kind == kindPeer {
+		if c.removeDuplicates(l); l.gone {
+			return
+		}
+	}
+	c.watchName(l)
 	c.closeStale(l)
 	c.reopen(l, &l.cmd)
 	c.reopen(l, &l.pub)
@@ -236,7 +252,7 @@ func (c *Core) reopen(l *link, cn *conn) {
 	c.lastLink++
 	cn.id, cn.state, cn.sent, cn.answered = c.lastLink, connOpening, 0, false
 	cn.heardAt = c.now.Mono
-	cn.local = ""
+	cn.local, cn.ip, cn.nameConfirmed = "", addr.IP, false
 	c.conns[cn.id] = cn
 	// An attempt that outlives down-after would hide that the host is back.
 	timeout := min(max(l.downAfter(), 500*time.Millisecond), 5*time.Second) // W-26, R-24
@@ -267,7 +283,7 @@ func (c *Core) greet(l *link, cn *conn) {
 	if cn.pubsub {
 		suffix = "-pubsub"
 	}
-	c.sendNow(cn, pending{is: sendName}, []string{l.word("CLIENT"), "SETNAME", "sentinel-" + c.myID[:8] + suffix})
+	c.sendNow(cn, pending{is: sendName}, []string{l.word("CLIENT"), "SETNAME", c.clientName(suffix)})
 	if cn.pubsub {
 		// Its confirmation comes as a Hello, not as an Answer: counted among the
 		// pending commands it would stand there for ever (K-2.1).
@@ -277,6 +293,9 @@ func (c *Core) greet(l *link, cn *conn) {
 	l.lastPing = never
 	c.ping(l)
 }
+
+// clientName is the name that this Sentinel gives a connection.
+func (c *Core) clientName(suffix string) string { return "sentinel-" + c.myID[:8] + suffix }
 
 // word is how the instance behind l knows a command.
 func (l *link) word(command string) string {
@@ -318,7 +337,7 @@ func (c *Core) linkUp(in LinkUp) {
 		return
 	}
 	l := cn.link
-	cn.state, cn.local = connUp, in.Local
+	cn.state, cn.local, cn.upAt = connUp, in.Local, c.now.Mono
 	c.noteOwnIP(in.Local)
 	if cn.pubsub {
 		// B-117 counts from here, or a slow connect would be held against it.
@@ -327,6 +346,7 @@ func (c *Core) linkUp(in LinkUp) {
 		return
 	}
 	l.refusedAt, l.refusals = never, 0
+	c.resolveAgain(l.users[0]) // another server may have taken over the IP that was dialled
 	c.staggerTurns(l)
 	c.touch(l) // from now on it can be stale, and its turn is another
 	if l.users[0].kind == kindPeer {

@@ -32,9 +32,13 @@ type hostName struct {
 	newer *hostName
 	older *hostName // in the ring; nil = somebody bears it
 
-	ips     []string
-	asking  bool
-	askedAt time.Duration
+	ips          []string
+	asking       bool
+	askedAt      time.Duration
+	again        bool          // another lookup follows the one in flight
+	checkedAt    time.Duration // start of the last lookup that has returned; never
+	failed       bool          // that lookup returned no IP …
+	unresponsive bool          // … after lookupPatience or longer
 
 	instances []*instance // in any order
 	// waiting are the peers, by master and run id, that gave it as the name of a
@@ -117,7 +121,7 @@ func (c *Core) lookup(host string) string {
 		if len(c.names.known) >= maxNames {
 			return ""
 		}
-		n = &hostName{host: key, askedAt: never}
+		n = &hostName{host: key, askedAt: never, checkedAt: never}
 		c.names.known[key] = n
 	}
 	// A mention too keeps it from being the next to be forgotten.
@@ -174,24 +178,39 @@ func (c *Core) renewLookup(host string) {
 // resolved takes the answer to a lookup. A name that does not resolve keeps
 // its last IP. Of several IPs the known one is kept while it is among them.
 //
-// Rule: R-10.
+// Rule: R-10, B-1125.
 func (c *Core) resolved(in Resolved) {
 	n := c.names.known[strings.ToLower(in.Host)]
-	if n != nil {
-		n.asking = false
-	}
-	// What resolved before is kept: a name server that fails must not make anybody unreachable.
-	if len(in.IPs) == 0 {
+	// A failed lookup keeps the last IPs: a DNS outage must not make an instance unreachable.
+	// While all instances are connected, only the first failure is logged.
+	if len(in.IPs) == 0 && (n == nil || !n.failed || !n.allConnected()) {
 		c.logLine(LevelWarning, "Failed to resolve hostname '"+in.Host+"'")
-	} else if n != nil && !(len(n.ips) > 0 && contains(in.IPs, n.ips[0])) {
-		n.ips = in.IPs
-		c.applyIP(n)
+	}
+	if n != nil {
+		n.asking, n.checkedAt, n.failed = false, n.askedAt, len(in.IPs) == 0
+		n.unresponsive = n.failed && c.now.Mono-n.askedAt >= lookupPatience
+		if !n.failed && !n.partialAnswer(in.IPs) {
+			c.applyIPs(n, in.IPs)
+		}
 	}
 	c.monitorResolved(in)
-	if n != nil {
-		// Behind applyIP: what peers said is compared with what the name means now.
-		c.hearAgain(n)
+	if n == nil {
+		return
 	}
+	// After applyIPs, so that what peers said is compared with the current IP.
+	c.hearAgain(n)
+	if n.again {
+		n.again = false
+		c.resolve(in.Host, n)
+	}
+	for _, i := range n.instances {
+		c.nameChecked(i)
+	}
+}
+
+// allConnected reports whether n is in use and all its instances are connected.
+func (n *hostName) allConnected() bool {
+	return len(n.instances) > 0 && !slices.ContainsFunc(n.instances, func(i *instance) bool { return !i.connected() })
 }
 
 // bindName notes by which host name i is known now; an IP is none. It is called
@@ -226,16 +245,14 @@ func (c *Core) unbindName(i *instance) {
 	}
 }
 
-// applyIP gives the instances that bear a name its new IP. One that is connected
-// keeps the old one, which works, until it is connected to anew: whatever the
-// name server says, nothing that is well is disturbed.
-func (c *Core) applyIP(n *hostName) {
-	bearers := slices.Clone(n.instances) // some may go
+// applyIPs records what n resolves to and moves its instances there.
+func (c *Core) applyIPs(n *hostName, ips []string) {
+	if len(n.ips) == 0 || !contains(ips, n.ips[0]) {
+		n.ips = ips
+	}
+	bearers := slices.Clone(n.instances) // merging may remove some
 	for _, i := range bearers {
-		// One without an IP has no connection that could be disturbed.
-		if i.addr.IP == "" || i.link.cmd.state != connUp {
-			c.renumber(i.link, n.ips[0])
-		}
+		c.followName(i, n, ips)
 	}
 	for _, i := range bearers {
 		c.mergeReplicas(i.of)
@@ -255,6 +272,7 @@ func (c *Core) renumber(l *link, ip string) {
 		case kindMaster:
 			c.reindex(i.of, old)
 			c.show(i.of)
+			c.touchMaster(i.of) // a replica that follows one of the two IPs is judged differently now
 		case kindReplica:
 			i.name = c.replicaName(i.addr)
 			i.of.renumbered = true

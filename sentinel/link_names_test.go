@@ -98,16 +98,19 @@ func TestNeverReplicaOfItself(t *testing.T) {
 	}
 }
 
-// Whatever a name server says, an instance that is connected stays where it is:
-// its new address holds when it is connected to anew.
+// Where IPs are announced, an instance stays on a connection that its name has
+// confirmed: its new address holds from the next connection.
 //
-// Rule: R-10, B-1120.
+// Rule: R-10, B-1120, B-1125.
 func TestConnectedInstanceKeepsItsIP(t *testing.T) {
-	w := newWires(t, named())
+	st := named()
+	st.AnnounceHostnames = false
+	w := newWires(t, st)
 	m := w.c.masters[0]
 	w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.1"}})
 	w.pass(tickEvery)
 	w.up(6379, false)
+	w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.1"}})
 	w.put(Resolved{Host: "db1", IPs: []string{"10.6.6.6"}})
 	require.Equal(t, "10.0.0.1", m.addr.IP)
 	w.down(6379, false, false)

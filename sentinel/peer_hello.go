@@ -129,6 +129,9 @@ func (c *Core) receiveHello(raw []byte, from *instance) {
 		return
 	}
 	p := c.introduce(m, h, from)
+	if p != nil {
+		p.link.seenAt = c.now.Mono
+	}
 	if p != nil && p.repeats(raw) {
 		p.heardAt = c.now.Mono
 		return
@@ -169,7 +172,7 @@ func (c *Core) heardBefore(payload []byte, from *instance) bool {
 		if !p.repeats(payload) {
 			return false
 		}
-		p.heardAt, p.link.namedAt = c.now.Mono, c.now.Mono
+		p.heardAt, p.link.namedAt, p.link.seenAt = c.now.Mono, c.now.Mono, c.now.Mono
 		// E-4 asks who has agreed of late, and a repetition agrees again.
 		if p.said.addr.Same(m.addr) {
 			p.agreedAt = c.now.Mono
@@ -448,6 +451,9 @@ func (c *Core) helloAcknowledged(i *instance, v resp.Value) {
 	} else {
 		i.helloAt = c.now.Mono
 		c.counts.HellosSent++
+		if i.kind == kindPeer && v.Str == c.myID && i.link.answeredID != c.myID {
+			c.identityReply(i.link, v) // see helloReply
+		}
 		if i.kind == kindPeer {
 			// Only now does it know us: a list without us is no answer (E-18).
 			c.askList(i.peer)

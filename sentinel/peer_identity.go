@@ -40,6 +40,11 @@ type peerProcess struct {
 	judgedOn     LinkID        // the connection of the last answer
 	accusedAt    time.Duration // when it was last told that somebody else answers there; never
 
+	answeredID string        // the run id in the last answer to MYID; "" = none
+	processID  string        // run_id in the last INFO; "" = unknown
+	knownAt    time.Duration // since when the peer's run id is known
+	seenAt     time.Duration // its last hello or MYID reply; never = it is only known from the file
+
 	namedAt time.Duration // the last hello of the peer that gave this address; never = none
 	moves   [2]budget     // for moves that hellos tell, on channels and to us
 
@@ -61,7 +66,7 @@ func (p *peer) mute() bool {
 	case proofDenied:
 		// Two names at one address that both cannot tell may be one process, which has one vote.
 		for _, o := range p.of.peers {
-			if o.link.proof == proofDenied && o.link.judgedOn > p.link.judgedOn && o.addr.Same(p.addr) {
+			if o.link.proof == proofDenied && o.link.judgedOn > p.link.judgedOn && o.sameProcess(p) {
 				return true
 			}
 		}
@@ -99,6 +104,10 @@ func (c *Core) askIdentity(l *link) {
 func (c *Core) identityReply(l *link, v resp.Value) {
 	was := l.proof
 	l.identified, l.proof, l.judgedOn = true, judgeIdentity(l.users[0].runID, v), l.cmd.id
+	l.answeredID, l.processID = strings.Clone(answeredRunID(v)), ""
+	if l.proof == proofGiven {
+		l.seenAt = c.now.Mono
+	}
 	for _, i := range l.users {
 		p := i.peer
 		counted := was != proofRefuted || p.vouched

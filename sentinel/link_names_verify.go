@@ -1,0 +1,133 @@
+package sentinel
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/replication"
+)
+
+// Clients and replicas resolve an announced host name themselves, so a link must lead to
+// the server that the name resolves to now. A working connection does not show that:
+// another server may have taken over the IP. Names are therefore resolved again after each
+// connect, periodically, and before a promotion. A failed lookup changes nothing.
+//
+// Rule: B-1125, B-1126.
+
+// lookupPatience is how long a failover waits for one lookup. A name server that fails
+// after this long is not waited for again until it has answered.
+const lookupPatience = 2 * time.Second
+
+// resolveAgain makes sure that a lookup of i's name starts now or, if one is in flight,
+// as soon as that has returned.
+func (c *Core) resolveAgain(i *instance) {
+	n := i.boundName
+	switch {
+	case n == nil || !c.resolveHostnames:
+	case n.asking:
+		n.again = n.again || n.askedAt < c.now.Mono
+	default:
+		c.resolve(i.addr.Host, n)
+	}
+}
+
+// watchName resolves the name of a connected instance periodically. It runs with each
+// PING. An unresponsive master speeds it up, so that even a slow name server has answered
+// when down-after ends.
+//
+// Rule: B-1125.
+func (c *Core) watchName(l *link) {
+	i := l.users[0]
+	n, m := i.boundName, i.of
+	if n == nil || !c.resolveHostnames || l.cmd.state != connUp {
+		return
+	}
+	period := c.params.infoPeriod
+	if !m.connected() || m.link.silence(c) >= c.params.pingPeriod || m.sdown || i.replica != nil && i.replica.stray() {
+		period = c.params.pingPeriod
+	}
+	if c.now.Mono-n.askedAt >= period {
+		c.resolve(i.addr.Host, n)
+	}
+}
+
+// recheckName resolves the name of a replica once per outage or failover. It is called
+// with each INFO, so the lookup runs in parallel with the one that selection waits for.
+//
+// Rule: B-1126.
+func (c *Core) recheckName(r *replica) {
+	m := r.of
+	if n := r.boundName; n != nil && (m.sdown || m.failover.state != stateNone) && n.askedAt < c.freshSince(m) {
+		c.resolveAgain(&r.instance)
+	}
+}
+
+// lookupPending reports whether a lookup is in flight and none that started at or after
+// since has returned.
+func (n *hostName) lookupPending(since time.Duration) bool {
+	return n != nil && n.asking && !n.unresponsive && n.checkedAt < since
+}
+
+// nameUnchecked reports whether i's name has not been resolved since the connection was
+// established, so that the server behind it must not be reconfigured yet.
+//
+// Rule: B-1126.
+func (i *instance) nameUnchecked() bool { return i.boundName.lookupPending(i.link.cmd.upAt) }
+
+// awaitsNames reports whether the promotion of best should wait: its name is being
+// resolved, or a replica's name has just moved and the new server has not answered INFO.
+//
+// Rule: B-1126.
+func (c *Core) awaitsNames(m *master, best *replica) bool {
+	n := best.boundName
+	if c.announceHostnames && n.lookupPending(max(c.freshSince(m), best.link.cmd.upAt)) && c.now.Mono-n.askedAt < lookupPatience {
+		return true
+	}
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		return r.infoAt == never && r.link.cmd.state != connClosed && c.now.Mono-r.link.movedAt < selectAny
+	})
+}
+
+// partialAnswer reports whether ips lack the address family of a working connection to n.
+// Resolvers return one family alone when the query for the other fails, which is no move.
+func (n *hostName) partialAnswer(ips []string) bool {
+	isIPv6 := func(ip string) bool { return strings.Contains(ip, ":") }
+	return slices.ContainsFunc(n.instances, func(i *instance) bool {
+		return i.connected() && !i.sdown && !slices.ContainsFunc(ips, func(ip string) bool { return isIPv6(ip) == isIPv6(i.addr.IP) })
+	})
+}
+
+// followName moves i to the IP of its name, unless it is connected to one of ips. Where
+// IPs are announced, a connection that the name has confirmed stays: clients use that IP,
+// and a DNS change must not move them without an election.
+//
+// Rule: B-1125.
+func (c *Core) followName(i *instance, n *hostName, ips []string) {
+	l := i.link
+	switch {
+	case !i.connected():
+		c.renumber(l, n.ips[0])
+	case slices.Contains(ips, i.addr.IP):
+		l.cmd.nameConfirmed = l.cmd.nameConfirmed || n.checkedAt >= l.cmd.upAt
+	case c.announceHostnames || !l.cmd.nameConfirmed:
+		c.logLine(LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+n.ips[0]+" instead of "+i.addr.IP+": reconnecting")
+		// The last INFO describes the server at the old IP.
+		i.infoAt, l.movedAt = never, c.now.Mono
+		c.renumber(l, n.ips[0])
+		// Names often move together, as when two pods swap IPs.
+		i.of.eachInstance(func(o *instance) {
+			if o.boundName != n && o.addr.Same(i.addr) {
+				c.resolveAgain(o)
+			}
+		})
+	}
+}
+
+// nameChecked resumes what waited for the lookup of i's name.
+func (c *Core) nameChecked(i *instance) {
+	c.touch(&i.of.node)
+	if r := i.replica; r != nil && r.connected() && r.infoAt > r.link.cmd.upAt && r.role == replication.Master {
+		c.considerRole(i.of, r)
+	}
+}

@@ -1,0 +1,70 @@
+package sentinel
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: B-1125.
+func TestLookupAfterConnect(t *testing.T) {
+	for _, tc := range []struct {
+		name     string
+		announce bool
+		answer   []string
+		want     string
+	}{
+		{"moved", true, []string{"10.0.0.7"}, "10.0.0.7"},
+		{"moved before the connect, IPs announced", false, []string{"10.0.0.7"}, "10.0.0.7"},
+		{"one of several", true, []string{"10.0.0.7", "10.0.0.1"}, "10.0.0.1"},
+		{"only the other family", true, []string{"fd00::1"}, "10.0.0.1"},
+		{"failed", true, nil, "10.0.0.1"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			st := named()
+			st.AnnounceHostnames = tc.announce
+			w := newWires(t, st)
+			w.put(Resolved{Host: "db1", IPs: []string{"10.0.0.1"}})
+			w.pass(tickEvery)
+			first := w.to(6379, false)
+			require.Contains(t, told(w.step(LinkUp{Link: first, Local: "10.9.9.9"})), "resolve db1")
+			w.put(Resolved{Host: "db1", IPs: tc.answer})
+			require.Equal(t, tc.want, w.dials[w.to(6379, false)].Addr.IP)
+			require.Equal(t, tc.want == "10.0.0.1", w.to(6379, false) == first, "the connection stays")
+		})
+	}
+}
+
+// A peer's name moves to another Sentinel while the old one keeps answering.
+//
+// Rule: B-1125, E-6.
+func TestPeerNameMoves(t *testing.T) {
+	st := around(named(), 0, 1)
+	st.Masters[0].Sentinels[0].Addr.Host = "s1"
+	w := newWires(t, st)
+	w.put(Resolved{Host: "s1", IPs: []string{"10.0.0.3"}})
+	w.pass(tickEvery)
+	w.up(26379, false)
+	w.put(Resolved{Host: "s1", IPs: []string{"10.0.0.3"}})
+	require.True(t, w.c.masters[0].peers[0].proven())
+	w.put(Resolved{Host: "s1", IPs: []string{"10.0.0.4"}})
+	require.Equal(t, "10.0.0.4", w.dials[w.to(26379, false)].Addr.IP)
+	require.False(t, w.c.masters[0].peers[0].proven())
+}
+
+// A hello names a replica as the master, at an IP that its link has not followed.
+//
+// Rule: B-1125, B-731.
+func TestSwitchUsesTheAnnouncedIP(t *testing.T) {
+	st := around(named(), 0, 1)
+	st.AnnounceHostnames = false
+	w := newWires(t, st)
+	w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
+	w.pass(tickEvery)
+	w.up(7000, false)
+	w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
+	w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.8"}})
+	w.put(request(1, "PUBLISH", helloChannel, helloOf(0, 1, "db2,7000", 1)))
+	require.Equal(t, "10.0.0.8", w.c.masters[0].addr.IP)
+	require.Equal(t, "10.0.0.8", w.dials[w.to(7000, false)].Addr.IP)
+}
