@@ -69,7 +69,11 @@ func TestClusterIsShown(t *testing.T) {
 	require.Empty(t, told.NotChecked, out)
 	require.Contains(t, told.OK, "sentinel-acl")
 	node := c.Nodes[0]
-	_, err = node.Do("ACL", "SETUSER", "default", "-cluster|bumpepoch")
+	deny := "-cluster|bumpepoch"
+	if fixture.Programs.Release.Before(7, 0) { // it can allow a subcommand but not deny one
+		deny = "-cluster +cluster|nodes +cluster|info +cluster|myid +cluster|failover"
+	}
+	_, err = node.Do(append([]string{"ACL", "SETUSER", "default"}, strings.Fields(deny)...)...)
 	require.NoError(t, err)
 	status, out = ask(t, s, "doctor", "--config", s.Conf, "--check", "sentinel-acl")
 	require.Equal(t, 1, status)

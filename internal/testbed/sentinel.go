@@ -168,6 +168,10 @@ func (s *Sentinel) Sees(name string, replicas, peers int) error {
 		}
 		for _, e := range v.Elems {
 			f := reply.FieldsOf(e)
+			if s.Kind == Original && s.bed.Programs.Release.Product == ProductValkey {
+				// Valkey's Sentinel can keep a peer's last opinion after the master is up again.
+				f["flags"] = strings.TrimSuffix(f["flags"], ",master_down")
+			}
 			if f["flags"] != q.flag {
 				return fmt.Errorf("%s: %s has flags %s", s.Name, f["name"], f["flags"])
 			}
