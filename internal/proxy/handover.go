@@ -126,6 +126,8 @@ func (s *session) isPortable() bool {
 		return true
 	case b.connecting || b.sock.Ended || b.sock.Unsent() > 0 || b.pushing || b.reply.Within() || b.route != s.r.lease.Route:
 		return false
+	case b.identity != s.identity: // not set up yet, but rejoin assumes that it is
+		return false
 	case b.idles():
 		return true
 	}

@@ -1,10 +1,13 @@
 package proxy
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/sockets"
 )
 
 // does sends a command that the master accepts, and returns it as the master received it.
@@ -165,4 +168,29 @@ func TestUnusedSetupReturnsToPool(t *testing.T) {
 	b.held()
 	other.sends("GET a")
 	require.Equal(t, o.on, next.is("SELECT 0").on)
+}
+
+// Rule: P-43, P-112: a connection that is open but not yet set up does not go to a new process, which would take it for the client's.
+func TestHotRestartBeforeSetup(t *testing.T) {
+	dialed := make(chan struct{}, 100)
+	b := newBench(t, Options{Dial: func(to netip.AddrPort) (sockets.Socket, error) {
+		dialed <- struct{}{}
+		return sockets.Dial(to)
+	}})
+	successor, m, next := newBench(t, Options{}), newMaster(t), newMaster(t)
+	b.show(m, 1, lease, true)
+	c := b.visitor()
+	c.does(m, "AUTH reader r")
+	<-dialed
+	b.show(next, 2, lease, true)
+	successor.show(next, 2, lease, true)
+
+	next.mu.Lock() // delays the reply to ROLE
+	c.sends("DEL a")
+	<-dialed
+	b.handOver(successor)
+	next.mu.Unlock()
+	next.is("AUTH reader r").answer("+OK\r\n")
+	next.is("DEL a").answer("-NOPERM no\r\n")
+	c.gets("-NOPERM no\r\n")
 }
