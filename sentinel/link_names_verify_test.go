@@ -1,9 +1,14 @@
 package sentinel
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/conf"
+	"gosentinel/internal/resp"
 )
 
 // Rule: B-1125.
@@ -67,4 +72,33 @@ func TestSwitchUsesTheAnnouncedIP(t *testing.T) {
 	w.put(request(1, "PUBLISH", helloChannel, helloOf(0, 1, "db2,7000", 1)))
 	require.Equal(t, "10.0.0.8", w.c.masters[0].addr.IP)
 	require.Equal(t, "10.0.0.8", w.dials[w.to(7000, false)].Addr.IP)
+}
+
+// A master answers at a replica's last IP. It is not made a replica before the name server
+// has confirmed that IP.
+//
+// Rule: B-1126.
+func TestNoReconfigurationBeforeTheLookup(t *testing.T) {
+	for answer, converted := range map[string]bool{"10.0.0.2": true, "10.0.0.8": false} {
+		st := watched("mm", "10.0.0.1", 6379, 1)
+		st.ResolveHostnames, st.AnnounceHostnames = true, true
+		st.Masters[0].GuardForeign = false
+		st.Masters[0].Replicas = []conf.Endpoint{{Host: "db2", Port: 7000}}
+		w := newWires(t, st)
+		w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
+		w.pass(tickEvery)
+		w.up(6379, false)
+		w.up(7000, false)
+		var sent []string
+		for range 4 {
+			sent = append(sent, w.pass(time.Second)...)
+			w.pong(6379)
+			w.pong(7000)
+			w.reply(6379, "INFO", resp.Str("role:master\r\nrun_id:"+peerID(0)+"\r\n"))
+			sent = append(sent, w.reply(7000, "INFO", resp.Str("role:master\r\nrun_id:"+peerID(1)+"\r\n"))...)
+		}
+		const order = "SLAVEOF 10.0.0.1 6379"
+		require.NotContains(t, sent, order)
+		require.Equal(t, converted, slices.Contains(w.put(Resolved{Host: "db2", IPs: []string{answer}}), order), answer)
+	}
 }

@@ -16,8 +16,9 @@ import (
 // Rule: B-440, B-441.
 
 const (
-	// ackTimeout is how long a reply to the operator waits for connected peers.
-	ackTimeout = 2 * time.Second
+	// ackTimeout is how long a reply to the operator waits for connected peers:
+	// below the two seconds after which many clients time out.
+	ackTimeout = 1500 * time.Millisecond
 	// deliveryLifetime is how long FORGET, ACK and MAINTENANCE OFF are retried and
 	// reported: long enough for a peer's host to reboot.
 	deliveryLifetime = time.Hour

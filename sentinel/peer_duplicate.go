@@ -25,7 +25,7 @@ import (
 //
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
-	quiet := discoveryPeriods * c.params.publishPeriod
+	quiet := 2 * c.params.publishPeriod // a running Sentinel would have sent two hellos
 	if c.tilt || l.proof == proofGiven || c.now.Mono-max(l.seenAt, l.knownAt) < quiet {
 		return
 	}
