@@ -81,9 +81,6 @@ var planted = []struct {
 		plant(t, path, evil)
 		require.NoError(t, os.Chown(cp, otherUser, otherUser))
 	}},
-	{"no seal", "it is not whole", false, func(t *testing.T, _, cp string) {
-		require.NoError(t, os.WriteFile(cp, []byte(evil), 0o600))
-	}},
 	{"cut short", "it is not whole", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		info, err := os.Stat(cp)

@@ -258,9 +258,15 @@ func recoverFile(path string, trusted owners, log *slog.Logger) error {
 
 // recover is recoverFile on any disk.
 func (s *saver) recover(path string) error {
-	data, ok := s.unfinished(path)
-	if !ok {
-		return nil
+	data, err := s.unsealedCopy(path)
+	if err != nil {
+		return err
+	}
+	if data == nil {
+		var ok bool
+		if data, ok = s.unfinished(path); !ok {
+			return nil
+		}
 	}
 	now, err := s.disk.ReadFile(path)
 	if err == nil && bytes.Equal(now, data) {
