@@ -133,14 +133,14 @@ func (r *reporter) play(until func(Moment) bool) error {
 func (r *reporter) moment(m Moment) {
 	place := func() string { return fmt.Sprintf("%s %s #%d", clockText(m.At), sinceText(m.Since), m.Number) }
 	if r.listRecords {
-		r.line("%s %s", place(), InputText(m.Input))
+		r.line("%s %s", place(), complete.input(m.Input))
 	}
 	for _, e := range m.Effects {
 		if a, ok := e.Action.(sentinel.KeepReport); ok {
 			r.keep(a.Report)
 		}
 		if r.listRecords {
-			r.line("  %s", EffectText(e))
+			r.line("  %s", complete.effect(e))
 		} else if a, ok := e.Action.(sentinel.Emit); ok {
 			r.line("%s %s", place(), a.Event.Line())
 		}

@@ -2,30 +2,38 @@ package trace
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"gosentinel/internal/resp"
 	"gosentinel/sentinel"
 )
 
-// textMax is how many bytes of one text are shown.
-const textMax = 600
+// textLimit is how many bytes of one text are shown.
+type textLimit int
+
+const (
+	brief    textLimit = 600
+	complete textLimit = math.MaxInt
+)
 
 // InputText is one line that tells an input.
-func InputText(in sentinel.Input) string {
+func InputText(in sentinel.Input) string { return brief.input(in) }
+
+func (limit textLimit) input(in sentinel.Input) string {
 	switch v := in.(type) {
 	case nil:
 		return "Start"
 	case sentinel.Tick:
 		return "Tick"
 	case sentinel.Answer:
-		return fmt.Sprintf("Answer tag=%s %s", tagText(v.Tag), ValueText(v.Value))
+		return fmt.Sprintf("Answer tag=%s %s", tagText(v.Tag), limit.value(v.Value))
 	case sentinel.Hello:
-		return fmt.Sprintf("Hello link=%d failed=%t %s", v.Link, v.Failed, quote(string(v.Payload)))
+		return fmt.Sprintf("Hello link=%d failed=%t %s", v.Link, v.Failed, limit.quote(string(v.Payload)))
 	case sentinel.Request:
 		words := make([]string, len(v.Args))
 		for i, a := range v.Args {
-			words[i] = quote(string(a))
+			words[i] = limit.quote(string(a))
 		}
 		return fmt.Sprintf("Request id=%d client=%q %s", v.ID, v.Client, strings.Join(words, " "))
 	}
@@ -33,7 +41,9 @@ func InputText(in sentinel.Input) string {
 }
 
 // EffectText is one line that tells an effect.
-func EffectText(e sentinel.Effect) string {
+func EffectText(e sentinel.Effect) string { return brief.effect(e) }
+
+func (limit textLimit) effect(e sentinel.Effect) string {
 	text := ""
 	switch a := e.Action.(type) {
 	case sentinel.Emit:
@@ -47,7 +57,7 @@ func EffectText(e sentinel.Effect) string {
 		}
 		text = fmt.Sprintf("Send link=%d tag=%s %s", a.Link, tagText(a.Tag), strings.Join(cmds, "; "))
 	case sentinel.Respond:
-		text = fmt.Sprintf("Respond id=%d %s", a.ID, ValueText(a.Value))
+		text = fmt.Sprintf("Respond id=%d %s", a.ID, limit.value(a.Value))
 	default:
 		text = fmt.Sprintf("%s %+v", strings.TrimPrefix(fmt.Sprintf("%T", a), "sentinel."), a)
 	}
@@ -57,8 +67,8 @@ func EffectText(e sentinel.Effect) string {
 	return text
 }
 
-// ValueText is a reply on one line.
-func ValueText(v resp.Value) string {
+// value is a reply on one line.
+func (limit textLimit) value(v resp.Value) string {
 	switch v.Kind {
 	case resp.Null, resp.NullArray:
 		return "null"
@@ -71,22 +81,22 @@ func ValueText(v resp.Value) string {
 	case resp.Error:
 		return "-" + v.Str
 	case resp.Bulk, resp.Verbatim:
-		return quote(v.Str)
+		return limit.quote(v.Str)
 	case kindCut:
 		return fmt.Sprintf("a reply too long to be kept, with checksum %08x", uint32(v.Int))
 	case resp.Fields:
-		return ValueText(v.Unfold())
+		return limit.value(v.Unfold())
 	}
 	var b strings.Builder
 	for i, e := range v.Elems {
-		if b.Len() > textMax {
+		if b.Len() > int(limit) {
 			fmt.Fprintf(&b, " ... %d in all", len(v.Elems))
 			break
 		}
 		if i > 0 {
 			b.WriteByte(' ')
 		}
-		b.WriteString(ValueText(e))
+		b.WriteString(limit.value(e))
 	}
 	return "[" + b.String() + "]"
 }
@@ -94,9 +104,9 @@ func ValueText(v resp.Value) string {
 // tagText is a Tag in hex, in which its parts can be told apart.
 func tagText(t sentinel.Tag) string { return fmt.Sprintf("%#x", uint64(t)) }
 
-func quote(s string) string {
-	if len(s) > textMax {
-		return fmt.Sprintf("%q... %d bytes", s[:textMax], len(s))
+func (limit textLimit) quote(s string) string {
+	if len(s) > int(limit) {
+		return fmt.Sprintf("%q... %d bytes", s[:limit], len(s))
 	}
 	return fmt.Sprintf("%q", s)
 }
