@@ -147,7 +147,8 @@ func (t *Tree) Formats() (found []string) {
 
 // Testdata reports files below a testdata folder that no test of the package
 // names: by its path, its name, a pattern, or a folder above it. What a fuzz
-// test keeps belongs to the function that its folder is named for.
+// test keeps belongs to the function that its folder is named for. The release
+// fixtures are shared by the tests of several packages and are not checked.
 func (t *Tree) Testdata() (found []string) {
 	words := make(map[string][]string) // by package: strings and Fuzz functions of its tests
 	for _, f := range t.Go {
@@ -167,6 +168,9 @@ func (t *Tree) Testdata() (found []string) {
 		})
 	}
 	for _, p := range t.Paths {
+		if strings.HasPrefix(p, "testdata/releases/") {
+			continue
+		}
 		if strings.HasPrefix(p, "testdata/") {
 			p = "./" + p
 		}
