@@ -147,8 +147,7 @@ func TestANeverSynchronisedReplicaIsNotPromoted(t *testing.T) {
 	})
 }
 
-// A replica that is restarted while the master is dead has lost its history of
-// links, not its data and ids: it is promoted.
+// A replica that restarts from a complete file while the master is dead is promoted.
 //
 // Rule: B-711.
 func TestARestartedReplicaIsPromoted(t *testing.T) {
@@ -176,24 +175,18 @@ func TestARestartedReplicaIsPromoted(t *testing.T) {
 				}
 				return replica.Follows(master.Addr())
 			})
+			waitForInfo(t, replica, "aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0")
 			s, err := bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{
 				fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port),
 				"sentinel down-after-milliseconds mm 3000",
 			}})
 			require.NoError(t, err)
-			fixture.Until(t, 30*time.Second, func() error { return s.Sees("mm", 1, 0) })
+			waitUntilReplicasSeenLinked(t, s, 1)
 			master.Kill()
 			if tc.save {
 				_, err := replica.Do("SAVE")
 				require.NoError(t, err)
 			}
-			fixture.Until(t, 30*time.Second, func() error { // its append-only file is whole
-				v, err := replica.Do("INFO", "persistence")
-				if err == nil && !(strings.Contains(v.Str, "aof_rewrite_in_progress:0") && strings.Contains(v.Str, "aof_rewrite_scheduled:0")) {
-					err = fmt.Errorf("it is being rewritten")
-				}
-				return err
-			})
 			replica.Kill()
 			require.NoError(t, replica.Up())
 			require.EqualValues(t, 1, keys(t, replica))

@@ -20,6 +20,9 @@ const (
 //
 // Rule: B-740, E-61, K-2.5, G-14.
 func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
+	if want.replacesElection(m) {
+		c.abortUnelected(m, "Election for '"+m.name+"' aborted in favour of SENTINEL FAILOVER with FORCE")
+	}
 	c.logLine(LevelNotice, "Executing user requested FAILOVER of '"+m.name+"'")
 	kind := byHand
 	if want.coordinated {

@@ -127,7 +127,7 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 	l := c.limits(m)
 	l.ByHand = true
 	switch {
-	case m.failover.state != stateNone:
+	case m.failover.state != stateNone && !want.replacesElection(m):
 		return textInProgress
 	// Our own vote could be the second one in its epoch (E-45).
 	case c.now.Mono < c.votingSuspended.until:
@@ -157,6 +157,12 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 		}
 	}
 	return ""
+}
+
+// replacesElection reports whether FORCE may end the current attempt. A partitioned
+// Sentinel keeps starting elections that it cannot win, and they must not block the operator.
+func (w *failoverRequest) replacesElection(m *master) bool {
+	return w.force && m.failover.state == stateWaitStart
 }
 
 const textNeedsForce = "Proxies use leases on this master and may still be writing to it, so a failover needs votes. " +

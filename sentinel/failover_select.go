@@ -330,4 +330,9 @@ func (c *Core) explainRejections(m *master) {
 			c.logLine(LevelNotice, "Not promoted: "+r.describe(c)+": "+why)
 		}
 	}
+	manual := l
+	manual.ByHand = true
+	if c.bestReplica(m, l) == nil && c.bestReplica(m, manual) != nil {
+		c.logLine(LevelWarning, "No replica of '"+m.name+"' can be promoted without losing data. Restart the master, or run SENTINEL FAILOVER to accept the loss")
+	}
 }
