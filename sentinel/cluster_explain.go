@@ -1,11 +1,11 @@
 package sentinel
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/escape"
 	"gosentinel/internal/resp"
 )
 
@@ -20,7 +20,7 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 		for k, name := range x.Shards {
 			all[k], _ = c.Explanation(name)
 		}
-		text, _ := json.Marshal(all) // it holds nothing that has no form
+		text, _ := escape.Marshal(all) // it holds nothing that has no form
 		c.reply(id, resp.Str(string(text)))
 		return
 	}

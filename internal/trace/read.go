@@ -1,7 +1,6 @@
 package trace
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -10,6 +9,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"gosentinel/internal/command"
+	"gosentinel/internal/escape"
 	"gosentinel/internal/resp"
 	"gosentinel/sentinel"
 )
@@ -209,7 +209,7 @@ func (d *decoder) action(kind actionKind) sentinel.Action {
 		return read[sentinel.Tell](d)
 	case kindKeepReport:
 		r := &sentinel.Report{}
-		if err := json.Unmarshal([]byte(read[kept](d).JSON), r); err != nil {
+		if err := escape.Unmarshal([]byte(read[kept](d).JSON), r); err != nil {
 			d.fail(err)
 		}
 		return sentinel.KeepReport{Report: r}

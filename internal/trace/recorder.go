@@ -77,10 +77,16 @@ func NewRecorder(core *sentinel.Core, now sentinel.Stamp, boot conf.State, seed 
 	r := &Recorder{
 		core: core, opt: o, mask: newMasker(), w: newWriter(o.Path, o.Log), now: now, block: newBlock(),
 	}
-	bare, secrets := r.mask.boot(boot)
-	r.header = Header{Format: format, Version: o.Version, Why: "start", Seed: seed, At: now, Boot: encodeNamed(&bare), Secrets: secrets}
-	r.begin()
+	r.start(boot, seed)
 	return r
+}
+
+// start begins the first file.
+func (r *Recorder) start(boot conf.State, seed uint64) {
+	defer r.w.containPanic()
+	bare, secrets := r.mask.boot(boot)
+	r.header = Header{Format: format, Version: r.opt.Version, Why: "start", Seed: seed, At: r.now, Boot: encodeNamed(&bare), Secrets: secrets}
+	r.begin()
 }
 
 func newBlock() *encoder {
@@ -149,6 +155,7 @@ func (r *Recorder) died(now sentinel.Stamp, in sentinel.Input, reason any) {
 
 // note records one step.
 func (r *Recorder) note(now sentinel.Stamp, in sentinel.Input, es []sentinel.Effect, died string) {
+	defer r.w.containPanic()
 	if r.broken {
 		return
 	}
@@ -195,6 +202,7 @@ func (r *Recorder) handOver() bool {
 
 // next begins a new file if the writer can take it.
 func (r *Recorder) next() {
+	defer r.w.containPanic()
 	if !r.w.ready() {
 		return
 	}

@@ -6,6 +6,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime/debug"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -39,6 +41,7 @@ type writer struct {
 	told   bool      // … and the operator knows
 	retry  time.Time // no begin before
 	closed bool
+	failed bool // recording code panicked; nothing more is recorded
 
 	wake   chan struct{}
 	urgent chan struct{} // closed by close
@@ -63,7 +66,7 @@ func newWriter(path string, log func(string)) *writer {
 func (w *writer) put(frame []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.broken || w.closed {
+	if w.broken || w.closed || w.failed {
 		return false
 	}
 	if w.waits+len(frame) > queueLimit {
@@ -98,7 +101,7 @@ func (w *writer) begin(frame []byte) {
 func (w *writer) ready() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return !w.closed && w.waits <= queueLimit/4 && (w.retry.IsZero() || time.Now().After(w.retry))
+	return !w.closed && !w.failed && w.waits <= queueLimit/4 && (w.retry.IsZero() || time.Now().After(w.retry))
 }
 
 // give stops the recording for good.
@@ -107,6 +110,27 @@ func (w *writer) give(err error) {
 	defer w.mu.Unlock()
 	w.fail(err)
 	w.retry = time.Now().Add(100 * 365 * 24 * time.Hour)
+}
+
+// containPanic must be deferred by all recording code, but never around the core's
+// step. It stops the recording permanently, because a record may be half written.
+//
+// Rule: O-7a.
+func (w *writer) containPanic() {
+	reason := recover()
+	if reason == nil {
+		return
+	}
+	w.mu.Lock()
+	first := !w.failed
+	w.failed = true
+	w.mu.Unlock()
+	if first {
+		w.log(fmt.Sprintf("Internal error in the trace recorder; recording to %s has stopped, monitoring and failover continue. Please report this panic: %v", w.path, reason))
+		for line := range strings.Lines(string(debug.Stack())) {
+			w.log(strings.TrimRight(line, "\n"))
+		}
+	}
 }
 
 // fail drops everything. The caller holds mu.
@@ -162,6 +186,7 @@ func (w *writer) run() {
 
 // flush writes all that waits.
 func (w *writer) flush() {
+	defer w.containPanic()
 	w.mu.Lock()
 	chunks := w.queue
 	w.queue = nil
