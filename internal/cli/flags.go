@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -16,8 +15,9 @@ import (
 	"golang.org/x/term"
 
 	"gosentinel/internal/daemon"
-	"gosentinel/internal/link"
+	"gosentinel/internal/readlimit"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/tlsconf"
 )
 
 // reach is whom to ask, and how; its flags are those of redis-cli.
@@ -35,6 +35,7 @@ type reach struct {
 	tls, insecure           bool
 	caFile, caDir, sni      string
 	certificate, privateKey string
+	configTLS               tlsconf.Settings // from --config; the flags override it
 }
 
 func (r *reach) register(c *cobra.Command) {
@@ -113,7 +114,7 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 
 // readConfig takes from a sentinel.conf what the command line does not say.
 func (r *reach) readConfig(c *cobra.Command) error {
-	if _, err := os.ReadFile(r.config); err != nil {
+	if _, err := readlimit.File(r.config, 64<<20); err != nil {
 		return fmt.Errorf("--config: %w", err)
 	}
 	cfg := daemon.CheckConfig(r.config, nil).Config
@@ -136,11 +137,7 @@ func (r *reach) readConfig(c *cobra.Command) error {
 	}
 	r.password = cmp.Or(r.password, s.RequirePass.Reveal())
 	if secure {
-		r.tls = true
-		r.caFile, r.caDir = cmp.Or(r.caFile, t.CACertFile), cmp.Or(r.caDir, t.CACertDir)
-		if r.certificate == "" {
-			r.certificate, r.privateKey = cmp.Or(t.ClientCertFile, t.CertFile), cmp.Or(t.ClientKeyFile, t.KeyFile)
-		}
+		r.tls, r.configTLS = true, daemon.TLSSettings(t)
 	}
 	return nil
 }
@@ -148,42 +145,26 @@ func (r *reach) readConfig(c *cobra.Command) error {
 // secure is the TLS of redis-cli: the chain is verified, and a name only if one is
 // given, since Sentinels know each other by addresses.
 func (r *reach) secure() (*tls.Config, error) {
-	config := &tls.Config{ServerName: r.sni, MinVersion: tls.VersionTLS12}
+	set := r.configTLS
+	if set.Client.CertFile != "" && set.Client.KeyFile != "" {
+		set.Server = set.Client // the server's key need not be readable
+	}
+	set.Client = tlsconf.KeyPair{}
 	if r.certificate != "" {
-		pair, err := tls.LoadX509KeyPair(r.certificate, cmp.Or(r.privateKey, r.certificate))
-		if err != nil {
-			return nil, fmt.Errorf("--cert: %w", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
+		set.Server.CertFile, set.Server.KeyFile = r.certificate, cmp.Or(r.privateKey, r.certificate)
 	}
+	set.CAFile, set.CADir = cmp.Or(r.caFile, set.CAFile), cmp.Or(r.caDir, set.CADir)
 	if r.insecure {
-		config.InsecureSkipVerify = true
-		return config, nil
+		set.CAFile, set.CADir = "", ""
 	}
-	files := []string{r.caFile}
-	if r.caFile == "" {
-		files = nil
+	material, err := tlsconf.Load(set)
+	switch {
+	case err != nil:
+		return nil, err
+	case r.insecure:
+		return material.UnverifiedClient(r.sni), nil
+	case set.CADir != "" && !material.HasCAs():
+		return nil, errors.New("--cacertdir: no certificate found in " + set.CADir)
 	}
-	if r.caDir != "" {
-		more, _ := filepath.Glob(filepath.Join(r.caDir, "*")) // the pattern is a good one
-		files = append(files, more...)
-	}
-	if len(files) > 0 {
-		config.RootCAs = x509.NewCertPool()
-		some := false
-		for _, name := range files {
-			text, err := os.ReadFile(name)
-			if err != nil && name == r.caFile {
-				return nil, fmt.Errorf("--cacert: %w", err)
-			}
-			some = config.RootCAs.AppendCertsFromPEM(text) || some
-		}
-		if !some {
-			return nil, errors.New("--cacert, --cacertdir: no certificate is there")
-		}
-	}
-	if r.sni != "" {
-		return config, nil
-	}
-	return link.VerifyChain(config), nil
+	return material.Client(r.sni), nil
 }

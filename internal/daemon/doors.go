@@ -120,9 +120,7 @@ func (s *startup) viewsOf(p *process, looks *lookout) func(ctx context.Context, 
 	if options.Password == "" {
 		options.Password = set.RequirePass.Reveal()
 	}
-	if config := s.tls.forLinks(); config != nil {
-		options.TLS = config()
-	}
+	options.TLS = s.tls.following()
 	asker := survey.New(options)
 	return func(ctx context.Context, master string) (any, error) {
 		var d sentinel.Detail

@@ -154,7 +154,7 @@ func (k *proxyKeeper) watch(ctx context.Context, files fileWatch) {
 // files are those that the lines name.
 func (k *proxyKeeper) files() (names []string) {
 	for _, words := range k.lines {
-		if strings.HasSuffix(strings.ToLower(words[0]), "-file") {
+		if option := strings.ToLower(words[0]); strings.HasSuffix(option, "-file") || strings.HasSuffix(option, "-dir") {
 			names = append(names, words[1])
 		}
 	}

@@ -101,6 +101,7 @@ func TestWrongProxyLines(t *testing.T) {
 		"line 7: '#gosentinel proxy b listen 0.0.0.0:2': proxy b has no line with master",
 		"line 10: '#gosentinel proxy c master mm': proxy c has no line with listen",
 		"line 10: '#gosentinel proxy c master mm': proxy c: tls-listen needs tls-cert-file and tls-key-file",
+		"line 10: '#gosentinel proxy c master mm': proxy c: tls-listen without 'tls-auth-clients no' needs tls-ca-cert-file or tls-ca-cert-dir",
 	}, strings.Split(err.Error(), "\n"))
 }
 
@@ -110,5 +111,5 @@ func TestWrongProxyLines(t *testing.T) {
 func TestProxyWithoutItsCertificate(t *testing.T) {
 	_, err := proxiesOf(t, "#gosentinel proxy a listen 127.0.0.1:1", "#gosentinel proxy a master mm", "#gosentinel proxy a tls-listen 127.0.0.1:2",
 		"#gosentinel proxy a tls-cert-file /nowhere/at/all", "#gosentinel proxy a tls-key-file /nowhere/at/all")
-	require.EqualError(t, err, "line 1: '#gosentinel proxy a listen 127.0.0.1:1': proxy a: open /nowhere/at/all: no such file or directory")
+	require.EqualError(t, err, "line 1: '#gosentinel proxy a listen 127.0.0.1:1': proxy a: Failed to load certificate: /nowhere/at/all: No such file or directory")
 }

@@ -4,16 +4,12 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/link"
+	"gosentinel/internal/tlsconf"
 )
 
 // Log lines of TLS settings that cannot be used.
@@ -24,9 +20,8 @@ const (
 	tlsNoCert      = "No tls-cert-file configured!"
 	tlsNoKey       = "No tls-key-file configured!"
 	tlsNoCA        = "Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, tls-replication or tls-auth-clients are enabled!"
-	tlsProtocols   = "Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'."
 	tlsDHIgnored   = "tls-dh-params-file is ignored: key exchange is by elliptic curves only."
-	tlsSuitesFixed = "tls-ciphersuites is not applied: all suites of TLS 1.3 are offered."
+	tlsUserIgnored = "tls-auth-clients-user has no effect: with tls-auth-clients no, clients send no certificate."
 )
 
 // tlsKeys are the certificates, keys and settings of TLS, for the listener and
@@ -39,7 +34,10 @@ type tlsKeys struct {
 }
 
 // tlsPair is what was made of the files at one moment.
-type tlsPair struct{ server, client *tls.Config }
+type tlsPair struct {
+	server, client *tls.Config
+	warnings       []string
+}
 
 // loadTLS loads the TLS files if anything uses TLS. An error is an abort.
 //
@@ -60,9 +58,7 @@ func (s *startup) loadTLS() error {
 	if set.DHParamsFile != "" {
 		s.log.Info(tlsDHIgnored)
 	}
-	if set.CipherSuites != "" {
-		s.log.Info(tlsSuitesFixed)
-	}
+	keys.current.Load().logWarnings(s.log)
 	s.tls = keys
 	return nil
 }
@@ -98,6 +94,19 @@ func (k *tlsKeys) forLinks() func() *tls.Config {
 	return func() *tls.Config { return k.current.Load().client }
 }
 
+// following returns a client configuration that uses the files as last loaded,
+// for callers that keep one configuration. It is nil if links use no TLS.
+func (k *tlsKeys) following() *tls.Config {
+	current := k.forLinks()
+	if current == nil {
+		return nil
+	}
+	c := current().Clone()
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &current().Certificates[0], nil }
+	c.VerifyConnection = func(state tls.ConnectionState) error { return current().VerifyConnection(state) }
+	return c
+}
+
 // expiry is when the certificates in use end.
 func (k *tlsKeys) expiry() map[string]time.Time {
 	ends := map[string]time.Time{}
@@ -127,6 +136,13 @@ func (k *tlsKeys) reload(log *slog.Logger) {
 	}
 	k.current.Store(pair)
 	log.Info("TLS files have changed and were loaded again")
+	pair.logWarnings(log)
+}
+
+func (p *tlsPair) logWarnings(log *slog.Logger) {
+	for _, warning := range p.warnings {
+		log.Warn(warning)
+	}
 }
 
 // load makes both configurations from the settings and files.
@@ -142,113 +158,36 @@ func (k *tlsKeys) load() (*tlsPair, error) {
 	if needCA && set.CACertFile == "" && set.CACertDir == "" {
 		return nil, abort{tlsNoCA}
 	}
-	base, err := baseTLS(set)
+	material, err := tlsconf.Load(TLSSettings(set))
+	if failure, ok := errors.AsType[*tlsconf.Error](err); ok {
+		return nil, abort(failure.Lines())
+	}
 	if err != nil {
 		return nil, err
 	}
-	cert, err := loadCertificate(set.CertFile, set.KeyFile, set.KeyFilePass)
-	if err != nil {
-		return nil, err
+	pair := &tlsPair{material.Server(set.AuthClients), material.Client(""), material.Warnings}
+	pair.server.SessionTicketsDisabled = !set.SessionCaching
+	if certificateUsers(set) != nil && set.AuthClients == "no" {
+		pair.warnings = append(pair.warnings, tlsUserIgnored)
 	}
-	clientCert := cert
-	if set.ClientCertFile != "" && set.ClientKeyFile != "" {
-		if clientCert, err = loadCertificate(set.ClientCertFile, set.ClientKeyFile, set.ClientKeyFilePass); err != nil {
-			return nil, err
-		}
-	}
-	authorities, err := loadAuthorities(set.CACertFile, set.CACertDir)
-	if err != nil {
-		return nil, abort{"Failed to configure CA certificate(s) file/directory: " + err.Error()}
-	}
-	return &tlsPair{serverTLS(base, set, cert, authorities), clientTLS(base, clientCert, authorities)}, nil
+	return pair, nil
 }
 
-// baseTLS is what both sides have in common: versions, suites and their
-// check.
-func baseTLS(set *conf.TLS) (*tls.Config, error) {
-	allowed, ok := parseProtocols(set.Protocols)
-	if !ok {
-		return nil, abort{tlsProtocols}
+// TLSSettings converts the directives of sentinel.conf for tlsconf.Load.
+func TLSSettings(set *conf.TLS) tlsconf.Settings {
+	return tlsconf.Settings{
+		Server: tlsconf.KeyPair{CertFile: set.CertFile, KeyFile: set.KeyFile, Password: set.KeyFilePass.Reveal()},
+		Client: tlsconf.KeyPair{CertFile: set.ClientCertFile, KeyFile: set.ClientKeyFile, Password: set.ClientKeyFilePass.Reveal()},
+		CAFile: set.CACertFile, CADir: set.CACertDir,
+		Protocols: set.Protocols, Ciphers: set.Ciphers, CipherSuites: set.CipherSuites,
 	}
-	suites, ok := parseCiphers(set.Ciphers)
-	if !ok {
-		return nil, abort{"Failed to configure ciphers: " + set.Ciphers, "Supported ciphers: " + cipherNames()}
-	}
-	if !knownSuites13(set.CipherSuites) {
-		return nil, abort{"Failed to configure ciphersuites: " + set.CipherSuites,
-			fmt.Sprintf("Supported ciphersuites: %s:%s:%s", suites13[0], suites13[1], suites13[2])}
-	}
-	return &tls.Config{
-		MinVersion:             slices.Min(allowed),
-		MaxVersion:             slices.Max(allowed),
-		CipherSuites:           suites,
-		SessionTicketsDisabled: !set.SessionCaching,
-		VerifyConnection:       allowed.check,
-	}, nil
 }
 
-// check refuses a version that lies between those that are allowed.
-func (p protocols) check(state tls.ConnectionState) error {
-	if !slices.Contains(p, state.Version) {
-		return fmt.Errorf("%s is not in tls-protocols", tls.VersionName(state.Version))
+// certificateUsers is listener.Options.CertificateUsers for tls-auth-clients-user.
+func certificateUsers(set *conf.TLS) func(*x509.Certificate) []string {
+	field := set.AuthClientsUser
+	if field == "" || field == "off" {
+		return nil
 	}
-	return nil
-}
-
-// serverTLS is the listener's side.
-func serverTLS(base *tls.Config, set *conf.TLS, cert tls.Certificate, authorities *x509.CertPool) *tls.Config {
-	c := base.Clone()
-	c.Certificates = []tls.Certificate{cert}
-	c.ClientCAs = authorities
-	switch set.AuthClients {
-	case "no":
-		c.ClientAuth = tls.NoClientCert
-	case "optional":
-		c.ClientAuth = tls.VerifyClientCertIfGiven
-	default:
-		c.ClientAuth = tls.RequireAndVerifyClientCert
-	}
-	return c
-}
-
-// clientTLS is the side of outgoing links.
-func clientTLS(base *tls.Config, cert tls.Certificate, authorities *x509.CertPool) *tls.Config {
-	c := base.Clone()
-	c.Certificates = []tls.Certificate{cert}
-	c.RootCAs = authorities
-	c = link.VerifyChain(c)
-	chain, version := c.VerifyConnection, base.VerifyConnection
-	c.VerifyConnection = func(state tls.ConnectionState) error {
-		return errors.Join(version(state), chain(state))
-	}
-	return c
-}
-
-// loadAuthorities reads the CA certificates of a file and of all files of a
-// directory, which need not be there if the file is. It gives an empty pool,
-// which trusts nobody, if both are unset.
-func loadAuthorities(file, dir string) (*x509.CertPool, error) {
-	pool := x509.NewCertPool()
-	if file != "" {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			return nil, plainError(err)
-		}
-		if !pool.AppendCertsFromPEM(data) {
-			return nil, errors.New("no certificate found")
-		}
-	}
-	if dir == "" {
-		return pool, nil
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil && file == "" {
-		return nil, plainError(err)
-	}
-	for _, e := range entries {
-		if data, err := os.ReadFile(filepath.Join(dir, e.Name())); err == nil {
-			pool.AppendCertsFromPEM(data)
-		}
-	}
-	return pool, nil
+	return func(cert *x509.Certificate) []string { return tlsconf.UserNames(cert, field) }
 }

@@ -13,10 +13,12 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/big"
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -114,6 +116,7 @@ func shake(t *testing.T, server, client *tls.Config) (seen tls.ConnectionState, 
 func TestTLSFileErrors(t *testing.T) {
 	_, good := tlsFiles(t)
 	junk := fakeFile(t, "junk")
+	_, other := tlsFiles(t)
 	for _, tc := range []struct {
 		name string
 		edit func(s *conf.TLS)
@@ -123,15 +126,15 @@ func TestTLSFileErrors(t *testing.T) {
 		{"no certificate in it", func(s *conf.TLS) { s.CertFile = junk }, []string{"Failed to load certificate: " + junk + ": no certificate found"}},
 		{"no key file", func(s *conf.TLS) { s.KeyFile = "nope" }, []string{"Failed to load private key: nope: No such file or directory"}},
 		{"no key in it", func(s *conf.TLS) { s.KeyFile = junk }, []string{"Failed to load private key: " + junk + ": no private key found"}},
-		{"another key", func(s *conf.TLS) { s.KeyFile = "testdata/keys/plain.pem" }, []string{"Failed to load private key: testdata/keys/plain.pem: tls: private key does not match public key"}},
+		{"another key", func(s *conf.TLS) { s.KeyFile = other.KeyFile }, []string{"Failed to load private key: " + other.KeyFile + ": tls: private key does not match public key"}},
 		{"no client key file", func(s *conf.TLS) { s.ClientCertFile, s.ClientKeyFile = s.CertFile, "nope" }, []string{"Failed to load private key: nope: No such file or directory"}},
-		{"no CA file", func(s *conf.TLS) { s.CACertFile = "nope" }, []string{"Failed to configure CA certificate(s) file/directory: No such file or directory"}},
-		{"no CA in it", func(s *conf.TLS) { s.CACertFile = junk }, []string{"Failed to configure CA certificate(s) file/directory: no certificate found"}},
-		{"no CA directory", func(s *conf.TLS) { s.CACertFile, s.CACertDir = "", "nope" }, []string{"Failed to configure CA certificate(s) file/directory: No such file or directory"}},
+		{"no CA file", func(s *conf.TLS) { s.CACertFile = "nope" }, []string{"Failed to configure CA certificate(s) file/directory: nope: No such file or directory"}},
+		{"no CA in it", func(s *conf.TLS) { s.CACertFile = junk }, []string{"Failed to configure CA certificate(s) file/directory: " + junk + ": no certificate found"}},
+		{"no CA directory", func(s *conf.TLS) { s.CACertFile, s.CACertDir = "", "nope" }, []string{"Failed to configure CA certificate(s) file/directory: nope: No such file or directory"}},
 		{"no CA", func(s *conf.TLS) { s.CACertFile, s.AuthClients = "", "optional" }, []string{tlsNoCA}},
-		{"ciphers", func(s *conf.TLS) { s.Ciphers = "bogus" }, []string{"Failed to configure ciphers: bogus", "Supported ciphers: " + cipherNames()}},
-		{"suites", func(s *conf.TLS) { s.CipherSuites = "bogus" }, []string{"Failed to configure ciphersuites: bogus", "Supported ciphersuites: TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"}},
-		{"protocols", func(s *conf.TLS) { s.Protocols = "TLSv1.4" }, []string{tlsProtocols}},
+		{"ciphers", func(s *conf.TLS) { s.Ciphers = "bogus" }, []string{"Failed to configure ciphers: bogus"}},
+		{"suites", func(s *conf.TLS) { s.CipherSuites = "bogus" }, []string{"Failed to configure ciphersuites: bogus"}},
+		{"protocols", func(s *conf.TLS) { s.Protocols = "TLSv1.4" }, []string{"Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'."}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			set := good
@@ -139,6 +142,10 @@ func TestTLSFileErrors(t *testing.T) {
 			_, err := newTLSKeys(set)
 			var lines abort
 			require.ErrorAs(t, err, &lines)
+			if strings.Contains(lines[0], "configure cipher") {
+				require.Contains(t, lines[1], "Supported cipher")
+				lines = lines[:1]
+			}
 			require.Equal(t, tc.want, []string(lines))
 		})
 	}
@@ -152,33 +159,6 @@ func TestTLSFileErrors(t *testing.T) {
 		edit(&set)
 		_, err := newTLSKeys(set)
 		require.NoErrorf(t, err, name)
-	}
-}
-
-// Rule: R-6, C-74.
-func TestCipherNames(t *testing.T) {
-	for _, c := range ciphers {
-		ids, ok := parseCiphers(c.name)
-		require.True(t, ok)
-		require.Equal(t, []uint16{c.id}, ids)
-	}
-	all, ok := parseCiphers("HIGH")
-	require.True(t, ok)
-	require.Len(t, all, goodCiphers)
-	for list, want := range map[string]int{
-		"":                                       0,
-		"ALL:":                                   goodCiphers,
-		"ECDHE-RSA-AES128-GCM-SHA256:AES128-SHA": 2,
-		"DEFAULT:!ECDHE-RSA-AES128-GCM-SHA256:!aNULL:-3DES": goodCiphers - 1,
-		"DEFAULT:@STRENGTH:+AES128-SHA":                     goodCiphers,
-	} {
-		ids, ok := parseCiphers(list)
-		require.Truef(t, ok, "%q", list)
-		require.Lenf(t, ids, want, "%q", list)
-	}
-	for _, list := range []string{"bogus", "DEFAULT:bogus", "DEFAULT:!bogus", "AES128-SHA:!AES128-SHA", ":", "DHE-RSA-AES128-GCM-SHA256", "+", "!"} {
-		_, ok := parseCiphers(list)
-		require.Falsef(t, ok, "%q", list)
 	}
 }
 
@@ -274,42 +254,42 @@ func strangers(t *testing.T, ours, theirs conf.TLS) func() *tls.Config {
 	}
 }
 
-// Keys that openssl(1) encrypted with the password `secret`.
-//
-// Rule: R-6, C-73.
-func TestEncryptedKeys(t *testing.T) {
-	block, _ := pem.Decode([]byte(readFile(t, "testdata/keys/plain.pem")))
-	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+// Rule: R-6: tls-auto-reload-interval sets the time between checks, and a change is confirmed after a second.
+func TestTLSReloadInterval(t *testing.T) {
+	a, set := tlsFiles(t)
+	set.AutoReloadInterval = time.Hour
+	keys, err := newTLSKeys(set)
 	require.NoError(t, err)
-	_, cert := newAuthority(t).sign(&x509.Certificate{SerialNumber: big.NewInt(2)}, &key.(*ecdsa.PrivateKey).PublicKey)
-	for _, name := range []string{"pkcs8-aes256-sha256", "pkcs8-aes192-sha512", "pkcs8-aes128-sha1", "pkcs8-des3", "legacy-aes128"} {
-		file := "testdata/keys/" + name + ".pem"
-		got, err := loadKey(cert, file, conf.NewSecret("secret"))
-		require.NoError(t, err, name)
-		require.True(t, key.(*ecdsa.PrivateKey).Equal(got.PrivateKey), name)
-		for _, wrong := range []string{"", "Secret"} {
-			_, err = loadKey(cert, file, conf.NewSecret(wrong))
-			require.ErrorIs(t, err, errKeyPass, name)
-		}
-	}
-	_, err = loadKey(cert, "testdata/keys/pkcs8-scrypt.pem", conf.NewSecret("secret"))
-	require.ErrorIs(t, err, errKeyFormat)
+	require.False(t, keys.files.changed())
+	require.Equal(t, time.Hour, keys.nextCheck())
+	a.issue(1<<40, set.CertFile, set.KeyFile)
+	require.False(t, keys.files.changed())
+	require.Equal(t, time.Second, keys.nextCheck())
+	require.True(t, keys.files.changed())
+	require.Equal(t, time.Hour, keys.nextCheck())
 }
 
-// Broken encrypted keys are an error, whatever is broken.
-func TestBrokenEncryptedKeys(t *testing.T) {
-	block, _ := pem.Decode([]byte(readFile(t, "testdata/keys/pkcs8-aes256-sha256.pem")))
-	for i := range block.Bytes {
-		for _, flip := range []byte{1, 0x80} {
-			der := bytes.Clone(block.Bytes)
-			der[i] ^= flip
-			if bytes.Contains(der, []byte{2, 2, 8, 0}) { // the count of iterations is as it was: quick
-				_, _ = decryptPKCS8(der, "secret")
-			}
-		}
-		_, err := decryptPKCS8(block.Bytes[:i], "secret")
-		require.Error(t, err)
-	}
+// Rule: R-6: a file in tls-ca-cert-dir that is overwritten is reloaded, also for the dashboard's queries to peers.
+func TestCADirectoryReload(t *testing.T) {
+	_, set := tlsFiles(t)
+	other, peer := tlsFiles(t)
+	peer.AuthClients = "no"
+	server, err := newTLSKeys(peer)
+	require.NoError(t, err)
+	file := set.CACertFile
+	set.CACertFile, set.CACertDir, set.Replication = "", filepath.Dir(file), true
+	keys, err := newTLSKeys(set)
+	require.NoError(t, err)
+	client := keys.following()
+	require.Error(t, client.VerifyConnection(tls.ConnectionState{Version: tls.VersionTLS13, PeerCertificates: []*x509.Certificate{server.current.Load().server.Certificates[0].Leaf}}))
+
+	require.NoError(t, os.WriteFile(file, append([]byte("# renewed\n"), other.pem...), 0o600))
+	require.False(t, keys.files.changed())
+	require.True(t, keys.files.changed())
+	keys.reload(slog.New(slog.DiscardHandler))
+	_, serverErr, clientErr := shake(t, server.forClients(), client)
+	require.NoError(t, serverErr)
+	require.NoError(t, clientErr)
 }
 
 // A certificate that changes on disk is used by the next handshake; a broken

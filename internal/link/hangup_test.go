@@ -151,7 +151,7 @@ func TestAbortiveHangup(t *testing.T) {
 	cert := certificate(t, "node", &ca)
 	for name, o := range map[string]Options{
 		"plain": {},
-		"TLS":   {TLS: func() *tls.Config { return VerifyChain(&tls.Config{RootCAs: pool(ca)}) }},
+		"TLS":   {TLS: func() *tls.Config { return trusting(ca) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ended := make(chan error, 1)

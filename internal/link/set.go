@@ -80,7 +80,7 @@ type Options struct {
 	//
 	// Rule: B-112.
 	Source string
-	// TLS gives the configuration of each new connection (see VerifyChain);
+	// TLS gives the configuration of each new connection (see tlsconf);
 	// nil means plain TCP. If it returns nil the connection fails. It is
 	// called from goroutines of its own.
 	TLS func() *tls.Config

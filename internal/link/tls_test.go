@@ -65,8 +65,8 @@ func TestTLS(t *testing.T) {
 		config func() *tls.Config
 		reason string // "" is success
 	}{
-		{"chain good, name not", func() *tls.Config { return VerifyChain(&tls.Config{RootCAs: pool(ca)}) }, ""},
-		{"another CA", func() *tls.Config { return VerifyChain(&tls.Config{RootCAs: pool(other)}) }, "unknown authority"},
+		{"chain good, name not", func() *tls.Config { return trusting(ca) }, ""},
+		{"another CA", func() *tls.Config { return trusting(other) }, "unknown authority"},
 		{"no context", func() *tls.Config { return nil }, "Failed to initialize TLS"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -90,8 +90,12 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func pool(cert tls.Certificate) *x509.CertPool {
-	p := x509.NewCertPool()
-	p.AddCert(cert.Leaf)
-	return p
+// trusting verifies the server's certificate but not its name, like the daemon's configuration.
+func trusting(ca tls.Certificate) *tls.Config {
+	roots := x509.NewCertPool()
+	roots.AddCert(ca.Leaf)
+	return &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(state tls.ConnectionState) error {
+		_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots})
+		return err
+	}}
 }

@@ -107,9 +107,11 @@ func (c *client) readable(fd uintptr) error {
 
 // readSecure is read for connections with TLS, which waits in each call.
 func (c *client) readSecure() error {
-	if err := shakeHands(c.conn.(*tls.Conn)); err != nil {
+	conn := c.conn.(*tls.Conn)
+	if err := shakeHands(conn); err != nil {
 		return err
 	}
+	c.authenticateByCertificate(conn)
 	for {
 		n, err := c.conn.Read(c.in.room())
 		switch {

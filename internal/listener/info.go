@@ -288,6 +288,9 @@ func (s *Server) statsInfo(l *lines) {
 	l.count("acl_access_denied_cmd:", st.deniedCmd.Load())
 	l.num("acl_access_denied_key:", 0)
 	l.count("acl_access_denied_channel:", st.deniedChan.Load())
+	if s.o.CertificateUsers != nil { // without it, the fields are those of Redis 7.2
+		l.count("acl_access_denied_tls_cert:", st.deniedCert.Load())
+	}
 }
 
 func cpuInfo(l *lines) {

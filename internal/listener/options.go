@@ -1,6 +1,7 @@
 package listener
 
 import (
+	"crypto/x509"
 	"log/slog"
 	"time"
 
@@ -65,6 +66,9 @@ type Options struct {
 	Proxy func(args [][]byte) resp.Value
 	// Shutdown is called, once, for SHUTDOWN. It must not wait for the Server.
 	Shutdown func()
+	// CertificateUsers returns the user names in a verified client certificate, for tls-auth-clients-user.
+	// nil disables login by certificate. Any goroutine calls it.
+	CertificateUsers func(*x509.Certificate) []string
 
 	MaxClients       int           // 0: 10000
 	FileLimit        func() int    // how many descriptors there may be, 0 for not known; nil: not known

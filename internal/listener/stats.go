@@ -23,6 +23,7 @@ type stats struct {
 	deniedAuth  atomic.Uint64
 	deniedCmd   atomic.Uint64
 	deniedChan  atomic.Uint64
+	deniedCert  atomic.Uint64
 	blocked     atomic.Int64 // parked by CLIENT PAUSE
 	tracking    atomic.Int64
 	overSoft    atomic.Int64 // clients over their soft output limit

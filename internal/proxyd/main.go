@@ -161,6 +161,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	}
 	s := &server{set: *set, log: log, keys: &keys{}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
 	s.keys.now.Store(configs)
+	configs.logWarnings(log)
 	if set.Sharded() {
 		err = s.beforeCluster(set)
 	} else {
@@ -262,6 +263,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 			d.f.Close()
 		}
 	}
+	configs.logWarnings(s.log)
 	s.doors, s.set = doors, next
 	s.doors.open()
 	s.p.SetMaxClients(next.Clients)

@@ -3,16 +3,15 @@ package proxyd
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
+	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/link"
 	"gosentinel/internal/sockets"
+	"gosentinel/internal/tlsconf"
 )
 
 const secureTimeout = time.Second // of Sentinels and nodes of a cluster, connecting included
@@ -25,39 +24,26 @@ type keys struct{ now atomic.Pointer[configs] }
 // Rule: P-100.
 type configs struct {
 	clients, master, sentinels *tls.Config
+	warnings                   []string
 }
 
 // newConfigs reads the files of the settings. An error says which one cannot be used.
 func newConfigs(set *TLS) (*configs, error) {
-	var own []tls.Certificate
-	if set.Cert != "" || set.Key != "" {
-		cert, err := tls.LoadX509KeyPair(set.Cert, set.Key)
-		if err != nil {
-			return nil, err
-		}
-		own = append(own, cert)
-	}
-	authorities, err := x509.SystemCertPool()
-	if set.CA != "" {
-		var text []byte
-		if text, err = os.ReadFile(set.CA); err != nil {
-			return nil, err
-		}
-		if authorities = x509.NewCertPool(); !authorities.AppendCertsFromPEM(text) {
-			err = errors.New("tls-ca-cert-file: " + set.CA + " has no certificate")
-		}
-	}
+	material, err := tlsconf.Load(set.Settings)
 	if err != nil {
 		return nil, err
 	}
-	k := &configs{}
-	if len(set.Listen) > 0 {
-		k.clients = &tls.Config{Certificates: own, ClientCAs: authorities, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true, ClientAuth: map[string]tls.ClientAuthType{
-			"yes": tls.RequireAndVerifyClientCert, "optional": tls.VerifyClientCertIfGiven, "no": tls.NoClientCert,
-		}[set.Clients]}
+	// The system trust store is no fallback: names are not verified, so any public certificate would pass.
+	if option := set.needsCA(); option != "" && set.CAFile == "" && set.CADir == "" {
+		return nil, errors.New(option + " needs tls-ca-cert-file or tls-ca-cert-dir")
 	}
-	// The addresses that Sentinels announce stand in no certificate (B-123).
-	others := link.VerifyChain(&tls.Config{Certificates: own, RootCAs: authorities, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true})
+	k := &configs{warnings: material.Warnings}
+	if len(set.Listen) > 0 {
+		k.clients = material.Server(set.Clients)
+		k.clients.DynamicRecordSizingDisabled = true
+	}
+	others := material.Client("")
+	others.DynamicRecordSizingDisabled = true
 	if set.Master {
 		k.master = others
 	}
@@ -65,6 +51,25 @@ func newConfigs(set *TLS) (*configs, error) {
 		k.sentinels = others
 	}
 	return k, nil
+}
+
+// needsCA names an option that makes the proxy verify certificates, or returns "".
+func (t *TLS) needsCA() string {
+	switch {
+	case len(t.Listen) > 0 && t.Clients != "no":
+		return "tls-listen without 'tls-auth-clients no'"
+	case t.Master:
+		return "tls-master"
+	case t.Others:
+		return "tls-sentinel"
+	}
+	return ""
+}
+
+func (k *configs) logWarnings(log *slog.Logger) {
+	for _, warning := range k.warnings {
+		log.Warn(warning)
+	}
 }
 
 // dialMaster is proxy.Options.Dial.

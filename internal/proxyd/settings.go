@@ -4,15 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"gosentinel/internal/readlimit"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/tlsconf"
 )
+
+// maxFileSize limits the settings file and password files, which have a few lines.
+const maxFileSize = 1 << 20
 
 // Settings are those of one address.
 type Settings struct {
@@ -47,8 +51,8 @@ type Settings struct {
 
 // TLS are the settings of encrypted connections.
 type TLS struct {
+	tlsconf.Settings
 	Listen         []string
-	Cert, Key, CA  string // files
 	Clients        string // whether they need a certificate: yes, no or optional
 	Master, Others bool   // connections to the master, and to Sentinels, are encrypted
 }
@@ -112,12 +116,20 @@ var options = map[string]option{
 		s.TLS.Listen = append(s.TLS.Listen, w...)
 		return wrongAddress(w)
 	}},
-	"tls-cert-file":    {1, text(func(s *Settings) *string { return &s.TLS.Cert })},
-	"tls-key-file":     {1, text(func(s *Settings) *string { return &s.TLS.Key })},
-	"tls-ca-cert-file": {1, text(func(s *Settings) *string { return &s.TLS.CA })},
-	"tls-auth-clients": {1, text(func(s *Settings) *string { return &s.TLS.Clients }, "yes", "no", "optional")},
-	"tls-master":       {1, yes(func(s *Settings) *bool { return &s.TLS.Master })},
-	"tls-sentinel":     {1, yes(func(s *Settings) *bool { return &s.TLS.Others })},
+	"tls-cert-file":            {1, text(func(s *Settings) *string { return &s.TLS.Server.CertFile })},
+	"tls-key-file":             {1, text(func(s *Settings) *string { return &s.TLS.Server.KeyFile })},
+	"tls-key-file-pass":        {1, text(func(s *Settings) *string { return &s.TLS.Server.Password })},
+	"tls-client-cert-file":     {1, text(func(s *Settings) *string { return &s.TLS.Client.CertFile })},
+	"tls-client-key-file":      {1, text(func(s *Settings) *string { return &s.TLS.Client.KeyFile })},
+	"tls-client-key-file-pass": {1, text(func(s *Settings) *string { return &s.TLS.Client.Password })},
+	"tls-ca-cert-file":         {1, text(func(s *Settings) *string { return &s.TLS.CAFile })},
+	"tls-ca-cert-dir":          {1, text(func(s *Settings) *string { return &s.TLS.CADir })},
+	"tls-protocols":            {1, text(func(s *Settings) *string { return &s.TLS.Protocols })},
+	"tls-ciphers":              {1, text(func(s *Settings) *string { return &s.TLS.Ciphers })},
+	"tls-ciphersuites":         {1, text(func(s *Settings) *string { return &s.TLS.CipherSuites })},
+	"tls-auth-clients":         {1, text(func(s *Settings) *string { return &s.TLS.Clients }, "yes", "no", "optional")},
+	"tls-master":               {1, yes(func(s *Settings) *bool { return &s.TLS.Master })},
+	"tls-sentinel":             {1, yes(func(s *Settings) *bool { return &s.TLS.Others })},
 
 	"lease":       {1, millis(func(s *Settings) *time.Duration { return &s.Lease }, 100, 1000)},
 	"hold":        {1, millis(func(s *Settings) *time.Duration { return &s.Hold }, 0, 60000)},
@@ -145,7 +157,7 @@ func hostPorts(bad string, add func(s *Settings, addrs []string)) func(*Settings
 // contents takes a file with one line.
 func contents(field func(*Settings) *string) func(*Settings, []string) string {
 	return func(s *Settings, w []string) string {
-		text, err := os.ReadFile(w[0])
+		text, err := readlimit.File(w[0], maxFileSize)
 		if err != nil {
 			return err.Error()
 		}
@@ -218,7 +230,7 @@ func Parse(args []string) (Settings, error) {
 	if len(args) == 0 || strings.HasPrefix(args[0], "--") {
 		return parse("", "", args)
 	}
-	text, err := os.ReadFile(args[0])
+	text, err := readlimit.File(args[0], maxFileSize)
 	if err != nil {
 		return Settings{}, err
 	}
@@ -278,7 +290,7 @@ func (s *Settings) Contradictions() (all []string) {
 	if s.Sharded() && (s.Master+s.User+s.Password != "" || len(s.Sentinels)+len(s.ReadOnly) > 0 || s.Lease > 0) {
 		all = append(all, "master, sentinel, lease and read-only-listen have no meaning for a cluster")
 	}
-	if len(s.TLS.Listen) > 0 && (s.TLS.Cert == "" || s.TLS.Key == "") {
+	if len(s.TLS.Listen) > 0 && (s.TLS.Server.CertFile == "" || s.TLS.Server.KeyFile == "") {
 		all = append(all, "tls-listen needs tls-cert-file and tls-key-file")
 	}
 	return all
@@ -286,9 +298,6 @@ func (s *Settings) Contradictions() (all []string) {
 
 // CheckFiles says which certificate or key cannot be used; nil = all can, or none is set.
 func (s *Settings) CheckFiles() error {
-	if s.TLS.Cert+s.TLS.Key+s.TLS.CA == "" {
-		return nil // else the authorities of the system would be read for nothing
-	}
 	_, err := newConfigs(&s.TLS)
 	return err
 }

@@ -1,4 +1,4 @@
-package daemon
+package tlsconf
 
 import (
 	"crypto/aes"
@@ -8,16 +8,15 @@ import (
 	"crypto/sha1"
 	"crypto/sha256"
 	"crypto/sha512"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"hash"
-	"os"
-
-	"gosentinel/conf"
+	"slices"
+	"strings"
 )
 
 // maxKeyIterations bounds the work of decrypting a key.
@@ -26,72 +25,13 @@ const maxKeyIterations = 10_000_000
 var (
 	errKeyPass   = errors.New("wrong or missing password")
 	errKeyFormat = errors.New("unsupported encryption of the key")
-	errNoKey     = errors.New("no private key found")
-	errNoCert    = errors.New("no certificate found")
 )
 
-// loadCertificate reads a chain of certificates and its key. An error is an
-// abort.
-//
-// Rule: C-73.
-func loadCertificate(certFile, keyFile string, pass conf.Secret) (tls.Certificate, error) {
-	chain, err := readPEM(certFile, "CERTIFICATE", errNoCert)
-	if err == nil {
-		block, _ := pem.Decode(chain)
-		_, err = x509.ParseCertificate(block.Bytes)
-	}
-	if err != nil {
-		return tls.Certificate{}, abort{"Failed to load certificate: " + certFile + ": " + errnoText(err)}
-	}
-	cert, err := loadKey(chain, keyFile, pass)
-	if err != nil {
-		return tls.Certificate{}, abort{"Failed to load private key: " + keyFile + ": " + errnoText(err)}
-	}
-	return cert, nil
-}
+// legacyCiphers are those that x509.DecryptPEMBlock implements.
+var legacyCiphers = []string{"DES-CBC", "DES-EDE3-CBC", "AES-128-CBC", "AES-192-CBC", "AES-256-CBC"}
 
-// loadKey reads the key of a chain.
-func loadKey(chain []byte, keyFile string, pass conf.Secret) (tls.Certificate, error) {
-	data, err := os.ReadFile(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	for {
-		var block *pem.Block
-		block, data = pem.Decode(data)
-		if block == nil {
-			return tls.Certificate{}, errNoKey
-		}
-		if len(block.Type) < len("PRIVATE KEY") || block.Type[len(block.Type)-len("PRIVATE KEY"):] != "PRIVATE KEY" {
-			continue
-		}
-		if block, err = decryptKey(block, pass.Reveal()); err != nil {
-			return tls.Certificate{}, err
-		}
-		return tls.X509KeyPair(chain, pem.EncodeToMemory(block))
-	}
-}
-
-// readPEM gives the blocks of one type in a file, or none if there are none.
-func readPEM(file, kind string, none error) ([]byte, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	var out []byte
-	for {
-		var block *pem.Block
-		if block, data = pem.Decode(data); block == nil {
-			break
-		}
-		if block.Type == kind {
-			out = append(out, pem.EncodeToMemory(block)...)
-		}
-	}
-	if out == nil {
-		return nil, none
-	}
-	return out, nil
+func unsupportedEncryption(name string) error {
+	return fmt.Errorf("%w (%s); re-encrypt it with openssl pkcs8 -topk8 -v2 aes-256-cbc", errKeyFormat, name)
 }
 
 // decryptKey gives the plain form of a key that may be encrypted: as PKCS #8
@@ -106,9 +46,12 @@ func decryptKey(block *pem.Block, pass string) (*pem.Block, error) {
 	if block.Headers["DEK-Info"] == "" {
 		return block, nil
 	}
+	if name, _, _ := strings.Cut(block.Headers["DEK-Info"], ","); !slices.Contains(legacyCiphers, name) {
+		return nil, unsupportedEncryption(name)
+	}
 	//lint:ignore SA1019 weak, but what such files hold; the password only guards the file
 	plain, err := x509.DecryptPEMBlock(block, []byte(pass))
-	if err != nil {
+	if err != nil || !parsed(plain, new(asn1.RawValue)) { // a wrong password can yield valid padding
 		return nil, errKeyPass
 	}
 	return &pem.Block{Type: block.Type, Bytes: plain}, nil
@@ -140,17 +83,30 @@ func decryptPKCS8(der []byte, pass string) ([]byte, error) {
 	var key encryptedKey
 	var scheme pbes2Params
 	var kdf pbkdf2Params
-	if !parsed(der, &key) || key.Algorithm.Algorithm.String() != oidPBES2 ||
-		!parsed(key.Algorithm.Parameters.FullBytes, &scheme) || scheme.KDF.Algorithm.String() != oidPBKDF2 ||
-		!parsed(scheme.KDF.Parameters.FullBytes, &kdf) {
-		return nil, errKeyFormat
+	switch {
+	case !parsed(der, &key):
+		return nil, errDamaged
+	case key.Algorithm.Algorithm.String() != oidPBES2:
+		return nil, unsupportedEncryption(algorithmName(key.Algorithm.Algorithm))
+	case !parsed(key.Algorithm.Parameters.FullBytes, &scheme):
+		return nil, errDamaged
+	case scheme.KDF.Algorithm.String() != oidPBKDF2:
+		return nil, unsupportedEncryption(algorithmName(scheme.KDF.Algorithm))
+	case !parsed(scheme.KDF.Parameters.FullBytes, &kdf):
+		return nil, errDamaged
 	}
 	newHash, ok := prfHash(kdf.PRF.Algorithm.String())
 	size, newCipher := keyCipher(scheme.Scheme.Algorithm.String())
 	var iv []byte
-	if !ok || newCipher == nil || kdf.Iterations < 1 || kdf.Iterations > maxKeyIterations ||
-		!parsed(scheme.Scheme.Parameters.FullBytes, &iv) {
-		return nil, errKeyFormat
+	switch {
+	case !ok:
+		return nil, unsupportedEncryption("PBKDF2 with the hash " + algorithmName(kdf.PRF.Algorithm))
+	case newCipher == nil:
+		return nil, unsupportedEncryption("the cipher " + algorithmName(scheme.Scheme.Algorithm))
+	case kdf.Iterations < 1 || kdf.Iterations > maxKeyIterations:
+		return nil, unsupportedEncryption(fmt.Sprintf("%d iterations, and the limit is %d", kdf.Iterations, maxKeyIterations))
+	case !parsed(scheme.Scheme.Parameters.FullBytes, &iv):
+		return nil, errDamaged
 	}
 	secret, err := pbkdf2.Key(newHash, pass, kdf.Salt, kdf.Iterations, size)
 	if err != nil {
@@ -162,7 +118,7 @@ func decryptPKCS8(der []byte, pass string) ([]byte, error) {
 	}
 	data := key.Data
 	if len(iv) != block.BlockSize() || len(data) == 0 || len(data)%len(iv) != 0 {
-		return nil, errKeyFormat
+		return nil, errDamaged
 	}
 	cipher.NewCBCDecrypter(block, iv).CryptBlocks(data, data)
 	pad := int(data[len(data)-1])
@@ -174,12 +130,6 @@ func decryptPKCS8(der []byte, pass string) ([]byte, error) {
 		return nil, errKeyPass
 	}
 	return data, nil
-}
-
-// parsed reads one DER value, and nothing but it.
-func parsed(der []byte, into any) bool {
-	rest, err := asn1.Unmarshal(der, into)
-	return err == nil && len(rest) == 0
 }
 
 // prfHash gives the hash of an HMAC by its object id.
