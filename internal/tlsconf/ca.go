@@ -68,7 +68,7 @@ func (m *Material) readDirEntry(path string) []*x509.Certificate {
 // readCAs returns the usable certificates of a file, and an error if there are none or some are unusable.
 func readCAs(path string) (cas []*x509.Certificate, err error) {
 	blocks, damaged, err := readPEM(path)
-	if damaged {
+	if damaged && err == nil {
 		err = errDamaged
 	}
 	for i, block := range blocks {
