@@ -208,6 +208,7 @@ func listenerOptions(set *conf.Settings) listener.Options {
 		OutputNormal:     listener.OutputLimit(set.OutputNormal),
 		OutputPubSub:     listener.OutputLimit(set.OutputPubSub),
 		ACLLogMaxLen:     int(set.ACLLogMaxLen),
+		CertificateUsers: certificateUsers(&set.TLS),
 	}
 }
 
