@@ -78,6 +78,11 @@ type Info struct {
 	MinReplicas  bool   // it takes writes only with so many good replicas (min-replicas-to-write) …
 	GoodReplicas int    // … and has these
 	Zone         string // availability_zone, of Valkey only
+
+	// Own is gosentinel_version, which only gosentinel reports.
+	//
+	// Deprecated: Read gosentinel_version from the reply of the Sentinel.
+	Own string
 }
 
 // Reported is a replica as its master lists it.
@@ -130,6 +135,10 @@ func (in *Info) Read(text string) {
 			}
 			if zone, ok := strings.CutPrefix(line, "availability_zone:"); ok && len(zone) <= maxText {
 				in.Zone = kept(strings.TrimSuffix(zone, "\r"), old.Zone)
+			}
+		case 'g':
+			if version, ok := strings.CutPrefix(line, "gosentinel_version:"); ok && len(version) <= maxText {
+				in.Own = kept(strings.TrimSuffix(version, "\r"), old.Own)
 			}
 		case 'r', 'm', 's':
 			if key, value, ok := strings.Cut(strings.TrimSuffix(line, "\r"), ":"); ok {

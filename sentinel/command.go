@@ -69,6 +69,10 @@ var handlers = map[string]handler{
 //
 // Rule: K-1.2 step 8.
 func (c *Core) request(in Request) {
+	if in.Command == nil {
+		c.requestByArgs(in)
+		return
+	}
 	h, ok := handlers[in.Command.FullName]
 	invariant.That(ok, "K-1.2", "a request that the listener has to answer")
 	h.run(c, in)

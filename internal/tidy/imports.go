@@ -75,6 +75,8 @@ var rooms = map[string]room{
 	"internal/testbed":   {own: []string{"internal/reply", "internal/resp"}},
 	"internal/tidy":      {own: []string{"internal/command", "sentinel"}}, // its tests: every command and event has a row in docs
 
+	"tools/apicheck": {foreign: []string{"golang.org/x/exp", "golang.org/x/tools"}},
+
 	"tools/hunt":  {own: []string{"internal/sim", "internal/scenario"}},
 	"tools/demo":  {own: []string{"internal/testbed", "internal/fakeredis"}},
 	"tools/paths": {own: []string{"internal/testbed"}},

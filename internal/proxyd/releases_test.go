@@ -1,0 +1,115 @@
+package proxyd
+
+import (
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/proxy"
+	"gosentinel/internal/resp"
+)
+
+func releaseFixtures(t *testing.T, name string) []string {
+	paths, err := filepath.Glob("../../testdata/releases/*/" + name)
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	return paths
+}
+
+// Rule: P-6.
+func TestProxyFilesOfReleasesOpen(t *testing.T) {
+	for _, path := range releaseFixtures(t, "proxy.conf") {
+		s, err := Parse([]string{path})
+		require.NoError(t, err)
+		require.Equal(t, []string{"127.0.0.1:6390"}, s.Listen)
+		require.Equal(t, []string{"127.0.0.1:6391"}, s.ReadOnly)
+		require.Equal(t, "main", s.Master)
+		require.Equal(t, []string{"127.0.0.1:26379", "127.0.0.1:26380"}, s.Sentinels)
+		require.Equal(t, map[string]string{"192.0.2.1:6379": "127.0.0.1:6379"}, s.Map)
+		require.Equal(t, "/srv/gosentinel/proxy/control", s.Control)
+		require.Equal(t, []time.Duration{500 * time.Millisecond, 7 * time.Second, 3 * time.Second}, []time.Duration{s.Lease, s.Hold, s.Drain})
+		require.Equal(t, []int{100, 1}, []int{s.Clients, s.Threads})
+	}
+}
+
+// A new process takes over the listeners and sessions from the bytes that a
+// release sent during a hot restart.
+//
+// Rule: P-112.
+func TestHotRestartFromReleases(t *testing.T) {
+	for _, path := range releaseFixtures(t, "hot-restart.bin") {
+		control := filepath.Join(t.TempDir(), "c")
+		request := serveRecording(t, control, path)
+		f, err := findFormer(&Settings{Control: control, Master: "main"})
+		require.NoError(t, err)
+		defer f.close()
+		require.Equal(t, string(resp.AppendCommand(nil, "HANDOVER", "1", "main")), <-request)
+		require.Equal(t, 2, f.offer.Clients)
+		require.Len(t, f.doors, 3)
+		require.Subset(t, f.offer.Doors, []string{"127.0.0.1:6390", "127.0.0.1:6391, read-only"})
+		var lastID int64
+		require.NoError(t, f.in.Decode(&lastID))
+
+		byName := map[string]*proxy.State{}
+		for range f.offer.Clients {
+			c, err := f.next()
+			require.NoError(t, err)
+			require.NotEmpty(t, c.Files)
+			c.Close()
+			require.Contains(t, c.Login, "fixture-password")
+			require.Positive(t, c.Number)
+			require.LessOrEqual(t, c.Number, lastID)
+			byName[c.Name] = c
+		}
+		_, err = f.next()
+		require.ErrorIs(t, err, io.EOF)
+		session, subscriber := byName["worker"], byName[""]
+		require.NotNil(t, session)
+		require.NotNil(t, subscriber)
+		require.Equal(t, 3, subscriber.Proto)
+		require.Equal(t, 3, session.DB)
+		require.True(t, session.Multi && session.Watch)
+		require.Equal(t, "127.0.0.1:6380", session.Route.Addr)
+		require.Equal(t, map[string][]string{"subscribe": {"news"}}, subscriber.Subscriptions)
+	}
+}
+
+// serveRecording plays the old process on a control socket and returns the
+// request that it received. Descriptors cannot be recorded, so it passes enough
+// duplicates of its own listener.
+func serveRecording(t *testing.T, control, recording string) <-chan string {
+	stream, err := os.ReadFile(recording)
+	require.NoError(t, err)
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: control})
+	require.NoError(t, err)
+	file, err := l.File()
+	require.NoError(t, err)
+	t.Cleanup(func() { _, _ = l.Close(), file.Close() })
+	fds := make([]int, 16)
+	for i := range fds {
+		fds[i] = descriptor(file)
+	}
+	request := make(chan string, 1)
+	go func() { // the client side reports any failure
+		conn, err := l.AcceptUnix()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		b := make([]byte, 256)
+		n, _ := conn.Read(b)
+		request <- string(b[:n])
+		const ok = len("+OK\r\n") // read without room for descriptors
+		_, _ = conn.Write(stream[:ok])
+		_, _, _ = conn.WriteMsgUnix(stream[ok:], syscall.UnixRights(fds...), nil)
+		_ = conn.CloseWrite()
+		_, _ = io.Copy(io.Discard, conn)
+	}()
+	return request
+}
