@@ -70,11 +70,11 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// Another spelling has the permission of its original, whichever of the two a
-// rule names.
+// A rule allows only the spelling that it names. Denying the master spelling also
+// denies Valkey's.
 //
 // Rule: K-2.17.
-func TestAliasesHaveThePermissionOfTheirOriginals(t *testing.T) {
+func TestAliasesHaveTheirOwnPermission(t *testing.T) {
 	table := command.NewTable()
 	for _, pair := range []struct{ original, alias, args string }{
 		{"masters", "primaries", ""},
@@ -83,33 +83,32 @@ func TestAliasesHaveThePermissionOfTheirOriginals(t *testing.T) {
 		{"is-master-down-by-addr", "is-primary-down-by-addr", " 127.0.0.1 1 1 *"},
 	} {
 		for _, tc := range []struct {
-			rules   string // of <name>, for either spelling
-			allowed bool
+			rules           string
+			original, alias bool
 		}{
-			{"+sentinel|<name>", true},
-			{"+@all;-sentinel|<name>", false},
-			{"+@all;-sentinel|<NAME>", false},
-			{"+sentinel;-sentinel|<name>", false},
-			{"+@admin;-sentinel|<name>;+sentinel|<name>", true},
-			{"+sentinel|<name>;-sentinel", false},
-			{"+sentinel|<name>;-@dangerous", false},
-			{"+@all;-sentinel|<name>;+@admin", true},
-			{"(+sentinel|<name>)", true},
-			{"+ping;(+@all;-sentinel|<name>)", false},
-			{"+sentinel|myid", false},
-			{"+@all", true},
-			{"", false},
+			{"+sentinel|<original>", true, false},
+			{"+sentinel|<alias>", false, true},
+			{"(+sentinel|<alias>)", false, true},
+			{"+@all;-sentinel|<alias>", true, false},
+			{"+@all;-sentinel|<original>", false, false}, // a Redis file cannot name the alias
+			{"+sentinel;-sentinel|<original>", false, false},
+			{"+@all;-sentinel|<original>;+sentinel|<alias>", false, true},
+			{"+@admin;-sentinel|<original>;+sentinel|<original>", true, true},
+			{"+sentinel|<alias>;-sentinel", false, false},
+			{"+sentinel|<alias>;-@dangerous", false, false},
+			{"+@all;-sentinel|<original>;+@admin", true, true},
+			{"+sentinel|myid", false, false},
+			{"+@all", true, true},
+			{"", false, false},
 		} {
-			for _, ruled := range []string{pair.original, pair.alias} {
-				rules := strings.NewReplacer("<name>", ruled, "<NAME>", strings.ToUpper(ruled)).Replace(tc.rules)
-				u := with(t, rules)
-				for _, asked := range []string{pair.original, pair.alias} {
-					args := bytes.Fields([]byte("sentinel " + asked + pair.args))
-					c, err := table.Lookup(args)
-					require.NoError(t, err)
-					why, _ := u.Check(c, args)
-					require.Equal(t, tc.allowed, why == ReasonNone, "%s: %s", rules, asked)
-				}
+			rules := strings.NewReplacer("<original>", pair.original, "<alias>", strings.ToUpper(pair.alias)).Replace(tc.rules)
+			u := with(t, rules)
+			for asked, allowed := range map[string]bool{pair.original: tc.original, pair.alias: tc.alias} {
+				args := bytes.Fields([]byte("sentinel " + asked + pair.args))
+				c, err := table.Lookup(args)
+				require.NoError(t, err)
+				why, _ := u.Check(c, args)
+				require.Equal(t, allowed, why == ReasonNone, "%s: %s", rules, asked)
 			}
 		}
 	}

@@ -1,8 +1,8 @@
 package acl
 
 import (
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gosentinel/internal/command"
@@ -60,6 +60,12 @@ func (d *Declarations) Add(words []string) error {
 	return nil
 }
 
+// Remove drops the declaration of a user, so that Add accepts another.
+func (d *Declarations) Remove(name string) {
+	delete(d.names, name)
+	d.users = slices.DeleteFunc(d.users, func(u declaration) bool { return u.name == name })
+}
+
 func declareError(word, why string) error {
 	return fmt.Errorf("Error in user declaration '%s': %s", word, why)
 }
@@ -81,10 +87,11 @@ func (us *Users) Apply(d *Declarations) (notices []string, err error) {
 		if decl.name == DefaultUser {
 			u.sanitize = true
 		}
-		var bad *RuleError
-		if errors.As(u.applyAll(us.table, decl.rules, us.allChannels), &bad) {
-			line := fmt.Sprintf("Error loading ACL rule '%s' for the user named '%s': %v", bad.Rule, decl.name, bad.Reason)
-			return notices, &LoadError{[]string{line, criticalText}}
+		for _, rule := range decl.rules {
+			if err := u.applyStored(us.table, rule, us.allChannels); err != nil {
+				line := fmt.Sprintf("Error loading ACL rule '%s' for the user named '%s': %v", rule, decl.name, err)
+				return notices, &LoadError{[]string{line, criticalText}}
+			}
 		}
 		if old := us.byName[decl.name]; old != nil {
 			*old = *u

@@ -19,6 +19,7 @@ var (
 	ErrNoSuchPassword = errors.New("The password you are trying to remove from the user does not exist")
 	ErrHash           = errors.New("The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters")
 	ErrFirstArg       = errors.New("Allowing first-arg of a subcommand is not supported")
+	ErrDatabaseRange  = errors.New("The provided database ID is out of range")
 	// ErrTooMany is our own: a user has MaxRules of one kind.
 	ErrTooMany = errors.New("Too many rules")
 )

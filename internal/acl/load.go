@@ -6,6 +6,11 @@ import (
 	"strings"
 )
 
+// MaxFileSize is the size limit of an ACL file, in bytes.
+//
+// Rule: C-129.
+const MaxFileSize = 64 << 20
+
 // maxProblemBytes bounds the text of what is wrong with an ACL file; what
 // comes after it is not told.
 const maxProblemBytes = 64 << 10
@@ -23,7 +28,7 @@ func (us *Users) Load(path string, text []byte) error {
 	for line := range strings.SplitSeq(string(text), "\n") {
 		number++
 		line = strings.Trim(line, " \t\r\n")
-		if line == "" || problems.Len() > maxProblemBytes {
+		if line == "" || line[0] == '#' || problems.Len() > maxProblemBytes {
 			continue
 		}
 		at := fmt.Sprintf("%s:%d", path, number)
@@ -62,7 +67,7 @@ func (us *Users) parse(at, name string, rules []string) (u *User, problems strin
 	}
 	told := false
 	for _, rule := range merged {
-		err := u.apply(us.table, rule, us.allChannels)
+		err := u.applyStored(us.table, rule, us.allChannels)
 		switch {
 		case err == ErrUnknown:
 			problems += fmt.Sprintf("%s: Error in applying operation '%s': %v. ", at, rule, err)

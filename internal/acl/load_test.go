@@ -14,8 +14,8 @@ const noChange = "WARNING: ACL errors detected, no change to the previously acti
 // Rule: K-6.4, C-83: the errors of an ACL file. Nothing changes.
 func TestLoadErrors(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
-		{"#c\n", "u.acl:1 should start with user keyword followed by the username. "},
-		{" \n\t\n user bob on \r\n\n#c", "u.acl:5 should start with user keyword followed by the username. "},
+		{"c\n", "u.acl:1 should start with user keyword followed by the username. "},
+		{" \n\t\n user bob on \r\n #c\nc", "u.acl:5 should start with user keyword followed by the username. "},
 		{"USER bob on\n", "u.acl:1 should start with user keyword followed by the username. "},
 		{"user \n", "u.acl:1 should start with user keyword followed by the username. "},
 		{"user bob on\nuser bob off\n", "WARNING: Duplicate user 'bob' found on line 2. "},

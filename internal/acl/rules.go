@@ -43,6 +43,27 @@ func (u *User) applyAll(table *command.Table, merged []string, allChannels bool)
 	return nil
 }
 
+// applyStored applies one rule of a file. Redis 6.2 accepts and writes
+// `+command|name` for any name. Such a rule allows nothing here, and is kept.
+//
+// Rule: C-133.
+func (u *User) applyStored(table *command.Table, rule string, allChannels bool) error {
+	if what, allow := strings.CutPrefix(rule, "+"); allow && isUnknownSubcommand(table, what) {
+		return u.root.remember(what, true)
+	}
+	return u.apply(table, rule, allChannels)
+}
+
+// IsUnknownSubcommand reports whether name has the form `command|subcommand`, where
+// the command has subcommands but not this one.
+func IsUnknownSubcommand(name string) bool { return isUnknownSubcommand(command.NewTable(), name) }
+
+func isUnknownSubcommand(table *command.Table, name string) bool {
+	parent, sub, _ := strings.Cut(name, "|")
+	c := table.Original(parent)
+	return c != nil && len(c.Subcommands) > 0 && sub != "" && !hasBlank(sub) && !strings.Contains(sub, "|") && table.Original(name) == nil
+}
+
 // apply applies one rule. allChannels is acl-pubsub-default.
 func (u *User) apply(table *command.Table, rule string, allChannels bool) error {
 	switch strings.ToLower(rule) {

@@ -55,13 +55,14 @@ func (k keyPattern) String() string {
 // parentheses. A request is allowed if one selector allows all of it.
 type selector struct {
 	everything  bool                    // the last of +@all and -@all was +@all
-	allowed     bits                    // commands, but for aliases: these have the permission of their originals
+	allowed     bits                    // commands; see allows for aliases
 	rules       []string                // command rules since then, as shown
 	firstArgs   map[command.ID][]string // lower case; of commands not in allowed
 	allKeys     bool
 	keys        []keyPattern
 	allChannels bool
 	channels    []string
+	databases   databases
 }
 
 // clone gives a copy that shares nothing that changes.
@@ -100,8 +101,17 @@ func (s *selector) apply(table *command.Table, rule string) error {
 	case "nocommands", "-@all":
 		s.setAll(table, false)
 		return nil
+	case "alldbs":
+		s.databases = databases{}
+		return nil
+	case "resetdbs":
+		s.databases = databases{restricted: true}
+		return nil
 	case "":
 		return ErrSyntax
+	}
+	if list, ok := strings.CutPrefix(strings.ToLower(rule), "db="); ok {
+		return s.databases.set(list)
 	}
 	switch rule[0] {
 	case '~', '%':
@@ -191,10 +201,6 @@ func (s *selector) addCommand(table *command.Table, what string, allow bool) err
 		return nil
 	}
 	if c := table.Original(what); c != nil {
-		if c.AliasOf != nil {
-			c = c.AliasOf
-			what = c.FullName // an original knows no other, and one rule must not hide another
-		}
 		if err := s.remember(what, allow); err != nil {
 			return err
 		}
@@ -249,7 +255,7 @@ func (s *selector) setAll(table *command.Table, allow bool) {
 
 // set allows or forbids a command with its subcommands.
 func (s *selector) set(c *command.Command, allow bool) {
-	s.allowed.put(c.Canonical().ID, allow)
+	s.allowed.put(c.ID, allow)
 	delete(s.firstArgs, c.ID)
 	for _, sub := range c.Subcommands {
 		s.set(sub, allow)
@@ -277,7 +283,7 @@ func (s *selector) remember(what string, allow bool) error {
 
 // check tells whether the selector allows a request. See User.Check.
 func (s *selector) check(c *command.Command, args [][]byte) (why Reason, arg int) {
-	if !s.allowed.has(c.Canonical().ID) && !s.allowsFirstArg(c, args) {
+	if !s.allows(c) && !s.allowsFirstArg(c, args) {
 		return ReasonCommand, 0
 	}
 	if s.allChannels || c.Flags&command.PubSub == 0 {
@@ -297,6 +303,20 @@ func (s *selector) check(c *command.Command, args [][]byte) (why Reason, arg int
 		}
 	}
 	return ReasonNone, 0
+}
+
+// allows reports whether the command rules permit c. As in Valkey, an alias such
+// as SENTINEL PRIMARIES has its own permission. Redis has no aliases, so its rules
+// deny only the master spelling; an alias is therefore denied with that spelling
+// unless a rule allows the alias by name.
+//
+// Rule: K-2.17.
+func (s *selector) allows(c *command.Command) bool {
+	if !s.allowed.has(c.ID) {
+		return false
+	}
+	return s.allowed.has(c.Canonical().ID) ||
+		slices.ContainsFunc(s.rules, func(rule string) bool { return rule[0] == '+' && rule[1:] == c.FullName })
 }
 
 // byCommandAlone tells whether check does not look at the arguments of c.
@@ -375,6 +395,9 @@ func (s *selector) text() string {
 	}
 	if channels := s.channelText(); channels != "" {
 		parts = append(parts, channels)
+	}
+	if databases := s.databases.text(); databases != "" {
+		parts = append(parts, databases)
 	}
 	return strings.Join(append(parts, s.commandText()), " ")
 }

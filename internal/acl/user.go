@@ -191,6 +191,8 @@ type Selector struct {
 	Commands string
 	Keys     string
 	Channels string
+	// Databases is `resetdbs` or `db=<ids>`; "" = all databases.
+	Databases string
 }
 
 // Info is the answer to ACL GETUSER.
@@ -213,7 +215,7 @@ func (u *User) Info() Info {
 }
 
 func describe(s *selector) Selector {
-	return Selector{Commands: s.commandText(), Keys: s.keyText(), Channels: s.channelText()}
+	return Selector{Commands: s.commandText(), Keys: s.keyText(), Channels: s.channelText(), Databases: s.databases.text()}
 }
 
 func (u *User) flags() []string {

@@ -39,9 +39,13 @@ func CategoryNames() []string {
 		"pubsub admin fast slow blocking dangerous connection transaction scripting")
 }
 
-// ParseCategory gives the category of a name without `@`, in any case.
+// ParseCategory gives the category of a name without `@`, in any case. It
+// also accepts the categories of newer servers, which ACL CAT does not list.
 func ParseCategory(name string) (Categories, bool) {
 	name = strings.ToLower(name)
+	if name == "array" {
+		return 0, true // Redis 8 has it; it contains no Sentinel command
+	}
 	for i, known := range CategoryNames() {
 		if known == name {
 			return 1 << i, true

@@ -6,11 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
 	"gosentinel/internal/acl"
 	"gosentinel/internal/command"
+	"gosentinel/internal/readlimit"
 	"gosentinel/internal/resp"
 )
 
@@ -82,17 +84,23 @@ func aclGetUser(c *client, _ *command.Command, args [][]byte) {
 	flags.Kind = resp.Set
 	selectors := resp.List()
 	for _, sel := range info.Selectors {
-		selectors.Elems = append(selectors.Elems, resp.Pairs(
-			resp.Str("commands"), resp.Str(sel.Commands), resp.Str("keys"), resp.Str(sel.Keys), resp.Str("channels"), resp.Str(sel.Channels)))
+		selectors.Elems = append(selectors.Elems, resp.Pairs(selectorFields(sel)...))
 	}
-	c.say(resp.Pairs(
-		resp.Str("flags"), flags,
-		resp.Str("passwords"), strs(info.Passwords),
-		resp.Str("commands"), resp.Str(info.Commands),
-		resp.Str("keys"), resp.Str(info.Keys),
-		resp.Str("channels"), resp.Str(info.Channels),
-		resp.Str("selectors"), selectors,
-	))
+	fields := []resp.Value{resp.Str("flags"), flags, resp.Str("passwords"), strs(info.Passwords)}
+	fields = append(fields, selectorFields(info.Selector)...)
+	c.say(resp.Pairs(append(fields, resp.Str("selectors"), selectors)...))
+}
+
+// selectorFields has Valkey's `databases` field only for a selector that restricts
+// them, so that other users look as they do in Redis.
+func selectorFields(sel acl.Selector) []resp.Value {
+	fields := []resp.Value{
+		resp.Str("commands"), resp.Str(sel.Commands), resp.Str("keys"), resp.Str(sel.Keys), resp.Str("channels"), resp.Str(sel.Channels),
+	}
+	if sel.Databases != "" {
+		fields = append(fields, resp.Str("databases"), resp.Str(strings.TrimPrefix(sel.Databases, "resetdbs")))
+	}
+	return fields
 }
 
 func aclCat(c *client, _ *command.Command, args [][]byte) {
@@ -305,6 +313,9 @@ func aclSave(c *client, _ *command.Command, _ [][]byte) {
 // writeFile replaces a file so that it is the old or the new one, whatever
 // happens.
 func writeFile(path string, text []byte) error {
+	if len(text) > acl.MaxFileSize {
+		return &readlimit.TooLargeError{Limit: acl.MaxFileSize} // the next start would refuse it
+	}
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp-")
 	if err != nil {
 		return err
@@ -334,9 +345,9 @@ func aclLoad(c *client, _ *command.Command, _ [][]byte) {
 		c.say(resp.Err(acl.NoFileText))
 		return
 	}
-	text, err := os.ReadFile(path)
+	text, err := readlimit.File(path, acl.MaxFileSize)
 	if err != nil {
-		reason := err.Error()
+		reason := readlimit.Reason(err).Error()
 		var errno syscall.Errno
 		if errors.As(err, &errno) {
 			reason = errnoText(errno)
