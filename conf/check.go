@@ -50,6 +50,9 @@ const (
 	codeNoPassword = "password-without-effect"
 	codeNoSuch     = "no-such-master"
 	codeOutdated   = "outdated-state"
+
+	codeUnknownDirective = "unknown-directive"
+	codeUserTwice        = "user-twice"
 )
 
 // maxProblems is how many problems are told; who has more has another kind of file.

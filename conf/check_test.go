@@ -181,7 +181,7 @@ func TestCheckForTheRecordedOriginal(t *testing.T) {
 			continue
 		}
 		r.For(Redis70)
-		require.Equal(t, c.Differs != "", r.Failed(), "%q %v", c.In, r.Problems)
+		require.Equal(t, c.Differs != "" && !strings.HasPrefix(c.Differs, "C-132"), r.Failed(), "%q %v", c.In, r.Problems)
 	}
 }
 
@@ -213,10 +213,10 @@ func TestCheckForOriginals(t *testing.T) {
 		{"availability-zone a", "redis-6.2 redis-7.0 redis-7.2"},
 		{"log-format logfmt", "redis-6.2 redis-7.0 redis-7.2 valkey-8"},
 		{"gopher-enabled no", "redis-7.0 redis-7.2 valkey-8 valkey-9"},
-		{m + "sentinel primary-reboot-down-after-period m 1", "redis-6.2 redis-7.0 redis-7.2"},
+		{m + "sentinel primary-reboot-down-after-period m 1", "redis-6.2 redis-7.0 redis-7.2 redis-8"},
 		{m + "sentinel master-reboot-down-after-period m 1", "redis-6.2"},
-		{"sentinel state-config-file /s", "redis-6.2 redis-7.0 redis-7.2 valkey-8 valkey-9"},
-		{m + "sentinel known-replica m 127.0.0.2 0\nsentinel known-slave m 127.0.0.2 0", "redis-6.2 redis-7.0 redis-7.2 valkey-8 valkey-9"},
+		{"sentinel state-config-file /s", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9"},
+		{m + "sentinel known-replica m 127.0.0.2 0\nsentinel known-slave m 127.0.0.2 0", "redis-6.2 redis-7.0 redis-7.2 redis-8 valkey-8 valkey-9"},
 		{"#gosentinel trace x", ""},
 	} {
 		var refused []string

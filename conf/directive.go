@@ -59,6 +59,8 @@ type enumWord struct {
 
 var shutdownWords = []enumWord{{"default", 0}, {"save", 1}, {"nosave", 2}, {"now", 4}, {"force", 8}}
 
+var valkeyShutdownWords = []enumWord{{"safe", 16}, {"failover", 32}}
+
 func boolean(name, def string, aliases ...string) directive {
 	return directive{name: name, aliases: aliases, kind: kindBool, def: []string{def}}
 }
@@ -100,6 +102,12 @@ func (d directive) checked(check func(text string) string) directive {
 	return d
 }
 
+// since is d with enum words that newer servers have added.
+func (d directive) since(words ...enumWord) directive {
+	d.later = words
+	return d
+}
+
 // multi tells whether the directive takes any number of arguments.
 func (d *directive) multi() bool {
 	switch d.kind {
@@ -113,6 +121,9 @@ func (d *directive) multi() bool {
 // appends them, but for the first few.
 var table = slices.SortedFunc(slices.Values(slices.Concat(tableAToH, tableIToZ, tableLater)),
 	func(a, b directive) int { return strings.Compare(a.name, b.name) })
+
+// specialDirectives are the directives that are not in table.
+var specialDirectives = []string{"include", "rename-command", "user", "loadmodule", "sentinel"}
 
 // index finds a directive in table by its name or alias in lower case.
 var index = func() map[string]int {

@@ -25,6 +25,8 @@ type FatalError struct {
 	// Column and EndColumn are what the message is about: characters of the line as
 	// the file has it, from 1, the latter behind the last; 0 = not known.
 	Column, EndColumn int
+	// Hint suggests the directive that a rejected name probably stands for; "" = none.
+	Hint string
 }
 
 // Error is the message with its line, on one line.
@@ -43,6 +45,9 @@ func (e *FatalError) Block() string {
 		fmt.Fprintf(&b, "Reading the configuration file, at line %d\n>>> '%s'\n", e.Line, e.Text)
 	}
 	b.WriteString(e.Message + "\n")
+	if e.Hint != "" {
+		b.WriteString("Hint: " + e.Hint + "\n")
+	}
 	return b.String()
 }
 

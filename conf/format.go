@@ -1,6 +1,8 @@
 package conf
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 
 	"gosentinel/internal/resp"
@@ -53,11 +55,12 @@ func (d *directive) lines(v, def value) []line {
 		if len(v.list) == 0 {
 			return []line{{d.name + ` ""`, true}}
 		}
-		return []line{{d.name + joinWords(v.list), true}}
+		// Redis 7 always appends this line, but Redis 6.2 does not start with it.
+		return []line{{d.name + joinWords(v.list), forced}}
 	case kindOOMValues:
 		return []line{{d.name + joinWords(v.list), forced}}
 	}
-	return []line{{d.name + " " + d.scalar(v), forced}}
+	return []line{{cmp.Or(v.alias, d.name) + " " + d.scalar(v), forced}}
 }
 
 // scalar is the one word of a simple directive, or the words of flags.
@@ -70,6 +73,9 @@ func (d *directive) scalar(v value) string {
 	case kindFlags:
 		return d.flagWords(v.num)
 	case kindMem:
+		if d.lo < 0 && v.num < 0 {
+			break
+		}
 		return formatMemory(uint64(v.num))
 	case kindMemPercent:
 		if v.pct {
@@ -106,7 +112,7 @@ func (d *directive) flagWords(bits int64) string {
 		return d.word(0)
 	}
 	var list []string
-	for _, w := range d.words {
+	for _, w := range slices.Concat(d.words, d.later) {
 		if w.bits&bits != 0 {
 			list = append(list, w.word)
 		}

@@ -37,6 +37,8 @@ func (l *loader) hint(e *FatalError) string {
 	}
 	best := ""
 	switch {
+	case e.Hint != "":
+		return e.Hint
 	case e.Message == msgBadDirective:
 		best = nearest(words[0], directiveNames())
 	case e.Message == msgUnrecognized && lower(words[0]) == ownPrefix && len(words) > 3:
@@ -62,7 +64,7 @@ func (l *loader) hint(e *FatalError) string {
 
 // directiveNames are all names that a line may begin with.
 func directiveNames() []string {
-	names := []string{"include", "rename-command", "user", "loadmodule", "sentinel"}
+	names := slices.Clone(specialDirectives)
 	for name := range index { // in any order: sorted below
 		names = append(names, name)
 	}

@@ -7,7 +7,8 @@ package conf
 // goroutine of Load.
 type Host interface {
 	// ReadFile reads a whole file. A directory reads as empty (C-28). For a
-	// missing file errors.Is(err, fs.ErrNotExist) holds.
+	// missing file errors.Is(err, fs.ErrNotExist) holds. A file larger than
+	// MaxSize should be an error before it is read.
 	ReadFile(name string) ([]byte, error)
 	// ReadState reads the file that `sentinel state-config-file` names, as
 	// ReadFile does. It fails if others can have put the file there (R-26).

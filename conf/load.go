@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -63,6 +64,7 @@ func Load(host Host, checks Checks, in Input) (*Config, error) {
 func newLoader(host Host, checks Checks, in Input) *loader {
 	l := &loader{host: host, checks: checks, cfg: Default(), vals: slices.Clone(sentinelDefaults),
 		masters: map[string]*masterReader{}, families: map[string]int{}, clusters: map[string]*clusterReader{}, shards: map[string]*masterReader{}}
+	l.userFiles = map[string]string{}
 	l.cfg.File = in.File
 	return l
 }
@@ -80,7 +82,11 @@ type loader struct {
 	renamed      map[string]bool // by rename-command: true = a new name, false = a name gone
 	ignored      []string        // directives whose warning was given
 
+	unknowns  int               // lines with an unknown directive
+	userFiles map[string]string // the file that declares each user
+
 	depth, included int
+	budget          budget
 
 	masters  map[string]*masterReader
 	families map[string]int // how many masters have a name with this first part
@@ -116,6 +122,9 @@ func (l *loader) load(in Input) error {
 		}
 	}
 	if in.Args.Stdin {
+		if err := l.budget.spend(in.Stdin); err != nil {
+			return l.fail(&OpenError{"-", err})
+		}
 		text = append(text, in.Stdin...)
 	}
 	text = append(text, '\n')
@@ -134,7 +143,7 @@ func (l *loader) load(in Input) error {
 
 // read gives the content of a file, or of all that match a pattern.
 //
-// Rule: C-26, C-27.
+// Rule: C-26, C-27, C-129.
 func (l *loader) read(name string) ([]byte, error) {
 	names := []string{name}
 	if strings.ContainsAny(name, "*?[") {
@@ -142,7 +151,13 @@ func (l *loader) read(name string) ([]byte, error) {
 	}
 	var text []byte
 	for _, n := range names {
+		if err := l.budget.exceeded(); err != nil { // Check continues after an error
+			return nil, &OpenError{n, err}
+		}
 		content, err := l.host.ReadFile(n)
+		if err == nil {
+			err = l.budget.spend(content)
+		}
 		if err != nil {
 			return nil, &OpenError{n, err}
 		}
@@ -224,13 +239,13 @@ func (l *loader) line(stripped string) (message string, err error) {
 	name, args := lower(words[0]), words[1:]
 	if i, known := index[name]; known {
 		l.about = wordsFrom(1)
-		return l.set(i, args), nil
+		return l.set(i, name, args), nil
 	}
 	return l.other(name, words)
 }
 
-// set applies a general directive.
-func (l *loader) set(i int, args []string) string {
+// set applies a general directive, which the line spells as name.
+func (l *loader) set(i int, name string, args []string) string {
 	d := &table[i]
 	v, message := d.set(l.vals[i], args)
 	if message != "" {
@@ -249,6 +264,9 @@ func (l *loader) set(i int, args []string) string {
 		}
 	case "oom-score-adj-values":
 		l.warnDecreasing(v.list)
+	}
+	if unknownTo[d.name]&^unknownTo[name] != 0 {
+		v.alias = name // some server knows this name but not the newer one
 	}
 	l.vals[i] = v
 	l.warnIgnored(d, v)
@@ -272,7 +290,7 @@ func (l *loader) other(name string, words []string) (string, error) {
 		return l.user(words), nil
 	case name == "loadmodule" && len(args) >= 1:
 		return "", nil
-	case strings.Contains(name, "."):
+	case isModuleDirective(name):
 		if len(args) == 0 {
 			return msgNoModule, nil
 		}
@@ -283,8 +301,7 @@ func (l *loader) other(name string, words []string) (string, error) {
 		}
 		return "", nil
 	}
-	l.about = word(0)
-	return msgBadDirective, nil
+	return l.unknown(name, args), nil
 }
 
 func isDeprecated(name string) bool {
@@ -349,10 +366,19 @@ func (l *loader) user(words []string) string {
 		}
 	}
 	l.cfg.Users.AllChannels = reader(l.vals).word("acl-pubsub-default") == "allchannels"
+	name := words[1]
+	// A rewrite copies the users of included files into the main file, so a file
+	// that Redis 6.2 or gosentinel has written can declare a user a second time.
+	if file, again := l.userFiles[name]; again && file != l.here.file {
+		l.cfg.Users.Remove(name)
+		l.warn(codeUserTwice, "WARNING: user '"+name+"' is declared in '"+cmp.Or(file, l.cfg.File)+"' and in '"+
+			cmp.Or(l.here.file, l.cfg.File)+"'; only the second declaration applies")
+	}
 	if err := l.cfg.Users.Add(words); err != nil {
 		return err.Error()
 	}
-	if words[1] == acl.DefaultUser {
+	l.userFiles[name] = l.here.file
+	if name == acl.DefaultUser {
 		l.defaultRules = words[2:]
 		l.hasDefault = true
 	}

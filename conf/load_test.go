@@ -449,7 +449,7 @@ func TestOptionsArePersisted(t *testing.T) {
 	require.NoError(t, err)
 	got := string(Rewrite([]byte(files[mainFile]), cfg.Values, []string{defaultUser}, cfg.State))
 	require.Equal(t, lines("# mine", "", marker, "port 26379", "bind 10.0.0.1", `dir "/srv/s1"`, "protected-mode no",
-		"latency-tracking-info-percentiles 50 99 99.9", "hz 11", "timeout 5", "zset-max-listpack-value 1", defaultUser,
+		"hz 11", "timeout 5", "zset-max-listpack-value 1", defaultUser,
 		"sentinel monitor m 10.0.0.2 1 1", "sentinel config-epoch m 0", "sentinel leader-epoch m 0", "sentinel current-epoch 0"), got)
 	files[mainFile] = got
 	_, err = loadFiles(files, "", mainFile, "--sentinel", "monitor", "m", "10.0.0.2", "1", "1")
@@ -471,7 +471,7 @@ func TestDebianFile(t *testing.T) {
 	require.Equal(t, lines("# a comment", "protected-mode no", "port 26379", "daemonize no", `pidfile "/run/sentinel/redis-sentinel.pid"`,
 		`logfile "/var/log/redis/redis-sentinel.log"`, `dir "/srv/s1"`, "sentinel monitor mymaster 127.0.0.1 6379 2", "",
 		"acllog-max-len 128", "", "sentinel deny-scripts-reconfig yes", "sentinel resolve-hostnames no",
-		"sentinel announce-hostnames no", "", marker, "latency-tracking-info-percentiles 50 99 99.9", "supervised systemd",
+		"sentinel announce-hostnames no", "", marker, "supervised systemd",
 		defaultUser, "sentinel myid "+peerID, "sentinel config-epoch mymaster 0", "sentinel leader-epoch mymaster 0",
 		"sentinel current-epoch 0"), string(Rewrite([]byte(file), cfg.Values, []string{defaultUser}, cfg.State)))
 }

@@ -39,7 +39,15 @@ func isSecret(words []string, i int) bool {
 		}
 		return lower(strings.Trim(words[k], `"'`))
 	}
-	switch name(0) {
+	directive := name(0)
+	if i > 0 && !strings.HasPrefix(directive, "#") && !isKnownDirective(directive) {
+		// A misspelled directive still carries its secret.
+		if strings.Contains(directive, "pass") || strings.Contains(directive, "secret") || strings.HasPrefix(directive, ownPrefix[1:]) {
+			return true
+		}
+		directive = nearSecurityDirective(directive)
+	}
+	switch directive {
 	case "requirepass", "masterauth", "primaryauth", "tls-key-file-pass", "tls-client-key-file-pass":
 		return i >= 1
 	case "user":

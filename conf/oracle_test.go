@@ -90,7 +90,12 @@ func (c *oracleCase) require(t *testing.T, cfg *Config, err error) {
 	cfg.State.MyID = strings.Repeat("a", 40)
 	old := oracleHead + c.In
 	got := string(Rewrite([]byte(old), cfg.Values, users, cfg.State))
-	require.Equal(t, strings.Join(c.Out, "\n"), strings.Join(normalLines(got, cfg.State.MyID), "\n"))
+	want := c.Out
+	if !strings.Contains(c.In, "latency-tracking-info-percentiles") {
+		// Redis 7.0 appends this default, which Redis 6.2 cannot load (C-132).
+		want = slices.DeleteFunc(slices.Clone(want), func(line string) bool { return line == "latency-tracking-info-percentiles 50 99 99.9" })
+	}
+	require.Equal(t, strings.Join(want, "\n"), strings.Join(normalLines(got, cfg.State.MyID), "\n"))
 }
 
 // normalLines is as in integration.

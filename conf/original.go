@@ -1,6 +1,11 @@
 package conf
 
-import "strings"
+import (
+	"slices"
+	"strings"
+
+	"gosentinel/internal/acl"
+)
 
 // Original is a program that sentinel.conf may go back to.
 type Original uint8
@@ -12,10 +17,13 @@ const (
 	Redis72
 	Valkey8
 	Valkey9
+	Redis8
 )
 
 const (
-	anyRedis  = Redis62 | Redis70 | Redis72
+	// Redis 8 is not in oldRedis: it starts with any unknown directive that has a value.
+	oldRedis  = Redis62 | Redis70 | Redis72
+	anyRedis  = oldRedis | Redis8
 	anyValkey = Valkey8 | Valkey9
 )
 
@@ -23,7 +31,7 @@ var originals = []struct {
 	name, title string
 	is          Original
 }{{"redis-6.2", "Redis 6.2", Redis62}, {"redis-7.0", "Redis 7.0", Redis70}, {"redis-7.2", "Redis 7.2", Redis72},
-	{"valkey-8", "Valkey 8.0", Valkey8}, {"valkey-9", "Valkey 9", Valkey9}}
+	{"redis-8", "Redis 8", Redis8}, {"valkey-8", "Valkey 8.0", Valkey8}, {"valkey-9", "Valkey 9", Valkey9}}
 
 // OriginalNames are the names that FindOriginal takes.
 func OriginalNames() (names []string) {
@@ -77,15 +85,26 @@ var unknownNames = []struct {
 		hash-max-listpack-entries hash-max-listpack-value latency-tracking latency-tracking-info-percentiles
 		list-max-listpack-size maxmemory-clients propagation-error-behavior repl-diskless-sync-max-replicas
 		replica-ignore-disk-write-errors shutdown-on-sigint shutdown-on-sigterm shutdown-timeout socket-mark-id
-		zset-max-listpack-entries zset-max-listpack-value sentinel-master-reboot-down-after-period`},
+		zset-max-listpack-entries zset-max-listpack-value loading-process-events-interval-bytes watchdog-period
+		sentinel-master-reboot-down-after-period`},
 	{Redis62 | Redis70, `cluster-announce-human-nodename cluster-ping-interval locale-collate set-max-listpack-entries
 		set-max-listpack-value`},
-	{anyRedis, `hide-user-data-from-log max-new-connections-per-cycle max-new-tls-connections-per-cycle server-cpulist
+	{oldRedis, `hide-user-data-from-log max-new-connections-per-cycle max-new-tls-connections-per-cycle server-cpulist
 		bio-cpulist aof-rewrite-cpulist bgsave-cpulist primaryuser primaryauth dual-channel-replication-enabled
 		extended-redis-compatibility cluster-slot-stats-enabled enable-debug-assert unixsocketgroup
 		cluster-announce-client-ipv4 cluster-announce-client-ipv6 debug-context availability-zone events-per-io-thread
-		prefetch-batch-max-size cluster-blacklist-ttl sentinel-primary-reboot-down-after-period`},
-	{anyRedis | Valkey8, "log-format log-timestamp-format"},
+		prefetch-batch-max-size cluster-blacklist-ttl`},
+	{anyRedis, "sentinel-primary-reboot-down-after-period"},
+	{oldRedis | Valkey8, `log-format log-timestamp-format tls-auth-clients-user tls-auto-reload-interval active-defrag-cycle-us
+		cluster-announce-client-port cluster-announce-client-tls-port cluster-config-save-behavior cluster-databases
+		cluster-manual-failover-timeout cluster-slot-migration-log-max-len commandlog-execution-slower-than
+		commandlog-slow-execution-max-len commandlog-large-reply-max-len commandlog-large-request-max-len
+		commandlog-reply-larger-than commandlog-request-larger-than hash-seed import-mode mptcp rdb-version-check rdma-bind
+		rdma-completion-vector rdma-port rdma-rx-size repl-mptcp slot-migration-max-failover-repl-bytes`},
+	{oldRedis | anyValkey, `aof-load-corrupt-tail-max-size array-slice-size array-sparse-kmax array-sparse-kmin
+		cluster-compatibility-sample-ratio cluster-slot-migration-handoff-max-lag-bytes cluster-slot-migration-write-pause-timeout
+		key-memory-histograms lookahead replica-full-sync-buffer-limit slowlog-entry-max-argc slowlog-entry-max-string-len
+		stream-idmp-duration stream-idmp-maxsize vset-force-single-threaded-execution`},
 	{Redis70 | Redis72 | anyValkey, "gopher-enabled"},
 	{anyRedis | anyValkey, "sentinel-state-config-file"},
 }
@@ -94,6 +113,17 @@ var unknownNames = []struct {
 var unknownWords = map[string]Original{
 	"loglevel nothing":                     Redis62 | Redis70,
 	"repl-diskless-load flush-before-load": anyRedis,
+	"repl-diskless-load flushdb":           oldRedis | anyValkey,
+	"maxmemory-policy volatile-lrm":        oldRedis | anyValkey,
+	"maxmemory-policy allkeys-lrm":         oldRedis | anyValkey,
+	"cluster-slot-stats-enabled cpu":       anyValkey,
+	"cluster-slot-stats-enabled net":       anyValkey,
+	"cluster-slot-stats-enabled mem":       anyValkey,
+	"shutdown-on-sigint safe":              anyRedis | Valkey8,
+	"shutdown-on-sigint failover":          anyRedis | Valkey8,
+	"shutdown-on-sigterm safe":             anyRedis | Valkey8,
+	"shutdown-on-sigterm failover":         anyRedis | Valkey8,
+	"tls-auth-clients-user uri":            Redis8,
 }
 
 // For adds, as errors, what keeps an original from starting with this file: before the way back.
@@ -110,18 +140,70 @@ func (r *Report) For(o Original) {
 		switch {
 		case name == "sentinel" && len(words) > 1 && unknownTo["sentinel-"+lower(words[1])]&o != 0:
 			v.unloadable(p, word(wordSub), back[lower(words[1])], "%s does not know 'sentinel %s'", o, words[1])
-		case name != "sentinel" && unknownTo[name]&o != 0:
+		case name != "sentinel" && unknownTo[name]&o != 0, o != Redis8 && isKeptUnknown(name, len(words)-1):
 			v.unloadable(p, word(0), "this line must go", "%s does not know '%s'", o, words[0])
-		case len(words) == 2 && unknownWords[name+" "+lower(words[1])]&o != 0:
-			v.unloadable(p, word(1), "another value", "%s does not know '%s' as a value of %s", o, words[1], words[0])
+		case name == "user":
+			for i := 2; i < len(words); i++ {
+				if ruleUnknownTo(words[i])&o != 0 {
+					v.unloadable(p, word(i), "change the user's rules", "%s does not know the ACL rule '%s'", o, words[i])
+				}
+			}
+		default:
+			for i := 1; i < len(words); i++ {
+				if unknownWords[name+" "+lower(words[i])]&o != 0 {
+					v.unloadable(p, word(i), "another value", "%s does not know '%s' as a value of %s", o, words[i], words[0])
+				}
+			}
 		}
 	}
 	for i := range r.Problems {
-		if p := &r.Problems[i]; p.Code == codeTwice {
+		switch p := &r.Problems[i]; {
+		case p.Code == codeTwice:
 			p.Severity, p.Hint = IsError, "no original loads it: keep one of these lines"
+		case p.Code == codeUserTwice && o != Redis62:
+			p.Severity, p.Hint = IsError, o.String()+" does not load it: keep one declaration"
 		}
 	}
 }
+
+// ruleUnknownTo returns the servers that reject a word of a `user` line.
+//
+// Rule: O-76, C-132.
+func ruleUnknownTo(rule string) (by Original) {
+	if strings.HasPrefix(rule, "(") {
+		by, rule = Redis62, rule[1:]
+	}
+	rule = lower(strings.TrimSuffix(rule, ")"))
+	switch {
+	case rule == "alldbs" || rule == "resetdbs" || strings.HasPrefix(rule, "db="):
+		return by | anyRedis | Valkey8
+	case rule == "clearselectors" || strings.HasPrefix(rule, "%"):
+		return by | Redis62
+	case rule == "+@array" || rule == "-@array":
+		return by | oldRedis | anyValkey
+	case !strings.Contains(rule, "|") || rule[0] != '+' && rule[0] != '-':
+		return by
+	case rule[0] == '-':
+		by |= Redis62
+	}
+	// Redis 6.2 does not check the name of an allowed subcommand. Later servers do.
+	switch parent, sub, _ := strings.Cut(rule[1:], "|"); {
+	case parent == "client" && sub == "setinfo":
+		by |= Redis70
+	case parent == "sentinel" && slices.Contains(valkeySubcommands, sub):
+		by |= anyRedis &^ Redis62
+	case parent == "sentinel" && !slices.Contains(sentinelSubcommands, sub), acl.IsUnknownSubcommand(rule[1:]):
+		by |= (anyRedis | anyValkey) &^ Redis62
+	}
+	return by
+}
+
+// The subcommands of SENTINEL that all servers have, and those that only Valkey has.
+var (
+	sentinelSubcommands = strings.Fields(`ckquorum config debug failover flushconfig get-master-addr-by-name help info-cache
+		is-master-down-by-addr master masters monitor myid pending-scripts remove replicas reset sentinels set simulate-failure slaves`)
+	valkeySubcommands = strings.Fields("get-primary-addr-by-name is-primary-down-by-addr primaries primary")
+)
 
 // back says what takes the place of a line on the way back.
 var back = map[string]string{

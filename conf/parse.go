@@ -75,11 +75,14 @@ func (d *directive) parse(cur value, args []string) (value, string) {
 		}
 		return value{num: n}, d.checkRange(n < d.lo || n > d.hi)
 	case kindMem:
+		if n, ok := parseInt(args[0]); ok && n < 0 && d.lo < 0 {
+			return value{num: n}, d.checkRange(n < d.lo)
+		}
 		n, ok := parseMemory(args[0])
 		if !ok {
 			return cur, msgMem
 		}
-		return value{num: int64(n)}, d.checkRange(n < uint64(d.lo) || d.hi != noLimit && n > uint64(d.hi))
+		return value{num: int64(n)}, d.checkRange(n < uint64(max(d.lo, 0)) || d.hi != noLimit && n > uint64(d.hi))
 	case kindMemPercent:
 		return parseMemPercent(args[0])
 	case kindOctal:
@@ -133,7 +136,7 @@ func (d *directive) parseEnum(args []string) (value, string) {
 	if len(args) == 0 {
 		return v, d.enumMessage()
 	}
-	if d.kind == kindFlags && v.num&3 == 3 {
+	if strings.HasPrefix(d.name, "shutdown-on-") && v.num&3 == 3 {
 		return v, "shutdown options SAVE and NOSAVE can't be used simultaneously"
 	}
 	return v, ""

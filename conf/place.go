@@ -89,7 +89,13 @@ func (l *loader) reject(p place, message string) error {
 	}
 	from, to := l.about.columns(p.raw)
 	l.here = p
-	return l.fail(&FatalError{Line: p.n, Text: p.text(), Message: message, File: p.file, Column: from, EndColumn: to})
+	e := &FatalError{Line: p.n, Text: p.text(), Message: message, File: p.file, Column: from, EndColumn: to}
+	if first, _, _ := firstWords(e.Text); message == msgBadDirective && !isKnownDirective(lower(first)) {
+		if meant := intendedDirective(lower(first)); meant != "" {
+			e.Hint = "did you mean '" + meant + "'?"
+		}
+	}
+	return l.fail(e)
 }
 
 // fail ends the reading with an error, unless all problems are wanted.

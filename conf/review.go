@@ -22,7 +22,8 @@ var acting = strings.Fields(`acl-pubsub-default aclfile acllog-max-len always-sh
 	tls-ca-cert-dir tls-ca-cert-file tls-cert-file tls-ciphers tls-ciphersuites tls-client-cert-file tls-client-key-file
 	tls-client-key-file-pass tls-cluster tls-dh-params-file tls-key-file tls-key-file-pass tls-port tls-prefer-server-ciphers
 	tls-protocols tls-replication tls-session-cache-size tls-session-cache-timeout tls-session-caching unixsocket unixsocketperm
-	use-exit-on-panic watchdog-period unixsocketgroup locale-collate log-format log-timestamp-format`)
+	use-exit-on-panic watchdog-period unixsocketgroup locale-collate log-format log-timestamp-format
+	tls-auth-clients-user tls-auto-reload-interval`)
 
 // stated is a good or bad line with its words, the first in lower case.
 type stated struct {

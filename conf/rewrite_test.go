@@ -75,7 +75,7 @@ func TestRewriteStartsFromTheDisk(t *testing.T) {
 	require.NoError(t, err)
 	edited := "# mine\nsentinel monitor m 9.9.9.9 9 9\nsentinel monitor other 9.9.9.9 9 9\nsentinel newer-thing 1\nrename-command ping p\nbogus x\n\"x\n"
 	kept, _, _ := strings.Cut(string(Rewrite([]byte(edited), cfg.Values, nil, cfg.State)), marker)
-	require.Equal(t, "# mine\n"+monitor+"\nsentinel newer-thing 1\nrename-command ping p\n# ??? bogus x\n# ??? \"x\n\n", kept)
+	require.Equal(t, "# mine\n"+monitor+"\nsentinel newer-thing 1\nrename-command ping p\nbogus x\n# ??? \"x\n\n", kept)
 	empty := string(Rewrite(nil, cfg.Values, nil, cfg.State))
 	require.True(t, strings.HasPrefix(empty, marker+"\nport 26379\ndir \"/srv/s1\"\nprotected-mode no\n"), empty)
 }
@@ -95,7 +95,7 @@ func TestRewriteUsers(t *testing.T) {
 	users := []string{"user default on", "user Zoe off", "user al off", "user evil \nport 1"}
 	got := string(Rewrite([]byte(file), cfg.Values, users, State{DenyScriptsReconfig: true}))
 	require.Equal(t, "# u\nuser Zoe off\nhz 10\n\n"+marker+"\nport 26379\ndir \"/srv/s1\"\nprotected-mode no\n"+
-		"latency-tracking-info-percentiles 50 99 99.9\nuser al off\nuser default on\nsentinel current-epoch 0\n", got)
+		"user al off\nuser default on\nsentinel current-epoch 0\n", got)
 	v, err := cfg.Values.With("aclfile", "users.acl")
 	require.NoError(t, err)
 	got = string(Rewrite([]byte(file), v, users, State{DenyScriptsReconfig: true}))
@@ -257,4 +257,19 @@ func TestStateFileErrors(t *testing.T) {
 	}
 	kept, _ := rewritten(t, "# no state file yet\nhz 9\n", nil)
 	require.Equal(t, "# no state file yet\nhz 9\n\n", kept)
+}
+
+// A rewrite copies the users of an included file into the main file, which must
+// still load.
+//
+// Rule: C-133.
+func TestUserOfAnIncludedFileAfterARewrite(t *testing.T) {
+	files := map[string]string{mainFile: "include /users\n", "/users": "user a on\n"}
+	cfg, err := loadFiles(files, "", mainFile)
+	require.NoError(t, err)
+	files[mainFile] = string(Rewrite([]byte(files[mainFile]), cfg.Values, []string{"user a off"}, cfg.State))
+	cfg, err = loadFiles(files, "", mainFile)
+	require.NoError(t, err)
+	require.Equal(t, 1, cfg.Users.Len())
+	require.Contains(t, cfg.Log[0].Text, "user 'a' is declared in '/users' and in '"+mainFile+"'")
 }

@@ -53,6 +53,8 @@ type Settings struct {
 	// Logging.
 	LogFile        string // `logfile`; "" = stdout; relative to Dir
 	LogLevel       string // `loglevel`: debug, verbose, notice, warning or nothing
+	LogFormat      string // `log-format`: legacy, logfmt or json
+	LogTimestamp   string // `log-timestamp-format`: legacy, iso8601 or milliseconds
 	SyslogEnabled  bool   // `syslog-enabled`
 	SyslogIdent    string // `syslog-ident`; default redis
 	SyslogFacility string // `syslog-facility`: user or local0 to local7

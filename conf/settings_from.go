@@ -91,6 +91,8 @@ func newSettings(vals []value) Settings {
 		LocaleCollate:     r.text("locale-collate"),
 		LogFile:           r.text("logfile"),
 		LogLevel:          r.word("loglevel"),
+		LogFormat:         r.word("log-format"),
+		LogTimestamp:      r.word("log-timestamp-format"),
 		SyslogEnabled:     r.on("syslog-enabled"),
 		SyslogIdent:       r.text("syslog-ident"),
 		SyslogFacility:    r.word("syslog-facility"),

@@ -14,6 +14,7 @@ const (
 	notifyFlags = "Ag$lshzxeKEtmdn"
 	notifyAll   = "g$lshzxetd"
 	notifyOrder = notifyAll + "nKEm"
+	notifyLater = "ocaSTIV" // added by Redis 8; written last
 )
 
 // parseSpecial reads the directives that have rules of their own.
@@ -104,7 +105,7 @@ func parseOOMValues(args []string) (value, string) {
 func parseNotify(s string) (value, string) {
 	var set [128]bool
 	for i := 0; i < len(s); i++ {
-		if strings.IndexByte(notifyFlags, s[i]) < 0 {
+		if strings.IndexByte(notifyFlags+notifyLater, s[i]) < 0 {
 			return value{}, "Invalid event class character. Use '" + notifyFlags + "'."
 		}
 		set[s[i]] = true
@@ -119,7 +120,7 @@ func parseNotify(s string) (value, string) {
 		text = append(text, 'A')
 		order = "KEm"
 	}
-	for _, c := range []byte(order) {
+	for _, c := range []byte(order + notifyLater) {
 		if set[c] {
 			text = append(text, c)
 		}

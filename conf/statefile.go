@@ -34,6 +34,9 @@ func (l *loader) stateFile() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	if err == nil {
+		err = CheckSize(text)
+	}
 	if err != nil {
 		l.begin(place{})
 		return l.fail(&OpenError{name, err})

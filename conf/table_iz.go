@@ -3,7 +3,7 @@ package conf
 // tableIToZ are the directives of 7.0 from i to z.
 var tableIToZ = []directive{
 	textDefault("ignore-warnings", ""),
-	integer("io-threads", 1, 128, "1"),
+	integer("io-threads", 1, 256, "1"),
 	boolean("io-threads-do-reads", "no"),
 	boolean("jemalloc-bg-thread", "yes"),
 	integer("key-load-delay", minInt32, maxInt32, "0"),
@@ -28,7 +28,8 @@ var tableIToZ = []directive{
 	memory("maxmemory", 0, noLimit, "0"),
 	{name: "maxmemory-clients", kind: kindMemPercent, def: []string{"0"}},
 	integer("maxmemory-eviction-tenacity", 0, 100, "10"),
-	enum("maxmemory-policy", "noeviction", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction"),
+	enum("maxmemory-policy", "noeviction", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction").
+		since(enumWord{"volatile-lrm", 8}, enumWord{"allkeys-lrm", 9}),
 	integer("maxmemory-samples", 1, maxInt32, "5"),
 	integer("min-replicas-max-lag", 0, maxInt32, "10", "min-slaves-max-lag"),
 	integer("min-replicas-to-write", 0, maxInt32, "0", "min-slaves-to-write"),
@@ -52,7 +53,7 @@ var tableIToZ = []directive{
 	integer("repl-backlog-ttl", 0, maxInt64, "3600"),
 	boolean("repl-disable-tcp-nodelay", "no"),
 	{name: "repl-diskless-load", kind: kindEnum, def: []string{"disabled"}, words: []enumWord{
-		{"disabled", 0}, {"on-empty-db", 1}, {"swapdb", 2}}, later: []enumWord{{"flush-before-load", 3}}},
+		{"disabled", 0}, {"on-empty-db", 1}, {"swapdb", 2}}, later: []enumWord{{"flush-before-load", 3}, {"flushdb", 4}}},
 	boolean("repl-diskless-sync", "yes"),
 	integer("repl-diskless-sync-delay", 0, maxInt32, "5"),
 	integer("repl-diskless-sync-max-replicas", 0, maxInt32, "0"),
@@ -74,11 +75,11 @@ var tableIToZ = []directive{
 	text("server_cpulist", "server-cpulist"),
 	integer("set-max-intset-entries", 0, maxInt64, "512"),
 	boolean("set-proc-title", "yes"),
-	flags("shutdown-on-sigint", "default", shutdownWords),
-	flags("shutdown-on-sigterm", "default", shutdownWords),
+	flags("shutdown-on-sigint", "default", shutdownWords).since(valkeyShutdownWords...),
+	flags("shutdown-on-sigterm", "default", shutdownWords).since(valkeyShutdownWords...),
 	integer("shutdown-timeout", 0, maxInt32, "10"),
-	integer("slowlog-log-slower-than", -1, maxInt64, "10000"),
-	integer("slowlog-max-len", 0, maxInt64, "128"),
+	integer("slowlog-log-slower-than", -1, maxInt64, "10000", "commandlog-execution-slower-than"),
+	integer("slowlog-max-len", 0, maxInt64, "128", "commandlog-slow-execution-max-len"),
 	integer("socket-mark-id", 0, maxUint32, "0"),
 	boolean("stop-writes-on-bgsave-error", "yes"),
 	memory("stream-node-max-bytes", 0, maxInt64, "4kb"),

@@ -10,6 +10,7 @@ type value struct {
 	text   string   // of text; "" = unset if the directive has no default
 	list   []string // bind, replicaof, percentiles, oom-score-adj-values
 	limits [3]limit // client-output-buffer-limit, by class
+	alias  string   // the name to write instead of the directive's own (C-132); not part of the value
 }
 
 // limit is one class of client-output-buffer-limit: bytes, bytes, seconds.

@@ -67,7 +67,7 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 				want = rows.apply(o, want, talk{})
 				applying.Unlock()
 				is := startUp(t, fixture.Programs.Ours, c, all.Files)
-				if want != is {
+				if want != is && !hasUnknownDirective(c, want) {
 					t.Errorf("-config-seed %d\n%q %q\n%s", s, c.In, c.Args, lineDiff(want, is))
 				}
 			})
@@ -77,6 +77,15 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 	if *configs >= 2000 {
 		require.Empty(t, rows.unused(), "these rows of the table of differences match nothing")
 	}
+}
+
+// hasUnknownDirective reports whether Redis stopped at a line that gosentinel keeps
+// with a warning (C-130).
+func hasUnknownDirective(c oracleCase, redis string) bool {
+	check := exec.Command(fixture.Programs.Ours, "check-config", "-")
+	check.Stdin = strings.NewReader(c.In)
+	said, _ := check.Output() // other lines may be errors
+	return strings.Contains(redis, "Bad directive") && bytes.Contains(said, []byte("[unknown-directive]"))
 }
 
 // recorded are n of the recorded cases, or all of them, without those that
@@ -102,8 +111,12 @@ var misread = regexp.MustCompile(`(?im)^["' \t]*sentinel["' \t]+(monitor\s+\S+\s
 	`(parallel-syncs|\w+-epoch|\w+-timeout|\S+-milliseconds|\S+-period)\s+\S+\s+\S*[^0-9\s"-]|down-after-milliseconds\s+\S+\s+\d{1,4}\s*$|` +
 	`(monitor|known-\w+|announce-port|parallel-syncs|\w+-timeout|\S+-milliseconds|\S+-period)\s.*["\s]\d{10,})`)
 
+// keptAlias are names that Redis replaces and gosentinel keeps (C-132), which conf
+// compares.
+var keptAlias = regexp.MustCompile(`(?i)lua-time-limit|(hash|zset)-max-ziplist|list-max-ziplist-size`)
+
 func usable(text string) bool {
-	return !unusable.MatchString(text) && !misread.MatchString(text) && !knownTwice(text)
+	return !unusable.MatchString(text) && !keptAlias.MatchString(text) && !misread.MatchString(text) && !knownTwice(text)
 }
 
 // knownTwice tells of a file that may list an instance twice: the original
@@ -217,7 +230,7 @@ func startUp(t *testing.T, program string, c oracleCase, files map[string]string
 	fmt.Fprintf(&b, "exit %d\n", cmd.ProcessState.ExitCode())
 	text := strings.ReplaceAll(stderr.String(), dir, "DIR")
 	for _, l := range strings.Split(text, "\n") {
-		if !strings.Contains(l, "signal-handler") && l != "" {
+		if !strings.Contains(l, "signal-handler") && l != "" && !strings.HasPrefix(l, "Hint: ") {
 			b.WriteString("stderr " + l + "\n")
 		}
 	}

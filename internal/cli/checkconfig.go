@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
+	"gosentinel/internal/readlimit"
 )
 
 // usualConfig is where Debian's package has the file.
@@ -76,7 +77,7 @@ func (c *configCheck) run(in io.Reader, out io.Writer) error {
 	var report *conf.Report
 	name := c.file
 	if name == "-" {
-		text, err := io.ReadAll(in)
+		text, err := readlimit.Stream(in, conf.MaxSize)
 		if err != nil {
 			return fmt.Errorf("read standard input: %w", err)
 		}

@@ -20,7 +20,8 @@ func CheckConfig(file string, text []byte) *conf.Report {
 	if file != "" {
 		in.File = absolutePath(osHost{}.Getwd(), file)
 	}
-	r := conf.Check(&lookHost{dir: osHost{}.Getwd()}, conf.Checks{Command: isCommand}, in)
+	host := &lookHost{dir: osHost{}.Getwd()}
+	r := conf.Check(host, conf.Checks{Command: isCommand}, in)
 	for _, wrong := range newProxyReader(r.Config).wrong {
 		r.Reject(wrong)
 	}
@@ -28,8 +29,10 @@ func CheckConfig(file string, text []byte) *conf.Report {
 		return r // of users and commands only the good lines are known
 	}
 	table, err := commandTable(r.Config.Settings.Renames)
-	if err == nil && r.Config.Settings.ACLFile == "" {
-		_, err = loadUsers(r.Config, "", table, slog.New(slog.DiscardHandler))
+	// An ACL file that is absent here may exist where the Sentinel runs.
+	aclFile := host.path(r.Config.Settings.ACLFile)
+	if err == nil && (aclFile == "" || unix.Access(aclFile, unix.R_OK) == nil) {
+		_, err = loadUsers(r.Config, aclFile, table, slog.New(slog.DiscardHandler))
 	}
 	if err != nil {
 		r.Reject(&conf.FatalError{Message: err.Error()})

@@ -3,12 +3,14 @@ package daemon
 import (
 	"cmp"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/conf"
+	"gosentinel/internal/readlimit"
 )
 
 // disk is the file system as the persister uses it, so that tests can make each
@@ -41,9 +43,6 @@ type diskFile interface {
 	Close() error
 }
 
-// maxConfigFile bounds what is read of a config file of our own or its copy.
-const maxConfigFile = 1 << 30
-
 // osDisk is the real disk.
 type osDisk struct {
 	// trusted are those whose files may stand for ours: the owner of the config
@@ -62,9 +61,11 @@ func (d osDisk) ReadFile(name string) ([]byte, error) {
 
 // readAll reads a config file to its end, if it has one.
 func readAll(f *os.File) ([]byte, error) {
-	data, err := io.ReadAll(io.LimitReader(f, maxConfigFile+1))
-	if err == nil && len(data) > maxConfigFile {
-		err = syscall.EFBIG
+	// The margin is for the header of a recovery copy; conf checks the exact limit.
+	data, err := readlimit.Opened(f, conf.MaxSize+1<<20)
+	var large *readlimit.TooLargeError
+	if errors.As(err, &large) {
+		return nil, &readlimit.TooLargeError{Limit: conf.MaxSize}
 	}
 	return data, err
 }

@@ -3,11 +3,11 @@ package daemon
 import (
 	"errors"
 	"log/slog"
-	"os"
 
 	"gosentinel/conf"
 	"gosentinel/internal/acl"
 	"gosentinel/internal/command"
+	"gosentinel/internal/readlimit"
 )
 
 // commandTable is the commands under the names that rename-command gives them.
@@ -51,9 +51,9 @@ func loadUsers(cfg *conf.Config, aclFile string, table *command.Table, log *slog
 
 // loadUserFile reads the ACL file at path; shown is its name for errors.
 func loadUserFile(users *acl.Users, shown, path string) error {
-	text, err := os.ReadFile(path)
+	text, err := readlimit.File(path, acl.MaxFileSize)
 	if err != nil {
-		return abort{acl.AbortText(acl.OpenText(shown, errnoText(err)))}
+		return abort{acl.AbortText(acl.OpenText(shown, errnoText(readlimit.Reason(err))))}
 	}
 	if err := users.Load(shown, text); err != nil {
 		return abort{acl.AbortText(err.Error())}
