@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,10 +14,8 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/command"
+	"gosentinel/internal/readlimit"
 )
-
-// stdinLimit is how much configuration is read from standard input.
-const stdinLimit = 64 << 20
 
 // configure reads the configuration, turns the log to where it says and checks
 // that there is a file to save to.
@@ -70,12 +67,9 @@ func (s *startup) readStdin() error {
 		s.stdin = []byte{}
 		return nil
 	}
-	data, err := io.ReadAll(io.LimitReader(r, stdinLimit+1))
+	data, err := readlimit.Stream(r, conf.MaxSize)
 	if err != nil {
 		return abort{"Fatal error, can't read config from stdin: " + errnoText(err)}
-	}
-	if len(data) > stdinLimit {
-		return abort{fmt.Sprintf("Fatal error, config from stdin is larger than %d bytes", stdinLimit)}
 	}
 	s.stdin = data
 	return nil
@@ -89,7 +83,7 @@ func (s *startup) load(host osHost, in conf.Input) error {
 	s.conf, s.set = cfg, &cfg.Settings
 	s.sink.setLevel(cfg.Settings.LogLevel)
 	s.sink.setFile(cfg.Settings.LogFile)
-	s.sink.setForm(logForm{json: cfg.State.LogFormat == "json", journal: cfg.Settings.LogFile == "" && toJournal(os.Stdout)})
+	s.sink.setForm(newLogForm(cfg))
 	if cfg.Settings.SyslogEnabled {
 		// Until the log is opened for good, under the program's name.
 		s.sink.setSyslog(newSysWriter(filepath.Base(s.args[0]), "user", 0))

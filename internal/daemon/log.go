@@ -181,14 +181,19 @@ func (s *logSink) add(t time.Time, l slog.Level, msg string, attrs []slog.Attr) 
 	s.changed.Broadcast()
 }
 
-// raw queues a whole line as it stands, for the log file or stdout only.
+// raw queues a whole line as it stands, for the log file or stdout only. In a
+// structured format the line becomes the message of a record.
 func (s *logSink) raw(line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.roomFor(len(line)) {
 		return
 	}
-	s.lines = append(append(s.lines, line...), '\n')
+	if s.form.structured() {
+		s.lines = s.form.append(s.lines, s.pid, time.Now(), levelWarning, line, nil)
+	} else {
+		s.lines = append(append(s.lines, line...), '\n')
+	}
 	s.changed.Broadcast()
 }
 
@@ -278,18 +283,6 @@ func (s *logSink) writeOut(file string, trusted owners, lines []byte) {
 	}
 	_, _ = f.Write(lines)
 	_ = f.Close()
-}
-
-// appendLine appends one log line.
-//
-// Rule: C-113.
-func appendLine(b []byte, pid string, t time.Time, l slog.Level, msg string) []byte {
-	b = append(b, pid...)
-	b = append(b, ":X "...)
-	b = t.AppendFormat(b, "02 Jan 2006 15:04:05.000")
-	b = append(b, ' ', levelMark(l), ' ')
-	b = append(b, msg...)
-	return append(b, '\n')
 }
 
 // levelMark is the character that shows a level.

@@ -41,7 +41,7 @@ func messages(log string) []string {
 func TestLogLine(t *testing.T) {
 	at := time.Date(2026, time.November, 2, 9, 13, 33, 981_400_000, time.FixedZone("x", 3600))
 	require.Equal(t, "21469:X 02 Nov 2026 09:13:33.981 # +monitor master mymaster 127.0.0.1 43010 quorum 2\n",
-		string(appendLine(nil, "21469", at, levelWarning, "+monitor master mymaster 127.0.0.1 43010 quorum 2")))
+		string(logForm{}.append(nil, "21469", at, levelWarning, "+monitor master mymaster 127.0.0.1 43010 quorum 2", nil)))
 	for level, mark := range map[sentinel.Level]byte{
 		sentinel.LevelDebug: '.', sentinel.LevelVerbose: '-', sentinel.LevelNotice: '*', sentinel.LevelWarning: '#',
 	} {

@@ -8,15 +8,32 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"gosentinel/conf"
 )
 
 // logForm is how lines are written; the zero logForm is that of C-113.
 //
-// Rule: O-77.
+// Rule: O-77, C-134.
 type logForm struct {
-	json    bool
-	journal bool // each line begins with its priority, which the journal of systemd takes off
+	json      bool   // `#gosentinel log-format json`; it takes precedence over format
+	format    string // `log-format`
+	timestamp string // `log-timestamp-format`
+	journal   bool   // each line begins with its priority, which the journal of systemd takes off
 }
+
+// newLogForm returns the form that a configuration selects.
+func newLogForm(cfg *conf.Config) logForm {
+	return logForm{
+		json:      cfg.State.LogFormat == "json",
+		format:    cfg.Settings.LogFormat,
+		timestamp: cfg.Settings.LogTimestamp,
+		journal:   cfg.Settings.LogFile == "" && toJournal(os.Stdout),
+	}
+}
+
+// structured reports whether a parser expects every line to be a record.
+func (f logForm) structured() bool { return f.json || f.format == "json" || f.format == "logfmt" }
 
 // levelNames are the levels in JSON.
 var levelNames = map[slog.Level]string{levelDebug: "debug", levelVerbose: "verbose", levelNotice: "notice", levelWarning: "warning"}
@@ -27,7 +44,7 @@ func (f logForm) append(b []byte, pid string, t time.Time, l slog.Level, msg str
 		if f.journal {
 			b = fmt.Appendf(b, "<%d>", severity(l))
 		}
-		return appendLine(b, pid, t, l, msg)
+		return f.appendServerLine(b, pid, t, l, msg)
 	}
 	var line bytes.Buffer
 	h := slog.NewJSONHandler(&line, &slog.HandlerOptions{Level: levelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
