@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/acl"
 	"gosentinel/internal/command"
 	"gosentinel/internal/resp"
 )
@@ -118,8 +117,7 @@ func (s *Server) present() []*client { return slices.DeleteFunc(s.all(), (*clien
 type clientKind uint8
 
 const (
-	anyKind clientKind = iota
-	normalKind
+	normalKind clientKind = iota
 	pubsubKind
 	otherKind // masters and replicas: a Sentinel has none
 )
@@ -130,69 +128,68 @@ func parseKind(word []byte) (clientKind, bool) {
 		return normalKind, true
 	case "pubsub":
 		return pubsubKind, true
-	case "master", "slave", "replica":
+	case "master", "primary", "slave", "replica":
 		return otherKind, true
 	}
-	return anyKind, false
+	return otherKind, false
 }
 
 func (c *client) is(kind clientKind) bool {
-	if kind == anyKind {
-		return true
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return kind == normalKind && c.subs.count() == 0 || kind == pubsubKind && c.subs.count() > 0
-}
-
-func unknownType(word []byte) resp.Value {
-	return resp.Err("ERR Unknown client type '" + string(word) + "'")
 }
 
 func clientInfo(c *client, _ *command.Command, _ [][]byte) {
 	c.say(resp.Value{Kind: resp.Verbatim, Str: c.line() + "\n"})
 }
 
+// Rule: K-6.5.
 func clientList(c *client, _ *command.Command, args [][]byte) {
-	kind, list := anyKind, []*client(nil)
-	switch {
-	case len(args) == 2:
-		list = c.s.present()
-	case len(args) == 4 && is(args[2], "type"):
-		var ok bool
-		if kind, ok = parseKind(args[3]); !ok {
-			c.say(unknownType(args[3]))
-			return
-		}
-		list = c.s.present()
-	case len(args) > 3 && is(args[2], "id"):
-		for _, a := range args[3:] {
-			id, ok := resp.ParseInt(a)
-			if !ok {
-				c.say(resp.Err("ERR Invalid client ID"))
-				return
-			}
-			if found := c.s.client(id); found != nil {
-				list = append(list, found)
-			}
-		}
-	default:
-		c.say(syntaxError())
+	if ids, only := onlyIDs(args[2:]); only {
+		c.listByID(ids)
 		return
 	}
-	c.sayLines(list, kind)
+	filter, problem := c.parseFilter(args[2:], false)
+	if problem != "" {
+		c.say(resp.Err(problem))
+		return
+	}
+	c.sayLines(slices.DeleteFunc(c.s.present(), func(other *client) bool { return !filter.matches(other) }))
 }
 
-// sayLines replies with the lines of clients of a kind. One that is named again
-// has its line made once.
-func (c *client) sayLines(list []*client, kind clientKind) {
+// onlyIDs reports whether args have the form `ID <id>...` without another filter.
+func onlyIDs(args [][]byte) (ids [][]byte, only bool) {
+	if len(args) < 2 || !is(args[0], "id") {
+		return nil, false
+	}
+	return args[1:], !slices.ContainsFunc(args[1:], isFilterName)
+}
+
+// listByID replies as Redis does: one line per argument, in their order.
+func (c *client) listByID(ids [][]byte) {
+	var list []*client
+	for _, a := range ids {
+		id, ok := resp.ParseInt(a)
+		if !ok {
+			c.say(resp.Err("ERR Invalid client ID"))
+			return
+		}
+		if found := c.s.client(id); found != nil {
+			list = append(list, found)
+		}
+	}
+	c.sayLines(list)
+}
+
+// sayLines replies with the lines of clients. One that is named again has its line
+// made once.
+func (c *client) sayLines(list []*client) {
 	lines, made, kept, length := make([]string, 0, len(list)), make(map[*client]string), 0, 0
 	for _, other := range list {
 		line, again := made[other]
 		if !again {
-			if other.is(kind) {
-				line = other.line() + "\n"
-			}
+			line = other.line() + "\n"
 			made[other] = line
 			kept += len(line)
 		}
@@ -212,20 +209,6 @@ func (c *client) sayLines(list []*client, kind clientKind) {
 	p.part("\r\n")
 }
 
-// killFilter is what CLIENT KILL asks for; zero fields match all.
-type killFilter struct {
-	id          int64
-	kind        clientKind
-	addr, laddr string
-	user        *acl.User
-	skipMe      bool
-}
-
-func (f *killFilter) matches(c *client) bool {
-	return (f.id == 0 || c.id == uint64(f.id)) && (f.addr == "" || c.addr == f.addr) && (f.laddr == "" || c.laddr == f.laddr) &&
-		(f.user == nil || c.user.Load().User == f.user) && c.is(f.kind)
-}
-
 func clientKill(c *client, _ *command.Command, args [][]byte) {
 	if len(args) == 3 { // the old form: an address, which may be one's own
 		addr := string(args[2])
@@ -239,56 +222,19 @@ func clientKill(c *client, _ *command.Command, args [][]byte) {
 		c.say(resp.Err("ERR No such client"))
 		return
 	}
-	filter, problem := c.parseKill(args)
-	if problem.Kind != resp.None {
-		c.say(problem)
+	filter, problem := c.parseFilter(args[2:], true)
+	if problem != "" {
+		c.say(resp.Err(problem))
 		return
 	}
 	killed := 0
 	for _, other := range c.s.present() {
-		if filter.matches(other) && (other != c || !filter.skipMe) {
+		if filter.matches(other) {
 			killed++
 			c.end(other)
 		}
 	}
 	c.say(resp.Int(int64(killed)))
-}
-
-// parseKill reads the filters; problem is of Kind None if they are good.
-func (c *client) parseKill(args [][]byte) (filter killFilter, problem resp.Value) {
-	filter.skipMe = true
-	for i := 2; i < len(args); i += 2 {
-		if i+1 == len(args) {
-			return filter, syntaxError()
-		}
-		value, ok := args[i+1], true
-		switch {
-		case is(args[i], "id"):
-			if filter.id, ok = resp.ParseInt(value); !ok || filter.id < 1 {
-				return filter, resp.Err("ERR client-id should be greater than 0")
-			}
-		case is(args[i], "type"):
-			if filter.kind, ok = parseKind(value); !ok {
-				return filter, unknownType(value)
-			}
-		case is(args[i], "addr"):
-			filter.addr = string(value)
-		case is(args[i], "laddr"):
-			filter.laddr = string(value)
-		case is(args[i], "user"):
-			c.s.usersMu.RLock()
-			filter.user = c.s.o.Users.User(string(value))
-			c.s.usersMu.RUnlock()
-			if filter.user == nil {
-				return filter, resp.Err("ERR No such user '" + string(value) + "'")
-			}
-		case is(args[i], "skipme") && (is(value, "yes") || is(value, "no")):
-			filter.skipMe = is(value, "yes")
-		default:
-			return filter, syntaxError()
-		}
-	}
-	return filter, resp.Value{Kind: resp.None}
 }
 
 // end closes a connection: another one at once, this one after its reply.
