@@ -76,11 +76,11 @@ background:
 
 .PHONY: test
 test: servers ## lint, unit tests, a short simulation and the main real-server tests
-	+$(LANES) FOREGROUND='unit integration-main' BACKGROUND='lint sim-short'
+	+$(LANES) FOREGROUND='unit integration-main' BACKGROUND='lint api sim-short'
 
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
-	+$(LANES) FOREGROUND='matrix integration-rest race test-packaging test-tools integration-load bench-quick structure' \
+	+$(LANES) FOREGROUND='matrix race integration-rest test-packaging test-tools stress-short bench-quick structure' \
 		BACKGROUND='mod-tidy counts invariants sim-long mutants fuzz bench-smoke'
 
 .PHONY: test-all
@@ -88,10 +88,10 @@ test-all: clients ## test, then test-rest: all that CI runs
 	@status=0; for tier in test test-rest; do $(MAKE) --no-print-directory $$tier || status=1; done; exit $$status
 
 .PHONY: check
-check: lint mod-tidy invariants race counts mutants test-tools test-packaging ## lint and the tests of all modules except integration
+check: lint api mod-tidy invariants race counts mutants test-tools test-packaging ## lint and the tests of all modules except integration
 
 .PHONY: integration
-integration: clients integration-main integration-rest integration-load ## all tests on real processes, on the server on PATH
+integration: clients integration-main integration-rest stress-short ## all tests on real processes, on the server on PATH
 
 .PHONY: short
 short: sim-long fuzz bench-smoke bench-quick structure ## short runs of sim, fuzz and bench, and the figures of the structure
@@ -114,6 +114,10 @@ lint: ## gofmt, go vet and staticcheck on all modules
 		each go vet -C $$module ./...; \
 		(cd $$module && "$(CURDIR)/bin/staticcheck" ./...) || failed=1; \
 	done; exit $$failed
+
+.PHONY: api
+api: ## check with apidiff that the exported names of the releases are kept
+	$(STAGE) go test -C tools $(TEST_FLAGS) ./apicheck
 
 .PHONY: mod-tidy
 mod-tidy: ## check that go.mod and go.sum of all modules are tidy
@@ -147,7 +151,7 @@ mutants: ## check that the tests detect a third of the mutants
 
 .PHONY: test-tools
 test-tools: servers ## the tests of the other tools
-	$(STAGE) go test -C tools $(TEST_FLAGS) $$(go list -C tools ./... | grep -v '/hunt$$')
+	$(STAGE) go test -C tools $(TEST_FLAGS) $$(go list -C tools ./... | grep -vE '/(hunt|apicheck)$$')
 
 .PHONY: test-packaging
 test-packaging: ## the tests of the packages and deployment files
@@ -157,8 +161,6 @@ test-packaging: ## the tests of the packages and deployment files
 # They must pass on every supported server. All other tests run in integration-rest.
 MAIN_PACKAGES := ./proxy ./cluster
 MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver)$$
-# These saturate the CPU, so they run one at a time.
-LOAD_PACKAGES := ./stress ./soak
 INTEGRATION = go test -C integration $(TEST_FLAGS) -parallel 10
 # MAIN defines `main SERVER`, which runs them on one server. MAIN_TESTS mostly wait, so they
 # overlap with the packages, and their output is printed afterwards.
@@ -179,13 +181,14 @@ matrix: ## the same tests on each server in GOSENTINEL_TEST_SERVERS
 	for folder in "$${folders[@]}"; do echo "server: $$folder"; each main "$$folder"; done; exit $$failed
 
 .PHONY: integration-rest
-integration-rest: servers ## the other tests on real processes, except those under load
-	$(STAGE) $(INTEGRATION) -p 2 -skip '$(MAIN_TESTS)' \
-		$$(go list -C integration ./... | grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES)))")
+integration-rest: servers ## the other tests on real processes, except the stress tests
+	$(STAGE) $(INTEGRATION) -p 3 -skip '$(MAIN_TESTS)' \
+		$$(go list -C integration ./... | grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) ./stress))")
 
-.PHONY: integration-load
-integration-load: servers ## short stress and soak tests
-	$(STAGE) $(INTEGRATION) -p 1 $(LOAD_PACKAGES)
+# These saturate the CPU, so no other test with deadlines runs at the same time.
+.PHONY: stress-short
+stress-short: servers ## the stress tests with small numbers
+	$(STAGE) $(INTEGRATION) ./stress
 
 SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/sim -run '^TestSeeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
 
