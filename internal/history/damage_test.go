@@ -28,8 +28,8 @@ func session(path string, size int64, reports ...*sentinel.Report) (*Store, stri
 	for _, r := range reports {
 		s.Keep(r)
 	}
-	s.Close()
-	<-s.file.done // Close may time out on a loaded machine
+	close(s.file.queue) // Close would time out on a loaded machine
+	<-s.file.done
 	return s, log.String()
 }
 
