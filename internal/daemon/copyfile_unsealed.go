@@ -194,11 +194,15 @@ func (c scannedConfig) isSplice(l configLine, canTear func(offset int) bool) boo
 	for i := range len(l.text) + 1 {
 		if canTear(l.start+i) &&
 			anyLine(func(own configLine) bool { return strings.HasPrefix(own.text, l.text[:i]) }) &&
-			anyLine(func(own configLine) bool { return strings.HasSuffix(withoutDigits(own.text), withoutDigits(l.text[i:])) }) {
+			anyLine(func(own configLine) bool {
+				return strings.HasSuffix(withoutDigits(own.text), withoutDigits(l.text[i:]))
+			}) {
 			return true
 		}
 	}
 	return false
 }
 
-func withoutDigits(text string) string { return strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "") }
+func withoutDigits(text string) string {
+	return strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")
+}

@@ -199,10 +199,17 @@ var banned = map[string]string{
 	"BindEnd": "LockEnd", "SelfBound": "SelfLocked", "BootBind": "BootLock", "strayed": "unconfirmedPromotion",
 }
 
-// Banned gives the declarations that use a banned name.
+// Banned gives the declarations that use a banned name. Released names remain
+// allowed in deprecated.go, its tests and deprecated struct fields.
 func (t *Tree) Banned() (found []string) {
 	for _, f := range t.Go {
+		if strings.HasSuffix(f.Path, "/deprecated.go") || strings.HasSuffix(f.Path, "/deprecated_test.go") {
+			continue
+		}
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {
+			if field, ok := n.(*ast.Field); ok && strings.HasPrefix(field.Doc.Text(), "Deprecated:") {
+				return false
+			}
 			id, is := n.(*ast.Ident)
 			if better, bad := "", false; is {
 				if better, bad = banned[id.Name]; bad {
