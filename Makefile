@@ -97,7 +97,7 @@ integration: clients integration-main integration-rest stress-short ## all tests
 short: sim-long fuzz bench-smoke bench-quick structure ## short runs of sim, fuzz and bench, and the figures of the structure
 
 # STAGE starts the recipe of a stage, which is one shell command, and prints its duration.
-STAGE = @trap 'status=$$?; [ $$status = 0 ] && result=passed || result=FAILED; echo "stage $@ $$result in $$SECONDS s"' EXIT;
+STAGE = @trap 'exit 130' INT TERM; trap 'status=$$?; [ $$status = 0 ] && result=passed || result=FAILED; echo "stage $@ $$result in $$SECONDS s"' EXIT;
 # EACH defines `each COMMAND`, which records a failure in $failed so that the stage can continue.
 EACH = failed=0; each() { "$$@" || failed=1; };
 # The lint stage runs go vet, so go test need not.
