@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"gosentinel/integration/fixture"
 )
 
@@ -45,4 +47,23 @@ func TestReplicasSwapIPs(t *testing.T) {
 			fixture.Until(t, 30*time.Second, func() error { return other.Follows([]string{1: "redis2:6379", 2: "redis3:6379"}[announced]) })
 		})
 	}
+}
+
+// The master and a replica swap names while both keep running. The master keeps its role
+// and its data, and is announced by its new name.
+//
+// Rule: B-1125, B-1127.
+func TestMasterAndReplicaSwapNames(t *testing.T) {
+	t.Parallel()
+	c := newNames(t, namesOptions{})
+	c.settles(t, 40*time.Second, 0)
+	c.ip["redis1"], c.ip["redis2"] = c.ip["redis2"], c.ip["redis1"]
+	c.writeHosts(t)
+	c.dns.Set("redis1", c.ip["redis1"])
+	c.dns.Set("redis2", c.ip["redis2"])
+	fixture.Until(t, 40*time.Second, func() error { return c.name(1, []string{"name", "name", "name"}) })
+	for _, r := range c.Redis[1:] {
+		fixture.Until(t, 40*time.Second, func() error { return r.Follows("redis2:6379") })
+	}
+	require.NoError(t, c.Redis[0].IsMaster())
 }

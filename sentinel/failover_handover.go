@@ -46,6 +46,9 @@ func (c *Core) succeeds(m *master, r *replica) bool {
 	if c.now.Mono-r.infoAt > 2*fastInfo {
 		return false
 	}
+	if m.renamedTo(r) && !r.tried {
+		return true
+	}
 	return m.options.AdoptHandover && handedOver && !r.isNode() && !r.tried &&
 		(r.info.ReplID == m.info.ReplID || !m.hasForeignReplID(r))
 }

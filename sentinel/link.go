@@ -74,6 +74,7 @@ type link struct {
 	refusedSince time.Duration // … since then
 	renewedAt    time.Duration // when it was last opened anew for an order; never
 	movedAt      time.Duration // when its host name last left a connected IP; never
+	formerMaster string        // run id of the master that its host name has moved away from
 	complaints   complaints    // what is wrong with the instance
 
 	after time.Duration // downAfter as last computed; 0 = a sharer or its option has changed
@@ -148,7 +149,7 @@ func (c *Core) leaveLink(i *instance) {
 func (c *Core) adopt(i *instance, l *link) {
 	// The connections live on, so that the new master is watched without a gap.
 	l.users = []*instance{i}
-	l.after, l.downs = 0, 0
+	l.after, l.downs, l.formerMaster = 0, 0, ""
 	i.link = l
 	// A peer's hello may name the same host at a newer IP than this link was dialled to.
 	if l.cmd.state != connClosed && l.cmd.ip != i.addr.IP {

@@ -270,6 +270,9 @@ func (c *Core) renumber(l *link, ip string) {
 		i.addr.IP = ip
 		switch i.kind {
 		case kindMaster:
+			if i.role == replication.Master && i.runID != "" {
+				l.formerMaster = i.runID
+			}
 			c.reindex(i.of, old)
 			c.show(i.of)
 			c.touchMaster(i.of) // a replica that follows one of the two IPs is judged differently now

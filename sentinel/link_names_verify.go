@@ -124,6 +124,14 @@ func (c *Core) followName(i *instance, n *hostName, ips []string) {
 	}
 }
 
+// renamedTo reports whether m's host name has moved to a replica, and r is the process that
+// was the master under it. That process has every write, so it stays the master.
+//
+// Rule: B-1127.
+func (m *master) renamedTo(r *replica) bool {
+	return m.role == replication.Replica && r.runID != "" && r.runID == m.link.formerMaster
+}
+
 // nameChecked resumes what waited for the lookup of i's name.
 func (c *Core) nameChecked(i *instance) {
 	c.touch(&i.of.node)

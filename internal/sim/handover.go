@@ -16,6 +16,10 @@ func (w *World) successorOf(at Addr) *Instance {
 	if m == nil {
 		return nil
 	}
+	// The master's name has moved to a replica, and the master has another name now (B-1127).
+	if t := w.Instance(Addr{w.nameFrom[at.IP], at.Port}); t != nil && t.IsMaster() && !m.IsMaster() {
+		return t
+	}
 	// Who leads has heard of it a moment ago, and either may have died or been moved since.
 	followed := m.followedAt > 0 && w.now-m.followedAt < opinionAge
 	for _, to := range []struct {

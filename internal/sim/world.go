@@ -70,6 +70,7 @@ type World struct {
 	lastConn uint64
 	cuts     map[[2]uint32]bool
 	dns      map[string][]string
+	nameFrom map[string]string // by IP: the IP from which a name last moved there
 	lastIP   map[string]string // of a name, even if it does not resolve any more
 	scripts  map[string]ScriptResult
 	sameTime int  // events since time last moved
@@ -102,15 +103,16 @@ func New(o Options) *World {
 		o.WallBase = 1704067200000
 	}
 	w := &World{
-		opt:     o,
-		rng:     rng.New(o.Seed),
-		table:   command.NewTable(),
-		hosts:   map[string]*host{},
-		procs:   map[Addr]process{},
-		cuts:    map[[2]uint32]bool{},
-		dns:     map[string][]string{},
-		lastIP:  map[string]string{},
-		scripts: map[string]ScriptResult{},
+		opt:      o,
+		rng:      rng.New(o.Seed),
+		table:    command.NewTable(),
+		hosts:    map[string]*host{},
+		procs:    map[Addr]process{},
+		cuts:     map[[2]uint32]bool{},
+		nameFrom: map[string]string{},
+		dns:      map[string][]string{},
+		lastIP:   map[string]string{},
+		scripts:  map[string]ScriptResult{},
 	}
 	w.check.init(w)
 	return w
@@ -191,6 +193,9 @@ func (w *World) turn(end time.Duration) bool {
 func (w *World) SetDNS(name string, ips ...string) {
 	w.dns[name] = ips
 	if len(ips) > 0 {
+		if old := w.lastIP[name]; old != "" && old != ips[0] {
+			w.nameFrom[ips[0]] = old
+		}
 		w.lastIP[name] = ips[0]
 	}
 }
