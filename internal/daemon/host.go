@@ -9,6 +9,9 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/conf"
+	"gosentinel/internal/readlimit"
 )
 
 // osHost is the real world for conf.Load. The zero osHost has read no config
@@ -24,11 +27,11 @@ type osHost struct {
 //
 // Rule: C-28.
 func (osHost) ReadFile(name string) ([]byte, error) {
-	data, err := os.ReadFile(name)
+	data, err := readlimit.File(name, conf.MaxSize)
 	if err != nil && isDir(name) {
 		return nil, nil
 	}
-	return data, plainError(err)
+	return data, plainError(readlimit.Reason(err))
 }
 
 // ReadState reads the state file, whose name is known to all before it exists,

@@ -92,7 +92,11 @@ func (p *persister) write(state conf.State) error {
 	if p.users != nil {
 		users = p.users()
 	}
-	return p.saver.save(p.path, conf.Rewrite(old, p.values, users, state))
+	next := conf.Rewrite(old, p.values, users, state)
+	if err := conf.CheckSize(next); err != nil {
+		return err // the next start would refuse the file
+	}
+	return p.saver.save(p.path, next)
 }
 
 // told logs how a job ended.
