@@ -51,9 +51,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 				c.discard(taken) // that of another name for the same address
 			}
 			taken = r.link
-			// What it reports as a replica is the data set of the old master, with which the next
-			// failover must not compare (ADR 0004).
-			if r.role == replication.Master {
+			if r.role == replication.Master { // as a replica it reported the old master's history
 				promoted = r.info
 			}
 		}
@@ -66,9 +64,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	m.addr = addr
 	c.bindName(&m.instance)
 	c.reindex(m, old)
-	c.becomeMaster(m, taken)
-	// Its next failover or restart may come before its next INFO (E-55).
-	m.info.ReplID, m.info.ReplID2, m.life = promoted.ReplID, promoted.ReplID2, replication.ProcessOf(&promoted)
+	c.becomeMaster(m, taken, &promoted)
 	m.switched = switched{at: c.now.Mono, by: by, count: m.switched.count + 1}
 	for _, p := range m.peers { // what they said was about the old address (S-4)
 		p.agreedAt = never
@@ -106,8 +102,9 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 }
 
 // becomeMaster clears what was known of the old master. taken is the link of
-// the replica that takes its place, nil if it was not known.
-func (c *Core) becomeMaster(m *master, taken *link) {
+// the replica that takes its place, nil if it was not known, and promoted is its
+// INFO as a master, if it has sent any.
+func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) {
 	i := &m.instance
 	i.sdown, i.killSent, m.odown, m.rebooted = false, false, false, false
 	i.sdownSince, m.odownSince = never, never
@@ -117,9 +114,11 @@ func (c *Core) becomeMaster(m *master, taken *link) {
 	m.election.reset()
 	c.clearAttempt(m)
 	m.disputed, m.restUntil, m.abortedAt = never, never, never
-	m.life, m.loss = replication.Process{}, loss{}
 	i.runID, i.infoText = "", ""
 	i.info, i.infoAt, i.infoAsked, i.infoNext = unreported(), never, never, never
+	// Its next failover or restart may come before its next INFO (E-55).
+	i.info.ReplID, i.info.ReplID2 = promoted.ReplID, promoted.ReplID2
+	m.life, m.loss = replication.ProcessOf(promoted), loss{}
 	i.infoBusy, i.helloBusy, i.helloNext = false, false, never
 	i.role, i.roleSince, i.confSince = replication.Master, c.now.Mono, c.now.Mono
 	if taken == nil {

@@ -196,7 +196,7 @@ var banned = map[string]string{
 	"notePedigree": "snapshotFollowers", "carriedOn": "promotedByDeadLeader", "takeAlong": "sendAhead",
 	"horizon": "sendAheadUntil", "bornAt": "discoverySince", "amnesia": "votingSuspended",
 	"payOwed": "sendAsyncReplies", "layDown": "release", "reclaim": "acquire", "passOn": "queueForLoop",
-	"BindEnd": "LockEnd", "SelfBound": "SelfLocked", "BootBind": "BootLock", "strayed": "unconfirmedPromotion",
+	"strayed": "unconfirmedPromotion",
 }
 
 // Banned gives the declarations that use a banned name. Released names remain
