@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"gosentinel/conf"
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/readlimit"
 	"gosentinel/internal/survey"
@@ -114,7 +115,7 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 
 // readConfig takes from a sentinel.conf what the command line does not say.
 func (r *reach) readConfig(c *cobra.Command) error {
-	if _, err := readlimit.File(r.config, 64<<20); err != nil {
+	if _, err := readlimit.File(r.config, conf.MaxSize); err != nil {
 		return fmt.Errorf("--config: %w", err)
 	}
 	cfg := daemon.CheckConfig(r.config, nil).Config
