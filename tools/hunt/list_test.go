@@ -64,7 +64,7 @@ var defects = []defect{
 		{"sentinel/failover_misplaced.go", "in.Role != replication.Replica || in.LinkUp", "in.Role != replication.Master || in.LinkUp"},
 	}},
 	{name: "by hand the empty one goes before the data", transcript: "master-in-circle.txt", shows: `\+promoted-slave`, edits: []edit{
-		{"sentinel/failover_select.go", "m.unsynced(best) && f.want.to.Port == 0", "false"},
+		{"sentinel/failover_select.go", "c.evidence(best) != replication.HasData && f.want.to.Port == 0", "false"},
 	}},
 	{name: "a clock that was ahead is not forgotten", rule: "I-24", first: 3620049737, edits: []edit{
 		{"sentinel/hello_signed.go", "return l.stamp > c.now.Wall", "return false"},
@@ -176,7 +176,7 @@ var defects = []defect{
 		{"sentinel/detect_odown.go", "sent.turn != m.switched.count", "sent.at < m.switched.at"},
 	}},
 	{name: "nothing is learnt of the data set in an outage", test: "TestTheDataSetIsLearntInTheOutage", edits: []edit{
-		{"sentinel/info.go", "if m.sdown || m.failover.state != stateNone {", "if false {"},
+		{"sentinel/evidence.go", "return !known && slices", "return false && slices"},
 	}},
 	{name: "a forced failover goes on after a vote for another", transcript: "forced-voted-since.txt", shows: `\+switch-master`, edits: []edit{
 		{"sentinel/failover.go", "m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self()", "!f.forced && (m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self())"},
@@ -298,7 +298,7 @@ var defects = []defect{
 		{"sentinel/detect_sdown.go", "if c.now.Mono < m.lostUntil() {", "if false {"},
 	}},
 	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `came back 0 bytes behind`, edits: []edit{
-		{"sentinel/detect_lost.go", "case kin && behind > 0:", "case kin:"},
+		{"replication/restart.go", "; behind > 0 {", "; behind >= 0 {"},
 	}},
 	{name: "a restart forgets maintenance", transcript: "maintenance-restart.txt", shows: `s1 \+2\d\.\d+s \+try-failover`, edits: []edit{
 		{"sentinel/maintenance.go", "if m.options.Maintenance.End > 0 && left > 0 {", "if false {"},
@@ -329,7 +329,7 @@ var defects = []defect{
 		{"sentinel/lease.go", "ok && held.serial <= serial {", "ok && held.serial > 0 {"},
 	}},
 	{name: "the leases of a former life are forgotten", test: "TestARestartWaitsForTheLeasesOfBefore", edits: []edit{
-		{"sentinel/core.go", "if boot.Leases {", "if false {"},
+		{"sentinel/core.go", "c.bootLeases = now.Mono + leaseBoot", "_ = leaseBoot"},
 	}},
 	{name: "the own vote does not wait for leases", rule: "I-40", proxies: true, first: 79, edits: []edit{
 		{"sentinel/elect.go", "return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)", "return m.failover.voteSeq <= c.durableSeq"},
@@ -366,5 +366,20 @@ var defects = []defect{
 	}},
 	{name: "an unfinished vote ends leases for good", rule: "I-44", proxies: true, edits: []edit{
 		{"sentinel/elect_confirm.go", "	if !c.unconfirmed(m) || ", "	if true || "},
+	}},
+	{name: "a replica that discarded its data is promoted", transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
+		{"replication/evidence.go", "case r.discarded:", "case false:"},
+	}},
+	{name: "an old snapshot counts as evidence", transcript: "evidence-restarted.txt", shows: `\+28\.\d+s \+selected-slave`, edits: []edit{
+		{"replication/evidence.go", "stoppedLast && in.position() >= max(h.Newest(), r.offset)", "stoppedLast"},
+	}},
+	{name: "stale INFO counts towards min-good-replicas", transcript: "min-good-stale.txt", shows: `\+selected-slave`, edits: []edit{
+		{"sentinel/failover_prefer.go", " && (!m.sdown || c.fresh(m, r))", ""},
+	}},
+	{name: "an unchecked restarted master gets leases", transcript: "lost-master-one-write.txt", shows: `:250 :3`, edits: []edit{
+		{"sentinel/lease.go", "case c.awaitsRestartCheck(m):", "case false:"},
+	}},
+	{name: "a failover is forced behind proxies", transcript: "proxy-force.txt", shows: `\+18\.\d+s Failover of 'm1' is forced`, edits: []edit{
+		{"sentinel/failover_request.go", "return !w.force && m.usesLeases()", "return false"},
 	}},
 }
