@@ -195,6 +195,21 @@ type Shard struct {
 	Epoch    uint64
 }
 
+// Overlaps reports whether the shard owns any of some slots, which are in ascending order.
+func (s *Shard) Overlaps(slots []Range) bool {
+	for own := s.Slots; len(own) > 0 && len(slots) > 0; {
+		switch {
+		case own[0].Last < slots[0].First:
+			own = own[1:]
+		case slots[0].Last < own[0].First:
+			slots = slots[1:]
+		default:
+			return true
+		}
+	}
+	return false
+}
+
 // View makes one view of what was heard. Of nodes that claim a slot, the one with the
 // highest config epoch has it; of equal ones the smaller id, and that is a dispute.
 //

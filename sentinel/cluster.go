@@ -94,9 +94,10 @@ var unheard = member{strangeSince: farAway, stateAt: never, settingsAt: never, e
 // shard is what makes a master that of a shard.
 type shard struct {
 	of       *redisCluster
-	owner    string   // the id of the node that has its slots; "" = not known yet
-	nodes    []string // the ids of all of its nodes …
-	known    []string // … and those that the file has, sorted
+	owner    string          // the id of the node that has its slots; "" = not known yet
+	nodes    []string        // the ids of all of its nodes …
+	slots    []cluster.Range // as of the last view that had the shard; nil = not known yet
+	known    []string        // … and those that the file has, sorted
 	goneAt   time.Duration
 	stranded bool // its master was lost while no majority of masters was up
 	// passed is the config epoch under which its slots were known to be owned when we last took another
@@ -508,23 +509,32 @@ func (c *Core) removeShard(m *master) {
 	c.removeMaster(m)
 }
 
-// mentioned is the master that a hello is about. Sentinels may have other labels for a
-// shard for a while: that which has the address is meant.
+// mentioned is the master that a hello is about; nil if that is unknown. Sentinels may have different labels for a
+// shard for a while, so the address counts for more than the name.
 //
 // Rule: CL-9.
 func (c *Core) mentioned(h *helloMessage) *master {
+	named := c.byName[h.master]
 	of, _, isShard := strings.Cut(h.master, "/")
 	if !isShard {
-		return c.byName[h.master]
+		return named
 	}
-	if rc := c.clusterNamed(of); rc != nil {
-		if at, ok := c.addressAsKnown(h.masterIP, h.masterPort); ok {
-			for _, m := range rc.shards {
-				if at.Same(m.addr) || m.findReplica(at) != nil {
-					return m
-				}
-			}
-		}
+	rc := c.clusterNamed(of)
+	if rc == nil {
+		return named
 	}
-	return c.byName[h.master]
+	at, ok := c.addressAsKnown(h.masterIP, h.masterPort)
+	holds := func(m *master) bool { return at.Same(m.addr) || m.findReplica(at) != nil }
+	if !ok || named != nil && holds(named) {
+		return named
+	}
+	k := slices.IndexFunc(rc.shards, holds)
+	if k < 0 {
+		return named
+	}
+	// Either the labels differ, or the node was moved to the named shard and promoted there. The nodes will show which.
+	if n := rc.nodeAt(at); named != nil && (n == nil || n.ID != rc.shards[k].shard.owner) {
+		return nil
+	}
+	return rc.shards[k]
 }

@@ -139,7 +139,7 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]stri
 	// A surviving end would report the migration. If both ends are down, only the imported keys show it.
 	unseen := ""
 	for _, m := range down {
-		if len(down) > 1 && unseen == "" && m.shard.importedAt > rc.member(m.addr).selfAt {
+		if len(down) > 1 && unseen == "" && migrating[m.shard.owner] == "" && m.shard.importedAt > rc.member(m.addr).selfAt {
 			unseen = m.name + " has imported keys since its master was last polled, so a slot migration between failed masters may be unfinished"
 		}
 	}
@@ -199,28 +199,40 @@ func (c *Core) staleReplicas(m *master) string {
 	return why
 }
 
-// shardsByReplID maps the replication IDs that nodes report to their shard, or to nil if several shards report one.
-func (rc *redisCluster) shardsByReplID() map[string]*master {
-	shards := map[string]*master{}
+// replIDs are the replication IDs that the nodes of a cluster report.
+type replIDs struct {
+	shards     map[string]*master // by ID; nil if several shards report it
+	incomplete bool               // no node of some shard has reported one
+}
+
+func (rc *redisCluster) collectReplIDs() replIDs {
+	ids := replIDs{shards: map[string]*master{}}
+	reported := map[*master]bool{}
 	rc.eachNode(func(i *instance) {
 		for _, id := range []string{i.info.ReplID, i.info.ReplID2} {
-			if other, seen := shards[id]; seen && other != i.of {
-				shards[id] = nil
-			} else if id != "" && id != replication.NoReplID {
-				shards[id] = i.of
+			if id == "" || id == replication.NoReplID {
+				continue
+			}
+			reported[i.of] = true
+			if other, seen := ids.shards[id]; seen && other != i.of {
+				ids.shards[id] = nil
+			} else {
+				ids.shards[id] = i.of
 			}
 		}
 	})
-	return shards
+	ids.incomplete = len(reported) < len(rc.shards)
+	return ids
 }
 
-// mayHoldOtherShard reports whether r shares its replication ID with a node of another shard and was not seen to
-// receive it from its own master. This exposes a moved replica to a Sentinel that has never seen that master.
+// mayHoldOtherShard reports whether r's replication ID is, or could be, that of another shard. This exposes a moved
+// replica to a Sentinel that has never seen r's master, and so has no ID of it to compare.
 //
 // Rule: CL-43.
 func (s *shard) mayHoldOtherShard(r *replica) bool {
-	m, seen := s.of.sweep.byReplID[r.info.ReplID]
-	return seen && m != r.of && r.of.infoAt == never && r.record.SyncedID != r.info.ReplID
+	ids := &s.of.sweep.replIDs
+	m, seen := ids.shards[r.info.ReplID]
+	return seen && (m != r.of || ids.incomplete) && r.of.infoAt == never && r.record.SyncedID != r.info.ReplID
 }
 
 // unpolled names a reachable node that may know of a risk and has not been heard since a master went down; "" if there
@@ -228,7 +240,7 @@ func (s *shard) mayHoldOtherShard(r *replica) bool {
 //
 // Rule: CL-41, CL-42.
 func (c *Core) unpolled(rc *redisCluster, down []*master) string {
-	if len(down) == 0 {
+	if len(down) == 0 || rc.view == nil {
 		return ""
 	}
 	since := never
@@ -241,8 +253,13 @@ func (c *Core) unpolled(rc *redisCluster, down []*master) string {
 		}
 	}
 	for _, m := range rc.shards {
-		if !m.sdown && rc.member(m.addr).selfAt <= since {
-			return c.replicaName(m.addr)
+		at := m.addr
+		// The shard has a new master that this Sentinel has not followed yet.
+		if owner := rc.view.Node(m.shard.owner); owner != nil && (m.sdown || m.role == replication.Replica) && m.findReplica(owner.Addr) != nil {
+			at = owner.Addr
+		}
+		if rc.member(at).selfAt <= since && (!m.sdown || c.successor(m) != nil) {
+			return c.replicaName(at)
 		}
 	}
 	return ""

@@ -21,7 +21,7 @@ type sweeper struct {
 	pollAll bool          // the next sweep polls all nodes, because a master went down or came back
 	down    int           // masters that were down at the last sweep
 
-	byReplID map[string]*master // as of the last sweep; nil while all masters are up
+	replIDs replIDs // as of the last sweep; empty while all masters are up
 
 	decider *cluster.Decider // shared by all shards; nil = to be computed
 	reused  bool             // decider is from an earlier step
@@ -64,8 +64,8 @@ func (c *Core) touchLost(rc *redisCluster) {
 			c.touch(&m.node)
 		}
 	}
-	if s.byReplID = nil; s.down > 0 {
-		s.byReplID = rc.shardsByReplID()
+	if s.replIDs = (replIDs{}); s.down > 0 {
+		s.replIDs = rc.collectReplIDs()
 	}
 	if s.pollAll || s.down != before {
 		rc.eachNode(func(i *instance) {

@@ -15,16 +15,9 @@ import (
 //
 // Rule: CL-4, CL-20.
 func (c *Core) arrange(rc *redisCluster) {
-	found, byOwner := map[*master]bool{}, make(map[string]*master, len(rc.shards))
-	for _, m := range slices.Backward(rc.shards) {
-		byOwner[m.shard.owner] = m
-	}
-	for k := range rc.view.Shards {
+	found := map[*master]bool{}
+	for k, m := range rc.matchShards() {
 		s := &rc.view.Shards[k]
-		m := byOwner[s.Owner] // the usual case, without a search
-		if m == nil || found[m] {
-			m = rc.masterOf(s, found)
-		}
 		if m == nil {
 			m = c.addShard(rc, s)
 		}
@@ -45,34 +38,66 @@ func (c *Core) arrange(rc *redisCluster) {
 	}
 }
 
-// masterOf is the master that stands for a shard of the view; nil if none does.
-func (rc *redisCluster) masterOf(s *cluster.Shard, taken map[*master]bool) *master {
-	owner := rc.view.Node(s.Owner)
-	for _, is := range []func(m *master) bool{
-		func(m *master) bool { return m.shard.owner == s.Owner },
-		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) }, // it has switched
-		// After a start only addresses are known, and a node that was of no shard for a moment may
-		// have taken over since.
-		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
-		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },
-		func(m *master) bool { return rc.continues(s, m) },
-	} {
-		for _, m := range rc.shards {
-			if !taken[m] && is(m) {
-				return m
+// matchShards returns the master that stands for each shard of the view, or nil. Stronger evidence is applied to all
+// shards first, because a replica that was moved can make one master look like two shards.
+//
+// Rule: CL-4.
+func (rc *redisCluster) matchShards() []*master {
+	byOwner := make(map[string]*master, len(rc.shards))
+	for _, m := range slices.Backward(rc.shards) {
+		byOwner[m.shard.owner] = m
+	}
+	matched, taken := make([]*master, len(rc.view.Shards)), make(map[*master]bool, len(rc.shards))
+	var rules [][]func(*master) bool // of each shard in open
+	var open []int
+	for k := range matched {
+		s := &rc.view.Shards[k]
+		if matched[k] = byOwner[s.Owner]; matched[k] != nil {
+			taken[matched[k]] = true
+			continue
+		}
+		open, rules = append(open, k), append(rules, rc.matchRules(s))
+	}
+	for rank := 0; len(open) > 0 && rank < len(rules[0]); rank++ {
+		for n, k := range open {
+			for _, m := range rc.shards {
+				// A replica that was moved to another shard and promoted there does not take its former shard along.
+				if s := &rc.view.Shards[k]; matched[k] == nil && !taken[m] && rules[n][rank](m) && (m.shard.slots == nil || s.Overlaps(m.shard.slots)) {
+					matched[k], taken[m] = m, true
+				}
 			}
 		}
 	}
-	return nil
+	return matched
 }
 
-// continues reports whether s is the shard of m under an owner that we had not heard of: none of m's nodes has slots
-// any more, and s has its name or one of them.
+// matchRules recognise the master of a shard whose owner has changed, the strongest first.
+func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
+	owner, name := rc.view.Node(s.Owner), rc.name+"/"+rc.label(s)
+	return []func(m *master) bool{
+		// After a start no owner is known, and a node that was of no shard for a moment may have taken over since.
+		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
+		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) }, // it has switched
+		func(m *master) bool { return m.shard.owner == "" && m.name == name && !rc.ownsAt(m.addr) },
+		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },
+		func(m *master) bool { return rc.continues(s, m) },
+	}
+}
+
+// ownsAt reports whether the node at an address owns slots.
+func (rc *redisCluster) ownsAt(a replication.Addr) bool {
+	n := rc.nodeAt(a)
+	return n != nil && rc.view.Owns(n.ID)
+}
+
+// continues reports whether s is the shard of m under an owner that was not known as one of its nodes: m's owner has
+// no slots any more, and s has some of them, or m's name, or one of its nodes.
 //
 // Rule: CL-4.
 func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
 	follows := func(id string) bool { return slices.Contains(s.Replicas, id) }
-	return !slices.ContainsFunc(m.shard.nodes, rc.view.Owns) && (m.name == rc.name+"/"+rc.label(s) || slices.ContainsFunc(m.shard.nodes, follows))
+	return !rc.view.Owns(m.shard.owner) && s.Overlaps(m.shard.slots) ||
+		!slices.ContainsFunc(m.shard.nodes, rc.view.Owns) && (m.name == rc.name+"/"+rc.label(s) || slices.ContainsFunc(m.shard.nodes, follows))
 }
 
 // addShard begins to watch a shard.
@@ -105,6 +130,7 @@ func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
 // Rule: CL-4.
 func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 	m.shard.owner, m.shard.nodes = s.Owner, append([]string{s.Owner}, s.Replicas...)
+	m.shard.slots = slices.Clone(s.Slots)
 	rc := m.shard.of
 	if m.failover.state != stateNone {
 		rc.changedAt = c.now.Mono // to be looked at again when that is over
@@ -171,10 +197,8 @@ func (c *Core) nameShards(rc *redisCluster) {
 	}
 	names := map[*master]string{}
 	var todo []*master
-	for k := range rc.view.Shards {
-		s := &rc.view.Shards[k]
-		name := rc.name + "/" + rc.label(s)
-		m := rc.masterOf(s, nil)
+	for k, m := range rc.matchShards() {
+		name := rc.name + "/" + rc.label(&rc.view.Shards[k])
 		if m != nil && m.name != name && m.failover.state == stateNone && !slices.ContainsFunc(todo, func(o *master) bool { return names[o] == name }) {
 			names[m], todo = name, append(todo, m)
 		}

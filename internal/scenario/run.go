@@ -111,6 +111,7 @@ var handlers = map[string]handler{
 	"stray":     {before, (*runner).stray},
 	"shards":    {before, (*runner).redisCluster},
 	"reshard":   {after, (*runner).reshard},
+	"migrate":   {after, (*runner).migrate},
 	"readdress": {after, (*runner).readdress},
 	"run":       {after, (*runner).run},
 	"crash":     {after, (*runner).crash},

@@ -85,6 +85,23 @@ func (r *runner) reshard(c *command) {
 	of.MoveShard(shard, i)
 }
 
+// migrate runs `migrate NAME SHARD ADDR`, which half moves a slot of a shard to another master, and `migrate NAME stable`.
+func (r *runner) migrate(c *command) {
+	if !c.want(2, 3) {
+		return
+	}
+	of := r.w.Cluster(c.args[0])
+	if of != nil && c.args[1] == "stable" {
+		of.CloseSlots()
+		return
+	}
+	shard, err := strconv.Atoi(c.args[1])
+	_, i := r.process(c.args[len(c.args)-1])
+	if of == nil || err != nil || i == nil || of.OpenSlot(shard, i) == nil {
+		c.bad("a cluster, a shard and another master are needed, and both masters must be serving")
+	}
+}
+
 func (r *runner) readdress(c *command) {
 	if !c.want(2, 2) {
 		return

@@ -11,7 +11,7 @@ import (
 
 // shardWatch follows what Sentinels do to clusters, with the truth at hand.
 //
-// Rule: I-50 to I-57.
+// Rule: I-50 to I-59.
 type shardWatch struct {
 	w       *World
 	nodes   map[*Instance]*condition
@@ -31,6 +31,8 @@ type relation struct {
 	silent time.Duration // … or do not
 	named  time.Duration // it takes the node for the master of its shard, …
 	views  uint64        // … as was found after so many changes of its view
+
+	heardIn uint64 // the life of the Sentinel, from 1, in which it last had replies of the node
 }
 
 // condition tells since when something is so of a node; 0 = it is not.
@@ -40,6 +42,10 @@ type condition struct {
 	ill    time.Duration // … or does not
 	illAt  time.Duration // when it last did not, for so long that Sentinels have heard it
 	master time.Duration // it owns slots
+
+	syncedIn   uint64 // the life in which it last had a link to its master
+	syncedWith string // the shard of that master
+	ownedIn    uint64 // the life in which it last owned slots
 
 	seenBy []relation // in the order of the Sentinels
 }
@@ -125,6 +131,7 @@ func (s *shardWatch) look() {
 		}
 	}
 	for _, c := range w.clusters {
+		s.noteMigrations(c)
 		for _, i := range c.nodes {
 			ok := i.up && !i.paused && !i.Busy && w.now >= i.loadUntil && i.node.ok
 			c := entry(s.nodes, i)
@@ -135,12 +142,21 @@ func (s *shardWatch) look() {
 			}
 			note(&c.master, w.now, i.up && i.node.me.slots != 0)
 			note(&c.dead, w.now, !i.up)
+			if i.Synced() {
+				c.syncedIn, c.syncedWith = i.life, i.opt.Group
+			}
+			if i.up && i.node.votes() {
+				c.ownedIn = i.life
+			}
 			s.owns(i)
 			for k, n := range w.nodes {
 				hears := n.up && !n.paused && i.up && !i.paused && !w.blocked(n.host, i.host) && !w.blocked(i.host, n.host)
 				r := c.relation(k)
 				note(&r.hears, w.now, hears && i.well())
 				note(&r.silent, w.now, !hears)
+				if isSteady(r.hears, w.now) {
+					r.heardIn = n.life + 1
+				}
 				if r.views != n.views {
 					r.views = n.views
 					note(&r.named, w.now, n.names(i))
@@ -228,6 +244,7 @@ func isTakeover(cmd []string) bool {
 
 // orders looks at what a Sentinel sends to a node.
 func (s *shardWatch) orders(n *Node, i *Instance, cmd []string) {
+	s.promotesSafely(n, i, cmd)
 	if !isTakeover(cmd) {
 		return
 	}

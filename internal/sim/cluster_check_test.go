@@ -35,3 +35,18 @@ func TestWrongOrdersAreSeen(t *testing.T) {
 	require.Contains(t, all, "I-52: takes over at 10.0.0.4:6381, though 10.0.0.3:6382 has taken over")
 	require.Contains(t, all, "I-55: sends SLAVEOF to 10.0.0.3:6382, a node of a cluster")
 }
+
+// From 10 shards on, Sentinels decide in batches. A rescue must still end in time and break no rule.
+//
+// Rule: CL-44, I-54.
+func TestRescueOfManyShards(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	p := NewPlan(ClusterWorlds)
+	p.Sentinels, p.Quorum, p.DownAfter = 3, 2, time.Second
+	*p.Cluster = ClusterPlan{Shards: 12, Replicas: 1, Hosts: 3, NodeTimeout: 2 * time.Second, Level: "rescue", Takeover: "always", Outage: true}
+	o := p.Play(nil)
+	require.Empty(t, o.Violations)
+	require.Contains(t, strings.Join(p.Faults, "\n"), "served again: true")
+}

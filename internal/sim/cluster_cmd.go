@@ -211,7 +211,15 @@ func (b *member) replicate(args []string) resp.Value {
 	case b.me.master == "" && (b.me.slots != 0 || b.i.keys > 0):
 		return resp.Err("ERR To set a master the node must be empty and without assigned slots.")
 	}
+	i, linked := b.i, b.i.Synced()
 	b.follow(p)
+	// A moved replica keeps the keys and the replication ID of its former shard until the full sync ends, and
+	// Redis 6.2 and 7.0 report its link as down for no longer than since the move.
+	if m := i.w.Instance(p.addr); m != nil && m.opt.Group != i.opt.Group && m.opt.isShard() {
+		if i.opt.Group = m.opt.Group; linked {
+			i.link.downSince = i.w.now
+		}
+	}
 	return resp.OK
 }
 

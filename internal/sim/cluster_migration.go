@@ -12,7 +12,7 @@ type Migration struct {
 	slot     int
 	from, to *Instance
 	openedAt time.Duration
-	seenBy   map[*Node]uint64 // Sentinels that have had time to poll one of its ends, and in which of their lives
+	seenBy   map[*Node]uint64 // Sentinels that have had time to poll one of its ends, and in which of their lives, from 1
 }
 
 // openSlot is a MIGRATING or IMPORTING state of a node. It is in nodes.conf, so it survives a restart.

@@ -13,6 +13,9 @@ import (
 // ClusterWorlds is the first seed of the worlds whose Sentinels watch a Redis Cluster.
 const ClusterWorlds = 1_000_000_000_000
 
+// HazardWorlds is the first seed of those among them with ClusterPlan.Hazards.
+const HazardWorlds = 2 * ClusterWorlds
+
 // ClusterPlan is what a cluster of a random world is made of.
 type ClusterPlan struct {
 	Shards, Replicas int // of each
@@ -23,6 +26,7 @@ type ClusterPlan struct {
 	Level, Takeover  string
 	Outage           bool // in place of faults, a majority of the masters is lost at once
 	Restore          bool // masters go back to where they belong, and the world goes on till they are there
+	Hazards          bool // nodes also restart with old data or none, replicas move between shards, and slots are migrated
 }
 
 const clusterName = "drx"
@@ -54,7 +58,9 @@ func newClusterPlan(seed uint64) *Plan {
 		Takeover:    pick(r, "safe", "safe", "safe", "safe", "always"),
 		Outage:      r.Chance(0.3),
 		Restore:     r.Chance(0.1),
+		Hazards:     seed >= HazardWorlds,
 	}
+	p.Cluster.Outage = p.Cluster.Outage && !p.Cluster.Hazards
 	return p
 }
 
@@ -107,9 +113,13 @@ func (p *Plan) playCluster(w *World) (settled time.Duration) {
 		f.outage()
 	} else {
 		f.end = w.now + p.Hurt
+		kinds := clusterFaultKinds
+		if p.Cluster.Hazards {
+			kinds = slices.Concat(kinds, hazardKinds)
+		}
 		for w.now < f.end {
 			w.Run(f.r.Duration(2 * p.Gap))
-			f.oneOf(clusterFaultKinds)
+			f.oneOf(kinds)
 		}
 	}
 	were := w.check.shards.rescued()

@@ -27,7 +27,7 @@ var (
 // Random worlds: faults, then peace. The seeds of testdata/seeds.txt found
 // something once and are played for ever.
 //
-// Rule: I-1, I-2, I-3, I-4, I-5, I-6, I-7, I-9, I-10, I-11, I-13, I-14, I-15, I-16, I-37, I-40, I-41, I-44, I-50, I-51, I-52, I-53, I-54, I-55, I-56, I-57, and with them B-1204 and P-4.
+// Rule: I-1, I-2, I-3, I-4, I-5, I-6, I-7, I-9, I-10, I-11, I-13, I-14, I-15, I-16, I-37, I-40, I-41, I-44, I-50, I-51, I-52, I-53, I-54, I-55, I-56, I-57, I-58, I-59, and with them B-1204 and P-4.
 func TestSeeds(t *testing.T) {
 	if *seedOne != 0 {
 		o := NewPlan(*seedOne).Play(tellAll)
@@ -41,7 +41,7 @@ func TestSeeds(t *testing.T) {
 	}
 	if *seedFirst == 1 {
 		for k := range *seedCount / 4 { // one costs as much as several others
-			seeds = append(seeds, ClusterWorlds+uint64(k))
+			seeds = append(seeds, []uint64{ClusterWorlds, HazardWorlds}[k%2]+uint64(k/2))
 		}
 	}
 	outcomes := playAll(t, seeds)

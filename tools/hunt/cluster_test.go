@@ -3,6 +3,9 @@ package main
 // inClusters is the first seed of worlds with a Redis Cluster.
 const inClusters = 1_000_000_000_000
 
+// withHazards is the first seed of those in which nodes also lose data, replicas move and slots are migrated.
+const withHazards = 2 * inClusters
+
 // clusterDefects are those of the table in the specification of Redis Cluster, in its order.
 var clusterDefects = []defect{
 	{name: "a node that says that all is well is not heard", rule: "I-50", first: inClusters, edits: []edit{
@@ -58,7 +61,7 @@ var clusterDefects = []defect{
 		{"cluster/decide.go", "case hurry:", "case hurry && false:"},
 	}},
 	{name: "replicas of two shards ask for votes at once", rule: "I-54", first: 1000000010540, edits: []edit{
-		{"cluster/decide.go", "if d.Act == Force {", "if false {"},
+		{"cluster/decide.go", "o.firstForced >= 0 && o.firstForced < of", "false"},
 	}},
 	{name: "a master is known by its role alone", rule: "I-57", first: inClusters, edits: []edit{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if false {"},
@@ -71,5 +74,26 @@ var clusterDefects = []defect{
 		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
 		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil },`},
 		{"sentinel/shard.go", "return rc.continues(s, m) },", "return false },"},
+	}},
+	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
+		{"sentinel/cluster_hold.go", "[]string{migrating[m.shard.owner], unseen,", "[]string{"},
+	}},
+	{name: "rescue takes over another shard during a migration", transcript: "cluster-open-slot.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
+		{"cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},
+	}},
+	{name: "the open slots of a dead master are forgotten", transcript: "cluster-open-slot-both.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
+		{"sentinel/cluster_hold.go", "if x == nil || len(x.open) == 0 {", "if x == nil || i.sdown {"},
+	}},
+	{name: "imported keys are ignored", transcript: "cluster-open-slot-unseen.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
+		{"sentinel/cluster_hold.go", "grew := imports > 0 && imports != x.imports", "grew := false"},
+	}},
+	{name: "rescue promotes a replica without evidence of its data", rule: "I-59", first: withHazards, edits: []edit{
+		{"sentinel/evidence.go", "return replication.Assess(&r.info, &r.record, m.history())", "return replication.HasData"},
+	}},
+	{name: "a late Sentinel trusts a replica with another shard's replication ID", transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
+		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete) &&", "return seen && m == r.of && ids.incomplete &&"},
+	}},
+	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", edits: []edit{
+		{"sentinel/shard.go", "(m.shard.slots == nil || s.Overlaps(m.shard.slots))", "s != nil"},
 	}},
 }

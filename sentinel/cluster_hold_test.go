@@ -1,0 +1,70 @@
+package sentinel
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/resp"
+)
+
+// With half of the masters unresponsive, the work that is proportional to the cluster's size is done a bounded number
+// of times a second, and the rest grows no faster than the cluster.
+//
+// Rule: CL-44.
+func TestOutageCostIsLinear(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	const seconds = 10
+	visits := map[int]uint64{}
+	for _, shards := range []int{200, maxShards} {
+		s := newSwarm(t, shards)
+		s.run(3 * time.Second)
+		rc := s.c.clusters[0]
+		before, visited := rc.sweep, s.c.visits
+		s.silent = true
+		s.run(seconds * time.Second)
+		require.Equal(t, shards/2, rc.sweep.down)
+		require.Contains(t, s.c.decide(rc.shards[0]).Because, "still sees a majority")
+		require.Less(t, rc.sweep.computed-before.computed, 20*seconds, "outlooks at %d shards", shards)
+		require.Less(t, rc.sweep.fullReads-before.fullReads, 10*seconds, "whole CLUSTER NODES replies at %d shards", shards)
+		visits[shards] = s.c.visits - visited
+	}
+	require.Less(t, visits[maxShards], 3*visits[200])
+}
+
+// A replica that is moved to another shard and promoted there between two polls must not make the shards swap names.
+//
+// Rule: CL-4, CL-9.
+func TestMovedReplicaIsPromotedInItsNewShard(t *testing.T) {
+	r := clusterOf(t)
+	first, third := r.c.byName["drx/0"], r.c.byName["drx/10922"]
+	require.Nil(t, r.c.mentioned(&helloMessage{master: "drx/0", masterIP: "10.0.0.6", masterPort: 6379}), "a peer has seen it first")
+
+	text := strings.Replace(nodesText(2), "master - 0 0 1 connected 0-5460", "master,fail - 0 0 1 connected", 1)
+	r.hears(strings.Replace(text, "slave "+nodeID(3)+" 0 0 3 connected", "master - 0 0 7 connected 0-5460", 1))
+	require.Len(t, r.c.clusters[0].shards, 3)
+	require.Equal(t, []string{nodeID(6), nodeID(3)}, []string{first.shard.owner, third.shard.owner})
+	require.Equal(t, first, r.c.mentioned(&helloMessage{master: "drx/0", masterIP: "10.0.0.6", masterPort: 6379}))
+}
+
+// A replica that has missed the end of a migration would claim the slot back.
+//
+// Rule: CL-41.
+func TestReplicaWithOutdatedSlotsIsUnsafe(t *testing.T) {
+	r := clusterOf(t)
+	rc, m := r.c.clusters[0], r.c.byName["drx/0"]
+	migrated := func(self int) string {
+		text := strings.Replace(nodesText(self), " 0-5460", " 0-5459", 1)
+		return strings.Replace(text, "0 0 2 connected 5461-", "0 0 9 connected 5460-", 1)
+	}
+	r.hears(migrated(2))
+	m.sdown, m.sdownSince = true, r.c.now.Mono-time.Second
+	r.c.hearNodes(rc, &m.replicas[0].instance, resp.Str(nodesText(4)))
+	require.Contains(t, r.c.promotionRisks(rc, []*master{m})[m], "lists other slots")
+	r.c.hearNodes(rc, &m.replicas[0].instance, resp.Str(migrated(4)))
+	require.Empty(t, r.c.promotionRisks(rc, []*master{m}))
+}
