@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,14 +26,10 @@ import (
 func (s *saver) unsealedCopy(path string) ([]byte, error) {
 	text, doubt := s.disk.ReadCopy(path+copySuffix, path)
 	if isNotOurs(doubt) {
-		// ReadFile refuses it if another user can have created it, so that user
-		// cannot block the startup.
-		if untrusted, err := s.disk.ReadFile(path + copySuffix); err == nil {
-			text = untrusted
-		}
-	} else if errors.Is(doubt, fs.ErrPermission) {
-		if _, err := s.disk.Mode(path + copySuffix); err == nil {
-			return nil, undecidedCopy(path, errors.New("this user cannot read it"))
+		text = s.untrustedCopy(path + copySuffix)
+	} else if doubt != nil {
+		if _, err := s.disk.Mode(path + copySuffix); err == nil { // it exists
+			return nil, undecidedCopy(path, fmt.Errorf("it cannot be read (%s)", errnoText(doubt)))
 		}
 	}
 	if len(text) == 0 || bytes.Contains(text, []byte(copySeal)) {
@@ -51,6 +48,22 @@ func (s *saver) unsealedCopy(path string) ([]byte, error) {
 		return nil, undecidedCopy(path, err)
 	}
 	return text, nil
+}
+
+// untrustedCopy reads a copy that must not be restored, only to compare it. It
+// returns nil for anything but a regular file, and for a file that another user
+// can have put into a shared directory to block the startup.
+//
+// Rule: R-26.
+func (s *saver) untrustedCopy(name string) []byte {
+	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	text, err := s.disk.ReadFile(name)
+	if err != nil {
+		return nil
+	}
+	return text
 }
 
 // undecidedCopy tells the operator how to choose between a file and its copy.

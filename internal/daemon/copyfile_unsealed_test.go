@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -129,6 +130,12 @@ func TestUnsealedCopyOnDisk(t *testing.T) {
 		require.Equal(t, configAt(9), readFile(t, path))
 		require.FileExists(t, path+copySuffix)
 	})
+	t.Run("the copy cannot be read", func(t *testing.T) {
+		path, _ := setUp(t)
+		s, _ := newSaver(unreadableCopy{osDisk{}})
+		require.ErrorContains(t, s.recover(path), "cannot be read")
+		require.FileExists(t, path+copySuffix)
+	})
 	t.Run("a link in a shared directory cannot block the startup", func(t *testing.T) {
 		path, s := setUp(t)
 		require.NoError(t, os.WriteFile(path, []byte(configAt(9)), 0o600))
@@ -138,3 +145,7 @@ func TestUnsealedCopyOnDisk(t *testing.T) {
 		require.Equal(t, configAt(9), readFile(t, path))
 	})
 }
+
+type unreadableCopy struct{ disk }
+
+func (unreadableCopy) ReadCopy(string, string) ([]byte, error) { return nil, syscall.EIO }
