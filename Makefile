@@ -64,7 +64,7 @@ demo: build servers ## show one failover on real processes; DEMO=--keep leaves i
 	@bin/demo -sentinel $(BIN) $(DEMO)
 
 # A tier is two lanes of stages that run concurrently. Tests with deadlines mostly wait, and
-# run in the foreground lane. CPU-bound stages use the idle time at the lowest priority.
+# run in the foreground lane. CPU-bound stages use the idle time, with niceness NICE.
 # A failed stage does not stop the others.
 LANES = @$(MAKE) --no-print-directory -k -j2 foreground background
 
@@ -72,15 +72,15 @@ LANES = @$(MAKE) --no-print-directory -k -j2 foreground background
 foreground:
 	+@.ci/stages $(FOREGROUND)
 background:
-	+@nice -n 19 .ci/stages $(BACKGROUND)
+	+@nice -n $(NICE) .ci/stages $(BACKGROUND)
 
 .PHONY: test
 test: servers ## lint, unit tests, a short simulation and the main real-server tests
-	+$(LANES) FOREGROUND='unit integration-main' BACKGROUND='lint api sim-short'
+	+$(LANES) NICE=0 FOREGROUND='unit integration-main' BACKGROUND='lint api sim-short'
 
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
-	+$(LANES) FOREGROUND='matrix race integration-rest test-packaging test-tools stress-short bench-quick structure' \
+	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-packaging test-tools stress-short bench-quick structure' \
 		BACKGROUND='mod-tidy counts invariants sim-long mutants fuzz bench-smoke'
 
 .PHONY: test-all
