@@ -53,6 +53,7 @@ const (
 
 	codeUnknownDirective = "unknown-directive"
 	codeUserTwice        = "user-twice"
+	codeLineEndings      = "line-endings"
 )
 
 // maxProblems is how many problems are told; who has more has another kind of file.

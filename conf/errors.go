@@ -25,7 +25,7 @@ type FatalError struct {
 	// Column and EndColumn are what the message is about: characters of the line as
 	// the file has it, from 1, the latter behind the last; 0 = not known.
 	Column, EndColumn int
-	// Hint suggests the directive that a rejected name probably stands for; "" = none.
+	// Hint suggests a fix, such as the directive that a name probably stands for; "" = none.
 	Hint string
 }
 

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -82,8 +83,10 @@ type loader struct {
 	renamed      map[string]bool // by rename-command: true = a new name, false = a name gone
 	ignored      []string        // directives whose warning was given
 
-	unknowns  int               // lines with an unknown directive
-	userFiles map[string]string // the file that declares each user
+	unknowns    int // lines with an unknown directive
+	optionsFrom int // the line of the main text at which command-line options begin
+	warnedCR    bool
+	userFiles   map[string]string // the file that declares each user
 
 	depth, included int
 	budget          budget
@@ -128,6 +131,7 @@ func (l *loader) load(in Input) error {
 		text = append(text, in.Stdin...)
 	}
 	text = append(text, '\n')
+	l.optionsFrom = bytes.Count(text, []byte("\n")) + 1
 	text = append(text, in.Args.Text...)
 	if err := l.text("", string(text)); err != nil {
 		return err
@@ -175,6 +179,7 @@ func (l *loader) text(file, text string) error {
 		p := place{file, n, raw}
 		l.begin(p)
 		l.all.line(p)
+		l.warnCarriageReturn()
 		message, err := l.line(p.text())
 		if err != nil {
 			return err

@@ -95,6 +95,9 @@ func (l *loader) reject(p place, message string) error {
 			e.Hint = "did you mean '" + meant + "'?"
 		}
 	}
+	if strings.Contains(e.Text, "\r") {
+		e.Hint = hintCR
+	}
 	return l.fail(e)
 }
 

@@ -96,7 +96,7 @@ func (r *rewriter) slot(i int, stripped string) string {
 	key := r.key(first, second, count)
 	// Kept where somebody can find it, and never read as a directive (C-92).
 	if key.name == "" {
-		if isKeptUnknown(lower(first), count-1) {
+		if isKeptUnknown(lower(first), count-1) && !strings.Contains(stripped, "\r") {
 			return stripped // it loads, and a newer server may need it (C-130)
 		}
 		return "# ??? " + stripped

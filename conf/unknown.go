@@ -36,7 +36,9 @@ var securityTerms = map[string]string{
 // Rule: C-130.
 func (l *loader) unknown(name string, args []string) string {
 	l.about = word(0)
-	if !isKeptUnknown(name, len(args)) {
+	isOption := l.here.file == "" && l.here.n >= l.optionsFrom // no server wrote it: it is a typo
+	hidesLines := strings.Contains(l.here.text(), "\r")
+	if isOption || hidesLines || !isKeptUnknown(name, len(args)) {
 		return msgBadDirective
 	}
 	l.unknowns++

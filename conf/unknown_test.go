@@ -27,6 +27,9 @@ func TestUnknownDirectiveIsKeptWithAWarning(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, cfg.Log, maxUnknownWarnings+1)
 
+	_, err = loadFiles(map[string]string{mainFile: "future-setting 1"}, "", mainFile, "--future-setting", "2")
+	requireFatal(t, err, 2, `future-setting "2"`, msgBadDirective)
+
 	for _, line := range []string{"future-setting", "not, a configuration", "include a b", "\ufeffhz 1"} {
 		_, err := load(line)
 		requireFatal(t, err, 1, line, msgBadDirective)
@@ -71,4 +74,20 @@ func TestNearMissOfASecurityDirectiveIsFatal(t *testing.T) {
 	_, err := load("tls-from-the-future yes\n")
 	require.Error(t, err)
 	require.NotContains(t, fmt.Sprint(check("requirepas hunter2\nreqiureapss hunter2\nusr a >hunter2").Problems), "hunter2")
+}
+
+// Rule: C-135.
+func TestCarriageReturnLineEndingsAreReported(t *testing.T) {
+	cfg, err := load("# comment\rrequirepass x\r")
+	require.NoError(t, err)
+	require.Len(t, cfg.Log, 1)
+	require.Contains(t, cfg.Log[0].Text, hintCR)
+	for _, first := range []string{"future-setting 1", "hz 1"} {
+		_, err := load(first + "\rrequirepass x\r")
+		require.Error(t, err)
+		require.Contains(t, err.(*FatalError).Block(), hintCR)
+	}
+	cfg, err = load("# comment\r\nrequirepass x\r\n")
+	require.NoError(t, err)
+	require.Empty(t, cfg.Log)
 }

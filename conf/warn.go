@@ -1,10 +1,12 @@
 package conf
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // warnIgnored warns, once each, of directives that the original would act on
@@ -69,5 +71,19 @@ func (l *loader) warnShadowedPassword() {
 	if !accepted {
 		l.here = l.all.find("requirepass")
 		l.warn(codeNoPassword, "WARNING: 'requirepass' has no effect: the 'user default' line does not have this password")
+	}
+}
+
+// hintCR explains a carriage return inside a line.
+const hintCR = "a carriage return does not end a line; convert the file to LF or CRLF line endings"
+
+// warnCarriageReturn warns once of a carriage return inside a line. A file with CR
+// line endings is one line, and if that is a comment, nothing in it applies.
+//
+// Rule: C-135.
+func (l *loader) warnCarriageReturn() {
+	if !l.warnedCR && strings.Contains(l.here.text(), "\r") {
+		l.warnedCR = true
+		l.warn(codeLineEndings, "WARNING: line "+strconv.Itoa(l.here.n)+" of '"+cmp.Or(l.here.file, l.cfg.File)+"': "+hintCR)
 	}
 }

@@ -78,9 +78,9 @@ func TestAlwaysASentinel(t *testing.T) {
 // Rule: R-12.
 func TestFileWins(t *testing.T) {
 	t.Chdir(t.TempDir())
-	require.NoError(t, os.WriteFile("version", []byte("no-such-directive 1\n"), 0o600))
+	require.NoError(t, os.WriteFile("version", []byte("no-such-directive\n"), 0o600))
 	status, stdout, stderr := invoke("version")
 	require.Equal(t, 1, status)
 	require.Empty(t, stdout)
-	require.Contains(t, stderr, ">>> 'no-such-directive 1'\nBad directive or wrong number of arguments\n")
+	require.Contains(t, stderr, ">>> 'no-such-directive'\nBad directive or wrong number of arguments\n")
 }

@@ -102,8 +102,19 @@ func TestClientFiltersMatchValkey(t *testing.T) {
 			run("KILL", filter)
 		}
 		connect(setups...)
-		time.Sleep(1100 * time.Millisecond) // ages are whole seconds
+		require.NoError(t, testbed.Until(time.Minute, func() error { // only the caller is active
+			if list := must(t, clients["me"], "CLIENT LIST").Str; strings.Count(list, " idle=0 ") > 1 {
+				return fmt.Errorf("clients: %s", list)
+			}
+			return nil
+		}))
 		run("LIST", "idle 1 skipme yes")
+		require.NoError(t, testbed.Until(time.Minute, func() error {
+			if list := must(t, clients["me"], "CLIENT LIST MAXAGE 1 SKIPME yes").Str; strings.Count(list, "\n") != 2 {
+				return fmt.Errorf("clients: %s", list)
+			}
+			return nil
+		}))
 		run("KILL", "maxage 1")
 		return all
 	}

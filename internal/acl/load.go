@@ -28,7 +28,9 @@ func (us *Users) Load(path string, text []byte) error {
 	for line := range strings.SplitSeq(string(text), "\n") {
 		number++
 		line = strings.Trim(line, " \t\r\n")
-		if line == "" || line[0] == '#' || problems.Len() > maxProblemBytes {
+		// With CR line endings, a leading comment would hide every user.
+		isComment := strings.HasPrefix(line, "#") && !strings.Contains(line, "\r")
+		if line == "" || isComment || problems.Len() > maxProblemBytes {
 			continue
 		}
 		at := fmt.Sprintf("%s:%d", path, number)

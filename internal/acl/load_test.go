@@ -16,6 +16,7 @@ func TestLoadErrors(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
 		{"c\n", "u.acl:1 should start with user keyword followed by the username. "},
 		{" \n\t\n user bob on \r\n #c\nc", "u.acl:5 should start with user keyword followed by the username. "},
+		{"# users\ruser default off\r", "u.acl:1 should start with user keyword followed by the username. "},
 		{"USER bob on\n", "u.acl:1 should start with user keyword followed by the username. "},
 		{"user \n", "u.acl:1 should start with user keyword followed by the username. "},
 		{"user bob on\nuser bob off\n", "WARNING: Duplicate user 'bob' found on line 2. "},

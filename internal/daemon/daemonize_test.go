@@ -80,7 +80,7 @@ func TestDaemonize(t *testing.T) {
 //
 // Rule: C-124.
 func TestDaemonizeErrors(t *testing.T) {
-	dir, path, _ := writeConf(t, "daemonize yes", "logfile s.log", "pidfile s.pid", "bogus 1")
+	dir, path, _ := writeConf(t, "daemonize yes", "logfile s.log", "pidfile s.pid", "bogus")
 	c := start(t, ourselves(dir, path))
 	require.Equal(t, 1, c.wait())
 	require.Contains(t, c.errs.String(), "Bad directive or wrong number of arguments")

@@ -49,7 +49,7 @@ func TestClientReplies(t *testing.T) {
 		{"CLIENT KILL USER foo", "-ERR No such user 'foo'\r\n"},
 		{"CLIENT KILL USER default", ":0\r\n"},
 		{"CLIENT KILL SKIPME maybe", syntax},
-		{"CLIENT KILL MAXAGE 1", syntax},
+		{"CLIENT KILL NOT-MAXAGE 1", syntax},
 		{"CLIENT NO-EVICT foo", syntax},
 		{"CLIENT NO-EVICT on", "+OK\r\n"},
 		{"CLIENT REPLY foo", syntax},
