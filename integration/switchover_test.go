@@ -25,11 +25,12 @@ type writer struct {
 	sentinels []*testbed.Sentinel
 	every     time.Duration
 
-	mu     sync.Mutex
-	acked  []int         // the keys that were acknowledged
-	last   time.Time     // when the last one was
-	gap    time.Duration // the longest time between two of them since the last reset …
-	waited time.Duration // … and that a reply took
+	mu      sync.Mutex
+	refused int           // writes that got -READONLY
+	acked   []int         // the keys that were acknowledged
+	last    time.Time     // when the last one was
+	gap     time.Duration // the longest time between two of them since the last reset …
+	waited  time.Duration // … and that a reply took
 }
 
 func (w *writer) key(n int) string { return fmt.Sprintf("w%d:%d", w.id, n) }
@@ -59,6 +60,9 @@ func (w *writer) write(stop <-chan struct{}) {
 		now := time.Now()
 		w.mu.Lock()
 		w.waited = max(w.waited, now.Sub(begin))
+		if err != nil && strings.Contains(err.Error(), "READONLY") {
+			w.refused++
+		}
 		if err == nil {
 			if !w.last.IsZero() {
 				w.gap = max(w.gap, now.Sub(w.last))
@@ -119,6 +123,16 @@ func (l *load) written() (n int) {
 	for _, w := range l.writers {
 		w.mu.Lock()
 		n += len(w.acked)
+		w.mu.Unlock()
+	}
+	return n
+}
+
+// refused is how many writes got -READONLY so far.
+func (l *load) refused() (n int) {
+	for _, w := range l.writers {
+		w.mu.Lock()
+		n += w.refused
 		w.mu.Unlock()
 	}
 	return n
@@ -194,8 +208,8 @@ func TestSwitchoversUnderWrites(t *testing.T) {
 				gaps, waits = append(gaps, gap), append(waits, waited)
 			}
 			acked, lost := l.lost(t, must(c.Master()))
-			t.Logf("%d switchovers under %d writes: %d lost; no write acknowledged for %s, an answer took %s",
-				*switchovers, acked, lost, spread(gaps), spread(waits))
+			t.Logf("%d switchovers under %d writes: %d lost, %d got -READONLY; no write acknowledged for %s, an answer took %s",
+				*switchovers, acked, lost, l.refused(), spread(gaps), spread(waits))
 			require.Greater(t, acked, 100)
 			if tc.keeps {
 				require.Zero(t, lost, "acknowledged writes lost")
@@ -237,8 +251,8 @@ func TestInterruptedSwitchovers(t *testing.T) {
 				victim := map[string]*testbed.Process{"leader": c.Sentinels[0].Process, "target": target.Process, "master": master.Process}[who]
 				ask := must(c.Sentinels[0].Dial())
 				require.NoError(t, ask.Send("SENTINEL", "FAILOVER", "mm", "COORDINATED", "TO", target.Host, strconv.Itoa(target.Port)))
-				// Each trial a little later: the whole takes some milliseconds.
-				<-time.After(time.Duration(k) * 10 * time.Millisecond / time.Duration(max(1, *switchovers-1)))
+				// Each trial a little later: the whole takes about 40 ms.
+				<-time.After(time.Duration(k) * 45 * time.Millisecond / time.Duration(max(1, *switchovers-1)))
 				victim.Kill()
 				ask.Close()
 				from = l.written()

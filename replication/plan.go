@@ -58,7 +58,7 @@ func HandoverPoll(age time.Duration) time.Duration {
 	switch {
 	case age < 20*time.Millisecond:
 		return 2 * time.Millisecond
-	case age < 200*time.Millisecond:
+	case age < 2*time.Second:
 		return 10 * time.Millisecond
 	}
 	return 100 * time.Millisecond

@@ -59,6 +59,7 @@ type failover struct {
 	tookOver bool          // a node was told to take over without a vote of its cluster (CL-35)
 	tryFor   time.Duration // how long a node may take, if longer than usual
 	handing  handingOver   // how far its master has come that was asked to hand over
+	catchUp  catchUp       // the wait for the candidate of a planned failover (G-27)
 }
 
 // wantsVotes reports whether this attempt needs votes, or fresh ones.
@@ -98,6 +99,7 @@ func (c *Core) stepFailover(m *master) {
 			c.resolveDispute(m)
 		case c.onlyFollows(m) || f.kind.adopts():
 			c.selectSuccessor(m)
+		case c.awaitCatchUp(m):
 		case m.shard != nil || !c.adoptItsMaster(m):
 			c.selectReplica(m)
 		}
@@ -121,7 +123,7 @@ func (c *Core) failoverDue(m *master) time.Duration {
 	f := &m.failover
 	switch f.state {
 	case stateSelectSlave:
-		return c.selectDue(m)
+		return min(c.selectDue(m), c.catchUpDue(m))
 	case stateWaitPromotion:
 		if f.kind.coordinates() {
 			return c.handoverDue(m)
@@ -165,7 +167,7 @@ func (c *Core) elected(m *master) {
 		r.infoNow = r.infoNow || !f.kind.promotes() || f.kind.adopts() || r.isNode() || c.mayHaveBeenPromoted(m) || m.role == replication.Replica
 		c.touch(&r.instance)
 	}
-	m.infoNow = m.infoNow || !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica
+	m.infoNow = m.infoNow || !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || c.needsCatchUp(m)
 	c.touch(&m.instance)
 	c.touch(&m.node)
 }
@@ -306,6 +308,7 @@ func (c *Core) choose(m *master, r *replica) {
 	if e := c.evidence(r); e != replication.HasData && f.kind.takesTheEmpty() {
 		c.logLine(LevelWarning, fmt.Sprintf("SENTINEL FAILOVER promotes %s, the best there is: %s", r.describe(c), e))
 	}
+	c.logShortfall(m, r)
 	c.event(eventSelectedSlave, &r.instance, "")
 	r.promoted = true
 	f.promoted = r
@@ -430,7 +433,11 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	// A refusal alone proves nothing, and neither does INFO that was asked for before
 	// it: both together end the wait.
 	if r.role != replication.Master {
-		if f.refused != "" && askedAt >= f.refusedAt {
+		switch {
+		case f.refused == "" || askedAt < f.refusedAt:
+		case f.kind.coordinates():
+			c.giveUpHandover(m, "the replica answered "+f.refused, false)
+		default:
 			c.tryNext(m, "it answered "+f.refused)
 		}
 		return
@@ -445,13 +452,12 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		return
 	}
 	if f.kind.coordinates() {
-		c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': handed over in %d ms", m.name, (c.now.Mono-f.sentAt)/time.Millisecond))
+		c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': handed over in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
 		// It changes no role there, but its configuration is written. Where others lead by now they
 		// may just be telling it another.
-		if c.mayPromote(m) == leads {
+		if f.handing.step != stepPromoting && c.mayPromote(m) == leads {
 			c.sendOrder(&r.instance, replication.Addr{})
 		}
-		c.endAck(m)
 		m.info.Failover, m.infoAnew = replication.NoFailover, true // there is nothing to be ended before it is told to follow (G-35)
 	}
 	c.tookOver(m, r)
@@ -476,11 +482,16 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 //
 // Rule: E-57, W-13, R-17, G-51.
 func (c *Core) demoteOld(m *master) {
+	f := &m.failover
+	// The demotion takes over the pause, which ends after the writers are disconnected. When
+	// adopting, the pause may be that of a leader that died (G-24).
+	unpause := f.handing.paused || f.kind.adopts()
+	f.handing.paused = false
+	c.endAck(m)
 	// Without a connection considerRole does it when it is back (E-57).
 	if m.link.cmd.state == connClosed || m.isNode() {
 		return
 	}
-	to := m.failover.promoted.addr
-	c.sendOrder(&m.instance, to)
-	m.failover.demoted = true
+	c.changeRole(&m.instance, order{to: f.promoted.addr, unpause: unpause})
+	f.demoted = true
 }

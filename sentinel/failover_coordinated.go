@@ -16,12 +16,27 @@ import (
 // it (G-30). The leader makes the pause short by asking the replica, which would
 // tell its master only once a second how far it is, to do so at once.
 
-// handingOver is how far the master of a coordinated failover has come. The zero
-// value is not asked yet.
+// handingOver is the progress of a coordinated failover. The zero value is none.
 type handingOver struct {
-	ackLink  LinkID // on which the replica is asked to tell its master how far it is
-	accepted bool   // the master has said OK
+	step     handoverStep
+	since    time.Duration        // when it began; TIMEOUT counts from here
+	accepted bool                 // the master has replied to the command of this step
+	ackLink  LinkID               // on which the replica is asked to tell its master how far it is
+	paused   bool                 // the master was sent CLIENT PAUSE, and did not refuse it
+	pausedAt time.Duration        // when that was last sent
+	leadEnd  time.Duration        // when the pause has lasted for pauseLead
+	target   replication.Position // the master's, as reported after the command of this step (G-36)
 }
+
+// handoverStep is the last command that a coordinated failover has sent.
+type handoverStep uint8
+
+const (
+	stepPausing   handoverStep = iota // CLIENT PAUSE to the master
+	stepFailover                      // FAILOVER to the master
+	stepDemoting                      // instead of FAILOVER: SLAVEOF to the master (G-36) …
+	stepPromoting                     // … then SLAVEOF NO ONE to the replica
+)
 
 const (
 	// handoverMargin is how much longer than its own timeout the master may take:
@@ -36,23 +51,48 @@ func (f *failover) awaitsHandover() bool {
 	return f.kind.coordinates() && f.state == stateWaitPromotion
 }
 
-// askToHandOver has m hand over to the chosen replica.
+// askToHandOver begins the switchover by pausing the writers of m.
 //
-// Rule: G-16, G-17.
+// Rule: G-16, G-24.
 func (c *Core) askToHandOver(m *master) {
 	f := &m.failover
 	r := f.promoted
-	// It compares texts: the replica is named as it lists it itself.
-	as := m.listed(r)
-	invariant.That(as != nil, "G-17", "%s is to take over and the master does not know it", r.name)
-	c.mustLead(&r.instance)
-	ms := int(f.want.timeout / time.Millisecond)
-	c.sendNow(&m.link.cmd, pending{is: sendFailover, inst: &m.instance},
-		[]string{m.rename("FAILOVER"), "TO", as.Host, itoa(as.Port), "TIMEOUT", itoa(ms)})
-	c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': %s takes over, writers wait for at most %d ms", m.name, r.name, ms))
+	invariant.That(m.listed(r) != nil, "G-17", "%s is to take over and the master does not know it", r.name)
+	c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': %s takes over, writers wait for at most %d ms", m.name, r.name, ms(f.want.timeout)))
+	f.handing.since = c.now.Mono
+	c.pauseWriters(m, pending{is: sendFailover, inst: &m.instance})
 	f.handing.ackLink = c.callAside(&r.instance, r.addr, "-ack", Dial{Timeout: f.want.timeout + handoverMargin, Mute: true})
 	m.infoBusy = false
 	c.askAnew(&m.instance)
+}
+
+// sendFailover has m hand over to the chosen replica in the time that is left.
+//
+// Rule: G-17.
+func (c *Core) sendFailover(m *master) {
+	f := &m.failover
+	// It compares texts: the replica is named as it lists it itself.
+	as := m.listed(f.promoted)
+	if as == nil {
+		c.giveUpHandover(m, "the replica has disconnected from the master", false)
+		return
+	}
+	if m.connected() && c.proceed(m) {
+		left := max(1, ms(f.catchUpLimit()-c.now.Mono))
+		c.askMaster(m, stepFailover, m.rename("FAILOVER"), "TO", as.Host, itoa(as.Port), "TIMEOUT", itoa(int(left)))
+	}
+}
+
+// askMaster sends the command that ends the role of m, and polls both servers for the result.
+func (c *Core) askMaster(m *master, step handoverStep, cmd ...string) {
+	f := &m.failover
+	c.mustLead(&f.promoted.instance)
+	f.handing.step, f.handing.accepted, f.handing.target = step, false, replication.Position{}
+	f.sentAt = c.now.Mono
+	c.sendNow(&m.link.cmd, pending{is: sendFailover, inst: &m.instance}, cmd)
+	m.infoBusy = false
+	c.askAnew(&m.instance)
+	c.askAnew(&f.promoted.instance)
 }
 
 // askForAck has the replica that takes over tell its master how far it is. It never
@@ -65,25 +105,42 @@ func (c *Core) askForAck(r *replica) {
 	}
 }
 
-// endAck closes the link on which the replica was asked.
+// endAck releases what a coordinated failover holds: the link on which the replica
+// is asked to acknowledge, and the pause on the master.
 func (c *Core) endAck(m *master) {
-	if h := &m.failover.handing; h.ackLink != 0 {
+	h := &m.failover.handing
+	if h.ackLink != 0 {
 		c.emitNow(Hangup{Link: h.ackLink})
 		h.ackLink = 0
 	}
+	if h.paused {
+		c.unpause(&m.instance)
+		h.paused = false
+	}
 }
 
-// failoverReply takes what m answers to FAILOVER.
+// failoverReply takes the reply of m to the command of the current step.
 //
-// Rule: G-20.
+// Rule: G-20, G-24.
 func (c *Core) failoverReply(m *master, v resp.Value) {
 	f := &m.failover
+	h := &f.handing
+	if !f.awaitsHandover() {
+		return
+	}
+	c.touch(&m.node)
 	switch {
-	case !f.awaitsHandover():
-	case v.Kind == resp.Error:
-		c.giveUpHandover(m, "the master answered "+c.words(m.link, v.Str), false)
-	default:
+	case v.Kind != resp.Error && h.step == stepPausing:
+		h.accepted, h.leadEnd = true, c.now.Mono+pauseLead
+	case v.Kind != resp.Error:
 		f.handing.accepted = true
+	case h.step == stepPausing:
+		c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY. "+
+			"Allow +client|pause and +client|unpause. It answered %s", m.name, c.words(m.link, v.Str)))
+		h.accepted, h.paused = true, false
+	default:
+		h.step = stepPausing // it has changed nothing
+		c.giveUpHandover(m, "the master answered "+c.words(m.link, v.Str), false)
 	}
 }
 
@@ -93,10 +150,15 @@ func (c *Core) failoverReply(m *master, v resp.Value) {
 // Rule: G-20, G-21.
 func (c *Core) considerHandover(m *master, askedAt time.Duration) {
 	f := &m.failover
+	c.noteCatchUpTarget(m, askedAt)
 	over := m.info.Failover <= replication.NoFailover
 	if f.awaitsHandover() {
-		if over && m.role == replication.Master && f.handing.accepted && askedAt >= f.sentAt {
-			c.giveUpHandover(m, "the replica did not catch up in time", false)
+		switch h := &f.handing; {
+		case !h.accepted || askedAt < f.sentAt:
+		case h.step == stepFailover && over && m.role == replication.Master:
+			c.giveUpHandover(m, textNotCaughtUp, false)
+		case h.step == stepPausing, h.step == stepDemoting && m.role == replication.Replica:
+			h.target = replication.PositionOf(&m.info)
 		}
 		return
 	}
@@ -109,12 +171,20 @@ func (c *Core) considerHandover(m *master, askedAt time.Duration) {
 	}
 }
 
-// handoverEnd is when a hand-over must be over.
+const textNotCaughtUp = "the replica did not catch up in time"
+
+// catchUpLimit is when the replica must have caught up with the paused master.
+func (f *failover) catchUpLimit() time.Duration { return f.handing.since + f.want.timeout }
+
+// handoverEnd is when the current step must be over.
 func (f *failover) handoverEnd() time.Duration {
-	return f.sentAt + f.want.timeout + handoverMargin
+	if f.handing.step == stepPausing && f.handing.accepted {
+		return max(f.catchUpLimit(), f.handing.leadEnd+1)
+	}
+	return max(f.catchUpLimit(), f.sentAt) + handoverMargin
 }
 
-// watchHandover gives up on a hand-over that does not end.
+// watchHandover takes the next step of a coordinated failover, or aborts one that does not end.
 //
 // Rule: G-20, G-23.
 func (c *Core) watchHandover(m *master) {
@@ -123,17 +193,41 @@ func (c *Core) watchHandover(m *master) {
 	gone := r.sdown || !r.connected() && r.link.refusedAt > f.sentAt
 	switch {
 	// The master has followed it and is nobody's master any more: the next best is promoted as ever.
-	case gone && m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt:
+	case gone && f.handing.step == stepFailover && m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt:
 		c.endAck(m)
 		f.kind, f.want, f.sentOne = byHand, failoverRequest{}, true
 		c.tryNext(m, "it is gone, and the master had handed over to it")
 	case gone:
 		c.giveUpHandover(m, "the replica is gone", true)
-	case c.now.Mono < f.handoverEnd() || r.role == replication.Master: // what it says next ends the wait
+	case r.role == replication.Master: // what it says next ends the wait
+	case c.now.Mono < f.handoverEnd():
+		c.continueHandover(m)
 	case !m.connected():
 		c.giveUpHandover(m, "the master is gone", true)
+	case f.handing.accepted && (f.handing.step == stepPausing || f.handing.step == stepDemoting):
+		c.giveUpHandover(m, textNotCaughtUp, false)
 	default:
-		c.giveUpHandover(m, fmt.Sprintf("no end after %d ms", (c.now.Mono-f.sentAt)/time.Millisecond), true)
+		c.giveUpHandover(m, fmt.Sprintf("no end after %d ms", ms(c.now.Mono-f.handing.since)), true)
+	}
+}
+
+// continueHandover sends what is due in a coordinated failover that is still in time.
+//
+// Rule: G-17, G-24, G-36.
+func (c *Core) continueHandover(m *master) {
+	f := &m.failover
+	h := &f.handing
+	if c.now.Mono >= m.renewalDue() {
+		c.pauseWriters(m, pending{})
+	}
+	switch {
+	case f.again:
+		c.promoteAlone(m)
+	case !h.accepted || c.now.Mono < h.leadEnd:
+	case h.step == stepDemoting, h.step == stepPausing && h.paused && m.failoverEndsPause():
+		c.switchRoles(m)
+	case h.step == stepPausing:
+		c.sendFailover(m)
 	}
 }
 
@@ -142,7 +236,7 @@ func (c *Core) handoverDue(m *master) time.Duration {
 	if f.promoted.role == replication.Master {
 		return farAway
 	}
-	return f.handoverEnd()
+	return min(f.handoverEnd(), m.renewalDue(), c.nextOf(f.handing.leadEnd))
 }
 
 // giveUpHandover ends a coordinated failover that has come to nothing. The master
@@ -153,9 +247,14 @@ func (c *Core) handoverDue(m *master) time.Duration {
 func (c *Core) giveUpHandover(m *master, why string, abort bool) {
 	f := &m.failover
 	c.logLine(LevelWarning, "Coordinated failover of '"+m.name+"' given up: "+why)
-	if f.handing.accepted {
+	step := f.handing.step
+	if step == stepFailover && f.handing.accepted || step == stepPromoting {
 		f.promoted.unconfirmedPromotion = true // it may become a master yet
 	}
+	if step >= stepDemoting {
+		c.undoDemotion(m)
+	}
+	abort = abort && step == stepFailover
 	c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
 	if abort {

@@ -3,6 +3,7 @@ package sentinel
 import (
 	"time"
 
+	"gosentinel/quorum"
 	"gosentinel/replication"
 )
 
@@ -77,6 +78,8 @@ func (c *Core) followSince(m *master) time.Duration {
 		return since
 	case c.now.Mono-m.infoAt > 2*fastInfo:
 		return never // it does not answer: an outage, whose failover knows whom to take (G-34)
+	case c.now.Mono < c.foreignLeaderEnd(m):
+		return since + foreignAdoptAfter
 	// A leader that is alive is about to announce it. One that we have voted for and whose lock has
 	// ended, which the caller waits for, is not.
 	case m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() && m.ballot.Vote != "":
@@ -112,6 +115,31 @@ func (c *Core) hearEcho(master []byte, from *instance) {
 // election: a leader that is alive announces it.
 const adoptAfter = time.Second
 
+// foreignAdoptAfter replaces adoptAfter while a Valkey Sentinel leads. It polls the
+// new master only once a second, and does not renew its votes meanwhile.
+const foreignAdoptAfter = 4 * time.Second
+
+// foreignLeaderEnd is until when a live peer that is not gosentinel, and that has
+// our vote, may be running a coordinated failover of m; never if there is none. It
+// gives the master failover-timeout to hand over.
+//
+// Rule: G-37.
+func (c *Core) foreignLeaderEnd(m *master) time.Duration {
+	p := m.findPeer(string(m.ballot.Vote))
+	if p == nil || p.link.isGosentinel || p.sdown || p.dead() || !m.ballot.Unfinished(m.configEpoch) {
+		return never
+	}
+	return m.ballot.CastAt() + m.failoverTimeout + foreignAdoptAfter
+}
+
+// peerIsHandingOver reports whether such a peer's coordinated failover shows in the
+// INFO of m. No other election starts meanwhile, unless m goes down.
+//
+// Rule: G-37.
+func (c *Core) peerIsHandingOver(m *master) bool {
+	return (m.handing > replication.NoFailover || c.now.Mono < m.mayBePausedUntil()) && c.now.Mono < c.foreignLeaderEnd(m)
+}
+
 // handoverWatch is how long after its last vote request somebody who leads is thought
 // to be having a master hand over.
 const handoverWatch = 10 * time.Second
@@ -125,19 +153,34 @@ func (c *Core) mayBeHandingOver(m *master) bool {
 		c.now.Mono < m.ballot.HeardAt()+handoverWatch
 }
 
+// mayBePausedUntil is until when m, which has handed over during an election whose
+// result is unknown, may still be paused by that election's leader; never otherwise.
+//
+// Rule: G-37.
+func (m *master) mayBePausedUntil() time.Duration {
+	if m.role != replication.Replica || !m.ballot.Unfinished(m.configEpoch) || m.info.Failover == replication.Untold {
+		return never
+	}
+	return m.roleSince + handoverWatch
+}
+
 // parksHellos reports whether i, which hands over, would let a hello wait until that
 // is done, and with it all that follows on its link: then a master that is well
 // looks dead.
 //
 // Rule: G-17, G-35.
 func (c *Core) parksHellos(i *instance) bool {
-	return i.info.Failover > replication.NoFailover || i.kind == kindMaster && (i.of.failover.awaitsHandover() || i.of.failover.awaitsNode() || c.mayBeHandingOver(i.of))
+	return i.info.Failover > replication.NoFailover || i.awaitsUnpause() || i.kind == kindMaster && (i.of.failover.awaitsHandover() || i.of.failover.awaitsNode() ||
+		c.mayBeHandingOver(i.of) || c.now.Mono < i.of.mayBePausedUntil())
 }
 
 // parkedUntil is when parksHellos may change without an input: INFO tells all else.
 func (c *Core) parkedUntil(i *instance) time.Duration {
-	if i.info.Failover > replication.NoFailover || i.of.failover.awaitsHandover() || i.of.failover.awaitsNode() {
+	if i.info.Failover > replication.NoFailover || i.awaitsUnpause() || i.of.failover.awaitsHandover() || i.of.failover.awaitsNode() {
 		return farAway
+	}
+	if !c.mayBeHandingOver(i.of) {
+		return i.of.mayBePausedUntil()
 	}
 	return i.of.ballot.HeardAt() + handoverWatch
 }
@@ -163,12 +206,26 @@ func (c *Core) stuckSince(m *master) time.Duration {
 	// Who leads since then may have ended it: the next INFO tells.
 	case m.ballot.Vote != c.self() && m.ballot.Unfinished(m.configEpoch) && m.infoAt <= m.ballot.HeardAt():
 		return never
+	case c.peerIsHandingOver(m):
+		return never
 	case m.handing == replication.FailoverInProgress:
 		return m.handingSince + stuckInProgress
+	// The leader that sent it has stopped renewing its votes, and its TIMEOUT may be long.
+	case m.handing == replication.WaitingForSync && m.mayBeLeftByLeader(c.self()):
+		return max(m.handingSince, m.ballot.HeardAt()) + stuckInProgress
 	case m.handing == replication.WaitingForSync:
 		return m.handingSince + stuckWaiting
+	case c.stranded(m):
+		return m.roleSince + adoptAfter
 	}
 	return never
+}
+
+// mayBeLeftByLeader reports whether the FAILOVER of m began during the attempt of
+// another Sentinel that has our unfinished vote.
+func (m *master) mayBeLeftByLeader(self quorum.RunID) bool {
+	b := &m.ballot
+	return b.Unfinished(m.configEpoch) && b.Vote != self && b.Vote != "" && m.handingSince >= b.CastAt() && m.handingSince < b.CastAt()+handoverWatch
 }
 
 // endStuck ends a FAILOVER of m's own that hangs, if both have said since the
@@ -177,7 +234,8 @@ func (c *Core) stuckSince(m *master) time.Duration {
 // Rule: G-35.
 func (c *Core) endStuck(m *master) bool {
 	f := &m.failover
-	if m.handing <= replication.NoFailover || m.infoAt <= f.electedAt || c.successor(m) != nil {
+	stranded := c.stranded(m)
+	if m.handing <= replication.NoFailover && !stranded || m.infoAt <= f.electedAt || c.successor(m) != nil {
 		return false
 	}
 	for _, r := range m.replicas {
@@ -188,11 +246,16 @@ func (c *Core) endStuck(m *master) bool {
 	if !c.proceed(m) {
 		return m.failover.state == stateNone
 	}
-	c.logLine(LevelWarning, "FAILOVER of '"+m.name+"' was stuck and is ended")
+	if stranded {
+		c.undoDemotion(m)
+	} else {
+		c.logLine(LevelWarning, "FAILOVER of '"+m.name+"' was stuck and is ended")
+		c.abortFailover(m)
+	}
+	c.unpause(&m.instance) // a Valkey leader that died has paused it for failover-timeout (G-37)
 	c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
 	c.endAttempt(m)
 	m.election.pauseUntil, m.election.long = c.now.Mono+time.Second, false
-	c.abortFailover(m)
 	return true
 }
 

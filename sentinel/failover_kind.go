@@ -28,6 +28,12 @@ func (k failoverKind) isManual() bool { return k == byHand || k == coordinated }
 // Rule: G-17.
 func (k failoverKind) coordinates() bool { return k == coordinated }
 
+// waitsForCatchUp reports whether the leader waits for its candidate to catch up
+// while proxies hold the writers. A coordinated failover has its own wait.
+//
+// Rule: G-27.
+func (k failoverKind) waitsForCatchUp() bool { return k == byHand }
+
 // hasTimeLimit reports whether votes that come after the election's time elect
 // nobody: the master may be back. Whoever asks by hand wants it all the same.
 //

@@ -20,8 +20,9 @@ import (
 
 // order is the change of role that an instance was told.
 type order struct {
-	to    replication.Addr // whom to follow; the zero Addr: nobody
-	alone bool             // not in a transaction
+	to      replication.Addr // whom to follow; the zero Addr: nobody
+	alone   bool             // not in a transaction
+	unpause bool             // CLIENT UNPAUSE follows once the clients are disconnected (G-24)
 }
 
 func (o *order) promotes() bool { return o.to.Host == "" }
@@ -108,6 +109,9 @@ func (c *Core) sendFollowUps(i *instance, o *order) {
 	for _, cmd := range replication.Alone(c.commands(i.of, o))[1:] {
 		c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, cmd)
 	}
+	if o.unpause {
+		c.unpause(i)
+	}
 }
 
 // orderReply takes the reply to a transaction, or to the SLAVEOF behind a
@@ -115,6 +119,7 @@ func (c *Core) sendFollowUps(i *instance, o *order) {
 //
 // Rule: E-52.
 func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
+	c.touch(i) // hellos may have waited for this reply (G-24)
 	if p.order.alone {
 		c.aloneReply(i, p, v)
 		return
@@ -124,6 +129,9 @@ func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
 		// EXEC worked, but single commands in it may have failed.
 		for _, e := range v.Elems {
 			c.restReply(i, e)
+		}
+		if p.order.unpause {
+			c.unpause(i)
 		}
 		return
 	}

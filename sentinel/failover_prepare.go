@@ -221,11 +221,11 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 	}
 	say("votes: %d usable of %d, %d needed", c.usable(m), m.voters(), quorum.Need(m.voters(), m.options.Quorum))
 	if p.want.coordinated {
-		ready, pause := "ready", "a few round trips"
+		ready, pause := "ready", fmt.Sprintf("%d ms and a few round trips", ms(pauseLead))
 		if why != "" {
 			ready = why
 		}
-		if target != nil && p.refusesAck(target) {
+		if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
 			pause = "up to 1100 ms, REPLCONF is not permitted on " + target.name
 		}
 		say("master: %s", ready)

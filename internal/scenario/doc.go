@@ -21,7 +21,7 @@
 //	master NAME ADDR [quorum= down-after= failover-timeout= parallel-syncs=] [reboot=3s] [notify=PATH]
 //	        [reconfig=PATH] [auth=PASS] [rename=OLD:NEW,...] [host=NAME] [priority=] [offset=] [sync=] [cluster]
 //	replica MASTER ADDR [priority=100] [offset=N] [sync=2s] [hidden] [auth=PASS] [renamed=OLD:NEW,...] [cluster]
-//	        [min-replicas=N] [zone=NAME]      for a master too
+//	        [min-replicas=N] [zone=NAME] [version=6]      for a master too
 //	stray ADDR                     an instance that nobody is told of
 //	shards NAME M,R,... M,R ...    a Redis Cluster: of each shard the master and its replicas, by address
 //	        [nt=15s] [partial] [sync=2s]      cluster-node-timeout; cluster-require-full-coverage no

@@ -124,6 +124,7 @@ func instanceOptions(c *command, at sim.Addr) sim.InstanceOptions {
 		SyncTakes: c.duration("sync", 0),
 		Password:  c.text("auth", ""),
 		Zone:      c.text("zone", ""),
+		Redis6:    c.number("version", 7) == 6,
 
 		MinReplicas: c.number("min-replicas", 0),
 	}

@@ -13,8 +13,13 @@ import (
 // master is announced, and keeps no writer waiting for long, whoever dies or hangs
 // meanwhile but the master.
 //
-// Rule: I-20, I-21, I-23, G-17, G-20, G-23, G-35.
+// Rule: I-20, I-21, I-23, G-17, G-20, G-23, G-35, G-36.
 func TestCoordinatedLosesNothing(t *testing.T) {
+	t.Run("with FAILOVER", func(t *testing.T) { interruptCoordinated(t, false) })
+	t.Run("Redis 6.2", func(t *testing.T) { interruptCoordinated(t, true) })
+}
+
+func interruptCoordinated(t *testing.T, redis6 bool) {
 	promoted, longest := 0, time.Duration(0)
 	for seed := range uint64(60) {
 		r := rng.New(seed)
@@ -24,6 +29,9 @@ func TestCoordinatedLosesNothing(t *testing.T) {
 		}
 		w := p.Make()
 		w.check.handover = true
+		for _, i := range w.insts {
+			i.opt.Redis6 = redis6
+		}
 		for k := range 4 {
 			w.AddClient("m1", "10.0.8.1", 10*time.Millisecond, seed<<8+uint64(k))
 		}
@@ -32,6 +40,9 @@ func TestCoordinatedLosesNothing(t *testing.T) {
 		announced := false
 		w.OnEvent = func(e Record) { announced = announced || e.Event.Name == "+promoted-slave" }
 		leader.Command(nil, "SENTINEL", "FAILOVER", "m1", "COORDINATED", "TO", target.addr.IP, "6379")
+		if seed%4 != 0 { // the roles change after the writers have been paused for 30 ms
+			w.Run(30 * time.Millisecond)
+		}
 		w.Run(r.Duration(10 * time.Millisecond))
 		before := !announced
 		hurt := r.IntN(5)

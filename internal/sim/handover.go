@@ -46,11 +46,29 @@ func (k *checker) handedOver(name string, at Addr) bool {
 	if m := k.w.Instance(at); m != nil && (m.handingOver() || m.hand.last > 0 && k.w.now-m.hand.last < opinionAge) {
 		return true
 	}
-	return k.w.successorOf(at) != nil
+	return k.w.successorOf(at) != nil || k.w.stranded(at)
+}
+
+// stranded reports whether the Redis 6.2 master at an address follows its own
+// replica, or did a moment ago: a coordinated failover was interrupted there.
+//
+// Rule: G-36.
+func (w *World) stranded(at Addr) bool {
+	m := w.Instance(at)
+	if m == nil || !m.opt.Redis6 {
+		return false
+	}
+	followed := m.Master()
+	if m.IsMaster() && m.followedAt > 0 && w.now-m.followedAt < opinionAge {
+		followed = m.followed
+	}
+	t := w.Instance(followed)
+	return t != nil && t.Master() == at
 }
 
 // isSuccessor reports whether the instance at an address has taken the place of
-// the master that n watches by that name: promoting it promotes nobody.
+// the master that n watches by that name: promoting it promotes nobody. Nor does
+// restoring a stranded master.
 //
 // Rule: G-33, S-4.
 func (k *checker) isSuccessor(n *Node, name string, at Addr) bool {
@@ -58,8 +76,9 @@ func (k *checker) isSuccessor(n *Node, name string, at Addr) bool {
 	if !ok {
 		return false
 	}
-	t := k.w.successorOf(Addr{k.w.ip(watched.IP), watched.Port})
-	return t != nil && t.addr == at
+	master := Addr{k.w.ip(watched.IP), watched.Port}
+	t := k.w.successorOf(master)
+	return t != nil && t.addr == at || at == master && k.w.stranded(at)
 }
 
 // adoptedWithin is how long a Sentinel may take to name whom a master that is well

@@ -25,6 +25,8 @@ type InstanceOptions struct {
 	Empty     bool              // it begins without data, and not in sync
 	Zone      string            // availability_zone, as Valkey tells it
 
+	Redis6 bool // it is a Redis 6.2, whose FAILOVER also ends CLIENT PAUSE
+
 	MinReplicas int // min-replicas-to-write
 }
 

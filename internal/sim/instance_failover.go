@@ -186,7 +186,7 @@ func (i *Instance) targetAnswers(c *conn, m *msg) {
 		i.hand.state = replication.NoFailover
 		i.dropReplicas() // what they have has another name now
 		i.psynced(c, *m)
-		i.handLater(0, i.unpark)
+		i.handLater(0, i.releaseWriters)
 	case m.tag == 3 && strings.HasPrefix(m.value.Str, "ERR"):
 		i.giveUp()
 	default:
@@ -201,7 +201,7 @@ func (i *Instance) giveUp() {
 		i.slaveOf("", 0)
 	}
 	i.changed()
-	i.handLater(0, i.unpark)
+	i.handLater(0, i.releaseWriters)
 }
 
 // takeOver makes a replica a master because its master asks it to, by PSYNC …
@@ -271,11 +271,24 @@ func (i *Instance) whenWritable(f func()) {
 }
 
 func (i *Instance) parksWrites() bool {
-	return i.hand.state == replication.WaitingForSync || i.holdsWrites() && !i.handingOver()
+	return i.holdsWrites() && (i.masterHost == "" || i.node != nil) // a replica rejects a write even while paused
+}
+
+// releaseWriters ends the pause of a FAILOVER. A CLIENT PAUSE outlasts it, except on Redis 6.2.
+func (i *Instance) releaseWriters() {
+	if i.opt.Redis6 {
+		i.pausedTill = 0
+	}
+	if i.w.now >= i.pausedTill {
+		i.unpark()
+	}
 }
 
 // unpark lets what had to wait go on, in the order in which it came.
 func (i *Instance) unpark() {
+	if i.handingOver() { // FAILOVER holds them after a CLIENT PAUSE has ended
+		return
+	}
 	waiting := i.parked
 	i.parked = nil
 	for _, goOn := range waiting {

@@ -29,7 +29,11 @@ func (i *Instance) info() string {
 	}
 	b := make(infoWriter, 0, 1024)
 	b = append(b, "# Server\r\n"...)
-	b.line("redis_version", "7.2.4")
+	version := "7.2.4"
+	if i.opt.Redis6 {
+		version = "6.2.14"
+	}
+	b.line("redis_version", version)
 	if i.node != nil {
 		b.line("redis_mode", "cluster")
 	}

@@ -1,0 +1,149 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gosentinel/replication"
+)
+
+// Proxies acknowledge no write from the moment a leader is elected (P-23). The
+// master's offset, read after the election, therefore covers every write that they
+// have acknowledged, and a planned failover waits until its candidate has reached
+// that offset. The offset is read once, because clients that bypass the proxies
+// keep moving it.
+//
+// Rule: G-27, G-28, G-29.
+
+// catchUpMargin, added to down-after, bounds the wait below a proxy's default hold
+// time (P-54), so that held writers get no error.
+const catchUpMargin = time.Second
+
+// catchUp is the state of that wait. The zero value is no wait.
+type catchUp struct {
+	waiting  bool
+	target   replication.Position // the master's, once it has reported it
+	runID    string               // of the master process that reported target
+	nextPoll time.Duration        // when the candidate is polled again
+	excuse   string               // why a candidate is promoted without having caught up
+}
+
+// needsCatchUp reports whether the attempt moves a master whose writers proxies hold.
+func (c *Core) needsCatchUp(m *master) bool {
+	return m.failover.kind.waitsForCatchUp() && m.usesLeases() && m.shard == nil && !m.ofCluster() && m.role == replication.Master
+}
+
+// catchUpEnd is when the wait ends.
+func (c *Core) catchUpEnd(m *master) time.Duration {
+	return min(c.selectEnd(m), m.failover.stateSince+m.downAfter+catchUpMargin)
+}
+
+// catchUpDue is when awaitCatchUp has work to do without an input.
+func (c *Core) catchUpDue(m *master) time.Duration {
+	if w := &m.failover.catchUp; w.waiting {
+		return c.nextOf(w.nextPoll, c.catchUpEnd(m))
+	}
+	return farAway
+}
+
+// noteCatchUpTarget takes the target from the master's INFO, requested at askedAt.
+//
+// Rule: G-27.
+func (c *Core) noteCatchUpTarget(m *master, askedAt time.Duration) {
+	f := &m.failover
+	if f.state < stateSelectSlave || askedAt < f.electedAt || f.catchUp.target.Known() || m.info.Loading || !c.needsCatchUp(m) {
+		return
+	}
+	f.catchUp.target, f.catchUp.runID = replication.PositionOf(&m.info), m.runID
+}
+
+// awaitCatchUp reports whether the candidate must not be promoted in this step,
+// either because it is still catching up or because the attempt was aborted.
+//
+// Rule: G-27, G-28, G-29.
+func (c *Core) awaitCatchUp(m *master) bool {
+	f := &m.failover
+	w := &f.catchUp
+	w.waiting = false
+	if !c.needsCatchUp(m) {
+		return false
+	}
+	r := c.bestReplica(m, c.limits(m))
+	if r == nil || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
+		return false
+	}
+	inTime := c.now.Mono < c.catchUpEnd(m)
+	gone := m.sourceGone(r)
+	switch {
+	// What a dead master had sent may still be arriving.
+	case inTime && (gone == "" || w.target.Known() && r.info.LinkUp && r.info.ReplID == w.target.ReplID):
+		c.pollCatchUp(m, r)
+		return true
+	case gone != "" && f.want.to.Port == 0 && c.anyCaughtUp(m):
+		c.logLine(LevelNotice, fmt.Sprintf("Not promoted: %s: %d bytes behind, and another replica has them", r.describe(c), w.target.Missing(&r.info)))
+		r.tried = true
+		return c.awaitCatchUp(m)
+	case gone != "":
+		w.excuse = gone
+	case f.want.force:
+		w.excuse = "FORCE was given"
+	default:
+		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' aborted after %d ms, the master is unchanged: %s. "+
+			"Retry when replication has recovered, select another replica with TO, or add FORCE to accept the loss",
+			m.name, ms(c.now.Mono-f.stateSince), w.shortfall(r)))
+		c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
+		// The Sentinels confirm the master at once, which releases the writers (P-28).
+		c.endAttempt(m)
+		return true
+	}
+	return false
+}
+
+// sourceGone says why r cannot get the missing writes from m, or "" if it still can.
+func (m *master) sourceGone(r *replica) string {
+	w := &m.failover.catchUp
+	switch {
+	case m.sdown || !m.connected() && m.link.refusedAt != never:
+		return "the master is down"
+	// Catching up with a master that lost its data would erase the replica's.
+	case w.target.Known() && w.runID != m.runID, m.loss.text != "" && r.info.ReplID != m.info.ReplID:
+		return "the master has restarted"
+	}
+	return ""
+}
+
+// anyCaughtUp reports whether an eligible replica has reached the target.
+func (c *Core) anyCaughtUp(m *master) bool {
+	l := c.limits(m)
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		return m.failover.catchUp.target.Missing(&r.info) == 0 && c.eligible(r, l)
+	})
+}
+
+// pollCatchUp polls the candidate faster than the selection does: writers are waiting.
+func (c *Core) pollCatchUp(m *master, r *replica) {
+	f := &m.failover
+	f.catchUp.waiting = true
+	if c.now.Mono >= f.catchUp.nextPoll {
+		f.catchUp.nextPoll = c.now.Mono + replication.HandoverPoll(c.now.Mono-f.stateSince)
+		c.askAnew(&r.instance)
+	}
+}
+
+// shortfall describes what r lacks.
+func (w *catchUp) shortfall(r *replica) string {
+	if !w.target.Known() {
+		return "the master did not report its offset, so " + r.name + " may lack acknowledged writes"
+	}
+	return fmt.Sprintf("%s is missing %d bytes of the master's replication stream", r.name, w.target.Missing(&r.info))
+}
+
+// logShortfall warns that r is promoted although it has not caught up.
+//
+// Rule: G-28, G-29.
+func (c *Core) logShortfall(m *master, r *replica) {
+	if w := &m.failover.catchUp; w.excuse != "" && w.target.Missing(&r.info) > 0 {
+		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' continues because %s: %s", m.name, w.excuse, w.shortfall(r)))
+	}
+}

@@ -1,0 +1,43 @@
+package sentinel
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/replication"
+)
+
+// When the master is lost during the wait, a replica that has its last writes is
+// promoted instead of a preferred one that lacks them, unless the operator named
+// that one. A restarted master is not waited for: its data would replace the replica's.
+//
+// Rule: G-29.
+func TestCatchUpWithoutTheMaster(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		fault   func(*master)
+		waits   bool
+		promote int
+	}{
+		{"master is up", func(*master) {}, true, 0},
+		{"master is down", func(m *master) { m.sdown = true }, false, 1},
+		{"master restarted", func(m *master) { m.runID = "another" }, false, 1},
+		{"master is down, replica named", func(m *master) { m.sdown, m.failover.want.to = true, m.replicas[0].addr }, false, 0},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			w := alone(t, 2)
+			m, now := w.c.masters[0], w.now.Mono
+			m.sdown, m.link.refusedAt, m.proxiedUntil = false, never, now+time.Minute
+			m.failover = failover{state: stateSelectSlave, kind: byHand, stateSince: now}
+			m.failover.catchUp = catchUp{target: replication.Position{ReplID: "a", Offset: 100}, runID: m.runID}
+			for k, r := range m.replicas {
+				r.info.ReplID, r.info.Offset, r.info.Priority, r.info.LinkUp = "a", int64(50+50*k), 1+k, false
+			}
+			tc.fault(m)
+			require.Equal(t, tc.waits, w.c.awaitCatchUp(m))
+			require.Same(t, m.replicas[tc.promote], w.c.bestReplica(m, w.c.limits(m)))
+		})
+	}
+}

@@ -1,0 +1,115 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/replication"
+)
+
+// FAILOVER releases the writers that it held as soon as the master is a replica,
+// and they get -READONLY. A coordinated failover therefore also pauses them with
+// CLIENT PAUSE, and ends that pause only after CLIENT KILL has disconnected them.
+// No write depends on this pause for its safety: if it expires early, writers get
+// the error or the failover is aborted.
+//
+// Rule: G-24.
+
+const (
+	// pauseLength is how long a pause outlives a leader that stops renewing it.
+	pauseLength  = 2 * time.Second
+	pauseRenewal = pauseLength / 4
+	// pauseLead is how long the master is paused before it changes its role. A replica
+	// rejects a new write even while paused, so a client is protected only if its
+	// write arrives in this time.
+	pauseLead = 30 * time.Millisecond
+)
+
+// pauseWriters starts or renews the pause on m.
+func (c *Core) pauseWriters(m *master, p pending) {
+	h := &m.failover.handing
+	h.paused, h.pausedAt = true, c.now.Mono
+	c.sendNow(&m.link.cmd, p, []string{m.rename("CLIENT"), "PAUSE", itoa(int(ms(pauseLength))), "WRITE"})
+}
+
+// renewalDue is when the pause on m must be renewed.
+func (m *master) renewalDue() time.Duration {
+	if h := &m.failover.handing; h.paused && m.connected() {
+		return h.pausedAt + pauseRenewal
+	}
+	return farAway
+}
+
+// unpause ends any CLIENT PAUSE on i.
+func (c *Core) unpause(i *instance) {
+	if i.link.cmd.state != connClosed {
+		c.sendNow(&i.link.cmd, pending{}, []string{i.of.rename("CLIENT"), "UNPAUSE"})
+	}
+}
+
+// awaitsUnpause reports whether i stays paused until it has replied to its demotion.
+func (i *instance) awaitsUnpause() bool {
+	return slices.ContainsFunc(i.link.cmd.pending.all(), func(p pending) bool { return p.order != nil && p.order.unpause })
+}
+
+// On Redis 6.2 the end of FAILOVER also ends CLIENT PAUSE. There the leader takes
+// FAILOVER's steps itself, in the same order: wait for the replica, demote the
+// master, promote the replica. The master's offset is compared again after its
+// demotion, when it can no longer change, so no acknowledged write is lost.
+//
+// Rule: G-36.
+
+// failoverEndsPause reports whether m is a server whose FAILOVER ends CLIENT PAUSE.
+func (m *master) failoverEndsPause() bool {
+	return strings.Contains(m.infoText, "\nredis_version:6.")
+}
+
+// switchRoles takes the next step of a switchover without FAILOVER.
+//
+// Rule: G-36.
+func (c *Core) switchRoles(m *master) {
+	f := &m.failover
+	h, r := &f.handing, f.promoted
+	if h.target.Missing(&r.info) > 0 || !m.connected() || !r.connected() || !c.proceed(m) {
+		return
+	}
+	if h.step == stepPausing {
+		as := m.listed(r)
+		if as == nil {
+			c.giveUpHandover(m, "the replica has disconnected from the master", false)
+			return
+		}
+		c.askMaster(m, stepDemoting, m.rename("SLAVEOF"), as.Host, itoa(as.Port))
+		return
+	}
+	h.step, f.sentOne, f.sentAt = stepPromoting, true, c.now.Mono
+	c.sendOrder(&r.instance, replication.Addr{})
+	r.infoBusy = false
+	c.askAnew(&r.instance)
+}
+
+// undoDemotion makes m a master again after an incomplete switchover without
+// FAILOVER. Its configuration file was not rewritten, so it needs no follow-up commands.
+//
+// Rule: G-36.
+func (c *Core) undoDemotion(m *master) {
+	if m.link.cmd.state == connClosed || c.mayPromote(m) != leads {
+		return // the next leader does it, see stranded
+	}
+	c.mustLead(&m.instance)
+	c.logLine(LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))
+	m.reinstated = true
+	c.sendNow(&m.link.cmd, pending{is: sendRest, inst: &m.instance}, []string{m.rename("SLAVEOF"), "NO", "ONE"})
+	m.infoBusy = false
+	c.askAnew(&m.instance)
+}
+
+// stranded reports whether a leader demoted m and did not promote its replica, so
+// that the two follow each other.
+//
+// Rule: G-36.
+func (c *Core) stranded(m *master) bool {
+	return m.role == replication.Replica && m.ballot.Unfinished(m.configEpoch) && m.failoverEndsPause() && c.followsReplica(m) && c.canReinstate(m)
+}
