@@ -175,6 +175,7 @@ func (c *Core) forward(w *ackWaiter, m *master, in Request, f forwarded) {
 			continue
 		}
 		out, d := &p.link.deliveries, &delivery{forwarded: f, sentAt: c.now.Mono}
+		d.words = slices.Clone(f.words) // a trace cannot save slices that share memory
 		if out.commands == nil {
 			out.commands = map[string][]*delivery{}
 		}
