@@ -26,6 +26,7 @@ func (w *World) HostRestart(ip string, d Data) {
 
 // Heal undoes all faults: cuts, dead hosts and processes, stops, disks.
 func (w *World) HealFaults() {
+	w.DNSDelay, w.DNSSilent = 0, false
 	w.HealAll()
 	for _, i := range w.insts {
 		w.HostUp(i.host.ip)
