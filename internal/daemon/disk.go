@@ -56,19 +56,12 @@ func (d osDisk) ReadFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return readAll(f)
+	return readlimit.Opened(f, conf.MaxSize)
 }
 
-// readAll reads a config file to its end, if it has one.
-func readAll(f *os.File) ([]byte, error) {
-	// The margin is for the header of a recovery copy; conf checks the exact limit.
-	data, err := readlimit.Opened(f, conf.MaxSize+1<<20)
-	var large *readlimit.TooLargeError
-	if errors.As(err, &large) {
-		return nil, &readlimit.TooLargeError{Limit: conf.MaxSize}
-	}
-	return data, err
-}
+// maxCopySize is the size limit of a recovery copy, which holds a header, the new
+// content and the old content.
+const maxCopySize = 2*conf.MaxSize + 1<<20
 
 func (d osDisk) ReadCopy(name, of string) ([]byte, error) {
 	f, err := openCopy(name, of, os.O_RDONLY)
@@ -76,7 +69,7 @@ func (d osDisk) ReadCopy(name, of string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return readAll(f)
+	return readlimit.Opened(f, maxCopySize)
 }
 
 func (d osDisk) ClearCopy(name, of string) error {
