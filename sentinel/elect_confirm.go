@@ -14,9 +14,9 @@ const confirmOriginal = 10 * time.Second
 // keeps those who want leases on m from having any: m answers, and an election in a
 // newer epoch is to say that it stays the master.
 //
-// Rule: P-28.
+// Rule: P-28, G-37.
 func (c *Core) unconfirmed(m *master) bool {
-	return m.leases != nil && c.now.Mono < m.leases.wanted+leaseWant && !m.sdown && m.ballot.Unfinished(m.configEpoch)
+	return m.leases != nil && c.now.Mono < m.leases.wanted+leaseWant && !m.sdown && m.ballot.Unfinished(m.configEpoch) && !c.peerIsHandingOver(m)
 }
 
 // confirmTime is when we may stand to have m confirmed. No replica is needed for that,

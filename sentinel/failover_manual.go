@@ -130,6 +130,9 @@ func (c *Core) forceTime(m *master) time.Duration {
 	if m.usesLeases() {
 		wait += leaseMax // others may have granted some, and cannot tell
 	}
+	if m.failover.kind.coordinates() {
+		wait = max(wait, manualHeldMax) // it cannot be forced, so a slow voter would abort it
+	}
 	return m.failover.startedAt + wait
 }
 
