@@ -80,7 +80,7 @@ test: servers ## lint, unit tests, a short simulation and the main real-server t
 
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
-	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-packaging test-tools stress-short bench-quick structure' \
+	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-packaging test-tools integration-load bench-quick structure' \
 		BACKGROUND='mod-tidy counts invariants sim-long mutants fuzz bench-smoke'
 
 .PHONY: test-all
@@ -91,7 +91,7 @@ test-all: clients ## test, then test-rest: all that CI runs
 check: lint api mod-tidy invariants race counts mutants test-tools test-packaging ## lint and the tests of all modules except integration
 
 .PHONY: integration
-integration: clients integration-main integration-rest stress-short ## all tests on real processes, on the server on PATH
+integration: clients integration-main integration-rest integration-load ## all tests on real processes, on the server on PATH
 
 .PHONY: short
 short: sim-long fuzz bench-smoke bench-quick structure ## short runs of sim, fuzz and bench, and the figures of the structure
@@ -161,6 +161,8 @@ test-packaging: ## the tests of the packages and deployment files
 # They must pass on every supported server. All other tests run in integration-rest.
 MAIN_PACKAGES := ./proxy ./cluster
 MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver)$$
+# These saturate the CPU, so no other test with deadlines runs at the same time.
+LOAD_PACKAGES := ./clients ./stress
 INTEGRATION = go test -C integration $(TEST_FLAGS) -parallel 10
 # MAIN defines `main SERVER`, which runs them on one server. MAIN_TESTS mostly wait, so they
 # overlap with the packages, and their output is printed afterwards.
@@ -181,14 +183,13 @@ matrix: ## the same tests on each server in GOSENTINEL_TEST_SERVERS
 	for folder in "$${folders[@]}"; do echo "server: $$folder"; each main "$$folder"; done; exit $$failed
 
 .PHONY: integration-rest
-integration-rest: servers ## the other tests on real processes, except the stress tests
-	$(STAGE) $(INTEGRATION) -p 3 -skip '$(MAIN_TESTS)' \
-		$$(go list -C integration ./... | grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) ./stress))")
+integration-rest: servers ## the other tests on real processes, except those that generate load
+	$(STAGE) $(INTEGRATION) -p 2 -skip '$(MAIN_TESTS)' \
+		$$(go list -C integration ./... | grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES)))")
 
-# These saturate the CPU, so no other test with deadlines runs at the same time.
-.PHONY: stress-short
-stress-short: servers ## the stress tests with small numbers
-	$(STAGE) $(INTEGRATION) ./stress
+.PHONY: integration-load
+integration-load: servers ## client libraries under load, and the stress tests with small numbers
+	$(STAGE) go test -C integration $(TEST_FLAGS) -p 1 -parallel 6 $(LOAD_PACKAGES)
 
 SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/sim -run '^TestSeeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
 
