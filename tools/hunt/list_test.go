@@ -270,7 +270,7 @@ var defects = []defect{
 	{name: "a replica is promoted however far it is behind", transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
 		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
 	}},
-	{name: "promise is enough", transcript: "coordinated.txt", shows: `\+17\.\d+s \+convert-to-slave`, edits: []edit{
+	{name: "promise is enough", transcript: "coordinated.txt", shows: `\+18\.\d+s \+convert-to-slave`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "f.handing.accepted = true", "f.handing.accepted = true\n\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})"},
 	}},
 	{name: "no ABORT", transcript: "coordinated-target-hangs.txt", shows: `failover-in-progress offset`, edits: []edit{
