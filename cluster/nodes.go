@@ -77,7 +77,7 @@ func MasterSlots(nodes []Node) []Range {
 	me := Self(nodes)
 	for k := range nodes {
 		if me != nil && nodes[k].ID == me.Of {
-			return nodes[k].Slots
+			return slices.Clone(nodes[k].Slots)
 		}
 	}
 	return nil

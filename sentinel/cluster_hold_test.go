@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/resp"
+	"gosentinel/replication"
 )
 
 // With half of the masters unresponsive, the work that is proportional to the cluster's size is done a bounded number
@@ -67,4 +68,43 @@ func TestReplicaWithOutdatedSlotsIsUnsafe(t *testing.T) {
 	require.Contains(t, r.c.promotionRisks(rc, []*master{m})[m], "lists other slots")
 	r.c.hearNodes(rc, &m.replicas[0].instance, resp.Str(migrated(4)))
 	require.Empty(t, r.c.promotionRisks(rc, []*master{m}))
+}
+
+// A former owner that starts together with this Sentinel reports its old table, in which the master is its replica.
+//
+// Rule: CL-20.
+func TestFormerOwnerIsNotFollowedAfterStart(t *testing.T) {
+	r := clusterOf(t)
+	rc, m := r.c.clusters[0], r.c.byName["drx/0"]
+	former := m.replicas[0]
+	r.c.now.Mono += 2 * ownReportLasts
+	former.infoAt = r.c.now.Mono
+	r.c.hearNodes(rc, &former.instance, resp.Str(nodesText(4, 4)))
+	require.False(t, m.ownsShard(former))
+	m.role = replication.Replica
+	require.True(t, m.ownsShard(former), "the master has confirmed it")
+}
+
+// ownReportLasts is how long a node's report of itself outweighs those of other nodes (CL-12).
+const ownReportLasts = 15 * time.Second
+
+// The selection waits for a replica that has more data and has only to report which master it follows.
+//
+// Rule: CL-36.
+func TestSelectionWaitsForNodeWithMoreData(t *testing.T) {
+	r := clusterOf(t)
+	rc, m := r.c.clusters[0], r.c.byName["drx/0"]
+	r.hears(nodesText(1) + nodeID(7) + " 10.0.0.7:6379@16379 slave " + nodeID(1) + " 0 0 1 connected\n")
+	r.c.now.Mono += 2 * time.Second
+	now := r.c.now.Mono
+	for k, x := range m.replicas {
+		x.infoAt, x.link.lastOK, x.link.cmd.state, x.role = now, now, connUp, replication.Replica
+		x.info.Offset = int64(10 + k)
+	}
+	rc.memberToChange(m.replicas[0].addr).toldAt = now
+	m.sdown, m.sdownSince = true, now-time.Second
+	m.failover = failover{state: stateSelectSlave, stateSince: now - time.Second, electedAt: now - time.Second}
+	require.Equal(t, m.replicas[0], r.c.bestReplica(m, r.c.limits(m)))
+	require.NotPanics(t, func() { r.c.selectReplica(m) })
+	require.Equal(t, stateSelectSlave, m.failover.state)
 }

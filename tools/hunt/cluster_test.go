@@ -47,10 +47,10 @@ var clusterDefects = []defect{
 	{name: "an order that was given up stays on its connection", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
 		{"sentinel/failover.go", "c.withdrawOrder(r)", ""},
 	}},
-	{name: "a former owner is believed after a start", rule: "I-57", first: 1002000168235, edits: []edit{
+	{name: "a former owner is believed after a start", test: "TestFormerOwnerIsNotFollowedAfterStart", edits: []edit{
 		{"sentinel/shard.go", " && !m.mayHaveReplaced(r)", ""},
 	}},
-	{name: "a slow node that has more is passed over", rule: "B-711", first: 1002000183856, edits: []edit{
+	{name: "a slow node that has more is passed over", test: "TestSelectionWaitsForNodeWithMoreData", edits: []edit{
 		{"sentinel/failover_select.go", "m.awaitsNodeAheadOf(best)", "false"},
 	}},
 	{name: "a shard waits for one that nobody can save", transcript: "cluster-shard-gone.txt", shows: `5461-10922 nobody`, edits: []edit{
@@ -60,7 +60,7 @@ var clusterDefects = []defect{
 		{"cluster/decide.go", "case s.Stranded:", "case s.Stranded && false:"},
 		{"cluster/decide.go", "case hurry:", "case hurry && false:"},
 	}},
-	{name: "replicas of two shards ask for votes at once", rule: "I-54", first: 1000000010540, edits: []edit{
+	{name: "replicas of two shards ask for votes at once", test: "TestDecide", edits: []edit{
 		{"cluster/decide.go", "o.firstForced >= 0 && o.firstForced < of", "false"},
 	}},
 	{name: "a master is known by its role alone", rule: "I-57", first: inClusters, edits: []edit{
