@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The names that nobody may lose, as they stand in files of all versions.
+// Every directive and alias loads and survives a rewrite.
 // integration/versions compares the names with those of real servers.
 //
 // Rule: C-64, C-66, C-85, 4.2, 4.7.

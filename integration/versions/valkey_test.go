@@ -43,12 +43,8 @@ func TestLogFormatsMatchValkey(t *testing.T) {
 
 var clientName = regexp.MustCompile(`(?m)^id=.* name=(\S*)`)
 
-// Each filter selects the same clients as in Valkey's Sentinel, or gives the same error.
-//
-// Rule: K-6.5.
-func TestClientFiltersMatchValkey(t *testing.T) {
-	t.Parallel()
-	bed := fixture.BedOf(t, fixture.Server(t, "valkey"))
+// filterCases are valid and invalid filters. <a> and <b> stand for client ids.
+func filterCases() []string {
 	filters := strings.Split("id <a> <b> name a;id <a> id <b>;not-id <a> <b>;not-id x;not-id 0;type primary;type pubsub;"+
 		"name a;name b name a;flags N;flags PN;flags P;not-flags PN;ip 127.0.0.1;ip 127.0.0;capa r;db 16;db 99999999999;"+
 		"lib-name L lib-ver 1;user u;not-user u;skipme yes;skipme no name me;maxage 99999999999999999;idle 9999;name;not-type normal", ";")
@@ -57,8 +53,16 @@ func TestClientFiltersMatchValkey(t *testing.T) {
 			filters = append(filters, name+" "+value, "not-"+name+" "+value)
 		}
 	}
-	filters = append(filters, "maxage 0", "maxage x", "idle 0", "idle x", "not-maxage 1", "not-idle 1")
+	return append(filters, "maxage 0", "maxage x", "idle 0", "idle x", "not-maxage 1", "not-idle 1")
+}
 
+// Each filter selects the same clients as in Valkey's Sentinel, or gives the same error.
+//
+// Rule: K-6.5.
+func TestClientFiltersMatchValkey(t *testing.T) {
+	t.Parallel()
+	bed := fixture.BedOf(t, fixture.Server(t, "valkey"))
+	filters := filterCases()
 	replies := func(kind testbed.Kind) (all []string) {
 		s := start(t, bed, kind, "user u on nopass +@all")
 		clients := map[string]*testbed.Client{}
