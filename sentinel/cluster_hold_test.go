@@ -108,3 +108,18 @@ func TestSelectionWaitsForNodeWithMoreData(t *testing.T) {
 	require.NotPanics(t, func() { r.c.selectReplica(m) })
 	require.Equal(t, stateSelectSlave, m.failover.state)
 }
+
+// A master that raises its epoch before it has heard of a takeover only draws level with it.
+//
+// Rule: CL-37.
+func TestEpochIsRaisedOnlyAfterTakeoverIsKnown(t *testing.T) {
+	r := clusterOf(t)
+	rc := r.c.clusters[0]
+	r.hears(nodesText(4, 4))
+	rc.raising.taken = []replication.Addr{r.c.byName["drx/0"].replicas[0].addr}
+	next := r.c.byName["drx/5461"]
+	next.link.cmd.state = connUp
+	rc.memberToChange(next.addr).state.CurrentEpoch = 3
+	require.NotPanics(t, func() { r.c.raiseEpochs(rc) })
+	require.Equal(t, next.addr, rc.raising.todo[0], "it is still waiting for its turn")
+}

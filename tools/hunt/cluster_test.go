@@ -35,7 +35,7 @@ var clusterDefects = []defect{
 	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
 		{"sentinel/cluster_order.go", "rc.memberToChange(at.addr).raisedAt = c.now.Mono", ""},
 	}},
-	{name: "a node is made to rise before it has heard of the take-over", transcript: "cluster-equal-epoch.txt", shows: `in epoch 5;`, edits: []edit{
+	{name: "a node is made to rise before it has heard of the take-over", test: "TestEpochIsRaisedOnlyAfterTakeoverIsKnown", edits: []edit{
 		{"sentinel/cluster_order.go", "x.epoch = max(x.epoch, n.Epoch)", ""},
 	}},
 	{name: "an owner that was not known makes a new shard", test: "TestOwnerThatWasNotKnown", edits: []edit{
