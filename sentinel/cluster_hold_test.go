@@ -46,9 +46,11 @@ func TestMovedReplicaIsPromotedInItsNewShard(t *testing.T) {
 	require.Nil(t, r.c.mentioned(&helloMessage{master: "drx/0", masterIP: "10.0.0.6", masterPort: 6379}), "a peer has seen it first")
 
 	text := strings.Replace(nodesText(2), "master - 0 0 1 connected 0-5460", "master,fail - 0 0 1 connected", 1)
-	r.hears(strings.Replace(text, "slave "+nodeID(3)+" 0 0 3 connected", "master - 0 0 7 connected 0-5460", 1))
+	text = strings.Replace(text, "slave "+nodeID(3)+" 0 0 3 connected", "master - 0 0 7 connected 0-5460", 1)
+	// Its former shard has failed over too, so the owner identifies neither shard.
+	r.hears(text + nodeID(7) + " 10.0.0.7:6379@16379 master - 0 0 8 connected 10922-16383\n")
 	require.Len(t, r.c.clusters[0].shards, 3)
-	require.Equal(t, []string{nodeID(6), nodeID(3)}, []string{first.shard.owner, third.shard.owner})
+	require.Equal(t, []string{nodeID(6), nodeID(7)}, []string{first.shard.owner, third.shard.owner})
 	require.Equal(t, first, r.c.mentioned(&helloMessage{master: "drx/0", masterIP: "10.0.0.6", masterPort: 6379}))
 }
 
