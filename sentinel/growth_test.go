@@ -97,6 +97,7 @@ var walkers = map[string]string{
 	"configSet":        "what all hellos say has changed",
 	"unloadable":       "whether any address is a name",
 	"announceNames":    "how all addresses are shown has changed",
+	"New":              "once, at startup",
 	"reloginPeers":     "the password of all peers has changed",
 	"touchEverything":  "a period of all has changed",
 	"touchAll":         "the end of TILT concerns all",

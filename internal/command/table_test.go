@@ -308,7 +308,7 @@ func TestHelp(t *testing.T) {
 		lines int
 		usage []string
 	}{
-		{"sentinel", 69, []string{"ACK <master-name>", "CKQUORUM <master-name>", "CLUSTER <name> [MONITOR <ip> <port> <quorum>|FORGET <node-id> [FORCE]]", "CLUSTERS", "CONFIG SET param value [param value ...]", "CONFIG GET <param> [param param param ...]",
+		{"sentinel", 70, []string{"ACK <master-name>", "CKQUORUM <master-name>", "CLUSTER <name> [MONITOR <ip> <port> <quorum>|FORGET <node-id> [FORCE]]", "CLUSTERS", "CONFIG SET param value [param value ...]", "CONFIG GET <param> [param param param ...]",
 			"DEBUG [<param> <value> ...]", "EXPLAIN <master-name> [JSON]", "GET-MASTER-ADDR-BY-NAME <master-name>", "FAILOVER <master-name> [COORDINATED] [TO <ip> <port>] [TIMEOUT <ms>] [DRYRUN] [FORCE]", "FINDINGS [<master-name>]", "FLUSHCONFIG", "FORGET <master-name> (REPLICA <ip> <port>|SENTINEL <runid>) [FORCE]", "HISTORY [<master-name>|ID <id>] [LIMIT <count>] [JSON]", "INFO-CACHE <master-name>",
 			"IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>", "MAINTENANCE <master-name> [ON <seconds>|OFF]", "MASTER <master-name>", "MASTERS", "MONITOR <name> <ip> <port> <quorum>",
 			"MYID", "PENDING-SCRIPTS", "PROXY [<id> [HOLD <ms>|RESUME]]", "REMOVE <master-name>", "REPLICAS <master-name>", "RESET <pattern>", "SENTINELS <master-name>",

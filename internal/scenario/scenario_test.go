@@ -48,7 +48,7 @@ dump instances
 func TestErrorsNameTheLine(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"no cluster", "run for=1s\n----\n", "line 1: run for=1s: the file must begin with cluster"},
-		{"an unknown command", small + "explode s1\n----\n", "line 4: explode s1: unknown command; there are break clock cluster"},
+		{"an unknown command", small + "explode s1\n----\n", "line 4: explode s1: unknown command; there are acl break clock cluster"},
 		{"an unknown option", small + "run for=1s colour=red\n----\n", "line 4: run for=1s colour=red: unknown option colour="},
 		{"an option given twice", small + "run for=1s for=2s\n----\n", "for= is given twice"},
 		{"not a duration", small + "run for=1\n----\n", "for=1 is not a duration"},
