@@ -263,7 +263,7 @@ func TestSlotsInTrouble(t *testing.T) {
 		return all
 	}
 	require.Empty(t, texts())
-	rc.view.Open = 1
+	r.c.noteOpenSlots(rc, &rc.shards[0].instance, []cluster.Migration{{Slot: 0, Peer: rc.shards[1].shard.owner}})
 	require.Empty(t, texts(), "it is being moved")
 	r.now.Mono += staleAfter + time.Minute
 	r.c.now = r.now

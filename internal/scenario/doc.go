@@ -47,6 +47,7 @@
 //	write ADDR N                   N client writes
 //	writers MASTER N [every=10ms]  N clients write from now on, to a master or to all shards of a cluster, and wait for each answer; without Sentinels they try all instances
 //	reshard NAME SHARD ADDR        gives a shard, by its number, to another master
+//	migrate NAME SHARD ADDR        opens a slot migration from a shard to another master; `migrate NAME stable` closes all
 //	readdress ADDR ADDR            a node dies and gets another address; restart starts it there
 //	proxies MASTER N               N proxies pass writes on from now on, by leases; their hosts are 10.0.7.1 and so on
 //	dns NAME IP...
