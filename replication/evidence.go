@@ -43,7 +43,7 @@ type History interface {
 	GrewFrom(id string) bool
 	// Newest is the highest replication offset seen in this history.
 	Newest() int64
-	// LastServed is when the master last responded as a master.
+	// LastServed is the latest time at which the master is known to have been running.
 	LastServed() time.Duration
 	// LinkDeadline is the earliest time at which an eligible replica may have lost its link.
 	LinkDeadline() time.Duration
@@ -93,10 +93,13 @@ func (r Record) Switched(now time.Duration) Record {
 	return r
 }
 
+// masterPingPeriod is the default repl-ping-replica-period: even an idle master sends something this often.
+const masterPingPeriod = 10 * time.Second
+
 // Observe adds an INFO reply to the record.
 func (r *Record) Observe(o Observation) {
-	in := o.Info
-	if r.linked {
+	in, wasLinked := o.Info, r.linked
+	if wasLinked {
 		r.until, r.linked = o.Interrupted, false
 	}
 	if in.Loading {
@@ -106,8 +109,13 @@ func (r *Record) Observe(o Observation) {
 	// A replica's ID changes only when it synchronises, so a new ID under the same master came from that master.
 	resynced := r.followedID != "" && r.followedID != in.ReplID
 	if follows && in.timesLink() && (in.LinkUp || resynced || in.ReplID == r.SyncedID) {
+		// A stalled link stays up until repl-timeout, and the link timer starts only then.
+		stalled := max(0, in.LastIO-masterPingPeriod)
+		if in.LinkUp || in.ReplID != r.SyncedID || in.position() != r.offset || wasLinked {
+			r.until = o.At - in.LinkDown - stalled
+		}
 		r.SyncedID, r.runID, r.offset, r.aofSize = in.ReplID, in.RunID, in.position(), in.AOFSize
-		r.until, r.linked = o.At-in.LinkDown, in.LinkUp
+		r.linked = in.LinkUp && stalled == 0
 	}
 	r.discarded = in.discarded() || r.discarded && !in.LinkUp && in.Empty
 	r.followedID = ""
@@ -151,8 +159,9 @@ func Assess(in *Info, r *Record, h History) Evidence {
 	}
 	related := h.Contains(in.ReplID) || h.Contains(in.ReplID2) || h.GrewFrom(in.ReplID) || h.GrewFrom(in.ReplID2)
 	switch {
-	case in.timesLink() && (related || !h.Known()): // Reject checks the link timer
-		return HasData
+	case in.timesLink() && (related || !h.Known()):
+		// Reject checks the link timer, which does not include the time for which the link was stalled.
+		return hasDataIf(r.linked || r.SyncedID != in.ReplID || r.until >= h.LinkDeadline() || in.position() >= h.Newest())
 	case in.timesLink():
 		return OtherHistory
 	case in.RunID == r.runID && related: // its role changed, but its data stayed in memory

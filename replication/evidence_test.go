@@ -92,6 +92,21 @@ func TestRecordLearnsOnlyIDsFromTheMaster(t *testing.T) {
 	require.Empty(t, r.Switched(0).SyncedID)
 }
 
+// Rule: B-711.
+func TestStalledLinkCountsAsDown(t *testing.T) {
+	assess := func(r *Record, at time.Duration, in Info) Evidence {
+		in.Role, in.ReplID = Replica, "m"
+		r.Observe(Observation{Info: &in, At: at, Follows: true, Interrupted: at})
+		return Assess(&in, r, knownHistory{})
+	}
+	r := NewRecord(0)
+	require.Equal(t, HasData, assess(&r, 101*time.Second, Info{LinkUp: true, LastIO: 15 * time.Second, Offset: 500}))
+	require.Equal(t, HasData, assess(&r, 101*time.Second, Info{LinkUp: true, LastIO: 55 * time.Second, Offset: 1000}), "idle, and not behind")
+	require.Equal(t, Outdated, assess(&r, 101*time.Second, Info{LinkUp: true, LastIO: 55 * time.Second, Offset: 500}))
+	require.Equal(t, Outdated, assess(&r, 107*time.Second, Info{LastIO: -time.Second, LinkDown: time.Second, Offset: 500}), "after repl-timeout")
+	require.Equal(t, HasData, assess(&r, 108*time.Second, Info{LinkUp: true, Offset: 600}))
+}
+
 // Rule: B-711, G-42.
 func TestDiscardedDataStaysDiscardedAfterARoleChange(t *testing.T) {
 	r := NewRecord(0)

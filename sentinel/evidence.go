@@ -98,14 +98,27 @@ func (h *history) GrewFrom(id string) bool {
 
 func (h *history) Newest() int64 { return (*master)(h).newestOffset() }
 
+// agreementDelay is how much later than down-after the Sentinels may agree on a failure:
+// one PING period until they notice it, and one for their replies.
+const agreementDelay = 2 * time.Second
+
+// LastServed also counts a late ODOWN, which means that peers reached the master for longer than this Sentinel did.
 func (h *history) LastServed() time.Duration {
+	if h.sdown && h.odownSince >= h.sdownSince && h.role != replication.Replica {
+		return max(h.lastResponse(), h.odownSince-h.downAfter-agreementDelay)
+	}
+	return h.lastResponse()
+}
+
+func (h *history) LinkDeadline() time.Duration { return h.lastResponse() - linkDownFactor*h.downAfter }
+
+// lastResponse is when the master last responded to this Sentinel as a master.
+func (h *history) lastResponse() time.Duration {
 	if h.role == replication.Replica {
 		return min(h.link.wellAt, h.roleSince)
 	}
 	return h.link.wellAt
 }
-
-func (h *history) LinkDeadline() time.Duration { return h.LastServed() - linkDownFactor*h.downAfter }
 
 // hasForeignReplID reports whether r's replication ID is known not to be one of m's.
 // Its offset then cannot be compared with the offsets of other replicas.

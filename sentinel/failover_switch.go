@@ -44,7 +44,7 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	links := map[*replica]*link{}
 	var taken *link
 	var promoted replication.Info
-	former := replication.FormerMaster(m.life, m.history().LastServed())
+	former := replication.FormerMaster(m.life, m.history().lastResponse())
 	for _, r := range replicas {
 		if r.addr.Same(addr) {
 			if taken != nil {
