@@ -135,7 +135,7 @@ func (in *Info) position() int64 { return max(in.MasterOffset, in.Offset) }
 // discarded recognises an interrupted full sync. The server keeps its old
 // replication ID and master_repl_offset, but resets slave_repl_offset to 1.
 func (in *Info) discarded() bool {
-	return in.timesLink() && !in.LinkUp && in.Empty && in.Offset <= 1 && in.MasterOffset > 1
+	return in.Role == Replica && !in.LinkUp && in.Empty && in.Offset <= 1 && in.MasterOffset > 1
 }
 
 // Holds reports whether the server has data with the given replication ID.

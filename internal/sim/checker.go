@@ -108,37 +108,38 @@ type nodeWatch struct {
 
 // masterWatch is what was seen of one master at one Sentinel.
 type masterWatch struct {
-	epoch      uint64                 // failover epoch of the attempt that runs or ran last
-	manual     bool                   // the attempt that runs or ran last
-	forced     bool                   // its log has told that it goes on without the votes
-	asked      time.Duration          // when a manual failover was asked for, whose beginning is not told yet; 0 = none
-	manualAt   time.Duration          // when the last manual failover was asked for
-	confirms   bool                   // its attempt began while the master was up, for those who want leases (P-28)
-	silent     Addr                   // its core sees it SDOWN there; zero = it does not
-	byHand     bool                   // the attempt that its core runs or ran last
-	backTo     string                 // … and the replica that it is for, if a role goes back
-	acted      bool                   // … which has sent SLAVEOF NO ONE
-	meantAt    time.Duration          // when its core began it, which may be told later
-	electedAt  time.Duration          // when its core last was elected; the same
-	met        int                    // peers that it has met since, who had no vote
-	forces     bool                   // … which goes on without the votes
-	stands     uint64                 // the epoch that its core stood in last
-	promoteIn  uint64                 // … when it ordered a promotion last, which may be sent later …
-	ownWill    bool                   // … without the votes
-	leaseAsked bool                   // a proxy has asked this process for a lease
-	forceAsked bool                   // this process has received SENTINEL FAILOVER with FORCE
-	wins       []uint64               // epochs of elections that its core has won and not told yet
-	spared     int                    // attempts that its core gave up because the master had recovered
-	fresh      time.Duration          // since when it has had to find its peers; 0 = its file names some
-	tryAt      time.Duration          // since when there is cause for the attempt that runs or ran last
-	shown      uint64                 // highest config epoch of an address shown to clients
-	promoting  promotion              // the last SLAVEOF NO ONE …
-	promoteAt  time.Duration          // … and when the first like it was sent
-	config     uint64                 // highest announced
-	told       Addr                   // last announced
-	down       Addr                   // which address it sees SDOWN; zero = none
-	downAt     time.Duration          // since when
-	downLast   map[Addr]time.Duration // when it last saw each so
+	epoch       uint64                 // failover epoch of the attempt that runs or ran last
+	manual      bool                   // the attempt that runs or ran last
+	forced      bool                   // its log has told that it goes on without the votes
+	asked       time.Duration          // when a manual failover was asked for, whose beginning is not told yet; 0 = none
+	manualAt    time.Duration          // when the last manual failover was asked for
+	confirms    bool                   // its attempt began while the master was up, for those who want leases (P-28)
+	silent      Addr                   // its core sees it SDOWN there; zero = it does not
+	byHand      bool                   // the attempt that its core runs or ran last
+	backTo      string                 // … and the replica that it is for, if a role goes back
+	acted       bool                   // … which has sent SLAVEOF NO ONE
+	meantAt     time.Duration          // when its core began it, which may be told later
+	electedAt   time.Duration          // when its core last was elected; the same
+	met         int                    // peers that it has met since, who had no vote
+	forces      bool                   // … which goes on without the votes
+	stands      uint64                 // the epoch that its core stood in last
+	promoteIn   uint64                 // … when it ordered a promotion last, which may be sent later …
+	ownWill     bool                   // … without the votes
+	leaseAsked  bool                   // a proxy has asked this process for a lease
+	forceAsked  bool                   // this process has received SENTINEL FAILOVER with FORCE
+	targetAsked Addr                   // the replica last named by SENTINEL FAILOVER TO
+	wins        []uint64               // epochs of elections that its core has won and not told yet
+	spared      int                    // attempts that its core gave up because the master had recovered
+	fresh       time.Duration          // since when it has had to find its peers; 0 = its file names some
+	tryAt       time.Duration          // since when there is cause for the attempt that runs or ran last
+	shown       uint64                 // highest config epoch of an address shown to clients
+	promoting   promotion              // the last SLAVEOF NO ONE …
+	promoteAt   time.Duration          // … and when the first like it was sent
+	config      uint64                 // highest announced
+	told        Addr                   // last announced
+	down        Addr                   // which address it sees SDOWN; zero = none
+	downAt      time.Duration          // since when
+	downLast    map[Addr]time.Duration // when it last saw each so
 }
 
 func (k *checker) init(w *World) {

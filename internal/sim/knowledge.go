@@ -168,6 +168,9 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		}
 		return
 	}
+	if m := k.of(n, name); m.byHand && m.targetAsked == at { // the operator named it (G-22)
+		return
+	}
 	// Asked to hand over, the master decides who can (G-16).
 	if !ok || r.Role != replication.Replica || k.handover && k.of(n, name).byHand {
 		return

@@ -42,13 +42,17 @@ func (k *checker) leaseCannotHold(p *Proxy, epoch uint64) bool {
 	return true
 }
 
-// noteLeaseRequest records what a Sentinel can know about proxies, and about FORCE.
-func (k *checker) noteLeaseRequest(n *Node, args []string) {
+// noteRequest records what a Sentinel can know about proxies, and the options of a manual failover.
+func (k *checker) noteRequest(n *Node, args []string) {
 	switch {
 	case len(args) == 6 && strings.EqualFold(args[1], "lease") && args[4] != "RELEASE":
 		k.of(n, args[5]).leaseAsked = true
-	case len(args) > 3 && strings.EqualFold(args[1], "failover") && slices.Contains(args[3:], "FORCE"):
-		k.of(n, args[2]).forceAsked = true
+	case len(args) > 2 && strings.EqualFold(args[1], "failover"):
+		m := k.of(n, args[2])
+		m.forceAsked = m.forceAsked || slices.Contains(args[3:], "FORCE")
+		if to := slices.Index(args, "TO"); to > 0 && to+2 < len(args) {
+			m.targetAsked = parseAddr(args[to+1] + ":" + args[to+2])
+		}
 	}
 }
 

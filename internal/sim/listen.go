@@ -159,7 +159,7 @@ func (n *Node) ask(client string, r *request) {
 		args[i] = []byte(s)
 	}
 	n.w.check.requested(r.args)
-	n.w.check.noteLeaseRequest(n, r.args)
+	n.w.check.noteRequest(n, r.args)
 	n.lastReq++
 	id := n.lastReq
 	n.requests[id] = r
