@@ -21,7 +21,8 @@ import (
 //
 // Rule: C-76, B-310.
 func TestClientsLeaveDescriptors(t *testing.T) {
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{})
+	// A refused connection is retried after a second, so down-after must be longer than that.
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 5 * time.Second})
 	old := must(c.Master())
 	before := must(c.Sentinels[0].State(c.Name))["runid"]
 	var crowd []*testbed.Client

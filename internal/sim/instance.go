@@ -369,7 +369,7 @@ func (i *Instance) fromStream(m *msg) {
 	switch {
 	case m.text != "":
 		i.publish(m.text)
-	case m.num != 0 && i.link.state == linkSyncing && !i.w.opt.OldSync:
+	case m.num != 0 && i.link.state == linkSyncing && (!i.w.opt.OldSync || i.flushedAt > 0):
 		i.link.streamed++
 	case m.num != 0 && !i.pinned:
 		i.offset++
