@@ -67,7 +67,7 @@ var clusterDefects = []defect{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if false {"},
 		{"sentinel/failover_select.go", "case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):", "case false:"},
 	}},
-	{name: "each Sentinel moves masters to where they belong", rule: "I-56", first: inClusters + 3000, edits: []edit{
+	{name: "each Sentinel moves masters to where they belong", transcript: "cluster-roles.txt", shows: `s3 \+\S+ Role of`, edits: []edit{
 		{"sentinel/cluster_repair.go", "act := c.tends(rc)", "act := len(rc.shards) > 0"},
 	}},
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{

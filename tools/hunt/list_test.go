@@ -331,7 +331,7 @@ var defects = []defect{
 	{name: "the leases of a former life are forgotten", test: "TestARestartWaitsForTheLeasesOfBefore", edits: []edit{
 		{"sentinel/core.go", "c.bootLeases = now.Mono + leaseBoot", "_ = leaseBoot"},
 	}},
-	{name: "the own vote does not wait for leases", rule: "I-40", proxies: true, first: 79, edits: []edit{
+	{name: "the own vote does not wait for leases", test: "TestTheOwnVoteWaitsForLeases", edits: []edit{
 		{"sentinel/elect.go", "return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)", "return m.failover.voteSeq <= c.durableSeq"},
 	}},
 	{name: "a lease counts from its answer", rule: "I-40", proxies: true, first: 2700, edits: []edit{
