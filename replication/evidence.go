@@ -28,7 +28,7 @@ func (e Evidence) String() string {
 		NeverLinked:  NeverSynced,
 		OtherHistory: "its replication ID is not the master's, so nothing shows that it has the master's data",
 		Outdated:     "it has an old copy of the data: it missed writes and has not synchronised since",
-		Unverified:   "it has not synchronised since it started, and this Sentinel has not seen the master's replication ID to compare",
+		Unverified:   "it has not synchronised since it started, and this Sentinel has never reached the master to compare their data",
 	}[e]
 }
 
@@ -43,7 +43,8 @@ type History interface {
 	GrewFrom(id string) bool
 	// Newest is the highest replication offset seen in this history.
 	Newest() int64
-	// LastServed is the latest time at which the master is known to have been running.
+	// LastServed is the latest time at which the master is known to have been running,
+	// or 0 if this Sentinel has never reached it.
 	LastServed() time.Duration
 	// LinkDeadline is the earliest time at which an eligible replica may have lost its link.
 	LinkDeadline() time.Duration
@@ -106,8 +107,9 @@ func (r *Record) Observe(o Observation) {
 		return
 	}
 	follows := o.Follows && in.Role == Replica
-	// A replica's ID changes only when it synchronises, so a new ID under the same master came from that master.
-	resynced := r.followedID != "" && r.followedID != in.ReplID
+	// A replica's ID changes only when it synchronises, so a new ID under the same master came from that master,
+	// unless the replica was out of sight for long enough to follow another master in between.
+	resynced := r.followedID != "" && r.followedID != in.ReplID && o.Interrupted == o.At
 	if follows && in.timesLink() && (in.LinkUp || resynced || in.ReplID == r.SyncedID) {
 		// A stalled link stays up until repl-timeout, and the link timer starts only then.
 		stalled := max(0, in.LastIO-masterPingPeriod)
@@ -173,22 +175,22 @@ func Assess(in *Info, r *Record, h History) Evidence {
 // assessRestarted judges a server whose data came from a file. The file can be
 // of any age, so it must be shown to be complete.
 func assessRestarted(in *Info, r *Record, h History, related bool) Evidence {
-	stoppedLast := r.until >= h.LastServed()
+	stoppedLast := r.runID != "" && r.until >= h.LastServed()
 	switch {
+	case in.Empty && !related:
+		return NeverLinked
+	case h.LastServed() == 0:
+		return Unverified
 	case h.Contains(in.ReplID):
 		return hasDataIf(stoppedLast && in.position() >= max(h.Newest(), r.offset))
 	case h.Contains(in.ReplID2):
 		return hasDataIf(stoppedLast && in.SecondOffset-1 >= max(h.Newest(), r.offset))
 	case related:
 		return Outdated
-	case in.Empty:
-		return NeverLinked
 	case r.aofSize > 0 && in.AOFSize > 0:
 		return hasDataIf(stoppedLast && in.AOFSize >= r.aofSize)
-	case h.Known():
-		return OtherHistory
 	}
-	return Unverified
+	return OtherHistory
 }
 
 func hasDataIf(recent bool) Evidence {

@@ -15,8 +15,14 @@ func (h knownHistory) Known() bool               { return !h.unknown }
 func (h knownHistory) Contains(id string) bool   { return !h.unknown && id == "m" }
 func (h knownHistory) GrewFrom(id string) bool   { return !h.unknown && id == "parent" }
 func (knownHistory) Newest() int64               { return 1000 }
-func (knownHistory) LastServed() time.Duration   { return 100 * time.Second }
 func (knownHistory) LinkDeadline() time.Duration { return 90 * time.Second }
+
+func (h knownHistory) LastServed() time.Duration {
+	if h.unknown {
+		return 0
+	}
+	return 100 * time.Second
+}
 
 const neverLinked = -time.Second
 
@@ -56,6 +62,7 @@ func TestAssess(t *testing.T) {
 		{name: "restarted from a current snapshot", linkedTil: 100, now: replica("b", "m", 1000, neverLinked), want: HasData},
 		{name: "restarted from an old snapshot", linkedTil: 100, now: replica("b", "m", 999, neverLinked), want: Outdated},
 		{name: "snapshot of a replica that stopped first", linkedTil: 99, now: replica("b", "m", 1000, neverLinked), want: Outdated},
+		{name: "snapshot of a replica never seen linked", now: replica("b", "m", 1000, neverLinked), want: Outdated},
 		{name: "snapshot from before the last failover", linkedTil: 100, now: replica("b", "parent", 2000, neverLinked), want: Outdated},
 		{name: "restarted from a complete AOF", linkedTil: 100, now: replica("b", "new", 1, neverLinked, aof(5000)), want: HasData},
 		{name: "restarted from a shortened AOF", linkedTil: 100, now: replica("b", "new", 1, neverLinked, aof(4999)), want: Outdated},
@@ -90,6 +97,8 @@ func TestRecordLearnsOnlyIDsFromTheMaster(t *testing.T) {
 	require.Empty(t, observe("random", neverLinked, true), "restarted")
 	require.Equal(t, "m", observe("m", time.Second, true), "synchronised between two replies")
 	require.Equal(t, "m2", observe("m2", 0, true))
+	r.Observe(Observation{Info: &Info{Role: Replica, ReplID: "other", LinkDown: time.Second}, Follows: true, At: time.Minute})
+	require.Equal(t, "m2", r.SyncedID, "out of sight, it may have been moved to another master and back")
 	require.Empty(t, r.Switched(0).SyncedID)
 }
 

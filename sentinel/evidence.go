@@ -104,7 +104,7 @@ const agreementDelay = 2 * time.Second
 
 // LastServed also counts a late ODOWN, which means that peers reached the master for longer than this Sentinel did.
 func (h *history) LastServed() time.Duration {
-	if h.sdown && h.odownSince >= h.sdownSince && h.role != replication.Replica {
+	if h.link.wellAt > 0 && h.sdown && h.odownSince >= h.sdownSince && h.role != replication.Replica {
 		return max(h.lastResponse(), h.odownSince-h.downAfter-agreementDelay)
 	}
 	return h.lastResponse()

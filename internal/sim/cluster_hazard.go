@@ -206,6 +206,9 @@ func (s *shardWatch) missedWrites(n *Node, r, m *Instance, downAfter time.Durati
 	if seen.silent > 0 {
 		until = seen.silent
 	}
+	if replied, ok := s.w.check.node(n).oks[m.addr]; ok { // a master that has just restarted is reachable, but has not replied
+		until = min(until, replied)
+	}
 	// A demoted master that kept running is judged like a replica whose link is down (B-711).
 	if x.ownedIn == r.life {
 		until -= 10 * downAfter
