@@ -545,7 +545,13 @@ func (s *shard) isUnknown(r *replica) bool {
 // Rule: CL-36.
 func (s *shard) isAstray(r *replica) bool {
 	n := s.of.nodeAt(r.addr)
-	return n != nil && !n.Master && (n.Of != s.owner || s.of.member(r.addr).behind)
+	if n == nil || n.Master {
+		return false
+	}
+	// INFO shows a move before CLUSTER NODES does, and the node would take over the shard that it was moved to.
+	followed := s.of.view.At(replication.Addr{IP: r.info.MasterHost, Port: r.info.MasterPort})
+	moved := r.role == replication.Replica && followed != nil && followed.ID != s.owner && followed.Owns()
+	return moved || n.Of != s.owner || s.of.member(r.addr).behind
 }
 
 // nodeWentDown has all be asked and looked at again, whose fate depends on a node that is

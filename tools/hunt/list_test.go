@@ -157,7 +157,7 @@ var defects = []defect{
 		{"replication/rank.go", "invariant.That(best < 0 ||", "invariant.That(true ||"},
 		{"replication/rank.go", "Better(c, cs[best])", "Better(cs[best], c)"},
 	}},
-	{name: "a replica of another data set", rule: "B-711", edits: []edit{
+	{name: "a replica of another data set", test: "TestBest", edits: []edit{
 		{"replication/rank.go", "case a.Foreign != b.Foreign:", "case false:"},
 	}},
 	{name: "a replica that never synchronised", transcript: "never-synchronised.txt", shows: `s1 \S+ \+selected-slave`, edits: []edit{
