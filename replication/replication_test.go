@@ -158,6 +158,7 @@ func TestReject(t *testing.T) {
 	require.Empty(t, Reject(good, testLimits), "limits themselves pass")
 	for name, spoil := range map[string]func(*Candidate){
 		"tried":      func(c *Candidate) { c.Tried = true },
+		"node":       func(c *Candidate) { c.Node = true },
 		"down":       func(c *Candidate) { c.Down = true },
 		"cut":        func(c *Candidate) { c.Disconnected = true },
 		"priority 0": func(c *Candidate) { c.Priority = 0 },

@@ -103,3 +103,16 @@ func TestAForeignReplicaIsNotChosenInHaste(t *testing.T) {
 		require.Equal(t, 7001, m.failover.promoted.addr.Port)
 	}
 }
+
+// With a short failover-timeout, a leader that kept waiting for a replica would lose its votes to the next one.
+//
+// Rule: E-50.
+func TestSelectionEndsBeforeTheVotesExpire(t *testing.T) {
+	w := newWires(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
+	m := w.c.masters[0]
+	m.failoverTimeout = 2 * time.Second
+	w.c.start(m, automatic)
+	votesExpire := m.ballot.CastAt() + m.timing(w.c).Limit()
+	require.Less(t, votesExpire, m.failover.stateSince+selectMax)
+	require.Less(t, w.c.selectEnd(m), votesExpire)
+}

@@ -22,7 +22,7 @@ var defects = []defect{
 	{name: "a confirmed master ends the guard", test: "TestOriginalsAreGuardedAgainst", edits: []edit{
 		{"quorum/ballot.go", "b.Epoch == 0 || b.moved && !b.Unfinished(s.Config)", "!b.Unfinished(s.Config)"},
 	}},
-	{name: "a choice outlasts the votes", rule: "I-11", first: 5760011036, edits: []edit{
+	{name: "a choice outlasts the votes", test: "TestSelectionEndsBeforeTheVotesExpire", edits: []edit{
 		{"sentinel/failover_select.go", "return min(end, bound)", "return end"},
 	}},
 	{name: "exchange", rule: "I-1|I-2", edits: []edit{
@@ -87,7 +87,7 @@ var defects = []defect{
 		{"sentinel/failover_cluster.go", "if m.infoAt != never {", "if m.isNode() {"},
 		{"sentinel/failover_cluster.go", "if r.infoAt != never && !r.isNode() {", "if false {"},
 	}},
-	{name: "somebody else's node is a candidate", transcript: "stray-node.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.3 6379`, edits: []edit{
+	{name: "somebody else's node is a candidate", test: "TestReject", edits: []edit{
 		{"replication/rank.go", "case c.Node:", "case false:"},
 	}},
 	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
