@@ -25,7 +25,22 @@ func (c *Core) evidence(r *replica) replication.Evidence {
 	if m.shard != nil && m.shard.mayHoldOtherShard(r) {
 		return replication.OtherHistory
 	}
+	if m.isOnlyCopy(r) {
+		return replication.HasData
+	}
 	return replication.Assess(&r.info, &r.record, m.history())
+}
+
+// isOnlyCopy reports whether promoting r cannot destroy data: the master is back as an
+// empty replica, every replica responds, and those with keys share r's replication ID.
+func (m *master) isOnlyCopy(r *replica) bool {
+	in := &m.info
+	if m.role != replication.Replica || !m.reportedOnThisConnection() || !in.Empty || in.Loading || in.Syncing || in.LinkUp || r.info.Empty {
+		return false
+	}
+	return !slices.ContainsFunc(m.replicas, func(o *replica) bool {
+		return o.sdown || !o.reportedOnThisConnection() || o.info.Loading || !o.info.Empty && o.info.ReplID != r.info.ReplID
+	})
 }
 
 // observeReplica adds the INFO that has just been read to r's record.

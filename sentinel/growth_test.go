@@ -114,7 +114,7 @@ var walkers = map[string]string{
 	"setPubSub":        "the state of all sharers changes",
 	"renumber":         "the address of all sharers changes",
 	"answer":           "when more than maxPending of each sharer were unanswered",
-	"removeDuplicates": "only for a silent run id at another process's address",
+	"removeDuplicates": "only for a silent run id at this Sentinel's address",
 	"identityReply":    "once for each connection to a peer",
 	"kindReply":        "once for each connection to a peer",
 }

@@ -9,68 +9,41 @@ import (
 	"gosentinel/replication"
 )
 
-// A peer entry whose address belongs to this Sentinel, or to another known peer, raises
-// the majority but can never vote. Such entries come from a copied or edited
-// sentinel.conf, or from a peer that restarted with a new run id under another spelling
-// of its address.
+// A peer entry with this Sentinel's own address raises the majority but can never vote.
+// Such entries come from a copied or edited sentinel.conf.
 //
 // Removing a real voter would lower the majority, and a real Sentinel can announce an
-// address that routes to another process from here. So an entry is removed only if its
-// run id has shown no sign of life since the owner of the address became known. Every
-// hello is such a sign, so a hello cannot cause the removal of the peer that it names.
+// address that routes to this process from here. So an entry is removed only if its run
+// id has shown no sign of life since this Sentinel started. An entry at another peer's
+// address stays: hellos can create one in the place of a real voter.
 //
 // Rule: B-436, E-6.
 
-// removeDuplicates removes the entries on l that duplicate another voter.
+// removeDuplicates removes the entries on l that duplicate this Sentinel.
 //
 // Rule: B-436.
 func (c *Core) removeDuplicates(l *link) {
 	quiet := 2 * c.params.publishPeriod // a running Sentinel would have sent two hellos
-	if c.tilt || l.proof == proofGiven || c.now.Mono-max(l.seenAt, l.knownAt) < quiet {
-		return
-	}
-	if !l.identifiedNow() && !c.announces(l.users[0].addr) {
+	if c.tilt || l.proof == proofGiven || l.seenAt != never || c.now.Mono-l.knownAt < quiet || !c.isOwnAddress(l) {
 		return
 	}
 	for _, i := range l.users {
-		p := i.peer
-		owner, knownAt := c.addressOwner(p)
-		if owner == "" || l.seenAt >= knownAt || !c.hasListened(p.of, quiet) {
+		if !c.hasListened(i.of, quiet) {
 			continue
 		}
 		c.event(eventSentinelInvalidAddr, i, "")
-		c.logLine(LevelWarning, "Removed "+i.describe(c)+" from the voters: its address belongs to "+owner+" and its run id sends no hellos")
-		c.removePeer(p)
+		c.logLine(LevelWarning, "Removed "+i.describe(c)+" from the voters: its address belongs to this Sentinel and its run id sends no hellos")
+		c.removePeer(i.peer)
 	}
 }
 
-// addressOwner names the other voter to which p's address belongs, and returns since when
-// that voter is known. The name is "" if there is no evidence of one.
-func (c *Core) addressOwner(p *peer) (owner string, knownAt time.Duration) {
-	const self = "this Sentinel"
-	l := p.link
+// isOwnAddress reports whether there is evidence that l leads to this Sentinel.
+func (c *Core) isOwnAddress(l *link) bool {
 	if l.identifiedNow() && l.answeredID != "" {
-		if l.answeredID == c.myID {
-			return self, 0
-		}
-		// Two peers that have swapped addresses are both refuted, and both real.
-		if o := p.of.findPeer(l.answeredID); o != nil && o.link.proof != proofRefuted {
-			return "Sentinel " + o.runID, o.link.knownAt
-		}
-		return "", 0
+		return l.answeredID == c.myID
 	}
 	// Behind NAT this Sentinel may be unable to connect to the address that it announces.
-	if c.announces(p.addr) {
-		return self, 0
-	}
-	// Where MYID is refused, the hellos tell which of two run ids the process has.
-	for _, o := range p.of.peers {
-		if o != p && l.proof == proofDenied && o.link.proof == proofDenied && l.identifiedNow() && o.link.identifiedNow() &&
-			o.sameProcess(p) && c.now.Mono-o.link.seenAt < discoveryPeriods*c.params.publishPeriod {
-			return "Sentinel " + o.runID, o.link.knownAt
-		}
-	}
-	return "", 0
+	return c.announces(l.users[0].addr)
 }
 
 // identifiedNow reports whether MYID was answered on the current connection.
