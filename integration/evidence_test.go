@@ -57,7 +57,7 @@ func filledPair(t *testing.T, bed *testbed.Bed, masterLines, replicaLines []stri
 	replica, err = bed.Redis("replica", testbed.RedisOptions{Master: master, Lines: replicaLines})
 	require.NoError(t, err)
 	fixture.Until(t, time.Minute, func() error { return replica.Follows(master.Addr()) })
-	mustDo(t, replica, "SAVE")
+	saveSnapshot(t, replica)
 	mustDo(t, master, "EVAL", "for i = 1, tonumber(ARGV[1]) do redis.call('set', 'k' .. i, string.rep('v', 400)) end return 1", "0", fmt.Sprint(evidenceKeys))
 	waitForInfo(t, replica, fmt.Sprintf("keys=%d,", evidenceKeys))
 	return master, replica
@@ -73,6 +73,15 @@ func watchPair(t *testing.T, bed *testbed.Bed, master *testbed.Redis, downAfter 
 	require.NoError(t, err)
 	waitUntilReplicasSeenLinked(t, s, 1)
 	return s
+}
+
+// saveSnapshot runs SAVE, which a server refuses until the background save of a full sync has ended.
+func saveSnapshot(t *testing.T, r *testbed.Redis) {
+	t.Helper()
+	fixture.Until(t, time.Minute, func() error {
+		_, err := r.Do("SAVE")
+		return err
+	})
 }
 
 func mustDo(t *testing.T, r *testbed.Redis, args ...string) {

@@ -58,7 +58,7 @@ func TestRefusedSlaveofKeepsClients(t *testing.T) {
 		lines := "user default on nopass allkeys allchannels +@all -slaveof\n"
 		if !server.Release.Before(7, 0) {
 			must(old.Do("EVAL", "for i = 1, 5000 do redis.call('SET', 'key:' .. i, 'some value') end return 1", "0"))
-			must(old.Do("SAVE"))
+			saveSnapshot(t, old)
 			lines = "key-load-delay 10000\nloading-process-events-interval-bytes 1024\n"
 		}
 		old.Kill()

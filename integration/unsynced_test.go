@@ -184,8 +184,7 @@ func TestARestartedReplicaIsPromoted(t *testing.T) {
 			waitUntilReplicasSeenLinked(t, s, 1)
 			master.Kill()
 			if tc.save {
-				_, err := replica.Do("SAVE")
-				require.NoError(t, err)
+				saveSnapshot(t, replica)
 			}
 			replica.Kill()
 			require.NoError(t, replica.Up())
