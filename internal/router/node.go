@@ -25,6 +25,7 @@ type node struct {
 	shared   []*backend // one of each identity
 	gone     bool       // it belongs to the cluster no more
 	noReset  bool       // it has refused RESET, so new clients need new connections
+	promoted bool       // a MOVED reply named it as an owner, and the view does not show that yet
 	retryAt  time.Duration
 	retryGap time.Duration
 }
@@ -44,6 +45,7 @@ func (r *reactor) adopt(v *View) {
 			r.nodes[i] = former[k]
 		}
 		r.nodes[i].Node = *now
+		r.nodes[i].promoted = r.nodes[i].promoted && now.Lowest < 0
 	}
 	for _, n := range former {
 		if n.gone = !slices.Contains(r.nodes, n); n.gone {

@@ -61,6 +61,9 @@ func (b *backend) refused(c *call, in []byte) (known, ok bool) {
 	case c.refusal == nil:
 		c.refusal = bytes.Clone(line)
 	}
+	if bytes.HasPrefix(line, []byte("-UNBLOCKED ")) {
+		b.unsure = true // a demoted node closes the connection after this reply
+	}
 	b.sock.Use(end)
 	b.answered++
 	if c.s != nil {
@@ -111,6 +114,9 @@ func (r *reactor) refuse(c *call, from *node) {
 		words := strings.Fields(string(c.refusal))
 		if c.to = r.named(words[len(words)-1], from); c.to == nil {
 			c.asking = false
+		}
+		if c.to != nil && !c.asking && c.to.Lowest < 0 {
+			c.to.promoted = true
 		}
 		if !c.asking {
 			r.p.options.Wanted()

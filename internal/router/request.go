@@ -70,7 +70,7 @@ func (s *session) askByKeys(q *request) {
 			s.answer("-ERR gosentinel: more than 65536 keys of several slots\r\n")
 		case split:
 			keys := q.Keys(q.args)
-			s.askParts(q, q.Split(q.args), func(i int) int { return int(slots.Of(q.args[keys[i]])) })
+			s.askParts(q, q.Split(q.args), func(i int, c *call) { c.slot = int(slots.Of(q.args[keys[i]])) })
 		default:
 			s.answer(crossSlot)
 		}
@@ -90,6 +90,14 @@ func (s *session) askByKeys(q *request) {
 // Rule: P-73.
 func (s *session) askAll(q *request) {
 	masters := s.r.masters()
+	if q.Name == "script|load" {
+		// The client's next EVALSHA follows MOVED, so a newly promoted node needs the script too.
+		for _, n := range s.r.nodes {
+			if n.promoted {
+				masters = append(masters, n)
+			}
+		}
+	}
 	if len(masters) < 2 {
 		s.ask(q)
 		return
@@ -98,7 +106,11 @@ func (s *session) askAll(q *request) {
 	for i := range texts {
 		texts[i] = q.raw
 	}
-	s.askParts(q, texts, func(i int) int { return masters[i].Lowest })
+	s.askParts(q, texts, func(i int, c *call) {
+		if c.slot = max(0, masters[i].Lowest); masters[i].promoted {
+			c.to = masters[i]
+		}
+	})
 }
 
 // masters are the nodes with slots, in the order of their ids.
@@ -112,13 +124,14 @@ func (r *reactor) masters() (all []*node) {
 	return all
 }
 
-// askParts has each text answered by the node that has a slot, and makes one answer of all.
-func (s *session) askParts(q *request, texts [][]byte, slot func(int) int) {
+// askParts sends each text to the destination that route sets, and merges the replies.
+func (s *session) askParts(q *request, texts [][]byte, route func(int, *call)) {
 	whole := s.newCall(nil)
 	whole.merge, whole.left = q.Merge, len(texts)
 	for i, text := range texts {
 		c := s.newCall(text)
-		c.whole, c.slot, c.reads = whole, slot(i), q.Flags&slots.Reads != 0
+		c.whole, c.reads = whole, q.Flags&slots.Reads != 0
+		route(i, c)
 		whole.parts = append(whole.parts, c)
 	}
 	s.add(whole)
