@@ -22,11 +22,11 @@ DEMO :=
 MODULES := . tools integration packaging
 BIN := bin/redis-sentinel
 
-# Packages without goroutines (internal/tidy has the table): the race detector would
+# Packages without goroutines (internal/testkit/tidy has the table): the race detector would
 # find nothing there, and take eight times as long. What it turns on besides, the
 # costly checks of each step, the tag invariants does too.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/command ./internal/doctor \
-	./internal/ordered ./internal/resp ./internal/rng ./internal/scenario ./internal/sim
+	./internal/ordered ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## print this
@@ -142,7 +142,7 @@ race: ## all tests of the other packages, with the race detector
 
 .PHONY: counts
 counts: ## the tests that count the core's work per step
-	$(STAGE) go test $(TEST_FLAGS) -run '$(COUNTING)' ./sentinel ./internal/sim
+	$(STAGE) go test $(TEST_FLAGS) -run '$(COUNTING)' ./sentinel ./internal/testkit/sim
 
 # Each mutant is a build of the core, so each commit checks a third of them. make planted checks all.
 .PHONY: mutants
@@ -191,7 +191,7 @@ integration-rest: servers ## the other tests on real processes, except those tha
 integration-load: servers ## client libraries under load, and the stress tests with small numbers
 	$(STAGE) go test -C integration $(TEST_FLAGS) -p 1 -parallel 6 $(LOAD_PACKAGES)
 
-SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/sim -run '^TestSeeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
+SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^TestSeeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
 
 .PHONY: sim-short sim-long
 sim-short: SEEDS := 100
@@ -264,7 +264,7 @@ planted: ## every planted defect of the core: in how many of SEEDS=500 worlds it
 .PHONY: structure
 structure: ## the figures of the structure: lines, comments inside functions, assertions, modules, who passes through which files
 	$(STAGE) set -e; \
-	go test -count=1 -v ./internal/tidy -run '^TestFigures$$' | grep -o 'files .*'; \
+	go test -count=1 -v ./internal/testkit/tidy -run '^TestFigures$$' | grep -o 'files .*'; \
 	go build -cover -covermode=atomic -o bin/covered ./cmd/redis-sentinel; \
 	go build -C tools -o ../bin/paths ./paths; \
 	bin/paths -sentinel bin/covered
@@ -273,7 +273,7 @@ structure: ## the figures of the structure: lines, comments inside functions, as
 sim-soak: ## new random worlds for an hour
 	@end=$$(( $$(date +%s) + 3600 )); first=$$(date +%s); \
 	while [ $$(date +%s) -lt $$end ]; do \
-		go test -count=1 -timeout 60m ./internal/sim -run '^TestSeeds$$' -args -seeds 500 -first $$first || exit 1; \
+		go test -count=1 -timeout 60m ./internal/testkit/sim -run '^TestSeeds$$' -args -seeds 500 -first $$first || exit 1; \
 		first=$$(( first + 500 )); \
 	done
 

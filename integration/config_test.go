@@ -9,7 +9,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // knowledge is what a Sentinel tells of what its sentinel.conf holds.

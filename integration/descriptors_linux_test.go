@@ -12,7 +12,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // Clients may take all descriptors but those that connections and saves need: a

@@ -16,7 +16,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // ward is a deployment with nothing wrong: a master, two replicas and three Sentinels, each

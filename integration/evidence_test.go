@@ -14,7 +14,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const evidenceKeys = 1800

@@ -9,7 +9,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // Somebody who may publish on the monitored Redis says that the other Sentinels

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 var emptied = flag.Int("emptied", 1, "how many masters TestAMasterThatRestartsEmptyIsReplaced restarts in each way")

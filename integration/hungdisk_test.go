@@ -15,7 +15,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // hungFile hangs the fsyncs of a Sentinel while it is in the directory of its

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/fakeredis"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/fakeredis"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // Failures of the field that need real processes. The others are the

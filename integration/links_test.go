@@ -13,7 +13,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // monitor reads what an instance is told, by MONITOR, until the test ends.

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // peakBytes is the most memory that a process ever had.

@@ -10,7 +10,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // What the Sentinels watch as a master is a healthy replica: they were given the

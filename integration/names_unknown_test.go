@@ -12,7 +12,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // Names that do not resolve, in the file, in INFO, in a hello and in MONITOR:

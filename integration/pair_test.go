@@ -19,7 +19,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // answerPatience is how long an answer may take before `no answer` stands in

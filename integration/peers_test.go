@@ -11,7 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // The peers' ACL user may not receive MAINTENANCE or FORGET. The replies and findings say

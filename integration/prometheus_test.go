@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // What the alerts and the dashboard of deploy ask Prometheus, which has scraped a

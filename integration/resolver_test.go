@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // stubDNS is a name server for host names without a dot. It answers at once

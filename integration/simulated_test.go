@@ -16,8 +16,8 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sim"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/sim"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // twins are a master M with the replicas T and R, twice at the same addresses:

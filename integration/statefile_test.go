@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // stateFile is the path of a Sentinel's state file called `state`, in its dir.

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 var switchovers = flag.Int("switchovers", 4, "how many masters TestSwitchoversUnderWrites moves in each way")

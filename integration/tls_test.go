@@ -21,7 +21,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // certificateWith is the template of a client certificate with these common names and URIs, in this order.

@@ -211,7 +211,7 @@ var realInfoText string
 // realInfo is what a redis-server answers to INFO, with names in braces.
 func realInfo(tb testing.TB) string {
 	if realInfoText == "" {
-		text, err := os.ReadFile("../internal/fakeredis/info.txt")
+		text, err := os.ReadFile("../internal/testkit/fakeredis/info.txt")
 		require.NoError(tb, err)
 		realInfoText = string(text)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/scenario"
+	"gosentinel/internal/testkit/scenario"
 )
 
 // Where the votes of all are needed, one attempt of an original beside ours is

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/scenario"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/scenario"
+	"gosentinel/internal/testkit/sim"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // cli is one redis-cli, which is written commands and answers each with a line.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // The libraries again, as for one server, each at an address before the same Redis Cluster. All masters are moved by hand, and the

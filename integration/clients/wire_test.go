@@ -16,7 +16,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // wire is a connection of which the bytes matter.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // Redis 7.0 keeps the votes of a node's last election for two node timeouts, and takes them for

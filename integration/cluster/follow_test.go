@@ -12,7 +12,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // One cluster from its discovery on: its shards are masters, a failover that it makes by

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // writeEvery is the pace of a client: 100 writes a second.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // masterName is the name of the one master.

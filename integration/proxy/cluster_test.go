@@ -14,7 +14,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // shards is Bed.Sharded.

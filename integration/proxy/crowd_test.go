@@ -13,7 +13,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // crowd is clients of a proxy that do all kinds of things. Each has one connection for

@@ -11,7 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // A proxy that is told to end lets nobody else in, closes who is owed nothing, and gives

@@ -18,7 +18,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // succeed starts another process with the same command line, and waits until the former one has

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // SIGHUP opens and closes addresses, and disturbs nobody. Settings that are wrong change

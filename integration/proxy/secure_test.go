@@ -11,7 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // TLS on all three sides: clients, the Sentinel and the master, which is seen from here at

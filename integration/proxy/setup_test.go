@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // sharedPool starts a master and a proxy whose clients share one pool. login creates a user and connects as it.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // lapse is a time in which a Sentinel was dead, or frozen.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // enter is the script by which clients write: a token goes to the end of a list that all

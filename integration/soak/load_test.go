@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // load is clients of the Sentinels and of the master.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // usage is what a process holds.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // answerPatience is how long an answer may take, longer than any `hold`.

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // askerWord is the argument that makes this program a crowd.

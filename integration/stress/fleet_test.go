@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/fakeredis"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/fakeredis"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // fleet is many simulated masters with their replicas under three Sentinels.

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/fakeredis"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/fakeredis"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // A hundred connections that pipeline MASTERS do not delay a mass failover by

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // slowFsync is what each fsync of a slow disk takes. A write of the
@@ -98,7 +98,7 @@ func TestSlowDisk(t *testing.T) {
 }
 
 // Many failovers at once take a slow disk little longer than one, and no longer
-// the more they are: see TestSlowDiskMassFigure of internal/sim.
+// the more they are: see TestSlowDiskMassFigure of internal/testkit/sim.
 //
 // Rule: L-6, E-40.
 func TestSlowDiskMass(t *testing.T) {

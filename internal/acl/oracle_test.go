@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/command"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // requests has one request per command of the original, and some with

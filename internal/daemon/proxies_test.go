@@ -15,7 +15,7 @@ import (
 
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // An address that is in use keeps nothing from starting, and is served as soon as it is

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/sockets"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // visitor is a client from outside of this process, as far as a proxy can tell.

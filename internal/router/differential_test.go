@@ -14,7 +14,7 @@ import (
 
 	"gosentinel/internal/resp"
 	"gosentinel/internal/rng"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 var seed = flag.Uint64("seed", uint64(time.Now().UnixNano()), "seed of the requests at random")

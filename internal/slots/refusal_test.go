@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // Rule: P-46, P-53, P-72: what a server answers to scripts that it does not begin with is proof, what comes out of them is none.

@@ -14,7 +14,7 @@ import (
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/rng"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write commands.txt anew")

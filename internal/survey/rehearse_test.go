@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // breaking is a connection that ends before a word goes out on it.

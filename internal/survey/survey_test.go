@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // says is a Sentinel that answers from a table: the command in lower case, and its

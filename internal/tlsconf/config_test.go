@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 func issue(t *testing.T, template x509.Certificate, issuer *testbed.Issued) *testbed.Issued {

@@ -16,8 +16,8 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/command"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/scenario"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/scenario"
+	"gosentinel/internal/testkit/sim"
 	"gosentinel/sentinel"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // addressName is the subject of these files.

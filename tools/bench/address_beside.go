@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const (

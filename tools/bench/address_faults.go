@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const (

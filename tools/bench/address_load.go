@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/reply"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // idleClients is how many clients do nothing at the same time, where the limit on open

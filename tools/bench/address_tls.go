@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // tlsQuery is what is asked where clients and master both speak TLS.

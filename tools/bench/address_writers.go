@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const (

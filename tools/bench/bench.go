@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // subject is one part of a run, which fills some measures.

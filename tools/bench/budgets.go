@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // budgetRow is a row of the table of the budgets: some measures, of

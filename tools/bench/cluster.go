@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // clusterName is the subject of these files.

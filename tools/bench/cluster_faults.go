@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // clusterFault is something that befalls a Redis Cluster.

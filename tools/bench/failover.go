@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // A failover is measured with these settings.

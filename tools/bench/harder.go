@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/fakeredis"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/fakeredis"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // herdWord is the argument that makes this program a herd.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // options say what is measured, and how often.

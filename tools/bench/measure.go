@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // unit is what the samples of a measure count.

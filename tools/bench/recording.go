@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // recordingRounds is how often each way is measured.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // report is all measures of a run, and where it was made.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // startPoll is how often a starting Sentinel is tried.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // What watches a Sentinel in this part of a run.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/fakeredis"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/fakeredis"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // demo is what runs.
@@ -62,7 +62,7 @@ func (d *demo) show() error {
 
 func (d *demo) start() error {
 	if d.bed.Programs.Redis == "" {
-		d.say("There is no redis-server here: the three Redis instances are simulated (internal/fakeredis).")
+		d.say("There is no redis-server here: the three Redis instances are simulated (internal/testkit/fakeredis).")
 	}
 	if err := d.startNodes(); err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const (

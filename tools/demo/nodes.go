@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net"
 
-	"gosentinel/internal/fakeredis"
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/fakeredis"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // node is one Redis of the demo, real or simulated.

@@ -319,7 +319,7 @@ var defects = []defect{
 	{name: "votes do not wait for leases", test: "TestVotesWaitForLeases", edits: []edit{
 		{"sentinel/lease.go", "if c.now.Mono >= c.leasedUntil(m) || v.epoch", "if true || v.epoch"},
 	}},
-	{name: "leases last however long the master has been silent", test: "TestFailoversWithAndWithoutProxies", in: "internal/sim", edits: []edit{
+	{name: "leases last however long the master has been silent", test: "TestFailoversWithAndWithoutProxies", in: "internal/testkit/sim", edits: []edit{
 		{"sentinel/lease.go", "granted = min(ask, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = ask"},
 	}},
 	{name: "REMOVE and MONITOR end leases", test: "TestVotesWaitForLeases", edits: []edit{
@@ -338,7 +338,7 @@ var defects = []defect{
 		{"guard/guard.go", "s.grant = grant{in.Route, ask.at + ", "s.grant = grant{in.Route, g.now + "},
 	}},
 	{name: "replies are passed on without a lease", rule: "I-40", proxies: true, edits: []edit{
-		{"internal/sim/proxy.go", "case p.clock() < p.lease.Until:", "case true:"},
+		{"internal/testkit/sim/proxy.go", "case p.clock() < p.lease.Until:", "case true:"},
 	}},
 	{name: "one lease too few", rule: "I-40|I-41", proxies: true, edits: []edit{
 		{"guard/guard.go", "need := g.voters() - g.voters()/2", "need := max(1, g.voters() - g.voters()/2 - 1)"},

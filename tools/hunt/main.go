@@ -16,8 +16,8 @@ import (
 	"os"
 	"regexp"
 
-	"gosentinel/internal/scenario"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/scenario"
+	"gosentinel/internal/testkit/sim"
 )
 
 func main() {

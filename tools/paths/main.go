@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/testbed"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // many is how many there are of each, and far more than what two runs of some

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 )
 
 // filter says what of a run is shown.

@@ -10,7 +10,7 @@ import (
 
 // The repository itself. Rule: S2.1, S2.4, S2.9.
 func TestRepository(t *testing.T) {
-	tree, err := Load(filepath.Join("..", ".."))
+	tree, err := Load(filepath.Join("..", "..", ".."))
 	require.NoError(t, err)
 	require.NotEmpty(t, tree.Go)
 	unfinished, err := tree.Unfinished()

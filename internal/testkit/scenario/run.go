@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 )
 
 // Options change how a transcript is run; the zero Options run it as it says.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gosentinel/conf"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 )
 
 // shardsSpec is a Redis Cluster, and how Sentinels watch it; nil: they do not.

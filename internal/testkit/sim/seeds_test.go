@@ -55,7 +55,7 @@ func TestSeeds(t *testing.T) {
 		}
 		sum.add(o.figures)
 		if len(o.violations) > 0 {
-			t.Errorf("go test ./internal/sim -run TestSeeds -seed %d\n%v\n%s", s, NewPlan(s), strings.Join(o.violations, "\n"))
+			t.Errorf("go test ./internal/testkit/sim -run TestSeeds -seed %d\n%v\n%s", s, NewPlan(s), strings.Join(o.violations, "\n"))
 		}
 	}
 	slices.Sort(took)

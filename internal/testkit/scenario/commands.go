@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 )
 
 // process is a Sentinel or an instance, whichever who names, or nil.

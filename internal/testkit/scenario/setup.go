@@ -8,7 +8,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 )
 
 func (r *runner) cluster(c *command) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gosentinel/conf"
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 	"gosentinel/replication"
 )
 

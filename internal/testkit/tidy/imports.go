@@ -42,8 +42,8 @@ var rooms = map[string]room{
 	"internal/escape":    {pure: true},
 	"internal/observer":  {},
 
-	"internal/sim":      {pure: true, own: append([]string{"guard"}, coreRooms...)},
-	"internal/scenario": {own: append([]string{"internal/sim"}, coreRooms...)},
+	"internal/testkit/sim":      {pure: true, own: append([]string{"guard"}, coreRooms...)},
+	"internal/testkit/scenario": {own: append([]string{"internal/testkit/sim"}, coreRooms...)},
 
 	"internal/readlimit": {foreign: []string{"golang.org/x/sys"}},
 	"internal/epoll":     {foreign: []string{"golang.org/x/sys"}},
@@ -71,23 +71,24 @@ var rooms = map[string]room{
 		foreign: []string{"github.com/spf13/cobra", "github.com/schollz/progressbar/v3", "golang.org/x/term"}},
 	"cmd/redis-sentinel": {own: []string{"conf", "internal/*"}, foreign: []string{"github.com/spf13/cobra"}},
 
-	"internal/fakeredis": {own: []string{"internal/resp", "internal/rng"}},
-	"internal/testbed":   {own: []string{"internal/reply", "internal/resp"}},
-	"internal/tidy":      {own: []string{"internal/command", "sentinel"}}, // its tests: every command and event has a row in docs
+	"internal/testkit":           {},
+	"internal/testkit/fakeredis": {own: []string{"internal/resp", "internal/rng"}},
+	"internal/testkit/testbed":   {own: []string{"internal/reply", "internal/resp"}},
+	"internal/testkit/tidy":      {own: []string{"internal/command", "sentinel"}}, // its tests: every command and event has a row in docs
 
 	"tools/apicheck": {foreign: []string{"golang.org/x/exp", "golang.org/x/tools"}},
 
-	"tools/hunt":  {own: []string{"internal/sim", "internal/scenario"}},
-	"tools/demo":  {own: []string{"internal/testbed", "internal/fakeredis"}},
-	"tools/paths": {own: []string{"internal/testbed"}},
-	"tools/bench": {own: []string{"internal/fakeredis", "internal/reply", "internal/testbed"},
+	"tools/hunt":  {own: []string{"internal/testkit/sim", "internal/testkit/scenario"}},
+	"tools/demo":  {own: []string{"internal/testkit/testbed", "internal/testkit/fakeredis"}},
+	"tools/paths": {own: []string{"internal/testkit/testbed"}},
+	"tools/bench": {own: []string{"internal/testkit/fakeredis", "internal/reply", "internal/testkit/testbed"},
 		foreign: []string{"golang.org/x/sys", "gonum.org/v1/plot", "github.com/redis/go-redis/v9", "github.com/schollz/progressbar/v3"}},
 	"packaging": {foreign: []string{"k8s.io/api", "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring",
 		"github.com/CycloneDX/cyclonedx-go", "github.com/sassoftware/go-rpmutils", "go.yaml.in/yaml/v3"}},
 	"packaging/sbom":        {foreign: []string{"github.com/CycloneDX/cyclonedx-go"}},
 	"packaging/manual":      {own: []string{"internal/program"}, foreign: []string{"github.com/spf13/cobra", "github.com/cpuguy83/go-md2man/v2"}},
 	"integration":           {},
-	"integration/fixture":   {own: []string{"internal/testbed"}, foreign: []string{"github.com/stretchr/testify"}},
+	"integration/fixture":   {own: []string{"internal/testkit/testbed"}, foreign: []string{"github.com/stretchr/testify"}},
 	"integration/cluster":   {own: []string{"sentinel"}, foreign: []string{"github.com/redis/go-redis/v9"}},
 	"integration/clients":   {foreign: []string{"github.com/redis/go-redis/v9", "github.com/redis/rueidis"}},
 	"integration/page":      {own: []string{"internal/page", "sentinel"}, foreign: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
@@ -100,7 +101,7 @@ var rooms = map[string]room{
 
 // testRooms are what tests of any package may import besides.
 var (
-	testRooms   = []string{"internal/rng", "internal/invariant", "internal/sim", "internal/scenario", "internal/reply", "internal/resp", "internal/testbed", "internal/fakeredis", "integration/fixture"}
+	testRooms   = []string{"internal/rng", "internal/invariant", "internal/testkit/sim", "internal/testkit/scenario", "internal/reply", "internal/resp", "internal/testkit/testbed", "internal/testkit/fakeredis", "integration/fixture"}
 	testForeign = []string{"github.com/stretchr/testify", "github.com/tidwall/redcon"}
 )
 

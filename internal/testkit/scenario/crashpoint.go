@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 )
 
 // crashBack is how long a Sentinel stays away that was killed at a write.

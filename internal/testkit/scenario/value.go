@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/sim"
+	"gosentinel/internal/testkit/sim"
 )
 
 func (c *command) bad(format string, args ...any) {

@@ -133,7 +133,7 @@ func literals(n ast.Node) (texts []string) {
 //
 // Rule: R-1, K-1.1, C-64.
 func TestCompatibilityPage(t *testing.T) {
-	root := filepath.Join("..", "..")
+	root := filepath.Join("..", "..", "..")
 	tree, err := Load(root)
 	require.NoError(t, err)
 	text, err := os.ReadFile(filepath.Join(root, "docs", "compatibility.md"))
@@ -158,7 +158,7 @@ func TestCompatibilityPage(t *testing.T) {
 // Rule: R-1, B-901, B-902.
 func TestPagesNameTheEvents(t *testing.T) {
 	rows := func(path, heading string) map[string]string { // the second column, by name
-		text, err := os.ReadFile(filepath.Join("..", "..", path))
+		text, err := os.ReadFile(filepath.Join("..", "..", "..", path))
 		require.NoError(t, err)
 		_, part, _ := strings.Cut(string(text), heading)
 		part, _, _ = strings.Cut(part, "\n#")
