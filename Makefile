@@ -229,8 +229,8 @@ bench-build: build servers
 	go build -C tools -o ../$(BENCH) ./bench
 
 .PHONY: bench
-bench: bench-build ## ours beside the original, an hour: writes docs/benchmarks.md
-	$(BENCH) -sentinel $(BIN) -out docs
+bench: bench-build ## ours beside the original, an hour: writes docs/reference/benchmarks.md
+	$(BENCH) -sentinel $(BIN) -out docs/reference
 
 .PHONY: bench-quick
 bench-quick: bench-build ## the same in a minute, to see that it works; writes nothing

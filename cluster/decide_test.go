@@ -139,7 +139,7 @@ func TestPageQuotes(t *testing.T) {
 	} {
 		said.WriteString(Decide(o, 0).Because + "\n")
 	}
-	page, err := os.ReadFile("../docs/cluster.md")
+	page, err := os.ReadFile("../docs/guides/cluster.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "## At 3 a.m.")
 	table, _, _ = strings.Cut(table, "\n## ")

@@ -69,7 +69,7 @@ func anyWord(at func(s *State) *string) ownSetting {
 
 // ownSettings are the settings of our own by name.
 //
-// Rule: docs/architecture.md, settings of our own; O-13.
+// Rule: docs/development/architecture.md, settings of our own; O-13.
 var ownSettings = map[string]ownSetting{
 	"drain": one(func(s *State, value string) string {
 		n, ok := resp.ParseInt([]byte(value))

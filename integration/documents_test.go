@@ -62,7 +62,7 @@ func TestCommandsOfThePages(t *testing.T) {
 		return nil
 	})
 	pages := []string{"../README.md"}
-	more, err := filepath.Glob("../docs/*.md")
+	more, err := filepath.Glob("../docs/*/*.md")
 	require.NoError(t, err)
 	tried := 0
 	for _, page := range append(pages, more...) {
@@ -70,7 +70,7 @@ func TestCommandsOfThePages(t *testing.T) {
 		require.NoError(t, err)
 		for _, m := range typed.FindAllStringSubmatch(string(text), -1) {
 			line := m[1] + " " + m[2]
-			if strings.HasSuffix(page, "command-line.md") || strings.HasSuffix(page, "/cluster.md") || containsAny(line, elsewhere) {
+			if strings.HasSuffix(page, "/cli.md") || strings.Contains(page, "/spec/") || strings.Contains(page, "/adr/") || strings.HasSuffix(page, "/cluster.md") || containsAny(line, elsewhere) {
 				continue
 			}
 			line = strings.NewReplacer("-p 26379", "-p "+strconv.Itoa(s.Port), "127.0.0.1:36379", "127.0.0.1:"+strconv.Itoa(door), "/etc/redis/sentinel.conf", s.Conf,

@@ -21,7 +21,7 @@ import (
 func nodeNumber(n int) string { return strings.Repeat(string(rune('0'+n)), 40) }
 
 // nodesOf is what a node answers of three shards on three hosts, where the third host has
-// the masters of two of them: the layout of docs/cluster.md after the first host has been away.
+// the masters of two of them: the layout of docs/guides/cluster.md after the first host has been away.
 const nodesOf = `%[1]s 10.0.0.51:6381@16381 slave %[6]s 0 1 7 connected
 %[2]s 10.0.0.51:6382@16382 slave %[3]s 0 1 2 connected
 %[3]s 10.0.0.52:6382@16382 master - 0 1 2 connected 5461-10922

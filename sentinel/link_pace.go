@@ -9,7 +9,7 @@ import "time"
 // time take their turns, each at its own moment of the period, rather than all
 // at once. Periods are upper limits: what is early is right.
 //
-// Rule: R-22, B-301, B-410, B-501, docs/architecture.md, the shell.
+// Rule: R-22, B-301, B-410, B-501, docs/development/architecture.md, the shell.
 
 // phase is the next part of d.
 func (c *Core) phase(d time.Duration) time.Duration {

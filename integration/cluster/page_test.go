@@ -22,13 +22,13 @@ var (
 	typed = regexp.MustCompile(`(?m)^ {4}(redis-cli -p 26379 .*)$`)
 )
 
-// What docs/cluster.md says one should write and type works as it stands, but for addresses.
+// What docs/guides/cluster.md says one should write and type works as it stands, but for addresses.
 //
 // Rule: O-60.
 func TestCommandsOfThePage(t *testing.T) {
 	t.Parallel()
 	bed, c := start(t, testbed.RedisClusterOptions{})
-	text, err := os.ReadFile("../../docs/cluster.md")
+	text, err := os.ReadFile("../../docs/guides/cluster.md")
 	require.NoError(t, err)
 	var words []string
 	for i, h := range c.Hosts {

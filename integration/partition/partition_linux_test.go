@@ -203,7 +203,7 @@ func holds(t *testing.T, o outcome) {
 const atOnce = 4
 
 // Every schedule, with ours, mixed and originals: the table of
-// docs/reliability.md.
+// docs/guarantees.md.
 func TestTable(t *testing.T) {
 	needs(t)
 	if !*all {

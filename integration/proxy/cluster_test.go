@@ -220,7 +220,7 @@ func TestClusterWithAPassword(t *testing.T) {
 	bed := fixture.Bed(t)
 	nodes := shards(t, bed, 0)
 	for _, r := range nodes {
-		must(t)(r.Do("ACL", "SETUSER", "proxy", "on", ">asks", "+cluster|nodes", "+config|get")) // as docs/one-address.md has it
+		must(t)(r.Do("ACL", "SETUSER", "proxy", "on", ">asks", "+cluster|nodes", "+config|get")) // as docs/guides/proxy.md has it
 		must(t)(r.Do("CONFIG", "SET", "requirepass", "hush"))
 	}
 	control := bed.Dir + "/control"

@@ -164,7 +164,7 @@ func (s *startup) connect(p *process, table *command.Table, users *acl.Users, ma
 
 // makeCore makes the core and, if that is wanted, a recorder around it.
 //
-// Rule: docs/architecture.md, recordings.
+// Rule: docs/development/architecture.md, recordings.
 func (s *startup) makeCore(p *process, now sentinel.Stamp, made **sentinel.Core) (machine, error) {
 	seed := randomSeed()
 	core, err := sentinel.New(now, s.conf.State, seed)

@@ -186,7 +186,7 @@ func TestSeverity(t *testing.T) {
 //
 // Rule: O-70.
 func TestPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/doctor.md")
+	page, err := os.ReadFile("../../docs/reference/findings.md")
 	require.NoError(t, err)
 	var want, got []string
 	for _, c := range Checks {

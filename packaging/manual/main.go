@@ -34,7 +34,7 @@ func write(share, source string) error {
 	root.Use = "gosentinel" + strings.TrimPrefix(root.Use, root.Name()) // redis-sentinel(1) is the original's
 	root.DisableAutoGenTag = true
 
-	proxy, err := section(filepath.Join(source, "docs", "one-address.md"), "Settings")
+	proxy, err := section(filepath.Join(source, "docs", "guides", "proxy.md"), "Settings")
 	if err != nil {
 		return err
 	}

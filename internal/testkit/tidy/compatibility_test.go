@@ -136,7 +136,7 @@ func TestCompatibilityPage(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	tree, err := Load(root)
 	require.NoError(t, err)
-	text, err := os.ReadFile(filepath.Join(root, "docs", "compatibility.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "reference", "compatibility.md"))
 	require.NoError(t, err)
 	p := readPage(string(text))
 	require.Empty(t, p.bare, "rows without a test")
@@ -177,7 +177,7 @@ func TestPagesNameTheEvents(t *testing.T) {
 		events[name] = string(".-*#"[level])
 	}
 	require.Equal(t, events, rows("docs/spec/behaviour.md", "\n### 9.2 "))
-	require.ElementsMatch(t, slices.Collect(maps.Keys(events)), slices.Collect(maps.Keys(rows("docs/compatibility.md", "\n## Events\n"))))
+	require.ElementsMatch(t, slices.Collect(maps.Keys(events)), slices.Collect(maps.Keys(rows("docs/reference/compatibility.md", "\n## Events\n"))))
 }
 
 // Rule: S2.9, a check of the repository finds what it is there to find.

@@ -13,7 +13,7 @@ import (
 
 const (
 	lawFolder    = "docs/spec/"
-	untestedPage = "docs/rules-without-tests.md"
+	untestedPage = "docs/development/rules-without-tests.md"
 )
 
 var (

@@ -33,12 +33,12 @@ func write(t *testing.T, files map[string]string) *Tree {
 // reason why not.
 func TestTheLawIsWhole(t *testing.T) {
 	tree := write(t, map[string]string{
-		"docs/spec/a.md":              "* **B_1** a rule\n* **B_2** another\n| E_5 | in a row |\n**B_9** with parts: **B_9b**\n",
-		"docs/spec/commands.md":       "### 2.3 A section\n",
-		"docs/rules-without-tests.md": "| B_2 | why |\n",
-		"a.go":                        "package a\n\n// Rule: B_1, B_7, E_5.2.\n",
-		"a_test.go":                   "package a\n\n// Rule: B_1, K_2.3, B_9b.\n",
-		"testdata/x.txt":              "# Rules: E_4 to E_5\n",
+		"docs/spec/a.md":                          "* **B_1** a rule\n* **B_2** another\n| E_5 | in a row |\n**B_9** with parts: **B_9b**\n",
+		"docs/spec/commands.md":                   "### 2.3 A section\n",
+		"docs/development/rules-without-tests.md": "| B_2 | why |\n",
+		"a.go":           "package a\n\n// Rule: B_1, B_7, E_5.2.\n",
+		"a_test.go":      "package a\n\n// Rule: B_1, K_2.3, B_9b.\n",
+		"testdata/x.txt": "# Rules: E_4 to E_5\n",
 	})
 	found, err := tree.Law()
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestTheLawIsWhole(t *testing.T) {
 
 	found, err = write(t, map[string]string{"docs/spec/a.md": "**B_1** and **B_2**", "a_test.go": "package a // B_1"}).Law()
 	require.NoError(t, err)
-	require.Equal(t, []string{numbered("B_2: no test cites it, and docs/rules-without-tests.md does not say why")}, found)
+	require.Equal(t, []string{numbered("B_2: no test cites it, and docs/development/rules-without-tests.md does not say why")}, found)
 }
 
 // A link leads to a page, and to a heading of it.

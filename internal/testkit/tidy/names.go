@@ -12,7 +12,7 @@ import (
 // The pages that lead through the code name what is there. Those of what was,
 // and of what users see, do not.
 var (
-	guides  = []string{"docs/architecture.md", "CONTRIBUTING.md"} // functions and types, too
+	guides  = []string{"docs/development/architecture.md", "CONTRIBUTING.md"} // functions and types, too
 	history = []string{"CHANGELOG.md"}
 )
 
