@@ -12,7 +12,6 @@ import (
 
 	"gosentinel/internal/cli"
 	"gosentinel/internal/daemon"
-	"gosentinel/internal/program"
 )
 
 func main() {
@@ -25,7 +24,7 @@ func main() {
 // Rule: R-12.
 func run(args []string, std daemon.Streams) int {
 	status := 0
-	root := program.Root(func() { status = daemon.Main(args, std) })
+	root := cli.Root(func() { status = daemon.Main(args, std) })
 	if filepath.Base(args[0]) == "gosentinel" {
 		root.Use = "gosentinel"
 	}

@@ -1,2 +1,14 @@
-// Package cli holds the sub-commands with which people ask and judge a deployment.
+// Package cli is the command line of gosentinel: the cobra command tree, its
+// help text, and the subcommands that query, check and operate a deployment.
+//
+// [Root] builds the tree. cmd/redis-sentinel runs it, and packaging/manual
+// generates the man pages from it. The root command starts the Sentinel daemon
+// and leaves its arguments unparsed, because they follow Redis Sentinel's syntax.
+//
+// This package parses flags and formats output. The work is done elsewhere:
+// survey queries Sentinels, doctor evaluates the collected facts, daemon checks
+// configuration files, proxyd runs the proxy, and trace replays recordings.
+//
+// Text that comes from a server or a file is untrusted and is escaped before it
+// reaches the terminal.
 package cli

@@ -1,7 +1,4 @@
-// Package program is the command line of redis-sentinel as a tree: the drop-in
-// invocation with the sub-commands under it. cmd/redis-sentinel runs it, and
-// packaging/manual makes its man pages.
-package program
+package cli
 
 import (
 	"fmt"
@@ -10,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
-	"gosentinel/internal/cli"
 	"gosentinel/internal/daemon"
 )
 
@@ -33,8 +29,8 @@ func Root(start func()) *cobra.Command {
 		Run:                func(*cobra.Command, []string) { start() },
 	}
 	root.SetHelpCommand(&cobra.Command{Use: "no-help", Hidden: true})
-	root.AddCommand(versionCommand(), replayCommand(), proxyCommand(), cli.CheckConfigCommand(), cli.CompletionCommand())
-	root.AddCommand(cli.Commands()...)
+	root.AddCommand(versionCommand(), replayCommand(), proxyCommand(), CheckConfigCommand(), CompletionCommand())
+	root.AddCommand(Commands()...)
 	return root
 }
 
