@@ -1,0 +1,50 @@
+package proxyd
+
+// OptionHelp describes one proxy option for help output.
+type OptionHelp struct {
+	Name        string // without the leading "--"
+	Value       string // placeholder for the values, such as "<host:port>..."
+	Default     string // for a standalone proxy; empty if the option is unset by default
+	Description string // one line
+}
+
+// Options lists every option that Parse accepts, in the order for help output.
+func Options() []OptionHelp {
+	return []OptionHelp{
+		{"listen", "<address>...", "", "accept clients on host:port, unix:<path> or fd:<number>"},
+		{"read-only-listen", "<address>...", "", "accept read-only clients and balance them across healthy replicas"},
+		{"master", "<name>", "", "name of the master, as monitored by the Sentinels"},
+		{"sentinel", "<host:port>...", "", "Sentinels to query; the proxy discovers the others"},
+		{"sentinel-user", "<user>", "", "ACL user for connections to Sentinels"},
+		{"sentinel-pass", "<password>", "", "password for Sentinels; visible in ps if given on the command line"},
+		{"sentinel-pass-file", "<path>", "", "read the password for Sentinels from this file"},
+		{"cluster", "<host:port>...", "", "cluster mode: seed nodes of a Redis Cluster, instead of master and sentinel"},
+		{"cluster-shard", "<host:port>", "", "route only to the master of the shard that this node belongs to"},
+		{"cluster-user", "<user>", "", "ACL user for the proxy's own queries to cluster nodes"},
+		{"cluster-pass", "<password>", "", "password for the proxy's own queries to cluster nodes"},
+		{"cluster-pass-file", "<path>", "", "read the password for cluster nodes from this file"},
+		{"cross-slot-mset", "yes|no", "no", "split an MSET that spans slots into one write per key (not atomic)"},
+		{"map", "<announced> <reachable>", "", "connect to the second host:port when the first is announced; repeatable"},
+		{"hold", "<ms>", "down-after + 1500, at most 10000", "how long a request waits for a writable master before it fails"},
+		{"lease", "<ms>", "down-after / 4, from 200 to 1000", "length of the write lease requested from each Sentinel"},
+		{"drain", "<ms>", "5000", "how long shutdown waits for pending replies"},
+		{"max-clients", "<number>", "10000", "maximum number of client connections"},
+		{"threads", "<number>", "2 per CPU, at most 8", "number of threads that serve clients"},
+		{"control", "unix:<path>", "", "control socket for STATUS, HOLD, RESUME and hot restart"},
+		{"tls-listen", "<address>...", "", "accept TLS clients; needs tls-cert-file and tls-key-file"},
+		{"tls-cert-file", "<path>", "", "certificate that the proxy presents"},
+		{"tls-key-file", "<path>", "", "private key for tls-cert-file"},
+		{"tls-key-file-pass", "<password>", "", "passphrase for tls-key-file"},
+		{"tls-client-cert-file", "<path>", "tls-cert-file", "certificate for outgoing connections"},
+		{"tls-client-key-file", "<path>", "tls-key-file", "private key for tls-client-cert-file"},
+		{"tls-client-key-file-pass", "<password>", "", "passphrase for tls-client-key-file"},
+		{"tls-ca-cert-file", "<path>", "", "file of trusted CA certificates; the system trust store is not used"},
+		{"tls-ca-cert-dir", "<path>", "", "directory of trusted CA certificates"},
+		{"tls-auth-clients", "yes|no|optional", "yes", "require a certificate from TLS clients"},
+		{"tls-master", "yes|no", "no", "use TLS for connections to Redis servers"},
+		{"tls-sentinel", "yes|no", "no", "use TLS for connections to Sentinels"},
+		{"tls-protocols", "<versions>", "TLSv1.2 TLSv1.3", "allowed TLS versions, as one quoted value"},
+		{"tls-ciphers", "<list>", "", "allowed ciphers for TLS 1.2, as in sentinel.conf"},
+		{"tls-ciphersuites", "<list>", "", "cipher suites for TLS 1.3, as in sentinel.conf"},
+	}
+}
