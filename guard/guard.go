@@ -463,7 +463,7 @@ func (g *Guard) show() []Action {
 	if next == g.shown && !waits {
 		return nil
 	}
-	invariant.That(next.Until == 0 || next.Until > g.now, "P-22", "a lease that is over is shown")
+	invariant.That(next.Until == 0 || next.Until > g.now, "P-22", "an expired lease was published")
 	next.Round++
 	g.shown = next
 	return []Action{Show{next}}

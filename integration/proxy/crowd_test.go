@@ -160,7 +160,7 @@ func transacts(m *member) error {
 		}
 	}
 	v, err := m.Do("EXEC")
-	if err == testbed.ReplyError("EXECABORT gosentinel: the master changed, nothing was executed") {
+	if err == testbed.ReplyError("EXECABORT gosentinel: the master changed; transaction not executed") {
 		m.aborted++
 		return nil
 	}

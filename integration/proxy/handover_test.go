@@ -139,10 +139,10 @@ func TestSuccessorThatCannot(t *testing.T) {
 		args        []string
 		told        string
 	}{
-		{"of another master", "PING", []string{"--master", "other"}, "this process serves 'mm'"},
+		{"of another master", "PING", []string{"--master", "other"}, "the running proxy serves a different master, 'mm'"},
 		{"without its files", "PING", []string{"--tls-listen", address(l.bed), "--tls-cert-file", "/nowhere", "--tls-key-file", "/nowhere"}, "/nowhere"},
 		{"whose address is in use", "PING", []string{"--listen", l.sentinel.Addr()}, "address already in use"},
-		{"while writes are held", "HOLD", nil, "writes are held by hand"},
+		{"while writes are held", "HOLD", nil, "writes are paused by HOLD"},
 	} {
 		if tc.order == "HOLD" {
 			fixture.Until(t, patience, func() error { // "ask again", as long as it does not know that the last one has ended
@@ -179,7 +179,7 @@ func TestNobodyIsHandedOverBeforeACluster(t *testing.T) {
 			require.NoError(t, err)
 			require.True(t, next.Wait(patience), leads)
 			require.Positive(t, next.ExitCode(), leads)
-			require.Contains(t, next.Tail(2000), "an address before a cluster keeps its clients: end this process first", leads)
+			require.Contains(t, next.Tail(2000), "hot restart is not supported in cluster mode; stop the running proxy first", leads)
 			v, err := testbed.Do(control, "", "PING")
 			require.NoError(t, err)
 			require.Equal(t, "PONG", v.Str)
@@ -271,11 +271,11 @@ func TestSuccessorThatHangs(t *testing.T) {
 	require.NoError(t, err)
 	h.answered(t)
 	text(t, h.stays, "APPEND", "log", "1")
-	fixture.Logged(t, h.Process, "it hangs")
+	fixture.Logged(t, h.Process, "the new proxy process stopped responding")
 	h.next.Signal(syscall.SIGCONT)
 	require.Equal(t, "1", text(t, h.goes, "GET", "key"))
 	fixture.Until(t, patience, func() error {
-		if !strings.Contains(h.next.Tail(2000), "the former process keeps the others") {
+		if !strings.Contains(h.next.Tail(2000), "hot restart interrupted; the remaining clients stay with the old proxy process") {
 			return errors.New("it does not know yet")
 		}
 		return nil

@@ -54,7 +54,7 @@ func TestReload(t *testing.T) {
 	write("listen "+second, "nonsense 1")
 	p.Signal(syscall.SIGHUP)
 	fixture.Until(t, patience, func() error {
-		if !strings.Contains(p.Tail(10000), "the settings stay as they were") {
+		if !strings.Contains(p.Tail(10000), "configuration reload failed; keeping the current settings") {
 			return os.ErrNotExist
 		}
 		return nil

@@ -85,7 +85,7 @@ func TestRefusedWhenTheHoldIsOver(t *testing.T) {
 	c := d.client(t)
 	for _, args := range [][]string{{"SET", "key", "0"}, {"GET", "key"}} {
 		_, err := c.Do(args...)
-		require.Equal(t, testbed.ReplyError("LOADING gosentinel: no master of 'mm': not executed"), err, "%q", args)
+		require.Equal(t, testbed.ReplyError("LOADING gosentinel: no master available for 'mm'; command not executed"), err, "%q", args)
 	}
 
 	r := l.up(t)
@@ -106,7 +106,7 @@ func TestRefusedWhenTheHoldIsOver(t *testing.T) {
 		}
 		return nil
 	})
-	require.Equal(t, testbed.ReplyError("READONLY gosentinel: no lease on 'mm': not executed"), refused)
+	require.Equal(t, testbed.ReplyError("READONLY gosentinel: no write lease for 'mm'; command not executed"), refused)
 	require.Equal(t, strconv.Itoa(acked), text(t, c, "GET", "key"))
 	v, err := r.Do("GET", "key")
 	require.NoError(t, err)
@@ -135,9 +135,9 @@ func TestWrongSettingsAreToldAtOnce(t *testing.T) {
 		args []string
 		told []string
 	}{
-		{"nothing is set", nil, []string{"listen is missing", "master is missing", "sentinel is missing"}},
+		{"nothing is set", nil, []string{"missing required option: listen", "missing required option: master", "missing required option: sentinel"}},
 		{"options", []string{"--listen", "nowhere", "--hold", "-5", "--frobnicate", "1", "--sentinel", "here", "--master", "a", "b"},
-			[]string{"listen: an address is", "hold: a number from 0 to 60000", "frobnicate: there is no such option", "sentinel: a Sentinel is", "master: wrong number of values"}},
+			[]string{"listen: expected <host>:<port>", "hold: expected a number from 0 to 60000", "frobnicate: unknown option", "sentinel: expected <host>:<port>", "master: wrong number of values"}},
 		{"a file", []string{file, "--lease", "5"},
 			[]string{file + ":1: listen: ", file + ":3: frobnicate: ", file + ":4: unbalanced quotes", "lease: a number from 100 to 1000"}},
 		{"an address in use", []string{"--listen", taken, "--master", "mm", "--sentinel", "127.0.0.1:1"}, []string{taken + ": bind: address already in use"}},

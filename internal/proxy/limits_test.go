@@ -128,7 +128,7 @@ func TestWhatIsNotPassedOn(t *testing.T) {
 	c := b.client()
 	for _, name := range []string{"SYNC", "MONITOR", "REPLICAOF a 1", "FAILOVER"} {
 		c.sends(name)
-		require.Contains(t, c.next(), "is not passed on")
+		require.Contains(t, c.next(), "is not supported through the proxy")
 	}
 	m.idles()
 }

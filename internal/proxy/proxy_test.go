@@ -94,12 +94,12 @@ func TestWhatWaitsForTooLongIsRefused(t *testing.T) {
 	c.sends("GET a")
 	b.held()
 	b.pass(hold)
-	c.gets("-LOADING gosentinel: no master of 'm': not executed\r\n")
+	c.gets("-LOADING gosentinel: no master available for 'm'; command not executed\r\n")
 	b.show(m, 1, 0, false)
 	c.sends("SET a 1", "GET a")
 	b.held()
 	b.pass(hold)
-	c.gets("-READONLY gosentinel: no lease on 'm': not executed\r\n")
+	c.gets("-READONLY gosentinel: no write lease for 'm'; command not executed\r\n")
 	m.is("GET a").answer("$-1\r\n")
 	c.gets("$-1\r\n")
 }
@@ -253,7 +253,7 @@ func TestNumbersOfClients(t *testing.T) {
 		"CLIENT TRACKING ON REDIRECT 1": "CLIENT TRACKING REDIRECT",
 	} {
 		c.sends(text)
-		c.gets("-ERR gosentinel: '" + what + "' is not passed on: CLIENT ID is a number of this address, which the server gives to others\r\n")
+		c.gets("-ERR gosentinel: '" + what + "' is not supported through the proxy: the proxy's client IDs differ from the server's\r\n")
 	}
 	for _, text := range []string{"CLIENT KILL 127.0.0.1:1", "CLIENT KILL USER id", "CLIENT TRACKING ON BCAST PREFIX redirect"} {
 		c.sends(text)
@@ -264,7 +264,7 @@ func TestNumbersOfClients(t *testing.T) {
 	other.sends("MULTI", "CLIENT KILL ID 1")
 	m.is("MULTI").answer("+OK\r\n")
 	other.gets("+OK\r\n")
-	require.Contains(t, other.next(), "not passed on")
+	require.Contains(t, other.next(), "not supported through the proxy")
 	other.gets("closed") // else EXEC would do the rest
 }
 

@@ -125,7 +125,7 @@ func (s *session) client(args [][]byte, raw []byte) bool {
 // Rule: P-44.
 func notPassed(c class, args [][]byte) string {
 	if c == refused {
-		return "'" + string(args[0]) + "' is not passed on"
+		return "'" + string(args[0]) + "' is not supported through the proxy"
 	}
 	if c != state || !is(args[0], "client") {
 		return ""
@@ -133,7 +133,7 @@ func notPassed(c class, args [][]byte) string {
 	what := ""
 	switch sub := argument(args, 1); {
 	case is(sub, "reply"):
-		return "'CLIENT REPLY' is not passed on"
+		return "'CLIENT REPLY' is not supported through the proxy"
 	case is(sub, "unblock"):
 		what = "CLIENT UNBLOCK"
 	case is(sub, "kill"):
@@ -155,7 +155,7 @@ func notPassed(c class, args [][]byte) string {
 	if what == "" {
 		return ""
 	}
-	return "'" + what + "' is not passed on: CLIENT ID is a number of this address, which the server gives to others"
+	return "'" + what + "' is not supported through the proxy: the proxy's client IDs differ from the server's"
 }
 
 // transact serves MULTI, EXEC, DISCARD, WATCH and UNWATCH.
@@ -204,7 +204,7 @@ func (s *session) afterLoss(args [][]byte, c class) bool {
 		s.answer(string(resp.Append(nil, s.proto, resp.Value{Kind: resp.NullArray})))
 	case name == "exec":
 		s.multi, s.lost = false, false
-		s.answer("-EXECABORT gosentinel: the master changed, nothing was executed\r\n")
+		s.answer("-EXECABORT gosentinel: the master changed; transaction not executed\r\n")
 	case name == "discard":
 		s.multi, s.watch, s.lost = false, false, false
 		s.answer("+OK\r\n")

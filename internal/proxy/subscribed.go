@@ -33,7 +33,7 @@ func (s *session) subscribe(args [][]byte, raw []byte) bool {
 	}
 	known := s.subs[kind]
 	if len(known)+len(args) > maxSubscriptions {
-		s.answer("-ERR gosentinel: too many subscriptions\r\n")
+		s.answer("-ERR gosentinel: too many subscriptions on this proxy connection\r\n")
 		return true
 	}
 	confirmed := len(args) - 1

@@ -231,9 +231,9 @@ func (s *session) refuse() bool {
 		s.close() // there is more to it than one answer could tell
 		return false
 	}
-	text := "-LOADING gosentinel: no master of '" + r.p.options.Master + "': not executed\r\n"
+	text := "-LOADING gosentinel: no master available for '" + r.p.options.Master + "'; command not executed\r\n"
 	if r.lease.Route.Addr != "" && !r.mayWrite() {
-		text = "-READONLY gosentinel: no lease on '" + r.p.options.Master + "': not executed\r\n"
+		text = "-READONLY gosentinel: no write lease for '" + r.p.options.Master + "'; command not executed\r\n"
 	}
 	s.sock.Use(n)
 	s.held = false

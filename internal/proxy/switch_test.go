@@ -55,7 +55,7 @@ func TestTransactionsAtASwitch(t *testing.T) {
 	m.hangUp()
 	b.show(next, 2, lease, true)
 	multi.sends("SET b 1", "EXEC")
-	multi.gets("+QUEUED\r\n", "-EXECABORT gosentinel: the master changed, nothing was executed\r\n")
+	multi.gets("+QUEUED\r\n", "-EXECABORT gosentinel: the master changed; transaction not executed\r\n")
 	watch.sends("GET a", "MULTI", "SET a 2", "EXEC", "SET a 3")
 	next.is("GET a").answer("$1\r\n1\r\n")
 	next.is("SET a 3").answer("+OK\r\n")
@@ -339,7 +339,7 @@ func TestRequestsOnTheirWayAtASwitch(t *testing.T) {
 	watch.sends("MULTI", "SET a 2", "EXEC")
 	watch.gets("$1\r\n1\r\n", "+OK\r\n", "+QUEUED\r\n", "*-1\r\n")
 	multi.sends("EXEC")
-	multi.gets("+QUEUED\r\n", "-EXECABORT gosentinel: the master changed, nothing was executed\r\n")
+	multi.gets("+QUEUED\r\n", "-EXECABORT gosentinel: the master changed; transaction not executed\r\n")
 	begins.gets("+OK\r\n")
 	begins.sends("MULTI", "EXEC")
 	next.is("MULTI").answer("+OK\r\n")
@@ -440,7 +440,7 @@ func TestATransactionAtAReplica(t *testing.T) {
 	o.answer("-READONLY You can't write against a read only replica.\r\n")
 	b.show(next, 2, lease, true)
 	c.sends("EXEC")
-	c.gets("+QUEUED\r\n", "+QUEUED\r\n", "-EXECABORT gosentinel: the master changed, nothing was executed\r\n")
+	c.gets("+QUEUED\r\n", "+QUEUED\r\n", "-EXECABORT gosentinel: the master changed; transaction not executed\r\n")
 	next.idles()
 }
 
@@ -457,7 +457,7 @@ func TestAnEndAtAReplica(t *testing.T) {
 	o.answer("-EXECABORT Transaction discarded because of: READONLY You can't write against a read only replica.\r\n")
 	b.held()
 	b.show(next, 2, lease, true)
-	c.gets("+OK\r\n", "-EXECABORT gosentinel: the master changed, nothing was executed\r\n")
+	c.gets("+OK\r\n", "-EXECABORT gosentinel: the master changed; transaction not executed\r\n")
 	next.idles()
 }
 

@@ -102,9 +102,9 @@ func (l *loop) control(ctx context.Context, q order) {
 	case name == "HOLD" && len(q.words) == 2:
 		ms, err := strconv.Atoi(q.words[1])
 		if d := time.Duration(ms) * time.Millisecond; err != nil || d <= 0 || d > holdByHandMost {
-			q.answer <- resp.Err("ERR a number of milliseconds from 1 to 60000 is needed")
+			q.answer <- resp.Err("ERR HOLD duration must be from 1 to 60000 milliseconds")
 		} else if l.leaves {
-			q.answer <- resp.Err("ERR another process takes over: ask again")
+			q.answer <- resp.Err("ERR hot restart in progress; retry HOLD when it has finished")
 		} else {
 			h := &l.byHand
 			if !h.holds() {
@@ -119,7 +119,7 @@ func (l *loop) control(ctx context.Context, q order) {
 		l.resume(ctx)
 		q.answer <- done
 	default:
-		q.answer <- resp.Err("ERR STATUS, HOLD <milliseconds>, RESUME and PING are known here")
+		q.answer <- resp.Err("ERR unknown control command or wrong arguments; use STATUS, HOLD <milliseconds>, RESUME or PING")
 	}
 }
 
@@ -168,7 +168,7 @@ func (l *loop) checkHold(ctx context.Context) {
 
 func (l *loop) resume(ctx context.Context) {
 	for _, answer := range l.byHand.holders {
-		answer <- resp.Err("ERR the hold is over, and writes were under way all the time")
+		answer <- resp.Err("ERR HOLD ended before in-flight writes completed")
 	}
 	l.byHand.till, l.byHand.holders = time.Time{}, nil
 	l.tell(ctx)

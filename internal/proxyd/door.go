@@ -78,7 +78,7 @@ func (s *server) miss(name string, err error) {
 	s.missing = true
 	if text := err.Error(); s.told[name] != text {
 		s.told[name] = text
-		s.log.Warn("tried again until it works: "+name, "error", text)
+		s.log.Warn("cannot listen on "+name+"; retrying", "error", text)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 const errNobody = syscall.ECONNREFUSED
 
 // errNoDescriptor is that a file has come for which this process has no room.
-var errNoDescriptor = errors.New("no descriptor is left for what is handed over")
+var errNoDescriptor = errors.New("out of file descriptors during hot restart; raise the open file limit")
 
 // filesMost is how many files the kernel sends at once.
 const filesMost = 253
@@ -57,7 +57,7 @@ func (f *files) Read(b []byte) (int, error) {
 // take gives the next n files that have come.
 func (f *files) take(n int) ([]int, error) {
 	if n > len(f.got) {
-		return nil, errors.New("fewer files have come than were told")
+		return nil, errors.New("received fewer file descriptors than the old proxy process announced")
 	}
 	fds := f.got[:n:n]
 	f.got = f.got[n:]

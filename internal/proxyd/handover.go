@@ -52,27 +52,27 @@ func (s *server) handOver(ctx context.Context, to successor) bool {
 	refusal := ""
 	switch {
 	case s.l == nil:
-		refusal = "ERR an address before a cluster keeps its clients: end this process first"
+		refusal = "ERR hot restart is not supported in cluster mode; stop the running proxy first"
 	case len(to.words) != 3 || to.words[1] != handOverFormat:
-		refusal = "ERR this process knows HANDOVER " + handOverFormat + " <master>"
+		refusal = "ERR unsupported hot restart request; expected HANDOVER " + handOverFormat + " <master>"
 	case to.words[2] != s.set.Master:
-		refusal = "ERR this process serves '" + s.set.Master + "'"
+		refusal = "ERR the running proxy serves a different master, '" + s.set.Master + "'"
 	case !s.l.leave(true):
-		refusal = "ERR writes are held by hand: RESUME first"
+		refusal = "ERR writes are paused by HOLD; send RESUME before a hot restart"
 	}
 	if refusal != "" {
 		_, _ = to.conn.Write(resp.Append(nil, 2, resp.Err(refusal))) // who is gone needs none
 		return false
 	}
 	log := s.log.With("process", peer(to.conn))
-	log.Info("another process takes over")
+	log.Info("hot restart started; transferring clients to the new proxy process")
 	began := time.Now()
 	if err := s.giveAll(ctx, to.conn); err != nil {
 		s.l.leave(false)
-		log.Warn("it has not taken over, and this one goes on", "error", err)
+		log.Warn("hot restart failed; the current proxy process keeps serving", "error", err)
 		return false
 	}
-	log.Info("another process has taken over", "after", time.Since(began).Round(time.Millisecond))
+	log.Info("hot restart completed; this proxy process is exiting", "after", time.Since(began).Round(time.Millisecond))
 	return true
 }
 
@@ -167,7 +167,7 @@ func (s *server) giveClients(files *files, out *gob.Encoder) error {
 		}
 		switch {
 		case time.Since(owes) > successorHangs:
-			err = errors.New("it hangs")
+			err = errors.New("the new proxy process stopped responding")
 		case err != nil && !errors.Is(err, os.ErrDeadlineExceeded):
 		case left == 0 && (here == 0 || time.Now().After(end) && time.Since(went) > stillGoing):
 			return nil // the queue stays open: somebody may be about to go still
@@ -236,7 +236,7 @@ func findFormer(set *Settings) (*former, error) {
 	f.in = gob.NewDecoder(f.files)
 	if err := f.ask(set.Master); err != nil {
 		f.close()
-		return nil, fmt.Errorf("the process at %s does not hand over: %w", set.Control, err)
+		return nil, fmt.Errorf("hot restart from the proxy at %s failed: %w", set.Control, err)
 	}
 	return f, nil
 }
@@ -272,7 +272,7 @@ func (f *former) ask(master string) error {
 		f.doors[name] = os.NewFile(uintptr(fds[k]), name)
 	}
 	if fit := clientsThatFit(); f.offer.Clients > fit {
-		return errors.New("it has more clients than the descriptors of this process allow")
+		return errors.New("the running proxy has more clients than this process's open file limit allows; raise the limit")
 	}
 	return nil
 }
@@ -313,7 +313,7 @@ func (f *former) follow(ctx context.Context, s *server, arrived chan<- struct{})
 		return ctx.Err()
 	}
 	if err := f.begin(s); err != nil {
-		return fmt.Errorf("the former process does not hand over: %w", err)
+		return fmt.Errorf("hot restart failed before the old proxy process transferred its clients: %w", err)
 	}
 	go func() {
 		f.bring(s)
@@ -346,10 +346,10 @@ func (f *former) bring(s *server) {
 		c, err := f.next()
 		switch {
 		case errors.Is(err, io.EOF):
-			s.log.Info("the former process has ended", "clients", n)
+			s.log.Info("hot restart completed; the old proxy process has finished transferring clients", "clients", n)
 			return
 		case err != nil:
-			s.log.Warn("the former process keeps the others", "clients", n, "error", err)
+			s.log.Warn("hot restart interrupted; the remaining clients stay with the old proxy process", "clients", n, "error", err)
 			return
 		}
 		s.takeOver(c)

@@ -45,6 +45,6 @@ func Options() []OptionHelp {
 		{"tls-sentinel", "yes|no", "no", "use TLS for connections to Sentinels"},
 		{"tls-protocols", "<versions>", "TLSv1.2 TLSv1.3", "allowed TLS versions, as one quoted value"},
 		{"tls-ciphers", "<list>", "", "allowed ciphers for TLS 1.2, as in sentinel.conf"},
-		{"tls-ciphersuites", "<list>", "", "cipher suites for TLS 1.3, as in sentinel.conf"},
+		{"tls-ciphersuites", "<list>", "", "validated but not applied: Go cannot restrict TLS 1.3 cipher suites"},
 	}
 }

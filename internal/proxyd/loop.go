@@ -125,7 +125,7 @@ func (l *loop) run(ctx context.Context) {
 			l.look()
 		}
 		if err := l.readers.steer(ctx, l.shown.Route.Addr, l.names); err != nil {
-			l.log.Warn("no further replica is used", "error", err)
+			l.log.Warn("cannot add a replica to the read-only endpoint", "error", err)
 		}
 		if l.ready != nil && l.shown.Sends && (l.readers == nil || len(l.readers.found) > 0) {
 			close(l.ready)
@@ -233,11 +233,11 @@ func (l *loop) want(ctx context.Context) {
 // show has the proxy go by another lease, and tells what that means.
 func (l *loop) show(ctx context.Context, next guard.Lease) {
 	if next.Route != l.shown.Route {
-		l.log.Info("the master is "+next.Route.Addr, "epoch", next.Route.Epoch)
+		l.log.Info("routing to master "+next.Route.Addr, "epoch", next.Route.Epoch)
 	}
 	if held := time.Since(l.heldAt); next.Sends && !l.heldAt.IsZero() {
 		if held >= shortHold || next.Route != l.shown.Route && l.shown.Route.Addr != "" {
-			l.log.Warn("writes go on at "+next.Route.Addr, "after", held.Round(time.Millisecond))
+			l.log.Warn("writes resumed on master "+next.Route.Addr, "after", held.Round(time.Millisecond))
 		}
 		l.heldAt = time.Time{}
 	}
@@ -307,7 +307,7 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 		s.refuses = true
 		if text := s.addr + ": " + v.Str; !l.refusals[text] && len(l.refusals) < refusalsMost {
 			l.refusals[text] = true
-			l.log.Warn("a Sentinel refuses the proxy", "address", s.addr, "error", v.Str)
+			l.log.Warn("Sentinel rejected a request from the proxy; check sentinel-user, sentinel-pass and the ACL", "address", s.addr, "error", v.Str)
 		}
 	}
 	switch {

@@ -98,9 +98,9 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 			}
 		case next := <-reload:
 			if err := s.reload(asking, next); err != nil {
-				s.log.Warn("the settings stay as they were", "error", err)
+				s.log.Warn("configuration reload failed; keeping the current settings", "error", err)
 			} else {
-				s.log.Info("the settings have been read again")
+				s.log.Info("configuration reloaded")
 			}
 		case <-ctx.Done():
 		}
@@ -242,10 +242,10 @@ func (s *server) close() {
 // Rule: P-8.
 func (s *server) reload(ctx context.Context, next Settings) error {
 	if next.Master != s.set.Master || next.Threads != s.set.Threads || next.Control != s.set.Control || len(next.ReadOnly) > 0 && s.readers == nil {
-		return errors.New("master, threads, control and the first read-only-listen need a restart")
+		return errors.New("changing master, threads or control, or adding the first read-only-listen, requires a restart")
 	}
 	if next.Shard != s.set.Shard || next.Sharded() != s.set.Sharded() || next.SplitMSet != s.set.SplitMSet {
-		return errors.New("cluster-shard and cross-slot-mset need a restart")
+		return errors.New("changing cluster mode, cluster-shard or cross-slot-mset requires a restart")
 	}
 	next.Clients = fitting(next.Clients, s.log)
 	configs, err := newConfigs(&next.TLS)
@@ -278,7 +278,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 func fitting(clients int, log *slog.Logger) int {
 	fit := clientsThatFit()
 	if clients > fit {
-		log.Warn("max-clients is lowered to what the descriptors allow", "from", clients, "to", fit)
+		log.Warn("max-clients reduced to fit the open file limit; raise the limit to allow more clients", "from", clients, "to", fit)
 	}
 	return min(clients, fit)
 }

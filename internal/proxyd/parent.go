@@ -133,7 +133,7 @@ func inherited(number string) (*os.File, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("listen: fd:%s is no listening socket: %w", number, err)
+		return nil, fmt.Errorf("listen: fd:%s is not a listening socket: %w", number, err)
 	}
 	syscall.CloseOnExec(fd)
 	if err := syscall.SetNonblock(fd, true); err != nil {

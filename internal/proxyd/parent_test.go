@@ -43,7 +43,7 @@ func TestListenOnADescriptor(t *testing.T) {
 	defer file.Close()
 	for _, number := range []string{strconv.Itoa(int(file.Fd())), "1000000", "three"} {
 		_, err = Listen("fd:" + number)
-		require.ErrorContains(t, err, "listen: fd:"+number+" is no listening socket")
+		require.ErrorContains(t, err, "listen: fd:"+number+" is not a listening socket")
 	}
 }
 
@@ -124,7 +124,7 @@ func TestAskWhileAnotherWaits(t *testing.T) {
 	require.Equal(t, "ERR none<nil>", <-status)
 	require.Equal(t, "OK<nil>", <-ask(TakeSettings, "listen fd:4\nmaster mm\nsentinel \"s1:1\" \nsentinel-pass \"a b\""))
 	require.Equal(t, "a b", (<-next).Password)
-	require.Contains(t, <-ask(TakeSettings, "listen fd:4"), "ERR master is missing")
+	require.Contains(t, <-ask(TakeSettings, "listen fd:4"), "ERR missing required option: master")
 	hold.answer <- done
 	require.Equal(t, "OK<nil>", <-held)
 	require.NoError(t, ends[0].Close())

@@ -75,12 +75,12 @@ var options = map[string]option{
 		s.Master = w[0]
 		return ""
 	}},
-	"sentinel": {0, hostPorts("a Sentinel is <host>:<port>", func(s *Settings, addrs []string) { s.Sentinels = append(s.Sentinels, addrs...) })},
-	"cluster":  {0, hostPorts("a node is <host>:<port>", func(s *Settings, addrs []string) { s.Cluster = append(s.Cluster, addrs...) })},
+	"sentinel": {0, hostPorts("expected <host>:<port>", func(s *Settings, addrs []string) { s.Sentinels = append(s.Sentinels, addrs...) })},
+	"cluster":  {0, hostPorts("expected <host>:<port>", func(s *Settings, addrs []string) { s.Cluster = append(s.Cluster, addrs...) })},
 	"cluster-shard": {0, func(s *Settings, w []string) string {
-		bad := hostPorts("a node is <host>:<port>", func(s *Settings, addrs []string) { s.Shard = addrs[0] })(s, w)
+		bad := hostPorts("expected <host>:<port>", func(s *Settings, addrs []string) { s.Shard = addrs[0] })(s, w)
 		if bad == "" && len(w) > 1 && strings.Contains(w[0], ":") {
-			return "one node is enough to tell the shard: name others by cluster"
+			return "expected one node; list additional seed nodes with the cluster option"
 		}
 		return bad
 	}},
@@ -100,7 +100,7 @@ var options = map[string]option{
 	"control": {1, func(s *Settings, w []string) string {
 		path, ok := strings.CutPrefix(w[0], "unix:")
 		if s.Control = path; !ok || path == "" {
-			return "unix:<path> is needed"
+			return "expected unix:<path>"
 		}
 		return ""
 	}},
@@ -169,7 +169,7 @@ func contents(field func(*Settings) *string) func(*Settings, []string) string {
 func wrongAddress(words []string) string {
 	for _, addr := range words {
 		if _, _, err := net.SplitHostPort(addr); err != nil && !strings.HasPrefix(addr, "unix:") {
-			return "an address is <host>:<port>, unix:<path> or fd:<number>"
+			return "expected <host>:<port>, unix:<path> or fd:<number>"
 		}
 	}
 	return ""
@@ -178,7 +178,7 @@ func wrongAddress(words []string) string {
 func text(field func(*Settings) *string, allowed ...string) func(*Settings, []string) string {
 	return func(s *Settings, w []string) string {
 		if len(allowed) > 0 && !slices.Contains(allowed, w[0]) {
-			return "one of " + strings.Join(allowed, ", ") + " is needed"
+			return "expected one of " + strings.Join(allowed, ", ")
 		}
 		*field(s) = w[0]
 		return ""
@@ -189,7 +189,7 @@ func yes(field func(*Settings) *bool) func(*Settings, []string) string {
 	return func(s *Settings, w []string) string {
 		*field(s) = w[0] == "yes"
 		if w[0] != "yes" && w[0] != "no" {
-			return "yes or no is needed"
+			return "expected yes or no"
 		}
 		return ""
 	}
@@ -199,7 +199,7 @@ func number(field func(*Settings) *int, least, most int) func(*Settings, []strin
 	return func(s *Settings, w []string) string {
 		n, err := strconv.Atoi(w[0])
 		if err != nil || n < least || n > most {
-			return fmt.Sprintf("a number from %d to %d is needed", least, most)
+			return fmt.Sprintf("expected a number from %d to %d", least, most)
 		}
 		*field(s) = n
 		return ""
@@ -266,9 +266,9 @@ func parse(name, text string, args []string) (Settings, error) {
 		wrong bool
 		text  string
 	}{
-		{len(s.Listen)+len(s.TLS.Listen) == 0, "listen is missing"},
-		{s.Master == "" && !s.Sharded(), "master is missing"},
-		{len(s.Sentinels) == 0 && !s.Sharded(), "sentinel is missing"},
+		{len(s.Listen)+len(s.TLS.Listen) == 0, "missing required option: listen"},
+		{s.Master == "" && !s.Sharded(), "missing required option: master"},
+		{len(s.Sentinels) == 0 && !s.Sharded(), "missing required option: sentinel"},
 	} {
 		if c.wrong {
 			wrong = append(wrong, errors.New(c.text))
@@ -288,7 +288,7 @@ func (s *Settings) Sharded() bool { return len(s.Cluster) > 0 || s.Shard != "" }
 // Contradictions say what cannot be set together, or not alone.
 func (s *Settings) Contradictions() (all []string) {
 	if s.Sharded() && (s.Master+s.User+s.Password != "" || len(s.Sentinels)+len(s.ReadOnly) > 0 || s.Lease > 0) {
-		all = append(all, "master, sentinel, lease and read-only-listen have no meaning for a cluster")
+		all = append(all, "master, sentinel, sentinel-user, sentinel-pass, lease and read-only-listen cannot be used with cluster or cluster-shard")
 	}
 	if len(s.TLS.Listen) > 0 && (s.TLS.Server.CertFile == "" || s.TLS.Server.KeyFile == "") {
 		all = append(all, "tls-listen needs tls-cert-file and tls-key-file")
@@ -322,7 +322,7 @@ func (s *Settings) apply(words []string) string {
 	o, ok := options[strings.ToLower(words[0])]
 	switch {
 	case !ok:
-		return "there is no such option"
+		return "unknown option"
 	case len(words) == 1, o.words > 0 && len(words) != o.words+1:
 		return "wrong number of values"
 	}

@@ -46,17 +46,17 @@ func TestParseTellsAllThatIsWrong(t *testing.T) {
 	_, err := Parse([]string{file, "--threads", "0"})
 	require.Error(t, err)
 	for _, want := range []string{
-		":1: listen: an address is <host>:<port>, unix:<path> or fd:<number>",
+		":1: listen: expected <host>:<port>, unix:<path> or fd:<number>",
 		":2: listen: wrong number of values",
-		":3: hold: a number from 0 to 60000 is needed",
-		":4: lease: a number from 100 to 1000 is needed",
+		":3: hold: expected a number from 0 to 60000",
+		":4: lease: expected a number from 100 to 1000",
 		":5: master: wrong number of values",
 		":6: unbalanced quotes",
-		":7: nonsense: there is no such option",
-		":8: sentinel: a Sentinel is <host>:<port>",
+		":7: nonsense: unknown option",
+		":8: sentinel: expected <host>:<port>",
 		":9: sentinel-pass-file: open /nowhere/at/all",
-		"--threads: a number from 1 to 256 is needed",
-		"master is missing", "sentinel is missing",
+		"--threads: expected a number from 1 to 256",
+		"missing required option: master", "missing required option: sentinel",
 	} {
 		require.ErrorContains(t, err, want)
 	}

@@ -111,7 +111,7 @@ func (l *shards) watch(ctx context.Context, addr string, seed bool) {
 }
 
 // errElsewhere is why what a node says is not used: clients would be led to the data of others.
-var errElsewhere = errors.New("it is in another cluster (for one that was made anew, restart this address)")
+var errElsewhere = errors.New("the node belongs to a different cluster; if the cluster was recreated, restart the proxy")
 
 // hear takes what a node has said, or that it says nothing.
 //
@@ -123,7 +123,7 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 	}
 	if o.err != nil {
 		if n.err == nil || n.err.Error() != o.err.Error() {
-			l.log.Warn("a node tells nothing of the cluster", "address", n.addr, "error", o.err)
+			l.log.Warn("cannot read the cluster topology from node", "address", n.addr, "error", o.err)
 		}
 		n.err = o.err
 		return
@@ -261,7 +261,7 @@ func (l *shards) showShard() {
 		next.Sends, next.Ends = !n.Held, !n.Held
 		if n.Name != l.lease.Route.Addr {
 			next.Route.Epoch++
-			l.log.Info("the master of the shard is " + n.Name)
+			l.log.Info("routing to shard master " + n.Name)
 		}
 	}
 	l.lease = next
@@ -283,14 +283,14 @@ func (l *shards) tell(held int, cut bool) {
 	state := "writes"
 	switch {
 	case l.now.Covered < cluster.Slots:
-		state = strconv.Itoa(cluster.Slots-l.now.Covered) + " slots have no node"
+		state = "unassigned slots: " + strconv.Itoa(cluster.Slots-l.now.Covered)
 	case cut:
-		state = "most masters do not answer"
+		state = "a majority of masters is unreachable"
 	case held > 0:
-		state = "writes to " + strconv.Itoa(held) + " nodes are held"
+		state = "nodes with paused writes: " + strconv.Itoa(held)
 	}
 	if state != l.state {
-		l.log.Info("the cluster: "+state, "masters", len(l.now.Shards), "nodes", len(l.now.Nodes))
+		l.log.Info("cluster state changed", "state", state, "masters", len(l.now.Shards), "nodes", len(l.now.Nodes))
 	}
 	l.state = state
 }
@@ -341,16 +341,16 @@ func (l *shards) control(q order) {
 	case name == "STATUS" && len(q.words) == 1:
 		q.answer <- l.status()
 	case name == "HOLD" || name == "RESUME":
-		q.answer <- resp.Err("ERR writes to a cluster are not held by hand: CLUSTER FAILOVER moves a master without an error")
+		q.answer <- resp.Err("ERR HOLD and RESUME are not supported in cluster mode; use CLUSTER FAILOVER for a planned switchover")
 	default:
-		q.answer <- resp.Err("ERR STATUS and PING are known here")
+		q.answer <- resp.Err("ERR unknown control command or wrong arguments; use STATUS or PING")
 	}
 }
 
 func (l *shards) status() resp.Value {
 	state, masters, nodes, clients := l.state, 0, 0, 0
 	if state == "" {
-		state = "no node of the cluster answers"
+		state = "no cluster node is responding"
 	}
 	if l.now != nil {
 		masters, nodes = len(l.now.Shards), len(l.now.Nodes)

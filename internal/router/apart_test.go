@@ -150,7 +150,7 @@ func TestScanAtASuccessor(t *testing.T) {
 func TestTooLongARequest(t *testing.T) {
 	b, first, _ := two(t, Options{})
 	c := b.client()
-	const tooLong = "-ERR gosentinel: a request of more than 64 MB is not passed on\r\n"
+	const tooLong = "-ERR gosentinel: request exceeds the proxy's 64 MB limit in cluster mode\r\n"
 	value := strings.Repeat("x", wholeMost+100_000)
 	c.sends("MULTI", "SET b "+value, "EXEC", "GET b")
 	first.is("GET b").answer("$-1\r\n")

@@ -12,7 +12,7 @@ import (
 // Rule: P-92.
 const wholeMost = 64 << 20
 
-const tooLong = "-ERR gosentinel: an answer of more than 64 MB cannot be put together\r\n"
+const tooLong = "-ERR gosentinel: combined reply exceeds the proxy's 64 MB limit in cluster mode\r\n"
 
 // textKept is the largest text whose memory is used again.
 const textKept = 1 << 10
@@ -209,6 +209,6 @@ func (c *call) together() {
 	}
 	c.answer = c.merge.Together(answers, int(c.s.r.now/time.Microsecond)%len(answers))
 	if c.answer == nil {
-		c.answer = []byte("-ERR gosentinel: nodes have answered what no server answers\r\n")
+		c.answer = []byte("-ERR gosentinel: cannot merge the replies of the cluster nodes: unexpected reply format\r\n")
 	}
 }

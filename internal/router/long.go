@@ -70,7 +70,7 @@ func (s *session) drop(in []byte) bool {
 	if s.transaction != nil {
 		s.transaction.spoiled, s.transaction.text = true, nil
 	}
-	s.answer("-ERR gosentinel: a request of more than 64 MB is not passed on\r\n")
+	s.answer("-ERR gosentinel: request exceeds the proxy's 64 MB limit in cluster mode\r\n")
 	s.ending = !whole
 	return whole
 }

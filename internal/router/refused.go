@@ -153,14 +153,14 @@ func (r *reactor) named(name string, from *node) *node {
 //
 // Rule: P-39, P-72, P-78.
 func (r *reactor) giveUp(c *call) {
-	text := "-LOADING gosentinel: the node that has the slot does not answer: not executed\r\n"
+	text := "-LOADING gosentinel: the node that owns the slot is not responding; command not executed\r\n"
 	switch n := r.owner(c.slot); {
 	case r.view == nil:
-		text = "-LOADING gosentinel: no node of the cluster answers: not executed\r\n"
+		text = "-LOADING gosentinel: no cluster node is responding; command not executed\r\n"
 	case n == nil:
 		text = "-CLUSTERDOWN Hash slot not served\r\n"
 	case !c.reads && n.Held:
-		text = "-READONLY gosentinel: the node that has the slot may have been given up: not executed\r\n"
+		text = "-READONLY gosentinel: the node that owns the slot may have been failed over; command not executed\r\n"
 	case c.refusal != nil && !isMoved(c.refusal):
 		text = string(c.refusal)
 	}

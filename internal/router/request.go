@@ -67,7 +67,7 @@ func (s *session) askByKeys(q *request) {
 		case !q.Fits(q.args) || q.Name == "mset" && len(q.args)%2 == 0:
 			s.reject(q, wrongArity(q))
 		case split && len(q.args) > partsMost:
-			s.answer("-ERR gosentinel: more than 65536 keys of several slots\r\n")
+			s.answer("-ERR gosentinel: cross-slot command exceeds the proxy's limit of 65536 keys\r\n")
 		case split:
 			keys := q.Keys(q.args)
 			s.askParts(q, q.Split(q.args), func(i int, c *call) { c.slot = int(slots.Of(q.args[keys[i]])) })
@@ -174,7 +174,7 @@ func scanned(answer []byte, from string, ids slots.Masters, at slots.Cursor) []b
 	}
 	own, err := strconv.ParseUint(string(lines[2]), 10, 64)
 	if err != nil || own > slots.MaxOwn {
-		return []byte("-ERR gosentinel: a cursor of the node cannot be passed on\r\n")
+		return []byte("-ERR gosentinel: a cluster node returned a SCAN cursor that the proxy cannot encode\r\n")
 	}
 	next := uint64(0)
 	switch {

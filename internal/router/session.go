@@ -226,7 +226,7 @@ func (s *session) serve(args [][]byte, raw []byte) {
 	case do != nil:
 		do(s, q)
 	case q.Way == slots.Refused:
-		s.answer("-ERR gosentinel: '" + q.Name + "' is not passed on\r\n")
+		s.answer("-ERR gosentinel: '" + q.Name + "' is not supported through the proxy\r\n")
 	case q.Way == slots.AllMasters && q.Fits(args):
 		s.askAll(q)
 	default:

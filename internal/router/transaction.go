@@ -50,11 +50,11 @@ func (s *session) enqueue(q *request) {
 	case q.Flags&slots.NoMulti != 0:
 		wrong = "-ERR Command not allowed inside a transaction\r\n"
 	case handlers[q.Name] != nil && !allowedInMulti[q.Name] || q.Way == slots.AllMasters || q.Way == slots.Refused:
-		wrong = "-ERR gosentinel: '" + q.Name + "' is not passed on inside MULTI\r\n"
+		wrong = "-ERR gosentinel: '" + q.Name + "' is not supported inside MULTI through the proxy\r\n"
 	case slot == slots.Several || slot >= 0 && t.slot >= 0 && slot != t.slot:
 		wrong = crossSlot
 	case len(t.text)+len(q.raw) > wholeMost:
-		wrong = "-ERR gosentinel: a transaction of more than 64 MB is not passed on\r\n"
+		wrong = "-ERR gosentinel: transaction exceeds the proxy's 64 MB limit in cluster mode\r\n"
 	}
 	if wrong != "" {
 		t.spoiled, t.text = true, nil
