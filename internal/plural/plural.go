@@ -1,0 +1,17 @@
+// Package plural makes the words of a message agree with a number.
+package plural
+
+import "strconv"
+
+// Count returns n followed by a noun with a regular plural: "1 replica", "2 replicas".
+func Count(n int, noun string) string {
+	return strconv.Itoa(n) + " " + Form(n, noun, noun+"s")
+}
+
+// Form returns one if n is 1 and other otherwise. Use it for verbs and irregular nouns.
+func Form(n int, one, other string) string {
+	if n == 1 {
+		return one
+	}
+	return other
+}
