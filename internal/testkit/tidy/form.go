@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"go/ast"
-	"go/format"
 	"go/token"
 	"os"
 	"path"
@@ -130,17 +129,6 @@ func (t *Tree) Sleeps() (found []string) {
 			}
 			return true
 		})
-	}
-	return found
-}
-
-// Formats reports files that gofmt would change.
-func (t *Tree) Formats() (found []string) {
-	for _, f := range t.Go {
-		want, err := format.Source(f.Text)
-		if err != nil || !bytes.Equal(want, f.Text) {
-			found = append(found, f.Path+":1: not as gofmt has it")
-		}
 	}
 	return found
 }

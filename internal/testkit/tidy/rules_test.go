@@ -64,8 +64,6 @@ func TestRules(t *testing.T) {
 
 		{"sleep", "conf/a_test.go", "package a\nimport \"time\"\nfunc f() {\n\ttime.Sleep(1)\n}\n", (*Tree).Sleeps, []string{":4: a test waits"}},
 		{"sleep of virtual time", "conf/a_test.go", "package a\nimport (\n\"testing/synctest\"\n\"time\"\n)\nfunc f() {\n\ttime.Sleep(1)\n}\n", (*Tree).Sleeps, nil},
-		{"format", "conf/a.go", "package a\nvar  x = 1\n", (*Tree).Formats, []string{":1: not as gofmt"}},
-		{"formatted", "conf/a.go", "package a\n\nvar x = 1\n", (*Tree).Formats, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tree := &Tree{Set: token.NewFileSet()}

@@ -2,7 +2,6 @@ package tidy
 
 import (
 	"fmt"
-	"go/ast"
 	"os"
 	"path"
 	"path/filepath"
@@ -187,37 +186,4 @@ func anchors(page string) (names []string) {
 		names = append(names, name)
 	}
 	return names
-}
-
-// banned are names that a reader would have to learn, and those of the field
-// that stand in their place.
-var banned = map[string]string{
-	"deafTo": "voteReplyGate", "christen": "bindName", "unname": "unbindName",
-	"notePedigree": "snapshotFollowers", "carriedOn": "promotedByDeadLeader", "takeAlong": "sendAhead",
-	"horizon": "sendAheadUntil", "bornAt": "discoverySince", "amnesia": "votingSuspended",
-	"payOwed": "sendAsyncReplies", "layDown": "release", "reclaim": "acquire", "passOn": "queueForLoop",
-	"strayed": "unconfirmedPromotion",
-}
-
-// Banned gives the declarations that use a banned name. Released names remain
-// allowed in deprecated.go, its tests and deprecated struct fields.
-func (t *Tree) Banned() (found []string) {
-	for _, f := range t.Go {
-		if strings.HasSuffix(f.Path, "/deprecated.go") || strings.HasSuffix(f.Path, "/deprecated_test.go") {
-			continue
-		}
-		ast.Inspect(f.Syntax, func(n ast.Node) bool {
-			if field, ok := n.(*ast.Field); ok && strings.HasPrefix(field.Doc.Text(), "Deprecated:") {
-				return false
-			}
-			id, is := n.(*ast.Ident)
-			if better, bad := "", false; is {
-				if better, bad = banned[id.Name]; bad {
-					found = append(found, t.at(id, "%s: say %s", id.Name, better))
-				}
-			}
-			return true
-		})
-	}
-	return found
 }

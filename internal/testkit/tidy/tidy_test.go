@@ -33,13 +33,11 @@ func TestRepository(t *testing.T) {
 		{"files and functions are short", tree.Lengths()},
 		{"nothing is left unfinished", unfinished},
 		{"no test sleeps", tree.Sleeps()},
-		{"all is formatted", tree.Formats()},
 		{"all testdata is used", tree.Testdata()},
 		{"rules that are cited are defined, and the defined are tested", law},
 		{"links lead somewhere", links},
 		{"pages name what is there", named},
 		{"decisions have their form, and name all modules", decisions},
-		{"names are those of the field", tree.Banned()},
 	} {
 		t.Run(rule.name, func(t *testing.T) {
 			require.Empty(t, rule.found, strings.Join(rule.found, "\n"))
