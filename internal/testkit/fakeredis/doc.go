@@ -1,10 +1,13 @@
-// Package fakeredis is a fleet of simulated Redis instances in one process,
-// each listening on its own TCP address: what a Sentinel, and the clients of a
-// demo, can see of Redis, at a small part of its cost. Replication between the
-// instances of a Fleet is by call, not by socket, and at once.
+// Package fakeredis imitates many Redis servers in one process, each on its own
+// TCP address. Benchmarks use it where thousands of real servers would cost too
+// much, and the demo uses it where Redis is not installed.
 //
-// What is simulated: PING, AUTH, INFO as large as a real server's, ROLE, CLIENT
-// SETNAME and KILL, PUBLISH and SUBSCRIBE (what is published on a master
-// reaches the subscribers of its replicas), SLAVEOF and REPLICAOF, MULTI and
-// EXEC, CONFIG REWRITE (a restart finds what was rewritten), SET and GET.
+// It implements what a Sentinel and a simple client need: PING, AUTH, INFO of a
+// realistic size, ROLE, CLIENT SETNAME and KILL, PUBLISH and SUBSCRIBE, SLAVEOF
+// and REPLICAOF, MULTI and EXEC, CONFIG REWRITE, SET and GET. A message published
+// on a master reaches the subscribers of its replicas, and a restarted instance
+// keeps its rewritten configuration.
+//
+// The instances of a Fleet replicate by function call, without lag. To test
+// behaviour that depends on replication, use package sim or testbed.
 package fakeredis

@@ -1,8 +1,11 @@
-// Package testbed runs real redis-server and redis-sentinel processes, and our
-// own daemon beside them, in a temporary folder on loopback, for the tests of
-// package integration, for the demo and for the failover benchmark.
+// Package testbed starts real Redis or Valkey servers, Redis Sentinels and
+// gosentinel processes on loopback, in a temporary directory. The integration
+// tests, the demo and the benchmarks use it.
 //
-// A Bed owns everything it started: Close kills each process by its id, waits
-// for it and removes the folder. Two Beds never share a port, not even those of
-// two test programs that run at the same time (see claim).
+// A Bed owns the processes that it starts: Close kills each by its process ID,
+// waits for it and removes the directory. Two Beds never share a port, even if
+// they belong to test binaries that run concurrently (see claim.go).
+//
+// Cluster is one master with its replicas and Sentinels. RedisCluster is a
+// Redis Cluster.
 package testbed

@@ -128,27 +128,27 @@ func literals(n ast.Node) (texts []string) {
 	return texts
 }
 
-// The page of compatibility has a row for all that the program takes, each row a
-// test, and each test exists.
+// The test map has a row for every command and directive, and each row names a
+// test that exists.
 //
 // Rule: R-1, K-1.1, C-64.
 func TestCompatibilityPage(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	tree, err := Load(root)
 	require.NoError(t, err)
-	text, err := os.ReadFile(filepath.Join(root, "docs", "reference", "compatibility.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "spec", "test-map.md"))
 	require.NoError(t, err)
 	p := readPage(string(text))
-	require.Empty(t, p.bare, "rows without a test")
+	require.Empty(t, p.bare, "these rows of docs/spec/test-map.md name no test")
 	surface := tree.surface()
 	require.Greater(t, len(surface), 300)
 	for _, name := range surface {
-		require.True(t, p.names[name], "%s has no row", name)
+		require.True(t, p.names[name], "%s has no row in docs/spec/test-map.md", name)
 	}
 	known := tree.testNames()
 	for _, name := range p.tests {
 		require.Regexp(t, pageTest, name)
-		require.True(t, known[name], "there is no %s", name)
+		require.True(t, known[name], "docs/spec/test-map.md names the test %s, which does not exist", name)
 	}
 }
 
@@ -177,7 +177,7 @@ func TestPagesNameTheEvents(t *testing.T) {
 		events[name] = string(".-*#"[level])
 	}
 	require.Equal(t, events, rows("docs/spec/behaviour.md", "\n### 9.2 "))
-	require.ElementsMatch(t, slices.Collect(maps.Keys(events)), slices.Collect(maps.Keys(rows("docs/reference/compatibility.md", "\n## Events\n"))))
+	require.ElementsMatch(t, slices.Collect(maps.Keys(events)), slices.Collect(maps.Keys(rows("docs/spec/test-map.md", "\n## Events\n"))))
 }
 
 // Rule: S2.9, a check of the repository finds what it is there to find.

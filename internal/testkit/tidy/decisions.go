@@ -33,9 +33,9 @@ func (t *Tree) Decisions() (found []string, err error) {
 		}
 		m := decisionForm.FindStringSubmatch(text)
 		if m == nil {
-			found = append(found, p+": not title, status, context, decision, consequences")
+			found = append(found, p+": an ADR needs a title, Status, Context, Decision and Consequences, in that order")
 		} else if !strings.HasPrefix(path.Base(p), m[1]+"-") {
-			found = append(found, p+": its title has another number")
+			found = append(found, p+": the number in the title differs from the file name")
 		}
 	}
 	page, err := t.read(dependenciesPage)
@@ -52,7 +52,7 @@ func (t *Tree) Decisions() (found []string, err error) {
 		}
 		for _, m := range required.FindAllStringSubmatch(mod, -1) {
 			if name := majorVersion.ReplaceAllString(m[1], ""); !strings.Contains(page, name) {
-				found = append(found, fmt.Sprintf("%s: %s does not name %s", p, dependenciesPage, name))
+				found = append(found, fmt.Sprintf("%s: module %s is not listed in %s", p, name, dependenciesPage))
 			}
 		}
 	}

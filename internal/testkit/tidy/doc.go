@@ -1,10 +1,21 @@
-// Package tidy holds the rules of this repository, as functions that its own
-// test runs over the whole tree: which package may import which, what a pure
-// package may not do, and how long, how formed and how finished a file must be; that each
-// rule that is cited is defined in docs/spec and each that is defined has a test;
-// that links lead somewhere, that pages name what is there, and that decisions have their form.
+// Package tidy checks the repository's own rules. Load parses the source tree,
+// each check is a method of Tree that returns findings, and TestRepository runs
+// them all:
 //
-// A new package is a new row of the import table.
+//   - Imports: a package imports only what its row in imports.go allows. A new
+//     package needs a new row.
+//   - Purity: deterministic packages use no goroutines, channels, clocks, mutable
+//     package variables or map iteration.
+//   - LinkFields: only the core's link*.go files write the fields of a link.
+//   - Rules: every cited rule is defined exactly once in docs/spec, and every
+//     defined rule is cited by a test or listed as untested.
+//   - Links and Named: the files, headings and Go names that pages mention exist.
+//   - Decisions: ADRs have the standard sections, and ADR 0001 lists every module.
+//   - Lengths, Sleeps, Testdata and Unfinished: no oversized files or functions,
+//     sleeping tests, unused test data or markers of unfinished work.
+//
+// Further tests check that docs/spec/test-map.md has a row for every command,
+// directive and event. Formatting is checked by make lint.
 //
 // Rule: S2.1, S2.4, S2.9.
 package tidy

@@ -39,7 +39,7 @@ func (t *Tree) LinkFields() (found []string) {
 		}
 		check := func(x ast.Expr) {
 			if name := field(x, info, guarded); name != "" {
-				found = append(found, t.at(x, "only link*.go writes %s of a link", name))
+				found = append(found, t.at(x, "link field %s may be written only in link*.go", name))
 			}
 		}
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {

@@ -28,7 +28,7 @@ const (
 func (t *Tree) Lengths() (found []string) {
 	for _, f := range t.Go {
 		if n := bytes.Count(f.Text, []byte("\n")); n > maxFileLines {
-			found = append(found, fmt.Sprintf("%s:1: %d lines, at most %d", f.Path, n, maxFileLines))
+			found = append(found, fmt.Sprintf("%s:1: file has %d lines, the limit is %d; split it", f.Path, n, maxFileLines))
 		}
 		for _, d := range f.Syntax.Decls {
 			fn, ok := d.(*ast.FuncDecl)
@@ -37,7 +37,7 @@ func (t *Tree) Lengths() (found []string) {
 			}
 			n := t.lines(fn) - t.listed(fn)
 			if n >= maxFunctionLines {
-				found = append(found, t.at(fn, "%s has %d lines, under %d", fn.Name.Name, n, maxFunctionLines))
+				found = append(found, t.at(fn, "function %s has %d lines, the limit is %d; split it", fn.Name.Name, n, maxFunctionLines-1))
 			}
 		}
 	}
@@ -106,7 +106,7 @@ func (t *Tree) Unfinished() (found []string, err error) {
 		}
 		for i, line := range bytes.Split(text, []byte("\n")) {
 			if w := unfinished.Find(line); w != nil {
-				found = append(found, fmt.Sprintf("%s:%d: %s", p, i+1, w))
+				found = append(found, fmt.Sprintf("%s:%d: %s marker; finish the work or remove the marker", p, i+1, w))
 			}
 		}
 	}
@@ -124,7 +124,7 @@ func (t *Tree) Sleeps() (found []string) {
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {
 			if s, ok := n.(*ast.SelectorExpr); ok && s.Sel.Name == "Sleep" {
 				if x, ok := s.X.(*ast.Ident); ok && x.Name == "time" {
-					found = append(found, t.at(s, "a test waits for a condition, it does not sleep"))
+					found = append(found, t.at(s, "test calls time.Sleep; wait for a condition instead"))
 				}
 			}
 			return true
@@ -164,7 +164,7 @@ func (t *Tree) Testdata() (found []string) {
 		}
 		i := strings.Index(p, "/testdata/")
 		if i >= 0 && !named(p[i+1:], words[p[:i]]) {
-			found = append(found, p+":1: no test names it")
+			found = append(found, p+":1: no test refers to this file; use it or delete it")
 		}
 	}
 	return found

@@ -137,10 +137,10 @@ func (t *Tree) Named() (found []string, err error) {
 			switch {
 			case filePath.MatchString(word):
 				if !t.hasFile(word) {
-					found = append(found, fmt.Sprintf("%s: no such file: %s", p, word))
+					found = append(found, fmt.Sprintf("%s: mentions missing file %s", p, word))
 				}
 			case guide && (goName.MatchString(word) || camelName.MatchString(word)) && !declared.has(word):
-				found = append(found, fmt.Sprintf("%s: nothing is called %s", p, word))
+				found = append(found, fmt.Sprintf("%s: mentions undeclared Go name %s", p, word))
 			}
 		}
 	}

@@ -64,7 +64,7 @@ func (noImports) Import(string) (*types.Package, error) {
 }
 
 func (t *Tree) impurities(f *File, info *types.Info) (found []string) {
-	say := func(n ast.Node, what string) { found = append(found, t.at(n, "a pure package has no %s", what)) }
+	say := func(n ast.Node, what string) { found = append(found, t.at(n, "a pure package must not use %s", what)) }
 	reasons := make(map[int]bool) // lines that speak of their order
 	for _, group := range f.Syntax.Comments {
 		for _, c := range group.List {
@@ -89,17 +89,17 @@ func (t *Tree) impurities(f *File, info *types.Info) (found []string) {
 			if n.Tok != token.DEFINE {
 				for _, x := range n.Lhs {
 					if global(x, info) {
-						say(n, "changing package variables")
+						say(n, "mutable package variables")
 					}
 				}
 			}
 		case *ast.IncDecStmt:
 			if global(n.X, info) {
-				say(n, "changing package variables")
+				say(n, "mutable package variables")
 			}
 		case *ast.RangeStmt:
 			if isMap(n.X, info) && !reasons[t.Set.Position(n.Pos()).Line] {
-				say(n, "ranges over a map (or says on that line that its order does not matter)")
+				say(n, "map iteration, unless a comment on the same line says that the order does not matter")
 			}
 		}
 		return true

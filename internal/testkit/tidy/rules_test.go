@@ -36,33 +36,33 @@ func TestRules(t *testing.T) {
 		{"testify in the product", "conf/a.go", "package conf\nimport _ \"github.com/stretchr/testify/require\"\n", (*Tree).Imports,
 			[]string{":2: conf may not import github.com/stretchr/testify/require"}},
 
-		{"goroutine", "sentinel/a.go", "package a\nfunc f() {\n\tgo f()\n}\n", (*Tree).Purity, []string{":3: a pure package has no goroutines"}},
+		{"goroutine", "sentinel/a.go", "package a\nfunc f() {\n\tgo f()\n}\n", (*Tree).Purity, []string{":3: a pure package must not use goroutines"}},
 		{"channel and select", "sentinel/a.go", "package a\nfunc f(c chan int) {\n\tselect {}\n}\n", (*Tree).Purity,
-			[]string{":2: a pure package has no channels", ":3: a pure package has no select"}},
+			[]string{":2: a pure package must not use channels", ":3: a pure package must not use select"}},
 		{"clock", "sentinel/a.go", "package a\nimport \"time\"\nvar x = time.Now()\nvar y = time.Second\n", (*Tree).Purity,
-			[]string{":3: a pure package has no time.Now"}},
+			[]string{":3: a pure package must not use time.Now"}},
 		{"global", "sentinel/a.go", "package a\nvar n, m = 0, map[int]int{}\nfunc f(k int) {\n\tn++\n\tm[1] = k\n\tk = n\n}\n", (*Tree).Purity,
-			[]string{":4: a pure package has no changing", ":5: a pure package has no changing"}},
+			[]string{":4: a pure package must not use mutable", ":5: a pure package must not use mutable"}},
 		{"map", "sentinel/a.go", "package a\nfunc f(m map[int]int, s []int) (n int) {\n\tfor range m {\n\t}\n\tfor range s {\n\t}\n\tfor _, x := range m { // order does not matter\n\t\tn += x\n\t}\n\treturn n\n}\n",
-			(*Tree).Purity, []string{":3: a pure package has no ranges over a map"}},
+			(*Tree).Purity, []string{":3: a pure package must not use map iteration"}},
 		{"elsewhere all is free", "internal/link/a.go", "package a\nfunc f() {\n\tgo f()\n}\n", (*Tree).Purity, nil},
 
 		{"fields of a link", "sentinel/a.go", "package a\ntype link struct {\n\tn int\n\tm []int\n\tc conn\n\tother\n}\ntype conn struct{ up bool }\ntype other struct{ k int }\n" +
 			"func f(l *link) {\n\tl.n++\n\tl.m[l.n] = 1\n\tl.c.up = l.n > 0\n\tp := &l.n\n\tq := &l.c\n\tl.k = *p\n\tq.up, l.k = true, 2\n}\n", (*Tree).LinkFields,
-			[]string{":11: only link*.go writes n", ":12: only link*.go writes m", ":13: only link*.go writes up", ":14: only link*.go writes n", ":17: only link*.go writes up"}},
+			[]string{":11: link field n", ":12: link field m", ":13: link field up", ":14: link field n", ":17: link field up"}},
 		{"fields of a link in its own file", "sentinel/link_a.go", "package a\ntype link struct{ n int }\nfunc f(l *link) {\n\tl.n++\n}\n", (*Tree).LinkFields, nil},
 
-		{"long file", "conf/a.go", "package a\n" + strings.Repeat("\n", 600), (*Tree).Lengths, []string{":1: 601 lines"}},
-		{"long function", "conf/a.go", "package a\nfunc f(x int) {\n" + long + "}\n", (*Tree).Lengths, []string{":2: f has 70 lines"}},
+		{"long file", "conf/a.go", "package a\n" + strings.Repeat("\n", 600), (*Tree).Lengths, []string{":1: file has 601 lines"}},
+		{"long function", "conf/a.go", "package a\nfunc f(x int) {\n" + long + "}\n", (*Tree).Lengths, []string{":2: function f has 70 lines"}},
 		{"function at the limit", "conf/a.go", "package a\nfunc f(x int) {\n" + long[:len(long)-5] + "}\n", (*Tree).Lengths, nil},
 		{"flat dispatch", "conf/a.go", "package a\nfunc f(x int) {\n\tswitch x {\n" + strings.Repeat("\tcase 1:\n\t\tx++\n", 50) + "\t}\n}\n", (*Tree).Lengths, nil},
 		{"table", "conf/a.go", "package a\nfunc f() []int {\n\treturn []int{\n" + strings.Repeat("\t\t1,\n", 80) + "\t}\n}\n", (*Tree).Lengths, nil},
 		{"table of functions", "conf/a.go", "package a\nfunc f() []any {\n\treturn []any{\n" + strings.Repeat("\t\t1,\n", 80) + "\t\tfunc() {},\n\t}\n}\n",
-			(*Tree).Lengths, []string{":2: f has 85 lines"}},
+			(*Tree).Lengths, []string{":2: function f has 85 lines"}},
 		{"switch with a body", "conf/a.go", "package a\nfunc f(x int) {\n\tswitch x {\n\tcase 1:\n" + long + "\t}\n}\n", (*Tree).Lengths,
-			[]string{":2: f has 73 lines"}},
+			[]string{":2: function f has 73 lines"}},
 
-		{"sleep", "conf/a_test.go", "package a\nimport \"time\"\nfunc f() {\n\ttime.Sleep(1)\n}\n", (*Tree).Sleeps, []string{":4: a test waits"}},
+		{"sleep", "conf/a_test.go", "package a\nimport \"time\"\nfunc f() {\n\ttime.Sleep(1)\n}\n", (*Tree).Sleeps, []string{":4: test calls time.Sleep"}},
 		{"sleep of virtual time", "conf/a_test.go", "package a\nimport (\n\"testing/synctest\"\n\"time\"\n)\nfunc f() {\n\ttime.Sleep(1)\n}\n", (*Tree).Sleeps, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -107,5 +107,5 @@ func TestUnfinishedWordsAreFound(t *testing.T) {
 	require.NoError(t, err)
 	found, err := tree.Unfinished()
 	require.NoError(t, err)
-	require.Equal(t, []string{"Makefile:2: TO" + "DO"}, found)
+	require.Equal(t, []string{"Makefile:2: TO" + "DO marker; finish the work or remove the marker"}, found)
 }

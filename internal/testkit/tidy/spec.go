@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	lawFolder    = "docs/spec/"
+	specFolder   = "docs/spec/"
 	untestedPage = "docs/development/rules-without-tests.md"
 )
 
 var (
 	boldRule    = regexp.MustCompile(`\*\*([A-Z]{1,2}-\d+[a-z]?)\b`)
-	rowRule     = regexp.MustCompile(`^\|\s*\**([A-Z]{1,2}-\d+[a-z]?)\b`)
+	rowRule     = regexp.MustCompile(`^\|\s*([A-Z]{1,2}-\d+[a-z]?)\b`)
 	commandRule = regexp.MustCompile(`^#{2,4} (\d+(?:\.\d+)?)\.? `)
 	citation    = regexp.MustCompile(`\b((?:CL|[BCEGKOPRWSIL])-\d+)(\.\d+)?[a-z]?\b`)
 	span        = regexp.MustCompile(`\b(CL|[BCEGKOPRWSIL])-(\d+)\s*(?:\.\.|–|to)\s*(?:[A-Z]+-)?(\d+)\b`)
@@ -25,33 +25,45 @@ var (
 	headingLine = regexp.MustCompile(`(?m)^#{1,6} (.+)$`)
 )
 
-// law is the numbers that the pages of the law define.
+// definedRules returns the rule numbers that the specification defines, and a
+// finding for each number that it defines twice.
 //
-// A rule is a bold number, or one that begins a row of a table; the numbered
-// headings of commands.md are the rules K-1.1, K-2.3 and so on.
-func (t *Tree) law() (map[string]bool, error) {
-	defined := map[string]bool{}
+// A definition is a bold number, a number that begins a table row, or a numbered
+// heading of commands.md (K-1.1, K-2.3 and so on). A plain table row may repeat a
+// bold number, because the table of checkers lists rules that way.
+func (t *Tree) definedRules() (defined map[string]bool, duplicates []string, err error) {
+	defined = map[string]bool{}
+	bold, plain := map[string]string{}, map[string]string{} // position of the first definition
+	define := func(first map[string]string, rule, position string) {
+		defined[rule] = true
+		if earlier, ok := first[rule]; ok {
+			duplicates = append(duplicates, fmt.Sprintf("%s: rule %s is already defined at %s; give one of them a new number", position, rule, earlier))
+			return
+		}
+		first[rule] = position
+	}
 	for _, p := range t.Paths {
-		if !strings.HasPrefix(p, lawFolder) || !strings.HasSuffix(p, ".md") {
+		if !strings.HasPrefix(p, specFolder) || !strings.HasSuffix(p, ".md") {
 			continue
 		}
 		text, err := t.read(p)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		for line := range strings.Lines(text) {
+		for i, line := range strings.Split(text, "\n") {
+			position := fmt.Sprintf("%s:%d", p, i+1)
 			for _, m := range boldRule.FindAllStringSubmatch(line, -1) {
-				defined[m[1]] = true
+				define(bold, m[1], position)
 			}
 			if m := rowRule.FindStringSubmatch(line); m != nil {
-				defined[m[1]] = true
+				define(plain, m[1], position)
 			}
 			if m := commandRule.FindStringSubmatch(line); m != nil && path.Base(p) == "commands.md" {
-				defined["K-"+m[1]] = true
+				define(plain, "K-"+m[1], position)
 			}
 		}
 	}
-	return defined, nil
+	return defined, duplicates, nil
 }
 
 func (t *Tree) read(p string) (string, error) {
@@ -80,18 +92,17 @@ func between(text string) (rules []string) {
 	return rules
 }
 
-// inLaw reports whether a citation, which may name a part of a rule such as
+// isDefined reports whether a citation, which may name a part of a rule such as
 // E-20.7 or B-430b, is of a rule that is defined.
-func inLaw(defined map[string]bool, rule string) bool {
+func isDefined(defined map[string]bool, rule string) bool {
 	whole := citation.FindStringSubmatch(rule)
 	return defined[rule] || defined[strings.TrimRight(rule, "abcdefghijklmnopqrstuvwxyz")] || whole != nil && defined[whole[1]]
 }
 
-// Law gives the rules that are cited and defined nowhere, and those that are
-// defined and neither cited by a test nor explained on the page of those
-// without one.
-func (t *Tree) Law() (found []string, err error) {
-	defined, err := t.law()
+// Rules reports rule numbers that are cited but not defined, defined twice, or
+// neither cited by a test nor listed on the page of rules without tests.
+func (t *Tree) Rules() (found []string, err error) {
+	defined, found, err := t.definedRules()
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +118,7 @@ func (t *Tree) Law() (found []string, err error) {
 		}
 		counts := test || p == untestedPage
 		for _, rule := range citation.FindAllString(text, -1) {
-			if line := p + ": no page defines " + rule; !inLaw(defined, rule) && !slices.Contains(found, line) {
+			if line := p + ": cites rule " + rule + ", which docs/spec does not define"; !isDefined(defined, rule) && !slices.Contains(found, line) {
 				found = append(found, line)
 			}
 			if counts {
@@ -120,7 +131,7 @@ func (t *Tree) Law() (found []string, err error) {
 	}
 	for rule := range defined {
 		if !tested[rule] {
-			found = append(found, rule+": no test cites it, and "+untestedPage+" does not say why")
+			found = append(found, "no test cites rule "+rule+"; cite it in a test or list it in "+untestedPage)
 		}
 	}
 	slices.Sort(found)
@@ -148,7 +159,7 @@ func (t *Tree) Links() (found []string, err error) {
 				target = p
 			}
 			if _, err := os.Stat(filepath.Join(t.Root, filepath.FromSlash(target))); err != nil {
-				found = append(found, fmt.Sprintf("%s: no such file: %s", p, link))
+				found = append(found, fmt.Sprintf("%s: link to missing file %s", p, link))
 				continue
 			}
 			if anchor == "" {
@@ -159,7 +170,7 @@ func (t *Tree) Links() (found []string, err error) {
 				return nil, err
 			}
 			if !slices.Contains(anchors(page), anchor) {
-				found = append(found, fmt.Sprintf("%s: no such heading: %s", p, link))
+				found = append(found, fmt.Sprintf("%s: link to missing heading %s", p, link))
 			}
 		}
 	}

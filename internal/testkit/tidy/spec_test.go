@@ -31,7 +31,7 @@ func write(t *testing.T, files map[string]string) *Tree {
 
 // What is cited is defined, and what is defined is shown by a test, or there is a
 // reason why not.
-func TestTheLawIsWhole(t *testing.T) {
+func TestRulesAreDefinedAndTested(t *testing.T) {
 	tree := write(t, map[string]string{
 		"docs/spec/a.md":                          "* **B_1** a rule\n* **B_2** another\n| E_5 | in a row |\n**B_9** with parts: **B_9b**\n",
 		"docs/spec/commands.md":                   "### 2.3 A section\n",
@@ -40,13 +40,29 @@ func TestTheLawIsWhole(t *testing.T) {
 		"a_test.go":      "package a\n\n// Rule: B_1, K_2.3, B_9b.\n",
 		"testdata/x.txt": "# Rules: E_4 to E_5\n",
 	})
-	found, err := tree.Law()
+	found, err := tree.Rules()
 	require.NoError(t, err)
-	require.Equal(t, []string{numbered("a.go: no page defines B_7"), numbered("testdata/x.txt: no page defines E_4")}, found)
+	require.Equal(t, []string{numbered("a.go: cites rule B_7, which docs/spec does not define"), numbered("testdata/x.txt: cites rule E_4, which docs/spec does not define")}, found)
 
-	found, err = write(t, map[string]string{"docs/spec/a.md": "**B_1** and **B_2**", "a_test.go": "package a // B_1"}).Law()
+	found, err = write(t, map[string]string{"docs/spec/a.md": "**B_1** and **B_2**", "a_test.go": "package a // B_1"}).Rules()
 	require.NoError(t, err)
-	require.Equal(t, []string{numbered("B_2: no test cites it, and docs/development/rules-without-tests.md does not say why")}, found)
+	require.Equal(t, []string{numbered("no test cites rule B_2; cite it in a test or list it in docs/development/rules-without-tests.md")}, found)
+}
+
+// A number with two definitions makes every citation of it ambiguous.
+func TestDuplicateRulesAreReported(t *testing.T) {
+	found, err := write(t, map[string]string{
+		"docs/spec/a.md":        "**B_1** a rule\n| E_5 | a row |\n| B_1 | its checker |\n| **B_2** | a bold row |\n**B_2a** a part\n",
+		"docs/spec/b.md":        "**B_1 Title.** another rule\n| E_5 | another row |\n",
+		"docs/spec/commands.md": "### 2.3 One\n### 2.3 Two\n",
+		"a_test.go":             "package a // B_1, B_2a, E_5, K_2.3",
+	}).Rules()
+	require.NoError(t, err)
+	require.Equal(t, []string{
+		numbered("docs/spec/b.md:1: rule B_1 is already defined at docs/spec/a.md:1; give one of them a new number"),
+		numbered("docs/spec/b.md:2: rule E_5 is already defined at docs/spec/a.md:2; give one of them a new number"),
+		numbered("docs/spec/commands.md:2: rule K_2.3 is already defined at docs/spec/commands.md:1; give one of them a new number"),
+	}, found)
 }
 
 // A link leads to a page, and to a heading of it.
@@ -58,8 +74,8 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	})
 	found, err := tree.Links()
 	require.NoError(t, err)
-	require.Equal(t, []string{"README.md: no such file: docs/b.md", "README.md: no such heading: docs/a.md#nothing",
-		"README.md: no such heading: docs/a.md#comment", "README.md: no such file: docs/c.md"}, found)
+	require.Equal(t, []string{"README.md: link to missing file docs/b.md", "README.md: link to missing heading docs/a.md#nothing",
+		"README.md: link to missing heading docs/a.md#comment", "README.md: link to missing file docs/c.md"}, found)
 }
 
 // Rule: S2.12, a decision has a status, a context, a decision and its consequences.
@@ -75,10 +91,10 @@ func TestDecisionsHaveTheirForm(t *testing.T) {
 	found, err := tree.Decisions()
 	require.NoError(t, err)
 	require.Equal(t, []string{
-		"docs/adr/0002-b.md: its title has another number",
-		"docs/adr/0004-c.md: not title, status, context, decision, consequences",
-		"go.mod: docs/adr/0001-dependencies.md does not name example/c",
-		"tools/go.mod: docs/adr/0001-dependencies.md does not name example/e",
+		"docs/adr/0002-b.md: the number in the title differs from the file name",
+		"docs/adr/0004-c.md: an ADR needs a title, Status, Context, Decision and Consequences, in that order",
+		"go.mod: module example/c is not listed in docs/adr/0001-dependencies.md",
+		"tools/go.mod: module example/e is not listed in docs/adr/0001-dependencies.md",
 	}, found)
 }
 
@@ -96,8 +112,8 @@ func TestPagesNameWhatIsThere(t *testing.T) {
 	found, err := tree.Named()
 	require.NoError(t, err)
 	require.Equal(t, []string{
-		"CONTRIBUTING.md: nothing is called Core.sit", "CONTRIBUTING.md: nothing is called sentinel.Core.sit",
-		"CONTRIBUTING.md: nothing is called tockEvery", "CONTRIBUTING.md: nothing is called link.write",
-		"CONTRIBUTING.md: no such file: sit_*.go", "docs/adr/1.md: no such file: internal/elect.go",
+		"CONTRIBUTING.md: mentions undeclared Go name Core.sit", "CONTRIBUTING.md: mentions undeclared Go name sentinel.Core.sit",
+		"CONTRIBUTING.md: mentions undeclared Go name tockEvery", "CONTRIBUTING.md: mentions undeclared Go name link.write",
+		"CONTRIBUTING.md: mentions missing file sit_*.go", "docs/adr/1.md: mentions missing file internal/elect.go",
 	}, found)
 }

@@ -2,7 +2,6 @@ package tidy
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,7 +14,7 @@ func TestRepository(t *testing.T) {
 	require.NotEmpty(t, tree.Go)
 	unfinished, err := tree.Unfinished()
 	require.NoError(t, err)
-	law, err := tree.Law()
+	rules, err := tree.Rules()
 	require.NoError(t, err)
 	links, err := tree.Links()
 	require.NoError(t, err)
@@ -27,20 +26,22 @@ func TestRepository(t *testing.T) {
 		name  string
 		found []string
 	}{
-		{"imports are those of the table", tree.Imports()},
-		{"pure packages are pure", tree.Purity()},
-		{"only the links write their fields", tree.LinkFields()},
-		{"files and functions are short", tree.Lengths()},
-		{"nothing is left unfinished", unfinished},
-		{"no test sleeps", tree.Sleeps()},
-		{"all testdata is used", tree.Testdata()},
-		{"rules that are cited are defined, and the defined are tested", law},
-		{"links lead somewhere", links},
-		{"pages name what is there", named},
-		{"decisions have their form, and name all modules", decisions},
+		{"imports", tree.Imports()},
+		{"purity", tree.Purity()},
+		{"field ownership", tree.LinkFields()},
+		{"lengths", tree.Lengths()},
+		{"unfinished work", unfinished},
+		{"sleeps in tests", tree.Sleeps()},
+		{"unused testdata", tree.Testdata()},
+		{"rule traceability", rules},
+		{"links", links},
+		{"names in pages", named},
+		{"ADRs", decisions},
 	} {
 		t.Run(rule.name, func(t *testing.T) {
-			require.Empty(t, rule.found, strings.Join(rule.found, "\n"))
+			for _, finding := range rule.found {
+				t.Error(finding)
+			}
 		})
 	}
 }
