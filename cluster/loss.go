@@ -38,16 +38,33 @@ type Loss struct {
 	Because string // of LossNobody, unless Sentinels would not act at all
 }
 
-// Means is the loss for people. Where the cluster would stay down what helps stands behind the
-// last colon. Who knows the names of those that are missing has more to say of LossData and LossNobody.
+// Means describes the loss in one sentence: Cause, followed by Fix if there is one.
 func (l *Loss) Means() string {
+	if fix := l.Fix(); fix != "" {
+		return l.Cause() + ": " + fix
+	}
+	return l.Cause()
+}
+
+// Cause describes what would happen. A caller that knows the node names can be more specific for LossData and
+// LossNobody.
+func (l *Loss) Cause() string {
 	return map[Verdict]string{
 		LossNothing: "no master is there",
 		LossSelf:    "the cluster elects a replica of each master there",
 		LossRescue:  "the cluster cannot elect any more, and Sentinels take over",
-		LossAsk:     "Sentinels could not tell whether it goes on serving, and would wait for SENTINEL FAILOVER: have no host hold most masters and a node of every shard",
-		LossNobody:  "Sentinels would wait (" + l.Because + "): ask again in a minute",
-		LossData:    "all nodes of a shard are there: redis-cli --cluster add-node ... --cluster-slave adds one elsewhere",
+		LossAsk:     "Sentinels could not tell whether it goes on serving, and would wait for SENTINEL FAILOVER",
+		LossNobody:  "Sentinels would wait (" + l.Because + ")",
+		LossData:    "all nodes of a shard are there",
+	}[l.Verdict]
+}
+
+// Fix is the recommended action, or "" if the cluster would recover automatically.
+func (l *Loss) Fix() string {
+	return map[Verdict]string{
+		LossAsk:    "have no host hold most masters and a node of every shard",
+		LossNobody: "ask again in a minute",
+		LossData:   "redis-cli --cluster add-node ... --cluster-slave adds one elsewhere",
 	}[l.Verdict]
 }
 

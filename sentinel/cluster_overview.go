@@ -35,8 +35,10 @@ type ClusterHost struct {
 	Masters   int    `json:"masters"`
 	Replicas  int    `json:"replicas"`
 	Sentinels int    `json:"sentinels"`
-	IfLost    string `json:"if_lost"` // what its loss would mean now: a cluster.Verdict
-	Means     string `json:"means"`   // … for people; what helps stands behind the last colon
+	IfLost    string `json:"if_lost"`       // what its loss would mean now: a cluster.Verdict
+	Means     string `json:"means"`         // Cause and Fix as one sentence
+	Cause     string `json:"cause"`         // what would happen
+	Fix       string `json:"fix,omitempty"` // the recommended action; "" if the cluster would recover automatically
 	voters    int    // Sentinels there that could vote
 }
 
@@ -84,23 +86,23 @@ func (c *Core) mayInherit(r *replica) bool {
 	return !r.connected() || r.infoAt <= r.link.cmd.triedAt || c.eligible(r, c.limits(r.of))
 }
 
-// idleWithout says why Sentinels would not come to the rescue of a cluster that has lost a host, and what
-// helps; "" if they would.
+// idleWithout returns why Sentinels would not rescue a cluster that has lost a host, and the recommended action.
+// Both are empty if they would.
 //
 // Rule: CL-81.
-func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) string {
+func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) (cause, fix string) {
 	if rc.proto.options.ClusterFailover == "watch" {
-		return "cluster-failover is watch: SENTINEL SET " + rc.name + " gosentinel-cluster-failover rescue at each Sentinel"
+		return "cluster-failover is watch", "SENTINEL SET " + rc.name + " gosentinel-cluster-failover rescue at each Sentinel"
 	}
 	for _, m := range rc.shards {
 		if c.inMaintenance(m) && c.hostOf(m.currentInstance()) == x.Host {
-			return m.name + " is in maintenance: SENTINEL MAINTENANCE " + rc.name + " OFF"
+			return m.name + " is in maintenance", "SENTINEL MAINTENANCE " + rc.name + " OFF"
 		}
 	}
 	m := rc.shards[0] // all have the same Sentinels
 	left, need := c.usable(m)-x.voters, quorum.Need(m.voters(), m.options.Quorum)
 	if left >= need {
-		return ""
+		return "", ""
 	}
 	var down []string
 	for _, p := range m.peers {
@@ -112,13 +114,13 @@ func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) string {
 	if down != nil {
 		helps = "start that at " + strings.Join(down, ", ")
 	}
-	return fmt.Sprintf("%d of %d Sentinels would be left, %d needed: %s", left, m.voters(), need, helps)
+	return fmt.Sprintf("%d of %d Sentinels would be left, %d needed", left, m.voters(), need), helps
 }
 
-// shardWithout says why nobody could serve a shard without a host, and what helps.
+// shardWithout returns why no node could serve a shard without a host, and the recommended action.
 //
 // Rule: CL-81.
-func (c *Core) shardWithout(m *master, host string) string {
+func (c *Core) shardWithout(m *master, host string) (cause, fix string) {
 	var down, others []string
 	look := func(i *instance, why string) {
 		switch name := c.replicaName(i.addr); {
@@ -143,5 +145,5 @@ func (c *Core) shardWithout(m *master, host string) string {
 	if down != nil {
 		helps = "start " + strings.Join(down, ", ")
 	}
-	return why + ": " + helps
+	return why, helps
 }

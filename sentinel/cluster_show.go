@@ -280,14 +280,17 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []ClusterHost 
 	}
 	for k := range all {
 		x := &all[k]
-		idle := c.idleWithout(rc, x)
+		idle, idleFix := c.idleWithout(rc, x)
 		lost := cluster.IfLost(o, up, homes[k], idle == "")
-		x.IfLost, x.Means = string(lost.Verdict), lost.Means()
+		x.IfLost, x.Cause, x.Fix = string(lost.Verdict), lost.Cause(), lost.Fix()
 		switch {
 		case lost.Verdict == cluster.LossData:
-			x.Means = c.shardWithout(c.byName[o.Shards[lost.Shard].Name], x.Host)
+			x.Cause, x.Fix = c.shardWithout(c.byName[o.Shards[lost.Shard].Name], x.Host)
 		case lost.Verdict == cluster.LossNobody && idle != "":
-			x.Means = idle
+			x.Cause, x.Fix = idle, idleFix
+		}
+		if x.Means = x.Cause; x.Fix != "" {
+			x.Means += ": " + x.Fix
 		}
 	}
 	slices.SortFunc(all, func(a, b ClusterHost) int { return cmp.Compare(a.Host, b.Host) })
@@ -297,7 +300,8 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []ClusterHost 
 func showHosts(hosts []ClusterHost) resp.Value {
 	var rows []resp.Value
 	for _, h := range hosts {
-		rows = append(rows, described("host", h.Host, "masters", h.Masters, "replicas", h.Replicas, "sentinels", h.Sentinels, "if-lost", h.IfLost, "means", h.Means))
+		rows = append(rows, described("host", h.Host, "masters", h.Masters, "replicas", h.Replicas, "sentinels", h.Sentinels, "if-lost", h.IfLost, "means", h.Means,
+			"cause", h.Cause, "fix", h.Fix))
 	}
 	return resp.List(rows...)
 }

@@ -12,24 +12,25 @@ import (
 //
 // Rule: O-26.
 type Overview struct {
-	Name        string  `json:"name"`
-	State       string  `json:"state"` // up, suspected, down, failing_over or tilt
-	Ready       bool    `json:"ready"`
-	Verdict     Verdict `json:"verdict"`
-	Why         string  `json:"why"`
-	Address     string  `json:"address"` // host:port that clients are given
-	RunID       string  `json:"run_id,omitempty"`
-	Epoch       uint64  `json:"epoch"`
-	Replicas    int     `json:"replicas"`
-	Promotable  int     `json:"replicas_promotable"`
-	Sentinels   int     `json:"sentinels"` // known, ourselves included
-	Usable      int     `json:"sentinels_usable"`
-	Needed      int     `json:"needed"` // the larger of majority and quorum
-	Quorum      int     `json:"quorum"`
-	LastPongMS  int64   `json:"last_pong_ms"`
-	LagBytes    *int64  `json:"lag_bytes,omitempty"` // of the promotable replica that is furthest behind
-	SwitchedAt  Moment  `json:"switched_at,omitzero"`
-	Maintenance bool    `json:"maintenance,omitempty"`
+	Name           string  `json:"name"`
+	State          string  `json:"state"` // up, suspected, down, failing_over or tilt
+	Ready          bool    `json:"ready"`
+	Verdict        Verdict `json:"verdict"`
+	Why            string  `json:"why"`
+	NotReadyReason string  `json:"not_ready_reason,omitempty"` // why a failover could not succeed; only with VerdictNotReady
+	Address        string  `json:"address"`                    // host:port that clients are given
+	RunID          string  `json:"run_id,omitempty"`
+	Epoch          uint64  `json:"epoch"`
+	Replicas       int     `json:"replicas"`
+	Promotable     int     `json:"replicas_promotable"`
+	Sentinels      int     `json:"sentinels"` // known, ourselves included
+	Usable         int     `json:"sentinels_usable"`
+	Needed         int     `json:"needed"` // the larger of majority and quorum
+	Quorum         int     `json:"quorum"`
+	LastPongMS     int64   `json:"last_pong_ms"`
+	LagBytes       *int64  `json:"lag_bytes,omitempty"` // of the promotable replica that is furthest behind
+	SwitchedAt     Moment  `json:"switched_at,omitzero"`
+	Maintenance    bool    `json:"maintenance,omitempty"`
 	// MaintenanceIneffective is set during maintenance while the peers that have not
 	// acknowledged it can fail over.
 	MaintenanceIneffective bool `json:"maintenance_ineffective,omitempty"`
@@ -122,6 +123,9 @@ func (c *Core) overview(m *master) Overview {
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
 		RTTMicros: micros(m.link.rtt),
+	}
+	if verdict == VerdictNotReady {
+		o.NotReadyReason = c.notReady(m)
 	}
 	l, newest := c.limits(m), m.newestOffset()
 	for _, r := range m.replicas {
