@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
+	"gosentinel/internal/strerror"
 )
 
 // CheckConfig says what a start with a config file would refuse, all of it, and what it
@@ -73,10 +74,10 @@ func (h *lookHost) Getwd() string { return h.dir }
 func (h *lookHost) Chdir(dir string) error {
 	to := h.path(dir)
 	if err := unix.Access(to, unix.X_OK); err != nil {
-		return plainError(err)
+		return strerror.Plain(err)
 	}
 	if !isDir(to) {
-		return plainError(unix.ENOTDIR)
+		return strerror.Plain(unix.ENOTDIR)
 	}
 	h.dir = to
 	return nil
@@ -92,5 +93,5 @@ func (h *lookHost) TryLog(name string) error {
 	if err == nil && isDir(to) {
 		err = unix.EISDIR
 	}
-	return plainError(err)
+	return strerror.Plain(err)
 }

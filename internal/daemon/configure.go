@@ -15,6 +15,8 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/command"
 	"gosentinel/internal/readlimit"
+	"gosentinel/internal/safefile"
+	"gosentinel/internal/strerror"
 )
 
 // configure reads the configuration, turns the log to where it says and checks
@@ -26,18 +28,18 @@ func (s *startup) configure() error {
 	if in.Args.HasFile {
 		in.File = absolutePath(s.dir, in.Args.File)
 		if isDir(in.File) {
-			return &conf.OpenError{Path: in.File, Err: strerror{syscall.EISDIR}}
+			return &conf.OpenError{Path: in.File, Err: strerror.Plain(syscall.EISDIR)}
 		}
 	}
 	host := osHost{log: s.log}
-	if uid, ok := ownerOf(in.File); ok {
-		host.trusted = owners{uid}
+	if uid, ok := safefile.OwnerOf(in.File); ok {
+		host.trusted = safefile.Owners{uid}
 	}
 	s.trusted = host.trusted
 	s.sink.setTrusted(host.trusted)
 	if in.File != "" {
-		if err := recoverFile(in.File, host.trusted, s.log); err != nil {
-			return &conf.OpenError{Path: in.File, Err: plainError(err)}
+		if err := safefile.Recover(in.File, host.trusted, s.log); err != nil {
+			return &conf.OpenError{Path: in.File, Err: strerror.Plain(err)}
 		}
 	}
 	if in.Args.Stdin {
@@ -69,7 +71,7 @@ func (s *startup) readStdin() error {
 	}
 	data, err := readlimit.Stream(r, conf.MaxSize)
 	if err != nil {
-		return abort{"Fatal error, can't read config from stdin: " + errnoText(err)}
+		return abort{"Fatal error, can't read config from stdin: " + strerror.Text(err)}
 	}
 	s.stdin = data
 	return nil
@@ -120,7 +122,7 @@ func (s *startup) checkFile() error {
 	if err == nil || s.conf.State.StateFile != "" && errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return abort{fmt.Sprintf("Sentinel config file %s is not writable: %s. Exiting...", path, errnoText(err))}
+	return abort{fmt.Sprintf("Sentinel config file %s is not writable: %s. Exiting...", path, strerror.Text(err))}
 }
 
 // absolute is a path of the configuration, which is relative to `dir`.

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/logtest"
 )
 
 // procStat is where the kernel describes a process.
@@ -111,7 +113,7 @@ func TestDefaultPidFile(t *testing.T) {
 	require.Equal(t, 0, start(t, cmd).wait())
 	awaitListener(t, port)
 	t.Cleanup(func() { killByLog(t, filepath.Join(dir, "s.log")) })
-	log := messages(readFile(t, filepath.Join(dir, "s.log")))
+	log := logtest.Messages(readFile(t, filepath.Join(dir, "s.log")))
 	for i, line := range log {
 		if line == fmt.Sprintf("* Running mode=sentinel, port=%d.", port) {
 			require.Equal(t, "# Failed to write PID file: Permission denied", log[i-1])
@@ -119,7 +121,7 @@ func TestDefaultPidFile(t *testing.T) {
 	}
 	require.Contains(t, readFile(t, path), "\npidfile \"/var/run/redis.pid\"\n")
 	ask(t, port, "SHUTDOWN")
-	log = messages(awaitFile(t, filepath.Join(dir, "s.log"), func(text string) bool { return strings.Contains(text, "bye bye") }))
+	log = logtest.Messages(awaitFile(t, filepath.Join(dir, "s.log"), func(text string) bool { return strings.Contains(text, "bye bye") }))
 	require.Contains(t, log, "* Removing the pid file.")
 }
 

@@ -18,6 +18,7 @@ import (
 	"gosentinel/internal/listener"
 	"gosentinel/internal/metrics"
 	"gosentinel/internal/page"
+	"gosentinel/internal/strerror"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/web"
 	"gosentinel/sentinel"
@@ -195,7 +196,7 @@ func (d *httpDoors) keep(address string, optional bool) {
 		}
 		if !told {
 			told = true
-			d.log.Warn(fmt.Sprintf("HTTP cannot be served at %s, and is tried again: %s", address, errnoText(err)))
+			d.log.Warn(fmt.Sprintf("HTTP cannot be served at %s, and is tried again: %s", address, strerror.Text(err)))
 		}
 		select {
 		case <-time.After(doorAgain):

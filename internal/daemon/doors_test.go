@@ -119,8 +119,8 @@ func TestReportsAreLogged(t *testing.T) {
 	w := newWorld(t, &testCore{}, nil)
 	r := sentinel.Report{ID: "1-a", Master: "mm", From: "a:1", To: "b:2", Role: "leader", Result: "unfinished"}
 	w.act(sentinel.KeepReport{Report: &r})
-	require.NotContains(t, strings.Join(w.log.take(), "\n"), "Failover report")
+	require.NotContains(t, strings.Join(w.log.Take(), "\n"), "Failover report")
 	r.Result = "switched"
 	w.act(sentinel.KeepReport{Report: &r})
-	require.Contains(t, strings.Join(w.log.take(), "\n"), "Failover report 1-a: mm: switched from a:1 to b:2, led by us")
+	require.Contains(t, strings.Join(w.log.Take(), "\n"), "Failover report 1-a: mm: switched from a:1 to b:2, led by us")
 }

@@ -12,6 +12,8 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/readlimit"
+	"gosentinel/internal/safefile"
+	"gosentinel/internal/strerror"
 )
 
 // osHost is the real world for conf.Load. The zero osHost has read no config
@@ -20,7 +22,7 @@ type osHost struct {
 	log *slog.Logger
 	// trusted is the owner of the main config file: files of his that stand
 	// where everybody can make names may be read and written as our own.
-	trusted owners
+	trusted safefile.Owners
 }
 
 // ReadFile reads a file; a directory reads as empty.
@@ -31,7 +33,7 @@ func (osHost) ReadFile(name string) ([]byte, error) {
 	if err != nil && isDir(name) {
 		return nil, nil
 	}
-	return data, plainError(readlimit.Reason(err))
+	return data, strerror.Plain(readlimit.Reason(err))
 }
 
 // ReadState reads the state file, whose name is known to all before it exists,
@@ -39,14 +41,14 @@ func (osHost) ReadFile(name string) ([]byte, error) {
 //
 // Rule.
 func (h osHost) ReadState(name string) ([]byte, error) {
-	if err := recoverFile(name, h.trusted, h.log); err != nil {
-		return nil, plainError(err)
+	if err := safefile.Recover(name, h.trusted, h.log); err != nil {
+		return nil, strerror.Plain(err)
 	}
-	data, err := osDisk{h.trusted}.ReadFile(name)
-	if isNotOurs(err) {
+	data, err := safefile.OSDisk{Trusted: h.trusted}.ReadFile(name)
+	if safefile.IsUntrusted(err) {
 		return nil, err
 	}
-	return data, plainError(err)
+	return data, strerror.Plain(err)
 }
 
 // Glob lists the files that match pattern, sorted by bytes.
@@ -62,7 +64,7 @@ func (osHost) Glob(pattern string) []string {
 }
 
 // Chdir changes the directory of the process.
-func (osHost) Chdir(dir string) error { return plainError(os.Chdir(dir)) }
+func (osHost) Chdir(dir string) error { return strerror.Plain(os.Chdir(dir)) }
 
 // Getwd is the directory of the process, or "." if it is gone.
 func (osHost) Getwd() string {
@@ -82,7 +84,7 @@ func (osHost) Executable(name string) bool { return unix.Access(name, unix.X_OK)
 func (h osHost) TryLog(name string) error {
 	f, err := openLog(name, h.trusted)
 	if err != nil {
-		return plainError(err)
+		return strerror.Plain(err)
 	}
 	return f.Close()
 }

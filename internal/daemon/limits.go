@@ -9,6 +9,9 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/safefile"
+	"gosentinel/internal/strerror"
 )
 
 // spareFiles is how many descriptors are kept for all but clients.
@@ -44,7 +47,7 @@ func raiseFileLimit(maxClients int, limit prlimit, log *slog.Logger) (allowed in
 	need := uint64(maxClients) + spareFiles
 	was, err := limit(nil)
 	if err != nil {
-		log.Warn(fmt.Sprintf("Unable to obtain the current NOFILE limit (%s), assuming 1024 and setting the max clients configuration accordingly.", errnoText(err)))
+		log.Warn(fmt.Sprintf("Unable to obtain the current NOFILE limit (%s), assuming 1024 and setting the max clients configuration accordingly.", strerror.Text(err)))
 		return min(maxClients, 1024-spareFiles), true
 	}
 	if was.Cur >= need {
@@ -69,7 +72,7 @@ func raiseFileLimit(maxClients int, limit prlimit, log *slog.Logger) (allowed in
 	}
 	allowed = int(was.Cur) - spareFiles
 	log.Warn(fmt.Sprintf("You requested maxclients of %d requiring at least %d max file descriptors.", maxClients, need))
-	log.Warn(fmt.Sprintf("Server can't set maximum open files to %d because of OS error: %s.", need, errnoText(err)))
+	log.Warn(fmt.Sprintf("Server can't set maximum open files to %d because of OS error: %s.", need, strerror.Text(err)))
 	log.Warn(fmt.Sprintf("Current maximum open files is %d. maxclients has been reduced to %d to compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'.", was.Cur, allowed))
 	return allowed, true
 }
@@ -104,8 +107,8 @@ func warnOfMaxMemory(bytes uint64, log *slog.Logger) {
 // names a device.
 //
 // Rule: C-126, R-26.
-func writePidFile(path string, trusted owners, log *slog.Logger) (remove bool) {
-	f, err := openOurs(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|unix.O_NONBLOCK, 0o666, trusted)
+func writePidFile(path string, trusted safefile.Owners, log *slog.Logger) (remove bool) {
+	f, err := safefile.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|unix.O_NONBLOCK, 0o666, trusted)
 	if err == nil {
 		if info, statErr := f.Stat(); statErr == nil {
 			remove = info.Mode().IsRegular()
@@ -114,10 +117,10 @@ func writePidFile(path string, trusted owners, log *slog.Logger) (remove bool) {
 		err = errors.Join(err, f.Close())
 	}
 	switch {
-	case isNotOurs(err):
-		log.Warn("Failed to write PID file: " + path + " is not ours: " + errnoOrWhy(err))
+	case safefile.IsUntrusted(err):
+		log.Warn("Failed to write PID file: " + path + " is not ours: " + safefile.Reason(err))
 	case err != nil:
-		log.Warn("Failed to write PID file: " + errnoText(err))
+		log.Warn("Failed to write PID file: " + strerror.Text(err))
 	}
 	return remove
 }

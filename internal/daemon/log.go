@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gosentinel/internal/safefile"
 	"gosentinel/sentinel"
 )
 
@@ -86,10 +87,10 @@ type logSink struct {
 
 	mu      sync.Mutex
 	form    logForm
-	changed sync.Cond // the queue, the writer's state or the targets changed
-	file    string    // "" is stdout
-	trusted owners    // whose log files may be appended to
-	lines   []byte    // not yet taken by the writer
+	changed sync.Cond       // the queue, the writer's state or the targets changed
+	file    string          // "" is stdout
+	trusted safefile.Owners // whose log files may be appended to
+	lines   []byte          // not yet taken by the writer
 	sys     []sysMessage
 	syslog  *sysWriter // nil is off
 	dropped int        // lines lost since the writer last took some
@@ -123,7 +124,7 @@ func (s *logSink) setLevel(name string) bool {
 
 // setTrusted says whose files are taken for log files of ours; it comes before
 // the first setFile.
-func (s *logSink) setTrusted(trusted owners) {
+func (s *logSink) setTrusted(trusted safefile.Owners) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.trusted = trusted
@@ -132,8 +133,8 @@ func (s *logSink) setTrusted(trusted owners) {
 // openLog opens a log file to append to it, and creates it.
 //
 // Rule: C-114, R-26.
-func openLog(path string, trusted owners) (*os.File, error) {
-	return openOurs(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, logFileMode, trusted)
+func openLog(path string, trusted safefile.Owners) (*os.File, error) {
+	return safefile.Open(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, logFileMode, trusted)
 }
 
 // setFile sends the lines that follow to path, or to stdout if it is empty.
@@ -272,7 +273,7 @@ func (s *logSink) write() {
 // lost, silently.
 //
 // Rule: C-114.
-func (s *logSink) writeOut(file string, trusted owners, lines []byte) {
+func (s *logSink) writeOut(file string, trusted safefile.Owners, lines []byte) {
 	if file == "" {
 		_, _ = s.stdout.Write(lines)
 		return

@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/testkit/logtest"
 	"gosentinel/sentinel"
 )
 
@@ -25,16 +25,6 @@ func newTestSink(t *testing.T, out io.Writer) *logSink {
 	s := newLogSink(4711, out)
 	t.Cleanup(func() { s.close(patience) })
 	return s
-}
-
-// messages strips the prefix of log lines, all but the level.
-func messages(log string) []string {
-	prefix := regexp.MustCompile(`^[0-9]+:X [0-9]{2} [A-Z][a-z]{2} [0-9]{4} [0-9:]{8}\.[0-9]{3} `)
-	var out []string
-	for line := range strings.Lines(log) {
-		out = append(out, prefix.ReplaceAllString(strings.TrimSuffix(line, "\n"), ""))
-	}
-	return out
 }
 
 // Rule: C-113, B-902.
@@ -57,7 +47,7 @@ func TestLogMessageIsBounded(t *testing.T) {
 	s.logger().Info(strings.Repeat("x", 1022) + "yz")
 	s.logger().Info("a\nb", "key", "not shown")
 	s.flush(patience)
-	require.Equal(t, []string{"* " + strings.Repeat("x", 1022) + "y", "* a b"}, messages(out.String()))
+	require.Equal(t, []string{"* " + strings.Repeat("x", 1022) + "y", "* a b"}, logtest.Messages(out.String()))
 }
 
 // Whoever chose a part of a message, it is one line that gives a terminal no
@@ -78,12 +68,12 @@ func TestControlBytesDoNotReachTheLog(t *testing.T) {
 		out.Reset()
 		s.logger().Info(tc.message)
 		s.flush(patience)
-		require.Equal(t, []string{"* " + tc.want}, messages(out.String()))
+		require.Equal(t, []string{"* " + tc.want}, logtest.Messages(out.String()))
 	}
 	out.Reset()
 	s.logger().Info(strings.Repeat("\x1b", 5000))
 	s.flush(patience)
-	require.Len(t, messages(out.String())[0], len("* ")+messageLimit)
+	require.Len(t, logtest.Messages(out.String())[0], len("* ")+messageLimit)
 }
 
 // Rule: C-115.
@@ -109,7 +99,7 @@ func TestLogLevels(t *testing.T) {
 			log.Info("n")
 			log.Warn("w")
 			s.flush(patience)
-			require.Equal(t, tc.want, messages(out.String()))
+			require.Equal(t, tc.want, logtest.Messages(out.String()))
 		})
 	}
 }
@@ -137,9 +127,9 @@ func TestLogFileRotates(t *testing.T) {
 	log.Info("three")
 	s.flush(patience)
 
-	require.Equal(t, []string{"* to stdout"}, messages(out.String()))
-	require.Equal(t, []string{"* one"}, messages(readFile(t, path+".1")))
-	require.Equal(t, []string{"* two", "* three"}, messages(readFile(t, path)))
+	require.Equal(t, []string{"* to stdout"}, logtest.Messages(out.String()))
+	require.Equal(t, []string{"* one"}, logtest.Messages(readFile(t, path+".1")))
+	require.Equal(t, []string{"* two", "* three"}, logtest.Messages(readFile(t, path)))
 }
 
 func readFile(t *testing.T, path string) string {
@@ -185,7 +175,7 @@ func TestLogNeverBlocks(t *testing.T) {
 
 	close(g.open)
 	s.flush(patience)
-	lines := messages(g.buf.String())
+	lines := logtest.Messages(g.buf.String())
 	require.Equal(t, "* first", lines[0])
 	require.Regexp(t, `^# \d+ log lines were dropped`, lines[len(lines)-1])
 	require.Len(t, lines, 1+sent-dropped+1)
@@ -208,7 +198,7 @@ func TestLogKeepsOrder(t *testing.T) {
 	wg.Wait()
 	s.flush(patience)
 	next := map[byte]int{}
-	for _, m := range messages(readFile(t, path)) {
+	for _, m := range logtest.Messages(readFile(t, path)) {
 		require.Equal(t, strings.Repeat("x", next[m[2]]), m[3:])
 		next[m[2]]++
 	}
@@ -251,7 +241,7 @@ func TestSyslog(t *testing.T) {
 		require.Regexp(t, `^<`+[]string{"159", "158", "157", "156"}[i]+`>.{15} redis\[99\]: `+want+`$`, receive())
 	}
 	s.flush(patience)
-	require.Equal(t, []string{"# early", ". d", "- v", "* n", "# w", "1:signal-handler (1) not for syslog"}, messages(out.String()))
+	require.Equal(t, []string{"# early", ". d", "- v", "* n", "# w", "1:signal-handler (1) not for syslog"}, logtest.Messages(out.String()))
 
 	// A daemon that is gone is harmless.
 	require.NoError(t, daemon.Close())

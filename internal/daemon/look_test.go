@@ -101,7 +101,7 @@ func TestCrashUnderALook(t *testing.T) {
 		synctest.Wait()
 		require.PanicsWithValue(t, "broken", func() { w.looks(t) })
 		require.Equal(t, []int{crashStatus}, w.exits)
-		require.Contains(t, strings.Join(w.log.take(), "\n"), "Request sentinel MYID")
+		require.Contains(t, strings.Join(w.log.Take(), "\n"), "Request sentinel MYID")
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/command"
 	"gosentinel/internal/link"
+	"gosentinel/internal/strerror"
 	"gosentinel/sentinel"
 )
 
@@ -280,7 +281,7 @@ func (n *node) saved(r saveResult) {
 	n.dirt.done(r, n.clock.now().Mono)
 	in := sentinel.Persisted{Seq: r.seq, Took: r.took}
 	if r.err != nil {
-		in.Reason = errnoText(r.err)
+		in.Reason = strerror.Text(r.err)
 	}
 	if r.err != nil && n.strict {
 		n.carryOut(n.outbox.Refuse(r.seq))

@@ -15,6 +15,8 @@ import (
 
 	"gosentinel/internal/link"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/testkit/logtest"
+	"gosentinel/internal/testkit/memdisk"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
 )
@@ -115,7 +117,7 @@ func TestEffectsOfTheStart(t *testing.T) {
 		}
 		w := newWorld(t, core, nil)
 		w.start(t)
-		require.Equal(t, []string{"# +monitor master m", "* Sentinel ID is x", ". -cmd-link x", "- +fix x"}, w.log.take())
+		require.Equal(t, []string{"# +monitor master m", "* Sentinel ID is x", ". -cmd-link x", "- +fix x"}, w.log.Take())
 		require.Equal(t, []string{
 			"publish +monitor: master m", "publish +fix: x", "publish c: m",
 			"show m 10.0.0.1 6379 false", "show n  0 true",
@@ -137,23 +139,23 @@ func TestStartWaitsForItsWrite(t *testing.T) {
 			{After: 1, Action: sentinel.Emit{Event: sentinel.Event{Payload: "Sentinel ID is x", Level: sentinel.LevelNotice, LogOnly: true}}}}
 		w := newWorld(t, core, nil)
 		free := make(chan struct{})
-		w.disk.failBy(func(op, _ string) error {
+		w.disk.SetFault(func(op, _ string) error {
 			if op == "syncdir" {
 				<-free
 			}
 			return nil
 		})
 		w.start(t)
-		require.Empty(t, w.log.take())
+		require.Empty(t, w.log.Take())
 		require.False(t, w.ready)
 		close(free)
 		synctest.Wait()
 		require.Equal(t, []string{
 			". Rewritten config file (" + testConf + ") successfully",
 			"* Sentinel new configuration saved on disk", "* Sentinel ID is x",
-		}, w.log.take())
+		}, w.log.Take())
 		require.True(t, w.ready)
-		require.Contains(t, w.disk.content(testConf), "sentinel myid aaaa")
+		require.Contains(t, w.disk.Content(testConf), "sentinel myid aaaa")
 	})
 }
 
@@ -165,13 +167,13 @@ func TestGroupCommit(t *testing.T) {
 		voting(core)
 		w := newWorld(t, core, nil)
 		w.start(t)
-		w.disk.failBy(func(op, _ string) error {
+		w.disk.SetFault(func(op, _ string) error {
 			if op == "sync" {
 				time.Sleep(300 * time.Millisecond)
 			}
 			return nil
 		})
-		probes := w.disk.count("sync")
+		probes := w.disk.Count("sync")
 		var clients sync.WaitGroup
 		for id := range 100 {
 			clients.Go(func() { w.request(id+1, "VOTE") })
@@ -184,8 +186,8 @@ func TestGroupCommit(t *testing.T) {
 		require.NotZero(t, first)
 		time.Sleep(301 * time.Millisecond)
 		require.Equal(t, 100, first+len(w.front.take()))
-		require.LessOrEqual(t, w.disk.count("sync")-probes, 2)
-		require.Contains(t, w.disk.content(testConf), "sentinel current-epoch 100\n")
+		require.LessOrEqual(t, w.disk.Count("sync")-probes, 2)
+		require.Contains(t, w.disk.Content(testConf), "sentinel current-epoch 100\n")
 		require.GreaterOrEqual(t, core.ticked(), 6)
 		for _, in := range core.seen() {
 			if p, ok := in.(sentinel.Persisted); ok {
@@ -203,13 +205,13 @@ func TestFailedSave(t *testing.T) {
 		voting(core)
 		w := newWorld(t, core, nil)
 		w.start(t)
-		w.disk.failBy(failing("write", syscall.ENOSPC))
+		w.disk.SetFault(memdisk.Failing("write", syscall.ENOSPC))
 		w.request(1, "VOTE")
 		w.request(2, "SET")
 		synctest.Wait()
 		require.Equal(t, []string{"respond 1 yes", "respond 2 not saved"}, w.front.take())
 		require.Equal(t, "# WARNING: Sentinel was not able to save the new configuration on disk!!!: No space left on device",
-			w.log.take()[1])
+			w.log.Take()[1])
 		last := func() sentinel.Persisted {
 			seen := core.seen()
 			return seen[len(seen)-1].(sentinel.Persisted)
@@ -217,18 +219,18 @@ func TestFailedSave(t *testing.T) {
 		require.Equal(t, "No space left on device", last().Reason)
 
 		time.Sleep(time.Second)
-		failed := w.disk.count("create")
+		failed := w.disk.Count("create")
 		require.Greater(t, failed, 3, "tried again")
 		require.Less(t, failed, 10, "but not all the time")
-		w.disk.failBy(nil)
+		w.disk.SetFault(nil)
 		time.Sleep(time.Minute)
 		require.Equal(t, sentinel.Persisted{Seq: 2}, last())
-		require.Contains(t, w.disk.content(testConf), "sentinel current-epoch 2\n")
-		require.Contains(t, w.log.take(), "* Sentinel new configuration saved on disk")
+		require.Contains(t, w.disk.Content(testConf), "sentinel current-epoch 2\n")
+		require.Contains(t, w.log.Take(), "* Sentinel new configuration saved on disk")
 		require.Empty(t, w.front.take())
-		done := w.disk.count("create")
+		done := w.disk.Count("create")
 		time.Sleep(time.Hour)
-		require.Equal(t, done, w.disk.count("create"), "no writes without need")
+		require.Equal(t, done, w.disk.Count("create"), "no writes without need")
 	})
 }
 
@@ -240,12 +242,12 @@ func TestStrictDurability(t *testing.T) {
 		voting(core)
 		w := newWorld(t, core, func(o *nodeOptions) { o.StrictDurability = true })
 		w.start(t)
-		w.disk.failBy(failing("write", syscall.ENOSPC))
+		w.disk.SetFault(memdisk.Failing("write", syscall.ENOSPC))
 		w.request(1, "VOTE")
 		w.request(2, "SET")
 		time.Sleep(time.Minute)
 		require.Equal(t, []string{"respond 2 not saved"}, w.front.take())
-		w.disk.failBy(nil)
+		w.disk.SetFault(nil)
 		time.Sleep(2 * time.Minute)
 		require.Equal(t, []string{"respond 1 yes"}, w.front.take())
 	})
@@ -260,7 +262,7 @@ func TestHangingDisk(t *testing.T) {
 			w := newWorld(t, core, func(o *nodeOptions) { o.StrictDurability = strict })
 			w.start(t)
 			free := make(chan struct{})
-			w.disk.failBy(func(op, _ string) error {
+			w.disk.SetFault(func(op, _ string) error {
 				if op == "sync" {
 					<-free
 				}
@@ -293,7 +295,7 @@ func TestRepliesThatWaitForAWriteAreBounded(t *testing.T) {
 		w := newWorld(t, core, nil)
 		w.start(t)
 		free := make(chan struct{})
-		w.disk.failBy(func(op, _ string) error {
+		w.disk.SetFault(func(op, _ string) error {
 			if op == "sync" {
 				<-free
 			}
@@ -324,10 +326,10 @@ func TestWhatIsRewritten(t *testing.T) {
 				o.Users = func() []string { return []string{"user default on nopass ~* &* +@all"} }
 			})
 			w.start(t)
-			w.disk.write(testConf, "# edited\nport 1\n")
+			w.disk.Overwrite(testConf, "# edited\nport 1\n")
 			w.request(1, "VOTE")
 			synctest.Wait()
-			main := w.disk.content(testConf)
+			main := w.disk.Content(testConf)
 			if state == "" {
 				require.Contains(t, main, "# edited\n")
 				require.Contains(t, main, "\nuser default on nopass")
@@ -335,7 +337,7 @@ func TestWhatIsRewritten(t *testing.T) {
 				return
 			}
 			require.Equal(t, "# edited\nport 1\n", main)
-			require.Contains(t, w.disk.content(state), "sentinel current-epoch 1\n")
+			require.Contains(t, w.disk.Content(state), "sentinel current-epoch 1\n")
 		})
 	}
 }
@@ -347,12 +349,12 @@ func TestUnreadableFile(t *testing.T) {
 		voting(core)
 		w := newWorld(t, core, nil)
 		w.start(t)
-		w.disk.failBy(failing("read", syscall.EACCES))
+		w.disk.SetFault(memdisk.Failing("read", syscall.EACCES))
 		w.request(1, "VOTE")
 		synctest.Wait()
 		require.Equal(t, []string{
 			"# WARNING: Sentinel was not able to save the new configuration on disk!!!: Permission denied",
-		}, w.log.take())
+		}, w.log.Take())
 	})
 }
 
@@ -474,7 +476,7 @@ func TestCrash(t *testing.T) {
 		w.front.happen(link.Event{Link: 1, Kind: link.Down, Text: "why"})
 		require.Equal(t, "broken", <-died)
 		require.Equal(t, []int{2}, w.exits)
-		lines := w.log.take()
+		lines := w.log.Take()
 		require.Equal(t, "# gosentinel "+Version+" crashed: broken", lines[0])
 		text := strings.Join(lines, "\n")
 		require.Contains(t, text, "loop_test.go")
@@ -497,9 +499,9 @@ func TestCrashRingIsBounded(t *testing.T) {
 		r.add(sentinel.Stamp{}, sentinel.LinkDown{Link: id})
 		r.add(sentinel.Stamp{}, sentinel.Tick{})
 	}
-	log := &lineLog{}
+	log := &logtest.Recorder{}
 	r.write(slog.New(log))
-	lines := log.take()
+	lines := log.Take()
 	require.Len(t, lines, crashInputs)
 	require.Contains(t, lines[0], "Link:872 ")
 	require.Contains(t, lines[crashInputs-1], "Link:999 ")

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
+	"gosentinel/internal/safefile"
+	"gosentinel/internal/strerror"
 )
 
 // flushTime bounds how long the end of the process waits for a log that cannot
@@ -68,7 +70,7 @@ type startup struct {
 	stdin []byte // what standard input held, if it was read
 	umask fs.FileMode
 	// trusted is the owner of the config file.
-	trusted owners
+	trusted safefile.Owners
 	// removePid: the pid file is a file that we have written.
 	removePid bool
 	from      inherited
@@ -153,7 +155,7 @@ func (s *startup) detach() (parent bool, err error) {
 	}
 	s.sink.flush(flushTime)
 	if err := daemonize(s.args, s.dir, s.stdin); err != nil {
-		return false, abort{"Can't run as a daemon: " + errnoText(err)}
+		return false, abort{"Can't run as a daemon: " + strerror.Text(err)}
 	}
 	return true, nil
 }

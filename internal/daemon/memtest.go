@@ -6,6 +6,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/strerror"
 )
 
 // memoryPasses is how often --test-memory writes and reads all of the memory.
@@ -22,7 +24,7 @@ func testMemory(megabytes int, stdout, stderr io.Writer) int {
 	}
 	area, err := unix.Mmap(-1, 0, megabytes<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err != nil {
-		fmt.Fprintf(stderr, "Unable to allocate %d megabytes: %s\n", megabytes, errnoText(err))
+		fmt.Fprintf(stderr, "Unable to allocate %d megabytes: %s\n", megabytes, strerror.Text(err))
 		return 1
 	}
 	defer func() { _ = unix.Munmap(area) }()

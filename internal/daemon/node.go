@@ -12,6 +12,7 @@ import (
 	"gosentinel/internal/link"
 	"gosentinel/internal/metrics"
 	"gosentinel/internal/observer"
+	"gosentinel/internal/safefile"
 	"gosentinel/sentinel"
 )
 
@@ -90,7 +91,7 @@ type nodeOptions struct {
 	// Umask is that of the process at its start (C-106).
 	Umask fs.FileMode
 	// Trusted are the users whose files may be taken for ours.
-	Trusted owners
+	Trusted safefile.Owners
 
 	// Watcher hears of events and reports; nil for nobody. Metrics may be nil.
 	Watcher watcher
@@ -101,7 +102,7 @@ type nodeOptions struct {
 	// Lookup resolves host names; nil is the system's resolver.
 	Lookup lookupFunc
 
-	disk  disk                              // nil is the real one; tests put in a failing one
+	disk  safefile.Disk                     // nil is the real one; tests put in a failing one
 	links func(link.Options) (links, error) // nil makes a link.Set
 }
 
@@ -176,10 +177,11 @@ func newNode(o nodeOptions) (*node, error) {
 	}
 	n.inbox = newInbox(n.links.Wake)
 	if o.disk == nil {
-		o.disk = osDisk{o.Trusted}
+		o.disk = safefile.OSDisk{Trusted: o.Trusted}
 	}
 	n.persister = &persister{
-		saver:  saver{disk: o.disk, log: o.Log, umask: o.Umask},
+		writer: safefile.NewWriter(o.disk, o.Umask, o.Log),
+		log:    o.Log,
 		path:   o.ConfigFile,
 		values: o.Values,
 		users:  o.Users,

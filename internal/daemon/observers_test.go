@@ -44,7 +44,7 @@ func TestObserverPanicsDoNotStopTheLoop(t *testing.T) {
 		w.request(1, "X")
 		synctest.Wait()
 		require.Equal(t, "debug", w.level, "the effect after the panics was carried out")
-		require.Equal(t, 1, strings.Count(strings.Join(w.log.take(), "\n"), "Internal error in metrics or event reporting"))
+		require.Equal(t, 1, strings.Count(strings.Join(w.log.Take(), "\n"), "Internal error in metrics or event reporting"))
 
 		queries := newLookout(w.node, nil)
 		require.ErrorIs(t, queries.Look(context.Background(), func(*sentinel.Core) { panic("broken") }), observer.ErrPanicked)

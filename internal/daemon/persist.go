@@ -2,9 +2,12 @@ package daemon
 
 import (
 	"errors"
+	"log/slog"
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/safefile"
+	"gosentinel/internal/strerror"
 	"gosentinel/sentinel"
 )
 
@@ -26,7 +29,8 @@ type saveResult struct {
 // persister rewrites the config file on a goroutine of its own, one job at a
 // time.
 type persister struct {
-	saver  saver
+	writer *safefile.Writer
+	log    *slog.Logger
 	path   string // of the file that is written
 	values conf.Values
 	users  func() []string
@@ -68,7 +72,7 @@ func (p *persister) start() saveResult {
 func (p *persister) do(job saveJob) saveResult {
 	var err error
 	if job.seq == 0 {
-		err = p.saver.probe(p.path)
+		err = p.writer.Probe(p.path)
 	} else {
 		if p.hears != nil {
 			p.hears(&job.state)
@@ -84,7 +88,7 @@ func (p *persister) do(job saveJob) saveResult {
 // Rule: C-92, R-23.
 func (p *persister) write(state conf.State) error {
 	// From the disk each time, as in the original: what somebody has edited meanwhile is kept (C-93).
-	old, err := p.saver.read(p.path)
+	old, err := p.writer.Read(p.path)
 	if err != nil {
 		return err
 	}
@@ -96,20 +100,19 @@ func (p *persister) write(state conf.State) error {
 	if err := conf.CheckSize(next); err != nil {
 		return err // the next start would refuse the file
 	}
-	return p.saver.save(p.path, next)
+	return p.writer.Save(p.path, next)
 }
 
 // told logs how a job ended.
 //
 // Rule: C-106, C-109.
 func (p *persister) told(job saveJob, err error) {
-	log := p.saver.log
 	switch {
 	case err != nil:
-		log.Warn("WARNING: Sentinel was not able to save the new configuration on disk!!!: " + errnoText(err))
+		p.log.Warn("WARNING: Sentinel was not able to save the new configuration on disk!!!: " + strerror.Text(err))
 	case job.seq > 0:
-		log.Debug("Rewritten config file (" + p.path + ") successfully")
-		log.Info("Sentinel new configuration saved on disk")
+		p.log.Debug("Rewritten config file (" + p.path + ") successfully")
+		p.log.Info("Sentinel new configuration saved on disk")
 	}
 }
 

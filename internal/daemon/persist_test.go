@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/resp"
+	"gosentinel/internal/testkit/memdisk"
 	"gosentinel/sentinel"
 )
 
 // onDisk has a world begin on a disk that fails so.
 func onDisk(fail func(op, name string) error) func(*nodeOptions) {
-	return func(o *nodeOptions) { o.disk.(*memDisk).failBy(fail) }
+	return func(o *nodeOptions) { o.disk.(*memdisk.Disk).SetFault(fail) }
 }
 
 // Rule: E-45: a start that cannot write its file tells the core so before all
@@ -22,15 +23,15 @@ func onDisk(fail func(op, name string) error) func(*nodeOptions) {
 // touched. R-8: it tries again every ten seconds at the latest.
 func TestProbeAtStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, &testCore{}, onDisk(failing("create", syscall.ENOSPC)))
+		w := newWorld(t, &testCore{}, onDisk(memdisk.Failing("create", syscall.ENOSPC)))
 		w.start(t)
 		require.Equal(t, []sentinel.Input{sentinel.Persisted{Reason: "No space left on device"}}, w.core.seen())
 		require.True(t, w.ready)
 		time.Sleep(time.Hour)
-		w.disk.failBy(nil)
+		w.disk.SetFault(nil)
 		time.Sleep(10 * time.Second) // however long it has failed
 		require.Equal(t, sentinel.Persisted{}, w.core.seen()[len(w.core.seen())-1])
-		require.Equal(t, "port 1\n", w.disk.content(testConf))
+		require.Equal(t, "port 1\n", w.disk.Content(testConf))
 		n := len(w.core.seen())
 		time.Sleep(time.Hour)
 		require.Len(t, w.core.seen(), n)
@@ -39,7 +40,7 @@ func TestProbeAtStart(t *testing.T) {
 		w := newWorld(t, &testCore{}, nil)
 		w.start(t)
 		require.Empty(t, w.core.seen())
-		require.Equal(t, "port 1\n", w.disk.content(testConf))
+		require.Equal(t, "port 1\n", w.disk.Content(testConf))
 	})
 }
 
@@ -71,7 +72,7 @@ func TestStartOnAHangingDisk(t *testing.T) {
 			close(free)
 			synctest.Wait()
 			require.Contains(t, w.front.take(), "respond 1 yes")
-			require.Contains(t, w.disk.content(testConf), "sentinel current-epoch")
+			require.Contains(t, w.disk.Content(testConf), "sentinel current-epoch")
 			// The first result is of a write that has waited for all that time.
 			require.Greater(t, core.seen()[2].(sentinel.Persisted).Took, 59*time.Second)
 		})

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/history"
 	"gosentinel/internal/listener"
+	"gosentinel/internal/strerror"
 	"gosentinel/internal/trace"
 )
 
@@ -102,7 +103,7 @@ func (p *process) open() {
 // serve lets clients in through one socket until the end.
 func (p *process) serve(ln net.Listener) {
 	if err := p.server.Serve(ln); err != nil {
-		p.log.Warn("No longer accepting clients at " + ln.Addr().String() + ": " + errnoText(err))
+		p.log.Warn("No longer accepting clients at " + ln.Addr().String() + ": " + strerror.Text(err))
 	}
 }
 

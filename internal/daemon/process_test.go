@@ -13,13 +13,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/logtest"
 )
 
 // startText is the log without what depends on the machine: the warning of
 // overcommit and the raised descriptor limit.
 func startText(log string) []string {
 	var out []string
-	for _, m := range messages(log) {
+	for _, m := range logtest.Messages(log) {
 		if !strings.HasPrefix(m, "# WARNING Memory overcommit") && !strings.HasPrefix(m, "* Increased maximum number of open files") {
 			out = append(out, m)
 		}
@@ -159,7 +161,7 @@ func TestShutdownCommand(t *testing.T) {
 	c.awaitLine("+monitor")
 	require.Empty(t, call(t, "tcp", fmt.Sprintf("127.0.0.1:%d", port), "SHUTDOWN NOSAVE"))
 	require.Equal(t, 0, c.wait())
-	lines := messages(c.stdout())
+	lines := logtest.Messages(c.stdout())
 	require.Equal(t, []string{"* User requested shutdown...", "# Sentinel is now ready to exit, bye bye..."}, lines[len(lines)-2:])
 }
 
@@ -208,7 +210,7 @@ func TestSecondInterrupt(t *testing.T) {
 	c.awaitLine("User requested shutdown...")
 	c.signal(syscall.SIGINT)
 	require.Equal(t, 1, c.wait())
-	lines := mask(messages(c.stdout()))
+	lines := mask(logtest.Messages(c.stdout()))
 	require.Equal(t, "<pid>:signal-handler (<time>) You insist... exiting now.", lines[len(lines)-1])
 	require.FileExists(t, filepath.Join(dir, "s.pid"))
 }
@@ -250,7 +252,7 @@ func TestReducedMaxClientsIsNotKept(t *testing.T) {
 	ours.Path, ours.Args = "/bin/sh", []string{"sh", "-c", `ulimit -n 200; exec "$0" "$@"`, self, path, "--maxclients", "1000000000"}
 	c := start(t, ours)
 	c.awaitLine("+monitor")
-	text := strings.Join(messages(c.stdout()), "\n")
+	text := strings.Join(logtest.Messages(c.stdout()), "\n")
 	require.Contains(t, text, "# You requested maxclients of 1000000000 requiring at least 1000000032 max file descriptors.\n"+
 		"# Server can't set maximum open files to 1000000032 because of OS error: Operation not permitted.\n"+
 		"# Current maximum open files is 200. maxclients has been reduced to 168 to compensate for low ulimit. If you need higher maxclients increase 'ulimit -n'.\n")

@@ -15,6 +15,7 @@ import (
 
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/testkit/logtest"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -149,5 +150,5 @@ func TestProxyLog(t *testing.T) {
 	require.Equal(t, []string{
 		"* Proxy app: the master is [::1]:1 epoch=7", "# Proxy app: gone",
 		"# Proxy app: panic: level=INFO msg=a", "# Proxy app: goroutine 1", "# Proxy app: " + long[:messageLimit-len("Proxy app: ")], "# Proxy app: y",
-	}, messages(out.String()))
+	}, logtest.Messages(out.String()))
 }

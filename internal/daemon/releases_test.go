@@ -24,7 +24,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, dir string)) {
 	for _, path := range paths {
 		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {
 			dir := t.TempDir()
-			for _, name := range []string{"sentinel.conf", "with-state.conf", "state.conf", "users.acl", "torn.conf", "torn.conf" + copySuffix} {
+			for _, name := range []string{"sentinel.conf", "with-state.conf", "state.conf", "users.acl"} {
 				text := readFile(t, filepath.Join(filepath.Dir(path), name))
 				if name == "sentinel.conf" {
 					text = strings.ReplaceAll(text, "/srv/gosentinel/a", dir)
@@ -81,35 +81,5 @@ func TestFilesOfReleasesOpen(t *testing.T) {
 		cfg, state = loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
 		require.Equal(t, 6380, state.Masters[0].Addr.Port, "the state file has the failover")
 		requireSameSettings(t, readFile(t, filepath.Join(dir, "state.conf")), cfg, state, nil)
-	})
-}
-
-// sameInode reports the inode that a file had when its copy was sealed.
-type sameInode struct {
-	disk
-	inode uint64
-}
-
-func (d sameInode) Inode(string) (uint64, error) { return d.inode, nil }
-
-// The fixtures are what each release left when the disk filled up during an
-// in-place write.
-//
-// Rule: R-5.
-func TestRecoveryCopiesOfReleasesAreRestored(t *testing.T) {
-	eachRelease(t, func(t *testing.T, dir string) {
-		path := filepath.Join(dir, "torn.conf")
-		torn, want := readFile(t, path), readFile(t, path+copySuffix)
-		data, _, inode, isSealed := unsealed([]byte(want))
-		require.Equal(t, !strings.HasSuffix(t.Name(), "e0ea0c9"), isSealed)
-		if isSealed {
-			want = string(data)
-		}
-		require.Greater(t, len(want), len(torn))
-		s, log := newSaver(sameInode{osDisk{}, inode})
-		require.NoError(t, s.recover(path))
-		require.Equal(t, want, readFile(t, path))
-		require.NoFileExists(t, path+copySuffix)
-		require.Contains(t, strings.Join(log.take(), "\n"), "restored")
 	})
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/logtest"
 )
 
 // fatalStart is a start that ends at once with status 1.
@@ -105,7 +107,7 @@ func TestFatalStarts(t *testing.T) {
 				cmd.Stdin = strings.NewReader(tc.stdin)
 				c := start(t, cmd)
 				require.Equal(t, 1, c.wait())
-				got := messages(edit(c.stdout()))
+				got := logtest.Messages(edit(c.stdout()))
 				require.GreaterOrEqual(t, len(got), len(want), got)
 				require.Equal(t, want, append([]string{}, got[len(got)-len(want):]...))
 				require.Equal(t, tc.stderr, edit(c.errs.String()))
@@ -129,7 +131,7 @@ func TestEarlyFailureLogsNothingElse(t *testing.T) {
 	dir := t.TempDir()
 	c := start(t, ourselves(dir))
 	require.Equal(t, 1, c.wait())
-	require.Len(t, messages(c.stdout()), 1)
+	require.Len(t, logtest.Messages(c.stdout()), 1)
 	require.Empty(t, c.errs.String())
 }
 
@@ -145,7 +147,7 @@ func TestFileNotWritable(t *testing.T) {
 	ours.Env = append(ours.Env, asNobody+"=1")
 	c := start(t, ours)
 	require.Equal(t, 1, c.wait())
-	require.Equal(t, []string{"# Sentinel config file " + path + " is not writable: Permission denied. Exiting..."}, messages(c.stdout()))
+	require.Equal(t, []string{"# Sentinel config file " + path + " is not writable: Permission denied. Exiting..."}, logtest.Messages(c.stdout()))
 
 	// A state file takes its place; it need not exist.
 	state := filepath.Join(dir, "state.conf")
@@ -168,7 +170,7 @@ func TestEarlyLogFile(t *testing.T) {
 	c := start(t, ourselves(dir, path))
 	require.Equal(t, 1, c.wait())
 	require.Empty(t, c.stdout())
-	require.Equal(t, []string{"# Fatal error, can't open config file 'x.conf': No such file or directory"}, messages(readFile(t, filepath.Join(dir, "s.log"))))
+	require.Equal(t, []string{"# Fatal error, can't open config file 'x.conf': No such file or directory"}, logtest.Messages(readFile(t, filepath.Join(dir, "s.log"))))
 }
 
 // Rule: C-76.
@@ -180,6 +182,6 @@ func TestDescriptorsTooFew(t *testing.T) {
 	c := start(t, ours)
 	// Even root cannot have more than the system's limit for one process.
 	require.Equal(t, 1, c.wait())
-	got := messages(c.stdout())
+	got := logtest.Messages(c.stdout())
 	require.Equal(t, "# Your current 'ulimit -n' of 32 is not enough for the server to start. Please increase your open file limit to at least 1000000032. Exiting.", got[len(got)-1])
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/testkit/logtest"
 )
 
 // fakeFile writes a one-line file; "" gives the path of a missing one.
@@ -134,7 +136,7 @@ func TestFileLimit(t *testing.T) {
 			s.flush(patience)
 			require.Equal(t, tc.allowed, allowed)
 			require.Equal(t, tc.ok, ok)
-			require.Equal(t, tc.log, messages(out.String()))
+			require.Equal(t, tc.log, logtest.Messages(out.String()))
 			require.Equal(t, tc.wantLimit, now.Cur)
 		})
 	}
@@ -155,7 +157,7 @@ func TestLimitWarnings(t *testing.T) {
 	require.Equal(t, []string{
 		"# WARNING: The TCP backlog setting of 511 cannot be enforced because /proc/sys/net/core/somaxconn is set to the lower value of 128.",
 		"# WARNING: You specified a maxmemory value that is less than 1MB (current value is 1048575 bytes). Are you sure this is what you really want?",
-	}, messages(out.String()))
+	}, logtest.Messages(out.String()))
 }
 
 func TestCPUList(t *testing.T) {

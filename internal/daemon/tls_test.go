@@ -25,6 +25,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/testkit/logtest"
 )
 
 // authority signs certificates for tests.
@@ -340,7 +341,7 @@ func TestTLSReload(t *testing.T) {
 	require.Equal(t, []string{
 		"# TLS files have changed but cannot be used, those loaded before are kept: Failed to load certificate: " + set.CertFile + ": no certificate found",
 		"* TLS files have changed and were loaded again",
-	}, messages(out.String()))
+	}, logtest.Messages(out.String()))
 }
 
 // Rule: C-71: plain and TLS listeners side by side.
@@ -351,7 +352,7 @@ func TestTLSListener(t *testing.T) {
 	c := start(t, ourselves(dir, path, "--tls-port", fmt.Sprint(tlsPort), "--tls-cert-file", set.CertFile,
 		"--tls-key-file", set.KeyFile, "--tls-ca-cert-file", set.CACertFile, "--tls-ciphersuites", "TLS_AES_128_GCM_SHA256", "--tls-dh-params-file", "x"))
 	awaitListener(t, port)
-	require.Contains(t, messages(c.stdout()), "* "+tlsDHIgnored)
+	require.Contains(t, logtest.Messages(c.stdout()), "* "+tlsDHIgnored)
 	conn, err := tls.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", tlsPort), linksOf(t, set)())
 	require.NoError(t, err)
 	defer conn.Close()

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/strerror"
 )
 
 // bindToCPUs restricts the process to the processors of server_cpulist. An
@@ -84,7 +86,7 @@ func setOOMScore(mode string, value int, path string, log *slog.Logger) {
 	}
 	value = max(-1000, min(1000, value))
 	if err := os.WriteFile(path, []byte(strconv.Itoa(value)), 0); err != nil {
-		log.Warn(fmt.Sprintf("Unable to write oom_score_adj: %s", errnoText(err)))
+		log.Warn(fmt.Sprintf("Unable to write oom_score_adj: %s", strerror.Text(err)))
 	}
 }
 

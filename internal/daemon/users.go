@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/acl"
 	"gosentinel/internal/command"
 	"gosentinel/internal/readlimit"
+	"gosentinel/internal/strerror"
 )
 
 // commandTable is the commands under the names that rename-command gives them.
@@ -53,7 +54,7 @@ func loadUsers(cfg *conf.Config, aclFile string, table *command.Table, log *slog
 func loadUserFile(users *acl.Users, shown, path string) error {
 	text, err := readlimit.File(path, acl.MaxFileSize)
 	if err != nil {
-		return abort{acl.AbortText(acl.OpenText(shown, errnoText(readlimit.Reason(err))))}
+		return abort{acl.AbortText(acl.OpenText(shown, strerror.Text(readlimit.Reason(err))))}
 	}
 	if err := users.Load(shown, text); err != nil {
 		return abort{acl.AbortText(err.Error())}

@@ -16,6 +16,8 @@ import (
 	"gosentinel/internal/command"
 	"gosentinel/internal/link"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/testkit/logtest"
+	"gosentinel/internal/testkit/memdisk"
 	"gosentinel/sentinel"
 )
 
@@ -169,8 +171,8 @@ type world struct {
 	*node
 	core  *testCore
 	front *testFront
-	disk  *memDisk
-	log   *lineLog
+	disk  *memdisk.Disk
+	log   *logtest.Recorder
 	exits []int
 	level string
 	ended chan error
@@ -181,8 +183,8 @@ type world struct {
 // newWorld makes a node; change may change its options. go starts it.
 func newWorld(t *testing.T, core *testCore, change func(o *nodeOptions)) *world {
 	w := &world{
-		core: core, front: newTestFront(), log: &lineLog{}, ended: make(chan error, 1),
-		disk: newMemDisk(map[string]string{testConf: "port 1\n"}),
+		core: core, front: newTestFront(), log: &logtest.Recorder{}, ended: make(chan error, 1),
+		disk: memdisk.New(map[string]string{testConf: "port 1\n"}),
 	}
 	o := nodeOptions{
 		MakeCore: func(sentinel.Stamp) (machine, error) { return core, nil },

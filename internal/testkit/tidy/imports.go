@@ -51,14 +51,17 @@ var rooms = map[string]room{
 		foreign: []string{"golang.org/x/sys"}},
 	"internal/listener": {own: []string{"internal/readlimit", "internal/acl", "internal/command", "internal/epoll", "internal/resp", "internal/ordered", "internal/rng"},
 		foreign: []string{"golang.org/x/sys"}},
-	"internal/tlsconf": {own: []string{"internal/readlimit"}},
-	"internal/sockets": {own: []string{"internal/epoll"}, foreign: []string{"golang.org/x/sys"}},
-	"internal/proxy":   {own: []string{"guard", "internal/resp", "internal/slots", "internal/sockets"}, foreign: []string{"golang.org/x/sys"}},
-	"internal/router":  {own: []string{"internal/resp", "internal/slots", "internal/sockets"}, foreign: []string{"golang.org/x/sys"}},
-	"internal/proxyd":  {own: []string{"internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/tlsconf", "internal/proxy", "internal/resp", "internal/router", "internal/sockets"}},
-	"internal/trace":   {own: coreRooms, foreign: []string{"github.com/hashicorp/go-msgpack/v2"}},
+	"internal/tlsconf":  {own: []string{"internal/readlimit"}},
+	"internal/sockets":  {own: []string{"internal/epoll"}, foreign: []string{"golang.org/x/sys"}},
+	"internal/proxy":    {own: []string{"guard", "internal/resp", "internal/slots", "internal/sockets"}, foreign: []string{"golang.org/x/sys"}},
+	"internal/router":   {own: []string{"internal/resp", "internal/slots", "internal/sockets"}, foreign: []string{"golang.org/x/sys"}},
+	"internal/proxyd":   {own: []string{"internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/tlsconf", "internal/proxy", "internal/resp", "internal/router", "internal/sockets"}},
+	"internal/trace":    {own: coreRooms, foreign: []string{"github.com/hashicorp/go-msgpack/v2"}},
+	"internal/strerror": {},
+	"internal/safefile": {own: []string{"conf", "internal/readlimit", "internal/strerror"}, foreign: []string{"golang.org/x/sys"}},
 	"internal/daemon": {own: append([]string{"internal/tlsconf", "internal/link", "internal/listener", "internal/proxyd", "internal/trace",
-		"internal/readlimit", "internal/web", "internal/page", "internal/history", "internal/metrics", "internal/observer", "internal/survey"}, coreRooms...),
+		"internal/readlimit", "internal/web", "internal/page", "internal/history", "internal/metrics", "internal/observer", "internal/survey",
+		"internal/strerror", "internal/safefile"}, coreRooms...),
 		foreign: []string{"golang.org/x/sys", "github.com/coreos/go-systemd/v22"}},
 	"internal/metrics": {own: []string{"sentinel", "internal/escape", "internal/reply"}, foreign: []string{"github.com/prometheus/client_golang", "github.com/prometheus/client_model"}},
 	"internal/history": {own: []string{"sentinel", "internal/escape", "internal/observer", "internal/resp"}},
@@ -72,6 +75,8 @@ var rooms = map[string]room{
 	"cmd/redis-sentinel": {own: []string{"conf", "internal/*"}, foreign: []string{"github.com/spf13/cobra"}},
 
 	"internal/testkit":           {},
+	"internal/testkit/logtest":   {},
+	"internal/testkit/memdisk":   {},
 	"internal/testkit/fakeredis": {own: []string{"internal/resp", "internal/rng"}},
 	"internal/testkit/testbed":   {own: []string{"internal/reply", "internal/resp"}},
 	"internal/testkit/tidy":      {own: []string{"internal/command", "sentinel"}}, // its tests: every command and event has a row in docs
@@ -101,7 +106,8 @@ var rooms = map[string]room{
 
 // testRooms are what tests of any package may import besides.
 var (
-	testRooms   = []string{"internal/rng", "internal/invariant", "internal/testkit/sim", "internal/testkit/scenario", "internal/reply", "internal/resp", "internal/testkit/testbed", "internal/testkit/fakeredis", "integration/fixture"}
+	testRooms = []string{"internal/rng", "internal/invariant", "internal/testkit/sim", "internal/testkit/scenario", "internal/reply", "internal/resp", "internal/testkit/testbed", "internal/testkit/fakeredis",
+		"internal/testkit/logtest", "internal/testkit/memdisk", "integration/fixture"}
 	testForeign = []string{"github.com/stretchr/testify", "github.com/tidwall/redcon"}
 )
 

@@ -1,4 +1,4 @@
-package daemon
+package safefile
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"gosentinel/internal/strerror"
 )
 
 // Release e0ea0c9 wrote its recovery copy without a seal: the new content
@@ -23,13 +25,13 @@ import (
 // differs from the file and restoring it is not known to be safe.
 //
 // Rule: R-5.
-func (s *saver) unsealedCopy(path string) ([]byte, error) {
+func (s *Writer) unsealedCopy(path string) ([]byte, error) {
 	text, doubt := s.disk.ReadCopy(path+copySuffix, path)
-	if isNotOurs(doubt) {
+	if IsUntrusted(doubt) {
 		text = s.untrustedCopy(path + copySuffix)
 	} else if doubt != nil {
 		if _, err := s.disk.Mode(path + copySuffix); err == nil { // it exists
-			return nil, undecidedCopy(path, fmt.Errorf("it cannot be read (%s)", errnoText(doubt)))
+			return nil, undecidedCopy(path, fmt.Errorf("it cannot be read (%s)", strerror.Text(doubt)))
 		}
 	}
 	if len(text) == 0 || bytes.Contains(text, []byte(copySeal)) {
@@ -42,7 +44,7 @@ func (s *saver) unsealedCopy(path string) ([]byte, error) {
 	case bytes.Equal(file, text):
 		return text, nil
 	case doubt != nil:
-		return nil, undecidedCopy(path, errors.New(errnoOrWhy(doubt)))
+		return nil, undecidedCopy(path, errors.New(Reason(doubt)))
 	}
 	if err := checkSupersedes(string(text), string(file)); err != nil {
 		return nil, undecidedCopy(path, err)
@@ -55,7 +57,7 @@ func (s *saver) unsealedCopy(path string) ([]byte, error) {
 // can have put into a shared directory to block the startup.
 //
 // Rule: R-26.
-func (s *saver) untrustedCopy(name string) []byte {
+func (s *Writer) untrustedCopy(name string) []byte {
 	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}

@@ -1,7 +1,6 @@
-package daemon
+package safefile
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,43 +8,18 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/logtest"
+	"gosentinel/internal/testkit/memdisk"
 )
 
-// lineLog keeps log lines, each as its character of C-113 and the message.
-type lineLog struct {
-	mu    sync.Mutex
-	lines []string
-}
-
-func (l *lineLog) Enabled(context.Context, slog.Level) bool { return true }
-func (l *lineLog) WithAttrs([]slog.Attr) slog.Handler       { return l }
-func (l *lineLog) WithGroup(string) slog.Handler            { return l }
-
-func (l *lineLog) Handle(_ context.Context, r slog.Record) error {
-	mark := map[slog.Level]string{levelDebug: ".", levelVerbose: "-", levelNotice: "*", levelWarning: "#"}[r.Level]
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.lines = append(l.lines, mark+" "+r.Message)
-	return nil
-}
-
-// take gives the lines so far and forgets them.
-func (l *lineLog) take() []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	lines := l.lines
-	l.lines = nil
-	return lines
-}
-
-func newSaver(d disk) (*saver, *lineLog) {
-	log := &lineLog{}
-	return &saver{disk: d, log: slog.New(log), umask: 0o022}, log
+func newTestWriter(d Disk) (*Writer, *logtest.Recorder) {
+	log := &logtest.Recorder{}
+	return &Writer{disk: d, log: slog.New(log), umask: 0o022}, log
 }
 
 // Rule: C-106, C-107, B-1004, R-4.
@@ -70,9 +44,9 @@ func TestSaveReplacesTheFile(t *testing.T) {
 				require.NoError(t, os.WriteFile(path, []byte("a long old content\n"), tc.old))
 				require.NoError(t, os.Chmod(path, tc.old))
 			}
-			s, log := newSaver(osDisk{})
+			s, log := newTestWriter(OSDisk{})
 			s.umask = tc.umask
-			require.NoError(t, s.save(path, []byte("new\n")))
+			require.NoError(t, s.Save(path, []byte("new\n")))
 			data, err := os.ReadFile(path)
 			require.NoError(t, err)
 			require.Equal(t, "new\n", string(data))
@@ -82,7 +56,7 @@ func TestSaveReplacesTheFile(t *testing.T) {
 			entries, err := os.ReadDir(dir)
 			require.NoError(t, err)
 			require.Len(t, entries, 1, "no temporary file stays")
-			require.Empty(t, log.take())
+			require.Empty(t, log.Take())
 		})
 	}
 }
@@ -93,8 +67,8 @@ func TestSaveReplacesASymlink(t *testing.T) {
 	path, target := filepath.Join(dir, "s.conf"), filepath.Join(dir, "target")
 	require.NoError(t, os.WriteFile(target, []byte("old\n"), 0o644))
 	require.NoError(t, os.Symlink(target, path))
-	s, _ := newSaver(osDisk{})
-	require.NoError(t, s.save(path, []byte("new\n")))
+	s, _ := newTestWriter(OSDisk{})
+	require.NoError(t, s.Save(path, []byte("new\n")))
 	info, err := os.Lstat(path)
 	require.NoError(t, err)
 	require.True(t, info.Mode().IsRegular())
@@ -105,16 +79,16 @@ func TestSaveReplacesASymlink(t *testing.T) {
 
 // Rule: C-106: each step in its place, in the same directory.
 func TestSaveOrder(t *testing.T) {
-	d := newMemDisk(map[string]string{"/d/s.conf": "old"})
-	d.fail = func(op, name string) error {
+	d := memdisk.New(map[string]string{"/d/s.conf": "old"})
+	d.SetFault(func(op, name string) error {
 		if op == "create" {
 			require.Regexp(t, `^/d/s\.conf\.[A-Za-z0-9]{6}$`, name)
 		}
 		return nil
-	}
-	s, _ := newSaver(d)
-	require.NoError(t, s.save("/d/s.conf", []byte("new")))
-	require.Equal(t, []string{"create", "write", "sync", "chmod", "close", "rename", "syncdir", "remove"}, d.calls,
+	})
+	s, _ := newTestWriter(d)
+	require.NoError(t, s.Save("/d/s.conf", []byte("new")))
+	require.Equal(t, []string{"create", "write", "sync", "chmod", "close", "rename", "syncdir", "remove"}, d.Calls(),
 		"at last, a copy of an earlier write in place")
 }
 
@@ -133,40 +107,40 @@ func TestSaveFailures(t *testing.T) {
 		{"rename", syscall.EACCES, "# Could not rename tmp config file (Permission denied)"},
 	} {
 		t.Run(tc.op, func(t *testing.T) {
-			d := newMemDisk(map[string]string{"/d/s.conf": "old"})
-			d.fail = failing(tc.op, tc.err)
-			s, log := newSaver(d)
-			require.ErrorIs(t, s.save("/d/s.conf", []byte("0123456789")), tc.err)
-			require.Equal(t, []string{tc.line}, log.take())
-			require.Equal(t, "old", d.content("/d/s.conf"))
-			require.Len(t, d.names, 1, "no temporary file stays")
+			d := memdisk.New(map[string]string{"/d/s.conf": "old"})
+			d.SetFault(memdisk.Failing(tc.op, tc.err))
+			s, log := newTestWriter(d)
+			require.ErrorIs(t, s.Save("/d/s.conf", []byte("0123456789")), tc.err)
+			require.Equal(t, []string{tc.line}, log.Take())
+			require.Equal(t, "old", d.Content("/d/s.conf"))
+			require.Len(t, d.Names(), 1, "no temporary file stays")
 		})
 	}
 	t.Run("directory", func(t *testing.T) {
-		d := newMemDisk(nil)
-		d.fail = failing("syncdir", syscall.EIO)
-		s, log := newSaver(d)
-		require.ErrorIs(t, s.save("/d/s.conf", []byte("new")), syscall.EIO)
-		require.Equal(t, []string{"# Could not sync config file dir (Input/output error)"}, log.take())
+		d := memdisk.New(nil)
+		d.SetFault(memdisk.Failing("syncdir", syscall.EIO))
+		s, log := newTestWriter(d)
+		require.ErrorIs(t, s.Save("/d/s.conf", []byte("new")), syscall.EIO)
+		require.Equal(t, []string{"# Could not sync config file dir (Input/output error)"}, log.Take())
 	})
 	t.Run("nothing is writable", func(t *testing.T) {
-		d := newMemDisk(map[string]string{"/d/s.conf": "old"})
-		d.fail = func(op, _ string) error {
+		d := memdisk.New(map[string]string{"/d/s.conf": "old"})
+		d.SetFault(func(op, _ string) error {
 			if op == "create" || op == "open" {
 				return syscall.EACCES
 			}
 			return nil
-		}
-		s, log := newSaver(d)
-		require.ErrorIs(t, s.save("/d/s.conf", []byte("new")), syscall.EACCES)
-		require.Equal(t, []string{"# Could not create tmp config file (Permission denied)"}, log.take())
+		})
+		s, log := newTestWriter(d)
+		require.ErrorIs(t, s.Save("/d/s.conf", []byte("new")), syscall.EACCES)
+		require.Equal(t, []string{"# Could not create tmp config file (Permission denied)"}, log.Take())
 	})
 	t.Run("path too long", func(t *testing.T) {
-		d := newMemDisk(nil)
-		s, log := newSaver(d)
-		require.ErrorIs(t, s.save("/"+strings.Repeat("x", 4090), []byte("new")), syscall.ENAMETOOLONG)
-		require.Equal(t, []string{"# Config file full path is too long"}, log.take())
-		require.NoError(t, s.save("/"+strings.Repeat("x", 4087), []byte("new")))
+		d := memdisk.New(nil)
+		s, log := newTestWriter(d)
+		require.ErrorIs(t, s.Save("/"+strings.Repeat("x", 4090), []byte("new")), syscall.ENAMETOOLONG)
+		require.Equal(t, []string{"# Config file full path is too long"}, log.Take())
+		require.NoError(t, s.Save("/"+strings.Repeat("x", 4087), []byte("new")))
 	})
 }
 
@@ -186,26 +160,29 @@ func TestSaveInPlace(t *testing.T) {
 		{"read-only file system", "create", syscall.EROFS, "Read-only file system", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			d := newMemDisk(map[string]string{path: "a long old content"})
-			inode := d.names[path]
-			d.fail = func(op, name string) error {
+			d := memdisk.New(map[string]string{path: "a long old content"})
+			inode, err := d.Inode(path)
+			require.NoError(t, err)
+			d.SetFault(func(op, name string) error {
 				if op == tc.op && (op == "create" || name == path) {
 					return tc.err
 				}
 				return nil
-			}
-			s, log := newSaver(d)
+			})
+			s, log := newTestWriter(d)
 			for _, data := range []string{"new", "newer"} {
-				require.NoError(t, s.save(path, []byte(data)))
-				require.Equal(t, data, d.content(path))
-				require.Equal(t, data, inode.synced)
+				require.NoError(t, s.Save(path, []byte(data)))
+				require.Equal(t, data, d.Content(path))
+				require.Equal(t, data, d.Synced(path))
 			}
 			require.Equal(t, []string{
 				"* Config file " + path + " cannot be replaced (" + tc.reason + "), it is written in place from now on",
-			}, log.take(), "told once")
-			require.Same(t, inode, d.names[path])
-			require.Len(t, d.names, 1, "no copy stays")
-			require.Equal(t, tc.wantCopy, d.count("rename") == 2)
+			}, log.Take(), "told once")
+			after, err := d.Inode(path)
+			require.NoError(t, err)
+			require.Equal(t, inode, after)
+			require.Len(t, d.Names(), 1, "no copy stays")
+			require.Equal(t, tc.wantCopy, d.Count("rename") == 2)
 		})
 	}
 }
@@ -221,9 +198,9 @@ func TestSaveSurvivesCrashes(t *testing.T) {
 	for _, inPlace := range []bool{false, true} {
 		for _, loss := range []string{"process", "power", "power and names"} {
 			for last := 0; ; last++ {
-				d := newMemDisk(map[string]string{path: old})
+				d := memdisk.New(map[string]string{path: old})
 				calls := 0
-				d.fail = func(op, name string) error {
+				d.SetFault(func(op, name string) error {
 					if calls++; calls > last {
 						return crashed
 					}
@@ -231,22 +208,22 @@ func TestSaveSurvivesCrashes(t *testing.T) {
 						return syscall.EBUSY
 					}
 					return nil
-				}
-				s, _ := newSaver(d)
-				err := s.save(path, []byte(data))
+				})
+				s, _ := newTestWriter(d)
+				err := s.Save(path, []byte(data))
 				done := calls <= last
-				d.fail = nil
+				d.SetFault(nil)
 				if loss != "process" {
-					d.powerLoss(loss == "power and names")
+					d.PowerLoss(loss == "power and names")
 				}
 				require.NoError(t, s.recover(path))
 				at := fmt.Sprintf("in place %t, %s, after %d calls", inPlace, loss, last)
-				got := d.content(path)
+				got := d.Content(path)
 				require.Contains(t, []string{old, data}, got, at)
 				if err == nil {
 					require.Equal(t, data, got, at)
 				}
-				read, err := s.read(path)
+				read, err := s.Read(path)
 				require.NoError(t, err)
 				require.Equal(t, got, string(read), at)
 				if done {
@@ -262,39 +239,39 @@ func TestSaveSurvivesCrashes(t *testing.T) {
 // replaces it.
 func TestCopyOfATornFile(t *testing.T) {
 	const path = "/d/s.conf"
-	d := newMemDisk(map[string]string{path: "old old old"})
+	d := memdisk.New(map[string]string{path: "old old old"})
 	bindMounted := func(op, name string) error {
 		if op == "rename" && name == path {
 			return syscall.EBUSY
 		}
 		return nil
 	}
-	d.fail = func(op, name string) error {
+	d.SetFault(func(op, name string) error {
 		if op == "write" && name == path {
 			return syscall.ENOSPC
 		}
 		return bindMounted(op, name)
-	}
-	s, log := newSaver(d)
-	require.ErrorIs(t, s.save(path, []byte("new new")), syscall.ENOSPC)
-	require.Equal(t, "# Failed after writing (3) bytes to config file (No space left on device)", log.take()[1])
-	require.Equal(t, "new old old", d.content(path))
-	data, err := s.read(path)
+	})
+	s, log := newTestWriter(d)
+	require.ErrorIs(t, s.Save(path, []byte("new new")), syscall.ENOSPC)
+	require.Equal(t, "# Failed after writing (3) bytes to config file (No space left on device)", log.Take()[1])
+	require.Equal(t, "new old old", d.Content(path))
+	data, err := s.Read(path)
 	require.NoError(t, err)
 	require.Equal(t, "new new", string(data))
 
 	// Now the directory is read-only: the next write makes no copy, and the
 	// one that is there can only be emptied.
-	d.fail = func(op, name string) error {
+	d.SetFault(func(op, name string) error {
 		if op == "create" || op == "remove" {
 			return syscall.EROFS
 		}
 		return nil
-	}
-	require.NoError(t, s.save(path, []byte("newest")))
+	})
+	require.NoError(t, s.Save(path, []byte("newest")))
 	require.NoError(t, s.recover(path))
-	require.Equal(t, "newest", d.content(path))
-	data, err = s.read(path)
+	require.Equal(t, "newest", d.Content(path))
+	data, err = s.Read(path)
 	require.NoError(t, err)
 	require.Equal(t, "newest", string(data))
 }
@@ -320,13 +297,13 @@ func TestRecoverFile(t *testing.T) {
 			if tc.copy != "" {
 				plant(t, path, tc.copy)
 			}
-			log := &lineLog{}
-			require.NoError(t, recoverFile(path, nil, slog.New(log)))
+			log := &logtest.Recorder{}
+			require.NoError(t, Recover(path, nil, slog.New(log)))
 			data, err := os.ReadFile(path)
 			require.NoError(t, err)
 			require.Equal(t, tc.want, string(data))
 			require.NoFileExists(t, path+copySuffix)
-			require.Equal(t, tc.told, len(log.take()) == 1)
+			require.Equal(t, tc.told, len(log.Take()) == 1)
 			info, err := os.Stat(path)
 			require.NoError(t, err)
 			require.EqualValues(t, 0o600, info.Mode())
@@ -350,8 +327,8 @@ func TestProbe(t *testing.T) {
 			}
 			return nil
 		}, nil, ""},
-		{"read-only directory, writable file", failing("create", syscall.EACCES), nil, ""},
-		{"no space", failing("write", syscall.ENOSPC), syscall.ENOSPC,
+		{"read-only directory, writable file", memdisk.Failing("create", syscall.EACCES), nil, ""},
+		{"no space", memdisk.Failing("write", syscall.ENOSPC), syscall.ENOSPC,
 			"# Failed after writing (1) bytes to tmp config file (No space left on device)"},
 		{"read-only file system", func(op, _ string) error {
 			if op == "create" || op == "open" {
@@ -361,16 +338,16 @@ func TestProbe(t *testing.T) {
 		}, syscall.EROFS, "# Could not create tmp config file (Read-only file system)"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			d := newMemDisk(map[string]string{path: "old"})
-			d.fail = tc.fail
-			s, log := newSaver(d)
-			require.ErrorIs(t, s.probe(path), tc.want)
-			require.Equal(t, "old", d.content(path))
-			require.Len(t, d.names, 1)
+			d := memdisk.New(map[string]string{path: "old"})
+			d.SetFault(tc.fail)
+			s, log := newTestWriter(d)
+			require.ErrorIs(t, s.Probe(path), tc.want)
+			require.Equal(t, "old", d.Content(path))
+			require.Len(t, d.Names(), 1)
 			if tc.line == "" {
-				require.Empty(t, log.take())
+				require.Empty(t, log.Take())
 			} else {
-				require.Equal(t, []string{tc.line}, log.take())
+				require.Equal(t, []string{tc.line}, log.Take())
 			}
 		})
 	}

@@ -1,9 +1,8 @@
-package daemon
+package safefile
 
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -14,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/testkit/memdisk"
 )
 
 // otherUser is a user who is neither us nor root.
@@ -22,7 +23,7 @@ const otherUser = 65534
 // plant makes the copy of path as a write in place leaves it.
 func plant(t *testing.T, path, data string) {
 	t.Helper()
-	inode, err := osDisk{}.Inode(path)
+	inode, err := OSDisk{}.Inode(path)
 	if !errors.Is(err, os.ErrNotExist) {
 		require.NoError(t, err)
 	}
@@ -121,19 +122,19 @@ func TestPlantedCopyIsNotRestored(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "s.conf")
 			require.NoError(t, os.WriteFile(path, []byte(twoEpochs), 0o600))
 			tc.make(t, path, path+copySuffix)
-			s, log := newSaver(osDisk{})
+			s, log := newTestWriter(OSDisk{})
 			inTime(t, func() {
-				data, err := s.read(path)
+				data, err := s.Read(path)
 				require.NoError(t, err)
 				require.Equal(t, twoEpochs, string(data))
 				require.NoError(t, s.recover(path))
 			})
 			require.Equal(t, twoEpochs, readFile(t, path))
-			require.Equal(t, []string{"# " + path + copySuffix + " is ignored: " + tc.why}, log.take())
+			require.Equal(t, []string{"# " + path + copySuffix + " is ignored: " + tc.why}, log.Take())
 
 			// Nor does it keep the next save from anything, or survive it as a
 			// copy that counts.
-			inTime(t, func() { require.NoError(t, s.save(path, []byte("new\n"))) })
+			inTime(t, func() { require.NoError(t, s.Save(path, []byte("new\n"))) })
 			require.Equal(t, "new\n", readFile(t, path))
 			require.NoError(t, s.recover(path))
 			require.Equal(t, "new\n", readFile(t, path))
@@ -158,21 +159,21 @@ func TestCopyIsNotClearedThroughALink(t *testing.T) {
 		} else {
 			require.NoError(t, os.Symlink(victim, path+copySuffix))
 		}
-		s, _ := newSaver(readOnlyDir{osDisk{}})
-		require.NoError(t, s.save(path, []byte("new\n")))
+		s, _ := newTestWriter(readOnlyDir{OSDisk{}})
+		require.NoError(t, s.Save(path, []byte("new\n")))
 		require.Equal(t, "new\n", readFile(t, path))
 		require.Equal(t, "precious\n", readFile(t, victim))
 	}
 }
 
 // readOnlyDir is a disk on which no name can be made or removed.
-type readOnlyDir struct{ disk }
+type readOnlyDir struct{ Disk }
 
-func (d readOnlyDir) Open(name string, flag int, perm os.FileMode) (diskFile, error) {
+func (d readOnlyDir) Open(name string, flag int, perm os.FileMode) (File, error) {
 	if flag&os.O_EXCL != 0 {
 		return nil, &os.PathError{Op: "open", Path: name, Err: syscall.EACCES}
 	}
-	return d.disk.Open(name, flag, perm)
+	return d.Disk.Open(name, flag, perm)
 }
 
 func (readOnlyDir) Remove(name string) error {
@@ -186,10 +187,10 @@ func TestForeignCopyStopsNoWriteInPlace(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.conf")
 	require.NoError(t, os.WriteFile(path, []byte("old\n"), 0o600))
 	require.NoError(t, os.Mkdir(path+copySuffix, 0o700)) // it cannot be renamed over
-	s, log := newSaver(bindMounted{osDisk{}, path})
-	require.NoError(t, s.save(path, []byte("new\n")))
+	s, log := newTestWriter(bindMounted{OSDisk{}, path})
+	require.NoError(t, s.Save(path, []byte("new\n")))
 	require.Equal(t, "new\n", readFile(t, path))
-	require.Contains(t, log.take(), "# "+path+copySuffix+" is ignored: it is no regular file")
+	require.Contains(t, log.Take(), "# "+path+copySuffix+" is ignored: it is no regular file")
 	entries, err := os.ReadDir(filepath.Dir(path))
 	require.NoError(t, err)
 	require.Len(t, entries, 2, "no temporary file stays")
@@ -197,7 +198,7 @@ func TestForeignCopyStopsNoWriteInPlace(t *testing.T) {
 
 // bindMounted is a disk on which path cannot be replaced.
 type bindMounted struct {
-	disk
+	Disk
 	path string
 }
 
@@ -205,7 +206,7 @@ func (d bindMounted) Rename(from, to string) error {
 	if to == d.path {
 		return &os.PathError{Op: "rename", Path: to, Err: syscall.EBUSY}
 	}
-	return d.disk.Rename(from, to)
+	return d.Disk.Rename(from, to)
 }
 
 // After a write in place that failed, the file can be replaced again: whatever
@@ -220,8 +221,8 @@ func TestNoCopyOutlivesASave(t *testing.T) {
 	for _, inPlace := range []bool{false, true} { // the later save
 		for _, loss := range []string{"process", "power", "power and names"} {
 			for last := 0; ; last++ {
-				d := newMemDisk(map[string]string{path: old})
-				d.fail = func(op, name string) error {
+				d := memdisk.New(map[string]string{path: old})
+				d.SetFault(func(op, name string) error {
 					switch {
 					case op == "rename" && name == path:
 						return syscall.EBUSY
@@ -229,11 +230,11 @@ func TestNoCopyOutlivesASave(t *testing.T) {
 						return syscall.ENOSPC
 					}
 					return nil
-				}
-				s, _ := newSaver(d)
-				require.Error(t, s.save(path, []byte(copied)))
+				})
+				s, _ := newTestWriter(d)
+				require.Error(t, s.Save(path, []byte(copied)))
 				calls := 0
-				d.fail = func(op, name string) error {
+				d.SetFault(func(op, name string) error {
 					if calls++; calls > last {
 						return crashed
 					}
@@ -241,23 +242,23 @@ func TestNoCopyOutlivesASave(t *testing.T) {
 						return syscall.EBUSY
 					}
 					return nil
-				}
-				err := s.save(path, []byte(later))
+				})
+				err := s.Save(path, []byte(later))
 				done := calls <= last
-				d.fail = nil
+				d.SetFault(nil)
 				if loss != "process" {
-					d.powerLoss(loss == "power and names")
+					d.PowerLoss(loss == "power and names")
 				}
 				require.NoError(t, s.recover(path))
 				at := fmt.Sprintf("in place %t, %s, after %d calls", inPlace, loss, last)
-				got := d.content(path)
+				got := d.Content(path)
 				require.Contains(t, []string{copied, later}, got, at)
 				if err == nil {
 					require.Equal(t, later, got, at)
 				}
 				if done {
 					require.NoError(t, err)
-					require.Equal(t, "(missing)", d.content(path+copySuffix), at)
+					require.Equal(t, "(missing)", d.Content(path+copySuffix), at)
 					break
 				}
 			}
@@ -298,83 +299,6 @@ func TestTornFileIsNoLaterFile(t *testing.T) {
 	}
 }
 
-// plantedKinds make files that others can have made.
-var plantedKinds = []struct {
-	name string
-	root bool
-	make func(t *testing.T, name, victim string)
-}{
-	{"link", true, func(t *testing.T, name, victim string) {
-		require.NoError(t, os.Symlink(victim, name))
-		require.NoError(t, os.Lchown(name, otherUser, otherUser))
-	}},
-	{"second name", false, func(t *testing.T, name, victim string) { require.NoError(t, os.Link(victim, name)) }},
-	{"pipe", false, func(t *testing.T, name, _ string) { require.NoError(t, syscall.Mkfifo(name, 0o666)) }},
-	{"another owner", true, func(t *testing.T, name, _ string) {
-		require.NoError(t, os.WriteFile(name, []byte("foreign\n"), 0o666))
-		require.NoError(t, os.Chown(name, otherUser, otherUser))
-	}},
-}
-
-// What is planted where others can make names is not read, written or waited
-// for.
-//
-// Rule: R-26.
-func TestPlantedFilesInASharedDirectory(t *testing.T) {
-	uses := []struct {
-		name string
-		use  func(name string) bool // true: it was used
-	}{
-		{"pid file", func(name string) bool { return writePidFile(name, nil, slog.New(&lineLog{})) }},
-		{"log file", func(name string) bool { return osHost{}.TryLog(name) == nil }},
-		{"state file", func(name string) bool {
-			_, err := osHost{log: slog.New(&lineLog{})}.ReadState(name)
-			return err == nil
-		}},
-		{"rewrite", func(name string) bool {
-			s, _ := newSaver(osDisk{})
-			_, err := s.read(name)
-			return err == nil
-		}},
-		{"probe", func(name string) bool {
-			s, _ := newSaver(osDisk{})
-			return s.probe(name) == nil
-		}},
-		{"write in place", func(name string) bool {
-			s, _ := newSaver(readOnlyDir{osDisk{}})
-			return s.save(name, []byte("x")) == nil
-		}},
-	}
-	for _, kind := range plantedKinds {
-		for _, use := range uses {
-			t.Run(kind.name+"/"+use.name, func(t *testing.T) {
-				if kind.root && os.Geteuid() != 0 {
-					t.Skip("only root can give files away")
-				}
-				dir := t.TempDir()
-				name, victim := filepath.Join(dir, "x"), filepath.Join(t.TempDir(), "victim")
-				require.NoError(t, os.Chmod(dir, 0o777|os.ModeSticky))
-				require.NoError(t, os.WriteFile(victim, []byte("precious\n"), 0o600))
-				kind.make(t, name, victim)
-				inTime(t, func() { require.False(t, use.use(name)) })
-				require.Equal(t, "precious\n", readFile(t, victim))
-				if kind.name == "another owner" {
-					require.Equal(t, "foreign\n", readFile(t, name))
-				}
-			})
-		}
-	}
-	t.Run("our own", func(t *testing.T) {
-		for _, use := range uses {
-			dir := t.TempDir()
-			name := filepath.Join(dir, "x")
-			require.NoError(t, os.Chmod(dir, 0o777|os.ModeSticky))
-			require.NoError(t, os.WriteFile(name, nil, 0o644))
-			require.True(t, use.use(name), use.name)
-		}
-	})
-}
-
 // Where another user's file has the name of the copy, which we may neither remove
 // nor open, a save is none the less a save: beside it, and in place.
 //
@@ -398,15 +322,15 @@ func TestASavePassesAnUnreadableCopy(t *testing.T) {
 					require.NoError(t, os.MkdirAll(path+copySuffix+"/full", 0o700))
 				}
 				require.NoError(t, os.Chown(path+copySuffix, otherUser, otherUser))
-				var d disk = osDisk{owners{otherUser + 1}}
+				var d Disk = OSDisk{Owners{otherUser + 1}}
 				if inPlace {
 					d = bindMounted{d, path}
 				}
-				s, _ := newSaver(d)
+				s, _ := newTestWriter(d)
 				done := make(chan error)
 				go func() {
 					runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-					done <- errors.Join(unix.Setfsuid(otherUser+1), s.save(path, []byte("new\n")))
+					done <- errors.Join(unix.Setfsuid(otherUser+1), s.Save(path, []byte("new\n")))
 				}()
 				require.NoError(t, <-done)
 				require.Equal(t, "new\n", readFile(t, path))

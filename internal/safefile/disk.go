@@ -1,4 +1,4 @@
-package daemon
+package safefile
 
 import (
 	"cmp"
@@ -13,13 +13,12 @@ import (
 	"gosentinel/internal/readlimit"
 )
 
-// disk is the file system as the persister uses it, so that tests can make each
-// call fail.
-type disk interface {
+// Disk is the file system that a Writer uses. Tests replace it to inject faults.
+type Disk interface {
 	// ReadFile reads a config file that we keep. One that another user can have
-	// put there is a notOurs.
+	// put there is an untrustedError.
 	ReadFile(name string) ([]byte, error)
-	// ReadCopy reads the copy beside the config file of; it is a notOurs if
+	// ReadCopy reads the copy beside the config file of; it is an untrustedError if
 	// anybody but us and the owner of that file can have made it or can write it.
 	ReadCopy(name, of string) ([]byte, error)
 	// ClearCopy makes empty what ReadCopy would read.
@@ -28,14 +27,14 @@ type disk interface {
 	Inode(name string) (uint64, error)
 	// Mode is the permission bits of a file, links followed.
 	Mode(name string) (fs.FileMode, error)
-	Open(name string, flag int, perm fs.FileMode) (diskFile, error)
+	Open(name string, flag int, perm fs.FileMode) (File, error)
 	Rename(from, to string) error
 	Remove(name string) error
 	SyncDir(name string) error
 }
 
-// diskFile is an open file of a disk.
-type diskFile interface {
+// File is an open file of a Disk.
+type File = interface {
 	Write(p []byte) (int, error)
 	Truncate(size int64) error
 	Chmod(mode fs.FileMode) error
@@ -43,15 +42,15 @@ type diskFile interface {
 	Close() error
 }
 
-// osDisk is the real disk.
-type osDisk struct {
-	// trusted are those whose files may stand for ours: the owner of the config
-	// file that was loaded.
-	trusted owners
+// OSDisk is the real file system. Its methods implement Disk.
+type OSDisk struct {
+	// Trusted holds the owner of the main configuration file.
+	Trusted Owners
 }
 
-func (d osDisk) ReadFile(name string) ([]byte, error) {
-	f, err := openOurs(name, os.O_RDONLY|unix.O_NONBLOCK, 0, d.trusted)
+// ReadFile implements Disk.
+func (d OSDisk) ReadFile(name string) ([]byte, error) {
+	f, err := Open(name, os.O_RDONLY|unix.O_NONBLOCK, 0, d.Trusted)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +62,8 @@ func (d osDisk) ReadFile(name string) ([]byte, error) {
 // content and the old content.
 const maxCopySize = 2*conf.MaxSize + 1<<20
 
-func (d osDisk) ReadCopy(name, of string) ([]byte, error) {
+// ReadCopy implements Disk.
+func (d OSDisk) ReadCopy(name, of string) ([]byte, error) {
 	f, err := openCopy(name, of, os.O_RDONLY)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,8 @@ func (d osDisk) ReadCopy(name, of string) ([]byte, error) {
 	return readlimit.Opened(f, maxCopySize)
 }
 
-func (d osDisk) ClearCopy(name, of string) error {
+// ClearCopy implements Disk.
+func (d OSDisk) ClearCopy(name, of string) error {
 	f, err := openCopy(name, of, os.O_WRONLY)
 	if err != nil {
 		return err
@@ -88,9 +89,9 @@ func openCopy(name, of string, flag int) (*os.File, error) {
 	f, err := os.OpenFile(name, flag|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	switch {
 	case errors.Is(err, syscall.ELOOP):
-		return nil, notOurs{"it is a link"}
+		return nil, untrustedError{"it is a link"}
 	case errors.Is(err, syscall.ENXIO), errors.Is(err, syscall.EISDIR):
-		return nil, notOurs{"it is no regular file"}
+		return nil, untrustedError{"it is no regular file"}
 	case err != nil:
 		var st unix.Stat_t
 		if unix.Lstat(name, &st) == nil { // what others have put there may not even let us in
@@ -114,27 +115,29 @@ func openCopy(name, of string, flag int) (*os.File, error) {
 //
 // Rule: R-26.
 func foreign(st *unix.Stat_t, of string) error {
-	owner, ok := ownerOf(of)
+	owner, ok := OwnerOf(of)
 	switch {
 	case st.Mode&unix.S_IFMT != unix.S_IFREG:
-		return notOurs{"it is no regular file"}
+		return untrustedError{"it is no regular file"}
 	case int(st.Uid) != os.Geteuid() && !(ok && st.Uid == owner):
-		return notOurs{"it belongs to another user"}
+		return untrustedError{"it belongs to another user"}
 	case st.Mode&0o022 != 0:
-		return notOurs{"others can write it"}
+		return untrustedError{"others can write it"}
 	case st.Nlink != 1:
-		return notOurs{"it has a second name"}
+		return untrustedError{"it has a second name"}
 	}
 	return nil
 }
 
-func (osDisk) Inode(name string) (uint64, error) {
+// Inode implements Disk.
+func (OSDisk) Inode(name string) (uint64, error) {
 	var st unix.Stat_t
 	err := unix.Stat(name, &st)
 	return st.Ino, err
 }
 
-func (osDisk) Mode(name string) (fs.FileMode, error) {
+// Mode implements Disk.
+func (OSDisk) Mode(name string) (fs.FileMode, error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return 0, err
@@ -142,23 +145,26 @@ func (osDisk) Mode(name string) (fs.FileMode, error) {
 	return info.Mode().Perm(), nil
 }
 
-func (d osDisk) Open(name string, flag int, perm fs.FileMode) (diskFile, error) {
-	f, err := openOurs(name, flag, perm, d.trusted)
+// Open implements Disk.
+func (d OSDisk) Open(name string, flag int, perm fs.FileMode) (File, error) {
+	f, err := Open(name, flag, perm, d.Trusted)
 	if err != nil {
-		return nil, err // not f, which would be a diskFile that is not nil
+		return nil, err // not f, which would be a File that is not nil
 	}
 	return f, nil
 }
 
-func (osDisk) Rename(from, to string) error { return os.Rename(from, to) }
+// Rename implements Disk.
+func (OSDisk) Rename(from, to string) error { return os.Rename(from, to) }
 
-func (osDisk) Remove(name string) error { return os.Remove(name) }
+// Remove implements Disk.
+func (OSDisk) Remove(name string) error { return os.Remove(name) }
 
 // SyncDir makes what happened to the names in a directory durable. File systems
 // that cannot do this to a directory are no failure.
 //
 // Rule: C-106.
-func (osDisk) SyncDir(name string) error {
+func (OSDisk) SyncDir(name string) error {
 	d, err := os.Open(name)
 	if err != nil {
 		return err

@@ -1,15 +1,16 @@
-package daemon
+package memdisk
 
 import (
 	"io/fs"
 	"maps"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 )
 
-// memDisk is a disk that fails, and loses what was not synced, as told.
-type memDisk struct {
+// Disk is an in-memory safefile.Disk.
+type Disk struct {
 	// fail is asked before each call; an error makes the call fail, without
 	// effect but for half of a write.
 	fail func(op, name string) error
@@ -28,13 +29,14 @@ type memInode struct {
 }
 
 // newInode makes a file, with the next number.
-func (d *memDisk) newInode(data string, mode fs.FileMode) *memInode {
+func (d *Disk) newInode(data string, mode fs.FileMode) *memInode {
 	d.made++
 	return &memInode{data, data, mode, d.made}
 }
 
-func newMemDisk(files map[string]string) *memDisk {
-	d := &memDisk{names: map[string]*memInode{}}
+// New returns a disk that holds the given files, already synced.
+func New(files map[string]string) *Disk {
+	d := &Disk{names: map[string]*memInode{}}
 	for name, data := range files {
 		d.names[name] = d.newInode(data, 0o644)
 	}
@@ -42,8 +44,8 @@ func newMemDisk(files map[string]string) *memDisk {
 	return d
 }
 
-// failing makes one kind of call fail for good.
-func failing(op string, err error) func(string, string) error {
+// Failing returns a fault function that fails every call of one operation.
+func Failing(op string, err error) func(string, string) error {
 	return func(have, _ string) error {
 		if have == op {
 			return err
@@ -52,21 +54,22 @@ func failing(op string, err error) func(string, string) error {
 	}
 }
 
-// failBy sets fail while the disk is in use.
-func (d *memDisk) failBy(fail func(op, name string) error) {
+// SetFault installs a function that can fail each call; nil removes it. It is safe while the
+// disk is in use.
+func (d *Disk) SetFault(fail func(op, name string) error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fail = fail
 }
 
-// write changes a file behind the back of who uses the disk.
-func (d *memDisk) write(name, data string) {
+// Overwrite changes a file as an external editor would.
+func (d *Disk) Overwrite(name, data string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.names[name].data, d.names[name].synced = data, data
 }
 
-func (d *memDisk) call(op, name string) error {
+func (d *Disk) call(op, name string) error {
 	d.mu.Lock()
 	fail := d.fail
 	d.mu.Unlock()
@@ -81,10 +84,9 @@ func (d *memDisk) call(op, name string) error {
 	return nil
 }
 
-// powerLoss leaves of the disk what a machine finds after it lost power: of
-// unsynced files half of the new content, and names as of the last SyncDir if
-// oldNames is set.
-func (d *memDisk) powerLoss(oldNames bool) {
+// PowerLoss simulates a power failure: unsynced files keep half of their new content and, if
+// oldNames is set, the directory reverts to the last SyncDir.
+func (d *Disk) PowerLoss(oldNames bool) {
 	if oldNames {
 		d.names = maps.Clone(d.synced)
 	}
@@ -106,7 +108,8 @@ func torn(data, old string) string {
 	return data[:half]
 }
 
-func (d *memDisk) content(name string) string {
+// Content returns the content of a file, or "(missing)".
+func (d *Disk) Content(name string) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if f := d.names[name]; f != nil {
@@ -115,8 +118,8 @@ func (d *memDisk) content(name string) string {
 	return "(missing)"
 }
 
-// count is how many calls of one kind succeeded.
-func (d *memDisk) count(op string) (n int) {
+// Count returns how many calls of one operation succeeded.
+func (d *Disk) Count(op string) (n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, c := range d.calls {
@@ -127,7 +130,7 @@ func (d *memDisk) count(op string) (n int) {
 	return n
 }
 
-func (d *memDisk) lookup(name string) (*memInode, error) {
+func (d *Disk) lookup(name string) (*memInode, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f := d.names[name]
@@ -137,7 +140,8 @@ func (d *memDisk) lookup(name string) (*memInode, error) {
 	return f, nil
 }
 
-func (d *memDisk) ReadFile(name string) ([]byte, error) {
+// ReadFile implements safefile.Disk.
+func (d *Disk) ReadFile(name string) ([]byte, error) {
 	if err := d.call("read", name); err != nil {
 		return nil, err
 	}
@@ -148,9 +152,11 @@ func (d *memDisk) ReadFile(name string) ([]byte, error) {
 	return []byte(f.data), nil
 }
 
-func (d *memDisk) ReadCopy(name, _ string) ([]byte, error) { return d.ReadFile(name) }
+// ReadCopy implements safefile.Disk.
+func (d *Disk) ReadCopy(name, _ string) ([]byte, error) { return d.ReadFile(name) }
 
-func (d *memDisk) ClearCopy(name, _ string) error {
+// ClearCopy implements safefile.Disk.
+func (d *Disk) ClearCopy(name, _ string) error {
 	if err := d.call("clear", name); err != nil {
 		return err
 	}
@@ -162,7 +168,8 @@ func (d *memDisk) ClearCopy(name, _ string) error {
 	return nil
 }
 
-func (d *memDisk) Inode(name string) (uint64, error) {
+// Inode implements safefile.Disk.
+func (d *Disk) Inode(name string) (uint64, error) {
 	f, err := d.lookup(name)
 	if err != nil {
 		return 0, err
@@ -170,7 +177,8 @@ func (d *memDisk) Inode(name string) (uint64, error) {
 	return f.number, nil
 }
 
-func (d *memDisk) Mode(name string) (fs.FileMode, error) {
+// Mode implements safefile.Disk.
+func (d *Disk) Mode(name string) (fs.FileMode, error) {
 	f, err := d.lookup(name)
 	if err != nil {
 		return 0, err
@@ -178,7 +186,8 @@ func (d *memDisk) Mode(name string) (fs.FileMode, error) {
 	return f.mode, nil
 }
 
-func (d *memDisk) Open(name string, flag int, perm fs.FileMode) (diskFile, error) {
+// Open implements safefile.Disk.
+func (d *Disk) Open(name string, flag int, perm fs.FileMode) (File, error) {
 	op := "open"
 	if flag&os.O_EXCL != 0 {
 		op = "create"
@@ -206,7 +215,8 @@ func (d *memDisk) Open(name string, flag int, perm fs.FileMode) (diskFile, error
 	return &memFile{d, f, name, at}, nil
 }
 
-func (d *memDisk) Rename(from, to string) error {
+// Rename implements safefile.Disk.
+func (d *Disk) Rename(from, to string) error {
 	if err := d.call("rename", to); err != nil {
 		return err
 	}
@@ -217,7 +227,8 @@ func (d *memDisk) Rename(from, to string) error {
 	return nil
 }
 
-func (d *memDisk) Remove(name string) error {
+// Remove implements safefile.Disk.
+func (d *Disk) Remove(name string) error {
 	if err := d.call("remove", name); err != nil {
 		return err
 	}
@@ -230,7 +241,8 @@ func (d *memDisk) Remove(name string) error {
 	return nil
 }
 
-func (d *memDisk) SyncDir(name string) error {
+// SyncDir implements safefile.Disk.
+func (d *Disk) SyncDir(name string) error {
 	if err := d.call("syncdir", name); err != nil {
 		return err
 	}
@@ -240,9 +252,9 @@ func (d *memDisk) SyncDir(name string) error {
 	return nil
 }
 
-// memFile is an open file of a memDisk.
+// memFile is an open file of a Disk.
 type memFile struct {
-	disk *memDisk
+	disk *Disk
 	node *memInode
 	name string
 	at   int
@@ -293,3 +305,34 @@ func (f *memFile) Sync() error {
 }
 
 func (f *memFile) Close() error { return f.disk.call("close", f.name) }
+
+// File is identical to safefile.File. It is repeated here because the tests of
+// safefile import this package.
+type File = interface {
+	Write(p []byte) (int, error)
+	Truncate(size int64) error
+	Chmod(mode fs.FileMode) error
+	Sync() error
+	Close() error
+}
+
+// Names returns the names of all files, sorted.
+func (d *Disk) Names() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Sorted(maps.Keys(d.names))
+}
+
+// Calls returns the operations that have succeeded, in order.
+func (d *Disk) Calls() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.calls)
+}
+
+// Synced returns the content of an existing file as of its last Sync.
+func (d *Disk) Synced(name string) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.names[name].synced
+}

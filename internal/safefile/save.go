@@ -1,4 +1,4 @@
-package daemon
+package safefile
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"gosentinel/internal/strerror"
 )
 
 const (
@@ -22,10 +24,10 @@ const (
 	widestMode = 0o644
 )
 
-// saver writes config files so that a crash leaves the old one or the new one.
-// It belongs to one goroutine.
-type saver struct {
-	disk  disk
+// Writer writes configuration files so that a crash leaves either the old content or the new.
+// It is not safe for concurrent use.
+type Writer struct {
+	disk  Disk
 	log   *slog.Logger
 	umask fs.FileMode
 
@@ -33,14 +35,19 @@ type saver struct {
 	ignored string // the last reason for not using a copy, likewise
 }
 
+// NewWriter returns a Writer that creates files under umask and logs failures to log.
+func NewWriter(disk Disk, umask fs.FileMode, log *slog.Logger) *Writer {
+	return &Writer{disk: disk, log: log, umask: umask}
+}
+
 // errReadOnlyDir says that no file can be made in the directory.
 var errReadOnlyDir = errors.New("read-only directory")
 
-// read gives what a rewrite starts from: the file on disk now, or the copy of
-// it if writing in place did not end well. A missing file is nil.
+// Read returns the content that a rewrite should start from: the file, or its recovery copy if
+// an in-place write was interrupted. It returns nil for a missing file.
 //
 // Rule: C-92, R-5.
-func (s *saver) read(path string) ([]byte, error) {
+func (s *Writer) Read(path string) ([]byte, error) {
 	if data, ok := s.unfinished(path); ok {
 		return data, nil
 	}
@@ -51,11 +58,11 @@ func (s *saver) read(path string) ([]byte, error) {
 	return data, err
 }
 
-// save replaces the file by one that holds data, durably, and logs what goes
-// wrong but for the last line of C-109.
+// Save durably replaces the content of path with data. It logs the step that failed; the
+// caller logs the overall result.
 //
 // Rule: C-106, C-109, R-4, R-5.
-func (s *saver) save(path string, data []byte) error {
+func (s *Writer) Save(path string, data []byte) error {
 	if len(path)+len(".XXXXXX") >= pathLimit {
 		s.log.Warn("Config file full path is too long")
 		return syscall.ENAMETOOLONG
@@ -63,7 +70,7 @@ func (s *saver) save(path string, data []byte) error {
 	tmp, err := s.stage(path, data)
 	if errors.Is(err, errReadOnlyDir) {
 		if f, openErr := s.disk.Open(path, os.O_WRONLY, 0); openErr == nil {
-			s.tellInPlace(path, err)
+			s.logInPlace(path, err)
 			// A crash in the midst of the overwrite must not bring back the copy of an older write.
 			if _, err := s.dropCopy(path); err != nil {
 				f.Close()
@@ -71,7 +78,7 @@ func (s *saver) save(path string, data []byte) error {
 			}
 			return s.overwrite(f, data)
 		}
-		s.log.Warn("Could not create tmp config file (" + errnoText(err) + ")")
+		s.log.Warn("Could not create tmp config file (" + strerror.Text(err) + ")")
 	}
 	if err != nil {
 		return err
@@ -79,10 +86,10 @@ func (s *saver) save(path string, data []byte) error {
 	err = s.disk.Rename(tmp, path)
 	switch {
 	case errors.Is(err, syscall.EBUSY), errors.Is(err, syscall.EXDEV):
-		s.tellInPlace(path, err)
+		s.logInPlace(path, err)
 		return s.replaceContent(path, tmp, data)
 	case err != nil:
-		s.log.Warn("Could not rename tmp config file (" + errnoText(err) + ")")
+		s.log.Warn("Could not rename tmp config file (" + strerror.Text(err) + ")")
 		s.remove(tmp)
 		return err
 	}
@@ -101,13 +108,13 @@ func (s *saver) save(path string, data []byte) error {
 // stage makes a temporary file beside path that holds data, synced and with the
 // mode that the new file is to have. An error that is errReadOnlyDir is not
 // logged yet.
-func (s *saver) stage(path string, data []byte) (tmp string, err error) {
+func (s *Writer) stage(path string, data []byte) (tmp string, err error) {
 	tmp, f, err := s.createTemp(path)
 	switch {
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM), errors.Is(err, syscall.EROFS):
 		return "", fmt.Errorf("%w: %w", errReadOnlyDir, err)
 	case err != nil:
-		s.log.Warn("Could not create tmp config file (" + errnoText(err) + ")")
+		s.log.Warn("Could not create tmp config file (" + strerror.Text(err) + ")")
 		return "", err
 	}
 	if err := s.fill(f, path, data); err != nil {
@@ -116,7 +123,7 @@ func (s *saver) stage(path string, data []byte) (tmp string, err error) {
 		return "", err
 	}
 	if err := f.Close(); err != nil {
-		s.log.Warn("Could not sync tmp config file to disk (" + errnoText(err) + ")")
+		s.log.Warn("Could not sync tmp config file to disk (" + strerror.Text(err) + ")")
 		s.remove(tmp)
 		return "", err
 	}
@@ -124,7 +131,7 @@ func (s *saver) stage(path string, data []byte) (tmp string, err error) {
 }
 
 // createTemp opens a new file whose name is path and six characters.
-func (s *saver) createTemp(path string) (name string, f diskFile, err error) {
+func (s *Writer) createTemp(path string) (name string, f File, err error) {
 	for range tmpTries {
 		name = path + "." + rand.Text()[:6]
 		// Passwords will be in it: nobody else may open it before it has its mode.
@@ -137,17 +144,17 @@ func (s *saver) createTemp(path string) (name string, f diskFile, err error) {
 }
 
 // fill writes data to a new file and makes it durable.
-func (s *saver) fill(f diskFile, path string, data []byte) error {
+func (s *Writer) fill(f File, path string, data []byte) error {
 	if n, err := f.Write(data); err != nil {
-		s.log.Warn(fmt.Sprintf("Failed after writing (%d) bytes to tmp config file (%s)", n, errnoText(err)))
+		s.log.Warn(fmt.Sprintf("Failed after writing (%d) bytes to tmp config file (%s)", n, strerror.Text(err)))
 		return err
 	}
 	if err := f.Sync(); err != nil {
-		s.log.Warn("Could not sync tmp config file to disk (" + errnoText(err) + ")")
+		s.log.Warn("Could not sync tmp config file to disk (" + strerror.Text(err) + ")")
 		return err
 	}
 	if err := f.Chmod(s.mode(path)); err != nil {
-		s.log.Warn("Could not chmod config file (" + errnoText(err) + ")")
+		s.log.Warn("Could not chmod config file (" + strerror.Text(err) + ")")
 		return err
 	}
 	return nil
@@ -156,7 +163,7 @@ func (s *saver) fill(f diskFile, path string, data []byte) error {
 // mode is that of the new file: never wider than that of the old one.
 //
 // Rule: R-4.
-func (s *saver) mode(path string) fs.FileMode {
+func (s *Writer) mode(path string) fs.FileMode {
 	mode := widestMode &^ s.umask
 	if old, err := s.disk.Mode(path); err == nil {
 		mode &= old
@@ -168,14 +175,14 @@ func (s *saver) mode(path string) fs.FileMode {
 // holds data too, is kept beside it until that is done.
 //
 // Rule: R-5.
-func (s *saver) replaceContent(path, tmp string, data []byte) error {
+func (s *Writer) replaceContent(path, tmp string, data []byte) error {
 	kept, err := s.keepCopy(path, tmp, data)
 	if err != nil {
 		return err
 	}
 	f, err := s.disk.Open(path, os.O_WRONLY, 0)
 	if err != nil {
-		s.log.Warn("Could not open config file (" + errnoText(err) + ")")
+		s.log.Warn("Could not open config file (" + strerror.Text(err) + ")")
 		return err
 	}
 	if err := s.overwrite(f, data); err != nil || !kept {
@@ -186,7 +193,7 @@ func (s *saver) replaceContent(path, tmp string, data []byte) error {
 }
 
 // overwrite gives an open file a new content, durably, and closes it.
-func (s *saver) overwrite(f diskFile, data []byte) error {
+func (s *Writer) overwrite(f File, data []byte) error {
 	n, err := f.Write(data)
 	if err == nil {
 		// Not cut before it is written: a crash leaves each sector as it was or as it will be, by
@@ -200,25 +207,25 @@ func (s *saver) overwrite(f diskFile, data []byte) error {
 		err = closeErr
 	}
 	if err != nil {
-		s.log.Warn(fmt.Sprintf("Failed after writing (%d) bytes to config file (%s)", n, errnoText(err)))
+		s.log.Warn(fmt.Sprintf("Failed after writing (%d) bytes to config file (%s)", n, strerror.Text(err)))
 	}
 	return err
 }
 
-func (s *saver) syncDir(path string) error {
+func (s *Writer) syncDir(path string) error {
 	err := s.disk.SyncDir(filepath.Dir(path))
 	if err != nil {
-		s.log.Warn("Could not sync config file dir (" + errnoText(err) + ")")
+		s.log.Warn("Could not sync config file dir (" + strerror.Text(err) + ")")
 	}
 	return err
 }
 
 // remove deletes a temporary file; if that fails it stays.
-func (s *saver) remove(tmp string) { _ = s.disk.Remove(tmp) }
+func (s *Writer) remove(tmp string) { _ = s.disk.Remove(tmp) }
 
-// tellInPlace logs, once for each reason, that a file is not replaced.
-func (s *saver) tellInPlace(path string, reason error) {
-	text := errnoText(reason)
+// logInPlace logs, once for each reason, that a file is not replaced.
+func (s *Writer) logInPlace(path string, reason error) {
+	text := strerror.Text(reason)
 	if s.inPlace == text {
 		return
 	}
@@ -226,11 +233,11 @@ func (s *saver) tellInPlace(path string, reason error) {
 	s.log.Info("Config file " + path + " cannot be replaced (" + text + "), it is written in place from now on")
 }
 
-// probe finds out whether a save would succeed, without changing the file.
+// Probe checks whether Save would succeed, without changing the file.
 //
 // Rule: E-45.
-func (s *saver) probe(path string) error {
-	data, err := s.read(path)
+func (s *Writer) Probe(path string) error {
+	data, err := s.Read(path)
 	if err != nil {
 		return err
 	}
@@ -241,7 +248,7 @@ func (s *saver) probe(path string) error {
 		if openErr == nil {
 			return f.Close()
 		}
-		s.log.Warn("Could not create tmp config file (" + errnoText(err) + ")")
+		s.log.Warn("Could not create tmp config file (" + strerror.Text(err) + ")")
 	}
 	if err != nil {
 		return err
@@ -249,15 +256,14 @@ func (s *saver) probe(path string) error {
 	return s.disk.Remove(tmp)
 }
 
-// recoverFile repairs a config file that a crash left half written; it is
-// called at start, before the file is read, for the main file and for the state
-// file. A file that needs no repair is not touched.
-func recoverFile(path string, trusted owners, log *slog.Logger) error {
-	return (&saver{disk: osDisk{trusted}, log: log}).recover(path)
+// Recover restores a file from its recovery copy if a crash interrupted an in-place write.
+// Call it at startup, before reading the file. An intact file is not modified.
+func Recover(path string, trusted Owners, log *slog.Logger) error {
+	return (&Writer{disk: OSDisk{trusted}, log: log}).recover(path)
 }
 
-// recover is recoverFile on any disk.
-func (s *saver) recover(path string) error {
+// recover is Recover on any disk.
+func (s *Writer) recover(path string) error {
 	data, err := s.unsealedCopy(path)
 	if err != nil {
 		return err

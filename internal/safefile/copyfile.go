@@ -1,4 +1,4 @@
-package daemon
+package safefile
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
+
+	"gosentinel/internal/strerror"
 )
 
 const (
@@ -57,32 +59,32 @@ func unsealed(text []byte) (data, old []byte, inode uint64, ok bool) {
 // what no write of this copy can have left there, which may be a later epoch.
 //
 // Rule.
-func (s *saver) unfinished(path string) (data []byte, ok bool) {
+func (s *Writer) unfinished(path string) (data []byte, ok bool) {
 	text, err := s.disk.ReadCopy(path+copySuffix, path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, false
-	case isNotOurs(err):
-		s.tellIgnored(path, errnoOrWhy(err))
+	case IsUntrusted(err):
+		s.logIgnored(path, Reason(err))
 		return nil, false
 	case err != nil || len(text) == 0:
 		return nil, false
 	}
 	data, old, inode, whole := unsealed(text)
 	if !whole {
-		s.tellIgnored(path, "it is not whole")
+		s.logIgnored(path, "it is not whole")
 		return nil, false
 	}
 	is, inodeErr := s.disk.Inode(path)
 	switch file, err := s.disk.ReadFile(path); {
-	case isNotOurs(err): // nor is then a copy of its owner
-		s.tellIgnored(path, errnoOrWhy(err))
+	case IsUntrusted(err): // nor is then a copy of its owner
+		s.logIgnored(path, Reason(err))
 		return nil, false
 	case err == nil && !halfWritten(file, data, old):
 		return s.older(path, "the file has been changed since")
 	case inodeErr == nil && is != inode && err == nil && !bytes.Equal(file, old) && !bytes.Equal(file, data):
 		// The two were moved together, with the file torn: whoever reads this has the copy still.
-		s.tellIgnored(path, "the file has been replaced since, by one that is half written")
+		s.logIgnored(path, "the file has been replaced since, by one that is half written")
 		return nil, false
 	case inodeErr == nil && is != inode:
 		return s.older(path, "the file has been replaced since")
@@ -91,24 +93,14 @@ func (s *saver) unfinished(path string) (data []byte, ok bool) {
 }
 
 // older does away with a copy that is older than its file.
-func (s *saver) older(path, why string) ([]byte, bool) {
-	s.tellIgnored(path, why)
+func (s *Writer) older(path, why string) ([]byte, bool) {
+	s.logIgnored(path, why)
 	_, _ = s.dropCopy(path) // what cannot be removed is found to be older again
 	return nil, false
 }
 
-// errnoOrWhy is the reason for which a file is not ours, or the text of the
-// errno.
-func errnoOrWhy(err error) string {
-	var foreign notOurs
-	if errors.As(err, &foreign) {
-		return foreign.why
-	}
-	return errnoText(err)
-}
-
-// tellIgnored logs, once for each reason, that a copy is not used.
-func (s *saver) tellIgnored(path, why string) {
+// logIgnored logs, once for each reason, that a copy is not used.
+func (s *Writer) logIgnored(path, why string) {
 	if s.ignored != why {
 		s.ignored = why
 		s.log.Warn(path + copySuffix + " is ignored: " + why)
@@ -142,7 +134,7 @@ func halfWritten(file, data, old []byte) bool {
 // is somebody else's, who can take it but must not keep us from saving.
 //
 // Rule.
-func (s *saver) keepCopy(path, tmp string, data []byte) (kept bool, err error) {
+func (s *Writer) keepCopy(path, tmp string, data []byte) (kept bool, err error) {
 	old, err := s.readSynced(path)
 	inode := uint64(0)
 	if err == nil {
@@ -152,7 +144,7 @@ func (s *saver) keepCopy(path, tmp string, data []byte) (kept bool, err error) {
 		err = s.append(tmp, sealed(data, old, inode)[len(data):])
 	}
 	if err != nil {
-		s.log.Warn("Could not write the copy of the config file (" + errnoText(err) + ")")
+		s.log.Warn("Could not write the copy of the config file (" + strerror.Text(err) + ")")
 		s.remove(tmp)
 		return false, err
 	}
@@ -161,17 +153,17 @@ func (s *saver) keepCopy(path, tmp string, data []byte) (kept bool, err error) {
 		return true, s.syncDir(path)
 	}
 	s.remove(tmp)
-	if _, readErr := s.disk.ReadCopy(path+copySuffix, path); isNotOurs(readErr) {
-		s.tellIgnored(path, errnoOrWhy(readErr))
+	if _, readErr := s.disk.ReadCopy(path+copySuffix, path); IsUntrusted(readErr) {
+		s.logIgnored(path, Reason(readErr))
 		return false, nil
 	}
-	s.log.Warn("Could not rename tmp config file (" + errnoText(err) + ")")
+	s.log.Warn("Could not rename tmp config file (" + strerror.Text(err) + ")")
 	return false, err
 }
 
 // readSynced reads a file as it is on the disk: what is written over it now can
 // be torn only against that.
-func (s *saver) readSynced(path string) ([]byte, error) {
+func (s *Writer) readSynced(path string) ([]byte, error) {
 	f, err := s.disk.Open(path, os.O_WRONLY, 0)
 	if err != nil {
 		return nil, err
@@ -182,13 +174,8 @@ func (s *saver) readSynced(path string) ([]byte, error) {
 	return s.disk.ReadFile(path)
 }
 
-func isNotOurs(err error) bool {
-	var foreign notOurs
-	return errors.As(err, &foreign)
-}
-
 // append adds to a file that we have just made, durably.
-func (s *saver) append(name string, data []byte) error {
+func (s *Writer) append(name string, data []byte) error {
 	f, err := s.disk.Open(name, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return err
@@ -202,7 +189,7 @@ func (s *saver) append(name string, data []byte) error {
 
 // dropCopy sees to it that no copy is taken for newer than the file, and tells
 // whether there was one. An empty copy is none, nor is one that is not ours.
-func (s *saver) dropCopy(path string) (dropped bool, err error) {
+func (s *Writer) dropCopy(path string) (dropped bool, err error) {
 	err = s.disk.Remove(path + copySuffix)
 	switch {
 	case err == nil:
@@ -214,9 +201,9 @@ func (s *saver) dropCopy(path string) (dropped bool, err error) {
 	switch {
 	case clearErr == nil:
 		return true, nil
-	case isNotOurs(clearErr), errors.Is(clearErr, fs.ErrNotExist):
+	case IsUntrusted(clearErr), errors.Is(clearErr, fs.ErrNotExist):
 		return false, nil
 	}
-	s.log.Warn("Could not remove " + path + copySuffix + " (" + errnoText(err) + ")")
+	s.log.Warn("Could not remove " + path + copySuffix + " (" + strerror.Text(err) + ")")
 	return false, fmt.Errorf("remove the copy: %w", err)
 }

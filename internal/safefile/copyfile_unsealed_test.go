@@ -1,4 +1,4 @@
-package daemon
+package safefile
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/memdisk"
 )
 
 // configAt is a rewritten file with ten masters, each failed over epoch times.
@@ -54,22 +56,22 @@ func TestUnsealedCopy(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			const path = "/d/s.conf"
-			d := newMemDisk(map[string]string{path: tc.file, path + copySuffix: tc.copy})
-			s, log := newSaver(d)
+			d := memdisk.New(map[string]string{path: tc.file, path + copySuffix: tc.copy})
+			s, log := newTestWriter(d)
 			err := s.recover(path)
 			if tc.refusal == "" {
 				require.NoError(t, err)
-				require.Equal(t, tc.copy, d.content(path))
-				require.Equal(t, "(missing)", d.content(path+copySuffix))
-				require.Equal(t, tc.file != tc.copy, len(log.take()) == 1)
+				require.Equal(t, tc.copy, d.Content(path))
+				require.Equal(t, "(missing)", d.Content(path+copySuffix))
+				require.Equal(t, tc.file != tc.copy, len(log.Take()) == 1)
 				return
 			}
 			require.ErrorContains(t, err, tc.refusal)
 			require.ErrorContains(t, err, path+copySuffix)
 			require.ErrorContains(t, err, "delete or rename the copy")
 			require.NotContains(t, err.Error(), "requirepass")
-			require.Equal(t, tc.file, d.content(path))
-			require.Equal(t, tc.copy, d.content(path+copySuffix))
+			require.Equal(t, tc.file, d.Content(path))
+			require.Equal(t, tc.copy, d.Content(path+copySuffix))
 		})
 	}
 }
@@ -111,10 +113,10 @@ func TestUnsealedCopyRepairsJoinedLines(t *testing.T) {
 
 // Rule.
 func TestUnsealedCopyOnDisk(t *testing.T) {
-	setUp := func(t *testing.T) (path string, s *saver) {
+	setUp := func(t *testing.T) (path string, s *Writer) {
 		path = filepath.Join(t.TempDir(), "s.conf")
 		require.NoError(t, os.WriteFile(path+copySuffix, []byte(configAt(10)), 0o600))
-		s, _ = newSaver(osDisk{})
+		s, _ = newTestWriter(OSDisk{})
 		return path, s
 	}
 	t.Run("the file is missing", func(t *testing.T) {
@@ -132,7 +134,7 @@ func TestUnsealedCopyOnDisk(t *testing.T) {
 	})
 	t.Run("the copy cannot be read", func(t *testing.T) {
 		path, _ := setUp(t)
-		s, _ := newSaver(unreadableCopy{osDisk{}})
+		s, _ := newTestWriter(unreadableCopy{OSDisk{}})
 		require.ErrorContains(t, s.recover(path), "cannot be read")
 		require.FileExists(t, path+copySuffix)
 	})
@@ -146,6 +148,6 @@ func TestUnsealedCopyOnDisk(t *testing.T) {
 	})
 }
 
-type unreadableCopy struct{ disk }
+type unreadableCopy struct{ Disk }
 
 func (unreadableCopy) ReadCopy(string, string) ([]byte, error) { return nil, syscall.EIO }

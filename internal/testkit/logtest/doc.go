@@ -1,0 +1,2 @@
+// Package logtest captures log output so that tests can compare it line by line.
+package logtest
