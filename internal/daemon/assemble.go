@@ -15,6 +15,7 @@ import (
 	"gosentinel/internal/history"
 	"gosentinel/internal/link"
 	"gosentinel/internal/listener"
+	"gosentinel/internal/logging"
 	"gosentinel/internal/metrics"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/trace"
@@ -40,7 +41,7 @@ func (s *startup) assemble() (*process, error) {
 		return nil, abort{"Failed to configure LOCALE for invalid locale name."}
 	}
 	if s.set.SyslogEnabled {
-		s.sink.setSyslog(newSysWriter(s.set.SyslogIdent, s.set.SyslogFacility, pid))
+		s.sink.SetSyslog(logging.NewSyslog(s.set.SyslogIdent, s.set.SyslogFacility, pid))
 	}
 	s.log.Info("monotonic clock: POSIX clock_gettime")
 	maxClients, ok := raiseFileLimit(s.set.MaxClients, fileLimit, s.log)
@@ -121,7 +122,7 @@ func (s *startup) connect(p *process, table *command.Table, users *acl.Users, ma
 		MakeCore:    func(now sentinel.Stamp) (machine, error) { return s.makeCore(p, now, &core) },
 		Clock:       newClock(),
 		Log:         s.log,
-		SetLogLevel: func(level string) { s.sink.setLevel(level) },
+		SetLogLevel: func(level string) { s.sink.SetLevel(level) },
 		Exit:        p.exit,
 
 		ConfigFile:       s.conf.File,

@@ -14,6 +14,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/command"
+	"gosentinel/internal/logging"
 	"gosentinel/internal/readlimit"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/strerror"
@@ -36,7 +37,7 @@ func (s *startup) configure() error {
 		host.trusted = safefile.Owners{uid}
 	}
 	s.trusted = host.trusted
-	s.sink.setTrusted(host.trusted)
+	s.sink.SetTrusted(host.trusted)
 	if in.File != "" {
 		if err := safefile.Recover(in.File, host.trusted, s.log); err != nil {
 			return &conf.OpenError{Path: in.File, Err: strerror.Plain(err)}
@@ -83,12 +84,12 @@ func (s *startup) load(host osHost, in conf.Input) error {
 	checks := conf.Checks{Command: isCommand}
 	cfg, err := conf.Load(host, checks, in)
 	s.conf, s.set = cfg, &cfg.Settings
-	s.sink.setLevel(cfg.Settings.LogLevel)
-	s.sink.setFile(cfg.Settings.LogFile)
-	s.sink.setForm(newLogForm(cfg))
+	s.sink.SetLevel(cfg.Settings.LogLevel)
+	s.sink.SetFile(cfg.Settings.LogFile)
+	s.sink.SetFormat(logging.FormatOf(cfg))
 	if cfg.Settings.SyslogEnabled {
 		// Until the log is opened for good, under the program's name.
-		s.sink.setSyslog(newSysWriter(filepath.Base(s.args[0]), "user", 0))
+		s.sink.SetSyslog(logging.NewSyslog(filepath.Base(s.args[0]), "user", 0))
 	}
 	if s.from.daemon && err == nil {
 		return nil
@@ -97,7 +98,7 @@ func (s *startup) load(host osHost, in conf.Input) error {
 		if line.Ours && err != nil {
 			continue
 		}
-		s.log.Log(context.Background(), markLevel(line.Level), line.Text)
+		s.log.Log(context.Background(), logging.LevelOfMark(line.Level), line.Text)
 	}
 	return err
 }

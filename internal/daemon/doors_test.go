@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/logging"
 	"gosentinel/internal/web"
 	"gosentinel/sentinel"
 )
@@ -72,15 +73,15 @@ func TestHTTP(t *testing.T) {
 func TestLogFormats(t *testing.T) {
 	var out bytes.Buffer
 	s := newTestSink(t, &out)
-	s.setForm(logForm{journal: true})
-	s.logger().Warn("a")
-	s.logger().Info("b")
-	s.flush(patience)
+	s.SetFormat(logging.Format{Journal: true})
+	s.Logger().Warn("a")
+	s.Logger().Info("b")
+	s.Flush(patience)
 	require.Regexp(t, `^<4>4711:X .* # a\n<5>4711:X .* \* b\n$`, out.String())
 	out.Reset()
-	s.setForm(logForm{json: true})
-	s.logger().LogAttrs(context.Background(), levelWarning, "+sdown master mm 1 2", attributes(sentinel.Event{Name: "+sdown", Master: "mm", Epoch: 3})...)
-	s.flush(patience)
+	s.SetFormat(logging.Format{JSON: true})
+	s.Logger().LogAttrs(context.Background(), logging.LevelWarning, "+sdown master mm 1 2", attributes(sentinel.Event{Name: "+sdown", Master: "mm", Epoch: 3})...)
+	s.Flush(patience)
 	var line map[string]any
 	require.NoError(t, json.Unmarshal(out.Bytes(), &line))
 	at, err := time.Parse(time.RFC3339, line["time"].(string))

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/escape"
 	"gosentinel/internal/link"
+	"gosentinel/internal/logging"
 	"gosentinel/sentinel"
 )
 
@@ -111,5 +112,19 @@ func (n *node) report(r *sentinel.Report) {
 	n.observe(func() { n.metrics.Reported(r) })
 	if n.watcher != nil {
 		n.observe(func() { n.watcher.Report(r) })
+	}
+}
+
+// eventLevel is the log level of an event's level.
+func eventLevel(l sentinel.Level) slog.Level {
+	switch l {
+	case sentinel.LevelDebug:
+		return logging.LevelDebug
+	case sentinel.LevelVerbose:
+		return logging.LevelVerbose
+	case sentinel.LevelNotice:
+		return logging.LevelNotice
+	default:
+		return logging.LevelWarning
 	}
 }

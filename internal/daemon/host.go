@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
+	"gosentinel/internal/logging"
 	"gosentinel/internal/readlimit"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/strerror"
@@ -82,7 +83,7 @@ func (osHost) Executable(name string) bool { return unix.Access(name, unix.X_OK)
 //
 // Rule: C-24.
 func (h osHost) TryLog(name string) error {
-	f, err := openLog(name, h.trusted)
+	f, err := logging.OpenFile(name, h.trusted)
 	if err != nil {
 		return strerror.Plain(err)
 	}

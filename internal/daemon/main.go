@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
+	"gosentinel/internal/logging"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/strerror"
 )
@@ -46,12 +47,12 @@ func Main(args []string, std Streams) int {
 			return status
 		}
 	}
-	useZone()
+	logging.UseTimeZone()
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 	s := newStartup(args, std)
 	s.title = title
 	status := s.main()
-	s.sink.close(flushTime)
+	s.sink.Close(flushTime)
 	return status
 }
 
@@ -76,7 +77,7 @@ type startup struct {
 	from      inherited
 	title     titleArea
 
-	sink *logSink
+	sink *logging.Sink
 	log  *slog.Logger
 	conf *conf.Config
 	set  *conf.Settings // conf.Settings
@@ -96,9 +97,9 @@ func newStartup(args []string, std Streams) *startup {
 		dir:   osHost{}.Getwd(),
 		umask: fs.FileMode(umask),
 		from:  takeMark(),
-		sink:  newLogSink(os.Getpid(), std.Out),
+		sink:  logging.NewSink(os.Getpid(), std.Out),
 	}
-	s.log = s.sink.logger()
+	s.log = s.sink.Logger()
 	return s
 }
 
@@ -130,7 +131,7 @@ func (s *startup) fail(err error) int {
 	case err == nil:
 		return 0
 	case errors.As(err, &fatal):
-		s.sink.flush(flushTime)
+		s.sink.Flush(flushTime)
 		fmt.Fprint(s.std.Err, fatal.Block())
 	case errors.As(err, &lines):
 		for _, line := range lines {
@@ -149,11 +150,11 @@ func (s *startup) fail(err error) int {
 // Rule: C-124.
 func (s *startup) detach() (parent bool, err error) {
 	s.warnOfMemory(linuxSystem())
-	s.sup = supervise(s.set.Supervised, s.log, func() { s.sink.flush(flushTime) })
+	s.sup = supervise(s.set.Supervised, s.log, func() { s.sink.Flush(flushTime) })
 	if !s.set.Daemonize || s.sup.found {
 		return false, nil
 	}
-	s.sink.flush(flushTime)
+	s.sink.Flush(flushTime)
 	if err := daemonize(s.args, s.dir, s.stdin); err != nil {
 		return false, abort{"Can't run as a daemon: " + strerror.Text(err)}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/history"
 	"gosentinel/internal/listener"
+	"gosentinel/internal/logging"
 	"gosentinel/internal/strerror"
 	"gosentinel/internal/trace"
 )
@@ -150,7 +151,7 @@ func (p *process) heed(signals <-chan os.Signal) {
 	for sig := range signals {
 		switch {
 		case sig == syscall.SIGUSR1 || sig == syscall.SIGUSR2:
-			p.sink.flush(flushTime)
+			p.sink.Flush(flushTime)
 			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		case sig == syscall.SIGINT && stopping:
 			p.tell("You insist... exiting now.")
@@ -184,15 +185,15 @@ func signalName(sig os.Signal) string {
 //
 // Rule: C-116.
 func (p *process) tell(what string) {
-	if !p.sink.enabled(levelWarning) || p.set.LogFile == "" && p.set.Daemonize {
+	if !p.sink.Enabled(logging.LevelWarning) || p.set.LogFile == "" && p.set.Daemonize {
 		return
 	}
-	p.sink.raw(fmt.Sprintf("%d:signal-handler (%d) %s", os.Getpid(), time.Now().Unix(), what))
+	p.sink.Raw(fmt.Sprintf("%d:signal-handler (%d) %s", os.Getpid(), time.Now().Unix(), what))
 }
 
 // exit ends the process at once: the pid file and the Unix socket stay.
 func (p *process) exit(status int) {
 	p.endRecording()
-	p.sink.flush(flushTime)
+	p.sink.Flush(flushTime)
 	os.Exit(status)
 }

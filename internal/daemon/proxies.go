@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/logging"
 	"gosentinel/internal/proxyd"
 )
 
@@ -225,7 +226,7 @@ func (w *proxyLog) Write(b []byte) (int, error) {
 	w.part = append(w.part, b...)
 	for {
 		line, rest, whole := bytes.Cut(w.part, []byte{'\n'})
-		if !whole && len(line) < messageLimit {
+		if !whole && len(line) < logging.MaxMessage {
 			return len(b), nil
 		}
 		level, text := readLogged(string(line))
@@ -241,7 +242,7 @@ func readLogged(line string) (slog.Level, string) {
 	name, text, ok := strings.Cut(rest, " msg=")
 	var level slog.Level
 	if !ok || !strings.HasPrefix(line, "time=") || level.UnmarshalText([]byte(name)) != nil {
-		return levelWarning, line
+		return logging.LevelWarning, line
 	}
 	if quoted, err := strconv.QuotedPrefix(text); err == nil {
 		message, _ := strconv.Unquote(quoted) // it is one

@@ -132,8 +132,8 @@ func TestFileLimit(t *testing.T) {
 			}
 			var out bytes.Buffer
 			s := newTestSink(t, &out)
-			allowed, ok := raiseFileLimit(10000, limit, s.logger())
-			s.flush(patience)
+			allowed, ok := raiseFileLimit(10000, limit, s.Logger())
+			s.Flush(patience)
 			require.Equal(t, tc.allowed, allowed)
 			require.Equal(t, tc.ok, ok)
 			require.Equal(t, tc.log, logtest.Messages(out.String()))
@@ -147,13 +147,13 @@ func TestLimitWarnings(t *testing.T) {
 	var out bytes.Buffer
 	s := newTestSink(t, &out)
 	path := fakeFile(t, "128")
-	warnOfBacklog(128, path, s.logger())
-	warnOfBacklog(511, path, s.logger())
-	warnOfBacklog(511, fakeFile(t, ""), s.logger())
-	warnOfMaxMemory(0, s.logger())
-	warnOfMaxMemory(1048575, s.logger())
-	warnOfMaxMemory(1048576, s.logger())
-	s.flush(patience)
+	warnOfBacklog(128, path, s.Logger())
+	warnOfBacklog(511, path, s.Logger())
+	warnOfBacklog(511, fakeFile(t, ""), s.Logger())
+	warnOfMaxMemory(0, s.Logger())
+	warnOfMaxMemory(1048575, s.Logger())
+	warnOfMaxMemory(1048576, s.Logger())
+	s.Flush(patience)
 	require.Equal(t, []string{
 		"# WARNING: The TCP backlog setting of 511 cannot be enforced because /proc/sys/net/core/somaxconn is set to the lower value of 128.",
 		"# WARNING: You specified a maxmemory value that is less than 1MB (current value is 1048575 bytes). Are you sure this is what you really want?",
@@ -199,7 +199,7 @@ func TestOOMScore(t *testing.T) {
 		{"absolute", -2000, "-1000"},
 	} {
 		path := fakeFile(t, "300")
-		setOOMScore(tc.mode, tc.value, path, newTestSink(t, &bytes.Buffer{}).logger())
+		setOOMScore(tc.mode, tc.value, path, newTestSink(t, &bytes.Buffer{}).Logger())
 		require.Equal(t, tc.want, readFile(t, path)[:len(tc.want)])
 	}
 }

@@ -317,12 +317,12 @@ func TestTLSReload(t *testing.T) {
 	before := keys.files.stamp()
 	require.NoError(t, os.WriteFile(set.CertFile, []byte("junk"), 0o600))
 	require.NotEqual(t, before, keys.files.stamp())
-	keys.reload(sink.logger())
+	keys.reload(sink.Logger())
 	require.Equal(t, int64(7), serial())
 
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { keys.watch(ctx, sink.logger()); close(done) }()
+	go func() { keys.watch(ctx, sink.Logger()); close(done) }()
 	a.issue(8, set.CertFile, set.KeyFile)
 	current := keys.current.Load()
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -337,7 +337,7 @@ func TestTLSReload(t *testing.T) {
 	stop()
 	<-done
 	require.Equal(t, int64(8), serial())
-	sink.flush(patience)
+	sink.Flush(patience)
 	require.Equal(t, []string{
 		"# TLS files have changed but cannot be used, those loaded before are kept: Failed to load certificate: " + set.CertFile + ": no certificate found",
 		"* TLS files have changed and were loaded again",

@@ -1,4 +1,4 @@
-package daemon
+package logging
 
 import (
 	"encoding/json"
@@ -16,9 +16,9 @@ var valkeyLevelNames = map[byte]string{'.': "debug", '-': "info", '*': "notice",
 // through printable.
 //
 // Rule: C-113, C-134.
-func (f logForm) appendServerLine(b []byte, pid string, t time.Time, l slog.Level, msg string) []byte {
+func (f Format) appendServerLine(b []byte, pid string, t time.Time, l slog.Level, msg string) []byte {
 	mark := levelMark(l)
-	switch f.format {
+	switch f.Style {
 	case "json":
 		quoted, _ := json.Marshal(msg) // cannot fail for a string
 		return fmt.Appendf(b, `{"pid":%s,"role":"sentinel","timestamp":"%s","level":"%s","message":%s}`+"\n",
@@ -35,8 +35,8 @@ func (f logForm) appendServerLine(b []byte, pid string, t time.Time, l slog.Leve
 // logfmtEscaper keeps a message inside its quotes.
 var logfmtEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\t", `\t`)
 
-func (f logForm) appendTime(b []byte, t time.Time) []byte {
-	switch f.timestamp {
+func (f Format) appendTime(b []byte, t time.Time) []byte {
+	switch f.Timestamp {
 	case "iso8601":
 		return t.AppendFormat(b, "2006-01-02T15:04:05.000-07:00")
 	case "milliseconds":

@@ -1,7 +1,6 @@
-package daemon
+package logging
 
 import (
-	"regexp"
 	"testing"
 	"time"
 
@@ -29,24 +28,5 @@ func TestPosixZones(t *testing.T) {
 	for _, rule := range []string{"", "Nowhere/Else", "No\nline1", "X1", "12"} {
 		_, ok := posixZone(rule)
 		require.Falsef(t, ok, "%q", rule)
-	}
-}
-
-// Rule: C-51, C-113: log lines have the local time, as TZ says it.
-func TestLogTime(t *testing.T) {
-	for _, tz := range []string{"YYY-9", "YYY5", "Nowhere/Else", ""} {
-		hour := func(c *child) string {
-			require.Equal(t, 1, c.wait())
-			return regexp.MustCompile(`\d\d \w{3} \d{4} \d\d`).FindString(c.stdout())
-		}
-		dir := t.TempDir()
-		ours, theirs := ourselves(dir), original(t, dir)
-		ours.Env = append(ours.Env, "TZ="+tz, "LC_ALL=de_DE.UTF-8")
-		theirs.Env = append(theirs.Env, "TZ="+tz, "LC_ALL=de_DE.UTF-8")
-		before := time.Now().Truncate(time.Hour)
-		a, b := hour(start(t, ours)), hour(start(t, theirs))
-		if time.Now().Truncate(time.Hour).Equal(before) { // else the hour may have struck between the two
-			require.Equal(t, b, a, tz)
-		}
 	}
 }

@@ -1,4 +1,4 @@
-package daemon
+package logging
 
 import (
 	"fmt"
@@ -21,11 +21,11 @@ type sysMessage struct {
 	text  string
 }
 
-// sysWriter sends messages to syslog. A missing daemon is harmless: each batch
-// tries again to reach it.
+// Syslog sends messages to the local syslog daemon. If the daemon is unavailable, the batch is
+// dropped and the next one reconnects.
 //
 // Rule: C-117.
-type sysWriter struct {
+type Syslog struct {
 	path     string // socket
 	ident    string
 	pid      int // 0: not shown
@@ -33,9 +33,9 @@ type sysWriter struct {
 	conn     net.Conn
 }
 
-// newSysWriter makes a writer for a syslog-ident and syslog-facility.
-func newSysWriter(ident, facility string, pid int) *sysWriter {
-	return &sysWriter{path: syslogSocket, ident: ident, pid: pid, facility: facilityCode(facility)}
+// NewSyslog returns a writer for a syslog-ident and syslog-facility. A pid of 0 is not shown.
+func NewSyslog(ident, facility string, pid int) *Syslog {
+	return &Syslog{path: syslogSocket, ident: ident, pid: pid, facility: facilityCode(facility)}
 }
 
 // facilityCode is syslog's number of a facility name: user or local0 to local7.
@@ -48,7 +48,7 @@ func facilityCode(name string) int {
 }
 
 // write sends a batch. Only the log's writer calls it.
-func (w *sysWriter) write(batch []sysMessage) {
+func (w *Syslog) write(batch []sysMessage) {
 	for _, m := range batch {
 		if w.conn == nil {
 			conn, err := net.Dial("unixgram", w.path)
@@ -67,7 +67,7 @@ func (w *sysWriter) write(batch []sysMessage) {
 }
 
 // packet is a message as the local syslog daemon reads it.
-func (w *sysWriter) packet(m sysMessage) string {
+func (w *Syslog) packet(m sysMessage) string {
 	tag := w.ident
 	if w.pid != 0 {
 		tag = fmt.Sprintf("%s[%d]", w.ident, w.pid)
@@ -78,11 +78,11 @@ func (w *sysWriter) packet(m sysMessage) string {
 // severity is syslog's priority of a level.
 func severity(l slog.Level) int {
 	switch {
-	case l >= levelWarning:
+	case l >= LevelWarning:
 		return 4
-	case l >= levelNotice:
+	case l >= LevelNotice:
 		return 5
-	case l >= levelVerbose:
+	case l >= LevelVerbose:
 		return 6
 	default:
 		return 7

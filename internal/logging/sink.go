@@ -1,4 +1,4 @@
-package daemon
+package logging
 
 import (
 	"context"
@@ -12,24 +12,21 @@ import (
 	"time"
 
 	"gosentinel/internal/safefile"
-	"gosentinel/sentinel"
 )
 
-// The levels of log lines, as slog numbers. Info is the original's notice,
-// Warn its warning; verbose lies between debug and notice.
+// The Redis log levels as slog levels. Info is notice and Warn is warning; verbose lies
+// between debug and notice.
 const (
-	levelDebug   = slog.LevelDebug
-	levelVerbose = slog.Level(-2)
-	levelNotice  = slog.LevelInfo
-	levelWarning = slog.LevelWarn
+	LevelDebug   = slog.LevelDebug
+	LevelVerbose = slog.Level(-2)
+	LevelNotice  = slog.LevelInfo
+	LevelWarning = slog.LevelWarn
 	levelNothing = slog.Level(100) // `loglevel nothing`: above every line
 )
 
 const (
-	// messageLimit is how many bytes of a message are kept.
-	//
-	// Rule: C-113.
-	messageLimit = 1023
+	// MaxMessage is the length in bytes at which a message is truncated.
+	MaxMessage = 1023
 
 	// logQueueBytes bounds the lines that wait for a slow disk or a full pipe;
 	// lines past it are counted and dropped, so that a stuck log never stops
@@ -42,31 +39,17 @@ const (
 	logFileMode = 0o666
 )
 
-// eventLevel is the log level of an event's level.
-func eventLevel(l sentinel.Level) slog.Level {
-	switch l {
-	case sentinel.LevelDebug:
-		return levelDebug
-	case sentinel.LevelVerbose:
-		return levelVerbose
-	case sentinel.LevelNotice:
-		return levelNotice
-	default:
-		return levelWarning
-	}
-}
-
 // parseLevel reads a loglevel as the directive spells it, in any case.
 func parseLevel(name string) (l slog.Level, ok bool) {
 	switch strings.ToLower(name) {
 	case "debug":
-		return levelDebug, true
+		return LevelDebug, true
 	case "verbose":
-		return levelVerbose, true
+		return LevelVerbose, true
 	case "notice":
-		return levelNotice, true
+		return LevelNotice, true
 	case "warning":
-		return levelWarning, true
+		return LevelWarning, true
 	case "nothing":
 		return levelNothing, true
 	default:
@@ -74,47 +57,43 @@ func parseLevel(name string) (l slog.Level, ok bool) {
 	}
 }
 
-// logSink is where log lines go: one line of C-113 each to stdout or the log
-// file, and the bare message to syslog if that is on. A goroutine of its own
-// writes them, in order; logging itself never waits for a disk or a pipe. It is
-// safe for concurrent use.
+// Sink writes log lines in order to standard output or a log file, and optionally to syslog. A
+// background goroutine does the writing, so logging never waits for a disk or a pipe. A Sink
+// is safe for concurrent use.
 //
 // Rule: C-113 to C-115, C-117.
-type logSink struct {
+type Sink struct {
 	pid    string
 	level  atomic.Int64
 	stdout io.Writer
 
 	mu      sync.Mutex
-	form    logForm
+	form    Format
 	changed sync.Cond       // the queue, the writer's state or the targets changed
 	file    string          // "" is stdout
 	trusted safefile.Owners // whose log files may be appended to (R-26)
 	lines   []byte          // not yet taken by the writer
 	sys     []sysMessage
-	syslog  *sysWriter // nil is off
-	dropped int        // lines lost since the writer last took some
-	busy    bool       // the writer is writing what it took
+	syslog  *Syslog // nil is off
+	dropped int     // lines lost since the writer last took some
+	busy    bool    // the writer is writing what it took
 	closed  bool
-	done    chan struct{} // closed when the writer has ended
 }
 
-// newLogSink starts a sink that writes to stdout at level notice. pid is the
-// number at the head of each line.
-func newLogSink(pid int, stdout io.Writer) *logSink {
-	s := &logSink{pid: strconv.Itoa(pid), stdout: stdout, done: make(chan struct{})}
+// NewSink starts a sink that writes to stdout at level notice. Each line starts with pid.
+func NewSink(pid int, stdout io.Writer) *Sink {
+	s := &Sink{pid: strconv.Itoa(pid), stdout: stdout}
 	s.changed.L = &s.mu
-	s.level.Store(int64(levelNotice))
+	s.level.Store(int64(LevelNotice))
 	go s.write()
 	return s
 }
 
-// logger gives the sink the shape that the rest of the program logs through.
-func (s *logSink) logger() *slog.Logger { return slog.New(lineHandler{s}) }
+// Logger returns a logger that writes to the sink.
+func (s *Sink) Logger() *slog.Logger { return slog.New(lineHandler{s}) }
 
-// setLevel changes the lowest level that is printed; it reports whether name
-// is one.
-func (s *logSink) setLevel(name string) bool {
+// SetLevel sets the lowest level that is written. It reports whether name is a valid loglevel.
+func (s *Sink) SetLevel(name string) bool {
 	l, ok := parseLevel(name)
 	if ok {
 		s.level.Store(int64(l))
@@ -122,24 +101,23 @@ func (s *logSink) setLevel(name string) bool {
 	return ok
 }
 
-// setTrusted says whose files are taken for log files of ours; it comes before
-// the first setFile.
-func (s *logSink) setTrusted(trusted safefile.Owners) {
+// SetTrusted sets the users who may own the log file. Call it before SetFile.
+func (s *Sink) SetTrusted(trusted safefile.Owners) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.trusted = trusted
 }
 
-// openLog opens a log file to append to it, and creates it.
+// OpenFile opens a log file for appending, creating it if necessary.
 //
 // Rule: C-114, R-26.
-func openLog(path string, trusted safefile.Owners) (*os.File, error) {
+func OpenFile(path string, trusted safefile.Owners) (*os.File, error) {
 	return safefile.Open(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, logFileMode, trusted)
 }
 
-// setFile sends the lines that follow to path, or to stdout if it is empty.
-// Lines logged before still go where they belong.
-func (s *logSink) setFile(path string) {
+// SetFile sends subsequent lines to path, or to stdout if path is empty. Lines already queued
+// go to the previous destination.
+func (s *Sink) SetFile(path string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if path == s.file {
@@ -151,8 +129,8 @@ func (s *logSink) setFile(path string) {
 	s.file = path
 }
 
-// setSyslog has messages sent to w as well, or no longer if w is nil.
-func (s *logSink) setSyslog(w *sysWriter) {
+// SetSyslog also sends messages to w; nil turns that off.
+func (s *Sink) SetSyslog(w *Syslog) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.sys) > 0 || s.busy {
@@ -161,15 +139,15 @@ func (s *logSink) setSyslog(w *sysWriter) {
 	s.syslog = w
 }
 
-// enabled reports whether lines of level l are printed.
-func (s *logSink) enabled(l slog.Level) bool {
+// Enabled reports whether lines of level l are written.
+func (s *Sink) Enabled(l slog.Level) bool {
 	return int64(l) >= s.level.Load() && s.level.Load() != int64(levelNothing)
 }
 
 // add queues the line of a message.
-func (s *logSink) add(t time.Time, l slog.Level, msg string, attrs []slog.Attr) {
-	msg = printable(msg[:min(len(msg), messageLimit)])
-	msg = msg[:min(len(msg), messageLimit)]
+func (s *Sink) add(t time.Time, l slog.Level, msg string, attrs []slog.Attr) {
+	msg = printable(msg[:min(len(msg), MaxMessage)])
+	msg = msg[:min(len(msg), MaxMessage)]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.roomFor(len(msg)) {
@@ -182,16 +160,16 @@ func (s *logSink) add(t time.Time, l slog.Level, msg string, attrs []slog.Attr) 
 	s.changed.Broadcast()
 }
 
-// raw queues a whole line as it stands, for the log file or stdout only. In a
-// structured format the line becomes the message of a record.
-func (s *logSink) raw(line string) {
+// Raw queues a line without a prefix and does not send it to syslog. In a structured format
+// the line becomes the message of a record.
+func (s *Sink) Raw(line string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.roomFor(len(line)) {
 		return
 	}
 	if s.form.structured() {
-		s.lines = s.form.append(s.lines, s.pid, time.Now(), levelWarning, line, nil)
+		s.lines = s.form.append(s.lines, s.pid, time.Now(), LevelWarning, line, nil)
 	} else {
 		s.lines = append(append(s.lines, line...), '\n')
 	}
@@ -200,7 +178,7 @@ func (s *logSink) raw(line string) {
 
 // roomFor reports whether n bytes more may wait, and counts the line as lost
 // if not. The caller holds mu.
-func (s *logSink) roomFor(n int) bool {
+func (s *Sink) roomFor(n int) bool {
 	if s.closed || len(s.lines)+n > logQueueBytes {
 		s.dropped++
 		return false
@@ -208,11 +186,10 @@ func (s *logSink) roomFor(n int) bool {
 	return true
 }
 
-// flush waits until every line logged before is written, at most for the
-// given time.
-func (s *logSink) flush(most time.Duration) {
+// Flush waits until all queued lines are written or the timeout expires.
+func (s *Sink) Flush(timeout time.Duration) {
 	expired := false
-	timer := time.AfterFunc(most, func() {
+	timer := time.AfterFunc(timeout, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		expired = true
@@ -226,9 +203,9 @@ func (s *logSink) flush(most time.Duration) {
 	}
 }
 
-// close flushes and ends the writer; lines logged afterwards are lost.
-func (s *logSink) close(most time.Duration) {
-	s.flush(most)
+// Close flushes the sink and stops its goroutine. Later lines are discarded.
+func (s *Sink) Close(timeout time.Duration) {
+	s.Flush(timeout)
 	s.mu.Lock()
 	s.closed = true
 	s.changed.Broadcast()
@@ -237,8 +214,7 @@ func (s *logSink) close(most time.Duration) {
 
 // write is the writer goroutine: it takes all that waits and writes it at
 // once, opening the file anew each time.
-func (s *logSink) write() {
-	defer close(s.done)
+func (s *Sink) write() {
 	var spare []byte
 	var spareSys []sysMessage
 	s.mu.Lock()
@@ -252,7 +228,7 @@ func (s *logSink) write() {
 		}
 		if s.dropped > 0 {
 			msg := strconv.Itoa(s.dropped) + " log lines were dropped here: the log could not be written fast enough."
-			s.lines = s.form.append(s.lines, s.pid, time.Now(), levelWarning, msg, nil)
+			s.lines = s.form.append(s.lines, s.pid, time.Now(), LevelWarning, msg, nil)
 			s.dropped = 0
 		}
 		lines, sys, file, trusted, syslog := s.lines, s.sys, s.file, s.trusted, s.syslog
@@ -273,12 +249,12 @@ func (s *logSink) write() {
 // lost, silently.
 //
 // Rule: C-114.
-func (s *logSink) writeOut(file string, trusted safefile.Owners, lines []byte) {
+func (s *Sink) writeOut(file string, trusted safefile.Owners, lines []byte) {
 	if file == "" {
 		_, _ = s.stdout.Write(lines)
 		return
 	}
-	f, err := openLog(file, trusted)
+	f, err := OpenFile(file, trusted)
 	if err != nil {
 		return
 	}
@@ -289,36 +265,36 @@ func (s *logSink) writeOut(file string, trusted safefile.Owners, lines []byte) {
 // levelMark is the character that shows a level.
 func levelMark(l slog.Level) byte {
 	switch {
-	case l >= levelWarning:
+	case l >= LevelWarning:
 		return '#'
-	case l >= levelNotice:
+	case l >= LevelNotice:
 		return '*'
-	case l >= levelVerbose:
+	case l >= LevelVerbose:
 		return '-'
 	default:
 		return '.'
 	}
 }
 
-// markLevel is the level that a character of C-113 shows.
-func markLevel(mark byte) slog.Level {
+// LevelOfMark returns the level that a Redis level mark (. - * #) stands for.
+func LevelOfMark(mark byte) slog.Level {
 	switch mark {
 	case '#':
-		return levelWarning
+		return LevelWarning
 	case '*':
-		return levelNotice
+		return LevelNotice
 	case '-':
-		return levelVerbose
+		return LevelVerbose
 	default:
-		return levelDebug
+		return LevelDebug
 	}
 }
 
 // lineHandler lets slog print to a sink. The message is the original's text
 // and stands alone: attributes are shown in JSON only.
-type lineHandler struct{ sink *logSink }
+type lineHandler struct{ sink *Sink }
 
-func (h lineHandler) Enabled(_ context.Context, l slog.Level) bool { return h.sink.enabled(l) }
+func (h lineHandler) Enabled(_ context.Context, l slog.Level) bool { return h.sink.Enabled(l) }
 
 func (h lineHandler) Handle(_ context.Context, r slog.Record) error {
 	var attrs []slog.Attr

@@ -1,4 +1,4 @@
-package daemon
+package logging
 
 import (
 	"encoding/binary"
@@ -7,12 +7,11 @@ import (
 	"time"
 )
 
-// useZone makes the zone that TZ names the local one where Go alone would not
-// understand it: a rule in the manner of POSIX, such as CET-1CEST. Anything that
-// is no such rule either is left as Go takes it.
+// UseTimeZone sets time.Local from TZ if TZ holds a POSIX rule such as CET-1CEST, which Go
+// does not interpret, so that log timestamps match those of Redis Sentinel.
 //
 // Rule: C-51.
-func useZone() {
+func UseTimeZone() {
 	name, set := os.LookupEnv("TZ")
 	name = strings.TrimPrefix(name, ":")
 	if !set || name == "" {

@@ -1,4 +1,4 @@
-package daemon
+package logging
 
 import (
 	"bytes"
@@ -26,10 +26,10 @@ func TestStructuredLogEscapesMessages(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		s := newTestSink(t, &out)
-		s.setForm(logForm{format: format, timestamp: "milliseconds"})
-		s.logger().Warn("a\" level=debug\n\t\x1b\xff\\")
-		s.raw("signal")
-		s.flush(patience)
+		s.SetFormat(Format{Style: format, Timestamp: "milliseconds"})
+		s.Logger().Warn("a\" level=debug\n\t\x1b\xff\\")
+		s.Raw("signal")
+		s.Flush(patience)
 		var got []string
 		for line := range strings.Lines(out.String()) {
 			text, err := message(strings.TrimSuffix(line, "\n"))
