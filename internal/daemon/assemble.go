@@ -17,6 +17,7 @@ import (
 	"gosentinel/internal/listener"
 	"gosentinel/internal/logging"
 	"gosentinel/internal/metrics"
+	"gosentinel/internal/process"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/trace"
 	"gosentinel/sentinel"
@@ -31,31 +32,31 @@ const defaultPidFile = "/var/run/redis.pid"
 // the parts together.
 //
 // Rule: C-118; the order is that of 7.2.4.
-func (s *startup) assemble() (*process, error) {
+func (s *startup) assemble() (*service, error) {
 	pid := os.Getpid()
 	s.log.Info("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo")
 	s.log.Info(fmt.Sprintf("Redis version=%s, bits=64, commit=00000000, modified=0, pid=%d, just started", conf.RedisVersion, pid))
 	s.log.Info(fmt.Sprintf("gosentinel %s, %s", Version, runtime.Version()))
 	s.log.Info("Configuration loaded")
-	if !validLocale(s.set.LocaleCollate) {
+	if !process.ValidLocale(s.set.LocaleCollate) {
 		return nil, abort{"Failed to configure LOCALE for invalid locale name."}
 	}
 	if s.set.SyslogEnabled {
 		s.sink.SetSyslog(logging.NewSyslog(s.set.SyslogIdent, s.set.SyslogFacility, pid))
 	}
 	s.log.Info("monotonic clock: POSIX clock_gettime")
-	maxClients, ok := raiseFileLimit(s.set.MaxClients, fileLimit, s.log)
+	maxClients, ok := process.RaiseFileLimit(s.set.MaxClients, s.log)
 	if !ok {
 		return nil, abort(nil)
 	}
-	p := &process{startup: s, history: history.New()}
+	p := &service{startup: s, history: history.New()}
 	p.reports = newHistoryFeed(p.history, s.log)
 	s.writePid()
 	if title, ok := s.set.Title(s.args[0], s.conf.File); ok && s.set.SetProcTitle {
-		s.title.set(title)
+		s.title.Set(title)
 	}
 	s.log.Info(fmt.Sprintf("Running mode=sentinel, port=%d.", s.shownPort()))
-	warnOfBacklog(s.set.TCPBacklog, somaxconnPath, s.log)
+	process.WarnBacklog(s.set.TCPBacklog, s.log)
 	table, err := commandTable(s.set.Renames)
 	if err != nil {
 		return nil, err
@@ -78,12 +79,12 @@ func (s *startup) assemble() (*process, error) {
 //
 // Rule: C-126, C-99.
 func (s *startup) writePid() {
-	if s.from.daemon && s.set.PidFile == "" {
+	if s.from.Daemon && s.set.PidFile == "" {
 		s.set.PidFile = defaultPidFile
 		s.change("pidfile", defaultPidFile)
 	}
 	if s.set.PidFile != "" {
-		s.removePid = writePidFile(s.set.PidFile, s.trusted, s.log)
+		s.removePid = process.WritePIDFile(s.set.PidFile, s.trusted, s.log)
 	}
 }
 
@@ -105,9 +106,9 @@ func (s *startup) shownPort() int {
 }
 
 // connect makes the core, the node around it and the listener.
-func (s *startup) connect(p *process, table *command.Table, users *acl.Users, maxClients int) error {
-	if s.sup.found {
-		s.change("supervised", s.sup.mode)
+func (s *startup) connect(p *service, table *command.Table, users *acl.Users, maxClients int) error {
+	if s.manager.Found {
+		s.change("supervised", s.manager.Mode)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p.ctx, p.stop = ctx, stop
@@ -136,7 +137,7 @@ func (s *startup) connect(p *process, table *command.Table, users *acl.Users, ma
 		Watcher:          p,
 		Metrics:          counters,
 
-		Link: link.Options{Source: s.set.BindSourceAddr, TLS: s.tls.forLinks(), FileLimit: openFileLimit},
+		Link: link.Options{Source: s.set.BindSourceAddr, TLS: s.tls.forLinks(), FileLimit: process.OpenFileLimit},
 	})
 	if err != nil {
 		return abort{err.Error()}
@@ -148,7 +149,7 @@ func (s *startup) connect(p *process, table *command.Table, users *acl.Users, ma
 	options.Proxy = p.proxyCommand
 	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
 	options.MaxClients = maxClients
-	options.FileLimit = openFileLimit
+	options.FileLimit = process.OpenFileLimit
 	options.ACLFile = s.absolute(s.set.ACLFile)
 	options.Facts = s.facts(p.endpoints)
 	if server, err = listener.New(options); err != nil {
@@ -166,7 +167,7 @@ func (s *startup) connect(p *process, table *command.Table, users *acl.Users, ma
 // makeCore makes the core and, if that is wanted, a recorder around it.
 //
 // Rule: docs/development/architecture.md, recordings.
-func (s *startup) makeCore(p *process, now sentinel.Stamp, made **sentinel.Core) (machine, error) {
+func (s *startup) makeCore(p *service, now sentinel.Stamp, made **sentinel.Core) (machine, error) {
 	seed := randomSeed()
 	core, err := sentinel.New(now, s.conf.State, seed)
 	*made = core
@@ -189,7 +190,7 @@ func (s *startup) facts(endpoints []endpoint) listener.Facts {
 		Version:      Version,
 		BuildID:      buildID(),
 		RunID:        randomHex(20),
-		Supervised:   s.sup.name(),
+		Supervised:   s.manager.Name(),
 		Port:         s.shownPort(),
 		ConfiguredHz: s.set.Hz,
 		Executable:   s.executable(),

@@ -63,8 +63,8 @@ func (s *startup) configure() error {
 // original does.
 func (s *startup) readStdin() error {
 	r := s.std.In
-	if s.from.daemon {
-		r = s.from.stdin
+	if s.from.Daemon {
+		r = s.from.Stdin
 	}
 	if r == nil {
 		s.stdin = []byte{}
@@ -91,7 +91,7 @@ func (s *startup) load(host osHost, in conf.Input) error {
 		// Until the log is opened for good, under the program's name.
 		s.sink.SetSyslog(logging.NewSyslog(filepath.Base(s.args[0]), "user", 0))
 	}
-	if s.from.daemon && err == nil {
+	if s.from.Daemon && err == nil {
 		return nil
 	}
 	for _, line := range cfg.Log {

@@ -136,11 +136,3 @@ func killByLog(t *testing.T, path string) {
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 	}
 }
-
-// Rule: C-125: the mark is private: no script inherits it.
-func TestMarkIsTaken(t *testing.T) {
-	t.Setenv(daemonMark, daemonPlain)
-	require.Equal(t, inherited{daemon: true}, takeMark())
-	require.NotContains(t, os.Environ(), daemonMark+"="+daemonPlain)
-	require.Equal(t, inherited{}, takeMark())
-}

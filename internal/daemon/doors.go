@@ -69,7 +69,7 @@ func (a access) Permit(r *http.Request, commands ...[]string) error {
 
 // makeWeb makes what is served over HTTP, if that is wanted; nothing of it exists
 // otherwise.
-func (s *startup) makeWeb(p *process, core *sentinel.Core) {
+func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 	set := &s.conf.State
 	if len(set.HTTP) == 0 {
 		return
@@ -115,7 +115,7 @@ const surveyTime = 2 * time.Second
 // that they are asked with anyway.
 //
 // Rule: O-12, O-18.
-func (s *startup) viewsOf(p *process, looks *lookout) func(ctx context.Context, master string) (any, error) {
+func (s *startup) viewsOf(p *service, looks *lookout) func(ctx context.Context, master string) (any, error) {
 	set := &s.conf.State
 	options := survey.Options{User: set.SentinelUser, Password: set.SentinelPass.Reveal()}
 	if options.Password == "" {
@@ -139,7 +139,7 @@ func (s *startup) viewsOf(p *process, looks *lookout) func(ctx context.Context, 
 }
 
 // ownAddress is where we can be asked from here.
-func (p *process) ownAddress() string {
+func (p *service) ownAddress() string {
 	for _, e := range p.endpoints {
 		for _, ln := range e.sockets {
 			if at, ok := ln.Addr().(*net.TCPAddr); ok {
@@ -216,7 +216,7 @@ func (d *httpDoors) close() {
 // openHistory begins to keep reports on disk, beside the file that is rewritten.
 //
 // Rule: O-41, O-42.
-func (p *process) openHistory(id string) {
+func (p *service) openHistory(id string) {
 	set := &p.conf.State
 	path := p.absolute(set.History)
 	switch set.History {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"gosentinel/conf"
+	"gosentinel/internal/process"
 )
 
 // usageText is what --help prints.
@@ -63,9 +64,9 @@ func informed(args []string, stdout, stderr io.Writer) (status int, ok bool) {
 			fmt.Fprint(stderr, testMemoryUsage)
 			return 1, true
 		}
-		return testMemory(megabytes, stdout, stderr), true
+		return process.MemoryTest(megabytes, stdout, stderr), true
 	case "--check-system":
-		return checkSystem(linuxSystem(), stdout), true
+		return process.CheckSystem(stdout), true
 	}
 	return 0, false
 }

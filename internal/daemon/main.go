@@ -17,6 +17,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/logging"
+	"gosentinel/internal/process"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/strerror"
 )
@@ -38,10 +39,10 @@ type Streams struct {
 //
 // Rule: C-33 to C-51.
 func Main(args []string, std Streams) int {
-	if os.Getenv(daemonMark) == daemonProxy {
+	if os.Getenv(process.RoleEnv) == daemonProxy {
 		return proxyMain(std)
 	}
-	title := takeTitleArea()
+	title := process.TakeTitleArea()
 	if len(args) > 0 {
 		if status, ok := informed(args[1:], std.Out, std.Err); ok {
 			return status
@@ -74,15 +75,15 @@ type startup struct {
 	trusted safefile.Owners
 	// removePid: the pid file is a file that we have written.
 	removePid bool
-	from      inherited
-	title     titleArea
+	from      process.Inherited
+	title     process.TitleArea
 
-	sink *logging.Sink
-	log  *slog.Logger
-	conf *conf.Config
-	set  *conf.Settings // conf.Settings
-	sup  *supervisor
-	tls  *tlsKeys // nil: TLS is not used
+	sink    *logging.Sink
+	log     *slog.Logger
+	conf    *conf.Config
+	set     *conf.Settings // conf.Settings
+	manager *process.Manager
+	tls     *tlsKeys // nil: TLS is not used
 
 	proxies []*proxyKeeper
 }
@@ -96,7 +97,7 @@ func newStartup(args []string, std Streams) *startup {
 		std:   std,
 		dir:   osHost{}.Getwd(),
 		umask: fs.FileMode(umask),
-		from:  takeMark(),
+		from:  process.TakeInherited(),
 		sink:  logging.NewSink(os.Getpid(), std.Out),
 	}
 	s.log = s.sink.Logger()
@@ -108,13 +109,13 @@ func (s *startup) main() int {
 	if err := s.configure(); err != nil {
 		return s.fail(err)
 	}
-	if !s.from.daemon {
+	if !s.from.Daemon {
 		if parent, err := s.detach(); parent || err != nil {
 			return s.fail(err)
 		}
 	} else {
-		setCommandName(filepath.Base(s.args[0]))
-		s.sup = &supervisor{mode: s.set.Supervised, log: s.log}
+		process.SetCommandName(filepath.Base(s.args[0]))
+		s.manager = process.DetachedManager(s.set.Supervised, s.log)
 	}
 	p, err := s.assemble()
 	if err != nil {
@@ -149,29 +150,14 @@ func (s *startup) fail(err error) int {
 //
 // Rule: C-124.
 func (s *startup) detach() (parent bool, err error) {
-	s.warnOfMemory(linuxSystem())
-	s.sup = supervise(s.set.Supervised, s.log, func() { s.sink.Flush(flushTime) })
-	if !s.set.Daemonize || s.sup.found {
+	process.WarnMemorySettings(s.set.DisableTHP, s.log)
+	s.manager = process.ConnectManager(s.set.Supervised, s.log, func() { s.sink.Flush(flushTime) })
+	if !s.set.Daemonize || s.manager.Found {
 		return false, nil
 	}
 	s.sink.Flush(flushTime)
-	if err := daemonize(s.args, s.dir, s.stdin); err != nil {
+	if err := process.Daemonize(s.args, s.dir, s.stdin); err != nil {
 		return false, abort{"Can't run as a daemon: " + strerror.Text(err)}
 	}
 	return true, nil
-}
-
-// warnOfMemory logs what the system does wrong with memory.
-//
-// Rule: C-118 and the table of section 8 behind it.
-func (s *startup) warnOfMemory(sys system) {
-	if v := sys.checkOvercommit(); v.warning != "" {
-		s.log.Warn("WARNING " + v.warning)
-	}
-	if s.set.DisableTHP {
-		return
-	}
-	if v := sys.checkHugePages(); v.warning != "" {
-		s.log.Warn("WARNING " + v.warning)
-	}
 }

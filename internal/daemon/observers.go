@@ -90,14 +90,14 @@ func (f *eventFeed) put(update func()) {
 }
 
 // Event implements watcher.
-func (p *process) Event(e sentinel.Event) {
+func (p *service) Event(e sentinel.Event) {
 	if p.events != nil {
 		p.events.event(e)
 	}
 }
 
 // Report implements watcher.
-func (p *process) Report(r *sentinel.Report) {
+func (p *service) Report(r *sentinel.Report) {
 	p.reports.report(r)
 	if p.events != nil {
 		p.events.report(r)

@@ -17,6 +17,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/logging"
+	"gosentinel/internal/process"
 	"gosentinel/internal/proxyd"
 )
 
@@ -33,7 +34,9 @@ const (
 	proxyKill = time.Second
 
 	parentFile = 3 // the child's descriptor that ends with the parent
-	firstDoor  = 4 // the first of those that it listens on
+
+	daemonProxy = "proxy" // the value of process.RoleEnv in a child
+	firstDoor   = 4       // the first of those that it listens on
 )
 
 // proxyThreads is the `threads` of a child by itself: a flood of clients leaves processors for the Sentinel.
@@ -118,7 +121,7 @@ func (k *proxyKeeper) serve(ctx context.Context, doors []*os.File, log *slog.Log
 	out := &proxyLog{log: log, prefix: "Proxy " + k.id + ": "}
 	cmd := exec.CommandContext(ctx, "/proc/self/exe") // of our version, whatever has been installed since
 	cmd.Args = []string{os.Args[0] + " proxy " + k.id}
-	cmd.Env = append(os.Environ(), daemonMark+"="+daemonProxy)
+	cmd.Env = append(os.Environ(), process.RoleEnv+"="+daemonProxy)
 	cmd.Stdin = bytes.NewReader(k.text())
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = append([]*os.File{theirs}, doors...)
@@ -163,7 +166,7 @@ func (k *proxyKeeper) files() (names []string) {
 }
 
 // logProxiesIn takes the login of Sentinels at each other, which may have changed.
-func (p *process) logProxiesIn(state *conf.State) {
+func (p *service) logProxiesIn(state *conf.State) {
 	for _, k := range p.proxies {
 		if k.logIn(state) {
 			select {
@@ -195,7 +198,7 @@ func closeFiles(files []*os.File) {
 //
 // Rule: P-2.
 func proxyMain(std Streams) int {
-	setCommandName("sentinel-proxy")
+	process.SetCommandName("sentinel-proxy")
 	log := slog.New(slog.NewTextHandler(std.Out, nil))
 	set, err := proxyd.Parse([]string{"/proc/self/fd/0"})
 	if err == nil {

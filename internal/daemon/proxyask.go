@@ -67,7 +67,7 @@ func (k *proxyKeeper) status() []resp.Value {
 // proxyCommand answers SENTINEL PROXY, whose words args are.
 //
 // Rule: P-110, K-2.24.
-func (p *process) proxyCommand(args [][]byte) resp.Value {
+func (p *service) proxyCommand(args [][]byte) resp.Value {
 	if len(args) == 2 {
 		all := make([]resp.Value, len(p.proxies))
 		for i, k := range p.proxies {
@@ -99,7 +99,7 @@ func (p *process) proxyCommand(args [][]byte) resp.Value {
 }
 
 // proxyFacts are the addresses as text, for metrics and the API.
-func (p *process) proxyFacts() []map[string]any {
+func (p *service) proxyFacts() []map[string]any {
 	all := make([]map[string]any, 0, len(p.proxies))
 	for _, k := range p.proxies {
 		fields, facts := k.status(), map[string]any{}

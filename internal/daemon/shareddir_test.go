@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/process"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/testkit/logtest"
 )
@@ -41,7 +42,7 @@ func TestPlantedFilesInASharedDirectory(t *testing.T) {
 		name string
 		use  func(name string) bool // true: it was used
 	}{
-		{"pid file", func(name string) bool { return writePidFile(name, nil, slog.New(&logtest.Recorder{})) }},
+		{"pid file", func(name string) bool { return process.WritePIDFile(name, nil, slog.New(&logtest.Recorder{})) }},
 		{"log file", func(name string) bool { return osHost{}.TryLog(name) == nil }},
 		{"state file", func(name string) bool {
 			_, err := osHost{log: slog.New(&logtest.Recorder{})}.ReadState(name)

@@ -364,3 +364,12 @@ func TestTLSListener(t *testing.T) {
 	require.Equal(t, "+PONG\r\n", line)
 	require.Contains(t, infoOf(t, port), fmt.Sprintf("\r\nlistener0:name=tcp,bind=127.0.0.1,port=%d\r\nlistener2:name=tls,bind=127.0.0.1,port=%d\r\n", port, tlsPort))
 }
+
+// fakeFile writes a one-line file; "" gives the path of a missing one.
+func fakeFile(t *testing.T, line string) string {
+	path := filepath.Join(t.TempDir(), "f")
+	if line != "" {
+		require.NoError(t, os.WriteFile(path, []byte(line+"\n"), 0o600))
+	}
+	return path
+}

@@ -1,4 +1,4 @@
-package daemon
+package process
 
 import (
 	"fmt"
@@ -13,11 +13,11 @@ import (
 // memoryPasses is how often --test-memory writes and reads all of the memory.
 const memoryPasses = 8
 
-// testMemory fills so much memory with patterns, reads it back and tells of
-// the first word that changed. The status is 0 if none did.
+// MemoryTest implements --test-memory: it writes patterns to memory, reads them back and
+// reports the first mismatch. It returns the exit status.
 //
 // Rule: C-42.
-func testMemory(megabytes int, stdout, stderr io.Writer) int {
+func MemoryTest(megabytes int, stdout, stderr io.Writer) int {
 	if megabytes == 0 {
 		fmt.Fprint(stdout, memoryPassed)
 		return 0

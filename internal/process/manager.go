@@ -1,4 +1,4 @@
-package daemon
+package process
 
 import (
 	"errors"
@@ -13,31 +13,32 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// supervisor is the process manager that waits for our messages.
+// Manager notifies the service manager, systemd or upstart, of the state of the process.
 //
 // Rule: C-120 to C-123.
-type supervisor struct {
-	mode  string // the directive, or what `auto` detected: no, upstart, systemd, auto
-	found bool   // the handshake was done
+type Manager struct {
+	Mode  string // the directive, or what `auto` detected: no, upstart, systemd, auto
+	Found bool   // the handshake succeeded
 	log   *slog.Logger
 	flush func() // writes the log out
 }
 
-// supervise does the handshake that the `supervised` directive asks for.
+// ConnectManager performs the handshake that the `supervised` directive selects. It calls
+// flush to write out the log before it stops the process for upstart.
 //
 // Rule: C-120 to C-122.
-func supervise(directive string, log *slog.Logger, flush func()) *supervisor {
-	s := &supervisor{mode: directive, log: log, flush: flush}
+func ConnectManager(directive string, log *slog.Logger, flush func()) *Manager {
+	s := &Manager{Mode: directive, log: log, flush: flush}
 	switch {
 	case directive == "upstart":
-		s.found = s.upstart()
+		s.Found = s.upstart()
 	case directive == "systemd":
-		s.found = s.systemd()
+		s.Found = s.systemd()
 	case directive == "auto" && os.Getenv("UPSTART_JOB") != "":
-		s.found = s.upstart()
+		s.Found = s.upstart()
 		s.detected("upstart")
 	case directive == "auto" && os.Getenv("NOTIFY_SOCKET") != "":
-		s.found = s.systemd()
+		s.Found = s.systemd()
 		s.detected("systemd")
 	}
 	return s
@@ -46,14 +47,14 @@ func supervise(directive string, log *slog.Logger, flush func()) *supervisor {
 // detected turns `auto` into what was found, if the handshake was done.
 //
 // Rule: C-99.
-func (s *supervisor) detected(mode string) {
-	if s.found {
-		s.mode = mode
+func (s *Manager) detected(mode string) {
+	if s.Found {
+		s.Mode = mode
 	}
 }
 
 // upstart stops the process until upstart lets it go on.
-func (s *supervisor) upstart() bool {
+func (s *Manager) upstart() bool {
 	if os.Getenv("UPSTART_JOB") == "" {
 		s.log.Warn("upstart supervision requested, but UPSTART_JOB not found!")
 		return false
@@ -70,7 +71,7 @@ func (s *supervisor) upstart() bool {
 }
 
 // systemd says that the start has begun.
-func (s *supervisor) systemd() bool {
+func (s *Manager) systemd() bool {
 	if !s.notify("STATUS=Redis is loading...\n") {
 		return false
 	}
@@ -78,21 +79,21 @@ func (s *supervisor) systemd() bool {
 	return true
 }
 
-// ready says that the Sentinel works.
-func (s *supervisor) ready() {
-	if s.mode == "systemd" {
+// Ready tells systemd that startup is complete.
+func (s *Manager) Ready() {
+	if s.Mode == "systemd" {
 		s.notify("STATUS=Ready to accept connections\n")
 		s.notify("READY=1\n")
 	}
 }
 
-// watchdog gives what the loop calls at each turn: systemd hears from it in half of the
-// time after which it takes us for hung.
+// Watchdog returns a function for the event loop to call on every iteration. It notifies
+// systemd at half the watchdog interval.
 //
 // Rule: O-82.
-func (s *supervisor) watchdog() func() {
+func (s *Manager) Watchdog() func() {
 	within, err := daemon.SdWatchdogEnabled(false)
-	if s.mode != "systemd" || err != nil || within == 0 {
+	if s.Mode != "systemd" || err != nil || within == 0 {
 		return func() {}
 	}
 	told := time.Time{}
@@ -104,19 +105,19 @@ func (s *supervisor) watchdog() func() {
 	}
 }
 
-// stopping says that the Sentinel is about to end.
-func (s *supervisor) stopping() {
-	if s.mode == "systemd" {
+// Stopping tells systemd that shutdown has begun.
+func (s *Manager) Stopping() {
+	if s.Mode == "systemd" {
 		s.notify("STOPPING=1\n")
 	}
 }
 
-// name is INFO's process_supervised.
+// Name returns the value of process_supervised in INFO.
 //
 // Rule: C-123.
-func (s *supervisor) name() string {
-	if s.found {
-		return s.mode
+func (s *Manager) Name() string {
+	if s.Found {
+		return s.Mode
 	}
 	return "no"
 }
@@ -124,7 +125,7 @@ func (s *supervisor) name() string {
 // notify sends one datagram to systemd.
 //
 // Rule: C-121.
-func (s *supervisor) notify(message string) bool {
+func (s *Manager) notify(message string) bool {
 	sent, err := daemon.SdNotify(false, message)
 	switch {
 	case err != nil:
@@ -142,4 +143,10 @@ func negativeErrno(err error) string {
 		return fmt.Sprintf("-%d", int(errno))
 	}
 	return err.Error()
+}
+
+// DetachedManager returns the Manager of a daemonized child. It does no handshake,
+// because the parent has already tried one and found no manager.
+func DetachedManager(directive string, log *slog.Logger) *Manager {
+	return &Manager{Mode: directive, log: log}
 }

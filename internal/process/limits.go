@@ -1,4 +1,4 @@
-package daemon
+package process
 
 import (
 	"errors"
@@ -28,8 +28,8 @@ func fileLimit(want *unix.Rlimit) (was unix.Rlimit, err error) {
 	return was, err
 }
 
-// openFileLimit is how many descriptors we may have now; 0 = not known.
-func openFileLimit() int {
+// OpenFileLimit returns the current limit on open files, or 0 if it is unknown.
+func OpenFileLimit() int {
 	was, err := fileLimit(nil)
 	if err != nil {
 		return 0
@@ -93,21 +93,20 @@ func warnOfBacklog(backlog int, path string, log *slog.Logger) {
 	}
 }
 
-// warnOfMaxMemory says that maxmemory is suspiciously small.
+// WarnMaxMemory logs a warning if maxmemory is below 1 MB.
 //
 // Rule: C-79.
-func warnOfMaxMemory(bytes uint64, log *slog.Logger) {
+func WarnMaxMemory(bytes uint64, log *slog.Logger) {
 	if bytes > 0 && bytes < 1<<20 {
 		log.Warn(fmt.Sprintf("WARNING: You specified a maxmemory value that is less than 1MB (current value is %d bytes). Are you sure this is what you really want?", bytes))
 	}
 }
 
-// writePidFile replaces the content of path by our process id. It reports
-// whether there is now a file of ours to be removed at the end: not if path
-// names a device.
+// WritePIDFile writes the process ID to path and logs any failure. It reports whether the file
+// should be removed at exit, which is not the case for a device.
 //
 // Rule: C-126, R-26.
-func writePidFile(path string, trusted safefile.Owners, log *slog.Logger) (remove bool) {
+func WritePIDFile(path string, trusted safefile.Owners, log *slog.Logger) (remove bool) {
 	f, err := safefile.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC|unix.O_NONBLOCK, 0o666, trusted)
 	if err == nil {
 		if info, statErr := f.Stat(); statErr == nil {
@@ -124,3 +123,12 @@ func writePidFile(path string, trusted safefile.Owners, log *slog.Logger) (remov
 	}
 	return remove
 }
+
+// RaiseFileLimit raises the open file limit to fit maxClients connections, as far as it
+// can. It returns how many clients fit; ok is false if the limit is too low to start.
+func RaiseFileLimit(maxClients int, log *slog.Logger) (allowed int, ok bool) {
+	return raiseFileLimit(maxClients, fileLimit, log)
+}
+
+// WarnBacklog logs a warning if the kernel's somaxconn is lower than tcp-backlog.
+func WarnBacklog(backlog int, log *slog.Logger) { warnOfBacklog(backlog, somaxconnPath, log) }

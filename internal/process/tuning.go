@@ -1,4 +1,4 @@
-package daemon
+package process
 
 import (
 	"fmt"
@@ -12,10 +12,10 @@ import (
 	"gosentinel/internal/strerror"
 )
 
-// bindToCPUs restricts the process to the processors of server_cpulist. An
-// invalid list is ignored. Under a system call filter, which may kill the
-// process for it (C-119), it is left undone.
-func bindToCPUs(list string, log *slog.Logger) {
+// BindToCPUs restricts the process to the CPUs in server_cpulist. It ignores an invalid list.
+// It does nothing under a seccomp filter, which may kill the process for this system call
+// (C-119).
+func BindToCPUs(list string, log *slog.Logger) {
 	if list == "" {
 		return
 	}
@@ -90,9 +90,9 @@ func setOOMScore(mode string, value int, path string, log *slog.Logger) {
 	}
 }
 
-// locales are well formed if they look like C, POSIX or ll_CC.encoding@variant.
-// Our own texts know no locale.
-func validLocale(name string) bool {
+// ValidLocale reports whether name has the form C, POSIX or ll_CC.encoding@variant. The locale
+// has no other effect.
+func ValidLocale(name string) bool {
 	name, variant, hasVariant := strings.Cut(name, "@")
 	name, encoding, hasEncoding := strings.Cut(name, ".")
 	if hasVariant && !alphanumeric(variant) || hasEncoding && !alphanumeric(strings.ReplaceAll(encoding, "-", "")) {
@@ -120,3 +120,6 @@ func alphanumeric(s string) bool {
 	}
 	return s != ""
 }
+
+// SetOOMScore applies oom-score-adj. Any mode but "relative" and "absolute" does nothing.
+func SetOOMScore(mode string, value int, log *slog.Logger) { setOOMScore(mode, value, oomPath, log) }

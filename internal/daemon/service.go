@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/history"
 	"gosentinel/internal/listener"
 	"gosentinel/internal/logging"
+	"gosentinel/internal/process"
 	"gosentinel/internal/strerror"
 	"gosentinel/internal/trace"
 )
@@ -21,8 +22,8 @@ import (
 // closeTime bounds how long the end waits for clients that do not read.
 const closeTime = 500 * time.Millisecond
 
-// process is a Sentinel that has been put together.
-type process struct {
+// service is a fully assembled Sentinel: its event loop, listeners and child processes.
+type service struct {
 	*startup
 	node      *node
 	server    *listener.Server
@@ -42,7 +43,7 @@ type process struct {
 
 // run turns the loop until a signal or SHUTDOWN ends it, and gives the exit
 // status.
-func (p *process) run() int {
+func (p *service) run() int {
 	defer p.stop()
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGUSR1, syscall.SIGUSR2)
@@ -52,7 +53,7 @@ func (p *process) run() int {
 		go p.tls.watch(p.ctx, p.log)
 	}
 	if os.Getenv("GOGC") == "" {
-		go tendHeap(p.ctx)
+		go process.TuneGC(p.ctx)
 	}
 
 	ready, ended := make(chan struct{}), make(chan error, 1)
@@ -75,19 +76,19 @@ func (p *process) run() int {
 }
 
 // begin is the end of the start, on the loop.
-func (p *process) begin() {
+func (p *service) begin() {
 	state, _ := p.node.core.Durable()
 	p.openHistory(state.MyID)
-	p.node.alive = p.sup.watchdog()
+	p.node.alive = p.manager.Watchdog()
 	p.started.Store(true)
 }
 
 // open tells the world that the Sentinel works, and lets clients in.
-func (p *process) open() {
-	p.sup.ready()
-	warnOfMaxMemory(p.set.MaxMemory, p.log)
-	bindToCPUs(p.set.CPUList, p.log)
-	setOOMScore(p.set.OOMScoreAdj, p.set.OOMScoreAdjValues[0], oomPath, p.log)
+func (p *service) open() {
+	p.manager.Ready()
+	process.WarnMaxMemory(p.set.MaxMemory, p.log)
+	process.BindToCPUs(p.set.CPUList, p.log)
+	process.SetOOMScore(p.set.OOMScoreAdj, p.set.OOMScoreAdjValues[0], p.log)
 	for _, d := range p.endpoints {
 		for _, ln := range d.sockets {
 			go p.serve(ln)
@@ -102,7 +103,7 @@ func (p *process) open() {
 }
 
 // serve lets clients in through one socket until the end.
-func (p *process) serve(ln net.Listener) {
+func (p *service) serve(ln net.Listener) {
 	if err := p.server.Serve(ln); err != nil {
 		p.log.Warn("No longer accepting clients at " + ln.Addr().String() + ": " + strerror.Text(err))
 	}
@@ -111,10 +112,10 @@ func (p *process) serve(ln net.Listener) {
 // end closes everything in order. Nothing is saved.
 //
 // Rule: B-1105, K-7, C-118, C-127.
-func (p *process) end() {
+func (p *service) end() {
 	p.stop() // the proxies end meanwhile
 	p.log.Info("User requested shutdown...")
-	p.sup.stopping()
+	p.manager.Stopping()
 	if p.set.Daemonize || p.set.PidFile != "" {
 		p.log.Info("Removing the pid file.")
 		if p.removePid {
@@ -137,7 +138,7 @@ func (p *process) end() {
 }
 
 // endRecording lets the recorder write what it still has.
-func (p *process) endRecording() {
+func (p *service) endRecording() {
 	if p.recorder != nil {
 		p.recorder.Close()
 	}
@@ -146,7 +147,7 @@ func (p *process) endRecording() {
 // heed does what signals ask for.
 //
 // Rule: K-7, C-116.
-func (p *process) heed(signals <-chan os.Signal) {
+func (p *service) heed(signals <-chan os.Signal) {
 	stopping := false
 	for sig := range signals {
 		switch {
@@ -167,7 +168,7 @@ func (p *process) heed(signals <-chan os.Signal) {
 // drain ends the process, after a while in which it says that it is about to.
 //
 // Rule: O-83.
-func (p *process) drain() {
+func (p *service) drain() {
 	if p.doors != nil {
 		p.doors.server.Drain()
 	}
@@ -184,7 +185,7 @@ func signalName(sig os.Signal) string {
 // tell logs what a signal does, in a form of its own.
 //
 // Rule: C-116.
-func (p *process) tell(what string) {
+func (p *service) tell(what string) {
 	if !p.sink.Enabled(logging.LevelWarning) || p.set.LogFile == "" && p.set.Daemonize {
 		return
 	}
@@ -192,7 +193,7 @@ func (p *process) tell(what string) {
 }
 
 // exit ends the process at once: the pid file and the Unix socket stay.
-func (p *process) exit(status int) {
+func (p *service) exit(status int) {
 	p.endRecording()
 	p.sink.Flush(flushTime)
 	os.Exit(status)

@@ -1,4 +1,4 @@
-package daemon
+package process
 
 import (
 	"bytes"
@@ -8,15 +8,14 @@ import (
 	"unsafe"
 )
 
-// titleArea is the memory that ps(1) reads our command line from: where the
-// kernel put the arguments and, after them, the environment. Go has copied the
-// environment; the arguments are copied when the area is taken.
-type titleArea []byte
+// TitleArea is the memory from which ps(1) reads the command line: the arguments and the
+// environment as the kernel placed them. Go keeps its own copy of the environment, and
+// TakeTitleArea copies the arguments, so the area can be overwritten.
+type TitleArea []byte
 
-// takeTitleArea finds the area and makes os.Args independent of it. It must be
-// called before anything keeps a part of os.Args. It gives nil where the memory
-// is not as expected.
-func takeTitleArea() titleArea {
+// TakeTitleArea locates the area and copies os.Args out of it. Call it before anything retains
+// part of os.Args. It returns nil if the memory layout is unexpected.
+func TakeTitleArea() TitleArea {
 	if len(os.Args) == 0 || os.Args[0] == "" {
 		return nil
 	}
@@ -67,10 +66,10 @@ func processAddresses() addresses {
 	return addresses{at[0], at[1], at[2], at[3]}
 }
 
-// set makes title what ps(1) shows, cut to the room there is.
+// Set changes the title that ps(1) shows, truncating it to fit.
 //
 // Rule: C-68.
-func (a titleArea) set(title string) {
+func (a TitleArea) Set(title string) {
 	if len(a) == 0 || title == "" {
 		return
 	}
@@ -78,8 +77,8 @@ func (a titleArea) set(title string) {
 	copy(a[:len(a)-1], title)
 }
 
-// setCommandName makes name what the system calls the process by: the child of
-// daemonize would be called exe.
-func setCommandName(name string) {
+// SetCommandName sets the command name of the process. A child started through /proc/self/exe
+// would otherwise be named "exe".
+func SetCommandName(name string) {
 	_ = os.WriteFile("/proc/self/comm", []byte(name), 0)
 }

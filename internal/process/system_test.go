@@ -1,7 +1,8 @@
-package daemon
+package process
 
 import (
 	"bytes"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -47,39 +48,6 @@ func TestCheckSystem(t *testing.T) {
 			require.Equal(t, tc.status, status)
 			require.Equal(t, tc.want, out.String())
 		})
-	}
-}
-
-// Rule: C-40, C-41, C-42, C-44, R-2.
-func TestInformationOptions(t *testing.T) {
-	for _, tc := range []struct {
-		name           string
-		args           []string
-		status         int
-		stdout, stderr string // patterns
-	}{
-		{"-v", []string{"-v"}, 0, `^Redis server v=7\.2\.4 sha=00000000:0 malloc=go bits=64 build=[0-9a-f]+ gosentinel=0\.1\.0\n$`, `^$`},
-		{"--version, more is ignored", []string{"--version", "x"}, 0, `^Redis server v=7\.2\.4 `, `^$`},
-		{"-h", []string{"-h"}, 1, `^$`, `^Usage: (.*\n)+.*--sentinel\n$`},
-		{"--help", []string{"--help"}, 1, `^$`, `^Usage: `},
-		{"--test-memory alone", []string{"--test-memory"}, 1, `^$`, `^Please specify the amount of memory to test in megabytes\.\nExample: \./redis-server --test-memory 4096\n\n$`},
-		{"--test-memory and too much", []string{"--test-memory", "1", "2"}, 1, `^$`, `^Please specify the amount`},
-		{"--test-memory and no number", []string{"--test-memory", "abc"}, 1, `^$`, `^Please specify the amount`},
-		{"--test-memory 1", []string{"--test-memory", "1"}, 0, `Your memory passed this test\.\n$`, `^$`},
-		{"--test-memory more than there can be", []string{"--test-memory", "4000000000"}, 1, `^$`, `^Unable to allocate 4000000000 megabytes: Cannot allocate memory\n$`},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			var out, errs bytes.Buffer
-			status, ok := informed(tc.args, &out, &errs)
-			require.True(t, ok)
-			require.Equal(t, tc.status, status)
-			require.Regexp(t, tc.stdout, out.String())
-			require.Regexp(t, tc.stderr, errs.String())
-		})
-	}
-	for _, args := range [][]string{{}, {"s.conf", "-v"}, {"--port", "1"}, {"--VERSION"}, {"-V"}} {
-		_, ok := informed(args, nil, nil)
-		require.Falsef(t, ok, "%q", args)
 	}
 }
 
@@ -130,13 +98,11 @@ func TestFileLimit(t *testing.T) {
 				now = *want
 				return was, nil
 			}
-			var out bytes.Buffer
-			s := newTestSink(t, &out)
-			allowed, ok := raiseFileLimit(10000, limit, s.Logger())
-			s.Flush(patience)
+			log := &logtest.Recorder{}
+			allowed, ok := raiseFileLimit(10000, limit, slog.New(log))
 			require.Equal(t, tc.allowed, allowed)
 			require.Equal(t, tc.ok, ok)
-			require.Equal(t, tc.log, logtest.Messages(out.String()))
+			require.Equal(t, tc.log, log.Take())
 			require.Equal(t, tc.wantLimit, now.Cur)
 		})
 	}
@@ -144,20 +110,18 @@ func TestFileLimit(t *testing.T) {
 
 // Rule: C-78, C-79.
 func TestLimitWarnings(t *testing.T) {
-	var out bytes.Buffer
-	s := newTestSink(t, &out)
+	log := &logtest.Recorder{}
 	path := fakeFile(t, "128")
-	warnOfBacklog(128, path, s.Logger())
-	warnOfBacklog(511, path, s.Logger())
-	warnOfBacklog(511, fakeFile(t, ""), s.Logger())
-	warnOfMaxMemory(0, s.Logger())
-	warnOfMaxMemory(1048575, s.Logger())
-	warnOfMaxMemory(1048576, s.Logger())
-	s.Flush(patience)
+	warnOfBacklog(128, path, slog.New(log))
+	warnOfBacklog(511, path, slog.New(log))
+	warnOfBacklog(511, fakeFile(t, ""), slog.New(log))
+	WarnMaxMemory(0, slog.New(log))
+	WarnMaxMemory(1048575, slog.New(log))
+	WarnMaxMemory(1048576, slog.New(log))
 	require.Equal(t, []string{
 		"# WARNING: The TCP backlog setting of 511 cannot be enforced because /proc/sys/net/core/somaxconn is set to the lower value of 128.",
 		"# WARNING: You specified a maxmemory value that is less than 1MB (current value is 1048575 bytes). Are you sure this is what you really want?",
-	}, logtest.Messages(out.String()))
+	}, log.Take())
 }
 
 func TestCPUList(t *testing.T) {
@@ -199,7 +163,7 @@ func TestOOMScore(t *testing.T) {
 		{"absolute", -2000, "-1000"},
 	} {
 		path := fakeFile(t, "300")
-		setOOMScore(tc.mode, tc.value, path, newTestSink(t, &bytes.Buffer{}).Logger())
+		setOOMScore(tc.mode, tc.value, path, slog.New(slog.DiscardHandler))
 		require.Equal(t, tc.want, readFile(t, path)[:len(tc.want)])
 	}
 }
@@ -207,49 +171,16 @@ func TestOOMScore(t *testing.T) {
 // Rule: C-118: an invalid locale-collate ends the start.
 func TestLocaleNames(t *testing.T) {
 	for _, name := range []string{"", "C", "POSIX", "C.UTF-8", "en_US.utf8", "de_DE@euro", "de_DE.ISO-8859-15@euro", "ast_ES"} {
-		require.Truef(t, validLocale(name), "%q", name)
+		require.Truef(t, ValidLocale(name), "%q", name)
 	}
 	for _, name := range []string{"nosuchlocale", "en_USA", "en_US.", ".utf8", "@x", "e", "../x", "en US"} {
-		require.Falsef(t, validLocale(name), "%q", name)
+		require.Falsef(t, ValidLocale(name), "%q", name)
 	}
 }
 
-// Rule: C-34.
-func TestAbsolutePath(t *testing.T) {
-	for _, tc := range []struct{ dir, path, want string }{
-		{"/a/b", "s.conf", "/a/b/s.conf"},
-		{"/a/b", "./s.conf", "/a/b/./s.conf"},
-		{"/a/b", "../s.conf", "/a/s.conf"},
-		{"/a/b", "../../../s.conf", "/s.conf"},
-		{"/a/b", "x/../s.conf", "/a/b/x/../s.conf"},
-		{"/a/b", "/x/s.conf", "/x/s.conf"},
-		{"/", "s.conf", "/s.conf"},
-	} {
-		require.Equal(t, tc.want, absolutePath(tc.dir, tc.path))
-	}
-}
-
-// Rule: C-24, C-27, C-28: errors have the text of strerror(3) alone.
-func TestHostErrors(t *testing.T) {
-	dir := t.TempDir()
-	host := osHost{}
-	_, err := host.ReadFile(filepath.Join(dir, "x"))
-	require.EqualError(t, err, "No such file or directory")
-	require.ErrorIs(t, err, os.ErrNotExist)
-	data, err := host.ReadFile(dir)
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	data, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Empty(t, data)
-	require.EqualError(t, host.Chdir(filepath.Join(dir, "x")), "No such file or directory")
-	require.EqualError(t, host.TryLog(dir), "Is a directory")
-	require.NoError(t, host.TryLog(filepath.Join(dir, "log")))
-	require.FileExists(t, filepath.Join(dir, "log"))
-	require.False(t, host.Executable(filepath.Join(dir, "log")))
-	require.Equal(t, []string{dir + "/a", dir + "/b"}, func() []string {
-		for _, name := range []string{"b", "a"} {
-			require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o700))
-		}
-		return host.Glob(dir + "/[ab]")
-	}())
-	require.True(t, host.Executable(dir+"/a"))
-	require.Empty(t, host.Glob(dir+"/[a"))
+	return string(data)
 }

@@ -1,4 +1,4 @@
-package daemon
+package process
 
 import (
 	"context"
@@ -29,9 +29,9 @@ func heapGrowth(inUse uint64) int {
 	return int(max(lowestGrowth, min(mostGrowth, spareHeap*100/inUse)))
 }
 
-// tendHeap keeps the collector's percentage fit for what is in use, until ctx
-// is done. GOGC in the environment is left alone.
-func tendHeap(ctx context.Context) {
+// TuneGC adapts the garbage collector's target percentage to the live heap until ctx is done.
+// Do not call it if GOGC is set.
+func TuneGC(ctx context.Context) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	percent := usualGrowth
 	tick := time.NewTicker(heapLook)

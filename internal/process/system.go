@@ -1,8 +1,9 @@
-package daemon
+package process
 
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"strings"
 	"time"
@@ -158,3 +159,23 @@ func processTimes() (cpuTimes, bool) {
 	}
 	return cpuTimes{time.Duration(usage.Utime.Nano()), time.Duration(usage.Stime.Nano())}, true
 }
+
+// WarnMemorySettings logs warnings about the kernel's overcommit and transparent huge page
+// settings.
+//
+// Rule: C-118 and the table of section 8 behind it.
+func WarnMemorySettings(disableTHP bool, log *slog.Logger) {
+	sys := linuxSystem()
+	if v := sys.checkOvercommit(); v.warning != "" {
+		log.Warn("WARNING " + v.warning)
+	}
+	if disableTHP {
+		return
+	}
+	if v := sys.checkHugePages(); v.warning != "" {
+		log.Warn("WARNING " + v.warning)
+	}
+}
+
+// CheckSystem implements --check-system for this host and returns the exit status.
+func CheckSystem(stdout io.Writer) int { return checkSystem(linuxSystem(), stdout) }
