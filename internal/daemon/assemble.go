@@ -130,7 +130,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 		StateFile:        s.absolute(s.conf.State.StateFile),
 		Values:           s.conf.Values,
 		Users:            func() []string { return server.UserLines() },
-		Hears:            p.logProxiesIn,
+		Hears:            p.proxies.UpdateCredentials,
 		StrictDurability: s.conf.State.StrictDurability,
 		Umask:            s.umask,
 		Trusted:          s.trusted,
@@ -146,7 +146,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	options.Backend = backend{p.node}
 	options.Table, options.Users, options.Log = table, users, s.log
 	options.Shutdown = p.stop
-	options.Proxy = p.proxyCommand
+	options.Proxy = p.proxies.Command
 	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
 	options.MaxClients = maxClients
 	options.FileLimit = process.OpenFileLimit

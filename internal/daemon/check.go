@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/strerror"
+	"gosentinel/internal/supervisor"
 )
 
 // CheckConfig says what a start with a config file would refuse, all of it, and what it
@@ -23,7 +24,7 @@ func CheckConfig(file string, text []byte) *conf.Report {
 	}
 	host := &lookHost{dir: osHost{}.Getwd()}
 	r := conf.Check(host, conf.Checks{Command: isCommand}, in)
-	for _, wrong := range newProxyReader(r.Config).wrong {
+	for _, wrong := range supervisor.Check(r.Config) {
 		r.Reject(wrong)
 	}
 	if r.Failed() {

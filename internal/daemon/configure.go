@@ -18,6 +18,7 @@ import (
 	"gosentinel/internal/readlimit"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/strerror"
+	"gosentinel/internal/supervisor"
 )
 
 // configure reads the configuration, turns the log to where it says and checks
@@ -53,7 +54,7 @@ func (s *startup) configure() error {
 		return err
 	}
 	var err error
-	if s.proxies, err = readProxies(s.conf); err != nil {
+	if s.proxies, err = supervisor.New(s.conf); err != nil {
 		return err
 	}
 	return s.checkFile()

@@ -91,10 +91,10 @@ func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 		Vitals:   func() (sentinel.Vitals, error) { return server.Vitals() },
 		Clusters: func() ([]sentinel.ClusterOverview, error) { return server.Clusters(context.Background()) },
 		Info:     p.server.Info,
-		Failing:  p.history.Failing, Expiry: s.tls.expiry, Proxies: p.proxyFacts,
+		Failing:  p.history.Failing, Expiry: s.tls.expiry, Proxies: p.proxies.Status,
 		Version: Version, Revision: Revision, Redis: conf.RedisVersion,
 	}, level).Handler()
-	options.Proxies = p.proxyFacts
+	options.Proxies = p.proxies.Status
 	options.Survey = s.viewsOf(p, looks)
 	server = web.New(options)
 	d := &httpDoors{server: server, log: s.log, doors: set.HTTP, port: s.shownPort() + httpAbove, ended: make(chan struct{})}

@@ -20,6 +20,7 @@ import (
 	"gosentinel/internal/process"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/strerror"
+	"gosentinel/internal/supervisor"
 )
 
 // flushTime bounds how long the end of the process waits for a log that cannot
@@ -39,8 +40,8 @@ type Streams struct {
 //
 // Rule: C-33 to C-51.
 func Main(args []string, std Streams) int {
-	if os.Getenv(process.RoleEnv) == daemonProxy {
-		return proxyMain(std)
+	if supervisor.IsChild() {
+		return supervisor.ChildMain(std.Out)
 	}
 	title := process.TakeTitleArea()
 	if len(args) > 0 {
@@ -85,7 +86,7 @@ type startup struct {
 	manager *process.Manager
 	tls     *tlsKeys // nil: TLS is not used
 
-	proxies []*proxyKeeper
+	proxies *supervisor.Supervisor
 }
 
 // newStartup looks at the process as it is.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/supervisor"
 	"gosentinel/sentinel"
 )
 
@@ -40,7 +41,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, dir string)) {
 func loadThroughCore(t *testing.T, path string) (*conf.Config, conf.State) {
 	cfg, err := conf.Load(&lookHost{dir: filepath.Dir(path)}, conf.Checks{Command: isCommand}, conf.Input{File: path})
 	require.NoError(t, err)
-	_, err = readProxies(cfg)
+	_, err = supervisor.New(cfg)
 	require.NoError(t, err)
 	core, err := sentinel.New(sentinel.Stamp{}, cfg.State, 1)
 	require.NoError(t, err)

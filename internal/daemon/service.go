@@ -97,9 +97,7 @@ func (p *service) open() {
 	if p.doors != nil {
 		p.doors.open()
 	}
-	for _, k := range p.proxies {
-		p.kept.Go(func() { k.run(p.ctx, p.log) })
-	}
+	p.kept.Go(func() { p.proxies.Run(p.ctx, p.log) })
 }
 
 // serve lets clients in through one socket until the end.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/filewatch"
 	"gosentinel/internal/tlsconf"
 )
 
@@ -29,7 +30,7 @@ const (
 // It is safe for concurrent use.
 type tlsKeys struct {
 	set     conf.TLS
-	files   fileWatch
+	files   filewatch.Watcher
 	current atomic.Pointer[tlsPair]
 }
 
@@ -65,7 +66,7 @@ func (s *startup) loadTLS() error {
 
 // newTLSKeys loads the files of set.
 func newTLSKeys(set conf.TLS) (*tlsKeys, error) {
-	k := &tlsKeys{set: set, files: newFileWatch(set.CertFile, set.KeyFile, set.ClientCertFile, set.ClientKeyFile, set.CACertFile, set.CACertDir)}
+	k := &tlsKeys{set: set, files: filewatch.New(set.CertFile, set.KeyFile, set.ClientCertFile, set.ClientKeyFile, set.CACertFile, set.CACertDir)}
 	pair, err := k.load()
 	if err != nil {
 		return nil, err

@@ -261,12 +261,12 @@ func TestTLSReloadInterval(t *testing.T) {
 	set.AutoReloadInterval = time.Hour
 	keys, err := newTLSKeys(set)
 	require.NoError(t, err)
-	require.False(t, keys.files.changed())
+	require.False(t, keys.files.Changed())
 	require.Equal(t, time.Hour, keys.nextCheck())
 	a.issue(1<<40, set.CertFile, set.KeyFile)
-	require.False(t, keys.files.changed())
+	require.False(t, keys.files.Changed())
 	require.Equal(t, time.Second, keys.nextCheck())
-	require.True(t, keys.files.changed())
+	require.True(t, keys.files.Changed())
 	require.Equal(t, time.Hour, keys.nextCheck())
 }
 
@@ -285,8 +285,8 @@ func TestCADirectoryReload(t *testing.T) {
 	require.Error(t, client.VerifyConnection(tls.ConnectionState{Version: tls.VersionTLS13, PeerCertificates: []*x509.Certificate{server.current.Load().server.Certificates[0].Leaf}}))
 
 	require.NoError(t, os.WriteFile(file, append([]byte("# renewed\n"), other.pem...), 0o600))
-	require.False(t, keys.files.changed())
-	require.True(t, keys.files.changed())
+	require.False(t, keys.files.Changed())
+	require.True(t, keys.files.Changed())
 	keys.reload(slog.New(slog.DiscardHandler))
 	_, serverErr, clientErr := shake(t, server.forClients(), client)
 	require.NoError(t, serverErr)
@@ -314,9 +314,9 @@ func TestTLSReload(t *testing.T) {
 	}
 	require.Equal(t, int64(7), serial())
 
-	before := keys.files.stamp()
 	require.NoError(t, os.WriteFile(set.CertFile, []byte("junk"), 0o600))
-	require.NotEqual(t, before, keys.files.stamp())
+	require.False(t, keys.files.Changed(), "the first poll only notices the change")
+	require.True(t, keys.files.Pending())
 	keys.reload(sink.Logger())
 	require.Equal(t, int64(7), serial())
 

@@ -1,8 +1,9 @@
-package daemon
+package supervisor
 
 import (
 	"bytes"
 	"context"
+	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -16,38 +17,38 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/filewatch"
 	"gosentinel/internal/logging"
 	"gosentinel/internal/process"
 	"gosentinel/internal/proxyd"
 )
 
 const (
-	proxyAgain     = 100 * time.Millisecond // between the end of a child and the next one; doubled each time
-	proxyAgainMost = 5 * time.Second
-	doorAgainMost  = 10 * time.Second // the same for an address that is in use
-	proxyLives     = 10 * time.Second // who has lived for so long has not failed at its start
+	restartDelay    = 100 * time.Millisecond // between the end of a child and the next one; doubled each time
+	maxRestartDelay = 5 * time.Second
+	maxListenDelay  = 10 * time.Second // the same for an address that is in use
+	proxyLives      = 10 * time.Second // who has lived for so long has not failed at its start
 
-	// proxyDrain is the `drain` of a child by itself: as long as the Sentinel waits for its
-	// own clients when it ends. It is no more, as the address answers nobody meanwhile.
-	proxyDrain = closeTime
+	// proxyDrain is the default `drain` of a child. It equals the time that the Sentinel gives its
+	// own clients at shutdown, and is short because the proxy accepts no clients meanwhile.
+	proxyDrain = 500 * time.Millisecond
 	// proxyKill is how much later than that a child is killed.
 	proxyKill = time.Second
 
 	parentFile = 3 // the child's descriptor that ends with the parent
 
-	daemonProxy = "proxy" // the value of process.RoleEnv in a child
-	firstDoor   = 4       // the first of those that it listens on
+	childRole       = "proxy" // the value of process.RoleEnv in a child
+	firstListenerFD = 4       // the first of those that it listens on
 )
 
 // proxyThreads is the `threads` of a child by itself: a flood of clients leaves processors for the Sentinel.
 func proxyThreads() int { return max(1, runtime.NumCPU()/2) }
 
-// proxyKeeper keeps one address of sentinel.conf: it listens there, and has a child of the
-// same program serve who comes. What a flood of clients or a fault does to the child does
-// nothing to the Sentinel.
+// proxy supervises one proxy of sentinel.conf. It owns the listening sockets and passes them
+// to a child process, which serves the clients.
 //
 // Rule: P-2.
-type proxyKeeper struct {
+type proxy struct {
 	id     string
 	first  conf.ProxyLine
 	set    proxyd.Settings // what the lines say; the child reads them itself
@@ -63,15 +64,15 @@ type proxyKeeper struct {
 }
 
 // run keeps the address until ctx ends, and returns when the child has ended.
-func (k *proxyKeeper) run(ctx context.Context, log *slog.Logger) {
+func (k *proxy) run(ctx context.Context, log *slog.Logger) {
 	doors := k.open(ctx, log)
 	defer closeFiles(doors)
-	go k.watch(ctx, newFileWatch(k.files()...))
-	for gap := proxyAgain; ctx.Err() == nil; gap = min(2*gap, proxyAgainMost) {
+	go k.watch(ctx, filewatch.New(k.files()...))
+	for gap := restartDelay; ctx.Err() == nil; gap = min(2*gap, maxRestartDelay) {
 		began := time.Now()
 		how := k.serve(ctx, doors, log)
 		if time.Since(began) >= proxyLives {
-			gap = proxyAgain
+			gap = restartDelay
 		}
 		// A service manager that ends us may have told the child first: then that is no news.
 		if wait(ctx, gap) {
@@ -82,9 +83,9 @@ func (k *proxyKeeper) run(ctx context.Context, log *slog.Logger) {
 
 // open listens at all addresses, or none: a client that comes to one waits for the child.
 // While that fails it is tried again, until ctx ends.
-func (k *proxyKeeper) open(ctx context.Context, log *slog.Logger) []*os.File {
+func (k *proxy) open(ctx context.Context, log *slog.Logger) []*os.File {
 	told := ""
-	for gap := proxyAgain; ; gap = min(2*gap, doorAgainMost) {
+	for gap := restartDelay; ; gap = min(2*gap, maxListenDelay) {
 		var doors []*os.File
 		var err error
 		for _, addr := range k.listen {
@@ -110,7 +111,7 @@ func (k *proxyKeeper) open(ctx context.Context, log *slog.Logger) []*os.File {
 
 // serve runs one child and tells how it ended. When ctx ends the child sees the end of
 // parentFile, as it does when we are killed.
-func (k *proxyKeeper) serve(ctx context.Context, doors []*os.File, log *slog.Logger) string {
+func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) string {
 	ours, theirs, err := pair()
 	if err != nil {
 		return err.Error()
@@ -121,7 +122,7 @@ func (k *proxyKeeper) serve(ctx context.Context, doors []*os.File, log *slog.Log
 	out := &proxyLog{log: log, prefix: "Proxy " + k.id + ": "}
 	cmd := exec.CommandContext(ctx, "/proc/self/exe") // of our version, whatever has been installed since
 	cmd.Args = []string{os.Args[0] + " proxy " + k.id}
-	cmd.Env = append(os.Environ(), process.RoleEnv+"="+daemonProxy)
+	cmd.Env = append(os.Environ(), process.RoleEnv+"="+childRole)
 	cmd.Stdin = bytes.NewReader(k.text())
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = append([]*os.File{theirs}, doors...)
@@ -141,14 +142,14 @@ func (k *proxyKeeper) serve(ctx context.Context, doors []*os.File, log *slog.Log
 // watch tells the child of another login, and of other files that the lines name, as certificates are, until ctx ends.
 //
 // Rule: P-8, R-6.
-func (k *proxyKeeper) watch(ctx context.Context, files fileWatch) {
-	for due := false; wait(ctx, tlsWatchPeriod); {
+func (k *proxy) watch(ctx context.Context, files filewatch.Watcher) {
+	for due := false; wait(ctx, filewatch.Interval); {
 		select {
 		case <-k.change:
 			due = true
 		default:
 		}
-		if files.changed() || due {
+		if files.Changed() || due {
 			_, err := k.ask(proxyd.TakeSettings, string(k.text()))
 			due = err != nil // one that is being started may have read what was
 		}
@@ -156,7 +157,7 @@ func (k *proxyKeeper) watch(ctx context.Context, files fileWatch) {
 }
 
 // files are those that the lines name.
-func (k *proxyKeeper) files() (names []string) {
+func (k *proxy) files() (names []string) {
 	for _, words := range k.lines {
 		if option := strings.ToLower(words[0]); strings.HasSuffix(option, "-file") || strings.HasSuffix(option, "-dir") {
 			names = append(names, words[1])
@@ -165,9 +166,10 @@ func (k *proxyKeeper) files() (names []string) {
 	return names
 }
 
-// logProxiesIn takes the login of Sentinels at each other, which may have changed.
-func (p *service) logProxiesIn(state *conf.State) {
-	for _, k := range p.proxies {
+// UpdateCredentials passes changed Sentinel credentials to the proxies that have none of their
+// own.
+func (s *Supervisor) UpdateCredentials(state *conf.State) {
+	for _, k := range s.proxies {
 		if k.logIn(state) {
 			select {
 			case k.change <- struct{}{}:
@@ -193,13 +195,13 @@ func closeFiles(files []*os.File) {
 	}
 }
 
-// proxyMain is the child: a stand-alone proxy with its settings on standard input, so that
-// passwords are in no list of processes and no file.
+// ChildMain runs a supervised proxy and returns its exit status. It reads the settings from
+// standard input, so that passwords appear in neither the process list nor a file.
 //
 // Rule: P-2.
-func proxyMain(std Streams) int {
+func ChildMain(stdout io.Writer) int {
 	process.SetCommandName("sentinel-proxy")
-	log := slog.New(slog.NewTextHandler(std.Out, nil))
+	log := slog.New(slog.NewTextHandler(stdout, nil))
 	set, err := proxyd.Parse([]string{"/proc/self/fd/0"})
 	if err == nil {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)

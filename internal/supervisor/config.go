@@ -1,4 +1,4 @@
-package daemon
+package supervisor
 
 import (
 	"net"
@@ -17,15 +17,15 @@ var proxyID = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,32}$`)
 // proxyReader reads the lines `#gosentinel proxy`.
 type proxyReader struct {
 	cfg     *conf.Config
-	proxies []*proxyKeeper
+	proxies []*proxy
 	wrong   []*conf.FatalError
 }
 
-// readProxies reads the proxies of sentinel.conf. The error is a *conf.FatalError with all
-// that is wrong with them, a line each.
+// New returns a Supervisor for the `#gosentinel proxy` lines of cfg. The error is a
+// *conf.FatalError that lists every problem, one per line.
 //
 // Rule: P-1.
-func readProxies(cfg *conf.Config) ([]*proxyKeeper, error) {
+func New(cfg *conf.Config) (*Supervisor, error) {
 	r := newProxyReader(cfg)
 	for _, k := range r.proxies {
 		if err := k.set.CheckFiles(); err != nil {
@@ -34,7 +34,7 @@ func readProxies(cfg *conf.Config) ([]*proxyKeeper, error) {
 	}
 	switch len(r.wrong) {
 	case 0:
-		return r.proxies, nil
+		return &Supervisor{proxies: r.proxies}, nil
 	case 1:
 		return nil, r.wrong[0]
 	}
@@ -88,7 +88,7 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 	for _, addr := range words[1:] {
 		for _, o := range r.proxies {
 			for _, taken := range o.doors {
-				if sameDoor(addr, taken) {
+				if sameAddress(addr, taken) {
 					return "proxy " + o.id + " has " + taken + " already"
 				}
 			}
@@ -101,13 +101,13 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 // listens are the options whose values are addresses that only one can have.
 var listens = map[string]bool{"listen": true, "tls-listen": true, "read-only-listen": true, "control": true}
 
-func (r *proxyReader) keeper(id string, line conf.ProxyLine) *proxyKeeper {
+func (r *proxyReader) keeper(id string, line conf.ProxyLine) *proxy {
 	for _, k := range r.proxies {
 		if k.id == id {
 			return k
 		}
 	}
-	k := &proxyKeeper{id: id, first: line, change: make(chan struct{}, 1)}
+	k := &proxy{id: id, first: line, change: make(chan struct{}, 1)}
 	r.proxies = append(r.proxies, k)
 	return k
 }
@@ -115,7 +115,7 @@ func (r *proxyReader) keeper(id string, line conf.ProxyLine) *proxyKeeper {
 // complete adds what the lines of a proxy leave out, before them, as the last one wins.
 //
 // Rule: P-3.
-func (r *proxyReader) complete(k *proxyKeeper) {
+func (r *proxyReader) complete(k *proxy) {
 	set, state := &r.cfg.Settings, &r.cfg.State
 	if len(k.set.Listen) == 0 {
 		r.complain(k.first, "proxy "+k.id+" has no line with listen")
@@ -146,7 +146,7 @@ func (r *proxyReader) complete(k *proxyKeeper) {
 // whether that is another one than before. Any goroutine may call it.
 //
 // Rule: P-3.
-func (k *proxyKeeper) logIn(state *conf.State) bool {
+func (k *proxy) logIn(state *conf.State) bool {
 	if k.set.Sharded() || k.set.User != "" || k.set.Password != "" {
 		return false
 	}
@@ -170,8 +170,8 @@ func ownAddress(set *conf.Settings) string {
 	return net.JoinHostPort(host, strconv.Itoa(set.Port))
 }
 
-// sameDoor tells whether only one can listen at these addresses.
-func sameDoor(a, b string) bool {
+// sameAddress tells whether only one can listen at these addresses.
+func sameAddress(a, b string) bool {
 	hostA, portA, errA := net.SplitHostPort(a)
 	hostB, portB, errB := net.SplitHostPort(b)
 	return a == b || errA == nil && errB == nil && portA == portB && (hostA == hostB || isAnyHost(hostA) || isAnyHost(hostB))
@@ -184,8 +184,8 @@ func isAnyHost(host string) bool {
 }
 
 // text is what the child reads: the lines of a file of settings. It listens on descriptors,
-// from firstDoor on.
-func (k *proxyKeeper) text() []byte {
+// from firstListenerFD on.
+func (k *proxy) text() []byte {
 	var b []byte
 	add := func(words ...string) {
 		for _, w := range words {
@@ -206,7 +206,7 @@ func (k *proxyKeeper) text() []byte {
 		add(words...)
 	}
 	for n := range k.listen {
-		add("listen", "fd:"+strconv.Itoa(firstDoor+n))
+		add("listen", "fd:"+strconv.Itoa(firstListenerFD+n))
 	}
 	return b
 }

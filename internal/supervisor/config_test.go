@@ -1,4 +1,4 @@
-package daemon
+package supervisor
 
 import (
 	"fmt"
@@ -15,11 +15,15 @@ import (
 var usual = fmt.Sprintf("\"drain\" \"500\" \n\"threads\" \"%d\" \n", max(1, runtime.NumCPU()/2))
 
 // proxiesOf reads the proxies of a sentinel.conf.
-func proxiesOf(t *testing.T, lines ...string) ([]*proxyKeeper, error) {
+func proxiesOf(t *testing.T, lines ...string) ([]*proxy, error) {
 	t.Helper()
-	cfg, err := conf.Load(osHost{}, conf.Checks{}, conf.Input{Args: conf.Args{Stdin: true}, Stdin: []byte(strings.Join(lines, "\n"))})
+	cfg, err := conf.Load(nil, conf.Checks{}, conf.Input{Args: conf.Args{Stdin: true}, Stdin: []byte(strings.Join(lines, "\n"))})
 	require.NoError(t, err)
-	return readProxies(cfg)
+	s, err := New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return s.proxies, nil
 }
 
 // What the child reads: the lines as they stand, behind what they leave out, as the last

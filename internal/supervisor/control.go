@@ -1,4 +1,4 @@
-package daemon
+package supervisor
 
 import (
 	"errors"
@@ -42,7 +42,7 @@ func unixConn(f *os.File) (*net.UnixConn, error) {
 }
 
 // ask has the child answer some words of its control socket. Any goroutine may call it.
-func (k *proxyKeeper) ask(words ...string) (resp.Value, error) {
+func (k *proxy) ask(words ...string) (resp.Value, error) {
 	child := k.child.Load()
 	if child == nil {
 		return resp.Value{}, errProxyGone
@@ -55,7 +55,7 @@ func (k *proxyKeeper) ask(words ...string) (resp.Value, error) {
 }
 
 // status is what SENTINEL PROXY shows of an address: names and values in turn.
-func (k *proxyKeeper) status() []resp.Value {
+func (k *proxy) status() []resp.Value {
 	fields := []resp.Value{resp.Str("id"), resp.Str(k.id), resp.Str("listen"), resp.Str(strings.Join(k.listen, " ")), resp.Str("name"), resp.Str(k.set.Leads())}
 	v, err := k.ask("STATUS")
 	if err != nil {
@@ -64,18 +64,18 @@ func (k *proxyKeeper) status() []resp.Value {
 	return append(fields, v.Elems...)
 }
 
-// proxyCommand answers SENTINEL PROXY, whose words args are.
+// Command replies to SENTINEL PROXY. args is the whole command.
 //
 // Rule: P-110, K-2.24.
-func (p *service) proxyCommand(args [][]byte) resp.Value {
+func (s *Supervisor) Command(args [][]byte) resp.Value {
 	if len(args) == 2 {
-		all := make([]resp.Value, len(p.proxies))
-		for i, k := range p.proxies {
+		all := make([]resp.Value, len(s.proxies))
+		for i, k := range s.proxies {
 			all[i] = resp.Pairs(k.status()...)
 		}
 		return resp.List(all...)
 	}
-	for _, k := range p.proxies {
+	for _, k := range s.proxies {
 		if k.id != string(args[2]) {
 			continue
 		}
@@ -98,10 +98,10 @@ func (p *service) proxyCommand(args [][]byte) resp.Value {
 	return resp.Err("ERR No such proxy")
 }
 
-// proxyFacts are the addresses as text, for metrics and the API.
-func (p *service) proxyFacts() []map[string]any {
-	all := make([]map[string]any, 0, len(p.proxies))
-	for _, k := range p.proxies {
+// Status returns the status fields of each proxy, for the metrics and the HTTP API.
+func (s *Supervisor) Status() []map[string]any {
+	all := make([]map[string]any, 0, len(s.proxies))
+	for _, k := range s.proxies {
 		fields, facts := k.status(), map[string]any{}
 		for i := 0; i+1 < len(fields); i += 2 {
 			name, value := strings.ReplaceAll(fields[i].Str, "-", "_"), fields[i+1].Str
