@@ -14,10 +14,15 @@ import (
 // usual is what a proxy has of its Sentinel that its lines do not say.
 var usual = fmt.Sprintf("\"drain\" \"500\" \n\"threads\" \"%d\" \n", max(1, runtime.NumCPU()/2))
 
+// rootHost is a conf.Host for configurations that name no files.
+type rootHost struct{ conf.Host }
+
+func (rootHost) Getwd() string { return "/" }
+
 // proxiesOf reads the proxies of a sentinel.conf.
 func proxiesOf(t *testing.T, lines ...string) ([]*proxy, error) {
 	t.Helper()
-	cfg, err := conf.Load(nil, conf.Checks{}, conf.Input{Args: conf.Args{Stdin: true}, Stdin: []byte(strings.Join(lines, "\n"))})
+	cfg, err := conf.Load(rootHost{}, conf.Checks{}, conf.Input{Args: conf.Args{Stdin: true}, Stdin: []byte(strings.Join(lines, "\n"))})
 	require.NoError(t, err)
 	s, err := New(cfg)
 	if err != nil {
