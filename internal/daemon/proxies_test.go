@@ -32,7 +32,7 @@ func TestProxyWaitsForItsPort(t *testing.T) {
 
 	require.NoError(t, taken.Close())
 	c.awaitLine(" serves " + addr)
-	require.Equal(t, "-LOADING gosentinel: no master of 'nobody': not executed", call(t, "tcp", addr, "SET a b"))
+	require.Equal(t, "-LOADING gosentinel: no master available for 'nobody'; command not executed", call(t, "tcp", addr, "SET a b"))
 	proxy := func(words ...string) string {
 		v, err := testbed.Do(fmt.Sprintf("127.0.0.1:%d", port), "", append([]string{"SENTINEL", "PROXY"}, words...)...)
 		if err != nil {
@@ -62,8 +62,8 @@ func TestProxyServesWithoutItsOtherPort(t *testing.T) {
 	dir, path, _ := writeConf(t, "#gosentinel proxy app listen "+addr, "#gosentinel proxy app master nobody", "#gosentinel proxy app hold 0",
 		"#gosentinel proxy app read-only-listen "+other)
 	c := start(t, ourselves(dir, path))
-	c.awaitLine("# Proxy app: tried again until it works: " + other + ", read-only")
-	refusal := "-LOADING gosentinel: no master of 'nobody': not executed"
+	c.awaitLine("# Proxy app: cannot listen on " + other + ", read-only; retrying")
+	refusal := "-LOADING gosentinel: no master available for 'nobody'; command not executed"
 	require.Equal(t, refusal, call(t, "tcp", addr, "GET a"))
 	require.NoError(t, taken.Close())
 	c.awaitLine("* Proxy app: listening on " + other + ", read-only")
@@ -105,7 +105,7 @@ func TestProxyHearsOfChanges(t *testing.T) {
 	reached()
 	do("ACL", "SETUSER", "default", ">two")
 	do("SENTINEL", "CONFIG", "SET", "sentinel-pass", "two")
-	c.awaitLine("Proxy app: the settings have been read again")
+	c.awaitLine("Proxy app: configuration reloaded")
 	do("ACL", "SETUSER", "default", "<one")
 	pass = "two"
 	require.EqualValues(t, 1, do("CLIENT", "KILL", "TYPE", "pubsub").Int, "that of the proxy")

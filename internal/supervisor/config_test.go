@@ -73,7 +73,7 @@ func TestProxyLinesOfACluster(t *testing.T) {
 		require.Equal(t, usual+want+" \n"+`"listen" "fd:4" `+"\n", string(proxies[0].text()))
 	}
 	_, err := proxiesOf(t, "#gosentinel proxy app listen 127.0.0.1:1", "#gosentinel proxy app cluster db1:7000", "#gosentinel proxy app master mm")
-	require.ErrorContains(t, err, "have no meaning for a cluster")
+	require.ErrorContains(t, err, "cannot be used with cluster or cluster-shard")
 }
 
 // All that is wrong is told at once, each with its line.
@@ -97,8 +97,8 @@ func TestWrongProxyLines(t *testing.T) {
 	)
 	require.Error(t, err)
 	require.Equal(t, []string{
-		"line 3: '#gosentinel proxy a listens 127.0.0.1:1': there is no such option",
-		"line 4: '#gosentinel proxy a hold soon': a number from 0 to 60000 is needed",
+		"line 3: '#gosentinel proxy a listens 127.0.0.1:1': unknown option",
+		"line 4: '#gosentinel proxy a hold soon': expected a number from 0 to 60000",
 		"line 5: '#gosentinel proxy a': proxy needs <id> <option> <value>",
 		"line 6: '#gosentinel proxy a.b master mm': an id has 1 to 32 letters, digits, - and _",
 		"line 7: '#gosentinel proxy b listen 0.0.0.0:2': proxy a has 127.0.0.1:2 already",
