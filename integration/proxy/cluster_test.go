@@ -220,11 +220,11 @@ func TestClusterWithAPassword(t *testing.T) {
 	bed := fixture.Bed(t)
 	nodes := shards(t, bed, 0)
 	for _, r := range nodes {
-		must(t)(r.Do("ACL", "SETUSER", "proxy", "on", ">asks", "+cluster|nodes", "+config|get")) // as docs/guides/proxy.md has it
+		must(t)(r.Do(guideACL(t, "+cluster|nodes")...))
 		must(t)(r.Do("CONFIG", "SET", "requirepass", "hush"))
 	}
 	control := bed.Dir + "/control"
-	d := openCluster(t, bed, "--cluster", nodes[0].Addr(), "--cluster-user", "proxy", "--cluster-pass", "asks", "--control", "unix:"+control, "--cross-slot-mset", "yes")
+	d := openCluster(t, bed, "--cluster", nodes[0].Addr(), "--cluster-user", "topology", "--cluster-pass", "topology-password", "--control", "unix:"+control, "--cross-slot-mset", "yes")
 	c := d.client(t)
 	_, err := c.Do("SET", "a", "1")
 	require.ErrorContains(t, err, "NOAUTH")
