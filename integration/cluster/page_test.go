@@ -20,6 +20,8 @@ var (
 	written = regexp.MustCompile(`(?m)^ {4}(#gosentinel .*)$`)
 	// typed is one that somebody is to type at a Sentinel.
 	typed = regexp.MustCompile(`(?m)^ {4}(redis-cli -p 26379 .*)$`)
+	// aclRule is the command that creates the Sentinels' user on the nodes.
+	aclRule = regexp.MustCompile(`(?m)^ {4}ACL SETUSER .*$`)
 )
 
 // What docs/guides/cluster.md says one should write and type works as it stands, but for addresses.
@@ -38,6 +40,15 @@ func TestCommandsOfThePage(t *testing.T) {
 		words = append(words, strconv.Itoa(6381+i), strconv.Itoa(c.Shard(i)[0].Port))
 	}
 	here := strings.NewReplacer(words...).Replace(string(text))
+
+	var nodes []*testbed.Node
+	for i := range c.Shards() {
+		nodes = append(nodes, c.Shard(i)...)
+	}
+	for _, n := range nodes {
+		_, err := n.Do(strings.Fields(aclRule.FindString(here))...)
+		require.NoError(t, err)
+	}
 
 	port := bed.Port()
 	var lines []string
@@ -67,4 +78,12 @@ func TestCommandsOfThePage(t *testing.T) {
 		tried++
 	}
 	require.Greater(t, tried, 8)
+	for _, n := range nodes {
+		clients, err := n.Do("CLIENT", "LIST")
+		require.NoError(t, err)
+		require.Contains(t, clients.Str, "user=sentinel")
+		denied, err := n.Do("ACL", "LOG")
+		require.NoError(t, err)
+		require.Empty(t, denied.Elems, "the page's ACL rule lacks a permission")
+	}
 }
