@@ -3,36 +3,59 @@ package packaging
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// The file system of the image has all that a Sentinel needs, and need not be
-// written but for its volume. All configurations that we ship load in it.
+const containerGuide = "docs/guides/containers.md"
+
+// runImage starts a Sentinel in the image's file system, with these files mounted
+// at /etc/gosentinel, and returns the transcript of testdata/image.sh.
+func runImage(t *testing.T, files map[string]string) string {
+	needs(t, "redis-cli")
+	etc := t.TempDir()
+	for path, text := range files {
+		path = filepath.Join(etc, path)
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte(text+"\n"), 0o644))
+	}
+	health := regexp.MustCompile(`HEALTHCHECK .* CMD \["(.*)"\]`).FindStringSubmatch(read(t, "deploy/docker/Dockerfile"))
+	require.NotNil(t, health)
+	commands := strings.NewReplacer("10.0.0.1", "127.0.0.1", "mymaster", "another").Replace(codeBlock(t, containerGuide, "SENTINEL MONITOR"))
+	return alone(t, "image.sh", append([]string{program(t), t.TempDir(), etc, commands}, strings.Split(health[1], `", "`)...)...)
+}
+
+// Every supplied configuration runs in the read-only image, passes its health check
+// and rejects remote clients that have no password.
 //
 // Rule: O-94, O-96, O-97.
 func TestImage(t *testing.T) {
-	needs(t, "redis-cli")
-	packaged := strings.ReplaceAll(read(t, "packaging/files/sentinel.conf"), "/var/lib/gosentinel", "/data")
-	for name, files := range map[string]map[string]string{
-		"image":   nil,
-		"package": {"sentinel.conf": packaged},
-		"kubernetes": {
-			"sentinel.conf":         at(manifests(t)["ConfigMap/gosentinel"], "data", "sentinel.conf").(string),
-			"secret/passwords.conf": "requirepass secret\nsentinel sentinel-pass secret\n",
-		},
+	needs(t, "openssl")
+	passwords := shell(t, t.TempDir(), codeBlock(t, containerGuide, "openssl rand")+"cat passwords.conf")
+	for name, config := range map[string]string{
+		"image":      "",
+		"guide":      strings.ReplaceAll(codeBlock(t, containerGuide, "dir /data"), "10.0.0.1", "127.0.0.1"),
+		"package":    strings.ReplaceAll(read(t, "packaging/files/sentinel.conf"), "/var/lib/gosentinel", "/data") + "\ninclude /etc/gosentinel/secret/passwords.conf",
+		"kubernetes": at(manifests(t)["ConfigMap/gosentinel"], "data", "sentinel.conf").(string),
 	} {
-		t.Run(name, func(t *testing.T) {
-			etc := t.TempDir()
-			for path, text := range files {
-				path = filepath.Join(etc, path)
-				require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-				require.NoError(t, os.WriteFile(path, []byte(text+"\n"), 0o644))
-			}
-			got := alone(t, "image.sh", program(t), t.TempDir(), etc)
-			require.Equal(t, "OK\ngosentinel_version\nsentinel monitor another 127.0.0.1 6379 2\n", got)
-		})
+		for refusal, secret := range map[string]string{"NOAUTH": passwords, "DENIED": "# no password"} {
+			t.Run(name+"/"+refusal, func(t *testing.T) {
+				files := map[string]string{"secret/passwords.conf": secret}
+				if config != "" {
+					files["sentinel.conf"] = config
+				}
+				require.Equal(t, "OK\nOK\ngosentinel_version\nhealthy\n"+refusal+"\nsentinel monitor another 127.0.0.1 6379 2\n", runImage(t, files))
+			})
+		}
 	}
+}
+
+// Rule: O-96.
+func TestImageDoesNotStartWithoutPasswordFile(t *testing.T) {
+	got := runImage(t, nil)
+	require.Contains(t, got, "/etc/gosentinel/secret/passwords.conf")
+	require.Contains(t, got, "did not start")
 }

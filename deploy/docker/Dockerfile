@@ -1,16 +1,17 @@
-# From the root of the repository:
+# Build from the root of the repository:
 #
 #   docker build -f deploy/docker/Dockerfile -t gosentinel .
-#   docker run --read-only -v sentinel:/data -p 26379:26379 gosentinel
 #
-# The image holds the program, certificates of authorities and no shell: scripts
-# of notification-script and client-reconfig-script need the one below.
+# The container does not start until a password file is mounted at
+# /etc/gosentinel/secret/passwords.conf. See docs/guides/containers.md.
+#
+# The image contains the binary and CA certificates, but no shell. For
+# notification scripts, or charts with their own start scripts, build this instead:
 #
 #   docker build -f deploy/docker/Dockerfile --target in-redis -t redis-with-gosentinel .
 #
-# is an image of Redis (or another one that is built on it: --build-arg BASE=) in
-# which every Sentinel is gosentinel, for charts that bring start scripts of their
-# own. Whether these say redis-sentinel or redis-server --sentinel is all the same.
+# It is the Redis image (or --build-arg BASE=<image>) in which both redis-sentinel
+# and redis-server --sentinel run gosentinel.
 ARG BASE=redis:7.2
 
 FROM golang:1.26 AS build
@@ -35,6 +36,6 @@ USER 65532:65532
 WORKDIR /data
 VOLUME /data
 EXPOSE 26379 36379
-HEALTHCHECK --interval=10s --start-period=10s CMD ["/usr/bin/gosentinel", "status", "--self"]
+HEALTHCHECK --interval=10s --start-period=10s CMD ["/usr/bin/gosentinel", "status", "--self", "--config", "/etc/gosentinel/sentinel.conf"]
 ENTRYPOINT ["/usr/bin/gosentinel"]
 CMD ["/etc/gosentinel/sentinel.conf"]

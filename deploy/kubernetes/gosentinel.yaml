@@ -1,18 +1,18 @@
-# Three Sentinels, each on a node of its own:
+# Three Sentinels, each on a different node:
 #
 #   kubectl create secret generic gosentinel --from-file=passwords.conf
 #   kubectl apply -f gosentinel.yaml
 #
-# passwords.conf has lines of sentinel.conf:
+# passwords.conf uses the syntax of sentinel.conf:
 #
 #   requirepass <password of the Sentinels>
 #   sentinel sentinel-pass <the same>
 #   sentinel auth-user mymaster <user on the Redis servers, if not default>
 #   sentinel auth-pass mymaster <password of the Redis servers>
 #
-# Change what is marked with <-. What a Sentinel has learnt, and the options of a
-# master that it watches, are in its volume from then on and win over this file:
-# change them by SENTINEL SET on each, and here for volumes to come.
+# Edit the lines marked with <-. After the first start, the state file in each
+# volume takes precedence for monitored masters. Change their options with
+# SENTINEL SET on each Sentinel, and also here for new volumes.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -25,11 +25,14 @@ data:
     sentinel state-config-file /data/state.conf
     #gosentinel http 0.0.0.0:36379
 
-    # Pods change their addresses and keep their names.
+    # Refuses remote clients if the Secret sets no password.
+    protected-mode yes
+
+    # Pod IPs change, but pod names are stable.
     sentinel resolve-hostnames yes
     sentinel announce-hostnames yes
 
-    # <- name, host and port of the master as they are now, and the quorum
+    # <- the master's name, its current host and port, and the quorum
     sentinel monitor mymaster redis-0.redis 6379 2
     # sentinel down-after-milliseconds mymaster 30000
     # sentinel failover-timeout mymaster 180000
@@ -45,7 +48,7 @@ data:
 
     include /etc/gosentinel/secret/passwords.conf
 ---
-# For clients: gosentinel:26379 is any Sentinel that is ready.
+# For clients: gosentinel:26379 routes to any ready Sentinel.
 apiVersion: v1
 kind: Service
 metadata:
@@ -57,7 +60,7 @@ spec:
     - {name: sentinel, port: 26379, targetPort: sentinel}
     - {name: http, port: 36379, targetPort: http}
 ---
-# The names by which Sentinels reach each other, also before they are ready.
+# DNS names for traffic between Sentinels, published even before a pod is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -101,7 +104,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: gosentinel
-          image: gosentinel:latest # <- as you have pushed it, with a version
+          image: gosentinel:latest # <- your registry and version tag
           args:
             - /etc/gosentinel/sentinel.conf
             - --sentinel
@@ -126,7 +129,7 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
-          # No limit of cpu: a Sentinel that is held back is late.
+          # No CPU limit: throttling delays failure detection and votes.
           resources:
             requests: {cpu: 50m, memory: 64Mi}
             limits: {memory: 256Mi}
@@ -155,7 +158,7 @@ spec:
         resources: {requests: {storage: 100Mi}}
         # storageClassName: <- if not the default
 ---
-# Nodes are drained one after the other.
+# Evict one Sentinel at a time, so that a majority stays up.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -174,6 +177,6 @@ spec:
     matchLabels: {app.kubernetes.io/name: gosentinel}
   policyTypes: [Ingress]
   ingress:
-    - ports: # <- with `from`, if not all pods of the cluster may ask
+    - ports: # <- add `from` to restrict which pods may connect
         - {port: sentinel}
         - {port: http}
