@@ -1,9 +1,9 @@
-// Command manual writes the man pages of gosentinel, of each of its sub-commands
-// and of its settings, and the completions of shells, into a folder as /usr/share
-// is: manual FOLDER, in the folder of its module.
+// Command manual writes gosentinel's man pages and shell completions to a directory
+// laid out like /usr/share. Run it from the packaging directory: manual DIRECTORY.
 package main
 
 import (
+	"cmp"
 	"log"
 	"os"
 	"path/filepath"
@@ -12,13 +12,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
-	"gosentinel/internal/program"
+	"gosentinel/internal/cli"
 )
 
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) != 2 {
-		log.Fatal("usage: manual FOLDER")
+		log.Fatal("usage: manual DIRECTORY")
 	}
 	if err := write(os.Args[1], ".."); err != nil {
 		log.Fatal(err)
@@ -30,17 +30,17 @@ func main() {
 //
 // Rule: O-95.
 func write(share, source string) error {
-	root := program.Root(nil)
-	root.Use = "gosentinel" + strings.TrimPrefix(root.Use, root.Name()) // redis-sentinel(1) is the original's
+	root := cli.Root(nil)
+	root.Use = "gosentinel" + strings.TrimPrefix(root.Use, root.Name()) // redis-sentinel(1) belongs to Redis
 	root.DisableAutoGenTag = true
 
-	proxy, err := section(filepath.Join(source, "docs", "guides", "proxy.md"), "Settings")
+	proxy, err := section(settingsPath(source), "Proxy options")
 	if err != nil {
 		return err
 	}
 	for _, c := range root.Commands() {
 		if c.Name() == "proxy" {
-			c.Long = c.Short + ".\n\n" + proxy
+			c.Long = cmp.Or(c.Long, c.Short+".") + "\n\n" + proxy
 		}
 	}
 	settings, err := settingsPage(source)

@@ -12,12 +12,18 @@ import (
 
 var link = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
 
-// settingsPage is gosentinel.conf(5): the README's section on the settings of our own.
+func settingsPath(source string) string {
+	return filepath.Join(source, "docs", "reference", "settings.md")
+}
+
+// settingsPage renders the whole settings reference as gosentinel.conf(5).
 func settingsPage(source string) ([]byte, error) {
-	text, err := section(filepath.Join(source, "README.md"), "Settings of our own")
+	page, err := os.ReadFile(settingsPath(source))
 	if err != nil {
 		return nil, err
 	}
+	_, text, _ := strings.Cut(string(page), "\n") // drop the title
+	text = lists(link.ReplaceAllString(text, "$1"))
 	return md2man.Render([]byte("% \"GOSENTINEL.CONF\" \"5\" \"\" \"gosentinel\" \"gosentinel\"\n" +
 		"# NAME\ngosentinel.conf - settings of gosentinel in sentinel.conf\n\n" +
 		"# DESCRIPTION\n" + text + "\n# SEE ALSO\n**gosentinel(1)**\n")), nil
@@ -55,7 +61,7 @@ func lists(markdown string) string {
 		}
 		name, value, what := strings.TrimSpace(cells[0]), "", strings.TrimSpace(cells[len(cells)-1])
 		if len(cells) > 2 && strings.TrimSpace(cells[1]) != "" {
-			value = " (" + strings.TrimSpace(cells[1]) + ")"
+			value = " (default: " + strings.TrimSpace(cells[1]) + ")"
 		}
 		fmt.Fprintf(&b, "%s%s\n: %s\n\n", name, value, what)
 	}
