@@ -1,43 +1,69 @@
-# `make` prints the targets. CONTRIBUTING.md describes the test tiers and what
-# each one needs.
+# `make` builds and `make help` lists the targets. docs/development/testing.md
+# describes the test tiers and what each one needs.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -o pipefail -c
-.DEFAULT_GOAL := help
+.DEFAULT_GOAL := all
 
-# VERBOSE=-v has go test name each test.
+PREFIX ?= /usr/local
+DESTDIR ?=
+
+# VERBOSE=-v makes go test print the name of each test.
 VERBOSE :=
 SEEDS := 200
 SEED :=
 FIRST := 1
-# A number of inputs, not a time: a time that ends can fail a sound run, for
-# internal/fuzz may see its own deadline before the workers' context has it.
+# An input count rather than a duration: with a duration, Go's fuzzer can see its
+# deadline before its workers do and fail a correct run.
 FUZZTIME := 10000x
 RUNS := 20
 DEMO :=
 
-# The modules: that of the program, and with it the libraries that it needs; that
-# of bench, demo, hunt and staticcheck; that of the tests on real processes; that
-# of the packages.
+# The Go modules. Tools, integration tests and packaging are separate so that their
+# dependencies stay out of the main module.
 MODULES := . tools integration packaging
 BIN := bin/redis-sentinel
+STAGED := bin/stage
 
-# Packages without goroutines (internal/testkit/tidy has the table): the race detector would
-# find nothing there, and take eight times as long. What it turns on besides, the
-# costly checks of each step, the tag invariants does too.
+# Packages without goroutines, as listed in internal/testkit/tidy. The race detector
+# finds nothing in them and is eight times slower, so they run with the build tag
+# "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/command ./internal/doctor \
 	./internal/ordered ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
-help: ## print this
+help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /\1\t/' | expand -t 18
 
+.PHONY: all
+all: build ## build everything that make install needs (the default target)
+	@rm -rf $(STAGED)
+	packaging/stage $(STAGED)
+	@touch $(STAGED)/complete
+
+# The binary is static because the systemd units do not allow shared libraries to be mapped.
 .PHONY: build
 build: ## build bin/redis-sentinel
-	go build -ldflags "$$(packaging/version flags)" -o $(BIN) ./cmd/redis-sentinel
+	CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "$$(packaging/version flags)" -o $(BIN) ./cmd/redis-sentinel
+
+# install builds only if a source file has changed. After `make`, `sudo make install`
+# therefore needs no Go on root's PATH and leaves no root-owned files in the tree.
+CHANGED = find . -path ./bin -prune -o -type f -newer $(STAGED)/complete \( -name '*.go' -o -name go.mod -o -name CHANGELOG.md \
+	-o -path './internal/*' -o -path './packaging/*' -o -path './deploy/*' -o -path './docs/*' \) -print -quit
+
+.PHONY: install uninstall
+install: $(filter all,$(MAKECMDGOALS)) ## install gosentinel, its man pages and units below DESTDIR and PREFIX=/usr/local
+	@if [ ! -e $(BIN) ] || [ ! -e $(STAGED)/complete ] || [ -n "$$($(CHANGED))" ]; then \
+		command -v go >/dev/null || { echo "the build is missing or out of date, and go is not on PATH: run make first, without sudo" >&2; exit 1; }; \
+		$(MAKE) --no-print-directory all; \
+	fi
+	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' packaging/prefix install $(BIN) $(STAGED)
+
+uninstall: ## remove what make install installed; takes the same DESTDIR and PREFIX
+	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' packaging/prefix uninstall
 
 .PHONY: servers
-servers: ## install redis-server and redis-sentinel, if they are missing and it can be done
+servers: ## install redis-server and redis-sentinel if they are missing
 	@.ci/servers
 
 .PHONY: clients
@@ -45,11 +71,11 @@ clients:
 	@.ci/servers all
 
 .PHONY: packages
-packages: ## .deb and .rpm for amd64 and arm64 into bin/packages
+packages: ## build .deb and .rpm packages for amd64 and arm64 in bin/packages
 	packaging/build bin/packages amd64 arm64
 
 .PHONY: packages-equal
-packages-equal: ## those of the last commit made twice, in two places and without the cache: the same to the byte
+packages-equal: ## check that two independent builds of the last commit give identical packages
 	@set -e; dir=$$(mktemp -d); trap 'chmod -R u+w $$dir; rm -rf $$dir' EXIT; \
 	git clone -q . $$dir/one; \
 	(umask 077; git clone -q . $$dir/another/place); \
@@ -57,6 +83,15 @@ packages-equal: ## those of the last commit made twice, in two places and withou
 	GOCACHE=$$dir/cache TZ=Asia/Tokyo $$dir/another/place/packaging/build $$dir/second amd64 arm64; \
 	diff -r $$dir/first $$dir/second; \
 	cat $$dir/first/SHA256SUMS
+
+.PHONY: release
+release: ## check that TAG=v1.2.3 is this tree's version, then build the packages and a source tarball
+	@version=$$(packaging/version); [ 'v'"$$version" = '$(TAG)' ] || \
+		{ echo "cannot release TAG=$(TAG): this tree is version $$version; see docs/development/releasing.md" >&2; exit 1; }
+	rm -rf bin/packages
+	@$(MAKE) --no-print-directory packages
+	git archive --prefix=gosentinel-$(TAG:v%=%)/ -o bin/packages/gosentinel-$(TAG:v%=%).tar.gz HEAD
+	cd bin/packages && sha256sum -- *.tar.gz >>SHA256SUMS
 
 .PHONY: demo
 demo: build servers ## show one failover on real processes; DEMO=--keep leaves it running
@@ -80,11 +115,11 @@ test: servers ## lint, unit tests, a short simulation and the main real-server t
 
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
-	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-packaging test-tools integration-load bench-quick structure' \
-		BACKGROUND='mod-tidy counts invariants sim-long mutants fuzz bench-smoke'
+	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-packaging test-tools integration-load bench-quick' \
+		BACKGROUND='workflows mod-tidy counts invariants sim-long mutants fuzz bench-smoke'
 
 .PHONY: test-all
-test-all: clients ## test, then test-rest: all that CI runs
+test-all: clients ## test, then test-rest: everything that CI runs
 	@status=0; for tier in test test-rest; do $(MAKE) --no-print-directory $$tier || status=1; done; exit $$status
 
 .PHONY: check
@@ -94,7 +129,7 @@ check: lint api mod-tidy invariants race counts mutants test-tools test-packagin
 integration: clients integration-main integration-rest integration-load ## all tests on real processes, on the server on PATH
 
 .PHONY: short
-short: sim-long fuzz bench-smoke bench-quick structure ## short runs of sim, fuzz and bench, and the figures of the structure
+short: sim-long fuzz bench-smoke bench-quick ## short runs of the simulator, the fuzz tests and the benchmarks
 
 # STAGE starts the recipe of a stage, which is one shell command, and prints its duration.
 STAGE = @trap 'exit 130' INT TERM; trap 'status=$$?; [ $$status = 0 ] && result=passed || result=FAILED; echo "stage $@ $$result in $$SECONDS s"' EXIT;
@@ -118,6 +153,10 @@ lint: ## gofmt, go vet and staticcheck on all modules
 .PHONY: api
 api: ## check with apidiff that the exported names of the releases are kept
 	$(STAGE) go test -C tools $(TEST_FLAGS) ./apicheck
+
+.PHONY: workflows
+workflows: ## check the GitHub workflows with actionlint
+	$(STAGE) .ci/actionlint
 
 .PHONY: mod-tidy
 mod-tidy: ## check that go.mod and go.sum of all modules are tidy
@@ -144,10 +183,11 @@ race: ## all tests of the other packages, with the race detector
 counts: ## the tests that count the core's work per step
 	$(STAGE) go test $(TEST_FLAGS) -run '$(COUNTING)' ./sentinel ./internal/testkit/sim
 
-# Each mutant is a build of the core, so each commit checks a third of them. make planted checks all.
+# Each mutant needs a build of the core, so CI runs the fixed subset that tools/hunt
+# marks for it. make planted runs all of them.
 .PHONY: mutants
-mutants: ## check that the tests detect a third of the mutants
-	$(STAGE) HUNT_THIRD=$$(( $$(git rev-list --count HEAD 2>/dev/null || echo 0) % 3 )) $(FEWER_GCS) go test -C tools $(TEST_FLAGS) ./hunt
+mutants: ## check that the tests detect the mutants selected for CI
+	$(STAGE) $(FEWER_GCS) go test -C tools $(TEST_FLAGS) ./hunt -args -mutants ci
 
 .PHONY: test-tools
 test-tools: servers ## the tests of the other tools
@@ -179,7 +219,7 @@ integration-main: servers ## migration, mixed-quorum, proxy and cluster tests on
 .PHONY: matrix
 matrix: ## the same tests on each server in GOSENTINEL_TEST_SERVERS
 	$(STAGE) $(EACH) $(MAIN) IFS=: read -ra folders <<<"$$GOSENTINEL_TEST_SERVERS"; \
-	[ $${#folders[@]} -gt 0 ] || echo "skipped for want of servers in GOSENTINEL_TEST_SERVERS"; \
+	[ $${#folders[@]} -gt 0 ] || echo "skipped: GOSENTINEL_TEST_SERVERS lists no servers"; \
 	for folder in "$${folders[@]}"; do echo "server: $$folder"; each main "$$folder"; done; exit $$failed
 
 .PHONY: integration-rest
@@ -202,7 +242,7 @@ sim-short sim-long:
 	$(STAGE) $(SIMULATE)
 
 .PHONY: sim
-sim: ## random worlds in the simulator: SEEDS=500 so many from FIRST=1 on, SEED=42 this one
+sim: ## run SEEDS=200 random simulations starting at FIRST=1, or only SEED=42
 	$(SIMULATE)
 
 .PHONY: fuzz
@@ -229,11 +269,11 @@ bench-build: build servers
 	go build -C tools -o ../$(BENCH) ./bench
 
 .PHONY: bench
-bench: bench-build ## ours beside the original, an hour: writes docs/reference/benchmarks.md
+bench: bench-build ## compare with the Sentinel on PATH (one hour) and write docs/reference/benchmarks.csv
 	$(BENCH) -sentinel $(BIN) -out docs/reference
 
 .PHONY: bench-quick
-bench-quick: bench-build ## the same in a minute, to see that it works; writes nothing
+bench-quick: bench-build ## a one-minute check that the benchmarks run; writes nothing
 	$(STAGE) $(BENCH) -sentinel $(BIN) -quick
 
 .PHONY: bench-failover
@@ -241,7 +281,7 @@ bench-failover: bench-build ## failover times only, RUNS=20 of each fault
 	$(BENCH) -sentinel $(BIN) -rows failover -runs $(RUNS)
 
 .PHONY: bench-cluster
-bench-cluster: bench-build ## Redis Clusters that lose masters, alone, with a person and with Sentinels: an hour
+bench-cluster: bench-build ## Redis Cluster recovery times: unassisted, manual and with Sentinels (one hour)
 	$(BENCH) -sentinel $(BIN) -rows cluster
 
 MINUTES := 30
@@ -250,27 +290,19 @@ soak: servers ## random faults on real processes under load and -race for MINUTE
 	go test -C integration -count=1 -timeout $$(( 2 * $(MINUTES) + 30 ))m -v ./soak -args -minutes $(MINUTES) -crowds 13
 
 .PHONY: stress
-stress: servers ## what is at its limit around a Sentinel, with the full numbers: the figures
+stress: servers ## run the stress tests at full size and print their measurements
 	go test -C integration -count=1 -timeout 30m -v ./stress -args -full
 
 .PHONY: partitions
-partitions: build servers ## every cut of real networks, ours beside the original: the table
+partitions: build servers ## compare gosentinel with Redis Sentinel in every network partition and print a table
 	go test -C integration -count=1 -timeout 60m -v ./partition -run 'Table$$' -args -all
 
 .PHONY: planted
-planted: ## every planted defect of the core: in how many of SEEDS=500 worlds it is caught
-	go test -C tools -count=1 -timeout 60m -v ./hunt -run '^TestDefectsAreFound$$' -args -all -seeds $(SEEDS)
-
-.PHONY: structure
-structure: ## the figures of the structure: lines, comments inside functions, assertions, modules, who passes through which files
-	$(STAGE) set -e; \
-	go test -count=1 -v ./internal/testkit/tidy -run '^TestFigures$$' | grep -o 'files .*'; \
-	go build -cover -covermode=atomic -o bin/covered ./cmd/redis-sentinel; \
-	go build -C tools -o ../bin/paths ./paths; \
-	bin/paths -sentinel bin/covered
+planted: ## run all mutants and report how many of SEEDS=200 simulations detect each
+	go test -C tools -count=1 -timeout 60m -v ./hunt -run '^TestDefectsAreFound$$' -args -mutants all -every-seed -seeds $(SEEDS)
 
 .PHONY: sim-soak
-sim-soak: ## new random worlds for an hour
+sim-soak: ## run simulations with new seeds for one hour
 	@end=$$(( $$(date +%s) + 3600 )); first=$$(date +%s); \
 	while [ $$(date +%s) -lt $$end ]; do \
 		go test -count=1 -timeout 60m ./internal/testkit/sim -run '^TestSeeds$$' -args -seeds 500 -first $$first || exit 1; \
@@ -278,7 +310,7 @@ sim-soak: ## new random worlds for an hour
 	done
 
 .PHONY: replay
-replay: build ## replay the recording FILE=, as redis-sentinel replay does
+replay: build ## replay the trace FILE=<path>
 	$(BIN) replay $(FILE)
 
 .PHONY: rewrite

@@ -1,4 +1,4 @@
-# Read by nfpm in the folder that packaging/build fills.
+# Read by nfpm in the staging directory of packaging/build.
 name: gosentinel-redis-sentinel
 arch: all
 version: ${VERSION}
@@ -8,9 +8,9 @@ section: database
 priority: optional
 license: BSD-3-Clause
 description: |-
-  gosentinel in the place of redis-sentinel
-  The service redis-sentinel runs gosentinel, with the file, the user and the
-  logs that it has. Removing this package brings the original back.
+  run the redis-sentinel service with gosentinel
+  The service keeps its configuration file, user and logs. Removing this package
+  restores Redis Sentinel.
 contents:
   - {src: gosentinel, dst: /usr/bin/redis-sentinel, type: symlink, packager: deb}
   - {src: gosentinel, dst: /usr/share/doc/gosentinel-redis-sentinel, type: symlink}

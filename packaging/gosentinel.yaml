@@ -1,4 +1,4 @@
-# Read by nfpm in the folder that packaging/build fills.
+# Read by nfpm in the staging directory of packaging/build.
 name: gosentinel
 arch: ${ARCH}
 version: ${VERSION}
@@ -8,20 +8,19 @@ section: database
 priority: optional
 license: BSD-3-Clause
 description: |-
-  Sentinel for Redis and Valkey, a drop-in for redis-sentinel
-  It watches masters and their replicas, agrees with its peers that a master is
-  down, promotes the best replica and tells the clients. It has the commands,
-  the configuration and the events of redis-sentinel, and votes in one quorum
-  with it.
+  drop-in replacement for Redis Sentinel
+  gosentinel monitors Redis or Valkey masters and their replicas, fails over
+  automatically and notifies clients. It uses the commands, configuration and
+  events of Redis Sentinel and can share a quorum with it.
   .
-  This package brings a service of its own, which is not started. To have a
-  redis-sentinel that is installed replaced, take gosentinel-redis-sentinel.
+  This package provides the gosentinel service but does not start it. To replace
+  an installed redis-sentinel, also install gosentinel-redis-sentinel.
 contents:
   - {src: gosentinel, dst: /usr/bin/gosentinel, file_info: {mode: 0755}}
-  - {src: share/doc/gosentinel/examples/shim/redis-server, dst: /usr/lib/gosentinel/redis-server}
-  - {src: share/doc/gosentinel/examples/systemd/gosentinel.service, dst: /usr/lib/systemd/system/gosentinel.service}
-  - {src: share/doc/gosentinel/examples/systemd/gosentinel-proxy@.service, dst: /usr/lib/systemd/system/gosentinel-proxy@.service}
-  - {src: files/sysusers.conf, dst: /usr/lib/sysusers.d/gosentinel.conf}
+  - {src: lib/gosentinel/redis-server, dst: /usr/lib/gosentinel/redis-server}
+  - {src: lib/systemd/system/gosentinel.service, dst: /usr/lib/systemd/system/gosentinel.service}
+  - {src: lib/systemd/system/gosentinel-proxy@.service, dst: /usr/lib/systemd/system/gosentinel-proxy@.service}
+  - {src: lib/sysusers.d/gosentinel.conf, dst: /usr/lib/sysusers.d/gosentinel.conf}
   - {src: files/sentinel.conf, dst: /etc/gosentinel/sentinel.conf, type: config|noreplace, file_info: {mode: 0640}}
   - {src: files/lintian, dst: /usr/share/lintian/overrides/gosentinel, packager: deb}
   - {src: share, dst: /usr/share, type: tree}
