@@ -5,7 +5,6 @@ import (
 	"debug/buildinfo"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -37,7 +36,7 @@ the original upgraded: redis-sentinel is gosentinel; redis-sentinel.redis is the
 gosentinel upgraded: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.16;
 # changed
 line 7: sentinel state-config-file
-redis-sentinel 7.0 would not start with /etc/redis/sentinel.conf: mend these lines, then remove this package
+redis-sentinel 7.0 would not start with /etc/redis/sentinel.conf: fix the lines above, then remove this package again
 not removed: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.16;
 taken out of its place: redis-sentinel is the original 5:7.0.16;
 purged: redis-sentinel is the original 5:7.0.16;
@@ -107,15 +106,14 @@ func TestManPages(t *testing.T) {
 	}
 }
 
-// The program, the package and git agree on the version.
+// The packaged binary, the package and packaging/version agree on the version.
 //
 // Rule: O-90.
 func TestVersion(t *testing.T) {
 	version := strings.TrimSpace(output(t, "./version"))
-	require.Regexp(t, regexp.MustCompile(`^\d+\.\d+\.\d+(\+\d+\.g[0-9a-f]+)?(\+dirty)?$`), version)
-	ours := program(t)
-	require.Contains(t, output(t, "env", "-C", "/", ours, "version"), "gosentinel "+version+", revision "+strings.TrimSpace(output(t, "./version", "revision"))+",")
-	require.Equal(t, version, strings.TrimSpace(output(t, "dpkg-deb", "-f", packageFile(t, debMain), "Version")))
+	require.Regexp(t, `^\d+\.\d+\.\d+(-dev(\+\d{14}\.g[0-9a-f]{12})?)?(\+dirty)?$`, version)
+	require.Contains(t, output(t, "env", "-C", "/", program(t), "version"), "gosentinel "+version+",")
+	require.Equal(t, output(t, "./version", "package"), output(t, "dpkg-deb", "-f", packageFile(t, debMain), "Version"))
 }
 
 // The list of what the program is made of is that of the program.

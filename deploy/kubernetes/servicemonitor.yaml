@@ -1,5 +1,5 @@
-# For clusters with the Prometheus operator. The alerts of
-# deploy/prometheus/gosentinel.rules.yml are the spec of a PrometheusRule.
+# For clusters with the Prometheus operator. For alerts, use
+# deploy/prometheus/gosentinel.rules.yml as the spec of a PrometheusRule.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -12,7 +12,7 @@ spec:
     - port: http
       path: /metrics
       interval: 15s
-      # The default user of the Sentinels, who has a password by requirepass.
+      # A Sentinel ACL user, or "default" with the password from requirepass.
       basicAuth:
         username: {name: gosentinel-metrics, key: username}
         password: {name: gosentinel-metrics, key: password}
