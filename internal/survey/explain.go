@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gosentinel/internal/escape"
+	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
@@ -62,16 +63,16 @@ func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 	e.Reasons = []sentinel.Reason{
 		{Code: "config", OK: sentinel.Neutral, Text: fmt.Sprintf("master %s, config epoch %d", e.Address, e.ConfigEpoch)},
 		m.ping(), usable, replicas,
-		{Code: "original", OK: sentinel.Neutral, Text: s.Address + " is " + s.Program() + ", which explains nothing itself: this is read from its flags and figures"},
+		{Code: "original", OK: sentinel.Neutral, Text: s.Address + " (" + s.Program() + ") did not provide an explanation; this one is derived from its flags and counters"},
 	}
 	e.Ready = m.State() == "up" && !s.InTilt() && m.QuorumOK && best != ""
 	if e.Ready {
 		e.WouldPromote = best
 	}
-	down := "down by agreement for " + sentinel.Lasting(m.Fields.Millis("o-down-time"))
+	down := "ODOWN for " + sentinel.Lasting(m.Fields.Millis("o-down-time"))
 	switch state := m.State(); {
 	case s.InTilt():
-		e.Verdict, e.Sentence = sentinel.VerdictTilt, "TILT: nothing is judged or started"
+		e.Verdict, e.Sentence = sentinel.VerdictTilt, "TILT: failure detection and failover are suspended"
 	case state == "failing_over":
 		e.Verdict, e.Sentence = m.attempt()
 	case state == "down" && !m.QuorumOK:
@@ -79,9 +80,9 @@ func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 	case state == "down" && best == "":
 		e.Verdict, e.Sentence = sentinel.VerdictNoReplica, down+"; no replica can be promoted"
 	case state == "down":
-		e.Verdict, e.Sentence = sentinel.VerdictWaitingTurn, down+"; no attempt of its own is under way"
+		e.Verdict, e.Sentence = sentinel.VerdictWaitingTurn, down+"; this Sentinel has not started an election"
 	case state == "suspected":
-		e.Verdict, e.Sentence = sentinel.VerdictSuspected, "it sees it down for "+sentinel.Lasting(m.Fields.Millis("s-down-time"))+", quorum is "+m.Fields["quorum"]
+		e.Verdict, e.Sentence = sentinel.VerdictSuspected, "SDOWN for "+sentinel.Lasting(m.Fields.Millis("s-down-time"))+", quorum is "+m.Fields["quorum"]
 	case !m.QuorumOK:
 		e.Verdict, e.Sentence = sentinel.VerdictNotReady, "up; not ready to fail over: "+usable.Text
 	case best == "":
@@ -96,9 +97,9 @@ func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 func (m *Master) attempt() (sentinel.Verdict, string) {
 	switch state := m.Fields["failover-state"]; state {
 	case "wait_start":
-		return sentinel.VerdictVoting, "asks for votes"
+		return sentinel.VerdictVoting, "requesting votes"
 	case "reconf_slaves", "update_config":
-		return sentinel.VerdictReconfiguring, "another is master; its replicas are being told"
+		return sentinel.VerdictReconfiguring, "replica promoted; reconfiguring the other replicas"
 	default:
 		return sentinel.VerdictPromoting, "promoting a replica: " + state
 	}
@@ -110,7 +111,7 @@ func (m *Master) ping() sentinel.Reason {
 	if m.Fields.Has("s_down") {
 		r.OK, verdict = sentinel.Bad, "down"
 	}
-	r.Text = fmt.Sprintf("it sees it %s: last good PING reply %s ago, down-after is %s",
+	r.Text = fmt.Sprintf("this Sentinel sees the master as %s: last valid PING reply %s ago, down-after is %s",
 		verdict, sentinel.Lasting(m.Fields.Millis("last-ok-ping-reply")), sentinel.Lasting(m.Fields.Millis("down-after-milliseconds")))
 	return r
 }
@@ -126,7 +127,7 @@ func (m *Master) usable() sentinel.Reason {
 			break
 		}
 	}
-	r := sentinel.Reason{Code: "usable", OK: sentinel.Good, Text: fmt.Sprintf("%d of %d Sentinels usable, %d needed", usable, known, needed),
+	r := sentinel.Reason{Code: "usable", OK: sentinel.Good, Text: fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(known, "Sentinel"), needed),
 		Data: map[string]any{"usable": usable, "known": known, "needed": needed}}
 	if !m.QuorumOK {
 		r.OK = sentinel.Bad
@@ -146,7 +147,7 @@ func (m *Master) standings() (r sentinel.Reason, best string) {
 	first := replication.Best(all, l)
 	r = sentinel.Reason{Code: "replicas", OK: sentinel.Good, Text: "a replica can be promoted"}
 	if first < 0 {
-		r.OK, r.Text = sentinel.Bad, "no replica can be promoted: "+strconv.Itoa(len(all))+" known"
+		r.OK, r.Text = sentinel.Bad, "no replica can be promoted ("+strconv.Itoa(len(all))+" known)"
 	} else {
 		best = m.Replicas[first].Address()
 	}
@@ -167,6 +168,9 @@ func (m *Master) standings() (r sentinel.Reason, best string) {
 		}
 		one := sentinel.Reason{Code: "replica", OK: sentinel.Neutral, Text: text, Data: map[string]any{
 			"replica": f.Address(), "verdict": verdict, "priority": all[i].Priority, "offset": all[i].Offset}}
+		if verdict == "rejected" {
+			one.Data["because"] = because
+		}
 		if i == first {
 			r.Sub = slices.Insert(r.Sub, 0, one)
 			continue

@@ -27,7 +27,7 @@ func (a *Asker) History(ctx context.Context, address, master string, limit int) 
 	for i, text := range list {
 		text, _ := text.(string)
 		if err := escape.Unmarshal([]byte(text), &reports[i]); err != nil {
-			return nil, fmt.Errorf("%s: a report: %w", address, err)
+			return nil, fmt.Errorf("%s: cannot decode a history report: %w", address, err)
 		}
 	}
 	return reports, nil
