@@ -69,7 +69,7 @@ func TestCommandLine(t *testing.T) {
 	}
 	s := c.Sentinels[0]
 	status, _, errs := invoke(t, s, "failover", "mm")
-	require.Equal(t, 2, status, "nobody is there to be asked: %s", errs)
+	require.Equal(t, 2, status, "no terminal for the prompt: %s", errs)
 	for _, r := range c.Redis {
 		if r.IsMaster() != nil {
 			r.Kill()

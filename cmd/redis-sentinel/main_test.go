@@ -9,13 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/cli"
 	"gosentinel/internal/daemon"
 )
 
 // invoke runs the program in process.
 func invoke(args ...string) (status int, stdout, stderr string) {
 	var out, errs bytes.Buffer
-	status = run(append([]string{"redis-sentinel"}, args...), daemon.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	status = cli.Main(append([]string{"redis-sentinel"}, args...), daemon.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	return status, out.String(), errs.String()
 }
 
@@ -37,11 +38,11 @@ func TestInvocation(t *testing.T) {
 		{"sub-command with too much", []string{"version", "x"}, 1, "", "Error: "},
 		{"information option", []string{"--version"}, 0, "Redis server v=7.2.4 ", ""},
 		{"help goes to stderr", []string{"--help"}, 1, "", "Usage: "},
-		{"help is no sub-command", []string{"help"}, 1, "Fatal error, can't open config file '" + dir + "/help': No such file or directory", ""},
+		{"help is a sub-command", []string{"help"}, 0, "Usage: ", ""},
 		{"completion for a shell", []string{"completion", "bash"}, 0, "bash completion V2 for redis-sentinel", ""},
 		{"a shell that is none", []string{"completion", "tcsh"}, 2, "", "Error: "},
-		{"what the shell asks for then", []string{"__complete", "comp"}, 0, "completion\tPrint what a shell needs", "Completion ended"},
-		{"asks a Sentinel that is not there", []string{"status", "-p", "1"}, 3, "", "Error: nobody could be asked: 127.0.0.1:1: connect: connection refused"},
+		{"what the shell asks for then", []string{"__complete", "comp"}, 0, "completion\tPrint a shell completion script", "Completion ended"},
+		{"asks a Sentinel that is not there", []string{"status", "-p", "1"}, 3, "", "Error: could not query any Sentinel: 127.0.0.1:1: connect: connection refused"},
 		{"wrong usage of it", []string{"status", "--bad"}, 2, "", "Error: unknown flag: --bad"},
 		{"a later word is no sub-command", []string{missing, "version"}, 1, "can't open config file '" + missing, ""},
 		{"nor is one after an option", []string{"--port", "version"}, 1, "", "\n*** FATAL CONFIG FILE ERROR (Redis 7.2.4) ***\nReading the configuration file, at line 2\n>>> 'port \"version\"'\n"},
@@ -69,7 +70,7 @@ func TestAlwaysASentinel(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, args := range [][]string{{"redis-sentinel"}, {"/usr/bin/gosentinel"}, {"redis-server", "--port", "1"}, {"x", "--port", "1", "--sentinel"}} {
 		var out, errs bytes.Buffer
-		require.Equal(t, 1, run(args, daemon.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}))
+		require.Equal(t, 1, cli.Main(args, daemon.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}))
 		require.Contains(t, out.String(), "Sentinel needs config file on disk to save state. Exiting...", args)
 		require.Empty(t, errs.String())
 	}

@@ -34,11 +34,17 @@ func CheckConfigCommand() *cobra.Command {
 	var check configCheck
 	c := &cobra.Command{
 		Use:   "check-config [FILE]",
-		Short: "Say what is wrong with a sentinel.conf, all of it, before a start does",
-		Long: "Reads FILE (by default " + usualConfig + ", with - standard input) as a start would and tells\n" +
-			"each error and each line that is allowed and probably not meant. It changes nothing.\n\n" +
-			"Exit status: 0 a start would take the file; 1 it would not; 2 wrong usage.",
-		Args: cobra.MaximumNArgs(1),
+		Short: "Validate a sentinel.conf without starting a Sentinel",
+		Long: "Parses FILE as a Sentinel does at startup. Reports every error, and warns about\n" +
+			"lines that are valid but probably unintended. It does not change the file.\n" +
+			"FILE defaults to " + usualConfig + "; use - for standard input.\n\n" +
+			"Exit status: 0 valid; 1 invalid; 2 usage error.",
+		Example: `  # Check the file, and that the service user can write it
+  gosentinel check-config /etc/redis/sentinel.conf --user redis
+
+  # Before a rollback, check that Redis Sentinel 7.0 accepts it
+  gosentinel check-config /etc/redis/sentinel.conf --for redis-7.0`,
+		Args: arguments(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			check.file = usualConfig
 			if len(args) == 1 {
@@ -51,10 +57,10 @@ func CheckConfigCommand() *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&check.going, "for", "", "also tell what this original would refuse: "+strings.Join(conf.OriginalNames(), ", "))
-	f.BoolVar(&check.strict, "strict", false, "take warnings for errors in the exit status")
-	f.StringVarP(&check.output, "output", "o", "text", "text or json")
-	f.StringVar(&check.user, "user", "", "the user that the Sentinel runs as, who must be able to write the file")
+	f.StringVar(&check.going, "for", "", "also report lines that this `version` of Redis Sentinel rejects: "+strings.Join(conf.OriginalNames(), ", "))
+	f.BoolVar(&check.strict, "strict", false, "exit with status 1 on warnings too")
+	f.StringVarP(&check.output, "output", "o", "text", "output `format`: text or json")
+	f.StringVar(&check.user, "user", "", "check that this operating system `user` can write the file")
 	complete(c, "for", conf.OriginalNames())
 	wrongUsage(c)
 	return c
@@ -69,17 +75,17 @@ func complete(c *cobra.Command, flag string, words []string) {
 func (c *configCheck) run(in io.Reader, out io.Writer) error {
 	original, known := conf.FindOriginal(c.going)
 	if c.going != "" && !known {
-		return &failure{statusUsage, fmt.Errorf("--for takes %s, not %q", strings.Join(conf.OriginalNames(), ", "), c.going)}
+		return &failure{statusUsage, fmt.Errorf("--for must be one of %s, not %q", strings.Join(conf.OriginalNames(), ", "), c.going)}
 	}
 	if c.output != "text" && c.output != "json" {
-		return &failure{statusUsage, fmt.Errorf("-o takes text or json, not %q", c.output)}
+		return &failure{statusUsage, fmt.Errorf("-o must be text or json, not %q", c.output)}
 	}
 	var report *conf.Report
 	name := c.file
 	if name == "-" {
 		text, err := readlimit.Stream(in, conf.MaxSize)
 		if err != nil {
-			return fmt.Errorf("read standard input: %w", err)
+			return fmt.Errorf("cannot read standard input: %w", err)
 		}
 		report, name = daemon.CheckConfig("", text), "<stdin>"
 	} else {

@@ -88,7 +88,7 @@ func TestCheckConfigChangesNothing(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o604))
 	out, err := checkConfig("", file)
 	require.NoError(t, err)
-	require.Contains(t, out, file+": warning: it has passwords, and every user of this host may read it [readable-by-all]")
+	require.Contains(t, out, file+": warning: the file contains passwords and is world-readable [readable-by-all]")
 	after, err := os.Getwd()
 	require.NoError(t, err)
 	require.Equal(t, before, after)

@@ -70,7 +70,7 @@ func (c *configCheck) checkFile(r *conf.Report) error {
 	}
 	dir, err := accessOf(filepath.Dir(written))
 	if err != nil {
-		return fmt.Errorf("look at the directory of %s: %w", written, err)
+		return fmt.Errorf("cannot access the directory of %s: %w", written, err)
 	}
 	r.Problems = append(r.Problems, judgeWriter(saved, dir, who)...)
 	return nil
@@ -81,7 +81,7 @@ func judgeReaders(file access) []conf.Problem {
 	if file.mode&0o004 == 0 {
 		return nil
 	}
-	return []conf.Problem{{Severity: conf.IsWarning, Code: "readable-by-all", Message: "it has passwords, and every user of this host may read it",
+	return []conf.Problem{{Severity: conf.IsWarning, Code: "readable-by-all", Message: "the file contains passwords and is world-readable",
 		Hint: "chmod o-rwx " + file.path}}
 }
 
@@ -91,10 +91,10 @@ func judgeWriter(file, dir access, who identity) []conf.Problem {
 	warning := conf.Problem{Severity: conf.IsWarning, Code: "not-writable"}
 	switch {
 	case !file.may(who, 2):
-		warning.Message = "user " + who.name + " cannot write " + file.path + ": the Sentinel does not start"
-		warning.Hint = fmt.Sprintf("chown %s %s, or `sentinel state-config-file` with a path that it can write", who.name, file.path)
+		warning.Message = "user " + who.name + " cannot write " + file.path + "; the Sentinel will fail at startup"
+		warning.Hint = fmt.Sprintf("chown %s %s, or set `sentinel state-config-file` to a writable path", who.name, file.path)
 	case !dir.may(who, 3):
-		warning.Message = "user " + who.name + " cannot make files in " + dir.path + ": a crash while the file is written can tear it"
+		warning.Message = "user " + who.name + " cannot create files in " + dir.path + "; the file is rewritten in place, so a crash can corrupt it"
 		warning.Hint = fmt.Sprintf("chown %s %s", who.name, dir.path)
 	default:
 		return nil
@@ -146,7 +146,7 @@ func groupsOf(u *user.User) (identity, error) {
 	who := identity{name: u.Username, uid: id(u.Uid)}
 	groups, err := u.GroupIds()
 	if err != nil {
-		return identity{}, fmt.Errorf("groups of %s: %w", u.Username, err)
+		return identity{}, fmt.Errorf("cannot look up the groups of %s: %w", u.Username, err)
 	}
 	for _, g := range groups {
 		who.groups = append(who.groups, id(g))

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -30,23 +31,26 @@ func (s *session) clusters(ctx context.Context, names []string) (shown []sentine
 
 var clusterMarks = map[string]mark{"up": fine, "degraded": warning, "rescuing": busy, "down": trouble, "unknown": trouble}
 
+// lossCauses describes the if-lost codes of hosts that a cluster cannot survive losing.
+var lossCauses = map[string]string{"ask": "needs manual failover", "nobody": "no automatic failover", "data": "only copy of a shard"}
+
 func clustersTable(all []sentinel.ClusterOverview) *table {
-	t := &table{names: []string{"CLUSTER", "STATE", ">MASTERS", ">SLOTS", ">NODES", "WITHOUT ONE HOST"}, spare: []string{">SLOTS", ">NODES"}}
+	t := &table{names: []string{"CLUSTER", "STATE", ">MASTERS", ">SLOTS", ">NODES", "HOST LOSS"}, spare: []string{">SLOTS", ">NODES"}}
 	for i := range all {
 		c := &all[i]
 		m, known := clusterMarks[c.State]
 		var losses []string
 		for _, h := range c.Hosts {
 			if h.Fatal() {
-				losses = append(losses, h.Host+" "+h.IfLost)
+				losses = append(losses, h.Host+" ("+cmp.Or(lossCauses[h.IfLost], h.IfLost)+")")
 			}
 		}
-		then := "it goes on"
+		then := "tolerated"
 		switch {
 		case c.State == "unknown":
-			then = "not known: no node has told anything of it"
+			then = "unknown: no node has returned the topology"
 		case len(losses) > 0:
-			then = "it would stay down: " + strings.Join(losses, ", ")
+			then = "outage: " + strings.Join(losses, ", ")
 		}
 		if !known || m == fine && len(losses) > 0 {
 			m = warning

@@ -96,7 +96,7 @@ func TestUnknownCluster(t *testing.T) {
 		status, out, errs := f.call(t, append(args, "-h", "10.0.0.11", "--color=never")...)
 		require.Equal(t, 1, status)
 		require.Empty(t, errs)
-		require.Contains(t, out, "x drx      unknown  0/0 (0)      0    0/0  not known: no node has told anything of it\n")
+		require.Contains(t, out, "x drx      unknown  0/0 (0)      0    0/0  unknown: no node has returned the topology\n")
 	}
 	status, out, errs := f.call(t, "explain", "drx", "-h", "10.0.0.11")
 	require.Equal(t, 1, status, errs)

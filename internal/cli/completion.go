@@ -12,10 +12,15 @@ import (
 func CompletionCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "completion bash|zsh|fish",
-		Short: "Print what a shell needs to complete sub-commands, options and masters",
-		Long: "Prints a script for the shell, for its start-up file or its directory of completions:\n" +
-			"    source <(redis-sentinel completion bash)",
-		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
+		Short: "Print a shell completion script",
+		Long: "Prints a script that completes subcommands, options and master names. Load it\n" +
+			"from the shell's startup file, or save it in the shell's completion directory.",
+		Example: `  # Enable completion in the current bash session
+  source <(gosentinel completion bash)
+
+  # Install it for fish
+  gosentinel completion fish > ~/.config/fish/conf.d/sentinel.fish`,
+		Args:      cobra.MatchAll(arguments(0, "bash|zsh|fish"), cobra.OnlyValidArgs),
 		ValidArgs: []cobra.Completion{"bash", "zsh", "fish"},
 		RunE: func(c *cobra.Command, args []string) error {
 			switch out := c.OutOrStdout(); args[0] {
@@ -26,7 +31,7 @@ func CompletionCommand() *cobra.Command {
 			case "fish":
 				return c.Root().GenFishCompletion(out, true)
 			}
-			return fmt.Errorf("no such shell: %q", args[0])
+			return fmt.Errorf("unsupported shell %q: use bash, zsh or fish", args[0])
 		},
 	}
 	wrongUsage(c)

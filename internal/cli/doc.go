@@ -1,9 +1,9 @@
 // Package cli is the command line of gosentinel: the cobra command tree, its
 // help text, and the subcommands that query, check and operate a deployment.
 //
-// [Root] builds the tree. cmd/redis-sentinel runs it, and packaging/manual
-// generates the man pages from it. The root command starts the Sentinel daemon
-// and leaves its arguments unparsed, because they follow Redis Sentinel's syntax.
+// [Main] runs the program, and [Root] returns the tree from which packaging/manual
+// generates the man pages. The root command starts the Sentinel daemon and leaves
+// its arguments unparsed, because they follow Redis Sentinel's syntax.
 //
 // This package parses flags and formats output. The work is done elsewhere:
 // survey queries Sentinels, doctor evaluates the collected facts, daemon checks

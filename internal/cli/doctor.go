@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gosentinel/internal/doctor"
+	"gosentinel/internal/plural"
 )
 
 // Times of an examination.
@@ -24,14 +25,14 @@ const (
 // Rule: O-70 to O-73.
 func (e *examiner) examine(ctx context.Context, checks []doctor.Check, between time.Duration, say func(string)) ([]doctor.Result, error) {
 	if e.file != nil {
-		say("trying at each instance what the user of Sentinel may do: nothing is carried out, and refusals stand in its ACL LOG afterwards")
+		say("Testing Sentinel's ACL permissions. No command is executed; denials appear in each instance's ACL LOG.")
 	}
 	first, err := e.survey(ctx, failoverEnding, say)
 	if err != nil {
 		return nil, err
 	}
 	before, at := e.facts(ctx, first), time.Now()
-	say("looking again in " + between.String() + ", as much passes by itself")
+	say("Checking again in " + between.String() + " to rule out transient conditions.")
 	if err := sleepFor(ctx, between); err != nil {
 		return nil, err
 	}
@@ -67,7 +68,7 @@ func (e *examiner) complete(ctx context.Context, before, after *doctor.Facts, to
 func chosen(only, skip []string) ([]doctor.Check, error) {
 	for _, id := range slices.Concat(only, skip) {
 		if !slices.ContainsFunc(doctor.Checks, func(c doctor.Check) bool { return c.ID == id }) {
-			return nil, fmt.Errorf("there is no check %q; they are %s", id, strings.Join(checkIDs(), ", "))
+			return nil, fmt.Errorf("unknown check %q; valid checks: %s", id, strings.Join(checkIDs(), ", "))
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(doctor.Checks), func(c doctor.Check) bool {
@@ -136,7 +137,7 @@ func (d *diagnosis) writeText(out io.Writer) error {
 		for _, line := range f.Evidence {
 			b.WriteString("    " + line + "\n")
 		}
-		b.WriteString("  to mend it:\n    " + strings.ReplaceAll(f.Fix, "\n", "\n    ") + "\n\n")
+		b.WriteString("  fix:\n    " + strings.ReplaceAll(f.Fix, "\n", "\n    ") + "\n\n")
 	}
 	same := map[string][]string{}
 	var whys []string
@@ -149,7 +150,7 @@ func (d *diagnosis) writeText(out io.Writer) error {
 	for _, why := range whys {
 		fmt.Fprintf(&b, "? not checked: %s\n    %s\n", strings.Join(same[why], ", "), why)
 	}
-	fmt.Fprintf(&b, "findings: %d; checks that found nothing: %d; not made everywhere: %d\n", len(d.Findings), len(d.OK), len(d.NotChecked))
+	fmt.Fprintf(&b, "%s; %s passed, %d incomplete\n", plural.Count(len(d.Findings), "finding"), plural.Count(len(d.OK), "check"), len(d.NotChecked))
 	_, err := io.WriteString(out, printableLines(b.String()))
 	return err
 }

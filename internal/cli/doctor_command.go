@@ -29,24 +29,33 @@ func (w *world) doctor() *cobra.Command {
 	var o doctorOptions
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find what would keep a failover from succeeding, and say how to mend it",
-		Long: "Asks all Sentinels and the instances that they watch, twice, and tells what is wrong, what that\n" +
-			"rests on and what to type. It changes nothing. With --config, the sentinel.conf of one of them, it\n" +
-			"also tries what the user of Sentinel may do at the instances: commands are queued and never\n" +
-			"carried out; each refusal leaves an entry in the ACL LOG there.",
+		Short: "Diagnose problems that could prevent a failover",
+		Long: "Queries every Sentinel and Redis instance twice, 5 seconds apart, and reports\n" +
+			"each persistent problem with its evidence and a fix. It changes nothing.\n\n" +
+			"With --config it also tests the ACL permissions of Sentinel's user on each\n" +
+			"instance. The commands are queued after MULTI and never executed. Each denial\n" +
+			"leaves an entry in that instance's ACL LOG.",
+		Example: `  # Run every check, with the credentials in a Sentinel's configuration
+  gosentinel doctor --config /etc/redis/sentinel.conf
+
+  # Query instances as a user that may run CONFIG GET
+  gosentinel doctor --instance-user admin --instance-askpass
+
+  # In a script: fail on warnings too, and skip one check
+  gosentinel doctor --fail-on warning --skip unfenced -o json`,
 		Args: func(c *cobra.Command, args []string) error { // asked before a Sentinel is
 			if _, err := o.checks(); err != nil {
 				return err
 			}
-			return cobra.NoArgs(c, args)
+			return arguments(0)(c, args)
 		},
 	}
 	f := c.Flags()
-	f.StringSliceVar(&o.only, "check", nil, "make only these checks")
-	f.StringSliceVar(&o.skip, "skip", nil, "make all but these")
-	f.StringVar(&o.failOn, "fail-on", "error", "what the exit status 1 is for: error, warning or info")
-	f.StringVar(&o.user, "instance-user", "", "ask instances as this user, who may CONFIG GET; by default as the one that --config has for Sentinel")
-	f.BoolVar(&o.askPass, "instance-askpass", false, "ask for the password of instances; else it is "+instancePassword)
+	f.StringSliceVar(&o.only, "check", nil, "run only these `checks` (comma-separated)")
+	f.StringSliceVar(&o.skip, "skip", nil, "skip these `checks` (comma-separated)")
+	f.StringVar(&o.failOn, "fail-on", "error", "lowest `severity` that gives exit status 1: error, warning or info")
+	f.StringVar(&o.user, "instance-user", "", "query instances as this `user`, which needs CONFIG GET (default: Sentinel's user from --config)")
+	f.BoolVar(&o.askPass, "instance-askpass", false, "prompt for the instance password instead of reading "+instancePassword)
 	complete(c, "check", checkIDs())
 	complete(c, "skip", checkIDs())
 	complete(c, "fail-on", []string{"error", "warning", "info"})
@@ -58,7 +67,7 @@ func (o *doctorOptions) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return &failure{statusUsage, err}
 	}
-	e := &examiner{first: s.first, sentinels: s.Asker, salt: []byte(rand.Text())}
+	e := &examiner{first: s.first, program: s.cmd.Root().Name(), sentinels: s.Asker, salt: []byte(rand.Text())}
 	if s.reach.config != "" {
 		e.path, e.file = s.reach.config, daemon.CheckConfig(s.reach.config, nil).Config
 	}
@@ -86,7 +95,7 @@ func (o *doctorOptions) run(ctx context.Context, s *session) error {
 // checks are those to be made; an error is wrong usage.
 func (o *doctorOptions) checks() ([]doctor.Check, error) {
 	if s := doctor.Severity(o.failOn); s != doctor.Error && s != doctor.Warning && s != doctor.Info {
-		return nil, errors.New("--fail-on takes error, warning or info")
+		return nil, errors.New("--fail-on must be error, warning or info")
 	}
 	return chosen(o.only, o.skip)
 }
@@ -95,11 +104,11 @@ func (o *doctorOptions) checks() ([]doctor.Check, error) {
 func (o *doctorOptions) login(s *session) (*login, error) {
 	password := os.Getenv(instancePassword)
 	if o.askPass {
-		s.cmd.PrintErr("Password of instances: ")
+		s.cmd.PrintErr("Instance password: ")
 		typed, err := term.ReadPassword(int(os.Stdin.Fd()))
 		s.cmd.PrintErrln()
 		if err != nil {
-			return nil, fmt.Errorf("read the password: %w", err)
+			return nil, fmt.Errorf("cannot read the instance password: %w", err)
 		}
 		password = string(typed)
 	}

@@ -26,6 +26,7 @@ type examiner struct {
 	sentinels *survey.Asker
 	file      *conf.Config // nil: none was given
 	path      string
+	program   string // the installed name, for suggested commands
 	login     *login // who asks instances; nil = whom the file names for Sentinel, else nobody
 	salt      []byte // of digests of passwords
 }
@@ -63,7 +64,7 @@ func (e *examiner) survey(ctx context.Context, patience time.Duration, say func(
 		}
 		if !told {
 			told = true
-			say("a failover of " + busy + " is under way: waiting for its end")
+			say("Waiting for the failover of " + busy + " to finish.")
 		}
 		if err := sleepFor(ctx, time.Second); err != nil {
 			return nil, err
@@ -96,7 +97,7 @@ func failingOver(s *survey.Survey) string {
 
 // facts are those of the Sentinels, and of the instances that they name.
 func (e *examiner) facts(ctx context.Context, s *survey.Survey) *doctor.Facts {
-	f := &doctor.Facts{Sentinels: make([]doctor.Sentinel, len(s.Sentinels)), File: e.fileFacts()}
+	f := &doctor.Facts{Sentinels: make([]doctor.Sentinel, len(s.Sentinels)), File: e.fileFacts(), Program: e.program}
 	each(len(s.Sentinels), func(i int) { f.Sentinels[i] = e.sentinelFacts(ctx, &s.Sentinels[i]) })
 	where := places(s)
 	f.Instances = make([]doctor.Instance, len(where))
@@ -142,10 +143,23 @@ func clusterFacts(c *sentinel.ClusterOverview) doctor.Cluster {
 	f := doctor.Cluster{Name: c.Name, State: c.State, Failover: c.Failover, Shards: c.Shards}
 	for _, h := range c.Hosts {
 		if h.Fatal() {
-			f.Fatal = append(f.Fatal, doctor.Loss{Host: h.Host, Verdict: h.IfLost, Means: h.Means})
+			f.Fatal = append(f.Fatal, lossOf(h))
 		}
 	}
 	return f
+}
+
+// lossOf separates the cause from the fix. Older gosentinel releases send only Means,
+// in which the fix follows the last colon.
+func lossOf(h sentinel.ClusterHost) doctor.Loss {
+	loss := doctor.Loss{Host: h.Host, Verdict: h.IfLost, Cause: h.Cause, Fix: h.Fix}
+	if loss.Cause == "" {
+		loss.Cause = h.Means
+		if at := strings.LastIndex(h.Means, ": "); at >= 0 {
+			loss.Cause, loss.Fix = h.Means[:at], h.Means[at+2:]
+		}
+	}
+	return loss
 }
 
 // standings are those of the replicas in an explanation.
@@ -161,7 +175,10 @@ func standings(e *sentinel.Explanation) (all []doctor.Standing) {
 			replica, _ := sub.Data["replica"].(string)
 			s := doctor.Standing{Replica: replica, Fit: sub.Data["verdict"] != "rejected"}
 			if !s.Fit {
-				s.Because = strings.TrimPrefix(strings.TrimPrefix(sub.Text, replica+" rejected"), ": ")
+				s.Because, _ = sub.Data["because"].(string)
+				if s.Because == "" { // older gosentinel releases give the reason only in the text
+					s.Because = strings.TrimPrefix(strings.TrimPrefix(sub.Text, replica+" rejected"), ": ")
+				}
 			}
 			all = append(all, s)
 		}

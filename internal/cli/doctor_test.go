@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/doctor"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/survey"
+	"gosentinel/sentinel"
 )
 
 // The worst stands first, whatever could not be asked is told once with the checks that it
@@ -30,18 +31,18 @@ func TestDiagnosis(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, d.writeText(&b))
 	require.Equal(t, `x 10.0.0.3:6379: it says ?[2J that it is a master [two-masters]
-  to mend it:
+  fix:
     one
     two
 
 ! 10.0.1.1:26379: it is in TILT and judges nothing [tilt]
     10.0.1.1:26379: INFO: sentinel_tilt 1
-  to mend it:
+  fix:
     see what stops it
 
 ? not checked: rejoin-auth, unfenced
     10.0.0.2:6379: NOAUTH Authentication required.
-findings: 2; checks that found nothing: 1; not made everywhere: 2
+2 findings; 1 check passed, 2 incomplete
 `, b.String())
 	require.True(t, d.fails(doctor.Error))
 	d.Findings = d.Findings[1:]
@@ -98,7 +99,7 @@ func TestExamineWithoutPassword(t *testing.T) {
 	require.Len(t, d.Findings, 1)
 	require.Equal(t, []unchecked{
 		{"rejoin-auth", "m:1: NOAUTH Authentication required."}, {"sentinel-auth", "m:1: NOAUTH Authentication required."},
-		{"sentinel-acl", "m:1: not asked as the user of Sentinel, who stands in its file: --config"},
+		{"sentinel-acl", "m:1: Sentinel's credentials are unknown; pass its configuration file with --config"},
 	}, d.NotChecked)
 	require.NotContains(t, *heard, "multi")
 }
@@ -167,4 +168,20 @@ func TestWhatSentinelSends(t *testing.T) {
 	require.True(t, e.master("drx/m1").ClusterRepair)
 	require.Nil(t, e.master("other/m1"))
 	require.Nil(t, e.master("drx"))
+}
+
+// Doctor uses the structured fields when a Sentinel sends them, and the text of an
+// older release otherwise.
+//
+// Rule: O-70.
+func TestStructuredReasons(t *testing.T) {
+	want := doctor.Loss{Cause: "a", Fix: "run: b"}
+	require.Equal(t, want, lossOf(sentinel.ClusterHost{Means: "a: run: b", Cause: "a", Fix: "run: b"}))
+	require.Equal(t, doctor.Loss{Cause: "a: b", Fix: "start h:1"}, lossOf(sentinel.ClusterHost{Means: "a: b: start h:1"}))
+
+	e := &sentinel.Explanation{Reasons: []sentinel.Reason{{Code: "replicas", Sub: []sentinel.Reason{
+		{Text: "any wording", Data: map[string]any{"replica": "new:1", "verdict": "rejected", "because": "priority 0"}},
+		{Text: "old:1 rejected: down", Data: map[string]any{"replica": "old:1", "verdict": "rejected"}},
+	}}}}
+	require.Equal(t, []doctor.Standing{{Replica: "new:1", Because: "priority 0"}, {Replica: "old:1", Because: "down"}}, standings(e))
 }

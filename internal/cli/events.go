@@ -24,13 +24,19 @@ func (w *world) events() *cobra.Command {
 	var master string
 	c := &cobra.Command{
 		Use:   "events",
-		Short: "Print what the Sentinels publish, all of them together",
-		Long: "Subscribes to the events of all Sentinels and prints them as they come, until it is interrupted\n" +
-			"or no Sentinel is left. With --follow it connects again, and says what may have been missed.",
-		Args: cobra.NoArgs,
+		Short: "Stream events from all Sentinels",
+		Long: "Subscribes to every Sentinel and prints events as they arrive, until interrupted\n" +
+			"or until every connection is lost. With --follow it reconnects, and reports the\n" +
+			"interval in which events may have been missed.",
+		Example: `  # Stream the events of one master
+  gosentinel events --master mymaster
+
+  # Record all events as JSON lines, across Sentinel restarts
+  gosentinel events --follow -o json >> events.jsonl`,
+		Args: arguments(0),
 	}
-	c.Flags().BoolVar(&follow, "follow", false, "connect again when a connection is lost")
-	c.Flags().StringVar(&master, "master", "", "only events around this master")
+	c.Flags().BoolVar(&follow, "follow", false, "reconnect when a connection is lost")
+	c.Flags().StringVar(&master, "master", "", "print only events for the master with this `name`")
 	return w.command(c, func(ctx context.Context, s *session, _ []string) error {
 		found, err := s.Survey(ctx, s.first, survey.Query{Only: s.reach.only})
 		if err != nil {
@@ -44,7 +50,7 @@ func (w *world) events() *cobra.Command {
 		}
 		wg.Wait()
 		if ctx.Err() == nil {
-			return nobody(fmt.Errorf("every subscription is lost"))
+			return nobody(fmt.Errorf("all subscriptions were lost; use --follow to reconnect"))
 		}
 		return nil
 	})
@@ -63,7 +69,7 @@ func (p *eventPrinter) listen(ctx context.Context, address string, follow bool) 
 	for {
 		err := p.s.Listen(ctx, address, func() {
 			if !lost.IsZero() {
-				p.say(fmt.Sprintf("%s: back after %s, in which events may have been missed", address, time.Since(lost).Round(time.Millisecond)))
+				p.say(fmt.Sprintf("%s: reconnected after %s; events may have been missed", address, time.Since(lost).Round(time.Millisecond)))
 				lost = time.Time{}
 			}
 		}, p.print)

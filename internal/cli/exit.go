@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 )
@@ -16,8 +17,8 @@ const (
 	statusTimeout = 4 // time is up
 )
 
-const statusHelp = "\n\nExit status: 0 all is well, or done; 1 what was asked about is not; 2 wrong usage;\n" +
-	"3 nobody could be asked; 4 time is up."
+const statusHelp = "\n\nExit status: 0 healthy or completed; 1 unhealthy or failed; 2 usage error;\n" +
+	"3 could not query any Sentinel; 4 timed out."
 
 // failure is an error with an exit status. Without a reason all has been said.
 type failure struct {
@@ -27,7 +28,7 @@ type failure struct {
 
 func (f *failure) Error() string {
 	if f.why == nil {
-		return "not well"
+		return "check failed"
 	}
 	return printable(f.why.Error())
 }
@@ -46,6 +47,20 @@ func Status(err error) int {
 		return f.status
 	}
 	return 1
+}
+
+// arguments accepts the required positional arguments, named for the error message,
+// followed by up to optional more.
+func arguments(optional int, required ...string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		switch most := len(required) + optional; {
+		case len(args) < len(required):
+			return fmt.Errorf("missing argument %s", required[len(args)])
+		case len(args) > most:
+			return fmt.Errorf("unexpected argument %q", args[most])
+		}
+		return nil
+	}
 }
 
 // wrongUsage gives errors of flags and arguments their exit status.

@@ -21,17 +21,25 @@ func (w *world) explain() *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:   "explain [MASTER|CLUSTER]",
-		Short: "Say why things stand as they do for a master, or what became of its outages",
-		Long: "Says why things stand as they do for a master now: whether it is up, whether a failover would\n" +
-			"succeed, to which replica and why. Without a name, for each master that is not ready.\n" +
-			"Of a Redis Cluster: how each shard does, and what the loss of each host would mean.\n" +
-			"With --last or --id it tells a past failover, and with --all how each Sentinel saw the last one.",
-		Args: cobra.MaximumNArgs(1),
+		Short: "Explain a master's current state or a past failover",
+		Long: "Shows whether a master is up, whether a failover would succeed now, and which\n" +
+			"replica would be promoted and why. Without a name, it explains every master\n" +
+			"that is not ready. For a Redis Cluster, it shows each shard and the effect of\n" +
+			"losing each host. Use --last, --id or --all for past failovers.",
+		Example: `  # Would a failover succeed now?
+  gosentinel explain mymaster
+
+  # Why did the last failover happen?
+  gosentinel explain mymaster --last 1
+
+  # How did each Sentinel vote in it?
+  gosentinel explain mymaster --all`,
+		Args: arguments(1),
 	}
 	f := c.Flags()
-	f.IntVar(&last, "last", 0, "tell the last `n` failovers and outages instead")
-	f.StringVar(&id, "id", "", "tell the one with this `id` (see history)")
-	f.BoolVar(&all, "all", false, "set side by side how each Sentinel saw the last failover")
+	f.IntVar(&last, "last", 0, "show the last `n` failovers and outages")
+	f.StringVar(&id, "id", "", "show the failover or outage with this `id`, as listed by history")
+	f.BoolVar(&all, "all", false, "compare how each Sentinel saw the last failover")
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
 		master := ""
 		if len(args) > 0 {
@@ -39,7 +47,7 @@ func (w *world) explain() *cobra.Command {
 		}
 		switch {
 		case all && master == "":
-			return &failure{statusUsage, errors.New("--all needs the name of a master")}
+			return &failure{statusUsage, errors.New("--all requires a master name")}
 		case all:
 			return s.compare(ctx, master)
 		case id != "":
@@ -65,7 +73,7 @@ func (s *session) explainNow(ctx context.Context, master string) error {
 		if shards, text := s.explainCluster(ctx, master); shards != nil {
 			return s.printCluster(shards, text)
 		}
-		return &failure{statusNotSo, fmt.Errorf("%s watches no master %q", s.first, master)}
+		return s.unknownMaster(master)
 	}
 	told := []*sentinel.Explanation{}
 	ready := true
@@ -128,7 +136,7 @@ func (s *session) tellLast(ctx context.Context, master string, n int) error {
 	case s.form.output == "json":
 		return writeJSON(s.cmd.OutOrStdout(), reports)
 	case len(reports) == 0:
-		return &failure{statusNotSo, errors.New(s.first + " knows of none")}
+		return &failure{statusNotSo, errors.New(s.first + " has no matching failover or outage in its history")}
 	}
 	ids := make([]string, len(reports))
 	for i := range reports {
@@ -169,7 +177,7 @@ func (s *session) noHistory(err error) error {
 		return nobody(err)
 	}
 	if one := s.Sentinel(context.Background(), s.first, survey.Query{Masters: []string{}}); one.Kind() != survey.Ours {
-		return &failure{statusNotSo, fmt.Errorf("%s is an original, which keeps no reports: ask another with --sentinel", s.first)}
+		return &failure{statusNotSo, fmt.Errorf("%s runs Redis Sentinel, which keeps no history: select another Sentinel with --sentinel", s.first)}
 	}
 	return &failure{statusNotSo, err}
 }
@@ -192,7 +200,7 @@ func (s *session) compare(ctx context.Context, master string) error {
 		}
 	}
 	if last == nil {
-		return &failure{statusNotSo, fmt.Errorf("no Sentinel of ours knows of a failover of %q", master)}
+		return &failure{statusNotSo, fmt.Errorf("no Sentinel has a failover of %q in its history (Redis Sentinel keeps none)", master)}
 	}
 	views := found.Views(master)
 	if s.form.output == "json" {
@@ -202,10 +210,10 @@ func (s *session) compare(ctx context.Context, master string) error {
 	for i := range last.Told {
 		begin = min(begin, last.Told[i].began())
 	}
-	t := &table{names: []string{"SENTINEL", "ROLE", ">BEGAN", ">CLOCK", "VOTED FOR", ">EPOCH", "RESULT"}}
+	t := &table{names: []string{"SENTINEL", "ROLE", ">START", ">CLOCK ERROR", "VOTED FOR", ">EPOCH", "RESULT"}}
 	for i := range views.Sentinels {
 		v := &views.Sentinels[i]
-		row := []string{v.Address, cmp.Or(v.Kind, "-"), "-", "-", orDash(found.Name(v.Vote)), strconv.FormatInt(v.VoteEpoch, 10), v.Error}
+		row := []string{v.Address, "-", "-", "-", orDash(found.Name(v.Vote)), strconv.FormatInt(v.VoteEpoch, 10), cmp.Or(v.Error, "no report")}
 		for j := range last.Told {
 			if told := &last.Told[j]; told.Sentinel == v.Address {
 				row[1], row[2], row[6] = told.Role, fmt.Sprintf("%d ms", told.began()-begin), told.Result

@@ -36,19 +36,26 @@ func (w *world) failover() *cobra.Command {
 	var o switchover
 	c := &cobra.Command{
 		Use:   "failover MASTER",
-		Short: "Make a replica the master, and follow it to the end",
-		Long: "Says which replica would be promoted and why, asks, sends SENTINEL FAILOVER, and prints what happens\n" +
-			"until the replica is the master. Ctrl-C ends the watching, not the failover.\n" +
-			"What the master took in the last moment may be lost, but not with --coordinated.",
-		Args: cobra.ExactArgs(1),
+		Short: "Promote a replica and follow the failover",
+		Long: "Shows which replica would be promoted, prompts for confirmation, sends SENTINEL\n" +
+			"FAILOVER, and prints events until the failover ends. Ctrl-C and --timeout stop\n" +
+			"the output, not the failover.\n\n" +
+			"Without --coordinated, the most recent writes to the old master can be lost.\n" +
+			"Redis Sentinel does not support --coordinated, --force or --to.",
+		Example: `  # Planned switchover that loses no acknowledged write
+  gosentinel failover mymaster --coordinated
+
+  # Promote a specific replica without a prompt
+  gosentinel failover mymaster --to 10.0.0.2:6379 --yes`,
+		Args: arguments(0, "MASTER"),
 	}
 	f := c.Flags()
-	f.BoolVar(&o.yes, "yes", false, "do not ask")
-	f.BoolVar(&o.handed, "coordinated", false, "have the master hand over, so that no acknowledged write is lost (ours, Redis 6.2 and later)")
+	f.BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
+	f.BoolVar(&o.handed, "coordinated", false, "pause writes until the replica has caught up, so that no acknowledged write is lost (Redis 6.2 or later)")
 	f.BoolVar(&o.force, "force", false, "promote without the other Sentinels' votes even where proxies use leases; acknowledged writes can be lost")
-	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port` (ours)")
-	f.BoolVar(&o.wait, "wait", true, "follow it to the end")
-	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "how long to follow it")
+	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port`")
+	f.BoolVar(&o.wait, "wait", true, "wait for the failover to end")
+	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "stop waiting after this `duration`")
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
 		o.session, o.master = s, args[0]
 		return o.run(ctx)
@@ -62,7 +69,7 @@ func (o *switchover) run(ctx context.Context) error {
 	}
 	m := one.Master(o.master)
 	if m == nil {
-		return &failure{statusNotSo, fmt.Errorf("%s watches no master %q", o.first, o.master)}
+		return o.unknownMaster(o.master)
 	}
 	if err := o.preview(ctx, &one, m); err != nil {
 		return err
@@ -100,7 +107,7 @@ func (o *switchover) preview(ctx context.Context, one *survey.Sentinel, m *surve
 		fmt.Fprintln(o.cmd.ErrOrStderr(), printable(fmt.Sprint(l)))
 	}
 	if len(lines) == 0 || lines[0] != "yes" {
-		return &failure{statusNotSo, errors.New("it would not be begun")}
+		return &failure{statusNotSo, fmt.Errorf("failover of %s not started: the dry run failed for the reason above", o.master)}
 	}
 	return nil
 }
@@ -130,12 +137,12 @@ func (o *switchover) confirm() error {
 		return nil
 	}
 	if in, ok := o.cmd.InOrStdin().(*os.File); ok && !term.IsTerminal(int(in.Fd())) {
-		return &failure{statusUsage, errors.New("nobody is there to be asked: --yes goes ahead")}
+		return &failure{statusUsage, errors.New("cannot prompt for confirmation because standard input is not a terminal: pass --yes")}
 	}
 	fmt.Fprintf(o.cmd.ErrOrStderr(), "Fail over %s now? Type yes: ", o.master)
 	answer, _ := bufio.NewReader(o.cmd.InOrStdin()).ReadString('\n')
 	if strings.TrimSpace(answer) != "yes" {
-		return &failure{statusNotSo, errors.New("nothing was done")}
+		return &failure{statusNotSo, fmt.Errorf("failover of %s canceled", o.master)}
 	}
 	return nil
 }
@@ -204,7 +211,7 @@ func (o *switchover) follow(ctx context.Context, asked *survey.Sentinel) error {
 			}
 		case err := <-ended:
 			if limit.Err() == nil {
-				return nobody(fmt.Errorf("the failover may go on, unseen: %w", err))
+				return &failure{statusNobody, fmt.Errorf("lost the connection during the failover of %s: %w; %s", o.master, err, o.checkLater())}
 			}
 			return o.unfinished(ctx)
 		}
@@ -214,9 +221,14 @@ func (o *switchover) follow(ctx context.Context, asked *survey.Sentinel) error {
 // unfinished is the end of the watching before the end of the failover.
 func (o *switchover) unfinished(ctx context.Context) error {
 	if ctx.Err() != nil {
-		return &failure{statusNotSo, errors.New("interrupted: the failover goes on")}
+		return &failure{statusNotSo, fmt.Errorf("interrupted, but the failover of %s continues; %s", o.master, o.checkLater())}
 	}
-	return &failure{statusTimeout, fmt.Errorf("not finished after %s: the failover goes on", o.timeout)}
+	return &failure{statusTimeout, fmt.Errorf("timed out after %s, but the failover of %s continues; %s", o.timeout, o.master, o.checkLater())}
+}
+
+// checkLater says how to learn the result of a failover that is no longer followed.
+func (o *switchover) checkLater() string {
+	return fmt.Sprintf("check the result with '%s status'", o.cmd.Root().Name())
 }
 
 // outcome is a failover that has succeeded.
@@ -234,7 +246,7 @@ type outcome struct {
 func (o *switchover) done(ctx context.Context, asked *survey.Sentinel, e survey.Event, end outcome) error {
 	words := strings.Fields(e.Payload) // name, old host and port, new host and port
 	if len(words) != 5 {
-		return &failure{statusNotSo, fmt.Errorf("%s: not understood: %s %s", o.first, e.Name, e.Payload)}
+		return &failure{statusNotSo, fmt.Errorf("%s sent a malformed event: %s %s", o.first, e.Name, e.Payload)}
 	}
 	end.From, end.To = net.JoinHostPort(words[1], words[2]), net.JoinHostPort(words[3], words[4])
 	if asked.Kind() == survey.Ours {
@@ -243,7 +255,7 @@ func (o *switchover) done(ctx context.Context, asked *survey.Sentinel, e survey.
 	if o.form.output == "json" {
 		return writeJSON(o.cmd.OutOrStdout(), end)
 	}
-	_, err := fmt.Fprintf(o.cmd.OutOrStdout(), "%s: %s is master instead of %s since %d ms after the command; the rest took until %d ms\n",
+	_, err := fmt.Fprintf(o.cmd.OutOrStdout(), "%s: %s replaced %s as master (writable after %d ms, complete after %d ms)\n",
 		end.Master, end.To, end.From, end.WritableMS, end.TookMS)
 	if err != nil || end.Report == nil {
 		return err

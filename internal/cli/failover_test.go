@@ -44,12 +44,12 @@ func TestFailoverUnfinished(t *testing.T) {
 	f := moving(t, func() { orders++ })
 	status, _, errs := f.call(t, "failover", "mm", "-h", "10.0.0.11")
 	require.Equal(t, 1, status)
-	require.Contains(t, errs, "Type yes: Error: nothing was done")
+	require.Contains(t, errs, "Type yes: Error: failover of mm canceled")
 	require.Zero(t, orders)
 
 	status, _, errs = f.call(t, "failover", "mm", "-h", "10.0.0.11", "--yes", "--timeout", "50ms")
 	require.Equal(t, 4, status)
-	require.Contains(t, errs, "Error: not finished after 50ms: the failover goes on")
+	require.Contains(t, errs, "Error: timed out after 50ms, but the failover of mm continues; check the result with 'redis-sentinel status'")
 	require.Equal(t, 1, orders)
 
 	status, _, errs = f.call(t, "failover", "mm", "-h", "10.0.0.11", "--yes", "--wait=false")
@@ -60,7 +60,7 @@ func TestFailoverUnfinished(t *testing.T) {
 	f.ctx = ctx
 	status, _, errs = f.call(t, "failover", "mm", "-h", "10.0.0.11", "--yes")
 	require.Equal(t, 1, status)
-	require.Contains(t, errs, "Error: interrupted: the failover goes on")
+	require.Contains(t, errs, "Error: interrupted, but the failover of mm continues")
 }
 
 // Events around other masters are not of this failover.
@@ -71,7 +71,7 @@ func TestFailoverEnds(t *testing.T) {
 	f := moving(t, func() {}, other, "+promoted-slave slave b 10.0.3.12 6379 @ mm 10.0.3.11 6379", "+switch-master mm 10.0.3.11 6379 10.0.3.12 6379")
 	status, out, errs := f.call(t, "failover", "mm", "-h", "10.0.0.11", "--yes")
 	require.Zero(t, status, errs)
-	require.Contains(t, out, "mm: 10.0.3.12:6379 is master instead of 10.0.3.11:6379")
+	require.Contains(t, out, "mm: 10.0.3.12:6379 replaced 10.0.3.11:6379 as master")
 	require.NotContains(t, errs, "other")
 
 	f = moving(t, func() {}, other, "-failover-abort-no-good-slave master mm 10.0.3.11 6379")

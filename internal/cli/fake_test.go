@@ -139,7 +139,7 @@ func deployment(t *testing.T) *fakes {
 	}{
 		{"master", explained("carts", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready to fail over to 10.1.0.2:6379", "10.1.0.2:6379 would be promoted", "10.1.0.3:6379 eligible")},
 		{"master", explained("feed", "10.2.0.1:6379", sentinel.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: both have priority 0", "10.2.0.2:6379 rejected", "10.2.0.3:6379 rejected")},
-		{"master,s_down,o_down", explained("orders", "10.3.0.1:6379", sentinel.VerdictNoMajority, "down by agreement for 42 s; 1 of 3 Sentinels usable, 2 needed", "10.3.0.2:6379 eligible")},
+		{"master,s_down,o_down", explained("orders", "10.3.0.1:6379", sentinel.VerdictNoMajority, "ODOWN for 42 s; 1 of 3 Sentinels usable, 2 needed", "10.3.0.2:6379 eligible")},
 		{"master,s_down,o_down,failover_in_progress", explained("session", "10.4.0.1:6379", sentinel.VerdictPromoting, "promoting 10.4.0.2:6379 in epoch 77", "10.4.0.2:6379 chosen")},
 	}
 	info := func(text string) []resp.Value {

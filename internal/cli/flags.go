@@ -41,23 +41,23 @@ type reach struct {
 
 func (r *reach) register(c *cobra.Command) {
 	f := c.Flags()
-	f.Bool("help", false, "show this") // -h is the host
-	f.StringVarP(&r.host, "host", "h", "127.0.0.1", "`host` of a Sentinel")
-	f.IntVarP(&r.port, "port", "p", 26379, "its `port`")
-	f.StringVarP(&r.socket, "socket", "s", "", "its unix socket, instead of host and port")
-	f.StringArrayVar(&r.sentinels, "sentinel", nil, "`host:port`, instead of host and port; of several the first that answers")
-	f.BoolVar(&r.only, "only", false, "ask no other Sentinel than that one")
-	f.StringVar(&r.user, "user", "", "log in as this user")
-	f.StringVarP(&r.password, "pass", "a", "", "its password, which others can see here: better in REDISCLI_AUTH, or --askpass")
-	f.BoolVar(&r.askPassword, "askpass", false, "ask for the password")
-	f.StringVar(&r.config, "config", "", "take port, password and TLS from this sentinel.conf")
-	f.BoolVar(&r.tls, "tls", false, "connect by TLS")
-	f.StringVar(&r.caFile, "cacert", "", "`file` of the certificates that are trusted")
-	f.StringVar(&r.caDir, "cacertdir", "", "`directory` of such files")
-	f.StringVar(&r.certificate, "cert", "", "`file` of our certificate")
-	f.StringVar(&r.privateKey, "key", "", "`file` of its private key")
-	f.StringVar(&r.sni, "sni", "", "server name to ask for; the certificate must be of it")
-	f.BoolVar(&r.insecure, "insecure", false, "trust any certificate")
+	f.Bool("help", false, "show this help") // -h is the host
+	f.StringVarP(&r.host, "host", "h", "127.0.0.1", "Sentinel `host`")
+	f.IntVarP(&r.port, "port", "p", 26379, "Sentinel `port`")
+	f.StringVarP(&r.socket, "socket", "s", "", "`path` of the Sentinel's Unix socket, instead of host and port")
+	f.StringArrayVar(&r.sentinels, "sentinel", nil, "Sentinel `host:port`; if repeated, the first that responds is used")
+	f.BoolVar(&r.only, "only", false, "query only this Sentinel, not its peers")
+	f.StringVar(&r.user, "user", "", "authenticate as this ACL `user`")
+	f.StringVarP(&r.password, "pass", "a", "", "`password`; visible to other users, so prefer REDISCLI_AUTH or --askpass")
+	f.BoolVar(&r.askPassword, "askpass", false, "prompt for the password")
+	f.StringVar(&r.config, "config", "", "read the address, password and TLS settings from this sentinel.conf `file`")
+	f.BoolVar(&r.tls, "tls", false, "connect with TLS")
+	f.StringVar(&r.caFile, "cacert", "", "`file` of trusted CA certificates")
+	f.StringVar(&r.caDir, "cacertdir", "", "`directory` of trusted CA certificates")
+	f.StringVar(&r.certificate, "cert", "", "client certificate `file`")
+	f.StringVar(&r.privateKey, "key", "", "client private key `file`")
+	f.StringVar(&r.sni, "sni", "", "TLS server `name`; the certificate must match it")
+	f.BoolVar(&r.insecure, "insecure", false, "skip certificate verification")
 }
 
 // addresses are the Sentinels to begin with, in order.
@@ -94,14 +94,14 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 	}
 	o := survey.Options{User: r.user, Password: cmp.Or(r.password, os.Getenv("REDISCLI_AUTH"))}
 	if c.Flags().Changed("pass") {
-		c.PrintErrln("Warning: a password on the command line can be seen by others.")
+		c.PrintErrln("Warning: a password on the command line is visible to other users; use REDISCLI_AUTH or --askpass.")
 	}
 	if r.askPassword {
 		c.PrintErr("Password: ")
 		typed, err := term.ReadPassword(int(os.Stdin.Fd()))
 		c.PrintErrln()
 		if err != nil {
-			return o, fmt.Errorf("read the password: %w", err)
+			return o, fmt.Errorf("cannot read the password: %w", err)
 		}
 		o.Password = string(typed)
 	}

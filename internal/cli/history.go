@@ -40,12 +40,17 @@ func (w *world) history() *cobra.Command {
 	var since time.Duration
 	c := &cobra.Command{
 		Use:   "history [MASTER]",
-		Short: "List failovers and outages, as all Sentinels of ours remember them",
-		Long: "Lists failovers and outages, the newest first. One that several Sentinels saw is one line; explain\n" +
-			"--id tells it in full. Originals remember none.",
-		Args: cobra.MaximumNArgs(1),
+		Short: "List past failovers and outages",
+		Long: "Lists failovers and outages, newest first, merged from all Sentinels. Pass an ID\n" +
+			"to \"explain --id\" for the full timeline. Redis Sentinel keeps no history.",
+		Example: `  # List everything that the Sentinels have recorded
+  gosentinel history
+
+  # List the last day for one master, in UTC
+  gosentinel history mymaster --since 24h --utc`,
+		Args: arguments(1),
 	}
-	c.Flags().DurationVar(&since, "since", 0, "leave out what began longer ago than this, as 24h")
+	c.Flags().DurationVar(&since, "since", 0, "list only entries that started within this `duration`, such as 24h")
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
 		master := ""
 		if len(args) > 0 {
@@ -57,7 +62,7 @@ func (w *world) history() *cobra.Command {
 		}
 		outages, silent := s.histories(ctx, found, master, lookBack)
 		if len(silent) == len(found.Sentinels) {
-			return &failure{statusNotSo, errors.New("none of them keeps a history: " + strings.Join(silent, "; "))}
+			return &failure{statusNotSo, errors.New("no Sentinel returned a history: " + strings.Join(silent, "; "))}
 		}
 		for _, why := range silent {
 			s.cmd.PrintErrln(why)
@@ -75,7 +80,7 @@ func (s *session) printHistory(outages []outage) error {
 	if s.form.output == "json" {
 		return writeJSON(out, map[string]any{"reports": outages})
 	}
-	t := &table{names: []string{"BEGAN", "MASTER", "RESULT", "CAUSE", "FROM", "TO", ">EPOCH", ">WRITABLE AFTER", "ID"}}
+	t := &table{names: []string{"STARTED", "MASTER", "RESULT", "CAUSE", "FROM", "TO", ">EPOCH", ">WRITABLE AFTER", "ID"}}
 	for i := range outages {
 		o := &outages[i]
 		m, writable, epoch := fine, "-", "-"
@@ -108,7 +113,7 @@ func (s *session) histories(ctx context.Context, found *survey.Survey, master st
 			silent = append(silent, one.Err.Error())
 			continue
 		case one.Kind() != survey.Ours:
-			silent = append(silent, one.Address+": an original, which keeps no history")
+			silent = append(silent, one.Address+" runs Redis Sentinel, which keeps no history")
 			continue
 		}
 		reports, err := s.History(ctx, one.Address, master, limit)

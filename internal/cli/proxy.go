@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -11,15 +12,33 @@ import (
 	"gosentinel/internal/proxyd"
 )
 
-// proxyCommand is one address before a master, wherever that is.
+// proxyCommand runs the proxy as a standalone process.
 //
 // Rule: P-7, P-8.
 func proxyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:                "proxy [file] --listen <address>:<port> (--master <name> --sentinel <host>:<port> … | --cluster <host>:<port> …)",
-		Short:              "One address for applications, before whichever instance is the master, or before a Redis Cluster",
+		Use:   "proxy [FILE] [--<option> <value>...]",
+		Short: "Run a proxy that routes clients to the current master",
+		Long: "Gives applications one stable address that routes to the current master, or to\n" +
+			"a Redis Cluster. It requires --listen or --tls-listen, and either --master with\n" +
+			"--sentinel, or --cluster or --cluster-shard.\n\n" +
+			"FILE contains the same options, one per line, without the dashes. The command\n" +
+			"line is applied after FILE. SIGHUP reloads the configuration.",
+		Example: `  # Route to the master that the Sentinels report
+  gosentinel proxy --listen 127.0.0.1:6380 --master mymaster \
+      --sentinel 10.0.0.11:26379 10.0.0.12:26379
+
+  # Serve a Redis Cluster to clients without cluster support
+  gosentinel proxy --listen 127.0.0.1:6380 --cluster 10.0.0.1:6379
+
+  # Read the options from a file
+  gosentinel proxy /etc/redis/proxy.conf`,
 		DisableFlagParsing: true, // values may be several, as in sentinel.conf
 		RunE: func(cmd *cobra.Command, args []string) error {
+			// Flag parsing is disabled, so cobra does not see a request for help.
+			if slices.Contains(args, "--help") || len(args) > 0 && args[0] == "-h" {
+				return cmd.Help()
+			}
 			set, err := proxyd.Parse(args)
 			if err != nil {
 				return err
@@ -40,7 +59,7 @@ func reloaded(args []string, log *slog.Logger) <-chan proxyd.Settings {
 		for range hup {
 			set, err := proxyd.Parse(args)
 			if err != nil {
-				log.Warn("the settings stay as they were", "error", err)
+				log.Warn("configuration reload failed; keeping the current settings", "error", err)
 				continue
 			}
 			next <- set

@@ -13,20 +13,26 @@ func replayCommand() *cobra.Command {
 		Use:   "replay FILE",
 		Short: "Replay a recording and list its events",
 		Long: "Re-executes a recording made with --gosentinel-trace FILE and lists its events.\n" +
-			"FILE.1 holds what came before FILE.\n\n" +
-			"If this executable made the recording, replay stops with exit code 1 at the first\n" +
-			"step that has a different result. A recording of another build is re-executed as\n" +
-			"far as the results match; the rest is shown as recorded, with exit code 0.",
-		Args: cobra.ExactArgs(1),
+			"FILE.1 holds the records that precede FILE.\n\n" +
+			"If this executable made the recording, replay stops with exit status 1 at the\n" +
+			"first step that has a different result. A recording from another build is\n" +
+			"re-executed as far as the results match; the rest is shown as recorded, with\n" +
+			"exit status 0.",
+		Example: `  # List the recorded events
+  gosentinel replay sentinel.trace
+
+  # Stop when the master is declared down, and explain the state
+  gosentinel replay sentinel.trace --until +odown --explain`,
+		Args: arguments(0, "FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Path = args[0]
 			return trace.Report(cmd.OutOrStdout(), o)
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.Until, "until", "", "stop at `+12.3s` from the beginning, a record's number or an event's name")
-	f.BoolVar(&o.Dump, "dump", false, "show the whole state there; for another build, also every record")
-	f.BoolVar(&o.Explain, "explain", false, "show there why each decision was taken")
-	f.BoolVar(&o.Strict, "strict", false, "fail where a recording of another build cannot be re-executed")
+	f.StringVar(&o.Until, "until", "", "stop at this `position`: a time offset (+12.3s), a record number or an event name")
+	f.BoolVar(&o.Dump, "dump", false, "print the full state at the stop position; for another build, also every record")
+	f.BoolVar(&o.Explain, "explain", false, "explain each master's state at the stop position")
+	f.BoolVar(&o.Strict, "strict", false, "fail if a recording from another build cannot be re-executed")
 	return c
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"runtime"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -10,27 +11,52 @@ import (
 	"gosentinel/internal/daemon"
 )
 
-// Root is the drop-in invocation, which calls start, with the sub-commands under
-// it.
+// defaultName is the name that the packages and "make install" give the program.
+// Examples are written with it, and newRoot substitutes the installed name.
+const defaultName = "gosentinel"
+
+// Root returns the command tree under the default program name. The root command
+// calls start, which runs the Sentinel daemon.
 //
 // Rule: R-12.
-func Root(start func()) *cobra.Command {
+func Root(start func()) *cobra.Command { return newRoot(defaultName, start) }
+
+func newRoot(name string, start func()) *cobra.Command {
 	root := &cobra.Command{
-		Use:   "redis-sentinel <sentinel.conf> [--<directive> <value> …]",
-		Short: "Watch Redis and Valkey masters and fail them over",
-		Long: "Watches masters and their replicas, agrees with its peers that a master is down,\n" +
-			"promotes the best replica and tells the clients. The command line, the file, the\n" +
-			"commands and the events are those of redis-sentinel; gosentinel.conf(5) has the\n" +
-			"settings that it has not.\n\n" +
-			"A first argument that is the name of a sub-command, and of no file, is that one.",
-		DisableFlagParsing: true,
-		CompletionOptions:  cobra.CompletionOptions{DisableDefaultCmd: true},
-		SilenceUsage:       true,
-		Run:                func(*cobra.Command, []string) { start() },
+		Use:   name + " <sentinel.conf> [--<directive> <value>...]",
+		Short: "Monitor Redis and Valkey masters and fail them over automatically",
+		Long: "Monitors Redis and Valkey masters and fails them over automatically. It uses\n" +
+			"the command line, configuration file, commands and events of Redis Sentinel.\n" +
+			"See gosentinel.conf(5) for the additional settings.\n\n" +
+			"The configuration file must be writable, because the Sentinel saves its state\n" +
+			"there. Any directive can be given as an option, with two leading dashes. A\n" +
+			"final - reads more directives from standard input. If a file has the name of a\n" +
+			"subcommand, the file takes precedence.",
+		Example: `  # Start a Sentinel
+  gosentinel /etc/redis/sentinel.conf
+
+  # Override directives of the file
+  gosentinel /etc/redis/sentinel.conf --port 26380 --loglevel verbose
+
+  # Add a master at startup
+  gosentinel sentinel.conf --sentinel monitor mymaster 127.0.0.1 6379 2
+
+  # The redis-server form is also accepted
+  gosentinel /etc/redis/sentinel.conf --sentinel`,
+		DisableFlagParsing:         true,
+		CompletionOptions:          cobra.CompletionOptions{DisableDefaultCmd: true},
+		SilenceUsage:               true,
+		SuggestionsMinimumDistance: 2,
+		Run:                        func(*cobra.Command, []string) { start() },
 	}
-	root.SetHelpCommand(&cobra.Command{Use: "no-help", Hidden: true})
 	root.AddCommand(versionCommand(), replayCommand(), proxyCommand(), CheckConfigCommand(), CompletionCommand())
 	root.AddCommand(Commands()...)
+	root.SetHelpFunc(func(c *cobra.Command, _ []string) { fmt.Fprint(c.OutOrStdout(), helpText(c)) })
+	root.SetHelpCommand(helpCommand())
+	root.InitDefaultHelpCmd()
+	for _, c := range append([]*cobra.Command{root}, root.Commands()...) {
+		c.Example = strings.ReplaceAll(c.Example, defaultName+" ", name+" ")
+	}
 	return root
 }
 
@@ -39,7 +65,10 @@ func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Show the version",
-		Args:  cobra.NoArgs,
+		Long: "Prints the gosentinel version, the Redis version that it is compatible with,\n" +
+			"and the Go version and platform. For Redis Sentinel's format, use --version.",
+		Example: "  gosentinel version",
+		Args:    arguments(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			revision := ""
 			if daemon.Revision != "" {

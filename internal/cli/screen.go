@@ -100,7 +100,7 @@ func (v *screen) press(key string) action {
 	case key == keyEnd:
 		return leave
 	case v.text != "":
-		v.text = "" // any key leads back
+		v.text = "" // Press any key to return
 	case v.typing:
 		v.edit(key)
 	case key == "q":
@@ -142,20 +142,20 @@ func (v *screen) move(key string) {
 // frame is the whole screen, drawn over the last.
 func (v *screen) frame(height int) string {
 	var lines []string
-	foot := "/ filter   arrows choose   Enter explains   q ends"
+	foot := "/ filter   Up/Down select   Enter explain   q quit"
 	switch {
 	case v.text != "":
-		lines, foot = strings.Split(strings.TrimSuffix(v.text, "\n"), "\n"), "any key leads back"
+		lines, foot = strings.Split(strings.TrimSuffix(v.text, "\n"), "\n"), "Press any key to return"
 		for i := range lines {
 			lines[i] = cut(printable(lines[i]), v.paint.width)
 		}
 	case v.now == nil && v.err == nil:
-		lines = []string{"asking …"}
+		lines = []string{"Loading…"}
 	case v.now != nil:
 		lines = v.tables(height - 2)
 	}
 	if v.typing || v.filter != "" {
-		foot = "/" + v.filter + "   Enter keeps it, Esc shows all"
+		foot = "/" + v.filter + "   Enter apply   Esc clear"
 	}
 	if v.err != nil {
 		foot = v.err.Error()

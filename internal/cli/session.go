@@ -43,6 +43,7 @@ func (w *world) commands() []*cobra.Command {
 // run, which is called when a Sentinel has answered.
 func (w *world) command(c *cobra.Command, run func(ctx context.Context, s *session, args []string) error) *cobra.Command {
 	s := &session{cmd: c, world: w}
+	c.Flags().SortFlags = false // help lists the command's own options before the shared ones
 	s.reach.register(c)
 	s.form.register(c)
 	c.Long += statusHelp
@@ -89,7 +90,12 @@ func (s *session) open(ctx context.Context) error {
 
 // nobody is the end of a command that could ask nobody.
 func nobody(why error) error {
-	return &failure{statusNobody, fmt.Errorf("nobody could be asked: %w", why)}
+	return &failure{statusNobody, fmt.Errorf("could not query any Sentinel: %w", why)}
+}
+
+// unknownMaster reports a name that the first Sentinel does not monitor.
+func (s *session) unknownMaster(name string) error {
+	return &failure{statusNotSo, fmt.Errorf("%s does not monitor a master named %q; list masters with '%s status --all'", s.first, name, s.cmd.Root().Name())}
 }
 
 // completeMasters gives the shell the names of masters, if a Sentinel tells them.

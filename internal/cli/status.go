@@ -48,16 +48,26 @@ type standing struct {
 func (w *world) status() *cobra.Command {
 	var watch, all, self bool
 	c := &cobra.Command{
-		Use:   "status [MASTER|CLUSTER…]",
-		Short: "Show the Sentinels of a deployment, and its masters",
-		Long: "Shows the Sentinels, then Redis Clusters, then the masters, those in trouble first: " + strconv.Itoa(oneScreen) + " of them, or the named ones.\n" +
-			"With --self only whether this Sentinel answers: for health checks.",
+		Use:   "status [MASTER|CLUSTER...]",
+		Short: "Show the state of all Sentinels and masters",
+		Long: "Lists the Sentinels, Redis Clusters and masters. It shows the named masters, or\n" +
+			"up to " + strconv.Itoa(oneScreen) + " with unhealthy ones first. A master is ready if a failover would\n" +
+			"succeed now. Each row starts with . (healthy), * (in progress), ! (warning)\n" +
+			"or x (error).",
+		Example: `  # Show the deployment, starting from the Sentinel on this host
+  gosentinel status
+
+  # Show one master through a remote Sentinel, and keep refreshing
+  gosentinel status mymaster -h 10.0.0.11 --watch
+
+  # Liveness probe
+  gosentinel status --self --config /etc/redis/sentinel.conf`,
 		Args: cobra.ArbitraryArgs,
 	}
 	f := c.Flags()
-	f.BoolVar(&watch, "watch", false, "take the screen and keep it up to date")
+	f.BoolVar(&watch, "watch", false, "refresh continuously in a full-screen view")
 	f.BoolVar(&all, "all", false, "list every master")
-	f.BoolVar(&self, "self", false, "ask this Sentinel alone, for nothing but itself")
+	f.BoolVar(&self, "self", false, "check only that this Sentinel responds")
 	return w.command(c, func(ctx context.Context, s *session, masters []string) error {
 		switch {
 		case self:
@@ -150,10 +160,10 @@ func standingOf(t survey.Table) standing {
 	for _, r := range t.Rows {
 		switch {
 		case r.Master == nil:
-			at.Disagree = append(at.Disagree, r.Sentinel.Address+" does not watch it")
+			at.Disagree = append(at.Disagree, r.Sentinel.Address+" does not monitor it")
 			continue
 		case r.Disagrees:
-			at.Disagree = append(at.Disagree, fmt.Sprintf("%s names %s, epoch %s", r.Sentinel.Address, r.Master.Fields.Address(), r.Master.Fields["config-epoch"]))
+			at.Disagree = append(at.Disagree, fmt.Sprintf("%s reports master %s, epoch %s", r.Sentinel.Address, r.Master.Fields.Address(), r.Master.Fields["config-epoch"]))
 		}
 		if at.Name == "" {
 			at.Overview = r.Sentinel.Overview(r.Master)
@@ -201,7 +211,7 @@ func (p *picture) judge(named []string) error {
 	for _, name := range named {
 		isCluster := slices.ContainsFunc(p.Clusters, func(c sentinel.ClusterOverview) bool { return c.Name == name })
 		if !isCluster && !slices.ContainsFunc(p.Masters, func(m standing) bool { return m.Name == name }) {
-			return &failure{statusNotSo, fmt.Errorf("no Sentinel watches a master %q", name)}
+			return &failure{statusNotSo, fmt.Errorf("no Sentinel monitors a master named %q", name)}
 		}
 	}
 	// Of one that nobody tells of there may be no shard to judge.
@@ -264,7 +274,7 @@ func (p *picture) sentinels() *table {
 }
 
 func mastersTable(masters []standing) *table {
-	t := &table{names: []string{"MASTER", "STATE", "ADDRESS", ">EPOCH", ">REPLICAS", ">SENTINELS", "WHY"}, spare: []string{">EPOCH", ">SENTINELS", ">REPLICAS"}}
+	t := &table{names: []string{"MASTER", "STATE", "ADDRESS", ">EPOCH", ">REPLICAS", ">SENTINELS", "DETAILS"}, spare: []string{">EPOCH", ">SENTINELS", ">REPLICAS"}}
 	for i := range masters {
 		m := &masters[i]
 		why := strings.Join(append(m.Disagree[:len(m.Disagree):len(m.Disagree)], m.Why), "; ")

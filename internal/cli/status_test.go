@@ -76,17 +76,17 @@ func TestExitStatus(t *testing.T) {
 		{[]string{"status", "-h", "10.0.0.11", "--self"}, 0, ""},
 		{[]string{"status", "-h", "10.0.0.11", "--only", "carts"}, 0, ""},
 		{[]string{"status", "-h", "10.0.0.11", "carts"}, 1, ""}, // one names another master
-		{[]string{"status", "-h", "10.0.0.11", "none"}, 1, "Error: no Sentinel watches a master \"none\"\n"},
+		{[]string{"status", "-h", "10.0.0.11", "none"}, 1, "Error: no Sentinel monitors a master named \"none\"\n"},
 		{[]string{"status", "--sentinel", "10.0.0.13", "--sentinel", "10.0.0.11:26379", "--self"}, 0, ""},
-		{[]string{"status", "-h", "10.0.0.13"}, 3, "Error: nobody could be asked: 10.0.0.13:26379: connection refused\n"},
+		{[]string{"status", "-h", "10.0.0.13"}, 3, "Error: could not query any Sentinel: 10.0.0.13:26379: connection refused\n"},
 		{[]string{"status", "--sideways"}, 2, "Error: unknown flag: --sideways\n"},
-		{[]string{"status", "-o", "xml"}, 2, "Error: -o takes table, wide or json, not \"xml\"\n"},
-		{[]string{"explain", "a", "b"}, 2, "Error: accepts at most 1 arg(s), received 2\n"},
+		{[]string{"status", "-o", "xml"}, 2, "Error: -o must be table, wide or json, not \"xml\"\n"},
+		{[]string{"explain", "a", "b"}, 2, "Error: unexpected argument \"b\"\n"},
 		{[]string{"explain", "-h", "10.0.0.11", "carts"}, 0, ""},
 		{[]string{"explain", "-h", "10.0.0.11", "feed"}, 1, ""},
-		{[]string{"explain", "-h", "10.0.0.11", "none"}, 1, "Error: 10.0.0.11:26379 watches no master \"none\"\n"},
-		{[]string{"explain", "-h", "10.0.0.12", "--last", "1"}, 1, "Error: 10.0.0.12:26379 is an original, which keeps no reports: ask another with --sentinel\n"},
-		{[]string{"failover", "-h", "10.0.0.11", "none", "--yes"}, 1, "Error: 10.0.0.11:26379 watches no master \"none\"\n"},
+		{[]string{"explain", "-h", "10.0.0.11", "none"}, 1, "Error: 10.0.0.11:26379 does not monitor a master named \"none\"; list masters with 'redis-sentinel status --all'\n"},
+		{[]string{"explain", "-h", "10.0.0.12", "--last", "1"}, 1, "Error: 10.0.0.12:26379 runs Redis Sentinel, which keeps no history: select another Sentinel with --sentinel\n"},
+		{[]string{"failover", "-h", "10.0.0.11", "none", "--yes"}, 1, "Error: 10.0.0.11:26379 does not monitor a master named \"none\"; list masters with 'redis-sentinel status --all'\n"},
 	} {
 		status, _, errs := f.call(t, tc.args...)
 		require.Equal(t, tc.status, status, tc.args)

@@ -29,10 +29,10 @@ type form struct {
 
 func (f *form) register(c *cobra.Command) {
 	flags := c.Flags()
-	flags.StringVarP(&f.output, "output", "o", "table", "table, wide (nothing is cut) or json")
-	flags.BoolVar(&f.noHeaders, "no-headers", false, "leave out the names of columns")
+	flags.StringVarP(&f.output, "output", "o", "table", "output `format`: table, wide (no truncation) or json")
+	flags.BoolVar(&f.noHeaders, "no-headers", false, "omit column headers")
 	flags.BoolVar(&f.utc, "utc", false, "show times in UTC")
-	flags.StringVar(&f.color, "color", "auto", "auto, always or never")
+	flags.StringVar(&f.color, "color", "auto", "`when` to use color: auto, always or never")
 	complete(c, "output", []string{"table", "wide", "json"})
 	complete(c, "color", []string{"auto", "always", "never"})
 
@@ -41,9 +41,9 @@ func (f *form) register(c *cobra.Command) {
 func (f *form) check() error {
 	switch {
 	case f.output != "table" && f.output != "wide" && f.output != "json":
-		return fmt.Errorf("-o takes table, wide or json, not %q", f.output)
+		return fmt.Errorf("-o must be table, wide or json, not %q", f.output)
 	case f.color != "auto" && f.color != "always" && f.color != "never":
-		return fmt.Errorf("--color takes auto, always or never, not %q", f.color)
+		return fmt.Errorf("--color must be auto, always or never, not %q", f.color)
 	}
 	return nil
 }

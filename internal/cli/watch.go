@@ -38,7 +38,7 @@ func (s *session) watch(ctx context.Context, masters []string) error {
 	}
 	before, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
-		return fmt.Errorf("the terminal: %w", err)
+		return fmt.Errorf("cannot switch the terminal to raw mode: %w", err)
 	}
 	out := s.cmd.OutOrStdout()
 	fmt.Fprint(out, enterScreen)
@@ -163,7 +163,7 @@ func (s *session) keepScreen(ctx context.Context, out io.Writer, pictures <-chan
 			}
 		case key, more := <-keys:
 			if !more {
-				return errors.New("the terminal is gone")
+				return errors.New("the terminal was closed")
 			}
 			switch view.press(key) {
 			case leave:
@@ -194,7 +194,7 @@ func (s *session) explanation(ctx context.Context, master string) string {
 	if one.Err != nil {
 		return one.Err.Error()
 	}
-	return s.first + " does not watch " + master
+	return s.first + " does not monitor " + master
 }
 
 // keysOf reads keys: a character, or the name of one that is more. The goroutine ends

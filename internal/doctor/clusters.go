@@ -100,8 +100,8 @@ func (l *look) clusterNode() {
 				continue
 			}
 			at := g.newest().Fields
-			l.find(Warning, g.name, "it is a shard of a Redis Cluster that is monitored like a master: Sentinels follow what the cluster does, and cannot help it",
-				fmt.Sprintf("at every Sentinel: SENTINEL REMOVE %s, and `#gosentinel cluster <name> %s %s %s` in its file, which watches all of the cluster", g.name, at["ip"], at["port"], at["quorum"]),
+			l.find(Warning, g.name, "this Redis Cluster shard is monitored as a standalone master; Sentinels track the cluster's own failovers but cannot perform one",
+				fmt.Sprintf("on every Sentinel, run SENTINEL REMOVE %s and add `#gosentinel cluster <name> %s %s %s` to its configuration file to monitor the whole cluster", g.name, at["ip"], at["port"], at["quorum"]),
 				quote(i.Address, "INFO cluster", "cluster_enabled 1"))
 			break
 		}
@@ -115,9 +115,9 @@ func (l *look) clusterUnknown() {
 			if c.State != "unknown" {
 				continue
 			}
-			l.find(Error, c.Name+" at "+s.Address, "no node has told it anything of this Redis Cluster: it helps nobody there",
-				"see that the node of its line `#gosentinel cluster "+c.Name+"` runs and can be reached from there, `#gosentinel cluster-seed "+c.Name+" <host> <port>` names more; and that it may log in:\n"+
-					enter(s.Address, "SENTINEL SET "+c.Name+" auth-pass <password>")+"\nIts log has the reason", quote(s.Address, "SENTINEL CLUSTER "+c.Name, "state unknown"))
+			l.find(Error, c.Name+" at "+s.Address, "this Sentinel has not received the Redis Cluster's topology from any node, so it cannot monitor the cluster",
+				"check that the node in `#gosentinel cluster "+c.Name+"` is running and reachable, or add seeds with `#gosentinel cluster-seed "+c.Name+" <host> <port>`. If authentication fails:\n"+
+					enter(s.Address, "SENTINEL SET "+c.Name+" auth-pass <password>")+"\nthe Sentinel's log gives the cause", quote(s.Address, "SENTINEL CLUSTER "+c.Name, "state unknown"))
 		}
 	}
 }
@@ -125,12 +125,9 @@ func (l *look) clusterUnknown() {
 func (l *look) hostLoss() {
 	for _, c := range l.clusters() {
 		for _, loss := range c.Fatal {
-			why, fix := loss.Means, ""
-			if at := strings.LastIndex(why, ": "); at >= 0 {
-				why, fix = why[:at], why[at+2:]
-			}
+			why, fix := loss.Cause, loss.Fix
 			if loss.Verdict != "data" {
-				fix += "\nWhere one host has most masters, SENTINEL CLUSTER " + c.Name + " tells under moves which of them had better be elsewhere"
+				fix += "\nif one host runs most of the masters, the `moves` field of SENTINEL CLUSTER " + c.Name + " lists which to move"
 			}
 			l.find(Warning, c.Name, "this Redis Cluster would stay down without host "+loss.Host+": "+why, fix,
 				quote(l.teller(c.Name), "SENTINEL CLUSTER "+c.Name, "host "+loss.Host+" if-lost "+loss.Verdict))

@@ -37,8 +37,8 @@ func sharded() *Facts {
 //
 // Rule: O-70, O-74, CL-2, CL-86.
 func TestClusters(t *testing.T) {
-	lose := func(verdict, means string) func(f *Facts) {
-		return func(f *Facts) { f.Sentinels[0].Clusters[0].Fatal = []Loss{{"10.0.0.9", verdict, means}} }
+	lose := func(verdict, cause, fix string) func(f *Facts) {
+		return func(f *Facts) { f.Sentinels[0].Clusters[0].Fatal = []Loss{{"10.0.0.9", verdict, cause, fix}} }
 	}
 	for _, tc := range []struct {
 		change    func(f *Facts)
@@ -80,8 +80,8 @@ func TestClusters(t *testing.T) {
 		{func(f *Facts) { // a new shard, where Sentinels may not log in
 			f.Sentinels[0].Masters[1].Sentinels = nil
 		}, "error unmet-sentinels drx/m2 at 10.0.1.1:26379", "the same user, password and ACL"},
-		{lose("nobody", "1 of 3 Sentinels would be left, 2 needed: start that at 10.0.1.2:26379"), "warning host-loss drx", "start that at 10.0.1.2:26379\nWhere one host has most masters"},
-		{lose("data", "all other nodes of drx/m1 are down: start 10.0.0.1:6379"), "warning host-loss drx", "start 10.0.0.1:6379"},
+		{lose("nobody", "1 of 3 Sentinels would be left, 2 needed", "start that at 10.0.1.2:26379"), "warning host-loss drx", "start that at 10.0.1.2:26379\nif one host runs most of the masters"},
+		{lose("data", "all other nodes of drx/m1 are down", "start 10.0.0.1:6379"), "warning host-loss drx", "start 10.0.0.1:6379"},
 		{func(f *Facts) {
 			for k := range f.Sentinels {
 				f.Sentinels[k].Clusters = nil

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -145,7 +146,7 @@ func TestTable(t *testing.T) {
 
 // What could not be asked is no finding, and is not called fine.
 //
-// Rule: O-6.
+// Rule: O-6, O-69.
 func TestNotChecked(t *testing.T) {
 	f := sound()
 	f.Instances[1] = Instance{Address: "10.0.0.2:6379", Master: "mm", Refusal: "NOAUTH Authentication required.", Code: "NOAUTH"}
@@ -158,7 +159,7 @@ func TestNotChecked(t *testing.T) {
 		}
 	}
 	require.Equal(t, "10.0.0.3:6379: CONFIG GET is not permitted; 10.0.0.2:6379: NOAUTH Authentication required.", why["rejoin-auth"])
-	require.Equal(t, "10.0.0.2:6379: not asked as the user of Sentinel, who stands in its file: --config", why["sentinel-acl"])
+	require.Equal(t, "10.0.0.2:6379: Sentinel's credentials are unknown; pass its configuration file with --config", why["sentinel-acl"])
 	require.Equal(t, "10.0.0.2:6379: NOAUTH Authentication required.", why["sentinel-auth"])
 	require.NotContains(t, why, "quorum-now")
 	require.Equal(t, "a, b, c and 2 more: no; a: yes", gaps([]gap{{"no", "c"}, {"yes", "a"}, {"no", "a"}, {"no", "d"}, {"no", "b"}, {"no", "e"}, {"no", "a"}}))
@@ -192,10 +193,34 @@ func TestPage(t *testing.T) {
 	for _, c := range Checks {
 		want = append(want, fmt.Sprintf("| `%s` | %s | %s |", c.ID, c.Means, c.Mend))
 	}
-	for line := range strings.Lines(string(page)) {
+	checks, _, _ := strings.Cut(string(page), "\n## Sentinel findings\n")
+	for line := range strings.Lines(checks) {
 		if strings.HasPrefix(line, "| `") && strings.Count(line, " | ") == 2 {
 			got = append(got, strings.TrimSpace(line))
 		}
 	}
 	require.Equal(t, strings.Join(want, "\n"), strings.Join(got, "\n"))
+}
+
+// The page lists every code of SENTINEL FINDINGS under its level. The core does not
+// export its table of codes, so the test reads it from the source.
+//
+// Rule: G-9.
+func TestPageListsSentinelFindings(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reference/findings.md")
+	require.NoError(t, err)
+	source, err := os.ReadFile("../../sentinel/finding.go")
+	require.NoError(t, err)
+	matches := func(pattern, text string) (all []string) {
+		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			all = append(all, m[1])
+		}
+		require.NotEmpty(t, all, pattern)
+		return all
+	}
+	_, tables, _ := strings.Cut(string(page), "\n### Warning level\n")
+	warnings, notices, _ := strings.Cut(tables, "\n### Info level\n")
+	for level, table := range map[string]string{"LevelWarning": warnings, "LevelNotice": notices} {
+		require.ElementsMatch(t, matches(`\{"([a-z-]+)", `+level+`\}`, string(source)), matches("(?m)^\\| `([a-z-]+)` ", table), level)
+	}
 }

@@ -30,6 +30,7 @@ type Facts struct {
 	Names     []Name        // host names among the addresses
 	TLS       []Certificate // of the nodes that are reached by TLS
 	File      *File         // nil: none was given
+	Program   string        // the installed name of this program, for suggested commands
 }
 
 // Sentinel is what one Sentinel says, and what was seen of it.
@@ -61,9 +62,9 @@ type Cluster struct {
 	Fatal    []Loss   // of single hosts, which it would not survive
 }
 
-// Loss is what the loss of a host would mean, as SENTINEL CLUSTER has it: ask, nobody or data, and in
-// words, of which the last behind a colon are what helps.
-type Loss struct{ Host, Verdict, Means string }
+// Loss is the effect of losing one host, from SENTINEL CLUSTER. Verdict is its if-lost
+// code: ask, nobody or data.
+type Loss struct{ Host, Verdict, Cause, Fix string }
 
 // Master is what a Sentinel says of one master.
 type Master struct {

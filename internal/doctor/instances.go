@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gosentinel/internal/plural"
 )
 
 // answering are the instances of a group that told their INFO; the others are noted.
@@ -47,8 +49,8 @@ func (l *look) otherDataSet() {
 			if id == "" || id == master.Info["master_replid"] || id == master.Info["master_replid2"] {
 				continue
 			}
-			l.find(Error, i.Address, "it holds another data set than the master of "+g.name+": promoted, it would bring that back",
-				"see why it does not copy the master (its log, masterauth, master_link_status "+i.Info["master_link_status"]+"); as soon as it can it does, and its own data are gone",
+			l.find(Error, i.Address, "this replica holds a different data set than the master of "+g.name+"; promoting it would replace the master's data",
+				"find out why it does not synchronize (its log, masterauth, master_link_status "+i.Info["master_link_status"]+"); the next full resynchronization replaces its data",
 				quote(i.Address, "INFO replication", "master_replid "+short(id)), quote(master.Address, "INFO replication", "master_replid "+short(master.Info["master_replid"])))
 		}
 	}
@@ -58,7 +60,7 @@ func (l *look) writableReplica() {
 	for _, g := range l.groups {
 		for _, i := range l.configured(g) {
 			if i.Config["replica-read-only"] == "no" {
-				l.find(Warning, i.Address, "as a replica it takes writes, which nobody else has and the next full copy deletes", set(i, "replica-read-only", "yes"),
+				l.find(Warning, i.Address, "this instance accepts writes as a replica; they are not replicated, and the next full resynchronization deletes them", set(i, "replica-read-only", "yes"),
 					quote(i.Address, "CONFIG GET replica-read-only", "no"))
 			}
 		}
@@ -82,11 +84,11 @@ func (l *look) rejoinAuth() {
 			if masters == nil {
 				continue
 			}
-			has := "another password"
+			has := "a different password"
 			if i.Config["masterauth"] == "" {
-				has = "none"
+				has = "not set"
 			}
-			l.find(Error, i.Address, "it cannot follow "+list(masters)+", which want a password: after a failover to one of them it has no master",
+			l.find(Error, i.Address, "masterauth does not match the password of "+list(masters)+"; this instance cannot replicate from "+plural.Form(len(masters), "it", "them")+" after a failover",
 				set(i, "masterauth", "<password of "+masters[0]+">"), quote(i.Address, "CONFIG GET masterauth", has), quote(masters[0], "CONFIG GET requirepass", "***"))
 		}
 	}
@@ -134,10 +136,10 @@ func (l *look) sentinelAuth() {
 				answer = i.Refusal
 			}
 			if fixes == nil {
-				fixes = []string{"`sentinel auth-pass " + g.name + " <password>` at every Sentinel"}
+				fixes = []string{"set `sentinel auth-pass " + g.name + " <password>` on every Sentinel"}
 			}
-			l.find(Error, i.Address, "it answers, and Sentinels cannot use it: their password for "+g.name+" does not fit, or a network is between",
-				strings.Join(fixes, "\n")+"\nand auth-user, if it is not the user default", append(evidence, quote(i.Address, "PING", answer))...)
+			l.find(Error, i.Address, "this instance responds, but Sentinels cannot use it: their password for "+g.name+" is wrong, or the network blocks them",
+				strings.Join(fixes, "\n")+"\nalso set auth-user unless the user is `default`", append(evidence, quote(i.Address, "PING", answer))...)
 		}
 	}
 }
@@ -148,12 +150,12 @@ func (l *look) rights(found func(i *Instance, refused []Right), is func(answer s
 		for _, i := range g.instances {
 			if i.Rights == nil {
 				if i.Barred == "" {
-					l.skip(i.Address, "not asked as the user of Sentinel, who stands in its file: --config")
+					l.skip(i.Address, "Sentinel's credentials are unknown; pass its configuration file with --config")
 				}
 				continue
 			}
 			if r := i.Rights[0]; i.IsNode() && r.Known == "MULTI" && r.Answer != "QUEUED" {
-				l.skip(i.Address, "Sentinel needs no MULTI there, but its rights are tried behind one: ACL SETUSER "+i.User+" +multi")
+				l.skip(i.Address, "testing ACL permissions requires MULTI, although Sentinel does not use it on cluster nodes: ACL SETUSER "+i.User+" +multi")
 				continue
 			}
 			var refused []Right
@@ -179,7 +181,7 @@ func (l *look) sentinelACL() {
 			names = append(names, r.Command)
 			evidence = append(evidence, quote(i.Address, "MULTI, "+r.Command, r.Answer))
 		}
-		l.find(Error, i.Address, "the user of Sentinel, "+i.User+", may not "+list(names)+": a failover stops there",
+		l.find(Error, i.Address, "Sentinel's user "+i.User+" lacks the ACL permission for "+list(names)+", which a failover needs",
 			enter(i.Address, "ACL SETUSER "+i.User+" "+strings.Join(rules, " "))+"\n"+enter(i.Address, "ACL SAVE")+" (with an aclfile), or CONFIG REWRITE", evidence...)
 	}, func(answer string) bool { return strings.HasPrefix(answer, "NOPERM") })
 }
@@ -192,10 +194,10 @@ func (l *look) renamedCommands() {
 				continue
 			}
 			names = append(names, r.Known)
-			fixes = append(fixes, "SENTINEL SET "+i.Master+" rename-command "+r.Known+" <its name there>")
+			fixes = append(fixes, "SENTINEL SET "+i.Master+" rename-command "+r.Known+" <new name>")
 			evidence = append(evidence, quote(i.Address, "MULTI, "+r.Command, r.Answer))
 		}
-		l.find(Error, i.Address, "it does not know "+list(names)+", which Sentinel sends: it was renamed or taken away", "at every Sentinel: "+strings.Join(fixes, "\n"), evidence...)
+		l.find(Error, i.Address, "Sentinel sends "+list(names)+", which "+plural.Form(len(names), "is", "are")+" renamed or disabled on this instance", "on every Sentinel: "+strings.Join(fixes, "\n"), evidence...)
 	}, func(answer string) bool { return strings.Contains(answer, "unknown command") })
 }
 
@@ -214,8 +216,8 @@ func (l *look) unfenced() {
 		if open == nil || len(g.instances) < 2 {
 			continue
 		}
-		l.find(Warning, g.name, "as master, "+list(open)+" would go on taking writes when cut off from everybody else: these are lost",
-			strings.Join(fixes, "\n")+"\nThen they are lost for 10 s at most, and a master whose replicas are all gone refuses writes", evidence...)
+		l.find(Warning, g.name, "as master, "+list(open)+" would keep accepting writes during a network partition; those writes are lost after a failover",
+			strings.Join(fixes, "\n")+"\nthis limits the loss to about 10 s of writes, but a master with no connected replica rejects writes", evidence...)
 	}
 }
 
@@ -229,8 +231,8 @@ func (l *look) emptyRestart() {
 			if l.File != nil && l.File.RebootPeriod[g.name] > 0 {
 				continue
 			}
-			l.find(Error, i.Address, "it keeps nothing on disk and is restarted at once: a master that crashes comes back empty before anybody misses it, and its replicas copy that",
-				set(i, "appendonly", "yes")+"\nor `sentinel master-reboot-down-after-period "+g.name+" <ms>` at every Sentinel, which has such a master replaced",
+			l.find(Error, i.Address, "this instance has no persistence and restarts automatically: as master it can return empty before a failover starts, and its replicas then lose their data too",
+				set(i, "appendonly", "yes")+"\nor set `sentinel master-reboot-down-after-period "+g.name+" <ms>` on every Sentinel to fail over a restarted master",
 				quote(i.Address, "CONFIG GET save appendonly", "none, no"), quote(i.Address, "INFO server", "process_supervised "+supervised))
 		}
 	}
@@ -249,11 +251,11 @@ func (l *look) downAfter() {
 			continue // of a cluster a master is not replaced for being silent, but at that level
 		}
 		have := v.Fields.Millis("down-after-milliseconds")
-		need, why := minDownAfter, "any hiccup of a host takes as long"
+		need, why := minDownAfter, "a brief stall of a healthy host can last longer"
 		evidence := []string{quote(v.at.Address, "SENTINEL MASTER "+g.name, "down-after-milliseconds "+v.Fields["down-after-milliseconds"])}
 		for _, i := range l.answering(g) {
 			if fork := 2 * time.Duration(i.Info.Number("latest_fork_usec")) * time.Microsecond; fork > need {
-				need, why = fork, "a fork of "+i.Address+" takes half of it"
+				need, why = fork, "a fork on "+i.Address+" takes more than half of that"
 				evidence = append(evidence, quote(i.Address, "INFO stats", "latest_fork_usec "+i.Info["latest_fork_usec"]))
 			}
 			busy := i.Config["busy-reply-threshold"]
@@ -261,15 +263,15 @@ func (l *look) downAfter() {
 				busy = i.Config["lua-time-limit"]
 			}
 			if limit := (Fields{"": busy}).Millis(""); limit > need {
-				need, why = limit, i.Address+" answers nobody for so long while a script runs"
+				need, why = limit, "a script can block "+i.Address+" for longer"
 				evidence = append(evidence, quote(i.Address, "CONFIG GET busy-reply-threshold", busy))
 			}
 		}
 		if have >= need {
 			continue
 		}
-		l.find(Warning, g.name, fmt.Sprintf("a master that is silent for %s is failed over, and %s (%s)", have, why, need),
-			fmt.Sprintf("at every Sentinel: SENTINEL SET %s down-after-milliseconds %d", g.name, need.Milliseconds()), evidence...)
+		l.find(Warning, g.name, fmt.Sprintf("the master is failed over after %s without a reply, but %s; use at least %s", have, why, need),
+			fmt.Sprintf("on every Sentinel: SENTINEL SET %s down-after-milliseconds %d", g.name, need.Milliseconds()), evidence...)
 	}
 }
 
@@ -281,7 +283,7 @@ func (l *look) backlog() {
 	for _, g := range l.groups {
 		master := g.master(l)
 		if master == nil || master.Config == nil || master.Rate < 0 {
-			l.skip(g.name, "its master did not tell its settings and offsets")
+			l.skip(g.name, "could not read the master's settings and replication offset")
 			continue
 		}
 		gone := g.newest().Fields.Millis("down-after-milliseconds") + outage
@@ -289,9 +291,9 @@ func (l *look) backlog() {
 		if need <= have {
 			continue
 		}
-		l.find(Warning, master.Address, fmt.Sprintf("its replication backlog holds %d s of writes: whoever is away for longer copies everything", have/max(master.Rate, 1)),
-			set(master, "repl-backlog-size", fmt.Sprint(2*need))+"\nand the same at its replicas",
-			quote(master.Address, "INFO replication", fmt.Sprintf("master_repl_offset grows by %d in a second", master.Rate)), quote(master.Address, "CONFIG GET repl-backlog-size", fmt.Sprint(have)))
+		l.find(Warning, master.Address, fmt.Sprintf("the replication backlog holds %d s of writes; a replica that is disconnected for longer needs a full resynchronization", have/max(master.Rate, 1)),
+			set(master, "repl-backlog-size", fmt.Sprint(2*need))+"\nuse the same value on the replicas",
+			quote(master.Address, "INFO replication", fmt.Sprintf("master_repl_offset grows by %d per second", master.Rate)), quote(master.Address, "CONFIG GET repl-backlog-size", fmt.Sprint(have)))
 	}
 }
 
@@ -308,7 +310,7 @@ func (l *look) fullParallel() {
 			if i.Config["replica-serve-stale-data"] != "no" {
 				continue
 			}
-			l.find(Warning, g.name, "after a failover all replicas copy at once, and none answers meanwhile", "at every Sentinel: SENTINEL SET "+g.name+" parallel-syncs 1",
+			l.find(Warning, g.name, "after a failover all replicas resynchronize concurrently, and none serves reads until it finishes", "on every Sentinel: SENTINEL SET "+g.name+" parallel-syncs 1",
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "parallel-syncs "+v.Fields["parallel-syncs"]), quote(i.Address, "CONFIG GET replica-serve-stale-data", "no"))
 			break
 		}

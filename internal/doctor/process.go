@@ -5,19 +5,21 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gosentinel/internal/plural"
 )
 
 func (l *look) saveFailing() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		if why := s.Info["gosentinel_save_error"]; why != "" {
-			l.find(Error, s.Address, "it cannot write its file: restarted, it has forgotten what it knows and how it voted",
-				"let its user write the file and its directory (and the unit: ReadWritePaths=), or `sentinel state-config-file <path it can write>`", quote(s.Address, "INFO", "gosentinel_save_error "+why))
+			l.find(Error, s.Address, "this Sentinel cannot save its state; a restart would lose the current configuration and its votes",
+				"give the Sentinel's user write access to the file and its directory (with systemd, also ReadWritePaths=), or set `sentinel state-config-file <writable path>`", quote(s.Address, "INFO", "gosentinel_save_error "+why))
 		}
 	}
 	if l.File != nil && l.File.Unwritable != "" {
-		l.find(Error, l.File.Path, "the Sentinel cannot write this file: "+l.File.Unwritable, "chown it and its directory to the user of the Sentinel, or `sentinel state-config-file <path it can write>`",
-			quote("this host", "look at "+l.File.Path, l.File.Unwritable))
+		l.find(Error, l.File.Path, "the Sentinel cannot write this file: "+l.File.Unwritable, "chown the file and its directory to the Sentinel's user, or set `sentinel state-config-file <writable path>`",
+			quote("this host", "stat "+l.File.Path, l.File.Unwritable))
 	}
 }
 
@@ -35,9 +37,9 @@ func (l *look) proxies() {
 			said := quote(s.Address, "SENTINEL PROXY "+p["id"], "state "+p["state"]+", connected-sentinels "+p["connected-sentinels"])
 			switch {
 			case !slices.Contains(working, p["state"]):
-				l.find(Error, s.Address, "its address "+p["listen"]+" leads to nobody who may write: "+p["state"], "see the lines `Proxy "+p["id"]+"` in its log; it is to lead to "+p["name"], said)
+				l.find(Error, s.Address, "the proxy on "+p["listen"]+" has no writable master (state: "+p["state"]+")", "check the `Proxy "+p["id"]+"` lines in this Sentinel's log; the proxy should route to "+p["name"], said)
 			case known > 0 && 2*connected <= known: // one before a cluster asks none
-				l.find(Warning, s.Address, fmt.Sprintf("its address %s reaches %d of %d Sentinels: with one less nobody may write there", p["listen"], connected, known), "mend the network from that host to the Sentinels", said)
+				l.find(Warning, s.Address, fmt.Sprintf("the proxy on %s reaches only %d of %s; losing another can block writes", p["listen"], connected, plural.Count(int(known), "Sentinel")), "fix the network between that host and the Sentinels", said)
 			}
 		}
 	}
@@ -51,19 +53,19 @@ func (l *look) scripts() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		for _, path := range s.BadScripts {
-			l.find(Error, s.Address, path+" is missing or not executable: nobody is told, and the Sentinel does not start again", "chmod +x "+path+", or take its line out",
-				quote("its host", "look at "+path, "not executable"))
+			l.find(Error, s.Address, "script "+path+" is missing or not executable; it cannot run, and the Sentinel will fail at its next startup", "chmod +x "+path+", or remove the script from the configuration",
+				quote("this host", "stat "+path, "not executable"))
 		}
 		waiting := s.Info.Number("sentinel_scripts_queue_length")
 		for _, script := range s.Scripts {
 			if script.Number("retry-num") > 1 {
-				l.find(Warning, s.Address, "a script fails and is tried again: "+script["argv"], "run it by hand as the user of the Sentinel: it must end with status 0 within a minute",
+				l.find(Warning, s.Address, "a script keeps failing and is being retried: "+script["argv"], "run it manually as the Sentinel's user; it must exit with status 0 within 60 s",
 					quote(s.Address, "SENTINEL PENDING-SCRIPTS", "retry-num "+script["retry-num"]))
 				break
 			}
 		}
 		if waiting >= crowded {
-			l.find(Warning, s.Address, fmt.Sprintf("%d scripts wait: new ones will be dropped", waiting), "make them faster, or have them hand over to something that queues",
+			l.find(Warning, s.Address, fmt.Sprintf("%d scripts are queued; scripts are dropped when the queue is full", waiting), "make the scripts faster, or have them pass the work to an external queue",
 				quote(s.Address, "INFO sentinel", "sentinel_scripts_queue_length "+s.Info["sentinel_scripts_queue_length"]))
 		}
 	}
@@ -73,12 +75,12 @@ func (l *look) tilt() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		total, uptime := s.Info.Number("sentinel_total_tilt"), time.Duration(s.Info.Number("uptime_in_seconds"))*time.Second
-		fix := "see what stops it or its clock: a host without free processors, a snapshot of the virtual machine, a clock that is stepped (chronyd's makestep)"
+		fix := "find what stalls the process or changes its clock: CPU starvation, a virtual machine snapshot, or a clock step (chronyd's makestep)"
 		switch {
 		case s.Info["sentinel_tilt"] == "1":
-			l.find(Warning, s.Address, "it is in TILT and judges nothing", fix, quote(s.Address, "INFO sentinel", "sentinel_tilt 1"))
+			l.find(Warning, s.Address, "this Sentinel is in TILT mode and takes no failover decisions", fix, quote(s.Address, "INFO sentinel", "sentinel_tilt 1"))
 		case total > 1 && uptime/time.Duration(total) < 24*time.Hour:
-			l.find(Warning, s.Address, fmt.Sprintf("it was in TILT %d times in %s: each time it judges nothing for 30 s", total, uptime), fix, quote(s.Address, "INFO sentinel", "sentinel_total_tilt "+s.Info["sentinel_total_tilt"]))
+			l.find(Warning, s.Address, fmt.Sprintf("this Sentinel entered TILT mode %d times in %s; each time it suspends failover decisions for 30 s", total, uptime), fix, quote(s.Address, "INFO sentinel", "sentinel_total_tilt "+s.Info["sentinel_total_tilt"]))
 		}
 	}
 }
@@ -100,7 +102,7 @@ func (l *look) clock() {
 	}
 	hands = slices.DeleteFunc(hands, func(h hand) bool { return !h.Known })
 	if len(hands) == 0 {
-		l.skip("clocks", "nobody told the time")
+		l.skip("clocks", "no node reported its time")
 		return
 	}
 	slices.SortStableFunc(hands, func(a, b hand) int { return int((a.Ahead - b.Ahead) / time.Microsecond) })
@@ -110,8 +112,8 @@ func (l *look) clock() {
 		if off.Abs() <= apart+h.Error+middle.Error {
 			continue
 		}
-		l.find(Warning, h.address, "its clock is "+off.Abs().Round(100*time.Millisecond).String()+" off that of the others: logs cannot be matched, and an original Sentinel goes into TILT when it is set right",
-			"run chronyd or systemd-timesyncd there", quote(h.address, "TIME, INFO server", h.Ahead.Round(time.Millisecond).String()+" beside this host"), quote(middle.address, "TIME, INFO server", middle.Ahead.Round(time.Millisecond).String()))
+		l.find(Warning, h.address, "the clock differs from the other nodes by "+off.Abs().Round(100*time.Millisecond).String()+"; logs cannot be correlated, and Redis Sentinel can enter TILT mode when the clock is corrected",
+			"run chronyd or systemd-timesyncd on that host", quote(h.address, "TIME, INFO server", h.Ahead.Round(time.Millisecond).String()+" relative to this host"), quote(middle.address, "TIME, INFO server", middle.Ahead.Round(time.Millisecond).String()))
 	}
 }
 
@@ -123,15 +125,15 @@ const (
 
 func (l *look) tlsExpiry() {
 	for _, c := range l.TLS {
-		const fix = "renew it, and put the files where tls-cert-file and tls-key-file say: a Sentinel of ours reads them again by itself, an original and redis-server after a restart (redis-server also by CONFIG SET tls-cert-file)"
-		left := fmt.Sprintf("%d days", c.Expires/(24*time.Hour))
+		const fix = "renew the certificate and replace tls-cert-file and tls-key-file. gosentinel reloads them automatically; Redis Sentinel needs a restart; redis-server needs a restart or CONFIG SET tls-cert-file"
+		left := plural.Count(int(c.Expires/(24*time.Hour)), "day")
 		switch {
 		case c.Failure != "":
-			l.find(Error, c.Address, "its certificate is not accepted: "+c.Failure, "a certificate for this name or address, from the authority in tls-ca-cert-file", quote(c.Address, "TLS handshake", c.Failure))
+			l.find(Error, c.Address, "the TLS certificate was rejected: "+c.Failure, "install a certificate for this host name or address, signed by a CA in tls-ca-cert-file", quote(c.Address, "TLS handshake", c.Failure))
 		case c.Expires < expiresNow:
-			l.find(Error, c.Address, "its certificate ends in "+left, fix, quote(c.Address, "TLS handshake", "ends in "+left))
+			l.find(Error, c.Address, "the TLS certificate expires in "+left, fix, quote(c.Address, "TLS handshake", "expires in "+left))
 		case c.Expires < expiresSoon:
-			l.find(Warning, c.Address, "its certificate ends in "+left, fix, quote(c.Address, "TLS handshake", "ends in "+left))
+			l.find(Warning, c.Address, "the TLS certificate expires in "+left, fix, quote(c.Address, "TLS handshake", "expires in "+left))
 		}
 	}
 }
@@ -140,8 +142,8 @@ func (l *look) connections() {
 	judge := func(address string, info Fields) {
 		used, limit := info.Number("connected_clients"), info.Number("maxclients")
 		if limit > 0 && 10*used > 8*limit {
-			l.find(Warning, address, fmt.Sprintf("%d of %d connections are in use: beyond that Sentinels are refused, too, and take it for down", used, limit),
-				"a higher `maxclients`, or fewer connections of clients (pools, `timeout`)", quote(address, "INFO clients", "connected_clients "+info["connected_clients"]+", maxclients "+info["maxclients"]))
+			l.find(Warning, address, fmt.Sprintf("%d of %d connections are in use; at the limit, Sentinels cannot connect and consider this node down", used, limit),
+				"raise `maxclients`, or reduce client connections (pooling, `timeout`)", quote(address, "INFO clients", "connected_clients "+info["connected_clients"]+", maxclients "+info["maxclients"]))
 		}
 	}
 	for i := range l.Sentinels {
@@ -179,11 +181,11 @@ func (l *look) versions() {
 		seen       []string
 		name, cost string
 	}{
-		{sentinels, "Sentinels", "what only some of them know (maintenance, FORGET, COORDINATED) holds at these alone"},
-		{servers, "instances", "an older one cannot read the data of a newer master"},
+		{sentinels, "Sentinels", "features such as MAINTENANCE, FORGET and COORDINATED work only on the Sentinels that support them"},
+		{servers, "instances", "an older replica may be unable to load the data of a newer master"},
 	} {
 		if len(kind.seen) > 1 {
-			l.find(Info, kind.name, "they are of different versions: "+list(kind.seen), "fine while you upgrade, replicas first; for long, "+kind.cost, quote("all "+kind.name, "INFO server", strings.Join(kind.seen, ", ")))
+			l.find(Info, kind.name, "different versions are running: "+list(kind.seen), "this is expected during an upgrade (replicas first). Complete it, because "+kind.cost, quote("all "+kind.name, "INFO server", strings.Join(kind.seen, ", ")))
 		}
 	}
 }

@@ -22,7 +22,7 @@ func (l *look) staleReplicas() {
 					continue
 				}
 				if master == nil || len(master.Info) == 0 {
-					l.skip(g.name, "its master did not tell its replicas")
+					l.skip(g.name, "could not read the master's replica list")
 					continue
 				}
 				if slices.ContainsFunc(listed(master), func(a string) bool { return l.same(a, r.Address()) }) {
@@ -30,9 +30,9 @@ func (l *look) staleReplicas() {
 				}
 				fix := enter(v.at.Address, "SENTINEL FORGET "+g.name+" REPLICA "+r["ip"]+" "+r["port"])
 				if !v.at.Ours {
-					fix = enter(v.at.Address, "SENTINEL RESET "+g.name) + "\nat one Sentinel after the other, 30 s apart: it forgets all replicas and Sentinels of this master until it has found them again"
+					fix = enter(v.at.Address, "SENTINEL RESET "+g.name) + "\n" + resetAdvice
 				}
-				l.find(Warning, g.name+" at "+v.at.Address, "replica "+r.Address()+" is gone for "+r.Millis("s-down-time").Round(time.Minute).String()+", and the master has none such", fix,
+				l.find(Warning, g.name+" at "+v.at.Address, "replica "+r.Address()+" has been down for "+r.Millis("s-down-time").Round(time.Minute).String()+", and the master does not list it", fix,
 					quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+", s-down-time "+r["s-down-time"]), quote(master.Address, "INFO replication", strings.Join(listed(master), " ")))
 			}
 		}
@@ -86,9 +86,9 @@ func (l *look) crossedMasters() {
 		if truly := l.follows(u.address); truly == u.group {
 			wrong = other
 		}
-		l.find(Error, u.address, fmt.Sprintf("one instance is %s of %s and %s of %s: their failovers undo each other", other.role, other.group, u.role, u.group),
-			"take the entry out that is wrong (an address that was used again?), at each Sentinel; by where it replicates from that is "+wrong.group+":\n"+enter(wrong.at, "SENTINEL REMOVE "+wrong.group)+
-				"\nthen SENTINEL MONITOR "+wrong.group+" with its right address: settings of it are lost with REMOVE",
+		l.find(Error, u.address, fmt.Sprintf("this instance is both %s of %s and %s of %s, so their failovers conflict", other.role, other.group, u.role, u.group),
+			"remove the wrong entry on every Sentinel (an address may have been reused). The replication topology suggests that "+wrong.group+" is wrong:\n"+enter(wrong.at, "SENTINEL REMOVE "+wrong.group)+
+				"\nthen run SENTINEL MONITOR "+wrong.group+" with the correct address, and restore its settings, which REMOVE discards",
 			quote(other.at, "SENTINEL MASTER "+other.group, u.address), quote(u.at, "SENTINEL MASTER "+u.group, u.address))
 	}
 }
@@ -145,14 +145,14 @@ func (l *look) announcedLoopback() {
 			if !none && !(loopback && far) {
 				continue
 			}
-			kind, command, fix := "replica", "REPLICAS", "`replica-announce-ip <its address for others>` there, and CONFIG REWRITE"
+			kind, command, fix := "replica", "REPLICAS", "set `replica-announce-ip <routable address>` on that replica, then run CONFIG REWRITE"
 			switch {
 			case i == 0:
-				kind, command, fix = "master", "MASTER", "`sentinel monitor "+g.name+" <its address for others> …`: SENTINEL REMOVE and MONITOR at each Sentinel"
+				kind, command, fix = "master", "MASTER", "on every Sentinel, run SENTINEL REMOVE "+g.name+", then SENTINEL MONITOR "+g.name+" <routable address> <port> <quorum>"
 			case i > len(v.Replicas):
-				kind, command, fix = "Sentinel", "SENTINELS", "there: SENTINEL CONFIG SET announce-ip <its address for others>"
+				kind, command, fix = "Sentinel", "SENTINELS", "on that Sentinel: SENTINEL CONFIG SET announce-ip <routable address>"
 			}
-			l.find(Error, f.Address(), "a "+kind+" of "+g.name+" announces an address that leads everybody to himself", fix,
+			l.find(Error, f.Address(), "a "+kind+" of "+g.name+" announces a loopback or unspecified address, which other hosts cannot reach", fix,
 				quote(v.at.Address, "SENTINEL "+command+" "+g.name, "ip "+f["ip"]+" port "+f["port"]))
 		}
 	}
@@ -165,7 +165,7 @@ func (l *look) announcedReplica() {
 			continue // their addresses are those of the cluster
 		}
 		if master == nil || len(master.Info) == 0 {
-			l.skip(g.name, "its master did not tell its replicas")
+			l.skip(g.name, "could not read the master's replica list")
 			continue
 		}
 		said := listed(master)
@@ -174,7 +174,7 @@ func (l *look) announcedReplica() {
 			if r.Down() || !follows || r["master-link-status"] != "ok" || slices.ContainsFunc(said, func(a string) bool { return l.same(a, r.Address()) }) {
 				continue
 			}
-			l.find(Error, r.Address(), "the Sentinels know a replica of "+g.name+" by an address that its master has not: after a failover it is known twice",
+			l.find(Error, r.Address(), "Sentinels know this replica of "+g.name+" by a different address than its master does; after a failover it will be listed twice",
 				enter(r.Address(), "CONFIG SET replica-announce-ip "+r["ip"])+"\n"+enter(r.Address(), "CONFIG SET replica-announce-port "+r["port"])+"\n"+enter(r.Address(), "CONFIG REWRITE"),
 				quote(g.newest().at.Address, "SENTINEL REPLICAS "+g.name, r.Address()), quote(master.Address, "INFO replication", strings.Join(said, " ")))
 		}
@@ -196,8 +196,8 @@ func (l *look) mixedNames() {
 			if isName(r["ip"]) == isName(v.Fields["ip"]) {
 				continue
 			}
-			l.find(Warning, g.name, "host names are in use, and some instance goes by its IP: one instance can be known twice",
-				"`sentinel resolve-hostnames yes` and `sentinel announce-hostnames yes` at every Sentinel, `replica-announce-ip <name>` at every instance",
+			l.find(Warning, g.name, "some instances are known by host name and others by IP address, so one instance can be listed twice",
+				"set `sentinel resolve-hostnames yes` and `sentinel announce-hostnames yes` on every Sentinel, and `replica-announce-ip <name>` on every instance",
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, v.Fields.Address()), quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()))
 			break
 		}
@@ -216,13 +216,13 @@ func (l *look) dns() {
 		case n.Slowest > slowName:
 			problem = "takes " + n.Slowest.Round(time.Millisecond).String() + " to resolve"
 		case slices.ContainsFunc(n.Answers, func(a []string) bool { return !slices.Equal(a, n.Answers[0]) }):
-			problem = "resolves to other addresses each time"
+			problem = "resolves to different addresses on repeated lookups"
 		case len(n.Answers) > 0 && len(n.Answers[0]) > 1:
-			problem = fmt.Sprintf("has %d addresses: the first that answers is used", len(n.Answers[0]))
+			problem = fmt.Sprintf("has %d addresses; the first that responds is used", len(n.Answers[0]))
 		default:
 			continue
 		}
-		l.find(Warning, n.Host, "this host name "+problem, "one address for each name, from a resolver near the Sentinels (/etc/hosts will do)", quote("this host", "look-up of "+n.Host, fmt.Sprint(n.Answers)))
+		l.find(Warning, n.Host, "this host name "+problem, "give each name one address, and use a resolver close to the Sentinels or /etc/hosts", quote("this host", "DNS lookup of "+n.Host, fmt.Sprint(n.Answers)))
 	}
 }
 
@@ -241,7 +241,7 @@ func (l *look) noCandidate() {
 			continue // priority-zero says it
 		}
 		if v.Standings == nil && len(v.Replicas) > 0 {
-			l.skip(g.name, "no Sentinel tells which replicas could be promoted")
+			l.skip(g.name, "no Sentinel reported which replicas are eligible for promotion")
 			continue
 		}
 		var fit, fixes []string
@@ -259,13 +259,13 @@ func (l *look) noCandidate() {
 			more = "add another replica: redis-cli --cluster add-node <host>:<port> " + v.Fields.Address() + " --cluster-slave"
 		}
 		if fixes != nil {
-			more = "mend what keeps the others out: " + strings.Join(fixes, "; ")
+			more = "fix the ineligible replicas: " + strings.Join(fixes, "; ")
 		}
 		switch {
 		case len(fit) == 0:
-			l.find(Error, g.name, "no replica can be promoted: when the master fails there is none", more, evidence...)
+			l.find(Error, g.name, "no replica can be promoted, so failover is impossible", more, evidence...)
 		case len(fit) == 1 && !g.ofNodes(): // in a cluster that is usual: see host-loss
-			l.find(Warning, g.name, "only "+fit[0]+" can be promoted: after one failover there is none left", more, append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, "fit: "+fit[0]))...)
+			l.find(Warning, g.name, "only "+fit[0]+" can be promoted; no eligible replica remains after one failover", more, append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, "eligible: "+fit[0]))...)
 		}
 	}
 }
@@ -287,9 +287,9 @@ func (l *look) priorityZero() {
 		}
 		switch {
 		case v.allZero():
-			l.find(Error, g.name, "all replicas have priority 0: none is ever promoted", strings.Join(zero, "\n"), evidence...)
+			l.find(Error, g.name, "all replicas have priority 0, so none can be promoted", strings.Join(zero, "\n"), evidence...)
 		case len(zero) > 0 && len(left) == 1 && left[0] == l.host(v.Fields["ip"]):
-			l.find(Warning, g.name, "all replicas have priority 0 but the one on the master's host, which fails with it", strings.Join(zero, "\n"), evidence...)
+			l.find(Warning, g.name, "the only replica with a non-zero priority is on the master's host and would fail with it", strings.Join(zero, "\n"), evidence...)
 		}
 	}
 }
@@ -305,7 +305,7 @@ func (l *look) cascade() {
 			if r.Down() || g.ofNodes() || !slices.ContainsFunc(v.Replicas, func(o Fields) bool { return l.same(o.Address(), from) }) {
 				continue
 			}
-			l.find(Warning, r.Address(), "it follows "+from+", a replica itself: it is never promoted, and loses its data source when that one is",
+			l.find(Warning, r.Address(), "this replica replicates from another replica, "+from+", instead of the master (chained replication)",
 				enter(r.Address(), "REPLICAOF "+v.Fields["ip"]+" "+v.Fields["port"]), quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" master-host "+r["master-host"]+" master-port "+r["master-port"]))
 		}
 	}
@@ -321,8 +321,8 @@ func (l *look) twoMasters() {
 			if r.Down() || r["role-reported"] != "master" || g.ofNodes() { // Sentinels follow the cluster
 				continue
 			}
-			l.find(Error, r.Address(), fmt.Sprintf("it says that it is a master, and %s is the master of %s by config epoch %s: clients that still write there lose that", v.Fields.Address(), g.name, v.Fields["config-epoch"]),
-				enter(r.Address(), "REPLICAOF "+v.Fields["ip"]+" "+v.Fields["port"])+"\nwhich throws away what it took and the master has not",
+			l.find(Error, r.Address(), fmt.Sprintf("possible split-brain: this instance reports the master role, but %s is the master of %s in config epoch %s; writes to this instance will be lost", v.Fields.Address(), g.name, v.Fields["config-epoch"]),
+				enter(r.Address(), "REPLICAOF "+v.Fields["ip"]+" "+v.Fields["port"])+"\nthis discards any writes that only this instance has",
 				quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" role-reported master"))
 		}
 	}

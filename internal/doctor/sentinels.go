@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 )
 
@@ -73,11 +74,11 @@ func (l *look) quorumNow() {
 		if evidence == nil {
 			continue
 		}
-		fix := "start more Sentinels, or set the quorum lower"
+		fix := "start more Sentinels, or lower the quorum"
 		if missing != nil {
-			fix = "start the Sentinel at " + list(missing) + ", or mend the network between: it must answer PING within down-after-milliseconds"
+			fix = "start the " + plural.Form(len(missing), "Sentinel", "Sentinels") + " at " + list(missing) + ", or fix the network; a Sentinel must reply to PING within down-after-milliseconds"
 		}
-		l.find(Error, g.name, fmt.Sprintf("%d of %d Sentinels could not have a failover agreed on now", len(evidence), len(g.views)), fix, evidence...)
+		l.find(Error, g.name, fmt.Sprintf("%d of %s cannot reach enough peers to authorize a failover", len(evidence), plural.Count(len(g.views), "Sentinel")), fix, evidence...)
 	}
 }
 
@@ -88,11 +89,11 @@ func (l *look) sentinelUnreachable() {
 		if s.Refusal == "" || l.isStale(s.Address) || len(l.lockedOut(s)) > 0 || l.leadsHome(host) {
 			continue // another check has the cause
 		}
-		fix := "see that it runs, that " + s.Address + " is how others reach it (`sentinel announce-ip`), and that no firewall is between"
+		fix := "check that the Sentinel is running, that " + s.Address + " is its correct address (`sentinel announce-ip`), and that no firewall blocks it"
 		if s.Code != "" {
-			fix = "give its user and password: --user, and --askpass or REDISCLI_AUTH"
+			fix = "supply its credentials with --user, and --askpass or REDISCLI_AUTH"
 		}
-		l.find(Error, s.Address, "a Sentinel that the others know cannot be asked: "+s.Refusal, fix, quote(s.Address, "INFO", s.Refusal))
+		l.find(Error, s.Address, "cannot query this Sentinel, which its peers list: "+s.Refusal, fix, quote(s.Address, "INFO", s.Refusal))
 	}
 }
 
@@ -121,8 +122,8 @@ func (l *look) fewSentinels() {
 		}
 		v := g.widest()
 		if _, live := v.known(); live < 3 && v.absent() == 0 {
-			l.find(Warning, g.name, fmt.Sprintf("Sentinels that watch it: %d. When one fails nobody can fail it over", live),
-				"start a third on a third host, with `sentinel monitor "+g.name+" "+v.Fields["ip"]+" "+v.Fields["port"]+" 2`: it finds the others by itself",
+			l.find(Warning, g.name, "this master is monitored by only "+plural.Count(live, "Sentinel")+"; losing one stops automatic failover",
+				"run three Sentinels on separate hosts; add one with `sentinel monitor "+g.name+" "+v.Fields["ip"]+" "+v.Fields["port"]+" 2`, and it discovers its peers automatically",
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
 	}
@@ -135,7 +136,7 @@ func (l *look) evenSentinels() {
 		}
 		v := g.widest()
 		if _, live := v.known(); live >= 4 && live%2 == 0 {
-			l.find(Info, g.name, fmt.Sprintf("%d Sentinels survive no more failures than %d", live, live-1), "one more, or one less",
+			l.find(Info, g.name, fmt.Sprintf("%d Sentinels tolerate no more failures than %d", live, live-1), "add or remove one Sentinel",
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
 	}
@@ -151,11 +152,11 @@ func (l *look) quorumSetting() {
 			case v.absent() > 0:
 				continue // unmet-sentinels says it
 			case want > all:
-				severity, sentence = Error, fmt.Sprintf("the quorum is %d, and there are %d Sentinels: it is never failed over", want, all)
+				severity, sentence = Error, fmt.Sprintf("quorum is %d with only %s, so automatic failover is impossible", want, plural.Count(all, "Sentinel"))
 			case want == 1 && all >= 3:
-				sentence = "the quorum is 1: the opinion of one Sentinel is enough for a failover"
+				sentence = "quorum is 1, so a single Sentinel can declare the master down and start a failover"
 			case want == all && all >= 3:
-				sentence = fmt.Sprintf("the quorum is %d, all there are: with one of them down it is not failed over", want)
+				sentence = fmt.Sprintf("quorum is %d, the total number of Sentinels; losing one stops automatic failover", want)
 			default:
 				continue
 			}
@@ -179,8 +180,9 @@ func (l *look) unmetSentinels() {
 			}
 			all, _ := v.known()
 			at := v.Fields.Address()
-			l.find(Error, g.name+" at "+v.at.Address, fmt.Sprintf("of %d Sentinels that watch the cluster it has met %d at this shard, too few to agree on anything: they meet by what each publishes at "+at, all+v.absent(), all),
-				"see that Sentinel may log in there, and publish: the same user, password and ACL as at the other nodes of "+v.ofCluster()+". `doctor --config <sentinel.conf> --check sentinel-auth,sentinel-acl` tries it",
+			l.find(Error, g.name+" at "+v.at.Address, fmt.Sprintf("this Sentinel knows only %d of the cluster's %d Sentinels for this shard; they discover each other through hello messages on %s", all, all+v.absent(), at),
+				"give that node the same user, password and ACL as the other nodes of "+v.ofCluster()+", so that Sentinels can authenticate and publish. To test it:\n"+
+					cmp.Or(l.Program, "gosentinel")+" doctor --config <sentinel.conf> --check sentinel-auth,sentinel-acl",
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
 	}
@@ -223,10 +225,10 @@ func (l *look) oneHost() {
 			}
 			with := ""
 			if l.host(g.newest().Fields["ip"]) == host {
-				with = ", and the master is there, too"
+				with = ", which also runs the master"
 			}
-			l.find(Error, g.name, fmt.Sprintf("%d of %d Sentinels are on host %s%s: when it fails nobody can fail over", i-k, all, host, with),
-				"move one to another host: stop it there, start it with the same file elsewhere", quote(v.at.Address, "SENTINEL SENTINELS "+g.name, "ip "+host+", "+fmt.Sprint(i-k)+" times"))
+			l.find(Error, g.name, fmt.Sprintf("%d of %d Sentinels are on host %s%s; losing that host stops automatic failover", i-k, all, host, with),
+				"move a Sentinel to another host: stop it, then start it there with the same configuration file", quote(v.at.Address, "SENTINEL SENTINELS "+g.name, "ip "+host+", "+fmt.Sprint(i-k)+" times"))
 		}
 	}
 }
@@ -251,10 +253,10 @@ func (l *look) disagreeMaster() {
 			continue
 		}
 		host, port := newest.Fields["ip"], newest.Fields["port"]
-		l.find(Error, g.name, "Sentinels name different masters or epochs; the newest is "+newest.Fields.Address()+", and behind is "+list(behind),
-			"it hears the others through the instances: see that it reaches "+newest.Fields.Address()+" and may subscribe to __sentinel__:hello there. If it never catches up:\n"+
+		l.find(Error, g.name, "Sentinels disagree on the master or its config epoch: the newest configuration has "+newest.Fields.Address()+", and "+list(behind)+plural.Form(len(behind), " is", " are")+" out of date",
+			"Sentinels exchange configurations through the Redis instances. Check that each outdated Sentinel can reach "+newest.Fields.Address()+" and subscribe to __sentinel__:hello. If it does not catch up:\n"+
 				enter(behind[0], "SENTINEL REMOVE "+g.name)+"\n"+enter(behind[0], "SENTINEL MONITOR "+g.name+" "+host+" "+port+" "+newest.Fields["quorum"])+
-				"\nwhich loses its other settings of this master", evidence...)
+				"\nREMOVE discards that Sentinel's other settings for this master; set them again", evidence...)
 	}
 }
 
@@ -289,7 +291,7 @@ func (l *look) disagree(g group, name string) {
 			fixes = append(fixes, enter(v.at.Address, "SENTINEL SET "+g.name+" "+name+" "+most))
 		}
 	}
-	l.find(Warning, g.name, "Sentinels have different values of "+name+": whoever leads a failover decides", strings.Join(fixes, "\n"), evidence...)
+	l.find(Warning, g.name, "Sentinels have different values for "+name+", so behavior depends on which one leads the failover", strings.Join(fixes, "\n"), evidence...)
 }
 
 // calledOtherwise finds Sentinels that have another name for a shard of a Redis Cluster than most. A label
@@ -318,8 +320,8 @@ func (l *look) calledOtherwise(g group) {
 			fixes = append(fixes, enter(v.at.Address, "SENTINEL SET "+of+" gosentinel-cluster-shard "+v.Fields.Address()+" "+most))
 		}
 	}
-	l.find(Warning, g.name, "Sentinels have different names for one shard, and so have their clients: cluster-shard differs",
-		"a minute after this all have the same:\n"+strings.Join(fixes, "\n"), evidence...)
+	l.find(Warning, g.name, "Sentinels report different names for this shard to their clients, because their cluster-shard settings differ",
+		"set the same name on every Sentinel; it takes effect within a minute:\n"+strings.Join(fixes, "\n"), evidence...)
 }
 
 // unwatched finds Sentinels that watch most of what the others do, and not this master.
@@ -342,11 +344,14 @@ func (l *look) unwatched(g group) {
 		if 2*shared <= len(with.at.Masters)-1 {
 			continue
 		}
-		l.find(Warning, g.name, s.Address+" does not watch it, and watches what the others do otherwise",
+		l.find(Warning, g.name, s.Address+" does not monitor this master, although it monitors most of the others",
 			enter(s.Address, "SENTINEL MONITOR "+g.name+" "+with.Fields["ip"]+" "+with.Fields["port"]+" "+with.Fields["quorum"]),
-			quote(s.Address, "SENTINEL MASTERS", "no "+g.name), quote(with.at.Address, "SENTINEL MASTERS", g.name))
+			quote(s.Address, "SENTINEL MASTERS", g.name+" is not listed"), quote(with.at.Address, "SENTINEL MASTERS", g.name))
 	}
 }
+
+// resetAdvice follows SENTINEL RESET, which is Redis Sentinel's only way to drop a stale entry.
+const resetAdvice = "run this on one Sentinel at a time, 30 s apart: RESET drops all replicas and peers of this master, and the Sentinel cannot fail it over until it rediscovers them"
 
 func (l *look) staleSentinels() {
 	for _, g := range l.groups {
@@ -371,10 +376,10 @@ func (l *look) staleSentinels() {
 			}
 			if !v.at.Ours {
 				fixes = []string{enter(v.at.Address, "SENTINEL RESET "+g.name),
-					"at one Sentinel after the other, 30 s apart: it forgets all replicas and Sentinels of this master, and until it has found them again it cannot fail it over"}
+					resetAdvice}
 			}
-			l.find(severity, g.name+" at "+v.at.Address, fmt.Sprintf("%s is gone and counts all the same: %d Sentinels are needed for a failover, %d would be without",
-				list(ids), quorum.Majority(all), quorum.Majority(live)), strings.Join(fixes, "\n"), evidence...)
+			l.find(severity, g.name+" at "+v.at.Address, fmt.Sprintf("stale %s %s still %s toward the majority: failover needs %s, or %d after removal",
+				plural.Form(len(ids), "Sentinel", "Sentinels"), list(ids), plural.Form(len(ids), "counts", "count"), plural.Count(quorum.Majority(all), "vote"), quorum.Majority(live)), strings.Join(fixes, "\n"), evidence...)
 		}
 	}
 }
@@ -410,12 +415,12 @@ func (l *look) peerAuth() {
 			evidence = append(evidence, quote(p.Address, "SENTINEL SENTINELS", s.Address+" is down"))
 			fixes = append(fixes, enter(p.Address, "SENTINEL CONFIG SET sentinel-pass <password of "+s.Address+">"))
 		}
-		answer := "it answers, with a password"
+		answer := "replies only after AUTH"
 		if s.Refusal != "" {
 			answer = s.Refusal
 		}
-		l.find(Error, s.Address, "this Sentinel wants a password, and "+list(names)+" cannot log in to it", strings.Join(fixes, "\n")+
-			"\nand `sentinel-user <name>`, if it is not the user default", append(evidence, quote(s.Address, "PING", answer))...)
+		l.find(Error, s.Address, "this Sentinel requires a password, and "+list(names)+" cannot authenticate to it", strings.Join(fixes, "\n")+
+			"\nalso set `sentinel-user <name>` unless the user is `default`", append(evidence, quote(s.Address, "PING", answer))...)
 	}
 }
 
@@ -427,10 +432,10 @@ func (l *look) openSentinel() {
 		}
 		severity, worse := Warning, ""
 		if l.File != nil && !l.File.DenyScripts {
-			severity, worse = Error, ", and have it run programs: deny-scripts-reconfig is no"
+			severity, worse = Error, ", and can make it run programs because deny-scripts-reconfig is no"
 		}
-		l.find(severity, s.Address, "whoever reaches it may fail masters over and point it elsewhere: it wants no password"+worse,
-			"`requirepass` in the file of every Sentinel, which is also what they log in to each other with; or `bind` and `protected-mode yes`",
+		l.find(severity, s.Address, "this Sentinel requires no password: any client that reaches it can trigger failovers and change its configuration"+worse,
+			"set the same `requirepass` on every Sentinel (peers also use it to authenticate) and remove any `user default ... nopass` line; or restrict access with `bind` and `protected-mode yes`",
 			quote(s.Address, "PING", "PONG, without AUTH"))
 	}
 }

@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"gosentinel/internal/proxyd"
+)
+
+// helpWidth is the number of terminal columns that help text may use.
+const helpWidth = 80
+
+// helpCommand replaces cobra's, which treats an unknown subcommand as an argument of
+// the root command and so would neither fail nor make a suggestion.
+func helpCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "help [SUBCOMMAND]",
+		Short:   "Show help for a subcommand",
+		Long:    "Lists the subcommands, or shows the options and examples of one.",
+		Example: "  gosentinel help\n  gosentinel help failover",
+		Args:    arguments(1),
+		ValidArgsFunction: func(c *cobra.Command, _ []string, _ string) (names []cobra.Completion, _ cobra.ShellCompDirective) {
+			for _, sub := range c.Root().Commands() {
+				if !sub.Hidden {
+					names = append(names, sub.Name())
+				}
+			}
+			return names, cobra.ShellCompDirectiveNoFileComp
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			topic := c.Root()
+			if len(args) > 0 {
+				if topic = subcommand(c.Root(), args[0]); topic == nil {
+					return &failure{statusUsage, fmt.Errorf("unknown subcommand %q. %s", args[0], suggestion(c.Root(), args[0]))}
+				}
+			}
+			return topic.Help()
+		},
+	}
+	wrongUsage(c)
+	return c
+}
+
+// helpText returns the help page of the root command or of a subcommand.
+func helpText(c *cobra.Command) string {
+	if !c.HasParent() {
+		return rootHelp(c)
+	}
+	usage := c.Root().Name() + " " + c.Use
+	var options string
+	if c.Name() == "proxy" {
+		options = proxyOptions()
+	} else {
+		c.InitDefaultHelpFlag()
+		usage, options = usage+" [options]", c.Flags().FlagUsagesWrapped(helpWidth)
+	}
+	return fmt.Sprintf("Usage: %s\n\n%s\n\nExamples:\n%s\n\nOptions:\n%s", usage, c.Long, c.Example, options)
+}
+
+// rootHelp lists Redis Sentinel's usage forms and the subcommands.
+//
+// Rule: C-41.
+func rootHelp(root *cobra.Command) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, `Usage: %[1]s /path/to/sentinel.conf [options] [-]
+       %[1]s <subcommand> [options]
+       %[1]s -v or --version
+       %[1]s -h or --help
+       %[1]s --test-memory <megabytes>
+       %[1]s --check-system
+
+Subcommands:
+`, root.Name())
+	for _, c := range root.Commands() {
+		if !c.Hidden {
+			fmt.Fprintf(&b, "  %-13s %s\n", c.Name(), c.Short)
+		}
+	}
+	fmt.Fprintf(&b, "\n%s\n\nExamples:\n%s\n\nRun '%s help <subcommand>' for its options and examples.\n", root.Long, root.Example, root.Name())
+	return b.String()
+}
+
+// proxyOptions formats the proxy's option table. These options are not cobra flags,
+// because they can take several values, as directives in sentinel.conf do.
+func proxyOptions() string {
+	var b strings.Builder
+	for _, o := range proxyd.Options() {
+		text := o.Description
+		if o.Default != "" {
+			text += " (default: " + o.Default + ")"
+		}
+		fmt.Fprintf(&b, "  --%s %s\n%s", o.Name, o.Value, wrap(text, "        "))
+	}
+	return b.String()
+}
+
+// wrap breaks text into indented lines of at most helpWidth columns.
+func wrap(text, indent string) string {
+	var b strings.Builder
+	line := ""
+	for word := range strings.FieldsSeq(text) {
+		if line != "" && len(indent+line+word) > helpWidth {
+			b.WriteString(indent + strings.TrimSpace(line) + "\n")
+			line = ""
+		}
+		line += word + " "
+	}
+	return b.String() + indent + strings.TrimSpace(line) + "\n"
+}
