@@ -63,7 +63,7 @@ func (g *Guard) warn(message string) bool {
 		return false
 	}
 	if g.suppressed > 0 {
-		message += fmt.Sprintf(" (%d more failures since the previous message)", g.suppressed)
+		message += fmt.Sprintf(" (failures suppressed since the previous message: %d)", g.suppressed)
 	}
 	g.loggedAt, g.suppressed = time.Now(), 0
 	g.log.Warn(message)

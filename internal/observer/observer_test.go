@@ -24,7 +24,7 @@ func TestGuardRateLimitsItsLog(t *testing.T) {
 		require.Contains(t, log.String(), "observer_test.go", "the stack is logged")
 		time.Sleep(logInterval)
 		require.Error(t, g.Run(func() { panic("bad label") }))
-		require.Contains(t, log.String(), "bad label (4 more failures since the previous message)")
+		require.Contains(t, log.String(), "bad label (failures suppressed since the previous message: 4)")
 	})
 }
 

@@ -29,7 +29,7 @@ func (q *Queue) Put(update func()) bool {
 	case q.updates <- update:
 		return true
 	default:
-		q.guard.warn(fmt.Sprintf("Dropping updates for %s: %d are already pending; monitoring and failover continue", q.guard.name, cap(q.updates)))
+		q.guard.warn(fmt.Sprintf("Dropping updates for %s: its queue of %d is full; monitoring and failover continue", q.guard.name, cap(q.updates)))
 		return false
 	}
 }

@@ -57,11 +57,11 @@ func (s *Server) guard(r route) http.HandlerFunc {
 	return s.contain(r.pattern, func(seen *counted, req *http.Request) {
 		if !slices.Contains(readers, req.Method) {
 			seen.Header().Set("Allow", strings.Join(readers, ", "))
-			refuse(seen, http.StatusMethodNotAllowed, "nothing can be changed over HTTP")
+			refuse(seen, http.StatusMethodNotAllowed, "method not allowed: the HTTP API is read-only")
 			return
 		}
 		if !r.open && !s.knownHost(req.Host) {
-			refuse(seen, http.StatusMisdirectedRequest, "no such host here")
+			refuse(seen, http.StatusMisdirectedRequest, "unrecognized Host header; use an IP address, localhost, the Sentinel's host name or its announce-ip")
 			return
 		}
 		if r.needs != nil {

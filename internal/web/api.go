@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"net/http/pprof"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +16,10 @@ import (
 	"gosentinel/sentinel"
 )
 
-const noMaster = "No such master with that name"
+const (
+	noMaster = "No such master with that name" // Redis Sentinel's wording
+	badLimit = "invalid limit parameter: expected a non-negative integer"
+)
 
 // routes are all ways in.
 //
@@ -63,7 +68,9 @@ func (s *Server) routes() http.Handler {
 	for _, r := range all {
 		mux.HandleFunc(r.pattern, s.guard(r))
 	}
-	rest := func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusNotFound, "no such page") }
+	rest := func(w http.ResponseWriter, _ *http.Request) {
+		refuse(w, http.StatusNotFound, "route not found; /api/v1/ lists the routes")
+	}
 	if s.o.Page != nil {
 		mux.HandleFunc("/{$}", s.guard(route{"/", nil, s.o.Page.ServeHTTP, false}))
 		mux.HandleFunc("/assets/", s.guard(route{"/assets/", nil, s.o.Page.ServeHTTP, false}))
@@ -77,6 +84,7 @@ type vitals struct {
 	Address        string          `json:"address"`
 	RunID          string          `json:"run_id"`
 	Version        string          `json:"version"`
+	Program        string          `json:"program,omitempty"`
 	Epoch          uint64          `json:"epoch"`
 	StartedAt      sentinel.Moment `json:"started_at"`
 	Masters        int             `json:"masters"`
@@ -88,6 +96,17 @@ type vitals struct {
 	ScriptsQueued  int             `json:"scripts_queued"`
 }
 
+// installedName returns the executable's file name for the commands that the dashboard
+// suggests, or "" if it is unknown. os.Args[0] does not work here: it holds the process
+// title, and under the redis-server shim it names another program.
+func installedName() string {
+	path, err := os.Executable()
+	if err != nil {
+		return ""
+	}
+	return filepath.Base(path)
+}
+
 func (s *Server) vitals(ctx context.Context) (vitals, error) {
 	var v sentinel.Vitals
 	if err := s.o.Core.Look(ctx, func(c *sentinel.Core) { v = c.Vitals() }); err != nil {
@@ -96,7 +115,7 @@ func (s *Server) vitals(ctx context.Context) (vitals, error) {
 	all, err := s.overviews(ctx)
 	out := vitals{
 		Address: s.o.Address, RunID: v.RunID, Version: s.o.Version, Epoch: v.Epoch, StartedAt: sentinel.Moment(s.begun.UnixMilli()), Masters: v.Masters,
-		Tilt: v.Tilt, SaveError: v.SaveError, LoopAgeMS: s.o.Age().Milliseconds(), ScriptsRunning: v.ScriptsRunning, ScriptsQueued: v.ScriptsQueued,
+		Program: s.program, Tilt: v.Tilt, SaveError: v.SaveError, LoopAgeMS: s.o.Age().Milliseconds(), ScriptsRunning: v.ScriptsRunning, ScriptsQueued: v.ScriptsQueued,
 	}
 	for i := range all {
 		if !all[i].Ready {
@@ -125,7 +144,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	limit, bad := number(q.Get("limit"), len(all))
 	if bad {
-		refuse(w, http.StatusBadRequest, "no such limit")
+		refuse(w, http.StatusBadRequest, badLimit)
 		return
 	}
 	search := strings.ToLower(escape.Encode(escape.Decode(q.Get("q"))))
@@ -213,7 +232,7 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	limit, bad := number(q.Get("limit"), 100)
 	if bad {
-		refuse(w, http.StatusBadRequest, "no such limit")
+		refuse(w, http.StatusBadRequest, badLimit)
 		return
 	}
 	var since sentinel.Moment
@@ -221,7 +240,7 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 		if d, err := time.ParseDuration(text); err == nil {
 			since = sentinel.Moment(time.Now().Add(-d).UnixMilli())
 		} else if since.UnmarshalText([]byte(text)) != nil {
-			refuse(w, http.StatusBadRequest, "no such time")
+			refuse(w, http.StatusBadRequest, "invalid since parameter: expected a duration such as 24h or an RFC 3339 time")
 			return
 		}
 	}
@@ -234,5 +253,5 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) oneReport(w http.ResponseWriter, r *http.Request) {
 	found := s.o.History.Find(escape.Decode(r.PathValue("id")))
-	give(w, found, nil, found != nil, "No such report")
+	give(w, found, nil, found != nil, "failover report not found; /api/v1/reports lists the reports")
 }

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"strconv"
@@ -81,7 +82,7 @@ func mastership(r *http.Request, at string, o *sentinel.Overview) string {
 	switch {
 	case at != "" && !same(at, o.Address):
 		if o.SwitchedAt != 0 {
-			return at + " is not the master since " + o.SwitchedAt.String()
+			return at + " is not the master; the master last changed at " + o.SwitchedAt.String()
 		}
 		return at + " is not the master"
 	// From its promotion on the new master is answered for, though the old one is still down.
@@ -91,7 +92,7 @@ func mastership(r *http.Request, at string, o *sentinel.Overview) string {
 	case o.SDown && !o.Failing, o.State == "tilt":
 		return o.Why
 	case o.Usable < o.Needed:
-		return strconv.Itoa(o.Usable) + " of " + strconv.Itoa(o.Sentinels) + " Sentinels usable, " + strconv.Itoa(o.Needed) + " needed"
+		return fmt.Sprintf("too few usable Sentinels to fail over: %d of %d, %d needed", o.Usable, o.Sentinels, o.Needed)
 	}
 	return ""
 }
@@ -100,7 +101,7 @@ func mastership(r *http.Request, at string, o *sentinel.Overview) string {
 func (s *Server) balanced(w http.ResponseWriter, r *http.Request) (at string, o sentinel.Overview, ok bool) {
 	at, ok = askedAbout(r)
 	if !ok {
-		refuse(w, http.StatusBadRequest, "no such address: "+at)
+		refuse(w, http.StatusBadRequest, fmt.Sprintf("invalid server address %q: expected host:port", at))
 		return at, o, false
 	}
 	if age := s.o.Age(); age > fresh {
@@ -138,7 +139,7 @@ func (s *Server) reads(w http.ResponseWriter, r *http.Request, orMaster bool) {
 	}
 	most, ok := lag(r.URL.Query().Get("lag"))
 	if !ok {
-		refuse(w, http.StatusBadRequest, "no such lag: "+r.URL.Query().Get("lag"))
+		refuse(w, http.StatusBadRequest, fmt.Sprintf("invalid lag parameter %q: expected a size such as 4096 or 1mb", r.URL.Query().Get("lag")))
 		return
 	}
 	d, err := s.detail(r.Context(), o.Name)
@@ -146,9 +147,9 @@ func (s *Server) reads(w http.ResponseWriter, r *http.Request, orMaster bool) {
 		busy(w, err)
 		return
 	}
-	v.Why = "no replica is good"
+	v.Why = "no healthy replica of " + o.Name
 	if at != "" {
-		v.Why = at + " is no replica"
+		v.Why = at + " is not a known replica of " + o.Name
 	}
 	for i := range d.ReplicaList {
 		x := &d.ReplicaList[i]
@@ -173,17 +174,17 @@ const maxInfoAge = 15000
 func unfit(x *sentinel.ReplicaDetail, o *sentinel.Overview, most int64) string {
 	switch {
 	case !x.Announced:
-		return x.Replica + " does not want to be known"
+		return x.Replica + " has replica-announced set to no"
 	case x.State != "up":
 		return x.Replica + " is " + x.State
 	case !x.LinkUp:
-		return x.Replica + " has no link to its master"
+		return x.Replica + " reports that its master link is down"
 	case !same(x.Follows, o.Address):
-		return x.Replica + " follows " + x.Follows
+		return x.Replica + " replicates from " + x.Follows + ", not from the master " + o.Address
 	case x.InfoAgeMS == nil || *x.InfoAgeMS > maxInfoAge:
-		return x.Replica + " has not told INFO for too long"
+		return fmt.Sprintf("%s has not replied to INFO in the last %d s", x.Replica, maxInfoAge/1000)
 	case most >= 0 && (x.LagBytes == nil || *x.LagBytes > most):
-		return x.Replica + " is too far behind"
+		return x.Replica + " has a replication lag that is unknown or above the lag parameter"
 	}
 	return ""
 }

@@ -63,7 +63,7 @@ func probe(w http.ResponseWriter, r *http.Request, checks []check) {
 // loop is whether it turns.
 func (s *Server) loop() check {
 	if age := s.o.Age(); age > aliveAge {
-		return check{"loop", "has not turned for " + age.Round(time.Millisecond).String()}
+		return check{"loop", "event loop stalled for " + age.Round(time.Millisecond).String()}
 	}
 	return check{"loop", ""}
 }
@@ -90,11 +90,11 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 func (s *Server) ready(ctx context.Context) []check {
 	checks := []check{s.loop(), {"start", ""}, {"stopping", ""}}
 	if !s.o.Started() {
-		checks[1].why = "what the start tells is still being written"
+		checks[1].why = "startup has not finished"
 	}
 	select {
 	case <-s.ending:
-		checks[2].why = "it was told to end"
+		checks[2].why = "shutdown in progress"
 	default:
 	}
 	if checks[0].why != "" || time.Since(s.begun) > discoveryTime {
@@ -104,7 +104,7 @@ func (s *Server) ready(ctx context.Context) []check {
 		if o.RunID != "" || o.SDown {
 			return ""
 		}
-		return "no INFO yet"
+		return "waiting for the first INFO reply"
 	})...)
 }
 
@@ -138,7 +138,7 @@ func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 	}
 	save, tilt := check{"save", v.SaveError}, check{"tilt", ""}
 	if v.Tilt {
-		tilt.why = "for " + v.TiltSince.Round(time.Second).String()
+		tilt.why = "in TILT mode for " + v.TiltSince.Round(time.Second).String()
 	}
 	checks = append(checks, save, tilt)
 	probe(w, r, append(checks, s.each(r.Context(), "masters", func(o *sentinel.Overview) string {

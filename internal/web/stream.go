@@ -143,7 +143,7 @@ func (t *stream) putMaster(ctx context.Context, name string) {
 func (t *stream) serve(w http.ResponseWriter, r *http.Request) {
 	at, ok := t.join(r.Header.Get("Last-Event-ID"))
 	if !ok {
-		busy(w, fmt.Errorf("%d streams are open", maxStreams))
+		busy(w, fmt.Errorf("too many event streams (the limit is %d); retry later", maxStreams))
 		return
 	}
 	defer t.leave()

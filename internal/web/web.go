@@ -26,8 +26,8 @@ const (
 	maxStreams     = 64
 )
 
-// ErrBusy says that too many look at the core, or that it does not turn.
-var ErrBusy = errors.New("the Sentinel is busy")
+// ErrBusy reports that too many queries are waiting or that the event loop is stalled.
+var ErrBusy = errors.New("the Sentinel's event loop is busy or stalled; retry later")
 
 // Core is how the state is read. A look must be short: the loop waits for it. The
 // error is ErrBusy, observer.ErrPanicked or that of ctx.
@@ -42,8 +42,8 @@ type Access interface {
 	Permit(r *http.Request, commands ...[]string) error
 }
 
-// ErrNoAuth is the error of Access that a user and a password can mend.
-var ErrNoAuth = errors.New("a user and a password are needed")
+// ErrNoAuth is the error of Access for missing or wrong credentials.
+var ErrNoAuth = errors.New("authentication required")
 
 // Options are what a Server needs. Metrics, Page, Survey and Pprof may be missing.
 type Options struct {
@@ -73,13 +73,14 @@ type Server struct {
 	stream   *stream
 	masters  cache
 	clusters clusters
+	program  string
 	begun    time.Time
 	ending   chan struct{} // closed by Drain
 }
 
 // New makes a Server that serves nobody yet.
 func New(o Options) *Server {
-	s := &Server{o: o, panics: observer.NewGuard("an HTTP handler", o.Log), begun: time.Now(), ending: make(chan struct{})}
+	s := &Server{o: o, panics: observer.NewGuard("an HTTP handler", o.Log), program: installedName(), begun: time.Now(), ending: make(chan struct{})}
 	s.stream = newStream(s)
 	s.http = &http.Server{
 		Handler: s.routes(), ReadTimeout: requestTime, WriteTimeout: answerTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeader,

@@ -175,7 +175,7 @@ func TestProbes(t *testing.T) {
 	require.Equal(t, "ok\n", text(t, b.get("/livez")))
 	r := b.get("/readyz")
 	require.Equal(t, 503, r.StatusCode)
-	require.Equal(t, "[-]discovery mm: no INFO yet\n[-]discovery a/b: no INFO yet\n", text(t, r))
+	require.Equal(t, "[-]discovery mm: waiting for the first INFO reply\n[-]discovery a/b: waiting for the first INFO reply\n", text(t, r))
 	require.Equal(t, 200, b.get("/readyz?exclude=discovery").StatusCode)
 	b.begun = b.begun.Add(-time.Minute)
 	require.Equal(t, "[+]loop ok\n[+]start ok\n[+]stopping ok\n[+]discovery ok\nok\n", text(t, b.get("/readyz?verbose")))
@@ -183,11 +183,11 @@ func TestProbes(t *testing.T) {
 		"[-]quorum a/b: NOQUORUM 1 usable Sentinels. Not enough available Sentinels to reach the specified quorum for this master\n", text(t, b.get("/readyz?quorum")))
 	require.Contains(t, text(t, b.get("/healthz")), "[-]masters mm: up; not ready to fail over: ")
 	b.age = 3 * time.Second
-	require.Equal(t, "[-]loop has not turned for 3s\n", text(t, b.get("/livez")))
+	require.Equal(t, "[-]loop event loop stalled for 3s\n", text(t, b.get("/livez")))
 	require.Equal(t, 503, b.get("/master/mm").StatusCode)
 	b.age = 0
 	b.Drain()
-	require.Equal(t, "[-]stopping it was told to end\n", text(t, b.get("/readyz")))
+	require.Equal(t, "[-]stopping shutdown in progress\n", text(t, b.get("/readyz")))
 	require.Equal(t, 200, b.get("/livez").StatusCode)
 }
 
@@ -322,6 +322,11 @@ func TestStreamsAreBounded(t *testing.T) {
 	r := b.get("/api/v1/events")
 	require.Equal(t, 503, r.StatusCode)
 	require.Equal(t, "1", r.Header.Get("Retry-After"))
+}
+
+// The dashboard builds its suggested commands from this field.
+func TestVitalsNameTheExecutable(t *testing.T) {
+	require.Contains(t, text(t, newBed(t, nil).get("/api/v1/sentinel")), `"program":"web.test"`)
 }
 
 // Rule: O-29.
