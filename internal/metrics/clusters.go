@@ -13,13 +13,13 @@ var clusterColumns = []struct {
 	name, help string
 	value      func(c *sentinel.ClusterOverview) int
 }{
-	{"gosentinel_cluster_masters", "Shards of a Redis Cluster.", func(c *sentinel.ClusterOverview) int { return len(c.Shards) }},
-	{"gosentinel_cluster_masters_up", "Those whose master this Sentinel sees up.", func(c *sentinel.ClusterOverview) int { return c.Up }},
-	{"gosentinel_cluster_masters_needed", "Masters that must be up for the cluster to elect another.", func(c *sentinel.ClusterOverview) int { return c.Needed }},
-	{"gosentinel_cluster_slots_covered", "Slots that have an owner, of 16384.", func(c *sentinel.ClusterOverview) int { return c.Covered }},
-	{"gosentinel_cluster_slots_open", "Slots that are being moved.", func(c *sentinel.ClusterOverview) int { return c.Open }},
-	{"gosentinel_cluster_nodes", "Nodes of all shards.", func(c *sentinel.ClusterOverview) int { return c.Nodes }},
-	{"gosentinel_cluster_nodes_up", "Those that this Sentinel sees up.", func(c *sentinel.ClusterOverview) int { return c.NodesUp }},
+	{"gosentinel_cluster_masters", "Number of shards in the Redis Cluster.", func(c *sentinel.ClusterOverview) int { return len(c.Shards) }},
+	{"gosentinel_cluster_masters_up", "Number of cluster masters that this Sentinel sees as up.", func(c *sentinel.ClusterOverview) int { return c.Up }},
+	{"gosentinel_cluster_masters_needed", "Number of masters that must be up for a cluster election.", func(c *sentinel.ClusterOverview) int { return c.Needed }},
+	{"gosentinel_cluster_slots_covered", "Number of assigned hash slots, out of 16384.", func(c *sentinel.ClusterOverview) int { return c.Covered }},
+	{"gosentinel_cluster_slots_open", "Number of hash slots being migrated.", func(c *sentinel.ClusterOverview) int { return c.Open }},
+	{"gosentinel_cluster_nodes", "Number of nodes in all shards of the cluster.", func(c *sentinel.ClusterOverview) int { return c.Nodes }},
+	{"gosentinel_cluster_nodes_up", "Number of cluster nodes that this Sentinel sees as up.", func(c *sentinel.ClusterOverview) int { return c.NodesUp }},
 }
 
 // clusterFamilies has all metrics of Redis Clusters; there are few.
@@ -36,7 +36,7 @@ func clusterFamilies(all []sentinel.ClusterOverview) (out []*dto.MetricFamily) {
 		}
 		take(f)
 	}
-	losses := newFamily("gosentinel_cluster_host_loss", "Hosts of a Redis Cluster, by what the loss of one would mean now.", dto.MetricType_GAUGE, "cluster_name", "verdict")
+	losses := newFamily("gosentinel_cluster_host_loss", "Number of cluster hosts, by the impact of losing that host now.", dto.MetricType_GAUGE, "cluster_name", "verdict")
 	for k := range all {
 		hosts := map[string]int{}
 		for _, h := range all[k].Hosts {

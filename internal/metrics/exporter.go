@@ -117,18 +117,18 @@ var fromINFO = []struct {
 	name, field, help string
 	counter           bool
 }{
-	{"redis_uptime_in_seconds", "uptime_in_seconds", "Since the start.", false},
-	{"redis_process_id", "process_id", "The process.", false},
-	{"redis_connected_clients", "connected_clients", "Clients that are connected.", false},
-	{"redis_connections_received_total", "total_connections_received", "Connections that were accepted.", true},
-	{"redis_rejected_connections_total", "rejected_connections", "Connections that were refused.", true},
-	{"redis_commands_processed_total", "total_commands_processed", "Commands.", true},
-	{"redis_net_input_bytes_total", "total_net_input_bytes", "Bytes from clients.", true},
-	{"redis_net_output_bytes_total", "total_net_output_bytes", "Bytes to clients.", true},
-	{"redis_cpu_sys_seconds_total", "used_cpu_sys", "Processor time of the system.", true},
-	{"redis_cpu_user_seconds_total", "used_cpu_user", "Processor time of the process.", true},
-	{"redis_pubsub_channels", "pubsub_channels", "Channels with subscribers.", false},
-	{"redis_pubsub_patterns", "pubsub_patterns", "Patterns with subscribers.", false},
+	{"redis_uptime_in_seconds", "uptime_in_seconds", "Seconds since the Sentinel started.", false},
+	{"redis_process_id", "process_id", "Process ID of the Sentinel.", false},
+	{"redis_connected_clients", "connected_clients", "Number of connected clients.", false},
+	{"redis_connections_received_total", "total_connections_received", "Client connections accepted.", true},
+	{"redis_rejected_connections_total", "rejected_connections", "Client connections rejected.", true},
+	{"redis_commands_processed_total", "total_commands_processed", "Commands processed.", true},
+	{"redis_net_input_bytes_total", "total_net_input_bytes", "Bytes received from clients.", true},
+	{"redis_net_output_bytes_total", "total_net_output_bytes", "Bytes sent to clients.", true},
+	{"redis_cpu_sys_seconds_total", "used_cpu_sys", "System CPU time in seconds.", true},
+	{"redis_cpu_user_seconds_total", "used_cpu_user", "User CPU time in seconds.", true},
+	{"redis_pubsub_channels", "pubsub_channels", "Number of Pub/Sub channels with subscribers.", false},
+	{"redis_pubsub_patterns", "pubsub_patterns", "Number of Pub/Sub patterns with subscribers.", false},
 }
 
 // vital are the metrics of the process that are worked out at each scrape.
@@ -157,23 +157,23 @@ func (e *Exporter) vital(v *sentinel.Vitals) (out []*dto.MetricFamily) {
 	}
 	now, _ := strconv.ParseFloat(info["server_time_usec"], 64) // 0 if it is missing, as all is then
 	up, _ := strconv.ParseFloat(info["uptime_in_seconds"], 64)
-	one("redis_start_time_seconds", "When it started.", gauge, float64(int64(now/1e6-up)))
-	one("redis_up", "1: it answers.", gauge, 1)
-	one("redis_sentinel_masters", "Masters that are watched.", gauge, float64(v.Masters))
-	one("redis_sentinel_tilt", "1 in TILT.", gauge, is(v.Tilt))
-	one("redis_sentinel_running_scripts", "Scripts that run.", gauge, float64(v.ScriptsRunning))
-	one("redis_sentinel_scripts_queue_length", "Scripts that wait or run.", gauge, float64(v.ScriptsQueued))
-	one("redis_sentinel_simulate_failure_flags", "What SENTINEL SIMULATE-FAILURE has asked for.", gauge, float64(v.Simulated))
-	one("gosentinel_build_info", "The program.", gauge, 1, "version", e.source.Version, "revision", e.source.Revision, "goversion", runtime.Version(), "redis_version", e.source.Redis)
-	one("gosentinel_current_epoch", "The current epoch.", gauge, float64(v.Epoch))
-	one("gosentinel_tilts_total", "How often it was in TILT.", counter, float64(v.Tilts))
-	one("gosentinel_tilt_seconds_total", "How long it was in TILT.", counter, (v.TiltTime + v.TiltSince).Seconds())
+	one("redis_start_time_seconds", "Unix time at which the Sentinel started.", gauge, float64(int64(now/1e6-up)))
+	one("redis_up", "Always 1 while the Sentinel responds.", gauge, 1)
+	one("redis_sentinel_masters", "Number of monitored masters.", gauge, float64(v.Masters))
+	one("redis_sentinel_tilt", "1 if the Sentinel is in TILT mode.", gauge, is(v.Tilt))
+	one("redis_sentinel_running_scripts", "Number of running scripts.", gauge, float64(v.ScriptsRunning))
+	one("redis_sentinel_scripts_queue_length", "Number of queued or running scripts.", gauge, float64(v.ScriptsQueued))
+	one("redis_sentinel_simulate_failure_flags", "Flags set by SENTINEL SIMULATE-FAILURE.", gauge, float64(v.Simulated))
+	one("gosentinel_build_info", "Always 1; the labels describe the gosentinel build.", gauge, 1, "version", e.source.Version, "revision", e.source.Revision, "goversion", runtime.Version(), "redis_version", e.source.Redis)
+	one("gosentinel_current_epoch", "Current epoch of this Sentinel.", gauge, float64(v.Epoch))
+	one("gosentinel_tilts_total", "Times the Sentinel has entered TILT mode.", counter, float64(v.Tilts))
+	one("gosentinel_tilt_seconds_total", "Time spent in TILT mode.", counter, (v.TiltTime + v.TiltSince).Seconds())
 	one("gosentinel_save_failing", "1 while the configuration file cannot be written.", gauge, is(v.SaveError != ""))
-	one("gosentinel_hellos_sent_total", "Hellos that were taken by instances.", counter, float64(v.HellosSent))
-	one("gosentinel_hellos_received_total", "Hellos of others that said something new.", counter, float64(v.HellosReceived))
-	one("gosentinel_hellos_dropped_total", "Hellos that did not count.", counter, float64(v.HellosDropped))
-	one("gosentinel_history_failing", "1 while reports cannot be written.", gauge, is(e.source.Failing()))
-	expiry := newFamily("gosentinel_tls_certificate_expiry_timestamp_seconds", "When a certificate ends.", gauge, "use")
+	one("gosentinel_hellos_sent_total", "Hello messages sent and acknowledged.", counter, float64(v.HellosSent))
+	one("gosentinel_hellos_received_total", "Hello messages from peers that carried new information.", counter, float64(v.HellosReceived))
+	one("gosentinel_hellos_dropped_total", "Hello messages dropped.", counter, float64(v.HellosDropped))
+	one("gosentinel_history_failing", "1 while the failover history file cannot be written.", gauge, is(e.source.Failing()))
+	expiry := newFamily("gosentinel_tls_certificate_expiry_timestamp_seconds", "Unix time at which the loaded TLS certificate expires.", gauge, "use")
 	for use, end := range e.source.Expiry() {
 		expiry.add(float64(end.Unix()), use)
 	}
@@ -192,9 +192,9 @@ func (e *Exporter) proxies() (out []*dto.MetricFamily) {
 		name, help, field string
 		unit              float64
 	}{
-		{"gosentinel_proxy_clients", "Clients at an address that is kept for applications.", "clients", 1},
-		{"gosentinel_proxy_lease_seconds", "For how long it may write.", "lease_ms_left", 1000},
-		{"gosentinel_proxy_sentinels_connected", "Sentinels that it can ask.", "connected_sentinels", 1},
+		{"gosentinel_proxy_clients", "Number of clients connected to the embedded proxy.", "clients", 1},
+		{"gosentinel_proxy_lease_seconds", "Time left on the embedded proxy's write lease.", "lease_ms_left", 1000},
+		{"gosentinel_proxy_sentinels_connected", "Number of Sentinels that the embedded proxy is connected to.", "connected_sentinels", 1},
 	} {
 		f := newFamily(m.name, m.help, dto.MetricType_GAUGE, "proxy")
 		for _, p := range all {
@@ -210,14 +210,14 @@ func (e *Exporter) proxies() (out []*dto.MetricFamily) {
 
 // instanceInfo is what redis_exporter says of the process.
 func (e *Exporter) instanceInfo(info map[string]string) *dto.MetricFamily {
-	f := newFamily("redis_instance_info", "The process.", dto.MetricType_GAUGE,
+	f := newFamily("redis_instance_info", "Always 1; the labels describe the Sentinel process.", dto.MetricType_GAUGE,
 		"maxmemory_policy", "os", "process_id", "redis_build_id", "redis_mode", "redis_version", "role", "run_id", "tcp_port")
 	f.add(1, "", info["os"], info["process_id"], info["redis_build_id"], info["redis_mode"], info["redis_version"], "", info["run_id"], info["tcp_port"])
 	return f.take()
 }
 
 func votes(v *sentinel.Vitals) *dto.MetricFamily {
-	f := newFamily("gosentinel_votes_total", "Requests for this Sentinel's vote, by the answer.", dto.MetricType_COUNTER, "result")
+	f := newFamily("gosentinel_votes_total", "Vote requests handled by this Sentinel.", dto.MetricType_COUNTER, "result")
 	for i, result := range []string{"refused", "stale", "renewed", "cast"} {
 		f.add(float64(v.Votes[i]), result)
 	}
@@ -225,7 +225,7 @@ func votes(v *sentinel.Vitals) *dto.MetricFamily {
 }
 
 func elections(v *sentinel.Vitals) *dto.MetricFamily {
-	f := newFamily("gosentinel_elections_total", "Elections in which this Sentinel stood.", dto.MetricType_COUNTER, "result")
+	f := newFamily("gosentinel_elections_total", "Elections started by this Sentinel.", dto.MetricType_COUNTER, "result")
 	f.add(float64(v.ElectionsWon), "won")
 	f.add(float64(v.ElectionsLost), "lost")
 	f.add(float64(v.ElectionsExpired), "expired")
@@ -234,7 +234,7 @@ func elections(v *sentinel.Vitals) *dto.MetricFamily {
 }
 
 func links(v *sentinel.Vitals) *dto.MetricFamily {
-	f := newFamily("gosentinel_links", "Connections for commands.", dto.MetricType_GAUGE, "kind", "state")
+	f := newFamily("gosentinel_links", "Number of command connections to instances and peers.", dto.MetricType_GAUGE, "kind", "state")
 	for _, of := range []struct {
 		kind  string
 		links sentinel.LinkCounts

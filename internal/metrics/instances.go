@@ -19,13 +19,13 @@ func newInstances() *instances {
 		return newFamily(name, help, dto.MetricType_GAUGE, labels...)
 	}
 	return &instances{
-		up:         of("gosentinel_instance_up", "1 if it is connected and not down.", "master_name", "kind", "address"),
-		pong:       of("gosentinel_instance_ping_age_seconds", "Since its last good reply to PING.", "master_name", "kind", "address"),
-		info:       of("gosentinel_instance_info_age_seconds", "Since its last INFO.", "master_name", "kind", "address"),
-		lag:        of("gosentinel_instance_replication_lag_bytes", "How far a replica is behind.", "master_name", "address"),
-		promotable: of("gosentinel_instance_promotable", "1 if a replica could be promoted.", "master_name", "address"),
-		hello:      of("gosentinel_instance_hello_age_seconds", "Since a Sentinel last announced itself.", "master_name", "address"),
-		peer: of("redis_sentinel_peer_info", "The other Sentinels.",
+		up:         of("gosentinel_instance_up", "1 if the instance is connected and not SDOWN.", "master_name", "kind", "address"),
+		pong:       of("gosentinel_instance_ping_age_seconds", "Seconds since the instance's last valid PING reply.", "master_name", "kind", "address"),
+		info:       of("gosentinel_instance_info_age_seconds", "Seconds since the replica's last INFO reply.", "master_name", "kind", "address"),
+		lag:        of("gosentinel_instance_replication_lag_bytes", "Replication lag of the replica.", "master_name", "address"),
+		promotable: of("gosentinel_instance_promotable", "1 if the replica is eligible for promotion.", "master_name", "address"),
+		hello:      of("gosentinel_instance_hello_age_seconds", "Seconds since the peer's last hello message.", "master_name", "address"),
+		peer: of("redis_sentinel_peer_info", "Always 1; the labels describe a peer Sentinel.",
 			"master_name", "master_address", "name", "ip", "port", "runid", "flags"),
 	}
 }

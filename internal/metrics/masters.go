@@ -32,34 +32,34 @@ func gauge(value func(o *sentinel.Overview) float64) func(o *sentinel.Overview) 
 //
 // Rule: O-24.
 var columns = []column{
-	{"redis_sentinel_master_slaves", "Replicas that are known.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Replicas) })},
-	{"redis_sentinel_master_sentinels", "Sentinels that are known, this one included.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Sentinels) })},
-	{"redis_sentinel_master_ok_slaves", "Replicas that are not down.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.OKReplicas) })},
-	{"redis_sentinel_master_ok_sentinels", "Sentinels that are not down, this one included.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.OKSentinels) })},
-	{"redis_sentinel_master_setting_ckquorum", "The quorum.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Quorum) })},
-	{"redis_sentinel_master_setting_failover_timeout", "failover-timeout in milliseconds.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.TimeoutMS) })},
-	{"redis_sentinel_master_setting_parallel_syncs", "parallel-syncs.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.ParallelSyncs) })},
-	{"redis_sentinel_master_setting_down_after_milliseconds", "down-after-milliseconds.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.DownAfterMS) })},
-	{"redis_sentinel_master_config_epoch", "The epoch of its present address.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Epoch) })},
-	{"redis_sentinel_master_last_ok_ping_reply_seconds", "Since its last good reply to PING.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.LastPongMS) / 1000 })},
+	{"redis_sentinel_master_slaves", "Number of known replicas.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Replicas) })},
+	{"redis_sentinel_master_sentinels", "Number of known Sentinels, including this one.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Sentinels) })},
+	{"redis_sentinel_master_ok_slaves", "Number of announced replicas that are not SDOWN.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.OKReplicas) })},
+	{"redis_sentinel_master_ok_sentinels", "Number of Sentinels that are not SDOWN, including this one.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.OKSentinels) })},
+	{"redis_sentinel_master_setting_ckquorum", "Configured quorum.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Quorum) })},
+	{"redis_sentinel_master_setting_failover_timeout", "Configured failover-timeout in milliseconds.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.TimeoutMS) })},
+	{"redis_sentinel_master_setting_parallel_syncs", "Configured parallel-syncs.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.ParallelSyncs) })},
+	{"redis_sentinel_master_setting_down_after_milliseconds", "Configured down-after-milliseconds.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.DownAfterMS) })},
+	{"redis_sentinel_master_config_epoch", "Configuration epoch of the master.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.Epoch) })},
+	{"redis_sentinel_master_last_ok_ping_reply_seconds", "Seconds since the master's last valid PING reply.", false, true, gauge(func(o *sentinel.Overview) float64 { return float64(o.LastPongMS) / 1000 })},
 
-	{"gosentinel_master_sdown", "1 if this Sentinel sees it down.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.SDown) })},
-	{"gosentinel_master_odown", "1 if it is down by agreement.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.ODown) })},
-	{"gosentinel_master_failover_in_progress", "1 while an attempt of this Sentinel is under way.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Failing) })},
+	{"gosentinel_master_sdown", "1 if the master is subjectively down (SDOWN).", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.SDown) })},
+	{"gosentinel_master_odown", "1 if the master is objectively down (ODOWN).", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.ODown) })},
+	{"gosentinel_master_failover_in_progress", "1 while this Sentinel is attempting a failover.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Failing) })},
 	{"gosentinel_master_failover_ready", "1 if a failover could succeed now.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Ready) })},
-	{"gosentinel_master_maintenance", "1 while it is not failed over by itself.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Maintenance) })},
-	{"gosentinel_master_sentinels_usable", "Sentinels that could vote.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Usable) })},
-	{"gosentinel_master_sentinels_needed", "Votes that a failover needs.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Needed) })},
-	{"gosentinel_master_replicas_promotable", "Replicas that could be promoted.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Promotable) })},
-	{"gosentinel_master_replication_lag_bytes", "How far the last of the promotable replicas is behind.", false, false, func(o *sentinel.Overview) (float64, bool) {
+	{"gosentinel_master_maintenance", "1 while the master is in maintenance mode.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Maintenance) })},
+	{"gosentinel_master_sentinels_usable", "Number of usable Sentinels, as SENTINEL CKQUORUM counts them.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Usable) })},
+	{"gosentinel_master_sentinels_needed", "Votes needed for a failover: the larger of majority and quorum.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Needed) })},
+	{"gosentinel_master_replicas_promotable", "Number of replicas eligible for promotion.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Promotable) })},
+	{"gosentinel_master_replication_lag_bytes", "Largest replication lag among the promotable replicas.", false, false, func(o *sentinel.Overview) (float64, bool) {
 		if o.LagBytes == nil {
 			return 0, false
 		}
 		return float64(*o.LagBytes), true
 	}},
-	{"gosentinel_master_ping_rtt_seconds", "What a PING takes, smoothed.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.RTTMicros) / 1e6 })},
-	{"gosentinel_master_leader_epoch", "The epoch of this Sentinel's last vote.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.LeaderEpoch) })},
-	{"gosentinel_master_last_switch_timestamp_seconds", "When it was last switched.", false, false, func(o *sentinel.Overview) (float64, bool) {
+	{"gosentinel_master_ping_rtt_seconds", "Smoothed round-trip time of PING to the master.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.RTTMicros) / 1e6 })},
+	{"gosentinel_master_leader_epoch", "Epoch of this Sentinel's last vote.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.LeaderEpoch) })},
+	{"gosentinel_master_last_switch_timestamp_seconds", "Unix time of the last +switch-master event.", false, false, func(o *sentinel.Overview) (float64, bool) {
 		return float64(o.SwitchedAt) / 1000, o.SwitchedAt != 0
 	}},
 }
@@ -72,8 +72,8 @@ type masters struct {
 
 func newMasters() *masters {
 	m := &masters{
-		status:   newFamily("redis_sentinel_master_status", "1 if it is ok; the label says how it is.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
-		ckquorum: newFamily("redis_sentinel_master_ckquorum_status", "1 if a failover could be agreed on; the label says why not.", dto.MetricType_GAUGE, "master_name", "message"),
+		status:   newFamily("redis_sentinel_master_status", "1 if master_status is ok, 0 if it is sdown or odown.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
+		ckquorum: newFamily("redis_sentinel_master_ckquorum_status", "1 if SENTINEL CKQUORUM succeeds; the message label holds its reply.", dto.MetricType_GAUGE, "master_name", "message"),
 	}
 	for _, c := range columns {
 		labels := []string{"master_name"}

@@ -48,23 +48,23 @@ func NewProcess() *Process {
 	}
 	p := &Process{
 		registry:  prometheus.NewRegistry(),
-		late:      histogram("gosentinel_loop_lateness_seconds", "How late each turn of the loop was that was due at a time."),
-		save:      histogram("gosentinel_save_duration_seconds", "What writes of the configuration file took, with their fsync."),
-		busy:      prometheus.NewCounter(prometheus.CounterOpts{Name: "gosentinel_loop_busy_seconds_total", Help: "Time that the loop has worked."}),
-		stalls:    prometheus.NewCounter(prometheus.CounterOpts{Name: "gosentinel_loop_stalls_total", Help: "Turns that were more than 150 ms late."}),
-		inputs:    counter("gosentinel_inputs_total", "What the core was told.", "kind"),
+		late:      histogram("gosentinel_loop_lateness_seconds", "Delay of scheduled event loop ticks."),
+		save:      histogram("gosentinel_save_duration_seconds", "Duration of configuration file writes, including fsync."),
+		busy:      prometheus.NewCounter(prometheus.CounterOpts{Name: "gosentinel_loop_busy_seconds_total", Help: "Time the event loop has spent working."}),
+		stalls:    prometheus.NewCounter(prometheus.CounterOpts{Name: "gosentinel_loop_stalls_total", Help: "Event loop ticks that were at least 150 ms late."}),
+		inputs:    counter("gosentinel_inputs_total", "Inputs processed by the event loop.", "kind"),
 		saves:     counter("gosentinel_saves_total", "Writes of the configuration file.", "result"),
-		lookups:   counter("gosentinel_dns_lookups_total", "Look-ups of host names.", "result"),
-		events:    counter("gosentinel_events_total", "Events that subscribers were told.", "event"),
-		scripts:   counter("gosentinel_scripts_total", "Runs of scripts.", "result"),
-		requests:  counter("gosentinel_http_requests_total", "Requests over HTTP.", "route", "code"),
-		failovers: counter("gosentinel_failovers_total", "Outages and changes of masters that are over.", "role", "cause", "result"),
-		ended:     counter("gosentinel_master_failovers_total", "Attempts around this master that are over.", "master_name", "result"),
+		lookups:   counter("gosentinel_dns_lookups_total", "Host name lookups.", "result"),
+		events:    counter("gosentinel_events_total", "Events published to subscribers.", "event"),
+		scripts:   counter("gosentinel_scripts_total", "Finished script runs.", "result"),
+		requests:  counter("gosentinel_http_requests_total", "HTTP requests served.", "route", "code"),
+		failovers: counter("gosentinel_failovers_total", "Finished failovers and outages.", "role", "cause", "result"),
+		ended:     counter("gosentinel_master_failovers_total", "Finished failover attempts for the master.", "master_name", "result"),
 		lasted: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "gosentinel_master_last_failover_duration_seconds", Help: "From the outage to the new master, of the last failover that this Sentinel has led.",
+			Name: "gosentinel_master_last_failover_duration_seconds", Help: "Time from SDOWN to the confirmed promotion in the last failover led by this Sentinel.",
 		}, []string{"master_name"}),
 		phases: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "gosentinel_failover_phase_duration_seconds", Help: "Phases of failovers that this Sentinel has led; writable is all from the outage to a new master.", Buckets: coarse,
+			Name: "gosentinel_failover_phase_duration_seconds", Help: "Phase durations of failovers led by this Sentinel; writable spans SDOWN to the confirmed promotion.", Buckets: coarse,
 		}, []string{"phase"}),
 	}
 	for _, result := range []string{"ok", "failed", "killed"} {
