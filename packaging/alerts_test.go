@@ -56,6 +56,33 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
+// Every alert links to its entry in the troubleshooting guide, and the guide has no
+// entry for an alert that does not exist.
+//
+// Rule: O-98.
+func TestAlertsHaveRunbookEntries(t *testing.T) {
+	const guide = "docs/guides/troubleshooting.md"
+	_, section, found := strings.Cut(read(t, guide), "\n## Alerts\n")
+	require.True(t, found, "%s has no Alerts section", guide)
+	section, _, _ = strings.Cut(section, "\n## ")
+	entries := map[string]string{}
+	for _, entry := range strings.Split(section, "\n### ")[1:] {
+		name, body, _ := strings.Cut(entry, "\n")
+		entries[name] = body
+	}
+	alerts := map[string]bool{}
+	for _, g := range alertRules(t).Groups {
+		for _, r := range g.Rules {
+			alerts[r.Alert] = true
+			require.Equal(t, guide+"#"+strings.ToLower(r.Alert), r.Annotations["runbook"])
+			require.NotEmpty(t, strings.TrimSpace(entries[r.Alert]), "%s has no entry for %s", guide, r.Alert)
+		}
+	}
+	for name := range entries {
+		require.True(t, alerts[name], "%s has an entry for the unknown alert %s", guide, name)
+	}
+}
+
 var (
 	metricName = regexp.MustCompile(`\b(?:gosentinel|redis)_[a-z_]+\b`)
 	labelList  = regexp.MustCompile(`\{[^{}]*\}|\b(?:by|without|on|ignoring) \([^()]*\)`)

@@ -1,12 +1,12 @@
 # promtool test rules gosentinel.rules.test.yml
 #
-# What fires, at which time, in small worlds: a sound one, in which nothing does
-# though all that can be is just within its limit, and one for each alert.
+# The first test keeps every value just inside its threshold and expects no alert.
+# Each other test checks when one alert starts firing.
 rule_files: [gosentinel.rules.yml]
 evaluation_interval: 30s
 
 tests:
-  - name: all is well
+  - name: healthy deployment
     interval: 30s
     input_series:
       - {series: 'up{job="gosentinel",instance="a"}', values: '1x240'}
@@ -44,7 +44,7 @@ tests:
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 2h, exp_samples: []}
 
-  - name: MasterDown, and what is told of it
+  - name: MasterDown and its annotations
     interval: 30s
     input_series:
       - {series: 'gosentinel_master_odown{job="gosentinel",instance="a",master_name="m"}', values: '0 1x20'}
@@ -56,9 +56,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: gosentinel, master_name: m}
             exp_annotations:
-              summary: "m is down, and nobody has taken its place"
-              description: "A failover takes less than a second when it can be done. See what it waits for, then start the master or make a replica fit."
+              summary: "Master m is down and has not been failed over"
+              description: "A quorum of Sentinels has reported the master down for 30 seconds. Find out what blocks the failover, then fix that or restart the master."
               command: "gosentinel explain m"
+              runbook: "docs/guides/troubleshooting.md#masterdown"
 
   - name: NotReady
     interval: 30s

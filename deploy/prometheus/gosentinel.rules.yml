@@ -1,11 +1,12 @@
-# Alerts on Sentinels that are scraped at /metrics by a job named gosentinel:
+# Prometheus alerts for gosentinel. They expect a scrape job named gosentinel:
 #
 #   scrape_configs:
 #     - job_name: gosentinel
 #       static_configs: [{targets: ["s1:36379", "s2:36379", "s3:36379"]}]
 #   rule_files: [gosentinel.rules.yml]
 #
-# What is said of a master is said once, not by each Sentinel.
+# An alert about a master fires once, not once per Sentinel. The runbook annotation
+# names the alert's entry in the gosentinel manual.
 groups:
   - name: gosentinel masters
     rules:
@@ -14,41 +15,46 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.master_name }} is down, and nobody has taken its place"
-          description: "A failover takes less than a second when it can be done. See what it waits for, then start the master or make a replica fit."
+          summary: "Master {{ $labels.master_name }} is down and has not been failed over"
+          description: "A quorum of Sentinels has reported the master down for 30 seconds. Find out what blocks the failover, then fix that or restart the master."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#masterdown"
       - alert: NotReady
         expr: max by (job, master_name) (gosentinel_master_failover_ready) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.master_name }} could not be failed over if it died now"
-          description: "Mend what is named as the reason while the master still works."
+          summary: "Master {{ $labels.master_name }} is not ready to fail over"
+          description: "A failover would not succeed now. Fix the reported cause before the master fails."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#notready"
       - alert: NoQuorum
         expr: max by (job, master_name) (gosentinel_master_sentinels_usable - gosentinel_master_sentinels_needed) < 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Too few Sentinels are there to fail over {{ $labels.master_name }}"
-          description: "Start those that are missing. If some are gone for good, SENTINEL RESET, on one Sentinel after the other, forgets them."
+          summary: "Too few usable Sentinels to fail over master {{ $labels.master_name }}"
+          description: "Start or reconnect the missing Sentinels. Remove decommissioned ones with SENTINEL FORGET."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#noquorum"
       - alert: NoPromotableReplica
         expr: max by (job, master_name) (gosentinel_master_replicas_promotable) == 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.master_name }} has no replica that could take its place"
-          description: "Look at each replica's reason: not connected, too far behind, or a priority of 0."
+          summary: "Master {{ $labels.master_name }} has no replica that can be promoted"
+          description: "Check why each replica is rejected, for example because it is disconnected, lags too much or has priority 0."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#nopromotablereplica"
       - alert: SentinelsDisagree
         expr: count by (job, master_name) (count by (job, master_name, master_address) (redis_sentinel_master_status)) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Sentinels name different masters for {{ $labels.master_name }}"
-          description: "Clients may write to two masters. One Sentinel does not hear the others: look at its network, then at its password for them."
+          summary: "Sentinels report different addresses for master {{ $labels.master_name }}"
+          description: "Clients may be writing to two masters (split-brain). Check the Sentinel that differs for a network partition or an authentication error."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#sentinelsdisagree"
       - alert: SentinelMissing
         expr: >-
           count by (job, master_name) (redis_sentinel_master_sentinels)
@@ -56,25 +62,28 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.master_name }} has more Sentinels than are scraped"
-          description: "Either one is not in the scrape configuration, or one that is gone is still counted, which makes majorities harder to reach."
+          summary: "Master {{ $labels.master_name }} has more known Sentinels than Prometheus scrapes"
+          description: "A Sentinel is down, missing from the scrape configuration, or decommissioned but still counted toward the majority."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#sentinelmissing"
       - alert: FailoverFailed
         expr: sum by (job, master_name) (increase(gosentinel_master_failovers_total{result="failed"}[15m])) > 0
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "A failover of {{ $labels.master_name }} has failed"
-          description: "Another attempt follows by itself. See why this one ended, before the next master dies."
+          summary: "A failover of master {{ $labels.master_name }} failed"
+          description: "Sentinels retry automatically while the master is down. Check the failover history for the cause."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#failoverfailed"
       - alert: Flapping
         expr: max by (job, master_name) (changes(gosentinel_master_last_switch_timestamp_seconds[1h])) > 3
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.master_name }} has changed its master {{ $value }} times in an hour"
-          description: "If the masters hang for a moment, by snapshots, forks or slow commands, set down-after-milliseconds well above that."
+          summary: "Master {{ $labels.master_name }} failed over {{ $value }} times in an hour"
+          description: "If forks, snapshots or slow commands stall the master, set down-after-milliseconds well above the longest stall."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#flapping"
       - alert: FailoverSlow
         expr: >-
           max by (job, master_name) (gosentinel_master_last_failover_duration_seconds
@@ -82,9 +91,10 @@ groups:
         for: 0m
         labels: {severity: info}
         annotations:
-          summary: "{{ $labels.master_name }} took no writes for {{ $value | humanizeDuration }} after it was found down"
-          description: "See which phase took so long: votes that wait for a slow disk, or a replica that was slow to answer."
+          summary: "The last failover of master {{ $labels.master_name }} took {{ $value | humanizeDuration }} from SDOWN to writable"
+          description: "Check which phase was slow. Common causes are a slow disk on a voting Sentinel and a slow replica."
           command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#failoverslow"
 
   - name: gosentinel clusters
     rules:
@@ -93,25 +103,28 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "The Redis Cluster {{ $labels.cluster_name }} has lost the majority of its masters"
-          description: "It refuses clients, and cannot elect. Sentinels take over when that is safe; if they wait, they say for what."
+          summary: "Redis Cluster {{ $labels.cluster_name }} has lost the majority of its masters"
+          description: "The cluster rejects queries and cannot hold an election. Check whether the Sentinels can promote replicas or what they are waiting for."
           command: "gosentinel explain {{ $labels.cluster_name }}"
+          runbook: "docs/guides/troubleshooting.md#clustermajoritylost"
       - alert: ClusterSlotsLost
         expr: max by (job, cluster_name) (gosentinel_cluster_slots_covered) < 16384
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Slots of the Redis Cluster {{ $labels.cluster_name }} have no owner"
-          description: "Unless cluster-require-full-coverage is no, all of it refuses clients. redis-cli --cluster fix assigns them."
+          summary: "Redis Cluster {{ $labels.cluster_name }} has unassigned slots"
+          description: "The cluster rejects all queries unless cluster-require-full-coverage is no. Start a node of the missing shard, or reassign the slots with redis-cli --cluster fix."
           command: "gosentinel explain {{ $labels.cluster_name }}"
+          runbook: "docs/guides/troubleshooting.md#clusterslotslost"
       - alert: ClusterHostLoss
         expr: min by (job, cluster_name) (sum without (verdict) (gosentinel_cluster_host_loss{verdict=~"ask|nobody|data"})) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The Redis Cluster {{ $labels.cluster_name }} would not survive the loss of {{ $value }} of its hosts"
-          description: "Each for itself. See which ones, and move a master, a node or a Sentinel elsewhere while all is well."
+          summary: "Redis Cluster {{ $labels.cluster_name }} has a single point of failure on {{ $value }} of its hosts"
+          description: "The cluster would not recover automatically from the loss of any one of these hosts. Move a master, a replica or a Sentinel to another host."
           command: "gosentinel explain {{ $labels.cluster_name }}"
+          runbook: "docs/guides/troubleshooting.md#clusterhostloss"
 
   - name: gosentinel processes
     rules:
@@ -120,49 +133,55 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The Sentinel {{ $labels.instance }} does not answer"
-          description: "One less is there to agree and to vote. Start it; if it runs, see whether its http door is open."
+          summary: "Sentinel {{ $labels.instance }} cannot be scraped"
+          description: "If the Sentinel is down, it cannot vote: start it. If it is running, check its HTTP listener and the scrape job's credentials."
           command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#sentineldown"
       - alert: SaveFailing
         expr: gosentinel_save_failing == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The Sentinel {{ $labels.instance }} cannot write its file"
-          description: "After a restart it would not know what it has voted and who the masters are. Look at the disk and at the rights of the file and its folder."
+          summary: "Sentinel {{ $labels.instance }} cannot write its configuration file"
+          description: "A restart would lose its votes and the current master addresses. Check the free disk space and the permissions of the file and its directory."
           command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#savefailing"
       - alert: LoopLate
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(gosentinel_loop_lateness_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The Sentinel {{ $labels.instance }} is late by {{ $value | humanizeDuration }}"
-          description: "It lacks processor time: failovers are late by as much. Look at what else runs on this host, and at limits of its container."
+          summary: "The event loop of Sentinel {{ $labels.instance }} runs {{ $value | humanizeDuration }} late (p99)"
+          description: "The Sentinel is short of CPU, which delays failovers. Check the host's load and the container's CPU limit."
           command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#looplate"
       - alert: Tilt
         expr: increase(gosentinel_tilts_total[15m]) > 0
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "The Sentinel {{ $labels.instance }} was in TILT and took part in nothing"
-          description: "Its clock jumped, or the process stood still for seconds. Its log says for how long, and how much of that the process ran."
+          summary: "Sentinel {{ $labels.instance }} entered TILT mode"
+          description: "The clock jumped or the process stalled, so the Sentinel suspended failovers for 30 seconds. The log line after +tilt gives the cause."
           command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#tilt"
       - alert: ScriptsFailing
         expr: sum by (job, instance) (increase(gosentinel_scripts_total{result=~"failed|killed"}[15m])) > 0
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "Scripts of the Sentinel {{ $labels.instance }} fail"
-          description: "Somebody may not have been told of a new master. Run the script by hand as the Sentinel's user; under systemd it needs ExecPaths."
+          summary: "Scripts are failing on Sentinel {{ $labels.instance }}"
+          description: "A notification or client reconfiguration may have been missed. Run the script manually as the Sentinel's user. Under systemd, add it to ExecPaths."
           command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#scriptsfailing"
       - alert: CertificateExpires
         expr: min by (job, instance, use) (gosentinel_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations: &expires
-          summary: "The {{ $labels.use }} certificate of the Sentinel {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Put a new certificate in its place: it is read again by itself."
+          summary: "The {{ $labels.use }} certificate of Sentinel {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the certificate and key files. The Sentinel reloads them automatically."
           command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#certificateexpires"
       - alert: CertificateExpires
         expr: min by (job, instance, use) (gosentinel_tls_certificate_expiry_timestamp_seconds) - time() < 3 * 86400
         for: 10m
@@ -173,6 +192,7 @@ groups:
         for: 5m
         labels: {severity: info}
         annotations:
-          summary: "The Sentinel {{ $labels.instance }} cannot write its history"
-          description: "Failovers work; reports of them will be missing after a restart. Look at the disk and at the rights of the file."
+          summary: "Sentinel {{ $labels.instance }} cannot write its failover history"
+          description: "Failover still works, but a restart would lose the new reports. Check the free disk space and the history file's permissions."
           command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#historyfailing"
