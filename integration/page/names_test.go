@@ -38,7 +38,7 @@ func TestNamesThatAreNotUTF8(t *testing.T) {
 	b.says("h1", `caf\\xe9`) // says takes the source of a JavaScript string
 	b.says(".cmd", `explain $'caf\\xe9'`)
 	b.says("#settings", "failover-timeout")
-	b.says("table.cells", "this one")
+	b.says("table.cells", "this Sentinel")
 	for _, name := range []string{`caf\\xe8`, `caf\\x5cxe9`, `<b>$(x)\\n`} {
 		b.until("location.hash = '#/m/' + encodeURIComponent(" + quote(name) + "), true")
 		b.says("h1", name)

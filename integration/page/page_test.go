@@ -66,7 +66,7 @@ func TestShots(t *testing.T) {
 			b.do(theme(s.theme))
 			b.says("h1", strings.ReplaceAll(s.hash[4:], "%2F", "/"))
 			b.says("#explain", "Sentinels usable")
-			b.says("table.cells", "this one")
+			b.says("table.cells", "this Sentinel")
 			b.do(chromedp.EmulateViewport(s.wide, s.high))
 			picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 			require.NoError(t, err)
@@ -85,17 +85,18 @@ func TestParts(t *testing.T) {
 	reports[0].Began = moment(time.Date(2026, 3, 4, 23, 30, 0, 5e6, time.UTC))
 	b := open(t, newAPI(masters, reports), "#/m/payments-eu-1", call(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"}))
 	for _, part := range []struct{ selector, text string }{
-		{"header", "10.0.0.11:26379"}, {".vitals", "TILT no"}, {".fleet", "2 ready"}, {".fleet", "1 held for maintenance"},
+		{"header", "10.0.0.11:26379"}, {".vitals", "TILT no"}, {".fleet", "2 ready"}, {".fleet", "1 with failover on hold"},
 		{"h1", "payments-eu-1 Up Ready to fail over"},
-		{".say", "10.0.3.12:6379 is up, ready to fail over to 10.0.3.13:6379."}, {".say", "it replaced 10.0.3.11:6379 8.9 ms after that one was seen down"},
-		{".finding", "one more loss leaves nobody"}, {".facts", "3 / 3 need 2, quorum 2"}, {".cmd", "redis-sentinel failover payments-eu-1"},
-		{".lanes time", "5 Mar 08:30:00.005"}, {".lanes", "writes possible after 8.9 ms"}, {".lanes svg text", "SLAVEOF NO ONE"},
+		{".say", "10.0.3.12:6379: up, ready to fail over to 10.0.3.13:6379."}, {".say", "It replaced 10.0.3.11:6379 at"}, {".say", "and was writable after 8.9 ms."},
+		{".finding", "one more loss leaves nobody"}, {".facts", "3 / 3 2 needed, quorum 2"}, {".cmd", "gosentinel failover payments-eu-1"},
+		{".lanes time", "5 Mar 08:30:00.005"}, {".lanes", "writable after 8.9 ms"}, {".lanes svg text", "SLAVEOF NO ONE"},
 		{"h2", "Why 10.0.3.12:6379 was chosen"}, {"tr.won mark", "88,412,672"}, {".topology", "priority 0"},
-		{"#explain", "3 of 3 Sentinels usable, 2 needed"}, {"#explain .rule", "E-16"}, {"table.cells", "10.0.0.13:26379"},
+		{"#explain", "3 of 3 Sentinels usable, 2 needed"}, {"table.cells", "Redis Sentinel"}, {"table.cells", "10.0.0.13:26379"},
 		{"#events", "answers to our request"}, {"#failovers", "not elected"}, {"#settings", "failover-timeout"},
 	} {
 		b.says(part.selector, part.text)
 	}
+	b.hidesRuleNumbers()
 	for _, name := range []string{"light", "dark"} {
 		b.do(theme(name))
 		b.accessible(name)
@@ -126,8 +127,8 @@ func TestCluster(t *testing.T) {
 	a.clusters = clusters
 	b := open(t, a, "#/m/drx%2Fm1")
 	b.says("#cluster h2", "Redis Cluster drx")
-	b.says("#cluster .note", "up 3 of 3 masters up, 2 needed · 16,384 of 16,384 slots have an owner · 6 of 6 nodes up")
-	b.says("#cluster tr:last-child .chip", "nobody")
+	b.says("#cluster .note", "up 3 of 3 masters up, 2 needed · 16,384 of 16,384 slots assigned · 6 of 6 nodes up")
+	b.says("#cluster tr:last-child .chip", "no failover")
 	b.says("#cluster tr:last-child .why", "1 of 3 Sentinels would be left")
 	b.says(".groups", "drx 3")
 	for _, name := range []string{"light", "dark"} {
@@ -162,12 +163,12 @@ func TestFailover(t *testing.T) {
 	})
 	b.says("#list .row:first-child", "Failing over: asks for votes")
 	b.says("h1", "Failing over")
-	b.says("#explain h2", "What is happening?")
+	b.says("#explain h2", "Failover progress")
 	b.says("[role=status]", "orders: Failing over")
 	a.finish("orders", "10.0.5.12:6379")
 	b.says("h1", "Ready to fail over")
-	b.says(".say", "10.0.5.12:6379 is up")
-	b.says(".say", "it replaced 10.0.5.11:6379")
+	b.says(".say", "10.0.5.12:6379: up")
+	b.says(".say", "It replaced 10.0.5.11:6379")
 	b.says("#events", "+switch-master")
 	b.says("#failovers", "8.9 ms")
 	a.drift("payments-eu-1", func(d *sentinel.Detail) {
@@ -256,7 +257,7 @@ func TestLostAndRefused(t *testing.T) {
 	a := newAPI(masters, reports)
 	a.denied["/explain"] = "NOPERM this user has no permissions to run the 'sentinel|explain' command"
 	b := open(t, a, "#/m/orders")
-	b.says("#explain", "Not shown: NOPERM this user has no permissions to run the 'sentinel|explain' command")
+	b.says("#explain", "Access denied: NOPERM this user has no permissions to run the 'sentinel|explain' command")
 	b.says("#stream", "live")
 	a.cut(true)
 	b.says("#stream", "connection lost")
@@ -264,6 +265,14 @@ func TestLostAndRefused(t *testing.T) {
 	a.cut(false)
 	b.says("#stream", "live")
 	b.until(`!document.body.classList.contains('stale')`)
+}
+
+// hidesRuleNumbers fails if the dashboard shows a rule number of the specification.
+func (b *tab) hidesRuleNumbers() {
+	b.t.Helper()
+	text, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.body.innerText`))
+	require.NoError(b.t, err)
+	require.NotRegexp(b.t, `\b[A-Z]{1,2}-\d+\b`, text)
 }
 
 // accessible fails if axe-core finds anything against WCAG 2.1 A and AA, or against

@@ -116,7 +116,7 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Frame-Options", "DENY")
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		h.Set("Allow", "GET, HEAD")
-		http.Error(w, "the page can only be read", http.StatusMethodNotAllowed)
+		http.Error(w, "method not allowed: the dashboard is read-only", http.StatusMethodNotAllowed)
 		return
 	}
 	if r.URL.Path == "/" {
@@ -126,7 +126,7 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name, ours := strings.CutPrefix(r.URL.Path, "/assets/"+s.version+"/")
 	file, there := s.assets[name]
 	if !ours || !there {
-		http.Error(w, "no such page", http.StatusNotFound)
+		http.Error(w, "dashboard file not found; reload the dashboard", http.StatusNotFound)
 		return
 	}
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")

@@ -38,7 +38,7 @@ function Live({ store }) {
   const now = useNow(1000), { stream, heard } = store, old = heard ? now - heard : 0;
   const grey = stream === 'lost' && old > greyAfter;
   useEffect(() => { document.body.classList.toggle('stale', grey); }, [grey]);
-  const [tone, text] = { live: ['ok', 'live'], connecting: ['mute', 'connecting'], refused: ['warn', 'no events'], lost: ['bad', `connection lost, ${duration(Math.floor(old / 1000) * 1000)} old`] }[stream];
+  const [tone, text] = { live: ['ok', 'live'], connecting: ['mute', 'connecting'], refused: ['warn', 'polling'], lost: ['bad', `connection lost, data ${duration(Math.floor(old / 1000) * 1000)} old`] }[stream];
   return html`<span class=${'live ' + tone} id="stream"><i class="pulse"></i>${text}</span>`;
 }
 
@@ -57,14 +57,14 @@ function Head({ store, query, setQuery, setTheme }) {
     <div class="self"><b class="mono">${v.address}</b><span class="mono mute" title=${v.run_id}>${v.run_id?.slice(0, 8)}</span></div>
     <div class="vitals">
       <${Vital} name="epoch">${v.epoch}<//>
-      ${v.save_error && html`<${Vital} name="saves fail:" bad>${v.save_error}<//>`}
+      ${v.save_error && html`<${Vital} name="cannot save config:" bad>${v.save_error}<//>`}
       <${Vital} name="TILT" bad=${v.tilt}>${v.tilt == null ? null : v.tilt ? 'yes' : 'no'}<//>
-      <${Vital} name="up" minor>${v.started_at ? duration(now - Date.parse(v.started_at)) : null}<//>
+      <${Vital} name="uptime" minor>${v.started_at ? duration(now - Date.parse(v.started_at)) : null}<//>
       ${v.version && html`<span class="minor">v${v.version}</span>`}
     </div>
     <${Live} store=${store} />
-    <label class="search"><${Glyph} shape="glass" /><span class="vh">Find a master</span><input id="search" type="search" autocomplete="off" placeholder="Name, address or run id" value=${query} onInput=${e => setQuery(e.target.value)} /><kbd>/</kbd></label>
-    <button class="icon" onClick=${turn} title="Light, dark, or as the system" aria-label="Change theme"><${Glyph} shape="half" /></button>
+    <label class="search"><${Glyph} shape="glass" /><span class="vh">Find a master</span><input id="search" type="search" autocomplete="off" placeholder="Name, address or run ID" value=${query} onInput=${e => setQuery(e.target.value)} /><kbd>/</kbd></label>
+    <button class="icon" onClick=${turn} title="Theme: light, dark or system" aria-label="Change theme"><${Glyph} shape="half" /></button>
   </header>`;
 }
 
@@ -94,7 +94,7 @@ function useKeys(help, setQuery) {
   }, []);
 }
 
-const keys = [['/', 'find a master'], ['j k', 'next and previous master; in the list ↓ ↑ too'], ['Enter', 'open it'], ['Esc', 'leave the search, close this'], ['?', 'these keys']];
+const keys = [['/', 'Search'], ['j k', 'Next or previous master (↓ ↑ in the list)'], ['Enter', 'Open the master'], ['Esc', 'Clear the search or close this help'], ['?', 'Show this help']];
 
 function App() {
   const store = useStore(), { name, part, id, events } = useRoute(store), help = useRef();
@@ -106,17 +106,17 @@ function App() {
     <a class="skip" href="#detail" onClick=${e => { e.preventDefault(); document.getElementById('detail').focus(); }}>Skip to the selected master</a>
     <${Head} store=${store} query=${query} setQuery=${setQuery} setTheme=${setTheme} />
     <section class="fleet" aria-label="All masters">
-      <div class="head"><h2><span class="num">${number(masters.length)}</span> ${masters.length === 1 ? 'master' : 'masters'}</h2><${Summary} masters=${masters} /><span class="hint mute">one cell per master, by name</span></div>
+      <div class="head"><h2><span class="num">${number(masters.length)}</span> ${masters.length === 1 ? 'master' : 'masters'}</h2><${Summary} masters=${masters} /><span class="hint mute">one cell per master, grouped by name</span></div>
       <${Band} store=${store} selected=${name} theme=${theme} />
       <${Refused} error=${store.refused.sentinel} />
     </section>
     <main>
       <${List} store=${store} query=${query} selected=${name} />
       <div class="stack" id="detail" tabindex="-1">${events ? html`<h1 class="vh">All masters</h1><${Feed} store=${store} />` : name != null && html`<${Master} key=${name} store=${store} name=${name} part=${part} id=${id} />`}
-        ${id && name === '' && html`<p class="panel note">No such report</p>`}</div>
+        ${id && name === '' && html`<p class="panel note">Failover report not found</p>`}</div>
     </main>
-    <footer><span>gosentinel ${v.version}, as ${v.address} sees it</span><a href="metrics">/metrics</a><a href="api/v1/">/api/v1/</a><a href="readyz?verbose">/readyz?verbose</a><button onClick=${() => help.current.showModal()}><kbd>?</kbd> keys</button></footer>
-    <dialog ref=${help} aria-labelledby="keys"><h2 id="keys">Keys</h2><dl>${keys.map(([k, does]) => html`<dt><kbd>${k}</kbd></dt><dd>${does}</dd>`)}</dl><form method="dialog"><button class="chip soft">Close</button></form></dialog>
+    <footer><span>gosentinel ${v.version}, view from ${v.address}</span><a href="metrics">/metrics</a><a href="api/v1/">/api/v1/</a><a href="readyz?verbose">/readyz?verbose</a><button onClick=${() => help.current.showModal()}><kbd>?</kbd> shortcuts</button></footer>
+    <dialog ref=${help} aria-labelledby="keys"><h2 id="keys">Keyboard shortcuts</h2><dl>${keys.map(([k, does]) => html`<dt><kbd>${k}</kbd></dt><dd>${does}</dd>`)}</dl><form method="dialog"><button class="chip soft">Close</button></form></dialog>
     <div class="vh" role="status">${store.said}</div>`;
 }
 

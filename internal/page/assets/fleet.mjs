@@ -2,7 +2,7 @@
 
 import { Component } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { duration, number, when } from './format.mjs';
+import { duration, number, plural, when } from './format.mjs';
 import { Glyph, Refused, html, masterLink } from './parts.mjs';
 import { groups, isProblem, isSilent, states } from './states.mjs';
 import { useSilence } from './store.mjs';
@@ -97,7 +97,7 @@ export function Band({ store, selected, theme }) {
   };
   const rings = map ? store.flips.map(f => ({ ...f, cell: map.cells.find(c => c.m.name === f.name) })).filter(f => f.cell) : [];
   return html`<div class="band">
-    <canvas ref=${canvas} role="img" aria-label="A cell for each master; the list has the same in words" onMouseMove=${point} onClick=${open}></canvas>
+    <canvas ref=${canvas} role="img" aria-label="Status map; the list has the same data as text" onMouseMove=${point} onClick=${open}></canvas>
     ${rings.map(f => html`<i key=${f.name + f.at} class=${'ring ' + states[f.is].tone} style=${{ left: f.cell.x + map.size / 2 + 'px', top: f.cell.y + map.size / 2 + 'px' }}></i>`)}
     <div class="groups" aria-hidden="true">${map && map.labels.map(l => html`<span style=${{ left: l.x + 'px', maxWidth: l.width - 2 + 'px' }}>${l.name} ${number(l.n)}</span>`)}</div>
   </div>`;
@@ -120,15 +120,15 @@ class Row extends Component {
     // Most rows are of this kind: as few nodes as can be.
     if (m.is === 'ready') {
       return html`<a class="row" href=${link} aria-current=${current}><i class="disc" role="img" aria-label=${word}></i><b>${m.name}</b>
-        <span class="w"><span class="num mute">${m.address}</span>${` · ${m.replicas_promotable}/${m.replicas} replicas${m.switched_at ? ' · since ' + when(m.switched_at) : ''}`}</span></a>`;
+        <span class="w"><span class="num mute">${m.address}</span>${` · ${m.replicas_promotable}/${plural(m.replicas, 'replica')}${m.switched_at ? ' · since ' + when(m.switched_at) : ''}`}</span></a>`;
     }
     return html`<a class="row" href=${link} aria-current=${current}><${Glyph} shape=${shape} tone=${tone + (m.is === 'failing' ? ' pulse' : '')} /><b>${m.name}</b>${isSilent(m) && html`<${Silence} m=${m} />`}
-      <span class="w"><span class=${tone}>${word}:</span> ${m.why.replace(/^up; not ready to fail over: /, '')}</span></a>`;
+      <span class="w"><span class=${tone}>${word}:</span> ${m.not_ready_reason || m.why}</span></a>`;
   }
 }
 
 const filters = [
-  ['All', () => true], ['Problems', m => isProblem(m.is)], ['Failing over', m => m.is === 'failing'], ['Not ready', m => m.is === 'unready'], ['Held', m => m.is === 'held'],
+  ['All', () => true], ['Problems', m => isProblem(m.is)], ['Failing over', m => m.is === 'failing'], ['Not ready', m => m.is === 'unready'], ['On hold', m => m.is === 'held'],
 ];
 
 /** The list, troubled ones first. All rows are in the document, so that the browser's own search finds them (O-53). */
@@ -155,7 +155,7 @@ export function List({ store, query, selected }) {
     })}</div>
     <nav class="list" id="list" ref=${box} aria-label="Masters">
       ${(full === key ? shown : shown.slice(0, 50)).map(m => html`<${Row} key=${m.name} m=${m} selected=${m.name === selected} />`)}
-      ${shown.length === 0 && html`<p class="note">${store.loaded ? 'None' : 'Waiting for the Sentinel…'}</p>`}
+      ${shown.length === 0 && html`<p class="note">${store.loaded ? 'No masters' : 'Loading…'}</p>`}
       <${Refused} error=${store.refused.masters} />
     </nav>
   </div>`;

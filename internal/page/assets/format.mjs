@@ -6,6 +6,8 @@ const day = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' })
 /** 3000 is 3,000; what is not known is a dash. */
 export const number = n => n == null ? '–' : count.format(n);
 
+export const plural = (n, noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;
+
 /** Milliseconds with three digits at most, and a unit: 8.9 ms, 1.07 s, 4 min. */
 export function duration(ms) {
   if (ms == null) return '–';

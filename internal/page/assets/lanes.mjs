@@ -1,36 +1,37 @@
-// A failover drawn over time: a lane for each who took part, bars for phases, arrows for what went from one to another.
-// The milliseconds that matter are to scale; what was before and after is pressed together, and marked so.
+// The failover timeline: a lane per participant, bars for phases and arrows for messages.
+// The critical path is to scale; the time before and after it is compressed.
 
 import { cut, duration, number } from './format.mjs';
 import { Panel, Time, Wide, html } from './parts.mjs';
 
 const width = 1180, names = 150, right = width - 14, top = 44, high = 47; // px: high is one lane
 
-/** Marks by code: their word in the drawing, if any, and their tone. */
+/** The label and tone of each mark code. */
 const words = {
-  pong: ['last PONG', 'bad'], sdown: ['SDOWN', 'warn'], odown: ['ODOWN', 'prog'], stood: ['stands for election', 'prog'], voted: ['votes', 'prog'], answered: ['answers', 'prog'],
-  elected: ['elected', 'accent'], selected: ['', 'accent'], ordered: ['SLAVEOF NO ONE', 'accent'], role_seen: ['takes writes', 'ok'], announced: ['knows', 'ok'],
-  reconf_sent: ['told to follow', 'ok'], reconf_done: ['follows', 'ok'], gave_up: ['gives up', 'bad'], switched: ['switch', 'ok'], ended: ['answers again', 'ok'],
+  pong: ['last PONG', 'bad'], sdown: ['SDOWN', 'warn'], odown: ['ODOWN', 'prog'], stood: ['starts election', 'prog'], voted: ['votes', 'prog'], answered: ['replies', 'prog'],
+  elected: ['elected', 'accent'], selected: ['', 'accent'], ordered: ['SLAVEOF NO ONE', 'accent'], role_seen: ['accepts writes', 'ok'], announced: ['updated', 'ok'],
+  reconf_sent: ['SLAVEOF sent', 'ok'], reconf_done: ['reconfigured', 'ok'], gave_up: ['aborted', 'bad'], switched: ['switch', 'ok'], ended: ['recovered', 'ok'],
 };
 
 export const toneOfMark = mark => words[mark.code]?.[1] || 'mute';
+export const nameOfMark = mark => words[mark.code]?.[0] || mark.code.replaceAll('_', ' ');
 
-/** The phases of a report as [name, from, to, tone], in ms since it began (O-38). */
+/** The phases of a report as [name, from, to, tone], in elapsed ms (O-38). */
 function phasesOf({ phases: p = {} }) {
   const ms = name => (p[name + '_us'] || 0) / 1000;
   const agreed = ms('agree'), elected = agreed + ms('elect'), proven = elected + ms('promote');
   return [
-    ['silent', -ms('detect'), 0, 'bad'], ['agree', 0, agreed, 'warn'], ['elect', agreed, elected, 'prog'], ['promote', elected, proven, 'accent'],
-    ['tell all', proven, proven + ms('announce'), 'ok'], ['replicas follow', proven + ms('announce'), proven + ms('reconfigure'), 'mute'],
+    ['detect', -ms('detect'), 0, 'bad'], ['agree', 0, agreed, 'warn'], ['elect', agreed, elected, 'prog'], ['promote', elected, proven, 'accent'],
+    ['announce', proven, proven + ms('announce'), 'ok'], ['reconfigure', proven + ms('announce'), proven + ms('reconfigure'), 'mute'],
   ].filter(([, a, b]) => b > a);
 }
 
-/** Who has a lane, from top to bottom: { who, role }. */
+/** The lanes from top to bottom, as { who, role }. */
 function lanesOf(r, us) {
   const lanes = [{ who: r.from, role: 'old master' }, { who: 'us', name: us, role: 'this Sentinel, ' + r.role }];
   const add = (who, role) => lanes.some(l => l.who === who || l.name === who) || lanes.length > 11 || lanes.push({ who, role });
   const replicas = (r.candidates || []).map(c => c.replica), isReplica = who => replicas.includes(who) || who === r.to;
-  r.votes?.forEach(v => add(v.peer, v.kind === 'original' ? 'Sentinel, original' : 'Sentinel'));
+  r.votes?.forEach(v => add(v.peer, v.kind === 'original' ? 'Redis Sentinel' : 'Sentinel'));
   r.marks.forEach(k => k.who && !isReplica(k.who) && add(k.who, 'Sentinel'));
   if (r.to) add(r.to, 'promoted');
   r.marks.forEach(k => isReplica(k.who) && add(k.who, 'replica'));
@@ -41,7 +42,7 @@ function lanesOf(r, us) {
 function scaleOf(phases, marks) {
   const times = [...marks.map(k => k.at_us / 1000), ...phases.flatMap(p => [p[1], p[2]])];
   const first = Math.min(0, ...times), last = Math.max(...times, 1);
-  const core = phases.filter(p => p[0] !== 'replicas follow').at(-1)?.[2] || last;
+  const core = phases.filter(p => p[0] !== 'reconfigure').at(-1)?.[2] || last;
   const until = last > core * 1.5 ? core * 1.06 : last * 1.03;
   const from = names + (first < 0 ? 96 : 20), to = right - (last > until ? 176 : 10);
   const x = t => t < 0 ? from - 96 * t / first : t <= until ? from + (to - from) * t / until : to + 176 * (.16 + .78 * (t - until) / (last - until));
@@ -74,7 +75,7 @@ function placed(r, asked) {
     const who = k.code === 'ordered' && r.to || k.who;
     return { ...k, who, at: asked.find(e => e.who === who)?.[ends[k.code]] ?? k.at_us / 1000 };
   });
-  if (r.phases?.detect_us > 0) marks.push({ code: 'pong', who: r.from, at: -r.phases.detect_us / 1000, text: 'last good PONG' });
+  if (r.phases?.detect_us > 0) marks.push({ code: 'pong', who: r.from, at: -r.phases.detect_us / 1000, text: 'last valid PING reply' });
   return marks.sort((a, b) => a.at - b.at);
 }
 
@@ -99,7 +100,7 @@ function Drawing({ report: r, us }) {
   const bar = (lane, a, b, tone, opacity = .9, h = 8) => html`<rect class=${tone} x=${x(a)} y=${y(lane) - h / 2} width=${Math.max(2, x(b) - x(a))} height=${h} rx=${h / 2} fill="currentColor" opacity=${opacity} />`;
   const asked = exchanges(r), marks = placed(r, asked), said = phases.map(([name, a, b]) => `${name} ${duration(b - a)}`).join(', ');
   const arrow = (t1, a, t2, b, tone) => html`<${Arrow} x1=${x(t1)} y1=${y(laneOf(a))} x2=${x(t2)} y2=${y(laneOf(b))} tone=${tone} />`;
-  return html`<svg class="draw" viewBox=${`0 0 ${width} ${end + 24}`} role="img" aria-label=${`Failover over time: ${said}`}>
+  return html`<svg class="draw" viewBox=${`0 0 ${width} ${end + 24}`} role="img" aria-label=${`Failover timeline: ${said}`}>
     ${phases.map(([name, a, b, tone]) => {
       const left = x(a), wide = x(b) - left, text = [`${name} ${duration(b - a)}`, name].find(t => t.length * 6.3 < wide);
       return html`<g class=${tone}><title>${name} ${duration(b - a)}</title><rect x=${left + .7} y="13" width=${Math.max(1, wide - 1.4)} height="17" rx="4" fill="currentColor" opacity=".15" />${text && html`<text class="flat tone mid" x=${left + wide / 2} y="25.3">${text}</text>`}</g>`;
@@ -107,10 +108,10 @@ function Drawing({ report: r, us }) {
     ${ticks.map(t => html`<line class="hair" x1=${x(t)} x2=${x(t)} y1="34" y2=${end} /><text class="mono mute mid" x=${x(t)} y=${end + 15}>${number(t)}</text>`)}
     ${first < 0 && html`<text class="mono mute mid" x=${x(first)} y=${end + 15}>−${duration(-first)}</text>`}
     ${[first < 0 && from - 15, last > ticks.at(-2) && ticks.at(-1) === last && to + 14].map(b => b && html`<path class="edge mute" d=${`M${b - 3} ${end + 11}l3 -6 3 10 3 -6`} />`)}
-    <text class="mute" x="14" y=${end + 15}>ms since it began</text>
+    <text class="mute" x="14" y=${end + 15}>elapsed ms</text>
     ${lanes.map((l, i) => html`${i > 0 && html`<line class="hair" x1="14" x2=${right} y1=${top + high * i} y2=${top + high * i} />`}<text class="name mono" x="14" y=${y(i) - 3}>${cut(l.name || l.who, 18)}</text><text class="mute" x="14" y=${y(i) + 11.5}>${l.role}</text>`)}
     ${bar(0, first, last, 'bad', .2, 6)}
-    ${phases.map(([name, a, b, tone]) => name !== 'silent' && name !== 'replicas follow' && bar(1, a, b, tone))}
+    ${phases.map(([name, a, b, tone]) => name !== 'detect' && name !== 'reconfigure' && bar(1, a, b, tone))}
     ${proven && r.to && bar(laneOf(r.to), asked.find(e => e.who === r.to)?.to ?? proven, last, 'ok', .26, 6)}
     ${asked.map(e => html`${bar(laneOf(e.who), e.from, e.to, e.tone, .4, 5)}${arrow(e.asked, 'us', e.from, e.who, e.tone)}${arrow(e.to, e.who, e.answered, 'us', e.tone)}`)}
     ${marks.map(k => k.who !== 'us' && (k.code === 'announced' || k.code === 'reconf_sent') && arrow(proven || 0, 'us', k.at, k.who, 'ok'))}
@@ -122,12 +123,12 @@ function Drawing({ report: r, us }) {
 
 export const outcome = r => r.result.replaceAll('_', ' ');
 
-/** The drawing with its heading. */
+/** The timeline panel. */
 export function Lanes({ report, us, title }) {
   const r = { ...report, marks: report.marks || [] }, p = r.phases || {}, proven = (p.agree_us || 0) + (p.elect_us || 0) + (p.promote_us || 0);
-  const times = [['writes possible after', p.writable_us], ['all Sentinels agree after', p.announce_us && proven + p.announce_us], ['replicas back after', p.reconfigure_us && proven + p.reconfigure_us]];
+  const times = [['writable after', p.writable_us], ['Sentinels updated after', p.announce_us && proven + p.announce_us], ['replicas reconfigured after', p.reconfigure_us && proven + p.reconfigure_us]];
   return html`<${Panel} title=${title} kind="lanes" right=${html`<span class="chip soft">${outcome(r)}</span>${r.epoch > 0 && html`<span class="chip soft">epoch ${r.epoch}</span>`}<${Time} at=${r.began} exact />
       ${times.map(([text, us]) => us > 0 && html`<span>${text} <b class="num">${duration(us / 1000)}</b></span>`)}`}>
-    <${Wide} label="Drawing"><${Drawing} report=${r} us=${us} /><//>
+    <${Wide} label="Timeline"><${Drawing} report=${r} us=${us} /><//>
   <//>`;
 }

@@ -1,9 +1,9 @@
-// One master: what is the matter with it, why, its replicas' chances, its events, past failovers and settings.
+// The detail view of one master.
 
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster } from './cluster.mjs';
-import { bytes, date, duration, number } from './format.mjs';
-import { Lanes, outcome, toneOfMark } from './lanes.mjs';
+import { bytes, date, duration, number, plural } from './format.mjs';
+import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
 import { Chip, Glyph, Panel, Refused, Time, Wide, html, masterLink } from './parts.mjs';
 import { isSilent, states } from './states.mjs';
 import { ask, useAnswer, useSilence } from './store.mjs';
@@ -27,48 +27,48 @@ function Command({ text }) {
 
 const Fact = ({ name, children, more }) => html`<div><dt>${name}</dt><dd class="num">${children}${more && html` <small>${more}</small>`}</dd></div>`;
 
-const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `of ${duration(+limit)}`}>${duration(useSilence(m))}<//>`;
+const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${duration(useSilence(m))}<//>`;
 
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
-function Verdict({ m, detail, explained, last, part, count }) {
+function Verdict({ m, detail, explained, last, part, count, program }) {
   const { shape, tone, word } = states[m.is], up = m.state === 'up';
   const sentence = explained?.sentence || m.why, switched = last?.result === 'switched' && last.to === m.address;
-  return html`<section class="panel" aria-label="Verdict">
+  return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
       <p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>
       <h1>${m.name} ${up && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`}</h1>
-      <p class="say"><b class="mono">${m.address}</b>${sentence.startsWith('up') ? ' is ' : ': '}${sentence}. ${switched && html`It is the master since <${Time} at=${last.ended || last.began} />, when it replaced <span class="mono">${last.from}</span>${last.phases?.writable_us > 0 && html` <b>${duration(last.phases.writable_us / 1000)}</b> after that one was seen down`}.`}</p>
+      <p class="say"><b class="mono">${m.address}</b>: ${sentence}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       ${detail?.findings?.map(f => html`<p class="finding"><${Glyph} shape="triangle" tone="warn" />${f}</p>`)}
       </div>
-      <div class="cmd"><${Command} text=${'redis-sentinel explain ' + shellWord(m.name)} /><${Command} text=${'redis-sentinel failover ' + shellWord(m.name)} /><span class="mute">this page changes nothing</span></div>
+      <div class="cmd"><${Command} text=${program + ' explain ' + shellWord(m.name)} /><${Command} text=${program + ' failover ' + shellWord(m.name)} /><span class="mute">the dashboard is read-only</span></div>
       <dl class="facts">
         <${Fact} name="config epoch">${m.epoch}<//>
-        <${Fact} name="Sentinels usable / known" more=${`need ${m.needed}, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
+        <${Fact} name="Sentinels usable / known" more=${`${m.needed} needed, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
         <${Fact} name="replicas promotable / known">${m.replicas_promotable} / ${m.replicas}<//>
         <${Pong} m=${m} limit=${detail?.options?.['down-after-milliseconds']} />
-        <${Fact} name="worst lag">${bytes(m.lag_bytes)}<//>
+        <${Fact} name="max lag">${bytes(m.lag_bytes)}<//>
       </dl>
     </div>
-    <nav class="tabs" aria-label="Parts of this page">${sections.map(([id, name]) => html`<a href=${masterLink(m.name, id)} aria-current=${(part || '') === id ? 'true' : undefined}>${name}${id === 'failovers' && count > 0 ? html` <span class="num">${count}</span>` : ''}</a>`)}</nav>
+    <nav class="tabs" aria-label="Sections">${sections.map(([id, name]) => html`<a href=${masterLink(m.name, id)} aria-current=${(part || '') === id ? 'true' : undefined}>${name}${id === 'failovers' && count > 0 ? html` <span class="num">${count}</span>` : ''}</a>`)}</nav>
   </section>`;
 }
 
 const verdicts = { chosen: ['tick', 'ok'], rejected: ['cross', 'bad'] };
 
-/** Why that replica was chosen: each with what was known of it then (O-33, O-39). */
+/** The candidates as they were at selection time (O-33, O-39). */
 function Choice({ report }) {
   const all = report.candidates || [], chosen = all.find(c => c.verdict === 'chosen') || all[0];
   if (!all.length) return null;
   const cell = (c, key, text) => html`<td class="n">${c === chosen && c.by === key || key === 'priority' && c.priority === 0 ? html`<mark>${text}</mark>` : text}</td>`;
-  return html`<${Panel} title=${chosen.verdict === 'chosen' ? `Why ${chosen.replica} was chosen` : 'Why none was chosen'} right="as known then · order: data set, priority, offset, run id">
+  return html`<${Panel} title=${chosen.verdict === 'chosen' ? `Why ${chosen.replica} was chosen` : 'Why no replica was chosen'} right="values at selection · ranked by data set, priority, offset, run ID">
     <${Wide} label="Replicas"><table>
-      <thead><tr><th>Replica</th><th>Verdict</th><th>Because</th><th class="n">priority</th><th class="n">offset</th><th class="n">link to master</th><th class="n">INFO age</th><th class="n">PING age</th><th>data set</th></tr></thead>
+      <thead><tr><th>Replica</th><th>Result</th><th>Reason</th><th class="n">Priority</th><th class="n">Offset</th><th class="n">Master link</th><th class="n">INFO age</th><th class="n">PING age</th><th>Data set</th></tr></thead>
       <tbody>${all.map(c => {
         const [shape, tone] = verdicts[c.verdict] || ['', 'soft'];
         return html`<tr class=${c === chosen ? 'won' : c.verdict === 'rejected' ? 'out' : ''}><th scope="row" class="mono">${c.replica}</th><td><${Chip} shape=${shape} tone=${tone}>${c.verdict}<//></td><td class="why">${c.because}</td>
           ${cell(c, 'priority', c.priority)}${cell(c, 'offset', number(c.offset))}<td class="n">${c.link_down_ms > 0 ? 'down ' + duration(c.link_down_ms) : 'up'}</td><td class="n">${duration(c.info_age_ms)}</td><td class="n">${duration(c.ping_age_ms)}</td>
-          <td>${c.foreign ? html`<mark>another</mark>` : 'same'}</td></tr>`;
+          <td>${c.foreign ? html`<mark>different</mark>` : 'same'}</td></tr>`;
       })}</tbody>
     </table><//>
   <//>`;
@@ -78,11 +78,11 @@ const bearings = { yes: ['tick', 'ok'], no: ['cross', 'bad'], neutral: ['dash', 
 
 const Reasons = ({ list }) => html`<ul>${list?.map(r => {
   const [shape, tone] = bearings[r.ok];
-  return html`<li><${Glyph} shape=${shape} tone=${tone} /><span><span class="vh">${r.ok}: </span>${r.text}</span><span class="rule">${r.rule}</span>${r.sub?.length > 0 && html`<${Reasons} list=${r.sub} />`}</li>`;
+  return html`<li><${Glyph} shape=${shape} tone=${tone} /><span><span class="vh">${r.ok}: </span>${r.text}</span>${r.sub?.length > 0 && html`<${Reasons} list=${r.sub} />`}</li>`;
 })}</ul>`;
 
 function Explain({ m, answer }) {
-  const title = m.state === 'failing_over' ? 'What is happening?' : isSilent(m) ? 'Why is there no failover yet?' : 'Why is there no failover now?';
+  const title = m.state === 'failing_over' ? 'Failover progress' : isSilent(m) ? 'Why there is no failover yet' : 'Failover readiness';
   return html`<${Panel} id="explain" title=${title} right=${html`<span class="mono">SENTINEL EXPLAIN ${m.name}</span>`}>
     <div class="reasons">${answer.value && html`<${Reasons} list=${answer.value.reasons} />`}</div><${Refused} error=${answer.error} />
   <//>`;
@@ -90,48 +90,48 @@ function Explain({ m, answer }) {
 
 const toneOf = name => /^(\+[so]down|\+tilt|-failover|-script)/.test(name) ? 'bad' : /^(-|\+(switch|promoted|failover-end|slave-reconf-done))/.test(name) ? 'ok' : 'prog';
 
-/** Events as they come; below them, of one master, what the last report tells. */
+/** Live events, followed by the steps of `report`. */
 export function Feed({ store, name, report }) {
   const events = name ? store.events.filter(e => e.master === name) : store.events;
   const marks = (report?.marks || []).toReversed();
   const live = store.stream === 'live';
-  return html`<${Panel} id="events" title=${name ? 'Events' : 'Events of all masters'} kind=${name ? '' : 'all'}
-      right=${html`<span class=${'live ' + (live ? 'ok' : 'warn')}><i></i>${live ? 'following' : 'interrupted'}</span>${name && html`<a href="#/events">all masters</a>`}`}>
+  return html`<${Panel} id="events" title=${name ? 'Events' : 'All events'} kind=${name ? '' : 'all'}
+      right=${html`<span class=${'live ' + (live ? 'ok' : 'warn')}><i></i>${live ? 'live' : 'interrupted'}</span>${name && html`<a href="#/events">all masters</a>`}`}>
     <${Refused} error=${store.refused.events} />
     <ul class="feed" tabindex="0" aria-label="Events, newest first">
       ${events.map(e => html`<li key=${e.key} class="new"><${Time} at=${e.at} exact short /><span><b class=${toneOf(e.name)}>${e.name}</b> ${!name && e.master ? html`<a href=${masterLink(e.master)}>${e.master}</a> ` : ''}<span class="soft">${e.payload}</span></span></li>`)}
-      ${!events.length && html`<li class="sep" key="none">Nothing has happened since this page was opened at <${Time} at=${store.opened} short />.</li>`}
-      ${marks.length > 0 && html`<li class="sep" key="report">What the report of ${date(report.began)} tells</li>`}
-      ${marks.map((k, i) => html`<li key=${report.id + i}><${Time} at=${Date.parse(report.began) + k.at_us / 1000} exact short /><span><b class=${toneOfMark(k)}>${k.code.replaceAll('_', ' ')}</b> <span class="soft">${k.text}</span></span></li>`)}
+      ${!events.length && html`<li class="sep" key="none">No events since the dashboard was opened at <${Time} at=${store.opened} short />.</li>`}
+      ${marks.length > 0 && html`<li class="sep" key="report">From the failover report of ${date(report.began)}</li>`}
+      ${marks.map((k, i) => html`<li key=${report.id + i}><${Time} at=${Date.parse(report.began) + k.at_us / 1000} exact short /><span><b class=${toneOfMark(k)}>${nameOfMark(k)}</b> <span class="soft">${k.text}</span></span></li>`)}
     </ul>
   <//>`;
 }
 
 const bars = { switched: ['tick', 'ok'], recovered: ['dash', 'mute'], unfinished: ['diamond', 'prog pulse'] };
 
-/** Every report as a bar: how long nobody could write, if that is known: who led the failover knows. */
+/** One bar per report. Only the failover leader knows the time until writable. */
 function History({ reports, shown, answer }) {
   const height = ms => 4 + 46 * Math.min(1, Math.log10(Math.max(1, ms)) / 4);
-  return html`<${Panel} id="failovers" title="Failovers of this master" right="height: time until writes were possible again, by powers of ten">
+  return html`<${Panel} id="failovers" title="Failover history" right="bar height: time until writable, log scale">
     <${Refused} error=${answer.error} />
-    ${reports.length === 0 && html`<p class="note">${answer.value && 'None that this Sentinel knows of'}</p>`}
+    ${reports.length === 0 && html`<p class="note">${answer.value && 'This Sentinel has recorded no failovers'}</p>`}
     <nav class="history" aria-label="Failovers">${reports.toReversed().map(r => {
       const ms = (r.phases?.writable_us || 0) / 1000, done = r.result === 'switched', [shape, tone] = bars[r.result] || ['cross', 'bad'];
       return html`<a key=${r.id} href=${'#/r/' + r.id} aria-current=${r.id === shown?.id ? 'true' : undefined} class=${ms > 1000 ? 'slow' : ''}>
         <span class="bar">${ms > 0 ? html`${duration(ms)}<i style=${{ height: height(ms) + 'px' }}></i>` : html`<${Glyph} shape=${shape} tone=${tone} />`}</span>
-        <span>${date(r.began)}</span><span class=${done ? 'mute' : tone}>${done ? r.cause : outcome(r)}</span></a>`;
+        <span>${date(r.began)}</span><span class=${done ? 'mute' : tone}>${done ? r.cause.replace('learnt', 'from a peer') : outcome(r)}</span></a>`;
     })}</nav>
   <//>`;
 }
 
-const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="as SENTINEL MASTER names them">
+const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="as in SENTINEL MASTER">
   <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
 
-/** The addresses that this Sentinel keeps for applications, if there are any to this master. */
-const Addresses = ({ name }) => {
+/** This Sentinel's embedded proxies for the master. */
+const Proxies = ({ name }) => {
   const all = (useAnswer('proxies', 5000).value?.proxies || []).filter(p => p.name === name);
-  return all.length > 0 && html`<${Panel} id="addresses" title="Addresses for applications" right=${html`<span class="mono">SENTINEL PROXY</span>`}>
-    <dl class="options">${all.map(p => html`<div><dt>${p.listen}</dt><dd>${p.state}, ${p.clients ?? 0} clients</dd></div>`)}</dl><//>`;
+  return all.length > 0 && html`<${Panel} id="addresses" title="Proxies" right=${html`<span class="mono">SENTINEL PROXY</span>`}>
+    <dl class="options">${all.map(p => html`<div><dt>${p.listen}</dt><dd>${p.state}, ${plural(p.clients ?? 0, 'client')}</dd></div>`)}</dl><//>`;
 };
 
 /** All of one master; `id` is the report that is asked for, else the last one is shown. */
@@ -143,12 +143,12 @@ export function Master({ store, name, part, id }) {
   useEffect(() => { if (id) ask('reports/' + encodeURIComponent(id)).then(setAsked, () => setAsked()); }, [id]);
   const here = !!m && !!detail.value;
   useEffect(() => { if (part && here) document.getElementById(part)?.scrollIntoView(); }, [part, name, here]);
-  if (!m) return html`<section class="panel"><p class="note">${store.loaded ? `No such master with that name: ${name}` : store.refused.masters ? '' : 'Waiting for the Sentinel…'}</p></section>`;
+  if (!m) return html`<section class="panel"><p class="note">${store.loaded ? `This Sentinel does not monitor ${name}` : store.refused.masters ? '' : 'Loading…'}</p></section>`;
   const drawn = reports.find(r => r.to || r.candidates?.length) || reports[0];
   const shown = id ? reports.find(r => r.id === id) || (asked?.id === id ? asked : undefined) : drawn;
   const fresh = detail.value ? { ...m, last_pong_ms: detail.value.last_pong_ms, heard: detail.at } : m;
   return html`
-    <${Verdict} m=${fresh} detail=${detail.value} explained=${explained.value} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} />
+    <${Verdict} m=${fresh} detail=${detail.value} explained=${explained.value} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} />
     <${Cluster} store=${store} name=${name} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
     <div class="two">
@@ -157,6 +157,6 @@ export function Master({ store, name, part, id }) {
     </div>
     <div class="two"><${Views} name=${name} us=${store.vitals.run_id} /><${Feed} store=${store} name=${name} report=${shown} /></div>
     <${History} reports=${reports} shown=${shown} answer=${history} />
-    <${Addresses} name=${name} />
+    <${Proxies} name=${name} />
     <${Settings} detail=${detail.value} />`;
 }

@@ -24,7 +24,7 @@ export const Panel = ({ id, title, right, kind = '', children }) => html`
 /** What may be wider than its place: it scrolls, by keys too. */
 export const Wide = ({ label, kind = '', children }) => html`<div class=${'wide ' + kind} tabindex="0" role="group" aria-label=${label}>${children}</div>`;
 
-/** Says why something cannot be shown. Where a permission is missing, the Sentinel names the command that it is for (O-55). */
-export const Refused = ({ error }) => error && html`<p class="note">${error.status === 403 || error.status === 401 ? 'Not shown: ' : 'It cannot be had now: '}${error.message}</p>`;
+/** Shows an API error. A NOPERM error names the missing permission (O-55). */
+export const Refused = ({ error }) => error && html`<p class="note">${error.status === 403 || error.status === 401 ? 'Access denied: ' : 'Currently unavailable: '}${error.message}</p>`;
 
 export const masterLink = (name, part) => '#/m/' + encodeURIComponent(name) + (part ? '/' + part : '');

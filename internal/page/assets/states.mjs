@@ -1,14 +1,14 @@
-// How a master does: a shape, a colour and a word for each state (O-51), their order, and the groups that names make.
+// Master states (O-51), their sort order, and grouping by name.
 
-/** From what needs help to what is fine; `many` is the word for a number of them, if it is another. */
+/** Most urgent first; `many` replaces `word` after a count. */
 export const states = {
   blocked: { shape: 'cross', tone: 'bad', word: 'Blocked' },
-  down: { shape: 'square', tone: 'bad', word: 'Down', many: 'down by agreement' },
+  down: { shape: 'square', tone: 'bad', word: 'Down', many: 'down (ODOWN)' },
   failing: { shape: 'diamond', tone: 'prog', word: 'Failing over' },
-  suspected: { shape: 'half', tone: 'warn', word: 'Suspected' },
-  tilt: { shape: 'triangle', tone: 'warn', word: 'TILT', many: 'not judged: TILT' },
+  suspected: { shape: 'half', tone: 'warn', word: 'Suspected', many: 'suspected (SDOWN)' },
+  tilt: { shape: 'triangle', tone: 'warn', word: 'TILT', many: 'unknown (TILT)' },
   unready: { shape: 'triangle', tone: 'warn', word: 'Not ready', many: 'up, but not ready to fail over' },
-  held: { shape: 'bars', tone: 'accent', word: 'Held', many: 'held for maintenance' },
+  held: { shape: 'bars', tone: 'accent', word: 'On hold', many: 'with failover on hold' },
   ready: { shape: 'disc', tone: 'ok', word: 'Ready' },
 };
 
