@@ -28,7 +28,7 @@ func healthy(name, net string) *sentinel.Detail {
 	}
 	for i, address := range []string{net + "2:6379", net + "3:6379"} {
 		d.ReplicaList = append(d.ReplicaList, sentinel.ReplicaDetail{State: "up", Follows: d.Address, LinkUp: true, LagBytes: pointer(int64(1234 * i)), Announced: true,
-			Standing: sentinel.Standing{Replica: address, Verdict: []string{"would be promoted", "eligible"}[i], Because: []string{"same priority, 1,234 bytes further", "its offset is 1,234 bytes behind"}[i],
+			Standing: sentinel.Standing{Replica: address, Verdict: []string{"would be promoted", "eligible"}[i], Because: []string{"same priority, 1,234 bytes ahead", "its offset is 1,234 bytes behind"}[i],
 				Priority: 100, Offset: 88_412_672, InfoAgeMS: pointer(4100), PingAgeMS: 61}})
 	}
 	for i := 1; i < 3; i++ {
@@ -44,16 +44,16 @@ func few(now time.Time) ([]*sentinel.Detail, []sentinel.Report) {
 	p := healthy("payments-eu-1", "10.0.3.1")
 	p.Address, p.Epoch, p.Replicas, p.Promotable, p.LagBytes = "10.0.3.12:6379", 41, 3, 1, pointer(0)
 	p.Why, p.SwitchedAt = "up, ready to fail over to 10.0.3.13:6379", moment(now.Add(-4*time.Minute))
-	p.Findings = []string{"10.0.3.11:6379 has been down for 4 min: one more loss leaves nobody to fail over to"}
+	p.Findings = []string{"10.0.3.11:6379 has been down for 4 min: only one replica can be promoted"}
 	row := func(address, state, verdict, because string, priority int, lag *int64) sentinel.ReplicaDetail {
 		return sentinel.ReplicaDetail{State: state, Follows: map[bool]string{true: p.Address}[state == "up"], LinkUp: state == "up", LagBytes: lag, Announced: true,
 			Standing: sentinel.Standing{Replica: address, Verdict: verdict, Because: because, Priority: priority, Offset: 88_412_672, PingAgeMS: 61}}
 	}
-	p.ReplicaList = []sentinel.ReplicaDetail{row("10.0.3.13:6379", "up", "would be promoted", "the only one left", 100, pointer(0)),
+	p.ReplicaList = []sentinel.ReplicaDetail{row("10.0.3.13:6379", "up", "would be promoted", "it is the only eligible replica", 100, pointer(0)),
 		row("10.0.3.14:6379", "up", "rejected", "priority 0", 0, pointer(1234)), row("10.0.3.11:6379", "suspected", "rejected", "down for 4 min", 100, nil)}
 
 	held := healthy("sessions", "10.0.4.1")
-	held.Maintenance, held.Ready, held.Verdict, held.Why = true, false, sentinel.VerdictMaintenance, "in maintenance for another 21 min: nobody fails it over by himself"
+	held.Maintenance, held.Ready, held.Verdict, held.Why = true, false, sentinel.VerdictMaintenance, "in maintenance for another 21 min: automatic failover is disabled"
 	return []*sentinel.Detail{p, healthy("orders", "10.0.5.1"), held}, past(now)
 }
 
@@ -61,9 +61,9 @@ func few(now time.Time) ([]*sentinel.Detail, []sentinel.Report) {
 // the masters.
 func sharded() ([]*sentinel.Detail, []sentinel.ClusterOverview) {
 	c := sentinel.ClusterOverview{Name: "drx", State: "up", Failover: "rescue", Up: 3, Needed: 2, Covered: 16384, Nodes: 6, NodesUp: 6, Hosts: []sentinel.ClusterHost{
-		{Host: "10.0.0.51", Replicas: 2, Sentinels: 1, IfLost: "nothing", Means: "no master is there"},
-		{Host: "10.0.0.52", Masters: 1, Replicas: 1, Sentinels: 1, IfLost: "self", Means: "the cluster elects a replica of each master there"},
-		{Host: "10.0.0.53", Masters: 2, Sentinels: 1, IfLost: "nobody", Means: "1 of 3 Sentinels would be left, 2 needed: start that at 10.0.0.52:26379"},
+		{Host: "10.0.0.51", Replicas: 2, Sentinels: 1, IfLost: "nothing", Means: "the host has no master"},
+		{Host: "10.0.0.52", Masters: 1, Replicas: 1, Sentinels: 1, IfLost: "self", Means: "the cluster would elect a replica for each master on the host"},
+		{Host: "10.0.0.53", Masters: 2, Sentinels: 1, IfLost: "nobody", Means: "1 of 3 Sentinels would be left, 2 needed: start the Sentinel at 10.0.0.52:26379"},
 	}}
 	var shards []*sentinel.Detail
 	for k := range 3 {
@@ -84,7 +84,7 @@ func past(now time.Time) []sentinel.Report {
 		began := now.AddDate(0, 0, -r.days).Add(-time.Duration(i) * time.Hour)
 		reports = append(reports, sentinel.Report{ID: fmt.Sprintf("%d-3e620621", began.UnixMilli()), Master: "payments-eu-1", Cause: r.cause, Role: "leader", Result: r.result,
 			From: "10.0.3.12:6379", To: map[bool]string{true: "10.0.3.11:6379"}[r.result == "switched"], Epoch: uint64(40 - i), Began: moment(began), Ended: moment(began.Add(time.Second)),
-			Phases: map[string]int64{"writable_us": r.us, "agree_us": 1000, "elect_us": r.us / 2, "promote_us": r.us / 3}, Marks: []sentinel.Mark{{Code: "sdown", Who: "us", Text: "we see it down"}}})
+			Phases: map[string]int64{"writable_us": r.us, "agree_us": 1000, "elect_us": r.us / 2, "promote_us": r.us / 3}, Marks: []sentinel.Mark{{Code: "sdown", Who: "us", Text: "SDOWN"}}})
 	}
 	return reports
 }
@@ -103,25 +103,25 @@ func switched(master string, began time.Time) sentinel.Report {
 		Began: moment(began), Ended: moment(began.Add(108 * time.Millisecond)),
 		Phases: map[string]int64{"detect_us": 1_066_000, "agree_us": 1300, "elect_us": 4700, "promote_us": 2900, "announce_us": 4200, "reconfigure_us": 99_100, "writable_us": 8900},
 		Marks: []sentinel.Mark{
-			mark(0, "sdown", "us", "we see it down: silent for 1.01 s, down-after is 1.00 s"),
-			mark(1300, "odown", "us", "2 of 3 see it down, quorum is 2"),
-			mark(1300, "stood", "us", "we stand in epoch 41"),
-			mark(6000, "answered", sentinels[1], "10.0.0.12:26379 answers to our request for its vote: granted"),
+			mark(0, "sdown", "us", "SDOWN: no valid PING reply for 1.01 s, down-after is 1.00 s"),
+			mark(1300, "odown", "us", "ODOWN: reported down by 2 of 3 Sentinels, quorum is 2"),
+			mark(1300, "stood", "us", "started an election in epoch 41"),
+			mark(6000, "answered", sentinels[1], "vote reply from 10.0.0.12:26379: granted"),
 			mark(6000, "elected", "us", "elected with 2 of 3 votes, 2 needed"),
-			mark(6000, "selected", "us", "10.0.3.12:6379 is chosen: same priority as 10.0.3.13:6379, 14,336 bytes further"),
-			mark(6100, "ordered", "us", "10.0.3.12:6379 is told to be the master"),
-			mark(7000, "answered", sentinels[2], "10.0.0.13:26379 answers to our request for its vote: granted"),
-			mark(8900, "role_seen", "10.0.3.12:6379", "10.0.3.12:6379 reports to be a master: it takes writes"),
-			mark(9600, "reconf_sent", "10.0.3.13:6379", "10.0.3.13:6379 is told to follow"),
+			mark(6000, "selected", "us", "selected 10.0.3.12:6379: same priority as 10.0.3.13:6379, 14,336 bytes ahead"),
+			mark(6100, "ordered", "us", "promotion command sent to 10.0.3.12:6379"),
+			mark(7000, "answered", sentinels[2], "vote reply from 10.0.0.13:26379: granted"),
+			mark(8900, "role_seen", "10.0.3.12:6379", "10.0.3.12:6379 reports the master role and accepts writes"),
+			mark(9600, "reconf_sent", "10.0.3.13:6379", "10.0.3.13:6379 was sent the new master's address"),
 			mark(12200, "announced", sentinels[2], "10.0.0.13:26379 has the new configuration"),
 			mark(13100, "announced", sentinels[1], "10.0.0.12:26379 has the new configuration"),
-			mark(108_000, "reconf_done", "10.0.3.13:6379", "10.0.3.13:6379 follows"),
-			mark(108_000, "switched", "us", "10.0.3.12:6379 is the master for clients of this Sentinel"),
+			mark(108_000, "reconf_done", "10.0.3.13:6379", "10.0.3.13:6379 replicates from the new master"),
+			mark(108_000, "switched", "us", "this Sentinel now returns 10.0.3.12:6379 as the master"),
 		},
 		Votes: []sentinel.CountedVote{{Peer: sentinels[1], RunID: runIDs[1], Kind: "gosentinel", Answered: 6000, Voice: "granted", Epoch: 41},
 			{Peer: sentinels[2], RunID: runIDs[2], Kind: "original", Answered: 7000, Voice: "granted", Epoch: 41}},
 		Candidates: []sentinel.Standing{
-			standing("10.0.3.12:6379", "chosen", "same priority as 10.0.3.13:6379, 14,336 bytes further", 100, 88_412_672, 4, 61),
+			standing("10.0.3.12:6379", "chosen", "same priority as 10.0.3.13:6379, 14,336 bytes ahead", 100, 88_412_672, 4, 61),
 			standing("10.0.3.13:6379", "eligible", "its offset is 14,336 bytes behind", 100, 88_398_336, 4, 58),
 			standing("10.0.3.14:6379", "rejected", "priority 0", 0, 88_412_672, 5, 70)},
 	}
@@ -148,10 +148,10 @@ func fleet() []*sentinel.Detail {
 			d.State, d.Ready, d.Verdict, d.Why, d.LastPongMS = state, false, verdict, why, silent
 		}
 	}
-	trouble("down", sentinel.VerdictNoMajority, "down by agreement for 42 s; 1 of 3 Sentinels usable, 2 needed", 42_000, "orders-us-17")
+	trouble("down", sentinel.VerdictNoMajority, "ODOWN for 42 s; 1 of 3 Sentinels usable, 2 needed", 42_000, "orders-us-17")
 	trouble("failing_over", sentinel.VerdictPromoting, "promoting 10.8.204.2:6379 in epoch 77", 1100, "session-ap-204")
-	trouble("failing_over", sentinel.VerdictVoting, "asks for votes in epoch 78: 1 of 3, 2 needed", 1100, "session-ap-205")
-	trouble("suspected", sentinel.VerdictSuspected, "we see it down for 3.10 s; 1 of 3 agree, quorum is 2", 4100, "cart-eu-88", "cache-us-311")
+	trouble("failing_over", sentinel.VerdictVoting, "requesting votes in epoch 78: 1 of 3, 2 needed", 1100, "session-ap-205")
+	trouble("suspected", sentinel.VerdictSuspected, "SDOWN for 3.10 s; reported down by 1 of 3 Sentinels, quorum is 2", 4100, "cart-eu-88", "cache-us-311")
 	trouble("up", sentinel.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: both have priority 0", 70, "feed-us-140", "feed-us-141", "cache-eu-120", "cache-eu-121", "cache-eu-122")
 	trouble("up", sentinel.VerdictNotReady, "up; not ready to fail over: no replica is known", 70, "billing-eu-9", "session-eu-12", "session-eu-13")
 	trouble("up", sentinel.VerdictNotReady, "up; not ready to fail over: 2 of 5 Sentinels usable, 3 needed", 70, "cache-ap-77", "cache-ap-78", "orders-us-200")
@@ -173,14 +173,14 @@ func explanation(d *sentinel.Detail) sentinel.Explanation {
 	}
 	e := sentinel.Explanation{Master: d.Name, Address: d.Address, ConfigEpoch: d.Epoch, CurrentEpoch: 41, Sentinel: runIDs[0], Verdict: d.Verdict, Sentence: d.Why, Ready: d.Ready,
 		Reasons: []sentinel.Reason{
-			good("ping", "we see it up: last PONG 61 ms ago, down-after is 1 s", "B-311"),
-			good("agreement", "0 of 3 see it down, quorum is 2", "B-323", "10.0.0.12:26379 says up, last hello 0.4 s ago", "10.0.0.13:26379 (an original) says up, last hello 1.1 s ago"),
+			good("ping", "up: last valid PING reply 61 ms ago, down-after is 1 s", "B-311"),
+			good("agreement", "reported down by 0 of 3 Sentinels, quorum is 2", "B-323", "10.0.0.12:26379 reports it up, last reply: 0.4 s ago", "10.0.0.13:26379 (Redis Sentinel) reports it up, last reply: 1.1 s ago"),
 			good("usable", "3 of 3 Sentinels usable, 2 needed", "E-16"),
-			{Code: "vote", OK: sentinel.Neutral, Text: "our vote of epoch 41 is for ourselves and binds to nothing", Rule: "E-11"},
+			{Code: "vote", OK: sentinel.Neutral, Text: "this Sentinel last voted in epoch 41, for itself", Rule: "E-11"},
 			good("replicas", "a replica can be promoted", "B-711", replicas...),
 			good("save", "sentinel.conf is saved", "R-8")}}
 	if d.State != "up" {
-		e.Reasons[0].OK, e.Reasons[0].Text = sentinel.Bad, "we see it down: silent for more than down-after, 1 s"
+		e.Reasons[0].OK, e.Reasons[0].Text = sentinel.Bad, "SDOWN: no valid PING reply, down-after is 1 s"
 	}
 	return e
 }

@@ -88,11 +88,11 @@ func TestParts(t *testing.T) {
 		{"header", "10.0.0.11:26379"}, {".vitals", "TILT no"}, {".fleet", "2 ready"}, {".fleet", "1 with failover on hold"},
 		{"h1", "payments-eu-1 Up Ready to fail over"},
 		{".say", "10.0.3.12:6379: up, ready to fail over to 10.0.3.13:6379."}, {".say", "It replaced 10.0.3.11:6379 at"}, {".say", "and was writable after 8.9 ms."},
-		{".finding", "one more loss leaves nobody"}, {".facts", "3 / 3 2 needed, quorum 2"}, {".cmd", "gosentinel failover payments-eu-1"},
+		{".finding", "only one replica can be promoted"}, {".facts", "3 / 3 2 needed, quorum 2"}, {".cmd", "gosentinel failover payments-eu-1"},
 		{".lanes time", "5 Mar 08:30:00.005"}, {".lanes", "writable after 8.9 ms"}, {".lanes svg text", "SLAVEOF NO ONE"},
 		{"h2", "Why 10.0.3.12:6379 was chosen"}, {"tr.won mark", "88,412,672"}, {".topology", "priority 0"},
 		{"#explain", "3 of 3 Sentinels usable, 2 needed"}, {"table.cells", "Redis Sentinel"}, {"table.cells", "10.0.0.13:26379"},
-		{"#events", "answers to our request"}, {"#failovers", "not elected"}, {"#settings", "failover-timeout"},
+		{"#events", "vote reply from"}, {"#failovers", "not elected"}, {"#settings", "failover-timeout"},
 	} {
 		b.says(part.selector, part.text)
 	}
@@ -159,9 +159,9 @@ func TestFailover(t *testing.T) {
 	b.says("#stream", "live")
 	b.until(`document.querySelector('#list [aria-current] i')?.ariaLabel === 'Ready'`)
 	a.change("orders", "+odown", "master orders 10.0.5.11 6379 #quorum 2/2", func(d *sentinel.Detail) {
-		d.State, d.Ready, d.Verdict, d.Why, d.LastPongMS = "failing_over", false, sentinel.VerdictVoting, "asks for votes in epoch 42: 1 of 3, 2 needed", 1010
+		d.State, d.Ready, d.Verdict, d.Why, d.LastPongMS = "failing_over", false, sentinel.VerdictVoting, "requesting votes in epoch 42: 1 of 3, 2 needed", 1010
 	})
-	b.says("#list .row:first-child", "Failing over: asks for votes")
+	b.says("#list .row:first-child", "Failing over: requesting votes")
 	b.says("h1", "Failing over")
 	b.says("#explain h2", "Failover progress")
 	b.says("[role=status]", "orders: Failing over")
@@ -174,7 +174,7 @@ func TestFailover(t *testing.T) {
 	a.drift("payments-eu-1", func(d *sentinel.Detail) {
 		d.Ready, d.Verdict, d.Why = false, sentinel.VerdictNotReady, "up; not ready to fail over: 10.0.3.13:6379 is too far behind"
 	})
-	b.says("#list .row:first-child", "Not ready: 10.0.3.13:6379 is too far behind")
+	b.says("#list .row:first-child", "10.0.3.13:6379 is too far behind")
 
 	b.do(chromedp.Click(chromedp.CSS(".brand")))
 	b.says("h1", "All masters")
@@ -231,7 +231,7 @@ func (b *tab) changes(a *api) {
 	b.t.Helper()
 	var delays []float64
 	for i := range 5 {
-		why := fmt.Sprintf("we see it down, take %d", i)
+		why := fmt.Sprintf("SDOWN, take %d", i)
 		_, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](`window.seen = new Promise(done => {
 			const look = () => document.querySelector('#list').textContent.includes("`+why+`") ? done(Date.now()) : requestAnimationFrame(look);
 			look();
