@@ -1,5 +1,8 @@
-// Package resp is the Redis serialization protocol: the value model, a bounded
-// decoder for replies, an encoder for RESP2 and RESP3, and the framing of
-// requests with the limits and error texts of commands.md section 8; the words of
-// a line, quoted alike in inline requests and in sentinel.conf. Pure.
+// Package resp implements the Redis serialization protocol: a value type, an encoder, a
+// bounded reply decoder and a bounded request reader. It also splits quoted words, which
+// inline requests and sentinel.conf share. It does no I/O.
+//
+// RESP2 encoding is done by github.com/tidwall/redcon; this package adds the RESP3 types.
+// redcon's request reader is not used because it has no size limits and its protocol
+// errors differ from those of Redis (see ADR 0001).
 package resp

@@ -3,6 +3,9 @@ package resp
 import (
 	"math"
 	"strconv"
+	"strings"
+
+	"github.com/tidwall/redcon"
 )
 
 // Append appends v to dst in the form of protocol version proto (2 or 3;
@@ -20,25 +23,25 @@ func appendValue(dst []byte, proto int, v *Value) []byte {
 		if three {
 			return append(dst, "_\r\n"...)
 		}
-		return append(dst, "$-1\r\n"...)
+		return redcon.AppendNull(dst)
 	case NullArray:
 		if three {
 			return append(dst, "_\r\n"...)
 		}
-		return append(dst, "*-1\r\n"...)
+		return redcon.AppendArray(dst, -1)
 	case Simple:
-		return appendLine(dst, '+', v.Str)
+		return redcon.AppendString(dst, beforeNUL(v.Str))
 	case Error:
-		return appendLine(dst, '-', v.Str)
+		return redcon.AppendError(dst, beforeNUL(v.Str))
 	case Integer:
-		return AppendHeader(dst, ':', v.Int)
+		return redcon.AppendInt(dst, v.Int)
 	case Bulk:
-		return AppendBulk(dst, v.Str)
+		return redcon.AppendBulkString(dst, v.Str)
 	case Double:
 		return appendDouble(dst, three, v.Float)
 	case Verbatim:
 		if !three {
-			return AppendBulk(dst, v.Str)
+			return redcon.AppendBulkString(dst, v.Str)
 		}
 		dst = AppendHeader(dst, '=', int64(len(v.Str)+4))
 		dst = append(dst, "txt:"...)
@@ -48,7 +51,7 @@ func appendValue(dst []byte, proto int, v *Value) []byte {
 		if three {
 			dst = AppendHeader(dst, '%', v.Int/2)
 		} else {
-			dst = AppendHeader(dst, '*', v.Int)
+			dst = redcon.AppendArray(dst, int(v.Int))
 		}
 		return append(dst, v.Str...)
 	}
@@ -60,7 +63,7 @@ func appendElems(dst []byte, proto int, v *Value) []byte {
 	dst = AppendOpening(dst, proto, v.Kind, len(v.Elems))
 	for i := range v.Elems {
 		if e := &v.Elems[i]; e.Kind == Bulk { // nearly all are
-			dst = AppendBulk(dst, e.Str)
+			dst = redcon.AppendBulkString(dst, e.Str)
 		} else {
 			dst = appendValue(dst, proto, e)
 		}
@@ -85,25 +88,20 @@ func AppendOpening(dst []byte, proto int, kind Kind, n int) []byte {
 	return AppendHeader(dst, sign, int64(n))
 }
 
-// AppendHeader appends one line that is a type byte and a number: the start
-// of a bulk string or collection, or a whole integer.
+// AppendHeader appends a type byte and a number as one line. It serves the RESP3 types,
+// which redcon lacks, and bulk strings whose content is written separately.
 func AppendHeader(dst []byte, kind byte, n int64) []byte {
-	if 0 <= n && n <= 9 {
-		return append(dst, kind, byte('0'+n), '\r', '\n')
-	}
-	if 10 <= n && n <= 99 {
-		return append(dst, kind, byte('0'+n/10), byte('0'+n%10), '\r', '\n')
-	}
-	dst = append(dst, kind)
-	dst = strconv.AppendInt(dst, n, 10)
-	return append(dst, '\r', '\n')
+	// A header differs from an integer only in its first byte.
+	start := len(dst)
+	dst = redcon.AppendInt(dst, n)
+	dst[start] = kind
+	return dst
 }
 
 // AppendBulk appends s as a bulk string.
 func AppendBulk[T string | []byte](dst []byte, s T) []byte {
-	dst = AppendHeader(dst, '$', int64(len(s)))
-	dst = append(dst, s...)
-	return append(dst, '\r', '\n')
+	// The conversion does not copy a string, because redcon neither changes nor retains it.
+	return redcon.AppendBulk(dst, []byte(s))
 }
 
 // AppendCommand appends a request in multibulk form. Without args it appends
@@ -112,17 +110,18 @@ func AppendCommand(dst []byte, args ...string) []byte {
 	if len(args) == 0 {
 		return dst
 	}
-	dst = AppendHeader(dst, '*', int64(len(args)))
+	dst = redcon.AppendArray(dst, len(args))
 	for _, a := range args {
-		dst = AppendBulk(dst, a)
+		dst = redcon.AppendBulkString(dst, a)
 	}
 	return dst
 }
 
-func appendLine(dst []byte, kind byte, s string) []byte {
-	dst = append(dst, kind)
-	dst = append(dst, cleanError(s)...)
-	return append(dst, '\r', '\n')
+// beforeNUL truncates s at its first NUL, as Redis does when it formats an error from C
+// strings. redcon replaces CR and LF with spaces as Redis does, but keeps a NUL.
+func beforeNUL(s string) string {
+	s, _, _ = strings.Cut(s, "\x00")
+	return s
 }
 
 func appendDouble(dst []byte, three bool, f float64) []byte {
@@ -141,7 +140,7 @@ func appendDouble(dst []byte, three bool, f float64) []byte {
 		text = strconv.AppendFloat(room[:0], f, 'e', -1, 64)
 	}
 	if !three {
-		return AppendBulk(dst, text)
+		return redcon.AppendBulk(dst, text)
 	}
 	dst = append(dst, ',')
 	dst = append(dst, text...)

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -71,4 +72,29 @@ func TestParseInt(t *testing.T) {
 		_, ok := ParseInt([]byte(in))
 		require.False(t, ok, in)
 	}
+}
+
+// Err cleans its text, so only a Value literal shows what the encoder itself does.
+//
+// Rule: K-0.
+func TestLineRepliesStayOnOneLine(t *testing.T) {
+	for text, want := range map[string]string{"a\r\nb": "a  b", "a\nb\r": "a b ", "a\x00b\r\n": "a", "\xff\n": "\xff ", "": ""} {
+		require.Equal(t, "+"+want+"\r\n", string(Append(nil, 2, Value{Kind: Simple, Str: text})))
+		require.Equal(t, "-"+want+"\r\n", string(Append(nil, 2, Value{Kind: Error, Str: text})))
+	}
+}
+
+func TestEncodingDoesNotAllocate(t *testing.T) {
+	text := strings.Repeat("x", 100) // longer than the compiler's stack buffer for conversions
+	raw := []byte(text)
+	v := List(OK, Err(text), Int(12345), Str(text), Value{}, Value{Kind: NullArray}, Pairs(Str("k"), Str(text)),
+		Value{Kind: Double, Float: 1.5}, Value{Kind: Verbatim, Str: text})
+	buf := make([]byte, 0, 4096)
+	require.Zero(t, testing.AllocsPerRun(100, func() {
+		Append(buf, 2, v)
+		Append(buf, 3, v)
+		AppendBulk(buf, text)
+		AppendBulk(buf, raw)
+		AppendCommand(buf, "PING", text)
+	}))
 }

@@ -1,5 +1,9 @@
 package resp
 
+import (
+	"strings"
+)
+
 // Kind is the logical type of a Value. How it looks on the wire depends on the
 // protocol version of the connection (commands.md, section 0).
 type Kind uint8
@@ -81,26 +85,7 @@ func (v Value) Unfold() Value {
 	return m
 }
 
-// cleanError replaces CR and LF by blanks and cuts at the first NUL.
+// cleanError returns s as a client receives it in an error reply.
 func cleanError(s string) string {
-	clean := true
-	for i := 0; i < len(s); i++ {
-		if s[i] == '\r' || s[i] == '\n' || s[i] == 0 {
-			clean = false
-			break
-		}
-	}
-	if clean {
-		return s
-	}
-	b := []byte(s)
-	for i, c := range b {
-		switch c {
-		case '\r', '\n':
-			b[i] = ' '
-		case 0:
-			return string(b[:i])
-		}
-	}
-	return string(b)
+	return strings.ReplaceAll(strings.ReplaceAll(beforeNUL(s), "\r", " "), "\n", " ")
 }

@@ -31,7 +31,7 @@ var rooms = map[string]room{
 	"sentinel": {pure: true, own: []string{"cluster", "conf", "quorum", "replication",
 		"internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}},
 
-	"internal/resp":      {pure: true},
+	"internal/resp":      {pure: true, foreign: []string{"github.com/tidwall/redcon"}},
 	"internal/reply":     {pure: true, own: []string{"internal/resp"}},
 	"internal/ordered":   {pure: true},
 	"internal/plural":    {pure: true},
