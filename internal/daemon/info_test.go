@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,7 +16,7 @@ func TestInformationOptions(t *testing.T) {
 		status         int
 		stdout, stderr string // patterns
 	}{
-		{"-v", []string{"-v"}, 0, `^Redis server v=7\.2\.4 sha=00000000:0 malloc=go bits=64 build=[0-9a-f]+ gosentinel=0\.1\.0\n$`, `^$`},
+		{"-v", []string{"-v"}, 0, `^Redis server v=7\.2\.4 sha=00000000:0 malloc=go bits=64 build=[0-9a-f]+ gosentinel=` + regexp.QuoteMeta(Version) + `\n$`, `^$`},
 		{"--version, more is ignored", []string{"--version", "x"}, 0, `^Redis server v=7\.2\.4 `, `^$`},
 		{"-h", []string{"-h"}, 1, `^$`, `^Usage: (.*\n)+.*--sentinel\n$`},
 		{"--help", []string{"--help"}, 1, `^$`, `^Usage: `},

@@ -78,7 +78,7 @@ func TestLife(t *testing.T) {
 	require.Equal(t, []string{
 		"* oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo",
 		"* Redis version=7.2.4, bits=64, commit=00000000, modified=0, pid=<pid>, just started",
-		"* gosentinel 0.1.0, <go>",
+		"* gosentinel " + Version + ", <go>",
 		"* Configuration loaded",
 		"* monotonic clock: POSIX clock_gettime",
 		fmt.Sprintf("* Running mode=sentinel, port=%d.", port),
