@@ -46,7 +46,7 @@ func TestClusterIsShown(t *testing.T) {
 	fixture.Until(t, patience, func() error { return c.Sees(names) })
 	s := c.Sentinels[0]
 	fixture.Until(t, patience, func() error {
-		if status, out := ask(t, s, "status", c.Name); status != 0 || !strings.Contains(out, "it goes on") {
+		if status, out := ask(t, s, "status", c.Name); status != 0 || !strings.Contains(out, "tolerated") {
 			return errors.New(out)
 		}
 		return nil
@@ -77,7 +77,7 @@ func TestClusterIsShown(t *testing.T) {
 	require.NoError(t, err)
 	status, out = ask(t, s, "doctor", "--config", s.Conf, "--check", "sentinel-acl")
 	require.Equal(t, 1, status)
-	require.Contains(t, out, node.Addr()+": the user of Sentinel, default, may not CLUSTER BUMPEPOCH")
+	require.Contains(t, out, node.Addr()+": Sentinel's user default lacks the ACL permission for CLUSTER BUMPEPOCH")
 	require.Contains(t, out, "ACL SETUSER default +cluster|bumpepoch\n")
 
 	get := func(path string) string {
