@@ -82,8 +82,8 @@ func TestCheckTellsAll(t *testing.T) {
 	for _, p := range r.Problems {
 		hints = append(hints, p.Hint)
 	}
-	require.Equal(t, []string{"did you mean 'port'?", "", "a comment has a line of its own", "a closing quote ends the word; in double quotes, \\\" is a quote",
-		"did you mean 'warning'?", "it says how many Sentinels must see the master down", "", "did you mean 'down-after-milliseconds'?",
+	require.Equal(t, []string{"did you mean 'port'?", "", "move the comment to its own line", "close each quote and follow it with a space; inside double quotes, write a quote as \\\"",
+		"did you mean 'warning'?", "the quorum is the number of Sentinels that must agree that the master is down", "", "did you mean 'down-after-milliseconds'?",
 		"did you mean 'carts'?", ""}, hints)
 }
 

@@ -15,7 +15,7 @@ const (
 	msgShardName    = "Invalid shard name."
 	msgShardTwice   = "Duplicate shard name."
 	msgNoShard      = "No such shard with specified name."
-	msgNotOfCluster = "This option has no meaning for a cluster."
+	msgNotOfCluster = "This option does not apply to a cluster."
 	msgNodeID       = "Invalid node id."
 )
 
@@ -289,9 +289,9 @@ func (l *loader) setOwnOption(words []string) string {
 	case c != nil && o.IsOf(OfClusters):
 		return o.load(l, &c.options, words[2:])
 	case m != nil:
-		l.warn(codeNoSuch, ownPrefix+" "+setting+" "+name+": it has no meaning for a master, ignored")
+		l.warn(codeNoSuch, ownPrefix+" "+setting+" "+name+": does not apply to a master, ignored")
 	case c != nil:
-		l.warn(codeNoSuch, ownPrefix+" "+setting+" "+name+": it has no meaning for a cluster, ignored")
+		l.warn(codeNoSuch, ownPrefix+" "+setting+" "+name+": does not apply to a cluster, ignored")
 	case o.Of == OfClusters:
 		l.warnUnwatched(setting, name, "cluster")
 	default:

@@ -190,9 +190,9 @@ func TestClusterLinesWithoutEffect(t *testing.T) {
 		"#gosentinel cluster-set gone: no such cluster, ignored",
 		"#gosentinel cluster-roles gone: no such cluster, ignored",
 		"#gosentinel cluster-set m: no such cluster, ignored",
-		"#gosentinel cluster-roles m: it has no meaning for a master, ignored",
-		"#gosentinel lost-master c: it has no meaning for a cluster, ignored",
-		"Cluster c lists seed 10.0.0.2 6379 twice: it is loaded once",
+		"#gosentinel cluster-roles m: does not apply to a master, ignored",
+		"#gosentinel lost-master c: does not apply to a cluster, ignored",
+		"Cluster c lists seed 10.0.0.2 6379 twice; ignoring the duplicate",
 	}, told)
 	require.Equal(t, DefaultOptions(2), cfg.State.Masters[0].Options)
 	require.Equal(t, DefaultOptions(2), cfg.State.Clusters[0].Options)
@@ -267,7 +267,7 @@ func TestMasterBecomesCluster(t *testing.T) {
 		state := string(Rewrite(nil, cfg.Values, nil, cfg.State))
 		cfg, err = loadWithState(tc.is, state)
 		require.NoError(t, err)
-		require.Equal(t, []LogLine{{Level: '#', Ours: true, Text: "What the state file says of 'cache' is ignored: the main file has a " + tc.kind + " of that name now"}}, cfg.Log)
+		require.Equal(t, []LogLine{{Level: '#', Ours: true, Text: "Ignoring the state file's entries for 'cache': the main config file now defines a " + tc.kind + " with that name"}}, cfg.Log)
 		fresh, err := loadWithState(tc.is, "")
 		require.NoError(t, err)
 		require.Equal(t, fresh.State.Clusters, cfg.State.Clusters)

@@ -7,21 +7,21 @@ import (
 
 // hints say what to do about errors whose text does not.
 var hints = map[string]string{
-	msgUnbalanced:  "a closing quote ends the word; in double quotes, \\\" is a quote",
-	msgHost:        "`sentinel resolve-hostnames yes` lets host names in",
-	msgMasterTwice: "each master has one `sentinel monitor` line; one that is included counts too",
-	msgNoMaster:    "`sentinel monitor <master> <ip> <port> <quorum>` makes it known, on any line",
-	msgPeerTwice:   "one Sentinel has one address: keep the line that is true",
-	msgInclude:     "no file may include itself, nor one that includes it",
-	msgMasterName:  "a name has no blanks, quotes and control characters",
-	msgQuorum:      "it says how many Sentinels must see the master down",
-	msgCluster:     "neither has an effect in a Sentinel: both lines can go",
-	msgNoKey:       "`#gosentinel hello-secret <secret>`, the same at all Sentinels",
+	msgUnbalanced:  "close each quote and follow it with a space; inside double quotes, write a quote as \\\"",
+	msgHost:        "to use host names, add `sentinel resolve-hostnames yes` and check that the name resolves",
+	msgMasterTwice: "keep one `sentinel monitor` line per master, counting included files",
+	msgNoMaster:    "add `sentinel monitor <master> <ip> <port> <quorum>` anywhere in the file",
+	msgPeerTwice:   "keep only the line with that Sentinel's current address",
+	msgInclude:     "check that no file includes itself, directly or indirectly",
+	msgMasterName:  "use a name without spaces, quotes or control characters",
+	msgQuorum:      "the quorum is the number of Sentinels that must agree that the master is down",
+	msgCluster:     "remove both lines; neither has any effect in a Sentinel",
+	msgNoKey:       "add `#gosentinel hello-secret <secret>` with the same secret on every Sentinel",
 
-	msgClusterTwice: "masters and clusters share one set of names, and a cluster has all that begin with its own and a slash",
-	msgClusterName:  "a name has no blanks, quotes, commas, slashes and control characters",
-	msgNodeID:       "these lines are the program's: without them it finds the nodes again",
-	msgNoShard:      "these lines are the program's: without those of a shard it finds it again",
+	msgClusterTwice: "choose another name; masters and clusters share a namespace, and a cluster reserves all names that start with `<cluster>/`",
+	msgClusterName:  "use a name without spaces, quotes, commas, slashes or control characters",
+	msgNodeID:       "remove this generated line; gosentinel rediscovers the nodes",
+	msgNoShard:      "remove this shard's generated lines; gosentinel rediscovers the shard",
 }
 
 // hint says how to mend a rejected line, or "".
@@ -33,7 +33,7 @@ func (l *loader) hint(e *FatalError) string {
 		return hints[e.Message]
 	}
 	if strings.Contains(strings.Join(words[1:], " "), "#") && (e.Message == msgArgCount || e.Message == msgBadDirective || e.Message == msgUnrecognized) {
-		return "a comment has a line of its own"
+		return "move the comment to its own line"
 	}
 	best := ""
 	switch {
@@ -46,7 +46,7 @@ func (l *loader) hint(e *FatalError) string {
 	case e.Message == msgUnrecognized && len(words) > 1:
 		best = nearest(words[1], subNames())
 	case e.Message == msgNoMaster && len(words) > 2 && l.clusters[words[2]] != nil:
-		return "it is a cluster: `#gosentinel cluster-set " + words[2] + " " + words[1] + " ...`"
+		return "this name is a cluster; use `#gosentinel cluster-set " + words[2] + " " + words[1] + " ...`"
 	case e.Message == msgNoMaster && len(words) > 2:
 		var names []string
 		for _, m := range l.cfg.State.Masters {

@@ -299,4 +299,4 @@ func isZone(key, value string) bool {
 const maxZone = 64
 
 // msgPair is said of a line of pairs whose key or value is none.
-const msgPair = "no such address, or no value that it may have"
+const msgPair = "Invalid address or value."

@@ -58,7 +58,7 @@ func (o Original) String() string {
 			return known.title
 		}
 	}
-	return "no original"
+	return "unknown server"
 }
 
 // unknownTo has, for each name in a file that not every original knows, those that do
@@ -139,19 +139,19 @@ func (r *Report) For(o Original) {
 		name := lower(words[0])
 		switch {
 		case name == "sentinel" && len(words) > 1 && unknownTo["sentinel-"+lower(words[1])]&o != 0:
-			v.unloadable(p, word(wordSub), back[lower(words[1])], "%s does not know 'sentinel %s'", o, words[1])
+			v.unloadable(p, word(wordSub), back[lower(words[1])], "%s does not support 'sentinel %s'", o, words[1])
 		case name != "sentinel" && unknownTo[name]&o != 0, o != Redis8 && isKeptUnknown(name, len(words)-1):
-			v.unloadable(p, word(0), "this line must go", "%s does not know '%s'", o, words[0])
+			v.unloadable(p, word(0), "remove this line", "%s does not support '%s'", o, words[0])
 		case name == "user":
 			for i := 2; i < len(words); i++ {
 				if ruleUnknownTo(words[i])&o != 0 {
-					v.unloadable(p, word(i), "change the user's rules", "%s does not know the ACL rule '%s'", o, words[i])
+					v.unloadable(p, word(i), "change the user's rules", "%s does not support the ACL rule '%s'", o, words[i])
 				}
 			}
 		default:
 			for i := 1; i < len(words); i++ {
 				if unknownWords[name+" "+lower(words[i])]&o != 0 {
-					v.unloadable(p, word(i), "another value", "%s does not know '%s' as a value of %s", o, words[i], words[0])
+					v.unloadable(p, word(i), "use another value", "%s does not support '%s' as a value of %s", o, words[i], words[0])
 				}
 			}
 		}
@@ -159,9 +159,9 @@ func (r *Report) For(o Original) {
 	for i := range r.Problems {
 		switch p := &r.Problems[i]; {
 		case p.Code == codeTwice:
-			p.Severity, p.Hint = IsError, "no original loads it: keep one of these lines"
+			p.Severity, p.Hint = IsError, "keep one of these lines; Redis Sentinel rejects duplicates"
 		case p.Code == codeUserTwice && o != Redis62:
-			p.Severity, p.Hint = IsError, o.String()+" does not load it: keep one declaration"
+			p.Severity, p.Hint = IsError, o.String()+" rejects duplicate users; keep one declaration"
 		}
 	}
 }
@@ -207,9 +207,9 @@ var (
 
 // back says what takes the place of a line on the way back.
 var back = map[string]string{
-	"state-config-file":                "put the `sentinel` lines of that file in its place",
-	"primary-reboot-down-after-period": "master-reboot-down-after-period, except for 6.2",
-	"master-reboot-down-after-period":  "this line can go: 6.2 has no such period",
+	"state-config-file":                "replace this line and the `sentinel` lines of this file with the `sentinel` lines of the state file",
+	"primary-reboot-down-after-period": "rename it to master-reboot-down-after-period, or remove it for Redis 6.2",
+	"master-reboot-down-after-period":  "remove this line; Redis 6.2 does not have this setting",
 }
 
 func (r *reviewer) unloadable(at place, about aim, hint, format string, args ...any) {

@@ -193,9 +193,9 @@ const (
 const (
 	minSecret  = 16
 	maxSecret  = 256
-	msgSecret  = "a hello-secret has 16 to 256 printable characters, no blanks and no quotes"
-	msgSecrets = "there may be two hello-secrets, the old one and the new one"
-	msgNoKey   = "hello-auth needs a hello-secret"
+	msgSecret  = "hello-secret must be 16 to 256 printable characters, without spaces or quotes"
+	msgSecrets = "at most two hello-secret lines are allowed: the old secret and the new one"
+	msgNoKey   = "hello-auth requires a hello-secret"
 )
 
 // Bounds of trace-size and history-size, in bytes, and others.
@@ -206,7 +206,7 @@ const (
 	maxHistorySize = 1 << 30
 	maxDoors       = 16
 	maxDrain       = 30 * time.Second
-	msgDoor        = "HTTP is served at yes, no, <port> or <address>:<port>"
+	msgDoor        = "the HTTP address must be yes, no, <port> or <address>:<port>"
 )
 
 // isOwn tells whether a stripped line sets a setting of our own.

@@ -102,7 +102,7 @@ func (r *reviewer) twice() {
 		}
 		key = s.file + "\n" + key
 		if k, again := last[key]; again {
-			r.warn(r.stated[k].place, aim{}, "given-twice", "keep one of them", "line %d says it again, and wins", s.n)
+			r.warn(r.stated[k].place, aim{}, "given-twice", "keep only one of the lines", "this setting is overridden by line %d", s.n)
 		}
 		last[key] = i
 	}
@@ -155,7 +155,7 @@ func (r *reviewer) inert() {
 			continue
 		}
 		if !slices.Contains(acting, name) {
-			r.warn(s.place, word(0), codeNoEffect, "it belongs in the file of an instance", "'%s' has no effect in a Sentinel", s.words[0])
+			r.warn(s.place, word(0), codeNoEffect, "move it to the Redis server's redis.conf", "'%s' has no effect in a Sentinel", s.words[0])
 		}
 	}
 }
@@ -166,11 +166,11 @@ func (r *reviewer) quorums() {
 		at, all := r.find(s.line...), s.peers+1
 		switch {
 		case all > 1 && s.Quorum > all:
-			r.warn(at, word(wordBehind), "quorum-too-high", fmt.Sprintf("%d is more than half of them", all/2+1),
-				"%s can never be down by agreement: the quorum is %d, and the file knows %d Sentinels", s.one, s.Quorum, all)
+			r.warn(at, word(wordBehind), "quorum-too-high", fmt.Sprintf("set the quorum to %d, a majority of the Sentinels", all/2+1),
+				"%s can never reach ODOWN: the quorum is %d, but the file lists only %d Sentinels, including this one", s.one, s.Quorum, all)
 		case s.Quorum == 1:
-			r.warn(at, word(wordBehind), "quorum-one", "2, with three Sentinels",
-				"one Sentinel alone decides that %s is down", s.one)
+			r.warn(at, word(wordBehind), "quorum-one", "run three Sentinels with a quorum of 2",
+				"with a quorum of 1, a single Sentinel can declare %s down", s.one)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func (r *reviewer) times() {
 	for _, s := range r.subjects() {
 		if s.DownAfter < slowestGoodPing {
 			at, value := r.option(s, "down-after-milliseconds")
-			r.warn(at, value, "down-after-short", "1000 or more, unless you have measured", "a master that is busy for %s is failed over", s.DownAfter)
+			r.warn(at, value, "down-after-short", "use 1000 or more, unless you have measured the master's worst-case latency", "a master that is busy for only %s will be failed over", s.DownAfter)
 		}
 	}
 }

@@ -44,8 +44,8 @@ func (r *reviewer) sameCluster() {
 		}
 		at := slices.IndexFunc(nodes, func(node Endpoint) bool { other := first[node]; return other != "" && other != c.Name })
 		if at >= 0 {
-			r.warn(r.find(ownPrefix, "cluster", c.Name), wordsFrom(wordHost), "same-address", "lines of the one that is not wanted can go",
-				"clusters %s and %s have a node in common: two failovers of one shard", first[nodes[at]], c.Name)
+			r.warn(r.find(ownPrefix, "cluster", c.Name), wordsFrom(wordHost), "same-address", "remove the lines of one of the two clusters",
+				"clusters %s and %s share a node, so its shard could be failed over twice", first[nodes[at]], c.Name)
 		}
 		for _, node := range nodes {
 			if first[node] == "" {

@@ -11,18 +11,18 @@ func (r *reviewer) logins() {
 	for _, s := range r.subjects() {
 		if s.AuthUser != nil && *s.AuthUser != "" && s.AuthPass == nil {
 			at, _ := r.option(s, "auth-user")
-			r.warn(at, aim{}, "user-without-password", strings.Join(s.setting("auth-pass"), " ")+" <password>",
-				"without a password this Sentinel does not log in to the instances of %s", s.all)
+			r.warn(at, aim{}, "user-without-password", "add `"+strings.Join(s.setting("auth-pass"), " ")+" <password>`",
+				"auth-user is set without auth-pass, so this Sentinel does not authenticate to the instances of %s", s.all)
 		}
 	}
 	if r.state.SentinelUser != "" && r.state.SentinelPass.Reveal() == "" {
-		r.warn(r.find("sentinel", "sentinel-user"), aim{}, "user-without-password", "sentinel sentinel-pass <password>",
-			"without a password this Sentinel does not log in to others")
+		r.warn(r.find("sentinel", "sentinel-user"), aim{}, "user-without-password", "add `sentinel sentinel-pass <password>`",
+			"sentinel-user is set without sentinel-pass, so this Sentinel does not authenticate to its peers as that user")
 	}
 	at, locked := r.defaultUser()
 	if locked && r.state.SentinelPass.Reveal() == "" && r.state.RequirePass.Reveal() == "" {
-		r.warn(at, aim{}, "peers-without-password", "sentinel sentinel-pass <password>, and sentinel-user, at every Sentinel",
-			"this Sentinel wants a password and has none for the others: with the same file everywhere they refuse each other")
+		r.warn(at, aim{}, "peers-without-password", "set `sentinel sentinel-pass <password>`, and sentinel-user if needed, on every Sentinel",
+			"this Sentinel requires a password but has none for its peers; Sentinels that share this configuration will reject each other")
 	}
 }
 
@@ -61,16 +61,16 @@ func (r *reviewer) door() {
 		if at.n == 0 {
 			at = r.find("protected-mode")
 		}
-		r.warn(at, aim{}, "open-door", "requirepass at all Sentinels, bind to an inner network, or a firewall",
-			"whoever reaches this Sentinel may fail masters over and point it elsewhere: it has no password")
+		r.warn(at, aim{}, "open-door", "set requirepass on every Sentinel, bind to a private network, or use a firewall",
+			"this Sentinel has no password: any client that can connect can force a failover or reconfigure it")
 	}
 	if !r.state.DenyScriptsReconfig {
 		worse := ""
 		if open {
-			worse = ", and that is anybody"
+			worse = ", and no password is required"
 		}
-		r.warn(r.find("sentinel", "deny-scripts-reconfig"), aim{}, "scripts-by-command", "sentinel deny-scripts-reconfig yes",
-			"whoever may command this Sentinel may have it run any program of its host%s", worse)
+		r.warn(r.find("sentinel", "deny-scripts-reconfig"), aim{}, "scripts-by-command", "set `sentinel deny-scripts-reconfig yes`",
+			"any client allowed to run SENTINEL SET can make this Sentinel execute any program on its host%s", worse)
 	}
 }
 
@@ -90,8 +90,8 @@ func (r *reviewer) names() {
 			if at.n == 0 {
 				at = r.find("sentinel", "known-slave", m.Name, addr.Host)
 			}
-			r.warn(at, word(wordHost), "names-and-addresses", "replica-announce-ip <name> at every instance",
-				"master %s is known by the host %s and this replica by %s: one of them is a name, the other an address", m.Name, m.Addr.Host, addr.Host)
+			r.warn(at, word(wordHost), "names-and-addresses", "set `replica-announce-ip <name>` on every Redis instance",
+				"master %s mixes host names and IP addresses: the master is %s and this replica is %s", m.Name, m.Addr.Host, addr.Host)
 			break
 		}
 	}
@@ -105,8 +105,8 @@ func (r *reviewer) sameAddress() {
 			continue
 		}
 		if other, taken := first[m.Addr]; taken {
-			r.warn(r.find("sentinel", "monitor", m.Name), wordsFrom(wordHost), "same-address", "sentinel lines of the one that is not wanted can go",
-				"masters %s and %s have one address: two failovers of one instance", other, m.Name)
+			r.warn(r.find("sentinel", "monitor", m.Name), wordsFrom(wordHost), "same-address", "remove the `sentinel` lines of one of the two masters",
+				"masters %s and %s have the same address, so that instance could be failed over twice", other, m.Name)
 			continue
 		}
 		first[m.Addr] = m.Name
@@ -117,19 +117,19 @@ func (r *reviewer) sameAddress() {
 func (r *reviewer) known() {
 	for _, m := range r.state.Masters {
 		if m.Addr.Port != 0 && slices.Contains(m.Replicas, m.Addr) {
-			r.warn(r.find("sentinel", "known-replica", m.Name, m.Addr.Host), wordsFrom(wordHost), "known-contradiction", "this line can go",
-				"the master %s is listed as its own replica", m.Name)
+			r.warn(r.find("sentinel", "known-replica", m.Name, m.Addr.Host), wordsFrom(wordHost), "known-contradiction", "remove this line",
+				"master %s is listed as its own replica", m.Name)
 		}
 		at := map[Endpoint]string{}
 		for _, p := range m.Sentinels {
 			line := r.find("sentinel", "known-sentinel", m.Name, p.Addr.Host)
 			switch other, taken := at[p.Addr]; {
 			case p.RunID == r.state.MyID:
-				r.warn(line, wordsFrom(wordHost), "known-contradiction", "this line can go",
-					"master %s has this Sentinel as another one: the id is its own", m.Name)
+				r.warn(line, wordsFrom(wordHost), "known-contradiction", "remove this line",
+					"master %s lists this Sentinel's own ID as a peer", m.Name)
 			case taken && p.Addr.Port != 0:
-				r.warn(line, wordsFrom(wordHost), "known-contradiction", "the one that is gone can go; it counts for the majority",
-					"master %s has two Sentinels at one address, %s and %s", m.Name, shortID(other), shortID(p.RunID))
+				r.warn(line, wordsFrom(wordHost), "known-contradiction", "remove the stale Sentinel's line; it still counts toward the majority",
+					"master %s lists two Sentinels at the same address: %s and %s", m.Name, shortID(other), shortID(p.RunID))
 			}
 			at[p.Addr] = p.RunID
 		}

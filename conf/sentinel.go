@@ -194,7 +194,7 @@ func areValidTexts(words []string) bool {
 
 func (l *loader) setAnnounceIP(_ *masterReader, args []string) string {
 	if args[0] != "" && !ValidHost(args[0]) {
-		l.warn(codeUnreadable, "WARNING: no other Sentinel can read the announce-ip '"+args[0]+"'")
+		l.warn(codeUnreadable, "WARNING: other Sentinels cannot parse hello messages with the announce-ip '"+args[0]+"'")
 	}
 	if args[0] != "" || l.inState {
 		l.cfg.State.AnnounceIP = args[0]
@@ -279,7 +279,7 @@ func (l *loader) setMonitor(_ *masterReader, args []string) string {
 		return msgMasterTwice
 	}
 	if !FitsHello(name) {
-		l.warn(codeUnreadable, "WARNING: no other Sentinel can read what is told of master '"+name+"': its name has a comma")
+		l.warn(codeUnreadable, "WARNING: other Sentinels cannot parse hello messages for master '"+name+"' because its name contains a comma")
 	}
 	m := &Master{Name: name, Addr: addr, Options: DefaultOptions(quorum)}
 	l.cfg.State.Masters = append(l.cfg.State.Masters, m)
@@ -382,7 +382,7 @@ func (l *loader) setPeer(m *masterReader, args []string) string {
 
 // logTwice says that a line is ignored since it says nothing new.
 func (l *loader) logTwice(who, what string) {
-	l.warn(codeTwice, who+" lists "+what+" twice: it is loaded once")
+	l.warn(codeTwice, who+" lists "+what+" twice; ignoring the duplicate")
 }
 
 // add puts a key into a set that may be nil.

@@ -74,7 +74,7 @@ func (l *loader) dropOutdated() {
 		if kind != "" {
 			old[line.of] = true
 			l.begin(line.place)
-			l.warn(codeOutdated, "What the state file says of '"+line.of+"' is ignored: the main file has a "+kind+" of that name now")
+			l.warn(codeOutdated, "Ignoring the state file's entries for '"+line.of+"': the main config file now defines a "+kind+" with that name")
 		}
 	}
 	l.sentinel = slices.DeleteFunc(l.sentinel, func(line sentinelLine) bool { return old[line.of] || old[family(line.of)] })

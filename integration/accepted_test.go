@@ -82,8 +82,8 @@ func TestNamesWithCommasLoad(t *testing.T) {
 		require.Equal(t, []string{"127.0.0.3:0 " + nodeID(0)}, k.Peers)
 		if kind == testbed.Ours {
 			log := readText(t, s.Log)
-			require.Contains(t, log, "WARNING: no other Sentinel can read what is told of master 'a,b': its name has a comma")
-			require.Contains(t, log, "WARNING: no other Sentinel can read the announce-ip '1.1.1.1,2'")
+			require.Contains(t, log, "WARNING: other Sentinels cannot parse hello messages for master 'a,b' because its name contains a comma")
+			require.Contains(t, log, "WARNING: other Sentinels cannot parse hello messages with the announce-ip '1.1.1.1,2'")
 		}
 	}
 }
@@ -107,7 +107,7 @@ func TestSameLineTwiceLoadsOnce(t *testing.T) {
 	k := know(t, s, "mm")
 	require.Equal(t, []string{"127.0.0.2:0"}, k.Replicas)
 	require.Equal(t, []string{"127.0.0.3:0 " + nodeID(0)}, k.Peers)
-	require.Contains(t, readText(t, s.Log), "Master mm lists replica 127.0.0.2 0 twice: it is loaded once")
+	require.Contains(t, readText(t, s.Log), "Master mm lists replica 127.0.0.2 0 twice; ignoring the duplicate")
 	_, err = s.Do("SENTINEL", "FLUSHCONFIG")
 	require.NoError(t, err)
 	lines := sentinelLines(t, s)

@@ -69,7 +69,7 @@ func TestClientsLeaveDescriptors(t *testing.T) {
 		require.Equal(t, "OK", v.Str)
 		require.Equal(t, c.Name+" 3", must(s.Line("sentinel parallel-syncs")))
 		log := s.Tail(1 << 20)
-		require.Contains(t, log, "Clients are refused: ")
+		require.Contains(t, log, "Refusing new clients: ")
 		require.NotContains(t, log, "not able to save")
 	}
 	require.Empty(t, c.Events.Named(begin, "", "+switch-master"))

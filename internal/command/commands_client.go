@@ -3,33 +3,33 @@ package command
 func clientCommand() *Command {
 	return &Command{
 		Name: "client", help: clientHelp, Arity: -2, Categories: CatSlow,
-		Docs: Docs{Summary: "Holds the commands for client connections.", Since: "2.4.0", Group: "connection", Complexity: "That of the subcommand."},
+		Docs: Docs{Summary: "Groups the commands for client connections.", Since: "2.4.0", Group: "connection", Complexity: "Depends on the subcommand."},
 		Subcommands: []*Command{
 			clientOwn("caching", 3, nil, Docs{
-				Summary: "Tells whether the keys of the next request are tracked.", Since: "6.0.0", Complexity: "O(1)",
+				Summary: "Sets whether the keys of the next request are tracked.", Since: "6.0.0", Complexity: "O(1)",
 				Arguments: []Argument{choice("mode", word("yes", "YES"), word("no", "NO"))},
 			}),
-			clientOwn("getname", 2, nil, Docs{Summary: "Gives the name of this connection.", Since: "2.6.9", Complexity: "O(1)"}),
+			clientOwn("getname", 2, nil, Docs{Summary: "Returns the name of this connection.", Since: "2.6.9", Complexity: "O(1)"}),
 			clientOwn("getredir", 2, nil, Docs{
-				Summary: "Gives the id of the client that gets the tracking messages of this one.", Since: "6.0.0", Complexity: "O(1)",
+				Summary: "Returns the id of the client that receives this connection's tracking messages.", Since: "6.0.0", Complexity: "O(1)",
 			}),
 			{
 				Name: "help", Arity: 2, Flags: atAnyTime, Categories: catConnection,
-				Docs: Docs{Summary: "Explains the subcommands.", Since: "5.0.0", Group: "connection", Complexity: "O(1)"},
+				Docs: Docs{Summary: "Returns help text for the subcommands.", Since: "5.0.0", Group: "connection", Complexity: "O(1)"},
 			},
-			clientOwn("id", 2, nil, Docs{Summary: "Gives the id of this connection.", Since: "5.0.0", Complexity: "O(1)"}),
+			clientOwn("id", 2, nil, Docs{Summary: "Returns the id of this connection.", Since: "5.0.0", Complexity: "O(1)"}),
 			clientOwn("info", 2, []string{"nondeterministic_output"}, Docs{
 				Summary: "Describes this connection.", Since: "6.2.0", Complexity: "O(1)",
 			}),
 			clientKill(),
 			clientList(),
 			clientAdmin("no-evict", 3, nil, Docs{
-				Summary: "Tells whether this connection may be evicted.", Since: "7.0.0", Complexity: "O(1)",
+				Summary: "Sets whether this connection may be evicted.", Since: "7.0.0", Complexity: "O(1)",
 				Arguments: []Argument{choice("enabled", word("on", "ON"), word("off", "OFF"))},
 			}),
 			clientAdmin("pause", -3, nil, Docs{
-				Summary: "Holds back the commands of all clients for some time.", Since: "3.0.0", Complexity: "O(1)",
-				History: []Change{{"6.2.0", "Takes a mode; WRITE holds back writes only."}},
+				Summary: "Suspends commands from all clients for a given time.", Since: "3.0.0", Complexity: "O(1)",
+				History: []Change{{"6.2.0", "Accepts a mode; WRITE suspends only writes."}},
 				Arguments: []Argument{
 					integer("timeout"),
 					choice("mode", word("write", "WRITE"), word("all", "ALL")).from("6.2.0").may(optional),
@@ -40,11 +40,11 @@ func clientCommand() *Command {
 				Arguments: []Argument{choice("action", word("on", "ON"), word("off", "OFF"), word("skip", "SKIP"))},
 			}),
 			clientOwn("setinfo", 4, toAllNodes(), Docs{
-				Summary: "Tells which client library this connection uses.", Since: "7.2.0", Complexity: "O(1)",
+				Summary: "Sets the client library name or version of this connection.", Since: "7.2.0", Complexity: "O(1)",
 				Arguments: []Argument{choice("attr", str("libname").after("LIB-NAME"), str("libver").after("LIB-VER"))},
 			}),
 			clientOwn("setname", 3, toAllNodes(), Docs{
-				Summary: "Names this connection.", Since: "2.6.9", Complexity: "O(1)",
+				Summary: "Sets the name of this connection.", Since: "2.6.9", Complexity: "O(1)",
 				Arguments: []Argument{str("connection-name")},
 			}),
 			clientTracking(),
@@ -52,14 +52,14 @@ func clientCommand() *Command {
 				Summary: "Describes the tracking of this connection.", Since: "6.2.0", Complexity: "O(1)",
 			}),
 			clientAdmin("unblock", -3, nil, Docs{
-				Summary: "Wakes a client that waits in a blocking command.", Since: "5.0.0", Complexity: "O(log N), N being the number of connections.",
+				Summary: "Unblocks a client that is waiting in a blocking command.", Since: "5.0.0", Complexity: "O(log N) where N is the number of connections.",
 				Arguments: []Argument{
 					integer("client-id"),
 					choice("unblock-type", word("timeout", "TIMEOUT"), word("error", "ERROR")).may(optional),
 				},
 			}),
 			clientAdmin("unpause", 2, nil, Docs{
-				Summary: "Ends a pause.", Since: "6.2.0", Complexity: "O(N), N being the number of clients held back.",
+				Summary: "Resumes paused clients.", Since: "6.2.0", Complexity: "O(N) where N is the number of paused clients.",
 			}),
 		},
 	}
@@ -81,13 +81,13 @@ func clientKill() *Command {
 	old := str("old-format").shown("ip:port")
 	old.DeprecatedSince = "2.8.12"
 	return clientAdmin("kill", -3, nil, Docs{
-		Summary: "Closes connections.", Since: "2.4.0", Complexity: "O(N), N being the number of connections.",
+		Summary: "Closes connections.", Since: "2.4.0", Complexity: "O(N) where N is the number of connections.",
 		History: []Change{
-			{"2.8.12", "Takes filters."},
-			{"2.8.12", "Takes the filter `ID`."},
-			{"3.2.0", "The filter `TYPE` knows `master`."},
-			{"5.0.0", "The filter `TYPE` knows `replica`; `slave` still works."},
-			{"6.2.0", "Takes the filter `LADDR`."},
+			{"2.8.12", "Accepts filters."},
+			{"2.8.12", "Accepts the filter `ID`."},
+			{"3.2.0", "The filter `TYPE` accepts `master`."},
+			{"5.0.0", "The filter `TYPE` accepts `replica`; `slave` still works."},
+			{"6.2.0", "Accepts the filter `LADDR`."},
 		},
 		Arguments: []Argument{choice("filter",
 			old,
@@ -111,12 +111,12 @@ func clientKill() *Command {
 
 func clientList() *Command {
 	return clientAdmin("list", -2, []string{"nondeterministic_output"}, Docs{
-		Summary: "Describes the open connections.", Since: "2.4.0", Complexity: "O(N), N being the number of connections.",
+		Summary: "Describes the open connections.", Since: "2.4.0", Complexity: "O(N) where N is the number of connections.",
 		History: []Change{
 			{"2.8.12", "Shows the `id` of each client."},
-			{"5.0.0", "Takes the filter `TYPE`."},
+			{"5.0.0", "Accepts the filter `TYPE`."},
 			{"6.0.0", "Shows the `user`."},
-			{"6.2.0", "Shows `argv-mem`, `tot-mem`, `laddr` and `redir`, and takes the filter `ID`."},
+			{"6.2.0", "Shows `argv-mem`, `tot-mem`, `laddr` and `redir`, and accepts the filter `ID`."},
 			{"7.0.0", "Shows `resp`, `multi-mem`, `rbs` and `rbp`."},
 			{"7.0.3", "Shows `ssub`."},
 		},
@@ -134,7 +134,7 @@ func clientList() *Command {
 
 func clientTracking() *Command {
 	return clientOwn("tracking", -3, nil, Docs{
-		Summary: "Turns the tracking of keys, for a cache of the client's own, on or off.", Since: "6.0.0",
+		Summary: "Turns key tracking for client-side caching on or off.", Since: "6.0.0",
 		Complexity: "O(1), more with some options.",
 		Arguments: []Argument{
 			choice("status", word("on", "ON"), word("off", "OFF")),
@@ -152,7 +152,7 @@ const clientHelp = `
 CACHING (YES|NO)
     Track the keys of the next command or not, in OPTIN and OPTOUT mode.
 GETREDIR
-    Give the id of the client that gets the tracking messages of this one.
+    Give the id of the client that receives this connection's tracking messages.
 GETNAME
     Give the name of this connection.
 ID

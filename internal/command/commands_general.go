@@ -4,9 +4,9 @@ func authCommand() *Command {
 	return &Command{
 		Name: "auth", Arity: -2, Flags: NoScript | Loading | Stale | Fast | NoAuth | AllowBusy, Categories: CatFast | CatConnection,
 		Docs: Docs{
-			Summary: "Logs the connection in.", Since: "1.0.0", Group: "connection",
-			Complexity: "O(N), N being the number of passwords of the user.",
-			History:    []Change{{"6.0.0", "Takes a user name and a password."}},
+			Summary: "Authenticates the connection.", Since: "1.0.0", Group: "connection",
+			Complexity: "O(N) where N is the number of passwords of the user.",
+			History:    []Change{{"6.0.0", "Accepts a user name and a password."}},
 			Arguments:  []Argument{str("username", optional).from("6.0.0"), str("password")},
 		},
 	}
@@ -16,7 +16,7 @@ func helloCommand() *Command {
 	return &Command{
 		Name: "hello", Arity: -1, Flags: NoScript | Loading | Stale | Fast | NoAuth | AllowBusy, Categories: CatFast | CatConnection,
 		Docs: Docs{
-			Summary: "Chooses the protocol, logs in and names the connection.", Since: "6.0.0", Group: "connection", Complexity: "O(1)",
+			Summary: "Selects the protocol version, and optionally authenticates and names the connection.", Since: "6.0.0", Group: "connection", Complexity: "O(1)",
 			History: []Change{{"6.2.0", "Without a version it only describes the connection."}},
 			Arguments: []Argument{group("arguments",
 				integer("protover"),
@@ -33,7 +33,7 @@ func infoCommand() *Command {
 		Tips: []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
 		Docs: Docs{
 			Summary: "Describes the server and its counters.", Since: "1.0.0", Group: "server", Complexity: "O(1)",
-			History:   []Change{{"7.0.0", "Takes several sections."}},
+			History:   []Change{{"7.0.0", "Accepts several sections."}},
 			Arguments: []Argument{str("section", optional, multiple)},
 		},
 	}
@@ -44,7 +44,7 @@ func pingCommand() *Command {
 		Name: "ping", Arity: -1, Flags: Fast, Categories: CatFast | CatConnection,
 		Tips: []string{"request_policy:all_shards", "response_policy:all_succeeded"},
 		Docs: Docs{
-			Summary: "Answers, to show that the server lives.", Since: "1.0.0", Group: "connection", Complexity: "O(1)",
+			Summary: "Checks that the server is responding.", Since: "1.0.0", Group: "connection", Complexity: "O(1)",
 			Arguments: []Argument{str("message", optional)},
 		},
 	}
@@ -54,8 +54,8 @@ func psubscribeCommand() *Command {
 	return &Command{
 		Name: "psubscribe", Arity: -2, Flags: PubSub | outsideScript, Categories: CatPubSub | CatSlow,
 		Docs: Docs{
-			Summary: "Listens to all channels that match a pattern.", Since: "2.0.0", Group: "pubsub",
-			Complexity: "O(N), N being the number of patterns the client has already.",
+			Summary: "Subscribes to all channels that match a pattern.", Since: "2.0.0", Group: "pubsub",
+			Complexity: "O(N) where N is the number of patterns the client has already.",
 			Arguments:  []Argument{glob("pattern", multiple)},
 		},
 	}
@@ -65,7 +65,7 @@ func publishCommand() *Command {
 	return &Command{
 		Name: "publish", Arity: 3, Flags: PubSub | Loading | Stale | Fast, Categories: CatPubSub | CatFast,
 		Docs: Docs{
-			Summary: "Takes the hello message of another Sentinel.", Since: "2.0.0", Group: "pubsub", Complexity: "O(1)",
+			Summary: "Receives a hello message from another Sentinel.", Since: "2.0.0", Group: "pubsub", Complexity: "O(1)",
 			Arguments: []Argument{str("channel"), str("message")},
 		},
 	}
@@ -75,7 +75,7 @@ func punsubscribeCommand() *Command {
 	return &Command{
 		Name: "punsubscribe", Arity: -1, Flags: PubSub | outsideScript, Categories: CatPubSub | CatSlow,
 		Docs: Docs{
-			Summary: "Gives up patterns, or all of them.", Since: "2.0.0", Group: "pubsub", Complexity: "O(N), N being the number of patterns.",
+			Summary: "Unsubscribes from the given patterns, or from all.", Since: "2.0.0", Group: "pubsub", Complexity: "O(N) where N is the number of patterns.",
 			Arguments: []Argument{glob("pattern", optional, multiple)},
 		},
 	}
@@ -84,7 +84,7 @@ func punsubscribeCommand() *Command {
 func roleCommand() *Command {
 	return &Command{
 		Name: "role", Arity: 1, Flags: NoScript | Loading | Stale | Fast, Categories: CatAdmin | CatFast | CatDangerous,
-		Docs: Docs{Summary: "Tells that this is a Sentinel, and the masters it watches.", Since: "2.8.12", Group: "server", Complexity: "O(1)"},
+		Docs: Docs{Summary: "Returns the Sentinel role and the names of the monitored masters.", Since: "2.8.12", Group: "server", Complexity: "O(1)"},
 	}
 }
 
@@ -92,8 +92,8 @@ func shutdownCommand() *Command {
 	return &Command{
 		Name: "shutdown", Arity: -1, Flags: adminOnly | NoMulti | AllowBusy, Categories: catAdmin,
 		Docs: Docs{
-			Summary: "Stops the server.", Since: "1.0.0", Group: "server", Complexity: "O(1), as a Sentinel has no data to save.",
-			History: []Change{{"7.0.0", "Takes `NOW`, `FORCE` and `ABORT`."}},
+			Summary: "Stops the server.", Since: "1.0.0", Group: "server", Complexity: "O(1), because a Sentinel has no data to save.",
+			History: []Change{{"7.0.0", "Accepts `NOW`, `FORCE` and `ABORT`."}},
 			Arguments: []Argument{
 				choice("save-selector", word("nosave", "NOSAVE"), word("save", "SAVE")).may(optional),
 				word("now", "NOW", optional).from("7.0.0"),
@@ -108,7 +108,7 @@ func subscribeCommand() *Command {
 	return &Command{
 		Name: "subscribe", Arity: -2, Flags: PubSub | outsideScript, Categories: CatPubSub | CatSlow,
 		Docs: Docs{
-			Summary: "Listens to channels.", Since: "2.0.0", Group: "pubsub", Complexity: "O(N), N being the number of channels given.",
+			Summary: "Subscribes to channels.", Since: "2.0.0", Group: "pubsub", Complexity: "O(N) where N is the number of channels given.",
 			Arguments: []Argument{str("channel", multiple)},
 		},
 	}
@@ -118,7 +118,7 @@ func unsubscribeCommand() *Command {
 	return &Command{
 		Name: "unsubscribe", Arity: -1, Flags: PubSub | outsideScript, Categories: CatPubSub | CatSlow,
 		Docs: Docs{
-			Summary: "Gives up channels, or all of them.", Since: "2.0.0", Group: "pubsub", Complexity: "O(N), N being the number of channels given up.",
+			Summary: "Unsubscribes from the given channels, or from all.", Since: "2.0.0", Group: "pubsub", Complexity: "O(N) where N is the number of channels to unsubscribe from.",
 			Arguments: []Argument{str("channel", optional, multiple)},
 		},
 	}
@@ -129,30 +129,30 @@ func commandCommand() *Command {
 	full := []Argument{str("command"), str("arg", optional, multiple)}
 	return &Command{
 		Name: "command", help: commandHelp, Arity: -1, Flags: atAnyTime, Categories: catConnection, Tips: anyOrder,
-		Docs: Docs{Summary: "Describes all commands.", Since: "2.8.13", Group: "server", Complexity: "O(N), N being the number of commands."},
+		Docs: Docs{Summary: "Describes all commands.", Since: "2.8.13", Group: "server", Complexity: "O(N) where N is the number of commands."},
 		Subcommands: []*Command{
 			commandSub("count", 2, nil, Docs{Summary: "Counts the commands.", Since: "2.8.13", Complexity: "O(1)"}),
 			commandSub("docs", -2, anyOrder, Docs{
-				Summary: "Documents commands.", Since: "7.0.0", Complexity: "O(N), N being the number of commands asked for.",
+				Summary: "Documents commands.", Since: "7.0.0", Complexity: "O(N) where N is the number of commands requested.",
 				Arguments: []Argument{str("command-name", optional, multiple)},
 			}),
 			commandSub("getkeys", -3, nil, Docs{
-				Summary: "Gives the keys of a full command.", Since: "2.8.13", Complexity: "O(N), N being the number of its arguments.",
+				Summary: "Returns the keys of a full command.", Since: "2.8.13", Complexity: "O(N) where N is the number of its arguments.",
 				Arguments: full,
 			}),
 			commandSub("getkeysandflags", -3, nil, Docs{
-				Summary: "Gives the keys of a full command and how it uses them.", Since: "7.0.0",
-				Complexity: "O(N), N being the number of its arguments.",
+				Summary: "Returns the keys of a full command and how it uses them.", Since: "7.0.0",
+				Complexity: "O(N) where N is the number of its arguments.",
 				Arguments:  full,
 			}),
-			commandSub("help", 2, nil, Docs{Summary: "Explains the subcommands.", Since: "5.0.0", Complexity: "O(1)"}),
+			commandSub("help", 2, nil, Docs{Summary: "Returns help text for the subcommands.", Since: "5.0.0", Complexity: "O(1)"}),
 			commandSub("info", -2, anyOrder, Docs{
-				Summary: "Describes some commands, or all.", Since: "2.8.13", Complexity: "O(N), N being the number of commands asked for.",
+				Summary: "Describes some commands, or all.", Since: "2.8.13", Complexity: "O(N) where N is the number of commands requested.",
 				History:   []Change{{"7.0.0", "Without a name it describes all commands."}},
 				Arguments: []Argument{str("command-name", optional, multiple)},
 			}),
 			commandSub("list", -2, anyOrder, Docs{
-				Summary: "Lists the names of commands.", Since: "7.0.0", Complexity: "O(N), N being the number of commands.",
+				Summary: "Lists the names of commands.", Since: "7.0.0", Complexity: "O(N) where N is the number of commands.",
 				Arguments: []Argument{choice("filterby",
 					str("module-name").after("MODULE"),
 					str("category").after("ACLCAT"),

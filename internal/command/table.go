@@ -17,7 +17,7 @@ var (
 // Rule: C-84.
 var (
 	ErrNoSuchCommand = errors.New("no such command")
-	ErrTargetExists  = errors.New("the new name is taken")
+	ErrTargetExists  = errors.New("the new name is already in use")
 )
 
 // Table is the set of commands under the names that clients use. It may be
@@ -146,7 +146,7 @@ func (t *Table) Original(name string) *Command { return t.resolve(t.origin, name
 func (t *Table) Must(name string) *Command {
 	c := t.Original(name)
 	if c == nil {
-		panic("no command is called " + name)
+		panic("unknown command " + name)
 	}
 	return c
 }

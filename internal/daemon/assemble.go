@@ -175,7 +175,7 @@ func (s *startup) makeCore(p *service, now sentinel.Stamp, made **sentinel.Core)
 		return core, err
 	}
 	path := s.absolute(s.conf.State.TraceFile)
-	s.log.Info("Recording to " + path)
+	s.log.Info("Recording a trace to " + path)
 	p.recorder = trace.NewRecorder(core, now, s.conf.State, seed, trace.Options{
 		Path: path, Size: s.conf.State.TraceSize, Version: Version,
 		Log: func(text string) { s.log.Warn(text) },

@@ -152,6 +152,6 @@ func (r *crashRing) died(log *slog.Logger, reason any) {
 	for line := range strings.Lines(string(debug.Stack())) {
 		log.Warn(strings.TrimRight(line, "\n"))
 	}
-	log.Warn("The last inputs, oldest first:")
+	log.Warn("Most recent inputs, oldest first:")
 	r.write(log)
 }

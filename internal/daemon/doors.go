@@ -100,7 +100,7 @@ func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 	d := &httpDoors{server: server, log: s.log, doors: set.HTTP, port: s.shownPort() + httpAbove, ended: make(chan struct{})}
 	if set.HTTPTLS == "yes" || set.HTTPTLS == "" && set.TLSPort != 0 {
 		if s.tls == nil {
-			s.log.Warn("http-tls needs tls-port and certificates: HTTP is not served")
+			s.log.Warn("HTTP is disabled: http-tls requires tls-port, tls-cert-file and tls-key-file")
 			return
 		}
 		d.tls = web.TLS(s.tls.forClients())
@@ -183,7 +183,7 @@ func (d *httpDoors) keep(address string, optional bool) {
 	for {
 		ln, err := net.Listen("tcp", address)
 		if err == nil {
-			d.log.Info("HTTP at " + scheme + "://" + ln.Addr().String())
+			d.log.Info("HTTP listening on " + scheme + "://" + ln.Addr().String())
 			if d.tls != nil {
 				ln = tls.NewListener(ln, d.tls)
 			}
@@ -196,7 +196,7 @@ func (d *httpDoors) keep(address string, optional bool) {
 		}
 		if !told {
 			told = true
-			d.log.Warn(fmt.Sprintf("HTTP cannot be served at %s, and is tried again: %s", address, strerror.Text(err)))
+			d.log.Warn(fmt.Sprintf("Cannot listen for HTTP on %s; retrying: %s", address, strerror.Text(err)))
 		}
 		select {
 		case <-time.After(doorAgain):

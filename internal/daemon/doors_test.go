@@ -30,7 +30,7 @@ func TestHTTP(t *testing.T) {
 	dir, path, _ := writeConf(t)
 	door := freePort(t)
 	c := start(t, ourselves(dir, path, "--gosentinel-http", fmt.Sprint(door), "--requirepass", "pw", "--gosentinel-http-metrics", "instances"))
-	c.awaitLine("HTTP at http://127.0.0.1:")
+	c.awaitLine("HTTP listening on http://127.0.0.1:")
 	get := func(path, password string) (int, string) {
 		r, err := http.NewRequest(http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d%s", door, path), nil)
 		require.NoError(t, err)

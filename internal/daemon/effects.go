@@ -62,7 +62,7 @@ func (n *node) act(a sentinel.Action) {
 		n.exited = true
 		n.exit(a.Code)
 	default:
-		panic(fmt.Sprintf("no such action: %T", a))
+		panic(fmt.Sprintf("unknown action type %T", a))
 	}
 }
 

@@ -158,7 +158,7 @@ func (s *startup) detach() (parent bool, err error) {
 	}
 	s.sink.Flush(flushTime)
 	if err := process.Daemonize(s.args, s.dir, s.stdin); err != nil {
-		return false, abort{"Can't run as a daemon: " + strerror.Text(err)}
+		return false, abort{"Failed to daemonize: " + strerror.Text(err)}
 	}
 	return true, nil
 }

@@ -160,7 +160,7 @@ type node struct {
 // Rule: E-45.
 func newNode(o nodeOptions) (*node, error) {
 	if o.MakeCore == nil || o.Clock == nil || o.Log == nil || o.SetLogLevel == nil || o.Exit == nil || o.ConfigFile == "" {
-		return nil, errors.New("node: an option is missing")
+		return nil, errors.New("node: a required option is missing")
 	}
 	n := &node{
 		clock: o.Clock, log: o.Log, setLogLevel: o.SetLogLevel, exit: o.Exit,

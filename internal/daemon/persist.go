@@ -44,7 +44,7 @@ type persister struct {
 const probeTime = time.Second
 
 // errNoAnswer is how a probe has failed that does not return within probeTime.
-var errNoAnswer = errors.New("the disk has not answered within a second")
+var errNoAnswer = errors.New("the test write did not complete within 1 second")
 
 // start has jobs carried out until the channel is closed, a probe before them,
 // and gives its result. Behind one that hangs the jobs wait, and nobody else.

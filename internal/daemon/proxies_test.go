@@ -27,11 +27,11 @@ func TestProxyWaitsForItsPort(t *testing.T) {
 	addr := taken.Addr().String()
 	dir, path, port := writeConf(t, "#gosentinel proxy app listen "+addr, "#gosentinel proxy app master nobody")
 	c := start(t, ourselves(dir, path, "--gosentinel-proxy", "app", "hold", "0"))
-	c.awaitLine("# Proxy app: tried again until it works: listen: listen tcp " + addr + ": bind: address already in use")
+	c.awaitLine("# Proxy app: cannot open the listening socket; retrying: listen: listen tcp " + addr + ": bind: address already in use")
 	require.Equal(t, "+PONG", call(t, "tcp", fmt.Sprintf("127.0.0.1:%d", port), "PING"))
 
 	require.NoError(t, taken.Close())
-	c.awaitLine(" serves " + addr)
+	c.awaitLine(" started for " + addr)
 	require.Equal(t, "-LOADING gosentinel: no master available for 'nobody'; command not executed", call(t, "tcp", addr, "SET a b"))
 	proxy := func(words ...string) string {
 		v, err := testbed.Do(fmt.Sprintf("127.0.0.1:%d", port), "", append([]string{"SENTINEL", "PROXY"}, words...)...)
@@ -43,7 +43,7 @@ func TestProxyWaitsForItsPort(t *testing.T) {
 	require.Equal(t, "1", proxy())
 	require.Contains(t, proxy("app"), "id app listen "+addr+" name nobody state no master is known ")
 	require.Equal(t, "ERR No such proxy", proxy("none"))
-	require.Equal(t, "ERR HOLD <milliseconds> and RESUME are known here", proxy("app", "PING"))
+	require.Equal(t, "ERR Unknown SENTINEL PROXY action. Use HOLD <milliseconds> or RESUME", proxy("app", "PING"))
 	require.Equal(t, "OK0", proxy("app", "HOLD", "10"))
 	require.Equal(t, "OK0", proxy("app", "RESUME"))
 	c.signal(syscall.SIGTERM)

@@ -119,7 +119,7 @@ func resolved(host string, ips []netip.Addr, err error) sentinel.Resolved {
 		}
 	}
 	if len(texts) == 0 {
-		return sentinel.Resolved{Host: host, Reason: "no address"}
+		return sentinel.Resolved{Host: host, Reason: "no address found"}
 	}
 	return sentinel.Resolved{Host: host, IPs: texts}
 }

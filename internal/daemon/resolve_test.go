@@ -49,7 +49,7 @@ func TestResolve(t *testing.T) {
 		{"mapped and twice", []string{"::ffff:10.0.0.2", "10.0.0.2", "fe80::1"}, nil, sentinel.Resolved{IPs: []string{"10.0.0.2", "fe80::1"}}},
 		{"unknown", nil, &net.DNSError{Err: "no such host", Name: "h"}, sentinel.Resolved{Reason: "no such host"}},
 		{"other failure", nil, errors.New("why"), sentinel.Resolved{Reason: "why"}},
-		{"nothing", nil, nil, sentinel.Resolved{Reason: "no address"}},
+		{"nothing", nil, nil, sentinel.Resolved{Reason: "no address found"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

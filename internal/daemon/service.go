@@ -103,7 +103,7 @@ func (p *service) open() {
 // serve lets clients in through one socket until the end.
 func (p *service) serve(ln net.Listener) {
 	if err := p.server.Serve(ln); err != nil {
-		p.log.Warn("No longer accepting clients at " + ln.Addr().String() + ": " + strerror.Text(err))
+		p.log.Warn("Stopped accepting clients on " + ln.Addr().String() + ": " + strerror.Text(err))
 	}
 }
 

@@ -21,7 +21,7 @@ const (
 	tlsNoCert      = "No tls-cert-file configured!"
 	tlsNoKey       = "No tls-key-file configured!"
 	tlsNoCA        = "Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, tls-replication or tls-auth-clients are enabled!"
-	tlsDHIgnored   = "tls-dh-params-file is ignored: key exchange is by elliptic curves only."
+	tlsDHIgnored   = "Ignoring tls-dh-params-file: finite-field Diffie-Hellman key exchange is not supported."
 	tlsUserIgnored = "tls-auth-clients-user has no effect: with tls-auth-clients no, clients send no certificate."
 )
 
@@ -132,11 +132,11 @@ func (k *tlsKeys) expiry() map[string]time.Time {
 func (k *tlsKeys) reload(log *slog.Logger) {
 	pair, err := k.load()
 	if err != nil {
-		log.Warn("TLS files have changed but cannot be used, those loaded before are kept: " + err.Error())
+		log.Warn("Failed to reload the changed TLS files; keeping the previous certificates: " + err.Error())
 		return
 	}
 	k.current.Store(pair)
-	log.Info("TLS files have changed and were loaded again")
+	log.Info("Reloaded the changed TLS files")
 	pair.logWarnings(log)
 }
 

@@ -339,8 +339,8 @@ func TestTLSReload(t *testing.T) {
 	require.Equal(t, int64(8), serial())
 	sink.Flush(patience)
 	require.Equal(t, []string{
-		"# TLS files have changed but cannot be used, those loaded before are kept: Failed to load certificate: " + set.CertFile + ": no certificate found",
-		"* TLS files have changed and were loaded again",
+		"# Failed to reload the changed TLS files; keeping the previous certificates: Failed to load certificate: " + set.CertFile + ": no certificate found",
+		"* Reloaded the changed TLS files",
 	}, logtest.Messages(out.String()))
 }
 

@@ -72,7 +72,7 @@ func TestUnderDebiansUnit(t *testing.T) {
 	c.signal(syscall.SIGTERM)
 	require.Equal(t, "STOPPING=1\n", manager.receive())
 	require.Equal(t, 0, c.wait())
-	require.Contains(t, readFile(t, filepath.Join(dir, "s.log")), "# server_cpulist is ignored: the system calls of this process are filtered.\n")
+	require.Contains(t, readFile(t, filepath.Join(dir, "s.log")), "# Ignoring server_cpulist because the process runs under a seccomp filter.")
 }
 
 // The filter does kill.

@@ -303,7 +303,7 @@ func aclSave(c *client, _ *command.Command, _ [][]byte) {
 	}
 	c.s.usersMu.RUnlock()
 	if err := writeFile(c.s.o.ACLFile, text); err != nil {
-		c.s.log.Warn("Writing the ACL file: " + err.Error())
+		c.s.log.Warn("Failed to write the ACL file: " + err.Error())
 		c.say(resp.Err("ERR There was an error trying to save the ACLs. Please check the server logs for more information"))
 		return
 	}

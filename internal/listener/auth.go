@@ -144,7 +144,7 @@ func helloCommand(c *client, _ *command.Command, args [][]byte) {
 // CLIENT LIST shows to whoever asks. The original has no such limit.
 const maxName = 1 << 10
 
-const longNameText = "ERR Client names are at most 1024 bytes long."
+const longNameText = "ERR Client names cannot be longer than 1024 bytes."
 
 // badName is the error of a name that a connection may not have, "" of others.
 func badName(name []byte) string {

@@ -27,7 +27,7 @@ func (c *client) authenticateByCertificate(conn *tls.Conn) {
 	names := c.s.o.CertificateUsers(chains[0][0])
 	if len(names) == 0 {
 		c.s.verbose(func() string {
-			return "TLS: The certificate of " + c.addr + " lacks the field that tls-auth-clients-user names"
+			return "TLS: The certificate of " + c.addr + " does not have the field selected by tls-auth-clients-user"
 		})
 		return
 	}

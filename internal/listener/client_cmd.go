@@ -62,7 +62,7 @@ func clientSetInfo(c *client, _ *command.Command, args [][]byte) {
 		return
 	}
 	if len(args[3]) > maxName {
-		c.say(resp.Err("ERR " + string(args[2]) + " is at most 1024 bytes long."))
+		c.say(resp.Err("ERR " + string(args[2]) + " cannot be longer than 1024 bytes."))
 		return
 	}
 	if !printable(args[3]) {

@@ -16,7 +16,7 @@ const hangupsAtOnce = 128
 func (s *Server) watchHangups() {
 	poll, err := epoll.Open(hangupsAtOnce, false)
 	if err != nil {
-		s.log.Warn("Clients will be read twice: " + err.Error())
+		s.log.Warn("Cannot watch client sockets for disconnects; using extra reads instead: " + err.Error())
 		return
 	}
 	s.hangups = poll

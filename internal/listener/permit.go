@@ -18,7 +18,7 @@ type Caller struct {
 // Why somebody may not ask.
 var (
 	// ErrNoAuth: there is no such user, or the password is wrong, or one is needed.
-	ErrNoAuth = errors.New("a user and a password are needed")
+	ErrNoAuth = errors.New("a username and password are required")
 	// ErrProtected: nobody needs a password here, and strangers are refused.
 	ErrProtected = errors.New("DENIED Redis is running in protected mode")
 )

@@ -49,7 +49,7 @@ func (r *reserve) spares(s *Server, fd, clients int) bool {
 	}
 	now, last := int64(s.uptime()), r.told.Load()
 	if (last == 0 || now-last >= int64(reserveWarning)) && r.told.CompareAndSwap(last, now) {
-		s.log.Warn(fmt.Sprintf("Clients are refused: %d descriptors are kept for connections to instances and peers and for the configuration. Increase 'ulimit -n'.", r.links.Load()+spareFiles))
+		s.log.Warn(fmt.Sprintf("Refusing new clients: the open file limit is reached, with %d file descriptors reserved for monitoring connections and the config file. Increase 'ulimit -n'.", r.links.Load()+spareFiles))
 	}
 	return false
 }

@@ -38,7 +38,7 @@ func TestDescriptorsAreKept(t *testing.T) {
 	limit.Store(400)
 	w.s.Reserve(390)
 	fill(100) // a quarter
-	require.Equal(t, 1, strings.Count(w.logs.String(), "Clients are refused: 422 descriptors are kept"))
+	require.Equal(t, 1, strings.Count(w.logs.String(), "Refusing new clients: the open file limit is reached, with 422 file descriptors reserved"))
 	w.s.Reserve(250)
 	fill(400 - 250 - spareFiles)
 	w.s.Reserve(260)

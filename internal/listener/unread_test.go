@@ -220,9 +220,9 @@ func TestUnreadRepliesAreBounded(t *testing.T) {
 func TestNamesOfConnectionsAreBounded(t *testing.T) {
 	u := start(t).dial()
 	long, most := strings.Repeat("n", maxName+1), strings.Repeat("n", maxName)
-	u.ask("CLIENT SETNAME "+long, "-ERR Client names are at most 1024 bytes long.\r\n")
-	u.ask("HELLO 2 SETNAME "+long, "-ERR Client names are at most 1024 bytes long.\r\n")
-	u.ask("CLIENT SETINFO lib-name "+long, "-ERR lib-name is at most 1024 bytes long.\r\n")
+	u.ask("CLIENT SETNAME "+long, "-ERR Client names cannot be longer than 1024 bytes.\r\n")
+	u.ask("HELLO 2 SETNAME "+long, "-ERR Client names cannot be longer than 1024 bytes.\r\n")
+	u.ask("CLIENT SETINFO lib-name "+long, "-ERR lib-name cannot be longer than 1024 bytes.\r\n")
 	u.ask("CLIENT SETNAME "+most, "+OK\r\n")
 	u.ask("CLIENT GETNAME", bulkText(most))
 }

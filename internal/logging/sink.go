@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/internal/safefile"
 )
 
@@ -227,7 +228,7 @@ func (s *Sink) write() {
 			return
 		}
 		if s.dropped > 0 {
-			msg := strconv.Itoa(s.dropped) + " log lines were dropped here: the log could not be written fast enough."
+			msg := "Dropped " + plural.Count(s.dropped, "log line") + " because the log could not be written fast enough."
 			s.lines = s.form.append(s.lines, s.pid, time.Now(), LevelWarning, msg, nil)
 			s.dropped = 0
 		}

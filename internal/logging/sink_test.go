@@ -173,7 +173,7 @@ func TestLogNeverBlocks(t *testing.T) {
 	s.Flush(patience)
 	lines := logtest.Messages(g.buf.String())
 	require.Equal(t, "* first", lines[0])
-	require.Regexp(t, `^# \d+ log lines were dropped`, lines[len(lines)-1])
+	require.Regexp(t, `^# Dropped \d+ log lines`, lines[len(lines)-1])
 	require.Len(t, lines, 1+sent-dropped+1)
 }
 

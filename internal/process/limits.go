@@ -117,7 +117,7 @@ func WritePIDFile(path string, trusted safefile.Owners, log *slog.Logger) (remov
 	}
 	switch {
 	case safefile.IsUntrusted(err):
-		log.Warn("Failed to write PID file: " + path + " is not ours: " + safefile.Reason(err))
+		log.Warn("Failed to write PID file: " + path + " is not trusted: " + safefile.Reason(err))
 	case err != nil:
 		log.Warn("Failed to write PID file: " + strerror.Text(err))
 	}

@@ -16,12 +16,12 @@ const (
 	overcommitText = "Memory overcommit must be enabled! Without it, a background save or replication may fail under low memory condition. " +
 		"Being disabled, it can can also cause failures without low memory condition, see https://github.com/jemalloc/jemalloc/issues/1328. " +
 		"To fix this issue add 'vm.overcommit_memory = 1' to /etc/sysctl.conf and then reboot or run the command 'sysctl vm.overcommit_memory=1' for this to take effect."
-	hugePagesText = "Transparent Huge Pages are always on in this kernel, which costs memory and latency. " +
-		"To fix this issue run the command 'echo madvise > /sys/kernel/mm/transparent_hugepage/enabled' as root, and at every boot."
-	slowClockText = "The system's clock source is slow: most of the time of reading the clock is spent in the kernel. " +
-		"Choose a faster one in /sys/devices/system/clocksource/clocksource0/current_clocksource, tsc if it is available."
-	xenClockText = "The system's clock source is xen, which is slow. " +
-		"Choose a faster one in /sys/devices/system/clocksource/clocksource0/current_clocksource, tsc if it is available."
+	hugePagesText = "Transparent Huge Pages are set to 'always', which increases memory use and latency. " +
+		"To fix this issue run the command 'echo madvise > /sys/kernel/mm/transparent_hugepage/enabled' as root, and repeat it at every boot."
+	slowClockText = "The system clock source is slow: reading the clock requires a system call. " +
+		"Select a faster one, such as tsc, in /sys/devices/system/clocksource/clocksource0/current_clocksource."
+	xenClockText = "The system clock source is xen, which is slow. " +
+		"Select a faster one, such as tsc, in /sys/devices/system/clocksource/clocksource0/current_clocksource."
 )
 
 // system is what --check-system and the start look at.

@@ -24,7 +24,7 @@ func BindToCPUs(list string, log *slog.Logger) {
 		return
 	}
 	if filtered() {
-		log.Warn("server_cpulist is ignored: the system calls of this process are filtered.")
+		log.Warn("Ignoring server_cpulist because the process runs under a seccomp filter. Set the CPU affinity in the service manager instead.")
 		return
 	}
 	threads, err := os.ReadDir("/proc/self/task")

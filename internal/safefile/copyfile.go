@@ -72,7 +72,7 @@ func (s *Writer) unfinished(path string) (data []byte, ok bool) {
 	}
 	data, old, inode, whole := unsealed(text)
 	if !whole {
-		s.logIgnored(path, "it is not whole")
+		s.logIgnored(path, "it is truncated or corrupt")
 		return nil, false
 	}
 	is, inodeErr := s.disk.Inode(path)
@@ -81,13 +81,13 @@ func (s *Writer) unfinished(path string) (data []byte, ok bool) {
 		s.logIgnored(path, Reason(err))
 		return nil, false
 	case err == nil && !halfWritten(file, data, old):
-		return s.older(path, "the file has been changed since")
+		return s.older(path, "the config file was modified after the copy was made")
 	case inodeErr == nil && is != inode && err == nil && !bytes.Equal(file, old) && !bytes.Equal(file, data):
 		// The two were moved together, with the file torn: whoever reads this has the copy still.
-		s.logIgnored(path, "the file has been replaced since, by one that is half written")
+		s.logIgnored(path, "the config file was replaced by a partially written file; compare the two manually")
 		return nil, false
 	case inodeErr == nil && is != inode:
-		return s.older(path, "the file has been replaced since")
+		return s.older(path, "the config file was replaced after the copy was made")
 	}
 	return data, true
 }
@@ -103,7 +103,7 @@ func (s *Writer) older(path, why string) ([]byte, bool) {
 func (s *Writer) logIgnored(path, why string) {
 	if s.ignored != why {
 		s.ignored = why
-		s.log.Warn(path + copySuffix + " is ignored: " + why)
+		s.log.Warn("Ignoring recovery copy " + path + copySuffix + ": " + why)
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *Writer) keepCopy(path, tmp string, data []byte) (kept bool, err error) 
 		err = s.append(tmp, sealed(data, old, inode)[len(data):])
 	}
 	if err != nil {
-		s.log.Warn("Could not write the copy of the config file (" + strerror.Text(err) + ")")
+		s.log.Warn("Could not write the recovery copy of the config file (" + strerror.Text(err) + ")")
 		s.remove(tmp)
 		return false, err
 	}
@@ -205,5 +205,5 @@ func (s *Writer) dropCopy(path string) (dropped bool, err error) {
 		return false, nil
 	}
 	s.log.Warn("Could not remove " + path + copySuffix + " (" + strerror.Text(err) + ")")
-	return false, fmt.Errorf("remove the copy: %w", err)
+	return false, fmt.Errorf("remove the recovery copy: %w", err)
 }

@@ -52,29 +52,29 @@ var planted = []struct {
 	root bool // only root can set this up
 	make func(t *testing.T, path, cp string)
 }{
-	{"link", "it is a link", false, func(t *testing.T, path, cp string) {
+	{"link", "it is a symbolic link", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Rename(cp, path+".target"))
 		require.NoError(t, os.Symlink(path+".target", cp))
 	}},
-	{"link to nothing", "it is a link", false, func(t *testing.T, path, cp string) {
+	{"link to nothing", "it is a symbolic link", false, func(t *testing.T, path, cp string) {
 		require.NoError(t, os.Symlink(path+".target", cp))
 	}},
-	{"pipe", "it is no regular file", false, func(t *testing.T, _, cp string) {
+	{"pipe", "it is not a regular file", false, func(t *testing.T, _, cp string) {
 		require.NoError(t, syscall.Mkfifo(cp, 0o600))
 	}},
-	{"directory", "it is no regular file", false, func(t *testing.T, _, cp string) {
+	{"directory", "it is not a regular file", false, func(t *testing.T, _, cp string) {
 		require.NoError(t, os.Mkdir(cp, 0o700))
 	}},
-	{"second name", "it has a second name", false, func(t *testing.T, path, cp string) {
+	{"second name", "it has more than one hard link", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Link(cp, path+".other"))
 	}},
-	{"others can write it", "others can write it", false, func(t *testing.T, path, cp string) {
+	{"it is writable by group or others", "it is writable by group or others", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Chmod(cp, 0o602))
 	}},
-	{"the group can write it", "others can write it", false, func(t *testing.T, path, cp string) {
+	{"the group can write it", "it is writable by group or others", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Chmod(cp, 0o660))
 	}},
@@ -82,27 +82,27 @@ var planted = []struct {
 		plant(t, path, evil)
 		require.NoError(t, os.Chown(cp, otherUser, otherUser))
 	}},
-	{"cut short", "it is not whole", false, func(t *testing.T, path, cp string) {
+	{"cut short", "it is truncated or corrupt", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		info, err := os.Stat(cp)
 		require.NoError(t, err)
 		require.NoError(t, os.Truncate(cp, info.Size()-1))
 	}},
-	{"one byte is another", "it is not whole", false, func(t *testing.T, path, cp string) {
+	{"one byte is another", "it is truncated or corrupt", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		data, err := os.ReadFile(cp)
 		require.NoError(t, err)
 		data[10] ^= 1
 		require.NoError(t, os.WriteFile(cp, data, 0o600))
 	}},
-	{"of a file that was replaced", "the file has been replaced since", false, func(t *testing.T, path, _ string) {
+	{"of a file that was replaced", "the config file was replaced after the copy was made", false, func(t *testing.T, path, _ string) {
 		plant(t, path, evil)
 		data, err := os.ReadFile(path)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path+".new", data, 0o600))
 		require.NoError(t, os.Rename(path+".new", path))
 	}},
-	{"lower epoch", "the file has been changed since", false, func(t *testing.T, path, _ string) {
+	{"lower epoch", "the config file was modified after the copy was made", false, func(t *testing.T, path, _ string) {
 		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(twoEpochs, "7", "5", 1)), 0o600))
 		plant(t, path, strings.Replace(twoEpochs, "7", "6", 1)+evil)
 		require.NoError(t, os.WriteFile(path, []byte(twoEpochs), 0o600))
@@ -130,7 +130,7 @@ func TestPlantedCopyIsNotRestored(t *testing.T) {
 				require.NoError(t, s.recover(path))
 			})
 			require.Equal(t, twoEpochs, readFile(t, path))
-			require.Equal(t, []string{"# " + path + copySuffix + " is ignored: " + tc.why}, log.Take())
+			require.Equal(t, []string{"# Ignoring recovery copy " + path + copySuffix + ": " + tc.why}, log.Take())
 
 			// Nor does it keep the next save from anything, or survive it as a
 			// copy that counts.
@@ -190,7 +190,7 @@ func TestForeignCopyStopsNoWriteInPlace(t *testing.T) {
 	s, log := newTestWriter(bindMounted{OSDisk{}, path})
 	require.NoError(t, s.Save(path, []byte("new\n")))
 	require.Equal(t, "new\n", readFile(t, path))
-	require.Contains(t, log.Take(), "# "+path+copySuffix+" is ignored: it is no regular file")
+	require.Contains(t, log.Take(), "# Ignoring recovery copy "+path+copySuffix+": it is not a regular file")
 	entries, err := os.ReadDir(filepath.Dir(path))
 	require.NoError(t, err)
 	require.Len(t, entries, 2, "no temporary file stays")

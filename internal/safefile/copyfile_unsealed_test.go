@@ -128,7 +128,7 @@ func TestUnsealedCopyOnDisk(t *testing.T) {
 		path, s := setUp(t)
 		require.NoError(t, os.WriteFile(path, []byte(configAt(9)), 0o600))
 		require.NoError(t, os.Chmod(path+copySuffix, 0o666))
-		require.ErrorContains(t, s.recover(path), "others can write it")
+		require.ErrorContains(t, s.recover(path), "it is writable by group or others")
 		require.Equal(t, configAt(9), readFile(t, path))
 		require.FileExists(t, path+copySuffix)
 	})

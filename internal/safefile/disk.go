@@ -89,9 +89,9 @@ func openCopy(name, of string, flag int) (*os.File, error) {
 	f, err := os.OpenFile(name, flag|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	switch {
 	case errors.Is(err, syscall.ELOOP):
-		return nil, untrustedError{"it is a link"}
+		return nil, untrustedError{"it is a symbolic link"}
 	case errors.Is(err, syscall.ENXIO), errors.Is(err, syscall.EISDIR):
-		return nil, untrustedError{"it is no regular file"}
+		return nil, untrustedError{"it is not a regular file"}
 	case err != nil:
 		var st unix.Stat_t
 		if unix.Lstat(name, &st) == nil { // what others have put there may not even let us in
@@ -118,13 +118,13 @@ func foreign(st *unix.Stat_t, of string) error {
 	owner, ok := OwnerOf(of)
 	switch {
 	case st.Mode&unix.S_IFMT != unix.S_IFREG:
-		return untrustedError{"it is no regular file"}
+		return untrustedError{"it is not a regular file"}
 	case int(st.Uid) != os.Geteuid() && !(ok && st.Uid == owner):
 		return untrustedError{"it belongs to another user"}
 	case st.Mode&0o022 != 0:
-		return untrustedError{"others can write it"}
+		return untrustedError{"it is writable by group or others"}
 	case st.Nlink != 1:
-		return untrustedError{"it has a second name"}
+		return untrustedError{"it has more than one hard link"}
 	}
 	return nil
 }

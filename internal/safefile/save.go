@@ -230,7 +230,7 @@ func (s *Writer) logInPlace(path string, reason error) {
 		return
 	}
 	s.inPlace = text
-	s.log.Info("Config file " + path + " cannot be replaced (" + text + "), it is written in place from now on")
+	s.log.Info("Config file " + path + " cannot be replaced (" + text + "); writing it in place instead")
 }
 
 // Probe checks whether Save would succeed, without changing the file.
@@ -295,9 +295,9 @@ func (s *Writer) recover(path string) error {
 		err = s.overwrite(f, data)
 	}
 	if err != nil {
-		return fmt.Errorf("restore %s from its copy: %w", path, err)
+		return fmt.Errorf("restore %s from its recovery copy: %w", path, err)
 	}
-	s.log.Warn("Config file " + path + " was left half written, it is restored from its copy")
+	s.log.Warn("Config file " + path + " was partially written and has been restored from its recovery copy")
 	_, _ = s.dropCopy(path)
 	return nil
 }

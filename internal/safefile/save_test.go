@@ -176,7 +176,7 @@ func TestSaveInPlace(t *testing.T) {
 				require.Equal(t, data, d.Synced(path))
 			}
 			require.Equal(t, []string{
-				"* Config file " + path + " cannot be replaced (" + tc.reason + "), it is written in place from now on",
+				"* Config file " + path + " cannot be replaced (" + tc.reason + "); writing it in place instead",
 			}, log.Take(), "told once")
 			after, err := d.Inode(path)
 			require.NoError(t, err)

@@ -46,9 +46,9 @@ func Open(name string, flag int, perm fs.FileMode, trusted Owners) (*os.File, er
 	}
 	switch {
 	case errors.Is(err, syscall.ELOOP):
-		return nil, untrustedError{"it is a link"}
+		return nil, untrustedError{"it is a symbolic link"}
 	case errors.Is(err, syscall.ENXIO):
-		return nil, untrustedError{"it is no regular file"}
+		return nil, untrustedError{"it is not a regular file"}
 	case err != nil:
 		return nil, err
 	}
@@ -74,11 +74,11 @@ func checkTrusted(f *os.File, trusted Owners) error {
 	case st.Mode&unix.S_IFMT == unix.S_IFDIR:
 		return syscall.EISDIR
 	case st.Mode&unix.S_IFMT != unix.S_IFREG:
-		return untrustedError{"it is no regular file"}
+		return untrustedError{"it is not a regular file"}
 	case !trusted.trust(st.Uid):
 		return untrustedError{"it belongs to another user"}
 	case st.Nlink != 1:
-		return untrustedError{"it has a second name"}
+		return untrustedError{"it has more than one hard link"}
 	}
 	return nil
 }

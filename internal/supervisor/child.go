@@ -76,7 +76,7 @@ func (k *proxy) run(ctx context.Context, log *slog.Logger) {
 		}
 		// A service manager that ends us may have told the child first: then that is no news.
 		if wait(ctx, gap) {
-			log.Warn("Proxy " + k.id + ": its process has ended, another one is started: " + how)
+			log.Warn("Proxy " + k.id + ": process exited (" + how + "); restarting it")
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (k *proxy) open(ctx context.Context, log *slog.Logger) []*os.File {
 		closeFiles(doors)
 		if err.Error() != told {
 			told = err.Error()
-			log.Warn("Proxy " + k.id + ": tried again until it works: " + told)
+			log.Warn("Proxy " + k.id + ": cannot open the listening socket; retrying: " + told)
 		}
 		if !wait(ctx, gap) {
 			return nil
@@ -132,7 +132,7 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 		return err.Error()
 	}
 	k.child.Store(ours)
-	log.Info(out.prefix + "process " + strconv.Itoa(cmd.Process.Pid) + " serves " + strings.Join(k.listen, " "))
+	log.Info(out.prefix + "process " + strconv.Itoa(cmd.Process.Pid) + " started for " + strings.Join(k.listen, " "))
 	if err := cmd.Wait(); cmd.ProcessState == nil {
 		return err.Error()
 	}

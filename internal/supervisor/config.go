@@ -66,11 +66,11 @@ func (r *proxyReader) complain(line conf.ProxyLine, bad string) {
 // read adds one line to its proxy; the text says what is wrong with it.
 func (r *proxyReader) read(line conf.ProxyLine) string {
 	if len(line.Words) < 3 {
-		return "proxy needs <id> <option> <value>"
+		return "expected #gosentinel proxy <id> <option> <value>"
 	}
 	id, words := line.Words[0], line.Words[1:]
 	if !proxyID.MatchString(id) {
-		return "an id has 1 to 32 letters, digits, - and _"
+		return "a proxy ID must be 1 to 32 letters, digits, hyphens or underscores"
 	}
 	k := r.keeper(id, line)
 	if bad := k.set.Set(words); bad != "" {
@@ -89,7 +89,7 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 		for _, o := range r.proxies {
 			for _, taken := range o.doors {
 				if sameAddress(addr, taken) {
-					return "proxy " + o.id + " has " + taken + " already"
+					return "proxy " + o.id + " already listens on " + taken
 				}
 			}
 		}
@@ -118,7 +118,7 @@ func (r *proxyReader) keeper(id string, line conf.ProxyLine) *proxy {
 func (r *proxyReader) complete(k *proxy) {
 	set, state := &r.cfg.Settings, &r.cfg.State
 	if len(k.set.Listen) == 0 {
-		r.complain(k.first, "proxy "+k.id+" has no line with listen")
+		r.complain(k.first, "proxy "+k.id+" requires a 'listen' line")
 	}
 	for _, bad := range k.set.Contradictions() {
 		r.complain(k.first, "proxy "+k.id+": "+bad)
@@ -129,11 +129,11 @@ func (r *proxyReader) complete(k *proxy) {
 		return
 	}
 	if k.set.Master == "" {
-		r.complain(k.first, "proxy "+k.id+" has no line with master")
+		r.complain(k.first, "proxy "+k.id+" requires a 'master' line")
 	}
 	if len(k.set.Sentinels) == 0 {
 		if set.Port == 0 || len(set.Bind) == 0 {
-			r.complain(k.first, "proxy "+k.id+" needs a line with sentinel, as this one has no port")
+			r.complain(k.first, "proxy "+k.id+" requires a 'sentinel' line because this Sentinel has no plain TCP port")
 			return
 		}
 		own = append(own, []string{"sentinel", ownAddress(set)})

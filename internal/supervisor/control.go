@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	errProxyGone = errors.New("its process is being started")
-	errProxyMute = errors.New("its process does not answer")
+	errProxyGone = errors.New("the proxy process is starting")
+	errProxyMute = errors.New("the proxy process is not responding")
 )
 
 // pair is a connection between us and a child: it is asked there, and ends when we do.
@@ -87,7 +87,7 @@ func (s *Supervisor) Command(args [][]byte) resp.Value {
 			words = append(words, string(a))
 		}
 		if name := strings.ToUpper(words[0]); name != "HOLD" && name != "RESUME" {
-			return resp.Err("ERR HOLD <milliseconds> and RESUME are known here")
+			return resp.Err("ERR Unknown SENTINEL PROXY action. Use HOLD <milliseconds> or RESUME")
 		}
 		v, err := k.ask(words...)
 		if err != nil {

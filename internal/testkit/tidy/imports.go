@@ -60,7 +60,7 @@ var rooms = map[string]room{
 	"internal/trace":     {own: coreRooms, foreign: []string{"github.com/hashicorp/go-msgpack/v2"}},
 	"internal/strerror":  {},
 	"internal/safefile":  {own: []string{"conf", "internal/readlimit", "internal/strerror"}, foreign: []string{"golang.org/x/sys"}},
-	"internal/logging":   {own: []string{"conf", "internal/safefile"}},
+	"internal/logging":   {own: []string{"conf", "internal/plural", "internal/safefile"}},
 	"internal/process":   {own: []string{"internal/safefile", "internal/strerror"}, foreign: []string{"golang.org/x/sys", "github.com/coreos/go-systemd/v22"}},
 	"internal/filewatch": {},
 	"internal/supervisor": {own: []string{"conf", "internal/filewatch", "internal/logging", "internal/process", "internal/proxyd", "internal/resp"},
