@@ -11,29 +11,6 @@ import (
 	"gosentinel/internal/process"
 )
 
-// usageText is what --help prints.
-//
-// Rule: C-41.
-const usageText = `Usage: redis-sentinel /path/to/sentinel.conf [options] [-]
-       redis-sentinel -v or --version
-       redis-sentinel -h or --help
-       redis-sentinel --test-memory <megabytes>
-       redis-sentinel --check-system
-       redis-sentinel <sub-command> [...]
-
-The file must be writable: what the Sentinel learns is saved there.
-An option is a directive of the file with two dashes before it.
-A dash as the last word adds directives from standard input.
-
-Examples:
-       redis-sentinel /etc/redis/sentinel.conf
-       redis-sentinel /etc/redis/sentinel.conf --port 26380 --loglevel verbose
-       redis-sentinel /etc/redis/sentinel.conf --sentinel monitor mymaster 127.0.0.1 6379 2
-
-Started by its original's other name:
-       redis-server /etc/redis/sentinel.conf --sentinel
-`
-
 // testMemoryUsage is the error of --test-memory without its number.
 //
 // Rule: C-42.
@@ -52,9 +29,6 @@ func informed(args []string, stdout, stderr io.Writer) (status int, ok bool) {
 	case "-v", "--version":
 		fmt.Fprintln(stdout, VersionLine())
 		return 0, true
-	case "-h", "--help":
-		fmt.Fprint(stderr, usageText)
-		return 1, true
 	case "--test-memory":
 		megabytes, err := 0, error(nil)
 		if len(args) == 2 {

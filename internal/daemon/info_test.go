@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Rule: C-40, C-41, C-42, C-44, R-2.
+// Rule: C-40, C-42, C-44, R-2.
 func TestInformationOptions(t *testing.T) {
 	for _, tc := range []struct {
 		name           string
@@ -18,8 +18,6 @@ func TestInformationOptions(t *testing.T) {
 	}{
 		{"-v", []string{"-v"}, 0, `^Redis server v=7\.2\.4 sha=00000000:0 malloc=go bits=64 build=[0-9a-f]+ gosentinel=` + regexp.QuoteMeta(Version) + `\n$`, `^$`},
 		{"--version, more is ignored", []string{"--version", "x"}, 0, `^Redis server v=7\.2\.4 `, `^$`},
-		{"-h", []string{"-h"}, 1, `^$`, `^Usage: (.*\n)+.*--sentinel\n$`},
-		{"--help", []string{"--help"}, 1, `^$`, `^Usage: `},
 		{"--test-memory alone", []string{"--test-memory"}, 1, `^$`, `^Please specify the amount of memory to test in megabytes\.\nExample: \./redis-server --test-memory 4096\n\n$`},
 		{"--test-memory and too much", []string{"--test-memory", "1", "2"}, 1, `^$`, `^Please specify the amount`},
 		{"--test-memory and no number", []string{"--test-memory", "abc"}, 1, `^$`, `^Please specify the amount`},
