@@ -145,11 +145,11 @@ func (n *node) servePeers() {
 // take, and many commands.
 const clientSlice = time.Millisecond
 
-// While something happens clients' commands get a part of the loop's time only.
-// The loop could stop for others after any of them; but each answer costs the
-// listener, the kernel and the client more than it costs the loop, at once and
-// on the processors of the machine that a failover needs too. What failovers took
-// with other parts and rests is in docs/measurements.md.
+// During an outage or failover, client commands get only a share of the loop's time.
+// Yielding between commands is not enough: each reply costs the listener, the kernel and
+// the client more CPU than it costs the loop, so a flood of clients would take the cores
+// that the failover needs. The loop therefore pauses client commands after each batch, in
+// proportion to the time that the batch took.
 const (
 	clientPart  = 10                    // one of so many
 	eventful    = time.Second           // for so long something happens after a warning: each step of a failover has one
