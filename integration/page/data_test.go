@@ -146,15 +146,18 @@ func fleet() []*sentinel.Detail {
 		for _, name := range names {
 			d := by[name]
 			d.State, d.Ready, d.Verdict, d.Why, d.LastPongMS = state, false, verdict, why, silent
+			if verdict == sentinel.VerdictNotReady {
+				d.Why, d.NotReadyReason = "up; not ready to fail over: "+why, why
+			}
 		}
 	}
 	trouble("down", sentinel.VerdictNoMajority, "ODOWN for 42 s; 1 of 3 Sentinels usable, 2 needed", 42_000, "orders-us-17")
 	trouble("failing_over", sentinel.VerdictPromoting, "promoting 10.8.204.2:6379 in epoch 77", 1100, "session-ap-204")
 	trouble("failing_over", sentinel.VerdictVoting, "requesting votes in epoch 78: 1 of 3, 2 needed", 1100, "session-ap-205")
 	trouble("suspected", sentinel.VerdictSuspected, "SDOWN for 3.10 s; reported down by 1 of 3 Sentinels, quorum is 2", 4100, "cart-eu-88", "cache-us-311")
-	trouble("up", sentinel.VerdictNotReady, "up; not ready to fail over: no replica can be promoted: both have priority 0", 70, "feed-us-140", "feed-us-141", "cache-eu-120", "cache-eu-121", "cache-eu-122")
-	trouble("up", sentinel.VerdictNotReady, "up; not ready to fail over: no replica is known", 70, "billing-eu-9", "session-eu-12", "session-eu-13")
-	trouble("up", sentinel.VerdictNotReady, "up; not ready to fail over: 2 of 5 Sentinels usable, 3 needed", 70, "cache-ap-77", "cache-ap-78", "orders-us-200")
+	trouble("up", sentinel.VerdictNotReady, "no replica can be promoted: both have priority 0", 70, "feed-us-140", "feed-us-141", "cache-eu-120", "cache-eu-121", "cache-eu-122")
+	trouble("up", sentinel.VerdictNotReady, "no replica is known", 70, "billing-eu-9", "session-eu-12", "session-eu-13")
+	trouble("up", sentinel.VerdictNotReady, "2 of 5 Sentinels usable, 3 needed", 70, "cache-ap-77", "cache-ap-78", "orders-us-200")
 	return all
 }
 

@@ -172,9 +172,10 @@ func TestFailover(t *testing.T) {
 	b.says("#events", "+switch-master")
 	b.says("#failovers", "8.9 ms")
 	a.drift("payments-eu-1", func(d *sentinel.Detail) {
-		d.Ready, d.Verdict, d.Why = false, sentinel.VerdictNotReady, "up; not ready to fail over: 10.0.3.13:6379 is too far behind"
+		d.Ready, d.Verdict, d.NotReadyReason = false, sentinel.VerdictNotReady, "10.0.3.13:6379 is too far behind"
+		d.Why = "up; not ready to fail over: " + d.NotReadyReason
 	})
-	b.says("#list .row:first-child", "10.0.3.13:6379 is too far behind")
+	b.says("#list .row:first-child", "Not ready: 10.0.3.13:6379 is too far behind")
 
 	b.do(chromedp.Click(chromedp.CSS(".brand")))
 	b.says("h1", "All masters")

@@ -63,7 +63,7 @@ function Head({ store, query, setQuery, setTheme }) {
       ${v.version && html`<span class="minor">v${v.version}</span>`}
     </div>
     <${Live} store=${store} />
-    <label class="search"><${Glyph} shape="glass" /><span class="vh">Find a master</span><input id="search" type="search" autocomplete="off" placeholder="Name, address or run ID" value=${query} onInput=${e => setQuery(e.target.value)} /><kbd>/</kbd></label>
+    <label class="search"><${Glyph} shape="glass" /><span class="vh">Find a master</span><input id="search" type="search" autocomplete="off" placeholder="Name, address, run ID" value=${query} onInput=${e => setQuery(e.target.value)} /><kbd>/</kbd></label>
     <button class="icon" onClick=${turn} title="Theme: light, dark or system" aria-label="Change theme"><${Glyph} shape="half" /></button>
   </header>`;
 }
