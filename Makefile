@@ -187,7 +187,7 @@ counts: ## the tests that count the core's work per step
 # marks for it. make planted runs all of them.
 .PHONY: mutants
 mutants: ## check that the tests detect the mutants selected for CI
-	$(STAGE) $(FEWER_GCS) go test -C tools $(TEST_FLAGS) ./hunt -args -mutants ci
+	$(STAGE) $(FEWER_GCS) go test -C tools $(TEST_FLAGS) ./hunt
 
 .PHONY: test-tools
 test-tools: servers ## the tests of the other tools
