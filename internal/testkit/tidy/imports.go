@@ -93,7 +93,7 @@ var rooms = map[string]room{
 	"tools/demo": {own: []string{"internal/testkit/testbed", "internal/testkit/fakeredis"}},
 	"tools/bench": {own: []string{"internal/testkit/fakeredis", "internal/reply", "internal/testkit/testbed"},
 		foreign: []string{"golang.org/x/sys", "github.com/redis/go-redis/v9", "github.com/schollz/progressbar/v3"}},
-	"packaging": {foreign: []string{"k8s.io/api", "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring",
+	"packaging": {own: []string{"conf", "internal/proxyd"}, foreign: []string{"k8s.io/api", "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring",
 		"github.com/CycloneDX/cyclonedx-go", "github.com/sassoftware/go-rpmutils", "go.yaml.in/yaml/v3"}},
 	"packaging/sbom":        {foreign: []string{"github.com/CycloneDX/cyclonedx-go"}},
 	"packaging/manual":      {own: []string{"internal/cli"}, foreign: []string{"github.com/spf13/cobra", "github.com/cpuguy83/go-md2man/v2"}},
