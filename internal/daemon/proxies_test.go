@@ -31,7 +31,7 @@ func TestProxyWaitsForItsPort(t *testing.T) {
 	require.Equal(t, "+PONG", call(t, "tcp", fmt.Sprintf("127.0.0.1:%d", port), "PING"))
 
 	require.NoError(t, taken.Close())
-	c.awaitLine(" started for " + addr)
+	c.awaitLine(" serves " + addr)
 	require.Equal(t, "-LOADING gosentinel: no master available for 'nobody'; command not executed", call(t, "tcp", addr, "SET a b"))
 	proxy := func(words ...string) string {
 		v, err := testbed.Do(fmt.Sprintf("127.0.0.1:%d", port), "", append([]string{"SENTINEL", "PROXY"}, words...)...)

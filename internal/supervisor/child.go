@@ -132,7 +132,7 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 		return err.Error()
 	}
 	k.child.Store(ours)
-	log.Info(out.prefix + "process " + strconv.Itoa(cmd.Process.Pid) + " started for " + strings.Join(k.listen, " "))
+	log.Info(out.prefix + "process " + strconv.Itoa(cmd.Process.Pid) + " serves " + strings.Join(k.listen, " "))
 	if err := cmd.Wait(); cmd.ProcessState == nil {
 		return err.Error()
 	}
