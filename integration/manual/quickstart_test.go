@@ -34,7 +34,7 @@ func TestQuickstart(t *testing.T) {
 		{"three Sentinels", blocks[:split], map[string]string{
 			"Start the Sentinels":      `mymaster +ready`,
 			"Cause a failover":         `^hello\n$`,
-			"Find out why it happened": `(?s)127.0.0.1:6380.*127.0.0.1:(6381|6382)`,
+			"Find out why it happened": `(?s)leader.*down-after.*elected`,
 			"Restart the old master":   `master_link_status:up`,
 		}},
 		{"proxy", blocks[split:], map[string]string{"Fail over behind the proxy": `^hello\ntcp_port:6381`}},
@@ -51,7 +51,7 @@ func TestQuickstart(t *testing.T) {
 					return ports[port]
 				})
 			}
-			t.Cleanup(func() { logFiles(t, filepath.Join(bed.Dir, "quickstart")) })
+			t.Cleanup(func() { logFiles(t, filepath.Join(bed.Dir, "quickstart.*")) })
 			sh := newShell(t, bed)
 			sh.run(local(defaultPort("26379")))
 			outputs := map[string]string{}
@@ -71,7 +71,7 @@ func TestQuickstart(t *testing.T) {
 				require.Regexp(t, local(pattern), outputs[heading], heading)
 			}
 			require.Empty(t, sh.run("jobs -pr"), "the clean-up left processes running")
-			require.NoDirExists(t, filepath.Join(bed.Dir, "quickstart"))
+			require.Empty(t, sh.run("ls"), "the clean-up left files")
 		})
 	}
 }
@@ -87,7 +87,7 @@ func defaultPort(port string) string {
 }`
 }
 
-// logFiles prints the logs of processes that a page started, if the test has failed.
+// logFiles prints the logs of processes that a page started in the directories that match dir, if the test has failed.
 func logFiles(t *testing.T, dir string) {
 	if !t.Failed() {
 		return
