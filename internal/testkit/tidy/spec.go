@@ -25,6 +25,9 @@ var (
 	headingLine = regexp.MustCompile(`(?m)^#{1,6} (.+)$`)
 )
 
+// curveNames are elliptic curves whose names look like rules of the proxy.
+var curveNames = []string{"P-256", "P-384", "P-521"}
+
 // definedRules returns the rule numbers that the specification defines, and a
 // finding for each number that it defines twice.
 //
@@ -118,6 +121,9 @@ func (t *Tree) Rules() (found []string, err error) {
 		}
 		counts := test || p == untestedPage
 		for _, rule := range citation.FindAllString(text, -1) {
+			if slices.Contains(curveNames, rule) {
+				continue
+			}
 			if line := p + ": cites rule " + rule + ", which docs/spec does not define"; !isDefined(defined, rule) && !slices.Contains(found, line) {
 				found = append(found, line)
 			}

@@ -36,7 +36,7 @@ func TestRulesAreDefinedAndTested(t *testing.T) {
 		"docs/spec/a.md":                          "* **B_1** a rule\n* **B_2** another\n| E_5 | in a row |\n**B_9** with parts: **B_9b**\n",
 		"docs/spec/commands.md":                   "### 2.3 A section\n",
 		"docs/development/rules-without-tests.md": "| B_2 | why |\n",
-		"a.go":           "package a\n\n// Rule: B_1, B_7, E_5.2.\n",
+		"a.go":           "package a\n\n// Rule: B_1, B_7, E_5.2. The key uses P-256.\n",
 		"a_test.go":      "package a\n\n// Rule: B_1, K_2.3, B_9b.\n",
 		"testdata/x.txt": "# Rules: E_4 to E_5\n",
 	})
