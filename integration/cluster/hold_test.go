@@ -292,7 +292,7 @@ func TestStateIsNotUpWhileAMasterRefuses(t *testing.T) {
 	c.reports(c.Name+" state up", "CLUSTER", c.Name)
 	c.do("m1", "CLUSTER", "DELSLOTS", firstSlot)
 	c.reports(c.Name+" state d", "CLUSTER", c.Name) // degraded, or down once the other masters have dropped it too
-	c.reports(c.Node("m1").Addr()+", the master of "+c.names[0]+", refuses queries", "EXPLAIN", c.Name)
+	c.reports(c.Node("m1").Addr()+", the master of "+c.names[0]+", rejects queries", "EXPLAIN", c.Name)
 	c.do("m1", "CLUSTER", "ADDSLOTS", firstSlot)
 	c.reports(c.Name+" state up", "CLUSTER", c.Name)
 }

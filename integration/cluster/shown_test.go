@@ -56,7 +56,7 @@ func TestClusterIsShown(t *testing.T) {
 	for _, name := range names {
 		require.Contains(t, out, "\n"+name+": up, ready to fail over to ")
 	}
-	require.Equal(t, 3, strings.Count(out, ": the cluster elects a replica of each master there\n"), out)
+	require.Equal(t, 3, strings.Count(out, ": the cluster would elect a replica for each master on the host\n"), out)
 
 	_, out = ask(t, s, "doctor", "--config", s.Conf, "-o", "json")
 	var told struct {
