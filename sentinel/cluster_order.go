@@ -43,7 +43,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 		}
 	default:
 		if d = c.decide(m); d.Act == cluster.Wait {
-			c.logLine(LevelNotice, "Failover of '"+m.name+"' given up: "+d.Because)
+			c.logCoded(LevelNotice, Event{Code: LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' given up: "+d.Because)
 			c.event(eventFailoverAbortNotElected, &m.instance, "")
 			c.endAttempt(m)
 			m.election.pauseUntil, m.election.long = c.now.Mono, false

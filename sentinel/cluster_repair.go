@@ -120,7 +120,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 		x.failures = 0
 	}
 	x.moved, x.movedAt = what, now
-	c.logLine(LevelNotice, what)
+	c.logCoded(LevelNotice, Event{Code: LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
 	c.start(m, byHand)
 	m.failover.want = want
 }

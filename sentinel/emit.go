@@ -77,6 +77,12 @@ func (c *Core) logLine(level Level, text string) {
 	c.emit(Emit{Event{Payload: text, Level: level, LogOnly: true}})
 }
 
+// logCoded is logLine for a line that has a code. e holds the code and its related fields.
+func (c *Core) logCoded(level Level, e Event, text string) {
+	e.Payload, e.Level, e.LogOnly = text, level, true
+	c.emit(Emit{e})
+}
+
 // show tells the View the address that clients are given for m.
 //
 // Rule: B-402, R-15.

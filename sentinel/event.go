@@ -30,7 +30,23 @@ type Event struct {
 	Instance string // host:port, as shown; in +switch-master the new address
 	RunID    string // of a Sentinel
 	Epoch    uint64
+
+	// Code identifies some log lines that have no Name, so that a program need not match their wording. Master is
+	// set whenever Code is.
+	Code LogCode
 }
+
+// LogCode identifies a log line independently of its wording.
+type LogCode string
+
+// Log lines that report a decision for which Redis Sentinel has no event.
+const (
+	LogManualFailover       LogCode = "manual-failover"        // SENTINEL FAILOVER was accepted
+	LogRoleRestore          LogCode = "role-restore"           // cluster-roles restore starts a switchover to Instance
+	LogFailoverForced       LogCode = "failover-forced"        // a manual failover continues in Epoch without enough votes
+	LogMasterRecovered      LogCode = "master-recovered"       // the leader aborted because the master is responding again
+	LogShardFailoverAborted LogCode = "shard-failover-aborted" // a shard's failover lacked votes or was no longer permitted
+)
 
 // Line is the text of the event's log line.
 func (e Event) Line() string {

@@ -20,6 +20,18 @@ var (
 	ofSwitch = regexp.MustCompile(`^(\S+) \S+ \d+ (\S+) (\d+)$`)
 )
 
+// codedLines are the log lines that must carry a code, because the simulator's checkers depend on it.
+var codedLines = []struct {
+	code sentinel.LogCode
+	form *regexp.Regexp
+}{
+	{sentinel.LogManualFailover, regexp.MustCompile(`^Executing user requested FAILOVER of '(.*)'$`)},
+	{sentinel.LogRoleRestore, regexp.MustCompile(`^Role of '(.*)' goes back from \S+ to (\S+)`)},
+	{sentinel.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+):`)},
+	{sentinel.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' given up: the master answers again$`)},
+	{sentinel.LogShardFailoverAborted, regexp.MustCompile(`^Failover of '(.*?)' given up: `)},
+}
+
 // parsed is an event with the fields that its payload gives.
 //
 // Rule: B-903, behaviour.md 9.2.
@@ -31,7 +43,20 @@ func parsed(t *testing.T, e sentinel.Event) sentinel.Event {
 	}
 	p := sentinel.Event{Name: e.Name, Payload: e.Payload, Level: e.Level, LogOnly: e.LogOnly}
 	switch e.Name {
-	case "", "+tilt", "-tilt", "-script-error", "-script-timeout", "+script-child", "-script-child":
+	case "":
+		for _, line := range codedLines {
+			if f := line.form.FindStringSubmatch(e.Payload); f != nil {
+				p.Code, p.Master = line.code, f[1]
+				switch line.code {
+				case sentinel.LogRoleRestore:
+					p.Instance = f[2]
+				case sentinel.LogFailoverForced:
+					p.Epoch = uint64(number(f[2]))
+				}
+				break
+			}
+		}
+	case "+tilt", "-tilt", "-script-error", "-script-timeout", "+script-child", "-script-child":
 	case "+new-epoch", "+vote-for-leader":
 		f := ofEpoch.FindStringSubmatch(e.Payload)
 		p.RunID, p.Epoch = f[1], uint64(number(f[2]))

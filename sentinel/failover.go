@@ -286,7 +286,7 @@ func (c *Core) recovered(m *master) bool {
 func (c *Core) spare(m *master) {
 	e := &m.election
 	invariant.That(!m.failover.sentOne, "E-34", "%s is spared though a replica of it may be a master", m.name)
-	c.logLine(LevelWarning, "Failover of '"+m.name+"' given up: the master answers again")
+	c.logCoded(LevelWarning, Event{Code: LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' given up: the master answers again")
 	c.event(eventFailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	// The span counts from the first of the three, so that a master that flaps is replaced in it.

@@ -21,9 +21,9 @@ const (
 // Rule: B-740, E-61, K-2.5, G-14.
 func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
 	if want.replacesElection(m) {
-		c.abortUnelected(m, "Election for '"+m.name+"' aborted in favour of SENTINEL FAILOVER with FORCE")
+		c.abortUnelected(m, "", "Election for '"+m.name+"' aborted in favour of SENTINEL FAILOVER with FORCE")
 	}
-	c.logLine(LevelNotice, "Executing user requested FAILOVER of '"+m.name+"'")
+	c.logCoded(LevelNotice, Event{Code: LogManualFailover, Master: m.name}, "Executing user requested FAILOVER of '"+m.name+"'")
 	kind := byHand
 	if want.coordinated {
 		kind = coordinated
@@ -59,11 +59,11 @@ func (c *Core) countManual(m *master) {
 	case !silent || c.now.Mono >= c.forceTime(m):
 		switch {
 		case f.kind.coordinates():
-			c.abortUnelected(m, "Coordinated failover of '"+m.name+"' given up: the votes were not given")
+			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' given up: the votes were not given")
 		case m.shard != nil: // cluster nodes do not obey a single Sentinel (CL-40)
-			c.abortUnelected(m, "Failover of '"+m.name+"' given up: the votes were not given")
+			c.abortUnelected(m, LogShardFailoverAborted, "Failover of '"+m.name+"' given up: the votes were not given")
 		case f.want.protectsLeases(m):
-			c.abortUnelected(m, fmt.Sprintf("Failover of '%s' aborted with %d of %d votes. %s", m.name, m.votes(), m.need(), textNeedsForce))
+			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %d votes. %s", m.name, m.votes(), m.need(), textNeedsForce))
 		default:
 			c.force(m)
 		}
@@ -71,8 +71,12 @@ func (c *Core) countManual(m *master) {
 }
 
 // abortUnelected ends a manual failover that did not get the votes it needs.
-func (c *Core) abortUnelected(m *master, why string) {
-	c.logLine(LevelWarning, why)
+func (c *Core) abortUnelected(m *master, code LogCode, why string) {
+	if code == "" {
+		c.logLine(LevelWarning, why)
+	} else {
+		c.logCoded(LevelWarning, Event{Code: code, Master: m.name}, why)
+	}
 	c.event(eventFailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 }
@@ -114,7 +118,8 @@ func (c *Core) force(m *master) {
 	f := &m.failover
 	invariant.That(f.kind.mayBeForced(), "E-63", "a %s failover of %s is forced", f.kind, m.name)
 	f.forced = true
-	c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' is forced in epoch %d: %d of %d votes", m.name, f.epoch, m.votes(), m.need()))
+	c.logCoded(LevelWarning, Event{Code: LogFailoverForced, Master: m.name, Epoch: uint64(f.epoch)},
+		fmt.Sprintf("Failover of '%s' is forced in epoch %d: %d of %d votes", m.name, f.epoch, m.votes(), m.need()))
 	c.elected(m)
 }
 

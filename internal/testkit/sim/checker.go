@@ -268,7 +268,7 @@ func (k *checker) event(n *Node, e sentinel.Event) {
 	}
 	switch e.Name {
 	case "":
-		k.line(n, e.Payload)
+		k.line(n, e)
 	case "+sdown":
 		if e.Kind == "master" {
 			m := k.of(n, name)
@@ -308,22 +308,19 @@ func parseAddr(text string) Addr {
 	return Addr{strings.Trim(text[:at], "[]"), port}
 }
 
-// line looks at log lines that tell of a failover by hand.
-func (k *checker) line(n *Node, text string) {
-	if name, ok := strings.CutPrefix(text, "Executing user requested FAILOVER of '"); ok {
-		k.of(n, strings.TrimSuffix(name, "'")).asked = k.w.now
-	}
-	if name, _, ok := roleGoesBack(text); ok {
-		k.of(n, name).asked = k.w.now
-	}
-	if rest, ok := strings.CutPrefix(text, "Failover of '"); ok { // in a later epoch than that of its +try-failover (E-62)
-		if name, rest, ok := strings.Cut(rest, "' is forced in epoch "); ok {
-			epoch, _, _ := strings.Cut(rest, ":")
-			m := k.of(n, name)
-			m.epoch, _ = strconv.ParseUint(epoch, 10, 64)
-			m.forced = true
-		}
-		if k.shards != nil && strings.Contains(rest, "' given up: ") {
+// line tracks the log lines that report a manual or aborted failover. The checkers treat the restoration of a
+// shard's role as a manual failover.
+//
+// Rule: CL-54.
+func (k *checker) line(n *Node, e sentinel.Event) {
+	switch e.Code {
+	case sentinel.LogManualFailover, sentinel.LogRoleRestore:
+		k.of(n, e.Master).asked = k.w.now
+	case sentinel.LogFailoverForced: // possibly in a later epoch than that of its +try-failover (E-62)
+		m := k.of(n, e.Master)
+		m.epoch, m.forced = e.Epoch, true
+	case sentinel.LogMasterRecovered, sentinel.LogShardFailoverAborted:
+		if k.shards != nil {
 			k.shards.gaveUp = k.w.now
 		}
 	}

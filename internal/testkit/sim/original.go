@@ -489,7 +489,8 @@ func (o *original) manual(name string) resp.Value {
 		if o.best(m) == nil {
 			return resp.Err("NOGOODSLAVE No suitable replica to promote")
 		}
-		o.do(sentinel.Emit{Event: sentinel.Event{Payload: "Executing user requested FAILOVER of '" + name + "'", LogOnly: true}})
+		o.do(sentinel.Emit{Event: sentinel.Event{Payload: "Executing user requested FAILOVER of '" + name + "'", LogOnly: true,
+			Code: sentinel.LogManualFailover, Master: name}})
 		o.start(m)
 		m.force = true
 		return resp.OK

@@ -1,10 +1,6 @@
 package sim
 
-import (
-	"strings"
-
-	"gosentinel/sentinel"
-)
+import "gosentinel/sentinel"
 
 // sparedMost is how often a master that has recovered must be spared.
 //
@@ -15,20 +11,16 @@ const sparedMost = 3
 // told may wait for its disk.
 func (k *checker) intends(n *Node, e sentinel.Event) {
 	if e.Name == "" {
-		if name, ok := strings.CutPrefix(e.Payload, "Executing user requested FAILOVER of '"); ok {
-			k.node(n).byHand = strings.TrimSuffix(name, "'")
-		}
-		if name, to, ok := roleGoesBack(e.Payload); ok {
-			k.node(n).byHand, k.node(n).backTo = name, to
-			k.shards.moves(n, name)
-		}
-		if rest, ok := strings.CutPrefix(e.Payload, "Failover of '"); ok {
-			if name, _, ok := strings.Cut(rest, "' is forced in epoch "); ok {
-				k.of(n, name).forces = true
-			}
-			if name, ok := strings.CutSuffix(rest, "' given up: the master answers again"); ok {
-				k.of(n, name).spared++
-			}
+		switch e.Code {
+		case sentinel.LogManualFailover:
+			k.node(n).byHand = e.Master
+		case sentinel.LogRoleRestore:
+			k.node(n).byHand, k.node(n).backTo = e.Master, e.Instance
+			k.shards.moves(n, e.Master)
+		case sentinel.LogFailoverForced:
+			k.of(n, e.Master).forces = true
+		case sentinel.LogMasterRecovered:
+			k.of(n, e.Master).spared++
 		}
 		return
 	}
@@ -120,15 +112,4 @@ func (n *Node) knowsElsewhere(peer *Node, master string) bool {
 		}
 	}
 	return false
-}
-
-// roleGoesBack is the shard whose master a Sentinel moves to where operators want it, and the replica
-// there, by a log line that tells so. To all other rules that is a failover by hand.
-//
-// Rule: CL-54.
-func roleGoesBack(line string) (shard, to string, ok bool) {
-	rest, ok := strings.CutPrefix(line, "Role of '")
-	shard, way, _ := strings.Cut(rest, "' goes back from ")
-	_, to, _ = strings.Cut(way, " to ")
-	return shard, to, ok
 }
