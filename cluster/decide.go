@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"gosentinel/internal/plural"
 )
 
 // Level is how much Sentinels do for a shard that has lost its master.
@@ -179,7 +181,7 @@ func NewDecider(o *Outlook) *Decider {
 		majorityHeardAt: math.MinInt64,
 		quietAt:         o.quietSince(),
 		serving:         o.mayServe(),
-		electsItself:    fmt.Sprintf("the cluster elects a replica itself, within about %d ms", (o.Timeout()*3/2 + time.Second).Milliseconds()),
+		electsItself:    fmt.Sprintf("the cluster will elect a replica automatically within about %d ms", (o.Timeout()*3/2 + time.Second).Milliseconds()),
 		firstReached:    slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Master == Silent && s.Reached }),
 		firstUnsafe:     slices.IndexFunc(o.Shards, func(s Lookout) bool { return s.Unsafe != "" && s.Taken == "" }),
 	}
@@ -226,7 +228,7 @@ func (o *Decider) Decide(of int) Decision {
 	// Replicas of two shards that request votes concurrently do so in one epoch, in which each master has one vote. The
 	// loser can retry only after four node timeouts.
 	case d.Act == Force && o.firstForced >= 0 && o.firstForced < of:
-		return Decision{Row: 9, Because: "after " + o.Shards[o.firstForced].Name}
+		return Decision{Row: 9, Because: "waiting for the failover of " + o.Shards[o.firstForced].Name}
 	}
 	if d.Act != Wait && o.Unpolled != "" {
 		return Decision{Row: RowUnpolled, Because: o.Unpolled + " has not yet reported whether a slot is being migrated"}
@@ -248,19 +250,19 @@ func (o *Decider) elect(s *Lookout) Decision {
 	case o.Level == Watch:
 		return Decision{Row: 1, Because: "cluster-failover is watch"}
 	case !s.Answered:
-		return Decision{Row: 3, Because: "no node of the cluster answers"}
+		return Decision{Row: 3, Because: "no cluster node is responding"}
 	case !o.Majority():
 		return Decision{}
 	// The majority includes masters that may have failed together with this one. An election without their votes
 	// could not be repeated for two node timeouts.
 	case o.majorityHeardAt <= s.SilentAt:
-		return Decision{Row: 4, Because: "a master that may be down decides whether the cluster can elect"}
+		return Decision{Row: 4, Because: "the cluster's majority depends on a master that may be down"}
 	case s.Stranded && s.Master == Silent && o.Now < o.ReturnedAt+regroup:
-		return Decision{Row: 4, Until: o.ReturnedAt + regroup, Because: "masters answer again, and this one may be about to"}
+		return Decision{Row: 4, Until: o.ReturnedAt + regroup, Because: "other masters have just recovered, and this one may recover too"}
 	case s.Stranded:
-		return Decision{Act: Force, Row: 4, Because: "the masters are a majority again"}
+		return Decision{Act: Force, Row: 4, Because: "a majority of the masters is up again"}
 	case hurry:
-		return Decision{Act: Force, Row: 5, Because: "its master is gone, the masters that are up elect a replica"}
+		return Decision{Act: Force, Row: 5, Because: "the master is down, and the remaining masters can elect a replica"}
 	}
 	return Decision{Row: 7, Because: o.electsItself}
 }
@@ -274,7 +276,7 @@ func (o *Decider) takeOver(of int) Decision {
 	}
 	// It may be serving, and a second one would make it drop what it has acknowledged.
 	if s.Taken != "" {
-		return Decision{Row: 9, Because: s.Taken + " has taken over, and needs a higher epoch"}
+		return Decision{Row: 9, Because: s.Taken + " has taken over and needs a higher epoch"}
 	}
 	if s.Unsafe != "" {
 		return s.hold()
@@ -286,22 +288,22 @@ func (o *Decider) takeOver(of int) Decision {
 	}
 	// One at a time: with the first of them the masters may be a majority again.
 	if o.firstUntaken >= 0 && o.firstUntaken < of {
-		return Decision{Row: 9, Because: "after " + o.Shards[o.firstUntaken].Name}
+		return Decision{Row: 9, Because: "waiting for the failover of " + o.Shards[o.firstUntaken].Name}
 	}
 	if o.serving != "" && !o.Always {
-		return Decision{Row: 10, Because: o.serving + ": they may be serving. SENTINEL FAILOVER " + s.Name + " takes over all the same"}
+		return Decision{Row: 10, Because: o.serving + ", so they may still be serving clients. To force a takeover, run SENTINEL FAILOVER " + s.Name}
 	}
 	if o.firstReached >= 0 {
 		return Decision{Row: 11, Because: "other nodes still reach the master of " + o.Shards[o.firstReached].Name}
 	}
 	until := o.quietAt
 	if until > o.Now {
-		return Decision{Row: 11, Until: until, Because: fmt.Sprintf("silent masters may serve for another %d ms", (until - o.Now).Milliseconds())}
+		return Decision{Row: 11, Until: until, Because: fmt.Sprintf("unresponsive masters may serve clients for another %d ms", (until - o.Now).Milliseconds())}
 	}
 	if o.lost < len(o.Shards)-o.half()+1 {
-		return Decision{Row: 12, Because: fmt.Sprintf("Sentinels do not agree that a majority is lost: %d of %d masters", o.lost, len(o.Shards))}
+		return Decision{Row: 12, Because: fmt.Sprintf("Sentinels agree on the loss of only %d of %d masters", o.lost, len(o.Shards))}
 	}
-	return Decision{Act: TakeOver, Row: 13, Because: fmt.Sprintf("%d of %d masters are lost: the cluster cannot elect", o.lost, len(o.Shards))}
+	return Decision{Act: TakeOver, Row: 13, Because: fmt.Sprintf("%d of %s down: the cluster cannot hold an election", o.lost, plural.Count(len(o.Shards), "master"))}
 }
 
 // mayServe says why the part that is not in reach may go on serving, "" if it does not:
@@ -316,10 +318,10 @@ func (o *Outlook) mayServe() string {
 		return ""
 	}
 	if o.Partial {
-		return fmt.Sprintf("%d of %d masters are silent, not dead, and need no full coverage", silent, len(o.Shards))
+		return fmt.Sprintf("%d of %s unresponsive but possibly running, and full slot coverage is not required", silent, plural.Count(len(o.Shards), "master"))
 	}
 	if o.count(func(s *Lookout) bool { return s.Silent }) == len(o.Shards) {
-		return fmt.Sprintf("%d of %d masters are silent, not dead, with a node of every shard", silent, len(o.Shards))
+		return fmt.Sprintf("%d of %s unresponsive but possibly running, together with a node of every shard", silent, plural.Count(len(o.Shards), "master"))
 	}
 	return ""
 }

@@ -141,7 +141,7 @@ func TestPageQuotes(t *testing.T) {
 	}
 	page, err := os.ReadFile("../docs/guides/cluster.md")
 	require.NoError(t, err)
-	_, table, _ := strings.Cut(string(page), "## At 3 a.m.")
+	_, table, _ := strings.Cut(string(page), "## Troubleshooting")
 	table, _, _ = strings.Cut(table, "\n## ")
 	quotes := 0
 	for row := range strings.Lines(table) {

@@ -50,21 +50,21 @@ func (l *Loss) Means() string {
 // LossNobody.
 func (l *Loss) Cause() string {
 	return map[Verdict]string{
-		LossNothing: "no master is there",
-		LossSelf:    "the cluster elects a replica of each master there",
-		LossRescue:  "the cluster cannot elect any more, and Sentinels take over",
-		LossAsk:     "Sentinels could not tell whether it goes on serving, and would wait for SENTINEL FAILOVER",
+		LossNothing: "the host has no master",
+		LossSelf:    "the cluster would elect a replica for each master on the host",
+		LossRescue:  "the cluster could not hold an election, so Sentinels would take over",
+		LossAsk:     "Sentinels could not rule out that the host is still serving clients, and would wait for SENTINEL FAILOVER",
 		LossNobody:  "Sentinels would wait (" + l.Because + ")",
-		LossData:    "all nodes of a shard are there",
+		LossData:    "all nodes of a shard are on that host",
 	}[l.Verdict]
 }
 
 // Fix is the recommended action, or "" if the cluster would recover automatically.
 func (l *Loss) Fix() string {
 	return map[Verdict]string{
-		LossAsk:    "have no host hold most masters and a node of every shard",
-		LossNobody: "ask again in a minute",
-		LossData:   "redis-cli --cluster add-node ... --cluster-slave adds one elsewhere",
+		LossAsk:    "move nodes so that no host has both a majority of the masters and a node of every shard",
+		LossNobody: "check again in a minute",
+		LossData:   "add a replica on another host with redis-cli --cluster add-node ... --cluster-slave",
 	}[l.Verdict]
 }
 

@@ -99,7 +99,7 @@ func Self(nodes []Node) *Node {
 	return &nodes[k]
 }
 
-var errTorn = errors.New("no reply of CLUSTER NODES")
+var errTorn = errors.New("invalid CLUSTER NODES reply")
 
 // ParseNodes reads a reply of CLUSTER NODES, of any version. An error says which line is
 // none: nothing of such a reply is to be used.

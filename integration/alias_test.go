@@ -85,7 +85,7 @@ func TestTheMasterIsNoReplicaOfItsOwn(t *testing.T) {
 	s := must(bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{fmt.Sprintf("sentinel monitor mm %s %d 1", name, master.Port)}}))
 	fixture.Until(t, 20*time.Second, func() error { // it is known as soon as both have told their run id
 		_, err := s.Do("SENTINEL", "FAILOVER", "mm", "TO", other, fmt.Sprint(master.Port))
-		if err == nil || !strings.Contains(err.Error(), "the master itself, by another address") {
+		if err == nil || !strings.Contains(err.Error(), "it is the master itself, at another address") {
 			return fmt.Errorf("the answer is %v", err)
 		}
 		return nil

@@ -36,10 +36,10 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 		}
 	}
 	for i, s := range sentinels {
-		fixture.Until(t, 20*time.Second, says(s, fmt.Sprintf("Another process announces our run id %s, at %q port %q",
+		fixture.Until(t, 20*time.Second, says(s, fmt.Sprintf("Another process announces this Sentinel's run ID %s from %q port %q",
 			strings.Repeat("c1", 20), "127.0.0.1", fmt.Sprint(sentinels[1-i].Port))))
 	}
 	sentinels[1].Kill()
-	fixture.Until(t, 30*time.Second, says(sentinels[0], "Nobody else announces our run id any more"))
+	fixture.Until(t, 30*time.Second, says(sentinels[0], "No other process announces this Sentinel's run ID now"))
 	require.Equal(t, 1, strings.Count(sentinels[0].Tail(1<<20), "Another process announces"))
 }

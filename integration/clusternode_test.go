@@ -72,7 +72,7 @@ func TestClusterNodesAreFollowed(t *testing.T) {
 				require.NotContains(t, v.Str, "cmdstat_multi")
 				require.NotContains(t, v.Str, "cmdstat_config")
 			}
-			require.Contains(t, sentinels[0].Tail(1<<20), "is a node of a Redis Cluster: followed, not failed over")
+			require.Contains(t, sentinels[0].Tail(1<<20), "is a Redis Cluster node: Sentinel tracks its role but does not fail it over")
 		})
 	}
 }

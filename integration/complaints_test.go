@@ -65,16 +65,16 @@ func TestInstancesThatAnswerWithErrorsAreTold(t *testing.T) {
 		over         string
 	}{
 		{"no password", nil, nil, configures("requirepass", "pw"),
-			"with an error: NOAUTH Authentication required.", configures("requirepass", ""), "no longer answers with the error NOAUTH"},
+			"with an error: NOAUTH Authentication required.", configures("requirepass", ""), "no longer replies with the error NOAUTH"},
 		{"wrong password", nil, []string{"sentinel auth-pass mm bad"}, configures("requirepass", "pw"),
-			"answers AUTH with an error: WRONGPASS", configures("requirepass", "bad"), "no longer answers"},
+			"replies to AUTH with an error: WRONGPASS", configures("requirepass", "bad"), "no longer replies"},
 		{"a user that is made later", []string{}, nil, configures("requirepass", "pw"),
-			"answers AUTH with an error: WRONGPASS", may("on >w ~* &* +@all"), "no longer answers"},
-		{"PING", user("-ping"), nil, nil, "answers PING with an error: NOPERM", may("+ping"), "no longer answers PING with an error"},
-		{"INFO", user("-info"), nil, nil, "answers INFO with an error: NOPERM", may("+info"), "no longer answers INFO with an error"},
-		{"PUBLISH", user("-publish"), nil, nil, "answers PUBLISH with an error: NOPERM", may("+publish"), "no longer answers PUBLISH with an error"},
-		{"SUBSCRIBE", user("-subscribe"), nil, nil, "answers SUBSCRIBE with an error: NOPERM", may("+subscribe"), "no longer answers SUBSCRIBE with an error"},
-		{"channels", user("resetchannels"), nil, nil, "answers PUBLISH with an error: NOPERM", may("allchannels"), "no longer answers PUBLISH with an error"},
+			"replies to AUTH with an error: WRONGPASS", may("on >w ~* &* +@all"), "no longer replies"},
+		{"PING", user("-ping"), nil, nil, "replies to PING with an error: NOPERM", may("+ping"), "no longer replies to PING with an error"},
+		{"INFO", user("-info"), nil, nil, "replies to INFO with an error: NOPERM", may("+info"), "no longer replies to INFO with an error"},
+		{"PUBLISH", user("-publish"), nil, nil, "replies to PUBLISH with an error: NOPERM", may("+publish"), "no longer replies to PUBLISH with an error"},
+		{"SUBSCRIBE", user("-subscribe"), nil, nil, "replies to SUBSCRIBE with an error: NOPERM", may("+subscribe"), "no longer replies to SUBSCRIBE with an error"},
+		{"channels", user("resetchannels"), nil, nil, "replies to PUBLISH with an error: NOPERM", may("allchannels"), "no longer replies to PUBLISH with an error"},
 		{"CLIENT", user("-client"), nil, nil, "answers CLIENT with an error: NOPERM", nil, ""},
 		{"clients", nil, nil, configures("maxclients", "1"), "refuses connections: ERR max number of clients reached", configures("maxclients", "100"), "accepts connections again"},
 		{"a script", nil, nil, func(c *testbed.Client) error {
@@ -82,7 +82,7 @@ func TestInstancesThatAnswerWithErrorsAreTold(t *testing.T) {
 				return err
 			}
 			return c.Send("EVAL", "while true do end", "0")
-		}, "with an error: BUSY", nil, "no longer answers with the error BUSY"}, // by the SCRIPT KILL of B-305
+		}, "with an error: BUSY", nil, "no longer replies with the error BUSY"}, // by the SCRIPT KILL of B-305
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -141,14 +141,14 @@ func TestSentinelsThatCannotBeUsedAreTold(t *testing.T) {
 		t.Helper()
 		fixture.Until(t, 20*time.Second, func() error { return logHas(s.Process, words...) })
 	}
-	told("# The hello of Sentinel "+id+" about mm from master mm", "is dropped: its port is 0")
+	told("# The hello of Sentinel "+id+" about mm from master mm", "was dropped: its port is 0")
 	say(bed.Port())
-	told("# The hello of Sentinel " + id + " about mm is no longer dropped")
+	told("# Hellos of Sentinel " + id + " about mm are accepted again")
 
 	other := r.Port + 1
 	_, err = r.Do("PUBLISH", "__sentinel__:hello", fmt.Sprintf("127.0.0.1,%d,%s,0,mm,%s,%d,0", bed.Port(), id, r.Host, other))
 	require.NoError(t, err)
-	told("# sentinel "+id, fmt.Sprintf("names %s:%d as the master, and config epoch 0", r.Host, other))
+	told("# sentinel "+id, fmt.Sprintf("announces %s:%d as the master, but this Sentinel has a different address", r.Host, other))
 
 	_, err = bed.Sentinel("sentinel2", testbed.SentinelOptions{Pass: "secret", Lines: watch})
 	require.NoError(t, err)
@@ -189,7 +189,7 @@ func TestWatchedSentinelIsTold(t *testing.T) {
 				return err
 			})
 			if kind == testbed.Ours {
-				require.NoError(t, logHas(s.Process, "# "+who+" tells no role in INFO, but redis_mode:sentinel"))
+				require.NoError(t, logHas(s.Process, "# "+who+" reports no role in INFO (redis_mode:sentinel)"))
 			}
 		})
 	}
@@ -220,6 +220,6 @@ func TestTLSTroubleIsTold(t *testing.T) {
 		return logHas(wants.Process, "# master mm 127.0.0.1", "refuses connections: TLS handshake: ")
 	})
 	fixture.Until(t, 20*time.Second, func() error {
-		return logHas(knowsNot.Process, "# master mm 127.0.0.1", "ends connections before it answers: ")
+		return logHas(knowsNot.Process, "# master mm 127.0.0.1", "closes connections without replying: ")
 	})
 }

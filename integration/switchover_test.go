@@ -288,7 +288,7 @@ func TestRightToFailover(t *testing.T) {
 	}
 	old := must(c.Master())
 	_, err := c.Sentinels[0].Do("SENTINEL", "FAILOVER", "mm", "COORDINATED")
-	require.ErrorContains(t, err, "ERR Coordinated failover is not possible: the master answers NOPERM")
+	require.ErrorContains(t, err, "ERR Coordinated failover is not possible: the master replied NOPERM")
 	must(c.Sentinels[0].Do("SENTINEL", "FAILOVER", "mm"))
 	old = must(c.Agree(old, 20*time.Second))
 	require.NoError(t, c.Settle(60*time.Second))

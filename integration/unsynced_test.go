@@ -143,7 +143,7 @@ func TestANeverSynchronisedReplicaIsNotPromoted(t *testing.T) {
 		})
 		fixture.Until(t, 30*time.Second, func() error { return s.Names("mm", replica.Addr()) })
 		require.NoError(t, replica.IsMaster())
-		require.Contains(t, s.Tail(1<<20), "SENTINEL FAILOVER promotes slave "+replica.Addr())
+		require.Contains(t, s.Tail(1<<20), "SENTINEL FAILOVER is promoting slave "+replica.Addr())
 	})
 }
 

@@ -196,8 +196,8 @@ func (b *Ballot) guarded(now time.Duration, ask Ask, s Standing) bool {
 
 // cast votes; same says that the attempt is the one that we voted for last.
 func (b *Ballot) cast(now time.Duration, epoch Epoch, candidate RunID, same bool) {
-	invariant.That(epoch > b.Epoch, "S-2", "a vote in epoch %d after one in %d", epoch, b.Epoch)
-	invariant.That(candidate != "", "E-20", "a vote for nobody in epoch %d", epoch)
+	invariant.That(epoch > b.Epoch, "S-2", "voting in epoch %d after a vote in epoch %d", epoch, b.Epoch)
+	invariant.That(candidate != "", "E-20", "voting for an empty candidate in epoch %d", epoch)
 	b.Epoch, b.Vote, b.castAt, b.heardAt, b.bootLockEnd, b.writing, b.moved = epoch, candidate, now, now, 0, true, false
 	if !same {
 		b.since = now

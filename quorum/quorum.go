@@ -35,7 +35,7 @@ type RunID string
 //
 // Rule: B-620.
 func Majority(voters int) int {
-	invariant.That(voters > 0, "B-620", "a majority of nobody: we are a voter ourselves")
+	invariant.That(voters > 0, "B-620", "no voters, although this Sentinel is always one")
 	return voters/2 + 1
 }
 

@@ -69,7 +69,7 @@ func (o Outcome) String() string { return [...]string{"open", "won", "lost"}[o] 
 //
 // Rule: E-31, E-33.
 func Count(need int, settled bool, voters []Voter, grace time.Duration) Outcome {
-	invariant.That(need > 0, "E-31", "an election that needs no vote")
+	invariant.That(need > 0, "E-31", "an election must need at least one vote")
 	voters = upgradedVoters(voters)
 	votes, contended := 1, false
 	for _, v := range voters {

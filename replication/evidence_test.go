@@ -144,10 +144,10 @@ func TestCompareRestarted(t *testing.T) {
 	}{
 		{"clean restart", Info{ReplID2: "m", SecondOffset: 1001, Keys: 100}, current, "", false},
 		{"old snapshot, then many writes", Info{ReplID2: "m", SecondOffset: 501, MasterOffset: 9000, Keys: 500}, current, "500 bytes behind r", true},
-		{"empty", Info{Empty: true}, lagging, "came back empty", true},
-		{"empty, then one write", Info{Keys: 1}, current, "key count of 1; r has 100", true},
+		{"empty", Info{Empty: true}, lagging, "restarted empty", true},
+		{"empty, then one write", Info{Keys: 1}, current, "with 1 key; r has 100", true},
 		{"empty, then many writes", Info{Keys: 500, MasterOffset: 9000}, current, "without its replication history", false},
-		{"shortened AOF", Info{Keys: 100, AOFSize: 4000}, current, "append-only file of 4000 bytes, had 5000", true},
+		{"shortened AOF", Info{Keys: 100, AOFSize: 4000}, current, "append-only file of 4000 bytes, down from 5000", true},
 		{"AOF that may be complete", Info{Keys: 100, AOFSize: 5100}, current, "without its replication history", false},
 		{"AOF that has more than the replica", Info{Keys: 100, AOFSize: 5100}, lagging, "", false},
 		{"the replica has no keys either", Info{Empty: true}, Info{ReplID: "m", Offset: 1000, Empty: true}, "", false},

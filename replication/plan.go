@@ -38,7 +38,7 @@ func slaveof(rename Rename, host, port string) [][]string {
 //
 // Rule: E-52.
 func Alone(transaction [][]string) [][]string {
-	invariant.That(len(transaction) > 2, "E-52", "a transaction of %d commands changes no role", len(transaction))
+	invariant.That(len(transaction) > 2, "E-52", "a transaction of %d commands contains no role change", len(transaction))
 	return transaction[1 : len(transaction)-1]
 }
 

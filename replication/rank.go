@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/invariant"
+	"gosentinel/internal/plural"
 )
 
 // Candidate is a replica as the choice of a new master sees it. Ages are
@@ -51,7 +52,7 @@ type Limits struct {
 }
 
 // NeverSynced is the reason for rejecting a replica that holds nothing.
-const NeverSynced = "it has never synchronised with the master: no link since its start, none of its replication ids, no keys"
+const NeverSynced = "it has never synchronised with the master: no replication link since it started, no matching replication ID and no keys"
 
 // Reject says why a candidate may not be promoted, or "" if it may.
 //
@@ -61,7 +62,7 @@ func Reject(c Candidate, l Limits) string {
 	case c.Tried:
 		return "already tried in this failover"
 	case c.Node:
-		return "a node of a Redis Cluster"
+		return "it is a Redis Cluster node"
 	case c.Barred != "":
 		return c.Barred
 	case c.Down:
@@ -69,17 +70,17 @@ func Reject(c Candidate, l Limits) string {
 	case c.Disconnected:
 		return "disconnected"
 	case c.SinceOK > l.MaxSinceOK:
-		return fmt.Sprintf("no good PING reply for %dms", c.SinceOK.Milliseconds())
+		return fmt.Sprintf("no valid PING reply for %d ms", c.SinceOK.Milliseconds())
 	case c.Priority == 0:
 		return "priority 0"
 	case c.InfoAge > l.MaxInfoAge:
-		return fmt.Sprintf("INFO is %dms old", c.InfoAge.Milliseconds())
+		return fmt.Sprintf("its last INFO reply is %d ms old", c.InfoAge.Milliseconds())
 	case c.LinkDown > l.MaxLinkDown:
-		return fmt.Sprintf("its link to the master was down for %dms", c.LinkDown.Milliseconds())
+		return fmt.Sprintf("its link to the master was down for %d ms", c.LinkDown.Milliseconds())
 	case c.Unsynced && !l.ByHand:
 		return cmp.Or(c.Evidence.String(), NeverSynced)
 	case l.MaxLag > 0 && c.behind(l) > l.MaxLag && !l.ByHand:
-		return fmt.Sprintf("%d bytes behind, max-lag is %d", c.behind(l), l.MaxLag)
+		return fmt.Sprintf("%s behind, max-lag is %d", plural.Count(int(c.behind(l)), "byte"), l.MaxLag)
 	}
 	return ""
 }
@@ -159,15 +160,15 @@ func (c criterion) advantage(a, b Candidate) string {
 	case byPreference:
 		return "is preferred by configuration"
 	case byPriority:
-		return fmt.Sprintf("has priority %d, not %d", a.Priority, b.Priority)
+		return fmt.Sprintf("has priority %d, compared with %d", a.Priority, b.Priority)
 	case byZone:
-		return "is in a zone that is preferred"
+		return "is in the preferred zone"
 	case byOffset:
-		return fmt.Sprintf("is %d bytes further", a.Offset-b.Offset)
+		return fmt.Sprintf("is %s ahead", plural.Count(int(a.Offset-b.Offset), "byte"))
 	case byKnownID:
-		return "has told its run id"
+		return "has reported its run ID"
 	case byID:
-		return "has the smaller run id"
+		return "has the smaller run ID"
 	}
 	return ""
 }
@@ -177,7 +178,7 @@ func Best(cs []Candidate, l Limits) int {
 	best := -1
 	for i, c := range cs {
 		if Reject(c, l) == "" && (best < 0 || Better(c, cs[best])) {
-			invariant.That(best < 0 || !Better(cs[best], c), "B-711", "of two replicas each is better than the other")
+			invariant.That(best < 0 || !Better(cs[best], c), "B-711", "two replicas each rank above the other")
 			best = i
 		}
 	}

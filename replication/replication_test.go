@@ -223,15 +223,15 @@ func TestBest(t *testing.T) {
 func TestAdvantage(t *testing.T) {
 	base := Candidate{Priority: 100, Offset: 5, RunID: "b", Preference: 1, Zone: 1}
 	for want, change := range map[string]func(c *Candidate){
-		"has synchronised with the master": func(c *Candidate) { c.Unsynced = true },
-		"holds the master's data set":      func(c *Candidate) { c.Foreign = true },
-		"is preferred by configuration":    func(c *Candidate) { c.Preference = 2 },
-		"has priority 100, not 101":        func(c *Candidate) { c.Priority = 101 },
-		"is in a zone that is preferred":   func(c *Candidate) { c.Zone = 2 },
-		"is 3 bytes further":               func(c *Candidate) { c.Offset = 2 },
-		"has told its run id":              func(c *Candidate) { c.RunID = "" },
-		"has the smaller run id":           func(c *Candidate) { c.RunID = "C" },
-		"":                                 func(c *Candidate) { c.RunID = "B" },
+		"has synchronised with the master":    func(c *Candidate) { c.Unsynced = true },
+		"holds the master's data set":         func(c *Candidate) { c.Foreign = true },
+		"is preferred by configuration":       func(c *Candidate) { c.Preference = 2 },
+		"has priority 100, compared with 101": func(c *Candidate) { c.Priority = 101 },
+		"is in the preferred zone":            func(c *Candidate) { c.Zone = 2 },
+		"is 3 bytes ahead":                    func(c *Candidate) { c.Offset = 2 },
+		"has reported its run ID":             func(c *Candidate) { c.RunID = "" },
+		"has the smaller run ID":              func(c *Candidate) { c.RunID = "C" },
+		"":                                    func(c *Candidate) { c.RunID = "B" },
 	} {
 		worse := base
 		change(&worse)

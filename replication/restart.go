@@ -1,6 +1,10 @@
 package replication
 
-import "fmt"
+import (
+	"fmt"
+
+	"gosentinel/internal/plural"
+)
 
 // Process is a master's state as of one INFO reply. The zero value is unknown.
 type Process struct {
@@ -34,7 +38,7 @@ func CompareRestarted(before Process, master, replica *Info, replicaName string)
 	if master.ReplID2 == before.ReplID {
 		// The offset at which the new history starts does not move when clients write.
 		if behind := replica.position() - (master.SecondOffset - 1); behind > 0 {
-			return Loss{fmt.Sprintf("came back %d bytes behind %s", behind, replicaName), true}
+			return Loss{fmt.Sprintf("restarted %s behind %s", plural.Count(int(behind), "byte"), replicaName), true}
 		}
 		return Loss{}
 	}
@@ -42,14 +46,14 @@ func CompareRestarted(before Process, master, replica *Info, replicaName string)
 	case replica.Empty:
 		return Loss{}
 	case master.Empty:
-		return Loss{fmt.Sprintf("came back empty, had %d keys; %s has %d", before.Keys, replicaName, replica.Keys), true}
+		return Loss{fmt.Sprintf("restarted empty after holding %s; %s has %d", plural.Count(int(before.Keys), "key"), replicaName, replica.Keys), true}
 	case master.AOFSize > 0 && master.AOFSize < before.AOFSize:
-		return Loss{fmt.Sprintf("came back with an append-only file of %d bytes, had %d; %s has the data", master.AOFSize, before.AOFSize, replicaName), true}
+		return Loss{fmt.Sprintf("restarted with an append-only file of %s, down from %d; %s has the data", plural.Count(int(master.AOFSize), "byte"), before.AOFSize, replicaName), true}
 	case master.AOFSize == 0 && master.Keys < replica.Keys:
-		return Loss{fmt.Sprintf("came back without its replication history and with a key count of %d; %s has %d", master.Keys, replicaName, replica.Keys), true}
+		return Loss{fmt.Sprintf("restarted without its replication history and with %s; %s has %d", plural.Count(int(master.Keys), "key"), replicaName, replica.Keys), true}
 	case replica.position() < before.Offset:
 		// The replica is known to lack writes, and the master is not: a failover could only lose data.
 		return Loss{}
 	}
-	return Loss{Text: fmt.Sprintf("came back without its replication history; %s has it up to offset %d", replicaName, replica.position())}
+	return Loss{Text: fmt.Sprintf("restarted without its replication history; %s has it up to offset %d", replicaName, replica.position())}
 }

@@ -23,11 +23,11 @@ const checkedAtOnce = 128
 func (c *Core) Check() {
 	for _, m := range c.masters[:min(len(c.masters), checkedAtOnce)] {
 		if m.failover.state == stateSendNoOne {
-			invariant.That(false, "B-712", "a replica of %s has been chosen and not been told", m.name)
+			invariant.That(false, "B-712", "a replica of %s was selected but the promotion was not sent", m.name)
 		}
 	}
 	if c.stale != nil {
-		invariant.That(false, "S2.8", "%s has acted and is due all the same", nodeText(c.stale))
+		invariant.That(false, "S2.8", "%s is still due after its step", nodeText(c.stale))
 	}
 	n := len(c.deadlines.slots)
 	for k := range min(n, checkedAtOnce) {
@@ -37,7 +37,7 @@ func (c *Core) Check() {
 		}
 		// Texts are made only where something is wrong: this runs after each step.
 		if due := c.exactDue(s.n); s.due > due && s.due > due+c.alignmentSlack(s.n) {
-			invariant.That(false, "S2.8", "%s is filed for %v, and due at %v", nodeText(s.n), s.due, due)
+			invariant.That(false, "S2.8", "%s is scheduled for %v but due at %v", nodeText(s.n), s.due, due)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func (l *link) checkDowns() {
 		}
 	}
 	if downs != l.downs {
-		invariant.That(false, "B-311", "%d of those behind the link of %s are down, %d counted", downs, l.users[0].name, l.downs)
+		invariant.That(false, "B-311", "%d users of the link to %s are down, but the counter is %d", downs, l.users[0].name, l.downs)
 	}
 }
 
@@ -81,11 +81,11 @@ func (c *Core) alignmentSlack(n node) time.Duration {
 func nodeText(n node) string {
 	switch n := n.(type) {
 	case *link:
-		return "the link of " + n.users[0].name
+		return "the link to " + n.users[0].name
 	case *instance:
 		return n.kind.String() + " " + n.name
 	case *masterNode:
-		return "the watch of " + n.m.name
+		return "the monitor of " + n.m.name
 	}
 	return "the script queue"
 }

@@ -25,7 +25,7 @@ func TestANodeFiledTooLateIsFound(t *testing.T) {
 		v, ok := recover().(invariant.Violation)
 		require.True(t, ok, "a violation")
 		require.Equal(t, "S2.8", v.Rule)
-		require.Contains(t, v.Text, "the link of mm is filed for")
+		require.Contains(t, v.Text, "the link to mm is scheduled for")
 	}()
 	r.c.Check()
 }

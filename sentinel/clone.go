@@ -36,7 +36,7 @@ func (c *Core) hearOwn(payload []byte) {
 		return
 	}
 	k.toldAt = c.now.Mono
-	c.logLine(LevelWarning, fmt.Sprintf("Another process announces our run id %s, at %q port %q: it needs another sentinel myid, as both vote as one",
+	c.logLine(LevelWarning, fmt.Sprintf("Another process announces this Sentinel's run ID %s from %q port %q, so the two count as one voter. Give it a different sentinel myid",
 		c.myID, ip[:min(len(ip), 64)], port[:min(len(port), 8)]))
 }
 
@@ -74,5 +74,5 @@ func (c *Core) endClone() {
 		return
 	}
 	k.lasts = false
-	c.logLine(LevelWarning, fmt.Sprintf("Nobody else announces our run id any more, after %d s", (k.heardAt-k.since)/time.Second))
+	c.logLine(LevelWarning, fmt.Sprintf("No other process announces this Sentinel's run ID now; the conflict lasted %d s", (k.heardAt-k.since)/time.Second))
 }

@@ -28,7 +28,7 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 		return lines
 	}
 	require.Empty(t, hello("10.9.9.9", 26379))
-	line := "# Another process announces our run id " + testID + `, at "10.9.9.9" port "26380": it needs another sentinel myid, as both vote as one`
+	line := "# Another process announces this Sentinel's run ID " + testID + ` from "10.9.9.9" port "26380", so the two count as one voter. Give it a different sentinel myid`
 	require.Equal(t, []string{line}, hello("10.9.9.9", 26380))
 	for range 29 {
 		w.pass(2 * time.Second)
@@ -43,7 +43,7 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 			over = append(over, l)
 		}
 	}
-	require.Contains(t, over, "# Nobody else announces our run id any more, after 60 s")
+	require.Contains(t, over, "# No other process announces this Sentinel's run ID now; the conflict lasted 60 s")
 	require.Empty(t, w.c.masters[0].peers)
 
 	w.do("SENTINEL", "CONFIG", "SET", "announce-ip", "10.7.7.7", "announce-port", "5000")

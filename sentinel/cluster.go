@@ -256,7 +256,7 @@ func (c *Core) callSeed(rc *redisCluster) {
 	now := c.now.Mono
 	if rc.called != 0 && now-rc.calledAt >= seedPatience {
 		c.emitNow(Hangup{Link: rc.called})
-		c.callFailed(rc, "no answer")
+		c.callFailed(rc, "timed out")
 	}
 	if rc.called != 0 || len(rc.shards) > 0 && now-rc.viewAt < 2*viewPeriod {
 		return
@@ -293,7 +293,7 @@ func (c *Core) cannotUse(rc *redisCluster, at replication.Addr, why string) {
 		rc.noAnswer = who + ": " + why
 	}
 	if rc.complaints.begin(c.now.Mono, topicCluster, who+why) {
-		c.logLine(LevelWarning, "Cluster '"+rc.name+"': nothing is taken from "+who+": "+why)
+		c.logLine(LevelWarning, "Cluster '"+rc.name+"': cannot use the topology from "+who+": "+why)
 	}
 }
 
@@ -431,7 +431,7 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 	case err != nil:
 		why = err.Error()
 	case !rc.told.Belongs(nodes):
-		why = "it is in another cluster (one that was made anew is to be removed and monitored again)"
+		why = "it belongs to a different cluster (if the cluster was re-created, remove it and monitor it again)"
 	}
 	if why != "" {
 		c.cannotUse(rc, at, why)
@@ -504,7 +504,7 @@ func (c *Core) removeCluster(rc *redisCluster) {
 // removeShard forgets a shard that has no slots any more.
 func (c *Core) removeShard(m *master) {
 	rc := m.shard.of
-	invariant.That(slices.Contains(rc.shards, m), "CL-4", "%s is removed and not known", m.name)
+	invariant.That(slices.Contains(rc.shards, m), "CL-4", "cannot remove unknown shard %s", m.name)
 	rc.shards = slices.DeleteFunc(rc.shards, func(x *master) bool { return x == m })
 	c.removeMaster(m)
 }

@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/escape"
+	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 )
 
@@ -28,10 +29,10 @@ func (c *Core) explainCluster(id ReqID, rc *redisCluster, asJSON bool) {
 	if why := rc.unknown(); why != "" {
 		fmt.Fprintf(&b, "%s: %s; %s\n", x.Name, x.State, why)
 	} else {
-		fmt.Fprintf(&b, "%s: %s; %d of %d masters up, %d needed; %d of %d slots have an owner\n", x.Name, x.State, x.Up, len(x.Shards), x.Needed, x.Covered, cluster.Slots)
+		fmt.Fprintf(&b, "%s: %s; %d of %s up, %d needed; %d of %d slots assigned\n", x.Name, x.State, x.Up, plural.Count(len(x.Shards), "master"), x.Needed, x.Covered, cluster.Slots)
 	}
 	for _, i := range rc.refusingMasters() {
-		b.WriteString(c.replicaName(i.addr) + ", the master of " + i.of.name + ", refuses queries (CLUSTERDOWN or LOADING)\n")
+		b.WriteString(c.replicaName(i.addr) + ", the master of " + i.of.name + ", rejects queries (CLUSTERDOWN or LOADING)\n")
 	}
 	for _, name := range x.Shards {
 		_, sentence := c.verdict(c.byName[name])
@@ -53,7 +54,7 @@ func (rc *redisCluster) unknown() string {
 	if rc.noAnswer != "" {
 		return rc.noAnswer
 	}
-	return "no node has answered yet"
+	return "no node has replied yet"
 }
 
 // cluster tells what is done for a shard rests on: how the other masters are.
@@ -72,16 +73,16 @@ func (e explainer) cluster() []Reason {
 			up++
 			continue
 		}
-		how := "is silent, and may be serving"
+		how := "is unresponsive and may still be serving clients"
 		if s.Master == cluster.Dead {
-			how = "refuses connections: its process is gone"
+			how = "refuses connections, so its process has stopped"
 		}
 		if len(r.Sub) < reasonsTold {
-			r.Sub = append(r.Sub, Reason{Code: "shard", OK: Bad, Text: s.Name + " " + how + "; it answered " + e.ago(s.HeardAt)})
+			r.Sub = append(r.Sub, Reason{Code: "shard", OK: Bad, Text: s.Name + " " + how + "; last reply: " + e.ago(s.HeardAt)})
 		}
 	}
 	need := len(o.Shards)/2 + 1
-	r.Text = fmt.Sprintf("%d of %d masters of %s are up, %d needed for the cluster to elect", up, len(o.Shards), m.shard.of.name, need)
+	r.Text = fmt.Sprintf("%d of %s of %s up, %d needed for a cluster election", up, plural.Count(len(o.Shards), "master"), m.shard.of.name, need)
 	r.Data = facts("up", up, "size", len(o.Shards), "needed", need, "level", o.Level.String())
 	if m.sdown {
 		d := c.decide(m)

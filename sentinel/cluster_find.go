@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/plural"
 	"gosentinel/replication"
 )
 
@@ -16,13 +17,13 @@ import (
 func (c *Core) findShard(m *master, add addFinding) {
 	rc, i := m.shard.of, &m.instance
 	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.decider(rc).Timeout()+15*time.Second {
-		add(findingClusterStuck, i, "without a master for %d s: %s. SENTINEL FAILOVER %s takes over all the same", lasts/time.Second, c.decide(m).Because, m.name)
+		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run SENTINEL FAILOVER %s", lasts/time.Second, c.decide(m).Because, m.name)
 	}
 	if len(m.replicas) == 0 {
-		add(findingNoReplica, i, "has no replica: its slots are gone with its master. redis-cli --cluster add-node ... --cluster-slave adds one")
+		add(findingNoReplica, i, "the shard has no replica, so its slots are unavailable if the master fails. Add one with redis-cli --cluster add-node ... --cluster-slave")
 	}
 	if slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown }) && !slices.ContainsFunc(m.replicas, func(r *replica) bool { return c.hostOf(&r.instance) != c.hostOf(i) }) {
-		add(findingNoReplica, i, "has its master and all of its replicas on %s", c.hostOf(i))
+		add(findingNoReplica, i, "the master and all its replicas are on %s. Add a replica on another host", c.hostOf(i))
 	}
 	if m == rc.shards[0] {
 		c.findClusterWide(rc, add)
@@ -34,26 +35,26 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	i := &rc.shards[0].instance
 	if v := rc.view; v != nil {
 		if lost := cluster.Slots - v.Covered; lost > 0 {
-			add(findingSlotsLost, i, "%d slots have no owner. redis-cli --cluster fix assigns them", lost)
+			add(findingSlotsLost, i, "%s not assigned to any node. Run redis-cli --cluster fix", plural.Count(lost, "slot"))
 		}
 		if len(v.Disputed) > 0 {
-			add(findingSlotsLost, i, "%d slots are claimed by two nodes in one epoch, from slot %d on. redis-cli --cluster check shows them", len(v.Disputed), v.Disputed[0])
+			add(findingSlotsLost, i, "%s claimed by two nodes in the same epoch, starting at slot %d. Run redis-cli --cluster check for details", plural.Count(len(v.Disputed), "slot"), v.Disputed[0])
 		}
 		if open := rc.openSlots(); open > 0 && c.now.Mono-rc.openChangedAt > staleAfter {
-			add(findingSlotsLost, i, "%d slots have been on their way for over %d minutes. redis-cli --cluster fix ends that", open, staleAfter/time.Minute)
+			add(findingSlotsLost, i, "%s in migration for more than %s. Run redis-cli --cluster fix to finish the migration", plural.Count(open, "slot"), plural.Count(int(staleAfter/time.Minute), "minute"))
 		}
 	}
 	if rc.proto.options.ClusterTakeover == "always" {
-		add(findingTakeoverAlways, i, "cluster-takeover is always: where a majority is cut off and goes on serving, one side loses what it takes meanwhile")
+		add(findingTakeoverAlways, i, "cluster-takeover is always: a network partition can cause split-brain, and one side then loses the writes it accepted")
 	}
 	rc.eachNode(func(at *instance) {
 		if since := rc.member(at.addr).wrongSince; since != never && c.now.Mono-since >= strayFor {
-			add(findingClusterAddress, at, "others do not reach it, or it does not reach its master. cluster-repair yes mends that; see port %d of the bus, too", rc.busPort(at))
+			add(findingClusterAddress, at, "other nodes cannot reach this node, or it cannot reach its master. Set cluster-repair yes to repair stale addresses, and check cluster bus port %d", rc.busPort(at))
 		}
 	})
 	rc.eachNode(func(at *instance) {
 		if n := rc.nodeAt(at.addr); n != nil && n.Missing && !at.sdown {
-			add(findingClusterAddress, at, "no other node of the cluster knows it. CLUSTER MEET %s %d at one of them brings it back", at.addr.IP, at.addr.Port)
+			add(findingClusterAddress, at, "no other cluster node knows this node. Run CLUSTER MEET %s %d on one of them to add it again", at.addr.IP, at.addr.Port)
 		}
 	})
 	if rc.troubled() {
@@ -61,7 +62,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	}
 	for _, at := range rc.refusingMasters() {
 		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor {
-			add(findingClusterStuck, at, "has answered CLUSTERDOWN for %d s although all masters are up. redis-cli --cluster check %s shows what it disagrees on", (c.now.Mono-since)/time.Second, c.replicaName(at.addr))
+			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run redis-cli --cluster check %s to compare its view with the others", (c.now.Mono-since)/time.Second, c.replicaName(at.addr))
 		}
 	}
 	c.findLosses(rc, add)
@@ -70,7 +71,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 		for k, m := range moves {
 			what[k] = rc.shards[m.Shard].name + " to " + m.To
 		}
-		add(findingClusterRoles, i, "masters are not spread as they could be: %s. cluster-roles restore moves them, or SENTINEL FAILOVER by hand", strings.Join(what, ", "))
+		add(findingClusterRoles, i, "masters are unevenly placed; suggested moves: %s. Set cluster-roles restore, or run SENTINEL FAILOVER manually", strings.Join(what, ", "))
 	}
 }
 
@@ -105,5 +106,5 @@ func (c *Core) findUnknown(rc *redisCluster, add addFinding) {
 	for k, seed := range rc.seeds {
 		seeds[k] = replication.Join(seed.Host, seed.Port)
 	}
-	add(findingClusterUnknown, &rc.proto.instance, "nobody looks after it: %s. See that %s can be reached, and SENTINEL SET %s auth-user and auth-pass", why, strings.Join(seeds, " or "), rc.name)
+	add(findingClusterUnknown, &rc.proto.instance, "the cluster is not being monitored: %s. Check that %s is reachable, and set auth-user and auth-pass with SENTINEL SET %s", why, strings.Join(seeds, " or "), rc.name)
 }

@@ -40,7 +40,7 @@ func TestSeedsAreLookedUpAgain(t *testing.T) {
 	}
 	require.NotZero(t, calls["10.0.0.1"])
 	require.NotZero(t, calls["10.0.0.2"])
-	require.Contains(t, r.c.clusters[0].noAnswer, "no answer")
+	require.Contains(t, r.c.clusters[0].noAnswer, "timed out")
 }
 
 // A cluster may be one node, which does not know its own address. One that is asked before
@@ -119,11 +119,11 @@ func TestWhoIsForgotten(t *testing.T) {
 	r := clusterOf(t)
 	refusal := func(n int, force bool) string { return r.c.refuseForgetNode(r.c.clusters[0], nodeID(n), force) }
 	r.hears(nodesText(1) + nodeID(8) + " 10.0.0.8:6379@16379 master - 0 0 8 connected\n")
-	require.Equal(t, "ERR Node "+nodeID(8)+" is alive: it would come back. Stop it or CLUSTER RESET it first", refusal(8, false))
+	require.Equal(t, "ERR Node "+nodeID(8)+" is running and would rejoin the cluster. Stop it or run CLUSTER RESET on it first", refusal(8, false))
 	require.Empty(t, refusal(8, true), "it may just have died")
 	r.hears(strings.Replace(nodesText(1), "10.0.0.4:6379@16379 slave", ":0@0 slave,fail,noaddr", 1) + nodeID(9) + " 10.0.0.4:6379@16379 slave " + nodeID(1) + " 0 0 1 connected\n")
 	require.Empty(t, refusal(4, true), "it has no address, and is listed all the same")
-	require.Equal(t, "-ERR No node of the cluster answers", r.line("SENTINEL", "CLUSTER", "drx", "FORGET", nodeID(4), "FORCE"))
+	require.Equal(t, "-ERR No cluster node is reachable", r.line("SENTINEL", "CLUSTER", "drx", "FORGET", nodeID(4), "FORCE"))
 }
 
 // A shard hands over without being asked to wait, so that COORDINATED changes nothing. Without the votes it is refused.

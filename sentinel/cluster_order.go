@@ -31,19 +31,19 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	cmd := []string{m.rename("CLUSTER"), "FAILOVER"}
 	switch {
 	case f.kind.isManual() && !m.sdown:
-		d.Because = "by request, its master hands over"
+		d.Because = "manual switchover"
 		f.tryFor = handoverTry
 	case f.kind.isManual():
 		if d.Act = cluster.TakeOver; c.outlook(m.shard.of).Majority() {
 			d.Act = cluster.Force
 		}
-		d.Because = "by request"
+		d.Because = "manual failover"
 		if held := c.decide(m); held.Act == cluster.Wait {
-			d.Because += ", though " + held.Because
+			d.Because += ", overriding: " + held.Because
 		}
 	default:
 		if d = c.decide(m); d.Act == cluster.Wait {
-			c.logCoded(LevelNotice, Event{Code: LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' given up: "+d.Because)
+			c.logCoded(LevelNotice, Event{Code: LogShardFailoverAborted, Master: m.name}, "Failover of '"+m.name+"' aborted: "+d.Because)
 			c.event(eventFailoverAbortNotElected, &m.instance, "")
 			c.endAttempt(m)
 			m.election.pauseUntil, m.election.long = c.now.Mono, false
@@ -92,7 +92,7 @@ func (c *Core) refuseHandover(m *master, r *replica) string {
 	if left <= 0 {
 		return ""
 	}
-	return "ERR " + r.name + " was a master a moment ago, and the cluster could not elect it now. Try again in " + itoa(int(left/time.Second)+1) + " s"
+	return "ERR " + r.name + " was demoted too recently for the cluster to elect it. Try again in " + itoa(int(left/time.Second)+1) + " s"
 }
 
 // nodeChanged takes that a node has another role than before.
@@ -171,7 +171,7 @@ func (c *Core) confirmOwner(m *master, r *replica, epoch uint64) {
 		rc.memberToChange(at.addr).raisedAt = c.now.Mono
 	}
 	c.askAnew(&r.instance) // what it knows of then
-	c.logLine(LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" has taken over under an old epoch")
+	c.logLine(LevelWarning, "Shard '"+m.name+"': CLUSTER BUMPEPOCH to "+c.replicaName(at.addr)+": "+r.name+" took over with an outdated epoch")
 	c.sendNow(&at.link.cmd, pending{is: sendClusterRaise, inst: at}, []string{at.link.word("CLUSTER"), "BUMPEPOCH"})
 }
 
@@ -189,7 +189,7 @@ func (c *Core) orderedNode(i *instance, v resp.Value) {
 	if v.Kind != resp.Error {
 		return
 	}
-	c.note(i, "CLUSTER FAILOVER was refused", v.Str)
+	c.note(i, "refused CLUSTER FAILOVER", v.Str)
 	if f := &i.of.failover; i.replica != nil && i.replica.promoted && f.state == stateWaitPromotion {
 		f.refused, f.refusedAt = c.words(i.link, v.Str), f.sentAt
 	}
@@ -294,7 +294,7 @@ func (c *Core) raisedEpoch(rc *redisCluster, v resp.Value) {
 	word, number, _ := strings.Cut(v.Str, " ")
 	epoch, err := strconv.ParseUint(number, 10, 64)
 	if err != nil || word != "BUMPED" && word != "STILL" {
-		c.logLine(LevelWarning, "Cluster '"+rc.name+"': BUMPEPOCH was refused: "+plain(v.Str))
+		c.logLine(LevelWarning, "Cluster '"+rc.name+"': CLUSTER BUMPEPOCH was refused: "+plain(v.Str))
 		return
 	}
 	rc.raising.epoch = max(rc.raising.epoch, epoch)

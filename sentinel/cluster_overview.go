@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -92,11 +93,11 @@ func (c *Core) mayInherit(r *replica) bool {
 // Rule: CL-81.
 func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) (cause, fix string) {
 	if rc.proto.options.ClusterFailover == "watch" {
-		return "cluster-failover is watch", "SENTINEL SET " + rc.name + " gosentinel-cluster-failover rescue at each Sentinel"
+		return "cluster-failover is watch", "run SENTINEL SET " + rc.name + " gosentinel-cluster-failover rescue on each Sentinel"
 	}
 	for _, m := range rc.shards {
 		if c.inMaintenance(m) && c.hostOf(m.currentInstance()) == x.Host {
-			return m.name + " is in maintenance", "SENTINEL MAINTENANCE " + rc.name + " OFF"
+			return m.name + " is in maintenance", "run SENTINEL MAINTENANCE " + rc.name + " OFF"
 		}
 	}
 	m := rc.shards[0] // all have the same Sentinels
@@ -110,11 +111,11 @@ func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) (cause, fix string)
 			down = append(down, c.replicaName(p.addr))
 		}
 	}
-	helps := "run one more on another host"
+	helps := "add a Sentinel on another host"
 	if down != nil {
-		helps = "start that at " + strings.Join(down, ", ")
+		helps = "start the Sentinel at " + strings.Join(down, ", ")
 	}
-	return fmt.Sprintf("%d of %d Sentinels would be left, %d needed", left, m.voters(), need), helps
+	return fmt.Sprintf("%d of %s would remain, %d needed", left, plural.Count(m.voters(), "Sentinel"), need), helps
 }
 
 // shardWithout returns why no node could serve a shard without a host, and the recommended action.
@@ -128,15 +129,15 @@ func (c *Core) shardWithout(m *master, host string) (cause, fix string) {
 		case i.sdown:
 			down = append(down, name)
 		default:
-			others = append(others, name+" "+why)
+			others = append(others, name+": "+why)
 		}
 	}
-	look(&m.instance, "is no replica yet")
+	look(&m.instance, "it is not a replica yet")
 	l := c.limits(m)
 	for _, r := range m.replicas {
 		look(&r.instance, replication.Reject(c.candidate(r), l))
 	}
-	why, helps := "all nodes of "+m.name+" are there", "redis-cli --cluster add-node ... --cluster-slave adds one elsewhere"
+	why, helps := "all nodes of "+m.name+" are on that host", "add a replica on another host with redis-cli --cluster add-node ... --cluster-slave"
 	if others != nil {
 		why = "no other node of " + m.name + " could be promoted (" + strings.Join(others[:min(len(others), reasonsTold)], "; ") + ")"
 	} else if down != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
 )
@@ -109,7 +110,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	if c.refusal(m, &want) != "" {
 		return // nothing was tried: it may be possible in a second
 	}
-	what := fmt.Sprintf("Role of '%s' goes back from %s to %s", m.name, moves[0].From, moves[0].To)
+	what := fmt.Sprintf("Moving the master of '%s' from %s to %s to restore its placement", m.name, moves[0].From, moves[0].To)
 	if what == x.moved {
 		// It has been tried, and is to be done still.
 		if now-x.movedAt < min(movePause<<min(x.failures, 3), time.Hour) {
@@ -218,7 +219,7 @@ func (c *Core) forgetNode(id ReqID, rc *redisCluster, node string, force bool) {
 		}
 	})
 	if len(f.awaits) == 0 {
-		c.refuse(id, "ERR No node of the cluster answers")
+		c.refuse(id, "ERR No cluster node is reachable")
 		return
 	}
 	rc.forgets = f
@@ -236,10 +237,10 @@ func (c *Core) refuseForgetNode(rc *redisCluster, node string, force bool) strin
 	at := rc.instanceAt(n.Addr)
 	answers := at != nil && rc.nodeAt(n.Addr) == n && !at.sdown && at.connected()
 	if answers || at == nil && n.IsUp() && !force {
-		return "ERR Node " + node + " is alive: it would come back. Stop it or CLUSTER RESET it first"
+		return "ERR Node " + node + " is running and would rejoin the cluster. Stop it or run CLUSTER RESET on it first"
 	}
 	if s := rc.view.ShardOf(node); s != nil && s.Owner == node {
-		return "ERR Node " + node + " owns slots"
+		return "ERR Node " + node + " owns slots. Fail it over or reassign its slots first"
 	}
 	for k := range rc.view.Nodes {
 		o := &rc.view.Nodes[k]
@@ -247,13 +248,13 @@ func (c *Core) refuseForgetNode(rc *redisCluster, node string, force bool) strin
 		switch {
 		case o.ID == node:
 		case o.Of == node && at != nil && !at.sdown:
-			return "ERR Node " + o.ID + " follows it"
+			return "ERR Node " + o.ID + " is a replica of that node. Reassign it with CLUSTER REPLICATE first"
 		case o.IsUp() && (at == nil || at.sdown) && !force:
-			return "ERR Node " + o.ID + " is not in reach, and would bring it back. FORCE overrides"
+			return "ERR Node " + o.ID + " is unreachable and would reintroduce the removed node. Add FORCE to continue anyway"
 		}
 	}
 	if rc.forgets != nil {
-		return "ERR Another node is being forgotten"
+		return "ERR Another node is being removed. Try again when that has finished"
 	}
 	return ""
 }
@@ -286,12 +287,12 @@ func (f *forgetting) act(c *Core) {
 	c.drop(f)
 	if len(f.failed) > 0 {
 		slices.Sort(f.failed)
-		c.refuse(f.id, fmt.Sprintf("ERR %d nodes still list it: %s%s", len(f.failed), strings.Join(f.failed, " "), f.because))
+		c.refuse(f.id, fmt.Sprintf("ERR The node is still listed by %s: %s%s", plural.Count(len(f.failed), "node"), strings.Join(f.failed, " "), f.because))
 		return
 	}
 	f.of.told.Forget(f.node)
 	f.of.view = f.of.told.View()
 	c.arrange(f.of)
-	c.logLine(LevelNotice, "Cluster '"+f.of.name+"': node "+f.node+" is forgotten")
+	c.logLine(LevelNotice, "Cluster '"+f.of.name+"': node "+f.node+" removed with CLUSTER FORGET")
 	c.reply(f.id, resp.OK)
 }

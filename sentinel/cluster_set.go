@@ -70,7 +70,7 @@ func (c *Core) namedAll(in Request) (masters []*master, known bool) {
 func pointless(o typedOption, rc *redisCluster) string {
 	switch {
 	case rc != nil && !o.IsOf(conf.OfClusters):
-		return "ERR Option '" + echo(o.name) + "' has no meaning for a cluster"
+		return "ERR Option '" + echo(o.name) + "' does not apply to a cluster"
 	case rc == nil && !o.IsOf(conf.OfMasters):
 		return "ERR Unknown option or number of arguments for SENTINEL SET '" + echo(o.name) + "'"
 	}

@@ -157,8 +157,8 @@ func TestExplainCluster(t *testing.T) {
 	r.knowSettings()
 	text := r.ask("SENTINEL", "EXPLAIN", "drx").Str
 	lines := strings.Split(text, "\n")
-	require.Equal(t, "drx: up; 3 of 3 masters up, 2 needed; 16384 of 16384 slots have an owner", lines[0])
-	for k, start := range []string{"drx/m1: up; not ready to fail over: ", "drx/m2: up; ", "drx/m3: up; ", "without 10.0.0.51: no master is there", "without 10.0.0.52: the cluster elects", "without 10.0.0.53: the cluster cannot elect any more, and Sentinels take over"} {
+	require.Equal(t, "drx: up; 3 of 3 masters up, 2 needed; 16384 of 16384 slots assigned", lines[0])
+	for k, start := range []string{"drx/m1: up; not ready to fail over: ", "drx/m2: up; ", "drx/m3: up; ", "without 10.0.0.51: the host has no master", "without 10.0.0.52: the cluster would elect", "without 10.0.0.53: the cluster could not hold an election, so Sentinels would take over"} {
 		require.True(t, strings.HasPrefix(lines[k+1], start), "%q: %s", start, text)
 	}
 	var all []Explanation
@@ -171,8 +171,8 @@ func TestExplainCluster(t *testing.T) {
 	r.fell(&m.instance)
 	m.sdownSince = r.c.now.Mono
 	one := r.ask("SENTINEL", "EXPLAIN", "drx/m1").Str
-	require.Contains(t, one, "  + 2 of 3 masters of drx are up, 2 needed for the cluster to elect (CL-31)\n    - drx/m1 is silent, and may be serving; it answered ")
-	require.Contains(t, one, "    - no node of the cluster answers (CL-31)\n")
+	require.Contains(t, one, "  + 2 of 3 masters of drx up, 2 needed for a cluster election\n    - drx/m1 is unresponsive and may still be serving clients; last reply: ")
+	require.Contains(t, one, "    - no cluster node is responding\n")
 }
 
 // Help is promised only where it would come, and what is missing is named.
@@ -183,24 +183,24 @@ func TestWhatTheLossOfAHostMeans(t *testing.T) {
 		host, want string
 		change     func(r *rig, rc *redisCluster)
 	}{
-		{"10.0.0.52", "the cluster elects a replica of each master there", func(*rig, *redisCluster) {}},
-		{"10.0.0.53", "the cluster cannot elect any more, and Sentinels take over", func(*rig, *redisCluster) {}},
-		{"10.0.0.53", "drx/m1 is in maintenance: SENTINEL MAINTENANCE drx OFF", func(r *rig, _ *redisCluster) {
+		{"10.0.0.52", "the cluster would elect a replica for each master on the host", func(*rig, *redisCluster) {}},
+		{"10.0.0.53", "the cluster could not hold an election, so Sentinels would take over", func(*rig, *redisCluster) {}},
+		{"10.0.0.53", "drx/m1 is in maintenance: run SENTINEL MAINTENANCE drx OFF", func(r *rig, _ *redisCluster) {
 			require.Equal(t, "+OK", r.line("SENTINEL", "MAINTENANCE", "drx", "ON", "60", "FORCE"))
 		}},
-		{"10.0.0.52", "the cluster elects a replica of each master there", func(r *rig, _ *redisCluster) {
+		{"10.0.0.52", "the cluster would elect a replica for each master on the host", func(r *rig, _ *redisCluster) {
 			require.Equal(t, "+OK", r.line("SENTINEL", "MAINTENANCE", "drx", "ON", "60", "FORCE"))
 		}},
-		{"10.0.0.53", "cluster-failover is watch: SENTINEL SET drx gosentinel-cluster-failover rescue at each Sentinel", func(_ *rig, rc *redisCluster) { rc.proto.options.ClusterFailover = "watch" }},
-		{"10.0.0.53", "1 of 3 Sentinels would be left, 2 needed: start that at 10.0.0.52:26379", func(r *rig, _ *redisCluster) { r.loseSentinel() }},
-		{"10.0.0.53", "1 of 2 Sentinels would be left, 2 needed: run one more on another host", func(_ *rig, rc *redisCluster) {
+		{"10.0.0.53", "cluster-failover is watch: run SENTINEL SET drx gosentinel-cluster-failover rescue on each Sentinel", func(_ *rig, rc *redisCluster) { rc.proto.options.ClusterFailover = "watch" }},
+		{"10.0.0.53", "1 of 3 Sentinels would remain, 2 needed: start the Sentinel at 10.0.0.52:26379", func(r *rig, _ *redisCluster) { r.loseSentinel() }},
+		{"10.0.0.53", "1 of 2 Sentinels would remain, 2 needed: add a Sentinel on another host", func(_ *rig, rc *redisCluster) {
 			for _, m := range rc.shards {
 				m.peers = m.peers[1:]
 			}
 		}},
 		{"10.0.0.53", "all other nodes of drx/m1 are down: start 10.0.0.51:6381", func(r *rig, rc *redisCluster) { r.fell(&rc.shards[0].replicas[0].instance) }},
-		{"10.0.0.53", "all nodes of drx/m1 are there: redis-cli --cluster add-node ... --cluster-slave adds one elsewhere", func(_ *rig, rc *redisCluster) { rc.shards[0].replicas = nil }},
-		{"10.0.0.52", "no other node of drx/m2 could be promoted (10.0.0.51:6382 a master, but not of this shard): redis-cli --cluster add-node ... --cluster-slave adds one elsewhere", func(r *rig, rc *redisCluster) {
+		{"10.0.0.53", "all nodes of drx/m1 are on that host: add a replica on another host with redis-cli --cluster add-node ... --cluster-slave", func(_ *rig, rc *redisCluster) { rc.shards[0].replicas = nil }},
+		{"10.0.0.52", "no other node of drx/m2 could be promoted (10.0.0.51:6382: it is a master, but not of this shard): add a replica on another host with redis-cli --cluster add-node ... --cluster-slave", func(r *rig, rc *redisCluster) {
 			was := rc.shards[1].replicas[0] // CLUSTER RESET HARD
 			was.role, was.infoAt = replication.Master, r.c.now.Mono+1
 		}},
@@ -218,12 +218,12 @@ func TestWhatTheLossOfAHostMeans(t *testing.T) {
 func TestUnknownCluster(t *testing.T) {
 	r := newRig(t, watchedNone())
 	require.Equal(t, "+OK", r.line("SENTINEL", "CLUSTER", "drx", "MONITOR", "10.0.1.1", "7000", "2"))
-	require.Equal(t, "drx: unknown; no node has answered yet\n", r.ask("SENTINEL", "EXPLAIN", "drx").Str)
+	require.Equal(t, "drx: unknown; no node has replied yet\n", r.ask("SENTINEL", "EXPLAIN", "drx").Str)
 	for _, args := range [][]string{{"SENTINEL", "FINDINGS"}, {"SENTINEL", "FINDINGS", "drx"}} {
 		all := r.ask(args...).Elems
 		require.Len(t, all, 1)
 		require.Equal(t, []string{"cluster-unknown", "drx"}, []string{field(t, all[0], "code").Str, field(t, all[0], "master").Str})
-		require.Contains(t, field(t, all[0], "text").Str, "See that 10.0.1.1:7000 can be reached")
+		require.Contains(t, field(t, all[0], "text").Str, "Check that 10.0.1.1:7000 is reachable")
 	}
 }
 
@@ -270,7 +270,7 @@ func TestSlotsInTrouble(t *testing.T) {
 	rc.view.Covered, rc.view.Disputed = cluster.Slots-5, []int{7}
 	found := texts()
 	require.Len(t, found, 3)
-	for k, begin := range []string{"5 slots have no owner. ", "1 slots are claimed by two nodes in one epoch, from slot 7 on. ", "1 slots have been on their way for over 10 minutes. "} {
+	for k, begin := range []string{"5 slots not assigned to any node. ", "1 slot claimed by two nodes in the same epoch, starting at slot 7. ", "1 slot in migration for more than 10 minutes. "} {
 		require.True(t, strings.HasPrefix(found[k], begin), found[k])
 	}
 }

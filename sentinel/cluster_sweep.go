@@ -141,7 +141,7 @@ func (c *Core) decideShard(m *master) cluster.Decision {
 		by = cluster.NewDecider(c.outlook(rc))
 		k, found = index(by)
 	}
-	invariant.That(found, "CL-30", "%s is no shard of its cluster", m.name)
+	invariant.That(found, "CL-30", "shard %s is missing from its cluster", m.name)
 	d := by.Decide(k)
 	if by != rc.sweep.decider || !rc.sweep.reused {
 		return d

@@ -111,11 +111,11 @@ func TestErrorsOfClusters(t *testing.T) {
 		{"MONITOR drx/new 10.0.0.1 6379 2", textDuplicate},
 		{"SET drx/0 quorum 1", "ERR drx/0 is a shard of cluster drx"},
 		{"REMOVE drx/0", "ERR drx/0 is a shard of cluster drx"},
-		{"SET drx parallel-syncs 2", "ERR Option 'parallel-syncs' has no meaning for a cluster"},
+		{"SET drx parallel-syncs 2", "ERR Option 'parallel-syncs' does not apply to a cluster"},
 		{"SET drx gosentinel-cluster-failover never", "ERR Invalid argument 'never' for SENTINEL SET 'gosentinel-cluster-failover'"},
 		{"SET mymaster gosentinel-cluster-failover crash", "ERR Unknown option or number of arguments for SENTINEL SET 'gosentinel-cluster-failover'"},
 		{"CLUSTER drx FORGET " + nodeID(9), "ERR Unknown node " + nodeID(9)},
-		{"CLUSTER drx FORGET " + nodeID(1), "ERR Node " + nodeID(1) + " owns slots"},
+		{"CLUSTER drx FORGET " + nodeID(1), "ERR Node " + nodeID(1) + " owns slots. Fail it over or reassign its slots first"},
 	} {
 		before, _ := r.c.Durable()
 		require.Equal(t, "-"+c.reply, r.line(append([]string{"SENTINEL"}, strings.Fields(c.request)...)...), c.request)
@@ -146,7 +146,7 @@ func TestWhoTellsOfAnotherCluster(t *testing.T) {
 	}
 	lines := 0
 	for _, e := range r.c.finish() {
-		if a, ok := e.Action.(Emit); ok && strings.Contains(a.Event.Line(), "nothing is taken") {
+		if a, ok := e.Action.(Emit); ok && strings.Contains(a.Event.Line(), "cannot use the topology") {
 			lines++
 		}
 	}
@@ -190,7 +190,7 @@ func TestWhoFollowsAnotherThanTheOwnerIsNotChosen(t *testing.T) {
 	require.Len(t, m.replicas, 2)
 	for _, x := range m.replicas {
 		why := r.c.bars(x, &failoverRequest{})
-		require.Equal(t, x.addr.IP == "10.0.0.4", why == "its own master is not that of this shard", "%s: %s", x.addr, why)
+		require.Equal(t, x.addr.IP == "10.0.0.4", why == "it replicates from a node other than this shard's master", "%s: %s", x.addr, why)
 	}
 }
 
@@ -234,9 +234,9 @@ func TestANodeThatMayNotTakeOver(t *testing.T) {
 	m := r.c.byName["drx/0"]
 	require.Empty(t, r.c.bars(m.replicas[0], &failoverRequest{}))
 	m.sdown = true
-	require.Equal(t, "has not told yet whom it follows", r.c.bars(m.replicas[0], &failoverRequest{}))
+	require.Equal(t, "it has not yet reported which master it replicates from", r.c.bars(m.replicas[0], &failoverRequest{}))
 	r.c.clusters[0].memberToChange(m.replicas[0].addr).toldAt = m.replicas[0].link.cmd.triedAt + 1
 	require.Empty(t, r.c.bars(m.replicas[0], &failoverRequest{}))
 	r.c.hearNodes(r.c.clusters[0], nil, resp.Str(strings.Replace(nodesText(1), "slave "+nodeID(1), "slave,nofailover "+nodeID(1), 1)))
-	require.Equal(t, "never a candidate by its own configuration", r.c.bars(m.replicas[0], &failoverRequest{}))
+	require.Equal(t, "its own configuration excludes it from failover", r.c.bars(m.replicas[0], &failoverRequest{}))
 }

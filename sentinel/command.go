@@ -74,7 +74,7 @@ func (c *Core) request(in Request) {
 		return
 	}
 	h, ok := handlers[in.Command.FullName]
-	invariant.That(ok, "K-1.2", "a request that the listener has to answer")
+	invariant.That(ok, "K-1.2", "the core received a command that the listener handles")
 	h.run(c, in)
 }
 

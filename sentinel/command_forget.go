@@ -66,9 +66,9 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 	case m.failover.state != stateNone:
 		c.refuse(in.ID, textInProgress)
 	case !m.sdown && m.listed(r) != nil:
-		c.refuse(in.ID, "ERR "+r.name+" is still a replica of the master: stop it or point it elsewhere first")
+		c.refuse(in.ID, "ERR "+r.name+" is still a replica of the master. Stop it or point it to another master first")
 	default:
-		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' is forgotten")
+		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")
 		c.removeReplica(m, r)
 		w := &ackWaiter{id: in.ID, saved: true, force: force}
 		c.forward(w, m, in, forwarded{kind: deliverForgetReplica, replica: r.addr})
@@ -115,7 +115,7 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 	}
 	w := &ackWaiter{id: in.ID, saved: true, force: force}
 	for _, p := range gone {
-		c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' is forgotten")
+		c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+p.of.name+"' removed by SENTINEL FORGET")
 		c.removePeer(p)
 		c.forward(w, p.of, in, forwarded{kind: deliverForgetSentinel, runID: id})
 	}
@@ -128,12 +128,12 @@ func (c *Core) refuseForget(p *peer, force bool) string {
 	usable, voters := c.usable(m), m.voters()
 	switch {
 	case !p.sdown || c.now.Mono-p.heardAt < forgetQuiet:
-		return "ERR Sentinel " + p.runID + " is alive: stop it first"
+		return "ERR Sentinel " + p.runID + " is still running. Stop it first"
 	case m.failover.state != stateNone:
 		return textInProgress
 	// Else each side of a cut could make itself a majority.
 	case usable < quorum.Majority(voters) && !force:
-		return "NOQUORUM " + itoa(usable) + " usable Sentinels of " + itoa(voters) + ": a minority forgets nobody. FORCE overrides"
+		return "NOQUORUM " + itoa(usable) + " of " + itoa(voters) + " Sentinels usable, but SENTINEL FORGET needs a majority. Add FORCE to continue anyway"
 	}
 	return ""
 }
@@ -154,7 +154,7 @@ func (c *Core) recallReplicas(m *master) {
 	}
 	if len(m.replicas) > known {
 		c.changeMaster(m)
-		c.logLine(LevelWarning, "RESET of '"+m.name+"': the master does not answer, its replicas are known again")
+		c.logLine(LevelWarning, "RESET of '"+m.name+"': the master is not responding, so its known replicas were kept")
 	}
 }
 

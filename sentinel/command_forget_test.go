@@ -24,7 +24,7 @@ func TestForgetReplica(t *testing.T) {
 		{[]string{"mm", "REPLICA", "10.0.0.2", "x"}, "-ERR No such replica"},
 		{[]string{"mm", "REPLICA", "10.0.0.2", "99999999999"}, "-ERR No such replica"},
 		{[]string{"mm", "replica", "10.0.0.9", "7000"}, "-ERR No such replica"},
-		{[]string{"mm", "REPLICA", "10.0.0.2", "7001"}, "-ERR 10.0.0.2:7001 is still a replica of the master: stop it or point it elsewhere first"},
+		{[]string{"mm", "REPLICA", "10.0.0.2", "7001"}, "-ERR 10.0.0.2:7001 is still a replica of the master. Stop it or point it to another master first"},
 	} {
 		require.Equal(t, tc.want, r.line(append([]string{"sentinel", "forget"}, tc.words...)...), "%q", tc.words)
 	}
@@ -46,9 +46,9 @@ func TestForgetSentinel(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 0, 4))
 	m := r.c.byName["mm"]
 	require.Equal(t, "-ERR No such Sentinel", r.line("sentinel", "forget", "*", "sentinel", testID))
-	require.Equal(t, "-ERR Sentinel "+peerID(0)+" is alive: stop it first", r.line("sentinel", "forget", "mm", "sentinel", peerID(0), "force"))
+	require.Equal(t, "-ERR Sentinel "+peerID(0)+" is still running. Stop it first", r.line("sentinel", "forget", "mm", "sentinel", peerID(0), "force"))
 	r.wait(31 * time.Second) // all of them are silent
-	require.Equal(t, "-NOQUORUM 1 usable Sentinels of 5: a minority forgets nobody. FORCE overrides", r.line("sentinel", "forget", "mm", "sentinel", peerID(0)))
+	require.Equal(t, "-NOQUORUM 1 of 5 Sentinels usable, but SENTINEL FORGET needs a majority. Add FORCE to continue anyway", r.line("sentinel", "forget", "mm", "sentinel", peerID(0)))
 	require.Equal(t, 5, m.voters())
 	require.Equal(t, "+OK", r.line("sentinel", "forget", "*", "sentinel", peerID(0), "FORCE"))
 	require.Equal(t, 4, m.voters())
@@ -71,6 +71,6 @@ func TestForeignReplicaNever(t *testing.T) {
 	require.Empty(t, r.c.candidate(x).Barred)
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "NEVER"))
 	m.life.ReplID = "a"
-	require.Equal(t, "holds another data set", r.c.candidate(x).Barred)
+	require.Equal(t, "it holds a different data set", r.c.candidate(x).Barred)
 	require.Equal(t, "-ERR Invalid argument 'first' for SENTINEL SET 'gosentinel-foreign-replica'", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "first"))
 }

@@ -258,7 +258,7 @@ func (c *Core) runDueNodes() {
 	c.acting = true
 	// The list grows while it is walked: what a node does may concern others.
 	for i := 0; i < len(c.work); i++ {
-		invariant.That(i < 1<<24, "S2.10", "a step that does not end, at node %d", i)
+		invariant.That(i < 1<<24, "S2.10", "the step does not terminate (node %d)", i)
 		n := c.work[i]
 		// Before it acts, so that whoever touches it meanwhile has it act once more.
 		n.entry().queued = false
@@ -331,7 +331,7 @@ func (c *Core) change() {
 	if !c.dirty {
 		c.dirty = true
 		c.seq++
-		invariant.That(c.seq > c.durableSeq, "E-40", "a change is written before it is made")
+		invariant.That(c.seq > c.durableSeq, "E-40", "the new change is already marked as durable")
 		c.writeBegins()
 	}
 }

@@ -54,7 +54,7 @@ func (c *Core) judgeODown(m *master) {
 	if odown == m.odown {
 		return
 	}
-	invariant.That(m.sdown || !odown, "B-323", "%s is ODOWN and not SDOWN", m.name)
+	invariant.That(m.sdown || !odown, "B-323", "%s is ODOWN but not SDOWN", m.name)
 	m.odown = odown
 	c.touchOthers(m)
 	for _, r := range m.replicas {
@@ -239,7 +239,7 @@ func (c *Core) askReply(p *peer, v resp.Value, sent pending) {
 //
 // Rule: E-30, E-32.
 func (c *Core) hearVoteReply(m *master, p *peer, sent pending, leader quorum.RunID, epoch quorum.Epoch) {
-	invariant.That(m.failover.epoch > m.configEpoch, "E-32", "votes are counted in an epoch that has its configuration")
+	invariant.That(m.failover.epoch > m.configEpoch, "E-32", "counting votes for an epoch that already has a configuration")
 	v := &p.voteReply
 	v.asked = never
 	// Only a vote of a later epoch takes one back: its giver follows somebody newer by now (E-34).

@@ -23,9 +23,9 @@ func (c *Core) slept(d time.Duration) {
 	}
 	c.lateTick = c.now.Mono
 	if d > c.params.tiltTrigger {
-		c.enterTilt(fmt.Sprintf("the machine was suspended for %d ms", d.Milliseconds()))
+		c.enterTilt(fmt.Sprintf("the host was suspended for %d ms", d.Milliseconds()))
 	} else {
-		c.warnNow(fmt.Sprintf("The machine was suspended for %d ms", d.Milliseconds()))
+		c.warnNow(fmt.Sprintf("The host was suspended for %d ms", d.Milliseconds()))
 	}
 	c.age(d)
 	c.touchAll()
@@ -46,7 +46,7 @@ func (c *Core) checkWallClock(from Stamp, in Input) {
 		return // it says how long that was
 	}
 	if jump.Abs() > c.params.tiltTrigger {
-		c.logLine(LevelWarning, fmt.Sprintf("The system clock jumped by %d ms; no timeout depends on it", jump.Milliseconds()))
+		c.logLine(LevelWarning, fmt.Sprintf("The system clock jumped by %d ms; timeouts use the monotonic clock and are not affected", jump.Milliseconds()))
 	}
 	// A clock that was set back while the machine slept hides how long that was.
 	if jump.Abs() > sleepMin {

@@ -82,7 +82,7 @@ func namesAddress(a Action) (master string, ok bool) {
 // hold keeps an effect until its write has returned.
 func (o *Outbox) hold(e Effect) {
 	_, persist := e.Action.(Persist)
-	invariant.That(!persist, "E-40", "a write waits for itself")
+	invariant.That(!persist, "E-40", "a Persist action must not wait for a write")
 	if master, ok := namesAddress(e.Action); ok {
 		if o.secret == nil {
 			o.secret = map[string]int{}
@@ -99,13 +99,13 @@ func (o *Outbox) hold(e Effect) {
 func (o *Outbox) let(a Action) {
 	if r, ok := a.(Respond); ok {
 		o.replies -= r.Value.Size(fullOutbox)
-		invariant.That(o.replies >= 0, "K-8.3", "more replies have left than were held")
+		invariant.That(o.replies >= 0, "K-8.3", "released more reply bytes than were held")
 	}
 	master, ok := namesAddress(a)
 	if !ok {
 		return
 	}
-	invariant.That(o.secret[master] > 0, "E-40", "an address is told that was not held")
+	invariant.That(o.secret[master] > 0, "E-40", "released an address that was not held")
 	if o.secret[master]--; o.secret[master] == 0 {
 		delete(o.secret, master)
 	}

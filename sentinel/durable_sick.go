@@ -53,7 +53,7 @@ func (c *Core) writeReturned(in Persisted) {
 	d.sick = d.failing
 	c.emitNow(DiskSick{On: d.sick})
 	if !d.sick {
-		c.warnNow(fmt.Sprintf("The configuration could be written again, after %d ms", in.Took.Milliseconds()))
+		c.warnNow(fmt.Sprintf("Configuration file writes have recovered; the last write took %d ms", in.Took.Milliseconds()))
 		c.touchAll()
 	}
 }
@@ -82,9 +82,9 @@ func (c *Core) checkDisk() {
 	d.sick = true
 	// A disk that answers with errors keeps us from leading, but not from answering.
 	c.emitNow(DiskSick{On: true, Silent: !d.failing})
-	text := "A write of the configuration has been under way for more than a second: no client or peer is answered, and no failover led, until it returns"
+	text := "A configuration file write has stalled for more than a second. This Sentinel does not reply to clients or peers, or lead a failover, until it completes. Check the disk"
 	if d.failing {
-		text = "The configuration could not be written for more than a second: no failover is led until it is"
+		text = "Configuration file writes have been failing for more than a second. This Sentinel does not lead a failover until one succeeds. Check disk space and permissions"
 	}
 	c.warnNow(text)
 	c.touchAll()

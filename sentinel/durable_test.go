@@ -153,7 +153,7 @@ func TestLoad(t *testing.T) {
 		st := loaded()
 		st.Masters = append(st.Masters, st.Masters[0])
 		_, err := New(Stamp{}, st, 1)
-		require.ErrorContains(t, err, "in use")
+		require.ErrorContains(t, err, "duplicate name")
 	})
 }
 

@@ -40,12 +40,12 @@ func (a *votingSuspension) hear(now time.Duration, epoch quorum.Epoch) {
 //
 // Rule: R-8, E-43.
 func (c *Core) persisted(in Persisted) {
-	invariant.That(in.Seq <= c.seq, "E-40", "change %d is written, the last one was %d", in.Seq, c.seq)
+	invariant.That(in.Seq <= c.seq, "E-40", "change %d is reported as written, but the latest change is %d", in.Seq, c.seq)
 	c.saveError = in.Reason
 	c.writeReturned(in)
 	c.slowDisk = in.Reason != "" || in.Took > slowWrite
 	if in.Reason != "" && in.Seq == 0 && c.votingSuspended.until == never {
-		invariant.That(len(c.waiting) == 0, "E-45", "it has voted before it was told that its file cannot be written")
+		invariant.That(len(c.waiting) == 0, "E-45", "voted before learning that the configuration file cannot be written")
 		c.votingSuspended.until = c.now.Mono + suspensionSpan
 	}
 	if in.Reason != "" && c.general.StrictDurability {

@@ -40,7 +40,7 @@ func TestStartWithoutAWritableFileStandsForNoElection(t *testing.T) {
 	boot.Masters[0].DownAfter = time.Second
 	r := newRig(t, boot)
 	r.step(Persisted{Reason: "Read-only file system"})
-	require.Equal(t, "-ERR The configuration could not be saved at the start, no failover can be started in the first 5 seconds",
+	require.Equal(t, "-ERR The configuration could not be saved at startup, so no failover can start in the first 5 seconds",
 		r.line("sentinel", "failover", "mm"))
 	events := strings.Join(told(r.wait(suspensionSpan-1)), "\n")
 	require.Contains(t, events, "+odown")

@@ -191,8 +191,8 @@ func (c *Core) outOfEpochs(m *master) bool {
 	}
 	if !c.toldEpochs {
 		c.toldEpochs = true
-		c.logLine(LevelWarning, "The current epoch is at its maximum: there will be NO FAILOVER any more. Stop all Sentinels, "+
-			"set current-epoch, config-epoch and leader-epoch in their files to small values, the same in each, and start them")
+		c.logLine(LevelWarning, "The current epoch is at its maximum, so NO FAILOVER is possible. Stop all Sentinels, "+
+			"set current-epoch, config-epoch and leader-epoch to the same small values in each configuration file, and restart them")
 	}
 	return true
 }
@@ -312,13 +312,13 @@ func (c *Core) slot(m *master) time.Duration {
 // Rule: E-15, B-701.
 func (c *Core) start(m *master, kind failoverKind) {
 	e := &m.election
-	invariant.That(m.failover.state == stateNone, "B-701", "an attempt for %s while another is in state %s", m.name, m.failover.state)
-	invariant.That(kind.isManual() || !c.tilt && !c.disk.sick, "E-10", "an attempt for %s in TILT, or with a sick disk", m.name)
+	invariant.That(m.failover.state == stateNone, "B-701", "starting a failover of %s while another is in state %s", m.name, m.failover.state)
+	invariant.That(kind.isManual() || !c.tilt && !c.disk.sick, "E-10", "starting a failover of %s during TILT or a stalled disk write", m.name)
 	c.endRest(m)
 	// What is left of the last failover belongs to its epoch: no order of it may
 	// be given in the new one.
 	epoch := c.newEpoch(m)
-	invariant.That(epoch > m.configEpoch, "E-60", "an attempt for %s in epoch %d, its configuration is of %d", m.name, epoch, m.configEpoch)
+	invariant.That(epoch > m.configEpoch, "E-60", "starting a failover of %s in epoch %d, but its config epoch is %d", m.name, epoch, m.configEpoch)
 	c.changeMaster(m)
 	e.attempts++
 	if quorum.Hurried(c.now.Mono-e.lastAttempt, e.hurried) {
@@ -340,7 +340,7 @@ func (c *Core) start(m *master, kind failoverKind) {
 // standForVotes casts our own vote in the failover epoch and opens the poll.
 func (c *Core) standForVotes(m *master) {
 	f := &m.failover
-	invariant.That(f.state == stateWaitStart, "E-15", "votes for %s are asked for in state %s", m.name, f.state)
+	invariant.That(f.state == stateWaitStart, "E-15", "requesting votes for %s in state %s", m.name, f.state)
 	m.ballot.CastSelf(c.now.Mono, f.epoch, c.self())
 	c.changeMaster(m)
 	// Requests leave at once, while this is being written; counting waits for it.
@@ -489,7 +489,7 @@ func (c *Core) countDue(m *master) time.Duration {
 //
 // Rule: E-37.
 func (c *Core) lostElection(m *master) {
-	invariant.That(m.failover.state == stateWaitStart, "E-37", "an election for %s is lost in state %s", m.name, m.failover.state)
+	invariant.That(m.failover.state == stateWaitStart, "E-37", "lost an election for %s in state %s", m.name, m.failover.state)
 	c.counts.ElectionsLost++
 	held := false
 	for _, p := range m.peers {

@@ -93,7 +93,7 @@ func (c *Core) lastEpoch(m *master) quorum.Epoch {
 func (c *Core) newEpoch(m *master) quorum.Epoch {
 	// Not marked as changed here: each caller changes its master next, and one write covers both.
 	next := c.lastEpoch(m) + 1
-	invariant.That(next > c.epoch, "S-5", "the current epoch falls from %d to %d", c.epoch, next)
+	invariant.That(next > c.epoch, "S-5", "the current epoch decreases from %d to %d", c.epoch, next)
 	c.epoch = next
 	return next
 }
@@ -103,8 +103,8 @@ func (c *Core) newEpoch(m *master) quorum.Epoch {
 //
 // Rule: E-60, S-5.
 func (c *Core) newConfiguration(m *master, epoch quorum.Epoch) {
-	invariant.That(epoch > m.configEpoch, "E-60", "a configuration of %s in epoch %d after one of %d", m.name, epoch, m.configEpoch)
-	invariant.That(epoch <= c.epoch, "S-5", "a configuration of %s in epoch %d, the current one is %d", m.name, epoch, c.epoch)
+	invariant.That(epoch > m.configEpoch, "E-60", "new config epoch of %s is %d, not above the previous %d", m.name, epoch, m.configEpoch)
+	invariant.That(epoch <= c.epoch, "S-5", "new config epoch of %s is %d, above the current epoch %d", m.name, epoch, c.epoch)
 	m.configEpoch = epoch
 	c.changeMaster(m)
 }

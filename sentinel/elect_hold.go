@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/plural"
 )
 
 // What an operator has set that holds an automatic failover back, though the master
@@ -29,9 +30,9 @@ func (c *Core) heldBy(m *master) string {
 	case c.inMaintenance(m):
 		return c.maintenanceLeft(m)
 	case now < c.limitedUntil(m):
-		return fmt.Sprintf("%d failovers within %d s, failover-limit; SENTINEL ACK %s lifts it", limit.Most, limit.Within/time.Second, m.name)
+		return fmt.Sprintf("failover-limit reached (%s within %d s); run SENTINEL ACK %s to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, m.name)
 	case now < c.streamingUntil(m):
-		return fmt.Sprintf("%d replicas still receive from the master (another %d s)", c.goodReplicas(m), (c.streamingUntil(m)-now)/time.Second)
+		return fmt.Sprintf("the master is still streaming to %s (waiting up to %d s more)", plural.Count(c.goodReplicas(m), "replica"), (c.streamingUntil(m)-now)/time.Second)
 	case now < c.clusterHold(m):
 		return c.decide(m).Because
 	}

@@ -37,7 +37,7 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 			c.touch(&p.instance)
 		}
 	case quorum.Cast:
-		invariant.That(epoch <= c.epoch, "S-5", "a vote for %s in epoch %d, the current one is %d", m.name, epoch, c.epoch)
+		invariant.That(epoch <= c.epoch, "S-5", "vote for %s in epoch %d, above the current epoch %d", m.name, epoch, c.epoch)
 		c.changeMaster(m)
 		c.awaitWrite(m)
 		c.sayVote(m, candidate, epoch)

@@ -26,10 +26,10 @@ var codedLines = []struct {
 	form *regexp.Regexp
 }{
 	{sentinel.LogManualFailover, regexp.MustCompile(`^Executing user requested FAILOVER of '(.*)'$`)},
-	{sentinel.LogRoleRestore, regexp.MustCompile(`^Role of '(.*)' goes back from \S+ to (\S+)`)},
-	{sentinel.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+):`)},
-	{sentinel.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' given up: the master answers again$`)},
-	{sentinel.LogShardFailoverAborted, regexp.MustCompile(`^Failover of '(.*?)' given up: `)},
+	{sentinel.LogRoleRestore, regexp.MustCompile(`^Moving the master of '(.*)' from \S+ to (\S+) `)},
+	{sentinel.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+) `)},
+	{sentinel.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' aborted: the master is responding again$`)},
+	{sentinel.LogShardFailoverAborted, regexp.MustCompile(`^Failover of '(.*?)' aborted: `)},
 }
 
 // parsed is an event with the fields that its payload gives.

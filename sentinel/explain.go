@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -100,7 +101,7 @@ func (e explainer) config() []Reason {
 	c, m := e.c, e.m
 	text := fmt.Sprintf("master %s, config epoch %d, current epoch %d", c.replicaName(m.current()), m.configEpoch, c.epoch)
 	if m.switched.at != never {
-		by := "us"
+		by := "this Sentinel"
 		if m.switched.by != "" {
 			by = c.candidateName(m, quorum.RunID(m.switched.by))
 		}
@@ -114,20 +115,20 @@ func (e explainer) ping() []Reason {
 	c, m, l := e.c, e.m, e.m.link
 	r := Reason{Code: "ping", OK: bearing(!m.sdown), Rule: "B-311",
 		Data: facts("silent_ms", l.silence(c), "down_after_ms", m.downAfter, "connection", l.cmd.state.String())}
-	r.Text = fmt.Sprintf("we see it up: last good PING reply %s, down-after is %s", e.ago(l.lastOK), Lasting(m.downAfter))
+	r.Text = fmt.Sprintf("up: last valid PING reply %s, down-after is %s", e.ago(l.lastOK), Lasting(m.downAfter))
 	if m.sdown {
-		r.Text = fmt.Sprintf("we see it down since %s: silent for %s, down-after is %s, its connection is %s",
+		r.Text = fmt.Sprintf("SDOWN for %s: no valid PING reply for %s, down-after is %s, connection is %s",
 			Lasting(c.now.Mono-m.sdownSince), Lasting(l.silence(c)), Lasting(m.downAfter), l.cmd.state)
 	}
 	if c.lateTick > l.lastOK {
-		r.Sub = append(r.Sub, Reason{Code: "own_stall", OK: Neutral, Text: "a stall of our own " + e.ago(c.lateTick) + " restarted the clocks of PING", Rule: "R-18"})
+		r.Sub = append(r.Sub, Reason{Code: "own_stall", OK: Neutral, Text: "this Sentinel stalled " + e.ago(c.lateTick) + " and restarted its PING timers", Rule: "R-18"})
 	}
 	if m.role == replication.Replica {
-		r.Sub = append(r.Sub, Reason{Code: "reports_slave", OK: Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s, %s counts as down",
+		r.Sub = append(r.Sub, Reason{Code: "reports_slave", OK: Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
 			Lasting(c.now.Mono-m.roleSince), Lasting(m.downAfter+2*c.params.infoPeriod))})
 	}
 	if m.rebooted {
-		r.Sub = append(r.Sub, Reason{Code: "rebooted", OK: Bad, Text: "it restarted " + e.ago(m.rebootedAt) + " and has not answered PING since", Rule: "B-313"})
+		r.Sub = append(r.Sub, Reason{Code: "rebooted", OK: Bad, Text: "it restarted " + e.ago(m.rebootedAt) + " and has not replied to PING since", Rule: "B-313"})
 	}
 	return []Reason{r}
 }
@@ -137,23 +138,23 @@ func (e explainer) agreement() []Reason {
 	c, m := e.c, e.m
 	agree := c.agreeing(m)
 	r := Reason{Code: "agreement", OK: bearing(!m.odown), Rule: "B-323", Data: facts("agree", agree, "voters", m.voters(), "quorum", m.options.Quorum),
-		Text: fmt.Sprintf("%d of %d see it down, quorum is %d", agree, m.voters(), m.options.Quorum)}
+		Text: fmt.Sprintf("reported down by %d of %s, quorum is %d", agree, plural.Count(m.voters(), "Sentinel"), m.options.Quorum)}
 	if m.odown {
-		r.Text += ": down by agreement since " + Lasting(c.now.Mono-m.odownSince)
+		r.Text += ": ODOWN for " + Lasting(c.now.Mono-m.odownSince)
 	}
 	for _, p := range m.peers {
-		says := "says up"
+		says := "reports it up"
 		switch {
 		case p.saysDown(c):
-			says = "says down"
+			says = "reports it down"
 		case p.opinionDown:
-			says = "said down, too long ago to count"
+			says = "reported it down, but the report has expired"
 		case !p.answered && m.sdown:
-			says = "has said nothing since we see it down"
+			says = "has not replied since SDOWN"
 		case !m.sdown:
 			continue // nobody has asked it
 		}
-		r.Sub = append(r.Sub, Reason{Code: "opinion", OK: Neutral, Text: e.peer(p) + " " + says + ", answered " + e.ago(p.answeredAt)})
+		r.Sub = append(r.Sub, Reason{Code: "opinion", OK: Neutral, Text: e.peer(p) + " " + says + ", last reply: " + e.ago(p.answeredAt)})
 	}
 	return []Reason{r}
 }
@@ -162,7 +163,7 @@ func (e explainer) agreement() []Reason {
 func (e explainer) peer(p *peer) string {
 	kind := ""
 	if !p.link.isGosentinel && p.link.proof != proofNone { // else it has never answered
-		kind = ", an original"
+		kind = ", Redis Sentinel"
 	}
 	return e.c.replicaName(p.addr) + " (" + shortID(p.runID) + kind + ")"
 }
@@ -172,14 +173,14 @@ func (e explainer) usable() []Reason {
 	c, m := e.c, e.m
 	usable, need := c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
 	r := Reason{Code: "usable", OK: bearing(usable >= need), Rule: "E-16", Data: facts("usable", usable, "known", m.voters(), "needed", need),
-		Text: fmt.Sprintf("%d of %d Sentinels usable, %d needed", usable, m.voters(), need)}
+		Text: fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)}
 	for _, p := range m.peers {
 		why := ""
 		switch {
 		case p.mute():
-			why = "has no vote: another answers there (E-6)"
+			why = "has no vote: another process replies at its address"
 		case p.sdown:
-			why = "is down for " + Lasting(c.now.Mono-p.sdownSince)
+			why = "has been down for " + Lasting(c.now.Mono-p.sdownSince)
 		case !p.connected():
 			why = "is not connected"
 		}
@@ -199,12 +200,12 @@ func (e explainer) ballot() []Reason {
 		return nil
 	}
 	r := Reason{Code: "vote", OK: Neutral, Rule: "E-20", Data: facts("epoch", uint64(b.Epoch), "for", string(b.Vote)),
-		Text: fmt.Sprintf("our last vote is of epoch %d, for %s", b.Epoch, c.candidateName(m, b.Vote))}
+		Text: fmt.Sprintf("this Sentinel last voted in epoch %d, for %s", b.Epoch, c.candidateName(m, b.Vote))}
 	if b.Unfinished(m.configEpoch) && b.Vote != c.self() {
 		left := b.LockEnd(c.standing(m)) - c.now.Mono
-		text := "it binds us no more"
+		text := "the vote lock has expired"
 		if left > 0 {
-			text = "it binds us for another " + Lasting(left)
+			text = "the vote lock expires in " + Lasting(left)
 		}
 		r.Sub = append(r.Sub, Reason{Code: "bind", OK: bearing(left <= 0), Text: text, Rule: "E-11"})
 	}
@@ -215,7 +216,7 @@ func (e explainer) ballot() []Reason {
 func (e explainer) replicas() []Reason {
 	standings := e.c.standings(e.m)
 	r := Reason{Code: "replicas", OK: bearing(e.c.bestReplica(e.m, e.c.limits(e.m)) != nil), Rule: "B-711",
-		Text: fmt.Sprintf("%d replicas are known", len(standings))}
+		Text: fmt.Sprintf("no replica can be promoted (%d known)", len(standings))}
 	if r.OK == Good {
 		r.Text = "a replica can be promoted"
 	}
@@ -235,11 +236,11 @@ func (e explainer) replicas() []Reason {
 func (e explainer) save() []Reason {
 	switch c := e.c; {
 	case c.disk.sick:
-		return []Reason{{Code: "save", OK: Bad, Text: "a write of the file does not return", Rule: "R-8"}}
+		return []Reason{{Code: "save", OK: Bad, Text: "a configuration file write has stalled", Rule: "R-8"}}
 	case c.saveError != "":
-		return []Reason{{Code: "save", OK: Bad, Text: "the file could not be written: " + c.saveError, Rule: "R-8"}}
+		return []Reason{{Code: "save", OK: Bad, Text: "the configuration file cannot be written: " + c.saveError, Rule: "R-8"}}
 	case c.slowDisk:
-		return []Reason{{Code: "save", OK: Neutral, Text: "the last write of the file was slow: others stand first", Rule: "E-14"}}
+		return []Reason{{Code: "save", OK: Neutral, Text: "the last configuration file write was slow, so other Sentinels start an election first", Rule: "E-14"}}
 	}
 	return nil
 }

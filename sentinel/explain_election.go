@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -17,18 +18,18 @@ func (e explainer) start() (all []Reason) {
 		return nil
 	}
 	if c.tilt {
-		return []Reason{{Code: "tilt", OK: Bad, Text: "in TILT no attempt begins", Rule: "B-803"}}
+		return []Reason{{Code: "tilt", OK: Bad, Text: "no election starts during TILT", Rule: "B-803"}}
 	}
 	r := Reason{Code: "place", OK: Neutral, Rule: "E-12", Data: facts("rank", c.rank(m), "penalty", c.penalty(m), "slot_ms", c.slot(m)),
-		Text: fmt.Sprintf("an attempt of ours begins %s: %d better placed go first, and %d places are lost (slow disk, no replica in sight), %s each",
-			c.startText(m), c.rank(m), c.penalty(m), Lasting(c.slot(m)))}
+		Text: fmt.Sprintf("this Sentinel starts an election %s: %s, %s (slow disk or no eligible replica), %s delay per rank",
+			c.startText(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(c.penalty(m), "penalty rank"), Lasting(c.slot(m)))}
 	r.Sub = e.holds()
 	if len(el.failed) > 0 {
 		var who []string
 		for _, id := range sortedKeys(el.failed) {
 			who = append(who, c.candidateName(m, id))
 		}
-		r.Sub = append(r.Sub, Reason{Code: "failed", OK: Bad, Text: "attempts in this outage came to nothing: " + strings.Join(who, ", "), Rule: "E-58"})
+		r.Sub = append(r.Sub, Reason{Code: "failed", OK: Bad, Text: "failed attempts in this outage, by candidate: " + strings.Join(who, ", "), Rule: "E-58"})
 	}
 	return []Reason{r}
 }
@@ -52,20 +53,20 @@ func (e explainer) holds() (all []Reason) {
 		code, why, rule string
 	}{
 		{c.heldUntil(m), "held", c.heldBy(m), "G-81"},
-		{lock, "bind", "our vote for " + c.candidateName(m, m.ballot.Vote), "E-11"},
-		{hopeless, "hopeless", "no replica can be promoted, and another has just tried", "E-58"},
-		{el.lastAttempt + quorum.LeastGap(el.hurried), "gap", "the least pause between attempts", "E-16"},
+		{lock, "bind", "this Sentinel voted for " + c.candidateName(m, m.ballot.Vote), "E-11"},
+		{hopeless, "hopeless", "no replica can be promoted, and another Sentinel has just tried", "E-58"},
+		{el.lastAttempt + quorum.LeastGap(el.hurried), "gap", "minimum interval between attempts", "E-16"},
 		{minority, "minority", "too few Sentinels are up for another attempt", "E-16"},
-		{c.votingSuspended.until, "suspended", "it started with a file that it cannot write", "E-45"},
-		{el.pauseUntil, "pause", fmt.Sprintf("the pause after %d attempts, %d lost in a row", el.attempts, el.lost), "E-37"},
-		{c.discoveryEnd(m), "discovery", "its Sentinels are being discovered" + c.stillOpen(m), "E-18"},
+		{c.votingSuspended.until, "suspended", "the configuration file could not be written at startup", "E-45"},
+		{el.pauseUntil, "pause", fmt.Sprintf("backoff after %s, %d lost in a row", plural.Count(el.attempts, "attempt"), el.lost), "E-37"},
+		{c.discoveryEnd(m), "discovery", "peer discovery is in progress" + c.stillOpen(m), "E-18"},
 		{c.leasedUntil(m), "leases", "proxies hold leases on the master", "P-23"},
 	} {
-		r := Reason{Code: hold.code, OK: Bad, Text: "held back: " + hold.why, Rule: hold.rule}
+		r := Reason{Code: hold.code, OK: Bad, Text: "blocked: " + hold.why, Rule: hold.rule}
 		if left := hold.until - c.now.Mono; left <= 0 {
 			continue
 		} else if hold.until < farAway { // else something other than time ends it
-			r.Text, r.Data = "held back for "+Lasting(left)+": "+hold.why, facts("left_ms", left)
+			r.Text, r.Data = "blocked for "+Lasting(left)+": "+hold.why, facts("left_ms", left)
 		}
 		all = append(all, r)
 	}
@@ -86,10 +87,10 @@ func (e explainer) attempt() []Reason {
 	voters := max(f.voters, m.voters())
 	need := quorum.Need(voters, m.options.Quorum)
 	r := Reason{Code: "attempt", OK: Neutral, Rule: "E-30", Data: facts("epoch", uint64(f.epoch), "state", f.state.String(), "votes", m.votes(), "needed", need),
-		Text: fmt.Sprintf("our attempt (%s) in epoch %d began %s and is in state %s for %s: %d of %d votes, %d needed",
-			kind, f.epoch, e.ago(f.startedAt), f.state, Lasting(c.now.Mono-f.stateSince), m.votes(), voters, need)}
+		Text: fmt.Sprintf("this Sentinel's failover (%s) in epoch %d started %s and has been in state %s for %s: %d of %s, %d needed",
+			kind, f.epoch, e.ago(f.startedAt), f.state, Lasting(c.now.Mono-f.stateSince), m.votes(), plural.Count(voters, "vote"), need)}
 	if !c.ownVoteCounts(m) {
-		r.Sub = append(r.Sub, Reason{Code: "own_vote", OK: Bad, Text: "our own vote does not count yet: it is being written, or proxies hold leases", Rule: "E-31"})
+		r.Sub = append(r.Sub, Reason{Code: "own_vote", OK: Bad, Text: "this Sentinel's own vote does not count yet: it is being written to disk, or proxies hold leases", Rule: "E-31"})
 	}
 	for _, p := range m.peers {
 		r.Sub = append(r.Sub, Reason{Code: "voter", OK: bearing(p.voteReply.kind == quorum.VoteGranted), Text: e.peer(p) + ": " + p.voteReply.kind.String()})
@@ -138,7 +139,7 @@ func (c *Core) standingOf(m *master, r, best *replica, l replication.Limits) Sta
 	case r == m.failover.promoted:
 		s.Verdict = "chosen"
 	case r == best && why != "":
-		s.Verdict, s.Because = "carried on", "another Sentinel has begun to promote it"
+		s.Verdict, s.Because = "carried on", "another Sentinel has started to promote it"
 	case r == best:
 		s.Verdict = "would be promoted"
 		s.By, s.Because = c.whyBest(m, r, l)
@@ -164,8 +165,8 @@ func (c *Core) whyBest(m *master, best *replica, l replication.Limits) (by, text
 		}
 	}
 	if next == nil {
-		return "", "no other can be"
+		return "", "it is the only eligible replica"
 	}
 	by, advantage := replication.Advantage(c.candidate(best), nextCand)
-	return by, "it " + advantage + ", " + next.name + " comes next"
+	return by, "it " + advantage + ", " + next.name + " is the next choice"
 }

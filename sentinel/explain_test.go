@@ -42,7 +42,7 @@ func TestExplainNamesOriginals(t *testing.T) {
 	text := func() string { x, _ := r.c.Explanation("mm"); return x.Text() }
 	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb) is not connected")
 	m.peers[0].link.proof = proofGiven
-	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb, an original) is not connected")
+	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb, Redis Sentinel) is not connected")
 }
 
 // Each state has its verdict, and telling changes nothing.
@@ -54,47 +54,47 @@ func TestVerdicts(t *testing.T) {
 		sentence string
 		state    func(c *Core, m *master)
 	}{
-		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: 10.0.0.2:7000 disconnected", func(*Core, *master) {}},
-		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: none is known", func(_ *Core, m *master) { m.replicas = nil }},
-		{VerdictNotReady, "up; not ready to fail over: maintenance, another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
-		{VerdictNotReady, "up; not ready to fail over: a write of the file does not return", func(c *Core, _ *master) { c.disk.sick = true }},
+		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: 10.0.0.2:7000: disconnected", func(*Core, *master) {}},
+		{VerdictNotReady, "up; not ready to fail over: no replica can be promoted: no replicas are known", func(_ *Core, m *master) { m.replicas = nil }},
+		{VerdictNotReady, "up; not ready to fail over: in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { m.maintained = c.now.Mono + time.Minute }},
+		{VerdictNotReady, "up; not ready to fail over: a configuration file write has stalled", func(c *Core, _ *master) { c.disk.sick = true }},
 		{VerdictNotReady, "up; not ready to fail over: 1 of 3 Sentinels usable, 2 needed", func(_ *Core, m *master) { m.peers[0].sdown, m.peers[1].sdown = true, true }},
-		{VerdictTilt, "TILT for 0.0 ms of 30 s: nothing is judged or started", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
-		{VerdictSuspected, "we see it down for 3.00 s; 1 of 3 agree, quorum is 2", seenDown},
-		{VerdictMaintenance, "down by agreement for 2.00 s; maintenance, another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
-		{VerdictHeld, "down by agreement for 2.00 s; held back: 1 failovers within 60 s, failover-limit; SENTINEL ACK mm lifts it", func(c *Core, m *master) {
+		{VerdictTilt, "TILT for 0.0 ms of 30 s: failure detection and failover are suspended", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
+		{VerdictSuspected, "SDOWN for 3.00 s; reported down by 1 of 3 Sentinels, quorum is 2", seenDown},
+		{VerdictMaintenance, "ODOWN for 2.00 s; in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
+		{VerdictHeld, "ODOWN for 2.00 s; failover blocked: failover-limit reached (1 failover within 60 s); run SENTINEL ACK mm to resume", func(c *Core, m *master) {
 			odown(c, m)
 			m.options.FailoverLimit, m.switches = conf.FailoverLimit{Most: 1, Within: time.Minute}, []time.Duration{c.now.Mono}
 		}},
-		{VerdictNoMajority, "down by agreement for 2.00 s; 1 of 3 Sentinels usable, 2 needed", func(c *Core, m *master) { odown(c, m); m.peers[0].sdown, m.peers[1].sdown = true, true }},
-		{VerdictYielded, "down by agreement for 2.00 s; voted for 10.0.0.3:26379 in epoch 7, bound for another 2.00 s", func(c *Core, m *master) {
+		{VerdictNoMajority, "ODOWN for 2.00 s; 1 of 3 Sentinels usable, 2 needed", func(c *Core, m *master) { odown(c, m); m.peers[0].sdown, m.peers[1].sdown = true, true }},
+		{VerdictYielded, "ODOWN for 2.00 s; voted for 10.0.0.3:26379 in epoch 7, vote lock expires in 2.00 s", func(c *Core, m *master) {
 			odown(c, m)
 			m.ballot.Answer(c.now.Mono, quorum.Ask{Epoch: 7, Candidate: quorum.RunID(peerID(0)), Known: true}, c.standing(m))
 			m.ballot.Written(c.now.Mono, 7)
 		}},
-		{VerdictNoReplica, "down by agreement for 2.00 s; no replica can be promoted: 10.0.0.2:7000 disconnected", odown},
-		{VerdictDiscovering, "down by agreement for 2.00 s; this Sentinel has just started: it may stand in 5.00 s", func(c *Core, m *master) {
+		{VerdictNoReplica, "ODOWN for 2.00 s; no replica can be promoted: 10.0.0.2:7000: disconnected", odown},
+		{VerdictDiscovering, "ODOWN for 2.00 s; this Sentinel has just started and can start an election in 5.00 s", func(c *Core, m *master) {
 			good(c, m)
 			c.votingSuspended.until = c.now.Mono + 5*time.Second
 		}},
-		{VerdictPaused, "down by agreement for 2.00 s; the last attempt came to nothing; the next in 4.00 s", func(c *Core, m *master) {
+		{VerdictPaused, "ODOWN for 2.00 s; the last attempt failed; retrying in 4.00 s", func(c *Core, m *master) {
 			good(c, m)
 			m.election.attempts, m.election.pauseUntil = 1, c.now.Mono+4*time.Second
 		}},
-		{VerdictWaitingTurn, "down by agreement for 2.00 s; stands in 50 ms, after 0 better placed", func(c *Core, m *master) {
+		{VerdictWaitingTurn, "ODOWN for 2.00 s; this Sentinel starts an election in 50 ms, delayed by 0 ranks", func(c *Core, m *master) {
 			good(c, m)
 			m.election.startAt = c.now.Mono + 50*time.Millisecond
 		}},
-		{VerdictVoting, "asks for votes in epoch 9: 1 of 3, 2 needed", func(_ *Core, m *master) { m.failover = failover{state: stateWaitStart, epoch: 9} }},
-		{VerdictPromoting, "choosing a replica in epoch 9", func(_ *Core, m *master) { m.failover = failover{state: stateSelectSlave, epoch: 9} }},
+		{VerdictVoting, "requesting votes in epoch 9: 1 of 3, 2 needed", func(_ *Core, m *master) { m.failover = failover{state: stateWaitStart, epoch: 9} }},
+		{VerdictPromoting, "selecting a replica in epoch 9", func(_ *Core, m *master) { m.failover = failover{state: stateSelectSlave, epoch: 9} }},
 		{VerdictPromoting, "promoting 10.0.0.2:7000 in epoch 9", func(_ *Core, m *master) {
 			m.failover = failover{state: stateWaitPromotion, epoch: 9, promoted: m.replicas[0]}
 		}},
-		{VerdictReconfiguring, "10.0.0.2:7000 is master since 0.0 ms; 0 of 1 replicas follow", func(c *Core, m *master) {
+		{VerdictReconfiguring, "10.0.0.2:7000 has been the master for 0.0 ms; 0 of 1 replica reconfigured", func(c *Core, m *master) {
 			m.failover = failover{state: stateReconfSlaves, epoch: 9, promoted: m.replicas[0]}
 			m.lastPromotion.at = c.now.Mono
 		}},
-		{VerdictDisputed, "Sentinels announce two masters for config epoch 0", func(c *Core, m *master) {
+		{VerdictDisputed, "Sentinels announce different masters for config epoch 0", func(c *Core, m *master) {
 			m.disputed, m.peers[0].disputeAt = c.now.Mono, c.now.Mono
 		}},
 	} {
@@ -144,13 +144,13 @@ func TestExplainHolds(t *testing.T) {
 	x, _ := r.c.Explanation("mm")
 	text := x.Text()
 	for _, want := range []string{
-		"our last vote is of epoch 3, for 10.0.0.3:26380 (E-20)",
-		"- it binds us for another 2.00 s (E-11)",
-		"an attempt of ours begins when something else has happened",
-		"- held back for 2.00 s: our vote for 10.0.0.3:26380 (E-11)",
-		"no replica can be promoted, and another has just tried (E-58)",
-		"the least pause between attempts (E-16)",
-		"- held back for 3.00 s: it started with a file that it cannot write (E-45)",
+		"this Sentinel last voted in epoch 3, for 10.0.0.3:26380",
+		"- the vote lock expires in 2.00 s",
+		"this Sentinel starts an election when it is no longer blocked",
+		"- blocked for 2.00 s: this Sentinel voted for 10.0.0.3:26380",
+		"no replica can be promoted, and another Sentinel has just tried",
+		"minimum interval between attempts",
+		"- blocked for 3.00 s: the configuration file could not be written at startup",
 	} {
 		require.Contains(t, text, want)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 )
 
@@ -14,23 +15,23 @@ import (
 func (c *Core) verdict(m *master) (Verdict, string) {
 	switch f := &m.failover; {
 	case c.tilt:
-		return VerdictTilt, fmt.Sprintf("TILT for %s of %s: nothing is judged or started", Lasting(c.now.Mono-c.tiltAt), Lasting(c.params.tiltPeriod))
+		return VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", Lasting(c.now.Mono-c.tiltAt), Lasting(c.params.tiltPeriod))
 	case f.state >= stateReconfSlaves:
 		done, all := m.followers()
-		return VerdictReconfiguring, fmt.Sprintf("%s is master since %s; %d of %d replicas follow", c.replicaName(m.current()), Lasting(c.now.Mono-m.lastPromotion.at), done, all)
+		return VerdictReconfiguring, fmt.Sprintf("%s has been the master for %s; %d of %s reconfigured", c.replicaName(m.current()), Lasting(c.now.Mono-m.lastPromotion.at), done, plural.Count(all, "replica"))
 	case f.promoted != nil:
 		return VerdictPromoting, fmt.Sprintf("promoting %s in epoch %d", f.promoted.name, f.epoch)
 	case f.state >= stateSelectSlave:
-		return VerdictPromoting, fmt.Sprintf("choosing a replica in epoch %d", f.epoch)
+		return VerdictPromoting, fmt.Sprintf("selecting a replica in epoch %d", f.epoch)
 	case f.state == stateWaitStart:
 		voters := max(f.voters, m.voters())
-		return VerdictVoting, fmt.Sprintf("asks for votes in epoch %d: %d of %d, %d needed", f.epoch, m.votes(), voters, quorum.Need(voters, m.options.Quorum))
+		return VerdictVoting, fmt.Sprintf("requesting votes in epoch %d: %d of %d, %d needed", f.epoch, m.votes(), voters, quorum.Need(voters, m.options.Quorum))
 	case m.disputed != never && m.stillDisputed():
-		return VerdictDisputed, fmt.Sprintf("Sentinels announce two masters for config epoch %d", m.configEpoch)
+		return VerdictDisputed, fmt.Sprintf("Sentinels announce different masters for config epoch %d", m.configEpoch)
 	case m.odown:
 		return c.verdictOfOutage(m)
 	case m.sdown:
-		return VerdictSuspected, fmt.Sprintf("we see it down for %s; %d of %d agree, quorum is %d", Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), m.voters(), m.options.Quorum)
+		return VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
 	}
 	if why := c.notReady(m); why != "" {
 		return VerdictNotReady, "up; not ready to fail over: " + why
@@ -41,33 +42,33 @@ func (c *Core) verdict(m *master) (Verdict, string) {
 // verdictOfOutage says why there is no attempt of ours, though all agree that m is
 // down.
 func (c *Core) verdictOfOutage(m *master) (Verdict, string) {
-	down := "down by agreement for " + Lasting(c.now.Mono-m.odownSince) + "; "
+	down := "ODOWN for " + Lasting(c.now.Mono-m.odownSince) + "; "
 	now, usable, need := c.now.Mono, c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
 	b, el := &m.ballot, &m.election
 	switch {
 	case c.inMaintenance(m):
 		return VerdictMaintenance, down + c.heldBy(m)
 	case c.heldBy(m) != "":
-		return VerdictHeld, down + "held back: " + c.heldBy(m)
+		return VerdictHeld, down + "failover blocked: " + c.heldBy(m)
 	case usable < need:
-		return VerdictNoMajority, fmt.Sprintf("%s%d of %d Sentinels usable, %d needed", down, usable, m.voters(), need)
+		return VerdictNoMajority, fmt.Sprintf("%s%d of %s usable, %d needed", down, usable, plural.Count(m.voters(), "Sentinel"), need)
 	case b.Unfinished(m.configEpoch) && b.Vote != c.self() && b.LockEnd(c.standing(m)) > now:
-		return VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, bound for another %s", down, c.candidateName(m, b.Vote), b.Epoch, Lasting(b.LockEnd(c.standing(m))-now))
+		return VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, vote lock expires in %s", down, c.candidateName(m, b.Vote), b.Epoch, Lasting(b.LockEnd(c.standing(m))-now))
 	case !c.anyEligible(m):
 		return VerdictNoReplica, down + "no replica can be promoted: " + c.rejections(m)
 	case max(c.discoveryEnd(m), c.votingSuspended.until) > now:
-		return VerdictDiscovering, fmt.Sprintf("%sthis Sentinel has just started: it may stand in %s", down, Lasting(max(c.discoveryEnd(m), c.votingSuspended.until)-now))
+		return VerdictDiscovering, fmt.Sprintf("%sthis Sentinel has just started and can start an election in %s", down, Lasting(max(c.discoveryEnd(m), c.votingSuspended.until)-now))
 	case el.attempts > 0 && el.pauseUntil > now:
-		return VerdictPaused, fmt.Sprintf("%sthe last attempt came to nothing; the next in %s", down, Lasting(el.pauseUntil-now))
+		return VerdictPaused, fmt.Sprintf("%sthe last attempt failed; retrying in %s", down, Lasting(el.pauseUntil-now))
 	}
-	return VerdictWaitingTurn, fmt.Sprintf("%sstands %s, after %d better placed", down, c.startText(m), c.rank(m)+c.penalty(m))
+	return VerdictWaitingTurn, fmt.Sprintf("%sthis Sentinel starts an election %s, delayed by %s", down, c.startText(m), plural.Count(c.rank(m)+c.penalty(m), "rank"))
 }
 
 // startText says when an attempt of ours begins.
 func (c *Core) startText(m *master) string {
 	switch at := m.election.startAt; {
 	case at >= farAway: // a place in the order may have been added
-		return "when something else has happened"
+		return "when it is no longer blocked"
 	case at <= c.now.Mono:
 		return "now"
 	default:
@@ -88,21 +89,21 @@ func (c *Core) notReady(m *master) string {
 	case c.inMaintenance(m), now < c.limitedUntil(m):
 		return c.heldBy(m)
 	case usable < need:
-		return fmt.Sprintf("%d of %d Sentinels usable, %d needed", usable, m.voters(), need)
+		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)
 	case c.disk.sick:
-		return "a write of the file does not return"
+		return "a configuration file write has stalled"
 	case c.saveError != "" && c.general.StrictDurability:
-		return "the file cannot be written: " + c.saveError
+		return "the configuration file cannot be written: " + c.saveError
 	case c.lastEpoch(m) >= quorum.MaxEpoch:
-		return "no epochs are left"
+		return "the current epoch is at its maximum"
 	case c.votingSuspended.until > now:
-		return "it has just started with a file that it cannot write"
+		return "the configuration file could not be written at startup"
 	case c.discoveryEnd(m) > now:
-		return "its Sentinels are being discovered"
+		return "peer discovery is in progress"
 	case !c.someEligible(m):
 		return "no replica can be promoted: " + c.rejections(m)
 	case !c.enoughGood(m):
-		return fmt.Sprintf("%d good replicas, min-good-replicas is %d", c.goodReplicas(m), m.options.MinGoodReplicas)
+		return fmt.Sprintf("%s, min-good-replicas is %d", plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas)
 	}
 	return ""
 }
@@ -137,9 +138,9 @@ func (m *master) followers() (done, all int) {
 func (c *Core) candidateName(m *master, id quorum.RunID) string {
 	switch p := m.findPeer(string(id)); {
 	case id == c.self():
-		return "ourselves"
+		return "itself"
 	case id == "":
-		return "somebody of whom only the epoch is remembered"
+		return "an unknown Sentinel (only the epoch was saved)"
 	case p != nil:
 		return c.replicaName(p.addr)
 	}

@@ -24,7 +24,7 @@ func (m Moment) MarshalText() ([]byte, error) { return []byte(m.String()), nil }
 func (m *Moment) UnmarshalText(text []byte) error {
 	t, err := time.Parse(time.RFC3339Nano, string(text))
 	if err != nil {
-		return fmt.Errorf("a time: %w", err)
+		return fmt.Errorf("parse time: %w", err)
 	}
 	*m = Moment(t.UnixMilli())
 	return nil
@@ -131,11 +131,7 @@ func (e *Explanation) Text() string {
 func writeReasons(b *strings.Builder, reasons []Reason, depth int) {
 	for i := range reasons {
 		r := &reasons[i]
-		b.WriteString(strings.Repeat("  ", depth) + marks[r.OK] + r.Text)
-		if r.Rule != "" {
-			b.WriteString(" (" + r.Rule + ")")
-		}
-		b.WriteByte('\n')
+		b.WriteString(strings.Repeat("  ", depth) + marks[r.OK] + r.Text + "\n")
 		writeReasons(b, r.Sub, depth+1)
 	}
 }

@@ -139,8 +139,8 @@ func (c *Core) failoverDue(m *master) time.Duration {
 
 // enter moves the failover of m on.
 func (c *Core) enter(m *master, s failoverState) {
-	invariant.That(m.failover.state != stateNone, "B-701", "%s without an attempt", s)
-	invariant.That(s > m.failover.state || s == stateSelectSlave, "B-701", "from %s to %s", m.failover.state, s)
+	invariant.That(m.failover.state != stateNone, "B-701", "entering state %s without a failover in progress", s)
+	invariant.That(s > m.failover.state || s == stateSelectSlave, "B-701", "invalid failover transition from %s to %s", m.failover.state, s)
 	m.failover.state, m.failover.stateSince = s, c.now.Mono
 	m.eachInstance(func(i *instance) { c.touch(i) }) // how often they are asked for INFO changes
 }
@@ -151,8 +151,8 @@ func (c *Core) enter(m *master, s failoverState) {
 func (c *Core) elected(m *master) {
 	f := &m.failover
 	invariant.That(f.state == stateWaitStart, "B-710", "elected in state %s", f.state)
-	invariant.That(c.ownVoteCounts(m), "S-3", "leader of %d before its vote is on disk", f.epoch)
-	invariant.That(f.forced || m.votes() >= m.need(), "S-4", "leader of %d by %d votes of %d", f.epoch, m.votes(), m.need())
+	invariant.That(c.ownVoteCounts(m), "S-3", "leader in epoch %d before its own vote is on disk", f.epoch)
+	invariant.That(f.forced || m.votes() >= m.need(), "S-4", "leader in epoch %d with %d of the %d votes needed", f.epoch, m.votes(), m.need())
 	// Silence is waited for longer after each lost election; this one is won.
 	m.election.lost = 0
 	f.electedAt = c.now.Mono
@@ -285,8 +285,8 @@ func (c *Core) recovered(m *master) bool {
 // Rule: E-34.
 func (c *Core) spare(m *master) {
 	e := &m.election
-	invariant.That(!m.failover.sentOne, "E-34", "%s is spared though a replica of it may be a master", m.name)
-	c.logCoded(LevelWarning, Event{Code: LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' given up: the master answers again")
+	invariant.That(!m.failover.sentOne, "E-34", "aborting the failover of %s although a replica may already be promoted", m.name)
+	c.logCoded(LevelWarning, Event{Code: LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' aborted: the master is responding again")
 	c.event(eventFailoverAbortNotElected, &m.instance, "")
 	c.endAttempt(m)
 	// The span counts from the first of the three, so that a master that flaps is replaced in it.
@@ -302,11 +302,11 @@ func (c *Core) spare(m *master) {
 // Rule: B-711.
 func (c *Core) choose(m *master, r *replica) {
 	f := &m.failover
-	invariant.That(f.promoted == nil, "E-53", "%s is chosen besides another", r.name)
-	invariant.That(r.connected() && !r.sdown, "B-711", "%s is chosen and cannot be told", r.name)
-	invariant.That(r.info.Priority != 0 || r.role == replication.Master, "B-711", "%s is chosen and has priority 0", r.name)
+	invariant.That(f.promoted == nil, "E-53", "selected %s while another replica is selected", r.name)
+	invariant.That(r.connected() && !r.sdown, "B-711", "selected %s, which is unreachable", r.name)
+	invariant.That(r.info.Priority != 0 || r.role == replication.Master, "B-711", "selected %s, which has priority 0", r.name)
 	if e := c.evidence(r); e != replication.HasData && f.kind.takesTheEmpty() {
-		c.logLine(LevelWarning, fmt.Sprintf("SENTINEL FAILOVER promotes %s, the best there is: %s", r.describe(c), e))
+		c.logLine(LevelWarning, fmt.Sprintf("SENTINEL FAILOVER is promoting %s, the best available replica, and data may be lost: %s", r.describe(c), e))
 	}
 	c.logShortfall(m, r)
 	c.event(eventSelectedSlave, &r.instance, "")
@@ -327,14 +327,14 @@ func (c *Core) sendNoOne(m *master) {
 	// The choice was made in this step, but an order needs a connection: who has
 	// none now may have it again when the others have been tried.
 	if !r.connected() || r.sdown {
-		c.tryNext(m, "its link is gone")
+		c.tryNext(m, "the connection to it was lost")
 		return
 	}
 	if f.kind.coordinates() && r.role == replication.Master {
 		f.kind = byHand // it has taken over already: that is only to be settled
 	}
 	if f.kind.coordinates() && (m.sdown || !m.connected()) {
-		c.giveUpHandover(m, "the master is gone", false)
+		c.giveUpHandover(m, "the master is unreachable", false)
 		return
 	}
 	if !c.proceed(m) {
@@ -381,9 +381,9 @@ func (c *Core) watchPromotion(m *master) {
 		c.tryNext(m, "it is down")
 	// Its process died on the order: waiting for its word would cost two seconds.
 	case !r.connected() && r.link.refusedAt > f.sentAt:
-		c.tryNext(m, "nobody listens there any more")
+		c.tryNext(m, "it refuses connections")
 	case c.now.Mono >= f.promotionEnd():
-		c.tryNext(m, "it does not report to be a master")
+		c.tryNext(m, "it did not report the master role in time")
 	case f.again:
 		c.promoteAlone(m)
 	}
@@ -395,8 +395,8 @@ func (c *Core) watchPromotion(m *master) {
 func (c *Core) tryNext(m *master, why string) {
 	f := &m.failover
 	r := f.promoted
-	invariant.That(r != nil && r.promoted, "E-53", "a replica of %s is given up that was not chosen", m.name)
-	c.logLine(LevelWarning, fmt.Sprintf("Promotion of %s given up: %s", r.describe(c), why))
+	invariant.That(r != nil && r.promoted, "E-53", "abandoning a replica of %s that was not selected", m.name)
+	c.logLine(LevelWarning, fmt.Sprintf("Promotion of %s aborted: %s", r.describe(c), why))
 	c.withdrawOrder(r)
 	// It may become a master yet, long after this: others must know (E-54).
 	r.promoted, r.tried = false, f.sentOne
@@ -436,9 +436,9 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		switch {
 		case f.refused == "" || askedAt < f.refusedAt:
 		case f.kind.coordinates():
-			c.giveUpHandover(m, "the replica answered "+f.refused, false)
+			c.giveUpHandover(m, "the replica replied "+f.refused, false)
 		default:
-			c.tryNext(m, "it answered "+f.refused)
+			c.tryNext(m, "it replied "+f.refused)
 		}
 		return
 	}
@@ -452,7 +452,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		return
 	}
 	if f.kind.coordinates() {
-		c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': handed over in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
+		c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
 		// It changes no role there, but its configuration is written. Where others lead by now they
 		// may just be telling it another.
 		if f.handing.step != stepPromoting && c.mayPromote(m) == leads {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/replication"
 )
 
@@ -81,7 +82,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 		c.pollCatchUp(m, r)
 		return true
 	case gone != "" && f.want.to.Port == 0 && c.anyCaughtUp(m):
-		c.logLine(LevelNotice, fmt.Sprintf("Not promoted: %s: %d bytes behind, and another replica has them", r.describe(c), w.target.Missing(&r.info)))
+		c.logLine(LevelNotice, fmt.Sprintf("Not promoted: %s: it is %s behind, and another replica has caught up", r.describe(c), plural.Count(int(w.target.Missing(&r.info)), "byte")))
 		r.tried = true
 		return c.awaitCatchUp(m)
 	case gone != "":
@@ -136,7 +137,7 @@ func (w *catchUp) shortfall(r *replica) string {
 	if !w.target.Known() {
 		return "the master did not report its offset, so " + r.name + " may lack acknowledged writes"
 	}
-	return fmt.Sprintf("%s is missing %d bytes of the master's replication stream", r.name, w.target.Missing(&r.info))
+	return fmt.Sprintf("%s is missing %s of the master's replication stream", r.name, plural.Count(int(w.target.Missing(&r.info)), "byte"))
 }
 
 // logShortfall warns that r is promoted although it has not caught up.

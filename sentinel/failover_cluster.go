@@ -58,11 +58,11 @@ func (c *Core) nodePeriod(i *instance) time.Duration {
 // Rule: E-82.
 func (c *Core) tellNode(i *instance) {
 	if i.isNode() && !i.node && i.of.shard == nil {
-		what := "followed, not failed over"
+		what := "Sentinel tracks its role but does not fail it over"
 		if !i.of.ofCluster() {
-			what = "left alone, its master is none"
+			what = "Sentinel does not reconfigure it, because its master is not a cluster node"
 		}
-		c.logLine(LevelWarning, i.describe(c)+" is a node of a Redis Cluster: "+what)
+		c.logLine(LevelWarning, i.describe(c)+" is a Redis Cluster node: "+what)
 	}
 	i.node = i.isNode()
 }

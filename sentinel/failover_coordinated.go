@@ -57,8 +57,8 @@ func (f *failover) awaitsHandover() bool {
 func (c *Core) askToHandOver(m *master) {
 	f := &m.failover
 	r := f.promoted
-	invariant.That(m.listed(r) != nil, "G-17", "%s is to take over and the master does not know it", r.name)
-	c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': %s takes over, writers wait for at most %d ms", m.name, r.name, ms(f.want.timeout)))
+	invariant.That(m.listed(r) != nil, "G-17", "switchover target %s is not listed by the master", r.name)
+	c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switching to %s, writes pause for at most %d ms", m.name, r.name, ms(f.want.timeout)))
 	f.handing.since = c.now.Mono
 	c.pauseWriters(m, pending{is: sendFailover, inst: &m.instance})
 	f.handing.ackLink = c.callAside(&r.instance, r.addr, "-ack", Dial{Timeout: f.want.timeout + handoverMargin, Mute: true})
@@ -136,11 +136,11 @@ func (c *Core) failoverReply(m *master, v resp.Value) {
 		f.handing.accepted = true
 	case h.step == stepPausing:
 		c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY. "+
-			"Allow +client|pause and +client|unpause. It answered %s", m.name, c.words(m.link, v.Str)))
+			"Allow +client|pause and +client|unpause. It replied %s", m.name, c.words(m.link, v.Str)))
 		h.accepted, h.paused = true, false
 	default:
 		h.step = stepPausing // it has changed nothing
-		c.giveUpHandover(m, "the master answered "+c.words(m.link, v.Str), false)
+		c.giveUpHandover(m, "the master replied "+c.words(m.link, v.Str), false)
 	}
 }
 
@@ -196,18 +196,18 @@ func (c *Core) watchHandover(m *master) {
 	case gone && f.handing.step == stepFailover && m.role == replication.Replica && m.info.Failover == replication.NoFailover && m.infoAt > f.sentAt:
 		c.endAck(m)
 		f.kind, f.want, f.sentOne = byHand, failoverRequest{}, true
-		c.tryNext(m, "it is gone, and the master had handed over to it")
+		c.tryNext(m, "it became unreachable after the master had switched over to it")
 	case gone:
-		c.giveUpHandover(m, "the replica is gone", true)
+		c.giveUpHandover(m, "the replica is unreachable", true)
 	case r.role == replication.Master: // what it says next ends the wait
 	case c.now.Mono < f.handoverEnd():
 		c.continueHandover(m)
 	case !m.connected():
-		c.giveUpHandover(m, "the master is gone", true)
+		c.giveUpHandover(m, "the master is unreachable", true)
 	case f.handing.accepted && (f.handing.step == stepPausing || f.handing.step == stepDemoting):
 		c.giveUpHandover(m, textNotCaughtUp, false)
 	default:
-		c.giveUpHandover(m, fmt.Sprintf("no end after %d ms", ms(c.now.Mono-f.handing.since)), true)
+		c.giveUpHandover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.handing.since)), true)
 	}
 }
 
@@ -246,7 +246,7 @@ func (c *Core) handoverDue(m *master) time.Duration {
 // Rule: G-20.
 func (c *Core) giveUpHandover(m *master, why string, abort bool) {
 	f := &m.failover
-	c.logLine(LevelWarning, "Coordinated failover of '"+m.name+"' given up: "+why)
+	c.logLine(LevelWarning, "Coordinated failover of '"+m.name+"' aborted: "+why)
 	step := f.handing.step
 	if step == stepFailover && f.handing.accepted || step == stepPromoting {
 		f.promoted.unconfirmedPromotion = true // it may become a master yet

@@ -17,14 +17,14 @@ func (c *Core) hearDispute(m *master, p *peer) {
 	}
 	if m.configEpoch == 0 {
 		// Configured differently by hand: nobody can know who is right.
-		c.complain(p.link, topicAddress, m.name, "names %s as the master, and config epoch 0 as we do: the configurations differ",
+		c.complain(p.link, topicAddress, m.name, "announces %s as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them",
 			replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port))
 		return
 	}
 	// One hello may have been under way while its sender, or we, switched.
 	if p.disputeAt == never {
 		p.disputeAt = c.now.Mono
-		c.logLine(LevelWarning, fmt.Sprintf("%s announces %s for config epoch %d", p.describe(c),
+		c.logLine(LevelWarning, fmt.Sprintf("%s announces a conflicting master %s for config epoch %d", p.describe(c),
 			replication.Join(p.said.addr.Shown(c.announceHostnames), p.said.addr.Port), m.configEpoch))
 		return
 	}

@@ -249,7 +249,7 @@ func (c *Core) endStuck(m *master) bool {
 	if stranded {
 		c.undoDemotion(m)
 	} else {
-		c.logLine(LevelWarning, "FAILOVER of '"+m.name+"' was stuck and is ended")
+		c.logLine(LevelWarning, "FAILOVER of '"+m.name+"' was stuck on the master and has been aborted")
 		c.abortFailover(m)
 	}
 	c.unpause(&m.instance) // a Valkey leader that died has paused it for failover-timeout (G-37)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/internal/invariant"
+	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
 )
@@ -59,11 +60,11 @@ func (c *Core) countManual(m *master) {
 	case !silent || c.now.Mono >= c.forceTime(m):
 		switch {
 		case f.kind.coordinates():
-			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' given up: the votes were not given")
+			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' aborted: not enough votes")
 		case m.shard != nil: // cluster nodes do not obey a single Sentinel (CL-40)
-			c.abortUnelected(m, LogShardFailoverAborted, "Failover of '"+m.name+"' given up: the votes were not given")
+			c.abortUnelected(m, LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: not enough votes")
 		case f.want.protectsLeases(m):
-			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %d votes. %s", m.name, m.votes(), m.need(), textNeedsForce))
+			c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted with %d of %s. %s", m.name, m.votes(), plural.Count(m.need(), "vote"), textNeedsForce))
 		default:
 			c.force(m)
 		}
@@ -116,10 +117,10 @@ func (c *Core) nextManualEpoch(m *master) {
 // Rule: E-63, B-741.
 func (c *Core) force(m *master) {
 	f := &m.failover
-	invariant.That(f.kind.mayBeForced(), "E-63", "a %s failover of %s is forced", f.kind, m.name)
+	invariant.That(f.kind.mayBeForced(), "E-63", "a %s failover of %s must not be forced", f.kind, m.name)
 	f.forced = true
 	c.logCoded(LevelWarning, Event{Code: LogFailoverForced, Master: m.name, Epoch: uint64(f.epoch)},
-		fmt.Sprintf("Failover of '%s' is forced in epoch %d: %d of %d votes", m.name, f.epoch, m.votes(), m.need()))
+		fmt.Sprintf("Failover of '%s' is forced in epoch %d with %d of %s", m.name, f.epoch, m.votes(), plural.Count(m.need(), "vote")))
 	c.elected(m)
 }
 

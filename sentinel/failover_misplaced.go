@@ -80,7 +80,7 @@ func (c *Core) adoptItsMaster(m *master) bool {
 	case !c.proceed(m):
 		return true
 	}
-	c.logLine(LevelWarning, fmt.Sprintf("%s has been a replica of %s for %d s, and that is a master: it takes the place, and nobody is promoted",
+	c.logLine(LevelWarning, fmt.Sprintf("%s has been a replica of the master %s for %d s: adopting that master without promoting a replica",
 		m.describe(c), c.replicaName(to), (c.now.Mono-m.roleSince)/time.Second))
 	c.newConfiguration(m, f.epoch)
 	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(to))
@@ -158,7 +158,7 @@ func (c *Core) goesBeforeEmpty(m *master) bool {
 //
 // Rule: E-81.
 func (c *Core) reinstate(m *master) {
-	c.logLine(LevelWarning, fmt.Sprintf("%s is a replica of %s, which serves nobody, and has the data: it is made a master again",
+	c.logLine(LevelWarning, fmt.Sprintf("%s has the data but is a replica of %s, which is not a working master: restoring it as the master",
 		m.describe(c), replication.Join(m.info.MasterHost, m.info.MasterPort)))
 	m.reinstated = true
 	c.sendAlone(&m.instance, replication.Addr{})
@@ -170,9 +170,9 @@ func (c *Core) tellNoGuide(m *master, to replication.Addr, info *replication.Inf
 		return
 	}
 	m.failover.toldGuide = true
-	why := "does not answer INFO"
+	why := "does not reply to INFO"
 	if info != nil {
-		why = "is no master either, but says role:" + info.Role.String()
+		why = "is not a master either and reports role:" + info.Role.String()
 	}
 	c.logLine(LevelWarning, m.describe(c)+" is a replica of "+c.replicaName(to)+", which "+why)
 }

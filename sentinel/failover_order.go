@@ -43,8 +43,8 @@ func (c *Core) sendOrder(i *instance, to replication.Addr) { c.changeRole(i, ord
 //
 // Rule: B-713, E-40, G-35, G-53.
 func (c *Core) changeRole(i *instance, o order) {
-	invariant.That(!i.isNode(), "E-83", "%s is a node of a cluster", i.name)
-	invariant.That(i.link.cmd.state != connClosed, "B-713", "%s is told its role and is not connected", i.name)
+	invariant.That(!i.isNode(), "E-83", "changing the role of cluster node %s", i.name)
+	invariant.That(i.link.cmd.state != connClosed, "B-713", "changing the role of %s without a connection", i.name)
 	cmds := c.commands(i.of, &o)
 	if o.alone = i.mayRefuseSlaveof(); o.alone {
 		cmds = replication.Alone(cmds)[:1]
@@ -80,10 +80,10 @@ func (i *instance) mayRefuseSlaveof() bool {
 func (c *Core) mustLead(i *instance) {
 	m := i.of
 	f := &m.failover
-	invariant.That(i == &m.instance || f.promoted != nil && i == &f.promoted.instance, "B-712", "%s is promoted and was not chosen", i.name)
-	invariant.That(m.configEpoch < f.epoch, "E-34", "promotion in epoch %d, configuration is of %d", f.epoch, m.configEpoch)
-	invariant.That(m.ballot.Epoch == f.epoch && m.ballot.Vote == c.self(), "E-34", "promotion in epoch %d, we have voted for %q in %d", f.epoch, m.ballot.Vote, m.ballot.Epoch)
-	invariant.That(c.ownVoteCounts(m) && !c.disk.sick, "S-3", "promotion in epoch %d, and nothing of it can be written", f.epoch)
+	invariant.That(i == &m.instance || f.promoted != nil && i == &f.promoted.instance, "B-712", "promoting %s, which was not selected", i.name)
+	invariant.That(m.configEpoch < f.epoch, "E-34", "promotion in epoch %d, but the config epoch is %d", f.epoch, m.configEpoch)
+	invariant.That(m.ballot.Epoch == f.epoch && m.ballot.Vote == c.self(), "E-34", "promotion in epoch %d, but the last vote was for %q in epoch %d", f.epoch, m.ballot.Vote, m.ballot.Epoch)
+	invariant.That(c.ownVoteCounts(m) && !c.disk.sick, "S-3", "promotion in epoch %d, which cannot be written to disk", f.epoch)
 }
 
 // sendAlone sends SLAVEOF outside a transaction; aloneReply sends the follow-up
@@ -135,7 +135,7 @@ func (c *Core) orderReply(i *instance, p *pending, v resp.Value) {
 		}
 		return
 	}
-	c.note(i, "the transaction was refused", refused)
+	c.note(i, "refused the reconfiguration transaction", refused)
 	if !strings.HasPrefix(refused, "EXECABORT") {
 		// The transaction was not discarded, so its follow-up commands may have run (G-53).
 		i.stepwise = true
@@ -219,7 +219,7 @@ func (c *Core) aloneReply(i *instance, p *pending, v resp.Value) {
 		c.renewCommands(i.link)
 		c.repeatAlone(i, *p.order)
 	case v.Kind == resp.Error:
-		c.note(i, "SLAVEOF was refused", v.Str)
+		c.note(i, "refused SLAVEOF", v.Str)
 		if f := &m.failover; p.order.promotes() && i.replica != nil && i.replica.promoted && f.state == stateWaitPromotion {
 			// No verdict yet: an INFO asked for behind it may say role:master all the same (E-52).
 			f.refused, f.refusedAt = c.words(i.link, v.Str), p.at
@@ -232,7 +232,7 @@ func (c *Core) aloneReply(i *instance, p *pending, v resp.Value) {
 // restReply takes the reply to a command that only rounds an order off.
 func (c *Core) restReply(i *instance, v resp.Value) {
 	if v.Kind == resp.Error {
-		c.note(i, "it answered", v.Str)
+		c.note(i, "returned an error during reconfiguration", v.Str)
 	}
 }
 

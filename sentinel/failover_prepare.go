@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -47,7 +48,7 @@ type preparation struct {
 // Rule: G-12.
 func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 	if len(c.preparations) >= preparationMost {
-		c.refuse(id, "ERR Too many failovers are being prepared")
+		c.refuse(id, "ERR Too many failover requests are pending. Try again later")
 		return
 	}
 	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated}
@@ -167,13 +168,13 @@ func (c *Core) prepared(p *preparation) (target *replica, why string) {
 	case m.role != replication.Master:
 		return target, "the master is a replica"
 	case in.Failover == replication.Untold:
-		return target, "the master has no FAILOVER"
+		return target, "the master does not support the FAILOVER command"
 	case said != "" && !strings.HasPrefix(said, probeRefusal):
-		return target, "the master answers " + said
+		return target, "the master replied " + said
 	case in.Failover != replication.NoFailover:
-		return target, "a FAILOVER of its own is in progress"
+		return target, "a FAILOVER command is already in progress on the master"
 	case target == nil:
-		return target, "the master lists no good replica as online"
+		return target, "the master lists no eligible replica as online"
 	}
 	lag, most := in.MasterOffset-target.info.Offset, int64(handoverLag)
 	if m.options.MaxLag > 0 {
@@ -181,9 +182,9 @@ func (c *Core) prepared(p *preparation) (target *replica, why string) {
 	}
 	switch {
 	case lag > most:
-		return target, fmt.Sprintf("%s is %d bytes behind", target.name, lag)
+		return target, fmt.Sprintf("%s is %s behind", target.name, plural.Count(int(lag), "byte"))
 	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance):
-		return target, "no answer within 500 ms"
+		return target, "the master or the replica did not reply within 500 ms"
 	}
 	return target, ""
 }
@@ -226,7 +227,7 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 			ready = why
 		}
 		if target != nil && p.refusesAck(target) && !m.failoverEndsPause() {
-			pause = "up to 1100 ms, REPLCONF is not permitted on " + target.name
+			pause = "up to 1100 ms, because REPLCONF is not permitted on " + target.name
 		}
 		say("master: %s", ready)
 		say("pause: %s", pause)

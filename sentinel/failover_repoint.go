@@ -180,8 +180,8 @@ func (c *Core) fillSlots(m *master) {
 }
 
 func (c *Core) sendFollow(m *master, r *replica, t eventType) {
-	invariant.That(m.repointing() && m.concerns(r), "E-56", "%s is none of those that are re-pointed", r.name)
-	invariant.That(!m.target().sdown, "E-56", "%s is pointed to a master that is down", r.name)
+	invariant.That(m.repointing() && m.concerns(r), "E-56", "%s is not a replica that this failover reconfigures", r.name)
+	invariant.That(!m.target().sdown, "E-56", "pointing %s to a master that is down", r.name)
 	c.follow(r, m.target().addr)
 	r.sentAt = c.now.Mono
 	c.event(t, &r.instance, "")
@@ -266,8 +266,8 @@ func (c *Core) endFailover(m *master, promotedDown bool) {
 // Rule: B-730, E-55, E-56.
 func (c *Core) finishFailover(m *master, promotedDown bool) {
 	f := &m.failover
-	invariant.That(f.state == stateReconfSlaves && f.promoted != nil, "B-730", "%s is switched in state %s", m.name, f.state)
-	invariant.That(m.configEpoch == f.epoch, "S-6", "%s is switched by epoch %d, its configuration is of %d", m.name, f.epoch, m.configEpoch)
+	invariant.That(f.state == stateReconfSlaves && f.promoted != nil, "B-730", "switching %s in state %s", m.name, f.state)
+	invariant.That(m.configEpoch == f.epoch, "S-6", "switching %s in epoch %d, but its config epoch is %d", m.name, f.epoch, m.configEpoch)
 	// What is needed of the attempt is read first: the switch clears it.
 	until := f.stateSince + m.failoverTimeout
 	c.enter(m, stateUpdateConfig)

@@ -84,7 +84,7 @@ func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad st
 func (w *failoverRequest) bars(m *master, r *replica) string {
 	switch {
 	case w.to.Port != 0 && !w.to.Same(r.addr):
-		return "another was asked for"
+		return "TO names another replica"
 	case w.coordinated && !m.streamsTo(r):
 		return "the master does not list it as online"
 	}
@@ -131,9 +131,9 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 		return textInProgress
 	// Our own vote could be the second one in its epoch (E-45).
 	case c.now.Mono < c.votingSuspended.until:
-		return "ERR The configuration could not be saved at the start, no failover can be started in the first 5 seconds"
+		return "ERR The configuration could not be saved at startup, so no failover can start in the first 5 seconds"
 	case c.outOfEpochs(m):
-		return "ERR The current epoch is at its maximum, no failover can be started"
+		return "ERR The current epoch is at its maximum, so no failover can start"
 	}
 	if want.to.Port != 0 {
 		if why := c.refuseTarget(m, want, l); why != "" {
@@ -183,7 +183,7 @@ func (c *Core) refuseTarget(m *master, want *failoverRequest, l replication.Limi
 		return "is not a replica of this master"
 	}
 	if s := c.successor(m); s != nil && s != r {
-		return "cannot be promoted: " + s.name + " has taken the master's place"
+		return "cannot be promoted: " + s.name + " has already replaced the master"
 	}
 	if why := replication.Reject(c.candidate(r), l); why != "" {
 		return "cannot be promoted: " + why

@@ -91,13 +91,13 @@ func TestCoordinatedIsPrepared(t *testing.T) {
 	}
 	for _, tc := range []struct{ name, info, probe, want string }{
 		{"all is well", info("master_failover_state:no-failover\r\n"), refused, "+OK"},
-		{"a server without the command", info(""), refused, "the master has no FAILOVER"},
+		{"a server without the command", info(""), refused, "the master does not support the FAILOVER command"},
 		{"a replica", "role:slave\r\nmaster_host:10.0.0.7\r\nmaster_port:1\r\n", refused, "the master is a replica"},
-		{"no right", info("master_failover_state:no-failover\r\n"), "NOPERM this user has no permissions to run the 'failover' command", "the master answers NOPERM this user has no permissions to run the 'failover' command"},
-		{"one of its own", info("master_failover_state:waiting-for-sync\r\n"), refused, "a FAILOVER of its own is in progress"},
-		{"no replica that is streamed to", "role:master\r\nmaster_failover_state:no-failover\r\nslave0:ip=10.0.0.2,port=7001,state=wait_bgsave\r\n", refused, "the master lists no good replica as online"},
+		{"no right", info("master_failover_state:no-failover\r\n"), "NOPERM this user has no permissions to run the 'failover' command", "the master replied NOPERM this user has no permissions to run the 'failover' command"},
+		{"one of its own", info("master_failover_state:waiting-for-sync\r\n"), refused, "a FAILOVER command is already in progress on the master"},
+		{"no replica that is streamed to", "role:master\r\nmaster_failover_state:no-failover\r\nslave0:ip=10.0.0.2,port=7001,state=wait_bgsave\r\n", refused, "the master lists no eligible replica as online"},
 		{"far behind", info("master_failover_state:no-failover\r\nmaster_repl_offset:2000009\r\n"), refused, "10.0.0.2:7001 is 2000000 bytes behind"},
-		{"silence", "", "", "no answer within 500 ms"},
+		{"silence", "", "", "the master or the replica did not reply within 500 ms"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := withReplica(t)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/replication"
 )
 
@@ -61,28 +62,28 @@ func (c *Core) bars(r *replica, want *failoverRequest) string {
 	m := r.of
 	switch {
 	case c.leavesAlone(r):
-		return "claimed by other Sentinels"
+		return "other Sentinels monitor it as their master"
 	case r.is(&m.instance):
-		return "the master itself, by another address"
+		return "it is the master itself, at another address"
 	case m.shard != nil && m.shard.refuses(r):
-		return "never a candidate by its own configuration"
+		return "its own configuration excludes it from failover"
 	case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):
-		return "a master, but not of this shard" // a node that was reset
+		return "it is a master, but not of this shard" // a node that was reset
 	case m.shard != nil && m.shard.of.replacedAt(r.addr) < farAway:
-		return "another node answers at its address"
+		return "another node replies at its address"
 	case m.shard != nil && m.shard.isUnknown(r):
-		return "no other node of the cluster knows it"
+		return "no other cluster node knows it"
 	case m.shard != nil && m.shard.isAstray(r):
-		return "its own master is not that of this shard"
+		return "it replicates from a node other than this shard's master"
 	// It may have started anew, and not have heard of the last switch. With its master up it is not asked at once.
 	case m.sdown && !r.hasToldOwner():
-		return "has not told yet whom it follows"
+		return "it has not yet reported which master it replicates from"
 	case r.candidacy() == notPreferred:
-		return "never a candidate by configuration"
+		return "the Sentinel configuration excludes it from promotion"
 	case m.options.ForeignReplica == "never" && m.hasForeignReplID(r):
-		return "holds another data set"
+		return "it holds a different data set"
 	case c.now.Mono < m.lostUntil() && !m.keepsLostData(r):
-		return "already follows the restarted master"
+		return "it already replicates from the restarted master"
 	}
 	return want.bars(m, r)
 }
@@ -285,7 +286,7 @@ func (c *Core) selectReplica(m *master) {
 	}
 	c.explainRejections(m)
 	if !enough {
-		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' refused: %d good replicas, min-good-replicas is %d", m.name, c.goodReplicas(m), m.options.MinGoodReplicas))
+		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
 	}
 	c.noGoodReplica(m)
 }

@@ -33,7 +33,7 @@ func (c *Core) saySwitchHeard(m *master, to endpointText) {
 //
 // Rule: B-731, W-27, E-56.
 func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
-	invariant.That(c.byName[m.name] == m, "K-2.9", "%s is switched and not watched any more", m.name)
+	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	c.changeMaster(m)
 	old, oldLink, oldID := m.addr, m.link, m.runID
 	m.noteFormer(old)

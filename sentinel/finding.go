@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/command"
+	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -147,7 +148,7 @@ func (c *Core) stepFindings(m *master) {
 	rest := m.findings.list[:0]
 	for _, f := range m.findings.list {
 		if c.now.Mono-f.last >= overAfter {
-			c.logLine(LevelNotice, "Finding "+findingKinds[f.code].name+" "+f.about+" is over")
+			c.logLine(LevelNotice, "Finding "+findingKinds[f.code].name+" "+f.about+" resolved")
 			continue
 		}
 		rest = append(rest, f)
@@ -177,29 +178,29 @@ func (c *Core) findings(m *master) (found []finding) {
 	}
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
-			add(findingStalePeer, &p.instance, "silent for %d minutes, yet it counts for the majority: %d voters, %d needed. If it is gone for good: SENTINEL FORGET %s SENTINEL %s",
-				silent/time.Minute, m.voters(), quorum.Need(m.voters(), m.options.Quorum), m.name, p.runID)
+			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). If it was removed permanently, run SENTINEL FORGET %s SENTINEL %s",
+				plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum), m.name, p.runID)
 		}
 	}
 	for _, p := range m.peers {
 		if c.general.HelloAuth == conf.AuthWatch && !p.sdown && p.counts() && c.now.Mono-p.signedAt > 3*c.params.publishPeriod {
-			add(findingUnsigned, &p.instance, "hello without a signature from %s %s", shortID(p.runID), c.replicaName(p.addr))
+			add(findingUnsigned, &p.instance, "unsigned hello from %s %s", shortID(p.runID), c.replicaName(p.addr))
 		}
 	}
 	for _, r := range m.replicas {
 		if r.sdown && c.now.Mono-r.sdownSince >= staleAfter {
-			add(findingStaleReplica, &r.instance, "down for %d minutes. If it is gone for good: SENTINEL FORGET %s REPLICA %s %d", (c.now.Mono-r.sdownSince)/time.Minute, m.name, r.addr.Shown(c.announceHostnames), r.addr.Port)
+			add(findingStaleReplica, &r.instance, "down for %s. If it was removed permanently, run SENTINEL FORGET %s REPLICA %s %d", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute"), m.name, r.addr.Shown(c.announceHostnames), r.addr.Port)
 		}
 		if c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil {
-			add(findingClaimed, &r.instance, "%d other Sentinels call it their master: left alone", len(r.identity.claims))
+			add(findingClaimed, &r.instance, "monitored as a master by %s, so this Sentinel does not reconfigure it", plural.Count(len(r.identity.claims), "other Sentinel"))
 		}
 	}
 	c.findUnacknowledged(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
-		add(findingHeld, &m.instance, "no failover: %s", why)
+		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}
 	if lasts := c.now.Mono - m.handingSince; m.handing > replication.NoFailover && lasts >= time.Second {
-		add(findingStuckFailover, &m.instance, "a FAILOVER of its own is in progress for %d s: writers wait", lasts/time.Second)
+		add(findingStuckFailover, &m.instance, "a FAILOVER command has been in progress on the master for %d s, and writes are paused", lasts/time.Second)
 	}
 	for _, x := range m.turnedAway {
 		if c.now.Mono-x.at < 3*c.params.publishPeriod {
@@ -216,7 +217,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	case m.shard != nil:
 		c.findShard(m, add)
 	case m.isNode():
-		add(findingClusterNode, &m.instance, "is a node of a Redis Cluster: followed, not failed over. #gosentinel cluster <name> %s %d %d does more", m.addr.Shown(c.announceHostnames), m.addr.Port, m.options.Quorum)
+		add(findingClusterNode, &m.instance, "this is a Redis Cluster node: Sentinel tracks its role but does not fail it over. To monitor the whole cluster, use #gosentinel cluster <name> %s %d %d", m.addr.Shown(c.announceHostnames), m.addr.Port, m.options.Quorum)
 	}
 	return found
 }
@@ -229,24 +230,24 @@ func (c *Core) findVoters(m *master, add addFinding) {
 	need := quorum.Need(voters, m.options.Quorum)
 	switch {
 	case m.options.Quorum > voters:
-		add(findingQuorumTooLarge, &m.instance, "quorum is %d, but only %d Sentinels are known: no ODOWN is possible", m.options.Quorum, voters)
+		add(findingQuorumTooLarge, &m.instance, "quorum is %d with only %s, so ODOWN cannot be reached. Lower the quorum or add Sentinels", m.options.Quorum, plural.Count(voters, "known Sentinel"))
 	case usable < need:
-		add(findingNoMajority, &m.instance, "%d of %d Sentinels are usable, %d needed: no failover is possible", usable, voters, need)
+		add(findingNoMajority, &m.instance, "%d of %s usable, %d needed: no failover is possible", usable, plural.Count(voters, "Sentinel"), need)
 	}
 	switch {
 	case voters == 1:
-		add(findingOneSentinel, &m.instance, "1 Sentinel decides alone, and nobody when it is down")
+		add(findingOneSentinel, &m.instance, "only 1 Sentinel monitors this master: no failover is possible while it is down")
 	case voters == 2:
-		add(findingTwoSentinels, &m.instance, "2 Sentinels: when one dies the other may not fail over. Run 3")
+		add(findingTwoSentinels, &m.instance, "only 2 Sentinels monitor this master: if one fails, the other cannot fail over. Run 3")
 	case voters%2 == 0:
-		add(findingEvenSentinels, &m.instance, "%d Sentinels survive no more failures than %d", voters, voters-1)
+		add(findingEvenSentinels, &m.instance, "%d Sentinels tolerate no more failures than %d. Use an odd number", voters, voters-1)
 	}
 	if m.options.Quorum == 1 && voters > 2 {
-		add(findingQuorumOne, &m.instance, "quorum is 1: the opinion of one Sentinel starts an election")
+		add(findingQuorumOne, &m.instance, "quorum is 1: a single Sentinel that loses contact with the master can start an election")
 	}
 	if originals := m.originals(); originals > 0 {
 		if guards := m.options.Guards(); len(guards) > 0 {
-			add(findingOriginals, &m.instance, "%d of %d Sentinels are originals, whom %s does not bind", originals, voters, strings.Join(guards, ", "))
+			add(findingOriginals, &m.instance, "Redis Sentinel runs on %d of %d Sentinels and ignores %s", originals, voters, strings.Join(guards, ", "))
 		}
 	}
 }
@@ -265,24 +266,24 @@ func (m *master) originals() (n int) {
 // is up.
 func (c *Core) findData(m *master, add addFinding) {
 	if r := c.successor(m); r != nil {
-		add(findingHandover, &m.instance, "reports to follow %s, which reports to be a master", r.name)
+		add(findingHandover, &m.instance, "the master reports that it replicates from %s, which reports the master role", r.name)
 	}
 	if len(m.replicas) == 0 || m.role != replication.Master || m.isNode() {
 		return
 	}
 	switch in := &m.info; {
 	case !in.MinReplicas:
-		add(findingNoMinReplicas, &m.instance, "min-replicas-to-write is off: cut off, the master takes writes for as long as the cut lasts")
+		add(findingNoMinReplicas, &m.instance, "min-replicas-to-write is off: an isolated master accepts writes for the whole network partition, and a failover loses them")
 	case in.GoodReplicas == 0:
-		add(findingFewGoodReplicas, &m.instance, "the master counts no good replica: it refuses writes")
+		add(findingFewGoodReplicas, &m.instance, "the master has no good replica for min-replicas-to-write and rejects writes")
 	}
 	for _, r := range m.replicas {
 		if in := &r.info; r.role == replication.Replica && in.LinkUp && in.ReplID != "" && m.info.ReplID != "" && in.ReplID != m.info.ReplID && in.ReplID != m.info.ReplID2 && in.ReplID2 != m.info.ReplID {
-			add(findingForeignData, &r.instance, "holds another data set than the master")
+			add(findingForeignData, &r.instance, "the replica holds a different data set from the master")
 		}
 	}
 	if !c.someEligible(m) {
-		add(findingNoCandidate, &m.instance, "no replica could be promoted: %s", c.rejections(m))
+		add(findingNoCandidate, &m.instance, "no replica can be promoted: %s", c.rejections(m))
 	}
 }
 
@@ -298,11 +299,11 @@ func (c *Core) rejections(m *master) string {
 	l := c.limits(m)
 	for _, r := range m.replicas {
 		if why := replication.Reject(c.candidate(r), l); why != "" && len(reasons) < reasonsTold {
-			reasons = append(reasons, r.name+" "+why)
+			reasons = append(reasons, r.name+": "+why)
 		}
 	}
 	if len(m.replicas) == 0 {
-		return "none is known"
+		return "no replicas are known"
 	}
 	return strings.Join(reasons, "; ")
 }
@@ -327,7 +328,7 @@ func (c *Core) showFindings(in Request) {
 		l.finding(finding{code: findingNotSaved, text: c.saveError}, 0)
 	}
 	if c.signsHellos() && c.general.RequirePass.Reveal() == "" {
-		l.finding(finding{code: findingOpenPort, text: "anybody may send commands to this Sentinel: a hello secret alone protects nothing"}, 0)
+		l.finding(finding{code: findingOpenPort, text: "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication"}, 0)
 	}
 	for _, rc := range c.clusters {
 		if len(in.Args) < 3 || string(in.Args[2]) == rc.name {

@@ -150,7 +150,7 @@ func (c *Core) verify(payload []byte) (plain []byte, why string) {
 		good = good || hmac.Equal(payload[end+1:], helloCode(&c.general.HelloSecrets[k], payload[:end]))
 	}
 	if !good {
-		return nil, "its signature is wrong"
+		return nil, "its signature is invalid"
 	}
 	at := bytes.LastIndexByte(payload[:end], ',')
 	stamp, ok := resp.ParseInt(payload[at+1 : end])
@@ -184,9 +184,9 @@ func (c *Core) refuseHello(payload []byte, from *instance, code findingCode, why
 	port, _, _ := bytes.Cut(rest, []byte{','})
 	who := plain(shortID(string(id)) + " " + string(ip) + ":" + string(port))
 	if code == findingUnsigned {
-		c.turnAway(string(name), code, "hello without a signature from %s", who)
+		c.turnAway(string(name), code, "unsigned hello from %s", who)
 	} else {
-		c.turnAway(string(name), code, "hello with a bad signature from %s: %s", who, why)
+		c.turnAway(string(name), code, "hello with an invalid signature from %s: %s", who, why)
 	}
 	h := helloMessage{runID: string(id[:min(len(id), maxCandidate)]), master: string(name)}
 	c.dropHello(&h, from, why)

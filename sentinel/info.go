@@ -254,7 +254,7 @@ func (c *Core) learn(i *instance) {
 // Rule: B-931.
 func (c *Core) hearKind(i *instance) {
 	if i.role != replication.Unknown {
-		c.appease(i.link, topicKind, "", "tells a role in INFO")
+		c.appease(i.link, topicKind, "", "reports a role in INFO again")
 		return
 	}
 	mode := "no redis_mode"
@@ -262,7 +262,7 @@ func (c *Core) hearKind(i *instance) {
 		mode, _, _ = strings.Cut(rest, "\n")
 		mode = "redis_mode:" + plain(strings.TrimSuffix(mode, "\r"))
 	}
-	c.complain(i.link, topicKind, "", "tells no role in INFO, but %s: no Redis server to be watched", mode)
+	c.complain(i.link, topicKind, "", "reports no role in INFO (%s), so it is not a Redis server that can be monitored. Check the address", mode)
 }
 
 // roleChanged stores a new reported role; what tells none counts as no master,

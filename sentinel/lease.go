@@ -124,7 +124,7 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	if old, ok := l.holders[holder]; ok && serial <= old.serial || !ok && len(l.holders) >= maxHolders {
 		return 0, "limit"
 	}
-	invariant.That(!m.ballot.Unfinished(m.configEpoch), "P-21", "a lease on %s while a vote of ours may elect another", m.name)
+	invariant.That(!m.ballot.Unfinished(m.configEpoch), "P-21", "granting a lease on %s while this Sentinel's vote may still elect a leader", m.name)
 	granted = granted.Truncate(time.Millisecond)
 	l.of = m
 	l.holders[holder] = lease{serial, max(l.holders[holder].until, c.now.Mono+granted)} // a longer one before may still be counted on

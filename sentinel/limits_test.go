@@ -68,7 +68,7 @@ func TestEpochsDoNotWrap(t *testing.T) {
 		require.True(t, r.c.byName["mm"].odown)
 		require.Zero(t, tried)
 		require.Equal(t, 1, lines)
-		require.Equal(t, "-ERR The current epoch is at its maximum, no failover can be started", r.line("sentinel", "failover", "mm"))
+		require.Equal(t, "-ERR The current epoch is at its maximum, so no failover can start", r.line("sentinel", "failover", "mm"))
 		st, _ := r.c.Durable()
 		require.Equal(t, epoch, st.CurrentEpoch)
 		require.Equal(t, epoch, st.Masters[0].LeaderEpoch)

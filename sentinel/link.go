@@ -112,7 +112,7 @@ func (c *Core) joinPeerLink(p *peer) {
 		l = c.newLink(&p.instance, false)
 		c.peerLink[p.runID] = l
 	} else {
-		invariant.That(!l.gone && l.users[0].runID == p.runID, "B-121", "peer %s shares a link with another, or that is closed", p.runID)
+		invariant.That(!l.gone && l.users[0].runID == p.runID, "B-121", "peer %s shares a link that is closed or belongs to another peer", p.runID)
 		l.users = append(l.users, &p.instance)
 		c.downAfterChanged(l)
 	}
@@ -132,7 +132,7 @@ func (c *Core) leaveLink(i *instance) {
 		i.peer.dropDeliveries()
 	}
 	k := slices.Index(l.users, i)
-	invariant.That(k >= 0, "B-122", "%s leaves a link that it does not share", i.name)
+	invariant.That(k >= 0, "B-122", "%s leaves a link that it does not use", i.name)
 	// A new list: whoever is going through the old one must not miss anybody.
 	l.users = append(l.users[:k:k], l.users[k+1:]...)
 	if len(l.users) > 0 {
@@ -167,7 +167,7 @@ func (c *Core) discard(l *link) {
 	c.closeLink(l)
 	if !l.gone {
 		c.linked -= l.connections()
-		invariant.That(c.linked >= 0, "S2.10", "more connections are closed than were needed")
+		invariant.That(c.linked >= 0, "S2.10", "the connection count is negative")
 	}
 	c.drop(l)
 }
@@ -249,7 +249,7 @@ func (c *Core) reopen(l *link, cn *conn) {
 	if addr.IP == "" {
 		return
 	}
-	invariant.That(cn.id == 0 && cn.pending.len() == 0, "B-110", "a connection is opened on another")
+	invariant.That(cn.id == 0 && cn.pending.len() == 0, "B-110", "opening a connection that is already open")
 	c.lastLink++
 	cn.id, cn.state, cn.sent, cn.answered = c.lastLink, connOpening, 0, false
 	cn.heardAt = c.now.Mono
@@ -278,7 +278,7 @@ func (c *Core) greet(l *link, cn *conn) {
 		c.emitNow(send)
 	} else {
 		// A complaint about a password that is no longer configured would stand for ever.
-		c.appease(l, topicCommand, "AUTH", "is sent no AUTH any more")
+		c.appease(l, topicCommand, "AUTH", "is no longer sent AUTH")
 	}
 	suffix := "-cmd"
 	if cn.pubsub {
@@ -500,7 +500,7 @@ func (c *Core) renewCommands(l *link) {
 
 // forget drops the state of a connection that is gone.
 func (c *Core) forget(cn *conn) {
-	invariant.That(c.conns[cn.id] == cn, "B-110", "a connection ends that is not open")
+	invariant.That(c.conns[cn.id] == cn, "B-110", "closing a connection that is not open")
 	delete(c.conns, cn.id)
 	for _, p := range cn.pending.all() {
 		if p.is == sendDelivery {

@@ -125,7 +125,7 @@ func (c *Core) appease(l *link, about topic, word, text string) {
 		return
 	}
 	if lasted, tell := l.complaints.end(c.now.Mono, about, word); tell {
-		c.logLine(LevelWarning, fmt.Sprintf("%s %s, after %d s", l.users[0].describe(c), text, lasted/time.Second))
+		c.logLine(LevelWarning, fmt.Sprintf("%s %s (the problem lasted %d s)", l.users[0].describe(c), text, lasted/time.Second))
 	}
 }
 
@@ -175,9 +175,9 @@ func (c *Core) refused(cn *conn, command, words string) {
 	case code == "DENIED" || strings.HasPrefix(words, "ERR max number of clients"):
 		c.complain(l, cn.topic(), "", "refuses %s: %s", cn.called(), text)
 	case code == "NOAUTH" || code == "LOADING" || code == "MASTERDOWN" || code == "BUSY":
-		c.complain(l, topicState, code, "answers %s with an error: %s", command, text)
+		c.complain(l, topicState, code, "replies to %s with an error: %s", command, text)
 	default:
-		c.complain(l, topicCommand, command, "answers %s with an error: %s", command, text)
+		c.complain(l, topicCommand, command, "replies to %s with an error: %s", command, text)
 	}
 }
 
@@ -186,12 +186,12 @@ func (c *Core) hearNoWords(cn *conn, k sendKind, v *resp.Value) {
 	l := cn.link
 	c.accepted(cn)
 	if word := k.command(); word != "" {
-		c.appease(l, topicCommand, word, "no longer answers "+word+" with an error")
+		c.appease(l, topicCommand, word, "no longer replies to "+word+" with an error")
 	}
 	if k == sendPing && v.Kind == resp.Simple && strings.HasPrefix(v.Str, "PONG") {
 		for k := range l.complaints {
 			if x := &l.complaints[k]; x.about == topicState {
-				c.appease(l, topicState, x.word, "no longer answers with the error "+x.word)
+				c.appease(l, topicState, x.word, "no longer replies with the error "+x.word)
 			}
 		}
 	}
@@ -208,7 +208,7 @@ func (c *Core) hearSubscription(cn *conn, in *Hello) {
 	switch {
 	case !in.Failed:
 		c.accepted(cn)
-		c.appease(cn.link, topicCommand, "SUBSCRIBE", "no longer answers SUBSCRIBE with an error")
+		c.appease(cn.link, topicCommand, "SUBSCRIBE", "no longer replies to SUBSCRIBE with an error")
 	case len(in.Payload) > 0:
 		c.refused(cn, "SUBSCRIBE", string(in.Payload))
 	}
@@ -228,7 +228,7 @@ func (c *Core) hearEnd(cn *conn, reason string) {
 		c.complain(l, cn.topic(), "", "refuses %s: %s", cn.called(), plain(reason))
 	case cn.state == connUp && !cn.answered && reason != "":
 		if cn.cutOff = min(cn.cutOff+1, manyCutOff); cn.cutOff == manyCutOff {
-			c.complain(l, cn.topic(), "", "ends %s before it answers: %s", cn.called(), plain(reason))
+			c.complain(l, cn.topic(), "", "closes %s without replying: %s", cn.called(), plain(reason))
 		}
 	}
 }

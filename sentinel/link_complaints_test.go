@@ -47,22 +47,22 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 		good        resp.Value
 		want, over  string
 	}{
-		{6379, "AUTH", "WRONGPASS invalid", resp.OK, "answers AUTH with an error: WRONGPASS invalid", "no longer answers AUTH with an error"},
-		{6379, "AUTH", "ERR unknown command 'AUTH', with args beginning with: 'pw' ", resp.OK, "answers AUTH with an error: ERR unknown command 'AUTH'", "no longer answers AUTH with an error"},
-		{6379, "AUTH", "ERR what is pw", resp.OK, "answers AUTH with an error: ERR what is ***", "no longer answers AUTH with an error"},
-		{6379, "CLIENT", "NOPERM x", resp.OK, "answers CLIENT with an error: NOPERM x", "no longer answers CLIENT with an error"},
-		{6379, "PING", "NOPERM a\r\n\x1b[2J\xff", resp.Status("PONG"), "answers PING with an error: NOPERM a  ?[2J?", "no longer answers PING with an error"},
-		{6379, "PING", "MISCONF x", resp.Status("PONG"), "answers PING with an error: MISCONF x", "no longer answers PING with an error"},
-		{6379, "PING", "LOADING x", resp.Status("PONG"), "answers PING with an error: LOADING x", "no longer answers with the error LOADING"},
-		{6379, "PING", "MASTERDOWN x", resp.Status("PONG"), "answers PING with an error: MASTERDOWN x", "no longer answers with the error MASTERDOWN"},
-		{6379, "PING", "BUSY x", resp.Status("PONG"), "answers PING with an error: BUSY x", "no longer answers with the error BUSY"},
-		{6379, "PING", "NOAUTH x", resp.Status("PONG"), "answers PING with an error: NOAUTH x", "no longer answers with the error NOAUTH"},
+		{6379, "AUTH", "WRONGPASS invalid", resp.OK, "replies to AUTH with an error: WRONGPASS invalid", "no longer replies to AUTH with an error"},
+		{6379, "AUTH", "ERR unknown command 'AUTH', with args beginning with: 'pw' ", resp.OK, "replies to AUTH with an error: ERR unknown command 'AUTH'", "no longer replies to AUTH with an error"},
+		{6379, "AUTH", "ERR what is pw", resp.OK, "replies to AUTH with an error: ERR what is ***", "no longer replies to AUTH with an error"},
+		{6379, "CLIENT", "NOPERM x", resp.OK, "replies to CLIENT with an error: NOPERM x", "no longer replies to CLIENT with an error"},
+		{6379, "PING", "NOPERM a\r\n\x1b[2J\xff", resp.Status("PONG"), "replies to PING with an error: NOPERM a  ?[2J?", "no longer replies to PING with an error"},
+		{6379, "PING", "MISCONF x", resp.Status("PONG"), "replies to PING with an error: MISCONF x", "no longer replies to PING with an error"},
+		{6379, "PING", "LOADING x", resp.Status("PONG"), "replies to PING with an error: LOADING x", "no longer replies with the error LOADING"},
+		{6379, "PING", "MASTERDOWN x", resp.Status("PONG"), "replies to PING with an error: MASTERDOWN x", "no longer replies with the error MASTERDOWN"},
+		{6379, "PING", "BUSY x", resp.Status("PONG"), "replies to PING with an error: BUSY x", "no longer replies with the error BUSY"},
+		{6379, "PING", "NOAUTH x", resp.Status("PONG"), "replies to PING with an error: NOAUTH x", "no longer replies with the error NOAUTH"},
 		{6379, "CLIENT", "ERR max number of clients reached", resp.OK, "refuses connections: ERR max number of clients reached", "accepts connections again"},
 		{6379, "CLIENT", "DENIED Redis is running in protected mode", resp.OK, "refuses connections: DENIED Redis is running in protected mode", "accepts connections again"},
-		{6379, "INFO", "NOPERM x", resp.Str("role:master\r\n"), "answers INFO with an error: NOPERM x", "no longer answers INFO with an error"},
-		{6379, "PUBLISH", "OOM " + strings.Repeat("x", 1000), resp.Int(0), "answers PUBLISH with an error: OOM " + strings.Repeat("x", maxWords-4), "no longer answers PUBLISH with an error"},
-		{26379, "SENTINEL", "NOPERM x", opinion(0, "*", 0), "answers SENTINEL with an error: NOPERM x", "no longer answers SENTINEL with an error"},
-		{26379, "INFO", "NOPERM x", resp.Str(""), "answers INFO with an error: NOPERM x", "no longer answers INFO with an error"},
+		{6379, "INFO", "NOPERM x", resp.Str("role:master\r\n"), "replies to INFO with an error: NOPERM x", "no longer replies to INFO with an error"},
+		{6379, "PUBLISH", "OOM " + strings.Repeat("x", 1000), resp.Int(0), "replies to PUBLISH with an error: OOM " + strings.Repeat("x", maxWords-4), "no longer replies to PUBLISH with an error"},
+		{26379, "SENTINEL", "NOPERM x", opinion(0, "*", 0), "replies to SENTINEL with an error: NOPERM x", "no longer replies to SENTINEL with an error"},
+		{26379, "INFO", "NOPERM x", resp.Str(""), "replies to INFO with an error: NOPERM x", "no longer replies to INFO with an error"},
 	} {
 		t.Run(tc.command+" "+tc.is[:min(len(tc.is), 30)], func(t *testing.T) {
 			boot := around(watched("mm", "10.0.0.1", 6379, 2), 0, 1)
@@ -96,7 +96,7 @@ func TestErrorsOfInstancesAreTold(t *testing.T) {
 			require.Empty(t, say(resp.Err(tc.is)), "not twice in a minute")
 			w.advance(time.Second)
 			require.Equal(t, []string{who + tc.want}, say(resp.Err(tc.is)), "again after one")
-			require.Equal(t, []string{who + tc.over + ", after 60 s"}, say(tc.good))
+			require.Equal(t, []string{who + tc.over + " (the problem lasted 60 s)"}, say(tc.good))
 			require.Empty(t, say(tc.good))
 			require.Empty(t, say(resp.Err(tc.is)), "still not twice in a minute")
 			require.Empty(t, say(tc.good), "of what was not told the end is not told")
@@ -110,11 +110,11 @@ func TestARefusedSubscriptionIsTold(t *testing.T) {
 	w.pass(tickEvery)
 	w.up(6379, true)
 	who := "master mm 10.0.0.1 6379 "
-	require.Equal(t, []string{who + "answers SUBSCRIBE with an error: NOPERM x"},
+	require.Equal(t, []string{who + "replies to SUBSCRIBE with an error: NOPERM x"},
 		logged(w.step(Hello{Link: w.to(6379, true), Failed: true, Payload: []byte("NOPERM x")})))
 	w.open = nil
 	w.pass(2 * time.Second)
-	require.Equal(t, []string{who + "no longer answers SUBSCRIBE with an error, after 2 s"},
+	require.Equal(t, []string{who + "no longer replies to SUBSCRIBE with an error (the problem lasted 2 s)"},
 		logged(w.step(Hello{Link: w.to(6379, true)})))
 }
 
@@ -129,7 +129,7 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 		want         string
 		times        int
 	}{
-		{"closed at once", "Server closed the connection", true, "ends connections before it answers: Server closed the connection", 3},
+		{"closed at once", "Server closed the connection", true, "closes connections without replying: Server closed the connection", 3},
 		{"handshake", "TLS handshake: x509: bad\x1b", false, "refuses connections: TLS handshake: x509: bad?", 1},
 		{"no TLS here", "Failed to initialize TLS", false, "refuses connections: Failed to initialize TLS", 1},
 		{"refused", "Connection refused", false, "", 5},
@@ -158,7 +158,7 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 			w.up(6379, false)
 			es := w.step(Answer{Tag: w.lastSend(6379, false, "CLIENT"), Value: resp.OK})
 			require.Len(t, logged(es), 1)
-			require.Contains(t, logged(es)[0], " accepts connections again, after ")
+			require.Contains(t, logged(es)[0], " accepts connections again (the problem lasted ")
 		})
 	}
 }
@@ -173,18 +173,18 @@ func TestHellosThatCannotBeUsedAreTold(t *testing.T) {
 		return logged(w.step(Hello{Link: w.to(6379, true), Payload: []byte(payload)}))
 	}
 	good := helloOf(0, 0, "10.0.0.1,6379", 0)
-	require.Equal(t, []string{"The hello of Sentinel " + peerID(0) + " about mm from master mm 10.0.0.1 6379 is dropped: its port is 0 (1 dropped so far)"},
+	require.Equal(t, []string{"The hello of Sentinel " + peerID(0) + " about mm from master mm 10.0.0.1 6379 was dropped: its port is 0 (1 dropped so far)"},
 		hear(strings.Replace(good, "26379", "0", 1)))
 	require.Empty(t, hear(strings.Replace(good, "26379", "0", 1)))
 	require.Len(t, hear(strings.Replace(helloOf(1, 0, "10.0.0.1,6379", 0), "26380", "0", 1)), 1, "another one")
 	w.pass(3 * time.Second)
-	require.Equal(t, []string{"The hello of Sentinel " + peerID(0) + " about mm is no longer dropped, after 3 s"}, hear(good))
+	require.Equal(t, []string{"Hellos of Sentinel " + peerID(0) + " about mm are accepted again after 3 s"}, hear(good))
 
-	require.Equal(t, []string{"sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 names 10.0.0.9:6379 as the master, and config epoch 0 as we do: the configurations differ"},
+	require.Equal(t, []string{"sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 announces 10.0.0.9:6379 as the master, but this Sentinel has a different address and both have config epoch 0. Correct the sentinel monitor line on one of them"},
 		hear(helloOf(0, 0, "10.0.0.9,6379", 0)))
 	w.pass(2 * time.Second)
 	require.Empty(t, hear(helloOf(0, 0, "10.0.0.9,6379", 0)))
-	require.Equal(t, []string{"sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 agrees on the address of mm, after 2 s"}, hear(good))
+	require.Equal(t, []string{"sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 agrees on the address of mm (the problem lasted 2 s)"}, hear(good))
 }
 
 // Rule: W-32, R-19, S2.7: whatever is sent, sixteen things of one instance are
@@ -224,11 +224,11 @@ func TestInfoWithoutARoleIsNoMaster(t *testing.T) {
 	}
 	require.Equal(t, []string{
 		"- -role-change master mm 10.0.0.1 6379 new reported role is slave",
-		"# master mm 10.0.0.1 6379 tells no role in INFO, but redis_mode:sentinel: no Redis server to be watched",
+		"# master mm 10.0.0.1 6379 reports no role in INFO (redis_mode:sentinel), so it is not a Redis server that can be monitored. Check the address",
 	}, info(6379, "redis_version:7.0.15\r\nredis_mode:sentinel\r\n"))
 	require.Equal(t, []string{
 		"- -role-change slave 10.0.0.2:7000 10.0.0.2 7000 @ mm 10.0.0.1 6379 new reported role is slave",
-		"# slave 10.0.0.2:7000 10.0.0.2 7000 @ mm 10.0.0.1 6379 tells no role in INFO, but no redis_mode: no Redis server to be watched",
+		"# slave 10.0.0.2:7000 10.0.0.2 7000 @ mm 10.0.0.1 6379 reports no role in INFO (no redis_mode), so it is not a Redis server that can be monitored. Check the address",
 	}, info(7000, "# Nothing\r\n"))
 	_, fields := pairs(t, w.ask("SENTINEL", "MASTER", "mm"))
 	require.Equal(t, "slave", fields["role-reported"])
@@ -241,6 +241,6 @@ func TestInfoWithoutARoleIsNoMaster(t *testing.T) {
 	require.False(t, m.sdown)
 	require.Equal(t, []string{
 		"- +role-change master mm 10.0.0.1 6379 new reported role is master",
-		"# master mm 10.0.0.1 6379 tells a role in INFO, after 80 s",
+		"# master mm 10.0.0.1 6379 reports a role in INFO again (the problem lasted 80 s)",
 	}, info(6379, "redis_mode:standalone\r\nrole:master\r\n"))
 }

@@ -233,7 +233,7 @@ func (c *Core) unbindName(i *instance) {
 	if n == nil {
 		return
 	}
-	invariant.That(n.instances[i.bearsAt] == i, "R-10", "%s bears a name that is another's", i.name)
+	invariant.That(n.instances[i.bearsAt] == i, "R-10", "%s is indexed under another instance's host name entry", i.name)
 	last := len(n.instances) - 1
 	moved := n.instances[last]
 	n.instances[i.bearsAt], moved.bearsAt = moved, i.bearsAt

@@ -121,7 +121,7 @@ func (c *Core) sendGated(cn *conn, p pending, cmds ...[]string) {
 }
 
 func (c *Core) enlist(cn *conn, p pending, cmds [][]string) *Send {
-	invariant.That(cn.state != connClosed, "B-110", "a command on a closed connection")
+	invariant.That(cn.state != connClosed, "B-110", "sending a command on a closed connection")
 	cn.sent++
 	// That number is the PINGs'.
 	if cn.sent&tagMask == pingNumber {

@@ -69,7 +69,7 @@ func (l *link) markDown(i *instance, down bool) {
 	} else {
 		l.downs--
 	}
-	invariant.That(l.downs >= 0 && l.downs <= len(l.users), "B-311", "more are down than share a link")
+	invariant.That(l.downs >= 0 && l.downs <= len(l.users), "B-311", "the down count of a link is out of range")
 }
 
 // pingDue is when the next PING is due.

@@ -18,7 +18,7 @@ func (c *Core) cannotLook(l *link, cn *conn, reason string) {
 		return
 	}
 	c.unseenTold = c.now.Mono
-	c.warnNow(fmt.Sprintf("No connection to %s can be tried: %s. It is not taken for dead by that", l.users[0].describe(c), reason))
+	c.warnNow(fmt.Sprintf("Cannot open a connection to %s because of a local error: %s. This does not count as a failure of the instance", l.users[0].describe(c), reason))
 }
 
 // lookAgain lets the silence of what is behind l count again, from now, before

@@ -26,7 +26,7 @@ func (c *Core) inMaintenance(m *master) bool { return c.now.Mono < m.maintained 
 
 // maintenanceLeft says how long maintenance lasts, and whether peers can defeat it.
 func (c *Core) maintenanceLeft(m *master) string {
-	text := "maintenance, another " + strconv.FormatInt(int64((m.maintained-c.now.Mono)/time.Second), 10) + " s"
+	text := "in maintenance for another " + strconv.FormatInt(int64((m.maintained-c.now.Mono)/time.Second), 10) + " s"
 	if !c.maintenanceEffective(m) {
 		text += " (not effective: " + itoa(c.outsideMaintenance(m)) + " of " + itoa(m.voters()) + " Sentinels have not acknowledged it and can fail over)"
 	}
@@ -137,7 +137,7 @@ func (c *Core) beginMaintenance(id ReqID, masters []*master, seconds []byte, for
 	for _, m := range masters {
 		// They do not know of it, and need none of our votes.
 		if o, voters := m.originals(), m.voters(); o >= quorum.Need(voters, m.options.Quorum) && !force {
-			c.refuse(id, "ERR Maintenance would not hold: "+itoa(o)+" of "+itoa(voters)+" Sentinels can fail over alone. Repeat with FORCE. "+c.unsupportedPeers(m))
+			c.refuse(id, "ERR Maintenance would not be effective: "+itoa(o)+" of "+itoa(voters)+" Sentinels do not support it and can fail over without the others. Add FORCE to continue anyway. "+c.unsupportedPeers(m))
 			return
 		}
 	}
@@ -190,9 +190,9 @@ func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Durat
 	c.noteMaintenance(m, said, c.now.Mono+lasts)
 	switch {
 	case lasts > 0:
-		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' begins, "+strconv.FormatInt(int64(lasts/time.Second), 10)+" s, by "+shortID(said.By))
+		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' started for "+strconv.FormatInt(int64(lasts/time.Second), 10)+" s by Sentinel "+shortID(said.By))
 	case was:
-		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' is over")
+		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
 	}
 	for _, p := range m.peers {
 		// A peer that misses OFF stays in maintenance until the original end.
@@ -284,7 +284,7 @@ func (c *Core) endMaintenance(m *master) {
 	if said := m.options.Maintenance; said.End > 0 && !c.inMaintenance(m) {
 		said.End = 0
 		c.noteMaintenance(m, said, m.maintained)
-		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' is over")
+		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
 	}
 }
 

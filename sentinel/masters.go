@@ -17,7 +17,7 @@ import (
 //
 // Rule: K-2.8, E-18, E-21.
 func (c *Core) addMaster(name string, addr replication.Addr, options conf.Options, of *shard) *master {
-	invariant.That(c.byName[name] == nil, "K-2.8", "%s is watched already", name)
+	invariant.That(c.byName[name] == nil, "K-2.8", "%s is already monitored", name)
 	m := &master{
 		shard:          of,
 		options:        options,
@@ -65,10 +65,10 @@ func unreported() replication.Info {
 func (c *Core) load(f *conf.Master, of *shard) error {
 	addr, ok := c.address(f.Addr.Host, f.Addr.Port)
 	if !ok {
-		return fmt.Errorf("master %s: bad address %s", f.Name, replication.Join(f.Addr.Host, f.Addr.Port))
+		return fmt.Errorf("master %s: invalid address %s", f.Name, replication.Join(f.Addr.Host, f.Addr.Port))
 	}
 	if c.byName[f.Name] != nil {
-		return fmt.Errorf("master %s: name in use", f.Name)
+		return fmt.Errorf("master %s: duplicate name", f.Name)
 	}
 	m := c.addMaster(f.Name, addr, f.Options.Clone(), of)
 	m.configEpoch = quorum.Epoch(f.ConfigEpoch)
@@ -81,7 +81,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 	for _, r := range f.Replicas {
 		addr, ok := c.address(r.Host, r.Port)
 		if !ok {
-			return fmt.Errorf("master %s: bad replica address %s", f.Name, replication.Join(r.Host, r.Port))
+			return fmt.Errorf("master %s: invalid replica address %s", f.Name, replication.Join(r.Host, r.Port))
 		}
 		if m.findReplica(addr) == nil {
 			c.newReplica(m, addr)
@@ -90,7 +90,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 	for _, p := range f.Sentinels {
 		addr, ok := c.address(p.Addr.Host, p.Addr.Port)
 		if !ok {
-			return fmt.Errorf("master %s: bad sentinel address %s", f.Name, replication.Join(p.Addr.Host, p.Addr.Port))
+			return fmt.Errorf("master %s: invalid sentinel address %s", f.Name, replication.Join(p.Addr.Host, p.Addr.Port))
 		}
 		if p.RunID == "" || p.RunID == c.myID || m.findPeer(p.RunID) != nil {
 			continue
@@ -131,8 +131,8 @@ func (c *Core) replicaName(a replication.Addr) string {
 //
 // Rule: B-121.
 func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
-	invariant.That(runID != c.myID, "E-6", "we are a peer of ourselves")
-	invariant.That(m.findPeer(runID) == nil, "B-430", "peer %s of %s is known", runID, m.name)
+	invariant.That(runID != c.myID, "E-6", "adding this Sentinel as its own peer")
+	invariant.That(m.findPeer(runID) == nil, "B-430", "peer %s of %s is already known", runID, m.name)
 	p := &peer{
 		heardAt: c.now.Mono, answeredAt: c.now.Mono,
 		agreedAt: never, asksAt: never, askedAt: never, disputeAt: never,
@@ -168,7 +168,7 @@ func (c *Core) dismiss(i *instance) {
 //
 // Rule: K-2.9.
 func (c *Core) removeMaster(m *master) {
-	invariant.That(c.byName[m.name] == m, "K-2.9", "%s is removed and not watched", m.name)
+	invariant.That(c.byName[m.name] == m, "K-2.9", "removing %s, which is not monitored", m.name)
 	c.change() // before the rest: nobody is to be told of what a crash would undo
 	c.emit(Show{Master: m.name, Gone: true})
 	c.event(eventMonitorEnd, &m.instance, "")
@@ -181,7 +181,7 @@ func (c *Core) removeMaster(m *master) {
 	c.byAddr.remove(m, m.addr)
 	delete(c.byName, m.name)
 	c.masters = slices.DeleteFunc(c.masters, func(x *master) bool { return x == m })
-	invariant.That(len(c.masters) == len(c.byName), "K-2.9", "%d masters have %d names", len(c.masters), len(c.byName))
+	invariant.That(len(c.masters) == len(c.byName), "K-2.9", "%d masters are listed but %d are indexed by name", len(c.masters), len(c.byName))
 }
 
 // resetMaster forgets replicas, peers, opinions and a failover of m. What the
@@ -310,7 +310,7 @@ func (x *addrIndex) all(a replication.Addr) []*master {
 func (c *Core) reindex(m *master, old replication.Addr) {
 	c.byAddr.remove(m, old)
 	c.byAddr.add(m)
-	invariant.That(c.byAddr.find(m.addr) != nil, "K-2.3", "master %s is not filed under its address", m.name)
+	invariant.That(c.byAddr.find(m.addr) != nil, "K-2.3", "master %s is not indexed by its address", m.name)
 }
 
 // ms is d in whole milliseconds.

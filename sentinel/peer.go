@@ -49,19 +49,19 @@ func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *insta
 	switch {
 	// Who answers by its own run id holds the address, whatever anybody says.
 	case there != nil && there.proven():
-		c.dropHello(&h, from, "another Sentinel answers at its address")
+		c.dropHello(&h, from, "another Sentinel replies at its address")
 		return nil
 	case there == nil && len(m.peers) >= maxPeers:
 		there = c.dispensable(m)
 		if there == nil {
-			c.dropHello(&h, from, "too many Sentinels are known")
+			c.dropHello(&h, from, "the limit of known Sentinels has been reached")
 			return nil
 		}
 	}
 	// Each new peer is an event, a write and a connection: strangers must not make
 	// thousands of them.
 	if !m.admitted.take(c.now.Mono, time.Second, peerBurst) {
-		c.dropHello(&h, from, "too many Sentinels are new")
+		c.dropHello(&h, from, "new Sentinels are appearing too quickly")
 		return nil
 	}
 	addr, ok := c.address(h.ip, h.port)
@@ -77,7 +77,7 @@ func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *insta
 		c.event(eventSentinelInvalidAddr, &there.instance, "")
 		c.removePeer(there)
 	default:
-		c.logLine(LevelNotice, there.describe(c)+" is forgotten: it never answered, and there are too many")
+		c.logLine(LevelNotice, there.describe(c)+" removed: it never replied, and the limit of known Sentinels has been reached")
 		c.removePeer(there)
 	}
 	p := c.newPeer(m, addr, h.runID)
@@ -166,7 +166,7 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 	// Read before the loop gives all the new address.
 	others, elsewhere := 0, !p.link.users[0].addr.Same(addr)
 	for _, u := range p.link.users {
-		invariant.That(u.runID == p.runID, "B-121", "a peer moves with another")
+		invariant.That(u.runID == p.runID, "B-121", "moving a link that another peer uses")
 		u.addr = addr
 		c.bindName(u)
 		u.peer.hello = "" // its repetition is none: it tells another address
@@ -194,7 +194,7 @@ func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 // removePeer forgets p; its run id may be known under other masters still.
 func (c *Core) removePeer(p *peer) {
 	m := p.of
-	invariant.That(m.findPeer(p.runID) == p, "B-430", "peer %s of %s is forgotten and not known", p.runID, m.name)
+	invariant.That(m.findPeer(p.runID) == p, "B-430", "removing unknown peer %s of %s", p.runID, m.name)
 	m.peers = slices.DeleteFunc(m.peers, func(x *peer) bool { return x == p })
 	// Failed holds known peers only: one that comes back begins with its rank (E-11).
 	delete(m.election.failed, quorum.RunID(p.runID))

@@ -91,7 +91,7 @@ func (c *Core) ackStatus(p *peer, d *delivery) (ackState, string) {
 	case !p.connected():
 		return ackUnreachable, "it is unreachable"
 	case p.mute():
-		return ackUnreachable, "another process answers at its address"
+		return ackUnreachable, "another process replies at its address"
 	case kindKnown && l.kindError != "":
 		return ackFailed, "it refused INFO, which identifies gosentinel peers: " + l.kindError
 	case kindKnown && !l.isGosentinel:

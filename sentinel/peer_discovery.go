@@ -165,12 +165,12 @@ func (c *Core) census(m *master) (all int, why string) {
 	case known == 1:
 		return 1, "no other Sentinel is known"
 	case known > maxListed:
-		return known, "too many are known"
+		return known, "too many Sentinels are known to compare peer lists"
 	}
 	ids := make(map[string]bool, known)
 	for _, p := range m.peers {
 		if !p.toldList() {
-			return known, shortID(p.runID) + " is not connected or has not told whom it knows"
+			return known, shortID(p.runID) + " is not connected or has not reported its peers"
 		}
 		ids[p.runID] = true
 	}
@@ -179,7 +179,7 @@ func (c *Core) census(m *master) (all int, why string) {
 			// Who is down there may be just the one that RESET was to forget, so it keeps nobody
 			// waiting (E-18).
 			if !n.down && !ids[n.runID] {
-				return known, shortID(p.runID) + " knows " + shortID(n.runID) + ", we do not"
+				return known, shortID(p.runID) + " knows " + shortID(n.runID) + ", which this Sentinel has not discovered"
 			}
 		}
 	}
@@ -191,7 +191,7 @@ func (c *Core) census(m *master) (all int, why string) {
 	all = len(ids) + 1
 	// But it counts: the few that are left must be enough of all that there may be.
 	if known < quorum.Need(all, m.options.Quorum) {
-		return all, itoa(known) + " are too few of " + itoa(all) + " that were named"
+		return all, itoa(known) + " of " + itoa(all) + " reported Sentinels known, too few for a failover"
 	}
 	return all, ""
 }

@@ -61,15 +61,15 @@ func TestDiscoveryIsClosedWhenAllHaveToldWhomTheyKnow(t *testing.T) {
 	}{
 		{"nobody was met", 1, nil, "no other Sentinel is known"},
 		{"all know all", 2, []resp.Value{peerList(testID, c), peerList(testID, b)}, ""},
-		{"one knows another", 2, []resp.Value{peerList(testID, c), peerList(testID, b, stranger)}, "cccccccc knows dddddddd, we do not"},
+		{"one knows another", 2, []resp.Value{peerList(testID, c), peerList(testID, b, stranger)}, "cccccccc knows dddddddd, which this Sentinel has not discovered"},
 		{"one knows another that is down", 2, []resp.Value{peerList(testID, c), peerList(testID, b, stranger+"!")}, ""},
-		{"too few of those named", 1, []resp.Value{peerList(testID, c+"!", stranger+"!", peerID(3)+"!")}, "2 are too few of 5 that were named"},
-		{"fewer than the quorum", 3, []resp.Value{peerList(testID)}, "2 are too few of 2 that were named"},
-		{"one does not know us", 2, []resp.Value{peerList(testID, c), peerList(b)}, "cccccccc is not connected or has not told whom it knows"},
-		{"one may not be asked", 2, []resp.Value{peerList(testID, c), resp.Err("NOPERM this user has no permissions")}, "cccccccc is not connected or has not told whom it knows"},
-		{"one answers nonsense", 2, []resp.Value{peerList(testID, c), resp.List(resp.Str("x"))}, "cccccccc is not connected or has not told whom it knows"},
-		{"a run id that is none", 2, []resp.Value{peerList(testID, c), peerList(testID, "x")}, "cccccccc is not connected or has not told whom it knows"},
-		{"a list without end", 2, []resp.Value{peerList(testID, c), resp.List(make([]resp.Value, 1000)...)}, "cccccccc is not connected or has not told whom it knows"},
+		{"too few of those named", 1, []resp.Value{peerList(testID, c+"!", stranger+"!", peerID(3)+"!")}, "2 of 5 reported Sentinels known, too few for a failover"},
+		{"fewer than the quorum", 3, []resp.Value{peerList(testID)}, "2 of 2 reported Sentinels known, too few for a failover"},
+		{"one does not know us", 2, []resp.Value{peerList(testID, c), peerList(b)}, "cccccccc is not connected or has not reported its peers"},
+		{"one may not be asked", 2, []resp.Value{peerList(testID, c), resp.Err("NOPERM this user has no permissions")}, "cccccccc is not connected or has not reported its peers"},
+		{"one answers nonsense", 2, []resp.Value{peerList(testID, c), resp.List(resp.Str("x"))}, "cccccccc is not connected or has not reported its peers"},
+		{"a run id that is none", 2, []resp.Value{peerList(testID, c), peerList(testID, "x")}, "cccccccc is not connected or has not reported its peers"},
+		{"a list without end", 2, []resp.Value{peerList(testID, c), resp.List(make([]resp.Value, 1000)...)}, "cccccccc is not connected or has not reported its peers"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := newRig(t, watched("mm", "10.0.0.1", 6379, tc.quorum))

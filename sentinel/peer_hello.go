@@ -46,7 +46,7 @@ func parseHello(payload string) (h helloMessage, why string) {
 		var more bool
 		f[i], rest, more = strings.Cut(rest, ",")
 		if more != (i < 7) {
-			return h, "it has not 8 fields"
+			return h, "it does not have 8 fields"
 		}
 	}
 	var ok bool
@@ -61,13 +61,13 @@ func parseHello(payload string) (h helloMessage, why string) {
 		return h, "the master's port is " + badPort(f[6])
 	}
 	if !conf.ValidRunID(h.runID) {
-		return h, "its run id is not one"
+		return h, "its run ID is invalid"
 	}
 	if h.epoch, ok = cleanEpoch(f[3]); !ok {
-		return h, "its current epoch is not one"
+		return h, "its current epoch is invalid"
 	}
 	if h.masterConfig, ok = cleanEpoch(f[7]); !ok {
-		return h, "its config epoch is not one"
+		return h, "its config epoch is invalid"
 	}
 	return h, ""
 }
@@ -82,7 +82,7 @@ func badPort(s string) string {
 	if s == "0" {
 		return "0"
 	}
-	return "not one"
+	return "invalid"
 }
 
 func cleanEpoch(s string) (quorum.Epoch, bool) {
@@ -123,9 +123,9 @@ func (c *Core) receiveHello(raw []byte, from *instance) {
 	// (E-45).
 	c.votingSuspended.hear(c.now.Mono, max(h.epoch, h.masterConfig))
 	if c.isStranger(m, &h, from) {
-		c.turnAway(h.master, findingStranger, "Sentinel %s %s says that the master is %s: not admitted",
+		c.turnAway(h.master, findingStranger, "rejected unknown Sentinel %s %s, which announces %s as the master",
 			shortID(h.runID), replication.Join(h.ip, h.port), replication.Join(h.masterIP, h.masterPort))
-		c.dropHello(&h, from, "it names another master, and is no Sentinel of ours")
+		c.dropHello(&h, from, "it comes from an unknown Sentinel and announces a different master")
 		return
 	}
 	p := c.introduce(m, h, from)
@@ -499,7 +499,7 @@ func (c *Core) dropHello(h *helloMessage, from *instance, why string) {
 		h.runID = ""
 	}
 	if list.begin(c.now.Mono, topicHello, h.runID) {
-		c.logLine(LevelWarning, fmt.Sprintf("%s from %s is dropped: %s (%d dropped so far)", who, sender, why, b.dropped))
+		c.logLine(LevelWarning, fmt.Sprintf("%s from %s was dropped: %s (%d dropped so far)", who, sender, why, b.dropped))
 	}
 }
 
@@ -509,6 +509,6 @@ func (c *Core) dropHello(h *helloMessage, from *instance, why string) {
 // Rule: W-32.
 func (c *Core) goodHello(m *master, h *helloMessage) {
 	if lasted, tell := m.link.complaints.end(c.now.Mono, topicHello, h.runID); tell {
-		c.logLine(LevelWarning, fmt.Sprintf("The hello of Sentinel %s about %s is no longer dropped, after %d s", h.runID, m.name, lasted/time.Second))
+		c.logLine(LevelWarning, fmt.Sprintf("Hellos of Sentinel %s about %s are accepted again after %d s", h.runID, m.name, lasted/time.Second))
 	}
 }

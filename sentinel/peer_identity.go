@@ -147,7 +147,7 @@ func (c *Core) tellIdentity(l *link, v resp.Value, was proof) {
 	if l.proof != proofRefuted {
 		if was == proofRefuted && l.accusedAt != never {
 			l.accusedAt = never
-			c.logLine(LevelNotice, i.describe(c)+" answers by its own run id again: its vote counts")
+			c.logLine(LevelNotice, i.describe(c)+" replies with its own run ID again, so its vote counts")
 		}
 		return
 	}
@@ -155,14 +155,14 @@ func (c *Core) tellIdentity(l *link, v resp.Value, was proof) {
 		return
 	}
 	l.accusedAt = c.now.Mono
-	who := "something that is no Sentinel"
+	who := "a process that is not a Sentinel"
 	switch {
 	case v.Str == c.myID:
 		who = "this Sentinel itself"
 	case conf.ValidRunID(v.Str):
 		who = "Sentinel " + v.Str
 	}
-	c.logLine(LevelWarning, fmt.Sprintf("%s has no vote: %s answers there", i.describe(c), who))
+	c.logLine(LevelWarning, fmt.Sprintf("%s has no vote: %s replies at its address", i.describe(c), who))
 }
 
 // unanswered reports whether nobody has answered on l for long enough to say

@@ -154,12 +154,12 @@ func TestAFalsePeerIsTold(t *testing.T) {
 		return told(w.c.finish())
 	}
 	bad := "# sentinel " + peerID(0) + " 10.0.0.3 26379 @ mm 10.0.0.1 6379 has no vote: "
-	require.Contains(t, lines(resp.Str(testID)), bad+"this Sentinel itself answers there")
+	require.Contains(t, lines(resp.Str(testID)), bad+"this Sentinel itself replies at its address")
 	require.Empty(t, lines(resp.Str(testID)))
 	w.pass(time.Minute)
-	require.Contains(t, lines(resp.Str(peerID(1))), bad+"Sentinel "+peerID(1)+" answers there")
-	require.Contains(t, strings.Join(lines(resp.Str(peerID(0))), "\n"), "answers by its own run id again")
-	require.Contains(t, lines(resp.Str("x")), bad+"something that is no Sentinel answers there")
+	require.Contains(t, lines(resp.Str(peerID(1))), bad+"Sentinel "+peerID(1)+" replies at its address")
+	require.Contains(t, strings.Join(lines(resp.Str(peerID(0))), "\n"), "replies with its own run ID again")
+	require.Contains(t, lines(resp.Str("x")), bad+"a process that is not a Sentinel replies at its address")
 }
 
 // Of two peers at one address that will not tell who they are, only under the

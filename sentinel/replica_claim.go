@@ -55,7 +55,7 @@ func (c *Core) recognise(r *replica) {
 		r.identity.strangeAt = 0
 	case r.identity.strangeAt == 0:
 		r.identity.strangeAt = max(c.now.Mono, 1)
-		c.logLine(LevelNotice, fmt.Sprintf("%s is a master that is not known: left alone for now (run id %s)", r.describe(c), in.RunID))
+		c.logLine(LevelNotice, fmt.Sprintf("%s is an unknown master, so this Sentinel does not reconfigure it yet (run ID %s)", r.describe(c), in.RunID))
 	}
 	c.judgeClaims(r)
 }

@@ -81,16 +81,16 @@ func (r *Report) Headline() string {
 			text += " in " + Lasting(time.Duration(writable)*time.Microsecond)
 		}
 	case "recovered":
-		text += r.From + " answers again after " + lasted
+		text += r.From + " recovered after " + lasted
 	case "unfinished":
-		text += "what began at " + r.From + " is not over"
+		text += "the outage or failover of " + r.From + " is unfinished"
 	default:
 		text += "no failover from " + r.From + " (" + strings.ReplaceAll(r.Result, "_", " ") + ") in " + lasted
 	}
 	if r.Epoch > 0 {
 		text += ", epoch " + strconv.FormatUint(r.Epoch, 10)
 	}
-	return text + ", " + map[string]string{"leader": "led by us", "voter": "with our vote", "observer": "as we saw it"}[r.Role]
+	return text + ", " + map[string]string{"leader": "led by this Sentinel", "voter": "with this Sentinel's vote", "observer": "observed by this Sentinel"}[r.Role]
 }
 
 // Text is the whole report for people: the headline, then a line for each thing
@@ -111,7 +111,7 @@ func (r *Report) Text() string {
 		fmt.Fprintf(&b, "%10s  %s\n", since, text)
 	}
 	if silent, ok := r.Phases["detect_us"]; ok {
-		line(-silent, "last good PING reply")
+		line(-silent, "last valid PING reply")
 	}
 	for _, m := range r.Marks {
 		line(m.At, m.Text)

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 )
 
@@ -64,7 +65,7 @@ func (c *Core) report(t eventType, e *Event, m *master) {
 	case eventSelectedSlave:
 		c.reportChoice(m, e.Instance)
 	case eventFailoverStateWaitPromotion:
-		c.mark(m, "ordered", us, "%s is told to be the master", e.Instance)
+		c.mark(m, "ordered", us, "promotion command sent to %s", e.Instance)
 	case eventPromotedSlave:
 		c.reportPromotion(m, e.Instance)
 	case eventSlaveReconfSent, eventSlaveReconfDone:
@@ -120,9 +121,9 @@ func (c *Core) mark(m *master, code, who, format string, args ...any) {
 
 // markEvent notes an event about a replica.
 func (c *Core) markEvent(m *master, e *Event, code string) {
-	what := "is told to follow"
+	what := "was sent the new master's address"
 	if code == "reconf_done" {
-		what = "follows"
+		what = "replicates from the new master"
 	}
 	c.mark(m, code, e.Instance, "%s %s", e.Instance, what)
 }
@@ -137,7 +138,7 @@ func (c *Core) reportDown(m *master) {
 		x.Phases["detect_us"] = micros(l.silence(c))
 		delete(x.Phases, "elect_us") // of a leader before the outage
 	}
-	c.mark(m, "sdown", us, "we see it down: silent for %s, down-after is %s", Lasting(l.silence(c)), Lasting(m.downAfter))
+	c.mark(m, "sdown", us, "SDOWN: no valid PING reply for %s, down-after is %s", Lasting(l.silence(c)), Lasting(m.downAfter))
 }
 
 func (c *Core) reportAgreement(m *master) {
@@ -145,7 +146,7 @@ func (c *Core) reportAgreement(m *master) {
 		x.odown = c.now.Mono
 		x.Phases["agree_us"] = micros(c.now.Mono - x.outage())
 	}
-	c.mark(m, "odown", us, "%d of %d see it down, quorum is %d", c.agreeing(m), m.voters(), m.options.Quorum)
+	c.mark(m, "odown", us, "ODOWN: reported down by %d of %s, quorum is %d", c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
 }
 
 func (c *Core) reportElection(m *master) {
@@ -163,7 +164,7 @@ func (c *Core) reportElection(m *master) {
 		x.elected = c.now.Mono
 		x.Phases["elect_us"] = micros(c.now.Mono - since)
 	}
-	c.mark(m, "elected", us, "elected with %d of %d votes, %d needed", m.votes(), m.failover.voters, m.need())
+	c.mark(m, "elected", us, "elected with %d of %s, %d needed", m.votes(), plural.Count(m.failover.voters, "vote"), m.need())
 }
 
 // reportVote notes a vote of ours. With the first one the shell gets the report: if
@@ -172,11 +173,11 @@ func (c *Core) reportVote(m *master, e *Event) {
 	x := c.openReport(m, "learnt")
 	if e.RunID == c.myID {
 		x.Role = "leader"
-		c.mark(m, "stood", us, "we stand in epoch %d", e.Epoch)
+		c.mark(m, "stood", us, "started an election in epoch %d", e.Epoch)
 	} else {
 		x.Role = "voter"
 		who := c.candidateName(m, quorum.RunID(e.RunID))
-		c.mark(m, "voted", us, "we vote for %s in epoch %d", who, e.Epoch)
+		c.mark(m, "voted", us, "voted for %s in epoch %d", who, e.Epoch)
 	}
 	x.Epoch = e.Epoch
 	if !x.handedIn {
@@ -198,7 +199,7 @@ func (c *Core) reportVoice(m *master, p *peer, v quorum.VoteReply, epoch quorum.
 	x.Votes = append(x.Votes, CountedVote{
 		Peer: c.replicaName(p.addr), RunID: p.runID, Kind: kind, Answered: micros(c.now.Mono - x.began), Voice: v.String(), Epoch: uint64(epoch),
 	})
-	c.mark(m, "answered", c.replicaName(p.addr), "%s answers to our request for its vote: %s", c.replicaName(p.addr), v)
+	c.mark(m, "answered", c.replicaName(p.addr), "vote reply from %s: %s", c.replicaName(p.addr), v)
 }
 
 // reportChoice notes what was known of the replicas when one was chosen.
@@ -216,7 +217,7 @@ func (c *Core) reportChoice(m *master, chosen string) {
 			why = s.Because
 		}
 	}
-	c.mark(m, "selected", us, "%s is chosen: %s", chosen, why)
+	c.mark(m, "selected", us, "selected %s: %s", chosen, why)
 }
 
 func (c *Core) reportPromotion(m *master, promoted string) {
@@ -225,7 +226,7 @@ func (c *Core) reportPromotion(m *master, promoted string) {
 		return
 	}
 	x.To, x.Epoch = promoted, uint64(m.configEpoch)
-	c.mark(m, "role_seen", promoted, "%s reports to be a master: it takes writes", promoted)
+	c.mark(m, "role_seen", promoted, "%s reports the master role and accepts writes", promoted)
 	x.proven = c.now.Mono
 	x.Phases["promote_us"] = micros(c.now.Mono - max(x.elected, x.outage()))
 	x.Phases["writable_us"] = micros(c.now.Mono - x.outage())
@@ -258,7 +259,7 @@ func (c *Core) reportAbort(m *master, result string) {
 		return
 	}
 	x.Result = result
-	c.mark(m, "gave_up", us, "our attempt in epoch %d ends: %s", m.failover.epoch, result)
+	c.mark(m, "gave_up", us, "this Sentinel's attempt in epoch %d ended: %s", m.failover.epoch, result)
 	if !m.sdown {
 		c.closeReport(m, result)
 	}
@@ -277,7 +278,7 @@ func (c *Core) reportSwitch(m *master, to string, ours bool) {
 		x.Role = "voter" // another was first
 	}
 	x.To, x.Epoch = to, uint64(m.configEpoch)
-	c.mark(m, "switched", us, "%s is the master for clients of this Sentinel", to)
+	c.mark(m, "switched", us, "this Sentinel now returns %s as the master", to)
 	c.closeReport(m, "switched")
 }
 
@@ -287,7 +288,7 @@ func (c *Core) reportRecovery(m *master) {
 		m.openReport = nil
 		return
 	}
-	c.mark(m, "ended", us, "it answers again")
+	c.mark(m, "ended", us, "the master is responding again")
 	c.closeReport(m, "recovered")
 }
 

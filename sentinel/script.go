@@ -102,7 +102,7 @@ func (s *scripts) startDue(j *scriptJob) time.Duration {
 }
 
 func (s *scripts) start(c *Core, j *scriptJob) {
-	invariant.That(!j.running && s.running < maxRunningScripts, "B-923", "a script is started that runs, or one too many")
+	invariant.That(!j.running && s.running < maxRunningScripts, "B-923", "starting a script that is already running or exceeds the limit")
 	s.lastJob++
 	j.id = s.lastJob
 	j.running, j.killed, j.pid = true, false, 0
@@ -166,7 +166,7 @@ func (c *Core) scriptDone(in ScriptDone) {
 // Rule: B-924.
 func (c *Core) scriptEnded(j *scriptJob, code, signal int) {
 	s := &c.scripts
-	invariant.That(j.running && s.running > 0, "B-924", "a script has ended that did not run")
+	invariant.That(j.running && s.running > 0, "B-924", "a script that was not running has ended")
 	s.running--
 	j.running, j.pid = false, 0
 	c.touch(s)

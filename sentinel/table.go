@@ -85,7 +85,7 @@ func (t *table) endRow() {
 	case 3:
 		n /= 2
 	}
-	invariant.That(10 <= n && n <= 99, "K-2.1", "a row with a header for %d", n)
+	invariant.That(10 <= n && n <= 99, "K-2.1", "row length %d does not fit the two-digit header", n)
 	t.text[t.head+1], t.text[t.head+2] = byte('0'+n/10), byte('0'+n%10)
 }
 

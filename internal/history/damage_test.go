@@ -63,7 +63,7 @@ func TestUnreadableLinesAreSkipped(t *testing.T) {
 				path := fileWith(t, text)
 				s, log := session(path, 0, report(3, "m", "switched"))
 				require.False(t, s.Failing())
-				require.Contains(t, log, "Skipped 1 unreadable line(s) in history file "+path)
+				require.Contains(t, log, "Skipped 1 unreadable line in history file "+path)
 				s, _ = session(path, 0)
 				require.Len(t, s.List(Query{}), 3)
 			})

@@ -77,7 +77,7 @@ func (s *Store) Open(o Options) {
 		var sc scan
 		err := guard.Run(func() { sc = s.load(f.path) })
 		if err == nil && !sc.writable() {
-			err = errors.New(filepath.Base(f.path) + " is of another Sentinel or version, or is not a history file; move it away and restart")
+			err = errors.New(filepath.Base(f.path) + " belongs to another Sentinel or version, or is not a history file; move it away and restart")
 		}
 		if err != nil {
 			f.fail(err)
@@ -119,7 +119,7 @@ func (f *file) write(r *sentinel.Report) {
 // fail tells of the first of some errors in a row.
 func (f *file) fail(err error) {
 	if !f.failing.Swap(true) {
-		f.log.Warn(fmt.Sprintf("Reports of failovers are kept in memory only: %s", err))
+		f.log.Warn(fmt.Sprintf("Cannot write the history file, so failover reports are kept in memory only: %s", err))
 	}
 }
 
@@ -152,7 +152,7 @@ func (f *file) append(r *sentinel.Report) {
 		return
 	}
 	if f.failing.Swap(false) {
-		f.log.Info("Reports of failovers are written again")
+		f.log.Info("Failover reports are being written to the history file again")
 	}
 }
 

@@ -45,7 +45,7 @@ func TestCommand(t *testing.T) {
 		}
 		return all
 	}
-	first := "a: switched from 10.0.0.1:6379 to 10.0.0.2:6379 in 8.9 ms, epoch 3, led by us"
+	first := "a: switched from 10.0.0.1:6379 to 10.0.0.2:6379 in 8.9 ms, epoch 3, led by this Sentinel"
 	require.Equal(t, first, texts(ask(""))[0])
 	require.Len(t, ask("").Elems, 3)
 	require.Equal(t, []string{first}, texts(ask("a limit 1")))
@@ -116,7 +116,7 @@ func TestFileComesBack(t *testing.T) {
 	all := s.List(Query{})
 	require.Equal(t, "recovered", all[0].Result)
 	require.Equal(t, "unfinished", all[1].Result)
-	require.Equal(t, "this Sentinel has ended before that was over", all[1].Marks[1].Text)
+	require.Equal(t, "this Sentinel stopped before the outage or failover ended", all[1].Marks[1].Text)
 	require.GreaterOrEqual(t, len(all), 5)
 	s = open("me")
 	s.Close()
@@ -132,7 +132,7 @@ func TestFileComesBack(t *testing.T) {
 	after, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, string(text), string(after), "the file of another is left alone")
-	require.Contains(t, log.String(), "Reports of failovers are kept in memory only: h.jsonl is of another Sentinel or version")
+	require.Contains(t, log.String(), "Cannot write the history file, so failover reports are kept in memory only: h.jsonl belongs to another Sentinel or version")
 }
 
 // What cannot be written costs one warning, and is written as soon as it can be.
@@ -151,6 +151,6 @@ func TestUnwritable(t *testing.T) {
 	s.Close()
 	require.False(t, s.Failing())
 	require.Equal(t, 1, strings.Count(log.String(), "WARN"))
-	require.Contains(t, log.String(), "Reports of failovers are written again")
+	require.Contains(t, log.String(), "Failover reports are being written to the history file again")
 	require.Len(t, s.List(Query{Master: "m"}), 3)
 }

@@ -88,7 +88,7 @@ func decodeLine(line []byte) (entry, error) {
 		return entry{}, err
 	}
 	if rec.ID == "" {
-		return entry{}, errors.New("the report has no id")
+		return entry{}, errors.New("the report has no ID")
 	}
 	// The size is that of the complete form: a short line can expand to many empty marks.
 	return entry{report: &rec.Report, size: len(rec.JSON()), lossy: !rec.Escaped && bytes.Contains(line, []byte(`\ufffd`))}, nil

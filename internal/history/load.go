@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 
+	"gosentinel/internal/plural"
 	"gosentinel/sentinel"
 )
 
@@ -70,7 +71,7 @@ func (s *Store) load(path string) (sc scan) {
 		s.file.fail(err)
 	}
 	if sc.skipped > 0 && sc.writable() {
-		s.file.log.Warn(fmt.Sprintf("Skipped %d unreadable line(s) in history file %s and loaded the rest; the first is %s", sc.skipped, path, sc.firstSkipped))
+		s.file.log.Warn(fmt.Sprintf("Skipped %s in history file %s and loaded the rest; the first is %s", plural.Count(sc.skipped, "unreadable line"), path, sc.firstSkipped))
 	}
 	return sc
 }
@@ -108,7 +109,7 @@ func (s *Store) loadLine(line []byte, sc *scan) error {
 	}
 	sc.ours = true
 	if r := e.report; r.Result == "unfinished" {
-		r.Marks = append(r.Marks, sentinel.Mark{Code: "ended", Who: "us", Text: "this Sentinel has ended before that was over"})
+		r.Marks = append(r.Marks, sentinel.Mark{Code: "ended", Who: "us", Text: "this Sentinel stopped before the outage or failover ended"})
 	}
 	s.put(e)
 	return nil

@@ -103,7 +103,7 @@ func TestOtherFormats(t *testing.T) {
 	}
 	_, err := play(of(1))
 	require.ErrorIs(t, err, ErrFormat)
-	require.ErrorContains(t, err, "a trace of another format: 1; this program opens formats 2 and 5")
+	require.ErrorContains(t, err, "unsupported trace format: 1; this program opens formats 2 and 5")
 	_, err = play(of(6))
 	require.ErrorIs(t, err, ErrFormat)
 	_, err = play(of(5))
@@ -287,7 +287,7 @@ func TestOtherFilesAreLeftAlone(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "sentinel monitor m 10.0.0.1 6379 1\n", string(text))
 		require.Len(t, log.lines, 1)
-		require.Contains(t, log.lines[0], "is there already and is no trace")
+		require.Contains(t, log.lines[0], "already exists and is not a trace file")
 	}
 }
 

@@ -31,9 +31,9 @@ const (
 
 var (
 	// ErrNotTrace says that a file is not a trace.
-	ErrNotTrace = errors.New("not a trace")
+	ErrNotTrace = errors.New("not a trace file")
 	// ErrFormat says that a file is a trace in a form of another version.
-	ErrFormat = errors.New("a trace of another format")
+	ErrFormat = errors.New("unsupported trace format")
 	// ErrCut says that a trace ends in the middle of a record, as one does
 	// whose process was killed.
 	ErrCut = errors.New("the trace ends in the middle of a record")

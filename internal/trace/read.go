@@ -139,7 +139,7 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 	case kindSlept:
 		return read[sentinel.Slept](d)
 	}
-	d.fail(fmt.Errorf("input of kind %d", kind))
+	d.fail(fmt.Errorf("unknown input kind %d", kind))
 	return nil
 }
 
@@ -226,11 +226,11 @@ func (d *decoder) action(kind actionKind) sentinel.Action {
 	case kindDiskSick:
 		return read[sentinel.DiskSick](d)
 	}
-	d.fail(fmt.Errorf("action of kind %d", kind))
+	d.fail(fmt.Errorf("unknown action kind %d", kind))
 	return nil
 }
 
-var errValue = errors.New("a reply that is none")
+var errValue = errors.New("invalid reply encoding")
 
 // value reads what follows the head of a value.
 func (d *decoder) value(head uint64, depth int) resp.Value {

@@ -212,7 +212,7 @@ func (r *Recorder) next() {
 		r.broken = true
 		return
 	}
-	why := "the one before is full"
+	why := "the previous file was full"
 	if r.broken {
 		why = "the recording was interrupted"
 	}

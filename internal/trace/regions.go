@@ -95,7 +95,7 @@ func (s *saver) visit(v reflect.Value) error {
 			return nil
 		}
 		if s.maps[v.UnsafePointer()] {
-			return fmt.Errorf("two variables hold one %s", t)
+			return fmt.Errorf("two variables share one %s", t)
 		}
 		s.maps[v.UnsafePointer()] = true
 		for it := v.MapRange(); it.Next(); {

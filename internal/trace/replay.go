@@ -119,7 +119,7 @@ func (p *Player) next() (Moment, error) {
 	p.number++
 	recorded := Moment{Number: p.number, Since: since, At: r.at, Input: r.in, Effects: r.effects, Died: r.died}
 	if (r.in == nil) != (p.number == 1 && p.Header.Segment == 0) {
-		return recorded, fmt.Errorf("%w: a start that is none", ErrCorrupt)
+		return recorded, fmt.Errorf("%w: missing or misplaced start record", ErrCorrupt)
 	}
 	if p.RecordedOnly != nil {
 		return recorded, nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/plural"
 	"gosentinel/sentinel"
 )
 
@@ -52,14 +53,14 @@ func Report(w io.Writer, o ReportOptions) error {
 	// so a dump of its trace lists the records on the way.
 	r := reporter{w: bufio.NewWriter(w), p: p, listRecords: o.Dump && !o.Strict && !h.sameBuild()}
 	until := r.until(o.Until)
-	r.line("recorded by gosentinel %s; file %d of its process, because of: %s", h.Version, h.Segment+1, h.Why)
-	r.line("begins at %s", clockText(h.At))
+	r.line("recorded by gosentinel %s; file %d of its process, opened because: %s", h.Version, h.Segment+1, h.Why)
+	r.line("starts at %s", clockText(h.At))
 	if !h.sameBuild() {
 		r.otherBuild()
 	}
 	err = r.play(until)
 	if err == nil && o.Until != "" && p.Limit == 0 && !r.reached {
-		err = fmt.Errorf("%s: %q is not reached", o.Path, o.Until)
+		err = fmt.Errorf("%s: the trace ends before %q", o.Path, o.Until)
 	}
 	var d *Difference
 	if errors.As(err, &d) {
@@ -67,10 +68,10 @@ func Report(w io.Writer, o ReportOptions) error {
 		r.difference(d)
 		o.Dump = true
 	} else if p.RecordedOnly != nil {
-		r.line("read %d records, to %s; %d re-executed, %d shown as recorded",
-			r.last.Number, sinceText(r.last.Since), p.Executed, r.last.Number-p.Executed)
+		r.line("read %s, to %s; %d re-executed, %d shown as recorded",
+			plural.Count(r.last.Number, "record"), sinceText(r.last.Since), p.Executed, r.last.Number-p.Executed)
 	} else {
-		r.line("replayed %d records, to %s", r.last.Number, sinceText(r.last.Since))
+		r.line("replayed %s, to %s", plural.Count(r.last.Number, "record"), sinceText(r.last.Since))
 	}
 	r.state(o)
 	return errors.Join(err, r.w.Flush())

@@ -30,7 +30,7 @@ func TestReport(t *testing.T) {
 	for _, path := range d.files {
 		if text, err := report(ReportOptions{Path: path}); err == nil && strings.Contains(text, "+elected-leader") {
 			leader = path
-			require.Contains(t, text, "recorded by gosentinel test; file 1 of its process, because of: start\n")
+			require.Contains(t, text, "recorded by gosentinel test; file 1 of its process, opened because: start\n")
 			require.Contains(t, text, "+switch-master m 10.0.0.1 6379 10.0.0.")
 			require.NotContains(t, text, "quorum is 2")
 		}
@@ -41,13 +41,13 @@ func TestReport(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, strings.Contains(text, "+odown master m 10.0.0.1 6379 #quorum 2/2"))
 	require.NotContains(t, text, "+elected-leader")
-	require.Contains(t, text, "2 of 3 see it down, quorum is 2: down by agreement since 0.0 ms (B-323)")
-	require.Contains(t, text, "m: asks for votes in epoch 1: 1 of 3, 2 needed\n")
-	require.Contains(t, text, "  KeepReport m: what began at 10.0.0.1:6379 is not over, epoch 1, led by us")
+	require.Contains(t, text, "reported down by 2 of 3 Sentinels, quorum is 2: ODOWN for 0.0 ms")
+	require.Contains(t, text, "m: requesting votes in epoch 1: 1 of 3, 2 needed\n")
+	require.Contains(t, text, "  KeepReport m: the outage or failover of 10.0.0.1:6379 is unfinished, epoch 1, led by this Sentinel")
 
 	text, err = report(ReportOptions{Path: leader, Until: "+elected-leader", Explain: true, Dump: true})
 	require.NoError(t, err)
-	require.Regexp(t, `our attempt \(automatic\) in epoch 1 began .* in state (select_slave|wait_promotion) for 0.0 ms: [23] of 3 votes, 2 needed \(E-30\)`, text)
+	require.Regexp(t, `this Sentinel's failover \(automatic\) in epoch 1 started .* in state (select_slave|wait_promotion) for 0.0 ms: [23] of 3 votes, 2 needed`, text)
 	require.Regexp(t, `failover (select_slave|wait_promotion) epoch=1`, text)
 
 	text, err = report(ReportOptions{Path: leader, Until: "+10s"})

@@ -173,7 +173,7 @@ func (s *saver) write(v reflect.Value) error {
 		}
 		n, ok := s.layout.index[v.Elem().Type().Elem()]
 		if !ok {
-			return fmt.Errorf("%s is not in the table of types", v.Elem().Type())
+			return fmt.Errorf("%s is not in the type table", v.Elem().Type())
 		}
 		s.length(n)
 		return s.writePointer(v.Elem())
@@ -213,7 +213,7 @@ func (s *saver) writePointer(v reflect.Value) error {
 	}
 	n, offset, ok := s.find(uintptr(v.UnsafePointer()))
 	if !ok {
-		return fmt.Errorf("a pointer to %s leads nowhere", v.Type().Elem())
+		return fmt.Errorf("a pointer to %s points outside the saved state", v.Type().Elem())
 	}
 	s.length(n)
 	s.uint(uint64(offset))
@@ -221,7 +221,7 @@ func (s *saver) writePointer(v reflect.Value) error {
 }
 
 // errState says that a saved state is not one.
-var errState = errors.New("the saved state is not one")
+var errState = errors.New("the saved state is invalid")
 
 // allocated is how many bytes the variables of a state may take for each byte
 // of its text: a slice that is nil takes 24 in memory and one there.

@@ -83,14 +83,14 @@ func (limit textLimit) value(v resp.Value) string {
 	case resp.Bulk, resp.Verbatim:
 		return limit.quote(v.Str)
 	case kindCut:
-		return fmt.Sprintf("a reply too long to be kept, with checksum %08x", uint32(v.Int))
+		return fmt.Sprintf("a reply too long to record, with checksum %08x", uint32(v.Int))
 	case resp.Fields:
 		return limit.value(v.Unfold())
 	}
 	var b strings.Builder
 	for i, e := range v.Elems {
 		if b.Len() > int(limit) {
-			fmt.Fprintf(&b, " ... %d in all", len(v.Elems))
+			fmt.Fprintf(&b, " ... %d in total", len(v.Elems))
 			break
 		}
 		if i > 0 {

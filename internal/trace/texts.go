@@ -78,7 +78,7 @@ func (e *encoder) text(s string) {
 	e.b = appendString(e.b, s)
 }
 
-var errText = errors.New("a text that is not there")
+var errText = errors.New("reference to an unknown string")
 
 // text reads what encoder.text has written.
 func (d *decoder) text() string {

@@ -143,5 +143,5 @@ func TestLongReplies(t *testing.T) {
 	e := newEncoder(nil)
 	e.effects(got, nil)
 	require.Equal(t, write(nil, long("aaaa")), e.b)
-	require.Contains(t, EffectText(got[0]), "a reply too long to be kept")
+	require.Contains(t, EffectText(got[0]), "a reply too long to record")
 }

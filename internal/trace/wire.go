@@ -200,7 +200,7 @@ func (e *encoder) rare(in sentinel.Input) {
 	case sentinel.Slept:
 		e.put(&in)
 	default:
-		panic(fmt.Sprintf("no such input: %T", in))
+		panic(fmt.Sprintf("unknown input type %T", in))
 	}
 }
 
@@ -296,7 +296,7 @@ func (e *encoder) action(a sentinel.Action, mask *masker) {
 	case sentinel.DiskSick:
 		e.body(kindDiskSick, &a)
 	default:
-		panic(fmt.Sprintf("no such action: %T", a))
+		panic(fmt.Sprintf("unknown action type %T", a))
 	}
 }
 

@@ -143,7 +143,7 @@ func (w *writer) fail(err error) {
 	w.retry = time.Now().Add(retryAfter)
 	if !w.told {
 		w.told = true
-		w.log(fmt.Sprintf("The recording of %s is interrupted: %s", w.path, err))
+		w.log(fmt.Sprintf("Trace recording to %s is interrupted: %s", w.path, err))
 	}
 }
 
@@ -207,7 +207,7 @@ func (w *writer) flush() {
 		w.fail(err)
 	case w.told && len(chunks) > 0 && !w.broken:
 		w.told = false
-		w.log(fmt.Sprintf("The recording of %s goes on", w.path))
+		w.log(fmt.Sprintf("Trace recording to %s has resumed", w.path))
 	}
 }
 
@@ -266,7 +266,7 @@ func replaceable(path string) error {
 	n, err := io.ReadFull(f, got)
 	if info, statErr := f.Stat(); statErr != nil || !info.Mode().IsRegular() || err != nil && err != io.EOF && err != io.ErrUnexpectedEOF ||
 		string(got[:n]) != mark[:n] {
-		return fmt.Errorf("%s is there already and is no trace", path)
+		return fmt.Errorf("%s already exists and is not a trace file; move it or choose another path", path)
 	}
 	return nil
 }

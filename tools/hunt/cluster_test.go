@@ -20,7 +20,7 @@ var clusterDefects = []defect{
 	{name: "who needs no full coverage is thought to stop", transcript: "cluster-partial.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"cluster/decide.go", "	if o.Partial {", "	if false {"},
 	}},
-	{name: "a takeover is never proven", transcript: "cluster-two-replicas.txt", shows: `given up: it does not report to be a master`, edits: []edit{
+	{name: "a takeover is never proven", transcript: "cluster-two-replicas.txt", shows: `aborted: it did not report the master role in time`, edits: []edit{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if m.shard != nil {"},
 	}},
 	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
@@ -67,7 +67,7 @@ var clusterDefects = []defect{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if false {"},
 		{"sentinel/failover_select.go", "case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):", "case false:"},
 	}},
-	{name: "each Sentinel moves masters to where they belong", transcript: "cluster-roles.txt", shows: `s3 \+\S+ Role of`, edits: []edit{
+	{name: "each Sentinel moves masters to where they belong", transcript: "cluster-roles.txt", shows: `s3 \+\S+ Moving the master of`, edits: []edit{
 		{"sentinel/cluster_repair.go", "act := c.tends(rc)", "act := len(rc.shards) > 0"},
 	}},
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{

@@ -96,9 +96,9 @@ var defects = []defect{
 		{"sentinel/info.go", "if i.infoError || i.infoAt == never {", "if false {"},
 		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() {", "if m.sdown || m.isNode() {"},
 	}},
-	{name: "a promotion is judged by the reply", transcript: "no-multi.txt", shows: `given up: it answered ERR EXEC`, edits: []edit{
+	{name: "a promotion is judged by the reply", transcript: "no-multi.txt", shows: `aborted: it replied ERR EXEC`, edits: []edit{
 		{"sentinel/failover_order.go", "	if p.order.alone {\n", `	if refused := refusal(v); refused != "" && p.order.promotes() {
-		c.tryNext(i.of, "it answered "+refused)
+		c.tryNext(i.of, "it replied "+refused)
 		return
 	}
 	if p.order.alone {
@@ -144,7 +144,7 @@ var defects = []defect{
 	{name: "an original binds anew in each epoch", transcript: "original-robs.txt", shows: `s3 \S+ \+vote-for-leader <s1> 9`, edits: []edit{
 		{"quorum/ballot.go", "if !same {", "if same || !same {"},
 	}},
-	{name: "force while others are silent", transcript: "manual-refused.txt", shows: `forced in epoch 1: 1 of 3 votes`, edits: []edit{
+	{name: "force while others are silent", transcript: "manual-refused.txt", shows: `forced in epoch 1 with 1 of 3 votes`, edits: []edit{
 		{"sentinel/failover_manual.go", "case !silent ||", "case !silent || outcome == quorum.Lost ||"},
 		{"sentinel/failover_manual.go", "countManual(m *master) {", "countManual(m *master, outcome quorum.Outcome) {"},
 		{"sentinel/elect.go", "c.countManual(m)", "c.countManual(m, outcome)"},
@@ -297,7 +297,7 @@ var defects = []defect{
 	{name: "a master that has lost its data is as good as any", transcript: "issue-2087-failover.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
 		{"sentinel/detect_sdown.go", "if c.now.Mono < m.lostUntil() {", "if false {"},
 	}},
-	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `came back 0 bytes behind`, edits: []edit{
+	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `restarted 0 bytes behind`, edits: []edit{
 		{"replication/restart.go", "; behind > 0 {", "; behind >= 0 {"},
 	}},
 	{name: "a restart forgets maintenance", transcript: "maintenance-restart.txt", shows: `s1 \+2\d\.\d+s \+try-failover`, edits: []edit{
