@@ -19,6 +19,8 @@ type Moment struct {
 	Effects []sentinel.Effect
 	// Died, if not empty, is the panic in which the core ended, then as now.
 	Died string
+	// Reworded lists the messages that this build words differently. Effects then has the recorded text.
+	Reworded []Rewording
 }
 
 // Difference says that the core answered otherwise than when it was recorded.
@@ -36,8 +38,8 @@ func (d *Difference) Error() string {
 // Player replays one file.
 //
 // A trace of another build is re-executed as long as this core produces the
-// recorded effects. From then on the Player returns the recorded effects, and
-// RecordedOnly says why.
+// recorded effects, except for message text. From then on the Player returns the
+// recorded effects, and RecordedOnly says why.
 type Player struct {
 	Header Header
 	// Limit, if not 0, is the time since the file begins at which the replay
@@ -149,7 +151,13 @@ func (p *Player) execute(recorded Moment) (Moment, error) {
 		return m, fmt.Errorf("record %d has a command that this build does not accept: %s", m.Number, InputText(q))
 	}
 	m.Effects, m.Died = p.step(m.At, m.Input)
-	if !p.same(recorded.Effects, m.Effects) || (m.Died != "") != (recorded.Died != "") {
+	equal := p.same(recorded.Effects, m.Effects)
+	if !equal && !p.Header.sameBuild() {
+		if m.Reworded, equal = p.reworded(m.Input, recorded.Effects, m.Effects); equal {
+			m.Effects = recorded.Effects
+		}
+	}
+	if !equal || (m.Died != "") != (recorded.Died != "") {
 		return m, &Difference{Moment: m, Recorded: recorded.Effects, Died: recorded.Died}
 	}
 	p.Executed++

@@ -73,6 +73,9 @@ func Report(w io.Writer, o ReportOptions) error {
 	} else {
 		r.line("replayed %s, to %s", plural.Count(r.last.Number, "record"), sinceText(r.last.Since))
 	}
+	if r.rewordedRecords > 0 {
+		r.line("%s differed only in message text", plural.Count(r.rewordedRecords, "record"))
+	}
 	r.state(o)
 	return errors.Join(err, r.w.Flush())
 }
@@ -86,6 +89,9 @@ type reporter struct {
 	listRecords bool               // show every input and effect, not only the events
 	fellBack    bool               // the end of re-execution has been reported
 	reports     []*sentinel.Report // the latest recorded outage report of each master
+
+	rewordedRecords int
+	rewordings      map[Rewording]bool // those already shown
 }
 
 // line writes a line. Errors surface at the last Flush.
@@ -125,6 +131,7 @@ func (r *reporter) play(until func(Moment) bool) error {
 		r.last = m
 		r.noteFallback()
 		r.moment(m)
+		r.noteRewordings(m)
 		r.reached = until(m)
 	}
 	return nil

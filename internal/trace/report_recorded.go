@@ -36,6 +36,27 @@ func (r *reporter) noteFallback() {
 	r.line("showing what was recorded, without re-executing it")
 }
 
+// noteRewordings shows each reworded message once, so that the reader can check that the meaning is the same.
+func (r *reporter) noteRewordings(m Moment) {
+	if len(m.Reworded) == 0 {
+		return
+	}
+	r.rewordedRecords++
+	if r.rewordings == nil {
+		r.rewordings = map[Rewording]bool{}
+	}
+	limit := brief
+	if r.listRecords {
+		limit = complete
+	}
+	for _, w := range m.Reworded {
+		if !r.rewordings[w] {
+			r.rewordings[w] = true
+			r.line("  text differs in record %d\n    recorded:     %s\n    this version: %s", m.Number, limit.quote(w.Recorded), limit.quote(w.Replayed))
+		}
+	}
+}
+
 // keep remembers the latest report of a master.
 func (r *reporter) keep(report *sentinel.Report) {
 	r.reports = slices.DeleteFunc(r.reports, func(old *sentinel.Report) bool { return old.Master == report.Master })

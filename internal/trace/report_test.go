@@ -57,7 +57,7 @@ func TestReport(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, text, "replayed 17 records")
 	_, err = report(ReportOptions{Path: leader, Until: "+no-such-event"})
-	require.ErrorContains(t, err, `"+no-such-event" is not reached`)
+	require.ErrorContains(t, err, `the trace ends before "+no-such-event"`)
 	_, err = report(ReportOptions{Path: filepath.Join(d.dir, "none")})
 	require.True(t, errors.Is(err, os.ErrNotExist))
 }
