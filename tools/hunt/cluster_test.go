@@ -11,25 +11,25 @@ var clusterDefects = []defect{
 	{name: "a node that says that all is well is not heard", rule: "I-50", first: inClusters, edits: []edit{
 		{"cluster/decide.go", `if s.Witness != "" && !(o.Level >= Crash && allDead) {`, `if s.Witness != "" && !allDead && false {`},
 	}},
-	{name: "silent masters are not waited for", transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
+	{name: "silent masters are not waited for", ci: true, transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"cluster/decide.go", "if until > o.Now {", "if until > o.Now+time.Hour {"},
 	}},
 	{name: "silence is taken for death", transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"sentinel/shard.go", "	return cluster.Silent\n", "	return cluster.Dead\n"},
 	}},
-	{name: "who needs no full coverage is thought to stop", transcript: "cluster-partial.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
+	{name: "who needs no full coverage is thought to stop", ci: true, transcript: "cluster-partial.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"cluster/decide.go", "	if o.Partial {", "	if false {"},
 	}},
 	{name: "a takeover is never proven", transcript: "cluster-two-replicas.txt", shows: `aborted: it did not report the master role in time`, edits: []edit{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if m.shard != nil {"},
 	}},
-	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
+	{name: "epochs are not raised after a rescue", ci: true, transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
 		{"sentinel/cluster_order.go", "	if !x.waits() || ", "	if x.waits() || !x.waits() || "},
 	}},
 	{name: "a node that knows of nobody above it is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
 		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
 	}},
-	{name: "a second node takes over beside one whose epoch is too low", transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
+	{name: "a second node takes over beside one whose epoch is too low", ci: true, transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
 		{"cluster/decide.go", `if s.Taken != "" {`, "if false {"},
 	}},
 	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
@@ -60,7 +60,7 @@ var clusterDefects = []defect{
 		{"cluster/decide.go", "case s.Stranded:", "case s.Stranded && false:"},
 		{"cluster/decide.go", "case hurry:", "case hurry && false:"},
 	}},
-	{name: "replicas of two shards ask for votes at once", test: "TestDecide", edits: []edit{
+	{name: "replicas of two shards ask for votes at once", ci: true, test: "TestDecide", edits: []edit{
 		{"cluster/decide.go", "o.firstForced >= 0 && o.firstForced < of", "false"},
 	}},
 	{name: "a master is known by its role alone", rule: "I-57", first: inClusters, edits: []edit{
@@ -78,7 +78,7 @@ var clusterDefects = []defect{
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
 		{"sentinel/cluster_hold.go", "[]string{migrating[m.shard.owner], unseen,", "[]string{"},
 	}},
-	{name: "rescue takes over another shard during a migration", transcript: "cluster-open-slot.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
+	{name: "rescue takes over another shard during a migration", ci: true, transcript: "cluster-open-slot.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
 		{"cluster/decide.go", "if o.firstUnsafe >= 0 {", "if false {"},
 	}},
 	{name: "the open slots of a dead master are forgotten", transcript: "cluster-open-slot-both.txt", shows: `BROKEN .* I-58: .*`, edits: []edit{
@@ -90,7 +90,7 @@ var clusterDefects = []defect{
 	{name: "rescue promotes a replica without evidence of its data", rule: "I-59", first: withHazards, edits: []edit{
 		{"sentinel/evidence.go", "return replication.Assess(&r.info, &r.record, m.history())", "return replication.HasData"},
 	}},
-	{name: "a late Sentinel trusts a replica with another shard's replication ID", transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
+	{name: "a late Sentinel trusts a replica with another shard's replication ID", ci: true, transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
 		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete) &&", "return seen && m == r.of && ids.incomplete &&"},
 	}},
 	{name: "a moved replica takes its former shard along", test: "TestMovedReplicaIsPromotedInItsNewShard", edits: []edit{

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +19,9 @@ import (
 )
 
 var (
-	all   = flag.Bool("all", false, "play all seeds with each defect, not up to the first that shows it")
-	seeds = flag.Int("seeds", 400, "how many worlds a defect may take to be found")
+	mutants   = flag.String("mutants", "ci", "the mutants to run: ci (those marked ci), all, or a regular expression for their names")
+	everySeed = flag.Bool("every-seed", false, "run every seed instead of stopping at the first that detects the mutant")
+	seeds     = flag.Int("seeds", 400, "maximum number of simulation runs per mutant")
 )
 
 // edit is a change of one line, or a few, of the core.
@@ -31,6 +31,7 @@ type edit struct{ file, from, to string }
 // worlds, or a pattern that a transcript then has and else has not.
 type defect struct {
 	name       string
+	ci         bool   // in the default selection; must be detected by a test or a transcript
 	rule       string // a pattern for the rules that it breaks
 	mixed      bool   // an original takes part
 	fresh      bool   // the worlds are hurt while the Sentinels find each other
@@ -41,6 +42,48 @@ type defect struct {
 	transcript string
 	shows      string
 	edits      []edit
+}
+
+// selectMutants returns the mutants that a value of -mutants names. An empty selection is an error, so that a mistyped
+// name cannot pass.
+func selectMutants(selection string) ([]defect, error) {
+	all := slices.Concat(defects, clusterDefects)
+	switch selection {
+	case "all":
+		return all, nil
+	case "ci":
+		return slices.DeleteFunc(all, func(d defect) bool { return !d.ci }), nil
+	}
+	name, err := regexp.Compile(selection)
+	if err != nil {
+		return nil, fmt.Errorf("-mutants: %w", err)
+	}
+	selected := slices.DeleteFunc(all, func(d defect) bool { return !name.MatchString(d.name) })
+	if len(selected) == 0 {
+		return nil, fmt.Errorf("-mutants: no mutant matches %q", selection)
+	}
+	return selected, nil
+}
+
+func TestMutantSelection(t *testing.T) {
+	all, err := selectMutants("all")
+	require.NoError(t, err)
+	require.Len(t, all, len(defects)+len(clusterDefects))
+
+	// Each mutant is a build of the core, and detection by random runs depends on the seeds.
+	ci, err := selectMutants("ci")
+	require.NoError(t, err)
+	require.NotEmpty(t, ci)
+	require.LessOrEqual(t, len(ci), len(all)/3)
+	for _, d := range ci {
+		require.True(t, d.test != "" || d.transcript != "", "%q is marked ci but needs random runs", d.name)
+	}
+
+	named, err := selectMutants("^no guard$")
+	require.NoError(t, err)
+	require.Len(t, named, 1)
+	_, err = selectMutants("no such mutant")
+	require.ErrorContains(t, err, "no mutant matches")
 }
 
 // Each edit can be made, whichever defects are looked for.
@@ -56,12 +99,10 @@ func TestEditsFit(t *testing.T) {
 //
 // Rule: I-1, I-2, I-3, I-4, I-5, I-6, I-7, I-8, I-9, I-10, I-11, I-12, I-13, I-14, I-15, I-16.
 func TestDefectsAreFound(t *testing.T) {
-	third := os.Getenv("HUNT_THIRD")
-	for k, d := range slices.Concat(defects, clusterDefects) {
+	selected, err := selectMutants(*mutants)
+	require.NoError(t, err)
+	for _, d := range selected {
 		t.Run(d.name, func(t *testing.T) {
-			if third != "" && third != strconv.Itoa(k%3) {
-				t.Skip("another commit looks for this one")
-			}
 			t.Parallel()
 			if d.test != "" {
 				d.inTest(t)
@@ -82,7 +123,7 @@ func TestDefectsAreFound(t *testing.T) {
 			if d.proxies {
 				args = append(args, "-proxies")
 			}
-			if !*all {
+			if !*everySeed {
 				args = append(args, "-stop")
 			}
 			text := output(t, bin, args...)
