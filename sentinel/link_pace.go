@@ -67,7 +67,7 @@ func (c *Core) sendAhead(l *link) {
 
 // turnBatch is how many instances of a crowd take their turn at one moment, so that
 // the shell wakes up once for them. Four times as many gained nothing that could be
-// measured (docs/measurements.md).
+// measured (ADR 0006).
 const turnBatch = 16
 
 // alignTurn moves the time of something that happens once in each period, and that

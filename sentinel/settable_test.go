@@ -36,7 +36,7 @@ func (oneFile) TryLog(string) error              { return errors.New("no") }
 func loadText(text []byte) (st conf.State, warned bool, err error) {
 	cfg, err := conf.Load(oneFile{text}, conf.Checks{}, conf.Input{File: "/s.conf"})
 	for _, line := range cfg.Log {
-		warned = warned || strings.HasPrefix(line.Text, "WARNING: no other Sentinel can read")
+		warned = warned || strings.HasPrefix(line.Text, "WARNING: other Sentinels cannot parse hello messages")
 	}
 	return cfg.State, warned, err
 }

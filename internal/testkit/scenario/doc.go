@@ -1,7 +1,8 @@
-// Package scenario runs transcripts: text files of commands for a simulated
-// world, each block of commands followed by a line of four dashes and the
-// output that they had, up to a blank line. A line that starts with # is a
-// comment.
+// Package scenario runs transcripts against the simulator in package sim.
+//
+// A transcript is a text file in sentinel/testdata. Each block of commands is followed by a line of four dashes and
+// the expected output, which ends at a blank line. A line that starts with # is a comment. To regenerate the expected
+// output, run `go test ./sentinel -run TestScenarios -rewrite` and review the diff.
 //
 //	cluster sentinels=3 quorum=2 down-after=5s seed=7
 //	master m1 10.0.0.1:6379
@@ -12,7 +13,9 @@
 //	----
 //	s1 +35.001s +odown master m1 10.0.0.1 6379 #quorum 2/2
 //
-// The commands, whose words are separated by blanks:
+// # Commands
+//
+// Arguments are separated by spaces. WHO is a Sentinel name, an instance address or a host IP.
 //
 //	cluster [sentinels=3] [quorum=2] [down-after=30s] [failover-timeout=180s] [parallel-syncs=1] [seed=1]
 //	        [latency=250us] [jitter=0] [fsync=1ms] [originals=s3,...] [known] [strict]
@@ -21,48 +24,50 @@
 //	master NAME ADDR [quorum= down-after= failover-timeout= parallel-syncs=] [reboot=3s] [notify=PATH]
 //	        [reconfig=PATH] [auth=PASS] [rename=OLD:NEW,...] [host=NAME] [priority=] [offset=] [sync=] [cluster]
 //	replica MASTER ADDR [priority=100] [offset=N] [sync=2s] [hidden] [auth=PASS] [renamed=OLD:NEW,...] [cluster]
-//	        [min-replicas=N] [zone=NAME] [version=6]      for a master too
-//	stray ADDR                     an instance that nobody is told of
-//	shards NAME M,R,... M,R ...    a Redis Cluster: of each shard the master and its replicas, by address
+//	        [min-replicas=N] [zone=NAME] [version=6]      also valid for master
+//	stray ADDR                     an instance that no Sentinel knows
+//	shards NAME M,R,... M,R ...    a Redis Cluster: each shard's master and replicas, by address
 //	        [nt=15s] [partial] [sync=2s]      cluster-node-timeout; cluster-require-full-coverage no
-//	        [unwatched]                       else all Sentinels watch it, with the options of masters and
+//	        [unwatched]                       otherwise all Sentinels monitor it, with the options of master and:
 //	        [failover=LEVEL] [takeover=] [roles=] [repair] [labels=m1,m2,...]
-//	        A master whose address is that of a node there is that node, monitored as if it were one of its own.
+//	        A master command with a node's address monitors that node as a standalone master.
 //	run for=30s [show=] [hide=] [only=s1,...] [wire=ADDR,...]
 //	run until=EVENT [node=s1|all] [max=60s] [show=] ...
-//	crash WHO...                   a Sentinel, an instance, or a whole host by its IP (which falls silent)
-//	restart WHO... [empty|saved|logged]    without data; with what save has kept; with an append-only file
-//	save ADDR...                   keeps a snapshot
-//	reuse ADDR MASTER [of=ADDR] [cluster]    the instance there is gone, and a new one of that master starts, without data;
-//	        or a node of somebody else's Redis Cluster, with data
+//	crash WHO...                   a crashed host stops responding instead of refusing connections
+//	restart WHO... [empty|saved|logged]    without data; from the last snapshot; with an append-only file
+//	save ADDR...                   takes a snapshot
+//	reuse ADDR MASTER [of=ADDR] [cluster]    replaces the instance with an empty one in that group,
+//	        or with a node of an unrelated Redis Cluster that has data
 //	pause WHO... / resume WHO...   SIGSTOP and SIGCONT
-//	cut WHO WHO [oneway|bus]       lists with commas; * is everybody else; the cluster bus only
-//	heal [WHO WHO]                 everything, or what one cut did
+//	cut WHO WHO [oneway|bus]       network partition between comma-separated lists; * is all others; bus: cluster bus only
+//	heal [WHO WHO]                 ends all partitions, or one
 //	break WHO WHO                  resets the connections between the two
 //	clock NAME +20s                steps the wall clock
 //	disk NAME ok|fail|stall|lie|torn [latency=200ms]
-//	cmd NAME|ADDR WORD...          a command of a client; the answer is shown when it comes
+//	cmd NAME|ADDR WORD...          sends a client command and shows the reply when it arrives
 //	instance ADDR key=value...     priority, offset, info-delay, load, password, run-id, busy, unkillable, fail-rewrite,
 //	        deny-info, ignore-role, full, flushes-early, deny=COMMAND,...
 //	write ADDR N                   N client writes
-//	writers MASTER N [every=10ms]  N clients write from now on, to a master or to all shards of a cluster, and wait for each answer; without Sentinels they try all instances
-//	reshard NAME SHARD ADDR        gives a shard, by its number, to another master
+//	writers MASTER N [every=10ms]  starts N clients that write to a master or to all shards and wait for each reply;
+//	        without Sentinels they try all instances
+//	reshard NAME SHARD ADDR        moves a shard, by number, to another master
 //	migrate NAME SHARD ADDR        opens a slot migration from a shard to another master; `migrate NAME stable` closes all
-//	readdress ADDR ADDR            a node dies and gets another address; restart starts it there
-//	proxies MASTER N               N proxies pass writes on from now on, by leases; their hosts are 10.0.7.1 and so on
+//	readdress ADDR ADDR            stops a node and changes its address; restart starts it there
+//	proxies MASTER N               starts N proxies that forward writes under leases, on hosts 10.0.7.1 and up
 //	dns NAME IP...
 //	resolver [delay=1s] [silent]   how long the Sentinels' lookups take; silent: they time out
 //	knows NAME,... MASTER HOST:PORT [RUNID]    a known-replica line in these Sentinels' files, or with RUNID a known-sentinel line
 //	acl NAME... [deny=SUBCOMMAND,...]          the SENTINEL subcommands that these Sentinels refuse to their peers
 //	script PATH [code=N] [signal=N] [takes=1s] [missing]
-//	dump NAME|ADDR|instances|figures|writers|proxies      of a Redis Cluster: who owns what, and what its clients have lost
-//	explain NAME MASTER     why things stand there as they do
-//	history NAME            what became of outages, as it saw them
-//	settle [max=60s]               undoes all faults and says when all agree
+//	dump NAME|ADDR|instances|figures|writers|proxies      for a Redis Cluster: slot owners and lost writes
+//	explain NAME MASTER     that Sentinel's explanation of the master's state
+//	history NAME            that Sentinel's failover reports
+//	settle [max=60s]               removes all faults and reports when the Sentinels agree
 //
-// show= lists event names, or is none, all (log lines too) or, by default, all
-// events; script in the list shows starts of scripts. wire= shows the commands
-// that an instance gets, but PING, INFO, PUBLISH and CLIENT SETNAME; with /all
-// behind the address, those too. In output the run id of a Sentinel is its name
-// in angle brackets, and the id of a node of a Redis Cluster its address.
+// # Output
+//
+// show= takes event names, none, or all (which includes log lines); the default is every event. The name script shows
+// script starts. wire= shows the commands that an instance receives, except PING, INFO, PUBLISH and CLIENT SETNAME;
+// append /all to the address to include those. In the output, a Sentinel's name in angle brackets replaces its run ID,
+// and a cluster node's address replaces its node ID.
 package scenario

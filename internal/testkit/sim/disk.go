@@ -68,7 +68,7 @@ const probeTime = time.Second
 func (d *Disk) probe() (reason string) {
 	switch {
 	case d.Stalled || d.Latency >= probeTime:
-		reason = "the disk has not answered within a second"
+		reason = "the test write did not complete within 1 second"
 	case d.Failing:
 		reason = noSpace
 	default:

@@ -324,7 +324,7 @@ func TestDisk(t *testing.T) {
 func TestStartOnABadDisk(t *testing.T) {
 	for reason, set := range map[string]func(d *Disk){
 		noSpace: func(d *Disk) { d.Failing = true },
-		"the disk has not answered within a second": func(d *Disk) { d.Stalled = true },
+		"the test write did not complete within 1 second": func(d *Disk) { d.Stalled = true },
 	} {
 		w, n, _, _ := testWorld()
 		n.Crash()
