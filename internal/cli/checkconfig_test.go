@@ -34,14 +34,14 @@ func TestCheckConfigTells(t *testing.T) {
     	prot  26379
     	^^^^
   hint: did you mean 'port'?
-<stdin>:3:34: warning: one Sentinel alone decides that master m is down [quorum-one]
+<stdin>:3:34: warning: with a quorum of 1, a single Sentinel can declare master m down [quorum-one]
     sentinel monitor m 10.0.0.1 6379 1
                                      ^
-  hint: 2, with three Sentinels
+  hint: run three Sentinels with a quorum of 2
 <stdin>:4:20: error: No such master with specified name. [value]
     sentinel auth-pass n *******
                        ^
-  hint: `+"`sentinel monitor <master> <ip> <port> <quorum>`"+` makes it known, on any line
+  hint: add `+"`sentinel monitor <master> <ip> <port> <quorum>`"+` anywhere in the file
 `, out)
 	out, err = checkConfig("hz x", "-", "-o", "json")
 	require.Equal(t, statusNotSo, Status(err))

@@ -109,9 +109,9 @@ func (m *Master) ping() sentinel.Reason {
 	r := sentinel.Reason{Code: "ping", OK: sentinel.Good, Data: map[string]any{"silent_ms": m.Fields.Number("last-ok-ping-reply")}}
 	verdict := "up"
 	if m.Fields.Has("s_down") {
-		r.OK, verdict = sentinel.Bad, "down"
+		r.OK, verdict = sentinel.Bad, "SDOWN"
 	}
-	r.Text = fmt.Sprintf("this Sentinel sees the master as %s: last valid PING reply %s ago, down-after is %s",
+	r.Text = fmt.Sprintf("%s: last valid PING reply %s ago, down-after is %s",
 		verdict, sentinel.Lasting(m.Fields.Millis("last-ok-ping-reply")), sentinel.Lasting(m.Fields.Millis("down-after-milliseconds")))
 	return r
 }
