@@ -22,7 +22,7 @@ var numbers = regexp.MustCompile(`\d+`)
 // Events, commands, codes, error prefixes and the numbers and addresses within messages must all be equal. Words alone
 // cannot prove that two messages mean the same, so the caller must show the returned texts.
 //
-// Rule: R-12.
+// Rule: O-43.
 func (p *Player) reworded(in sentinel.Input, recorded, replayed []sentinel.Effect) ([]Rewording, bool) {
 	var diagnostic *sentinel.Request
 	if q, ok := in.(sentinel.Request); ok && slices.Contains(diagnosticCommands, q.Command.FullName) {

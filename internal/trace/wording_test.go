@@ -12,7 +12,7 @@ import (
 	"gosentinel/sentinel"
 )
 
-// Rule: R-12.
+// Rule: O-43.
 func TestOnlyMessageTextCountsAsRewording(t *testing.T) {
 	log := func(name, text string, level sentinel.Level) sentinel.Action {
 		return sentinel.Emit{Event: sentinel.Event{Name: name, Payload: text, Level: level}}
@@ -56,7 +56,7 @@ func TestOnlyMessageTextCountsAsRewording(t *testing.T) {
 	}
 }
 
-// Rule: R-12.
+// Rule: O-43.
 func TestRewordedTraceOfAnotherBuildIsReExecuted(t *testing.T) {
 	frames, err := newFrameReader(bytes.NewReader(recording(t, false)))
 	require.NoError(t, err)
