@@ -102,7 +102,7 @@ func TestSurvey(t *testing.T) {
 	require.Contains(t, e.Text(), `
   + a replica can be promoted
     . 10.0.0.3:6379 would be promoted
-    . 10.0.0.2:6379 eligible: 10.0.0.3:6379 is 2 bytes further
+    . 10.0.0.2:6379 eligible: 10.0.0.3:6379 is 2 bytes ahead
     . 10.0.0.4:6379 rejected: priority 0
   . two:26379 (redis 7.0.15) did not provide an explanation; this one is derived from its flags and counters
 `)
