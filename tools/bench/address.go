@@ -29,7 +29,7 @@ const (
 )
 
 func (w way) String() string {
-	return [ways]string{"direct", "HAProxy", "HAProxy that asks Sentinels", "HAProxy with /master", "ours"}[w]
+	return [ways]string{"direct", "HAProxy", "HAProxy with Sentinel checks", "HAProxy with /master", variantOurs}[w]
 }
 
 // wants reports whether a way is measured with these options.

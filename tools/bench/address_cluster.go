@@ -18,7 +18,7 @@ import (
 const routedName = "cluster-address"
 
 const (
-	routedHeading = "One address before a cluster"
+	routedHeading = "Proxy in cluster mode"
 	// routedClients are how many connections the clients have, in both ways.
 	routedClients = 50
 	// routedKeys are spread over all slots.
@@ -64,20 +64,9 @@ func routedMeasures(o options) (all []*wayMeasure) {
 			&wayMeasure{id: l.id, subject: routedHeading, name: l.name, unit: perSecond, ways: both},
 			&wayMeasure{id: l.id + ".p50", subject: routedHeading, name: l.name + ": latency p50", unit: microseconds, ways: both},
 			&wayMeasure{id: l.id + ".p99", subject: routedHeading, name: l.name + ": latency p99", unit: microseconds, ways: both},
-			&wayMeasure{id: l.id + ".cpu", subject: routedHeading, name: l.name + ": processor of the address per request", unit: microseconds, ways: []way{viaOurs}})
+			&wayMeasure{id: l.id + ".cpu", subject: routedHeading, name: l.name + ": proxy CPU per request", unit: microseconds, ways: []way{viaOurs}})
 	}
 	return all
-}
-
-// routedSection is the table of this subject.
-func (r *report) routedSection() section {
-	s := section{subject: routedHeading, heads: []string{"what (median)", "go-redis, which knows the cluster", "go-redis, through the address", "n"}}
-	for _, m := range r.address {
-		if m.subject == routedHeading {
-			s.rows = append(s.rows, []string{m.unit.after(m.name), m.sides[direct].short(m.unit), m.sides[viaOurs].short(m.unit), m.runs()})
-		}
-	}
-	return s
 }
 
 func (b *bench) expectRouted() time.Duration {

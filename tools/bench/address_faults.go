@@ -35,8 +35,8 @@ func (o *options) trials() []trial {
 		return err
 	}
 	all := []trial{
-		{fault: kill, end: "the old master is started again"},
-		{fault: stop, end: "the old master goes on (SIGCONT)"},
+		{fault: kill, end: "the old master restarts"},
+		{fault: stop, end: "the old master resumes (SIGCONT)"},
 		{fault: hang, soon: true},
 		{fault: manual},
 		{fault: coordinated},

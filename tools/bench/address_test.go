@@ -32,53 +32,17 @@ func TestNoticed(t *testing.T) {
 	}
 }
 
-func TestWayVerdicts(t *testing.T) {
-	for _, tc := range []struct {
-		name          string
-		measure       wayMeasure
-		haproxy, ours float64
-		budget        string
-		want          verdict
-	}{
-		{"as fast", wayMeasure{unit: perSecond, share: 1}, 5, 5, "at least HAProxy's", kept},
-		{"slower", wayMeasure{unit: perSecond, share: 1}, 5, 4.9, "at least HAProxy's", missed},
-		{"a little slower", wayMeasure{unit: perSecond, share: 0.95}, 100, 95, "at least 0.95 of HAProxy's", kept},
-		{"a little dearer", wayMeasure{unit: microseconds, share: 1.1}, 10, 11, "at most 1.1 of HAProxy's", kept},
-		{"dearer", wayMeasure{unit: microseconds, share: 1}, 10, 11, "at most HAProxy's", missed},
-		{"little", wayMeasure{unit: kilobytes, most: 1}, 0, 1, "<= 1", kept},
-		{"too much", wayMeasure{unit: kilobytes, most: 1}, 9, 1.1, "<= 1", missed},
-		{"no HAProxy", wayMeasure{unit: perSecond, share: 1}, 0, 5, "at least HAProxy's", unjudged},
-		{"not measured", wayMeasure{unit: kilobytes, most: 1}, 9, 0, "<= 1", unjudged},
-		{"no budget", wayMeasure{unit: kilobytes}, 1, 2, "", unjudged},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			for w, v := range map[way]float64{viaHAProxy: tc.haproxy, viaOurs: tc.ours} {
-				if v > 0 {
-					tc.measure.sides[w].samples = []float64{v}
-				}
-			}
-			require.Equal(t, tc.want, tc.measure.verdict())
-			require.Equal(t, tc.budget, tc.measure.budgetText())
-		})
-	}
-}
-
-// Each fault has a row for each way, with the median and the worst of all that is noticed.
-func TestAddressTables(t *testing.T) {
+func TestProxyResults(t *testing.T) {
 	o := defaults()
 	r := sample(o)
 	r.rows = []string{addressName}
 	require.NoError(t, r.gaps())
-	sections := r.sections()
-	require.Len(t, sections, 2, "only what was asked for")
-	for _, s := range sections {
-		for _, row := range s.rows {
-			require.Len(t, row, len(s.heads), row)
-		}
+	for _, row := range r.results() {
+		require.Equal(t, addressName, row.subject, "only the requested subject is reported")
 	}
-	require.Contains(t, sections[0].rows, []string{"P=1 GET key, /s", "2.0", "2.0", "2.0", "3", "at least HAProxy's", "kept"})
-	require.Contains(t, sections[1].rows, []string{"SENTINEL FAILOVER", "ours", "3", "2.0 / 3.0", "2 / 3", "2 / 3", "2 / 3"})
-	require.Len(t, sections[1].rows, 4*7)
+	lost, ok := find(r.results(), "address.manual.lost", variantOurs)
+	require.True(t, ok)
+	require.Equal(t, []float64{2, 3}, []float64{lost.median, lost.max})
 	r.address[0].sides[direct].samples = nil
 	require.EqualError(t, r.gaps(), "address.get has no figure of direct")
 

@@ -24,7 +24,7 @@ const (
 )
 
 func (h helper) String() string {
-	return [...]string{"nobody", "a person", "rescue", "crash", "fast"}[h]
+	return [...]string{"cluster alone", "operator", "rescue", "crash", "fast"}[h]
 }
 
 // hasSentinels reports whether Sentinels of ours watch the cluster.
@@ -177,7 +177,7 @@ func (b *bench) account(r *ruin, row *clusterRow, hit time.Time) error {
 	}
 	for figure, v := range [len(clusterFigures)]float64{writableFigure: inMS(writable), gapFigure: inMS(gap), lostFigure: float64(lost), writesFigure: float64(writes), settledFigure: inMS(settled)} {
 		row.sides[figure].samples = append(row.sides[figure].samples, v)
-		b.report.tell(row.fault.name+", "+clusterFigures[figure].head, row.helper, clusterFigures[figure].unit, []float64{v})
+		b.report.tell(row.fault.name+", "+clusterFigures[figure].name, row.helper, clusterFigures[figure].unit, []float64{v})
 	}
 	return nil
 }

@@ -25,10 +25,8 @@ func TestClusterTable(t *testing.T) {
 	row := r.clusters[0]
 	row.sides[writableFigure].samples = []float64{1200, 1100, 1300}
 	row.sides[lostFigure].samples = []float64{4}
-	text, err := r.text()
-	require.NoError(t, err)
-	require.Regexp(t, `one of three masters is killed +1000 +rescue +4 +1200 / 1300, 1 times not within 1m0s +4`, text)
-	page, _, err := r.page()
-	require.NoError(t, err)
-	require.Contains(t, page, clusterConditions())
+	got, ok := find(r.results(), "one of three masters is killed/1000/writable", "rescue")
+	require.True(t, ok)
+	require.Equal(t, []float64{1200, 1300}, []float64{got.median, got.max})
+	require.Equal(t, "not within 1m0s in 1 of 4 runs", got.note)
 }

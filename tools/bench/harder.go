@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	freshName = "kill -9, one second after three fresh Sentinels have met"
-	busyName  = "six busy loops, two writers that fsync and four loops that start processes, to each two cores"
+	freshName = "kill -9 one second after three new Sentinels discovered each other"
+	busyName  = "six busy loops, two fsync loops and four fork loops per two cores"
 
 	// freshFor is how long fresh Sentinels have known each other.
 	freshFor = time.Second

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,22 +63,22 @@ func parse(args []string) (options, error) {
 		o.shorten()
 	}
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
-	f.StringVar(&o.sentinel, "sentinel", "bin/redis-sentinel", "our daemon")
-	f.StringVar(&o.only, "only", "", "`ours` or `original`: leave the other out")
-	rows := f.String("rows", "", "`subjects` to measure, with commas between: "+strings.Join(allNames(), ",")+" (default all but the last)")
-	f.BoolVar(&o.quick, "quick", o.quick, "a minute's run that shows that all works; its figures say nothing")
-	f.StringVar(&o.out, "out", "", "`folder` to write benchmarks.md and benchmarks.svg into")
-	f.StringVar(&o.fault, "fault", "", "measure only what befalls Redis Clusters whose name has these `words` in it")
+	f.StringVar(&o.sentinel, "sentinel", "bin/redis-sentinel", "the gosentinel binary")
+	f.StringVar(&o.only, "only", "", "measure only `ours` (gosentinel) or `original` (the peer)")
+	rows := f.String("rows", "", "comma-separated `subjects`: "+strings.Join(allNames(), ",")+" (default all except the last)")
+	f.BoolVar(&o.quick, "quick", o.quick, "a short run that only checks that every subject works")
+	f.StringVar(&o.out, "out", "", "`folder` in which to update benchmarks.csv and benchmarks.md")
+	f.StringVar(&o.fault, "fault", "", "measure only the cluster faults whose name contains these `words`")
 	f.BoolVar(&o.verbose, "v", false, "print each sample when it is taken")
 	f.IntVar(&o.runs, "runs", o.runs, "failovers of each kind")
 	f.IntVar(&o.harder, "harder", o.harder, "failovers of fresh Sentinels and on a busy host")
-	f.IntVar(&o.kills, "kills", o.kills, "failovers of ours after kill -9, under 3 Sentinels")
+	f.IntVar(&o.kills, "kills", o.kills, "gosentinel failovers after kill -9 with 3 Sentinels")
 	f.IntVar(&o.rounds, "rounds", o.rounds, "rounds of queries and of starts")
-	f.IntVar(&o.repeats, "repeats", o.repeats, "how often a fleet is discovered and masters die together, where it does not take long")
-	sizes := f.String("masters", join(o.masters), "`sizes` of the fleets, growing, with commas between")
-	f.IntVar(&o.die, "die", o.die, "how many masters of a fleet die together; 0: none")
-	f.DurationVar(&o.idle, "idle", o.idle, "how long a fleet does nothing while its cost is measured")
-	f.DurationVar(&o.patience, "patience", o.patience, "how long the original may take to discover a fleet")
+	f.IntVar(&o.repeats, "repeats", o.repeats, "repetitions of fleet discovery, mass failure and cluster faults")
+	sizes := f.String("masters", join(o.masters), "comma-separated fleet `sizes`, in ascending order")
+	f.IntVar(&o.die, "die", o.die, "number of masters of a fleet that crash together")
+	f.DurationVar(&o.idle, "idle", o.idle, "duration of the idle measurement")
+	f.DurationVar(&o.patience, "patience", o.patience, "time limit for the peer to discover a fleet")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}
@@ -106,11 +105,13 @@ func (o *options) check(rest []string) error {
 	}
 	switch {
 	case len(rest) > 0:
-		return fmt.Errorf("what is %q?", rest[0])
+		return fmt.Errorf("unexpected argument %q", rest[0])
 	case !slices.Contains([]string{"", "ours", "original"}, o.only):
 		return fmt.Errorf("-only %s: want ours or original", o.only)
+	case o.out != "" && (o.quick || o.only != "" || o.fault != ""):
+		return errors.New("-out replaces whole subjects, so it cannot be combined with -quick, -only or -fault")
 	case o.runs < 1 || o.harder < 1 || o.kills < 1 || o.rounds < 1 || o.repeats < 1 || o.idle < 100*time.Millisecond || o.die < 0:
-		return errors.New("too small a number")
+		return errors.New("counts must be at least 1, -die at least 0 and -idle at least 100ms")
 	}
 	return nil
 }
@@ -163,19 +164,11 @@ func run(o options) error {
 		os.Exit(130)
 	}()
 	failed := b.measureAll()
-	text, err := b.report.text()
-	if err != nil {
-		return err
+	results := b.report.results()
+	fmt.Println(b.report.setup)
+	failed = errors.Join(failed, b.report.gaps(), printResults(os.Stdout, results))
+	if failed != nil || o.out == "" {
+		return failed
 	}
-	fmt.Print(text)
-	page, drawing, err := b.report.page()
-	if err != nil {
-		return err
-	}
-	if o.out != "" {
-		failed = errors.Join(failed,
-			os.WriteFile(filepath.Join(o.out, "benchmarks.md"), []byte(page), 0o644),
-			os.WriteFile(filepath.Join(o.out, drawingName), drawing, 0o644))
-	}
-	return errors.Join(failed, b.report.gaps())
+	return publish(o.out, results)
 }

@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"gosentinel/internal/testkit/testbed"
 )
 
 // unit is what the samples of a measure count.
@@ -52,33 +50,12 @@ func (u unit) format(v float64) string {
 	return fmt.Sprintf("%.1f", v)
 }
 
-// budget is what a measure of ours must keep. The zero budget asks nothing.
-type budget struct {
-	median     float64 // the median is at most this
-	p95        float64 // the 95th percentile is at most this
-	asOriginal bool    // the median is no worse than the original's
-}
-
-func (b budget) String() string {
-	switch {
-	case b.asOriginal:
-		return "at least the original"
-	case b.p95 > 0:
-		return fmt.Sprintf("<= %g, p95 <= %g", b.median, b.p95)
-	case b.median > 0:
-		return fmt.Sprintf("<= %g", b.median)
-	}
-	return ""
-}
-
 // measure is one figure that both kinds of Sentinel get.
 type measure struct {
 	id      string // unique
 	subject string // the heading it stands under
 	name    string
 	unit    unit
-	budget  budget
-	aside   bool // no merit or fault of a Sentinel: the kinds are not compared
 
 	sides [2]side // by testbed.Kind
 }
@@ -93,49 +70,6 @@ func (s side) measured() bool { return len(s.samples) > 0 }
 
 func (s side) median() float64 { return quantile(s.samples, 50) }
 func (s side) p95() float64    { return quantile(s.samples, 95) }
-
-// budgetText says what is asked of it.
-func (m *measure) budgetText() string {
-	if m.budget.asOriginal && !m.unit.moreIsBetter() {
-		return "at most the original's"
-	}
-	return m.budget.String()
-}
-
-// verdict says whether the budget is kept.
-type verdict string
-
-const (
-	kept     verdict = "kept"
-	missed   verdict = "MISSED"
-	unjudged verdict = "" // there is no budget, or nothing to judge by
-)
-
-func (m *measure) verdict() verdict {
-	ours, original := m.sides[testbed.Ours], m.sides[testbed.Original]
-	switch {
-	case m.budget == budget{} || !ours.measured() || m.budget.asOriginal && !original.measured():
-		return unjudged
-	case m.budget.asOriginal && m.gain() < 1,
-		m.budget.median > 0 && ours.median() > m.budget.median,
-		m.budget.p95 > 0 && ours.p95() > m.budget.p95:
-		return missed
-	}
-	return kept
-}
-
-// gain is how many times better ours is than the original, by the medians; 0 if
-// that cannot be said.
-func (m *measure) gain() float64 {
-	ours, original := m.sides[testbed.Ours], m.sides[testbed.Original]
-	if m.aside || !ours.measured() || !original.measured() || ours.median() <= 0 || original.median() <= 0 {
-		return 0
-	}
-	if m.unit.moreIsBetter() {
-		return ours.median() / original.median()
-	}
-	return original.median() / ours.median()
-}
 
 // quantile is the smallest value that p percent of the values do not pass; v
 // is not empty.

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"gosentinel/internal/testkit/testbed"
 )
 
 func TestQuantile(t *testing.T) {
@@ -55,44 +53,6 @@ func TestFormat(t *testing.T) {
 	} {
 		require.Equal(t, want, milliseconds.format(v))
 	}
-}
-
-func filled(m measure, original, ours []float64) *measure {
-	m.sides[testbed.Original].samples, m.sides[testbed.Ours].samples = original, ours
-	return &m
-}
-
-func TestVerdicts(t *testing.T) {
-	long := []float64{1, 1, 1, 1, 1, 1, 1, 1, 1, 99} // p95 is the last
-	for _, tc := range []struct {
-		name           string
-		unit           unit
-		budget         budget
-		original, ours []float64
-		want           verdict
-	}{
-		{"no budget", seconds, budget{}, []float64{1}, []float64{2}, unjudged},
-		{"no figure", seconds, budget{median: 1}, []float64{1}, nil, unjudged},
-		{"median at the budget", seconds, budget{median: 2}, nil, []float64{1, 2, 9}, kept},
-		{"median beyond it", seconds, budget{median: 2}, nil, []float64{3}, missed},
-		{"p95 within its own", seconds, budget{median: 2, p95: 99}, nil, long, kept},
-		{"p95 beyond it", seconds, budget{median: 2, p95: 98}, nil, long, missed},
-		{"more queries than the original", perSecond, budget{asOriginal: true}, []float64{5}, []float64{6}, kept},
-		{"as many", perSecond, budget{asOriginal: true}, []float64{5}, []float64{5}, kept},
-		{"fewer", perSecond, budget{asOriginal: true}, []float64{6}, []float64{5}, missed},
-		{"no original to compare with", perSecond, budget{asOriginal: true}, nil, []float64{5}, unjudged},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			require.Equal(t, tc.want, filled(measure{unit: tc.unit, budget: tc.budget}, tc.original, tc.ours).verdict())
-		})
-	}
-}
-
-func TestGain(t *testing.T) {
-	require.EqualValues(t, 4, filled(measure{unit: seconds}, []float64{8}, []float64{2}).gain())
-	require.EqualValues(t, 2, filled(measure{unit: perSecond}, []float64{4}, []float64{8}).gain())
-	require.Zero(t, filled(measure{unit: seconds}, []float64{8}, []float64{-1}).gain(), "it was over before down-after")
-	require.Zero(t, filled(measure{unit: seconds}, nil, []float64{1}).gain())
 }
 
 // The text is what redis-benchmark 7.0.15 prints.

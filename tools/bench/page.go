@@ -1,108 +1,163 @@
 package main
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
-	"slices"
+	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"text/tabwriter"
 )
 
-// drawingName is the file beside benchmarks.md.
-const drawingName = "benchmarks.svg"
+// The files that -out updates.
+const (
+	dataName = "benchmarks.csv"
+	pageName = "benchmarks.md"
+)
 
-// text is the report for a terminal.
-func (r *report) text() (string, error) {
-	var b strings.Builder
-	for _, line := range r.where {
-		fmt.Fprintln(&b, line)
-	}
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	line := func(cells []string) { fmt.Fprintln(w, strings.TrimRight(strings.Join(cells, "\t"), "\t")) }
-	for _, s := range r.sections() {
-		fmt.Fprintf(w, "\n%s\n", s.subject)
-		line(s.heads)
-		for _, row := range s.rows {
-			line(row)
+// pageTable is a table of the page. It stands between the comments <!-- name --> and <!-- end -->;
+// the text around it is written manually.
+type pageTable struct {
+	name       string
+	peerColumn string
+	peer, ours string // variants
+	rows       []pageRow
+}
+
+type pageRow struct{ label, id string }
+
+var pageTables = []pageTable{
+	{"failover", "Valkey Sentinel", variantPeer, variantOurs, []pageRow{
+		{"Master crashes: a replica accepts writes", "failover.3.kill.writable"},
+		{"Master crashes: all Sentinels report the new master", "failover.3.kill.named"},
+		{"Master hangs: a replica accepts writes", "failover.3.stop.writable"},
+		{"`SENTINEL FAILOVER`: a replica accepts writes", "failover.3.manual.writable"},
+		{"Master crashes, five Sentinels", "failover.5.kill.writable"},
+		{"Master crashes, overloaded host", "busy.writable"},
+		{"50 of 300 masters crash: last promotion", "crowd.last"},
+	}},
+	{"cost", "Valkey Sentinel", variantPeer, variantOurs, []pageRow{
+		{"100 masters: idle CPU", "fleet.100.cpu"},
+		{"100 masters: memory", "fleet.100.rss"},
+		{"1000 masters: idle CPU", "fleet.1000.cpu"},
+		{"1000 masters: memory", "fleet.1000.rss"},
+		{"1000 masters: discovery", "fleet.1000.discover"},
+		{"1000 masters: startup to first PONG", "start.pong"},
+		{"`GET-MASTER-ADDR-BY-NAME`: rate", "query.addr"},
+		{"`GET-MASTER-ADDR-BY-NAME`: CPU per query", "query.addr.cpu"},
+		{"`SENTINEL MASTERS` in pipelines of 16: CPU per query", "query.masters16.cpu"},
+	}},
+	{"proxy", "HAProxy", viaHAProxy.String(), viaOurs.String(), []pageRow{
+		{"SET, 50 clients: rate", "address.set"},
+		{"SET, 50 clients: CPU per request", "address.set.cpu"},
+		{"SET in pipelines of 16: rate", "address.set16"},
+		{"SET in pipelines of 16: CPU per request", "address.set16.cpu"},
+		{"Memory per idle client", "address.idle.memory"},
+	}},
+	{"proxy faults", "HAProxy", viaChart.String(), viaOurs.String(), []pageRow{
+		{"Master crashes: longest gap between writes", "address.kill.gap"},
+		{"`SENTINEL FAILOVER`: longest gap between writes", "address.manual.gap"},
+		{"`SENTINEL FAILOVER`: errors", "address.manual.errors"},
+		{"`SENTINEL FAILOVER`: lost writes", "address.manual.lost"},
+	}},
+	{"cluster rescue", "Cluster alone", alone.String(), rescue.String(), []pageRow{
+		{"One of three masters crashes", "one of three masters is killed/15000/writable"},
+		{"Two of three masters crash", "two of three masters are killed/15000/writable"},
+	}},
+	{"cluster crash", "Cluster alone", alone.String(), crash.String(), []pageRow{
+		{"One of three masters crashes", "one of three masters is killed/15000/writable"},
+		{"Two of three masters crash", "two of three masters are killed/15000/writable"},
+	}},
+}
+
+func (t pageTable) markdown(all []result) (string, error) {
+	text := fmt.Sprintf("| Measure | %s | gosentinel | Ratio |\n|---|--:|--:|--:|\n", t.peerColumn)
+	for _, row := range t.rows {
+		peer, hasPeer := find(all, row.id, t.peer)
+		ours, hasOurs := find(all, row.id, t.ours)
+		if !hasPeer || !hasOurs {
+			return "", fmt.Errorf("%s lacks %q for %s or %s", dataName, row.id, t.peer, t.ours)
 		}
-		// A heading is no cell: each table has its own widths.
-		if err := w.Flush(); err != nil {
+		text += fmt.Sprintf("| %s | %s | %s | %s |\n", ours.unit.after(row.label), peer.value(), ours.value(), ratio(ours, peer))
+	}
+	return text, nil
+}
+
+// fillPage returns page with each table regenerated from the results.
+func fillPage(page string, all []result) (string, error) {
+	const end = "<!-- end -->"
+	for _, t := range pageTables {
+		begin := "<!-- " + t.name + " -->\n"
+		before, rest, _ := strings.Cut(page, begin)
+		_, after, found := strings.Cut(rest, end)
+		if !found {
+			return "", fmt.Errorf("%s lacks the comments around the table %q", pageName, t.name)
+		}
+		table, err := t.markdown(all)
+		if err != nil {
 			return "", err
 		}
+		page = before + begin + "\n" + table + "\n" + end + after
 	}
-	if r.quick {
-		return b.String(), nil // its figures say nothing
-	}
-	fmt.Fprint(w, "\nBudgets\n")
-	line(budgetHeads)
-	for _, row := range r.budgets() {
-		line(row)
-	}
-	err := w.Flush()
-	if text := r.pace(); text != "" {
-		fmt.Fprintf(&b, "\n%s\n", text)
-	}
-	return b.String(), err
+	return page, nil
 }
 
-// page is benchmarks.md and its drawing.
-func (r *report) page() (text string, drawing []byte, err error) {
-	var b strings.Builder
-	fmt.Fprint(&b, "# Benchmarks\n\nOurs and the original `redis-sentinel`, on the same work in one run. `make bench` repeats it and\nwrites this page; `make bench-quick` takes a minute and only shows that all works.\n\n")
-	for _, line := range r.where {
-		fmt.Fprintf(&b, "- %s\n", line)
+// publish merges fresh results into the data file in dir and regenerates the page's tables.
+func publish(dir string, fresh []result) error {
+	dataPath, pagePath := filepath.Join(dir, dataName), filepath.Join(dir, pageName)
+	var stored []result
+	data, err := os.ReadFile(dataPath)
+	if err == nil {
+		stored, err = readResults(bytes.NewReader(data))
 	}
-	fmt.Fprint(&b, "\n## Budgets\n\nWhat ours must keep. \"Beyond\" is milliseconds beyond down-after-milliseconds.\n\n")
-	table(&b, budgetHeads, r.budgets())
-	if text := r.pace(); text != "" {
-		fmt.Fprintf(&b, "\n%s\n", text)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("%s: %w", dataPath, err)
 	}
-	fmt.Fprintf(&b, "\n## How cost grows\n\n![processor time and memory by the number of masters, and failover times](%s)\n\n", drawingName)
-	table(&b, []string{"masters", "original: discovered, s", "idle, %", "memory, MB", "ours: discovered, s", "idle, %", "memory, MB"}, r.growthRows())
-	for _, s := range r.sections() {
-		fmt.Fprintf(&b, "\n## %s\n\n", s.subject)
-		table(&b, s.heads, s.rows)
+	var out bytes.Buffer
+	if err := writeResults(&out, merge(stored, fresh)); err != nil {
+		return err
 	}
-	fmt.Fprint(&b, "\n## How it is measured\n\nColumns: median, 95th percentile and number of samples of each; \"better\" is how many times, by the\nmedians. The kinds take turns, and only one thing is measured at a time.\n\n")
-	lines := conditions(r.options)
-	if slices.Contains(r.rows, clusterName) {
-		lines = append(lines, clusterConditions())
+	if err := os.WriteFile(dataPath, out.Bytes(), 0o644); err != nil {
+		return err
 	}
-	for _, line := range lines {
-		fmt.Fprintf(&b, "- %s\n", line)
+	// The page shows the rounded values of the file, so that the two always agree.
+	all, err := readResults(&out)
+	if err != nil {
+		return err
 	}
-	drawing, err = r.draw()
-	return b.String(), drawing, err
+	old, err := os.ReadFile(pagePath)
+	if err != nil {
+		return err
+	}
+	page, err := fillPage(string(old), all)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(pagePath, []byte(page), 0o644)
 }
 
-func (r *report) growthRows() (rows [][]string) {
-	for _, p := range r.growth() {
-		row := []string{fmt.Sprint(p.masters)}
-		for _, kind := range bothKinds {
-			row = append(row, p.discover[kind].short(seconds))
-			for _, c := range []struct {
-				unit unit
-				side side
-			}{{percent, p.cpu[kind]}, {megabytes, p.rss[kind]}} {
-				c.side.note = "" // it was told already
-				row = append(row, c.side.short(c.unit))
-			}
+// printResults writes a table for a terminal. Each other variant shows how much better gosentinel is.
+func printResults(to io.Writer, all []result) error {
+	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	subject := ""
+	for _, r := range all {
+		if r.subject != subject {
+			subject = r.subject
+			fmt.Fprintf(w, "\n%s\tvariant\tsamples\tmedian\tp95\tgosentinel's ratio\n", subject)
 		}
-		rows = append(rows, row)
-	}
-	return rows
-}
-
-// table writes a table of Markdown. A stroke within a cell would end it.
-func table(b *strings.Builder, heads []string, rows [][]string) {
-	line := func(cells []string) {
-		for _, c := range cells {
-			fmt.Fprintf(b, "| %s ", strings.ReplaceAll(c, "|", "\\|"))
+		name, p95, better := r.measure, "", ""
+		if r.subject == clusterName {
+			name = r.id
 		}
-		fmt.Fprintln(b, "|")
+		if r.samples > 0 {
+			p95 = r.unit.format(r.p95)
+		}
+		if ours, ok := find(all, r.id, variantOurs); ok && r.variant != variantOurs {
+			better = ratio(ours, r)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", r.unit.after(name), r.variant, r.samples, r.value(), p95, better)
 	}
-	line(heads)
-	fmt.Fprintln(b, "|"+strings.Repeat("---|", len(heads)))
-	for _, row := range rows {
-		line(row)
-	}
+	return w.Flush()
 }

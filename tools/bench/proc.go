@@ -52,10 +52,5 @@ func processor() string {
 
 // machine says on what this was measured.
 func machine() string {
-	return fmt.Sprintf("%s/%s, %d cores, %s, Linux %s", runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), processor(), kernel())
-}
-
-func kernel() string {
-	text, _ := os.ReadFile("/proc/sys/kernel/osrelease")
-	return strings.TrimSpace(string(text))
+	return fmt.Sprintf("%d cores %s", runtime.NumCPU(), processor())
 }

@@ -7,10 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"time"
 
 	"gosentinel/internal/testkit/testbed"
 )
@@ -23,7 +21,7 @@ type report struct {
 	byID     map[string]*measure
 	address  []*wayMeasure // those of one address
 	clusters []*clusterRow // those of Redis Clusters
-	where    []string      // lines: date, command, machine, versions
+	setup    string        // versions, machine and arguments
 }
 
 func newReport(o options, kinds []testbed.Kind, programs testbed.Programs) *report {
@@ -31,13 +29,7 @@ func newReport(o options, kinds []testbed.Kind, programs testbed.Programs) *repo
 	for _, m := range r.measures {
 		r.byID[m.id] = m
 	}
-	r.where = []string{
-		"Made on " + time.Now().UTC().Format("2 January 2006, 15:04 UTC") + " by `" + command(os.Args) + "`",
-		"Machine: " + machine(),
-		"Ours: gosentinel " + version(programs.Ours, ourVersion) + ", " + runtime.Version(),
-		"Original: redis-sentinel " + version(programs.Original, theirVersion),
-		fmt.Sprintf("Runs: %d failovers of each kind (%d of ours after kill -9 under 3 Sentinels), %d rounds of queries and starts, fleets up to %d times", o.runs, o.kills, o.rounds, o.repeats),
-	}
+	r.setup = fmt.Sprintf("gosentinel %s; %v; %s; %s", version(programs.Ours), programs.Release, machine(), command(os.Args))
 	return r
 }
 
@@ -53,15 +45,12 @@ func command(args []string) string {
 	return strings.Join(words, " ")
 }
 
-var (
-	ourVersion   = regexp.MustCompile(`gosentinel=(\S+)`)
-	theirVersion = regexp.MustCompile(`v=([0-9.]+)`)
-)
+var ourVersion = regexp.MustCompile(`gosentinel=(\S+)`)
 
-// version is what a program says of itself.
-func version(program string, number *regexp.Regexp) string {
+// version returns the version that a gosentinel binary prints.
+func version(program string) string {
 	out, err := exec.Command(program, "--version").Output()
-	if m := number.FindSubmatch(out); err == nil && m != nil {
+	if m := ourVersion.FindSubmatch(out); err == nil && m != nil {
 		return string(m[1])
 	}
 	return "(none)"
@@ -111,11 +100,6 @@ func (r *report) derive() {
 			r.note("growth.bend", kind, "too few fleets")
 		}
 	}
-	if m := r.byID[fleetID(r.massSize(), "cpu")]; m.sides[testbed.Original].measured() && m.sides[testbed.Ours].measured() {
-		r.add("idle.share", testbed.Ours, m.sides[testbed.Ours].median()/m.sides[testbed.Original].median())
-	} else {
-		r.note("idle.share", testbed.Ours, "one of both is not measured")
-	}
 	with, without := r.byID["recording.with"].sides[testbed.Ours], r.byID["recording.without"].sides[testbed.Ours]
 	if with.measured() && without.measured() {
 		r.add("recording.cost", testbed.Ours, with.median()-without.median())
@@ -155,57 +139,5 @@ func (r *report) gaps() error {
 
 // oursOnly says that the original has nothing like it.
 func (m *measure) oursOnly(kind testbed.Kind) bool {
-	return kind == testbed.Original && (m.filledBy() == "recording" || m.filledBy() == "watched" || m.id == "idle.share")
-}
-
-// row is one measure as text: name, original median, p95 and number of
-// samples, the same of ours, gain, budget, verdict.
-func (m *measure) row() []string {
-	cells := []string{m.unit.after(m.name)}
-	for _, kind := range []testbed.Kind{testbed.Original, testbed.Ours} {
-		switch s := m.sides[kind]; {
-		case !s.measured() && s.note == "":
-			cells = append(cells, "-", "", "")
-		case !s.measured():
-			cells = append(cells, s.note, "", "")
-		default:
-			cells = append(cells, m.unit.format(s.median()), m.unit.format(s.p95()), fmt.Sprint(len(s.samples)))
-		}
-	}
-	gain := ""
-	if g := m.gain(); g > 0 {
-		gain = fmt.Sprintf("%.3g x", g)
-	}
-	return append(cells, gain, m.budgetText(), string(m.verdict()))
-}
-
-var heads = []string{"what", "original", "p95", "n", "ours", "p95", "n", "better", "budget", ""}
-
-// sections are the measures under their headings, those left out that were not
-// asked for.
-func (r *report) sections() (out []section) {
-	for _, m := range r.measures {
-		if !slices.Contains(r.rows, m.filledBy()) {
-			continue
-		}
-		if len(out) == 0 || out[len(out)-1].subject != m.subject {
-			out = append(out, section{subject: m.subject, heads: heads})
-		}
-		last := &out[len(out)-1]
-		last.rows = append(last.rows, m.row())
-	}
-	out = append(out, r.addressSections()...)
-	if slices.Contains(r.rows, routedName) {
-		out = append(out, r.routedSection())
-	}
-	if slices.Contains(r.rows, clusterName) {
-		out = append(out, r.clusterSection())
-	}
-	return out
-}
-
-type section struct {
-	subject string
-	heads   []string
-	rows    [][]string
+	return kind == testbed.Original && (m.filledBy() == "recording" || m.filledBy() == "watched")
 }

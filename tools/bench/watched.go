@@ -18,18 +18,17 @@ const (
 	watchedStreams = 64
 	scrapeEvery    = 5 * time.Second
 	pageEvery      = time.Second
-	watchedBy      = "scraped by two Prometheus every 5 s, 64 streams of events are open, and a page shows one master"
 )
 
 func watchedMeasures(o options) (all []*measure) {
 	for _, n := range watchedSizes(o) {
-		subject := fmt.Sprintf("Watched over HTTP, %d masters under one Sentinel", n)
+		subject := fmt.Sprintf("HTTP monitoring, %d masters under one Sentinel", n)
 		for _, how := range []string{"without", "with"} {
 			id := fmt.Sprintf("watched.%d.%s.", n, how)
 			all = append(all,
 				&measure{id: id + "cpu", subject: subject, name: "idle, " + how + " HTTP", unit: percent},
 				&measure{id: id + "rss", subject: subject, name: "memory, " + how + " HTTP", unit: megabytes},
-				&measure{id: id + "last", subject: subject, name: fmt.Sprintf("%d masters die together, %s HTTP: last replica promoted", o.die, how), unit: milliseconds})
+				&measure{id: id + "last", subject: subject, name: fmt.Sprintf("%d masters crash together, %s HTTP: last replica promoted", o.die, how), unit: milliseconds})
 		}
 	}
 	return all

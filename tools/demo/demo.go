@@ -55,14 +55,14 @@ func (d *demo) show() error {
 	if err := d.comeBack(begin, old, took.Master); err != nil {
 		return err
 	}
-	d.say("\nDone: the new master took writes %s ms after the fault, %s ms of them are down-after-milliseconds.",
+	d.say("\nDone: the new master accepted writes %s ms after the crash, including %s ms of down-after-milliseconds.",
 		ms(took.Writable), ms(downAfter))
 	return nil
 }
 
 func (d *demo) start() error {
 	if d.bed.Programs.Redis == "" {
-		d.say("There is no redis-server here: the three Redis instances are simulated (internal/testkit/fakeredis).")
+		d.say("redis-server is not in use: the three Redis servers are simulated.")
 	}
 	if err := d.startNodes(); err != nil {
 		return err
@@ -119,7 +119,7 @@ func (d *demo) fail() (begin time.Time, old node, took testbed.Takeover, err err
 	for _, n := range d.nodes[1:] {
 		replicas = append(replicas, testbed.Target{Addr: n.Addr()})
 	}
-	d.say("\nkill -9 of the master %s; times in ms from here.\n", old.Addr())
+	d.say("\nkill -9 of the master %s; times are in ms after the crash.\n", old.Addr())
 	took, err = testbed.Measure(masterName, old.Addr(), replicas, d.sentinels, patience, func() error {
 		begin = time.Now()
 		old.Kill()
@@ -132,7 +132,7 @@ func (d *demo) fail() (begin time.Time, old node, took testbed.Takeover, err err
 	err = testbed.Until(patience, func() error {
 		for _, s := range d.sentinels {
 			if len(d.events.Named(begin, s.Name, "+switch-master")) == 0 {
-				return fmt.Errorf("%s has not told the switch", s.Name)
+				return fmt.Errorf("%s has not published +switch-master", s.Name)
 			}
 		}
 		return nil
@@ -164,7 +164,7 @@ func (d *demo) timeline(fault, from time.Time, lines ...moment) {
 // comeBack starts the old master and waits until it follows the new one.
 func (d *demo) comeBack(begin time.Time, old node, master string) error {
 	back := time.Now()
-	d.say("\nThe old master %s is started again.\n", old.Addr())
+	d.say("\nThe old master %s restarts.\n", old.Addr())
 	if err := old.Up(); err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (d *demo) comeBack(begin time.Time, old node, master string) error {
 // hints are lines to try by hand.
 func (d *demo) hints() {
 	s := d.sentinels[0]
-	d.say("\nAll is left running until Ctrl-C. Try, in another terminal:\n")
+	d.say("\nThe processes are left running until Ctrl-C. Try, in another terminal:\n")
 	for _, line := range []string{
 		"SENTINEL GET-MASTER-ADDR-BY-NAME " + masterName,
 		"SENTINEL MASTERS",

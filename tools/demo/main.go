@@ -29,8 +29,8 @@ const (
 )
 
 func main() {
-	sentinel := flag.String("sentinel", "bin/redis-sentinel", "the daemon to show")
-	keep := flag.Bool("keep", false, "leave all running until Ctrl-C, and print redis-cli lines to try")
+	sentinel := flag.String("sentinel", "bin/redis-sentinel", "the gosentinel binary")
+	keep := flag.Bool("keep", false, "keep the processes running until Ctrl-C, and print redis-cli lines to try")
 	simulate := flag.Bool("simulate", false, "use simulated instances even if there is a redis-server")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
