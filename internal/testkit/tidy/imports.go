@@ -18,17 +18,17 @@ type room struct {
 
 // coreRooms is what the core is made of.
 var coreRooms = []string{"cluster", "conf", "quorum", "replication", "sentinel",
-	"internal/acl", "internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}
+	"internal/plural", "internal/acl", "internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}
 
 // rooms is the import table of S2.1. Standard library packages are free but
 // for what purity bans.
 var rooms = map[string]room{
 	"conf":        {pure: true, own: []string{"internal/acl", "internal/resp"}},
 	"quorum":      {pure: true, own: []string{"internal/invariant"}},
-	"cluster":     {pure: true, own: []string{"replication"}},
-	"replication": {pure: true, own: []string{"internal/invariant"}},
+	"cluster":     {pure: true, own: []string{"replication", "internal/plural"}},
+	"replication": {pure: true, own: []string{"internal/invariant", "internal/plural"}},
 	"guard":       {pure: true, own: []string{"replication", "internal/reply", "internal/invariant", "internal/resp"}},
-	"sentinel": {pure: true, own: []string{"cluster", "conf", "quorum", "replication",
+	"sentinel": {pure: true, own: []string{"cluster", "conf", "quorum", "replication", "internal/plural",
 		"internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}},
 
 	"internal/resp":      {pure: true, foreign: []string{"github.com/tidwall/redcon"}},
@@ -70,7 +70,7 @@ var rooms = map[string]room{
 		"internal/strerror", "internal/safefile", "internal/logging", "internal/process", "internal/filewatch", "internal/supervisor"}, coreRooms...),
 		foreign: []string{"golang.org/x/sys"}},
 	"internal/metrics": {own: []string{"sentinel", "internal/escape", "internal/reply"}, foreign: []string{"github.com/prometheus/client_golang", "github.com/prometheus/client_model"}},
-	"internal/history": {own: []string{"sentinel", "internal/escape", "internal/observer", "internal/resp"}},
+	"internal/history": {own: []string{"sentinel", "internal/escape", "internal/observer", "internal/plural", "internal/resp"}},
 	"internal/web":     {own: []string{"conf", "sentinel", "internal/escape", "internal/history", "internal/observer"}},
 	"internal/page":    {},
 	"internal/survey":  {own: []string{"cluster", "quorum", "replication", "sentinel", "internal/escape", "internal/plural", "internal/reply"}, foreign: []string{"github.com/redis/go-redis/v9"}},
