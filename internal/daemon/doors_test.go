@@ -123,5 +123,5 @@ func TestReportsAreLogged(t *testing.T) {
 	require.NotContains(t, strings.Join(w.log.Take(), "\n"), "Failover report")
 	r.Result = "switched"
 	w.act(sentinel.KeepReport{Report: &r})
-	require.Contains(t, strings.Join(w.log.Take(), "\n"), "Failover report 1-a: mm: switched from a:1 to b:2, led by us")
+	require.Contains(t, strings.Join(w.log.Take(), "\n"), "Failover report 1-a: mm: switched from a:1 to b:2, led by this Sentinel")
 }
