@@ -52,7 +52,7 @@ type Limits struct {
 }
 
 // NeverSynced is the reason for rejecting a replica that holds nothing.
-const NeverSynced = "it has never synchronised with the master: no replication link since it started, no matching replication ID and no keys"
+const NeverSynced = "it has never synchronised with the master: no link since its start, none of its replication ids, no keys"
 
 // Reject says why a candidate may not be promoted, or "" if it may.
 //
