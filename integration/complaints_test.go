@@ -75,7 +75,7 @@ func TestInstancesThatAnswerWithErrorsAreTold(t *testing.T) {
 		{"PUBLISH", user("-publish"), nil, nil, "replies to PUBLISH with an error: NOPERM", may("+publish"), "no longer replies to PUBLISH with an error"},
 		{"SUBSCRIBE", user("-subscribe"), nil, nil, "replies to SUBSCRIBE with an error: NOPERM", may("+subscribe"), "no longer replies to SUBSCRIBE with an error"},
 		{"channels", user("resetchannels"), nil, nil, "replies to PUBLISH with an error: NOPERM", may("allchannels"), "no longer replies to PUBLISH with an error"},
-		{"CLIENT", user("-client"), nil, nil, "answers CLIENT with an error: NOPERM", nil, ""},
+		{"CLIENT", user("-client"), nil, nil, "replies to CLIENT with an error: NOPERM", nil, ""},
 		{"clients", nil, nil, configures("maxclients", "1"), "refuses connections: ERR max number of clients reached", configures("maxclients", "100"), "accepts connections again"},
 		{"a script", nil, nil, func(c *testbed.Client) error {
 			if _, err := c.Do("CONFIG", "SET", "busy-reply-threshold", "10"); err != nil {

@@ -54,14 +54,14 @@ int fsync(int fd) {
 		require.NoError(t, os.WriteFile(with.Original, []byte("#!/bin/sh\nLD_PRELOAD='"+lib+"' exec "+fixture.Programs.Original+" \"$@\"\n"), 0o755))
 		return with
 	}
-	path, err := filepath.Abs("../internal/daemon/disk.go")
+	path, err := filepath.Abs("../internal/safefile/disk.go")
 	require.NoError(t, err)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	hung := string(text)
 	for _, change := range [][2]string{
 		{"import (\n", "import (\n\t\"path/filepath\"\n\t\"time\"\n"},
-		{"a diskFile that is not nil\n\t}\n\treturn f, nil\n", "a diskFile that is not nil\n\t}\n\treturn hungDiskFile{f, filepath.Dir(name)}, nil\n"},
+		{"a File that is not nil\n\t}\n\treturn f, nil\n", "a File that is not nil\n\t}\n\treturn hungDiskFile{f, filepath.Dir(name)}, nil\n"},
 		{"err = d.Sync()\n", "err = hungDiskFile{d, name}.Sync()\n"},
 	} {
 		require.Equal(t, 1, strings.Count(hung, change[0]), "disk.go has %q", change[0])

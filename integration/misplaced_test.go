@@ -89,7 +89,7 @@ func misplaced(t *testing.T, kinds []testbed.Kind) {
 	for _, s := range sentinels {
 		logs += s.Tail(1 << 20)
 	}
-	require.Contains(t, logs, "has been a replica of "+master.Addr())
+	require.Contains(t, logs, "has been a replica of the master "+master.Addr())
 	fixture.Until(t, 30*time.Second, func() error {
 		for _, s := range sentinels {
 			if err := s.Sees("mm", 1, len(kinds)-1); err != nil {

@@ -60,7 +60,7 @@ func TestRecordedFailoverReplays(t *testing.T) {
 		require.NotContains(t, string(data), "hush-")
 		out, err := exec.Command(fixture.Programs.Ours, "replay", path, "--until", "+switch-master", "--explain", "--dump").CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		require.Contains(t, string(out), "Sentinels usable, 2 needed (E-16)")
+		require.Contains(t, string(out), "Sentinels usable, 2 needed")
 		out, err = exec.Command(fixture.Programs.Ours, "replay", path).CombinedOutput()
 		require.NotContains(t, string(out), "DIFFERENT")
 		if i > 0 || !strings.Contains(string(out), "ends in the middle of a record") {
