@@ -46,7 +46,7 @@ func TestSecuredDeployment(t *testing.T) {
 		const viewer = `REDISCLI_AUTH=viewer-secret gosentinel `
 		const asViewer = ` "${tls[@]}" --user viewer -p 26379`
 		first.until(viewer+"history"+asViewer, "coordinated")
-		first.until(viewer+"explain mymaster --last 1"+asViewer, crashed.redisPort)
+		first.until(viewer+"explain mymaster --last 3"+asViewer, "switched from 127.0.0.1:"+crashed.redisPort) // a split vote adds a report
 		first.until(viewer+"explain mymaster"+asViewer, "mymaster")
 
 		forget := strings.Replace(operations.block("Remove a replica", "sh"), "10.0.0.3 6379", "127.0.0.1 "+crashed.redisPort, 1)
