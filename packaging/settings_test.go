@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/proxyd"
+	"gosentinel/internal/proxy/proxyd"
 )
 
 const settingsPage = "docs/reference/settings.md"

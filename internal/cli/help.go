@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/proxyd"
+	"gosentinel/internal/proxy/proxyd"
 )
 
 // helpWidth is the number of terminal columns that help text may use.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/daemon"
-	"gosentinel/internal/proxyd"
+	"gosentinel/internal/proxy/proxyd"
 )
 
 var subcommandNames = strings.Fields("check-config completion doctor events explain failover help history proxy replay status version")

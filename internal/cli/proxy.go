@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/proxyd"
+	"gosentinel/internal/proxy/proxyd"
 )
 
 // proxyCommand runs the proxy as a standalone process.

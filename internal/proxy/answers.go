@@ -3,7 +3,7 @@ package proxy
 import (
 	"bytes"
 
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // notExecuted begin the errors of a master that has executed nothing, and will not soon:

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/guard"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 // hold is how long requests wait, and lease how long most leases last.

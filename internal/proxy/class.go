@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"gosentinel/internal/slots"
+	"gosentinel/internal/proxy/slots"
 )
 
 // class is what happens to a command while the master changes.

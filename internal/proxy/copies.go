@@ -1,6 +1,6 @@
 package proxy
 
-import "gosentinel/internal/sockets"
+import "gosentinel/internal/proxy/sockets"
 
 const (
 	noCopy     = -1

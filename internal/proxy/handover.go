@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/guard"
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // State is a client on his way to another process, with all that is remembered for him.

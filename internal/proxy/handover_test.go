@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/testkit/testbed"
 )
 

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/guard"
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // Options are the settings of one address.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 // sweepPeriod is how often a reactor looks for what has taken too long.

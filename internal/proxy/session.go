@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 // unreadMost is how many bytes may wait for a reader before no more are fetched for him.

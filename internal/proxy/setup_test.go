@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // does sends a command that the master accepts, and returns it as the master received it.

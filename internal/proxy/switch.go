@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/slots"
 )
 
 // sendsAgain takes back a request that the master has not executed, to send it to its

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 // unreadMost is how many bytes may wait for a reader before no more are fetched for him.

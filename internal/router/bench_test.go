@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/slots"
-	"gosentinel/internal/sockets"
 )
 
 // patience is for what has to happen, however busy the machine is.

@@ -3,8 +3,8 @@ package router
 import (
 	"time"
 
-	"gosentinel/internal/slots"
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // wholeMost is how many bytes a request may have, and an answer that is put together.

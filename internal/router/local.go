@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/slots"
 )
 
 // handlers serve what a node cannot answer as one server would, by the name of the command.

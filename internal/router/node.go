@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/slots"
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/proxy/sockets"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/slots"
 )
 
 // request is what a client has sent. It is valid until the next one is looked at.

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/slots"
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // Options are the settings of one address.

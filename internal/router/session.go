@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/slots"
-	"gosentinel/internal/sockets"
 )
 
 // queueMost is how many answers one client may be owed before no more is read of him.

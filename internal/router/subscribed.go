@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strings"
 
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 // allowedToListeners are the commands that a client who has subscribed to something may use, but in RESP3.

@@ -1,8 +1,8 @@
 package router
 
 import (
+	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/slots"
 )
 
 // transaction is what a client has asked for since MULTI. It is sent at EXEC, all at once, so that it can be sent again if

@@ -20,7 +20,7 @@ import (
 	"gosentinel/internal/filewatch"
 	"gosentinel/internal/logging"
 	"gosentinel/internal/process"
-	"gosentinel/internal/proxyd"
+	"gosentinel/internal/proxy/proxyd"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"gosentinel/internal/proxyd"
+	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/resp"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/tlsconf"
 )
 

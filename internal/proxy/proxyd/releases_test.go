@@ -16,7 +16,7 @@ import (
 )
 
 func releaseFixtures(t *testing.T, name string) []string {
-	paths, err := filepath.Glob("../../testdata/releases/*/" + name)
+	paths, err := filepath.Glob("../../../testdata/releases/*/" + name)
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	return paths

@@ -11,8 +11,8 @@ import (
 
 	"gosentinel/guard"
 	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/router"
-	"gosentinel/internal/sockets"
 )
 
 // firstHold is how long requests wait before it is known how long a failover takes.

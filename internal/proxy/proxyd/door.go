@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/sockets"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // door is where clients come in: who comes while it rests waits.

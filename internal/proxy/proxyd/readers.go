@@ -11,9 +11,9 @@ import (
 
 	"gosentinel/guard"
 	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/sockets"
 )
 
 const (
