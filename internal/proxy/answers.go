@@ -36,7 +36,7 @@ func (b *backend) Work() {
 	}
 	b.r.Keep(&b.sock)
 	if b.sock.More && len(b.sock.Unused()) < sockets.BufferSize {
-		b.r.Recall(b)
+		b.r.Reschedule(b)
 	}
 }
 
@@ -197,7 +197,7 @@ func (b *backend) settle(q *request, accepted bool) {
 	}
 	if !b.idles() {
 		if s != nil && s.sock.Ended {
-			b.r.Recall(s) // what comes next may be for him only
+			b.r.Reschedule(s) // what comes next may be for him only
 		}
 		return
 	}
@@ -215,7 +215,7 @@ func (b *backend) settle(q *request, accepted bool) {
 		b.leave()
 	}
 	if len(s.sock.Unused()) > 0 || s.sock.More || s.ending || s.leaves || s.sock.Ended {
-		b.r.Recall(s)
+		b.r.Reschedule(s)
 	}
 }
 

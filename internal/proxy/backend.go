@@ -95,7 +95,7 @@ func (s *session) borrow(c class) bool {
 	if s.b != nil && s.b.route != r.lease.Route {
 		if s.b.idles() {
 			s.b.leave()
-			r.Recall(s) // what he wants may mean something else now
+			r.Reschedule(s) // what he wants may mean something else now
 		}
 		return false // else the answer that he is owed has him go on
 	}

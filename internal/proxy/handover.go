@@ -101,10 +101,10 @@ func (r *reactor) goBy(t *taker) {
 	if r.hands != nil {
 		r.handOver()
 	}
-	r.Each(func(p sockets.Party) {
+	r.Each(func(p sockets.Handler) {
 		if s, ok := p.(*session); ok {
 			s.leaves = false
-			r.Recall(s)
+			r.Reschedule(s)
 		}
 	})
 	t.told()
@@ -149,7 +149,7 @@ func (r *reactor) handOver() {
 		}
 		s.leaves, s.tied = s.sock.Secure(), s.b != nil && s.b.sock.Secure()
 		if s.leaves || s.tied {
-			r.Recall(s)
+			r.Reschedule(s)
 			continue
 		}
 		r.hands.Take(s.pack())
@@ -214,7 +214,7 @@ func (r *reactor) welcome(c *State) {
 	if len(c.Out) > 0 {
 		r.Write(&s.sock, c.Out)
 	}
-	r.Recall(s)
+	r.Reschedule(s)
 	if len(c.Files) > 1 {
 		s.rejoin(c)
 	}
@@ -238,7 +238,7 @@ func (s *session) rejoin(c *State) {
 		q.size = b.copies.add(c.Blocked)
 		b.ask(q)
 	}
-	r.Recall(b)
+	r.Reschedule(b)
 	if r.p.options.ReadOnly && b.route.Addr == r.lease.Route.Addr {
 		b.route = r.lease.Route // each process numbers the routes to replicas by itself
 	}

@@ -132,7 +132,7 @@ func (r *reactor) adopt(next *shown) {
 	}
 	r.eachBackend(func(b *backend) {
 		if b.keptAt > 0 {
-			r.Recall(b)
+			r.Reschedule(b)
 		}
 	})
 }
@@ -147,7 +147,7 @@ func (r *reactor) mayWrite() bool { return r.lease.Sends && r.now < r.lease.Unti
 func (r *reactor) report() {
 	now := guard.Passed{Round: r.lease.Round, Drained: !r.lease.Sends && r.unpaid == 0}
 	if now.Drained && r.lease.Ends && r.now < r.lease.Until {
-		r.Each(func(p sockets.Party) {
+		r.Each(func(p sockets.Handler) {
 			s, ok := p.(*session)
 			now.Drained = now.Drained && !(ok && s.transacts())
 		})
@@ -216,7 +216,7 @@ func (r *reactor) sweep() {
 	rest := r.held[:0]
 	for _, s := range r.held {
 		if s.sock.Open() && s.waitedTooLong() {
-			r.Recall(s)
+			r.Reschedule(s)
 			s.held = !s.refuse()
 		}
 		if s.listed = s.held && s.sock.Open(); s.listed {
@@ -240,7 +240,7 @@ func (r *reactor) sweep() {
 
 // eachBackend calls f for all connections to the master.
 func (r *reactor) eachBackend(f func(*backend)) {
-	r.Each(func(p sockets.Party) {
+	r.Each(func(p sockets.Handler) {
 		if b, ok := p.(*backend); ok {
 			f(b)
 		}
@@ -257,10 +257,10 @@ func (r *reactor) put(change func()) {
 
 // drain has all clients end as soon as they are owed nothing.
 func (r *reactor) drain() {
-	r.Each(func(p sockets.Party) {
+	r.Each(func(p sockets.Handler) {
 		if s, ok := p.(*session); ok {
 			s.leaves = true
-			r.Recall(s)
+			r.Reschedule(s)
 		}
 	})
 }

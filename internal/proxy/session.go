@@ -124,7 +124,7 @@ func (s *session) Work() {
 	}
 	s.r.Keep(&s.sock)
 	if s.sock.More && free && !s.held && !s.barred {
-		s.r.Recall(s)
+		s.r.Reschedule(s)
 	}
 }
 
@@ -171,7 +171,7 @@ func (s *session) next(in []byte) bool {
 	case err == resp.ErrShort:
 		s.r.framer.Restart()
 		if s.sock.More {
-			s.r.Recall(s) // no event tells of the rest
+			s.r.Reschedule(s) // no event tells of the rest
 		}
 		return false
 	case err != nil:

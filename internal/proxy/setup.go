@@ -85,7 +85,7 @@ func (b *backend) setupFailed() {
 	}
 	b.close()
 	s.b, s.held, s.needsNew = nil, false, true
-	b.r.Recall(s)
+	b.r.Reschedule(s)
 }
 
 // ready resumes the client that waits for b. The connection stays reserved for it: otherwise two clients could take
@@ -98,7 +98,7 @@ func (b *backend) ready() {
 	}
 	if s := b.client; s != nil {
 		s.held = false
-		b.r.Recall(s)
+		b.r.Reschedule(s)
 	}
 }
 

@@ -85,6 +85,14 @@ func (f *Framer) Next(buf []byte) (args [][]byte, n int, err error) {
 // what the arguments cost beside their text included.
 func (f *Framer) Cost(buf []byte) int { return len(buf) + len(f.marks)/2*costPerArg }
 
+// Needs is the least size of the unfinished request, in bytes, as far as its headers tell.
+func (f *Framer) Needs() int {
+	if f.left == 0 || f.bulk < 0 {
+		return f.pos
+	}
+	return f.pos + int(f.bulk) + 2
+}
+
 // short takes a whole request of a few short arguments, as nearly all are, into
 // f.args: what it takes is what multibulk would. 0 if it is not one.
 func (f *Framer) short(buf []byte) int {
@@ -248,11 +256,11 @@ func Multibulk(args [][]byte, raw []byte) []byte {
 // another one.
 func (f *Framer) Restart() { f.reset(f.args[:0]) }
 
-// FirstWords are the first arguments of a multibulk request, no more than most, as far
-// as they are in buf. They are parts of it.
+// FirstWords returns up to most leading bulk strings of a multibulk request or a push
+// frame, as far as buf has them. They are slices of buf.
 func FirstWords(buf []byte, most int) (words [][]byte) {
 	at := bytes.IndexByte(buf, '\n') + 1
-	for len(buf) > 0 && buf[0] == '*' && at > 0 && at < len(buf) && buf[at] == '$' && len(words) < most {
+	for len(buf) > 0 && (buf[0] == '*' || buf[0] == '>') && at > 0 && at < len(buf) && buf[at] == '$' && len(words) < most {
 		line := bytes.IndexByte(buf[at:], '\n')
 		if line < 2 {
 			break

@@ -110,7 +110,7 @@ func (b *backend) Work() {
 	}
 	b.r.Keep(&b.sock)
 	if b.sock.More && len(b.sock.Unused()) < sockets.BufferSize {
-		b.r.Recall(b)
+		b.r.Reschedule(b)
 	}
 }
 

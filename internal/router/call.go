@@ -140,7 +140,7 @@ func (r *reactor) send(c *call) bool {
 	if c.renewing {
 		c.renewing = false
 		c.s.renewing--
-		r.Recall(c.s)
+		r.Reschedule(c.s)
 	}
 	if r.now < c.at {
 		return false

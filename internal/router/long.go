@@ -34,7 +34,7 @@ func (s *session) more(in []byte) bool {
 	switch {
 	case err == resp.ErrShort && len(s.part) <= wholeMost:
 		if s.sock.More {
-			s.r.Recall(s)
+			s.r.Reschedule(s)
 		}
 		return false
 	case err == resp.ErrShort:

@@ -56,7 +56,7 @@ func (r *reactor) adopt(v *View) {
 		r.routes++
 	}
 	r.view, r.changed = v, true
-	r.Each(func(p sockets.Party) {
+	r.Each(func(p sockets.Handler) {
 		if b, ok := p.(*backend); ok && b.node.Held && b.node.Lowest < 0 {
 			b.broken() // another one has its slots: what it would answer now is void
 		}

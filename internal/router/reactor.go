@@ -92,10 +92,10 @@ func (r *reactor) takeInbox() (end bool) {
 		r.adopt(view)
 	}
 	if drain {
-		r.Each(func(p sockets.Party) {
+		r.Each(func(p sockets.Handler) {
 			if s, ok := p.(*session); ok {
 				s.leaves = true
-				r.Recall(s)
+				r.Reschedule(s)
 			}
 		})
 	}
@@ -111,7 +111,7 @@ func (r *reactor) welcome(c sockets.Socket) {
 		r.p.count.Add(-1)
 		return
 	}
-	r.Recall(s)
+	r.Reschedule(s)
 }
 
 // nextLook is when to look at who waits, or else at idle connections.
@@ -159,7 +159,7 @@ func (r *reactor) goOn() {
 func (r *reactor) sweep() {
 	r.sweptAt = r.now
 	if r.opening > 0 {
-		r.Each(func(p sockets.Party) {
+		r.Each(func(p sockets.Handler) {
 			if b, ok := p.(*backend); ok && b.connecting && r.now >= b.since+connectTimeout {
 				b.fail()
 			}

@@ -86,7 +86,7 @@ func (s *session) Work() {
 	}
 	s.r.Keep(&s.sock)
 	if s.sock.More && free {
-		s.r.Recall(s)
+		s.r.Reschedule(s)
 	}
 }
 
@@ -177,7 +177,7 @@ func (s *session) next(in []byte) bool {
 		return s.more(in)
 	case err == resp.ErrShort:
 		if s.sock.More {
-			s.r.Recall(s) // no event tells of the rest
+			s.r.Reschedule(s) // no event tells of the rest
 		}
 		return false
 	case err != nil:
@@ -275,7 +275,7 @@ func (s *session) deliver() {
 		return
 	}
 	if len(s.sock.Unused()) > 0 || s.sock.More || s.ending || s.leaves || s.sock.Ended {
-		s.r.Recall(s)
+		s.r.Reschedule(s)
 	}
 }
 
@@ -283,15 +283,15 @@ func (s *session) deliver() {
 func (s *session) wakeEarly() {
 	for _, b := range s.own {
 		if b.early {
-			s.r.Recall(b)
+			s.r.Reschedule(b)
 		}
 	}
 	if s.listener != nil && s.listener.early {
-		s.r.Recall(s.listener)
+		s.r.Reschedule(s.listener)
 	}
 	if s.owed() > 0 {
 		if b := s.queue[s.head].on; b != nil && b.early {
-			s.r.Recall(b)
+			s.r.Reschedule(b)
 		}
 	}
 }

@@ -9,28 +9,28 @@ import (
 	"gosentinel/internal/epoll"
 )
 
-// Party is who is at the other end of a Socket.
-type Party interface {
+// Handler serves one Socket.
+type Handler interface {
 	Socket() *Socket
 	// Work does what can be done with what was read.
 	Work()
 }
 
-// place is where the events of a socket find their party. Its number is used again,
+// place is where the events of a socket find their handler. Its number is used again,
 // with another generation.
 type place struct {
-	party      Party
+	handler    Handler
 	generation uint32
 }
 
-// stalled is a party that has to wait until a socket has no more to take than most bytes.
+// stalled is a handler that has to wait until a socket has no more to take than most bytes.
 type stalled struct {
-	party Party
-	on    *Socket
-	most  int
+	handler Handler
+	on      *Socket
+	most    int
 }
 
-// Loop has the sockets of some parties. Open it before use. All belongs to one goroutine, but for Wake.
+// Loop has the sockets of some handlers. Open it before use. All belongs to one goroutine, but for Wake.
 type Loop struct {
 	waiter epoll.Waiter
 	places []place
@@ -38,8 +38,8 @@ type Loop struct {
 
 	buffers [][]byte
 	dirty   []*Socket
-	ready   []Party // of this round
-	again   []Party // that have more to do in the next round
+	ready   []Handler // of this round
+	again   []Handler // that have more to do in the next round
 	stalled []stalled
 
 	mu         sync.Mutex
@@ -58,7 +58,7 @@ func (l *Loop) Open() error {
 // Close ends all connections.
 func (l *Loop) Close() {
 	for k := range l.places {
-		if l.places[k].party != nil {
+		if l.places[k].handler != nil {
 			l.Drop(uint32(k))
 		}
 	}
@@ -69,11 +69,14 @@ func (l *Loop) Close() {
 func (l *Loop) Wake() { l.waiter.Wake() }
 
 // Wait begins a round: it waits until something happens or the moment has come, and reads what is
-// there. It gives the parties that may have something to do, valid until the next call; a socket may be closed
-// by the time that its party's turn comes.
-func (l *Loop) Wait(until time.Time) []Party {
+// there. It gives the handlers that may have something to do, valid until the next call; a socket may be closed
+// by the time that its handler's turn comes.
+func (l *Loop) Wait(until time.Time) []Handler {
 	events := l.waiter.Wait(until, len(l.again) > 0)
 	l.ready, l.again = append(l.ready[:0], l.again...), l.again[:0]
+	for _, p := range l.ready {
+		p.Socket().scheduled = false
+	}
 	for i := range events {
 		if p := l.find(epoll.Tag(&events[i])); p != nil {
 			s := p.Socket()
@@ -88,7 +91,7 @@ func (l *Loop) Wait(until time.Time) []Party {
 				t.more, t.last = true, s.last
 			}
 			if s.Unsent() > 0 {
-				l.soil(s)
+				l.markDirty(s)
 			}
 			l.ready = append(l.ready, p)
 		}
@@ -111,17 +114,17 @@ func (l *Loop) Flush() {
 	l.unstall()
 }
 
-// find is the party of an event, or nil if it is gone.
-func (l *Loop) find(tag uint64) Party {
+// find is the handler of an event, or nil if it is gone.
+func (l *Loop) find(tag uint64) Handler {
 	k, generation := uint32(tag), uint32(tag>>32)
 	if int(k) >= len(l.places) || l.places[k].generation != generation {
 		return nil
 	}
-	return l.places[k].party
+	return l.places[k].handler
 }
 
-// Add watches the socket of a party, which has a place then. An error says which system call failed.
-func (l *Loop) Add(p Party) (uint32, error) {
+// Add watches the socket of a handler, which has a place then. An error says which system call failed.
+func (l *Loop) Add(p Handler) (uint32, error) {
 	if len(l.free) == 0 {
 		l.places = append(l.places, place{})
 		l.free = append(l.free, uint32(len(l.places)-1))
@@ -135,13 +138,13 @@ func (l *Loop) Add(p Party) (uint32, error) {
 		go l.handshake(t, tag)
 	}
 	l.free = l.free[:len(l.free)-1]
-	l.places[k].party = p
+	l.places[k].handler = p
 	return k, nil
 }
 
-// Drop closes the socket of the party in a place.
+// Drop closes the socket of the handler in a place.
 func (l *Loop) Drop(k uint32) {
-	s := l.places[k].party.Socket()
+	s := l.places[k].handler.Socket()
 	if s.dirty {
 		l.flush(s) // the last words
 	}
@@ -154,41 +157,46 @@ func (l *Loop) Drop(k uint32) {
 
 // Release is Drop for a socket that stays open: who calls it has the descriptor from now on.
 func (l *Loop) Release(k uint32) {
-	_ = l.waiter.Remove(l.places[k].party.Socket().fd) // it is there
+	_ = l.waiter.Remove(l.places[k].handler.Socket().fd) // it is there
 	l.vacate(k)
 }
 
-// vacate forgets a party, whose socket is closed or not ours any more.
+// vacate forgets a handler, whose socket is closed or not ours any more.
 func (l *Loop) vacate(k uint32) {
-	s := l.places[k].party.Socket()
+	s := l.places[k].handler.Socket()
 	s.fd = -1
 	l.putBuffer(s.buf)
 	l.putBuffer(s.out)
-	s.buf, s.out, s.at, s.sent = nil, nil, 0, 0
+	s.buf, s.out, s.at, s.sent, s.queued, s.queuedSize = nil, nil, 0, 0, nil, 0
 	l.places[k] = place{generation: l.places[k].generation + 1}
 	l.free = append(l.free, k)
 }
 
-// Each calls f for all parties. It may drop some, and add others.
-func (l *Loop) Each(f func(Party)) {
+// Each calls f for all handlers. It may drop some, and add others.
+func (l *Loop) Each(f func(Handler)) {
 	for k := 0; k < len(l.places); k++ {
-		if p := l.places[k].party; p != nil {
+		if p := l.places[k].handler; p != nil {
 			f(p)
 		}
 	}
 }
 
-// Places is how many places there are, with a party or without.
+// Places is how many places there are, with a handler or without.
 func (l *Loop) Places() int { return len(l.places) }
 
-// At is the party in a place; nil = there is none.
-func (l *Loop) At(k int) Party { return l.places[k].party }
+// At is the handler in a place; nil = there is none.
+func (l *Loop) At(k int) Handler { return l.places[k].handler }
 
-// Recall has a party work in the next round, which follows at once.
-func (l *Loop) Recall(p Party) { l.again = append(l.again, p) }
+// Reschedule runs a handler in the next round, which starts without waiting.
+func (l *Loop) Reschedule(p Handler) {
+	if s := p.Socket(); !s.scheduled {
+		s.scheduled = true
+		l.again = append(l.again, p)
+	}
+}
 
-// Stall recalls a party when a socket has no more than most bytes to take still.
-func (l *Loop) Stall(p Party, on *Socket, most int) {
+// Stall recalls a handler when a socket has no more than most bytes to take still.
+func (l *Loop) Stall(p Handler, on *Socket, most int) {
 	if s := p.Socket(); !s.Waits {
 		s.Waits = true
 		l.stalled = append(l.stalled, stalled{p, on, most})
@@ -202,8 +210,8 @@ func (l *Loop) unstall() {
 		if w.on.fd >= 0 && w.on.Unsent() > w.most {
 			rest = append(rest, w)
 		} else {
-			w.party.Socket().Waits = false
-			l.Recall(w.party)
+			w.handler.Socket().Waits = false
+			l.Reschedule(w.handler)
 		}
 	}
 	l.stalled = rest

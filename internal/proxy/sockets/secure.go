@@ -33,8 +33,8 @@ type secure struct {
 	last     bool   // as Socket has it
 	rest     []byte // is encrypted, and not taken by the socket yet
 
-	handshaking bool // the handshake is not over
-	failed      bool // … and came to nothing
+	handshaking bool  // the handshake is not over
+	err         error // why the handshake or a read failed
 	mu          sync.Mutex
 	moved       sync.Cond // the socket may do what it did not
 	aborted     bool      // … or is closed
@@ -59,7 +59,7 @@ func (s *Socket) handshaking() bool { return s.secure != nil && s.secure.handsha
 // handshake makes the handshake of the socket with a tag.
 func (l *Loop) handshake(t *secure, tag uint64) {
 	timer := time.AfterFunc(handshakeTimeout, t.abort)
-	t.failed = t.conn.Handshake() != nil
+	t.err = t.conn.Handshake()
 	timer.Stop()
 	l.mu.Lock()
 	l.handshaken = append(l.handshaken, tag)
@@ -81,8 +81,8 @@ func (l *Loop) takeHandshaken() {
 		s := p.Socket()
 		t := s.secure
 		t.handshaking, t.more, t.last = false, true, s.last
-		s.full, s.More, s.Ended = false, !t.failed, t.failed
-		l.soil(s)
+		s.full, s.More, s.Ended = false, t.err == nil, t.err != nil
+		l.markDirty(s)
 		l.ready = append(l.ready, p)
 	}
 }
@@ -171,7 +171,9 @@ func (t *secure) decrypt(s *Socket, room []byte) (n int) {
 		k, err := t.conn.Read(room[n:])
 		n += k
 		if err != nil {
-			s.More, s.Ended = false, err != errNotNow
+			if s.More, s.Ended = false, err != errNotNow; s.Ended && err != io.EOF {
+				t.err = err
+			}
 			break
 		}
 	}
@@ -180,7 +182,7 @@ func (t *secure) decrypt(s *Socket, room []byte) (n int) {
 
 // encrypt writes what s is sent, as far as the socket takes it.
 func (t *secure) encrypt(s *Socket) {
-	for !s.full && s.Unsent() > 0 {
+	for !s.full && (s.sent < len(s.out) || len(t.rest) > 0) {
 		if len(t.rest) == 0 {
 			piece := s.out[s.sent:min(len(s.out), s.sent+recordSize)]
 			if _, err := t.conn.Write(piece); err != nil {

@@ -39,7 +39,7 @@ func (e *echo) Work() {
 	e.l.Keep(&e.sock)
 	switch {
 	case e.sock.More:
-		e.l.Recall(e)
+		e.l.Reschedule(e)
 	case e.sock.Ended && e.sock.Unsent() > 0:
 		e.l.Stall(e, &e.sock, 0)
 	case e.sock.Ended:

@@ -1,6 +1,9 @@
 package sockets
 
 import (
+	"cmp"
+	"slices"
+
 	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/epoll"
@@ -15,19 +18,24 @@ const (
 
 // Socket is a connection that never waits. Make it with New.
 type Socket struct {
-	fd    int
-	buf   []byte // what was read; what is before at has been used
-	at    int
-	out   []byte // what is to be written; what is before sent has been
-	sent  int
-	More  bool // there may be more to read
-	full  bool // it takes nothing more for now, or is not connected yet
-	last  bool // what there is to read is the last
-	Ended bool // nothing will come any more
-	dirty bool // it is in the list of those that have something to write
-	Waits bool // its party waits for a reader, by Stall
+	fd   int
+	buf  []byte // what was read; what is before at has been used
+	at   int
+	out  []byte // what is to be written; what is before sent has been
+	sent int
+	// queued follows out. It has pieces of BufferSize, so that a backlog is never copied.
+	queued     [][]byte
+	queuedSize int
+	More       bool // there may be more to read
+	full       bool // it takes nothing more for now, or is not connected yet
+	last       bool // what there is to read is the last
+	Ended      bool // nothing will come any more
+	dirty      bool // it is in the list of those that have something to write
+	scheduled  bool // it is in Loop.again
+	Waits      bool // its handler waits for a reader, by Stall
 
-	secure *secure // nil = it is not encrypted
+	errno  unix.Errno // why it has ended, if not by the peer's close
+	secure *secure    // nil = it is not encrypted
 }
 
 // New takes over a descriptor that does not block. A connection that is being made is full until
@@ -66,7 +74,7 @@ func (s *Socket) Use(n int) { s.at += n }
 
 // Unsent is how many bytes its reader has not taken yet.
 func (s *Socket) Unsent() int {
-	n := len(s.out) - s.sent
+	n := len(s.out) - s.sent + s.queuedSize
 	if s.secure != nil {
 		n += len(s.secure.rest)
 	}
@@ -74,11 +82,34 @@ func (s *Socket) Unsent() int {
 }
 
 // Untaken is what its reader has not taken yet, valid until more is written.
-func (s *Socket) Untaken() []byte { return s.out[s.sent:] }
+func (s *Socket) Untaken() []byte { return s.CopyUnsent() }
+
+// CopyUnsent returns a copy of the output that the peer has not taken yet.
+func (s *Socket) CopyUnsent() []byte {
+	return slices.Concat(append([][]byte{s.out[s.sent:]}, s.queued...)...)
+}
+
+// InputSize is the capacity of the read buffer.
+func (s *Socket) InputSize() int { return cap(s.buf) }
+
+// HasRoom reports whether the next round can read more without Grow.
+func (s *Socket) HasRoom() bool { return len(s.buf) < cap(s.buf) || s.compacts() }
+
+// compacts reports whether moving the unused input to the front of the buffer is worth the copy.
+func (s *Socket) compacts() bool {
+	return s.at > 0 && (cap(s.buf) <= BufferSize || s.at >= cap(s.buf)/2)
+}
+
+// Grow replaces the read buffer by one of size bytes.
+func (l *Loop) Grow(s *Socket, size int) {
+	old := s.buf
+	s.buf, s.at = append(make([]byte, 0, size), s.Unused()...), 0
+	l.putBuffer(old)
+}
 
 // fill reads what is there, as far as there is room.
 func (l *Loop) fill(s *Socket) {
-	if !s.More || s.Ended || s.handshaking() {
+	if !s.More || s.Ended || s.fd < 0 || s.handshaking() {
 		return
 	}
 	if s.at == len(s.buf) {
@@ -87,7 +118,7 @@ func (l *Loop) fill(s *Socket) {
 	}
 	if s.buf == nil {
 		s.buf = l.getBuffer()
-	} else if s.at > 0 || cap(s.buf) < BufferSize {
+	} else if s.compacts() || cap(s.buf) < BufferSize {
 		rest := s.buf[s.at:]
 		if cap(s.buf) < BufferSize {
 			s.buf = append(l.getBuffer(), rest...)
@@ -110,7 +141,7 @@ func (l *Loop) fill(s *Socket) {
 	case errno == unix.EAGAIN:
 		s.More = false
 	case errno != 0 || n == 0:
-		s.Ended, s.More = true, false
+		s.Ended, s.More, s.errno = true, false, cmp.Or(s.errno, errno)
 	case n < len(room) && s.last:
 		l.fill(s) // no event follows for the end
 	case n < len(room):
@@ -125,7 +156,7 @@ func (l *Loop) Keep(s *Socket) {
 	case len(rest) == 0:
 		l.putBuffer(s.buf)
 		s.buf, s.at = nil, 0
-	case cap(s.buf) == BufferSize && len(rest) < BufferSize/2:
+	case cap(s.buf) >= BufferSize && len(rest) < BufferSize/2:
 		l.putBuffer(s.buf)
 		s.buf, s.at = append([]byte(nil), rest...), 0
 	}
@@ -140,14 +171,22 @@ func (l *Loop) flush(s *Socket) {
 	if s.handshaking() {
 		return
 	}
-	if s.secure != nil {
-		s.secure.encrypt(s)
-	} else {
-		s.write()
-	}
-	if s.sent == len(s.out) {
+	for {
+		if s.secure != nil {
+			s.secure.encrypt(s)
+		} else {
+			s.write()
+		}
+		if s.sent < len(s.out) {
+			return
+		}
 		l.putBuffer(s.out)
-		s.out, s.sent = nil, 0
+		if s.out, s.sent = nil, 0; len(s.queued) == 0 {
+			s.queued = nil
+			return
+		}
+		s.out, s.queued[0] = s.queued[0], nil
+		s.queued, s.queuedSize = s.queued[1:], s.queuedSize-len(s.out)
 	}
 }
 
@@ -159,7 +198,7 @@ func (s *Socket) write() {
 		if errno == unix.EAGAIN {
 			s.full = true
 		} else if errno != 0 {
-			s.Ended, s.sent = true, len(s.out)
+			s.errno, s.sent = cmp.Or(s.errno, errno), len(s.out)
 		}
 	}
 }
@@ -169,15 +208,31 @@ func (l *Loop) Write(s *Socket, b []byte) {
 	if s.out == nil {
 		s.out = l.getBuffer()
 	}
-	if s.sent > 0 && len(s.out)+len(b) > cap(s.out) {
-		s.out, s.sent = s.out[:copy(s.out, s.out[s.sent:])], 0
+	if len(s.queued) == 0 {
+		n := min(len(b), cap(s.out)-len(s.out))
+		s.out, b = append(s.out, b[:n]...), b[n:]
 	}
-	s.out = append(s.out, b...)
-	l.soil(s)
+	for s.queuedSize += len(b); len(b) > 0; {
+		if len(s.queued) == 0 || len(s.queued[len(s.queued)-1]) == BufferSize {
+			s.queued = append(s.queued, l.getBuffer())
+		}
+		last := &s.queued[len(s.queued)-1]
+		n := min(len(b), BufferSize-len(*last))
+		*last, b = append(*last, b[:n]...), b[n:]
+	}
+	l.markDirty(s)
 }
 
-// soil has what s is sent written at the end of the round.
-func (l *Loop) soil(s *Socket) {
+// CloseWrite sends what is pending and then tells the peer that nothing follows.
+func (l *Loop) CloseWrite(s *Socket) {
+	if l.flush(s); s.secure != nil {
+		s.secure.end()
+	}
+	_ = unix.Shutdown(s.fd, unix.SHUT_WR) // a broken connection is detected by reading
+}
+
+// markDirty queues the output of s for the end of the round.
+func (l *Loop) markDirty(s *Socket) {
 	if !s.dirty {
 		s.dirty = true
 		l.dirty = append(l.dirty, s)

@@ -1,0 +1,45 @@
+package sockets
+
+import (
+	"net/netip"
+
+	"golang.org/x/sys/unix"
+)
+
+// PeerAddress returns the other end's address in the form of CLIENT LIST.
+func (s *Socket) PeerAddress() string {
+	address, _ := unix.Getpeername(s.fd)
+	if _, local := address.(*unix.SockaddrUnix); local {
+		return s.LocalAddress() // the client's end has no name
+	}
+	return format(address)
+}
+
+// LocalAddress returns this end's address in the form of CLIENT LIST.
+func (s *Socket) LocalAddress() string {
+	address, _ := unix.Getsockname(s.fd)
+	return format(address)
+}
+
+func format(address unix.Sockaddr) string {
+	switch a := address.(type) {
+	case *unix.SockaddrInet4:
+		return netip.AddrPortFrom(netip.AddrFrom4(a.Addr), uint16(a.Port)).String()
+	case *unix.SockaddrInet6:
+		return netip.AddrPortFrom(netip.AddrFrom16(a.Addr).Unmap(), uint16(a.Port)).String()
+	case *unix.SockaddrUnix:
+		return a.Name + ":0"
+	}
+	return "?:0"
+}
+
+// Failure says why a socket has ended.
+func (s *Socket) Failure() string {
+	switch {
+	case s.secure != nil && !s.secure.handshaking && s.secure.err != nil:
+		return "TLS: " + s.secure.err.Error()
+	case s.errno != 0:
+		return s.errno.Error()
+	}
+	return "the server closed the connection"
+}
