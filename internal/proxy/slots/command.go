@@ -151,12 +151,6 @@ func (c *Command) Fits(args [][]byte) bool {
 	return len(args) == c.Arity || c.Arity < 0 && len(args) >= -c.Arity
 }
 
-// What Slot gives where there is no one slot.
-const (
-	NoKeys = -1 - iota // there are none, or the server has to say what is wrong with them
-	Several
-)
-
 // Slot is that of all keys of a request, NoKeys or Several.
 func (c *Command) Slot(args [][]byte) int {
 	slot := NoKeys

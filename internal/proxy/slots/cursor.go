@@ -38,9 +38,18 @@ func (m Masters) Number(c Cursor) uint64 {
 
 // Cursor reads what Number gave, for whichever masters.
 func (m Masters) Cursor(n uint64) Cursor {
-	tail, all := n%(1<<tailBits), uint64(len(m))
-	if tail/all != m.mark() {
+	if !m.Recognizes(n) {
 		return Cursor{}
 	}
-	return Cursor{Own: n >> tailBits, Place: int(tail % all)}
+	return Cursor{Own: ServerCursor(n), Place: int(n % (1 << tailBits) % uint64(len(m)))}
 }
+
+// Recognizes reports whether Number made n for these masters.
+//
+// Rule: P-49.
+func (m Masters) Recognizes(n uint64) bool {
+	return n%(1<<tailBits)/uint64(len(m)) == m.mark()
+}
+
+// ServerCursor returns the server's own cursor in n, whichever masters n was made for.
+func ServerCursor(n uint64) uint64 { return n >> tailBits }

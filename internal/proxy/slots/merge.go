@@ -9,6 +9,55 @@ import (
 	"gosentinel/internal/resp"
 )
 
+// Merge is how the replies to the parts of a request become one reply. An error in any part is the
+// reply to the whole, except with Any.
+type Merge uint8
+
+const (
+	Same     Merge = iota // the replies are equal
+	Sum                   // add integers
+	Join                  // concatenate arrays
+	Least                 // take the minimum at each position of arrays of integers
+	Keyspace              // add the figures of INFO keyspace
+	Any                   // prefer a reply that is neither an error nor null
+)
+
+// MergeOfAll reports whether a command goes to every master, and how the replies are merged. name
+// is lowercase, as in "script|load".
+//
+// Rule: P-73.
+func MergeOfAll(name string) (Merge, bool) {
+	switch name {
+	case "flushall", "flushdb", "script|flush", "script|load", "function|delete", "function|flush", "function|load", "function|restore":
+		return Same, true
+	case "dbsize":
+		return Sum, true
+	case "keys", "pubsub|shardchannels":
+		return Join, true
+	case "script|exists":
+		return Least, true
+	case "randomkey", "script|kill", "function|kill":
+		return Any, true
+	}
+	return Same, false
+}
+
+// MergeOfKeys reports whether a command can be split into one request per key, and how the replies
+// are merged.
+//
+// Rule: P-73.
+func MergeOfKeys(name string) (Merge, bool) {
+	switch name {
+	case "del", "exists", "touch", "unlink":
+		return Sum, true
+	case "mget":
+		return Join, true
+	case "mset":
+		return Same, true
+	}
+	return Same, false
+}
+
 // Split gives the requests, one for each key, that do together what a request of the way EachKey
 // does, in the order of the keys.
 //
@@ -156,11 +205,11 @@ func header(b []byte, kind byte) (n int64, rest []byte, ok bool) {
 	return n, b[end+1:], ok && (n >= 0 || kind == ':')
 }
 
-// Alone is an answer of a node as a server gives it that belongs to no cluster: some drivers go
-// around the address when they hear of one. It is for HELLO, INFO and CONFIG GET, whole.
+// Standalone rewrites a complete reply to HELLO, INFO or CONFIG GET so that it shows no cluster.
+// Some client libraries would otherwise bypass the proxy.
 //
 // Rule: P-73.
-func Alone(answer []byte) []byte {
+func Standalone(answer []byte) []byte {
 	for _, change := range [][2]string{
 		{"$4\r\nmode\r\n$7\r\ncluster\r\n", "$4\r\nmode\r\n$10\r\nstandalone\r\n"},
 		{"$15\r\ncluster-enabled\r\n$3\r\nyes\r\n", "$15\r\ncluster-enabled\r\n$2\r\nno\r\n"},

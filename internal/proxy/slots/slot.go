@@ -5,6 +5,13 @@ import "bytes"
 // Count is how many slots a cluster has.
 const Count = 1 << 14
 
+// These stand for the slot of a request that does not have exactly one.
+const (
+	NoKeys  = -1 - iota // the request has no keys, or is malformed
+	Several             // its keys are in different slots
+	Unknown             // only a server can locate its keys
+)
+
 // crc is the table of CRC-16/XMODEM, by which the cluster's specification has the slots.
 var crc = func() (t [256]uint16) {
 	for i := range t {

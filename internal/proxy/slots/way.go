@@ -20,19 +20,6 @@ const (
 	Refused
 )
 
-// Merge is how the answers to the parts of one request become one answer. An error is
-// the answer of all, but for Any.
-type Merge uint8
-
-const (
-	Same     Merge = iota // all are the same
-	Sum                   // numbers
-	Join                  // arrays, one behind the other
-	Least                 // arrays of numbers: the least of each place
-	Keyspace              // INFO keyspace: each number is the sum
-	Any                   // one that is neither an error nor null, if there is one
-)
-
 var ways = func() map[string]Way {
 	all := map[string]Way{}
 	for way, names := range map[Way]string{ // in any order: no name is there twice
@@ -63,3 +50,6 @@ func wayOf(c *Command) (Way, Merge) {
 	}
 	return way, merges[c.Name]
 }
+
+// Alone is Standalone under the name that package router uses.
+func Alone(answer []byte) []byte { return Standalone(answer) }
