@@ -93,7 +93,9 @@ func (s *Socket) CopyUnsent() []byte {
 func (s *Socket) InputSize() int { return cap(s.buf) }
 
 // HasRoom reports whether the next round can read more without Grow.
-func (s *Socket) HasRoom() bool { return len(s.buf) < cap(s.buf) || s.compacts() }
+func (s *Socket) HasRoom() bool {
+	return len(s.buf) < cap(s.buf) || cap(s.buf) < BufferSize || s.compacts()
+}
 
 // compacts reports whether moving the unused input to the front of the buffer is worth the copy.
 func (s *Socket) compacts() bool {

@@ -1,0 +1,162 @@
+package engine
+
+import (
+	"math"
+	"time"
+
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/resp"
+)
+
+// denialTime is how long a server's demand for a password is remembered.
+const denialTime = time.Second
+
+type admission uint8
+
+const (
+	granted admission = iota
+	denied
+	undecided
+)
+
+// admitted decides whether a client without a login may use c. A server lets existing connections
+// continue when it is given a password, so a newer client must not get in through an older
+// connection. AUTH with an empty password succeeds exactly if none is needed, and changes nothing.
+//
+// Rule: P-43.
+func (s *session) admitted(c *conn) admission {
+	u := c.upstream
+	switch {
+	case s.authenticated || c.pool.identity.login != "" || c.openedAt > s.arrival || u.openAt > s.arrival:
+		return granted
+	case s.lockedOut(u):
+		return denied
+	case c.checkedAt > s.arrival:
+		return undecided
+	}
+	sentAt := s.worker.tick()
+	c.checkedAt = sentAt
+	c.ask(resp.AppendCommand(nil, "AUTH", "default", ""), func(reply []byte) {
+		// Where AUTH is disabled, no password can be required.
+		if hasPrefix(reply, replyOK) || hasPrefix(reply, "-ERR unknown command") {
+			u.openAt = max(u.openAt, sentAt)
+		} else {
+			u.closedAt, u.closedTime, c.checkedAt = sentAt, c.worker.now, 0
+		}
+		c.worker.changed = true
+	})
+	return undecided
+}
+
+// lockedOut reports whether the server has demanded a password since the client connected.
+func (s *session) lockedOut(u *upstream) bool {
+	return !s.authenticated && u.closedAt > s.arrival && s.worker.now < u.closedTime+denialTime
+}
+
+// becomes sends a command that changes the session's identity. It goes to a shared connection that
+// already has the new identity, where it changes nothing but the server still checks it.
+func (s *session) becomes(to identity, raw []byte, then func(*request)) {
+	r := s.ask(raw, func(r *request) {
+		if r.failed() {
+			return
+		}
+		s.identity, s.authenticated = to, true
+		if s.state != nil {
+			s.markStale(nil) // its own connections follow before its next command
+		}
+		if then != nil {
+			then(r)
+		}
+	})
+	r.identity = &to
+}
+
+func (s *session) auth(c *command) {
+	to := s.identity
+	to.login = string(encode(append([][]byte{[]byte("AUTH")}, c.args[1:]...)...))
+	s.becomes(to, c.raw, nil)
+}
+
+func (s *session) selectDB(c *command) {
+	to := s.identity
+	db, ok := resp.ParseInt(c.args[1])
+	switch {
+	case s.sharded() && ok && db != 0:
+		s.reply(replyNoSuchDB)
+		return
+	case ok && db >= 0 && db <= math.MaxInt32:
+		to.db = int(db)
+	}
+	s.becomes(to, c.raw, nil)
+}
+
+// hello checks the options here, because a server logs the client in before it rejects a later one.
+func (s *session) hello(c *command) {
+	to, name, sent := s.identity, s.name, c.args[:min(2, len(c.args)):min(2, len(c.args))]
+	if len(c.args) > 1 {
+		version, _ := resp.ParseInt(c.args[1])
+		if version != 2 && version != 3 {
+			s.ask(encode(sent...), nil).shared = true // for the server's own error
+			return
+		}
+		to.resp3 = version == 3
+	}
+	for i := 2; i < len(c.args); i++ {
+		switch option := c.args[i]; {
+		case is(option, "auth") && i+2 < len(c.args):
+			to.login = string(encode([]byte("AUTH"), c.args[i+1], c.args[i+2]))
+			sent = append(sent[:2:2], c.args[i:i+3]...) // an earlier AUTH would change the shared connection's user
+			i += 2
+		case is(option, "setname") && i+1 < len(c.args):
+			if i++; !validName(c.args[i]) {
+				s.reply(replyBadName)
+				return
+			}
+			name = string(c.args[i])
+		default:
+			s.reply(errorReply("ERR Syntax error in HELLO option '" + excerpt(option) + "'"))
+			return
+		}
+	}
+	s.becomes(to, encode(sent...), func(r *request) {
+		s.name = name
+		r.setReply(s.helloReply(r.reply))
+	})
+}
+
+// helloReply replaces what the reply says about the shared connection and the cluster.
+func (s *session) helloReply(reply []byte) []byte {
+	v := parse(reply)
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		if v.Elems[i].Str == "id" {
+			v.Elems[i+1] = resp.Int(s.id)
+		}
+	}
+	if len(v.Elems) > 0 {
+		reply = resp.Append(nil, s.protocol(), v)
+	}
+	if s.sharded() {
+		return slots.Standalone(reply)
+	}
+	return reply
+}
+
+// user returns the name under which the client has logged in.
+func (s *session) user() string {
+	if words := resp.FirstWords([]byte(s.login), 3); len(words) == 3 {
+		return string(words[1])
+	}
+	return "default"
+}
+
+func (s *session) reset(*command) {
+	s.dropServerState()
+	s.identity, s.name, s.arrival, s.authenticated = identity{}, "", s.worker.tick(), false
+	s.replyOff, s.skipNext, s.silent, s.buffered = false, false, false, 0
+	s.reply("+RESET\r\n")
+}
+
+func (s *session) quit(*command) {
+	s.reply(replyOK)
+	s.ending = true
+}

@@ -1,0 +1,115 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+
+	"gosentinel/internal/proxy/catalog"
+	"gosentinel/internal/resp"
+)
+
+// blocking says how a command waits at the server.
+type blocking uint8
+
+const (
+	notBlocking blocking = iota
+	blocksForever
+	blocksWithTimeout
+	// blocksForNewEntries is XREAD with "$". Sent again, it would skip the entries added in between.
+	blocksForNewEntries
+	// blocksOpaquely is a module's command, whose reply to a timeout the proxy does not know.
+	blocksOpaquely
+)
+
+func (c *command) blocking() blocking {
+	if c.Flags&catalog.Blocking == 0 {
+		return notBlocking
+	}
+	var timeout []byte
+	switch c.Name {
+	case "blpop", "brpop", "brpoplpush", "blmove", "bzpopmin", "bzpopmax":
+		timeout = c.args[len(c.args)-1]
+	case "blmpop", "bzmpop":
+		timeout = c.args[min(1, len(c.args)-1)]
+	case "xread", "xreadgroup":
+		if timeout = catalog.StreamTimeout(c.args); timeout == nil {
+			return notBlocking
+		}
+		if slices.ContainsFunc(c.args, func(arg []byte) bool { return string(arg) == "$" || string(arg) == "+" }) {
+			return blocksForNewEntries
+		}
+	default:
+		return blocksOpaquely
+	}
+	if len(timeout) > 0 && len(bytes.Trim(timeout, "0.")) == 0 {
+		return blocksForever
+	}
+	return blocksWithTimeout
+}
+
+// blocked returns the client's command that is waiting on c, or nil.
+func (c *conn) blocked() *request {
+	if c.owner == nil || c.idle() {
+		return nil
+	}
+	r := c.pending[len(c.pending)-1]
+	if r.session == nil || r.blocks == notBlocking || len(r.reply) > 0 || r.streamed {
+		return nil
+	}
+	return r
+}
+
+// interrupted continues a blocking command that ended without a result because of a failover.
+// One with a timeout returns early, since sending it again could double its duration.
+//
+// Rule: P-44.
+func (s *session) interrupted(r *request) {
+	if r.blocks != blocksForever {
+		r.complete(s.nullArray())
+		return
+	}
+	r.discardReply()
+	r.state, r.refusal, s.retrying = refused, nil, true
+	if c := r.conn; c.owner == s {
+		c.lose() // a late CLIENT UNBLOCK must not end another command
+	}
+}
+
+// unblock ends a blocking pop while writes are held, so that the lease can be returned early. If
+// the user may not send CLIENT UNBLOCK, the switchover waits until the lease expires.
+func (c *conn) unblock() {
+	r := c.blocked()
+	if r == nil || !r.writes || r.blocks == blocksOpaquely || c.serverID == "" || c.unblocking || c.upstream.Writes != WritesHeld {
+		return
+	}
+	through := c.pool.sharedConn(readLane, false)
+	if through == nil {
+		return
+	}
+	if !through.ready() {
+		through.ask(resp.AppendCommand(nil, "PING"), func([]byte) { c.unblock() })
+		return
+	}
+	c.unblockSent, c.unblocking = true, true
+	through.ask(resp.AppendCommand(nil, "CLIENT", "UNBLOCK", c.serverID), func(reply []byte) {
+		if isError(reply) {
+			c.unblockSent, c.serverID = false, ""
+		}
+		if c.unblocking = false; hasPrefix(reply, ":0") {
+			c.unblock() // the server had not read the command yet
+		}
+	})
+}
+
+// retire closes a connection to a node that has left the topology. A blocked pop can move to the
+// new master only if the old one has popped nothing. The proxy shuts down its side and reads on:
+// an end of stream without a reply proves that.
+func (c *conn) retire() {
+	if r := c.blocked(); r != nil && r.writes && r.blocks != blocksOpaquely && c.head == len(c.pending)-1 && c.upstream.leaving() {
+		c.closeBy = c.worker.now + connectTimeout
+		c.worker.active = true
+		c.worker.loop.CloseWrite(&c.sock)
+		return
+	}
+	c.lose()
+}

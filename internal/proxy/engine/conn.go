@@ -1,0 +1,398 @@
+package engine
+
+import (
+	"bytes"
+	"net/netip"
+	"slices"
+	"time"
+
+	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/resp"
+)
+
+const (
+	// maxUnsent is the backlog at which the proxy stops reading a dedicated connection for a slow
+	// client, or an upload for a slow server.
+	maxUnsent = 256 << 10
+	// stallTime without a reply takes a shared connection out of use for other clients.
+	stallTime   = 250 * time.Millisecond
+	idleTime    = 30 * time.Second
+	maxIdleKept = 8 // idle connections of a pool that stay open beyond idleTime
+	// maxSharedRequest keeps requests that could exceed a server's buffer limits off shared connections.
+	maxSharedRequest = 64 << 10
+)
+
+// conn is a connection to a server.
+type conn struct {
+	sock     sockets.Socket
+	worker   *worker
+	upstream *upstream
+	pool     *pool
+	place    uint32
+	index    int // in worker.conns
+	addr     netip.AddrPort
+	lane     lane
+	owner    *session // of a dedicated connection, or nil
+
+	pending []*request // pending[head:] have no reply yet
+	head    int
+	stream  resp.Stream
+	frame   []byte // the part that has arrived of a message or a Pub/Sub confirmation
+	inFrame bool
+	// progressAt is when it last received data, or was given a request while idle.
+	progressAt time.Duration
+
+	setup      int  // replies that must arrive before a client may use it
+	connecting bool // the first of those have not arrived
+	rejection  *rejection
+	openedAt   uint64 // worker.sequence
+	checkedAt  uint64 // when the default user was last checked on it
+	serverID   string // CLIENT ID, if the server has revealed it
+
+	tainted bool // it is not given to another client
+	// unknownState says that an unknown command tainted it.
+	unknownState bool
+	stalled      bool
+	modes        int // how many of its owner's modes are set
+	subs         map[subscription]struct{}
+	// unconfirmed is its share of serverState.unconfirmed.
+	unconfirmed int
+
+	unblockSent, unblocking bool
+	closeBy                 time.Duration // set once the proxy has shut down its side
+
+	writer  *session // the last client that wrote on it, while that client has a mark for it
+	wroteAt time.Duration
+	marks   int
+}
+
+func (c *conn) Socket() *sockets.Socket { return &c.sock }
+
+func (c *conn) idle() bool { return c.head == len(c.pending) }
+
+func (c *conn) ready() bool { return c.setup == 0 && c.sock.Open() }
+
+// accepts reports whether r may follow its session's earlier requests on c.
+func (c *conn) accepts(r *request) bool {
+	if c.owner != nil {
+		return !r.shared
+	}
+	return !r.dedicated && (c.lane == writeLane || !r.replicates)
+}
+
+func (c *conn) push(r *request, raw []byte) {
+	if c.idle() {
+		c.progressAt = c.worker.now
+	}
+	if c.head > 0 && len(c.pending) == cap(c.pending) || c.idle() {
+		n := copy(c.pending, c.pending[c.head:])
+		clear(c.pending[n:])
+		c.pending, c.head = c.pending[:n], 0
+	}
+	c.pending = append(c.pending, r)
+	c.worker.active = true
+	c.worker.loop.Write(&c.sock, raw)
+}
+
+// ask sends one of the proxy's own commands. onReply may be nil; it is not called if c closes.
+func (c *conn) ask(raw []byte, onReply func(reply []byte)) *request {
+	r := c.worker.newRequest()
+	r.state, r.onReply = inFlight, onReply
+	c.push(r, raw)
+	return r
+}
+
+// Work reads what the server has sent.
+func (c *conn) Work() {
+	for c.sock.Open() && len(c.sock.Unused()) > 0 {
+		// A shared connection is always read, so that a slow client cannot delay the others.
+		if s := c.owner; s != nil && s.sock.Unsent() > maxUnsent && (s.subscribed() || c.worker.now < s.isolatedUntil) {
+			c.worker.loop.Stall(c, &s.sock, maxUnsent/2)
+			c.worker.wake(s) // it may have to buffer its input now
+			return
+		}
+		c.progressAt, c.stalled = c.worker.now, false
+		c.read(c.sock.Unused())
+	}
+	switch {
+	case !c.sock.Open():
+	case c.sock.Ended:
+		c.broken()
+	case c.sock.More:
+		c.worker.loop.Reschedule(c)
+	default:
+		c.worker.loop.Keep(&c.sock)
+	}
+}
+
+// read consumes one reply, or the part of it that has arrived.
+func (c *conn) read(in []byte) {
+	if !c.stream.Within() {
+		subscribed := len(c.subs) > 0 || !c.idle() && c.pending[c.head].confirms > 0
+		c.inFrame = in[0] == '>' || in[0] == '*' && subscribed && !c.pool.identity.resp3
+	}
+	n, whole, err := c.stream.Next(in)
+	if err != nil || !c.inFrame && c.idle() {
+		c.misbehaved(in)
+		return
+	}
+	c.sock.Use(n)
+	if c.inFrame {
+		c.readFrame(in[:n], whole)
+		return
+	}
+	r := c.pending[c.head]
+	if r.session != nil {
+		r.session.receive(r, in[:n])
+	} else if r.onReply != nil && len(r.reply) < maxRequestSize {
+		r.reply = append(r.reply, in[:n]...)
+	}
+	s := r.session
+	switch {
+	case !c.sock.Open():
+		return
+	case whole && r.received+1 < r.replies:
+		r.received++
+		r.lastReply = len(r.reply)
+		return
+	case whole:
+		c.finish(r)
+	}
+	if s != nil && s.sock.Open() {
+		s.afterReply()
+	}
+}
+
+// finish removes the first pending request, whose reply is complete.
+func (c *conn) finish(r *request) {
+	c.pending[c.head] = nil
+	c.head++
+	if r.session != nil {
+		r.session.replied(r)
+		return
+	}
+	if r.onReply != nil {
+		r.onReply(r.reply)
+	}
+	c.worker.recycle(r)
+	switch {
+	case !c.sock.Open() || !c.idle():
+	case c.owner != nil:
+		c.worker.wake(c.owner)
+	case c.lane == dedicated && !slices.Contains(c.pool.idle, c):
+		c.recycle()
+	}
+}
+
+// afterReply releases what it can, and wakes the session only if it has more to do.
+func (s *session) afterReply() {
+	busy := s.release() || s.retrying || s.next < len(s.queue) || len(s.sock.Unused()) > 0 || s.sock.More
+	if busy || s.idle() && (len(s.own) > 0 || s.ending || s.draining || s.sock.Ended) {
+		s.worker.wake(s)
+	}
+	s.checkMemory()
+}
+
+// misbehaved closes a connection on which the server has sent something unexpected.
+func (c *conn) misbehaved(in []byte) {
+	line, _, _ := bytes.Cut(in[:min(len(in), 100)], []byte("\r"))
+	if c.connecting {
+		c.fail("unexpected reply "+string(line), "")
+		return
+	}
+	c.worker.engine.options.Log.Warn("closing a connection to server "+c.upstream.Name+" after an unexpected reply", "reply", string(line))
+	c.lose()
+}
+
+// broken handles a connection that the server or the network has closed.
+//
+// Rule: P-51, P-76.
+func (c *conn) broken() {
+	if c.connecting {
+		c.fail(c.sock.Failure(), "")
+		return
+	}
+	u := c.upstream
+	u.scripts = nil // the server may have restarted
+	c.lose()
+	if u.retired {
+		return
+	}
+	c.worker.outdated = true
+	// A dying process closes its sockets one by one. A write sent on one of the others would have
+	// an unknown outcome.
+	u.eachConn(func(other *conn) {
+		if other.idle() && other.owner == nil {
+			other.verify(false)
+		}
+	})
+}
+
+// lose closes c and lets its requests and its owner recover.
+func (c *conn) lose() {
+	if !c.sock.Open() {
+		return
+	}
+	owner, planned := c.owner, c.upstream.leaving() && (c.closeBy == 0 || c.sock.Ended)
+	pending := c.pending[c.head:]
+	c.pending, c.head = nil, 0
+	if owner != nil {
+		owner.disown(c)
+	}
+	c.close()
+	for _, r := range pending {
+		if r.session != nil {
+			r.session.lost(r, planned)
+		} else {
+			c.worker.uncount(r)
+		}
+	}
+	if owner != nil && owner.sock.Open() {
+		owner.ownConnLost(c, planned)
+		c.worker.wake(owner)
+	}
+}
+
+// close closes a connection that has no owner and no request of a connected client.
+func (c *conn) close() {
+	if !c.sock.Open() {
+		return
+	}
+	for _, r := range c.pending[c.head:] {
+		c.worker.uncount(r)
+	}
+	c.unregister()
+	c.worker.loop.Drop(c.place)
+}
+
+func (c *conn) unregister() {
+	w := c.worker
+	if c.connecting {
+		c.connecting = false
+		w.connecting--
+	}
+	c.pending, c.head, c.frame = nil, 0, nil
+	c.pool.remove(c)
+	if c.upstream.conns--; c.upstream.conns == 0 {
+		c.upstream.scripts = nil // a restart would go unnoticed
+	}
+	last := w.conns[len(w.conns)-1]
+	w.conns[c.index], last.index = last, c.index
+	w.conns = w.conns[:len(w.conns)-1]
+	w.stats.ServerConnections--
+	w.changed = true
+}
+
+// recycle returns a dedicated connection without state to its pool.
+//
+// Rule: P-43.
+func (c *conn) recycle() {
+	if c.upstream.retired || c.tainted && c.marks == 0 || c.modes > 0 || c.unblockSent {
+		c.close()
+		return
+	}
+	c.progressAt = c.worker.now
+	c.pool.idle = append(c.pool.idle, c)
+	c.worker.changed = c.worker.changed || len(c.worker.waiting) > 0 && c.upstream.rejection != ""
+}
+
+// Rule: P-45.
+func (c *conn) sweep() {
+	now := c.worker.now
+	switch {
+	case c.connecting && now >= c.progressAt+connectTimeout:
+		c.fail("no reply within "+connectTimeout.String(), "")
+	case c.closeBy > 0 && now >= c.closeBy:
+		c.lose()
+	case !c.idle() && c.lane != dedicated:
+		c.stalled = c.stalled || !c.connecting && now >= c.progressAt+stallTime
+		c.worker.active = true
+	case !c.idle():
+		c.worker.active = c.worker.active || c.closeBy > 0
+		if !c.worker.views[c.upstream.endpoint].sharded {
+			c.unblock()
+		}
+	case c.owner != nil || c.marks > 0 && c.lane != dedicated:
+	case c.tainted && c.marks == 0 || now >= c.progressAt+idleTime && c.surplus():
+		c.close()
+	}
+}
+
+// surplus reports whether a connection that has long been idle is worth closing. The others stay,
+// because a client that logged in with a password that has since been removed cannot get a new one.
+func (c *conn) surplus() bool {
+	if c.tainted || len(c.upstream.pools) > maxIdleKept {
+		return true
+	}
+	if c.lane == dedicated {
+		return len(c.pool.idle) > maxIdleKept
+	}
+	return len(c.pool.shared[c.lane]) > 1
+}
+
+// ownConn returns the session's dedicated connection to a node. It may still be connecting.
+func (s *session) ownConn(u *upstream, duringBusy bool) *conn {
+	if c := s.ownConnTo(u); c != nil {
+		return c
+	}
+	p := u.poolFor(s.identity)
+	c := p.take(s)
+	if c == nil {
+		if c = p.open(dedicated, duringBusy); c == nil {
+			return nil
+		}
+	}
+	s.adopt(c)
+	return c
+}
+
+func (s *session) ownConnTo(u *upstream) *conn {
+	for _, c := range s.own {
+		if c.upstream == u {
+			return c
+		}
+	}
+	return nil
+}
+
+func (s *session) adopt(c *conn) {
+	c.owner = s
+	s.own = append(s.own, c)
+}
+
+func (s *session) disown(c *conn) {
+	c.owner = nil
+	s.own = without(s.own, c)
+}
+
+// pins reports whether the server holds state for the session on c.
+func (s *session) pins(c *conn) bool {
+	return len(c.subs) > 0 || c.modes > 0 || s.usesWait || s.watch != nil && s.watch.conn == c ||
+		s.transaction != nil && s.transaction.conn == c || s.state != nil && s.state.bound == c
+}
+
+// releaseConns gives up the dedicated connections that an idle session does not need. One with
+// unknown state stays, so that a client of unknown commands does not connect for each of them.
+func (s *session) releaseConns() {
+	for k := len(s.own) - 1; k >= 0; k-- {
+		if c := s.own[k]; c.idle() && !s.pins(c) && !s.restoring() && (!c.unknownState || c.unblockSent) {
+			s.disown(c)
+			c.recycle()
+		}
+	}
+}
+
+// ownConnLost deals with the state that a dedicated connection held.
+//
+// Rule: P-44.
+func (s *session) ownConnLost(c *conn, planned bool) {
+	if s.watch != nil && s.watch.conn == c {
+		s.watch.conn = nil
+	}
+	if t := s.transaction; t != nil && t.conn == c {
+		t.conn = nil
+	}
+	if s.state != nil {
+		s.stateLost(c, planned)
+	}
+}

@@ -1,0 +1,217 @@
+package engine
+
+import (
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"gosentinel/guard"
+	"gosentinel/internal/proxy/sockets"
+)
+
+// Endpoint is a kind of listener. Each has its own Topology.
+type Endpoint uint8
+
+const (
+	Main Endpoint = iota
+	ReadOnly
+	endpoints
+)
+
+// Options are the settings of an Engine that cannot change. Any goroutine may call the
+// functions, and they must not block.
+type Options struct {
+	Name    string // the master's name, for error messages
+	Workers int
+	// Sharded says that the Main topology is a whole cluster, which clients see as one server.
+	Sharded bool
+	// SplitMSet allows a non-atomic MSET across slots.
+	SplitMSet bool
+	Log       *slog.Logger
+	Now       func() time.Duration                            // the clock of leases; nil means Now
+	Dial      func(to netip.AddrPort) (sockets.Socket, error) // nil means plain TCP
+	// Applied reports the oldest round that a worker still uses, and whether writes are held
+	// and none is in flight. It may be nil.
+	Applied func(guard.Passed)
+	// Refresh reports that a request is waiting for a lease, or that the topology looks outdated.
+	Refresh func()
+}
+
+// Limits are the settings that can change while the Engine runs.
+type Limits struct {
+	MaxClients   int
+	ClientBuffer int64 // bytes that the proxy buffers for one client
+	TotalBuffer  int64 // bytes that it buffers for all clients together
+}
+
+// Engine serves the clients of one proxy process. All its methods are safe for concurrent use.
+type Engine struct {
+	options Options
+	workers []*worker
+	running sync.WaitGroup
+
+	limits    atomic.Pointer[Limits]
+	hold      atomic.Int64 // a time.Duration
+	lastID    atomic.Int64
+	clients   [endpoints]atomic.Int64
+	rejected  atomic.Uint64
+	turn      atomic.Uint32
+	wrote     atomic.Bool
+	unsettled atomic.Int64 // workers that may still be moving subscriptions after a layout change
+
+	commands catalogSource
+	scripts  scriptCache
+	memory   memoryLedger
+
+	mu      sync.Mutex
+	layout  uint64
+	applied []guard.Passed // by worker
+}
+
+// Now is the clock of leases. It advances while the machine is suspended.
+//
+// Rule: P-35.
+func Now() time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // fails only for an invalid pointer
+	return time.Duration(t.Nano())
+}
+
+// New starts the workers. Requests wait for at most hold until Update supplies a topology.
+func New(o Options, limits Limits, hold time.Duration) (*Engine, error) {
+	if o.Now == nil {
+		o.Now = Now
+	}
+	if o.Dial == nil {
+		o.Dial = sockets.Dial
+	}
+	e := &Engine{options: o, applied: make([]guard.Passed, max(1, o.Workers))}
+	e.commands.init()
+	e.SetLimits(limits)
+	e.SetHold(hold)
+	for index := range e.applied {
+		w, err := newWorker(e, index)
+		if err != nil {
+			for _, w := range e.workers {
+				w.loop.Close()
+			}
+			return nil, err
+		}
+		e.workers = append(e.workers, w)
+	}
+	for _, w := range e.workers {
+		e.running.Go(w.run)
+	}
+	return e, nil
+}
+
+// Update replaces the topology of the Main endpoint. Options.Applied reports round once all
+// workers use it.
+func (e *Engine) Update(t Topology, round uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	moved := t.Layout() != e.layout
+	if e.layout = t.Layout(); moved {
+		e.unsettled.Add(int64(len(e.workers)))
+	}
+	e.broadcast(func(w *worker) {
+		if w.round = round; moved {
+			w.unsettled++
+			w.settleBy = w.now + maxSettleTime
+		}
+		w.adopt(Main, t)
+	})
+}
+
+// UpdateReadOnly replaces the topology of the ReadOnly endpoint.
+func (e *Engine) UpdateReadOnly(t Topology) {
+	e.broadcast(func(w *worker) { w.adopt(ReadOnly, t) })
+}
+
+// SetHold sets how long a request may wait for a node that can serve it.
+func (e *Engine) SetHold(d time.Duration) { e.hold.Store(int64(d)) }
+
+// SetLimits changes the limits. A lower MaxClients disconnects no client.
+func (e *Engine) SetLimits(l Limits) { e.limits.Store(&l) }
+
+// Wrote reports whether a write was sent or in flight since the previous call.
+func (e *Engine) Wrote() bool { return e.wrote.Swap(false) }
+
+// Accept serves a new client.
+//
+// Rule: P-93.
+func (e *Engine) Accept(at Endpoint, sock sockets.Socket) {
+	e.clients[at].Add(1)
+	if e.Clients(Main)+e.Clients(ReadOnly) > e.limits.Load().MaxClients {
+		e.clients[at].Add(-1)
+		e.rejected.Add(1)
+		sock.Refuse("-ERR max number of clients reached\r\n")
+		return
+	}
+	sock.TuneClient()
+	id := e.lastID.Add(1)
+	e.nextWorker().post(func(w *worker) { w.addClient(at, sock, id) })
+}
+
+// Clients returns the number of clients at an endpoint.
+func (e *Engine) Clients(at Endpoint) int { return int(e.clients[at].Load()) }
+
+// Drain closes each client once it has its pending replies and no state on a server.
+//
+// Rule: P-7.
+func (e *Engine) Drain() {
+	e.broadcast(func(w *worker) {
+		w.eachSession(func(s *session) {
+			s.draining = true
+			w.wake(s)
+		})
+	})
+}
+
+// Close closes all connections and waits for the workers to stop.
+func (e *Engine) Close() {
+	e.broadcast(func(w *worker) { w.stopping = true })
+	e.running.Wait()
+}
+
+func (e *Engine) nextWorker() *worker { return e.workers[e.turn.Add(1)%uint32(len(e.workers))] }
+
+func (e *Engine) broadcast(task func(*worker)) {
+	for _, w := range e.workers {
+		w.post(task)
+	}
+}
+
+// broadcastAndWait returns when each worker has run task or has stopped.
+func (e *Engine) broadcastAndWait(task func(*worker)) {
+	for _, w := range e.workers {
+		done := make(chan struct{})
+		w.post(func(w *worker) {
+			task(w)
+			close(done)
+		})
+		select {
+		case <-done:
+		case <-w.stopped:
+		}
+	}
+}
+
+// report combines the workers' progress. The lock keeps the calls of Applied in order.
+func (e *Engine) report(worker int, progress guard.Passed) {
+	if e.options.Applied == nil {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.applied[worker] = progress
+	for _, other := range e.applied {
+		progress.Round = min(progress.Round, other.Round)
+		progress.Drained = progress.Drained && other.Drained
+	}
+	e.options.Applied(progress)
+}

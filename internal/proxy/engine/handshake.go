@@ -1,0 +1,231 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/resp"
+)
+
+const connectTimeout = time.Second
+
+// rejection is a server's reason for turning a connection down, where waiting would not help.
+type rejection struct {
+	reply string
+	// fatal says that the server refused the user, database, protocol or modes, so that a client
+	// that already has them cannot continue.
+	fatal bool
+}
+
+// open starts a connection, or returns nil if that has to wait. With duringBusy the connection is
+// usable even though a running script keeps the server from completing the handshake.
+//
+// Rule: P-14, P-43, P-57.
+func (p *pool) open(l lane, duringBusy bool) *conn {
+	u := p.upstream
+	w := u.worker
+	// While a server fails, one attempt at a time is enough to see it recover.
+	backingOff := w.now < u.retryAt || u.lastError != "" && u.isConnecting()
+	if backingOff && !(duringBusy && strings.HasPrefix(u.rejection, "-BUSY ")) || !u.Addr.IsValid() || w.connecting >= maxConnecting {
+		return nil
+	}
+	sock, err := w.engine.options.Dial(u.Addr)
+	if err != nil {
+		u.failed(err.Error(), "")
+		return nil
+	}
+	c := p.register(sock, l)
+	if c == nil {
+		return nil
+	}
+	c.connecting = true
+	w.connecting++
+	c.changeIdentity(identity{}, p.identity, duringBusy)
+	c.verify(duringBusy)
+	return c
+}
+
+func (u *upstream) isConnecting() bool {
+	return slices.ContainsFunc(u.worker.conns, func(c *conn) bool { return c.connecting && c.upstream == u })
+}
+
+func (p *pool) register(sock sockets.Socket, l lane) *conn {
+	u := p.upstream
+	w := u.worker
+	c := &conn{sock: sock, worker: w, upstream: u, addr: u.Addr, lane: l, openedAt: w.tick(), progressAt: w.now, index: len(w.conns)}
+	var err error
+	if c.place, err = w.loop.Add(c); err != nil {
+		sock.Close()
+		u.failed(err.Error(), "")
+		return nil
+	}
+	w.conns = append(w.conns, c)
+	w.stats.ServerConnections++
+	u.conns++
+	p.add(c)
+	return c
+}
+
+// expect sends a command whose reply must arrive before a client may use c. The server would
+// execute a pipelined command even if this one failed, and as the wrong user.
+func (c *conn) expect(raw []byte, check func(reply []byte)) {
+	c.setup++
+	c.ask(raw, func(reply []byte) {
+		if check(reply); !c.sock.Open() {
+			return
+		}
+		if c.setup--; c.setup > 0 {
+			return
+		}
+		if c.connecting {
+			c.connecting = false
+			c.worker.connecting--
+			c.upstream.connected()
+		}
+		c.worker.changed = true
+	})
+}
+
+// require is expect for a command that changes the connection's state and must succeed.
+func (c *conn) require(raw []byte, duringBusy bool) {
+	c.expect(raw, func(reply []byte) {
+		if hasPrefix(reply, replyQueued) {
+			c.lose()
+		} else if isError(reply) && !c.commonFailure(reply, duringBusy) {
+			c.reject(&rejection{reply: string(reply), fatal: true})
+		}
+	})
+}
+
+func (c *conn) changeIdentity(from, to identity, duringBusy bool) {
+	if to.login != from.login {
+		c.require([]byte(to.login), duringBusy)
+	}
+	if to.resp3 != from.resp3 {
+		version := "2"
+		if to.resp3 {
+			version = "3"
+		}
+		c.require(resp.AppendCommand(nil, "HELLO", version), duringBusy)
+	}
+	if to.db != from.db {
+		c.require(resp.AppendCommand(nil, "SELECT", strconv.Itoa(to.db)), duringBusy)
+	}
+}
+
+// verify checks that the server is the one that the topology means. A check that the user's ACL
+// denies is skipped.
+func (c *conn) verify(duringBusy bool) {
+	u := c.upstream
+	check := func(wrong func(v resp.Value) string, args ...string) {
+		c.expect(resp.AppendCommand(nil, args...), func(reply []byte) {
+			if isError(reply) && c.commonFailure(reply, duringBusy) {
+				return
+			}
+			if reason := wrong(parse(reply)); reason != "" {
+				c.fail(reason, "")
+			}
+		})
+	}
+	if u.RequireMaster {
+		check(wrongRole, "ROLE")
+	}
+	if len(u.RunIDs) > 0 {
+		check(u.wrongRunID, "INFO", "server")
+	}
+	if u.ClusterID != "" {
+		check(u.wrongClusterID, "CLUSTER", "MYID")
+	}
+	if c.lane == dedicated && c.connecting {
+		check(c.noteServerID, "CLIENT", "ID")
+	} else if !u.RequireMaster && u.ClusterID == "" {
+		check(func(resp.Value) string { return "" }, "PING")
+	}
+}
+
+func wrongRole(v resp.Value) string {
+	if len(v.Elems) > 0 && v.Elems[0].Str != "master" {
+		return "the server's role is " + v.Elems[0].Str + ", not master"
+	}
+	return ""
+}
+
+func (u *upstream) wrongRunID(v resp.Value) string {
+	_, rest, found := strings.Cut(v.Str, "\nrun_id:")
+	if id, _, _ := strings.Cut(rest, "\r"); found && len(u.RunIDs) > 0 && !slices.Contains(u.RunIDs, id) {
+		return "the server's run ID " + id + " is not the one that the Sentinels report"
+	}
+	return ""
+}
+
+func (u *upstream) wrongClusterID(v resp.Value) string {
+	switch {
+	case v.Kind == resp.Error && strings.Contains(v.Str, "cluster support disabled"):
+		return "the server is not a cluster node"
+	case v.Kind != resp.Error && v.Str != u.ClusterID:
+		return "the server's node ID is not " + u.ClusterID
+	}
+	return ""
+}
+
+func (c *conn) noteServerID(v resp.Value) string {
+	if v.Kind == resp.Integer {
+		c.serverID = strconv.FormatInt(v.Int, 10)
+	}
+	return ""
+}
+
+// commonFailure handles the errors that any command of a handshake can get, and reports whether
+// reply is one of them.
+func (c *conn) commonFailure(reply []byte, duringBusy bool) bool {
+	text := string(bytes.TrimSpace(reply[1:]))
+	switch {
+	case hasPrefix(reply, "-ERR max number of clients"), hasPrefix(reply, "-DENIED "):
+		c.fail(text, string(reply))
+	case hasPrefix(reply, "-LOADING "), hasPrefix(reply, "-MASTERDOWN "):
+		c.fail(text, "")
+	case hasPrefix(reply, "-BUSY ") && duringBusy:
+		c.tainted = true
+	case hasPrefix(reply, "-BUSY "):
+		c.fail(text, string(reply))
+	case hasPrefix(reply, "-NOAUTH "):
+		c.upstream.closedAt, c.upstream.closedTime = c.worker.tick(), c.worker.now
+		c.reject(&rejection{reply: string(reply)})
+	default:
+		return false
+	}
+	return true
+}
+
+// fail closes a connection that shows that the node is unavailable.
+func (c *conn) fail(reason, rejection string) {
+	c.upstream.failed(reason, rejection)
+	c.lose()
+}
+
+// reject closes a connection and passes the reason to the requests that wait for it.
+func (c *conn) reject(why *rejection) {
+	c.rejection = why
+	c.lose()
+}
+
+// configure gives a dedicated connection its owner's identity and modes. It returns false if
+// that needs commands whose replies have yet to arrive.
+func (c *conn) configure() bool {
+	s := c.owner
+	if from := c.pool.identity; from != s.identity {
+		c.pool.remove(c)
+		c.upstream.poolFor(s.identity).add(c)
+		c.changeIdentity(from, s.identity, false)
+	}
+	if s.state != nil {
+		for ; c.modes < len(s.state.modes); c.modes++ {
+			c.require([]byte(s.state.modes[c.modes]), false)
+		}
+	}
+	return c.ready()
+}

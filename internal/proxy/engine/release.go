@@ -1,0 +1,146 @@
+package engine
+
+import "time"
+
+const (
+	// streamSize is the size above which a reply is released as it arrives. Until then, a
+	// read can still be sent to another node.
+	streamSize = 256 << 10
+	// largeReply is the size of a reply that moves its client to a dedicated connection, where
+	// the proxy can stop reading while the client is slow.
+	largeReply    = 64 << 10
+	isolationTime = 10 * time.Second
+)
+
+// receive takes a piece of the reply to r.
+func (s *session) receive(r *request, piece []byte) {
+	if g := r.group; g != nil && !g.admit(len(piece)) {
+		r.reply = nil
+		return
+	}
+	if len(r.reply)+len(piece) <= cap(r.reply) {
+		r.reply = append(r.reply, piece...)
+		return
+	}
+	size := max(2*cap(r.reply), len(r.reply)+len(piece))
+	if size > largeReply {
+		s.isolatedUntil, s.window = s.worker.now+isolationTime, initialWindow
+		if !s.reserveMemory(size - cap(r.reply)) {
+			return
+		}
+	}
+	r.reply = append(append(make([]byte, 0, size), r.reply...), piece...)
+	r.charge()
+}
+
+// release writes finished replies to the client, in request order. It is the only function
+// that writes a server's reply. It reports whether a finish function ran, which may have queued
+// or unblocked a request.
+func (s *session) release() (finished bool) {
+	for !s.idle() {
+		r := s.queue[s.head]
+		partial := r.state == inFlight && len(r.reply) >= streamSize && r.finish == nil && r.group == nil && r.replies == 0
+		if r.state != done && !partial || !s.leaseCovers(r) {
+			break
+		}
+		if finish := r.finish; finish != nil {
+			r.finish, finished = nil, true
+			s.worker.uncount(r)
+			if finish(r); !s.sock.Open() || r.state != done {
+				break
+			}
+		}
+		reply := r.reply
+		if r.group != nil {
+			if reply = r.group.add(r); !s.sock.Open() {
+				break
+			}
+		}
+		if !r.silent && len(reply) > 0 {
+			s.worker.loop.Write(&s.sock, reply)
+		}
+		if partial {
+			r.reply, r.streamed, s.isolatedUntil = r.reply[:0], true, s.worker.now+isolationTime
+			break
+		}
+		s.dequeue(r, reply)
+	}
+	return finished && s.sock.Open()
+}
+
+// leaseCovers reports whether a reply may be released. The reply to a write needs a lease that
+// is valid now, after the reply was read: no other master can then have been promoted before
+// the write was executed. A later lease on the same node proves as much, so the reply waits for one.
+//
+// Rule: P-35, P-75.
+func (s *session) leaseCovers(r *request) bool {
+	if !r.counted {
+		return true
+	}
+	u := r.conn.upstream
+	switch {
+	case u.leased():
+		return true
+	case u.retired || s.expired():
+		s.abort()
+	default:
+		s.worker.outdated = true
+		s.park()
+	}
+	return false
+}
+
+func (s *session) dequeue(r *request, reply []byte) {
+	w := s.worker
+	switch {
+	case r.streamed || r.lastReply >= len(reply) || !isError(reply[r.lastReply:]):
+	case r.local:
+		w.stats.ProxyErrors++
+	default:
+		w.stats.ServerErrors++
+	}
+	if r.conn != nil && r.blocks == notBlocking {
+		w.stats.observe(w.now - r.readAt)
+	}
+	if r.upload && s.upload != nil {
+		s.upload.discard = true
+	}
+	s.buffered -= r.charged
+	s.queue[s.head] = nil
+	s.head++
+	s.next = max(s.next, s.head)
+	if s.idle() {
+		s.queue, s.head, s.next, s.retrying = s.queue[:0], 0, 0, false
+		if cap(s.queue) > initialWindow {
+			s.queue = nil
+		}
+	}
+	w.recycle(r)
+}
+
+// pushMessage queues a Pub/Sub message or an invalidation. It goes behind the replies in
+// progress, because an invalidation that overtook the value would leave that value cached.
+// Commands that wait for an event or end a subscription are the exception.
+func (s *session) pushMessage(frame []byte) {
+	r := s.newRequest(nil)
+	r.setReply(frame)
+	r.state, r.silent = done, false
+	s.enqueue(r)
+	if n := len(s.queue); n-s.head == 2 && s.yieldsToMessages(s.queue[s.head]) {
+		s.queue[n-2], s.queue[n-1] = r, s.queue[n-2]
+		if s.next > s.head {
+			s.next++
+		}
+	}
+	if s.release() || !s.idle() {
+		s.worker.wake(s)
+	}
+	s.checkMemory()
+}
+
+func (s *session) yieldsToMessages(r *request) bool {
+	if r.state == done || len(r.reply) > 0 || r.streamed {
+		return false
+	}
+	return r.blocks != notBlocking || s.state != nil && s.state.change != nil && s.state.change.removes
+}

@@ -1,0 +1,165 @@
+package engine
+
+import (
+	"bytes"
+	"time"
+)
+
+const (
+	// requestOverhead is the memory of a request apart from its buffers, rounded up.
+	requestOverhead  = 384
+	maxSpareRequests = 4096
+	maxSpareBuffer   = 2 << 10
+)
+
+type requestState uint8
+
+const (
+	unsent    requestState = iota
+	inFlight               // its connection has yet to read the reply
+	refused                // it was not executed and is to be sent again
+	suspended              // its finish function waits for other workers
+	done                   // it has its reply
+)
+
+// request is a command, or a whole transaction, from the time it is read until its reply is
+// released. The proxy's own commands are requests without a session.
+type request struct {
+	session *session // nil for the proxy's own commands, and once the client has gone
+	state   requestState
+	raw     []byte
+	reply   []byte
+	slot    int
+	readAt  time.Duration
+
+	writes     bool // it needs a lease, and must not be executed twice
+	replicates bool // CLIENT PAUSE WRITE blocks it
+	opaque     bool // a script or module chooses its error texts
+	dedicated  bool // it needs a connection of its own
+	shared     bool // it must not use the session's own connection
+	taints     bool // it may leave unknown state on its connection
+	duringBusy bool // it must reach a server that is running a script
+	ordered    bool // it must not overtake the session's requests to other nodes
+	silent     bool // the client does not get the reply
+	upload     bool // it is too large to keep, and is forwarded as it arrives
+	blocks     blocking
+
+	prefix   []byte    // a command that applies to this one, such as CLIENT CACHING
+	scripts  []string  // SHA-1 digests that the server must know
+	identity *identity // replaces the session's, for a command that changes it
+	target   *upstream // replaces the topology's choice
+	fixed    bool      // it means nothing to another node than target
+	asking   bool
+	via      *conn // the only connection that can execute it
+	group    *group
+
+	// replies is the number of replies to read, if that is more than one. lastReply is the offset of
+	// the last one in reply.
+	replies, received, lastReply int
+
+	// finish runs just before release, in request order. It may replace the reply, or change
+	// the state to postpone the release.
+	finish func(*request)
+	// detach runs when via is lost or refuses the request. It either completes the request or
+	// clears via, so that the request is sent again.
+	detach func(*request)
+	// onReply receives the reply to one of the proxy's own commands.
+	onReply func(reply []byte)
+	// confirms is the number of Pub/Sub confirmations still expected.
+	confirms int
+
+	conn      *conn // where it was last sent
+	awaiting  *conn // the connection whose handshake it waits for
+	sentAt    time.Duration
+	notBefore time.Duration
+	attempts  int
+	losses    int    // connections that broke while it was in flight
+	refusal   []byte // the error with which a server last refused it
+	counted   bool   // in worker.inflightWrites
+	streamed  bool   // the client has part of the reply
+	local     bool   // the proxy produced the reply
+	charged   int    // bytes counted in session.buffered
+}
+
+func (w *worker) newRequest() *request {
+	n := len(w.spare)
+	if n == 0 {
+		return &request{}
+	}
+	r := w.spare[n-1]
+	w.spare = w.spare[:n-1]
+	return r
+}
+
+// recycle takes a request to which nothing refers any more.
+func (w *worker) recycle(r *request) {
+	w.uncount(r)
+	if len(w.spare) >= maxSpareRequests {
+		return
+	}
+	raw, reply := r.raw[:0], r.reply[:0]
+	if cap(raw) > maxSpareBuffer {
+		raw = nil
+	}
+	if cap(reply) > maxSpareBuffer {
+		reply = nil
+	}
+	*r = request{raw: raw, reply: reply}
+	w.spare = append(w.spare, r)
+}
+
+func (w *worker) uncount(r *request) {
+	if r.counted {
+		r.counted = false
+		w.inflightWrites--
+	}
+}
+
+// charge brings the session's buffer size up to date with the request's buffers.
+func (r *request) charge() {
+	size := requestOverhead + len(r.raw) + cap(r.reply)
+	r.session.buffered += size - r.charged
+	r.charged = size
+}
+
+// setReply replaces the reply. It copies, because the buffer is used again.
+func (r *request) setReply(reply []byte) { r.reply = append(r.reply[:0], reply...) }
+
+// complete gives the request a reply of the proxy's own. For a whole transaction it is the reply
+// to EXEC.
+func (r *request) complete(reply string) {
+	r.reply = r.reply[:0]
+	if r.replies > 1 {
+		r.reply = append(append(r.reply, replyOK...), bytes.Repeat([]byte(replyQueued), r.replies-2)...)
+	}
+	r.lastReply = len(r.reply)
+	r.reply = append(r.reply, reply...)
+	r.state, r.local = done, true
+	r.session.worker.uncount(r)
+}
+
+func (r *request) discardReply() {
+	r.reply, r.received, r.lastReply = r.reply[:0], 0, 0
+	r.session.worker.uncount(r)
+}
+
+func (r *request) failed() bool { return isError(r.reply[r.lastReply:]) }
+
+const (
+	replyOK       = "+OK\r\n"
+	replyQueued   = "+QUEUED\r\n"
+	replyNoAuth   = "-NOAUTH Authentication required.\r\n"
+	replyReadOnly = "-READONLY You can't write against a read only replica.\r\n"
+	replySyntax   = "-ERR syntax error\r\n"
+	replyNotInt   = "-ERR value is not an integer or out of range\r\n"
+)
+
+func isError(reply []byte) bool { return len(reply) > 0 && (reply[0] == '-' || reply[0] == '!') }
+
+func isNull(reply []byte) bool {
+	return hasPrefix(reply, "_") || hasPrefix(reply, "*-1") || hasPrefix(reply, "$-1")
+}
+
+func hasPrefix(b []byte, prefix string) bool {
+	return len(b) >= len(prefix) && string(b[:len(prefix)]) == prefix
+}

@@ -1,0 +1,116 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/resp"
+)
+
+// cursorPosition returns the position of a command's scan cursor, or 0.
+func cursorPosition(c *command) int {
+	at := 0
+	switch c.Name {
+	case "scan":
+		at = 1
+	case "hscan", "sscan", "zscan":
+		at = 2
+	}
+	if at >= len(c.args) {
+		return 0
+	}
+	return at
+}
+
+func (u *upstream) cursorTag() string { return u.ID + "/" + u.Incarnation }
+
+// scan makes r continue a scan on the server that began it. A cursor means nothing to another
+// server, so the cursors that clients see also identify the server. If that has changed, the scan
+// starts again: SCAN may repeat elements, but must not miss any.
+//
+// Rule: P-49.
+func (s *session) scan(r *request, c *command, at int) {
+	number, err := strconv.ParseUint(string(c.args[at]), 10, 64)
+	if err != nil {
+		return // the server says what is wrong
+	}
+	if c.Name == "scan" && s.sharded() {
+		s.scanCluster(r, c, number)
+		return
+	}
+	own := slots.ServerCursor(number)
+	r.raw = withCursor(c, at, own)
+	madeBy := func(u *upstream) bool { return slots.Masters{u.cursorTag()}.Recognizes(number) }
+	if k := slices.IndexFunc(s.view().masters, madeBy); k >= 0 && s.endpoint == ReadOnly && own != 0 {
+		r.target = s.view().masters[k] // a client's pool spreads one scan over several connections
+	}
+	r.finish = func(r *request) {
+		editCursor(r, func(next uint64) uint64 {
+			server := slots.Masters{r.conn.upstream.cursorTag()}
+			switch {
+			case own != 0 && !madeBy(r.conn.upstream):
+				return server.Number(slots.Cursor{})
+			case next == 0:
+				return 0
+			}
+			return server.Number(slots.Cursor{Own: next})
+		})
+	}
+}
+
+// scanCluster scans the masters one after the other. It starts again when any slot changes its
+// owner, because the slot may have moved to a master that has already been scanned.
+//
+// Rule: P-73.
+func (s *session) scanCluster(r *request, c *command, number uint64) {
+	v := s.view()
+	if len(v.masters) == 0 {
+		r.raw = withCursor(c, 1, 0)
+		r.finish = func(r *request) { editCursor(r, func(uint64) uint64 { return 1 }) } // an unknown cursor starts again
+		return
+	}
+	layout := v.topology.Layout()
+	tags := make(slots.Masters, len(v.masters))
+	for i, u := range v.masters {
+		tags[i] = u.cursorTag() + "/" + strconv.FormatUint(layout, 16)
+	}
+	cursor := tags.Cursor(number)
+	node := v.masters[cursor.Place]
+	r.raw, r.target, r.slot = withCursor(c, 1, cursor.Own), node, node.FirstSlot
+	r.finish = func(r *request) {
+		editCursor(r, func(next uint64) uint64 {
+			switch {
+			case r.conn.upstream != node || v.topology.Layout() != layout:
+				return tags.Number(slots.Cursor{})
+			case next != 0:
+				return tags.Number(slots.Cursor{Own: next, Place: cursor.Place})
+			case cursor.Place+1 < len(tags):
+				return tags.Number(slots.Cursor{Place: cursor.Place + 1})
+			}
+			return 0
+		})
+	}
+}
+
+func withCursor(c *command, at int, cursor uint64) []byte {
+	args := slices.Clone(c.args)
+	args[at] = strconv.AppendUint(nil, cursor, 10)
+	return encode(args...)
+}
+
+// editCursor replaces the server's cursor in a successful reply.
+func editCursor(r *request, replace func(next uint64) uint64) {
+	lines := bytes.SplitN(r.reply, []byte("\r\n"), 4) // "*2", the cursor's length, the cursor, the elements
+	if !hasPrefix(r.reply, "*2\r\n") || len(lines) < 4 {
+		return
+	}
+	next, err := strconv.ParseUint(string(lines[2]), 10, 64)
+	if err != nil || next > slots.MaxOwn {
+		r.setReply([]byte("-ERR gosentinel: the server's scan cursor is too large for the proxy\r\n"))
+		return
+	}
+	reply := resp.AppendBulk([]byte("*2\r\n"), strconv.FormatUint(replace(next), 10))
+	r.reply = append(reply, lines[3]...)
+}

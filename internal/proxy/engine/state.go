@@ -1,0 +1,294 @@
+package engine
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/resp"
+)
+
+const (
+	maxModesSize = 1 << 20
+	// invalidateAll tells a client that caches replies to drop all of them, as FLUSHALL does.
+	invalidateAll = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
+)
+
+// serverState is what a client has set up on its connection, and the proxy sets up again on
+// whichever nodes serve the client.
+type serverState struct {
+	// modes are accepted commands such as CLIENT TRACKING ON, in order.
+	modes    []string
+	tracking bool
+	caching  string // the argument that CLIENT CACHING accepts: "yes", "no" or ""
+	subs     map[subscription]struct{}
+	counts   [subscriptionKinds]int
+	// bound has state that a previous process could not describe. The client cannot outlive it.
+	bound *conn
+
+	stale       bool           // the nodes may not match this state
+	dirty       []subscription // that may have to be added to or removed from nodes
+	unconfirmed int            // Pub/Sub commands in flight
+	notBefore   time.Duration  // after a node has refused a subscription for now
+	change      *subscriptionChange
+
+	home           *upstream // see homeNode
+	homeGeneration uint64
+	// interrupted is a node that dropped the subscriptions while it seemed to be leaving.
+	interrupted *upstream
+	// invalidate says that invalidations may have been missed.
+	invalidate bool
+}
+
+func (s *session) ensureState() *serverState {
+	if s.state == nil {
+		s.state = &serverState{}
+	}
+	return s.state
+}
+
+func (s *session) restoring() bool { return s.state != nil && s.state.stale }
+
+func (s *session) setRestoring(stale bool) {
+	if s.state == nil || s.state.stale == stale {
+		return
+	}
+	if s.state.stale = stale; stale {
+		s.worker.restoring++
+	} else {
+		s.worker.restoring--
+	}
+}
+
+// markStale makes the session compare its state with the nodes before it reads another request.
+func (s *session) markStale(dirty []subscription) {
+	s.state.dirty = append(s.state.dirty, dirty...)
+	s.setRestoring(true)
+	s.worker.wake(s)
+}
+
+func (s *session) markAllStale() {
+	st := s.state
+	st.dirty = slices.DeleteFunc(st.dirty, func(sub subscription) bool {
+		_, wanted := st.subs[sub]
+		return wanted
+	})
+	s.markStale(slices.Collect(maps.Keys(s.state.subs)))
+}
+
+// layoutChanged is called when slots or the master have moved.
+func (s *session) layoutChanged() {
+	s.moved = s.authenticated
+	for _, c := range slices.Clone(s.own) {
+		if c.upstream.Standby && c.idle() && (s.watch == nil || s.watch.conn != c) {
+			s.disown(c)
+			c.close()
+		}
+	}
+	if st := s.state; st != nil {
+		st.invalidate = st.tracking
+		s.markAllStale()
+	}
+}
+
+// stateLost is called when one of the session's own connections has closed.
+//
+// Rule: P-44.
+func (s *session) stateLost(c *conn, planned bool) {
+	st := s.state
+	switch {
+	case c.rejection != nil && st.change != nil:
+		st.change.fail(s, c.rejection.reply)
+	case c.rejection != nil && st.stale, st.bound == c, len(c.subs) > 0 && !planned:
+		s.abort() // a subscriber must know that it may have missed messages
+		return
+	case len(c.subs) > 0:
+		st.interrupted = c.upstream
+	}
+	if st.unconfirmed -= c.unconfirmed; st.tracking && c.modes > 0 && !c.connecting && !st.invalidate {
+		st.invalidate = true
+		s.pushInvalidateAll()
+	}
+	if s.sock.Open() {
+		s.markAllStale()
+	}
+}
+
+func (s *session) pushInvalidateAll() {
+	if s.resp3 {
+		s.pushMessage([]byte(invalidateAll))
+	}
+}
+
+// restore brings the nodes in line with the session's state.
+func (s *session) restore() {
+	st := s.state
+	if !st.stale {
+		return
+	}
+	tracked := s.restoreTracking()
+	if !s.sock.Open() {
+		return
+	}
+	if subscribed := s.restoreSubscriptions(); !s.sock.Open() {
+		return
+	} else if !tracked || !subscribed {
+		s.restoreLater()
+		return
+	}
+	s.setRestoring(false)
+	s.deadline, st.interrupted = 0, nil
+	if st.change != nil {
+		st.change.confirm(s)
+	}
+	if st.invalidate {
+		st.invalidate = false
+		s.pushInvalidateAll()
+	}
+	if len(st.modes) == 0 && len(st.subs) == 0 && st.bound == nil && s.sock.Open() {
+		s.state = nil
+	}
+}
+
+func (s *session) restoreLater() {
+	st := s.state
+	inProgress := st.unconfirmed > 0 || slices.ContainsFunc(s.own, func(c *conn) bool { return !c.idle() && c.blocked() == nil })
+	if !inProgress {
+		s.worker.outdated = true
+	}
+	switch {
+	case inProgress || !s.expired():
+		s.park()
+	case st.change != nil && st.change.request.state != done:
+		st.change.fail(s, s.unavailable(st.change.request, nil))
+		s.worker.wake(s)
+	default:
+		s.abort()
+	}
+}
+
+// stateConn returns the session's connection to a node once it has the session's identity and modes.
+func (s *session) stateConn(u *upstream) *conn {
+	if u == nil {
+		return nil
+	}
+	c := s.ownConn(u, false)
+	if c == nil && u.rejection != "" && s.state.change != nil && s.state.change.changed != nil {
+		s.state.change.fail(s, u.rejection)
+	}
+	if c == nil || !c.configure() {
+		return nil
+	}
+	switch s.admitted(c) {
+	case denied:
+		c.reject(&rejection{reply: replyNoAuth})
+	case granted:
+		return c
+	}
+	return nil
+}
+
+// restoreTracking connects a tracking client to every master, because in broadcast mode each
+// of them sends invalidations unasked.
+func (s *session) restoreTracking() bool {
+	restored := true
+	for _, c := range slices.Clone(s.own) {
+		restored = c.owner != s || c.configure() && restored
+	}
+	if !s.state.tracking {
+		return restored
+	}
+	nodes := []*upstream{s.route(slots.NoKeys)}
+	if s.sharded() && len(s.view().masters) > 0 {
+		nodes = s.view().masters
+	}
+	for _, u := range nodes {
+		restored = s.sock.Open() && s.stateConn(u) != nil && restored
+	}
+	return restored
+}
+
+// setMode serves a command that changes the connection until it is reversed.
+func (s *session) setMode(c *command) {
+	raw, tracking, caching := string(c.raw), c.Name == "client|tracking", ""
+	on := tracking && is(c.args[2], "on")
+	for i := 3; tracking && i < len(c.args); i++ {
+		switch option := c.args[i]; {
+		case is(option, "prefix"):
+			i++
+		case is(option, "optin"):
+			caching = "yes"
+		case is(option, "optout"):
+			caching = "no"
+		case is(option, "redirect"):
+			s.reply("-ERR gosentinel: 'CLIENT TRACKING REDIRECT' is not supported through the proxy; use RESP3\r\n")
+			return
+		}
+	}
+	if s.state != nil && s.state.modesSize()+len(raw) > maxModesSize {
+		s.reply("-ERR gosentinel: the connection's modes exceed the proxy's 1 MB limit; send RESET\r\n")
+		return
+	}
+	s.ask(c.raw, func(r *request) {
+		if r.failed() {
+			return
+		}
+		st := s.ensureState()
+		if tracking {
+			st.tracking, st.caching = on, caching
+		}
+		if n := len(st.modes); n == 0 || st.modes[n-1] != raw {
+			st.modes = append(st.modes, raw)
+		}
+		r.conn.modes = len(st.modes)
+		s.markStale(nil)
+		if r.conn.owner != s {
+			st.invalidate = st.tracking
+		}
+	}).dedicated = true
+}
+
+func (st *serverState) modesSize() (size int) {
+	for _, mode := range st.modes {
+		size += len(mode)
+	}
+	return size
+}
+
+// caching serves CLIENT CACHING, which applies to the next command and so must precede it on
+// whichever connection that takes.
+func (s *session) caching(c *command) {
+	if st := s.state; st != nil && st.tracking && st.caching != "" && strings.EqualFold(string(c.args[2]), st.caching) {
+		s.prefix = bytes.Clone(c.raw)
+		s.reply(replyOK)
+		return
+	}
+	s.ask(c.raw, nil).dedicated = true // for the server's own error
+}
+
+// readFrame takes a piece of something that the server sends outside the order of replies.
+func (c *conn) readFrame(piece []byte, whole bool) {
+	s := c.owner
+	if !whole || len(c.frame) > 0 {
+		if s != nil && len(c.frame) > largeReply && !s.reserveMemory(2*len(c.frame)) {
+			return
+		}
+		c.frame = append(c.frame, piece...)
+		piece = c.frame
+	}
+	if !whole {
+		return
+	}
+	if c.frame = nil; s == nil {
+		return // a late message for a client that has gone
+	}
+	words := resp.FirstWords(piece, 3)
+	if len(words) > 0 && bytes.HasSuffix(words[0], []byte("subscribe")) {
+		c.confirmed(words)
+	} else if len(words) == 0 || s.wantsMessage(c, words) {
+		s.pushMessage(piece)
+	}
+}

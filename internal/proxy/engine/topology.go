@@ -1,0 +1,167 @@
+package engine
+
+import (
+	"hash/fnv"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"gosentinel/guard"
+	"gosentinel/internal/proxy/slots"
+)
+
+// Forever is the LeaseEnd of a node whose writes need no lease.
+const Forever = time.Duration(1 << 62)
+
+// WritePolicy says what happens to a command that may write.
+type WritePolicy uint8
+
+const (
+	WritesHeld     WritePolicy = iota // it waits
+	WritesAllowed                     // it is sent until LeaseEnd
+	WritesRejected                    // it gets READONLY
+)
+
+// Node is a server in a Topology.
+type Node struct {
+	// ID must be equal in all proxy processes. When an ID leaves the topology, the engine closes
+	// its connections and discards replies to writes that it has not released.
+	ID    string
+	Name  string         // the announced host:port
+	Alias string         // the announced hostname:port, if a cluster node has one
+	Addr  netip.AddrPort // invalid while the address is being resolved
+
+	Writes   WritePolicy
+	LeaseEnd time.Duration // on the clock of Now
+
+	// Standby marks a node that owns no slot, which only a redirection can reach.
+	Standby bool
+	// FirstSlot is the lowest slot of a cluster master.
+	FirstSlot int
+
+	// A new connection checks the following, if the client's user is allowed to.
+	RequireMaster bool
+	RunIDs        []string // one of these; empty accepts any
+	ClusterID     string
+
+	// Incarnation identifies the server process, if that is known. Scan cursors depend on it.
+	Incarnation string
+}
+
+// Topology maps requests to nodes. Values are immutable; Engine.Update replaces them.
+type Topology interface {
+	Nodes() []Node
+	// Route returns the index of the node that serves a slot for a client, or -1. For
+	// slots.NoKeys it avoids nodes that are not reachable, if it has a choice.
+	Route(slot int, client int64, reachable func(node int) bool) int
+	// Layout changes whenever Route may give another result for the same arguments.
+	Layout() uint64
+}
+
+// MasterNode returns the node for a master that is guarded by a lease.
+//
+// Rule: P-35, P-36, P-55.
+func MasterNode(lease guard.Lease, addr netip.AddrPort) Node {
+	n := Node{ID: masterID(lease.Route), Name: lease.Route.Addr, Addr: addr, LeaseEnd: lease.Until, RequireMaster: true}
+	if lease.Sends {
+		n.Writes = WritesAllowed
+	}
+	return n
+}
+
+func masterID(route guard.Route) string {
+	return route.Addr + "#" + strconv.FormatUint(route.Epoch, 10)
+}
+
+// Single returns the topology of one master, or of one shard of a cluster.
+// A node without a Name means that no master is known.
+func Single(master Node) Topology {
+	if master.Name == "" {
+		return Replicas(nil, nil)
+	}
+	return Replicas(nil, &master)
+}
+
+// Replicas returns a topology that spreads clients over replicas, and uses fallback, which
+// may be nil, when none is reachable.
+//
+// Rule: P-63, P-64.
+func Replicas(replicas []Node, fallback *Node) Topology {
+	t := &spread{replicas: len(replicas)}
+	t.nodes = append(t.nodes, replicas...)
+	if fallback != nil {
+		t.nodes = append(t.nodes, *fallback)
+	}
+	t.layout = layoutOf(t.nodes, nil)
+	return t
+}
+
+type nodeList struct {
+	nodes  []Node
+	layout uint64
+}
+
+func (l *nodeList) Nodes() []Node  { return l.nodes }
+func (l *nodeList) Layout() uint64 { return l.layout }
+
+type spread struct {
+	nodeList
+	replicas int
+}
+
+func (t *spread) Route(_ int, client int64, reachable func(int) bool) int {
+	for i := range t.replicas {
+		if k := int((client + int64(i)) % int64(t.replicas)); reachable(k) {
+			return k
+		}
+	}
+	return len(t.nodes) - 1
+}
+
+// Cluster returns the topology of a Redis Cluster. owners has the index of each slot's
+// owner in nodes, or -1. The caller must not change either afterwards.
+//
+// Rule: P-71.
+func Cluster(nodes []Node, owners *[slots.Count]int16) Topology {
+	return &cluster{nodeList{nodes, layoutOf(nodes, owners[:])}, owners}
+}
+
+type cluster struct {
+	nodeList
+	owners *[slots.Count]int16
+}
+
+func (t *cluster) Route(slot int, _ int64, reachable func(int) bool) int {
+	first := int(t.owners[max(0, slot)])
+	usable := func(k int) bool { return !t.nodes[k].Standby && t.nodes[k].Writes == WritesAllowed && reachable(k) }
+	if slot >= 0 || first >= 0 && usable(first) {
+		return first
+	}
+	for k := range t.nodes {
+		if usable(k) {
+			return k
+		}
+	}
+	return first
+}
+
+// layoutOf hashes which node serves what. It ignores the order of a cluster's nodes, so that
+// all proxy processes agree on it.
+func layoutOf(nodes []Node, owners []int16) uint64 {
+	h := fnv.New64a()
+	if owners == nil {
+		for i := range nodes {
+			h.Write([]byte(nodes[i].ID + "\n"))
+		}
+	}
+	for slot, owner := range owners {
+		if slot > 0 && owner == owners[slot-1] {
+			continue
+		}
+		h.Write([]byte(strconv.Itoa(slot) + " "))
+		if owner >= 0 {
+			h.Write([]byte(nodes[owner].ID + "\n"))
+		}
+	}
+	return h.Sum64()
+}

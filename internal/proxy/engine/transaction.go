@@ -1,0 +1,400 @@
+package engine
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+
+	"gosentinel/internal/proxy/catalog"
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/resp"
+)
+
+const (
+	multiCommand = "*1\r\n$5\r\nMULTI\r\n"
+	execCommand  = "*1\r\n$4\r\nEXEC\r\n"
+	replyAborted = "-EXECABORT Transaction discarded because of previous errors.\r\n"
+)
+
+// transaction is a MULTI that the client sends command by command. The proxy keeps the commands,
+// so that EXEC can send them all to whichever node serves their keys by then. With a single
+// master it also queues them there, so that the client gets the server's own errors.
+type transaction struct {
+	exec    request // the properties of the queued commands together
+	text    []byte
+	count   int
+	conn    *conn // on which the server has queued all commands so far, or nil
+	aborted bool
+	// incomplete says that text lacks commands, which a previous process has queued on conn.
+	incomplete bool
+	edits      map[int]func(*request) // finish functions for single results, by position
+}
+
+// watch is a WATCH in force.
+type watch struct {
+	conn *conn // nil if it was lost, so that EXEC must fail
+	slot int
+}
+
+func endsTransaction(c *command) bool {
+	switch c.Name {
+	case "exec", "discard", "reset", "quit", "multi", "watch":
+		return true
+	}
+	return false
+}
+
+func (s *session) newTransaction() *transaction {
+	t := &transaction{}
+	t.exec.slot, t.exec.prefix = slots.NoKeys, s.prefix
+	if s.watch != nil {
+		t.exec.slot = s.watch.slot
+	}
+	return t
+}
+
+// add records a command, or returns the error for it.
+func (t *transaction) add(s *session, c *command) (problem string) {
+	slot := s.slotOf(c)
+	edit, supported := s.resultEditor(c)
+	switch {
+	case s.sharded() && !c.Fits(c.args):
+		return errorReply("ERR wrong number of arguments for '" + c.Name + "' command")
+	case s.sharded() && c.Flags&catalog.NoMulti != 0:
+		return "-ERR Command not allowed inside a transaction\r\n"
+	case !supported:
+		return errorReply("ERR gosentinel: '" + c.displayName() + "' is not supported inside MULTI through the proxy")
+	case slot == slots.Unknown:
+		return errorReply("ERR gosentinel: unknown command '" + c.displayName() + "', or its keys cannot be determined inside MULTI")
+	case slot == slots.Several || slot >= 0 && t.exec.slot >= 0 && slot != t.exec.slot:
+		return replyCrossSlot
+	}
+	c.classify(&t.exec)
+	t.exec.duringBusy = false
+	if slot >= 0 {
+		t.exec.slot = slot
+	}
+	if c.Flags&catalog.Script != 0 || strings.HasPrefix(c.Name, "script") {
+		t.exec.scripts = append(t.exec.scripts, s.worker.engine.scripts.note(c, s.authenticated)...)
+	}
+	if edit != nil {
+		if t.edits == nil {
+			t.edits = map[int]func(*request){}
+		}
+		t.edits[t.count] = edit
+		t.exec.dedicated, t.exec.taints = true, true
+	}
+	t.text = append(t.text, c.raw...)
+	t.count++
+	return ""
+}
+
+// resultEditor returns what must happen to a command's result in the reply to EXEC, and whether
+// the proxy can serve the command in a transaction at all. It may rewrite c.raw.
+func (s *session) resultEditor(c *command) (edit func(*request), supported bool) {
+	switch {
+	case !c.Fits(c.args) || c.Name == "unwatch":
+		return nil, true
+	case c.Name == "select" && !s.sharded():
+		db, _ := strconv.Atoi(string(c.args[1]))
+		return func(r *request) { s.db = db }, true
+	case c.Name == "client|setname", c.Name == "client|getname", c.Name == "client|id":
+		return s.clientEditor(c), true
+	case c.Name == "wait" || c.Name == "waitaof":
+		return nil, false
+	case cursorPosition(c) > 0 && (c.Name != "scan" || !s.sharded()):
+		var r request
+		s.scan(&r, c, cursorPosition(c))
+		if r.raw != nil {
+			c.raw = r.raw
+		}
+		return r.finish, true
+	case s.sharded() && (c.Name == "copy" || c.Name == "info"):
+		return standalone, !copiesToOtherDB(c)
+	}
+	return nil, handlerOf(c) == nil && (!s.sharded() || shardedHandler(c) == nil)
+}
+
+// serveWholeTransaction serves a transaction that is completely in the read buffer as one request,
+// which leaves no state and can use a shared connection. It consumes all of it except for the
+// length of the MULTI command c, and leaves anything unusual to the other path.
+func (s *session) serveWholeTransaction(c *command) bool {
+	if s.transaction != nil || s.replyOff || s.skipNext || len(c.args) != 1 || s.watch != nil && (s.watch.conn == nil || !s.idle()) {
+		return false
+	}
+	w, t, in := s.worker, s.newTransaction(), s.sock.Unused()
+	if !bytes.HasPrefix(in, c.raw) {
+		return false
+	}
+	for at := len(c.raw); ; {
+		args, n, err := w.lookahead.Next(in[at:])
+		if err != nil || len(args) == 0 {
+			w.lookahead.Restart()
+			return false
+		}
+		next := w.engine.commands.find(args, canonical(args, in[at:at+n]))
+		if at += n; next.Name == "exec" && len(args) == 1 {
+			s.sock.Use(at - len(c.raw))
+			s.beginCommand(&next)
+			break
+		}
+		if endsTransaction(&next) || t.add(s, &next) != "" {
+			return false
+		}
+	}
+	w.stats.Requests += uint64(t.count) + 1
+	s.prefix = nil
+	s.sendTransaction(t, false)
+	return true
+}
+
+func (s *session) multi(c *command) {
+	if s.transaction != nil {
+		s.nested("-ERR MULTI calls can not be nested\r\n", c)
+		return
+	}
+	t := s.newTransaction()
+	s.prefix = nil
+	if s.sharded() || s.watch != nil && s.watch.conn == nil {
+		// The node is not known yet. An empty transaction shows whether the client may begin one.
+		r := s.ask([]byte(multiCommand+execCommand), func(r *request) {
+			if !r.local {
+				r.reply = r.reply[:r.lastReply]
+			} else {
+				r.setReply(r.reply[r.lastReply:])
+			}
+			if r.lastReply = 0; !r.failed() {
+				s.transaction = t
+			}
+		})
+		r.replies, r.shared = 2, true
+		return
+	}
+	r := s.ask(c.raw, func(r *request) {
+		if r.failed() {
+			return
+		}
+		if s.transaction = t; !r.local && r.conn.owner == s {
+			t.conn = r.conn
+		}
+	})
+	r.dedicated, r.prefix = true, t.exec.prefix
+	if s.watch != nil {
+		r.via, r.detach = s.watch.conn, func(r *request) { r.complete(replyOK) }
+	}
+}
+
+// nested answers MULTI or WATCH inside a transaction. Servers differ in the text and in whether
+// EXEC then fails, so the server answers if it has the transaction.
+func (s *session) nested(reply string, c *command) {
+	t := s.transaction
+	if t.conn == nil {
+		s.reply(reply)
+		return
+	}
+	r := s.ask(c.raw, nil)
+	r.via, r.detach = t.conn, func(r *request) { r.complete(reply) }
+}
+
+func (s *session) queueCommand(c *command) {
+	t := s.transaction
+	if len(c.raw) > largeReply && !s.reserveMemory(2*len(c.raw)) {
+		return
+	}
+	before := len(t.text)
+	if problem := t.add(s, c); problem != "" {
+		s.reject(problem)
+		return
+	}
+	s.buffered += len(t.text) - before
+	if t.conn == nil {
+		s.reply(replyQueued)
+		return
+	}
+	r := s.newRequest(c.raw)
+	r.via, r.detach = t.conn, func(r *request) { r.complete(replyQueued) }
+	r.finish = func(r *request) {
+		if t.aborted = t.aborted || r.failed(); !r.failed() && !hasPrefix(r.reply, replyQueued) {
+			s.abort() // the server has executed it
+		}
+	}
+	s.enqueue(r)
+}
+
+func (s *session) exec(c *command) {
+	t := s.transaction
+	switch {
+	case t == nil:
+		s.ask(c.raw, nil).shared = true // for the server's own error
+	case t.aborted:
+		s.endTransaction()
+		s.reply(replyAborted)
+	case s.watch != nil && s.watch.conn == nil:
+		s.endTransaction()
+		s.reply(s.nullArray())
+	case t.incomplete && t.conn == nil:
+		s.endTransaction()
+		s.reply(replyMasterChanged)
+	default:
+		s.sendTransaction(t, true)
+	}
+}
+
+const replyMasterChanged = "-EXECABORT gosentinel: the master changed; transaction not executed\r\n"
+
+// sendTransaction queues the request that executes t. answered says that the client already has
+// the replies to MULTI and the commands.
+//
+// Rule: P-44, P-73.
+func (s *session) sendTransaction(t *transaction, answered bool) {
+	whole := func(r *request) {
+		r.raw = append(append(append(r.raw[:0], multiCommand...), t.text...), execCommand...)
+		r.replies, r.via, r.prefix = t.count+2, nil, t.exec.prefix
+		r.dedicated = r.dedicated || len(r.raw) > maxSharedRequest
+	}
+	r := s.newRequest(nil)
+	r.slot, r.scripts, r.ordered = t.exec.slot, t.exec.scripts, t.exec.slot < 0
+	r.writes, r.replicates, r.opaque = t.exec.writes, t.exec.replicates, t.exec.opaque
+	r.dedicated, r.taints = t.exec.dedicated, t.exec.taints
+	if t.conn != nil {
+		r.raw, r.via = append(r.raw, execCommand...), t.conn
+		s.preloadScripts(t.conn.upstream, r.scripts)
+	} else if whole(r); s.watch != nil {
+		r.via = s.watch.conn
+		s.preloadScripts(r.via.upstream, r.scripts)
+	}
+	r.detach = func(r *request) {
+		switch {
+		case s.watch != nil:
+			r.complete(s.nullArray())
+		case t.incomplete:
+			r.complete(replyMasterChanged)
+		default:
+			whole(r)
+		}
+	}
+	stateful := answered || s.watch != nil || t.edits != nil
+	if s.barrier = s.barrier || stateful; stateful || len(r.scripts) > 0 || r.opaque {
+		r.finish = func(r *request) { s.finishTransaction(t, r, answered) }
+	}
+	s.enqueue(r)
+}
+
+func (s *session) finishTransaction(t *transaction, r *request, answered bool) {
+	if answered && r.replies > 1 && !hasPrefix(r.reply, replyOK) {
+		s.abort() // the server refused MULTI and then executed the commands one by one
+		return
+	}
+	results := bytes.Clone(r.reply[r.lastReply:])
+	if t.edits != nil && !r.local {
+		results = t.editResults(r, results)
+	}
+	if r.reply = r.reply[:r.lastReply]; answered {
+		// The client was told QUEUED, so the reason belongs in the reply to EXEC.
+		if _, reason, found := bytes.Cut(r.reply, []byte("\n-")); found && string(results) == replyAborted {
+			reason, _, _ = bytes.Cut(reason, []byte("\r"))
+			results = []byte(errorReply("EXECABORT Transaction discarded because of: " + string(reason)))
+		}
+		r.reply, r.lastReply = r.reply[:0], 0
+	}
+	r.reply = append(r.reply, results...)
+	// Libraries assume that a script stays loaded while the connection lives, and cannot repeat
+	// a part of a transaction. After a reconnect they load it again.
+	s.ending = s.ending || s.moved && r.opaque && bytes.Contains(results, []byte("\n-NOSCRIPT "))
+	if !r.local && r.via != nil { // EXEC has cleared the server's state
+		t.conn, s.watch = nil, nil
+	}
+	if answered || r.via != nil {
+		s.endTransaction()
+	}
+	if c := r.conn; t.edits != nil && c != nil && c.owner == s {
+		c.lose() // it may have another database or name now
+	}
+}
+
+// editResults applies the edits to the successful results in the reply to EXEC.
+func (t *transaction) editResults(r *request, results []byte) []byte {
+	if !hasPrefix(results, "*"+strconv.Itoa(t.count)+"\r\n") {
+		return results
+	}
+	at := headerSize(t.count)
+	edited := bytes.Clone(results[:at])
+	for i := range t.count {
+		n, _, _ := new(resp.Stream).Next(results[at:])
+		one := request{session: r.session, conn: r.conn, reply: bytes.Clone(results[at : at+n])}
+		if edit := t.edits[i]; edit != nil && !one.failed() {
+			edit(&one)
+		}
+		edited, at = append(edited, one.reply...), at+n
+	}
+	return edited
+}
+
+// endTransaction forgets the transaction and the watched keys, here and on the server.
+func (s *session) endTransaction() {
+	var c *conn
+	clear := "UNWATCH"
+	if s.watch != nil {
+		c = s.watch.conn
+	}
+	if t := s.transaction; t != nil {
+		if s.buffered -= len(t.text); t.conn != nil {
+			c, clear = t.conn, "DISCARD"
+		}
+	}
+	s.transaction, s.watch = nil, nil
+	if c == nil {
+		return
+	}
+	c.expect(resp.AppendCommand(nil, clear), func(reply []byte) {
+		if !hasPrefix(reply, replyOK) {
+			c.lose()
+		}
+	})
+}
+
+func (s *session) discard(c *command) {
+	if s.transaction == nil {
+		s.ask(c.raw, nil).shared = true // for the server's own error
+		return
+	}
+	s.endTransaction()
+	s.reply(replyOK)
+}
+
+func (s *session) unwatch(c *command) {
+	if s.watch == nil {
+		s.ask(c.raw, nil)
+		return
+	}
+	s.endTransaction()
+	s.reply(replyOK)
+}
+
+// Rule: P-44, P-73.
+func (s *session) watchKeys(c *command) {
+	slot := s.slotOf(c)
+	switch {
+	case s.transaction != nil:
+		s.nested("-ERR WATCH inside MULTI is not allowed\r\n", c)
+		return
+	case slot == slots.Several || s.watch != nil && slot != s.watch.slot:
+		s.reply(replyCrossSlot)
+		return
+	case s.watch != nil && s.watch.conn == nil:
+		s.reply(replyOK) // EXEC will fail anyway
+		return
+	}
+	r := s.ask(c.raw, func(r *request) {
+		if r.failed() || r.local {
+			return
+		}
+		if s.watch = (&watch{slot: slot}); r.conn.owner == s {
+			s.watch.conn = r.conn
+		}
+	})
+	r.slot, r.dedicated = slot, true
+	if s.watch != nil {
+		r.via, r.detach = s.watch.conn, func(r *request) { r.complete(replyOK) }
+	}
+}

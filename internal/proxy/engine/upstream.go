@@ -1,0 +1,244 @@
+package engine
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	maxConnecting = 32 // handshakes in progress in one worker
+	firstBackoff  = 20 * time.Millisecond
+	maxBackoff    = 500 * time.Millisecond
+	avoidTime     = time.Second // how long a failed node is passed over, where there is a choice
+	logInterval   = 10 * time.Second
+	// maxLaneConns limits the extra shared connections that replace stalled ones.
+	maxLaneConns = 8
+)
+
+// upstream is a worker's state for one node.
+type upstream struct {
+	Node
+	worker   *worker
+	endpoint Endpoint
+	retired  bool // it has left the topology
+	pools    map[identity]*pool
+	conns    int
+
+	retryAt, backoff time.Duration
+	avoidUntil       time.Duration
+	lastError        string // why the latest connection attempt failed
+	rejection        string // the server's own error for that, if it sent one
+	loggedAt         time.Duration
+	guesses          int
+
+	// The default user needed no password at the sequence number openAt, and needed one at closedAt.
+	openAt, closedAt uint64
+	closedTime       time.Duration
+
+	scripts          map[string]struct{} // that the server is known to have
+	scriptGeneration uint64
+	catalogued       bool
+}
+
+// matches reports whether n is the same server. A name that resolves to another address is not.
+func (u *upstream) matches(n *Node) bool {
+	return u.ID == n.ID && (!n.Addr.IsValid() || u.Addr == n.Addr || !u.connectedElsewhere(n))
+}
+
+func (u *upstream) connectedElsewhere(n *Node) (found bool) {
+	u.eachConn(func(c *conn) { found = found || c.addr != n.Addr })
+	return found
+}
+
+func (u *upstream) update(n Node) {
+	if u.Addr != n.Addr || !slices.Equal(u.RunIDs, n.RunIDs) {
+		u.retryAt, u.backoff = 0, 0
+	}
+	superseded := n.Standby && n.Writes == WritesHeld && (!u.Standby || u.Writes != WritesHeld)
+	if u.Node = n; superseded {
+		// Another node has its slots and the cluster cannot reach it, so its replies are void (P-75).
+		u.eachConn((*conn).lose)
+	}
+}
+
+// leased reports whether the reply to a write may be released.
+func (u *upstream) leased() bool { return !u.retired && u.worker.now < u.LeaseEnd }
+
+// writable reports whether a write may be sent.
+func (u *upstream) writable() bool { return u.Writes == WritesAllowed && u.leased() }
+
+// leaving reports whether the node is being replaced, so that a closed connection is no crash.
+func (u *upstream) leaving() bool {
+	if u.worker.views[u.endpoint].sharded {
+		return u.retired && u.Writes == WritesAllowed
+	}
+	return u.retired || u.Writes == WritesHeld
+}
+
+func (u *upstream) eachConn(f func(*conn)) {
+	for _, c := range slices.Clone(u.worker.conns) {
+		if c.upstream == u && c.sock.Open() {
+			f(c)
+		}
+	}
+}
+
+// Rule: P-55.
+func (u *upstream) retire() {
+	u.retired = true
+	u.eachConn((*conn).retire)
+}
+
+// suspect checks the server again before more is sent to it, because it has refused a command.
+func (u *upstream) suspect(refusal []byte) {
+	if !hasPrefix(refusal, "-UNBLOCKED ") && u.worker.now >= u.avoidUntil {
+		u.avoidUntil = u.worker.now + avoidTime
+		u.eachConn(func(c *conn) {
+			if c.owner == nil && c.ready() {
+				c.verify(false)
+			}
+		})
+	}
+}
+
+// failed records a failed connection attempt. rejection is the server's error for clients, if
+// waiting would not help them.
+//
+// Rule: P-57.
+func (u *upstream) failed(reason, rejection string) {
+	w := u.worker
+	w.stats.ConnectFailures++
+	if reason != u.lastError || w.now-u.loggedAt >= logInterval {
+		u.loggedAt = w.now
+		w.engine.options.Log.Warn("cannot connect to server "+u.Name+"; retrying", "address", u.Addr, "error", reason)
+	}
+	u.lastError, u.rejection, u.avoidUntil = reason, rejection, w.now+avoidTime
+	if w.now >= u.retryAt { // attempts that were made together count once
+		u.backoff = min(max(firstBackoff, 2*u.backoff), maxBackoff)
+		u.retryAt = w.now + u.backoff
+	}
+	w.changed = true
+	w.outdated = true
+}
+
+func (u *upstream) connected() {
+	if u.rejection == "" { // a full server accepts one connection whenever another one closes
+		u.backoff = 0
+	}
+	u.lastError, u.rejection, u.avoidUntil = "", "", 0
+}
+
+func (u *upstream) poolFor(as identity) *pool {
+	p := u.pools[as]
+	if p == nil {
+		p = &pool{upstream: u, identity: as}
+	}
+	return p
+}
+
+// lane says what a connection is used for.
+type lane uint8
+
+// Reads have their own lane so that CLIENT PAUSE WRITE and slow scripts do not delay them.
+const (
+	readLane lane = iota
+	writeLane
+	dedicated
+)
+
+// pool has the connections to one node that have one identity. It is in upstream.pools while it has any.
+type pool struct {
+	upstream *upstream
+	identity identity
+	conns    int
+	shared   [dedicated][]*conn
+	idle     []*conn // dedicated connections without an owner, most recently used last
+
+	catalogDenied, scriptLoadDenied bool
+}
+
+func (p *pool) add(c *conn) {
+	u := p.upstream
+	if u.pools == nil {
+		u.pools = map[identity]*pool{}
+	}
+	u.pools[p.identity], c.pool = p, p
+	p.conns++
+	if c.lane != dedicated {
+		p.shared[c.lane] = append(p.shared[c.lane], c)
+	}
+}
+
+func (p *pool) remove(c *conn) {
+	if c.lane != dedicated {
+		p.shared[c.lane] = without(p.shared[c.lane], c)
+	} else if c.owner == nil {
+		p.idle = without(p.idle, c)
+	}
+	if p.conns--; p.conns == 0 {
+		delete(p.upstream.pools, p.identity)
+	}
+}
+
+// sharedConn returns a connection for a lane, which may still be connecting, or nil.
+func (p *pool) sharedConn(l lane, duringBusy bool) *conn {
+	var stalled *conn
+	usable := 0
+	for _, c := range p.shared[l] {
+		switch {
+		case c.tainted:
+		case c.stalled:
+			stalled = c
+			usable++
+		default:
+			return c
+		}
+	}
+	if usable < maxLaneConns {
+		if c := p.open(l, duringBusy); c != nil {
+			return c
+		}
+	}
+	if stalled != nil || p.upstream.rejection == "" {
+		return stalled
+	}
+	// The server has no room for another connection, so the lanes share one.
+	if k := slices.IndexFunc(p.shared[writeLane-l], func(c *conn) bool { return c.ready() && !c.tainted }); k >= 0 {
+		return p.shared[writeLane-l][k]
+	}
+	return nil
+}
+
+// take removes an idle connection from the pool for s, or returns nil. It passes over those on
+// which another client has just written, because that client's WAIT needs its connection.
+func (p *pool) take(s *session) *conn {
+	best := -1
+	for k := len(p.idle) - 1; k >= 0; k-- {
+		c := p.idle[k]
+		if c.tainted {
+			continue
+		}
+		if c.writer == s {
+			best = k
+			break
+		}
+		if best < 0 && (!c.reserved() || p.upstream.rejection != "") {
+			if best = k; len(s.writeMarks) == 0 {
+				break
+			}
+		}
+	}
+	if best < 0 {
+		return nil
+	}
+	c := p.idle[best]
+	p.idle = slices.Delete(p.idle, best, best+1)
+	return c
+}
+
+func without[T comparable](all []T, one T) []T {
+	if k := slices.Index(all, one); k >= 0 {
+		return slices.Delete(all, k, k+1)
+	}
+	return all
+}

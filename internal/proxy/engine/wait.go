@@ -1,0 +1,202 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gosentinel/internal/resp"
+)
+
+// A server's WAIT covers the writes of the connection on which it is sent, and no others. So a
+// session remembers the connections that have carried its writes, and its WAIT goes to each of them.
+// After its first WAIT, a session keeps its own connections.
+
+const (
+	// waitSlice is the longest WAIT that the proxy sends at a time, since a shared connection has
+	// to serve other clients too.
+	waitSlice = 100 * time.Millisecond
+	// reserveTime is how long a pooled connection is kept for the client that last wrote on it.
+	reserveTime = time.Second
+
+	replyUnconfirmable = "-ERR gosentinel: cannot confirm this client's earlier writes, because the server connection that carried them was closed or the master changed\r\n"
+)
+
+// writeMark is a connection that has carried writes of the session.
+type writeMark struct {
+	conn *conn // nil for writes through a previous process
+	// request and reply are those of a WAIT that has succeeded since the last write.
+	request, reply string
+}
+
+func (s *session) markWrite(c *conn) {
+	if c.lane == dedicated {
+		c.writer, c.wroteAt = s, s.worker.now
+	}
+	for i := range s.writeMarks {
+		if m := &s.writeMarks[i]; m.conn == c {
+			m.request = ""
+			return
+		}
+	}
+	// The new write stands in for confirmed ones whose connection has gone.
+	s.writeMarks = slices.DeleteFunc(s.writeMarks, func(m writeMark) bool {
+		gone := m.conn == nil || !m.conn.sock.Open()
+		s.lostWrites = s.lostWrites || gone && m.request == "" && m.conn != nil
+		return gone
+	})
+	s.writeMarks = append(s.writeMarks, writeMark{conn: c})
+	c.marks++
+}
+
+func (s *session) clearWriteMarks() {
+	for _, m := range s.writeMarks {
+		if c := m.conn; c != nil {
+			if c.marks--; c.writer == s {
+				c.writer = nil
+			}
+		}
+	}
+	s.writeMarks, s.lostWrites = nil, false
+}
+
+func (c *conn) reserved() bool { return c.writer != nil && c.worker.now < c.wroteAt+reserveTime }
+
+// replicaWait is a WAIT or WAITAOF in progress.
+type replicaWait struct {
+	session *session
+	args    [][]byte
+	wanted  []int64 // the counts that satisfy it, in the order of the reply
+	request string  // its words without the timeout
+	until   time.Duration
+	next    int     // index of the mark to query
+	counts  []int64 // the minimum so far
+}
+
+// waitForReplicas serves WAIT and WAITAOF.
+//
+// Rule: P-52.
+func (s *session) waitForReplicas(c *command) {
+	w := &replicaWait{session: s, until: Forever}
+	for i, arg := range c.args {
+		n, ok := resp.ParseInt(arg)
+		if i > 0 && (!ok || n < 0 && i == len(c.args)-1) {
+			s.ask(c.raw, nil).shared = true // for the server's own error
+			return
+		}
+		w.args = append(w.args, bytes.Clone(arg))
+		if i > 0 && i < len(c.args)-1 {
+			w.wanted = append(w.wanted, n)
+			w.request += " " + string(arg)
+		} else if i > 0 && n > 0 && n < int64(Forever/time.Millisecond/2) {
+			w.until = s.worker.now + time.Duration(n)*time.Millisecond
+		}
+	}
+	s.usesWait = true
+	w.query(s.ask(nil, nil))
+}
+
+// query sends r to the next connection that has not confirmed, or completes it.
+func (w *replicaWait) query(r *request) {
+	s := w.session
+	for ; w.next < len(s.writeMarks) && !s.lostWrites; w.next++ {
+		m := s.writeMarks[w.next]
+		if m.conn == nil || !m.conn.sock.Open() {
+			s.lostWrites = true
+		} else if m.request != w.request {
+			s.lostWrites = !s.claim(m.conn)
+			break
+		} else {
+			w.lower(parse([]byte(m.reply)))
+		}
+	}
+	switch {
+	case s.lostWrites:
+		w.giveUp(r)
+		return
+	case w.next < len(s.writeMarks):
+		r.via, r.detach = s.writeMarks[w.next].conn, w.giveUp
+		r.via.stalled = r.via.lane != dedicated
+	case w.counts != nil:
+		w.complete(r)
+		return
+	}
+	slice := max(time.Millisecond, min(waitSlice, w.until-s.worker.now+time.Millisecond-1))
+	w.args[len(w.args)-1] = strconv.AppendInt(nil, slice.Milliseconds(), 10)
+	r.raw, r.finish, r.blocks = encode(w.args...), w.replied, blocksOpaquely
+	r.discardReply()
+	if r.state == done {
+		r.state, s.retrying = refused, true
+	}
+}
+
+// claim reports whether the session's WAIT can be sent on c, which it takes out of the pool if necessary.
+func (s *session) claim(c *conn) bool {
+	if c.lane != dedicated || c.owner == s {
+		return true
+	}
+	if c.owner != nil || !c.idle() {
+		return false
+	}
+	c.pool.idle = without(c.pool.idle, c)
+	s.adopt(c)
+	return true
+}
+
+func (w *replicaWait) replied(r *request) {
+	s, v := w.session, parse(r.reply)
+	if r.failed() {
+		if r.via != nil && strings.Contains(v.Str, "replica instances") { // the node has been demoted
+			w.giveUp(r)
+		}
+		return
+	}
+	satisfied := true
+	for i, n := range countsOf(v) {
+		satisfied = satisfied && (i >= len(w.wanted) || n >= w.wanted[i])
+	}
+	if satisfied || s.worker.now >= w.until {
+		if w.lower(v); satisfied && w.next < len(s.writeMarks) {
+			s.writeMarks[w.next].request, s.writeMarks[w.next].reply = w.request, string(r.reply)
+		}
+		w.next++
+	}
+	w.query(r)
+}
+
+func countsOf(v resp.Value) (counts []int64) {
+	if v.Kind == resp.Integer {
+		return []int64{v.Int}
+	}
+	for _, e := range v.Elems {
+		counts = append(counts, e.Int)
+	}
+	return counts
+}
+
+func (w *replicaWait) lower(v resp.Value) {
+	for i, n := range countsOf(v) {
+		if i == len(w.counts) {
+			w.counts = append(w.counts, n)
+		}
+		w.counts[i] = min(w.counts[i], n)
+	}
+}
+
+func (w *replicaWait) complete(r *request) {
+	v := resp.Int(w.counts[0])
+	if len(w.counts) > 1 {
+		v = resp.List(v, resp.Int(w.counts[1]))
+	}
+	r.finish = nil
+	r.complete(string(resp.Append(nil, 2, v)))
+}
+
+// giveUp reports the loss once. The next WAIT covers the writes that follow.
+func (w *replicaWait) giveUp(r *request) {
+	w.session.clearWriteMarks()
+	r.finish = nil
+	r.complete(replyUnconfirmable)
+}
