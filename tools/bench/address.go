@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,24 +13,28 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// addressName is the subject of these files.
-const addressName = "address"
+// The subjects of these files. Throughput is separate because the fault trials take much longer.
+const (
+	throughputName = "throughput"
+	addressName    = "address"
+)
 
 // way is how clients reach the master.
 type way int
 
 // The ways. A side of a wayMeasure belongs to each.
 const (
-	direct     way = iota // clients know its address
-	viaHAProxy            // HAProxy asks the servers who is a master
-	viaChart              // HAProxy asks the Sentinels too, and closes connections
-	viaDoor               // HAProxy asks a Sentinel of ours over HTTP
-	viaOurs               // redis-sentinel proxy
-	ways       = iota
+	direct       way = iota // clients know its address
+	viaHAProxy              // HAProxy asks the servers who is a master
+	viaChart                // HAProxy asks the Sentinels too, and closes connections
+	viaDoor                 // HAProxy asks a Sentinel of ours over HTTP
+	viaTwemproxy            // twemproxy forwards to a fixed server and has no failover
+	viaOurs                 // redis-sentinel proxy
+	ways         = iota
 )
 
 func (w way) String() string {
-	return [ways]string{"direct", "HAProxy", "HAProxy with Sentinel checks", "HAProxy with /master", variantOurs}[w]
+	return [ways]string{"direct", "HAProxy", "HAProxy with Sentinel checks", "HAProxy with /master", "twemproxy", variantOurs}[w]
 }
 
 // wants reports whether a way is measured with these options.
@@ -43,20 +48,15 @@ func (o *options) wants(w way) bool {
 	return o.only != "ours"
 }
 
-// address measures `redis-sentinel proxy` beside other ways to a master: speed, what
-// idle clients cost, and what clients that write notice of faults.
-func (b *bench) address() error {
-	if err := b.withBed(b.addressLoad); err != nil {
-		return err
-	}
-	return b.withBed(b.addressFaults)
-}
+// throughput compares the proxy's speed and idle memory with those of other ways to a master.
+func (b *bench) throughput() error { return b.withBed(b.addressLoad) }
 
-func (b *bench) expectAddress() time.Duration { return b.expectAddressLoad() + b.expectAddressFaults() }
+// address measures how faults affect clients that write through each proxy.
+func (b *bench) address() error { return b.withBed(b.addressFaults) }
 
 // addressPart says what is measured next, after so much of the time that all is to take.
 func (b *bench) addressPart(after time.Duration, format string, args ...any) {
-	b.progress.part(int(after.Milliseconds()), int(b.expectAddress().Milliseconds()), format, args...)
+	b.progress.part(int(after.Milliseconds()), int(b.expectAddressFaults().Milliseconds()), format, args...)
 }
 
 // door is a way that is open.
@@ -78,18 +78,12 @@ func (b *bench) openDoors(bed *testbed.Bed, c *testbed.Cluster, clients int, som
 		d := &door{way: w, port: c.Redis[0].Port}
 		if w != direct {
 			d.port = bed.Port()
-			argv := ourCommand(bed.Programs.Ours, d.addr(), c)
-			if w != viaOurs {
-				program, err := exec.LookPath("haproxy")
-				if err != nil {
-					b.report.noteWay(w, "no haproxy")
-					continue
-				}
-				file := filepath.Join(bed.Dir, fmt.Sprintf("haproxy%d.cfg", w))
-				if err := os.WriteFile(file, []byte(haproxyFile(w, d.addr(), clients, c)), 0o644); err != nil {
-					return nil, err
-				}
-				argv = []string{program, "-db", "-f", file}
+			argv, err := d.command(bed, c, clients)
+			if errors.Is(err, exec.ErrNotFound) {
+				b.report.noteWay(w, "not installed")
+				continue
+			} else if err != nil {
+				return nil, err
 			}
 			if d.Process, err = bed.Program(fmt.Sprintf("door%d", w), argv...); err != nil {
 				return nil, err
@@ -101,6 +95,28 @@ func (b *bench) openDoors(bed *testbed.Bed, c *testbed.Cluster, clients int, som
 		doors = append(doors, d)
 	}
 	return doors, nil
+}
+
+// command returns the command line of the proxy, and writes its configuration file if it has one.
+func (d *door) command(bed *testbed.Bed, c *testbed.Cluster, clients int) ([]string, error) {
+	file := filepath.Join(bed.Dir, fmt.Sprintf("proxy%d.conf", d.way))
+	switch d.way {
+	case viaOurs:
+		return ourCommand(bed.Programs.Ours, d.addr(), c), nil
+	case viaTwemproxy:
+		program, err := exec.LookPath("nutcracker")
+		if err != nil {
+			return nil, err
+		}
+		// All settings are defaults, except that the statistics port would be public and fixed.
+		text := fmt.Sprintf("redis:\n  listen: %s\n  redis: true\n  servers:\n   - %s:1\n", d.addr(), c.Redis[0].Addr())
+		return []string{program, "-c", file, "-a", "127.0.0.1", "-s", strconv.Itoa(bed.Port())}, os.WriteFile(file, []byte(text), 0o644)
+	}
+	program, err := exec.LookPath("haproxy")
+	if err != nil {
+		return nil, err
+	}
+	return []string{program, "-db", "-f", file}, os.WriteFile(file, []byte(haproxyFile(d.way, d.addr(), clients, c)), 0o644)
 }
 
 // ready waits until the master can be written to.

@@ -86,7 +86,7 @@ func (b *bench) addressFaults(bed *testbed.Bed) error {
 	pause(warmUp)
 	for run := range b.runs {
 		for k, t := range b.trials() {
-			b.addressPart(b.expectAddressLoad()+time.Duration(run*len(b.trials())+k)*trialTime, "one address: %s, run %d of %d", t.name, run+1, b.runs)
+			b.addressPart(time.Duration(run*len(b.trials())+k)*trialTime, "one address: %s, run %d of %d", t.name, run+1, b.runs)
 			if err := b.try(c, doors, t); err != nil {
 				return fmt.Errorf("%s, run %d: %w", t.name, run+1, err)
 			}

@@ -30,8 +30,8 @@ func addressQueries() []query {
 }
 
 func (b *bench) expectAddressLoad() time.Duration {
-	ask := time.Duration(b.rounds*len(addressQueries())*3) * time.Duration(b.requests*1500) * time.Millisecond
-	return 10*time.Second + ask + time.Duration(b.repeats*3)*(b.settle+3*time.Second)
+	ask := time.Duration(b.rounds*len(addressQueries())*4) * time.Duration(b.requests*1500) * time.Millisecond
+	return 10*time.Second + ask + time.Duration(b.repeats*4)*(b.settle+3*time.Second)
 }
 
 // idlers is how many idle clients there are with these options, and in words.
@@ -57,8 +57,8 @@ func (b *bench) addressLoad(bed *testbed.Bed) error {
 		return err
 	}
 	clients, idle := b.idlers()
-	b.progress.say("one address: opening the ways")
-	doors, err := b.openDoors(bed, c, clients, direct, viaHAProxy, viaOurs)
+	b.progress.say("proxy throughput: starting the proxies")
+	doors, err := b.openDoors(bed, c, clients, direct, viaHAProxy, viaTwemproxy, viaOurs)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (b *bench) addressLoad(bed *testbed.Bed) error {
 	}
 	for n := range b.repeats {
 		for _, d := range turned(doors, n) {
-			b.progress.say("one address: %s, %v, run %d of %d", idle, d.way, n+1, b.repeats)
+			b.progress.say("proxy memory: %s, %v, run %d of %d", idle, d.way, n+1, b.repeats)
 			if err := b.idleAt(d, doors, c.Redis[0], clients); err != nil {
 				return fmt.Errorf("idle clients, %v: %w", d.way, err)
 			}
@@ -103,7 +103,7 @@ func (b *bench) askThrough(program string, doors []*door) error {
 	all := addressQueries()
 	for round := range b.rounds {
 		for k, q := range all {
-			b.addressPart(b.expectAddressLoad()*time.Duration(round*len(all)+k)/time.Duration(b.rounds*len(all)), "one address: %v, round %d of %d", q, round+1, b.rounds)
+			b.progress.part(round*len(all)+k, b.rounds*len(all), "proxy throughput: %v, round %d of %d", q, round+1, b.rounds)
 			for _, d := range turned(doors, round) {
 				used := d.cpu()
 				figure, err := d.ask(program, q, b.requests)

@@ -36,21 +36,23 @@ var faultFigures = []struct {
 
 // addressMeasures are all measures of one address with these options.
 func addressMeasures(o options) (all []*wayMeasure) {
-	every, between := []way{direct, viaHAProxy, viaOurs}, []way{viaHAProxy, viaOurs}
+	proxies := []way{viaHAProxy, viaTwemproxy, viaOurs}
+	withDirect := append([]way{direct}, proxies...)
 	for _, q := range addressQueries() {
-		m := &wayMeasure{id: q.id, subject: speedHeading, name: q.String(), unit: perSecond, ways: every}
+		m := &wayMeasure{id: q.id, subject: speedHeading, name: q.String(), unit: perSecond, ways: withDirect}
 		if q.clients == 1 {
 			m.name, m.unit = m.name+": latency p50", microseconds
 		}
 		all = append(all, m)
 	}
 	for _, q := range addressQueries() {
-		all = append(all, &wayMeasure{id: q.id + ".cpu", subject: speedHeading, name: q.String() + ": CPU per request", unit: microseconds, ways: between})
+		all = append(all, &wayMeasure{id: q.id + ".cpu", subject: speedHeading, name: q.String() + ": CPU per request", unit: microseconds, ways: proxies})
 	}
 	_, idle := o.idlers()
 	all = append(all,
-		&wayMeasure{id: "address.idle.memory", subject: speedHeading, name: idle + ": memory of each", unit: kilobytes, ways: between},
-		&wayMeasure{id: "address.idle.connections", subject: speedHeading, name: idle + ": connections at Redis", unit: count, ways: every})
+		&wayMeasure{id: "address.idle.memory", subject: speedHeading, name: idle + ": memory of each", unit: kilobytes, ways: proxies},
+		&wayMeasure{id: "address.idle.connections", subject: speedHeading, name: idle + ": connections at Redis", unit: count, ways: withDirect})
+	every, between := []way{direct, viaHAProxy, viaOurs}, []way{viaHAProxy, viaOurs}
 	only := []way{viaOurs}
 	all = append(all,
 		&wayMeasure{id: tlsQuery.id, subject: besideHeading, name: tlsQuery.String() + ", TLS on both sides", unit: perSecond, ways: every},
@@ -100,6 +102,8 @@ func (r *report) noteWay(w way, text string) {
 // filledBy is the part of a run that fills a measure.
 func (m *wayMeasure) filledBy() string {
 	switch m.subject {
+	case speedHeading:
+		return throughputName
 	case stormHeading:
 		return stormName
 	case routedHeading:

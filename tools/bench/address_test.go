@@ -44,6 +44,8 @@ func TestProxyResults(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, []float64{2, 3}, []float64{lost.median, lost.max})
 	r.address[0].sides[direct].samples = nil
+	require.NoError(t, r.gaps(), "throughput is a subject of its own")
+	r.rows = []string{throughputName}
 	require.EqualError(t, r.gaps(), "address.get has no figure of direct")
 
 	o.only = "ours"

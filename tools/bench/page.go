@@ -20,16 +20,19 @@ const (
 // pageTable is a table of the page. It stands between the comments <!-- name --> and <!-- end -->;
 // the text around it is written manually.
 type pageTable struct {
-	name       string
-	peerColumn string
-	peer, ours string // variants
-	rows       []pageRow
+	name  string
+	peers []pagePeer
+	ours  string // a variant
+	rows  []pageRow
 }
+
+// pagePeer is a column that gosentinel is compared with.
+type pagePeer struct{ heading, variant string }
 
 type pageRow struct{ label, id string }
 
 var pageTables = []pageTable{
-	{"failover", "Valkey Sentinel", variantPeer, variantOurs, []pageRow{
+	{"failover", []pagePeer{{"Valkey Sentinel", variantPeer}}, variantOurs, []pageRow{
 		{"Master crashes: a replica accepts writes", "failover.3.kill.writable"},
 		{"Master crashes: all Sentinels report the new master", "failover.3.kill.named"},
 		{"Master hangs: a replica accepts writes", "failover.3.stop.writable"},
@@ -38,7 +41,7 @@ var pageTables = []pageTable{
 		{"Master crashes, overloaded host", "busy.writable"},
 		{"50 of 300 masters crash: last promotion", "crowd.last"},
 	}},
-	{"cost", "Valkey Sentinel", variantPeer, variantOurs, []pageRow{
+	{"cost", []pagePeer{{"Valkey Sentinel", variantPeer}}, variantOurs, []pageRow{
 		{"100 masters: idle CPU", "fleet.100.cpu"},
 		{"100 masters: memory", "fleet.100.rss"},
 		{"1000 masters: idle CPU", "fleet.1000.cpu"},
@@ -49,38 +52,57 @@ var pageTables = []pageTable{
 		{"`GET-MASTER-ADDR-BY-NAME`: CPU per query", "query.addr.cpu"},
 		{"`SENTINEL MASTERS` in pipelines of 16: CPU per query", "query.masters16.cpu"},
 	}},
-	{"proxy", "HAProxy", viaHAProxy.String(), viaOurs.String(), []pageRow{
+	{"proxy", []pagePeer{{"HAProxy", viaHAProxy.String()}, {"twemproxy", viaTwemproxy.String()}}, viaOurs.String(), []pageRow{
+		{"GET, 50 clients: rate", "address.get"},
+		{"GET, 50 clients: CPU per request", "address.get.cpu"},
 		{"SET, 50 clients: rate", "address.set"},
 		{"SET, 50 clients: CPU per request", "address.set.cpu"},
+		{"GET in pipelines of 16: rate", "address.get16"},
+		{"GET in pipelines of 16: CPU per request", "address.get16.cpu"},
 		{"SET in pipelines of 16: rate", "address.set16"},
 		{"SET in pipelines of 16: CPU per request", "address.set16.cpu"},
+		{"GET, one client: median latency", "address.get1"},
+		{"SET, one client: median latency", "address.set1"},
 		{"Memory per idle client", "address.idle.memory"},
 	}},
-	{"proxy faults", "HAProxy", viaChart.String(), viaOurs.String(), []pageRow{
+	{"proxy faults", []pagePeer{{"HAProxy", viaChart.String()}}, viaOurs.String(), []pageRow{
 		{"Master crashes: longest gap between writes", "address.kill.gap"},
 		{"`SENTINEL FAILOVER`: longest gap between writes", "address.manual.gap"},
 		{"`SENTINEL FAILOVER`: errors", "address.manual.errors"},
 		{"`SENTINEL FAILOVER`: lost writes", "address.manual.lost"},
 	}},
-	{"cluster rescue", "Cluster alone", alone.String(), rescue.String(), []pageRow{
+	{"cluster rescue", []pagePeer{{"Cluster alone", alone.String()}}, rescue.String(), []pageRow{
 		{"One of three masters crashes", "one of three masters is killed/15000/writable"},
 		{"Two of three masters crash", "two of three masters are killed/15000/writable"},
 	}},
-	{"cluster crash", "Cluster alone", alone.String(), crash.String(), []pageRow{
+	{"cluster crash", []pagePeer{{"Cluster alone", alone.String()}}, crash.String(), []pageRow{
 		{"One of three masters crashes", "one of three masters is killed/15000/writable"},
 		{"Two of three masters crash", "two of three masters are killed/15000/writable"},
 	}},
 }
 
 func (t pageTable) markdown(all []result) (string, error) {
-	text := fmt.Sprintf("| Measure | %s | gosentinel | Ratio |\n|---|--:|--:|--:|\n", t.peerColumn)
+	var headings, ratioHeadings string
+	for _, p := range t.peers {
+		headings += " " + p.heading + " |"
+		ratioHeadings += " Ratio to " + p.heading + " |"
+	}
+	if len(t.peers) == 1 {
+		ratioHeadings = " Ratio |"
+	}
+	text := "| Measure |" + headings + " gosentinel |" + ratioHeadings + "\n|---|" + strings.Repeat("--:|", 2*len(t.peers)+1) + "\n"
 	for _, row := range t.rows {
-		peer, hasPeer := find(all, row.id, t.peer)
 		ours, hasOurs := find(all, row.id, t.ours)
-		if !hasPeer || !hasOurs {
-			return "", fmt.Errorf("%s lacks %q for %s or %s", dataName, row.id, t.peer, t.ours)
+		var values, ratios string
+		for _, p := range t.peers {
+			peer, hasPeer := find(all, row.id, p.variant)
+			if !hasPeer || !hasOurs {
+				return "", fmt.Errorf("%s lacks %q for %s or %s", dataName, row.id, p.variant, t.ours)
+			}
+			values += " " + peer.value() + " |"
+			ratios += " " + ratio(ours, peer) + " |"
 		}
-		text += fmt.Sprintf("| %s | %s | %s | %s |\n", ours.unit.after(row.label), peer.value(), ours.value(), ratio(ours, peer))
+		text += "| " + ours.unit.after(row.label) + " |" + values + " " + ours.value() + " |" + ratios + "\n"
 	}
 	return text, nil
 }

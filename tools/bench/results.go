@@ -68,10 +68,11 @@ func (r *report) results() (all []result) {
 }
 
 // merge replaces the subjects that fresh contains and keeps the stored rows of all others,
-// so that a change needs to rerun only the subjects that it affects.
+// so that a change needs to rerun only the subjects that it affects. A measure that has moved
+// to another subject is replaced too.
 func merge(stored, fresh []result) []result {
 	all := slices.DeleteFunc(slices.Clone(stored), func(old result) bool {
-		return slices.ContainsFunc(fresh, func(r result) bool { return r.subject == old.subject })
+		return slices.ContainsFunc(fresh, func(r result) bool { return r.subject == old.subject || r.id == old.id })
 	})
 	all = append(all, fresh...)
 	order := allNames()

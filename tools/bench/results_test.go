@@ -72,3 +72,22 @@ func storedResults(t *testing.T, dir string) []result {
 	require.NoError(t, err)
 	return all
 }
+
+func TestTableWithTwoPeers(t *testing.T) {
+	of := func(variant string, median float64) result {
+		return result{id: "set", unit: perSecond, variant: variant, samples: 1, median: median}
+	}
+	all := []result{of("a", 100), of("b", 400), of(variantOurs, 200)}
+	table := pageTable{peers: []pagePeer{{"A", "a"}, {"B", "b"}}, ours: variantOurs, rows: []pageRow{{"SET", "set"}}}
+	text, err := table.markdown(all)
+	require.NoError(t, err)
+	require.Equal(t, "| Measure | A | B | gosentinel | Ratio to A | Ratio to B |\n|---|--:|--:|--:|--:|--:|\n"+
+		"| SET, /s | 100 | 400 | 200 | 2.00× | 0.50× |\n", text)
+	_, err = table.markdown(all[1:])
+	require.ErrorContains(t, err, `lacks "set" for a`)
+}
+
+func TestMergeReplacesAMeasureThatMoved(t *testing.T) {
+	kept, moved := result{subject: addressName, id: "gap"}, result{subject: throughputName, id: "set"}
+	require.Equal(t, []result{moved, kept}, merge([]result{{subject: addressName, id: "set"}, kept}, []result{moved}))
+}
