@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -40,9 +39,6 @@ const (
 	childRole       = "proxy" // the value of process.RoleEnv in a child
 	firstListenerFD = 4       // the first of those that it listens on
 )
-
-// proxyThreads is the `threads` of a child by itself: a flood of clients leaves processors for the Sentinel.
-func proxyThreads() int { return max(1, runtime.NumCPU()/2) }
 
 // proxy supervises one proxy of sentinel.conf. It owns the listening sockets and passes them
 // to a child process, which serves the clients.

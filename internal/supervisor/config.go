@@ -123,7 +123,7 @@ func (r *proxyReader) complete(k *proxy) {
 	for _, bad := range k.set.Contradictions() {
 		r.complain(k.first, "proxy "+k.id+": "+bad)
 	}
-	own := [][]string{{"drain", strconv.FormatInt(proxyDrain.Milliseconds(), 10)}, {"threads", strconv.Itoa(proxyThreads())}}
+	own := [][]string{{"drain", strconv.FormatInt(proxyDrain.Milliseconds(), 10)}}
 	if k.set.Sharded() {
 		k.own = own
 		return

@@ -1,8 +1,6 @@
 package supervisor
 
 import (
-	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -12,7 +10,7 @@ import (
 )
 
 // usual is what a proxy has of its Sentinel that its lines do not say.
-var usual = fmt.Sprintf("\"drain\" \"500\" \n\"threads\" \"%d\" \n", max(1, runtime.NumCPU()/2))
+const usual = "\"drain\" \"500\" \n"
 
 // rootHost is a conf.Host for configurations that name no files.
 type rootHost struct{ conf.Host }

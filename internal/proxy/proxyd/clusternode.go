@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
 )
@@ -27,6 +28,7 @@ type clusterNode struct {
 	heardAt time.Time      // when
 	err     error          // why it says nothing more; nil = it does
 	listed  time.Time      // when another last told of it
+	runID   string         // of its process; empty if the ACL denies INFO
 }
 
 // id is that of the node that answers there, or "".
@@ -45,6 +47,7 @@ type opinion struct {
 	nodes   []cluster.Node
 	timeout time.Duration // cluster-node-timeout, if it has just been asked for
 	err     error         // it does not answer
+	runID   string
 }
 
 // run asks n until ctx ends.
@@ -89,6 +92,11 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, user, password s
 	o := opinion{from: n}
 	if v, err := c.do("CONFIG", "GET", "cluster-node-timeout"); err == nil && len(v.Elems) == 2 { // a user may not be allowed to ask for it
 		o.timeout = millisOf(v.Elems[1].Str)
+	} else if c.broken {
+		return err
+	}
+	if v, err := c.do("INFO", "server"); err == nil { // once is enough: a restart closes this connection
+		o.runID = reply.InfoFields(v.Str)["run_id"]
 	} else if c.broken {
 		return err
 	}

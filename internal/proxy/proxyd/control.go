@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gosentinel/guard"
-	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/resp"
 )
 
@@ -33,7 +33,7 @@ func (q *order) name() string { return strings.ToUpper(q.words[0]) }
 // Rule: P-110.
 func (s *server) control(ctx context.Context, fd int) {
 	if conn, err := connOf(fd); err == nil {
-		converse(ctx, conn, s.asked, s.successors)
+		converse(ctx, conn, s.tracking.asked, s.successors)
 	}
 }
 
@@ -108,11 +108,10 @@ func (l *loop) control(ctx context.Context, q order) {
 		} else {
 			h := &l.byHand
 			if !h.holds() {
-				h.lease = l.shown.Until
 				h.drained = h.drained && !l.shown.Sends
 			}
 			h.till, h.holders = time.Now().Add(d), append(h.holders, q.answer)
-			l.tell(ctx)
+			l.publish(ctx)
 			l.answerHolders()
 		}
 	case name == "RESUME" && len(q.words) == 1:
@@ -128,19 +127,15 @@ func (l *loop) control(ctx context.Context, q order) {
 // Rule: P-56.
 type byHand struct {
 	till    time.Time
-	lease   time.Duration // when the lease ended that there was
-	drained bool          // no write is under way
+	drained bool // no write is under way
 	holders []chan resp.Value
 }
 
 func (h *byHand) holds() bool { return !h.till.IsZero() }
 
-// limit is what may be done under a lease while writes are held: none is sent, and transactions may end until
-// the lease is over that there was. What is under way is answered under the lease that there is, however long it takes.
-func (h *byHand) limit(l guard.Lease, now time.Duration) guard.Lease {
-	if h.holds() {
-		l.Sends, l.Ends = false, l.Ends && now < h.lease
-	}
+// limit stops new writes during a hold. It keeps the lease, so that writes in flight still get their replies.
+func (h *byHand) limit(l guard.Lease) guard.Lease {
+	l.Sends = l.Sends && !h.holds()
 	return l
 }
 
@@ -157,12 +152,8 @@ func (l *loop) answerHolders() {
 
 // checkHold ends a hold whose time is over.
 func (l *loop) checkHold(ctx context.Context) {
-	switch {
-	case !l.byHand.holds():
-	case time.Now().After(l.byHand.till):
+	if l.byHand.holds() && time.Now().After(l.byHand.till) {
 		l.resume(ctx)
-	case len(l.byHand.holders) > 0:
-		l.tell(ctx) // transactions may end while the lease lasts, and it is looked at when something happens
 	}
 }
 
@@ -171,12 +162,12 @@ func (l *loop) resume(ctx context.Context) {
 		answer <- resp.Err("ERR HOLD ended before in-flight writes completed")
 	}
 	l.byHand.till, l.byHand.holders = time.Time{}, nil
-	l.tell(ctx)
+	l.publish(ctx)
 }
 
 // status is what an operator wants to know first.
 func (l *loop) status() resp.Value {
-	left := max(0, l.shown.Until-proxy.Now())
+	left := max(0, l.shown.Until-engine.Now())
 	known, connected := 0, 0
 	for _, s := range l.sentinels {
 		if s.twin == nil {
@@ -192,7 +183,7 @@ func (l *loop) status() resp.Value {
 		state = "no master is known"
 	case l.byHand.holds():
 		state = "held by hand"
-	case !l.shown.Sends && l.p.Clients() > 0 && !l.heldAt.IsZero():
+	case !l.shown.Sends && l.engine.Clients(engine.Main) > 0 && !l.heldAt.IsZero():
 		state = "waits for leases"
 	case !l.shown.Sends:
 		state = "rests" // leases are asked for when somebody writes
@@ -200,7 +191,7 @@ func (l *loop) status() resp.Value {
 	return pairsOf([][2]string{
 		{"state", state}, {"master", l.shown.Route.Addr}, {"epoch", strconv.FormatUint(l.shown.Route.Epoch, 10)},
 		{"lease-ms-left", strconv.FormatInt(left.Milliseconds(), 10)}, {"sentinels", strconv.Itoa(known)}, {"connected-sentinels", strconv.Itoa(connected)},
-		{"clients", strconv.Itoa(l.p.Clients())}, {"read-only-clients", strconv.Itoa(l.readers.clients())},
+		{"clients", strconv.Itoa(l.engine.Clients(engine.Main))}, {"read-only-clients", strconv.Itoa(l.engine.Clients(engine.ReadOnly))},
 	})
 }
 

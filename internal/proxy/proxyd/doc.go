@@ -1,6 +1,6 @@
-// Package proxyd is the process of `redis-sentinel proxy`: it listens, asks the Sentinels
-// for leases, and has package proxy pass on what clients send.
+// Package proxyd is the process of `redis-sentinel proxy`. It reads the settings, owns the listeners,
+// tracks the topology and performs hot restarts. Package engine serves the clients.
 //
-// One goroutine decides, in loop.go: it owns the Guard and all that is known of the
-// Sentinels. Each Sentinel has a goroutine that connects and reads.
+// One goroutine tracks the topology. In loop.go it requests leases from the Sentinels, and in
+// shards.go it polls the nodes of a cluster. Each Sentinel or node has a goroutine that connects and reads.
 package proxyd

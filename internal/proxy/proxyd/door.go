@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/sockets"
 )
 
@@ -40,9 +41,11 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 		take  func(fd int)
 		how   string
 	}{
-		{set.Listen, func(fd int) { s.p.Accept(sockets.New(fd, false)) }, ""},
-		{set.TLS.Listen, func(fd int) { s.p.Accept(sockets.New(fd, false).Encrypt(tls.Server, s.keys.now.Load().clients)) }, ", TLS"},
-		{set.ReadOnly, func(fd int) { s.readers.accept(sockets.New(fd, false)) }, ", read-only"},
+		{set.Listen, func(fd int) { s.engine.Accept(engine.Main, sockets.New(fd, false)) }, ""},
+		{set.TLS.Listen, func(fd int) {
+			s.engine.Accept(engine.Main, sockets.New(fd, false).Encrypt(tls.Server, s.keys.now.Load().clients))
+		}, ", TLS"},
+		{set.ReadOnly, func(fd int) { s.engine.Accept(engine.ReadOnly, sockets.New(fd, false)) }, ", read-only"},
 		{control, func(fd int) { go s.control(ctx, fd) }, controls},
 	} {
 		for _, addr := range d.addrs {

@@ -23,16 +23,26 @@ type files struct {
 	got  []int // that have come, and were not taken yet
 }
 
-// Write implements io.Writer.
-func (f *files) Write(b []byte) (int, error) {
-	n, _, err := f.conn.WriteMsgUnix(b, syscall.UnixRights(f.own...), nil)
-	f.own = nil
-	if err == nil && n < len(b) {
-		var more int
-		more, err = f.conn.Write(b[n:])
-		n += more
+// Write implements io.Writer. The kernel limits the descriptors per message, so if there are more,
+// each of the first bytes carries one batch.
+func (f *files) Write(b []byte) (written int, err error) {
+	for len(f.own) > 0 && written < len(b) {
+		batch, data := f.own[:min(len(f.own), filesMost)], b[written:]
+		if f.own = f.own[len(batch):]; len(f.own) > 0 {
+			data = data[:1]
+		}
+		n, _, err := f.conn.WriteMsgUnix(data, syscall.UnixRights(batch...), nil)
+		if err != nil {
+			f.own = nil
+			return written, err
+		}
+		written += n
 	}
-	return n, err
+	if written == len(b) {
+		return written, nil
+	}
+	n, err := f.conn.Write(b[written:])
+	return written + n, err
 }
 
 // Read implements io.Reader.

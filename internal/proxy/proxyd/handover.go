@@ -8,25 +8,31 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
-	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/resp"
 )
 
 const (
-	// handOverFormat changes with what the two processes tell each other: proxy.State may have
+	// handOverFormat changes with what the two processes tell each other: engine.Client may have
 	// more fields without it.
-	handOverFormat = "1"
-	successorReady = 30 * time.Second // from the sockets to its first word; it needs readyMost itself
-	readyMost      = 3 * time.Second  // for the first lease
-	successorHangs = 10 * time.Second // without a word, while clients are on their way
-	underWay       = 32               // clients at a time: nobody serves them meanwhile
-	stillGoing     = time.Second      // who goes so soon behind another is waited for, however short Settings.Drain is
-	lookAgain      = 10 * time.Millisecond
+	handOverFormat  = "1"
+	successorReady  = 30 * time.Second // from the sockets to its first word; it needs readyMost itself
+	readyMost       = 3 * time.Second  // for the first lease
+	successorHangs  = 10 * time.Second // without a word, while clients are on their way
+	underWay        = 32               // clients at a time: nobody serves them meanwhile
+	stillGoing      = time.Second      // who goes so soon behind another is waited for, however short Settings.Drain is
+	lookAgain       = 10 * time.Millisecond
+	topologyTimeout = 10 * time.Second // for a cluster's topology; below successorReady
+
+	// readyDetailed is the byte with which a new process says that it is ready and reads
+	// engine.Client.Details. Release 0.1.0 sends 1, and accepts any value.
+	readyDetailed = 2
 )
 
 // successor is another process that wants all clients. It has asked on the control socket, so
@@ -41,6 +47,33 @@ type successor struct {
 type offer struct {
 	Doors   []string
 	Clients int
+
+	// Release 0.1.0 neither sends nor reads these.
+	Scripts      []string
+	ClusterNodes []string // node IDs, by which the new process recognizes the cluster
+}
+
+// handoverName identifies what a proxy serves; both processes of a hot restart must agree on it.
+// In cluster mode it contains a space, so that a proxy for a master refuses it as another master's name.
+func (s *Settings) handoverName() string {
+	switch {
+	case s.Shard != "":
+		return "cluster shard " + s.Shard
+	case s.Sharded():
+		return "cluster mode"
+	}
+	return s.Master
+}
+
+// clusterNodes returns the IDs of the cluster nodes that the engine routes to.
+func (s *server) clusterNodes(ctx context.Context) (ids []string, err error) {
+	state, err := s.tracking.snapshot(ctx, false)
+	for _, n := range state.nodes {
+		if n.ClusterID != "" {
+			ids = append(ids, n.ClusterID)
+		}
+	}
+	return ids, err
 }
 
 // handOver gives all to another process. It reports false if that has come to nothing: then all
@@ -51,13 +84,13 @@ func (s *server) handOver(ctx context.Context, to successor) bool {
 	defer close(to.done)
 	refusal := ""
 	switch {
-	case s.l == nil:
-		refusal = "ERR hot restart is not supported in cluster mode; stop the running proxy first"
 	case len(to.words) != 3 || to.words[1] != handOverFormat:
 		refusal = "ERR unsupported hot restart request; expected HANDOVER " + handOverFormat + " <master>"
-	case to.words[2] != s.set.Master:
+	case to.words[2] != s.set.handoverName() && s.set.Sharded():
+		refusal = "ERR the running proxy serves a different target (" + s.set.handoverName() + "); stop it first, or use the same cluster options"
+	case to.words[2] != s.set.handoverName():
 		refusal = "ERR the running proxy serves a different master, '" + s.set.Master + "'"
-	case !s.l.leave(true):
+	case !s.tracker.leave(true):
 		refusal = "ERR writes are paused by HOLD; send RESUME before a hot restart"
 	}
 	if refusal != "" {
@@ -68,7 +101,7 @@ func (s *server) handOver(ctx context.Context, to successor) bool {
 	log.Info("hot restart started; transferring clients to the new proxy process")
 	began := time.Now()
 	if err := s.giveAll(ctx, to.conn); err != nil {
-		s.l.leave(false)
+		s.tracker.leave(false)
 		log.Warn("hot restart failed; the current proxy process keeps serving", "error", err)
 		return false
 	}
@@ -81,28 +114,36 @@ func (s *server) handOver(ctx context.Context, to successor) bool {
 func (s *server) giveAll(ctx context.Context, conn *net.UnixConn) error {
 	files := &files{conn: conn}
 	out := gob.NewEncoder(files)
-	o := offer{Clients: s.clients()}
+	nodes, err := s.clusterNodes(ctx)
+	if err != nil {
+		return err
+	}
+	o := offer{Clients: s.clients(), Scripts: s.engine.Scripts(), ClusterNodes: nodes}
 	for name, d := range s.doors { // any order: each is told with its name
 		o.Doors = append(o.Doors, name)
 		files.own = append(files.own, descriptor(d.f))
 	}
+	// The scripts may not fit into the socket's buffer, so writing needs a deadline too.
+	if err := conn.SetDeadline(time.Now().Add(successorReady)); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Now()) })()
 	if _, err := conn.Write([]byte("+OK\r\n")); err != nil {
 		return err
 	}
 	if err := out.Encode(o); err != nil {
 		return err
 	}
-	if err := conn.SetReadDeadline(time.Now().Add(successorReady)); err != nil {
+	ready := make([]byte, 1)
+	if _, err := conn.Read(ready); err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Now()) })()
-	if _, err := conn.Read(make([]byte, 1)); err != nil {
+	if err := conn.SetWriteDeadline(time.Time{}); err != nil {
 		return err
 	}
 	s.doors.rest()
-	err := out.Encode(s.l.p.Number())
-	if err == nil {
-		err = s.giveClients(files, out)
+	if err = out.Encode(s.engine.LastID()); err == nil {
+		err = s.giveClients(files, out, ready[0] >= readyDetailed)
 	}
 	if err != nil {
 		s.doors.open()
@@ -112,9 +153,9 @@ func (s *server) giveAll(ctx context.Context, conn *net.UnixConn) error {
 
 // giving are clients on their way to another process.
 type giving struct {
-	queue chan *proxy.State
-	sent  chan *proxy.State // and perhaps not received
-	left  atomic.Int64      // in either
+	queue chan *engine.Client
+	sent  chan *engine.Client // and perhaps not received
+	left  atomic.Int64        // in either
 }
 
 // send sends them, until there will be no more.
@@ -137,18 +178,18 @@ func (g *giving) received(n int) {
 
 // giveClients gives each client as soon as he can go, until Settings.Drain is over. Who has been
 // sent stays open here until the other process has confirmed that he is there.
-func (s *server) giveClients(files *files, out *gob.Encoder) error {
-	g := &giving{queue: make(chan *proxy.State, max(1, s.clients())), sent: make(chan *proxy.State, underWay)}
-	hands := &proxy.Hands{
-		Room: func() bool { return g.left.Load() < underWay },
-		Take: func(c *proxy.State) {
+func (s *server) giveClients(files *files, out *gob.Encoder, detailed bool) error {
+	g := &giving{queue: make(chan *engine.Client, max(1, s.clients())), sent: make(chan *engine.Client, underWay)}
+	sink := &engine.HandoffSink{
+		Detailed: detailed,
+		HasRoom:  func() bool { return g.left.Load() < underWay },
+		Take: func(c *engine.Client) {
 			g.left.Add(1)
 			g.queue <- c // there is room for all, as nobody comes any more
 		},
 	}
 	go g.send(files, out)
-	s.l.p.HandOver(hands)
-	s.readers.handOver(hands)
+	s.engine.HandOff(sink)
 	answers, end := make([]byte, underWay), time.Now().Add(s.set.Drain)
 	went, owes := time.Now(), time.Now() // when the last one went, and since when there is an answer to wait for
 	for {
@@ -157,8 +198,7 @@ func (s *server) giveClients(files *files, out *gob.Encoder) error {
 		g.received(n)
 		if n > 0 {
 			went, owes = time.Now(), time.Now()
-			s.l.p.HasRoom()
-			s.readers.hasRoom()
+			s.engine.SinkHasRoom()
 		}
 		here := s.clients() // is asked first: who goes counts as under way before he counts as gone
 		left := g.left.Load()
@@ -182,8 +222,7 @@ func (s *server) giveClients(files *files, out *gob.Encoder) error {
 // takeBack has all stay whom the other process has not confirmed. If it lives still it learns by
 // the end of the connection that they are not its own.
 func (s *server) takeBack(g *giving, conn *net.UnixConn) {
-	s.l.p.HandOver(nil)
-	s.readers.handOver(nil)
+	s.engine.HandOff(nil)
 	close(g.queue)
 	_, _ = conn.CloseWrite(), conn.CloseRead() // what it had confirmed can be read still
 	_ = conn.SetReadDeadline(time.Time{})
@@ -199,18 +238,17 @@ func (s *server) takeBack(g *giving, conn *net.UnixConn) {
 	}
 }
 
-func (s *server) takeOver(c *proxy.State) {
-	switch {
-	case !c.ReadOnly:
-		s.l.p.TakeOver(c)
-	case s.readers != nil:
-		s.readers.takeOver(c)
-	default:
-		c.Close() // that address is gone
+func (s *server) takeOver(c *engine.Client) {
+	if c.ReadOnly && !s.readOnly {
+		c.Close() // this process has no read-only endpoint
+		return
 	}
+	s.engine.TakeOver(c)
 }
 
-func (s *server) clients() int { return s.p.Clients() + s.readers.clients() }
+func (s *server) clients() int {
+	return s.engine.Clients(engine.Main) + s.engine.Clients(engine.ReadOnly)
+}
 
 // former is the process that has served until now.
 type former struct {
@@ -234,19 +272,19 @@ func findFormer(set *Settings) (*former, error) {
 	}
 	f := &former{files: &files{conn: conn.(*net.UnixConn)}, doors: map[string]*os.File{}}
 	f.in = gob.NewDecoder(f.files)
-	if err := f.ask(set.Master); err != nil {
+	if err := f.ask(set.handoverName()); err != nil {
 		f.close()
 		return nil, fmt.Errorf("hot restart from the proxy at %s failed: %w", set.Control, err)
 	}
 	return f, nil
 }
 
-func (f *former) ask(master string) error {
+func (f *former) ask(name string) error {
 	conn := f.files.conn
 	if err := conn.SetDeadline(time.Now().Add(successorHangs)); err != nil {
 		return err
 	}
-	if _, err := conn.Write(resp.AppendCommand(nil, "HANDOVER", handOverFormat, master)); err != nil {
+	if _, err := conn.Write(resp.AppendCommand(nil, "HANDOVER", handOverFormat, name)); err != nil {
 		return err
 	}
 	line := ""
@@ -305,12 +343,10 @@ func (f *former) follow(ctx context.Context, s *server, arrived chan<- struct{})
 		close(arrived)
 		return nil
 	}
-	newest(s.l.wanted, struct{}{}) // leases are there for who wants to write
-	select {
-	case <-s.ready:
-	case <-time.After(readyMost): // the former one may have none either
-	case <-ctx.Done():
-		return ctx.Err()
+	s.engine.AddScripts(f.offer.Scripts)
+	f.offer.Scripts = nil
+	if err := f.awaitTopology(ctx, s); err != nil {
+		return err
 	}
 	if err := f.begin(s); err != nil {
 		return fmt.Errorf("hot restart failed before the old proxy process transferred its clients: %w", err)
@@ -322,19 +358,48 @@ func (f *former) follow(ctx context.Context, s *server, arrived chan<- struct{})
 	return nil
 }
 
+// awaitTopology waits until s can continue the old process's clients. The engine closes a transferred
+// server connection if it does not know the node, which would cost the client its state there.
+func (f *former) awaitTopology(ctx context.Context, s *server) error {
+	timeout := readyMost
+	if s.set.Sharded() {
+		timeout = topologyTimeout
+	}
+	s.tracking.refresh() // leases are only requested on demand
+	select {
+	case <-s.tracking.ready:
+	case <-time.After(timeout):
+		if s.set.Sharded() {
+			return errors.New("hot restart failed: cannot read the cluster topology; check the cluster options, or stop the running proxy first")
+		}
+		// The old process may have no lease either.
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	// A shard's master may have changed meanwhile, and the name in the request already identifies the shard.
+	if s.set.Shard != "" || len(f.offer.ClusterNodes) == 0 {
+		return nil
+	}
+	nodes, err := s.clusterNodes(ctx)
+	if err == nil && !slices.ContainsFunc(nodes, func(id string) bool { return slices.Contains(f.offer.ClusterNodes, id) }) {
+		err = errors.New("hot restart failed: the running proxy serves a different cluster; check the cluster option, or stop the running proxy first")
+	}
+	return err
+}
+
 // begin tells the former process that s serves from now on.
 func (f *former) begin(s *server) error {
 	if err := f.files.conn.SetDeadline(time.Now().Add(successorHangs)); err != nil {
 		return err
 	}
-	if _, err := f.files.conn.Write([]byte{1}); err != nil {
+	if _, err := f.files.conn.Write([]byte{readyDetailed}); err != nil {
 		return err
 	}
 	var number int64
 	if err := f.in.Decode(&number); err != nil {
 		return err
 	}
-	s.l.p.NumberFrom(number)
+	s.engine.ContinueIDs(number)
 	return f.files.conn.SetDeadline(time.Time{})
 }
 
@@ -358,8 +423,8 @@ func (f *former) bring(s *server) {
 }
 
 // next is a client who belongs to this process now.
-func (f *former) next() (*proxy.State, error) {
-	c := &proxy.State{}
+func (f *former) next() (*engine.Client, error) {
+	c := &engine.Client{}
 	err := f.in.Decode(c)
 	if err != nil {
 		return nil, err

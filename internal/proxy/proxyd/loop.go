@@ -5,19 +5,18 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"gosentinel/guard"
-	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
 )
 
 const (
-	lookPeriod    = 10 * time.Second // how often the Sentinels are asked for each other, and for the master's settings
+	lookPeriod    = 10 * time.Second // how often the Sentinels are asked for each other
 	forgetAfter   = time.Minute      // a Sentinel that is not there, and that no other knows
 	sentinelsMost = 64
 	askGap        = 5 * time.Millisecond
@@ -33,30 +32,28 @@ const (
 
 // loop asks the Sentinels, and tells the proxy what its clients may do.
 type loop struct {
-	set        *Settings
-	keys       *keys
-	log        *slog.Logger
-	p          *proxy.Proxy
-	g          *guard.Guard
-	holder     string
-	sentinels  []*sentinel
-	names      *names
-	readers    *readers // nil = there is no read-only address
-	heard      chan heard
-	passed     chan guard.Passed
-	wanted     chan struct{}
-	lookAt     time.Time
-	replicasAt time.Time // when they were last asked for replicas
-	shown      guard.Lease
-	askedAt    time.Time // when all were last asked since somebody waits
-	heldAt     time.Time // since when somebody waits for a lease; zero = nobody does
-	asked      chan order
-	settings   chan Settings // to go by from now on
-	byHand     byHand
-	leaving    chan bool     // whether another process takes over, which is answered there
-	leaves     bool          // it does
-	ready      chan struct{} // closed as soon as clients can be served; nil = it is
-	refusals   map[string]bool
+	tracking
+	g         *guard.Guard
+	holder    string
+	sentinels []*sentinel
+	heard     chan heard
+	passed    chan guard.Passed
+	lookAt    time.Time
+	polledAt  time.Time // when pollServers last queried the Sentinels
+	shown     guard.Lease
+	askedAt   time.Time // when all were last asked since somebody waits
+	heldAt    time.Time // since when somebody waits for a lease; zero = nobody does
+	byHand    byHand
+	leaving   chan bool // whether another process takes over, which is answered there
+	leaves    bool      // it does
+	refusals  map[string]bool
+
+	// What the engine has.
+	master           engine.Node
+	round            uint64
+	readOnly         bool // there is a read-only endpoint
+	readOnlyTopology engine.Topology
+	readers          []engine.Node // the healthy replicas, including those that are still being resolved
 }
 
 func newLoop(set *Settings, keys *keys, log *slog.Logger) *loop {
@@ -65,9 +62,8 @@ func newLoop(set *Settings, keys *keys, log *slog.Logger) *loop {
 		length = leaseLeast
 	}
 	return &loop{
-		set: set, keys: keys, log: log, g: guard.New(proxy.Now(), length), holder: rand.Text(), refusals: map[string]bool{},
-		heard: make(chan heard), passed: make(chan guard.Passed, 1), asked: make(chan order), settings: make(chan Settings), wanted: make(chan struct{}, 1), names: newNames(set.Map),
-		leaving: make(chan bool), ready: make(chan struct{}),
+		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: rand.Text(), refusals: map[string]bool{},
+		heard: make(chan heard), passed: make(chan guard.Passed, 1), leaving: make(chan bool), readOnly: len(set.ReadOnly) > 0,
 	}
 }
 
@@ -112,26 +108,25 @@ func (l *loop) run(ctx context.Context) {
 		case leaves := <-l.leaving:
 			l.leaves = leaves && !l.byHand.holds()
 			l.leaving <- l.leaves
-		case f := <-l.names.found:
-			l.names.known[f.host], _ = netip.ParseAddr(f.ip)
-			l.tell(ctx)
-			l.readers.again()
+		case q := <-l.inspect:
+			if q.wantLease {
+				l.step(ctx, guard.Wanted{})
+			}
+			q.reply <- l.currentSnapshot()
+		case result := <-l.resolver.results:
+			l.resolver.record(result)
+			l.publish(ctx)
 		case <-timer.C:
-			if l.p.Writes() || !l.heldAt.IsZero() {
+			if l.engine.Wrote() || !l.heldAt.IsZero() {
 				l.step(ctx, guard.Wanted{})
 			}
 			l.step(ctx, guard.Tick{})
 			l.checkHold(ctx)
 			l.look()
+			l.publish(ctx) // also repeats the DNS lookups that are due
 		}
-		if err := l.readers.steer(ctx, l.shown.Route.Addr, l.names); err != nil {
-			l.log.Warn("cannot add a replica to the read-only endpoint", "error", err)
-		}
-		if l.ready != nil && l.shown.Sends && (l.readers == nil || len(l.readers.found) > 0) {
-			close(l.ready)
-			l.ready = nil
-		}
-		timer.Reset(max(time.Millisecond, l.g.NextDeadline()-proxy.Now()))
+		l.pollServers(pollPeriod)
+		timer.Reset(max(time.Millisecond, l.g.NextDeadline()-engine.Now()))
 	}
 }
 
@@ -147,7 +142,7 @@ func (l *loop) leave(begins bool) bool {
 // Rule: P-8.
 func (l *loop) change(ctx context.Context, set *Settings) {
 	login := set.User != l.set.User || set.Password != l.set.Password
-	l.set, l.names.rules, l.lookAt = set, set.Map, time.Time{}
+	l.set, l.resolver.rules, l.lookAt, l.polledAt = set, set.Map, time.Time{}, time.Time{}
 	for _, s := range l.sentinels {
 		s.seed = slices.Contains(set.Sentinels, s.addr)
 		if login && s.conn != nil && (s.refuses || s.runID == "") {
@@ -161,9 +156,9 @@ func (l *loop) change(ctx context.Context, set *Settings) {
 		l.g.SetLength(set.Lease)
 	}
 	if set.Hold >= 0 {
-		l.p.SetHold(set.Hold)
-		l.readers.setHold(set.Hold)
+		l.engine.SetHold(set.Hold)
 	}
+	l.publish(ctx)
 }
 
 // watch begins to connect to a Sentinel, if that is not done yet.
@@ -185,7 +180,7 @@ func (l *loop) watch(ctx context.Context, addr string, seed bool) {
 
 // step gives the Guard one input and does what it says.
 func (l *loop) step(ctx context.Context, in guard.Input) {
-	for _, a := range l.g.Step(proxy.Now(), in) {
+	for _, a := range l.g.Step(engine.Now(), in) {
 		switch a := a.(type) {
 		case guard.Ask:
 			if s := l.byRunID(a.Source); s != nil {
@@ -222,18 +217,21 @@ func (l *loop) want(ctx context.Context) {
 		return
 	}
 	l.askedAt = time.Now()
-	l.names.find(ctx, l.shown.Route.Addr) // its name may have another address by now
 	for _, s := range l.sentinels {
 		if s.conn != nil && s.runID != "" {
 			l.step(ctx, guard.Bell{Source: s.runID})
 		}
 	}
+	// A server may have a new IP address or run ID. These queries follow the lease requests so as not to delay them.
+	l.resolver.hurry(ctx)
+	l.pollServers(pollHurry)
 }
 
 // show has the proxy go by another lease, and tells what that means.
 func (l *loop) show(ctx context.Context, next guard.Lease) {
 	if next.Route != l.shown.Route {
 		l.log.Info("routing to master "+next.Route.Addr, "epoch", next.Route.Epoch)
+		l.polledAt = time.Time{}
 	}
 	if held := time.Since(l.heldAt); next.Sends && !l.heldAt.IsZero() {
 		if held >= shortHold || next.Route != l.shown.Route && l.shown.Route.Addr != "" {
@@ -242,13 +240,7 @@ func (l *loop) show(ctx context.Context, next guard.Lease) {
 		l.heldAt = time.Time{}
 	}
 	l.shown = next
-	l.tell(ctx)
-}
-
-// tell has the proxy go by what is shown, but that writes may be held by hand.
-func (l *loop) tell(ctx context.Context) {
-	now := l.byHand.limit(l.shown, proxy.Now())
-	l.p.Show(now, l.names.find(ctx, now.Route.Addr))
+	l.publish(ctx)
 }
 
 // hear takes what a Sentinel has sent, or that it has come or gone.
@@ -258,6 +250,7 @@ func (l *loop) hear(ctx context.Context, h heard) {
 	case s.twin != nil: // the last words
 	case h.conn != nil:
 		s.conn, s.asked, s.looks, s.runID, s.refuses = h.conn, nil, nil, "", false
+		s.servers = serverReport{runIDs: s.servers.runIDs}
 		s.greet(l.set)
 	case h.read && h.value.Kind == resp.Push:
 		if e := h.value.Elems; len(e) == 3 && e[0].Str == "message" && s.runID != "" && slices.Contains(strings.Fields(e[2].Str), l.set.Master) {
@@ -271,8 +264,8 @@ func (l *loop) hear(ctx context.Context, h heard) {
 		if s.conn != nil && s.runID != "" {
 			l.step(ctx, guard.Lost{Source: s.runID})
 		}
-		l.readers.forget(s.runID)
 		s.conn = nil
+		l.publish(ctx)
 		l.wakeTwins(ctx, s)
 		if !s.seed && time.Since(s.listed) > forgetAfter {
 			l.forget(s)
@@ -303,7 +296,8 @@ func (l *loop) forget(s *sentinel) {
 // answer takes the answer to one question.
 func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) {
 	what := to.what
-	if v.Kind == resp.Error {
+	// Only the read-only endpoint requires SENTINEL REPLICAS, so existing ACLs may not allow it.
+	if v.Kind == resp.Error && (what != askReplicas || l.readOnly) {
 		s.refuses = true
 		if text := s.addr + ": " + v.Str; !l.refusals[text] && len(l.refusals) < refusalsMost {
 			l.refusals[text] = true
@@ -317,6 +311,9 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 		}
 	case what == askLease:
 		l.step(ctx, guard.Answer(s.runID, to.serial, v))
+	case what == askReplicas:
+		s.servers.recordReplicas(v)
+		l.publish(ctx)
 	case v.Kind == resp.Error:
 	case what == askKind:
 		s.original = !strings.Contains(v.Str, "gosentinel_version:")
@@ -332,38 +329,30 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 		}
 		s.runID = v.Str
 		l.step(ctx, guard.Found{Source: s.runID})
-		l.lookAt = time.Time{}
-	case what == askReplicas:
-		l.readers.hear(s.runID, v)
+		l.lookAt, l.polledAt = time.Time{}, time.Time{}
 	case what == askMaster:
-		l.know(reply.FieldsOf(v))
+		fields := reply.FieldsOf(v)
+		l.know(fields)
+		s.servers.recordMaster(fields)
+		l.publish(ctx)
 	case what == askSentinels:
 		for _, row := range v.Elems {
 			f := reply.FieldsOf(row)
 			if f["ip"] != "" {
-				l.watch(ctx, l.names.mapped(net.JoinHostPort(f["ip"], f["port"])), false)
+				l.watch(ctx, l.resolver.mapped(net.JoinHostPort(f["ip"], f["port"])), false)
 			}
 		}
 	}
 }
 
-// look asks who else there is, and how long the master may be silent.
+// look queries the Sentinels for their peers.
 func (l *loop) look() {
-	if l.readers != nil && time.Since(l.replicasAt) >= replicasPeriod {
-		for _, s := range l.sentinels {
-			if s.conn != nil && s.runID != "" {
-				s.ask(askReplicas, "SENTINEL", "REPLICAS", l.set.Master)
-				l.replicasAt = time.Now()
-			}
-		}
-	}
 	if time.Since(l.lookAt) < lookPeriod {
 		return
 	}
 	for _, s := range l.sentinels {
 		if s.conn != nil && s.runID != "" {
 			s.ask(askSentinels, "SENTINEL", "SENTINELS", l.set.Master)
-			s.ask(askMaster, "SENTINEL", "MASTER", l.set.Master)
 			l.lookAt = time.Now()
 		}
 	}
@@ -384,8 +373,19 @@ func (l *loop) know(master map[string]string) {
 		l.g.SetLength(min(max(down/4, leaseLeast), leaseMost))
 	}
 	if l.set.Hold < 0 {
-		hold := min(down+holdBeyond, holdMost)
-		l.p.SetHold(hold)
-		l.readers.setHold(hold)
+		l.engine.SetHold(min(down+holdBeyond, holdMost))
 	}
+}
+
+func (l *loop) currentSnapshot() snapshot {
+	state := snapshot{nodes: engine.Single(l.master).Nodes()}
+	if l.shown.Sends {
+		state.lease = max(0, l.shown.Until-engine.Now())
+	}
+	for _, s := range l.sentinels {
+		if s.connected() {
+			state.sources++
+		}
+	}
+	return state
 }

@@ -9,21 +9,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/guard"
-	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
 )
+
+func idleEngine(t *testing.T) *engine.Engine {
+	e, err := engine.New(engine.Options{Log: slog.New(slog.DiscardHandler), Refresh: func() {}}, engine.Limits{}, time.Second)
+	require.NoError(t, err)
+	t.Cleanup(e.Close)
+	return e
+}
 
 // Rule: P-10: a Sentinel that is known by two addresses, as by its name and by what others call it, is one. The second address is
 // left alone until the first one is not connected any more.
 func TestASentinelWithTwoAddresses(t *testing.T) {
 	l := newLoop(&Settings{Master: "mm", Hold: -1}, &keys{}, slog.New(slog.DiscardHandler))
 	l.keys.now.Store(&configs{})
-	var err error
-	l.p, err = proxy.New(proxy.Options{Passed: func(guard.Passed) {}, Wanted: func() {}})
-	require.NoError(t, err)
-	t.Cleanup(l.p.Close)
+	l.engine = idleEngine(t)
 	var conns []net.Conn // what the Sentinel has accepted
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

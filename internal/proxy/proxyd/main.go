@@ -1,6 +1,7 @@
 package proxyd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -10,9 +11,7 @@ import (
 	"time"
 
 	"gosentinel/guard"
-	"gosentinel/internal/proxy"
-	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/router"
+	"gosentinel/internal/proxy/engine"
 )
 
 // firstHold is how long requests wait before it is known how long a failover takes.
@@ -53,7 +52,7 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 	}
 	done := make(chan struct{})
 	go func() {
-		s.decide(asking)
+		s.tracker.run(asking)
 		close(done)
 	}()
 	defer func() {
@@ -111,20 +110,10 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 // drain closes each client as soon as he is owed nothing, and waits for that as long as it may.
 func (s *server) drain() {
 	s.doors.close()
-	s.p.Drain()
-	s.readers.drain()
+	s.engine.Drain()
 	for end := time.Now().Add(s.set.Drain); s.clients() > 0 && time.Now().Before(end); {
 		<-time.After(10 * time.Millisecond)
 	}
-}
-
-// crowd serves the clients of an address: a proxy.Proxy or a router.Router.
-type crowd interface {
-	Accept(c sockets.Socket)
-	SetMaxClients(n int)
-	Clients() int
-	Drain()
-	Close()
 }
 
 // server is all that serves one address.
@@ -132,12 +121,11 @@ type server struct {
 	set        Settings
 	log        *slog.Logger
 	keys       *keys
-	p          crowd
-	readers    *readers
+	engine     *engine.Engine
+	tracker    tracker
+	tracking   *tracking // the tracker's
+	readOnly   bool      // the process started with a read-only endpoint
 	doors      doors
-	decide     func(ctx context.Context) // where p leads, until ctx ends
-	asked      chan<- order
-	settings   chan<- Settings
 	successors chan successor
 
 	// The child of a Sentinel has been given the sockets of `listen`. Another door that cannot be opened keeps nobody
@@ -145,10 +133,6 @@ type server struct {
 	child   bool
 	missing bool              // there is such a door
 	told    map[string]string // what was said of each
-
-	// Who is before a cluster has neither, as he hands nobody over.
-	l     *loop
-	ready <-chan struct{} // closed as soon as l has clients served
 }
 
 // newServer makes all that serves clients, and lets nobody in yet. After an error nothing is
@@ -162,11 +146,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	s := &server{set: *set, log: log, keys: &keys{}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
 	s.keys.now.Store(configs)
 	configs.logWarnings(log)
-	if set.Sharded() {
-		err = s.beforeCluster(set)
-	} else {
-		err = s.beforeMaster(set)
-	}
+	err = s.startEngine(set)
 	if err == nil {
 		s.doors, err = s.find(ctx, set, from.listeners())
 	}
@@ -177,62 +157,37 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	return s, nil
 }
 
-// beforeMaster has the address lead to the master that Sentinels name.
-func (s *server) beforeMaster(set *Settings) error {
-	l := newLoop(set, s.keys, s.log)
+// startEngine creates the engine and the tracker for the configured mode.
+//
+// Rule: P-70, P-77.
+func (s *server) startEngine(set *Settings) (err error) {
+	o := engine.Options{
+		Name: set.Master, Workers: set.Threads, Sharded: set.Sharded() && set.Shard == "", SplitMSet: set.SplitMSet,
+		Log: s.log, Dial: s.keys.dialMaster,
+	}
 	hold := set.Hold
+	if set.Sharded() {
+		l := newShards(set, s.keys, s.log)
+		s.tracker, s.tracking, hold = l, &l.tracking, l.hold()
+		o.Name = cmp.Or(set.Shard, "cluster")
+	} else {
+		l := newLoop(set, s.keys, s.log)
+		s.tracker, s.tracking, s.readOnly = l, &l.tracking, l.readOnly
+		o.Applied = func(in guard.Passed) { newest(l.passed, in) }
+	}
 	if hold < 0 {
 		hold = firstHold
 	}
-	wanted := func() { newest(l.wanted, struct{}{}) }
-	p, err := proxy.New(proxy.Options{
-		Master: set.Master, Hold: hold, MaxClients: set.Clients, Reactors: set.Threads, Dial: s.keys.dialMaster, Wanted: wanted,
-		Passed: func(in guard.Passed) { newest(l.passed, in) },
-	})
-	if err != nil {
-		return err
-	}
-	l.p, s.p, s.decide, s.asked, s.settings = p, p, l.run, l.asked, l.settings
-	s.l, s.ready = l, l.ready // the field of l changes while it runs
-	if len(set.ReadOnly) > 0 {
-		s.readers = newReaders(set, p, s.keys.dialMaster, hold, wanted)
-		l.readers = s.readers
-		return s.readers.add("")
-	}
-	return nil
-}
-
-// beforeCluster has the address lead to a Redis Cluster, or to one shard of it.
-//
-// Rule: P-70, P-77.
-func (s *server) beforeCluster(set *Settings) (err error) {
-	l := newShards(set, s.keys, s.log)
-	s.decide, s.asked, s.settings = l.run, l.asked, l.settings
-	wanted := func() { newest(l.wanted, struct{}{}) }
-	if set.Shard != "" {
-		l.master, err = proxy.New(proxy.Options{
-			Master: set.Shard, MaxClients: set.Clients, Reactors: set.Threads, Dial: s.keys.dialMaster, Wanted: wanted, Passed: func(guard.Passed) {},
-		})
-		if err != nil {
-			return err
-		}
-		s.p = l.master
-	} else {
-		l.router, err = router.New(router.Options{MaxClients: set.Clients, Reactors: set.Threads, SplitMSet: set.SplitMSet, Dial: s.keys.dialMaster, Wanted: wanted})
-		if err != nil {
-			return err
-		}
-		s.p = l.router
-	}
-	l.setHold()
-	return nil
+	o.Refresh = s.tracking.refresh
+	s.engine, err = engine.New(o, s.applyMemoryLimits(), hold)
+	s.tracking.engine = s.engine
+	return err
 }
 
 func (s *server) close() {
 	s.doors.close()
-	s.readers.close()
-	if s.p != nil {
-		s.p.Close()
+	if s.engine != nil {
+		s.engine.Close()
 	}
 }
 
@@ -241,7 +196,7 @@ func (s *server) close() {
 //
 // Rule: P-8.
 func (s *server) reload(ctx context.Context, next Settings) error {
-	if next.Master != s.set.Master || next.Threads != s.set.Threads || next.Control != s.set.Control || len(next.ReadOnly) > 0 && s.readers == nil {
+	if next.Master != s.set.Master || next.Threads != s.set.Threads || next.Control != s.set.Control || len(next.ReadOnly) > 0 && !s.readOnly {
 		return errors.New("changing master, threads or control, or adding the first read-only-listen, requires a restart")
 	}
 	if next.Shard != s.set.Shard || next.Sharded() != s.set.Sharded() || next.SplitMSet != s.set.SplitMSet {
@@ -266,9 +221,9 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 	configs.logWarnings(s.log)
 	s.doors, s.set = doors, next
 	s.doors.open()
-	s.p.SetMaxClients(next.Clients)
+	s.engine.SetLimits(s.applyMemoryLimits())
 	select {
-	case s.settings <- next:
+	case s.tracking.settings <- next:
 	case <-ctx.Done():
 	}
 	return nil

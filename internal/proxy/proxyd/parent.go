@@ -103,7 +103,7 @@ func (s *server) sort(ctx context.Context, orders <-chan order, next chan<- Sett
 		}
 		if q.name() != TakeSettings || len(q.words) != 2 {
 			select {
-			case s.asked <- q:
+			case s.tracking.asked <- q:
 			case <-ctx.Done():
 			}
 			continue

@@ -106,7 +106,7 @@ func TestAskWhileAnotherWaits(t *testing.T) {
 	}
 	asked, next, gone := make(chan order), make(chan Settings, 1), make(chan struct{})
 	go func() {
-		(&server{asked: asked}).answerParent(t.Context(), ends[1], next)
+		(&server{tracking: &tracking{asked: asked}}).answerParent(t.Context(), ends[1], next)
 		close(gone)
 	}()
 	ask := func(words ...string) chan string {

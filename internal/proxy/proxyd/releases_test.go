@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/resp"
 )
 
@@ -56,7 +56,7 @@ func TestHotRestartFromReleases(t *testing.T) {
 		var lastID int64
 		require.NoError(t, f.in.Decode(&lastID))
 
-		byName := map[string]*proxy.State{}
+		byName := map[string]*engine.Client{}
 		for range f.offer.Clients {
 			c, err := f.next()
 			require.NoError(t, err)

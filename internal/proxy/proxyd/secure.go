@@ -72,7 +72,7 @@ func (k *configs) logWarnings(log *slog.Logger) {
 	}
 }
 
-// dialMaster is proxy.Options.Dial.
+// dialMaster is engine.Options.Dial.
 func (k *keys) dialMaster(to netip.AddrPort) (sockets.Socket, error) {
 	s, err := sockets.Dial(to)
 	if config := k.now.Load().master; err == nil && config != nil {

@@ -38,7 +38,11 @@ type sentinel struct {
 	own      string       // where it had the master when it last told
 	looks    []resp.Value // its answers to guard.Looks so far
 	listed   time.Time    // when another last told of it
+	servers  serverReport
 }
+
+// connected reports whether the Sentinel is connected and has identified itself.
+func (s *sentinel) connected() bool { return s.conn != nil && s.runID != "" }
 
 // asked is one question; its serial is that of the guard.Ask that it comes of.
 type asked struct {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +32,9 @@ type Settings struct {
 	Clients   int
 	Threads   int
 	Control   string // path of the control socket; "" = there is none
+
+	ClientBuffer int64 // bytes buffered for one client
+	TotalBuffer  int64 // bytes buffered for all clients; 0 means the default, which depends on the cgroup
 
 	// In the place of Master and Sentinels.
 	Cluster         []string // host:port of nodes of a Redis Cluster; more are found through these
@@ -136,6 +138,9 @@ var options = map[string]option{
 	"drain":       {1, millis(func(s *Settings) *time.Duration { return &s.Drain }, 0, 600000)},
 	"max-clients": {1, number(func(s *Settings) *int { return &s.Clients }, 1, 1000000)},
 	"threads":     {1, number(func(s *Settings) *int { return &s.Threads }, 1, 256)},
+
+	"client-buffer-limit": {1, bufferSize(func(s *Settings) *int64 { return &s.ClientBuffer })},
+	"total-buffer-limit":  {1, bufferSize(func(s *Settings) *int64 { return &s.TotalBuffer })},
 }
 
 // hostPorts takes addresses of servers.
@@ -217,12 +222,21 @@ func millis(field func(*Settings) *time.Duration, least, most int) func(*Setting
 	}
 }
 
-// threadsMost is more than a master keeps busy.
-const threadsMost = 8
+var sizeUnits = map[string]int64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}
 
-// usualThreads is twice as many as processors: while the system puts one aside for another program, its clients
-// wait, and another can go on (ADR 0007).
-func usualThreads() int { return min(2*runtime.NumCPU(), threadsMost) }
+// bufferSize parses a number of bytes with the units of redis.conf.
+func bufferSize(field func(*Settings) *int64) func(*Settings, []string) string {
+	return func(s *Settings, w []string) string {
+		suffix := strings.TrimLeft(w[0], "0123456789")
+		n, err := strconv.ParseInt(strings.TrimSuffix(w[0], suffix), 10, 64)
+		unit, known := sizeUnits[strings.ToLower(suffix)]
+		if err != nil || !known || n > (1<<40)/unit || n*unit < 64<<10 {
+			return "expected a size from 64kb to 1024gb, such as 256mb"
+		}
+		*field(s) = n * unit
+		return ""
+	}
+}
 
 // Parse reads the arguments of the sub-command: a file, or none, and `--option value…`,
 // which wins. The error has all that is wrong, a line each.
@@ -239,7 +253,8 @@ func Parse(args []string) (Settings, error) {
 
 // parse is Parse for the text of a file that is called name.
 func parse(name, text string, args []string) (Settings, error) {
-	s := Settings{Map: map[string]string{}, Hold: -1, Drain: 5 * time.Second, Clients: 10000, Threads: usualThreads(), TLS: TLS{Clients: "yes"}}
+	s := Settings{Map: map[string]string{}, Hold: -1, Drain: 5 * time.Second, Clients: 10000, Threads: 1,
+		ClientBuffer: defaultClientBuffer, TLS: TLS{Clients: "yes"}}
 	var wrong []error
 	apply := func(where string, words []string) {
 		if bad := s.apply(words); bad != "" {

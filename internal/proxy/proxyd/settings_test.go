@@ -37,6 +37,7 @@ hold 100
 		Listen: []string{"127.0.0.1:6379", "unix:/run/redis.sock"}, Master: "mymaster",
 		Sentinels: []string{"s1:26379", "s2:26379", "s3:26379", "s4:26379"}, User: "proxy", Password: "s3cret",
 		Map: map[string]string{"172.17.0.2:6379": "127.0.0.1:7001"}, Lease: 500 * time.Millisecond, Drain: time.Millisecond, Clients: 7, Threads: 2, TLS: TLS{Clients: "yes"},
+		ClientBuffer: 256 << 20,
 	}, s)
 }
 
@@ -79,19 +80,4 @@ func TestParseCluster(t *testing.T) {
 		_, err := Parse(append(wrong, "--listen", "127.0.0.1:1"))
 		require.Error(t, err, "%q", wrong)
 	}
-}
-
-// Rule: P-10: what the Sentinels announce, as it is seen from here.
-func TestNames(t *testing.T) {
-	n := newNames(map[string]string{"10.0.0.1:6379": "127.0.0.1:7001", "10.0.0.2": "127.0.0.2", "redis-0": "::1"})
-	for announced, want := range map[string]string{
-		"10.0.0.1:6379": "127.0.0.1:7001", "10.0.0.1:6380": "10.0.0.1:6380", "10.0.0.2:1": "127.0.0.2:1", "redis-0:6379": "[::1]:6379", "[fe80::1]:6379": "[fe80::1]:6379",
-	} {
-		require.Equal(t, want, n.find(t.Context(), announced).String())
-	}
-	require.False(t, n.find(t.Context(), "").IsValid())
-
-	require.False(t, n.find(t.Context(), "localhost:6379").IsValid(), "it is looked up first")
-	f := <-n.found
-	require.Equal(t, "localhost", f.host)
 }

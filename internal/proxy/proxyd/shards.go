@@ -5,16 +5,14 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"net/netip"
+	"reflect"
 	"slices"
 	"strconv"
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/guard"
-	"gosentinel/internal/proxy"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/router"
 )
 
 const (
@@ -32,32 +30,28 @@ const (
 //
 // Rule: P-70, P-75, P-76, P-77.
 type shards struct {
-	set      *Settings
-	keys     *keys
-	log      *slog.Logger
-	names    *names
-	router   *router.Router // nil = the address leads to one shard
-	master   *proxy.Proxy   // that of one shard; nil = it leads to all
-	nodes    []*clusterNode
-	heard    chan opinion
-	wanted   chan struct{}
-	asked    chan order
-	settings chan Settings
+	tracking
+	nodes []*clusterNode
+	heard chan opinion
 
 	timeout time.Duration // cluster-node-timeout, the longest that a node has told
 	hurryAt time.Time     // when all were last asked since somebody waits
 	said    cluster.Map   // by all nodes
 	now     *cluster.View // the same as one; nil = nobody has said anything
-	view    *router.View  // that is shown
 	state   string        // in words, "" before anything is known
 	slot    int           // that the master of the one shard has
-	lease   guard.Lease   // that is shown for it
+
+	// What the engine has: all nodes, or the master of the one shard.
+	published []engine.Node
+	owners    *[cluster.Slots]int16
 }
 
 func newShards(set *Settings, keys *keys, log *slog.Logger) *shards {
-	return &shards{set: set, keys: keys, log: log, names: newNames(set.Map), heard: make(chan opinion), wanted: make(chan struct{}, 1), asked: make(chan order),
-		settings: make(chan Settings), timeout: defaultNode, slot: -1}
+	return &shards{tracking: newTracking(set, keys, log), heard: make(chan opinion), timeout: defaultNode, slot: -1}
 }
+
+// leave always allows a hot restart, because cluster mode has no HOLD.
+func (l *shards) leave(bool) bool { return true }
 
 // run decides until ctx ends.
 func (l *shards) run(ctx context.Context) {
@@ -75,6 +69,7 @@ func (l *shards) run(ctx context.Context) {
 		case <-l.wanted:
 			if time.Since(l.hurryAt) >= max(nodeGap, time.Duration(len(l.nodes))*nodeHurry) {
 				l.hurryAt = time.Now()
+				l.resolver.hurry(ctx)
 				for _, n := range l.nodes {
 					newest(n.ask, struct{}{})
 				}
@@ -83,8 +78,10 @@ func (l *shards) run(ctx context.Context) {
 			l.change(ctx, &set)
 		case q := <-l.asked:
 			l.control(q)
-		case f := <-l.names.found:
-			l.names.known[f.host], _ = netip.ParseAddr(f.ip)
+		case q := <-l.inspect:
+			q.reply <- l.currentSnapshot()
+		case result := <-l.resolver.results:
+			l.resolver.record(result)
 			l.look(ctx)
 		case <-timer.C:
 			l.look(ctx)
@@ -130,17 +127,20 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 	}
 	if o.timeout > 0 {
 		l.timeout = o.timeout
-		l.setHold()
+		l.engine.SetHold(l.hold())
 	}
-	n.err, n.heardAt, n.nodes = nil, time.Now(), o.nodes
+	changed := n.heardAt.IsZero() || n.runID != o.runID
+	n.err, n.heardAt, n.nodes, n.runID = nil, time.Now(), o.nodes, o.runID
 	for _, other := range o.nodes {
 		if !other.Unknown && other.Addr.Port > 0 {
-			l.watch(ctx, l.names.mapped(addressOf(&other)), false)
+			l.watch(ctx, l.resolver.mapped(addressOf(&other)), false)
 		}
 	}
-	if l.said.Hear(o.nodes, proxy.Now()) || l.now == nil {
-		l.now = l.said.View()
-		l.show(ctx)
+	if l.said.Hear(o.nodes, engine.Now()) || l.now == nil {
+		l.now, changed = l.said.View(), true
+	}
+	if changed {
+		l.publish(ctx)
 	}
 }
 
@@ -164,7 +164,7 @@ func (l *shards) look(ctx context.Context) {
 		}
 	}
 	if l.now != nil {
-		l.show(ctx)
+		l.publish(ctx)
 	}
 }
 
@@ -190,82 +190,100 @@ func (l *shards) doubts() (votes int, about map[string]int) {
 	return votes, about
 }
 
-// show tells the address where to go, if that has changed.
-func (l *shards) show(ctx context.Context) {
+// publish passes the topology to the engine if it has changed.
+func (l *shards) publish(ctx context.Context) {
+	nodes, owners := l.topology(ctx)
+	if l.set.Shard != "" {
+		l.publishShard(nodes, owners)
+	} else if l.owners == nil || *l.owners != *owners || !reflect.DeepEqual(l.published, nodes) {
+		l.published, l.owners = nodes, owners
+		l.engine.Update(engine.Cluster(nodes, owners), 0)
+	}
+	unpolled := func(n *clusterNode) bool { return n.heardAt.IsZero() && n.err == nil }
+	if len(l.now.Shards) > 0 && len(l.published) > 0 && resolved(l.published) && !slices.ContainsFunc(l.nodes, unpolled) {
+		l.markReady()
+	}
+}
+
+// topology returns the nodes in the order of l.now.Nodes, and the index of each slot's owner or -1.
+//
+// Rule: P-75.
+func (l *shards) topology(ctx context.Context) ([]engine.Node, *[cluster.Slots]int16) {
 	votes, doubts := l.doubts()
-	cut := 2*votes <= len(l.now.Shards) // then those that are in reach may have successors
-	v := &router.View{}
-	at := map[string]int{}
+	minority := 2*votes <= len(l.now.Shards) // the reachable masters may have been replaced
+	runIDs := map[string]string{}
+	for _, n := range l.nodes {
+		if id := n.id(); n.err == nil || runIDs[id] == "" {
+			runIDs[id] = n.runID
+		}
+	}
+	nodes, index := make([]engine.Node, len(l.now.Nodes)), map[string]int{}
 	for k := range l.now.Nodes {
 		n := &l.now.Nodes[k]
-		at[n.ID] = k
-		port := ":" + strconv.Itoa(n.Addr.Port)
-		to := router.Node{ID: n.ID, Name: n.Addr.IP + port, Addr: l.names.find(ctx, addressOf(n)), Lowest: -1, Held: 2*doubts[n.ID] > votes}
-		if n.Name != "" {
-			to.Host = n.Name + port
+		port, owner := ":"+strconv.Itoa(n.Addr.Port), l.now.Owns(n.ID)
+		index[n.ID], nodes[k] = k, engine.Node{
+			ID: n.ID, Name: n.Addr.IP + port, Addr: l.resolver.resolve(ctx, addressOf(n), n.ID+strconv.FormatBool(owner)),
+			Writes: engine.WritesAllowed, LeaseEnd: engine.Forever, Standby: !owner, FirstSlot: -1, ClusterID: n.ID, Incarnation: runIDs[n.ID],
 		}
-		v.Nodes = append(v.Nodes, to)
+		if n.Name != "" {
+			nodes[k].Alias = n.Name + port
+		}
+		if 2*doubts[n.ID] > votes || owner && minority {
+			nodes[k].Writes = engine.WritesHeld
+		}
 	}
-	for slot := range v.Owners {
-		v.Owners[slot] = -1
+	l.resolver.prune()
+	owners, held := new([cluster.Slots]int16), 0
+	for slot := range owners {
+		owners[slot] = -1
 	}
-	held := 0
 	for _, shard := range l.now.Shards {
-		k := at[shard.Owner]
-		n := &v.Nodes[k]
-		n.Lowest = shard.Slots[0].First
-		if n.Held = n.Held || cut; n.Held {
+		k := index[shard.Owner]
+		if nodes[k].FirstSlot = shard.Slots[0].First; nodes[k].Writes == engine.WritesHeld {
 			held++
 		}
 		for _, r := range shard.Slots {
 			for slot := r.First; slot <= r.Last; slot++ {
-				v.Owners[slot] = int16(k)
+				owners[slot] = int16(k)
 			}
 		}
 	}
-	l.tell(held, cut)
-	if l.view != nil && l.view.Owners == v.Owners && slices.Equal(l.view.Nodes, v.Nodes) {
-		return
-	}
-	l.view = v
-	if l.router != nil {
-		l.router.Show(v)
-	} else {
-		l.showShard()
-	}
+	l.tell(held, minority)
+	return nodes, owners
 }
 
-// showShard has the address lead to the master of the shard to which a node belongs.
+// publishShard routes to the master of the shard that the configured node belongs to.
 //
 // Rule: P-77.
-func (l *shards) showShard() {
+func (l *shards) publishShard(nodes []engine.Node, owners *[cluster.Slots]int16) {
 	id := l.idAt(l.set.Shard)
 	for k := range l.now.Nodes {
-		if n := &l.now.Nodes[k]; id == "" && slices.Contains([]string{addressOf(n), l.names.mapped(addressOf(n)), l.view.Nodes[k].Host}, l.set.Shard) {
+		if n := &l.now.Nodes[k]; id == "" && slices.Contains([]string{addressOf(n), l.resolver.mapped(addressOf(n)), nodes[k].Alias}, l.set.Shard) {
 			id = n.ID
 		}
 	}
-	at := -1
 	if shard := l.now.ShardOf(id); shard != nil {
 		l.slot = shard.Slots[0].First
 	}
-	if l.slot >= 0 { // a node that is gone belongs to whoever has its slots now
-		at = int(l.view.Owners[l.slot])
-	}
-	next := guard.Lease{Until: 1 << 62, Round: l.lease.Round + 1}
-	var addr netip.AddrPort
-	if at >= 0 {
-		n := &l.view.Nodes[at]
-		addr = n.Addr
-		next.Route = guard.Route{Addr: n.Name, Epoch: l.lease.Route.Epoch}
-		next.Sends, next.Ends = !n.Held, !n.Held
-		if n.Name != l.lease.Route.Addr {
-			next.Route.Epoch++
-			l.log.Info("routing to shard master " + n.Name)
+	var master engine.Node
+	if l.slot >= 0 && owners[l.slot] >= 0 { // if the node has left the cluster, its shard is the one that has its slots
+		master = nodes[owners[l.slot]]
+		if master.RequireMaster = true; master.Name != l.shardMaster() {
+			l.log.Info("routing to shard master " + master.Name)
 		}
 	}
-	l.lease = next
-	l.master.Show(next, addr)
+	if topology := engine.Single(master); !reflect.DeepEqual(l.published, topology.Nodes()) {
+		l.published = topology.Nodes()
+		l.engine.Update(topology, 0)
+	}
+}
+
+// shardMaster returns the address of the one shard's master, or "".
+func (l *shards) shardMaster() string {
+	if l.set.Shard == "" || len(l.published) == 0 {
+		return ""
+	}
+	return l.published[0].Name
 }
 
 // idAt is the id of the node that answers at an address, or "".
@@ -295,19 +313,14 @@ func (l *shards) tell(held int, cut bool) {
 	l.state = state
 }
 
-// setHold has requests wait for as long as the cluster takes for a failover.
+// hold returns how long requests wait, by default for as long as a cluster failover takes.
 //
 // Rule: P-74.
-func (l *shards) setHold() {
-	hold := l.set.Hold
-	if hold < 0 {
-		hold = min(l.timeout+l.timeout/2+holdBeyond, shardHold)
+func (l *shards) hold() time.Duration {
+	if l.set.Hold >= 0 {
+		return l.set.Hold
 	}
-	if l.router != nil {
-		l.router.SetHold(hold)
-	} else {
-		l.master.SetHold(hold)
-	}
+	return min(l.timeout+l.timeout/2+holdBeyond, shardHold)
 }
 
 // change goes by other settings.
@@ -315,7 +328,7 @@ func (l *shards) setHold() {
 // Rule: P-8.
 func (l *shards) change(ctx context.Context, set *Settings) {
 	login := set.ClusterUser != l.set.ClusterUser || set.ClusterPassword != l.set.ClusterPassword
-	l.set, l.names.rules = set, set.Map
+	l.set, l.resolver.rules = set, set.Map
 	if login {
 		for _, n := range l.nodes {
 			n.end() // it is asked anew
@@ -328,7 +341,7 @@ func (l *shards) change(ctx context.Context, set *Settings) {
 	for _, addr := range set.seeds() {
 		l.watch(ctx, addr, true)
 	}
-	l.setHold()
+	l.engine.SetHold(l.hold())
 }
 
 // control answers an order.
@@ -348,24 +361,26 @@ func (l *shards) control(q order) {
 }
 
 func (l *shards) status() resp.Value {
-	state, masters, nodes, clients := l.state, 0, 0, 0
+	state, masters, nodes := l.state, 0, 0
 	if state == "" {
 		state = "no cluster node is responding"
 	}
 	if l.now != nil {
 		masters, nodes = len(l.now.Shards), len(l.now.Nodes)
 	}
-	if l.router != nil {
-		clients = l.router.Clients()
-	} else {
-		clients = l.master.Clients()
+	return pairsOf([][2]string{{"state", state}, {"master", l.shardMaster()}, {"masters", strconv.Itoa(masters)}, {"nodes", strconv.Itoa(nodes)},
+		{"connected-nodes", strconv.Itoa(l.currentSnapshot().sources)}, {"clients", strconv.Itoa(l.engine.Clients(engine.Main))}})
+}
+
+func (l *shards) currentSnapshot() snapshot {
+	state := snapshot{nodes: l.published}
+	if l.now != nil && l.set.Shard == "" {
+		state.unassigned = cluster.Slots - l.now.Covered
 	}
-	connected := 0
 	for _, n := range l.nodes {
 		if n.err == nil && !n.heardAt.IsZero() {
-			connected++
+			state.sources++
 		}
 	}
-	return pairsOf([][2]string{{"state", state}, {"master", l.lease.Route.Addr}, {"masters", strconv.Itoa(masters)}, {"nodes", strconv.Itoa(nodes)},
-		{"connected-nodes", strconv.Itoa(connected)}, {"clients", strconv.Itoa(clients)}})
+	return state
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/router"
 	"gosentinel/replication"
 )
 
@@ -18,11 +17,8 @@ import (
 func TestANodeOfAnotherCluster(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	end() // nobody is asked anything
-	r, err := router.New(router.Options{Wanted: func() {}})
-	require.NoError(t, err)
-	t.Cleanup(r.Close)
 	l := newShards(&Settings{}, nil, slog.New(slog.DiscardHandler))
-	l.router = r
+	l.engine = idleEngine(t)
 	node := func(id string, port int, epoch uint64, slots ...cluster.Range) cluster.Node {
 		return cluster.Node{ID: id, Addr: replication.Addr{Host: "127.0.0.1", IP: "127.0.0.1", Port: port}, Master: true, Epoch: epoch, Slots: slots}
 	}
@@ -34,12 +30,12 @@ func TestANodeOfAnotherCluster(t *testing.T) {
 	half, rest := cluster.Range{First: 0, Last: 8191}, cluster.Range{First: 8192, Last: cluster.Slots - 1}
 	says(one, node("a", 1, 1, half), node("b", 2, 2, rest))
 	says(other, node("b", 2, 2, rest), node("a", 1, 1, half))
-	before, heardAt := l.view, other.heardAt
+	before, heardAt := l.owners, other.heardAt
 	require.NoError(t, other.err)
 
 	says(other, node("x", 2, 9, half, rest), node("y", 3, 8))
 	require.ErrorIs(t, other.err, errElsewhere)
-	require.Same(t, before, l.view)
+	require.Same(t, before, l.owners)
 	require.Equal(t, heardAt, other.heardAt, "it has no vote")
 	require.False(t, slices.ContainsFunc(l.nodes, func(n *clusterNode) bool { return n.addr == "127.0.0.1:3" }))
 

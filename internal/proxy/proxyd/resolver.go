@@ -1,0 +1,153 @@
+package proxyd
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+const (
+	resolvePeriod  = 5 * time.Second        // between lookups of a name that is in use
+	resolveHurry   = time.Second            // the same while requests are waiting or connections fail
+	resolveRetry   = 250 * time.Millisecond // the same while the name has no address
+	resolveTimeout = 5 * time.Second
+)
+
+// resolver translates announced addresses through `map` and DNS. It caches an IP address only for
+// one use of a name, such as one master in one epoch: by the time the name is used again, its former
+// IP address may belong to an unrelated server.
+//
+// Only one goroutine may use it, and that goroutine must pass all results to record.
+//
+// Rule: P-10, P-14.
+type resolver struct {
+	rules   map[string]string // `map`: by host:port, or by host
+	log     *slog.Logger
+	lookUp  func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	entries map[hostUse]*hostEntry
+	results chan lookupResult
+}
+
+type hostUse struct{ host, use string }
+
+type hostEntry struct {
+	host      string
+	ip        netip.Addr
+	startedAt time.Time // of the latest lookup
+	pending   bool
+	failed    bool
+	used      bool // since the previous prune
+}
+
+type lookupResult struct {
+	entry *hostEntry
+	ips   []netip.Addr
+	err   error
+}
+
+func newResolver(rules map[string]string, log *slog.Logger) *resolver {
+	return &resolver{rules: rules, log: log, lookUp: net.DefaultResolver.LookupNetIP, entries: map[hostUse]*hostEntry{}, results: make(chan lookupResult)}
+}
+
+// mapped applies the `map` rules to an announced address.
+func (r *resolver) mapped(addr string) string {
+	if to, ok := r.rules[addr]; ok {
+		return to
+	}
+	host, port, err := net.SplitHostPort(addr)
+	if to, ok := r.rules[host]; ok && err == nil {
+		return net.JoinHostPort(to, port)
+	}
+	return addr
+}
+
+// indirect reports whether an announced address could reach another server from the proxy than from
+// the Sentinels.
+func (r *resolver) indirect(addr string) bool {
+	_, err := netip.ParseAddrPort(addr)
+	return err != nil || r.mapped(addr) != addr
+}
+
+// resolve returns where to connect for an announced address. For a host name, the result is invalid
+// until a lookup has succeeded that began after the first call with this use.
+func (r *resolver) resolve(ctx context.Context, addr, use string) netip.AddrPort {
+	addr = r.mapped(addr)
+	if direct, err := netip.ParseAddrPort(addr); err == nil {
+		return direct
+	}
+	host, port, _ := net.SplitHostPort(addr)
+	withPort, err := netip.ParseAddrPort("0.0.0.0:" + port)
+	if host == "" || err != nil {
+		return netip.AddrPort{}
+	}
+	e := r.entries[hostUse{host, use}]
+	if e == nil {
+		e = &hostEntry{host: host}
+		r.entries[hostUse{host, use}] = e
+	}
+	e.used = true
+	if r.refresh(ctx, e, resolvePeriod); !e.ip.IsValid() {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(e.ip, withPort.Port())
+}
+
+// prune forgets the uses that resolve has not seen since the previous call.
+func (r *resolver) prune() {
+	maps.DeleteFunc(r.entries, func(_ hostUse, e *hostEntry) bool {
+		unused := !e.used
+		e.used = false
+		return unused
+	})
+}
+
+// hurry repeats lookups early, because a server may have moved to another IP address.
+func (r *resolver) hurry(ctx context.Context) {
+	for e := range maps.Values(r.entries) {
+		r.refresh(ctx, e, resolveHurry)
+	}
+}
+
+func (r *resolver) refresh(ctx context.Context, e *hostEntry, period time.Duration) {
+	if !e.ip.IsValid() {
+		period = resolveRetry
+	}
+	if e.pending || time.Since(e.startedAt) < period {
+		return
+	}
+	e.pending, e.startedAt = true, time.Now()
+	go func() {
+		limited, cancel := context.WithTimeout(ctx, resolveTimeout)
+		defer cancel()
+		ips, err := r.lookUp(limited, "ip", e.host)
+		select {
+		case r.results <- lookupResult{e, ips, err}:
+		case <-ctx.Done():
+		}
+	}()
+}
+
+// record stores the result of a lookup.
+func (r *resolver) record(result lookupResult) {
+	e := result.entry
+	failedBefore := e.failed
+	e.pending, e.failed = false, result.err != nil || len(result.ips) == 0
+	switch {
+	case e.failed && failedBefore:
+	case e.failed && e.ip.IsValid():
+		r.log.Warn("cannot resolve server name "+e.host+"; keeping its current IP address", "address", e.ip, "error", result.err)
+	case e.failed:
+		r.log.Warn("cannot resolve server name "+e.host+"; requests for it wait until DNS responds", "error", result.err)
+	case slices.ContainsFunc(result.ips, func(ip netip.Addr) bool { return ip.Unmap() == e.ip }):
+		// DNS servers rotate their records, and a change of address closes the server's connections.
+	default:
+		changed := e.ip.IsValid() || failedBefore
+		if e.ip = result.ips[0].Unmap(); changed {
+			r.log.Info("server name " + e.host + " now resolves to " + e.ip.String())
+		}
+	}
+}

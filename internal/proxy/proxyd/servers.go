@@ -1,0 +1,162 @@
+package proxyd
+
+import (
+	"context"
+	"maps"
+	"net"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/reply"
+	"gosentinel/internal/resp"
+)
+
+const (
+	pollPeriod = time.Second            // between queries for the master and its replicas
+	pollHurry  = 100 * time.Millisecond // the same while requests are waiting or connections fail
+)
+
+// serverReport is what one Sentinel has reported about the master and its replicas.
+type serverReport struct {
+	master   string            // its address
+	healthy  []string          // addresses of the replicas that can serve reads
+	runIDs   map[string]string // by address
+	complete bool              // the Sentinel has replied to both queries on this connection
+	denied   bool              // its ACL does not allow SENTINEL REPLICAS
+}
+
+func (r *serverReport) recordMaster(fields map[string]string) {
+	r.master = r.recordRunID(fields)
+}
+
+func (r *serverReport) recordReplicas(v resp.Value) {
+	r.complete, r.denied, r.healthy = true, strings.HasPrefix(v.Str, "NOPERM"), nil
+	listed := map[string]bool{r.master: true}
+	for _, row := range v.Elems {
+		f := reply.FieldsOf(row)
+		addr := r.recordRunID(f)
+		listed[addr] = true
+		failing := strings.Contains(f["flags"], "down") || strings.Contains(f["flags"], "disconnected")
+		if !failing && f["master-link-status"] == "ok" && f["role-reported"] == "slave" {
+			r.healthy = append(r.healthy, addr)
+		}
+	}
+	maps.DeleteFunc(r.runIDs, func(addr, _ string) bool { return !listed[addr] })
+}
+
+// recordRunID returns the server's address. It keeps a known run ID if the row has none, because a
+// Sentinel forgets all run IDs for a moment after a failover.
+func (r *serverReport) recordRunID(fields map[string]string) string {
+	addr := net.JoinHostPort(fields["ip"], fields["port"])
+	if r.runIDs == nil {
+		r.runIDs = map[string]string{}
+	}
+	if id := fields["runid"]; id != "" {
+		r.runIDs[addr] = id
+	}
+	return addr
+}
+
+// pollServers queries the Sentinels for the master and its replicas, unless it has done so within period.
+func (l *loop) pollServers(period time.Duration) {
+	if time.Since(l.polledAt) < period {
+		return
+	}
+	for _, s := range l.sentinels {
+		if !s.connected() {
+			continue
+		}
+		l.polledAt = time.Now()
+		s.ask(askMaster, "SENTINEL", "MASTER", l.set.Master)
+		if l.readOnly || !s.servers.denied {
+			s.ask(askReplicas, "SENTINEL", "REPLICAS", l.set.Master)
+		}
+	}
+}
+
+// runIDs returns the run IDs that the connected Sentinels report for an address, the most frequent
+// first. The order does not depend on the proxy process. If no connected Sentinel has one, the last
+// reports of the others apply, so that losing the Sentinels does not turn the check off.
+func (l *loop) runIDs(addr string) []string {
+	votes := map[string]int{}
+	for _, connected := range []bool{true, false} {
+		for _, s := range l.sentinels {
+			if id := s.servers.runIDs[addr]; id != "" && s.connected() == connected {
+				votes[id]++
+			}
+		}
+		if len(votes) > 0 {
+			break
+		}
+	}
+	ids := slices.Sorted(maps.Keys(votes))
+	slices.SortStableFunc(ids, func(a, b string) int { return votes[b] - votes[a] })
+	return ids
+}
+
+// identify adds what the Sentinels know about a node's process. A plain IP address is not verified:
+// the Sentinels see the same server there, and clients would stall after each restart of it.
+//
+// Rule: P-14, P-49.
+func (l *loop) identify(n engine.Node) engine.Node {
+	if ids := l.runIDs(n.Name); len(ids) > 0 {
+		if n.Incarnation = ids[0]; l.resolver.indirect(n.Name) {
+			n.RunIDs = ids
+		}
+	}
+	return n
+}
+
+// publish passes changes of the lease, the addresses and the run IDs to the engine.
+func (l *loop) publish(ctx context.Context) {
+	lease := l.byHand.limit(l.shown)
+	master := engine.MasterNode(lease, l.master.Addr)
+	master.Addr = l.resolver.resolve(ctx, master.Name, master.ID)
+	if master = l.identify(master); lease.Round != l.round || !reflect.DeepEqual(master, l.master) {
+		l.master, l.round = master, lease.Round
+		l.engine.Update(engine.Single(master), lease.Round)
+	}
+	if l.readOnly && master.Name != "" {
+		l.publishReplicas(ctx)
+	}
+	l.resolver.prune()
+	complete := func(s *sentinel) bool { return s.servers.complete }
+	if l.shown.Sends && master.Addr.IsValid() && resolved(l.readers) && slices.ContainsFunc(l.sentinels, complete) {
+		l.markReady()
+	}
+}
+
+// publishReplicas routes the read-only endpoint to the replicas that any connected Sentinel considers healthy.
+//
+// Rule: P-60, P-63, P-64.
+func (l *loop) publishReplicas(ctx context.Context) {
+	var addrs []string
+	for _, s := range l.sentinels {
+		if s.connected() {
+			addrs = append(addrs, s.servers.healthy...)
+		}
+	}
+	slices.Sort(addrs)
+	var nodes []engine.Node
+	for _, addr := range slices.Compact(addrs) {
+		if addr != l.master.Name {
+			nodes = append(nodes, l.identify(engine.Node{ID: addr, Name: addr, Addr: l.resolver.resolve(ctx, addr, addr), Writes: engine.WritesAllowed, LeaseEnd: engine.Forever}))
+		}
+	}
+	// The engine would wait for a replica without an address instead of using another one.
+	l.readers = slices.Clone(nodes)
+	nodes = slices.DeleteFunc(nodes, func(n engine.Node) bool { return !n.Addr.IsValid() })
+	fallback := l.identify(engine.Node{ID: l.master.Name, Name: l.master.Name, Addr: l.master.Addr, Writes: engine.WritesRejected, LeaseEnd: engine.Forever})
+	if topology := engine.Replicas(nodes, &fallback); !reflect.DeepEqual(topology, l.readOnlyTopology) {
+		l.readOnlyTopology = topology
+		l.engine.UpdateReadOnly(topology)
+	}
+}
+
+// resolved reports whether all nodes that serve requests have an IP address.
+func resolved(nodes []engine.Node) bool {
+	return !slices.ContainsFunc(nodes, func(n engine.Node) bool { return !n.Standby && !n.Addr.IsValid() })
+}
