@@ -165,6 +165,20 @@ func TestSlotAcceptsAnyArguments(t *testing.T) {
 	}
 }
 
+// No request makes the lookup panic, and the slot is that of the keys.
+func FuzzRequest(f *testing.F) {
+	for _, text := range []string{"MSET a b c d", "EVAL x 3 a b c", "sort a limit store 1 get store store",
+		"XREADGROUP GROUP g c STREAMS a b 0 0", "georadius a 1 2 3 m store b storedist c"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		args := split(text)
+		if c := Builtin().Find(args); c != nil && c.Slot(args) != slots.Unknown {
+			require.Equal(t, slotOfKeys(keysOf(c, args)...), c.Slot(args))
+		}
+	})
+}
+
 func TestStreamTimeout(t *testing.T) {
 	for text, want := range map[string]string{
 		"XREAD block 5 STREAMS a $":                      "5",

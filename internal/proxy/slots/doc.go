@@ -1,4 +1,3 @@
-// Package slots is what has to be known of requests to serve a Redis Cluster as if it were
-// one server: which keys a request has, in which slot each of them is, how a request over
-// several slots is split, and what its answers are together.
+// Package slots has the pure parts of presenting a Redis Cluster as one server: hash slots, merged
+// replies, and scan cursors that identify their servers. Package catalog locates a request's keys.
 package slots

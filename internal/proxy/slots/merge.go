@@ -58,22 +58,6 @@ func MergeOfKeys(name string) (Merge, bool) {
 	return Same, false
 }
 
-// Split gives the requests, one for each key, that do together what a request of the way EachKey
-// does, in the order of the keys.
-//
-// Rule: P-73.
-func (c *Command) Split(args [][]byte) (parts [][]byte) {
-	width := c.keys[0].step
-	for k := 1; k+width <= len(args); k += width {
-		part := resp.AppendHeader(nil, '*', int64(1+width))
-		for _, word := range append([][]byte{args[0]}, args[k:k+width]...) {
-			part = resp.AppendBulk(part, word)
-		}
-		parts = append(parts, part)
-	}
-	return parts
-}
-
 // Together makes one answer of those to the parts of a request, which are whole and one at
 // least. For Any it begins to look at the answer with the number from. It gives nil for what no server
 // answers.
