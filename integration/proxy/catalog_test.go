@@ -1,0 +1,96 @@
+package proxy
+
+import (
+	"net"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// recentWrites create a key. Each server knows some of them.
+var recentWrites = []string{
+	"COPY {b}source $key",                // Redis 6.2
+	"HSETEX $key FIELDS 1 field first",   // Redis 8.0, Valkey 9.0
+	"MSETEX 1 $key first",                // Redis 8.4, Valkey 9.1
+	"ZRANGESTORE $key {b}sorted 0 -1",    // Redis 6.2
+	"BITOP DIFF $key {b}bits {b}nothing", // Redis 8.2
+}
+
+// recentReads are new commands, and older ones with new arguments.
+var recentReads = []string{
+	"HRANDFIELD {b}source",             // Redis 6.2
+	"EXPIRETIME {b}source",             // Redis 7.0
+	"ZINTERCARD 1 {b}sorted",           // Redis 7.0
+	"ZRANK {b}sorted member WITHSCORE", // Redis 7.2
+	"HTTL {b}source FIELDS 1 field",    // Redis 7.4, Valkey 9.0
+	"DIGEST {b}bits",                   // Redis 8.4
+}
+
+// The proxy orders, classifies and queues every command that the server has, however recent.
+//
+// Rule: P-47.
+func TestRecentCommands(t *testing.T) {
+	t.Parallel()
+	inBothModes(t, [3]int{}, func(t *testing.T, d *deployment) {
+		c := d.connect(t)
+		require.Equal(t, "1, 1, OK", c.pipeline("HSET {b}source field first", "ZADD {b}sorted 1 member", "SET {b}bits x"))
+		runCases(
+			faultCase{"order", recentWritesKeepTheirOrder},
+			faultCase{"MULTI", recentCommandsInTransactions},
+			faultCase{"reads", recentReadsAreReads},
+		)(t, d)
+		c.expectError("ERR unknown command", "UNKNOWN {a}k")
+	})
+}
+
+// supported returns the commands that the server accepts, and its replies.
+func supported(t *testing.T, d *deployment, commands []string) map[string]string {
+	server, replies := dialWire(t, d.master().Addr()), map[string]string{}
+	for _, command := range commands {
+		server.do("DEL {b}probe")
+		if got := server.do(strings.Replace(command, "$key", "{b}probe", 1)); !strings.HasPrefix(got, "-") {
+			replies[command] = got
+		}
+	}
+	require.NotEmpty(t, replies)
+	return replies
+}
+
+func recentWritesKeepTheirOrder(t *testing.T, d *deployment) {
+	for command, want := range supported(t, d, recentWrites) {
+		for i := range 30 {
+			c, key := d.connect(t), "{b}ordered"+strconv.Itoa(i)
+			got := c.pipeline("DEL "+key, strings.Replace(command, "$key", key, 1), "EXPIRE "+key+" 1000", "PERSIST "+key, "DEL "+key)
+			require.Equal(t, "0, "+want+", 1, 1, 1", got, command)
+		}
+	}
+}
+
+func recentCommandsInTransactions(t *testing.T, d *deployment) {
+	c := d.connect(t)
+	for command, want := range supported(t, d, recentReads) {
+		require.Equal(t, "OK, QUEUED, ["+want+"]", c.pipeline("MULTI", command, "EXEC"), command)
+		require.Equal(t, "OK, QUEUED, ["+want+"]", c.stepwise("MULTI", command, "EXEC"), command)
+	}
+}
+
+// A read passes the read-only endpoint. In cluster mode, which has none, it passes a paused write.
+func recentReadsAreReads(t *testing.T, d *deployment) {
+	reads, c := supported(t, d, recentReads), d.connect(t)
+	if d.cluster {
+		onServer(t, d.master(), "CLIENT PAUSE 600000 WRITE")
+		defer onServer(t, d.master(), "CLIENT UNPAUSE")
+		d.connect(t).send("SET {b}paused v")
+		d.awaitBlocked(t, "default", 1)
+	} else {
+		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(d.bed.Port()))
+		d.withProxy(t, "--read-only-listen", addr)
+		c = dialWire(t, addr)
+		c.expectError("READONLY", "SET {b}k v")
+	}
+	for command, want := range reads {
+		c.expect(want, command)
+	}
+}
