@@ -129,7 +129,8 @@ func (c *conn) Work() {
 func (c *conn) read(in []byte) {
 	if !c.stream.Within() {
 		subscribed := len(c.subs) > 0 || !c.idle() && c.pending[c.head].confirms > 0
-		c.inFrame = in[0] == '>' || in[0] == '*' && subscribed && !c.pool.identity.resp3
+		// The reply to a subscriber's HELLO 2 is an array too, and precedes the first RESP2 message.
+		c.inFrame = in[0] == '>' || in[0] == '*' && subscribed && !c.pool.identity.resp3 && c.setup == 0
 	}
 	n, whole, err := c.stream.Next(in)
 	if err != nil || !c.inFrame && c.idle() {

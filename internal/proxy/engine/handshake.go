@@ -94,7 +94,7 @@ func (c *conn) expect(raw []byte, check func(reply []byte)) {
 func (c *conn) require(raw []byte, duringBusy bool) {
 	c.expect(raw, func(reply []byte) {
 		if hasPrefix(reply, replyQueued) {
-			c.lose()
+			c.fail("unexpected reply +QUEUED", "")
 		} else if isError(reply) && !c.commonFailure(reply, duringBusy) {
 			c.reject(&rejection{reply: string(reply), fatal: true})
 		}

@@ -81,7 +81,7 @@ func (s *session) leaseCovers(r *request) bool {
 	switch {
 	case u.leased():
 		return true
-	case u.retired || s.expired():
+	case u.retired || u.superseded() || s.expired():
 		s.abort()
 	default:
 		s.worker.outdated = true

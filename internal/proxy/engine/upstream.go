@@ -54,15 +54,18 @@ func (u *upstream) update(n Node) {
 	if u.Addr != n.Addr || !slices.Equal(u.RunIDs, n.RunIDs) {
 		u.retryAt, u.backoff = 0, 0
 	}
-	superseded := n.Standby && n.Writes == WritesHeld && (!u.Standby || u.Writes != WritesHeld)
-	if u.Node = n; superseded {
-		// Another node has its slots and the cluster cannot reach it, so its replies are void (P-75).
+	was := u.superseded()
+	if u.Node = n; u.superseded() && !was {
 		u.eachConn((*conn).lose)
 	}
 }
 
+// superseded reports whether another node has its slots while the cluster cannot reach it, which
+// makes its replies to writes void (P-75).
+func (u *upstream) superseded() bool { return u.Standby && u.Writes == WritesHeld }
+
 // leased reports whether the reply to a write may be released.
-func (u *upstream) leased() bool { return !u.retired && u.worker.now < u.LeaseEnd }
+func (u *upstream) leased() bool { return !u.retired && !u.superseded() && u.worker.now < u.LeaseEnd }
 
 // writable reports whether a write may be sent.
 func (u *upstream) writable() bool { return u.Writes == WritesAllowed && u.leased() }
