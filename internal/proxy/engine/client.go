@@ -276,10 +276,13 @@ func (s *session) killClients(c *command) {
 		args = [][]byte{[]byte("addr"), c.args[2]}
 	}
 	filter, problem := s.parseFilter(args, !oldForm)
-	kill := func(r *request) {
-		if r.failed() {
-			return
-		}
+	// Revoking a user must also reach its direct connections and those of other proxies. That comes
+	// second, because a client that loses its server connection would close before it is counted.
+	var forServers *command
+	if len(c.args) == 4 && is(c.args[2], "user") {
+		forServers = &command{Command: c.Command, raw: bytes.Clone(c.raw)}
+	}
+	s.permitted(func(r *request) {
 		if problem != "" {
 			r.complete(problem)
 			return
@@ -291,36 +294,22 @@ func (s *session) killClients(c *command) {
 			}
 			return struct{}{}, match
 		}, func(r *request, killed []struct{}) {
-			switch {
-			case !oldForm:
-				r.complete(string(resp.AppendHeader(nil, ':', int64(len(killed)))))
-			case len(killed) == 0:
-				r.complete("-ERR No such client\r\n")
-			default:
-				r.complete(replyOK)
+			reply := string(resp.AppendHeader(nil, ':', int64(len(killed))))
+			if oldForm && len(killed) == 0 {
+				reply = "-ERR No such client\r\n"
+			} else if oldForm {
+				reply = replyOK
+			}
+			if r.complete(reply); forServers != nil {
+				r.silent = true
+				s.askAll(forServers, forServers.raw, func(r *request) {
+					if !r.failed() {
+						r.setReply([]byte(reply))
+					}
+				})
 			}
 		})
-	}
-	if len(c.args) != 4 || !is(c.args[2], "user") {
-		s.permitted(kill, "CLIENT", "KILL", "ID", noClient)
-		return
-	}
-	// Revoking a user must also reach its direct connections and those of other proxies.
-	var failure []byte
-	silent := s.silent
-	s.silent = true
-	s.askAll(c, c.raw, func(r *request) {
-		if r.failed() {
-			failure = bytes.Clone(r.reply)
-		}
-	})
-	s.silent = silent
-	s.reply(replyOK).finish = func(r *request) {
-		if failure != nil {
-			r.setReply(failure)
-		}
-		kill(r)
-	}
+	}, "CLIENT", "KILL", "ID", noClient)
 }
 
 func (s *session) unblockClient(c *command) {
