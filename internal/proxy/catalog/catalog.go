@@ -95,7 +95,7 @@ func widerArity(a, b int) int {
 
 func build(descriptions map[string]description) *Catalog {
 	byContainer := map[string][]entry{} // "" holds the top level
-	for name, d := range descriptions {
+	for name, d := range descriptions { // the order affects only the places in the hash tables
 		container, word, isSubcommand := strings.Cut(name, "|")
 		if !isSubcommand {
 			container, word = "", name

@@ -10,7 +10,6 @@ import (
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
-	"gosentinel/internal/rng"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -162,7 +161,7 @@ func TestMergeRejectsMalformedReplies(t *testing.T) {
 // Rule: P-47.
 func TestMayReplicateIsWhatAPauseBlocks(t *testing.T) {
 	eachServer(t, func(t *testing.T, server *testbed.Redis) {
-		all, source := described(t, server), rng.New(1)
+		all := described(t, server)
 		_, err := server.Do("CLIENT", "PAUSE", "600000", "WRITE")
 		require.NoError(t, err)
 		client, err := server.Dial()
@@ -170,7 +169,7 @@ func TestMayReplicateIsWhatAPauseBlocks(t *testing.T) {
 		defer client.Close()
 		var replicating [][]string
 		for _, d := range all {
-			words := sampleRequests(d, source)[0]
+			words := sampleRequests(d)[0]
 			c := Builtin().Find(request(words...))
 			switch {
 			case c == nil || c.Flags&ReadOnly == 0 || c.Flags&Blocking != 0:

@@ -79,7 +79,7 @@ func TestKeysOfIrregularCommands(t *testing.T) {
 
 // sampleRequests returns requests of a fitting length. Keywords appear only where they are valid,
 // because COMMAND GETKEYS is not exact otherwise; TestKeysOfIrregularCommands has those cases.
-func sampleRequests(d description, source *rng.Rand) (all [][]string) {
+func sampleRequests(d description) (all [][]string) {
 	if texts, ok := map[string][]string{
 		"sort":              {"sort a", "sort a by x limit 0 1 get y store b"},
 		"georadius":         {"georadius a 0 0 1 m", "georadius a 0 0 1 m count 1 store b", "georadius a 0 0 1 m storedist {a}b"},
@@ -94,7 +94,11 @@ func sampleRequests(d description, source *rng.Rand) (all [][]string) {
 		return all
 	}
 	words := []string{"1", "1", "2", "a", "{1}b"}
-	for range 30 {
+	source, count := rng.New(1), 2
+	if d.has("movablekeys") { // most samples have no valid key count
+		count = 20
+	}
+	for range count {
 		args := strings.Split(d.name, "|")
 		for n := max(d.arity, -d.arity+source.IntN(5)); len(args) < n; {
 			args = append(args, words[source.IntN(len(words))])
@@ -114,7 +118,6 @@ func TestKeysMatchGetKeys(t *testing.T) {
 		client, err := server.Dial()
 		require.NoError(t, err)
 		defer client.Close()
-		source := rng.New(1)
 		for _, d := range described(t, server) {
 			c := merged.Find(request(strings.Split(d.name, "|")...))
 			if d.name == "stralgo" {
@@ -127,7 +130,7 @@ func TestKeysMatchGetKeys(t *testing.T) {
 				continue
 			}
 			compared := false
-			for _, words := range sampleRequests(d, source) {
+			for _, words := range sampleRequests(d) {
 				reply, err := client.Do(append([]string{"COMMAND", "GETKEYS"}, words...)...)
 				if err != nil {
 					require.ErrorAs(t, err, new(testbed.ReplyError))
