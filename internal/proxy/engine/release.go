@@ -38,6 +38,12 @@ func (s *session) receive(r *request, piece []byte) {
 // or unblocked a request.
 func (s *session) release() (finished bool) {
 	for !s.idle() {
+		if k := s.head; k+1 < len(s.queue) && s.queue[k+1].message && s.yieldsToMessages(s.queue[k]) {
+			s.queue[k], s.queue[k+1] = s.queue[k+1], s.queue[k]
+			if s.next == k+1 {
+				s.next++
+			}
+		}
 		r := s.queue[s.head]
 		partial := r.state == inFlight && len(r.reply) >= streamSize && r.finish == nil && r.group == nil && r.replies == 0
 		if r.state != done && !partial || !s.leaseCovers(r) {
@@ -124,14 +130,8 @@ func (s *session) dequeue(r *request, reply []byte) {
 func (s *session) pushMessage(frame []byte) {
 	r := s.newRequest(nil)
 	r.setReply(frame)
-	r.state, r.silent = done, false
+	r.state, r.silent, r.message = done, false, true
 	s.enqueue(r)
-	if n := len(s.queue); n-s.head == 2 && s.yieldsToMessages(s.queue[s.head]) {
-		s.queue[n-2], s.queue[n-1] = r, s.queue[n-2]
-		if s.next > s.head {
-			s.next++
-		}
-	}
 	if s.release() || !s.idle() {
 		s.worker.wake(s)
 	}

@@ -41,6 +41,7 @@ type request struct {
 	duringBusy bool // it must reach a server that is running a script
 	ordered    bool // it must not overtake the session's requests to other nodes
 	silent     bool // the client does not get the reply
+	message    bool // it is no request, but a Pub/Sub message or an invalidation
 	upload     bool // it is too large to keep, and is forwarded as it arrives
 	blocks     blocking
 

@@ -138,7 +138,8 @@ func (s *session) serveWholeTransaction(c *command) bool {
 			s.beginCommand(&next)
 			break
 		}
-		if endsTransaction(&next) || t.add(s, &next) != "" {
+		// If the server refused MULTI, it would execute a command such as SELECT without its edit.
+		if endsTransaction(&next) || t.add(s, &next) != "" || t.edits != nil {
 			return false
 		}
 	}
@@ -273,7 +274,7 @@ func (s *session) sendTransaction(t *transaction, answered bool) {
 			whole(r)
 		}
 	}
-	stateful := answered || s.watch != nil || t.edits != nil
+	stateful := answered || s.watch != nil
 	if s.barrier = s.barrier || stateful; stateful || len(r.scripts) > 0 || r.opaque {
 		r.finish = func(r *request) { s.finishTransaction(t, r, answered) }
 	}
