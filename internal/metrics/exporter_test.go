@@ -87,7 +87,7 @@ func TestNames(t *testing.T) {
 	page, err := os.ReadFile("../../docs/spec/metrics.tsv")
 	require.NoError(t, err)
 	for line := range strings.Lines(string(page)) {
-		if f := strings.Split(strings.TrimRight(line, "\n"), "\t"); f[0] != "group" {
+		if f := strings.Split(strings.TrimRight(line, "\n"), "\t"); f[0] != "group" && f[0] != "proxy" { // package proxyd checks its own group
 			labels := strings.Split(f[3], ",")
 			slices.Sort(labels)
 			want = append(want, f[1]+" "+f[2]+" "+strings.Join(labels, ","))

@@ -99,7 +99,7 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 }
 
 // listens are the options whose values are addresses that only one can have.
-var listens = map[string]bool{"listen": true, "tls-listen": true, "read-only-listen": true, "control": true}
+var listens = map[string]bool{"listen": true, "tls-listen": true, "read-only-listen": true, "control": true, "http": true}
 
 func (r *proxyReader) keeper(id string, line conf.ProxyLine) *proxy {
 	for _, k := range r.proxies {

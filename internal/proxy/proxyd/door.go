@@ -32,7 +32,10 @@ type doors map[string]*door
 func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.File) (doors, error) {
 	all, added := doors{}, doors{}
 	s.missing = false
-	var control []string
+	var control, http []string
+	if set.HTTP != "" {
+		http = append(http, set.HTTP)
+	}
 	if set.Control != "" {
 		control = append(control, "unix:"+set.Control)
 	}
@@ -46,6 +49,7 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 			s.engine.Accept(engine.Main, sockets.New(fd, false).Encrypt(tls.Server, s.keys.now.Load().clients))
 		}, ", TLS"},
 		{set.ReadOnly, func(fd int) { s.engine.Accept(engine.ReadOnly, sockets.New(fd, false)) }, ", read-only"},
+		{http, s.monitor.accept, httpSuffix},
 		{control, func(fd int) { go s.control(ctx, fd) }, controls},
 	} {
 		for _, addr := range d.addrs {

@@ -33,6 +33,7 @@ func Options() []OptionHelp {
 		{"total-buffer-limit", "<size>", "1gb, at most half the cgroup's memory limit", "close the largest clients when all buffers together exceed this size"},
 		{"threads", "<number>", "1", "number of threads that serve clients"},
 		{"control", "unix:<path>", "", "control socket for STATUS, HOLD, RESUME and hot restart"},
+		{"http", "<address>", "", "serve /metrics, /livez and /readyz over plain HTTP, without authentication"},
 		{"tls-listen", "<address>...", "", "accept TLS clients; needs tls-cert-file and tls-key-file"},
 		{"tls-cert-file", "<path>", "", "certificate that the proxy presents"},
 		{"tls-key-file", "<path>", "", "private key for tls-cert-file"},

@@ -40,6 +40,7 @@ type loop struct {
 	passed    chan guard.Passed
 	lookAt    time.Time
 	polledAt  time.Time // when pollServers last queried the Sentinels
+	polled    bool      // a Sentinel has replied to both of its queries
 	shown     guard.Lease
 	askedAt   time.Time // when all were last asked since somebody waits
 	heldAt    time.Time // since when somebody waits for a lease; zero = nobody does
@@ -313,6 +314,7 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 		l.step(ctx, guard.Answer(s.runID, to.serial, v))
 	case what == askReplicas:
 		s.servers.recordReplicas(v)
+		l.polled = true
 		l.publish(ctx)
 	case v.Kind == resp.Error:
 	case what == askKind:

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -71,6 +72,8 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 	if !s.serve(ctx, asking, reload, arrived) {
 		s.drain()
 	}
+	s.doors.close()
+	s.monitor.server.Close(httpGrace) // while the tracker still responds
 	return nil
 }
 
@@ -109,7 +112,12 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 
 // drain closes each client as soon as he is owed nothing, and waits for that as long as it may.
 func (s *server) drain() {
-	s.doors.close()
+	s.monitor.stopping.Store(true)
+	for name, d := range s.doors { // any order
+		if !strings.HasSuffix(name, httpSuffix) { // probes and scrapes continue until the process exits
+			d.f.Close()
+		}
+	}
 	s.engine.Drain()
 	for end := time.Now().Add(s.set.Drain); s.clients() > 0 && time.Now().Before(end); {
 		<-time.After(10 * time.Millisecond)
@@ -124,7 +132,8 @@ type server struct {
 	engine     *engine.Engine
 	tracker    tracker
 	tracking   *tracking // the tracker's
-	readOnly   bool      // the process started with a read-only endpoint
+	monitor    *monitor
+	readOnly   bool // the process started with a read-only endpoint
 	doors      doors
 	successors chan successor
 
@@ -148,6 +157,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	configs.logWarnings(log)
 	err = s.startEngine(set)
 	if err == nil {
+		s.monitor = newMonitor(s.tracking, !set.Sharded())
 		s.doors, err = s.find(ctx, set, from.listeners())
 	}
 	if err != nil {
@@ -187,6 +197,7 @@ func (s *server) startEngine(set *Settings) (err error) {
 func (s *server) close() {
 	s.doors.close()
 	if s.engine != nil {
+		s.monitor.server.Close(0)
 		s.engine.Close()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -21,11 +22,10 @@ const (
 
 // serverReport is what one Sentinel has reported about the master and its replicas.
 type serverReport struct {
-	master   string            // its address
-	healthy  []string          // addresses of the replicas that can serve reads
-	runIDs   map[string]string // by address
-	complete bool              // the Sentinel has replied to both queries on this connection
-	denied   bool              // its ACL does not allow SENTINEL REPLICAS
+	master  string            // its address
+	healthy []string          // addresses of the replicas that can serve reads
+	runIDs  map[string]string // by address
+	denied  bool              // its ACL does not allow SENTINEL REPLICAS
 }
 
 func (r *serverReport) recordMaster(fields map[string]string) {
@@ -33,7 +33,7 @@ func (r *serverReport) recordMaster(fields map[string]string) {
 }
 
 func (r *serverReport) recordReplicas(v resp.Value) {
-	r.complete, r.denied, r.healthy = true, strings.HasPrefix(v.Str, "NOPERM"), nil
+	r.denied, r.healthy = strings.HasPrefix(v.Str, "NOPERM"), nil
 	listed := map[string]bool{r.master: true}
 	for _, row := range v.Elems {
 		f := reply.FieldsOf(row)
@@ -102,9 +102,13 @@ func (l *loop) runIDs(addr string) []string {
 //
 // Rule: P-14, P-49.
 func (l *loop) identify(n engine.Node) engine.Node {
-	if ids := l.runIDs(n.Name); len(ids) > 0 {
-		if n.Incarnation = ids[0]; l.resolver.indirect(n.Name) {
-			n.RunIDs = ids
+	ids := l.runIDs(n.Name)
+	if len(ids) > 0 {
+		n.Incarnation = ids[0]
+	}
+	if l.resolver.indirect(n.Name) {
+		if n.RunIDs = ids; len(ids) == 0 && !l.polled {
+			n.Addr = netip.AddrPort{} // at startup the route arrives just before the run IDs
 		}
 	}
 	return n
@@ -123,8 +127,7 @@ func (l *loop) publish(ctx context.Context) {
 		l.publishReplicas(ctx)
 	}
 	l.resolver.prune()
-	complete := func(s *sentinel) bool { return s.servers.complete }
-	if l.shown.Sends && master.Addr.IsValid() && resolved(l.readers) && slices.ContainsFunc(l.sentinels, complete) {
+	if l.shown.Sends && master.Addr.IsValid() && resolved(l.readers) && l.polled {
 		l.markReady()
 	}
 }

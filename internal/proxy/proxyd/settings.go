@@ -32,6 +32,7 @@ type Settings struct {
 	Clients   int
 	Threads   int
 	Control   string // path of the control socket; "" = there is none
+	HTTP      string // address for /metrics and the probes; "" means off
 
 	ClientBuffer int64 // bytes buffered for one client
 	TotalBuffer  int64 // bytes buffered for all clients; 0 means the default, which depends on the cgroup
@@ -105,6 +106,10 @@ var options = map[string]option{
 			return "expected unix:<path>"
 		}
 		return ""
+	}},
+	"http": {1, func(s *Settings, w []string) string {
+		s.HTTP = w[0]
+		return wrongAddress(w)
 	}},
 	"map": {2, func(s *Settings, w []string) string {
 		s.Map[w[0]] = w[1]

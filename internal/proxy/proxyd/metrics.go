@@ -1,0 +1,82 @@
+package proxyd
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"gosentinel/internal/proxy/engine"
+)
+
+const maxScrapes = 4 // concurrent ones
+
+func metricsHandler(m *monitor) http.Handler {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(m, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes, EnableOpenMetrics: true})
+}
+
+func describe(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc("gosentinel_proxy_"+name, help, labels, nil)
+}
+
+// docs/spec/metrics.tsv lists these in the group "proxy".
+var (
+	requestsDesc        = describe("requests_total", "Commands read from clients.")
+	errorsDesc          = describe("errors_total", "Error replies sent to clients, by source: server or proxy.", "source")
+	durationDesc        = describe("request_duration_seconds", "Time from reading a request to releasing its reply, without blocking commands.")
+	retriesDesc         = describe("retries_total", "Requests that were sent to a server again.")
+	clientsDesc         = describe("client_connections", "Connected clients, by endpoint: main or read-only.", "endpoint")
+	closedDesc          = describe("closed_clients_total", "Clients that the proxy closed, by reason: max-clients, buffer-limit or state-lost.", "reason")
+	serversDesc         = describe("server_connections", "Open connections that carry client requests to servers.")
+	connectFailuresDesc = describe("connect_failures_total", "Failed attempts to connect to a server.")
+	bufferedDesc        = describe("buffered_bytes", "Bytes that count toward total-buffer-limit.")
+	sourcesDesc         = describe("topology_sources", "Sentinels or cluster nodes that the proxy is connected to.")
+	leaseDesc           = describe("write_lease_seconds", "Time left on the write lease; 0 if the proxy is idle or cannot get one. Absent in cluster mode.")
+)
+
+// Describe implements prometheus.Collector. It sends nothing, because the metrics depend on the mode.
+func (*monitor) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+//
+// Rule: P-114.
+func (m *monitor) Collect(out chan<- prometheus.Metric) {
+	state, stats, err := m.sample(context.Background())
+	if err != nil {
+		out <- prometheus.NewInvalidMetric(requestsDesc, err)
+		return
+	}
+	counter := func(desc *prometheus.Desc, n uint64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(n), labels...)
+	}
+	gauge := func(desc *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, labels...)
+	}
+	counter(requestsDesc, stats.Requests)
+	counter(errorsDesc, stats.ServerErrors, "server")
+	counter(errorsDesc, stats.ProxyErrors, "proxy")
+	counter(retriesDesc, stats.Retries)
+	counter(closedDesc, stats.ClientsRejected, "max-clients")
+	counter(closedDesc, stats.ClosedOverLimit, "buffer-limit")
+	counter(closedDesc, stats.ClosedUnknown, "state-lost")
+	counter(connectFailuresDesc, stats.ConnectFailures)
+	gauge(clientsDesc, float64(m.tracking.engine.Clients(engine.Main)), "main")
+	gauge(clientsDesc, float64(m.tracking.engine.Clients(engine.ReadOnly)), "read-only")
+	gauge(serversDesc, float64(stats.ServerConnections))
+	gauge(bufferedDesc, float64(stats.BufferedBytes))
+	gauge(sourcesDesc, float64(state.sources))
+	if m.leases {
+		gauge(leaseDesc, state.lease.Seconds())
+	}
+	buckets, count := map[float64]uint64{}, uint64(0)
+	for i, n := range stats.Latency {
+		if count += n; i < len(engine.LatencyBounds) {
+			buckets[engine.LatencyBounds[i].Seconds()] = count
+		}
+	}
+	out <- prometheus.MustNewConstHistogram(durationDesc, count, stats.LatencySum.Seconds(), buckets)
+}
