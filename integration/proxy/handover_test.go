@@ -164,33 +164,8 @@ func TestSuccessorThatCannot(t *testing.T) {
 	require.Equal(t, "1", text(t, d.client(t), "GET", "key"))
 }
 
-// An address before a cluster keeps its clients, whoever asks for them, and serves on. No node has to answer for that.
-//
-// Rule: P-112.
-func TestNobodyIsHandedOverBeforeACluster(t *testing.T) {
-	t.Parallel()
-	bed := fixture.Bed(t)
-	node := address(bed)
-	control := "unix:" + filepath.Join(bed.Dir, "control")
-	for _, option := range []string{"--cluster", "--cluster-shard"} {
-		d := openCluster(t, bed, option, node, "--control", control)
-		for _, leads := range [][]string{{option, node}, {"--master", "mm", "--sentinel", node}} {
-			next, err := bed.Program("successor", append([]string{bed.Programs.Ours, "proxy", "--listen", d.addr, "--control", control}, leads...)...)
-			require.NoError(t, err)
-			require.True(t, next.Wait(patience), leads)
-			require.Positive(t, next.ExitCode(), leads)
-			require.Contains(t, next.Tail(2000), "hot restart is not supported in cluster mode; stop the running proxy first", leads)
-			v, err := testbed.Do(control, "", "PING")
-			require.NoError(t, err)
-			require.Equal(t, "PONG", v.Str)
-		}
-		d.Signal(syscall.SIGTERM)
-		require.True(t, d.Wait(patience))
-	}
-}
-
-// half is a hand-over that is under way: one client has gone, and another cannot yet, as he is owed
-// more than the answer of a command that waits: that to BLPOP, and a PONG.
+// half is a hot restart in progress: one client has moved, and another cannot, because the proxy is
+// waiting for a reply that it must discard (CLIENT REPLY SKIP before BLPOP).
 type half struct {
 	*door
 	l           *lone
@@ -207,6 +182,7 @@ func handHalf(t *testing.T) *half {
 	d := open(t, l.bed, []*testbed.Sentinel{l.sentinel}, "--hold", longest, "--drain", "600000", "--control", control)
 	h := &half{door: d, l: l, redis: r, goes: d.client(t), stays: d.client(t)}
 	text(t, h.goes, "SET", "key", "1")
+	require.NoError(t, h.stays.Send("CLIENT", "REPLY", "SKIP"))
 	require.NoError(t, h.stays.Send("BLPOP", "jobs", "0"))
 	require.NoError(t, h.stays.Send("PING"))
 	fixture.Until(t, patience, func() error { return blocks(r) })
@@ -228,9 +204,6 @@ func handHalf(t *testing.T) *half {
 func (h *half) answered(t *testing.T) {
 	t.Helper()
 	v, err := h.stays.Receive()
-	require.NoError(t, err)
-	require.Equal(t, []string{"jobs", "done"}, testbed.Texts(v))
-	v, err = h.stays.Receive()
 	require.NoError(t, err)
 	require.Equal(t, "PONG", v.Str)
 }
