@@ -135,6 +135,7 @@ func (c *command) classify(r *request) {
 	writes := c.Flags&catalog.ReadOnly == 0
 	r.writes = r.writes || writes
 	r.replicates = r.replicates || writes || c.Flags&(catalog.MayReplicate|catalog.Script) != 0
+	r.pubsub = r.pubsub || c.Name == "publish" || c.Name == "spublish" || strings.HasPrefix(c.Name, "pubsub|")
 	r.opaque = r.opaque || unknown || c.Flags&(catalog.Script|catalog.Module) != 0
 	r.taints = r.taints || unknown || c.Flags&catalog.ConnectionState != 0
 	r.duringBusy = c.Name == "script|kill" || c.Name == "function|kill" || c.Name == "function|stats" || c.Name == "shutdown"

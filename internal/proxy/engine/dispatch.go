@@ -53,7 +53,7 @@ func (s *session) send(r *request) bool {
 	case u == nil || r.writes && !u.writable():
 		w.outdated = true
 		return s.wait(r, u)
-	case r.writes && w.engine.unsettled.Load() > 0:
+	case r.writes && w.engine.unsettled.Load() > 0, r.pubsub && w.movingSubscriptions():
 		s.park()
 		return false
 	case r.ordered && slices.ContainsFunc(s.busy, func(c *conn) bool { return c.upstream != u }):

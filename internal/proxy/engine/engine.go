@@ -121,7 +121,7 @@ func (e *Engine) Update(t Topology, round uint64) {
 	e.broadcast(func(w *worker) {
 		if w.round = round; moved {
 			w.unsettled++
-			w.settleBy = w.now + maxSettleTime
+			w.settleBy, w.moveBy = w.now+maxSettleTime, w.now+maxMoveTime
 		}
 		w.adopt(Main, t)
 	})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"time"
 
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/resp"
@@ -203,7 +204,7 @@ func (s *session) restoreSubscriptions() bool {
 		}
 		return false
 	}
-	if s.worker.now < st.notBefore {
+	if s.worker.now < st.notBefore || !s.leaveFormerHome() {
 		return false
 	}
 	s.homeNode()
@@ -240,6 +241,49 @@ func (s *session) restoreSubscriptions() bool {
 		b.send(s)
 	}
 	return len(st.dirty) == 0 && st.unconfirmed == 0
+}
+
+// busDelay allows for a published message to reach the other cluster nodes, after which a new
+// subscription there does not receive it a second time.
+const busDelay = 100 * time.Millisecond
+
+// leaveFormerHome ends the subscriptions on a demoted cluster master, and reports whether that is
+// done. The node still executes the PUBLISH commands that the failover had paused. Subscribing
+// elsewhere before their messages have been read would lose or repeat them.
+func (s *session) leaveFormerHome() bool {
+	st := s.state
+	c := st.formerHome
+	if c == nil {
+		return true
+	}
+	if c.owner == s && c.upstream.Standby {
+		if !s.worker.movingSubscriptions() {
+			s.abort() // a subscriber must know that it may have missed messages
+			return false
+		}
+		if c.upstream.hasPubSubInFlight() {
+			st.notBefore = s.worker.now + busDelay
+			return false
+		}
+		var batches subscriptionBatches
+		for sub := range c.subs {
+			batches.set(c, sub, false)
+		}
+		for _, b := range batches {
+			b.send(s)
+		}
+		if c.unconfirmed > 0 {
+			return false
+		}
+	}
+	st.formerHome = nil
+	return true
+}
+
+func (u *upstream) hasPubSubInFlight() bool {
+	return slices.ContainsFunc(u.worker.conns, func(c *conn) bool {
+		return c.upstream == u && slices.ContainsFunc(c.pending[c.head:], func(r *request) bool { return r.pubsub })
+	})
 }
 
 // subscriptionBatch is one Pub/Sub command for one node.
@@ -344,7 +388,7 @@ func (c *conn) has(sub subscription) bool {
 func (s *session) wantsMessage(c *conn, words [][]byte) bool {
 	name := words[len(words)-1]
 	switch {
-	case !s.sharded() || s.state == nil || c.upstream == s.state.home:
+	case !s.sharded() || s.state == nil || c.upstream == s.state.home || c == s.state.formerHome:
 		return true
 	case string(words[0]) == "message" && len(words) > 1:
 		name = words[1]

@@ -34,6 +34,7 @@ type request struct {
 
 	writes     bool // it needs a lease, and must not be executed twice
 	replicates bool // CLIENT PAUSE WRITE blocks it
+	pubsub     bool // its result depends on where the subscribers are
 	opaque     bool // a script or module chooses its error texts
 	dedicated  bool // it needs a connection of its own
 	shared     bool // it must not use the session's own connection

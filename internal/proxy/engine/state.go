@@ -37,6 +37,8 @@ type serverState struct {
 
 	home           *upstream // see homeNode
 	homeGeneration uint64
+	// formerHome is the connection to a demoted cluster master; see leaveFormerHome.
+	formerHome *conn
 	// interrupted is a node that dropped the subscriptions while it seemed to be leaving.
 	interrupted *upstream
 	// invalidate says that invalidations may have been missed.
@@ -83,7 +85,9 @@ func (s *session) markAllStale() {
 func (s *session) layoutChanged() {
 	s.moved = s.authenticated
 	for _, c := range slices.Clone(s.own) {
-		if c.upstream.Standby && c.idle() && (s.watch == nil || s.watch.conn != c) {
+		if st := s.state; c.upstream.Standby && len(c.subs) > 0 && (c.upstream == st.home || c == st.formerHome) {
+			st.formerHome, st.notBefore = c, s.worker.now+busDelay
+		} else if c.upstream.Standby && c.idle() && (s.watch == nil || s.watch.conn != c) {
 			s.disown(c)
 			c.close()
 		}

@@ -17,6 +17,8 @@ const (
 	idlePeriod  = 5 * time.Second // the sweep period while nothing is in flight
 	// maxSettleTime bounds how long writes wait for subscriptions to move to a new master.
 	maxSettleTime = 250 * time.Millisecond
+	// maxMoveTime is the same for PUBLISH and PUBSUB, which would otherwise miss subscribers.
+	maxMoveTime = 2 * time.Second
 )
 
 // view is a worker's copy of an endpoint's topology.
@@ -58,6 +60,7 @@ type worker struct {
 	reported       guard.Passed
 	unsettled      int64 // this worker's share of Engine.unsettled
 	settleBy       time.Duration
+	moveBy         time.Duration // see movingSubscriptions
 
 	retryAt, sweptAt time.Duration
 	active           bool // a request was sent since the last sweep, or one is still in flight
@@ -160,6 +163,9 @@ func (w *worker) runSessions() {
 // settle lets writes resume after a layout change, once subscriptions have moved. A message
 // published before that would not reach this proxy's subscribers.
 func (w *worker) settle() {
+	if w.restoring == 0 {
+		w.moveBy = 0
+	}
 	if w.unsettled == 0 || w.restoring > 0 && w.now < w.settleBy {
 		return
 	}
@@ -168,6 +174,9 @@ func (w *worker) settle() {
 	}
 	w.unsettled = 0
 }
+
+// movingSubscriptions reports whether subscriptions are still following a layout change.
+func (w *worker) movingSubscriptions() bool { return w.restoring > 0 && w.now < w.moveBy }
 
 // nextTimer returns when the loop must run without an event. It keeps a timer that is early
 // enough, which saves a system call in most rounds.
