@@ -103,3 +103,14 @@ func TestProbesInClusterModeAndThroughHotRestart(t *testing.T) {
 	nodes[2].Kill()
 	awaitHTTP(t, web+"/readyz", 503, "[-]cluster no master accepts writes")
 }
+
+// Rule: P-14, P-114.
+func TestNotReadyInFrontOfTheWrongServer(t *testing.T) {
+	t.Parallel()
+	l := prepare(t)
+	master, web := l.up(t), address(l.bed)
+	wrong, err := l.bed.Redis("wrong", testbed.RedisOptions{})
+	require.NoError(t, err)
+	open(t, l.bed, []*testbed.Sentinel{l.sentinel}, "--map", master.Addr(), wrong.Addr(), "--http", web)
+	awaitHTTP(t, web+"/readyz", 503, "another run ID")
+}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/reply"
 	"gosentinel/internal/web"
 )
 
@@ -165,7 +165,7 @@ func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
 			err = errors.New("the address of master " + n.Name + " is not resolved")
 		default:
 			started++
-			go func() { results <- m.ping(ctx, n.Name, n.Addr) }()
+			go func() { results <- m.ping(ctx, &n) }()
 		}
 	}
 	for range started {
@@ -177,18 +177,24 @@ func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
 }
 
 // ping accepts an authentication error as a response: the proxy has no credentials of its own for a master.
-func (m *monitor) ping(ctx context.Context, name string, addr netip.AddrPort) error {
+func (m *monitor) ping(ctx context.Context, n *engine.Node) error {
 	keys := m.tracking.keys
-	conn, err := keys.dial(ctx, addr.String(), keys.now.Load().master)
+	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master)
 	if err == nil {
 		defer conn.Close()
 		deadline, _ := ctx.Deadline()
-		_, err = (&asker{conn: conn, patience: time.Until(deadline)}).do("PING")
+		c := &asker{conn: conn, patience: time.Until(deadline)}
+		if _, err = c.do("PING"); err == nil && len(n.RunIDs) > 0 {
+			info, _ := c.do("INFO", "server") // like the engine, skip the check if the ACL denies it
+			if id := reply.InfoFields(info.Str)["run_id"]; id != "" && !slices.Contains(n.RunIDs, id) {
+				err = errors.New("its address reaches a server with another run ID")
+			}
+		}
 	}
 	if err == nil || strings.HasPrefix(err.Error(), "NOAUTH") || strings.HasPrefix(err.Error(), "NOPERM") {
 		return nil
 	}
-	return errors.New("master " + name + " is unavailable: " + err.Error())
+	return errors.New("master " + n.Name + " is unavailable: " + err.Error())
 }
 
 // connQueue is a net.Listener for connections that have been accepted elsewhere.
