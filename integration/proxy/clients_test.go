@@ -94,7 +94,11 @@ func clientKill(t *testing.T, d *deployment) {
 }
 
 func clientUnblock(t *testing.T, d *deployment) {
-	admin, user := d.connect(t), d.addUser(t, "-@dangerous")
+	rules := "-@dangerous"
+	if d.before(7, 0) {
+		rules = "" // the category includes CLIENT ID there
+	}
+	admin, user := d.connect(t), d.addUser(t, rules)
 	for _, c := range []*wireClient{d.login(t, user), d.login(t, user)} {
 		id := c.do("CLIENT ID")
 		admin.expect("0", "CLIENT UNBLOCK", id)

@@ -160,10 +160,6 @@ func transacts(m *member) error {
 		}
 	}
 	v, err := m.Do("EXEC")
-	if err == testbed.ReplyError("EXECABORT gosentinel: the master changed; transaction not executed") {
-		m.aborted++
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("EXEC: %w", err)
 	}

@@ -166,6 +166,7 @@ func (d *deployment) switchover(t *testing.T, flags ...string) {
 	d.replicate(t)
 	if d.cluster {
 		require.NoError(t, testbed.TakeOver(next, former, patience))
+		onServer(t, former, "CLIENT UNPAUSE") // Redis 6.2 would apply no writes for another 10 s
 	} else {
 		must(t)(d.sentinel.Do(append([]string{"SENTINEL", "FAILOVER", "mm"}, flags...)...))
 		fixture.Until(t, patience, func() error { return former.Follows(next.Addr()) })

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ func TestOneClientDoesNotHarmOthers(t *testing.T) {
 	t.Parallel()
 	inBothModes(t, [3]int{}, runCases(
 		faultCase{"write then read", pipelineWrittenBeforeReading},
+		faultCase{"write then read, mixed", mixedPipelineWrittenBeforeReading},
 		faultCase{"slow reader", slowReader},
 		faultCase{"slow subscriber", slowSubscriber},
 		faultCase{"huge value", hugeValue},
@@ -54,6 +56,22 @@ func pipelineWrittenBeforeReading(t *testing.T, d *deployment) {
 	}
 }
 
+// These commands make the proxy wait for earlier replies, change connections, or stream a request.
+func mixedPipelineWrittenBeforeReading(t *testing.T, d *deployment) {
+	const rounds = 5
+	c, value := d.connect(t).shrinkBuffers(), strings.Repeat("v", 2<<20)
+	for range rounds {
+		c.send("SET {b}mixed", value)
+		c.sendAll("GET {b}mixed", "SELECT 0", "RPUSH {a}mixed v", "BLPOP {a}mixed 0", "WATCH {b}mixed", "MULTI", "GETDEL {b}mixed", "EXEC")
+	}
+	for range rounds {
+		c.expectNext("OK")
+		require.True(t, c.read() == value)
+		c.expectNext("OK", "1", "[{a}mixed v]", "OK", "OK", "QUEUED")
+		require.True(t, c.read() == "["+value+"]")
+	}
+}
+
 func slowReader(t *testing.T, d *deployment) {
 	const requests = 200
 	progresses := startBystander(t, d)
@@ -73,11 +91,11 @@ func slowReader(t *testing.T, d *deployment) {
 func slowSubscriber(t *testing.T, d *deployment) {
 	d.configure(t, "client-output-buffer-limit", "pubsub 1mb 0 0")
 	progresses := startBystander(t, d)
-	slow, fast, publisher, message := d.connect(t).shrinkBuffers(), d.connect(t), d.connect(t), strings.Repeat("m", 50_000)
+	slow, fast, publisher, message := d.connect(t).shrinkBuffers(), d.connect(t), d.connect(t), strings.Repeat("m", 10_000)
 	slow.do("SUBSCRIBE feed")
 	fast.do("SUBSCRIBE feed")
 	for sent, receivers := 0, "2"; receivers == "2"; sent += len(message) {
-		require.Less(t, sent, 1<<30, "the slow subscriber is never closed")
+		require.Less(t, sent, 1<<27, "the slow subscriber is never closed")
 		receivers = publisher.do("PUBLISH feed", message)
 		require.True(t, fast.read() == "[message feed "+message+"]")
 	}
@@ -113,11 +131,12 @@ func oversizedRequest(setting string) func(*testing.T, *deployment) {
 }
 
 func oversizedReply(t *testing.T, d *deployment) {
-	onServer(t, d.master(), "SETRANGE {b}oversized-reply 4000000 v")
+	// Small elements, because Valkey does not count large values against the limit.
+	onServer(t, d.master(), "RPUSH {b}oversized-reply", slices.Repeat([]string{strings.Repeat("v", 1000)}, 2000)...)
 	d.configure(t, "client-output-buffer-limit", "normal 1mb 0 0")
 	progresses := startBystander(t, d)
 	for range 5 {
-		require.Regexp(t, `^(-ERR |\(closed\))`, d.connect(t).try("GET {b}oversized-reply"))
+		require.Regexp(t, `^(-ERR |\(closed\))`, d.connect(t).try("LRANGE {b}oversized-reply 0 -1"))
 		progresses()
 	}
 }
@@ -193,13 +212,16 @@ func pausedWrites(t *testing.T, d *deployment) {
 
 func killScript(t *testing.T, d *deployment) {
 	d.configure(t, "lua-time-limit", "20")
-	kills := map[string][]string{"SCRIPT KILL": {"EVAL", "while true do end", "1", "{b}k"}}
+	shard := len(d.shards) - 1 // not the one that gets commands without keys
+	master, key := d.shards[shard][0], shardTags[shard]
+	kills := map[string][]string{"SCRIPT KILL": {"EVAL", "while true do end", "1", key}}
 	if !d.before(7, 0) {
-		onServer(t, d.master(), "FUNCTION LOAD", "#!lua name=spin\nredis.register_function('spin', function() while true do end end)")
-		kills["FUNCTION KILL"] = []string{"FCALL", "spin", "1", "{b}k"}
+		onServer(t, master, "FUNCTION LOAD", "#!lua name=spin\nredis.register_function('spin', function() while true do end end)")
+		kills["FUNCTION KILL"] = []string{"FCALL", "spin", "1", key}
 	}
 	for kill, spin := range kills {
-		runner, other, server := d.connect(t), d.connect(t), dialWire(t, d.master().Addr())
+		operator, worker := d.addUser(t, ""), d.login(t, d.addUser(t, ""))
+		runner, other, server := d.connect(t), d.connect(t), dialWire(t, master.Addr())
 		defer server.do(kill) // after a failure, so that the cleanup can reach the server
 		runner.send(spin[0], spin[1:]...)
 		fixture.Until(t, replyPatience, func() error {
@@ -208,9 +230,12 @@ func killScript(t *testing.T, d *deployment) {
 			}
 			return nil
 		})
-		other.expectError("BUSY", "GET {b}k")
-		d.connect(t).expect("OK", kill)
+		other.expectError("BUSY", "GET", key)
+		// This needs a new server connection, which the busy server does not let the proxy verify.
+		worker.expectError("BUSY", "BLPOP", key, "0")
+		// The proxy has no connection yet for the operator's user.
+		d.login(t, operator).expect("OK", kill)
 		require.Contains(t, runner.read(), "killed")
-		other.eventually("OK", "SET {b}k v")
+		other.eventually("OK", "SET", key, "v")
 	}
 }
