@@ -169,7 +169,7 @@ func (c *RedisCluster) addNodes(b *Bed, o RedisClusterOptions) error {
 		return nil
 	}
 	for _, n := range c.Nodes {
-		if err := os.WriteFile(filepath.Join(filepath.Dir(n.Conf), "nodes.conf"), []byte(c.table(n, len(o.Layout))), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(filepath.Dir(n.Conf), "nodes.conf"), []byte(c.table(n, len(o.Layout), b.Programs.Release)), 0o644); err != nil {
 			return err
 		}
 	}
@@ -186,7 +186,7 @@ func (b *Bed) nodePorts() (port, bus int) {
 }
 
 // table is the nodes.conf of a node: the lines of CLUSTER NODES, and the epochs.
-func (c *RedisCluster) table(of *Node, shards int) string {
+func (c *RedisCluster) table(of *Node, shards int, release Release) string {
 	var b strings.Builder
 	for _, n := range c.Nodes {
 		m := c.first(n.Shard)
@@ -197,7 +197,11 @@ func (c *RedisCluster) table(of *Node, shards int) string {
 		if n == of {
 			flags = "myself," + flags
 		}
-		fmt.Fprintf(&b, "%s %s@%d %s %s 0 0 %d connected%s\n", n.ID, n.Addr(), n.bus, flags, master, n.Shard+1, owned)
+		shardID := ""
+		if !release.Before(7, 2) { // Valkey 9.1 crashes on SPUBLISH if its file had none
+			shardID = fmt.Sprintf(",,shard-id=%x", sha1.Sum([]byte(m.ID)))
+		}
+		fmt.Fprintf(&b, "%s %s@%d%s %s %s 0 0 %d connected%s\n", n.ID, n.Addr(), n.bus, shardID, flags, master, n.Shard+1, owned)
 	}
 	fmt.Fprintf(&b, "vars currentEpoch %d lastVoteEpoch 0\n", shards)
 	return b.String()
