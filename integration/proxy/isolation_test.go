@@ -220,6 +220,7 @@ func killScript(t *testing.T, d *deployment) {
 		kills["FUNCTION KILL"] = []string{"FCALL", "spin", "1", key}
 	}
 	for kill, spin := range kills {
+		d := d.withProxy(t, "--threads", "1") // has no connection for reads yet
 		operator, worker := d.addUser(t, ""), d.login(t, d.addUser(t, ""))
 		runner, other, server := d.connect(t), d.connect(t), dialWire(t, master.Addr())
 		defer server.do(kill) // after a failure, so that the cleanup can reach the server

@@ -128,7 +128,7 @@ func largeMGET(t *testing.T, d *deployment) {
 }
 
 func idleClients(t *testing.T, d *deployment) {
-	const warmUp, measured, batch = 2000, 6000, 50
+	const warmUp, measured, batch = 1000, 8000, 50
 	d = d.withProxy(t, "--threads", "1")
 	add := func(n int) int {
 		for range n / batch {
