@@ -104,7 +104,8 @@ func (s *session) layoutChanged() {
 func (s *session) stateLost(c *conn, planned bool) {
 	st := s.state
 	switch {
-	case c.rejection != nil && st.change != nil:
+	case c.rejection != nil && st.change != nil && (st.change.changed != nil || len(st.subs)+len(st.modes) == 0):
+		// If the server also rejects the state that remains, the next case ends the attempts.
 		st.change.fail(s, c.rejection.reply)
 	case c.rejection != nil && st.stale, st.bound == c, len(c.subs) > 0 && !planned:
 		s.abort() // a subscriber must know that it may have missed messages
