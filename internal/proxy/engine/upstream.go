@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -202,7 +203,10 @@ func (p *pool) sharedConn(l lane, duringBusy bool) *conn {
 			return c
 		}
 	}
-	if stalled != nil || p.upstream.rejection == "" {
+	if strings.HasPrefix(p.upstream.rejection, "-BUSY ") {
+		return nil // the client gets that error instead of waiting behind the script
+	}
+	if stalled != nil || !strings.HasPrefix(p.upstream.rejection, "-ERR max number of clients") {
 		return stalled
 	}
 	// The server has no room for another connection, so the lanes share one.
