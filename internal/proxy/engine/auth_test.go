@@ -247,15 +247,40 @@ func TestSelectInsideATransactionAffectsOnlyItsClient(t *testing.T) {
 		exec := s.expect("EXEC SELECT 2; SET a 1")
 		h.advance(sweepTime)
 		exec.reply(array(ok, ok)).conn.db = 2
+		c.expect(ok, queued, queued)
 		if c.expectNothing(); !staysConnected {
 			c.close()
 			h.advance(holdTime)
 		}
 		h.route(s)
 		if staysConnected {
-			c.expect(ok, queued, queued, array(ok, ok))
+			c.expect(array(ok, ok))
 			require.Equal(t, 2, c.roundTrip(s, "GET a").db)
 		}
 		require.Zero(t, h.connect().roundTrip(s, "BLPOP a 0").db)
 	}
+}
+
+// Rule: P-43, P-57.
+func TestRejectedModeDoesNotCauseReconnects(t *testing.T) {
+	h, s := start(t, master)
+	c := h.connect().useRESP3().subscribe("x")
+	c.send("CLIENT NO-EVICT ON").expect(ok)
+	s.intercept("subscribe y")
+	c.send("SUBSCRIBE y")
+	s.expect("subscribe y")
+	next := h.newServer()
+	next.scripted["CLIENT NO-EVICT"] = noPerm
+	h.route(next)
+	c.expect(closed)
+	require.Less(t, next.dials.Load(), int64(5))
+}
+
+// Rule: P-43.
+func TestSelectAfterARefusedMulti(t *testing.T) {
+	h, s := start(t, master)
+	s.scripted["MULTI"] = noPerm
+	c := h.connect().send("MULTI", "SELECT 2", "EXEC")
+	c.expect(noPerm, ok, "-ERR EXEC without MULTI\r\n")
+	require.Equal(t, 2, c.roundTrip(s, "SET a 1").db)
 }

@@ -218,3 +218,27 @@ func TestScanStaysOnItsReplica(t *testing.T) {
 	require.True(t, sc.step(second, "77", "0"))
 	sc.roundTrip(first, "GET a")
 }
+
+// Rule: P-73.
+func TestCommandsForAllMastersWaitForTheTopology(t *testing.T) {
+	h := newHarness(t, cluster)
+	counter, scanner := h.connect().send("DBSIZE"), h.connect().send("SCAN 0")
+	first, second := h.newServer(), h.newServer()
+	first.scripted["SCAN"] = array(bulk("0"), array())
+	first.scripted["DBSIZE"], second.scripted["DBSIZE"] = integer(2), integer(3)
+	h.route(first, second)
+	counter.expect(integer(5))
+	require.NotEqual(t, "0", decode(scanner.next()).Elems[0].Str)
+}
+
+// Rule: P-77.
+func TestAskingPrecedesItsCommandInFrontOfOneShard(t *testing.T) {
+	h, s := start(t, master)
+	c := h.connect()
+	c.send("ASKING").expect(ok)
+	s.intercept("ASKING")
+	c.send("GET a")
+	require.Same(t, s.expect("ASKING").reply(ok).conn, s.expect("GET a").reply(null).conn)
+	c.expect(null)
+	c.roundTrip(s, "GET a")
+}

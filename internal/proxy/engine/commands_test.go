@@ -243,3 +243,16 @@ func TestClientReply(t *testing.T) {
 		require.Equal(t, s.count("CLIENT REPLY"), s.count("CLIENT REPLY ON"))
 	})
 }
+
+// Rule: P-49, P-61.
+func TestResultsInsideATransactionAreTranslated(t *testing.T) {
+	each(t, writable, func(t *testing.T, h *harness, s *server) {
+		c := h.connect().send("MULTI", "CLIENT SETNAME me", "CLIENT ID", "HSCAN a 0", "EXEC")
+		s.expect("EXEC CLIENT SETNAME me; CLIENT ID; HSCAN a 0").reply(array(ok, integer(99), array(bulk("77"), array())))
+		c.expect(ok, queued, queued, queued)
+		results := decode(c.next()).Elems
+		require.EqualValues(t, 1, results[1].Int)
+		require.True(t, (&scan{c, "HSCAN a", results[2].Elems[0].Str}).step(s, "77", "0"))
+		c.send("CLIENT GETNAME").expect(bulk("me"))
+	})
+}

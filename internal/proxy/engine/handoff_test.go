@@ -266,3 +266,41 @@ func TestFailedHotRestart(t *testing.T) {
 		second.roundTrip(s, "GET d")
 	})
 }
+
+// Rule: P-112.
+func TestClientsOfTheReleasedEngine(t *testing.T) {
+	h, s := start(t, master)
+	resume := func(state releasedState) *client {
+		pair := socketPair()
+		c := &client{peer: peer{fd: pair[1]}, network: h.network}
+		h.clients, state.Files = append(h.clients, c), []int{pair[0]}
+		h.TakeOver(throughGob[engine.Client](state))
+		return c
+	}
+	plain := resume(releasedState{Login: encode("auth app pw"), DB: 2, In: []byte(encode("GET a")), Out: []byte(ok)})
+	require.Equal(t, "app/2", s.expect("GET a").reply(null).identity())
+	plain.expect(ok, null)
+
+	resume(releasedState{Moves: true, Subscriptions: map[string][]string{"subscribe": {"x"}}}).expectMessage(s, "x")
+	resume(releasedState{Watch: true, Lost: true}).send("MULTI", "INCR a", "EXEC").expect(ok, queued, nullArray)
+	resume(releasedState{Multi: true, Lost: true}).send("EXEC").expectContains("the master changed")
+
+	tracker := resume(releasedState{Proto: 3, Tracking: encode("CLIENT TRACKING ON OPTIN")})
+	tracker.expect(invalidateAll)
+	tracker.send("CLIENT CACHING YES").expect(ok)
+
+	s.passwords["default"] = "secret"
+	resume(releasedState{CameAt: h.now()}).send("GET a").expect(noAuth)
+}
+
+// Rule: P-44, P-112.
+func TestClientWithUndescribedStateEndsWithItsConnection(t *testing.T) {
+	h, s := start(t, master)
+	c, next := h.connect(), h.newEngine(master)
+	c.send("CLIENT NO-EVICT ON").expect(ok)
+	next.route(s)
+	h.handOff(next, false)
+	require.Equal(t, []string{"CLIENT NO-EVICT ON"}, c.roundTrip(s, "GET a").modes)
+	next.switchOver(s)
+	c.expect(closed)
+}

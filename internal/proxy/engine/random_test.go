@@ -19,7 +19,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "first seed of TestRandomSessions")
-	seeds     = flag.Uint64("seeds", 2, "number of seeds that TestRandomSessions runs for each topology")
+	seeds     = flag.Uint64("seeds", 3, "number of seeds that TestRandomSessions runs for each topology")
 )
 
 // pipelines are what random clients send. Each @ becomes a key that no other request has, and each
@@ -73,6 +73,9 @@ func TestRandomSessions(t *testing.T) {
 				r := &randomRun{harness: newHarness(t, kind, func(o *engine.Options) { o.Workers = 1 + int(seed%2) }), Rand: rng.New(seed),
 					executed: map[string]int{}, notExecuted: map[string]string{}}
 				r.nodes = []*server{r.newServer(), r.newServer()}
+				if seed%3 == 0 {
+					r.SetLimits(engine.Limits{MaxClients: 100, ClientBuffer: 400 << 10, TotalBuffer: 600 << 10})
+				}
 				for range 1500 {
 					r.act()
 					r.step()
@@ -103,6 +106,7 @@ func (r *randomRun) act() {
 	case n < 920:
 		r.clock.Add(int64(pick(r, []time.Duration{time.Millisecond, sweepTime / 10, sweepTime / 10, sweepTime, 4 * sweepTime})))
 	case n < 940:
+		clear(s.scripted)
 		r.route(r.nodes...)
 	case n < 960 && len(s.open()) > 0:
 		if c := pick(r, s.open()); len(c.subs) > 0 && len(c.pending) == 0 {
@@ -139,7 +143,11 @@ func (r *randomRun) disturb(m *modelClient) {
 		}
 		r.nodes[0] = r.newServer()
 		r.route(r.nodes...)
-	case 9: // a hot restart that fails
+	case 9:
+		s := r.nodes[0]
+		refusal := pick(r, []string{"-ERR max number of clients reached\r\n", "-BUSY script\r\n", loading, wrongPass, noPerm})
+		s.scripted[pick(r, []string{"ROLE", "CLUSTER", "AUTH app", "HELLO", "CLIENT", "subscribe", "ssubscribe", "unsubscribe", "WATCH", "UNWATCH", "SELECT"})] = refusal
+	case 10, 11: // a hot restart that fails
 		gone := make(chan *engine.Client, 64)
 		r.HandOff(&engine.HandoffSink{HasRoom: func() bool { return true }, Take: func(c *engine.Client) { gone <- c }, Detailed: true})
 		r.settle()
@@ -319,6 +327,9 @@ func (r *randomRun) checkResult(m *modelClient, words []string, v resp.Value) {
 
 // recover ends the faults. Each client must then get its replies or be closed, and the engine must come to rest.
 func (r *randomRun) recover() {
+	for _, s := range r.nodes {
+		clear(s.scripted)
+	}
 	r.route(r.nodes...)
 	for _, m := range r.models {
 		m.out, m.paused = append(m.out, m.unsent...), false

@@ -252,3 +252,16 @@ func TestRequestDoesNotOvertakeAfterASlotMoves(t *testing.T) {
 	first.expect("SET a 2").reply(ok)
 	c.expect(ok, ok)
 }
+
+// Rule: P-46, P-79.
+func TestUnexpectedReplyClosesTheConnection(t *testing.T) {
+	each(t, writable, func(t *testing.T, h *harness, s *server) {
+		c := h.connect().send("SET a 1")
+		s.expect("SET a 1").reply(ok + integer(1)).conn.awaitClose()
+		c.expect(ok)
+		c.send("SET a 2")
+		s.expect("SET a 2").reply("nonsense\r\n")
+		c.expect(closed)
+		require.Contains(t, h.logged(), "unexpected reply")
+	})
+}

@@ -466,3 +466,34 @@ func TestClientCachingPrecedesItsCommand(t *testing.T) {
 	c.expect(ok, ok, null)
 	c.roundTrip(second, "GET a")
 }
+
+// Rule: P-44.
+func TestMessagesDoNotWaitForABlockedCommand(t *testing.T) {
+	each(t, writable, func(t *testing.T, h *harness, s *server) {
+		c := h.connect().useRESP3().subscribe("x").send("GET a", "BLPOP a 0")
+		message := s.subscriber("subscribe x").push("message", "x", "early")
+		c.expectNothing()
+		s.expect("GET a").reply(null)
+		pop := s.expect("BLPOP a 0")
+		c.expect(null, message)
+		pop.reply(ok)
+		c.expect(ok)
+	})
+}
+
+// Rule: P-92, I-47.
+func TestNothingIsFetchedForASlowSubscriber(t *testing.T) {
+	h, s := start(t, master)
+	c := h.connect().subscribe("x")
+	c.paused = true
+	conn, message := s.subscriber("subscribe x"), ""
+	for range 400 {
+		message = conn.push("message", "x", strings.Repeat("m", 10000))
+	}
+	h.settle()
+	require.Greater(t, len(conn.out), 2<<20)
+	c.paused = false
+	for range 400 {
+		c.expect(message)
+	}
+}
