@@ -29,7 +29,7 @@ var pipelines = []string{
 	"EVAL return 1 @", "EVALSHA 63143b6f8007b98c53ca2149822777b3566f9241 1 @", "MODULE.WRITE @", "XREAD BLOCK 0 STREAMS @ $",
 	"MULTI|INCR @|EXEC", "MULTI|GET @|EXEC", "MULTI|INCR @|INCR @", "MULTI|EXEC", "EXEC", "EXEC", "DISCARD", "WATCH @", "WATCH @|MULTI|INCR @|EXEC", "UNWATCH",
 	"SELECT #", "AUTH app pw", "AUTH admin pw", "AUTH app wrong", "HELLO 3", "HELLO 3", "HELLO 2", "RESET", "PING", "GET", "MONITOR",
-	"SUBSCRIBE c#", "UNSUBSCRIBE c#", "SUBSCRIBE c#|RESET", "PSUBSCRIBE __key*|PUNSUBSCRIBE __key*", "SSUBSCRIBE c#", "SUNSUBSCRIBE c#",
+	"PUBLISH c# x", "SUBSCRIBE c#", "UNSUBSCRIBE c#", "SUBSCRIBE c#|RESET", "PSUBSCRIBE __key*|PUNSUBSCRIBE __key*", "SSUBSCRIBE c#", "SUNSUBSCRIBE c#",
 	"CLIENT TRACKING ON OPTIN", "CLIENT TRACKING OFF", "CLIENT CACHING YES", "CLIENT NO-EVICT ON", "CLIENT LIST", "CLIENT SETNAME n", "CLIENT UNBLOCK #", "CLIENT KILL ID 1#",
 	"WAIT 1 50", "INCR @|WAIT 1 50", "SCAN 0", "HSCAN @ 7", "DBSIZE", "SCRIPT FLUSH", "SCRIPT KILL", "ASKING", "READONLY",
 }
@@ -138,11 +138,7 @@ func (r *randomRun) disturb(m *modelClient) {
 		slices.Reverse(r.nodes)
 		r.route(r.nodes...)
 	case 8:
-		if r.IntN(2) == 0 {
-			r.nodes[0].crash()
-		}
-		r.nodes[0] = r.newServer()
-		r.route(r.nodes...)
+		r.replaceNode()
 	case 9:
 		s := r.nodes[0]
 		refusal := pick(r, []string{"-ERR max number of clients reached\r\n", "-BUSY script\r\n", loading, wrongPass, noPerm})
@@ -155,6 +151,19 @@ func (r *randomRun) disturb(m *modelClient) {
 			r.TakeOver(throughGob[engine.Client](<-gone))
 		}
 	}
+}
+
+func (r *randomRun) replaceNode() {
+	former := r.node(r.nodes[0])
+	if r.IntN(2) == 0 {
+		r.nodes[0].crash()
+		former.Writes = engine.WritesHeld
+	}
+	if r.nodes[0], former.Standby = r.newServer(), true; r.topology != cluster {
+		r.route(r.nodes...)
+		return
+	}
+	r.update(clusterOf([]engine.Node{r.node(r.nodes[0]), r.node(r.nodes[1]), former}, func(slot int) int { return slot * 2 / slots.Count }))
 }
 
 func (r *randomRun) sendFrom(m *modelClient) {
