@@ -47,28 +47,28 @@ var applications = []struct {
 func TestApplicationsAtOneAddress(t *testing.T) {
 	t.Parallel()
 	program(t, "redis-cli")
-	bed := fixture.Bed(t)
+	bed, r := reportingBed(t)
 	// A busy machine is no reason for a failover, a dead process is one at once.
-	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: 10 * time.Second, FailoverTimeout: 30 * time.Second,
+	c := fixture.Cluster(r.on(t), bed, testbed.ClusterOptions{DownAfter: 10 * time.Second, FailoverTimeout: 30 * time.Second,
 		Lines: []string{"#gosentinel refused-after mm 100"}})
 	all := startAll(t, bed, func(a *application) {
 		a.prefix = a.name + ":"
-		fixture.Proxy(t, bed, a.name+"-proxy", a.addr, c.Name, c.Sentinels, "--hold", "60000")
+		fixture.Proxy(r.on(t), bed, a.name+"-proxy", a.addr, c.Name, c.Sentinels, "--hold", "60000")
 	})
-	planned := func(words ...string) func(*testing.T) {
-		return func(t *testing.T) {
+	planned := func(words ...string) func(testing.TB) {
+		return func(t testing.TB) {
 			byHand(t, c, must(c.Master()), words...)
 			require.NoError(t, c.Settle(patience))
 		}
 	}
 	for _, tc := range []struct {
 		name    string
-		change  func(*testing.T)
+		change  func(testing.TB)
 		allowed allowed
 	}{
 		{"FAILOVER", planned(), allowed{lost: true}},
 		{"FAILOVER COORDINATED", planned("COORDINATED", "TIMEOUT", "20000"), allowed{}},
-		{"kill -9", func(t *testing.T) {
+		{"kill -9", func(t testing.TB) {
 			old := must(c.Master())
 			old.Kill()
 			_, err := c.Agree(old, patience)
@@ -76,22 +76,22 @@ func TestApplicationsAtOneAddress(t *testing.T) {
 		}, allowed{lost: true, closed: true}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			workThrough(t, all, tc.change, tc.allowed)
+			workThrough(t, r, all, tc.change, tc.allowed)
 		})
 	}
 }
 
 // workThrough has all of them work before, during and after a change, and looks at what each
 // has seen of it.
-func workThrough(t *testing.T, all []*application, change func(*testing.T), bounds allowed) {
+func workThrough(t *testing.T, r *report, all []*application, change func(testing.TB), bounds allowed) {
 	t.Helper()
 	for _, a := range all {
-		a.goesOn(t, 10)
-		a.begin(t)
+		a.goesOn(r.on(t), 10)
+		a.begin(r.on(t))
 	}
-	change(t)
+	change(r.on(t))
 	for _, a := range all {
-		t.Run(a.name, func(t *testing.T) {
+		r.run(t, a.name, func(t testing.TB) {
 			a.goesOn(t, 10)
 			a.check(t, bounds)
 		})

@@ -18,13 +18,13 @@ import (
 func TestApplicationsBeforeACluster(t *testing.T) {
 	t.Parallel()
 	program(t, "redis-cli")
-	bed := fixture.Bed(t)
+	bed, r := reportingBed(t)
 	fixture.Needs(t, bed.HasNetwork(), "127.0.0.0/8")
 	c, err := bed.RedisCluster(testbed.RedisClusterOptions{Layout: [][]int{{0, 1}, {1, 2}, {2, 0}}, NodeTimeout: 3 * time.Second})
-	require.NoError(t, err)
+	require.NoError(r.on(t), err)
 	all := startAll(t, bed, func(a *application) {
 		a.prefix, a.alone = "{"+a.name+"}:", true // all keys are in one slot
-		fixture.ProxyWith(t, bed, a.name+"-proxy", a.addr, "--cluster", c.Nodes[0].Addr(), "--hold", "60000")
+		fixture.ProxyWith(r.on(t), bed, a.name+"-proxy", a.addr, "--cluster", c.Nodes[0].Addr(), "--hold", "60000")
 	})
 	var masters, replicas []*testbed.Redis
 	for shard := range 3 {
@@ -32,30 +32,30 @@ func TestApplicationsBeforeACluster(t *testing.T) {
 	}
 	for _, tc := range []struct {
 		name    string
-		change  func(*testing.T)
+		change  func(testing.TB)
 		allowed allowed
 	}{
-		{"CLUSTER FAILOVER", func(t *testing.T) {
+		{"CLUSTER FAILOVER", func(t testing.TB) {
 			// Not back again: Redis would have all writers wait for five seconds (docs/spec/cluster-facts.md, 3.2).
 			for k := range masters {
 				require.NoError(t, testbed.TakeOver(replicas[k], masters[k], patience))
 				masters[k], replicas[k] = replicas[k], masters[k]
 			}
 		}, allowed{more: 1}},
-		{"slots move", func(t *testing.T) {
+		{"slots move", func(t testing.TB) {
 			for _, a := range all {
 				slot := int(must(masters[0].Do("CLUSTER", "KEYSLOT", a.prefix)).Int)
 				home := slot * 3 / 16384
 				require.NoError(t, testbed.MoveSlot(slot, masters[home], masters[(home+1)%3], masters))
 			}
 		}, allowed{moving: true}},
-		{"kill -9", func(t *testing.T) {
+		{"kill -9", func(t testing.TB) {
 			masters[0].Kill()
 			fixture.Until(t, patience, replicas[0].IsMaster)
 		}, allowed{lost: true, closed: true}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			workThrough(t, all, tc.change, tc.allowed)
+			workThrough(t, r, all, tc.change, tc.allowed)
 		})
 	}
 }

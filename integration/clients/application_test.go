@@ -90,7 +90,7 @@ func (a *application) within(t *testing.T, bed *testbed.Bed, run func(atWork)) {
 }
 
 // begin forgets what happened before.
-func (a *application) begin(t *testing.T) {
+func (a *application) begin(t testing.TB) {
 	t.Helper()
 	require.NoError(t, a.read())
 	for job, did := range a.did {
@@ -100,7 +100,7 @@ func (a *application) begin(t *testing.T) {
 }
 
 // clients is how many the proxy has let in so far, this one included.
-func (a *application) clients(t *testing.T) int64 {
+func (a *application) clients(t testing.TB) int64 {
 	t.Helper()
 	c, err := testbed.DialTimeout(a.addr, "", patience)
 	require.NoError(t, err)
@@ -111,7 +111,7 @@ func (a *application) clients(t *testing.T) int64 {
 }
 
 // goesOn waits until each job has had some more turns.
-func (a *application) goesOn(t *testing.T, turns int) {
+func (a *application) goesOn(t testing.TB, turns int) {
 	t.Helper()
 	require.NoError(t, a.read())
 	from := map[string]int{}
@@ -124,7 +124,7 @@ func (a *application) goesOn(t *testing.T, turns int) {
 		}
 		for job := range jobs {
 			if did := a.job(job); did.turns < from[job]+turns {
-				return fmt.Errorf("%s: %s has had %d more turns, want %d; errors: %q", a.name, job, did.turns-from[job], turns, did.errors)
+				return fmt.Errorf("%s: %s has had %d more turns, want %d; errors: %s", a.name, job, did.turns-from[job], turns, briefly(did.errors))
 			}
 		}
 		return nil
@@ -132,7 +132,7 @@ func (a *application) goesOn(t *testing.T, turns int) {
 }
 
 // check looks at all that has happened since begin.
-func (a *application) check(t *testing.T, may allowed) {
+func (a *application) check(t testing.TB, may allowed) {
 	t.Helper()
 	connected := a.clients(t) - 1 - a.client
 	require.NoError(t, a.read())
@@ -163,9 +163,11 @@ func (a *application) check(t *testing.T, may allowed) {
 		}
 	}
 	if !may.closed && connected > 0 {
-		wrong = append(wrong, "somebody has connected again")
+		wrong = append(wrong, fmt.Sprintf("new connections to the proxy: %d", connected))
 	}
-	require.Empty(t, wrong)
+	if len(wrong) > 0 {
+		t.Errorf("%s", briefly(wrong))
+	}
 }
 
 func (a *application) job(name string) *tally {
@@ -181,22 +183,34 @@ func (a *application) job(name string) *tally {
 // read takes what the logs have had since.
 func (a *application) read() error {
 	for _, log := range a.logs {
-		f, err := os.Open(log.path)
+		lines, err := log.newLines()
 		if err != nil {
 			return err
 		}
-		text, err := io.ReadAll(io.NewSectionReader(f, log.at, 1<<62))
-		f.Close()
-		if err != nil {
-			return err
-		}
-		text = text[:bytes.LastIndexByte(text, '\n')+1]
-		log.at += int64(len(text))
-		for line := range strings.Lines(string(text)) {
-			a.hear(strings.TrimSpace(line))
+		for _, line := range lines {
+			a.hear(line)
 		}
 	}
 	return nil
+}
+
+// newLines returns the complete lines that were added since the previous call.
+func (j *journal) newLines() (lines []string, err error) {
+	f, err := os.Open(j.path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.NewSectionReader(f, j.at, 1<<62))
+	if err != nil {
+		return nil, err
+	}
+	text = text[:bytes.LastIndexByte(text, '\n')+1]
+	j.at += int64(len(text))
+	for line := range strings.Lines(string(text)) {
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	return lines, nil
 }
 
 // hear takes a line of a log: the job, what has come of a turn, and more about it.

@@ -83,7 +83,7 @@ func TestClientThroughFailover(t *testing.T) {
 
 // byHand fails over by command, to which words are added, and returns the new
 // master when the old one follows it.
-func byHand(t *testing.T, c *testbed.Cluster, old *testbed.Redis, words ...string) *testbed.Redis {
+func byHand(t testing.TB, c *testbed.Cluster, old *testbed.Redis, words ...string) *testbed.Redis {
 	t.Helper()
 	fixture.Until(t, 30*time.Second, func() error { // the last failover may still be under way
 		_, err := c.Sentinels[0].Do(append([]string{"SENTINEL", "FAILOVER", c.Name}, words...)...)

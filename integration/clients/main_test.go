@@ -26,7 +26,7 @@ func program(t *testing.T, name string) string {
 }
 
 // start runs a program until the Bed is closed.
-func start(t *testing.T, bed *testbed.Bed, name string, argv ...string) *testbed.Process {
+func start(t testing.TB, bed *testbed.Bed, name string, argv ...string) *testbed.Process {
 	t.Helper()
 	p, err := bed.Program(name, argv...)
 	require.NoError(t, err)
