@@ -7,6 +7,9 @@
 // The programs of testdata are the clients, those of testdata/address for the latter. They and what they need are
 // installed by the script install.
 //
+// The programs in testdata/frameworks run BullMQ, socket.io, Celery and Sidekiq
+// through the proxy.
+//
 // The daemon is built afresh for each run. The flag -sentinel runs the same
 // tests on another binary instead, such as the original.
 package clients

@@ -1,0 +1,179 @@
+package clients
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
+)
+
+// framework is one configuration of a program in testdata/frameworks.
+type framework struct {
+	name     string
+	commands [][]string
+	env      []string
+	streams  []string // the kinds of operation that must complete
+	// lossy says that Redis itself drops its messages at a switchover, so it only has to resume.
+	lossy bool
+}
+
+func bullMQ(t *testing.T, prefix string) framework {
+	return framework{
+		name: "BullMQ", commands: [][]string{{nodeWith(t, "bullmq"), testdata("frameworks/bullmq.js")}},
+		env: []string{"PREFIX=" + prefix}, streams: []string{"job", "event", "delayed", "flow", "getWorkers"},
+	}
+}
+
+func socketIO(t *testing.T, bed *testbed.Bed, adapter string) framework {
+	return framework{
+		name: "socket.io-" + adapter, commands: [][]string{{nodeWith(t, "@socket.io/redis-adapter"), testdata("frameworks/socketio.js")}},
+		env:     []string{"ADAPTER=" + adapter, fmt.Sprintf("PORTS=%d,%d", bed.Port(), bed.Port())},
+		streams: []string{"a-to-b", "b-to-a", "fetchSockets"},
+	}
+}
+
+// socketIOAdapters returns the adapters that the server supports.
+func socketIOAdapters(t *testing.T, bed *testbed.Bed, cluster bool) []framework {
+	all := []framework{socketIO(t, bed, "default")}
+	if !bed.Programs.Release.Before(7, 0) {
+		sharded := socketIO(t, bed, "sharded")
+		// A demoted cluster master ends its shard subscriptions, and still accepts SPUBLISH.
+		sharded.lossy = cluster
+		all = append(all, sharded)
+	}
+	return all
+}
+
+func celery(t *testing.T, prefix string, streams ...string) framework {
+	_, err := os.Stat("/usr/lib/python3/dist-packages/celery")
+	fixture.Needs(t, err == nil, "python3-celery")
+	app := []string{"/usr/bin/python3", testdata("frameworks/celeryapp.py")}
+	return framework{
+		name: "Celery", commands: [][]string{slices.Concat(app, []string{"worker"}), slices.Concat(app, streams)},
+		env: []string{"PREFIX=" + prefix}, streams: streams,
+	}
+}
+
+func sidekiq(t *testing.T, namespace string) framework {
+	app := testdata("frameworks/sidekiqapp.rb")
+	return framework{
+		name: "Sidekiq", commands: [][]string{{program(t, "sidekiq"), "-r", app, "-q", "default", "-q", "low"}, {program(t, "ruby"), app}},
+		env: []string{"PREFIX=" + namespace}, streams: []string{"job", "second-queue", "ProcessSet"},
+	}
+}
+
+// nodeWith returns the path of Node.js, and skips the test if an npm package is missing.
+func nodeWith(t *testing.T, pkg string) string {
+	path := program(t, "node")
+	fixture.Needs(t, exec.Command(path, "-e", "require.resolve('"+pkg+"')").Run() == nil, pkg+" (npm)")
+	return path
+}
+
+func (f framework) named(name string) framework {
+	f.name = name
+	return f
+}
+
+func startFrameworks(t testing.TB, bed *testbed.Bed, proxy string, frameworks ...framework) (all []*workload) {
+	t.Helper()
+	for _, f := range frameworks {
+		w := &workload{framework: f, started: position{}, done: map[operation]bool{}}
+		for i, command := range f.commands {
+			p := start(t, bed, fmt.Sprint(f.name, "-", i+1), slices.Concat([]string{"env", "PROXY=" + proxy}, f.env, command)...)
+			w.processes, w.logs = append(w.processes, p), append(w.logs, &journal{path: p.Log})
+		}
+		all = append(all, w)
+	}
+	return all
+}
+
+// switchOverAndCrash checks that the frameworks do not notice a switchover and resume after a crash.
+func switchOverAndCrash(t *testing.T, r *report, all []*workload, switchOver, crash func(testing.TB)) {
+	for _, phase := range []struct {
+		name   string
+		change func(testing.TB)
+		check  func(*workload, testing.TB)
+	}{
+		{"startup", func(testing.TB) {}, (*workload).completesAll},
+		{"switchover", switchOver, (*workload).survivesSwitchover},
+		{"crash", crash, (*workload).resumes},
+	} {
+		phase.change(r.on(t))
+		// A framework that has failed would only repeat its failure in the next phase.
+		all = slices.DeleteFunc(all, func(w *workload) bool {
+			return !r.run(t, phase.name+"/"+w.name, func(t testing.TB) { phase.check(w, t) })
+		})
+	}
+}
+
+// With their default settings, the frameworks share one proxy. A coordinated switchover loses and
+// repeats nothing and causes no error. After a crash, all work resumes without a restart.
+//
+// Rule: P-44, P-46, P-48, P-61.
+func TestFrameworksInMasterMode(t *testing.T) {
+	t.Parallel()
+	bed, r := reportingBed(t)
+	frameworks := append(socketIOAdapters(t, bed, false), bullMQ(t, ""), celery(t, "", "task", "result", "requeue", "chord"), sidekiq(t, ""))
+	// A busy machine must not cause a failover, but a refused connection does so immediately.
+	c := fixture.Cluster(r.on(t), bed, testbed.ClusterOptions{DownAfter: 10 * time.Second, FailoverTimeout: 30 * time.Second,
+		Lines: []string{"#gosentinel refused-after mm 100"}})
+	proxy := net.JoinHostPort("127.0.0.1", strconv.Itoa(bed.Port()))
+	fixture.Proxy(r.on(t), bed, "proxy", proxy, c.Name, c.Sentinels, "--hold", "60000")
+
+	switchOverAndCrash(t, r, startFrameworks(r.on(t), bed, proxy, frameworks...), func(t testing.TB) {
+		byHand(t, c, must(c.Master()), "COORDINATED", "TIMEOUT", "20000")
+		require.NoError(t, c.Settle(patience))
+	}, func(t testing.TB) {
+		old := must(c.Master())
+		old.Kill()
+		_, err := c.Agree(old, patience)
+		require.NoError(t, err)
+	})
+}
+
+// In cluster mode the job queues need a hash tag, and report CROSSSLOT without one. With it they
+// behave as in master mode while each shard in turn has a switchover, and then a crash.
+//
+// Rule: P-44, P-48, P-61, P-73, P-74.
+func TestFrameworksInClusterMode(t *testing.T) {
+	t.Parallel()
+	bed, r := reportingBed(t)
+	fixture.Needs(t, bed.HasNetwork(), "127.0.0.0/8")
+	// Kombu 5.2 does not prefix the key "unacked" in WATCH, so the tag must select that key's slot.
+	frameworks := append(socketIOAdapters(t, bed, true), bullMQ(t, "{bull}"), celery(t, "{unacked}", "task", "result", "requeue"), sidekiq(t, "{sidekiq}"))
+	unsupported := []framework{
+		bullMQ(t, "").named("BullMQ-default"),
+		sidekiq(t, "").named("Sidekiq-default"),
+		celery(t, "", "task").named("Celery-default"),
+		celery(t, "{other}", "requeue").named("Celery-other-tag"),
+		celery(t, "{unacked}chords", "chord").named("Celery-chord"),
+	}
+	c, err := bed.RedisCluster(testbed.RedisClusterOptions{NodeTimeout: 3 * time.Second})
+	require.NoError(r.on(t), err)
+	proxy := net.JoinHostPort("127.0.0.1", strconv.Itoa(bed.Port()))
+	fixture.ProxyWith(r.on(t), bed, "proxy", proxy, "--cluster", c.Nodes[0].Addr(), "--hold", "60000")
+
+	for _, w := range startFrameworks(r.on(t), bed, proxy, unsupported...) {
+		r.run(t, "CROSSSLOT/"+w.name, func(t testing.TB) { w.failsWith(t, "hash to the same slot") })
+	}
+	switchOverAndCrash(t, r, startFrameworks(r.on(t), bed, proxy, frameworks...), func(t testing.TB) {
+		for shard := range c.Shards() {
+			require.NoError(t, testbed.TakeOver(c.Shard(shard)[1].Redis, c.Shard(shard)[0].Redis, patience))
+		}
+		require.NoError(t, c.Settle(patience))
+	}, func(t testing.TB) {
+		for shard := range c.Shards() {
+			c.Shard(shard)[1].Kill()
+			fixture.Until(t, patience, c.Shard(shard)[0].IsMaster)
+		}
+	})
+}

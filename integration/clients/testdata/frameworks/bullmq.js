@@ -1,0 +1,52 @@
+// Runs BullMQ producers and workers against the proxy at $PROXY. $PREFIX, if set, is
+// BullMQ's key prefix. All other settings are the defaults.
+const assert = require("node:assert");
+const { FlowProducer, Queue, QueueEvents, Worker } = require("bullmq");
+const { done, error, repeat, until } = require("./report");
+
+const [host, port] = process.env.PROXY.split(":");
+const options = { connection: { host, port: Number(port) } };
+if (process.env.PREFIX) options.prefix = process.env.PREFIX;
+
+async function main() {
+  const queue = new Queue("jobs", options);
+  const flows = new FlowProducer(options);
+  const events = new QueueEvents("jobs", options);
+  const workers = [
+    new Worker("jobs", finishJob, options),
+    new Worker("children", async (job) => job.data.n, options),
+    new Worker("parents", finishFlow, options),
+  ];
+  for (const part of [queue, flows, events, ...workers]) part.on("error", error);
+  for (const worker of workers) worker.on("failed", (_, e) => error(e));
+  events.on("completed", ({ returnvalue }) => returnvalue.event && done("event", returnvalue.n));
+  await events.waitUntilReady();
+
+  repeat("job", 50, (n) => {
+    console.log(`start event ${n}`);
+    return queue.add("job", { n, event: true });
+  });
+  repeat("delayed", 200, (n) => queue.add("delayed", { n }, { delay: 100 }));
+  repeat("flow", 100, (n) => {
+    const children = [n, 2 * n].map((n) => ({ name: "child", queueName: "children", data: { n } }));
+    return flows.add({ name: "parent", queueName: "parents", data: { n }, children });
+  });
+  await until(async () => (await queue.getWorkers()).length > 0);
+  repeat("getWorkers", 200, async (n) => {
+    assert.equal((await queue.getWorkers()).length, 1);
+    done("getWorkers", n);
+  });
+}
+
+async function finishJob(job) {
+  done(job.name, job.data.n);
+  return job.data;
+}
+
+async function finishFlow(job) {
+  const results = Object.values(await job.getChildrenValues());
+  assert.deepEqual(results.sort((a, b) => a - b), [job.data.n, 2 * job.data.n]);
+  done("flow", job.data.n);
+}
+
+main().catch(error);

@@ -1,0 +1,49 @@
+# A Sidekiq application on the proxy at $PROXY. `sidekiq -r` runs it as a worker, and `ruby` as
+# a producer. $PREFIX, if set, is the namespace. frameworks_test.go reads the output.
+require "sidekiq"
+require "sidekiq/api"
+
+$stdout.sync = true
+def say(line) = $stdout.write("#{line.tr("\n", " ")}\n")
+
+Redis.silence_deprecations = true
+Sidekiq.logger.level = Logger::WARN
+Sidekiq.logger.formatter = proc { |_, _, _, text| "error #{text.to_s.tr("\n", " ")}\n" }
+
+options = {url: "redis://#{ENV.fetch("PROXY")}"}
+options[:namespace] = ENV["PREFIX"] unless ENV["PREFIX"].to_s.empty?
+Sidekiq.redis = options
+
+class Finish
+  include Sidekiq::Worker
+
+  def perform(stream, n) = say("done #{stream} #{n}")
+end
+
+def repeat(stream, interval)
+  Thread.new do
+    1.step do |n|
+      say "start #{stream} #{n}"
+      begin
+        yield n
+      rescue => e
+        say "error #{stream} #{n}: #{e.message}"
+      end
+      sleep interval
+    end
+  end
+end
+
+unless Sidekiq.server?
+  # The worker's heartbeat registers it. The test has the deadline.
+  sleep 0.1 while Sidekiq::ProcessSet.new(false).size.zero?
+  [
+    repeat("job", 0.05) { |n| Finish.perform_async("job", n) },
+    repeat("second-queue", 0.1) { |n| Finish.set(queue: "low").perform_async("second-queue", n) },
+    repeat("ProcessSet", 0.2) do |n|
+      queues = Sidekiq::ProcessSet.new(false).map { |process| process["queues"] }
+      raise "the workers' queues are #{queues}" unless queues == [%w[default low]]
+      say "done ProcessSet #{n}"
+    end
+  ].each(&:join)
+end
