@@ -131,6 +131,9 @@ func (s *session) helloReply(reply []byte) []byte {
 		if v.Elems[i].Str == "id" {
 			v.Elems[i+1] = resp.Int(s.id)
 		}
+		if v.Elems[i].Str == "role" && s.endpoint == Main { // a master that is being replaced may have replied
+			v.Elems[i+1] = resp.Str("master")
+		}
 	}
 	if len(v.Elems) > 0 {
 		reply = resp.Append(nil, s.protocol(), v)

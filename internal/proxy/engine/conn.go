@@ -64,6 +64,10 @@ type conn struct {
 	writer  *session // the last client that wrote on it, while that client has a mark for it
 	wroteAt time.Duration
 	marks   int
+	// replicas had the writes up to the sequence number countedAt. uncounted says that there are later ones.
+	replicas  int64
+	countedAt uint64
+	uncounted bool
 }
 
 func (c *conn) Socket() *sockets.Socket { return &c.sock }
@@ -314,6 +318,8 @@ func (c *conn) sweep() {
 			c.unblock()
 		}
 	case c.owner != nil || c.marks > 0 && c.lane != dedicated:
+	case c.marks > 0 && c.uncounted && now >= c.wroteAt+idleTime/2:
+		c.countReplicas()
 	case c.tainted && c.marks == 0 || now >= c.progressAt+idleTime && c.surplus():
 		c.close()
 	}

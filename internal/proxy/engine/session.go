@@ -67,13 +67,14 @@ type session struct {
 	partial *resp.Framer // holds the position in a request that is larger than the read buffer
 	upload  *upload
 
-	transaction *transaction
-	watch       *watch
-	state       *serverState
-	prefix      []byte // for the next request
-	writeMarks  []writeMark
-	lostWrites  bool // a connection that carried unconfirmed writes has closed
-	usesWait    bool
+	transaction  *transaction
+	watch        *watch
+	state        *serverState
+	prefix       []byte // for the next request
+	writeMarks   []writeMark
+	lostWrites   bool  // a connection that carried unconfirmed writes has closed
+	acknowledged int64 // if not 0, the replicas known to have the writes whose marks were dropped
+	usesWait     bool
 	// moved says that the layout has changed since the client connected.
 	moved bool
 

@@ -189,6 +189,7 @@ func (s *session) multi(c *command) {
 // EXEC then fails, so the server answers if it has the transaction.
 func (s *session) nested(reply string, c *command) {
 	t := s.transaction
+	t.aborted = t.aborted || c.Flags&catalog.NoMulti != 0
 	if t.conn == nil {
 		s.reply(reply)
 		return
@@ -308,8 +309,12 @@ func (s *session) finishTransaction(t *transaction, r *request, answered bool) {
 	if answered || r.via != nil {
 		s.endTransaction()
 	}
-	if c := r.conn; t.edits != nil && c != nil && c.owner == s {
-		c.lose() // it may have another database or name now
+	if c := r.conn; c != nil && c.owner == s && c.pool.identity.db != s.db {
+		// The connection has executed SELECT. It stays open, because a WAIT may need it.
+		to := c.pool.identity
+		to.db = s.db
+		c.pool.remove(c)
+		c.upstream.poolFor(to).add(c)
 	}
 }
 

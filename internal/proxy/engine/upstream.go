@@ -240,6 +240,9 @@ func (p *pool) take(s *session) *conn {
 	}
 	c := p.idle[best]
 	p.idle = slices.Delete(p.idle, best, best+1)
+	if c.writer != s {
+		c.countReplicas()
+	}
 	return c
 }
 

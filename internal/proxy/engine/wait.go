@@ -29,25 +29,59 @@ type writeMark struct {
 	conn *conn // nil for writes through a previous process
 	// request and reply are those of a WAIT that has succeeded since the last write.
 	request, reply string
+	wroteAt        uint64 // worker.sequence
+}
+
+// acknowledged returns how many replicas are known to have the mark's writes; see countReplicas.
+func (m *writeMark) acknowledged() int64 {
+	if c := m.conn; c != nil && !c.upstream.retired && c.countedAt > m.wroteAt {
+		return c.replicas
+	}
+	return 0
+}
+
+// countReplicas records how many replicas have the writes of a pooled connection, before another
+// client takes it or it is closed. That answers a later WAIT of the clients that wrote on it.
+func (c *conn) countReplicas() {
+	if c.marks == 0 || !c.uncounted {
+		return
+	}
+	c.uncounted = false
+	sentAt := c.worker.tick()
+	c.ask(resp.AppendCommand(nil, "WAIT", "0", "0"), func(reply []byte) {
+		if v := parse(reply); v.Kind == resp.Integer {
+			c.countedAt, c.replicas = sentAt, v.Int
+		}
+	})
+}
+
+// dropMark accounts for unconfirmed writes whose connection the session can no longer use.
+func (s *session) dropMark(m writeMark) {
+	n := m.acknowledged()
+	if s.lostWrites = s.lostWrites || n == 0; s.acknowledged == 0 || n < s.acknowledged {
+		s.acknowledged = n
+	}
 }
 
 func (s *session) markWrite(c *conn) {
 	if c.lane == dedicated {
-		c.writer, c.wroteAt = s, s.worker.now
+		c.writer, c.wroteAt, c.uncounted = s, s.worker.now, true
 	}
 	for i := range s.writeMarks {
 		if m := &s.writeMarks[i]; m.conn == c {
-			m.request = ""
+			m.request, m.wroteAt = "", s.worker.tick()
 			return
 		}
 	}
 	// The new write stands in for confirmed ones whose connection has gone.
 	s.writeMarks = slices.DeleteFunc(s.writeMarks, func(m writeMark) bool {
 		gone := m.conn == nil || !m.conn.sock.Open()
-		s.lostWrites = s.lostWrites || gone && m.request == "" && m.conn != nil
+		if gone && m.request == "" && m.conn != nil {
+			s.dropMark(m)
+		}
 		return gone
 	})
-	s.writeMarks = append(s.writeMarks, writeMark{conn: c})
+	s.writeMarks = append(s.writeMarks, writeMark{conn: c, wroteAt: s.worker.tick()})
 	c.marks++
 }
 
@@ -59,7 +93,7 @@ func (s *session) clearWriteMarks() {
 			}
 		}
 	}
-	s.writeMarks, s.lostWrites = nil, false
+	s.writeMarks, s.lostWrites, s.acknowledged = nil, false, 0
 }
 
 func (c *conn) reserved() bool { return c.writer != nil && c.worker.now < c.wroteAt+reserveTime }
@@ -101,15 +135,27 @@ func (s *session) waitForReplicas(c *command) {
 // query sends r to the next connection that has not confirmed, or completes it.
 func (w *replicaWait) query(r *request) {
 	s := w.session
-	for ; w.next < len(s.writeMarks) && !s.lostWrites; w.next++ {
+	for w.next < len(s.writeMarks) && !s.lostWrites {
 		m := s.writeMarks[w.next]
-		if m.conn == nil || !m.conn.sock.Open() {
-			s.lostWrites = true
-		} else if m.request != w.request {
-			s.lostWrites = !s.claim(m.conn)
-			break
-		} else {
+		open := m.conn != nil && m.conn.sock.Open()
+		if m.request == w.request && open {
 			w.lower(parse([]byte(m.reply)))
+			w.next++
+			continue
+		}
+		if open && s.claim(m.conn) {
+			break
+		}
+		s.dropMark(m)
+		s.writeMarks = slices.Delete(s.writeMarks, w.next, w.next+1)
+		if m.conn != nil {
+			m.conn.marks--
+		}
+	}
+	if n := s.acknowledged; n > 0 && !s.lostWrites {
+		// The count says nothing about AOF files, and cannot grow any more.
+		if s.lostWrites, s.acknowledged = len(w.wanted) > 1 || n < w.wanted[0], 0; !s.lostWrites {
+			w.lower(resp.Int(n))
 		}
 	}
 	switch {
