@@ -27,7 +27,7 @@ type lie string
 func (l lie) Error() string { return string(l) }
 
 // refusals begin the errors that say that nothing was executed.
-var refusals = []string{"READONLY ", "LOADING ", "MASTERDOWN ", "UNBLOCKED ", "EXECABORT "}
+var refusals = []string{"READONLY ", "LOADING ", "MASTERDOWN ", "UNBLOCKED ", "EXECABORT ", "ERR max number of clients reached"}
 
 // visitor is one client of the proxies. When its connection is closed it comes again.
 type visitor struct {
