@@ -158,6 +158,9 @@ func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
 	defer cancel()
 	results, started := make(chan error, maxCheckedServers), 0
 	err := errors.New("no master is known")
+	if len(nodes) > 1 {
+		err = errors.New("no master was checked, because none accepts writes")
+	}
 	for _, n := range nodes {
 		switch {
 		case n.Standby || started == maxCheckedServers || n.Writes != engine.WritesAllowed && len(nodes) > 1:
