@@ -105,7 +105,7 @@ var rooms = map[string]room{
 	"integration/clients":     {foreign: []string{"github.com/redis/go-redis/v9", "github.com/redis/rueidis"}},
 	"integration/page":        {own: []string{"internal/page", "sentinel"}, foreign: []string{"github.com/chromedp/chromedp", "github.com/chromedp/cdproto"}},
 	"integration/conformance": {},
-	"integration/proxy":       {},
+	"integration/proxy":       {foreign: []string{"golang.org/x/sys"}},
 	"integration/versions":    {},
 	"integration/manual":      {},
 	"integration/partition":   {foreign: []string{"golang.org/x/sys"}},
