@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,7 +15,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"gosentinel/integration/fixture"
 )
@@ -52,8 +52,11 @@ func memoryOf(t *testing.T, d *deployment, field string) int {
 func cappedProxy(t *testing.T, d *deployment, peak int, options ...string) *deployment {
 	d = d.withProxy(t, append(options, "--threads", "2")...)
 	// The Go runtime maps its heap in steps of 64 MB, and each thread has a stack.
-	limit := uint64(memoryOf(t, d, "VmData") + peak + 128*megabyte)
-	require.NoError(t, unix.Prlimit(d.PID(), unix.RLIMIT_DATA, &unix.Rlimit{Cur: limit, Max: limit}, nil))
+	limit := memoryOf(t, d, "VmData") + peak + 128*megabyte
+	prlimit, err := exec.LookPath("prlimit")
+	fixture.Needs(t, err == nil, "prlimit")
+	out, err := exec.Command(prlimit, "--pid", strconv.Itoa(d.PID()), "--data="+strconv.Itoa(limit)).CombinedOutput()
+	require.NoError(t, err, "%s", out)
 	t.Cleanup(func() {
 		used := memoryOf(t, d, "VmHWM")
 		t.Logf("peak resident memory: %d MB", used/megabyte)
