@@ -1,0 +1,112 @@
+package conformance
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file has every way in which a reply through the proxy may differ from the reference's.
+
+// difference is a documented exception for the requests that name it.
+type difference struct {
+	name    string
+	accepts func(got, want value) bool
+}
+
+var (
+	unordered = &difference{"the order of elements is unspecified", func(got, want value) bool {
+		return got.sorted().equal(want.sorted())
+	}}
+	clientID = &difference{"client IDs are the proxy's", func(got, want value) bool {
+		return got.kind == ':' && want.kind == ':'
+	}}
+	// The session checks the elements when the scan is complete.
+	scanPage = &difference{"cursors and the division into pages are the proxy's", func(got, want value) bool {
+		return !want.failed() && got.kind == '*' && len(got.elems) == 2
+	}}
+	helloFields = &difference{"HELLO has the proxy's client ID", func(got, want value) bool {
+		return withoutFields(got, "id").equal(withoutFields(want, "id"))
+	}}
+	helloOfNode = &difference{"HELLO has the role and mode of a replica or of one shard", func(got, want value) bool {
+		return withoutFields(got, "id", "role", "mode").equal(withoutFields(want, "id", "role", "mode"))
+	}}
+	clientLines = &difference{"CLIENT INFO and LIST agree in the fields that describe the client", func(got, want value) bool {
+		return got.kind == want.kind && !got.failed() && slices.Equal(clientFields.FindAllString(got.text, -1), clientFields.FindAllString(want.text, -1))
+	}}
+	clientFields = regexp.MustCompile(` (name|db|sub|psub|multi|user)=\S*`)
+
+	// The reference has no replica. It gets WAIT 0 0, which only checks the user's permission.
+	oneReplica = &difference{"WAIT counts the replica", func(got, want value) bool {
+		return !want.failed() && got.kind == ':' && got.text == "1"
+	}}
+	localSubscribers = &difference{"PUBLISH counts only the subscribers of one server", func(got, want value) bool {
+		return got.kind == ':' && want.kind == ':'
+	}}
+)
+
+// restriction is an error for a request that the reference would execute.
+func restriction(o op, prefix string) op {
+	o.instead = notACommand.args
+	return o.but(&difference{"the topology rejects it with " + prefix, func(got, _ value) bool {
+		return got.failed() && strings.HasPrefix(got.text, prefix)
+	}})
+}
+
+// notACommand replaces a request that was not executed. Like any rejected command, it makes a
+// transaction fail.
+var notACommand = cmd("NOT-EXECUTED")
+
+func withoutFields(v value, names ...string) value {
+	v.elems = slices.Clone(v.elems)
+	for i := 0; i+1 < len(v.elems); i += 2 {
+		if slices.Contains(names, v.elems[i].text) {
+			v.elems[i+1] = value{}
+		}
+	}
+	return v
+}
+
+// ownErrorTexts are errors that the proxy words itself. Servers word them differently from one
+// version to the next, so only these parts must agree.
+var ownErrorTexts = []*regexp.Regexp{
+	regexp.MustCompile(`^ERR unknown command `),
+	regexp.MustCompile(`^ERR Can't execute '`),
+}
+
+// agrees reports whether got is an acceptable reply where the reference replied want.
+func agrees(o op, got, want value) bool {
+	if o.differs != nil && o.differs.accepts(got, want) {
+		return true
+	}
+	if o.instead != nil && !want.failed() || slices.Equal(o.instead, notACommand.args) {
+		return false // the reference has answered another question
+	}
+	if got.failed() && want.failed() {
+		for _, text := range ownErrorTexts {
+			if text.MatchString(got.text) && text.MatchString(want.text) {
+				return true
+			}
+		}
+	}
+	return got.equal(want)
+}
+
+// The following are accepted only from the start of a switchover, and are counted.
+
+// notExecuted matches the errors which promise that the request had no effect.
+var notExecuted = regexp.MustCompile(`not executed$|^(EXECABORT Transaction discarded because of: )?(TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|READONLY|MOVED|ASK) `)
+
+// unconfirmed begins the error of a WAIT whose writes went to the previous master.
+const unconfirmed = "ERR gosentinel: cannot confirm"
+
+// excused reports whether got is a way in which a switchover may make a request fail.
+func excused(o op, got value, watching bool) bool {
+	switch {
+	case got.failed():
+		return o.instead == nil && notExecuted.MatchString(got.text) || o.name() == "WAIT" && (notExecuted.MatchString(got.text) || strings.HasPrefix(got.text, unconfirmed))
+	case o.name() == "WAIT":
+		return got.kind == ':' && got.text == "0" // the former master is not a replica yet
+	}
+	return got.null && (o.mayYield || watching && o.name() == "EXEC")
+}
