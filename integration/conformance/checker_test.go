@@ -110,6 +110,9 @@ func (s *session) check(play func()) (err error) {
 	return nil
 }
 
+// disturbed reports whether requests may fail and connections may close.
+func (s *session) disturbed() bool { return s.impatient || s.switchover.begun() }
+
 func (s *session) connect(c *client) {
 	if c.got != nil {
 		return
@@ -184,7 +187,7 @@ func (s *session) finish(c *client, ops ...op) ([]value, bool) {
 func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 	repeated, skipped := slices.Clone(ops), make([]bool, len(ops))
 	for i, o := range ops {
-		switch skipped[i] = s.switchover.begun() && excused(o, got[i], c.watching); {
+		switch skipped[i] = s.disturbed() && excused(o, got[i], c.watching); {
 		case skipped[i] && o.name() == "EXEC":
 			repeated[i] = cmd("DISCARD")
 		case skipped[i]:
@@ -200,7 +203,7 @@ func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 		s.note("%s [%d/%d] %s -> %s", c.name, i+1, len(ops), o, got[i])
 		if s.replies++; skipped[i] {
 			s.errors++
-		} else if !agrees(o, got[i], want[i]) {
+		} else if !agrees(o, got[i], want[i]) && !((s.sharded || s.disturbed()) && deferredError(got[i], want[i])) {
 			s.fail("%s: wrong reply to %s\n   got: %s\n  want: %s", c.name, o, got[i], want[i])
 		}
 	}
@@ -236,7 +239,7 @@ func (s *session) lost(c *client, err error, unanswered []op) {
 	if !isClosed(err) {
 		s.fail("%s: no valid reply: %v", c.name, err)
 	}
-	if !s.switchover.begun() {
+	if !s.disturbed() {
 		s.fail("%s: the connection was closed without a switchover: %v", c.name, err)
 	}
 	s.closed++
@@ -299,7 +302,7 @@ func (s *session) settle(c *client) {
 			s.fail("%s: wrong messages from %s\n   got: %.60q\n  want: %.60q", c.name, source, got, want)
 		}
 	}
-	if !s.switchover.begun() && !maps.Equal(c.got.cached, c.want.cached) {
+	if !s.disturbed() && !maps.Equal(c.got.cached, c.want.cached) {
 		s.fail("%s: an invalidation that the reference did not send\n  cached: %v\n    want: %v", c.name, c.got.cached, c.want.cached)
 	}
 }

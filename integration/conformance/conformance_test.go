@@ -18,6 +18,7 @@ var (
 	switchovers  = flag.Uint64("switchovers", 2, "rounds with a switchover, per topology")
 	sessionCount = flag.Int("sessions", 8, "concurrent sessions in a round, at most 100")
 	episodeCount = flag.Int("episodes", 24, "episodes in a session")
+	only         = flag.String("only", "", "play only pipelines and these episodes, such as watch,scan")
 	threads      = flag.Int("threads", 3, "threads of the proxy that serves odd seeds; even seeds use one")
 	shown        = flag.Int("history", 40, "requests that a failure prints")
 	patience     = flag.Duration("patience", time.Minute, "how long a reply or a switchover may take")

@@ -92,6 +92,13 @@ func agrees(o op, got, want value) bool {
 	return got.equal(want)
 }
 
+// deferredError accepts that an error which a server reports when it queues a command shows only
+// at EXEC. The proxy has no server to ask in front of a cluster, or once the master has changed.
+func deferredError(got, want value) bool {
+	return want.failed() && (got.kind == '+' && got.text == "QUEUED" ||
+		strings.HasPrefix(want.text, "EXECABORT ") && strings.HasPrefix(got.text, "EXECABORT Transaction discarded because of: "))
+}
+
 // The following are accepted only from the start of a switchover, and are counted.
 
 // notExecuted matches the errors which promise that the request had no effect.

@@ -37,7 +37,7 @@ func (s *session) playEpisode() {
 	c := pick(s, s.clients...)
 	var choices []episode
 	for _, e := range episodes {
-		if !e.writes || !c.readOnly {
+		if (!e.writes || !c.readOnly) && (*only == "" || e.name == "pipeline" || strings.Contains(*only, e.name)) {
 			choices = append(choices, slices.Repeat([]episode{e}, e.weight)...)
 		}
 	}
@@ -260,7 +260,7 @@ func (s *session) scan(c *client) {
 		s.scanAll(c, page, want)
 	}
 	if kind == "SCAN" {
-		if !s.switchover.begun() {
+		if s.switchover == nil {
 			s.do(c, cmd("KEYS", s.prefix+"{b}:string*").but(unordered))
 		}
 		for i := range fills {

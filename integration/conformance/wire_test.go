@@ -37,7 +37,8 @@ func (v value) String() string {
 	case strings.IndexByte("*%~>", v.kind) >= 0:
 		return string(v.kind) + shorten(fmt.Sprint(v.elems), 600)
 	}
-	return string(v.kind) + shorten(v.text, 240)
+	quoted := strconv.Quote(shorten(v.text, 300))
+	return string(v.kind) + quoted[1:len(quoted)-1]
 }
 
 func shorten(s string, most int) string {
