@@ -23,13 +23,24 @@ type subject struct {
 // tally counts what the clients saw.
 type tally struct {
 	replies int
-	errors  int // requests that a switchover made fail or end early
-	closed  int // connections
-	missed  int // messages
+	errors  map[string]int // by text
+	nulls   int            // watched transactions and blocking commands that a switchover may have ended
+	closed  int            // connections
+	missed  int            // messages
 }
 
 func (t *tally) add(u tally) {
-	t.replies, t.errors, t.closed, t.missed = t.replies+u.replies, t.errors+u.errors, t.closed+u.closed, t.missed+u.missed
+	t.replies, t.nulls, t.closed, t.missed = t.replies+u.replies, t.nulls+u.nulls, t.closed+u.closed, t.missed+u.missed
+	for text, n := range u.errors {
+		t.addErrors(text, n)
+	}
+}
+
+func (t *tally) addErrors(text string, n int) {
+	if t.errors == nil {
+		t.errors = map[string]int{}
+	}
+	t.errors[text] += n
 }
 
 // session is a group of clients that take turns. They use only keys and channels that begin with prefix.
@@ -62,7 +73,9 @@ type client struct {
 	drops     int   // times that it was disconnected
 
 	db, queuedDB string
-	watching     bool
+	// exposed says that the latest request was sent before the switchover ended, and watching says so
+	// of the keys that are being watched.
+	exposed, watching bool
 }
 
 // violation is the panic with which the checker ends a session.
@@ -158,7 +171,7 @@ func (s *session) insist(c *client, o op) value {
 func (s *session) begin(c *client, ops ...op) {
 	s.step()
 	s.connect(c)
-	if c.readOnly {
+	if c.exposed = s.impatient || !s.switchover.over(); c.readOnly {
 		s.must(s.catchUp(), "wait for the replica")
 	}
 	split := 0
@@ -187,7 +200,7 @@ func (s *session) finish(c *client, ops ...op) ([]value, bool) {
 func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 	repeated, skipped := slices.Clone(ops), make([]bool, len(ops))
 	for i, o := range ops {
-		switch skipped[i] = s.disturbed() && excused(o, got[i], c.watching); {
+		switch skipped[i] = declined(o, got[i], c) || s.disturbed() && excused(o, got[i], c); {
 		case skipped[i] && o.name() == "EXEC":
 			repeated[i] = cmd("DISCARD")
 		case skipped[i]:
@@ -201,9 +214,13 @@ func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 	s.must(err, "query the reference")
 	for i, o := range ops {
 		s.note("%s [%d/%d] %s -> %s", c.name, i+1, len(ops), o, got[i])
-		if s.replies++; skipped[i] {
-			s.errors++
-		} else if !agrees(o, got[i], want[i]) && !((s.sharded || s.disturbed()) && deferredError(got[i], want[i])) {
+		switch s.replies++; {
+		case skipped[i] && got[i].null:
+			s.nulls++
+		case skipped[i] && !strings.HasPrefix(got[i].text, "NOPERM"):
+			s.addErrors(got[i].String(), 1)
+		case skipped[i], agrees(o, got[i], want[i]), (s.sharded || s.disturbed()) && deferredError(got[i], want[i]):
+		default:
 			s.fail("%s: wrong reply to %s\n   got: %s\n  want: %s", c.name, o, got[i], want[i])
 		}
 	}
@@ -227,7 +244,7 @@ func (c *client) observe(o op, got value) {
 	case name == "RESET":
 		c.db, c.queuedDB, c.watching = "0", "", false
 	case name == "WATCH" || name == "UNWATCH" && got.text == "OK":
-		c.watching = name == "WATCH"
+		c.watching = name == "WATCH" && (c.watching || c.exposed)
 	}
 }
 

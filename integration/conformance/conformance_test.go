@@ -100,5 +100,9 @@ func (s *session) requireBounds(t *testing.T) {
 	t.Helper()
 	clients := len(s.clients) + 1
 	require.LessOrEqual(t, s.closed, clients, "connections of session %d that one switchover closed", s.seed)
-	require.LessOrEqual(t, s.errors, 2*clients, "requests of session %d that one switchover made fail", s.seed)
+	failed := 0
+	for _, n := range s.errors {
+		failed += n
+	}
+	require.LessOrEqual(t, failed, clients, "requests of session %d that one switchover made fail: %v", s.seed, s.errors)
 }

@@ -70,7 +70,7 @@ func (s *session) publish(subscriber *client, channels []string, notified string
 		ops = append(ops, cmd("PUBSUB", "NUMSUB", channels[0], channels[2]))
 	}
 	s.step()
-	over := s.switchover.begun() && !s.switchover.running()
+	over := s.switchover.over()
 	for i := range ops {
 		// After a switchover, the proxy may have closed the subscriber without its noticing yet.
 		if subscriber.readOnly || s.switchover != nil {

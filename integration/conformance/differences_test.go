@@ -69,9 +69,17 @@ func withoutFields(v value, names ...string) value {
 
 // ownErrorTexts are errors that the proxy words itself. Servers word them differently from one
 // version to the next, so only these parts must agree.
-var ownErrorTexts = []*regexp.Regexp{
-	regexp.MustCompile(`^ERR unknown command `),
-	regexp.MustCompile(`^ERR Can't execute '`),
+var ownErrorTexts = []struct{ got, want *regexp.Regexp }{
+	{regexp.MustCompile(`^ERR (gosentinel: )?unknown command `), regexp.MustCompile(`^ERR unknown (sub)?command `)},
+	{regexp.MustCompile(`^ERR Can't execute '`), regexp.MustCompile(`^ERR Can't execute '`)},
+	// The proxy knows the arity of commands that an older server lacks.
+	{regexp.MustCompile(`^ERR wrong number of arguments `), regexp.MustCompile(`^ERR unknown command `)},
+}
+
+// declined reports whether the proxy has refused a login that a server accepts. Outside database 0
+// it needs SELECT to open connections for the new user.
+func declined(o op, got value, c *client) bool {
+	return c.db != "0" && slices.Contains(o.args, "noselect") && got.failed() && strings.HasPrefix(got.text, "NOPERM ")
 }
 
 // agrees reports whether got is an acceptable reply where the reference replied want.
@@ -84,7 +92,7 @@ func agrees(o op, got, want value) bool {
 	}
 	if got.failed() && want.failed() {
 		for _, text := range ownErrorTexts {
-			if text.MatchString(got.text) && text.MatchString(want.text) {
+			if text.got.MatchString(got.text) && text.want.MatchString(want.text) {
 				return true
 			}
 		}
@@ -108,12 +116,12 @@ var notExecuted = regexp.MustCompile(`not executed$|^(EXECABORT Transaction disc
 const unconfirmed = "ERR gosentinel: cannot confirm"
 
 // excused reports whether got is a way in which a switchover may make a request fail.
-func excused(o op, got value, watching bool) bool {
+func excused(o op, got value, c *client) bool {
 	switch {
 	case got.failed():
 		return o.instead == nil && notExecuted.MatchString(got.text) || o.name() == "WAIT" && (notExecuted.MatchString(got.text) || strings.HasPrefix(got.text, unconfirmed))
 	case o.name() == "WAIT":
 		return got.kind == ':' && got.text == "0" // the former master is not a replica yet
 	}
-	return got.null && (o.mayYield || watching && o.name() == "EXEC")
+	return got.null && (o.mayYield && c.exposed || c.watching && o.name() == "EXEC")
 }

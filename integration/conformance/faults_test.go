@@ -15,7 +15,7 @@ import (
 // history is a deliberately wrong (or right) behavior of a proxy, for testing the checker.
 type history struct {
 	name     string
-	switched bool // a switchover has begun
+	switched bool // a switchover is in progress
 	play     func(*session, *client)
 	replies  string // all that the proxy sends before it closes the connection
 	executed string // what it really executes; commands are separated by semicolons
@@ -133,11 +133,7 @@ func TestCheckerJudgesHistories(t *testing.T) {
 				dial:    func() (*link, error) { return scripted(h.replies), nil },
 				masters: func() ([]string, error) { return []string{servers[1].Addr()}, nil },
 			}, servers[0].Addr(), 1)
-			if h.switched {
-				over := make(chan struct{})
-				close(over)
-				s.switchover = &switchover{began: over, ended: over}
-			}
+			s.impatient = h.switched // which the checker treats like a switchover in progress
 			if err := s.check(func() { h.play(s, s.clients[0]) }); h.want == "" {
 				require.NoError(t, err)
 			} else {

@@ -22,7 +22,7 @@ func isDone(signal chan struct{}) bool {
 
 func (w *switchover) begun() bool { return w != nil && isDone(w.began) }
 
-func (w *switchover) running() bool { return w.begun() && !isDone(w.ended) }
+func (w *switchover) over() bool { return w != nil && isDone(w.ended) }
 
 // wait returns when no switchover is in progress.
 func (w *switchover) wait() {
