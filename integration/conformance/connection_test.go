@@ -101,7 +101,13 @@ func (s *session) tracking(c *client) {
 	}
 	for i := 0; i < 4 && c.drops == drops; i++ {
 		ops := []op{{args: []string{"GET", pick(s, keys...)}, caches: true}, {args: []string{"GET", pick(s, keys...)}, caches: true}}
-		if caching := map[string]string{"OPTIN": "YES", "OPTOUT": "NO"}[mode]; caching != "" && s.chance(60) {
+		caching := map[string]string{"OPTIN": "YES", "OPTOUT": "NO"}[mode]
+		exception := caching != "" && s.chance(60)
+		// Without a switchover, the checker also notes untracked keys, to see that they are not invalidated.
+		if s.switchover != nil {
+			ops[0].caches, ops[1].caches = (mode == "OPTIN") == exception, mode != "OPTIN"
+		}
+		if exception {
 			ops = slices.Insert(ops, 0, cmd("CLIENT", "CACHING", caching))
 		}
 		if _, ok := s.do(c, ops...); !ok {

@@ -34,7 +34,7 @@ var (
 	clientLines = &difference{"CLIENT INFO and LIST agree in the fields that describe the client", func(got, want value) bool {
 		return got.kind == want.kind && !got.failed() && slices.Equal(clientFields.FindAllString(got.text, -1), clientFields.FindAllString(want.text, -1))
 	}}
-	clientFields = regexp.MustCompile(` (name|db|sub|psub|multi|user)=\S*`)
+	clientFields = regexp.MustCompile(` (name|db|sub|psub|user)=\S*`)
 
 	// The reference has no replica. It gets WAIT 0 0, which only checks the user's permission.
 	oneReplica = &difference{"WAIT counts the replica", func(got, want value) bool {
@@ -72,6 +72,7 @@ func withoutFields(v value, names ...string) value {
 var ownErrorTexts = []struct{ got, want *regexp.Regexp }{
 	{regexp.MustCompile(`^ERR (gosentinel: )?unknown command `), regexp.MustCompile(`^ERR unknown (sub)?command `)},
 	{regexp.MustCompile(`^ERR Can't execute '`), regexp.MustCompile(`^ERR Can't execute '`)},
+	{regexp.MustCompile(`^ERR (MULTI calls|WATCH inside|Command not allowed inside)`), regexp.MustCompile(`^ERR Command '(multi|watch)' not allowed inside`)},
 	// The proxy knows the arity of commands that an older server lacks.
 	{regexp.MustCompile(`^ERR wrong number of arguments `), regexp.MustCompile(`^ERR unknown command `)},
 }
