@@ -211,7 +211,9 @@ func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 		c.observe(o, got[i])
 	}
 	want, err := c.want.exchange(repeated...)
-	s.must(err, "query the reference")
+	if err != nil {
+		s.fail("%s: the reference does not reply to %s, after %s from the proxy: %v", c.name, ops[len(want)], got[len(want)], err)
+	}
 	for i, o := range ops {
 		s.note("%s [%d/%d] %s -> %s", c.name, i+1, len(ops), o, got[i])
 		switch s.replies++; {

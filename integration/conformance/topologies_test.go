@@ -23,6 +23,8 @@ type deployment struct {
 	readOnly bool
 	// change performs the switchover of a round.
 	change func(round uint64) error
+	// demoted is when each node last lost its role in a failover.
+	demoted map[*testbed.Redis]time.Time
 }
 
 // The hash tags, and their slots. The first two are in different shards, as are the second and third.
@@ -31,6 +33,8 @@ var (
 	allSlots  = []int{3300, 15495, 7365, 3168}
 	shardTags = []string{"{b}", "{f}"} // both in the first shard
 )
+
+const nodeTimeout = 5 * time.Second
 
 // serverLines configure the reference and the servers behind the proxy alike.
 func serverLines() []string {
@@ -79,9 +83,9 @@ func readOnlyEndpoint(t *testing.T, bed *testbed.Bed) *deployment {
 }
 
 func clusterNodes(t *testing.T, bed *testbed.Bed) *deployment {
-	nodes, err := bed.Sharded(1, append(serverLines(), "cluster-node-timeout 5000", "cluster-allow-replica-migration no")...)
+	nodes, err := bed.Sharded(1, append(serverLines(), fmt.Sprint("cluster-node-timeout ", nodeTimeout.Milliseconds()), "cluster-allow-replica-migration no")...)
 	require.NoError(t, err)
-	return &deployment{profile: profile{clustered: true}, servers: nodes}
+	return &deployment{profile: profile{clustered: true}, servers: nodes, demoted: map[*testbed.Redis]time.Time{}}
 }
 
 // failOver swaps the roles in a shard.
@@ -90,7 +94,20 @@ func (d *deployment) failOver(shard uint64) error {
 	if master.IsMaster() != nil {
 		master, replica = replica, master
 	}
-	return errors.Join(testbed.TakeOver(replica, master, *patience), d.agree())
+	err := errors.Join(testbed.TakeOver(replica, master, *patience), d.agree())
+	d.demoted[master] = time.Now()
+	return err
+}
+
+// ready reports whether any master can be replaced. Redis Cluster votes against the same master
+// only once in two node timeouts.
+func (d *deployment) ready() error {
+	for node, at := range d.demoted {
+		if time.Since(at) < 2*nodeTimeout && node.IsMaster() == nil {
+			return fmt.Errorf("%s was demoted too recently", node.Name)
+		}
+	}
+	return nil
 }
 
 // agree waits until each slot in use has one owner in the view of all nodes.
