@@ -212,7 +212,7 @@ func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 	}
 	want, err := c.want.exchange(repeated...)
 	if err != nil {
-		s.fail("%s: the reference does not reply to %s, after %s from the proxy: %v", c.name, ops[len(want)], got[len(want)], err)
+		s.fail("%s: the reference replies to only %d requests of %s: %v", c.name, len(want), shorten(fmt.Sprintf("%q", ops), 2000), err)
 	}
 	for i, o := range ops {
 		s.note("%s [%d/%d] %s -> %s", c.name, i+1, len(ops), o, got[i])

@@ -51,13 +51,13 @@ var everyServer = templates{
 		LSET @list #n #v; SORT @set LIMIT 0 5; SORT @set STORE @list; HSET @hash #f #n; HINCRBY @hash #f #n; HDEL @hash #f; HSETNX @hash #f #n;
 		SADD @set #n #n; SREM @set #n; SMOVE @set @set #n; SINTERSTORE @set @set @set; ZADD @zset #n #f; ZINCRBY @zset 1.5 #f; ZPOPMIN @zset; ZREM @zset #f;
 		ZUNIONSTORE @zset 2 @zset @zset AGGREGATE MAX; ZRANGESTORE @zset @zset 0 3; XADD @stream #id #f #v; XTRIM @stream MAXLEN 5; GEOADD @geo #n #n #f;
-		BLPOP @list 0.001; BZPOPMAX @zset 0.001; INCR @list; LPUSH @counter #v; SET @string; SET @string #v EX never; MSET @string #v @string; INCR;
+		BLPOP @list 0.002; BZPOPMAX @zset 0.002; INCR @list; LPUSH @counter #v; SET @string; SET @string #v EX never; MSET @string #v @string; INCR;
 		ZADD @zset high #f; NOSUCHCOMMAND @string #v`,
 }
 
 var since70 = templates{
 	reads:  `SINTERCARD 2 @set @set; ZINTERCARD 2 @zset @zset; EXPIRETIME @counter; SORT_RO @set; LCS @counter @counter LEN; OBJECT NOSUCH @string`,
-	writes: `LMPOP 2 @list @list LEFT COUNT 2; ZMPOP 1 @zset MIN; EXPIRE @string 100000 NX; SET @string #v NX GET; BLMPOP 0.001 1 @list RIGHT`,
+	writes: `LMPOP 2 @list @list LEFT COUNT 2; ZMPOP 1 @zset MIN; EXPIRE @string 100000 NX; SET @string #v NX GET; BLMPOP 0.002 1 @list RIGHT`,
 }
 
 // newer commands exist in Redis 8 or Valkey 9, and some only in one of them. Sessions send them to
@@ -121,7 +121,7 @@ func (s *session) fill(template, tag string) op {
 			args[i] = s.unique() + "-1"
 		}
 	}
-	return op{args: args, mayYield: strings.Contains(template, " 0.001") || strings.Contains(template, " BLOCK ")}
+	return op{args: args, mayYield: strings.Contains(template, " 0.002") || strings.Contains(template, " BLOCK ")}
 }
 
 // command returns a random command for a slot. Clients of the read-only endpoint only read.
@@ -141,6 +141,9 @@ func (s *session) command(c *client, tag string) op {
 		template = "GET @string" // the endpoint takes an unknown command for a write
 	}
 	o := s.fill(template, tag)
+	if o.mayYield && s.plain && s.release.Product == testbed.ProductValkey {
+		return s.command(c, tag) // see link.exchange
+	}
 	if line := strings.Join(o.args, " "); s.chance(4) && len(line) < 1000 && len(strings.Fields(line)) == len(o.args) && !strings.ContainsAny(line, "\r\n\x00") {
 		o.raw = line + pick(s, "\r\n", "\n", "\r\n\r\n")
 	}

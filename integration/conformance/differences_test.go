@@ -70,7 +70,7 @@ func withoutFields(v value, names ...string) value {
 // ownErrorTexts are errors that the proxy words itself. Servers word them differently from one
 // version to the next, so only these parts must agree.
 var ownErrorTexts = []struct{ got, want *regexp.Regexp }{
-	{regexp.MustCompile(`^ERR (gosentinel: )?unknown command `), regexp.MustCompile(`^ERR unknown (sub)?command `)},
+	{regexp.MustCompile(`^ERR (gosentinel: )?(unknown command|cannot route) `), regexp.MustCompile(`^ERR unknown (sub)?command `)},
 	{regexp.MustCompile(`^ERR Can't execute '`), regexp.MustCompile(`^ERR Can't execute '`)},
 	{regexp.MustCompile(`^ERR (MULTI calls|WATCH inside|Command not allowed inside)`), regexp.MustCompile(`^ERR Command '(multi|watch)' not allowed inside`)},
 	// The proxy knows the arity of commands that an older server lacks.

@@ -228,12 +228,21 @@ func (l *link) confirmations(command string, named int, v value) (all value, err
 }
 
 // exchange returns the replies that arrive before an error.
-func (l *link) exchange(ops ...op) ([]value, error) {
-	if len(ops) == 0 {
-		return nil, nil
+//
+// It ends a pipeline after each command that may block. Valkey 9.1 stops
+// responding to a client that sends a large request while it is blocked.
+func (l *link) exchange(ops ...op) (replies []value, err error) {
+	for len(ops) > 0 && err == nil {
+		n := len(ops)
+		if k := slices.IndexFunc(ops, func(o op) bool { return o.mayYield && !o.silent }); k >= 0 {
+			n = k + 1
+		}
+		var part []value
+		l.send(ops[:n], 0)
+		part, err = l.receiveAll(ops[:n])
+		replies, ops = append(replies, part...), ops[n:]
 	}
-	l.send(ops, 0)
-	return l.receiveAll(ops)
+	return replies, err
 }
 
 // receiveAll counts a suppressed reply only if a later one proves that its request was served.
