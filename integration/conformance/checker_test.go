@@ -154,6 +154,11 @@ func (s *session) disconnect(c *client) {
 // do sends a pipeline and checks its replies. It returns those of the subject, and whether
 // all requests were served normally.
 func (s *session) do(c *client, ops ...op) ([]value, bool) {
+	if n := safeLength(ops); s.plain && n < len(ops) {
+		first, _ := s.do(c, ops[:n]...)
+		rest, ok := s.do(c, ops[n:]...)
+		return append(first, rest...), ok
+	}
 	s.begin(c, ops...)
 	return s.finish(c, ops...)
 }

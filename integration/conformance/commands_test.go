@@ -141,9 +141,6 @@ func (s *session) command(c *client, tag string) op {
 		template = "GET @string" // the endpoint takes an unknown command for a write
 	}
 	o := s.fill(template, tag)
-	if o.mayYield && s.plain && s.release.Product == testbed.ProductValkey {
-		return s.command(c, tag) // see link.exchange
-	}
 	if line := strings.Join(o.args, " "); s.chance(4) && len(line) < 1000 && len(strings.Fields(line)) == len(o.args) && !strings.ContainsAny(line, "\r\n\x00") {
 		o.raw = line + pick(s, "\r\n", "\n", "\r\n\r\n")
 	}

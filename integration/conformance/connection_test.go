@@ -187,6 +187,9 @@ func (s *session) replyModes(c *client) {
 		last = append([]op{cmd("CLIENT", "REPLY", "ON")}, last...)
 	}
 	for i := range ops {
+		if ops[i].mayYield {
+			ops[i] = cmd("PING") // see safeLength
+		}
 		ops[i].silent, ops[i].raw = true, "" // an empty inline request would use up SKIP
 	}
 	s.do(c, append(ops, last...)...)

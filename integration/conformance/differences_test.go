@@ -40,6 +40,9 @@ var (
 	oneReplica = &difference{"WAIT counts the replica", func(got, want value) bool {
 		return !want.failed() && got.kind == ':' && got.text == "1"
 	}}
+	upToOneReplica = &difference{"WAIT with a timeout may not count the replica", func(got, want value) bool {
+		return oneReplica.accepts(got, want) || !want.failed() && got.equal(want)
+	}}
 	localSubscribers = &difference{"PUBLISH counts only the subscribers of one server", func(got, want value) bool {
 		return got.kind == ':' && want.kind == ':'
 	}}
@@ -121,8 +124,6 @@ func excused(o op, got value, c *client) bool {
 	switch {
 	case got.failed():
 		return o.instead == nil && notExecuted.MatchString(got.text) || o.name() == "WAIT" && (notExecuted.MatchString(got.text) || strings.HasPrefix(got.text, unconfirmed))
-	case o.name() == "WAIT":
-		return got.kind == ':' && got.text == "0" // the former master is not a replica yet
 	}
 	return got.null && (o.mayYield && c.exposed || c.watching && o.name() == "EXEC")
 }

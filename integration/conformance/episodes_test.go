@@ -327,7 +327,7 @@ func (s *session) blockingPop(c *client) {
 func (s *session) waitForReplica(c *client) {
 	wait := cmd("WAIT", "1", "0").but(oneReplica)
 	if wait.instead = []string{"WAIT", "0", "0"}; s.switchover != nil {
-		wait.args[2] = "10000"
+		wait.args[2], wait.differs = "300", upToOneReplica // a former master may take seconds to replicate
 	}
 	s.send(c, s.chance(50), s.fill("INCR @counter", s.anyTag()), s.fill("SET @string #v", s.anyTag()), wait, s.command(c, s.anyTag()), wait)
 }

@@ -228,21 +228,27 @@ func (l *link) confirmations(command string, named int, v value) (all value, err
 }
 
 // exchange returns the replies that arrive before an error.
-//
-// It ends a pipeline after each command that may block. Valkey 9.1 stops
-// responding to a client that sends a large request while it is blocked.
 func (l *link) exchange(ops ...op) (replies []value, err error) {
 	for len(ops) > 0 && err == nil {
-		n := len(ops)
-		if k := slices.IndexFunc(ops, func(o op) bool { return o.mayYield && !o.silent }); k >= 0 {
-			n = k + 1
-		}
 		var part []value
+		n := safeLength(ops)
 		l.send(ops[:n], 0)
 		part, err = l.receiveAll(ops[:n])
 		replies, ops = append(replies, part...), ops[n:]
 	}
 	return replies, err
+}
+
+// safeLength returns how many requests a server can take as one pipeline. Valkey 9.1 stops responding
+// to a client that sends a large request while it is blocked. Redis 8.8 omits the reply to a failed
+// login if earlier replies are still unsent. Pipelines to the proxy are not divided.
+func safeLength(ops []op) int {
+	for i, o := range ops {
+		if i > 0 && (ops[i-1].mayYield || o.name() == "AUTH" || o.name() == "HELLO") {
+			return i
+		}
+	}
+	return len(ops)
 }
 
 // receiveAll counts a suppressed reply only if a later one proves that its request was served.
