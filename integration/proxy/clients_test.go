@@ -249,3 +249,24 @@ func serverAtMaxClients(t *testing.T, d *deployment) {
 	server.expect("OK", "CONFIG SET maxclients 1000")
 	clients[0].eventually("nil", "BLPOP {b}nothing 0.01")
 }
+
+// CLIENT UNBLOCK crashes Redis 6.2 and 7.0 if a write pause has postponed the command, so the
+// proxy must end the pop in another way.
+//
+// Rule: P-44.
+func TestSwitchoverWithAPausedPop(t *testing.T) {
+	t.Parallel()
+	d := deployMaster(t, 1)
+	user := d.addUser(t, "")
+	c, old := d.login(t, user), d.master()
+	c.expect("OK", "SET lease 1")
+	d.replicate(t)
+	onServer(t, old, "CLIENT PAUSE 60000 WRITE")
+	c.send("BLPOP jobs 0")
+	d.awaitBlocked(t, user, 1)
+	must(t)(d.sentinel.Do("SENTINEL", "FAILOVER", "mm"))
+	fixture.Until(t, patience, d.shards[0][1].IsMaster)
+	d.connect(t).expect("1", "RPUSH jobs a")
+	c.expectNext("[jobs a]")
+	onServer(t, old, "PING")
+}

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"gosentinel/internal/proxy/catalog"
 	"gosentinel/internal/resp"
@@ -25,26 +26,40 @@ func (c *command) blocking() blocking {
 	if c.Flags&catalog.Blocking == 0 {
 		return notBlocking
 	}
-	var timeout []byte
-	switch c.Name {
-	case "blpop", "brpop", "brpoplpush", "blmove", "bzpopmin", "bzpopmax":
-		timeout = c.args[len(c.args)-1]
-	case "blmpop", "bzmpop":
-		timeout = c.args[min(1, len(c.args)-1)]
-	case "xread", "xreadgroup":
-		if timeout = catalog.StreamTimeout(c.args); timeout == nil {
-			return notBlocking
-		}
-		if slices.ContainsFunc(c.args, func(arg []byte) bool { return string(arg) == "$" || string(arg) == "+" }) {
-			return blocksForNewEntries
-		}
-	default:
+	at, stream := timeoutPosition(c.args), c.Name == "xread" || c.Name == "xreadgroup"
+	switch {
+	case at == 0 && stream:
+		return notBlocking
+	case at == 0:
 		return blocksOpaquely
-	}
-	if len(timeout) > 0 && len(bytes.Trim(timeout, "0.")) == 0 {
+	case stream && slices.ContainsFunc(c.args, func(arg []byte) bool { return string(arg) == "$" || string(arg) == "+" }):
+		return blocksForNewEntries
+	case len(c.args[at]) > 0 && len(bytes.Trim(c.args[at], "0.")) == 0:
 		return blocksForever
 	}
 	return blocksWithTimeout
+}
+
+// timeoutPosition returns the position of a blocking command's timeout, or 0.
+func timeoutPosition(args [][]byte) int {
+	switch strings.ToLower(excerpt(args[0])) {
+	case "blpop", "brpop", "brpoplpush", "blmove", "bzpopmin", "bzpopmax":
+		return len(args) - 1
+	case "blmpop", "bzmpop":
+		return min(1, len(args)-1)
+	case "xread", "xreadgroup":
+		if timeout := catalog.StreamTimeout(args); len(timeout) > 0 {
+			return slices.IndexFunc(args, func(arg []byte) bool { return len(arg) > 0 && &arg[0] == &timeout[0] })
+		}
+	}
+	return 0
+}
+
+// withNegativeTimeout returns a blocking command in a form that a server rejects when it executes it.
+func withNegativeTimeout(raw []byte) []byte {
+	args := resp.FirstWords(raw, len(raw))
+	args[timeoutPosition(args)] = []byte("-1")
+	return encode(args...)
 }
 
 // blocked returns the client's command that is waiting on c, or nil.
@@ -76,13 +91,14 @@ func (s *session) interrupted(r *request) {
 }
 
 // unblock ends a blocking pop while writes are held, so that the lease can be returned early. If
-// the user may not send CLIENT UNBLOCK, the switchover waits until the lease expires.
+// the user may not send CLIENT UNBLOCK, the switchover waits until the lease expires. Closing the
+// connection instead could lose an element that is pushed at the same moment.
 func (c *conn) unblock() {
 	r := c.blocked()
-	if r == nil || !r.writes || r.blocks == blocksOpaquely || c.serverID == "" || c.unblocking || c.upstream.Writes != WritesHeld {
+	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.unblocking || c.upstream.Writes != WritesHeld {
 		return
 	}
-	through := c.pool.sharedConn(readLane, false)
+	through := c.pool.sharedConn(writeLane, false)
 	if through == nil {
 		return
 	}
@@ -91,6 +107,9 @@ func (c *conn) unblock() {
 		return
 	}
 	c.unblockSent, c.unblocking = true, true
+	// CLIENT UNBLOCK crashes Redis 6.2 and 7.0 if a write pause has postponed the pop. The pause
+	// postpones this harmless copy too, and with it the CLIENT UNBLOCK behind it.
+	through.ask(withNegativeTimeout(r.raw), nil)
 	through.ask(resp.AppendCommand(nil, "CLIENT", "UNBLOCK", c.serverID), func(reply []byte) {
 		if isError(reply) {
 			c.unblockSent, c.serverID = false, ""
@@ -103,7 +122,7 @@ func (c *conn) unblock() {
 
 // retire closes a connection to a node that has left the topology. A blocked pop can move to the
 // new master only if the old one has popped nothing. The proxy shuts down its side and reads on:
-// an end of stream without a reply proves that.
+// an end of stream without a reply proves that for the time before the promotion.
 func (c *conn) retire() {
 	if r := c.blocked(); r != nil && r.writes && r.blocks != blocksOpaquely && c.head == len(c.pending)-1 && c.upstream.leaving() {
 		c.closeBy = c.worker.now + connectTimeout

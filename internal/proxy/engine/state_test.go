@@ -88,7 +88,8 @@ func TestStateChangesInFlightAtASwitchover(t *testing.T) {
 	for command := range s.scripted {
 		s.expect(command)
 	}
-	next := h.switchOver(s)
+	next := h.newServer()
+	h.route(next)
 	require.Equal(t, 3, next.expect("GET c").reply(null).db)
 	selects.expect(ok, null)
 	multi.send("EXEC")
@@ -204,6 +205,18 @@ func TestBlockedClientsAtASwitchover(t *testing.T) {
 	h.route(next)
 	next.expect("BLPOP a 0").reply(ok)
 	forever.expect(ok)
+}
+
+// CLIENT UNBLOCK crashes a paused Redis 6.2 or 7.0, so it must follow a command that the pause postpones.
+//
+// Rule: P-44.
+func TestUnblockFollowsAProbe(t *testing.T) {
+	h, s := start(t, master)
+	s.intercept("BLPOP a -1")
+	h.connect().send("BLPOP a 0")
+	pop := s.expect("BLPOP a 0")
+	h.holdWrites(s)
+	require.Same(t, s.expect("BLPOP a -1").conn, s.expect("CLIENT UNBLOCK "+strconv.Itoa(pop.conn.id)).conn)
 }
 
 // Rule: P-44.
