@@ -229,7 +229,9 @@ func (s *session) restoreSubscriptions() bool {
 			placed = placed && c != nil
 		}
 		for _, c := range s.own {
-			if !slices.Contains(nodes, c.upstream) {
+			// A master that loses a slot ends the subscription itself, and redirects SUNSUBSCRIBE.
+			endsItself := sub.kind == shardChannel && len(nodes) > 0 && s.sharded() && !c.upstream.Standby
+			if !slices.Contains(nodes, c.upstream) && !endsItself {
 				batches.set(c, sub, false)
 			}
 		}
@@ -261,7 +263,8 @@ func (s *session) leaveFormerHome() bool {
 			s.abort() // a subscriber must know that it may have missed messages
 			return false
 		}
-		if c.upstream.hasPubSubInFlight() {
+		// Redis 6.2 stays paused for 10 s. What it publishes then reaches the new home over the bus.
+		if c.upstream.hasPubSubInFlight() && s.worker.now < s.worker.moveBy-maxMoveTime/2 {
 			st.notBefore = s.worker.now + busDelay
 			return false
 		}
