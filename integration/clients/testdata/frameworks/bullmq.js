@@ -1,6 +1,7 @@
 // Runs BullMQ producers and workers against the proxy at $PROXY. $PREFIX, if set, is
 // BullMQ's key prefix. All other settings are the defaults.
 const assert = require("node:assert");
+const { setTimeout: pause } = require("node:timers/promises");
 const { FlowProducer, Queue, QueueEvents, Worker } = require("bullmq");
 const { done, error, repeat, until } = require("./report");
 
@@ -20,7 +21,11 @@ async function main() {
   for (const part of [queue, flows, events, ...workers]) part.on("error", error);
   for (const worker of workers) worker.on("failed", (_, e) => error(e));
   events.on("completed", ({ returnvalue }) => returnvalue.event && done("event", returnvalue.n));
-  await events.waitUntilReady();
+
+  // QueueEvents only sees events after its first XREAD, which no promise waits for.
+  let listening = false;
+  events.once("completed", () => (listening = true));
+  for (let n = 1; !listening; n++) await queue.add("warmup", { n }).then(() => pause(100));
 
   repeat("job", 50, (n) => {
     console.log(`start event ${n}`);
