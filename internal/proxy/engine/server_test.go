@@ -267,6 +267,8 @@ func (c *serverConn) execute(received *call) string {
 		return noAuth
 	case strings.HasSuffix(name, "subscribe"):
 		return c.subscribe(name, args[1:])
+	case received.text == "WAIT 0 0":
+		return integer(0)
 	case name == "blpop" && args[len(args)-1] == "-1":
 		return "-ERR timeout is negative\r\n"
 	}

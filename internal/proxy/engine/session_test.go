@@ -233,6 +233,7 @@ func TestSurplusConnectionsAreClosed(t *testing.T) {
 	}
 	h.advance(time.Second)
 	require.Len(t, s.open(), 12+1) // and the one that asked for the catalogue
+	h.advance(20 * time.Second)    // the proxy records how many replicas have each connection's writes
 	h.advance(time.Minute)
 	require.Len(t, s.open(), 8+1)
 }
