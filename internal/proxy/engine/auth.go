@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"gosentinel/internal/proxy/slots"
@@ -36,7 +37,7 @@ func (s *session) admitted(c *conn) admission {
 	}
 	sentAt := s.worker.tick()
 	c.checkedAt = sentAt
-	c.ask(resp.AppendCommand(nil, "AUTH", "default", ""), func(reply []byte) {
+	r := c.ask(resp.AppendCommand(nil, "AUTH", "default", ""), func(reply []byte) {
 		// Where AUTH is disabled, no password can be required.
 		if hasPrefix(reply, replyOK) || hasPrefix(reply, "-ERR unknown command") {
 			u.openAt = max(u.openAt, sentAt)
@@ -45,7 +46,23 @@ func (s *session) admitted(c *conn) admission {
 		}
 		c.worker.changed = true
 	})
+	c.guardLogin(r)
 	return undecided
+}
+
+// guardLogin protects the order of replies on c, whose latest request r carries a password. Redis 8
+// omits the error for a wrong password if earlier replies are still unsent, and each later request
+// would then get the reply to the next one. A PING after r reveals the omission.
+func (c *conn) guardLogin(r *request) {
+	if r.guarded = c.pending[c.head] != r; r.guarded {
+		c.ask(resp.AppendCommand(nil, "PING"), nil)
+	}
+}
+
+// answersPing reports whether a reply is one that PING can get and a login cannot.
+func answersPing(reply []byte) bool {
+	return slices.ContainsFunc([]string{"+PONG", "-NOPERM ", "-NOAUTH ", "-BUSY ", "-LOADING ", "-MASTERDOWN ", "-ERR unknown command 'PING'"},
+		func(prefix string) bool { return hasPrefix(reply, prefix) })
 }
 
 // lockedOut reports whether the server has demanded a password since the client connected.
@@ -55,7 +72,7 @@ func (s *session) lockedOut(u *upstream) bool {
 
 // becomes sends a command that changes the session's identity. It goes to a shared connection that
 // already has the new identity, where it changes nothing but the server still checks it.
-func (s *session) becomes(to identity, raw []byte, then func(*request)) {
+func (s *session) becomes(to identity, raw []byte, then func(*request)) *request {
 	r := s.ask(raw, func(r *request) {
 		if r.failed() {
 			return
@@ -69,12 +86,13 @@ func (s *session) becomes(to identity, raw []byte, then func(*request)) {
 		}
 	})
 	r.identity = &to
+	return r
 }
 
 func (s *session) auth(c *command) {
 	to := s.identity
 	to.login = string(encode(append([][]byte{[]byte("AUTH")}, c.args[1:]...)...))
-	s.becomes(to, c.raw, nil)
+	s.becomes(to, c.raw, nil).login = true
 }
 
 func (s *session) selectDB(c *command) {
@@ -121,7 +139,7 @@ func (s *session) hello(c *command) {
 	s.becomes(to, encode(sent...), func(r *request) {
 		s.name = name
 		r.setReply(s.helloReply(r.reply))
-	})
+	}).login = len(sent) > 2
 }
 
 // helloReply replaces what the reply says about the shared connection and the cluster.

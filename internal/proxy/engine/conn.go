@@ -149,7 +149,7 @@ func (c *conn) read(in []byte) {
 	r := c.pending[c.head]
 	if r.session != nil {
 		r.session.receive(r, in[:n])
-	} else if r.onReply != nil && len(r.reply) < maxRequestSize {
+	} else if (r.onReply != nil || r.guarded) && len(r.reply) < maxRequestSize {
 		r.reply = append(r.reply, in[:n]...)
 	}
 	s := r.session
@@ -160,6 +160,11 @@ func (c *conn) read(in []byte) {
 		r.received++
 		r.lastReply = len(r.reply)
 		return
+	case whole && r.guarded && answersPing(r.reply):
+		r.setReply([]byte(replyWrongPass))
+		if c.finish(r); c.sock.Open() {
+			c.finish(c.pending[c.head])
+		}
 	case whole:
 		c.finish(r)
 	}

@@ -178,7 +178,9 @@ func (s *session) transmit(c *conn, r *request) {
 	}
 	s.inflight++
 	s.generation = s.view().generation
-	c.push(r, r.raw)
+	if c.push(r, r.raw); r.login {
+		c.guardLogin(r)
+	}
 	if !c.upstream.catalogued {
 		c.pool.fetchCatalog()
 	}

@@ -44,6 +44,8 @@ type request struct {
 	silent     bool // the client does not get the reply
 	message    bool // it is no request, but a Pub/Sub message or an invalidation
 	upload     bool // it is too large to keep, and is forwarded as it arrives
+	login      bool // it carries a password
+	guarded    bool // a PING follows it; see guardLogin
 	blocks     blocking
 
 	prefix   []byte    // a command that applies to this one, such as CLIENT CACHING
@@ -148,12 +150,13 @@ func (r *request) discardReply() {
 func (r *request) failed() bool { return isError(r.reply[r.lastReply:]) }
 
 const (
-	replyOK       = "+OK\r\n"
-	replyQueued   = "+QUEUED\r\n"
-	replyNoAuth   = "-NOAUTH Authentication required.\r\n"
-	replyReadOnly = "-READONLY You can't write against a read only replica.\r\n"
-	replySyntax   = "-ERR syntax error\r\n"
-	replyNotInt   = "-ERR value is not an integer or out of range\r\n"
+	replyOK        = "+OK\r\n"
+	replyQueued    = "+QUEUED\r\n"
+	replyWrongPass = "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
+	replyNoAuth    = "-NOAUTH Authentication required.\r\n"
+	replyReadOnly  = "-READONLY You can't write against a read only replica.\r\n"
+	replySyntax    = "-ERR syntax error\r\n"
+	replyNotInt    = "-ERR value is not an integer or out of range\r\n"
 )
 
 func isError(reply []byte) bool { return len(reply) > 0 && (reply[0] == '-' || reply[0] == '!') }
