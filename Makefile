@@ -199,7 +199,7 @@ test-packaging: ## the tests of the packages and deployment files
 
 # The main real-server tests are MAIN_PACKAGES and the MAIN_TESTS of the integration package.
 # They must pass on every supported server. All other tests run in integration-rest.
-MAIN_PACKAGES := ./proxy ./cluster
+MAIN_PACKAGES := ./proxy ./cluster ./conformance
 MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver)$$
 # These saturate the CPU, so no other test with deadlines runs at the same time.
 LOAD_PACKAGES := ./clients ./stress
@@ -213,7 +213,7 @@ MAIN = main() ( \
 	wait $$! || status=1; cat "$$log"; rm "$$log"; exit $$status );
 
 .PHONY: integration-main
-integration-main: servers ## migration, mixed-quorum, proxy and cluster tests on the server on PATH
+integration-main: servers ## migration, mixed-quorum, proxy, conformance and cluster tests on the server on PATH
 	$(STAGE) $(MAIN) main "$${GOSENTINEL_TEST_DEFAULT:-PATH}"
 
 .PHONY: matrix

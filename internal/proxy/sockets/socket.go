@@ -81,9 +81,6 @@ func (s *Socket) Unsent() int {
 	return n
 }
 
-// Untaken is what its reader has not taken yet, valid until more is written.
-func (s *Socket) Untaken() []byte { return s.CopyUnsent() }
-
 // CopyUnsent returns a copy of the output that the peer has not taken yet.
 func (s *Socket) CopyUnsent() []byte {
 	return slices.Concat(append([][]byte{s.out[s.sent:]}, s.queued...)...)
