@@ -25,12 +25,14 @@ type tally struct {
 	replies int
 	errors  map[string]int // by text
 	nulls   int            // watched transactions and blocking commands that a switchover may have ended
+	moved   int            // MOVED errors, which one shard passes on until the proxy has seen the new master
 	closed  int            // connections
 	missed  int            // messages
 }
 
 func (t *tally) add(u tally) {
 	t.replies, t.nulls, t.closed, t.missed = t.replies+u.replies, t.nulls+u.nulls, t.closed+u.closed, t.missed+u.missed
+	t.moved += u.moved
 	for text, n := range u.errors {
 		t.addErrors(text, n)
 	}
@@ -224,6 +226,8 @@ func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 		switch s.replies++; {
 		case skipped[i] && got[i].null:
 			s.nulls++
+		case skipped[i] && c.exposed && s.clustered && !s.sharded && strings.Contains(got[i].text, "MOVED "):
+			s.moved++
 		case skipped[i] && !strings.HasPrefix(got[i].text, "NOPERM"):
 			s.addErrors(got[i].String(), 1)
 		case skipped[i], agrees(o, got[i], want[i]), (s.sharded || s.disturbed()) && deferredError(got[i], want[i]):

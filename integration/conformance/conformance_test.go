@@ -3,7 +3,6 @@ package conformance
 import (
 	"flag"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -102,14 +101,9 @@ func (s *session) requireBounds(t *testing.T) {
 	t.Helper()
 	clients := len(s.clients) + 1
 	require.LessOrEqual(t, s.closed, clients, "connections of session %d that one switchover closed", s.seed)
-	failed, moved := 0, 0
-	for text, n := range s.errors {
-		if s.clustered && !s.sharded && strings.Contains(text, "MOVED ") {
-			moved += n // one shard passes these on until the proxy has seen the new master
-		} else {
-			failed += n
-		}
+	failed := 0
+	for _, n := range s.errors {
+		failed += n
 	}
-	require.LessOrEqual(t, moved, s.replies*3/4, "requests of session %d that were redirected", s.seed)
 	require.LessOrEqual(t, failed, clients, "requests of session %d that one switchover made fail: %v", s.seed, s.errors)
 }

@@ -21,6 +21,7 @@ type deployment struct {
 	servers  []*testbed.Redis
 	options  []string
 	readOnly bool
+	proxies  []string // addresses
 	// change performs the switchover of a round.
 	change func(round uint64) error
 	// demoted is when each node last lost its role in a failover.
@@ -135,7 +136,16 @@ var movedTo = regexp.MustCompile(`^MOVED \d+ `)
 func oneShard(t *testing.T, bed *testbed.Bed) *deployment {
 	d := clusterNodes(t, bed)
 	d.tags, d.options = shardTags, []string{"--cluster-shard", d.servers[0].Addr()}
-	d.change = func(uint64) error { return d.failOver(0) }
+	d.change = func(uint64) error {
+		err := d.failOver(0)
+		for _, addr := range d.proxies { // the switchover ends when they have followed
+			err = errors.Join(err, testbed.Until(*patience, func() error {
+				_, err := testbed.Do(addr, "", "EXISTS", shardTags[0])
+				return err
+			}))
+		}
+		return err
+	}
 	return d
 }
 
@@ -199,6 +209,7 @@ func (d *deployment) catchUp() error {
 func (d *deployment) proxy(t *testing.T, bed *testbed.Bed, threads int, hold time.Duration) subject {
 	address := func() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(bed.Port())) }
 	main, readOnly := address(), address()
+	d.proxies = append(d.proxies, main)
 	sub := subject{profile: d.profile, catchUp: d.catchUp, dial: func() (*link, error) { return dial(main) }}
 	sub.release, sub.impatient = bed.Programs.Release, hold < time.Second
 	sub.masters = func() (addrs []string, err error) {
