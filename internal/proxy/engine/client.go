@@ -105,11 +105,18 @@ func (s *session) setInfo(c *command) {
 		s.reply(errorReply("ERR " + string(attribute) + " cannot contain spaces, newlines or special characters."))
 		return
 	case is(attribute, "lib-name"):
-		s.libName = string(value)
+		s.library = &library{string(value), s.libraryInfo().version}
 	default:
-		s.libVersion = string(value)
+		s.library = &library{s.libraryInfo().name, string(value)}
 	}
 	s.reply(replyOK)
+}
+
+func (s *session) libraryInfo() library {
+	if s.library == nil {
+		return library{}
+	}
+	return *s.library
 }
 
 func (s *session) replyMode(c *command) {
@@ -145,7 +152,10 @@ func (s *session) describe() string {
 			flags += "Pxbt"[i : i+1]
 		}
 	}
-	redirect := -1
+	redirect, lastCommand := -1, "NULL"
+	if s.lastCommand != nil {
+		lastCommand = cmp.Or(s.lastCommand.Name, lastCommand)
+	}
 	if tracking {
 		redirect = 0
 	}
@@ -153,7 +163,7 @@ func (s *session) describe() string {
 		"qbuf=%d qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n",
 		s.id, s.sock.PeerAddress(), s.sock.LocalAddress(), s.sock.Descriptor(), s.name, (now-s.connectedAt)/time.Second, (now-s.lastActive)/time.Second,
 		cmp.Or(flags, "N"), s.db, counts[channel], counts[pattern], counts[shardChannel], queued,
-		len(s.sock.Unused()), s.sock.Unsent(), s.memory(), cmp.Or(s.lastCommand, "NULL"), s.user(), redirect, s.protocol(), s.libName, s.libVersion)
+		len(s.sock.Unused()), s.sock.Unsent(), s.memory(), lastCommand, s.user(), redirect, s.protocol(), s.libraryInfo().name, s.libraryInfo().version)
 }
 
 // survey calls visit for each session, on that session's worker, and then calls finish for r with

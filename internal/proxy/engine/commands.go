@@ -104,7 +104,7 @@ func (s *session) serve(args [][]byte, raw []byte) bool {
 
 func (s *session) beginCommand(c *command) {
 	s.worker.stats.Requests++
-	s.lastCommand, s.lastActive = c.Name, s.worker.now
+	s.lastCommand, s.lastActive = c.Command, s.worker.now
 	s.silent, s.skipNext = s.replyOff || s.skipNext, false
 }
 

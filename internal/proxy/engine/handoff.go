@@ -196,7 +196,7 @@ func (s *session) unreadInput() (in []byte) {
 // export removes the session from the worker.
 func (s *session) export() *Client {
 	w := s.worker
-	d := &ClientDetails{ConnectedAt: s.connectedAt, LibName: s.libName, LibVersion: s.libVersion, Prefix: s.prefix,
+	d := &ClientDetails{ConnectedAt: s.connectedAt, LibName: s.libraryInfo().name, LibVersion: s.libraryInfo().version, Prefix: s.prefix,
 		ReplyOff: s.replyOff, SkipNext: s.skipNext, UsesWait: s.usesWait, LostWrites: s.lostWrites, Wrote: len(s.writeMarks) > 0}
 	c := &Client{Files: []int{s.sock.Descriptor()}, ReadOnly: s.endpoint == ReadOnly, Number: s.id, Name: s.name, Login: s.login, DB: s.db,
 		In: s.unreadInput(), Out: s.sock.CopyUnsent(), Multi: s.transaction != nil, Watch: s.watch != nil, Proven: true, Details: d}
@@ -323,7 +323,7 @@ func (c *Client) details() *ClientDetails {
 
 func (s *session) resume(c *Client, d *ClientDetails) {
 	s.identity = identity{login: c.Login, db: c.DB, resp3: c.Proto == 3}
-	s.name, s.libName, s.libVersion, s.prefix = c.Name, d.LibName, d.LibVersion, d.Prefix
+	s.name, s.library, s.prefix = c.Name, &library{d.LibName, d.LibVersion}, d.Prefix
 	s.replyOff, s.skipNext, s.usesWait, s.lostWrites, s.moved = d.ReplyOff, d.SkipNext, d.UsesWait, d.LostWrites, true
 	if d.ConnectedAt != 0 {
 		s.connectedAt = d.ConnectedAt

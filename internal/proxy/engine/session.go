@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/proxy/catalog"
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
@@ -24,6 +25,9 @@ type identity struct {
 	resp3 bool
 }
 
+// library is what a client has said about itself with CLIENT SETINFO.
+type library struct{ name, version string }
+
 // session is one client. State that few clients need is behind pointers, to keep idle ones small.
 type session struct {
 	sock     sockets.Socket
@@ -33,13 +37,12 @@ type session struct {
 	id       int64
 
 	identity
-	name, libName, libVersion string
-	connectedAt, lastActive   time.Duration
-	lastCommand               string
+	name                    string
+	library                 *library
+	connectedAt, lastActive time.Duration
+	lastCommand             *catalog.Command
 	// arrival is the worker's sequence number when the client connected or sent RESET.
 	arrival uint64
-	// authenticated says that a server has accepted the identity, which lifts the request limits.
-	authenticated bool
 
 	queue      []*request // queue[head:] have not been released; queue[next:] have not been sent
 	head, next int
@@ -61,6 +64,13 @@ type session struct {
 	waiting  bool // it is in worker.waiting
 	runnable bool // it is in worker.runnable
 
+	// authenticated says that a server has accepted the identity, which lifts the request limits.
+	authenticated bool
+	lostWrites    bool // a connection that carried unconfirmed writes has closed
+	usesWait      bool
+	// moved says that the layout has changed since the client connected.
+	moved bool
+
 	replyOff, skipNext bool // CLIENT REPLY
 	silent             bool // the client wants no reply to the command being served
 
@@ -72,11 +82,7 @@ type session struct {
 	state        *serverState
 	prefix       []byte // for the next request
 	writeMarks   []writeMark
-	lostWrites   bool  // a connection that carried unconfirmed writes has closed
 	acknowledged int64 // if not 0, the replicas known to have the writes whose marks were dropped
-	usesWait     bool
-	// moved says that the layout has changed since the client connected.
-	moved bool
 
 	buffered int // bytes of requests, replies, transactions and subscriptions
 	ledgered int // the part of the session's memory that the engine's ledger has
