@@ -111,6 +111,10 @@ func (s *session) forwardByKeys(c *command) {
 // Rule: P-47.
 func (s *session) discoverKeys(c *command) {
 	name, original := c.displayName(), bytes.Clone(c.raw)
+	unknown := "ERR unknown command '" + name + "'"
+	if c.Flags&catalog.Container != 0 && len(c.args) > 1 {
+		unknown = "ERR unknown subcommand '" + excerpt(c.args[1]) + "'. Try " + strings.ToUpper(c.Name) + " HELP."
+	}
 	var properties request
 	c.classify(&properties)
 	blocks, prefix := c.blocking(), s.prefix
@@ -130,7 +134,7 @@ func (s *session) discoverKeys(c *command) {
 		case r.local || hasPrefix(r.reply, "-NOAUTH "):
 			return
 		case hasPrefix(r.reply, "-ERR Invalid command specified"):
-			r.complete(errorReply("ERR unknown command '" + name + "'"))
+			r.complete(errorReply(unknown))
 			return
 		case r.failed() && !strings.Contains(v.Str, "no key arguments") && !strings.HasPrefix(v.Str, "ERR Invalid "):
 			r.complete(errorReply("ERR gosentinel: cannot route '" + name + "' because COMMAND GETKEYS failed: " + v.Str))
