@@ -47,5 +47,5 @@ func TestTableOfNodes(t *testing.T) {
 bb 127.1.1.1:7000@8000 myself,slave aa 0 0 1 connected
 cc 127.1.1.1:7001@8001 master - 0 0 2 connected 8192-16383
 vars currentEpoch 2 lastVoteEpoch 0
-`, c.table(c.Nodes[1], 2))
+`, c.table(c.Nodes[1], 2, Release{Product: ProductRedis, Major: 7}))
 }
