@@ -14,7 +14,7 @@ import (
 )
 
 // Client is a client on its way to another process. It is encoded with gob, so the field names are
-// part of hot restart protocol 1 and must not change. Whoever holds it owns its descriptors.
+// part of hot restart protocol 1 and must not change. Its holder owns the descriptors.
 type Client struct {
 	Files         []int // the client's socket, then its server connections
 	ReadOnly      bool
