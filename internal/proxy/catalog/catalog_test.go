@@ -71,8 +71,8 @@ func TestLookupDoesNotAllocate(t *testing.T) {
 func TestFlags(t *testing.T) {
 	check := func(t *testing.T, c *Catalog) {
 		for text, want := range map[string]Flags{
-			"get": ReadOnly, "set": 0, "httl": ReadOnly, "pfcount": ReadOnly | MayReplicate, "publish": Keyless,
-			"blpop": Blocking, "xread": ReadOnly | Blocking, "wait": Keyless, "waitaof": Keyless,
+			"get": ReadOnly, "set": Write, "httl": ReadOnly, "pfcount": ReadOnly | MayReplicate, "publish": Keyless,
+			"blpop": Blocking | Write, "xread": ReadOnly | Blocking, "wait": Keyless, "waitaof": Keyless,
 			"eval": Script, "fcall_ro": Script | ReadOnly, "script load": Keyless, "script kill": Keyless | ReadOnly,
 			"ping": Keyless | ReadOnly, "xgroup help": Keyless | ReadOnly, "object encoding": ReadOnly, "memory usage": ReadOnly,
 			"config get": Keyless | ReadOnly | Admin, "config set": Keyless | Admin, "save": Keyless | Admin | NoMulti,

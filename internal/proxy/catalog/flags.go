@@ -32,6 +32,8 @@ const (
 	// ConnectionState marks a command that may leave state on its connection which the proxy does
 	// not track.
 	ConnectionState
+	// Write marks a command that changes data, which a replica refuses.
+	Write
 )
 
 var (
@@ -67,7 +69,7 @@ var (
 	reportedFlags = []struct {
 		name string
 		flag Flags
-	}{{"readonly", ReadOnly}, {"blocking", Blocking}, {"admin", Admin}, {"no_multi", NoMulti}, {"module", Module}}
+	}{{"readonly", ReadOnly}, {"write", Write}, {"blocking", Blocking}, {"admin", Admin}, {"no_multi", NoMulti}, {"module", Module}}
 )
 
 // command derives what the proxy needs from what a server says.

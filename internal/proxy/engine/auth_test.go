@@ -16,6 +16,7 @@ func TestClientsKeepTheirIdentities(t *testing.T) {
 		admin.send("AUTH admin pw", "SELECT 3").expect(ok, ok)
 		for range 2 {
 			for _, command := range []string{"GET a", "SET a 1", "BLPOP a 0"} {
+				command = h.permitted(command)
 				require.Equal(t, connState{user: "admin", db: 3, protocol: 3}, admin.roundTrip(s, command).connState)
 				require.Equal(t, connState{user: "app", protocol: 2}, app.roundTrip(s, command).connState)
 				require.Equal(t, connState{user: "default", protocol: 2}, plain.roundTrip(s, command).connState)
@@ -23,7 +24,7 @@ func TestClientsKeepTheirIdentities(t *testing.T) {
 		}
 		require.Zero(t, s.count("SELECT 0"), "a user may lack the permission for SELECT")
 		admin.send("CLIENT SETNAME x", "RESET", "CLIENT GETNAME").expect(ok, "+RESET\r\n", null)
-		require.Equal(t, connState{user: "default", protocol: 2}, admin.roundTrip(s, "BLPOP a 0").connState)
+		require.Equal(t, connState{user: "default", protocol: 2}, admin.roundTrip(s, h.permitted("BLPOP a 0")).connState)
 	})
 }
 
@@ -44,10 +45,10 @@ func TestPasswordIsRequired(t *testing.T) {
 		c, other := h.connect(), h.connect()
 		c.send("GET a", "AUTH wrong", "AUTH secret").expect(noAuth, wrongPass, ok)
 		c.roundTrip(s, "GET a")
-		c.roundTrip(s, "BLPOP a 0")
+		c.roundTrip(s, h.permitted("BLPOP a 0"))
 		for _, command := range []string{"GET a", "SET a 1", "BLPOP a 0", "SUBSCRIBE x", "MULTI", "WATCH a", "HELLO 3", "WAIT 0 0",
 			"CLIENT LIST", "CLIENT KILL ID 1", "CLIENT UNBLOCK 1", "CLIENT TRACKING ON", "MODULE.GET a", "SCRIPT KILL"} {
-			require.True(t, strings.HasPrefix(other.send(command).next(), "-NOAUTH"), command)
+			require.True(t, strings.HasPrefix(other.send(h.permitted(command)).next(), "-NOAUTH"), command)
 		}
 		c.send("RESET", "GET a").expect("+RESET\r\n", noAuth)
 	})
@@ -68,7 +69,7 @@ func TestRoleIsCheckedAfterTheLogin(t *testing.T) {
 func TestNewClientCannotBypassANewPassword(t *testing.T) {
 	for _, command := range []string{"GET a", "SET a 1", "BLPOP a 0"} {
 		each(t, allTopologies, func(t *testing.T, h *harness, s *server) {
-			old := h.connect()
+			old, command := h.connect(), h.permitted(command)
 			used := old.roundTrip(s, command).conn
 			h.advance(time.Second) // until then a dedicated connection is kept for its last writer
 			require.Same(t, used, h.connect().roundTrip(s, command).conn)
@@ -124,7 +125,7 @@ func TestFailedSetupSendsNoRequest(t *testing.T) {
 	} {
 		for _, command := range []string{"DEL a", "BLPOP a 0"} {
 			each(t, []topology{master, replica}, func(t *testing.T, h *harness, s *server) {
-				c := h.connect()
+				c, command := h.connect(), h.permitted(command)
 				c.send(test.setup).next()
 				next := h.switchOver(s)
 				h.connect().roundTrip(next, command)

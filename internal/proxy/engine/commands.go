@@ -84,6 +84,10 @@ func (s *session) serve(args [][]byte, raw []byte) bool {
 		return true
 	case c.Name == "multi" && s.serveWholeTransaction(c):
 		return true
+	case handle == nil && s.refusesWrite(c) && c.Fits(args):
+		s.beginCommand(c)
+		s.reply(replyReadOnly)
+		return true
 	case handle == nil && s.sharded():
 		handle = shardedHandler(c)
 	}
@@ -100,6 +104,14 @@ func (s *session) serve(args [][]byte, raw []byte) bool {
 		s.forward(c)
 	}
 	return true
+}
+
+// refusesWrite reports whether c writes at the read-only endpoint. The proxy does not leave that to
+// the replica, which may just have been promoted and would then execute it without a lease.
+//
+// Rule: P-65.
+func (s *session) refusesWrite(c *command) bool {
+	return s.endpoint == ReadOnly && c.Flags&catalog.Write != 0
 }
 
 func (s *session) beginCommand(c *command) {

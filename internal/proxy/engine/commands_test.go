@@ -256,3 +256,13 @@ func TestResultsInsideATransactionAreTranslated(t *testing.T) {
 		c.send("CLIENT GETNAME").expect(bulk("me"))
 	})
 }
+
+// A replica can be promoted before the proxy learns of it.
+//
+// Rule: P-65.
+func TestReadOnlyEndpointSendsNoWrites(t *testing.T) {
+	h, s := start(t, replica)
+	c := h.connect().send("SET a 1", "MULTI", "DEL a", "EXEC")
+	c.expect(readOnly, ok, readOnly, "-EXECABORT Transaction discarded because of previous errors.\r\n")
+	require.Zero(t, s.count("SET")+s.count("DEL"))
+}

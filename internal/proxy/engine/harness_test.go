@@ -434,6 +434,18 @@ func (h *harness) drained() bool {
 	return h.applied.Load().Drained
 }
 
+// permitted replaces a write, which the read-only endpoint refuses, by a command that uses the same kind of connection.
+func (h *harness) permitted(command string) string {
+	switch {
+	case h.topology != replica:
+	case command == "SET a 1" || command == "DEL a":
+		return "PUBLISH a 1"
+	case command == "BLPOP a 0":
+		return "XREAD BLOCK 0 STREAMS a 0"
+	}
+	return command
+}
+
 // switchOver is a planned change from one server to a new one, which it returns.
 func (h *harness) switchOver(from *server) *server {
 	h.t.Helper()

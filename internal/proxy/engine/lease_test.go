@@ -378,8 +378,8 @@ func TestReadOnlyEndpoint(t *testing.T) {
 	odd.roundTrip(second, "GET a")
 	even.roundTrip(first, "GET a")
 
-	odd.send("SET a 1")
-	second.expect("SET a 1").reply(readOnly)
+	odd.send("EVAL write 0")
+	second.expect("EVAL write 0").reply(readOnly)
 	odd.expect(readOnly)
 
 	odd.send("GET b")
@@ -390,6 +390,6 @@ func TestReadOnlyEndpoint(t *testing.T) {
 
 	h.update(engine.Replicas(nil, &fallback))
 	odd.roundTrip(primary, "GET a")
-	odd.send("SET a 1").expect(readOnly)
+	odd.send("EVAL write 0").expect(readOnly)
 	require.False(t, h.Wrote())
 }

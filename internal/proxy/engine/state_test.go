@@ -336,7 +336,7 @@ func TestSubscriptions(t *testing.T) {
 		c.send("UNSUBSCRIBE", "PUNSUBSCRIBE p*")
 		c.expect(confirmation("unsubscribe", "x", 2), confirmation("unsubscribe", "y", 1), confirmation("punsubscribe", "p*", 0))
 		require.Nil(t, s.subscriber("subscribe x"))
-		c.roundTrip(s, "BLPOP a 0")
+		c.roundTrip(s, h.permitted("BLPOP a 0"))
 	})
 }
 

@@ -62,6 +62,8 @@ func (t *transaction) add(s *session, c *command) (problem string) {
 		return errorReply("ERR wrong number of arguments for '" + c.Name + "' command")
 	case s.sharded() && c.Flags&catalog.NoMulti != 0:
 		return "-ERR Command not allowed inside a transaction\r\n"
+	case s.refusesWrite(c) && c.Fits(c.args):
+		return replyReadOnly
 	case !supported:
 		return errorReply("ERR gosentinel: '" + c.displayName() + "' is not supported inside MULTI through the proxy")
 	case slot == slots.Unknown:
