@@ -194,7 +194,7 @@ func (s *session) claim(c *conn) bool {
 func (w *replicaWait) replied(r *request) {
 	s, v := w.session, parse(r.reply)
 	if r.failed() {
-		if r.via != nil && strings.Contains(v.Str, "replica instances") { // the node has been demoted
+		if s.endpoint == Main && strings.Contains(v.Str, "replica instances") { // the node has been demoted
 			w.giveUp(r)
 		}
 		return
