@@ -182,7 +182,8 @@ func (s *session) begin(c *client, ops ...op) {
 		s.must(s.catchUp(), "wait for the replica")
 	}
 	split := 0
-	if s.rng.IntN(8) == 0 {
+	// Valkey 9.1 ignores the rest of a partly read command if it arrives while the client is blocked.
+	if s.rng.IntN(8) == 0 && !s.plain {
 		split = s.rng.IntN(1 << 20)
 	}
 	c.got.send(ops, split)

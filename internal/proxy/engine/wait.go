@@ -193,6 +193,10 @@ func (s *session) claim(c *conn) bool {
 
 func (w *replicaWait) replied(r *request) {
 	s, v := w.session, parse(r.reply)
+	if c := r.conn; c != nil && c.lane != dedicated && !c.idle() {
+		// Valkey 9.1 ignores the rest of a partly read command that arrived during the WAIT, until more input follows.
+		c.ask(resp.AppendCommand(nil, "PING"), nil)
+	}
 	if r.failed() {
 		if s.endpoint == Main && strings.Contains(v.Str, "replica instances") { // the node has been demoted
 			w.giveUp(r)
