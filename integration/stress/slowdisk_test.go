@@ -35,14 +35,14 @@ const quietStart = 6 * time.Second
 // the programs with it.
 func slowDisk(t *testing.T) testbed.Programs {
 	dir := t.TempDir()
-	path, err := filepath.Abs("../../internal/daemon/disk.go")
+	path, err := filepath.Abs("../../internal/safefile/disk.go")
 	require.NoError(t, err)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	slow := string(text)
 	for _, change := range [][2]string{
 		{"import (\n", "import (\n\t\"time\"\n"},
-		{"a diskFile that is not nil\n\t}\n\treturn f, nil\n", "a diskFile that is not nil\n\t}\n\treturn slowFile{f}, nil\n"},
+		{"a File that is not nil\n\t}\n\treturn f, nil\n", "a File that is not nil\n\t}\n\treturn slowFile{f}, nil\n"},
 		{"err = d.Sync()\n", "err = slowFile{d}.Sync()\n"},
 	} {
 		require.Equal(t, 1, strings.Count(slow, change[0]), "disk.go has %q", change[0])
