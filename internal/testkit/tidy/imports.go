@@ -52,6 +52,7 @@ var rooms = map[string]room{
 		foreign: []string{"golang.org/x/sys"}},
 	"internal/listener": {own: []string{"internal/readlimit", "internal/acl", "internal/command", "internal/epoll", "internal/resp", "internal/ordered", "internal/rng"},
 		foreign: []string{"golang.org/x/sys"}},
+	"internal/tlsdiag":       {},
 	"internal/tlsconf":       {own: []string{"internal/readlimit"}},
 	"internal/proxy/sockets": {own: []string{"internal/epoll"}, foreign: []string{"golang.org/x/sys"}},
 	"internal/proxy":         {},
