@@ -48,7 +48,7 @@ var rooms = map[string]room{
 
 	"internal/readlimit": {foreign: []string{"golang.org/x/sys"}},
 	"internal/epoll":     {foreign: []string{"golang.org/x/sys"}},
-	"internal/link": {own: []string{"internal/acl", "internal/command", "internal/epoll", "internal/resp", "internal/ordered", "internal/rng"},
+	"internal/link": {own: []string{"internal/tlsdiag", "internal/acl", "internal/command", "internal/epoll", "internal/resp", "internal/ordered", "internal/rng"},
 		foreign: []string{"golang.org/x/sys"}},
 	"internal/listener": {own: []string{"internal/readlimit", "internal/acl", "internal/command", "internal/epoll", "internal/resp", "internal/ordered", "internal/rng"},
 		foreign: []string{"golang.org/x/sys"}},
