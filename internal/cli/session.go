@@ -77,7 +77,7 @@ func (s *session) open(ctx context.Context) error {
 	s.Asker = survey.New(o)
 	var refused []error
 	for _, address := range s.reach.addresses() {
-		if _, err := s.Ask(ctx, address, "PING"); err != nil {
+		if _, err := s.Ask(ctx, address, "PING"); err != nil && survey.Code(err) != "NOPERM" {
 			refused = append(refused, err)
 			continue
 		}

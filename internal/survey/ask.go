@@ -153,13 +153,22 @@ func (a *Asker) reach(address string) *redis.Options {
 		network = "unix"
 	}
 	return &redis.Options{
-		Network: network, Addr: address, ClientName: clientName, Protocol: 2,
+		Network: network, Addr: address, OnConnect: setName, Protocol: 2,
 		Dialer: a.options.Dial, Username: a.options.User, Password: a.options.Password, TLSConfig: a.options.TLS,
 		PoolSize: 1, PipelinePoolSize: -1, PoolTimeout: time.Minute,
 		DialTimeout: patience, ReadTimeout: patience, WriteTimeout: patience, ContextTimeoutEnabled: true,
 		MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
+}
+
+// setName labels a new connection. The label is only informative, so the connection
+// is still used if the ACL denies CLIENT SETNAME or the command is renamed.
+func setName(ctx context.Context, c *redis.Conn) error {
+	if err := c.ClientSetName(ctx, clientName).Err(); Code(err) == "" {
+		return err
+	}
+	return nil
 }
 
 func converse(ctx context.Context, c *redis.Client, address string, commands [][]string) []Answer {
