@@ -15,10 +15,11 @@ const (
 	statusUsage   = 2 // the command line is wrong
 	statusNobody  = 3 // nobody could be asked
 	statusTimeout = 4 // time is up
+	statusPartial = 5 // the command succeeded for only some of its targets
 )
 
 const statusHelp = "\n\nExit status: 0 healthy or completed; 1 unhealthy or failed; 2 usage error;\n" +
-	"3 could not query any Sentinel; 4 timed out."
+	"3 could not query any Sentinel; 4 timed out; 5 only partly completed."
 
 // failure is an error with an exit status. Without a reason all has been said.
 type failure struct {

@@ -22,6 +22,7 @@ import (
 // Rule: O-62.
 type form struct {
 	output    string // table, wide or json
+	json      bool   // shorthand for -o json
 	noHeaders bool
 	utc       bool
 	color     string // auto, always or never
@@ -30,6 +31,7 @@ type form struct {
 func (f *form) register(c *cobra.Command) {
 	flags := c.Flags()
 	flags.StringVarP(&f.output, "output", "o", "table", "output `format`: table, wide (no truncation) or json")
+	flags.BoolVar(&f.json, "json", false, "same as -o json")
 	flags.BoolVar(&f.noHeaders, "no-headers", false, "omit column headers")
 	flags.BoolVar(&f.utc, "utc", false, "show times in UTC")
 	flags.StringVar(&f.color, "color", "auto", "`when` to use color: auto, always or never")
@@ -44,6 +46,8 @@ func (f *form) check() error {
 		return fmt.Errorf("-o must be table, wide or json, not %q", f.output)
 	case f.color != "auto" && f.color != "always" && f.color != "never":
 		return fmt.Errorf("--color must be auto, always or never, not %q", f.color)
+	case f.json:
+		f.output = "json"
 	}
 	return nil
 }
