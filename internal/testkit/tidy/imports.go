@@ -34,6 +34,7 @@ var rooms = map[string]room{
 	"internal/resp":        {pure: true, foreign: []string{"github.com/tidwall/redcon"}},
 	"internal/reply":       {pure: true, own: []string{"internal/resp"}},
 	"internal/ordered":     {pure: true},
+	"internal/syntax":      {pure: true, own: []string{"internal/resp"}},
 	"internal/plural":      {pure: true},
 	"internal/rng":         {pure: true},
 	"internal/command":     {pure: true},
