@@ -144,7 +144,8 @@ func (t *Tree) Imports() (found []string) {
 
 func allowed(f *File, dir string, r room, name string) bool {
 	if own, ok := strings.CutPrefix(name, module); ok {
-		if f.IsTest() && (own == dir || slices.Contains(testRooms, own)) {
+		// Every package that reads user input must be able to use the shared syntax.
+		if own == "internal/syntax" || f.IsTest() && (own == dir || slices.Contains(testRooms, own)) {
 			return true
 		}
 		return slices.ContainsFunc(r.own, func(pattern string) bool {
