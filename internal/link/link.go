@@ -47,6 +47,7 @@ type link struct {
 	mute       bool // nobody wants its replies
 	abortive   bool // nothing is delivered after its end
 	hungUp     bool // nobody wants to hear of it any more
+	heard      bool // the far end has sent something
 	dirty      bool // in Set.dirty
 	unread     bool // in Set.unread
 
@@ -201,6 +202,7 @@ func (l *link) end(err error) {
 	}
 	refused := l.phase == dialing && errors.Is(err, unix.ECONNREFUSED)
 	ours := l.phase == dialing && isOurs(err)
+	reason := l.reason(err)
 	l.phase = over
 	s := l.set
 	// The descriptor's number may be used again at once: whatever knows it forgets.
@@ -217,7 +219,7 @@ func (l *link) end(err error) {
 	l.out, l.in, l.unanswered = nil, nil, ring{}
 	if !l.hungUp {
 		// Told later: the Sink itself may be who ended it, and is not called within a call.
-		s.ended = append(s.ended, ending{l, Reason(err), refused, ours})
+		s.ended = append(s.ended, ending{l, reason, refused, ours})
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/tlsdiag"
 )
 
 // Sizes of what is moved through a TLS connection at a time, in bytes.
@@ -108,7 +110,26 @@ func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, erro
 
 // handshakeFailure says of an error that TLS is what it came of: whoever answers
 // there may be well.
-func handshakeFailure(err error) error { return failure("TLS handshake: " + Reason(err)) }
+func handshakeFailure(err error) error {
+	return failure("TLS handshake: " + named(tlsdiag.Classify(err, true), err))
+}
+
+// reason is why the link ended. Before the first reply, a TLS mismatch may be the cause.
+func (l *link) reason(err error) string {
+	if l.phase != open || l.heard {
+		return Reason(err)
+	}
+	_, usedTLS := l.transport.(*secure)
+	mismatch := tlsdiag.Classify(err, usedTLS)
+	if mismatch == tlsdiag.MaybeServerPlaintext { // the handshake has succeeded
+		mismatch = tlsdiag.None
+	}
+	return named(mismatch, err)
+}
+
+func named(mismatch tlsdiag.Mismatch, err error) string {
+	return mismatch.Wrap(failure(Reason(err))).Error()
+}
 
 // overdue is why a link has had its time.
 func (l *link) overdue() error {

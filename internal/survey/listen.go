@@ -64,7 +64,7 @@ func (a *Asker) Listen(ctx context.Context, address string, subscribed func(), h
 func plain(err error) error {
 	var op *net.OpError
 	if errors.As(err, &op) {
-		return op.Err
+		return opCause{op}
 	}
 	return err
 }

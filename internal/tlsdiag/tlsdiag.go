@@ -68,13 +68,19 @@ func Classify(err error, usedTLS bool) Mismatch {
 	case errors.As(err, new(*tls.CertificateVerificationError)), errors.As(err, new(x509.UnknownAuthorityError)),
 		errors.As(err, new(x509.HostnameError)), errors.As(err, new(x509.CertificateInvalidError)):
 		return ServerCertificate
-	case strings.Contains(text, "remote error: tls:"): // crypto/tls does not export the type of a received alert
+	case isAlert(err):
 		return ofAlert(text)
 	case closed, errors.As(err, &timeout) && timeout.Timeout():
 		// A plaintext Redis waits for the end of what it takes for an inline command.
 		return MaybeServerPlaintext
 	}
 	return None
+}
+
+// isAlert reports whether the server sent a TLS alert, whose type crypto/tls does not export.
+func isAlert(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "remote error"
 }
 
 func ofAlert(text string) Mismatch {
@@ -126,7 +132,7 @@ func speaksRESP(conn net.Conn) bool {
 // speaksTLS trusts no certificate: a rejected one, or an alert, is proof enough.
 func speaksTLS(conn net.Conn) bool {
 	err := tls.Client(conn, &tls.Config{ServerName: "probe.invalid", RootCAs: x509.NewCertPool()}).Handshake()
-	return err == nil || Classify(err, true) == ServerCertificate || strings.Contains(err.Error(), "remote error: tls:")
+	return err == nil || Classify(err, true) == ServerCertificate || isAlert(err)
 }
 
 // Error is a connection error with the mismatch that caused it.
