@@ -45,7 +45,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 	if best := c.bestReplica(m, c.limits(m)); best != nil && m.failover.state == stateNone {
 		x.WouldPromote = best.name
 	}
-	for _, some := range [][]Reason{e.config(), e.ping(), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
+	for _, some := range [][]Reason{e.config(), e.ping(), e.health(), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
 		x.Reasons = append(x.Reasons, some...)
 	}
 	return x, true

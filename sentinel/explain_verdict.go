@@ -13,6 +13,11 @@ import (
 //
 // Rule: O-31.
 func (c *Core) verdict(m *master) (Verdict, string) {
+	verdict, sentence := c.stateVerdict(m)
+	return verdict, c.withTLSCause(m, sentence)
+}
+
+func (c *Core) stateVerdict(m *master) (Verdict, string) {
 	switch f := &m.failover; {
 	case c.tilt:
 		return VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", Lasting(c.now.Mono-c.tiltAt), Lasting(c.params.tiltPeriod))
@@ -32,6 +37,9 @@ func (c *Core) verdict(m *master) (Verdict, string) {
 		return c.verdictOfOutage(m)
 	case m.sdown:
 		return VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
+	}
+	if why := m.impairment(); why != "" {
+		return VerdictNotReady, why
 	}
 	if why := c.notReady(m); why != "" {
 		return VerdictNotReady, "up; not ready to fail over: " + why
@@ -86,6 +94,8 @@ func (c *Core) notReady(m *master) string {
 	switch {
 	case c.tilt:
 		return "TILT"
+	case m.impairment() != "":
+		return m.impairment()
 	case c.inMaintenance(m), now < c.limitedUntil(m):
 		return c.heldBy(m)
 	case usable < need:

@@ -52,6 +52,8 @@ const (
 	findingClusterRoles
 	findingHostLoss
 	findingClusterUnknown
+	findingLoading
+	findingTLSMismatch
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -94,6 +96,8 @@ var findingKinds = [...]struct {
 	findingClusterRoles:    {"roles", LevelNotice},
 	findingHostLoss:        {"host-loss", LevelWarning},
 	findingClusterUnknown:  {"cluster-unknown", LevelWarning},
+	findingLoading:         {"master-loading", LevelWarning},
+	findingTLSMismatch:     {"tls-mismatch", LevelWarning},
 }
 
 const (
@@ -210,7 +214,10 @@ func (c *Core) findings(m *master) (found []finding) {
 	if m.loss.text != "" {
 		add(findingLostMaster, &m.instance, "%s", m.loss.text)
 	}
-	if !m.sdown && m.infoAt != never {
+	m.eachTLSFailure(func(i *instance, cause string) { add(findingTLSMismatch, i, "cannot connect: %s", cause) })
+	if m.loading() { // its replicas cannot connect, which is not their fault
+		add(findingLoading, &m.instance, "%s", m.impairment())
+	} else if !m.sdown && m.infoAt != never {
 		c.findData(m, add)
 	}
 	switch {
@@ -268,14 +275,14 @@ func (c *Core) findData(m *master, add addFinding) {
 	if r := c.successor(m); r != nil {
 		add(findingHandover, &m.instance, "the master reports that it replicates from %s, which reports the master role", r.name)
 	}
+	if m.rejectsWrites() {
+		add(findingFewGoodReplicas, &m.instance, "the master has no good replica for min-replicas-to-write and rejects writes")
+	}
 	if len(m.replicas) == 0 || m.role != replication.Master || m.isNode() {
 		return
 	}
-	switch in := &m.info; {
-	case !in.MinReplicas:
+	if !m.info.MinReplicas {
 		add(findingNoMinReplicas, &m.instance, "min-replicas-to-write is off: an isolated master accepts writes for the whole network partition, and a failover loses them")
-	case in.GoodReplicas == 0:
-		add(findingFewGoodReplicas, &m.instance, "the master has no good replica for min-replicas-to-write and rejects writes")
 	}
 	for _, r := range m.replicas {
 		if in := &r.info; r.role == replication.Replica && in.LinkUp && in.ReplID != "" && m.info.ReplID != "" && in.ReplID != m.info.ReplID && in.ReplID != m.info.ReplID2 && in.ReplID2 != m.info.ReplID {

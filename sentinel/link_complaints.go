@@ -38,6 +38,7 @@ type complaint struct {
 	since time.Duration // when it began last
 	told  time.Duration // when the log was last told; never
 	spoke bool          // the log knows of it, and is to hear of its end
+	tls   string        // the TLS error that ended the last connection, if one did
 }
 
 // complaints are what is wrong with an instance, as the log was told: each
@@ -229,6 +230,12 @@ func (c *Core) hearEnd(cn *conn, reason string) {
 	case cn.state == connUp && !cn.answered && reason != "":
 		if cn.cutOff = min(cn.cutOff+1, manyCutOff); cn.cutOff == manyCutOff {
 			c.complain(l, cn.topic(), "", "closes %s without replying: %s", cn.called(), plain(reason))
+		}
+	}
+	if x := l.complaints.find(cn.topic(), ""); x != nil && reason != "" {
+		x.tls = ""
+		if strings.Contains(reason, handshake) {
+			x.tls = plain(reason)
 		}
 	}
 }

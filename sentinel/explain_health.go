@@ -1,0 +1,87 @@
+package sentinel
+
+import (
+	"slices"
+
+	"gosentinel/replication"
+)
+
+// loading reports whether the master replies, but only with LOADING. That counts as
+// up for failure detection. Its last INFO may predate the restart, so a LOADING reply
+// to PING counts too.
+func (m *master) loading() bool {
+	x := m.link.complaints.find(topicState, "LOADING")
+	return !m.sdown && (m.info.Loading || x != nil && x.lasts)
+}
+
+// rejectsWrites reports whether the master replies NOREPLICAS to writes. INFO does not
+// give the value of min-replicas-to-write, so only a count of zero proves it.
+func (m *master) rejectsWrites() bool {
+	in := &m.info
+	if m.role != replication.Master || !in.MinReplicas || in.GoodReplicas > 0 {
+		return false
+	}
+	if slices.ContainsFunc(in.Replicas, func(r replication.Reported) bool { return r.Online }) {
+		return true // they are connected, and lag too much
+	}
+	// A new master's INFO predates its replicas, and is not repeated for ten seconds.
+	return !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.info.LinkUp && r.infoAt >= m.infoAt })
+}
+
+// impairment says why a master that is up does not serve its clients, or "" if it does.
+func (m *master) impairment() string {
+	switch {
+	case m.loading():
+		return "the master is loading its data set and rejects commands (LOADING)"
+	case m.rejectsWrites():
+		return "the master rejects writes (NOREPLICAS): it has no good replica for min-replicas-to-write"
+	}
+	return ""
+}
+
+// tlsFailure is the TLS error that ends the connections to i, or "".
+func (i *instance) tlsFailure() string {
+	if x := i.link.complaints.find(topicConnect, ""); x != nil && x.lasts {
+		return x.tls
+	}
+	return ""
+}
+
+// eachTLSFailure calls found for each server and peer of m that TLS keeps unreachable.
+func (m *master) eachTLSFailure(found func(i *instance, cause string)) {
+	check := func(i *instance) {
+		if cause := i.tlsFailure(); cause != "" {
+			found(i, cause)
+		}
+	}
+	check(&m.instance)
+	for _, r := range m.replicas {
+		check(&r.instance)
+	}
+	for _, p := range m.peers {
+		check(&p.instance)
+	}
+}
+
+// withTLSCause adds the first TLS failure to a sentence that would otherwise only say "down".
+func (c *Core) withTLSCause(m *master, sentence string) string {
+	first := ""
+	m.eachTLSFailure(func(i *instance, cause string) {
+		if first == "" {
+			first = "; cannot connect to " + c.replicaName(i.addr) + ": " + cause
+		}
+	})
+	return sentence + first
+}
+
+// health gives the problems that PING replies do not show.
+func (e explainer) health() (reasons []Reason) {
+	if why := e.m.impairment(); why != "" && !e.m.sdown {
+		reasons = append(reasons, Reason{Code: "serving", OK: Bad, Text: why, Rule: "O-32"})
+	}
+	e.m.eachTLSFailure(func(i *instance, cause string) {
+		address := e.c.replicaName(i.addr)
+		reasons = append(reasons, Reason{Code: "tls", OK: Bad, Text: "cannot connect to " + address + ": " + cause, Data: facts("address", address, "cause", cause)})
+	})
+	return reasons
+}
