@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/resp"
+	"gosentinel/internal/syntax"
 )
 
 // Args is what the arguments of the daemon say.
@@ -38,9 +39,13 @@ func ParseArgs(args []string) Args {
 	for i, arg := range options {
 		first := i == 0 && !a.HasFile
 		last := i == len(options)-1
+		name, value, hasValue := syntax.CutFlag(arg)
 		switch {
 		case arg == "-" && (first || last):
 			a.Stdin = true
+		case !needValue && hasValue && strings.HasPrefix(name, ownOption):
+			b, _ = appendOption(b, name, false)
+			b = append(resp.AppendQuoted(b, value), ' ')
 		case !needValue && strings.HasPrefix(arg, "--"):
 			noValue := last || strings.HasPrefix(options[i+1], "--")
 			b, needValue = appendOption(b, arg[2:], noValue)

@@ -51,6 +51,8 @@ const (
 	codeNoSuch     = "no-such-master"
 	codeOutdated   = "outdated-state"
 
+	codeNearMiss         = "near-miss"
+	codeNoMatch          = "no-match"
 	codeUnknownDirective = "unknown-directive"
 	codeUserTwice        = "user-twice"
 	codeLineEndings      = "line-endings"
@@ -67,6 +69,22 @@ type Report struct {
 	Config   *Config // what the good lines say; never nil
 	Problems []Problem
 	lines    []place // all lines that were read, in order
+	aclLines []place
+}
+
+// NewReport returns an empty Report about text that another package reads, for Reject.
+func NewReport(text string) *Report {
+	return &Report{Config: Default(), lines: places("", text)}
+}
+
+// SetACLFile gives For the content of the configuration's aclfile.
+func (r *Report) SetACLFile(name, text string) { r.aclLines = places(name, text) }
+
+func places(file, text string) (all []place) {
+	for raw := range strings.SplitSeq(text, "\n") {
+		all = append(all, place{file, len(all) + 1, raw})
+	}
+	return all
 }
 
 // Check reads a configuration as Load does, but goes on behind each error: the first
@@ -137,10 +155,10 @@ func (n *notes) warn(p place, code, text string) {
 	n.add(p, Problem{File: p.file, Line: p.n, Column: from, EndColumn: to, Severity: IsWarning, Code: code, Message: text})
 }
 
-// meant adds to the last warning which of some names the word may stand for.
-func (n *notes) meant(word string, names func() []string) {
+// suggest adds a hint to the last warning.
+func (n *notes) suggest(hint string) {
 	if n != nil {
-		n.problems[len(n.problems)-1].Hint = nearest(word, names())
+		n.problems[len(n.problems)-1].Hint = hint
 	}
 }
 
@@ -190,7 +208,7 @@ func codeOf(message string) string {
 // Reject adds an error that another package finds in the configuration; with a Line, of
 // the text that Check began with.
 func (r *Report) Reject(e *FatalError) {
-	q := Problem{File: e.File, Line: e.Line, Severity: IsError, Code: codeWhole, Message: e.Message}
+	q := Problem{File: e.File, Line: e.Line, Severity: IsError, Code: codeWhole, Message: e.Message, Hint: e.Hint}
 	for _, p := range r.lines {
 		if p.file == e.File && p.n == e.Line {
 			q.Code, q.Text = codeValue, strings.TrimRight(p.raw, blanks)

@@ -1,8 +1,11 @@
 package conf
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	"gosentinel/internal/syntax"
 )
 
 // hints say what to do about errors whose text does not.
@@ -30,7 +33,7 @@ var hints = map[string]string{
 func (l *loader) hint(e *FatalError) string {
 	words, ok := splitWords(e.Text)
 	if !ok || len(words) == 0 {
-		return hints[e.Message]
+		return cmp.Or(e.Hint, hints[e.Message])
 	}
 	if strings.Contains(strings.Join(words[1:], " "), "#") && (e.Message == msgArgCount || e.Message == msgBadDirective || e.Message == msgUnrecognized) {
 		return "move the comment to its own line"
@@ -105,49 +108,10 @@ func ownNames() []string {
 	return names
 }
 
-// nearest asks whether the known name was meant that is at most one edit in four
-// letters away; "" if there is none, or the word is itself one.
+// nearest suggests the known name that word resembles; "" if there is none, or the word is itself one.
 func nearest(word string, known []string) string {
-	word = lower(word)
-	best, least := "", len(word)/4+1
-	if len(word) == 3 {
-		least = 2
+	if best := syntax.Nearest(word, known); best != "" && !strings.EqualFold(best, word) {
+		return "did you mean '" + best + "'?"
 	}
-	for _, name := range known {
-		if len(name) > len(word)+least || len(word) > len(name)+least {
-			continue
-		}
-		if d := edits(word, lower(name)); d < least {
-			best, least = name, d
-		}
-	}
-	if best == "" || least == 0 {
-		return ""
-	}
-	return "did you mean '" + best + "'?"
-}
-
-// edits is how many bytes must be put in, taken out, replaced or exchanged with the next
-// one to make b of a.
-func edits(a, b string) int {
-	before, row := make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		next := make([]int, len(b)+1)
-		next[0] = i + 1
-		for j := range len(b) {
-			change := row[j]
-			if a[i] != b[j] {
-				change++
-			}
-			next[j+1] = min(change, row[j+1]+1, next[j]+1)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
-				next[j+1] = min(next[j+1], before[j-1]+1)
-			}
-		}
-		before, row = row, next
-	}
-	return row[len(b)]
+	return ""
 }

@@ -40,6 +40,13 @@ func isSecret(words []string, i int) bool {
 		return lower(strings.Trim(words[k], `"'`))
 	}
 	directive := name(0)
+	if strings.Contains(words[i], "://") && strings.Contains(words[i], "@") {
+		return true // a URL with credentials
+	}
+	if own := name(1); directive == ownPrefix && (i > 1 || i == 1 && strings.Contains(own, "=")) && !strings.HasSuffix(own, "-file") &&
+		(strings.Contains(own, "pass") || strings.Contains(own, "secret")) {
+		return true // also under a misspelled name
+	}
 	if i > 0 && !strings.HasPrefix(directive, "#") && !isKnownDirective(directive) {
 		// A misspelled directive still carries its secret.
 		if strings.Contains(directive, "pass") || strings.Contains(directive, "secret") || strings.HasPrefix(directive, ownPrefix[1:]) {

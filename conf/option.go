@@ -43,9 +43,6 @@ type Options struct {
 	ClusterShards   []Pair // labels of shards, by host:port of nodes; the first that is listed is to be the master (CL-5, CL-51)
 }
 
-// tenMinutes is the longest that a failover is hurried or held back, in ms.
-const tenMinutes = 600000
-
 // defaults are those of C-52 and behaviour.md section 2.
 var defaults = Options{DownAfter: DefaultDownAfter, FailoverTimeout: DefaultFailoverTimeout, ParallelSyncs: DefaultParallelSyncs, AdoptHandover: true, GuardForeign: true,
 	LostMaster: "report", ForeignReplica: "last", ClusterFailover: "rescue", ClusterTakeover: "safe", ClusterRoles: "keep"}
@@ -131,24 +128,24 @@ var options = []Option{
 	{Name: "rename-command", Values: 2, form: anyLines, field: renames{}},
 	{Name: "gosentinel-adopt-handover", Values: 1, Of: OfMasters, field: toggle{func(o *Options) *bool { return &o.AdoptHandover }}},
 	{Name: "gosentinel-max-lag", Values: 1,
-		field: number[int]{at: func(o *Options) *int { return &o.MaxLag }, unit: 1, high: MaxNumber}},
+		field: byteCount(func(o *Options) *int { return &o.MaxLag }, MaxNumber)},
 	{Name: "gosentinel-guard-foreign", Values: 1, Of: OfMasters, field: toggle{func(o *Options) *bool { return &o.GuardForeign }}},
 	{Name: "gosentinel-lost-master", Values: 1, Of: OfMasters,
 		field: choice{func(o *Options) *string { return &o.LostMaster }, []string{"report", "failover"}}},
 	{Name: "gosentinel-foreign-replica", Values: 1, Of: OfMasters,
 		field: choice{func(o *Options) *string { return &o.ForeignReplica }, []string{"last", "never"}}},
 	{Name: "gosentinel-min-good-replicas", Values: 1,
-		field: number[int]{at: func(o *Options) *int { return &o.MinGoodReplicas }, unit: 1, high: 1024}},
+		field: count(func(o *Options) *int { return &o.MinGoodReplicas }, 1024)},
 	{Name: "gosentinel-candidate", Values: 2, form: anyLines,
 		field: pairs{func(o *Options) *[]Pair { return &o.Candidates }, isPreference, "normal"}},
 	{Name: "gosentinel-prefer-zone", Values: 1, form: setLine,
-		field: oneWord[string]{func(o *Options) *string { return &o.PreferZone }, lower, same}},
+		field: oneWord[string]{func(o *Options) *string { return &o.PreferZone }, zoneList, same}},
 	{Name: "gosentinel-maintenance", Values: 3, form: setLine, field: maintenance{}},
 	{Name: "gosentinel-failover-limit", Values: 2, field: failoverLimit{}},
 	{Name: "gosentinel-hold-while-streaming", Values: 1, Of: OfMasters,
-		field: number[time.Duration]{at: func(o *Options) *time.Duration { return &o.HoldWhileStreaming }, unit: time.Millisecond, high: tenMinutes}},
+		field: delay(func(o *Options) *time.Duration { return &o.HoldWhileStreaming }, 0)},
 	{Name: "gosentinel-refused-after", Values: 1,
-		field: number[time.Duration]{at: func(o *Options) *time.Duration { return &o.RefusedAfter }, unit: time.Millisecond, high: tenMinutes, some: 50}},
+		field: delay(func(o *Options) *time.Duration { return &o.RefusedAfter }, 50*time.Millisecond)},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gosentinel/internal/syntax"
 )
 
 // field is how an option is kept in Options, read and written.
@@ -36,7 +38,6 @@ type number[T int | time.Duration] struct {
 	unit      T
 	least     int64  // that SENTINEL SET takes
 	low, high int64  // bounds of a line
-	some      int64  // the least but 0, if that is more than 1
 	tooLow    string // what is said of a line with less; "" = what the bounds are
 }
 
@@ -46,9 +47,6 @@ func millis(a at[time.Duration], least int64, tooLow string) field {
 
 func (n number[T]) load(r *optionReader, values []string) string {
 	v, message := intOr(values[0], n.low, n.high, n.tooLow)
-	if message == "" && v > 0 && v < n.some {
-		message = rangeMessage(n.some, uint64(n.high))
-	}
 	if message == "" {
 		// More than a Duration holds becomes the most that it holds.
 		*n.at(r.Options) = T(min(v, maxInt64/int64(n.unit))) * n.unit
@@ -58,7 +56,7 @@ func (n number[T]) load(r *optionReader, values []string) string {
 
 func (n number[T]) Set(o *Options, values []string) (bad string, ok bool) {
 	v, ok := parseInt(values[0])
-	if !ok || v < n.least || v > MaxNumber || n.high > 0 && v > n.high || v > 0 && v < n.some {
+	if !ok || v < n.least || v > MaxNumber || n.high > 0 && v > n.high {
 		return values[0], false
 	}
 	*n.at(o) = T(v) * n.unit
@@ -73,19 +71,18 @@ func (n number[T]) append(b []byte, o *Options, _ func([]byte, string) []byte) [
 type toggle struct{ at[bool] }
 
 func (t toggle) load(r *optionReader, values []string) string {
-	on, message := parseBool(values[0])
-	if message == "" {
-		*t.at(r.Options) = on != 0
+	if _, ok := t.Set(r.Options, values); !ok {
+		return msgBool
 	}
-	return message
+	return ""
 }
 
 func (t toggle) Set(o *Options, values []string) (bad string, ok bool) {
-	on, message := parseBool(values[0])
-	if message != "" {
+	on, err := syntax.Bool(values[0])
+	if err != nil {
 		return values[0], false
 	}
-	*t.at(o) = on != 0
+	*t.at(o) = on
 	return "", true
 }
 
@@ -179,8 +176,8 @@ func (x choice) load(r *optionReader, values []string) string {
 }
 
 func (x choice) Set(o *Options, values []string) (bad string, ok bool) {
-	word := lower(values[0])
-	if !slices.Contains(x.words, word) {
+	word, err := syntax.Choice(values[0], x.words...)
+	if err != nil {
 		return values[0], false
 	}
 	*x.at(o) = word
@@ -211,9 +208,23 @@ func (p pairs) load(r *optionReader, values []string) string {
 	return ""
 }
 
+// Set takes one address or a list, and changes nothing unless all are valid.
 func (p pairs) Set(o *Options, values []string) (bad string, ok bool) {
-	key, value := canonicalAddress(lower(values[0])), lower(values[1])
-	list := p.list(o)
+	list, keys := slices.Clone(*p.list(o)), syntax.List(values[0])
+	if len(keys) == 0 {
+		keys = values[:1]
+	}
+	for _, key := range keys {
+		if bad, ok := p.put(&list, []string{key, values[1]}); !ok {
+			return bad, false
+		}
+	}
+	*p.list(o) = list
+	return "", true
+}
+
+func (p pairs) put(list *[]Pair, values []string) (bad string, ok bool) {
+	key, value := serverKey(values[0]), lower(values[1])
 	at := slices.IndexFunc(*list, func(x Pair) bool { return x.Key == key })
 	switch {
 	case value == p.off:
@@ -261,6 +272,18 @@ func isLabel(key, value string) bool {
 	return isAddress(key) && ValidLabel(value) && strings.Trim(value, "0123456789") != ""
 }
 
+// serverKey is the canonical host:port of an address in any accepted form, or else the
+// text in lower case.
+func serverKey(typed string) string {
+	if a, err := syntax.ParseAddress(typed, 0); err == nil && a.User+a.Password == "" {
+		typed = a.String()
+	}
+	return canonicalAddress(lower(typed))
+}
+
+// zoneList is the canonical form of prefer-zone.
+func zoneList(typed string) string { return strings.Join(syntax.List(lower(typed)), ",") }
+
 // canonicalAddress is host:port as the addresses of instances are written, if it is one.
 func canonicalAddress(s string) string {
 	if !isAddress(s) {
@@ -286,7 +309,7 @@ func isAddress(s string) bool {
 	}
 	host := strings.TrimSuffix(strings.TrimPrefix(s[:at], "["), "]")
 	_, message := intIn(s[at+1:], 1, maxPort)
-	return message == "" && ValidHost(host)
+	return message == "" && ValidHost(host) && !strings.Contains(host, "@") // credentials must not reach events
 }
 
 // isZone tells whether a key is an address, a network or a name, and a value a zone.

@@ -1,9 +1,62 @@
 package conf
 
 import (
+	"fmt"
 	"strconv"
 	"time"
+
+	"gosentinel/internal/syntax"
 )
+
+// quantity is a number that, unlike those of Redis's options, may have a unit.
+type quantity[T int | time.Duration] struct {
+	number[T]
+	parse func(string) (T, error)
+}
+
+func count(a at[int], most int64) field {
+	return quantity[int]{number[int]{at: a, unit: 1}, func(s string) (int, error) {
+		n, err := syntax.Int(s, 0, most)
+		return int(n), err
+	}}
+}
+
+func byteCount(a at[int], most int64) field {
+	return quantity[int]{number[int]{at: a, unit: 1}, func(s string) (int, error) {
+		n, err := syntax.Size(s, 0, most)
+		return int(n), err
+	}}
+}
+
+// maxDelay bounds the options that advance or postpone a failover.
+const maxDelay = 10 * time.Minute
+
+// delay is 0 for off, or a time from least to maxDelay.
+func delay(a at[time.Duration], least time.Duration) field {
+	return quantity[time.Duration]{number[time.Duration]{at: a, unit: time.Millisecond}, func(s string) (time.Duration, error) {
+		if d, err := syntax.Duration(s, time.Millisecond); err == nil && d == 0 {
+			return 0, nil
+		}
+		d, err := syntax.Millis(s, least, maxDelay)
+		if err != nil {
+			return 0, fmt.Errorf("%w; 0 disables it", err)
+		}
+		return d, nil
+	}}
+}
+
+func (q quantity[T]) load(r *optionReader, values []string) string {
+	v, err := q.parse(values[0])
+	if err != nil {
+		return err.Error()
+	}
+	*q.at(r.Options) = v
+	return ""
+}
+
+func (q quantity[T]) Set(o *Options, values []string) (bad string, ok bool) {
+	return values[0], q.load(&optionReader{Options: o}, values) == ""
+}
 
 // Maintenance is until when a master is not failed over by itself, as the Sentinel
 // By has said at Stamp. The zero value: nobody has said anything.
@@ -56,20 +109,22 @@ type failoverLimit struct{}
 
 func (f failoverLimit) load(r *optionReader, values []string) string {
 	if _, ok := f.Set(r.Options, values); !ok {
-		return msgInt
+		return "expected a count up to " + strconv.Itoa(MostFailovers) + " and a period, such as 3 1h"
 	}
 	return ""
 }
 
 func (failoverLimit) Set(o *Options, values []string) (bad string, ok bool) {
-	var n [2]int64
-	for k := range n {
-		if n[k], ok = parseInt(values[k]); !ok || n[k] < 0 || n[k] > MaxNumber || k == 0 && n[k] > MostFailovers {
-			return values[k], false
-		}
+	most, err := syntax.Int(values[0], 0, MostFailovers)
+	if err != nil {
+		return values[0], false
 	}
-	o.FailoverLimit = FailoverLimit{int(n[0]), time.Duration(n[1]) * time.Millisecond}
-	if n[0] == 0 || n[1] == 0 {
+	within, err := syntax.Millis(values[1], 0, MaxNumber*time.Millisecond)
+	if err != nil {
+		return values[1], false
+	}
+	o.FailoverLimit = FailoverLimit{int(most), within}
+	if most == 0 || within == 0 {
 		o.FailoverLimit = FailoverLimit{}
 	}
 	return "", true

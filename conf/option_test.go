@@ -79,7 +79,7 @@ func TestMaxLag(t *testing.T) {
 		require.Equal(t, want, cfg.State.Masters[0].MaxLag)
 		require.Equal(t, want != 0, strings.Contains(string(Rewrite(nil, cfg.Values, nil, cfg.State)), "#gosentinel max-lag m "+value+"\n"), "the default has no line")
 	}
-	for _, value := range []string{"-1", "1mb", "2147483648"} {
+	for _, value := range []string{"-1", "1xb", "2147483648"} {
 		_, err := load("sentinel monitor m 10.0.0.1 1 1\n#gosentinel max-lag m " + value)
 		require.Error(t, err, value)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/acl"
+	"gosentinel/internal/syntax"
 )
 
 // Original is a program that sentinel.conf may go back to.
@@ -132,6 +133,7 @@ var unknownWords = map[string]Original{
 func (r *Report) For(o Original) {
 	v := &reviewer{Report: r, state: &r.Config.State}
 	for _, p := range r.lines {
+		v.byteOrderMark(p, o)
 		words, ok := splitWords(p.text())
 		if !ok || len(words) == 0 || strings.HasPrefix(words[0], "#") {
 			continue
@@ -143,11 +145,7 @@ func (r *Report) For(o Original) {
 		case name != "sentinel" && unknownTo[name]&o != 0, o != Redis8 && isKeptUnknown(name, len(words)-1):
 			v.unloadable(p, word(0), "remove this line", "%s does not support '%s'", o, words[0])
 		case name == "user":
-			for i := 2; i < len(words); i++ {
-				if ruleUnknownTo(words[i])&o != 0 {
-					v.unloadable(p, word(i), "change the user's rules", "%s does not support the ACL rule '%s'", o, words[i])
-				}
-			}
+			v.userRules(p, words, o)
 		default:
 			for i := 1; i < len(words); i++ {
 				if unknownWords[name+" "+lower(words[i])]&o != 0 {
@@ -156,12 +154,34 @@ func (r *Report) For(o Original) {
 			}
 		}
 	}
+	for _, p := range r.aclLines {
+		v.byteOrderMark(p, o)
+		if !strings.HasPrefix(p.text(), "#") {
+			v.userRules(p, strings.Fields(p.text()), o)
+		} else if o != Redis8 {
+			v.unloadable(p, aim{}, "remove this line", "%s does not support comments in an ACL file", o)
+		}
+	}
 	for i := range r.Problems {
 		switch p := &r.Problems[i]; {
 		case p.Code == codeTwice:
 			p.Severity, p.Hint = IsError, "keep one of these lines; Redis Sentinel rejects duplicates"
 		case p.Code == codeUserTwice && o != Redis62:
 			p.Severity, p.Hint = IsError, o.String()+" rejects duplicate users; keep one declaration"
+		}
+	}
+}
+
+func (r *reviewer) byteOrderMark(p place, o Original) {
+	if strings.HasPrefix(p.raw, syntax.BOM) {
+		r.unloadable(p, word(0), "save the file as UTF-8 without a BOM", "%s does not support a byte order mark", o)
+	}
+}
+
+func (r *reviewer) userRules(p place, words []string, o Original) {
+	for i := 2; i < len(words); i++ {
+		if ruleUnknownTo(words[i])&o != 0 {
+			r.unloadable(p, word(i), "change the user's rules", "%s does not support the ACL rule '%s'", o, words[i])
 		}
 	}
 }

@@ -1,12 +1,13 @@
 package conf
 
 import (
+	"cmp"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
 	"gosentinel/internal/resp"
+	"gosentinel/internal/syntax"
 )
 
 // ownPrefix begins a line that sets a setting of our own; to the original such
@@ -28,18 +29,20 @@ func one(set func(s *State, value string) string) ownSetting {
 // yesOrNo is a setting of yes or no.
 func yesOrNo(at func(s *State) *bool) ownSetting {
 	return one(func(s *State, value string) string {
-		on, message := parseBool(value)
-		if message == "" {
-			*at(s) = on != 0
+		on, err := syntax.Bool(value)
+		if err != nil {
+			return msgBool
 		}
-		return message
+		*at(s) = on
+		return ""
 	})
 }
 
 // oneOf is a setting of one of some words.
 func oneOf(at func(s *State) *string, words ...string) ownSetting {
 	return one(func(s *State, value string) string {
-		if value = lower(value); !slices.Contains(words, value) {
+		value, err := syntax.Choice(value, words...)
+		if err != nil {
 			return msgEnum + strings.Join(words, ", ")
 		}
 		*at(s) = value
@@ -48,40 +51,46 @@ func oneOf(at func(s *State) *string, words ...string) ownSetting {
 }
 
 // size is a setting of a number of bytes between two bounds.
-func size(at func(s *State) *int64, least, most uint64) ownSetting {
+func size(at func(s *State) *int64, least, most int64) ownSetting {
 	return one(func(s *State, value string) string {
-		n, ok := parseMemory(value)
-		if !ok || n < least || n > most {
-			return rangeMessage(int64(least), most)
+		n, err := syntax.Size(value, least, most)
+		if err != nil {
+			return err.Error()
 		}
-		*at(s) = int64(n)
+		*at(s) = n
 		return ""
 	})
 }
 
-// anyWord is a setting that takes any word.
-func anyWord(at func(s *State) *string) ownSetting {
+// optionalFile is a setting of a path, yes or no; on and off are stored for the latter two.
+func optionalFile(at func(s *State) *string, on, off string) ownSetting {
 	return one(func(s *State, value string) string {
+		if value != "" {
+			value = cmp.Or(syntax.Path(value, on), off)
+		}
 		*at(s) = value
 		return ""
 	})
 }
+
+// defaultTraceFile is where `trace yes` records, relative to dir.
+const defaultTraceFile = "sentinel.trace"
 
 // ownSettings are the settings of our own by name.
 //
 // Rule: docs/development/architecture.md, settings of our own; O-13.
 var ownSettings = map[string]ownSetting{
 	"drain": one(func(s *State, value string) string {
-		n, ok := resp.ParseInt([]byte(value))
-		if !ok || n < 0 || n > maxDrain.Milliseconds() {
-			return rangeMessage(0, uint64(maxDrain.Milliseconds()))
+		d, err := syntax.Millis(value, 0, maxDrain)
+		if err != nil {
+			return err.Error()
 		}
-		s.Drain = time.Duration(n) * time.Millisecond
+		s.Drain = d
 		return ""
 	}),
 	"hello-secret":      one(setHelloSecret),
 	"hello-auth":        oneOf(func(s *State) *string { return &s.HelloAuth }, AuthOff, AuthWatch, AuthRequire),
-	"history":           anyWord(func(s *State) *string { return &s.History }),
+	"history":           optionalFile(func(s *State) *string { return &s.History }, "yes", "no"),
 	"history-size":      size(func(s *State) *int64 { return &s.HistorySize }, minHistorySize, maxHistorySize),
 	"http":              {maxDoors, setDoors},
 	"http-metrics":      oneOf(func(s *State) *string { return &s.HTTPMetrics }, "masters", "instances", "process"),
@@ -90,7 +99,7 @@ var ownSettings = map[string]ownSetting{
 	ownLeases:           yesOrNo(func(s *State) *bool { return &s.Leases }),
 	"log-format":        oneOf(func(s *State) *string { return &s.LogFormat }, "text", "json"),
 	"strict-durability": yesOrNo(func(s *State) *bool { return &s.StrictDurability }),
-	"trace":             anyWord(func(s *State) *string { return &s.TraceFile }),
+	"trace":             optionalFile(func(s *State) *string { return &s.TraceFile }, defaultTraceFile, ""),
 	"trace-size":        size(func(s *State) *int64 { return &s.TraceSize }, minTraceSize, maxTraceSize),
 	"zone-of":           {2, setZone},
 }
@@ -110,14 +119,19 @@ func setZone(s *State, values []string) string {
 	if len(values) != 2 {
 		return msgArgCount
 	}
-	key, zone := lower(values[0]), lower(values[1])
-	if ip, ok := CanonicalIP(key); ok {
-		key = ip
-	}
-	if !isZone(key, zone) || len(s.Zones) >= maxPairs {
+	keys, zone := syntax.List(lower(values[0])), lower(values[1])
+	if len(keys) == 0 {
 		return msgPair
 	}
-	s.Zones = append(s.Zones, Pair{key, zone})
+	for _, key := range keys {
+		if ip, ok := CanonicalIP(key); ok {
+			key = ip
+		}
+		if !isZone(key, zone) || len(s.Zones) >= maxPairs {
+			return msgPair
+		}
+		s.Zones = append(s.Zones, Pair{key, zone})
+	}
 	return ""
 }
 
@@ -135,11 +149,14 @@ type Door struct {
 // Rule: O-13.
 func setDoors(s *State, values []string) string {
 	s.HTTP = nil
-	switch word := lower(values[0]); {
-	case len(values) == 1 && word == "no":
-		return ""
-	case len(values) == 1 && word == "yes":
-		s.HTTP = []Door{{}}
+	values = syntax.List(values...)
+	if len(values) == 0 || len(values) > maxDoors {
+		return msgDoor
+	}
+	if on, err := syntax.Bool(values[0]); err == nil && len(values) == 1 && values[0] != "1" { // 1 is a port
+		if on {
+			s.HTTP = []Door{{}}
+		}
 		return ""
 	}
 	for _, value := range values {
@@ -154,16 +171,20 @@ func setDoors(s *State, values []string) string {
 
 func parseDoor(value string) (d Door, ok bool) {
 	value, d.Optional = strings.CutPrefix(value, "-")
-	if host, port, all := strings.Cut(value, ":"); all && host == "*" {
-		d.Host, value = host, port
+	at, err := syntax.ListenAddress(value)
+	d.Port = at.Port
+	switch ip, notIP := netip.ParseAddr(at.Host); {
+	case err != nil || at.Port == 0:
+		return d, false
+	case !strings.Contains(value, ":") || lower(at.Host) == "localhost":
+	case at.Host == "":
+		d.Host = "*"
+	case notIP != nil:
+		return d, false
+	default:
+		d.Host = ip.String()
 	}
-	if n, isPort := resp.ParseInt([]byte(value)); isPort {
-		d.Port = int(n)
-		return d, n >= 1 && n <= 65535
-	}
-	at, err := netip.ParseAddrPort(value)
-	d.Host, d.Port = at.Addr().String(), int(at.Port())
-	return d, err == nil && d.Port > 0
+	return d, true
 }
 
 // ownProxy begins the lines of addresses that the process keeps for applications. It is
@@ -221,7 +242,7 @@ func ownWords(line string) []string {
 	if !isOwn(line) {
 		return nil
 	}
-	words, _ := splitWords(line[len(ownPrefix):]) // unbalanced quotes give no words
+	words, _ := syntax.Words(line[len(ownPrefix):]) // unbalanced quotes give no words
 	if len(words) > 0 {
 		words[0] = lower(words[0])
 	}
@@ -231,7 +252,7 @@ func ownWords(line string) []string {
 // own applies such a line, or queues one about a master or a cluster. A name that we do
 // not know is left to a later version, with a warning.
 func (l *loader) own(line string) string {
-	words, ok := splitWords(line[len(ownPrefix):])
+	words, ok := syntax.Words(line[len(ownPrefix):])
 	if !ok {
 		l.about = lastWord
 		return msgUnbalanced
@@ -255,8 +276,7 @@ func (l *loader) own(line string) string {
 	switch {
 	case o == nil && !known:
 		l.about = word(wordSub)
-		l.warn(codeNewer, "Unknown setting '"+ownPrefix+" "+words[0]+"' is ignored")
-		l.all.meant(words[0], ownNames)
+		l.warnUnknownSetting(words[0])
 		return ""
 	case known && len(words) > 1 && len(words) <= 1+own.most:
 		return own.set(&l.cfg.State, words[1:])

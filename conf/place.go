@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"gosentinel/internal/resp"
+	"gosentinel/internal/syntax"
 )
 
 // place is where a line stands. The zero place is none.
@@ -15,7 +16,10 @@ type place struct {
 }
 
 // text is the stripped line.
-func (p place) text() string { return strings.Trim(p.raw, blanks) }
+func (p place) text() string { return strip(p.raw) }
+
+// strip removes a byte order mark and the blanks around a line.
+func strip(raw string) string { return strings.Trim(strings.TrimPrefix(raw, syntax.BOM), blanks) }
 
 // aim is which words of a line a message is about; the zero aim is the whole line.
 type aim struct{ from, to int }
@@ -60,7 +64,7 @@ func (a aim) columns(raw string) (from, to int) {
 // word whose quotes are unbalanced is the last, up to the end of the line.
 func wordPlaces(line string) (at [][2]int) {
 	line = strings.TrimRight(line, blanks)
-	for rest := line; ; {
+	for rest := strings.TrimPrefix(line, syntax.BOM); ; {
 		for rest != "" && resp.IsSpace(rest[0]) {
 			rest = rest[1:]
 		}
@@ -95,8 +99,14 @@ func (l *loader) reject(p place, message string) error {
 			e.Hint = "did you mean '" + meant + "'?"
 		}
 	}
+	if name, _, hasValue := strings.Cut(e.Text, "="); message == msgBadDirective && hasValue && isKnownDirective(lower(name)) {
+		e.Hint = "separate '" + name + "' from its value with a space, not '='"
+	}
 	if strings.Contains(e.Text, "\r") {
 		e.Hint = hintCR
+	}
+	if syntax.IsUTF16(p.raw) {
+		e.Hint = syntax.UTF16Hint
 	}
 	return l.fail(e)
 }

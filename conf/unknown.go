@@ -3,6 +3,8 @@ package conf
 import (
 	"slices"
 	"strings"
+
+	"gosentinel/internal/syntax"
 )
 
 // maxUnknownWarnings bounds the log output for a file full of unknown directives.
@@ -111,7 +113,7 @@ func nearSecurityDirective(name string) string {
 			continue
 		}
 		// A bounded prefix keeps a very long word cheap.
-		d := edits(typed[:min(len(typed), 64)], want)
+		d := syntax.Edits(typed[:min(len(typed), 64)], want)
 		if (related || d <= allowed) && (best == "" || d < least) {
 			best, least = known, d
 		}

@@ -30,7 +30,7 @@ func TestUnknownDirectiveIsKeptWithAWarning(t *testing.T) {
 	_, err = loadFiles(map[string]string{mainFile: "future-setting 1"}, "", mainFile, "--future-setting", "2")
 	requireFatal(t, err, 2, `future-setting "2"`, msgBadDirective)
 
-	for _, line := range []string{"future-setting", "not, a configuration", "include a b", "\ufeffhz 1"} {
+	for _, line := range []string{"future-setting", "not, a configuration", "include a b", "\u200bhz 1"} {
 		_, err := load(line)
 		requireFatal(t, err, 1, line, msgBadDirective)
 	}
@@ -39,7 +39,7 @@ func TestUnknownDirectiveIsKeptWithAWarning(t *testing.T) {
 // Rule: C-131.
 func TestNearMissOfASecurityDirectiveIsFatal(t *testing.T) {
 	for meant, typos := range map[string]string{
-		"requirepass":              "requirepas reqiurepass require-pass require_pass requirepassword require password requirepass: require.pass: \ufeffrequirepass",
+		"requirepass":              "requirepas reqiurepass require-pass require_pass requirepassword require password requirepass: require.pass: \u200brequirepass",
 		"aclfile":                  "aclfle acl-file acl_file acl",
 		"user":                     "usr users username",
 		"bind":                     "bnid binds bind-address listen",

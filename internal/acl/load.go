@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"gosentinel/internal/syntax"
 )
 
 // MaxFileSize is the size limit of an ACL file, in bytes.
@@ -24,9 +26,10 @@ func (us *Users) Load(path string, text []byte) error {
 	var users []*User
 	var problems strings.Builder
 	seen := make(map[string]bool)
-	number := 0
-	for line := range strings.SplitSeq(string(text), "\n") {
-		number++
+	if syntax.IsUTF16(string(text)) {
+		return errors.New(path + ": " + syntax.UTF16Hint)
+	}
+	for number, line := range syntax.Lines(string(text)) {
 		line = strings.Trim(line, " \t\r\n")
 		// With CR line endings, a leading comment would hide every user.
 		isComment := strings.HasPrefix(line, "#") && !strings.Contains(line, "\r")

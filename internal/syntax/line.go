@@ -24,13 +24,32 @@ func Lines(text string) iter.Seq2[int, string] {
 	}
 }
 
-// Words splits a line as Redis does; ok is false for unbalanced quotes. A comment
-// line has no words, whatever it contains.
+// Words splits a line as Redis does; ok is false for unbalanced quotes. A comment has
+// no words, whatever it contains. It can fill the line, or follow a name and a value
+// as " # text"; any other # is data, because a password can begin with one.
 func Words(line string) (words []string, ok bool) {
 	if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") {
 		return nil, true
 	}
-	return resp.AppendWords[string](nil, line)
+	for line != "" {
+		if len(words) >= 2 && len(line) > 1 && line[0] == '#' && resp.IsSpace(line[1]) {
+			break
+		}
+		word, rest, ok := resp.CutWord(line)
+		if !ok {
+			return nil, false
+		}
+		words, line = append(words, word), strings.TrimLeft(rest, " \t\n\v\f\r")
+	}
+	return words, true
+}
+
+// UTF16Hint says what to do about a file for which IsUTF16 holds.
+const UTF16Hint = "the file is encoded as UTF-16; save it as UTF-8"
+
+// IsUTF16 reports whether text begins with a UTF-16 byte order mark.
+func IsUTF16(text string) bool {
+	return strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
 }
 
 // CutFlag splits --name=value or --name. The name is in lower case; it is "" if arg

@@ -19,13 +19,9 @@ func TestWords(t *testing.T) {
 	assert.Equal(t, "off", word)
 	_, err := Choice("yes", "off", "watch")
 	assert.EqualError(t, err, "expected one of off, watch")
-	for s, want := range map[string]string{"no": "", "OFF": "", "none": "", "./no": "./no", "0": "0"} {
-		path, err := Path(s)
-		require.NoError(t, err)
-		assert.Equal(t, want, path)
+	for s, want := range map[string]string{"no": "", "OFF": "", "none": "", "./no": "./no", "0": "", "Yes": "usual"} {
+		assert.Equal(t, want, Path(s, "usual"))
 	}
-	_, err = Path("yes")
-	assert.Error(t, err)
 }
 
 func TestDuration(t *testing.T) {
@@ -98,7 +94,7 @@ func TestListenAddress(t *testing.T) {
 
 func TestLines(t *testing.T) {
 	var got []string
-	for n, line := range Lines(BOM + "# don't edit\r\n" + BOM + "a 'b c'\r\nd \"") {
+	for n, line := range Lines(BOM + "# don't edit\r\n" + BOM + "a 'b c' # it's \r\nd \"") {
 		words, ok := Words(line)
 		got = append(got, fmt.Sprintf("%d %q %t", n, words, ok))
 	}

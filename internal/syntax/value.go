@@ -32,16 +32,17 @@ func Choice(s string, words ...string) (string, error) {
 	return "", errors.New("expected one of " + strings.Join(words, ", "))
 }
 
-// Path reads the name of a file that is optional. It returns "" for no, off, false
-// and none, and refuses yes, on and true; ./no names a file called "no".
-func Path(s string) (string, error) {
-	switch strings.ToLower(s) {
-	case "no", "off", "false", "none":
-		return "", nil
-	case "yes", "on", "true":
-		return "", errors.New("expected a file name, or no")
+// Path reads the name of an optional file. It returns "" for none and for what Bool
+// reads as no, and usual for what Bool reads as yes; ./no names a file called "no".
+func Path(s, usual string) string {
+	on, notBool := Bool(s)
+	switch {
+	case on:
+		return usual
+	case notBool == nil || strings.EqualFold(s, "none"):
+		return ""
 	}
-	return s, nil
+	return s
 }
 
 // Int reads a decimal integer from least to most.
