@@ -142,7 +142,10 @@ func (l *loader) load(in Input) error {
 	if err := l.applySentinel(false); err != nil {
 		return err
 	}
-	return l.stateFile()
+	if err := l.stateFile(); err != nil {
+		return err
+	}
+	return l.readSecretFiles(l.cfg.State.SecretFiles)
 }
 
 // read gives the content of a file, or of all that match a pattern.
@@ -210,7 +213,7 @@ func (l *loader) afterText(file string) error {
 			return err
 		}
 	}
-	if st := &l.cfg.State; st.HelloAuth != "" && st.HelloAuth != AuthOff && len(st.HelloSecrets) == 0 {
+	if st := &l.cfg.State; st.HelloAuth != "" && st.HelloAuth != AuthOff && len(st.HelloSecrets) == 0 && st.SecretFiles.Find(HelloSecretFile, "") == nil {
 		return whole(msgNoKey)
 	}
 	return nil

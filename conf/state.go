@@ -70,6 +70,8 @@ type State struct {
 	Unwatched []string
 
 	Clusters []*Cluster // #gosentinel cluster: those that are watched
+
+	SecretFiles SecretFiles // they override the inline passwords and are never written
 }
 
 // AllMasters are the masters, and those that stand for the shards of clusters.
