@@ -67,6 +67,9 @@ var rooms = map[string]room{
 	"internal/logging":   {own: []string{"conf", "internal/plural", "internal/safefile"}},
 	"internal/process":   {own: []string{"internal/safefile", "internal/strerror"}, foreign: []string{"golang.org/x/sys", "github.com/coreos/go-systemd/v22"}},
 	"internal/filewatch": {},
+
+	"internal/secretfile": {own: []string{"conf", "internal/filewatch", "internal/readlimit"}},
+
 	"internal/supervisor": {own: []string{"conf", "internal/filewatch", "internal/logging", "internal/process", "internal/proxy/proxyd", "internal/resp"},
 		foreign: []string{"golang.org/x/sys"}},
 	"internal/daemon": {own: append([]string{"internal/tlsconf", "internal/link", "internal/listener", "internal/trace",
