@@ -72,7 +72,7 @@ var rooms = map[string]room{
 
 	"internal/supervisor": {own: []string{"conf", "internal/filewatch", "internal/logging", "internal/process", "internal/proxy/proxyd", "internal/resp"},
 		foreign: []string{"golang.org/x/sys"}},
-	"internal/daemon": {own: append([]string{"internal/tlsconf", "internal/link", "internal/listener", "internal/trace",
+	"internal/daemon": {own: append([]string{"internal/secretfile", "internal/tlsconf", "internal/link", "internal/listener", "internal/trace",
 		"internal/readlimit", "internal/web", "internal/page", "internal/history", "internal/metrics", "internal/observer", "internal/survey",
 		"internal/strerror", "internal/safefile", "internal/logging", "internal/process", "internal/filewatch", "internal/supervisor"}, coreRooms...),
 		foreign: []string{"golang.org/x/sys"}},
