@@ -30,6 +30,7 @@ type Candidate struct {
 	Preference   int           // what an operator has said of it: the lower, the better
 	Zone         int           // the place of its zone among those preferred, from 0
 	Barred       string        // why it may not be chosen, whatever it is worth; "" = it may
+	Lag          int64         // bytes, as measured while the master accepts writes; see Limits.Writing
 }
 
 // behind is how many bytes c lacks of the newest data. What it has of another data
@@ -37,6 +38,9 @@ type Candidate struct {
 func (c Candidate) behind(l Limits) int64 {
 	if c.Foreign {
 		return l.Newest
+	}
+	if l.Writing {
+		return c.Lag
 	}
 	return l.Newest - c.Offset
 }
@@ -48,6 +52,7 @@ type Limits struct {
 	MaxLinkDown time.Duration // 10 down-after + how long the master is SDOWN
 	MaxLag      int64         // bytes behind Newest; 0 = any
 	Newest      int64         // the highest offset known of the master's data set
+	Writing     bool          // offsets may be advancing, so Candidate.Lag counts instead of the distance to Newest
 	ByHand      bool          // SENTINEL FAILOVER: an unsynced one will do, and one that is behind
 }
 

@@ -188,7 +188,7 @@ func (c *Core) staleReplicas(m *master) string {
 		if x.Evidence == replication.Unreported {
 			continue // see unpolled
 		}
-		lacks := replication.Reject(replication.Candidate{Priority: 1, LinkDown: x.LinkDown, Offset: x.Offset, Foreign: x.Foreign, Unsynced: x.Unsynced, Evidence: x.Evidence}, l)
+		lacks := replication.Reject(replication.Candidate{Priority: 1, LinkDown: x.LinkDown, Offset: x.Offset, Lag: x.Lag, Foreign: x.Foreign, Unsynced: x.Unsynced, Evidence: x.Evidence}, l)
 		switch {
 		case lacks == "" && replication.Reject(x, l) == "":
 			return ""

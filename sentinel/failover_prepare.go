@@ -181,10 +181,10 @@ func (c *Core) prepared(p *preparation) (target *replica, why string) {
 		most = min(most, int64(m.options.MaxLag))
 	}
 	switch {
+	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance): // first, as the offsets would be seconds apart
+		return target, "the master or the replica did not reply within 500 ms"
 	case lag > most:
 		return target, fmt.Sprintf("%s is %s behind", target.name, plural.Count(int(lag), "byte"))
-	case !p.hasHeard(&m.instance) || !p.hasHeard(&target.instance):
-		return target, "the master or the replica did not reply within 500 ms"
 	}
 	return target, ""
 }

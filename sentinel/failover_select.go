@@ -28,13 +28,14 @@ func (c *Core) candidate(r *replica) replication.Candidate {
 // candidateFor is candidate, for what somebody asks for.
 func (c *Core) candidateFor(r *replica, want *failoverRequest) replication.Candidate {
 	now, evidence := c.now.Mono, c.evidence(r)
+	lag, _ := c.lagOf(r)
 	return replication.Candidate{
 		Down: r.sdown, Disconnected: r.disconnectedNow(), SinceOK: now - r.link.lastOK,
 		Priority: r.info.Priority, InfoAge: now - r.infoAt, LinkDown: r.info.LinkDown,
 		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Foreign: r.of.hasForeignReplID(r),
 		Unsynced: evidence != replication.HasData, Evidence: evidence, Empty: r.info.Empty,
 		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
-		Preference: preferenceRanks[r.candidacy()], Zone: c.zoneRank(r),
+		Preference: preferenceRanks[r.candidacy()], Zone: c.zoneRank(r), Lag: lag,
 	}
 }
 
@@ -112,6 +113,7 @@ func (c *Core) limits(m *master) replication.Limits {
 	}
 	if m.options.MaxLag > 0 {
 		l.MaxLag, l.Newest = int64(m.options.MaxLag), m.newestOffset()
+		l.Writing = !m.sdown && m.role == replication.Master && m.failover.state == stateNone
 	}
 	return l
 }

@@ -119,6 +119,7 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 	// Its next failover or restart may come before its next INFO (E-55).
 	i.info.ReplID, i.info.ReplID2 = promoted.ReplID, promoted.ReplID2
 	m.life, m.loss = replication.ProcessOf(promoted), loss{}
+	m.head, m.lagging = replication.Head{}, false
 	i.infoBusy, i.helloBusy, i.helloNext = false, false, never
 	i.role, i.roleSince, i.confSince = replication.Master, c.now.Mono, c.now.Mono
 	if taken == nil {

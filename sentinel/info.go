@@ -25,6 +25,7 @@ func (c *Core) askInfo(i *instance, until time.Duration) {
 	i.infoBusy, i.infoNow, i.infoAsked = true, false, c.now.Mono
 	c.sendNow(&i.link.cmd, pending{is: sendInfo, inst: i}, []string{i.link.word("INFO")})
 	if i.replica != nil {
+		i.replica.lag.Query(i.of.head)
 		c.askForAck(i.replica)
 		c.recheckName(i.replica)
 	}
@@ -74,6 +75,8 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 		// A master that hands over, or may be asked to, has writers that wait (G-31, G-35).
 		case i.role == replication.Replica || i.info.Failover > replication.NoFailover || c.mayBeHandingOver(m):
 			return min(p.infoPeriod, fastInfo)
+		case m.lagging:
+			return min(p.infoPeriod, fastInfo)
 		}
 		return p.infoPeriod
 	}
@@ -121,6 +124,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	}
 	i.infoAt = c.now.Mono
 	c.learn(i)
+	c.observeLag(i)
 	c.touch(&i.of.node)
 	if i.replica == nil {
 		for _, r := range i.of.replicas {

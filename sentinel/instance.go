@@ -86,6 +86,8 @@ type replica struct {
 	demotedAt time.Duration // when SLAVEOF was last sent to a stray master; never
 	demoting  bool          // +convert-to-slave is told once it is a replica (E-57)
 
+	lag replication.Lag
+
 	record        replication.Record // what its earlier INFO replies showed about its data
 	interruptedAt time.Duration      // when it stopped responding after its last INFO; farAway = it did not
 

@@ -29,6 +29,9 @@ type master struct {
 	configEpoch quorum.Epoch
 	ballot      quorum.Ballot
 
+	head    replication.Head // what its replicas' lag is measured against
+	lagging bool             // since its last INFO reply, a linked replica was found to lag (O-22)
+
 	rebooted   bool // its run id changed and it has not said PONG since (B-313)
 	rebootedAt time.Duration
 

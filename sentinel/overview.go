@@ -127,14 +127,14 @@ func (c *Core) overview(m *master) Overview {
 	if verdict == VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)
 	}
-	l, newest := c.limits(m), m.newestOffset()
+	l := c.limits(m)
 	for _, r := range m.replicas {
 		if r.info.Announced && !r.sdown {
 			o.OKReplicas++
 		}
 		if c.eligible(r, l) {
 			o.Promotable++
-			if lag := max(0, newest-r.info.Offset); o.LagBytes == nil || lag > *o.LagBytes {
+			if lag, known := c.lagOf(r); known && (o.LagBytes == nil || lag > *o.LagBytes) {
 				o.LagBytes = &lag
 			}
 		}
@@ -185,15 +185,14 @@ func (c *Core) Detail(name string) (Detail, bool) {
 			d.Options[o.Name] = string(o.Append(nil, &m.options))
 		}
 	}
-	standings, newest := c.standings(m), m.newestOffset()
+	standings := c.standings(m)
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
 		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.info.Announced}
 		if r.info.MasterHost != "" {
 			x.Follows = replication.Join(r.info.MasterHost, r.info.MasterPort)
 		}
-		if r.infoAt != never && !m.hasForeignReplID(r) {
-			lag := max(0, newest-r.info.Offset)
+		if lag, known := c.lagOf(r); known {
 			x.LagBytes = &lag
 		}
 		if r.reconf != reconfNone {

@@ -24,6 +24,9 @@ func TestDetail(t *testing.T) {
 	m := r.c.byName["mm"]
 	for i, x := range m.replicas {
 		x.link.cmd.state, x.info.Offset, x.info.LinkUp, x.info.Announced = connUp, int64(100+i*50), true, true
+		m.head.ObserveMaster(&replication.Info{MasterOffset: 150})
+		x.lag.Query(m.head)
+		x.lag.Reply(x.info.Offset)
 		x.infoAt, x.link.lastOK, x.info.Priority, x.role = r.now.Mono, r.now.Mono, 100, replication.Replica
 	}
 	m.peers[0].sdown = true

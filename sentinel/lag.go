@@ -1,0 +1,63 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/replication"
+)
+
+// This file schedules the INFO queries from which replication.Lag measures lag.
+//
+// Rule: O-22.
+
+const (
+	// notableLag is the number of bytes above which a lag, or a possible one, is worth extra queries.
+	// It exceeds what the hello messages of three Sentinels add to an idle master in an INFO period.
+	notableLag = 4 << 10
+	// lagReplyTime is how long a replica may take to reply before its last measurement is outdated.
+	lagReplyTime = 2 * time.Second
+)
+
+// observeLag takes the offsets from the INFO reply that has just been read.
+func (c *Core) observeLag(i *instance) {
+	m, notable := i.of, int64(notableLag)
+	if m.options.MaxLag > 0 {
+		notable = min(notable, int64(m.options.MaxLag))
+	}
+	if r := i.replica; r != nil {
+		r.lag.Reply(r.info.Offset)
+		if m.hasForeignReplID(r) {
+			return
+		}
+		m.head.ObserveReplica(&r.info)
+		// Repeat the measurement soon, so that a short spike is not reported for a whole INFO period.
+		if r.role == replication.Replica && r.info.LinkUp && r.lag.Bytes() > notable && !m.lagging {
+			m.lagging = true
+			c.touch(&m.instance)
+		}
+		return
+	}
+	m.lagging = false
+	if i.role != replication.Master || i.info.Loading {
+		return
+	}
+	m.head.ObserveMaster(&i.info)
+	// By its next periodic query, a replica that is seconds behind would have passed this offset.
+	for _, r := range m.replicas {
+		if !r.sdown && r.connected() && m.head.Ahead(r.info.Offset) > notable {
+			c.askAnew(&r.instance)
+		}
+	}
+}
+
+// lagOf is r's replication lag in bytes; known is false if r has never replied or holds another data set.
+func (c *Core) lagOf(r *replica) (bytes int64, known bool) {
+	switch {
+	case r.infoAt == never || r.of.hasForeignReplID(r):
+		return 0, false
+	// A frozen replica cannot be measured, and must not keep its last good figure.
+	case r.sdown || !r.connected() || r.infoError || r.infoBusy && c.now.Mono-r.infoAsked > lagReplyTime:
+		return r.of.head.Ahead(r.info.Offset), true
+	}
+	return r.lag.Bytes(), true
+}
