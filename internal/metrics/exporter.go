@@ -107,8 +107,26 @@ func (e *Exporter) Gather() (out []*dto.MetricFamily, done func(), err error) {
 		}
 		out = append(out, e.instances.fill(all)...)
 	}
-	slices.SortFunc(out, func(a, b *dto.MetricFamily) int { return cmp.Compare(a.GetName(), b.GetName()) })
-	return out, e.mu.Unlock, nil
+	return byName(out), e.mu.Unlock, nil
+}
+
+// byName sorts families and merges those that share a name. Parsers reject a whole
+// scrape that has two HELP lines for one name.
+//
+// Rule: O-25.
+func byName(all []*dto.MetricFamily) []*dto.MetricFamily {
+	slices.SortStableFunc(all, func(a, b *dto.MetricFamily) int { return cmp.Compare(a.GetName(), b.GetName()) })
+	out := all[:0]
+	for _, f := range all {
+		last := len(out) - 1
+		if last < 0 || out[last].GetName() != f.GetName() {
+			out = append(out, f)
+			continue
+		}
+		// A copy, because families are reused by the next scrape.
+		out[last] = &dto.MetricFamily{Name: f.Name, Help: f.Help, Type: f.Type, Metric: slices.Concat(out[last].Metric, f.Metric)}
+	}
+	return out
 }
 
 // fromINFO are metrics that have the value of a field of INFO, as redis_exporter

@@ -55,7 +55,9 @@ func exporterOf(level string, all *[]sentinel.Overview) *Exporter {
 		},
 		Failing: func() bool { return false },
 		Proxies: func() []map[string]any { return []map[string]any{{"id": "app", "clients": int64(3)}} },
-		Expiry:  func() map[string]time.Time { return map[string]time.Time{"server": time.Unix(5, 0)} },
+		Expiry: func() map[string]time.Time {
+			return map[string]time.Time{"server": time.Unix(5, 0), "client": time.Unix(6, 0)}
+		},
 	}, level)
 }
 
