@@ -29,6 +29,7 @@ func TestUnits(t *testing.T) {
 	}
 	for _, unit := range []string{"gosentinel.service", "gosentinel-proxy@.service"} {
 		require.NoError(t, os.WriteFile(filepath.Join(units, unit), []byte(read(t, "deploy/systemd/"+unit)), 0o644))
+		require.NotRegexp(t, `(?m)^ProcSubset=pid`, read(t, "deploy/systemd/"+unit), "it hides somaxconn, so the listen backlog falls to 128")
 	}
 	dropIn := filepath.Join(units, "gosentinel.service.d")
 	require.NoError(t, os.Mkdir(dropIn, 0o755))
