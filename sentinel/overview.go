@@ -47,6 +47,11 @@ type Overview struct {
 	RTTMicros     int64  `json:"-"` // of PING, smoothed
 	Quorate       string `json:"-"` // the text of CKQUORUM, without a leading "-"
 	QuorateOK     bool   `json:"-"`
+
+	Addr           replication.Addr `json:"-"` // Address, by both host name and IP
+	Voters         int              `json:"-"` // Sentinels that count toward the majority, including this one
+	PeersRejecting int              `json:"-"` // voters that reject this Sentinel's credentials
+	PeersAwaited   int              `json:"-"` // voters that have neither replied nor been found down yet
 }
 
 // Detail is one master with all that is known around it.
@@ -70,6 +75,9 @@ type ReplicaDetail struct {
 	LagBytes  *int64 `json:"lag_bytes"`        // null = unknown
 	Announced bool   `json:"announced"`        // it wants to be known to clients
 	Reconf    string `json:"reconf,omitempty"` // how far it has come in following a new master: sent, inprog, done
+
+	Addr          replication.Addr `json:"-"` // Replica, by both host name and IP
+	FollowsMaster bool             `json:"-"` // Follows is the master, under any of its addresses
 }
 
 // PeerDetail is another Sentinel, as it watches this master with us.
@@ -122,8 +130,9 @@ func (c *Core) overview(m *master) Overview {
 		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
-		RTTMicros: micros(m.link.rtt),
+		RTTMicros: micros(m.link.rtt), Addr: m.current(), Voters: m.voters(),
 	}
+	o.PeersRejecting, o.PeersAwaited = c.acceptance(m)
 	if verdict == VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)
 	}
@@ -181,14 +190,15 @@ func (c *Core) Detail(name string) (Detail, bool) {
 		d.FailoverState = m.failover.state.String()
 	}
 	for _, o := range conf.AllOptions() {
-		if o.Shown {
+		if o.Shown || o.Name == "down-after-milliseconds" { // SENTINEL MASTER has it among the fields of every instance
 			d.Options[o.Name] = string(o.Append(nil, &m.options))
 		}
 	}
 	standings := c.standings(m)
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
-		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.info.Announced}
+		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.info.Announced, Addr: r.addr}
+		x.FollowsMaster = r.role == replication.Replica && (r.followsAddr(m.current()) || m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r)))
 		if r.info.MasterHost != "" {
 			x.Follows = replication.Join(r.info.MasterHost, r.info.MasterPort)
 		}

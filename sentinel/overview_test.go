@@ -38,6 +38,7 @@ func TestDetail(t *testing.T) {
 	require.Equal(t, []int64{0, 50}, []int64{*d.ReplicaList[0].LagBytes, *d.ReplicaList[1].LagBytes})
 	require.Equal(t, []string{"suspected", "disconnected"}, []string{d.SentinelList[0].State, d.SentinelList[1].State})
 	require.Equal(t, "180000", d.Options["failover-timeout"])
+	require.Equal(t, "30000", d.Options["down-after-milliseconds"])
 	text, err := json.Marshal(d)
 	require.NoError(t, err)
 	x, _ := r.c.Explanation("mm")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -96,9 +97,14 @@ func (s *startup) makeWeb(p *service, core *sentinel.Core) {
 	}, level).Handler()
 	options.Proxies = p.proxies.Status
 	options.Survey = s.viewsOf(p, looks)
+	options.Resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
+		return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	}
+	secure := set.HTTPTLS == "yes" || set.HTTPTLS == "" && set.TLSPort != 0
+	options.RequireCertificate = secure && s.tls != nil && s.tls.current.Load().server.ClientAuth == tls.RequireAndVerifyClientCert
 	server = web.New(options)
 	d := &httpDoors{server: server, log: s.log, doors: set.HTTP, port: s.shownPort() + httpAbove, ended: make(chan struct{})}
-	if set.HTTPTLS == "yes" || set.HTTPTLS == "" && set.TLSPort != 0 {
+	if secure {
 		if s.tls == nil {
 			s.log.Warn("HTTP is disabled: http-tls requires tls-port, tls-cert-file and tls-key-file")
 			return

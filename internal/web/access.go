@@ -27,6 +27,9 @@ func words(commands ...string) (all [][]string) {
 	return all
 }
 
+// probeRoutes need no client certificate.
+var probeRoutes = []string{"/livez", "/readyz", "/healthz"}
+
 // Methods that only read.
 var readers = []string{http.MethodGet, http.MethodHead, http.MethodOptions}
 
@@ -55,6 +58,10 @@ func dress(inner http.Handler) http.Handler {
 // Rule: O-4, O-16 to O-18.
 func (s *Server) guard(r route) http.HandlerFunc {
 	return s.contain(r.pattern, func(seen *counted, req *http.Request) {
+		if !slices.Contains(probeRoutes, r.pattern) && s.lacksCertificate(req) {
+			refuse(seen, http.StatusForbidden, "a TLS client certificate is required, because tls-auth-clients is yes")
+			return
+		}
 		if !slices.Contains(readers, req.Method) {
 			seen.Header().Set("Allow", strings.Join(readers, ", "))
 			refuse(seen, http.StatusMethodNotAllowed, "method not allowed: the HTTP API is read-only")

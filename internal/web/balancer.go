@@ -15,11 +15,10 @@ import (
 // asks.
 const stateHeader = "X-Haproxy-Server-State"
 
-// askedAbout is the address that a load balancer asks about, "" for none; false if
-// it is none.
+// askedAbout is the address that a load balancer checks, "" for none.
 //
 // Rule: O-20.
-func askedAbout(r *http.Request) (address string, ok bool) {
+func askedAbout(r *http.Request) (address string) {
 	address = r.URL.Query().Get("addr")
 	if state := r.Header.Get(stateHeader); address == "" && state != "" {
 		fields := map[string]string{}
@@ -32,21 +31,11 @@ func askedAbout(r *http.Request) (address string, ok bool) {
 			address = net.JoinHostPort(fields["address"], fields["port"])
 		}
 	}
-	if address == "" {
-		return "", true
-	}
-	host, port, err := net.SplitHostPort(address)
-	n, bad := strconv.Atoi(port)
-	return address, err == nil && host != "" && bad == nil && n > 0 && n < 65536
+	return address
 }
 
-// same reports whether two host:port are one.
-func same(a, b string) bool {
-	hostA, portA, _ := net.SplitHostPort(a) // what is none equals nothing
-	hostB, portB, _ := net.SplitHostPort(b)
-	ipA, ipB := net.ParseIP(hostA), net.ParseIP(hostB)
-	return portA == portB && (strings.EqualFold(hostA, hostB) || ipA != nil && ipA.Equal(ipB))
-}
+// isMaster reports whether t is the master that clients are given.
+func (t target) isMaster(o *sentinel.Overview) bool { return t.is(o.Addr.Host, o.Addr.IP, o.Addr.Port) }
 
 // verdict is the answer to a load balancer.
 type verdict struct {
@@ -78,13 +67,13 @@ func (s *Server) master(w http.ResponseWriter, r *http.Request) {
 }
 
 // mastership says why writes must not go to an address, "" if they may.
-func mastership(r *http.Request, at string, o *sentinel.Overview) string {
+func mastership(r *http.Request, at target, o *sentinel.Overview) string {
 	switch {
-	case at != "" && !same(at, o.Address):
+	case at.text != "" && !at.isMaster(o):
 		if o.SwitchedAt != 0 {
-			return at + " is not the master; the master last changed at " + o.SwitchedAt.String()
+			return at.text + " is not the master; the master last changed at " + o.SwitchedAt.String()
 		}
-		return at + " is not the master"
+		return at.text + " is not the master"
 	// From its promotion on the new master is answered for, though the old one is still down.
 	case o.ODown && !o.Failing:
 		return o.Why
@@ -98,10 +87,10 @@ func mastership(r *http.Request, at string, o *sentinel.Overview) string {
 }
 
 // balanced reads a request of a load balancer; false after it was answered.
-func (s *Server) balanced(w http.ResponseWriter, r *http.Request) (at string, o sentinel.Overview, ok bool) {
-	at, ok = askedAbout(r)
+func (s *Server) balanced(w http.ResponseWriter, r *http.Request) (at target, o sentinel.Overview, ok bool) {
+	at, ok = s.newTarget(r.Context(), askedAbout(r))
 	if !ok {
-		refuse(w, http.StatusBadRequest, fmt.Sprintf("invalid server address %q: expected host:port", at))
+		refuse(w, http.StatusBadRequest, fmt.Sprintf("invalid server address %q: expected host:port", at.text))
 		return at, o, false
 	}
 	if age := s.o.Age(); age > fresh {
@@ -131,8 +120,8 @@ func (s *Server) reads(w http.ResponseWriter, r *http.Request, orMaster bool) {
 	if !ok {
 		return
 	}
-	v := verdict{Master: o.Name, Address: at}
-	if orMaster && at != "" && same(at, o.Address) {
+	v := verdict{Master: o.Name, Address: at.text}
+	if orMaster && at.text != "" && at.isMaster(&o) {
 		v.Why = mastership(r, at, &o)
 		v.send(w)
 		return
@@ -148,20 +137,20 @@ func (s *Server) reads(w http.ResponseWriter, r *http.Request, orMaster bool) {
 		return
 	}
 	v.Why = "no healthy replica of " + o.Name
-	if at != "" {
-		v.Why = at + " is not a known replica of " + o.Name
+	if at.text != "" {
+		v.Why = at.text + " is not a known replica of " + o.Name
 	}
 	for i := range d.ReplicaList {
 		x := &d.ReplicaList[i]
 		why := unfit(x, &o, most)
-		if at != "" && same(at, x.Replica) {
+		if at.text != "" && at.is(x.Addr.Host, x.Addr.IP, x.Addr.Port) {
 			v.Why = why
 		}
 		if why == "" {
 			v.Replicas = append(v.Replicas, x.Replica)
 		}
 	}
-	if at == "" && len(v.Replicas) > 0 {
+	if at.text == "" && len(v.Replicas) > 0 {
 		v.Why = ""
 	}
 	v.send(w)
@@ -179,12 +168,14 @@ func unfit(x *sentinel.ReplicaDetail, o *sentinel.Overview, most int64) string {
 		return x.Replica + " is " + x.State
 	case !x.LinkUp:
 		return x.Replica + " reports that its master link is down"
-	case !same(x.Follows, o.Address):
+	case !x.FollowsMaster:
 		return x.Replica + " replicates from " + x.Follows + ", not from the master " + o.Address
 	case x.InfoAgeMS == nil || *x.InfoAgeMS > maxInfoAge:
 		return fmt.Sprintf("%s has not replied to INFO in the last %d s", x.Replica, maxInfoAge/1000)
-	case most >= 0 && (x.LagBytes == nil || *x.LagBytes > most):
-		return x.Replica + " has a replication lag that is unknown or above the lag parameter"
+	case most >= 0 && x.LagBytes == nil:
+		return x.Replica + " has an unknown replication lag"
+	case most >= 0 && *x.LagBytes > most:
+		return fmt.Sprintf("%s has a replication lag of %d B, above the limit of %d B", x.Replica, *x.LagBytes, most)
 	}
 	return ""
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,8 @@ const (
 	aliveAge = 2 * time.Second
 	// discoveryTime is when a master counts as met though it has not answered.
 	discoveryTime = 6 * time.Second
+	// helloTime is how long a Sentinel that knows no peers waits for their hello messages, which come every 2 s.
+	helloTime = 3 * time.Second
 	// maxProblems bounds the lines of a probe.
 	maxProblems = 100
 )
@@ -60,6 +63,19 @@ func probe(w http.ResponseWriter, r *http.Request, checks []check) {
 	_, _ = w.Write([]byte(b.String())) // whoever has gone hears nothing
 }
 
+// probe withholds the reasons, which name masters and servers, from a client that lacks a required certificate.
+func (s *Server) probe(w http.ResponseWriter, r *http.Request, checks []check) {
+	if s.lacksCertificate(r) {
+		for i := range checks {
+			if checks[i].why != "" {
+				checks[i].why = "failed; the reason is shown to clients with a TLS certificate"
+			}
+		}
+		checks = slices.Compact(checks)
+	}
+	probe(w, r, checks)
+}
+
 // loop is whether it turns.
 func (s *Server) loop() check {
 	if age := s.o.Age(); age > aliveAge {
@@ -68,7 +84,7 @@ func (s *Server) loop() check {
 	return check{"loop", ""}
 }
 
-func (s *Server) livez(w http.ResponseWriter, r *http.Request) { probe(w, r, []check{s.loop()}) }
+func (s *Server) livez(w http.ResponseWriter, r *http.Request) { s.probe(w, r, []check{s.loop()}) }
 
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	checks := s.ready(r.Context())
@@ -80,7 +96,7 @@ func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 			return o.Quorate
 		})...)
 	}
-	probe(w, r, checks)
+	s.probe(w, r, checks)
 }
 
 // ready is whether this Sentinel does its work. How the masters are is no part of
@@ -97,23 +113,57 @@ func (s *Server) ready(ctx context.Context) []check {
 		checks[2].why = "shutdown in progress"
 	default:
 	}
-	if checks[0].why != "" || time.Since(s.begun) > discoveryTime {
-		return append(checks, check{"discovery", ""})
+	if checks[0].why != "" { // a query would wait for the stalled loop
+		return append(checks, check{"discovery", ""}, check{"peers", ""})
 	}
-	return append(checks, s.each(ctx, "discovery", func(o *sentinel.Overview) string {
-		if o.RunID != "" || o.SDown {
-			return ""
-		}
+	all, err := s.overviews(ctx)
+	age := time.Since(s.begun)
+	switch {
+	case age > discoveryTime: // a query that fails under load must not take the Sentinel out of service
+		checks = append(checks, check{"discovery", ""})
+	case err != nil:
+		checks = append(checks, check{"discovery", err.Error()})
+	default:
+		checks = append(checks, checkEach(all, "discovery", func(o *sentinel.Overview) string { return undiscovered(o, age) })...)
+	}
+	return append(checks, checkEach(all, "peers", rejected)...)
+}
+
+// undiscovered says what a Sentinel of that age still waits for. A rolling restart
+// continues after one successful probe, so the peers must have replied by then.
+func undiscovered(o *sentinel.Overview, age time.Duration) string {
+	switch {
+	case o.RunID == "" && !o.SDown:
 		return "waiting for the first INFO reply"
-	})...)
+	case o.PeersAwaited > 0:
+		return "waiting for the first reply of each peer"
+	case o.Sentinels == 1 && age < helloTime:
+		return "waiting for hello messages from peers"
+	}
+	return ""
+}
+
+// rejected fails if the peers' rejections alone leave too few votes. That is a
+// configuration error, at which a rolling restart must stop. Peers that are down
+// never count: their outage must not take the survivors out of service.
+func rejected(o *sentinel.Overview) string {
+	if o.PeersRejecting == 0 || o.Voters-o.PeersRejecting >= o.Needed {
+		return ""
+	}
+	return fmt.Sprintf("this Sentinel's credentials are rejected by %d of %d Sentinels, so it cannot get the votes for a failover; "+
+		"check sentinel-user and sentinel-pass against the peers' passwords and ACLs", o.PeersRejecting, o.Voters)
 }
 
 // each is a check of every master: one good line, or one for each that fails.
-func (s *Server) each(ctx context.Context, name string, why func(o *sentinel.Overview) string) (checks []check) {
+func (s *Server) each(ctx context.Context, name string, why func(o *sentinel.Overview) string) []check {
 	all, err := s.overviews(ctx)
 	if err != nil {
 		return []check{{name, err.Error()}}
 	}
+	return checkEach(all, name, why)
+}
+
+func checkEach(all []sentinel.Overview, name string, why func(o *sentinel.Overview) string) (checks []check) {
 	for i := range all {
 		if text := why(&all[i]); text != "" {
 			checks = append(checks, check{name, all[i].Name + ": " + text})
@@ -128,12 +178,12 @@ func (s *Server) each(ctx context.Context, name string, why func(o *sentinel.Ove
 func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 	checks := s.ready(r.Context())
 	if s.loop().why != "" { // a query would wait for the stalled loop
-		probe(w, r, append(checks, check{"core", ErrBusy.Error()}))
+		s.probe(w, r, append(checks, check{"core", ErrBusy.Error()}))
 		return
 	}
 	var v sentinel.Vitals
 	if err := s.o.Core.Look(r.Context(), func(c *sentinel.Core) { v = c.Vitals() }); err != nil {
-		probe(w, r, append(checks, check{"core", err.Error()}))
+		s.probe(w, r, append(checks, check{"core", err.Error()}))
 		return
 	}
 	save, tilt := check{"save", v.SaveError}, check{"tilt", ""}
@@ -141,7 +191,7 @@ func (s *Server) healthz(w http.ResponseWriter, r *http.Request) {
 		tilt.why = "in TILT mode for " + v.TiltSince.Round(time.Second).String()
 	}
 	checks = append(checks, save, tilt)
-	probe(w, r, append(checks, s.each(r.Context(), "masters", func(o *sentinel.Overview) string {
+	s.probe(w, r, append(checks, s.each(r.Context(), "masters", func(o *sentinel.Overview) string {
 		if o.Ready {
 			return ""
 		}

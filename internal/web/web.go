@@ -2,11 +2,11 @@ package web
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"gosentinel/internal/history"
@@ -63,6 +63,11 @@ type Options struct {
 	Open    bool // nobody needs a password: Host is looked at (O-15)
 	Pprof   bool
 	Log     *slog.Logger
+
+	// Resolve looks up a host name that a load balancer checks; nil = names are only compared.
+	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
+	// RequireCertificate restricts all routes but the probes to TLS clients with a verified certificate.
+	RequireCertificate bool
 }
 
 // Server answers over HTTP.
@@ -99,14 +104,6 @@ func (s *Server) Serve(ln net.Listener) error {
 		return nil
 	}
 	return err
-}
-
-// TLS returns the configuration for a TLS listener. It offers HTTP/1.1 only, because
-// the connection limit relies on one request per connection at a time.
-func TLS(config *tls.Config) *tls.Config {
-	config = config.Clone()
-	config.NextProtos = []string{"http/1.1"}
-	return config
 }
 
 // Drain has /readyz fail from now on.
