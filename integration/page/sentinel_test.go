@@ -37,6 +37,8 @@ func TestRealSentinel(t *testing.T) { // alone: one that is stopped for long jud
 	b.hidesRuleNumbers()
 	b.says("#events", "+switch-master")
 	b.says("#settings", "failover-timeout")
+	b.says("#settings", "down-after-milliseconds")
+	b.says(".facts", "limit ")
 	b.says("table.cells", "this Sentinel")
 	b.says("p.note", "All responding Sentinels report master "+now.Addr())
 	b.calm()

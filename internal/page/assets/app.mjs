@@ -7,7 +7,7 @@ import { duration, number } from './format.mjs';
 import { Feed, Master } from './master.mjs';
 import { Glyph, Refused, html, masterLink } from './parts.mjs';
 import { isProblem } from './states.mjs';
-import { ask, follow, useNow, useStore } from './store.mjs';
+import { ask, follow, keepFresh, useNow, useStore } from './store.mjs';
 
 const greyAfter = 5000; // ms without the stream
 
@@ -44,8 +44,10 @@ function Live({ store }) {
 
 const Vital = ({ name, children, bad, minor }) => children != null && html`<span class=${(bad ? 'bad' : '') + (minor ? ' minor' : '')}>${name} <b class="num">${children}</b></span>`;
 
+const Uptime = ({ since }) => html`<${Vital} name="uptime" minor>${duration(Math.max(1, (useNow(1000) - since) / 1000 | 0) * 1000)}<//>`;
+
 function Head({ store, query, setQuery, setTheme }) {
-  const v = store.vitals, now = useNow(60000);
+  const v = store.vitals;
   const turn = () => {
     const all = ['auto', 'light', 'dark'], root = document.documentElement, next = all[(all.indexOf(root.dataset.theme) + 1) % 3] || 'light';
     root.dataset.theme = next;
@@ -59,7 +61,7 @@ function Head({ store, query, setQuery, setTheme }) {
       <${Vital} name="epoch">${v.epoch}<//>
       ${v.save_error && html`<${Vital} name="cannot save config:" bad>${v.save_error}<//>`}
       <${Vital} name="TILT" bad=${v.tilt}>${v.tilt == null ? null : v.tilt ? 'yes' : 'no'}<//>
-      <${Vital} name="uptime" minor>${v.started_at ? duration(now - Date.parse(v.started_at)) : null}<//>
+      ${v.started_at && html`<${Uptime} since=${Date.parse(v.started_at)} />`}
       ${v.version && html`<span class="minor">v${v.version}</span>`}
     </div>
     <${Live} store=${store} />
@@ -122,3 +124,4 @@ function App() {
 
 render(html`<${App} />`, document.getElementById('app'));
 follow();
+keepFresh();

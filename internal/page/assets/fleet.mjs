@@ -4,7 +4,7 @@ import { Component } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { duration, number, plural, when } from './format.mjs';
 import { Glyph, Refused, html, masterLink } from './parts.mjs';
-import { groups, isProblem, isSilent, states } from './states.mjs';
+import { groups, isHeld, isProblem, isSilent, states } from './states.mjs';
 import { useSilence } from './store.mjs';
 
 const tallest = 152, between = 7; // px: the map, and between its groups
@@ -128,7 +128,7 @@ class Row extends Component {
 }
 
 const filters = [
-  ['All', () => true], ['Problems', m => isProblem(m.is)], ['Failing over', m => m.is === 'failing'], ['Not ready', m => m.is === 'unready'], ['On hold', m => m.is === 'held'],
+  ['All', () => true], ['Problems', m => isProblem(m.is)], ['Failing over', m => m.is === 'failing'], ['Not ready', m => m.is === 'unready'], ['On hold', isHeld],
 ];
 
 /** The list, troubled ones first. All rows are in the document, so that the browser's own search finds them (O-53). */

@@ -105,7 +105,7 @@ function Drawing({ report: r, us }) {
       const left = x(a), wide = x(b) - left, text = [`${name} ${duration(b - a)}`, name].find(t => t.length * 6.3 < wide);
       return html`<g class=${tone}><title>${name} ${duration(b - a)}</title><rect x=${left + .7} y="13" width=${Math.max(1, wide - 1.4)} height="17" rx="4" fill="currentColor" opacity=".15" />${text && html`<text class="flat tone mid" x=${left + wide / 2} y="25.3">${text}</text>`}</g>`;
     })}
-    ${ticks.map(t => html`<line class="hair" x1=${x(t)} x2=${x(t)} y1="34" y2=${end} /><text class="mono mute mid" x=${x(t)} y=${end + 15}>${number(t)}</text>`)}
+    ${ticks.map(t => html`<line class="hair" x1=${x(t)} x2=${x(t)} y1="34" y2=${end} /><text class="mono mute mid" x=${x(t)} y=${end + 15}>${number(t === last ? +t.toFixed(t < 10 ? 1 : 0) : t)}</text>`)}
     ${first < 0 && html`<text class="mono mute mid" x=${x(first)} y=${end + 15}>−${duration(-first)}</text>`}
     ${[first < 0 && from - 15, last > ticks.at(-2) && ticks.at(-1) === last && to + 14].map(b => b && html`<path class="edge mute" d=${`M${b - 3} ${end + 11}l3 -6 3 10 3 -6`} />`)}
     <text class="mute" x="14" y=${end + 15}>elapsed ms</text>

@@ -5,7 +5,7 @@ import { Cluster } from './cluster.mjs';
 import { bytes, date, duration, number, plural } from './format.mjs';
 import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
 import { Chip, Glyph, Panel, Refused, Time, Wide, html, masterLink } from './parts.mjs';
-import { isSilent, states } from './states.mjs';
+import { isHeld, isSilent, states } from './states.mjs';
 import { ask, useAnswer, useSilence } from './store.mjs';
 import { Topology, Views } from './topology.mjs';
 
@@ -37,7 +37,7 @@ function Verdict({ m, detail, explained, last, part, count, program }) {
   return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
       <p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>
-      <h1>${m.name} ${up && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`}</h1>
+      <h1>${m.name} ${up && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`}</h1>
       <p class="say"><b class="mono">${m.address}</b>: ${sentence}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       ${detail?.findings?.map(f => html`<p class="finding"><${Glyph} shape="triangle" tone="warn" />${f}</p>`)}
       </div>
@@ -146,7 +146,7 @@ export function Master({ store, name, part, id }) {
   if (!m) return html`<section class="panel"><p class="note">${store.loaded ? `This Sentinel does not monitor ${name}` : store.refused.masters ? '' : 'Loading…'}</p></section>`;
   const drawn = reports.find(r => r.to || r.candidates?.length) || reports[0];
   const shown = id ? reports.find(r => r.id === id) || (asked?.id === id ? asked : undefined) : drawn;
-  const fresh = detail.value ? { ...m, last_pong_ms: detail.value.last_pong_ms, heard: detail.at } : m;
+  const fresh = detail.value ? { ...m, last_pong_ms: detail.value.last_pong_ms, lag_bytes: detail.value.lag_bytes, heard: detail.at } : m;
   return html`
     <${Verdict} m=${fresh} detail=${detail.value} explained=${explained.value} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} />
     <${Cluster} store=${store} name=${name} />
@@ -155,7 +155,7 @@ export function Master({ store, name, part, id }) {
       <${Topology} m=${m} detail=${detail.value} us=${store.vitals.address} error=${detail.error} />
       <${Explain} m=${m} answer=${explained} />
     </div>
-    <div class="two"><${Views} name=${name} us=${store.vitals.run_id} /><${Feed} store=${store} name=${name} report=${shown} /></div>
+    <div class="two"><${Views} name=${name} us=${store.vitals.run_id} news=${news} /><${Feed} store=${store} name=${name} report=${shown} /></div>
     <${History} reports=${reports} shown=${shown} answer=${history} />
     <${Proxies} name=${name} />
     <${Settings} detail=${detail.value} />`;

@@ -15,14 +15,16 @@ export const states = {
 const order = Object.keys(states);
 const needsHelp = ['no_majority', 'no_replica', 'disputed']; // it will not end by itself
 
-/** The key in states of an overview. */
+/** Maintenance that the peers can defeat holds nothing. */
+export const isHeld = m => !m.maintenance_ineffective && (m.maintenance || m.verdict === 'maintenance' || m.verdict === 'held');
+
+/** The key in states of an overview. A hold never hides that the master is down. */
 export function stateOf(m) {
   if (m.state === 'failing_over') return 'failing';
-  // Maintenance that the peers can defeat holds nothing, so the master shows its actual state.
-  if (!m.maintenance_ineffective && (m.maintenance || m.verdict === 'maintenance' || m.verdict === 'held')) return 'held';
   if (m.verdict === 'disputed') return 'blocked';
   if (m.state === 'down') return needsHelp.includes(m.verdict) ? 'blocked' : 'down';
   if (m.state !== 'up') return m.state;
+  if (isHeld(m)) return 'held';
   return m.ready ? 'ready' : 'unready';
 }
 

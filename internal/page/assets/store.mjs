@@ -1,5 +1,4 @@
-// What is known, and the stream that keeps it fresh (O-28). One store for the page: parts read it when they are drawn,
-// and they are drawn anew when it has changed, at most four times a second (O-53).
+// The dashboard's state and the stream that updates it (O-28). A change redraws at most four times a second (O-53).
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { isSilent, sortNames, stateOf, states, troubledFirst } from './states.mjs';
@@ -35,7 +34,7 @@ function changed() {
   }, Math.max(0, drawn + drawEvery - performance.now()));
 }
 
-/** For the component that all others are in: it is drawn anew when the store has changed. */
+/** Redraws the root component after a change. */
 export function useStore() {
   [, redraw] = useState(0);
   return store;
@@ -67,14 +66,11 @@ async function get(path, options) {
 
 export const ask = async path => (await get(path)).json();
 
-/**
- * Asks again and again while the component is there and `on`, and at once when `news` changes. Gives { value, at, error }:
- * the last value stays when an error comes.
- */
-export function useAnswer(path, every, news, on = true) {
+/** Polls `path`, and immediately when `news` changes. Returns { value, at, error }; an error keeps the last value. */
+export function useAnswer(path, every, news) {
   const [got, set] = useState({}), again = useRef();
   useEffect(() => {
-    if (!path || !on) return;
+    if (!path) return;
     let next, busy, more, ended, value;
     const go = async () => {
       clearTimeout(next);
@@ -82,8 +78,10 @@ export function useAnswer(path, every, news, on = true) {
       if (busy) return;
       busy = true;
       try {
-        if (!value || !document.hidden) value = await ask(path);
-        if (!ended) set({ path, value, at: Date.now() });
+        if (!value || !document.hidden) {
+          value = await ask(path);
+          if (!ended) set({ path, value, at: Date.now() });
+        }
       } catch (error) {
         if (!ended) set(old => ({ ...(old.path === path ? old : { path }), error }));
       }
@@ -96,7 +94,7 @@ export function useAnswer(path, every, news, on = true) {
       ended = true;
       clearTimeout(next);
     };
-  }, [path, on]);
+  }, [path, every]);
   useEffect(() => { if (news) again.current?.(); }, [news]);
   return got.path === path ? got : {};
 }
@@ -114,7 +112,6 @@ function put(m) {
   return old;
 }
 
-/** Puts the masters in the order of their names. */
 function arrange() {
   store.masters = new Map(sortNames([...store.masters.keys()]).map(name => [name, store.masters.get(name)]));
 }
@@ -134,7 +131,7 @@ async function load() {
     read('sentinel', v => { store.vitals = v; }),
     read('masters', v => {
       const all = v.masters || [], there = new Set(all.map(m => m.name));
-      const newer = name => store.masters.get(name)?.heard >= began; // the stream has told it meanwhile
+      const newer = name => store.masters.get(name)?.streamed >= began - 500; // the API caches the list
       for (const name of store.masters.keys()) if (!there.has(name) && !newer(name)) store.masters.delete(name);
       for (const m of all) if (!newer(m.name)) put(m);
       arrange();
@@ -146,6 +143,7 @@ async function load() {
 
 const takes = {
   master(m) {
+    m.streamed = Date.now();
     if (!put(m)) arrange();
     about(m.name);
   },
@@ -167,7 +165,13 @@ function about(name) {
   if (name) store.news[name] = (store.news[name] || 0) + 1;
 }
 
-/** Follows the stream for ever. Who may not has the rest read anew every few seconds. */
+/** The texts of masters that are not ready contain durations, which no event updates. */
+export async function keepFresh() {
+  if (store.stream === 'live' && !document.hidden && store.sorted.some(m => !m.ready)) await load();
+  setTimeout(keepFresh, store.masters.size > 200 ? 10000 : 2000);
+}
+
+/** Follows the stream, or polls if access is denied. */
 export function follow() {
   const source = new EventSource('api/v1/events');
   let watch, known = false;

@@ -75,11 +75,12 @@ function useShown(ref) {
   return shown;
 }
 
-/** Each Sentinel's view, polled while the table is visible (O-12). */
-export function Views({ name, us }) {
-  const box = useRef(), shown = useShown(box), answer = useAnswer(`masters/${encodeURIComponent(name)}/views`, 1000, 0, shown);
-  const all = answer.value?.sentinels || [], kinds = ['master', 'replica', 'sentinel'];
-  const seen = new Map(all.flatMap(s => s.instances || []).map(i => [i.address, i.kind]));
+/** Each Sentinel's view, polled less often off the screen (O-12). */
+export function Views({ name, us, news }) {
+  const box = useRef(), shown = useShown(box), answer = useAnswer(`masters/${encodeURIComponent(name)}/views`, shown ? 1000 : 10000, news);
+  const all = !answer.error && answer.value?.sentinels || [], kinds = ['master', 'replica', 'sentinel'];
+  // The majority comes last, so its roles win.
+  const seen = new Map(all.toSorted((a, b) => !a.disagrees - !b.disagrees).flatMap(s => s.instances || []).map(i => [i.address, i.kind]));
   const columns = [...seen.keys()].sort((a, b) => kinds.indexOf(seen.get(a)) - kinds.indexOf(seen.get(b)) || a.localeCompare(b, 'en', { numeric: true }));
   const short = new Map([...shorten(columns.filter(a => seen.get(a) !== 'sentinel')), ...shorten(columns.filter(a => seen.get(a) === 'sentinel'))]);
   const nameOf = id => short.get(all.find(s => s.run_id === id)?.address) || id?.slice(0, 8), odd = all.filter(s => s.disagrees);
