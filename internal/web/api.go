@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/escape"
 	"gosentinel/internal/history"
+	"gosentinel/internal/syntax"
 	"gosentinel/sentinel"
 )
 
@@ -237,7 +238,7 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 	}
 	var since sentinel.Moment
 	if text := q.Get("since"); text != "" {
-		if d, err := time.ParseDuration(text); err == nil {
+		if d, err := syntax.Duration(text, 0); err == nil {
 			since = sentinel.Moment(time.Now().Add(-d).UnixMilli())
 		} else if since.UnmarshalText([]byte(text)) != nil {
 			refuse(w, http.StatusBadRequest, "invalid since parameter: expected a duration such as 24h or an RFC 3339 time")

@@ -3,11 +3,12 @@ package web
 import (
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 
+	"gosentinel/internal/syntax"
 	"gosentinel/sentinel"
 )
 
@@ -185,17 +186,8 @@ func lag(text string) (bytes int64, ok bool) {
 	if text == "" {
 		return -1, true
 	}
-	text = strings.ToLower(text)
-	for _, unit := range []struct {
-		name string
-		size int64
-	}{{"kb", 1 << 10}, {"mb", 1 << 20}, {"gb", 1 << 30}, {"k", 1000}, {"m", 1000_000}, {"g", 1000_000_000}, {"b", 1}, {"", 1}} {
-		if number, found := strings.CutSuffix(text, unit.name); found {
-			n, err := strconv.ParseInt(number, 10, 32)
-			return n * unit.size, err == nil && n >= 0
-		}
-	}
-	return 0, false
+	bytes, err := syntax.Size(text, 0, math.MaxInt64)
+	return bytes, err == nil
 }
 
 func (s *Server) detail(ctx context.Context, name string) (d sentinel.Detail, err error) {

@@ -127,6 +127,7 @@ func TestRoutes(t *testing.T) {
 		"/api/v1/clusters":               {200, "sentinel clusters"},
 		"/api/v1/reports":                {200, "sentinel history"},
 		"/api/v1/reports?since=x":        {400, "sentinel history"},
+		"/api/v1/reports?since=7d":       {200, "sentinel history"},
 		"/api/v1/reports/1":              {404, "sentinel history"},
 		"/debug/pprof/":                  {404, ""},
 		"/metrics":                       {404, ""},
@@ -215,7 +216,7 @@ func TestBalancers(t *testing.T) {
 		require.Equal(t, tc.code, b.get(tc.path, stateHeader, tc.state).StatusCode, "%s %s", tc.path, tc.state)
 	}
 	require.JSONEq(t, `{"master":"mm","address":"10.0.0.1:6379","ok":false,"why":"10.0.0.2:6379 is not the master"}`, text(t, b.get("/master/mm?addr=10.0.0.2:6379")))
-	for text, want := range map[string]int64{"": -1, "5": 5, "1kb": 1024, "2M": 2_000_000, "1gb": 1 << 30} {
+	for text, want := range map[string]int64{"": -1, "5": 5, "1kb": 1024, "2M": 2_000_000, "1gb": 1 << 30, "1.5Mi": 3 << 19} {
 		n, ok := lag(text)
 		require.True(t, ok)
 		require.Equal(t, want, n)
