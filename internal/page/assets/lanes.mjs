@@ -9,7 +9,7 @@ const width = 1180, names = 150, right = width - 14, top = 44, high = 47; // px:
 /** The label and tone of each mark code. */
 const words = {
   pong: ['last PONG', 'bad'], sdown: ['SDOWN', 'warn'], odown: ['ODOWN', 'prog'], stood: ['starts election', 'prog'], voted: ['votes', 'prog'], answered: ['replies', 'prog'],
-  elected: ['elected', 'accent'], selected: ['', 'accent'], ordered: ['SLAVEOF NO ONE', 'accent'], role_seen: ['accepts writes', 'ok'], announced: ['updated', 'ok'],
+  elected: ['elected', 'accent'], selected: ['', 'accent'], ordered: ['SLAVEOF NO ONE', 'accent'], role_seen: ['master role', 'ok'], announced: ['updated', 'ok'],
   reconf_sent: ['SLAVEOF sent', 'ok'], reconf_done: ['reconfigured', 'ok'], gave_up: ['aborted', 'bad'], switched: ['switch', 'ok'], ended: ['recovered', 'ok'],
 };
 
