@@ -175,3 +175,12 @@ func (l *loader) hasInline(f *SecretFile) bool {
 	}
 	return false
 }
+
+// With returns a copy in which f replaces the entry for the same password.
+func (all SecretFiles) With(f SecretFile) SecretFiles {
+	next := slices.Clone(all)
+	if old := next.Find(f.Setting, f.Name); old != nil {
+		*old = f
+	}
+	return next
+}
