@@ -21,6 +21,8 @@ type User struct {
 	passwords    []string // sha256, lower-case hex
 	root         selector
 	selectors    []selector
+
+	filePasswords []string // hashes of the passwords in the user's password file
 }
 
 // newUser gives a user who may do nothing.
@@ -68,7 +70,7 @@ func (u *User) Accepts(password []byte) bool {
 
 func (u *User) acceptsHash(sum string) bool {
 	right := 0
-	for _, known := range u.passwords {
+	for _, known := range slices.Concat(u.passwords, u.filePasswords) {
 		right |= subtle.ConstantTimeCompare([]byte(known), []byte(sum))
 	}
 	return u.noPass || right == 1
@@ -207,7 +209,7 @@ type Info struct {
 //
 // Rule: K-6.4.
 func (u *User) Info() Info {
-	info := Info{Flags: u.flags(), Passwords: slices.Clone(u.passwords), Selector: describe(&u.root)}
+	info := Info{Flags: u.flags(), Passwords: slices.Concat(u.passwords, u.filePasswords), Selector: describe(&u.root)}
 	for i := range u.selectors {
 		info.Selectors = append(info.Selectors, describe(&u.selectors[i]))
 	}

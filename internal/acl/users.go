@@ -20,6 +20,8 @@ type Users struct {
 	allChannels bool
 	byName      map[string]*User
 	names       []string // sorted by bytes
+
+	fromFile map[string][]string // hashes from password files, by user name
 }
 
 // New makes a set that holds the fresh user `default` (on, nopass, everything
@@ -122,6 +124,10 @@ func (us *Users) SetUser(name string, rules []string) (Change, error) {
 	if err != nil {
 		return Change{}, err
 	}
+	if err := us.checkFilePasswords(name, merged); err != nil {
+		return Change{}, err
+	}
+	defer us.applyFilePasswords()
 	old := us.byName[name]
 	next := newUser(name, us.allChannels)
 	if old != nil {
@@ -213,4 +219,5 @@ func (us *Users) replace(users []*User) {
 		us.names = append(us.names, u.name)
 	}
 	sort.Strings(us.names)
+	us.applyFilePasswords()
 }
