@@ -120,7 +120,10 @@ func (c *Core) configSet(in Request) {
 		}
 		chosen[k] = true
 		value := string(in.Args[i+1])
-		switch s := settings[k]; {
+		switch s, file := settings[k], c.general.SecretFiles.Find(conf.SentinelPassFile, ""); {
+		case s.name == "sentinel-pass" && file != nil:
+			c.refuse(in.ID, overriddenBy(file))
+			return
 		case s.text && isBadText(value):
 			c.refuse(in.ID, textBadChar)
 			return

@@ -104,6 +104,9 @@ func isBadText(s string) bool { return !conf.ValidText(s) }
 // setOption changes one option of m and returns "", or the error text when it
 // changes nothing.
 func (c *Core) setOption(m *master, o typedOption, in Request) string {
+	if f := c.authPassFile(m); f != nil && o.Name == "auth-pass" {
+		return overriddenBy(f)
+	}
 	if o.Script != "" {
 		switch path := o.values[0]; {
 		case c.denyScripts:

@@ -213,6 +213,8 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.scriptDone(in)
 	case Slept:
 		c.slept(in.For)
+	case SecretReloaded:
+		c.secretReloaded(in)
 	}
 	// Before the nodes act, or a candidate might ask for votes in the step that makes the disk sick.
 	c.checkDisk()

@@ -62,7 +62,7 @@ func (c *Core) signHello(plain string) string {
 		c.auth.last++
 	}
 	text := strconv.AppendInt(append([]byte(plain), ','), c.auth.last, 10)
-	return string(append(append(text, ','), helloCode(&c.general.HelloSecrets[0], text)...))
+	return string(append(append(text, ','), helloCode(&c.helloSecrets()[0], text)...))
 }
 
 // helloCode is the code over the first fields of a hello, in hexadecimal.
@@ -146,8 +146,8 @@ func (c *Core) helloPeer(payload []byte) *peer {
 func (c *Core) verify(payload []byte) (plain []byte, why string) {
 	end := bytes.LastIndexByte(payload, ',')
 	good := false
-	for k := range c.general.HelloSecrets {
-		good = good || hmac.Equal(payload[end+1:], helloCode(&c.general.HelloSecrets[k], payload[:end]))
+	for _, secret := range c.helloSecrets() {
+		good = good || hmac.Equal(payload[end+1:], helloCode(&secret, payload[:end]))
 	}
 	if !good {
 		return nil, "its signature is invalid"

@@ -273,9 +273,7 @@ func (c *Core) reopen(l *link, cn *conn) {
 // Rule: B-113, B-124 (peers have no renames: W-31).
 func (c *Core) greet(l *link, cn *conn) {
 	if auth := c.credentials(l.users[0]); auth != nil {
-		send := c.enlist(cn, pending{is: sendAuth}, [][]string{append([]string{l.word("AUTH")}, auth...)})
-		send.Secret = true
-		c.emitNow(send)
+		c.sendAuth(l, cn, auth)
 	} else {
 		// A complaint about a password that is no longer configured would stand for ever.
 		c.appease(l, topicCommand, "AUTH", "is no longer sent AUTH")
@@ -312,23 +310,23 @@ func (l *link) word(command string) string {
 func (c *Core) credentials(i *instance) []string {
 	if i.kind != kindPeer {
 		m := i.of
+		pass := c.general.ServerLogin(m.configuredName(), &m.options).Password.Reveal()
 		switch {
-		case m.options.AuthPass == nil:
+		case pass == "" && m.options.AuthPass == nil:
 			return nil
 		case m.options.AuthUser != nil:
-			return []string{*m.options.AuthUser, m.options.AuthPass.Reveal()}
+			return []string{*m.options.AuthUser, pass}
 		}
-		return []string{m.options.AuthPass.Reveal()}
-	}
-	switch pass := c.peerPass.Reveal(); {
-	case pass != "" && c.peerUser != "":
-		return []string{c.peerUser, pass}
-	case pass != "":
 		return []string{pass}
-	case c.general.RequirePass.Reveal() != "":
-		return []string{c.general.RequirePass.Reveal()}
 	}
-	return nil
+	switch login := c.PeerLogin(); {
+	case login.Password.Reveal() == "":
+		return nil
+	case login.User != "":
+		return []string{login.User, login.Password.Reveal()}
+	default:
+		return []string{login.Password.Reveal()}
+	}
 }
 
 // linkUp marks a connection as established.
@@ -544,11 +542,14 @@ func (l *link) cmdStaleDue(c *Core) time.Duration {
 		return farAway
 	}
 	// Half, so that a second connection can be tried before it is found down.
-	half := l.downAfter() / 2
+	half, minAge := l.downAfter()/2, c.params.minLinkReconnectPeriod
 	if l.denied && c.credentials(l.users[0]) != nil { // we may have become known to it since
 		half = 0
+		if c.loginFromFile(l.users[0]) { // either side may reload its file at any moment (C-160)
+			minAge = c.params.pingPeriod
+		}
 	}
-	return max(l.cmd.triedAt+c.params.minLinkReconnectPeriod, l.pendingSince+half, l.lastReply+half) + 1
+	return max(l.cmd.triedAt+minAge, l.pendingSince+half, l.lastReply+half) + 1
 }
 
 func (l *link) pubStaleDue(c *Core) time.Duration {

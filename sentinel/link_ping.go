@@ -104,6 +104,7 @@ func (c *Core) ping(l *link) {
 		l.lastPing = c.now.Mono
 		return
 	}
+	c.retryAuth(l)
 	// The PING of a new connection is not one of its rhythm, and does not use up the early turn.
 	if l.lastPing != never {
 		l.early = 0

@@ -126,6 +126,11 @@ func (k *masker) boot(st conf.State) (conf.State, []string) {
 			st.Clusters[i] = &bare
 		}
 	}
+	st.SecretFiles = slices.Clone(st.SecretFiles)
+	for i, f := range st.SecretFiles {
+		secrets = append(secrets, k.texts(f.Values)...)
+		st.SecretFiles[i].Values = make([]conf.Secret, len(f.Values))
+	}
 	return st, secrets
 }
 
@@ -146,6 +151,11 @@ func putSecrets(st *conf.State, secrets []string) bool {
 		}
 		if c.AuthPass != nil {
 			places = append(places, c.AuthPass)
+		}
+	}
+	for _, f := range st.SecretFiles {
+		for i := range f.Values {
+			places = append(places, &f.Values[i])
 		}
 	}
 	if len(places) != len(secrets) {

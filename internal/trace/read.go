@@ -138,6 +138,8 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 		return read[sentinel.ScriptDone](d)
 	case kindSlept:
 		return read[sentinel.Slept](d)
+	case kindSecretReloaded:
+		return read[reloadedSecret](d).input()
 	}
 	d.fail(fmt.Errorf("unknown input kind %d", kind))
 	return nil

@@ -43,6 +43,7 @@ const (
 	kindScriptUp
 	kindScriptDone
 	kindSlept
+	kindSecretReloaded
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -177,6 +178,8 @@ func (e *encoder) input(in sentinel.Input, mask *masker) {
 		for _, path := range in.NotExecutable {
 			e.text(path)
 		}
+	case sentinel.SecretReloaded:
+		e.put(mask.reloaded(in.File))
 	default:
 		e.rare(in)
 	}
@@ -240,6 +243,8 @@ func kindOf(in sentinel.Input) inputKind {
 		return kindScriptDone
 	case sentinel.Slept:
 		return kindSlept
+	case sentinel.SecretReloaded:
+		return kindSecretReloaded
 	}
 	return kindStart
 }

@@ -1,0 +1,93 @@
+package sentinel
+
+import (
+	"slices"
+	"strings"
+
+	"gosentinel/conf"
+)
+
+// SecretReloaded is the input that carries the new content of a password file.
+type SecretReloaded struct{ File conf.SecretFile }
+
+func (SecretReloaded) isInput() {}
+
+// secretReloaded switches to the new passwords. It logs in again on the open connections instead
+// of closing them: a failed AUTH leaves a connection logged in, so a password that a server does
+// not know yet is reported without making that server look down.
+//
+// Rule: C-160.
+func (c *Core) secretReloaded(in SecretReloaded) {
+	var links []*link
+	before := map[*link][]string{}
+	for _, m := range c.masters {
+		m.eachInstance(func(i *instance) {
+			if _, seen := before[i.link]; !seen {
+				links, before[i.link] = append(links, i.link), c.credentials(i)
+			}
+		})
+	}
+	c.general.SecretFiles = c.general.SecretFiles.With(in.File)
+	for _, l := range links {
+		if l.cmd.state != connClosed && !l.denied && !slices.Equal(before[l], c.credentials(l.users[0])) {
+			c.sendAuth(l, &l.cmd, c.credentials(l.users[0]))
+		}
+	}
+}
+
+// retryAuth repeats a rejected AUTH on a connection that still works with the previous password.
+// Password files are updated one host at a time, so the other side may accept it by now.
+func (c *Core) retryAuth(l *link) {
+	rejected := l.complaints.find(topicCommand, "AUTH")
+	if rejected != nil && rejected.lasts && !l.denied && l.cmd.answered && c.loginFromFile(l.users[0]) {
+		c.sendAuth(l, &l.cmd, c.credentials(l.users[0]))
+	}
+}
+
+func (c *Core) sendAuth(l *link, cn *conn, credentials []string) {
+	send := c.enlist(cn, pending{is: sendAuth}, [][]string{append([]string{l.word("AUTH")}, credentials...)})
+	send.Secret = true
+	c.emitNow(send)
+}
+
+// loginFromFile reports whether the password for i comes from a file.
+func (c *Core) loginFromFile(i *instance) bool {
+	files := c.general.SecretFiles
+	if i.kind != kindPeer {
+		return c.authPassFile(i.of) != nil
+	}
+	return files.Find(conf.SentinelPassFile, "") != nil || c.peerPass == conf.Secret{} && files.Find(conf.RequirePassFile, "") != nil
+}
+
+// authPassFile returns the password file of a master or of its cluster, or nil.
+func (c *Core) authPassFile(m *master) *conf.SecretFile {
+	return c.general.SecretFiles.Find(conf.AuthPassFile, m.configuredName())
+}
+
+// configuredName is the name under which the configuration has the options of m.
+func (m *master) configuredName() string {
+	if m.shard == nil {
+		return m.name
+	}
+	cluster, _, _ := strings.Cut(m.name, "/")
+	return cluster
+}
+
+// PeerLogin returns the current credentials for other Sentinels.
+func (c *Core) PeerLogin() conf.Login {
+	now := conf.State{RequirePass: c.general.RequirePass, SentinelUser: c.peerUser, SentinelPass: c.peerPass, SecretFiles: c.general.SecretFiles}
+	return now.PeerLogin()
+}
+
+// helloSecrets returns the secrets that verify hellos. The first one signs.
+func (c *Core) helloSecrets() []conf.Secret {
+	if f := c.general.SecretFiles.Find(conf.HelloSecretFile, ""); f != nil {
+		return f.Values
+	}
+	return c.general.HelloSecrets
+}
+
+// overriddenBy is the error for a command that sets a password which f provides.
+func overriddenBy(f *conf.SecretFile) string {
+	return "ERR This password comes from " + f.Setting + "; edit " + echo(f.Path) + " instead"
+}
