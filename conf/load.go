@@ -86,6 +86,7 @@ type loader struct {
 	unknowns    int // lines with an unknown directive
 	optionsFrom int // the line of the main text at which command-line options begin
 	warnedCR    bool
+	ownLines    []place           // the #gosentinel lines, for warnUnmatched
 	userFiles   map[string]string // the file that declares each user
 
 	depth, included int
@@ -145,6 +146,7 @@ func (l *loader) load(in Input) error {
 	if err := l.stateFile(); err != nil {
 		return err
 	}
+	l.warnUnmatched(l.ownLines)
 	return l.readSecretFiles(l.cfg.State.SecretFiles)
 }
 
@@ -227,8 +229,10 @@ func (l *loader) line(stripped string) (message string, err error) {
 	case strings.IndexByte(stripped, 0) >= 0:
 		return msgCharacter, nil
 	case isOwn(stripped):
+		l.ownLines = append(l.ownLines, l.here)
 		return l.own(stripped), nil
 	case stripped == "" || stripped[0] == '#':
+		l.warnNearMiss()
 		return "", nil
 	}
 	words, ok := splitWords(stripped)

@@ -88,7 +88,7 @@ func TestParseArgs(t *testing.T) {
 
 // Rule: docs/development/architecture.md, settings of our own.
 func TestOwnSettings(t *testing.T) {
-	file := "#gosentinel STRICT-durability yes\n# gosentinel strict-durability maybe\n#gosentinels x\n#gosentinel later \"a b\" c\n"
+	file := "#gosentinel STRICT-durability yes\n##gosentinel strict-durability maybe\n#gosentinels x\n#gosentinel later \"a b\" c\n"
 	files := map[string]string{mainFile: file}
 	cfg, err := loadFiles(files, "", mainFile)
 	require.NoError(t, err)
@@ -150,8 +150,8 @@ func TestOddBytes(t *testing.T) {
 	requireFatal(t, err, 2, "# a\x00b", msgCharacter)
 	_, err = load(`pidfile "a\x00"`)
 	requireFatal(t, err, 1, `pidfile "a\x00"`, msgCharacter)
-	_, err = load("\ufeffport 1")
-	requireFatal(t, err, 1, "\ufeffport 1", msgBadDirective)
+	_, err = load("\u200bport 1")
+	requireFatal(t, err, 1, "\u200bport 1", msgBadDirective)
 	cfg, err := load(" \t# x\n\v\f\nhz 33")
 	require.NoError(t, err)
 	require.Equal(t, 33, cfg.Settings.Hz)

@@ -73,7 +73,7 @@ func newRewriter(old []byte, from *State) *rewriter {
 	text := string(old)
 	r.slots = make([]string, 0, strings.Count(text, "\n")+64)
 	for raw := range strings.SplitSeq(text, "\n") {
-		r.slots = append(r.slots, r.slot(len(r.slots), strings.Trim(raw, blanks)))
+		r.slots = append(r.slots, r.slot(len(r.slots), strip(raw)))
 	}
 	return r
 }
