@@ -9,7 +9,7 @@ import (
 // apply makes vals what the Config says.
 func (c *Config) apply(vals []value) {
 	renames := c.Settings.Renames
-	c.Values = Values{vals}
+	c.Values.vals = vals
 	c.Settings = newSettings(vals)
 	c.Settings.Renames = renames
 	c.State.Port = c.Settings.Port

@@ -1,0 +1,4 @@
+package conf
+
+// origins records what the operator configured.
+type origins struct{}
