@@ -16,13 +16,17 @@ const helpWidth = 80
 // the root command and so would neither fail nor make a suggestion.
 func helpCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "help [SUBCOMMAND]",
+		Use:     "help [SUBCOMMAND...]",
 		Short:   "Show help for a subcommand",
 		Long:    "Lists the subcommands, or shows the options and examples of one.",
-		Example: "  gosentinel help\n  gosentinel help failover",
-		Args:    arguments(1),
-		ValidArgsFunction: func(c *cobra.Command, _ []string, _ string) (names []cobra.Completion, _ cobra.ShellCompDirective) {
-			for _, sub := range c.Root().Commands() {
+		Example: "  gosentinel help\n  gosentinel help failover\n  gosentinel help config set",
+		Args:    arguments(2),
+		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (names []cobra.Completion, _ cobra.ShellCompDirective) {
+			topic, err := helpTopic(c.Root(), args)
+			if err != nil {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			for _, sub := range topic.Commands() {
 				if !sub.Hidden {
 					names = append(names, sub.Name())
 				}
@@ -30,11 +34,9 @@ func helpCommand() *cobra.Command {
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			topic := c.Root()
-			if len(args) > 0 {
-				if topic = subcommand(c.Root(), args[0]); topic == nil {
-					return &failure{statusUsage, fmt.Errorf("unknown subcommand %q. %s", args[0], suggestion(c.Root(), args[0]))}
-				}
+			topic, err := helpTopic(c.Root(), args)
+			if err != nil {
+				return &failure{statusUsage, err}
 			}
 			return topic.Help()
 		},
@@ -43,12 +45,43 @@ func helpCommand() *cobra.Command {
 	return c
 }
 
+// helpTopic returns the command that a path of subcommand names leads to.
+func helpTopic(topic *cobra.Command, path []string) (*cobra.Command, error) {
+	for _, name := range path {
+		sub := subcommand(topic, name)
+		switch {
+		case sub != nil:
+			topic = sub
+		case topic.HasParent():
+			return nil, fmt.Errorf("'%s' has no subcommand %q", topic.CommandPath(), name)
+		default:
+			return nil, fmt.Errorf("unknown subcommand %q. %s", name, suggestion(topic, name))
+		}
+	}
+	return topic, nil
+}
+
+// subcommandList describes each subcommand of c in one line.
+func subcommandList(c *cobra.Command) string {
+	var b strings.Builder
+	for _, sub := range c.Commands() {
+		if !sub.Hidden {
+			fmt.Fprintf(&b, "  %-13s %s\n", sub.Name(), sub.Short)
+		}
+	}
+	return b.String()
+}
+
 // helpText returns the help page of the root command or of a subcommand.
 func helpText(c *cobra.Command) string {
 	if !c.HasParent() {
 		return rootHelp(c)
 	}
-	usage := c.Root().Name() + " " + c.Use
+	usage := c.Parent().CommandPath() + " " + c.Use
+	if c.HasSubCommands() {
+		return fmt.Sprintf("Usage: %s ...\n\n%s\n\nSubcommands:\n%s\nExamples:\n%s\n\nRun '%s <subcommand> --help' for its options.\n",
+			usage, c.Long, subcommandList(c), c.Example, c.CommandPath())
+	}
 	var options string
 	if c.Name() == "proxy" {
 		options = proxyOptions()
@@ -73,11 +106,7 @@ func rootHelp(root *cobra.Command) string {
 
 Subcommands:
 `, root.Name())
-	for _, c := range root.Commands() {
-		if !c.Hidden {
-			fmt.Fprintf(&b, "  %-13s %s\n", c.Name(), c.Short)
-		}
-	}
+	b.WriteString(subcommandList(root))
 	fmt.Fprintf(&b, "\n%s\n\nExamples:\n%s\n\nRun '%s help <subcommand>' for its options and examples.\n", root.Long, root.Example, root.Name())
 	return b.String()
 }

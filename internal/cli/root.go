@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -54,10 +55,41 @@ func newRoot(name string, start func()) *cobra.Command {
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { fmt.Fprint(c.OutOrStdout(), helpText(c)) })
 	root.SetHelpCommand(helpCommand())
 	root.InitDefaultHelpCmd()
-	for _, c := range append([]*cobra.Command{root}, root.Commands()...) {
-		c.Example = strings.ReplaceAll(c.Example, defaultName+" ", name+" ")
-	}
+	renameExamples(root, name)
 	return root
+}
+
+// renameExamples puts the installed name into the examples of c and its subcommands.
+func renameExamples(c *cobra.Command, name string) {
+	c.Example = strings.ReplaceAll(c.Example, defaultName+" ", name+" ")
+	for _, sub := range c.Commands() {
+		renameExamples(sub, name)
+	}
+}
+
+// parentCommand makes c a command that only groups subcommands. Without one, it fails
+// with a usage error; cobra would print the help and report success.
+func parentCommand(c *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
+	names := make([]string, len(subcommands))
+	for i, sub := range subcommands {
+		names[i] = sub.Name()
+	}
+	c.AddCommand(subcommands...)
+	// Parsing options here would blame one of them when the subcommand is what is missing.
+	c.DisableFlagParsing, c.Args = true, cobra.ArbitraryArgs
+	c.Flags().Bool("help", false, "show this help")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if slices.Contains(args, "--help") || slices.Equal(args, []string{"-h"}) {
+			return c.Help()
+		}
+		problem := "missing subcommand"
+		if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+			problem = fmt.Sprintf("unknown subcommand %q", args[0])
+		}
+		last := len(names) - 1
+		return &failure{statusUsage, fmt.Errorf("%s: put %s or %s directly after '%s'", problem, strings.Join(names[:last], ", "), names[last], c.Name())}
+	}
+	return c
 }
 
 // versionCommand tells which program this is.

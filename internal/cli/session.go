@@ -36,7 +36,7 @@ type session struct {
 func Commands() []*cobra.Command { return (&world{width: widthOf}).commands() }
 
 func (w *world) commands() []*cobra.Command {
-	return []*cobra.Command{w.status(), w.explain(), w.history(), w.events(), w.failover(), w.doctor()}
+	return []*cobra.Command{w.status(), w.explain(), w.history(), w.events(), w.failover(), w.doctor(), w.config(), w.maintenance(), w.forget()}
 }
 
 // command completes a sub-command: with the flags that all of them have, and with
@@ -48,6 +48,9 @@ func (w *world) command(c *cobra.Command, run func(ctx context.Context, s *sessi
 	s.form.register(c)
 	c.Long += statusHelp
 	c.ValidArgsFunction = s.completeMasters
+	if list := c.Annotations[completesFrom]; list != "" {
+		completeTarget(c, s, list)
+	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 		defer stop()
@@ -57,7 +60,7 @@ func (w *world) command(c *cobra.Command, run func(ctx context.Context, s *sessi
 		if err := s.open(ctx); err != nil {
 			return err
 		}
-		defer s.Close()
+		defer func() { s.Close() }() // run may replace the Asker
 		err := run(ctx, s, args)
 		var f *failure
 		c.SilenceErrors = errors.As(err, &f) && f.why == nil

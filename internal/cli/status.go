@@ -24,6 +24,7 @@ type picture struct {
 	Sentinels []watcher                  `json:"sentinels"`
 	Clusters  []sentinel.ClusterOverview `json:"clusters,omitempty"` // as the first Sentinel sees them
 	Masters   []standing                 `json:"masters"`
+	Proxies   []proxyEndpoint            `json:"proxies,omitempty"` // only for named masters
 }
 
 // watcher is one Sentinel; what is not known is absent.
@@ -43,6 +44,7 @@ type watcher struct {
 type standing struct {
 	sentinel.Overview
 	Disagree []string `json:"disagree,omitempty"` // who names another master or config epoch than most
+	Members  []server `json:"members,omitempty"`  // only for named masters
 }
 
 func (w *world) status() *cobra.Command {
@@ -50,12 +52,16 @@ func (w *world) status() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status [MASTER|CLUSTER...]",
 		Short: "Show the state of all Sentinels and masters",
-		Long: "Lists the Sentinels, Redis Clusters and masters. It shows the named masters, or\n" +
-			"up to " + strconv.Itoa(oneScreen) + " with unhealthy ones first. A master is ready if a failover would\n" +
-			"succeed now. Each row starts with . (healthy), * (in progress), ! (warning)\n" +
-			"or x (error).",
+		Long: "Lists the Sentinels, the Redis Clusters and up to " + strconv.Itoa(oneScreen) + " masters, unhealthy ones\n" +
+			"first. For a named master or cluster, it also lists each server with its role,\n" +
+			"state, lag and version, and the endpoints of embedded proxies.\n\n" +
+			"A master is ready if a failover would succeed now. Each row starts with\n" +
+			". (healthy), * (in progress), ! (warning) or x (error).",
 		Example: `  # Show the deployment, starting from the Sentinel on this host
   gosentinel status
+
+  # Show the servers and proxy endpoints of one master
+  gosentinel status mymaster
 
   # Show one master through a remote Sentinel, and keep refreshing
   gosentinel status mymaster -h 10.0.0.11 --watch
@@ -87,6 +93,9 @@ func (w *world) status() *cobra.Command {
 			return err
 		}
 		p.Clusters = clusters
+		if len(masters) > 0 {
+			s.addMembers(ctx, p)
+		}
 		if err := s.show(p, all || len(masters) > 0); err != nil {
 			return err
 		}
@@ -242,8 +251,13 @@ func (s *session) show(p *picture, all bool) error {
 	if !all {
 		shown = shown[:min(oneScreen, len(shown))]
 	}
-	if err := paint.write(out, mastersTable(shown)); err != nil {
-		return err
+	for _, t := range []*table{mastersTable(shown), membersTable(shown), proxiesTable(p.Proxies)} {
+		if len(t.lines) == 0 {
+			continue
+		}
+		if err := paint.write(out, t); err != nil {
+			return err
+		}
 	}
 	_, err := fmt.Fprintln(out, p.count(len(shown)))
 	return err

@@ -37,6 +37,8 @@ type Options struct {
 	TLS      *tls.Config // nil = none. A server name in it is asked of each node
 	// Dial connects to an address, TLS included; nil = by TCP, or to a unix socket.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+	replyTimeout time.Duration // 0 = patience
 }
 
 // Asker asks nodes. An address is host:port, or the path of a unix socket, which
@@ -102,7 +104,7 @@ func (a *Asker) AskAll(ctx context.Context, address string, commands [][]string)
 	defer func() { <-a.turns }()
 	l := a.take(address)
 	defer a.release(l)
-	return converse(ctx, l.Client, address, commands)
+	return a.nameMismatch(ctx, address, converse(ctx, l.Client, address, commands))
 }
 
 // take gives the line to an address; the caller has a turn, so if there is no
@@ -156,7 +158,7 @@ func (a *Asker) reach(address string) *redis.Options {
 		Network: network, Addr: address, OnConnect: setName, Protocol: 2,
 		Dialer: a.options.Dial, Username: a.options.User, Password: a.options.Password, TLSConfig: a.options.TLS,
 		PoolSize: 1, PipelinePoolSize: -1, PoolTimeout: time.Minute,
-		DialTimeout: patience, ReadTimeout: patience, WriteTimeout: patience, ContextTimeoutEnabled: true,
+		DialTimeout: patience, ReadTimeout: cmp.Or(a.options.replyTimeout, patience), WriteTimeout: patience, ContextTimeoutEnabled: true,
 		MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}

@@ -1,0 +1,232 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"gosentinel/conf"
+	"gosentinel/internal/plural"
+	"gosentinel/internal/syntax"
+)
+
+// maintenanceOption is in the option table but is changed only by SENTINEL MAINTENANCE.
+const maintenanceOption = "gosentinel-maintenance"
+
+// globalOption is a setting that SENTINEL CONFIG SET can change.
+type globalOption struct {
+	name   string
+	parse  func(typed string) (string, error)
+	secret bool
+	local  bool // it identifies one Sentinel
+}
+
+var globalOptions = []globalOption{
+	{name: "resolve-hostnames", parse: parseYesNo},
+	{name: "announce-hostnames", parse: parseYesNo},
+	{name: "announce-ip", local: true, parse: func(typed string) (string, error) {
+		if typed != "" && !conf.ValidHost(typed) {
+			return "", errors.New("expected an IP address or a host name")
+		}
+		return typed, nil
+	}},
+	{name: "announce-port", local: true, parse: func(typed string) (string, error) {
+		port, err := syntax.Int(typed, 0, 65535)
+		return strconv.FormatInt(port, 10), err
+	}},
+	{name: "sentinel-user"},
+	{name: "sentinel-pass", secret: true},
+	{name: "loglevel", parse: func(typed string) (string, error) {
+		return syntax.Choice(typed, "debug", "verbose", "notice", "warning", "nothing")
+	}},
+}
+
+func parseYesNo(typed string) (string, error) {
+	on, err := syntax.Bool(typed)
+	if on {
+		return "yes", err
+	}
+	return "no", err
+}
+
+func findGlobalOption(typed string) *globalOption {
+	i := slices.IndexFunc(globalOptions, func(o globalOption) bool { return strings.EqualFold(o.name, typed) })
+	if i < 0 {
+		return nil
+	}
+	return &globalOptions[i]
+}
+
+// redisDurations are Redis Sentinel's options in milliseconds, with their minimums. The
+// Sentinels accept only a plain number for them, so the CLI converts units.
+var redisDurations = map[string]time.Duration{
+	"down-after-milliseconds": time.Millisecond, "failover-timeout": time.Millisecond, "master-reboot-down-after-period": 0,
+}
+
+// listOptions hold several entries, and SENTINEL SET changes one entry at a time.
+var listOptions = []string{"rename-command", "gosentinel-candidate", "gosentinel-cluster-shard"}
+
+// assignment is one validated change, in the form that every Sentinel version accepts.
+type assignment struct {
+	name   string
+	values []string
+	secret bool
+	option *conf.Option  // nil for a global setting
+	global *globalOption // nil for a master's option
+}
+
+func (a *assignment) isList() bool { return slices.Contains(listOptions, a.name) }
+
+func (a *assignment) text() string { return strings.Join(a.values, " ") }
+
+// display formats a value of a's option for output.
+func (a *assignment) display(value string) string {
+	switch {
+	case value == "":
+		return "(unset)"
+	case a.secret:
+		return maskedSecret
+	}
+	return value
+}
+
+// parseAssignments reads OPTION VALUE... and OPTION=VALUE arguments.
+func parseAssignments(c *cobra.Command, args []string, global bool) (all []assignment, err error) {
+	if len(args) == 0 {
+		return nil, errors.New("missing argument OPTION")
+	}
+	for len(args) > 0 {
+		name, inline, hasInline := strings.Cut(args[0], "=")
+		args = args[1:]
+		a, count, err := findAssignable(name, global)
+		switch {
+		case err != nil:
+			return nil, err
+		case hasInline && count > 1:
+			a.values = strings.Fields(inline)
+		case hasInline:
+			a.values = []string{inline}
+		default:
+			n := min(count, len(args))
+			a.values, args = slices.Clone(args[:n]), args[n:]
+		}
+		if len(a.values) != count {
+			return nil, fmt.Errorf("%s takes %s", a.name, plural.Count(count, "value"))
+		}
+		if !a.isList() && slices.ContainsFunc(all, func(other assignment) bool { return other.name == a.name }) {
+			return nil, fmt.Errorf("%s is given twice", a.name)
+		}
+		if a.secret {
+			if a.values[0], err = secretValue(c, a.name, a.values[0]); err != nil {
+				return nil, err
+			}
+		}
+		if err := a.normalize(); err != nil {
+			return nil, fmt.Errorf("invalid value %q for %s: %w", a.display(a.text()), a.name, err)
+		}
+		all = append(all, a)
+	}
+	return all, nil
+}
+
+// findAssignable returns an assignment without values, and how many it needs.
+func findAssignable(typed string, global bool) (a assignment, values int, err error) {
+	a.global = findGlobalOption(typed)
+	for _, name := range optionSpellings(typed) {
+		if a.option == nil {
+			a.option = conf.FindOption(name)
+		}
+	}
+	switch {
+	case global && a.global != nil:
+		a.name, a.secret = a.global.name, a.global.secret
+		return a, 1, nil
+	case global && a.option != nil:
+		return a, 0, fmt.Errorf("%s is an option of a master: give the master's name instead of --global", a.option.Name)
+	case global:
+		var names []string
+		for _, o := range globalOptions {
+			names = append(names, o.name)
+		}
+		return a, 0, fmt.Errorf("%q is not a setting that can be changed at run time; those are %s", typed, strings.Join(names, ", "))
+	case a.global != nil:
+		return a, 0, fmt.Errorf("%s is a global setting: give --global instead of a master's name", a.global.name)
+	case a.option == nil:
+		return a, 0, fmt.Errorf("unknown option %q; 'config get MASTER' lists the options", typed)
+	case a.option.Name == maintenanceOption:
+		return a, 0, errors.New("maintenance is not an option: use 'maintenance on' or 'maintenance off'")
+	}
+	a.name, a.secret = a.option.Name, a.option.Secret
+	return a, a.option.Values, nil
+}
+
+// normalize validates a's values with the code that the Sentinels use, and converts units.
+func (a *assignment) normalize() (err error) {
+	if slices.ContainsFunc(a.values, func(v string) bool { return !conf.ValidText(v) }) {
+		return errors.New("it contains a control character")
+	}
+	if a.option == nil {
+		if a.global.parse != nil {
+			a.values[0], err = a.global.parse(a.values[0])
+		}
+		return err
+	}
+	values := slices.Clone(a.values)
+	if least, isDuration := redisDurations[a.name]; isDuration {
+		d, err := syntax.Millis(values[0], least, conf.MaxNumber*time.Millisecond)
+		if err != nil {
+			return err
+		}
+		values[0] = strconv.FormatInt(d.Milliseconds(), 10)
+	}
+	scratch := conf.DefaultOptions(1)
+	if _, ok := a.option.Set(&scratch, values); !ok {
+		return errors.New("see gosentinel.conf(5) for the accepted values")
+	}
+	// Removing an entry from a list leaves nothing to read back.
+	switch canonical := string(a.option.Append(nil, &scratch)); {
+	case len(values) == 1:
+		values[0] = canonical
+	case len(strings.Fields(canonical)) == len(values):
+		values = strings.Fields(canonical)
+	}
+	a.values = values
+	return nil
+}
+
+// secretValue returns a password, which is read from standard input if typed is "-".
+func secretValue(c *cobra.Command, name, typed string) (string, error) {
+	if typed != "-" {
+		if typed != "" {
+			c.PrintErrln("Warning: a password on the command line is visible to other users; give - to read it from standard input.")
+		}
+		return typed, nil
+	}
+	var input []byte
+	var err error
+	if file, ok := c.InOrStdin().(*os.File); ok && term.IsTerminal(int(file.Fd())) {
+		c.PrintErr("New " + name + ": ")
+		input, err = term.ReadPassword(int(file.Fd()))
+		c.PrintErrln()
+	} else {
+		input, err = io.ReadAll(io.LimitReader(c.InOrStdin(), conf.MaxSize))
+	}
+	password := strings.TrimRight(strings.TrimPrefix(string(input), "\ufeff"), "\r\n")
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("cannot read %s from standard input: %w", name, err)
+	case password == "":
+		return "", fmt.Errorf("standard input has no value for %s; to remove the password, give ''", name)
+	case strings.Contains(password, "\n"):
+		return "", fmt.Errorf("standard input has several lines, but %s is one password", name)
+	}
+	return password, nil
+}

@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gosentinel/internal/survey"
+)
+
+func (w *world) forgetReplica() *cobra.Command {
+	var o removal
+	target := replicaTarget{removal: &o}
+	c := &cobra.Command{
+		Use:   "replica MASTER|CLUSTER HOST:PORT",
+		Short: "Remove a stopped replica",
+		Long: "Removes a replica from every Sentinel. Stop it first; the command waits until\n" +
+			"the master no longer lists it. It refuses the master itself, a replica that is\n" +
+			"still replicating, and any replica during a failover or while the master is\n" +
+			"down. For a Redis Cluster, it sends CLUSTER FORGET to all nodes, and also\n" +
+			"accepts a node ID.",
+		Example:     "  gosentinel forget replica mymaster 10.0.0.3:6379",
+		Annotations: map[string]string{completesFrom: "REPLICAS"},
+		Args: cobra.MatchAll(arguments(0, "MASTER", "HOST:PORT"), func(_ *cobra.Command, args []string) (err error) {
+			target.endpoint, err = parseEndpoint(args[1], 6379)
+			return err
+		}),
+	}
+	o.register(c, "continue even if the master, or another cluster node, is down")
+	return w.command(c, func(ctx context.Context, s *session, args []string) error {
+		o.session, o.names = s, args[:1]
+		g, err := s.openGroup(ctx, o.query())
+		if err != nil {
+			return err
+		}
+		for _, m := range g {
+			if cluster := m.owner(args[0]); m.Err == nil && slices.Contains(m.clusters, cluster) {
+				return target.forgetNode(ctx, g, m, cluster, args[1])
+			}
+		}
+		known := knownReplicasOf(g)
+		_ = g.eachMaster(func(_ *groupMember, x *survey.Master) error {
+			known = append(known, x.Fields.Address())
+			return nil
+		})
+		target.resolve(ctx, known)
+		return o.run(ctx, g, &target)
+	})
+}
+
+type replicaTarget struct {
+	*removal
+	endpoint
+}
+
+func knownReplicasOf(g group) (all []string) {
+	for _, m := range g {
+		for i := range m.Masters {
+			all = append(all, knownReplicas(&m.Masters[i])...)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func (t *replicaTarget) is(*groupMember) bool { return false }
+
+func (t *replicaTarget) departure() string { return "the master to stop listing " + t.typed }
+
+func (t *replicaTarget) check(g group) (string, error) {
+	return "", g.eachMaster(func(m *groupMember, x *survey.Master) error {
+		if t.matches(x.Fields.Address()) {
+			return refuse("%s is the master of %s. Move the master with '%s failover', and stop the server", t.typed, x.Name, t.cmd.Root().Name())
+		}
+		for _, at := range knownReplicas(x) {
+			f := replicaFields(x, at)
+			switch {
+			case !t.matches(at):
+			case x.State() == "failing_over":
+				return refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
+			case f != nil && !f.Down() && f.Millis("last-ping-sent") < 2*time.Second && f["role-reported"] == "slave" && followsMaster(f, x):
+				return refuse("%s is still a running replica of %s, so the Sentinels would discover it again. Stop it first", t.typed, x.Name)
+			case x.Fields.Down() && !t.force:
+				return refuse("%s cannot reach the master of %s, and a failover may need %s. Try again when the master is up, or add --force", m.Address, x.Name, t.typed)
+			}
+		}
+		return nil
+	})
+}
+
+func (t *replicaTarget) commands(m *groupMember) (all [][]string) {
+	for i := range m.Masters {
+		for _, at := range knownReplicas(&m.Masters[i]) {
+			if host, port, err := net.SplitHostPort(at); err == nil && t.matches(at) {
+				all = append(all, []string{"SENTINEL", "FORGET", m.Masters[i].Name, "REPLICA", host, port})
+			}
+		}
+	}
+	return all
+}
+
+func (t *replicaTarget) notes(g group) []string {
+	known := knownReplicasOf(g)
+	switch others := slices.DeleteFunc(slices.Clone(known), t.matches); {
+	case len(others) == len(known):
+		return []string{notKnown(t.typed, "replica", known)}
+	case len(others) == 0:
+		return []string{"Warning: " + t.names[0] + " has no other replica, so it cannot fail over."}
+	}
+	return nil
+}
+
+// clusterNodes returns the nodes of a cluster as one Sentinel sees them.
+func (s *session) clusterNodes(ctx context.Context, address, cluster string) ([]survey.Fields, error) {
+	reply, err := s.Ask(ctx, address, "SENTINEL", "CLUSTER", cluster)
+	list, _ := reply.([]any)
+	for i := 0; i+1 < len(list); i += 2 {
+		if list[i] == "nodes" {
+			return survey.ListOf(list[i+1]), nil
+		}
+	}
+	return nil, err
+}
+
+// forgetNode removes a node from a Redis Cluster. One Sentinel sends CLUSTER FORGET to all
+// nodes, and every Sentinel then learns the new topology from them.
+func (t *replicaTarget) forgetNode(ctx context.Context, g group, sender *groupMember, cluster, typed string) error {
+	nodes, err := t.clusterNodes(ctx, sender.Address, cluster)
+	if err != nil {
+		return refusal(err)
+	}
+	var known []string
+	for _, n := range nodes {
+		known = append(known, n["address"])
+	}
+	t.resolve(ctx, known)
+	id := ""
+	if isRunID(typed) && len(typed) == runIDLength {
+		id = strings.ToLower(typed)
+	} else if i := slices.IndexFunc(known, t.matches); i >= 0 {
+		id = nodes[i]["id"]
+	}
+	result, notes := resultUnchanged, []string{notKnown(typed, "node", known)}
+	if id != "" {
+		switch err := t.send(ctx, sender, [][]string{{"SENTINEL", "CLUSTER", cluster, "FORGET", id}}); {
+		case err == nil:
+			result, notes = resultChanged, nil
+		case !errorContains(err, "Unknown node"):
+			return &failure{statusNotSo, errors.New(sendFailure(err))}
+		}
+	}
+	deadline := time.Now().Add(t.timeout)
+	return t.report(concurrently(g, func(m *groupMember) sentinelResult {
+		if why := m.unusable(); why != "" {
+			return sentinelResult{Address: m.Address, Result: resultFailed, Detail: why}
+		}
+		for {
+			nodes, err := t.clusterNodes(ctx, m.Address, cluster)
+			listed := slices.ContainsFunc(nodes, func(n survey.Fields) bool { return id != "" && n["id"] == id })
+			switch {
+			case err != nil:
+				return sentinelResult{Address: m.Address, Result: resultFailed, Detail: survey.Reason(err)}
+			case !listed:
+				return sentinelResult{Address: m.Address, Result: result, Detail: "the cluster does not list it"}
+			case !time.Now().Before(deadline) || !waitActive(ctx, forgetPoll):
+				return sentinelResult{Address: m.Address, Result: resultFailed, Detail: "a cluster node still lists it"}
+			}
+		}
+	}), notes...)
+}

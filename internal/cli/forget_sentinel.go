@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gosentinel/internal/plural"
+	"gosentinel/internal/survey"
+)
+
+const (
+	runIDLength = 40
+	// forgetSilence is how long a peer must have sent no hello before SENTINEL FORGET accepts it.
+	forgetSilence = 30 * time.Second
+)
+
+// isRunID reports whether text is a run ID, or at least the 8 digits that status shows.
+func isRunID(text string) bool {
+	return len(text) >= 8 && len(text) <= runIDLength && strings.Trim(text, "0123456789abcdefABCDEF") == ""
+}
+
+func (w *world) forgetSentinel() *cobra.Command {
+	var o removal
+	target := sentinelTarget{removal: &o}
+	c := &cobra.Command{
+		Use:   "sentinel MASTER|CLUSTER|--all HOST:PORT|ID",
+		Short: "Remove a stopped Sentinel",
+		Long: "Removes a Sentinel from all the others, so that it no longer counts toward the\n" +
+			"majority. Stop it first; the command waits until it has been unresponsive for\n" +
+			"30 seconds and is marked as down. It refuses a running Sentinel, and a removal\n" +
+			"that lacks a majority or would leave fewer Sentinels than the quorum.",
+		Example: `  # By address, for one master
+  gosentinel forget sentinel mymaster 10.0.0.13:26379
+
+  # By run ID, for every master
+  gosentinel forget sentinel --all 9b521d49`,
+		Annotations: map[string]string{completesFrom: "SENTINELS"},
+	}
+	c.Args = cobra.MatchAll(nameOrAll(c, "HOST:PORT or ID"), func(_ *cobra.Command, args []string) (err error) {
+		if typed := args[len(args)-1]; isRunID(typed) {
+			target.typed, target.idPrefix = typed, strings.ToLower(typed)
+		} else {
+			target.endpoint, err = parseEndpoint(typed, 26379)
+		}
+		return err
+	})
+	o.register(c, "continue without a majority, or below the quorum; during a network partition this can cause split-brain")
+	return w.command(c, func(ctx context.Context, s *session, args []string) error {
+		o.session, o.names = s, args[:len(args)-1]
+		g, err := s.openGroup(ctx, o.query())
+		if err != nil {
+			return err
+		}
+		if err := target.identify(ctx, g); err != nil {
+			return err
+		}
+		return o.run(ctx, g, &target)
+	})
+}
+
+type sentinelTarget struct {
+	*removal
+	endpoint
+	idPrefix  string
+	ids       []string // its run IDs; peers can know several for one address
+	addresses []string // where peers know those IDs
+	since     time.Time
+}
+
+// identify finds the run IDs that the operator means.
+func (t *sentinelTarget) identify(ctx context.Context, g group) error {
+	t.since = time.Now()
+	var entries []survey.Fields
+	var known []string
+	for _, m := range g {
+		entries = append(entries, m.peers()...)
+		known = append(known, m.Address)
+	}
+	if t.idPrefix == "" {
+		t.resolve(ctx, known)
+	}
+	for _, f := range entries {
+		if t.selects(f.Address(), f["runid"]) && !slices.Contains(t.ids, f["runid"]) {
+			t.ids = append(t.ids, f["runid"])
+		}
+	}
+	for _, f := range entries {
+		if slices.Contains(t.ids, f["runid"]) {
+			t.addresses = append(t.addresses, f.Address())
+		}
+	}
+	if t.idPrefix != "" && len(t.ids) > 1 {
+		return refuse("%s matches several Sentinels: %s. Give the full run ID", t.typed, strings.Join(t.ids, ", "))
+	}
+	return nil
+}
+
+func (t *sentinelTarget) selects(address, runID string) bool {
+	return t.matches(address) || t.idPrefix != "" && strings.HasPrefix(runID, t.idPrefix)
+}
+
+func (t *sentinelTarget) is(m *groupMember) bool {
+	if m.RunID != "" { // a new Sentinel may be running at the address of the old one
+		return slices.Contains(t.ids, m.RunID) || t.selects(m.Address, m.RunID)
+	}
+	return slices.Contains(t.addresses, m.Address)
+}
+
+func (t *sentinelTarget) departure() string {
+	return t.typed + " to be unresponsive for 30 s and marked as down"
+}
+
+func (t *sentinelTarget) check(g group) (waitFor string, err error) {
+	running := refuse("Sentinel %s is still running, so its peers would discover it again. Stop it first", t.typed)
+	if slices.ContainsFunc(g, func(m *groupMember) bool { return t.is(m) && (m.Err == nil || survey.Code(m.Err) != "") }) {
+		return "", running
+	}
+	err = g.eachMaster(func(m *groupMember, x *survey.Master) error {
+		remaining := 1
+		for _, f := range x.Sentinels {
+			switch silence := f.Millis("last-hello-message"); {
+			case !slices.Contains(t.ids, f["runid"]):
+				remaining++
+			case silence < time.Since(t.since)-groupReplyTimeout: // a hello arrived during this command
+				return running
+			case m.Kind() == survey.Ours && (silence < forgetSilence || !f.Has("s_down")):
+				waitFor = t.departure()
+			}
+		}
+		switch quorum := int(x.Fields.Number("quorum")); {
+		case remaining > len(x.Sentinels):
+		case x.State() == "failing_over":
+			return refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
+		case remaining < quorum && !t.force:
+			return refuse("%s would be left with %s but needs a quorum of %d, so it could not fail over. Add a Sentinel or lower the quorum with '%s config set' first, or add --force",
+				m.owner(x.Name), plural.Count(remaining, "Sentinel"), quorum, t.cmd.Root().Name())
+		}
+		return nil
+	})
+	return waitFor, err
+}
+
+func (t *sentinelTarget) commands(m *groupMember) (all [][]string) {
+	for _, id := range t.ids {
+		for _, x := range m.Masters {
+			if !slices.ContainsFunc(x.Sentinels, func(f survey.Fields) bool { return f["runid"] == id }) {
+				continue
+			}
+			if len(t.names) == 0 {
+				all = append(all, []string{"SENTINEL", "FORGET", "*", "SENTINEL", id})
+				break
+			}
+			all = append(all, []string{"SENTINEL", "FORGET", x.Name, "SENTINEL", id})
+		}
+	}
+	return all
+}
+
+func (t *sentinelTarget) notes(g group) (notes []string) {
+	var others []string
+	for _, m := range g {
+		if !t.is(m) {
+			others = append(others, m.Address)
+		}
+	}
+	if len(t.ids) == 0 {
+		return []string{notKnown(t.typed, "Sentinel", others)}
+	}
+	if g[0].Info.Number("sentinel_masters") > int64(len(g[0].Masters)) {
+		notes = append(notes, "Other masters may still list this Sentinel; --all removes it from every master.")
+	}
+	if len(others) < 3 && !t.reach.only {
+		notes = append(notes, "Warning: with "+plural.Count(len(others), "Sentinel")+", losing one prevents failover. Run at least three.")
+	}
+	return notes
+}

@@ -1,0 +1,301 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gosentinel/internal/reply"
+	"gosentinel/internal/survey"
+)
+
+// server is a master or one of its replicas, as a Sentinel sees it.
+//
+// Rule: O-114.
+type server struct {
+	Address    string `json:"address"`
+	Role       string `json:"role"`  // master or replica
+	State      string `json:"state"` // a key of serverMarks
+	LagBytes   *int64 `json:"lag_bytes,omitempty"`
+	Server     string `json:"server,omitempty"` // redis or valkey
+	Version    string `json:"version,omitempty"`
+	Promotable bool   `json:"promotable"`
+	Detail     string `json:"detail,omitempty"`
+}
+
+var serverMarks = map[string]mark{
+	"up": fine, "streaming": fine, "unannounced": fine,
+	"loading": busy, "syncing": busy, "promoted": busy,
+	"link_down": warning, "wrong_role": warning, "wrong_master": warning, "unknown": warning,
+	"disconnected": trouble, "down": trouble,
+}
+
+// proxyEndpoint is one listening address of an embedded proxy.
+type proxyEndpoint struct {
+	Address  string `json:"address"`
+	Kind     string `json:"kind"` // read-write or read-only
+	TLS      bool   `json:"tls,omitempty"`
+	Name     string `json:"name"` // the master or cluster that it routes to
+	ID       string `json:"id"`
+	Sentinel string `json:"sentinel"`
+	State    string `json:"state"` // as in SENTINEL PROXY
+	Clients  int64  `json:"clients"`
+}
+
+// addMembers completes p with the servers and proxy endpoints of its masters. Everything
+// comes from the Sentinels, so it needs no credentials for the servers.
+func (s *session) addMembers(ctx context.Context, p *picture) {
+	reachable := slices.DeleteFunc(slices.Clone(p.Sentinels), func(w watcher) bool { return w.Error != "" })
+	// Only gosentinel reports lag, so those Sentinels are queried first.
+	slices.SortStableFunc(reachable, func(a, b watcher) int { return strings.Compare(a.Kind, b.Kind) })
+	for i := range p.Masters {
+		for _, w := range reachable {
+			if members := s.members(ctx, w.Address, p.Masters[i].Name); members != nil {
+				p.Masters[i].Members = members
+				break
+			}
+		}
+	}
+	for _, w := range reachable {
+		if w.Kind != survey.Ours {
+			continue
+		}
+		proxies, err := s.Ask(ctx, w.Address, "SENTINEL", "PROXY")
+		if err != nil && survey.Code(err) != "ERR" { // ERR: this version has no proxies
+			s.cmd.PrintErrln(printable("Warning: cannot list the proxies of " + err.Error()))
+		}
+		for _, f := range survey.ListOf(proxies) {
+			if name := p.routedBy(f); name != "" {
+				p.Proxies = append(p.Proxies, endpointsOf(f, name, w.Address)...)
+			}
+		}
+	}
+}
+
+// members returns a master and its replicas as one Sentinel sees them, or nil.
+func (s *session) members(ctx context.Context, address, name string) []server {
+	one := s.Sentinel(ctx, address, survey.Query{Masters: []string{name}, Deep: true, Explain: true})
+	m := one.Master(name)
+	if one.Err != nil || m == nil {
+		return nil
+	}
+	cache, _ := s.Ask(ctx, address, "SENTINEL", "INFO-CACHE", name) // without it, versions are unknown
+	infos := cachedInfos(cache)
+	all := []server{serverOf("master", m.Fields, infos[m.Fields["runid"]], m)}
+	verdicts := replicaVerdicts(m)
+	for _, at := range knownReplicas(m) {
+		x := server{Address: at, Role: "replica", State: "unannounced"}
+		if f := replicaFields(m, at); f != nil {
+			x = serverOf("replica", f, infos[f["runid"]], m)
+		}
+		data := verdicts[at]
+		if lag, known := data["lag_bytes"].(float64); known && serverMarks[x.State] != trouble {
+			x.LagBytes = new(int64)
+			*x.LagBytes = int64(lag)
+		}
+		because, _ := data["because"].(string)
+		switch verdict, _ := data["verdict"].(string); verdict {
+		case "rejected":
+			x.Detail = "not promotable: " + because
+		case "would be promoted":
+			x.Promotable, x.Detail = true, "next master"
+		default:
+			x.Promotable = verdict != ""
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// replicaVerdicts returns the data that a master's explanation has about each replica.
+func replicaVerdicts(m *survey.Master) map[string]map[string]any {
+	verdicts := map[string]map[string]any{}
+	if m.Explanation == nil {
+		return verdicts
+	}
+	for _, r := range m.Explanation.Reasons {
+		for _, sub := range r.Sub {
+			if at, ok := sub.Data["replica"].(string); ok && r.Code == "replicas" {
+				verdicts[at] = sub.Data
+			}
+		}
+	}
+	return verdicts
+}
+
+// knownReplicas lists a master's replicas, including those that SENTINEL REPLICAS omits
+// because of replica-announced no.
+func knownReplicas(m *survey.Master) []string {
+	var all []string
+	for _, f := range m.Replicas {
+		all = append(all, f.Address())
+	}
+	for at := range replicaVerdicts(m) {
+		if replicaFields(m, at) == nil {
+			all = append(all, at)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+func replicaFields(m *survey.Master, address string) survey.Fields {
+	for _, f := range m.Replicas {
+		if f.Address() == address || f["name"] == address {
+			return f
+		}
+	}
+	return nil
+}
+
+// cachedInfos indexes the reply of SENTINEL INFO-CACHE for one master by run ID.
+func cachedInfos(cache any) map[string]survey.Fields {
+	infos := map[string]survey.Fields{}
+	top, _ := cache.([]any)
+	for _, item := range top {
+		entries, _ := item.([]any)
+		for _, entry := range entries {
+			for _, text := range textsOf(entry) {
+				if info := reply.InfoFields(text); info["run_id"] != "" {
+					infos[info["run_id"]] = info
+				}
+			}
+		}
+	}
+	return infos
+}
+
+func serverOf(role string, f, info survey.Fields, m *survey.Master) server {
+	x := server{Address: f.Address(), Role: role, Version: cmp.Or(info["valkey_version"], info["redis_version"])}
+	switch {
+	case info["valkey_version"] != "":
+		x.Server = "valkey"
+	case x.Version != "":
+		x.Server = "redis"
+	}
+	switch {
+	case f.Has("s_down"):
+		x.State = "down"
+	case f.Has("disconnected"):
+		x.State = "disconnected"
+	case f.Has("promoted"):
+		x.State = "promoted"
+	case f["runid"] == "": // it has not replied to INFO yet
+		x.State = "unknown"
+	case info["loading"] == "1":
+		x.State = "loading"
+	case (role == "master") != (f["role-reported"] == "master"):
+		x.State = "wrong_role"
+	case role == "master":
+		x.State = "up"
+	case !followsMaster(f, m):
+		x.State = "wrong_master"
+	case f["master-link-status"] == "ok":
+		x.State = "streaming"
+	case info["master_sync_in_progress"] == "1":
+		x.State = "syncing"
+	default:
+		x.State = "link_down"
+	}
+	return x
+}
+
+// followsMaster reports whether a replica may be replicating from m. A host name cannot be
+// compared with an IP address here, because the replica may resolve it differently.
+func followsMaster(replica survey.Fields, m *survey.Master) bool {
+	follows, master := net.ParseIP(replica["master-host"]), net.ParseIP(m.Fields["ip"])
+	return replica["master-port"] == m.Fields["port"] && (follows == nil || master == nil || follows.Equal(master))
+}
+
+// routedBy returns the master or cluster of p that a proxy routes to, or "". A proxy that
+// was given seed nodes instead of a cluster's name is recognized by their addresses.
+func (p *picture) routedBy(proxy survey.Fields) string {
+	targets := append(strings.Fields(proxy["name"]), proxy["master"])
+	for _, m := range p.Masters {
+		cluster, _, isShard := strings.Cut(m.Name, "/")
+		switch {
+		case m.Name == proxy["name"]:
+			return m.Name
+		case !isShard:
+		case cluster == proxy["cluster"], cluster == proxy["name"],
+			slices.ContainsFunc(m.Members, func(x server) bool { return slices.Contains(targets, x.Address) }):
+			return cluster
+		}
+	}
+	return ""
+}
+
+func endpointsOf(proxy survey.Fields, name, sentinel string) (all []proxyEndpoint) {
+	for _, field := range []string{"listen", "tls-listen", "read-only-listen"} {
+		for address := range strings.FieldsSeq(proxy[field]) {
+			e := proxyEndpoint{Address: dialable(address, sentinel), Kind: "read-write", TLS: field == "tls-listen", Name: name,
+				ID: proxy["id"], Sentinel: sentinel, State: proxy["state"], Clients: proxy.Number("clients")}
+			if field == "read-only-listen" {
+				e.Kind, e.Clients = "read-only", proxy.Number("read-only-clients")
+			}
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// dialable replaces the wildcard host of a listening address with its Sentinel's host.
+func dialable(listen, sentinel string) string {
+	host, port, err := net.SplitHostPort(listen)
+	own, _, noHost := net.SplitHostPort(sentinel)
+	if err != nil || noHost != nil || host != "" && host != "*" && !net.ParseIP(host).IsUnspecified() {
+		return listen
+	}
+	return net.JoinHostPort(own, port)
+}
+
+func membersTable(masters []standing) *table {
+	t := &table{names: []string{"MEMBER", "ROLE", "STATE", ">LAG", "VERSION", "DETAILS"}}
+	if len(masters) > 1 {
+		t.names = slices.Insert(t.names, 0, "MASTER")
+	}
+	for i := range masters {
+		for _, x := range masters[i].Members {
+			cells := []string{masters[i].Name, x.Address, x.Role, strings.ReplaceAll(x.State, "_", " "), lagText(x.LagBytes),
+				orDash(strings.TrimSpace(x.Server + " " + x.Version)), x.Detail}
+			t.add(serverMarks[x.State], cells[len(cells)-len(t.names):]...)
+		}
+	}
+	return t
+}
+
+func lagText(bytes *int64) string {
+	if bytes == nil {
+		return "-"
+	}
+	size, unit := float64(*bytes), "B"
+	for _, larger := range []string{"KiB", "MiB", "GiB"} {
+		if size >= 1024 {
+			size, unit = size/1024, larger
+		}
+	}
+	return strings.TrimSuffix(strconv.FormatFloat(size, 'f', 1, 64), ".0") + " " + unit
+}
+
+func proxiesTable(endpoints []proxyEndpoint) *table {
+	t := &table{names: []string{"PROXY", "ROUTES TO", "KIND", ">CLIENTS", "SENTINEL", "STATE"}}
+	for _, e := range endpoints {
+		m, kind, state := warning, e.Kind, e.State
+		switch e.State {
+		case "writes":
+			m, state = fine, "serving"
+		case "rests":
+			m, state = fine, "idle"
+		case "held by hand":
+			state = "paused by HOLD"
+		}
+		if e.TLS {
+			kind += ", TLS"
+		}
+		t.add(m, e.Address, e.Name, kind, strconv.FormatInt(e.Clients, 10), e.Sentinel, state)
+	}
+	return t
+}
