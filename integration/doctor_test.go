@@ -32,7 +32,7 @@ const (
 	wardPass  = "between-instances"
 	guardPass = "of-sentinel"
 	// guardRules are what the documentation gives the user of Sentinel.
-	guardRules = "allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill"
+	guardRules = "allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +publish +info +client|setname +client|kill +script|kill"
 )
 
 func newWard(t *testing.T, bed *testbed.Bed) *ward {
@@ -207,7 +207,7 @@ func (w *ward) plantSettings() {
 		"down-after":        "SENTINEL SET mm down-after-milliseconds 5000\n",
 		"priority-zero":     "redis-cli -h r3 CONFIG SET replica-priority 100\n",
 		"quorum-setting":    "redis-cli -h s2 SENTINEL SET mm quorum 2\n",
-		"rejoin-auth":       "redis-cli -h r1 CONFIG SET masterauth <password of r2>\n",
+		"rejoin-auth":       "redis-cli -h r1 CONFIG SET masterauth \"${MASTERAUTH:?}\"\n",
 		"scripts":           "chmod +x " + w.hook,
 		"sentinel-acl":      "redis-cli -h r2 ACL SETUSER sentinel +slaveof\n",
 		"unfenced":          "redis-cli -h r2 CONFIG SET min-replicas-to-write 1\n",
@@ -310,14 +310,14 @@ func (w *ward) plantPeople(bed *testbed.Bed) {
 	}
 	told, fixes, _ := w.doctor()
 	require.Equal(t, []string{"crossed-masters r1", "no-candidate lone", "peer-auth s3", "renamed-commands r4", "save-failing s2",
-		"sentinel-auth r3", "sentinel-auth r3"}, told, "r3 is one of both, mm and twin")
+		"sentinel-auth r3", "sentinel-auth r3", "writes-refused lone"}, told, "r3 is one of both, mm and twin")
 	for check, fix := range map[string]string{
 		"crossed-masters":  "redis-cli -h s1 SENTINEL REMOVE twin\n",
-		"no-candidate":     "REPLICAOF 127.77.1.4 ",
-		"peer-auth":        "redis-cli -h s2 SENTINEL CONFIG SET sentinel-pass <password of s3>\n",
+		"no-candidate":     "replicaof 127.77.1.4 ",
+		"peer-auth":        "redis-cli -h s2 SENTINEL CONFIG SET sentinel-pass \"${SENTINEL_PASS:?}\"\n",
 		"renamed-commands": "SENTINEL SET lone rename-command SLAVEOF ",
 		"save-failing":     "state-config-file",
-		"sentinel-auth":    "redis-cli -h s1 SENTINEL SET mm auth-pass ",
+		"sentinel-auth":    "redis-cli -h r3 ACL SETUSER sentinel on +slaveof ",
 	} {
 		require.Contains(t, fixes[check], fix)
 	}

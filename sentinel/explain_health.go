@@ -77,7 +77,7 @@ func (c *Core) withTLSCause(m *master, sentence string) string {
 // health gives the problems that PING replies do not show.
 func (e explainer) health() (reasons []Reason) {
 	if why := e.m.impairment(); why != "" && !e.m.sdown {
-		reasons = append(reasons, Reason{Code: "serving", OK: Bad, Text: why, Rule: "O-32"})
+		reasons = append(reasons, Reason{Code: "serving", OK: Bad, Text: why, Rule: "O-32", Data: facts("loading", e.m.loading())})
 	}
 	e.m.eachTLSFailure(func(i *instance, cause string) {
 		address := e.c.replicaName(i.addr)

@@ -78,7 +78,7 @@ func TestClusterIsShown(t *testing.T) {
 	status, out = ask(t, s, "doctor", "--config", s.Conf, "--check", "sentinel-acl")
 	require.Equal(t, 1, status)
 	require.Contains(t, out, node.Addr()+": Sentinel's user default lacks the ACL permission for CLUSTER BUMPEPOCH")
-	require.Contains(t, out, "ACL SETUSER default +cluster|bumpepoch\n")
+	require.Contains(t, out, "ACL SETUSER default '+cluster|bumpepoch'\n")
 
 	get := func(path string) string {
 		answer, err := http.Get(fmt.Sprintf("http://%s:%d%s", s.Host, door, path))

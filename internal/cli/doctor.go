@@ -88,6 +88,8 @@ type diagnosis struct {
 	Findings   []doctor.Finding `json:"findings"`
 	NotChecked []unchecked      `json:"not_checked"`
 	OK         []string         `json:"ok"` // ids of checks that found nothing
+
+	passwords bool // the run needed one, so the fixes do too
 }
 
 type unchecked struct {
@@ -138,6 +140,10 @@ func (d *diagnosis) writeText(out io.Writer) error {
 			b.WriteString("    " + line + "\n")
 		}
 		b.WriteString("  fix:\n    " + strings.ReplaceAll(f.Fix, "\n", "\n    ") + "\n\n")
+	}
+	if strings.Contains(b.String(), instancePassword) || d.passwords && strings.Contains(b.String(), "-cli -") {
+		b.WriteString("Before pasting a fix, export the password for Sentinels as REDISCLI_AUTH, and for instances as " + instancePassword + ".\n" +
+			"The commands log in as --user and --instance-user, which need permission to make the changes.\n\n")
 	}
 	same := map[string][]string{}
 	var whys []string

@@ -15,7 +15,7 @@ import (
 )
 
 // instancePassword is the variable that holds the password of --instance-user.
-const instancePassword = "REDISCLI_INSTANCE_AUTH"
+const instancePassword = doctor.InstancePassword
 
 // doctorOptions are the flags that doctor alone has.
 type doctorOptions struct {
@@ -31,7 +31,8 @@ func (w *world) doctor() *cobra.Command {
 		Use:   "doctor",
 		Short: "Diagnose problems that could prevent a failover",
 		Long: "Queries every Sentinel and Redis instance twice, 5 seconds apart, and reports\n" +
-			"each persistent problem with its evidence and a fix. It changes nothing.\n\n" +
+			"each persistent problem with its evidence and a fix. It changes nothing.\n" +
+			"Each fix can be pasted into a shell; steps that need a decision are comments.\n\n" +
 			"With --config it also tests the ACL permissions of Sentinel's user on each\n" +
 			"instance. The commands are queued after MULTI and never executed. Each denial\n" +
 			"leaves an entry in that instance's ACL LOG.",
@@ -74,11 +75,15 @@ func (o *doctorOptions) run(ctx context.Context, s *session) error {
 	if e.login, err = o.login(s); err != nil {
 		return &failure{statusUsage, err}
 	}
+	if err := e.connect(s); err != nil {
+		return &failure{statusUsage, err}
+	}
 	results, err := e.examine(ctx, checks, betweenLooks, func(text string) { s.cmd.PrintErrln(text) })
 	if err != nil {
 		return err
 	}
 	d := diagnose(results)
+	d.passwords = e.login != nil || s.reach.password != "" || s.reach.askPassword || os.Getenv("REDISCLI_AUTH") != ""
 	write := d.writeText
 	if s.form.output == "json" {
 		write = d.writeJSON

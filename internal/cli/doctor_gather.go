@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/doctor"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/tlsdiag"
 	"gosentinel/sentinel"
 )
 
@@ -24,6 +26,8 @@ import (
 type examiner struct {
 	first     string // the Sentinel that leads to the others
 	sentinels *survey.Asker
+	instances *survey.Asker // nil: they are reached like the Sentinels
+	access    doctor.Access
 	file      *conf.Config // nil: none was given
 	path      string
 	program   string // the installed name, for suggested commands
@@ -97,7 +101,7 @@ func failingOver(s *survey.Survey) string {
 
 // facts are those of the Sentinels, and of the instances that they name.
 func (e *examiner) facts(ctx context.Context, s *survey.Survey) *doctor.Facts {
-	f := &doctor.Facts{Sentinels: make([]doctor.Sentinel, len(s.Sentinels)), File: e.fileFacts(), Program: e.program}
+	f := &doctor.Facts{Sentinels: make([]doctor.Sentinel, len(s.Sentinels)), File: e.fileFacts(), Program: e.program, Access: e.access}
 	each(len(s.Sentinels), func(i int) { f.Sentinels[i] = e.sentinelFacts(ctx, &s.Sentinels[i]) })
 	where := places(s)
 	f.Instances = make([]doctor.Instance, len(where))
@@ -106,16 +110,20 @@ func (e *examiner) facts(ctx context.Context, s *survey.Survey) *doctor.Facts {
 }
 
 func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor.Sentinel {
-	d := doctor.Sentinel{Address: s.Address, RunID: s.RunID, Ours: s.Kind() == survey.Ours, Info: s.Info, Local: isLocal(s.Address)}
+	d := doctor.Sentinel{Address: s.Address, RunID: s.RunID, Ours: s.Kind() == survey.Ours, Info: s.Info}
 	if s.Err != nil {
 		d.Refusal, d.Code = survey.Reason(s.Err), survey.Code(s.Err)
+		d.Mismatch = tlsdiag.Of(s.Err).String()
 		return d
 	}
-	d.Version = map[bool]string{true: "gosentinel ", false: "redis "}[d.Ours] + s.Version()
-	d.Open = e.open(ctx, s.Address)
+	d.Version = s.Program()
+	if d.Open = anonymous(ctx, e.sentinels, s.Address) == nil; d.Open {
+		d.Exposed, d.BindUnknown = e.exposure(ctx, s)
+	}
+	local := isLocal(s.Address)
 	for i := range s.Masters {
 		d.Masters = append(d.Masters, masterFacts(&s.Masters[i]))
-		if d.Local {
+		if local {
 			d.BadScripts = append(d.BadScripts, badScripts(s.Masters[i].Fields)...)
 		}
 	}
@@ -126,6 +134,7 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 	}
 	d.Scripts = list("SENTINEL", "PENDING-SCRIPTS")
 	if d.Ours {
+		d.Settings, d.SettingsRefusal = e.settings(ctx, s.Address)
 		d.Proxies = list("SENTINEL", "PROXY")
 		clusters, _ := e.sentinels.Clusters(ctx, s.Address)
 		for i := range clusters {
@@ -136,7 +145,18 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 }
 
 func masterFacts(m *survey.Master) doctor.Master {
-	return doctor.Master{Name: m.Name, Called: m.Called, Fields: m.Fields, Quorum: m.Quorum, QuorumOK: m.QuorumOK, Replicas: m.Replicas, Sentinels: m.Sentinels, Standings: standings(m.Explanation)}
+	d := doctor.Master{Name: m.Name, Called: m.Called, Fields: m.Fields, Quorum: m.Quorum, QuorumOK: m.QuorumOK, Replicas: m.Replicas, Sentinels: m.Sentinels, Standings: standings(m.Explanation)}
+	if m.Explanation == nil {
+		return d
+	}
+	d.TLSFailures = map[string]string{}
+	for _, r := range m.Explanation.Reasons {
+		if address, _ := r.Data["address"].(string); r.Code == "tls" {
+			d.TLSFailures[address], _ = r.Data["cause"].(string)
+		}
+		d.Loading = d.Loading || r.Code == "serving" && r.Data["loading"] == true
+	}
+	return d
 }
 
 func clusterFacts(c *sentinel.ClusterOverview) doctor.Cluster {
@@ -207,7 +227,7 @@ func isLocal(address string) bool {
 func badScripts(m survey.Fields) (paths []string) {
 	for _, name := range []string{"notification-script", "client-reconfig-script"} {
 		path := m[name]
-		if path == "" {
+		if !filepath.IsAbs(path) { // a relative one starts at the Sentinel's directory
 			continue
 		}
 		if info, err := os.Stat(path); err != nil || info.Mode()&0o111 == 0 {
@@ -228,8 +248,12 @@ func (e *examiner) certificates(ctx context.Context, f *doctor.Facts) (all []doc
 	}
 	all = make([]doctor.Certificate, len(addresses))
 	each(len(addresses), func(i int) {
-		switch c, err := e.sentinels.Certificate(ctx, addresses[i]); {
-		case err != nil:
+		asker := e.sentinels
+		if i >= len(f.Sentinels) {
+			asker = cmp.Or(e.instances, asker)
+		}
+		switch c, err := asker.Certificate(ctx, addresses[i]); {
+		case tlsdiag.Classify(err, true) == tlsdiag.ServerCertificate: // other checks report the other failures
 			all[i] = doctor.Certificate{Address: addresses[i], Failure: err.Error()}
 		case c != nil:
 			all[i] = doctor.Certificate{Address: addresses[i], Expires: time.Until(c.NotAfter)}

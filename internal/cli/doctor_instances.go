@@ -16,11 +16,12 @@ import (
 	"gosentinel/internal/doctor"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/tlsdiag"
 )
 
 // askedSettings are the settings of instances that checks look at.
 var askedSettings = []string{"requirepass", "masterauth", "masteruser", "min-replicas-to-write", "replica-read-only", "replica-serve-stale-data",
-	"save", "appendonly", "busy-reply-threshold", "lua-time-limit", "repl-backlog-size"}
+	"save", "appendonly", "busy-reply-threshold", "lua-time-limit", "repl-backlog-size", "min-replicas-max-lag", "aclfile"}
 
 // secretSettings are shown to no check: it gets digests, which tell equal ones.
 var secretSettings = []string{"requirepass", "masterauth"}
@@ -88,7 +89,7 @@ func (e *examiner) logins(name string) (ours login, sentinels *login) {
 // instance asks one instance.
 func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 	as, _ := e.logins(p.master)
-	a := e.sentinels.As(as.user, as.password)
+	a := e.as(as.user, as.password)
 	defer func() { a.Close() }()
 	i := doctor.Instance{Address: p.address, Master: p.master, Rate: -1}
 	commands := [][]string{{"INFO"}}
@@ -98,11 +99,12 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 	answers := a.AskAll(ctx, p.address, commands)
 	if needsNone(answers[0].Err) {
 		a.Close()
-		a = e.sentinels.As("", "")
+		a = e.as("", "")
 		answers = a.AskAll(ctx, p.address, commands)
 	}
 	if err := answers[0].Err; err != nil {
-		i.Refusal, i.Code = survey.Reason(err), survey.Code(err)
+		i.Refusal, i.Code, i.Mismatch = survey.Reason(err), survey.Code(err), tlsdiag.Of(err).String()
+		i.NeedsPassword = i.Code != ""
 		return i
 	}
 	i.Info = reply.InfoFields(answers[0].Text())
@@ -121,7 +123,9 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 			i.Config[name] = value
 		}
 	}
-	if i.Config != nil && i.Config["requirepass"] == "" && as.password != "" && !e.open(ctx, p.address) {
+	closed := as.password != "" && slices.Contains([]string{"NOAUTH", "NOPERM"}, survey.Code(anonymous(ctx, a, p.address)))
+	i.NeedsPassword = closed || e.access.InstanceUser != ""
+	if i.Config != nil && i.Config["requirepass"] == "" && closed {
 		i.Config["requirepass"] = doctor.HiddenPassword
 	}
 	began := time.Now()
@@ -138,11 +142,12 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 	return i
 }
 
-// open tells whether a node lets anybody in.
-func (e *examiner) open(ctx context.Context, address string) bool {
-	nobody := e.sentinels.As("", "")
-	defer nobody.Close()
-	return nobody.AskAll(ctx, address, [][]string{{"PING"}})[0].Err == nil
+// anonymous is the error of a PING without a password.
+func anonymous(ctx context.Context, like *survey.Asker, address string) error {
+	a := like.As("", "")
+	defer a.Close()
+	_, err := a.Ask(ctx, address, "PING")
+	return err
 }
 
 // needsNone tells whether a password is refused since none is wanted: Sentinel goes on then.
@@ -171,10 +176,18 @@ func (e *examiner) rehearse(ctx context.Context, i *doctor.Instance) {
 	}
 	i.User = cmp.Or(as.user, "default")
 	rights, commands := e.sent(i)
-	answers, err := e.sentinels.As(as.user, as.password).Rehearse(ctx, i.Address, commands)
+	for _, r := range rights {
+		if !slices.Contains(i.Needs, r.Rule) {
+			i.Needs = append(i.Needs, r.Rule)
+		}
+	}
+	i.Needs = append(i.Needs, helloRule, "+multi", "+exec")
+	a := e.as(as.user, as.password)
+	defer func() { a.Close() }()
+	answers, err := a.Rehearse(ctx, i.Address, commands)
 	if needsNone(err) {
-		i.User = "default"
-		answers, err = e.sentinels.As("", "").Rehearse(ctx, i.Address, commands)
+		i.User, a = "default", e.as("", "")
+		answers, err = a.Rehearse(ctx, i.Address, commands)
 	}
 	switch code := survey.Code(err); {
 	case code == "NOAUTH" || code == "WRONGPASS":
@@ -192,11 +205,20 @@ func (e *examiner) rehearse(ctx context.Context, i *doctor.Instance) {
 			rights[k].Answer = survey.Reason(answer.Err)
 		}
 		if strings.Contains(rights[k].Answer, "channel") {
-			rights[k].Rule = "&__sentinel__:hello"
+			rights[k].Rule = helloRule
+		}
+	}
+	// EXEC cannot be queued, but an empty transaction changes nothing.
+	if !i.IsNode() {
+		if err := a.AskAll(ctx, i.Address, [][]string{{"MULTI"}, {"EXEC"}})[1].Err; err != nil && strings.Contains(err.Error(), "NOPERM") {
+			rights = append(rights, doctor.Right{Command: "EXEC", Known: "EXEC", Rule: "+exec", Answer: "NOPERM: " + survey.Reason(err)})
 		}
 	}
 	i.Rights = rights
 }
+
+// helloRule permits the channel on which Sentinels discover each other.
+const helloRule = "&__sentinel__:hello"
 
 // sent are the commands that a Sentinel sends to an instance, with the rule of ACL SETUSER
 // that lets each in, by the names of `sentinel rename-command`.
@@ -228,7 +250,7 @@ type need struct{ rule, command string }
 // Rule: O-72, CL-21, CL-86.
 func needed(i *doctor.Instance, at string, repairs bool) []need {
 	all := []need{
-		{"+client|setname", "CLIENT SETNAME sentinel"}, {"+ping", "PING"}, {"+info", "INFO"}, {"+role", "ROLE"},
+		{"+client|setname", "CLIENT SETNAME sentinel"}, {"+ping", "PING"}, {"+info", "INFO"},
 		{"+publish", "PUBLISH __sentinel__:hello -"}, {"+subscribe", "SUBSCRIBE __sentinel__:hello"},
 	}
 	switch {

@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -131,9 +132,9 @@ func TestExamineAsSentinel(t *testing.T) {
 	require.NoError(t, err)
 	d := diagnose(results)
 	require.Len(t, d.Findings, 1)
-	require.Contains(t, d.Findings[0].Fix, "ACL SETUSER default +config|rewrite &__sentinel__:hello\n")
+	require.Contains(t, d.Findings[0].Fix, "ACL SETUSER default '+config|rewrite' '&__sentinel__:hello'\n")
 	require.Contains(t, *heard, "follow no one")
-	require.NotContains(t, *heard, "exec")
+	require.Equal(t, "multi", (*heard)[slices.Index(*heard, "exec")-1], "only an empty transaction is executed")
 	require.NotContains(t, fmt.Sprint(results), "hunter2")
 }
 
@@ -159,10 +160,10 @@ func TestWhatSentinelSends(t *testing.T) {
 	}
 	node := doctor.Fields{"cluster_enabled": "1"}
 	require.Contains(t, rules(doctor.Instance{Master: "mm"}, false), "+slaveof")
-	require.Equal(t, strings.Fields("+client|setname +ping +info +role +publish +subscribe"), rules(doctor.Instance{Master: "mm", Info: node}, false))
+	require.Equal(t, strings.Fields("+client|setname +ping +info +publish +subscribe"), rules(doctor.Instance{Master: "mm", Info: node}, false))
 	shard := rules(doctor.Instance{Master: "drx/m1", Info: node}, false)
-	require.Equal(t, strings.Fields("+config|get +cluster|info +cluster|nodes +cluster|myid +cluster|failover +cluster|bumpepoch"), shard[6:])
-	require.Equal(t, strings.Fields("+cluster|meet +cluster|replicate +cluster|forget"), rules(doctor.Instance{Master: "drx/m1", Info: node}, true)[12:])
+	require.Equal(t, strings.Fields("+config|get +cluster|info +cluster|nodes +cluster|myid +cluster|failover +cluster|bumpepoch"), shard[5:])
+	require.Equal(t, strings.Fields("+cluster|meet +cluster|replicate +cluster|forget"), rules(doctor.Instance{Master: "drx/m1", Info: node}, true)[11:])
 
 	e := &examiner{file: &conf.Config{State: conf.State{Clusters: []*conf.Cluster{{Name: "drx", Options: conf.Options{ClusterRepair: true}}}}}}
 	require.True(t, e.master("drx/m1").ClusterRepair)

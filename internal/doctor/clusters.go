@@ -22,34 +22,19 @@ func (f *Facts) clusters() (all []Cluster) {
 // ofNodes reports whether the instances of a group are nodes of a Redis Cluster.
 func (g *group) ofNodes() bool { return slices.ContainsFunc(g.instances, (*Instance).IsNode) }
 
-// byCluster puts the name of the cluster where commands do not take that of a shard.
+// target is the name under which commands configure a master: for a shard, that of its cluster.
 //
 // Rule: CL-2, CL-6, O-74.
-func byCluster(clusters []Cluster) *strings.Replacer {
-	type shard struct{ name, of string }
-	var all []shard
-	for _, c := range clusters {
-		for _, name := range c.Shards {
-			all = append(all, shard{name, c.Name})
-		}
+func (l *look) target(name string) string {
+	if of, _, _ := strings.Cut(name, "/"); of != name && slices.ContainsFunc(l.clusters(), func(c Cluster) bool { return slices.Contains(c.Shards, name) }) {
+		return of
 	}
-	slices.SortFunc(all, func(a, b shard) int { return len(b.name) - len(a.name) }) // drx/m10 is not drx/m1
-	var pairs []string
-	for _, s := range all {
-		pairs = append(pairs, "SENTINEL SET "+s.name, "SENTINEL SET "+s.of, "SENTINEL REMOVE "+s.name, "SENTINEL REMOVE "+s.of,
-			"SENTINEL MONITOR "+s.name, "SENTINEL CLUSTER "+s.of+" MONITOR", "`sentinel monitor "+s.name, "`#gosentinel cluster "+s.of,
-			"`sentinel auth-pass "+s.name, "`#gosentinel cluster-set "+s.of+" auth-pass")
-	}
-	return strings.NewReplacer(pairs...)
+	return name
 }
 
 // merge makes one finding of those that are the same for all shards of a cluster, with all
 // commands that they name.
 func merge(findings []Finding, clusters []Cluster) []Finding {
-	names := byCluster(clusters)
-	for i := range findings {
-		findings[i].Fix = names.Replace(findings[i].Fix)
-	}
 	for _, c := range clusters {
 		if len(c.Shards) < 2 {
 			continue
@@ -78,7 +63,7 @@ func merge(findings []Finding, clusters []Cluster) []Finding {
 			for _, f := range alike {
 				one.Evidence = append(one.Evidence, f.Evidence...)
 				for line := range strings.SplitSeq(f.Fix, "\n") {
-					if strings.HasPrefix(line, "redis-cli ") && !slices.Contains(strings.Split(one.Fix, "\n"), line) {
+					if !strings.HasPrefix(line, "#") && !slices.Contains(strings.Split(one.Fix, "\n"), line) {
 						one.Fix += "\n" + line
 					}
 				}
@@ -101,7 +86,7 @@ func (l *look) clusterNode() {
 			}
 			at := g.newest().Fields
 			l.find(Warning, g.name, "this Redis Cluster shard is monitored as a standalone master; Sentinels track the cluster's own failovers but cannot perform one",
-				fmt.Sprintf("on every Sentinel, run SENTINEL REMOVE %s and add `#gosentinel cluster <name> %s %s %s` to its configuration file to monitor the whole cluster", g.name, at["ip"], at["port"], at["quorum"]),
+				note(fmt.Sprintf("on every Sentinel, run SENTINEL REMOVE %s and add `#gosentinel cluster <name> %s %s %s` to its configuration file to monitor the whole cluster", g.name, at["ip"], at["port"], at["quorum"])),
 				quote(i.Address, "INFO cluster", "cluster_enabled 1"))
 			break
 		}
@@ -116,8 +101,8 @@ func (l *look) clusterUnknown() {
 				continue
 			}
 			l.find(Error, c.Name+" at "+s.Address, "this Sentinel has not received the Redis Cluster's topology from any node, so it cannot monitor the cluster",
-				"check that the node in `#gosentinel cluster "+c.Name+"` is running and reachable, or add seeds with `#gosentinel cluster-seed "+c.Name+" <host> <port>`. If authentication fails:\n"+
-					enter(s.Address, "SENTINEL SET "+c.Name+" auth-pass <password>")+"\nthe Sentinel's log gives the cause", quote(s.Address, "SENTINEL CLUSTER "+c.Name, "state unknown"))
+				steps(note("check that the node in `#gosentinel cluster "+c.Name+"` is running and reachable, or add seeds with `#gosentinel cluster-seed "+c.Name+" <host> <port>`. If the Sentinel's log shows that authentication fails:"),
+					l.setAuthPass(s, c.Name).disabled()), quote(s.Address, "SENTINEL CLUSTER "+c.Name, "state unknown"))
 		}
 	}
 }
@@ -125,9 +110,9 @@ func (l *look) clusterUnknown() {
 func (l *look) hostLoss() {
 	for _, c := range l.clusters() {
 		for _, loss := range c.Fatal {
-			why, fix := loss.Cause, loss.Fix
+			why, fix := loss.Cause, note(loss.Fix)
 			if loss.Verdict != "data" {
-				fix += "\nif one host runs most of the masters, the `moves` field of SENTINEL CLUSTER " + c.Name + " lists which to move"
+				fix = steps(fix, note("if one host runs most of the masters, the `moves` field of SENTINEL CLUSTER "+c.Name+" lists which to move"))
 			}
 			l.find(Warning, c.Name, "this Redis Cluster would stay down without host "+loss.Host+": "+why, fix,
 				quote(l.teller(c.Name), "SENTINEL CLUSTER "+c.Name, "host "+loss.Host+" if-lost "+loss.Verdict))

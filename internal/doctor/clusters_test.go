@@ -54,7 +54,7 @@ func TestClusters(t *testing.T) {
 		{func(f *Facts) {
 			s := &f.Sentinels[1]
 			s.Masters, s.Clusters = nil, []Cluster{{Name: "drx", State: "unknown"}}
-		}, "error cluster-unknown drx at 10.0.1.2:26379", "redis-cli -h 10.0.1.2 -p 26379 SENTINEL SET drx auth-pass <password>"},
+		}, "error cluster-unknown drx at 10.0.1.2:26379", "redis-cli -h 10.0.1.2 -p 26379 SENTINEL SET drx auth-pass "},
 		{func(f *Facts) {
 			s := &f.Sentinels[0]
 			s.Masters, s.Clusters = nil, []Cluster{{Name: "drx", State: "unknown"}}
@@ -80,7 +80,7 @@ func TestClusters(t *testing.T) {
 		{func(f *Facts) { // a new shard, where Sentinels may not log in
 			f.Sentinels[0].Masters[1].Sentinels = nil
 		}, "error unmet-sentinels drx/m2 at 10.0.1.1:26379", "the same user, password and ACL"},
-		{lose("nobody", "1 of 3 Sentinels would be left, 2 needed", "start that at 10.0.1.2:26379"), "warning host-loss drx", "start that at 10.0.1.2:26379\nif one host runs most of the masters"},
+		{lose("nobody", "1 of 3 Sentinels would be left, 2 needed", "start that at 10.0.1.2:26379"), "warning host-loss drx", "start that at 10.0.1.2:26379\n# if one host runs most of the masters"},
 		{lose("data", "all other nodes of drx/m1 are down", "start 10.0.0.1:6379"), "warning host-loss drx", "start 10.0.0.1:6379"},
 		{func(f *Facts) {
 			for k := range f.Sentinels {
@@ -96,6 +96,7 @@ func TestClusters(t *testing.T) {
 			for _, found := range r.Findings {
 				require.Contains(t, found.Fix, tc.fix)
 				require.NotEmpty(t, found.Evidence)
+				pasted(t, found.Fix)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func sound() *Facts {
 				m.Sentinels = append(m.Sentinels, Fields{"ip": fmt.Sprintf("10.0.1.%d", s), "port": "26379", "flags": "sentinel", "runid": strings.Repeat(fmt.Sprint(s), 40), "last-hello-message": "300"})
 			}
 		}
-		f.Sentinels = append(f.Sentinels, Sentinel{Address: fmt.Sprintf("10.0.1.%d:26379", i), RunID: strings.Repeat(fmt.Sprint(i), 40), Ours: true, Version: "gosentinel 0.2.0",
+		f.Sentinels = append(f.Sentinels, Sentinel{Address: fmt.Sprintf("10.0.1.%d:26379", i), RunID: strings.Repeat(fmt.Sprint(i), 40), Ours: true, Exposed: "*:26379", Version: "gosentinel 0.2.0",
 			Info: Fields{"sentinel_tilt": "0", "sentinel_total_tilt": "1", "uptime_in_seconds": "100000", "connected_clients": "9", "maxclients": "10000"}, Masters: []Master{m},
 			Clock: Clock{Known: true, Ahead: time.Duration(i) * time.Millisecond}})
 	}
@@ -116,6 +116,7 @@ func TestChecks(t *testing.T) {
 			for _, found := range r.Findings {
 				require.NotEmpty(t, found.Fix, found.Check)
 				require.NotEmpty(t, found.Evidence, found.Check)
+				pasted(t, found.Fix)
 				require.NotContains(t, fmt.Sprint(found), secret)
 			}
 		}
@@ -136,7 +137,7 @@ func with(f Fields, name, value string) Fields {
 //
 // Rule: O-70.
 func TestTable(t *testing.T) {
-	require.Len(t, Checks, 44)
+	require.Len(t, Checks, 47)
 	for i, c := range Checks {
 		require.NotEmpty(t, c.Means)
 		require.NotEmpty(t, c.Mend)

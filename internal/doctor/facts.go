@@ -31,26 +31,34 @@ type Facts struct {
 	TLS       []Certificate // of the nodes that are reached by TLS
 	File      *File         // nil: none was given
 	Program   string        // the installed name of this program, for suggested commands
+	Access    Access
 }
 
 // Sentinel is what one Sentinel says, and what was seen of it.
 type Sentinel struct {
-	Address string // host:port
-	RunID   string
-	Ours    bool
-	Version string // with the name of the program
-	Refusal string // why it could not be asked; "" = it was
-	Code    string // first word of that, if it was an error reply
-	Info    Fields
-	Masters []Master
-	// Open: whoever comes from here may command it without a password. Local: from here
-	// is from its own host.
-	Open, Local bool
-	Clock       Clock
-	Scripts     []Fields // PENDING-SCRIPTS
-	Proxies     []Fields // SENTINEL PROXY; only ours have any
-	Clusters    []Cluster
-	BadScripts  []string // scripts of masters that are missing or not executable, seen from its host
+	Address  string // host:port
+	RunID    string
+	Ours     bool
+	Version  string // with the name of the program
+	Refusal  string // why it could not be asked; "" = it was
+	Code     string // first word of that, if it was an error reply
+	Info     Fields
+	Masters  []Master
+	Mismatch string // the TLS mismatch behind Refusal, if any
+	Open     bool   // it accepts commands from this host without a password
+	// Exposed is an address on which it accepts other hosts' connections. It is "" if there
+	// is none, or if BindUnknown.
+	Exposed     string
+	BindUnknown bool
+	// Settings are the rows of SENTINEL SETTINGS by master ("" for global ones) and name.
+	// SettingsRefusal is why a gosentinel did not provide them.
+	Settings        map[string]map[string]Fields
+	SettingsRefusal string
+	Clock           Clock
+	Scripts         []Fields // PENDING-SCRIPTS
+	Proxies         []Fields // SENTINEL PROXY; only ours have any
+	Clusters        []Cluster
+	BadScripts      []string // scripts of masters that are missing or not executable, seen from its host
 }
 
 // Cluster is a Redis Cluster that a Sentinel watches.
@@ -68,14 +76,16 @@ type Loss struct{ Host, Verdict, Cause, Fix string }
 
 // Master is what a Sentinel says of one master.
 type Master struct {
-	Name      string
-	Called    string // what this Sentinel calls a shard, if that is another name
-	Fields    Fields // SENTINEL MASTER
-	Replicas  []Fields
-	Sentinels []Fields // the others
-	Quorum    string   // what CKQUORUM says
-	QuorumOK  bool
-	Standings []Standing // nil: it explains nothing
+	Name        string
+	Called      string // what this Sentinel calls a shard, if that is another name
+	Fields      Fields // SENTINEL MASTER
+	Replicas    []Fields
+	Sentinels   []Fields // the others
+	Quorum      string   // what CKQUORUM says
+	QuorumOK    bool
+	Standings   []Standing        // nil: it explains nothing
+	Loading     bool              // the master replies LOADING to this Sentinel
+	TLSFailures map[string]string // why this Sentinel cannot connect, by address
 }
 
 // Standing is what a replica's prospects are.
@@ -87,11 +97,13 @@ type Standing struct {
 
 // Instance is a master or replica that was asked itself.
 type Instance struct {
-	Address string // as the Sentinels know it
-	Master  string // the name under which they do
-	Refusal string // as of Sentinel
-	Code    string
-	Info    Fields
+	Address       string // as the Sentinels know it
+	Master        string // the name under which they do
+	Refusal       string // as of Sentinel
+	Code          string
+	Mismatch      string
+	NeedsPassword bool // suggested commands must log in
+	Info          Fields
 	// Config is CONFIG GET. Of passwords it has digests, which tell equal ones; "" = none,
 	// HiddenPassword = one that no setting has.
 	Config Fields // nil: not permitted
@@ -99,6 +111,7 @@ type Instance struct {
 	// of all that nothing is known without the Sentinel's file.
 	User, Barred string
 	Rights       []Right
+	Needs        []string // the ACL rules for all that Sentinel sends to it
 	Clock        Clock
 	// Rate is how many bytes of replication stream it makes in a second; negative = unknown.
 	Rate int64

@@ -141,8 +141,8 @@ func newLook(f *Facts) *look {
 }
 
 // find adds a finding.
-func (l *look) find(s Severity, subject, sentence, fix string, evidence ...string) {
-	l.findings = append(l.findings, Finding{l.check, s, subject, sentence, evidence, fix})
+func (l *look) find(s Severity, subject, sentence string, fix script, evidence ...string) {
+	l.findings = append(l.findings, Finding{l.check, s, subject, sentence, evidence, strings.Join(fix, "\n")})
 }
 
 // skip notes who could not be looked at, and why.
@@ -230,15 +230,6 @@ func (l *look) same(a, b string) bool {
 
 // quote is one piece of evidence.
 func quote(node, command, answer string) string { return node + ": " + command + ": " + answer }
-
-// enter is the line to type to have a node carry out a command.
-func enter(address string, command string) string {
-	host, port := split(address)
-	if port == "" {
-		return "redis-cli -s " + address + " " + command
-	}
-	return "redis-cli -h " + host + " -p " + port + " " + command
-}
 
 // list joins words as people do.
 func list(words []string) string {

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,16 +34,11 @@ func (l *look) configured(g group) (all []*Instance) {
 	return all
 }
 
-// set are the lines that change a setting of an instance for good.
-func set(i *Instance, name, value string) string {
-	return enter(i.Address, "CONFIG SET "+name+" "+value) + "\n" + enter(i.Address, "CONFIG REWRITE")
-}
-
 func (l *look) otherDataSet() {
-	for _, g := range l.groups {
+	for _, g := range l.unlessLoading() {
 		master := g.master(l)
 		for _, i := range l.answering(g) {
-			if master == nil || i == master || i.Info["role"] != "slave" || len(master.Info) == 0 || i.Info["master_sync_in_progress"] == "1" {
+			if master == nil || i == master || i.Info["role"] != "slave" || len(master.Info) == 0 || i.Info["master_sync_in_progress"] == "1" || i.Info["loading"] == "1" {
 				continue
 			}
 			id := i.Info["master_replid"]
@@ -50,7 +46,7 @@ func (l *look) otherDataSet() {
 				continue
 			}
 			l.find(Error, i.Address, "this replica holds a different data set than the master of "+g.name+"; promoting it would replace the master's data",
-				"find out why it does not synchronize (its log, masterauth, master_link_status "+i.Info["master_link_status"]+"); the next full resynchronization replaces its data",
+				note("find out why it does not synchronize (its log, masterauth, master_link_status "+i.Info["master_link_status"]+"); the next full resynchronization replaces its data"),
 				quote(i.Address, "INFO replication", "master_replid "+short(id)), quote(master.Address, "INFO replication", "master_replid "+short(master.Info["master_replid"])))
 		}
 	}
@@ -60,36 +56,9 @@ func (l *look) writableReplica() {
 	for _, g := range l.groups {
 		for _, i := range l.configured(g) {
 			if i.Config["replica-read-only"] == "no" {
-				l.find(Warning, i.Address, "this instance accepts writes as a replica; they are not replicated, and the next full resynchronization deletes them", set(i, "replica-read-only", "yes"),
+				l.find(Warning, i.Address, "this instance accepts writes as a replica; they are not replicated, and the next full resynchronization deletes them", l.configSet(i, "replica-read-only", "yes"),
 					quote(i.Address, "CONFIG GET replica-read-only", "no"))
 			}
-		}
-	}
-}
-
-// rejoinAuth looks at each pair: whoever is master may have the other as a replica.
-func (l *look) rejoinAuth() {
-	for _, g := range l.groups {
-		all := l.configured(g)
-		for _, i := range all {
-			var masters []string
-			for _, m := range all {
-				wanted, given := m.Config["requirepass"], i.Config["masterauth"]
-				unknown := wanted == HiddenPassword || i.Config["masteruser"] != "" // whether it fits
-				if m == i || wanted == "" || wanted == given || given != "" && unknown {
-					continue
-				}
-				masters = append(masters, m.Address)
-			}
-			if masters == nil {
-				continue
-			}
-			has := "a different password"
-			if i.Config["masterauth"] == "" {
-				has = "not set"
-			}
-			l.find(Error, i.Address, "masterauth does not match the password of "+list(masters)+"; this instance cannot replicate from "+plural.Form(len(masters), "it", "them")+" after a failover",
-				set(i, "masterauth", "<password of "+masters[0]+">"), quote(i.Address, "CONFIG GET masterauth", has), quote(masters[0], "CONFIG GET requirepass", "***"))
 		}
 	}
 }
@@ -114,36 +83,6 @@ func (l *look) shut(g group, address string) bool {
 	})
 }
 
-func (l *look) sentinelAuth() {
-	for _, g := range l.groups {
-		for _, i := range g.instances {
-			down := g.sees(l, i)
-			if i.Refusal != "" && i.Code != "" && i.User == "" && len(down) == 0 {
-				l.skip(i.Address, i.Refusal)
-			}
-			if i.Barred == "" && !l.shut(g, i.Address) {
-				continue
-			}
-			var fixes, evidence []string
-			for _, v := range down {
-				evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTER, REPLICAS "+g.name, i.Address+" is down"))
-				fixes = append(fixes, enter(v.at.Address, "SENTINEL SET "+g.name+" auth-pass <password>"))
-			}
-			answer := "PONG"
-			if i.Barred != "" {
-				answer = i.Barred
-			} else if i.Refusal != "" {
-				answer = i.Refusal
-			}
-			if fixes == nil {
-				fixes = []string{"set `sentinel auth-pass " + g.name + " <password>` on every Sentinel"}
-			}
-			l.find(Error, i.Address, "this instance responds, but Sentinels cannot use it: their password for "+g.name+" is wrong, or the network blocks them",
-				strings.Join(fixes, "\n")+"\nalso set auth-user unless the user is `default`", append(evidence, quote(i.Address, "PING", answer))...)
-		}
-	}
-}
-
 // rights are the answers of one kind to what Sentinel sends to an instance.
 func (l *look) rights(found func(i *Instance, refused []Right), is func(answer string) bool) {
 	for _, g := range l.groups {
@@ -155,7 +94,7 @@ func (l *look) rights(found func(i *Instance, refused []Right), is func(answer s
 				continue
 			}
 			if r := i.Rights[0]; i.IsNode() && r.Known == "MULTI" && r.Answer != "QUEUED" {
-				l.skip(i.Address, "testing ACL permissions requires MULTI, although Sentinel does not use it on cluster nodes: ACL SETUSER "+i.User+" +multi")
+				l.skip(i.Address, "testing ACL permissions requires MULTI, although Sentinel does not use it on cluster nodes: "+command("ACL", "SETUSER", i.User, "+multi")[0])
 				continue
 			}
 			var refused []Right
@@ -181,44 +120,28 @@ func (l *look) sentinelACL() {
 			names = append(names, r.Command)
 			evidence = append(evidence, quote(i.Address, "MULTI, "+r.Command, r.Answer))
 		}
+		if refused[0].Known == "MULTI" { // nothing else could be tested
+			rules = i.Needs
+		}
 		l.find(Error, i.Address, "Sentinel's user "+i.User+" lacks the ACL permission for "+list(names)+", which a failover needs",
-			enter(i.Address, "ACL SETUSER "+i.User+" "+strings.Join(rules, " "))+"\n"+enter(i.Address, "ACL SAVE")+" (with an aclfile), or CONFIG REWRITE", evidence...)
+			steps(l.onInstance(i, append([]string{"ACL", "SETUSER", i.User}, rules...)...), l.aclSave(i)), evidence...)
 	}, func(answer string) bool { return strings.HasPrefix(answer, "NOPERM") })
 }
 
 func (l *look) renamedCommands() {
 	l.rights(func(i *Instance, refused []Right) {
-		var names, fixes, evidence []string
+		var names, evidence []string
+		fix := note("a Sentinel uses one name for all instances of a master, so rename commands alike on all of them. Then, for each Sentinel:")
 		for _, r := range refused {
 			if slices.Contains(names, r.Known) {
 				continue
 			}
 			names = append(names, r.Known)
-			fixes = append(fixes, "SENTINEL SET "+i.Master+" rename-command "+r.Known+" <new name>")
+			fix = steps(fix, command("SENTINEL", "SET", l.target(i.Master), "rename-command", r.Known, "NEW-NAME").disabled())
 			evidence = append(evidence, quote(i.Address, "MULTI, "+r.Command, r.Answer))
 		}
-		l.find(Error, i.Address, "Sentinel sends "+list(names)+", which "+plural.Form(len(names), "is", "are")+" renamed or disabled on this instance", "on every Sentinel: "+strings.Join(fixes, "\n"), evidence...)
+		l.find(Error, i.Address, "Sentinel sends "+list(names)+", which "+plural.Form(len(names), "is", "are")+" renamed or disabled on this instance", fix, evidence...)
 	}, func(answer string) bool { return strings.Contains(answer, "unknown command") })
-}
-
-func (l *look) unfenced() {
-	for _, g := range l.groups {
-		var open, fixes, evidence []string
-		all := l.configured(g)
-		for _, i := range all {
-			// A node that was just promoted has no replica, and would refuse writes (cluster.md, 3.4).
-			if i.Config["min-replicas-to-write"] == "0" && !i.IsNode() {
-				open = append(open, i.Address)
-				fixes = append(fixes, enter(i.Address, "CONFIG SET min-replicas-to-write 1"), set(i, "min-replicas-max-lag", "10"))
-				evidence = append(evidence, quote(i.Address, "CONFIG GET min-replicas-to-write", "0"))
-			}
-		}
-		if open == nil || len(g.instances) < 2 {
-			continue
-		}
-		l.find(Warning, g.name, "as master, "+list(open)+" would keep accepting writes during a network partition; those writes are lost after a failover",
-			strings.Join(fixes, "\n")+"\nthis limits the loss to about 10 s of writes, but a master with no connected replica rejects writes", evidence...)
-	}
 }
 
 func (l *look) emptyRestart() {
@@ -228,50 +151,66 @@ func (l *look) emptyRestart() {
 			if i.Config["save"] != "" || i.Config["appendonly"] != "no" || supervised == "" || supervised == "no" {
 				continue
 			}
-			if l.File != nil && l.File.RebootPeriod[g.name] > 0 {
+			if l.failsOverRestart(g) {
 				continue
 			}
 			l.find(Error, i.Address, "this instance has no persistence and restarts automatically: as master it can return empty before a failover starts, and its replicas then lose their data too",
-				set(i, "appendonly", "yes")+"\nor set `sentinel master-reboot-down-after-period "+g.name+" <ms>` on every Sentinel to fail over a restarted master",
+				steps(l.configSet(i, "appendonly", "yes"), note("or, without persistence, set master-reboot-down-after-period on every Sentinel to fail over a restarted master")),
 				quote(i.Address, "CONFIG GET save appendonly", "none, no"), quote(i.Address, "INFO server", "process_supervised "+supervised))
 		}
 	}
 }
 
+// failsOverRestart reports whether master-reboot-down-after-period is set: on every Sentinel
+// that reports its settings or, if none does, in the file.
+func (l *look) failsOverRestart(g group) bool {
+	set := l.File != nil && l.File.RebootPeriod[g.name] > 0
+	for _, v := range g.views {
+		if row := v.at.setting(g.name, "master-reboot-down-after-period"); row != nil {
+			if set = row.Number("value") > 0; !set {
+				break
+			}
+		}
+	}
+	return set
+}
+
 // minDownAfter is below what any hiccup of a host is a failover.
 const minDownAfter = 500 * time.Millisecond
 
+// neededDownAfter is the shortest down-after that outlasts the normal stalls of g.
+func (l *look) neededDownAfter(g group) (need time.Duration, why string, evidence []string) {
+	if g.ofNodes() && !slices.ContainsFunc(l.clusters(), func(c Cluster) bool { return c.Failover == "fast" && slices.Contains(c.Shards, g.name) }) {
+		return 0, "", nil // only at that level is a shard's master replaced for a timeout
+	}
+	need, why = minDownAfter, "a brief stall of a healthy host can last longer"
+	for _, i := range g.instances {
+		if fork := 2 * time.Duration(i.Info.Number("latest_fork_usec")) * time.Microsecond; fork > need {
+			need, why = (fork + time.Millisecond - 1).Truncate(time.Millisecond), "a fork on "+i.Address+" takes more than half of that"
+			evidence = append(evidence, quote(i.Address, "INFO stats", "latest_fork_usec "+i.Info["latest_fork_usec"]))
+		}
+		busy := cmp.Or(i.Config["busy-reply-threshold"], i.Config["lua-time-limit"])
+		if limit := (Fields{"": busy}).Millis(""); limit > need {
+			need, why = limit, "a script can block "+i.Address+" for longer"
+			evidence = append(evidence, quote(i.Address, "CONFIG GET busy-reply-threshold", busy))
+		}
+	}
+	return need, why, evidence
+}
+
 func (l *look) downAfter() {
+	const option = "down-after-milliseconds"
 	for _, g := range l.groups {
-		if len(g.views) == 0 {
+		need, why, evidence := l.neededDownAfter(g)
+		if len(g.views) == 0 || need == 0 {
 			continue
 		}
+		l.answering(g) // notes those whose stalls are unknown
 		v := g.newest()
-		if g.ofNodes() && !slices.ContainsFunc(l.clusters(), func(c Cluster) bool { return c.Failover == "fast" && slices.Contains(c.Shards, g.name) }) {
-			continue // of a cluster a master is not replaced for being silent, but at that level
+		if have := v.Fields.Millis(option); have < need {
+			l.find(Warning, g.name, fmt.Sprintf("the master is failed over after %s without a reply, but %s; use at least %s", have, why, need), l.sentinelSetAll(g, option, l.recommended(g, option)),
+				append([]string{quote(v.at.Address, "SENTINEL MASTER "+g.name, option+" "+v.Fields[option])}, evidence...)...)
 		}
-		have := v.Fields.Millis("down-after-milliseconds")
-		need, why := minDownAfter, "a brief stall of a healthy host can last longer"
-		evidence := []string{quote(v.at.Address, "SENTINEL MASTER "+g.name, "down-after-milliseconds "+v.Fields["down-after-milliseconds"])}
-		for _, i := range l.answering(g) {
-			if fork := 2 * time.Duration(i.Info.Number("latest_fork_usec")) * time.Microsecond; fork > need {
-				need, why = fork, "a fork on "+i.Address+" takes more than half of that"
-				evidence = append(evidence, quote(i.Address, "INFO stats", "latest_fork_usec "+i.Info["latest_fork_usec"]))
-			}
-			busy := i.Config["busy-reply-threshold"]
-			if busy == "" {
-				busy = i.Config["lua-time-limit"]
-			}
-			if limit := (Fields{"": busy}).Millis(""); limit > need {
-				need, why = limit, "a script can block "+i.Address+" for longer"
-				evidence = append(evidence, quote(i.Address, "CONFIG GET busy-reply-threshold", busy))
-			}
-		}
-		if have >= need {
-			continue
-		}
-		l.find(Warning, g.name, fmt.Sprintf("the master is failed over after %s without a reply, but %s; use at least %s", have, why, need),
-			fmt.Sprintf("on every Sentinel: SENTINEL SET %s down-after-milliseconds %d", g.name, need.Milliseconds()), evidence...)
 	}
 }
 
@@ -292,27 +231,52 @@ func (l *look) backlog() {
 			continue
 		}
 		l.find(Warning, master.Address, fmt.Sprintf("the replication backlog holds %d s of writes; a replica that is disconnected for longer needs a full resynchronization", have/max(master.Rate, 1)),
-			set(master, "repl-backlog-size", fmt.Sprint(2*need))+"\nuse the same value on the replicas",
+			l.growBacklog(g, 2*need),
 			quote(master.Address, "INFO replication", fmt.Sprintf("master_repl_offset grows by %d per second", master.Rate)), quote(master.Address, "CONFIG GET repl-backlog-size", fmt.Sprint(have)))
 	}
 }
 
+// growBacklog sets the backlog on every instance, since each can become the master. The
+// backlog counts toward maxmemory, so a large one could evict keys or block writes.
+func (l *look) growBacklog(g group, size int64) (fix script) {
+	fits := true
+	for _, i := range g.instances {
+		if i.Config == nil || i.Config.Number("repl-backlog-size") >= size {
+			continue
+		}
+		fix = steps(fix, l.configSet(i, "repl-backlog-size", fmt.Sprint(size)))
+		limit := cmp.Or(i.Info.Number("maxmemory"), i.Info.Number("total_system_memory"))
+		fits = fits && (limit == 0 || size <= (limit-i.Info.Number("used_memory"))/4)
+	}
+	if !fits {
+		return steps(note("this needs more than a quarter of the free memory; add memory or raise maxmemory first:"), fix.disabled())
+	}
+	return fix
+}
+
+// stopsAllReads is an instance that shows that, with this parallel-syncs, no replica serves reads after a failover; or nil.
+func (g *group) stopsAllReads(syncs int) *Instance {
+	if syncs < 2 || syncs < len(g.newest().Replicas)-1 { // one of them is promoted, the rest follow it
+		return nil
+	}
+	for _, i := range g.instances {
+		if i.Config["replica-serve-stale-data"] == "no" {
+			return i
+		}
+	}
+	return nil
+}
+
 func (l *look) fullParallel() {
 	for _, g := range l.groups {
-		if len(g.views) == 0 {
+		if len(g.views) == 0 || g.newest().Fields.Number("parallel-syncs") < 2 {
 			continue
 		}
 		v := g.newest()
-		if syncs := v.Fields.Number("parallel-syncs"); syncs < 2 || syncs < int64(len(v.Replicas)-1) {
-			continue // one of them is promoted, the rest follow it
-		}
-		for _, i := range l.configured(g) {
-			if i.Config["replica-serve-stale-data"] != "no" {
-				continue
-			}
-			l.find(Warning, g.name, "after a failover all replicas resynchronize concurrently, and none serves reads until it finishes", "on every Sentinel: SENTINEL SET "+g.name+" parallel-syncs 1",
+		l.configured(g) // notes those whose setting is unknown
+		if i := g.stopsAllReads(int(v.Fields.Number("parallel-syncs"))); i != nil {
+			l.find(Warning, g.name, "after a failover all replicas resynchronize concurrently, and none serves reads until it finishes", l.sentinelSetAll(g, "parallel-syncs", l.recommended(g, "parallel-syncs")),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "parallel-syncs "+v.Fields["parallel-syncs"]), quote(i.Address, "CONFIG GET replica-serve-stale-data", "no"))
-			break
 		}
 	}
 }

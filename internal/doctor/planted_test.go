@@ -130,7 +130,28 @@ var ofInstances = []planted{
 	{func(f *Facts) { peers(f, 3, func(p Fields) { p["flags"] = "s_down,sentinel" }) }, "error peer-auth 10.0.1.3:26379"},
 	{func(f *Facts) { f.Sentinels[0].Open = true }, "warning open-sentinel 10.0.1.1:26379"},
 	{func(f *Facts) { f.Sentinels[0].Open, f.File.DenyScripts = true, false }, "error open-sentinel 10.0.1.1:26379"},
-	{func(f *Facts) { f.Sentinels[0].Open, f.Sentinels[0].Local = true, true }, ""},
+	{func(f *Facts) { f.Sentinels[0].Open, f.Sentinels[0].Exposed = true, "" }, ""},
+	{func(f *Facts) { f.Instances[2].Config["min-replicas-max-lag"] = "0" }, "warning unfenced mm"},
+	{func(f *Facts) { f.Instances[2].Config["min-replicas-to-write"] = "2" }, "warning writes-refused mm"},
+	{func(f *Facts) { f.Instances[0].Info["min_slaves_good_slaves"] = "0" }, "error writes-refused mm"},
+	{func(f *Facts) { f.Instances[0].Info["min_slaves_good_slaves"] = "1" }, ""},
+	{func(f *Facts) {
+		f.Instances[0].Info["loading"], f.Instances[0].Info["master_replid"], f.Instances[0].Info["min_slaves_good_slaves"] = "1", "new", "0"
+		replicas(f, func(_ Fields, s *Standing) { s.Fit = false })
+	}, "error master-loading mm"},
+	{func(f *Facts) {
+		all(f, func(m *Master) {
+			m.Replicas[0]["flags"], m.Standings[0].Fit, m.TLSFailures = "s_down,slave", false, map[string]string{"10.0.0.2:6379": "possible TLS mismatch"}
+		})
+	}, "error tls-mismatch 10.0.0.2:6379"},
+	{func(f *Facts) { // it does not respond to doctor either, so it may be stalled
+		f.Instances[1] = Instance{Address: "10.0.0.2:6379", Master: "mm", Refusal: "i/o timeout"}
+		all(f, func(m *Master) { m.TLSFailures = map[string]string{"10.0.0.2:6379": "possible TLS mismatch"} })
+	}, ""},
+	{func(f *Facts) {
+		f.Sentinels[2] = Sentinel{Address: "10.0.1.3:26379", Refusal: "EOF", Mismatch: "TLS mismatch"}
+		peers(f, 3, func(p Fields) { p["flags"] = "s_down,sentinel" })
+	}, "error tls-mismatch 10.0.1.3:26379"},
 	{func(f *Facts) { f.Instances[2].Config["min-replicas-to-write"] = "0" }, "warning unfenced mm"},
 	{func(f *Facts) { f.Instances[2].Config["save"] = "" }, "error empty-restart 10.0.0.3:6379"},
 	{func(f *Facts) {

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,17 +15,26 @@ func (l *look) saveFailing() {
 		s := &l.Sentinels[i]
 		if why := s.Info["gosentinel_save_error"]; why != "" {
 			l.find(Error, s.Address, "this Sentinel cannot save its state; a restart would lose the current configuration and its votes",
-				"give the Sentinel's user write access to the file and its directory (with systemd, also ReadWritePaths=), or set `sentinel state-config-file <writable path>`", quote(s.Address, "INFO", "gosentinel_save_error "+why))
+				note("give the Sentinel's user write access to the file and its directory (with systemd, also ReadWritePaths=), or set `sentinel state-config-file <writable path>`"), quote(s.Address, "INFO", "gosentinel_save_error "+why))
 		}
 	}
 	if l.File != nil && l.File.Unwritable != "" {
-		l.find(Error, l.File.Path, "the Sentinel cannot write this file: "+l.File.Unwritable, "chown the file and its directory to the Sentinel's user, or set `sentinel state-config-file <writable path>`",
+		l.find(Error, l.File.Path, "the Sentinel cannot write this file: "+l.File.Unwritable, note("chown the file and its directory to the Sentinel's user, or set `sentinel state-config-file <writable path>`"),
 			quote("this host", "stat "+l.File.Path, l.File.Unwritable))
 	}
 }
 
 // working are the states of an address that does its work.
 var working = []string{"writes", "rests", "held by hand"}
+
+// proxyStates are the state codes of SENTINEL PROXY in plain words.
+var proxyStates = map[string]string{
+	"writes":             "forwarding writes",
+	"rests":              "idle",
+	"held by hand":       "writes are paused by HOLD",
+	"waits for leases":   "a failover is in progress, or too few Sentinels confirm the master",
+	"no master is known": "no Sentinel has reported the master",
+}
 
 // proxies looks at the addresses that Sentinels keep for applications.
 //
@@ -34,12 +44,13 @@ func (l *look) proxies() {
 		s := &l.Sentinels[i]
 		for _, p := range s.Proxies {
 			connected, known := p.Number("connected-sentinels"), p.Number("sentinels")
-			said := quote(s.Address, "SENTINEL PROXY "+p["id"], "state "+p["state"]+", connected-sentinels "+p["connected-sentinels"])
+			state := cmp.Or(proxyStates[p["state"]], p["state"]) // the others are error messages
+			said := quote(s.Address, "SENTINEL PROXY "+p["id"], state+", connected to "+plural.Count(int(connected), "Sentinel"))
 			switch {
 			case !slices.Contains(working, p["state"]):
-				l.find(Error, s.Address, "the proxy on "+p["listen"]+" has no writable master (state: "+p["state"]+")", "check the `Proxy "+p["id"]+"` lines in this Sentinel's log; the proxy should route to "+p["name"], said)
+				l.find(Error, s.Address, "the proxy on "+p["listen"]+" has no writable master: "+state, note("check the `Proxy "+p["id"]+"` lines in this Sentinel's log; the proxy should route to "+p["name"]), said)
 			case known > 0 && 2*connected <= known: // one before a cluster asks none
-				l.find(Warning, s.Address, fmt.Sprintf("the proxy on %s reaches only %d of %s; losing another can block writes", p["listen"], connected, plural.Count(int(known), "Sentinel")), "fix the network between that host and the Sentinels", said)
+				l.find(Warning, s.Address, fmt.Sprintf("the proxy on %s reaches only %d of %s; losing another can block writes", p["listen"], connected, plural.Count(int(known), "Sentinel")), note("fix the network between that host and the Sentinels"), said)
 			}
 		}
 	}
@@ -53,19 +64,19 @@ func (l *look) scripts() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		for _, path := range s.BadScripts {
-			l.find(Error, s.Address, "script "+path+" is missing or not executable; it cannot run, and the Sentinel will fail at its next startup", "chmod +x "+path+", or remove the script from the configuration",
+			l.find(Error, s.Address, "script "+path+" is missing or not executable; it cannot run, and the Sentinel will fail at its next startup", steps(note("restore the file if it is missing, or remove the script from the configuration"), command("chmod", "+x", path)),
 				quote("this host", "stat "+path, "not executable"))
 		}
 		waiting := s.Info.Number("sentinel_scripts_queue_length")
 		for _, script := range s.Scripts {
 			if script.Number("retry-num") > 1 {
-				l.find(Warning, s.Address, "a script keeps failing and is being retried: "+script["argv"], "run it manually as the Sentinel's user; it must exit with status 0 within 60 s",
+				l.find(Warning, s.Address, "a script keeps failing and is being retried: "+script["argv"], note("run it manually as the Sentinel's user; it must exit with status 0 within 60 s"),
 					quote(s.Address, "SENTINEL PENDING-SCRIPTS", "retry-num "+script["retry-num"]))
 				break
 			}
 		}
 		if waiting >= crowded {
-			l.find(Warning, s.Address, fmt.Sprintf("%d scripts are queued; scripts are dropped when the queue is full", waiting), "make the scripts faster, or have them pass the work to an external queue",
+			l.find(Warning, s.Address, fmt.Sprintf("%d scripts are queued; scripts are dropped when the queue is full", waiting), note("make the scripts faster, or have them pass the work to an external queue"),
 				quote(s.Address, "INFO sentinel", "sentinel_scripts_queue_length "+s.Info["sentinel_scripts_queue_length"]))
 		}
 	}
@@ -75,7 +86,7 @@ func (l *look) tilt() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		total, uptime := s.Info.Number("sentinel_total_tilt"), time.Duration(s.Info.Number("uptime_in_seconds"))*time.Second
-		fix := "find what stalls the process or changes its clock: CPU starvation, a virtual machine snapshot, or a clock step (chronyd's makestep)"
+		fix := note("find what stalls the process or changes its clock: CPU starvation, a virtual machine snapshot, or a clock step (chronyd's makestep)")
 		switch {
 		case s.Info["sentinel_tilt"] == "1":
 			l.find(Warning, s.Address, "this Sentinel is in TILT mode and takes no failover decisions", fix, quote(s.Address, "INFO sentinel", "sentinel_tilt 1"))
@@ -113,7 +124,7 @@ func (l *look) clock() {
 			continue
 		}
 		l.find(Warning, h.address, "the clock differs from the other nodes by "+off.Abs().Round(100*time.Millisecond).String()+"; logs cannot be correlated, and Redis Sentinel can enter TILT mode when the clock is corrected",
-			"run chronyd or systemd-timesyncd on that host", quote(h.address, "TIME, INFO server", h.Ahead.Round(time.Millisecond).String()+" relative to this host"), quote(middle.address, "TIME, INFO server", middle.Ahead.Round(time.Millisecond).String()))
+			note("run chronyd or systemd-timesyncd on that host"), quote(h.address, "TIME, INFO server", h.Ahead.Round(time.Millisecond).String()+" relative to this host"), quote(middle.address, "TIME, INFO server", middle.Ahead.Round(time.Millisecond).String()))
 	}
 }
 
@@ -125,11 +136,11 @@ const (
 
 func (l *look) tlsExpiry() {
 	for _, c := range l.TLS {
-		const fix = "renew the certificate and replace tls-cert-file and tls-key-file. gosentinel reloads them automatically; Redis Sentinel needs a restart; redis-server needs a restart or CONFIG SET tls-cert-file"
+		fix := note("renew the certificate and replace tls-cert-file and tls-key-file. gosentinel reloads them automatically; Redis Sentinel needs a restart; redis-server needs a restart or CONFIG SET tls-cert-file")
 		left := plural.Count(int(c.Expires/(24*time.Hour)), "day")
 		switch {
 		case c.Failure != "":
-			l.find(Error, c.Address, "the TLS certificate was rejected: "+c.Failure, "install a certificate for this host name or address, signed by a CA in tls-ca-cert-file", quote(c.Address, "TLS handshake", c.Failure))
+			l.find(Error, c.Address, "the TLS certificate was rejected: "+c.Failure, note("install a certificate for this host name or address, signed by a CA in tls-ca-cert-file"), quote(c.Address, "TLS handshake", c.Failure))
 		case c.Expires < expiresNow:
 			l.find(Error, c.Address, "the TLS certificate expires in "+left, fix, quote(c.Address, "TLS handshake", "expires in "+left))
 		case c.Expires < expiresSoon:
@@ -143,7 +154,7 @@ func (l *look) connections() {
 		used, limit := info.Number("connected_clients"), info.Number("maxclients")
 		if limit > 0 && 10*used > 8*limit {
 			l.find(Warning, address, fmt.Sprintf("%d of %d connections are in use; at the limit, Sentinels cannot connect and consider this node down", used, limit),
-				"raise `maxclients`, or reduce client connections (pooling, `timeout`)", quote(address, "INFO clients", "connected_clients "+info["connected_clients"]+", maxclients "+info["maxclients"]))
+				note("raise `maxclients`, or reduce client connections (pooling, `timeout`)"), quote(address, "INFO clients", "connected_clients "+info["connected_clients"]+", maxclients "+info["maxclients"]))
 		}
 	}
 	for i := range l.Sentinels {
@@ -158,14 +169,14 @@ func (l *look) connections() {
 
 func (l *look) versions() {
 	var sentinels, servers []string
-	note := func(seen []string, version, address string) []string {
+	add := func(seen []string, version, address string) []string {
 		if version == "" || slices.ContainsFunc(seen, func(s string) bool { return strings.HasPrefix(s, version+" ") }) {
 			return seen
 		}
 		return append(seen, version+" ("+address+")")
 	}
 	for i := range l.Sentinels {
-		sentinels = note(sentinels, l.Sentinels[i].Version, l.Sentinels[i].Address)
+		sentinels = add(sentinels, l.Sentinels[i].Version, l.Sentinels[i].Address)
 	}
 	for i := range l.Instances {
 		info := l.Instances[i].Info
@@ -174,7 +185,7 @@ func (l *look) versions() {
 			version = "valkey " + v
 		}
 		if len(info) > 0 {
-			servers = note(servers, version, l.Instances[i].Address)
+			servers = add(servers, version, l.Instances[i].Address)
 		}
 	}
 	for _, kind := range []struct {
@@ -185,7 +196,7 @@ func (l *look) versions() {
 		{servers, "instances", "an older replica may be unable to load the data of a newer master"},
 	} {
 		if len(kind.seen) > 1 {
-			l.find(Info, kind.name, "different versions are running: "+list(kind.seen), "this is expected during an upgrade (replicas first). Complete it, because "+kind.cost, quote("all "+kind.name, "INFO server", strings.Join(kind.seen, ", ")))
+			l.find(Info, kind.name, "different versions are running: "+list(kind.seen), note("this is expected during an upgrade (replicas first). Complete it, because "+kind.cost), quote("all "+kind.name, "INFO server", strings.Join(kind.seen, ", ")))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -14,7 +15,7 @@ import (
 const deadReplicaAfter = time.Hour
 
 func (l *look) staleReplicas() {
-	for _, g := range l.groups {
+	for _, g := range l.unlessLoading() {
 		master := g.master(l)
 		for _, v := range g.views {
 			for _, r := range v.Replicas {
@@ -28,9 +29,9 @@ func (l *look) staleReplicas() {
 				if slices.ContainsFunc(listed(master), func(a string) bool { return l.same(a, r.Address()) }) {
 					continue
 				}
-				fix := enter(v.at.Address, "SENTINEL FORGET "+g.name+" REPLICA "+r["ip"]+" "+r["port"])
+				fix := l.onSentinel(v.at, "FORGET", cmp.Or(v.Called, g.name), "REPLICA", r["ip"], r["port"])
 				if !v.at.Ours {
-					fix = enter(v.at.Address, "SENTINEL RESET "+g.name) + "\n" + resetAdvice
+					fix = l.reset(v)
 				}
 				l.find(Warning, g.name+" at "+v.at.Address, "replica "+r.Address()+" has been down for "+r.Millis("s-down-time").Round(time.Minute).String()+", and the master does not list it", fix,
 					quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+", s-down-time "+r["s-down-time"]), quote(master.Address, "INFO replication", strings.Join(listed(master), " ")))
@@ -38,6 +39,9 @@ func (l *look) staleReplicas() {
 		}
 	}
 }
+
+// following is the address that a replica replicates from.
+func following(r Fields) string { return reply.Join(r["master-host"], r["master-port"]) }
 
 // listed are the addresses of the replicas that an instance has.
 func listed(i *Instance) (addresses []string) {
@@ -53,17 +57,20 @@ func listed(i *Instance) (addresses []string) {
 }
 
 func (l *look) crossedMasters() {
-	type use struct{ address, group, role, at string }
+	type use struct {
+		address, group, role string
+		at                   *Sentinel
+	}
 	var uses []use
 	for _, g := range l.groups {
 		if len(g.views) == 0 {
 			continue
 		}
 		v := g.newest()
-		uses = append(uses, use{v.Fields.Address(), g.name, "the master", v.at.Address})
+		uses = append(uses, use{v.Fields.Address(), g.name, "the master", v.at})
 		for _, r := range v.Replicas {
 			if !r.Down() {
-				uses = append(uses, use{r.Address(), g.name, "a replica", v.at.Address})
+				uses = append(uses, use{r.Address(), g.name, "a replica", v.at})
 			}
 		}
 	}
@@ -87,9 +94,10 @@ func (l *look) crossedMasters() {
 			wrong = other
 		}
 		l.find(Error, u.address, fmt.Sprintf("this instance is both %s of %s and %s of %s, so their failovers conflict", other.role, other.group, u.role, u.group),
-			"remove the wrong entry on every Sentinel (an address may have been reused). The replication topology suggests that "+wrong.group+" is wrong:\n"+enter(wrong.at, "SENTINEL REMOVE "+wrong.group)+
-				"\nthen run SENTINEL MONITOR "+wrong.group+" with the correct address, and restore its settings, which REMOVE discards",
-			quote(other.at, "SENTINEL MASTER "+other.group, u.address), quote(u.at, "SENTINEL MASTER "+u.group, u.address))
+			steps(note("an address may have been reused, and the replication topology suggests that "+wrong.group+" is the wrong entry. If so, run on every Sentinel:"),
+				l.onSentinel(wrong.at, "REMOVE", l.target(wrong.group)).disabled(),
+				note("then monitor it at the correct address, and restore its settings, which REMOVE discards")),
+			quote(other.at.Address, "SENTINEL MASTER "+other.group, u.address), quote(u.at.Address, "SENTINEL MASTER "+u.group, u.address))
 	}
 }
 
@@ -145,21 +153,21 @@ func (l *look) announcedLoopback() {
 			if !none && !(loopback && far) {
 				continue
 			}
-			kind, command, fix := "replica", "REPLICAS", "set `replica-announce-ip <routable address>` on that replica, then run CONFIG REWRITE"
+			kind, command, fix := "replica", "REPLICAS", "set `replica-announce-ip <routable address>` in that replica's configuration file, restart it, and forget its old address"
 			switch {
 			case i == 0:
-				kind, command, fix = "master", "MASTER", "on every Sentinel, run SENTINEL REMOVE "+g.name+", then SENTINEL MONITOR "+g.name+" <routable address> <port> <quorum>"
+				kind, command, fix = "master", "MASTER", "stop all Sentinels, put the master's routable address in the line that monitors "+l.target(g.name)+" in each configuration file, and start them"
 			case i > len(v.Replicas):
 				kind, command, fix = "Sentinel", "SENTINELS", "on that Sentinel: SENTINEL CONFIG SET announce-ip <routable address>"
 			}
-			l.find(Error, f.Address(), "a "+kind+" of "+g.name+" announces a loopback or unspecified address, which other hosts cannot reach", fix,
+			l.find(Error, f.Address(), "a "+kind+" of "+g.name+" announces a loopback or unspecified address, which other hosts cannot reach", note(fix),
 				quote(v.at.Address, "SENTINEL "+command+" "+g.name, "ip "+f["ip"]+" port "+f["port"]))
 		}
 	}
 }
 
 func (l *look) announcedReplica() {
-	for _, g := range l.groups {
+	for _, g := range l.unlessLoading() {
 		master := g.master(l)
 		if g.ofNodes() {
 			continue // their addresses are those of the cluster
@@ -170,12 +178,14 @@ func (l *look) announcedReplica() {
 		}
 		said := listed(master)
 		for _, r := range g.newest().Replicas {
-			follows := l.same(reply.Join(r["master-host"], r["master-port"]), master.Address)
+			follows := l.same(following(r), master.Address)
 			if r.Down() || !follows || r["master-link-status"] != "ok" || slices.ContainsFunc(said, func(a string) bool { return l.same(a, r.Address()) }) {
 				continue
 			}
+			i := l.instance(g, r.Address())
 			l.find(Error, r.Address(), "Sentinels know this replica of "+g.name+" by a different address than its master does; after a failover it will be listed twice",
-				enter(r.Address(), "CONFIG SET replica-announce-ip "+r["ip"])+"\n"+enter(r.Address(), "CONFIG SET replica-announce-port "+r["port"])+"\n"+enter(r.Address(), "CONFIG REWRITE"),
+				steps(l.onInstance(i, "CONFIG", "SET", "replica-announce-ip", r["ip"]), l.configSet(i, "replica-announce-port", r["port"]),
+					note("a replica announces its address only when it connects"), l.onInstance(i, "CLIENT", "KILL", "TYPE", "master")),
 				quote(g.newest().at.Address, "SENTINEL REPLICAS "+g.name, r.Address()), quote(master.Address, "INFO replication", strings.Join(said, " ")))
 		}
 	}
@@ -197,7 +207,7 @@ func (l *look) mixedNames() {
 				continue
 			}
 			l.find(Warning, g.name, "some instances are known by host name and others by IP address, so one instance can be listed twice",
-				"set `sentinel resolve-hostnames yes` and `sentinel announce-hostnames yes` on every Sentinel, and `replica-announce-ip <name>` on every instance",
+				note("set `sentinel resolve-hostnames yes` and `sentinel announce-hostnames yes` on every Sentinel, and `replica-announce-ip <name>` on every instance"),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, v.Fields.Address()), quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()))
 			break
 		}
@@ -222,7 +232,7 @@ func (l *look) dns() {
 		default:
 			continue
 		}
-		l.find(Warning, n.Host, "this host name "+problem, "give each name one address, and use a resolver close to the Sentinels or /etc/hosts", quote("this host", "DNS lookup of "+n.Host, fmt.Sprint(n.Answers)))
+		l.find(Warning, n.Host, "this host name "+problem, note("give each name one address, and use a resolver close to the Sentinels or /etc/hosts"), quote("this host", "DNS lookup of "+n.Host, fmt.Sprint(n.Answers)))
 	}
 }
 
@@ -232,7 +242,7 @@ func (v view) allZero() bool {
 }
 
 func (l *look) noCandidate() {
-	for _, g := range l.groups {
+	for _, g := range l.unlessLoading() {
 		if len(g.views) == 0 {
 			continue
 		}
@@ -247,14 +257,14 @@ func (l *look) noCandidate() {
 		var fit, fixes []string
 		evidence := []string{quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-slaves "+v.Fields["num-slaves"])}
 		for _, s := range v.Standings {
-			if s.Fit || l.shut(g, s.Replica) {
-				fit = append(fit, s.Replica) // for a shut one sentinel-auth has the cause
+			if s.Fit || l.shut(g, s.Replica) || l.tlsBlocked(s.Replica) != nil {
+				fit = append(fit, s.Replica) // otherwise sentinel-auth or tls-mismatch has the cause
 				continue
 			}
 			fixes = append(fixes, s.Replica+": "+s.Because)
 			evidence = append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, s.Replica+": "+s.Because))
 		}
-		more := "start another replica: " + enter("<host>:<port>", "REPLICAOF "+v.Fields["ip"]+" "+v.Fields["port"])
+		more := "start another server with `replicaof " + v.Fields["ip"] + " " + v.Fields["port"] + "` and the same passwords and TLS settings"
 		if g.ofNodes() {
 			more = "add another replica: redis-cli --cluster add-node <host>:<port> " + v.Fields.Address() + " --cluster-slave"
 		}
@@ -263,9 +273,9 @@ func (l *look) noCandidate() {
 		}
 		switch {
 		case len(fit) == 0:
-			l.find(Error, g.name, "no replica can be promoted, so failover is impossible", more, evidence...)
+			l.find(Error, g.name, "no replica can be promoted, so failover is impossible", note(more), evidence...)
 		case len(fit) == 1 && !g.ofNodes(): // in a cluster that is usual: see host-loss
-			l.find(Warning, g.name, "only "+fit[0]+" can be promoted; no eligible replica remains after one failover", more, append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, "eligible: "+fit[0]))...)
+			l.find(Warning, g.name, "only "+fit[0]+" can be promoted; no eligible replica remains after one failover", note(more), append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, "eligible: "+fit[0]))...)
 		}
 	}
 }
@@ -276,22 +286,29 @@ func (l *look) priorityZero() {
 			continue
 		}
 		v := g.newest()
-		var zero, left, evidence []string
+		var zero script
+		var left, evidence []string
 		for _, r := range v.Replicas {
 			evidence = append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" slave-priority "+r["slave-priority"]))
 			if r["slave-priority"] == "0" {
-				zero = append(zero, enter(r.Address(), "CONFIG SET replica-priority 100")+"\n"+enter(r.Address(), "CONFIG REWRITE"))
+				zero = steps(zero, l.configSet(l.instance(g, r.Address()), "replica-priority", "100"))
 			} else {
 				left = append(left, l.host(r["ip"]))
 			}
 		}
 		switch {
 		case v.allZero():
-			l.find(Error, g.name, "all replicas have priority 0, so none can be promoted", strings.Join(zero, "\n"), evidence...)
+			l.find(Error, g.name, "all replicas have priority 0, so none can be promoted", zero, evidence...)
 		case len(zero) > 0 && len(left) == 1 && left[0] == l.host(v.Fields["ip"]):
-			l.find(Warning, g.name, "the only replica with a non-zero priority is on the master's host and would fail with it", strings.Join(zero, "\n"), evidence...)
+			l.find(Warning, g.name, "the only replica with a non-zero priority is on the master's host and would fail with it", zero, evidence...)
 		}
 	}
+}
+
+// replicate points a replica at the master of g.
+func (l *look) replicate(g group, r Fields) script {
+	i, master := l.instance(g, r.Address()), g.newest().Fields
+	return steps(l.onInstance(i, "REPLICAOF", master["ip"], master["port"]), l.persist(i))
 }
 
 func (l *look) cascade() {
@@ -301,12 +318,12 @@ func (l *look) cascade() {
 		}
 		v := g.newest()
 		for _, r := range v.Replicas {
-			from := reply.Join(r["master-host"], r["master-port"])
+			from := following(r)
 			if r.Down() || g.ofNodes() || !slices.ContainsFunc(v.Replicas, func(o Fields) bool { return l.same(o.Address(), from) }) {
 				continue
 			}
 			l.find(Warning, r.Address(), "this replica replicates from another replica, "+from+", instead of the master (chained replication)",
-				enter(r.Address(), "REPLICAOF "+v.Fields["ip"]+" "+v.Fields["port"]), quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" master-host "+r["master-host"]+" master-port "+r["master-port"]))
+				l.replicate(g, r), quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" master-host "+r["master-host"]+" master-port "+r["master-port"]))
 		}
 	}
 }
@@ -322,7 +339,7 @@ func (l *look) twoMasters() {
 				continue
 			}
 			l.find(Error, r.Address(), fmt.Sprintf("possible split-brain: this instance reports the master role, but %s is the master of %s in config epoch %s; writes to this instance will be lost", v.Fields.Address(), g.name, v.Fields["config-epoch"]),
-				enter(r.Address(), "REPLICAOF "+v.Fields["ip"]+" "+v.Fields["port"])+"\nthis discards any writes that only this instance has",
+				steps(note("save any data that only this instance has, since the following discards it:"), l.replicate(g, r).disabled()),
 				quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" role-reported master"))
 		}
 	}

@@ -78,7 +78,7 @@ func (l *look) quorumNow() {
 		if missing != nil {
 			fix = "start the " + plural.Form(len(missing), "Sentinel", "Sentinels") + " at " + list(missing) + ", or fix the network; a Sentinel must reply to PING within down-after-milliseconds"
 		}
-		l.find(Error, g.name, fmt.Sprintf("%d of %s cannot reach enough peers to authorize a failover", len(evidence), plural.Count(len(g.views), "Sentinel")), fix, evidence...)
+		l.find(Error, g.name, fmt.Sprintf("%d of %s cannot reach enough peers to authorize a failover", len(evidence), plural.Count(len(g.views), "Sentinel")), note(fix), evidence...)
 	}
 }
 
@@ -86,14 +86,17 @@ func (l *look) sentinelUnreachable() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		host, _ := split(s.Address)
-		if s.Refusal == "" || l.isStale(s.Address) || len(l.lockedOut(s)) > 0 || l.leadsHome(host) {
+		if s.Refusal == "" || l.isStale(s.Address) || len(l.lockedOut(s)) > 0 || l.leadsHome(host) || l.tlsBlocked(s.Address) != nil {
 			continue // another check has the cause
 		}
 		fix := "check that the Sentinel is running, that " + s.Address + " is its correct address (`sentinel announce-ip`), and that no firewall blocks it"
 		if s.Code != "" {
 			fix = "supply its credentials with --user, and --askpass or REDISCLI_AUTH"
 		}
-		l.find(Error, s.Address, "cannot query this Sentinel, which its peers list: "+s.Refusal, fix, quote(s.Address, "INFO", s.Refusal))
+		if s.Mismatch != "" {
+			fix = "run doctor with the --tls, --cacert, --cert and --key options that this Sentinel's announced port needs"
+		}
+		l.find(Error, s.Address, "cannot query this Sentinel, which its peers list: "+s.Refusal, note(fix), quote(s.Address, "INFO", s.Refusal))
 	}
 }
 
@@ -122,8 +125,12 @@ func (l *look) fewSentinels() {
 		}
 		v := g.widest()
 		if _, live := v.known(); live < 3 && v.absent() == 0 {
+			line := "sentinel monitor " + g.name
+			if of := l.target(g.name); of != g.name {
+				line = "#gosentinel cluster " + of
+			}
 			l.find(Warning, g.name, "this master is monitored by only "+plural.Count(live, "Sentinel")+"; losing one stops automatic failover",
-				"run three Sentinels on separate hosts; add one with `sentinel monitor "+g.name+" "+v.Fields["ip"]+" "+v.Fields["port"]+" 2`, and it discovers its peers automatically",
+				note("run three Sentinels on separate hosts; add one with `"+line+" "+v.Fields["ip"]+" "+v.Fields["port"]+" 2` and the same credentials, and it discovers its peers automatically"),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
 	}
@@ -136,7 +143,7 @@ func (l *look) evenSentinels() {
 		}
 		v := g.widest()
 		if _, live := v.known(); live >= 4 && live%2 == 0 {
-			l.find(Info, g.name, fmt.Sprintf("%d Sentinels tolerate no more failures than %d", live, live-1), "add or remove one Sentinel",
+			l.find(Info, g.name, fmt.Sprintf("%d Sentinels tolerate no more failures than %d", live, live-1), note("add or remove one Sentinel"),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
 	}
@@ -163,13 +170,25 @@ func (l *look) quorumSetting() {
 			if n := len(l.findings); n > 0 && l.findings[n-1].Subject == g.name && l.findings[n-1].Sentence == sentence {
 				last := &l.findings[n-1]
 				last.Evidence = append(last.Evidence, quote(v.at.Address, "SENTINEL MASTER "+g.name, "quorum "+v.Fields["quorum"]))
-				last.Fix += "\n" + enter(v.at.Address, fmt.Sprintf("SENTINEL SET %s quorum %d", g.name, quorum.Majority(all)))
 				continue
 			}
-			l.find(severity, g.name, sentence, enter(v.at.Address, fmt.Sprintf("SENTINEL SET %s quorum %d", g.name, quorum.Majority(all))),
+			l.find(severity, g.name, sentence, l.setQuorum(g, v),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "quorum "+v.Fields["quorum"]))
 		}
 	}
+}
+
+// setQuorum fixes the quorum that v has.
+func (l *look) setQuorum(g group, v view) script {
+	want := l.recommended(g, "quorum")
+	fix := l.sentinelSetAll(g, "quorum", want)
+	switch {
+	case v.Fields["quorum"] == want:
+		return note(v.at.Address + " has not discovered all its peers; check that it can publish and subscribe on the master")
+	case want == "1": // a partitioned Sentinel looks like a lone one, and could then fail over alone
+		return steps(note("start the other Sentinels. Only if this one is meant to run alone:"), fix.disabled())
+	}
+	return fix
 }
 
 func (l *look) unmetSentinels() {
@@ -181,8 +200,8 @@ func (l *look) unmetSentinels() {
 			all, _ := v.known()
 			at := v.Fields.Address()
 			l.find(Error, g.name+" at "+v.at.Address, fmt.Sprintf("this Sentinel knows only %d of the cluster's %d Sentinels for this shard; they discover each other through hello messages on %s", all, all+v.absent(), at),
-				"give that node the same user, password and ACL as the other nodes of "+v.ofCluster()+", so that Sentinels can authenticate and publish. To test it:\n"+
-					cmp.Or(l.Program, "gosentinel")+" doctor --config <sentinel.conf> --check sentinel-auth,sentinel-acl",
+				steps(note("give that node the same user, password and ACL as the other nodes of "+v.ofCluster()+", so that Sentinels can authenticate and publish. To test it:"),
+					command(cmp.Or(l.Program, "gosentinel"), "doctor", "--config", "FILE", "--check", "sentinel-auth,sentinel-acl").disabled()),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
 	}
@@ -228,7 +247,7 @@ func (l *look) oneHost() {
 				with = ", which also runs the master"
 			}
 			l.find(Error, g.name, fmt.Sprintf("%d of %d Sentinels are on host %s%s; losing that host stops automatic failover", i-k, all, host, with),
-				"move a Sentinel to another host: stop it, then start it there with the same configuration file", quote(v.at.Address, "SENTINEL SENTINELS "+g.name, "ip "+host+", "+fmt.Sprint(i-k)+" times"))
+				note("move a Sentinel to another host: stop it, then start it there with the same configuration file and state file"), quote(v.at.Address, "SENTINEL SENTINELS "+g.name, "ip "+host+", "+fmt.Sprint(i-k)+" times"))
 		}
 	}
 }
@@ -240,10 +259,11 @@ func (l *look) disagreeMaster() {
 		}
 		newest := g.newest()
 		var behind, evidence []string
+		var outdated *Sentinel
 		for _, v := range g.views {
 			same := l.same(v.Fields.Address(), newest.Fields.Address()) && v.Fields["config-epoch"] == newest.Fields["config-epoch"]
 			if !same {
-				behind = append(behind, v.at.Address)
+				behind, outdated = append(behind, v.at.Address), v.at
 			}
 			if !same || v == newest {
 				evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTER "+g.name, v.Fields.Address()+", config-epoch "+v.Fields["config-epoch"]))
@@ -252,46 +272,11 @@ func (l *look) disagreeMaster() {
 		if behind == nil {
 			continue
 		}
-		host, port := newest.Fields["ip"], newest.Fields["port"]
+		again := steps(l.onSentinel(outdated, "REMOVE", l.target(g.name)), l.monitor(outdated, g, newest))
 		l.find(Error, g.name, "Sentinels disagree on the master or its config epoch: the newest configuration has "+newest.Fields.Address()+", and "+list(behind)+plural.Form(len(behind), " is", " are")+" out of date",
-			"Sentinels exchange configurations through the Redis instances. Check that each outdated Sentinel can reach "+newest.Fields.Address()+" and subscribe to __sentinel__:hello. If it does not catch up:\n"+
-				enter(behind[0], "SENTINEL REMOVE "+g.name)+"\n"+enter(behind[0], "SENTINEL MONITOR "+g.name+" "+host+" "+port+" "+newest.Fields["quorum"])+
-				"\nREMOVE discards that Sentinel's other settings for this master; set them again", evidence...)
+			steps(note("Sentinels exchange configurations through the Redis instances. Check that each outdated Sentinel can reach "+newest.Fields.Address()+" and subscribe to __sentinel__:hello. If it does not catch up:"),
+				again.disabled(), note("REMOVE discards that Sentinel's settings for this master")), evidence...)
 	}
-}
-
-func (l *look) disagreeSettings() {
-	for _, g := range l.groups {
-		for _, name := range []string{"quorum", "down-after-milliseconds", "failover-timeout", "parallel-syncs"} {
-			l.disagree(g, name)
-		}
-		l.calledOtherwise(g)
-		l.unwatched(g)
-	}
-}
-
-// disagree finds a setting that some Sentinels have otherwise than most.
-func (l *look) disagree(g group, name string) {
-	said := map[string]int{}
-	most := ""
-	for _, v := range g.views {
-		value := v.Fields[name]
-		said[value]++
-		if said[value] > said[most] {
-			most = value
-		}
-	}
-	if len(said) < 2 {
-		return
-	}
-	var fixes, evidence []string
-	for _, v := range g.views {
-		evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTER "+g.name, name+" "+v.Fields[name]))
-		if v.Fields[name] != most {
-			fixes = append(fixes, enter(v.at.Address, "SENTINEL SET "+g.name+" "+name+" "+most))
-		}
-	}
-	l.find(Warning, g.name, "Sentinels have different values for "+name+", so behavior depends on which one leads the failover", strings.Join(fixes, "\n"), evidence...)
 }
 
 // calledOtherwise finds Sentinels that have another name for a shard of a Redis Cluster than most. A label
@@ -313,15 +298,16 @@ func (l *look) calledOtherwise(g group) {
 			most, weight = label, uses[label]
 		}
 	}
-	var fixes, evidence []string
+	var evidence []string
+	fix := note("set the same name on every Sentinel; it takes effect within a minute")
 	for _, v := range g.views {
 		evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTERS", name(v)+" is "+v.Fields.Address()))
 		if of, label, _ := strings.Cut(name(v), "/"); label != most {
-			fixes = append(fixes, enter(v.at.Address, "SENTINEL SET "+of+" gosentinel-cluster-shard "+v.Fields.Address()+" "+most))
+			fix = steps(fix, l.sentinelSet(v.at, of, "gosentinel-cluster-shard", v.Fields.Address(), most))
 		}
 	}
 	l.find(Warning, g.name, "Sentinels report different names for this shard to their clients, because their cluster-shard settings differ",
-		"set the same name on every Sentinel; it takes effect within a minute:\n"+strings.Join(fixes, "\n"), evidence...)
+		fix, evidence...)
 }
 
 // unwatched finds Sentinels that watch most of what the others do, and not this master.
@@ -345,13 +331,10 @@ func (l *look) unwatched(g group) {
 			continue
 		}
 		l.find(Warning, g.name, s.Address+" does not monitor this master, although it monitors most of the others",
-			enter(s.Address, "SENTINEL MONITOR "+g.name+" "+with.Fields["ip"]+" "+with.Fields["port"]+" "+with.Fields["quorum"]),
+			l.monitor(s, g, with),
 			quote(s.Address, "SENTINEL MASTERS", g.name+" is not listed"), quote(with.at.Address, "SENTINEL MASTERS", g.name))
 	}
 }
-
-// resetAdvice follows SENTINEL RESET, which is Redis Sentinel's only way to drop a stale entry.
-const resetAdvice = "run this on one Sentinel at a time, 30 s apart: RESET drops all replicas and peers of this master, and the Sentinel cannot fail it over until it rediscovers them"
 
 func (l *look) staleSentinels() {
 	for _, g := range l.groups {
@@ -364,22 +347,30 @@ func (l *look) staleSentinels() {
 			if quorum.Majority(all) > quorum.Majority(live) {
 				severity = Error
 			}
-			var ids, evidence, fixes []string
+			var ids, evidence []string
+			var fix script
+			silent := 0 // the others were replaced by another process at their address
 			for _, p := range v.Sentinels {
 				if !stale(p) {
 					continue
 				}
+				if p["port"] != "0" {
+					silent++
+				}
 				ids = append(ids, short(p["runid"])+" at "+p.Address())
 				evidence = append(evidence, quote(v.at.Address, "SENTINEL SENTINELS "+g.name,
 					fmt.Sprintf("%s, flags %s, last-hello-message %s", p.Address(), p["flags"], p["last-hello-message"])))
-				fixes = append(fixes, enter(v.at.Address, "SENTINEL FORGET "+g.name+" SENTINEL "+p["runid"]))
+				fix = steps(fix, l.onSentinel(v.at, "FORGET", cmp.Or(v.Called, g.name), "SENTINEL", p["runid"]))
 			}
 			if !v.at.Ours {
-				fixes = []string{enter(v.at.Address, "SENTINEL RESET "+g.name),
-					resetAdvice}
+				fix = l.reset(v)
+			}
+			// A minority that forgets the rest could fail over on its side of a network partition.
+			if silent >= live {
+				fix = steps(note("first make sure that they are permanently stopped and not just unreachable, or two groups could each elect a master:"), fix.disabled())
 			}
 			l.find(severity, g.name+" at "+v.at.Address, fmt.Sprintf("stale %s %s still %s toward the majority: failover needs %s, or %d after removal",
-				plural.Form(len(ids), "Sentinel", "Sentinels"), list(ids), plural.Form(len(ids), "counts", "count"), plural.Count(quorum.Majority(all), "vote"), quorum.Majority(live)), strings.Join(fixes, "\n"), evidence...)
+				plural.Form(len(ids), "Sentinel", "Sentinels"), list(ids), plural.Form(len(ids), "counts", "count"), plural.Count(quorum.Majority(all), "vote"), quorum.Majority(live)), fix, evidence...)
 		}
 	}
 }
@@ -400,42 +391,4 @@ func (l *look) lockedOut(s *Sentinel) (peers []*Sentinel) {
 		}
 	}
 	return peers
-}
-
-func (l *look) peerAuth() {
-	for i := range l.Sentinels {
-		s := &l.Sentinels[i]
-		peers := l.lockedOut(s)
-		if len(peers) == 0 {
-			continue
-		}
-		var fixes, names, evidence []string
-		for _, p := range peers {
-			names = append(names, p.Address)
-			evidence = append(evidence, quote(p.Address, "SENTINEL SENTINELS", s.Address+" is down"))
-			fixes = append(fixes, enter(p.Address, "SENTINEL CONFIG SET sentinel-pass <password of "+s.Address+">"))
-		}
-		answer := "replies only after AUTH"
-		if s.Refusal != "" {
-			answer = s.Refusal
-		}
-		l.find(Error, s.Address, "this Sentinel requires a password, and "+list(names)+" cannot authenticate to it", strings.Join(fixes, "\n")+
-			"\nalso set `sentinel-user <name>` unless the user is `default`", append(evidence, quote(s.Address, "PING", answer))...)
-	}
-}
-
-func (l *look) openSentinel() {
-	for i := range l.Sentinels {
-		s := &l.Sentinels[i]
-		if !s.Open || s.Local {
-			continue
-		}
-		severity, worse := Warning, ""
-		if l.File != nil && !l.File.DenyScripts {
-			severity, worse = Error, ", and can make it run programs because deny-scripts-reconfig is no"
-		}
-		l.find(severity, s.Address, "this Sentinel requires no password: any client that reaches it can trigger failovers and change its configuration"+worse,
-			"set the same `requirepass` on every Sentinel (peers also use it to authenticate) and remove any `user default ... nopass` line; or restrict access with `bind` and `protected-mode yes`",
-			quote(s.Address, "PING", "PONG, without AUTH"))
-	}
 }
