@@ -226,8 +226,12 @@ func (e explainer) replicas() []Reason {
 		if s.Because != "" {
 			text += ": " + s.Because
 		}
-		r.Sub = append(r.Sub, Reason{Code: "replica", OK: Neutral, Text: text, Data: facts("replica", s.Replica, "verdict", s.Verdict, "because", s.Because,
-			"priority", s.Priority, "offset", s.Offset, "link_down_ms", s.LinkDownMS, "ping_age_ms", s.PingAgeMS, "foreign", s.Foreign)})
+		data := facts("replica", s.Replica, "verdict", s.Verdict, "because", s.Because,
+			"priority", s.Priority, "offset", s.Offset, "link_down_ms", s.LinkDownMS, "ping_age_ms", s.PingAgeMS, "foreign", s.Foreign)
+		if lag, known := e.c.lagOf(e.m.replicaNamed(s.Replica)); known {
+			data["lag_bytes"] = lag
+		}
+		r.Sub = append(r.Sub, Reason{Code: "replica", OK: Neutral, Text: text, Data: data})
 	}
 	return []Reason{r}
 }
