@@ -334,7 +334,7 @@ func (c *Core) showFindings(in Request) {
 	if c.saveError != "" {
 		l.finding(finding{code: findingNotSaved, text: c.saveError}, 0)
 	}
-	if c.signsHellos() && c.general.RequirePass.Reveal() == "" {
+	if c.signsHellos() && c.general.DefaultPassword() == "" {
 		l.finding(finding{code: findingOpenPort, text: "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication"}, 0)
 	}
 	for _, rc := range c.clusters {

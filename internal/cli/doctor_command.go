@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/doctor"
+	"gosentinel/internal/secretfile"
 )
 
 // instancePassword is the variable that holds the password of --instance-user.
@@ -23,6 +24,7 @@ type doctorOptions struct {
 	failOn     string
 	user       string // of instances
 	askPass    bool
+	passFile   string
 }
 
 func (w *world) doctor() *cobra.Command {
@@ -57,6 +59,7 @@ func (w *world) doctor() *cobra.Command {
 	f.StringVar(&o.failOn, "fail-on", "error", "lowest `severity` that gives exit status 1: error, warning or info")
 	f.StringVar(&o.user, "instance-user", "", "query instances as this `user`, which needs CONFIG GET (default: Sentinel's user from --config)")
 	f.BoolVar(&o.askPass, "instance-askpass", false, "prompt for the instance password instead of reading "+instancePassword)
+	f.StringVar(&o.passFile, "instance-pass-file", "", "read the instance password from the first line of this `file`")
 	complete(c, "check", checkIDs())
 	complete(c, "skip", checkIDs())
 	complete(c, "fail-on", []string{"error", "warning", "info"})
@@ -108,6 +111,13 @@ func (o *doctorOptions) checks() ([]doctor.Check, error) {
 // login is who asks instances, nil if nobody is named.
 func (o *doctorOptions) login(s *session) (*login, error) {
 	password := os.Getenv(instancePassword)
+	if o.passFile != "" {
+		passwords, err := secretfile.Read("--instance-pass-file", o.passFile)
+		if err != nil {
+			return nil, err
+		}
+		password = passwords[0].Reveal()
+	}
 	if o.askPass {
 		s.cmd.PrintErr("Instance password: ")
 		typed, err := term.ReadPassword(int(os.Stdin.Fd()))

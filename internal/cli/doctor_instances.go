@@ -71,12 +71,12 @@ func (e *examiner) master(name string) *conf.Master {
 // the file does not have that master.
 func (e *examiner) logins(name string) (ours login, sentinels *login) {
 	if m := e.master(name); m != nil {
+		if cluster, _, _ := strings.Cut(name, "/"); !slices.Contains(e.file.State.Masters, m) {
+			name = cluster
+		}
 		sentinels = &login{}
-		if m.AuthPass != nil {
-			sentinels.password = m.AuthPass.Reveal()
-			if m.AuthUser != nil {
-				sentinels.user = *m.AuthUser
-			}
+		if l := e.file.State.ServerLogin(name, &m.Options); l.Password.Reveal() != "" {
+			sentinels = &login{l.User, l.Password.Reveal()}
 		}
 		ours = *sentinels
 	}
