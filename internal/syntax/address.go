@@ -153,6 +153,28 @@ func Addresses(words []string, defaultPort int) ([]Address, error) {
 	return all, nil
 }
 
+// CommonURL returns the scheme and credentials that the URLs among all have in common.
+// A client uses one login and one transport, also for the servers that it discovers.
+func CommonURL(all []Address) (common Address, err error) {
+	for _, a := range all {
+		if !a.URL {
+			continue
+		}
+		if common.URL && common.TLS != a.TLS {
+			return Address{}, errors.New("redis:// and rediss:// URLs cannot be mixed")
+		}
+		common.URL, common.TLS = true, a.TLS
+		if a.User+a.Password == "" {
+			continue
+		}
+		if common.User+common.Password != "" && (common.User != a.User || common.Password != a.Password) {
+			return Address{}, errors.New("all URLs must have the same credentials")
+		}
+		common.User, common.Password = a.User, a.Password
+	}
+	return common, nil
+}
+
 // ListenAddress reads a TCP address to listen on: host:port, a port alone for
 // loopback, or :port or *:port for all interfaces, which gives the Host "".
 // Port 0 lets the kernel choose.

@@ -11,10 +11,10 @@ type OptionHelp struct {
 // Options lists every option that Parse accepts, in the order for help output.
 func Options() []OptionHelp {
 	return []OptionHelp{
-		{"listen", "<address>...", "", "accept clients on host:port, unix:<path> or fd:<number>"},
+		{"listen", "<address>...", "", "accept clients on host:port, :port (all interfaces), port (loopback), unix:<path> or fd:<number>"},
 		{"read-only-listen", "<address>...", "", "accept read-only clients and balance them across healthy replicas"},
 		{"master", "<name>", "", "name of the master, as monitored by the Sentinels"},
-		{"sentinel", "<host:port>...", "", "Sentinels to query; the proxy discovers the others"},
+		{"sentinel", "<host:port>...", "", "Sentinels to query, also as redis:// or rediss:// URLs; the proxy discovers the others"},
 		{"sentinel-user", "<user>", "", "ACL user for connections to Sentinels"},
 		{"sentinel-pass", "<password>", "", "password for Sentinels; visible in ps if given on the command line"},
 		{"sentinel-pass-file", "<path>", "", "read the password for Sentinels from this file"},
@@ -25,9 +25,9 @@ func Options() []OptionHelp {
 		{"cluster-pass-file", "<path>", "", "read the password for cluster nodes from this file"},
 		{"cross-slot-mset", "yes|no", "no", "split an MSET that spans slots into one write per key (not atomic)"},
 		{"map", "<announced> <reachable>", "", "connect to the second host:port when the first is announced; repeatable"},
-		{"hold", "<ms>", "down-after + 1500, at most 10000", "how long a request waits for a writable master before it fails"},
-		{"lease", "<ms>", "down-after / 4, from 200 to 1000", "length of the write lease requested from each Sentinel"},
-		{"drain", "<ms>", "5000", "how long shutdown waits for pending replies"},
+		{"hold", "<ms or duration>", "down-after + 1500, at most 10000", "how long a request waits for a writable master before it fails"},
+		{"lease", "<ms or duration>", "down-after / 4, from 200 to 1000", "length of the write lease requested from each Sentinel"},
+		{"drain", "<ms or duration>", "5000", "how long shutdown waits for pending replies"},
 		{"max-clients", "<number>", "10000", "maximum number of client connections"},
 		{"client-buffer-limit", "<size>", "256mb", "close a client whose buffered requests and replies exceed this size"},
 		{"total-buffer-limit", "<size>", "1gb, at most half the cgroup's memory limit", "close the largest clients when all buffers together exceed this size"},
@@ -46,7 +46,7 @@ func Options() []OptionHelp {
 		{"tls-auth-clients", "yes|no|optional", "yes", "require a certificate from TLS clients"},
 		{"tls-master", "yes|no", "no", "use TLS for connections to Redis servers"},
 		{"tls-sentinel", "yes|no", "no", "use TLS for connections to Sentinels"},
-		{"tls-protocols", "<versions>", "TLSv1.2 TLSv1.3", "allowed TLS versions, as one quoted value"},
+		{"tls-protocols", "<versions>", "TLSv1.2 TLSv1.3", "allowed TLS versions"},
 		{"tls-ciphers", "<list>", "", "allowed ciphers for TLS 1.2, as in sentinel.conf"},
 		{"tls-ciphersuites", "<list>", "", "validated but not applied: Go cannot restrict TLS 1.3 cipher suites"},
 	}

@@ -3,14 +3,14 @@ package proxyd
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"gosentinel/internal/readlimit"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/syntax"
 	"gosentinel/internal/tlsconf"
 )
 
@@ -46,6 +46,8 @@ type Settings struct {
 
 	TLS TLS
 
+	sentinelURL, clusterURL syntax.Address // the scheme and credentials of the URLs so far
+
 	// Parent is whoever has started the process, who uses Ask at the other end.
 	// When he is gone ParentGone is called, which ends ctx of Run. nil = nobody.
 	Parent     *net.UnixConn
@@ -70,23 +72,19 @@ type option struct {
 //
 // Rule: P-6, P-119.
 var options = map[string]option{
-	"listen": {0, func(s *Settings, w []string) string {
-		s.Listen = append(s.Listen, w...)
-		return wrongAddress(w)
-	}},
-	"master": {1, func(s *Settings, w []string) string {
-		s.Master = w[0]
-		return ""
-	}},
-	"sentinel": {0, hostPorts("expected <host>:<port>", func(s *Settings, addrs []string) { s.Sentinels = append(s.Sentinels, addrs...) })},
-	"cluster":  {0, hostPorts("expected <host>:<port>", func(s *Settings, addrs []string) { s.Cluster = append(s.Cluster, addrs...) })},
-	"cluster-shard": {0, func(s *Settings, w []string) string {
-		bad := hostPorts("expected <host>:<port>", func(s *Settings, addrs []string) { s.Shard = addrs[0] })(s, w)
-		if bad == "" && len(w) > 1 && strings.Contains(w[0], ":") {
-			return "expected one node; list additional seed nodes with the cluster option"
-		}
+	"listen": {0, listeners(func(s *Settings) *[]string { return &s.Listen })},
+	"master": {1, text(func(s *Settings) *string { return &s.Master })},
+	"sentinel": {0, func(s *Settings, w []string) string {
+		addrs, bad := s.sentinelTarget().read(w)
+		s.Sentinels = append(s.Sentinels, addrs...)
 		return bad
 	}},
+	"cluster": {0, func(s *Settings, w []string) string {
+		addrs, bad := s.clusterTarget().read(w)
+		s.Cluster = append(s.Cluster, addrs...)
+		return bad
+	}},
+	"cluster-shard":     {0, setShard},
 	"cluster-user":      {1, text(func(s *Settings) *string { return &s.ClusterUser })},
 	"cluster-pass":      {1, text(func(s *Settings) *string { return &s.ClusterPassword })},
 	"cluster-pass-file": {1, contents(func(s *Settings) *string { return &s.ClusterPassword })},
@@ -99,30 +97,12 @@ var options = map[string]option{
 		s.Password = w[0]
 		return ""
 	}},
-	"sentinel-pass-file": {1, contents(func(s *Settings) *string { return &s.Password })},
-	"control": {1, func(s *Settings, w []string) string {
-		path, ok := strings.CutPrefix(w[0], "unix:")
-		if s.Control = path; !ok || path == "" {
-			return "expected unix:<path>"
-		}
-		return ""
-	}},
-	"http": {1, func(s *Settings, w []string) string {
-		s.HTTP = w[0]
-		return wrongAddress(w)
-	}},
-	"map": {2, func(s *Settings, w []string) string {
-		s.Map[w[0]] = w[1]
-		return ""
-	}},
-	"read-only-listen": {0, func(s *Settings, w []string) string {
-		s.ReadOnly = append(s.ReadOnly, w...)
-		return wrongAddress(w)
-	}},
-	"tls-listen": {0, func(s *Settings, w []string) string {
-		s.TLS.Listen = append(s.TLS.Listen, w...)
-		return wrongAddress(w)
-	}},
+	"sentinel-pass-file":       {1, contents(func(s *Settings) *string { return &s.Password })},
+	"control":                  {1, setControl},
+	"http":                     {1, setHTTP},
+	"map":                      {2, setMap},
+	"read-only-listen":         {0, listeners(func(s *Settings) *[]string { return &s.ReadOnly })},
+	"tls-listen":               {0, listeners(func(s *Settings) *[]string { return &s.TLS.Listen })},
 	"tls-cert-file":            {1, text(func(s *Settings) *string { return &s.TLS.Server.CertFile })},
 	"tls-key-file":             {1, text(func(s *Settings) *string { return &s.TLS.Server.KeyFile })},
 	"tls-key-file-pass":        {1, text(func(s *Settings) *string { return &s.TLS.Server.Password })},
@@ -131,12 +111,15 @@ var options = map[string]option{
 	"tls-client-key-file-pass": {1, text(func(s *Settings) *string { return &s.TLS.Client.Password })},
 	"tls-ca-cert-file":         {1, text(func(s *Settings) *string { return &s.TLS.CAFile })},
 	"tls-ca-cert-dir":          {1, text(func(s *Settings) *string { return &s.TLS.CADir })},
-	"tls-protocols":            {1, text(func(s *Settings) *string { return &s.TLS.Protocols })},
-	"tls-ciphers":              {1, text(func(s *Settings) *string { return &s.TLS.Ciphers })},
-	"tls-ciphersuites":         {1, text(func(s *Settings) *string { return &s.TLS.CipherSuites })},
-	"tls-auth-clients":         {1, text(func(s *Settings) *string { return &s.TLS.Clients }, "yes", "no", "optional")},
-	"tls-master":               {1, yes(func(s *Settings) *bool { return &s.TLS.Master })},
-	"tls-sentinel":             {1, yes(func(s *Settings) *bool { return &s.TLS.Others })},
+	"tls-protocols": {0, func(s *Settings, w []string) string {
+		s.TLS.Protocols = strings.Join(syntax.List(w...), " ")
+		return ""
+	}},
+	"tls-ciphers":      {1, text(func(s *Settings) *string { return &s.TLS.Ciphers })},
+	"tls-ciphersuites": {1, text(func(s *Settings) *string { return &s.TLS.CipherSuites })},
+	"tls-auth-clients": {1, text(func(s *Settings) *string { return &s.TLS.Clients }, "yes", "no", "optional")},
+	"tls-master":       {1, yes(func(s *Settings) *bool { return &s.TLS.Master })},
+	"tls-sentinel":     {1, yes(func(s *Settings) *bool { return &s.TLS.Others })},
 
 	"lease":       {1, millis(func(s *Settings) *time.Duration { return &s.Lease }, 100, 1000)},
 	"hold":        {1, millis(func(s *Settings) *time.Duration { return &s.Hold }, 0, 60000)},
@@ -146,22 +129,6 @@ var options = map[string]option{
 
 	"client-buffer-limit": {1, bufferSize(func(s *Settings) *int64 { return &s.ClientBuffer })},
 	"total-buffer-limit":  {1, bufferSize(func(s *Settings) *int64 { return &s.TotalBuffer })},
-}
-
-// hostPorts takes addresses of servers.
-func hostPorts(bad string, add func(s *Settings, addrs []string)) func(*Settings, []string) string {
-	return func(s *Settings, w []string) string {
-		if len(w) == 2 && !strings.Contains(w[0], ":") { // as sentinel.conf has addresses
-			w = []string{net.JoinHostPort(w[0], w[1])}
-		}
-		for _, addr := range w {
-			if _, _, err := net.SplitHostPort(addr); err != nil {
-				return bad
-			}
-		}
-		add(s, w)
-		return ""
-	}
 }
 
 // contents takes a file with one line.
@@ -176,71 +143,76 @@ func contents(field func(*Settings) *string) func(*Settings, []string) string {
 	}
 }
 
-func wrongAddress(words []string) string {
-	for _, addr := range words {
-		if _, _, err := net.SplitHostPort(addr); err != nil && !strings.HasPrefix(addr, "unix:") {
-			return "expected <host>:<port>, unix:<path> or fd:<number>"
+func text(field func(*Settings) *string, allowed ...string) func(*Settings, []string) string {
+	return value(field, func(word string) (string, error) {
+		if len(allowed) == 0 {
+			return word, nil
 		}
-	}
-	return ""
+		return syntax.Choice(word, allowed...)
+	})
 }
 
-func text(field func(*Settings) *string, allowed ...string) func(*Settings, []string) string {
+// value is an option of one word that parse converts.
+func value[T any](field func(*Settings) *T, parse func(string) (T, error)) func(*Settings, []string) string {
 	return func(s *Settings, w []string) string {
-		if len(allowed) > 0 && !slices.Contains(allowed, w[0]) {
-			return "expected one of " + strings.Join(allowed, ", ")
+		v, err := parse(w[0])
+		if err != nil {
+			return err.Error()
 		}
-		*field(s) = w[0]
+		*field(s) = v
 		return ""
 	}
 }
 
 func yes(field func(*Settings) *bool) func(*Settings, []string) string {
-	return func(s *Settings, w []string) string {
-		*field(s) = w[0] == "yes"
-		if w[0] != "yes" && w[0] != "no" {
-			return "expected yes or no"
-		}
-		return ""
-	}
+	return value(field, syntax.Bool)
 }
 
-func number(field func(*Settings) *int, least, most int) func(*Settings, []string) string {
-	return func(s *Settings, w []string) string {
-		n, err := strconv.Atoi(w[0])
-		if err != nil || n < least || n > most {
-			return fmt.Sprintf("expected a number from %d to %d", least, most)
-		}
-		*field(s) = n
-		return ""
-	}
+func number(field func(*Settings) *int, least, most int64) func(*Settings, []string) string {
+	return value(field, func(word string) (int, error) {
+		n, err := syntax.Int(word, least, most)
+		return int(n), err
+	})
 }
 
-func millis(field func(*Settings) *time.Duration, least, most int) func(*Settings, []string) string {
-	return func(s *Settings, w []string) string {
-		n := 0
-		bad := number(func(*Settings) *int { return &n }, least, most)(s, w)
-		if bad == "" {
-			*field(s) = time.Duration(n) * time.Millisecond
-		}
-		return bad
-	}
+func millis(field func(*Settings) *time.Duration, least, most time.Duration) func(*Settings, []string) string {
+	return value(field, func(word string) (time.Duration, error) {
+		return syntax.Millis(word, least*time.Millisecond, most*time.Millisecond)
+	})
 }
 
-var sizeUnits = map[string]int64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}
-
-// bufferSize parses a number of bytes with the units of redis.conf.
 func bufferSize(field func(*Settings) *int64) func(*Settings, []string) string {
-	return func(s *Settings, w []string) string {
-		suffix := strings.TrimLeft(w[0], "0123456789")
-		n, err := strconv.ParseInt(strings.TrimSuffix(w[0], suffix), 10, 64)
-		unit, known := sizeUnits[strings.ToLower(suffix)]
-		if err != nil || !known || n > (1<<40)/unit || n*unit < 64<<10 {
-			return "expected a size from 64kb to 1024gb, such as 256mb"
-		}
-		*field(s) = n * unit
-		return ""
+	return value(field, func(word string) (int64, error) { return syntax.Size(word, 64<<10, 1<<40) })
+}
+
+// Problem is one thing that is wrong with a proxy's settings.
+type Problem struct {
+	File    string
+	Line    int // from 1; 0 for the command line and for the settings as a whole
+	Message string
+}
+
+// Error returns the message with its position.
+func (p Problem) Error() string {
+	if p.Line == 0 {
+		return p.Message
 	}
+	return fmt.Sprintf("%s:%d: %s", p.File, p.Line, p.Message)
+}
+
+// IsFile reports whether text is a proxy's file rather than a sentinel.conf.
+func IsFile(text string) (found bool) {
+	for _, line := range syntax.Lines(text) {
+		words, _ := syntax.Words(strings.ToLower(line))
+		switch {
+		case len(words) < 2:
+		case words[0] == "port", words[0] == "sentinel" && (words[1] == "monitor" || words[1] == "myid" || words[1] == "state-config-file"):
+			return false
+		case slices.Contains([]string{"listen", "tls-listen", "read-only-listen", "master", "cluster", "cluster-shard"}, words[0]):
+			found = true
+		}
+	}
+	return found
 }
 
 // Parse reads the arguments of the sub-command: a file, or none, and `--option value…`,
@@ -258,20 +230,38 @@ func Parse(args []string) (Settings, error) {
 
 // parse is Parse for the text of a file that is called name.
 func parse(name, text string, args []string) (Settings, error) {
-	s := Settings{Map: map[string]string{}, Hold: -1, Drain: 5 * time.Second, Clients: 10000, Threads: 1,
+	s, problems := Read(name, text, args)
+	wrong := make([]error, len(problems))
+	for i, p := range problems {
+		wrong[i] = p
+	}
+	return s, errors.Join(wrong...)
+}
+
+// Read applies the text of a file and then the command line, and returns every problem.
+//
+// Rule: P-6.
+func Read(name, text string, args []string) (s Settings, wrong []Problem) {
+	s = Settings{Map: map[string]string{}, Hold: -1, Drain: 5 * time.Second, Clients: 10000, Threads: 1,
 		ClientBuffer: defaultClientBuffer, TLS: TLS{Clients: "yes"}}
-	var wrong []error
-	apply := func(where string, words []string) {
+	if syntax.IsUTF16(text) {
+		return s, []Problem{{name, 1, syntax.UTF16Hint}}
+	}
+	given := map[string]bool{} // an invalid option is not reported as missing too
+	apply := func(line int, dashes string, words []string) {
+		given[strings.ToLower(words[0])] = true
 		if bad := s.apply(words); bad != "" {
-			wrong = append(wrong, fmt.Errorf("%s: %s", where, bad))
+			shown, _, _ := strings.Cut(words[0], "=") // the rest may be a password
+			wrong = append(wrong, Problem{name, line, dashes + syntax.Redact(shown) + ": " + bad})
 		}
 	}
-	for k, line := range strings.Split(text, "\n") {
-		words, ok := resp.AppendWords[string](nil, strings.TrimSpace(line))
-		if !ok {
-			wrong = append(wrong, fmt.Errorf("%s:%d: unbalanced quotes", name, k+1))
-		} else if len(words) > 0 && !strings.HasPrefix(words[0], "#") {
-			apply(fmt.Sprintf("%s:%d: %s", name, k+1, words[0]), words)
+	for n, line := range syntax.Lines(text) {
+		if words, ok := syntax.Words(line); strings.Contains(strings.TrimSpace(line), "\r") && len(words) == 0 {
+			wrong = append(wrong, Problem{name, n, "a carriage return does not end a line; convert the file to LF or CRLF line endings"})
+		} else if !ok {
+			wrong = append(wrong, Problem{name, n, "unbalanced quotes"})
+		} else if len(words) > 0 {
+			apply(n, "", words)
 		}
 	}
 	for len(args) > 0 {
@@ -279,25 +269,30 @@ func parse(name, text string, args []string) (Settings, error) {
 		for n < len(args) && !strings.HasPrefix(args[n], "--") {
 			n++
 		}
-		apply(args[0], append([]string{strings.TrimPrefix(args[0], "--")}, args[1:n]...))
+		words := []string{strings.TrimPrefix(args[0], "--")}
+		if option, first, hasValue := syntax.CutFlag(args[0]); hasValue {
+			words = []string{option, first}
+		}
+		apply(0, strings.TrimSuffix(args[0], strings.TrimPrefix(args[0], "--")), append(words, args[1:n]...))
 		args = args[n:]
 	}
+	sharded := given["cluster"] || given["cluster-shard"]
 	for _, c := range []struct {
 		wrong bool
 		text  string
 	}{
-		{len(s.Listen)+len(s.TLS.Listen) == 0, "missing required option: listen"},
-		{s.Master == "" && !s.Sharded(), "missing required option: master"},
-		{len(s.Sentinels) == 0 && !s.Sharded(), "missing required option: sentinel"},
+		{!given["listen"] && !given["tls-listen"], "missing required option: listen"},
+		{s.Master == "" && !sharded, "missing required option: master"},
+		{!given["sentinel"] && !sharded, "missing required option: sentinel"},
 	} {
 		if c.wrong {
-			wrong = append(wrong, errors.New(c.text))
+			wrong = append(wrong, Problem{Message: c.text})
 		}
 	}
 	for _, text := range s.Contradictions() {
-		wrong = append(wrong, errors.New(text))
+		wrong = append(wrong, Problem{Message: text})
 	}
-	return s, errors.Join(wrong...)
+	return s, wrong
 }
 
 // Sharded reports whether the address leads to a Redis Cluster.
@@ -312,6 +307,12 @@ func (s *Settings) Contradictions() (all []string) {
 	}
 	if len(s.TLS.Listen) > 0 && (s.TLS.Server.CertFile == "" || s.TLS.Server.KeyFile == "") {
 		all = append(all, "tls-listen needs tls-cert-file and tls-key-file")
+	}
+	if s.sentinelURL.TLS && !s.TLS.Others {
+		all = append(all, "tls-sentinel no contradicts the rediss:// URL of a Sentinel")
+	}
+	if s.clusterURL.TLS && !s.TLS.Master {
+		all = append(all, "tls-master no contradicts the rediss:// URL of a cluster node")
 	}
 	return all
 }
@@ -342,9 +343,21 @@ func (s *Settings) apply(words []string) string {
 	o, ok := options[strings.ToLower(words[0])]
 	switch {
 	case !ok:
-		return "unknown option"
+		return unknownOption(words[0])
 	case len(words) == 1, o.words > 0 && len(words) != o.words+1:
 		return "wrong number of values"
 	}
 	return o.set(s, words[1:])
+}
+
+func unknownOption(typed string) string {
+	name, _, hasValue := strings.Cut(strings.Trim(typed, "-:"), "=")
+	switch meant := syntax.Nearest(name, slices.Sorted(maps.Keys(options))); {
+	case meant == "":
+		return "unknown option"
+	case hasValue:
+		return "unknown option; write '" + meant + " <value>', without '='"
+	default:
+		return "unknown option; did you mean '" + meant + "'?"
+	}
 }
