@@ -5,10 +5,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,6 +18,7 @@ import (
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/readlimit"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/syntax"
 	"gosentinel/internal/tlsconf"
 )
 
@@ -28,6 +29,8 @@ type reach struct {
 	host, socket   string
 	port           int
 	sentinels      []string
+	uri            string
+	targets        []string // set by options: the Sentinels to begin with, in order
 	only           bool
 	user, password string
 	askPassword    bool
@@ -45,7 +48,8 @@ func (r *reach) register(c *cobra.Command) {
 	f.StringVarP(&r.host, "host", "h", "127.0.0.1", "Sentinel `host`")
 	f.IntVarP(&r.port, "port", "p", 26379, "Sentinel `port`")
 	f.StringVarP(&r.socket, "socket", "s", "", "`path` of the Sentinel's Unix socket, instead of host and port")
-	f.StringArrayVar(&r.sentinels, "sentinel", nil, "Sentinel `host:port`; if repeated, the first that responds is used")
+	f.StringArrayVar(&r.sentinels, "sentinel", nil, "Sentinel `host:port` or URL; if repeated or a comma-separated list, the first that responds is used")
+	f.StringVarP(&r.uri, "uri", "u", "", "Sentinel `URL`, as redis[s]://[[user]:password@]host[:port]")
 	f.BoolVar(&r.only, "only", false, "query only this Sentinel, not its peers")
 	f.StringVar(&r.user, "user", "", "authenticate as this ACL `user`")
 	f.StringVarP(&r.password, "pass", "a", "", "`password`; visible to other users, so prefer REDISCLI_AUTH or --askpass")
@@ -61,22 +65,47 @@ func (r *reach) register(c *cobra.Command) {
 }
 
 // addresses are the Sentinels to begin with, in order.
-func (r *reach) addresses() []string {
+func (r *reach) addresses() []string { return r.targets }
+
+// readTargets parses the addresses, and takes from URLs what no other flag says.
+func (r *reach) readTargets(c *cobra.Command) error {
+	flag, words := "--sentinel", r.sentinels
 	switch {
 	case r.socket != "":
-		return []string{absolute(r.socket)}
-	case len(r.sentinels) == 0:
-		return []string{net.JoinHostPort(r.host, strconv.Itoa(r.port))}
+		r.targets = []string{absolute(r.socket)}
+		return nil
+	case r.uri != "":
+		flag, words = "--uri", append([]string{r.uri}, words...)
+	case len(words) == 0:
+		flag, words = "--host", []string{cmp.Or(r.host, "127.0.0.1")}
 	}
-	all := make([]string, len(r.sentinels))
-	for i, s := range r.sentinels {
-		all[i] = s
-		if _, _, err := net.SplitHostPort(s); err != nil {
-			all[i] = net.JoinHostPort(strings.Trim(s, "[]"), strconv.Itoa(r.port))
-		}
+	if r.port < 1 || r.port > math.MaxUint16 {
+		return fmt.Errorf("--port: expected a number from 1 to %d", math.MaxUint16)
 	}
-	return all
+	all, err := syntax.Addresses(words, r.port)
+	if err != nil {
+		return fmt.Errorf("%s: %w", flag, err)
+	}
+	url, err := syntax.CommonURL(all)
+	if err != nil {
+		return fmt.Errorf("%s: %w", flag, err)
+	}
+	if url.TLS && c.Flags().Changed("tls") && !r.tls {
+		return fmt.Errorf("--tls=no contradicts the rediss:// URL of %s", flag)
+	}
+	r.tls, r.user = r.tls || url.TLS, cmp.Or(r.user, url.User)
+	if url.Password != "" && !c.Flags().Changed("pass") {
+		r.password = url.Password
+		c.PrintErrln(visiblePassword)
+	}
+	r.targets = nil
+	for _, a := range all {
+		r.targets = append(r.targets, a.String())
+	}
+	return nil
 }
+
+const visiblePassword = "Warning: a password on the command line is visible to other users; use REDISCLI_AUTH or --askpass."
 
 func absolute(path string) string {
 	if whole, err := filepath.Abs(path); err == nil {
@@ -92,9 +121,12 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 			return survey.Options{}, err
 		}
 	}
+	if err := r.readTargets(c); err != nil {
+		return survey.Options{}, err
+	}
 	o := survey.Options{User: r.user, Password: cmp.Or(r.password, os.Getenv("REDISCLI_AUTH"))}
 	if c.Flags().Changed("pass") {
-		c.PrintErrln("Warning: a password on the command line is visible to other users; use REDISCLI_AUTH or --askpass.")
+		c.PrintErrln(visiblePassword)
 	}
 	if r.askPassword {
 		c.PrintErr("Password: ")
