@@ -74,7 +74,8 @@ func TestEveryDirectiveAndValue(t *testing.T) {
 		require.Greater(t, len(lines), 300)
 		for batch := range slices.Chunk(lines, 300) { // check-config reports at most 1000 problems
 			for _, p := range checkConfig(t, batch) {
-				if p.Severity == "error" || p.Code == "unknown-directive" {
+				// A batch is no working configuration: it can enable TLS without a certificate.
+				if p.Severity == "error" && p.Code != "startup" || p.Code == "unknown-directive" {
 					t.Errorf("%s: %s", batch[max(p.Line-1, 0)], p.Message)
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
+	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/readlimit"
 )
 
@@ -20,11 +22,13 @@ const usualConfig = "/etc/redis/sentinel.conf"
 
 // configCheck is one call of check-config.
 type configCheck struct {
-	file   string // "-" = standard input
-	going  string // the original that it goes back to; "" = none
-	strict bool
-	output string
-	user   string
+	file    string // "-" = standard input
+	going   string // the original that it goes back to; "" = none
+	strict  bool
+	output  string
+	user    string
+	proxy   bool
+	options []string // of the daemon or the proxy, after --
 }
 
 // CheckConfigCommand judges a sentinel.conf as a start would, without one.
@@ -33,20 +37,28 @@ type configCheck struct {
 func CheckConfigCommand() *cobra.Command {
 	var check configCheck
 	c := &cobra.Command{
-		Use:   "check-config [FILE]",
-		Short: "Validate a sentinel.conf without starting a Sentinel",
-		Long: "Parses FILE as a Sentinel does at startup. Reports every error, and warns about\n" +
-			"lines that are valid but probably unintended. It does not change the file.\n" +
+		Use:   "check-config [FILE] [-- <startup options>]",
+		Short: "Validate a sentinel.conf or a proxy file without starting it",
+		Long: "Reads FILE, and the files that it names, as a Sentinel or a proxy does at\n" +
+			"startup. Reports every error, and warns about lines that are valid but\n" +
+			"probably unintended. It changes no file and opens no port.\n" +
 			"FILE defaults to " + usualConfig + "; use - for standard input.\n\n" +
 			"Exit status: 0 valid; 1 invalid; 2 usage error.",
 		Example: `  # Check the file, and that the service user can write it
   gosentinel check-config /etc/redis/sentinel.conf --user redis
 
   # Before a rollback, check that Redis Sentinel 7.0 accepts it
-  gosentinel check-config /etc/redis/sentinel.conf --for redis-7.0`,
-		Args: arguments(1),
+  gosentinel check-config /etc/redis/sentinel.conf --for redis-7.0
+
+  # Check the file of a proxy that gets its listener on the command line
+  gosentinel check-config /etc/gosentinel/proxy-app.conf -- --listen fd:3`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			files, _ := cutStartupOptions(cmd, args)
+			return arguments(1)(cmd, files)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			check.file = usualConfig
+			args, check.options = cutStartupOptions(cmd, args)
 			if len(args) == 1 {
 				check.file = args[0]
 			}
@@ -58,12 +70,25 @@ func CheckConfigCommand() *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&check.going, "for", "", "also report lines that this `version` of Redis Sentinel rejects: "+strings.Join(conf.OriginalNames(), ", "))
+	f.BoolVar(&check.proxy, "proxy", false, "read FILE as a proxy's file; by default its content decides")
 	f.BoolVar(&check.strict, "strict", false, "exit with status 1 on warnings too")
 	f.StringVarP(&check.output, "output", "o", "text", "output `format`: text or json")
 	f.StringVar(&check.user, "user", "", "check that this operating system `user` can write the file")
 	complete(c, "for", conf.OriginalNames())
 	wrongUsage(c)
 	return c
+}
+
+// cutStartupOptions splits off the options that follow --.
+func cutStartupOptions(cmd *cobra.Command, args []string) (files, options []string) {
+	at := cmd.ArgsLenAtDash()
+	if at < 0 {
+		return args, nil
+	}
+	for at < len(args) && !strings.HasPrefix(args[at], "--") { // as in `check-config -- FILE`
+		at++
+	}
+	return args[:at], args[at:]
 }
 
 // complete gives the shell the words that a flag takes.
@@ -80,19 +105,13 @@ func (c *configCheck) run(in io.Reader, out io.Writer) error {
 	if c.output != "text" && c.output != "json" {
 		return &failure{statusUsage, fmt.Errorf("-o must be text or json, not %q", c.output)}
 	}
-	var report *conf.Report
+	report, err := c.read(in)
+	if err != nil {
+		return err
+	}
 	name := c.file
 	if name == "-" {
-		text, err := readlimit.Stream(in, conf.MaxSize)
-		if err != nil {
-			return fmt.Errorf("cannot read standard input: %w", err)
-		}
-		report, name = daemon.CheckConfig("", text), "<stdin>"
-	} else {
-		report = daemon.CheckConfig(name, nil)
-		if err := c.checkFile(report); err != nil {
-			return err
-		}
+		name = "<stdin>"
 	}
 	if known {
 		report.For(original)
@@ -105,6 +124,49 @@ func (c *configCheck) run(in io.Reader, out io.Writer) error {
 		return &failure{status: statusNotSo}
 	}
 	return nil
+}
+
+// read checks the file as what it is: a sentinel.conf or a proxy's file.
+func (c *configCheck) read(in io.Reader) (*conf.Report, error) {
+	var text []byte
+	var err error
+	if c.file == "-" {
+		if text, err = readlimit.Stream(in, conf.MaxSize); err != nil {
+			return nil, fmt.Errorf("cannot read standard input: %w", err)
+		}
+	} else if info, statErr := os.Stat(c.file); c.proxy || statErr == nil && info.Mode().IsRegular() { // a pipe can be read only once
+		if text, err = readlimit.File(c.file, conf.MaxSize); err != nil && c.proxy {
+			return nil, err
+		}
+	}
+	switch {
+	case c.proxy || proxyd.IsFile(string(text)):
+		return c.checkProxy(string(text))
+	case c.file == "-":
+		return daemon.CheckConfig("", text, c.options...), nil
+	}
+	report := daemon.CheckConfig(c.file, nil, c.options...)
+	return report, c.checkFile(report)
+}
+
+// checkProxy reports what `gosentinel proxy` would refuse.
+//
+// Rule: O-75.
+func (c *configCheck) checkProxy(text string) (*conf.Report, error) {
+	if c.going != "" {
+		return nil, &failure{statusUsage, errors.New("--for does not apply to a proxy's file")}
+	}
+	report := conf.NewReport(text)
+	set, problems := proxyd.Read(c.file, text, c.options)
+	for _, p := range problems {
+		report.Reject(&conf.FatalError{Line: p.Line, Message: p.Message})
+	}
+	if len(problems) == 0 {
+		if err := set.CheckFiles(); err != nil {
+			report.Reject(&conf.FatalError{Message: err.Error()})
+		}
+	}
+	return report, nil
 }
 
 // inOrder sorts problems as the files are read from top to bottom, what is about the

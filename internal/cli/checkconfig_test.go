@@ -140,3 +140,54 @@ func TestPasswordsOfAnyKindCount(t *testing.T) {
 		require.True(t, hasSecret(&conf.Config{State: s}))
 	}
 }
+
+// Rule: O-75, O-76.
+func TestCheckConfigReadsWhatStartupReads(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "users.acl"), []byte("\ufeff# admins\r\nuser a on >hunter2 +sentinel|explain\r\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "pass"), []byte("hunter2\n"), 0o600))
+	const proxy = "sentinel monitor m 10.0.0.1 6379 2\n#gosentinel proxy a sentinel-pass hunter2\n#gosentinel proxy a listen :1\n#gosentinel proxy a master m\n"
+	for _, tc := range []struct {
+		text string
+		args []string
+		want string // "" = valid
+	}{
+		{"aclfile users.acl", nil, ""},
+		{"aclfile users.acl", []string{"--for", "redis-7.0"}, "users.acl:2:20: error: Redis 7.0 does not support the ACL rule '+sentinel|explain'"},
+		{"aclfile users.acl", []string{"--for", "redis-7.0"}, "does not support comments"},
+		{"aclfile users.acl", []string{"--for", "redis-8"}, "does not support a byte order mark"},
+		{"aclfile absent.acl", nil, "absent.acl"},
+		{"port 0", nil, "would not listen anywhere"},
+		{"port 0", []string{"--", "--port", "1"}, ""},
+		{"tls-port 1", nil, "No tls-cert-file"},
+		{"tls-port 1\ntls-cert-file c.pem\ntls-key-file k.pem\ntls-auth-clients no", nil, "c.pem"},
+		{proxy + "#gosentinel proxy a sentinel-pass-file pass", nil, ""},
+		{proxy + "#gosentinel proxy a tls-master yes", nil, "tls-master needs tls-ca-cert-file"},
+	} {
+		out, err := checkConfig("dir "+dir+"\nprotected-mode yes\n"+tc.text, append([]string{"-"}, tc.args...)...)
+		require.Equal(t, tc.want != "", err != nil, "%s: %s", tc.text, out)
+		require.Contains(t, out, tc.want)
+		require.NotContains(t, out, "hunter2")
+	}
+}
+
+// Rule: O-75.
+func TestCheckConfigChecksProxyFiles(t *testing.T) {
+	const valid = "listen :6380\nmaster m\nsentinel s1,s2\n"
+	out, err := checkConfig(valid, "-")
+	require.NoError(t, err)
+	require.Empty(t, out)
+	_, err = checkConfig("master m\nsentinel s1", "-", "--", "--listen", "fd:3")
+	require.NoError(t, err)
+	out, err = checkConfig(valid+"hold soon\nsentinel redis://:hunter2@s3:0\nsentinel-pass hunter2 hunter2\n", "-")
+	require.Equal(t, statusNotSo, Status(err))
+	require.Contains(t, out, "<stdin>:4:6: error: hold: expected a duration")
+	require.Equal(t, 3, strings.Count(out, "error:"))
+	require.NotContains(t, out, "hunter2")
+	out, _ = checkConfig(valid+"tls-sentinel yes", "-")
+	require.Contains(t, out, "tls-sentinel needs tls-ca-cert-file")
+	out, _ = checkConfig("hold 1s", "-", "--proxy")
+	require.Contains(t, out, "missing required option: listen")
+	out, _ = checkConfig("listen 10.0.0.1\nsentinel monitor m 10.0.0.1 6379 2", "-")
+	require.Contains(t, out, "did you mean 'bind'?", "this is a sentinel.conf")
+}

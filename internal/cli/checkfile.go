@@ -53,16 +53,17 @@ func (c *configCheck) checkFile(r *conf.Report) error {
 	if hasSecret(r.Config) {
 		r.Problems = append(r.Problems, judgeReaders(file)...)
 	}
+	written := c.file
+	if r.Config.State.StateFile != "" {
+		written = r.Config.State.StateFile
+	}
 	if c.user == "" {
+		r.Problems = append(r.Problems, judgeReadOnly(written)...)
 		return nil
 	}
 	who, err := identityOf(c.user)
 	if err != nil {
 		return &failure{statusUsage, err}
-	}
-	written := c.file
-	if r.Config.State.StateFile != "" {
-		written = r.Config.State.StateFile
 	}
 	saved, err := accessOf(written)
 	if err != nil {
@@ -74,6 +75,19 @@ func (c *configCheck) checkFile(r *conf.Report) error {
 	}
 	r.Problems = append(r.Problems, judgeWriter(saved, dir, who)...)
 	return nil
+}
+
+// judgeReadOnly rejects a file that is read-only for everyone, such as a mounted ConfigMap.
+// Whether a particular user can write it is for --user.
+func judgeReadOnly(path string) []conf.Problem {
+	const write = 2 // W_OK
+	file, err := accessOf(path)
+	denied := syscall.Access(path, write)
+	if err != nil || denied == nil || denied != syscall.EROFS && file.mode&0o222 != 0 {
+		return nil
+	}
+	return []conf.Problem{{Severity: conf.IsError, Code: "not-writable", Message: path + " is read-only; the Sentinel will fail at startup",
+		Hint: "set `sentinel state-config-file` to a writable path"}}
 }
 
 // judgeReaders warns of a file with passwords that everybody may read.

@@ -3,43 +3,158 @@ package daemon
 import (
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
+	"gosentinel/internal/acl"
+	"gosentinel/internal/process"
+	"gosentinel/internal/readlimit"
 	"gosentinel/internal/strerror"
 	"gosentinel/internal/supervisor"
 )
 
 // CheckConfig says what a start with a config file would refuse, all of it, and what it
 // would take with a warning or better not be given. The file "" is text, as standard input
-// has it. Nothing on this host is changed or created.
+// has it; options are those of the command line. Nothing on this host is changed or created.
 //
 // Rule: O-75.
-func CheckConfig(file string, text []byte) *conf.Report {
-	in := conf.Input{Stdin: text, Args: conf.Args{Stdin: file == ""}}
+func CheckConfig(file string, text []byte, options ...string) *conf.Report {
+	in := conf.Input{Stdin: text, Args: conf.ParseArgs(options)}
+	in.Args.Stdin = file == ""
 	if file != "" {
 		in.File = absolutePath(osHost{}.Getwd(), file)
 	}
 	host := &lookHost{dir: osHost{}.Getwd()}
+	if isDir(in.File) {
+		r := conf.NewReport("")
+		r.Reject(&conf.FatalError{Message: (&conf.OpenError{Path: in.File, Err: strerror.Plain(unix.EISDIR)}).Error()})
+		return r
+	}
 	r := conf.Check(host, conf.Checks{Command: isCommand}, in)
-	for _, wrong := range supervisor.Check(r.Config) {
+	for _, wrong := range supervisor.Check(withAbsolutePaths(r.Config, host)) {
 		r.Reject(wrong)
 	}
-	if r.Failed() {
-		return r // of users and commands only the good lines are known
+	if !r.Failed() { // otherwise only the valid lines are known, which would give false errors
+		checkStartup(r, host)
+	}
+	return r
+}
+
+// checkStartup repeats the steps of startup that follow the parsing and change nothing.
+func checkStartup(r *conf.Report, host *lookHost) {
+	set := &r.Config.Settings
+	if !process.ValidLocale(set.LocaleCollate) {
+		failsAtStartup(r, "locale-collate: invalid locale name")
+	}
+	if set.UnixSocket == "" && (len(set.Bind) == 0 || set.Port == 0 && set.TLS.Port == 0) {
+		failsAtStartup(r, "the Sentinel would not listen anywhere; set port, tls-port or unixsocket")
+	}
+	if set.Port != 0 && set.Port == set.TLS.Port {
+		failsAtStartup(r, "port and tls-port must differ; use `port 0` to accept only TLS")
+	}
+	for _, f := range [][2]string{{"unixsocket", set.UnixSocket}, {"state-config-file", r.Config.State.StateFile}} {
+		dir := filepath.Dir(host.path(f[1]))
+		if f[1] != "" && unix.Access(dir, unix.F_OK) == unix.ENOENT {
+			// A service manager often creates it just before the start.
+			r.Problems = append(r.Problems, conf.Problem{Severity: conf.IsWarning, Code: "missing-directory",
+				Message: f[0] + ": the directory " + dir + " does not exist; startup fails unless it is created first"})
+		}
+	}
+	checkUsers(r, host)
+	checkTLS(r, host)
+}
+
+func failsAtStartup(r *conf.Report, message string) {
+	r.Problems = append(r.Problems, conf.Problem{Severity: conf.IsError, Code: "startup", Message: message})
+}
+
+// denied warns about a file that this user cannot read, which the Sentinel's user may be able to.
+func denied(r *conf.Report, paths ...string) bool {
+	for _, path := range paths {
+		if path != "" && unix.Access(path, unix.R_OK) == unix.EACCES {
+			r.Problems = append(r.Problems, conf.Problem{Severity: conf.IsWarning, Code: "not-checked",
+				Message: "cannot read " + path + ": permission denied", Hint: "run check-config as the user that runs the Sentinel"})
+			return true
+		}
+	}
+	return false
+}
+
+func checkUsers(r *conf.Report, host *lookHost) {
+	aclFile := host.path(r.Config.Settings.ACLFile)
+	if denied(r, aclFile) {
+		return
 	}
 	table, err := commandTable(r.Config.Settings.Renames)
-	// An ACL file that is absent here may exist where the Sentinel runs.
-	aclFile := host.path(r.Config.Settings.ACLFile)
-	if err == nil && (aclFile == "" || unix.Access(aclFile, unix.R_OK) == nil) {
+	if err == nil {
 		_, err = loadUsers(r.Config, aclFile, table, slog.New(slog.DiscardHandler))
 	}
 	if err != nil {
 		r.Reject(&conf.FatalError{Message: err.Error()})
 	}
-	return r
+	if text, err := readlimit.File(aclFile, acl.MaxFileSize); err == nil {
+		r.SetACLFile(aclFile, string(text))
+	}
+}
+
+// checkTLS loads the certificates of the Sentinel and of its proxies.
+func checkTLS(r *conf.Report, host *lookHost) {
+	set := r.Config.Settings.TLS
+	var paths []string
+	for _, path := range []*string{&set.CertFile, &set.KeyFile, &set.ClientCertFile, &set.ClientKeyFile, &set.CACertFile, &set.CACertDir} {
+		*path = host.path(*path)
+		paths = append(paths, *path)
+	}
+	if set.Port != 0 || set.Replication || set.Cluster {
+		if denied(r, paths...) {
+			return
+		}
+		if _, err := newTLSKeys(set); err != nil {
+			failsAtStartup(r, err.Error())
+			return
+		}
+	}
+	cfg := withAbsolutePaths(r.Config, host)
+	cfg.Settings.TLS = set
+	for _, line := range cfg.Proxies {
+		if hasPath(line) && denied(r, line.Words[2]) {
+			return
+		}
+	}
+	if _, err := supervisor.New(cfg); err != nil {
+		// The error quotes the first line of each proxy, which can hold a password.
+		message := err.Error()
+		for _, line := range cfg.Proxies {
+			message = strings.ReplaceAll(message, ": '"+line.Text+"'", "")
+		}
+		for text := range strings.SplitSeq(message, "\n") {
+			failsAtStartup(r, text)
+		}
+	}
+}
+
+// withAbsolutePaths returns a copy of cfg whose proxy lines do not depend on `dir`, which
+// startup changes to and a check does not.
+func withAbsolutePaths(cfg *conf.Config, host *lookHost) *conf.Config {
+	out := *cfg
+	out.Proxies = slices.Clone(cfg.Proxies)
+	for i, line := range out.Proxies {
+		if hasPath(line) {
+			out.Proxies[i].Words = []string{line.Words[0], line.Words[1], host.path(line.Words[2])}
+		}
+	}
+	return &out
+}
+
+func hasPath(line conf.ProxyLine) bool {
+	if len(line.Words) != 3 {
+		return false
+	}
+	name := strings.ToLower(line.Words[1])
+	return strings.HasSuffix(name, "-file") || strings.HasSuffix(name, "-dir")
 }
 
 // lookHost is the real world for a look at a configuration: `dir` leads only itself
