@@ -92,7 +92,7 @@ func subNames() []string {
 
 // ownNames are the names of settings of our own.
 func ownNames() []string {
-	names := []string{ownProxy}
+	names := append([]string{ownProxy}, secretFileSettings...)
 	for name := range ownSettings { // in any order: sorted below
 		names = append(names, name)
 	}

@@ -265,6 +265,9 @@ func (l *loader) own(line string) string {
 		l.cfg.Proxies = append(l.cfg.Proxies, ProxyLine{l.here.n, line, words[1:]})
 		return ""
 	}
+	if message, ok := l.cfg.State.SecretFiles.declare(words); ok {
+		return message
+	}
 	if clusterLines[name] != nil {
 		words[0] = name
 		l.queueOwn(words, (*loader).applyCluster)

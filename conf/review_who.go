@@ -9,18 +9,18 @@ import (
 // logins tells of passwords that lack their other half.
 func (r *reviewer) logins() {
 	for _, s := range r.subjects() {
-		if s.AuthUser != nil && *s.AuthUser != "" && s.AuthPass == nil {
+		if s.AuthUser != nil && *s.AuthUser != "" && s.AuthPass == nil && r.state.SecretFiles.Find(AuthPassFile, s.line[len(s.line)-1]) == nil {
 			at, _ := r.option(s, "auth-user")
 			r.warn(at, aim{}, "user-without-password", "add `"+strings.Join(s.setting("auth-pass"), " ")+" <password>`",
 				"auth-user is set without auth-pass, so this Sentinel does not authenticate to the instances of %s", s.all)
 		}
 	}
-	if r.state.SentinelUser != "" && r.state.SentinelPass.Reveal() == "" {
+	if r.state.SentinelUser != "" && r.state.SentinelPass.Reveal() == "" && r.state.SecretFiles.Find(SentinelPassFile, "") == nil {
 		r.warn(r.find("sentinel", "sentinel-user"), aim{}, "user-without-password", "add `sentinel sentinel-pass <password>`",
 			"sentinel-user is set without sentinel-pass, so this Sentinel does not authenticate to its peers as that user")
 	}
 	at, locked := r.defaultUser()
-	if locked && r.state.SentinelPass.Reveal() == "" && r.state.RequirePass.Reveal() == "" {
+	if locked && r.state.PeerLogin().Password.Reveal() == "" {
 		r.warn(at, aim{}, "peers-without-password", "set `sentinel sentinel-pass <password>`, and sentinel-user if needed, on every Sentinel",
 			"this Sentinel requires a password but has none for its peers; Sentinels that share this configuration will reject each other")
 	}
@@ -28,6 +28,9 @@ func (r *reviewer) logins() {
 
 // defaultUser is the line `user default`, if there is one, and whether whoever connects has to log in.
 func (r *reviewer) defaultUser() (at place, locked bool) {
+	if r.state.SecretFiles.Find(RequirePassFile, "") != nil {
+		return place{}, true // the file overrides nopass
+	}
 	locked = r.state.RequirePass.Reveal() != ""
 	for _, s := range r.stated {
 		if s.words[0] != "user" || len(s.words) < 2 || s.words[1] != "default" {

@@ -17,6 +17,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/readlimit"
+	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
 	"gosentinel/internal/tlsconf"
@@ -33,6 +34,7 @@ type reach struct {
 	targets        []string // set by options: the Sentinels to begin with, in order
 	only           bool
 	user, password string
+	passwordFile   string
 	askPassword    bool
 	config         string
 
@@ -53,6 +55,7 @@ func (r *reach) register(c *cobra.Command) {
 	f.BoolVar(&r.only, "only", false, "query only this Sentinel, not its peers")
 	f.StringVar(&r.user, "user", "", "authenticate as this ACL `user`")
 	f.StringVarP(&r.password, "pass", "a", "", "`password`; visible to other users, so prefer REDISCLI_AUTH or --askpass")
+	f.StringVar(&r.passwordFile, "pass-file", "", "read the password from the first line of this `file`")
 	f.BoolVar(&r.askPassword, "askpass", false, "prompt for the password")
 	f.StringVar(&r.config, "config", "", "read the address, password and TLS settings from this sentinel.conf `file`")
 	f.BoolVar(&r.tls, "tls", false, "connect with TLS")
@@ -128,6 +131,16 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 	if c.Flags().Changed("pass") {
 		c.PrintErrln(visiblePassword)
 	}
+	if r.passwordFile != "" {
+		if c.Flags().Changed("pass") || r.askPassword {
+			return o, errors.New("--pass-file cannot be used with --pass or --askpass")
+		}
+		values, err := secretfile.Read("pass-file", r.passwordFile)
+		if err != nil {
+			return o, fmt.Errorf("--pass-file: %w", err)
+		}
+		o.Password = values[0].Reveal()
+	}
 	if r.askPassword {
 		c.PrintErr("Password: ")
 		typed, err := term.ReadPassword(int(os.Stdin.Fd()))
@@ -168,9 +181,9 @@ func (r *reach) readConfig(c *cobra.Command) error {
 	if port == 0 && s.UnixSocket != "" && !given("socket") {
 		r.socket = s.UnixSocket
 	}
-	r.password = cmp.Or(r.password, s.RequirePass.Reveal())
+	r.password = cmp.Or(r.password, cfg.State.DefaultPassword())
 	if secure {
-		r.tls, r.configTLS = true, daemon.TLSSettings(t)
+		r.tls, r.configTLS = true, daemon.TLSSettings(t.WithPassphrases(cfg.State.SecretFiles))
 	}
 	return nil
 }

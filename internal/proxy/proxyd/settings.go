@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/conf"
 	"gosentinel/internal/readlimit"
 	"gosentinel/internal/syntax"
 	"gosentinel/internal/tlsconf"
@@ -52,6 +53,10 @@ type Settings struct {
 	// When he is gone ParentGone is called, which ends ctx of Run. nil = nobody.
 	Parent     *net.UnixConn
 	ParentGone func()
+	// BorrowedCertificate says that the certificate for outgoing connections is the parent Sentinel's.
+	BorrowedCertificate bool
+
+	passwordFiles map[string]conf.SecretFile // by the option that takes the password inline
 }
 
 // TLS are the settings of encrypted connections.
