@@ -54,3 +54,9 @@ func TestMalformedValuesAreRefused(t *testing.T) {
 		assert.ErrorContains(t, err, want)
 	}
 }
+
+func TestOptionCheck(t *testing.T) {
+	assert.NoError(t, FindOption("gosentinel-max-lag").Check([]string{"1mb"}))
+	assert.ErrorContains(t, FindOption("gosentinel-max-lag").Check([]string{"much"}), "expected a size")
+	assert.Error(t, FindOption("parallel-syncs").Check([]string{"0"}), "a file accepts it, SENTINEL SET does not")
+}

@@ -1,6 +1,8 @@
 package conf
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -190,6 +192,18 @@ func (o *Option) Append(b []byte, all *Options) []byte {
 		return b
 	}
 	return o.append(b, all, func(b []byte, word string) []byte { return append(b, word...) })
+}
+
+// Check says why SENTINEL SET would refuse the values, or returns nil.
+func (o *Option) Check(values []string) error {
+	if len(values) != o.Values {
+		return errors.New(msgArgCount)
+	}
+	trial := DefaultOptions(1)
+	if _, ok := o.Set(&trial, values); ok {
+		return nil
+	}
+	return errors.New(cmp.Or(o.field.load(&optionReader{Options: &trial}, values), "SENTINEL SET does not accept this value"))
 }
 
 // load reads the values of a line; the message is that of a rejected one.

@@ -45,6 +45,11 @@ func (l *loader) warnUnmatched(ownLines []place) {
 			l.warnUnmatchedZone(words[1], all)
 		case words[0] == ownProxy && len(words) == 4 && lower(words[2]) == "master":
 			l.warnUnmatchedProxy(words[1], words[3])
+		case words[0] == ownProxy && len(words) == 4 && lower(words[2]) == "cluster":
+			if name := words[3]; !strings.ContainsAny(name, ":,.") && l.clusters[name] == nil && !l.all.hasFailed(name) {
+				l.warnAt(codeNoMatch, "proxy "+words[1]+" routes to cluster '"+name+"', which this Sentinel does not monitor",
+					"name a monitored cluster, or a node as <host>:<port>")
+			}
 		case g == nil:
 		case words[0] == "prefer-zone":
 			l.warnUnassignedZones(words[2], g)

@@ -102,7 +102,7 @@ func checkUsers(r *conf.Report, host *lookHost) {
 
 // checkTLS loads the certificates of the Sentinel and of its proxies.
 func checkTLS(r *conf.Report, host *lookHost) {
-	set := r.Config.Settings.TLS
+	set := *r.Config.Settings.TLS.WithPassphrases(r.Config.State.SecretFiles)
 	var paths []string
 	for _, path := range []*string{&set.CertFile, &set.KeyFile, &set.ClientCertFile, &set.ClientKeyFile, &set.CACertFile, &set.CACertDir} {
 		*path = host.path(*path)
