@@ -41,7 +41,8 @@ func (v value) equal(w value) bool {
 // Values are the general directives with their values. A Values is immutable;
 // the zero Values holds the defaults.
 type Values struct {
-	vals []value // as table; nil = sentinelDefaults
+	vals    []value  // as table; nil = sentinelDefaults
+	origins *origins // nil = nothing is configured
 }
 
 func (v Values) all() []value {
@@ -65,5 +66,5 @@ func (v Values) With(name string, words ...string) (Values, error) {
 		return v, &FatalError{Message: message}
 	}
 	vals[i] = set
-	return Values{vals}, nil
+	return Values{vals, v.origins}, nil
 }
