@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -55,11 +56,17 @@ func TestHelpListsSubcommands(t *testing.T) {
 // Rule: O-60.
 func TestSubcommandHelp(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, name := range subcommandNames {
+	names := slices.Clone(subcommandNames)
+	for _, parent := range Root(nil).Commands() {
+		for _, c := range parent.Commands() {
+			names = append(names, parent.Name()+" "+c.Name())
+		}
+	}
+	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
-			status, help, errs := runMain("/usr/bin/redis-sentinel", name, "--help")
+			status, help, errs := runMain(strings.Fields("/usr/bin/redis-sentinel " + name + " --help")...)
 			require.Zero(t, status, errs)
-			_, same, _ := runMain("/usr/bin/redis-sentinel", "help", name)
+			_, same, _ := runMain(strings.Fields("/usr/bin/redis-sentinel help " + name)...)
 			require.Equal(t, help, same)
 			requireFitsTerminal(t, help)
 			_, examples, _ := strings.Cut(strings.ReplaceAll(help, "\\\n", ""), "\nExamples:\n")
@@ -69,7 +76,9 @@ func TestSubcommandHelp(t *testing.T) {
 			for _, m := range found {
 				args := strings.Fields(m[1])
 				if name != "proxy" {
-					c := subcommand(Root(nil), name)
+					c, args, err := Root(nil).Find(append(strings.Fields(name), args...))
+					require.NoError(t, err, m[0])
+					c.SetIn(strings.NewReader("password"))
 					require.NoError(t, c.ParseFlags(args), m[0])
 					require.NoError(t, c.ValidateArgs(c.Flags().Args()), m[0])
 				} else if strings.HasPrefix(args[0], "--") {

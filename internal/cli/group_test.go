@@ -1,0 +1,260 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/resp"
+	"gosentinel/sentinel"
+)
+
+// scriptedGroup is Sentinels at 10.0.0.11 to 13 that monitor master m. They reply from
+// tables that a test can edit, and record every command that would change something.
+type scriptedGroup struct {
+	*fakes
+	mu      sync.Mutex
+	replies [3]map[string]resp.Value
+	changes []string
+}
+
+func runIDOf(i int) string { return strings.Repeat(string(rune('a'+i)), runIDLength) }
+
+func peerEntry(i int, more string) resp.Value {
+	return pairs(fmt.Sprintf("ip=10.0.0.%d port=26379 runid=%s flags=sentinel %s", 11+i, runIDOf(i), more))
+}
+
+const masterEntry = "name=m ip=10.1.0.1 port=6379 runid=r1 flags=master role-reported=master quorum=2 down-after-milliseconds=3000 num-other-sentinels=2"
+
+// newScriptedGroup starts the first running Sentinels of three.
+func newScriptedGroup(t *testing.T, running int) *scriptedGroup {
+	t.Helper()
+	g := &scriptedGroup{fakes: newFakes(t)}
+	for i := range running {
+		g.replies[i] = map[string]resp.Value{
+			"ping": resp.Status("PONG"), "info": resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n"), "sentinel myid": resp.Str(runIDOf(i)),
+			"sentinel masters": resp.List(pairs(masterEntry)), "sentinel master m": pairs(masterEntry),
+			"sentinel sentinels m": resp.List(peerEntry((i+1)%3, ""), peerEntry((i+2)%3, "")),
+			"sentinel set":         resp.OK, "sentinel forget": resp.OK,
+		}
+		require.NoError(t, g.Serve(fmt.Sprintf("10.0.0.%d:26379", 11+i), func(args []string) []resp.Value {
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			key := strings.ToLower(strings.Join(args, " "))
+			if len(args) > 3 && slices.Contains([]string{"SET", "FORGET", "MAINTENANCE"}, args[1]) {
+				g.changes, key = append(g.changes, fmt.Sprintf("%d: %s", i, strings.Join(args[1:], " "))), "sentinel "+strings.ToLower(args[1])
+			}
+			if v, ok := g.replies[i][key]; ok {
+				return []resp.Value{v}
+			}
+			return []resp.Value{resp.Err("ERR unknown subcommand")}
+		}))
+	}
+	return g
+}
+
+// reply sets the reply to a command on the given Sentinels, or on all that are running.
+func (g *scriptedGroup) reply(command string, v resp.Value, only ...int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i, table := range g.replies {
+		if table != nil && (len(only) == 0 || slices.Contains(only, i)) {
+			table[command] = v
+		}
+	}
+}
+
+// run returns the output of a command line, stderr last, and the changes that it sent.
+func (g *scriptedGroup) run(t *testing.T, want int, line string) (output string, changes []string) {
+	t.Helper()
+	status, out, errs := g.call(t, append(strings.Fields(line), "-h", "10.0.0.11")...)
+	require.Equal(t, want, status, "%s\n%s%s", line, out, errs)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	changes, g.changes = g.changes, nil
+	return out + errs, changes
+}
+
+func (g *scriptedGroup) refuses(t *testing.T, status int, line, reason string) {
+	t.Helper()
+	out, changes := g.run(t, status, line)
+	require.Contains(t, out, reason, line)
+	require.Empty(t, changes, line)
+}
+
+// Rule: O-110, O-111.
+func TestGroupCommandsValidateFirst(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	for line, reason := range map[string]string{
+		"config":                                   "missing subcommand",
+		"maintenance of m":                         `unknown subcommand "of"`,
+		"config set m":                             "missing argument OPTION",
+		"config set m quorum 3 down-after 5x":      `invalid value "5x" for down-after-milliseconds`,
+		"config set m down-after 0":                `invalid value "0"`,
+		"config set m quorum 3 quorom 3":           `unknown option "quorom"`,
+		"config set m quorum 3 quorum=2":           "quorum is given twice",
+		"config set m candidate 10.1.0.2:6379":     "takes 2 values",
+		"config set m lost-master maybe":           `invalid value "maybe"`,
+		"config set m loglevel debug":              "give --global",
+		"config set --global port 1":               "not a setting that can be changed at run time",
+		"config set --global loglevel loud":        `invalid value "loud"`,
+		"config set m auth-pass -":                 "standard input has no value",
+		"maintenance on":                           "missing argument MASTER",
+		"maintenance on m --all":                   "not both",
+		"maintenance on *":                         "use --all",
+		"maintenance on m --for 25h":               "between 1s and 24h",
+		"forget replica m 10.1.0.2:70000":          "invalid address",
+		"forget sentinel --all":                    "missing argument HOST:PORT or ID",
+		"forget sentinel m 10.0.0.13 10.0.0.14:80": "unexpected argument",
+	} {
+		g.refuses(t, statusUsage, line, reason)
+	}
+	for line, reason := range map[string]string{
+		"config set m down-after 5s quorum 4":      "knows only 3 Sentinels",
+		"config set m cluster-repair yes":          "does not apply to a master",
+		"config set --global announce-ip 10.0.0.9": "add --only",
+		"config set other quorum 2":                `does not monitor a master named "other"`,
+		"config get m quorom":                      `matches "quorom"`,
+	} {
+		g.refuses(t, statusNotSo, line, reason)
+	}
+}
+
+func settingRows(rows ...string) resp.Value {
+	var all []resp.Value
+	for _, row := range rows {
+		all = append(all, pairs("source=config-file settable=yes "+row))
+	}
+	return resp.List(all...)
+}
+
+// Rule: O-110, O-111.
+func TestConfigComparesSentinels(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	rows := func(downAfter, fingerprint, port string) resp.Value {
+		return settingRows("master=m name=quorum value=2", "master=m name=down-after-milliseconds "+downAfter,
+			"master=m name=auth-pass secret=yes value=sha256:"+fingerprint, "master=m name=gosentinel-max-lag value=1000",
+			"master=m name=gosentinel-refused-after value=0 source=default", "name=port local=yes value="+port)
+	}
+	g.reply("sentinel settings", rows("value=3000", "11111111", "1"), 0)
+	g.reply("sentinel settings", rows("value=5000 source=runtime", "22222222", "2"), 1)
+	g.reply("info", resp.Str("redis_version:7.0.15\r\n"), 2)
+	get, _ := g.run(t, 0, "config get m")
+	diff, _ := g.run(t, statusNotSo, "config diff")
+	golden(t, "config.txt", get+"\n"+diff)
+	out, _ := g.run(t, 0, "config get m auth-* --json")
+	require.NotContains(t, out, "sha256")
+	var r configReport
+	require.NoError(t, json.Unmarshal([]byte(out), &r))
+	require.Len(t, r.Settings, 1)
+	require.True(t, r.Settings[0].Differs)
+
+	g = newScriptedGroup(t, 2)
+	out, _ = g.run(t, statusPartial, "config diff m")
+	require.Contains(t, out, "could not query 1 of 3 Sentinels: 10.0.0.13:26379")
+	g.reply("sentinel masters", resp.List(), 1)
+	out, _ = g.run(t, statusNotSo, "config diff m")
+	require.Regexp(t, `monitor +no +\S+ +10.0.0.12:26379`, out)
+}
+
+// Rule: O-110, O-111.
+func TestConfigSetReportsEachSentinel(t *testing.T) {
+	g := newScriptedGroup(t, 2)
+	g.reply("info", resp.Str("redis_version:7.0.15\r\n"), 1)
+	out, changes := g.run(t, statusPartial, "config set m down-after=1.5s failover-limit 2 60000 quorum 2")
+	require.Equal(t, []string{"0: SET m down-after-milliseconds 1500 gosentinel-failover-limit 2 60000", "1: SET m down-after-milliseconds 1500"}, changes)
+	require.Regexp(t, `10.0.0.12:26379 +skipped .*does not support gosentinel-failover-limit`, out)
+	require.Regexp(t, `10.0.0.13:26379 +failed +unreachable`, out)
+	g.refuses(t, statusPartial, "config set m down-after 5s --dry-run", "3000 -> 5000")
+
+	g = newScriptedGroup(t, 3)
+	g.reply("sentinel settings", settingRows("master=m name=notification-script value=", "master=m name=auth-pass secret=yes settable=no"))
+	g.refuses(t, statusNotSo, "config set m quorum 3 auth-pass x", "auth-pass cannot be changed at run time")
+	g.reply("sentinel set", resp.Err("ERR Notification script seems non existing or non executable"), 0)
+	out, changes = g.run(t, statusNotSo, "config set m quorum 3 notification-script /x")
+	require.Equal(t, []string{"0: SET m notification-script /x quorum 3"}, changes, "the others are left alone")
+	require.Contains(t, out, "not attempted")
+}
+
+// Rule: O-112.
+func TestMaintenanceReachesEverySentinel(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	g.reply("sentinel maintenance", resp.OK)
+	g.reply("sentinel maintenance m", pairs("maintenance=yes remaining-ms=600000"), 0, 1)
+	g.reply("sentinel maintenance m", pairs("maintenance=no remaining-ms=0"), 2)
+	_, changes := g.run(t, 0, "maintenance on m --for 10m")
+	require.Equal(t, []string{"0: MAINTENANCE m ON 600", "2: MAINTENANCE m ON 600"}, changes, "the change was forwarded only to the second")
+
+	g.reply("sentinel maintenance m", pairs("maintenance=no remaining-ms=0"), 1)
+	g.reply("sentinel maintenance", resp.Err("NOPERM denied"), 1, 2)
+	out, _ := g.run(t, statusPartial, "maintenance on --all")
+	require.Contains(t, out, "can still fail over m")
+
+	g.reply("sentinel maintenance", resp.Err("ERR Maintenance would not be effective: 2 of 3. Add FORCE to continue anyway"), 0)
+	out, changes = g.run(t, statusNotSo, "maintenance on m")
+	require.Len(t, changes, 1)
+	require.Contains(t, out, "Add --force")
+}
+
+// Rule: O-113.
+func TestForgetSentinelCommand(t *testing.T) {
+	g := newScriptedGroup(t, 2)
+	g.refuses(t, statusNotSo, "forget sentinel m 10.0.0.12:26379 --force", "still running")
+	g.refuses(t, statusNotSo, "forget sentinel m aaaaaaaa", "still running")
+	g.refuses(t, statusTimeout, "forget sentinel m 10.0.0.13 --timeout 1ms", "to be unresponsive for 30 s")
+
+	for i := range 2 {
+		g.reply("sentinel sentinels m", resp.List(peerEntry(1-i, ""), peerEntry(2, "flags=sentinel,s_down last-hello-message=31000")), i)
+	}
+	g.reply("sentinel master m", pairs(masterEntry+" quorum=3"), 1)
+	g.refuses(t, statusNotSo, "forget sentinel m cccccccc", "left with 2 Sentinels but needs a quorum of 3")
+	g.reply("sentinel master m", pairs(masterEntry+" flags=master,failover_in_progress"), 1)
+	g.refuses(t, statusNotSo, "forget sentinel m cccccccc --force", "is in progress")
+	g.reply("sentinel master m", pairs(masterEntry))
+
+	g.reply("sentinel forget", resp.Err("NOQUORUM 1 of 3 Sentinels usable. Add FORCE to continue anyway"), 0)
+	out, changes := g.run(t, statusNotSo, "forget sentinel m cccccccc")
+	require.Len(t, changes, 1)
+	require.Contains(t, out, "Add --force")
+
+	g.reply("sentinel forget", resp.OK, 0)
+	g.reply("sentinel forget", resp.Err("ERR No such Sentinel"), 1) // already forwarded
+	out, changes = g.run(t, 0, "forget sentinel --all 10.0.0.13:26379")
+	require.Equal(t, []string{"0: FORGET * SENTINEL " + runIDOf(2), "1: FORGET * SENTINEL " + runIDOf(2)}, changes)
+	require.Contains(t, out, "losing one prevents failover")
+}
+
+// Rule: O-113.
+func TestForgetReplicaNeedsAMaster(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	g.reply("sentinel replicas m", resp.List(pairs("ip=10.1.0.2 port=6379 flags=slave,s_down")))
+	g.reply("sentinel master m", pairs(masterEntry+" flags=master,s_down"), 2)
+	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2", "a failover may need 10.1.0.2:6379")
+	out, changes := g.run(t, 0, "forget replica m 10.1.0.2 --force")
+	require.Len(t, changes, 3)
+	require.Contains(t, out, "has no other replica")
+}
+
+// Rule: O-114.
+func TestStatusListsMembers(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	e := explained("m", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted", "10.1.0.3:6379 rejected", "10.1.0.4:6379 eligible")
+	replicas := e.Reasons[1].Sub
+	replicas[0].Data["lag_bytes"], replicas[1].Data["lag_bytes"], replicas[1].Data["because"] = 1536, 7, "it is down"
+	g.reply("sentinel explain m json", asJSON(t, e))
+	const follows = " port=6379 role-reported=slave master-host=10.1.0.1 master-port=6379 master-link-status=ok"
+	g.reply("sentinel replicas m", resp.List(pairs("ip=10.1.0.3 runid=r3 flags=slave,s_down"+follows), pairs("ip=10.1.0.2 runid=r2 flags=slave"+follows),
+		pairs("ip=10.1.0.5 runid=r5 flags=slave"+follows+" master-host=10.9.9.9")))
+	cached := func(text string) resp.Value { return resp.List(resp.Int(5), resp.Str(text)) }
+	g.reply("sentinel info-cache m", resp.List(resp.Str("m"), resp.List(cached("run_id:r1\r\nredis_version:7.0.15\r\n"),
+		cached("run_id:r2\r\nredis_version:7.2.4\r\nvalkey_version:9.1.0\r\n"))))
+	g.reply("sentinel proxy", resp.List(pairs("id=app name=m listen=0.0.0.0:6390 read-only-listen=10.0.0.12:6391 state=writes clients=4 read-only-clients=1"),
+		pairs("id=other name=n listen=:6392 state=writes")), 1)
+	out, _ := g.run(t, 0, "status m")
+	golden(t, "members.txt", out)
+}
