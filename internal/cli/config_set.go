@@ -28,13 +28,14 @@ type configChange struct {
 func (w *world) configSet() *cobra.Command {
 	var o configChange
 	c := &cobra.Command{
-		Use:   "set MASTER|CLUSTER|--global OPTION VALUE...",
+		Use:   "set MASTER|--global OPTION VALUE...",
 		Short: "Change settings on all Sentinels",
-		Long: "Validates the options, sets them on every Sentinel, and reports the result for\n" +
-			"each. Times and sizes can have units, as in 5s or 1mb. OPTION=VALUE also works,\n" +
-			"and the gosentinel- prefix and the -milliseconds suffix are optional. Give - as\n" +
-			"a password to read it from standard input. If a Sentinel is unreachable, the\n" +
-			"others are still changed; repeat the command when it is back.",
+		Long: "Validates options of a master or cluster, sets them on every Sentinel, and\n" +
+			"reports the result for each. If a Sentinel is unreachable, the others are still\n" +
+			"changed; repeat the command when it is back.\n\n" +
+			"Times and sizes can have units, as in 5s or 1mb. OPTION=VALUE also works, and\n" +
+			"the gosentinel- prefix and the -milliseconds suffix are optional. Give - as a\n" +
+			"password to read it from standard input.",
 		Example: `  # Change two options
   gosentinel config set mymaster down-after 5s failover-timeout 1m
 

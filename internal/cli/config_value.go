@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -129,8 +130,9 @@ func parseAssignments(c *cobra.Command, args []string, global bool) (all []assig
 				return nil, err
 			}
 		}
+		typed := a.display(a.text())
 		if err := a.normalize(); err != nil {
-			return nil, fmt.Errorf("invalid value %q for %s: %w", a.display(a.text()), a.name, err)
+			return nil, fmt.Errorf("invalid value %q for %s: %w", typed, a.name, err)
 		}
 		all = append(all, a)
 	}
@@ -189,7 +191,7 @@ func (a *assignment) normalize() (err error) {
 	}
 	scratch := conf.DefaultOptions(1)
 	if _, ok := a.option.Set(&scratch, values); !ok {
-		return errors.New("see gosentinel.conf(5) for the accepted values")
+		return cmp.Or(a.option.Check(values), errors.New("see gosentinel.conf(5) for the accepted values"))
 	}
 	// Removing an entry from a list leaves nothing to read back.
 	switch canonical := string(a.option.Append(nil, &scratch)); {

@@ -27,13 +27,13 @@ func (w *world) forgetSentinel() *cobra.Command {
 	var o removal
 	target := sentinelTarget{removal: &o}
 	c := &cobra.Command{
-		Use:   "sentinel MASTER|CLUSTER|--all HOST:PORT|ID",
+		Use:   "sentinel MASTER|--all HOST:PORT|ID",
 		Short: "Remove a stopped Sentinel",
 		Long: "Removes a Sentinel from all the others, so that it no longer counts toward the\n" +
 			"majority. Stop it first; the command waits until it has been unresponsive for\n" +
 			"30 seconds and is marked as down. It refuses a running Sentinel, and a removal\n" +
 			"that lacks a majority or would leave fewer Sentinels than the quorum.",
-		Example: `  # By address, for one master
+		Example: `  # By address, for one master or cluster
   gosentinel forget sentinel mymaster 10.0.0.13:26379
 
   # By run ID, for every master

@@ -56,6 +56,7 @@ func newRoot(name string, start func()) *cobra.Command {
 	root.SetHelpCommand(helpCommand())
 	root.InitDefaultHelpCmd()
 	renameExamples(root, name)
+	acceptCommonForms(root)
 	return root
 }
 

@@ -81,7 +81,7 @@ func (s *session) open(ctx context.Context) error {
 	var refused []error
 	for _, address := range s.reach.addresses() {
 		if _, err := s.Ask(ctx, address, "PING"); err != nil && survey.Code(err) != "NOPERM" {
-			refused = append(refused, err)
+			refused = append(refused, withTLSAdvice(err))
 			continue
 		}
 		s.first = address
