@@ -80,6 +80,7 @@ var rooms = map[string]room{
 	"internal/history": {own: []string{"sentinel", "internal/escape", "internal/observer", "internal/plural", "internal/resp"}},
 	"internal/web":     {own: []string{"conf", "sentinel", "internal/escape", "internal/history", "internal/observer"}},
 	"internal/page":    {},
+	"internal/drain":   {pure: true},
 	"internal/survey":  {own: []string{"internal/tlsdiag", "cluster", "quorum", "replication", "sentinel", "internal/escape", "internal/plural", "internal/reply"}, foreign: []string{"github.com/redis/go-redis/v9"}},
 	"internal/doctor":  {pure: true, own: []string{"quorum", "internal/plural", "internal/reply"}},
 	"internal/cli": {own: []string{"quorum", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "conf", "sentinel", "internal/daemon", "internal/escape", "internal/tlsconf",
