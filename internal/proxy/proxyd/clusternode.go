@@ -1,6 +1,7 @@
 package proxyd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -51,9 +52,9 @@ type opinion struct {
 }
 
 // run asks n until ctx ends.
-func (n *clusterNode) run(ctx context.Context, keys *keys, user, password string, tell chan<- opinion) {
+func (n *clusterNode) run(ctx context.Context, keys *keys, tell chan<- opinion) {
 	for ctx.Err() == nil {
-		err := n.converse(ctx, keys, user, password, tell)
+		err := n.converse(ctx, keys, tell)
 		select {
 		case tell <- opinion{from: n, err: err}:
 		case <-ctx.Done():
@@ -72,7 +73,7 @@ func (n *clusterNode) rest(ctx context.Context) {
 }
 
 // converse asks on one connection until that fails.
-func (n *clusterNode) converse(ctx context.Context, keys *keys, user, password string, tell chan<- opinion) error {
+func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opinion) error {
 	conn, err := keys.dial(ctx, n.addr, keys.now.Load().master)
 	if err != nil {
 		return err
@@ -80,13 +81,10 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, user, password s
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	c := &asker{conn: conn, patience: nodeTimeout}
-	if password != "" {
-		words := []string{"AUTH", password}
-		if user != "" {
-			words = []string{"AUTH", user, password}
-		}
-		if _, err := c.do(words...); err != nil {
-			return err
+	var rejected error // the default user may still allow the queries
+	if words := keys.login.Load().command(); words != nil {
+		if _, rejected = c.do(words...); c.broken {
+			return rejected
 		}
 	}
 	o := opinion{from: n}
@@ -103,7 +101,7 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, user, password s
 	for {
 		v, err := c.do("CLUSTER", "NODES")
 		if err != nil {
-			return err
+			return cmp.Or(rejected, err)
 		}
 		if o.nodes, err = cluster.ParseNodes(v.Str); err != nil {
 			return err
@@ -123,6 +121,23 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, user, password s
 		o.timeout = 0
 		n.rest(ctx)
 	}
+}
+
+// serverLogin is the proxy's own login to data servers. Connections that carry client commands
+// never use it.
+type serverLogin struct{ user, password string }
+
+func (s *Settings) serverLogin() *serverLogin { return &serverLogin{s.ClusterUser, s.ClusterPassword} }
+
+// command returns the AUTH command, or nil if there is no password.
+func (l *serverLogin) command() []string {
+	switch {
+	case l == nil || l.password == "":
+		return nil
+	case l.user == "":
+		return []string{"AUTH", l.password}
+	}
+	return []string{"AUTH", l.user, l.password}
 }
 
 // asker is a connection on which one question follows the answer to the last.

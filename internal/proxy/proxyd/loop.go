@@ -20,7 +20,6 @@ const (
 	forgetAfter   = time.Minute      // a Sentinel that is not there, and that no other knows
 	sentinelsMost = 64
 	askGap        = 5 * time.Millisecond
-	refusalsMost  = 100                    // errors of Sentinels that are told, each once
 	shortHold     = 100 * time.Millisecond // a wait that is not worth a line in the log
 	leaseLeast    = 200 * time.Millisecond
 	leaseMost     = time.Second
@@ -47,7 +46,6 @@ type loop struct {
 	byHand    byHand
 	leaving   chan bool // whether another process takes over, which is answered there
 	leaves    bool      // it does
-	refusals  map[string]bool
 
 	// What the engine has.
 	master           engine.Node
@@ -63,7 +61,7 @@ func newLoop(set *Settings, keys *keys, log *slog.Logger) *loop {
 		length = leaseLeast
 	}
 	return &loop{
-		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: rand.Text(), refusals: map[string]bool{},
+		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: rand.Text(),
 		heard: make(chan heard), passed: make(chan guard.Passed, 1), leaving: make(chan bool), readOnly: len(set.ReadOnly) > 0,
 	}
 }
@@ -174,7 +172,7 @@ func (l *loop) watch(ctx context.Context, addr string, seed bool) {
 		return
 	}
 	ctx, end := context.WithCancel(ctx)
-	s := &sentinel{addr: addr, keys: l.keys, seed: seed, end: end, listed: time.Now()}
+	s := &sentinel{addr: addr, keys: l.keys, seed: seed, end: end, listed: time.Now(), problems: problems{}}
 	l.sentinels = append(l.sentinels, s)
 	go s.run(ctx, l.heard)
 }
@@ -253,7 +251,7 @@ func (l *loop) hear(ctx context.Context, h heard) {
 		s.conn, s.asked, s.looks, s.runID, s.refuses = h.conn, nil, nil, "", false
 		s.servers = serverReport{runIDs: s.servers.runIDs}
 		s.greet(l.set)
-	case h.read && h.value.Kind == resp.Push:
+	case h.read && h.value.Kind == resp.Push && !s.confirmsSubscription(h.value):
 		if e := h.value.Elems; len(e) == 3 && e[0].Str == "message" && s.runID != "" && slices.Contains(strings.Fields(e[2].Str), l.set.Master) {
 			l.step(ctx, guard.Bell{Source: s.runID})
 		}
@@ -262,6 +260,9 @@ func (l *loop) hear(ctx context.Context, h heard) {
 		s.asked = s.asked[1:]
 		l.answer(ctx, s, what, h.value)
 	case !h.read:
+		if h.mute && ctx.Err() == nil {
+			s.problems.unreachable(l.log, s.addr, h.over)
+		}
 		if s.conn != nil && s.runID != "" {
 			l.step(ctx, guard.Lost{Source: s.runID})
 		}
@@ -298,12 +299,13 @@ func (l *loop) forget(s *sentinel) {
 func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) {
 	what := to.what
 	// Only the read-only endpoint requires SENTINEL REPLICAS, so existing ACLs may not allow it.
-	if v.Kind == resp.Error && (what != askReplicas || l.readOnly) {
-		s.refuses = true
-		if text := s.addr + ": " + v.Str; !l.refusals[text] && len(l.refusals) < refusalsMost {
-			l.refusals[text] = true
-			l.log.Warn("Sentinel rejected a request from the proxy; check sentinel-user, sentinel-pass and the ACL", "address", s.addr, "error", v.Str)
+	if what != askReplicas || l.readOnly {
+		s.refuses = s.refuses || v.Kind == resp.Error
+		key := problemKey{request: true, what: what}
+		if what == askLook {
+			key.step = len(s.looks)
 		}
+		s.problems.replied(l.log, s.addr, l.set.Master, key, v)
 	}
 	switch {
 	case what == askLook:
@@ -319,8 +321,8 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 	case v.Kind == resp.Error:
 	case what == askKind:
 		s.original = !strings.Contains(v.Str, "gosentinel_version:")
-		if s.original && s.conn != nil {
-			_, _ = s.conn.Write(resp.AppendCommand(nil, "SUBSCRIBE", "+try-failover", "+promoted-slave", "+switch-master")) // as in ask
+		if s.original {
+			s.ask(askEvents, "SUBSCRIBE", "+try-failover", "+promoted-slave", "+switch-master")
 		}
 	case what == askRunID:
 		// One Sentinel may have two addresses here, and has one promise to give.

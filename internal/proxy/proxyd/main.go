@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/filewatch"
 	"gosentinel/internal/proxy/engine"
 )
 
@@ -81,6 +82,12 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 // arrived is closed when those of the former process are here: till then none can take over.
 func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arrived <-chan struct{}) bool {
 	var successors chan successor
+	var files watchedFiles
+	var poll <-chan time.Time
+	if !s.child { // a Sentinel watches the files of its children
+		files.follow(&s.set)
+		poll = time.Tick(filewatch.Interval)
+	}
 	for ctx.Err() == nil {
 		var again <-chan time.Time
 		if s.missing {
@@ -99,15 +106,29 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 				return true
 			}
 		case next := <-reload:
-			if err := s.reload(asking, next); err != nil {
-				s.log.Warn("configuration reload failed; keeping the current settings", "error", err)
-			} else {
-				s.log.Info("configuration reloaded")
+			nextFiles := files
+			nextFiles.follow(&next)
+			if s.tryReload(asking, next) {
+				files = nextFiles
+			}
+		case <-poll:
+			if next, changed := files.poll(s.set, s.log); changed {
+				s.tryReload(asking, next)
 			}
 		case <-ctx.Done():
 		}
 	}
 	return false
+}
+
+// tryReload applies next, logs the outcome and reports whether it succeeded.
+func (s *server) tryReload(ctx context.Context, next Settings) bool {
+	if err := s.reload(ctx, next); err != nil {
+		s.log.Warn("configuration reload failed; keeping the current settings", "error", err)
+		return false
+	}
+	s.log.Info("configuration reloaded")
+	return true
 }
 
 // drain closes each client as soon as he is owed nothing, and waits for that as long as it may.
@@ -154,6 +175,10 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	}
 	s := &server{set: *set, log: log, keys: &keys{}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
 	s.keys.now.Store(configs)
+	s.keys.login.Store(set.serverLogin())
+	if set.BorrowedCertificate {
+		s.keys.gate = newCertificateGate(set, s.keys, log)
+	}
 	configs.logWarnings(log)
 	err = s.startEngine(set)
 	if err == nil {
@@ -230,6 +255,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 		}
 	}
 	configs.logWarnings(s.log)
+	s.keys.login.Store(next.serverLogin())
 	s.doors, s.set = doors, next
 	s.doors.open()
 	s.engine.SetLimits(s.applyMemoryLimits())

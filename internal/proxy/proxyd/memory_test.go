@@ -20,7 +20,7 @@ func TestBufferLimitOptions(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []int64{want, want}, []int64{s.ClientBuffer, s.TotalBuffer})
 	}
-	for _, text := range []string{"0", "63kb", "1025gb", "mb", "-1mb", "1.5gb", "1tb", "17179869185gb"} {
+	for _, text := range []string{"0", "63kb", "1025gb", "mb", "-1mb", "1,5gb", "2tb", "17179869185gb"} {
 		_, err := parseWith("--total-buffer-limit " + text)
 		require.ErrorContains(t, err, "--total-buffer-limit: expected a size from 64kb to 1024gb", text)
 	}

@@ -16,8 +16,12 @@ import (
 
 const secureTimeout = time.Second // of Sentinels and nodes of a cluster, connecting included
 
-// keys are what encrypted connections need, by the newest settings.
-type keys struct{ now atomic.Pointer[configs] }
+// keys are the certificates and the login for connections, by the newest settings.
+type keys struct {
+	now   atomic.Pointer[configs]
+	login atomic.Pointer[serverLogin] // read for each new connection
+	gate  *certificateGate            // nil if the client certificate is the proxy's own
+}
 
 // configs are for each kind of connection; nil is for plain ones.
 //
@@ -76,6 +80,9 @@ func (k *configs) logWarnings(log *slog.Logger) {
 func (k *keys) dialMaster(to netip.AddrPort) (sockets.Socket, error) {
 	s, err := sockets.Dial(to)
 	if config := k.now.Load().master; err == nil && config != nil {
+		if k.gate != nil {
+			config = k.gate.restrict(config, to)
+		}
 		s = s.Encrypt(tls.Client, config)
 	}
 	return s, err

@@ -39,6 +39,7 @@ type sentinel struct {
 	looks    []resp.Value // its answers to guard.Looks so far
 	listed   time.Time    // when another last told of it
 	servers  serverReport
+	problems problems
 }
 
 // connected reports whether the Sentinel is connected and has identified itself.
@@ -62,6 +63,9 @@ const (
 	askMaster
 	askSentinels
 	askReplicas
+	askHello
+	askBell   // the subscription to bell
+	askEvents // the subscription to the events of a Redis Sentinel
 )
 
 // heard is what the goroutine of a sentinel tells the loop.
@@ -71,11 +75,14 @@ type heard struct {
 	over  error      // nil = it goes on
 	value resp.Value // what it has sent
 	read  bool       // value is set
+	mute  bool       // the connection is over, and nothing was received on it
 }
 
 // run keeps a connection to s until ctx ends.
 func (s *sentinel) run(ctx context.Context, tell chan<- heard) {
+	var cause diagnosis
 	for gap := redialFirst; ; gap = min(2*gap, redialMost) {
+		replied := false
 		conn, err := s.keys.dialSentinel(ctx, s.addr)
 		if err == nil {
 			gap = redialFirst
@@ -83,10 +90,17 @@ func (s *sentinel) run(ctx context.Context, tell chan<- heard) {
 				conn.Close()
 				return
 			}
-			err = s.read(ctx, conn, tell)
+			err = s.read(ctx, conn, tell, &replied)
 			conn.Close()
 		}
-		if !send(ctx, tell, heard{from: s, over: err}) {
+		// A lost connection is not logged: the next attempt shows whether there is a problem, and which.
+		mute := !replied && !errors.Is(err, net.ErrClosed)
+		if mute {
+			err = cause.explain(ctx, s.addr, err, s.keys.now.Load().sentinels != nil)
+		} else {
+			cause = diagnosis{}
+		}
+		if !send(ctx, tell, heard{from: s, over: err, mute: mute}) {
 			return
 		}
 		select {
@@ -98,7 +112,7 @@ func (s *sentinel) run(ctx context.Context, tell chan<- heard) {
 }
 
 // read tells all that comes, until the connection ends.
-func (s *sentinel) read(ctx context.Context, conn net.Conn, tell chan<- heard) error {
+func (s *sentinel) read(ctx context.Context, conn net.Conn, tell chan<- heard, replied *bool) error {
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
 	buf, part := make([]byte, 0, 4096), make([]byte, 4096)
@@ -119,7 +133,7 @@ func (s *sentinel) read(ctx context.Context, conn net.Conn, tell chan<- heard) e
 			if err != nil {
 				return err
 			}
-			buf = buf[n:]
+			buf, *replied = buf[n:], true
 			if !send(ctx, tell, heard{from: s, value: v, read: true}) {
 				return ctx.Err()
 			}
@@ -162,13 +176,17 @@ func (s *sentinel) greet(set *Settings) {
 		}
 		hello = append(hello, "AUTH", user, set.Password)
 	}
-	s.ask(askNothing, append(hello, "SETNAME", "gosentinel-proxy")...)
+	s.ask(askHello, append(hello, "SETNAME", "gosentinel-proxy")...)
 	s.ask(askKind, "INFO", "server")
 	s.ask(askRunID, "SENTINEL", "MYID")
-	s.ask(askNothing, "PING") // what SUBSCRIBE answers is a push
-	if s.conn != nil {
-		_, _ = s.conn.Write(resp.AppendCommand(nil, "SUBSCRIBE", bell)) // as in ask: its goroutine finds out
-	}
+	s.ask(askNothing, "PING")
+	s.ask(askBell, "SUBSCRIBE", bell)
+}
+
+// confirmsSubscription reports whether a push is the reply to the oldest request. SUBSCRIBE is
+// answered by a push if it succeeds, and by an ordinary error otherwise.
+func (s *sentinel) confirmsSubscription(push resp.Value) bool {
+	return len(s.asked) > 0 && (s.asked[0].what == askBell || s.asked[0].what == askEvents) && len(push.Elems) > 0 && push.Elems[0].Str == "subscribe"
 }
 
 // millisOf reads a number of milliseconds; 0 if it is none.

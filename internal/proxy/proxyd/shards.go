@@ -104,7 +104,7 @@ func (l *shards) watch(ctx context.Context, addr string, seed bool) {
 	n := &clusterNode{addr: addr, seed: seed, end: end, ask: make(chan struct{}, 1), listed: time.Now()}
 	n.pause.Store(int64(nodePeriod))
 	l.nodes = append(l.nodes, n)
-	go n.run(ctx, l.keys, l.set.ClusterUser, l.set.ClusterPassword, l.heard)
+	go n.run(ctx, l.keys, l.heard)
 }
 
 // errElsewhere is why what a node says is not used: clients would be led to the data of others.
@@ -327,14 +327,7 @@ func (l *shards) hold() time.Duration {
 //
 // Rule: P-8.
 func (l *shards) change(ctx context.Context, set *Settings) {
-	login := set.ClusterUser != l.set.ClusterUser || set.ClusterPassword != l.set.ClusterPassword
 	l.set, l.resolver.rules = set, set.Map
-	if login {
-		for _, n := range l.nodes {
-			n.end() // it is asked anew
-		}
-		l.nodes = nil
-	}
 	for _, n := range l.nodes {
 		n.seed = slices.Contains(set.seeds(), n.addr)
 	}
