@@ -66,6 +66,7 @@ func (s *startup) assemble() (*service, error) {
 	if err != nil {
 		return nil, err
 	}
+	applyPasswordFiles(users, s.conf.State.SecretFiles, s.log)
 	if err := s.loadTLS(); err != nil {
 		return nil, err
 	}
@@ -130,7 +131,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 		StateFile:        s.absolute(s.conf.State.StateFile),
 		Values:           s.conf.Values,
 		Users:            func() []string { return server.UserLines() },
-		Hears:            p.proxies.UpdateCredentials,
+		Hears:            p.proxies.UpdateState,
 		StrictDurability: s.conf.State.StrictDurability,
 		Umask:            s.umask,
 		Trusted:          s.trusted,

@@ -52,6 +52,7 @@ func (p *service) run() int {
 	if p.tls != nil {
 		go p.tls.watch(p.ctx, p.log)
 	}
+	go p.watchSecrets()
 	if os.Getenv("GOGC") == "" {
 		go process.TuneGC(p.ctx)
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,9 @@ type tlsKeys struct {
 	set     conf.TLS
 	files   filewatch.Watcher
 	current atomic.Pointer[tlsPair]
+
+	passphrases atomic.Pointer[conf.SecretFiles] // once reloaded, they override those of set
+	reloading   sync.Mutex                       // keeps an older result from replacing a newer one
 }
 
 // tlsPair is what was made of the files at one moment.
@@ -44,7 +48,7 @@ type tlsPair struct {
 //
 // Rule: C-73.
 func (s *startup) loadTLS() error {
-	set := s.set.TLS
+	set := *s.set.TLS.WithPassphrases(s.conf.State.SecretFiles)
 	if set.Port == 0 && !set.Replication && !set.Cluster {
 		return nil
 	}
@@ -130,6 +134,8 @@ func (k *tlsKeys) expiry() map[string]time.Time {
 //
 // Rule: R-6.
 func (k *tlsKeys) reload(log *slog.Logger) {
+	k.reloading.Lock()
+	defer k.reloading.Unlock()
 	pair, err := k.load()
 	if err != nil {
 		log.Warn("Failed to reload the changed TLS files; keeping the previous certificates: " + err.Error())
@@ -149,6 +155,9 @@ func (p *tlsPair) logWarnings(log *slog.Logger) {
 // load makes both configurations from the settings and files.
 func (k *tlsKeys) load() (*tlsPair, error) {
 	set := &k.set
+	if files := k.passphrases.Load(); files != nil {
+		set = set.WithPassphrases(*files)
+	}
 	if set.CertFile == "" {
 		return nil, abort{tlsNoCert}
 	}

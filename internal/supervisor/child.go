@@ -9,8 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -36,6 +38,9 @@ const (
 
 	parentFile = 3 // the child's descriptor that ends with the parent
 
+	// borrowedEnv carries proxyd.Settings.BorrowedCertificate, which is not an option, to a child.
+	borrowedEnv = "GOSENTINEL_PROXY_BORROWED_CERTIFICATE"
+
 	childRole       = "proxy" // the value of process.RoleEnv in a child
 	firstListenerFD = 4       // the first of those that it listens on
 )
@@ -53,8 +58,18 @@ type proxy struct {
 	lines  [][]string      // all others
 	own    [][]string      // what the lines leave out, and is said before them, as the last one wins
 
-	login  atomic.Pointer[[2]string] // at the Sentinels, user and password; nil = the lines have it
-	change chan struct{}             // has room for one: the child is to be told that text gives something else
+	named                bool // a `cluster` line has a cluster's name instead of addresses
+	serverKey, clientKey bool // it inherits tls-key-file, and the key for outgoing connections
+
+	mu        sync.Mutex        // guards the next four fields
+	current   [][]string        // inherited lines that can change: credentials and cluster nodes
+	cluster   string            // name of the watched cluster that it serves, if any
+	nodes     []string          // the last known nodes of that cluster
+	passwords map[string]string // the last usable content of passwordFiles, by inline option
+
+	passwordFiles proxyd.PasswordFiles // those that its own lines name
+
+	change chan struct{} // has room for one: the child is to be told that text gives something else
 
 	child atomic.Pointer[net.UnixConn] // where the child is asked; nil = there is none
 }
@@ -63,7 +78,9 @@ type proxy struct {
 func (k *proxy) run(ctx context.Context, log *slog.Logger) {
 	doors := k.open(ctx, log)
 	defer closeFiles(doors)
-	go k.watch(ctx, filewatch.New(k.files()...))
+	tls := k.effective().TLS
+	go k.watch(ctx, filewatch.New(tls.Files()...), log)
+	k.awaitCluster(ctx, log)
 	for gap := restartDelay; ctx.Err() == nil; gap = min(2*gap, maxRestartDelay) {
 		began := time.Now()
 		how := k.serve(ctx, doors, log)
@@ -75,6 +92,24 @@ func (k *proxy) run(ctx context.Context, log *slog.Logger) {
 			log.Warn("Proxy " + k.id + ": process exited (" + how + "); restarting it")
 		}
 	}
+}
+
+// awaitCluster waits until the nodes of a cluster that is given by name are known. An unknown name
+// does not fail the Sentinel's startup, because a cluster can be added and removed at run time.
+func (k *proxy) awaitCluster(ctx context.Context, log *slog.Logger) {
+	known := func() bool { return !k.named || len(k.effective().Cluster) > 0 }
+	if !known() {
+		log.Warn("Proxy " + k.id + ": this Sentinel does not monitor a cluster named '" + k.clusterName() + "'; the proxy starts once it does")
+	}
+	for !known() && wait(ctx, filewatch.Interval) {
+	}
+}
+
+// clusterName returns the name of the watched cluster that the proxy serves, or "".
+func (k *proxy) clusterName() string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.cluster
 }
 
 // open listens at all addresses, or none: a client that comes to one waits for the child.
@@ -119,6 +154,7 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 	cmd := exec.CommandContext(ctx, "/proc/self/exe") // of our version, whatever has been installed since
 	cmd.Args = []string{os.Args[0] + " proxy " + k.id}
 	cmd.Env = append(os.Environ(), process.RoleEnv+"="+childRole)
+	cmd.Env = append(cmd.Env, borrowedEnv+"="+strconv.FormatBool(k.clientKey))
 	cmd.Stdin = bytes.NewReader(k.text())
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = append([]*os.File{theirs}, doors...)
@@ -128,7 +164,7 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 		return err.Error()
 	}
 	k.child.Store(ours)
-	log.Info(out.prefix + "process " + strconv.Itoa(cmd.Process.Pid) + " serves " + strings.Join(k.listen, " "))
+	log.Info(out.prefix + "process " + strconv.Itoa(cmd.Process.Pid) + " serves " + strings.Join(slices.Concat(k.listen, k.set.TLS.Listen), " "))
 	if err := cmd.Wait(); cmd.ProcessState == nil {
 		return err.Error()
 	}
@@ -138,41 +174,35 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 // watch tells the child of another login, and of other files that the lines name, as certificates are, until ctx ends.
 //
 // Rule: P-8, R-6.
-func (k *proxy) watch(ctx context.Context, files filewatch.Watcher) {
-	for due := false; wait(ctx, filewatch.Interval); {
+func (k *proxy) watch(ctx context.Context, files filewatch.Watcher, log *slog.Logger) {
+	poll := time.Tick(filewatch.Interval)
+	for due := false; ; {
 		select {
+		case <-ctx.Done():
+			return
 		case <-k.change:
 			due = true
-		default:
+		case <-poll:
+			reloaded := k.pollPasswords(log)
+			due = files.Changed() || reloaded || due
 		}
-		if files.Changed() || due {
+		if due {
 			_, err := k.ask(proxyd.TakeSettings, string(k.text()))
 			due = err != nil // one that is being started may have read what was
 		}
 	}
 }
 
-// files are those that the lines name.
-func (k *proxy) files() (names []string) {
-	for _, words := range k.lines {
-		if option := strings.ToLower(words[0]); strings.HasSuffix(option, "-file") || strings.HasSuffix(option, "-dir") {
-			names = append(names, words[1])
-		}
+// pollPasswords reads the files without holding mu, so that a stalled disk cannot delay the
+// Sentinel's saves, which call UpdateState.
+func (k *proxy) pollPasswords(log *slog.Logger) bool {
+	if !k.passwordFiles.Poll(log, "Proxy "+k.id+": ") {
+		return false
 	}
-	return names
-}
-
-// UpdateCredentials passes changed Sentinel credentials to the proxies that have none of their
-// own.
-func (s *Supervisor) UpdateCredentials(state *conf.State) {
-	for _, k := range s.proxies {
-		if k.logIn(state) {
-			select {
-			case k.change <- struct{}{}:
-			default:
-			}
-		}
-	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.passwords = k.passwordFiles.Passwords()
+	return true
 }
 
 // wait reports false if ctx ends before the time is over.
@@ -206,7 +236,7 @@ func ChildMain(stdout io.Writer) int {
 			log.Error(err.Error())
 			return 1
 		}
-		set.ParentGone = stop
+		set.ParentGone, set.BorrowedCertificate = stop, os.Getenv(borrowedEnv) == "true"
 		err = proxyd.Run(ctx, set, nil, log)
 	}
 	if err != nil {

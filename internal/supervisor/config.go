@@ -4,10 +4,12 @@ import (
 	"net"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"gosentinel/conf"
+	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/resp"
 )
 
@@ -28,13 +30,13 @@ type proxyReader struct {
 func New(cfg *conf.Config) (*Supervisor, error) {
 	r := newProxyReader(cfg)
 	for _, k := range r.proxies {
-		if err := k.set.CheckFiles(); err != nil {
+		if err := k.checkFiles(); err != nil {
 			r.complain(k.first, "proxy "+k.id+": "+err.Error())
 		}
 	}
 	switch len(r.wrong) {
 	case 0:
-		return &Supervisor{proxies: r.proxies}, nil
+		return &Supervisor{proxies: r.proxies, tls: cfg.Settings.TLS, state: cfg.State}, nil
 	case 1:
 		return nil, r.wrong[0]
 	}
@@ -73,19 +75,26 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 		return "a proxy ID must be 1 to 32 letters, digits, hyphens or underscores"
 	}
 	k := r.keeper(id, line)
+	option := strings.ToLower(words[0])
+	if option == "cluster" && len(words) == 2 && r.namesCluster(words[1]) {
+		if k.named && k.cluster != words[1] {
+			return "proxy " + id + " already serves the cluster " + k.cluster
+		}
+		k.named, k.cluster = true, words[1]
+		return ""
+	}
 	if bad := k.set.Set(words); bad != "" {
 		return bad
 	}
-	option := strings.ToLower(words[0])
 	if option == "listen" {
-		k.listen = append(k.listen, words[1:]...)
+		k.listen = k.set.Listen
 	} else {
 		k.lines = append(k.lines, words)
 	}
 	if !listens[option] {
 		return ""
 	}
-	for _, addr := range words[1:] {
+	for _, addr := range listenAddresses(words) {
 		for _, o := range r.proxies {
 			for _, taken := range o.doors {
 				if sameAddress(addr, taken) {
@@ -96,6 +105,25 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 		k.doors = append(k.doors, addr)
 	}
 	return ""
+}
+
+// listenAddresses returns the canonical addresses of a valid line for one of listens.
+func listenAddresses(words []string) []string {
+	var set proxyd.Settings
+	set.Set(words)
+	addrs := slices.Concat(set.Listen, set.TLS.Listen, set.ReadOnly)
+	if set.HTTP != "" {
+		addrs = append(addrs, set.HTTP)
+	}
+	if set.Control != "" {
+		addrs = append(addrs, "unix:"+set.Control)
+	}
+	return addrs
+}
+
+// namesCluster reports whether the value of a `cluster` line is a cluster's name, not an address.
+func (r *proxyReader) namesCluster(word string) bool {
+	return slices.ContainsFunc(r.cfg.State.Clusters, func(c *conf.Cluster) bool { return c.Name == word }) || !strings.ContainsAny(word, ":,.")
 }
 
 // listens are the options whose values are addresses that only one can have.
@@ -117,49 +145,67 @@ func (r *proxyReader) keeper(id string, line conf.ProxyLine) *proxy {
 // Rule: P-3.
 func (r *proxyReader) complete(k *proxy) {
 	set, state := &r.cfg.Settings, &r.cfg.State
-	if len(k.set.Listen) == 0 {
-		r.complain(k.first, "proxy "+k.id+" requires a 'listen' line")
+	if len(k.set.Listen)+len(k.set.TLS.Listen) == 0 {
+		r.complain(k.first, "proxy "+k.id+" requires a 'listen' or 'tls-listen' line")
 	}
-	for _, bad := range k.set.Contradictions() {
-		r.complain(k.first, "proxy "+k.id+": "+bad)
-	}
-	own := [][]string{{"drain", strconv.FormatInt(proxyDrain.Milliseconds(), 10)}}
-	if k.set.Sharded() {
-		k.own = own
-		return
-	}
-	if k.set.Master == "" {
+	if k.set.Master == "" && !k.sharded() {
 		r.complain(k.first, "proxy "+k.id+" requires a 'master' line")
 	}
-	if len(k.set.Sentinels) == 0 {
-		if set.Port == 0 || len(set.Bind) == 0 {
-			r.complain(k.first, "proxy "+k.id+" requires a 'sentinel' line because this Sentinel has no plain TCP port")
-			return
-		}
-		own = append(own, []string{"sentinel", ownAddress(set)})
+	transport, problem := k.inheritTransport(set, state)
+	if problem != "" {
+		r.complain(k.first, "proxy "+k.id+" "+problem)
 	}
-	k.own = own
-	k.logIn(state)
+	k.own = append([][]string{{"drain", strconv.FormatInt(proxyDrain.Milliseconds(), 10)}}, transport...)
+	tls := k.effective().TLS
+	k.own = append(k.own, k.inheritCertificates(&set.TLS, tls.Master || tls.Others)...)
+	k.current = k.inheritCurrent(state, &set.TLS)
+	k.passwordFiles = k.set.WatchPasswordFiles()
+	k.passwords = k.passwordFiles.Passwords()
+	effective := k.effective()
+	if k.named {
+		effective.Cluster = []string{k.cluster} // its nodes may not be known yet
+	}
+	for _, bad := range effective.Contradictions() {
+		r.complain(k.first, "proxy "+k.id+": "+bad)
+	}
 }
 
-// logIn has a proxy that has no login of its own use that which Sentinels have for each other (C-62). It reports
-// whether that is another one than before. Any goroutine may call it.
-//
-// Rule: P-3.
-func (k *proxy) logIn(state *conf.State) bool {
-	if k.set.Sharded() || k.set.User != "" || k.set.Password != "" {
-		return false
+// effective returns the settings that the child gets, with the listening addresses as written.
+func (k *proxy) effective() proxyd.Settings {
+	var set proxyd.Settings
+	for _, words := range k.allLines() {
+		set.Set(words) // each line has been checked, here or as a setting of the Sentinel
 	}
-	var login [2]string
-	if login = [2]string{state.SentinelUser, state.SentinelPass.Reveal()}; login[1] == "" {
-		login = [2]string{"", state.RequirePass.Reveal()}
+	set.Listen = k.set.Listen
+	return set
+}
+
+// checkFiles reports a certificate or key that the child could not use.
+func (k *proxy) checkFiles() error {
+	set := k.effective()
+	return set.CheckFiles()
+}
+
+// allLines returns the inherited lines and then the proxy's own, because the last one wins. It
+// replaces each password file by its last usable password, so that a child can restart while
+// the file is unusable.
+func (k *proxy) allLines() [][]string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	all := slices.Concat(k.own, k.current)
+	for _, words := range k.lines {
+		option, isFile := strings.CutSuffix(strings.ToLower(words[0]), "-pass-file")
+		if !isFile {
+			all = append(all, words)
+		} else if password := k.passwords[option+"-pass"]; password != "" {
+			all = append(all, []string{option + "-pass", password})
+		}
 	}
-	before := k.login.Swap(&login)
-	return before != nil && *before != login
+	return all
 }
 
 // ownAddress is where this Sentinel answers its own host.
-func ownAddress(set *conf.Settings) string {
+func ownAddress(set *conf.Settings, port int) string {
 	host := strings.TrimPrefix(set.Bind[0], "-")
 	switch host {
 	case "*", "0.0.0.0":
@@ -167,7 +213,7 @@ func ownAddress(set *conf.Settings) string {
 	case "::*", "::":
 		host = "::1"
 	}
-	return net.JoinHostPort(host, strconv.Itoa(set.Port))
+	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
 // sameAddress tells whether only one can listen at these addresses.
@@ -193,16 +239,7 @@ func (k *proxy) text() []byte {
 		}
 		b = append(b, '\n')
 	}
-	for _, words := range k.own {
-		add(words...)
-	}
-	if login := k.login.Load(); login != nil && login[1] != "" {
-		add("sentinel-pass", login[1])
-		if login[0] != "" {
-			add("sentinel-user", login[0])
-		}
-	}
-	for _, words := range k.lines {
+	for _, words := range k.allLines() {
 		add(words...)
 	}
 	for n := range k.listen {

@@ -95,8 +95,8 @@ func TestWrongProxyLines(t *testing.T) {
 	)
 	require.Error(t, err)
 	require.Equal(t, []string{
-		"line 3: '#gosentinel proxy a listens 127.0.0.1:1': unknown option",
-		"line 4: '#gosentinel proxy a hold soon': expected a number from 0 to 60000",
+		"line 3: '#gosentinel proxy a listens 127.0.0.1:1': unknown option; did you mean 'listen'?",
+		"line 4: '#gosentinel proxy a hold soon': expected a duration from 0 to 60000 ms, as a number of milliseconds or with a unit (ms, s, m, h)",
 		"line 5: '#gosentinel proxy a': expected #gosentinel proxy <id> <option> <value>",
 		"line 6: '#gosentinel proxy a.b master mm': a proxy ID must be 1 to 32 letters, digits, hyphens or underscores",
 		"line 7: '#gosentinel proxy b listen 0.0.0.0:2': proxy a already listens on 127.0.0.1:2",
@@ -106,7 +106,6 @@ func TestWrongProxyLines(t *testing.T) {
 		"line 2: '#gosentinel proxy a listen 127.0.0.1:1 127.0.0.1:2': proxy a requires a 'master' line",
 		"line 2: '#gosentinel proxy a listen 127.0.0.1:1 127.0.0.1:2': proxy a requires a 'sentinel' line because this Sentinel has no plain TCP port",
 		"line 7: '#gosentinel proxy b listen 0.0.0.0:2': proxy b requires a 'master' line",
-		"line 10: '#gosentinel proxy c master mm': proxy c requires a 'listen' line",
 		"line 10: '#gosentinel proxy c master mm': proxy c: tls-listen needs tls-cert-file and tls-key-file",
 		"line 10: '#gosentinel proxy c master mm': proxy c: tls-listen without 'tls-auth-clients no' needs tls-ca-cert-file or tls-ca-cert-dir",
 	}, strings.Split(err.Error(), "\n"))
@@ -119,4 +118,10 @@ func TestProxyWithoutItsCertificate(t *testing.T) {
 	_, err := proxiesOf(t, "#gosentinel proxy a listen 127.0.0.1:1", "#gosentinel proxy a master mm", "#gosentinel proxy a tls-listen 127.0.0.1:2",
 		"#gosentinel proxy a tls-cert-file /nowhere/at/all", "#gosentinel proxy a tls-key-file /nowhere/at/all")
 	require.EqualError(t, err, "line 1: '#gosentinel proxy a listen 127.0.0.1:1': proxy a: Failed to load certificate: /nowhere/at/all: No such file or directory")
+}
+
+// Rule: P-1.
+func TestProxyWithoutAListener(t *testing.T) {
+	_, err := proxiesOf(t, "#gosentinel proxy a master mm")
+	require.ErrorContains(t, err, "proxy a requires a 'listen' or 'tls-listen' line")
 }

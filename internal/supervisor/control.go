@@ -56,7 +56,18 @@ func (k *proxy) ask(words ...string) (resp.Value, error) {
 
 // status is what SENTINEL PROXY shows of an address: names and values in turn.
 func (k *proxy) status() []resp.Value {
-	fields := []resp.Value{resp.Str("id"), resp.Str(k.id), resp.Str("listen"), resp.Str(strings.Join(k.listen, " ")), resp.Str("name"), resp.Str(k.set.Leads())}
+	name := k.set.Leads()
+	if k.named {
+		name = k.clusterName()
+	}
+	fields := []resp.Value{resp.Str("id"), resp.Str(k.id), resp.Str("listen"), resp.Str(strings.Join(k.listen, " ")), resp.Str("name"), resp.Str(name)}
+	for _, field := range [][2]string{
+		{"tls-listen", strings.Join(k.set.TLS.Listen, " ")}, {"read-only-listen", strings.Join(k.set.ReadOnly, " ")}, {"cluster", k.clusterName()},
+	} {
+		if field[1] != "" {
+			fields = append(fields, resp.Str(field[0]), resp.Str(field[1]))
+		}
+	}
 	v, err := k.ask("STATUS")
 	if err != nil {
 		return append(fields, resp.Str("state"), resp.Str(err.Error()))
@@ -106,7 +117,7 @@ func (s *Supervisor) Status() []map[string]any {
 		for i := 0; i+1 < len(fields); i += 2 {
 			name, value := strings.ReplaceAll(fields[i].Str, "-", "_"), fields[i+1].Str
 			facts[name] = value
-			if n, err := strconv.ParseInt(value, 10, 64); err == nil && name != "id" && name != "name" {
+			if n, err := strconv.ParseInt(value, 10, 64); err == nil && name != "id" && name != "name" && name != "cluster" {
 				facts[name] = n
 			}
 		}

@@ -11,7 +11,13 @@ import (
 )
 
 // Supervisor runs the proxies of one configuration. Its methods are safe for concurrent use.
-type Supervisor struct{ proxies []*proxy }
+type Supervisor struct {
+	proxies []*proxy
+	tls     conf.TLS
+
+	mu    sync.Mutex
+	state conf.State // the newest, from which the proxies inherit
+}
 
 // Check returns every problem in the proxy lines of cfg. Unlike New, it does not load
 // the certificates that they name.
