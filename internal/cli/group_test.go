@@ -40,7 +40,7 @@ func newScriptedGroup(t *testing.T, running int) *scriptedGroup {
 			"ping": resp.Status("PONG"), "info": resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n"), "sentinel myid": resp.Str(runIDOf(i)),
 			"sentinel masters": resp.List(pairs(masterEntry)), "sentinel master m": pairs(masterEntry),
 			"sentinel sentinels m": resp.List(peerEntry((i+1)%3, ""), peerEntry((i+2)%3, "")),
-			"sentinel set":         resp.OK, "sentinel forget": resp.OK,
+			"sentinel set":         resp.OK, "sentinel forget": resp.OK, "sentinel config get *": resp.List(),
 		}
 		require.NoError(t, g.Serve(fmt.Sprintf("10.0.0.%d:26379", 11+i), func(args []string) []resp.Value {
 			g.mu.Lock()
