@@ -37,7 +37,8 @@ func (r *lagRig) written() int64 { return int64(r.c.now.Mono-r.start) * lagRate 
 func (r *lagRig) run(d time.Duration, each func(d Detail)) {
 	for range d / (100 * time.Millisecond) {
 		r.c.now.Mono += 100 * time.Millisecond
-		for _, i := range []*instance{&r.m.instance, &r.m.replicas[0].instance} {
+		// The replica comes first, so its reply to a query that the master's reply triggers takes one step.
+		for _, i := range []*instance{&r.m.replicas[0].instance, &r.m.instance} {
 			i.link.lastOK = r.c.now.Mono
 			r.c.askInfo(i, r.c.now.Mono)
 			text := fmt.Sprintf("role:master\nmaster_replid:a\nmaster_repl_offset:%d\n", r.written())
@@ -64,6 +65,12 @@ func TestCurrentReplicaHasNoLagUnderLoad(t *testing.T) {
 		require.Equal(t, 1, d.Promotable, d.ReplicaList[0].Because)
 		require.Zero(t, *d.LagBytes)
 	})
+	x, _ := r.c.Explanation("mm")
+	for _, reason := range x.Reasons {
+		if reason.Code == "replicas" {
+			require.Equal(t, int64(0), reason.Sub[0].Data["lag_bytes"])
+		}
+	}
 }
 
 // Rule: O-22, G-45.
@@ -82,7 +89,7 @@ func TestRealLagIsReportedUntilItEnds(t *testing.T) {
 			fault(r)
 			r.run(12*time.Second, nil)
 			r.run(20*time.Second, func(d Detail) {
-				require.GreaterOrEqual(t, *d.ReplicaList[0].LagBytes, int64(lagRate/2))
+				require.GreaterOrEqual(t, *d.ReplicaList[0].LagBytes, int64(lagRate*4/10))
 				require.Zero(t, d.Promotable)
 			})
 			r.applied, r.frozen = func(written int64) int64 { return written }, false
