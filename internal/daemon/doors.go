@@ -122,16 +122,11 @@ const surveyTime = 2 * time.Second
 //
 // Rule: O-12, O-18.
 func (s *startup) viewsOf(p *service, looks *lookout) func(ctx context.Context, master string) (any, error) {
-	set := &s.conf.State
-	options := survey.Options{User: set.SentinelUser, Password: set.SentinelPass.Reveal()}
-	if options.Password == "" {
-		options.Password = set.RequirePass.Reveal()
-	}
-	options.TLS = s.tls.following()
-	asker := survey.New(options)
+	peers := &peerAsker{options: survey.Options{TLS: s.tls.following()}}
 	return func(ctx context.Context, master string) (any, error) {
 		var d sentinel.Detail
-		if err := looks.Look(ctx, func(c *sentinel.Core) { d, _ = c.Detail(master) }); err != nil || d.Name == "" {
+		var login conf.Login
+		if err := looks.Look(ctx, func(c *sentinel.Core) { d, _ = c.Detail(master); login = c.PeerLogin() }); err != nil || d.Name == "" {
 			return nil, err
 		}
 		addresses := []string{p.ownAddress()}
@@ -140,7 +135,7 @@ func (s *startup) viewsOf(p *service, looks *lookout) func(ctx context.Context, 
 		}
 		ctx, stop := context.WithTimeout(ctx, surveyTime)
 		defer stop()
-		return asker.Views(ctx, master, addresses), nil
+		return peers.as(login).Views(ctx, master, addresses), nil
 	}
 }
 
