@@ -29,7 +29,7 @@ const curve = (a, b, from, to) => {
   return `M${x1} ${a.y}C${x1 + bend} ${a.y} ${x2 - bend} ${b.y} ${x2} ${b.y}`;
 };
 
-const product = s => s.kind === 'original' ? 'Redis Sentinel' : s.kind;
+const product = s => s.valkey ? 'Valkey Sentinel' : s.kind === 'original' ? 'Redis Sentinel' : s.kind;
 
 const lost = { shape: 'half', tone: 'bad' }; // what is of this tone is dashed
 
