@@ -207,7 +207,9 @@ func TestHotRestartWithSeveralServerConnections(t *testing.T) {
 	bed := fixture.Bed(t)
 	nodes := shards(t, bed, 0)
 	_, err := nodes[0].Do("PUBSUB", "SHARDCHANNELS")
-	fixture.Needs(t, err == nil, "a redis-server with sharded Pub/Sub")
+	if err != nil {
+		t.Skipf("%s has no sharded Pub/Sub", bed.Programs.Release) // .ci/summary checks that another server runs the test
+	}
 	d := openCluster(t, bed, "--cluster", nodes[0].Addr(), "--hold", longest, "--drain", longest, "--control", controlSocket(bed))
 	subscriber, channels := d.client(t), []string{"b", "c", "a"} // one on each master
 	for _, channel := range channels {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -89,34 +90,33 @@ func TestRefusedWhenTheHoldIsOver(t *testing.T) {
 	}
 
 	r := l.up(t)
-	n := 0
-	fixture.Until(t, patience, func() error {
-		n++
-		_, err := c.Do("SET", "key", strconv.Itoa(n))
+	// A write that is in flight when the lease ends closes its connection (P-46), so the writes
+	// that wait for the lease to begin or end use connections of their own.
+	set := func(key, value string) error {
+		other, err := d.dial()
+		require.NoError(t, err)
+		defer other.Close()
+		_, err = other.Do("SET", key, value)
 		return err
-	})
+	}
+	fixture.Until(t, patience, func() error { return set("key", "1") })
 	l.sentinel.Kill()
-	acked := n
-	var refused error
+	noLease := testbed.ReplyError("READONLY gosentinel: no write lease for 'mm'; command not executed")
 	fixture.Until(t, patience, func() error {
-		n++
-		if _, refused = c.Do("SET", "key", strconv.Itoa(n)); refused == nil {
-			acked = n
-			return errors.New("it may write without a Sentinel")
+		if err := set("probe", "1"); !errors.Is(err, noLease) {
+			return fmt.Errorf("a write without a Sentinel returned %v", err)
 		}
 		return nil
 	})
-	require.Equal(t, testbed.ReplyError("READONLY gosentinel: no write lease for 'mm'; command not executed"), refused)
-	require.Equal(t, strconv.Itoa(acked), text(t, c, "GET", "key"))
+	_, refused := c.Do("SET", "key", "2")
+	require.Equal(t, noLease, refused)
+	fixture.Until(t, patience, func() error { return all([]*testbed.Client{c}, "1") })
 	v, err := r.Do("GET", "key")
 	require.NoError(t, err)
-	require.Equal(t, strconv.Itoa(acked), v.Str)
+	require.Equal(t, "1", v.Str)
 
 	require.NoError(t, l.sentinel.Up())
-	fixture.Until(t, patience, func() error {
-		_, err := c.Do("SET", "key", "again")
-		return err
-	})
+	fixture.Until(t, patience, func() error { return set("key", "again") })
 }
 
 // Settings that make no sense end the process at once, and all that is wrong with them is
