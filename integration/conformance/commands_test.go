@@ -137,7 +137,7 @@ func (s *session) command(c *client, tag string) op {
 		list = from.writes
 	}
 	template := pick(s, strings.Split(list, ";")...)
-	if c.readOnly && from == newer && strings.Contains(template, "DIGEST") && s.release.Product != testbed.ProductRedis {
+	if c.readOnly && (strings.Contains(template, "NOSUCH") || strings.Contains(template, "DIGEST") && s.release.Product != testbed.ProductRedis) {
 		template = "GET @string" // the endpoint takes an unknown command for a write
 	}
 	o := s.fill(template, tag)

@@ -85,3 +85,33 @@ func all(readers []*testbed.Client, value string) error {
 	}
 	return nil
 }
+
+// A subscriber that fell back to the master stays there when a replica appears. The replica lags,
+// so it would deliver messages a second time.
+//
+// Rule: P-65.
+func TestReadOnlySubscriberStaysOnItsServer(t *testing.T) {
+	t.Parallel()
+	l := prepare(t)
+	master := l.up(t)
+	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(l.bed.Port()))
+	d := &door{open(t, l.bed, []*testbed.Sentinel{l.sentinel}, "--hold", longest, "--read-only-listen", addr).Process, addr}
+	subscriber, reader := d.client(t), d.client(t)
+	text(t, subscriber, "SUBSCRIBE", "news")
+
+	replica, err := l.bed.Redis("replica", testbed.RedisOptions{Master: master})
+	require.NoError(t, err)
+	fixture.Until(t, patience, func() error { return replica.Follows(master.Addr()) })
+	_, err = l.sentinel.Do("SENTINEL", "RESET", "mm") // it would otherwise find the replica with its next INFO
+	require.NoError(t, err)
+	fixture.Until(t, patience, func() error {
+		if v, err := reader.Do("ROLE"); err != nil || v.Elems[0].Str != "slave" {
+			return fmt.Errorf("the endpoint does not use the replica: %v", err)
+		}
+		return nil
+	})
+	text(t, subscriber, "SUBSCRIBE", "weather") // served only after any move has finished
+	v, err := master.Do("PUBSUB", "NUMSUB", "news")
+	require.NoError(t, err)
+	require.EqualValues(t, 1, v.Elems[1].Int)
+}

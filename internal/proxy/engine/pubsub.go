@@ -187,8 +187,10 @@ func (s *session) subscribers(sub subscription) []*upstream {
 // homeNode returns the node of the session's ordinary subscriptions. In a cluster it is the one that
 // gets PUBLISH, whose reply counts only local subscribers.
 func (s *session) homeNode() *upstream {
-	st := s.state
-	if v := s.view(); st.home == nil || st.homeGeneration != v.generation || st.home.retired || s.ownConnTo(st.home) == nil {
+	st, v := s.state, s.view()
+	// Every node of the read-only endpoint gets the messages, and one that lags would repeat some.
+	moved := st.homeGeneration != v.generation && s.endpoint != ReadOnly
+	if st.home == nil || moved || st.home.retired || s.ownConnTo(st.home) == nil {
 		st.home, st.homeGeneration = s.route(slots.NoKeys), v.generation
 	}
 	return st.home
