@@ -17,19 +17,23 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
+// noFailureDetection is for tests of planned changes. On a busy machine the nodes would otherwise
+// suspect each other, and the proxy closes connections to a suspected former master (P-75).
+const noFailureDetection = "cluster-node-timeout 20000"
+
 // shards is Bed.Sharded.
-func shards(t *testing.T, bed *testbed.Bed, replicas int) []*testbed.Redis {
+func shards(t *testing.T, bed *testbed.Bed, replicas int, lines ...string) []*testbed.Redis {
 	t.Helper()
-	nodes, err := bed.Sharded(replicas)
+	nodes, err := bed.Sharded(replicas, lines...)
 	require.NoError(t, err)
 	return nodes
 }
 
 // sharded starts a Redis Cluster of six, and an address before it.
-func sharded(t *testing.T) (nodes []*testbed.Redis, d *door) {
+func sharded(t *testing.T, lines ...string) (nodes []*testbed.Redis, d *door) {
 	t.Helper()
 	bed := fixture.Bed(t)
-	nodes = shards(t, bed, 1)
+	nodes = shards(t, bed, 1, lines...)
 	return nodes, openCluster(t, bed, "--cluster", nodes[0].Addr(), nodes[1].Addr(), "--hold", longest)
 }
 
@@ -93,7 +97,7 @@ func checkCounters(t *testing.T, d *door, counters map[string]*member, setter *m
 // Rule: P-70, P-71, P-72, P-73, P-74, CL-87.
 func TestClusterFailoverWithoutAnError(t *testing.T) {
 	t.Parallel()
-	nodes, d := sharded(t)
+	nodes, d := sharded(t, noFailureDetection)
 	g, counters, setter := busyCluster(t, d)
 	g.goesOn(10)
 	for i := range 3 {
@@ -112,7 +116,7 @@ func TestClusterFailoverWithoutAnError(t *testing.T) {
 // Rule: P-71, P-72.
 func TestSlotsMoveWithoutAnError(t *testing.T) {
 	t.Parallel()
-	nodes, d := sharded(t)
+	nodes, d := sharded(t, noFailureDetection)
 	g, counters, setter := busyCluster(t, d)
 	g.goesOn(10)
 	for _, key := range []string{"count:1", "count:2", "{twin}:a", "watched", "hurried", "large", "jobs", "no jobs", "set:1"} {
