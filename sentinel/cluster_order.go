@@ -30,7 +30,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	var d cluster.Decision
 	cmd := []string{m.rename("CLUSTER"), "FAILOVER"}
 	switch {
-	case f.kind.isManual() && !m.sdown:
+	case f.kind.isManual() && (!m.sdown || f.want.lossless):
 		d.Because = "manual switchover"
 		f.tryFor = handoverTry
 	case f.kind.isManual():
@@ -56,6 +56,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	c.mustLead(&r.instance)
 	c.logLine(LevelWarning, "Shard '"+m.name+"': "+strings.TrimSpace("CLUSTER FAILOVER "+d.Act.String())+" to "+r.name+": "+d.Because)
 	c.sendNow(&r.link.cmd, pending{is: sendClusterOrder, inst: &r.instance}, cmd)
+	c.reportNodeOrder(m, r, cmd[2:]...)
 	f.sentOne, f.tookOver = true, d.Act == cluster.TakeOver
 	if f.tookOver {
 		m.shard.told, m.shard.toldAt = r.addr, c.now.Mono

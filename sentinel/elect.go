@@ -74,6 +74,7 @@ func (c *Core) stepElection(m *master) {
 		case m.disputed != never, c.unconfirmed(m):
 			kind = ofDispute
 		}
+		c.reportHold(m)
 		e.startAt = c.startTime(m)
 		if e.startAt <= c.now.Mono {
 			c.start(m, kind)

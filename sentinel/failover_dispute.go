@@ -71,6 +71,7 @@ func (c *Core) resolveDispute(m *master) {
 	// The address stays and only its epoch is new: to us nothing has switched, the others do by B-432.
 	if to.Same(m.addr) {
 		c.endAttempt(m)
+		c.reportConfirmed(m)
 		c.show(m)
 		c.helloAll(m)
 		return

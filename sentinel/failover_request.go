@@ -15,6 +15,7 @@ import (
 // Rule: G-10.
 type failoverRequest struct {
 	coordinated bool
+	lossless    bool // COORDINATED for a cluster shard: never take over from a master that is down
 	dryRun      bool
 	force       bool             // FORCE: promote without votes even where proxies use leases
 	to          replication.Addr // the zero Addr: whichever is best
@@ -104,7 +105,7 @@ func (c *Core) failoverCommand(in Request) {
 		bad = "ERR FORCE is not supported for a cluster shard, whose failover always needs the votes of the other Sentinels"
 	}
 	if m.shard != nil { // its master waits for the replica by itself (CL-40)
-		want.coordinated, want.timeout = false, 0
+		want.lossless, want.coordinated, want.timeout = want.coordinated, false, 0
 	}
 	if bad == "" && !want.dryRun {
 		bad = c.refusal(m, &want)
@@ -134,6 +135,8 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 		return "ERR The configuration could not be saved at startup, so no failover can start in the first 5 seconds"
 	case c.outOfEpochs(m):
 		return "ERR The current epoch is at its maximum, so no failover can start"
+	case want.lossless && m.sdown:
+		return "ERR Coordinated failover is not possible: the master is down"
 	}
 	if want.to.Port != 0 {
 		if why := c.refuseTarget(m, want, l); why != "" {

@@ -319,6 +319,7 @@ func (c *Core) confirmSwitch(m *master, p *peer, h helloMessage) {
 		c.event(eventConfigUpdateFrom, &p.instance, "")
 		c.saySwitchHeard(m, c.text(m.addr))
 	}
+	c.reportConfirmed(m)
 	c.showHeard(m)
 }
 

@@ -17,17 +17,17 @@ import (
 type Report struct {
 	ID     string `json:"id"`     // <began in ms>-<8 digits of our run id>
 	Master string `json:"master"` // its name
-	Cause  string `json:"cause"`  // down, manual, coordinated, repair or learnt
+	Cause  string `json:"cause"`  // down, manual, coordinated, repair, learnt or cluster
 	Role   string `json:"role"`   // ours: leader, voter or observer
-	// Result is unfinished until the end, then switched, recovered, not_elected,
-	// no_good_replica, promotion_timeout, superseded or removed.
+	// Result is unfinished until the end, then switched, recovered, confirmed, not_elected,
+	// no_good_replica, promotion_timeout, superseded, abandoned or removed.
 	Result     string           `json:"result"`
 	From       string           `json:"from"`         // host:port of the master before
 	To         string           `json:"to,omitempty"` // host:port of the new one
 	Epoch      uint64           `json:"epoch,omitempty"`
 	Began      Moment           `json:"began"`
 	Ended      Moment           `json:"ended,omitzero"`
-	Phases     map[string]int64 `json:"phases,omitempty"` // microseconds, by the names in Phases
+	Phases     map[string]int64 `json:"phases,omitempty"` // microseconds, by the names in Phases and the Phase constants
 	Marks      []Mark           `json:"marks"`
 	Votes      []CountedVote    `json:"votes,omitempty"`
 	Candidates []Standing       `json:"candidates,omitempty"` // as of the last choice
@@ -40,6 +40,14 @@ type Report struct {
 //
 // Rule: O-38.
 var Phases = [...]string{"detect_us", "agree_us", "elect_us", "promote_us", "announce_us", "reconfigure_us", "writable_us"}
+
+// Waits that only some failovers have. They count toward writable_us and no other phase.
+//
+// Rule: O-38.
+const (
+	PhaseHeld         = "held_us"          // before the election: a deliberate delay, such as maintenance
+	PhaseFirstReplica = "first_replica_us" // after the promotion: until min-replicas-to-write had a replica
+)
 
 // Mark is one thing that happened, in microseconds since the report began; what
 // was before that is negative.
@@ -80,6 +88,14 @@ func (r *Report) Headline() string {
 		if writable, ok := r.Phases["writable_us"]; ok {
 			text += " in " + Lasting(time.Duration(writable)*time.Microsecond)
 		}
+		if held, ok := r.Phases[PhaseHeld]; ok && r.Cause != causeCluster {
+			text += " (on hold for " + Lasting(time.Duration(held)*time.Microsecond) + ")"
+		}
+		if r.Cause == causeCluster {
+			text += ", promoted by the cluster"
+		}
+	case "confirmed":
+		text += r.From + " was confirmed as the master"
 	case "recovered":
 		text += r.From + " recovered after " + lasted
 	case "unfinished":

@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"fmt"
+	"maps"
 	"strconv"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	maxBriefs = 64 // replicas whose standing is told
 	// brief is how short an SDOWN is that makes no report, if nobody agrees.
 	brief = 100 * time.Millisecond
+	// abandonAfter is how long a report waits for the outcome of a vote after the last request for it.
+	abandonAfter = 20 * time.Second
 )
 
 // openReport is a report under way, with the moments that its phases are made of.
@@ -29,6 +32,11 @@ type openReport struct {
 	elected  time.Duration
 	proven   time.Duration // that the promoted replica is a master
 	handedIn bool          // the shell has a first version of it
+
+	held               time.Duration // total of the holds that have ended
+	holdFrom, holdTill time.Duration // start and expected end of the current hold; never = none
+	// mayHaveOrdered: this Sentinel, or one that it voted for, may have sent a promotion command.
+	mayHaveOrdered bool
 }
 
 // outage is since when writes had nowhere to go: our SDOWN, or what the report
@@ -59,17 +67,21 @@ func (c *Core) report(t eventType, e *Event, m *master) {
 	case eventVoteForLeader:
 		c.reportVote(m, e)
 	case eventTryFailover:
+		c.endHold(m)
 		c.openReport(m, [...]string{automatic: "down", byHand: "manual", coordinated: "coordinated", ofDispute: "repair", ofHandover: "repair"}[m.failover.kind])
 	case eventElectedLeader:
 		c.reportElection(m)
 	case eventSelectedSlave:
 		c.reportChoice(m, e.Instance)
 	case eventFailoverStateWaitPromotion:
-		c.mark(m, "ordered", us, "promotion command sent to %s", e.Instance)
+		c.reportOrder(m, e.Instance)
 	case eventPromotedSlave:
 		c.reportPromotion(m, e.Instance)
 	case eventSlaveReconfSent, eventSlaveReconfDone:
 		c.markEvent(m, e, map[eventType]string{eventSlaveReconfSent: "reconf_sent", eventSlaveReconfDone: "reconf_done"}[t])
+		if t == eventSlaveReconfDone {
+			c.reportFirstReplica(m)
+		}
 	case eventFailoverEnd, eventFailoverEndForTimeout:
 		if x := m.openReport; x != nil && x.proven != never {
 			x.Phases["reconfigure_us"] = micros(c.now.Mono - x.proven)
@@ -97,7 +109,7 @@ func (c *Core) openReport(m *master, cause string) *openReport {
 		}
 		return x
 	}
-	x = &openReport{began: c.now.Mono, sdown: never, odown: never, elected: never, proven: never}
+	x = &openReport{began: c.now.Mono, sdown: never, odown: never, elected: never, proven: never, holdFrom: never}
 	x.Report = Report{
 		ID: strconv.FormatInt(c.now.Wall, 10) + "-" + shortID(c.myID), Master: m.name, Cause: cause, Role: "observer", Result: "unfinished",
 		From: c.replicaName(m.addr), Began: Moment(c.now.Wall), Phases: map[string]int64{},
@@ -149,6 +161,41 @@ func (c *Core) reportAgreement(m *master) {
 	c.mark(m, "odown", us, "ODOWN: reported down by %d of %s, quorum is %d", c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
 }
 
+// reportHold records when the automatic failover of m goes on hold and when it is released.
+func (c *Core) reportHold(m *master) {
+	x := m.openReport
+	if x == nil {
+		return
+	}
+	till := never
+	if m.odown && !c.onlyFollows(m) {
+		till = c.heldUntil(m)
+	}
+	if till <= c.now.Mono {
+		c.endHold(m)
+		return
+	}
+	if x.holdFrom == never {
+		x.holdFrom = c.now.Mono
+		why := "waiting for the cluster to recover or elect a replica" // its exact reason changes from moment to moment
+		if m.shard == nil || c.inMaintenance(m) || c.now.Mono >= c.clusterHold(m) {
+			why = c.heldBy(m)
+		}
+		c.mark(m, "held", us, "failover on hold: %s", why)
+	}
+	x.holdTill = till
+}
+
+// endHold adds the current hold, if any, to the total. A hold that expired has ended
+// before this step, which runs only when it is this Sentinel's turn.
+func (c *Core) endHold(m *master) {
+	if x := m.openReport; x != nil && x.holdFrom != never {
+		lasted := min(c.now.Mono, x.holdTill) - x.holdFrom
+		x.held, x.holdFrom = x.held+lasted, never
+		c.mark(m, "released", us, "the hold ended after %s", Lasting(lasted))
+	}
+}
+
 func (c *Core) reportElection(m *master) {
 	if x := m.openReport; x != nil {
 		since := x.odown
@@ -157,12 +204,17 @@ func (c *Core) reportElection(m *master) {
 		}
 		if x.proven != never { // another switch has overruled that of the attempt before
 			x.proven, x.To = never, ""
+			delete(x.Phases, PhaseFirstReplica)
 			for _, phase := range Phases[3:] { // from promote_us on
 				delete(x.Phases, phase)
 			}
 		}
 		x.elected = c.now.Mono
-		x.Phases["elect_us"] = micros(c.now.Mono - since)
+		// Both are truncated together, so that the phases still add up.
+		x.Phases["elect_us"] = micros(c.now.Mono-since) - micros(x.held)
+		if x.held > 0 {
+			x.Phases[PhaseHeld] = micros(x.held)
+		}
 	}
 	c.mark(m, "elected", us, "elected with %d of %s, %d needed", m.votes(), plural.Count(m.failover.voters, "vote"), m.need())
 }
@@ -171,6 +223,9 @@ func (c *Core) reportElection(m *master) {
 // we die now, a trace of it is left.
 func (c *Core) reportVote(m *master, e *Event) {
 	x := c.openReport(m, "learnt")
+	if !c.reportClusterPromotion(m, c.successor(m)) && e.RunID != c.myID && m.shard != nil {
+		x.mayHaveOrdered = true
+	}
 	if e.RunID == c.myID {
 		x.Role = "leader"
 		c.mark(m, "stood", us, "started an election in epoch %d", e.Epoch)
@@ -208,6 +263,12 @@ func (c *Core) reportChoice(m *master, chosen string) {
 	if x == nil {
 		return
 	}
+	if r := c.successor(m); r != nil && r.name == chosen && c.reportClusterPromotion(m, r) {
+		return // there was no choice to make
+	}
+	if x.Cause == causeCluster {
+		x.Cause = "down" // the node that the cluster promoted has failed too
+	}
 	x.Candidates = c.standings(m)
 	x.Candidates = x.Candidates[:min(len(x.Candidates), maxBriefs)]
 	why := ""
@@ -226,10 +287,25 @@ func (c *Core) reportPromotion(m *master, promoted string) {
 		return
 	}
 	x.To, x.Epoch = promoted, uint64(m.configEpoch)
-	c.mark(m, "role_seen", promoted, "%s reports the master role and accepts writes", promoted)
+	// With min-replicas-to-write, a new master replies NOREPLICAS until a replica connects.
+	if r := m.failover.promoted; r != nil && r.info.MinReplicas && r.info.GoodReplicas == 0 {
+		c.mark(m, "role_seen", promoted, "%s reports the master role, but rejects writes until a replica connects (min-replicas-to-write)", promoted)
+	} else {
+		c.mark(m, "role_seen", promoted, "%s reports the master role and accepts writes", promoted)
+		x.Phases["writable_us"] = micros(c.now.Mono - x.outage())
+	}
 	x.proven = c.now.Mono
 	x.Phases["promote_us"] = micros(c.now.Mono - max(x.elected, x.outage()))
-	x.Phases["writable_us"] = micros(c.now.Mono - x.outage())
+}
+
+// reportFirstReplica records when a new master that needed a replica began to accept writes.
+func (c *Core) reportFirstReplica(m *master) {
+	if x := m.openReport; x != nil && x.proven != never {
+		if _, writable := x.Phases["writable_us"]; !writable {
+			x.Phases["writable_us"] = micros(c.now.Mono - x.outage())
+			x.Phases[PhaseFirstReplica] = x.Phases["writable_us"] - micros(x.proven-x.outage())
+		}
+	}
 }
 
 // reportHeard notes that a peer has told the configuration that we have made.
@@ -272,9 +348,12 @@ func (c *Core) reportSwitch(m *master, to string, ours bool) {
 		return
 	}
 	x := c.openReport(m, "learnt")
-	if ours {
+	switch {
+	case x.Cause == causeCluster:
+		x.creditCluster()
+	case ours:
 		x.Role = "leader"
-	} else if x.Role == "leader" {
+	case x.Role == "leader":
 		x.Role = "voter" // another was first
 	}
 	x.To, x.Epoch = to, uint64(m.configEpoch)
@@ -292,6 +371,29 @@ func (c *Core) reportRecovery(m *master) {
 	c.closeReport(m, "recovered")
 }
 
+// reportConfirmed ends the report of an election that left a responsive master in place.
+//
+// Rule: O-36, P-28.
+func (c *Core) reportConfirmed(m *master) {
+	if x := m.openReport; x != nil && !m.sdown {
+		x.Epoch = uint64(m.configEpoch)
+		c.mark(m, "confirmed", us, "%s remains the master in epoch %d", x.From, x.Epoch)
+		c.closeReport(m, "confirmed")
+	}
+}
+
+// reportAbandoned ends the report of a vote that led to nothing while the master is
+// responsive. A leader does not announce that it has aborted, so only time shows it.
+//
+// Rule: O-36.
+func (c *Core) reportAbandoned(m *master) {
+	x := m.openReport
+	if x != nil && !m.sdown && m.failover.state == stateNone && c.now.Mono > max(x.began, m.ballot.HeardAt())+abandonAfter {
+		c.mark(m, "ended", us, "no new master was announced, and the master is responding")
+		c.closeReport(m, "abandoned")
+	}
+}
+
 // closeReport ends m's report, if one is open, and hands it in.
 func (c *Core) closeReport(m *master, result string) {
 	if x := m.openReport; x != nil {
@@ -307,12 +409,7 @@ func (c *Core) closeReport(m *master, result string) {
 // Rule: O-11.
 func (c *Core) keepReport(x *openReport) {
 	r := x.Report
-	r.Phases = make(map[string]int64, len(x.Phases))
-	for _, name := range Phases {
-		if us, ok := x.Phases[name]; ok {
-			r.Phases[name] = us
-		}
-	}
+	r.Phases = maps.Clone(x.Phases)
 	r.Marks, r.Votes = r.Marks[:len(r.Marks):len(r.Marks)], r.Votes[:len(r.Votes):len(r.Votes)]
 	c.emit(KeepReport{&r})
 }

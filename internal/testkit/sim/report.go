@@ -34,12 +34,12 @@ func (n *Node) keep(r *sentinel.Report) {
 // Rule: O-36 to O-38.
 func (k *checker) reported(n *Node, r *sentinel.Report) {
 	wrong := func(format string, args ...any) { k.fail(n.name, "O-38", "report "+r.ID+": "+format, args...) }
-	for _, name := range sentinel.Phases {
+	for _, name := range append(sentinel.Phases[:], sentinel.PhaseHeld, sentinel.PhaseFirstReplica) {
 		if r.Phases[name] < 0 {
 			wrong("%s is %d", name, r.Phases[name])
 		}
 	}
-	if sum := r.Phases["agree_us"] + r.Phases["elect_us"] + r.Phases["promote_us"]; r.Phases["writable_us"] != 0 && sum > r.Phases["writable_us"]+2 || sum < r.Phases["writable_us"]-2 && r.Phases["agree_us"] > 0 {
+	if sum := r.Phases["agree_us"] + r.Phases[sentinel.PhaseHeld] + r.Phases["elect_us"] + r.Phases["promote_us"] + r.Phases[sentinel.PhaseFirstReplica]; r.Phases["writable_us"] != 0 && sum > r.Phases["writable_us"]+2 || sum < r.Phases["writable_us"]-2 && r.Phases["agree_us"] > 0 {
 		wrong("%d us from SDOWN to the proof, and its parts are %d", r.Phases["writable_us"], sum)
 	}
 	last := int64(0)
