@@ -177,7 +177,7 @@ func (s *session) noHistory(err error) error {
 		return nobody(err)
 	}
 	if one := s.Sentinel(context.Background(), s.first, survey.Query{Masters: []string{}}); one.Kind() != survey.Ours {
-		return &failure{statusNotSo, fmt.Errorf("%s runs Redis Sentinel, which keeps no history: select another Sentinel with --sentinel", s.first)}
+		return &failure{statusNotSo, fmt.Errorf("%s runs %s, which keeps no history: select another Sentinel with --sentinel", s.first, product(&one))}
 	}
 	return &failure{statusNotSo, err}
 }
@@ -194,7 +194,7 @@ func (s *session) compare(ctx context.Context, master string) error {
 	reports, _ := s.histories(ctx, found, master, lookBack)
 	var last *outage
 	for i := range reports {
-		if reports[i].Epoch > 0 {
+		if reports[i].Epoch > 0 && reports[i].Result != "confirmed" {
 			last = &reports[i]
 			break
 		}
@@ -218,7 +218,7 @@ func (s *session) compare(ctx context.Context, master string) error {
 			if told := &last.Told[j]; told.Sentinel == v.Address {
 				row[1], row[2], row[6] = told.Role, fmt.Sprintf("%d ms", told.began()-begin), told.Result
 				row[3] = fmt.Sprintf("± %d ms", told.clockError)
-				if told.Role == "leader" { // nobody else hears of its own vote
+				if wonElection(&told.Report) { // nobody else hears of its own vote
 					row[4], row[5] = v.Address, strconv.FormatUint(told.Epoch, 10)
 				}
 			}

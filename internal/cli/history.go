@@ -36,10 +36,24 @@ type account struct {
 // began is when it began by our clock, in Unix milliseconds.
 func (a *account) began() int64 { return int64(a.Began) - a.clock }
 
+// wonElection reports whether the Sentinel led the failover, or recorded one that a cluster made.
+func wonElection(r *sentinel.Report) bool {
+	_, promoted := r.Phases["promote_us"]
+	return r.Role == "leader" || r.Cause == "cluster" && promoted
+}
+
+// product names the implementation of a Sentinel that is not gosentinel.
+func product(s *survey.Sentinel) string {
+	if s.Info["valkey_version"] != "" {
+		return "Valkey Sentinel"
+	}
+	return "Redis Sentinel"
+}
+
 func (w *world) history() *cobra.Command {
 	var since time.Duration
 	c := &cobra.Command{
-		Use:   "history [MASTER]",
+		Use:   "history [MASTER|CLUSTER]",
 		Short: "List past failovers and outages",
 		Long: "Lists failovers and outages, newest first, merged from all Sentinels. Pass an ID\n" +
 			"to \"explain --id\" for the full timeline. Redis Sentinel keeps no history.",
@@ -91,7 +105,7 @@ func (s *session) printHistory(outages []outage) error {
 			epoch = strconv.FormatUint(o.Epoch, 10)
 		}
 		switch o.Result {
-		case "switched", "recovered", "removed":
+		case "switched", "recovered", "confirmed", "removed":
 		case "unfinished":
 			m = busy
 		default:
@@ -113,7 +127,7 @@ func (s *session) histories(ctx context.Context, found *survey.Survey, master st
 			silent = append(silent, one.Err.Error())
 			continue
 		case one.Kind() != survey.Ours:
-			silent = append(silent, one.Address+" runs Redis Sentinel, which keeps no history")
+			silent = append(silent, one.Address+" runs "+product(one)+", which keeps no history")
 			continue
 		}
 		reports, err := s.History(ctx, one.Address, master, limit)
@@ -144,7 +158,7 @@ func file(all []outage, a account) []outage {
 		if o.Master != a.Master || o.Epoch != a.Epoch || a.Epoch == 0 && max(apart, -apart) > sameOutage {
 			continue
 		}
-		if a.Role == "leader" && o.Role != "leader" {
+		if wonElection(&a.Report) && !wonElection(&o.Report) {
 			o.Report = a.Report
 		}
 		o.Told = append(o.Told, a)

@@ -64,3 +64,10 @@ func (l *lookout) look(f func(c *sentinel.Core)) (took time.Duration, eventful b
 	now := l.node.clock.now().Mono
 	return now - begun, now < l.node.calmAt
 }
+
+// hasCluster reports whether a Redis Cluster of that name is monitored. If the core is too
+// busy to tell, it assumes so: a history query then returns whatever matches.
+func (l *lookout) hasCluster(name string) (found bool) {
+	err := l.Look(context.Background(), func(c *sentinel.Core) { found = c.HasCluster(name) })
+	return found || err != nil
+}

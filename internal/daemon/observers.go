@@ -24,6 +24,8 @@ const (
 //
 // Rule: O-7a.
 type historyFeed struct {
+	isCluster func(name string) bool // false for every name until the core exists
+
 	store *history.Store
 	guard *observer.Guard
 	queue *observer.Queue
@@ -31,7 +33,7 @@ type historyFeed struct {
 
 func newHistoryFeed(store *history.Store, log *slog.Logger) *historyFeed {
 	guard := observer.NewGuard("the failover history", log)
-	return &historyFeed{store, guard, observer.NewQueue(guard, maxPendingUpdates)}
+	return &historyFeed{func(string) bool { return false }, store, guard, observer.NewQueue(guard, maxPendingUpdates)}
 }
 
 func (f *historyFeed) report(r *sentinel.Report) { f.queue.Put(func() { f.store.Keep(r) }) }
@@ -40,7 +42,7 @@ func (f *historyFeed) report(r *sentinel.Report) { f.queue.Put(func() { f.store.
 // so that a client finds the report of a change that it has just made.
 func (f *historyFeed) command(args [][]byte, watched func(string) bool) (reply resp.Value) {
 	f.queue.Flush(observerFlushTime)
-	if err := f.guard.Run(func() { reply = f.store.Command(args, watched) }); err != nil {
+	if err := f.guard.Run(func() { reply = f.store.Command(args, watched, f.isCluster) }); err != nil {
 		return resp.Err("ERR " + err.Error())
 	}
 	return reply

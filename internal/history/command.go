@@ -15,9 +15,10 @@ const (
 
 // Command answers SENTINEL HISTORY, whose words args are. watched tells whether
 // there is a master of that name: one that is gone may have a history still.
+// isCluster is called only for other names.
 //
 // Rule: O-34, K-2.23.
-func (s *Store) Command(args [][]byte, watched func(name string) bool) resp.Value {
+func (s *Store) Command(args [][]byte, watched, isCluster func(name string) bool) resp.Value {
 	words := make([]string, 0, len(args))
 	for _, a := range args[2:] {
 		words = append(words, string(a))
@@ -50,8 +51,10 @@ func (s *Store) Command(args [][]byte, watched func(name string) bool) resp.Valu
 	default:
 		return resp.Err("ERR syntax error")
 	}
+	isMaster := q.Master == "" || watched(q.Master)
+	q.Cluster = !isMaster && isCluster(q.Master)
 	found := s.List(q)
-	if len(found) == 0 && q.Master != "" && !watched(q.Master) {
+	if len(found) == 0 && !isMaster && !q.Cluster {
 		return resp.Err("ERR No such master with that name")
 	}
 	lines := make([]resp.Value, len(found))

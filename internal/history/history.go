@@ -2,6 +2,7 @@ package history
 
 import (
 	"slices"
+	"strings"
 	"sync"
 
 	"gosentinel/sentinel"
@@ -31,9 +32,13 @@ type entry struct {
 	lossy  bool // an earlier version wrote it, with U+FFFD for each byte that was not UTF-8
 }
 
-// about reports whether the entry belongs to a master.
-func (e entry) about(master string) bool {
-	return e.report.Master == master || e.lossy && e.report.Master == string([]rune(master))
+// about reports whether the entry belongs to the master or cluster that q names.
+func (e entry) about(q *Query) bool {
+	name := e.report.Master
+	if q.Cluster {
+		name, _, _ = strings.Cut(name, "/") // a shard is named <cluster>/<label>
+	}
+	return name == q.Master || e.lossy && name == string([]rune(q.Master))
 }
 
 // New makes a Store that keeps nothing on disk.
@@ -71,10 +76,11 @@ func (s *Store) put(e entry) {
 
 // Query says which reports are wanted; the zero Query all.
 type Query struct {
-	Master string          // "" = of all masters
-	Result string          // "" = any
-	Since  sentinel.Moment // that began then or later
-	Limit  int             // at most; 0 = all that are kept
+	Master  string          // "" = of all masters
+	Cluster bool            // Master is the name of a Redis Cluster, and selects all its shards
+	Result  string          // "" = any
+	Since   sentinel.Moment // that began then or later
+	Limit   int             // at most; 0 = all that are kept
 }
 
 // List gives the reports that q wants, the newest first.
@@ -83,7 +89,7 @@ func (s *Store) List(q Query) (found []*sentinel.Report) {
 	defer s.mu.Unlock()
 	for i := len(s.entries) - 1; i >= 0 && (q.Limit == 0 || len(found) < q.Limit); i-- {
 		r := s.entries[i].report
-		if (q.Master == "" || s.entries[i].about(q.Master)) && (q.Result == "" || r.Result == q.Result) && r.Began >= q.Since {
+		if (q.Master == "" || s.entries[i].about(&q)) && (q.Result == "" || r.Result == q.Result) && r.Began >= q.Since {
 			found = append(found, r)
 		}
 	}

@@ -37,7 +37,7 @@ func TestCommand(t *testing.T) {
 		s.Keep(report(n+1, master, "switched"))
 	}
 	ask := func(line string) resp.Value {
-		return s.Command(bytes.Fields([]byte("SENTINEL HISTORY "+line)), func(name string) bool { return name == "c" })
+		return s.Command(bytes.Fields([]byte("SENTINEL HISTORY "+line)), func(name string) bool { return name == "c" }, func(string) bool { return false })
 	}
 	texts := func(v resp.Value) (all []string) {
 		for _, e := range v.Elems {
@@ -62,6 +62,24 @@ func TestCommand(t *testing.T) {
 	} {
 		require.Equal(t, resp.Err(want), ask(line), line)
 	}
+}
+
+// Rule: O-34, CL-6.
+func TestClusterNameSelectsItsShards(t *testing.T) {
+	s := New()
+	for n, master := range []string{"drx/0", "drxy/0", "plain/a", "drx/m2"} {
+		s.Keep(report(n+1, master, "switched"))
+	}
+	ask := func(name string) resp.Value {
+		return s.Command(bytes.Fields([]byte("SENTINEL HISTORY "+name)),
+			func(name string) bool { return strings.Contains(name, "/") }, func(name string) bool { return name == "drx" || name == "quiet" })
+	}
+	require.Len(t, ask("drx").Elems, 2)
+	require.Contains(t, ask("drx").Elems[0].Str, "drx/m2: ")
+	require.Contains(t, ask("drx").Elems[1].Str, "drx/0: ")
+	require.Len(t, ask("drx/0").Elems, 1)
+	require.Equal(t, resp.Array, ask("quiet").Kind, "a cluster without a history is not an error")
+	require.Equal(t, resp.Error, ask("plain").Kind, "a master may have a slash in its name")
 }
 
 // What is in memory has a bound, and the oldest goes first.
