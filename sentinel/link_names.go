@@ -40,6 +40,10 @@ type hostName struct {
 	failed       bool          // that lookup returned no IP …
 	unresponsive bool          // … after lookupPatience or longer
 
+	latest      []string  // all IPs of the last successful lookup
+	inSettings  bool      // a candidate or zone-of line uses it
+	candidateOf []*master // those with a candidate line that wait for the lookup in flight
+
 	instances []*instance // in any order
 	// waiting are the peers, by master and run id, that gave it as the name of a
 	// master when it had no IP, or have since said something else.
@@ -187,6 +191,7 @@ func (c *Core) resolved(in Resolved) {
 		c.logLine(LevelWarning, "Failed to resolve hostname '"+in.Host+"'")
 	}
 	if n != nil {
+		c.settingNameResolved(n, in.IPs)
 		n.asking, n.checkedAt, n.failed = false, n.askedAt, len(in.IPs) == 0
 		n.unresponsive = n.failed && c.now.Mono-n.askedAt >= lookupPatience
 		if !n.failed && !n.partialAnswer(in.IPs) {
@@ -210,7 +215,7 @@ func (c *Core) resolved(in Resolved) {
 
 // allConnected reports whether n is in use and all its instances are connected.
 func (n *hostName) allConnected() bool {
-	return len(n.instances) > 0 && !slices.ContainsFunc(n.instances, func(i *instance) bool { return !i.connected() })
+	return (len(n.instances) > 0 || n.inSettings) && !slices.ContainsFunc(n.instances, func(i *instance) bool { return !i.connected() })
 }
 
 // bindName notes by which host name i is known now; an IP is none. It is called
