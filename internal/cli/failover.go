@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"gosentinel/internal/drain"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/syntax"
 	"gosentinel/sentinel"
 )
 
@@ -30,36 +33,73 @@ type switchover struct {
 	yes     bool
 	wait    bool
 	timeout time.Duration
+	drain   drainOptions
 }
 
 func (w *world) failover() *cobra.Command {
 	var o switchover
 	c := &cobra.Command{
-		Use:   "failover MASTER",
+		Use:   "failover MASTER | --from HOST [MASTER|CLUSTER...]",
 		Short: "Promote a replica and follow the failover",
 		Long: "Shows which replica would be promoted, prompts for confirmation, sends SENTINEL\n" +
 			"FAILOVER, and prints events until the failover ends. Ctrl-C and --timeout stop\n" +
 			"the output, not the failover.\n\n" +
 			"Without --coordinated, the most recent writes to the old master can be lost.\n" +
-			"Redis Sentinel does not support --coordinated, --force or --to.",
+			"Redis Sentinel does not support --coordinated, --force or --to; Valkey Sentinel 9\n" +
+			"supports --coordinated.\n\n" +
+			"With --from, it moves every master and cluster shard off a host, or only those\n" +
+			"named, by coordinated switchovers. It does nothing if there are none, prompts only\n" +
+			"on a terminal, and retries until --timeout. It exits with 5 if only some moved.",
 		Example: `  # Planned switchover that loses no acknowledged write
   gosentinel failover mymaster --coordinated
 
   # Promote a specific replica without a prompt
-  gosentinel failover mymaster --to 10.0.0.2:6379 --yes`,
-		Args: arguments(0, "MASTER"),
+  gosentinel failover mymaster --to 10.0.0.2:6379 --yes
+
+  # Show how the masters would be moved off a host
+  gosentinel failover --from 10.0.0.1 --dry-run`,
+		Args: o.checkUsage,
 	}
 	f := c.Flags()
 	f.BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
 	f.BoolVar(&o.handed, "coordinated", false, "pause writes until the replica has caught up, so that no acknowledged write is lost (Redis 6.2 or later)")
 	f.BoolVar(&o.force, "force", false, "promote without the other Sentinels' votes even where proxies use leases; acknowledged writes can be lost")
 	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port`")
+	f.StringVar(&o.drain.from, "from", "", "move all masters off this `host`: a name, an IP, or host:port for one server")
+	f.BoolVar(&o.drain.dryRun, "dry-run", false, "with --from, show the plan and change nothing")
+	f.BoolVar(&o.drain.allowDowngrade, "allow-downgrade", false, "with --from, also promote a replica that runs an older version than its master")
 	f.BoolVar(&o.wait, "wait", true, "wait for the failover to end")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "stop waiting after this `duration`")
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
-		o.session, o.master = s, args[0]
+		o.session = s
+		if o.drain.from != "" {
+			return o.drainHost(ctx, args)
+		}
+		o.master = args[0]
 		return o.run(ctx)
 	})
+}
+
+// checkUsage rejects combinations of options before any Sentinel is queried.
+func (o *switchover) checkUsage(c *cobra.Command, args []string) error {
+	switch {
+	case !c.Flags().Changed("from") && (o.drain.dryRun || o.drain.allowDowngrade):
+		return errors.New("--dry-run and --allow-downgrade require --from")
+	case !c.Flags().Changed("from"):
+		return arguments(0, "MASTER")(c, args)
+	case o.force || o.to != "" || !o.wait || c.Flags().Changed("coordinated") && !o.handed:
+		return errors.New("--from chooses the targets and waits for coordinated switchovers: it cannot be combined with --force, --to, --wait=false or --coordinated=false")
+	case o.timeout <= 0:
+		return errors.New("--timeout must be positive")
+	}
+	_, err := parseHost(o.drain.from)
+	return err
+}
+
+// coordinates reports whether a Sentinel has SENTINEL FAILOVER COORDINATED.
+func coordinates(s *survey.Sentinel) bool {
+	v := drain.VersionOf(s.Info)
+	return s.Kind() == survey.Ours || v.Valkey && v.Major >= 9
 }
 
 func (o *switchover) run(ctx context.Context) error {
@@ -74,7 +114,7 @@ func (o *switchover) run(ctx context.Context) error {
 	if err := o.preview(ctx, &one, m); err != nil {
 		return err
 	}
-	if err := o.confirm(); err != nil {
+	if err := o.confirm(o.master); err != nil {
 		return err
 	}
 	if !o.wait {
@@ -88,11 +128,16 @@ func (o *switchover) run(ctx context.Context) error {
 //
 // Rule: O-60, G-13.
 func (o *switchover) preview(ctx context.Context, one *survey.Sentinel, m *survey.Master) error {
-	if !o.handed && !o.force && o.to == "" {
+	own, targeted := one.Kind() == survey.Ours, o.force || o.to != ""
+	switch {
+	case !own && (targeted || o.handed && !coordinates(one)):
+		missing := "--coordinated, --force or --to"
+		if coordinates(one) {
+			missing = "--force or --to"
+		}
+		return &failure{statusNotSo, fmt.Errorf("%s runs %s %s, which does not support %s: select another Sentinel with --sentinel", o.first, product(one), one.Version(), missing)}
+	case !own || !o.handed && !targeted: // only gosentinel has DRYRUN
 		return o.painter().reasons(o.cmd.ErrOrStderr(), m.Explanation.Text())
-	}
-	if one.Kind() != survey.Ours {
-		return &failure{statusNotSo, fmt.Errorf("%s runs Redis Sentinel, which does not support --coordinated, --force or --to: select another Sentinel with --sentinel", o.first)}
 	}
 	words, err := o.words("DRYRUN")
 	if err != nil {
@@ -122,27 +167,33 @@ func (o *switchover) words(more ...string) ([]string, error) {
 		words = append(words, "FORCE")
 	}
 	if o.to != "" {
-		host, port, err := net.SplitHostPort(o.to)
+		to, err := syntax.ParseAddress(o.to, 0)
 		if err != nil {
 			return nil, &failure{statusUsage, fmt.Errorf("--to: %w", err)}
 		}
-		words = append(words, "TO", host, port)
+		words = append(words, "TO", to.Host, strconv.Itoa(to.Port))
 	}
 	return append(words, more...), nil
 }
 
-// confirm asks whoever sits at the terminal.
-func (o *switchover) confirm() error {
+// unattended reports whether standard input is something other than a terminal.
+func (o *switchover) unattended() bool {
+	in, ok := o.cmd.InOrStdin().(*os.File)
+	return ok && !term.IsTerminal(int(in.Fd()))
+}
+
+// confirm prompts before what is failed over.
+func (o *switchover) confirm(what string) error {
 	if o.yes {
 		return nil
 	}
-	if in, ok := o.cmd.InOrStdin().(*os.File); ok && !term.IsTerminal(int(in.Fd())) {
+	if o.unattended() {
 		return &failure{statusUsage, errors.New("cannot prompt for confirmation because standard input is not a terminal: pass --yes")}
 	}
-	fmt.Fprintf(o.cmd.ErrOrStderr(), "Fail over %s now? Type yes: ", o.master)
+	fmt.Fprintf(o.cmd.ErrOrStderr(), "Fail over %s now? Type yes: ", what)
 	answer, _ := bufio.NewReader(o.cmd.InOrStdin()).ReadString('\n')
 	if strings.TrimSpace(answer) != "yes" {
-		return &failure{statusNotSo, fmt.Errorf("failover of %s canceled", o.master)}
+		return &failure{statusNotSo, fmt.Errorf("failover of %s canceled", what)}
 	}
 	return nil
 }
@@ -242,6 +293,17 @@ type outcome struct {
 	Report     *sentinel.Report `json:"report,omitempty"`
 }
 
+// promotion says when the new master took over. Only the leader's report shows whether it accepted writes.
+func (end *outcome) promotion() string {
+	if end.Report == nil || end.Report.Role != "leader" {
+		return fmt.Sprintf("promoted after %d ms", end.WritableMS)
+	}
+	if _, writable := end.Report.Phases["writable_us"]; !writable {
+		return fmt.Sprintf("promoted after %d ms but rejecting writes until a replica connects because of min-replicas-to-write", end.WritableMS)
+	}
+	return fmt.Sprintf("writable after %d ms", end.WritableMS)
+}
+
 // done prints who is master now, and the report if the Sentinel makes one.
 func (o *switchover) done(ctx context.Context, asked *survey.Sentinel, e survey.Event, end outcome) error {
 	words := strings.Fields(e.Payload) // name, old host and port, new host and port
@@ -252,11 +314,14 @@ func (o *switchover) done(ctx context.Context, asked *survey.Sentinel, e survey.
 	if asked.Kind() == survey.Ours {
 		end.Report = o.report(ctx, end.To)
 	}
+	if end.Report != nil {
+		end.WritableMS += end.Report.Phases[sentinel.PhaseFirstReplica] / 1000
+	}
 	if o.form.output == "json" {
 		return writeJSON(o.cmd.OutOrStdout(), end)
 	}
-	_, err := fmt.Fprintf(o.cmd.OutOrStdout(), "%s: %s replaced %s as master (writable after %d ms, complete after %d ms)\n",
-		end.Master, end.To, end.From, end.WritableMS, end.TookMS)
+	_, err := fmt.Fprintf(o.cmd.OutOrStdout(), "%s: %s replaced %s as master (%s, complete after %d ms)\n",
+		end.Master, end.To, end.From, end.promotion(), end.TookMS)
 	if err != nil || end.Report == nil {
 		return err
 	}

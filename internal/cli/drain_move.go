@@ -1,0 +1,320 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gosentinel/internal/drain"
+	"gosentinel/internal/survey"
+)
+
+const (
+	drainPoll  = 50 * time.Millisecond  // between queries during a switchover
+	drainRetry = 500 * time.Millisecond // between attempts
+	briefDelay = 5 * time.Second        // how long a drain.Brief obstacle is waited for
+	maxOrders  = 3                      // switchovers of one master: each pauses its writers
+)
+
+// obstacle is why a master cannot move now.
+type obstacle struct {
+	reason string
+	delay  drain.Delay
+}
+
+// placement is where a Sentinel says that a master is.
+type placement struct {
+	address     string // what clients are given, which changes before a failover ends
+	failingOver bool
+	down        bool
+}
+
+// rehearse fills in what moving m would do.
+func (d *drainer) rehearse(ctx context.Context, m *masterMove) {
+	d.workers <- struct{}{}
+	defer func() { <-d.workers }()
+	at, blocked := d.placement(ctx, m)
+	if blocked == nil {
+		blocked = at.obstacle()
+	}
+	if blocked == nil {
+		_, blocked = d.chooseTarget(ctx, m)
+	}
+	m.Result = movePlanned
+	if blocked != nil {
+		m.Result, m.Reason = moveFailed, blocked.reason
+	}
+}
+
+// move repeats attempts until m is off the host or waiting is pointless. Each attempt
+// starts from the Sentinel's current state, so a lost reply cannot cause a second switchover.
+func (d *drainer) move(ctx context.Context, m *masterMove, turn *sync.Mutex) {
+	begin, orders := time.Now(), 0
+	m.Result, m.Reason, m.To, m.Warnings = moveFailed, "", "", nil
+	since := begin // of the current drain.Brief obstacle
+	var reported time.Time
+	for {
+		turn.Lock()
+		d.workers <- struct{}{}
+		blocked := d.attempt(ctx, m, &orders)
+		<-d.workers
+		turn.Unlock()
+		if blocked == nil {
+			m.Result, m.Reason, m.TookMS = moveDone, "", time.Since(begin).Milliseconds()
+			d.progress(m, "moved to %s after %d ms", m.To, m.TookMS)
+			return
+		}
+		if ctx.Err() == nil || m.Reason == "" || m.To != "" { // else the query was cut short, and the last reason stands
+			m.Reason = blocked.reason
+		}
+		if blocked.delay == drain.Long {
+			since = time.Now()
+		}
+		if ctx.Err() == nil && (blocked.delay == drain.Permanent || time.Since(since) > briefDelay) {
+			m.To, m.Warnings = "", nil
+			return
+		}
+		if ctx.Err() == nil && time.Since(reported) > briefDelay {
+			reported = time.Now()
+			d.progress(m, "waiting: %s", m.Reason)
+		}
+		if sleepFor(ctx, drainRetry) != nil {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				m.Result, m.Reason = moveTimedOut, fmt.Sprintf("timed out after %s: %s", d.timeout, m.Reason)
+			} else {
+				m.Reason = "interrupted: " + m.Reason
+			}
+			return
+		}
+	}
+}
+
+// attempt makes at most one switchover. It returns nil if m is off the host.
+func (d *drainer) attempt(ctx context.Context, m *masterMove, orders *int) *obstacle {
+	if ctx.Err() != nil {
+		return &obstacle{"it was waiting for other masters", drain.Long}
+	}
+	at, blocked := d.placement(ctx, m)
+	switch {
+	case blocked != nil:
+		return blocked
+	case !at.failingOver && d.hasLeft(ctx, at):
+		m.arrivedAt(at.address)
+		return nil
+	case d.hasLeft(ctx, at) && at.address != m.From: // promoted, and its replicas are being reconfigured
+		return d.await(ctx, m)
+	case at.obstacle() != nil:
+		return at.obstacle()
+	case *orders == maxOrders:
+		return &obstacle{fmt.Sprintf("the switchover was aborted %d times; the Sentinel's log has the cause", maxOrders), drain.Permanent}
+	}
+	m.From = at.address
+	command, blocked := d.chooseTarget(ctx, m)
+	if blocked != nil {
+		return blocked
+	}
+	d.progress(m, "switching over from %s to %s", m.From, m.To)
+	if _, err := d.Ask(ctx, m.via[0].address, command...); err != nil {
+		if survey.Code(err) == "" { // the Sentinel may have started it
+			return &obstacle{err.Error(), drain.Brief}
+		}
+		m.To, m.Warnings, m.expected = "", nil, nil
+		return refusedBy(survey.Reason(err))
+	}
+	*orders++
+	return d.await(ctx, m)
+}
+
+// await follows a switchover until it ends.
+func (d *drainer) await(ctx context.Context, m *masterMove) *obstacle {
+	promoted := ""
+	for sleepFor(ctx, drainPoll) == nil {
+		at, blocked := d.placement(ctx, m)
+		switch {
+		case ctx.Err() != nil:
+		case blocked != nil:
+			return blocked
+		case d.hasLeft(ctx, at) && !at.failingOver:
+			m.arrivedAt(at.address)
+			return nil
+		case d.hasLeft(ctx, at):
+			promoted = at.address
+		case !at.failingOver:
+			return &obstacle{"the switchover to " + m.To + " was aborted", drain.Long}
+		}
+	}
+	if promoted == "" {
+		return &obstacle{"the switchover to " + m.To + " continues; " + d.checkLater(), drain.Long}
+	}
+	m.arrivedAt(promoted)
+	m.Warnings = append(m.Warnings, "some replicas do not replicate from the new master yet")
+	return nil
+}
+
+func (d *drainer) hasLeft(ctx context.Context, at placement) bool {
+	return d.source.Locate(d.endpoint(ctx, at.address)) == drain.Elsewhere
+}
+
+// arrivedAt records the new master.
+func (m *masterMove) arrivedAt(address string) {
+	if m.To = address; !slices.Contains(m.expected, address) {
+		m.Warnings = []string{"it was moved by another failover, which may have lost the latest writes"}
+	}
+}
+
+func (at placement) obstacle() *obstacle {
+	switch {
+	case at.failingOver:
+		return &obstacle{"a failover is in progress", drain.Long}
+	case at.down:
+		return &obstacle{"the master is down, so only an automatic or manual failover can replace it", drain.Long}
+	}
+	return nil
+}
+
+// placement queries where m is. A Sentinel that fails is replaced by the next one, as
+// when it is stopped together with the host.
+func (d *drainer) placement(ctx context.Context, m *masterMove) (placement, *obstacle) {
+	var failures []string
+	for range m.via {
+		via := m.via[0]
+		// In this order: once the flags show no failover, the address is its result.
+		answers := d.AskAll(ctx, via.address, [][]string{{"SENTINEL", "MASTER", via.name}, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", via.name}})
+		err := cmp.Or(answers[0].Err, answers[1].Err)
+		if pair, _ := answers[1].Value.([]any); err == nil && len(pair) == 2 {
+			f := survey.FieldsOf(answers[0].Value)
+			return placement{net.JoinHostPort(fmt.Sprint(pair[0]), fmt.Sprint(pair[1])), f.Has("failover_in_progress"), f.Has("s_down")}, nil
+		}
+		failures = append(failures, cmp.Or(err, errors.New(via.address+" no longer monitors it")).Error())
+		m.via = append(m.via[1:], via)
+	}
+	return placement{}, &obstacle{strings.Join(failures, "; "), drain.Brief}
+}
+
+// chooseTarget sets the target of m and returns the command that promotes it.
+func (d *drainer) chooseTarget(ctx context.Context, m *masterMove) (command []string, blocked *obstacle) {
+	m.To, m.Warnings, m.expected = "", nil, nil
+	via := m.via[0]
+	command = []string{"SENTINEL", "FAILOVER", via.name, "COORDINATED"}
+	if via.own {
+		// This refreshes the INFO that the plan is based on. The verdict is about the Sentinel's own choice.
+		_ = d.dryRun(ctx, via, command)
+	}
+	one := d.Sentinel(ctx, via.address, survey.Query{Masters: []string{via.name}, Deep: true, Explain: true})
+	if one.Err != nil || len(one.Masters) == 0 {
+		return nil, &obstacle{cmp.Or(one.Err, errors.New(via.address+" no longer monitors it")).Error(), drain.Brief}
+	}
+	group := d.group(ctx, via, &one.Masters[0])
+	if group.Master.Address != m.From {
+		return nil, &obstacle{"a failover is in progress", drain.Long}
+	}
+	plan := drain.Plan(d.source, group, d.drain.allowDowngrade)
+	if plan.Targets == nil {
+		return nil, &obstacle{plan.Reason, plan.Delay}
+	}
+	if !via.own {
+		if slices.ContainsFunc(one.Masters[0].Replicas, func(f survey.Fields) bool {
+			return !f.Down() && f["slave-priority"] != "0" && !slices.ContainsFunc(plan.Targets, func(t drain.Target) bool { return t.Address == f.Address() })
+		}) {
+			return nil, &obstacle{via.address + " runs " + product(&one) + ", which cannot be given a target and might choose an unsuitable replica", drain.Brief}
+		}
+		m.To, m.Warnings = plan.Targets[0].Address, plan.Targets[0].Warnings
+		for _, target := range plan.Targets {
+			m.expected = append(m.expected, target.Address)
+		}
+		return command, nil
+	}
+	for _, target := range plan.Targets {
+		to := slices.Concat(command, []string{"TO", target.Host, fmt.Sprint(target.Port)})
+		refusal := d.dryRun(ctx, via, to)
+		if refusal == nil {
+			m.To, m.Warnings, m.expected = target.Address, target.Warnings, []string{target.Address}
+			return to, nil
+		}
+		if blocked == nil || refusal.delay > blocked.delay {
+			blocked = refusal
+		}
+	}
+	return nil, blocked
+}
+
+// dryRun returns why a Sentinel would refuse a command, nil if it would not.
+func (d *drainer) dryRun(ctx context.Context, via contact, command []string) *obstacle {
+	reply, err := d.Ask(ctx, via.address, append(command, "DRYRUN")...)
+	if survey.Code(err) != "" {
+		return &obstacle{err.Error(), drain.Permanent}
+	}
+	lines, _ := reply.([]any)
+	switch {
+	case err != nil:
+		return &obstacle{err.Error(), drain.Brief}
+	case len(lines) > 0 && lines[0] == "yes":
+		return nil
+	}
+	for _, line := range lines {
+		if key, why, _ := strings.Cut(fmt.Sprint(line), ": "); key == "reason" || key == "master" {
+			return refusedBy(why)
+		}
+	}
+	return &obstacle{via.address + " refused the switchover", drain.Brief}
+}
+
+// refusedBy classifies a Sentinel's refusal. Those that pass only after a while have no
+// code of their own; an unknown wording is still retried briefly.
+func refusedBy(why string) *obstacle {
+	for _, passing := range []string{"INPROG", "TILT", "Try again", " behind"} {
+		if strings.Contains(why, passing) {
+			return &obstacle{why, drain.Long}
+		}
+	}
+	return &obstacle{why, drain.Brief}
+}
+
+// group collects the input of the plan from one Sentinel.
+func (d *drainer) group(ctx context.Context, via contact, m *survey.Master) drain.Group {
+	cache, _ := d.Ask(ctx, via.address, "SENTINEL", "INFO-CACHE", via.name) // without it, the plan warns
+	infos := cachedInfos(cache)
+	server := func(f survey.Fields) drain.Server {
+		return drain.Server{Endpoint: d.endpoint(ctx, f.Address()), Address: f.Address(), Version: drain.VersionOf(infos[f["runid"]])}
+	}
+	standings := map[string]map[string]any{}
+	for _, r := range m.Explanation.Reasons {
+		for _, sub := range r.Sub {
+			if sub.Code == "replica" {
+				standings[fmt.Sprint(sub.Data["replica"])] = sub.Data
+			}
+		}
+	}
+	// Earlier releases and Valkey give no rank, only their own choice.
+	slices.SortStableFunc(m.Replicas, func(a, b survey.Fields) int {
+		rank := func(f survey.Fields) float64 {
+			if f.Address() == m.Explanation.WouldPromote {
+				return -1
+			}
+			rank, _ := standings[f.Address()]["rank"].(float64)
+			return rank
+		}
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Number("slave-priority"), b.Number("slave-priority")),
+			cmp.Compare(b.Number("slave-repl-offset"), a.Number("slave-repl-offset")))
+	})
+	g := drain.Group{Master: server(m.Fields)}
+	for _, f := range m.Replicas {
+		r := drain.Replica{Server: server(f)}
+		switch standing := standings[f.Address()]; {
+		case f.Has("s_down"):
+			r.Unfit, r.Delay = "down", drain.Brief
+		case f["master-link-status"] != "ok":
+			r.Unfit, r.Delay = "it has not synchronized with the master", drain.Long
+		case standing["verdict"] == "rejected":
+			r.Unfit, r.Delay = fmt.Sprint(standing["because"]), drain.Brief
+		}
+		g.Replicas = append(g.Replicas, r)
+	}
+	return g
+}
