@@ -17,7 +17,7 @@ import (
 	"gosentinel/internal/tlsconf"
 )
 
-// maxFileSize limits the settings file and password files, which have a few lines.
+// maxFileSize limits the settings file, which has a few lines.
 const maxFileSize = 1 << 20
 
 // Settings are those of one address.
@@ -94,7 +94,7 @@ var options = map[string]option{
 	"cluster-shard":     {0, setShard},
 	"cluster-user":      {1, text(func(s *Settings) *string { return &s.ClusterUser })},
 	"cluster-pass":      {1, text(func(s *Settings) *string { return &s.ClusterPassword })},
-	"cluster-pass-file": {1, contents(func(s *Settings) *string { return &s.ClusterPassword })},
+	"cluster-pass-file": {1, passwordFile("cluster-pass")},
 	"cross-slot-mset":   {1, yes(func(s *Settings) *bool { return &s.SplitMSet })},
 	"sentinel-user": {1, func(s *Settings, w []string) string {
 		s.User = w[0]
@@ -104,7 +104,7 @@ var options = map[string]option{
 		s.Password = w[0]
 		return ""
 	}},
-	"sentinel-pass-file":       {1, contents(func(s *Settings) *string { return &s.Password })},
+	"sentinel-pass-file":       {1, passwordFile("sentinel-pass")},
 	"control":                  {1, setControl},
 	"http":                     {1, setHTTP},
 	"map":                      {2, setMap},
@@ -128,6 +128,9 @@ var options = map[string]option{
 	"tls-master":       {1, yes(func(s *Settings) *bool { return &s.TLS.Master })},
 	"tls-sentinel":     {1, yes(func(s *Settings) *bool { return &s.TLS.Others })},
 
+	"tls-key-file-pass-file":        {1, passwordFile("tls-key-file-pass")},
+	"tls-client-key-file-pass-file": {1, passwordFile("tls-client-key-file-pass")},
+
 	"lease":       {1, millis(func(s *Settings) *time.Duration { return &s.Lease }, 100, 1000)},
 	"hold":        {1, millis(func(s *Settings) *time.Duration { return &s.Hold }, 0, 60000)},
 	"drain":       {1, millis(func(s *Settings) *time.Duration { return &s.Drain }, 0, 600000)},
@@ -136,18 +139,6 @@ var options = map[string]option{
 
 	"client-buffer-limit": {1, bufferSize(func(s *Settings) *int64 { return &s.ClientBuffer })},
 	"total-buffer-limit":  {1, bufferSize(func(s *Settings) *int64 { return &s.TotalBuffer })},
-}
-
-// contents takes a file with one line.
-func contents(field func(*Settings) *string) func(*Settings, []string) string {
-	return func(s *Settings, w []string) string {
-		text, err := readlimit.File(w[0], maxFileSize)
-		if err != nil {
-			return err.Error()
-		}
-		*field(s) = strings.TrimRight(string(text), "\r\n")
-		return ""
-	}
 }
 
 func text(field func(*Settings) *string, allowed ...string) func(*Settings, []string) string {

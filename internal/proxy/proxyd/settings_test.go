@@ -33,6 +33,8 @@ hold 100
 `)
 	s, err := Parse([]string{file, "--hold", "0", "--sentinel", "s3:26379", "s4:26379", "--lease", "500", "--max-clients", "7", "--threads", "2", "--drain", "1"})
 	require.NoError(t, err)
+	require.Equal(t, map[string]string{"sentinel-pass": "s3cret"}, s.WatchPasswordFiles().Passwords())
+	s.passwordFiles = nil
 	require.Equal(t, Settings{
 		Listen: []string{"127.0.0.1:6379", "unix:/run/redis.sock"}, Master: "mymaster",
 		Sentinels: []string{"s1:26379", "s2:26379", "s3:26379", "s4:26379"}, User: "proxy", Password: "s3cret",
