@@ -148,6 +148,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	options.Table, options.Users, options.Log = table, users, s.log
 	options.Shutdown = p.stop
 	options.Proxy = p.proxies.Command
+	p.reports.isCluster = newLookout(p.node, core).hasCluster
 	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
 	options.MaxClients = maxClients
 	options.FileLimit = process.OpenFileLimit
