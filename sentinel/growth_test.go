@@ -99,6 +99,7 @@ var walkers = map[string]string{
 	"announceNames":    "how all addresses are shown has changed",
 	"New":              "once, at startup",
 	"reloginPeers":     "the password of all peers has changed",
+	"secretReloaded":   "a password file can concern all",
 	"touchEverything":  "a period of all has changed",
 	"touchAll":         "the end of TILT concerns all",
 	"checkStall":       "the end of TILT concerns all",
