@@ -14,6 +14,7 @@ import (
 // passwordFields are the options that have a counterpart `<option>-file`.
 var passwordFields = map[string]func(*Settings) *string{
 	"sentinel-pass":            func(s *Settings) *string { return &s.Password },
+	"master-pass":              func(s *Settings) *string { return &s.ClusterPassword },
 	"cluster-pass":             func(s *Settings) *string { return &s.ClusterPassword },
 	"tls-key-file-pass":        func(s *Settings) *string { return &s.TLS.Server.Password },
 	"tls-client-key-file-pass": func(s *Settings) *string { return &s.TLS.Client.Password },
