@@ -317,7 +317,7 @@ func (w *ward) plantPeople(bed *testbed.Bed) {
 		"peer-auth":        "redis-cli -h s2 SENTINEL CONFIG SET sentinel-pass \"${SENTINEL_PASS:?}\"\n",
 		"renamed-commands": "SENTINEL SET lone rename-command SLAVEOF ",
 		"save-failing":     "state-config-file",
-		"sentinel-auth":    "redis-cli -h r3 ACL SETUSER sentinel on +slaveof ",
+		"sentinel-auth":    "redis-cli -h r3 ACL SETUSER sentinel on '>'\"${AUTH_PASS:?}\"\n",
 	} {
 		require.Contains(t, fixes[check], fix)
 	}

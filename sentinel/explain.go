@@ -116,6 +116,9 @@ func (e explainer) ping() []Reason {
 	r := Reason{Code: "ping", OK: bearing(!m.sdown), Rule: "B-311",
 		Data: facts("silent_ms", l.silence(c), "down_after_ms", m.downAfter, "connection", l.cmd.state.String())}
 	r.Text = fmt.Sprintf("up: last valid PING reply %s, down-after is %s", e.ago(l.lastOK), Lasting(m.downAfter))
+	if m.loading() {
+		r.Text += "; LOADING is a valid reply, so it causes no failover"
+	}
 	if m.sdown {
 		r.Text = fmt.Sprintf("SDOWN for %s: no valid PING reply for %s, down-after is %s, connection is %s",
 			Lasting(c.now.Mono-m.sdownSince), Lasting(l.silence(c)), Lasting(m.downAfter), l.cmd.state)
@@ -219,6 +222,9 @@ func (e explainer) replicas() []Reason {
 		Text: fmt.Sprintf("no replica can be promoted (%d known)", len(standings))}
 	if r.OK == Good {
 		r.Text = "a replica can be promoted"
+	}
+	if e.m.loading() {
+		r.Text += "; replicas cannot connect to the master until it has loaded"
 	}
 	for i := range standings {
 		s := &standings[i]

@@ -181,7 +181,7 @@ func (e *examiner) rehearse(ctx context.Context, i *doctor.Instance) {
 			i.Needs = append(i.Needs, r.Rule)
 		}
 	}
-	i.Needs = append(i.Needs, helloRule, "+multi", "+exec")
+	i.Needs = append(i.Needs, "+multi", "+exec")
 	a := e.as(as.user, as.password)
 	defer func() { a.Close() }()
 	answers, err := a.Rehearse(ctx, i.Address, commands)
@@ -205,7 +205,7 @@ func (e *examiner) rehearse(ctx context.Context, i *doctor.Instance) {
 			rights[k].Answer = survey.Reason(answer.Err)
 		}
 		if strings.Contains(rights[k].Answer, "channel") {
-			rights[k].Rule = helloRule
+			rights[k].Rule = doctor.HelloRule
 		}
 	}
 	// EXEC cannot be queued, but an empty transaction changes nothing.
@@ -216,9 +216,6 @@ func (e *examiner) rehearse(ctx context.Context, i *doctor.Instance) {
 	}
 	i.Rights = rights
 }
-
-// helloRule permits the channel on which Sentinels discover each other.
-const helloRule = "&__sentinel__:hello"
 
 // sent are the commands that a Sentinel sends to an instance, with the rule of ACL SETUSER
 // that lets each in, by the names of `sentinel rename-command`.

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 
 	"gosentinel/internal/plural"
 )
@@ -51,6 +52,9 @@ func (l *look) sentinelAuth() {
 			if i.Barred == "" && !l.shut(g, i.Address) || l.tlsBlocked(i.Address) != nil {
 				continue
 			}
+			if slices.ContainsFunc(i.Rights, func(r Right) bool { return strings.HasPrefix(r.Answer, "NOPERM") }) {
+				continue // the password works, and sentinel-acl has the cause
+			}
 			var evidence []string
 			for _, v := range down {
 				evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTER, REPLICAS "+g.name, i.Address+" is down"))
@@ -82,11 +86,11 @@ func (l *look) admit(g group, i *Instance) (fix script) {
 	case i.Barred == "":
 		return note("Sentinels can use other instances of " + g.name + ": check the network to this one, and give it the same user and password as the others")
 	}
-	args := []string{"ACL", "SETUSER", i.User, "on"}
 	if i.User != "default" { // it may not exist yet
-		args = append(args, i.Needs...)
+		fix = l.grantAll(i)
 	}
-	return steps(note("set AUTH_PASS to the Sentinels' auth-pass, which the other instances accept"), l.onInstance(i, args...).withVariable(">", "AUTH_PASS"), l.aclSave(i))
+	return steps(note("set AUTH_PASS to the Sentinels' auth-pass, which the other instances accept"), fix,
+		l.onInstance(i, "ACL", "SETUSER", i.User, "on").withVariable(">", "AUTH_PASS"), l.aclSave(i))
 }
 
 func (l *look) peerAuth() {

@@ -111,7 +111,7 @@ type Instance struct {
 	// of all that nothing is known without the Sentinel's file.
 	User, Barred string
 	Rights       []Right
-	Needs        []string // the ACL rules for all that Sentinel sends to it
+	Needs        []string // the ACL rules for all commands that Sentinel sends to it
 	Clock        Clock
 	// Rate is how many bytes of replication stream it makes in a second; negative = unknown.
 	Rate int64
@@ -122,6 +122,9 @@ func (i *Instance) IsNode() bool { return i.Info["cluster_enabled"] == "1" }
 
 // HiddenPassword is that of a default user who was made by ACL SETUSER or a `user` line.
 const HiddenPassword = "?"
+
+// HelloRule is the ACL rule for the channel on which Sentinels discover each other.
+const HelloRule = "&__sentinel__:hello"
 
 // Right is what an instance answered when a command was queued and never carried out.
 type Right struct {

@@ -138,6 +138,13 @@ func (l *look) configSet(i *Instance, name, value string) script {
 	return steps(l.onInstance(i, "CONFIG", "SET", name, value), l.persist(i))
 }
 
+// grantAll gives Sentinel's user every permission that it needs, when they could not be tested.
+// The channel has its own command, because Redis rejects it for a user that has all channels.
+func (l *look) grantAll(i *Instance) script {
+	return steps(l.onInstance(i, append([]string{"ACL", "SETUSER", i.User}, i.Needs...)...),
+		note("the next command fails harmlessly if the user has allchannels"), l.onInstance(i, "ACL", "SETUSER", i.User, HelloRule))
+}
+
 // aclSave makes a change of an instance's users permanent.
 func (l *look) aclSave(i *Instance) script {
 	switch file, known := i.Config["aclfile"]; {

@@ -65,7 +65,7 @@ func own(f *Facts, master, name string, row Fields, values ...string) {
 
 // Rule: O-74.
 func TestWhatFixesRun(t *testing.T) {
-	const third = "[-h][10.0.1.3][-p][26379][SENTINEL]"
+	const third, acl = "[-h][10.0.1.3][-p][26379][SENTINEL]", "[-h][10.0.0.2][-p][6379][ACL]"
 	settable := Fields{"settable": "yes", "source": "runtime"}
 	for name, tc := range map[string]struct {
 		change     func(f *Facts)
@@ -78,7 +78,11 @@ func TestWhatFixesRun(t *testing.T) {
 		"a second master is not wiped": {func(f *Facts) { all(f, func(m *Master) { m.Replicas[1]["role-reported"] = "master" }) }, "error two-masters 10.0.0.3:6379", ""},
 		"a password that works for the master is kept": {func(f *Facts) {
 			f.Instances[1].Barred, f.Instances[1].Rights, f.Instances[1].Needs, f.Instances[1].Config["aclfile"] = "WRONGPASS", nil, []string{"+ping"}, "/users.acl"
-		}, "error sentinel-auth 10.0.0.2:6379", "[-h][10.0.0.2][-p][6379][ACL][SETUSER][sentinel][on][+ping][>a b]\n[-h][10.0.0.2][-p][6379][ACL][SAVE]\n"},
+		}, "error sentinel-auth 10.0.0.2:6379", acl + "[SETUSER][sentinel][+ping]\n" + acl + "[SETUSER][sentinel][&__sentinel__:hello]\n" + acl + "[SETUSER][sentinel][on][>a b]\n" + acl + "[SAVE]\n"},
+		"a missing permission is not a wrong password": {func(f *Facts) {
+			f.Instances[1].Rights[1].Answer, f.Instances[1].Config["aclfile"] = "NOPERM channel", "/users.acl"
+			all(f, func(m *Master) { m.Replicas[0]["flags"] = "s_down,slave" })
+		}, "error sentinel-acl 10.0.0.2:6379", acl + "[SETUSER][sentinel][&__sentinel__:hello]\n" + acl + "[SAVE]\n"},
 		"a backlog does not exhaust memory": {func(f *Facts) { f.Instances[0].Rate, f.Instances[1].Info["maxmemory"] = 1e6, "200000000" }, "warning backlog 10.0.0.1:6379", ""},
 		"own option": {func(f *Facts) { own(f, "mm", "gosentinel-max-lag", settable, "5", "5", "0") },
 			"warning disagree-settings mm", third + "[SET][mm][gosentinel-max-lag][5]\n"},

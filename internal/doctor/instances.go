@@ -120,11 +120,12 @@ func (l *look) sentinelACL() {
 			names = append(names, r.Command)
 			evidence = append(evidence, quote(i.Address, "MULTI, "+r.Command, r.Answer))
 		}
+		grant := l.onInstance(i, append([]string{"ACL", "SETUSER", i.User}, rules...)...)
 		if refused[0].Known == "MULTI" { // nothing else could be tested
-			rules = i.Needs
+			grant = l.grantAll(i)
 		}
 		l.find(Error, i.Address, "Sentinel's user "+i.User+" lacks the ACL permission for "+list(names)+", which a failover needs",
-			steps(l.onInstance(i, append([]string{"ACL", "SETUSER", i.User}, rules...)...), l.aclSave(i)), evidence...)
+			steps(grant, l.aclSave(i)), evidence...)
 	}, func(answer string) bool { return strings.HasPrefix(answer, "NOPERM") })
 }
 
