@@ -166,7 +166,7 @@ func (e explainer) agreement() []Reason {
 func (e explainer) peer(p *peer) string {
 	kind := ""
 	if !p.link.isGosentinel && p.link.proof != proofNone { // else it has never answered
-		kind = ", Redis Sentinel"
+		kind = ", Redis or Valkey Sentinel"
 	}
 	return e.c.replicaName(p.addr) + " (" + shortID(p.runID) + kind + ")"
 }

@@ -42,7 +42,7 @@ func TestExplainNamesOriginals(t *testing.T) {
 	text := func() string { x, _ := r.c.Explanation("mm"); return x.Text() }
 	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb) is not connected")
 	m.peers[0].link.proof = proofGiven
-	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb, Redis Sentinel) is not connected")
+	require.Contains(t, text(), "10.0.0.3:26379 (bbbbbbbb, Redis or Valkey Sentinel) is not connected")
 }
 
 // Each state has its verdict, and telling changes nothing.

@@ -254,7 +254,7 @@ func (c *Core) findVoters(m *master, add addFinding) {
 	}
 	if originals := m.originals(); originals > 0 {
 		if guards := m.options.Guards(); len(guards) > 0 {
-			add(findingOriginals, &m.instance, "Redis Sentinel runs on %d of %d Sentinels and ignores %s", originals, voters, strings.Join(guards, ", "))
+			add(findingOriginals, &m.instance, "Redis or Valkey Sentinel runs on %d of %d Sentinels and ignores %s", originals, voters, strings.Join(guards, ", "))
 		}
 	}
 }

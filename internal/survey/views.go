@@ -23,7 +23,8 @@ type View struct {
 	RunID        string     `json:"run_id,omitempty"`
 	Kind         string     `json:"kind,omitempty"` // Ours or Original
 	Version      string     `json:"version,omitempty"`
-	Error        string     `json:"error,omitempty"` // why it could not be asked
+	Valkey       bool       `json:"valkey,omitempty"` // Kind is Original for both Redis and Valkey
+	Error        string     `json:"error,omitempty"`  // why it could not be asked
 	CurrentEpoch uint64     `json:"current_epoch,omitempty"`
 	ConfigEpoch  *int64     `json:"config_epoch,omitempty"` // 0 is one, too
 	Master       string     `json:"master,omitempty"`       // host:port
@@ -73,7 +74,7 @@ func (s *Survey) Views(master string) Views {
 }
 
 func viewOf(s *Sentinel) View {
-	v := View{Address: s.Address, RunID: s.RunID, Kind: s.Kind(), Version: s.Version()}
+	v := View{Address: s.Address, RunID: s.RunID, Kind: s.Kind(), Version: s.Version(), Valkey: s.Info["valkey_version"] != ""}
 	if s.Err != nil {
 		v.Error = Reason(s.Err)
 	}
