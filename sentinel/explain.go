@@ -233,7 +233,7 @@ func (e explainer) replicas() []Reason {
 			text += ": " + s.Because
 		}
 		data := facts("replica", s.Replica, "verdict", s.Verdict, "because", s.Because,
-			"priority", s.Priority, "offset", s.Offset, "link_down_ms", s.LinkDownMS, "ping_age_ms", s.PingAgeMS, "foreign", s.Foreign)
+			"rank", e.c.preferenceOrder(e.m, s.Replica), "priority", s.Priority, "offset", s.Offset, "link_down_ms", s.LinkDownMS, "ping_age_ms", s.PingAgeMS, "foreign", s.Foreign)
 		if lag, known := e.c.lagOf(e.m.replicaNamed(s.Replica)); known {
 			data["lag_bytes"] = lag
 		}

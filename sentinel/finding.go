@@ -52,6 +52,8 @@ const (
 	findingClusterRoles
 	findingHostLoss
 	findingClusterUnknown
+	findingUnmatchedCandidate
+	findingUnmatchedZone
 	findingLoading
 	findingTLSMismatch
 )
@@ -96,8 +98,11 @@ var findingKinds = [...]struct {
 	findingClusterRoles:    {"roles", LevelNotice},
 	findingHostLoss:        {"host-loss", LevelWarning},
 	findingClusterUnknown:  {"cluster-unknown", LevelWarning},
-	findingLoading:         {"master-loading", LevelWarning},
-	findingTLSMismatch:     {"tls-mismatch", LevelWarning},
+
+	findingUnmatchedCandidate: {"unmatched-candidate", LevelWarning},
+	findingUnmatchedZone:      {"unmatched-zone", LevelNotice},
+	findingLoading:            {"master-loading", LevelWarning},
+	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
 }
 
 const (
@@ -126,6 +131,7 @@ type findings struct {
 type toldFinding struct {
 	code  findingCode
 	about string        // the name of the instance
+	text  string        // as it was logged
 	since time.Duration // when it was first seen …
 	last  time.Duration // … and last
 }
@@ -142,7 +148,7 @@ func (c *Core) stepFindings(m *master) {
 	for _, f := range c.findings(m) {
 		old := m.findings.find(f)
 		if old == nil {
-			m.findings.list = append(m.findings.list, toldFinding{f.code, f.i.name, c.now.Mono, c.now.Mono})
+			m.findings.list = append(m.findings.list, toldFinding{f.code, f.i.name, f.text, c.now.Mono, c.now.Mono})
 			kind := findingKinds[f.code]
 			c.logLine(kind.level, "Finding "+kind.name+" "+f.i.name+": "+f.text)
 			continue
@@ -162,8 +168,9 @@ func (c *Core) stepFindings(m *master) {
 }
 
 func (l *findings) find(f finding) *toldFinding {
+	perSetting := f.code == findingUnmatchedCandidate || f.code == findingUnmatchedZone // a master can have several
 	for k := range l.list {
-		if x := &l.list[k]; x.code == f.code && x.about == f.i.name {
+		if x := &l.list[k]; x.code == f.code && x.about == f.i.name && (!perSetting || x.text == f.text) {
 			return x
 		}
 	}
@@ -200,6 +207,7 @@ func (c *Core) findings(m *master) (found []finding) {
 		}
 	}
 	c.findUnacknowledged(m, add)
+	c.findUnmatched(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}
@@ -230,6 +238,16 @@ func (c *Core) findings(m *master) (found []finding) {
 }
 
 type addFinding func(code findingCode, i *instance, format string, args ...any)
+
+// findUnmatched reports candidate and zone settings that match no known server.
+func (c *Core) findUnmatched(m *master, add addFinding) {
+	for _, text := range c.unmatchedCandidates(m) {
+		add(findingUnmatchedCandidate, &m.instance, "%s", text)
+	}
+	for _, text := range c.unmatchedZones(m) {
+		add(findingUnmatchedZone, &m.instance, "%s", text)
+	}
+}
 
 // findVoters looks at who could agree on a failover.
 func (c *Core) findVoters(m *master, add addFinding) {
