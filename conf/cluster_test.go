@@ -207,7 +207,7 @@ func TestClusterLinesWithoutEffect(t *testing.T) {
 	require.Equal(t, []string{kept[0], kept[4], kept[5], kept[6], "#gosentinel cluster gone 10.0.0.7 1 1"}, ownLines(written), "it is watched now, and has the defaults")
 }
 
-// The state file wins, also where it says the default, and takes back what the main file says.
+// Run-time changes of a cluster survive, also those that restore a default or remove it.
 //
 // Rule: R-23, CL-10.
 func TestClusterInAStateFile(t *testing.T) {
@@ -239,7 +239,7 @@ func TestClusterInAStateFile(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, again.State.Clusters)
 	require.Len(t, again.State.Masters, 2)
-	require.Empty(t, again.Log)
+	require.Equal(t, "Not monitoring cluster 'cache' of the config file: it was removed at run time", logText(again))
 	cfg.State.Masters, cfg.State.Clusters = cfg.State.Masters[:1], []*Cluster{c}
 	written = write(written)
 	again, err = loadWithState(main, written)

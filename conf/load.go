@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"gosentinel/internal/acl"
 )
@@ -37,6 +38,8 @@ type Config struct {
 	Proxies []ProxyLine
 	// Log is to be logged, in order, once the logger is up; also after an error.
 	Log []LogLine
+	// Saved describes the state file, if there is one.
+	Saved SavedState
 }
 
 // Default is the configuration of an empty file, before any host is asked: Dir
@@ -66,7 +69,9 @@ func newLoader(host Host, checks Checks, in Input) *loader {
 	l := &loader{host: host, checks: checks, cfg: Default(), vals: slices.Clone(sentinelDefaults),
 		masters: map[string]*masterReader{}, families: map[string]int{}, clusters: map[string]*clusterReader{}, shards: map[string]*masterReader{}}
 	l.userFiles = map[string]string{}
-	l.cfg.File = in.File
+	l.origins = &origins{file: layer{}, args: layer{}, shadowed: layer{}, sources: map[string]Source{}}
+	l.mentions = map[settingKey]mention{}
+	l.cfg.File, l.cfg.Values.origins = in.File, l.origins
 	return l
 }
 
@@ -88,6 +93,10 @@ type loader struct {
 	warnedCR    bool
 	ownLines    []place           // the #gosentinel lines, for warnUnmatched
 	userFiles   map[string]string // the file that declares each user
+
+	origins  *origins
+	mentions map[settingKey]mention // by keys without an entry
+	modified time.Time              // of the newest file read
 
 	depth, included int
 	budget          budget
@@ -140,9 +149,10 @@ func (l *loader) load(in Input) error {
 	dir := &l.vals[index["dir"]]
 	dir.text = l.host.Getwd()
 	l.warnShadowedPassword()
-	if err := l.applySentinel(false); err != nil {
+	if err := l.applySentinel(); err != nil {
 		return err
 	}
+	l.settle()
 	if err := l.stateFile(); err != nil {
 		return err
 	}
@@ -170,6 +180,7 @@ func (l *loader) read(name string) ([]byte, error) {
 		if err != nil {
 			return nil, &OpenError{n, err}
 		}
+		l.noteModified(n)
 		text = append(text, content...)
 	}
 	return text, nil
@@ -230,6 +241,9 @@ func (l *loader) line(stripped string) (message string, err error) {
 		return msgCharacter, nil
 	case isOwn(stripped):
 		l.ownLines = append(l.ownLines, l.here)
+		if words := ownWords(stripped); len(words) > 0 && (ownSettings[words[0]].set != nil || slices.Contains(secretFileSettings, words[0])) {
+			l.mentionOwn(words)
+		}
 		return l.own(stripped), nil
 	case stripped == "" || stripped[0] == '#':
 		l.warnNearMiss()
@@ -280,6 +294,7 @@ func (l *loader) set(i int, name string, args []string) string {
 	if unknownTo[d.name]&^unknownTo[name] != 0 {
 		v.alias = name // some server knows this name but not the newer one
 	}
+	l.mentionGlobal(d.name)
 	l.vals[i] = v
 	l.warnIgnored(d, v)
 	return ""
@@ -390,6 +405,7 @@ func (l *loader) user(words []string) string {
 		return err.Error()
 	}
 	l.userFiles[name] = l.here.file
+	l.mention(userKey(name))
 	if name == acl.DefaultUser {
 		l.defaultRules = words[2:]
 		l.hasDefault = true

@@ -51,7 +51,8 @@ func TestTextIsFileThenStdinThenOptions(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 300*time.Second, cfg.Settings.Timeout) // file and stdin fuse
 	require.Equal(t, 40, cfg.Settings.Hz)
-	require.Equal(t, []LogLine{{Level: '*', Text: "Reading config from stdin"}}, cfg.Log)
+	require.Equal(t, []LogLine{{Level: '*', Text: "Reading config from stdin"},
+		{Level: '*', Text: "The command line overrides hz of the config file", Ours: true}}, cfg.Log)
 
 	_, err = loadFiles(files, "", "/two", "--hz", "x")
 	requireFatal(t, err, 4, `hz "x"`, msgInt)

@@ -7,12 +7,8 @@ import (
 	"gosentinel/internal/resp"
 )
 
-// sentinel places all `sentinel` lines. In the state file lines at their
-// default are forced too: they must win over other values in the main file.
-//
-// Rule: 6.4 of the configuration rules, C-101, R-23.
-func (r *rewriter) sentinel(s *State) {
-	all := s.StateFile != ""
+// claim marks the lines that a rewrite manages: those that it does not place again are dropped.
+func (r *rewriter) claim() {
 	for sub := range subDirectives { // order does not matter
 		if sub != "state-config-file" {
 			r.done(slotKey{"sentinel", sub})
@@ -30,48 +26,66 @@ func (r *rewriter) sentinel(s *State) {
 	r.done(slotKey{ownPrefix, "cluster"})
 	r.done(slotKey{ownPrefix, "cluster-seed"})
 	r.done(slotKey{ownPrefix, ownLeases})
+}
+
+// identity places what the Sentinel must remember about itself.
+func (r *rewriter) identity(s *State) {
 	if s.Leases {
 		r.own(ownLeases).word("yes").end()
 	}
 	if s.MyID != "" {
 		r.sub("myid", true).word(s.MyID).end()
 	}
-	r.sub("deny-scripts-reconfig", all || !s.DenyScriptsReconfig).word(yesNo(s.DenyScriptsReconfig)).end()
-	r.sub("resolve-hostnames", all || s.ResolveHostnames).word(yesNo(s.ResolveHostnames)).end()
-	r.sub("announce-hostnames", all || s.AnnounceHostnames).word(yesNo(s.AnnounceHostnames)).end()
+}
+
+// sentinel places all `sentinel` lines of a config file.
+//
+// Rule: 6.4 of the configuration rules, C-101.
+func (r *rewriter) sentinel(s *State) {
+	r.identity(s)
+	r.sub("deny-scripts-reconfig", !s.DenyScriptsReconfig).word(yesNo(s.DenyScriptsReconfig)).end()
+	r.sub("resolve-hostnames", s.ResolveHostnames).word(yesNo(s.ResolveHostnames)).end()
+	r.sub("announce-hostnames", s.AnnounceHostnames).word(yesNo(s.AnnounceHostnames)).end()
 	for _, m := range s.Masters {
-		r.master(m, all)
+		r.master(m)
 	}
 	for _, c := range s.Clusters {
-		r.cluster(c, all)
+		r.cluster(c)
 	}
 	r.sub("current-epoch", true).uint(s.CurrentEpoch).end()
-	if all || s.AnnounceIP != "" {
+	if s.AnnounceIP != "" {
 		r.sub("announce-ip", true).quoted(s.AnnounceIP).end()
 	}
-	if all || s.AnnouncePort != 0 {
+	if s.AnnouncePort != 0 {
 		r.sub("announce-port", true).int(s.AnnouncePort).end()
 	}
-	if all || s.SentinelUser != "" {
+	if s.SentinelUser != "" {
 		r.sub("sentinel-user", true).word(s.SentinelUser).end()
 	}
-	if pass := s.SentinelPass.Reveal(); all || pass != "" {
+	if pass := s.SentinelPass.Reveal(); pass != "" {
 		r.sub("sentinel-pass", true).word(pass).end()
 	}
 }
 
 // master places the lines of one master.
-func (r *rewriter) master(m *Master, all bool) {
+func (r *rewriter) master(m *Master) {
 	r.monitor("", m, m.Quorum)
-	r.options(OfMasters, m.Name, &m.Options, all, false)
+	r.options(OfMasters, m.Name, &m.Options, false)
 	r.known("", m)
-	r.options(OfMasters, m.Name, &m.Options, all, true)
+	r.options(OfMasters, m.Name, &m.Options, true)
 }
 
 // cluster places the lines of one cluster.
 //
 // Rule: CL-1, CL-2, CL-10.
-func (r *rewriter) cluster(c *Cluster, all bool) {
+func (r *rewriter) cluster(c *Cluster) {
+	r.seeds(c)
+	r.options(OfClusters, c.Name, &c.Options, false)
+	r.options(OfClusters, c.Name, &c.Options, true)
+	r.shards(c)
+}
+
+func (r *rewriter) seeds(c *Cluster) {
 	for i, seed := range c.Seeds {
 		if i == 0 {
 			r.own("cluster").word(c.Name).endpoint(seed).int(c.Quorum).end()
@@ -79,8 +93,9 @@ func (r *rewriter) cluster(c *Cluster, all bool) {
 		}
 		r.own("cluster-seed").word(c.Name).endpoint(seed).end()
 	}
-	r.options(OfClusters, c.Name, &c.Options, all, false)
-	r.options(OfClusters, c.Name, &c.Options, all, true)
+}
+
+func (r *rewriter) shards(c *Cluster) {
 	for _, m := range c.Shards {
 		r.monitor(ofShard, m, c.Quorum)
 		r.known(ofShard, m)
@@ -114,11 +129,10 @@ func (r *rewriter) known(of string, m *Master) {
 
 // options places the lines of options, those of which there may be several and
 // our own behind the others.
-func (r *rewriter) options(kind Scope, name string, set *Options, all, behind bool) {
+func (r *rewriter) options(kind Scope, name string, set *Options, behind bool) {
 	for i := range options {
 		o := &options[i]
-		if behind != (o.form == anyLines || o.isOwn()) || o.form == noLine || !o.IsOf(kind) ||
-			!o.isSet(set) && (!all || o.form != oneLine) {
+		if behind != (o.form == anyLines || o.isOwn()) || o.form == noLine || !o.IsOf(kind) || !o.isSet(set) {
 			continue
 		}
 		r.values = o.append(r.values[:0], set, resp.AppendWord)
@@ -177,6 +191,12 @@ func (r *rewriter) begin(key slotKey, name string, forced bool) *subLine {
 // word adds an argument, escaped if need be.
 func (l *subLine) word(s string) *subLine {
 	l.text = resp.AppendWord(append(l.text, ' '), s)
+	return l
+}
+
+// words adds arguments that are already escaped.
+func (l *subLine) words(s string) *subLine {
+	l.text = append(append(l.text, ' '), s...)
 	return l
 }
 

@@ -149,7 +149,7 @@ func TestStateFileWins(t *testing.T) {
 	require.Equal(t, stateFile, s.StateFile)
 	require.Equal(t, id, s.MyID)
 	require.Equal(t, uint64(4), s.CurrentEpoch)
-	require.Empty(t, s.AnnounceIP)
+	require.Equal(t, "1.1.1.1", s.AnnounceIP, "a saved default without a record of its origin")
 	require.True(t, s.StrictDurability)
 	require.Len(t, s.Masters, 3)
 	m := s.Masters[0]
@@ -160,7 +160,7 @@ func TestStateFileWins(t *testing.T) {
 	require.Empty(t, m.Sentinels)
 	require.Len(t, s.Masters[1].Replicas, 1)
 
-	written := string(Rewrite([]byte(state), cfg.Values, []string{defaultUser}, s))
+	written := string(Rewrite([]byte(state), cfg.Values, cfg.userLines(), s))
 	for _, line := range strings.Split(strings.TrimSpace(written), "\n") {
 		require.Regexp(t, "^(#|sentinel |$)", line)
 	}
@@ -172,7 +172,7 @@ func TestStateFileWins(t *testing.T) {
 	require.Equal(t, s, again.State)
 }
 
-// Rule: R-23: the state file wins also where it says the default.
+// Rule: R-23: a default that was set at run time overrides the config file.
 func TestStateFileDefaultsWin(t *testing.T) {
 	main := lines("sentinel state-config-file state", "sentinel monitor m 10.0.0.1 1 1",
 		"sentinel down-after-milliseconds m 7", "sentinel resolve-hostnames yes", "sentinel announce-port 7")
@@ -233,7 +233,7 @@ func TestStateFileTakesBack(t *testing.T) {
 	cfg, err = loadWithState(short, old)
 	require.NoError(t, err)
 	require.Empty(t, cfg.State.Masters)
-	require.True(t, strings.HasPrefix(string(Rewrite([]byte(old), cfg.Values, nil, cfg.State)), "#gosentinel removed m\n#GOSENTINEL removed x\n\n# Generated"))
+	require.True(t, strings.HasPrefix(string(Rewrite([]byte(old), cfg.Values, nil, cfg.State)), "#gosentinel removed m\n#GOSENTINEL removed x\n# Generated"))
 }
 
 // Rule: R-23.

@@ -1,8 +1,12 @@
 package conf
 
 import (
+	"errors"
+	"io/fs"
 	"slices"
 	"strconv"
+
+	"gosentinel/internal/syntax"
 )
 
 // Messages of `sentinel` directives.
@@ -61,10 +65,9 @@ const (
 // masterReader is a master being read, or a shard, with what was seen of it.
 type masterReader struct {
 	*Master
-	options   optionReader // a shard has none
-	replicas  map[Endpoint]bool
-	peers     map[string]Endpoint // by run id
-	fromState bool                // its monitor line is in the state file
+	options  optionReader // a shard has none
+	replicas map[Endpoint]bool
+	peers    map[string]Endpoint // by run id
 }
 
 // optionReader is the options of a master or a cluster being read.
@@ -114,18 +117,19 @@ var subDirectives = map[string]subDirective{
 	"known-sentinel":    {4, passRest, true, (*loader).setPeer},
 }
 
-// applySentinel applies the queued lines and empties the queue. fromState: they
-// are those of the state file, which win over what is there (R-23).
+// applySentinel applies the queued lines and empties the queue.
 //
 // Rule: C-52.
-func (l *loader) applySentinel(fromState bool) error {
-	l.inState = fromState
+func (l *loader) applySentinel() error {
 	for p := range passes {
 		for _, line := range l.sentinel {
 			if line.pass != p {
 				continue
 			}
 			l.begin(line.place)
+			if k, ok := l.keyOf(line); ok {
+				l.mention(k)
+			}
 			message := line.apply(l, line.words)
 			if message != "" && (p == passMonitor || p == passShard) {
 				l.all.failed(line.of)
@@ -270,10 +274,6 @@ func (l *loader) setMonitor(_ *masterReader, args []string) string {
 	if message != "" {
 		return message
 	}
-	if m := l.masters[name]; m != nil && l.inState && !m.fromState {
-		m.replace(addr, quorum)
-		return ""
-	}
 	if l.masters[name] != nil || l.clusters[family(name)] != nil {
 		l.about = word(wordMaster)
 		return msgMasterTwice
@@ -281,10 +281,7 @@ func (l *loader) setMonitor(_ *masterReader, args []string) string {
 	if !FitsHello(name) {
 		l.warn(codeUnreadable, "WARNING: other Sentinels cannot parse hello messages for master '"+name+"' because its name contains a comma")
 	}
-	m := &Master{Name: name, Addr: addr, Options: DefaultOptions(quorum)}
-	l.cfg.State.Masters = append(l.cfg.State.Masters, m)
-	l.masters[name] = &masterReader{Master: m, options: optionReader{Options: &m.Options}, fromState: l.inState}
-	l.families[family(name)]++
+	l.addMaster(&Master{Name: name, Addr: addr, Options: DefaultOptions(quorum)})
 	return ""
 }
 
@@ -299,24 +296,19 @@ func (l *loader) watched(args []string) (addr Endpoint, quorum int, message stri
 	return addr, int(n), message
 }
 
-// replace gives a master of the main file the address and quorum of the state
-// file. What the state file knows of its instances and renamed commands replaces
-// what the main file knew, since those of an older address would mislead.
-//
-// Rule: R-23.
-func (m *masterReader) replace(addr Endpoint, quorum int) {
-	m.Addr, m.Quorum, m.fromState = addr, quorum, true
-	m.Replicas, m.Sentinels = nil, nil
-	m.replicas, m.peers = nil, nil
-	m.options.forget()
-}
-
 func (l *loader) setStateFile(_ *masterReader, args []string) string {
 	if l.inState {
 		l.about = word(wordSub)
 		return msgUnrecognized
 	}
+	l.mentionGlobal("state-config-file")
 	l.cfg.State.StateFile = args[0]
+	if args[0] != "" && syntax.Path(args[0], args[0]) == "" {
+		// `no` turns the state file off, but earlier versions took it for a file name.
+		if _, err := l.host.ReadState(l.absolute(args[0])); errors.Is(err, fs.ErrNotExist) {
+			l.cfg.State.StateFile = ""
+		}
+	}
 	return ""
 }
 

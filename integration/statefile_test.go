@@ -26,7 +26,7 @@ func readText(t *testing.T, path string) string {
 
 // With a state file the main file is never written, and need not be writable:
 // not by root either, since it is mounted read-only. What the Sentinel learns
-// is in the state file alone, whose lines win after a restart.
+// is in the state file alone, and survives a restart.
 //
 // Rule: R-23.
 func TestStateFile(t *testing.T) {

@@ -16,7 +16,7 @@ func TestHandlersAreThoseOfTheTable(t *testing.T) {
 	others := []string{"info", "publish", "role"}
 	var want []string
 	for _, cmd := range commands.All() {
-		ours := cmd.Parent == commands.Must("sentinel") && cmd.Name != "help" && cmd.Name != "history" && cmd.Name != "proxy" || slices.Contains(others, cmd.FullName)
+		ours := cmd.Parent == commands.Must("sentinel") && cmd.Name != "help" && cmd.Name != "history" && cmd.Name != "proxy" && cmd.Name != "settings" || slices.Contains(others, cmd.FullName)
 		if ours && cmd.AliasOf == nil {
 			want = append(want, cmd.FullName)
 		}

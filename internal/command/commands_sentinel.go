@@ -142,6 +142,10 @@ func sentinelCommand() *Command {
 				Summary: "Changes settings of a master.", Since: "2.8.4", Complexity: "O(1)",
 				Arguments: append(masterName(), group("data", str("option"), str("value")).may(multiple)),
 			}),
+			sentinelSub("settings", -2, Docs{
+				Summary: "Returns the effective settings and the source of each value.", Since: "7.2.4", Complexity: "O(N) where N is the number of masters.",
+				Arguments: []Argument{str("master-name", optional)},
+			}),
 			sentinelSub("simulate-failure", -3, Docs{
 				Summary: "Makes this Sentinel crash at a chosen step of a failover.", Since: "3.2.0",
 				Arguments: []Argument{choice("mode",
@@ -254,5 +258,7 @@ SENTINELS <master-name>
     Show a list of Sentinel instances for this master and their state.
 SET <master-name> <option> <value> [<option> <value> ...]
     Set configuration parameters for certain masters.
+SETTINGS [<master-name>]
+    Show the effective settings and the source of each value.
 SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]
     Simulate a Sentinel crash.`

@@ -34,6 +34,7 @@ type persister struct {
 	path   string // of the file that is written
 	values conf.Values
 	users  func() []string
+	backup []byte            // the state file as loaded, if it is to be copied before the first write
 	hears  func(*conf.State) // is told what is written; nil = nobody is
 	jobs   chan saveJob      // the loop never has more than one under way
 	report func(saveResult)  // called from the persister's goroutine
@@ -91,6 +92,10 @@ func (p *persister) write(state conf.State) error {
 	old, err := p.writer.Read(p.path)
 	if err != nil {
 		return err
+	}
+	if p.backup != nil {
+		p.saveBackup()
+		p.backup = nil
 	}
 	var users []string
 	if p.users != nil {

@@ -81,6 +81,13 @@ func TestFilesOfReleasesOpen(t *testing.T) {
 
 		cfg, state = loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
 		require.Equal(t, 6380, state.Masters[0].Addr.Port, "the state file has the failover")
-		requireSameSettings(t, readFile(t, filepath.Join(dir, "state.conf")), cfg, state, nil)
+		require.Equal(t, 3, state.Masters[0].ParallelSyncs, "it was set at run time")
+		require.True(t, cfg.StateOutdated())
+		migrated := conf.Rewrite(cfg.Saved.Text, cfg.Values, nil, state)
+		require.NotContains(t, string(migrated), "fixture-password")
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "state.conf"), migrated, 0o600))
+		again, after := loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
+		require.Equal(t, state, after)
+		require.False(t, again.StateOutdated())
 	})
 }

@@ -169,7 +169,7 @@ func aclSetUser(c *client, _ *command.Command, args [][]byte) {
 	for _, other := range barred {
 		c.end(other)
 	}
-	c.say(resp.OK)
+	c.sayWhenSaved(resp.OK)
 }
 
 // orphans lists the clients whose user is no longer one. The caller holds
@@ -228,7 +228,7 @@ func aclDelUser(c *client, _ *command.Command, args [][]byte) {
 	for _, other := range orphans {
 		c.end(other)
 	}
-	c.say(resp.Int(int64(len(gone))))
+	c.sayWhenSaved(resp.Int(int64(len(gone))))
 }
 
 func aclDryRun(c *client, _ *command.Command, args [][]byte) {

@@ -64,6 +64,10 @@ type Options struct {
 	History func(args [][]byte) resp.Value
 	// Proxy answers SENTINEL PROXY. It may take a while; any goroutine calls it.
 	Proxy func(args [][]byte) resp.Value
+	// Settings answers SENTINEL SETTINGS. It may wait for the loop; any goroutine calls it.
+	Settings func(args [][]byte) resp.Value
+	// SaveUsers makes ACL SETUSER and ACL DELUSER save the state before they reply.
+	SaveUsers bool
 	// Shutdown is called, once, for SHUTDOWN. It must not wait for the Server.
 	Shutdown func()
 	// CertificateUsers returns the user names in a verified client certificate, for tls-auth-clients-user.
