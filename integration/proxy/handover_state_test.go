@@ -1,11 +1,8 @@
 package proxy
 
 import (
-	"bytes"
 	"crypto/sha1"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -19,37 +16,6 @@ import (
 	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
 )
-
-const releasedCommit = "6768c3b"
-
-// releasedBinary builds the released commit, once per machine.
-func releasedBinary(t *testing.T) string {
-	t.Helper()
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		cache = t.TempDir()
-	}
-	dir := filepath.Join(cache, "gosentinel", "releases", releasedCommit)
-	binary := filepath.Join(dir, "redis-sentinel")
-	if _, err := os.Stat(binary); err == nil {
-		return binary
-	}
-	archive, err := exec.Command("git", "-C", "../..", "archive", releasedCommit).Output()
-	fixture.Needs(t, err == nil, "commit "+releasedCommit+" in the git history")
-	require.NoError(t, os.MkdirAll(dir, 0o755))
-	source, err := os.MkdirTemp(dir, "source")
-	require.NoError(t, err)
-	defer os.RemoveAll(source)
-	extract := exec.Command("tar", "-x", "-C", source)
-	extract.Stdin = bytes.NewReader(archive)
-	build := exec.Command("go", "build", "-C", source, "-buildvcs=false", "-trimpath", "-o", "built", "./cmd/redis-sentinel")
-	for _, cmd := range []*exec.Cmd{extract, build} {
-		out, err := cmd.CombinedOutput()
-		require.NoError(t, err, "%s", out)
-	}
-	require.NoError(t, os.Rename(filepath.Join(source, "built"), binary)) // atomic, for concurrent test runs
-	return binary
-}
 
 // restartAs replaces the proxy with a process of another binary.
 func (d *door) restartAs(t *testing.T, bed *testbed.Bed, binary, name string) {
@@ -162,7 +128,7 @@ func (d *door) refusesRestart(t *testing.T, bed *testbed.Bed, message, binary st
 // Rule: P-112.
 func TestHotRestartWithRelease(t *testing.T) {
 	t.Parallel()
-	released := releasedBinary(t)
+	released := fixture.Released(t, "6768c3b")
 	l := prepare(t)
 	master, current := l.up(t), l.bed.Programs.Ours
 	d := open(t, l.bed, []*testbed.Sentinel{l.sentinel}, "--hold", longest, "--drain", longest, "--control", controlSocket(l.bed))
