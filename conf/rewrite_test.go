@@ -245,6 +245,9 @@ func TestStateFileErrors(t *testing.T) {
 	require.EqualError(t, err, "Fatal error, can't open config file '/srv/s1/state': Permission denied")
 	for _, tc := range []struct{ state, text, message string }{
 		{"\nhz 5\n", "hz 5", msgBadDirective},
+		{"\n# c\rsentinel current-epoch 1", "# c\rsentinel current-epoch 1", msgCharacter},
+		{"\n#based-on x", "#based-on x", msgArgCount},
+		{"\n#runtime include x", "#runtime include x", msgBadDirective},
 		{"\n\"x", "\"x", msgUnbalanced},
 		{"\nsentinel state-config-file x", "sentinel state-config-file x", msgUnrecognized},
 		{monitor + monitor, strings.TrimSpace(monitor), msgMasterTwice},

@@ -129,6 +129,9 @@ func (l *loader) readState(name, text string) (*savedState, error) {
 }
 
 func (l *loader) stateLine(s *savedState, stripped string) string {
+	if strings.Contains(stripped, "\r") {
+		return msgCharacter // with CR line endings, the whole file would be one comment
+	}
 	if rest, ok := strings.CutPrefix(stripped, basisPrefix); ok {
 		return s.basisLine(rest)
 	}

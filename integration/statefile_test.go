@@ -164,6 +164,9 @@ func TestStateFileTakesBack(t *testing.T) {
 		require.NoError(t, s.Up())
 		do("SENTINEL", "FLUSHCONFIG")
 		for line := range strings.SplitSeq(readText(t, stateFile(s)), "\n") {
+			if strings.HasPrefix(line, "#based-on ") {
+				continue // it names the setting, but has no value
+			}
 			for _, word := range []string{"secret", "script mm", "auth-user mm user", "rename-command", "10.1.1.1"} {
 				require.NotContains(t, line, word)
 			}
