@@ -3,6 +3,8 @@ package conf
 import (
 	"strings"
 	"unicode/utf8"
+
+	"gosentinel/internal/syntax"
 )
 
 // mask puts an asterisk for each character of the secrets of the line of a problem,
@@ -43,7 +45,10 @@ func isSecret(words []string, i int) bool {
 	if strings.Contains(words[i], "://") && strings.Contains(words[i], "@") {
 		return true // a URL with credentials
 	}
-	if own := name(1); directive == ownPrefix && (i > 1 || i == 1 && strings.Contains(own, "=")) && !strings.HasSuffix(own, "-file") &&
+	if i == 0 && !strings.HasPrefix(directive, "#") && strings.Contains(directive, "pass") && (strings.Contains(directive, "=") || syntax.InvisibleHint(directive) != "") {
+		return true // the name and the value are one word
+	}
+	if own := name(1); directive == ownPrefix && (i > 1 || i == 1 && strings.ContainsFunc(own, func(r rune) bool { return r == '=' || isGap(r) })) && !strings.HasSuffix(own, "-file") &&
 		(strings.Contains(own, "pass") || strings.Contains(own, "secret")) {
 		return true // also under a misspelled name
 	}

@@ -98,10 +98,17 @@ var proxyOptionStems = strings.Fields(`listen read-only-listen master sentinel c
 
 // warnUnknownSetting reports a #gosentinel line whose name a later version may know.
 func (l *loader) warnUnknownSetting(typed string) {
-	typed, _, hasValue := strings.Cut(typed, "=") // the value may be secret
+	invisible := syntax.InvisibleHint(typed)
+	end := strings.IndexFunc(typed, func(r rune) bool { return r == '=' || isGap(r) })
+	hasValue := end >= 0
+	if hasValue {
+		typed = typed[:end] // the value may be secret
+	}
 	name := strings.TrimPrefix(strings.ReplaceAll(strings.TrimSuffix(lower(typed), ":"), "_", "-"), ownOption)
 	hint := ""
 	switch meant := syntax.Nearest(name, ownNames()); {
+	case invisible != "":
+		hint = invisible
 	case meant != "" && hasValue:
 		hint = "write '" + ownPrefix + " " + meant + " <value>', without '='"
 	case meant != "":
@@ -112,7 +119,7 @@ func (l *loader) warnUnknownSetting(typed string) {
 		hint = "write '" + name + "' without the prefix"
 	}
 	if hasValue {
-		typed += "=..."
+		typed += "..."
 	}
 	text := "Unknown setting '" + ownPrefix + " " + typed + "' is ignored"
 	l.all.warn(l.here, codeNewer, text)

@@ -67,6 +67,7 @@ func TestOrdinaryCommentsAreNotReported(t *testing.T) {
 // Rule: O-75.
 func TestUnknownSettingsGetAHint(t *testing.T) {
 	for line, want := range map[string]string{
+		"#gosentinel hello-secret\u00a0hunter2":           "U+00A0",
 		"#gosentinel htpp yes":                            "did you mean 'http'?",
 		"#gosentinel gosentinel-max-lag mymaster 1":       "did you mean 'max-lag'?",
 		"#gosentinel down-after-milliseconds mymaster 10": "did you mean 'sentinel down-after-milliseconds'?",
@@ -120,4 +121,5 @@ func TestByteOrderMark(t *testing.T) {
 		assert.True(t, r.Failed(), "Redis Sentinel rejects it")
 	}
 	assert.Contains(t, check("\xff\xfep\x00o\x00").Problems[0].Hint, "UTF-16")
+	assert.Contains(t, check("hz\u00a01").Problems[0].Hint, "U+00A0")
 }

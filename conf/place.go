@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -102,6 +103,7 @@ func (l *loader) reject(p place, message string) error {
 	if name, _, hasValue := strings.Cut(e.Text, "="); message == msgBadDirective && hasValue && isKnownDirective(lower(name)) {
 		e.Hint = "separate '" + name + "' from its value with a space, not '='"
 	}
+	e.Hint = cmp.Or(e.Hint, syntax.InvisibleHint(e.Text))
 	if strings.Contains(e.Text, "\r") {
 		e.Hint = hintCR
 	}

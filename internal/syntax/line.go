@@ -1,8 +1,10 @@
 package syntax
 
 import (
+	"fmt"
 	"iter"
 	"strings"
+	"unicode"
 
 	"gosentinel/internal/resp"
 )
@@ -50,6 +52,17 @@ const UTF16Hint = "the file is encoded as UTF-16; save it as UTF-8"
 // IsUTF16 reports whether text begins with a UTF-16 byte order mark.
 func IsUTF16(text string) bool {
 	return strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
+}
+
+// InvisibleHint names the first character of line that looks like a blank or like nothing
+// and is neither, as in text copied from a web page or a terminal. It is "" if there is none.
+func InvisibleHint(line string) string {
+	for _, r := range line {
+		if !unicode.IsPrint(r) && (r > ' ' || !resp.IsSpace(byte(r))) {
+			return fmt.Sprintf("the line contains the invisible character %U; retype it", r)
+		}
+	}
+	return ""
 }
 
 // CutFlag splits --name=value or --name. The name is in lower case; it is "" if arg

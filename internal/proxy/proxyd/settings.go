@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"gosentinel/conf"
 	"gosentinel/internal/readlimit"
@@ -249,7 +250,10 @@ func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 	apply := func(line int, dashes string, words []string) {
 		given[strings.ToLower(words[0])] = true
 		if bad := s.apply(words); bad != "" {
-			shown, _, _ := strings.Cut(words[0], "=") // the rest may be a password
+			shown := words[0]
+			if end := strings.IndexFunc(shown, func(r rune) bool { return r == '=' || !unicode.IsPrint(r) }); end >= 0 {
+				shown = shown[:end] + "..." // the rest may be a password
+			}
 			wrong = append(wrong, Problem{name, line, dashes + syntax.Redact(shown) + ": " + bad})
 		}
 	}
@@ -351,6 +355,8 @@ func (s *Settings) apply(words []string) string {
 func unknownOption(typed string) string {
 	name, _, hasValue := strings.Cut(strings.Trim(typed, "-:"), "=")
 	switch meant := syntax.Nearest(name, slices.Sorted(maps.Keys(options))); {
+	case syntax.InvisibleHint(typed) != "":
+		return "unknown option; " + syntax.InvisibleHint(typed)
 	case meant == "":
 		return "unknown option"
 	case hasValue:

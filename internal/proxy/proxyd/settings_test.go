@@ -117,6 +117,7 @@ func TestParseNamesMalformedValues(t *testing.T) {
 		"sentinel rediss://a\ntls-sentinel no":       "contradicts",
 		"sentinel redis://:hunter2@a:0":              "sentinel: invalid address",
 		"sentinel-pass=hunter2":                      "without '='",
+		"sentinel-pass\u00a0hunter2":                 "U+00A0",
 		"sentinels a":                                "did you mean 'sentinel'?",
 		"map a:1 b":                                  "map: expected two",
 		"listen fd:x":                                "expected fd:<number>",
