@@ -129,6 +129,10 @@ var options = map[string]option{
 	"tls-master":       {1, yes(func(s *Settings) *bool { return &s.TLS.Master })},
 	"tls-sentinel":     {1, yes(func(s *Settings) *bool { return &s.TLS.Others })},
 
+	"master-user":      {1, text(func(s *Settings) *string { return &s.ClusterUser })},
+	"master-pass":      {1, text(func(s *Settings) *string { return &s.ClusterPassword })},
+	"master-pass-file": {1, passwordFile("master-pass")},
+
 	"tls-key-file-pass-file":        {1, passwordFile("tls-key-file-pass")},
 	"tls-client-key-file-pass-file": {1, passwordFile("tls-client-key-file-pass")},
 
