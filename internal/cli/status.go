@@ -251,9 +251,12 @@ func (s *session) show(p *picture, all bool) error {
 	if !all {
 		shown = shown[:min(oneScreen, len(shown))]
 	}
-	for _, t := range []*table{mastersTable(shown), membersTable(shown), proxiesTable(p.Proxies)} {
+	for i, t := range []*table{mastersTable(shown), membersTable(shown), proxiesTable(p.Proxies)} {
 		if len(t.lines) == 0 {
 			continue
+		}
+		if i > 0 {
+			fmt.Fprintln(out)
 		}
 		if err := paint.write(out, t); err != nil {
 			return err
