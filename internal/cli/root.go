@@ -50,7 +50,7 @@ func newRoot(name string, start func()) *cobra.Command {
 		SuggestionsMinimumDistance: 2,
 		Run:                        func(*cobra.Command, []string) { start() },
 	}
-	root.AddCommand(versionCommand(), replayCommand(), proxyCommand(), CheckConfigCommand(), CompletionCommand())
+	root.AddCommand(versionCommand(), replayCommand(), proxyCommand(), CheckConfigCommand(), mergeConfigCommand(), CompletionCommand())
 	root.AddCommand(Commands()...)
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { fmt.Fprint(c.OutOrStdout(), helpText(c)) })
 	root.SetHelpCommand(helpCommand())
