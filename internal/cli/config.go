@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"path"
@@ -215,8 +214,8 @@ func (m *memberSettings) putMasterFields() {
 
 // comparableValue returns a value as SENTINEL SETTINGS reports it.
 func comparableValue(value string, secret bool) string {
-	if secret && value != "" {
-		return fmt.Sprintf("sha256:%.4x", sha256.Sum256([]byte(value)))
+	if secret {
+		return conf.Fingerprint(value)
 	}
 	return value
 }
