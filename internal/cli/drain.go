@@ -47,6 +47,8 @@ type drainer struct {
 	*switchover
 	source  drain.Source
 	workers chan struct{} // one entry for each master that is being worked on
+	// selectiveUntil ends the wait for a safer target, so that time remains to use another.
+	selectiveUntil time.Time
 
 	mu  sync.Mutex          // guards ips and the progress output
 	ips map[string][]string // by host name
@@ -117,6 +119,7 @@ func (o *switchover) drainHost(ctx context.Context, names []string) error {
 			return err
 		}
 	}
+	d.selectiveUntil = time.Now().Add(left / 2)
 	moving, stop := context.WithTimeout(ctx, left)
 	defer stop()
 	// Concurrent elections in one cluster compete for the same votes.

@@ -218,6 +218,9 @@ func (d *drainer) chooseTarget(ctx context.Context, m *masterMove) (command []st
 	if plan.Targets == nil {
 		return nil, &obstacle{plan.Reason, plan.Delay}
 	}
+	if plan.Awaited != "" && time.Now().Before(d.selectiveUntil) {
+		return nil, &obstacle{plan.Awaited + " is still synchronizing, and its version makes it the safer target", drain.Long}
+	}
 	if !via.own {
 		if slices.ContainsFunc(one.Masters[0].Replicas, func(f survey.Fields) bool {
 			return !f.Down() && f["slave-priority"] != "0" && !slices.ContainsFunc(plan.Targets, func(t drain.Target) bool { return t.Address == f.Address() })

@@ -39,7 +39,7 @@ type switchover struct {
 func (w *world) failover() *cobra.Command {
 	var o switchover
 	c := &cobra.Command{
-		Use:   "failover MASTER | --from HOST [MASTER|CLUSTER...]",
+		Use:   "failover MASTER | --from HOST [NAME...]",
 		Short: "Promote a replica and follow the failover",
 		Long: "Shows which replica would be promoted, prompts for confirmation, sends SENTINEL\n" +
 			"FAILOVER, and prints events until the failover ends. Ctrl-C and --timeout stop\n" +

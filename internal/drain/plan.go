@@ -47,6 +47,7 @@ type Target struct {
 // Move is the plan for one master.
 type Move struct {
 	Targets []Target // equally safe, in order of preference
+	Awaited string   // a replica that will be a safer target once it is fit; "" = none
 	Reason  string   // why there is no target
 	Delay   Delay    // how long that is worth waiting for
 }
@@ -77,10 +78,24 @@ func Plan(from Source, g Group, allowDowngrade bool) (move Move) {
 		}
 	}
 	if move.Targets != nil {
-		return Move{Targets: move.Targets}
+		return Move{Targets: move.Targets, Awaited: g.awaited(from, best, allowDowngrade)}
 	}
 	move.Reason = "no replica can take over (" + cmp.Or(strings.Join(reasons, "; "), "the master has no replicas") + ")"
 	return move
+}
+
+// awaited returns a replica that is becoming fit and whose version is safer than that of the best target.
+func (g *Group) awaited(from Source, best cost, allowDowngrade bool) string {
+	for _, r := range g.Replicas {
+		fit := Replica{Server: r.Server}
+		if why, _ := g.obstacle(from, fit, allowDowngrade); why != "" || r.Unfit == "" || r.Delay != Long {
+			continue
+		}
+		if _, c := g.assess(fit); slices.Compare(c[:2], best[:2]) < 0 {
+			return r.Address
+		}
+	}
+	return ""
 }
 
 // obstacle returns why r cannot be a target, or "".

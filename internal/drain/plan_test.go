@@ -70,6 +70,10 @@ func TestPlan(t *testing.T) {
 		"unresolved replica": {0, redis70, []Replica{replica("x", 1, redis70)}, false,
 			"no replica can take over (x:1: its name does not resolve, so it may be on the same host) 1"},
 		"strands no older replica": {0, redis70, []Replica{replica("10.0.0.3", 1, redis88), replica("b", 1, redis70)}, false, "b:1[] "},
+		"awaits an older replica": {0, redis70, []Replica{replica("10.0.0.3", 1, redis88), syncing}, false,
+			"10.0.0.3:1[a:1 runs Redis 7.0 and cannot reliably replicate from Redis 8.8: upgrade it now " +
+				"b:1 runs Redis 7.0 and cannot reliably replicate from Redis 8.8: upgrade it now] b:1"},
+		"awaits no equal replica": {0, redis70, []Replica{replica("10.0.0.3", 1, redis70), syncing}, false, "10.0.0.3:1[] "},
 		"last step of an upgrade": {0, redis70, []Replica{replica("b", 1, redis88)}, false,
 			"b:1[a:1 runs Redis 7.0 and cannot reliably replicate from Redis 8.8: upgrade it now] "},
 		"refuses a downgrade": {0, redis88, []Replica{replica("b", 1, redis70)}, false,
@@ -88,7 +92,7 @@ func TestPlan(t *testing.T) {
 			if move.Reason != "" {
 				got += fmt.Sprint(move.Reason, " ", move.Delay)
 			}
-			require.Equal(t, tc.want, got)
+			require.Equal(t, tc.want, got+move.Awaited)
 		})
 	}
 }
