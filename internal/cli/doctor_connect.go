@@ -172,7 +172,7 @@ func (e *examiner) protected(ctx context.Context, l listener) bool {
 func (e *examiner) settings(ctx context.Context, address string) (rows map[string]map[string]doctor.Fields, refusal string) {
 	answer, err := e.sentinels.Ask(ctx, address, "SENTINEL", "SETTINGS")
 	switch {
-	case survey.Code(err) == "ERR":
+	case err != nil && strings.Contains(strings.ToLower(err.Error()), "unknown"):
 		return nil, "this version has no SENTINEL SETTINGS"
 	case err != nil:
 		return nil, survey.Reason(err)
