@@ -111,7 +111,9 @@ func (s *session) stateLost(c *conn, planned bool) {
 		s.abort() // a subscriber must know that it may have missed messages
 		return
 	case len(c.subs) > 0:
-		st.interrupted = c.upstream
+		if st.interrupted = c.upstream; c.upstream.ClusterID != "" && !s.sharded() {
+			st.notBefore = s.worker.now + busDelay // the shard's new master may yet receive what the client has got
+		}
 	}
 	if st.unconfirmed -= c.unconfirmed; st.tracking && c.modes > 0 && !c.connecting && !st.invalidate {
 		st.invalidate = true
