@@ -141,7 +141,7 @@ func Describe(v Values, state State, name string) []Setting {
 	// The configured entries of each list option, so that a removed entry counts as a change.
 	entries := map[settingKey][]settingKey{}
 	for _, configured := range []layer{d.file, d.args} {
-		for k := range configured {
+		for k := range configured { // order does not matter
 			if k.entry != "" {
 				entries[k.with(k.name)] = append(entries[k.with(k.name)], k)
 			}
@@ -193,7 +193,7 @@ func (d *describer) globals(vals []value) {
 	fixed := func(name, value string) {
 		d.add(Setting{Name: name, Value: value, Source: cmp.Or(d.sources[name], SourceDefault), Secret: isSecretName(name)})
 	}
-	for name, values := range ownValues {
+	for name, values := range ownValues { // order does not matter
 		fixed(ownOption+name, strings.Join(slices.Sorted(slices.Values(values(d.state))), ", "))
 	}
 	fixed(ownOption+"hello-secret", digest(d.state.HelloSecrets...))
@@ -238,7 +238,7 @@ func (d *describer) option(k settingKey, o *Option, set *Options, configured []s
 	}
 	values.addOption(k, o, set)
 	s := Setting{Master: k.owner, Name: o.Name, Source: SourceDefault, Secret: o.Secret, Settable: o.Script == "" || !d.state.DenyScriptsReconfig}
-	for key, value := range values {
+	for key, value := range values { // order does not matter
 		if source := d.source(key, value); slices.Index(bySpecificity, source) > slices.Index(bySpecificity, s.Source) {
 			s.Source = source
 		}

@@ -317,7 +317,7 @@ var accumulating = []string{"client-output-buffer-limit", ownOption + "hello-sec
 // settle fills the layers after all lines have been applied.
 func (l *loader) settle() {
 	o := l.origins
-	for k, m := range l.mentions {
+	for k, m := range l.mentions { // order does not matter
 		if k.kind == ofUser {
 			continue
 		}
@@ -325,7 +325,7 @@ func (l *loader) settle() {
 		if m.args.n > 0 {
 			into = o.args
 		}
-		for entry, v := range l.current(k) {
+		for entry, v := range l.current(k) { // order does not matter
 			if was, inFile := o.file[entry]; entry.entry == "" || !inFile || was != v {
 				into[entry] = v
 			}

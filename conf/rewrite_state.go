@@ -69,13 +69,13 @@ func (r *rewriter) stateFile(s *State, o *origins, users []string) {
 func (r *rewriter) changes(s *State, o *origins, users []string) layer {
 	now := effective(s, users)
 	for _, configured := range []layer{o.file, o.args} {
-		for k := range configured {
+		for k := range configured { // order does not matter
 			if _, isSet := now[k]; !isSet && r.canChange(k, users != nil) {
 				now[k] = ""
 			}
 		}
 	}
-	for k, value := range now {
+	for k, value := range now { // order does not matter
 		if configured, _ := o.configured(k); value != configured {
 			continue
 		}
@@ -157,7 +157,7 @@ func (r *rewriter) takenBack(s *State) {
 // options of a master from the state file alone, and could promote a `candidate ... never`.
 func (r *rewriter) guard(o *origins, changes layer) {
 	for _, configured := range []layer{o.file, o.args} {
-		for k := range configured {
+		for k := range configured { // order does not matter
 			if _, saved := changes[k]; k.entry != "" && !saved && r.canChange(k, false) {
 				r.sub(downgradeGuard, true).quoted(guardText).end()
 				return

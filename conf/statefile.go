@@ -179,7 +179,7 @@ func (s *savedState) runtimeLine(text string) string {
 	}
 	message, _ := s.line(text)
 	if first == "user" && message == "" {
-		for k, rules := range userLayer([]string{text}) {
+		for k, rules := range userLayer([]string{text}) { // order does not matter
 			s.origins.file[k] = rules
 		}
 	}

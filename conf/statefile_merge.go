@@ -39,7 +39,7 @@ func (c *Config) userLines() []string {
 // settleUsers adds the configured users to the layers.
 func (l *loader) settleUsers() {
 	l.cfg.apply(l.vals)
-	for k, rules := range userLayer(l.cfg.userLines()) {
+	for k, rules := range userLayer(l.cfg.userLines()) { // order does not matter
 		l.origins.file[k] = rules
 		if l.mentions[k].args.n > 0 || k.owner == acl.DefaultUser && l.origins.sources["requirepass"] == SourceCommandLine {
 			l.origins.args[k] = rules
@@ -105,7 +105,7 @@ func (l *loader) editedSince(s *savedState, k settingKey) bool {
 func (l *loader) savedKeys(s *savedState) []settingKey {
 	candidates := maps.Clone(s.origins.file)
 	maps.Copy(candidates, s.basis)
-	for k := range l.origins.file {
+	for k := range l.origins.file { // order does not matter
 		// An earlier version saves every option that is set, so absence is a value too.
 		if s.legacy && s.subjectOptions(k) != nil || s.unset[[2]string{k.owner, k.name}] {
 			candidates[k] = ""

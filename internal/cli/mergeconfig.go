@@ -31,7 +31,8 @@ func mergeConfigCommand() *cobra.Command {
 			"output to FILE itself.\n\n" +
 			"Exit status: 0 printed; 1 invalid or unreadable configuration; 2 usage error.",
 		Example: `  # Prepare a rollback to Redis Sentinel 7.0
-  (umask 077; gosentinel merge-config /etc/redis/sentinel.conf --for redis-7.0 > merged.conf)`,
+  umask 077
+  gosentinel merge-config sentinel.conf --for redis-7.0 > merged.conf`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash != 1 && (dash >= 0 || len(args) != 1) {
 				return errors.New("expected one config file, and the Sentinel's options only after --")
