@@ -34,9 +34,8 @@ var shardLines = []string{"monitor", "config-epoch", "leader-epoch", "known-repl
 // clusterReader is a cluster being read, with what was seen of it.
 type clusterReader struct {
 	*Cluster
-	options   optionReader
-	seeds     map[Endpoint]bool
-	fromState bool // its line is in the state file
+	options optionReader
+	seeds   map[Endpoint]bool
 }
 
 // queueOwn queues a line of our own about a master, a cluster or a shard.
@@ -69,8 +68,7 @@ func (l *loader) applyCluster(words []string) string {
 	return clusterLines[words[0]](l, words[1:])
 }
 
-// setCluster takes a cluster, as setMonitor a master. The state file knows all seeds and
-// shards of the clusters that it names.
+// setCluster takes a cluster, as setMonitor a master.
 //
 // Rule: CL-1, R-23.
 func (l *loader) setCluster(values []string) string {
@@ -89,23 +87,12 @@ func (l *loader) setCluster(values []string) string {
 	if message != "" {
 		return message
 	}
-	c := l.clusters[name]
-	if c != nil && (!l.inState || c.fromState) || l.families[name] > 0 {
+	if l.clusters[name] != nil || l.families[name] > 0 {
 		l.about = word(wordMaster)
 		return msgClusterTwice
 	}
-	if c == nil {
-		c = &clusterReader{Cluster: &Cluster{Name: name, Options: DefaultOptions(quorum)}}
-		c.options.Options = &c.Cluster.Options
-		l.cfg.State.Clusters = append(l.cfg.State.Clusters, c.Cluster)
-		l.clusters[name] = c
-	}
-	for _, s := range c.Shards {
-		delete(l.shards, s.Name)
-	}
-	c.Quorum, c.fromState = quorum, l.inState
-	c.Seeds, c.Shards, c.seeds = []Endpoint{addr}, nil, map[Endpoint]bool{addr: true}
-	c.options.forget()
+	l.addCluster(&Cluster{Name: name, Seeds: []Endpoint{addr}, Options: DefaultOptions(quorum)})
+	l.clusters[name].seeds[addr] = true
 	return ""
 }
 

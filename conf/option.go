@@ -99,9 +99,9 @@ func (o *Option) IsOf(one Scope) bool { return o.Of == OfAll || o.Of == one }
 type form uint8
 
 const (
-	oneLine  form = iota // says any value; the default only in a state file, where it must win over the main file
+	oneLine  form = iota // says any value; the default only in a state file, if it was set at run time
 	setLine              // cannot say the default, which is to be unset
-	anyLines             // one for each value; those of the main file go with a `monitor` line of the state file
+	anyLines             // one for each value
 	noLine               // it is in that of `monitor`
 )
 

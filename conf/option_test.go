@@ -126,9 +126,7 @@ func TestOwnOptionsInAStateFile(t *testing.T) {
 	m := cfg.State.Masters[0]
 	m.RebootDownAfter, m.AuthUser, m.Renames = 0, nil, []Rename{{"c", "d"}}
 	written := string(Rewrite(nil, cfg.Values, nil, cfg.State))
-	require.Equal(t, []string{"#gosentinel patience m 0", "#gosentinel word m c d", "#gosentinel adopt-handover m yes", "#gosentinel max-lag m 0", "#gosentinel guard-foreign m yes",
-		"#gosentinel lost-master m report", "#gosentinel foreign-replica m last", "#gosentinel min-good-replicas m 0", "#gosentinel failover-limit m 0 0",
-		"#gosentinel hold-while-streaming m 0", "#gosentinel refused-after m 0", "#gosentinel unset m gosentinel-note"}, ownLines(written))
+	require.Equal(t, []string{"#gosentinel patience m 0", "#gosentinel word m c d", "#gosentinel unset m gosentinel-note"}, ownLines(written))
 	again, err := loadWithState(main, written)
 	require.NoError(t, err)
 	require.Equal(t, m.Options, again.State.Masters[0].Options)

@@ -227,7 +227,7 @@ var (
 
 // back says what takes the place of a line on the way back.
 var back = map[string]string{
-	"state-config-file":                "replace this line and the `sentinel` lines of this file with the `sentinel` lines of the state file",
+	"state-config-file":                "replace this file with the output of `gosentinel merge-config`",
 	"primary-reboot-down-after-period": "rename it to master-reboot-down-after-period, or remove it for Redis 6.2",
 	"master-reboot-down-after-period":  "remove this line; Redis 6.2 does not have this setting",
 }
