@@ -40,7 +40,7 @@ func (w *world) forgetReplica() *cobra.Command {
 		}
 		for _, m := range g {
 			if cluster := m.owner(args[0]); m.Err == nil && slices.Contains(m.clusters, cluster) {
-				return target.forgetNode(ctx, g, m, cluster, args[1])
+				return target.forgetNode(ctx, g, cluster, args[1])
 			}
 		}
 		known := knownReplicasOf(g)
@@ -127,49 +127,47 @@ func (s *session) clusterNodes(ctx context.Context, address, cluster string) ([]
 	return nil, err
 }
 
-// forgetNode removes a node from a Redis Cluster. One Sentinel sends CLUSTER FORGET to all
-// nodes, and every Sentinel then learns the new topology from them.
-func (t *replicaTarget) forgetNode(ctx context.Context, g group, sender *groupMember, cluster, typed string) error {
-	nodes, err := t.clusterNodes(ctx, sender.Address, cluster)
-	if err != nil {
-		return refusal(err)
-	}
+// forgetNode removes a node from a Redis Cluster. The first Sentinel sends CLUSTER FORGET to
+// all nodes. The others need the command too, because each keeps the dead node's last report.
+func (t *replicaTarget) forgetNode(ctx context.Context, g group, cluster, typed string) error {
+	results, nodes := make([]sentinelResult, len(g)), make([][]survey.Fields, len(g))
 	var known []string
-	for _, n := range nodes {
-		known = append(known, n["address"])
+	for i, m := range g {
+		results[i] = sentinelResult{Address: m.Address, Result: resultFailed, Detail: m.unusable()}
+		if results[i].Detail != "" {
+			continue
+		}
+		var err error
+		if nodes[i], err = t.clusterNodes(ctx, m.Address, cluster); err != nil {
+			results[i].Detail = survey.Reason(err)
+			continue
+		}
+		results[i].Result, results[i].Detail = resultUnchanged, "does not know it"
+		for _, n := range nodes[i] {
+			known = append(known, n["address"])
+		}
 	}
 	t.resolve(ctx, known)
-	id := ""
-	if isRunID(typed) && len(typed) == runIDLength {
-		id = strings.ToLower(typed)
-	} else if i := slices.IndexFunc(known, t.matches); i >= 0 {
-		id = nodes[i]["id"]
-	}
-	result, notes := resultUnchanged, []string{notKnown(typed, "node", known)}
-	if id != "" {
-		switch err := t.send(ctx, sender, [][]string{{"SENTINEL", "CLUSTER", cluster, "FORGET", id}}); {
-		case err == nil:
-			result, notes = resultChanged, nil
-		case !errorContains(err, "Unknown node"):
-			return &failure{statusNotSo, errors.New(sendFailure(err))}
+	note := notKnown(typed, "node", known)
+	for i, m := range g {
+		id := ""
+		if j := slices.IndexFunc(nodes[i], func(n survey.Fields) bool { return t.matches(n["address"]) }); j >= 0 {
+			id = nodes[i][j]["id"]
+		} else if results[i].Result == resultUnchanged && isRunID(typed) {
+			id = strings.ToLower(typed) // a node without an address is not listed
+		}
+		if id == "" {
+			continue
+		}
+		switch err := t.send(ctx, m, [][]string{{"SENTINEL", "CLUSTER", cluster, "FORGET", id}}); {
+		case err == nil, errorContains(err, "Unknown node") && note == "":
+			results[i].Result, results[i].Detail, note = resultChanged, "removed", ""
+		case errorContains(err, "Unknown node"):
+		case note != "": // nothing has been changed yet
+			return &failure{statusNotSo, errors.New(m.Address + ": " + sendFailure(err))}
+		default:
+			results[i].Result, results[i].Detail = resultFailed, sendFailure(err)
 		}
 	}
-	deadline := time.Now().Add(t.timeout)
-	return t.report(concurrently(g, func(m *groupMember) sentinelResult {
-		if why := m.unusable(); why != "" {
-			return sentinelResult{Address: m.Address, Result: resultFailed, Detail: why}
-		}
-		for {
-			nodes, err := t.clusterNodes(ctx, m.Address, cluster)
-			listed := slices.ContainsFunc(nodes, func(n survey.Fields) bool { return id != "" && n["id"] == id })
-			switch {
-			case err != nil:
-				return sentinelResult{Address: m.Address, Result: resultFailed, Detail: survey.Reason(err)}
-			case !listed:
-				return sentinelResult{Address: m.Address, Result: result, Detail: "the cluster does not list it"}
-			case !time.Now().Before(deadline) || !waitActive(ctx, forgetPoll):
-				return sentinelResult{Address: m.Address, Result: resultFailed, Detail: "a cluster node still lists it"}
-			}
-		}
-	}), notes...)
+	return t.report(results, note)
 }
