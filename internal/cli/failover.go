@@ -45,11 +45,12 @@ func (w *world) failover() *cobra.Command {
 			"FAILOVER, and prints events until the failover ends. Ctrl-C and --timeout stop\n" +
 			"the output, not the failover.\n\n" +
 			"Without --coordinated, the most recent writes to the old master can be lost.\n" +
-			"Redis Sentinel does not support --coordinated, --force or --to; Valkey Sentinel 9\n" +
-			"supports --coordinated.\n\n" +
+			"Redis Sentinel does not support --coordinated, --force or --to.\n" +
+			"Valkey Sentinel 9 supports --coordinated.\n\n" +
 			"With --from, it moves every master and cluster shard off a host, or only those\n" +
-			"named, by coordinated switchovers. It does nothing if there are none, prompts only\n" +
-			"on a terminal, and retries until --timeout. It exits with 5 if only some moved.",
+			"named, by coordinated switchovers. It does nothing if there are none, prompts\n" +
+			"only on a terminal, and retries until --timeout. If only some moved, the exit\n" +
+			"status is 5.",
 		Example: `  # Planned switchover that loses no acknowledged write
   gosentinel failover mymaster --coordinated
 
