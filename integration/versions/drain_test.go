@@ -1,0 +1,116 @@
+package versions
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
+)
+
+const drainPatience = time.Minute
+
+// failover runs the subcommand without a terminal.
+func failover(t *testing.T, s *testbed.Sentinel, args ...string) (status int, stdout, stderr string) {
+	t.Helper()
+	var out, errs strings.Builder
+	cmd := exec.CommandContext(t.Context(), fixture.Programs.Ours, append([]string{"failover", "-p", strconv.Itoa(s.Port), "--timeout", "1m"}, args...)...)
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		require.NoError(t, err)
+	}
+	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
+}
+
+// countWrites increments a key on r until that fails, and then returns the last value acknowledged.
+func countWrites(t *testing.T, r *testbed.Redis) (last func() string) {
+	t.Helper()
+	client := dial(t, r)
+	client.Timeout = drainPatience
+	acked := must(t, client, "INCR counter").Int
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for tick := time.Tick(time.Millisecond); ; <-tick {
+			v, err := client.Do("INCR", "counter")
+			if err != nil {
+				return
+			}
+			acked = v.Int
+		}
+	})
+	return func() string {
+		writer.Wait()
+		return fmt.Sprint(acked)
+	}
+}
+
+// During a rolling upgrade the master stays on the old version for as long as a replica
+// runs it, and never returns to it.
+//
+// Rule: G-88, G-89.
+func TestDrainDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	older, newer := fixture.Server(t, "redis-6.2"), fixture.Server(t, "redis-8")
+	bed := fixture.BedOf(t, older)
+	server := func(name string, release testbed.Programs, master *testbed.Redis, priority string) *testbed.Redis {
+		bed.Programs = release
+		r, err := bed.Redis(name, testbed.RedisOptions{Master: master, Lines: []string{"replica-priority " + priority}})
+		require.NoError(t, err)
+		return r
+	}
+	first := server("first", older, nil, "0")
+	second, upgraded := server("second", older, first, "20"), server("upgraded", newer, first, "10")
+	for _, r := range []*testbed.Redis{second, upgraded} {
+		fixture.Until(t, drainPatience, func() error { return r.Follows(first.Addr()) })
+	}
+	s := start(t, bed, testbed.Ours, fmt.Sprintf("sentinel monitor mm 127.0.0.1 %d 1", first.Port))
+	fixture.Until(t, drainPatience, func() error { return s.Sees("mm", 2, 0) })
+
+	last := countWrites(t, first)
+	status, out, errs := failover(t, s, "--from", fmt.Sprint("localhost:", first.Port))
+	require.Zero(t, status, out+errs)
+	require.NoError(t, second.IsMaster(), "the upgraded replica has the better priority, but the other could not follow it")
+	require.NotContains(t, errs, "Warning")
+	require.Equal(t, last(), must(t, second, "GET counter").Str)
+
+	status, out, errs = failover(t, s, "--from", second.Addr())
+	require.Zero(t, status, out+errs)
+	require.NoError(t, upgraded.IsMaster())
+	require.Contains(t, errs, second.Addr()+" runs Redis 6.2 and cannot reliably replicate from Redis 8")
+
+	fixture.Until(t, drainPatience, func() error {
+		if status, _, errs := failover(t, s, "--from", upgraded.Addr(), "--dry-run"); status != 1 || !strings.Contains(errs, "--allow-downgrade") {
+			return errors.New(errs)
+		}
+		return nil
+	})
+	// The reason for all this: the older server cannot load the newer snapshot.
+	fresh := server("fresh", older, upgraded, "0")
+	fixture.Logged(t, fresh.Process, "Can't handle RDB format version")
+}
+
+// Rule: G-88, O-60.
+func TestCoordinatedThroughValkeySentinel(t *testing.T) {
+	t.Parallel()
+	c := fixture.Cluster(t, fixture.BedOf(t, fixture.Server(t, "valkey")), testbed.ClusterOptions{Replicas: 1, Kinds: []testbed.Kind{testbed.Original}, DownAfter: 30 * time.Second})
+	s := c.Sentinels[0]
+	status, _, errs := failover(t, s, "mm", "--to", c.Redis[1].Addr(), "--yes")
+	require.Equal(t, 1, status)
+	require.Contains(t, errs, "runs Valkey Sentinel 9")
+
+	status, out, errs := failover(t, s, "mm", "--coordinated", "--yes")
+	require.Zero(t, status, errs)
+	require.Contains(t, out, c.Redis[1].Addr()+" replaced "+c.Redis[0].Addr())
+
+	status, out, errs = failover(t, s, "--from", c.Redis[1].Addr())
+	require.Zero(t, status, out+errs)
+	require.NoError(t, c.Redis[0].IsMaster())
+}
