@@ -123,3 +123,10 @@ func TestByteOrderMark(t *testing.T) {
 	assert.Contains(t, check("\xff\xfep\x00o\x00").Problems[0].Hint, "UTF-16")
 	assert.Contains(t, check("hz\u00a01").Problems[0].Hint, "U+00A0")
 }
+
+// Rule: O-75.
+func TestProxyOfAMasterAddedAtRunTimeIsNotReported(t *testing.T) {
+	cfg, err := loadWithState("sentinel state-config-file state\n#gosentinel proxy app master late\n", "sentinel monitor late 10.0.0.1 6379 2\n")
+	require.NoError(t, err)
+	assert.NotContains(t, fmt.Sprint(cfg.Log), "does not monitor")
+}

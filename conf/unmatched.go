@@ -71,10 +71,14 @@ type serverGroup struct {
 func (g *serverGroup) add(m *Master) {
 	g.partial = g.partial || len(m.Replicas) == 0
 	for _, e := range append([]Endpoint{m.Addr}, m.Replicas...) {
-		ip, err := netip.ParseAddr(e.Host)
-		g.partial = g.partial || err != nil
-		g.servers = add(g.servers, netip.AddrPortFrom(ip, uint16(e.Port)))
+		g.addServer(e)
 	}
+}
+
+func (g *serverGroup) addServer(e Endpoint) {
+	ip, err := netip.ParseAddr(e.Host)
+	g.partial = g.partial || err != nil
+	g.servers = add(g.servers, netip.AddrPortFrom(ip, uint16(e.Port)))
 }
 
 // groups returns the group of each master and cluster, and one of all servers.
@@ -85,6 +89,9 @@ func (s *State) groups() (byName map[string]*serverGroup, all *serverGroup) {
 		for _, m := range masters {
 			g.add(m)
 			all.add(m)
+			for _, peer := range m.Sentinels { // zone-of applies to them too
+				all.addServer(peer.Addr)
+			}
 		}
 		byName[name], all.partial = g, all.partial || g.partial
 	}

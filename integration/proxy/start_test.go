@@ -136,10 +136,10 @@ func TestWrongSettingsAreToldAtOnce(t *testing.T) {
 		told []string
 	}{
 		{"nothing is set", nil, []string{"missing required option: listen", "missing required option: master", "missing required option: sentinel"}},
-		{"options", []string{"--listen", "nowhere", "--hold", "-5", "--frobnicate", "1", "--sentinel", "here", "--master", "a", "b"},
-			[]string{"listen: expected <host>:<port>", "hold: expected a number from 0 to 60000", "frobnicate: unknown option", "sentinel: expected <host>:<port>", "master: wrong number of values"}},
+		{"options", []string{"--listen", "nowhere", "--hold", "-5", "--frobnicate", "1", "--sentinel", "here:263790", "--master", "a", "b"},
+			[]string{`listen: invalid address "nowhere"`, "hold: expected a duration from 0 to 60000", "frobnicate: unknown option", `sentinel: invalid address "here:263790"`, "master: wrong number of values"}},
 		{"a file", []string{file, "--lease", "5"},
-			[]string{file + ":1: listen: ", file + ":3: frobnicate: ", file + ":4: unbalanced quotes", "lease: expected a number from 100 to 1000"}},
+			[]string{file + ":1: listen: ", file + ":3: frobnicate: ", file + ":4: unbalanced quotes", "lease: expected a duration from 100 to 1000"}},
 		{"an address in use", []string{"--listen", taken, "--master", "mm", "--sentinel", "127.0.0.1:1"}, []string{taken + ": bind: address already in use"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
