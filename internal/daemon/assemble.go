@@ -150,6 +150,8 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	options.Proxy = p.proxies.Command
 	p.reports.isCluster = newLookout(p.node, core).hasCluster
 	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
+	options.Settings = func(args [][]byte) resp.Value { return p.node.settings(core, args) }
+	options.SaveUsers = s.conf.State.StateFile != "" && s.set.ACLFile == ""
 	options.MaxClients = maxClients
 	options.FileLimit = process.OpenFileLimit
 	options.ACLFile = s.absolute(s.set.ACLFile)
@@ -159,6 +161,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	}
 	p.server = server
 	p.node.attach(server)
+	p.node.updateStateFile(s.conf, table)
 	s.makeWeb(p, core)
 	if p.doors != nil {
 		p.events = newEventFeed(p.doors.server, s.log)
