@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"math"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -24,8 +23,8 @@ func isHostName(host string) bool { return !strings.Contains(host, "/") && !isLi
 
 // candidateHost splits the key of a candidate line, which conf has validated.
 func candidateHost(p conf.Pair) (host, port string) {
-	host, port, _ = net.SplitHostPort(p.Key)
-	return host, port
+	colon := strings.LastIndexByte(p.Key, ':')
+	return strings.Trim(p.Key[:colon], "[]"), p.Key[colon+1:]
 }
 
 // resolveSettingNames keeps the IPs of those names current. It runs in each step of m.
