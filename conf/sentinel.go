@@ -76,16 +76,6 @@ type optionReader struct {
 	renames map[string]bool // by command in lower case
 }
 
-// forget drops the options that have any number of lines.
-func (r *optionReader) forget() {
-	r.renames = nil
-	for i := range options {
-		if o := &options[i]; o.form == anyLines {
-			o.reset(r.Options)
-		}
-	}
-}
-
 // subDirective is one `sentinel <name>` line. apply gets the words after the
 // name and, if perMaster, the master that the first of them names, and returns
 // an error message or "".
