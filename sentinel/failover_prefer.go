@@ -1,11 +1,8 @@
 package sentinel
 
 import (
-	"net/netip"
 	"slices"
 	"strings"
-
-	"gosentinel/replication"
 )
 
 // What an operator has said of the replicas of a master, beside their priorities:
@@ -19,21 +16,19 @@ var preferenceRanks = map[string]int{"prefer": -1, "avoid": 1}
 // notPreferred is the word for who is never promoted.
 const notPreferred = "never"
 
-// candidacy is the word that candidate has for r, "" if none.
-func (r *replica) candidacy() string {
-	list := r.of.options.Candidates
-	if len(list) == 0 {
-		return ""
-	}
-	for _, host := range []string{r.addr.Host, r.addr.IP} {
-		at := strings.ToLower(replication.Join(host, r.addr.Port))
-		for _, p := range list {
-			if p.Key == at {
-				return p.Value
-			}
+// candidacy is the word that candidate has for r, "" if none. Several lines can match one
+// replica: never wins, then the line with the host by which r is known, then the first.
+func (c *Core) candidacy(r *replica) (word string) {
+	for _, p := range r.of.options.Candidates {
+		switch host, _ := candidateHost(p); {
+		case !c.isCandidate(p, r.addr):
+		case p.Value == notPreferred:
+			return notPreferred
+		case word == "" || equalFold(host, r.addr.Host):
+			word = p.Value
 		}
 	}
-	return ""
+	return word
 }
 
 // zoneRank is the place of r's zone among those preferred; all have the same where
@@ -57,14 +52,10 @@ func (c *Core) zoneRank(r *replica) int {
 //
 // Rule: G-87.
 func (c *Core) zone(i *instance) string {
-	ip, _ := netip.ParseAddr(i.addr.IP)
 	zone, longest := i.info.Zone, -1
 	for _, p := range c.general.Zones {
-		if p.Key == i.addr.IP || equalFold(p.Key, i.addr.Host) {
-			return p.Value
-		}
-		if net, err := netip.ParsePrefix(p.Key); err == nil && net.Contains(ip) && net.Bits() > longest {
-			zone, longest = p.Value, net.Bits()
+		if bits := c.zoneMatch(p.Key, i.addr); bits > longest {
+			zone, longest = p.Value, bits
 		}
 	}
 	return zone

@@ -35,7 +35,7 @@ func (c *Core) candidateFor(r *replica, want *failoverRequest) replication.Candi
 		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Foreign: r.of.hasForeignReplID(r),
 		Unsynced: evidence != replication.HasData, Evidence: evidence, Empty: r.info.Empty,
 		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
-		Preference: preferenceRanks[r.candidacy()], Zone: c.zoneRank(r), Lag: lag,
+		Preference: preferenceRanks[c.candidacy(r)], Zone: c.zoneRank(r), Lag: lag,
 	}
 }
 
@@ -79,8 +79,10 @@ func (c *Core) bars(r *replica, want *failoverRequest) string {
 	// It may have started anew, and not have heard of the last switch. With its master up it is not asked at once.
 	case m.sdown && !r.hasToldOwner():
 		return "it has not yet reported which master it replicates from"
-	case r.candidacy() == notPreferred:
+	case c.candidacy(r) == notPreferred:
 		return "the Sentinel configuration excludes it from promotion"
+	case c.mayBeExcluded(r):
+		return "a host name that the Sentinel configuration excludes from promotion is still being resolved"
 	case m.options.ForeignReplica == "never" && m.hasForeignReplID(r):
 		return "it holds a different data set"
 	case c.now.Mono < m.lostUntil() && !m.keepsLostData(r):

@@ -188,6 +188,7 @@ func (w *masterNode) act(c *Core) {
 	c.judgeODown(m)
 	c.judgeShard(m)
 	c.endMaintenance(m)
+	c.resolveSettingNames(m)
 	if c.tilt {
 		return
 	}
@@ -197,6 +198,7 @@ func (w *masterNode) act(c *Core) {
 	c.stepFailover(m)
 	// Behind the election: who has begun to stand in this step asks for votes in it (E-15).
 	c.askPeers(m)
+	c.reportAbandoned(m)
 	c.stepFindings(m)
 }
 

@@ -245,7 +245,12 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	found := s.o.History.List(history.Query{Master: s.masterName(r.Context(), q.Get("master")), Result: q.Get("result"), Since: since, Limit: limit})
+	query := history.Query{Master: s.masterName(r.Context(), q.Get("master")), Result: q.Get("result"), Since: since, Limit: limit}
+	if query.Master != "" {
+		// The history stays available while the core is busy, but then only by a master's name.
+		_ = s.o.Core.Look(r.Context(), func(c *sentinel.Core) { query.Cluster = c.HasCluster(query.Master) })
+	}
+	found := s.o.History.List(query)
 	if found == nil {
 		found = []*sentinel.Report{}
 	}

@@ -9,7 +9,7 @@ const width = 1180, names = 150, right = width - 14, top = 44, high = 47; // px:
 /** The label and tone of each mark code. */
 const words = {
   pong: ['last PONG', 'bad'], sdown: ['SDOWN', 'warn'], odown: ['ODOWN', 'prog'], stood: ['starts election', 'prog'], voted: ['votes', 'prog'], answered: ['replies', 'prog'],
-  elected: ['elected', 'accent'], selected: ['', 'accent'], ordered: ['SLAVEOF NO ONE', 'accent'], role_seen: ['master role', 'ok'], announced: ['updated', 'ok'],
+  elected: ['elected', 'accent'], selected: ['', 'accent'], ordered: ['promotion sent', 'accent'], role_seen: ['master role', 'ok'], announced: ['updated', 'ok'],
   reconf_sent: ['SLAVEOF sent', 'ok'], reconf_done: ['reconfigured', 'ok'], gave_up: ['aborted', 'bad'], switched: ['switch', 'ok'], ended: ['recovered', 'ok'],
 };
 
@@ -17,11 +17,11 @@ export const toneOfMark = mark => words[mark.code]?.[1] || 'mute';
 export const nameOfMark = mark => words[mark.code]?.[0] || mark.code.replaceAll('_', ' ');
 
 /** The phases of a report as [name, from, to, tone], in elapsed ms (O-38). */
-function phasesOf({ phases: p = {} }) {
+function phasesOf({ cause, phases: p = {} }) {
   const ms = name => (p[name + '_us'] || 0) / 1000;
-  const agreed = ms('agree'), elected = agreed + ms('elect'), proven = elected + ms('promote');
+  const agreed = ms('agree'), released = agreed + ms('held'), elected = released + ms('elect'), proven = elected + ms('promote');
   return [
-    ['detect', -ms('detect'), 0, 'bad'], ['agree', 0, agreed, 'warn'], ['elect', agreed, elected, 'prog'], ['promote', elected, proven, 'accent'],
+    ['detect', -ms('detect'), 0, 'bad'], ['agree', 0, agreed, 'warn'], ['hold', agreed, released, 'mute'], ['elect', released, elected, 'prog'], [cause === 'cluster' ? 'record' : 'promote', elected, proven, 'accent'],
     ['announce', proven, proven + ms('announce'), 'ok'], ['reconfigure', proven + ms('announce'), proven + ms('reconfigure'), 'mute'],
   ].filter(([, a, b]) => b > a);
 }
@@ -38,7 +38,7 @@ function lanesOf(r, us) {
   return lanes;
 }
 
-/** The scale: x of a time, where its linear part begins and ends, and its ticks. */
+/** The time scale and its ticks. */
 function scaleOf(phases, marks) {
   const times = [...marks.map(k => k.at_us / 1000), ...phases.flatMap(p => [p[1], p[2]])];
   const first = Math.min(0, ...times), last = Math.max(...times, 1);
@@ -58,8 +58,7 @@ function Arrow({ x1, y1, x2, y2, tone }) {
 }
 
 /**
- * What was asked of others: { who, asked, from, to, answered, tone }. When the request arrived and the answer left only the
- * other side knows; they are drawn a quarter of the time from either end.
+ * Requests and replies. The remote times are unknown, and are drawn a quarter from either end.
  */
 function exchanges(r) {
   const at = code => r.marks.find(k => k.code === code)?.at_us / 1000;
@@ -68,7 +67,7 @@ function exchanges(r) {
   return all.filter(e => e.answered > e.asked).map(e => ({ ...e, from: e.asked * .75 + e.answered * .25, to: e.asked * .25 + e.answered * .75 }));
 }
 
-/** Marks as they are drawn: those of an exchange at its ends, and the last sign of life of the old master. */
+/** Marks at their drawn times, and the last PONG. */
 function placed(r, asked) {
   const ends = { ordered: 'from', answered: 'to', role_seen: 'to' };
   const marks = r.marks.map(k => {
@@ -79,7 +78,7 @@ function placed(r, asked) {
   return marks.sort((a, b) => a.at - b.at);
 }
 
-/** Puts words beside marks, above the line or below it, where there is room; the rest is told when pointed at. */
+/** Labels the marks that have room. */
 function label(marks, laneOf, x) {
   const taken = {};
   return marks.flatMap(k => {
@@ -96,7 +95,7 @@ function label(marks, laneOf, x) {
 function Drawing({ report: r, us }) {
   const phases = phasesOf(r), lanes = lanesOf(r, us), { x, first, last, from, to, ticks } = scaleOf(phases, r.marks), end = top + high * lanes.length;
   const laneOf = who => Math.max(0, lanes.findIndex(l => l.who === who || l.name === who)) || (who === r.from ? 0 : 1), y = lane => top + high * lane + high / 2 + 5;
-  const proven = phases.find(p => p[0] === 'promote')?.[2];
+  const proven = phases.find(p => p[3] === 'accent')?.[2];
   const bar = (lane, a, b, tone, opacity = .9, h = 8) => html`<rect class=${tone} x=${x(a)} y=${y(lane) - h / 2} width=${Math.max(2, x(b) - x(a))} height=${h} rx=${h / 2} fill="currentColor" opacity=${opacity} />`;
   const asked = exchanges(r), marks = placed(r, asked), said = phases.map(([name, a, b]) => `${name} ${duration(b - a)}`).join(', ');
   const arrow = (t1, a, t2, b, tone) => html`<${Arrow} x1=${x(t1)} y1=${y(laneOf(a))} x2=${x(t2)} y2=${y(laneOf(b))} tone=${tone} />`;
@@ -125,7 +124,7 @@ export const outcome = r => r.result.replaceAll('_', ' ');
 
 /** The timeline panel. */
 export function Lanes({ report, us, title }) {
-  const r = { ...report, marks: report.marks || [] }, p = r.phases || {}, proven = (p.agree_us || 0) + (p.elect_us || 0) + (p.promote_us || 0);
+  const r = { ...report, marks: report.marks || [] }, p = r.phases || {}, proven = (p.agree_us || 0) + (p.held_us || 0) + (p.elect_us || 0) + (p.promote_us || 0);
   const times = [['writable after', p.writable_us], ['Sentinels updated after', p.announce_us && proven + p.announce_us], ['replicas reconfigured after', p.reconfigure_us && proven + p.reconfigure_us]];
   return html`<${Panel} title=${title} kind="lanes" right=${html`<span class="chip soft">${outcome(r)}</span>${r.epoch > 0 && html`<span class="chip soft">epoch ${r.epoch}</span>`}<${Time} at=${r.began} exact />
       ${times.map(([text, us]) => us > 0 && html`<span>${text} <b class="num">${duration(us / 1000)}</b></span>`)}`}>

@@ -107,7 +107,7 @@ export function Feed({ store, name, report }) {
   <//>`;
 }
 
-const bars = { switched: ['tick', 'ok'], recovered: ['dash', 'mute'], unfinished: ['diamond', 'prog pulse'] };
+const bars = { switched: ['tick', 'ok'], recovered: ['dash', 'mute'], confirmed: ['dash', 'mute'], abandoned: ['dash', 'mute'], unfinished: ['diamond', 'prog pulse'] };
 
 /** One bar per report. Only the failover leader knows the time until writable. */
 function History({ reports, shown, answer }) {
