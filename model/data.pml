@@ -1,0 +1,458 @@
+/*
+ * The servers, the commit barrier and the leaders. Properties:
+ *
+ *   linearizable  Each released reply shows every write that an earlier reply acknowledged or showed.
+ *   durable       With at most k servers lost, some server still has all of those writes.
+ *   available     With no server lost so far, a failover is possible after the loss of any k.
+ *
+ * The Sentinels appear only through what election.pml proves about them. A record is "settled"
+ * when a majority has it and has not voted since. Only then are replies released or replicas
+ * repointed under it, and each later leader starts from that record or a newer one.
+ *
+ * Writes are numbered in the order of their execution. A server's history is the set of its
+ * writes, and its offset is the size of that set. Server 0 is the first master.
+ */
+#include "settings.h"
+
+#define SERVERS 5
+#define EPOCHS 4
+#define NONE 7
+
+/* Bounds. */
+hidden byte servers, members, k, writes, elections;
+hidden byte restarts, flushes, renewals, delays; /* how many faults of each kind */
+hidden byte changes;      /* members and k may change, up to this k */
+hidden byte stepwise;     /* a barrier takes several steps */
+hidden byte overlap;      /* a leader reads the members one by one, and continues after a later election */
+hidden byte fsync_always; /* a master restarts as a master, with all its writes */
+hidden byte as_master;    /* a master restarts as a master, and may have lost writes */
+hidden byte check_durable, check_available, goal;
+
+/* Each switch removes one rule or assumption. */
+hidden byte no_barrier, no_read_barrier, no_barrier_order, no_barrier_id, no_member_check;
+hidden byte no_freeze, no_known_record, no_fresh_info, no_quorum, no_required, no_inherited_offset;
+hidden byte no_run_id, no_discard_check, no_history_check, no_second_id_limit, no_inherited_id;
+hidden byte no_verify, no_whole_snapshot, no_cover, no_intact, no_fsync_check;
+hidden byte no_confirm, no_own_confirm, no_client_kill, no_delay_bound, no_replica_start;
+
+hidden byte linearizable, durable, available, unreached, i, j, n, set;
+hidden short offset;
+
+typedef Server {
+	byte follows;       /* itself if it is a master; NONE after it has started as a replica */
+	byte history;
+	byte id, id2, fork; /* replication IDs, and the offset at which id2 ended */
+	bool flushed;       /* it has no data, but still reports its IDs and its offset */
+	byte orders         /* REPLICAOF commands in flight, as a set of targets; itself means NO ONE */
+}
+
+typedef Record {
+	byte k;             /* 0 if the epoch has no record */
+	byte master, id, members;
+	byte running;       /* the members that still have the record's run ID */
+	byte inheritedID, inherited
+}
+
+#define IDLE 0
+#define READING 1
+#define SELECTING 2
+#define PROMOTING 3
+
+typedef Attempt {
+	byte phase;
+	byte base;          /* the epoch of the leader's record */
+	byte replied, required;
+	byte chosen, id, length; /* the selected server, with its replication ID and offset at that time */
+	bool recovering
+}
+
+Server server[SERVERS];
+Record record[EPOCHS];
+Attempt attempt[EPOCHS];
+byte epoch, settled;
+byte written;
+byte seen; /* the writes that released replies have acknowledged or shown */
+byte restarted, flushed, renewed, delayed;
+
+/* The reply that the proxy holds. */
+#define ARRIVED 1
+#define MEASURED 2
+byte stage, reply, target;
+
+#define OFFSET(s) COUNT(server[s].history)
+#define DATA(s) (server[s].flushed -> 0 : server[s].history)
+#define MASTER(s) (server[s].follows == (s))
+#define REPLICA(s) (!MASTER(s) && server[s].follows != NONE)
+#define UP(s) server[s].follows
+#define SAME_HISTORY(s, m) (server[s].id == server[m].id && (server[s].history & ~server[m].history) == 0)
+#define STREAMS(s, m) ((s) != (m) && UP(s) == (m) && !server[s].flushed && SAME_HISTORY(s, m))
+/* A replica serves other replicas while its own link is up. */
+#define SERVES(s) (MASTER(s) || REPLICA(s) && MASTER(UP(s)) && STREAMS(s, UP(s)))
+#define INTACT(e) (MASTER(record[e].master) && HAS(record[e].running, record[e].master))
+
+/* SY-4: sets offset to how much of the history of record e server s has, or to -1. */
+inline measure(e, s) {
+	if
+	:: server[s].flushed && !MASTER(s) && !no_discard_check -> offset = -1
+	:: else ->
+		if
+		:: server[s].id == record[e].id || no_history_check -> offset = OFFSET(s)
+		:: else ->
+			offset = (server[s].id2 != record[e].id -> -1 : (no_second_id_limit -> OFFSET(s) : server[s].fork));
+			if
+			:: offset >= 0 || record[e].inheritedID == 0 || no_inherited_id
+			:: else ->
+				offset = (server[s].id == record[e].inheritedID -> OFFSET(s) : (server[s].id2 == record[e].inheritedID -> server[s].fork : -1));
+				offset = MIN(offset, record[e].inherited)
+			fi
+		fi
+	fi
+}
+
+/* SY-4: like measure, but also -1 unless s is a valid member. */
+inline assess(e, s) {
+	measure(e, s);
+	IF(!HAS((no_run_id -> record[e].members : record[e].running), s), offset = -1)
+}
+
+inline clearAttempt(e) {
+	attempt[e].phase = IDLE; attempt[e].base = 0; attempt[e].replied = 0;
+	attempt[e].required = 0; attempt[e].chosen = 0; attempt[e].id = 0; attempt[e].length = 0; attempt[e].recovering = false
+}
+
+inline setRecord(e, newK, newMaster, newID, newMembers, newRunning, fromID, fromOffset) {
+	record[e].k = newK; record[e].master = newMaster; record[e].id = newID; record[e].members = newMembers;
+	record[e].running = newRunning; record[e].inheritedID = fromID; record[e].inherited = fromOffset
+}
+
+inline newID(s, keepOld) {
+	server[s].id2 = (keepOld -> server[s].id : 0); server[s].fork = (keepOld -> OFFSET(s) : 0);
+	/* Reusing an ID that nothing refers to any more keeps the state space small. */
+	n = 2 + s;
+	i = 0;
+	do
+	:: i == SERVERS -> break
+	:: else ->
+		if
+		:: server[i].id == n || server[i].id2 == n || i < EPOCHS && (record[i].id == n || record[i].inheritedID == n || attempt[i].id == n) -> n = n + SERVERS; i = 0
+		:: else -> i++
+		fi
+	od;
+	server[s].id = n
+}
+
+/* REPLICAOF, followed by CLIENT KILL (SY-13). */
+inline replicaOf(s, m) {
+	printf("server %d now follows %d\n", s, m);
+	IF(m == s && !MASTER(s), newID(s, true));
+	server[s].follows = m;
+	server[s].orders = (no_client_kill -> server[s].orders & ~BIT(m) : 0)
+}
+
+inline checkDurable() {
+	set = 0;
+	for (i : 0 .. SERVERS - 1) { set = set | DATA(i) }
+	CHECK(durable, !check_durable || restarted + flushed > record[settled].k || (seen & ~set) == 0)
+}
+
+/* The server comes back with its first kept writes, and with its replication ID if it has a snapshot. */
+inline restart(s, kept, snapshot) {
+	restarted++;
+	printf("server %d restarts with offset %d\n", s, kept);
+	for (i : 0 .. 2) { IF(OFFSET(s) > kept, server[s].history = server[s].history & ~BIT(2 - i)) }
+	server[s].id = (snapshot -> server[s].id : 0); server[s].id2 = 0; server[s].fork = 0;
+	server[s].flushed = false; server[s].orders = 0;
+	if
+	:: MASTER(s) && (fsync_always || as_master || no_replica_start) -> newID(s, snapshot)
+	:: else -> server[s].follows = NONE
+	fi;
+	for (i : 0 .. EPOCHS - 1) {
+		record[i].running = record[i].running & ~BIT(s);
+		IF(attempt[i].phase == PROMOTING && attempt[i].chosen == s && !no_verify, clearAttempt(i)) /* SY-6 */
+	}
+	checkDurable()
+}
+
+#define LOSSY (restarted < restarts && !(fsync_always && MASTER(me)))
+/* Assumption: a server that flushes its data after its selection is loading a whole snapshot, and refuses the promotion. */
+#define DELIVER(m) d_step { HAS(server[me].orders, m) && (m != me || !server[me].flushed || no_whole_snapshot) -> printf("delayed: "); replicaOf(me, m) }
+
+/* SY-13. Without the confirmation, a Sentinel acts on any record that it may have. */
+#define CONFIRMED(e) (e == settled && (e == epoch || no_confirm) || e < settled && no_confirm || e > settled && no_own_confirm)
+#define MAY_REPOINT(e) (record[e].k > 0 && record[e].master != me && CONFIRMED(e))
+#define REPOINT(e) \
+	d_step { MAY_REPOINT(e) && UP(me) != record[e].master -> j = record[e].master; replicaOf(me, j) } \
+	:: d_step { MAY_REPOINT(e) && delayed < delays -> \
+		delayed++; server[me].orders = server[me].orders | BIT(record[e].master); \
+		printf("REPLICAOF %d is sent to server %d under record %d\n", record[e].master, me, e) }
+
+proctype redis(byte me) {
+end:	do
+	/* Any master executes writes. They also stand for the PINGs and hellos that move its offset. */
+	:: d_step { MASTER(me) && written < writes ->
+		server[me].history = server[me].history | BIT(written); written++;
+		printf("server %d executes write %d\n", me, written) }
+
+	:: d_step { REPLICA(me) && SERVES(UP(me)) && !(STREAMS(me, UP(me)) && OFFSET(me) == OFFSET(UP(me))) ->
+		j = UP(me);
+		if
+		:: STREAMS(me, j) ->
+			set = server[j].history & ~server[me].history;
+			server[me].history = server[me].history | (set & -set);
+			printf("server %d replicates up to offset %d\n", me, OFFSET(me))
+		:: !server[me].flushed && server[me].id != 0 && server[me].id == server[j].id2 && OFFSET(me) <= server[j].fork ->
+			server[me].id2 = server[me].id; server[me].fork = OFFSET(me); server[me].id = server[j].id;
+			printf("server %d continues from server %d with a partial sync\n", me, j)
+		:: else ->
+			server[me].history = server[j].history; server[me].flushed = server[j].flushed;
+			server[me].id = server[j].id; server[me].id2 = 0; server[me].fork = 0;
+			printf("server %d completes a full sync from server %d\n", me, j);
+			checkDurable()
+		fi }
+
+	/* A full sync can start at any time. This state is both "loading" and "interrupted". */
+	:: d_step { flushed < flushes && REPLICA(me) && SERVES(UP(me)) && !server[me].flushed ->
+		flushed++; server[me].flushed = true;
+		printf("server %d discards its data for a full sync\n", me);
+		checkDurable() }
+
+	:: d_step { LOSSY -> restart(me, 0, false) }
+	:: d_step { LOSSY && !server[me].flushed -> restart(me, 0, true) }
+	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 1 -> restart(me, 1, true) }
+	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 2 -> restart(me, 2, true) }
+	:: d_step { restarted < restarts && fsync_always && MASTER(me) -> restart(me, 3, false) }
+
+	/* A master takes a new ID when it frees or creates its backlog. */
+	:: d_step { renewed < renewals && MASTER(me) ->
+		renewed++; newID(me, false); printf("server %d takes a new replication ID\n", me) }
+
+	:: REPOINT(0) :: REPOINT(1) :: REPOINT(2) :: REPOINT(3)
+	:: DELIVER(0) :: DELIVER(1) :: DELIVER(2) :: DELIVER(3) :: DELIVER(4)
+	od
+}
+
+#define ROUTE record[settled].master
+#define LEASED (epoch == settled || no_freeze)
+#define SERVING (MASTER(ROUTE) && (server[ROUTE].id == record[settled].id || no_barrier_id))
+
+/* The goals show that the model is not safe merely because it does nothing. checks.txt names them. */
+inline release(shown) {
+	IF(shown != seen, printf("the proxy releases a reply that shows the writes %d (a bit set)\n", shown));
+	seen = seen | shown;
+	CHECK(unreached, !(goal == 1 && seen != 0));
+	CHECK(unreached, !(goal == 2 && ROUTE != 0 && COUNT(seen) > record[settled].inherited && record[settled].inherited > 0));
+	CHECK(unreached, !(goal == 3 && seen != 0 && (record[settled].members & BIT(members) - 1) != BIT(members) - 1 && HAS(record[settled].members, members)));
+	CHECK(unreached, !(goal == 4 && seen != 0 && record[settled].k != k));
+	CHECK(unreached, !(goal == 5 && seen != 0 && ROUTE == 0 && restarted > 0 && record[settled].id != 1));
+	CHECK(unreached, !(goal == 6 && seen != 0 && restarted > 0 && COUNT(record[settled].running) == members))
+}
+
+/*
+ * SY-3. The master lists replicas by address, so a restarted member counts. The release follows
+ * the confirmation immediately: a later one needs the lease too, and would only promise less.
+ */
+inline confirm(shown, wanted) {
+	n = 0;
+	for (i : 0 .. SERVERS - 1) {
+		IF(STREAMS(i, ROUTE) && OFFSET(i) >= wanted && (HAS(record[settled].members, i) || no_member_check), n++)
+	}
+	IF(n >= record[settled].k || no_barrier, release(shown))
+}
+
+/* A reply that passes the barrier must show all that was seen before its command was sent. */
+#define CURRENT ((seen & ~DATA(ROUTE)) == 0)
+#define STALE 128
+
+/* The reply to a write and a read just after it are the same here: both expose the master's data. */
+proctype proxy() {
+end:	do
+	:: d_step { !stepwise && LEASED && SERVING ->
+		CHECK(linearizable, CURRENT);
+		confirm(DATA(ROUTE), OFFSET(ROUTE)) }
+
+	:: d_step { stepwise && LEASED && stage == 0 ->
+		stage = ARRIVED; reply = DATA(ROUTE) | (CURRENT -> 0 : STALE);
+		printf("a reply arrives from server %d\n", ROUTE) }
+	:: d_step { stage == ARRIVED && SERVING ->
+		stage = MEASURED; target = (no_barrier_order -> COUNT(seen) : OFFSET(ROUTE));
+		printf("the barrier's offset is %d\n", target) }
+	:: d_step { stage == MEASURED && LEASED && SERVING ->
+		confirm(reply & ~STALE, target);
+		IF(n >= record[settled].k || no_barrier, CHECK(linearizable, reply < STALE); stage = 0; reply = 0; target = 0) }
+
+	:: d_step { no_read_barrier && LEASED && SERVING -> release(DATA(ROUTE)) }
+	od
+}
+
+#define A attempt[me]
+#define BASE record[attempt[me].base]
+#define LEADS (A.phase != IDLE && me <= epoch)
+
+/* The leader has the settled record, or a newer one that has reached only a minority. */
+#define ELECT(e) d_step { \
+	me == epoch + 1 && A.phase == IDLE && e < me && record[e].k > 0 && (e >= settled || no_known_record) -> \
+	for (i : 1 .. EPOCHS - 1) { IF(attempt[i].phase != PROMOTING && !overlap, clearAttempt(i)) }; \
+	A.phase = READING; A.base = e; \
+	IF(!no_fresh_info, epoch = me; printf("leader %d is elected with record %d\n", me, e)) }
+
+/*
+ * SY-5. Any N - k valid members may be the ones that reply. The (N - k)th lowest offset of a
+ * larger set is the highest offset of one such quorum.
+ */
+inline read(s) {
+	assess(A.base, s);
+	if
+	:: offset >= 0 && A.phase == READING && !HAS(A.replied, s) ->
+		printf("leader %d reads offset %d from server %d\n", me, offset, s);
+		A.replied = A.replied | BIT(s);
+		A.required = (s == BASE.master -> offset : MAX(A.required, offset));
+		if
+		:: s == BASE.master || COUNT(A.replied) >= COUNT(BASE.members) - BASE.k - no_quorum ->
+			A.phase = SELECTING; A.replied = 0;
+			IF(!no_inherited_offset, A.required = MAX(A.required, BASE.inherited))
+		:: else
+		fi
+	:: else
+	fi
+}
+
+#define MAYBE_READ(s) if :: d_step { s < servers && A.phase == READING -> read(s) } :: skip fi
+
+inline promote(s, late) {
+	A.phase = PROMOTING; A.chosen = s; A.id = server[s].id; A.length = (server[s].flushed -> 0 : OFFSET(s));
+	printf("leader %d promotes server %d\n", me, s);
+	if
+	:: late -> delayed++; server[s].orders = server[s].orders | BIT(s)
+	:: else -> replicaOf(s, s)
+	fi
+}
+
+/* SY-5. The ranking is left open: any valid member with the required offset can be the best. */
+#define COMPLETE (offset >= A.required || offset >= 0 && no_required)
+#define SELECT(s) \
+	d_step { LEADS && A.phase == SELECTING && HAS(BASE.members, s) && !(s == BASE.master && INTACT(A.base)) -> \
+		assess(A.base, s); IF(COMPLETE, promote(s, false)) } \
+	:: d_step { LEADS && A.phase == SELECTING && HAS(BASE.members, s) && !MASTER(s) && delayed < delays -> \
+		assess(A.base, s); IF(COMPLETE, promote(s, true)) }
+
+/* SY-8. Replicas in sync may join or rejoin, any replica may leave, and k may change. */
+#define MAYBE_CHANGE(s) \
+	if \
+	:: s != BASE.master && STREAMS(s, BASE.master) && !HAS(BASE.running, s) -> joining = joining | BIT(s) \
+	:: s != BASE.master && HAS(BASE.members, s) && leaving == 0 -> leaving = BIT(s) \
+	:: skip \
+	fi
+
+inline change(newK) {
+	set = (BASE.running | joining | BIT(BASE.master)) & ~leaving;
+	n = 0;
+	for (i : 0 .. SERVERS - 1) {
+		IF(HAS(set, i) && STREAMS(i, BASE.master) && (OFFSET(i) == OFFSET(BASE.master) || no_cover), n++)
+	}
+	if
+	:: n >= newK ->
+		setRecord(me, newK, BASE.master, server[BASE.master].id, (BASE.members | joining) & ~leaving, set, 0, 0);
+		IF(record[me].id == BASE.id, record[me].inheritedID = BASE.inheritedID; record[me].inherited = BASE.inherited);
+		printf("leader %d creates a record with k = %d and the members %d (a bit set)\n", me, newK, record[me].members);
+		clearAttempt(me)
+	:: else
+	fi;
+	joining = 0; leaving = 0
+}
+
+inline checkAvailable() {
+	n = 0;
+	for (j : 0 .. SERVERS - 1) {
+		assess(me, j);
+		CHECK(available, !HAS(record[me].members, j) || offset >= 0);
+		IF(offset >= record[me].inherited, n++)
+	}
+	CHECK(available, n > record[me].k)
+}
+
+/*
+ * One process per epoch. Several can be active, and each can stop permanently after any step, which
+ * is a leader that dies.
+ */
+proctype leader(byte me) {
+	byte joining, leaving;
+end:	do
+	:: ELECT(0) :: ELECT(1) :: ELECT(2)
+	:: d_step { me == epoch + 1 && A.phase != IDLE -> epoch = me; printf("leader %d is elected\n", me) } /* no_fresh_info */
+
+	:: atomic { A.phase == READING ->
+		MAYBE_READ(0); MAYBE_READ(1); MAYBE_READ(2); MAYBE_READ(3); MAYBE_READ(4);
+		d_step { IF(A.phase == READING && !overlap, A.replied = 0; A.required = 0) } }
+	:: SELECT(0) :: SELECT(1) :: SELECT(2) :: SELECT(3) :: SELECT(4)
+
+	/* SY-10. */
+	:: d_step { LEADS && A.phase == READING && A.replied == 0 && !HAS(BASE.running, BASE.master) &&
+		(fsync_always || no_fsync_check) && MASTER(BASE.master) ->
+		A.recovering = true; j = BASE.master; promote(j, false) }
+
+	/* SY-6. */
+	:: d_step { A.phase == PROMOTING && MASTER(A.chosen) ->
+		j = A.chosen;
+		offset = (server[j].id == A.id -> OFFSET(j) : (server[j].id2 == A.id -> server[j].fork : -1));
+		if
+		:: offset >= A.length && !(server[j].flushed && A.length > 0 && OFFSET(j) == A.length) || no_verify ->
+			setRecord(me, BASE.k, A.chosen, server[A.chosen].id, BASE.members, BASE.running | BIT(A.chosen),
+				(A.recovering -> 0 : BASE.id), A.required);
+			printf("leader %d creates a record with master %d\n", me, A.chosen);
+			clearAttempt(me)
+		:: else -> A.phase = SELECTING; A.chosen = 0; A.id = 0; A.length = 0
+		fi }
+
+	/* SY-8: repeat the record, or change it. */
+	:: d_step { LEADS && A.phase == READING && A.replied == 0 && INTACT(A.base) ->
+		setRecord(me, BASE.k, BASE.master, BASE.id, BASE.members, BASE.running, BASE.inheritedID, BASE.inherited);
+		printf("leader %d repeats record %d\n", me, A.base);
+		clearAttempt(me) }
+	:: atomic { changes && LEADS && A.phase == READING && A.replied == 0 && (INTACT(A.base) || no_intact && MASTER(BASE.master)) ->
+		MAYBE_CHANGE(0); MAYBE_CHANGE(1); MAYBE_CHANGE(2); MAYBE_CHANGE(3); MAYBE_CHANGE(4);
+		if
+		:: d_step { change(1) }
+		:: d_step { changes >= 2 -> change(2) }
+		fi }
+
+	/* The record reaches a majority. Older attempts and records cannot matter any more. */
+	:: d_step { me == epoch && settled < me && record[me].k > 0 ->
+		settled = me; stage = 0; reply = 0; target = 0;
+		printf("record %d is settled\n", me);
+		for (i : 0 .. EPOCHS - 1) {
+			IF(i < me || attempt[i].phase != IDLE, clearAttempt(i));
+			IF(i < me && !no_known_record && !no_confirm, setRecord(i, 0, 0, 0, 0, 0, 0, 0))
+		}
+		/* CLIENT KILL does not reach a replica that already follows the new master. Assumption: no older command is on its way. */
+		for (i : 0 .. SERVERS - 1) {
+			IF(i != ROUTE && UP(i) == ROUTE && !no_delay_bound, server[i].orders = server[i].orders & (BIT(i) | BIT(ROUTE)))
+		}
+		IF(check_available, checkAvailable()) }
+	od
+}
+
+init {
+	byte s;
+	atomic {
+		LOAD(servers); LOAD(members); LOAD(k); LOAD(writes); LOAD(elections);
+		LOAD(restarts); LOAD(flushes); LOAD(renewals); LOAD(delays);
+		LOAD(changes); LOAD(stepwise); LOAD(overlap); LOAD(fsync_always); LOAD(as_master);
+		LOAD(check_durable); LOAD(check_available); LOAD(goal);
+		LOAD(no_barrier); LOAD(no_read_barrier); LOAD(no_barrier_order); LOAD(no_barrier_id); LOAD(no_member_check);
+		LOAD(no_freeze); LOAD(no_known_record); LOAD(no_fresh_info); LOAD(no_quorum); LOAD(no_required); LOAD(no_inherited_offset);
+		LOAD(no_run_id); LOAD(no_discard_check); LOAD(no_history_check); LOAD(no_second_id_limit); LOAD(no_inherited_id);
+		LOAD(no_verify); LOAD(no_whole_snapshot); LOAD(no_cover); LOAD(no_intact); LOAD(no_fsync_check);
+		LOAD(no_confirm); LOAD(no_own_confirm); LOAD(no_client_kill); LOAD(no_delay_bound); LOAD(no_replica_start);
+		assert(k > 0 && k < members && members <= servers && servers <= SERVERS && writes <= 2 && elections < EPOCHS);
+
+		setRecord(0, k, 0, 1, BIT(members) - 1, BIT(members) - 1, 0, 0);
+		for (s : 0 .. SERVERS - 1) {
+			if
+			:: s < servers -> server[s].id = 1; run redis(s)
+			:: else -> server[s].follows = NONE
+			fi
+		}
+		for (s : 1 .. elections) { run leader(s) }
+		run proxy()
+	}
+}
