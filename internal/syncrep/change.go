@@ -1,0 +1,108 @@
+package syncrep
+
+import (
+	"slices"
+
+	"gosentinel/replication"
+)
+
+// Setting is one Sentinel's sync-replicas.
+type Setting struct {
+	Replicas int
+	// Lowered says that an operator reduced it while the Sentinel was running.
+	Lowered bool
+}
+
+// Target returns the k that the group should have. settings are those of the Sentinels that
+// respond, out of voters. The highest wins. A Sentinel that does not respond may be the one
+// that asked for the current k, so k falls without it only at the request of a majority.
+//
+// Rule: SY-1.
+func Target(current int, settings []Setting, voters int) int {
+	highest, lowered := 0, 0
+	for _, s := range settings {
+		if highest = max(highest, s.Replicas); s.Lowered {
+			lowered++
+		}
+	}
+	if len(settings) >= voters || 2*lowered > voters {
+		return highest
+	}
+	return max(highest, current)
+}
+
+// Propose returns the record that the group should have under the master servers[0], without an
+// epoch. Replicas in sync join, restarted members rejoin, and members that are forgotten or have
+// priority 0 leave if enough remain. The result is usable only if it is Covered.
+//
+// Rule: SY-8.
+func (r *Record) Propose(k int, servers []Server, forgotten []replication.Addr) Record {
+	if k == 0 {
+		return Record{}
+	}
+	next := r.Promoted(0, &servers[0])
+	next.Replicas = k
+	for i := range servers[1:] {
+		next.admit(&servers[i+1], servers[0].Info)
+	}
+	for i := len(next.Members) - 1; i > 0 && len(next.Members) > k+1; i-- {
+		m := next.Members[i]
+		unpromotable := func(s Server) bool {
+			return s.Info != nil && s.Addr.Same(m.Addr) && s.Info.Role == replication.Replica && s.Info.Priority == 0
+		}
+		if slices.ContainsFunc(forgotten, m.Addr.Same) || slices.ContainsFunc(servers, unpromotable) {
+			next.Members = slices.Delete(next.Members, i, i+1)
+		}
+	}
+	if r.On() && next.Members[0].RunID == r.Members[0].RunID {
+		next.Members[0] = r.Members[0] // Sentinels may spell its address differently
+	}
+	return next
+}
+
+// admit adds a replica that is in sync, or gives its member the new run ID or address.
+func (r *Record) admit(s *Server, master *replication.Info) {
+	if !s.follows(master) {
+		return
+	}
+	m := Member{s.Addr, s.Info.RunID}
+	process, address := r.memberWith(m.RunID), r.MemberAt(m.Addr)
+	switch {
+	case !m.encodable() || !m.streamsFrom(master) || process == 0 || address == 0:
+	case process > 0 && r.Members[process].streamsFrom(master):
+	case process > 0 && address > 0 && address != process:
+		r.Members[address] = m // it has moved to the address of a member that is gone
+		r.Members = slices.Delete(r.Members, process, process+1)
+	case process > 0 || address > 0:
+		r.Members[max(process, address)] = m
+	case !s.Excluded && s.Info.Priority != 0 && len(r.Members) < MaxMembers:
+		r.Members = append(r.Members, m)
+	}
+}
+
+func (s *Server) follows(master *replication.Info) bool {
+	in := s.Info
+	return in != nil && in.Role == replication.Replica && in.LinkUp && !in.Loading && !s.Discarded && in.ReplID == master.ReplID
+}
+
+func (m Member) streamsFrom(master *replication.Info) bool {
+	return slices.ContainsFunc(master.Replicas, func(listed replication.Reported) bool { return listed.Online && m.is(listed) })
+}
+
+// Holders counts the member replicas that are in sync with the master servers[0] up to an offset.
+func (r *Record) Holders(servers []Server, offset int64) (n int) {
+	for k, report := range r.Assess(servers).Reports {
+		if k > 0 && report.Standing == Valid && report.Offset >= offset && servers[report.Server].follows(servers[0].Info) {
+			n++
+		}
+	}
+	return n
+}
+
+// Covered reports whether a proposed record may take effect: k of its replicas have reached
+// offset, which the master reported after the election.
+//
+// Rule: SY-8.
+func (r *Record) Covered(servers []Server, offset int64) bool {
+	return !r.On() || r.Members[0].encodable() && isWord(r.ReplID) && r.Holders(servers, offset) >= r.Replicas
+}

@@ -1,0 +1,166 @@
+package syncrep
+
+import (
+	"slices"
+
+	"gosentinel/replication"
+)
+
+// Server is what a Sentinel knows about one monitored server.
+type Server struct {
+	Addr replication.Addr
+	// Info is nil if the server has not replied recently enough for the decision at hand.
+	Info *replication.Info
+	// Discarded says that it flushed its data for a full sync that did not finish.
+	Discarded bool
+	// Durable says that this process is known to run with appendfsync always.
+	Durable bool
+	// Excluded says that this Sentinel never promotes it, so that it must not become a member.
+	Excluded bool
+}
+
+// Standing says whether a member's offset can be trusted.
+type Standing uint8
+
+// Only Valid members count towards the quorum.
+const (
+	Valid Standing = iota
+	Unreachable
+	Loading
+	Restarted
+	Discarded
+	OtherHistory
+)
+
+// String is the code in replies and JSON.
+func (s Standing) String() string {
+	return [...]string{"valid", "unreachable", "loading", "restarted", "discarded", "other-history"}[s]
+}
+
+// Describe completes a sentence that starts with the member's name.
+func (s Standing) Describe() string {
+	return [...]string{
+		"has its data", "is not responding", "is loading", "has restarted and has not rejoined",
+		"discarded its data for a full sync", "has another replication history",
+	}[s]
+}
+
+// Report is the assessment of one member.
+type Report struct {
+	Standing Standing
+	Server   int   // index in the servers that were assessed; -1 if it is not among them
+	Offset   int64 // how much of the record's history it has, or -1
+}
+
+// Assessment is the result of Assess.
+type Assessment struct {
+	Reports []Report // in the order of Record.Members
+	Valid   int
+	// Required is an offset at or beyond every acknowledged write, or -1 if too few members are
+	// valid to know one. It stays correct until a proxy gets a lease again.
+	Required int64
+}
+
+// Assess finds out how much of the history a new master needs. The result is safe to act on only
+// if each INFO was requested after the caller won the election.
+//
+// An acknowledged write is on k+1 of the N members, and a valid member has forgotten nothing. So
+// any N-k valid members include one that has the write, and so does the master alone.
+//
+// Rule: SY-4, SY-5.
+func (r *Record) Assess(servers []Server) Assessment {
+	a := Assessment{Required: -1}
+	var offsets []int64
+	for _, m := range r.Members {
+		report := r.assess(m, servers)
+		if a.Reports = append(a.Reports, report); report.Standing == Valid {
+			offsets = append(offsets, report.Offset)
+		}
+	}
+	slices.Sort(offsets)
+	if a.Valid = len(offsets); r.On() && a.Valid >= r.Quorum() {
+		a.Required = offsets[r.Quorum()-1]
+	}
+	if r.On() && a.Reports[0].Standing == Valid && (a.Required < 0 || a.Reports[0].Offset < a.Required) {
+		a.Required = a.Reports[0].Offset
+	}
+	return a
+}
+
+func (r *Record) assess(m Member, servers []Server) Report {
+	k := slices.IndexFunc(servers, func(s Server) bool { return s.Info != nil && s.Info.RunID == m.RunID })
+	if k < 0 {
+		k = slices.IndexFunc(servers, func(s Server) bool { return s.Addr.Same(m.Addr) })
+	}
+	if k < 0 || servers[k].Info == nil {
+		return Report{Unreachable, k, -1}
+	}
+	s := &servers[k]
+	report := Report{Valid, k, r.Offset(s)}
+	switch {
+	case s.Info.Loading:
+		report.Standing = Loading
+	case s.Info.RunID != m.RunID:
+		report.Standing = Restarted
+	case s.Discarded:
+		report.Standing = Discarded
+	case report.Offset < 0:
+		report.Standing = OtherHistory
+	}
+	return report
+}
+
+// Offset returns how much of the record's history a server has, or -1. What a promoted server
+// has written under its new replication ID is not part of that history.
+//
+// Rule: SY-4.
+func (r *Record) Offset(s *Server) int64 {
+	switch in := s.Info; {
+	case in == nil || in.Loading || s.Discarded:
+	case in.ReplID == r.ReplID:
+		return in.MasterOffset
+	case in.ReplID2 == r.ReplID && in.SecondOffset > 0:
+		return min(in.MasterOffset, in.SecondOffset-1)
+	}
+	return -1
+}
+
+// Of returns the report of the member that is servers[server], or nil.
+func (a *Assessment) Of(server int) *Report {
+	if k := slices.IndexFunc(a.Reports, func(r Report) bool { return r.Server == server }); k >= 0 {
+		return &a.Reports[k]
+	}
+	return nil
+}
+
+// Complete reports whether servers[server] is known to have every acknowledged write.
+//
+// Rule: SY-5.
+func (a *Assessment) Complete(server int) bool {
+	r := a.Of(server)
+	return r != nil && r.Standing == Valid && a.Required >= 0 && r.Offset >= a.Required
+}
+
+// Intact reports whether a server is still the record's master process, and still a master.
+func (r *Record) Intact(s *Server) bool {
+	return r.On() && s.Info != nil && s.Info.RunID == r.Members[0].RunID && s.Info.Role == replication.Master && !s.Info.Loading
+}
+
+// Promoted returns the record of the epoch in which s has become the master. The other members
+// stay, so each acknowledged write keeps its k+1 holders.
+//
+// Rule: SY-6.
+func (r *Record) Promoted(epoch uint64, s *Server) Record {
+	master := Member{s.Addr, s.Info.RunID}
+	next := Record{Epoch: epoch, Replicas: r.Replicas, ReplID: s.Info.ReplID, Members: []Member{master}}
+	same := r.memberWith(master.RunID)
+	if same < 0 {
+		same = r.MemberAt(master.Addr)
+	}
+	for k, m := range r.Members {
+		if k != same && len(next.Members) < MaxMembers {
+			next.Members = append(next.Members, m)
+		}
+	}
+	return next
+}
