@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gosentinel/internal/syncrep"
 )
 
 // Options are the options of a master. Each has a row in options, by which the
@@ -43,7 +45,13 @@ type Options struct {
 	ClusterRoles    string // "keep", the default, or "restore": masters go back to where they belong (CL-50)
 	ClusterRepair   bool   // nodes that dial dead addresses are told the new ones (CL-62)
 	ClusterShards   []Pair // labels of shards, by host:port of nodes; the first that is listed is to be the master (CL-5, CL-51)
+
+	SyncReplicas int    // replicas that must have a write before a proxy acknowledges it (SY-1); 0 = off
+	SyncRecord   string // the members of the synchronous group, which the Sentinels maintain (SY-2); "" = none
 }
+
+// SyncReplicasOption is the name of the option that turns on synchronous mode.
+const SyncReplicasOption = "gosentinel-sync-replicas"
 
 // defaults are those of C-52 and behaviour.md section 2.
 var defaults = Options{DownAfter: DefaultDownAfter, FailoverTimeout: DefaultFailoverTimeout, ParallelSyncs: DefaultParallelSyncs, AdoptHandover: true, GuardForeign: true,
@@ -148,6 +156,10 @@ var options = []Option{
 		field: delay(func(o *Options) *time.Duration { return &o.HoldWhileStreaming }, 0)},
 	{Name: "gosentinel-refused-after", Values: 1,
 		field: delay(func(o *Options) *time.Duration { return &o.RefusedAfter }, 50*time.Millisecond)},
+	{Name: SyncReplicasOption, Values: 1, Of: OfMasters,
+		field: number[int]{at: func(o *Options) *int { return &o.SyncReplicas }, unit: 1, high: syncrep.MaxReplicas}},
+	{Name: "gosentinel-sync-record", Values: 1, Of: OfMasters, form: setLine,
+		field: syncRecord{oneWord[string]{func(o *Options) *string { return &o.SyncRecord }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

@@ -119,7 +119,7 @@ func (r *Record) Observe(o Observation) {
 		r.SyncedID, r.runID, r.offset, r.aofSize = in.ReplID, in.RunID, in.position(), in.AOFSize
 		r.linked = in.LinkUp && stalled == 0
 	}
-	r.discarded = in.discarded() || r.discarded && !in.LinkUp && in.Empty
+	r.discarded = in.Discarded() || r.discarded && !in.LinkUp && in.Empty
 	r.followedID = ""
 	if follows {
 		r.followedID = in.ReplID
@@ -134,9 +134,9 @@ func (in *Info) timesLink() bool { return in.Role == Replica && in.LinkDown >= 0
 // Redis 6.2 resets slave_repl_offset when a full sync starts, although it still has the data.
 func (in *Info) position() int64 { return max(in.MasterOffset, in.Offset) }
 
-// discarded recognises an interrupted full sync. The server keeps its old
+// Discarded recognises an interrupted full sync. The server keeps its old
 // replication ID and master_repl_offset, but resets slave_repl_offset to 1.
-func (in *Info) discarded() bool {
+func (in *Info) Discarded() bool {
 	return in.Role == Replica && !in.LinkUp && in.Empty && in.Offset <= 1 && in.MasterOffset > 1
 }
 

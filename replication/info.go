@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"iter"
 	"math"
 	"strconv"
 	"strings"
@@ -274,6 +275,23 @@ func reported(value string) (Reported, bool) {
 		r.Host, r.Port, r.Online = first, int(number(port)), state == online
 	}
 	return r, r.Host != "" && len(r.Host) <= maxText && r.Port >= 0 && r.Port <= 65535
+}
+
+// Acknowledged yields each replica that a master's INFO lists, with the offset that it has acknowledged.
+func Acknowledged(text string) iter.Seq2[Reported, int64] {
+	return func(yield func(Reported, int64) bool) {
+		for line := range strings.Lines(text) {
+			key, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ":")
+			if len(key) <= 5 || key[:5] != "slave" || !isDigits(key[5:]) {
+				continue
+			}
+			_, offset, _ := strings.Cut(value, ",offset=")
+			offset, _, _ = strings.Cut(offset, ",")
+			if r, ok := reported(value); ok && !yield(r, number(offset)) {
+				return
+			}
+		}
+	}
 }
 
 const maxSeconds = int64(1) << 31

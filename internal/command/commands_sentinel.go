@@ -92,6 +92,10 @@ func sentinelCommand() *Command {
 				Summary: "Grants a proxy a lease during which this Sentinel does not vote to replace the master.", Since: "7.2.4", Complexity: "O(N) where N is the number of names.",
 				Arguments: []Argument{str("holder"), integer("serial"), choice("what", integer("milliseconds"), word("release", "RELEASE")), str("name", multiple)},
 			}),
+			sentinelSub("sync", -3, Docs{
+				Summary: "Returns the state of a master's synchronous mode.", Since: "7.2.4", Complexity: "O(N) where N is the number of replicas.",
+				Arguments: masterName(),
+			}),
 			sentinelSub("maintenance", -3, Docs{
 				Summary: "Temporarily disables automatic failover for a master.", Since: "7.2.4", Complexity: "O(N) where N is the number of masters.",
 				Arguments: append(masterName(), choice("switch",

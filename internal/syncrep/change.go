@@ -40,7 +40,7 @@ func (r *Record) Propose(k int, servers []Server, forgotten []replication.Addr) 
 	if k == 0 {
 		return Record{}
 	}
-	next := r.Promoted(0, &servers[0])
+	next := r.Promoted(0, &servers[0], -1)
 	next.Replicas = k
 	for i := range servers[1:] {
 		next.admit(&servers[i+1], servers[0].Info)

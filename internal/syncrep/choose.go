@@ -78,11 +78,15 @@ func (r *Record) Assess(servers []Server) Assessment {
 		}
 	}
 	slices.Sort(offsets)
-	if a.Valid = len(offsets); r.On() && a.Valid >= r.Quorum() {
+	if a.Valid = len(offsets); r.On() && r.Quorum() > 0 && a.Valid >= r.Quorum() {
 		a.Required = offsets[r.Quorum()-1]
 	}
 	if r.On() && a.Reports[0].Standing == Valid && (a.Required < 0 || a.Reports[0].Offset < a.Required) {
 		a.Required = a.Reports[0].Offset
+	}
+	// A member that followed a lagging replica may have lost inherited writes without a trace.
+	if a.Required >= 0 {
+		a.Required = max(a.Required, r.Inherited.Offset)
 	}
 	return a
 }
@@ -110,19 +114,52 @@ func (r *Record) assess(m Member, servers []Server) Report {
 	return report
 }
 
-// Offset returns how much of the record's history a server has, or -1. What a promoted server
-// has written under its new replication ID is not part of that history.
+// Offset returns how much of the record's history a server has, or -1. A server that has not
+// followed the master yet has at most the inherited part.
 //
 // Rule: SY-4.
 func (r *Record) Offset(s *Server) int64 {
-	switch in := s.Info; {
-	case in == nil || in.Loading || s.Discarded:
-	case in.ReplID == r.ReplID:
+	if s.Info == nil || s.Info.Loading || s.Discarded {
+		return -1
+	}
+	if offset := offsetIn(r.ReplID, s.Info); offset >= 0 {
+		return offset
+	}
+	return min(offsetIn(r.Inherited.ReplID, s.Info), r.Inherited.Offset)
+}
+
+// offsetIn returns how much of a history a server has, or -1. What a promoted server has written
+// under its new replication ID is not part of the former one.
+func offsetIn(replID string, in *replication.Info) int64 {
+	switch {
+	case replID == "":
+	case in.ReplID == replID:
 		return in.MasterOffset
-	case in.ReplID2 == r.ReplID && in.SecondOffset > 0:
+	case in.ReplID2 == replID && in.SecondOffset > 0:
 		return min(in.MasterOffset, in.SecondOffset-1)
 	}
 	return -1
+}
+
+// Selection is a server's data at the moment at which it was selected for promotion.
+type Selection struct {
+	RunID    string
+	Position replication.Position
+	Empty    bool
+}
+
+// Select notes the data of a server.
+func Select(in *replication.Info) Selection {
+	return Selection{in.RunID, replication.PositionOf(in), in.Empty}
+}
+
+// Kept reports whether a promoted server still has the data for which it was selected. It may have
+// restarted, or begun to load another master's snapshot, in between.
+//
+// Rule: SY-6.
+func (s Selection) Kept(in *replication.Info) bool {
+	flushed := in.Empty && !s.Empty && in.MasterOffset == s.Position.Offset // no command did that
+	return in.RunID == s.RunID && !in.Loading && !flushed && isWord(in.ReplID) && offsetIn(s.Position.ReplID, in) >= s.Position.Offset
 }
 
 // Of returns the report of the member that is servers[server], or nil.
@@ -147,12 +184,19 @@ func (r *Record) Intact(s *Server) bool {
 }
 
 // Promoted returns the record of the epoch in which s has become the master. The other members
-// stay, so each acknowledged write keeps its k+1 holders.
+// stay, so each acknowledged write keeps its k+1 holders. required is Assessment.Required, or -1
+// if s is not known to have every acknowledged write.
 //
 // Rule: SY-6.
-func (r *Record) Promoted(epoch uint64, s *Server) Record {
+func (r *Record) Promoted(epoch uint64, s *Server, required int64) Record {
 	master := Member{s.Addr, s.Info.RunID}
 	next := Record{Epoch: epoch, Replicas: r.Replicas, ReplID: s.Info.ReplID, Members: []Member{master}}
+	switch {
+	case next.ReplID == r.ReplID:
+		next.Inherited = r.Inherited
+	case required >= 0:
+		next.Inherited = replication.Position{ReplID: r.ReplID, Offset: required}
+	}
 	same := r.memberWith(master.RunID)
 	if same < 0 {
 		same = r.MemberAt(master.Addr)

@@ -24,32 +24,35 @@ func (r *Record) Serves(master *replication.Info) bool {
 	return master.Role == replication.Master && master.ReplID == r.ReplID
 }
 
-// Committed returns the highest offset that k member replicas have acknowledged, or -1, and how
-// many member replicas are online. Other replicas, such as backup tools, do not count.
+// Online counts the member replicas that the master streams to.
+func (r *Record) Online(master *replication.Info) (n int) {
+	for k, m := range r.Members {
+		if k > 0 && m.streamsFrom(master) {
+			n++
+		}
+	}
+	return n
+}
+
+// Committed returns the highest offset that k member replicas have acknowledged, or -1. info is
+// the reply to INFO replication of a master that Serves the record. Other replicas, such as backup
+// tools, do not count, and a member counts once however many connections it has.
 //
 // Rule: SY-3.
-func (r *Record) Committed(master *replication.Info) (offset int64, online int) {
-	if !r.On() || !r.Serves(master) {
-		return -1, 0
-	}
+func (r *Record) Committed(info string) int64 {
 	var buffer [MaxMembers]int64
-	acknowledged := buffer[:0]
-	var taken [replication.MaxReported]bool // two members must not count one connection
-	for _, m := range r.Members[1:] {
-		best := -1
-		for k, listed := range master.Replicas {
-			if listed.Online && !taken[k] && m.is(listed) && (best < 0 || listed.Offset > master.Replicas[best].Offset) {
-				best = k
-			}
-		}
-		if best >= 0 {
-			taken[best] = true
-			acknowledged = append(acknowledged, master.Replicas[best].Offset)
+	acknowledged := buffer[:len(r.Members)]
+	for k := range acknowledged {
+		acknowledged[k] = -1
+	}
+	for listed, offset := range replication.Acknowledged(info) {
+		if k := slices.IndexFunc(r.Members, func(m Member) bool { return m.is(listed) }); k > 0 && listed.Online {
+			acknowledged[k] = max(acknowledged[k], offset)
 		}
 	}
-	if online = len(acknowledged); online < r.Replicas {
-		return -1, online
+	if !r.On() {
+		return -1
 	}
 	slices.Sort(acknowledged)
-	return acknowledged[online-r.Replicas], online
+	return acknowledged[len(acknowledged)-r.Replicas]
 }

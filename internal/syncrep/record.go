@@ -17,7 +17,7 @@ const (
 	MaxReplicas = MaxMembers - 1
 
 	maxHost     = 255
-	maxTextSize = 128 + MaxMembers*(2*maxHost+64)
+	maxTextSize = 1024 + MaxMembers*(2*maxHost+64)
 )
 
 // Member is one server process. A server that restarts may have forgotten what it
@@ -45,6 +45,9 @@ type Record struct {
 	Replicas int
 	// ReplID is the master's replication ID. Offsets are compared only within it.
 	ReplID string
+	// Inherited is the part of the history that the master took over when it was promoted: it
+	// contains every write that was acknowledged before. It is zero if that is not known.
+	Inherited replication.Position
 	// Members has the master first.
 	Members []Member
 }
@@ -57,7 +60,7 @@ func (r *Record) Quorum() int { return len(r.Members) - r.Replicas }
 
 // SameContent reports whether two records differ at most in their epochs.
 func (r *Record) SameContent(other *Record) bool {
-	return r.Replicas == other.Replicas && r.ReplID == other.ReplID && slices.Equal(r.Members, other.Members)
+	return r.Replicas == other.Replicas && r.ReplID == other.ReplID && r.Inherited == other.Inherited && slices.Equal(r.Members, other.Members)
 }
 
 // MemberAt returns the index of the member with an address, or -1.
@@ -70,14 +73,14 @@ func (r *Record) memberWith(runID string) int {
 }
 
 // String encodes the record for the state file, peers and proxies, as
-// "<epoch> <k> <replid> <host>,<ip>,<port>,<run id> ...". The zero Record gives "".
+// "<epoch> <k> <replid> <inherited replid>,<offset> <host>,<ip>,<port>,<run id> ...". The zero Record gives "".
 func (r Record) String() string {
 	if r.Epoch == 0 {
 		return ""
 	}
 	words := []string{strconv.FormatUint(r.Epoch, 10), strconv.Itoa(r.Replicas)}
 	if r.On() {
-		words = append(words, r.ReplID)
+		words = append(words, r.ReplID, r.Inherited.ReplID+","+strconv.FormatInt(r.Inherited.Offset, 10))
 	}
 	for _, m := range r.Members {
 		words = append(words, m.Addr.Host+","+m.Addr.IP+","+strconv.Itoa(m.Addr.Port)+","+m.RunID)
@@ -99,7 +102,7 @@ func Parse(text string) (Record, error) {
 		return Record{}, errors.New("the record does not start with an epoch and a replica count")
 	}
 	k, err := strconv.Atoi(words[1])
-	switch members := len(words) - 3; {
+	switch members := len(words) - 4; {
 	case err != nil || k < 0 || k > MaxReplicas:
 		return Record{}, fmt.Errorf("the replica count is not between 0 and %d", MaxReplicas)
 	case k == 0 && len(words) == 2:
@@ -109,8 +112,13 @@ func Parse(text string) (Record, error) {
 	case !isWord(words[2]):
 		return Record{}, errors.New("the replication ID is malformed")
 	}
-	r := Record{Epoch: epoch, Replicas: k, ReplID: words[2]}
-	for n, word := range words[3:] {
+	id, number, _ := strings.Cut(words[3], ",")
+	offset, err := strconv.ParseUint(number, 10, 63)
+	if err != nil || id != "" && !isWord(id) {
+		return Record{}, errors.New("the inherited position is malformed")
+	}
+	r := Record{Epoch: epoch, Replicas: k, ReplID: words[2], Inherited: replication.Position{ReplID: id, Offset: int64(offset)}}
+	for n, word := range words[4:] {
 		m, ok := parseMember(word)
 		if !ok || r.memberWith(m.RunID) >= 0 {
 			return Record{}, fmt.Errorf("member %d is malformed or repeated", n+1)

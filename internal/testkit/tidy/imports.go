@@ -18,17 +18,17 @@ type room struct {
 
 // coreRooms is what the core is made of.
 var coreRooms = []string{"cluster", "conf", "quorum", "replication", "sentinel",
-	"internal/plural", "internal/acl", "internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}
+	"internal/plural", "internal/acl", "internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant", "internal/syncrep"}
 
 // rooms is the import table of S2.1. Standard library packages are free but
 // for what purity bans.
 var rooms = map[string]room{
-	"conf":        {pure: true, own: []string{"internal/acl", "internal/resp"}},
+	"conf":        {pure: true, own: []string{"internal/syncrep", "internal/acl", "internal/resp"}},
 	"quorum":      {pure: true, own: []string{"internal/invariant"}},
 	"cluster":     {pure: true, own: []string{"replication", "internal/plural"}},
 	"replication": {pure: true, own: []string{"internal/invariant", "internal/plural"}},
 	"guard":       {pure: true, own: []string{"replication", "internal/reply", "internal/invariant", "internal/resp"}},
-	"sentinel": {pure: true, own: []string{"cluster", "conf", "quorum", "replication", "internal/plural",
+	"sentinel": {pure: true, own: []string{"internal/syncrep", "cluster", "conf", "quorum", "replication", "internal/plural",
 		"internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}},
 
 	"internal/resp":        {pure: true, foreign: []string{"github.com/tidwall/redcon"}},
@@ -36,6 +36,7 @@ var rooms = map[string]room{
 	"internal/ordered":     {pure: true},
 	"internal/syntax":      {pure: true, own: []string{"internal/resp"}},
 	"internal/plural":      {pure: true},
+	"internal/syncrep":     {pure: true, own: []string{"replication"}},
 	"internal/rng":         {pure: true},
 	"internal/command":     {pure: true},
 	"internal/proxy/slots": {pure: true, own: []string{"internal/resp"}},
@@ -58,8 +59,8 @@ var rooms = map[string]room{
 	"internal/proxy/sockets": {own: []string{"internal/epoll"}, foreign: []string{"golang.org/x/sys"}},
 	"internal/proxy":         {},
 	"internal/proxy/catalog": {pure: true, own: []string{"internal/resp", "internal/proxy/slots"}},
-	"internal/proxy/engine":  {own: []string{"guard", "internal/resp", "internal/proxy/catalog", "internal/proxy/slots", "internal/proxy/sockets"}, foreign: []string{"golang.org/x/sys"}},
-	"internal/proxy/proxyd": {own: []string{"conf", "internal/filewatch", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/tlsconf", "internal/resp",
+	"internal/proxy/engine":  {own: []string{"replication", "internal/plural", "internal/syncrep", "guard", "internal/resp", "internal/proxy/catalog", "internal/proxy/slots", "internal/proxy/sockets"}, foreign: []string{"golang.org/x/sys"}},
+	"internal/proxy/proxyd": {own: []string{"internal/syncrep", "conf", "internal/filewatch", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/tlsconf", "internal/resp",
 		"internal/proxy/engine", "internal/proxy/sockets", "internal/web"}, foreign: []string{"github.com/prometheus/client_golang"}},
 	"internal/trace":     {own: coreRooms, foreign: []string{"github.com/hashicorp/go-msgpack/v2"}},
 	"internal/strerror":  {},
