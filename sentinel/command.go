@@ -61,6 +61,7 @@ var handlers = map[string]handler{
 	"sentinel|sentinels":               {(*Core).showPeers, look.peers},
 	"sentinel|set":                     {(*Core).set, nil},
 	"sentinel|simulate-failure":        {(*Core).simulateFailure, nil},
+	"sentinel|sync":                    {(*Core).syncCommand, nil},
 	"sentinel|slaves":                  {(*Core).showReplicas, look.replicas},
 }
 

@@ -67,7 +67,10 @@ func (c *Core) forgetReplica(in Request, host string, port []byte, force bool) {
 		c.refuse(in.ID, textInProgress)
 	case !m.sdown && m.listed(r) != nil:
 		c.refuse(in.ID, "ERR "+r.name+" is still a replica of the master. Stop it or point it to another master first")
+	case m.refuseForgetMember(r) != "":
+		c.refuse(in.ID, m.refuseForgetMember(r))
 	default:
+		m.forgetMember(r.addr)
 		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed by SENTINEL FORGET")
 		c.removeReplica(m, r)
 		w := &ackWaiter{id: in.ID, saved: true, force: force}

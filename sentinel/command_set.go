@@ -115,8 +115,12 @@ func (c *Core) setOption(m *master, o typedOption, in Request) string {
 			return "ERR " + o.Script
 		}
 	}
+	before := m.options.SyncReplicas
 	if bad, ok := o.Set(&m.options, o.values); !ok {
 		return "ERR Invalid argument '" + echo(bad) + "' for SENTINEL SET '" + echo(o.name) + "'"
+	}
+	if o.Name == conf.SyncReplicasOption {
+		return c.applySyncSetting(m, before)
 	}
 	return ""
 }

@@ -29,8 +29,11 @@ const (
 	lossOutage = time.Minute
 )
 
-// failsOverOnLoss reports whether lost-master is set to failover.
-func (m *master) failsOverOnLoss() bool { return m.options.LostMaster == "failover" }
+// failsOverOnLoss reports whether lost-master is set to failover. Synchronous mode replaces
+// every restarted master by its own rules.
+func (m *master) failsOverOnLoss() bool {
+	return m.options.LostMaster == "failover" && !m.synchronous()
+}
 
 // considerLife checks the master's INFO for a restart.
 //

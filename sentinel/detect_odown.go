@@ -155,6 +155,10 @@ func (c *Core) ask(m *master, p *peer) {
 			p.voteReply.retryAt = c.now.Mono + 50*time.Millisecond<<min(p.voteReply.retries, 6)
 		}
 	}
+	// A voter in synchronous mode needs the candidate's record first (SY-7).
+	if vote && m.wantsSync() && p.voteReply.kind != quorum.VoteGranted {
+		c.sendNotice(p)
+	}
 	p.asks++
 	p.askedAt = c.now.Mono
 	at, foreign := c.knowsMasterAs(p)

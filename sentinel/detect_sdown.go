@@ -29,7 +29,7 @@ func (c *Core) downTime(i *instance) time.Duration {
 	if c.now.Mono < m.lostUntil() {
 		at = min(at, m.loss.since)
 	}
-	return min(at, m.refusedEnd())
+	return min(at, m.refusedEnd(), m.syncDownTime())
 }
 
 // downDue is when judgeDown may find i down at the earliest. A PING touches nobody,

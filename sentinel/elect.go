@@ -71,7 +71,7 @@ func (c *Core) stepElection(m *master) {
 			if !m.ofCluster() {
 				kind = ofHandover
 			}
-		case m.disputed != never, c.unconfirmed(m):
+		case m.disputed != never, c.unconfirmed(m), m.sync.changeNeeded:
 			kind = ofDispute
 		}
 		c.reportHold(m)
@@ -145,6 +145,8 @@ func (c *Core) startTime(m *master) time.Duration {
 	}
 	if !e.hopeless {
 		t0 = max(t0, e.changedAt) // ranks count from here
+	} else if m.synchronous() {
+		return farAway // it would only use up epochs; the next INFO may change that
 	} else {
 		t0 = max(t0, c.hopeless(m))
 		if m.hasOriginal() {
@@ -514,6 +516,9 @@ func (c *Core) attemptFailed(m *master, pause time.Duration) {
 	c.markFailed(m, c.self())
 	if m.shard != nil {
 		pause = min(pause, c.orderPause(m.shard.of))
+	}
+	if m.wantsSync() {
+		pause, m.sync.retryAt = min(pause, syncRetry), max(m.sync.retryAt, c.now.Mono+syncRetry)
 	}
 	e.pauseUntil, e.long = c.now.Mono+pause, true
 	// Only one that becomes eligible after this cuts the pause: none of these could be promoted.

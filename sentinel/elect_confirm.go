@@ -19,20 +19,24 @@ func (c *Core) unconfirmed(m *master) bool {
 	return m.leases != nil && c.now.Mono < m.leases.wanted+leaseWant && !m.sdown && m.ballot.Unfinished(m.configEpoch) && !c.peerIsHandingOver(m)
 }
 
-// confirmTime is when we may stand to have m confirmed. No replica is needed for that,
+// confirmTime is when we may stand to have m confirmed, or to change its record (SY-8). No replica is needed for that,
 // so the pauses after attempts that found none do not count.
 //
 // Rule: P-28, E-11, E-16, E-18.
 func (c *Core) confirmTime(m *master) time.Duration {
-	if !c.unconfirmed(m) || c.tilt || c.disk.sick || c.outOfEpochs(m) {
+	since := c.syncChangeTime(m)
+	if c.unconfirmed(m) {
+		since = never
+	}
+	if since == farAway || c.tilt || c.disk.sick || c.outOfEpochs(m) {
 		return farAway
 	}
 	e := &m.election
-	t0 := max(m.ballot.CastAt(), e.lastAttempt+quorum.LeastGap(e.hurried), c.votingSuspended.until, c.discoveryEnd(m))
+	t0 := max(since, m.ballot.CastAt(), e.lastAttempt+quorum.LeastGap(e.hurried), c.votingSuspended.until, c.discoveryEnd(m))
 	if !e.long {
 		t0 = max(t0, e.pauseUntil)
 	}
-	if m.ballot.Vote != c.self() {
+	if m.ballot.Vote != c.self() && m.ballot.Unfinished(m.configEpoch) {
 		t0 = max(t0, m.ballot.LockEnd(c.standing(m)))
 		if p := m.findPeer(string(m.ballot.Vote)); p != nil && !p.link.isGosentinel {
 			t0 = max(t0, m.ballot.CastAt()+confirmOriginal)

@@ -26,6 +26,9 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	if c.inMaintenance(m) && !c.onlyFollows(m) && (m.sdown || p == nil || !p.ackedMaintenance()) {
 		return
 	}
+	if !m.mayVoteUnderRecord(p, epoch) {
+		return
+	}
 	ask := quorum.Ask{Epoch: epoch, Candidate: candidate, Known: p != nil && p.counts(), Original: p == nil || !p.link.isGosentinel}
 	verdict := m.ballot.Answer(c.now.Mono, ask, c.standing(m))
 	c.touch(&m.instance) // whether it is looked at more often depends on it (G-31)

@@ -56,10 +56,12 @@ type failover struct {
 	refused   string        // the error that SLAVEOF NO ONE alone was answered with …
 	refusedAt time.Duration // … and when that was sent
 
-	tookOver bool          // a node was told to take over without a vote of its cluster (CL-35)
-	tryFor   time.Duration // how long a node may take, if longer than usual
-	handing  handingOver   // how far its master has come that was asked to hand over
-	catchUp  catchUp       // the wait for the candidate of a planned failover (G-27)
+	tookOver    bool          // a node was told to take over without a vote of its cluster (CL-35)
+	tryFor      time.Duration // how long a node may take, if longer than usual
+	handing     handingOver   // how far its master has come that was asked to hand over
+	demoteLater bool          // the old master is demoted once a majority has the record
+	sync        syncAttempt   // what the leader has found out in synchronous mode
+	catchUp     catchUp       // the wait for the candidate of a planned failover (G-27)
 }
 
 // wantsVotes reports whether this attempt needs votes, or fresh ones.
@@ -95,6 +97,10 @@ func (c *Core) stepFailover(m *master) {
 	}
 	if f.state == stateSelectSlave {
 		switch {
+		case m.usesSyncRules():
+			if !c.awaitCatchUp(m) {
+				c.selectSynchronously(m)
+			}
 		case !f.kind.promotes():
 			c.resolveDispute(m)
 		case c.onlyFollows(m) || f.kind.adopts():
@@ -123,7 +129,7 @@ func (c *Core) failoverDue(m *master) time.Duration {
 	f := &m.failover
 	switch f.state {
 	case stateSelectSlave:
-		return min(c.selectDue(m), c.catchUpDue(m))
+		return min(c.selectDue(m), c.catchUpDue(m), c.nextOf(f.sync.nextPoll))
 	case stateWaitPromotion:
 		if f.kind.coordinates() {
 			return c.handoverDue(m)
@@ -164,10 +170,10 @@ func (c *Core) elected(m *master) {
 	for _, r := range m.replicas {
 		// INFO since our SDOWN is fresh enough for an ordinary choice (E-50). In these cases a role
 		// decides, and that has to be newer than the election (E-54, E-80 to E-82).
-		r.infoNow = r.infoNow || !f.kind.promotes() || f.kind.adopts() || r.isNode() || c.mayHaveBeenPromoted(m) || m.role == replication.Replica
+		r.infoNow = r.infoNow || !f.kind.promotes() || f.kind.adopts() || r.isNode() || c.mayHaveBeenPromoted(m) || m.role == replication.Replica || m.synchronous()
 		c.touch(&r.instance)
 	}
-	m.infoNow = m.infoNow || !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || c.needsCatchUp(m)
+	m.infoNow = m.infoNow || !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || c.needsCatchUp(m) || m.synchronous()
 	c.touch(&m.instance)
 	c.touch(&m.node)
 }
@@ -305,7 +311,7 @@ func (c *Core) choose(m *master, r *replica) {
 	invariant.That(f.promoted == nil, "E-53", "selected %s while another replica is selected", r.name)
 	invariant.That(r.connected() && !r.sdown, "B-711", "selected %s, which is unreachable", r.name)
 	invariant.That(r.info.Priority != 0 || r.role == replication.Master, "B-711", "selected %s, which has priority 0", r.name)
-	if e := c.evidence(r); e != replication.HasData && f.kind.takesTheEmpty() {
+	if e := c.evidence(r); e != replication.HasData && f.kind.takesTheEmpty() && !m.synchronous() {
 		c.logLine(LevelWarning, fmt.Sprintf("SENTINEL FAILOVER is promoting %s, the best available replica, and data may be lost: %s", r.describe(c), e))
 	}
 	c.logShortfall(m, r)
@@ -451,6 +457,10 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.endAttempt(m)
 		return
 	}
+	if m.synchronous() && !c.verifyPromotion(m, &r.instance) {
+		c.tryNext(m, "its data changed after it was selected")
+		return
+	}
 	if f.kind.coordinates() {
 		c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
 		// It changes no role there, but its configuration is written. Where others lead by now they
@@ -463,6 +473,9 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	c.tookOver(m, r)
 	c.newConfiguration(m, f.epoch)
 	c.enter(m, stateReconfSlaves)
+	if m.synchronous() {
+		c.recordPromotion(m, &r.instance, f.sync)
+	}
 	m.lastPromotion = promotion{f.epoch, c.seq, c.now.Mono}
 	// From here on the promotion is told, but each word of it waits for the write.
 	c.awaitWrite(m) // what the voters are asked, and when, is another matter once it is on disk
@@ -483,13 +496,18 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 // Rule: E-57, W-13, R-17, G-51.
 func (c *Core) demoteOld(m *master) {
 	f := &m.failover
+	// Until a majority has the record, another leader may keep the old master (SY-13).
+	unconfirmed := m.synchronous() && m.connected() && !c.recordConfirmed(m, m.link.cmd.triedAt)
+	if f.demoteLater = unconfirmed; unconfirmed {
+		return
+	}
 	// The demotion takes over the pause, which ends after the writers are disconnected. When
 	// adopting, the pause may be that of a leader that died (G-24).
 	unpause := f.handing.paused || f.kind.adopts()
 	f.handing.paused = false
 	c.endAck(m)
 	// Without a connection considerRole does it when it is back (E-57).
-	if m.link.cmd.state == connClosed || m.isNode() {
+	if m.link.cmd.state == connClosed || m.isNode() || m.synchronous() && !m.connected() {
 		return
 	}
 	c.changeRole(&m.instance, order{to: f.promoted.addr, unpause: unpause})

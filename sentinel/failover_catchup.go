@@ -71,7 +71,8 @@ func (c *Core) awaitCatchUp(m *master) bool {
 		return false
 	}
 	r := c.bestReplica(m, c.limits(m))
-	if r == nil || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
+	// In synchronous mode the members' offsets decide when the master cannot.
+	if r == nil || m.synchronous() && (m.sdown || !m.connected()) || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
 		return false
 	}
 	inTime := c.now.Mono < c.catchUpEnd(m)

@@ -52,7 +52,6 @@ func (m *master) stillDisputed() bool {
 // Rule: E-80.
 // Departs: ADR 0002.
 func (c *Core) resolveDispute(m *master) {
-	f := &m.failover
 	best, awaited := c.bestClaim(m)
 	switch {
 	case awaited && c.now.Mono < c.selectEnd(m):
@@ -65,19 +64,26 @@ func (c *Core) resolveDispute(m *master) {
 		}
 		return
 	}
-	c.newConfiguration(m, f.epoch)
-	c.event(eventFailoverEnd, &m.instance, "")
 	to := best.addr
-	// The address stays and only its epoch is new: to us nothing has switched, the others do by B-432.
 	if to.Same(m.addr) {
-		c.endAttempt(m)
-		c.reportConfirmed(m)
-		c.show(m)
-		c.helloAll(m)
+		c.confirmMaster(m)
 		return
 	}
+	c.newConfiguration(m, m.failover.epoch)
+	c.event(eventFailoverEnd, &m.instance, "")
 	c.saySwitch(m, c.text(m.addr), c.text(to))
 	c.switchMaster(m, to, "")
+}
+
+// confirmMaster ends an attempt by giving the same address the attempt's epoch. Peers that had
+// another address switch to it (B-432).
+func (c *Core) confirmMaster(m *master) {
+	c.newConfiguration(m, m.failover.epoch)
+	c.event(eventFailoverEnd, &m.instance, "")
+	c.endAttempt(m)
+	c.reportConfirmed(m)
+	c.show(m)
+	c.helloAll(m)
 }
 
 // claim is an instance whose address is announced as the master's, and by how

@@ -28,12 +28,15 @@ func (c *Core) reconfigure(m *master) {
 		c.endFailover(m, true)
 		return
 	}
+	if f.demoteLater {
+		c.demoteOld(m)
+	}
 	// Before new slots are given: with parallel-syncs 1 a stuck replica would block all others (W-15).
 	c.expireSlots(m)
 	c.fillSlots(m)
 	// Clients wait for the end of this: replicas that cannot link up are gone on
 	// with after the switch (E-56).
-	if c.allFollow(m) || c.now.Mono >= m.reconfEnd() {
+	if c.allFollow(m) && !f.demoteLater || c.now.Mono >= m.reconfEnd() {
 		c.endFailover(m, false)
 	}
 }
@@ -165,7 +168,7 @@ func (c *Core) fillSlots(m *master) {
 			continue
 		}
 		// Only its own word tells that it still follows the old master.
-		if r.left && (r.infoAt == never || c.outvoted(m)) {
+		if r.left && (r.infoAt == never || c.outvoted(m)) || !c.mayRepoint(m, r) {
 			continue
 		}
 		// Nodes re-point themselves, and nobody waits for them (E-83), nor for who is another's (G-65).
@@ -205,7 +208,7 @@ func (c *Core) allFollow(m *master) bool {
 //
 // Rule: B-724, W-16, R-24, E-82.
 func (c *Core) pointTheRest(m *master) {
-	if c.outvoted(m) {
+	if c.outvoted(m) || m.synchronous() {
 		return
 	}
 	for _, r := range m.replicas {

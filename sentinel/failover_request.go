@@ -148,7 +148,11 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 			return why
 		}
 	}
-	if c.bestFor(m, l, &failoverRequest{to: want.to}) == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil {
+	if m.synchronous() && m.sdown && want.to.Port == 0 {
+		if why := c.refuseSyncFailover(m, want); why != "" {
+			return why
+		}
+	} else if c.bestFor(m, l, &failoverRequest{to: want.to, force: want.force}) == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil {
 		return "NOGOODSLAVE No suitable replica to promote"
 	}
 	if c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
@@ -188,7 +192,7 @@ func (c *Core) refuseTarget(m *master, want *failoverRequest, l replication.Limi
 	if s := c.successor(m); s != nil && s != r {
 		return "cannot be promoted: " + s.name + " has already replaced the master"
 	}
-	if why := replication.Reject(c.candidate(r), l); why != "" {
+	if why := replication.Reject(c.candidateFor(r, &failoverRequest{force: want.force}), l); why != "" {
 		return "cannot be promoted: " + why
 	}
 	return ""

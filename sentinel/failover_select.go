@@ -27,6 +27,18 @@ func (c *Core) candidate(r *replica) replication.Candidate {
 
 // candidateFor is candidate, for what somebody asks for.
 func (c *Core) candidateFor(r *replica, want *failoverRequest) replication.Candidate {
+	if !r.of.synchronous() {
+		return c.asyncCandidate(r, want)
+	}
+	candidate := c.syncCandidate(r, want)
+	if candidate.Barred == "" {
+		candidate.Barred = c.syncBar(r, want)
+	}
+	return candidate
+}
+
+// asyncCandidate judges r's data by the evidence that asynchronous replication gives.
+func (c *Core) asyncCandidate(r *replica, want *failoverRequest) replication.Candidate {
 	now, evidence := c.now.Mono, c.evidence(r)
 	lag, _ := c.lagOf(r)
 	return replication.Candidate{
@@ -169,6 +181,9 @@ func (c *Core) eligible(r *replica, l replication.Limits) bool {
 //
 // Rule: E-14, E-81.
 func (c *Core) anyEligible(m *master) bool {
+	if m.synchronous() {
+		return c.syncMaySucceed(m)
+	}
 	if c.misplaced(m) || c.canReinstate(m) || c.successor(m) != nil {
 		return true // it follows one that needs no promotion, or needs none itself
 	}

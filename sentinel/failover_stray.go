@@ -15,6 +15,9 @@ import (
 //
 // Rule: B-523, E-59, R-24, W-14.
 func (c *Core) fixTime(m *master, r *replica) time.Duration {
+	if c.joinsImmediately(m, r) {
+		return r.confSince
+	}
 	since := max(r.confSince, r.lastDown())
 	if !m.leftBehind(r) {
 		return since + r.patience()
@@ -71,6 +74,9 @@ func (m *master) followedBy(r *replica) *replica {
 // Rule: R-24, B-523.
 func (c *Core) noteMove(r *replica) {
 	m := r.of
+	if r.followsAddr(m.addr) {
+		r.followedAs = r.runID
+	}
 	switch follows := r.followsAddr(m.addr); {
 	case follows == r.follows:
 		return

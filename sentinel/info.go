@@ -58,7 +58,7 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	if i.isNode() {
 		period = min(period, c.nodePeriod(i))
 	}
-	if i.infoError || i.infoAt == never {
+	if i.infoError || i.infoAt == never || i.of.wantsSync() {
 		return min(period, fastInfo)
 	}
 	return period
@@ -122,7 +122,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	if v.Str != i.infoText || i.infoAnew {
 		i.readInfo(v.Str)
 	}
-	i.infoAt = c.now.Mono
+	i.infoAt, i.infoSentAt = c.now.Mono, sentAt
 	c.learn(i)
 	c.observeLag(i)
 	c.touch(&i.of.node)
@@ -397,6 +397,9 @@ func (c *Core) considerRole(m *master, r *replica) {
 	}
 	// Who was told a moment ago cannot have obeyed yet. What is left of a failover has its own slots.
 	if c.now.Mono-r.demotedAt < demoteAgain || c.outvoted(m) || r.isNode() || r.left || r.nameUnchecked() {
+		return
+	}
+	if !c.mayRepoint(m, r) {
 		return
 	}
 	if r.role == replication.Master {

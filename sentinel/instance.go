@@ -47,24 +47,25 @@ type instance struct {
 	echoes     uint8         // how many of ours its own channel has yet to send back (G-31)
 
 	// Masters and replicas only.
-	info      replication.Info
-	infoText  string
-	infoAnew  bool          // the next text is read even if it is the same: this was cut, or not all that it said is kept
-	infoAt    time.Duration // last INFO reply; never = none
-	infoBusy  bool
-	infoNext  time.Duration // no INFO before, after an error
-	node      bool          // the log knows that it is a node of a cluster
-	infoError bool          // the last INFO was answered by an error
-	infoNow   bool          // ask at once
-	infoAsked time.Duration // when the last INFO was asked for
-	infoEarly time.Duration // by how much the next comes before its period
-	role      replication.Role
-	roleSince time.Duration
-	confSince time.Duration // when the reported master last changed
-	confMoved bool          // … as the INFO just read says
-	noted     string        // the last refusal of an order that was logged, and when
-	notedAt   time.Duration
-	stepwise  bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
+	info       replication.Info
+	infoText   string
+	infoAnew   bool          // the next text is read even if it is the same: this was cut, or not all that it said is kept
+	infoAt     time.Duration // last INFO reply; never = none
+	infoBusy   bool
+	infoNext   time.Duration // no INFO before, after an error
+	node       bool          // the log knows that it is a node of a cluster
+	infoError  bool          // the last INFO was answered by an error
+	infoNow    bool          // ask at once
+	infoAsked  time.Duration // when the last INFO was asked for
+	infoEarly  time.Duration // by how much the next comes before its period
+	infoSentAt time.Duration // when the last INFO that was answered was requested
+	role       replication.Role
+	roleSince  time.Duration
+	confSince  time.Duration // when the reported master last changed
+	confMoved  bool          // … as the INFO just read says
+	noted      string        // the last refusal of an order that was logged, and when
+	notedAt    time.Duration
+	stepwise   bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
 }
 
 // replica is a replica of a monitored master.
@@ -81,6 +82,7 @@ type replica struct {
 	followed             bool          // it has reported role:slave since it is known here
 	follows              bool          // in its last INFO as a replica it followed the master that we watch …
 	joinedAt             time.Duration // … since then, if it does; never = it has not been seen to
+	followedAs           string        // its run ID when it last followed the master
 	departures           int           // how often it was taken out of the group, lately
 
 	demotedAt time.Duration // when SLAVEOF was last sent to a stray master; never
@@ -132,6 +134,8 @@ type peer struct {
 	asks      int           // asks on their way
 	askStep   int           // how often an opinion was asked for in vain (E-1)
 	voteReply voteReply
+
+	sync peerSync
 }
 
 // configuration is an address and the config epoch it was announced with.

@@ -100,8 +100,12 @@ func (c *Core) leaseCommand(in Request) {
 func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duration) resp.Value {
 	granted, why := c.grantLease(m, holder, serial, ask)
 	at := m.current()
-	return resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
+	row := resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
 		resp.Int(ms(granted)), resp.Int(int64(m.voters())), resp.Str(why))
+	if m.wantsSync() && !m.refusesHolder(holder) {
+		row.Elems = append(row.Elems, c.syncLeaseFields(m, why)...)
+	}
+	return row
 }
 
 // grantLease promises holder not to vote for a successor of m for as long as it asks,
@@ -113,6 +117,10 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	l.wanted, m.proxiedUntil = c.now.Mono, c.now.Mono+leaseMemory
 	c.touch(l)
 	c.touch(&m.node) // a vote that came to nothing is to be settled now (P-28)
+	if m.refusesHolder(holder) {
+		c.logOldProxy(m)
+		return 0, "upgrade"
+	}
 	if why = c.whyNoLease(m, l); why != "" || ask == 0 {
 		return 0, why
 	}
@@ -156,6 +164,8 @@ func (c *Core) whyNoLease(m *master, l *leases) string {
 		return "down"
 	case c.awaitsRestartCheck(m):
 		return "restart"
+	case c.syncWithheld(m) != "":
+		return "sync"
 	}
 	return ""
 }
@@ -166,8 +176,8 @@ func (c *Core) whyNoLease(m *master, l *leases) string {
 //
 // Rule: P-29.
 func (m *master) usesLeases() bool {
-	if m.proxiedUntil == 0 {
-		return false
+	if m.proxiedUntil == 0 || m.wantsSync() {
+		return m.wantsSync()
 	}
 	inContact := 1
 	for _, p := range m.peers {

@@ -20,6 +20,7 @@ const (
 	topicAddress                // it names another address as the master
 	topicKind                   // it is no Redis server
 	topicCluster                // what it says of its cluster cannot be used
+	topicOldProxy               // a proxy lacks synchronous mode
 )
 
 // Limits of complaints.

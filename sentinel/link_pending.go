@@ -38,10 +38,12 @@ const (
 	sendOrder        // a change of role (E-52)
 	sendRest         // what rounds off one that is not in a transaction
 	sendAuth
-	sendName     // CLIENT SETNAME
-	sendProbe    // what fails on its arguments where it is permitted (G-12)
-	sendFailover // FAILOVER to a master (G-17)
-	sendDelivery // MAINTENANCE, FORGET or ACK to a peer (B-440)
+	sendName       // CLIENT SETNAME
+	sendProbe      // what fails on its arguments where it is permitted (G-12)
+	sendFailover   // FAILOVER to a master (G-17)
+	sendNotice     // SENTINEL SYNC NOTICE to a peer (SY-9)
+	sendDurability // CONFIG GET to a restarted master (SY-10)
+	sendDelivery   // MAINTENANCE, FORGET or ACK to a peer (B-440)
 
 	// To nodes of a cluster that is watched.
 	sendClusterInfo
@@ -236,6 +238,10 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.orderReply(p.inst, &p, v)
 	case sendRest:
 		c.restReply(p.inst, v)
+	case sendNotice:
+		c.noticeReply(p.inst.peer, v, p)
+	case sendDurability:
+		c.durabilityReply(p.inst.of, v)
 	case sendProbe:
 		c.hearProbe(p.inst, v)
 	case sendFailover:

@@ -44,6 +44,7 @@ type master struct {
 	failover      failover
 	switched      switched
 	findings      findings
+	sync          syncState
 	openReport    *openReport   // of an outage or a change under way; nil = none
 	leases        *leases       // those under its name; nil = nobody has asked for any
 	proxiedUntil  time.Duration // until when it counts as having proxies (P-29); 0 = no proxy is known
@@ -194,6 +195,7 @@ func (w *masterNode) act(c *Core) {
 	}
 	// Before the election, which must not wait for a discovery that this input has closed.
 	c.discover(m)
+	c.stepSync(m)
 	c.stepElection(m)
 	c.stepFailover(m)
 	// Behind the election: who has begun to stand in this step asks for votes in it (E-15).
@@ -207,5 +209,5 @@ func (w *masterNode) due(c *Core) time.Duration {
 	if c.tilt {
 		return c.maintenanceDue(m)
 	}
-	return min(c.maintenanceDue(m), c.askDue(m), c.odownDue(m), c.electionDue(m), c.failoverDue(m), m.findings.next)
+	return min(c.maintenanceDue(m), c.askDue(m), c.odownDue(m), c.electionDue(m), c.failoverDue(m), m.findings.next, m.sync.next)
 }

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/invariant"
+	"gosentinel/internal/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -32,6 +33,8 @@ func (c *Core) addMaster(name string, addr replication.Addr, options conf.Option
 		leases:         c.leases[name],
 	}
 	m.derive()
+	m.sync.record, _ = syncrep.Parse(options.SyncRecord) // conf has checked it
+	m.sync.target, m.sync.next = m.sync.record.Replicas, farAway
 	m.instance = newInstance(c, kindMaster, m, addr)
 	m.name = name
 	m.role = replication.Master

@@ -1,0 +1,323 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/plural"
+	"gosentinel/internal/syncrep"
+	"gosentinel/quorum"
+	"gosentinel/replication"
+)
+
+// Synchronous mode (docs/spec/sync.md). This file keeps a master's record and decides when it
+// must change. sync_peers.go shares it, sync_select.go is the leader's part, and sync_status.go
+// reports it. The rules themselves are in package syncrep.
+
+const (
+	// syncRetry is the pause after a failed attempt. Writers are waiting, so failover-timeout is too long.
+	syncRetry = time.Second
+	// maxSyncBackoff bounds the pause between changes of the record that fail. Each one holds the writers.
+	maxSyncBackoff = 30 * time.Second
+	// recordPatience is how long the record of a new config epoch may take to arrive.
+	recordPatience = 500 * time.Millisecond
+)
+
+// syncState is a master's synchronous mode. The zero value is a mode that was never on.
+type syncState struct {
+	record   syncrep.Record
+	recordAt time.Duration // when this process got it
+	target   int           // the k that the Sentinels' settings ask for
+	lowered  bool          // SENTINEL SET has reduced this Sentinel's setting
+	// asyncUntil is when the last lease ends that was granted before the mode was on.
+	asyncUntil time.Duration
+	forgotten  []replication.Addr // members that SENTINEL FORGET has named
+
+	changeNeeded bool
+	changeSince  time.Duration // when that was first seen
+	retryAt      time.Duration // no change starts before
+	failures     int           // changes in a row that did not take effect
+
+	emptiedRunID string // a process that was found empty when it was promoted
+	durableRunID string // the master process that runs with appendfsync always
+	askedRunID   string // the one that was asked about it, on the connection askedOn
+	askedOn      LinkID
+
+	logged string        // the status that the log has
+	next   time.Duration // when stepSync is due
+}
+
+// synchronous reports whether m's failovers follow the rules of synchronous mode.
+func (m *master) synchronous() bool { return m.sync.record.On() }
+
+// wantsSync reports whether the mode is on or is to be turned on.
+func (m *master) wantsSync() bool {
+	return m.synchronous() || m.sync.target > 0 || m.options.SyncReplicas > 0
+}
+
+// hasCurrentRecord reports whether m's record is that of its config epoch. Hellos carry only the
+// epoch and the address, so the two can arrive separately.
+func (m *master) hasCurrentRecord() bool { return m.sync.record.Epoch == uint64(m.configEpoch) }
+
+// stepSync follows the settings, talks to the peers and notes whether the record must change.
+func (c *Core) stepSync(m *master) {
+	s := &m.sync
+	if s.next = farAway; m.shard != nil || !m.wantsSync() && s.logged == "" && !m.peerWantsSync() {
+		return
+	}
+	if target := c.syncTarget(m); target != s.target {
+		s.target, s.failures, s.retryAt = target, 0, 0
+		c.syncChanged(m)
+	}
+	c.learnMembers(m)
+	c.askDurability(m)
+	if needed := c.needsSyncChange(m); needed != s.changeNeeded {
+		s.changeNeeded, s.changeSince = needed, c.now.Mono
+	}
+	c.sendNotices(m)
+	c.logSyncStatus(m)
+}
+
+// syncChanged lets everything that depends on the mode act again.
+func (c *Core) syncChanged(m *master) {
+	m.eachInstance(func(i *instance) { c.touch(i) })
+	for _, p := range m.peers {
+		p.sync.urgent = true
+	}
+	if m.leases != nil {
+		c.touch(m.leases)
+	}
+	c.touch(&m.node)
+}
+
+// adoptRecord makes a newer record m's.
+//
+// Rule: SY-2.
+func (c *Core) adoptRecord(m *master, record syncrep.Record) {
+	s := &m.sync
+	if !s.record.On() {
+		s.asyncUntil = c.leasedUntil(m)
+	}
+	s.record, s.recordAt, s.changeNeeded, m.options.SyncRecord = record, c.now.Mono, false, record.String()
+	s.forgotten = slices.DeleteFunc(s.forgotten, func(a replication.Addr) bool { return record.MemberAt(a) < 0 })
+	s.emptiedRunID = ""
+	m.failover.sync = syncAttempt{} // its offsets belong to the previous record
+	c.adoptEpoch(quorum.Epoch(record.Epoch), m)
+	c.changeMaster(m)
+	c.syncChanged(m)
+	m.eachInstance(c.askAnew)
+	c.judgeDown(&m.instance)
+}
+
+// learnMembers monitors each member, even one that the master has never listed to this Sentinel.
+func (c *Core) learnMembers(m *master) {
+	if !m.hasCurrentRecord() || m.failover.state != stateNone {
+		return
+	}
+	for _, member := range m.sync.record.Members {
+		known := member.Addr.Same(m.addr) || member.RunID == m.runID || m.findReplica(member.Addr) != nil ||
+			slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.runID == member.RunID })
+		if known || slices.ContainsFunc(m.sync.forgotten, member.Addr.Same) || member == m.sync.record.Members[0] {
+			continue
+		}
+		host := member.Addr.Host
+		if !c.resolveHostnames {
+			host = member.Addr.Shown(false)
+		}
+		c.learnReplica(m, replication.Reported{Host: host, Port: member.Addr.Port})
+	}
+}
+
+// syncServers returns m and then its replicas, with the INFO of those that have replied on their
+// current connection to a request sent at or after since.
+func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
+	describe := func(i *instance) syncrep.Server {
+		s := syncrep.Server{Addr: i.addr, Discarded: i.info.Discarded() || i.info.Empty && i.role == replication.Master && i.info.RunID == m.sync.emptiedRunID}
+		// A master counts as down when it has merely restarted, so its silence is checked directly.
+		responds := i.link.silence(c) <= m.downAfter || i.infoAt+m.downAfter >= c.now.Mono
+		if i.reportedOnThisConnection() && i.infoSentAt >= since && !i.infoError && responds && i.info.RunID != "" {
+			s.Info = &i.info
+		}
+		return s
+	}
+	servers := append(make([]syncrep.Server, 0, 1+len(m.replicas)), describe(&m.instance))
+	servers[0].Durable = m.sync.durableRunID != "" && m.sync.durableRunID == m.info.RunID
+	for _, r := range m.replicas {
+		s := describe(&r.instance)
+		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
+		s.Excluded = r.candidacy() == notPreferred || c.leavesAlone(r) || r.isNode()
+		servers = append(servers, s)
+	}
+	return servers
+}
+
+// mayKeepMaster reports whether the record can change without a promotion. Before the mode is on,
+// any working master will do.
+func (m *master) mayKeepMaster(s *syncrep.Server) bool {
+	if m.sdown || m.isNode() {
+		return false
+	}
+	if m.synchronous() {
+		return m.sync.record.Intact(s)
+	}
+	return s.Info != nil && s.Info.Role == replication.Master && !s.Info.Loading
+}
+
+// proposeRecord returns the record that m should have, without an epoch.
+func (c *Core) proposeRecord(m *master, servers []syncrep.Server) syncrep.Record {
+	s := &m.sync
+	next := s.record.Propose(s.target, servers, s.forgotten)
+	if s.record.On() && s.target > s.record.Replicas && !next.Covered(servers, 0) {
+		return s.record.Propose(s.record.Replicas, servers, s.forgotten) // members can still change
+	}
+	return next
+}
+
+// needsSyncChange reports whether an election is needed to give m another record.
+//
+// Rule: SY-8.
+func (c *Core) needsSyncChange(m *master) bool {
+	s := &m.sync
+	switch {
+	case !m.wantsSync() || m.sdown || c.inMaintenance(m) && s.target == s.record.Replicas && m.hasCurrentRecord() && len(s.forgotten) == 0 && !m.replIDChanged():
+		return false
+	case m.synchronous() && !m.hasCurrentRecord():
+		return true
+	case s.target > 0 && c.unsupportedSyncPeer(m) != nil:
+		return false
+	}
+	servers := c.syncServers(m, s.recordAt)
+	if !m.mayKeepMaster(&servers[0]) {
+		return false
+	}
+	next := c.proposeRecord(m, servers)
+	return !next.SameContent(&s.record) && next.Covered(servers, 0)
+}
+
+// replIDChanged reports whether the master has taken a new replication ID, as it does when its
+// first replica connects. Proxies cannot use it until the record follows.
+func (m *master) replIDChanged() bool { return m.info.ReplID != m.sync.record.ReplID }
+
+// syncChangeTime is when this Sentinel may start an election for another record.
+func (c *Core) syncChangeTime(m *master) time.Duration {
+	s := &m.sync
+	if !s.changeNeeded || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
+		return farAway
+	}
+	since := s.changeSince
+	if m.synchronous() && !m.hasCurrentRecord() {
+		since += recordPatience
+	}
+	return max(since, s.retryAt)
+}
+
+// syncDownTime is when the master counts as down although it responds, or farAway. Waiting for
+// down-after would give a restarted master time to overwrite its replicas.
+//
+// Rule: SY-10.
+func (m *master) syncDownTime() time.Duration {
+	s, in := &m.sync, &m.info
+	switch {
+	case !m.wantsSync() || m.infoAt == never || in.RunID == "":
+	case m.synchronous() && m.hasCurrentRecord() && m.infoSentAt >= s.recordAt && in.RunID != s.record.Members[0].RunID:
+		return m.infoAt
+	case !m.synchronous() && startedAsReplica(in):
+		return m.infoAt
+	}
+	return farAway
+}
+
+// startedAsReplica reports whether a server is a replica that has never reached its master.
+func startedAsReplica(in *replication.Info) bool {
+	return in.Role == replication.Replica && in.LinkDown < 0 && !in.LinkUp && !in.Syncing && !in.Loading
+}
+
+// mayRepoint reports whether this Sentinel may point r to its master. If the record is outdated,
+// or never reaches a majority, that erases a member's data. A promotion that this Sentinel missed
+// has closed its connections, so a confirmation that is newer than the connection rules this out.
+//
+// Rule: SY-13.
+func (c *Core) mayRepoint(m *master, r *replica) bool {
+	if !m.synchronous() {
+		return true
+	}
+	if m.failover.state == stateReconfSlaves {
+		return c.recordConfirmed(m, r.link.cmd.triedAt)
+	}
+	intact := m.reportedOnThisConnection() && m.sync.record.Intact(&syncrep.Server{Info: &m.info})
+	return intact && r.reportedOnThisConnection() && c.recordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
+}
+
+// joinsImmediately reports whether r was started as a replica of no server and waits to be pointed to m.
+//
+// Rule: SY-11.
+func (c *Core) joinsImmediately(m *master, r *replica) bool {
+	return m.wantsSync() && startedAsReplica(&r.info) && m.followedBy(r) == nil && r.runID != r.followedAs && c.confirmed(m)
+}
+
+// refuseSyncSetting says why SENTINEL SET must not ask for k replicas, or returns "".
+//
+// Rule: SY-1.
+func (c *Core) refuseSyncSetting(m *master, k int) string {
+	promotable := 0
+	for _, r := range m.replicas {
+		if r.info.Priority != 0 && r.candidacy() != notPreferred {
+			promotable++
+		}
+	}
+	const prefix = "ERR Cannot enable synchronous mode: "
+	switch p := c.unsupportedSyncPeer(m); {
+	case m.isNode():
+		return prefix + "the master is a Redis Cluster node"
+	case p != nil:
+		return prefix + c.syncPeerProblem(p)
+	case k > promotable:
+		return prefix + fmt.Sprintf("sync-replicas is %d, but '%s' has %s", k, m.name, plural.Count(promotable, "promotable replica"))
+	}
+	return ""
+}
+
+// applySyncSetting follows a SENTINEL SET of sync-replicas, or undoes it and returns the error.
+func (c *Core) applySyncSetting(m *master, before int) string {
+	k := m.options.SyncReplicas
+	if why := c.refuseSyncSetting(m, k); k > max(before, m.sync.record.Replicas) && why != "" {
+		m.options.SyncReplicas = before
+		return why
+	}
+	m.sync.lowered = k < max(before, m.sync.record.Replicas)
+	c.syncChanged(m)
+	return ""
+}
+
+// refuseForgetMember says why SENTINEL FORGET must not remove r, or returns "".
+//
+// Rule: SY-8.
+func (m *master) refuseForgetMember(r *replica) string {
+	s := &m.sync
+	switch {
+	case s.record.MemberAt(r.addr) < 0:
+	case m.sdown:
+		return "ERR " + r.name + " is a member of the synchronous group, which cannot change while the master is down. " +
+			"Bring a missing member back, or run SENTINEL FAILOVER with FORCE to accept the loss of writes"
+	case len(s.record.Members)-len(s.forgotten) <= s.record.Replicas+1:
+		return fmt.Sprintf("ERR Synchronous mode needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
+			plural.Count(s.record.Replicas, "member replica"), r.name)
+	}
+	return ""
+}
+
+// forgetMember has the next record leave out the member at an address.
+func (m *master) forgetMember(addr replication.Addr) {
+	if s := &m.sync; s.record.MemberAt(addr) >= 0 {
+		s.forgotten, s.retryAt = append(s.forgotten, addr), 0
+	}
+}
+
+// refusesHolder reports whether a proxy is too old for the mode.
+//
+// Rule: SY-7.
+func (m *master) refusesHolder(holder string) bool {
+	return m.wantsSync() && !strings.HasSuffix(holder, syncrep.HolderSuffix)
+}

@@ -1,0 +1,247 @@
+package sentinel
+
+import (
+	"fmt"
+	"strings"
+
+	"gosentinel/internal/plural"
+	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
+	"gosentinel/quorum"
+)
+
+// SyncState says whether synchronous mode protects a master's writes.
+type SyncState string
+
+// The states of synchronous mode.
+const (
+	// SyncOff is asynchronous replication.
+	SyncOff SyncState = "off"
+	// SyncActivating means that the mode is set but not in force yet. Proxies hold commands.
+	SyncActivating SyncState = "activating"
+	// SyncActive means that the guarantee holds and the group can accept writes.
+	SyncActive SyncState = "active"
+	// SyncBlocked means that the group accepts no writes, because it could not keep the guarantee.
+	SyncBlocked SyncState = "blocked"
+)
+
+// SyncStatus is one Sentinel's view of a master's synchronous mode.
+//
+// Rule: SY-14.
+type SyncStatus struct {
+	State SyncState `json:"state"`
+	// Reason says what an activating or blocked group is waiting for.
+	Reason string `json:"reason,omitempty"`
+	// Risk says why a failure of the master would block the group.
+	Risk     string       `json:"risk,omitempty"`
+	Setting  int          `json:"setting"`  // this Sentinel's sync-replicas
+	Replicas int          `json:"replicas"` // the value in force
+	Quorum   int          `json:"quorum"`   // members that must respond for a failover
+	Epoch    uint64       `json:"epoch"`
+	Members  []SyncMember `json:"members,omitempty"` // the master first
+}
+
+// SyncMember is a server of the synchronous group.
+type SyncMember struct {
+	Address string `json:"address"`
+	RunID   string `json:"run_id"`
+	// State is valid, unreachable, loading, restarted, discarded or other-history.
+	State  string `json:"state"`
+	Offset int64  `json:"offset"` // -1 if it is unknown
+}
+
+func (c *Core) syncStatus(m *master) SyncStatus {
+	record := &m.sync.record
+	status := SyncStatus{State: SyncOff, Setting: m.options.SyncReplicas}
+	if !m.wantsSync() {
+		return status
+	}
+	if !record.On() {
+		status.State, status.Reason = SyncActivating, c.syncWithheld(m)
+		return status
+	}
+	servers := c.syncServers(m, never)
+	a := record.Assess(servers)
+	status.State, status.Replicas, status.Quorum, status.Epoch = SyncBlocked, record.Replicas, record.Quorum(), record.Epoch
+	for k, member := range record.Members {
+		status.Members = append(status.Members, SyncMember{member.Name(), member.RunID, a.Reports[k].Standing.String(), a.Reports[k].Offset})
+	}
+	if status.Reason = c.syncBlocked(m, servers); status.Reason != "" {
+		return status
+	}
+	if status.State = SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
+		status.State, status.Reason = SyncActivating, "a majority of the Sentinels has not confirmed the mode yet"
+	}
+	if missing := missingMembers(record, &a, 1); record.Quorum() > len(record.Members)-1-len(missing) {
+		status.Risk = "a failover would be blocked, because " + strings.Join(missing, ", ")
+	}
+	return status
+}
+
+func (c *Core) enforcingSentinels(m *master) (n int) {
+	if c.enforcesSync(m) {
+		n++
+	}
+	for _, p := range m.peers {
+		if p.counts() && p.sync.reply.Enforcing {
+			n++
+		}
+	}
+	return n
+}
+
+// syncWithheld says why the mode keeps this Sentinel from granting leases, or returns "".
+//
+// Rule: SY-1, SY-7.
+func (c *Core) syncWithheld(m *master) string {
+	if !m.wantsSync() {
+		return ""
+	}
+	record, k := &m.sync.record, max(m.sync.target, m.options.SyncReplicas)
+	switch p := c.unsupportedSyncPeer(m); {
+	case p != nil:
+		return c.syncPeerProblem(p)
+	case m.isNode():
+		return "the master is a Redis Cluster node, which synchronous mode does not support"
+	case k > record.Replicas:
+		servers := c.syncServers(m, never)
+		if !m.mayKeepMaster(&servers[0]) {
+			return "the master is not available"
+		}
+		next := record.Propose(k, servers, m.sync.forgotten)
+		if n := next.Holders(servers, 0); n < k {
+			return fmt.Sprintf("sync-replicas is %d, but the master has %s in sync", k, plural.Count(n, "promotable replica"))
+		}
+		return "the Sentinels are agreeing on the members"
+	case !m.hasCurrentRecord():
+		return "the Sentinels are agreeing on the members"
+	}
+	return ""
+}
+
+// syncBlocked says why a group in synchronous mode accepts no writes, or returns "".
+func (c *Core) syncBlocked(m *master, servers []syncrep.Server) string {
+	record := &m.sync.record
+	if need := quorum.Need(m.voters(), m.options.Quorum); c.usable(m) < need {
+		return fmt.Sprintf("only %d of %s respond, and %d are needed", c.usable(m), plural.Count(m.voters(), "Sentinel"), need)
+	}
+	if m.sdown {
+		if why := c.syncFailoverBlocked(m); why != "" {
+			return "the master is down, and the failover is blocked: " + why
+		}
+		if why := c.heldBy(m); why != "" {
+			return "the master is down, and the failover is on hold: " + why
+		}
+		return "the master is down"
+	}
+	if why := c.syncWithheld(m); why != "" || servers[0].Info == nil || m.failover.state != stateNone {
+		return why
+	}
+	if !record.Serves(servers[0].Info) {
+		return "the master's role or replication ID has changed, and its replicas have not followed yet"
+	}
+	if n := record.Online(servers[0].Info); n < record.Replicas {
+		return fmt.Sprintf("the master has %s online, and a write needs %d", plural.Count(n, "member replica"), record.Replicas)
+	}
+	return ""
+}
+
+// syncFailoverBlocked says what a failover is waiting for, or returns "".
+//
+// Rule: SY-5.
+func (c *Core) syncFailoverBlocked(m *master) string {
+	servers := c.syncServers(m, never)
+	a := m.sync.record.Assess(servers)
+	if !m.synchronous() || c.syncChoice(m, &a, servers, &failoverRequest{}).server >= 0 {
+		return ""
+	}
+	return c.syncShortfall(m, &a) + ". Bring a missing member back, or run SENTINEL FAILOVER " + m.name + " FORCE to accept the loss of acknowledged writes"
+}
+
+func (c *Core) syncShortfall(m *master, a *syncrep.Assessment) string {
+	record := &m.sync.record
+	if a.Required >= 0 {
+		return "no member that has every acknowledged write may be promoted"
+	}
+	return fmt.Sprintf("%d of %s must report their data, and %d can: %s", record.Quorum(), plural.Count(len(record.Members), "member"), a.Valid,
+		strings.Join(missingMembers(record, a, 0), ", "))
+}
+
+// missingMembers describes the members from an index on that are not valid.
+func missingMembers(record *syncrep.Record, a *syncrep.Assessment, from int) (missing []string) {
+	for k := from; k < len(a.Reports); k++ {
+		if standing := a.Reports[k].Standing; standing != syncrep.Valid {
+			missing = append(missing, record.Members[k].Name()+" "+standing.Describe())
+		}
+	}
+	return missing
+}
+
+// logSyncStatus logs each change of the state. It skips the moments in which an election or a
+// new master's replicas are on their way.
+func (c *Core) logSyncStatus(m *master) {
+	s := &m.sync
+	settling := c.now.Mono < s.recordAt+2*syncRetry || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
+		m.sdown && c.now.Mono < m.sdownSince+syncRetry
+	status := c.syncStatus(m)
+	if settling && (status.State == SyncBlocked || status.State == SyncActivating) {
+		return
+	}
+	level, text := LevelWarning, string(status.State)+": "+status.Reason
+	switch {
+	case status.State == SyncOff:
+		text = ""
+	case status.State == SyncActive:
+		level, text = LevelNotice, fmt.Sprintf("active with sync-replicas %d", status.Replicas)
+	case m.sdown && c.heldBy(m) != "":
+		text = "blocked: the master is down, and the failover is on hold" // the reason counts down
+	}
+	if text == s.logged {
+		return
+	}
+	if s.logged = text; text == "" {
+		text = "off: a failover can lose acknowledged writes"
+	}
+	c.logLine(level, "Synchronous mode of '"+m.name+"' is "+text)
+}
+
+// syncLeaseFields are the fields that a lease reply has in synchronous mode: the record under
+// which the lease is granted, and the reason if there is none.
+//
+// Rule: SY-3, SY-7.
+func (c *Core) syncLeaseFields(m *master, why string) []resp.Value {
+	record, reason := "", ""
+	if m.synchronous() && m.hasCurrentRecord() {
+		record = m.options.SyncRecord
+	}
+	switch {
+	case why == "sync":
+		reason = c.syncWithheld(m)
+	case why == "down" && m.synchronous() && m.sdown:
+		reason = c.syncBlocked(m, c.syncServers(m, never))
+	}
+	return []resp.Value{resp.Str(record), resp.Str(reason)}
+}
+
+// showSync replies to SENTINEL SYNC.
+//
+// Rule: SY-14.
+func (c *Core) showSync(id ReqID, m *master) {
+	status := c.syncStatus(m)
+	members := make([]resp.Value, len(status.Members))
+	for k, member := range status.Members {
+		members[k] = resp.Pairs(resp.Str("address"), resp.Str(member.Address), resp.Str("runid"), resp.Str(member.RunID),
+			resp.Str("state"), resp.Str(member.State), resp.Str("offset"), resp.Str(fmt.Sprint(member.Offset)))
+	}
+	c.reply(id, resp.Pairs(
+		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(status.Reason), resp.Str("risk"), resp.Str(status.Risk),
+		resp.Str("setting"), resp.Str(itoa(status.Setting)), resp.Str("replicas"), resp.Str(itoa(status.Replicas)),
+		resp.Str("quorum"), resp.Str(itoa(status.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(status.Epoch)),
+		resp.Str("members"), resp.List(members...),
+	))
+}
+
+// logOldProxy reports a proxy that gets no lease because it would not wait for replicas.
+func (c *Core) logOldProxy(m *master) {
+	c.complain(m.link, topicOldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
+}
