@@ -32,6 +32,8 @@ type Lease struct {
 	Sends bool
 	Ends  bool   // transactions that have begun may be ended
 	Round uint64 // of this one; see Passed
+	// Sync is on if each reply must also wait for replicas.
+	Sync Sync
 }
 
 // Input is anything that can happen to a Guard. The set is sealed.
@@ -53,6 +55,7 @@ type (
 		Route   Route
 		Granted time.Duration
 		Voters  int
+		Sync    Sync
 	}
 	// Seen is what an original Sentinel, which promises nothing, shows after an Ask.
 	Seen struct {
@@ -129,6 +132,8 @@ type Guard struct {
 	route   Route
 	lowerAt time.Duration // since when a majority tells an older configuration than the route; 0 = none does
 
+	sync syncMode
+
 	shown    Lease
 	drainEnd time.Duration // when transactions are not ended any more; 0 = no replies are waited for
 	returns  []giveBack
@@ -143,6 +148,7 @@ type source struct {
 	told   Route     // its last answer
 	voters int
 	toldAt time.Duration
+	sync   Sync
 	grant  grant
 	shows  shows // of an original
 }
@@ -155,8 +161,9 @@ type request struct {
 
 // grant is the promise of one source; the zero grant is none.
 type grant struct {
-	route Route
-	until time.Duration
+	route  Route
+	until  time.Duration
+	record string // see Sync
 }
 
 // giveBack is a Release that waits until nobody goes by an earlier Lease than that of
@@ -283,14 +290,15 @@ func (g *Guard) hear(in Told) {
 	if s == nil {
 		return
 	}
-	s.told, s.voters, s.toldAt = in.Route, in.Voters, g.now
+	s.told, s.voters, s.toldAt, s.sync = in.Route, in.Voters, g.now, in.Sync
 	s.shows = shows{} // an original that was upgraded in its place is one no more
 	g.follow()
+	g.followSync()
 	switch {
 	case in.Serial <= s.floor || !ask.lease:
-	case in.Granted > 0:
+	case in.Granted > 0 && (!g.sync.on || in.Sync.Record != ""):
 		// Clocks may differ by a fiftieth.
-		s.grant = grant{in.Route, ask.at + in.Granted*98/100}
+		s.grant = grant{in.Route, ask.at + in.Granted*98/100, in.Sync.Record}
 	case s.grant.until > g.now:
 		g.refused(s)
 	}
@@ -457,6 +465,7 @@ func (g *Guard) passed(in Passed) (out []Action) {
 // show tells all what to go by, if that has changed.
 func (g *Guard) show() []Action {
 	next := Lease{Route: g.route, Until: g.leaseEnd(), Round: g.shown.Round}
+	next.Sync = g.shownSync(next.Until)
 	next.Sends = next.Until > 0 && g.drainEnd == 0
 	next.Ends = next.Sends || next.Until > 0 && g.now < g.drainEnd
 	waits := len(g.returns) > 0 && g.returns[len(g.returns)-1].round > g.shown.Round

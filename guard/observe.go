@@ -48,7 +48,7 @@ func (g *Guard) see(in Seen) {
 	if s == nil {
 		return
 	}
-	s.shows.runID, s.shows.leads, s.shows.askedAt, s.toldAt = in.RunID, in.Leads, ask.at, g.now
+	s.shows.runID, s.shows.leads, s.shows.askedAt, s.toldAt, s.sync = in.RunID, in.Leads, ask.at, g.now, Sync{}
 	if !in.Moves { // else what it told before holds, so that it is heeded
 		if in.Vote != s.shows.vote {
 			s.shows.vote, s.shows.open = in.Vote, append(s.shows.open, openVote{in.Vote, g.now})
@@ -56,10 +56,11 @@ func (g *Guard) see(in Seen) {
 		s.shows.forced, s.shows.limit, s.told, s.voters = in.Forced, in.Limit, in.Route, in.Voters
 	}
 	g.follow()
+	g.followSync()
 	switch {
 	case in.Serial <= s.floor || !ask.lease:
-	case g.isQuiet(s):
-		s.grant = grant{g.route, ask.at + window*98/100}
+	case g.isQuiet(s) && !g.sync.on:
+		s.grant = grant{route: g.route, until: ask.at + window*98/100}
 	case s.grant.until > g.now:
 		g.refused(s)
 	}
@@ -96,7 +97,7 @@ func (g *Guard) forced() bool {
 
 // promises reports whether s has promised something that still holds.
 func (g *Guard) promises(s *source) bool {
-	return s.grant.route == g.route && s.grant.until > g.now
+	return s.grant.route == g.route && s.grant.until > g.now && s.grant.record == g.sync.record
 }
 
 // observed is till when originals are taken not to have helped anybody. They count only

@@ -24,10 +24,13 @@ func Words(holder string, serial int64, length time.Duration, release bool, mast
 // Answer reads what a Sentinel answers to the Words of an Ask.
 func Answer(source string, serial int64, v resp.Value) Told {
 	in := Told{Source: source, Serial: serial}
-	if len(v.Elems) == 1 && len(v.Elems[0].Elems) == 7 {
+	if len(v.Elems) == 1 && len(v.Elems[0].Elems) >= 7 {
 		row := v.Elems[0].Elems
 		in.Route = Route{Addr: replication.Join(row[1].Str, int(row[2].Int)), Epoch: uint64(row[3].Int)}
 		in.Granted, in.Voters = time.Duration(row[4].Int)*time.Millisecond, int(row[5].Int)
+		if len(row) >= 9 {
+			in.Sync = Sync{On: true, Record: row[7].Str, Reason: row[8].Str}
+		}
 	}
 	return in
 }

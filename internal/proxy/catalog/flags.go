@@ -34,6 +34,8 @@ const (
 	ConnectionState
 	// Write marks a command that changes data, which a replica refuses.
 	Write
+	// NoData marks a read-only command whose reply shows nothing of the data set, such as PING.
+	NoData
 )
 
 var (
@@ -82,7 +84,7 @@ func (d description) command() *Command {
 	}
 	safe := slices.Contains(harmless, d.name) || strings.HasSuffix(d.name, "|help") && !d.has("module") && !d.has("write")
 	if safe {
-		c.Flags |= ReadOnly
+		c.Flags |= ReadOnly | NoData
 	}
 	if c.Flags&ReadOnly != 0 && d.has("may_replicate") {
 		c.Flags |= MayReplicate

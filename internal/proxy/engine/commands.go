@@ -146,6 +146,7 @@ func (c *command) classify(r *request) {
 	unknown := c.Command == &unknownCommand || c.Flags&catalog.Container != 0 && len(c.args) > 1
 	writes := c.Flags&catalog.ReadOnly == 0
 	r.writes = r.writes || writes
+	r.reads = r.reads || c.Flags&catalog.NoData == 0
 	r.replicates = r.replicates || writes || c.Flags&(catalog.MayReplicate|catalog.Script) != 0
 	r.pubsub = r.pubsub || c.Name == "publish" || c.Name == "spublish" || strings.HasPrefix(c.Name, "pubsub|")
 	r.opaque = r.opaque || unknown || c.Flags&(catalog.Script|catalog.Module) != 0

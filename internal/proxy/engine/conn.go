@@ -322,7 +322,7 @@ func (c *conn) sweep() {
 		if !c.worker.views[c.upstream.endpoint].sharded {
 			c.unblock()
 		}
-	case c.owner != nil || c.marks > 0 && c.lane != dedicated:
+	case c.owner != nil || c.marks > 0 && c.lane != dedicated || c.lane == barrierLane:
 	case c.marks > 0 && c.uncounted && now >= c.wroteAt+idleTime/2:
 		c.countReplicas()
 	case c.tainted && c.marks == 0 || now >= c.progressAt+idleTime && c.surplus():

@@ -53,6 +53,8 @@ func (s *session) send(r *request) bool {
 	case u == nil || r.writes && !u.writable():
 		w.outdated = true
 		return s.wait(r, u)
+	case r.exposesData(u) && !s.admitSync(r, u):
+		return r.state == done
 	case r.writes && w.engine.unsettled.Load() > 0, r.pubsub && w.movingSubscriptions():
 		s.park()
 		return false
@@ -254,6 +256,8 @@ func (s *session) unavailable(r *request, u *upstream) string {
 	switch held := u != nil && r.writes && !u.writable(); {
 	case r.refusal != nil && !held && !isRedirection(r.refusal):
 		return string(r.refusal)
+	case u != nil && r.exposesData(u):
+		text = u.syncRefusal(name)
 	case held && s.sharded():
 		text = "READONLY gosentinel: writes to the slot's owner are paused because it may have been replaced"
 	case held:

@@ -121,6 +121,9 @@ func (c *conn) changeIdentity(from, to identity, duringBusy bool) {
 // denies is skipped.
 func (c *conn) verify(duringBusy bool) {
 	u := c.upstream
+	if c.lane == barrierLane && !c.connecting {
+		return // each barrier checks the server
+	}
 	check := func(wrong func(v resp.Value) string, args ...string) {
 		c.expect(resp.AppendCommand(nil, args...), func(reply []byte) {
 			if isError(reply) && c.commonFailure(reply, duringBusy) {

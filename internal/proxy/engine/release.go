@@ -46,7 +46,7 @@ func (s *session) release() (finished bool) {
 		}
 		r := s.queue[s.head]
 		partial := r.state == inFlight && len(r.reply) >= streamSize && r.finish == nil && r.group == nil && r.replies == 0
-		if r.state != done && !partial || !s.leaseCovers(r) {
+		if r.state != done && !partial || !s.leaseCovers(r) || !s.barrierCovers(r) {
 			break
 		}
 		if finish := r.finish; finish != nil {

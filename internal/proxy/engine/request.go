@@ -33,6 +33,7 @@ type request struct {
 	readAt  time.Duration
 
 	writes     bool // it needs a lease, and must not be executed twice
+	reads      bool // its reply shows data
 	replicates bool // CLIENT PAUSE WRITE blocks it
 	pubsub     bool // its result depends on where the subscribers are
 	opaque     bool // a script or module chooses its error texts
@@ -79,6 +80,7 @@ type request struct {
 	attempts  int
 	losses    int    // connections that broke while it was in flight
 	refusal   []byte // the error with which a server last refused it
+	barrier   uint64 // the one that its reply waits for in synchronous mode; 0 = none yet
 	counted   bool   // in worker.inflightWrites
 	streamed  bool   // the client has part of the reply
 	local     bool   // the proxy produced the reply
@@ -143,7 +145,7 @@ func (r *request) complete(reply string) {
 }
 
 func (r *request) discardReply() {
-	r.reply, r.received, r.lastReply = r.reply[:0], 0, 0
+	r.reply, r.received, r.lastReply, r.barrier = r.reply[:0], 0, 0, 0
 	r.session.worker.uncount(r)
 }
 

@@ -115,7 +115,12 @@ func (s *session) replied(r *request) {
 			return
 		}
 	}
-	s.deadline = 0
+	if r.exposesData(c.upstream) && r.barrier == 0 {
+		r.barrier = c.upstream.barrier.await()
+	}
+	if r.barrier == 0 || s.queue[s.head] == r { // an earlier reply may be waiting for its barrier
+		s.deadline = 0
+	}
 	s.window = min(s.window+1, maxWindow)
 	switch {
 	case r.blocks != notBlocking && r.blocks != blocksOpaquely && isNull(r.reply) && !r.streamed:
@@ -189,6 +194,11 @@ func (s *session) redirectionTarget(line []byte, from *upstream) *upstream {
 // Rule: P-44, P-46, P-74.
 func (s *session) lost(r *request, planned bool) {
 	s.landed(r)
+	s.resend(r, planned)
+}
+
+// resend arranges to send r again without its reply, or closes the client if that is unsafe.
+func (s *session) resend(r *request, planned bool) {
 	interruptible := r.blocks != notBlocking && r.blocks != blocksOpaquely && (!r.writes || planned && len(r.reply) == 0)
 	r.state = refused
 	if r.losses++; r.streamed || r.upload || r.writes && !interruptible || r.losses > maxLosses && !planned {

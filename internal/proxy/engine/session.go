@@ -63,6 +63,7 @@ type session struct {
 	draining bool // the same once it has no state on a server
 	waiting  bool // it is in worker.waiting
 	runnable bool // it is in worker.runnable
+	heldBack bool // it is in barrier.held
 
 	// authenticated says that a server has accepted the identity, which lifts the request limits.
 	authenticated bool

@@ -18,6 +18,7 @@ type Stats struct {
 	ClientsRejected   uint64 // by MaxClients
 	ClosedOverLimit   uint64 // clients closed for their buffer size
 	ClosedUnknown     uint64 // clients closed because a write's outcome was unknown, or their state was lost
+	Barriers          uint64 // group commits in synchronous mode
 	ServerConnections int    // currently open
 	BufferedBytes     int64  // currently counted towards Limits.TotalBuffer
 
@@ -39,6 +40,7 @@ func (e *Engine) Stats() Stats {
 		sum.ConnectFailures += s.ConnectFailures
 		sum.ClosedOverLimit += s.ClosedOverLimit
 		sum.ClosedUnknown += s.ClosedUnknown
+		sum.Barriers += s.Barriers
 		sum.ServerConnections += s.ServerConnections
 		sum.LatencySum += s.LatencySum
 		for i, n := range s.Latency {

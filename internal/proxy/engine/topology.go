@@ -34,6 +34,9 @@ type Node struct {
 	Writes   WritePolicy
 	LeaseEnd time.Duration // on the clock of Now
 
+	// Sync is nil unless the node's replies must wait for replicas.
+	Sync *Sync
+
 	// Standby marks a node that owns no slot, which only a redirection can reach.
 	Standby bool
 	// FirstSlot is the lowest slot of a cluster master.

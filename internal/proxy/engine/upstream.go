@@ -24,6 +24,7 @@ type upstream struct {
 	retired  bool // it has left the topology
 	pools    map[identity]*pool
 	conns    int
+	barrier  barrier
 
 	retryAt, backoff time.Duration
 	avoidUntil       time.Duration
@@ -54,6 +55,9 @@ func (u *upstream) connectedElsewhere(n *Node) (found bool) {
 func (u *upstream) update(n Node) {
 	if u.Addr != n.Addr || !slices.Equal(u.RunIDs, n.RunIDs) {
 		u.retryAt, u.backoff = 0, 0
+	}
+	if n.Sync == nil && len(u.barrier.held) > 0 {
+		defer u.barrier.wakeHeld()
 	}
 	was := u.superseded()
 	if u.Node = n; u.superseded() && !was {
@@ -91,6 +95,7 @@ func (u *upstream) eachConn(f func(*conn)) {
 func (u *upstream) retire() {
 	u.retired = true
 	u.eachConn((*conn).retire)
+	u.barrier.wakeHeld()
 }
 
 // suspect checks the server again before more is sent to it, because it has refused a command.
@@ -147,6 +152,7 @@ type lane uint8
 const (
 	readLane lane = iota
 	writeLane
+	barrierLane // see barrier.go
 	dedicated
 )
 

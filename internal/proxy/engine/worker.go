@@ -51,6 +51,7 @@ type worker struct {
 	waiting           []*session // in arrival order; see session.wait
 	changed           bool       // something happened that may let a waiting session continue
 	outdated          bool       // Options.Refresh is due at the end of the round
+	barrierDue        bool       // a barrier waits for its connection or its time
 	conns             []*conn
 	connecting        int
 	restoring         int // sessions whose subscriptions or tracking are not in place
@@ -110,6 +111,8 @@ func (w *worker) run() {
 			w.sweep()
 		}
 		w.runSessions()
+		w.barrierDue = false
+		w.runBarriers()
 		w.loop.Flush()
 		if w.outdated {
 			w.outdated = false
@@ -185,7 +188,7 @@ func (w *worker) nextTimer() time.Time {
 	switch {
 	case len(w.runnable) > 0 || w.changed:
 		period = 0
-	case len(w.waiting) > 0:
+	case len(w.waiting) > 0 || w.barrierDue:
 		period = retryTick
 	case w.active || w.connecting > 0 || w.inflightWrites > 0 || w.unsettled > 0:
 		period = sweepPeriod
@@ -200,6 +203,12 @@ func (w *worker) sweep() {
 	w.sweptAt, w.active = w.now, false
 	if w.inflightWrites > 0 {
 		w.engine.wrote.Store(true) // the reply needs a lease too, however late it comes
+	}
+	for _, u := range w.views[Main].masters {
+		if len(u.barrier.held) > 0 {
+			w.active = true
+			u.barrier.wakeHeld() // a master that hangs finishes no barrier
+		}
 	}
 	// Backwards, because closing a connection moves the last one into its place.
 	for i := len(w.conns) - 1; i >= 0; i-- {

@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
 )
 
 const (
@@ -61,7 +62,7 @@ func newLoop(set *Settings, keys *keys, log *slog.Logger) *loop {
 		length = leaseLeast
 	}
 	return &loop{
-		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: rand.Text(),
+		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: rand.Text() + syncrep.HolderSuffix,
 		heard: make(chan heard), passed: make(chan guard.Passed, 1), leaving: make(chan bool), readOnly: len(set.ReadOnly) > 0,
 	}
 }
@@ -238,6 +239,7 @@ func (l *loop) show(ctx context.Context, next guard.Lease) {
 		}
 		l.heldAt = time.Time{}
 	}
+	l.logSync(next.Sync)
 	l.shown = next
 	l.publish(ctx)
 }

@@ -118,6 +118,7 @@ func (l *loop) identify(n engine.Node) engine.Node {
 func (l *loop) publish(ctx context.Context) {
 	lease := l.byHand.limit(l.shown)
 	master := engine.MasterNode(lease, l.master.Addr)
+	master.Sync = l.syncMode(lease.Sync)
 	master.Addr = l.resolver.resolve(ctx, master.Name, master.ID)
 	if master = l.identify(master); lease.Round != l.round || !reflect.DeepEqual(master, l.master) {
 		l.master, l.round = master, lease.Round

@@ -1,0 +1,63 @@
+package guard
+
+import "time"
+
+// Sync is what Sentinels say about synchronous mode. The zero value is a mode that is off.
+type Sync struct {
+	On bool
+	// Record names the replicas that must confirm each reply, or is "" while that is unknown.
+	// All Sentinels have the same one for a Route.
+	Record string
+	// Reason says why the mode keeps the Sentinels from granting a lease.
+	Reason string
+}
+
+// syncMode is the mode of the Guard's route.
+type syncMode struct {
+	on     bool
+	route  Route
+	record string
+}
+
+// followSync turns the mode on as soon as one Sentinel reports it. It ends only when enough
+// Sentinels for a lease say so, because a proxy that hears nothing must not fall back.
+//
+// Rule: SY-7.
+func (g *Guard) followSync() {
+	m := &g.sync
+	if m.route != g.route {
+		m.route, m.record = g.route, ""
+	}
+	on, off := 0, 0
+	for _, s := range g.sources {
+		switch {
+		case !g.fresh(s) || s.told != g.route:
+		case !s.sync.On:
+			off++
+		case s.sync.Record != "":
+			m.record = s.sync.Record
+			on++
+		default:
+			on++
+		}
+	}
+	// A record is turned off only in a later epoch.
+	if on > 0 || m.record == "" && off >= g.voters()-g.voters()/2 {
+		m.on = on > 0
+	}
+}
+
+// shownSync is the mode of a lease that lasts until a time. A lease from before the mode was
+// turned on stays asynchronous, so that the writes in flight get their replies.
+func (g *Guard) shownSync(until time.Duration) Sync {
+	if !g.sync.on || until > 0 && g.sync.record == "" {
+		return Sync{}
+	}
+	shown := Sync{On: true, Record: g.sync.record}
+	for _, s := range g.sources {
+		if until == 0 && shown.Reason == "" && g.fresh(s) && s.told == g.route {
+			shown.Reason = s.sync.Reason
+		}
+	}
+	return shown
+}
