@@ -116,7 +116,7 @@ test: servers ## lint, unit tests, a short simulation and the main real-server t
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
 	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-packaging test-tools integration-load bench-quick' \
-		BACKGROUND='workflows mod-tidy counts invariants sim-long mutants fuzz bench-smoke'
+		BACKGROUND='workflows mod-tidy counts invariants sim-long model mutants fuzz bench-smoke'
 
 .PHONY: test-all
 test-all: clients ## test, then test-rest: everything that CI runs
@@ -188,6 +188,10 @@ counts: ## the tests that count the core's work per step
 .PHONY: mutants
 mutants: ## check that the tests detect the mutants selected for CI
 	$(STAGE) $(FEWER_GCS) go test -C tools $(TEST_FLAGS) ./hunt
+
+.PHONY: model
+model: ## check the model of synchronous mode with Spin
+	$(STAGE) model/check
 
 .PHONY: test-tools
 test-tools: servers ## the tests of the other tools
