@@ -497,7 +497,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 func (c *Core) demoteOld(m *master) {
 	f := &m.failover
 	// Until a majority has the record, another leader may keep the old master (SY-13).
-	unconfirmed := m.synchronous() && m.connected() && !c.recordConfirmed(m, m.link.cmd.triedAt)
+	unconfirmed := m.synchronous() && m.reportedOnThisConnection() && !c.recordConfirmed(m, m.link.cmd.triedAt)
 	if f.demoteLater = unconfirmed; unconfirmed {
 		return
 	}
@@ -507,7 +507,7 @@ func (c *Core) demoteOld(m *master) {
 	f.handing.paused = false
 	c.endAck(m)
 	// Without a connection considerRole does it when it is back (E-57).
-	if m.link.cmd.state == connClosed || m.isNode() || m.synchronous() && !m.connected() {
+	if m.link.cmd.state == connClosed || m.isNode() || m.synchronous() && !m.reportedOnThisConnection() {
 		return
 	}
 	c.changeRole(&m.instance, order{to: f.promoted.addr, unpause: unpause})

@@ -244,7 +244,7 @@ func (c *Core) mayRepoint(m *master, r *replica) bool {
 		return true
 	}
 	if m.failover.state == stateReconfSlaves {
-		return c.recordConfirmed(m, r.link.cmd.triedAt)
+		return r.reportedOnThisConnection() && c.recordConfirmed(m, r.link.cmd.triedAt)
 	}
 	intact := m.reportedOnThisConnection() && m.sync.record.Intact(&syncrep.Server{Info: &m.info})
 	return intact && r.reportedOnThisConnection() && c.recordConfirmed(m, max(r.roleSince, r.confSince, r.link.cmd.triedAt))
