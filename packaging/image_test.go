@@ -10,7 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const containerGuide = "docs/guides/containers.md"
+const (
+	containerGuide = "docs/guides/containers.md"
+	imagePassword  = "/etc/gosentinel/secret/requirepass"
+)
 
 // runImage starts a Sentinel in the image's file system, with these files mounted
 // at /etc/gosentinel, and returns the transcript of testdata/image.sh.
@@ -34,28 +37,38 @@ func runImage(t *testing.T, files map[string]string) string {
 // Rule: O-94, O-96, O-97.
 func TestImage(t *testing.T) {
 	needs(t, "openssl")
-	passwords := shell(t, t.TempDir(), codeBlock(t, containerGuide, "openssl rand")+"cat passwords.conf")
+	password := shell(t, t.TempDir(), codeBlock(t, containerGuide, "openssl rand")+"cat requirepass")
 	for name, config := range map[string]string{
 		"image":      "",
 		"guide":      strings.ReplaceAll(codeBlock(t, containerGuide, "dir /data"), "10.0.0.1", "127.0.0.1"),
-		"package":    strings.ReplaceAll(read(t, "packaging/files/sentinel.conf"), "/var/lib/gosentinel", "/data") + "\ninclude /etc/gosentinel/secret/passwords.conf",
+		"package":    strings.ReplaceAll(read(t, "packaging/files/sentinel.conf"), "/var/lib/gosentinel", "/data") + "\n#gosentinel requirepass-file " + imagePassword,
 		"kubernetes": at(manifests(t)["ConfigMap/gosentinel"], "data", "sentinel.conf").(string),
 	} {
-		for refusal, secret := range map[string]string{"NOAUTH": passwords, "DENIED": "# no password"} {
-			t.Run(name+"/"+refusal, func(t *testing.T) {
-				files := map[string]string{"secret/passwords.conf": secret}
-				if config != "" {
-					files["sentinel.conf"] = config
-				}
-				require.Equal(t, "OK\nOK\ngosentinel_version\nhealthy\n"+refusal+"\nsentinel monitor another 127.0.0.1 6379 2\n", runImage(t, files))
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			files := map[string]string{"secret/requirepass": password, "secret/auth-pass": "redis-secret"}
+			if config != "" {
+				files["sentinel.conf"] = config
+			}
+			require.Equal(t, imageTranscript("NOAUTH"), runImage(t, files))
+		})
 	}
+}
+
+func imageTranscript(refusal string) string {
+	return "OK\nOK\ngosentinel_version\nhealthy\n" + refusal + "\nsentinel monitor another 127.0.0.1 6379 2\n"
+}
+
+// Rule: O-94.
+func TestPackagedFileRefusesRemoteClientsWithoutPassword(t *testing.T) {
+	config := strings.ReplaceAll(read(t, "packaging/files/sentinel.conf"), "/var/lib/gosentinel", "/data")
+	require.Equal(t, imageTranscript("DENIED"), runImage(t, map[string]string{"sentinel.conf": config, "secret/requirepass": ""}))
 }
 
 // Rule: O-96.
 func TestImageDoesNotStartWithoutPasswordFile(t *testing.T) {
-	got := runImage(t, nil)
-	require.Contains(t, got, "/etc/gosentinel/secret/passwords.conf")
-	require.Contains(t, got, "did not start")
+	for _, files := range []map[string]string{nil, {"secret/requirepass": ""}} {
+		got := runImage(t, files)
+		require.Contains(t, got, imagePassword)
+		require.Contains(t, got, "did not start")
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,6 +64,14 @@ func TestKubernetes(t *testing.T) {
 		require.Empty(t, s.check(name, object, pkg, object["kind"].(string)))
 	}
 
+	// The guide's preStop hook is part of a container. Package integration/manual runs its command.
+	_, hook, _ := strings.Cut(read(t, containerGuide), "```yaml\n")
+	hook, _, _ = strings.Cut(hook, "```")
+	var container map[string]any
+	require.NoError(t, yaml.Unmarshal([]byte(hook), &container))
+	require.NotNil(t, at(container, "lifecycle", "preStop"))
+	require.Empty(t, s.check("preStop", container, kinds["v1"], "Container"))
+
 	// The check itself can fail.
 	bad := map[string]any{"spec": map[string]any{"replicas": "3", "template": map[string]any{"spec": map[string]any{"container": 1}}}}
 	require.Equal(t, []string{`x.spec.replicas: int32 is not 3`, `x.spec.template.spec: PodSpec has no container`},
@@ -94,4 +104,14 @@ func TestKubernetesFits(t *testing.T) {
 	file := at(all["ConfigMap/gosentinel"], "data", "sentinel.conf").(string)
 	require.Contains(t, file, "#gosentinel http 0.0.0.0:36379\n")
 	require.Contains(t, file, "port 26379\n")
+
+	// The volume has exactly the password files that the configuration names.
+	volume := at(set, "spec", "template", "spec", "volumes").([]any)[0]
+	var mounted []string
+	for _, item := range at(at(volume, "projected", "sources").([]any)[1], "secret", "items").([]any) {
+		mounted = append(mounted, "/etc/gosentinel/"+at(item, "path").(string))
+		require.Contains(t, codeBlock(t, containerGuide, "create secret"), "--from-file="+at(item, "key").(string))
+	}
+	named := regexp.MustCompile(`/etc/gosentinel/secret/\S+`).FindAllString(file, -1)
+	require.ElementsMatch(t, mounted, slices.Compact(named))
 }

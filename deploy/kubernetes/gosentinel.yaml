@@ -1,18 +1,14 @@
 # Three Sentinels, each on a different node:
 #
-#   kubectl create secret generic gosentinel --from-file=passwords.conf
+#   kubectl create secret generic gosentinel --from-file=requirepass --from-file=auth-pass
 #   kubectl apply -f gosentinel.yaml
 #
-# passwords.conf uses the syntax of sentinel.conf:
+# The file requirepass holds the password of the Sentinels, and auth-pass that of the
+# Redis servers. The Sentinels reload both when the Secret changes.
 #
-#   requirepass <password of the Sentinels>
-#   sentinel sentinel-pass <the same>
-#   sentinel auth-user mymaster <user on the Redis servers, if not default>
-#   sentinel auth-pass mymaster <password of the Redis servers>
+# Edit the lines marked with <-. Later edits of the ConfigMap take effect with
 #
-# Edit the lines marked with <-. After the first start, the state file in each
-# volume takes precedence for monitored masters. Change their options with
-# SENTINEL SET on each Sentinel, and also here for new volumes.
+#   kubectl rollout restart statefulset/gosentinel
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -25,8 +21,9 @@ data:
     sentinel state-config-file /data/state.conf
     #gosentinel http 0.0.0.0:36379
 
-    # Refuses remote clients if the Secret sets no password.
     protected-mode yes
+    #gosentinel requirepass-file /etc/gosentinel/secret/requirepass
+    #gosentinel sentinel-pass-file /etc/gosentinel/secret/requirepass
 
     # Pod IPs change, but pod names are stable.
     sentinel resolve-hostnames yes
@@ -34,19 +31,21 @@ data:
 
     # <- the master's name, its current host and port, and the quorum
     sentinel monitor mymaster redis-0.redis 6379 2
+    # <- delete the next line if the Redis servers have no password
+    #gosentinel auth-pass-file mymaster /etc/gosentinel/secret/auth-pass
+    # sentinel auth-user mymaster sentinel
     # sentinel down-after-milliseconds mymaster 30000
     # sentinel failover-timeout mymaster 180000
     # sentinel parallel-syncs mymaster 1
 
-    # With certificates mounted at /tls; the probes below then need scheme: HTTPS.
+    # With certificates mounted at /tls; the probes below then need scheme: HTTPS,
+    # but no client certificate.
     # port 0
     # tls-port 26379
     # tls-cert-file /tls/tls.crt
     # tls-key-file /tls/tls.key
     # tls-ca-cert-file /tls/ca.crt
     # tls-replication yes
-
-    include /etc/gosentinel/secret/passwords.conf
 ---
 # For clients: gosentinel:26379 routes to any ready Sentinel.
 apiVersion: v1
@@ -149,7 +148,9 @@ spec:
               - configMap: {name: gosentinel}
               - secret:
                   name: gosentinel
-                  items: [{key: passwords.conf, path: secret/passwords.conf}]
+                  items:
+                    - {key: requirepass, path: secret/requirepass}
+                    - {key: auth-pass, path: secret/auth-pass} # <- delete it with auth-pass-file
         # - {name: tls, secret: {secretName: gosentinel-tls}}
   volumeClaimTemplates:
     - metadata: {name: data}
