@@ -19,7 +19,7 @@ var (
 	// written is a line that the page has in sentinel.conf.
 	written = regexp.MustCompile(`(?m)^ {4}(#gosentinel .*)$`)
 	// typed is one that somebody is to type at a Sentinel.
-	typed = regexp.MustCompile(`(?m)^ {4}(redis-cli -p 26379 .*)$`)
+	typed = regexp.MustCompile(`(?m)^ {4}((?:redis-cli -p 26379|gosentinel) .*)$`)
 	// aclRule is the command that creates the Sentinels' user on the nodes.
 	aclRule = regexp.MustCompile(`(?m)^ {4}ACL SETUSER .*$`)
 )
@@ -67,7 +67,11 @@ func TestCommandsOfThePage(t *testing.T) {
 	tried := 0
 	for _, m := range typed.FindAllStringSubmatch(here, -1) {
 		fixture.Until(t, patience, func() error { return c.Sees(all) })
-		line := strings.Replace(m[1], "-p 26379", fmt.Sprintf("-h %s -p %d", c.Hosts[0].IP, port), 1)
+		line := m[1]
+		if arguments, isCLI := strings.CutPrefix(line, "gosentinel "); isCLI {
+			line = bed.Programs.Ours + " " + arguments + " -p 26379"
+		}
+		line = strings.Replace(line, "-p 26379", fmt.Sprintf("-h %s -p %d", c.Hosts[0].IP, port), 1)
 		fixture.Until(t, patience, func() error { // a failover is refused while the one before it ends
 			out, err := exec.CommandContext(t.Context(), "sh", "-c", line).CombinedOutput()
 			if err == nil && regexp.MustCompile(`(?m)^(\(error\)|ERR|INPROG|NOGOODSLAVE)`).Match(out) {
