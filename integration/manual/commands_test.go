@@ -20,7 +20,7 @@ var (
 	// localCommand matches the commands that reach only the test's own processes once their
 	// ports are replaced, provided that otherHost does not match.
 	localCommand = regexp.MustCompile(`^(redis-cli -p (26379|6379) |curl .*127\.0\.0\.1:36379/|` +
-		`gosentinel (status|explain|history|failover|doctor|check-config|completion|version|help|--help|--version)\b)`)
+		`gosentinel (status|explain|history|failover|config|maintenance|doctor|check-config|completion|version|help|--help|--version)\b)`)
 	otherHost = regexp.MustCompile(`10\.0\.0\.|^(redis-cli|gosentinel) .*(-h|-s|--host|--sentinel|--socket)[ =]`)
 )
 
@@ -34,7 +34,9 @@ var testedElsewhere = regexp.MustCompile(strings.Join([]string{
 	`^gosentinel \S+\.conf`,                      // starts a Sentinel: TestQuickstart
 	`^gosentinel replay `,                        // integration.TestRecordedFailoverReplays
 	`^gosentinel events`, `--watch`, `v1/events`, // these never exit
-	`SENTINEL FORGET`,                    // TestSecuredDeployment and TestRemoveASentinel
+	`SENTINEL FORGET`, `^gosentinel (forget|failover --from) `, // TestDayTwoOperations
+	`grep master_link_status`,            // needs a replica: TestDayTwoOperations
+	`^gosentinel merge-config `,          // needs a state file: TestMigrationAndRollback
 	`^redis-cli -h 10\.0\.0\.1 .*CONFIG`, // sample output of doctor: integration/doctor_test.go
 	`SENTINEL MONITOR`,                   // sentinel.TestMonitor
 }, "|"))
@@ -64,6 +66,7 @@ func TestCommandsOfThePages(t *testing.T) {
 	d.newMaster(first)
 	d.settle()
 
+	first.write("/etc/gosentinel/proxy-app.conf", "master mymaster", "sentinel 10.0.0.1:26379")
 	pages := []string{filepath.Join(repository, "README.md")}
 	for _, dir := range []string{"guides", "reference", "development", "."} {
 		more, err := filepath.Glob(filepath.Join(repository, "docs", dir, "*.md"))

@@ -17,30 +17,33 @@ import (
 
 // deployment stands for the three hosts of the guides, 10.0.0.1 to 10.0.0.3.
 type deployment struct {
-	t         *testing.T
-	bed       *testbed.Bed
-	sh        *shell
-	hosts     []*host
-	proxyPort string
-	options   string // the connection options that a reader adds to each command
+	t       *testing.T
+	bed     *testbed.Bed
+	sh      *shell
+	hosts   []*host
+	options string // the connection options that a reader adds to each command
 }
 
 type host struct {
 	*deployment
 	name, dir               string
 	redisPort, sentinelPort string
+	proxyPort               string
 	redis, sentinel         *testbed.Process
 }
 
 func newDeployment(t *testing.T, server testbed.Programs) *deployment {
 	bed := fixture.BedOf(t, server)
-	d := &deployment{t: t, bed: bed, sh: newShell(t, bed), proxyPort: strconv.Itoa(bed.Port())}
+	d := &deployment{t: t, bed: bed, sh: newShell(t, bed)}
 	for i := range 3 {
-		name := fmt.Sprint("host", i+1)
-		d.hosts = append(d.hosts, &host{deployment: d, name: name, dir: filepath.Join(bed.Dir, name),
-			redisPort: strconv.Itoa(bed.Port()), sentinelPort: strconv.Itoa(bed.Port())})
+		d.hosts = append(d.hosts, d.newHost(fmt.Sprint("host", i+1)))
 	}
 	return d
+}
+
+func (d *deployment) newHost(name string) *host {
+	port := func() string { return strconv.Itoa(d.bed.Port()) }
+	return &host{deployment: d, name: name, dir: filepath.Join(d.bed.Dir, name), redisPort: port(), sentinelPort: port(), proxyPort: port()}
 }
 
 // local translates the addresses and paths of a page to those of this host.
@@ -67,7 +70,7 @@ func (h *host) read(path string) string {
 
 var (
 	plainRedisCLI = regexp.MustCompile(`(?m)^redis-cli -p`)
-	plainCLI      = regexp.MustCompile(`(?m)^gosentinel (status|explain|history|failover)\b`)
+	plainCLI      = regexp.MustCompile(`(?m)^gosentinel (status|explain|history|failover|(config|maintenance|forget) \w+)\b`)
 )
 
 // script prepares commands for this host, and adds the connection options where they have none.
@@ -105,14 +108,18 @@ func (h *host) start(role string, argv ...string) *testbed.Process {
 // startServers starts a master on the first host and replicas on the others.
 func (d *deployment) startServers(conf ...string) {
 	for i, h := range d.hosts {
-		lines := append([]string{"bind 127.0.0.1", `save ""`, "repl-diskless-sync-delay 0"}, conf...)
-		if i > 0 {
-			lines = append(lines, "replicaof 10.0.0.1 6379")
-		}
-		h.write(redisConf, lines...)
-		h.redis = h.start("redis", d.bed.Programs.Redis, h.local(redisConf))
+		h.startServer(i > 0, conf...)
 	}
 	d.hosts[0].until("redis-cli -p 6379 INFO replication", `(?s)state=online.*state=online`)
+}
+
+func (h *host) startServer(isReplica bool, conf ...string) {
+	lines := append([]string{"bind 127.0.0.1", `save ""`, "repl-diskless-sync-delay 0"}, conf...)
+	if isReplica {
+		lines = append(lines, "replicaof 10.0.0.1 6379")
+	}
+	h.write(redisConf, lines...)
+	h.redis = h.start("redis", h.bed.Programs.Redis, h.local(redisConf))
 }
 
 // startSentinel starts program from the host's sentinel.conf, after stopping the previous one.
@@ -160,7 +167,7 @@ func (d *deployment) newMaster(old *host) (master *host) {
 
 // rollBack follows the rollback steps of the migration guide. The Sentinel must
 // keep its identity, its epoch and the current master.
-func (h *host) rollBack(hasStateFile, hasACLFile bool) {
+func (h *host) rollBack(hasStateFile, isSecured bool) {
 	h.t.Helper()
 	guide, release := readGuide(h.t, "migration.md"), h.bed.Programs.Release
 	const identity = `redis-cli -p 26379 SENTINEL MYID
@@ -169,23 +176,23 @@ redis-cli -p 26379 SENTINEL MASTER mymaster | grep -A1 -xE 'port|config-epoch|do
 
 	h.run(guide.block("1. Save the state and stop gosentinel", "sh"))
 	h.stopSentinel()
-	if merge := guide.section("2. Merge the state file", "sh", 2); hasStateFile {
-		h.run(merge[0])
-		if release.Before(7, 0) {
-			h.run(merge[1])
-		}
-	}
-	if hasACLFile {
-		h.run(guide.block("3. Remove ACL rules for gosentinel's subcommands", "sh"))
-	}
 	target := release.String()
 	if release.Major >= 8 {
 		target = fmt.Sprintf("%s-%d", release.Product, release.Major)
 	}
-	h.run(strings.Replace(guide.block("4. Check the file", "sh"), "redis-7.0", target, 1))
+	if isSecured {
+		h.run(guide.block("2. Remove ACL rules for gosentinel's subcommands", "sh"))
+	}
+	if hasStateFile {
+		h.run(strings.Replace(guide.block("3. Merge the state file", "sh"), "redis-7.0", target, 1))
+	}
+	if isSecured {
+		h.run(guide.block("4. Replace password files", "sh"))
+	}
+	h.run(strings.Replace(guide.block("5. Check the file", "sh"), "redis-7.0", target, 1))
 	h.startSentinel(h.bed.Programs.Original)
 
 	require.NotContains(h.t, h.run("redis-cli -p 26379 INFO server"), "gosentinel_version")
 	require.Equal(h.t, before, h.run(identity))
-	h.until(guide.block("5. Start Redis Sentinel", "sh"), allUsable)
+	h.until(guide.block("6. Start Redis Sentinel", "sh"), allUsable)
 }

@@ -82,6 +82,7 @@ func defaultPort(port string) string {
 	return `gosentinel() {
 	case $1 in
 	status|explain|history|events|failover|doctor) command gosentinel "$1" -p ` + port + ` "${@:2}" ;;
+	config|maintenance|forget) command gosentinel "$1" "$2" -p ` + port + ` "${@:3}" ;;
 	*) command gosentinel "$@" ;;
 	esac
 }`

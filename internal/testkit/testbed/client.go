@@ -49,6 +49,9 @@ func DialTimeout(addr, pass string, patience time.Duration) (*Client, error) {
 	return c, nil
 }
 
+// NewClient uses an established connection, such as one with TLS.
+func NewClient(conn net.Conn) *Client { return &Client{conn: conn} }
+
 // Close closes the connection.
 func (c *Client) Close() error { return c.conn.Close() }
 
