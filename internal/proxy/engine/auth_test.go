@@ -71,7 +71,7 @@ func TestNewClientCannotBypassANewPassword(t *testing.T) {
 		each(t, allTopologies, func(t *testing.T, h *harness, s *server) {
 			old, command := h.connect(), h.permitted(command)
 			used := old.roundTrip(s, command).conn
-			h.advance(time.Second) // until then a dedicated connection is kept for its last writer
+			h.advance(20 * time.Second) // until its replicas are counted, a dedicated connection is kept for its last writer
 			require.Same(t, used, h.connect().roundTrip(s, command).conn)
 			h.advance(time.Second)
 

@@ -109,6 +109,22 @@ func TestWaitTimesOut(t *testing.T) {
 }
 
 // Rule: P-52.
+func TestWaitAfterAnotherClientTookTheConnection(t *testing.T) {
+	h, s := start(t, master)
+	writer := h.connect()
+	used := writer.roundTrip(s, "BLPOP a 0").conn
+	h.advance(time.Second)
+	var taken []*serverConn
+	for range 2 {
+		h.connect().send("BLPOP b 0")
+		taken = append(taken, s.expect("BLPOP b 0").conn)
+		h.advance(time.Millisecond)
+	}
+	require.Contains(t, taken, used)
+	writer.send("WAIT 1 0").expect(integer(1))
+}
+
+// Rule: P-52.
 func TestWaitDoesNotConfirmLostWrites(t *testing.T) {
 	each(t, writable, func(t *testing.T, h *harness, s *server) {
 		before, during, continues := h.connect(), h.connect(), h.connect()

@@ -68,6 +68,7 @@ type conn struct {
 	replicas  int64
 	countedAt uint64
 	uncounted bool
+	counting  bool
 }
 
 func (c *conn) Socket() *sockets.Socket { return &c.sock }
@@ -324,7 +325,7 @@ func (c *conn) sweep() {
 		}
 	case c.owner != nil || c.marks > 0 && c.lane != dedicated:
 	case c.marks > 0 && c.uncounted && now >= c.wroteAt+idleTime/2:
-		c.countReplicas()
+		c.countReplicas(countSlices)
 	case c.tainted && c.marks == 0 || now >= c.progressAt+idleTime && c.surplus():
 		c.close()
 	}

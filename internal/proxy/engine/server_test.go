@@ -269,6 +269,8 @@ func (c *serverConn) execute(received *call) string {
 		return c.subscribe(name, args[1:])
 	case received.text == "WAIT 0 0":
 		return integer(0)
+	case received.text == "WAIT 1024 100": // only a WAIT that blocks makes the replica report
+		return integer(1)
 	case name == "blpop" && args[len(args)-1] == "-1":
 		return "-ERR timeout is negative\r\n"
 	}

@@ -229,7 +229,7 @@ func (p *pool) take(s *session) *conn {
 			best = k
 			break
 		}
-		if best < 0 && (!c.reserved() || p.upstream.rejection != "") {
+		if best < 0 && (p.upstream.rejection != "" || !c.reserved()) {
 			if best = k; len(s.writeMarks) == 0 {
 				break
 			}
@@ -241,7 +241,7 @@ func (p *pool) take(s *session) *conn {
 	c := p.idle[best]
 	p.idle = slices.Delete(p.idle, best, best+1)
 	if c.writer != s {
-		c.countReplicas()
+		c.countReplicas(0) // the server has no room for another connection
 	}
 	return c
 }

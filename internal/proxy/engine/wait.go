@@ -20,6 +20,9 @@ const (
 	waitSlice = 100 * time.Millisecond
 	// reserveTime is how long a pooled connection is kept for the client that last wrote on it.
 	reserveTime = time.Second
+	// countSlices bounds the wait for replicas before such a connection is given to another client.
+	countSlices = 10
+	allReplicas = "1024" // more than a master has, so that WAIT counts them all
 
 	replyUnconfirmable = "-ERR gosentinel: cannot confirm this client's earlier writes, because the server connection that carried them was closed or the master changed\r\n"
 )
@@ -42,15 +45,25 @@ func (m *writeMark) acknowledged() int64 {
 
 // countReplicas records how many replicas have the writes of a pooled connection, before another
 // client takes it or it is closed. That answers a later WAIT of the clients that wrote on it.
-func (c *conn) countReplicas() {
+// Replicas report only once a second unless a WAIT blocks, so it blocks for up to a number of
+// slices until one has. With 0 it does not block.
+func (c *conn) countReplicas(slices int) {
 	if c.marks == 0 || !c.uncounted {
 		return
 	}
-	c.uncounted = false
-	sentAt := c.worker.tick()
-	c.ask(resp.AppendCommand(nil, "WAIT", "0", "0"), func(reply []byte) {
-		if v := parse(reply); v.Kind == resp.Integer {
-			c.countedAt, c.replicas = sentAt, v.Int
+	c.uncounted, c.counting = false, true
+	sentAt, wait := c.worker.tick(), resp.AppendCommand(nil, "WAIT", "0", "0")
+	if slices > 0 {
+		wait = resp.AppendCommand(nil, "WAIT", allReplicas, strconv.Itoa(int(waitSlice.Milliseconds())))
+	}
+	c.ask(wait, func(reply []byte) {
+		v := parse(reply)
+		if c.counting = false; v.Kind != resp.Integer {
+			return
+		}
+		if c.countedAt, c.replicas = sentAt, v.Int; v.Int == 0 && slices > 1 && c.owner == nil {
+			c.uncounted = true
+			c.countReplicas(slices - 1)
 		}
 	})
 }
@@ -96,7 +109,15 @@ func (s *session) clearWriteMarks() {
 	s.writeMarks, s.lostWrites, s.acknowledged = nil, false, 0
 }
 
-func (c *conn) reserved() bool { return c.writer != nil && c.worker.now < c.wroteAt+reserveTime }
+// reserved reports whether a pooled connection is kept for its last writer. Once that has had its
+// time, it starts the count that frees the connection.
+func (c *conn) reserved() bool {
+	if c.writer != nil && c.worker.now < c.wroteAt+reserveTime {
+		return true
+	}
+	c.countReplicas(countSlices)
+	return c.counting
+}
 
 // replicaWait is a WAIT or WAITAOF in progress.
 type replicaWait struct {
@@ -183,7 +204,7 @@ func (s *session) claim(c *conn) bool {
 	if c.lane != dedicated || c.owner == s {
 		return true
 	}
-	if c.owner != nil || !c.idle() {
+	if c.owner != nil || !c.idle() && !c.counting {
 		return false
 	}
 	c.pool.idle = without(c.pool.idle, c)
