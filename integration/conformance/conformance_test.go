@@ -69,8 +69,8 @@ func conform(t *testing.T, deploy func(*testing.T, *testbed.Bed) *deployment) {
 		}
 		var change func() error
 		repeat := "-rounds 1 -switchovers 0"
+		fixture.Until(t, *patience, d.ready)
 		if switches {
-			fixture.Until(t, *patience, d.ready)
 			change, repeat = func() error { return d.change(seed) }, "-rounds 0 -switchovers 1"
 		}
 		if err := playRound(sessions, change); err != nil {

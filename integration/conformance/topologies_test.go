@@ -22,6 +22,7 @@ type deployment struct {
 	options  []string
 	readOnly bool
 	proxies  []string // addresses
+	readers  []string // addresses of their read-only endpoints
 	// change performs the switchover of a round.
 	change func(round uint64) error
 	// demoted is when each node last lost its role in a failover.
@@ -101,8 +102,14 @@ func (d *deployment) failOver(shard uint64) error {
 }
 
 // ready reports whether any master can be replaced. Redis Cluster votes against the same master
-// only once in two node timeouts.
+// only once in two node timeouts. The previous switchover has ended only when the read-only
+// endpoints have moved from the master to its replica.
 func (d *deployment) ready() error {
+	for _, addr := range d.readers {
+		if v, err := testbed.Do(addr, "", "ROLE"); err != nil || v.Elems[0].Str != "slave" {
+			return fmt.Errorf("the read-only endpoint %s does not use the replica: %v", addr, err)
+		}
+	}
 	for node, at := range d.demoted {
 		if time.Since(at) < 2*nodeTimeout && node.IsMaster() == nil {
 			return fmt.Errorf("%s was demoted too recently", node.Name)
@@ -220,7 +227,7 @@ func (d *deployment) proxy(t *testing.T, bed *testbed.Bed, threads int, hold tim
 	}
 	options := append([]string{"--threads", strconv.Itoa(threads), "--hold", strconv.FormatInt(hold.Milliseconds(), 10)}, d.options...)
 	if d.readOnly {
-		options = append(options, "--read-only-listen", readOnly)
+		options, d.readers = append(options, "--read-only-listen", readOnly), append(d.readers, readOnly)
 		sub.dialReadOnly = func() (*link, error) { return dial(readOnly) }
 	}
 	fixture.ProxyWith(t, bed, fmt.Sprintf("proxy-%d-threads-hold-%v", threads, hold), main, options...)

@@ -2,7 +2,9 @@ package testbed
 
 import (
 	"errors"
+	"maps"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -23,6 +25,9 @@ func MoveSlot(slot int, from, to *Redis, masters []*Redis) error {
 	if failed != nil {
 		return failed
 	}
+	if err := Until(time.Minute, func() error { return sameEpochs(masters) }); err != nil {
+		return err
+	}
 	do(to, "CLUSTER", "SETSLOT", number, "IMPORTING", source[0])
 	do(from, "CLUSTER", "SETSLOT", number, "MIGRATING", target[0])
 	for failed == nil {
@@ -40,6 +45,30 @@ func MoveSlot(slot int, from, to *Redis, masters []*Redis) error {
 		}
 	}
 	return failed
+}
+
+// sameEpochs checks that the nodes know each other's config epochs. The target of a migration takes
+// the next epoch that it knows of, and loses the slot again if the source already has that one.
+func sameEpochs(masters []*Redis) error {
+	var first map[string]string
+	for _, r := range masters {
+		v, err := r.Do("CLUSTER", "NODES")
+		if err != nil {
+			return err
+		}
+		epochs := map[string]string{}
+		for line := range strings.Lines(v.Str) {
+			if fields := strings.Fields(line); len(fields) > 8 { // it has slots
+				epochs[fields[0]] = fields[6]
+			}
+		}
+		if first == nil {
+			first = epochs
+		} else if !maps.Equal(first, epochs) {
+			return errors.New(r.Name + " and " + masters[0].Name + " know different config epochs")
+		}
+	}
+	return nil
 }
 
 // TakeOver has a replica of a Redis Cluster become the master in the place of another node, by a planned failover, which loses
