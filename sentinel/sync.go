@@ -147,7 +147,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	for _, r := range m.replicas {
 		s := describe(&r.instance)
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
-		s.Excluded = r.candidacy() == notPreferred || c.leavesAlone(r) || r.isNode()
+		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
 		servers = append(servers, s)
 	}
 	return servers
@@ -263,7 +263,7 @@ func (c *Core) joinsImmediately(m *master, r *replica) bool {
 func (c *Core) refuseSyncSetting(m *master, k int) string {
 	promotable := 0
 	for _, r := range m.replicas {
-		if r.info.Priority != 0 && r.candidacy() != notPreferred {
+		if r.info.Priority != 0 && c.candidacy(r) != notPreferred {
 			promotable++
 		}
 	}
