@@ -82,7 +82,12 @@ func TestHistoryCommand(t *testing.T) {
 		feed := newHistoryFeed(history.New(), slog.New(slog.DiscardHandler))
 		defer feed.close()
 		ask := func(name string) resp.Value {
-			return feed.command([][]byte{nil, nil, []byte(name)}, func(string) bool { panic("broken") })
+			return feed.command([][]byte{nil, nil, []byte(name)}, func(name string) bool {
+				if name != "mm" {
+					panic("broken")
+				}
+				return true
+			})
 		}
 		feed.report(&sentinel.Report{ID: "1", Master: "mm"})
 		require.Len(t, ask("mm").Elems, 1)

@@ -223,7 +223,7 @@ func TestProcessTitle(t *testing.T) {
 		want string // %p is the port, %f the file
 	}{
 		{"default", nil, "redis-sentinel 127.0.0.1:%p [sentinel]"},
-		{"longer than all arguments", []string{"--proc-title-template", "{title} {{ {config-file} {port} {tls-port} {config-file} {config-file} {server-mode}"},
+		{"beyond the arguments", []string{"--proc-title-template", "{title} {{ {config-file} {port} {tls-port} {config-file} {config-file} {server-mode}"},
 			"redis-sentinel { %f %p 0 %f %f [sentinel]"},
 		{"off", []string{"--set-proc-title", "no"}, "redis-sentinel\x00%f\x00--set-proc-title\x00no"},
 	} {
