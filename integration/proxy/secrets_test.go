@@ -76,7 +76,8 @@ func TestPasswordFilesRotate(t *testing.T) {
 	text(t, admin, "CONFIG", "SET", "requirepass", "old-server")
 	embedded, standalone, trace := loopback(bed.Port()), loopback(bed.Port()), filepath.Join(bed.Dir, "trace")
 	var sentinels []*testbed.Sentinel
-	for i, more := range [][]string{{"#gosentinel proxy app listen " + embedded, "#gosentinel proxy app master mm"}, {"#gosentinel trace " + trace}} {
+	for i, more := range [][]string{{"#gosentinel proxy app listen " + embedded, "#gosentinel proxy app master mm"},
+		{"#gosentinel trace " + trace, "sentinel state-config-file " + filepath.Join(bed.Dir, "state")}} {
 		s, err := bed.PrepareSentinel("s"+strconv.Itoa(i), testbed.SentinelOptions{Lines: append(more, "sentinel monitor mm 127.0.0.1 "+strconv.Itoa(r.Port)+" 2",
 			"#gosentinel requirepass-file "+peerFile, "#gosentinel auth-pass-file mm "+serverFile)})
 		require.NoError(t, err)
