@@ -116,6 +116,7 @@ var rooms = map[string]room{
 	"integration/versions":    {},
 	"integration/manual":      {},
 	"integration/partition":   {foreign: []string{"golang.org/x/sys"}},
+	"integration/restarts":    {},
 	"integration/soak":        {},
 	"integration/stress":      {foreign: []string{"golang.org/x/sys"}},
 }
