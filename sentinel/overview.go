@@ -34,6 +34,8 @@ type Overview struct {
 	// MaintenanceIneffective is set during maintenance while the peers that have not
 	// acknowledged it can fail over.
 	MaintenanceIneffective bool `json:"maintenance_ineffective,omitempty"`
+	// Sync is nil while synchronous mode is off.
+	Sync *SyncStatus `json:"sync,omitempty"`
 
 	SDown         bool   `json:"-"`
 	ODown         bool   `json:"-"`
@@ -133,6 +135,7 @@ func (c *Core) overview(m *master) Overview {
 		RTTMicros: micros(m.link.rtt), Addr: m.current(), Voters: m.voters(),
 	}
 	o.PeersRejecting, o.PeersAwaited = c.acceptance(m)
+	o.Sync = c.syncReport(m)
 	if verdict == VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)
 	}
@@ -156,6 +159,17 @@ func (c *Core) overview(m *master) Overview {
 	reply := c.quorumReply(m)
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
 	return o
+}
+
+// syncReport returns the state of synchronous mode, or nil while it is off.
+//
+// Rule: SY-14.
+func (c *Core) syncReport(m *master) *SyncStatus {
+	if !m.wantsSync() {
+		return nil
+	}
+	status := c.syncStatus(m)
+	return &status
 }
 
 // stateOf is how a master is, in one word.
