@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -53,6 +54,16 @@ func (all SecretFiles) Find(setting, name string) *SecretFile {
 		}
 	}
 	return nil
+}
+
+// users returns the ACL users whose passwords come from a file.
+func (all SecretFiles) users() (names []string) {
+	for _, f := range all {
+		if f.Setting == RequirePassFile || f.Setting == UserPassFile {
+			names = append(names, cmp.Or(f.Name, "default"))
+		}
+	}
+	return names
 }
 
 // first returns the password to send: that of the file if there is one, or else inline.

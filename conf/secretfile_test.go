@@ -64,3 +64,15 @@ func TestUnusableSecretFileFailsAtStartup(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+// A user that only a password file has changed is not a run-time change. Otherwise it would
+// stay locked after that line is removed.
+//
+// Rule: C-160, R-23.
+func TestPasswordFileIsNoRuntimeChange(t *testing.T) {
+	main := lines("sentinel state-config-file state", "#gosentinel requirepass-file /pass", "user app on nopass", "#gosentinel user-pass-file app /pass")
+	cfg, err := loadFiles(map[string]string{mainFile: main, "/pass": "secret"}, "", mainFile)
+	require.NoError(t, err)
+	running := []string{"user app on resetchannels -@all", "user default on ~* &* +@all"}
+	require.NotContains(t, string(Rewrite(nil, cfg.Values, running, cfg.State)), "user")
+}

@@ -33,7 +33,7 @@ func (c *Config) userLines() []string {
 	if c.Settings.ACLFile != "" {
 		return nil
 	}
-	return c.Users.ConfLines(c.Settings.RequirePass.Reveal(), c.Settings.ACLPubSubAll)
+	return c.Users.ConfLines(c.Settings.RequirePass.Reveal(), c.Settings.ACLPubSubAll, c.State.SecretFiles.users())
 }
 
 // settleUsers adds the configured users to the layers.
