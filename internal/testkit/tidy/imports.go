@@ -117,6 +117,8 @@ var rooms = map[string]room{
 	"integration/manual":      {},
 	"integration/partition":   {foreign: []string{"golang.org/x/sys"}},
 	"integration/restarts":    {},
+	"integration/netns":       {own: []string{"integration/fixture", "internal/testkit/testbed"}, foreign: []string{"golang.org/x/sys"}},
+	"integration/chaos":       {own: []string{"integration/netns"}, foreign: []string{"github.com/anishathalye/porcupine"}},
 	"integration/soak":        {},
 	"integration/stress":      {foreign: []string{"golang.org/x/sys"}},
 }
