@@ -115,7 +115,7 @@ var rooms = map[string]room{
 	"integration/proxy":       {foreign: []string{"golang.org/x/sys"}},
 	"integration/versions":    {},
 	"integration/manual":      {},
-	"integration/partition":   {foreign: []string{"golang.org/x/sys"}},
+	"integration/partition":   {own: []string{"integration/netns"}},
 	"integration/restarts":    {},
 	"integration/netns":       {own: []string{"integration/fixture", "internal/testkit/testbed"}, foreign: []string{"golang.org/x/sys"}},
 	"integration/chaos":       {own: []string{"integration/netns"}, foreign: []string{"github.com/anishathalye/porcupine"}},
