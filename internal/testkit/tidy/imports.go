@@ -60,7 +60,7 @@ var rooms = map[string]room{
 	"internal/proxy":         {},
 	"internal/proxy/catalog": {pure: true, own: []string{"internal/resp", "internal/proxy/slots"}},
 	"internal/proxy/engine":  {own: []string{"replication", "internal/plural", "internal/syncrep", "guard", "internal/resp", "internal/proxy/catalog", "internal/proxy/slots", "internal/proxy/sockets"}, foreign: []string{"golang.org/x/sys"}},
-	"internal/proxy/proxyd": {own: []string{"internal/syncrep", "conf", "internal/filewatch", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/tlsconf", "internal/resp",
+	"internal/proxy/proxyd": {own: []string{"internal/plural", "internal/syncrep", "conf", "internal/filewatch", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/tlsconf", "internal/resp",
 		"internal/proxy/engine", "internal/proxy/sockets", "internal/web"}, foreign: []string{"github.com/prometheus/client_golang"}},
 	"internal/trace":     {own: coreRooms, foreign: []string{"github.com/hashicorp/go-msgpack/v2"}},
 	"internal/strerror":  {},
