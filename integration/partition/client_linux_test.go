@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -37,9 +38,9 @@ type client struct {
 }
 
 // start runs the client on a host until ctx ends; wait ends when it has.
-func (c *client) start(ctx context.Context, h *host, wait *sync.WaitGroup) {
+func (c *client) start(ctx context.Context, h *netns.Host, wait *sync.WaitGroup) {
 	wait.Go(func() {
-		h.within(func() { c.run(ctx) })
+		h.Within(func() { c.run(ctx) })
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -81,7 +82,7 @@ func clusterCuts() (all []clusterCut) {
 // clusterWorld is a Redis Cluster on hosts that can be cut off, and what is written to it.
 type clusterWorld struct {
 	*testbed.RedisCluster
-	net         *network
+	net         *netns.Network
 	bed         *testbed.Bed
 	load        *testbed.Load
 	nodeTimeout time.Duration
@@ -105,13 +106,13 @@ type clusterOutcome struct {
 func newClusterWorld(cut clusterCut) (*clusterWorld, error) {
 	w := &clusterWorld{nodeTimeout: cut.nodeTimeout}
 	var err error
-	if w.net, err = newNetwork(3); err != nil {
+	if w.net, err = netns.New(3); err != nil {
 		return w, err
 	}
 	if w.bed, err = testbed.New(fixture.Programs); err != nil {
 		return w, err
 	}
-	o := testbed.RedisClusterOptions{Layout: cut.layout, NodeTimeout: cut.nodeTimeout, Lines: cut.lines, Places: w.net.places()}
+	o := testbed.RedisClusterOptions{Layout: cut.layout, NodeTimeout: cut.nodeTimeout, Lines: cut.lines, Places: w.net.Places()}
 	if cut.settings != nil {
 		o.Kinds, o.DownAfter, o.SentinelLines = []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours}, downAfter, cut.settings
 	}
@@ -143,7 +144,7 @@ func (w *clusterWorld) close() error {
 	if w.bed != nil {
 		err = w.bed.Close()
 	}
-	w.net.close()
+	w.net.Close()
 	return err
 }
 
@@ -193,7 +194,7 @@ func playCluster(cut clusterCut) (out clusterOutcome, err error) {
 		return out, err
 	}
 	begin := time.Now()
-	if err := w.net.split(w.net.hosts[:cut.off], w.net.hosts[cut.off:]); err != nil {
+	if err := w.net.Split(w.net.Hosts[:cut.off], w.net.Hosts[cut.off:]); err != nil {
 		return out, err
 	}
 	for _, do := range []func(*clusterWorld) error{cut.behind, cut.command} {
@@ -218,7 +219,7 @@ func playCluster(cut clusterCut) (out clusterOutcome, err error) {
 		}
 	}
 	healed := time.Now()
-	if err := w.net.heal(); err != nil {
+	if err := w.net.Heal(); err != nil {
 		return out, err
 	}
 	if err := w.Settle(time.Minute); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -61,7 +62,7 @@ func play(s schedule, mix int, minReplicas bool) (out outcome, err error) {
 	end := func() { stop(); wait.Wait() }
 	defer end()
 
-	all := []string{w.homes["sentinel2"].sentinelAddr(), w.homes["sentinel3"].sentinelAddr(), w.homes["sentinel1"].sentinelAddr()}
+	all := []string{sentinelAddr(w.homes["sentinel2"]), sentinelAddr(w.homes["sentinel3"]), sentinelAddr(w.homes["sentinel1"])}
 	near, far := &client{key: "near", sentinels: reversed(all)}, &client{key: "far", sentinels: all}
 	near.start(ctx, w.a, &wait)
 	far.start(ctx, w.p, &wait)
@@ -115,7 +116,7 @@ func reversed(s []string) []string {
 // needs skips the test where something is missing.
 func needs(t *testing.T) {
 	t.Helper()
-	fixture.Needs(t, missing == "", missing)
+	netns.Needs(t)
 	fixture.NeedsRedis(t)
 	fixture.NeedsOriginal(t)
 }

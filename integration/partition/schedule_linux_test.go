@@ -2,7 +2,10 @@ package partition
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	"gosentinel/integration/netns"
 )
 
 // cutFor is how long the simple cuts last, and leaderCutFor those that hit a
@@ -28,13 +31,13 @@ func schedules() []schedule {
 		{"master cut off", false, func(w *world, _ time.Time) (string, error) { return w.during(cutFor, w.isolate(w.a)) }},
 		{"master cut off with a Sentinel", true, func(w *world, _ time.Time) (string, error) { return w.during(cutFor, w.isolate(w.a)) }},
 		{"master heard by nobody", true, func(w *world, _ time.Time) (string, error) {
-			return w.during(cutFor, w.net.cut([]*host{w.a}, w.net.rest(w.a)))
+			return w.during(cutFor, w.net.Cut([]*netns.Host{w.a}, w.net.Rest(w.a)))
 		}},
 		{"master hears nobody", true, func(w *world, _ time.Time) (string, error) {
-			return w.during(cutFor, w.net.cut(w.net.rest(w.a), []*host{w.a}))
+			return w.during(cutFor, w.net.Cut(w.net.Rest(w.a), []*netns.Host{w.a}))
 		}},
 		{"master and one replica's host apart", true, func(w *world, _ time.Time) (string, error) {
-			return w.during(cutFor, w.net.split([]*host{w.a}, []*host{w.b}))
+			return w.during(cutFor, w.net.Split([]*netns.Host{w.a}, []*netns.Host{w.b}))
 		}},
 		{"replica's host cut off", true, func(w *world, _ time.Time) (string, error) { return w.during(cutFor, w.isolate(w.c)) }},
 	}
@@ -59,7 +62,7 @@ func (w *world) during(d time.Duration, cut error) (string, error) {
 		return "", cut
 	}
 	<-time.After(d)
-	return "", w.net.heal()
+	return "", w.net.Heal()
 }
 
 // leaderCut cuts the master off, and then, when a Sentinel tells the event,
@@ -95,12 +98,12 @@ func healedAt(event string) func(*world, time.Time) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		return fmt.Sprintf("leader on %s", w.letter(w.homes[e.Node])), w.net.heal()
+		return fmt.Sprintf("leader on %s", w.letter(w.homes[e.Node])), w.net.Heal()
 	}
 }
 
 // letter is how the table calls a host.
-func (w *world) letter(h *host) string { return string("abcsp"[h.number-1]) }
+func (w *world) letter(h *netns.Host) string { return string("abcsp"[slices.Index(w.net.Hosts, h)]) }
 
 // reached is the last step of the failover that a Sentinel told in the moment
 // of the cut; a few milliseconds later it may have told more, to nobody.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -24,11 +25,11 @@ func TestClusterLosesHosts(t *testing.T) {
 func loseHosts(t *testing.T, sentinels ...testbed.Kind) {
 	t.Parallel()
 	const nodeTimeout = 2 * time.Second
-	net, err := newNetwork(3)
-	t.Cleanup(net.close)
+	net, err := netns.New(3)
+	t.Cleanup(net.Close)
 	require.NoError(t, err)
 	bed := fixture.Bed(t)
-	c, err := bed.RedisCluster(testbed.RedisClusterOptions{Apart: true, Places: net.places(), NodeTimeout: nodeTimeout, Kinds: sentinels})
+	c, err := bed.RedisCluster(testbed.RedisClusterOptions{Apart: true, Places: net.Places(), NodeTimeout: nodeTimeout, Kinds: sentinels})
 	t.Cleanup(c.Events.Close)
 	require.NoError(t, err)
 	require.NoError(t, c.Create(bed))
@@ -47,7 +48,7 @@ func loseHosts(t *testing.T, sentinels ...testbed.Kind) {
 		masters, err := c.Masters(h)
 		require.NoError(t, err)
 		require.Equal(t, loss.masters, masters)
-		require.NoError(t, net.hosts[loss.host].link("down"))
+		require.NoError(t, net.Hosts[loss.host].Link("down"))
 		died := time.Now()
 		h.Kill()
 		if masters == 2 && sentinels == nil {
@@ -56,7 +57,7 @@ func loseHosts(t *testing.T, sentinels ...testbed.Kind) {
 		}
 		require.NoError(t, app.Works(time.Minute))
 		t.Logf("a host with %d of 3 masters: all is written and read again after %d ms", masters, time.Since(died).Milliseconds())
-		require.NoError(t, net.hosts[loss.host].link("up"))
+		require.NoError(t, net.Hosts[loss.host].Link("up"))
 		require.NoError(t, h.Up(c.Events))
 		whole()
 	}

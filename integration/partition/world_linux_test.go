@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -41,24 +42,24 @@ type options struct {
 //	s  sentinel1, if it is not on a
 //	p  the far client
 type world struct {
-	net           *network
-	a, b, c, s, p *host
+	net           *netns.Network
+	a, b, c, s, p *netns.Host
 
 	bed     *testbed.Bed
 	cluster *testbed.Cluster
-	homes   map[string]*host // by the name of a Sentinel
+	homes   map[string]*netns.Host // by the name of a Sentinel
 }
 
 // newWorld makes a world and waits until it has settled. The caller calls
 // close in any case.
 func newWorld(o options) (*world, error) {
-	w := &world{homes: map[string]*host{}}
-	n, err := newNetwork(5)
+	w := &world{homes: map[string]*netns.Host{}}
+	n, err := netns.New(5)
 	w.net = n
 	if err != nil {
 		return w, err
 	}
-	w.a, w.b, w.c, w.s, w.p = n.hosts[0], n.hosts[1], n.hosts[2], n.hosts[3], n.hosts[4]
+	w.a, w.b, w.c, w.s, w.p = n.Hosts[0], n.Hosts[1], n.Hosts[2], n.Hosts[3], n.Hosts[4]
 	if w.bed, err = testbed.New(fixture.Programs); err != nil {
 		return w, err
 	}
@@ -78,8 +79,8 @@ func newWorld(o options) (*world, error) {
 }
 
 func (w *world) addRedis(minReplicas bool) error {
-	for i, h := range []*host{w.a, w.b, w.c} {
-		o := testbed.RedisOptions{Host: h.ip, Port: 6379, Wrapper: h.wrapper(), Lines: []string{
+	for i, h := range []*netns.Host{w.a, w.b, w.c} {
+		o := testbed.RedisOptions{Host: h.IP, Port: 6379, Wrapper: h.Wrapper(), Lines: []string{
 			"protected-mode no",
 			fmt.Sprintf("replica-priority %d", 10*(i+1)),
 		}}
@@ -103,11 +104,11 @@ func (w *world) addSentinels(o options) error {
 	if o.beside {
 		first = w.a
 	}
-	for i, h := range []*host{first, w.b, w.c} {
+	for i, h := range []*netns.Host{first, w.b, w.c} {
 		s, err := w.bed.Sentinel(fmt.Sprintf("sentinel%d", i+1), testbed.SentinelOptions{
-			Kind: o.kinds[i], Host: h.ip, Port: 26379, Wrapper: h.wrapper(),
+			Kind: o.kinds[i], Host: h.IP, Port: 26379, Wrapper: h.Wrapper(),
 			Lines: []string{
-				fmt.Sprintf("sentinel monitor %s %s 6379 2", masterName, w.a.ip),
+				fmt.Sprintf("sentinel monitor %s %s 6379 2", masterName, w.a.IP),
 				fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, downAfter.Milliseconds()),
 				fmt.Sprintf("sentinel failover-timeout %s %d", masterName, failoverTimeout.Milliseconds()),
 			},
@@ -134,13 +135,13 @@ func (w *world) close() error {
 		err = w.bed.Close()
 	}
 	if w.net != nil {
-		w.net.close()
+		w.net.Close()
 	}
 	return err
 }
 
 // isolate cuts hosts off from all others, both ways.
-func (w *world) isolate(hosts ...*host) error { return w.net.split(hosts, w.net.rest(hosts...)) }
+func (w *world) isolate(hosts ...*netns.Host) error { return w.net.Split(hosts, w.net.Rest(hosts...)) }
 
 // errNoEvent is what await gives when time is up.
 var errNoEvent = errors.New("no such event")
@@ -162,3 +163,6 @@ func (w *world) await(begin time.Time, name string, patience time.Duration) (tes
 		}
 	}
 }
+
+// sentinelAddr is where the Sentinel of a host listens.
+func sentinelAddr(h *netns.Host) string { return h.IP + ":26379" }

@@ -1,10 +1,9 @@
-package partition
+package netns
 
 import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -28,7 +27,7 @@ const insideVariable = "GOSENTINEL_TEST_NAMESPACES"
 // own, and returns its exit code. All its files are in one folder, which is
 // removed also after Ctrl-C.
 func again() (int, error) {
-	dir, err := os.MkdirTemp("", "gosentinel-partition-")
+	dir, err := os.MkdirTemp("", "gosentinel-netns-")
 	if err != nil {
 		return 1, err
 	}
@@ -81,25 +80,24 @@ func ip(args string) error {
 	return nil
 }
 
-// network is a bridge to which hosts are plugged. The test program stands on
+// Network is a bridge to which hosts are plugged. The test program stands on
 // the bridge itself, and no cut is between it and a host.
-type network struct {
+type Network struct {
 	number int
-	hosts  []*host
+	Hosts  []*Host
 
 	mu   sync.Mutex // guards missing and the cables of the hosts
-	gone map[[2]*host]bool
+	gone map[[2]*Host]bool
 }
 
 // networks counts those made by this program, so that no two are alike.
 var networks atomic.Int32
 
-// host is one network namespace.
-type host struct {
-	name   string // of its namespace
-	ip     string
-	mac    string
-	number int
+// Host is one network namespace.
+type Host struct {
+	name string // of its namespace
+	IP   string
+	mac  string
 
 	cable io.WriteCloser // lines for `ip -batch`, within the namespace
 	shell *exec.Cmd
@@ -108,9 +106,9 @@ type host struct {
 // nowhere is the hardware address of nobody.
 const nowhere = "02:00:00:00:00:ff"
 
-// newNetwork makes a bridge with that many hosts.
-func newNetwork(hosts int) (*network, error) {
-	n := &network{number: int(networks.Add(1)), gone: map[[2]*host]bool{}}
+// New makes a bridge with that many hosts.
+func New(hosts int) (*Network, error) {
+	n := &Network{number: int(networks.Add(1)), gone: map[[2]*Host]bool{}}
 	bridge := fmt.Sprintf("bridge%d", n.number)
 	if err := n.setup([]string{
 		"link add " + bridge + " type bridge",
@@ -124,14 +122,14 @@ func newNetwork(hosts int) (*network, error) {
 		if err != nil {
 			return n, err
 		}
-		n.hosts = append(n.hosts, h)
+		n.Hosts = append(n.Hosts, h)
 	}
 	return n, nil
 }
 
-func (n *network) address(host int) string { return fmt.Sprintf("10.77.%d.%d", n.number, host) }
+func (n *Network) address(host int) string { return fmt.Sprintf("10.77.%d.%d", n.number, host) }
 
-func (n *network) setup(lines []string) error {
+func (n *Network) setup(lines []string) error {
 	for _, l := range lines {
 		if err := ip(l); err != nil {
 			return err
@@ -141,19 +139,18 @@ func (n *network) setup(lines []string) error {
 }
 
 // plug adds a host.
-func (n *network) plug(bridge string, i int) (*host, error) {
-	h := &host{
-		name:   fmt.Sprintf("n%dh%d", n.number, i),
-		ip:     n.address(i),
-		mac:    fmt.Sprintf("02:00:00:00:%02x:%02x", n.number, i),
-		number: i,
+func (n *Network) plug(bridge string, i int) (*Host, error) {
+	h := &Host{
+		name: fmt.Sprintf("n%dh%d", n.number, i),
+		IP:   n.address(i),
+		mac:  fmt.Sprintf("02:00:00:00:%02x:%02x", n.number, i),
 	}
 	end := "v" + h.name
 	if err := n.setup([]string{
 		"netns add " + h.name,
 		fmt.Sprintf("link add %s type veth peer name eth0 address %s netns %s", end, h.mac, h.name),
 		fmt.Sprintf("link set %s master %s up", end, bridge),
-		fmt.Sprintf("-n %s addr add %s/24 dev eth0", h.name, h.ip),
+		fmt.Sprintf("-n %s addr add %s/24 dev eth0", h.name, h.IP),
 		fmt.Sprintf("-n %s link set eth0 up", h.name),
 		fmt.Sprintf("-n %s link set lo up", h.name),
 	}); err != nil {
@@ -169,39 +166,39 @@ func (n *network) plug(bridge string, i int) (*host, error) {
 	return h, h.shell.Start()
 }
 
-// cut loses every packet from a host of one list to a host of the other. With
+// Cut loses every packet from a host of one list to a host of the other. With
 // nothing before, it takes effect within a millisecond, silently: senders get
 // no error.
-func (n *network) cut(from, to []*host) error { return n.set(from, to, true) }
+func (n *Network) Cut(from, to []*Host) error { return n.set(from, to, true) }
 
-// split cuts both ways.
-func (n *network) split(a, b []*host) error {
-	if err := n.cut(a, b); err != nil {
+// Split cuts both ways.
+func (n *Network) Split(a, b []*Host) error {
+	if err := n.Cut(a, b); err != nil {
 		return err
 	}
-	return n.cut(b, a)
+	return n.Cut(b, a)
 }
 
-// heal ends all cuts.
-func (n *network) heal() error { return n.set(n.hosts, n.hosts, false) }
+// Heal ends all cuts.
+func (n *Network) Heal() error { return n.set(n.Hosts, n.Hosts, false) }
 
 // set has every host of from send what is for a host of to into the void, or
 // to it again: a neighbour's hardware address decides.
-func (n *network) set(from, to []*host, gone bool) error {
+func (n *Network) set(from, to []*Host, gone bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, a := range from {
 		var lines strings.Builder
 		for _, b := range to {
-			if a == b || n.gone[[2]*host{a, b}] == gone {
+			if a == b || n.gone[[2]*Host{a, b}] == gone {
 				continue
 			}
-			n.gone[[2]*host{a, b}] = gone
+			n.gone[[2]*Host{a, b}] = gone
 			mac := b.mac
 			if gone {
 				mac = nowhere
 			}
-			fmt.Fprintf(&lines, "neigh replace %s lladdr %s dev eth0 nud permanent\n", b.ip, mac)
+			fmt.Fprintf(&lines, "neigh replace %s lladdr %s dev eth0 nud permanent\n", b.IP, mac)
 		}
 		if _, err := io.WriteString(a.cable, lines.String()); err != nil {
 			return fmt.Errorf("cut at %s: %w", a.name, err)
@@ -210,11 +207,11 @@ func (n *network) set(from, to []*host, gone bool) error {
 	return nil
 }
 
-// rest are the hosts of the network but those.
-func (n *network) rest(but ...*host) []*host {
-	var out []*host
+// Rest are the hosts of the network but those.
+func (n *Network) Rest(but ...*Host) []*Host {
+	var out []*Host
 next:
-	for _, h := range n.hosts {
+	for _, h := range n.Hosts {
 		for _, b := range but {
 			if h == b {
 				continue next
@@ -225,9 +222,9 @@ next:
 	return out
 }
 
-// close removes everything.
-func (n *network) close() {
-	for _, h := range n.hosts {
+// Close removes everything.
+func (n *Network) Close() {
+	for _, h := range n.Hosts {
 		h.cable.Close()
 		h.shell.Wait()
 		ip("netns del " + h.name)
@@ -235,9 +232,9 @@ func (n *network) close() {
 	ip(fmt.Sprintf("link del bridge%d", n.number))
 }
 
-// within runs f on a thread that is in the host's namespace: sockets that it
+// Within runs f on a thread that is in the host's namespace: sockets that it
 // makes are the host's.
-func (h *host) within(f func()) error {
+func (h *Host) Within(f func()) error {
 	result := make(chan error)
 	go func() {
 		runtime.LockOSThread() // and never unlocked: the thread ends with us
@@ -256,19 +253,16 @@ func (h *host) within(f func()) error {
 	return <-result
 }
 
-// link sets the host's port of the bridge "down", so that nobody reaches it, not even the test program, or "up".
-func (h *host) link(state string) error { return ip("link set v" + h.name + " " + state) }
+// Link sets the host's port of the bridge "down", so that nobody reaches it, not even the test program, or "up".
+func (h *Host) Link(state string) error { return ip("link set v" + h.name + " " + state) }
 
-// places are the hosts, for a Redis Cluster.
-func (n *network) places() (all []testbed.Place) {
-	for _, h := range n.hosts {
-		all = append(all, testbed.Place{IP: h.ip, Wrapper: h.wrapper()})
+// Places are the hosts, for a Redis Cluster.
+func (n *Network) Places() (all []testbed.Place) {
+	for _, h := range n.Hosts {
+		all = append(all, testbed.Place{IP: h.IP, Wrapper: h.Wrapper()})
 	}
 	return all
 }
 
-// wrapper is the command that runs a program on the host.
-func (h *host) wrapper() []string { return []string{"ip", "netns", "exec", h.name} }
-
-// sentinelAddr is where the Sentinel of a host listens.
-func (h *host) sentinelAddr() string { return net.JoinHostPort(h.ip, "26379") }
+// Wrapper is the command that runs a program on the host.
+func (h *Host) Wrapper() []string { return []string{"ip", "netns", "exec", h.name} }
