@@ -22,7 +22,7 @@ import (
 var (
 	totalFaults = flag.Int("faults", 0, "run random schedules with at least this many faults in total")
 	firstSeed   = flag.Uint64("seed", 0, "seed of the random schedules; 0 takes the time")
-	logDir      = flag.String("logs", "", "absolute directory in which to keep the logs of failed groups")
+	logDir      = flag.String("logs", "", "absolute directory in which to keep the logs of each group")
 )
 
 func TestMain(m *testing.M) { os.Exit(netns.Main(m)) }

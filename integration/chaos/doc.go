@@ -10,5 +10,5 @@
 //
 //	-faults N   inject at least N faults in total
 //	-seed N     repeat the random choices of an earlier run; timing still varies
-//	-logs DIR   keep the logs of failed groups in this absolute directory
+//	-logs DIR   keep the logs and the journal of each group in this absolute directory
 package chaos

@@ -63,7 +63,7 @@ func newGroup(t *testing.T, programs testbed.Programs, k int, seed uint64) *grou
 	t.Cleanup(g.net.Close)
 	require.NoError(t, err)
 	g.bed = fixture.BedOf(t, programs)
-	t.Cleanup(g.reportFailure)
+	t.Cleanup(g.report)
 	g.startServers(g.net.Hosts[:servers])
 	g.startSentinels(g.net.Hosts[servers : servers+3])
 	g.startProxies(g.net.Hosts[servers+3:])
@@ -226,14 +226,14 @@ func (g *group) note(format string, args ...any) {
 	g.journal = append(g.journal, time.Now().Format(clockFormat)+" "+fmt.Sprintf(format, args...))
 }
 
-// reportFailure prints the last faults of a failed test, and saves the logs if -logs is set.
-func (g *group) reportFailure() {
-	if !g.t.Failed() {
-		return
+// report prints the last faults of a failed test, and saves the logs if -logs is set.
+func (g *group) report() {
+	if g.t.Failed() {
+		g.t.Log("last steps:\n" + strings.Join(g.journal[max(0, len(g.journal)-40):], "\n"))
 	}
-	g.t.Log("last steps:\n" + strings.Join(g.journal[max(0, len(g.journal)-40):], "\n"))
 	if *logDir != "" {
 		dir := filepath.Join(*logDir, strings.ReplaceAll(g.t.Name(), "/", "-"))
+		assert.NoError(g.t, os.RemoveAll(dir))
 		assert.NoError(g.t, os.CopyFS(dir, os.DirFS(g.bed.Dir)))
 		assert.NoError(g.t, os.WriteFile(filepath.Join(dir, "journal"), []byte(strings.Join(g.journal, "\n")+"\n"), 0o644))
 	}
