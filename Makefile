@@ -297,6 +297,12 @@ soak: servers ## random faults on real processes under load and -race for MINUTE
 stress: servers ## run the stress tests at full size and print their measurements
 	go test -C integration -count=1 -timeout 30m -v ./stress -args -full
 
+FAULTS := 540
+.PHONY: chaos
+chaos: servers ## check synchronous mode under FAULTS=540 random faults on Redis 7.0, Redis 8 and Valkey 9; SEED=42 repeats a run
+	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
+		go test -C integration -count=1 -timeout 0 -parallel 13 -v ./chaos -args -faults $(FAULTS) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos"
+
 .PHONY: partitions
 partitions: build servers ## compare gosentinel with Redis Sentinel in every network partition and print a table
 	go test -C integration -count=1 -timeout 60m -v ./partition -run 'Table$$' -args -all
