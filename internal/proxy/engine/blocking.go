@@ -75,11 +75,12 @@ func (c *conn) blocked() *request {
 }
 
 // interrupted continues a blocking command that ended without a result because of a failover.
-// One with a timeout returns early, since sending it again could double its duration.
+// One with a timeout returns early, since sending it again could double its duration. In
+// synchronous mode it is sent again anyway: a null reply would claim that the key was empty.
 //
-// Rule: P-44.
+// Rule: P-44, SY-3.
 func (s *session) interrupted(r *request) {
-	if r.blocks != blocksForever {
+	if again := r.blocks == blocksForever || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil; !again {
 		r.complete(s.nullArray())
 		return
 	}
