@@ -93,7 +93,7 @@ var defects = []defect{
 	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
 		{"sentinel/detect_sdown.go", "\t\tc.askAnew(i)\n\t\tc.event(", "\t\tc.event("},
 		{"sentinel/link_ping.go", "if pong && l.unwell {", "if false {"},
-		{"sentinel/info.go", "if i.infoError || i.infoAt == never {", "if false {"},
+		{"sentinel/info.go", "if i.infoError || i.infoAt == never || ", "if "},
 		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() {", "if m.sdown || m.isNode() {"},
 	}},
 	{name: "a promotion is judged by the reply", transcript: "no-multi.txt", shows: `aborted: it replied ERR EXEC`, edits: []edit{
@@ -286,7 +286,7 @@ var defects = []defect{
 		{"sentinel/failover_prepare.go", `m.rename("FAILOVER"), "TIMEOUT", "0")`, `m.rename("FAILOVER"), "ABORT")`},
 	}},
 	{name: "no order lies in wait", transcript: "hang.txt", shows: `slave 10.0.0.1:6379 .* new reported role is master`, edits: []edit{
-		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() {", "if m.sdown || !m.connected() || m.isNode() {"},
+		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() || ", "if m.sdown || !m.connected() || m.isNode() || "},
 	}},
 	{name: "timeouts count as refusals", transcript: "refused-after.txt", shows: `\+[34]\d\.\d+s \+sdown master`, edits: []edit{
 		{"sentinel/link_refusal.go", "	if !refused {", "	if false {"},
@@ -310,7 +310,7 @@ var defects = []defect{
 		{"sentinel/hello_signed.go", "	if !good {", "	if false {"},
 	}},
 	{name: "who is never to be promoted is the last choice", transcript: "candidates.txt", shows: `10.0.0.2:6379: (eligible|would be promoted)`, edits: []edit{
-		{"sentinel/failover_select.go", "case r.candidacy() == notPreferred:", "case false:"},
+		{"sentinel/failover_select.go", "case c.candidacy(r) == notPreferred:", "case false:"},
 	}},
 	{name: "a lease is granted after the vote", rule: "I-40", proxies: true, first: 54, edits: []edit{
 		{"sentinel/lease.go", "o.leases != nil && len(o.leases.votes) > 0 || o.ballot.Unfinished(o.configEpoch)", "o.leases != nil && len(o.leases.votes) > 0"},
@@ -365,7 +365,7 @@ var defects = []defect{
 		{"guard/observe.go", "case s.shows.runID == \"\" && !g.promises(s):", "case false:"},
 	}},
 	{name: "an unfinished vote ends leases for good", rule: "I-44", proxies: true, edits: []edit{
-		{"sentinel/elect_confirm.go", "	if !c.unconfirmed(m) || ", "	if true || "},
+		{"sentinel/elect_confirm.go", "	if c.unconfirmed(m) {", "	if false {"},
 	}},
 	{name: "a replica that discarded its data is promoted", ci: true, transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
 		{"replication/evidence.go", "case r.discarded:", "case false:"},
