@@ -114,6 +114,7 @@ var rooms = map[string]room{
 	"integration/conformance": {},
 	"integration/proxy":       {foreign: []string{"golang.org/x/sys"}},
 	"integration/versions":    {},
+	"integration/synchronous": {},
 	"integration/manual":      {},
 	"integration/partition":   {own: []string{"integration/netns"}},
 	"integration/restarts":    {},
