@@ -149,7 +149,7 @@ func Describe(v Values, state State, name string) []Setting {
 	}
 	state.eachSubject(func(subject settingKey, scope Scope, set *Options) {
 		for i := range options {
-			if o := &options[i]; (name == "" || name == subject.owner) && o.IsOf(scope) && o.isSetting() {
+			if o := &options[i]; (name == "" || name == subject.owner) && o.IsOf(scope) && o.IsSetting() {
 				d.option(subject.with(o.Name), o, set, entries[subject.with(o.Name)])
 			}
 		}

@@ -158,7 +158,7 @@ var options = []Option{
 		field: delay(func(o *Options) *time.Duration { return &o.RefusedAfter }, 50*time.Millisecond)},
 	{Name: SyncReplicasOption, Values: 1, Of: OfMasters,
 		field: number[int]{at: func(o *Options) *int { return &o.SyncReplicas }, unit: 1, high: syncrep.MaxReplicas}},
-	{Name: "gosentinel-sync-record", Values: 1, Of: OfMasters, form: setLine,
+	{Name: syncRecordOption, Values: 1, Of: OfMasters, form: setLine,
 		field: syncRecord{oneWord[string]{func(o *Options) *string { return &o.SyncRecord }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},

@@ -2,6 +2,8 @@ package conf
 
 import "gosentinel/internal/syncrep"
 
+const syncRecordOption = ownOption + "sync-record"
+
 // syncRecord is learned state, which only the Sentinels' elections change.
 type syncRecord struct{ oneWord[string] }
 
@@ -13,3 +15,12 @@ func (f syncRecord) load(r *optionReader, values []string) string {
 }
 
 func (syncRecord) Set(_ *Options, values []string) (bad string, ok bool) { return values[0], false }
+
+// keepLaterSyncRecord takes the saved record unless the config file has a newer one. Both have
+// been validated.
+func (o *Options) keepLaterSyncRecord(saved *Options) {
+	own, _ := syncrep.Parse(o.SyncRecord)
+	if other, _ := syncrep.Parse(saved.SyncRecord); other.Epoch >= own.Epoch {
+		o.SyncRecord = saved.SyncRecord
+	}
+}

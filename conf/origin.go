@@ -141,8 +141,11 @@ func (g *runtimeGlobal) value(s *State) string {
 
 func asWord(s string) string { return string(resp.AppendWord(nil, s)) }
 
-// isSetting is false for maintenance, which Sentinels learn from each other.
-func (o *Option) isSetting() bool { return o.Name != ownOption+"maintenance" }
+// IsSetting is false for what Sentinels learn from each other: maintenance and the record of
+// synchronous mode. SENTINEL SET cannot change those.
+func (o *Option) IsSetting() bool {
+	return o.Name != ownOption+"maintenance" && o.Name != syncRecordOption
+}
 
 // lineValues returns the values of each line of the option, none at its default.
 func (o *Option) lineValues(set *Options) []string {
@@ -188,7 +191,7 @@ func effective(s *State, users []string) layer {
 	}
 	s.eachSubject(func(subject settingKey, scope Scope, set *Options) {
 		for i := range options {
-			if o := &options[i]; o.IsOf(scope) && o.isSetting() {
+			if o := &options[i]; o.IsOf(scope) && o.IsSetting() {
 				all.addOption(subject.with(o.Name), o, set)
 			}
 		}
@@ -234,7 +237,7 @@ func (l *loader) keyOf(line sentinelLine) (settingKey, bool) {
 	if l.clusters[line.of] != nil {
 		kind, scope = ofCluster, OfClusters
 	}
-	if o == nil || !o.IsOf(scope) || !o.isSetting() {
+	if o == nil || !o.IsOf(scope) || !o.IsSetting() {
 		return settingKey{}, false
 	}
 	return settingKey{kind: kind, name: o.Name, owner: line.of}, true

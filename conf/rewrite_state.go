@@ -38,11 +38,11 @@ func (r *rewriter) stateFile(s *State, o *origins, users []string) {
 	for _, m := range s.Masters {
 		r.monitor("", m, m.Quorum)
 		r.known("", m)
-		r.maintenance(OfMasters, m.Name, &m.Options)
+		r.learnedOptions(OfMasters, m.Name, &m.Options)
 	}
 	for _, c := range s.Clusters {
 		r.seeds(c)
-		r.maintenance(OfClusters, c.Name, &c.Options)
+		r.learnedOptions(OfClusters, c.Name, &c.Options)
 		r.shards(c)
 	}
 	r.sub("current-epoch", true).uint(s.CurrentEpoch).end()
@@ -127,10 +127,14 @@ func (r *rewriter) basis(k settingKey, digest string) {
 	r.place(basisSlot, basisPrefix+digest+joinWords(words), true)
 }
 
-func (r *rewriter) maintenance(kind Scope, name string, set *Options) {
-	o := FindOption(ownOption + "maintenance")
-	for _, values := range o.lineValues(set) {
-		r.option(o, kind, name).words(values).end()
+// learnedOptions places the lines of the options that are not settings.
+func (r *rewriter) learnedOptions(kind Scope, name string, set *Options) {
+	for i := range options {
+		if o := &options[i]; !o.IsSetting() {
+			for _, values := range o.lineValues(set) {
+				r.option(o, kind, name).words(values).end()
+			}
+		}
 	}
 }
 

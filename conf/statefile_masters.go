@@ -110,15 +110,18 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 	// A vote must never be forgotten, whichever address applies.
 	m.LeaderEpoch, m.HasLeaderEpoch = max(m.LeaderEpoch, saved.LeaderEpoch), m.HasLeaderEpoch || saved.HasLeaderEpoch
 	m.keepLaterMaintenance(&saved.Options)
+	m.keepLaterSyncRecord(&saved.Options)
 	if m.ConfigEpoch > s.cfg.State.CurrentEpoch {
 		l.discard("Using the config file's address " + addressList(m.Addr) + " for master '" + m.Name + "': its config-epoch is newer than the state file")
 		return
 	}
 	// Without its peers, the Sentinel would consider itself a majority.
 	m.Sentinels = saved.Sentinels
-	if !l.movesMaster(s, k, m.Addr, saved) {
-		m.Addr, m.ConfigEpoch, m.Replicas = saved.Addr, saved.ConfigEpoch, saved.Replicas
+	if l.movesMaster(s, k, m.Addr, saved) {
+		m.SyncRecord = "" // its members belong to the old group
+		return
 	}
+	m.Addr, m.ConfigEpoch, m.Replicas = saved.Addr, saved.ConfigEpoch, saved.Replicas
 }
 
 // movesMaster decides whether the configured address replaces the learned one. It does so
