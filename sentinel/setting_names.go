@@ -64,7 +64,7 @@ func (c *Core) resolveSettingName(host string, since time.Duration) {
 // settingNameResolved records the result of a lookup, and re-evaluates the masters whose choice of a replica depends on it.
 func (c *Core) settingNameResolved(n *hostName, ips []string) {
 	if len(ips) > 0 {
-		n.latest = ips
+		n.latest = slices.Clone(ips) // a recording cannot hold slices that share memory
 	}
 	for _, m := range n.candidateOf {
 		if m.gone {
