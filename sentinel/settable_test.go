@@ -102,11 +102,13 @@ func allSettable() []settable {
 	}}
 	for _, o := range conf.AllOptions() {
 		for _, name := range []string{o.Name, o.Alias} {
-			if o.Values != 1 || name == "" || name == "quorum" || !o.IsOf(conf.OfMasters) { // the quorum is in the line of monitor
+			if o.Values != 1 || name == "" || name == "quorum" || !o.IsOf(conf.OfMasters) || !o.IsSetting() { // the quorum is in the line of monitor
 				continue
 			}
 			s := option(name)
 			switch name {
+			case conf.SyncReplicasOption: // SENTINEL SET also counts the replicas, and there are none
+				s.fileOnly = func(v string) bool { k, err := strconv.Atoi(v); return err == nil && k >= 1 && k <= 31 }
 			case "parallel-syncs":
 				s.fileOnly = func(v string) bool { return strings.Trim(v, "+0") == "" || v[0] == '-' }
 			case "down-after-milliseconds", "failover-timeout", "master-reboot-down-after-period", "primary-reboot-down-after-period":

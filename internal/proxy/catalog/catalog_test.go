@@ -73,9 +73,9 @@ func TestFlags(t *testing.T) {
 		for text, want := range map[string]Flags{
 			"get": ReadOnly, "set": Write, "httl": ReadOnly, "pfcount": ReadOnly | MayReplicate, "publish": Keyless,
 			"blpop": Blocking | Write, "xread": ReadOnly | Blocking, "wait": Keyless, "waitaof": Keyless,
-			"eval": Script, "fcall_ro": Script | ReadOnly, "script load": Keyless, "script kill": Keyless | ReadOnly,
-			"ping": Keyless | ReadOnly, "xgroup help": Keyless | ReadOnly, "object encoding": ReadOnly, "memory usage": ReadOnly,
-			"config get": Keyless | ReadOnly | Admin, "config set": Keyless | Admin, "save": Keyless | Admin | NoMulti,
+			"eval": Script, "fcall_ro": Script | ReadOnly, "script load": Keyless, "script kill": Keyless | ReadOnly | NoData,
+			"ping": Keyless | ReadOnly | NoData, "xgroup help": Keyless | ReadOnly | NoData, "object encoding": ReadOnly, "memory usage": ReadOnly,
+			"config get": Keyless | ReadOnly | Admin | NoData, "config set": Keyless | Admin, "save": Keyless | Admin | NoMulti,
 			"client": Keyless | Container, "memory": Keyless | Container, "client setname": Keyless,
 			"debug": Keyless | Admin | ConnectionState, "vsim": ReadOnly | Module,
 		} {
