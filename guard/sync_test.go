@@ -1,0 +1,77 @@
+package guard
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/resp"
+)
+
+var recorded = Sync{On: true, Record: "record"}
+
+// toldSync has sources answer their last request, of three voters.
+func (p *proxy) toldSync(r Route, granted time.Duration, mode Sync, sources ...string) {
+	for _, s := range sources {
+		p.step(Told{Source: s, Serial: p.serial[s], Route: r, Granted: granted, Voters: 3, Sync: mode})
+	}
+}
+
+// Rule: SY-7.
+func TestOnlyLeasesWithTheRecordCount(t *testing.T) {
+	p := newProxy(t, "a b c")
+	p.toldSync(old, length, Sync{}, "a")
+	p.toldSync(old, length, recorded, "b")
+	require.Zero(t, p.lease.Until)
+	require.Equal(t, recorded, p.lease.Sync)
+	p.toldSync(old, length, recorded, "c")
+	require.True(t, p.lease.Sends)
+	require.Equal(t, recorded, p.lease.Sync)
+}
+
+// Rule: SY-7.
+func TestAsynchronousLeaseRunsOut(t *testing.T) {
+	p := newProxy(t, "a b c")
+	p.told(old, length, "a", "b")
+	until, activating := p.lease.Until, Sync{On: true, Reason: "too few replicas"}
+	p.toldSync(old, 0, activating, "c")
+	require.Equal(t, until, p.lease.Until)
+	require.False(t, p.lease.Sync.On, "writes in flight get their replies")
+	for range 5 {
+		p.wait(length / 4)
+		p.toldSync(old, length, Sync{}, "a", "b")
+	}
+	require.Zero(t, p.lease.Until, "one Sentinel is enough to end the renewals")
+	require.Equal(t, activating, p.lease.Sync)
+}
+
+// Rule: SY-7.
+func TestModeEndsOnlyInALaterEpoch(t *testing.T) {
+	p := newProxy(t, "a b c")
+	p.toldSync(old, length, recorded, "a", "b", "c")
+	p.wait(2 * tellKept)
+	require.Equal(t, recorded, p.lease.Sync, "no Sentinel responds")
+
+	p.step(Wanted{})
+	p.toldSync(old, length, Sync{}, "a", "b", "c")
+	require.Zero(t, p.lease.Until, "the Sentinels have lost the record")
+
+	p.wait(length / 4)
+	p.toldSync(new, length, Sync{}, "a")
+	require.Equal(t, Sync{On: true}, p.lease.Sync, "one Sentinel is not enough, and the record is outdated")
+	p.toldSync(new, length, Sync{}, "b")
+	p.wait(length / 4)
+	p.toldSync(new, length, Sync{}, "a", "b")
+	require.True(t, p.lease.Sends)
+	require.Zero(t, p.lease.Sync)
+}
+
+// Rule: SY-7.
+func TestAnswerWithSyncFields(t *testing.T) {
+	row := []resp.Value{resp.Str("mm"), resp.Str("10.0.0.1"), resp.Int(6379), resp.Int(4), resp.Int(250), resp.Int(3), resp.Str("")}
+	want := Told{Source: "a", Serial: 1, Route: old, Granted: length, Voters: 3}
+	require.Equal(t, want, Answer("a", 1, resp.List(resp.List(row...))))
+	want.Sync = Sync{true, "record", "reason"}
+	require.Equal(t, want, Answer("a", 1, resp.List(resp.List(append(row, resp.Str("record"), resp.Str("reason"))...))))
+}

@@ -1,0 +1,122 @@
+package syncrep
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/replication"
+)
+
+// Rule: SY-1.
+func TestTarget(t *testing.T) {
+	lowered := Setting{Lowered: true}
+	for _, c := range []struct {
+		name     string
+		settings []Setting
+		want     int
+	}{
+		{"one Sentinel raises it", []Setting{{Replicas: 2}}, 2},
+		{"the highest wins", []Setting{lowered, lowered, {Replicas: 1}}, 1},
+		{"all respond", []Setting{{}, {}, {}}, 0},
+		{"one does not respond", []Setting{{}, {}}, 1},
+		{"a minority has lowered it", []Setting{lowered, {}}, 1},
+		{"a majority has lowered it", []Setting{lowered, lowered}, 0},
+	} {
+		require.Equal(t, c.want, Target(1, c.settings, 3), c.name)
+	}
+}
+
+// Rule: SY-8.
+func TestPropose(t *testing.T) {
+	three, four := record(3, 1).Members, record(4, 1).Members
+	for name, c := range map[string]struct {
+		change    func(s []Server)
+		forgotten []replication.Addr
+		want      []Member
+	}{
+		"a replica joins":     {func([]Server) {}, nil, four},
+		"its link is down":    {func(s []Server) { s[3].Info.LinkUp = false }, nil, three},
+		"it is not online":    {func(s []Server) { s[0].Info.Replicas[2].Online = false }, nil, three},
+		"it has other data":   {func(s []Server) { s[3].Info.ReplID = "other" }, nil, three},
+		"it has priority 0":   {func(s []Server) { s[3].Info.Priority = 0 }, nil, three},
+		"it is excluded":      {func(s []Server) { s[3].Excluded = true }, nil, three},
+		"a member is down":    {func(s []Server) { s[1].Info = nil }, nil, four},
+		"a member leaves":     {func(s []Server) { s[1].Info.Priority = 0 }, nil, []Member{member(0), member(2), member(3)}},
+		"a member rejoins":    {func(s []Server) { s[3].Info, s[2].Info.RunID = nil, "new" }, nil, []Member{member(0), member(1), {addr(2), "new"}}},
+		"k replicas remain":   {func(s []Server) { s[3].Info = nil }, []replication.Addr{addr(1), addr(2)}, three[:2]},
+		"a process has moved": {func(s []Server) { s[2].Info, s[3].Info.RunID, s[0].Info.Replicas[1].Online = nil, "run2", false }, nil, []Member{member(0), member(1), {addr(3), "run2"}}},
+	} {
+		r, servers := record(3, 1), group(10, 10, 10, 10)
+		c.change(servers)
+		next := r.Propose(1, servers, c.forgotten)
+		require.Equal(t, c.want, next.Members, name)
+		require.Equal(t, record(3, 1), r, "the old record is unchanged")
+	}
+	var none Record
+	first, want := none.Propose(2, group(10, 10, 10), nil), record(3, 2)
+	require.True(t, first.SameContent(&want))
+	require.Zero(t, want.Propose(0, group(10, 10, 10), nil))
+}
+
+// Rule: SY-8.
+func TestCovered(t *testing.T) {
+	one, two, servers := record(3, 1), record(3, 2), group(30, 20, 10, 30)
+	require.True(t, one.Covered(servers, 20))
+	require.False(t, one.Covered(servers, 21), "neither the master nor another replica counts")
+	require.True(t, two.Covered(servers, 10))
+	require.False(t, two.Covered(servers, 11))
+	servers[1].Info.LinkUp = false
+	require.False(t, one.Covered(servers, 20))
+}
+
+// restarted returns three members that have restarted as replicas with snapshots at the given offsets.
+func restarted(offsets ...int64) []Server {
+	servers := group(offsets...)
+	for _, s := range servers {
+		s.Info.RunID, s.Info.Role, s.Info.LinkUp, s.Info.LinkDown = "new"+s.Info.RunID, replication.Replica, false, -1
+	}
+	return servers
+}
+
+// Rule: SY-10, SY-11.
+func TestRecover(t *testing.T) {
+	fromLog := func(s Server) { s.Info.ReplID, s.Info.AOFSize = "random"+s.Info.RunID, 1 }
+	empty := func(s Server) { s.Info.ReplID, s.Info.Empty = "random"+s.Info.RunID, true }
+	for name, c := range map[string]struct {
+		change   func(s []Server)
+		server   int
+		recovery Recovery
+	}{
+		"the newest snapshot":         {func([]Server) {}, 2, ColdStart},
+		"a member is down":            {func(s []Server) { s[1].Info = nil }, -1, NoRecovery},
+		"a member has not restarted":  {func(s []Server) { s[1].Info.RunID = "run1" }, -1, NoRecovery},
+		"the master's log":            {func(s []Server) { fromLog(s[0]); fromLog(s[1]) }, 0, ColdStart},
+		"the only member with keys":   {func(s []Server) { empty(s[0]); fromLog(s[1]); empty(s[2]) }, 1, ColdStart},
+		"two logs cannot be compared": {func(s []Server) { empty(s[0]); fromLog(s[1]); fromLog(s[2]) }, -1, NoRecovery},
+		"all are empty":               {func(s []Server) { empty(s[0]); empty(s[1]); empty(s[2]) }, 0, ColdStart},
+		"appendfsync always":          {func(s []Server) { s[0].Durable, s[1].Info = true, nil }, 0, DurableMaster},
+		"but its file is gone":        {func(s []Server) { s[0].Durable, s[1].Info = true, nil; empty(s[0]) }, -1, NoRecovery},
+		"but it has synced since":     {func(s []Server) { s[0].Durable, s[0].Info.LinkUp, s[1].Info = true, true, nil }, -1, NoRecovery},
+		"the replicas are a quorum":   {func(s []Server) { s[0].Durable, s[1].Info.RunID, s[2].Info.RunID = true, "run1", "run2" }, -1, NoRecovery},
+	} {
+		r, servers := record(3, 1), restarted(10, 20, 30)
+		c.change(servers)
+		a := r.Assess(servers)
+		server, recovery := r.Recover(&a, servers)
+		require.Equal(t, c.server, server, name)
+		require.Equal(t, c.recovery, recovery, name)
+	}
+}
+
+// Rule: SY-12.
+func TestLeastLoss(t *testing.T) {
+	r, servers := record(3, 1), group(-1, 20, 10, 99)
+	servers[3].Info.ReplID, servers[3].Info.Keys = "other", 5
+	all := func(int) bool { return true }
+	require.Equal(t, 1, r.LeastLoss(servers, all))
+	require.Equal(t, 2, r.LeastLoss(servers, func(k int) bool { return k != 1 }))
+	servers[1].Info.Loading, servers[2].Info.ReplID, servers[2].Info.Keys = true, "other", 6
+	require.Equal(t, 2, r.LeastLoss(servers, all), "outside the history, the number of keys decides")
+	require.Equal(t, -1, r.LeastLoss(servers[:2], all))
+}
