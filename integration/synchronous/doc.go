@@ -1,0 +1,2 @@
+// Package synchronous tests synchronous mode with real servers, Sentinels and proxies.
+package synchronous
