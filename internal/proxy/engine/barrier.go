@@ -95,10 +95,19 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 		r.complete(errorReply(b.problem + "; command not executed"))
 		return false
 	default:
-		b.wanted = true
+		if b.wanted = true; !known {
+			s.allowBarrier()
+		}
 	}
 	s.wait(r, u)
 	return false
+}
+
+// allowBarrier starts the hold time, and makes it long enough for a barrier of a healthy group.
+func (s *session) allowBarrier() {
+	if s.deadline == 0 {
+		s.deadline = s.worker.now + max(time.Duration(s.worker.engine.hold.Load()), stalledAfter)
+	}
 }
 
 // barrierCovers reports whether a reply has passed its barrier, under a lease that is still valid.
@@ -111,6 +120,7 @@ func (s *session) barrierCovers(r *request) bool {
 	if r.barrier == 0 { // a large reply has begun to arrive, or the mode has just been turned on
 		r.barrier = b.await()
 	}
+	s.allowBarrier()
 	switch confirmed := r.barrier <= b.confirmed; {
 	case confirmed && u.leased():
 		s.deadline = 0
@@ -218,16 +228,24 @@ func (u *upstream) runBarrier() {
 // connectBarrier reports whether the barrier's connection is ready, and opens it if necessary.
 func (u *upstream) connectBarrier() bool {
 	b := &u.barrier
+	// A login that works is kept after a reload, because the server may not know the new one yet.
+	if b.conn != nil && b.permanent && b.conn.pool.identity != u.Sync.identity() {
+		b.conn.close()
+		b.conn = nil
+	}
 	if b.conn == nil {
-		var as identity
-		if u.Sync.User != "" {
-			as.login = string(resp.AppendCommand(nil, "AUTH", u.Sync.User, u.Sync.Password))
-		} else if u.Sync.Password != "" {
-			as.login = string(resp.AppendCommand(nil, "AUTH", u.Sync.Password))
-		}
-		b.conn = u.poolFor(as).open(barrierLane, false)
+		b.conn = u.poolFor(u.Sync.identity()).open(barrierLane, false)
 	}
 	return b.conn != nil && b.conn.ready()
+}
+
+func (s *Sync) identity() (as identity) {
+	if s.User != "" {
+		as.login = string(resp.AppendCommand(nil, "AUTH", s.User, s.Password))
+	} else if s.Password != "" {
+		as.login = string(resp.AppendCommand(nil, "AUTH", s.Password))
+	}
+	return as
 }
 
 func (u *upstream) barrierConnLost() {

@@ -118,7 +118,7 @@ func (s *session) replied(r *request) {
 	if r.exposesData(c.upstream) && r.barrier == 0 {
 		r.barrier = c.upstream.barrier.await()
 	}
-	if r.barrier == 0 || s.queue[s.head] == r { // an earlier reply may be waiting for its barrier
+	if first := s.queue[s.head]; first == r || first.barrier == 0 { // an earlier reply may be waiting for its barrier
 		s.deadline = 0
 	}
 	s.window = min(s.window+1, maxWindow)
