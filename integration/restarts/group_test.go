@@ -191,6 +191,19 @@ func (g *group) requireNoLoss() {
 	})
 }
 
+// awaitRewrites waits for the first append-only files. A server refuses to shut down before.
+func (g *group) awaitRewrites() {
+	for _, r := range g.servers {
+		fixture.Until(g.t, patience, func() error {
+			info, err := r.Do("INFO", "persistence")
+			if err == nil && !containsAll(info.Str, "aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0") {
+				return fmt.Errorf("%s is rewriting its append-only file", r.Name)
+			}
+			return err
+		})
+	}
+}
+
 // crashAndErase kills a server and removes the snapshot that a full sync may have left.
 func (g *group) crashAndErase(r *testbed.Redis) {
 	r.Kill()

@@ -91,6 +91,7 @@ func TestColdStart(t *testing.T) {
 		t.Run(files, func(t *testing.T) {
 			eachServer(t, func(t *testing.T, server testbed.Programs) {
 				g := newGroup(t, server, line)
+				g.awaitRewrites()
 				replicas := g.replicasOf(g.servers[0])
 				require.True(t, replicas[0].Stop(patience))
 				g.write()
