@@ -35,7 +35,7 @@ func TestSynchronousGuide(t *testing.T) {
 	}
 	first.write("/etc/redis/proxy.conf", strings.Replace(proxyFiles[1], "6390", standalonePort, 1), guide.block("Passwords and ACLs", "conf"))
 	first.start("proxy", fixture.Programs.Ours, "proxy", first.local("/etc/redis/proxy.conf"))
-	first.run(on[0])
+	first.until(on[0], "")
 	everywhere(threeValid)
 	first.until(embedded+"SET greeting hello", "OK")
 	first.until(standalone+"GET greeting", "hello")
@@ -63,7 +63,7 @@ func TestSynchronousGuide(t *testing.T) {
 	first.until(strings.Replace(guide.block("Add and remove members", "sh"), "10.0.0.4:6379", master.redisAddress(), 1), "")
 	everywhere(`(?s)state\nactive\n.*quorum\n1\n`)
 
-	first.run(guide.block("Turn the mode off", "sh"))
+	first.until(guide.block("Turn the mode off", "sh"), "")
 	everywhere(`state\noff\n`)
 	replica.redis.Kill()
 	first.until(embedded+"SET greeting again", "OK")
