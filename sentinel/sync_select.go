@@ -167,6 +167,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	if choice.server < 0 || (choice.forced || choice.recovery != syncrep.NoRecovery) && !late && c.awaitsMembers(m, servers) || !c.proceed(m) {
 		return
 	}
+	choice.forced = choice.forced || f.forced // without votes, proxies may still be acknowledging writes
 	f.sync.chosen, f.sync.selection = choice, syncrep.Select(servers[choice.server].Info)
 	c.logSyncChoice(m, &a, servers)
 	if choice.server > 0 {
@@ -273,8 +274,12 @@ func (c *Core) logSyncChoice(m *master, a *syncrep.Assessment, servers []syncrep
 	name := replication.Join(servers[choice.server].Addr.Host, servers[choice.server].Addr.Port)
 	switch {
 	case choice.forced:
+		why := c.syncShortfall(m, a)
+		if m.failover.forced {
+			why = "the other Sentinels have not voted, so proxies may still be writing to the master"
+		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncLossAccepted, Master: m.name, Epoch: uint64(m.failover.epoch)},
-			fmt.Sprintf("Failover of '%s' with FORCE promotes %s, and acknowledged writes may be lost: %s", m.name, name, c.syncShortfall(m, a)))
+			fmt.Sprintf("Failover of '%s' with FORCE promotes %s, and acknowledged writes may be lost: %s", m.name, name, why))
 	case choice.recovery == syncrep.ColdStart:
 		c.logCoded(LevelWarning, Event{Code: LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
 			fmt.Sprintf("All members of '%s' have restarted. Promoting %s, which has the most recent data; writes that no member had saved are lost", m.name, name))

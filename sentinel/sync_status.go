@@ -184,7 +184,8 @@ func (c *Core) logSyncStatus(m *master) {
 	settling := c.now.Mono < s.recordAt+2*syncRetry || m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+syncRetry ||
 		m.sdown && c.now.Mono < m.sdownSince+syncRetry
 	status := c.syncStatus(m)
-	if settling && (status.State == SyncBlocked || status.State == SyncActivating) {
+	unchecked := status.State == SyncActive && !m.reportedOnThisConnection() // the master may have restarted
+	if unchecked || settling && (status.State == SyncBlocked || status.State == SyncActivating) {
 		return
 	}
 	level, text := LevelWarning, string(status.State)+": "+status.Reason
