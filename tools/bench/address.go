@@ -30,11 +30,13 @@ const (
 	viaDoor                 // HAProxy asks a Sentinel of ours over HTTP
 	viaTwemproxy            // twemproxy forwards to a fixed server and has no failover
 	viaOurs                 // redis-sentinel proxy
+	viaAsync                // the proxy with synchronous mode off, where viaOurs has it on
+	directWait              // direct clients that send WAIT
 	ways         = iota
 )
 
 func (w way) String() string {
-	return [ways]string{"direct", "HAProxy", "HAProxy with Sentinel checks", "HAProxy with /master", "twemproxy", variantOurs}[w]
+	return [ways]string{"direct", "HAProxy", "HAProxy with Sentinel checks", "HAProxy with /master", "twemproxy", variantOurs, "asynchronous proxy", "direct with WAIT"}[w]
 }
 
 // wants reports whether a way is measured with these options.

@@ -108,6 +108,8 @@ func (m *wayMeasure) filledBy() string {
 		return stormName
 	case routedHeading:
 		return routedName
+	case syncHeading:
+		return syncName
 	case besideHeading:
 		return besideName
 	}

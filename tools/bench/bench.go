@@ -34,6 +34,7 @@ func subjects() []subject {
 		{stormName, (*bench).expectStorm, (*bench).storm},
 		{besideName, (*bench).expectBeside, (*bench).beside},
 		{routedName, (*bench).expectRouted, (*bench).routed},
+		{syncName, (*bench).expectSync, (*bench).synchronous},
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
@@ -71,6 +72,21 @@ var pageTables = []pageTable{
 		{"`SENTINEL FAILOVER`: errors", "address.manual.errors"},
 		{"`SENTINEL FAILOVER`: lost writes", "address.manual.lost"},
 	}},
+	{"sync", []pagePeer{{"Mode off", viaAsync.String()}}, viaOurs.String(), []pageRow{
+		{"SET, 50 clients: rate", "sync.set"},
+		{"GET, 50 clients: rate", "sync.get"},
+		{"SET in pipelines of 16: rate", "sync.set16"},
+		{"GET in pipelines of 16: rate", "sync.get16"},
+		{"SET, one client: median latency", "sync.set1"},
+		{"GET, one client: median latency", "sync.get1"},
+		{"Master crashes: first acknowledged write, beyond down-after", syncFailoverID},
+	}},
+	{"sync wait", []pagePeer{{"Direct with WAIT", directWait.String()}}, viaOurs.String(), []pageRow{
+		{"SET, 50 clients: rate", "sync.set"},
+		{"SET in pipelines of 16, `WAIT` after each write: rate", "sync.set16"},
+		{"SET in pipelines of 16, one `WAIT` per pipeline: rate", syncBatchID},
+		{"SET, one client: median latency", "sync.set1"},
+	}},
 	{"cluster rescue", []pagePeer{{"Cluster alone", alone.String()}}, rescue.String(), []pageRow{
 		{"One of three masters crashes", "one of three masters is killed/15000/writable"},
 		{"Two of three masters crash", "two of three masters are killed/15000/writable"},
@@ -82,6 +98,9 @@ var pageTables = []pageTable{
 }
 
 func (t pageTable) markdown(all []result) (string, error) {
+	if !slices.ContainsFunc(all, func(r result) bool { return r.id == t.rows[0].id }) {
+		return "Not measured.\n", nil // a new subject must not keep the others from being published
+	}
 	var headings, ratioHeadings string
 	for _, p := range t.peers {
 		headings += " " + p.heading + " |"

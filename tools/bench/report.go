@@ -25,7 +25,7 @@ type report struct {
 }
 
 func newReport(o options, kinds []testbed.Kind, programs testbed.Programs) *report {
-	r := &report{options: o, kinds: kinds, measures: catalogue(o), byID: make(map[string]*measure), address: append(addressMeasures(o), routedMeasures(o)...), clusters: clusterRows(o)}
+	r := &report{options: o, kinds: kinds, measures: catalogue(o), byID: make(map[string]*measure), address: slices.Concat(addressMeasures(o), routedMeasures(o), syncMeasures(o)), clusters: clusterRows(o)}
 	for _, m := range r.measures {
 		r.byID[m.id] = m
 	}

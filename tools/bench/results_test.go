@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/testbed"
 )
 
 var reference = filepath.Join("..", "..", "docs", "reference")
@@ -85,6 +87,27 @@ func TestTableWithTwoPeers(t *testing.T) {
 		"| SET, /s | 100 | 400 | 200 | 2.00× | 0.50× |\n", text)
 	_, err = table.markdown(all[1:])
 	require.ErrorContains(t, err, `lacks "set" for a`)
+}
+
+func TestPublishFillsTheSyncTables(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(reference)))
+	o := defaults()
+	o.rows = []string{syncName}
+	r := newReport(o, bothKinds, testbed.Programs{})
+	require.ErrorContains(t, r.gaps(), "sync.kill has no figure of asynchronous proxy")
+	for _, m := range syncMeasures(o) {
+		for _, w := range m.ways {
+			r.addWay(m.id, w, map[way]float64{viaAsync: 1000, viaOurs: 800, directWait: 400}[w])
+		}
+	}
+	require.NoError(t, r.gaps())
+	require.NoError(t, publish(dir, r.results()))
+	page, err := os.ReadFile(filepath.Join(dir, pageName))
+	require.NoError(t, err)
+	require.Contains(t, string(page), "| SET, 50 clients: rate, /s | 1000 | 800 | 0.80× |")
+	require.Contains(t, string(page), "| SET, 50 clients: rate, /s | 400 | 800 | 2.00× |")
+	require.NotContains(t, string(page), "Not measured")
 }
 
 func TestMergeReplacesAMeasureThatMoved(t *testing.T) {
