@@ -26,11 +26,12 @@ func TestDemo(t *testing.T) {
 	for _, tc := range []struct {
 		name      string
 		args      []string
-		interrupt string // the line at which Ctrl-C is pressed
-		want      []string
+		interrupt string   // the line at which Ctrl-C is pressed
+		want      []string // regular expressions
 	}{
 		{"real", nil, "", []string{"kill -9 of the master", "accepts writes", "all three Sentinels name", "it follows the new master", "Done:"}},
 		{"simulated", []string{"-simulate"}, "", []string{"are simulated", "accepts writes", "it follows the new master", "Done:"}},
+		{"synchronous mode", []string{"--sync"}, "", []string{"replication stalls", `lost [1-9]\d* of \d{4,} acknowledged writes with the mode off, and 0 of \d{4,} with it on`}},
 		{"Ctrl-C in the middle", nil, "kill -9 of the master", []string{"interrupted"}},
 		{"Ctrl-C at once", []string{"-simulate"}, "are simulated", []string{"interrupted"}},
 		{"kept until Ctrl-C", []string{"-keep", "-simulate"}, "left running", []string{"Done:", "redis-cli -p"}},
@@ -43,7 +44,7 @@ func TestDemo(t *testing.T) {
 			cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
 			text := watch(t, cmd, tc.interrupt)
 			for _, w := range tc.want {
-				require.Contains(t, text, w)
+				require.Regexp(t, w, text)
 			}
 			left, err := os.ReadDir(tmp)
 			require.NoError(t, err)

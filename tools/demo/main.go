@@ -5,6 +5,9 @@
 // one can try things by hand.
 //
 // Where there is no redis-server it runs on simulated instances, and says so.
+//
+// With -sync it stalls replication and kills the master twice, with synchronous
+// mode off and on, and counts the acknowledged writes that each failover lost.
 package main
 
 import (
@@ -32,6 +35,7 @@ func main() {
 	sentinel := flag.String("sentinel", "bin/redis-sentinel", "the gosentinel binary")
 	keep := flag.Bool("keep", false, "keep the processes running until Ctrl-C, and print redis-cli lines to try")
 	simulate := flag.Bool("simulate", false, "use simulated instances even if there is a redis-server")
+	synchronous := flag.Bool("sync", false, "show the same crash with synchronous mode off and on, and count the lost writes")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -39,7 +43,11 @@ func main() {
 	if *simulate {
 		programs.Redis = ""
 	}
-	err := run(ctx, os.Stdout, programs, *keep)
+	show := (*demo).show
+	if *synchronous {
+		show = (*demo).showSync
+	}
+	err := run(ctx, os.Stdout, programs, show, *keep)
 	if errors.Is(err, context.Canceled) {
 		fmt.Println("interrupted: everything is stopped and removed")
 		err = nil
@@ -51,14 +59,14 @@ func main() {
 }
 
 // run shows the failover; whatever happens, nothing is left behind.
-func run(ctx context.Context, out io.Writer, programs testbed.Programs, keep bool) (err error) {
+func run(ctx context.Context, out io.Writer, programs testbed.Programs, show func(*demo) error, keep bool) (err error) {
 	bed, err := testbed.New(programs)
 	if err != nil {
 		return err
 	}
 	d := &demo{out: out, bed: bed}
 	finished := make(chan error, 1)
-	go func() { finished <- d.show() }()
+	go func() { finished <- show(d) }()
 	select {
 	case err = <-finished:
 	case <-ctx.Done():
