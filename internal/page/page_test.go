@@ -106,8 +106,8 @@ func TestSizes(t *testing.T) {
 		sent += len(file.packed)
 	}
 	t.Logf("modules of ours: %d bytes; all as they are sent: %d", own, sent)
-	require.LessOrEqual(t, own, 63_000)
-	require.LessOrEqual(t, sent, 34_000)
+	require.LessOrEqual(t, own, 65_500)
+	require.LessOrEqual(t, sent, 35_000)
 }
 
 // Rule: O-50: libraries are as their checksums say.

@@ -120,10 +120,10 @@ class Row extends Component {
     // Most rows are of this kind: as few nodes as can be.
     if (m.is === 'ready') {
       return html`<a class="row" href=${link} aria-current=${current}><i class="disc" role="img" aria-label=${word}></i><b>${m.name}</b>
-        <span class="w"><span class="num mute">${m.address}</span>${` · ${m.replicas_promotable}/${plural(m.replicas, 'replica')}${m.switched_at ? ' · since ' + when(m.switched_at) : ''}`}</span></a>`;
+        <span class="w"><span class="num mute">${m.address}</span>${` · ${m.replicas_promotable}/${plural(m.replicas, 'replica')}${m.sync ? ' · synchronous' : ''}${m.switched_at ? ' · since ' + when(m.switched_at) : ''}`}</span></a>`;
     }
     return html`<a class="row" href=${link} aria-current=${current}><${Glyph} shape=${shape} tone=${tone + (m.is === 'failing' ? ' pulse' : '')} /><b>${m.name}</b>${isSilent(m) && html`<${Silence} m=${m} />`}
-      <span class="w"><span class=${tone}>${word}:</span> ${m.not_ready_reason || m.why}</span></a>`;
+      <span class="w"><span class=${tone}>${word}:</span> ${m.sync?.reason || m.not_ready_reason || m.sync?.risk || m.why}</span></a>`;
   }
 }
 

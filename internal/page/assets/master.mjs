@@ -7,6 +7,7 @@ import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
 import { Chip, Glyph, Panel, Refused, Time, Wide, html, masterLink } from './parts.mjs';
 import { isHeld, isSilent, states } from './states.mjs';
 import { ask, useAnswer, useSilence } from './store.mjs';
+import { Sync } from './sync.mjs';
 import { Topology, Views } from './topology.mjs';
 
 const listed = 30; // reports
@@ -131,7 +132,7 @@ const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings"
 const Proxies = ({ name }) => {
   const all = (useAnswer('proxies', 5000).value?.proxies || []).filter(p => p.name === name);
   return all.length > 0 && html`<${Panel} id="addresses" title="Proxies" right=${html`<span class="mono">SENTINEL PROXY</span>`}>
-    <dl class="options">${all.map(p => html`<div><dt>${p.listen}</dt><dd>${p.state}, ${plural(p.clients ?? 0, 'client')}</dd></div>`)}</dl><//>`;
+    <dl class="options">${all.map(p => html`<div><dt>${p.listen}</dt><dd>${p.state}, ${plural(p.clients ?? 0, 'client')}${p.sync === 'on' && ', synchronous'}</dd></div>`)}</dl><//>`;
 };
 
 /** All of one master; `id` is the report that is asked for, else the last one is shown. */
@@ -149,6 +150,7 @@ export function Master({ store, name, part, id }) {
   const fresh = detail.value ? { ...m, last_pong_ms: detail.value.last_pong_ms, lag_bytes: detail.value.lag_bytes, heard: detail.at } : m;
   return html`
     <${Verdict} m=${fresh} detail=${detail.value} explained=${explained.value} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} />
+    <${Sync} sync=${(detail.value || m).sync} />
     <${Cluster} store=${store} name=${name} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
     <div class="two">

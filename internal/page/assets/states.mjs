@@ -6,6 +6,7 @@ export const states = {
   down: { shape: 'square', tone: 'bad', word: 'Down', many: 'down (ODOWN)' },
   failing: { shape: 'diamond', tone: 'prog', word: 'Failing over' },
   suspected: { shape: 'half', tone: 'warn', word: 'Suspected', many: 'suspected (SDOWN)' },
+  activating: { shape: 'half', tone: 'warn', word: 'Activating', many: 'activating synchronous mode' },
   tilt: { shape: 'triangle', tone: 'warn', word: 'TILT', many: 'unknown (TILT)' },
   unready: { shape: 'triangle', tone: 'warn', word: 'Not ready', many: 'up, but not ready to fail over' },
   held: { shape: 'bars', tone: 'accent', word: 'On hold', many: 'with failover on hold' },
@@ -18,14 +19,17 @@ const needsHelp = ['no_majority', 'no_replica', 'disputed']; // it will not end 
 /** Maintenance that the peers can defeat holds nothing. */
 export const isHeld = m => !m.maintenance_ineffective && (m.maintenance || m.verdict === 'maintenance' || m.verdict === 'held');
 
+export const validMembers = sync => sync.members?.filter(m => m.state === 'valid').length;
+
 /** The key in states of an overview. A hold never hides that the master is down. */
 export function stateOf(m) {
   if (m.state === 'failing_over') return 'failing';
   if (m.verdict === 'disputed') return 'blocked';
-  if (m.state === 'down') return needsHelp.includes(m.verdict) ? 'blocked' : 'down';
+  if (m.state === 'down') return needsHelp.includes(m.verdict) || m.sync && validMembers(m.sync) < m.sync.quorum ? 'blocked' : 'down';
   if (m.state !== 'up') return m.state;
+  if (m.sync && m.sync.state !== 'active') return m.sync.state;
   if (isHeld(m)) return 'held';
-  return m.ready ? 'ready' : 'unready';
+  return m.ready && !m.sync?.risk ? 'ready' : 'unready';
 }
 
 export const isProblem = state => state !== 'ready' && state !== 'held';

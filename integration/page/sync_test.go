@@ -1,0 +1,57 @@
+package page
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/sentinel"
+)
+
+// Rule: SY-14, O-51.
+func TestSynchronousMode(t *testing.T) {
+	t.Parallel()
+	group := func(name string, state sentinel.SyncState, reason string, members ...string) *sentinel.Detail {
+		d := healthy(name, "10.0.3.1")
+		d.Sync = &sentinel.SyncStatus{State: state, Reason: reason, Setting: 1, Replicas: 1, Quorum: 2}
+		for k, member := range members {
+			d.Sync.Members = append(d.Sync.Members, sentinel.SyncMember{Address: "10.0.3.1" + "123"[k:k+1] + ":6379", State: member, Offset: map[bool]int64{true: 88_412_672, false: -1}[member == "valid"]})
+		}
+		return d
+	}
+	const waiting = "the master is down, and the failover is blocked: <b>10.0.3.13:6379</b> has restarted"
+	down := group("waiting", sentinel.SyncBlocked, waiting, "unreachable", "valid", "restarted")
+	down.State, down.Ready, down.Why = "down", false, "down"
+	exposed := group("exposed", sentinel.SyncActive, "", "valid", "valid", "loading")
+	exposed.Sync.Risk = "a failover would be blocked, because 10.0.3.13:6379 is loading"
+	b := open(t, newAPI([]*sentinel.Detail{
+		down, exposed, healthy("plain", "10.0.3.1"),
+		group("protected", sentinel.SyncActive, "", "valid", "valid", "valid"),
+		group("short", sentinel.SyncBlocked, "the master has 0 member replicas online", "valid", "unreachable", "unreachable"),
+		group("starting", sentinel.SyncActivating, "the Sentinels are agreeing on the members"),
+	}, nil), "#/m/waiting")
+	for _, part := range []struct{ selector, text string }{
+		{".filters", "Problems 4"}, {".fleet", "2 blocked"}, {"h1", "Blocked"},
+		{".row", "Blocked: the master has 0 member replicas online"}, {".row", "Activating: the Sentinels are agreeing"}, {".row", "Not ready: a failover would be blocked"},
+		{"#sync", "No writes are accepted: " + waiting}, {"#sync", "Valid members: 1 of 3; a failover needs 2"}, {"#sync tr", "10.0.3.13:6379replicarestartedunknown"},
+	} {
+		b.says(part.selector, part.text)
+	}
+	b.accessible("light")
+	if *shots != "" {
+		picture, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(*shots, "sync.png"), picture, 0o600))
+	}
+	b.until(`location.hash = '#/m/protected'`)
+	b.says("#sync .hd", "active")
+	b.says("#sync", "Each write waits for 1 replica. Valid members: 3 of 3")
+	b.until(`location.hash = '#/m/starting'`)
+	b.says("#sync .hd", "activating")
+	b.until(`location.hash = '#/m/plain'`)
+	b.until(`document.querySelector('h1').textContent.startsWith('plain') && !document.querySelector('#sync')`)
+	b.calm()
+}
