@@ -41,6 +41,10 @@ tests:
       - {series: 'gosentinel_scripts_total{job="gosentinel",instance="a",result="failed"}', values: '3x240'}
       - {series: 'gosentinel_tls_certificate_expiry_timestamp_seconds{job="gosentinel",instance="a",use="server"}', values: '1217000x240'}
       - {series: 'gosentinel_history_failing{job="gosentinel",instance="a"}', values: '0x240'}
+      - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="a",master_name="m",state="active"}', values: '1x100 0 1x139'}
+      - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="b",master_name="m",state="active"}', values: '0x240'}
+      - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="a",master_name="m"}', values: '0x240'}
+      - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="b",master_name="m"}', values: '1x240'}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 2h, exp_samples: []}
 
@@ -222,3 +226,23 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 10m30s, exp_samples: [{labels: '{alertname="ClusterHostLoss",severity="warning"}', value: 1}]}
+
+  - name: SyncBlocked
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="a",master_name="m",state="active"}', values: '1 0x20'}
+      - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="b",master_name="m",state="active"}', values: '0 0x20'}
+    promql_expr_test:
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 30s, exp_samples: []}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: [{labels: '{alertname="SyncBlocked",severity="critical"}', value: 1}]}
+
+  - name: SyncAtRisk
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="a",master_name="m",state="active"}', values: '1x40'}
+      - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="b",master_name="m",state="active"}', values: '0x40'}
+      - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="a",master_name="m"}', values: '0 1x39'}
+      - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="b",master_name="m"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="SyncAtRisk",severity="warning"}', value: 1}]}

@@ -46,6 +46,26 @@ groups:
           description: "Check why each replica is rejected, for example because it is disconnected, lags too much or has priority 0."
           command: "gosentinel explain {{ $labels.master_name }}"
           runbook: "docs/guides/troubleshooting.md#nopromotablereplica"
+      - alert: SyncBlocked
+        expr: max by (job, master_name) (gosentinel_master_sync_state{state="active"}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} accepts no writes in synchronous mode"
+          description: "No Sentinel has reported the mode as active for 30 seconds. Find out what the group is waiting for, and bring back the missing members or Sentinels."
+          command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#syncblocked"
+      - alert: SyncAtRisk
+        expr: >-
+          min by (job, master_name) (gosentinel_master_sync_at_risk
+          and ignoring (state) gosentinel_master_sync_state{state="active"} == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover of master {{ $labels.master_name }} would be blocked in synchronous mode"
+          description: "Too few members have their data. Repair the missing replica, or add a new one and forget the old one, before the master fails."
+          command: "gosentinel explain {{ $labels.master_name }}"
+          runbook: "docs/guides/troubleshooting.md#syncatrisk"
       - alert: SentinelsDisagree
         expr: count by (job, master_name) (count by (job, master_name, master_address) (redis_sentinel_master_status)) > 1
         for: 1m

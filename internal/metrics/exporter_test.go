@@ -67,6 +67,7 @@ func exporterOf(level string, all *[]sentinel.Overview) *Exporter {
 // Rule: O-10, O-24, O-25, P-113.
 func TestNames(t *testing.T) {
 	all := []sentinel.Overview{masterNamed("m")}
+	all[0].Sync = blockedSync()
 	out, done, err := exporterOf("instances", &all).Gather()
 	require.NoError(t, err)
 	defer done()

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"strings"
 
 	dto "github.com/prometheus/client_model/go"
@@ -68,10 +69,12 @@ var columns = []column{
 type masters struct {
 	columns          []*family
 	status, ckquorum *family
+	sync             syncFamilies
 }
 
 func newMasters() *masters {
 	m := &masters{
+		sync:     newSyncFamilies(),
 		status:   newFamily("redis_sentinel_master_status", "1 if master_status is ok, 0 if it is sdown or odown.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
 		ckquorum: newFamily("redis_sentinel_master_ckquorum_status", "1 if SENTINEL CKQUORUM succeeds; the message label holds its reply.", dto.MetricType_GAUGE, "master_name", "message"),
 	}
@@ -104,8 +107,9 @@ func (m *masters) fill(all []sentinel.Overview) (out []*dto.MetricFamily) {
 		}
 		m.status.add(is(status == "ok"), o.Name, address, status)
 		m.ckquorum.add(is(o.QuorateOK), o.Name, o.Quorate)
+		m.sync.add(o.Name, o.Sync)
 	}
-	for _, f := range append([]*family{m.status, m.ckquorum}, m.columns...) {
+	for _, f := range slices.Concat([]*family{m.status, m.ckquorum}, m.columns, m.sync.all()) {
 		if x := f.take(); x != nil {
 			out = append(out, x)
 		}

@@ -188,11 +188,11 @@ func (l *loop) status() resp.Value {
 	case !l.shown.Sends:
 		state = "rests" // leases are asked for when somebody writes
 	}
-	return pairsOf([][2]string{
+	return pairsOf(append([][2]string{
 		{"state", state}, {"master", l.shown.Route.Addr}, {"epoch", strconv.FormatUint(l.shown.Route.Epoch, 10)},
 		{"lease-ms-left", strconv.FormatInt(left.Milliseconds(), 10)}, {"sentinels", strconv.Itoa(known)}, {"connected-sentinels", strconv.Itoa(connected)},
 		{"clients", strconv.Itoa(l.engine.Clients(engine.Main))}, {"read-only-clients", strconv.Itoa(l.engine.Clients(engine.ReadOnly))},
-	})
+	}, syncFields(l.syncMode(l.shown.Sync))...))
 }
 
 // pairsOf are names and values in turn.

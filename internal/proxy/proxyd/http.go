@@ -109,13 +109,21 @@ func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	if m.stopping.Load() {
 		checks[1].Problem = "the proxy is shutting down"
 	}
-	// These two checks cause traffic, so they are skipped and not only hidden.
+	// These checks cause traffic, so they are skipped and not only hidden.
 	excluded := r.URL.Query()["exclude"]
+	var confirmed chan error // this check runs concurrently, so that it adds nothing to the probe's time
+	if n := state.syncNode(); n != nil && !slices.Contains(excluded, "sync") {
+		confirmed = make(chan error, 1)
+		go func() { confirmed <- m.checkSync(ctx, n) }()
+	}
 	if !slices.Contains(excluded, "server") {
 		checks = append(checks, check("server", m.checkServers(ctx, state.nodes)))
 	}
 	if m.leases && !slices.Contains(excluded, "lease") {
 		checks = append(checks, check("lease", m.checkLease(ctx)))
+	}
+	if confirmed != nil {
+		checks = append(checks, check("sync", <-confirmed))
 	}
 	if !m.leases {
 		checks = append(checks, check("cluster", checkCluster(state)))

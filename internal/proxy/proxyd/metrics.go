@@ -36,6 +36,9 @@ var (
 	bufferedDesc        = describe("buffered_bytes", "Bytes that count toward total-buffer-limit.")
 	sourcesDesc         = describe("topology_sources", "Sentinels or cluster nodes that the proxy is connected to.")
 	leaseDesc           = describe("write_lease_seconds", "Time left on the write lease; 0 if the proxy is idle or cannot get one. Absent in cluster mode.")
+	syncDesc            = describe("sync_enabled", "1 if the proxy is in synchronous mode. Absent in cluster mode.")
+	syncReplicasDesc    = describe("sync_replicas", "Replicas that must confirm each reply; 0 until the Sentinels report the members. Absent in cluster mode.")
+	barriersDesc        = describe("sync_barriers_total", "Group commits in synchronous mode; each covers all waiting replies of a thread. Absent in cluster mode.")
 )
 
 // Describe implements prometheus.Collector. It sends nothing, because the metrics depend on the mode.
@@ -71,6 +74,13 @@ func (m *monitor) Collect(out chan<- prometheus.Metric) {
 	gauge(sourcesDesc, float64(state.sources))
 	if m.leases {
 		gauge(leaseDesc, state.lease.Seconds())
+		enabled, replicas := 0, 0
+		if n := state.syncNode(); n != nil {
+			enabled, replicas = 1, n.Sync.Record.Replicas
+		}
+		gauge(syncDesc, float64(enabled))
+		gauge(syncReplicasDesc, float64(replicas))
+		counter(barriersDesc, stats.Barriers)
 	}
 	buckets, count := map[float64]uint64{}, uint64(0)
 	for i, n := range stats.Latency {
