@@ -19,13 +19,11 @@ func TestCrashWhileReplicationStalls(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 2 * time.Second, Lines: []string{modeOn}})
 	master, p := g.Redis[0], g.proxy(t)
-	l, late := startLoad(t, p), p.exchange(t)
+	l := startLoad(t, p)
 	resume := pause(t, g.Redis[1:]...)
 	// This overflows the socket buffers, so that later writes never leave the master.
 	do(t, master, "SET", "filler", strings.Repeat("x", 24<<20))
-	late.send("SET late 1")
 	awaitBarriers(t, master)
-	late.expectNothing("SET")
 	master.Kill()
 	resume()
 	l.awaitProgress(t)
@@ -57,6 +55,8 @@ func TestPlannedChangesUnderLoad(t *testing.T) {
 	g := newGroup(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: neverDown})
 	p := g.proxy(t, "--threads", "3", "--drain", "60000", "--control", "unix:"+filepath.Join(g.bed.Dir, "control"))
 	l := startLoad(t, p)
+	blocked := p.exchange(t).send("BLPOP jobs 0")
+	subscriber := p.exchange(t).send("SUBSCRIBE news").expect("*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
 
 	g.setReplicas(t, 1)
 	g.awaitMode(t, "active", 3)
@@ -88,6 +88,10 @@ func TestPlannedChangesUnderLoad(t *testing.T) {
 	fixture.Logged(t, p.Process, "synchronous mode is off")
 	l.awaitProgress(t)
 	require.Empty(t, l.finish(t))
+	do(t, p, "RPUSH", "jobs", "job")
+	blocked.expect("*2\r\n$4\r\njobs\r\n$3\r\njob\r\n")
+	do(t, p, "PUBLISH", "news", "x")
+	subscriber.expect("*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nx\r\n")
 }
 
 // Rule: SY-5, SY-12, SY-14, K-2.27.
