@@ -74,7 +74,7 @@ func withVotes(s State) State {
 func withoutUnknownRules(userLine string, target Original) string {
 	words := slices.DeleteFunc(strings.Split(userLine, " "), func(rule string) bool {
 		sub, ok := strings.CutPrefix(strings.TrimLeft(rule, "+-"), "sentinel|")
-		return ok && rule != "sentinel|"+sub && (sub == "settings" || ruleUnknownTo(rule)&target != 0)
+		return ok && rule != "sentinel|"+sub && (sub == "settings" || sub == "sync" || ruleUnknownTo(rule)&target != 0)
 	})
 	return strings.Join(words, " ")
 }
