@@ -265,4 +265,6 @@ SET <master-name> <option> <value> [<option> <value> ...]
 SETTINGS [<master-name>]
     Show the effective settings and the source of each value.
 SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]
-    Simulate a Sentinel crash.`
+    Simulate a Sentinel crash.
+SYNC <master-name>
+    Show the state and the members of synchronous mode.`

@@ -77,7 +77,7 @@ func TestSubcommands(t *testing.T) {
 		{"sentinel", "debug findings history proxy settings", "-2" + watch},
 		{"sentinel", "config", "-4" + watch},
 		{"sentinel", "lease", "-6" + watch},
-		{"sentinel", "ack cluster explain failover info-cache maintenance simulate-failure", "-3" + watch},
+		{"sentinel", "ack cluster explain failover info-cache maintenance simulate-failure sync", "-3" + watch},
 		{"sentinel", "forget set", "-5" + watch},
 	} {
 		for _, name := range strings.Fields(tc.names) {
@@ -87,7 +87,7 @@ func TestSubcommands(t *testing.T) {
 			require.Equal(t, full+" "+tc.rest, describe(c))
 		}
 	}
-	counts := map[string]int{"acl": 13, "client": 17, "command": 7, "sentinel": 36}
+	counts := map[string]int{"acl": 13, "client": 17, "command": 7, "sentinel": 37}
 	for _, c := range table.Top() {
 		require.Len(t, c.Subcommands, counts[c.Name], c.Name)
 	}
@@ -308,11 +308,11 @@ func TestHelp(t *testing.T) {
 		lines int
 		usage []string
 	}{
-		{"sentinel", 72, []string{"ACK <master-name>", "CKQUORUM <master-name>", "CLUSTER <name> [MONITOR <ip> <port> <quorum>|FORGET <node-id> [FORCE]]", "CLUSTERS", "CONFIG SET param value [param value ...]", "CONFIG GET <param> [param param param ...]",
+		{"sentinel", 74, []string{"ACK <master-name>", "CKQUORUM <master-name>", "CLUSTER <name> [MONITOR <ip> <port> <quorum>|FORGET <node-id> [FORCE]]", "CLUSTERS", "CONFIG SET param value [param value ...]", "CONFIG GET <param> [param param param ...]",
 			"DEBUG [<param> <value> ...]", "EXPLAIN <master-name> [JSON]", "GET-MASTER-ADDR-BY-NAME <master-name>", "FAILOVER <master-name> [COORDINATED] [TO <ip> <port>] [TIMEOUT <ms>] [DRYRUN] [FORCE]", "FINDINGS [<master-name>]", "FLUSHCONFIG", "FORGET <master-name> (REPLICA <ip> <port>|SENTINEL <runid>) [FORCE]", "HISTORY [<master-name>|ID <id>] [LIMIT <count>] [JSON]", "INFO-CACHE <master-name>",
 			"IS-MASTER-DOWN-BY-ADDR <ip> <port> <current-epoch> <runid>", "MAINTENANCE <master-name> [ON <seconds>|OFF]", "MASTER <master-name>", "MASTERS", "MONITOR <name> <ip> <port> <quorum>",
 			"MYID", "PENDING-SCRIPTS", "PROXY [<id> [HOLD <ms>|RESUME]]", "REMOVE <master-name>", "REPLICAS <master-name>", "RESET <pattern>", "SENTINELS <master-name>",
-			"SET <master-name> <option> <value> [<option> <value> ...]", "SETTINGS [<master-name>]", "SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]", "HELP"}},
+			"SET <master-name> <option> <value> [<option> <value> ...]", "SETTINGS [<master-name>]", "SIMULATE-FAILURE [CRASH-AFTER-ELECTION] [CRASH-AFTER-PROMOTION] [HELP]", "SYNC <master-name>", "HELP"}},
 		{"acl", 29, []string{"CAT [<category>]", "DELUSER <username> [<username> ...]", "DRYRUN <username> <command> [<arg> ...]", "GETUSER <username>",
 			"GENPASS [<bits>]", "LIST", "LOAD", "LOG [<count> | RESET]", "SAVE", "SETUSER <username> <attribute> [<attribute> ...]", "USERS", "WHOAMI", "HELP"}},
 		{"client", 54, []string{"CACHING (YES|NO)", "GETREDIR", "GETNAME", "ID", "INFO", "KILL <ip:port>", "KILL <option> <value> [<option> <value> [...]]",
