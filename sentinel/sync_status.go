@@ -218,7 +218,7 @@ func (c *Core) syncLeaseFields(m *master, why string) []resp.Value {
 	switch {
 	case why == "sync":
 		reason = c.syncWithheld(m)
-	case why == "down" && m.synchronous() && m.sdown:
+	case why != "" && m.synchronous() && m.sdown: // also after a vote in an election that promoted no server
 		reason = c.syncBlocked(m, c.syncServers(m, never))
 	}
 	return []resp.Value{resp.Str(record), resp.Str(reason)}
