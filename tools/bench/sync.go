@@ -84,7 +84,9 @@ func (b *bench) synchronous() error {
 	}
 	return b.withBed(func(bed *testbed.Bed) error {
 		c, err := bed.Cluster(threeOf(testbed.Ours))
-		defer c.Events.Close()
+		if c != nil {
+			defer c.Events.Close()
+		}
 		if err != nil {
 			return err
 		}
