@@ -59,6 +59,7 @@ type checker struct {
 	exemptions  Exemption                 // those that the lease checks have used
 	executed    map[uint64]ack            // writes through proxies
 	shards      *shardWatch               // nil where there is no cluster
+	sync        *syncWatch                // nil unless the run is in synchronous mode
 	forged      map[Addr]bool             // where hellos that are not true have put other names than who listens there
 }
 

@@ -28,6 +28,9 @@ type InstanceOptions struct {
 	Redis6 bool // it is a Redis 6.2, whose FAILOVER also ends CLIENT PAUSE
 
 	MinReplicas int // min-replicas-to-write
+
+	StartsAsReplica bool // each restart has --replicaof with a closed port
+	FsyncAlways     bool // appendfsync always: each restart finds LoggedData
 }
 
 // Instance is a simulated Redis: what a Sentinel can see of one, and what
@@ -64,6 +67,7 @@ type Instance struct {
 	keys       int           // those of writes, and what there was before them
 	flushedAt  time.Duration // when it discarded its data for a full sync that has not finished; 0 = it did not
 	saved      snapshot      // what a restart can find
+	appendOnly bool          // it has loaded an append-only file
 	hand       handOver
 	node       *member       // nil if it is no node of a cluster
 	pausedTill time.Duration // CLIENT PAUSE: till when who writes has to wait
@@ -94,6 +98,9 @@ type client struct {
 	queued  [][]string
 	closing bool
 	parked  []msg // what came since a command of its had to wait, that one first
+
+	wait     *blockedWait
+	snapshot snapshot // the data when it sent PSYNC
 }
 
 type linkState uint8
@@ -114,6 +121,7 @@ type masterLink struct {
 	lastIO    time.Duration
 	round     uint64 // counts links, to drop what belongs to an earlier one
 	streamed  int    // writes that came while it was sent a snapshot
+	buffered  []msg  // the same, with Options.ExactReplication
 }
 
 // AddInstance makes a Redis instance and starts it; all instances of one
@@ -248,7 +256,7 @@ func (i *Instance) fire(life uint64) {
 		return
 	}
 	if (now/cronPeriod)%(replPing/cronPeriod) == 0 {
-		i.stream(msg{kind: msgStream})
+		i.propagate(msg{kind: msgStream})
 	}
 }
 
@@ -276,7 +284,7 @@ func (i *Instance) linkLost() {
 	if i.link.state == linkUp {
 		i.link.downSince = i.w.now
 	}
-	i.link.state, i.link.c, i.link.streamed = linkNone, nil, 0
+	i.link.state, i.link.c, i.link.streamed, i.link.buffered = linkNone, nil, 0, nil
 	i.link.round++
 	i.changed()
 	if i.hand.state == replication.FailoverInProgress {
@@ -332,7 +340,11 @@ func (i *Instance) psynced(c *conn, m msg) {
 		if how == "FULL" && !i.w.opt.OldSync {
 			i.replID2, i.second = zeroID, -1
 		}
-		i.copyFrom(master, m.num, int(m.value.Int))
+		if i.w.opt.ExactReplication {
+			i.loadExactly(c)
+		} else {
+			i.copyFrom(master, m.num, int(m.value.Int))
+		}
 		i.changed()
 	}
 	takes := i.opt.SyncTakes
@@ -366,6 +378,10 @@ func (i *Instance) psynced(c *conn, m msg) {
 
 // fromStream applies what the master streams and hands it on.
 func (i *Instance) fromStream(m *msg) {
+	if i.w.opt.ExactReplication {
+		i.applyExactly(m)
+		return
+	}
 	switch {
 	case m.text != "":
 		i.publish(m.text)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
 )
 
 const helloChannel = "__sentinel__:hello"
@@ -48,11 +49,12 @@ func (i *Instance) request(cl *client, m *msg) {
 		if cl.closing {
 			break
 		}
-		if i.parks(cl, cmd) {
+		if paused := i.parks(cl, cmd); paused || i.blocksInWait(cl, cmd) {
 			rest := *m
 			rest.cmds = m.cmds[k:]
-			cl.parked = append(cl.parked, rest)
-			i.parked = append(i.parked, func() { i.goOn(cl) })
+			if cl.parked = append(cl.parked, rest); paused {
+				i.parked = append(i.parked, func() { i.goOn(cl) })
+			}
 			i.sweep()
 			return
 		}
@@ -260,13 +262,9 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 	case "PING":
 		return resp.Status("PONG")
 	case "PUBLISH":
-		n := i.publish(cmd[2])
-		if i.node != nil {
-			i.node.spread(cmd[2])
-		} else if i.masterHost == "" {
-			i.stream(msg{kind: msgStream, text: cmd[2]})
-		}
-		return resp.Int(int64(n))
+		return i.publishCommand(cmd[1], cmd[2])
+	case "WAIT": // see blocksInWait
+		return resp.Int(int64(i.replicasAt(i.offset)))
 	case "CLUSTER":
 		return i.clusterCommand(cmd)
 	case "SLAVEOF", "REPLICAOF":
@@ -283,20 +281,45 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		i.config.masterHost, i.config.masterPort = i.masterHost, i.masterPort
 		return resp.OK
 	case "SET":
-		id, _ := strconv.ParseUint(cmd[2], 10, 64)
-		if i.masterHost == "" && i.lacksReplicas() {
-			return resp.Err("NOREPLICAS Not enough good replicas to write.")
-		}
-		if i.node != nil && i.node.refuses(id) != "" {
-			return resp.Err(i.node.refuses(id))
-		}
-		if !i.Write(id) {
-			return resp.Err("READONLY You can't write against a read only replica.")
-		}
-		i.w.check.ran(id, i)
-		return resp.OK
+		return i.setCommand(cmd)
+	case "GET":
+		id, _ := strconv.ParseUint(cmd[len(cmd)-1], 10, 64)
+		i.w.check.sync.executed(id, i)
+		return resp.Int(int64(len(i.writes)))
 	}
 	return unknown(cmd[0])
+}
+
+func (i *Instance) setCommand(cmd []string) resp.Value {
+	id, _ := strconv.ParseUint(cmd[2], 10, 64)
+	if i.masterHost == "" && i.lacksReplicas() {
+		return resp.Err("NOREPLICAS Not enough good replicas to write.")
+	}
+	if i.node != nil && i.node.refuses(id) != "" {
+		return resp.Err(i.node.refuses(id))
+	}
+	if !i.Write(id) {
+		return resp.Err("READONLY You can't write against a read only replica.")
+	}
+	i.w.check.ran(id, i)
+	i.w.check.sync.executed(id, i)
+	return resp.OK
+}
+
+func (i *Instance) publishCommand(channel, text string) resp.Value {
+	if channel == syncrep.Channel { // it has no subscribers
+		if i.masterHost == "" {
+			i.propagate(msg{kind: msgStream})
+		}
+		return resp.Int(0)
+	}
+	n := i.publish(text)
+	if i.node != nil {
+		i.node.spread(text)
+	} else if i.masterHost == "" {
+		i.propagate(msg{kind: msgStream, text: text})
+	}
+	return resp.Int(int64(n))
 }
 
 // unavailable is the error of a command that the server refuses because it is
@@ -387,6 +410,7 @@ func (i *Instance) psync(cl *client, cmd []string) resp.Value {
 	if cl.online {
 		how, cl.ackedAt = "CONTINUE", i.w.now
 	}
+	cl.snapshot = snapshot{i.replID, i.offset, slices.Clip(i.writes), i.keys}
 	i.changed()
 	return resp.Value{Kind: resp.Simple, Str: how + " " + i.replID, Int: int64(len(i.writes))}
 }

@@ -45,6 +45,7 @@ func (i *Instance) StartWith(d Data) {
 	if i.up || i.host.down || i.w.procs[i.addr] != process(i) {
 		return
 	}
+	d = i.restartData(d)
 	if d == AllData && i.flushedAt > 0 || d == SavedData && i.saved.replID == "" {
 		d = NoData
 	}

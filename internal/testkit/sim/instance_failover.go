@@ -238,6 +238,7 @@ func (i *Instance) acknowledge() {
 func (i *Instance) acknowledged(cl *client, offset int64) {
 	cl.online, cl.acked, cl.ackedAt = true, offset, i.w.now
 	i.changed()
+	i.retryWaits()
 	i.seekSynced()
 }
 

@@ -44,6 +44,10 @@ func (i *Instance) info() string {
 	}
 	b = append(b, "\r\n# Persistence\r\n"...)
 	b.flag("loading", loading)
+	if i.appendOnly {
+		b.flag("aof_enabled", true)
+		b.number("aof_current_size", int64(1+i.keys))
+	}
 	b = append(b, "\r\n# Replication\r\n"...)
 	if i.masterHost == "" {
 		b.line("role", "master")

@@ -76,6 +76,7 @@ func (k *checker) stepped(n *Node, es []sentinel.Effect) {
 		case sentinel.Hangup:
 			k.node(n).hung[a.Link] = true
 		case sentinel.Emit:
+			k.sync.event(n, a.Event)
 			k.outageOf(n, a.Event)
 			k.intends(n, a.Event)
 			k.discovery(n, a.Event)

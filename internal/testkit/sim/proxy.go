@@ -24,6 +24,8 @@ type Proxy struct {
 	rng   *rng.Rand
 	rate  int64 // what its clock makes of a thousand
 
+	supportsSync bool // see AddSyncProxy
+
 	sources []*source
 	sendAt  time.Duration // when the last thing that it has to send leaves
 	seeAt   time.Duration // when the last Lease is gone by
@@ -58,6 +60,8 @@ type backend struct {
 	up    bool
 	open  int           // writes that wait for their reply
 	since time.Duration // when it last had none, or a reply came
+
+	barrier barrier
 }
 
 type kept struct {
@@ -189,6 +193,7 @@ func (p *Proxy) see(l guard.Lease) {
 	for _, k := range waiting {
 		p.pass(k)
 	}
+	p.release()
 	p.confirm()
 }
 
@@ -214,6 +219,8 @@ func (p *Proxy) write() {
 	case b == nil || !b.up:
 	case p.w.now-b.since > backendPatience:
 		p.leave() // the connection may be dead, and nobody says so
+	case p.supportsSync:
+		p.sendOperation(b)
 	default:
 		b.open++
 		id := p.rng.Uint64()
@@ -232,6 +239,9 @@ func (p *Proxy) connect() {
 func (p *Proxy) leave() {
 	if p.backend != nil {
 		p.backend.c.hangup(0)
+		if c := p.backend.barrier.c; c != nil {
+			c.hangup(0)
+		}
 		p.backend = nil
 	}
 }
@@ -261,6 +271,10 @@ func (p *Proxy) handle(c *conn, _ int, m msg) {
 	case *backend:
 		if p.backend == user {
 			p.fromMaster(user, &m)
+		}
+	case *barrier:
+		if p.backend != nil && &p.backend.barrier == user && user.c == c {
+			p.fromBarrier(user, &m)
 		}
 	}
 }
@@ -313,9 +327,13 @@ func (p *Proxy) fromMaster(b *backend, m *msg) {
 	case msgUp:
 		b.up = true
 	case msgRefused, msgDown:
-		p.backend = nil
+		p.leave()
 		p.confirm()
 	case msgReply:
+		if p.supportsSync {
+			p.holdReply(b, m)
+			return
+		}
 		// Read now, and judged by a clock that is read a little later.
 		k := kept{uint64(m.tag), b.route}
 		executed := m.value.Kind == resp.Simple

@@ -36,6 +36,7 @@ type Plan struct {
 	Diskless  bool          // replicas discard their data when a full sync starts: in one of nine runs
 	Machines  bool          // the machines have faults of their own: in one of eight worlds
 	Cluster   *ClusterPlan  // a Redis Cluster is watched, and nothing else: from the seed ClusterWorlds on
+	Sync      *SyncPlan     // the group is in synchronous mode: from the seed SyncSeeds on
 	Faults    []string      // what has been done, for the report
 	Core      MakeCore      // makes the cores that are not originals; nil = the real one
 }
@@ -53,6 +54,9 @@ func pick[T any](r *rng.Rand, of ...T) T { return of[r.IntN(len(of))] }
 
 // NewPlan draws a plan from a seed.
 func NewPlan(seed uint64) *Plan {
+	if seed >= SyncSeeds && seed < SyncSeeds+ClusterWorlds {
+		return newSyncPlan(seed)
+	}
 	if seed >= ClusterWorlds {
 		return newClusterPlan(seed)
 	}
@@ -99,6 +103,9 @@ func (p *Plan) String() string {
 	if p.Cluster != nil {
 		fresh = fmt.Sprintf(" cluster=%+v", *p.Cluster)
 	}
+	if p.Sync != nil {
+		fresh = fmt.Sprintf(" sync=%+v", *p.Sync)
+	}
 	if p.Fresh {
 		fresh = " fresh"
 	}
@@ -112,6 +119,10 @@ func (p *Plan) Make() *World {
 	w := New(p.Options)
 	if p.Cluster != nil {
 		p.makeCluster(w)
+		return w
+	}
+	if p.Sync != nil {
+		p.makeSync(w)
 		return w
 	}
 	var masters []conf.Master
@@ -233,6 +244,11 @@ func (p *Plan) Play(watch func(*World)) (o Outcome) {
 	}
 	if p.Cluster != nil {
 		o.Settled = p.playCluster(w)
+		o.Violations = w.Violations()
+		return o
+	}
+	if p.Sync != nil {
+		o.Settled = p.playSync(w)
 		o.Violations = w.Violations()
 		return o
 	}

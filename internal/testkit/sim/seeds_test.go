@@ -70,6 +70,8 @@ type figures struct {
 	simulated, elections, promotions, late, second, tried, acked, lost int
 
 	proxied, exempt, forced, minority, lostVote int // runs with proxies, and those in which the lease checks used an exemption
+
+	sync SyncCounts
 }
 
 func (f *figures) add(g figures) {
@@ -86,6 +88,11 @@ func (f *figures) add(g figures) {
 	f.forced += g.forced
 	f.minority += g.minority
 	f.lostVote += g.lostVote
+	f.sync.Writes += g.sync.Writes
+	f.sync.Reads += g.sync.Reads
+	f.sync.Records += g.sync.Records
+	f.sync.AcceptedLosses += g.sync.AcceptedLosses
+	f.sync.Stopped += g.sync.Stopped
 }
 
 func (f figures) String() string {
@@ -106,6 +113,7 @@ func playOne(seed uint64) result {
 	if w := o.World; w != nil {
 		r.figures = figures{simulated: int(w.Now() / time.Second), elections: w.Elections(), promotions: w.Promotions(), late: w.LatePromotions(), second: w.SecondPromotions()}
 		r.tried, r.acked, r.lost = w.ClientWrites(w.Sentinels()[0])
+		r.sync = w.SyncCounts()
 		e := w.LeaseExemptions()
 		r.proxied, r.exempt = b2i(len(w.Proxies()) > 0), b2i(e != 0)
 		r.forced, r.minority, r.lostVote = b2i(e&ExemptForced != 0), b2i(e&ExemptMinority != 0), b2i(e&ExemptLostVote != 0)

@@ -35,6 +35,9 @@ type Options struct {
 	// that has ended for up; one that is a write ahead of a promotion counts as in step;
 	// who loads tells of keys that are not there yet.
 	OldSync bool
+	// ExactReplication makes every streamed command move the offset, a sync copy the data of the
+	// moment of PSYNC, and a restart change the replication ID of a master. Synchronous mode needs it.
+	ExactReplication bool
 }
 
 // A Record is one event told by one Sentinel.

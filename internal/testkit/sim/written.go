@@ -7,6 +7,7 @@ func (k *checker) saved(n *Node) {
 	nw, now := k.node(n), n.Disk.saved
 	was := nw.disk
 	nw.disk = now
+	k.sync.saved(n)
 	if now.CurrentEpoch < was.CurrentEpoch && !k.tainted {
 		k.fail(n.name, "I-4", "writes current epoch %d over %d", now.CurrentEpoch, was.CurrentEpoch)
 	}

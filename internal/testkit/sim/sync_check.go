@@ -1,0 +1,220 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
+	"gosentinel/sentinel"
+)
+
+// syncWatch checks the guarantee of synchronous mode for one group. A server's data is a log of
+// unique writes, and a reply shows the log up to its command. Commands are linearizable if all
+// those logs are prefixes of one log, and none lacks what a client had seen before it was sent.
+//
+// A nil syncWatch checks nothing.
+//
+// Rule: SY-3, SY-5.
+type syncWatch struct {
+	w *World
+	// trustsAsync holds asynchronous replies to the guarantee too, to show that the check can fail.
+	trustsAsync bool
+	turnedOff   bool // an operator has set sync-replicas to 0
+
+	logs      map[uint64][]uint64 // by operation, from its execution until its reply is released
+	seen      []uint64            // the longest log that a client was shown
+	epoch     uint64              // the highest under which a reply was released
+	baselines int                 // how often seen was replaced after an accepted loss
+	// mayLose are the epochs that end the guarantee for earlier writes: FORCE, a cold start, or the mode turned off.
+	mayLose []uint64
+	records map[uint64]string
+
+	activeEpoch uint64 // a Sentinel has reported the mode active under this record; 0 = not since it was off
+	activeAt    time.Duration
+	SyncCounts
+}
+
+// SyncCounts say how much a synchronous run has exercised.
+type SyncCounts struct {
+	Writes, Reads  int // acknowledged under the guarantee
+	Records        int
+	AcceptedLosses int // losses after FORCE, a cold start or turning the mode off
+	Stopped        int // 1 if too many servers were lost, so that the group waited for FORCE
+}
+
+// SyncCounts returns the counts of a synchronous run.
+func (w *World) SyncCounts() SyncCounts {
+	if w.check.sync == nil {
+		return SyncCounts{}
+	}
+	return w.check.sync.SyncCounts
+}
+
+func (s *syncWatch) begins(op *operation) {
+	if op.seenCount, op.baseline = len(s.seen), s.baselines; op.seenCount > 0 {
+		op.seen = s.seen[op.seenCount-1]
+	}
+}
+
+func (s *syncWatch) executed(id uint64, i *Instance) {
+	if s != nil {
+		s.logs[id] = slices.Clip(i.writes)
+	}
+}
+
+// acknowledged checks a reply that a proxy releases under a config epoch.
+func (s *syncWatch) acknowledged(p *Proxy, op *operation, epoch uint64, synchronous bool) {
+	log := s.logs[op.id]
+	delete(s.logs, op.id)
+	if !synchronous && !s.trustsAsync {
+		s.fellBack(p, op)
+		return
+	}
+	s.Reads, s.Writes = s.Reads+b2i(op.read), s.Writes+b2i(!op.read)
+	common := min(len(log), len(s.seen))
+	diverged := common > 0 && log[common-1] != s.seen[common-1]
+	stale := op.baseline == s.baselines && !holdsAt(log, op.seenCount, op.seen)
+	switch {
+	case !diverged && !stale:
+		if len(log) > len(s.seen) {
+			s.seen = log
+		}
+	case s.lossAccepted(epoch, s.epoch):
+		return // a proxy that has not learned of a forced failover yet
+	case s.lossAccepted(s.epoch, epoch):
+		s.seen = log
+		s.baselines++
+		s.AcceptedLosses++
+	default:
+		s.w.check.fail(p.name, "SY-5", "a reply in epoch %d lacks %d of the %d writes that clients were shown up to epoch %d",
+			epoch, len(s.seen)-commonPrefix(log, s.seen), len(s.seen), s.epoch)
+		s.seen = log
+		s.baselines++
+	}
+	s.epoch = max(s.epoch, epoch)
+}
+
+func holdsAt(log []uint64, count int, last uint64) bool {
+	return count == 0 || len(log) >= count && log[count-1] == last
+}
+
+func commonPrefix(a, b []uint64) (n int) {
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return n
+}
+
+// lossAccepted reports whether the guarantee ended after one epoch, and no later than another.
+func (s *syncWatch) lossAccepted(after, upTo uint64) bool {
+	return slices.ContainsFunc(s.mayLose, func(e uint64) bool { return after < e && e <= upTo })
+}
+
+// fellBack fails for an asynchronous reply while the mode is reported as active.
+//
+// Rule: SY-7, SY-14.
+func (s *syncWatch) fellBack(p *Proxy, op *operation) {
+	if s.activeEpoch != 0 && op.sentAt > s.activeAt {
+		s.w.check.fail(p.name, "SY-7", "replies without a barrier, although the mode was reported active in epoch %d", s.activeEpoch)
+	}
+}
+
+// event notes the losses that a Sentinel accepts, and checks that it may.
+//
+// Rule: SY-11, SY-12.
+func (s *syncWatch) event(n *Node, e sentinel.Event) {
+	if s == nil {
+		return
+	}
+	k := &s.w.check
+	switch e.Code {
+	case sentinel.LogSyncLossAccepted:
+		if !k.of(n, e.Master).forceAsked {
+			k.fail(n.name, "SY-12", "accepts a loss in epoch %d without FORCE", e.Epoch)
+		}
+		s.mayLose = append(s.mayLose, e.Epoch)
+	case sentinel.LogSyncColdStart:
+		if record := s.newest(); s.w.restarted(&record) < len(record.Members) && record.Epoch < e.Epoch {
+			k.fail(n.name, "SY-11", "makes a cold start in epoch %d, although a member of epoch %d is still running", e.Epoch, record.Epoch)
+		}
+		s.mayLose = append(s.mayLose, e.Epoch)
+	}
+}
+
+// saved checks the record in a Sentinel's file.
+//
+// Rule: SY-1, SY-2.
+func (s *syncWatch) saved(n *Node) {
+	if s == nil {
+		return
+	}
+	text := n.Disk.saved.Masters[0].SyncRecord
+	record, err := syncrep.Parse(text)
+	old, known := s.records[record.Epoch]
+	switch {
+	case err != nil:
+		s.w.check.fail(n.name, "SY-2", "saves a record that cannot be read: %v", err)
+	case known && old != text:
+		s.w.check.fail(n.name, "SY-2", "saves a second record for epoch %d", record.Epoch)
+	case known || text == "":
+	default:
+		s.records[record.Epoch] = text
+		s.Records++
+		if !record.On() {
+			s.ended(n, record.Epoch)
+		}
+	}
+}
+
+func (s *syncWatch) ended(n *Node, epoch uint64) {
+	if !s.turnedOff {
+		s.w.check.fail(n.name, "SY-1", "turns the mode off in epoch %d, which no operator asked for", epoch)
+	}
+	if s.mayLose = append(s.mayLose, epoch); epoch > s.activeEpoch {
+		s.activeEpoch = 0
+	}
+}
+
+// newest returns the newest record that any Sentinel has saved.
+func (s *syncWatch) newest() syncrep.Record {
+	highest := uint64(0)
+	for epoch := range s.records { // any order: the highest is sought
+		highest = max(highest, epoch)
+	}
+	record, _ := syncrep.Parse(s.records[highest])
+	return record
+}
+
+// restarted counts the members whose process has ended.
+func (w *World) restarted(record *syncrep.Record) (n int) {
+	for _, m := range record.Members {
+		n += b2i(!w.runs(m))
+	}
+	return n
+}
+
+func (w *World) runs(m syncrep.Member) bool {
+	i := w.Instance(Addr{m.Addr.Host, m.Addr.Port})
+	return i != nil && i.up && i.runID == m.RunID
+}
+
+// syncStatus returns the fields of SENTINEL SYNC, or nil if n does not reply immediately.
+func (n *Node) syncStatus(group string) (fields map[string]string) {
+	n.Command(func(v resp.Value) {
+		fields = map[string]string{}
+		for e := v.Unfold().Elems; len(e) >= 2; e = e[2:] {
+			fields[e[0].Str] = e[1].Str
+		}
+	}, "SENTINEL", "SYNC", group)
+	return fields
+}
+
+// poll notes whether a Sentinel reports the mode as active.
+func (s *syncWatch) poll(n *Node, group string) {
+	status := n.syncStatus(group)
+	epoch, _ := integer(status["epoch"])
+	if status["state"] == string(sentinel.SyncActive) && s.activeEpoch == 0 && !s.lossAccepted(uint64(epoch), ^uint64(0)) {
+		s.activeEpoch, s.activeAt = uint64(epoch), s.w.now
+	}
+}

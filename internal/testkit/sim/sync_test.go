@@ -1,0 +1,50 @@
+package sim
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var syncSeedCount = flag.Int("sync-seeds", 10, "how many random runs TestSyncSeeds plays")
+
+// Random runs in synchronous mode lose no write that a client was shown, and recover when the
+// faults end. TestSeeds plays a single one with -seed.
+//
+// Rule: SY-1, SY-2, SY-3, SY-4, SY-5, SY-6, SY-7, SY-8, SY-9, SY-10, SY-11, SY-12, SY-13, SY-14.
+func TestSyncSeeds(t *testing.T) {
+	var seeds []uint64
+	for k := range *syncSeedCount {
+		seeds = append(seeds, SyncSeeds+*seedFirst+uint64(k))
+	}
+	var sum figures
+	for k, o := range playAll(t, seeds) {
+		sum.add(o.figures)
+		if len(o.violations) > 0 {
+			t.Errorf("go test ./internal/testkit/sim -run TestSeeds -seed %d\n%v\n%s", seeds[k], NewPlan(seeds[k]), strings.Join(o.violations, "\n"))
+		}
+	}
+	fmt.Printf("synchronous mode: %d runs, %d simulated seconds, %d promotions, %+v\n", len(seeds), sum.simulated, sum.promotions, sum.sync)
+	if len(seeds) > 0 {
+		require.NotZero(t, sum.sync.Writes)
+		require.NotZero(t, sum.sync.Reads)
+	}
+}
+
+// The same faults and the same checker do lose acknowledged writes with the mode off.
+//
+// Rule: SY-5.
+func TestSyncCheckerFindsLossWithModeOff(t *testing.T) {
+	for seed := uint64(SyncSeeds); seed < SyncSeeds+50; seed++ {
+		p := NewPlan(seed)
+		p.Sync, p.Force = &SyncPlan{}, false
+		if slices.ContainsFunc(p.Play(nil).Violations, func(v string) bool { return strings.Contains(v, " SY-5: ") }) {
+			return
+		}
+	}
+	t.Fatal("no run lost an acknowledged write")
+}
