@@ -200,6 +200,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 			continue
 		}
 		switch {
+		case k.sync.bars(n, i, &o, &r):
 		case d.LostMaster == "failover" && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
 		case o.Offset < least || o.LinkDown < 0 || o.Loading || i.flushedAt > 0: // may lack the evidence that a promotion needs
 		case o.LastIO > 10*time.Second && o.Offset < r.Offset: // its link has stalled and it is behind (ADR 0004)

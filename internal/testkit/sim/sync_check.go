@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syncrep"
+	"gosentinel/replication"
 	"gosentinel/sentinel"
 )
 
@@ -28,6 +29,7 @@ type syncWatch struct {
 	baselines int                 // how often seen was replaced after an accepted loss
 	// mayLose are the epochs that end the guarantee for earlier writes: FORCE, a cold start, or the mode turned off.
 	mayLose []uint64
+	forced  []uint64 // those of FORCE, which may have two leaders
 	records map[uint64]string
 
 	activeEpoch uint64 // a Sentinel has reported the mode active under this record; 0 = not since it was off
@@ -129,7 +131,11 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 	}
 	k := &s.w.check
 	switch e.Code {
-	case sentinel.LogSyncLossAccepted:
+	case sentinel.LogSyncLossAccepted, sentinel.LogFailoverForced:
+		if e.Code == sentinel.LogFailoverForced && !s.recordOf(n).On() {
+			return
+		}
+		s.forced = append(s.forced, e.Epoch)
 		if !k.of(n, e.Master).forceAsked {
 			k.fail(n.name, "SY-12", "accepts a loss in epoch %d without FORCE", e.Epoch)
 		}
@@ -155,7 +161,7 @@ func (s *syncWatch) saved(n *Node) {
 	switch {
 	case err != nil:
 		s.w.check.fail(n.name, "SY-2", "saves a record that cannot be read: %v", err)
-	case known && old != text:
+	case known && old != text && !slices.Contains(s.forced, record.Epoch):
 		s.w.check.fail(n.name, "SY-2", "saves a second record for epoch %d", record.Epoch)
 	case known || text == "":
 	default:
@@ -184,6 +190,48 @@ func (s *syncWatch) newest() syncrep.Record {
 	}
 	record, _ := syncrep.Parse(s.records[highest])
 	return record
+}
+
+// recordOf returns the record that a running Sentinel has in memory.
+func (s *syncWatch) recordOf(n *Node) *syncrep.Record {
+	state, _ := n.core.Durable()
+	record, _ := syncrep.Parse(state.Masters[0].SyncRecord)
+	return &record
+}
+
+// bars reports whether the mode keeps n from preferring the server i, whose INFO is other, to the chosen one.
+//
+// Rule: SY-5.
+func (s *syncWatch) bars(n *Node, i *Instance, other, chosen *replication.Info) bool {
+	if s == nil {
+		return false
+	}
+	record, k := s.recordOf(n), &s.w.check
+	member := slices.ContainsFunc(record.Members, func(m syncrep.Member) bool { return m.RunID == other.RunID })
+	return record.On() && (!member || other.Offset < chosen.Offset || k.node(n).infos[i.addr].asked < k.of(n, syncGroup).electedAt)
+}
+
+// superseded reports whether n's record names another master than its configuration. It must
+// then complete that promotion, even if the former master responds.
+//
+// Rule: SY-2.
+func (s *syncWatch) superseded(n *Node) bool {
+	if s == nil {
+		return false
+	}
+	record, i := s.recordOf(n), s.w.Instance(n.watchedAt(syncGroup))
+	return record.On() && i != nil && i.runID != record.Members[0].RunID
+}
+
+// lost counts the members that have restarted, or have not followed the master since an
+// accepted loss or the failover before last.
+func (w *World) lost(record *syncrep.Record) (n int) {
+	for _, m := range record.Members {
+		i := w.Instance(Addr{m.Addr.Host, m.Addr.Port})
+		known := func(id string) bool { return id == record.ReplID || id == record.Inherited.ReplID }
+		n += b2i(!w.runs(m) || !known(i.replID) && !known(i.replID2))
+	}
+	return n
 }
 
 // restarted counts the members whose process has ended.

@@ -67,7 +67,7 @@ func (f *syncFaults) leader() *Instance {
 // mayLose reports whether the plan allows another server to lose its data now.
 func (f *syncFaults) mayLose() bool {
 	record := f.w.check.sync.newest()
-	return f.p.Sync.Reckless || !record.On() || f.w.restarted(&record) < record.Replicas
+	return f.p.Sync.Reckless || !record.On() || f.w.lost(&record) < record.Replicas
 }
 
 var dataNames = [...]string{AllData: "a current snapshot", NoData: "no data", SavedData: "an old snapshot", LoggedData: "an append-only file"}

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/rng"
+	"gosentinel/internal/syncrep"
 	"gosentinel/sentinel"
 )
 
@@ -22,6 +23,7 @@ type SyncPlan struct {
 	// K is sync-replicas. With 0 the mode stays off and the checker still demands its guarantee.
 	K           int
 	FirstStart  bool // all servers begin empty, as replicas of no server
+	HasData     bool // with FirstStart, they begin with the files of an asynchronous group instead
 	FsyncAlways bool // servers restart in their former role, with appendfsync always
 	Backup      bool // there is a replica with priority 0, which WAIT counts
 	Reckless    bool // more than K servers may restart before the group is repaired
@@ -64,6 +66,7 @@ func newSyncPlan(seed uint64) *Plan {
 	if p.Replicas > 2 && r.Chance(0.7) {
 		p.Sync.K = 2
 	}
+	p.Sync.HasData = p.Sync.FirstStart && r.Chance(0.4)
 	return p
 }
 
@@ -81,7 +84,7 @@ func (p *Plan) makeSync(w *World) {
 	m.DownAfter, m.FailoverTimeout, m.ParallelSyncs, m.SyncReplicas = p.DownAfter, p.Timeout, p.Parallel, p.Sync.K
 	for k := range p.Replicas + 1 {
 		o := InstanceOptions{Priority: pick(w.rng, 100, 100, 10)}
-		if p.Sync.FirstStart {
+		if p.Sync.FirstStart && !p.Sync.HasData {
 			o.Master, o.Empty = noMaster, true
 		} else if k > 0 {
 			o.Master = first
@@ -89,6 +92,9 @@ func (p *Plan) makeSync(w *World) {
 		if i := p.addServer(w, o); p.Sync.FirstStart && k > 0 { // no master lists it
 			m.Replicas = append(m.Replicas, conf.Endpoint{Host: i.addr.IP, Port: i.addr.Port})
 		}
+	}
+	if p.Sync.HasData {
+		w.restartWithData()
 	}
 	if p.Sync.Backup {
 		p.addServer(w, InstanceOptions{Master: first, Priority: -1, Empty: true})
@@ -101,6 +107,19 @@ func (p *Plan) makeSync(w *World) {
 	}
 	for k := range p.Proxies {
 		w.AddSyncProxy(syncGroup, fmt.Sprintf("10.0.7.%d", k+1), p.Seed+uint64(k))
+	}
+}
+
+// restartWithData writes to the first server, and restarts all servers with their files.
+func (w *World) restartWithData() {
+	for range 5 {
+		w.insts[0].Write(w.rng.Uint64() >> 1)
+	}
+	w.Run(time.Second)
+	data := pick(w.rng, AllData, LoggedData)
+	for _, i := range w.insts {
+		i.Crash()
+		i.StartWith(data)
 	}
 }
 
@@ -139,8 +158,8 @@ func (f *syncFaults) recover() time.Duration {
 		f.set(f.p.Sync.K, w.nodes)
 	}
 	why := f.await(f.p.settleWithin())
-	if record := s.newest(); why != "" && record.On() && !w.runs(record.Members[0]) && w.restarted(&record) > record.Replicas {
-		if status := w.nodes[0].syncStatus(syncGroup); status["state"] != string(sentinel.SyncBlocked) || status["reason"] == "" {
+	if record := s.newest(); why != "" && w.mustStop(&record) {
+		if status := w.nodes[0].syncStatus(syncGroup); status["state"] == string(sentinel.SyncActive) || status["reason"] == "" {
 			w.check.fail(w.nodes[0].name, "SY-14", "reports %q for a group that has stopped", status["state"])
 		}
 		s.Stopped++
@@ -151,6 +170,15 @@ func (f *syncFaults) recover() time.Duration {
 		w.check.fail(syncGroup, "I-44", "the group has not recovered: %s", why)
 	}
 	return w.now - start
+}
+
+// mustStop reports whether the group may wait for an operator: it has lost its master and more
+// than k members, or its master returned as a replica while the mode was off.
+func (w *World) mustStop(record *syncrep.Record) bool {
+	if !record.On() {
+		return w.Instance(w.namedMost(syncGroup)).Master() == noMaster
+	}
+	return !w.runs(record.Members[0]) && w.lost(record) > record.Replicas
 }
 
 // await runs until the group has been healthy for a while, or returns why it is not.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"slices"
@@ -10,15 +11,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var syncSeedCount = flag.Int("sync-seeds", 10, "how many random runs TestSyncSeeds plays")
+var syncSeedCount = flag.Int("sync-seeds", 0, "how many random runs TestSyncSeeds plays; 0 = a tenth of -seeds, and at least 10")
 
 // Random runs in synchronous mode lose no write that a client was shown, and recover when the
 // faults end. TestSeeds plays a single one with -seed.
 //
 // Rule: SY-1, SY-2, SY-3, SY-4, SY-5, SY-6, SY-7, SY-8, SY-9, SY-10, SY-11, SY-12, SY-13, SY-14.
 func TestSyncSeeds(t *testing.T) {
+	if *seedOne != 0 {
+		return
+	}
 	var seeds []uint64
-	for k := range *syncSeedCount {
+	for k := range cmp.Or(*syncSeedCount, max(10, *seedCount/10)) {
 		seeds = append(seeds, SyncSeeds+*seedFirst+uint64(k))
 	}
 	var sum figures
@@ -29,10 +33,8 @@ func TestSyncSeeds(t *testing.T) {
 		}
 	}
 	fmt.Printf("synchronous mode: %d runs, %d simulated seconds, %d promotions, %+v\n", len(seeds), sum.simulated, sum.promotions, sum.sync)
-	if len(seeds) > 0 {
-		require.NotZero(t, sum.sync.Writes)
-		require.NotZero(t, sum.sync.Reads)
-	}
+	require.NotZero(t, sum.sync.Writes)
+	require.NotZero(t, sum.sync.Reads)
 }
 
 // The same faults and the same checker do lose acknowledged writes with the mode off.
