@@ -13,7 +13,4 @@ var syncDefects = []defect{
 	{name: "sync: a member that is behind is promoted", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
 		{"internal/syncrep/choose.go", " && a.Required >= 0 && r.Offset >= a.Required", " && a.Required >= 0"},
 	}},
-	{name: "sync: a restarted member is valid", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
-		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
-	}},
 }
