@@ -94,7 +94,7 @@ var defects = []defect{
 		{"sentinel/detect_sdown.go", "\t\tc.askAnew(i)\n\t\tc.event(", "\t\tc.event("},
 		{"sentinel/link_ping.go", "if pong && l.unwell {", "if false {"},
 		{"sentinel/info.go", "if i.infoError || i.infoAt == never || ", "if "},
-		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() {", "if m.sdown || m.isNode() {"},
+		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() || ", "if m.sdown || m.isNode() || "},
 	}},
 	{name: "a promotion is judged by the reply", transcript: "no-multi.txt", shows: `aborted: it replied ERR EXEC`, edits: []edit{
 		{"sentinel/failover_order.go", "	if p.order.alone {\n", `	if refused := refusal(v); refused != "" && p.order.promotes() {
