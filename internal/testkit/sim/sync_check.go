@@ -208,7 +208,9 @@ func (s *syncWatch) bars(n *Node, i *Instance, other, chosen *replication.Info) 
 	}
 	record, k := s.recordOf(n), &s.w.check
 	member := slices.ContainsFunc(record.Members, func(m syncrep.Member) bool { return m.RunID == other.RunID })
-	return record.On() && (!member || other.Offset < chosen.Offset || k.node(n).infos[i.addr].asked < k.of(n, syncGroup).electedAt)
+	// A member that has only the inherited history is as good as any, if that is all that is required.
+	behind := other.ReplID != chosen.ReplID || other.Offset < chosen.Offset
+	return record.On() && (!member || behind || k.node(n).infos[i.addr].asked < k.of(n, syncGroup).electedAt)
 }
 
 // superseded reports whether n's record names another master than its configuration. It must
