@@ -94,7 +94,7 @@ release: ## check that TAG=v1.2.3 is this tree's version, then build the package
 	cd bin/packages && sha256sum -- *.tar.gz >>SHA256SUMS
 
 .PHONY: demo
-demo: build servers ## show one failover on real processes; DEMO=--keep leaves it running
+demo: build servers ## show one failover on real processes; DEMO=--keep leaves it running, DEMO=--sync counts lost writes
 	@go build -C tools -o ../bin/demo ./demo
 	@bin/demo -sentinel $(BIN) $(DEMO)
 
@@ -235,13 +235,13 @@ integration-rest: servers ## the other tests on real processes, except those tha
 integration-load: servers ## client libraries under load, and the stress tests with small numbers
 	$(STAGE) go test -C integration $(TEST_FLAGS) -p 1 -parallel 6 $(LOAD_PACKAGES)
 
-SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^TestSeeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
+SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^Test(Sync)?Seeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
 
 .PHONY: sim-short sim-long
 sim-short: SEEDS := 100
 sim-long: SEEDS := 2000
-sim-short: ## the regression seeds and 100 random simulations
-sim-long: ## the regression seeds and 2000 random simulations
+sim-short: ## the regression seeds and 100 random simulations, plus 10 in synchronous mode
+sim-long: ## the regression seeds and 2000 random simulations, plus 200 in synchronous mode
 sim-short sim-long:
 	$(STAGE) $(SIMULATE)
 
@@ -315,7 +315,7 @@ planted: ## run all mutants and report how many of SEEDS=200 simulations detect 
 sim-soak: ## run simulations with new seeds for one hour
 	@end=$$(( $$(date +%s) + 3600 )); first=$$(date +%s); \
 	while [ $$(date +%s) -lt $$end ]; do \
-		go test -count=1 -timeout 60m ./internal/testkit/sim -run '^TestSeeds$$' -args -seeds 500 -first $$first || exit 1; \
+		go test -count=1 -timeout 60m ./internal/testkit/sim -run '^Test(Sync)?Seeds$$' -args -seeds 500 -first $$first || exit 1; \
 		first=$$(( first + 500 )); \
 	done
 
