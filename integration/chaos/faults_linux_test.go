@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -43,7 +44,11 @@ var faults = []fault{
 	{"stall all, then crash", func(g *group) func() { return g.stallThenCrash(g.shuffled) }, true},
 	{"stall some, then crash", func(g *group) func() { return g.stallThenCrash(g.some) }, true},
 	{"planned failover", func(g *group) func() { return g.failOver(g.any(g.sentinels)) }, true},
-	{"leader lost in failover", (*group).interruptFailover, false},
+	{"leader lost in failover", func(g *group) func() { return g.interruptFailover(true) }, false},
+	{"server lost in failover", func(g *group) func() { return g.interruptFailover(false) }, false},
+	{"closed connections", (*group).closeConnections, true},
+	{"member leaves", (*group).removeMember, false},
+	{"k raised", (*group).raiseK, false},
 }
 
 func (g *group) shuffled(nodes []*node) []*node {
@@ -214,20 +219,75 @@ func (g *group) failOver(sentinel *node) func() {
 	return func() {}
 }
 
-// interruptFailover kills, pauses or isolates a Sentinel just after it has started a failover.
-func (g *group) interruptFailover() func() {
+// interruptFailover kills, pauses or isolates the leader or a server just after a failover has started.
+func (g *group) interruptFailover(ofLeader bool) func() {
 	leader := g.any(g.sentinels)
 	if g.failOver(leader) == nil {
 		return nil
 	}
 	g.linger(time.Millisecond << g.random.IntN(9))
-	switch g.random.IntN(3) {
-	case 0:
-		return g.kill(leader)
-	case 1:
-		return g.pause(leader)
+	victim := leader
+	if !ofLeader {
+		victim = g.any(g.servers)
 	}
-	return g.isolate(leader)
+	switch how := g.random.IntN(3); {
+	case how == 0 && ofLeader:
+		return g.kill(victim)
+	case how == 0 && g.mayLose(victim):
+		return g.killServer(victim, true)
+	case how == 1 && !victim.faulty:
+		return g.pause(victim)
+	}
+	return g.isolate(victim)
+}
+
+// closeConnections has a server drop its proxies, Sentinels and replicas.
+func (g *group) closeConnections() func() {
+	server := g.anyServer()
+	if server.faulty {
+		return nil
+	}
+	for _, kind := range []string{"normal", "replica"} {
+		_, err := testbed.Do(server.addr, "", "CLIENT", "KILL", "TYPE", kind)
+		g.note("close %s connections of %s: error %v", kind, server.Name, err)
+	}
+	return func() {}
+}
+
+// removeMember gives a replica priority 0, which takes it out of the synchronous group.
+func (g *group) removeMember() func() {
+	replica := g.any(without(g.servers, g.master()))
+	if len(g.restore) > 0 { // with k raised too, or no promotable replica left, the group must stop
+		return nil
+	}
+	return g.reconfigure([]*node{replica}, []string{"CONFIG", "SET", "replica-priority"}, 0, priority(slices.Index(g.servers, replica)))
+}
+
+// raiseK raises sync-replicas by one. The guarantee for the group's own k holds throughout.
+func (g *group) raiseK() func() {
+	if len(g.restore) > 0 {
+		return nil
+	}
+	return g.reconfigure(g.some(g.sentinels), []string{"SENTINEL", "SET", masterName, "gosentinel-sync-replicas"}, g.k+1, g.k)
+}
+
+// reconfigure changes a setting until all other faults are repaired, when every node responds again.
+func (g *group) reconfigure(nodes []*node, command []string, value, usual int) (repair func()) {
+	for _, n := range nodes {
+		if n.faulty {
+			continue
+		}
+		set := func(value int) error {
+			_, err := testbed.Do(n.addr, "", append(command, strconv.Itoa(value))...)
+			g.note("%s %d on %s: error %v", strings.Join(command, " "), value, n.Name, err)
+			return err
+		}
+		g.restore = append(g.restore, func() error { return set(usual) })
+		if set(value) == nil {
+			repair = func() {}
+		}
+	}
+	return repair
 }
 
 // inject returns the repair of f, or nil if f is not possible now.
@@ -273,6 +333,10 @@ func (g *group) repair(repairs ...func()) {
 		}
 		repair()
 	}
+	for _, restore := range g.restore {
+		require.NoError(g.t, testbed.Until(patience, restore))
+	}
+	g.restore = nil
 	g.result.recovery = max(g.result.recovery, g.awaitService("after the repair"))
 	if g.k > 0 { // the control ends after one fault
 		g.await("a healthy group", g.healthy)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -47,7 +48,8 @@ type group struct {
 	clients                     *workload
 
 	lastMaster *node
-	lost       int // servers that were killed since the group was last healthy
+	lost       int            // servers that were killed since the group was last healthy
+	restore    []func() error // resets the settings that faults have changed
 	journal    []string
 	result     result
 }
@@ -74,12 +76,14 @@ func newGroup(t *testing.T, programs testbed.Programs, k int, seed uint64) *grou
 	return g
 }
 
+// priority differs among the servers, so that the Sentinels prefer a replica even when it lags.
+func priority(server int) int { return 10 * (1 + server/2) }
+
 func (g *group) startServers(hosts []*netns.Host) {
 	for i, h := range hosts {
-		// Different priorities make the Sentinels prefer a replica even when it lags.
 		r, err := g.bed.PrepareRedis(fmt.Sprintf("server%d", i+1), testbed.RedisOptions{
 			Host: h.IP, Port: 6379, Wrapper: h.Wrapper(),
-			Lines: []string{"protected-mode no", fmt.Sprintf("replica-priority %d", 10*(1+i/2))},
+			Lines: []string{"protected-mode no", fmt.Sprintf("replica-priority %d", priority(i))},
 		})
 		require.NoError(g.t, err)
 		switch {
@@ -146,19 +150,21 @@ func (g *group) master() *node {
 // healthy returns nil if every server replicates from one master and is a valid member for every Sentinel.
 func (g *group) healthy() error {
 	master, runIDs := "", map[string]string{}
-	var infos []string
+	var infos []reply.Fields
 	for _, s := range g.servers {
 		v, err := testbed.Do(s.addr, "", "INFO", "server", "replication")
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}
-		if infos, runIDs[s.addr] = append(infos, v.Str), infoField(v.Str, "run_id"); infoField(v.Str, "role") == "master" {
+		info := reply.InfoFields(v.Str)
+		infos, runIDs[s.addr] = append(infos, info), info["run_id"]
+		if info["role"] == "master" {
 			master = s.addr
 		}
 	}
 	for i, s := range g.servers {
-		follows := infoField(infos[i], "master_host") + ":" + infoField(infos[i], "master_port")
-		if s.addr != master && (follows != master || infoField(infos[i], "master_link_status") != "up") {
+		follows := infos[i]["master_host"] + ":" + infos[i]["master_port"]
+		if s.addr != master && (follows != master || infos[i]["master_link_status"] != "up") {
 			return fmt.Errorf("%s does not replicate from the master %q", s.Name, master)
 		}
 	}
@@ -185,8 +191,8 @@ func (g *group) agrees(sentinel *node, master string, runIDs map[string]string) 
 	if v, err = testbed.Do(sentinel.addr, "", "SENTINEL", "SYNC", masterName); err != nil {
 		return err
 	}
-	if status := reply.FieldsOf(v); status["state"] != "active" {
-		return fmt.Errorf("the mode is %s: %s", status["state"], status["reason"])
+	if status := reply.FieldsOf(v); status["state"] != "active" || status["replicas"] != strconv.Itoa(g.k) {
+		return fmt.Errorf("the mode is %s with k = %s: %s", status["state"], status["replicas"], status["reason"])
 	}
 	valid := 0
 	for _, member := range v.Elems[slices.Index(testbed.Texts(v), "members")+1].Elems {
@@ -200,12 +206,6 @@ func (g *group) agrees(sentinel *node, master string, runIDs map[string]string) 
 		return fmt.Errorf("%d of %d servers are members", valid, len(g.servers))
 	}
 	return nil
-}
-
-func infoField(info, name string) string {
-	_, rest, _ := strings.Cut(info, "\n"+name+":")
-	value, _, _ := strings.Cut(rest, "\r")
-	return value
 }
 
 // await ends the test if a condition does not hold within patience. It returns how long it waited.
