@@ -85,7 +85,7 @@ var rooms = map[string]room{
 	"internal/survey":  {own: []string{"internal/tlsdiag", "cluster", "quorum", "replication", "sentinel", "internal/escape", "internal/plural", "internal/reply"}, foreign: []string{"github.com/redis/go-redis/v9"}},
 	"internal/doctor":  {pure: true, own: []string{"quorum", "internal/plural", "internal/reply"}},
 	"internal/cli": {own: []string{"internal/drain", "quorum", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "conf", "sentinel", "internal/daemon", "internal/escape", "internal/tlsconf",
-		"internal/plural", "internal/proxy/proxyd", "internal/trace", "internal/survey", "internal/doctor", "internal/reply"},
+		"internal/plural", "internal/proxy/proxyd", "internal/trace", "internal/survey", "internal/doctor", "internal/reply", "internal/syncrep"},
 		foreign: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3", "golang.org/x/term"}},
 	"cmd/redis-sentinel": {own: []string{"conf", "internal/*"}, foreign: []string{"github.com/spf13/cobra"}},
 
