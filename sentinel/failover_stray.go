@@ -22,6 +22,9 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 	if !m.leftBehind(r) {
 		return since + r.patience()
 	}
+	if c.lacksReplicas(m) {
+		return since + syncRetry
+	}
 	// Before the pacing of a live leader is looked at: there is none to leave alone.
 	if at, ours := c.handover(m); ours {
 		return at
@@ -144,7 +147,8 @@ func (m *master) serves(r *replica) bool {
 	if m.infoAt <= r.confSince || m.role != replication.Master {
 		return false
 	}
-	return m.listed(r) != nil
+	// The master lists a crashed replica until that connection times out.
+	return m.listed(r) != nil && !(m.wantsSync() && startedAsReplica(&r.info))
 }
 
 // listed is how m lists r among its replicas, nil if it does not.
