@@ -29,6 +29,8 @@ const (
 	// shortageGrace is how long commands wait for replicas before they are refused. It covers the
 	// time that replicas need to follow a new master.
 	shortageGrace = 2 * time.Second
+	// gatherTime bounds the delay of a barrier for replies that are on their way.
+	gatherTime = time.Millisecond
 	// eagerBarriers may fail in a row before the next ones are spaced out.
 	eagerBarriers = 4
 )
@@ -51,6 +53,7 @@ type barrier struct {
 	held            []*session      // their first reply waits for one
 
 	checkedAt  time.Duration // when the latest one finished; 0 = none has on this connection
+	dueAt      time.Duration // since when the next one could have been sent
 	notBefore  time.Duration
 	fruitless  int
 	problem    string        // why commands cannot be confirmed, as an error prefix and text; "" = they can
@@ -200,12 +203,12 @@ func (u *upstream) runBarrier() {
 	if b.inFlight || !b.wanted && len(b.held) == 0 {
 		return
 	}
-	if w.now < b.notBefore || !u.connectBarrier() {
+	if w.now < b.notBefore || u.gathering() || !u.connectBarrier() {
 		w.barrierDue = true
 		return
 	}
 	b.sent++
-	b.inFlight, b.wanted = true, false
+	b.inFlight, b.wanted, b.dueAt = true, false, 0
 	number, failure := b.sent, ""
 	note := func(command string) func([]byte) {
 		return func(reply []byte) {
@@ -223,6 +226,26 @@ func (u *upstream) runBarrier() {
 	b.conn.ask(barrierPublish, note("PUBLISH"))
 	b.conn.ask(resp.AppendCommand(nil, "WAIT", strconv.Itoa(u.Sync.Record.Replicas), strconv.Itoa(int(barrierWait.Milliseconds()))), note("WAIT"))
 	b.conn.ask(infoReplication, func(reply []byte) { u.finishBarrier(reply, failure) })
+}
+
+// gathering reports whether the barrier waits for replies that are about to arrive. A barrier costs
+// the servers as much as dozens of commands, so covering those replies too is worth a short delay.
+func (u *upstream) gathering() bool {
+	w, b := u.worker, &u.barrier
+	if b.dueAt == 0 {
+		b.dueAt = w.now
+	}
+	if w.now >= b.dueAt+gatherTime {
+		return false
+	}
+	for _, p := range u.pools {
+		for _, lane := range p.shared[:barrierLane] {
+			if slices.ContainsFunc(lane, func(c *conn) bool { return !c.idle() && !c.stalled }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // connectBarrier reports whether the barrier's connection is ready, and opens it if necessary.
