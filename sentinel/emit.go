@@ -81,6 +81,7 @@ func (c *Core) logLine(level Level, text string) {
 func (c *Core) logCoded(level Level, e Event, text string) {
 	e.Payload, e.Level, e.LogOnly = text, level, true
 	c.emit(Emit{e})
+	c.reportLoss(&e)
 }
 
 // show tells the View the address that clients are given for m.

@@ -38,14 +38,14 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 	e := explainer{c: c, m: m}
 	x := Explanation{
 		Master: name, Address: c.replicaName(m.current()), ConfigEpoch: uint64(m.configEpoch), CurrentEpoch: uint64(c.epoch),
-		Sentinel: c.myID, At: Moment(c.now.Wall),
+		Sentinel: c.myID, At: Moment(c.now.Wall), Sync: c.syncReport(m),
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == VerdictReady
 	if best := c.bestReplica(m, c.limits(m)); best != nil && m.failover.state == stateNone {
 		x.WouldPromote = best.name
 	}
-	for _, some := range [][]Reason{e.config(), e.ping(), e.health(), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
+	for _, some := range [][]Reason{e.config(), e.ping(), e.health(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
 		x.Reasons = append(x.Reasons, some...)
 	}
 	return x, true
@@ -120,13 +120,12 @@ func (e explainer) ping() []Reason {
 		r.Text += "; LOADING is a valid reply, so it causes no failover"
 	}
 	if m.sdown {
-		r.Text = fmt.Sprintf("SDOWN for %s: no valid PING reply for %s, down-after is %s, connection is %s",
-			Lasting(c.now.Mono-m.sdownSince), Lasting(l.silence(c)), Lasting(m.downAfter), l.cmd.state)
+		r.Text = fmt.Sprintf("SDOWN for %s: %s, connection is %s", Lasting(c.now.Mono-m.sdownSince), c.downCause(m), l.cmd.state)
 	}
 	if c.lateTick > l.lastOK {
 		r.Sub = append(r.Sub, Reason{Code: "own_stall", OK: Neutral, Text: "this Sentinel stalled " + e.ago(c.lateTick) + " and restarted its PING timers", Rule: "R-18"})
 	}
-	if m.role == replication.Replica {
+	if m.role == replication.Replica && m.syncDownTime() == farAway {
 		r.Sub = append(r.Sub, Reason{Code: "reports_slave", OK: Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
 			Lasting(c.now.Mono-m.roleSince), Lasting(m.downAfter+2*c.params.infoPeriod))})
 	}

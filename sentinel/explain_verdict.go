@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -21,6 +22,8 @@ func (c *Core) stateVerdict(m *master) (Verdict, string) {
 	switch f := &m.failover; {
 	case c.tilt:
 		return VerdictTilt, fmt.Sprintf("TILT for %s of %s: failure detection and failover are suspended", Lasting(c.now.Mono-c.tiltAt), Lasting(c.params.tiltPeriod))
+	case m.changesMembers():
+		return VerdictVoting, fmt.Sprintf("up; the Sentinels are agreeing on the members of the synchronous group in epoch %d", f.epoch)
 	case f.state >= stateReconfSlaves:
 		done, all := m.followers()
 		return VerdictReconfiguring, fmt.Sprintf("%s has been the master for %s; %d of %s reconfigured", c.replicaName(m.current()), Lasting(c.now.Mono-m.lastPromotion.at), done, plural.Count(all, "replica"))
@@ -38,7 +41,7 @@ func (c *Core) stateVerdict(m *master) (Verdict, string) {
 	case m.sdown:
 		return VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
 	}
-	if why := m.impairment(); why != "" {
+	if why := cmp.Or(m.impairment(), c.syncImpairment(m)); why != "" {
 		return VerdictNotReady, why
 	}
 	if why := c.notReady(m); why != "" {
@@ -62,6 +65,8 @@ func (c *Core) verdictOfOutage(m *master) (Verdict, string) {
 		return VerdictNoMajority, fmt.Sprintf("%s%d of %s usable, %d needed", down, usable, plural.Count(m.voters(), "Sentinel"), need)
 	case b.Unfinished(m.configEpoch) && b.Vote != c.self() && b.LockEnd(c.standing(m)) > now:
 		return VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, vote lock expires in %s", down, c.candidateName(m, b.Vote), b.Epoch, Lasting(b.LockEnd(c.standing(m))-now))
+	case m.synchronous() && !c.anyEligible(m):
+		return VerdictNoReplica, down + "synchronous mode blocks the failover: " + c.syncFailoverBlocked(m)
 	case !c.anyEligible(m):
 		return VerdictNoReplica, down + "no replica can be promoted: " + c.rejections(m)
 	case max(c.discoveryEnd(m), c.votingSuspended.until) > now:
@@ -96,6 +101,8 @@ func (c *Core) notReady(m *master) string {
 		return "TILT"
 	case m.impairment() != "":
 		return m.impairment()
+	case c.syncImpairment(m) != "":
+		return c.syncImpairment(m)
 	case c.inMaintenance(m), now < c.limitedUntil(m):
 		return c.heldBy(m)
 	case usable < need:
@@ -110,6 +117,8 @@ func (c *Core) notReady(m *master) string {
 		return "the configuration file could not be written at startup"
 	case c.discoveryEnd(m) > now:
 		return "peer discovery is in progress"
+	case c.syncRisk(m) != "":
+		return c.syncRisk(m)
 	case !c.someEligible(m):
 		return "no replica can be promoted: " + c.rejections(m)
 	case !c.enoughGood(m):

@@ -47,6 +47,8 @@ type Explanation struct {
 	Ready        bool     `json:"ready"`                   // a failover could succeed now (O-32)
 	WouldPromote string   `json:"would_promote,omitempty"` // host:port of the replica that it would promote
 	Reasons      []Reason `json:"reasons"`
+	// Sync is nil while synchronous mode is off.
+	Sync *SyncStatus `json:"sync,omitempty"`
 }
 
 // Verdict is the code of the first thing that is to be said of a master: of why

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -203,6 +204,8 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 	if target != nil {
 		to = target.name
 	}
+	syncTarget, syncLines := c.rehearseSync(m, &p.want)
+	to = cmp.Or(syncTarget, to)
 	say("%s", verdict)
 	if bad != "" {
 		say("reason: %s", bad)
@@ -212,7 +215,7 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 	l.ByHand = true
 	for _, r := range m.replicas {
 		switch reason := replication.Reject(c.candidateFor(r, &p.want), l); {
-		case r == target:
+		case r.name == syncTarget || r == target && syncTarget == "":
 			say("%s: would be promoted", r.name)
 		case reason != "":
 			say("%s: %s", r.name, reason)
@@ -238,5 +241,8 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 		on = "on"
 	}
 	say("min-replicas: %s", on)
+	for _, line := range syncLines {
+		say("%s", line)
+	}
 	return lines
 }

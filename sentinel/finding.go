@@ -56,6 +56,11 @@ const (
 	findingUnmatchedZone
 	findingLoading
 	findingTLSMismatch
+	findingSyncBlocked
+	findingSyncActivating
+	findingSyncMemberMissing
+	findingSyncSettings
+	findingSyncOldProxy
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -103,6 +108,12 @@ var findingKinds = [...]struct {
 	findingUnmatchedZone:      {"unmatched-zone", LevelNotice},
 	findingLoading:            {"master-loading", LevelWarning},
 	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
+
+	findingSyncBlocked:       {"sync-blocked", LevelWarning},
+	findingSyncActivating:    {"sync-activating", LevelWarning},
+	findingSyncMemberMissing: {"sync-member-missing", LevelWarning},
+	findingSyncSettings:      {"sync-settings-differ", LevelWarning},
+	findingSyncOldProxy:      {"sync-old-proxy", LevelWarning},
 }
 
 const (
@@ -126,6 +137,8 @@ type finding struct {
 type findings struct {
 	next time.Duration // when the master is looked at again
 	list []toldFinding // the oldest first
+	// syncStuckAt is when a group that is blocked or activating becomes a finding; 0 = it is neither.
+	syncStuckAt time.Duration
 }
 
 type toldFinding struct {
@@ -140,6 +153,7 @@ type toldFinding struct {
 //
 // Rule: G-7.
 func (c *Core) stepFindings(m *master) {
+	c.noteSyncImpairment(m)
 	if c.now.Mono < m.findings.next {
 		return
 	}
@@ -208,6 +222,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	}
 	c.findUnacknowledged(m, add)
 	c.findUnmatched(m, add)
+	c.findSync(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}
@@ -299,7 +314,7 @@ func (c *Core) findData(m *master, add addFinding) {
 	if len(m.replicas) == 0 || m.role != replication.Master || m.isNode() {
 		return
 	}
-	if !m.info.MinReplicas {
+	if !m.info.MinReplicas && !m.wantsSync() {
 		add(findingNoMinReplicas, &m.instance, "min-replicas-to-write is off: an isolated master accepts writes for the whole network partition, and a failover loses them")
 	}
 	for _, r := range m.replicas {

@@ -32,6 +32,26 @@ type Report struct {
 	Votes      []CountedVote    `json:"votes,omitempty"`
 	Candidates []Standing       `json:"candidates,omitempty"` // as of the last choice
 	Dropped    int              `json:"dropped,omitempty"`    // marks beyond the bound
+	// Synchronous says that synchronous mode was on when it began.
+	Synchronous bool `json:"synchronous,omitempty"`
+	// Loss is LossAccepted or LossColdStart if the mode could not keep its guarantee. Only the leader knows it.
+	Loss string `json:"loss,omitempty"`
+}
+
+// The values of Report.Loss.
+//
+// Rule: O-122.
+const (
+	LossAccepted  = "accepted"   // SENTINEL FAILOVER with FORCE
+	LossColdStart = "cold_start" // all members had restarted
+)
+
+// LossText describes Loss, or returns "".
+func (r *Report) LossText() string {
+	return map[string]string{
+		LossAccepted:  "FORCE accepted the loss of acknowledged writes",
+		LossColdStart: "cold start: writes that no member had saved are lost",
+	}[r.Loss]
 }
 
 // Phases are the phases of a failover, in order, as Report.Phases and metrics
@@ -102,6 +122,9 @@ func (r *Report) Headline() string {
 		text += "the outage or failover of " + r.From + " is unfinished"
 	default:
 		text += "no failover from " + r.From + " (" + strings.ReplaceAll(r.Result, "_", " ") + ") in " + lasted
+	}
+	if r.Loss != "" {
+		text += " (" + r.LossText() + ")"
 	}
 	if r.Epoch > 0 {
 		text += ", epoch " + strconv.FormatUint(r.Epoch, 10)

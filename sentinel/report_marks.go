@@ -37,6 +37,16 @@ type openReport struct {
 	holdFrom, holdTill time.Duration // start and expected end of the current hold; never = none
 	// mayHaveOrdered: this Sentinel, or one that it voted for, may have sent a promotion command.
 	mayHaveOrdered bool
+	// routine: it began with an election that may only change the members of a synchronous group.
+	routine bool
+}
+
+// onlyMembers reports whether nothing but a change of members has happened so far. That is
+// neither an outage nor a failover, so it gets no report.
+//
+// Rule: O-122.
+func (x *openReport) onlyMembers() bool {
+	return x.routine && x.sdown == never && x.To == "" && x.Loss == "" && !x.handedIn
 }
 
 // outage is since when writes had nowhere to go: our SDOWN, or what the report
@@ -69,6 +79,7 @@ func (c *Core) report(t eventType, e *Event, m *master) {
 	case eventTryFailover:
 		c.endHold(m)
 		c.openReport(m, [...]string{automatic: "down", byHand: "manual", coordinated: "coordinated", ofDispute: "repair", ofHandover: "repair"}[m.failover.kind])
+		m.openReport.routine = m.openReport.routine && m.changesMembers()
 	case eventElectedLeader:
 		c.reportElection(m)
 	case eventSelectedSlave:
@@ -112,8 +123,9 @@ func (c *Core) openReport(m *master, cause string) *openReport {
 	x = &openReport{began: c.now.Mono, sdown: never, odown: never, elected: never, proven: never, holdFrom: never}
 	x.Report = Report{
 		ID: strconv.FormatInt(c.now.Wall, 10) + "-" + shortID(c.myID), Master: m.name, Cause: cause, Role: "observer", Result: "unfinished",
-		From: c.replicaName(m.addr), Began: Moment(c.now.Wall), Phases: map[string]int64{},
+		From: c.replicaName(m.addr), Began: Moment(c.now.Wall), Phases: map[string]int64{}, Synchronous: m.synchronous(),
 	}
+	x.routine = (m.wantsSync() || m.peerWantsSync()) && m.disputed == never
 	m.openReport = x
 	return x
 }
@@ -150,7 +162,7 @@ func (c *Core) reportDown(m *master) {
 		x.Phases["detect_us"] = micros(l.silence(c))
 		delete(x.Phases, "elect_us") // of a leader before the outage
 	}
-	c.mark(m, "sdown", us, "SDOWN: no valid PING reply for %s, down-after is %s", Lasting(l.silence(c)), Lasting(m.downAfter))
+	c.mark(m, "sdown", us, "SDOWN: %s", c.downCause(m))
 }
 
 func (c *Core) reportAgreement(m *master) {
@@ -209,7 +221,7 @@ func (c *Core) reportElection(m *master) {
 				delete(x.Phases, phase)
 			}
 		}
-		x.elected = c.now.Mono
+		x.elected, x.Loss = c.now.Mono, ""
 		// Both are truncated together, so that the phases still add up.
 		x.Phases["elect_us"] = micros(c.now.Mono-since) - micros(x.held)
 		if x.held > 0 {
@@ -235,7 +247,7 @@ func (c *Core) reportVote(m *master, e *Event) {
 		c.mark(m, "voted", us, "voted for %s in epoch %d", who, e.Epoch)
 	}
 	x.Epoch = e.Epoch
-	if !x.handedIn {
+	if !x.handedIn && !x.onlyMembers() {
 		x.handedIn = true
 		c.keepReport(x)
 	}
@@ -290,6 +302,8 @@ func (c *Core) reportPromotion(m *master, promoted string) {
 	// With min-replicas-to-write, a new master replies NOREPLICAS until a replica connects.
 	if r := m.failover.promoted; r != nil && r.info.MinReplicas && r.info.GoodReplicas == 0 {
 		c.mark(m, "role_seen", promoted, "%s reports the master role, but rejects writes until a replica connects (min-replicas-to-write)", promoted)
+	} else if m.synchronous() {
+		c.mark(m, "role_seen", promoted, "%s reports the master role; proxies accept writes once it has %s", promoted, plural.Count(m.sync.record.Replicas, "member replica"))
 	} else {
 		c.mark(m, "role_seen", promoted, "%s reports the master role and accepts writes", promoted)
 		x.Phases["writable_us"] = micros(c.now.Mono - x.outage())
@@ -300,11 +314,28 @@ func (c *Core) reportPromotion(m *master, promoted string) {
 
 // reportFirstReplica records when a new master that needed a replica began to accept writes.
 func (c *Core) reportFirstReplica(m *master) {
+	if done, _ := m.followers(); m.synchronous() && done < m.sync.record.Replicas {
+		return
+	}
 	if x := m.openReport; x != nil && x.proven != never {
 		if _, writable := x.Phases["writable_us"]; !writable {
 			x.Phases["writable_us"] = micros(c.now.Mono - x.outage())
 			x.Phases[PhaseFirstReplica] = x.Phases["writable_us"] - micros(x.proven-x.outage())
 		}
+	}
+}
+
+// reportLoss records a log line that says that synchronous mode gives up its guarantee. The
+// report is handed in immediately, because no other Sentinel has this fact.
+//
+// Rule: O-122.
+func (c *Core) reportLoss(e *Event) {
+	loss := map[LogCode]string{LogSyncLossAccepted: LossAccepted, LogSyncColdStart: LossColdStart}[e.Code]
+	if m := c.byName[e.Master]; loss != "" && m != nil {
+		x := c.openReport(m, "down")
+		x.Loss, x.handedIn = loss, true
+		c.mark(m, "loss", us, "%s", e.Payload)
+		c.keepReport(x)
 	}
 }
 
@@ -334,7 +365,7 @@ func (c *Core) reportAbort(m *master, result string) {
 	if x == nil {
 		return
 	}
-	x.Result = result
+	x.Result, x.Loss = result, ""
 	c.mark(m, "gave_up", us, "this Sentinel's attempt in epoch %d ended: %s", m.failover.epoch, result)
 	if !m.sdown {
 		c.closeReport(m, result)
@@ -398,8 +429,9 @@ func (c *Core) reportAbandoned(m *master) {
 func (c *Core) closeReport(m *master, result string) {
 	if x := m.openReport; x != nil {
 		x.Result, x.Ended = result, x.Began+Moment(ms(c.now.Mono-x.began)) // whatever the clock on the wall did
-		m.openReport = nil
-		c.keepReport(x)
+		if m.openReport = nil; !x.onlyMembers() {
+			c.keepReport(x)
+		}
 	}
 }
 

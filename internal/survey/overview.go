@@ -21,6 +21,7 @@ func (s *Sentinel) Overview(m *Master) sentinel.Overview {
 		return o
 	}
 	o.Ready, o.Verdict, o.Why, o.Address = e.Ready, e.Verdict, e.Sentence, e.Address
+	o.Sync = e.Sync
 	for i := range e.Reasons {
 		switch r := &e.Reasons[i]; r.Code {
 		case "usable":

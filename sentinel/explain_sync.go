@@ -1,0 +1,179 @@
+package sentinel
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"gosentinel/internal/plural"
+	"gosentinel/internal/syncrep"
+)
+
+// How verdicts, explanations, findings and dry runs present synchronous mode.
+//
+// Rule: O-120, O-121.
+
+// syncStuckAfter is how long a group must be blocked or activating to be a finding. An ordinary
+// failover or change of members passes through those states.
+const syncStuckAfter = 3 * time.Second
+
+// Summary describes the state in one line.
+func (s *SyncStatus) Summary() string {
+	if s.State == SyncActive {
+		return fmt.Sprintf("active with sync-replicas %d and %s", s.Replicas, plural.Count(len(s.Members), "member"))
+	}
+	return strings.TrimSuffix(string(s.State)+": "+s.Reason, ": ")
+}
+
+// Describe completes a sentence that starts with the member's address.
+func (m *SyncMember) Describe() string {
+	for s := syncrep.Valid; s <= syncrep.OtherHistory; s++ {
+		if s.String() == m.State {
+			return s.Describe()
+		}
+	}
+	return "is " + m.State // from a later version
+}
+
+// Valid reports whether the member counts toward a failover.
+func (m *SyncMember) Valid() bool { return m.State == syncrep.Valid.String() }
+
+// syncImpairment says why proxies accept no writes for m, or returns "".
+func (c *Core) syncImpairment(m *master) string {
+	if s := c.syncReport(m); s != nil && s.State != SyncActive {
+		return "synchronous mode is " + s.Summary()
+	}
+	return ""
+}
+
+// syncRisk says why the mode would block a failover of m, or returns "".
+func (c *Core) syncRisk(m *master) string {
+	if s := c.syncReport(m); s != nil {
+		return s.Risk
+	}
+	return ""
+}
+
+// changesMembers reports whether this Sentinel's attempt is only meant to give m another record.
+func (m *master) changesMembers() bool {
+	f := &m.failover
+	return m.wantsSync() && f.state != stateNone && f.kind == ofDispute && m.disputed == never && !m.sdown && f.promoted == nil && !f.sentOne
+}
+
+// downCause says why m is SDOWN.
+func (c *Core) downCause(m *master) string {
+	switch silence := m.link.silence(c); {
+	case m.syncDownTime() == farAway || silence > m.downAfter:
+		return fmt.Sprintf("no valid PING reply for %s, down-after is %s", Lasting(silence), Lasting(m.downAfter))
+	case m.synchronous():
+		return "the master has restarted, so it may lack acknowledged writes"
+	}
+	return "the master has started as a replica and waits to be promoted"
+}
+
+// sync gives the state of the mode, each member, and the peers that do not support it.
+func (e explainer) sync(s *SyncStatus) []Reason {
+	if s == nil {
+		return nil
+	}
+	r := Reason{Code: "sync", OK: bearing(s.State == SyncActive), Rule: "SY-14", Text: "synchronous mode is " + s.Summary(),
+		Data: facts("state", string(s.State), "replicas", s.Replicas, "quorum", s.Quorum)}
+	if len(s.Members) > 0 {
+		r.Sub = append(r.Sub, Reason{Code: "sync_quorum", OK: Neutral, Rule: "SY-5", Text: fmt.Sprintf("a write needs the master and %s; a failover needs the data of %d of %s",
+			plural.Count(s.Replicas, "member replica"), s.Quorum, plural.Count(len(s.Members), "member"))})
+	}
+	for _, member := range s.Members {
+		text := "member " + member.Address + " " + member.Describe()
+		if member.Valid() {
+			text += fmt.Sprintf(" up to offset %d", member.Offset)
+		}
+		r.Sub = append(r.Sub, Reason{Code: "sync_member", OK: bearing(member.Valid()), Rule: "SY-4", Text: text,
+			Data: facts("address", member.Address, "state", member.State, "offset", member.Offset)})
+	}
+	if s.Risk != "" {
+		r.Sub = append(r.Sub, Reason{Code: "sync_risk", OK: Bad, Rule: "SY-5", Text: s.Risk})
+	}
+	if p := e.c.unsupportedSyncPeer(e.m); p != nil {
+		r.Sub = append(r.Sub, Reason{Code: "sync_peer", OK: Bad, Rule: "SY-7", Text: e.c.syncPeerProblem(p),
+			Data: facts("address", e.c.replicaName(p.addr), "denied", !p.lacksSync())})
+	}
+	return []Reason{r}
+}
+
+// noteSyncImpairment records since when proxies have accepted no writes for m.
+func (c *Core) noteSyncImpairment(m *master) {
+	switch f := &m.findings; {
+	case c.syncImpairment(m) == "":
+		f.syncStuckAt = 0
+	case f.syncStuckAt == 0:
+		f.syncStuckAt = c.now.Mono + syncStuckAfter
+	}
+}
+
+func (c *Core) findSync(m *master, add addFinding) {
+	s := c.syncReport(m)
+	if s == nil {
+		return
+	}
+	switch stuckAt := m.findings.syncStuckAt; {
+	case stuckAt == 0 || c.now.Mono < stuckAt:
+	case s.State == SyncBlocked:
+		add(findingSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
+	case s.State == SyncActivating:
+		add(findingSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())
+	}
+	var missing []string
+	for _, member := range s.Members {
+		if !member.Valid() {
+			missing = append(missing, "member "+member.Address+" "+member.Describe())
+		}
+	}
+	if missing != nil && !m.sdown {
+		effect := "the group tolerates fewer failures"
+		if s.Risk != "" || s.State != SyncActive {
+			effect = "a failover may be blocked"
+		}
+		add(findingSyncMemberMissing, &m.instance, "%s, so %s. Restore the server, or remove it with SENTINEL FORGET", strings.Join(missing, ", "), effect)
+	}
+	for _, p := range m.peers {
+		if k := p.sync.setting.Replicas; p.sync.heard && p.counts() && !p.sdown && k != s.Setting {
+			add(findingSyncSettings, &p.instance, "sync-replicas is %d on this peer and %d on this Sentinel, and %d is in force. Set the same value on all Sentinels", k, s.Setting, s.Replicas)
+		}
+	}
+	// The complaint is logged again every complaintEvery for as long as the proxy requests leases.
+	if x := m.link.complaints.find(topicOldProxy, m.name); x != nil && c.now.Mono < x.told+complaintEvery+findEvery {
+		add(findingSyncOldProxy, &m.instance, "a proxy of a version without synchronous mode was refused a write lease, so its clients cannot write. Upgrade the proxy")
+	}
+}
+
+// rehearseSync returns the server that a requested failover would promote, or "" if the usual
+// ranking decides, and the lines of its dry run about the mode.
+func (c *Core) rehearseSync(m *master, want *failoverRequest) (target string, lines []string) {
+	status := c.syncReport(m)
+	if status == nil {
+		return "", nil
+	}
+	state := status.Summary()
+	if m.sdown {
+		state = string(status.State) // the other lines have the reason
+	}
+	lines = []string{"sync: " + state}
+	if !m.synchronous() {
+		return "", lines
+	}
+	servers := c.syncServers(m, never)
+	a := m.sync.record.Assess(servers)
+	choice := c.syncChoice(m, &a, servers, want)
+	if choice.server >= 0 && m.sdown {
+		target = c.replicaName(servers[choice.server].Addr)
+	}
+	switch {
+	case choice.forced && choice.server >= 0 && m.sdown:
+		lines = append(lines, "loss: acknowledged writes may be lost, because "+c.syncShortfall(m, &a))
+	case choice.forced && choice.server >= 0:
+		lines = append(lines, "loss: FORCE does not wait for the replica to catch up, so acknowledged writes may be lost")
+	case choice.recovery == syncrep.ColdStart:
+		lines = append(lines, "loss: all members have restarted, so writes that none had saved are lost")
+	}
+	return target, lines
+}
