@@ -13,6 +13,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/survey"
+	"gosentinel/sentinel"
 )
 
 // configChange is one call of config set.
@@ -115,6 +116,9 @@ func (o *configChange) run(ctx context.Context) error {
 	if o.dryRun {
 		return o.report(results, note, "Dry run: nothing was changed.")
 	}
+	if k, ok := o.syncReplicas(); ok && accepted {
+		return o.report(results, note, o.awaitSync(ctx, g, o.names[0], func(s *sentinel.SyncStatus) bool { return s.Replicas == k && s.State != sentinel.SyncActivating }))
+	}
 	return o.report(results, note)
 }
 
@@ -129,9 +133,9 @@ func (o *configChange) validate(m *memberSettings) error {
 			kind, scope = "cluster", conf.OfClusters
 		}
 	}
-	sentinels := 0
+	sentinels, replicas := 0, 0
 	for _, x := range m.Masters {
-		sentinels = max(sentinels, len(x.Sentinels)+1)
+		sentinels, replicas = max(sentinels, len(x.Sentinels)+1), int(x.Fields.Number("num-slaves"))
 	}
 	for _, a := range o.assignments {
 		quorum, _ := strconv.Atoi(a.values[0])
@@ -142,6 +146,8 @@ func (o *configChange) validate(m *memberSettings) error {
 			return refuse("%s identifies one Sentinel, so it must not be set on all: add --only", a.name)
 		case reported && !now.settable:
 			return refuse("%s cannot be changed at run time on %s; edit the file that it comes from", a.name, m.Address)
+		case a.name == conf.SyncReplicasOption && o.dryRun && quorum > replicas: // otherwise the Sentinel refuses it
+			return refuse("sync-replicas %d would block all writes, because %s knows only %s", quorum, m.Address, plural.Count(replicas, "replica"))
 		case a.name == "quorum" && sentinels > 0 && quorum > sentinels && !o.force:
 			return refuse("quorum %d would prevent every failover, because %s knows only %s. Add --force to set it anyway",
 				quorum, m.Address, plural.Count(sentinels, "Sentinel"))

@@ -57,9 +57,13 @@ func (e *examiner) complete(ctx context.Context, before, after *doctor.Facts, to
 	each(len(after.Instances), func(k int) {
 		i := &after.Instances[k]
 		e.rehearse(ctx, i)
+		if isSynchronous(after, i.Master) {
+			e.examineSync(ctx, i)
+		}
 		if b := first[place{i.Address, i.Master}]; b != nil {
 			i.Rate = rate(b, i, took)
 			b.Rate, b.User, b.Barred, b.Rights = i.Rate, i.User, i.Barred, i.Rights
+			b.Commands, b.Barrier = i.Commands, i.Barrier
 		}
 	})
 }

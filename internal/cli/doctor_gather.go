@@ -149,7 +149,7 @@ func masterFacts(m *survey.Master) doctor.Master {
 	if m.Explanation == nil {
 		return d
 	}
-	d.TLSFailures = map[string]string{}
+	d.TLSFailures, d.Sync = map[string]string{}, syncFacts(m.Explanation)
 	for _, r := range m.Explanation.Reasons {
 		if address, _ := r.Data["address"].(string); r.Code == "tls" {
 			d.TLSFailures[address], _ = r.Data["cause"].(string)

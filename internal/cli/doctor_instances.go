@@ -21,7 +21,8 @@ import (
 
 // askedSettings are the settings of instances that checks look at.
 var askedSettings = []string{"requirepass", "masterauth", "masteruser", "min-replicas-to-write", "replica-read-only", "replica-serve-stale-data",
-	"save", "appendonly", "busy-reply-threshold", "lua-time-limit", "repl-backlog-size", "min-replicas-max-lag", "aclfile"}
+	"save", "appendonly", "busy-reply-threshold", "lua-time-limit", "repl-backlog-size", "min-replicas-max-lag", "aclfile",
+	"appendfsync", "no-appendfsync-on-rewrite", "repl-diskless-load"}
 
 // secretSettings are shown to no check: it gets digests, which tell equal ones.
 var secretSettings = []string{"requirepass", "masterauth"}

@@ -130,6 +130,7 @@ func (p painter) reasons(out io.Writer, text string) error {
 // tellLast prints the last reports of one master, or of all, in full.
 func (s *session) tellLast(ctx context.Context, master string, n int) error {
 	reports, err := s.History(ctx, s.first, master, n)
+	notes := s.addLosses(ctx, master, reports)
 	switch {
 	case err != nil:
 		return s.noHistory(err)
@@ -138,11 +139,15 @@ func (s *session) tellLast(ctx context.Context, master string, n int) error {
 	case len(reports) == 0:
 		return &failure{statusNotSo, errors.New(s.first + " has no matching failover or outage in its history")}
 	}
-	ids := make([]string, len(reports))
 	for i := range reports {
-		ids[i] = reports[i].ID
+		if err := s.tell(ctx, []string{reports[i].ID}); err != nil {
+			return err
+		}
+		if notes[i] != "" {
+			fmt.Fprintln(s.cmd.OutOrStdout(), printable(notes[i]))
+		}
 	}
-	return s.tell(ctx, ids)
+	return nil
 }
 
 // tell prints reports as the Sentinel words them.
@@ -226,5 +231,8 @@ func (s *session) compare(ctx context.Context, master string) error {
 		t.add(unmarked, row...)
 	}
 	fmt.Fprintf(s.cmd.OutOrStdout(), "%s: epoch %d, %s from %s to %s\n", master, last.Epoch, last.Result, last.From, orDash(last.To))
+	if last.Loss != "" {
+		fmt.Fprintln(s.cmd.OutOrStdout(), last.LossText())
+	}
 	return s.painter().write(s.cmd.OutOrStdout(), t)
 }

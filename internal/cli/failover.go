@@ -34,6 +34,8 @@ type switchover struct {
 	wait    bool
 	timeout time.Duration
 	drain   drainOptions
+	// restorable is the address of a synchronous master that is down. It may be promoted itself, without a switch.
+	restorable string
 }
 
 func (w *world) failover() *cobra.Command {
@@ -45,6 +47,8 @@ func (w *world) failover() *cobra.Command {
 			"FAILOVER, and prints events until the failover ends. Ctrl-C and --timeout stop\n" +
 			"the output, not the failover.\n\n" +
 			"Without --coordinated, the most recent writes to the old master can be lost.\n" +
+			"In synchronous mode, writes through the proxy are lost only with --force, which\n" +
+			"ends a blocked failover and is recorded in the history.\n" +
 			"Redis Sentinel does not support --coordinated, --force or --to.\n" +
 			"Valkey Sentinel 9 supports --coordinated.\n\n" +
 			"With --from, it moves every master and cluster shard off a host, or only those\n" +
@@ -64,7 +68,7 @@ func (w *world) failover() *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
 	f.BoolVar(&o.handed, "coordinated", false, "pause writes until the replica has caught up, so that no acknowledged write is lost (Redis 6.2 or later)")
-	f.BoolVar(&o.force, "force", false, "promote without the other Sentinels' votes even where proxies use leases; acknowledged writes can be lost")
+	f.BoolVar(&o.force, "force", false, "promote without the other Sentinels' votes even where proxies use leases, or although synchronous mode blocks it; acknowledged writes can be lost")
 	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port`")
 	f.StringVar(&o.drain.from, "from", "", "move all masters off this `host`: a name, an IP, or host:port for one server")
 	f.BoolVar(&o.drain.dryRun, "dry-run", false, "with --from, show the plan and change nothing")
@@ -115,6 +119,9 @@ func (o *switchover) run(ctx context.Context) error {
 	if err := o.preview(ctx, &one, m); err != nil {
 		return err
 	}
+	if syncOf(m) != nil && m.Fields.Down() {
+		o.restorable = m.Fields.Address()
+	}
 	if err := o.confirm(o.master); err != nil {
 		return err
 	}
@@ -137,7 +144,7 @@ func (o *switchover) preview(ctx context.Context, one *survey.Sentinel, m *surve
 			missing = "--force or --to"
 		}
 		return &failure{statusNotSo, fmt.Errorf("%s runs %s %s, which does not support %s: select another Sentinel with --sentinel", o.first, product(one), one.Version(), missing)}
-	case !own || !o.handed && !targeted: // only gosentinel has DRYRUN
+	case !own || !o.handed && !targeted && syncOf(m) == nil: // only gosentinel has DRYRUN
 		return o.painter().reasons(o.cmd.ErrOrStderr(), m.Explanation.Text())
 	}
 	words, err := o.words("DRYRUN")
@@ -153,6 +160,9 @@ func (o *switchover) preview(ctx context.Context, one *survey.Sentinel, m *surve
 		fmt.Fprintln(o.cmd.ErrOrStderr(), printable(fmt.Sprint(l)))
 	}
 	if len(lines) == 0 || lines[0] != "yes" {
+		if syncOf(m) != nil && m.Explanation.Verdict == sentinel.VerdictNoReplica && !o.force {
+			return &failure{statusNotSo, fmt.Errorf("failover of %s not started: no server is known to have every acknowledged write. Bring a missing member back, or add --force to accept the loss", o.master)}
+		}
 		return &failure{statusNotSo, fmt.Errorf("failover of %s not started: the dry run failed for the reason above", o.master)}
 	}
 	return nil
@@ -243,7 +253,7 @@ func (o *switchover) follow(ctx context.Context, asked *survey.Sentinel) error {
 	if err := o.order(ctx); err != nil {
 		return err
 	}
-	end := outcome{Master: o.master}
+	end, promoted := outcome{Master: o.master}, false
 	for {
 		select {
 		case e := <-events:
@@ -254,7 +264,9 @@ func (o *switchover) follow(ctx context.Context, asked *survey.Sentinel) error {
 			fmt.Fprintf(o.cmd.ErrOrStderr(), "%8.1f ms  %s %s\n", float64(took.Microseconds())/1000, e.Name, printable(e.Payload))
 			switch {
 			case e.Name == "+promoted-slave":
-				end.WritableMS = took.Milliseconds()
+				end.WritableMS, promoted = took.Milliseconds(), true
+			case e.Name == "+failover-end" && o.restorable != "" && !promoted:
+				return o.restored(took)
 			case e.Name == "+switch-master":
 				end.TookMS = took.Milliseconds()
 				return o.done(ctx, asked, e, end)
@@ -299,7 +311,11 @@ func (end *outcome) promotion() string {
 	if end.Report == nil || end.Report.Role != "leader" {
 		return fmt.Sprintf("promoted after %d ms", end.WritableMS)
 	}
-	if _, writable := end.Report.Phases["writable_us"]; !writable {
+	_, writable := end.Report.Phases["writable_us"]
+	if !writable && end.Report.Synchronous {
+		return fmt.Sprintf("promoted after %d ms but rejecting writes until it has enough member replicas", end.WritableMS)
+	}
+	if !writable {
 		return fmt.Sprintf("promoted after %d ms but rejecting writes until a replica connects because of min-replicas-to-write", end.WritableMS)
 	}
 	return fmt.Sprintf("writable after %d ms", end.WritableMS)
@@ -327,6 +343,16 @@ func (o *switchover) done(ctx context.Context, asked *survey.Sentinel, e survey.
 		return err
 	}
 	return o.tell(ctx, []string{end.Report.ID})
+}
+
+// restored prints the result of a failover that promoted the restarted master itself.
+func (o *switchover) restored(took time.Duration) error {
+	end := outcome{Master: o.master, From: o.restorable, To: o.restorable, WritableMS: took.Milliseconds(), TookMS: took.Milliseconds()}
+	if o.form.output == "json" {
+		return writeJSON(o.cmd.OutOrStdout(), end)
+	}
+	_, err := fmt.Fprintf(o.cmd.OutOrStdout(), "%s: %s is the master again (promoted after %d ms)\n", end.Master, end.To, end.TookMS)
+	return err
 }
 
 // report waits for the report of the failover that has just ended; nil = there is none.

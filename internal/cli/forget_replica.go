@@ -49,6 +49,7 @@ func (w *world) forgetReplica() *cobra.Command {
 			return nil
 		})
 		target.resolve(ctx, known)
+		target.settle = func() string { return s.awaitSync(ctx, g, args[0], target.hasLeft) }
 		return o.run(ctx, g, &target)
 	})
 }
@@ -56,6 +57,7 @@ func (w *world) forgetReplica() *cobra.Command {
 type replicaTarget struct {
 	*removal
 	endpoint
+	settle func() string // waits until a synchronous group has dropped the replica, and describes the group
 }
 
 func knownReplicasOf(g group) (all []string) {
@@ -85,6 +87,8 @@ func (t *replicaTarget) check(g group) (string, error) {
 				return refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
 			case f != nil && !f.Down() && f.Millis("last-ping-sent") < 2*time.Second && f["role-reported"] == "slave" && followsMaster(f, x):
 				return refuse("%s is still a running replica of %s, so the Sentinels would discover it again. Stop it first", t.typed, x.Name)
+			case t.refuseMember(x) != nil:
+				return t.refuseMember(x)
 			case x.Fields.Down() && !t.force:
 				return refuse("%s cannot reach the master of %s, and a failover may need %s. Try again when the master is up, or add --force", m.Address, x.Name, t.typed)
 			}
@@ -111,6 +115,8 @@ func (t *replicaTarget) notes(g group) []string {
 		return []string{notKnown(t.typed, "replica", known)}
 	case len(others) == 0:
 		return []string{"Warning: " + t.names[0] + " has no other replica, so it cannot fail over."}
+	case g.synchronous(t.names[0]):
+		return []string{t.settle()}
 	}
 	return nil
 }

@@ -95,6 +95,10 @@ func (s *session) printHistory(outages []outage) error {
 		return writeJSON(out, map[string]any{"reports": outages})
 	}
 	t := &table{names: []string{"STARTED", "MASTER", "RESULT", "CAUSE", "FROM", "TO", ">EPOCH", ">WRITABLE AFTER", "ID"}}
+	withLoss := slices.ContainsFunc(outages, func(o outage) bool { return o.Loss != "" })
+	if withLoss {
+		t.names = slices.Insert(t.names, 4, "DATA LOSS")
+	}
 	for i := range outages {
 		o := &outages[i]
 		m, writable, epoch := fine, "-", "-"
@@ -111,7 +115,14 @@ func (s *session) printHistory(outages []outage) error {
 		default:
 			m = trouble
 		}
-		t.add(m, s.form.clock(time.UnixMilli(int64(o.Began)), "2006-01-02 15:04:05.000"), o.Master, o.Result, o.Cause, o.From, orDash(o.To), epoch, writable, o.ID)
+		cells := []string{s.form.clock(time.UnixMilli(int64(o.Began)), "2006-01-02 15:04:05.000"), o.Master, o.Result, o.Cause, o.From, orDash(o.To), epoch, writable, o.ID}
+		if withLoss {
+			cells = slices.Insert(cells, 4, orDash(strings.ReplaceAll(o.Loss, "_", " ")))
+		}
+		if o.Loss != "" && m == fine {
+			m = warning
+		}
+		t.add(m, cells...)
 	}
 	return s.painter().write(out, t)
 }
@@ -158,7 +169,7 @@ func file(all []outage, a account) []outage {
 		if o.Master != a.Master || o.Epoch != a.Epoch || a.Epoch == 0 && max(apart, -apart) > sameOutage {
 			continue
 		}
-		if wonElection(&a.Report) && !wonElection(&o.Report) {
+		if a.Loss != "" || o.Loss == "" && wonElection(&a.Report) && !wonElection(&o.Report) {
 			o.Report = a.Report
 		}
 		o.Told = append(o.Told, a)

@@ -24,6 +24,7 @@ type server struct {
 	Version    string `json:"version,omitempty"`
 	Promotable bool   `json:"promotable"`
 	Detail     string `json:"detail,omitempty"`
+	Sync       string `json:"sync,omitempty"` // its state as a synchronous member, or not-member; absent while the mode is off
 }
 
 var serverMarks = map[string]mark{
@@ -107,6 +108,7 @@ func (s *session) members(ctx context.Context, address, name string) []server {
 		}
 		all = append(all, x)
 	}
+	addSyncStates(all, m)
 	return all
 }
 
@@ -254,6 +256,10 @@ func dialable(listen, sentinel string) string {
 
 func membersTable(masters []standing) *table {
 	t := &table{names: []string{"MEMBER", "ROLE", "STATE", ">LAG", "VERSION", "DETAILS"}}
+	withSync := slices.ContainsFunc(masters, func(m standing) bool { return m.Sync != nil })
+	if withSync {
+		t.names = slices.Insert(t.names, len(t.names)-1, "SYNC")
+	}
 	if len(masters) > 1 {
 		t.names = slices.Insert(t.names, 0, "MASTER")
 	}
@@ -261,7 +267,10 @@ func membersTable(masters []standing) *table {
 		for _, x := range masters[i].Members {
 			cells := []string{masters[i].Name, x.Address, x.Role, strings.ReplaceAll(x.State, "_", " "), lagText(x.LagBytes),
 				orDash(strings.TrimSpace(x.Server + " " + x.Version)), x.Detail}
-			t.add(serverMarks[x.State], cells[len(cells)-len(t.names):]...)
+			if withSync {
+				cells = slices.Insert(cells, len(cells)-1, orDash(strings.ReplaceAll(x.Sync, "-", " ")))
+			}
+			t.add(x.mark(), cells[len(cells)-len(t.names):]...)
 		}
 	}
 	return t

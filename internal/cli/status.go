@@ -189,7 +189,7 @@ func (m *standing) mark() mark {
 	switch {
 	case m.State == "failing_over":
 		return busy
-	case m.State == "down":
+	case m.State == "down", m.syncState() == sentinel.SyncBlocked:
 		return trouble
 	case !m.Ready || len(m.Disagree) > 0:
 		return warning
@@ -207,6 +207,8 @@ func (m *standing) word() string {
 	switch {
 	case m.State == "down" && (m.Verdict == sentinel.VerdictNoMajority || m.Verdict == sentinel.VerdictNoReplica):
 		return "blocked"
+	case m.State == "up" && (m.syncState() == sentinel.SyncBlocked || m.syncState() == sentinel.SyncActivating):
+		return string(m.syncState())
 	case m.State == "up" && !m.Ready:
 		return "not ready"
 	case m.State == "up":
@@ -262,6 +264,11 @@ func (s *session) show(p *picture, all bool) error {
 			return err
 		}
 	}
+	for i := range shown {
+		for _, note := range shown[i].syncNotes(s.cmd.Root().Name()) {
+			fmt.Fprintln(out, printable(note))
+		}
+	}
 	_, err := fmt.Fprintln(out, p.count(len(shown)))
 	return err
 }
@@ -292,11 +299,19 @@ func (p *picture) sentinels() *table {
 
 func mastersTable(masters []standing) *table {
 	t := &table{names: []string{"MASTER", "STATE", "ADDRESS", ">EPOCH", ">REPLICAS", ">SENTINELS", "DETAILS"}, spare: []string{">EPOCH", ">SENTINELS", ">REPLICAS"}}
+	withSync := slices.ContainsFunc(masters, func(m standing) bool { return m.Sync != nil })
+	if withSync {
+		t.names = slices.Insert(t.names, len(t.names)-1, "SYNC")
+	}
 	for i := range masters {
 		m := &masters[i]
 		why := strings.Join(append(m.Disagree[:len(m.Disagree):len(m.Disagree)], m.Why), "; ")
-		t.add(m.mark(), m.Name, m.word(), m.Address, strconv.FormatUint(m.Epoch, 10), fmt.Sprintf("%d/%d", m.Promotable, m.Replicas),
-			fmt.Sprintf("%d/%d (%d)", m.Usable, m.Sentinels, m.Needed), why)
+		cells := []string{m.Name, m.word(), m.Address, strconv.FormatUint(m.Epoch, 10), fmt.Sprintf("%d/%d", m.Promotable, m.Replicas),
+			fmt.Sprintf("%d/%d (%d)", m.Usable, m.Sentinels, m.Needed)}
+		if withSync {
+			cells = append(cells, m.syncCell())
+		}
+		t.add(m.mark(), append(cells, why)...)
 	}
 	return t
 }

@@ -86,6 +86,7 @@ type Master struct {
 	Standings   []Standing        // nil: it explains nothing
 	Loading     bool              // the master replies LOADING to this Sentinel
 	TLSFailures map[string]string // why this Sentinel cannot connect, by address
+	Sync        *Sync             // nil: synchronous mode is off, or this Sentinel does not have it
 }
 
 // Standing is what a replica's prospects are.
@@ -115,6 +116,9 @@ type Instance struct {
 	Clock        Clock
 	// Rate is how many bytes of replication stream it makes in a second; negative = unknown.
 	Rate int64
+	// Commands is INFO commandstats. It and Barrier are gathered only in synchronous mode.
+	Commands Fields
+	Barrier  Barrier
 }
 
 // IsNode reports whether it is a node of a Redis Cluster.

@@ -147,6 +147,9 @@ func (l *look) renamedCommands() {
 
 func (l *look) emptyRestart() {
 	for _, g := range l.groups {
+		if g.isSynchronous() {
+			continue // its remedies are not enough there; see sync-restart
+		}
 		for _, i := range l.configured(g) {
 			supervised := i.Info["process_supervised"]
 			if i.Config["save"] != "" || i.Config["appendonly"] != "no" || supervised == "" || supervised == "no" {

@@ -322,8 +322,12 @@ func (l *look) cascade() {
 			if r.Down() || g.ofNodes() || !slices.ContainsFunc(v.Replicas, func(o Fields) bool { return l.same(o.Address(), from) }) {
 				continue
 			}
+			fix := l.replicate(g, r)
+			if g.isSynchronous() {
+				fix = note("the Sentinels repoint it automatically; in synchronous mode, a manual REPLICAOF during a failover can erase acknowledged writes")
+			}
 			l.find(Warning, r.Address(), "this replica replicates from another replica, "+from+", instead of the master (chained replication)",
-				l.replicate(g, r), quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" master-host "+r["master-host"]+" master-port "+r["master-port"]))
+				fix, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+" master-host "+r["master-host"]+" master-port "+r["master-port"]))
 		}
 	}
 }

@@ -105,7 +105,7 @@ func compared(master string, sentinels []*Sentinel) (names []string) {
 		for name, row := range s.Settings[master] { // in any order: sorted below
 			shared := master != "" || strings.HasPrefix(name, "gosentinel-") || slices.Contains(sharedGlobals, name)
 			// calledOtherwise compares the effect of cluster-shard.
-			if shared && row["local"] != "yes" && !slices.Contains(basicOptions, name) && name != "gosentinel-cluster-shard" {
+			if shared && row["local"] != "yes" && !slices.Contains(basicOptions, name) && name != "gosentinel-cluster-shard" && name != "gosentinel-sync-record" {
 				names = append(names, name)
 			}
 		}
@@ -129,6 +129,9 @@ func (l *look) disagreeOwn(subject, master string, sentinels []*Sentinel) {
 			evidence = append(evidence, quote(s.Address, strings.TrimSpace("SENTINEL SETTINGS "+master), name+" "+shown+" ("+row["source"]+")"))
 		}
 		most := commonest(values)
+		if name == syncOption { // the highest is in force, and a lower one would weaken the guarantee
+			most = slices.MaxFunc(values, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
+		}
 		var fix script
 		for k, s := range have {
 			if values[k] != most {

@@ -64,6 +64,9 @@ func (l *look) linked(v view) (n int) {
 
 func (l *look) unfenced() {
 	for _, g := range l.unlessLoading() {
+		if g.isSynchronous() {
+			continue // proxies acknowledge nothing that an isolated master accepts
+		}
 		var open, evidence []string
 		var fix script
 		for _, i := range l.configured(g) {

@@ -1,0 +1,186 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"gosentinel/conf"
+	"gosentinel/internal/plural"
+	"gosentinel/internal/survey"
+	"gosentinel/sentinel"
+)
+
+// How the subcommands present synchronous mode.
+//
+// Rule: O-123.
+
+const (
+	notMember = "not-member"
+	// syncSettleTime is how long a command waits for the election that applies its change.
+	syncSettleTime = 5 * time.Second
+	syncPoll       = 100 * time.Millisecond
+)
+
+// syncOf returns nil if the mode is off, or if the Sentinel does not have it.
+func syncOf(m *survey.Master) *sentinel.SyncStatus {
+	if m == nil || m.Explanation == nil {
+		return nil
+	}
+	return m.Explanation.Sync
+}
+
+func (m *standing) syncState() sentinel.SyncState {
+	if m.Sync == nil {
+		return sentinel.SyncOff
+	}
+	return m.Sync.State
+}
+
+// syncCell is the state, k, and the valid members out of all.
+func (m *standing) syncCell() string {
+	if m.Sync == nil || len(m.Sync.Members) == 0 {
+		return string(m.syncState())
+	}
+	valid := 0
+	for _, member := range m.Sync.Members {
+		if member.Valid() {
+			valid++
+		}
+	}
+	return fmt.Sprintf("%s k=%d %d/%d", m.Sync.State, m.Sync.Replicas, valid, len(m.Sync.Members))
+}
+
+// syncNotes repeat a problem in full, because a terminal truncates the table's last column.
+func (m *standing) syncNotes(program string) []string {
+	if m.Sync == nil || m.Sync.State == sentinel.SyncActive && m.Sync.Risk == "" {
+		return nil
+	}
+	notes := []string{syncSentence(m.Name, m.Sync)}
+	if m.Verdict == sentinel.VerdictNoReplica {
+		notes = append(notes, fmt.Sprintf("'%s failover --force' shows which server would be promoted before it prompts.", program))
+	}
+	return notes
+}
+
+func syncSentence(name string, s *sentinel.SyncStatus) string {
+	text := "Synchronous mode of " + name + " is " + s.Summary()
+	switch {
+	case s.State == sentinel.SyncOff:
+		text += ": a failover can lose acknowledged writes"
+	case s.Risk != "":
+		text += "; " + s.Risk
+	case s.State == sentinel.SyncActive && len(s.Members) == s.Replicas+1:
+		text += "; writes stop while any member is down"
+	}
+	return text + "."
+}
+
+// addSyncStates gives each server its state as a member.
+func addSyncStates(servers []server, m *survey.Master) {
+	s := syncOf(m)
+	if s == nil || len(s.Members) == 0 {
+		return
+	}
+	for i := range servers {
+		f := replicaFields(m, servers[i].Address)
+		if i == 0 {
+			f = m.Fields
+		}
+		servers[i].Sync = notMember
+		for _, member := range s.Members {
+			if member.Address == servers[i].Address || member.RunID == f["runid"] {
+				servers[i].Sync = member.State
+			}
+		}
+	}
+}
+
+func (x *server) mark() mark {
+	member := sentinel.SyncMember{State: x.Sync}
+	if m := serverMarks[x.State]; m != fine || x.Sync == "" || x.Sync == notMember || member.Valid() {
+		return m
+	}
+	return warning
+}
+
+// awaitSync polls the group's first gosentinel until a change has taken effect or time is up,
+// and describes the mode.
+func (s *session) awaitSync(ctx context.Context, g group, name string, applied func(*sentinel.SyncStatus) bool) string {
+	i := slices.IndexFunc(g, func(m *groupMember) bool { return m.Kind() == survey.Ours && m.unusable(name) == "" })
+	if i < 0 {
+		return ""
+	}
+	for deadline := time.Now().Add(syncSettleTime); ; {
+		one := s.Sentinel(ctx, g[i].Address, survey.Query{Masters: []string{name}, Explain: true})
+		if one.Err != nil || one.Master(name) == nil {
+			return ""
+		}
+		status := syncOf(one.Master(name))
+		if status == nil {
+			status = &sentinel.SyncStatus{State: sentinel.SyncOff}
+		}
+		if applied(status) {
+			return syncSentence(name, status)
+		}
+		if time.Now().After(deadline) || !waitActive(ctx, syncPoll) {
+			return "The change has not taken effect yet. " + syncSentence(name, status)
+		}
+	}
+}
+
+func (g group) synchronous(name string) bool {
+	return slices.ContainsFunc(g, func(m *groupMember) bool { return syncOf(m.Master(name)) != nil })
+}
+
+// syncReplicas returns the new value of sync-replicas, if the command sets it.
+func (o *configChange) syncReplicas() (k int, ok bool) {
+	value, _ := o.assigned(conf.SyncReplicasOption)
+	k, err := strconv.Atoi(value)
+	return k, err == nil && !o.global
+}
+
+func (t *replicaTarget) hasLeft(s *sentinel.SyncStatus) bool {
+	return !slices.ContainsFunc(s.Members, func(m sentinel.SyncMember) bool { return t.matches(m.Address) })
+}
+
+// refuseMember anticipates the Sentinels' refusals, which --force does not override.
+func (t *replicaTarget) refuseMember(x *survey.Master) error {
+	switch s := syncOf(x); {
+	case s == nil || t.hasLeft(s):
+	case x.Fields.Down():
+		return refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with '%s failover --force'",
+			t.typed, x.Name, t.cmd.Root().Name())
+	case len(s.Members) <= s.Replicas+1:
+		return refuse("synchronous mode of %s needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
+			x.Name, plural.Count(s.Replicas, "member replica"), t.typed)
+	}
+	return nil
+}
+
+// addLosses completes one Sentinel's reports with the data losses that only their leaders have
+// recorded, and returns a note for each report that it has changed.
+func (s *session) addLosses(ctx context.Context, master string, reports []sentinel.Report) (notes []string) {
+	notes = make([]string, len(reports))
+	if s.reach.only || !slices.ContainsFunc(reports, func(r sentinel.Report) bool { return r.Synchronous && r.Loss == "" }) {
+		return notes
+	}
+	found, err := s.Survey(ctx, s.first, survey.Query{})
+	if err != nil {
+		return notes
+	}
+	outages, _ := s.histories(ctx, found, master, lookBack)
+	for _, o := range outages {
+		for _, leader := range o.Told {
+			for i := range reports {
+				if r := &reports[i]; leader.Loss != "" && r.Loss == "" && r.Master == o.Master && r.Epoch == o.Epoch {
+					r.Loss = leader.Loss
+					notes[i] = fmt.Sprintf("Recorded by the leader %s in report %s: %s", leader.Sentinel, leader.ID, r.LossText())
+				}
+			}
+		}
+	}
+	return notes
+}
