@@ -123,7 +123,7 @@ func completeOptions(c *cobra.Command, global *bool) {
 			return masters(c, args, typed)
 		default:
 			for _, o := range conf.AllOptions() {
-				if o.Name != maintenanceOption {
+				if o.IsSetting() {
 					names = append(names, o.Name)
 				}
 			}

@@ -165,6 +165,8 @@ func findAssignable(typed string, global bool) (a assignment, values int, err er
 		return a, 0, fmt.Errorf("unknown option %q; 'config get MASTER' lists the options", typed)
 	case a.option.Name == maintenanceOption:
 		return a, 0, errors.New("maintenance is not an option: use 'maintenance on' or 'maintenance off'")
+	case !a.option.IsSetting():
+		return a, 0, fmt.Errorf("%s is not an option: the Sentinels maintain it", typed)
 	}
 	a.name, a.secret = a.option.Name, a.option.Secret
 	return a, a.option.Values, nil
