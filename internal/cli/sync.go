@@ -60,7 +60,7 @@ func (m *standing) syncNotes(program string) []string {
 	}
 	notes := []string{syncSentence(m.Name, m.Sync)}
 	if m.Verdict == sentinel.VerdictNoReplica {
-		notes = append(notes, fmt.Sprintf("'%s failover --force' shows which server would be promoted before it prompts.", program))
+		notes = append(notes, fmt.Sprintf("'%s failover MASTER --force' shows which server would be promoted before it prompts.", program))
 	}
 	return notes
 }
@@ -151,7 +151,7 @@ func (t *replicaTarget) refuseMember(x *survey.Master) error {
 	switch s := syncOf(x); {
 	case s == nil || t.hasLeft(s):
 	case x.Fields.Down():
-		return refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with '%s failover --force'",
+		return refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with '%s failover MASTER --force'",
 			t.typed, x.Name, t.cmd.Root().Name())
 	case len(s.Members) <= s.Replicas+1:
 		return refuse("synchronous mode of %s needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",

@@ -163,7 +163,7 @@ func (l *look) syncRestart() {
 			case i.startedAsMaster():
 				durable := steps(l.onInstance(i, "CONFIG", "SET", "appendonly", "yes"), l.onInstance(i, "CONFIG", "SET", "no-appendfsync-on-rewrite", "no"), l.configSet(i, "appendfsync", "always"))
 				l.find(Warning, i.Address, "this master appears to have started as a master and does not sync every write to disk; if it restarts that way, it can overwrite its replicas and lose acknowledged writes",
-					steps(note("add `--replicaof 127.0.0.1 1` to the command line of every server, as the systemd drop-in start-as-replica.conf does; in the configuration file, a promotion would remove it"),
+					steps(note("add `--replicaof 127.0.0.1 1` to the command line of every server, as the start-as-replica systemd drop-ins do; in the configuration file, a promotion would remove it"),
 						note("or sync every write to disk, which is slower:"), durable.disabled()),
 					quote(i.Address, "INFO commandstats", "role master, and no SLAVEOF or REPLICAOF since the start or CONFIG RESETSTAT"),
 					quote(i.Address, "CONFIG GET appendonly appendfsync", i.Config["appendonly"]+", "+i.Config["appendfsync"]))
