@@ -102,7 +102,6 @@ func (g *group) startSentinels(hosts []*netns.Host) {
 	lines := []string{
 		fmt.Sprintf("sentinel monitor %s %s 6379 2", masterName, g.servers[0].host.IP),
 		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, downAfter.Milliseconds()),
-		fmt.Sprintf("sentinel failover-timeout %s 6000", masterName),
 		fmt.Sprintf("#gosentinel sync-replicas %s %d", masterName, g.k),
 	}
 	for _, replica := range g.servers[1:] {
