@@ -22,7 +22,8 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 	if !m.leftBehind(r) {
 		return since + r.patience()
 	}
-	if c.lacksReplicas(m) {
+	// Writes need replicas, and a later election may have ended the leader's reconfiguration (SY-13).
+	if m.synchronous() && c.syncing(m) < max(m.options.ParallelSyncs, 1) {
 		return since + syncRetry
 	}
 	// Before the pacing of a live leader is looked at: there is none to leave alone.

@@ -257,14 +257,6 @@ func (c *Core) joinsImmediately(m *master, r *replica) bool {
 	return m.wantsSync() && startedAsReplica(&r.info) && m.followedBy(r) == nil && r.runID != r.followedAs && c.confirmed(m)
 }
 
-// lacksReplicas reports whether writes stay blocked until another replica is pointed to m. A later
-// election can end the leader's reconfiguration, so waiting for it could take failover-timeout.
-//
-// Rule: SY-13.
-func (c *Core) lacksReplicas(m *master) bool {
-	return m.synchronous() && m.sync.record.Online(&m.info)+c.syncing(m) < m.sync.record.Replicas
-}
-
 // refuseSyncSetting says why SENTINEL SET must not ask for k replicas, or returns "".
 //
 // Rule: SY-1.
