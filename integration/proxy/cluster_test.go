@@ -17,9 +17,10 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// noFailureDetection is for tests of planned changes. On a busy machine the nodes would otherwise
+// slowFailureDetection is for tests of planned changes. On a busy machine the nodes would otherwise
 // suspect each other, and the proxy closes connections to a suspected former master (P-75).
-const noFailureDetection = "cluster-node-timeout 20000"
+// A longer timeout would also lengthen the pause that nodes enforce before a failback.
+const slowFailureDetection = "cluster-node-timeout 5000"
 
 // shards is Bed.Sharded.
 func shards(t *testing.T, bed *testbed.Bed, replicas int, lines ...string) []*testbed.Redis {
@@ -97,7 +98,7 @@ func checkCounters(t *testing.T, d *door, counters map[string]*member, setter *m
 // Rule: P-70, P-71, P-72, P-73, P-74, CL-87.
 func TestClusterFailoverWithoutAnError(t *testing.T) {
 	t.Parallel()
-	nodes, d := sharded(t, noFailureDetection)
+	nodes, d := sharded(t, slowFailureDetection)
 	g, counters, setter := busyCluster(t, d)
 	g.goesOn(10)
 	for i := range 3 {
@@ -116,7 +117,7 @@ func TestClusterFailoverWithoutAnError(t *testing.T) {
 // Rule: P-71, P-72.
 func TestSlotsMoveWithoutAnError(t *testing.T) {
 	t.Parallel()
-	nodes, d := sharded(t, noFailureDetection)
+	nodes, d := sharded(t, slowFailureDetection)
 	g, counters, setter := busyCluster(t, d)
 	g.goesOn(10)
 	for _, key := range []string{"count:1", "count:2", "{twin}:a", "watched", "hurried", "large", "jobs", "no jobs", "set:1"} {
