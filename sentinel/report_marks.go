@@ -441,6 +441,9 @@ func (c *Core) closeReport(m *master, result string) {
 // Rule: O-11.
 func (c *Core) keepReport(x *openReport) {
 	r := x.Report
+	if r.Ended == 0 {
+		r.Result = "unfinished" // an attempt may have failed, but the outage goes on
+	}
 	r.Phases = maps.Clone(x.Phases)
 	r.Marks, r.Votes = r.Marks[:len(r.Marks):len(r.Marks)], r.Votes[:len(r.Votes):len(r.Votes)]
 	c.emit(KeepReport{&r})
