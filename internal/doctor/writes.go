@@ -118,7 +118,9 @@ func (l *look) writesRefused() {
 			good := m.Info["min_slaves_good_slaves"]
 			l.find(Error, g.name, "the master "+m.Address+" rejects writes (NOREPLICAS): it has fewer good replicas than min-replicas-to-write",
 				steps(note("start or reconnect the replicas that are down or lagging"), lower), append(evidence, quote(m.Address, "INFO replication", "min_slaves_good_slaves "+good))...)
-		} else if strict != nil && len(g.newest().Replicas) > 0 {
+		}
+		// Also while writes are rejected: doctor reports only what both of its passes find.
+		if strict != nil && len(g.newest().Replicas) > 0 {
 			l.find(Warning, g.name, fmt.Sprintf("after a crash of the master, the new master has %s, too few for min-replicas-to-write on %s; it would reject writes",
 				plural.Count(int(left), "replica"), list(strict)), lower, evidence...)
 		}
