@@ -261,7 +261,7 @@ func (k *checker) orders(n *Node, to Addr, cmds [][]string) {
 //
 // Rule: B-711, ADR 0004.
 func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, ours map[string]bool) {
-	if k.of(n, name).byHand || !neverSynced(r, ours) {
+	if k.of(n, name).byHand || !neverSynced(r, ours) || k.sync.ranks(n, at) {
 		return
 	}
 	for a, h := range k.node(n).infos { // any order: one is enough

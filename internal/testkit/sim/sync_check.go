@@ -27,9 +27,10 @@ type syncWatch struct {
 	seen      []uint64            // the longest log that a client was shown
 	epoch     uint64              // the highest under which a reply was released
 	baselines int                 // how often seen was replaced after an accepted loss
-	// mayLose are the epochs that end the guarantee for earlier writes: FORCE, a cold start, or the mode turned off.
+	// mayLose are the epochs that end the guarantee for earlier writes: FORCE, a cold start without
+	// appendfsync always, or the mode turned off.
 	mayLose []uint64
-	forced  []uint64 // those of FORCE, which may have two leaders
+	forced  []uint64 // those of FORCE without votes, which may have two leaders
 	records map[uint64]string
 
 	activeEpoch uint64 // a Sentinel has reported the mode active under this record; 0 = not since it was off
@@ -43,6 +44,11 @@ type SyncCounts struct {
 	Records        int
 	AcceptedLosses int // losses after FORCE, a cold start or turning the mode off
 	Stopped        int // 1 if too many servers were lost, so that the group waited for FORCE
+}
+
+// CheckSync starts the checks of synchronous mode. The only master must be named m1.
+func (w *World) CheckSync() {
+	w.check.sync = &syncWatch{w: w, logs: map[uint64][]uint64{}, records: map[uint64]string{}}
 }
 
 // SyncCounts returns the counts of a synchronous run.
@@ -82,8 +88,8 @@ func (s *syncWatch) acknowledged(p *Proxy, op *operation, epoch uint64, synchron
 		if len(log) > len(s.seen) {
 			s.seen = log
 		}
-	case s.lossAccepted(epoch, s.epoch):
-		return // a proxy that has not learned of a forced failover yet
+	case between(s.forced, epoch, s.epoch):
+		return // a proxy that has not learned of a failover without votes yet
 	case s.lossAccepted(s.epoch, epoch):
 		s.seen = log
 		s.baselines++
@@ -109,8 +115,10 @@ func commonPrefix(a, b []uint64) (n int) {
 }
 
 // lossAccepted reports whether the guarantee ended after one epoch, and no later than another.
-func (s *syncWatch) lossAccepted(after, upTo uint64) bool {
-	return slices.ContainsFunc(s.mayLose, func(e uint64) bool { return after < e && e <= upTo })
+func (s *syncWatch) lossAccepted(after, upTo uint64) bool { return between(s.mayLose, after, upTo) }
+
+func between(epochs []uint64, after, upTo uint64) bool {
+	return slices.ContainsFunc(epochs, func(e uint64) bool { return after < e && e <= upTo })
 }
 
 // fellBack fails for an asynchronous reply while the mode is reported as active.
@@ -132,10 +140,12 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 	k := &s.w.check
 	switch e.Code {
 	case sentinel.LogSyncLossAccepted, sentinel.LogFailoverForced:
-		if e.Code == sentinel.LogFailoverForced && !s.recordOf(n).On() {
-			return
+		if e.Code == sentinel.LogFailoverForced {
+			if !s.recordOf(n).On() {
+				return
+			}
+			s.forced = append(s.forced, e.Epoch)
 		}
-		s.forced = append(s.forced, e.Epoch)
 		if !k.of(n, e.Master).forceAsked {
 			k.fail(n.name, "SY-12", "accepts a loss in epoch %d without FORCE", e.Epoch)
 		}
@@ -144,7 +154,9 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 		if record := s.newest(); s.w.restarted(&record) < len(record.Members) && record.Epoch < e.Epoch {
 			k.fail(n.name, "SY-11", "makes a cold start in epoch %d, although a member of epoch %d is still running", e.Epoch, record.Epoch)
 		}
-		s.mayLose = append(s.mayLose, e.Epoch)
+		if !s.w.insts[0].opt.FsyncAlways {
+			s.mayLose = append(s.mayLose, e.Epoch)
+		}
 	}
 }
 
@@ -213,6 +225,14 @@ func (s *syncWatch) bars(n *Node, i *Instance, other, chosen *replication.Info) 
 	return record.On() && (!member || behind || k.node(n).infos[i.addr].asked < k.of(n, syncGroup).electedAt)
 }
 
+// ranks reports whether n's record gives the server at an address an offset. A cold start relies on
+// that even for an empty server, although no running master has the replication ID any more.
+//
+// Rule: SY-11.
+func (s *syncWatch) ranks(n *Node, at Addr) bool {
+	return s != nil && s.recordOf(n).On() && s.w.Instance(at).hasHistory(s.recordOf(n))
+}
+
 // superseded reports whether n's record names another master than its configuration. It must
 // then complete that promotion, even if the former master responds.
 //
@@ -229,12 +249,19 @@ func (s *syncWatch) superseded(n *Node) bool {
 // accepted loss or the failover before last.
 func (w *World) lost(record *syncrep.Record) (n int) {
 	for _, m := range record.Members {
-		i := w.Instance(Addr{m.Addr.Host, m.Addr.Port})
-		known := func(id string) bool { return id == record.ReplID || id == record.Inherited.ReplID }
-		n += b2i(!w.runs(m) || !known(i.replID) && !known(i.replID2))
+		n += b2i(!w.runs(m) || !w.member(m).hasHistory(record))
 	}
 	return n
 }
+
+// hasHistory reports whether i's offset can be compared with those of a record.
+func (i *Instance) hasHistory(record *syncrep.Record) bool {
+	known := func(id string) bool { return id == record.ReplID || id == record.Inherited.ReplID }
+	return known(i.replID) || known(i.replID2)
+}
+
+// member returns the server at a member's address, which may have restarted.
+func (w *World) member(m syncrep.Member) *Instance { return w.Instance(Addr{m.Addr.Host, m.Addr.Port}) }
 
 // restarted counts the members whose process has ended.
 func (w *World) restarted(record *syncrep.Record) (n int) {
@@ -245,7 +272,7 @@ func (w *World) restarted(record *syncrep.Record) (n int) {
 }
 
 func (w *World) runs(m syncrep.Member) bool {
-	i := w.Instance(Addr{m.Addr.Host, m.Addr.Port})
+	i := w.member(m)
 	return i != nil && i.up && i.runID == m.RunID
 }
 

@@ -27,7 +27,7 @@ func (f *syncFaults) kinds() []syncFault {
 	return []syncFault{
 		{6, func() string { return f.restart(f.instance()) }},
 		{6, func() string { return f.restart(f.leader()) }},
-		{8, f.stallReplication}, {3, f.pauseMaster}, {3, f.pauseInstance}, {2, f.pauseProxy},
+		{8, f.stallReplication}, {5, f.restoreSnapshot}, {3, f.pauseMaster}, {3, f.pauseInstance}, {2, f.pauseProxy},
 		{5, f.crashSentinel}, {5, f.crashAtWrite}, {3, f.pauseSentinel},
 		{4, f.cutPair}, {4, f.isolate}, {4, f.split}, {3, f.breakLinks},
 		{2, f.slowDisk}, {1, f.stallDisk}, {1, f.stepClock}, {2, f.slowInfo}, {1, f.busy},
@@ -110,6 +110,38 @@ func (f *syncFaults) stallReplication() string {
 		f.delayed(f.r.Duration(min(d, 1500*time.Millisecond)), func() { f.note(f.restart(master)) })
 	}
 	return fmt.Sprintf("replication from %s to %v stalls for %v", master.name, behind, d)
+}
+
+// restoreSnapshot restarts a member from a snapshot that has the current replication ID but lacks
+// acknowledged writes. Only its run ID shows that. The other servers with those writes are isolated
+// meanwhile, so that a Sentinel that trusts its offset promotes a replica that is behind.
+func (f *syncFaults) restoreSnapshot() string {
+	master := f.leader()
+	victim := pick(f.r, master, f.instance())
+	if !victim.up {
+		return "no snapshot is restored"
+	}
+	victim.Save()
+	var behind, ahead []string
+	for _, i := range f.w.insts {
+		switch {
+		case i == victim:
+		case i == master || len(ahead) < f.k && f.r.Chance(0.6):
+			ahead = append(ahead, i.host.ip)
+		default:
+			behind = append(behind, i.host.ip)
+		}
+	}
+	stall := f.cut([]string{master.host.ip}, behind, true)
+	f.delayed(f.r.Duration(min(stall, time.Second)), func() {
+		if !f.mayLose() {
+			return
+		}
+		victim.Crash()
+		victim.StartWith(SavedData)
+		f.note(fmt.Sprintf("restart %s from its snapshot, isolate %v for %v", victim.name, ahead, f.cut(ahead, f.hosts(), false)))
+	})
+	return fmt.Sprintf("%s saves a snapshot, replication from %s to %v stalls for %v", victim.name, master.name, behind, stall)
 }
 
 func (f *syncFaults) pauseProxy() string {

@@ -78,7 +78,8 @@ func (p *Plan) addServer(w *World, o InstanceOptions) *Instance {
 }
 
 func (p *Plan) makeSync(w *World) {
-	w.check.sync = &syncWatch{w: w, trustsAsync: p.Sync.K == 0, logs: map[uint64][]uint64{}, records: map[uint64]string{}}
+	w.CheckSync()
+	w.check.sync.trustsAsync = p.Sync.K == 0
 	first := memberAddr(0, 0)
 	m := conf.Master{Name: syncGroup, Addr: conf.Endpoint{Host: first.IP, Port: first.Port}, Options: conf.DefaultOptions(p.Quorum)}
 	m.DownAfter, m.FailoverTimeout, m.ParallelSyncs, m.SyncReplicas = p.DownAfter, p.Timeout, p.Parallel, p.Sync.K
@@ -173,12 +174,48 @@ func (f *syncFaults) recover() time.Duration {
 }
 
 // mustStop reports whether the group may wait for an operator: it has lost its master and more
-// than k members, or its master returned as a replica while the mode was off.
+// than k members, and neither the master's append-only file nor a cold start can replace them.
+//
+// Rule: SY-10, SY-11.
 func (w *World) mustStop(record *syncrep.Record) bool {
 	if !record.On() {
-		return w.Instance(w.namedMost(syncGroup)).Master() == noMaster
+		return w.lacksCandidate()
 	}
-	return !w.runs(record.Members[0]) && w.lost(record) > record.Replicas
+	master := w.member(record.Members[0])
+	if w.runs(record.Members[0]) || w.lost(record) <= record.Replicas || master.opt.FsyncAlways && master.keys > 0 {
+		return false
+	}
+	return w.restarted(record) < len(record.Members) || w.filesDiffer(record)
+}
+
+// filesDiffer reports whether several members have keys, and one of them has no offset to compare.
+func (w *World) filesDiffer(record *syncrep.Record) bool {
+	withKeys, unranked := 0, false
+	for _, m := range record.Members {
+		if i := w.member(m); i.keys > 0 {
+			withKeys++
+			unranked = unranked || !i.hasHistory(record)
+		}
+	}
+	return withKeys > 1 && unranked
+}
+
+// lacksCandidate reports whether, with the mode off, the master has restarted as an empty replica
+// and another server has keys, but no promotable replica has had a link since its own start.
+//
+// Rule: E-81, B-711.
+func (w *World) lacksCandidate() bool {
+	master, rival := w.Instance(w.namedMost(syncGroup)), false
+	for _, i := range w.insts {
+		if i == master || !w.isKnown(i) {
+			continue
+		}
+		if i.opt.Priority > 0 && (i.Synced() || i.link.downSince >= 0) {
+			return false
+		}
+		rival = rival || i.keys > 0
+	}
+	return master.Master() == noMaster && master.keys == 0 && rival
 }
 
 // await runs until the group has been healthy for a while, or returns why it is not.
