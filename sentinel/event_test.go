@@ -30,6 +30,8 @@ var codedLines = []struct {
 	{sentinel.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+) `)},
 	{sentinel.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' aborted: the master is responding again$`)},
 	{sentinel.LogShardFailoverAborted, regexp.MustCompile(`^Failover of '(.*?)' aborted: `)},
+	{sentinel.LogSyncLossAccepted, regexp.MustCompile(`^Failover of '(.*?)' with FORCE promotes `)},
+	{sentinel.LogSyncColdStart, regexp.MustCompile(`^All members of '(.*?)' have restarted`)},
 }
 
 // parsed is an event with the fields that its payload gives.
@@ -52,6 +54,9 @@ func parsed(t *testing.T, e sentinel.Event) sentinel.Event {
 					p.Instance = f[2]
 				case sentinel.LogFailoverForced:
 					p.Epoch = uint64(number(f[2]))
+				case sentinel.LogSyncLossAccepted, sentinel.LogSyncColdStart:
+					require.NotZero(t, e.Epoch) // the text does not have it
+					p.Epoch = e.Epoch
 				}
 				break
 			}

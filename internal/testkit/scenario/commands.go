@@ -389,6 +389,10 @@ func (r *runner) writers(c *command) {
 const proxiesAt = "10.0.7."
 
 func (r *runner) proxies(c *command) {
+	add := r.w.AddProxy
+	if old := c.flag("old"); r.synchronous() && !old {
+		add = r.w.AddSyncProxy
+	}
 	if !c.want(2, 2) {
 		return
 	}
@@ -399,7 +403,7 @@ func (r *runner) proxies(c *command) {
 	}
 	for range n {
 		k := len(r.w.Proxies()) + 1
-		r.w.AddProxy(c.args[0], proxiesAt+strconv.Itoa(k), r.seed+uint64(k))
+		add(c.args[0], proxiesAt+strconv.Itoa(k), r.seed+uint64(k))
 	}
 }
 

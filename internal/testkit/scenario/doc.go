@@ -20,6 +20,8 @@
 //	cluster [sentinels=3] [quorum=2] [down-after=30s] [failover-timeout=180s] [parallel-syncs=1] [seed=1]
 //	        [latency=250us] [jitter=0] [fsync=1ms] [originals=s3,...] [known] [strict]
 //	        [hello-secret=TEXT] [hello-auth=watch|require]
+//	        [sync-replicas=K]      for a single master named m1: servers restart as replicas of a closed port, and a lost
+//	        acknowledged write breaks SY-5; with 0 the mode is off until SENTINEL SET
 //	sentinel NAME [addr=IP:PORT] [id=HEX40] [auth=PASS] [epoch=N] [announce-ip=IP] [hostnames] [watches=MASTER,...]
 //	master NAME ADDR [quorum= down-after= failover-timeout= parallel-syncs=] [reboot=3s] [notify=PATH]
 //	        [reconfig=PATH] [auth=PASS] [rename=OLD:NEW,...] [host=NAME] [priority=] [offset=] [sync=] [cluster]
@@ -53,7 +55,8 @@
 //	reshard NAME SHARD ADDR        moves a shard, by number, to another master
 //	migrate NAME SHARD ADDR        opens a slot migration from a shard to another master; `migrate NAME stable` closes all
 //	readdress ADDR ADDR            stops a node and changes its address; restart starts it there
-//	proxies MASTER N               starts N proxies that forward writes under leases, on hosts 10.0.7.1 and up
+//	proxies MASTER N [old]         starts N proxies that forward writes under leases, on hosts 10.0.7.1 and up;
+//	        old: of a version without synchronous mode
 //	dns NAME IP...
 //	resolver [delay=1s] [silent]   how long the Sentinels' lookups take; silent: they time out
 //	knows NAME,... MASTER HOST:PORT [RUNID]    a known-replica line in these Sentinels' files, or with RUNID a known-sentinel line

@@ -24,11 +24,15 @@ func (r *runner) cluster(c *command) {
 	r.defaults.DownAfter = c.duration("down-after", r.defaults.DownAfter)
 	r.defaults.FailoverTimeout = c.duration("failover-timeout", r.defaults.FailoverTimeout)
 	r.defaults.ParallelSyncs = c.number("parallel-syncs", r.defaults.ParallelSyncs)
+	r.defaults.SyncReplicas, r.sim.ExactReplication = c.number("sync-replicas", 0), c.has("sync-replicas")
 	r.originals = c.list("originals")
 	r.secret, r.auth = c.text("hello-secret", ""), c.text("hello-auth", "")
 	r.known, r.strict, r.described = c.flag("known"), c.flag("strict"), true
 	c.want(0, 0)
 }
+
+// synchronous reports whether the cluster command has sync-replicas, even 0.
+func (r *runner) synchronous() bool { return r.sim.ExactReplication }
 
 func (r *runner) sentinel(c *command) {
 	if !c.want(1, 2) {
@@ -161,7 +165,11 @@ func (r *runner) makeWorld() error {
 	for _, c := range r.shards {
 		w.AddCluster(c.opt)
 	}
+	if r.synchronous() {
+		w.CheckSync()
+	}
 	for _, s := range r.instances {
+		s.opt.StartsAsReplica = r.synchronous()
 		w.AddInstance(s.opt)
 	}
 	names := make([]string, r.count)
