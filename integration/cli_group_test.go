@@ -3,8 +3,11 @@ package integration
 import (
 	"encoding/json"
 	"errors"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -75,6 +78,12 @@ func TestGroupCommands(t *testing.T) {
 		}
 		return nil
 	})
+	require.Contains(t, run(0, "failover mm --coordinated --dry-run --yes"), "target: "+c.Others(master)[0].Addr())
+	require.Contains(t, run(0, "failover mm --dry-run --json --to "+replica.Addr()), `"to": "`+replica.Addr())
+	require.Contains(t, run(1, "failover mm --dry-run --to "+master.Addr()), "is not a replica of this master")
+	status, _, errs := invoke(t, c.Sentinels[2], "failover", "mm", "--dry-run", "--yes")
+	require.Equal(t, 1, status)
+	require.Contains(t, errs, "does not support --dry-run")
 	require.Contains(t, run(1, "forget replica mm "+master.Addr()), "is the master")
 	require.Contains(t, run(1, "forget sentinel mm "+c.Sentinels[2].Addr()), "still running")
 	replica.Kill()
@@ -85,6 +94,47 @@ func TestGroupCommands(t *testing.T) {
 		return nil
 	})
 	require.Equal(t, "unchanged unchanged skipped", results(5, "forget replica mm "+replica.Addr()))
+}
+
+// Rule: O-114, P-116.
+func TestStatusListsProxies(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	address := func() string { return "127.0.0.1:" + strconv.Itoa(bed.Port()) }
+	embedded, first, second := address(), address(), address()
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{Replicas: 1, Kinds: []testbed.Kind{testbed.Ours}, DownAfter: 20 * time.Second, Lines: []string{
+		"#gosentinel proxy app listen " + embedded, "#gosentinel proxy app master mm", "user viewer on >secret &* +@all -sentinel|proxy",
+	}})
+	file := filepath.Join(bed.Dir, "proxy.conf")
+	listenOn := func(address string) {
+		require.NoError(t, os.WriteFile(file, []byte("master mm\nsentinel "+c.Sentinels[0].Addr()+"\nlisten "+address), 0o600))
+	}
+	listenOn(first)
+	proxy, err := bed.Program("proxy", bed.Programs.Ours, "proxy", file)
+	require.NoError(t, err)
+	o := operatorOf(t, c.Sentinels[0])
+	require.Regexp(t, first+` +mm +read-write +- +standalone`, o.sees(first, "status", "mm"))
+	listenOn(second)
+	proxy.Signal(syscall.SIGHUP)
+	require.NotContains(t, o.sees(second, "status", "mm"), first)
+	o.sees(embedded, "status", "mm", "--user", "viewer", "-a", "secret")
+	require.Equal(t, 1, strings.Count(o.sees(embedded, "status", "mm"), embedded))
+}
+
+// Like Redis, gosentinel ignores requirepass once it has loaded an ACL file. It says so.
+//
+// Rule: C-83.
+func TestOpenDefaultUserIsLogged(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	file := filepath.Join(bed.Dir, "users.acl")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	s, err := bed.Sentinel("sentinel1", testbed.SentinelOptions{Lines: []string{"requirepass ignored", "aclfile " + file}})
+	require.NoError(t, err)
+	fixture.Logged(t, s.Process, "clients need no password and 'requirepass' has no effect")
+	_, err = s.Do("ACL", "LOAD")
+	require.NoError(t, err)
+	fixture.Logged(t, s.Process, "clients need no password; ")
 }
 
 // A read-only user needs neither CLIENT SETNAME nor PING.

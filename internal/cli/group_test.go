@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/resp"
 	"gosentinel/sentinel"
 )
@@ -257,4 +258,33 @@ func TestStatusListsMembers(t *testing.T) {
 		pairs("id=other name=n listen=:6392 state=writes")), 1)
 	out, _ := g.run(t, 0, "status m")
 	golden(t, "members.txt", out)
+}
+
+// Rule: O-114, P-116.
+func TestStatusListsConnectedProxies(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	g.reply("sentinel explain m json", asJSON(t, explained("m", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted")))
+	g.reply("sentinel replicas m", resp.List())
+	client := func(from string, idle int, id, master, listen string) string {
+		a := proxyd.Announcement{ID: id, Master: master, Embedded: id == "embedded", Listeners: map[string][]string{"listen": {listen}}}
+		return fmt.Sprintf("id=1 addr=%s:40000 name=%s idle=%d\n", from, a.ClientName(), idle)
+	}
+	g.reply("client list type pubsub", resp.Str(client("10.0.0.11", 0, "wildcard", "m", ":6401")+client("10.5.0.1", 0, "sidecar", "m", "unix:/run/a b,c=d")+
+		client("10.5.0.2", 40, "frozen", "m", ":6403")+client("10.5.0.3", 0, "other", "n", ":6404")+client("10.0.0.12", 0, "embedded", "m", ":6405")+"id=2 addr=10.5.0.4:1 name=gosentinel-proxy\n"))
+	g.reply("client list type pubsub", resp.Str(client("127.0.0.1", 0, "wildcard", "m", ":6401")+client("10.5.0.5", 0, "isolated", "m", ":6406")), 0)
+	g.reply("sentinel proxy", resp.List())
+	out, _ := g.run(t, 0, "status m")
+	require.Regexp(t, `\. 10.0.0.11:6401 .* standalone +connected to 3 of 3 Sentinels\n`, out)
+	require.Regexp(t, `\. unix:/run/a b,c=d .* connected to 2 of 3 Sentinels, from 10.5.0.1\n`, out)
+	require.Regexp(t, `! 10.5.0.2:6403 .* unresponsive\n`, out)
+	require.Regexp(t, `! 10.5.0.5:6406 .* connected to 1 of 3 Sentinels\n`, out)
+	require.Equal(t, 4, strings.Count(out, "read-write"), out)
+
+	g.reply("sentinel proxy", resp.Err("NOPERM denied"))
+	out, _ = g.run(t, 0, "status m")
+	require.Contains(t, out, "10.0.0.12:6405")
+	require.NotContains(t, out, "Warning")
+	g.reply("client list type pubsub", resp.Err("NOPERM denied"))
+	out, _ = g.run(t, 0, "status m")
+	require.Contains(t, out, "lacks +client|list")
 }

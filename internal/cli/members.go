@@ -34,18 +34,6 @@ var serverMarks = map[string]mark{
 	"disconnected": trouble, "down": trouble,
 }
 
-// proxyEndpoint is one listening address of an embedded proxy.
-type proxyEndpoint struct {
-	Address  string `json:"address"`
-	Kind     string `json:"kind"` // read-write or read-only
-	TLS      bool   `json:"tls,omitempty"`
-	Name     string `json:"name"` // the master or cluster that it routes to
-	ID       string `json:"id"`
-	Sentinel string `json:"sentinel"`
-	State    string `json:"state"` // as in SENTINEL PROXY
-	Clients  int64  `json:"clients"`
-}
-
 // addMembers completes p with the servers and proxy endpoints of its masters. Everything
 // comes from the Sentinels, so it needs no credentials for the servers.
 func (s *session) addMembers(ctx context.Context, p *picture) {
@@ -60,20 +48,7 @@ func (s *session) addMembers(ctx context.Context, p *picture) {
 			}
 		}
 	}
-	for _, w := range reachable {
-		if w.Kind != survey.Ours {
-			continue
-		}
-		proxies, err := s.Ask(ctx, w.Address, "SENTINEL", "PROXY")
-		if err != nil && survey.Code(err) != "ERR" { // ERR: this version has no proxies
-			s.cmd.PrintErrln(printable("Warning: cannot list the proxies of " + err.Error()))
-		}
-		for _, f := range survey.ListOf(proxies) {
-			if name := p.routedBy(f); name != "" {
-				p.Proxies = append(p.Proxies, endpointsOf(f, name, w.Address)...)
-			}
-		}
-	}
+	s.addProxies(ctx, p, reachable)
 }
 
 // members returns a master and its replicas as one Sentinel sees them, or nil.
@@ -212,48 +187,6 @@ func followsMaster(replica survey.Fields, m *survey.Master) bool {
 	return replica["master-port"] == m.Fields["port"] && (follows == nil || master == nil || follows.Equal(master))
 }
 
-// routedBy returns the master or cluster of p that a proxy routes to, or "". A proxy that
-// was given seed nodes instead of a cluster's name is recognized by their addresses.
-func (p *picture) routedBy(proxy survey.Fields) string {
-	targets := append(strings.Fields(proxy["name"]), proxy["master"])
-	for _, m := range p.Masters {
-		cluster, _, isShard := strings.Cut(m.Name, "/")
-		switch {
-		case m.Name == proxy["name"]:
-			return m.Name
-		case !isShard:
-		case cluster == proxy["cluster"], cluster == proxy["name"],
-			slices.ContainsFunc(m.Members, func(x server) bool { return slices.Contains(targets, x.Address) }):
-			return cluster
-		}
-	}
-	return ""
-}
-
-func endpointsOf(proxy survey.Fields, name, sentinel string) (all []proxyEndpoint) {
-	for _, field := range []string{"listen", "tls-listen", "read-only-listen"} {
-		for address := range strings.FieldsSeq(proxy[field]) {
-			e := proxyEndpoint{Address: dialable(address, sentinel), Kind: "read-write", TLS: field == "tls-listen", Name: name,
-				ID: proxy["id"], Sentinel: sentinel, State: proxy["state"], Clients: proxy.Number("clients")}
-			if field == "read-only-listen" {
-				e.Kind, e.Clients = "read-only", proxy.Number("read-only-clients")
-			}
-			all = append(all, e)
-		}
-	}
-	return all
-}
-
-// dialable replaces the wildcard host of a listening address with its Sentinel's host.
-func dialable(listen, sentinel string) string {
-	host, port, err := net.SplitHostPort(listen)
-	own, _, noHost := net.SplitHostPort(sentinel)
-	if err != nil || noHost != nil || host != "" && host != "*" && !net.ParseIP(host).IsUnspecified() {
-		return listen
-	}
-	return net.JoinHostPort(own, port)
-}
-
 func membersTable(masters []standing) *table {
 	t := &table{names: []string{"MEMBER", "ROLE", "STATE", ">LAG", "VERSION", "DETAILS"}}
 	withSync := slices.ContainsFunc(masters, func(m standing) bool { return m.Sync != nil })
@@ -287,24 +220,4 @@ func lagText(bytes *int64) string {
 		}
 	}
 	return strings.TrimSuffix(strconv.FormatFloat(size, 'f', 1, 64), ".0") + " " + unit
-}
-
-func proxiesTable(endpoints []proxyEndpoint) *table {
-	t := &table{names: []string{"PROXY", "ROUTES TO", "KIND", ">CLIENTS", "SENTINEL", "STATE"}}
-	for _, e := range endpoints {
-		m, kind, state := warning, e.Kind, e.State
-		switch e.State {
-		case "writes":
-			m, state = fine, "serving"
-		case "rests":
-			m, state = fine, "idle"
-		case "held by hand":
-			state = "paused by HOLD"
-		}
-		if e.TLS {
-			kind += ", TLS"
-		}
-		t.add(m, e.Address, e.Name, kind, strconv.FormatInt(e.Clients, 10), e.Sentinel, state)
-	}
-	return t
 }

@@ -47,8 +47,8 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 		{set.Listen, func(fd int) { s.engine.Accept(engine.Main, sockets.New(fd, false)) }, ""},
 		{set.TLS.Listen, func(fd int) {
 			s.engine.Accept(engine.Main, sockets.New(fd, false).Encrypt(tls.Server, s.keys.now.Load().clients))
-		}, ", TLS"},
-		{set.ReadOnly, func(fd int) { s.engine.Accept(engine.ReadOnly, sockets.New(fd, false)) }, ", read-only"},
+		}, tlsSuffix},
+		{set.ReadOnly, func(fd int) { s.engine.Accept(engine.ReadOnly, sockets.New(fd, false)) }, readOnlySuffix},
 		{http, s.monitor.accept, httpSuffix},
 		{control, func(fd int) { go s.control(ctx, fd) }, controls},
 	} {
@@ -109,6 +109,9 @@ const acceptMost = 50 * time.Millisecond
 
 // doorAgain is how long it takes until a door is tried again that could not be opened.
 const doorAgain = time.Second
+
+// Suffixes that distinguish listeners in the log and in a hot restart.
+const tlsSuffix, readOnlySuffix = ", TLS", ", read-only"
 
 // controls marks the control socket, which is for its owner only.
 const controls = ", control"

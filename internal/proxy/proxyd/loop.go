@@ -142,11 +142,14 @@ func (l *loop) leave(begins bool) bool {
 // Rule: P-8.
 func (l *loop) change(ctx context.Context, set *Settings) {
 	login := set.User != l.set.User || set.Password != l.set.Password
+	renamed := set.clientName != l.set.clientName
 	l.set, l.resolver.rules, l.lookAt, l.polledAt = set, set.Map, time.Time{}, time.Time{}
 	for _, s := range l.sentinels {
 		s.seed = slices.Contains(set.Sentinels, s.addr)
 		if login && s.conn != nil && (s.refuses || s.runID == "") {
 			s.conn.Close() // it is greeted anew; whoever answers may not know the new password yet
+		} else if renamed {
+			s.ask(askHello, "HELLO", "3", "SETNAME", set.clientName)
 		}
 	}
 	for _, addr := range set.Sentinels {

@@ -3,6 +3,7 @@ package proxyd
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"math"
@@ -147,6 +148,7 @@ func (s *server) drain() {
 
 // server is all that serves one address.
 type server struct {
+	id         string // in its Announcement
 	set        Settings
 	log        *slog.Logger
 	keys       *keys
@@ -173,7 +175,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	if err != nil {
 		return nil, err
 	}
-	s := &server{set: *set, log: log, keys: &keys{}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
+	s := &server{id: rand.Text()[:8], set: *set, log: log, keys: &keys{}, doors: doors{}, successors: make(chan successor), child: set.Parent != nil, told: map[string]string{}}
 	s.keys.now.Store(configs)
 	s.keys.login.Store(set.serverLogin())
 	if set.BorrowedCertificate {
@@ -184,6 +186,7 @@ func newServer(ctx context.Context, set *Settings, from *former, log *slog.Logge
 	if err == nil {
 		s.monitor = newMonitor(s.tracking, !set.Sharded())
 		s.doors, err = s.find(ctx, set, from.listeners())
+		set.clientName = s.clientName(set)
 	}
 	if err != nil {
 		s.close()
@@ -258,6 +261,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 	s.keys.login.Store(next.serverLogin())
 	s.doors, s.set = doors, next
 	s.doors.open()
+	next.clientName = s.clientName(&next)
 	s.engine.SetLimits(s.applyMemoryLimits())
 	select {
 	case s.tracking.settings <- next:

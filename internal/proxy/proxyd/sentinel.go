@@ -176,7 +176,7 @@ func (s *sentinel) greet(set *Settings) {
 		}
 		hello = append(hello, "AUTH", user, set.Password)
 	}
-	s.ask(askHello, append(hello, "SETNAME", "gosentinel-proxy")...)
+	s.ask(askHello, append(hello, "SETNAME", set.clientName)...)
 	s.ask(askKind, "INFO", "server")
 	s.ask(askRunID, "SENTINEL", "MYID")
 	s.ask(askNothing, "PING")

@@ -59,6 +59,7 @@ type Settings struct {
 	// BorrowedCertificate says that the certificate for outgoing connections is the parent Sentinel's.
 	BorrowedCertificate bool
 
+	clientName    string                     // on the Sentinels; the server derives it from the open listeners
 	passwordFiles map[string]conf.SecretFile // by the option that takes the password inline
 }
 

@@ -92,9 +92,9 @@ func converse(conn net.Conn, answer Answers) {
 			}
 			in = in[n:]
 			replies := []resp.Value{resp.OK}
-			switch args := Texts(v); strings.ToLower(args[0]) {
-			case "client":
-			case "hello":
+			switch args := Texts(v); {
+			case strings.EqualFold(args[0], "client") && !(len(args) > 1 && strings.EqualFold(args[1], "list")):
+			case strings.EqualFold(args[0], "hello"):
 				replies[0] = resp.Err("ERR unknown command")
 			default:
 				replies = answer(args)

@@ -1,0 +1,215 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gosentinel/internal/plural"
+	"gosentinel/internal/proxy/proxyd"
+	"gosentinel/internal/survey"
+	"gosentinel/quorum"
+)
+
+// proxyIdleLimit is the idle time, in seconds, above which a proxy's connection is a leftover.
+// A running proxy queries every Sentinel at least once a second.
+const proxyIdleLimit = 5
+
+// proxyEndpoint is one listening address of a proxy.
+//
+// Rule: O-114.
+type proxyEndpoint struct {
+	Address    string `json:"address"`
+	Kind       string `json:"kind"` // read-write or read-only
+	TLS        bool   `json:"tls,omitempty"`
+	Name       string `json:"name"` // the master or cluster that it routes to
+	ID         string `json:"id"`
+	Standalone bool   `json:"standalone,omitempty"`
+	State      string `json:"state"` // as in SENTINEL PROXY, or else connected or unresponsive
+
+	// From SENTINEL PROXY.
+	Sentinel string `json:"sentinel,omitempty"`
+	Clients  *int64 `json:"clients,omitempty"`
+
+	// From CLIENT LIST.
+	Host      string `json:"host,omitempty"` // that its connections come from
+	Connected int    `json:"connected_sentinels,omitempty"`
+	Queried   int    `json:"queried_sentinels,omitempty"`
+}
+
+// connectedProxy is a proxy that Sentinels have as a client.
+type connectedProxy struct {
+	proxyd.Announcement
+	host      string
+	sentinels []string // that it has queried recently
+}
+
+// addProxies completes p with the endpoints that route to its masters.
+func (s *session) addProxies(ctx context.Context, p *picture, reachable []watcher) {
+	var connected []*connectedProxy
+	var embeddedErr, clientsErr error
+	listsEmbedded, queried := false, 0
+	for _, w := range reachable {
+		if w.Kind == survey.Ours {
+			proxies, err := s.Ask(ctx, w.Address, "SENTINEL", "PROXY")
+			if listsEmbedded = listsEmbedded || err == nil; survey.Code(err) != "ERR" { // ERR: this version has no proxies
+				embeddedErr = cmp.Or(embeddedErr, err)
+			}
+			for _, f := range survey.ListOf(proxies) {
+				if name := p.routedBy(f); name != "" {
+					p.Proxies = append(p.Proxies, endpointsOf(f, name, w.Address)...)
+				}
+			}
+		}
+		// Proxies subscribe to a channel, so the filter omits most other clients.
+		clients, err := s.Ask(ctx, w.Address, "CLIENT", "LIST", "TYPE", "pubsub")
+		if clientsErr = cmp.Or(clientsErr, err); err == nil {
+			connected, queried = addConnected(connected, fmt.Sprint(clients), w.Address), queried+1
+		}
+	}
+	slices.SortFunc(connected, func(a, b *connectedProxy) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.ID, b.ID)) })
+	for _, c := range connected {
+		// A read-only user is denied SENTINEL PROXY, which can also pause writes.
+		if (!c.Embedded || !listsEmbedded) && slices.ContainsFunc(p.Masters, func(m standing) bool { return m.Name == c.Master }) {
+			p.Proxies = append(p.Proxies, c.endpoints(queried)...)
+		}
+	}
+	if embeddedErr != nil && (listsEmbedded || queried == 0 || len(p.Clusters) > 0) {
+		s.cmd.PrintErrln(printable("Warning: cannot list the embedded proxies of " + embeddedErr.Error()))
+	}
+	if queried == 0 && survey.Code(clientsErr) == "NOPERM" {
+		s.cmd.PrintErrln("Warning: cannot list standalone proxies: the user lacks +client|list")
+	}
+}
+
+// addConnected adds the proxies in one Sentinel's CLIENT LIST.
+func addConnected(all []*connectedProxy, clients, sentinel string) []*connectedProxy {
+	for line := range strings.Lines(clients) {
+		f := survey.Fields{}
+		for field := range strings.FieldsSeq(line) {
+			name, value, _ := strings.Cut(field, "=")
+			f[name] = value
+		}
+		a, ok := proxyd.ParseAnnouncement(f["name"])
+		if !ok {
+			continue
+		}
+		i := slices.IndexFunc(all, func(c *connectedProxy) bool { return c.ID == a.ID })
+		if i < 0 {
+			i, all = len(all), append(all, &connectedProxy{Announcement: a})
+		}
+		c := all[i]
+		// Only a Sentinel on another host sees a routable address.
+		if host, _, _ := net.SplitHostPort(f["addr"]); c.host == "" || net.ParseIP(c.host).IsLoopback() && net.ParseIP(host) != nil {
+			c.host = host
+		}
+		if f.Number("idle") <= proxyIdleLimit && !slices.Contains(c.sentinels, sentinel) {
+			c.sentinels = append(c.sentinels, sentinel)
+		}
+	}
+	return all
+}
+
+func (c *connectedProxy) endpoints(queried int) (all []proxyEndpoint) {
+	for _, option := range proxyd.ListenOptions {
+		for _, address := range c.Listeners[option] {
+			e := newEndpoint(option, dialable(address, net.JoinHostPort(c.host, "0")), c.Master, c.ID)
+			e.Standalone, e.Host, e.Connected, e.Queried, e.State = !c.Embedded, c.host, len(c.sentinels), queried, "connected"
+			if e.Connected == 0 {
+				e.State = "unresponsive"
+			}
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+func newEndpoint(option, address, name, id string) proxyEndpoint {
+	e := proxyEndpoint{Address: address, Kind: "read-write", TLS: option == "tls-listen", Name: name, ID: id}
+	if option == "read-only-listen" {
+		e.Kind = "read-only"
+	}
+	return e
+}
+
+// routedBy returns the master or cluster of p that a proxy routes to, or "". A proxy that
+// was given seed nodes instead of a cluster's name is recognized by their addresses.
+func (p *picture) routedBy(proxy survey.Fields) string {
+	targets := append(strings.Fields(proxy["name"]), proxy["master"])
+	for _, m := range p.Masters {
+		cluster, _, isShard := strings.Cut(m.Name, "/")
+		switch {
+		case m.Name == proxy["name"]:
+			return m.Name
+		case !isShard:
+		case cluster == proxy["cluster"], cluster == proxy["name"],
+			slices.ContainsFunc(m.Members, func(x server) bool { return slices.Contains(targets, x.Address) }):
+			return cluster
+		}
+	}
+	return ""
+}
+
+func endpointsOf(proxy survey.Fields, name, sentinel string) (all []proxyEndpoint) {
+	for _, field := range proxyd.ListenOptions {
+		for address := range strings.FieldsSeq(proxy[field]) {
+			e, clients := newEndpoint(field, dialable(address, sentinel), name, proxy["id"]), proxy.Number("clients")
+			if field == "read-only-listen" {
+				clients = proxy.Number("read-only-clients")
+			}
+			e.Sentinel, e.State, e.Clients = sentinel, proxy["state"], &clients
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// dialable replaces the wildcard host of a listening address with the host of another address.
+func dialable(listen, other string) string {
+	host, port, err := net.SplitHostPort(listen)
+	own, _, noHost := net.SplitHostPort(other)
+	if err != nil || noHost != nil || host != "" && host != "*" && !net.ParseIP(host).IsUnspecified() {
+		return listen
+	}
+	return net.JoinHostPort(own, port)
+}
+
+func proxiesTable(endpoints []proxyEndpoint) *table {
+	t := &table{names: []string{"PROXY", "ROUTES TO", "KIND", ">CLIENTS", "SENTINEL", "STATE"}}
+	for _, e := range endpoints {
+		m, kind, state := warning, e.Kind, e.State
+		switch e.State {
+		case "writes":
+			m, state = fine, "serving"
+		case "rests":
+			m, state = fine, "idle"
+		case "held by hand":
+			state = "paused by HOLD"
+		case "connected":
+			state = fmt.Sprintf("connected to %d of %s", e.Connected, plural.Count(e.Queried, "Sentinel"))
+			if e.Connected >= quorum.Majority(e.Queried) {
+				m = fine
+			}
+		}
+		// Sidecars have the same listening address on every host.
+		if host, _, _ := net.SplitHostPort(e.Address); e.Host != "" && host != e.Host {
+			state += ", from " + e.Host
+		}
+		clients, sentinel := "-", orDash(e.Sentinel)
+		if e.Clients != nil {
+			clients = strconv.FormatInt(*e.Clients, 10)
+		}
+		if e.Standalone {
+			sentinel = "standalone"
+		}
+		if e.TLS {
+			kind += ", TLS"
+		}
+		t.add(m, e.Address, e.Name, kind, clients, sentinel, state)
+	}
+	return t
+}
