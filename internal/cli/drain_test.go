@@ -162,7 +162,7 @@ func TestDrainUsage(t *testing.T) {
 		status, _, errs := f.call(t, append(drainArgs(args...), "--yes")...)
 		require.Equal(t, statusUsage, status, "%q: %s", args, errs)
 	}
-	status, _, errs := f.call(t, "failover", "mm", "--dry-run", "--yes", "-h", "10.0.0.11")
+	status, _, errs := f.call(t, "failover", "mm", "--allow-downgrade", "--yes", "-h", "10.0.0.11")
 	require.Equal(t, statusUsage, status, errs)
 	status, _, errs = f.call(t, drainArgs("10.0.3.1", "typo", "--yes")...)
 	require.Equal(t, statusNotSo, status)

@@ -58,6 +58,9 @@ func (w *world) failover() *cobra.Command {
 		Example: `  # Planned switchover that loses no acknowledged write
   gosentinel failover mymaster --coordinated
 
+  # Show whether it would start, and with which replica
+  gosentinel failover mymaster --coordinated --dry-run
+
   # Promote a specific replica without a prompt
   gosentinel failover mymaster --to 10.0.0.2:6379 --yes
 
@@ -71,7 +74,7 @@ func (w *world) failover() *cobra.Command {
 	f.BoolVar(&o.force, "force", false, "promote without the other Sentinels' votes even where proxies use leases, or although synchronous mode blocks it; acknowledged writes can be lost")
 	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port`")
 	f.StringVar(&o.drain.from, "from", "", "move all masters off this `host`: a name, an IP, or host:port for one server")
-	f.BoolVar(&o.drain.dryRun, "dry-run", false, "with --from, show the plan and change nothing")
+	f.BoolVar(&o.drain.dryRun, "dry-run", false, "show what would be promoted and change nothing")
 	f.BoolVar(&o.drain.allowDowngrade, "allow-downgrade", false, "with --from, also promote a replica that runs an older version than its master")
 	f.BoolVar(&o.wait, "wait", true, "wait for the failover to end")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Second, "stop waiting after this `duration`")
@@ -88,8 +91,8 @@ func (w *world) failover() *cobra.Command {
 // checkUsage rejects combinations of options before any Sentinel is queried.
 func (o *switchover) checkUsage(c *cobra.Command, args []string) error {
 	switch {
-	case !c.Flags().Changed("from") && (o.drain.dryRun || o.drain.allowDowngrade):
-		return errors.New("--dry-run and --allow-downgrade require --from")
+	case !c.Flags().Changed("from") && o.drain.allowDowngrade:
+		return errors.New("--allow-downgrade requires --from")
 	case !c.Flags().Changed("from"):
 		return arguments(0, "MASTER")(c, args)
 	case o.force || o.to != "" || !o.wait || c.Flags().Changed("coordinated") && !o.handed:
@@ -115,6 +118,9 @@ func (o *switchover) run(ctx context.Context) error {
 	m := one.Master(o.master)
 	if m == nil {
 		return o.unknownMaster(o.master)
+	}
+	if o.drain.dryRun {
+		return o.printDryRun(ctx, &one, m)
 	}
 	if err := o.preview(ctx, &one, m); err != nil {
 		return err
@@ -147,19 +153,12 @@ func (o *switchover) preview(ctx context.Context, one *survey.Sentinel, m *surve
 	case !own || !o.handed && !targeted && syncOf(m) == nil: // only gosentinel has DRYRUN
 		return o.painter().reasons(o.cmd.ErrOrStderr(), m.Explanation.Text())
 	}
-	words, err := o.words("DRYRUN")
+	plan, err := o.plan(ctx, m)
 	if err != nil {
 		return err
 	}
-	reply, err := o.Ask(ctx, o.first, words...)
-	if err != nil {
-		return refusal(err)
-	}
-	lines, _ := reply.([]any)
-	for _, l := range lines {
-		fmt.Fprintln(o.cmd.ErrOrStderr(), printable(fmt.Sprint(l)))
-	}
-	if len(lines) == 0 || lines[0] != "yes" {
+	fmt.Fprint(o.cmd.ErrOrStderr(), plan.text())
+	if !plan.Possible {
 		if syncOf(m) != nil && m.Explanation.Verdict == sentinel.VerdictNoReplica && !o.force {
 			return &failure{statusNotSo, fmt.Errorf("failover of %s not started: no server is known to have every acknowledged write. Bring a missing member back, or add --force to accept the loss", o.master)}
 		}
