@@ -49,23 +49,38 @@ func (r *reviewer) defaultUser() (at place, locked bool) {
 	return at, locked
 }
 
-// door tells of a Sentinel that anybody may command.
-func (r *reviewer) door() {
+const textOpenDoor = "this Sentinel has no password: any client that can connect can force a failover or reconfigure it"
+
+// ReviewOpenACL adds the warning for an ACL file whose default user needs no password. Check
+// cannot know that, because it does not read the ACL file.
+func (r *Report) ReviewOpenACL() {
+	if r.exposed() {
+		r.Problems = append(r.Problems, Problem{Severity: IsWarning, Code: "open-door", Message: textOpenDoor,
+			Hint: "give the default user a password in " + r.Config.Settings.ACLFile + ", bind to a private network, or use a firewall"})
+	}
+}
+
+// exposed reports whether other hosts can connect while the default user has no password.
+func (r *Report) exposed() bool {
 	set := &r.Config.Settings
-	_, locked := r.defaultUser()
 	public := slices.ContainsFunc(set.Bind, func(addr string) bool {
 		addr = strings.TrimPrefix(addr, "-")
 		ip, err := netip.ParseAddr(addr)
 		return addr != "localhost" && (err != nil || !ip.IsLoopback())
 	})
-	open := !locked && public && !set.ProtectedMode && set.ACLFile == "" && (set.Port != 0 || set.TLS.Port != 0)
+	return public && !set.ProtectedMode && (set.Port != 0 || set.TLS.Port != 0)
+}
+
+// door tells of a Sentinel that anybody may command.
+func (r *reviewer) door() {
+	_, locked := r.defaultUser()
+	open := !locked && r.exposed() && r.Config.Settings.ACLFile == ""
 	if open {
 		at := r.find("bind")
 		if at.n == 0 {
 			at = r.find("protected-mode")
 		}
-		r.warn(at, aim{}, "open-door", "set requirepass on every Sentinel, bind to a private network, or use a firewall",
-			"this Sentinel has no password: any client that can connect can force a failover or reconfigure it")
+		r.warn(at, aim{}, "open-door", "set requirepass on every Sentinel, bind to a private network, or use a firewall", textOpenDoor)
 	}
 	if !r.state.DenyScriptsReconfig {
 		worse := ""

@@ -22,6 +22,8 @@ type Users struct {
 	names       []string // sorted by bytes
 
 	fromFile map[string][]string // hashes from password files, by user name
+
+	implicitDefault bool // the last ACL file had no line for `default`
 }
 
 // New makes a set that holds the fresh user `default` (on, nopass, everything

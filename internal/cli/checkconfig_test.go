@@ -171,6 +171,26 @@ func TestCheckConfigReadsWhatStartupReads(t *testing.T) {
 	}
 }
 
+// Rule: O-75, C-83.
+func TestCheckConfigFindsOpenDefaultUser(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "pass"), []byte("hunter2\n"), 0o600))
+	for _, tc := range []struct{ acl, lines, want string }{
+		{"", "", "has no 'user default' line, so clients need no password;"},
+		{"user a on >b +@all", "requirepass hunter2", "'requirepass' has no effect"},
+		{"user default on nopass +@all", "requirepass hunter2", "gives the default user 'nopass'"},
+		{"user default on nopass +@all", "", "[open-door]"},
+		{"user default on nopass +@all", "bind 127.0.0.1", ""},
+		{"user default off", "", ""},
+		{"", "#gosentinel requirepass-file pass", ""},
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "users.acl"), []byte(tc.acl), 0o600))
+		out, err := checkConfig("dir "+dir+"\naclfile users.acl\n"+tc.lines, "-", "--strict")
+		require.Equal(t, tc.want != "", err != nil, "%v: %s", tc, out)
+		require.Contains(t, out, tc.want)
+	}
+}
+
 // Rule: O-75.
 func TestCheckConfigChecksProxyFiles(t *testing.T) {
 	const valid = "listen :6380\nmaster m\nsentinel s1,s2\n"

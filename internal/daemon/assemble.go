@@ -67,6 +67,9 @@ func (s *startup) assemble() (*service, error) {
 		return nil, err
 	}
 	applyPasswordFiles(users, s.conf.State.SecretFiles, s.log)
+	if warning := openWarning(s.conf, users); warning != "" {
+		s.log.Warn("WARNING: " + warning)
+	}
 	if err := s.loadTLS(); err != nil {
 		return nil, err
 	}

@@ -88,12 +88,21 @@ func checkUsers(r *conf.Report, host *lookHost) {
 	if denied(r, aclFile) {
 		return
 	}
+	var users *acl.Users
+	quiet := slog.New(slog.DiscardHandler)
 	table, err := commandTable(r.Config.Settings.Renames)
 	if err == nil {
-		_, err = loadUsers(r.Config, aclFile, table, slog.New(slog.DiscardHandler))
+		users, err = loadUsers(r.Config, aclFile, table, quiet)
 	}
 	if err != nil {
 		r.Reject(&conf.FatalError{Message: err.Error()})
+	} else {
+		applyPasswordFiles(users, r.Config.State.SecretFiles, quiet)
+		if warning := openWarning(r.Config, users); warning != "" {
+			r.Problems = append(r.Problems, conf.Problem{Severity: conf.IsWarning, Code: "open-default-user", Message: warning})
+		} else if u := users.User(acl.DefaultUser); aclFile != "" && u.Enabled() && u.NoPass() {
+			r.ReviewOpenACL()
+		}
 	}
 	if text, err := readlimit.File(aclFile, acl.MaxFileSize); err == nil {
 		r.SetACLFile(aclFile, string(text))

@@ -50,6 +50,14 @@ func loadUsers(cfg *conf.Config, aclFile string, table *command.Table, log *slog
 	return users, nil
 }
 
+// openWarning is the warning about the ACL file's default user, or "". Password files must have been applied.
+func openWarning(cfg *conf.Config, users *acl.Users) string {
+	if cfg.Settings.ACLFile == "" {
+		return ""
+	}
+	return users.OpenWarning(cfg.Settings.ACLFile, cfg.Settings.RequirePass.Reveal() != "")
+}
+
 // loadUserFile reads the ACL file at path; shown is its name for errors.
 func loadUserFile(users *acl.Users, shown, path string) error {
 	text, err := readlimit.File(path, acl.MaxFileSize)

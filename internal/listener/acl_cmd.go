@@ -356,8 +356,10 @@ func aclLoad(c *client, _ *command.Command, _ [][]byte) {
 		return
 	}
 	var orphans []*client
+	warning := ""
 	c.s.usersMu.Lock()
 	if err = c.s.o.Users.Load(path, text); err == nil {
+		warning = c.s.o.Users.OpenWarning(path, false)
 		c.s.usersChanged()
 		orphans = c.s.orphans() // all but those of `default`
 	}
@@ -365,6 +367,9 @@ func aclLoad(c *client, _ *command.Command, _ [][]byte) {
 	if err != nil {
 		c.say(resp.Err("ERR " + err.Error()))
 		return
+	}
+	if warning != "" {
+		c.s.log.Warn("WARNING: " + warning)
 	}
 	c.say(resp.OK)
 	for _, other := range orphans {
