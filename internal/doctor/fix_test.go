@@ -112,6 +112,24 @@ func TestFixesAgree(t *testing.T) {
 	require.NotContains(t, ran, "[quorum][1]")
 }
 
+// Rule: O-74.
+func TestForgetWaitsUntilItIsAccepted(t *testing.T) {
+	for quiet, waits := range map[string]bool{"2000": true, "31000": false} {
+		f := sound()
+		m := &f.Sentinels[0].Masters[0]
+		m.Sentinels = append(m.Sentinels, Fields{"ip": "10.0.1.4", "port": "0", "last-hello-message": quiet})
+		var fix string
+		for _, r := range Run(f, Checks) {
+			if r.Check == "stale-sentinels" {
+				fix = r.Findings[0].Fix
+			}
+		}
+		before, _, forgets := strings.Cut(fix, "SENTINEL FORGET")
+		require.True(t, forgets, fix)
+		require.Equal(t, waits, strings.Contains(before, "\nsleep 30\n"), fix)
+	}
+}
+
 // Rule: P-115.
 func TestProxyStateInPlainWords(t *testing.T) {
 	f := sound()

@@ -15,6 +15,9 @@ import (
 // restarted.
 const goneAfter = 10 * time.Minute
 
+// forgetQuiet is how long a Sentinel must have been unresponsive before SENTINEL FORGET accepts it.
+const forgetQuiet = 30 * time.Second
+
 // stale tells whether an entry of another Sentinel leads to nobody: it counts all the same.
 func stale(peer Fields) bool {
 	return peer["port"] == "0" || peer.Down() && peer.Millis("last-hello-message") > goneAfter
@@ -348,7 +351,7 @@ func (l *look) staleSentinels() {
 				severity = Error
 			}
 			var ids, evidence []string
-			var fix script
+			var wait, fix script
 			silent := 0 // the others were replaced by another process at their address
 			for _, p := range v.Sentinels {
 				if !stale(p) {
@@ -360,9 +363,13 @@ func (l *look) staleSentinels() {
 				ids = append(ids, short(p["runid"])+" at "+p.Address())
 				evidence = append(evidence, quote(v.at.Address, "SENTINEL SENTINELS "+g.name,
 					fmt.Sprintf("%s, flags %s, last-hello-message %s", p.Address(), p["flags"], p["last-hello-message"])))
+				// A replaced entry is stale immediately, also just after a restart.
+				if quiet, known := p.Int("last-hello-message"); known && quiet < forgetQuiet.Milliseconds() && wait == nil {
+					wait = steps(note("FORGET is refused until the entry has been unresponsive for 30 s"), command("sleep", "30"))
+				}
 				fix = steps(fix, l.onSentinel(v.at, "FORGET", cmp.Or(v.Called, g.name), "SENTINEL", p["runid"]))
 			}
-			if !v.at.Ours {
+			if fix = steps(wait, fix); !v.at.Ours {
 				fix = l.reset(v)
 			}
 			// A minority that forgets the rest could fail over on its side of a network partition.
