@@ -78,12 +78,6 @@ func TestGroupCommands(t *testing.T) {
 		}
 		return nil
 	})
-	require.Contains(t, run(0, "failover mm --coordinated --dry-run --yes"), "target: "+c.Others(master)[0].Addr())
-	require.Contains(t, run(0, "failover mm --dry-run --json --to "+replica.Addr()), `"to": "`+replica.Addr())
-	require.Contains(t, run(1, "failover mm --dry-run --to "+master.Addr()), "is not a replica of this master")
-	status, _, errs := invoke(t, c.Sentinels[2], "failover", "mm", "--dry-run", "--yes")
-	require.Equal(t, 1, status)
-	require.Contains(t, errs, "does not support --dry-run")
 	require.Contains(t, run(1, "forget replica mm "+master.Addr()), "is the master")
 	require.Contains(t, run(1, "forget sentinel mm "+c.Sentinels[2].Addr()), "still running")
 	replica.Kill()
@@ -94,6 +88,24 @@ func TestGroupCommands(t *testing.T) {
 		return nil
 	})
 	require.Equal(t, "unchanged unchanged skipped", results(5, "forget replica mm "+replica.Addr()))
+}
+
+// Rule: O-60, G-13.
+func TestFailoverDryRun(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsOriginal(t)
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Original}, DownAfter: 20 * time.Second})
+	o := operatorOf(t, c.Sentinels[0])
+	require.Contains(t, o.sees("the failover can start", "failover", "mm", "--coordinated", "--dry-run", "--yes"), "target: "+c.Redis[1].Addr())
+	o.sees(`"to": "`+c.Redis[2].Addr(), "failover", "mm", "--dry-run", "--json", "--to", c.Redis[2].Addr())
+	for i, want := range []string{"is not a replica of this master", "does not support --dry-run"} {
+		status, _, errs := invoke(t, c.Sentinels[i], "failover", "mm", "--dry-run", "--yes", "--to", c.Redis[0].Addr())
+		require.Equal(t, 1, status)
+		require.Contains(t, errs, want)
+	}
+	state, err := c.Sentinels[0].State("mm")
+	require.NoError(t, err)
+	require.Equal(t, []string{"master", "0"}, []string{state["flags"], state["config-epoch"]})
 }
 
 // Rule: O-114, P-116.
