@@ -95,7 +95,9 @@ func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
 	m := p.of
 	p.sync.heard, p.sync.setting = true, n.Setting
 	if epoch := quorum.Epoch(n.Record.Epoch); n.Record.Epoch > m.sync.record.Epoch && !quorum.Absurd(c.epoch, epoch) {
-		c.adoptRecord(m, n.Record)
+		record := n.Record
+		record.Members = slices.Clone(record.Members) // a recording cannot hold slices that share memory
+		c.adoptRecord(m, record)
 	}
 	c.touch(&m.node)
 }
