@@ -223,6 +223,8 @@ func (m *master) syncDownTime() time.Duration {
 	case !m.wantsSync() || m.infoAt == never || in.RunID == "":
 	case m.synchronous() && m.hasCurrentRecord() && m.infoSentAt >= s.recordAt && in.RunID != s.record.Members[0].RunID:
 		return m.infoAt
+	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !s.record.Members[0].Addr.Same(m.addr):
+		return m.infoAt // the record of its replacement arrives before the switch, and that is no recovery
 	case !m.synchronous() && startedAsReplica(in):
 		return m.infoAt
 	}
