@@ -201,7 +201,8 @@ func (c *Core) syncChoice(m *master, a *syncrep.Assessment, servers []syncrep.Se
 		return syncChoice{server: k, recovery: why}
 	}
 	if want.force {
-		return syncChoice{server: record.LeastLoss(servers, allowed), forced: true}
+		better := func(k, other int) bool { return c.betterMember(m, servers, want, k, other) }
+		return syncChoice{server: record.LeastLoss(servers, allowed, better), forced: true}
 	}
 	return syncChoice{server: -1}
 }

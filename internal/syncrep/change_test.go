@@ -114,9 +114,14 @@ func TestLeastLoss(t *testing.T) {
 	r, servers := record(3, 1), group(-1, 20, 10, 99)
 	servers[3].Info.ReplID, servers[3].Info.Keys = "other", 5
 	all := func(int) bool { return true }
-	require.Equal(t, 1, r.LeastLoss(servers, all))
-	require.Equal(t, 2, r.LeastLoss(servers, func(k int) bool { return k != 1 }))
+	later := func(server, other int) bool { return server > other }
+	require.Equal(t, 1, r.LeastLoss(servers, all, later))
+	require.Equal(t, 2, r.LeastLoss(servers, func(k int) bool { return k != 1 }, later))
 	servers[1].Info.Loading, servers[2].Info.ReplID, servers[2].Info.Keys = true, "other", 6
-	require.Equal(t, 2, r.LeastLoss(servers, all), "outside the history, the number of keys decides")
-	require.Equal(t, -1, r.LeastLoss(servers[:2], all))
+	require.Equal(t, 2, r.LeastLoss(servers, all, later), "outside the history, the number of keys decides")
+	require.Equal(t, -1, r.LeastLoss(servers[:2], all, later))
+
+	servers = group(-1, 20, 20, 10)
+	require.Equal(t, 2, r.LeastLoss(servers, all, later))
+	require.Equal(t, 1, r.LeastLoss(servers, all, func(int, int) bool { return false }), "the caller's ranking breaks a tie")
 }

@@ -77,14 +77,17 @@ func mostRecentFile(reports []Report, servers []Server) int {
 }
 
 // LeastLoss returns the index of the allowed server that probably lacks the fewest writes, or -1.
-// It serves an operator who has accepted a loss. Of equal servers the last wins.
+// It serves an operator who has accepted a loss. better decides between a server and an earlier, equal one.
 //
 // Rule: SY-12.
-func (r *Record) LeastLoss(servers []Server, allowed func(server int) bool) int {
+func (r *Record) LeastLoss(servers []Server, allowed func(server int) bool, better func(server, other int) bool) int {
 	rank := func(k int) []int64 { return []int64{r.Offset(&servers[k]), servers[k].Info.Keys} }
 	best := -1
 	for k := range servers {
-		if in := servers[k].Info; in != nil && !in.Loading && allowed(k) && (best < 0 || slices.Compare(rank(k), rank(best)) >= 0) {
+		if in := servers[k].Info; in == nil || in.Loading || !allowed(k) {
+			continue
+		}
+		if best < 0 || slices.Compare(rank(k), rank(best)) > 0 || slices.Equal(rank(k), rank(best)) && better(k, best) {
 			best = k
 		}
 	}
