@@ -13,4 +13,22 @@ var syncDefects = []defect{
 	{name: "sync: a member that is behind is promoted", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
 		{"internal/syncrep/choose.go", " && a.Required >= 0 && r.Offset >= a.Required", " && a.Required >= 0"},
 	}},
+	{name: "sync: a restarted member is valid", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
+		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
+	}},
+	{name: "sync: no cold start", rule: "I-44", first: sim.SyncSeeds, edits: []edit{
+		{"internal/syncrep/recover.go", "return k, ColdStart", "return -1, NoRecovery"},
+	}},
+	{name: "sync: an old snapshot is trusted", ci: true, transcript: "sync-old-snapshot.txt", shows: `BROKEN .* SY-5: `, edits: []edit{
+		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
+	}},
+	{name: "sync: a replica that was left behind waits", transcript: "sync-left-behind.txt", shows: `10\.0\.0\.5:6379 slave of 10\.0\.0\.1:`, edits: []edit{
+		{"sentinel/failover_stray.go", "if m.synchronous() && c.syncing(m) <", "if false && c.syncing(m) <"},
+	}},
+	{name: "sync: a stale connection keeps a restarted replica out", transcript: "sync-rejoin.txt", shows: `10\.0\.0\.3:6379 slave of 127\.0\.0\.1:1`, edits: []edit{
+		{"sentinel/failover_stray.go", " && !(m.wantsSync() && startedAsReplica(&r.info))", ""},
+	}},
+	{name: "sync: an interrupted pop returns null", test: "TestInterruptedPopIsRepeatedInSynchronousMode", edits: []edit{
+		{"internal/proxy/engine/blocking.go", " || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil", ""},
+	}},
 }
