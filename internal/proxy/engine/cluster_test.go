@@ -242,3 +242,14 @@ func TestAskingPrecedesItsCommandInFrontOfOneShard(t *testing.T) {
 	c.expect(null)
 	c.roundTrip(s, "GET a")
 }
+
+// Rule: P-73.
+func TestSubkeyNotificationsComeFromAllMasters(t *testing.T) {
+	h, _, second := startCluster(t)
+	c := h.connect().send("PSUBSCRIBE __subkeyspace@0__:*", "SUBSCRIBE __subkeyevent@0__:hset")
+	c.expect(confirmation("psubscribe", "__subkeyspace@0__:*", 1), confirmation("subscribe", "__subkeyevent@0__:hset", 2))
+	subscriber := second.subscriber("psubscribe __subkeyspace@0__:*")
+	require.NotNil(t, subscriber)
+	require.Same(t, subscriber, second.subscriber("subscribe __subkeyevent@0__:hset"))
+	c.expect(subscriber.push("pmessage", "__subkeyspace@0__:*", "__subkeyspace@0__:a", "hset|1:f"))
+}

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"time"
@@ -40,23 +39,23 @@ type subscription struct {
 	name string
 }
 
-// keyspacePrefix begins the channels of keyspace notifications, which a node does not broadcast.
-const keyspacePrefix = "__key"
+// notificationPrefixes begin the channels of keyspace notifications, which a node does not
+// broadcast. Those for subkeys, such as hash fields, exist since Redis 8.8.
+var notificationPrefixes = []string{"__keyspace@", "__keyevent@", "__subkeyspace@", "__subkeyevent@", "__subkeyspaceitem@", "__subkeyspaceevent@"}
 
 // everyMaster reports whether a subscription can match keyspace notifications.
 func (sub subscription) everyMaster() bool {
-	literal := sub.name
-	if k := strings.IndexAny(literal, `*?[\`); k >= 0 && sub.kind == pattern {
-		return strings.HasPrefix(keyspacePrefix, literal[:k]) || isNotification(literal[:k])
+	if k := strings.IndexAny(sub.name, `*?[\`); k >= 0 && sub.kind == pattern {
+		literal := sub.name[:k]
+		return slices.ContainsFunc(notificationPrefixes, func(prefix string) bool {
+			return strings.HasPrefix(prefix, literal) || strings.HasPrefix(literal, prefix)
+		})
 	}
-	return sub.kind != shardChannel && isNotification(literal)
+	return sub.kind != shardChannel && isNotification([]byte(sub.name))
 }
 
-func isNotification(name string) bool {
-	rest, ok := strings.CutPrefix(name, keyspacePrefix)
-	return ok && slices.ContainsFunc([]string{"space@", "event@"}, func(kind string) bool {
-		return strings.HasPrefix(rest, kind) || strings.HasPrefix(kind, rest)
-	})
+func isNotification(channel []byte) bool {
+	return slices.ContainsFunc(notificationPrefixes, func(prefix string) bool { return hasPrefix(channel, prefix) })
 }
 
 func (s *session) subscribed() bool { return s.state != nil && len(s.state.subs) > 0 }
@@ -400,5 +399,5 @@ func (s *session) wantsMessage(c *conn, words [][]byte) bool {
 	case string(words[0]) != "pmessage":
 		return true
 	}
-	return bytes.HasPrefix(name, []byte("__keyspace@")) || bytes.HasPrefix(name, []byte("__keyevent@"))
+	return isNotification(name)
 }
