@@ -253,3 +253,14 @@ func TestSubkeyNotificationsComeFromAllMasters(t *testing.T) {
 	require.Same(t, subscriber, second.subscriber("subscribe __subkeyevent@0__:hset"))
 	c.expect(subscriber.push("pmessage", "__subkeyspace@0__:*", "__subkeyspace@0__:a", "hset|1:f"))
 }
+
+// Rule: P-73.
+func TestReplyThatAskingLeftUntrackedIsInvalidated(t *testing.T) {
+	h, first, second := startCluster(t)
+	first.scripted["CLIENT CACHING"], second.scripted["CLIENT CACHING"] = ok, ok
+	c := h.connect().useRESP3().send("CLIENT TRACKING ON OPTIN", "CLIENT CACHING YES", "GET a")
+	second.expect("GET a").reply("-ASK " + slotOfA + " " + first.addr + "\r\n")
+	first.expect("GET a").reply(bulk("1"))
+	c.expect(ok, ok, bulk("1"))
+	c.expectContains("invalidate")
+}

@@ -162,6 +162,11 @@ func (s *session) transmit(c *conn, r *request) {
 	}
 	if r.asking {
 		c.ask(resp.AppendCommand(nil, "ASKING"), nil)
+		if st := s.state; r.prefix != nil && st != nil && st.caching == "yes" {
+			// ASKING cancels CLIENT CACHING, so the node will not report changes to this reply.
+			st.invalidate = true
+			s.markStale(nil)
+		}
 	}
 	if r.upload {
 		s.upload.conn = c
