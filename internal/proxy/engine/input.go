@@ -184,7 +184,7 @@ func (s *session) forwardUpload(in []byte) {
 func (s *session) prepareInput(starved bool) {
 	loop := &s.worker.loop
 	stalled := s.sock.Waits || slices.ContainsFunc(s.own, func(c *conn) bool { return c.sock.Waits })
-	unread := stalled && s.authenticated && !s.ending && s.upload == nil
+	unread := stalled && s.authenticated && !s.ending && (s.upload == nil || s.upload.conn == nil && !s.upload.discard)
 	if !s.sock.More || s.leaving() || !starved && !unread {
 		loop.Keep(&s.sock)
 		return

@@ -412,3 +412,29 @@ func TestStats(t *testing.T) {
 	want.Latency[7] = 2
 	require.Equal(t, want, h.Stats())
 }
+
+// Rule: P-92.
+func TestUploadBehindUnreadRepliesIsBuffered(t *testing.T) {
+	h, s := start(t, master)
+	c, value := h.connect(), largeValue(1<<20)
+	c.send("GET a")
+	s.expect("GET a").reply(value)
+	c.expect(value)
+	c.paused = true
+	const window = 33 // the initial one, and one for the reply
+	upload := "SET a " + strings.Repeat("x", 3<<20)
+	c.write(strings.Repeat(encode("GET a"), window))
+	s.expect("GET a").reply(value)
+	c.send(upload)
+	h.await("the engine to take the whole pipeline", func() bool { return len(c.out) == 0 })
+	c.paused = false
+	for range window - 1 {
+		s.expect("GET a").reply(null)
+	}
+	s.expect(upload).reply(ok)
+	c.expect(value)
+	for range window - 1 {
+		c.expect(null)
+	}
+	c.expect(ok)
+}
