@@ -282,3 +282,18 @@ func TestReadOnlyEndpointSendsNoWrites(t *testing.T) {
 	c.expect(readOnly, ok, readOnly, "-EXECABORT Transaction discarded because of previous errors.\r\n")
 	require.Zero(t, s.count("SET")+s.count("DEL"))
 }
+
+// Rule: P-46, P-61.
+func TestRefusedWriteWithoutAReplyClosesTheClient(t *testing.T) {
+	h, s := start(t, master)
+	c := h.connect().send("CLIENT REPLY OFF", "INCR a", "SET a 1")
+	s.expect("INCR a").reply("-WRONGTYPE Operation against a key holding the wrong kind of value\r\n")
+	c.expectNothing()
+	s.expect("SET a 1").reply(moved(slotOfA, s)) // from a shard's former master
+	c.expect(closed)
+
+	h.holdWrites(s)
+	c = h.connect().send("CLIENT REPLY SKIP", "SET a 1")
+	h.advance(holdTime)
+	c.expect(closed)
+}

@@ -64,6 +64,9 @@ func (s *session) release() (finished bool) {
 		}
 		if !r.silent && len(reply) > 0 {
 			s.worker.loop.Write(&s.sock, reply)
+		} else if r.writes && !r.streamed && s.hidesRefusal(reply[min(r.lastReply, len(reply)):]) {
+			s.abort()
+			break
 		}
 		if partial {
 			r.reply, r.streamed, s.isolatedUntil = r.reply[:0], true, s.worker.now+isolationTime
@@ -73,6 +76,12 @@ func (s *session) release() (finished bool) {
 	}
 	return finished && s.sock.Open()
 }
+
+// hidesRefusal reports whether a reply that CLIENT REPLY suppresses says that a failover kept a
+// write from being executed. Only a closed connection can then show the client that it was lost.
+//
+// Rule: P-46, P-61.
+func (s *session) hidesRefusal(reply []byte) bool { return s.temporary(reply) || isRedirection(reply) }
 
 // leaseCovers reports whether a reply may be released. The reply to a write needs a lease that
 // is valid now, after the reply was read: no other master can then have been promoted before
