@@ -264,3 +264,21 @@ func TestReplyThatAskingLeftUntrackedIsInvalidated(t *testing.T) {
 	c.expect(ok, ok, bulk("1"))
 	c.expectContains("invalidate")
 }
+
+// Rule: P-49.
+func TestScanNoticesARestartBeforeTheTopology(t *testing.T) {
+	for _, info := range []string{bulk("# Server\r\nrun_id:second\r\n"), noPerm} {
+		each(t, allTopologies, func(t *testing.T, h *harness, s *server) {
+			h.routeWith(func(n *engine.Node) { n.Incarnation = s.addr }, s)
+			sc := &scan{h.connect(), "SCAN", "0"}
+			require.False(t, sc.step(s, "0", "77"))
+			s.disconnect() // the process is still the same
+			require.False(t, sc.step(s, "77", "12"))
+			s.scripted["INFO"] = info
+			s.disconnect()
+			require.False(t, sc.step(s, "12", "0"))
+			require.False(t, sc.step(s, "0", "5"))
+			require.True(t, sc.step(s, "5", "0"))
+		})
+	}
+}

@@ -224,7 +224,7 @@ func (c *conn) broken() {
 		return
 	}
 	u := c.upstream
-	u.scripts = nil // the server may have restarted
+	u.scripts, u.mayHaveRestarted = nil, true
 	c.lose()
 	if u.retired {
 		return

@@ -137,8 +137,14 @@ func (c *conn) verify(duringBusy bool) {
 	if u.RequireMaster {
 		check(wrongRole, "ROLE")
 	}
-	if len(u.RunIDs) > 0 {
-		check(u.wrongRunID, "INFO", "server")
+	if noting := c.connecting && u.mayHaveRestarted && u.Incarnation != ""; noting || len(u.RunIDs) > 0 {
+		check(func(v resp.Value) string {
+			reason := u.wrongRunID(v)
+			if noting && reason == "" {
+				u.noteRunID(v)
+			}
+			return reason
+		}, "INFO", "server")
 	}
 	if u.ClusterID != "" {
 		check(u.wrongClusterID, "CLUSTER", "MYID")
@@ -157,9 +163,14 @@ func wrongRole(v resp.Value) string {
 	return ""
 }
 
+func runIDOf(info resp.Value) (id string, found bool) {
+	_, rest, found := strings.Cut(info.Str, "\nrun_id:")
+	id, _, _ = strings.Cut(rest, "\r")
+	return id, found
+}
+
 func (u *upstream) wrongRunID(v resp.Value) string {
-	_, rest, found := strings.Cut(v.Str, "\nrun_id:")
-	if id, _, _ := strings.Cut(rest, "\r"); found && len(u.RunIDs) > 0 && !slices.Contains(u.RunIDs, id) {
+	if id, found := runIDOf(v); found && len(u.RunIDs) > 0 && !slices.Contains(u.RunIDs, id) {
 		return "the server's run ID " + id + " is not the one that the Sentinels report"
 	}
 	return ""

@@ -2,8 +2,10 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
+	"time"
 
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/resp"
@@ -24,7 +26,30 @@ func cursorPosition(c *command) int {
 	return at
 }
 
-func (u *upstream) cursorTag() string { return u.ID + "/" + u.Incarnation }
+// restartNoticeTime is how long the topology may take to show that a server has restarted.
+const restartNoticeTime = 10 * time.Second
+
+// cursorTag identifies the server process, because each one orders its keys differently.
+func (u *upstream) cursorTag() string {
+	if u.worker.now < u.unidentifiedUntil {
+		return u.ID + "/after/" + u.Incarnation
+	}
+	return u.ID + "/" + cmp.Or(u.runID, u.Incarnation)
+}
+
+// noteRunID takes the reply to INFO on a connection that was opened after another one broke. A
+// client can continue its scan before the topology shows that the server has restarted. If the user
+// may not run INFO, only a surviving connection shows that it has not.
+//
+// Rule: P-49.
+func (u *upstream) noteRunID(v resp.Value) {
+	u.mayHaveRestarted = false
+	if id, found := runIDOf(v); found {
+		u.runID = id
+	} else if !slices.ContainsFunc(u.worker.conns, func(c *conn) bool { return c.upstream == u && c.ready() }) {
+		u.unidentifiedUntil = u.worker.now + restartNoticeTime
+	}
+}
 
 // scan makes r continue a scan on the server that began it. A cursor means nothing to another
 // server, so the cursors that clients see also identify the server. If that has changed, the scan
@@ -78,11 +103,12 @@ func (s *session) scanCluster(r *request, c *command, number uint64) {
 	}
 	cursor := tags.Cursor(number)
 	node := v.masters[cursor.Place]
+	process := node.cursorTag()
 	r.raw, r.target, r.slot = withCursor(c, 1, cursor.Own), node, node.FirstSlot
 	r.finish = func(r *request) {
 		editCursor(r, func(next uint64) uint64 {
 			switch {
-			case r.conn.upstream != node || v.topology.Layout() != layout:
+			case r.conn.upstream != node || node.cursorTag() != process || v.topology.Layout() != layout:
 				return tags.Number(slots.Cursor{})
 			case next != 0:
 				return tags.Number(slots.Cursor{Own: next, Place: cursor.Place})

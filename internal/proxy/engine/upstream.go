@@ -37,6 +37,11 @@ type upstream struct {
 	openAt, closedAt uint64
 	closedTime       time.Duration
 
+	// What the worker's own connections have shown about the server process; see noteRunID.
+	mayHaveRestarted  bool
+	runID             string
+	unidentifiedUntil time.Duration
+
 	scripts          map[string]struct{} // that the server is known to have
 	scriptGeneration uint64
 	catalogued       bool
@@ -58,6 +63,9 @@ func (u *upstream) update(n Node) {
 	}
 	if n.Sync == nil && len(u.barrier.held) > 0 {
 		defer u.barrier.wakeHeld()
+	}
+	if u.Incarnation != n.Incarnation {
+		u.runID, u.unidentifiedUntil = "", 0
 	}
 	was := u.superseded()
 	if u.Node = n; u.superseded() && !was {
