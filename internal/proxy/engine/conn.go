@@ -52,9 +52,12 @@ type conn struct {
 	tainted bool // it is not given to another client
 	// unknownState says that an unknown command tainted it.
 	unknownState bool
-	stalled      bool
-	modes        int // how many of its owner's modes are set
-	subs         map[subscription]struct{}
+	// unverified says that a running script made the server refuse part of the handshake, so the
+	// database may be wrong. Only commands such as SCRIPT KILL may use the connection.
+	unverified bool
+	stalled    bool
+	modes      int // how many of its owner's modes are set
+	subs       map[subscription]struct{}
 	// unconfirmed is its share of serverState.unconfirmed.
 	unconfirmed int
 
@@ -80,7 +83,7 @@ func (c *conn) ready() bool { return c.setup == 0 && c.sock.Open() }
 // accepts reports whether r may follow its session's earlier requests on c.
 func (c *conn) accepts(r *request) bool {
 	if c.owner != nil {
-		return !r.shared
+		return !r.shared && (!c.unverified || r.duringBusy)
 	}
 	return !r.dedicated && (c.lane == writeLane || !r.replicates)
 }
@@ -345,8 +348,16 @@ func (c *conn) surplus() bool {
 
 // ownConn returns the session's dedicated connection to a node. It may still be connecting.
 func (s *session) ownConn(u *upstream, duringBusy bool) *conn {
-	if c := s.ownConnTo(u); c != nil {
+	switch c := s.ownConnTo(u); {
+	case c == nil:
+	case !c.unverified || duringBusy:
 		return c
+	case !c.idle():
+		return nil
+	default:
+		if c.lose(); !s.sock.Open() {
+			return nil
+		}
 	}
 	p := u.poolFor(s.identity)
 	c := p.take(s)

@@ -203,7 +203,7 @@ func (c *conn) commonFailure(reply []byte, duringBusy bool) bool {
 	case hasPrefix(reply, "-LOADING "), hasPrefix(reply, "-MASTERDOWN "):
 		c.fail(text, "")
 	case hasPrefix(reply, "-BUSY ") && duringBusy:
-		c.tainted = true
+		c.tainted, c.unverified = true, true
 	case hasPrefix(reply, "-BUSY "):
 		c.fail(text, string(reply))
 	case hasPrefix(reply, "-NOAUTH "):

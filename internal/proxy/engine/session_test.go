@@ -413,6 +413,20 @@ func TestStats(t *testing.T) {
 	require.Equal(t, want, h.Stats())
 }
 
+// Rule: P-43, P-79.
+func TestConnectionOpenedForScriptKillCarriesNothingElse(t *testing.T) {
+	h, s := start(t, master)
+	c := h.connect()
+	c.send("SELECT 3").expect(ok)
+	s.scripted["SELECT"] = "-BUSY Redis is busy running a script.\r\n"
+	c.send("SCRIPT KILL", "SET a 1")
+	kill := s.expect("SCRIPT KILL")
+	delete(s.scripted, "SELECT")
+	kill.reply(ok)
+	require.Equal(t, 3, s.expect("SET a 1").reply(ok).db)
+	c.expect(ok, ok)
+}
+
 // Rule: P-92.
 func TestUploadBehindUnreadRepliesIsBuffered(t *testing.T) {
 	h, s := start(t, master)
