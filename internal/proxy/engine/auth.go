@@ -172,6 +172,7 @@ func (s *session) user() string {
 
 func (s *session) reset(*command) {
 	s.dropServerState()
+	s.wasReset = true
 	s.identity, s.name, s.arrival, s.authenticated = identity{}, "", s.worker.tick(), false
 	s.replyOff, s.skipNext, s.silent, s.buffered = false, false, false, 0
 	s.reply("+RESET\r\n")

@@ -326,6 +326,7 @@ func (s *session) unblockClient(c *command) {
 	type blocked struct {
 		endpoint       Endpoint
 		node, serverID string
+		ended          bool // by the proxy, without a server
 	}
 	id, numeric := resp.ParseInt(c.args[2])
 	args := []string{"CLIENT", "UNBLOCK", noClient}
@@ -337,16 +338,24 @@ func (s *session) unblockClient(c *command) {
 	}
 	s.permitted(func(r *request) {
 		survey(r, func(o *session) (blocked, bool) {
+			if o.id == id && !o.idle() && o.queue[o.head].wait != nil {
+				o.queue[o.head].wait.unblock(strings.EqualFold(args[len(args)-1], "error"))
+				return blocked{ended: true}, true
+			}
 			for _, c := range o.own {
 				if o.id == id && c.blocked() != nil && c.serverID != "" {
 					c.tainted = true // the command may arrive late, when another client has the connection
-					return blocked{o.endpoint, c.upstream.ID, c.serverID}, true
+					return blocked{endpoint: o.endpoint, node: c.upstream.ID, serverID: c.serverID}, true
 				}
 			}
 			return blocked{}, false
 		}, func(r *request, found []blocked) {
 			r.complete(":0\r\n")
 			for _, b := range found {
+				if b.ended {
+					r.complete(":1\r\n")
+					continue
+				}
 				upstreams := s.worker.views[b.endpoint].upstreams
 				if k := slices.IndexFunc(upstreams, func(u *upstream) bool { return u.ID == b.node }); k >= 0 {
 					args[2] = b.serverID

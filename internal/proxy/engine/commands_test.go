@@ -283,6 +283,65 @@ func TestReadOnlyEndpointSendsNoWrites(t *testing.T) {
 	require.Zero(t, s.count("SET")+s.count("DEL"))
 }
 
+// Rule: P-52.
+func TestWaitCoversWritesBeforeReset(t *testing.T) {
+	each(t, writable, func(t *testing.T, h *harness, s *server) {
+		c := h.connect()
+		c.send("AUTH app pw").expect(ok)
+		write := c.roundTrip(s, "SET a 1")
+		c.send("RESET", "WAIT 1 0").expect("+RESET\r\n")
+		require.Same(t, write.conn, s.expect("WAIT 1 100").reply(integer(1)).conn)
+		c.expect(integer(1))
+
+		c.send("AUTH app pw").expect(ok)
+		c.roundTrip(s, "BLPOP a 0") // a dedicated connection cannot log out
+		c.send("RESET", "WAIT 1 0").expect("+RESET\r\n")
+		c.expectContains("cannot confirm")
+
+		c.send("AUTH app pw").expect(ok)
+		c.roundTrip(s, "BLPOP a 0")
+		c.send("RESET").expect("+RESET\r\n")
+		write = c.roundTrip(s, "SET a 1") // the next borrower of a pooled connection starts afresh
+		c.send("WAIT 1 0")
+		require.Same(t, write.conn, s.expect("WAIT 1 100").reply(integer(1)).conn)
+		c.expect(integer(1))
+
+		s.passwords["default"] = "pw"
+		c = h.connect()
+		c.send("AUTH app pw").expect(ok)
+		c.roundTrip(s, "SET a 1")
+		c.send("RESET", "WAIT 1 0").expect("+RESET\r\n", noAuth)
+	})
+}
+
+// Rule: P-52.
+func TestRepeatedWaitCountsTheReplicasAgain(t *testing.T) {
+	each(t, writable, func(t *testing.T, h *harness, s *server) {
+		c := h.connect()
+		c.roundTrip(s, "SET a 1")
+		for _, replicas := range []int{2, 1} {
+			c.send("WAIT 1 0")
+			s.expect("WAIT 1 100").reply(integer(replicas))
+			c.expect(integer(replicas))
+		}
+	})
+}
+
+// Rule: P-61.
+func TestClientUnblockEndsWait(t *testing.T) {
+	h, s := start(t, master, twoWorkers)
+	c, waiter := h.connect(), h.connect()
+	waiter.roundTrip(s, "SET a 1")
+	s.scripted["CLIENT UNBLOCK 9"] = integer(0)
+	for mode, want := range map[string]string{"TIMEOUT": integer(1), "ERROR": "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"} {
+		waiter.send("WAIT 2 0")
+		slice := s.expect("WAIT 2 100")
+		c.send("CLIENT UNBLOCK 2 " + mode).expect(integer(1))
+		slice.reply(integer(1))
+		waiter.expect(want)
+	}
+}
+
 // Rule: P-46, P-61.
 func TestRefusedWriteWithoutAReplyClosesTheClient(t *testing.T) {
 	h, s := start(t, master)

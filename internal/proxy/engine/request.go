@@ -57,6 +57,7 @@ type request struct {
 	asking   bool
 	via      *conn // the only connection that can execute it
 	group    *group
+	wait     *replicaWait // set if it is a WAIT or WAITAOF
 
 	// replies is the number of replies to read, if that is more than one. lastReply is the offset of
 	// the last one in reply.

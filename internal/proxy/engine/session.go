@@ -69,6 +69,8 @@ type session struct {
 	authenticated bool
 	lostWrites    bool // a connection that carried unconfirmed writes has closed
 	usesWait      bool
+	// wasReset says that the client has not written since RESET; see markWrite.
+	wasReset bool
 	// moved says that the layout has changed since the client connected.
 	moved bool
 
@@ -251,13 +253,13 @@ func (s *session) abandonRequests() {
 		}
 	}
 	s.queue, s.head, s.next, s.inflight, s.buffered, s.retrying = nil, 0, 0, 0, 0, false
+	s.clearWriteMarks()
 	s.dropServerState()
 	s.upload, s.partial = nil, nil
 }
 
 // dropServerState closes the connections that hold state for the client, and pools the others.
 func (s *session) dropServerState() {
-	s.clearWriteMarks()
 	s.usesWait = false
 	for _, c := range slices.Clone(s.own) {
 		clean := c.idle() && !s.pins(c)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,6 +78,11 @@ func (s *session) dropMark(m writeMark) {
 }
 
 func (s *session) markWrite(c *conn) {
+	if s.wasReset {
+		// Pools send RESET between borrowers, and the next one must not get errors for earlier writes.
+		s.wasReset = false
+		s.clearWriteMarks()
+	}
 	if c.lane == dedicated {
 		c.writer, c.wroteAt, c.uncounted = s, s.worker.now, true
 	}
@@ -128,6 +134,8 @@ type replicaWait struct {
 	until   time.Duration
 	next    int     // index of the mark to query
 	counts  []int64 // the minimum so far
+
+	unblockedWithError bool
 }
 
 // waitForReplicas serves WAIT and WAITAOF.
@@ -149,8 +157,26 @@ func (s *session) waitForReplicas(c *command) {
 			w.until = s.worker.now + time.Duration(n)*time.Millisecond
 		}
 	}
-	s.usesWait = true
-	w.query(s.ask(nil, nil))
+	// Confirmations are remembered, but a repeated WAIT must notice that a replica has gone since.
+	if len(s.writeMarks) > 0 {
+		latest := slices.MaxFunc(s.writeMarks, func(a, b writeMark) int { return cmp.Compare(a.wroteAt, b.wroteAt) })
+		s.writeMarks[slices.Index(s.writeMarks, latest)].request = ""
+	}
+	if s.authenticated || len(s.writeMarks) == 0 {
+		w.start(s.ask(nil, nil))
+	} else {
+		s.permitted(w.start, "WAIT", "0", "0") // after RESET, the marked connections have the former login
+	}
+}
+
+func (w *replicaWait) start(r *request) {
+	w.session.usesWait, r.shared, r.wait = true, false, w
+	w.query(r)
+}
+
+// unblock ends the WAIT after its current slice, as CLIENT UNBLOCK does.
+func (w *replicaWait) unblock(withError bool) {
+	w.until, w.unblockedWithError = w.session.worker.now, withError
 }
 
 // query sends r to the next connection that has not confirmed, or completes it.
@@ -204,7 +230,8 @@ func (s *session) claim(c *conn) bool {
 	if c.lane != dedicated || c.owner == s {
 		return true
 	}
-	if c.owner != nil || !c.idle() && !c.counting {
+	loggedOut := s.login == "" && c.pool.identity.login != "" // no AUTH command reverses a login
+	if c.owner != nil || !c.idle() && !c.counting || loggedOut {
 		return false
 	}
 	c.pool.idle = without(c.pool.idle, c)
@@ -222,6 +249,10 @@ func (w *replicaWait) replied(r *request) {
 		if s.endpoint == Main && strings.Contains(v.Str, "replica instances") { // the node has been demoted
 			w.giveUp(r)
 		}
+		return
+	}
+	if w.unblockedWithError {
+		r.complete("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n")
 		return
 	}
 	satisfied := true
