@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"strconv"
+	"strings"
 	"time"
 
 	"gosentinel/conf"
@@ -71,6 +72,23 @@ func helloCode(secret *conf.Secret, text []byte) []byte {
 	mac.Write([]byte(signedAs))
 	mac.Write(text)
 	return hex.AppendEncode(nil, mac.Sum(nil))
+}
+
+// ResignHello returns a message that one of this Sentinel's secrets signs with the signature
+// of replace(secret) instead, and any other message unchanged. A recording needs this because
+// its replay has only replacements for the secrets.
+func (c *Core) ResignHello(channel, payload string, replace func(secret string) string) string {
+	if channel != helloChannel || strings.Count(payload[:min(len(payload), maxHello)], ",") != signedFields-1 {
+		return payload
+	}
+	end := strings.LastIndexByte(payload, ',')
+	text := []byte(payload[:end])
+	for _, secret := range c.helloSecrets() {
+		if hmac.Equal([]byte(payload[end+1:]), helloCode(&secret, text)) {
+			return payload[:end+1] + string(helloCode(new(conf.NewSecret(replace(secret.Reveal()))), text))
+		}
+	}
+	return payload
 }
 
 // helloCommands are those that announce us with a hello.

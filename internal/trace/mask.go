@@ -18,7 +18,10 @@ import (
 // empty, since the core compares them; that is all a mask tells. The key
 // lives and dies with the process. The nil masker leaves everything as it is:
 // a replay has masks only.
-type masker struct{ key [32]byte }
+type masker struct {
+	key  [32]byte
+	core *sentinel.Core // nil unless it has hello secrets
+}
 
 func newMasker() *masker {
 	k := &masker{}
@@ -41,10 +44,32 @@ func (k *masker) text(secret string) string {
 	return masked
 }
 
+// helloChannel is the channel of every sentinel.Hello.
+const helloChannel = "__sentinel__:hello"
+
+// published is a message as it would be if the masks were the hello secrets. A replay
+// then accepts the same hellos, and the trace has no signature to guess a secret from.
+func (k *masker) published(channel, payload string) string {
+	if k == nil || k.core == nil {
+		return payload
+	}
+	return k.core.ResignHello(channel, payload, k.text)
+}
+
+// hello is published for a message on the hello channel.
+func (k *masker) hello(payload []byte) []byte {
+	if k == nil || k.core == nil {
+		return payload
+	}
+	return []byte(k.published(helloChannel, string(payload)))
+}
+
 // args are the words of a request without secrets.
 func (k *masker) args(in sentinel.Request) [][]byte {
 	switch name := in.Command.FullName; {
 	case k == nil:
+	case name == "publish" && string(in.Args[1]) == helloChannel:
+		return [][]byte{in.Args[0], in.Args[1], k.hello(in.Args[2])}
 	case name == "sentinel|set":
 		return k.setArgs(in.Args)
 	case name == "sentinel|config" && strings.EqualFold(string(in.Args[2]), "set"):
@@ -101,9 +126,9 @@ func (k *masker) reply(v resp.Value) resp.Value {
 	return v
 }
 
-// boot takes the secrets out of a State: their masks, in the order in which
 var errSecrets = errors.New("the number of masked passwords does not match")
 
+// boot takes the secrets out of a State: their masks, in the order in which
 // putSecrets gives them back.
 func (k *masker) boot(st conf.State) (conf.State, []string) {
 	secrets := []string{k.text(st.RequirePass.Reveal()), k.text(st.SentinelPass.Reveal())}
@@ -131,6 +156,8 @@ func (k *masker) boot(st conf.State) (conf.State, []string) {
 		secrets = append(secrets, k.texts(f.Values)...)
 		st.SecretFiles[i].Values = make([]conf.Secret, len(f.Values))
 	}
+	secrets = append(secrets, k.texts(st.HelloSecrets)...)
+	st.HelloSecrets = make([]conf.Secret, len(st.HelloSecrets))
 	return st, secrets
 }
 
@@ -156,6 +183,11 @@ func putSecrets(st *conf.State, secrets []string) bool {
 	for _, f := range st.SecretFiles {
 		for i := range f.Values {
 			places = append(places, &f.Values[i])
+		}
+	}
+	if len(secrets) > len(places) { // earlier releases recorded no masks for these
+		for i := range st.HelloSecrets {
+			places = append(places, &st.HelloSecrets[i])
 		}
 	}
 	if len(places) != len(secrets) {

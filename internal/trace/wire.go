@@ -163,7 +163,7 @@ func (e *encoder) input(in sentinel.Input, mask *masker) {
 		e.bool(in.Failed)
 		e.bool(in.Payload != nil)
 		if in.Payload != nil {
-			e.bytes(in.Payload)
+			e.bytes(mask.hello(in.Payload))
 		}
 	case sentinel.Request:
 		e.uint(uint64(in.ID))
@@ -316,6 +316,8 @@ func (e *encoder) words(words []string, secret bool, mask *masker) {
 	for i, w := range words {
 		if secret && i == len(words)-1 {
 			w = mask.text(w)
+		} else if i == 2 { // PUBLISH may be renamed, so the channel identifies a hello
+			w = mask.published(words[1], w)
 		}
 		e.text(w)
 	}
