@@ -111,3 +111,25 @@ func TestOwnAddressIsNoVoter(t *testing.T) {
 		})
 	}
 }
+
+// A Sentinel that starts during an outage begins its election before it can remove an entry
+// with its own address. It must not then wait twice failover-timeout for the next election.
+//
+// Rule: B-436.
+func TestOwnAddressDoesNotDelayAnElection(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	master := must(bed.Redis("master", testbed.RedisOptions{}))
+	replica := must(bed.Redis("replica", testbed.RedisOptions{Master: master}))
+	fixture.Until(t, 30*time.Second, func() error { return replica.Follows(master.Addr()) })
+	master.Kill()
+
+	port := bed.Port()
+	s := must(bed.Sentinel("sentinel", testbed.SentinelOptions{Port: port, Bind: "127.0.0.1", Lines: []string{
+		fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port),
+		"sentinel down-after-milliseconds mm 1000", "sentinel failover-timeout mm 180000",
+		fmt.Sprintf("sentinel known-replica mm %s %d", replica.Host, replica.Port),
+		fmt.Sprintf("sentinel known-sentinel mm 127.0.0.1 %d %s", port, strings.Repeat("1", 40)),
+	}}))
+	fixture.Until(t, 40*time.Second, func() error { return s.Names("mm", replica.Addr()) })
+}

@@ -33,7 +33,12 @@ func (c *Core) removeDuplicates(l *link) {
 		}
 		c.event(eventSentinelInvalidAddr, i, "")
 		c.logLine(LevelWarning, "Removed "+i.describe(c)+" from the voters: its address belongs to this Sentinel and its run id sends no hellos")
+		m := i.of
 		c.removePeer(i.peer)
+		// An election keeps the majority that it started with, which may be out of reach.
+		if f := &m.failover; f.state == stateWaitStart && !f.kind.isManual() && m.votes() < m.need() {
+			c.lostElection(m)
+		}
 	}
 }
 
