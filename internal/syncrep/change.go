@@ -67,9 +67,11 @@ func (r *Record) admit(s *Server, master *replication.Info) {
 	}
 	m := Member{s.Addr, s.Info.RunID}
 	process, address := r.memberWith(m.RunID), r.MemberAt(m.Addr)
-	switch {
-	case !m.encodable() || !m.streamsFrom(master) || process == 0 || address == 0:
-	case process > 0 && r.Members[process].streamsFrom(master):
+	switch streaming := process > 0 && r.Members[process].streamsFrom(master); {
+	case streaming && address > 0 && address != process:
+		// The server has two addresses, and its former process is still a member under this one.
+		r.Members = slices.Delete(r.Members, address, address+1)
+	case streaming || !m.encodable() || !m.streamsFrom(master) || process == 0 || address == 0:
 	case process > 0 && address > 0 && address != process:
 		r.Members[address] = m // it has moved to the address of a member that is gone
 		r.Members = slices.Delete(r.Members, process, process+1)
