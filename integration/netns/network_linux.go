@@ -253,7 +253,7 @@ func (h *Host) Within(f func()) error {
 	return <-result
 }
 
-// Link sets the host's port of the bridge "down", so that nobody reaches it, not even the test program, or "up".
+// Link sets the host's bridge port "up" or "down". Down isolates it from the test program too.
 func (h *Host) Link(state string) error { return ip("link set v" + h.name + " " + state) }
 
 // Places are the hosts, for a Redis Cluster.

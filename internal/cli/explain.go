@@ -223,7 +223,7 @@ func (s *session) compare(ctx context.Context, master string) error {
 			if told := &last.Told[j]; told.Sentinel == v.Address {
 				row[1], row[2], row[6] = told.Role, fmt.Sprintf("%d ms", told.began()-begin), told.Result
 				row[3] = fmt.Sprintf("± %d ms", told.clockError)
-				if wonElection(&told.Report) { // nobody else hears of its own vote
+				if wonElection(&told.Report) { // only the leader records its own vote
 					row[4], row[5] = v.Address, strconv.FormatUint(told.Epoch, 10)
 				}
 			}
