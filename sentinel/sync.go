@@ -146,11 +146,28 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	servers[0].Durable = m.sync.durableRunID != "" && m.sync.durableRunID == m.info.RunID
 	for _, r := range m.replicas {
 		s := describe(&r.instance)
+		s.Addr.Host = c.listedHost(m, r)
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
 		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
 		servers = append(servers, s)
 	}
 	return servers
+}
+
+// listedHost returns the host under which m lists r. Proxies find a member in that list, which may
+// have an announced host name for a server that this Sentinel knows by its IP or by another name.
+//
+// Rule: SY-8.
+func (c *Core) listedHost(m *master, r *replica) string {
+	if m.listed(r) != nil {
+		return r.addr.Host
+	}
+	for _, listed := range m.info.Replicas {
+		if addr, ok := c.addressAsKnown(listed.Host, listed.Port); ok && addr.Same(r.addr) {
+			return listed.Host
+		}
+	}
+	return r.addr.Host
 }
 
 // mayKeepMaster reports whether the record can change without a promotion. Before the mode is on,
