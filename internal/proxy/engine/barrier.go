@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"gosentinel/internal/plural"
@@ -282,7 +283,7 @@ func (u *upstream) barrierConnLost() {
 }
 
 func deniedText(what string) string {
-	return "NOPERM gosentinel: synchronous mode cannot confirm commands, because the master refused " + what +
+	return "NOPERM gosentinel: synchronous mode cannot confirm commands, because the master refused " + strings.TrimSuffix(what, ".") +
 		". The proxy's master-user needs +info +publish +wait &" + syncrep.Channel
 }
 
