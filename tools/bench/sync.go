@@ -95,21 +95,26 @@ func (b *bench) synchronous() error {
 			return err
 		}
 		g := syncGroup{c, doors[0]}
-		if err := b.syncRounds(g, 0, "load", b.syncLoad); err != nil {
-			return err
+		queries := syncQueries()
+		for step, q := range queries {
+			load := func(g syncGroup, mode way) error { return b.syncLoad(g, mode, q) }
+			if err := b.syncRounds(g, step, len(queries)+1, q.String(), load); err != nil {
+				return err
+			}
 		}
-		return b.syncRounds(g, 1, "failover", b.syncFailover)
+		return b.syncRounds(g, len(queries), len(queries)+1, "failover", b.syncFailover)
 	})
 }
 
-// syncRounds calls measure for each round and mode. half is 0 or 1, for the progress bar.
-func (b *bench) syncRounds(g syncGroup, half int, what string, measure func(syncGroup, way) error) error {
+// syncRounds calls measure for each round and mode. The two modes of one measure run back to back,
+// because the speed of a shared machine drifts within seconds. step and steps are for the progress bar.
+func (b *bench) syncRounds(g syncGroup, step, steps int, what string, measure func(syncGroup, way) error) error {
 	modes := []way{viaAsync, viaOurs}
-	if half == 1 {
-		slices.Reverse(modes)
+	if step*b.rounds%2 == 1 {
+		slices.Reverse(modes) // continue in the mode that is set
 	}
 	for round := range b.rounds {
-		b.progress.part(half*b.rounds+round, 2*b.rounds, "synchronous mode: %s, round %d of %d", what, round+1, b.rounds)
+		b.progress.part(step*b.rounds+round, steps*b.rounds, "synchronous mode: %s, round %d of %d", what, round+1, b.rounds)
 		for _, mode := range modes {
 			err := g.setMode(mode == viaOurs)
 			if err == nil {
@@ -173,36 +178,33 @@ func (g syncGroup) checkProxy(on bool) error {
 	return nil
 }
 
-// syncLoad runs each query through the proxy. With the mode off, it also runs the direct clients.
-func (b *bench) syncLoad(g syncGroup, mode way) error {
+// syncLoad runs a query through the proxy. With the mode off, direct clients also send it if it writes.
+func (b *bench) syncLoad(g syncGroup, mode way, q query) error {
+	figure, err := g.proxy.ask("redis-benchmark", q, b.requests)
+	if err != nil {
+		return err
+	}
+	b.report.addWay(q.id, mode, figure)
+	batched := q.id == syncPipelinedSet.id
+	if mode == viaOurs && batched {
+		b.report.addWay(syncBatchID, mode, figure)
+	}
+	if mode == viaOurs || !q.writes() {
+		return nil
+	}
 	master, err := g.Master()
 	if err != nil {
 		return err
 	}
-	for _, q := range syncQueries() {
-		figure, err := g.proxy.ask("redis-benchmark", q, b.requests)
-		if err != nil {
-			return fmt.Errorf("%v: %w", q, err)
-		}
-		b.report.addWay(q.id, mode, figure)
-		if mode == viaOurs && q.id == syncPipelinedSet.id {
-			b.report.addWay(syncBatchID, mode, figure)
-		}
-	}
-	if mode == viaOurs {
-		return nil
-	}
-	run := func(id string, q query, writesPerWait int) error {
+	direct := func(id string, writesPerWait int) error {
 		figure, err := writeAndWait(master.Addr(), q, writesPerWait, time.Duration(b.requests*float64(700*time.Millisecond)))
 		b.report.addWay(id, directWait, figure)
 		return err
 	}
-	for _, q := range syncQueries() {
-		if q.writes() {
-			err = errors.Join(err, run(q.id, q, 1))
-		}
+	if err := direct(q.id, 1); err != nil || !batched {
+		return err
 	}
-	return errors.Join(err, run(syncBatchID, syncPipelinedSet, syncPipelinedSet.pipeline))
+	return direct(syncBatchID, q.pipeline)
 }
 
 // syncFailover measures how long a client of the proxy cannot write after a crash of the master.
