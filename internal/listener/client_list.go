@@ -151,6 +151,9 @@ func clientList(c *client, _ *command.Command, args [][]byte) {
 		return
 	}
 	filter, problem := c.parseFilter(args[2:], false)
+	if len(args) > 4 && is(args[2], "type") && !isFilterName(args[4]) {
+		problem = filterSyntaxText // Redis reports this before an unknown type
+	}
 	if problem != "" {
 		c.say(resp.Err(problem))
 		return
