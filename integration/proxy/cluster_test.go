@@ -98,12 +98,18 @@ func checkCounters(t *testing.T, d *door, counters map[string]*member, setter *m
 // Rule: P-70, P-71, P-72, P-73, P-74, CL-87.
 func TestClusterFailoverWithoutAnError(t *testing.T) {
 	t.Parallel()
-	nodes, d := sharded(t, slowFailureDetection)
+	bed := fixture.Bed(t)
+	nodes := shards(t, bed, 1, slowFailureDetection)
+	d := openCluster(t, bed, "--cluster", nodes[0].Addr(), nodes[1].Addr(), "--hold", longest)
 	g, counters, setter := busyCluster(t, d)
 	g.goesOn(10)
 	for i := range 3 {
 		for _, pair := range [][2]*testbed.Redis{{nodes[i+3], nodes[i]}, {nodes[i], nodes[i+3]}} {
 			require.NoError(t, testbed.TakeOver(pair[0], pair[1], patience))
+			if bed.Programs.Release.Before(7, 0) {
+				// Redis 6.2.6 keeps a demoted master paused for 10 s, and can hang when that pause expires.
+				must(t)(pair[1].Do("CLIENT", "UNPAUSE"))
+			}
 			g.goesOn(5)
 		}
 	}
