@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -29,21 +30,37 @@ func heapGrowth(inUse uint64) int {
 	return int(max(lowestGrowth, min(mostGrowth, spareHeap*100/inUse)))
 }
 
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	runtime.AddCleanup(new(*byte), func(done chan struct{}) { close(done) }, done)
+	return done
+}
+
 // TuneGC adapts the garbage collector's target percentage to the live heap until ctx is done.
 // Do not call it if GOGC is set.
 func TuneGC(ctx context.Context) {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	percent := usualGrowth
 	tick := time.NewTicker(heapLook)
 	defer tick.Stop()
+	tuneGC(ctx, tick.C)
+}
+
+func tuneGC(ctx context.Context, ticks <-chan time.Time) {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	percent := usualGrowth
+	collected := nextCollection()
 	for {
+		limit := mostGrowth
 		select {
-		case <-tick.C:
+		case <-ticks:
+		case <-collected:
+			// A percentage that suits a small heap must not wait for the tick after the heap has grown.
+			collected, limit = nextCollection(), percent
 		case <-ctx.Done():
 			return
 		}
 		metrics.Read(live)
-		want := heapGrowth(live[0].Value.Uint64())
+		want := min(limit, heapGrowth(live[0].Value.Uint64()))
 		if 10*abs(want-percent) > percent { // setting it stops the world for a moment
 			percent = want
 			debug.SetGCPercent(percent)

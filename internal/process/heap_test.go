@@ -1,7 +1,12 @@
 package process
 
 import (
+	"context"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -23,4 +28,19 @@ func TestHeapGrowth(t *testing.T) {
 			require.Equal(t, tc.want, heapGrowth(tc.inUse))
 		})
 	}
+}
+
+func TestGrowthFallsAfterACollectionWithoutATick(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(usualGrowth))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go tuneGC(ctx, nil)
+	live := make([]byte, 4*spareHeap)
+	require.Eventually(t, func() bool {
+		runtime.GC()
+		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(percent)
+		return percent[0].Value.Uint64() == lowestGrowth
+	}, 30*time.Second, 10*time.Millisecond)
+	runtime.KeepAlive(live)
 }
