@@ -276,7 +276,7 @@ func (s *session) leaveFormerHome() bool {
 		for _, b := range batches {
 			b.send(s)
 		}
-		if c.unconfirmed > 0 {
+		if c.unconfirmed > 0 || !s.sock.Open() {
 			return false
 		}
 	}
@@ -322,6 +322,10 @@ func (all *subscriptionBatches) set(c *conn, sub subscription, on bool) {
 func (b *subscriptionBatch) send(s *session) {
 	c, st := b.conn, s.state
 	if c.owner != s {
+		return
+	}
+	if s.inTransactionOn(c) {
+		s.abort() // the server would queue the command, and add its result to the client's EXEC
 		return
 	}
 	args := []string{b.subs[0].kind.prefix() + "unsubscribe"}

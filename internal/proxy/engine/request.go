@@ -47,6 +47,7 @@ type request struct {
 	upload     bool // it is too large to keep, and is forwarded as it arrives
 	login      bool // it carries a password
 	guarded    bool // a PING follows it; see guardLogin
+	opensMulti bool // it is a MULTI that stays open on its connection
 	blocks     blocking
 
 	prefix   []byte    // a command that applies to this one, such as CLIENT CACHING

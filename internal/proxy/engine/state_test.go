@@ -363,6 +363,24 @@ func TestSubscribersFollowTheMaster(t *testing.T) {
 	})
 }
 
+// Rule: P-44, P-46.
+func TestSubscriptionDoesNotMoveIntoATransaction(t *testing.T) {
+	for _, answered := range []bool{true, false} {
+		h, first := start(t, replica)
+		c, second := h.connect().useRESP3().subscribe("x"), h.newServer()
+		h.route(first, second) // the client's commands now go to second, and its subscription stays
+		second.intercept("MULTI")
+		c.send("MULTI")
+		if multi := second.expect("MULTI"); answered {
+			multi.proceed()
+			c.expect(ok)
+		}
+		h.route(second)
+		c.expect(closed)
+		require.Zero(t, second.count("subscribe"))
+	}
+}
+
 // Rule: P-44, P-57.
 func TestSubscriberWaitsForTheNewMaster(t *testing.T) {
 	h, _ := start(t, master)

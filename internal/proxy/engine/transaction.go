@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -51,6 +52,14 @@ func (s *session) newTransaction() *transaction {
 		t.exec.slot = s.watch.slot
 	}
 	return t
+}
+
+// inTransactionOn reports whether the server may have received the client's MULTI on c, and no EXEC yet.
+func (s *session) inTransactionOn(c *conn) bool {
+	if t := s.transaction; t != nil {
+		return t.conn == c
+	}
+	return slices.ContainsFunc(s.queue[s.head:], func(r *request) bool { return r.conn == c && r.opensMulti })
 }
 
 // add records a command, or returns the error for it.
@@ -181,7 +190,7 @@ func (s *session) multi(c *command) {
 			t.conn = r.conn
 		}
 	})
-	r.dedicated, r.prefix = true, t.exec.prefix
+	r.dedicated, r.prefix, r.opensMulti = true, t.exec.prefix, true
 	if s.watch != nil {
 		r.via, r.detach = s.watch.conn, func(r *request) { r.complete(replyOK) }
 	}
