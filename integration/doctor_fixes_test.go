@@ -63,14 +63,15 @@ func (o *operator) doctor(args ...string) (checks []string, fixes string) {
 	return slices.Compact(checks), fixes
 }
 
-// paste runs fixes in sh. Every command must reply OK.
+// paste runs fixes in sh. Every command must succeed. RESET and CLIENT KILL reply with a count,
+// and FORGET names a Redis Sentinel that it could not reach.
 func (o *operator) paste(fixes string) {
 	o.t.Helper()
 	cmd := exec.Command("sh", "-e")
 	cmd.Dir, cmd.Env, cmd.Stdin = o.t.TempDir(), append(os.Environ(), o.env...), strings.NewReader(fixes)
 	out, err := cmd.CombinedOutput()
 	require.NoError(o.t, err, "%s\n%s", fixes, out)
-	require.Empty(o.t, strings.ReplaceAll(string(out), "OK\n", ""), fixes)
+	require.Regexp(o.t, `^((OK|1|OK on this Sentinel .*: it runs Redis Sentinel.*)\n)*$`, string(out), fixes)
 }
 
 // acceptsWrites waits until one of the servers does.

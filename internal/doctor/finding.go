@@ -104,10 +104,12 @@ type look struct {
 	check    string
 	findings []Finding
 	missing  []gap
+	// forgetters has, for each stale entry, the Sentinel to which a fix sends FORGET.
+	forgetters map[string]string
 }
 
 func newLook(f *Facts) *look {
-	l := &look{Facts: f, resolved: map[string]string{}, peers: map[string]string{}}
+	l := &look{Facts: f, resolved: map[string]string{}, peers: map[string]string{}, forgetters: map[string]string{}}
 	for _, n := range f.Names {
 		if len(n.Answers) > 0 && len(n.Answers[0]) > 0 {
 			l.resolved[n.Host] = n.Answers[0][0]

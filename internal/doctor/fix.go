@@ -38,10 +38,14 @@ func note(text string) script {
 // steps joins scripts.
 func steps(parts ...script) script { return slices.Concat(parts...) }
 
-// disabled turns commands into comments, for the operator to run after a decision.
+// disabled turns commands into indented comments, for the operator to run after a decision.
+// Notes are not indented, so that the two can be told apart.
 func (s script) disabled() (comments script) {
 	for _, line := range s {
-		comments = append(comments, "#   "+strings.TrimPrefix(line, "# "))
+		if !strings.HasPrefix(line, "#") {
+			line = "#   " + line
+		}
+		comments = append(comments, line)
 	}
 	return comments
 }
@@ -187,6 +191,19 @@ func (l *look) setAuthPass(s *Sentinel, master string) script {
 		return note("write the password to the auth-pass-file of " + master + " on " + s.Address)
 	}
 	return steps(l.onSentinel(s, "SET", master, "auth-pass").withVariable("", "AUTH_PASS"), s.overridden(master, "auth-pass"))
+}
+
+// forget drops a stale entry. gosentinel passes FORGET on to its peers, where a second one would fail.
+//
+// Rule: O-74.
+func (l *look) forget(g group, v view, entry ...string) script {
+	fix := l.onSentinel(v.at, append([]string{"FORGET", cmp.Or(v.Called, g.name)}, entry...)...)
+	key := g.name + " " + strings.Join(entry, " ")
+	if first, sent := l.forgetters[key]; sent {
+		return steps(note("the FORGET for "+first+" also reaches this Sentinel; only if its reply says otherwise:"), fix.disabled())
+	}
+	l.forgetters[key] = v.at.Address
+	return fix
 }
 
 // reset is Redis Sentinel's only way to drop a stale entry.

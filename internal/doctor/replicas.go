@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -29,9 +28,9 @@ func (l *look) staleReplicas() {
 				if slices.ContainsFunc(listed(master), func(a string) bool { return l.same(a, r.Address()) }) {
 					continue
 				}
-				fix := l.onSentinel(v.at, "FORGET", cmp.Or(v.Called, g.name), "REPLICA", r["ip"], r["port"])
-				if !v.at.Ours {
-					fix = l.reset(v)
+				fix := l.reset(v)
+				if v.at.Ours {
+					fix = l.forget(g, v, "REPLICA", r["ip"], r["port"])
 				}
 				l.find(Warning, g.name+" at "+v.at.Address, "replica "+r.Address()+" has been down for "+r.Millis("s-down-time").Round(time.Minute).String()+", and the master does not list it", fix,
 					quote(v.at.Address, "SENTINEL REPLICAS "+g.name, r.Address()+", s-down-time "+r["s-down-time"]), quote(master.Address, "INFO replication", strings.Join(listed(master), " ")))

@@ -290,6 +290,7 @@ func (l *look) calledOtherwise(g group) {
 	}
 	name := func(v view) string { return cmp.Or(v.Called, g.name) }
 	uses := map[string]int{}
+	var model view
 	most, weight := "", 0
 	for _, v := range g.views {
 		_, label, _ := strings.Cut(name(v), "/")
@@ -298,7 +299,7 @@ func (l *look) calledOtherwise(g group) {
 			uses[label] += len(g.views)
 		}
 		if uses[label] > weight {
-			most, weight = label, uses[label]
+			model, most, weight = v, label, uses[label]
 		}
 	}
 	var evidence []string
@@ -306,11 +307,28 @@ func (l *look) calledOtherwise(g group) {
 	for _, v := range g.views {
 		evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTERS", name(v)+" is "+v.Fields.Address()))
 		if of, label, _ := strings.Cut(name(v), "/"); label != most {
-			fix = steps(fix, l.sentinelSet(v.at, of, "gosentinel-cluster-shard", v.Fields.Address(), most))
+			fix = steps(fix, l.change(v.at, of, shardOption, v.labelled(of, label), model.labelled(of, most)))
 		}
+	}
+	if len(fix) == 1 {
+		fix = note("unlabelled shards are named after their lowest slot; the names agree a minute after slots have stopped moving")
 	}
 	l.find(Warning, g.name, "Sentinels report different names for this shard to their clients, because their cluster-shard settings differ",
 		fix, evidence...)
+}
+
+const shardOption = "gosentinel-cluster-shard"
+
+// labelled returns the cluster-shard entries that give the shard a label, in the form of SENTINEL SETTINGS.
+// Any node of the shard can carry the label, and the first one is its preferred master.
+func (v view) labelled(cluster, label string) string {
+	if strings.Trim(label, "0123456789") == "" {
+		return ""
+	}
+	entries := slices.DeleteFunc(strings.Split(v.at.setting(cluster, shardOption)["value"], ", "), func(entry string) bool {
+		return !strings.HasSuffix(entry, " "+label)
+	})
+	return cmp.Or(strings.Join(entries, ", "), v.Fields.Address()+" "+label)
 }
 
 // unwatched finds Sentinels that watch most of what the others do, and not this master.
@@ -367,7 +385,9 @@ func (l *look) staleSentinels() {
 				if quiet, known := p.Int("last-hello-message"); known && quiet < forgetQuiet.Milliseconds() && wait == nil {
 					wait = steps(note("FORGET is refused until the entry has been unresponsive for 30 s"), command("sleep", "30"))
 				}
-				fix = steps(fix, l.onSentinel(v.at, "FORGET", cmp.Or(v.Called, g.name), "SENTINEL", p["runid"]))
+				if v.at.Ours {
+					fix = steps(fix, l.forget(g, v, "SENTINEL", p["runid"]))
+				}
 			}
 			if fix = steps(wait, fix); !v.at.Ours {
 				fix = l.reset(v)

@@ -1,0 +1,232 @@
+package integration
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/resp"
+	"gosentinel/internal/testkit/testbed"
+)
+
+// decide is repair for fixes that need a decision: it first enables their commented-out commands.
+func (o *operator) decide(want string, args ...string) {
+	o.t.Helper()
+	fixes := o.finds(want, want, args...)
+	require.Contains(o.t, fixes, "\n#   ")
+	o.paste(strings.ReplaceAll(fixes, "\n#   ", "\n"))
+}
+
+var downtime = regexp.MustCompile(`(s-down-time|last-hello-message)\r\n\$\d+\r\n(\d+)`)
+
+// agingRelay forwards a port to a Sentinel. In the replies, a node that has been down for longer
+// than FORGET requires has been down for two hours, so that doctor reports it as stale.
+func agingRelay(t *testing.T, port int, s *testbed.Sentinel) {
+	age := func(field []byte) []byte {
+		m := downtime.FindSubmatch(field)
+		if ms, _ := strconv.Atoi(string(m[2])); ms < 33_000 {
+			return field
+		}
+		return fmt.Appendf(nil, "%s\r\n$7\r\n7200000", m[1])
+	}
+	forwardReplies := func(client, server net.Conn) {
+		defer client.Close()
+		var pending []byte
+		for chunk := make([]byte, 64<<10); ; {
+			n, err := server.Read(chunk)
+			if err != nil {
+				return
+			}
+			for pending = append(pending, chunk[:n]...); ; pending = pending[n:] {
+				if _, n, err = resp.Decode(pending, resp.ReplyLimits()); err != nil {
+					break
+				}
+				_, _ = client.Write(downtime.ReplaceAllFunc(pending[:n], age))
+			}
+		}
+	}
+	listener := must(net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)))
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			server, err := net.Dial("tcp", s.Addr())
+			if err != nil {
+				client.Close()
+				continue
+			}
+			go func() { _, _ = io.Copy(server, client); server.Close() }()
+			go forwardReplies(client, server)
+		}
+	}()
+}
+
+// The fixes for a replica and a Sentinel that were decommissioned: FORGET on gosentinel, and RESET
+// on Redis Sentinel.
+//
+// Rule: O-74.
+func TestDoctorFixesStaleEntries(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsOriginal(t)
+	for check, replicas := range map[string]int{"stale-replicas": 1, "stale-sentinels": 2} {
+		t.Run(check, func(t *testing.T) {
+			t.Parallel()
+			bed := fixture.Bed(t)
+			master := must(bed.Redis("redis1", testbed.RedisOptions{}))
+			kept, removed := must(bed.Redis("redis2", testbed.RedisOptions{Master: master})), must(bed.Redis("redis3", testbed.RedisOptions{Master: master}))
+			var sentinels []*testbed.Sentinel
+			o := &operator{t: t}
+			for i, kind := range []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Original, testbed.Ours} {
+				port := bed.Port()
+				s := must(bed.Sentinel(fmt.Sprint("sentinel", i+1), testbed.SentinelOptions{Kind: kind, Lines: []string{
+					fmt.Sprint("sentinel announce-port ", port), fmt.Sprintf("sentinel monitor m[1]* %s %d 2", master.Host, master.Port), "sentinel down-after-milliseconds m[1]* 3000",
+				}}))
+				agingRelay(t, port, s)
+				if sentinels = append(sentinels, s); i == 0 {
+					o.options = []string{"-p", strconv.Itoa(port)}
+				}
+			}
+			allSee := func(replicas int) {
+				for _, s := range sentinels {
+					fixture.Until(t, time.Minute, func() error { return s.Sees("m[1]*", replicas, len(sentinels)-1) })
+				}
+			}
+			allSee(2)
+			if check == "stale-replicas" {
+				removed.Kill()
+			} else {
+				sentinels[3].Kill()
+				sentinels = sentinels[:3]
+			}
+
+			var fixes string
+			fixture.Until(t, 2*time.Minute, func() error {
+				if fixes = o.finds(check, check); strings.Count(fixes, "redis-cli ") < len(sentinels) {
+					return fmt.Errorf("the entry is not yet stale on every Sentinel:\n%s", fixes)
+				}
+				return nil
+			})
+			require.Contains(t, fixes, "SENTINEL RESET")
+			o.paste(fixes)
+			o.finds("", check)
+			allSee(replicas)
+			master.Kill()
+			acceptsWrites(t, kept, removed)
+		})
+	}
+}
+
+// The fixes for a chained replica, a replica that announces another port, and a master that
+// would restart empty.
+//
+// Rule: O-74.
+func TestDoctorFixesReplicas(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	systemd := must(net.ListenPacket("unixgram", filepath.Join(bed.Dir, "notify")))
+	defer systemd.Close()
+	master := must(bed.Redis("redis1", testbed.RedisOptions{Lines: []string{"supervised systemd"}, Wrapper: []string{"env", "NOTIFY_SOCKET=" + systemd.LocalAddr().String()}}))
+	chained, renamed := must(bed.Redis("redis2", testbed.RedisOptions{Master: master})), must(bed.Redis("redis3", testbed.RedisOptions{Master: master}))
+	s := must(bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{
+		fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port), "sentinel down-after-milliseconds mm 3000",
+	}}))
+	fixture.Until(t, time.Minute, func() error { return s.Sees("mm", 2, 0) })
+	send(t, chained, fmt.Sprintf("REPLICAOF %s %d", renamed.Host, renamed.Port))
+	send(t, renamed, fmt.Sprint("CONFIG SET replica-announce-port ", bed.Port()))
+	send(t, renamed, "CLIENT KILL TYPE master")
+
+	o := operatorOf(t, s)
+	const checks = "announced-replica,cascade,empty-restart"
+	o.repair(checks)
+	o.finds("", checks)
+	require.NoError(t, chained.Follows(master.Addr()))
+	master.Kill()
+	acceptsWrites(t, chained, renamed)
+}
+
+// The commented-out fixes for an instance that is monitored under two names, for a quorum that a
+// lone Sentinel cannot reach, and for peers that were most of the group.
+//
+// Rule: O-74.
+func TestDoctorFixesThatNeedADecision(t *testing.T) {
+	t.Parallel()
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours}, DownAfter: 3 * time.Second})
+	s, o := c.Sentinels[0], operatorOf(t, c.Sentinels[0])
+	must(s.Do("SENTINEL", "MONITOR", "twin", c.Redis[1].Host, strconv.Itoa(c.Redis[1].Port), "1"))
+	must(s.Do("SENTINEL", "SET", "mm", "quorum", "2"))
+	const checks = "crossed-masters,quorum-setting"
+	o.decide(checks)
+	o.finds("", checks)
+	c.Redis[0].Kill()
+	acceptsWrites(t, c.Redis[1:]...)
+}
+
+// The commented-out fixes of synchronous mode, down to the forced failover.
+//
+// Rule: O-74, O-124.
+func TestDoctorFixesSynchronousGroup(t *testing.T) {
+	t.Parallel()
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 3 * time.Second, Lines: []string{"#gosentinel sync-replicas mm 2"}})
+	for _, r := range c.Redis {
+		send(t, r, "CONFIG SET maxmemory 100mb")
+		send(t, r, "CONFIG SET maxmemory-policy allkeys-lru")
+	}
+	o := operatorOf(t, c.Sentinels[0])
+	const checks = "sync-eviction,sync-replicas,sync-restart"
+	o.decide(checks)
+	o.finds("", checks+",sync-state")
+
+	c.Redis[0].Kill()
+	c.Redis[1].Kill()
+	fixture.Until(t, time.Minute, func() error {
+		if _, fixes := o.doctor("--check", "sync-state"); !strings.Contains(fixes, "FORCE") {
+			return fmt.Errorf("doctor does not offer a forced failover:\n%s", fixes)
+		}
+		return nil
+	})
+	o.decide("sync-state")
+	acceptsWrites(t, c.Redis[2])
+}
+
+// The fix for Sentinels that have different names for a shard.
+//
+// Rule: O-74.
+func TestDoctorFixesShardNames(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	fixture.Needs(t, bed.HasNetwork(), "a loopback network")
+	c, err := bed.RedisCluster(testbed.RedisClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours}, NodeTimeout: 3 * time.Second, DownAfter: 3 * time.Second})
+	t.Cleanup(c.Events.Close)
+	require.NoError(t, err)
+	names := must(c.Names())
+	fixture.Until(t, time.Minute, func() error { return c.Sees(names) })
+	master, replica := c.Shard(0)[0], c.Shard(0)[1]
+	// The third Sentinel names the shard by another node.
+	for i, label := range [][]string{{master.Addr(), "first"}, nil, {replica.Addr(), "other"}} {
+		if label != nil {
+			must(c.Sentinels[i].Do("SENTINEL", "SET", c.Name, "gosentinel-cluster-shard", label[0], label[1]))
+		}
+	}
+	o := operatorOf(t, c.Sentinels[0])
+	operatorOf(t, c.Sentinels[2]).sees(c.Name+"/other", "status")
+	o.sees(c.Name+"/first", "status")
+	o.repair("disagree-settings")
+	o.finds("", "disagree-settings")
+
+	names[0] = c.Name + "/first"
+	fixture.Until(t, 2*time.Minute, func() error { return c.Sees(names) })
+	master.Kill()
+	fixture.Until(t, time.Minute, replica.IsMaster)
+}
