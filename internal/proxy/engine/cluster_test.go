@@ -122,6 +122,25 @@ func TestTransactionFollowsItsSlot(t *testing.T) {
 	c.roundTrip(first, "GET b")
 }
 
+// The confirmation of the proxy's own SUNSUBSCRIBE looks like a node's notice that the slot has moved.
+//
+// Rule: P-73.
+func TestShardChannelReturnsBeforeItsEndIsConfirmed(t *testing.T) {
+	h, first, second := startCluster(t)
+	c := h.connect().useRESP3()
+	c.send("SSUBSCRIBE b").next()
+	first.intercept("sunsubscribe")
+	former := h.node(first)
+	former.Standby = true
+	h.update(clusterOf([]engine.Node{h.node(h.newServer()), h.node(second), former}, func(slot int) int { return slot * 2 / slots.Count }))
+	ending := first.expectRetry("sunsubscribe b")
+	h.route(first, second)
+	require.Equal(t, 2, first.count("ssubscribe b"))
+	ending.proceed()
+	c.roundTrip(first, "GET b")
+	require.Equal(t, 2, first.count("ssubscribe b"))
+}
+
 // Rule: P-73.
 func TestShardChannelFollowsItsSlot(t *testing.T) {
 	h, first, second := startCluster(t)

@@ -337,14 +337,15 @@ func (b *subscriptionBatch) send(s *session) {
 	}
 	st.unconfirmed++
 	c.unconfirmed++
-	c.ask(resp.AppendCommand(nil, args...), func(reply []byte) {
+	r := c.ask(resp.AppendCommand(nil, args...), func(reply []byte) {
 		st.unconfirmed--
 		c.unconfirmed--
 		if s.authenticated = s.authenticated || !isError(reply); isError(reply) {
 			b.refused(s, reply)
 		}
 		s.worker.wake(s)
-	}).confirms = len(b.subs)
+	})
+	r.batch, r.confirms = b, len(b.subs)
 }
 
 func (b *subscriptionBatch) refused(s *session, reply []byte) {
@@ -370,7 +371,7 @@ func (c *conn) confirmed(words [][]byte) {
 	s := c.owner
 	if len(words) > 1 && string(words[0]) == "sunsubscribe" {
 		// The node ends a subscription of its own accord when the slot moves.
-		if sub := (subscription{shardChannel, string(words[1])}); s.state != nil && c.has(sub) {
+		if sub := (subscription{shardChannel, string(words[1])}); s.state != nil && c.has(sub) && !c.awaitsEndOf(sub) {
 			delete(c.subs, sub)
 			s.worker.outdated = true
 			s.markStale([]subscription{sub})
@@ -385,6 +386,16 @@ func (c *conn) confirmed(words [][]byte) {
 	} else {
 		c.finish(r)
 	}
+}
+
+// awaitsEndOf reports whether the next reply confirms the proxy's own SUNSUBSCRIBE, after which
+// it may already have subscribed again.
+func (c *conn) awaitsEndOf(sub subscription) bool {
+	if c.idle() {
+		return false
+	}
+	b := c.pending[c.head].batch
+	return b != nil && !b.on && b.subs[0] == sub
 }
 
 func (c *conn) has(sub subscription) bool {

@@ -72,8 +72,9 @@ type request struct {
 	detach func(*request)
 	// onReply receives the reply to one of the proxy's own commands.
 	onReply func(reply []byte)
-	// confirms is the number of Pub/Sub confirmations still expected.
+	// confirms is the number of Pub/Sub confirmations that batch still expects.
 	confirms int
+	batch    *subscriptionBatch
 
 	conn      *conn // where it was last sent
 	awaiting  *conn // the connection whose handshake it waits for
