@@ -96,17 +96,23 @@ func startFrameworks(t testing.TB, bed *testbed.Bed, proxy string, frameworks ..
 	return all
 }
 
-// switchOverAndCrash checks that the frameworks do not notice a switchover and resume after a crash.
-func switchOverAndCrash(t *testing.T, r *report, all []*workload, switchOver, crash func(testing.TB)) {
-	for _, phase := range []struct {
+// switchOverAndCrash checks that the frameworks do not notice a switchover and resume after each crash.
+// The crashes do not overlap with the recovery, because a Celery 5.2 worker can stall if it loses a
+// connection while it is reconnecting, with or without a proxy.
+func switchOverAndCrash(t *testing.T, r *report, all []*workload, switchOver func(testing.TB), crashes ...func(testing.TB)) {
+	type phase struct {
 		name   string
 		change func(testing.TB)
 		check  func(*workload, testing.TB)
-	}{
+	}
+	phases := []phase{
 		{"startup", func(testing.TB) {}, (*workload).completesAll},
 		{"switchover", switchOver, (*workload).survivesSwitchover},
-		{"crash", crash, (*workload).resumes},
-	} {
+	}
+	for i, crash := range crashes {
+		phases = append(phases, phase{fmt.Sprint("crash-", i+1), crash, (*workload).resumes})
+	}
+	for _, phase := range phases {
 		phase.change(r.on(t))
 		// A framework that has failed would only repeat its failure in the next phase.
 		all = slices.DeleteFunc(all, func(w *workload) bool {
@@ -165,15 +171,17 @@ func TestFrameworksInClusterMode(t *testing.T) {
 	for _, w := range startFrameworks(r.on(t), bed, proxy, unsupported...) {
 		r.run(t, "CROSSSLOT/"+w.name, func(t testing.TB) { w.failsWith(t, "hash to the same slot") })
 	}
+	var crashes []func(testing.TB)
+	for shard := range c.Shards() {
+		crashes = append(crashes, func(t testing.TB) {
+			c.Shard(shard)[1].Kill()
+			fixture.Until(t, patience, c.Shard(shard)[0].IsMaster)
+		})
+	}
 	switchOverAndCrash(t, r, startFrameworks(r.on(t), bed, proxy, frameworks...), func(t testing.TB) {
 		for shard := range c.Shards() {
 			require.NoError(t, testbed.TakeOver(c.Shard(shard)[1].Redis, c.Shard(shard)[0].Redis, patience))
 		}
 		require.NoError(t, c.Settle(patience))
-	}, func(t testing.TB) {
-		for shard := range c.Shards() {
-			c.Shard(shard)[1].Kill()
-			fixture.Until(t, patience, c.Shard(shard)[0].IsMaster)
-		}
-	})
+	}, crashes...)
 }
