@@ -32,6 +32,7 @@ func TestOneClientDoesNotHarmOthers(t *testing.T) {
 		faultCase{"malformed requests", malformedRequests},
 		faultCase{"connection modes", connectionModes},
 		faultCase{"CLIENT PAUSE WRITE", pausedWrites},
+		faultCase{"pipeline across a pause", pipelineAcrossPause},
 		faultCase{"SCRIPT KILL", killScript},
 	))
 }
@@ -69,6 +70,20 @@ func mixedPipelineWrittenBeforeReading(t *testing.T, d *deployment) {
 		require.True(t, c.read() == value)
 		c.expectNext("OK", "1", "[{a}mixed v]", "OK", "OK", "QUEUED")
 		require.True(t, c.read() == "["+value+"]")
+	}
+}
+
+// When a pause ends, Valkey 9.1 leaves a partly read command alone until more input arrives.
+func pipelineAcrossPause(t *testing.T, d *deployment) {
+	const writes = 30
+	for _, dedicated := range []bool{false, true} {
+		c := d.connect(t)
+		if c.expect("OK", "SET {b}paused v"); dedicated {
+			c.do("WAIT 0 0")
+		}
+		onServer(t, d.master(), "CLIENT PAUSE 400 WRITE")
+		require.NoError(t, c.write(bytes.Repeat(encodeCommand("SET {b}paused", strings.Repeat("v", 1900)), writes)))
+		c.expectNext(slices.Repeat([]string{"OK"}, writes)...)
 	}
 }
 

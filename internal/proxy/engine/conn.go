@@ -41,6 +41,8 @@ type conn struct {
 	inFrame bool
 	// progressAt is when it last received data, or was given a request while idle.
 	progressAt time.Duration
+	// partlyAnswered says that requests were still pending after the latest reply; see nudge.
+	partlyAnswered bool
 
 	setup      int  // replies that must arrive before a client may use it
 	connecting bool // the first of those have not arrived
@@ -121,6 +123,7 @@ func (c *conn) Work() {
 		}
 		c.progressAt, c.stalled = c.worker.now, false
 		c.read(c.sock.Unused())
+		c.partlyAnswered = !c.idle()
 	}
 	switch {
 	case !c.sock.Open():
@@ -313,6 +316,9 @@ func (c *conn) recycle() {
 // Rule: P-45.
 func (c *conn) sweep() {
 	now := c.worker.now
+	if now >= c.progressAt+stallTime {
+		c.nudge()
+	}
 	switch {
 	case c.connecting && now >= c.progressAt+connectTimeout:
 		c.fail("no reply within "+connectTimeout.String(), "")
@@ -322,7 +328,7 @@ func (c *conn) sweep() {
 		c.stalled = c.stalled || !c.connecting && now >= c.progressAt+stallTime
 		c.worker.active = true
 	case !c.idle():
-		c.worker.active = c.worker.active || c.closeBy > 0
+		c.worker.active = c.worker.active || c.closeBy > 0 || c.needsNudge()
 		if !c.worker.views[c.upstream.endpoint].sharded {
 			c.unblock()
 		}
@@ -332,6 +338,27 @@ func (c *conn) sweep() {
 	case c.tainted && c.marks == 0 || now >= c.progressAt+idleTime && c.surplus():
 		c.close()
 	}
+}
+
+// nudge sends a PING behind requests that the server may have stopped reading. After a WAIT or a
+// write pause has blocked a connection, Valkey 9.1 leaves a partly read command alone until more
+// input arrives.
+//
+// Rule: P-79.
+func (c *conn) nudge() {
+	if c.needsNudge() {
+		c.partlyAnswered = false
+		c.ask(resp.AppendCommand(nil, "PING"), nil)
+	}
+}
+
+func (c *conn) needsNudge() bool {
+	if !c.partlyAnswered || c.idle() || !c.ready() || c.closeBy > 0 || c.lane == barrierLane || c.stream.Within() {
+		return false
+	}
+	last, s := c.pending[len(c.pending)-1], c.owner
+	// On a dedicated connection, the PING must not become part of the client's commands.
+	return s == nil || last.blocks == notBlocking && s.upload == nil && len(c.subs) == 0 && !s.inTransactionOn(c)
 }
 
 // surplus reports whether a connection that has long been idle is worth closing. The others stay,

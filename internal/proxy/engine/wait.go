@@ -57,7 +57,8 @@ func (c *conn) countReplicas(slices int) {
 	if slices > 0 {
 		wait = resp.AppendCommand(nil, "WAIT", allReplicas, strconv.Itoa(int(waitSlice.Milliseconds())))
 	}
-	c.ask(wait, func(reply []byte) {
+	// The next client waits for the reply, because not every command can be followed by a nudge.
+	c.expect(wait, func(reply []byte) {
 		v := parse(reply)
 		if c.counting = false; v.Kind != resp.Integer {
 			return
@@ -241,9 +242,9 @@ func (s *session) claim(c *conn) bool {
 
 func (w *replicaWait) replied(r *request) {
 	s, v := w.session, parse(r.reply)
-	if c := r.conn; c != nil && c.lane != dedicated && !c.idle() {
-		// Valkey 9.1 ignores the rest of a partly read command that arrived during the WAIT, until more input follows.
-		c.ask(resp.AppendCommand(nil, "PING"), nil)
+	if c := r.conn; c != nil && c.lane != dedicated {
+		c.partlyAnswered = true
+		c.nudge() // other clients' requests are behind the WAIT, so the sweep would be too late
 	}
 	if r.failed() {
 		if s.endpoint == Main && strings.Contains(v.Str, "replica instances") { // the node has been demoted
