@@ -140,6 +140,9 @@ func (s *session) command(c *client, tag string) op {
 	if c.readOnly && (strings.Contains(template, "NOSUCH") || strings.Contains(template, "DIGEST") && s.release.Product != testbed.ProductRedis) {
 		template = "GET @string" // the endpoint takes an unknown command for a write
 	}
+	if s.sharded && s.switchover != nil && s.release.Is("valkey-9.1") && strings.Contains(template, "MSETEX") {
+		template = "MSET @string #v @string #v" // that server executes MSETEX for a slot that it does not own
+	}
 	o := s.fill(template, tag)
 	if line := strings.Join(o.args, " "); s.chance(4) && len(line) < 1000 && len(strings.Fields(line)) == len(o.args) && !strings.ContainsAny(line, "\r\n\x00") {
 		o.raw = line + pick(s, "\r\n", "\n", "\r\n\r\n")
