@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"time"
 
@@ -253,10 +254,18 @@ func (s *session) askAll(c *command, raw []byte, finish func(*request)) {
 	if c.Name == "info" {
 		merge = slots.Keyspace
 	}
-	g := &group{merge: merge, left: len(masters), finish: finish}
-	for _, u := range masters {
+	nodes := slices.Clone(masters)
+	for _, u := range s.view().upstreams {
+		if u.Standby && u.Importing { // it has keys before it has a slot
+			nodes = append(nodes, u)
+		}
+	}
+	g := &group{merge: merge, left: len(nodes), finish: finish}
+	for _, u := range nodes {
 		r := s.ask(raw, nil)
 		c.classify(r)
-		r.slot, r.group, r.scripts = u.FirstSlot, g, scripts
+		if r.slot, r.group, r.scripts = u.FirstSlot, g, scripts; u.Standby {
+			r.target, r.fixed = u, true
+		}
 	}
 }

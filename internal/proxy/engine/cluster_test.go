@@ -198,6 +198,47 @@ func TestScanVisitsAllMasters(t *testing.T) {
 	require.True(t, sc.step(second, "9", "0"))
 }
 
+// Rule: P-73.
+func TestScanVisitsTheTargetOfAMigrationLast(t *testing.T) {
+	h, first, second := startCluster(t)
+	h.routeWith(func(n *engine.Node) { n.Importing = true }, first, second)
+	sc := &scan{h.connect(), "SCAN", "0"}
+	require.False(t, sc.step(second, "0", "0"))
+	require.True(t, sc.step(first, "0", "0"))
+
+	h.routeWith(func(n *engine.Node) { n.Importing, n.Migrating = true, true }, first, second)
+	require.False(t, sc.step(first, "0", "0"))
+	require.False(t, sc.step(second, "0", "0"))
+	require.True(t, sc.step(first, "0", "0"))
+}
+
+// Rule: P-73.
+func TestScanEndsOnlyAfterTheTopologyIsConfirmed(t *testing.T) {
+	requests := make(chan func(), 1)
+	h, first, second := startCluster(t, func(o *engine.Options) { o.Confirm = func(done func()) { requests <- done } })
+	scanToTheEnd := func() *client {
+		sc := &scan{h.connect(), "SCAN", "0"}
+		require.False(t, sc.step(first, "0", "0"))
+		sc.send("SCAN " + sc.cursor)
+		second.expect("SCAN 0").reply(array(bulk("0"), array()))
+		sc.expectNothing()
+		return sc.client
+	}
+
+	c := scanToTheEnd()
+	(<-requests)()
+	c.expect(array(bulk("0"), array()))
+
+	scanToTheEnd().close()
+	h.settle()
+	(<-requests)()
+
+	c = scanToTheEnd()
+	h.routeWith(func(n *engine.Node) { n.Importing = true }, first, second)
+	(<-requests)()
+	require.NotEqual(t, "0", decode(c.next()).Elems[0].Str)
+}
+
 // Rule: P-49, P-73.
 func TestScanInFlightAtAFailoverStartsAgain(t *testing.T) {
 	h, s := start(t, cluster)

@@ -39,6 +39,9 @@ type Options struct {
 	Applied func(guard.Passed)
 	// Refresh reports that a request is waiting for a lease, or that the topology looks outdated.
 	Refresh func()
+	// Confirm calls done once the masters have been polled again and any change has been passed to
+	// Update. It is required if Sharded is set.
+	Confirm func(done func())
 }
 
 // Limits are the settings that can change while the Engine runs.

@@ -323,7 +323,8 @@ func (n *network) newEngine(kind topology, changes ...func(*engine.Options)) *ha
 	h := &harness{network: n, topology: kind}
 	h.applied.Store(&guard.Passed{})
 	o := engine.Options{Name: "m", Sharded: kind == cluster, Log: slog.New(slog.NewTextHandler(n, nil)), Dial: n.dial,
-		Applied: func(p guard.Passed) { h.applied.Store(&p) }, Refresh: func() { h.refreshes.Add(1) }}
+		Applied: func(p guard.Passed) { h.applied.Store(&p) }, Refresh: func() { h.refreshes.Add(1) },
+		Confirm: func(done func()) { done() }}
 	o.Now = func() time.Duration {
 		n.clockReads.Add(1)
 		return n.now()

@@ -18,7 +18,7 @@ const (
 	unsent    requestState = iota
 	inFlight               // its connection has yet to read the reply
 	refused                // it was not executed and is to be sent again
-	suspended              // its finish function waits for other workers
+	suspended              // its finish function waits for another goroutine
 	done                   // it has its reply
 )
 

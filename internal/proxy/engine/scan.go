@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"gosentinel/internal/proxy/slots"
@@ -85,8 +86,32 @@ func (s *session) scan(r *request, c *command, at int) {
 	}
 }
 
-// scanCluster scans the masters one after the other. It starts again when any slot changes its
-// owner, because the slot may have moved to a master that has already been scanned.
+// scanOrder returns the nodes in the order in which SCAN visits them, and tags that change with
+// that order and with the owner of any slot. Targets of slot migrations come last, so that a key is
+// found on the source or on the target, whenever it moves. A node that is both is visited twice.
+//
+// Rule: P-73.
+func (v *view) scanOrder() ([]*upstream, slots.Masters) {
+	nodes := slices.DeleteFunc(slices.Clone(v.masters), func(u *upstream) bool { return u.Importing && !u.Migrating })
+	sources := len(nodes)
+	for _, u := range v.upstreams {
+		if u.Importing { // a new master is on standby until its first migration ends
+			nodes = append(nodes, u)
+		}
+	}
+	slices.SortFunc(nodes[sources:], func(a, b *upstream) int { return strings.Compare(a.ID, b.ID) })
+	tags := make(slots.Masters, len(nodes))
+	for i, u := range nodes {
+		tags[i] = u.cursorTag() + "/" + strconv.FormatUint(v.topology.Layout(), 16)
+		if i >= sources {
+			tags[i] += "/importing"
+		}
+	}
+	return nodes, tags
+}
+
+// scanCluster scans the nodes one after the other. It starts again when a slot migration begins or
+// a slot changes its owner, because keys may have moved to a node that has already been scanned.
 //
 // Rule: P-73.
 func (s *session) scanCluster(r *request, c *command, number uint64) {
@@ -96,28 +121,47 @@ func (s *session) scanCluster(r *request, c *command, number uint64) {
 		r.finish = func(r *request) { editCursor(r, func(uint64) uint64 { return 1 }) } // an unknown cursor starts again
 		return
 	}
-	layout := v.topology.Layout()
-	tags := make(slots.Masters, len(v.masters))
-	for i, u := range v.masters {
-		tags[i] = u.cursorTag() + "/" + strconv.FormatUint(layout, 16)
+	nodes, tags := v.scanOrder()
+	outdated := func() bool {
+		_, current := v.scanOrder()
+		return !slices.Equal(current, tags)
 	}
-	cursor := tags.Cursor(number)
-	node := v.masters[cursor.Place]
-	process := node.cursorTag()
+	cursor, restart := tags.Cursor(number), tags.Number(slots.Cursor{})
+	node := nodes[cursor.Place]
 	r.raw, r.target, r.slot = withCursor(c, 1, cursor.Own), node, node.FirstSlot
 	r.finish = func(r *request) {
 		editCursor(r, func(next uint64) uint64 {
 			switch {
-			case r.conn.upstream != node || node.cursorTag() != process || v.topology.Layout() != layout:
-				return tags.Number(slots.Cursor{})
+			case r.conn.upstream != node || outdated():
+				return restart
 			case next != 0:
 				return tags.Number(slots.Cursor{Own: next, Place: cursor.Place})
 			case cursor.Place+1 < len(tags):
 				return tags.Number(slots.Cursor{Place: cursor.Place + 1})
 			}
+			// A whole scan can fit between two polls of the topology.
+			s.awaitTopology(r, func() {
+				if outdated() {
+					editCursor(r, func(uint64) uint64 { return restart })
+				}
+			})
 			return 0
 		})
 	}
+}
+
+// awaitTopology postpones the release of r until the view has all changes made so far, and then calls finish.
+func (s *session) awaitTopology(r *request, finish func()) {
+	r.state = suspended
+	s.worker.engine.options.Confirm(func() {
+		s.worker.post(func(w *worker) {
+			if r.session != nil {
+				r.state = done
+				finish()
+				w.wake(s)
+			}
+		})
+	})
 }
 
 func withCursor(c *command, at int, cursor uint64) []byte {

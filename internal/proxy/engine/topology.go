@@ -41,6 +41,8 @@ type Node struct {
 	Standby bool
 	// FirstSlot is the lowest slot of a cluster master.
 	FirstSlot int
+	// Importing and Migrating say that the node is the target or the source of a slot migration.
+	Importing, Migrating bool
 
 	// A new connection checks the following, if the client's user is allowed to.
 	RequireMaster bool

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
@@ -30,6 +31,21 @@ type clusterNode struct {
 	err     error          // why it says nothing more; nil = it does
 	listed  time.Time      // when another last told of it
 	runID   string         // of its process; empty if the ACL denies INFO
+
+	polledAt   time.Duration // when the query that returned nodes was sent, on the clock of engine.Now
+	migrations migrations
+}
+
+// migrations says whether a node is the target or the source of a slot migration.
+type migrations struct{ importing, migrating bool }
+
+func parseMigrations(clusterNodes string) (migrations, error) {
+	_, open, err := cluster.ParseSelf(clusterNodes)
+	var m migrations
+	for _, slot := range open {
+		m.importing, m.migrating = m.importing || slot.Importing, m.migrating || !slot.Importing
+	}
+	return m, err
 }
 
 // id is that of the node that answers there, or "".
@@ -49,6 +65,9 @@ type opinion struct {
 	timeout time.Duration // cluster-node-timeout, if it has just been asked for
 	err     error         // it does not answer
 	runID   string
+
+	polledAt   time.Duration
+	migrations migrations
 }
 
 // run asks n until ctx ends.
@@ -99,11 +118,15 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 		return err
 	}
 	for {
+		o.polledAt = engine.Now()
 		v, err := c.do("CLUSTER", "NODES")
 		if err != nil {
 			return cmp.Or(rejected, err)
 		}
 		if o.nodes, err = cluster.ParseNodes(v.Str); err != nil {
+			return err
+		}
+		if o.migrations, err = parseMigrations(v.Str); err != nil {
 			return err
 		}
 		for i := range o.nodes {

@@ -207,7 +207,7 @@ func (s *server) startEngine(set *Settings) (err error) {
 	if set.Sharded() {
 		l := newShards(set, s.keys, s.log)
 		s.tracker, s.tracking, hold = l, &l.tracking, l.hold()
-		o.Name = cmp.Or(set.Shard, "cluster")
+		o.Name, o.Confirm = cmp.Or(set.Shard, "cluster"), l.confirm
 	} else {
 		l := newLoop(set, s.keys, s.log)
 		s.tracker, s.tracking, s.readOnly = l, &l.tracking, l.readOnly

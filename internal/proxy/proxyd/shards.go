@@ -34,6 +34,8 @@ type shards struct {
 	nodes []*clusterNode
 	heard chan opinion
 
+	confirmations confirmations
+
 	timeout time.Duration // cluster-node-timeout, the longest that a node has told
 	hurryAt time.Time     // when all were last asked since somebody waits
 	said    cluster.Map   // by all nodes
@@ -60,19 +62,23 @@ func (l *shards) run(ctx context.Context) {
 	}
 	timer := time.NewTicker(nodePeriod / 2)
 	defer timer.Stop()
+	var pollDue <-chan time.Time // nil unless the engine has requested an early poll
 	for {
+		l.completeConfirmations()
 		select {
 		case <-ctx.Done():
 			return
 		case o := <-l.heard:
 			l.hear(ctx, &o)
 		case <-l.wanted:
-			if time.Since(l.hurryAt) >= max(nodeGap, time.Duration(len(l.nodes))*nodeHurry) {
-				l.hurryAt = time.Now()
-				l.resolver.hurry(ctx)
-				for _, n := range l.nodes {
-					newest(n.ask, struct{}{})
-				}
+			if pollDue == nil {
+				pollDue = time.After(max(nodeGap, time.Duration(len(l.nodes))*nodeHurry) - time.Since(l.hurryAt))
+			}
+		case <-pollDue:
+			pollDue, l.hurryAt = nil, time.Now()
+			l.resolver.hurry(ctx)
+			for _, n := range l.nodes {
+				newest(n.ask, struct{}{})
 			}
 		case set := <-l.settings:
 			l.change(ctx, &set)
@@ -122,15 +128,16 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 		if n.err == nil || n.err.Error() != o.err.Error() {
 			l.log.Warn("cannot read the cluster topology from node", "address", n.addr, "error", o.err)
 		}
-		n.err = o.err
+		n.err, n.migrations = o.err, migrations{}
 		return
 	}
 	if o.timeout > 0 {
 		l.timeout = o.timeout
 		l.engine.SetHold(l.hold())
 	}
-	changed := n.heardAt.IsZero() || n.runID != o.runID
+	changed := n.heardAt.IsZero() || n.runID != o.runID || n.migrations != o.migrations
 	n.err, n.heardAt, n.nodes, n.runID = nil, time.Now(), o.nodes, o.runID
+	n.polledAt, n.migrations = o.polledAt, o.migrations
 	for _, other := range o.nodes {
 		if !other.Unknown && other.Addr.Port > 0 {
 			l.watch(ctx, l.resolver.mapped(addressOf(&other)), false)
@@ -211,10 +218,10 @@ func (l *shards) publish(ctx context.Context) {
 func (l *shards) topology(ctx context.Context) ([]engine.Node, *[cluster.Slots]int16) {
 	votes, doubts := l.doubts()
 	minority := 2*votes <= len(l.now.Shards) // the reachable masters may have been replaced
-	runIDs := map[string]string{}
+	runIDs, open := map[string]string{}, map[string]migrations{}
 	for _, n := range l.nodes {
 		if id := n.id(); n.err == nil || runIDs[id] == "" {
-			runIDs[id] = n.runID
+			runIDs[id], open[id] = n.runID, n.migrations
 		}
 	}
 	nodes, index := make([]engine.Node, len(l.now.Nodes)), map[string]int{}
@@ -224,6 +231,7 @@ func (l *shards) topology(ctx context.Context) ([]engine.Node, *[cluster.Slots]i
 		index[n.ID], nodes[k] = k, engine.Node{
 			ID: n.ID, Name: n.Addr.IP + port, Addr: l.resolver.resolve(ctx, addressOf(n), n.ID+strconv.FormatBool(owner)),
 			Writes: engine.WritesAllowed, LeaseEnd: engine.Forever, Standby: !owner, FirstSlot: -1, ClusterID: n.ID, Incarnation: runIDs[n.ID],
+			Importing: n.Master && open[n.ID].importing, Migrating: open[n.ID].migrating,
 		}
 		if n.Name != "" {
 			nodes[k].Alias = n.Name + port
