@@ -211,6 +211,8 @@ func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 		switch skipped[i] = declined(o, got[i], c) || s.disturbed() && excused(o, got[i], c); {
 		case skipped[i] && o.name() == "EXEC":
 			repeated[i] = cmd("DISCARD")
+		case skipped[i] && o.parts != nil && strings.HasSuffix(got[i].text, partlyExecuted):
+			repeated[i] = s.executedPart(o)
 		case skipped[i]:
 			repeated[i] = notACommand
 		case o.instead != nil:
@@ -237,6 +239,15 @@ func (s *session) compare(c *client, ops []op, got []value) (normal bool) {
 		}
 	}
 	return !slices.Contains(skipped, true)
+}
+
+// executedPart returns the deletion o with only the keys that the subject no longer has.
+func (s *session) executedPart(o op) op {
+	data := s.subjectData()
+	return cmd(slices.DeleteFunc(slices.Clone(o.args), func(key string) bool {
+		_, exists := data["0 "+key]
+		return exists
+	})...)
 }
 
 // observe tracks the state of the connection that the checker and the episodes depend on.

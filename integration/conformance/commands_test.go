@@ -151,9 +151,9 @@ func (s *session) command(c *client, tag string) op {
 }
 
 // acrossSlots returns a command with keys in several slots, of those that a cluster proxy splits.
-func (s *session) acrossSlots(c *client) op {
+func (s *session) acrossSlots(deletes bool) op {
 	o := cmd(pick(s, "MGET", "EXISTS", "TOUCH"))
-	if !c.readOnly && s.chance(30) {
+	if deletes {
 		o = cmd(pick(s, "DEL", "UNLINK"))
 	}
 	for range 2 + s.rng.IntN(5) {
@@ -163,13 +163,17 @@ func (s *session) acrossSlots(c *client) op {
 	return o
 }
 
+// splitsMayFail reports whether a split write can be executed in part. It must then be the last
+// request of its pipeline, because only the data show which part that was.
+func (s *session) splitsMayFail() bool { return s.sharded && s.switchover != nil }
+
 func (s *session) commands(c *client, n int, tag string) (ops []op) {
 	for range n {
 		switch {
 		case tag != "":
 			ops = append(ops, s.command(c, tag))
 		case s.chance(4) && s.clustered == s.sharded:
-			ops = append(ops, s.acrossSlots(c))
+			ops = append(ops, s.acrossSlots(!c.readOnly && s.chance(30) && !s.splitsMayFail()))
 		default:
 			ops = append(ops, s.command(c, s.anyTag()))
 		}

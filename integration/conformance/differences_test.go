@@ -116,6 +116,9 @@ func deferredError(got, want value) bool {
 // notExecuted matches the errors which promise that the request had no effect.
 var notExecuted = regexp.MustCompile(`not executed$|^(EXECABORT Transaction discarded because of: )?(TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|READONLY|MOVED|ASK) `)
 
+// partlyExecuted ends such an error if it applies to only some keys of a write across slots.
+const partlyExecuted = "; command partly executed"
+
 // unconfirmed begins the error of a WAIT whose writes went to the previous master.
 const unconfirmed = "ERR gosentinel: cannot confirm"
 

@@ -96,7 +96,11 @@ func (s *session) restart(c *client, protocol, user string) bool {
 }
 
 func (s *session) pipeline(c *client) {
-	s.send(c, s.chance(85), s.commands(c, pick(s, 1, 2, 5, 5, 12, 12, 40), "")...)
+	ops := s.commands(c, pick(s, 1, 2, 5, 5, 12, 12, 40), "")
+	if s.splitsMayFail() && s.chance(30) {
+		ops = append(ops, s.acrossSlots(true))
+	}
+	s.send(c, s.chance(85), ops...)
 	if s.chance(10) { // longer than the proxy's window of requests in flight
 		var ops []op
 		for range 600 {

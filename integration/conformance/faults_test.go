@@ -64,6 +64,12 @@ var (
 		cmd("CLIENT", "TRACKING", "ON"), {args: []string{"GET", "k"}, caches: true}}, "SET k 1;DEL k")
 )
 
+func deleteOfTwo(s *session, c *client) {
+	ops := parseOps("MSET @a 1 @b 1;DEL @a @b")
+	ops[1].parts = parseOps("DEL @a;DEL @b")
+	s.do(c, ops...)
+}
+
 func scanOfTwo(s *session, c *client) {
 	s.scanAll(c, func(cursor string) op { return cmd("SCAN", cursor) }, []string{"a", "b"})
 }
@@ -81,6 +87,8 @@ var histories = []history{
 	{"wrong user", false, requests("AUTH reader secret;SET @a 1"), "+OK\r\n+OK\r\n", "SET @a 1", "wrong reply to SET"},
 	{"not executed", true, requests("INCR @a;INCR @a"), notRun + ":1\r\n", "INCR @a", ""},
 	{"executed despite the error", true, requests("INCR @a"), notRun, "INCR @a", "final data differ"},
+	{"partly executed", true, deleteOfTwo, "+OK\r\n-CLUSTERDOWN down" + partlyExecuted + "\r\n", "SET @a 1", ""},
+	{"partly executed without saying so", true, deleteOfTwo, "+OK\r\n-CLUSTERDOWN down\r\n", "SET @a 1", "final data differ"},
 	{"error without a switchover", false, requests("INCR @a"), notRun, "", "wrong reply to INCR"},
 	{"unlisted error", true, requests("INCR @a"), "-ERR something\r\n", "", "wrong reply to INCR"},
 	{"closed without a switchover", false, requests("GET @a"), "", "", "closed without a switchover"},

@@ -96,7 +96,7 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 		return true
 	case known && (b.permanent || w.now >= b.shortSince+min(shortageGrace, time.Duration(w.engine.hold.Load()))):
 		b.wanted = true
-		r.complete(errorReply(b.problem + "; command not executed"))
+		r.complete(errorReply(b.problem + suffixNotExecuted))
 		return false
 	default:
 		if b.wanted = true; !known {

@@ -16,6 +16,9 @@ const (
 	replyNoSuchDB  = "-ERR DB index is out of range\r\n"
 	replyNoCluster = "-ERR This instance has cluster support disabled\r\n"
 
+	suffixNotExecuted    = "; command not executed"
+	suffixPartlyExecuted = "; command partly executed"
+
 	maxSplitKeys   = 1 << 16
 	maxMergedReply = 64 << 20
 )
@@ -187,6 +190,9 @@ func (g *group) add(r *request) []byte {
 		return nil
 	} else if r.reply = g.merge.Together(g.replies, int(s.worker.now/time.Microsecond)%len(g.replies)); r.reply == nil {
 		r.complete("-ERR gosentinel: the nodes' replies cannot be merged\r\n")
+	} else if r.writes && isError(r.reply) && slices.ContainsFunc(g.replies, func(reply []byte) bool { return !isError(reply) }) {
+		// The error code stays, so that libraries still retry where that can complete the command.
+		r.reply = []byte(errorReply(strings.TrimSuffix(parse(r.reply).Str, suffixNotExecuted) + suffixPartlyExecuted))
 	}
 	if g.replies = nil; g.finish != nil {
 		g.finish(r)

@@ -45,6 +45,26 @@ func TestCommandsAcrossSlots(t *testing.T) {
 }
 
 // Rule: P-73.
+func TestErrorSaysThatASplitWriteWasPartlyExecuted(t *testing.T) {
+	h, first, second := startCluster(t)
+	c := h.connect().send("DEL a b")
+	first.expect("DEL b").reply(noPerm)
+	second.expect("DEL a").reply(noPerm)
+	c.expect(noPerm)
+
+	c.send("DEL a b")
+	first.expect("DEL b").reply(noPerm)
+	second.expect("DEL a").reply(integer(1))
+	c.expect("-NOPERM this user has no permissions; command partly executed\r\n")
+
+	h.routeWith(func(n *engine.Node) { n.Writes = engine.WritesHeld }, first, second)
+	c.send("DEL a b")
+	second.expect("DEL a").reply(integer(1))
+	h.advance(holdTime)
+	c.expect("-READONLY gosentinel: writes to the slot's owner are paused because it may have been replaced; command partly executed\r\n")
+}
+
+// Rule: P-73.
 func TestClusterLooksLikeOneServer(t *testing.T) {
 	h, first, second := startCluster(t)
 	c := h.connect()

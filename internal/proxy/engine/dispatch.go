@@ -279,5 +279,5 @@ func (s *session) unavailable(r *request, u *upstream) string {
 	if u != nil && u.lastError != "" {
 		text += " (" + u.lastError + ")"
 	}
-	return errorReply(text + "; command not executed")
+	return errorReply(text + suffixNotExecuted)
 }
