@@ -2,13 +2,13 @@ package proxy
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/cluster"
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 )
@@ -78,12 +78,12 @@ func TestClusterScanDuringASlotMigration(t *testing.T) {
 func makeEmptyMaster(t *testing.T, node, member *testbed.Redis) {
 	t.Helper()
 	id := must(t)(node.Do("CLUSTER", "MYID")).Str
-	self, _, err := cluster.ParseSelf(must(t)(member.Do("CLUSTER", "NODES")).Str)
-	require.NoError(t, err)
+	nodes := func() string { return must(t)(member.Do("CLUSTER", "NODES")).Str }
+	busPort := regexp.MustCompile(`@(\d+)\S* myself`).FindStringSubmatch(nodes())[1]
 	must(t)(node.Do("CLUSTER", "RESET", "SOFT"))
-	must(t)(node.Do("CLUSTER", "MEET", member.Host, strconv.Itoa(member.Port), strconv.Itoa(self.BusPort())))
+	must(t)(node.Do("CLUSTER", "MEET", member.Host, strconv.Itoa(member.Port), busPort))
 	fixture.Until(t, patience, func() error {
-		if seen, err := cluster.ParseLineOf(must(t)(member.Do("CLUSTER", "NODES")).Str, id); err != nil || !seen.Master {
+		if !regexp.MustCompile(`(?m)^` + id + ` \S+ master`).MatchString(nodes()) {
 			return fmt.Errorf("%s does not list %s as a master", member.Name, node.Name)
 		}
 		if info := must(t)(node.Do("CLUSTER", "INFO")).Str; !strings.Contains(info, "cluster_state:ok") {
