@@ -230,3 +230,76 @@ func TestDoctorFixesShardNames(t *testing.T) {
 	master.Kill()
 	fixture.Until(t, time.Minute, replica.IsMaster)
 }
+
+// The fixes for a command that the servers have renamed, and for the replica that Sentinel could
+// not reconfigure because of that.
+//
+// Rule: O-74.
+func TestDoctorFixesRenamedCommandAndSecondMaster(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	lines := []string{"rename-command SLAVEOF follow"}
+	master := must(bed.Redis("redis1", testbed.RedisOptions{Lines: lines}))
+	replica := must(bed.Redis("redis2", testbed.RedisOptions{Master: master, Lines: lines}))
+	s := must(bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{
+		fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port), "sentinel down-after-milliseconds mm 3000",
+	}}))
+	fixture.Until(t, time.Minute, func() error { return s.Sees("mm", 1, 0) })
+	o := operatorOf(t, s)
+
+	send(t, replica, "REPLICAOF NO ONE")
+	o.decide("two-masters")
+	o.finds("", "two-masters")
+	fixture.Until(t, time.Minute, func() error { return replica.Follows(master.Addr()) })
+
+	o.env = []string{"RENAMED_SLAVEOF=follow"}
+	o.decide("renamed-commands", "--config", s.Conf)
+	o.finds("", "renamed-commands", "--config", s.Conf)
+	master.Kill()
+	acceptsWrites(t, replica)
+}
+
+// The fix for a Sentinel that monitors an unrelated server under the group's name.
+//
+// Rule: O-74.
+func TestDoctorFixesAnOutdatedSentinel(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{Replicas: 1, DownAfter: 3 * time.Second})
+	unrelated, outdated := must(bed.Redis("unrelated", testbed.RedisOptions{})), c.Sentinels[2]
+	must(outdated.Do("SENTINEL", "REMOVE", "mm"))
+	must(outdated.Do("SENTINEL", "MONITOR", "mm", unrelated.Host, strconv.Itoa(unrelated.Port), "2"))
+
+	o := operatorOf(t, c.Sentinels[0])
+	const checks = "disagree-master,disagree-settings"
+	o.decide(checks)
+	o.finds("", checks)
+	fixture.Until(t, time.Minute, func() error { return outdated.Sees("mm", 1, 2) })
+	c.Redis[0].Kill()
+	acceptsWrites(t, c.Redis[1])
+}
+
+// The fix for a Sentinel that lacks the password of a cluster's nodes.
+//
+// Rule: O-74.
+func TestDoctorFixesAnUnknownCluster(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	nodes := must(bed.Sharded(1))
+	for _, node := range nodes {
+		send(t, node, "CONFIG SET masterauth secret")
+		send(t, node, "CONFIG SET requirepass secret")
+		node.Pass = "secret"
+	}
+	s := must(bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{
+		fmt.Sprintf("#gosentinel cluster app %s %d 1", nodes[0].Host, nodes[0].Port),
+	}}))
+	o := operatorOf(t, s)
+	o.env = []string{"AUTH_PASS=secret"}
+	o.decide("cluster-unknown")
+	o.finds("", "cluster-unknown")
+	o.sees("3 of 3", "status")
+	nodes[0].Kill()
+	fixture.Until(t, time.Minute, nodes[3].IsMaster)
+	o.sees(nodes[3].Addr(), "status")
+}

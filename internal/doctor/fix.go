@@ -50,7 +50,7 @@ func (s script) disabled() (comments script) {
 	return comments
 }
 
-// withVariable appends a password, which the operator supplies in a shell variable, to a
+// withVariable appends a secret, which the operator supplies in a shell variable, to a
 // single command. If the variable is empty, the shell does not run the command.
 func (s script) withVariable(prefix, name string) script {
 	if prefix != "" {

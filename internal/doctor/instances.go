@@ -84,7 +84,7 @@ func (l *look) shut(g group, address string) bool {
 }
 
 // rights are the answers of one kind to what Sentinel sends to an instance.
-func (l *look) rights(found func(i *Instance, refused []Right), is func(answer string) bool) {
+func (l *look) rights(found func(g group, i *Instance, refused []Right), is func(answer string) bool) {
 	for _, g := range l.groups {
 		for _, i := range g.instances {
 			if i.Rights == nil {
@@ -104,14 +104,14 @@ func (l *look) rights(found func(i *Instance, refused []Right), is func(answer s
 				}
 			}
 			if refused != nil {
-				found(i, refused)
+				found(g, i, refused)
 			}
 		}
 	}
 }
 
 func (l *look) sentinelACL() {
-	l.rights(func(i *Instance, refused []Right) {
+	l.rights(func(_ group, i *Instance, refused []Right) {
 		var rules, names, evidence []string
 		for _, r := range refused {
 			if !slices.Contains(rules, r.Rule) {
@@ -130,15 +130,17 @@ func (l *look) sentinelACL() {
 }
 
 func (l *look) renamedCommands() {
-	l.rights(func(i *Instance, refused []Right) {
+	l.rights(func(g group, i *Instance, refused []Right) {
 		var names, evidence []string
-		fix := note("a Sentinel uses one name for all instances of a master, so rename commands alike on all of them. Then, for each Sentinel:")
+		fix := note("a Sentinel uses one name for all instances of a master, so rename commands alike on all of them. Then put the new names in these variables and run:")
 		for _, r := range refused {
 			if slices.Contains(names, r.Known) {
 				continue
 			}
 			names = append(names, r.Known)
-			fix = steps(fix, command("SENTINEL", "SET", l.target(i.Master), "rename-command", r.Known, "NEW-NAME").disabled())
+			for _, v := range g.views {
+				fix = steps(fix, l.onSentinel(v.at, "SET", l.target(g.name), "rename-command", r.Known).withVariable("", "RENAMED_"+r.Known).disabled())
+			}
 			evidence = append(evidence, quote(i.Address, "MULTI, "+r.Command, r.Answer))
 		}
 		l.find(Error, i.Address, "Sentinel sends "+list(names)+", which "+plural.Form(len(names), "is", "are")+" renamed or disabled on this instance", fix, evidence...)
