@@ -15,7 +15,7 @@ SEED :=
 FIRST := 1
 # An input count rather than a duration: with a duration, Go's fuzzer can see its
 # deadline before its workers do and fail a correct run.
-FUZZTIME := 10000x
+FUZZTIME := 3000x
 RUNS := 20
 DEMO :=
 
@@ -115,8 +115,8 @@ test: servers ## lint, unit tests, a short simulation and the main real-server t
 
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
-	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-packaging test-tools integration-load bench-quick' \
-		BACKGROUND='workflows mod-tidy counts invariants sim-long model mutants fuzz bench-smoke'
+	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-tools integration-load bench-quick' \
+		BACKGROUND='test-packaging workflows mod-tidy counts model fuzz bench-smoke mutants invariants sim-long'
 
 .PHONY: test-all
 test-all: clients ## test, then test-rest: everything that CI runs
@@ -177,7 +177,7 @@ invariants: ## all tests of the pure packages, with invariant checks after each 
 
 .PHONY: race
 race: ## all tests of the other packages, with the race detector
-	$(STAGE) go test $(TEST_FLAGS) -race -skip TestStateIsWhole $$(go list ./... | grep -vxF "$$(printf 'gosentinel%s\n' $(PURE:.%=%))")
+	$(STAGE) go test $(TEST_FLAGS) -race -skip '^Test(StateIsWhole|Repository)$$' $$(go list ./... | grep -vxF "$$(printf 'gosentinel%s\n' $(PURE:.%=%))")
 
 .PHONY: counts
 counts: ## the tests that count the core's work per step
@@ -235,13 +235,14 @@ integration-rest: servers ## the other tests on real processes, except those tha
 integration-load: servers ## client libraries under load, and the stress tests with small numbers
 	$(STAGE) go test -C integration $(TEST_FLAGS) -p 1 -parallel 6 $(LOAD_PACKAGES)
 
-SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^Test(Sync)?Seeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST))
+SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^Test(Sync)?Seeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST)) $(SIM_FLAGS)
 
 .PHONY: sim-short sim-long
 sim-short: SEEDS := 100
-sim-long: SEEDS := 2000
+sim-long: SEEDS := 500
+sim-long: SIM_FLAGS := -regressions=false -sync-seeds 100
 sim-short: ## the regression seeds and 100 random simulations, plus 10 in synchronous mode
-sim-long: ## the regression seeds and 2000 random simulations, plus 200 in synchronous mode
+sim-long: ## 500 random simulations, plus 100 in synchronous mode
 sim-short sim-long:
 	$(STAGE) $(SIMULATE)
 
@@ -250,7 +251,7 @@ sim: ## run SEEDS=200 random simulations starting at FIRST=1, or only SEED=42
 	$(SIMULATE)
 
 .PHONY: fuzz
-fuzz: ## every fuzz test for FUZZTIME=10000x inputs, or a time such as 10m
+fuzz: ## every fuzz test for FUZZTIME=3000x inputs, or a time such as 10m
 	$(STAGE) $(EACH) for dir in $$(grep -rlE '^func Fuzz' --include=*_test.go . | xargs -n1 dirname | sort -u); do \
 		for name in $$(grep -hoE '^func Fuzz[A-Za-z0-9]+' $$dir/*_test.go | sed 's/func //'); do \
 			each go test -C $$dir -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 20x; \

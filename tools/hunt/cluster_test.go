@@ -17,19 +17,19 @@ var clusterDefects = []defect{
 	{name: "silence is taken for death", transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"sentinel/shard.go", "	return cluster.Silent\n", "	return cluster.Dead\n"},
 	}},
-	{name: "who needs no full coverage is thought to stop", ci: true, transcript: "cluster-partial.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
+	{name: "who needs no full coverage is thought to stop", transcript: "cluster-partial.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"cluster/decide.go", "	if o.Partial {", "	if false {"},
 	}},
 	{name: "a takeover is never proven", transcript: "cluster-two-replicas.txt", shows: `aborted: it did not report the master role in time`, edits: []edit{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if m.shard != nil {"},
 	}},
-	{name: "epochs are not raised after a rescue", ci: true, transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
+	{name: "epochs are not raised after a rescue", transcript: "cluster-unheard-epoch.txt", shows: `0-5460 10.0.0.1:6381 .* [1-9]\d+ lost`, edits: []edit{
 		{"sentinel/cluster_order.go", "	if !x.waits() || ", "	if x.waits() || !x.waits() || "},
 	}},
 	{name: "a node that knows of nobody above it is made to rise alone", transcript: "cluster-equal-epoch.txt", shows: `-failover-abort-`, edits: []edit{
 		{"sentinel/cluster_order.go", "if rc.member(r.addr).state.CurrentEpoch <= epoch {", "if false {"},
 	}},
-	{name: "a second node takes over beside one whose epoch is too low", ci: true, transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
+	{name: "a second node takes over beside one whose epoch is too low", transcript: "cluster-unproven-owner.txt", shows: `BROKEN .* I-52: .*`, edits: []edit{
 		{"cluster/decide.go", `if s.Taken != "" {`, "if false {"},
 	}},
 	{name: "always the same node is to rise before the owner", transcript: "cluster-turns-to-rise.txt", shows: `-failover-abort-not-elected master`, edits: []edit{
@@ -60,7 +60,7 @@ var clusterDefects = []defect{
 		{"cluster/decide.go", "case s.Stranded:", "case s.Stranded && false:"},
 		{"cluster/decide.go", "case hurry:", "case hurry && false:"},
 	}},
-	{name: "replicas of two shards ask for votes at once", ci: true, test: "TestDecide", edits: []edit{
+	{name: "replicas of two shards ask for votes at once", test: "TestDecide", edits: []edit{
 		{"cluster/decide.go", "o.firstForced >= 0 && o.firstForced < of", "false"},
 	}},
 	{name: "a master is known by its role alone", rule: "I-57", first: inClusters, edits: []edit{

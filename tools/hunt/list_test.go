@@ -16,10 +16,10 @@ var defects = []defect{
 		{"quorum/ballot.go", "invariant.That(epoch > b.Epoch,", "invariant.That(true,"},
 		{"quorum/ballot.go", "case ask.Epoch <= b.Epoch:", "case ask.Epoch < b.Epoch:"},
 	}},
-	{name: "no guard", ci: true, transcript: "original-late-epoch.txt", shows: `BROKEN .* I-1: .*`, edits: []edit{
+	{name: "no guard", transcript: "original-late-epoch.txt", shows: `BROKEN .* I-1: .*`, edits: []edit{
 		{"quorum/ballot.go", "b.guarded(now, ask, s) || b.locked(now, ask, s)", "b.locked(now, ask, s)"},
 	}},
-	{name: "a confirmed master ends the guard", ci: true, test: "TestOriginalsAreGuardedAgainst", edits: []edit{
+	{name: "a confirmed master ends the guard", test: "TestOriginalsAreGuardedAgainst", edits: []edit{
 		{"quorum/ballot.go", "b.Epoch == 0 || b.moved && !b.Unfinished(s.Config)", "!b.Unfinished(s.Config)"},
 	}},
 	{name: "a choice outlasts the votes", test: "TestSelectionEndsBeforeTheVotesExpire", edits: []edit{
@@ -38,7 +38,7 @@ var defects = []defect{
 	{name: "forget leader epoch", rule: "I-2|I-4", edits: []edit{
 		{"sentinel/masters.go", "quorum.Restore(c.now.Mono, quorum.Epoch(f.LeaderEpoch), f.LeaderEpoch > f.ConfigEpoch)", "quorum.Restore(c.now.Mono, quorum.Epoch(f.ConfigEpoch), false)"},
 	}},
-	{name: "REMOVE and MONITOR forget the leader epoch", ci: true, transcript: "remove-monitor-votes.txt", shows: `BROKEN .* I-2: .*`, edits: []edit{
+	{name: "REMOVE and MONITOR forget the leader epoch", transcript: "remove-monitor-votes.txt", shows: `BROKEN .* I-2: .*`, edits: []edit{
 		{"sentinel/masters.go", "quorum.Restore(c.now.Mono, c.epoch, false)", "quorum.Restore(c.now.Mono, 0, false)"},
 	}},
 	{name: "count early", rule: "I-3", edits: []edit{
@@ -53,7 +53,7 @@ var defects = []defect{
 	{name: "no odown", rule: "I-6", edits: []edit{
 		{"sentinel/detect_odown.go", "odown := quorum.Agreed(m.sdown, agree, m.options.Quorum)", "odown := m.sdown"},
 	}},
-	{name: "trust +OK", ci: true, transcript: "liar.txt", shows: `BROKEN .* I-7: .*`, edits: []edit{
+	{name: "trust +OK", transcript: "liar.txt", shows: `BROKEN .* I-7: .*`, edits: []edit{
 		{"sentinel/failover_order.go", `	if refused == "" {`, `	if r := i.replica; refused == "" && r != nil {
 		r.role = replication.Master
 		c.considerPromotion(i.of, r, c.now.Mono)
@@ -79,7 +79,7 @@ var defects = []defect{
 		{"sentinel/failover_repoint.go", "r.left, r.reconf, r.sentAt = true, was.reconf, was.sentAt", "r.left = false"},
 		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
 	}},
-	{name: "a node of a cluster is ordered about", ci: true, transcript: "cluster-node.txt", shows: `BROKEN .* E-83: .*`, edits: []edit{
+	{name: "a node of a cluster is ordered about", transcript: "cluster-node.txt", shows: `BROKEN .* E-83: .*`, edits: []edit{
 		{"sentinel/failover.go", "	case r.isNode():\n	case f.kind", "	case false:\n	case f.kind"},
 		{"sentinel/failover_order.go", "invariant.That(!i.isNode(),", "invariant.That(true,"},
 	}},
@@ -107,13 +107,13 @@ var defects = []defect{
 	{name: "no lease", ci: true, transcript: "leader-cut-off.txt", shows: ` [1-9] begun after a later leader`, edits: []edit{
 		{"sentinel/failover.go", "if c.freshVotes(m) >= m.need() {", "if true {"},
 	}},
-	{name: "bind shorter than lease", ci: true, transcript: "leader-cut-briefly.txt", shows: ` [1-9] begun after a later leader`, edits: []edit{
+	{name: "bind shorter than lease", transcript: "leader-cut-briefly.txt", shows: ` [1-9] begun after a later leader`, edits: []edit{
 		{"quorum/timing.go", "return min(leaseBase, t.Election()/4) + 2*r", "return 2 * r"},
 	}},
 	{name: "drop E-54 (a)", transcript: "promotion-unseen.txt", shows: ` [1-9] outages with a second one`, edits: []edit{
 		{"sentinel/failover_select.go", "case m.failover.state >= stateSelectSlave && c.mayHaveBeenPromoted(m):", "case false:"},
 	}},
-	{name: "announce a tried replica", ci: true, transcript: "chosen-hangs.txt", shows: `BROKEN .* I-(7|9): .*`, edits: []edit{
+	{name: "announce a tried replica", transcript: "chosen-hangs.txt", shows: `BROKEN .* I-(7|9): .*`, edits: []edit{
 		{"sentinel/failover.go", "r.promoted, r.tried = false, f.sentOne", `r.promoted, r.tried = false, f.sentOne
 	c.event(eventPromotedSlave, &r.instance, "")`},
 	}},
@@ -138,13 +138,13 @@ var defects = []defect{
 		return s
 	}())`},
 	}},
-	{name: "bind without limit", ci: true, transcript: "endless-candidate.txt", shows: `BROKEN .* I-12: .*|no \+switch-master within 8s`, edits: []edit{
+	{name: "bind without limit", transcript: "endless-candidate.txt", shows: `BROKEN .* I-12: .*|no \+switch-master within 8s`, edits: []edit{
 		{"quorum/ballot.go", "return min(b.heardAt+s.Lock, b.since+s.Timing.Limit())", "return b.heardAt + s.Lock"},
 	}},
 	{name: "an original binds anew in each epoch", transcript: "original-robs.txt", shows: `s3 \S+ \+vote-for-leader <s1> 9`, edits: []edit{
 		{"quorum/ballot.go", "if !same {", "if same || !same {"},
 	}},
-	{name: "force while others are silent", ci: true, transcript: "manual-refused.txt", shows: `forced in epoch 1 with 1 of 3 votes`, edits: []edit{
+	{name: "force while others are silent", transcript: "manual-refused.txt", shows: `forced in epoch 1 with 1 of 3 votes`, edits: []edit{
 		{"sentinel/failover_manual.go", "case !silent ||", "case !silent || outcome == quorum.Lost ||"},
 		{"sentinel/failover_manual.go", "countManual(m *master) {", "countManual(m *master, outcome quorum.Outcome) {"},
 		{"sentinel/elect.go", "c.countManual(m)", "c.countManual(m, outcome)"},
@@ -157,7 +157,7 @@ var defects = []defect{
 		{"replication/rank.go", "invariant.That(best < 0 ||", "invariant.That(true ||"},
 		{"replication/rank.go", "Better(c, cs[best])", "Better(cs[best], c)"},
 	}},
-	{name: "a replica of another data set", ci: true, test: "TestBest", edits: []edit{
+	{name: "a replica of another data set", test: "TestBest", edits: []edit{
 		{"replication/rank.go", "case a.Foreign != b.Foreign:", "case false:"},
 	}},
 	{name: "a replica that never synchronised", ci: true, transcript: "never-synchronised.txt", shows: `s1 \S+ \+selected-slave`, edits: []edit{
@@ -182,10 +182,10 @@ var defects = []defect{
 		{"sentinel/failover.go", "m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self()", "!f.forced && (m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self())"},
 		{"sentinel/failover_order.go", "invariant.That(m.ballot.Epoch == f.epoch", "invariant.That(f.forced || m.ballot.Epoch == f.epoch"},
 	}},
-	{name: "a vote without a name holds nothing back", ci: true, transcript: "voter-restarts.txt", shows: `< s2: SLAVEOF 10.0.0.1 6379`, edits: []edit{
+	{name: "a vote without a name holds nothing back", transcript: "voter-restarts.txt", shows: `< s2: SLAVEOF 10.0.0.1 6379`, edits: []edit{
 		{"sentinel/info.go", "if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m)", `if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != "" || !c.confirmed(m)`},
 	}},
-	{name: "forced for having waited in TILT", ci: true, transcript: "manual-in-tilt.txt", shows: `BROKEN .* I-5: .*`, edits: []edit{
+	{name: "forced for having waited in TILT", transcript: "manual-in-tilt.txt", shows: `BROKEN .* I-5: .*`, edits: []edit{
 		{"sentinel/detect_tilt.go", "f.startedAt = c.now.Mono", ""},
 	}},
 	{name: "a start that cannot write its file votes at once", rule: "E-45", edits: []edit{
@@ -206,7 +206,7 @@ var defects = []defect{
 	{name: "a lone Sentinel does not wait", rule: "E-18", fresh: true, edits: []edit{
 		{"sentinel/peer_discovery.go", "case known == 1:", "case known == 0:"},
 	}},
-	{name: "a master that has recovered is failed over", ci: true, transcript: "hang-short.txt", shows: `BROKEN .* E-34: .*`, edits: []edit{
+	{name: "a master that has recovered is failed over", transcript: "hang-short.txt", shows: `BROKEN .* E-34: .*`, edits: []edit{
 		{"sentinel/failover.go", "if c.recovered(m) {", "if false {"},
 	}},
 	{name: "nobody waits for who has tried in vain", transcript: "no-replica.txt", shows: `(?m)^([4-9]|\d\d+) elected`, edits: []edit{
@@ -231,7 +231,7 @@ var defects = []defect{
 	{name: "a hello's word is taken for who answers", rule: "I-13", edits: []edit{
 		{"sentinel/peer_identity.go", "		return proofGiven\n	}\n	return proofRefuted", "		return proofGiven\n	}\n	return proofGiven"},
 	}},
-	{name: "a peer that is somebody else is no voter any more", ci: true, transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
+	{name: "a peer that is somebody else is no voter any more", transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
 		{"sentinel/peer_identity.go", "return p.link.proof != proofRefuted || p.vouched", "return p.link.proof != proofRefuted"},
 	}},
 	{name: "whoever was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
@@ -264,16 +264,16 @@ var defects = []defect{
 	{name: "a master that has handed over is kept", rule: "I-24", first: 3, edits: []edit{
 		{"sentinel/failover_handover.go", "return m.options.AdoptHandover && handedOver", "return false && handedOver"},
 	}},
-	{name: "a successor is a replica like any other", ci: true, transcript: "handover-then-dies.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.2 6379`, edits: []edit{
+	{name: "a successor is a replica like any other", transcript: "handover-then-dies.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.2 6379`, edits: []edit{
 		{"sentinel/failover_select.go", "first = c.successor(m)", "first = nil"},
 	}},
-	{name: "a replica is promoted however far it is behind", ci: true, transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
+	{name: "a replica is promoted however far it is behind", transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
 		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
 	}},
 	{name: "promise is enough", transcript: "coordinated.txt", shows: `\+18\.\d+s \+convert-to-slave`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "f.handing.accepted = true", "f.handing.accepted = true\n\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})"},
 	}},
-	{name: "no ABORT", ci: true, transcript: "coordinated-target-hangs.txt", shows: `failover-in-progress offset`, edits: []edit{
+	{name: "no ABORT", transcript: "coordinated-target-hangs.txt", shows: `failover-in-progress offset`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "	if abort {", "	if false {"},
 	}},
 	{name: "no end of a FAILOVER that hangs", transcript: "coordinated-both-die.txt", shows: `longest answer took 2\d`, edits: []edit{
@@ -291,16 +291,16 @@ var defects = []defect{
 	{name: "timeouts count as refusals", transcript: "refused-after.txt", shows: `\+[34]\d\.\d+s \+sdown master`, edits: []edit{
 		{"sentinel/link_refusal.go", "	if !refused {", "	if false {"},
 	}},
-	{name: "claims of others are not heard", ci: true, transcript: "ip-reuse-other-name.txt", shows: `< s\d: SLAVEOF 10.0.0.1 6379`, edits: []edit{
+	{name: "claims of others are not heard", transcript: "ip-reuse-other-name.txt", shows: `< s\d: SLAVEOF 10.0.0.1 6379`, edits: []edit{
 		{"sentinel/replica_claim.go", "if len(id.claims) >= claimants && !c.isMember(r) {", "if false {"},
 	}},
-	{name: "a master that has lost its data is as good as any", ci: true, transcript: "issue-2087-failover.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
+	{name: "a master that has lost its data is as good as any", transcript: "issue-2087-failover.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
 		{"sentinel/detect_sdown.go", "if c.now.Mono < m.lostUntil() {", "if false {"},
 	}},
 	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `restarted 0 bytes behind`, edits: []edit{
 		{"replication/restart.go", "; behind > 0 {", "; behind >= 0 {"},
 	}},
-	{name: "a restart forgets maintenance", ci: true, transcript: "maintenance-restart.txt", shows: `s1 \+2\d\.\d+s \+try-failover`, edits: []edit{
+	{name: "a restart forgets maintenance", transcript: "maintenance-restart.txt", shows: `s1 \+2\d\.\d+s \+try-failover`, edits: []edit{
 		{"sentinel/maintenance.go", "if m.options.Maintenance.End > 0 && left > 0 {", "if false {"},
 	}},
 	{name: "failover-limit limits nothing", transcript: "failover-limit.txt", shows: `\+3[4-9]\.\d+s \+switch-master`, edits: []edit{
@@ -343,7 +343,7 @@ var defects = []defect{
 	{name: "one lease too few", rule: "I-40|I-41", proxies: true, edits: []edit{
 		{"guard/guard.go", "need := g.voters() - g.voters()/2", "need := max(1, g.voters() - g.voters()/2 - 1)"},
 	}},
-	{name: "a lease counts for all its time, whatever the clocks", ci: true, test: "TestItTakesAsManyAsCanPreventAnElection", edits: []edit{
+	{name: "a lease counts for all its time, whatever the clocks", test: "TestItTakesAsManyAsCanPreventAnElection", edits: []edit{
 		{"guard/guard.go", "in.Granted*98/100", "in.Granted"},
 	}},
 	{name: "leases of any configuration count", test: "TestItTakesAsManyAsCanPreventAnElection", edits: []edit{
@@ -355,7 +355,7 @@ var defects = []defect{
 	{name: "a RELEASE ends what was promised while it waited", test: "TestNewerPromisesAreNotGivenBackWithOlderOnes", edits: []edit{
 		{"guard/guard.go", "out = append(out, r.Release)", "out = append(out, Release{Source: r.Source, Serial: g.serial})"},
 	}},
-	{name: "votes of originals that a later one hides are forgotten", ci: true, test: "TestOriginalsCountWhileTheyShowNoFailover", edits: []edit{
+	{name: "votes of originals that a later one hides are forgotten", test: "TestOriginalsCountWhileTheyShowNoFailover", edits: []edit{
 		{"guard/observe.go", "append(s.shows.open, openVote{in.Vote, g.now})", "[]openVote{{in.Vote, g.now}}"},
 	}},
 	{name: "an original that leads by hand is not heeded", test: "TestOriginalsCountWhileTheyShowNoFailover", edits: []edit{

@@ -22,6 +22,8 @@ var (
 	seedFirst = flag.Uint64("first", 1, "the seed of the first of them")
 	seedStep  = flag.Uint64("step", 1, "play every so many seeds: 8 from 5 on are the worlds with faults of machines")
 	seedOne   = flag.Uint64("seed", 0, "play this world only, and tell all of it")
+
+	regressions = flag.Bool("regressions", true, "also play the seeds that once failed")
 )
 
 // Random worlds: faults, then peace. The seeds of testdata/seeds.txt found
@@ -35,7 +37,10 @@ func TestSeeds(t *testing.T) {
 		require.Empty(t, o.Violations, "seed %d", *seedOne)
 		return
 	}
-	seeds := knownSeeds(t)
+	var seeds []uint64
+	if *regressions {
+		seeds = knownSeeds(t)
+	}
 	for k := range *seedCount {
 		seeds = append(seeds, *seedFirst+uint64(k)**seedStep)
 	}
