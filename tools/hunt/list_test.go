@@ -231,7 +231,7 @@ var defects = []defect{
 	{name: "a hello's word is taken for who answers", rule: "I-13", edits: []edit{
 		{"sentinel/peer_identity.go", "		return proofGiven\n	}\n	return proofRefuted", "		return proofGiven\n	}\n	return proofGiven"},
 	}},
-	{name: "a peer that is somebody else is no voter any more", transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
+	{name: "a peer with a refuted identity stops counting as a voter", transcript: "hello-forged.txt", shows: `BROKEN .* I-13: .*`, edits: []edit{
 		{"sentinel/peer_identity.go", "return p.link.proof != proofRefuted || p.vouched", "return p.link.proof != proofRefuted"},
 	}},
 	{name: "whoever was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
