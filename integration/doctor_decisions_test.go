@@ -156,8 +156,8 @@ func TestDoctorFixesReplicas(t *testing.T) {
 	acceptsWrites(t, chained, renamed)
 }
 
-// The commented-out fixes for an instance that is monitored under two names, for a quorum that a
-// lone Sentinel cannot reach, and for peers that were most of the group.
+// The commented-out fixes for an instance that is monitored under two names, and for a quorum that
+// a lone Sentinel cannot reach.
 //
 // Rule: O-74.
 func TestDoctorFixesThatNeedADecision(t *testing.T) {
@@ -302,4 +302,39 @@ func TestDoctorFixesAnUnknownCluster(t *testing.T) {
 	nodes[0].Kill()
 	fixture.Until(t, time.Minute, nodes[3].IsMaster)
 	o.sees(nodes[3].Addr(), "status")
+}
+
+// The commented-out fix for decommissioned peers that were most of the group.
+//
+// Rule: O-74.
+func TestDoctorFixesAStaleMajority(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{Quorum: 1, DownAfter: 3 * time.Second})
+	port := bed.Port()
+	agingRelay(t, port, c.Sentinels[0])
+	c.Sentinels[1].Kill()
+	c.Sentinels[2].Kill()
+
+	o := &operator{t: t, options: []string{"-p", strconv.Itoa(port)}}
+	o.sees("or 1 after removal", "doctor", "--check", "stale-sentinels")
+	o.decide("stale-sentinels")
+	o.finds("", "stale-sentinels")
+	c.Redis[0].Kill()
+	acceptsWrites(t, c.Redis[1:]...)
+}
+
+// The fix for a Sentinel that denies its peers SENTINEL SYNC.
+//
+// Rule: O-74, O-124.
+func TestDoctorFixesSynchronousPeers(t *testing.T) {
+	t.Parallel()
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 3 * time.Second, Lines: []string{"#gosentinel sync-replicas mm 1"}})
+	o := operatorOf(t, c.Sentinels[0])
+	o.finds("", "sync-state")
+	must(c.Sentinels[2].Do("ACL", "SETUSER", "default", "-sentinel|sync"))
+	o.repair("sync-peers")
+	o.finds("", "sync-peers,sync-state")
+	c.Redis[0].Kill()
+	acceptsWrites(t, c.Redis[1:]...)
 }

@@ -370,6 +370,10 @@ func (l *look) staleSentinels() {
 			}
 			var ids, evidence []string
 			var wait, fix script
+			var force []string // a minority refuses FORGET without it
+			if live < quorum.Majority(all) {
+				force = []string{"FORCE"}
+			}
 			silent := 0 // the others were replaced by another process at their address
 			for _, p := range v.Sentinels {
 				if !stale(p) {
@@ -386,7 +390,7 @@ func (l *look) staleSentinels() {
 					wait = steps(note("FORGET is refused until the entry has been unresponsive for 30 s"), command("sleep", "30"))
 				}
 				if v.at.Ours {
-					fix = steps(fix, l.forget(g, v, "SENTINEL", p["runid"]))
+					fix = steps(fix, l.forget(g, v, append([]string{"SENTINEL", p["runid"]}, force...)...))
 				}
 			}
 			if fix = steps(wait, fix); !v.at.Ours {
