@@ -174,10 +174,8 @@ func (r *rewriter) queue(key slotKey) *slotQueue {
 //
 // Rule: C-92, step 6.
 func (r *rewriter) place(key slotKey, text string, forced bool) {
-	q := r.queue(key)
-	q.done = true
-	switch {
-	case q.next < len(q.slots):
+	switch q := r.done(key); {
+	case q != nil && q.next < len(q.slots):
 		r.slots[q.slots[q.next]] = text
 		q.next++
 	case forced:
@@ -189,8 +187,15 @@ func (r *rewriter) place(key slotKey, text string, forced bool) {
 	}
 }
 
-// done marks a key processed: what is left of its slots is blanked.
-func (r *rewriter) done(key slotKey) { r.queue(key).done = true }
+// done marks a key as processed, so that its unused slots are blanked. It returns
+// the key's slots, or nil if the old file has no such line.
+func (r *rewriter) done(key slotKey) *slotQueue {
+	q := r.keys[key]
+	if q != nil {
+		q.done = true
+	}
+	return q
+}
 
 // bytes blanks the orphans and joins the slots.
 //
@@ -222,18 +227,22 @@ func (r *rewriter) bytes() []byte {
 //
 // Rule: C-95, C-96.
 func (r *rewriter) general(v Values, logLevel string) {
-	if logLevel != "" {
-		// It can be set at run time, and is then what the next start should have.
-		if changed, err := v.With("loglevel", logLevel); err == nil {
-			v = changed
-		}
-	}
 	vals := v.all()
 	for _, i := range appendOrder {
-		d := &table[i]
+		d, val := &table[i], vals[i]
+		if d.name == "loglevel" && logLevel != "" {
+			// It can be set at run time, and is then what the next start should have.
+			if changed, message := d.set(val, []string{logLevel}); message == "" {
+				val = changed
+			}
+		}
 		key := slotKey{name: d.name}
-		r.done(key)
-		for _, line := range d.lines(vals[i], fileDefaults[i]) {
+		// Most directives are absent and have their default. Votes wait for the
+		// rewrite, so it does not format lines that it would discard.
+		if r.done(key) == nil && val.equal(fileDefaults[i]) {
+			continue
+		}
+		for _, line := range d.lines(val, fileDefaults[i]) {
 			r.place(key, line.text, line.forced)
 		}
 	}
