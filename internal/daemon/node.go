@@ -24,6 +24,7 @@ type machine interface {
 	NextDeadline() time.Duration
 	Connections() int
 	Durable() (conf.State, sentinel.Seq)
+	ExpectedVote(now sentinel.Stamp) (conf.State, bool)
 	// Look is called by many at once, while nothing else is.
 	Look(dst []byte, now sentinel.Stamp, cmd *command.Command, args [][]byte, proto int) ([]byte, bool)
 }
@@ -135,9 +136,10 @@ type node struct {
 	alive     func()          // called at each turn
 
 	// What only the loop touches, but for what Look reads.
-	outbox sentinel.Outbox
-	dirt   dirt
-	ring   crashRing
+	outbox   sentinel.Outbox
+	dirt     dirt
+	drafting drafting
+	ring     crashRing
 
 	items    []item             // taken out of inbox
 	requests []sentinel.Request // the same; those up to served have been handled
@@ -187,6 +189,7 @@ func newNode(o nodeOptions) (*node, error) {
 		users:  o.Users,
 		hears:  o.Hears,
 		jobs:   make(chan saveJob, 1),
+		drafts: make(chan *conf.State, 1),
 		report: func(r saveResult) { n.inbox.put(item{saved: &r}) },
 	}
 	if o.StateFile != "" {

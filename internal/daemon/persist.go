@@ -37,6 +37,7 @@ type persister struct {
 	backup []byte            // the state file as loaded, if it is to be copied before the first write
 	hears  func(*conf.State) // is told what is written; nil = nobody is
 	jobs   chan saveJob      // the loop never has more than one under way
+	drafts chan *conf.State  // states to prepare; nil discards the draft. Only the loop sends
 	report func(saveResult)  // called from the persister's goroutine
 }
 
@@ -56,9 +57,7 @@ func (p *persister) start() saveResult {
 	first := make(chan saveResult, 1)
 	go func() {
 		first <- p.do(probe)
-		for job := range p.jobs {
-			p.report(p.do(job))
-		}
+		p.serve()
 	}()
 	select {
 	case r := <-first:
@@ -66,6 +65,23 @@ func (p *persister) start() saveResult {
 	case <-time.After(probeTime):
 		p.told(probe, errNoAnswer)
 		return saveResult{took: probeTime, err: errNoAnswer}
+	}
+}
+
+// serve performs jobs and prepares drafts until the jobs channel is closed.
+func (p *persister) serve() {
+	p.draft(nil) // a crash may have left one
+	defer p.draft(nil)
+	for {
+		select {
+		case job, open := <-p.jobs:
+			if !open {
+				return
+			}
+			p.report(p.do(job))
+		case state := <-p.drafts:
+			p.draft(state)
+		}
 	}
 }
 
@@ -97,15 +113,20 @@ func (p *persister) write(state conf.State) error {
 		p.saveBackup()
 		p.backup = nil
 	}
-	var users []string
-	if p.users != nil {
-		users = p.users()
-	}
-	next := conf.Rewrite(old, p.values, users, state)
+	next := p.render(old, state)
 	if err := conf.CheckSize(next); err != nil {
 		return err // the next start would refuse the file
 	}
 	return p.writer.Save(p.path, next)
+}
+
+// render returns the content that replaces old.
+func (p *persister) render(old []byte, state conf.State) []byte {
+	var users []string
+	if p.users != nil {
+		users = p.users()
+	}
+	return conf.Rewrite(old, p.values, users, state)
 }
 
 // told logs how a job ended.

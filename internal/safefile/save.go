@@ -31,6 +31,9 @@ type Writer struct {
 	log   *slog.Logger
 	umask fs.FileMode
 
+	draft  *draft // nil unless Prepare has written one
+	pinned File   // the file that the draft replaces, open until Discard
+
 	inPlace string // the last reason for writing in place, so that each is told once
 	ignored string // the last reason for not using a copy, likewise
 }
@@ -67,6 +70,9 @@ func (s *Writer) Save(path string, data []byte) error {
 		s.log.Warn("Config file full path is too long")
 		return syscall.ENAMETOOLONG
 	}
+	if s.renameDraft(path, data) {
+		return s.commitRename(path)
+	}
 	tmp, err := s.stage(path, data)
 	if errors.Is(err, errReadOnlyDir) {
 		if f, openErr := s.disk.Open(path, os.O_WRONLY, 0); openErr == nil {
@@ -93,6 +99,11 @@ func (s *Writer) Save(path string, data []byte) error {
 		s.remove(tmp)
 		return err
 	}
+	return s.commitRename(path)
+}
+
+// commitRename makes the replacement of path durable and removes an outdated recovery copy.
+func (s *Writer) commitRename(path string) error {
 	// Before the copy goes: else a crash could leave the torn file that it is for, and no copy.
 	if err := s.syncDir(path); err != nil {
 		return err
@@ -117,13 +128,7 @@ func (s *Writer) stage(path string, data []byte) (tmp string, err error) {
 		s.log.Warn("Could not create tmp config file (" + strerror.Text(err) + ")")
 		return "", err
 	}
-	if err := s.fill(f, path, data); err != nil {
-		f.Close()
-		s.remove(tmp)
-		return "", err
-	}
-	if err := f.Close(); err != nil {
-		s.log.Warn("Could not sync tmp config file to disk (" + strerror.Text(err) + ")")
+	if err := fill(f, data, s.mode(path), s.log); err != nil {
 		s.remove(tmp)
 		return "", err
 	}
@@ -143,18 +148,24 @@ func (s *Writer) createTemp(path string) (name string, f File, err error) {
 	return name, f, err
 }
 
-// fill writes data to a new file and makes it durable.
-func (s *Writer) fill(f File, path string, data []byte) error {
+// fill writes data to a new file, makes it durable and closes it. It logs the step that failed.
+func fill(f File, data []byte, mode fs.FileMode, log *slog.Logger) (err error) {
+	defer func() {
+		if closeErr := f.Close(); err == nil && closeErr != nil {
+			log.Warn("Could not sync tmp config file to disk (" + strerror.Text(closeErr) + ")")
+			err = closeErr
+		}
+	}()
 	if n, err := f.Write(data); err != nil {
-		s.log.Warn(fmt.Sprintf("Failed after writing (%d) bytes to tmp config file (%s)", n, strerror.Text(err)))
+		log.Warn(fmt.Sprintf("Failed after writing (%d) bytes to tmp config file (%s)", n, strerror.Text(err)))
 		return err
 	}
 	if err := f.Sync(); err != nil {
-		s.log.Warn("Could not sync tmp config file to disk (" + strerror.Text(err) + ")")
+		log.Warn("Could not sync tmp config file to disk (" + strerror.Text(err) + ")")
 		return err
 	}
-	if err := f.Chmod(s.mode(path)); err != nil {
-		s.log.Warn("Could not chmod config file (" + strerror.Text(err) + ")")
+	if err := f.Chmod(mode); err != nil {
+		log.Warn("Could not chmod config file (" + strerror.Text(err) + ")")
 		return err
 	}
 	return nil

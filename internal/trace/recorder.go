@@ -138,6 +138,11 @@ func (r *Recorder) Look(dst []byte, now sentinel.Stamp, cmd *command.Command, ar
 // Durable is the core's.
 func (r *Recorder) Durable() (conf.State, sentinel.Seq) { return r.core.Durable() }
 
+// ExpectedVote forwards to the core. It changes no state, so it is not recorded.
+func (r *Recorder) ExpectedVote(now sentinel.Stamp) (conf.State, bool) {
+	return r.core.ExpectedVote(now)
+}
+
 // Dump is the core's.
 func (r *Recorder) Dump(w io.Writer) error { return r.core.Dump(w) }
 
