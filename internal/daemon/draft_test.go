@@ -21,7 +21,7 @@ func predicting() (*testCore, *atomic.Bool) {
 	core, imminent := &testCore{}, &atomic.Bool{}
 	voting(core)
 	core.expected = func() (conf.State, bool) {
-		return conf.State{MyID: strings.Repeat("a", 40), CurrentEpoch: 1}, imminent.Load()
+		return conf.State{MyID: strings.Repeat("a", 40), CurrentEpoch: 1}, imminent.Load() && core.seq == 0
 	}
 	return core, imminent
 }
@@ -34,6 +34,7 @@ func TestDraftedVoteWaitsOnlyForTheDirectory(t *testing.T) {
 		w.start(t)
 		imminent.Store(true)
 		time.Sleep(2 * draftPeriod)
+		synctest.Wait()
 		require.Contains(t, w.disk.Synced(testDraft), "sentinel current-epoch 1\n")
 		require.Equal(t, "port 1\n", w.disk.Content(testConf))
 		require.Empty(t, core.seen(), "a draft is not a completed write")
@@ -71,6 +72,7 @@ func TestUnusedDraftIsRemoved(t *testing.T) {
 				require.Equal(t, []string{testConf, testDraft}, w.disk.Names())
 				end(w, imminent)
 				time.Sleep(2 * draftPeriod)
+				synctest.Wait()
 				require.Equal(t, []string{testConf}, w.disk.Names())
 				require.Equal(t, "port 1\n", w.disk.Content(testConf))
 			})
