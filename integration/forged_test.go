@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,6 +51,16 @@ func forge(t *testing.T, c *testbed.Cluster, stranger bool) {
 	if stranger {
 		ids = []string{"0123456789012345678901234567890123456789", ids[1]}
 	}
+	// A single hello does not move a peer whose connection still appears to be up (B-430).
+	fixture.Until(t, 30*time.Second, func() error {
+		v, err := first.Do("SENTINEL", "SENTINELS", c.Name)
+		for _, p := range v.Elems {
+			if f := reply.FieldsOf(p); !strings.Contains(f["flags"], "s_down") {
+				return fmt.Errorf("the stopped Sentinel %s is not down yet", f["runid"])
+			}
+		}
+		return err
+	})
 	begin := time.Now()
 	for _, id := range ids {
 		_, err := master.Do("PUBLISH", "__sentinel__:hello", fmt.Sprintf("%s,%d,%s,0,%s,%s,%d,0", first.Host, first.Port, id, c.Name, master.Host, master.Port))

@@ -42,8 +42,15 @@ func TestNamesThatDoNotResolve(t *testing.T) {
 	for _, r := range c.Redis[1:] {
 		fixture.Until(t, 20*time.Second, func() error { return r.Follows("redis1:6379") })
 	}
-	_, err = c.Redis[0].Do("PUBLISH", "__sentinel__:hello", "ghost6,26379,"+ghost+",0,mm,redis1,6379,0")
-	require.NoError(t, err)
+	// The hello is repeated because the Sentinel may not have subscribed yet.
+	fixture.Until(t, 20*time.Second, func() error {
+		_, err := c.Redis[0].Do("PUBLISH", "__sentinel__:hello", "ghost6,26379,"+ghost+",0,mm,redis1,6379,0")
+		require.NoError(t, err)
+		if got := instances(t, s, "SENTINELS", "mm"); !slices.Contains(got, ghost+" ghost6") {
+			return fmt.Errorf("ghost6 is not among the Sentinels %v", got)
+		}
+		return nil
+	})
 
 	begin := time.Now()
 	_, err = s.Do("SENTINEL", "MONITOR", "other", "ghost7", "6379", "1")
