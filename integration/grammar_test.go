@@ -83,6 +83,7 @@ func intended(r []string) bool {
 		strings.HasPrefix(text, "SENTINEL CONFIG GET ") && len(r) != 4 ||
 		strings.HasPrefix(text, "SENTINEL CONFIG SET ") && len(r) > 5 ||
 		strings.HasPrefix(text, "SENTINEL FAILOVER ") && len(r) > 3 ||
+		strings.HasPrefix(text, "CLIENT KILL ID ") && len(r) == 5 && r[4] == "77777" || // several IDs, as in Valkey 9
 		strings.HasPrefix(text, "COMMAND GETKEYS") && len(r) == 3 ||
 		strings.HasPrefix(text, "SHUTDOWN") && !strings.HasPrefix(text, "SHUTDOWN X") && text != "SHUTDOWN ABORT" ||
 		strings.HasPrefix(text, "HELLO ") && helloFailsLate(r[1:]) ||
