@@ -39,6 +39,20 @@ func TestForgedHellosMakeNoVoters(t *testing.T) {
 	}
 }
 
+// awaitPeersDown waits until s sees all its peers as down. A single hello does not
+// move a peer whose connection still appears to be up (B-430).
+func awaitPeersDown(t *testing.T, s *testbed.Sentinel, master string) {
+	fixture.Until(t, 30*time.Second, func() error {
+		v, err := s.Do("SENTINEL", "SENTINELS", master)
+		for _, p := range v.Elems {
+			if f := reply.FieldsOf(p); !strings.Contains(f["flags"], "s_down") {
+				return fmt.Errorf("the stopped Sentinel %s is not down yet", f["runid"])
+			}
+		}
+		return err
+	})
+}
+
 func forge(t *testing.T, c *testbed.Cluster, stranger bool) {
 	first, master := c.Sentinels[0], c.Redis[0]
 	var ids []string
@@ -51,16 +65,7 @@ func forge(t *testing.T, c *testbed.Cluster, stranger bool) {
 	if stranger {
 		ids = []string{"0123456789012345678901234567890123456789", ids[1]}
 	}
-	// A single hello does not move a peer whose connection still appears to be up (B-430).
-	fixture.Until(t, 30*time.Second, func() error {
-		v, err := first.Do("SENTINEL", "SENTINELS", c.Name)
-		for _, p := range v.Elems {
-			if f := reply.FieldsOf(p); !strings.Contains(f["flags"], "s_down") {
-				return fmt.Errorf("the stopped Sentinel %s is not down yet", f["runid"])
-			}
-		}
-		return err
-	})
+	awaitPeersDown(t, first, c.Name)
 	begin := time.Now()
 	for _, id := range ids {
 		_, err := master.Do("PUBLISH", "__sentinel__:hello", fmt.Sprintf("%s,%d,%s,0,%s,%s,%d,0", first.Host, first.Port, id, c.Name, master.Host, master.Port))
