@@ -259,7 +259,7 @@ func (s *session) unavailable(r *request, u *upstream) string {
 	name := s.worker.engine.options.Name
 	var text string
 	switch held := u != nil && r.writes && !u.writable(); {
-	case r.refusal != nil && !held && !isRedirection(r.refusal):
+	case r.refusal != nil && !held && !isRedirection(r.refusal) && !hasPrefix(r.refusal, "-UNBLOCKED "):
 		return string(r.refusal)
 	case u != nil && r.exposesData(u):
 		text = u.syncRefusal(name)

@@ -61,6 +61,17 @@ func TestRefusalReachesTheClientAfterTheHoldTime(t *testing.T) {
 	})
 }
 
+// Rule: P-39, P-53.
+func TestRoleChangeErrorIsReplacedAfterTheHoldTime(t *testing.T) {
+	h, s := start(t, master)
+	s.scripted["XREAD"] = unblocked
+	c := h.connect().send("XREAD BLOCK 0 STREAMS a 0")
+	for range 13 {
+		h.advance(sweepTime)
+	}
+	c.expect(noMaster)
+}
+
 // Rule: P-53.
 func TestPermanentErrorsAreNotRetried(t *testing.T) {
 	each(t, writable, func(t *testing.T, h *harness, s *server) {
