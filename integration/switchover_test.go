@@ -24,8 +24,10 @@ type writer struct {
 	id        int
 	sentinels []*testbed.Sentinel
 	every     time.Duration
+	server    string // the address of its current connection
 
 	mu      sync.Mutex
+	exempt  string        // a server whose acknowledgements are not recorded
 	refused int           // writes that got -READONLY
 	acked   []int         // the keys that were acknowledged
 	last    time.Time     // when the last one was
@@ -67,7 +69,9 @@ func (w *writer) write(stop <-chan struct{}) {
 			if !w.last.IsZero() {
 				w.gap = max(w.gap, now.Sub(w.last))
 			}
-			w.last, w.acked = now, append(w.acked, n)
+			if w.last = now; w.server != w.exempt {
+				w.acked = append(w.acked, n)
+			}
 		}
 		w.mu.Unlock()
 		if err != nil {
@@ -86,6 +90,7 @@ func (w *writer) connect(s *testbed.Sentinel) *testbed.Client {
 	if err != nil {
 		return nil
 	}
+	w.server = addr
 	return c
 }
 
@@ -116,6 +121,15 @@ func (l *load) longest() (gap, waited time.Duration) {
 		w.mu.Unlock()
 	}
 	return gap, waited
+}
+
+// exempt stops recording the writes that one server acknowledges; "" records all again.
+func (l *load) exempt(server string) {
+	for _, w := range l.writers {
+		w.mu.Lock()
+		w.exempt = server
+		w.mu.Unlock()
+	}
 }
 
 // written is how many writes were acknowledged so far.
@@ -249,6 +263,10 @@ func TestInterruptedSwitchovers(t *testing.T) {
 				fixture.Until(t, 60*time.Second, func() error { return enough(l.written()-from, 100) })
 				l.longest()
 				victim := map[string]*testbed.Process{"leader": c.Sentinels[0].Process, "target": target.Process, "master": master.Process}[who]
+				if who == "target" {
+					// If it is killed after its promotion, it is a master that crashes (I-20).
+					l.exempt(target.Addr())
+				}
 				ask := must(c.Sentinels[0].Dial())
 				require.NoError(t, ask.Send("SENTINEL", "FAILOVER", "mm", "COORDINATED", "TO", target.Host, strconv.Itoa(target.Port)))
 				// Each trial a little later: the whole takes about 40 ms.
@@ -257,6 +275,7 @@ func TestInterruptedSwitchovers(t *testing.T) {
 				ask.Close()
 				from = l.written()
 				fixture.Until(t, 60*time.Second, func() error { return enough(l.written()-from, 100) })
+				l.exempt("")
 				if who == "leader" {
 					require.NoError(t, c.Sentinels[0].Up())
 				} else {
