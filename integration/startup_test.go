@@ -115,8 +115,12 @@ var misread = regexp.MustCompile(`(?im)^["' \t]*sentinel["' \t]+(monitor\s+\S+\s
 // compares.
 var keptAlias = regexp.MustCompile(`(?i)lua-time-limit|(hash|zset)-max-ziplist|list-max-ziplist-size`)
 
+// refusedName matches a quoted master name that is empty or contains white space or an
+// escape. Redis accepts such names and gosentinel refuses them (R-3), which conf compares.
+var refusedName = regexp.MustCompile(`(?im)^["' \t]*sentinel["' \t]+monitor["']?[ \t]+(""|''|["'][^"'\n]*[\\ \t])`)
+
 func usable(text string) bool {
-	return !unusable.MatchString(text) && !keptAlias.MatchString(text) && !misread.MatchString(text) && !knownTwice(text)
+	return !unusable.MatchString(text) && !refusedName.MatchString(text) && !keptAlias.MatchString(text) && !misread.MatchString(text) && !knownTwice(text)
 }
 
 // knownTwice tells of a file that may list an instance twice: the original
