@@ -50,6 +50,7 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(s, 0))
 	cases := append(recorded(rnd, all, *configs/2), // and some that chance has found
 		oracleCase{In: "sentinel monitor m 127.0.0.1 0 1\nsentinel known-slave m 127.2 0\n"},
+		oracleCase{In: "sentinel monitor m 127.0.0.1 0 1\nsentinel auth-user m 'a\\'b\\n'\n"}, oracleCase{In: "master \"\"\nsentinel foo\n"},
 		oracleCase{In: "sentinel announce-ip \"a b\"\nsentinel auth-user m u\n"}, oracleCase{In: "user \"\"\n"},
 		oracleCase{In: "sentinel monitor m 127.0.0.1. 0 1\nsentinel monitor m 127.0.0.1 0 1\nsentinel resolve-hostnames yes\n"})
 	files := newFiles(all, rnd)
@@ -83,7 +84,8 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 // with a warning (C-130).
 func hasUnknownDirective(c oracleCase, redis string) bool {
 	check := exec.Command(fixture.Programs.Ours, "check-config", "-")
-	check.Stdin = strings.NewReader(c.In)
+	// Without the head, check-config takes a file that starts with `master` for a proxy file.
+	check.Stdin = strings.NewReader(oracleHead + c.In)
 	said, _ := check.Output() // other lines may be errors
 	return strings.Contains(redis, "Bad directive") && bytes.Contains(said, []byte("[unknown-directive]"))
 }
