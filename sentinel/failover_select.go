@@ -74,6 +74,8 @@ func (m *master) awaitsNodeAheadOf(best *replica) bool {
 func (c *Core) bars(r *replica, want *failoverRequest) string {
 	m := r.of
 	switch {
+	case m.isForgotten(r.addr):
+		return "SENTINEL FORGET has removed it"
 	case c.leavesAlone(r):
 		return "other Sentinels monitor it as their master"
 	case r.is(&m.instance):

@@ -132,8 +132,11 @@ func (c *Core) judgeClaims(r *replica) {
 
 // aloneUntil is till when nothing but PING and INFO is sent to r.
 //
-// Rule: G-64, G-65.
+// Rule: G-64, G-65, SY-8.
 func (r *replica) aloneUntil() time.Duration {
+	if r.of.isForgotten(r.addr) {
+		return farAway
+	}
 	if !r.of.options.GuardForeign {
 		return never
 	}

@@ -14,7 +14,7 @@ import (
 
 // Synchronous mode (docs/spec/sync.md). This file keeps a master's record and decides when it
 // must change. sync_peers.go shares it, sync_select.go is the leader's part, and sync_status.go
-// reports it. The rules themselves are in package syncrep.
+// reports it. sync_forget.go removes members. The rules themselves are in package syncrep.
 
 const (
 	// syncRetry is the pause after a failed attempt. Writers are waiting, so failover-timeout is too long.
@@ -64,6 +64,7 @@ func (m *master) hasCurrentRecord() bool { return m.sync.record.Epoch == uint64(
 // stepSync follows the settings, talks to the peers and notes whether the record must change.
 func (c *Core) stepSync(m *master) {
 	s := &m.sync
+	c.reviewForgotten(m)
 	if s.next = farAway; m.shard != nil || !m.wantsSync() && s.logged == "" && !m.peerWantsSync() {
 		return
 	}
@@ -101,7 +102,6 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 		s.asyncUntil = c.leasedUntil(m)
 	}
 	s.record, s.recordAt, s.changeNeeded, m.options.SyncRecord = record, c.now.Mono, false, record.String()
-	s.forgotten = slices.DeleteFunc(s.forgotten, func(a replication.Addr) bool { return record.MemberAt(a) < 0 })
 	s.emptiedRunID = ""
 	m.failover.sync = syncAttempt{} // its offsets belong to the previous record
 	c.adoptEpoch(quorum.Epoch(record.Epoch), m)
@@ -119,7 +119,7 @@ func (c *Core) learnMembers(m *master) {
 	for _, member := range m.sync.record.Members {
 		known := member.Addr.Same(m.addr) || member.RunID == m.runID || m.findReplica(member.Addr) != nil ||
 			slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.runID == member.RunID })
-		if known || slices.ContainsFunc(m.sync.forgotten, member.Addr.Same) || member == m.sync.record.Members[0] {
+		if known || m.isForgotten(member.Addr) && !m.sdown || member == m.sync.record.Members[0] {
 			continue
 		}
 		host := member.Addr.Host
@@ -308,30 +308,6 @@ func (c *Core) applySyncSetting(m *master, before int) string {
 	m.sync.lowered = k < max(before, m.sync.record.Replicas)
 	c.syncChanged(m)
 	return ""
-}
-
-// refuseForgetMember says why SENTINEL FORGET must not remove r, or returns "".
-//
-// Rule: SY-8.
-func (m *master) refuseForgetMember(r *replica) string {
-	s := &m.sync
-	switch {
-	case s.record.MemberAt(r.addr) < 0:
-	case m.sdown:
-		return "ERR " + r.name + " is a member of the synchronous group, which cannot change while the master is down. " +
-			"Bring a missing member back, or run SENTINEL FAILOVER with FORCE to accept the loss of writes"
-	case len(s.record.Members)-len(s.forgotten) <= s.record.Replicas+1:
-		return fmt.Sprintf("ERR Synchronous mode needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
-			plural.Count(s.record.Replicas, "member replica"), r.name)
-	}
-	return ""
-}
-
-// forgetMember has the next record leave out the member at an address.
-func (m *master) forgetMember(addr replication.Addr) {
-	if s := &m.sync; s.record.MemberAt(addr) >= 0 {
-		s.forgotten, s.retryAt = append(s.forgotten, addr), 0
-	}
 }
 
 // refusesHolder reports whether a proxy is too old for the mode.

@@ -1,0 +1,70 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+
+	"gosentinel/internal/plural"
+	"gosentinel/replication"
+)
+
+// SENTINEL FORGET stops monitoring a member immediately, but the member counts for a failover until
+// an election changes the record. If the master fails first, the Sentinel therefore polls the member
+// again. The operator may have reused the server, so it is neither promoted nor reconfigured unless
+// it proves to be a replica of this group.
+//
+// Rule: SY-8.
+
+// refuseForgetMember says why SENTINEL FORGET must not remove r, or returns "".
+//
+// Rule: SY-8.
+func (m *master) refuseForgetMember(r *replica) string {
+	s := &m.sync
+	switch {
+	case s.record.MemberAt(r.addr) < 0:
+	case m.sdown:
+		return "ERR " + r.name + " is a member of the synchronous group, which cannot change while the master is down. " +
+			"Bring a missing member back, or run SENTINEL FAILOVER with FORCE to accept the loss of writes"
+	case len(s.record.Members)-len(s.forgotten) <= s.record.Replicas+1:
+		return fmt.Sprintf("ERR Synchronous mode needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
+			plural.Count(s.record.Replicas, "member replica"), r.name)
+	}
+	return ""
+}
+
+// forgetMember has the next record leave out the member at an address.
+func (m *master) forgetMember(addr replication.Addr) {
+	if s := &m.sync; s.record.MemberAt(addr) >= 0 && !m.isForgotten(addr) {
+		s.forgotten, s.retryAt = append(s.forgotten, addr), 0
+	}
+}
+
+func (m *master) isForgotten(addr replication.Addr) bool {
+	return slices.ContainsFunc(m.sync.forgotten, addr.Same)
+}
+
+// reviewForgotten cancels the removal of members that have returned, and stops monitoring the
+// others once no failover needs them.
+func (c *Core) reviewForgotten(m *master) {
+	m.sync.forgotten = slices.DeleteFunc(m.sync.forgotten, func(addr replication.Addr) bool {
+		switch r, member := m.findReplica(addr), m.sync.record.MemberAt(addr); {
+		case member == 0: // another Sentinel has seen it return and promoted it
+			return true
+		case r == nil:
+			return member < 0
+		case r.reportedOnThisConnection() && r.role == replication.Replica && (c.isMember(r) || startedAsReplica(&r.info)):
+			c.logLine(LevelWarning, "Replica "+r.name+" of '"+m.name+"' returned before it left the synchronous group, so SENTINEL FORGET is cancelled")
+			c.askAnew(&r.instance)
+			return true
+		}
+		return false
+	})
+	if m.sdown || m.failover.state != stateNone {
+		return
+	}
+	for _, addr := range m.sync.forgotten {
+		if r := m.findReplica(addr); r != nil && m.listed(r) == nil {
+			c.removeReplica(m, r)
+		}
+	}
+}
