@@ -1,9 +1,11 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -145,6 +147,54 @@ func TestANeverSynchronisedReplicaIsNotPromoted(t *testing.T) {
 		require.NoError(t, replica.IsMaster())
 		require.Contains(t, s.Tail(1<<20), "SENTINEL FAILOVER is promoting slave "+replica.Addr())
 	})
+}
+
+// A manual failover must not promote an empty replica while another one has old data, because
+// that one would then copy the empty data set.
+//
+// Rule: B-711.
+func TestManualFailoverPrefersOldDataToNone(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	master, err := bed.Redis("master", testbed.RedisOptions{})
+	require.NoError(t, err)
+	_, err = master.Do("SET", "key", "value")
+	require.NoError(t, err)
+	stale, err := bed.Redis("stale", testbed.RedisOptions{Master: master})
+	require.NoError(t, err)
+	fixture.Until(t, time.Minute, func() error { return stale.Follows(master.Addr()) })
+	// The master has no password, so it refuses replicas that send one.
+	empty, err := bed.Redis("empty", testbed.RedisOptions{Lines: []string{"masterauth wrong", fmt.Sprintf("replicaof %s %d", master.Host, master.Port)}})
+	require.NoError(t, err)
+	s, err := bed.Sentinel("sentinel", testbed.SentinelOptions{Kind: testbed.Ours, Lines: []string{
+		fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port),
+		fmt.Sprintf("sentinel known-replica mm %s %d", empty.Host, empty.Port),
+		"sentinel down-after-milliseconds mm 1000",
+	}})
+	require.NoError(t, err)
+	fixture.Logged(t, s.Process, "+slave slave "+stale.Addr())
+	_, err = stale.Do("CONFIG", "SET", "masterauth", "wrong")
+	require.NoError(t, err)
+	_, err = master.Do("CLIENT", "KILL", "TYPE", "replica")
+	require.NoError(t, err)
+	longDown := regexp.MustCompile(`master_link_down_since_seconds:(1[4-9]|[2-9]\d)`)
+	fixture.Until(t, time.Minute, func() error {
+		v, err := stale.Do("INFO", "replication")
+		if err == nil && !longDown.MatchString(v.Str) {
+			err = errors.New("the link has not been down for 10 x down-after")
+		}
+		return err
+	})
+
+	master.Kill()
+	fixture.Logged(t, s.Process, "run SENTINEL FAILOVER to accept the loss")
+	fixture.Until(t, time.Minute, func() error {
+		_, err := s.Do("SENTINEL", "FAILOVER", "mm")
+		return err
+	})
+	fixture.Logged(t, s.Process, "+switch-master")
+	require.NoError(t, s.Names("mm", stale.Addr()))
+	require.EqualValues(t, 1, keys(t, stale))
 }
 
 // A replica that restarts from a complete file while the master is dead is promoted.

@@ -3,6 +3,7 @@ package replication
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -178,8 +179,22 @@ func (c criterion) advantage(a, b Candidate) string {
 	return ""
 }
 
-// Best is the index of the candidate to promote, or -1 if all are rejected.
+// Best is the index of the candidate to promote, or -1 if all are rejected. Where a manual
+// failover would promote an empty replica, one with keys is taken however long its link was down.
+//
+// Rule: B-711.
 func Best(cs []Candidate, l Limits) int {
+	best := bestWithin(cs, l)
+	if best >= 0 && cs[best].Unsynced && cs[best].Empty {
+		l.MaxLinkDown = math.MaxInt64
+		if other := bestWithin(cs, l); !cs[other].Empty {
+			return other
+		}
+	}
+	return best
+}
+
+func bestWithin(cs []Candidate, l Limits) int {
 	best := -1
 	for i, c := range cs {
 		if Reject(c, l) == "" && (best < 0 || Better(c, cs[best])) {
