@@ -31,6 +31,9 @@ func (c *Core) confirmTime(m *master) time.Duration {
 	if since == farAway || c.tilt || c.disk.sick || c.outOfEpochs(m) {
 		return farAway
 	}
+	if m.synchronous() && !c.syncMaySucceed(m) {
+		return farAway // repeated elections would make SENTINEL FAILOVER FORCE reply INPROG
+	}
 	e := &m.election
 	t0 := max(since, m.ballot.CastAt(), e.lastAttempt+quorum.LeastGap(e.hurried), c.votingSuspended.until, c.discoveryEnd(m))
 	if !e.long {

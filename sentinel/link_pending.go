@@ -241,7 +241,7 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 	case sendNotice:
 		c.noticeReply(p.inst.peer, v, p)
 	case sendDurability:
-		c.durabilityReply(p.inst.of, v)
+		c.durabilityReply(p.inst, v)
 	case sendProbe:
 		c.hearProbe(p.inst, v)
 	case sendFailover:

@@ -138,12 +138,11 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		// A master counts as down when it has merely restarted, so its silence is checked directly.
 		responds := i.link.silence(c) <= m.downAfter || i.infoAt+m.downAfter >= c.now.Mono
 		if i.reportedOnThisConnection() && i.infoSentAt >= since && !i.infoError && responds && i.info.RunID != "" {
-			s.Info = &i.info
+			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durableRunID
 		}
 		return s
 	}
 	servers := append(make([]syncrep.Server, 0, 1+len(m.replicas)), describe(&m.instance))
-	servers[0].Durable = m.sync.durableRunID != "" && m.sync.durableRunID == m.info.RunID
 	for _, r := range m.replicas {
 		s := describe(&r.instance)
 		s.Addr.Host = c.listedHost(m, r)

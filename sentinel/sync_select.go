@@ -321,20 +321,29 @@ func (c *Core) finishRestore(m *master) {
 	m.election.outageOver()
 }
 
-// askDurability finds out whether a restarted master's append-only file has every write.
+// askDurability finds out whether a restarted master's append-only file has every write. The
+// record's master is still monitored as a replica if its promotion was never announced.
 //
 // Rule: SY-10.
 func (c *Core) askDurability(m *master) {
-	s, cn := &m.sync, &m.link.cmd
-	if !m.synchronous() || !m.reportedOnThisConnection() || m.info.AOFSize == 0 || m.info.Loading || m.link.full() ||
-		m.info.RunID == s.record.Members[0].RunID || s.askedRunID == m.info.RunID && s.askedOn == cn.id {
+	if !m.synchronous() {
 		return
 	}
-	s.askedRunID, s.askedOn = m.info.RunID, cn.id
-	c.sendNow(cn, pending{is: sendDurability, inst: &m.instance}, []string{m.rename("CONFIG"), "GET", "*appendfsync*"})
+	s, member := &m.sync, m.sync.record.Members[0]
+	i := m.instanceAt(member.Addr)
+	if i == nil || !i.reportedOnThisConnection() || i.info.AOFSize == 0 || i.info.Loading || i.link.full() ||
+		i.info.RunID == member.RunID || s.askedRunID == i.info.RunID && s.askedOn == i.link.cmd.id {
+		return
+	}
+	s.askedRunID, s.askedOn = i.info.RunID, i.link.cmd.id
+	c.sendNow(&i.link.cmd, pending{is: sendDurability, inst: i}, []string{m.rename("CONFIG"), "GET", "*appendfsync*"})
 }
 
-func (c *Core) durabilityReply(m *master, v resp.Value) {
+func (c *Core) durabilityReply(i *instance, v resp.Value) {
+	m := i.of
+	if i.link.cmd.id != m.sync.askedOn {
+		return // another server has been asked since
+	}
 	settings := map[string]string{}
 	for fields := v.Unfold().Elems; len(fields) >= 2; fields = fields[2:] {
 		settings[fields[0].Str] = fields[1].Str
