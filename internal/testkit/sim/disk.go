@@ -168,6 +168,7 @@ func (d *Disk) failed() {
 func (d *Disk) crashed() {
 	if d.busy && d.seq > 0 && d.Torn && !d.Failing {
 		d.saved, d.sure = d.writing, d.writing
+		d.node.w.check.sync.saved(d.node)
 	}
 	if d.Lying {
 		d.saved = d.sure

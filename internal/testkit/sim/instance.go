@@ -165,7 +165,7 @@ func (w *World) AddInstance(o InstanceOptions) *Instance {
 const zeroID = "0000000000000000000000000000000000000000"
 
 func (i *Instance) boot() {
-	i.up = true
+	i.up, i.startedAt = true, i.w.now
 	i.life++
 	i.runID = i.w.hex40()
 	i.masterHost, i.masterPort = i.config.masterHost, i.config.masterPort

@@ -39,6 +39,8 @@ type proc struct {
 	paused  bool
 	resumed time.Duration // when it last went on after that
 	backlog []work        // what came while paused
+
+	startedAt time.Duration
 }
 
 // work is something that waits for a paused process.

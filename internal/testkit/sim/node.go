@@ -123,6 +123,7 @@ func (n *Node) Start() {
 	if n.up || n.host.down {
 		return
 	}
+	n.startedAt = n.w.now
 	boot := n.Disk.saved
 	general := n.opt.Boot
 	boot.Port, boot.TLSPort, boot.TLSReplication = general.Port, general.TLSPort, general.TLSReplication

@@ -225,12 +225,17 @@ func (s *syncWatch) bars(n *Node, i *Instance, other, chosen *replication.Info) 
 	return record.On() && (!member || behind || k.node(n).infos[i.addr].asked < k.of(n, syncGroup).electedAt)
 }
 
-// ranks reports whether n's record gives the server at an address an offset. A cold start relies on
-// that even for an empty server, although no running master has the replication ID any more.
+// ranks reports whether a cold start may promote the server at an address even if it is empty: n's
+// record gives it an offset, or it is the record's master and no member has keys.
 //
 // Rule: SY-11.
 func (s *syncWatch) ranks(n *Node, at Addr) bool {
-	return s != nil && s.recordOf(n).On() && s.w.Instance(at).hasHistory(s.recordOf(n))
+	if s == nil || !s.recordOf(n).On() {
+		return false
+	}
+	record, i := s.recordOf(n), s.w.Instance(at)
+	hasKeys := func(m syncrep.Member) bool { return s.w.member(m).keys > 0 }
+	return i.hasHistory(record) || i == s.w.member(record.Members[0]) && !slices.ContainsFunc(record.Members, hasKeys)
 }
 
 // superseded reports whether n's record names another master than its configuration. It must

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+
+	"gosentinel/internal/resp"
 )
 
 // syncFaults are the faults of a synchronous run. They leave out what the mode's assumptions
@@ -14,7 +17,8 @@ type syncFaults struct {
 	faults
 	k int // the sync-replicas that the operator set last
 
-	added, forgotten int // servers
+	added, forgotten int  // servers
+	inProgress       bool // the last FORCE was refused with INPROG
 }
 
 type syncFault struct {
@@ -209,6 +213,7 @@ func (f *syncFaults) set(k int, nodes []*Node) {
 
 func (f *syncFaults) force() string {
 	n := f.node()
-	n.Command(nil, "SENTINEL", "FAILOVER", syncGroup, "FORCE")
+	f.inProgress = false
+	n.Command(func(v resp.Value) { f.inProgress = strings.HasPrefix(v.Str, "INPROG") }, "SENTINEL", "FAILOVER", syncGroup, "FORCE")
 	return n.name + ": SENTINEL FAILOVER " + syncGroup + " FORCE"
 }

@@ -159,12 +159,18 @@ func (f *syncFaults) recover() time.Duration {
 		f.set(f.p.Sync.K, w.nodes)
 	}
 	why := f.await(f.p.settleWithin())
-	if record := s.newest(); why != "" && w.mustStop(&record) {
+	if record := s.newest(); why != "" && w.mustStop(&record, f.p.DownAfter) {
 		if status := w.nodes[0].syncStatus(syncGroup); status["state"] == string(sentinel.SyncActive) || status["reason"] == "" {
 			w.check.fail(w.nodes[0].name, "SY-14", "reports %q for a group that has stopped", status["state"])
 		}
 		s.Stopped++
-		f.note(f.force())
+		// An operator repeats a FORCE that meets an automatic attempt.
+		for range 10 {
+			if f.note(f.force()); !f.inProgress {
+				break
+			}
+			w.Run(time.Second)
+		}
 		why = f.await(f.p.settleWithin())
 	}
 	if why != "" {
@@ -177,9 +183,9 @@ func (f *syncFaults) recover() time.Duration {
 // than k members, and neither the master's append-only file nor a cold start can replace them.
 //
 // Rule: SY-10, SY-11.
-func (w *World) mustStop(record *syncrep.Record) bool {
+func (w *World) mustStop(record *syncrep.Record, downAfter time.Duration) bool {
 	if !record.On() {
-		return w.lacksCandidate()
+		return w.lacksCandidate(downAfter)
 	}
 	master := w.member(record.Members[0])
 	if w.runs(record.Members[0]) || w.lost(record) <= record.Replicas || master.opt.FsyncAlways && master.keys > 0 {
@@ -201,16 +207,21 @@ func (w *World) filesDiffer(record *syncrep.Record) bool {
 }
 
 // lacksCandidate reports whether, with the mode off, the master has restarted as an empty replica
-// and another server has keys, but no promotable replica has had a link since its own start.
+// and another server has keys, but no promotable replica had a link within 10 x down-after before
+// the last start of the master or of a Sentinel.
 //
 // Rule: E-81, B-711.
-func (w *World) lacksCandidate() bool {
+func (w *World) lacksCandidate(downAfter time.Duration) bool {
 	master, rival := w.Instance(w.namedMost(syncGroup)), false
+	lastStart := master.startedAt
+	for _, n := range w.nodes {
+		lastStart = max(lastStart, n.startedAt)
+	}
 	for _, i := range w.insts {
 		if i == master || !w.isKnown(i) {
 			continue
 		}
-		if i.opt.Priority > 0 && (i.Synced() || i.link.downSince >= 0) {
+		if i.opt.Priority > 0 && (i.Synced() || i.link.downSince >= max(0, lastStart-10*downAfter)) {
 			return false
 		}
 		rival = rival || i.keys > 0
