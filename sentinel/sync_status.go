@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syncrep"
 	"gosentinel/quorum"
+	"gosentinel/replication"
 )
 
 // SyncState says whether synchronous mode protects a master's writes.
@@ -155,7 +156,13 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 	if !m.synchronous() || c.syncChoice(m, &a, servers, &failoverRequest{}).server >= 0 {
 		return ""
 	}
-	return c.syncShortfall(m, &a) + ". Bring a missing member back, or run SENTINEL FAILOVER " + m.name + " FORCE to accept the loss of acknowledged writes"
+	force := ", or run SENTINEL FAILOVER " + m.name + " FORCE to accept the loss of acknowledged writes"
+	if k, _ := m.sync.record.Recover(&a, servers); k > 0 {
+		r := m.replicas[k-1]
+		why := replication.Reject(c.syncCandidate(r, &failoverRequest{}), c.limits(m))
+		return r.name + " has the most recent data after the restart, but cannot be promoted: " + why + ". Correct that" + force
+	}
+	return c.syncShortfall(m, &a) + ". Bring a missing member back" + force
 }
 
 func (c *Core) syncShortfall(m *master, a *syncrep.Assessment) string {
