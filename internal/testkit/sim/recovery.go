@@ -81,8 +81,7 @@ func (k *checker) spares(n *Node, s *sentinel.Send) {
 			continue
 		}
 		m := k.of(n, name)
-		isReplica := l.to != n.watchedAt(name) // a master that another leader demoted may be restored
-		if isReplica && m.silent == (Addr{}) && !m.byHand && !m.acted && m.spared < sparedMost && !k.isSuccessor(n, name, l.to) && k.isUp(n, name) && !k.sync.superseded(n) {
+		if m.silent == (Addr{}) && !m.byHand && !m.acted && m.spared < sparedMost && !k.isSuccessor(n, name, l.to) && k.isUp(n, name) && !k.sync.superseded(n) {
 			k.fail(n.name, "E-34", "promotes %s for %s, whose master answers", l.to, name)
 		}
 		m.acted, m.promoteIn, m.ownWill = true, m.stands, m.forces

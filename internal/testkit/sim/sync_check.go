@@ -238,16 +238,16 @@ func (s *syncWatch) ranks(n *Node, at Addr) bool {
 	return i.hasHistory(record) || i == s.w.member(record.Members[0]) && !slices.ContainsFunc(record.Members, hasKeys)
 }
 
-// superseded reports whether n's record names another master than its configuration. It must
-// then complete that promotion, even if the former master responds.
+// superseded reports whether n's record names another master than its configuration, or that
+// master has been demoted. A member must then be promoted, even if the former master responds.
 //
-// Rule: SY-2.
+// Rule: SY-2, SY-8.
 func (s *syncWatch) superseded(n *Node) bool {
 	if s == nil {
 		return false
 	}
 	record, i := s.recordOf(n), s.w.Instance(n.watchedAt(syncGroup))
-	return record.On() && i != nil && i.runID != record.Members[0].RunID
+	return record.On() && i != nil && (i.runID != record.Members[0].RunID || i.masterHost != "")
 }
 
 // lost counts the members that have restarted, or have not followed the master since an

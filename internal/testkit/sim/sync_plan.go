@@ -191,7 +191,18 @@ func (w *World) mustStop(record *syncrep.Record, downAfter time.Duration) bool {
 	if w.runs(record.Members[0]) || w.lost(record) <= record.Replicas || master.opt.FsyncAlways && master.keys > 0 {
 		return false
 	}
-	return w.restarted(record) < len(record.Members) || w.filesDiffer(record)
+	return w.restarted(record) < len(record.Members) || w.filesDiffer(record) || w.bestFileIsBarred(record)
+}
+
+// bestFileIsBarred reports whether a member replica with priority 0 has keys, and no member has more.
+func (w *World) bestFileIsBarred(record *syncrep.Record) bool {
+	most := w.member(record.Members[0]).keys
+	for _, m := range record.Members {
+		most = max(most, w.member(m).keys)
+	}
+	return most > 0 && slices.ContainsFunc(record.Members[1:], func(m syncrep.Member) bool {
+		return w.member(m).opt.Priority <= 0 && w.member(m).keys == most
+	})
 }
 
 // filesDiffer reports whether several members have keys, and one of them has no offset to compare.
