@@ -211,6 +211,18 @@ func (s *syncWatch) recordOf(n *Node) *syncrep.Record {
 	return &record
 }
 
+// hasOlderRecord reports whether a voter must refuse a candidate because of the candidate's record.
+//
+// Rule: SY-7.
+func (s *syncWatch) hasOlderRecord(candidate, voter *Node) bool {
+	if s == nil {
+		return false
+	}
+	own, _ := syncrep.Parse(voter.Disk.saved.Masters[0].SyncRecord)
+	other, _ := syncrep.Parse(candidate.Disk.saved.Masters[0].SyncRecord)
+	return own.On() && other.Epoch < own.Epoch
+}
+
 // bars reports whether the mode keeps n from preferring the server i, whose INFO is other, to the chosen one.
 //
 // Rule: SY-5.
