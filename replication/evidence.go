@@ -119,7 +119,9 @@ func (r *Record) Observe(o Observation) {
 		r.SyncedID, r.runID, r.offset, r.aofSize = in.ReplID, in.RunID, in.position(), in.AOFSize
 		r.linked = in.LinkUp && stalled == 0
 	}
-	r.discarded = in.Discarded() || r.discarded && !in.LinkUp && in.Empty
+	// At offset 0, only an earlier reply tells a flushed server from one that has just started.
+	flushedAtZero := in.RunID == r.runID && in.Role == Replica && !in.LinkUp && in.Empty && in.Offset == 1 && in.MasterOffset == 0
+	r.discarded = in.Discarded() || flushedAtZero || r.discarded && !in.LinkUp && in.Empty
 	r.followedID = ""
 	if follows {
 		r.followedID = in.ReplID

@@ -55,6 +55,7 @@ func TestAssess(t *testing.T) {
 		{name: "Redis 6.2 waiting for a full sync", linkedTil: 101, now: replica("a", "m", 950, time.Second, syncStarted), want: HasData},
 		{name: "interrupted diskless load", linkedTil: 101, now: replica("a", "m", 950, time.Second, syncStarted, empty), want: Discarded},
 		{name: "former master emptied by its first sync", linkedTil: 101, now: replica("a", "parent", 950, neverLinked, syncStarted, empty), want: Discarded},
+		{name: "emptied before the first write", linkedTil: 101, now: replica("a", "m", 0, time.Second, syncStarted, empty), want: Discarded},
 		{name: "loading", linkedTil: 101, now: replica("a", "m", 950, time.Second, func(in *Info) { in.Loading = true }), want: StillLoading},
 		{name: "moved from another master", now: replica("a", "other", 99999, time.Second), want: OtherHistory},
 		{name: "promoted by another leader", linkedTil: 101, now: replica("a", "own", 960, 0, promoted), want: HasData},
