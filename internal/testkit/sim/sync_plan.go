@@ -188,7 +188,7 @@ func (w *World) mustStop(record *syncrep.Record, downAfter time.Duration) bool {
 		return w.lacksCandidate(downAfter)
 	}
 	master := w.member(record.Members[0])
-	if w.runs(record.Members[0]) || w.lost(record) <= record.Replicas || master.opt.FsyncAlways && master.keys > 0 {
+	if w.runs(record.Members[0]) && master.hasHistory(record) || w.lost(record) <= record.Replicas || master.opt.FsyncAlways && master.keys > 0 {
 		return false
 	}
 	return w.restarted(record) < len(record.Members) || w.filesDiffer(record) || w.bestFileIsBarred(record)
