@@ -105,6 +105,17 @@ func TestProxyHelpListsOptions(t *testing.T) {
 }
 
 // Rule: R-12.
+func TestDirectoryDoesNotHideASubcommand(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, name := range subcommandNames {
+		require.NoError(t, os.Mkdir(name, 0o755))
+		status, out, errs := runMain("gs", name, "--help")
+		require.Zero(t, status, "%s: %s%s", name, out, errs)
+		require.Contains(t, out, "Usage:")
+	}
+}
+
+// Rule: R-12.
 func TestMistypedSubcommand(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for typed, want := range map[string]string{

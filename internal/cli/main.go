@@ -32,7 +32,8 @@ func Main(args []string, std daemon.Streams) int {
 		fmt.Fprint(std.Err, helpText(root))
 		return 1
 	}
-	if _, err := os.Stat(first); err == nil {
+	// A directory cannot be a configuration file, and one named config or proxy is common.
+	if info, err := os.Stat(first); err == nil && !(info.IsDir() && isSubcommand(root, first)) {
 		return daemon.Main(args, std)
 	}
 	if !isSubcommand(root, first) {
