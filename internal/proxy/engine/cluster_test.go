@@ -334,6 +334,22 @@ func TestSubkeyNotificationsComeFromAllMasters(t *testing.T) {
 	c.expect(subscriber.push("pmessage", "__subkeyspace@0__:*", "__subkeyspace@0__:a", "hset|1:f"))
 }
 
+// A write that follows the reply must cause an invalidation, whichever master executes it.
+//
+// Rule: P-73.
+func TestBroadcastTrackingIsConfirmedByEveryMaster(t *testing.T) {
+	const tracking = "CLIENT TRACKING ON BCAST"
+	h, first, second := startCluster(t)
+	second.intercept(tracking)
+	c := h.connect().useRESP3().send(tracking, "GET a")
+	pending := second.expect(tracking)
+	require.Equal(t, 1, first.count(tracking))
+	c.expectNothing()
+	pending.proceed()
+	second.expect("GET a").reply(null)
+	c.expect(ok, null)
+}
+
 // Rule: P-73.
 func TestReplyThatAskingLeftUntrackedIsInvalidated(t *testing.T) {
 	h, first, second := startCluster(t)

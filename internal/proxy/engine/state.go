@@ -34,6 +34,8 @@ type serverState struct {
 	unconfirmed int            // Pub/Sub commands in flight
 	notBefore   time.Duration  // after a node has refused a subscription for now
 	change      *subscriptionChange
+	// heldReply is the reply to CLIENT TRACKING with BCAST, until every master has the mode.
+	heldReply *request
 
 	home           *upstream // see homeNode
 	homeGeneration uint64
@@ -151,6 +153,9 @@ func (s *session) restore() {
 	if st.change != nil {
 		st.change.confirm(s)
 	}
+	if r := st.heldReply; r != nil {
+		r.state, st.heldReply = done, nil
+	}
 	if st.invalidate {
 		st.invalidate = false
 		s.pushInvalidateAll()
@@ -221,11 +226,13 @@ func (s *session) restoreTracking() bool {
 // setMode serves a command that changes the connection until it is reversed.
 func (s *session) setMode(c *command) {
 	raw, tracking, caching := string(c.raw), c.Name == "client|tracking", ""
-	on := tracking && is(c.args[2], "on")
+	on, broadcast := tracking && is(c.args[2], "on"), false
 	for i := 3; tracking && i < len(c.args); i++ {
 		switch option := c.args[i]; {
 		case is(option, "prefix"):
 			i++
+		case is(option, "bcast"):
+			broadcast = true
 		case is(option, "optin"):
 			caching = "yes"
 		case is(option, "optout"):
@@ -254,6 +261,9 @@ func (s *session) setMode(c *command) {
 		s.markStale(nil)
 		if r.conn.owner != s {
 			st.invalidate = st.tracking
+		}
+		if on && broadcast && s.sharded() {
+			r.state, st.heldReply = suspended, r
 		}
 	}).dedicated = true
 }
