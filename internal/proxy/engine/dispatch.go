@@ -113,7 +113,7 @@ func (s *session) sendTo(u *upstream, r *request, awaited *conn) bool {
 			return s.unconnected(u, r)
 		}
 	}
-	if c.owner == s && !c.configure() || !c.ready() {
+	if c.owner == s && !c.configure(r.duringBusy) || !c.ready() {
 		r.awaiting = c
 		s.park()
 		return false

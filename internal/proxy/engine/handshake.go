@@ -228,8 +228,9 @@ func (c *conn) reject(why *rejection) {
 }
 
 // configure gives a dedicated connection its owner's identity and modes. It returns false if
-// that needs commands whose replies have yet to arrive.
-func (c *conn) configure() bool {
+// that needs commands whose replies have yet to arrive. With duringBusy, a mode that gets BUSY
+// leaves c unverified, so that the next ordinary request replaces it.
+func (c *conn) configure(duringBusy bool) bool {
 	s := c.owner
 	if from := c.pool.identity; from != s.identity {
 		c.pool.remove(c)
@@ -238,7 +239,7 @@ func (c *conn) configure() bool {
 	}
 	if s.state != nil {
 		for ; c.modes < len(s.state.modes); c.modes++ {
-			c.require([]byte(s.state.modes[c.modes]), false)
+			c.require([]byte(s.state.modes[c.modes]), duringBusy)
 		}
 	}
 	return c.ready()

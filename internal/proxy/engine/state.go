@@ -191,7 +191,7 @@ func (s *session) stateConn(u *upstream) *conn {
 	if c == nil && u.rejection != "" && s.state.change != nil && s.state.change.changed != nil {
 		s.state.change.fail(s, u.rejection)
 	}
-	if c == nil || !c.configure() {
+	if c == nil || !c.configure(false) {
 		return nil
 	}
 	switch s.admitted(c) {
@@ -208,7 +208,7 @@ func (s *session) stateConn(u *upstream) *conn {
 func (s *session) restoreTracking() bool {
 	restored := true
 	for _, c := range slices.Clone(s.own) {
-		restored = c.owner != s || c.configure() && restored
+		restored = c.owner != s || c.configure(false) && restored
 	}
 	if !s.state.tracking {
 		return restored

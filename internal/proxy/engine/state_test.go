@@ -464,6 +464,24 @@ func TestMessagesNeverSplitOrOvertakeAReply(t *testing.T) {
 	})
 }
 
+// A busy server refuses the client's modes, which must neither block SCRIPT KILL nor be forgotten.
+//
+// Rule: P-43, P-44.
+func TestScriptKillOfAClientWithModes(t *testing.T) {
+	const mode = "CLIENT NO-EVICT ON"
+	each(t, allTopologies, func(t *testing.T, h *harness, s *server) {
+		c := h.connect()
+		c.send(mode).expect(ok)
+		s.disconnect()
+		s.scripted[mode] = "-BUSY Redis is busy running a script.\r\n"
+		c.send("SCRIPT KILL")
+		s.expect("SCRIPT KILL").reply(ok)
+		c.expect(ok)
+		delete(s.scripted, mode)
+		require.Equal(t, []string{mode}, c.roundTrip(s, "GET a").modes)
+	})
+}
+
 // Rule: P-44.
 func TestTrackingFollowsTheMaster(t *testing.T) {
 	each(t, allTopologies, func(t *testing.T, h *harness, s *server) {
