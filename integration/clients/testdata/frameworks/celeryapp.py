@@ -3,6 +3,7 @@
 Usage: celeryapp.py worker | celeryapp.py STREAM...
 $PREFIX, if set, is the broker's global_keyprefix. frameworks_test.go reads the output.
 """
+import gc
 import itertools
 import logging
 import os
@@ -11,6 +12,9 @@ import time
 
 from celery import Celery, chord, signals
 from celery.exceptions import Reject
+
+# redis-py 4.3 deadlocks if it finalizes a lost subscription while it holds its pool's lock.
+gc.disable()
 
 url = "redis://" + os.environ["PROXY"]
 app = Celery("celeryapp", broker=url, backend=url)
@@ -91,7 +95,8 @@ def produce(names):
 
 
 if sys.argv[1] == "worker":
-    app.worker_main(["--quiet", "worker", "--concurrency=1"])
+    # After a reconnection, the default prefork pool can stop reading its child's results.
+    app.worker_main(["--quiet", "worker", "--pool=solo"])
 else:
     log_errors()
     produce(sys.argv[1:])
