@@ -52,8 +52,7 @@ func countWrites(t *testing.T, r *testbed.Redis) (last func() string) {
 	}
 }
 
-// During a rolling upgrade the master stays on the old version for as long as a replica
-// runs it, and never returns to it.
+// During a rolling upgrade the master stays on the old version for as long as a replica runs it.
 //
 // Rule: G-88, G-89.
 func TestDrainDuringUpgrade(t *testing.T) {
@@ -86,15 +85,39 @@ func TestDrainDuringUpgrade(t *testing.T) {
 	require.NoError(t, upgraded.IsMaster())
 	require.Contains(t, errs, second.Addr()+" runs Redis 6.2 and cannot reliably replicate from Redis 8")
 
+	// The reason for the warning: the older server cannot load the newer snapshot.
+	fresh := server("fresh", older, upgraded, "0")
+	fixture.Logged(t, fresh.Process, "Can't handle RDB format version")
+}
+
+// A master does not move to a healthy replica that runs an older version.
+//
+// Rule: G-89.
+func TestDrainRefusesDowngrade(t *testing.T) {
+	t.Parallel()
+	bed := fixture.BedOf(t, fixture.Server(t, "redis-6.2"))
+	older, err := bed.Redis("older", testbed.RedisOptions{})
+	require.NoError(t, err)
+	bed.Programs = fixture.Server(t, "redis-8")
+	newer, err := bed.Redis("newer", testbed.RedisOptions{Master: older})
+	require.NoError(t, err)
+	fixture.Until(t, drainPatience, func() error { return newer.Follows(older.Addr()) })
+
+	// The roles are swapped without a Sentinel, because its CLIENT KILL can force
+	// a full synchronization (G-36), which the older server cannot complete.
 	fixture.Until(t, drainPatience, func() error {
-		if status, _, errs := failover(t, s, "--from", upgraded.Addr(), "--dry-run"); status != 1 || !strings.Contains(errs, "--allow-downgrade") {
+		_, err := older.Do("FAILOVER", "TO", newer.Host, strconv.Itoa(newer.Port))
+		return err
+	})
+	fixture.Until(t, drainPatience, func() error { return older.Follows(newer.Addr()) })
+
+	s := start(t, bed, testbed.Ours, fmt.Sprintf("sentinel monitor mm 127.0.0.1 %d 1", newer.Port))
+	fixture.Until(t, drainPatience, func() error {
+		if status, _, errs := failover(t, s, "--from", newer.Addr(), "--dry-run"); status != 1 || !strings.Contains(errs, "--allow-downgrade") {
 			return errors.New(errs)
 		}
 		return nil
 	})
-	// The reason for all this: the older server cannot load the newer snapshot.
-	fresh := server("fresh", older, upgraded, "0")
-	fixture.Logged(t, fresh.Process, "Can't handle RDB format version")
 }
 
 // Rule: G-88, O-60.
