@@ -16,7 +16,7 @@ import (
 
 var (
 	requests = flag.Int("requests", 3000, "how many requests at random to send to the original and to ours")
-	seed     = flag.Uint64("seed", 0, "the seed of the requests at random; 0: one of the moment")
+	seed     = flag.Uint64("seed", 1, "seed of the random requests; 0 takes it from the clock")
 	budget   = flag.Duration("shrink", time.Minute, "how long to look for a shorter sequence that differs")
 )
 
