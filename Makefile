@@ -28,8 +28,8 @@ STAGED := bin/stage
 # Packages without goroutines, as listed in internal/testkit/tidy. The race detector
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
-PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/command ./internal/doctor \
-	./internal/ordered ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
+	./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -115,8 +115,8 @@ test: servers ## lint, unit tests, a short simulation and the main real-server t
 
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
-	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-tools integration-load bench-quick' \
-		BACKGROUND='test-packaging workflows mod-tidy counts model fuzz bench-smoke mutants invariants sim-long'
+	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-tools integration-load bench-quick invariants' \
+		BACKGROUND='test-packaging workflows mod-tidy counts model fuzz bench-smoke mutants sim-long'
 
 .PHONY: test-all
 test-all: clients ## test, then test-rest: everything that CI runs
@@ -201,10 +201,10 @@ test-tools: servers ## the tests of the other tools
 test-packaging: ## the tests of the packages and deployment files
 	$(STAGE) go test -C packaging $(TEST_FLAGS) ./...
 
-# The main real-server tests are MAIN_PACKAGES and the MAIN_TESTS of the integration package.
+# The main real-server tests are MAIN_PACKAGES and the MAIN_TESTS of two other packages.
 # They must pass on every supported server. All other tests run in integration-rest.
 MAIN_PACKAGES := ./proxy ./cluster ./conformance
-MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver)$$
+MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver|CrashWhileReplicationStalls)$$
 # These saturate the CPU, so no other test with deadlines runs at the same time.
 LOAD_PACKAGES := ./clients ./stress
 INTEGRATION = go test -C integration $(TEST_FLAGS) -parallel 10
@@ -212,12 +212,12 @@ INTEGRATION = go test -C integration $(TEST_FLAGS) -parallel 10
 # overlap with the packages, and their output is printed afterwards.
 MAIN = main() ( \
 	export GOSENTINEL_TEST_DEFAULT=$$1; log=$$(mktemp); status=0; \
-	$(INTEGRATION) -run '$(MAIN_TESTS)' . >"$$log" 2>&1 & \
+	$(INTEGRATION) -run '$(MAIN_TESTS)' . ./synchronous >"$$log" 2>&1 & \
 	$(INTEGRATION) -p 1 $(MAIN_PACKAGES) || status=1; \
 	wait $$! || status=1; cat "$$log"; rm "$$log"; exit $$status );
 
 .PHONY: integration-main
-integration-main: servers ## migration, mixed-quorum, proxy, conformance and cluster tests on the server on PATH
+integration-main: servers ## migration, mixed-quorum, proxy, conformance, cluster and lost-write tests on the server on PATH
 	$(STAGE) $(MAIN) main "$${GOSENTINEL_TEST_DEFAULT:-PATH}"
 
 .PHONY: matrix
@@ -235,14 +235,14 @@ integration-rest: servers ## the other tests on real processes, except those tha
 integration-load: servers ## client libraries under load, and the stress tests with small numbers
 	$(STAGE) go test -C integration $(TEST_FLAGS) -p 1 -parallel 6 $(LOAD_PACKAGES)
 
-SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^Test(Sync)?Seeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST)) $(SIM_FLAGS)
+SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^Test(Sync|Restart)?Seeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST)) $(SIM_FLAGS)
 
 .PHONY: sim-short sim-long
 sim-short: SEEDS := 100
 sim-long: SEEDS := 500
 sim-long: SIM_FLAGS := -regressions=false -sync-seeds 100
-sim-short: ## the regression seeds and 100 random simulations, plus 10 in synchronous mode
-sim-long: ## 500 random simulations, plus 100 in synchronous mode
+sim-short: ## the regression seeds and 100 random simulations, plus 10 in synchronous mode and 20 restart runs
+sim-long: ## 500 random simulations, plus 100 in synchronous mode and 100 restart runs
 sim-short sim-long:
 	$(STAGE) $(SIMULATE)
 
@@ -298,11 +298,20 @@ soak: servers ## random faults on real processes under load and -race for MINUTE
 stress: servers ## run the stress tests at full size and print their measurements
 	go test -C integration -count=1 -timeout 30m -v ./stress -args -full
 
-FAULTS := 540
+FAULTS := 900
+PARALLEL := 4
 .PHONY: chaos
-chaos: servers ## check synchronous mode under FAULTS=540 random faults on Redis 7.0, Redis 8 and Valkey 9; SEED=42 repeats a run
+chaos: servers ## check synchronous mode under FAULTS=900 faults, restarts and upgrades on Redis 7.0, Redis 8 and Valkey 9; SEED=42 repeats a run
 	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
-		go test -C integration -count=1 -timeout 0 -parallel 13 -v ./chaos -args -faults $(FAULTS) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos"
+		go test -C integration -count=1 -timeout 0 -parallel $(PARALLEL) -v ./chaos -args -faults $(FAULTS) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos"
+
+RESTARTS :=
+.PHONY: restarts
+restarts: servers ## compare with Valkey's Sentinel which copy of the data survives restarts; RESTARTS='-sets base' selects
+	rm -rf bin/restarts
+	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
+		go test -C integration -count=1 -timeout 0 -v ./bestcopy -run '^TestBestCopyServes$$' \
+		-args -sets all -peer -logs "$(CURDIR)/bin/restarts" $(RESTARTS)
 
 .PHONY: partitions
 partitions: build servers ## compare gosentinel with Redis Sentinel in every network partition and print a table
@@ -316,7 +325,7 @@ planted: ## run all mutants and report how many of SEEDS=200 simulations detect 
 sim-soak: ## run simulations with new seeds for one hour
 	@end=$$(( $$(date +%s) + 3600 )); first=$$(date +%s); \
 	while [ $$(date +%s) -lt $$end ]; do \
-		go test -count=1 -timeout 60m ./internal/testkit/sim -run '^Test(Sync)?Seeds$$' -args -seeds 500 -first $$first || exit 1; \
+		go test -count=1 -timeout 60m ./internal/testkit/sim -run '^Test(Sync|Restart)?Seeds$$' -args -seeds 500 -first $$first || exit 1; \
 		first=$$(( first + 500 )); \
 	done
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/plural"
+	"gosentinel/internal/syntax"
 )
 
 // Level is how much Sentinels do for a shard that has lost its master.
@@ -238,7 +239,7 @@ func (o *Decider) Decide(of int) Decision {
 
 // hold is the decision for a shard that is unsafe to promote.
 func (s *Lookout) hold() Decision {
-	return Decision{Row: RowUnsafe, Because: s.Unsafe + ". Restart the master, or accept the loss with SENTINEL FAILOVER " + s.Name}
+	return Decision{Row: RowUnsafe, Because: s.Unsafe + ". Restart the master, or accept the loss with SENTINEL FAILOVER " + syntax.RedisWord(s.Name)}
 }
 
 // elect decides as if no other shard were lost at the same time. The zero Decision says that the cluster cannot elect,
@@ -291,7 +292,7 @@ func (o *Decider) takeOver(of int) Decision {
 		return Decision{Row: 9, Because: "waiting for the failover of " + o.Shards[o.firstUntaken].Name}
 	}
 	if o.serving != "" && !o.Always {
-		return Decision{Row: 10, Because: o.serving + ", so they may still be serving clients. To force a takeover, run SENTINEL FAILOVER " + s.Name}
+		return Decision{Row: 10, Because: o.serving + ", so they may still be serving clients. To force a takeover, run SENTINEL FAILOVER " + syntax.RedisWord(s.Name)}
 	}
 	if o.firstReached >= 0 {
 		return Decision{Row: 11, Because: "other nodes still reach the master of " + o.Shards[o.firstReached].Name}

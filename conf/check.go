@@ -56,6 +56,7 @@ const (
 	codeUnknownDirective = "unknown-directive"
 	codeUserTwice        = "user-twice"
 	codeLineEndings      = "line-endings"
+	codeSuspicious       = "suspicious-password"
 )
 
 // maxProblems is how many problems are told; who has more has another kind of file.

@@ -288,7 +288,7 @@ func TestClusterOptions(t *testing.T) {
 		"auth-pass": "p", "auth-user": "u", "rename-command": "a b", "gosentinel-max-lag": "7", "gosentinel-min-good-replicas": "1",
 		"gosentinel-candidate": "10.0.0.1:1 never", "gosentinel-prefer-zone": "z", "gosentinel-maintenance": "", "gosentinel-failover-limit": "3 4000",
 		"gosentinel-refused-after": "100", "gosentinel-cluster-failover": "fast", "gosentinel-cluster-takeover": "always", "gosentinel-cluster-roles": "restore",
-		"gosentinel-cluster-repair": "yes", "gosentinel-cluster-shard": "10.0.0.1:1 m1",
+		"gosentinel-cluster-repair": "yes", "gosentinel-cluster-shard": "10.0.0.1:1 m1", "gosentinel-wait-for-best-copy": "30s",
 	}
 	c := &Cluster{Name: "c", Seeds: []Endpoint{{"10.0.0.1", 1}}, Options: DefaultOptions(1)}
 	c.Maintenance = Maintenance{End: 5, Stamp: 4, By: peerID} // has a command of its own

@@ -17,7 +17,7 @@ const RedisVersion = "7.2.4"
 // Rule: C-22.
 type FatalError struct {
 	Line    int    // from 1, in the text that holds it (C-3); 0 = no line
-	Text    string // the stripped line
+	Text    string // the stripped line, with its secrets; Error and Block mask them
 	Message string
 	// File is the included file, or the state file, that holds the line; "" = the text
 	// that Load begins with.
@@ -34,17 +34,19 @@ func (e *FatalError) Error() string {
 	if e.Line == 0 {
 		return e.Message
 	}
-	return fmt.Sprintf("line %d: '%s': %s", e.Line, e.Text, e.Message)
+	return fmt.Sprintf("line %d: '%s': %s", e.Line, Redact(e.Text), redactMessage(e.Message, e.Text))
 }
 
 // Block is what goes to stderr, line feeds included.
+//
+// Departs: ADR 0005, secrets are masked (C-161).
 func (e *FatalError) Block() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n*** FATAL CONFIG FILE ERROR (Redis %s) ***\n", RedisVersion)
 	if e.Line > 0 {
-		fmt.Fprintf(&b, "Reading the configuration file, at line %d\n>>> '%s'\n", e.Line, e.Text)
+		fmt.Fprintf(&b, "Reading the configuration file, at line %d\n>>> '%s'\n", e.Line, Redact(e.Text))
 	}
-	b.WriteString(e.Message + "\n")
+	b.WriteString(redactMessage(e.Message, e.Text) + "\n")
 	if e.Hint != "" {
 		b.WriteString("Hint: " + e.Hint + "\n")
 	}

@@ -50,7 +50,7 @@ func TestMalformedValuesAreRefused(t *testing.T) {
 		"sentinel down-after-milliseconds m 5s": msgInt, "protected-mode true": msgBool,
 	} {
 		_, err := load("sentinel monitor m 10.0.0.1 6379 2\n" + line)
-		assert.ErrorContains(t, err, line)
+		assert.ErrorContains(t, err, strings.Replace(line, "redis://u:p@db:1", "***", 1))
 		assert.ErrorContains(t, err, want)
 	}
 }

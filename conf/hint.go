@@ -49,7 +49,7 @@ func (l *loader) hint(e *FatalError) string {
 	case e.Message == msgUnrecognized && len(words) > 1:
 		best = nearest(words[1], subNames())
 	case e.Message == msgNoMaster && len(words) > 2 && l.clusters[words[2]] != nil:
-		return "this name is a cluster; use `#gosentinel cluster-set " + words[2] + " " + words[1] + " ...`"
+		return "this name is a cluster; use `#gosentinel cluster-set " + syntax.RedisWord(words[2]) + " " + words[1] + " ...`"
 	case e.Message == msgNoMaster && len(words) > 2:
 		var names []string
 		for _, m := range l.cfg.State.Masters {

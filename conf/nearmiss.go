@@ -94,7 +94,7 @@ func looksLikeValues(name string, values []string) bool {
 
 // proxyOptionStems are what the names of the proxy's options begin with.
 var proxyOptionStems = strings.Fields(`listen read-only-listen master sentinel cluster cross-slot map hold lease drain max-clients
-	client-buffer total-buffer threads control http tls`)
+	client-buffer total-buffer threads control http tls idle-timeout unixsocketperm`)
 
 // warnUnknownSetting reports a #gosentinel line whose name a later version may know.
 func (l *loader) warnUnknownSetting(typed string) {
@@ -118,10 +118,14 @@ func (l *loader) warnUnknownSetting(typed string) {
 	case isKnownDirective(name):
 		hint = "write '" + name + "' without the prefix"
 	}
-	if hasValue {
-		typed += "..."
+	shown := ownPrefix + " " + typed
+	if !strings.HasPrefix(Redact(l.here.text()), shown) {
+		shown = Redact(shown) // the name may have a secret attached
 	}
-	text := "Unknown setting '" + ownPrefix + " " + typed + "' is ignored"
+	if hasValue {
+		shown += "..."
+	}
+	text := "Unknown setting '" + shown + "' is ignored"
 	l.all.warn(l.here, codeNewer, text)
 	l.all.suggest(hint)
 	if hint != "" {

@@ -29,7 +29,7 @@ type Options struct {
 	AdoptHandover        bool          // a master that follows one of its replicas is left for that (G-30); default true
 	MaxLag               int           // how many bytes a replica that is promoted may be behind (G-45); 0 = off
 	GuardForeign         bool          // instances and Sentinels of others are left alone (G-63 to G-65); default true
-	LostMaster           string        // what follows when the master came back with less data (G-40): "report", the default, or "failover"
+	LostMaster           string        // what follows when the master came back with less data (D-10): one of the LostMaster constants
 	ForeignReplica       string        // a replica of another data set is promoted "last", the default, or "never" (G-48)
 	MinGoodReplicas      int           // how many must be fit for promotion where one is promoted (G-46); 0 = one
 	Candidates           []Pair        // what is preferred, by host:port (G-85)
@@ -48,6 +48,9 @@ type Options struct {
 
 	SyncReplicas int    // replicas that must have a write before a proxy acknowledges it (SY-1); 0 = off
 	SyncRecord   string // the members of the synchronous group, which the Sentinels maintain (SY-2); "" = none
+
+	WaitForBestCopy Wait   // for a missing server that may have a better copy (D-8)
+	DataHistory     string // the group's recent replication IDs, which the Sentinel maintains (D-3); "" = none
 }
 
 // SyncReplicasOption is the name of the option that turns on synchronous mode.
@@ -55,7 +58,7 @@ const SyncReplicasOption = "gosentinel-sync-replicas"
 
 // defaults are those of C-52 and behaviour.md section 2.
 var defaults = Options{DownAfter: DefaultDownAfter, FailoverTimeout: DefaultFailoverTimeout, ParallelSyncs: DefaultParallelSyncs, AdoptHandover: true, GuardForeign: true,
-	LostMaster: "report", ForeignReplica: "last", ClusterFailover: "rescue", ClusterTakeover: "safe", ClusterRoles: "keep"}
+	LostMaster: LostMasterAuto, ForeignReplica: "last", ClusterFailover: "rescue", ClusterTakeover: "safe", ClusterRoles: "keep"}
 
 // DefaultOptions are those of a master of which only the quorum is known.
 func DefaultOptions(quorum int) Options {
@@ -140,8 +143,8 @@ var options = []Option{
 	{Name: "gosentinel-max-lag", Values: 1,
 		field: byteCount(func(o *Options) *int { return &o.MaxLag }, MaxNumber)},
 	{Name: "gosentinel-guard-foreign", Values: 1, Of: OfMasters, field: toggle{func(o *Options) *bool { return &o.GuardForeign }}},
-	{Name: "gosentinel-lost-master", Values: 1, Of: OfMasters,
-		field: choice{func(o *Options) *string { return &o.LostMaster }, []string{"report", "failover"}}},
+	{Name: lostMasterOption, Values: 1, Of: OfMasters,
+		field: choice{func(o *Options) *string { return &o.LostMaster }, []string{LostMasterAuto, LostMasterReport, LostMasterFailover}}},
 	{Name: "gosentinel-foreign-replica", Values: 1, Of: OfMasters,
 		field: choice{func(o *Options) *string { return &o.ForeignReplica }, []string{"last", "never"}}},
 	{Name: "gosentinel-min-good-replicas", Values: 1,
@@ -160,6 +163,9 @@ var options = []Option{
 		field: number[int]{at: func(o *Options) *int { return &o.SyncReplicas }, unit: 1, high: syncrep.MaxReplicas}},
 	{Name: syncRecordOption, Values: 1, Of: OfMasters, form: setLine,
 		field: syncRecord{oneWord[string]{func(o *Options) *string { return &o.SyncRecord }, same, same}}},
+	{Name: "gosentinel-wait-for-best-copy", Values: 1, field: waitField{func(o *Options) *Wait { return &o.WaitForBestCopy }}},
+	{Name: dataHistoryOption, Values: 1, Of: OfMasters, form: setLine,
+		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.DataHistory }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

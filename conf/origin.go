@@ -141,10 +141,10 @@ func (g *runtimeGlobal) value(s *State) string {
 
 func asWord(s string) string { return string(resp.AppendWord(nil, s)) }
 
-// IsSetting is false for what Sentinels learn from each other: maintenance and the record of
-// synchronous mode. SENTINEL SET cannot change those.
+// IsSetting is false for what Sentinels learn: maintenance, the record of synchronous mode and the
+// data history. SENTINEL SET cannot change those.
 func (o *Option) IsSetting() bool {
-	return o.Name != ownOption+"maintenance" && o.Name != syncRecordOption
+	return o.Name != ownOption+"maintenance" && o.Name != syncRecordOption && o.Name != dataHistoryOption
 }
 
 // lineValues returns the values of each line of the option, none at its default.

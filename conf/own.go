@@ -273,6 +273,9 @@ func (l *loader) own(line string) string {
 		l.queueOwn(words, (*loader).applyCluster)
 		return ""
 	}
+	if name == lostMasterAutoLine {
+		name, words = lostMasterOption[len(ownOption):], append(words, LostMasterAuto)
+	}
 	o := FindOption(ownOption + name)
 	own, known := ownSettings[name]
 	l.about = wordsFrom(wordSub + 1)

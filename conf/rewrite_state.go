@@ -112,6 +112,8 @@ func (r *rewriter) runtimeValue(k settingKey, value string) {
 	case k.kind == ofUser:
 		r.place(runtimeSlot, runtimePrefix+"user "+asWord(k.owner)+" "+value, true)
 	case o.form == noLine:
+	case o.Name == lostMasterOption && value == LostMasterAuto:
+		r.begin(o.key(OfMasters), lostMasterAutoLine, true).word(k.owner).end()
 	case k.kind == ofCluster:
 		r.option(o, OfClusters, k.owner).words(value).end()
 	default:

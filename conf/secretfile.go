@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Settings that name a password file. Each is a `#gosentinel` line.
@@ -41,6 +43,62 @@ type SecretFile struct {
 
 // String returns the setting and its name, as the configuration spells them.
 func (f SecretFile) String() string { return strings.TrimSpace(f.Setting + " " + f.Name) }
+
+// Warning describes the first password that probably contains more than its author intended, or
+// returns "". It names the setting and the file, and never the password.
+//
+// Rule: C-162.
+func (f SecretFile) Warning() string {
+	for i, value := range f.Values {
+		flaw := value.Flaw()
+		if flaw == "" {
+			continue
+		}
+		which := "the password"
+		if len(f.Values) > 1 {
+			which = fmt.Sprintf("password %d", i+1)
+		}
+		return fmt.Sprintf("%s: %s in %s %s; edit the file if that is unintended", f, which, f.Path, flaw)
+	}
+	return ""
+}
+
+// Flaw describes a part of a password that was probably included by accident, as a phrase such as
+// "ends with a space, which is part of the password". It returns "" if there is none.
+//
+// Rule: C-162.
+func (s Secret) Flaw() string {
+	const counts = ", which is part of the password"
+	password := s.Reveal()
+	first, _ := utf8.DecodeRuneInString(password)
+	last, _ := utf8.DecodeLastRuneInString(password)
+	isQuoted := len(password) > 1 && first == last && (first == '"' || first == '\'')
+	switch {
+	case last == ' ':
+		return "ends with a space" + counts
+	case first == ' ':
+		return "begins with a space" + counts
+	case strings.Contains(password, "\t"):
+		return "contains a tab" + counts
+	case strings.Contains(password, "\r"):
+		return "contains a carriage return" + counts
+	case strings.ContainsFunc(password, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return "contains an invisible character" + counts
+	case isQuoted:
+		return "is enclosed in quotes, which are part of the password"
+	case strings.HasPrefix(password, "# "):
+		return "looks like a comment, but is used as a password"
+	}
+	return ""
+}
+
+// ReviewSecretFile adds the warning about a password file that another package has read, if any.
+func (r *Report) ReviewSecretFile(f SecretFile) {
+	warning := f.Warning()
+	if warning != "" {
+		r.Problems = append(r.Problems, Problem{Severity: IsWarning, Code: codeSuspicious, Message: warning})
+	}
+}
 
 // SecretFiles are all password files of a configuration. Their values are kept apart from
 // the inline passwords, so that a rewrite cannot copy them.
@@ -149,6 +207,10 @@ func (l *loader) readSecretFiles(all SecretFiles) error {
 			if err := l.fail(&FatalError{Message: fmt.Sprintf("Cannot load %s from %s: %v", f, f.Path, err)}); err != nil {
 				return err
 			}
+		}
+		warning := f.Warning()
+		if warning != "" {
+			l.warn(codeSuspicious, "WARNING: "+warning)
 		}
 		if l.hasInline(f) {
 			l.warn(codeNoPassword, fmt.Sprintf("WARNING: '%s' overrides '%s'; remove the inline password", f, strings.TrimSuffix(f.Setting, "-file")))

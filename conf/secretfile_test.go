@@ -76,3 +76,28 @@ func TestPasswordFileIsNoRuntimeChange(t *testing.T) {
 	running := []string{"user app on resetchannels -@all", "user default on ~* &* +@all"}
 	require.NotContains(t, string(Rewrite(nil, cfg.Values, running, cfg.State)), "user")
 }
+
+// Rule: C-162.
+func TestSuspiciousPasswordIsKeptWithAWarning(t *testing.T) {
+	for password, want := range map[string]string{
+		"hunter2 ": "ends with a space", " hunter2": "begins with a space", "hunter2\t": "contains a tab", "hunter2\rx": "contains a carriage return",
+		"hunter2\u00a0": "contains an invisible character", "\u200bhunter2": "contains an invisible character",
+		`"hunter2"`: "is enclosed in quotes", "# hunter2": "looks like a comment",
+		"hunter2": "", "hunter2 and more": "", "#hunter2'": "", "hunter2\u00e4": "",
+	} {
+		files := map[string]string{mainFile: "#gosentinel requirepass-file /pass", "/pass": password + "\r\n"}
+		cfg, err := loadFiles(files, "", mainFile)
+		require.NoError(t, err)
+		require.Equal(t, password, cfg.State.DefaultPassword())
+		if want == "" {
+			require.Empty(t, cfg.Log, password)
+			continue
+		}
+		require.Len(t, cfg.Log, 1, password)
+		require.Contains(t, cfg.Log[0].Text, "requirepass-file: the password in /pass "+want)
+		require.Contains(t, reported(files), codeSuspicious)
+		require.NotContains(t, reported(files), "hunter2")
+	}
+	rotating := SecretFile{Setting: UserPassFile, Name: "app", Path: "/pass", Values: []Secret{{"new"}, {"old "}}}
+	require.Contains(t, rotating.Warning(), "user-pass-file app: password 2 in /pass ends with a space")
+}

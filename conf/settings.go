@@ -50,6 +50,10 @@ type Settings struct {
 	MaxMemory         uint64 // `maxmemory`, bytes; 0 = none; only a warning (C-79)
 	LocaleCollate     string // `locale-collate`; "" = environment
 
+	// What INFO and HELLO report in place of Valkey's Sentinel (R-2).
+	AvailabilityZone           string // `availability-zone`
+	ExtendedRedisCompatibility bool   // `extended-redis-compatibility`
+
 	// Logging.
 	LogFile        string // `logfile`; "" = stdout; relative to Dir
 	LogLevel       string // `loglevel`: debug, verbose, notice, warning or nothing

@@ -52,6 +52,9 @@ func (r reader) limit(class int) OutputLimit {
 func newSettings(vals []value) Settings {
 	r := reader(vals)
 	s := Settings{
+		AvailabilityZone:           r.text("availability-zone"),
+		ExtendedRedisCompatibility: r.on("extended-redis-compatibility"),
+
 		Port:              r.int("port"),
 		Bind:              slices.Clone(r[index["bind"]].list),
 		BindSourceAddr:    r.text("bind-source-addr"),

@@ -153,7 +153,7 @@ func (l *loader) warnUnmatchedProxy(id, master string) {
 	for _, m := range l.cfg.State.Masters {
 		names = append(names, m.Name)
 	}
-	hint := "add 'sentinel monitor " + master + " <ip> <port> <quorum>'"
+	hint := "add `sentinel monitor " + syntax.RedisWord(master) + " <ip> <port> <quorum>`"
 	if meant := syntax.Nearest(master, names); l.clusters[family(master)] != nil {
 		hint = "for a cluster, use the proxy's 'cluster' or 'cluster-shard' option"
 	} else if meant != "" {

@@ -56,6 +56,7 @@ type (
 		Granted time.Duration
 		Voters  int
 		Sync    Sync
+		Voting  bool // its vote may still elect a leader
 	}
 	// Seen is what an original Sentinel, which promises nothing, shows after an Ask.
 	Seen struct {
@@ -148,9 +149,12 @@ type source struct {
 	told   Route     // its last answer
 	voters int
 	toldAt time.Duration
-	sync   Sync
-	grant  grant
-	shows  shows // of an original
+	// askedAt is when the request was sent that it answered last.
+	askedAt time.Duration
+	voting  bool // see Told
+	sync    Sync
+	grant   grant
+	shows   shows // of an original
 }
 
 type request struct {
@@ -291,6 +295,7 @@ func (g *Guard) hear(in Told) {
 		return
 	}
 	s.told, s.voters, s.toldAt, s.sync = in.Route, in.Voters, g.now, in.Sync
+	s.voting = in.Voting
 	s.shows = shows{} // an original that was upgraded in its place is one no more
 	g.follow()
 	g.followSync()
@@ -315,7 +320,7 @@ func (g *Guard) answered(source string, serial int64) (*source, request) {
 		return nil, request{}
 	}
 	ask := s.asked[k]
-	s.asked = s.asked[k+1:]
+	s.asked, s.askedAt = s.asked[k+1:], ask.at
 	return s, ask
 }
 

@@ -49,6 +49,7 @@ func (g *Guard) see(in Seen) {
 		return
 	}
 	s.shows.runID, s.shows.leads, s.shows.askedAt, s.toldAt, s.sync = in.RunID, in.Leads, ask.at, g.now, Sync{}
+	s.voting = false
 	if !in.Moves { // else what it told before holds, so that it is heeded
 		if in.Vote != s.shows.vote {
 			s.shows.vote, s.shows.open = in.Vote, append(s.shows.open, openVote{in.Vote, g.now})

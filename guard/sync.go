@@ -1,6 +1,9 @@
 package guard
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Sync is what Sentinels say about synchronous mode. The zero value is a mode that is off.
 type Sync struct {
@@ -17,6 +20,27 @@ type syncMode struct {
 	on     bool
 	route  Route
 	record string
+	offAt  time.Duration // see SyncOffAt
+}
+
+// SyncOffAt returns a time at which synchronous mode was off, by the replies of as many Sentinels
+// as a lease needs, or 0. Turning the mode on takes the vote of one of them.
+//
+// Rule: SY-17.
+func (g *Guard) SyncOffAt() time.Duration { return g.sync.offAt }
+
+func (g *Guard) noteSyncOff() {
+	var asked []time.Duration
+	for _, s := range g.sources {
+		if g.fresh(s) && !s.sync.On && !s.voting { // its vote may be turning the mode on
+			asked = append(asked, s.askedAt)
+		}
+	}
+	need := g.voters() - g.voters()/2
+	if len(asked) >= need {
+		slices.Sort(asked)
+		g.sync.offAt = max(g.sync.offAt, asked[len(asked)-need])
+	}
 }
 
 // followSync turns the mode on as soon as one Sentinel reports it. It ends only when enough
@@ -24,6 +48,7 @@ type syncMode struct {
 //
 // Rule: SY-7.
 func (g *Guard) followSync() {
+	g.noteSyncOff()
 	m := &g.sync
 	if m.route != g.route {
 		m.route, m.record = g.route, ""

@@ -75,3 +75,26 @@ func TestAnswerWithSyncFields(t *testing.T) {
 	want.Sync = Sync{true, "record", "reason"}
 	require.Equal(t, want, Answer("a", 1, resp.List(resp.List(append(row, resp.Str("record"), resp.Str("reason"))...))))
 }
+
+// Rule: SY-17.
+func TestSyncOffAtNeedsEnoughSentinels(t *testing.T) {
+	p := newProxy(t, "a b c")
+	firstRequest := p.now
+	p.wait(10 * ms)
+	p.toldSync(old, length, Sync{}, "a")
+	require.Zero(t, p.g.SyncOffAt(), "one of three is a minority")
+	p.toldSync(old, length, Sync{}, "b")
+	require.Equal(t, firstRequest, p.g.SyncOffAt(), "the mode may have changed since the request was sent")
+
+	p.wait(length / 4)
+	p.toldSync(old, length, Sync{}, "a")
+	require.Equal(t, firstRequest, p.g.SyncOffAt(), "only a minority has replied again")
+	p.toldSync(old, length, Sync{}, "c")
+	secondRequest := firstRequest + length/4
+	require.Equal(t, secondRequest, p.g.SyncOffAt())
+
+	p.wait(length / 4)
+	p.toldSync(old, 0, Sync{On: true}, "b", "c")
+	p.toldSync(old, length, Sync{}, "a")
+	require.Equal(t, secondRequest, p.g.SyncOffAt(), "the majority reports the mode on")
+}

@@ -28,6 +28,7 @@ func Answer(source string, serial int64, v resp.Value) Told {
 		row := v.Elems[0].Elems
 		in.Route = Route{Addr: replication.Join(row[1].Str, int(row[2].Int)), Epoch: uint64(row[3].Int)}
 		in.Granted, in.Voters = time.Duration(row[4].Int)*time.Millisecond, int(row[5].Int)
+		in.Voting = row[6].Str == "vote"
 		if len(row) >= 9 {
 			in.Sync = Sync{On: true, Record: row[7].Str, Reason: row[8].Str}
 		}

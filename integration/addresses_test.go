@@ -246,7 +246,7 @@ func TestIPv6(t *testing.T) {
 					bind, lines = "127.0.0.1 ::1", append(lines, "sentinel announce-ip "+host)
 				}
 				s, err := bed.Sentinel(fmt.Sprintf("sentinel%d", i+1), testbed.SentinelOptions{Kind: tc.kinds[i],
-					Host: "[" + host + "]", Bind: bind, Lines: lines})
+					Host: host, Bind: bind, Lines: lines})
 				require.NoError(t, err)
 				require.NoError(t, c.Events.Follow(s))
 				c.Sentinels = append(c.Sentinels, s)

@@ -42,9 +42,12 @@ func TestSyncModeOnTheCommandLine(t *testing.T) {
 	master, err := c.Master()
 	require.NoError(t, err)
 	lost, survivor := c.Others(master)[0], c.Others(master)[1]
+	// Maintenance mode keeps the stopped member from leaving the group.
+	eventually(first, 0, "maintenance on mm --for 10m", "")
 	lost.Kill()
-	eventually(first, 1, "explain mm", "not ready to fail over: a failover would be blocked")
+	eventually(first, 1, "explain mm", "a failover would be blocked")
 	master.Kill()
+	eventually(first, 0, "maintenance off mm", "")
 	eventually(first, 1, "explain mm", "synchronous mode blocks the failover: 2 of 3 members must report their data")
 	eventually(first, 1, "status mm", "blocked k=1 1/3")
 	fixture.Until(t, time.Minute, func() error {

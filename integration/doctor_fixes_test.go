@@ -233,7 +233,7 @@ func TestTLSMismatchIsNamed(t *testing.T) {
 
 	for s, port := range map[*testbed.Sentinel]int{plaintext: serverTLS, secure: server.Port} {
 		o := operatorOf(t, s)
-		require.Contains(t, o.sees("cannot connect to "+net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), "explain", "mm"), "TLS mismatch")
+		require.Contains(t, o.sees("cannot connect to master "+net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), "explain", "mm"), "TLS mismatch")
 		fixture.Logged(t, s.Process, "TLS mismatch")
 		checks, fixes := o.doctor("--check", "tls-mismatch,sentinel-auth")
 		require.Equal(t, []string{"tls-mismatch"}, checks, fixes)

@@ -114,7 +114,7 @@ func TestReplicaEmptiedByDisklessSyncIsNotPromoted(t *testing.T) {
 			master.Kill()
 
 			fixture.Logged(t, s.Process, "it discarded its data for a full sync")
-			fixture.Logged(t, s.Process, "-failover-abort-no-good-slave")
+			fixture.Logged(t, s.Process, "Failover of 'mm' is postponed")
 			require.NoError(t, s.Names("mm", master.Addr()))
 		})
 	}
@@ -126,7 +126,7 @@ func TestReplicaRestartedFromOldSnapshotWaitsForTheOperator(t *testing.T) {
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		bed := fixture.BedOf(t, server)
 		master, replica := filledPair(t, bed, nil, nil)
-		s := watchPair(t, bed, master, 3*time.Second)
+		s := watchPair(t, bed, master, 3*time.Second, "#gosentinel wait-for-best-copy mm forever")
 		replica.Kill()
 		master.Kill()
 		require.NoError(t, replica.Up())

@@ -68,6 +68,7 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 				want = rows.apply(o, want, talk{})
 				applying.Unlock()
 				is := startUp(t, fixture.Programs.Ours, c, all.Files)
+				want = maskEchoedLine(want, is)
 				if want != is && !hasUnknownDirective(c, want) && !emptyHost.MatchString(want) {
 					t.Errorf("-config-seed %d\n%q %q\n%s", s, c.In, c.Args, lineDiff(want, is))
 				}
@@ -78,6 +79,26 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 	if *configs >= 2000 {
 		require.Empty(t, rows.unused(), "these rows of the table of differences match nothing")
 	}
+}
+
+var (
+	echoedLine  = regexp.MustCompile(`(?m)^stderr >>> .*$`)
+	namesSecret = regexp.MustCompile(`(?i)pass|auth|user|secret|rename-command|\S\s+"?[<>#!]`)
+)
+
+// maskEchoedLine gives Redis's report of a rejected line the masks that gosentinel put into its
+// own (C-161), if the two are otherwise equal. The tests of conf check which words are masked.
+func maskEchoedLine(redis, gosentinel string) string {
+	plain, masked := echoedLine.FindString(redis), echoedLine.FindString(gosentinel)
+	if !strings.Contains(masked, "***") || !namesSecret.MatchString(plain) {
+		return redis
+	}
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(masked), `\*\*\*`, ".+")
+	matches, err := regexp.MatchString("^"+pattern+"$", plain)
+	if err != nil || !matches {
+		return redis
+	}
+	return strings.Replace(redis, plain, masked, 1)
 }
 
 // emptyHost matches the line that Redis writes for a master whose name does not

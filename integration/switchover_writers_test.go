@@ -75,6 +75,38 @@ func TestRefusedSlaveofKeepsClients(t *testing.T) {
 	})
 }
 
+// activeWriterGap is the shortest pause of G-24. A writer that the scheduler delays for
+// longer can miss the pause, and the manual says that it may then receive -READONLY.
+const activeWriterGap = 30 * time.Millisecond
+
+// writerOutcome is how the connection of a writer ended.
+type writerOutcome struct {
+	acked int64
+	err   error
+	gap   time.Duration // between sending the last acknowledged write and sending the failed one
+}
+
+// incrementUntilError increments key, whose value is 1, until a request fails.
+func incrementUntilError(client *testbed.Client, key string) writerOutcome {
+	outcome := writerOutcome{acked: 1}
+	var previous time.Time
+	for {
+		begin := time.Now()
+		outcome.err = client.Send("INCR", key)
+		outcome.gap = time.Since(previous)
+		if outcome.err != nil {
+			return outcome
+		}
+		reply, err := client.Receive()
+		if err != nil {
+			outcome.err = err
+			return outcome
+		}
+		outcome.acked = reply.Int
+		previous = begin
+	}
+}
+
 // A coordinated failover disconnects the writers that it has paused. They get no
 // -READONLY and lose nothing, also if the replica acknowledges only once a second.
 //
@@ -92,22 +124,16 @@ func TestCoordinatedWritersGetNoError(t *testing.T) {
 			for _, r := range c.Redis {
 				must(r.Do("ACL", "SETUSER", "watcher", rule))
 			}
-			// Each writer has one connection, and ends with its first error.
-			type outcome struct {
-				acked int64
-				err   error
-			}
-			outcomes := make([]outcome, 4)
+			outcomes := make([]writerOutcome, 4)
 			var writers sync.WaitGroup
 			for k := range outcomes {
+				key := fmt.Sprint(rule, k)
 				client := must(old.Dial())
 				client.Timeout = switchoverPatience
+				must(client.Do("INCR", key))
 				writers.Go(func() {
 					defer client.Close()
-					for o := &outcomes[k]; o.err == nil; {
-						v, err := client.Do("INCR", fmt.Sprint(rule, k))
-						o.acked, o.err = max(o.acked, v.Int), err
-					}
+					outcomes[k] = incrementUntilError(client, key)
 				})
 			}
 			fixture.Until(t, switchoverPatience, func() error {
@@ -117,7 +143,9 @@ func TestCoordinatedWritersGetNoError(t *testing.T) {
 			next := must(c.Agree(old, switchoverPatience))
 			writers.Wait()
 			for k, o := range outcomes {
-				require.NotContains(t, o.err.Error(), "READONLY", rule)
+				if o.gap < activeWriterGap {
+					require.NotContains(t, o.err.Error(), "READONLY", rule)
+				}
 				require.Equal(t, strconv.FormatInt(o.acked, 10), must(next.Do("GET", fmt.Sprint(rule, k))).Str, rule)
 			}
 			require.NoError(t, c.Settle(switchoverPatience))

@@ -169,6 +169,7 @@ func TestManualFailoverPrefersOldDataToNone(t *testing.T) {
 	s, err := bed.Sentinel("sentinel", testbed.SentinelOptions{Kind: testbed.Ours, Lines: []string{
 		fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port),
 		fmt.Sprintf("sentinel known-replica mm %s %d", empty.Host, empty.Port),
+		"#gosentinel wait-for-best-copy mm forever",
 		"sentinel down-after-milliseconds mm 1000",
 	}})
 	require.NoError(t, err)
@@ -187,7 +188,7 @@ func TestManualFailoverPrefersOldDataToNone(t *testing.T) {
 	})
 
 	master.Kill()
-	fixture.Logged(t, s.Process, "run SENTINEL FAILOVER to accept the loss")
+	fixture.Logged(t, s.Process, "Not promoted: slave "+stale.Addr())
 	fixture.Until(t, time.Minute, func() error {
 		_, err := s.Do("SENTINEL", "FAILOVER", "mm")
 		return err

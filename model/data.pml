@@ -26,6 +26,11 @@ hidden byte stepwise;     /* a barrier takes several steps */
 hidden byte overlap;      /* a leader reads the members one by one, and continues after a later election */
 hidden byte fsync_always; /* a master restarts as a master, with all its writes */
 hidden byte as_master;    /* a master restarts as a master, and may have lost writes */
+hidden byte rewrites;     /* after a full sync, the append-only file is out of date until a rewrite ends */
+hidden byte older;        /* the set of servers that start with an older version; a restart upgrades them */
+hidden byte twin;         /* this server is not a member, and the master lists it under the address of server 1 */
+hidden byte holds;        /* the proxy holds a reply and runs barriers while it has no lease */
+hidden byte probes;       /* a barrier can be a single INFO */
 hidden byte check_durable, check_available, goal;
 
 /* Each switch removes one rule or assumption. */
@@ -34,6 +39,8 @@ hidden byte no_freeze, no_known_record, no_fresh_info, no_quorum, no_required, n
 hidden byte no_run_id, no_discard_check, no_history_check, no_second_id_limit, no_inherited_id;
 hidden byte no_verify, no_whole_snapshot, no_cover, no_intact, no_fsync_check;
 hidden byte no_confirm, no_own_confirm, no_client_kill, no_delay_bound, no_replica_start;
+hidden byte no_rewrite_wait, no_prompt_leave, no_version_join, no_version_lease, no_upgrade_resync, no_snapshot_source;
+hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage, no_probe_offset, no_probe_record;
 
 hidden byte linearizable, durable, available, unreached, i, j, n, set;
 hidden short offset;
@@ -43,6 +50,9 @@ typedef Server {
 	byte history;
 	byte id, id2, fork; /* replication IDs, and the offset at which id2 ended */
 	bool flushed;       /* it has no data, but still reports its IDs and its offset */
+	bool rewriting;     /* its append-only file has none of the writes */
+	bool old;           /* it runs the older version */
+	unsigned skipped : 2; /* the writes that its history and offset include, but its data does not */
 	byte orders         /* REPLICAOF commands in flight, as a set of targets; itself means NO ONE */
 }
 
@@ -73,21 +83,28 @@ byte epoch, settled;
 byte written;
 byte seen; /* the writes that released replies have acknowledged or shown */
 byte restarted, flushed, renewed, delayed;
+unsigned unknown : 2; /* the writes that the older version cannot execute */
+bool disconnected;    /* the master does not list server 1 */
 
 /* The reply that the proxy holds. */
 #define ARRIVED 1
 #define MEASURED 2
+#define PASSED 3
 byte stage, reply, target;
+unsigned probeLimit : 2; /* a probe passes below this offset, because of an earlier barrier */
+bool marked;             /* the reply has taken the path that the goal requires */
 
 #define OFFSET(s) COUNT(server[s].history)
-#define DATA(s) (server[s].flushed -> 0 : server[s].history)
+#define DATA(s) (server[s].flushed -> 0 : server[s].history & ~server[s].skipped)
 #define MASTER(s) (server[s].follows == (s))
 #define REPLICA(s) (!MASTER(s) && server[s].follows != NONE)
 #define UP(s) server[s].follows
 #define SAME_HISTORY(s, m) (server[s].id == server[m].id && (server[s].history & ~server[m].history) == 0)
 #define STREAMS(s, m) ((s) != (m) && UP(s) == (m) && !server[s].flushed && SAME_HISTORY(s, m))
+#define CONTINUES(s, m) (!server[s].flushed && server[s].id != 0 && server[s].id == server[m].id2 && OFFSET(s) <= server[m].fork)
 /* A replica serves other replicas while its own link is up. */
 #define SERVES(s) (MASTER(s) || REPLICA(s) && MASTER(UP(s)) && STREAMS(s, UP(s)))
+#define OLDER(s, m) (server[s].old && !server[m].old)
 #define INTACT(e) (MASTER(record[e].master) && HAS(record[e].running, record[e].master))
 
 /* SY-4: sets offset to how much of the history of record e server s has, or to -1. */
@@ -155,27 +172,37 @@ inline checkDurable() {
 	CHECK(durable, !check_durable || restarted + flushed > record[settled].k || (seen & ~set) == 0)
 }
 
+/* The server is not a valid member until it rejoins. */
+inline invalidate(s) {
+	for (i : 0 .. EPOCHS - 1) {
+		record[i].running = record[i].running & ~BIT(s);
+		IF(attempt[i].phase == PROMOTING && attempt[i].chosen == s && !no_verify, clearAttempt(i)) /* SY-6 */
+	}
+}
+
 /* The server comes back with its first kept writes, and with its replication ID if it has a snapshot. */
 inline restart(s, kept, snapshot) {
 	restarted++;
 	printf("server %d restarts with offset %d\n", s, kept);
 	for (i : 0 .. 2) { IF(OFFSET(s) > kept, server[s].history = server[s].history & ~BIT(2 - i)) }
 	server[s].id = (snapshot -> server[s].id : 0); server[s].id2 = 0; server[s].fork = 0;
-	server[s].flushed = false; server[s].orders = 0;
+	server[s].flushed = false; server[s].orders = 0; server[s].rewriting = false;
+	server[s].old = false; server[s].skipped = server[s].skipped & server[s].history;
+	/* Assumption: a server that has skipped a write needs a full sync after its upgrade. */
+	IF(server[s].skipped && !no_upgrade_resync, server[s].id = 0);
 	if
 	:: MASTER(s) && (fsync_always || as_master || no_replica_start) -> newID(s, snapshot)
 	:: else -> server[s].follows = NONE
 	fi;
-	for (i : 0 .. EPOCHS - 1) {
-		record[i].running = record[i].running & ~BIT(s);
-		IF(attempt[i].phase == PROMOTING && attempt[i].chosen == s && !no_verify, clearAttempt(i)) /* SY-6 */
-	}
+	invalidate(s);
 	checkDurable()
 }
 
 #define LOSSY (restarted < restarts && !(fsync_always && MASTER(me)))
 /* Assumption: a server that flushes its data after its selection is loading a whole snapshot, and refuses the promotion. */
 #define DELIVER(m) d_step { HAS(server[me].orders, m) && (m != me || !server[me].flushed || no_whole_snapshot) -> printf("delayed: "); replicaOf(me, m) }
+/* Assumption: no server takes a snapshot from a replica that has skipped a write. */
+#define COPIES_GAP (server[UP(me)].skipped && !MASTER(UP(me)) && !STREAMS(me, UP(me)) && !CONTINUES(me, UP(me)) && !no_snapshot_source)
 
 /* SY-13. Without the confirmation, a Sentinel acts on any record that it may have. */
 #define CONFIRMED(e) (e == settled && (e == epoch || no_confirm) || e < settled && no_confirm || e > settled && no_own_confirm)
@@ -190,23 +217,30 @@ proctype redis(byte me) {
 end:	do
 	/* Any master executes writes. They also stand for the PINGs and hellos that move its offset. */
 	:: d_step { MASTER(me) && written < writes ->
+		IF(older && !server[me].old, unknown = unknown | BIT(written));
 		server[me].history = server[me].history | BIT(written); written++;
 		printf("server %d executes write %d\n", me, written) }
 
-	:: d_step { REPLICA(me) && SERVES(UP(me)) && !(STREAMS(me, UP(me)) && OFFSET(me) == OFFSET(UP(me))) ->
+	:: d_step { REPLICA(me) && SERVES(UP(me)) && !(STREAMS(me, UP(me)) && OFFSET(me) == OFFSET(UP(me))) && !COPIES_GAP ->
 		j = UP(me);
 		if
 		:: STREAMS(me, j) ->
 			set = server[j].history & ~server[me].history;
 			server[me].history = server[me].history | (set & -set);
-			printf("server %d replicates up to offset %d\n", me, OFFSET(me))
-		:: !server[me].flushed && server[me].id != 0 && server[me].id == server[j].id2 && OFFSET(me) <= server[j].fork ->
+			printf("server %d replicates up to offset %d\n", me, OFFSET(me));
+			IF(server[me].old && (set & -set & unknown),
+				server[me].skipped = server[me].skipped | (set & -set); printf("server %d skips that write\n", me))
+		:: CONTINUES(me, j) ->
 			server[me].id2 = server[me].id; server[me].fork = OFFSET(me); server[me].id = server[j].id;
 			printf("server %d continues from server %d with a partial sync\n", me, j)
 		:: else ->
 			server[me].history = server[j].history; server[me].flushed = server[j].flushed;
 			server[me].id = server[j].id; server[me].id2 = 0; server[me].fork = 0;
+			server[me].skipped = server[j].skipped;
 			printf("server %d completes a full sync from server %d\n", me, j);
+			server[me].rewriting = rewrites;
+			/* Assumption: a member leaves before any leader selects it. An election alone can be too late. */
+			IF(rewrites && !no_prompt_leave, invalidate(me));
 			checkDurable()
 		fi }
 
@@ -216,11 +250,14 @@ end:	do
 		printf("server %d discards its data for a full sync\n", me);
 		checkDurable() }
 
+	:: d_step { server[me].rewriting -> server[me].rewriting = false; printf("server %d ends its rewrite\n", me) }
+	:: d_step { twin && me == 1 -> disconnected = !disconnected; printf("server 1 is disconnected: %d\n", disconnected) }
+
 	:: d_step { LOSSY -> restart(me, 0, false) }
 	:: d_step { LOSSY && !server[me].flushed -> restart(me, 0, true) }
 	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 1 -> restart(me, 1, true) }
 	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 2 -> restart(me, 2, true) }
-	:: d_step { restarted < restarts && fsync_always && MASTER(me) -> restart(me, 3, false) }
+	:: d_step { restarted < restarts && fsync_always && MASTER(me) -> restart(me, (server[me].rewriting -> 0 : 3), false) }
 
 	/* A master takes a new ID when it frees or creates its backlog. */
 	:: d_step { renewed < renewals && MASTER(me) ->
@@ -232,8 +269,14 @@ end:	do
 }
 
 #define ROUTE record[settled].master
-#define LEASED (epoch == settled || no_freeze)
+/* SY-15. The Sentinels may not know the version of a member that has restarted. */
+#define OLDER_MEMBER(s) (HAS(record[settled].running, s) && OLDER(s, ROUTE))
+#define MIXED (older && (OLDER_MEMBER(0) || OLDER_MEMBER(1) || OLDER_MEMBER(2) || OLDER_MEMBER(3) || OLDER_MEMBER(4)))
+#define LEASED ((epoch == settled || no_freeze) && (!MIXED || no_version_lease))
 #define SERVING (MASTER(ROUTE) && (server[ROUTE].id == record[settled].id || no_barrier_id))
+#define LISTED(s) (STREAMS(s, ROUTE) && !((s) == 1 && disconnected))
+/* Assumption: the master lists the twin only while it lists the member too. */
+#define TWIN_LISTED (twin && LISTED(twin) && (LISTED(1) || no_member_listed))
 
 /* The goals show that the model is not safe merely because it does nothing. checks.txt names them. */
 inline release(shown) {
@@ -244,19 +287,43 @@ inline release(shown) {
 	CHECK(unreached, !(goal == 3 && seen != 0 && (record[settled].members & BIT(members) - 1) != BIT(members) - 1 && HAS(record[settled].members, members)));
 	CHECK(unreached, !(goal == 4 && seen != 0 && record[settled].k != k));
 	CHECK(unreached, !(goal == 5 && seen != 0 && ROUTE == 0 && restarted > 0 && record[settled].id != 1));
-	CHECK(unreached, !(goal == 6 && seen != 0 && restarted > 0 && COUNT(record[settled].running) == members))
+	CHECK(unreached, !(goal == 6 && seen != 0 && restarted > 0 && COUNT(record[settled].running) == members));
+	CHECK(unreached, !(goal == 7 && seen != 0 && flushed > 0 && ROUTE == 1 && marked));
+	CHECK(unreached, !(goal == 8 && (seen & unknown) != 0 && ROUTE != 0 && server[0].old));
+	CHECK(unreached, !(goal == 9 && seen != 0 && HAS(older, ROUTE) && restarted > 0));
+	CHECK(unreached, !(goal == 10 && shown != 0 && ROUTE == 0 && OFFSET(2) == 0 && TWIN_LISTED));
+	CHECK(unreached, !((goal == 11 || goal == 12) && shown != 0 && marked))
 }
 
-/*
- * SY-3. The master lists replicas by address, so a restarted member counts. The release follows
- * the confirmation immediately: a later one needs the lease too, and would only promise less.
- */
-inline confirm(shown, wanted) {
+/* SY-3. Sets n to the number of members with an offset. The master lists replicas by address, so a restarted member counts. */
+inline count(wanted) {
 	n = 0;
 	for (i : 0 .. SERVERS - 1) {
-		IF(STREAMS(i, ROUTE) && OFFSET(i) >= wanted && (HAS(record[settled].members, i) || no_member_check), n++)
+		set = LISTED(i) && OFFSET(i) >= wanted;
+		if
+		:: i == 1 && i != ROUTE && TWIN_LISTED ->
+			set = (no_lowest_offset || !LISTED(1) -> set || OFFSET(twin) >= wanted : set && OFFSET(twin) >= wanted)
+		:: else
+		fi;
+		IF(set && (HAS(record[settled].members, i) || no_member_check), n++)
 	}
+}
+
+/* The release follows the confirmation immediately. The setting holds separates the two. */
+inline confirm(shown, wanted) {
+	count(wanted);
 	IF(n >= record[settled].k || no_barrier, release(shown))
+}
+
+inline dropReply() {
+	stage = 0; reply = 0; target = 0;
+	IF(goal != 7, marked = false)
+}
+
+inline pass(wanted) {
+	printf("the barrier passes under record %d\n", settled);
+	IF(probes, probeLimit = MAX(probeLimit, wanted + 1));
+	stage = PASSED; target = 0
 }
 
 /* A reply that passes the barrier must show all that was seen before its command was sent. */
@@ -270,15 +337,29 @@ end:	do
 		CHECK(linearizable, CURRENT);
 		confirm(DATA(ROUTE), OFFSET(ROUTE)) }
 
-	:: d_step { stepwise && LEASED && stage == 0 ->
+	:: d_step { stepwise && (LEASED || holds) && stage == 0 ->
 		stage = ARRIVED; reply = DATA(ROUTE) | (CURRENT -> 0 : STALE);
 		printf("a reply arrives from server %d\n", ROUTE) }
 	:: d_step { stage == ARRIVED && SERVING ->
 		stage = MEASURED; target = (no_barrier_order -> COUNT(seen) : OFFSET(ROUTE));
 		printf("the barrier's offset is %d\n", target) }
-	:: d_step { stage == MEASURED && LEASED && SERVING ->
+	:: d_step { !holds && stage == MEASURED && LEASED && SERVING ->
 		confirm(reply & ~STALE, target);
-		IF(n >= record[settled].k || no_barrier, CHECK(linearizable, reply < STALE); stage = 0; reply = 0; target = 0) }
+		IF(n >= record[settled].k || no_barrier, CHECK(linearizable, reply < STALE); dropReply()) }
+
+	/* A command that was sent under a lease can be executed and confirmed after the next election. */
+	:: d_step { holds && stage == MEASURED && SERVING -> count(target); IF(n >= record[settled].k, pass(target)) }
+	:: d_step { stage == PASSED && LEASED -> release(reply & ~STALE); CHECK(linearizable, reply < STALE); dropReply() }
+
+	/* A probe reads the master's offset and the acknowledgements in one INFO. */
+	:: d_step { probes && stage == ARRIVED && SERVING ->
+		count(OFFSET(ROUTE));
+		if
+		:: n >= record[settled].k || OFFSET(ROUTE) < probeLimit || no_probe_offset && probeLimit > 0 ->
+			IF(goal == 12, marked = n < record[settled].k);
+			printf("probe: "); pass(OFFSET(ROUTE))
+		:: else
+		fi }
 
 	:: d_step { no_read_barrier && LEASED && SERVING -> release(DATA(ROUTE)) }
 	od
@@ -335,10 +416,11 @@ inline promote(s, late) {
 	:: d_step { LEADS && A.phase == SELECTING && HAS(BASE.members, s) && !MASTER(s) && delayed < delays -> \
 		assess(A.base, s); IF(COMPLETE, promote(s, true)) }
 
-/* SY-8. Replicas in sync may join or rejoin, any replica may leave, and k may change. */
+/* SY-8, SY-15. Replicas in sync may join or rejoin, any replica may leave, and k may change. */
+#define MAY_JOIN(s) (STREAMS(s, BASE.master) && (!server[s].rewriting || no_rewrite_wait) && (!OLDER(s, BASE.master) || no_version_join))
 #define MAYBE_CHANGE(s) \
 	if \
-	:: s != BASE.master && STREAMS(s, BASE.master) && !HAS(BASE.running, s) -> joining = joining | BIT(s) \
+	:: s != BASE.master && MAY_JOIN(s) && !HAS(BASE.running, s) -> joining = joining | BIT(s) \
 	:: s != BASE.master && HAS(BASE.members, s) && leaving == 0 -> leaving = BIT(s) \
 	:: skip \
 	fi
@@ -354,10 +436,22 @@ inline change(newK) {
 		setRecord(me, newK, BASE.master, server[BASE.master].id, (BASE.members | joining) & ~leaving, set, 0, 0);
 		IF(record[me].id == BASE.id, record[me].inheritedID = BASE.inheritedID; record[me].inherited = BASE.inherited);
 		printf("leader %d creates a record with k = %d and the members %d (a bit set)\n", me, newK, record[me].members);
+		IF(goal == 7 && HAS(joining, 1), marked = true);
 		clearAttempt(me)
 	:: else
 	fi;
 	joining = 0; leaving = 0
+}
+
+/* The proxy keeps its reply if record e keeps the master and its replication ID, but discards every confirmation. */
+inline follow(e) {
+	if
+	:: holds && stage != 0 && (record[e].master == ROUTE && record[e].id == record[settled].id || no_lineage) ->
+		IF(!no_follow, stage = ARRIVED; target = 0);
+		IF(goal == 11 && record[e].members != record[settled].members, marked = true)
+	:: else -> dropReply()
+	fi;
+	IF(!no_probe_record || record[e].id != record[settled].id, probeLimit = 0)
 }
 
 inline checkAvailable() {
@@ -417,7 +511,8 @@ end:	do
 
 	/* The record reaches a majority. Older attempts and records cannot matter any more. */
 	:: d_step { me == epoch && settled < me && record[me].k > 0 ->
-		settled = me; stage = 0; reply = 0; target = 0;
+		follow(me);
+		settled = me;
 		printf("record %d is settled\n", me);
 		for (i : 0 .. EPOCHS - 1) {
 			IF(i < me || attempt[i].phase != IDLE, clearAttempt(i));
@@ -437,18 +532,23 @@ init {
 		LOAD(servers); LOAD(members); LOAD(k); LOAD(writes); LOAD(elections);
 		LOAD(restarts); LOAD(flushes); LOAD(renewals); LOAD(delays);
 		LOAD(changes); LOAD(stepwise); LOAD(overlap); LOAD(fsync_always); LOAD(as_master);
+		LOAD(rewrites); LOAD(older); LOAD(twin); LOAD(holds); LOAD(probes);
 		LOAD(check_durable); LOAD(check_available); LOAD(goal);
 		LOAD(no_barrier); LOAD(no_read_barrier); LOAD(no_barrier_order); LOAD(no_barrier_id); LOAD(no_member_check);
 		LOAD(no_freeze); LOAD(no_known_record); LOAD(no_fresh_info); LOAD(no_quorum); LOAD(no_required); LOAD(no_inherited_offset);
 		LOAD(no_run_id); LOAD(no_discard_check); LOAD(no_history_check); LOAD(no_second_id_limit); LOAD(no_inherited_id);
 		LOAD(no_verify); LOAD(no_whole_snapshot); LOAD(no_cover); LOAD(no_intact); LOAD(no_fsync_check);
 		LOAD(no_confirm); LOAD(no_own_confirm); LOAD(no_client_kill); LOAD(no_delay_bound); LOAD(no_replica_start);
+		LOAD(no_rewrite_wait); LOAD(no_prompt_leave); LOAD(no_version_join); LOAD(no_version_lease); LOAD(no_upgrade_resync);
+		LOAD(no_snapshot_source);
+		LOAD(no_lowest_offset); LOAD(no_member_listed); LOAD(no_follow); LOAD(no_lineage); LOAD(no_probe_offset); LOAD(no_probe_record);
 		assert(k > 0 && k < members && members <= servers && servers <= SERVERS && writes <= 2 && elections < EPOCHS);
+		assert((!twin || twin >= members && twin < servers && !changes) && (!holds || stepwise) && (!probes || holds));
 
 		setRecord(0, k, 0, 1, BIT(members) - 1, BIT(members) - 1, 0, 0);
 		for (s : 0 .. SERVERS - 1) {
 			if
-			:: s < servers -> server[s].id = 1; run redis(s)
+			:: s < servers -> server[s].id = 1; server[s].old = HAS(older, s); run redis(s)
 			:: else -> server[s].follows = NONE
 			fi
 		}

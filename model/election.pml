@@ -8,6 +8,8 @@
  *   fenced    A Sentinel repoints a replica only on a connection that is older than any later
  *             leader's election.
  *   enforced  Once the mode is reported as active, no proxy replies asynchronously.
+ *   expiring  Once the mode is reported as active, a proxy gets no newer evidence that it is off.
+ *             Its reads without a lease therefore end with the evidence that it has.
  *
  * A record is represented by its epoch. Messages can be lost, delayed and reordered, so any
  * Sentinel can learn any announced epoch or record at any time, or never.
@@ -24,13 +26,15 @@ hidden byte elections;
 hidden byte activation;   /* the mode is off in epoch 0, and there is an old proxy */
 hidden byte old_sentinel; /* Sentinel 2 does not support the mode */
 hidden byte repointing;   /* model SY-13 instead of the proxy */
+hidden byte witness;      /* model SY-17 instead of the leases */
 hidden byte goal;
 
 /* Each switch removes one rule or assumption. */
 hidden byte no_vote_wait, no_lease_stop, no_candidate_record, no_current_record, no_lease_record;
 hidden byte no_holder_check, no_async_drain, no_vote_check, no_state_file, no_clock_bound;
+hidden byte no_disconnect, no_older_connection, no_report_quorum, no_voter_reports;
 
-hidden byte frozen, informed, fenced, enforced, unreached, i, set;
+hidden byte frozen, informed, fenced, enforced, expiring, unreached, i, set;
 
 byte voted[SENTINELS], config[SENTINELS], record[SENTINELS];
 byte leased, leasedAsync; /* Sentinels with an outstanding lease to the proxy and to the old proxy */
@@ -48,9 +52,14 @@ bool reported;
 byte asking = NONE, confirmations; /* the record that a Sentinel wants confirmed, and by whom it is */
 bool openedLate;                   /* it opened its connection after a later election */
 
+byte disconnected;   /* the epochs whose leader has closed the master's client connections */
+byte reportedOff;    /* the Sentinels that have reported the mode off since the proxy connected to the master */
+bool queriedLate;    /* the proxy requested the first of those reports while the mode was active */
+bool predatesReport; /* the connection is open, and enough such reports have followed it */
+
 #define OLD(s) (old_sentinel && (s) == 2)
 #define ON(s) (!OLD(s) && (!activation || record[s] > 0))
-#define MAY_LEASE(s) (voted[s] <= config[s] || no_lease_stop)
+#define MAY_LEASE(s) (!witness && (voted[s] <= config[s] || no_lease_stop))
 #define LEASES_OVER(s) (!HAS(leased | leasedAsync, s) || no_vote_wait)
 
 inline checkLeaders() {
@@ -79,8 +88,16 @@ inline use(epoch) {
 	d_step { HAS(announced, e) && config[me] < e -> config[me] = e; printf("Sentinel %d learns epoch %d\n", me, e) } \
 	:: d_step { HAS(announced, e) && record[me] < e && !OLD(me) -> record[me] = e; printf("Sentinel %d adopts record %d\n", me, e) }
 
+/* SY-17. A leader without a record closes the master's client connections first. The proxy reconnects. */
+#define MUST_DISCONNECT(e) (witness && known[e] == 0 && !HAS(disconnected, e) && !no_disconnect)
+#define DISCONNECT(e) d_step { \
+	HAS(won, e) && candidate[e] == me && MUST_DISCONNECT(e) -> \
+	disconnected = disconnected | BIT(e); \
+	reportedOff = 0; queriedLate = false; predatesReport = predatesReport && no_older_connection; \
+	printf("Sentinel %d closes the master's client connections, and the proxy reconnects\n", me) }
+
 #define ANNOUNCE(e) d_step { \
-	HAS(won & ~announced, e) && candidate[e] == me -> \
+	HAS(won & ~announced, e) && candidate[e] == me && !MUST_DISCONNECT(e) -> \
 	announced = announced | BIT(e); candidate[e] = (OLD(me) -> me : 0); \
 	printf("Sentinel %d creates record %d\n", me, e) }
 
@@ -91,6 +108,7 @@ end:	do
 		candidate[started] = me; known[started] = record[me]; votes[started] = BIT(me); voted[me] = started;
 		printf("Sentinel %d starts election %d with record %d\n", me, started, record[me]) }
 	:: VOTE(1) :: VOTE(2) :: VOTE(3)
+	:: DISCONNECT(1) :: DISCONNECT(2) :: DISCONNECT(3)
 	:: ANNOUNCE(1) :: ANNOUNCE(2) :: ANNOUNCE(3)
 	:: LEARN(1) :: LEARN(2) :: LEARN(3)
 
@@ -122,6 +140,18 @@ end:	do
 		:: else
 		fi }
 
+	/* SY-17. Assumption: a Sentinel that has voted to turn the mode on no longer reports it off. */
+	:: d_step { witness && !ON(me) && (voted[me] == 0 || no_voter_reports) ->
+		IF(reportedOff == 0, queriedLate = reported);
+		reportedOff = reportedOff | BIT(me);
+		printf("Sentinel %d reports the mode off\n", me);
+		if
+		:: MAJORITY(reportedOff) || no_report_quorum ->
+			CHECK(expiring, !queriedLate);
+			predatesReport = true; reportedOff = 0
+		:: else
+		fi }
+
 	/* A restart that keeps the state file changes nothing, because votes then wait for a lease time (P-25). */
 	:: d_step { no_state_file ->
 		voted[me] = 0; config[me] = 0; record[me] = 0; printf("Sentinel %d loses its state file\n", me) }
@@ -137,6 +167,11 @@ end:	do
 	:: LEASE_QUORUM(0, 1) :: LEASE_QUORUM(0, 2) :: LEASE_QUORUM(1, 2)
 	:: d_step { MAJORITY(leasedAsync) -> printf("the old proxy releases a reply\n"); CHECK(enforced, !reported) }
 
+	:: d_step { predatesReport ->
+		printf("the master responds on the proxy's connection\n");
+		CHECK(expiring, !reported);
+		CHECK(unreached, !(goal == 3 && elected > 0)) }
+
 	/* SY-14. */
 	:: d_step { activation && !reported ->
 		set = 0;
@@ -149,9 +184,10 @@ end:	do
 
 init {
 	atomic {
-		LOAD(elections); LOAD(activation); LOAD(old_sentinel); LOAD(repointing); LOAD(goal);
+		LOAD(elections); LOAD(activation); LOAD(old_sentinel); LOAD(repointing); LOAD(witness); LOAD(goal);
 		LOAD(no_vote_wait); LOAD(no_lease_stop); LOAD(no_candidate_record); LOAD(no_current_record); LOAD(no_lease_record);
 		LOAD(no_holder_check); LOAD(no_async_drain); LOAD(no_vote_check); LOAD(no_state_file); LOAD(no_clock_bound);
+		LOAD(no_disconnect); LOAD(no_older_connection); LOAD(no_report_quorum); LOAD(no_voter_reports);
 		run sentinel(0); run sentinel(1); run sentinel(2); run proxies()
 	}
 }

@@ -27,6 +27,7 @@ func shimBed(t *testing.T) (dir string, env []string) {
 	for _, path := range []string{"ours/gosentinel", "theirs/redis-server", "theirs/valkey-server", "beside/redis-server.redis"} {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, path)), 0o755))
 		text := "#!/bin/sh\nprintf '%s' \"" + path + " $$\"\nfor a in \"$@\"; do printf ' [%s]' \"$a\"; done\n"
+		text += "printf '%s' \"${GOSENTINEL_PRODUCT:+ as $GOSENTINEL_PRODUCT}\"\n"
 		require.NoError(t, os.WriteFile(filepath.Join(dir, path), []byte(text), 0o755))
 	}
 	path := []string{"PATH=" + dir + "/shim", dir + "/copy", dir + "/theirs", dir + "/ours", os.Getenv("PATH")}
@@ -50,7 +51,7 @@ func TestShim(t *testing.T) {
 		{"--sentinel first", []string{"redis-server", "--sentinel", "/s.conf"}, "ours/gosentinel [--sentinel] [/s.conf]"},
 		{"options behind", []string{"redis-server", "/s.conf", "--sentinel", "--port", "26380", "--requirepass", "a b"}, "ours/gosentinel [/s.conf] [--sentinel] [--port] [26380] [--requirepass] [a b]"},
 		{"by the name of a Sentinel", []string{"redis-sentinel", "/s.conf"}, "ours/gosentinel [/s.conf]"},
-		{"Valkey's name", []string{"valkey-server", "/s.conf", "--sentinel"}, "ours/gosentinel [/s.conf] [--sentinel]"},
+		{"Valkey's name", []string{"valkey-server", "/s.conf", "--sentinel"}, "ours/gosentinel [/s.conf] [--sentinel] as valkey"},
 
 		{"a server", []string{"redis-server", "/r.conf", "--save", "", "--requirepass", "a * b"}, "theirs/redis-server [/r.conf] [--save] [] [--requirepass] [a * b]"},
 		{"a server of Valkey", []string{"valkey-server"}, "theirs/valkey-server"},

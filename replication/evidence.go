@@ -17,6 +17,7 @@ const (
 	OtherHistory          // its replication ID is not one of the master's
 	Outdated              // it stopped replicating while the master was still running
 	Unverified            // it restarted, and nothing is known to compare it with
+	Unproven              // its snapshot may be older than the master's last writes
 )
 
 // String gives the reason for rejecting a replica, or "" for HasData.
@@ -29,6 +30,7 @@ func (e Evidence) String() string {
 		OtherHistory: "its replication ID is not the master's, so nothing shows that it has the master's data",
 		Outdated:     "it has an old copy of the data: it missed writes and has not synchronised since",
 		Unverified:   "it has not synchronised since it started, and this Sentinel has never reached the master to compare their data",
+		Unproven:     "it restarted from a snapshot that may lack the master's last writes",
 	}[e]
 }
 

@@ -80,6 +80,20 @@ type Info struct {
 	GoodReplicas int    // … and has these
 	Zone         string // availability_zone, of Valkey only
 
+	Uptime time.Duration // rounded up to a whole second; 0 if it is not reported
+	// Persists says that it has an append-only file, or has saved a snapshot since it started.
+	// Redis 6.2 does not report the latter.
+	Persists bool
+	// Unwritten says that no command has changed its data since it started.
+	Unwritten bool
+	// LoadedNoKeys says that it has no append-only file and has loaded no key from a snapshot.
+	// Redis 6.2 does not report that.
+	LoadedNoKeys bool
+	// RewritingAOF says that a rewrite of its append-only file is running or scheduled. After a full
+	// sync, the file on disk holds the previous data until that rewrite ends.
+	RewritingAOF bool
+	Version      Version
+
 	// Own is gosentinel_version, which only gosentinel reports.
 	//
 	// Deprecated: Read gosentinel_version from the reply of the Sentinel.
@@ -108,6 +122,8 @@ func ParseInfo(text []byte) Info {
 func (in *Info) Read(text string) {
 	old := *in
 	*in = Info{Priority: defaultPriority, Announced: true, Replicas: old.Replicas[:0]}
+	var unchanged, savesKnown, appendOnly bool
+	var redisVersion, valkeyVersion string
 	for len(text) > 0 {
 		var line string
 		if i := strings.IndexByte(text, '\n'); i >= 0 {
@@ -130,7 +146,20 @@ func (in *Info) Read(text string) {
 			}
 		case 'l':
 			in.Loading = in.Loading || strings.HasPrefix(line, "loading:1")
+		case 'u':
+			seconds, ok := strings.CutPrefix(line, "uptime_in_seconds:")
+			if ok {
+				in.Uptime = time.Duration(clamp(number(strings.TrimSuffix(seconds, "\r")), 0, maxSeconds)+1) * time.Second
+			}
+		case 'v':
+			version, ok := strings.CutPrefix(line, "valkey_version:")
+			if ok {
+				valkeyVersion = version
+			}
 		case 'a':
+			rewriting := strings.HasPrefix(line, "aof_rewrite_in_progress:1") || strings.HasPrefix(line, "aof_rewrite_scheduled:1")
+			in.RewritingAOF = in.RewritingAOF || rewriting
+			appendOnly = appendOnly || strings.HasPrefix(line, "aof_enabled:1")
 			if size, ok := strings.CutPrefix(line, "aof_current_size:"); ok {
 				in.AOFSize = number(strings.TrimSuffix(size, "\r"))
 			}
@@ -144,9 +173,20 @@ func (in *Info) Read(text string) {
 		case 'r', 'm', 's':
 			if key, value, ok := strings.Cut(strings.TrimSuffix(line, "\r"), ":"); ok {
 				in.read(key, value, &old)
+				if key == "redis_version" {
+					redisVersion = value
+				}
+				unchanged = unchanged || key == "rdb_changes_since_last_save" && value == "0"
+				savesKnown = savesKnown || key == "rdb_saves" || key == "rdb_last_bgsave_time_sec" && value == "-1"
 			}
 		}
 	}
+	in.Version = parseVersion(redisVersion, valkeyVersion)
+	in.RewritingAOF = in.RewritingAOF && appendOnly
+	in.Persists = in.Persists || appendOnly
+	// A snapshot resets the count of changes.
+	in.Unwritten = unchanged && savesKnown && !in.Persists
+	in.LoadedNoKeys = in.LoadedNoKeys && !appendOnly && !in.Loading
 }
 
 // maxText is how long a text of a reply may be, in bytes: a host name, or a
@@ -164,6 +204,10 @@ func (in *Info) read(key, value string, old *Info) {
 		}
 	case "redis_mode", "server_mode": // the second is Valkey's
 		in.Cluster = value == "cluster"
+	case "rdb_saves":
+		in.Persists = in.Persists || number(value) > 0
+	case "rdb_last_load_keys_loaded":
+		in.LoadedNoKeys = value == "0"
 	case "role":
 		switch value {
 		case "master":
@@ -278,16 +322,22 @@ func reported(value string) (Reported, bool) {
 }
 
 // Acknowledged yields each replica that a master's INFO lists, with the offset that it has acknowledged.
-func Acknowledged(text string) iter.Seq2[Reported, int64] {
+func Acknowledged(text string) iter.Seq2[Reported, int64] { return listedWith(text, ",offset=") }
+
+// SecondsSinceAck yields each replica that a master's INFO lists, with the age of its last acknowledgement.
+func SecondsSinceAck(text string) iter.Seq2[Reported, int64] { return listedWith(text, ",lag=") }
+
+func listedWith(text, field string) iter.Seq2[Reported, int64] {
 	return func(yield func(Reported, int64) bool) {
 		for line := range strings.Lines(text) {
 			key, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ":")
 			if len(key) <= 5 || key[:5] != "slave" || !isDigits(key[5:]) {
 				continue
 			}
-			_, offset, _ := strings.Cut(value, ",offset=")
-			offset, _, _ = strings.Cut(offset, ",")
-			if r, ok := reported(value); ok && !yield(r, number(offset)) {
+			_, digits, _ := strings.Cut(value, field)
+			digits, _, _ = strings.Cut(digits, ",")
+			r, ok := reported(value)
+			if ok && !yield(r, number(digits)) {
 				return
 			}
 		}

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -22,14 +23,46 @@ func Follow(rename Rename, host string, port int) [][]string {
 // Rule: B-713.
 func Promote(rename Rename) [][]string { return slaveof(rename, "NO", "ONE") }
 
+// Resync is Follow for a replica that must not continue with a partial sync. SLAVEOF NO ONE gives
+// it a replication ID that the master does not know.
+//
+// Rule: SY-15.
+func Resync(rename Rename, host string, port int) [][]string {
+	return slices.Insert(Follow(rename, host, port), 1, []string{rename("SLAVEOF"), "NO", "ONE"})
+}
+
+// detachedHost, with port 0, is the master of a server that Detach has detached.
+const detachedHost = "127.0.0.1"
+
+// Detach is the command that stops a server's replication without making it a master or changing
+// its data. No process can listen on port 0.
+//
+// Rule: D-14.
+func Detach(rename Rename) []string { return []string{rename("SLAVEOF"), detachedHost, "0"} }
+
+// Detached reports whether a server has executed the command of Detach.
+func (in *Info) Detached() bool {
+	return in.Role == Replica && in.MasterPort == 0 && in.MasterHost == detachedHost
+}
+
 func slaveof(rename Rename, host, port string) [][]string {
-	return [][]string{
+	cmds := [][]string{
 		{rename("MULTI")},
 		{rename("SLAVEOF"), host, port},
 		{rename("CONFIG"), "REWRITE"},
+	}
+	cmds = append(cmds, DisconnectClients(rename)...)
+	return append(cmds, []string{rename("EXEC")})
+}
+
+// DisconnectClients returns the commands that close all connections of a server, except its
+// replication links and the caller's connection.
+//
+// Rule: B-713, B-734.
+func DisconnectClients(rename Rename) [][]string {
+	return [][]string{
 		{rename("CLIENT"), "KILL", "TYPE", "normal"},
 		{rename("CLIENT"), "KILL", "TYPE", "pubsub"},
-		{rename("EXEC")},
 	}
 }
 

@@ -19,6 +19,7 @@ type Candidate struct {
 	SinceOK      time.Duration // age of the last acceptable PING reply
 	Priority     int
 	InfoAge      time.Duration
+	NoInfo       bool          // there was no INFO reply, so InfoAge is not the age of one
 	LinkDown     time.Duration // its link to the master, as it reports
 	Offset       int64         // replication offset, bytes
 	RunID        string        // "" = unknown
@@ -79,6 +80,8 @@ func Reject(c Candidate, l Limits) string {
 		return fmt.Sprintf("no valid PING reply for %d ms", c.SinceOK.Milliseconds())
 	case c.Priority == 0:
 		return "priority 0"
+	case c.InfoAge > l.MaxInfoAge && c.NoInfo:
+		return "it has not replied to INFO"
 	case c.InfoAge > l.MaxInfoAge:
 		return fmt.Sprintf("its last INFO reply is %d ms old", c.InfoAge.Milliseconds())
 	case c.LinkDown > l.MaxLinkDown:

@@ -48,7 +48,7 @@ func TestParseInfo(t *testing.T) {
 	require.Equal(t, Info{
 		RunID: "0123456789abcdef0123456789abcdef01234567", Role: Replica,
 		MasterHost: "10.0.0.1", MasterPort: 6379, LinkDown: 7 * time.Second,
-		Priority: 50, Offset: 1234, ReplID: "aa", ReplID2: "bb",
+		Priority: 50, Offset: 1234, ReplID: "aa", ReplID2: "bb", Version: Version{Major: 7},
 	}, ParseInfo([]byte(replicaInfo)))
 
 	require.Equal(t, Info{Role: Master, Priority: 100, Announced: true, Replicas: []Reported{
@@ -75,32 +75,36 @@ func TestParseInfoOfServers(t *testing.T) {
 	for name, want := range map[string]Info{
 		"waiting": {
 			RunID: "30c70287ee26532bd75d4a3ea1c105392140c439", Role: Master, Priority: 100, Announced: true, ReplID: id, ReplID2: NoReplID,
-			MasterOffset: 50, SecondOffset: -1, Keys: 1002, Failover: WaitingForSync, MinReplicas: true, GoodReplicas: 1,
-			Replicas: []Reported{{here, 17401, true}, {here, 17402, false}},
+			MasterOffset: 50, SecondOffset: -1, Keys: 1002, Failover: WaitingForSync, MinReplicas: true, GoodReplicas: 1, Uptime: 6 * time.Second,
+			Replicas: []Reported{{here, 17401, true}, {here, 17402, false}}, LoadedNoKeys: true,
 		},
 		"in-progress": {
 			RunID: "30c70287ee26532bd75d4a3ea1c105392140c439", Role: Replica, Priority: 100, Announced: true, ReplID: id, ReplID2: NoReplID,
 			MasterHost: here, MasterPort: 17401, LinkDown: -time.Second, LastIO: -time.Second, Offset: 50,
-			MasterOffset: 50, SecondOffset: -1, Keys: 1002, Failover: FailoverInProgress, MinReplicas: true, GoodReplicas: 2,
-			Replicas: []Reported{{here, 17401, true}, {here, 17402, true}},
+			MasterOffset: 50, SecondOffset: -1, Keys: 1002, Failover: FailoverInProgress, MinReplicas: true, GoodReplicas: 2, Uptime: 10 * time.Second,
+			Replicas: []Reported{{here, 17401, true}, {here, 17402, true}}, LoadedNoKeys: true,
 		},
 		"replica": {
 			RunID: "3897734977d2b77633072fe09811f32fb5bf61d3", Role: Replica, Priority: 100, Announced: true, ReplID: id, ReplID2: NoReplID,
 			MasterHost: here, MasterPort: 17400, LinkUp: true, LastIO: 4 * time.Second, Offset: 50,
-			MasterOffset: 50, SecondOffset: -1, Keys: 1002, Failover: NoFailover, MinReplicas: true,
+			MasterOffset: 50, SecondOffset: -1, Keys: 1002, Failover: NoFailover, MinReplicas: true, Uptime: 9 * time.Second,
 		},
 		"loading": { // a master that reads its snapshot of 1002 keys
 			RunID: "7699e678366781400ba1d29e53c06b337a5a65bc", Role: Master, Priority: 100, Announced: true,
 			ReplID: "015803ef90f30361dddf06e747b34f283e212df7", ReplID2: NoReplID, SecondOffset: -1, Loading: true, Keys: 47, Failover: NoFailover,
+			Uptime: time.Second, Unwritten: true,
 		},
 		"restored": { // and one that has read it
 			RunID: "6b95ba5b7d708a149cc07c1e0dde61c8d64ce0f7", Role: Master, Priority: 100, Announced: true,
 			ReplID: "9687d0fe85d95a9fbc13c90c7633dfea91e90204", ReplID2: "303dc1c29fa942306c81939083d0d0447feb45ee",
-			MasterOffset: 50, SecondOffset: 51, Keys: 1, Failover: NoFailover,
+			MasterOffset: 50, SecondOffset: 51, Keys: 1, Failover: NoFailover, Uptime: time.Second, Unwritten: true,
 		},
 	} {
+		want.Version = Version{Major: 7}
 		t.Run(name, func(t *testing.T) { require.Equal(t, want, ParseInfo([]byte(serverInfo(t, name)))) })
 	}
+	valkey := ParseInfo([]byte("redis_version:7.2.4\r\nvalkey_version:9.1.0\r\n"))
+	require.Equal(t, Version{Valkey: true, Major: 9, Minor: 1}, valkey.Version)
 	require.Equal(t, "eu-1a", ParseInfo([]byte("availability_zone:eu-1a\r\n")).Zone)
 	require.Equal(t, WaitingForSync, ParseInfo([]byte("master_failover_state:something-new\r\n")).Failover)
 	require.EqualValues(t, math.MaxInt64, ParseInfo([]byte(strings.Repeat("db0:keys=9223372036854775807,expires=0\r\n", 2))).Keys)

@@ -33,7 +33,7 @@ type Loss struct {
 // CompareRestarted compares a restarted master with a replica that still holds
 // the replication ID of the master's previous process.
 //
-// Rule: G-40.
+// Deprecated: The Sentinel no longer uses this comparison; docs/spec/best-copy.md has its rules.
 func CompareRestarted(before Process, master, replica *Info, replicaName string) Loss {
 	if master.ReplID2 == before.ReplID {
 		// The offset at which the new history starts does not move when clients write.

@@ -105,6 +105,9 @@ type (
 	// input: real time that Mono does not count. It comes before all that has
 	// come since.
 	Slept struct{ For time.Duration }
+	// Stopping says that the process is about to exit. The caller should continue to deliver
+	// inputs for a moment while Reattaching reports true.
+	Stopping struct{}
 )
 
 func (Tick) isInput()       {}
@@ -118,6 +121,7 @@ func (Persisted) isInput()  {}
 func (ScriptUp) isInput()   {}
 func (ScriptDone) isInput() {}
 func (Slept) isInput()      {}
+func (Stopping) isInput()   {}
 
 // Action is anything that a Sentinel can ask of the world. The set is sealed.
 type Action interface{ isAction() }

@@ -44,7 +44,7 @@ type redisCluster struct {
 	noAnswer      string // why no seed has told of it; "" = somebody has
 
 	called   LinkID // the connection to a seed; 0 = there is none
-	calledIs replication.Addr
+	calledIs hostAddr
 	calledAt time.Duration
 	nextSeed int
 	wokenAt  time.Duration
@@ -103,10 +103,10 @@ type shard struct {
 	// passed is the config epoch under which its slots were known to be owned when we last took another
 	// master for it. Who says later that it owns them under no higher one has not heard of the switch.
 	passed uint64
-	told   replication.Addr // the node that we have last told to take over without a vote, …
-	toldAt time.Duration    // … and when; it may have done so though it does not answer
-	held   bool             // there was something to wait for when it was last judged
-	freeAt time.Duration    // when that was over
+	told   hostAddr      // the node that we have last told to take over without a vote, …
+	toldAt time.Duration // … and when; it may have done so though it does not answer
+	held   bool          // there was something to wait for when it was last judged
+	freeAt time.Duration // when that was over
 
 	importedAt time.Duration // when a replica last reported newly imported keys; never
 	holdLogged bool          // the current hold has been logged
@@ -126,7 +126,7 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 	rc := &redisCluster{name: name, seeds: seeds, members: map[nodeAddr]*member{}, viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never}
 	rc.tending = tending{calmSince: never, movedAt: never}
 	rc.proto.options = options
-	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
+	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, hostAddr{Host: seeds[0].Host, Port: seeds[0].Port})
 	rc.proto.name = name
 	rc.proto.derive()
 	c.clusters = append(c.clusters, rc)
@@ -177,7 +177,7 @@ func (rc *redisCluster) shardOptions() conf.Options {
 
 // member is what the node at an address has said. It is a copy: any number may look at a
 // core at once, and none of them may change it.
-func (rc *redisCluster) member(a replication.Addr) member {
+func (rc *redisCluster) member(a hostAddr) member {
 	if x := rc.members[nodeAddr{a.IP, a.Port}]; x != nil {
 		return *x
 	}
@@ -185,7 +185,7 @@ func (rc *redisCluster) member(a replication.Addr) member {
 }
 
 // memberToChange is the same for who has news of that node.
-func (rc *redisCluster) memberToChange(a replication.Addr) *member {
+func (rc *redisCluster) memberToChange(a hostAddr) *member {
 	key := nodeAddr{a.IP, a.Port}
 	x := rc.members[key]
 	if x == nil {
@@ -262,11 +262,13 @@ func (c *Core) callSeed(rc *redisCluster) {
 		return
 	}
 	seed := rc.seeds[rc.nextSeed%len(rc.seeds)]
+	round := rc.nextSeed / len(rc.seeds)
 	rc.nextSeed++
 	at, ok := c.address(seed.Host, seed.Port)
 	if !ok || at.IP == "" {
 		return // its name is being looked up
 	}
+	at = c.names.rotate(at, round)
 	c.renewLookup(seed.Host)
 	rc.called, rc.calledIs, rc.calledAt = c.callAside(&rc.proto.instance, at, "-cmd", Dial{Timeout: seedPatience}), at, now
 	c.calls[rc.called] = rc
@@ -287,7 +289,7 @@ func (c *Core) callFailed(rc *redisCluster, why string) {
 }
 
 // cannotUse tells why nothing is known from a node.
-func (c *Core) cannotUse(rc *redisCluster, at replication.Addr, why string) {
+func (c *Core) cannotUse(rc *redisCluster, at hostAddr, why string) {
 	who := c.replicaName(at)
 	if rc.view == nil {
 		rc.noAnswer = who + ": " + why
@@ -423,7 +425,7 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 	if i != nil {
 		at = i.addr
 	}
-	cluster.Locate(nodes, at)
+	cluster.Locate(nodes, at.public())
 	why := ""
 	switch {
 	case v.Kind == resp.Error:

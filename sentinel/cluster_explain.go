@@ -77,8 +77,13 @@ func (e explainer) cluster() []Reason {
 		if s.Master == cluster.Dead {
 			how = "refuses connections, so its process has stopped"
 		}
+		lastReply := "last reply: " + e.ago(s.HeardAt)
+		shard := c.byName[s.Name]
+		if shard != nil && shard.link.neverReplied() {
+			lastReply = "no valid reply since monitoring began"
+		}
 		if len(r.Sub) < reasonsTold {
-			r.Sub = append(r.Sub, Reason{Code: "shard", OK: Bad, Text: s.Name + " " + how + "; last reply: " + e.ago(s.HeardAt)})
+			r.Sub = append(r.Sub, Reason{Code: "shard", OK: Bad, Text: s.Name + " " + how + "; " + lastReply})
 		}
 	}
 	need := len(o.Shards)/2 + 1

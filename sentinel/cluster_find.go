@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/plural"
+	"gosentinel/internal/syntax"
 	"gosentinel/replication"
 )
 
@@ -17,7 +18,7 @@ import (
 func (c *Core) findShard(m *master, add addFinding) {
 	rc, i := m.shard.of, &m.instance
 	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.decider(rc).Timeout()+15*time.Second {
-		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run SENTINEL FAILOVER %s", lasts/time.Second, c.decide(m).Because, m.name)
+		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run SENTINEL FAILOVER %s", lasts/time.Second, c.decide(m).Because, syntax.RedisWord(m.name))
 	}
 	if len(m.replicas) == 0 {
 		add(findingNoReplica, i, "the shard has no replica, so its slots are unavailable if the master fails. Add one with redis-cli --cluster add-node ... --cluster-slave")
@@ -62,7 +63,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	}
 	for _, at := range rc.refusingMasters() {
 		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor {
-			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run redis-cli --cluster check %s to compare its view with the others", (c.now.Mono-since)/time.Second, c.replicaName(at.addr))
+			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run redis-cli --cluster check %s to compare its view with the others", (c.now.Mono-since)/time.Second, syntax.ShellWord(c.replicaName(at.addr)))
 		}
 	}
 	c.findLosses(rc, add)
@@ -106,5 +107,5 @@ func (c *Core) findUnknown(rc *redisCluster, add addFinding) {
 	for k, seed := range rc.seeds {
 		seeds[k] = replication.Join(seed.Host, seed.Port)
 	}
-	add(findingClusterUnknown, &rc.proto.instance, "the cluster is not being monitored: %s. Check that %s is reachable, and set auth-user and auth-pass with SENTINEL SET %s", why, strings.Join(seeds, " or "), rc.name)
+	add(findingClusterUnknown, &rc.proto.instance, "the cluster is not being monitored: %s. Check that %s is reachable, and set auth-user and auth-pass with SENTINEL SET %s", why, strings.Join(seeds, " or "), syntax.RedisWord(rc.name))
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/bestcopy"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
 )
@@ -177,14 +178,17 @@ func (c *Core) slotMismatch(m *master) string {
 //
 // Rule: CL-43.
 func (c *Core) staleReplicas(m *master) string {
-	l, why := c.limits(m), ""
-	l.ByHand = false
-	for _, r := range m.replicas {
+	d, why := c.automaticDecision(m), ""
+	if d.Action == bestcopy.Promote && m.options.WaitForBestCopy.Set {
+		return ""
+	}
+	l := d.Limits
+	for k, r := range m.replicas {
 		if r.sdown || r.role != replication.Replica || m.shard.refuses(r) {
 			continue
 		}
 		// Other reasons to reject a replica, such as its priority, say nothing about its data.
-		x := c.candidate(r)
+		x := d.replicas()[k].Candidate
 		if x.Evidence == replication.Unreported {
 			continue // see unpolled
 		}
@@ -255,8 +259,8 @@ func (c *Core) unpolled(rc *redisCluster, down []*master) string {
 	for _, m := range rc.shards {
 		at := m.addr
 		// The shard has a new master that this Sentinel has not followed yet.
-		if owner := rc.view.Node(m.shard.owner); owner != nil && (m.sdown || m.role == replication.Replica) && m.findReplica(owner.Addr) != nil {
-			at = owner.Addr
+		if owner := rc.view.Node(m.shard.owner); owner != nil && (m.sdown || m.role == replication.Replica) && m.findReplica(hostAddrOf(owner.Addr)) != nil {
+			at = hostAddrOf(owner.Addr)
 		}
 		if rc.member(at).selfAt <= since && (!m.sdown || c.successor(m) != nil) {
 			return c.replicaName(at)

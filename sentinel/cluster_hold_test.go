@@ -106,8 +106,8 @@ func TestSelectionWaitsForNodeWithMoreData(t *testing.T) {
 	rc.memberToChange(m.replicas[0].addr).toldAt = now
 	m.sdown, m.sdownSince = true, now-time.Second
 	m.failover = failover{state: stateSelectSlave, stateSince: now - time.Second, electedAt: now - time.Second}
-	require.Equal(t, m.replicas[0], r.c.bestReplica(m, r.c.limits(m)))
-	require.NotPanics(t, func() { r.c.selectReplica(m) })
+	require.Equal(t, m.replicas[0], r.c.decision(m).replica())
+	require.NotPanics(t, func() { r.c.selectServer(m) })
 	require.Equal(t, stateSelectSlave, m.failover.state)
 }
 
@@ -118,7 +118,7 @@ func TestEpochIsRaisedOnlyAfterTakeoverIsKnown(t *testing.T) {
 	r := clusterOf(t)
 	rc := r.c.clusters[0]
 	r.hears(nodesText(4, 4))
-	rc.raising.taken = []replication.Addr{r.c.byName["drx/0"].replicas[0].addr}
+	rc.raising.taken = []hostAddr{r.c.byName["drx/0"].replicas[0].addr}
 	next := r.c.byName["drx/5461"]
 	next.link.cmd.state = connUp
 	rc.memberToChange(next.addr).state.CurrentEpoch = 3

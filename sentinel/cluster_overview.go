@@ -6,8 +6,8 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/plural"
+	"gosentinel/internal/syntax"
 	"gosentinel/quorum"
-	"gosentinel/replication"
 )
 
 // ClusterOverview is one Redis Cluster at one moment, in figures. Its shards are masters,
@@ -84,7 +84,7 @@ func (c *Core) clusterOverview(rc *redisCluster) ClusterOverview {
 // mayInherit reports whether a replica that is up counts as one that could be promoted: nothing that it
 // has told since it is connected speaks against that.
 func (c *Core) mayInherit(r *replica) bool {
-	return !r.connected() || r.infoAt <= r.link.cmd.triedAt || c.eligible(r, c.limits(r.of))
+	return !r.connected() || r.infoAt <= r.link.cmd.triedAt || c.decision(r.of).of(r).Rejection == ""
 }
 
 // idleWithout returns why Sentinels would not rescue a cluster that has lost a host, and the recommended action.
@@ -93,11 +93,11 @@ func (c *Core) mayInherit(r *replica) bool {
 // Rule: CL-81.
 func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) (cause, fix string) {
 	if rc.proto.options.ClusterFailover == "watch" {
-		return "cluster-failover is watch", "run SENTINEL SET " + rc.name + " gosentinel-cluster-failover rescue on each Sentinel"
+		return "cluster-failover is watch", "run SENTINEL SET " + syntax.RedisWord(rc.name) + " gosentinel-cluster-failover rescue on each Sentinel"
 	}
 	for _, m := range rc.shards {
 		if c.inMaintenance(m) && c.hostOf(m.currentInstance()) == x.Host {
-			return m.name + " is in maintenance", "run SENTINEL MAINTENANCE " + rc.name + " OFF"
+			return m.name + " is in maintenance", "run SENTINEL MAINTENANCE " + syntax.RedisWord(rc.name) + " OFF"
 		}
 	}
 	m := rc.shards[0] // all have the same Sentinels
@@ -133,9 +133,8 @@ func (c *Core) shardWithout(m *master, host string) (cause, fix string) {
 		}
 	}
 	look(&m.instance, "it is not a replica yet")
-	l := c.limits(m)
-	for _, r := range m.replicas {
-		look(&r.instance, replication.Reject(c.candidate(r), l))
+	for k, report := range c.decision(m).replicas() {
+		look(&m.replicas[k].instance, report.Rejection)
 	}
 	why, helps := "all nodes of "+m.name+" are on that host", "add a replica on another host with redis-cli --cluster add-node ... --cluster-slave"
 	if others != nil {

@@ -325,9 +325,9 @@ func (c *Core) moves(rc *redisCluster) []cluster.Move {
 	for _, m := range rc.shards {
 		at := m.currentInstance()
 		seats := []cluster.Seat{{Node: c.replicaName(at.addr), Host: c.hostOf(at), Master: true, Wanted: isWanted(at)}}
-		l := c.limits(m)
-		for _, r := range m.replicas {
-			if &r.instance != at && c.eligible(r, l) {
+		d := c.decision(m)
+		for k, r := range m.replicas {
+			if &r.instance != at && d.eligible(k) {
 				seats = append(seats, cluster.Seat{Node: r.name, Host: c.hostOf(&r.instance), Wanted: isWanted(&r.instance)})
 			}
 		}

@@ -155,6 +155,7 @@ func TestClusterOverviews(t *testing.T) {
 func TestExplainCluster(t *testing.T) {
 	r := newShards(t, nil)
 	r.knowSettings()
+	markServersReached(r.c)
 	text := r.ask("SENTINEL", "EXPLAIN", "drx").Str
 	lines := strings.Split(text, "\n")
 	require.Equal(t, "drx: up; 3 of 3 masters up, 2 needed; 16384 of 16384 slots assigned", lines[0])
@@ -299,7 +300,7 @@ func TestRemovedWhileANodeIsForgotten(t *testing.T) {
 	r := newShards(t, nil)
 	r.knowSettings()
 	rc := r.c.clusters[0]
-	r.fell(rc.instanceAt(rc.view.Node(nodeNumber(1)).Addr))
+	r.fell(rc.instanceAt(hostAddrOf(rc.view.Node(nodeNumber(1)).Addr)))
 	r.do("sentinel", "cluster", "drx", "FORGET", nodeNumber(1), "FORCE")
 	asked := r.last
 	require.NotNil(t, rc.forgets)

@@ -8,7 +8,6 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/command"
 	"gosentinel/internal/resp"
-	"gosentinel/replication"
 )
 
 // Errors of SENTINEL MONITOR (K-2.8).
@@ -46,7 +45,7 @@ type pendingMonitor struct {
 
 func (p *pendingMonitor) act(c *Core) {
 	if c.now.Mono >= p.until {
-		c.finishMonitor(p, replication.Addr{})
+		c.finishMonitor(p, hostAddr{})
 	}
 }
 
@@ -97,7 +96,7 @@ func (c *Core) monitor(in Request) {
 
 // monitorAddress is the address of a master to be watched, without its port,
 // or with no IP if its name is being looked up.
-func (c *Core) monitorAddress(host string) (replication.Addr, bool) {
+func (c *Core) monitorAddress(host string) (hostAddr, bool) {
 	addr, ok := c.address(host, 0)
 	if !ok || addr.IP != "" {
 		return addr, ok
@@ -114,7 +113,7 @@ func (c *Core) monitorResolved(in Resolved) {
 		if !equalFold(p.host, in.Host) {
 			continue
 		}
-		var addr replication.Addr
+		var addr hostAddr
 		if len(in.IPs) > 0 {
 			addr.IP = in.IPs[0]
 		}
@@ -126,7 +125,7 @@ func (c *Core) monitorResolved(in Resolved) {
 // could not be resolved.
 //
 // Rule: K-2.8, B-105.
-func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
+func (c *Core) finishMonitor(p *pendingMonitor, addr hostAddr) {
 	c.monitors = slices.DeleteFunc(c.monitors, func(o *pendingMonitor) bool { return o == p })
 	c.drop(p)
 	switch {
@@ -220,11 +219,11 @@ func (c *Core) findMaster(host string, port int64) *master {
 	if port < 0 || port > 65535 {
 		return nil
 	}
-	a := replication.Addr{Host: host, Port: int(port)}
+	a := hostAddr{Host: host, Port: int(port)}
 	if ip, ok := conf.CanonicalIP(host); ok {
 		a.IP = ip
-	} else if n := c.names.known[strings.ToLower(host)]; c.resolveHostnames && n != nil && len(n.ips) > 0 {
-		a.IP = n.ips[0]
+	} else if c.resolveHostnames {
+		a = c.names.complete(a)
 	}
 	return c.byAddr.find(a)
 }

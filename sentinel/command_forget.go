@@ -7,7 +7,6 @@ import (
 
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
-	"gosentinel/replication"
 )
 
 // Replicas and Sentinels that are gone for good are remembered: one that is only out
@@ -162,7 +161,7 @@ func (c *Core) recallReplicas(m *master) {
 }
 
 // addresses are those of all replicas of m.
-func (m *master) addresses() (all []replication.Addr) {
+func (m *master) addresses() (all []hostAddr) {
 	for _, r := range m.replicas {
 		all = append(all, r.addr)
 	}

@@ -65,12 +65,12 @@ func TestForgetSentinel(t *testing.T) {
 func TestForeignReplicaNever(t *testing.T) {
 	r := withReplica(t)
 	m := r.c.byName["mm"]
-	m.life.ReplID = "a"
+	m.copies.last.ReplID = "a"
 	x := m.replicas[0]
 	x.info.ReplID = "b"
-	require.Empty(t, r.c.candidate(x).Barred)
+	require.Empty(t, r.c.decision(x.of).of(x).Candidate.Barred)
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "NEVER"))
-	m.life.ReplID = "a"
-	require.Equal(t, "it holds a different data set", r.c.candidate(x).Barred)
+	m.copies.last.ReplID = "a"
+	require.Equal(t, "it holds a different data set", r.c.decision(x.of).of(x).Candidate.Barred)
 	require.Equal(t, "-ERR Invalid argument 'first' for SENTINEL SET 'gosentinel-foreign-replica'", r.line("sentinel", "set", "mm", "gosentinel-foreign-replica", "first"))
 }

@@ -37,6 +37,14 @@ func (c *Core) set(in Request) {
 		c.refuse(in.ID, textManyOptions)
 		return
 	}
+	if rc == nil && c.postponeSet(m, in) {
+		return
+	}
+	c.applyOptions(m, rc, in)
+}
+
+// applyOptions changes the options of m, or of the cluster rc if that is not nil, and replies.
+func (c *Core) applyOptions(m *master, rc *redisCluster, in Request) {
 	applied, login, failed := false, false, ""
 	for rest := in.Args[3:]; len(rest) > 0 && failed == ""; {
 		o := findSetOption(rest)

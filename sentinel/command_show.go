@@ -8,7 +8,6 @@ import (
 	"gosentinel/internal/escape"
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
-	"gosentinel/replication"
 )
 
 // printer writes instances as they are at one moment.
@@ -373,7 +372,7 @@ func (c *Core) infoSection(b []byte, now time.Duration) []byte {
 }
 
 // appendAddress writes an address as INFO does: without brackets.
-func appendAddress(b []byte, a replication.Addr, hostnames bool) []byte {
+func appendAddress(b []byte, a hostAddr, hostnames bool) []byte {
 	b = append(append(b, a.Shown(hostnames)...), ':')
 	return strconv.AppendInt(b, int64(a.Port), 10)
 }

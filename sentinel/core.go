@@ -40,12 +40,16 @@ type Core struct {
 	peerPass          conf.Secret
 	params            params
 
-	masters    []*master // in the order they were added
-	byName     map[string]*master
-	byAddr     addrIndex
-	names      nameTable
-	conns      map[LinkID]*conn
-	guides     map[LinkID]*guide // whom misplaced masters follow, while they are asked
+	masters []*master // in the order they were added
+	byName  map[string]*master
+	byAddr  addrIndex
+	names   nameTable
+	conns   map[LinkID]*conn
+	guides  map[LinkID]*guide // the servers that demoted masters replicate from, while they are queried
+
+	stopping    bool // the process is about to exit
+	reattaching int  // replies that the shutdown waits for (D-15)
+
 	clusters   []*redisCluster
 	calls      map[LinkID]*redisCluster // connections to seeds
 	peerLink   map[string]*link         // the link to a peer by run id (B-121)
@@ -59,6 +63,9 @@ type Core struct {
 	phases    uint64 // that were drawn
 	acting    bool   // nodes are acting now
 	visits    uint64 // nodes that acted, for tests of how cost grows
+
+	access      Access
+	accessKnown bool // an Access input has arrived
 
 	lastTick time.Duration
 	lateTick time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
@@ -86,6 +93,7 @@ type Core struct {
 	scripts      scripts
 	monitors     []*pendingMonitor
 	preparations []*preparation
+	pendingSets  []*pendingSet
 	simulate     simulation
 	dying        bool // a simulated failure was reached: nothing follows its Exit
 	badHello     badHellos
@@ -213,6 +221,10 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.scriptDone(in)
 	case Slept:
 		c.slept(in.For)
+	case Stopping:
+		c.stop()
+	case Access:
+		c.access, c.accessKnown = in, true
 	case SecretReloaded:
 		c.secretReloaded(in)
 	}

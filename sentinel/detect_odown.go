@@ -9,7 +9,6 @@ import (
 	"gosentinel/internal/invariant"
 	"gosentinel/internal/resp"
 	"gosentinel/quorum"
-	"gosentinel/replication"
 )
 
 // saysDown reports whether p's opinion counts for ODOWN.
@@ -172,7 +171,12 @@ func (c *Core) ask(m *master, p *peer) {
 // since others may be forged.
 //
 // Rule: E-4.
-func (c *Core) knowsMasterAs(p *peer) (at replication.Addr, foreign bool) {
+func (c *Core) knowsMasterAs(p *peer) (at hostAddr, foreign bool) {
+	// A Redis Sentinel knows only one IP of a dual-stack name (B-1129).
+	announcesAlias := p.of.addr.alias != "" && p.said.addr.IP == p.of.addr.alias && isLiteral(p.said.addr.Host)
+	if announcesAlias && p.said.addr.Same(p.of.addr) {
+		return p.said.addr, false
+	}
 	if c.now.Mono-p.agreedAt < 2*c.params.publishPeriod {
 		return p.of.addr, false
 	}
@@ -207,6 +211,7 @@ func (c *Core) askReply(p *peer, v resp.Value, sent pending) {
 		c.touch(&m.node)
 		return
 	}
+	p.hasAnswered = true
 	p.answeredAt = c.now.Mono - sent.slept // it may have come while the machine was suspended
 	// An opinion is of an address. One of another, or of the one before a switch of
 	// ours, says nothing of the present master.

@@ -8,7 +8,7 @@ import (
 
 // downTime is when i is subjectively down as things stand, farAway if it is well.
 //
-// Rule: B-311, G-41, G-52, CL-3.
+// Rule: B-311, D-10, G-52, CL-3.
 func (c *Core) downTime(i *instance) time.Duration {
 	m := i.of
 	at := i.link.silentSince(c) + m.downAfter + 1
@@ -25,11 +25,7 @@ func (c *Core) downTime(i *instance) time.Duration {
 	if m.rebooted && m.rebootDownAfter > 0 {
 		at = min(at, m.rebootedAt+m.rebootDownAfter+1)
 	}
-	// It is well, but for the data that others still have.
-	if c.now.Mono < m.lostUntil() {
-		at = min(at, m.loss.since)
-	}
-	return min(at, m.refusedEnd(), m.syncDownTime())
+	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime())
 }
 
 // downDue is when judgeDown may find i down at the earliest. A PING touches nobody,

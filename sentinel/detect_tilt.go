@@ -45,6 +45,9 @@ func (c *Core) checkStall() {
 //
 // Rule: B-801, R-9.
 func (c *Core) enterTilt(why string) {
+	if c.tilt {
+		c.counts.TiltTime += c.now.Mono - c.tiltAt
+	}
 	c.tilt, c.tiltAt, c.lastTick, c.lateTick = true, c.now.Mono, c.now.Mono, c.now.Mono
 	c.tilts++
 	c.say(eventTilt, Event{Payload: "#tilt mode entered"}, nil)

@@ -12,8 +12,9 @@
 //	peer*.go     who is a Sentinel of a master: hellos, identity, discovery
 //	detect_*.go  SDOWN, opinions and ODOWN, TILT, a machine that slept
 //	elect*.go    candidacy, votes, epochs
+//	copy_*.go    the input of bestcopy.Decide, restarted masters, detaching replicas
 //	failover.go  the steps of a failover, and of each kind of it:
-//	             _select the choice of a replica, _order what replicas are told,
+//	             _select acting on that decision, _order what replicas are told,
 //	             _repoint the rest, _switch the change of address, _manual
 //	             SENTINEL FAILOVER, _resume the leader is gone, _dispute two masters
 //	             of one config epoch, _misplaced the master is a replica, _cluster

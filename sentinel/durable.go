@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"gosentinel/conf"
-	"gosentinel/replication"
 )
 
 // Durable is the state to write now, and the Seq that it covers. Masters that
@@ -59,6 +58,8 @@ func (c *Core) record(m *master) *conf.Master {
 	}
 	if m.shard != nil {
 		f.Nodes = slices.Clone(m.shard.known)
+	} else {
+		f.DataHistory = m.copies.history.Format(c.replicaName(m.current()))
 	}
 	for _, r := range m.replicas {
 		addr := r.addr
@@ -79,6 +80,6 @@ func (c *Core) record(m *master) *conf.Master {
 // endpoint is an address as the file spells it.
 //
 // Rule: C-103, R-10.
-func (c *Core) endpoint(a replication.Addr) conf.Endpoint {
+func (c *Core) endpoint(a hostAddr) conf.Endpoint {
 	return conf.Endpoint{Host: a.Shown(c.announceHostnames), Port: a.Port}
 }

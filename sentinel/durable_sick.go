@@ -37,7 +37,7 @@ func (c *Core) writeBegins() {
 func (c *Core) writeReturned(in Persisted) {
 	d := &c.disk
 	d.told = max(d.told, in.Seq)
-	if in.Reason != "" && in.Seq > 0 && c.general.StrictDurability {
+	if in.Reason != "" && in.Seq > 0 && c.StrictDurability() {
 		d.failing = true
 	} else {
 		d.failing, d.began = false, never

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"time"
 
 	"gosentinel/internal/invariant"
@@ -34,6 +35,14 @@ func (a *votingSuspension) hear(now time.Duration, epoch quorum.Epoch) {
 	}
 }
 
+// StrictDurability reports whether effects that wait for a failed write must wait for its retry.
+// Synchronous mode implies the setting: a vote or a record that a restart forgets can lose writes.
+//
+// Rule: R-8, SY-2.
+func (c *Core) StrictDurability() bool {
+	return c.general.StrictDurability || slices.ContainsFunc(c.masters, (*master).wantsSync)
+}
+
 // persisted takes the outcome of a write. One that failed releases what waited
 // for it all the same, unless strict-durability is on; the shell retries until
 // it is written.
@@ -48,7 +57,7 @@ func (c *Core) persisted(in Persisted) {
 		invariant.That(len(c.waiting) == 0, "E-45", "voted before learning that the configuration file cannot be written")
 		c.votingSuspended.until = c.now.Mono + suspensionSpan
 	}
-	if in.Reason != "" && c.general.StrictDurability {
+	if in.Reason != "" && c.StrictDurability() {
 		return
 	}
 	c.durableSeq = max(c.durableSeq, in.Seq)

@@ -25,6 +25,7 @@ type election struct {
 	told               time.Duration // the pause that was logged; never
 	shortened          int           // how often a replica that became eligible cut it (E-58)
 	enough             bool          // as many replicas were fit as min-good-replicas asks for, when last looked at
+	restorable         bool          // the master itself was the server to promote, when last looked at
 	spared             int           // attempts given up since sparedAt, for the master had recovered (E-34)
 	sparedAt           time.Duration // never
 	failed             map[quorum.RunID]bool
@@ -145,7 +146,7 @@ func (c *Core) startTime(m *master) time.Duration {
 	}
 	if !e.hopeless {
 		t0 = max(t0, e.changedAt) // ranks count from here
-	} else if m.synchronous() {
+	} else if m.synchronous() || c.decision(m).waitsUntilDeadline() {
 		return farAway // it would only use up epochs; the next INFO may change that
 	} else {
 		t0 = max(t0, c.hopeless(m))
@@ -522,11 +523,11 @@ func (c *Core) attemptFailed(m *master, pause time.Duration) {
 	}
 	e.pauseUntil, e.long = c.now.Mono+pause, true
 	// Only one that becomes eligible after this cuts the pause: none of these could be promoted.
-	l := c.limits(m)
-	for _, r := range m.replicas {
-		r.eligible = c.eligible(r, l)
+	d := c.decision(m)
+	for k, r := range m.replicas {
+		r.eligible = d.eligible(k)
 	}
-	e.enough = c.enoughGood(m)
+	e.enough, e.restorable = c.enoughGood(m), d.chosen() == &m.instance
 }
 
 // shortenPause lets a failed attempt be repeated soon after a replica has
@@ -538,12 +539,13 @@ func (c *Core) shortenPause(m *master) {
 	if !e.long || e.pauseUntil <= c.now.Mono {
 		return
 	}
-	enough, l := c.enoughGood(m), c.limits(m)
-	better := enough && !e.enough
-	e.enough = enough
+	enough, d := c.enoughGood(m), c.decision(m)
+	restorable := d.chosen() == &m.instance
+	better := enough && !e.enough || restorable && !e.restorable
+	e.enough, e.restorable = enough, restorable
 	// All are looked at, the first found or not: each is to cut the pause once only.
-	for _, r := range m.replicas {
-		ok := c.eligible(r, l)
+	for k, r := range m.replicas {
+		ok := d.eligible(k)
 		better = better || ok && !r.eligible
 		r.eligible = ok
 	}

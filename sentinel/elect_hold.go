@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/plural"
+	"gosentinel/internal/syntax"
 )
 
 // What an operator has set that holds an automatic failover back, though the master
@@ -30,7 +31,7 @@ func (c *Core) heldBy(m *master) string {
 	case c.inMaintenance(m):
 		return c.maintenanceLeft(m)
 	case now < c.limitedUntil(m):
-		return fmt.Sprintf("failover-limit reached (%s within %d s); run SENTINEL ACK %s to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, m.name)
+		return fmt.Sprintf("failover-limit reached (%s within %d s); run SENTINEL ACK %s to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, syntax.RedisWord(m.name))
 	case now < c.streamingUntil(m):
 		return fmt.Sprintf("the master is still streaming to %s (waiting up to %d s more)", plural.Count(c.goodReplicas(m), "replica"), (c.streamingUntil(m)-now)/time.Second)
 	case now < c.clusterHold(m):
@@ -67,12 +68,12 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 	if m.options.HoldWhileStreaming == 0 || !m.odown {
 		return never
 	}
-	silent, l, some := m.link.silentSince(c), c.limits(m), false
-	for _, r := range m.replicas {
+	silent, d, some := m.link.silentSince(c), c.decision(m), false
+	for k, r := range m.replicas {
 		if !r.sdown && r.connected() && !c.fresh(m, r) && c.now.Mono < m.odownSince+selectSome {
 			return m.odownSince + selectSome // it has just been asked
 		}
-		if !c.eligible(r, l) {
+		if !d.eligible(k) {
 			continue
 		}
 		// It tells whole seconds.

@@ -45,6 +45,7 @@ const (
 	LogRoleRestore          LogCode = "role-restore"           // cluster-roles restore starts a switchover to Instance
 	LogSyncLossAccepted     LogCode = "sync-loss-accepted"     // FORCE promotes a server in Epoch that may lack acknowledged writes
 	LogSyncColdStart        LogCode = "sync-cold-start"        // all members have restarted, and one is promoted in Epoch
+	LogBestCopyPromoted     LogCode = "best-copy-promoted"     // a server that may lack data is promoted in Epoch
 	LogFailoverForced       LogCode = "failover-forced"        // a manual failover continues in Epoch without enough votes
 	LogMasterRecovered      LogCode = "master-recovered"       // the leader aborted because the master is responding again
 	LogShardFailoverAborted LogCode = "shard-failover-aborted" // a shard's failover lacked votes or was no longer permitted

@@ -30,8 +30,9 @@ var codedLines = []struct {
 	{sentinel.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+) `)},
 	{sentinel.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' aborted: the master is responding again$`)},
 	{sentinel.LogShardFailoverAborted, regexp.MustCompile(`^Failover of '(.*?)' aborted: `)},
-	{sentinel.LogSyncLossAccepted, regexp.MustCompile(`^Failover of '(.*?)' with FORCE promotes `)},
-	{sentinel.LogSyncColdStart, regexp.MustCompile(`^All members of '(.*?)' have restarted`)},
+	{sentinel.LogSyncLossAccepted, regexp.MustCompile(`^Failover of '(.*?)' (?:with FORCE|after wait-for-best-copy) promotes `)},
+	{sentinel.LogBestCopyPromoted, regexp.MustCompile(`^(?:Failover of '.*?'|SENTINEL FAILOVER) is promoting (?:slave .* @|master) (\S+) \S+ \d+, the best available copy`)},
+	{sentinel.LogSyncColdStart, regexp.MustCompile(`^(?:All|\d+ of the \d+) members of '(.*?)' have restarted`)},
 }
 
 // parsed is an event with the fields that its payload gives.
@@ -54,7 +55,7 @@ func parsed(t *testing.T, e sentinel.Event) sentinel.Event {
 					p.Instance = f[2]
 				case sentinel.LogFailoverForced:
 					p.Epoch = uint64(number(f[2]))
-				case sentinel.LogSyncLossAccepted, sentinel.LogSyncColdStart:
+				case sentinel.LogSyncLossAccepted, sentinel.LogSyncColdStart, sentinel.LogBestCopyPromoted:
 					require.NotZero(t, e.Epoch) // the text does not have it
 					p.Epoch = e.Epoch
 				}

@@ -38,14 +38,15 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 	e := explainer{c: c, m: m}
 	x := Explanation{
 		Master: name, Address: c.replicaName(m.current()), ConfigEpoch: uint64(m.configEpoch), CurrentEpoch: uint64(c.epoch),
-		Sentinel: c.myID, At: Moment(c.now.Wall), Sync: c.syncReport(m),
+		Sentinel: c.myID, At: Moment(c.now.Wall), Sync: c.syncReport(m), ConnectionErrors: c.connectionErrors(m),
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == VerdictReady
-	if best := c.bestReplica(m, c.limits(m)); best != nil && m.failover.state == stateNone {
-		x.WouldPromote = best.name
+	if best := c.decision(m).chosen(); best != nil && m.failover.state == stateNone {
+		x.WouldPromote = c.replicaName(best.addr)
 	}
-	for _, some := range [][]Reason{e.config(), e.ping(), e.health(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
+	x.NeverReplied = m.currentInstance().link.neverReplied()
+	for _, some := range [][]Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
 		x.Reasons = append(x.Reasons, some...)
 	}
 	return x, true
@@ -105,7 +106,7 @@ func (e explainer) config() []Reason {
 		if m.switched.by != "" {
 			by = c.candidateName(m, quorum.RunID(m.switched.by))
 		}
-		text += fmt.Sprintf(", switched by %s at %s", by, c.wall(m.switched.at))
+		text += fmt.Sprintf(", switched by %s at %s", by, m.switched.wall)
 	}
 	return []Reason{{Code: "config", OK: Neutral, Text: text, Rule: "B-432", Data: facts("config_epoch", uint64(m.configEpoch), "current_epoch", uint64(c.epoch))}}
 }
@@ -115,7 +116,15 @@ func (e explainer) ping() []Reason {
 	c, m, l := e.c, e.m, e.m.link
 	r := Reason{Code: "ping", OK: bearing(!m.sdown), Rule: "B-311",
 		Data: facts("silent_ms", l.silence(c), "down_after_ms", m.downAfter, "connection", l.cmd.state.String())}
-	r.Text = fmt.Sprintf("up: last valid PING reply %s, down-after is %s", e.ago(l.lastOK), Lasting(m.downAfter))
+	r.Text = fmt.Sprintf("up: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), Lasting(m.downAfter))
+	switch {
+	case l.neverReplied():
+		r.OK = Bad
+		r.Text = "not SDOWN yet: no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
+	case c.connectionError(&m.instance) != nil:
+		r.OK = Bad
+		r.Text = fmt.Sprintf("not SDOWN yet: last valid PING reply %s, down-after is %s", e.ago(l.wellAt), Lasting(m.downAfter))
+	}
 	if m.loading() {
 		r.Text += "; LOADING is a valid reply, so it causes no failover"
 	}
@@ -125,7 +134,7 @@ func (e explainer) ping() []Reason {
 	if c.lateTick > l.lastOK {
 		r.Sub = append(r.Sub, Reason{Code: "own_stall", OK: Neutral, Text: "this Sentinel stalled " + e.ago(c.lateTick) + " and restarted its PING timers", Rule: "R-18"})
 	}
-	if m.role == replication.Replica && m.syncDownTime() == farAway {
+	if m.role == replication.Replica && m.syncDownTime() == farAway && !m.copies.unfit {
 		r.Sub = append(r.Sub, Reason{Code: "reports_slave", OK: Bad, Rule: "B-311", Text: fmt.Sprintf("it has reported role:slave for %s; after %s that counts as down",
 			Lasting(c.now.Mono-m.roleSince), Lasting(m.downAfter+2*c.params.infoPeriod))})
 	}
@@ -156,7 +165,10 @@ func (e explainer) agreement() []Reason {
 		case !m.sdown:
 			continue // nobody has asked it
 		}
-		r.Sub = append(r.Sub, Reason{Code: "opinion", OK: Neutral, Text: e.peer(p) + " " + says + ", last reply: " + e.ago(p.answeredAt)})
+		if p.hasAnswered {
+			says += ", last reply: " + e.ago(p.answeredAt)
+		}
+		r.Sub = append(r.Sub, Reason{Code: "opinion", OK: Neutral, Text: e.peer(p) + " " + says})
 	}
 	return []Reason{r}
 }
@@ -216,11 +228,20 @@ func (e explainer) ballot() []Reason {
 
 // replicas tells which replica would be promoted, and why no other.
 func (e explainer) replicas() []Reason {
-	standings := e.c.standings(e.m)
-	r := Reason{Code: "replicas", OK: bearing(e.c.bestReplica(e.m, e.c.limits(e.m)) != nil), Rule: "B-711",
+	standings, d := e.c.standings(e.m), e.c.decision(e.m)
+	r := Reason{Code: "replicas", OK: bearing(d.chosen() != nil), Rule: "B-711",
 		Text: fmt.Sprintf("no replica can be promoted (%d known)", len(standings))}
 	if r.OK == Good {
 		r.Text = "a replica can be promoted"
+	}
+	if d.chosen() == &e.m.instance {
+		r.Text = "the master itself has the best copy and can be restored"
+	}
+	if why := e.c.waitText(d); why != "" {
+		r.Text, r.Rule = "waiting: "+why, "D-8"
+	}
+	if d.waitsUntilDeadline() {
+		r.Data = facts("left_ms", d.Deadline-e.c.now.Mono)
 	}
 	if e.m.loading() {
 		r.Text += "; replicas cannot connect to the master until it has loaded"
@@ -232,7 +253,7 @@ func (e explainer) replicas() []Reason {
 			text += ": " + s.Because
 		}
 		data := facts("replica", s.Replica, "verdict", s.Verdict, "because", s.Because,
-			"rank", e.c.preferenceOrder(e.m, s.Replica), "priority", s.Priority, "offset", s.Offset, "link_down_ms", s.LinkDownMS, "ping_age_ms", s.PingAgeMS, "foreign", s.Foreign)
+			"rank", d.preferenceOrder(s.Replica), "priority", s.Priority, "offset", s.Offset, "link_down_ms", s.LinkDownMS, "ping_age_ms", s.PingAgeMS, "foreign", s.Foreign)
 		if lag, known := e.c.lagOf(e.m.replicaNamed(s.Replica)); known {
 			data["lag_bytes"] = lag
 		}

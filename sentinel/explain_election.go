@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/bestcopy"
 	"gosentinel/internal/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -42,7 +43,11 @@ func (e explainer) holds() (all []Reason) {
 	if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() {
 		lock = m.ballot.LockEnd(c.standing(m))
 	}
-	if el.hopeless {
+	bestCopy := never
+	d := c.decision(m)
+	if d.waitsUntilDeadline() {
+		bestCopy = d.Deadline
+	} else if el.hopeless {
 		hopeless = c.hopeless(m)
 	}
 	if el.attempts > 0 && c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
@@ -53,6 +58,7 @@ func (e explainer) holds() (all []Reason) {
 		code, why, rule string
 	}{
 		{c.heldUntil(m), "held", c.heldBy(m), "G-81"},
+		{bestCopy, "best_copy", "a missing server may have a better copy", "D-8"},
 		{lock, "bind", "this Sentinel voted for " + c.candidateName(m, m.ballot.Vote), "E-11"},
 		{hopeless, "hopeless", "no replica can be promoted, and another Sentinel has just tried", "E-58"},
 		{el.lastAttempt + quorum.LeastGap(el.hurried), "gap", "minimum interval between attempts", "E-16"},
@@ -81,6 +87,9 @@ func (e explainer) attempt() []Reason {
 		return nil
 	}
 	kind := f.kind.String()
+	if m.changesMembers() {
+		kind = "change of members"
+	}
 	if f.forced {
 		kind += ", forced"
 	}
@@ -110,12 +119,11 @@ func (e explainer) attempt() []Reason {
 //
 // Rule: O-33.
 func (c *Core) standings(m *master) []Standing {
-	l := c.limits(m)
-	best := c.bestReplica(m, l)
+	d := c.decision(m)
 	all := make([]Standing, 0, len(m.replicas))
-	for _, r := range m.replicas {
-		s := c.standingOf(m, r, best, l)
-		if r == best {
+	for k, r := range m.replicas {
+		s := d.standingOf(k)
+		if r == d.replica() {
 			all = append([]Standing{s}, all...)
 			continue
 		}
@@ -124,8 +132,9 @@ func (c *Core) standings(m *master) []Standing {
 	return all
 }
 
-func (c *Core) standingOf(m *master, r, best *replica, l replication.Limits) Standing {
-	cand := c.candidate(r)
+func (d *decision) standingOf(k int) Standing {
+	r, best := d.m.replicas[k], d.replica()
+	cand, why := d.replicas()[k].Candidate, d.replicas()[k].Rejection
 	s := Standing{
 		Replica: r.name, RunID: r.runID, Priority: cand.Priority, Offset: cand.Offset,
 		LinkDownMS: ms(max(0, cand.LinkDown)), PingAgeMS: ms(cand.SinceOK), Foreign: cand.Foreign,
@@ -134,21 +143,22 @@ func (c *Core) standingOf(m *master, r, best *replica, l replication.Limits) Sta
 		age := ms(cand.InfoAge)
 		s.InfoAgeMS = &age
 	}
-	why := replication.Reject(cand, l)
 	switch {
-	case r == m.failover.promoted:
+	case r == d.m.failover.promoted:
 		s.Verdict = "chosen"
+	case r == best && d.Basis == bestcopy.BestAvailable:
+		s.Verdict, s.Because = "would be promoted", "it has the best available copy"
 	case r == best && why != "":
 		s.Verdict, s.Because = "carried on", "another Sentinel has started to promote it"
 	case r == best:
 		s.Verdict = "would be promoted"
-		s.By, s.Because = c.whyBest(m, r, l)
+		s.By, s.Because = d.whyBest()
 	case why != "":
 		s.Verdict, s.Because = "rejected", why
 	default:
 		s.Verdict = "eligible"
-		if best != nil {
-			by, advantage := replication.Advantage(c.candidate(best), cand)
+		if best != nil && d.Basis != bestcopy.BestAvailable {
+			by, advantage := replication.Advantage(d.Reports[d.Server].Candidate, cand)
 			s.By, s.Because = by, best.name+" "+advantage
 		}
 	}
@@ -156,17 +166,17 @@ func (c *Core) standingOf(m *master, r, best *replica, l replication.Limits) Sta
 }
 
 // whyBest says by what the best replica comes before the next.
-func (c *Core) whyBest(m *master, best *replica, l replication.Limits) (by, text string) {
-	var next *replica
-	var nextCand replication.Candidate
-	for _, r := range m.replicas {
-		if cand := c.candidate(r); r != best && replication.Reject(cand, l) == "" && (next == nil || replication.Better(cand, nextCand)) {
-			next, nextCand = r, cand
+func (d *decision) whyBest() (by, text string) {
+	next, reports := -1, d.replicas()
+	for k := range reports {
+		isOther := k+1 != d.Server && reports[k].Rejection == ""
+		if isOther && (next < 0 || replication.Better(reports[k].Candidate, reports[next].Candidate)) {
+			next = k
 		}
 	}
-	if next == nil {
+	if next < 0 {
 		return "", "it is the only eligible replica"
 	}
-	by, advantage := replication.Advantage(c.candidate(best), nextCand)
-	return by, "it " + advantage + ", " + next.name + " is the next choice"
+	by, advantage := replication.Advantage(d.Reports[d.Server].Candidate, reports[next].Candidate)
+	return by, "it " + advantage + ", " + d.m.replicas[next].name + " is the next choice"
 }

@@ -41,8 +41,9 @@ func (m *master) impairment() string {
 
 // tlsFailure is the TLS error that ends the connections to i, or "".
 func (i *instance) tlsFailure() string {
-	if x := i.link.complaints.find(topicConnect, ""); x != nil && x.lasts {
-		return x.tls
+	x := i.link.complaints.find(topicConnect, "")
+	if x != nil && x.lasts && i.link.failure.fault == FaultTLS {
+		return i.link.failure.text
 	}
 	return ""
 }
@@ -63,11 +64,11 @@ func (m *master) eachTLSFailure(found func(i *instance, cause string)) {
 	}
 }
 
-// withTLSCause adds the first TLS failure to a sentence that would otherwise only say "down".
+// withTLSCause adds the first TLS failure of a replica or peer to a sentence that would otherwise only say "down".
 func (c *Core) withTLSCause(m *master, sentence string) string {
 	first := ""
 	m.eachTLSFailure(func(i *instance, cause string) {
-		if first == "" {
+		if first == "" && i != m.currentInstance() {
 			first = "; cannot connect to " + c.replicaName(i.addr) + ": " + cause
 		}
 	})
@@ -81,7 +82,7 @@ func (e explainer) health() (reasons []Reason) {
 	}
 	e.m.eachTLSFailure(func(i *instance, cause string) {
 		address := e.c.replicaName(i.addr)
-		reasons = append(reasons, Reason{Code: "tls", OK: Bad, Text: "cannot connect to " + address + ": " + cause, Data: facts("address", address, "cause", cause)})
+		reasons = append(reasons, Reason{Code: "tls", OK: Bad, Text: "TLS keeps this Sentinel from using " + address, Data: facts("address", address, "cause", cause)})
 	})
 	return reasons
 }

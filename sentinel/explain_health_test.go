@@ -14,6 +14,7 @@ func TestImpairedMasterIsNotReady(t *testing.T) {
 	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 2, 2))
 	r.wait(time.Second)
 	m := r.c.byName["mm"]
+	markServersReached(r.c)
 	m.infoAt, m.role = r.c.now.Mono, replication.Master
 	detail := func() Detail {
 		d, _ := r.c.Detail("mm")
@@ -46,6 +47,6 @@ func TestTLSFailureIsNamedWhileItLasts(t *testing.T) {
 		o, _ := w.c.Overview("mm")
 		return o.Why
 	}
-	require.Contains(t, fail("TLS handshake: bad"), "; cannot connect to 10.0.0.1:6379: TLS handshake: bad")
+	require.Contains(t, fail("TLS handshake: bad"), "cannot connect to master 10.0.0.1:6379: TLS handshake: bad")
 	require.NotContains(t, fail("Connection refused"), "TLS")
 }

@@ -40,8 +40,13 @@ func (m *SyncMember) Valid() bool { return m.State == syncrep.Valid.String() }
 
 // syncImpairment says why proxies accept no writes for m, or returns "".
 func (c *Core) syncImpairment(m *master) string {
-	if s := c.syncReport(m); s != nil && s.State != SyncActive {
+	s := c.syncReport(m)
+	switch {
+	case s == nil:
+	case s.State != SyncActive:
 		return "synchronous mode is " + s.Summary()
+	case s.Refusal != "":
+		return "a proxy refuses all commands: " + s.Refusal
 	}
 	return ""
 }
@@ -63,6 +68,10 @@ func (m *master) changesMembers() bool {
 // downCause says why m is SDOWN.
 func (c *Core) downCause(m *master) string {
 	switch silence := m.link.silence(c); {
+	case m.copies.unfit && silence <= m.downAfter:
+		return m.unfitCause()
+	case m.link.neverReplied():
+		return "no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
 	case m.syncDownTime() == farAway || silence > m.downAfter:
 		return fmt.Sprintf("no valid PING reply for %s, down-after is %s", Lasting(silence), Lasting(m.downAfter))
 	case m.synchronous():
@@ -89,6 +98,9 @@ func (e explainer) sync(s *SyncStatus) []Reason {
 		}
 		r.Sub = append(r.Sub, Reason{Code: "sync_member", OK: bearing(member.Valid()), Rule: "SY-4", Text: text,
 			Data: facts("address", member.Address, "state", member.State, "offset", member.Offset)})
+	}
+	if s.Refusal != "" {
+		r.Sub = append(r.Sub, Reason{Code: "sync_refusal", OK: Bad, Rule: "SY-18", Text: "a proxy refuses all commands: " + s.Refusal})
 	}
 	if s.Risk != "" {
 		r.Sub = append(r.Sub, Reason{Code: "sync_risk", OK: Bad, Rule: "SY-5", Text: s.Risk})
@@ -119,6 +131,8 @@ func (c *Core) findSync(m *master, add addFinding) {
 	case stuckAt == 0 || c.now.Mono < stuckAt:
 	case s.State == SyncBlocked:
 		add(findingSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
+	case s.Refusal != "":
+		add(findingSyncBlocked, &m.instance, "a proxy refuses all commands: %s", s.Refusal)
 	case s.State == SyncActivating:
 		add(findingSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())
 	}
@@ -133,7 +147,7 @@ func (c *Core) findSync(m *master, add addFinding) {
 		if s.Risk != "" || s.State != SyncActive {
 			effect = "a failover may be blocked"
 		}
-		add(findingSyncMemberMissing, &m.instance, "%s, so %s. Restore the server, or remove it with SENTINEL FORGET", strings.Join(missing, ", "), effect)
+		add(findingSyncMemberMissing, &m.instance, "%s, so %s. The member leaves automatically once enough other replicas are in sync", strings.Join(missing, ", "), effect)
 	}
 	for _, p := range m.peers {
 		if k := p.sync.setting.Replicas; p.sync.heard && p.counts() && !p.sdown && k != s.Setting {
@@ -165,7 +179,7 @@ func (c *Core) rehearseSync(m *master, want *failoverRequest) (target string, li
 	a := m.sync.record.Assess(servers)
 	choice := c.syncChoice(m, &a, servers, want)
 	if choice.server >= 0 && m.sdown {
-		target = c.replicaName(servers[choice.server].Addr)
+		target = c.replicaName(hostAddrOf(servers[choice.server].Addr))
 	}
 	switch {
 	case choice.forced && choice.server >= 0 && m.sdown:
@@ -173,7 +187,7 @@ func (c *Core) rehearseSync(m *master, want *failoverRequest) (target string, li
 	case choice.forced && choice.server >= 0:
 		lines = append(lines, "loss: FORCE does not wait for the replica to catch up, so acknowledged writes may be lost")
 	case choice.recovery == syncrep.ColdStart:
-		lines = append(lines, "loss: all members have restarted, so writes that none had saved are lost")
+		lines = append(lines, "loss: too many members have restarted, so writes that no member still has are lost")
 	}
 	return target, lines
 }

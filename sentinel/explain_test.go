@@ -101,6 +101,7 @@ func TestVerdicts(t *testing.T) {
 		r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 1, 2))
 		r.wait(time.Second)
 		m := r.c.byName["mm"]
+		markServersReached(r.c)
 		tc.state(r.c, m)
 		var before, after bytes.Buffer
 		require.NoError(t, r.c.Dump(&before))

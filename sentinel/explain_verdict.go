@@ -3,7 +3,6 @@ package sentinel
 import (
 	"cmp"
 	"fmt"
-	"time"
 
 	"gosentinel/internal/plural"
 	"gosentinel/quorum"
@@ -15,7 +14,7 @@ import (
 // Rule: O-31.
 func (c *Core) verdict(m *master) (Verdict, string) {
 	verdict, sentence := c.stateVerdict(m)
-	return verdict, c.withTLSCause(m, sentence)
+	return verdict, c.withTLSCause(m, c.withRootCause(m, sentence))
 }
 
 func (c *Core) stateVerdict(m *master) (Verdict, string) {
@@ -41,13 +40,13 @@ func (c *Core) stateVerdict(m *master) (Verdict, string) {
 	case m.sdown:
 		return VerdictSuspected, fmt.Sprintf("SDOWN for %s; reported down by %d of %s, quorum is %d", Lasting(c.now.Mono-m.sdownSince), c.agreeing(m), plural.Count(m.voters(), "Sentinel"), m.options.Quorum)
 	}
-	if why := cmp.Or(m.impairment(), c.syncImpairment(m)); why != "" {
+	if why := cmp.Or(m.impairment(), c.unreachable(m), c.syncImpairment(m)); why != "" {
 		return VerdictNotReady, why
 	}
 	if why := c.notReady(m); why != "" {
 		return VerdictNotReady, "up; not ready to fail over: " + why
 	}
-	return VerdictReady, "up, ready to fail over to " + c.bestReplica(m, c.limits(m)).name
+	return VerdictReady, "up, ready to fail over to " + c.replicaName(c.decision(m).chosen().addr)
 }
 
 // verdictOfOutage says why there is no attempt of ours, though all agree that m is
@@ -67,6 +66,8 @@ func (c *Core) verdictOfOutage(m *master) (Verdict, string) {
 		return VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, vote lock expires in %s", down, c.candidateName(m, b.Vote), b.Epoch, Lasting(b.LockEnd(c.standing(m))-now))
 	case m.synchronous() && !c.anyEligible(m):
 		return VerdictNoReplica, down + "synchronous mode blocks the failover: " + c.syncFailoverBlocked(m)
+	case !c.anyEligible(m) && c.decision(m).Reason != "":
+		return VerdictNoReplica, down + "waiting: " + c.waitText(c.decision(m))
 	case !c.anyEligible(m):
 		return VerdictNoReplica, down + "no replica can be promoted: " + c.rejections(m)
 	case max(c.discoveryEnd(m), c.votingSuspended.until) > now:
@@ -101,6 +102,8 @@ func (c *Core) notReady(m *master) string {
 		return "TILT"
 	case m.impairment() != "":
 		return m.impairment()
+	case c.unreachable(m) != "":
+		return c.unreachable(m)
 	case c.syncImpairment(m) != "":
 		return c.syncImpairment(m)
 	case c.inMaintenance(m), now < c.limitedUntil(m):
@@ -109,7 +112,7 @@ func (c *Core) notReady(m *master) string {
 		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)
 	case c.disk.sick:
 		return "a configuration file write has stalled"
-	case c.saveError != "" && c.general.StrictDurability:
+	case c.saveError != "" && c.StrictDurability():
 		return "the configuration file cannot be written: " + c.saveError
 	case c.lastEpoch(m) >= quorum.MaxEpoch:
 		return "the current epoch is at its maximum"
@@ -164,12 +167,4 @@ func (c *Core) candidateName(m *master, id quorum.RunID) string {
 		return c.replicaName(p.addr)
 	}
 	return shortID(string(id))
-}
-
-// wall is the time of the clock at a moment of ours; 0 for one that never was.
-func (c *Core) wall(t time.Duration) Moment {
-	if t == never {
-		return 0
-	}
-	return Moment(c.now.Wall - ms(c.now.Mono-t))
 }

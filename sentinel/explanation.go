@@ -47,6 +47,10 @@ type Explanation struct {
 	Ready        bool     `json:"ready"`                   // a failover could succeed now (O-32)
 	WouldPromote string   `json:"would_promote,omitempty"` // host:port of the replica that it would promote
 	Reasons      []Reason `json:"reasons"`
+	// NeverReplied is set until the master's first valid PING reply to this Sentinel.
+	NeverReplied bool `json:"never_replied,omitempty"`
+	// ConnectionErrors are those of the master, the replicas and the peers, in that order.
+	ConnectionErrors []ConnectionError `json:"connection_errors,omitempty"`
 	// Sync is nil while synchronous mode is off.
 	Sync *SyncStatus `json:"sync,omitempty"`
 }

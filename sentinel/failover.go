@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gosentinel/internal/bestcopy"
 	"gosentinel/internal/invariant"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -49,8 +50,10 @@ type failover struct {
 	sentAt    time.Duration // when SLAVEOF NO ONE was last sent
 	polls     int           // INFO replies since, + 1
 	sentOne   bool          // SLAVEOF NO ONE has been sent to somebody
-	toldGuide bool          // the log has been told why the configuration does not follow the master (E-81)
 	demoted   bool          // the old master was told to follow the new one (E-57)
+
+	upstreamFailed bool // the server that the master replicates from could not be queried (E-81)
+	loggedUpstream bool // the log says why that server is not adopted
 
 	again     bool          // the transaction was refused: SLAVEOF NO ONE is to be sent alone (E-52)
 	refused   string        // the error that SLAVEOF NO ONE alone was answered with …
@@ -106,8 +109,8 @@ func (c *Core) stepFailover(m *master) {
 		case c.onlyFollows(m) || f.kind.adopts():
 			c.selectSuccessor(m)
 		case c.awaitCatchUp(m):
-		case m.shard != nil || !c.adoptItsMaster(m):
-			c.selectReplica(m)
+		default:
+			c.selectServer(m)
 		}
 	}
 	// The states follow each other within one step where nothing is waited for.
@@ -311,9 +314,6 @@ func (c *Core) choose(m *master, r *replica) {
 	invariant.That(f.promoted == nil, "E-53", "selected %s while another replica is selected", r.name)
 	invariant.That(r.connected() && !r.sdown, "B-711", "selected %s, which is unreachable", r.name)
 	invariant.That(r.info.Priority != 0 || r.role == replication.Master, "B-711", "selected %s, which has priority 0", r.name)
-	if e := c.evidence(r); e != replication.HasData && f.kind.takesTheEmpty() && !m.synchronous() {
-		c.logLine(LevelWarning, fmt.Sprintf("SENTINEL FAILOVER is promoting %s, the best available replica, and data may be lost: %s", r.describe(c), e))
-	}
 	c.logShortfall(m, r)
 	c.event(eventSelectedSlave, &r.instance, "")
 	r.promoted = true
@@ -356,7 +356,7 @@ func (c *Core) sendNoOne(m *master) {
 	case f.kind.coordinates():
 		c.askToHandOver(m)
 	default:
-		c.sendOrder(&r.instance, replication.Addr{})
+		c.sendOrder(&r.instance, hostAddr{})
 		f.sentOne = true
 	}
 	f.sentAt, f.polls = c.now.Mono, 0
@@ -410,7 +410,7 @@ func (c *Core) tryNext(m *master, why string) {
 	f.promoted = nil
 	started := f.electedAt
 	// The bound is of the whole attempt: each replica alone has its two seconds.
-	if best := c.bestReplica(m, c.limits(m)); best == nil || c.now.Mono > started+m.failoverTimeout {
+	if c.decision(m).replica() == nil || c.now.Mono > started+m.failoverTimeout {
 		c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
 		c.attemptFailed(m, m.timing(c).AttemptPause())
 		return
@@ -466,11 +466,12 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		// It changes no role there, but its configuration is written. Where others lead by now they
 		// may just be telling it another.
 		if f.handing.step != stepPromoting && c.mayPromote(m) == leads {
-			c.sendOrder(&r.instance, replication.Addr{})
+			c.sendOrder(&r.instance, hostAddr{})
 		}
 		m.info.Failover, m.infoAnew = replication.NoFailover, true // there is nothing to be ended before it is told to follow (G-35)
 	}
 	c.tookOver(m, r)
+	m.copies.history.Observe(&r.info, bestcopy.Promotion)
 	c.newConfiguration(m, f.epoch)
 	c.enter(m, stateReconfSlaves)
 	if m.synchronous() {
@@ -484,6 +485,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	c.simulateCrash(afterPromotion)
 	c.event(eventFailoverStateReconfSlaves, &m.instance, "")
 	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(r.addr))
+	m.failover.demoteLater = m.synchronous() // a hello would wait for the pause, and the demotion behind it
 	c.helloAll(m)
 	c.demoteOld(m)
 	c.touch(&m.node)

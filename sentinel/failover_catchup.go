@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"gosentinel/internal/plural"
@@ -70,7 +69,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	if !c.needsCatchUp(m) {
 		return false
 	}
-	r := c.bestReplica(m, c.limits(m))
+	r := c.decision(m).replica()
 	// In synchronous mode the members' offsets decide when the master cannot.
 	if r == nil || m.synchronous() && (m.sdown || !m.connected()) || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
 		return false
@@ -109,7 +108,7 @@ func (m *master) sourceGone(r *replica) string {
 	case m.sdown || !m.connected() && m.link.refusedAt != never:
 		return "the master is down"
 	// Catching up with a master that lost its data would erase the replica's.
-	case w.target.Known() && w.runID != m.runID, m.loss.text != "" && r.info.ReplID != m.info.ReplID:
+	case w.target.Known() && w.runID != m.runID, m.copies.lossText != "" && r.info.ReplID != m.info.ReplID:
 		return "the master has restarted"
 	}
 	return ""
@@ -117,10 +116,13 @@ func (m *master) sourceGone(r *replica) string {
 
 // anyCaughtUp reports whether an eligible replica has reached the target.
 func (c *Core) anyCaughtUp(m *master) bool {
-	l := c.limits(m)
-	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
-		return m.failover.catchUp.target.Missing(&r.info) == 0 && c.eligible(r, l)
-	})
+	d := c.decision(m)
+	for k, r := range m.replicas {
+		if m.failover.catchUp.target.Missing(&r.info) == 0 && d.eligible(k) {
+			return true
+		}
+	}
+	return false
 }
 
 // pollCatchUp polls the candidate faster than the selection does: writers are waiting.

@@ -37,7 +37,7 @@ func TestCatchUpWithoutTheMaster(t *testing.T) {
 			}
 			tc.fault(m)
 			require.Equal(t, tc.waits, w.c.awaitCatchUp(m))
-			require.Same(t, m.replicas[tc.promote], w.c.bestReplica(m, w.c.limits(m)))
+			require.Same(t, m.replicas[tc.promote], w.c.decision(m).replica())
 		})
 	}
 }

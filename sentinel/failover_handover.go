@@ -1,8 +1,10 @@
 package sentinel
 
 import (
+	"slices"
 	"time"
 
+	"gosentinel/internal/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -20,38 +22,14 @@ import (
 //
 // Rule: G-30, E-82.
 func (c *Core) successor(m *master) *replica {
-	var best *replica
-	for _, r := range m.replicas {
-		if r.role != replication.Master || r.sdown || !r.connected() || !c.succeeds(m, r) || c.leavesAlone(r) {
-			continue
-		}
-		if best == nil || r.masterOffset() > best.masterOffset() {
-			best = r
-		}
+	if !slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.role == replication.Master }) {
+		return nil // the usual case needs no table
 	}
-	return best
-}
-
-// succeeds reports whether r, which says that it is a master, is one in m's place.
-func (c *Core) succeeds(m *master, r *replica) bool {
-	if m.shard != nil {
-		return m.ownsShard(r)
+	d := c.automaticDecision(m)
+	if d.Basis != bestcopy.Handover {
+		return nil
 	}
-	handedOver := m.role == replication.Replica && m.reportsToFollow(r.addr)
-	if m.ofCluster() {
-		// A cluster promotes by itself while m is down. One without a key, where m had some, was reset.
-		return r.isNode() && (m.odown || handedOver) && (!r.info.Empty || m.info.Empty)
-	}
-	// What m had is known as of its last outage. Once it has synchronised with r, its id is that of r.
-	// One that has died since it was a master may come back as anything.
-	if c.now.Mono-r.infoAt > 2*fastInfo {
-		return false
-	}
-	if m.renamedTo(r) && !r.tried {
-		return true
-	}
-	return m.options.AdoptHandover && handedOver && !r.isNode() && !r.tried &&
-		(r.info.ReplID == m.info.ReplID || !m.hasForeignReplID(r))
+	return d.replica()
 }
 
 // followSince is from when m is to be left for its successor; never = there is
@@ -265,7 +243,8 @@ func (c *Core) endStuck(m *master) bool {
 // Rule: G-32, G-33, G-35, E-82, E-50.
 func (c *Core) selectSuccessor(m *master) {
 	f := &m.failover
-	if r := c.bestReplica(m, c.limits(m)); r != nil && r == c.successor(m) && r.infoAt > f.electedAt && (!f.kind.adopts() || m.infoAt > f.electedAt || m.sdown) {
+	d := c.decision(m)
+	if r := d.replica(); d.Basis == bestcopy.Handover && r.infoAt > f.electedAt && (!f.kind.adopts() || m.infoAt > f.electedAt || m.sdown) {
 		if c.proceed(m) {
 			c.choose(m, r)
 		}

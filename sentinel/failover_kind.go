@@ -62,12 +62,6 @@ func (k failoverKind) promotes() bool { return k != ofDispute }
 // Rule: G-33.
 func (k failoverKind) adopts() bool { return k == ofHandover }
 
-// followsTheMaster reports whether a master that turns out to be a replica gives
-// its place to the one that it follows. By hand somebody wants a replica promoted.
-//
-// Rule: E-81.
-func (k failoverKind) followsTheMaster() bool { return !k.isManual() && k != ofHandover }
-
 // waitsOutTilt reports whether it begins anew at the end of a TILT, in which nobody
 // could be asked.
 //
@@ -79,9 +73,3 @@ func (k failoverKind) waitsOutTilt() bool { return k.isManual() }
 //
 // Rule: E-50.
 func (k failoverKind) asksAnew() bool { return k.isManual() }
-
-// takesTheEmpty reports whether a replica that never synchronised may be promoted,
-// or one that is far behind.
-//
-// Rule: B-711, G-45. Departs: ADR 0004.
-func (k failoverKind) takesTheEmpty() bool { return k.isManual() }

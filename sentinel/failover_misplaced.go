@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -10,11 +9,8 @@ import (
 	"gosentinel/replication"
 )
 
-// A master that reports to be a replica, though all is well with it, was named
-// by mistake or made one by hand: whom it follows is the master. Nobody has to be
-// promoted for that, and no data is at stake. The leader of an ordinary election,
-// after B-311's wait, asks whom it follows for its role, and moves the
-// configuration there.
+// A configured master that replicates from another master was named by mistake or demoted
+// manually. If bestcopy allows it, the leader moves the configuration to that other master.
 
 // guide is a connection to whom a misplaced master follows, where that is none
 // of its instances: for one INFO. It is no instance, as it may turn out to be
@@ -23,11 +19,11 @@ import (
 type guide struct {
 	place
 	of    *master
-	addr  replication.Addr
+	addr  hostAddr
 	id    LinkID
 	asked time.Duration
+	round int  // how many other IPs of the same name this attempt has tried before
 	over  bool // nothing more is heard
-	heard bool // its INFO has come
 	info  replication.Info
 }
 
@@ -44,40 +40,38 @@ func (g *guide) due(*Core) time.Duration {
 	return g.asked + selectMax
 }
 
-// misplaced reports whether m has said for long that it is a replica, and that
-// its link is up, while it answers as it should.
+// adoptUpstream moves the configuration to the master that m replicates from, once that server has
+// reported its role since the election. It returns false if the server cannot be queried.
 //
-// Rule: B-311, E-81.
-func (c *Core) misplaced(m *master) bool {
-	now, in := c.now.Mono, &m.info
-	// Its link is up: a replica of nobody, or of a dead master, is no guide, and is failed over.
-	return m.role == replication.Replica && in.Role == replication.Replica && in.LinkUp && in.MasterPort != 0 &&
-		now-m.roleSince > m.downAfter+2*c.params.infoPeriod && now-m.infoAt <= 2*c.params.infoPeriod &&
-		m.link.silence(c) <= m.downAfter
-}
-
-// adoptItsMaster moves the configuration to the master that m follows, and
-// reports whether it has, or may yet. Where that is no master, or does not
-// answer, a replica is chosen as ever.
-//
-// Rule: E-81.
+// Rule: D-12, E-81.
 // Departs: ADR 0002.
-func (c *Core) adoptItsMaster(m *master) bool {
+func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	f := &m.failover
-	to, ok := c.address(m.info.MasterHost, m.info.MasterPort)
-	// Once SLAVEOF NO ONE has left, a replica may be a master, and this one would be a second.
-	if !ok || to.IP == "" || to.Same(m.addr) || !f.kind.followsTheMaster() || f.sentOne || !c.misplaced(m) {
-		return false
-	}
-	info, awaited := c.infoOf(m, to)
+	to, valid := c.address(m.info.MasterHost, m.info.MasterPort)
+	member := d.replica()
 	switch {
-	case awaited:
+	case member != nil && member.infoAt <= f.electedAt:
 		return true
-	// One with its own run id is itself under another name: a loop.
-	case info == nil || info.Role != replication.Master || info.RunID == m.runID:
-		c.tellNoGuide(m, to, info)
+	case member != nil:
+		to = member.addr
+	case c.upstreamInfo(m) != nil:
+		to = m.guide.addr
+	case !valid || c.now.Mono >= c.selectEnd(m):
+		f.upstreamFailed = true
 		return false
-	case !c.proceed(m):
+	case to.IP == "": // its name is being resolved
+		return true
+	case !m.hasGuide():
+		c.callGuide(m, c.names.rotate(to, 0), 0)
+		return true
+	case m.guide.over:
+		round := m.guide.round + 1
+		c.callGuide(m, c.names.rotate(to, round), round)
+		return true
+	default:
+		return true
+	}
+	if !c.proceed(m) {
 		return true
 	}
 	c.logLine(LevelWarning, fmt.Sprintf("%s has been a replica of the master %s for %d s: adopting that master without promoting a replica",
@@ -90,128 +84,36 @@ func (c *Core) adoptItsMaster(m *master) bool {
 	return true
 }
 
-// canReinstate reports whether m itself is the best that its group has when no
-// replica of it may be promoted: somebody made it a replica, whom it follows serves
-// nobody, as in a circle, and it has data, unless nobody has.
-//
-// Rule: E-81.
-func (c *Core) canReinstate(m *master) bool {
-	in := &m.info
-	if m.shard != nil || m.isNode() || in.Role != replication.Replica || in.LinkUp || in.Syncing || in.Loading || in.Failover > replication.NoFailover {
-		return false
-	}
-	if !m.connected() || m.link.silence(c) > m.downAfter || in.LinkDown >= 0 && !c.followsReplica(m) {
-		return false
-	}
-	return !in.Empty || !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.info.Empty }) // or has not told
+// hasGuide reports whether this attempt has queried the server that m replicates from.
+func (m *master) hasGuide() bool {
+	f, g := &m.failover, m.guide
+	return f.state == stateSelectSlave && g != nil && g.asked >= f.electedAt && m.reportsToFollow(g.addr)
 }
 
-// followsReplica reports whether m follows one of its own replicas that is none to follow. Any other may
-// be a master that is only out of reach, and has given m its data.
-func (c *Core) followsReplica(m *master) bool {
-	to, ok := c.addressAsKnown(m.info.MasterHost, m.info.MasterPort)
-	r := m.findReplica(to)
-	return ok && r != nil && r.role == replication.Replica
-}
-
-// goesBefore reports whether m goes before all of its replicas, as it has all data: it has
-// had no link since somebody made it a replica, and whom it follows says that it is
-// none to follow. That may yet be told, while awaited.
-//
-// Rule: E-81.
-func (c *Core) goesBefore(m *master) (first, awaited bool) {
-	f := &m.failover
-	if f.sentOne || f.want.to.Port != 0 || m.info.LinkDown >= 0 || !c.canReinstate(m) || c.promotedByDeadLeader(m) != nil || c.successor(m) != nil {
-		return false, false
-	}
-	// One that was promoted when it had all of m's data has taken writes since.
-	newer := func(r *replica) bool { return r.info.ReplID2 == m.info.ReplID && r.info.ReplID != m.info.ReplID }
-	to, ok := c.address(m.info.MasterHost, m.info.MasterPort)
-	if !ok || to.IP == "" || slices.ContainsFunc(m.replicas, newer) {
-		return false, false
-	}
-	info, awaited := c.infoOf(m, to)
-	if awaited || m.infoAt <= f.electedAt {
-		return false, c.now.Mono < c.selectEnd(m)
-	}
-	return info != nil && info.Role == replication.Replica, false
-}
-
-// goesBeforeEmpty reports whether m is to be made a master again, or to be asked first what
-// it is, where somebody asks for its failover and only an empty replica is left.
-//
-// Rule: E-81.
-func (c *Core) goesBeforeEmpty(m *master) bool {
-	f := &m.failover
-	if m.infoAt > f.electedAt || !m.connected() || c.now.Mono >= c.selectEnd(m) {
-		return c.canReinstate(m)
-	}
-	if m.infoAsked <= f.electedAt {
-		m.infoNow = true
-		c.touch(&m.instance)
-	}
-	return true
-}
-
-// reinstate makes m a master again. The configuration has named it all the time, and
-// stays as it is.
-//
-// Rule: E-81.
-func (c *Core) reinstate(m *master) {
-	c.logLine(LevelWarning, fmt.Sprintf("%s has the data but is a replica of %s, which is not a working master: restoring it as the master",
-		m.describe(c), replication.Join(m.info.MasterHost, m.info.MasterPort)))
-	m.reinstated = true
-	c.sendAlone(&m.instance, replication.Addr{})
-}
-
-// tellNoGuide logs, once in an attempt, why the configuration stays.
-func (c *Core) tellNoGuide(m *master, to replication.Addr, info *replication.Info) {
-	if m.failover.toldGuide {
-		return
-	}
-	m.failover.toldGuide = true
-	why := "does not reply to INFO"
-	if info != nil {
-		why = "is not a master either and reports role:" + info.Role.String()
-	}
-	c.logLine(LevelWarning, m.describe(c)+" is a replica of "+c.replicaName(to)+", which "+why)
-}
-
-// infoOf is what the instance at an address has said since our election, nil if
-// nothing; it may be yet, while awaited. One that is none of m's is asked by a
-// connection of its own.
-func (c *Core) infoOf(m *master, to replication.Addr) (info *replication.Info, awaited bool) {
-	f := &m.failover
-	inTime := c.now.Mono < c.selectEnd(m)
-	if r := m.findReplica(to); r != nil {
-		if r.infoAt <= f.electedAt {
-			return nil, inTime && r.link.refusedAt == never // who does not answer may just be coming back
-		}
-		return &r.info, false
+// upstreamInfo is the value of bestcopy.Group.Upstream.
+func (c *Core) upstreamInfo(m *master) *replication.Info {
+	switch {
+	case m.failover.upstreamFailed:
+		return &replication.Info{}
+	case !m.hasGuide() || !m.guide.over:
+		return nil
 	}
 	g := m.guide
-	// What it said in an earlier attempt is of before this election.
-	if g == nil || !g.addr.Same(to) || g.asked < f.electedAt {
-		if !inTime {
-			return nil, false
-		}
-		c.callGuide(m, to)
-		return nil, true
+	if g.info.Role == replication.Unknown && g.round+1 < c.names.addresses(g.addr.Host) {
+		return nil // the server may listen on the name's next IP
 	}
-	if !g.heard {
-		return nil, inTime && !g.over
-	}
-	return &g.info, false
+	return &g.info
 }
 
 // callGuide asks the instance at an address for INFO.
 //
 // Rule: B-113.
-func (c *Core) callGuide(m *master, to replication.Addr) {
+func (c *Core) callGuide(m *master, to hostAddr, round int) {
 	if m.guide != nil {
 		c.dismissGuide(m.guide)
 	}
-	g := &guide{of: m, addr: to, id: c.callAside(&m.instance, to, "-cmd", Dial{Timeout: selectMax}), asked: c.now.Mono}
+	timeout := selectMax / time.Duration(max(1, c.names.addresses(to.Host)))
+	g := &guide{of: m, addr: to, round: round, id: c.callAside(&m.instance, to, "-cmd", Dial{Timeout: timeout}), asked: c.now.Mono}
 	m.guide = g
 	c.guides[g.id] = g
 	c.emitNow(&Send{Link: g.id, Tag: makeTag(g.id, 1), Cmds: [][]string{{m.rename("INFO")}}})
@@ -222,9 +124,9 @@ func (c *Core) callGuide(m *master, to replication.Addr) {
 // i, and gives its id.
 //
 // Rule: B-113.
-func (c *Core) callAside(i *instance, to replication.Addr, suffix string, d Dial) LinkID {
+func (c *Core) callAside(i *instance, to hostAddr, suffix string, d Dial) LinkID {
 	c.lastLink++
-	d.Link, d.Addr = c.lastLink, to
+	d.Link, d.Addr = c.lastLink, to.public()
 	c.emitNow(d)
 	if auth := c.credentials(i); auth != nil {
 		c.emitNow(&Send{Link: d.Link, Cmds: [][]string{append([]string{i.of.rename("AUTH")}, auth...)}, Secret: true})
@@ -240,9 +142,8 @@ func (c *Core) guideAnswer(in *Answer) {
 		return
 	}
 	if v := in.Value; v.Kind == resp.Bulk || v.Kind == resp.Verbatim {
-		g.heard = true
 		g.info.Read(v.Str)
-		g.info = replication.Info{Role: g.info.Role, RunID: strings.Clone(g.info.RunID)} // of a text of any size
+		g.info = replication.Info{Role: g.info.Role, RunID: strings.Clone(g.info.RunID), ReplID2: g.info.ReplID2} // of a text of any size
 	}
 	// An error ends it as well: nothing else will be asked.
 	c.dismissGuide(g)

@@ -3,7 +3,6 @@ package sentinel
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"gosentinel/replication"
@@ -51,6 +50,10 @@ func (c *Core) unpause(i *instance) {
 
 // awaitsUnpause reports whether i stays paused until it has replied to its demotion.
 func (i *instance) awaitsUnpause() bool {
+	f := &i.of.failover
+	if i.kind == kindMaster && f.demoteLater && f.handing.paused {
+		return true
+	}
 	return slices.ContainsFunc(i.link.cmd.pending.all(), func(p pending) bool { return p.order != nil && p.order.unpause })
 }
 
@@ -63,7 +66,7 @@ func (i *instance) awaitsUnpause() bool {
 
 // failoverEndsPause reports whether m is a server whose FAILOVER ends CLIENT PAUSE.
 func (m *master) failoverEndsPause() bool {
-	return strings.Contains(m.infoText, "\nredis_version:6.")
+	return m.info.Version.Major == 6
 }
 
 // switchRoles takes the next step of a switchover without FAILOVER.
@@ -85,7 +88,7 @@ func (c *Core) switchRoles(m *master) {
 		return
 	}
 	h.step, f.sentOne, f.sentAt = stepPromoting, true, c.now.Mono
-	c.sendOrder(&r.instance, replication.Addr{})
+	c.sendOrder(&r.instance, hostAddr{})
 	r.infoBusy = false
 	c.askAnew(&r.instance)
 }
@@ -111,5 +114,8 @@ func (c *Core) undoDemotion(m *master) {
 //
 // Rule: G-36.
 func (c *Core) stranded(m *master) bool {
-	return m.role == replication.Replica && m.ballot.Unfinished(m.configEpoch) && m.failoverEndsPause() && c.followsReplica(m) && c.canReinstate(m)
+	if m.role != replication.Replica || !m.ballot.Unfinished(m.configEpoch) || !m.failoverEndsPause() {
+		return false
+	}
+	return c.automaticDecision(m).InCycle
 }

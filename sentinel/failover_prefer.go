@@ -73,9 +73,9 @@ func (c *Core) enoughGood(m *master) bool {
 // goodReplicas counts the eligible replicas. During an outage it counts only those that
 // have replied since it began, because the others may have failed with the master.
 func (c *Core) goodReplicas(m *master) (n int) {
-	l := c.limits(m)
-	for _, r := range m.replicas {
-		if c.eligible(r, l) && (!m.sdown || c.fresh(m, r)) {
+	d := c.decision(m)
+	for k, r := range m.replicas {
+		if d.eligible(k) && (!m.sdown || c.fresh(m, r)) {
 			n++
 		}
 	}

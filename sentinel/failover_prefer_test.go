@@ -27,9 +27,9 @@ func TestZones(t *testing.T) {
 		r.c.general.Zones = tc.zones
 		require.Equal(t, tc.want, r.c.zone(&x.instance))
 	}
-	require.Zero(t, r.c.candidate(x).Zone, "nothing is preferred")
+	require.Zero(t, r.c.decision(x.of).of(x).Candidate.Zone, "nothing is preferred")
 	require.Equal(t, "+OK", r.line("sentinel", "set", "mm", "gosentinel-prefer-zone", "a,C"))
-	require.Equal(t, 1, r.c.candidate(x).Zone)
+	require.Equal(t, 1, r.c.decision(x.of).of(x).Candidate.Zone)
 	r.c.general.Zones = nil
-	require.Equal(t, 2, r.c.candidate(x).Zone, "behind all that are preferred")
+	require.Equal(t, 2, r.c.decision(x.of).of(x).Candidate.Zone, "behind all that are preferred")
 }

@@ -117,7 +117,7 @@ func (p *preparation) act(c *Core) {
 	case why != "":
 		c.refuse(p.id, "ERR Coordinated failover is not possible: "+why)
 	default:
-		if p.want.timeout == 0 {
+		if p.want.coordinated && p.want.timeout == 0 {
 			p.want.timeout = p.usualTimeout(target)
 		}
 		c.manualFailover(m, p.id, p.want)
@@ -154,9 +154,7 @@ func (p *preparation) refusesAck(r *replica) bool {
 // Rule: G-12.
 func (c *Core) prepared(p *preparation) (target *replica, why string) {
 	m, in := p.of, &p.of.info
-	l := c.limits(m)
-	l.ByHand = true
-	target = c.bestFor(m, l, &p.want)
+	target = c.manualDecision(m, &p.want).replica()
 	if !p.want.coordinated {
 		return target, ""
 	}
@@ -201,8 +199,9 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 	if bad != "" || why != "" {
 		verdict = "no"
 	}
-	if target != nil {
-		to = target.name
+	d := c.manualDecision(m, &p.want)
+	if chosen := d.chosen(); chosen != nil {
+		to = c.replicaName(chosen.addr)
 	}
 	syncTarget, syncLines := c.rehearseSync(m, &p.want)
 	to = cmp.Or(syncTarget, to)
@@ -211,10 +210,11 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 		say("reason: %s", bad)
 	}
 	say("target: %s", to)
-	l := c.limits(m)
-	l.ByHand = true
-	for _, r := range m.replicas {
-		switch reason := replication.Reject(c.candidateFor(r, &p.want), l); {
+	if d.Risk != "" {
+		say("risk: %s", d.Risk)
+	}
+	for k, r := range m.replicas {
+		switch reason := d.replicas()[k].Rejection; {
 		case r.name == syncTarget || r == target && syncTarget == "":
 			say("%s: would be promoted", r.name)
 		case reason != "":

@@ -17,12 +17,17 @@ type failoverRequest struct {
 	coordinated bool
 	lossless    bool // COORDINATED for a cluster shard: never take over from a master that is down
 	dryRun      bool
-	force       bool             // FORCE: promote without votes even where proxies use leases
-	to          replication.Addr // the zero Addr: whichever is best
-	timeout     time.Duration    // how long writers may wait; 0 = as is usual
+	force       bool          // FORCE: accept a loss of data, and promote without votes even where proxies use leases
+	to          hostAddr      // the zero Addr: whichever is best
+	timeout     time.Duration // how long writers may wait; 0 = as is usual
 }
 
 const textInProgress = "INPROG Failover already in progress"
+
+const (
+	textNoGoodReplica = "NOGOODSLAVE No suitable replica to promote"
+	textNotInSync     = "the master is up and no replica is in sync with it. Wait for a replica to finish its sync, or add FORCE to lose the master's data"
+)
 
 const textBadFailover = "ERR Unknown failover option specified"
 
@@ -66,7 +71,7 @@ func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad st
 			return want, textBadPort
 		}
 		if want.to, ok = c.addressAsKnown(string(host), int(n)); !ok {
-			want.to = replication.Addr{Host: string(host), Port: int(n)}
+			want.to = hostAddr{Host: string(host), Port: int(n)}
 		}
 	}
 	if timeout != nil {
@@ -107,13 +112,15 @@ func (c *Core) failoverCommand(in Request) {
 	if m.shard != nil { // its master waits for the replica by itself (CL-40)
 		want.lossless, want.coordinated, want.timeout = want.coordinated, false, 0
 	}
-	if bad == "" && !want.dryRun {
+	// A replica may have finished its sync since its last INFO, so prepare queries it again.
+	recheck := bad == "" && m.failover.state == stateNone && c.manualDecision(m, &want).Guarded
+	if bad == "" && !want.dryRun && !recheck {
 		bad = c.refusal(m, &want)
 	}
 	switch {
 	case bad != "":
 		c.refuse(in.ID, bad)
-	case want.coordinated || want.dryRun:
+	case want.coordinated || want.dryRun || recheck:
 		c.prepare(m, in.ID, want)
 	default:
 		c.manualFailover(m, in.ID, want)
@@ -125,8 +132,6 @@ func (c *Core) failoverCommand(in Request) {
 //
 // Rule: B-740, K-2.5, G-11.
 func (c *Core) refusal(m *master, want *failoverRequest) string {
-	l := c.limits(m)
-	l.ByHand = true
 	switch {
 	case m.failover.state != stateNone && !want.replacesElection(m):
 		return textInProgress
@@ -139,21 +144,25 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 		return "ERR Coordinated failover is not possible: the master is down"
 	}
 	if want.to.Port != 0 {
-		if why := c.refuseTarget(m, want, l); why != "" {
+		if why := c.refuseTarget(m, want); why != "" {
 			return "NOGOODSLAVE " + echo(replication.Join(want.to.Host, want.to.Port)) + " " + why
 		}
 	}
 	if m.shard != nil && !m.sdown {
-		if why := c.refuseHandover(m, c.bestFor(m, l, want)); why != "" {
+		if why := c.refuseHandover(m, c.manualDecision(m, want).replica()); why != "" {
 			return why
 		}
 	}
-	if m.synchronous() && m.sdown && want.to.Port == 0 {
+	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
+	switch {
+	case m.synchronous() && m.sdown && want.to.Port == 0:
 		if why := c.refuseSyncFailover(m, want); why != "" {
 			return why
 		}
-	} else if c.bestFor(m, l, &failoverRequest{to: want.to, force: want.force}) == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil {
-		return "NOGOODSLAVE No suitable replica to promote"
+	case d.Guarded:
+		return textNoGoodReplica + ": " + textNotInSync
+	case d.chosen() == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil:
+		return textNoGoodReplica
 	}
 	if c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
 		switch {
@@ -184,7 +193,7 @@ func (w *failoverRequest) protectsLeases(m *master) bool { return !w.force && m.
 // refuseTarget says what is wrong with the replica that was asked for, or "".
 //
 // Rule: G-11.
-func (c *Core) refuseTarget(m *master, want *failoverRequest, l replication.Limits) string {
+func (c *Core) refuseTarget(m *master, want *failoverRequest) string {
 	r := m.findReplica(want.to)
 	if r == nil {
 		return "is not a replica of this master"
@@ -192,8 +201,12 @@ func (c *Core) refuseTarget(m *master, want *failoverRequest, l replication.Limi
 	if s := c.successor(m); s != nil && s != r {
 		return "cannot be promoted: " + s.name + " has already replaced the master"
 	}
-	if why := replication.Reject(c.candidateFor(r, &failoverRequest{force: want.force}), l); why != "" {
-		return "cannot be promoted: " + why
+	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
+	switch {
+	case d.Guarded:
+		return "cannot be promoted: " + d.of(r).Rejection + ". Add FORCE to accept that"
+	case d.replica() != r:
+		return "cannot be promoted: " + d.of(r).Rejection
 	}
 	return ""
 }

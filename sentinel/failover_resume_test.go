@@ -34,18 +34,18 @@ func TestTheDataSetIsLearntInTheOutage(t *testing.T) {
 	}
 	r := func(port int) *replica { return m.replicas[port-7000] }
 	w.reply(7000, "INFO", ofDataSet("other", -1))
-	require.False(t, m.hasForeignReplID(r(7000)), "what is not known is not foreign")
+	require.False(t, w.c.hasForeignReplID(r(7000)), "what is not known is not foreign")
 	w.reply(7001, "INFO", ofDataSet("itsown", 1))
-	require.True(t, m.hasForeignReplID(r(7000)))
-	require.False(t, m.hasForeignReplID(r(7001)))
+	require.True(t, w.c.hasForeignReplID(r(7000)))
+	require.False(t, w.c.hasForeignReplID(r(7001)))
 	w.reply(7002, "INFO", resp.Str("role:master\r\nmaster_replid:promoted\r\n"))
-	require.True(t, m.hasForeignReplID(r(7002)), "a master of its own")
+	require.True(t, w.c.hasForeignReplID(r(7002)), "a master of its own")
 	w.reply(7002, "INFO", ofDataSet("new", 1))
-	require.False(t, m.hasForeignReplID(r(7001)))
+	require.False(t, w.c.hasForeignReplID(r(7001)))
 	w.c.infoReply(&r(7001).instance, ofDataSet("new", 0), w.now.Mono)
-	require.False(t, m.hasForeignReplID(r(7001)))
+	require.False(t, w.c.hasForeignReplID(r(7001)))
 	w.c.infoReply(&r(7000).instance, ofDataSet("itsown", -1), w.now.Mono)
-	require.True(t, m.hasForeignReplID(r(7000)), "nobody has that any more")
+	require.True(t, w.c.hasForeignReplID(r(7000)), "no server reports that replication ID any more")
 }
 
 // The master itself tells it, be it still SDOWN. Rule: ADR 0004.
@@ -60,9 +60,9 @@ func TestTheMasterTellsItsDataSetInTheOutage(t *testing.T) {
 	w.up(7000, false)
 	w.reply(7000, "INFO", ofDataSet("other", -1))
 	w.c.infoReply(&m.instance, resp.Str("role:slave\r\nmaster_replid:strange\r\n"), w.now.Mono)
-	require.False(t, m.hasForeignReplID(m.replicas[0]), "a master that somebody made a replica tells another's")
+	require.False(t, w.c.hasForeignReplID(m.replicas[0]), "a demoted master reports the replication ID of its new master")
 	w.c.infoReply(&m.instance, resp.Str("role:master\r\nmaster_replid:itsown\r\n"), w.now.Mono)
-	require.True(t, m.hasForeignReplID(m.replicas[0]))
+	require.True(t, w.c.hasForeignReplID(m.replicas[0]))
 }
 
 // A replica of another data set that answers at once does not end the wait for

@@ -5,51 +5,20 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/bestcopy"
 	"gosentinel/internal/plural"
 	"gosentinel/replication"
 )
 
-// Waits of the choice of a replica, counted from the election or, for
-// selectAny, from when INFO was asked for (E-50).
+// The leader waits here for the INFO that a decision needs, and then carries the decision out.
+
+// Waits of the selection, counted from the election or, for selectAny, from when INFO was
+// requested (E-50).
 const (
 	selectSome = 100 * time.Millisecond
 	selectAny  = 500 * time.Millisecond
 	selectMax  = 2 * time.Second
 )
-
-// linkDownFactor times down-after is how long a candidate may have been without its master link (B-711).
-const linkDownFactor = 10
-
-// candidate is r as the choice sees it.
-func (c *Core) candidate(r *replica) replication.Candidate {
-	return c.candidateFor(r, &r.of.failover.want)
-}
-
-// candidateFor is candidate, for what somebody asks for.
-func (c *Core) candidateFor(r *replica, want *failoverRequest) replication.Candidate {
-	if !r.of.synchronous() {
-		return c.asyncCandidate(r, want)
-	}
-	candidate := c.syncCandidate(r, want)
-	if candidate.Barred == "" {
-		candidate.Barred = c.syncBar(r, want)
-	}
-	return candidate
-}
-
-// asyncCandidate judges r's data by the evidence that asynchronous replication gives.
-func (c *Core) asyncCandidate(r *replica, want *failoverRequest) replication.Candidate {
-	now, evidence := c.now.Mono, c.evidence(r)
-	lag, _ := c.lagOf(r)
-	return replication.Candidate{
-		Down: r.sdown, Disconnected: r.disconnectedNow(), SinceOK: now - r.link.lastOK,
-		Priority: r.info.Priority, InfoAge: now - r.infoAt, LinkDown: r.info.LinkDown,
-		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Foreign: r.of.hasForeignReplID(r),
-		Unsynced: evidence != replication.HasData, Evidence: evidence, Empty: r.info.Empty,
-		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
-		Preference: preferenceRanks[c.candidacy(r)], Zone: c.zoneRank(r), Lag: lag,
-	}
-}
 
 // hasToldOwner reports whether r, if it is a node of a cluster, has told what it knows of that since it is connected.
 //
@@ -68,138 +37,18 @@ func (m *master) awaitsNodeAheadOf(best *replica) bool {
 	})
 }
 
-// bars says why r may not be chosen, whatever it is worth, or "".
+// anyEligible reports whether an election can achieve anything, now or when the requested INFO arrives.
 //
-// Rule: G-22, G-42, G-48, G-65, G-85.
-func (c *Core) bars(r *replica, want *failoverRequest) string {
-	m := r.of
-	switch {
-	case m.isForgotten(r.addr):
-		return "SENTINEL FORGET has removed it"
-	case c.leavesAlone(r):
-		return "other Sentinels monitor it as their master"
-	case r.is(&m.instance):
-		return "it is the master itself, at another address"
-	case m.shard != nil && m.shard.refuses(r):
-		return "its own configuration excludes it from failover"
-	case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):
-		return "it is a master, but not of this shard" // a node that was reset
-	case m.shard != nil && m.shard.of.replacedAt(r.addr) < farAway:
-		return "another node replies at its address"
-	case m.shard != nil && m.shard.isUnknown(r):
-		return "no other cluster node knows it"
-	case m.shard != nil && m.shard.isAstray(r):
-		return "it replicates from a node other than this shard's master"
-	// It may have started anew, and not have heard of the last switch. With its master up it is not asked at once.
-	case m.sdown && !r.hasToldOwner():
-		return "it has not yet reported which master it replicates from"
-	case c.candidacy(r) == notPreferred:
-		return "the Sentinel configuration excludes it from promotion"
-	case c.mayBeExcluded(r):
-		return "a host name that the Sentinel configuration excludes from promotion is still being resolved"
-	case m.options.ForeignReplica == "never" && m.hasForeignReplID(r):
-		return "it holds a different data set"
-	case c.now.Mono < m.lostUntil() && !m.keepsLostData(r):
-		return "it already replicates from the restarted master"
-	}
-	return want.bars(m, r)
-}
-
-// disconnectedNow reports whether commands cannot reach r: unlike the flag, a
-// connection still being opened does not count, and Pub/Sub does not matter
-// (W-25).
-func (r *replica) disconnectedNow() bool { return !r.connected() }
-
-// limits are the spans that replicas of m are measured against. It may look at all
-// of these: once is enough for a loop.
-//
-// Rule: B-711, G-45.
-func (c *Core) limits(m *master) replication.Limits {
-	l := replication.Limits{
-		MaxSinceOK:  5 * c.params.pingPeriod,
-		MaxInfoAge:  3 * c.params.infoPeriod,
-		MaxLinkDown: linkDownFactor * m.downAfter,
-		ByHand:      m.failover.kind.takesTheEmpty(),
-	}
-	if m.sdown {
-		// INFO comes each second while the master is down (B-502), so an older one has failed since.
-		l.MaxInfoAge = 5 * c.params.pingPeriod
-		// With the master down no replica is linked to it: that time is not held against any.
-		l.MaxLinkDown += c.now.Mono - m.deserted()
-	}
-	if m.options.MaxLag > 0 {
-		l.MaxLag, l.Newest = int64(m.options.MaxLag), m.newestOffset()
-		l.Writing = !m.sdown && m.role == replication.Master && m.failover.state == stateNone
-	}
-	return l
-}
-
-// newestOffset is the highest that is known of m's data set. The offset of another
-// would make all that have m's look old.
-//
-// Rule: G-45.
-func (m *master) newestOffset() int64 {
-	newest := max(m.masterOffset(), m.life.Offset)
-	for _, r := range m.replicas {
-		if !m.hasForeignReplID(r) {
-			newest = max(newest, r.info.Offset)
-		}
-	}
-	return newest
-}
-
-// deserted is since when replicas cannot be expected to be linked to m, which
-// is SDOWN: a master that somebody made a replica has left them before.
-//
-// Departs: one that was gone before we started went when the last replica lost it. The original counts from its own
-// start, and takes none of them for good then. docs/adr/0002-departures.md
-func (m *master) deserted() time.Duration {
-	since := m.sdownSince
-	if m.role == replication.Replica {
-		since = min(since, m.roleSince)
-	}
-	if m.link.wellAt > 0 {
-		return min(since, m.link.wellAt) // it may have been forgotten since, and found down again
-	}
-	last := never
-	for _, r := range m.replicas {
-		if r.infoAt != never && r.info.LinkDown >= 0 && !r.info.LinkUp {
-			last = max(last, r.infoAt-r.info.LinkDown)
-		}
-	}
-	if last == never {
-		return since
-	}
-	return min(since, last)
-}
-
-// eligible reports whether r may be promoted as things stand.
-func (c *Core) eligible(r *replica, l replication.Limits) bool {
-	return replication.Reject(c.candidate(r), l) == ""
-}
-
-// anyEligible reports whether some replica may be promoted, or may turn out to
-// be when the INFO asked for arrives, or whether none is needed.
-//
-// Rule: E-14, E-81.
+// Rule: E-14.
 func (c *Core) anyEligible(m *master) bool {
 	if m.synchronous() {
 		return c.syncMaySucceed(m)
 	}
-	if c.misplaced(m) || c.canReinstate(m) || c.successor(m) != nil {
-		return true // it follows one that needs no promotion, or needs none itself
+	d := c.decision(m)
+	if d.Action == bestcopy.Adopt || d.chosen() != nil || d.waitsUntilDeadline() {
+		return !d.waitsUntilDeadline()
 	}
-	l := c.limits(m)
-	for _, r := range m.replicas {
-		if c.eligible(r, l) {
-			return true
-		}
-		// Its INFO has been asked for at our SDOWN (E-1): until it is here, nothing speaks against it.
-		if !r.sdown && r.connected() && !c.fresh(m, r) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) })
 }
 
 // fresh reports whether r's INFO was received since it was asked for because
@@ -208,107 +57,157 @@ func (c *Core) anyEligible(m *master) bool {
 // Rule: E-50, W-6, CL-36.
 func (c *Core) fresh(m *master, r *replica) bool {
 	since := c.freshSince(m)
-	return r.infoAt > since && r.hasToldOwner() && (m.shard == nil || m.shard.of.member(r.addr).toldAt > since)
+	// A full sync may have ended just before the replica was detached.
+	current := r.infoAt > since && (r.detachedAt == 0 || r.infoSentAt >= r.detachedAt)
+	return current && r.hasToldOwner() && (m.shard == nil || m.shard.of.member(r.addr).toldAt > since)
 }
 
 func (c *Core) freshSince(m *master) time.Duration {
+	rolesMatter := c.mayHaveBeenPromoted(m) || m.role == replication.Replica && m.shard == nil
 	switch {
-	case m.failover.state >= stateSelectSlave && c.mayHaveBeenPromoted(m):
-		// Somebody may have promoted one in between: roles from before the election tell nothing
-		// (E-54).
+	case m.failover.state >= stateSelectSlave && rolesMatter:
+		// Another leader may have promoted a server in between (E-54).
 		return m.failover.electedAt
 	case m.failover.kind.asksAnew() || !m.sdown:
-		// By hand there may be no SDOWN to count from.
+		// A manual failover may have no SDOWN to count from.
 		return m.failover.startedAt
 	}
 	return m.sdownSince
 }
 
-// bestReplica is the replica to promote, nil if all are rejected.
+// awaitsInfo reports whether a server that responds has yet to send INFO that could change d.
 //
-// Rule: B-711, E-51.
-func (c *Core) bestReplica(m *master, l replication.Limits) *replica {
-	return c.bestFor(m, l, &m.failover.want)
-}
-
-// bestFor is bestReplica, for what somebody asks for.
-func (c *Core) bestFor(m *master, l replication.Limits, want *failoverRequest) *replica {
-	// Before any order by rank: it may serve writes, and another choice makes a second history (E-51).
-	first := c.promotedByDeadLeader(m)
-	if first == nil {
-		// m has given its data up for that of this one, which may have taken writes since (G-34).
-		first = c.successor(m)
-	}
-	if first != nil {
-		if want.to.Port != 0 && !want.to.Same(first.addr) {
-			return nil // nor is the one promoted beside it that was asked for
+// Rule: E-50.
+func (c *Core) awaitsInfo(m *master, d *decision) bool {
+	for _, r := range m.replicas {
+		// Whether a replica is in sync, or a cluster node is excluded, is known only when it has reported.
+		excluded := d.Basis == bestcopy.Current && m.shard == nil && c.bars(r, &m.failover.want) != ""
+		pending := r.connected() && !c.fresh(m, r) || r.reconnecting()
+		if pending && !r.sdown && !r.tried && !excluded {
+			return true
 		}
-		return first
 	}
-	cs := make([]replication.Candidate, len(m.replicas))
-	for i, r := range m.replicas {
-		cs[i] = c.candidateFor(r, want)
-	}
-	if i := replication.Best(cs, l); i >= 0 {
-		return m.replicas[i]
-	}
-	return nil
+	return false
 }
 
-// selectReplica chooses the replica to promote once enough is known, and gives
-// up when none has become eligible.
+// reconnecting reports whether r closed a working connection around the election, as it does when
+// another Sentinel disconnects its clients. It may still be the best replica.
 //
-// Rule: E-50, E-51, E-34, E-81, B-711.
-func (c *Core) selectReplica(m *master) {
-	f, l := &m.failover, c.limits(m)
-	itself, awaited := c.goesBefore(m)
-	if itself && c.proceed(m) {
-		c.reinstate(m)
+// Rule: E-50.
+func (r *replica) reconnecting() bool {
+	recent := r.link.interruptedAt > r.of.failover.electedAt-selectSome
+	return recent && !r.connected() && r.link.refusals == 0
+}
+
+// awaitsMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
+func (c *Core) awaitsMaster(m *master, d *decision) bool {
+	electedAt := m.failover.electedAt
+	responds := m.connected() && m.link.silence(c) <= m.downAfter
+	ordinary := d.Basis == bestcopy.Current && m.role == replication.Master && !(m.failover.kind.isManual() && m.info.Empty)
+	if ordinary || !responds || m.infoAt > electedAt || m.shard != nil {
+		return false
+	}
+	if m.infoAsked < electedAt {
+		c.askAnew(&m.instance)
+	}
+	return true
+}
+
+// informed reports whether the leader has waited long enough for INFO. A current replica needs no
+// comparison with a server that is slow to reply.
+//
+// Rule: E-50.
+func (c *Core) informed(m *master, d *decision) bool {
+	now := c.now.Mono
+	// A replica that has become current during a wait may have found the master before this Sentinel.
+	mayBeBack := m.copies.waitLogged && d.Basis == bestcopy.Current
+	if mayBeBack && now < min(m.failover.electedAt+2*awaitedRedial, c.selectEnd(m)) {
+		return false
+	}
+	if c.awaitsMaster(m, d) && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
+		return false
+	}
+	if !c.awaitsInfo(m, d) || now >= min(c.anyEnd(m), c.selectEnd(m)) {
+		return true
+	}
+	for k, r := range m.replicas {
+		candidate := &d.replicas()[k].Candidate
+		if d.eligible(k) && !candidate.Foreign && !candidate.Unsynced && c.fresh(m, r) {
+			return now >= m.failover.someEnd()
+		}
+	}
+	return false
+}
+
+// selectServer carries out the decision once enough is known, and aborts the attempt if no server
+// can be selected in time.
+//
+// Rule: D-1, E-50, E-51, E-34.
+func (c *Core) selectServer(m *master) {
+	d := c.decision(m)
+	if d.Basis == bestcopy.Upstream && !c.adoptUpstream(m, d) {
+		d = c.decision(m)
+	}
+	if d.Basis == bestcopy.Upstream {
+		return
+	}
+	inTime := c.now.Mono < c.selectEnd(m)
+	chosen := d.chosen()
+	switch {
+	case chosen == nil || !c.informed(m, d):
+	case chosen.replica == nil && m.infoAt <= m.failover.electedAt:
+	case chosen.replica == nil:
+		c.restoreMaster(m, d)
+		return
+	case inTime && (m.awaitsNodeAheadOf(chosen.replica) || c.awaitsNames(m, chosen.replica)):
+	case c.enoughGood(m):
+		if c.proceed(m) {
+			c.logChoice(m, d)
+			c.choose(m, chosen.replica)
+		}
+		return
+	}
+	if !inTime {
+		c.explainRejections(m, d)
 		c.noGoodReplica(m)
 	}
-	if itself || awaited {
+}
+
+// logChoice records what the leader knows against the server that it promotes.
+//
+// Rule: D-8, D-12.
+func (c *Core) logChoice(m *master, d *decision) {
+	c.logNotAdopted(m, d)
+	if d.Risk == "" {
 		return
 	}
-	someFresh := false
-	for _, r := range m.replicas {
-		switch {
-		// Who cannot answer is not waited for, nor who may not be chosen. Of a node that is known only when it has told.
-		case r.sdown || !r.connected() || r.tried || c.bars(r, &f.want) != "" && (m.shard == nil || c.fresh(m, r)):
-		case !c.fresh(m, r):
-			awaited = true
-		case c.eligible(r, l) && !m.hasForeignReplID(r): // one that comes last is not the reason not to wait for others
-			someFresh = true
-		}
+	subject := "Failover of '" + m.name + "'"
+	if m.failover.kind.isManual() {
+		subject = "SENTINEL FAILOVER"
 	}
-	ready := !awaited || someFresh && c.now.Mono >= f.someEnd() || c.now.Mono >= min(c.anyEnd(m), c.selectEnd(m))
-	// ready tells that enough is known, best that it is good for something: else wait till selectEnd.
-	enough := c.enoughGood(m)
-	best := c.bestReplica(m, l)
-	if best != nil && c.evidence(best) != replication.HasData && f.want.to.Port == 0 && c.goesBeforeEmpty(m) {
-		best = nil
+	c.logCoded(LevelWarning, Event{Code: LogBestCopyPromoted, Master: m.name, Epoch: uint64(m.failover.epoch)},
+		fmt.Sprintf("%s is promoting %s, the best available copy, and data may be lost: %s", subject, d.chosen().describe(c), d.Risk))
+}
+
+func (c *Core) logNotAdopted(m *master, d *decision) {
+	if d.NotAdopted != "" && !m.failover.loggedUpstream {
+		m.failover.loggedUpstream = true
+		c.logLine(LevelWarning, m.describe(c)+" is a replica of "+replication.Join(m.info.MasterHost, m.info.MasterPort)+", which "+d.NotAdopted)
 	}
-	if best != nil && c.now.Mono < c.selectEnd(m) && (m.awaitsNodeAheadOf(best) || c.awaitsNames(m, best)) {
+}
+
+// restoreMaster makes m a master again. The configuration has named it all along, so the attempt
+// ends without a new one.
+//
+// Rule: D-7.
+func (c *Core) restoreMaster(m *master, d *decision) {
+	if !c.proceed(m) {
 		return
 	}
-	if best != nil && ready && enough {
-		if c.proceed(m) {
-			c.choose(m, best)
-		}
-		return
-	}
-	if c.now.Mono < c.selectEnd(m) {
-		return
-	}
-	if !f.sentOne && m.infoAt > f.electedAt && c.canReinstate(m) {
-		if !c.proceed(m) {
-			return
-		}
-		c.reinstate(m)
-	}
-	c.explainRejections(m)
-	if !enough {
-		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
-	}
+	c.logChoice(m, d)
+	c.logLine(LevelWarning, m.describe(c)+" has the best copy of the data but is a replica without a working master: restoring it as the master")
+	m.reinstated = true
+	c.sendAlone(&m.instance, hostAddr{})
 	c.noGoodReplica(m)
 }
 
@@ -339,22 +238,29 @@ func (c *Core) selectEnd(m *master) time.Duration {
 
 func (c *Core) selectDue(m *master) time.Duration {
 	f := &m.failover
-	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m)), c.leadershipDue(m))
+	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny), c.leadershipDue(m))
 }
 
-// explainRejections logs why no replica was good enough.
+// explainRejections logs why no server was selected.
 //
 // Rule: E-50.
-func (c *Core) explainRejections(m *master) {
-	l := c.limits(m)
-	for _, r := range m.replicas {
-		if why := replication.Reject(c.candidate(r), l); why != "" {
-			c.logLine(LevelNotice, "Not promoted: "+r.describe(c)+": "+why)
-		}
+func (c *Core) explainRejections(m *master, d *decision) {
+	c.logNotAdopted(m, d)
+	c.logRejections(m, d)
+	switch {
+	case !c.enoughGood(m):
+		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
+	case d.Guarded:
+		c.logLine(LevelWarning, "Failover of '"+m.name+"' aborted: "+textNotInSync)
+	case d.Reason != "" && !m.failover.kind.isManual():
+		c.logLine(LevelWarning, fmt.Sprintf("No server of '%s' can be promoted without risking data: %s. Bring the missing server back, or run SENTINEL FAILOVER to accept the loss", m.name, c.waitText(d)))
 	}
-	manual := l
-	manual.ByHand = true
-	if c.bestReplica(m, l) == nil && c.bestReplica(m, manual) != nil {
-		c.logLine(LevelWarning, "No replica of '"+m.name+"' can be promoted without losing data. Restart the master, or run SENTINEL FAILOVER to accept the loss")
+}
+
+func (c *Core) logRejections(m *master, d *decision) {
+	for k, r := range m.replicas {
+		if !d.eligible(k) {
+			c.logLine(LevelNotice, "Not promoted: "+r.describe(c)+": "+d.replicas()[k].Rejection)
+		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 //
 // Rule: B-523, E-59, R-24, W-14.
 func (c *Core) fixTime(m *master, r *replica) time.Duration {
-	if c.joinsImmediately(m, r) {
+	if c.joinsImmediately(m, r) || c.reattachesNow(m, r) {
 		return r.confSince
 	}
 	since := max(r.confSince, r.lastDown())
@@ -51,6 +51,9 @@ func (m *master) leftBehind(r *replica) bool {
 	// Once it has followed the present master, no failover explains that it follows another.
 	if r.joinedAt != never {
 		return false
+	}
+	if r.info.Detached() {
+		return true
 	}
 	for _, a := range m.former {
 		if r.followsAddr(a) {
@@ -90,7 +93,7 @@ func (c *Core) noteMove(r *replica) {
 	}
 	r.follows = false
 	// A move within the group is none into another Sentinel's list.
-	if m.followedBy(r) != nil {
+	if m.followedBy(r) != nil || r.info.Detached() {
 		return
 	}
 	// Measured by the wait that it had before this departure lengthens it.
@@ -156,7 +159,7 @@ func (m *master) serves(r *replica) bool {
 func (m *master) listed(r *replica) *replication.Reported {
 	for k := range m.info.Replicas {
 		rep := &m.info.Replicas[k]
-		if rep.Port == r.addr.Port && (rep.Host == r.addr.IP || equalFold(rep.Host, r.addr.Host)) {
+		if rep.Port == r.addr.Port && (r.addr.hasIP(rep.Host) || equalFold(rep.Host, r.addr.Host)) {
 			return rep
 		}
 	}
@@ -181,7 +184,7 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 		return true
 	}
 	// Another master's instance may bear that address: one process under two names has one run id.
-	at := replication.Addr{Host: r.info.MasterHost, Port: r.info.MasterPort}
+	at := hostAddr{Host: r.info.MasterHost, Port: r.info.MasterPort}
 	if isLiteral(at.Host) {
 		at.IP = at.Host
 	}
@@ -210,7 +213,7 @@ const formerKept = 8
 // noteFormer remembers an address that the master of m had until now.
 //
 // Rule: R-24.
-func (m *master) noteFormer(a replication.Addr) {
+func (m *master) noteFormer(a hostAddr) {
 	if len(m.former) == formerKept {
 		m.former = append(m.former[:0], m.former[1:]...)
 	}

@@ -1,6 +1,8 @@
 package sentinel
 
 import (
+	"time"
+
 	"gosentinel/internal/invariant"
 	"gosentinel/replication"
 )
@@ -32,7 +34,7 @@ func (c *Core) saySwitchHeard(m *master, to endpointText) {
 // failover of ours.
 //
 // Rule: B-731, W-27, E-56.
-func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
+func (c *Core) switchMaster(m *master, addr hostAddr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	c.changeMaster(m)
 	old, oldLink, oldID := m.addr, m.link, m.runID
@@ -44,13 +46,14 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	links := map[*replica]*link{}
 	var taken *link
 	var promoted replication.Info
-	former := replication.FormerMaster(m.life, m.history().lastResponse())
+	former := replication.FormerMaster(m.copies.last, m.lastResponse())
+	oldProcess := m.retireProcess(addr)
 	for _, r := range replicas {
 		if r.addr.Same(addr) {
 			if taken != nil {
 				c.discard(taken) // that of another name for the same address
 			}
-			taken = r.link
+			taken, m.process = r.link, r.process
 			if r.role == replication.Master { // as a replica it reported the old master's history
 				promoted = r.info
 			}
@@ -65,23 +68,20 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	c.bindName(&m.instance)
 	c.reindex(m, old)
 	c.becomeMaster(m, taken, &promoted)
-	m.switched = switched{at: c.now.Mono, by: by, count: m.switched.count + 1}
+	m.switched = switched{at: c.now.Mono, wall: Moment(c.now.Wall), by: by, count: m.switched.count + 1}
 	for _, p := range m.peers { // what they said was about the old address (S-4)
 		p.agreedAt = never
 		p.opinionDown, p.answered, p.askedAt, p.askStep = false, false, never, 0
 	}
 	for _, r := range replicas {
 		if !r.addr.Same(addr) {
-			anew := c.rebuildReplica(m, r.addr, links[r])
-			// These outlast a switch: a replica tried in vain may still report to be a master
-			// (E-53), and who moves it out of the group goes on doing so.
-			anew.unconfirmedPromotion, anew.departures = r.unconfirmedPromotion, r.departures
-			anew.identity, anew.record = r.identity, r.record.Switched(min(c.now.Mono, r.interruptedAt))
+			c.rebuildReplica(m, r.addr, links[r]).inherit(r, c.now.Mono)
 		}
 	}
 	if !old.Same(addr) {
 		r := c.rebuildReplica(m, old, oldLink)
-		r.identity, r.record = identity{member: oldID, masterAt: max(c.now.Mono, 1)}, former
+		c.expectStaleClients(r)
+		r.identity, r.record, r.process = identity{member: oldID, masterAt: max(c.now.Mono, 1)}, former, oldProcess
 	} else {
 		// The master stays where it is, on the link that becomeMaster has given it: nobody needs
 		// this one.
@@ -101,6 +101,13 @@ func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	c.touch(&m.node)
 }
 
+// inherit takes over what outlasts a switch. A replica that was tried in vain may still report the
+// master role (E-53), and whatever moves it out of the group continues to do so.
+func (r *replica) inherit(old *replica, now time.Duration) {
+	r.unconfirmedPromotion, r.departures, r.stale = old.unconfirmedPromotion, old.departures, old.stale
+	r.identity, r.record, r.process = old.identity, old.record.Switched(min(now, old.interruptedAt)), old.process
+}
+
 // becomeMaster clears what was known of the old master. taken is the link of
 // the replica that takes its place, nil if it was not known, and promoted is its
 // INFO as a master, if it has sent any.
@@ -118,7 +125,7 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 	i.info, i.infoAt, i.infoAsked, i.infoNext = unreported(), never, never, never
 	// Its next failover or restart may come before its next INFO (E-55).
 	i.info.ReplID, i.info.ReplID2 = promoted.ReplID, promoted.ReplID2
-	m.life, m.loss = replication.ProcessOf(promoted), loss{}
+	c.switchCopies(m, promoted)
 	m.head, m.lagging = replication.Head{}, false
 	i.infoBusy, i.helloBusy, i.helloNext = false, false, never
 	i.role, i.roleSince, i.confSince = replication.Master, c.now.Mono, c.now.Mono
@@ -131,7 +138,7 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 }
 
 // rebuildReplica makes a new replica object on an existing link.
-func (c *Core) rebuildReplica(m *master, addr replication.Addr, l *link) *replica {
+func (c *Core) rebuildReplica(m *master, addr hostAddr, l *link) *replica {
 	r := c.newReplica(m, addr)
 	c.discard(r.link)
 	c.adopt(&r.instance, l)

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"gosentinel/internal/command"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -61,6 +61,7 @@ const (
 	findingSyncMemberMissing
 	findingSyncSettings
 	findingSyncOldProxy
+	findingNeverReached
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -107,6 +108,7 @@ var findingKinds = [...]struct {
 	findingUnmatchedCandidate: {"unmatched-candidate", LevelWarning},
 	findingUnmatchedZone:      {"unmatched-zone", LevelNotice},
 	findingLoading:            {"master-loading", LevelWarning},
+	findingNeverReached:       {"never-reached", LevelWarning},
 	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
 
 	findingSyncBlocked:       {"sync-blocked", LevelWarning},
@@ -198,13 +200,11 @@ func (c *Core) findings(m *master) (found []finding) {
 	add := func(code findingCode, i *instance, format string, args ...any) {
 		found = append(found, finding{code, i, fmt.Sprintf(format, args...)})
 	}
-	if !c.discovering(m) {
-		c.findVoters(m, add)
-	}
+	c.findGroup(m, add)
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
 			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). If it was removed permanently, run SENTINEL FORGET %s SENTINEL %s",
-				plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum), m.name, p.runID)
+				plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum), syntax.RedisWord(m.name), syntax.RedisWord(p.runID))
 		}
 	}
 	for _, p := range m.peers {
@@ -214,7 +214,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	}
 	for _, r := range m.replicas {
 		if r.sdown && c.now.Mono-r.sdownSince >= staleAfter {
-			add(findingStaleReplica, &r.instance, "down for %s. If it was removed permanently, run SENTINEL FORGET %s REPLICA %s %d", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute"), m.name, r.addr.Shown(c.announceHostnames), r.addr.Port)
+			add(findingStaleReplica, &r.instance, "down for %s. If it was removed permanently, run SENTINEL FORGET %s REPLICA %s %d", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute"), syntax.RedisWord(m.name), syntax.RedisWord(r.addr.Shown(c.announceHostnames)), r.addr.Port)
 		}
 		if c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil {
 			add(findingClaimed, &r.instance, "monitored as a master by %s, so this Sentinel does not reconfigure it", plural.Count(len(r.identity.claims), "other Sentinel"))
@@ -234,8 +234,8 @@ func (c *Core) findings(m *master) (found []finding) {
 			add(x.code, &m.instance, "%s", x.text)
 		}
 	}
-	if m.loss.text != "" {
-		add(findingLostMaster, &m.instance, "%s", m.loss.text)
+	if m.copies.lossText != "" {
+		add(findingLostMaster, &m.instance, "%s", m.copies.lossText)
 	}
 	m.eachTLSFailure(func(i *instance, cause string) { add(findingTLSMismatch, i, "cannot connect: %s", cause) })
 	if m.loading() { // its replicas cannot connect, which is not their fault
@@ -247,12 +247,27 @@ func (c *Core) findings(m *master) (found []finding) {
 	case m.shard != nil:
 		c.findShard(m, add)
 	case m.isNode():
-		add(findingClusterNode, &m.instance, "this is a Redis Cluster node: Sentinel tracks its role but does not fail it over. To monitor the whole cluster, use #gosentinel cluster <name> %s %d %d", m.addr.Shown(c.announceHostnames), m.addr.Port, m.options.Quorum)
+		add(findingClusterNode, &m.instance, "this is a Redis Cluster node: Sentinel tracks its role but does not fail it over. To monitor the whole cluster, use #gosentinel cluster <name> %s %d %d", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, m.options.Quorum)
 	}
 	return found
 }
 
 type addFinding func(code findingCode, i *instance, format string, args ...any)
+
+// findGroup reports a master that was never reached, and whether the Sentinels can agree on a failover.
+// The number of Sentinels is not judged if the former has prevented their discovery.
+func (c *Core) findGroup(m *master, add addFinding) {
+	e := c.connectionError(&m.instance)
+	neverReached := e != nil && e.NeverReplied
+	reportedElsewhere := neverReached && (e.Fault == FaultLocal || e.Fault == FaultTLS)
+	if neverReached && !reportedElsewhere {
+		add(findingNeverReached, &m.instance, "%s. It has not replied since monitoring began: %s", e.Summary(), e.Advice)
+	}
+	undiscovered := neverReached && len(m.peers) == 0
+	if !c.discovering(m) && !undiscovered {
+		c.findVoters(m, add)
+	}
+}
 
 // findUnmatched reports candidate and zone settings that match no known server.
 func (c *Core) findUnmatched(m *master, add addFinding) {
@@ -329,17 +344,15 @@ func (c *Core) findData(m *master, add addFinding) {
 
 // someEligible reports whether a replica could be promoted, as things stand.
 func (c *Core) someEligible(m *master) bool {
-	l := c.limits(m)
-	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return c.eligible(r, l) })
+	return c.decision(m).chosen() != nil
 }
 
 // rejections says why no replica can be promoted, of some of them.
 func (c *Core) rejections(m *master) string {
 	var reasons []string
-	l := c.limits(m)
-	for _, r := range m.replicas {
-		if why := replication.Reject(c.candidate(r), l); why != "" && len(reasons) < reasonsTold {
-			reasons = append(reasons, r.name+": "+why)
+	for k, report := range c.decision(m).replicas() {
+		if report.Rejection != "" && len(reasons) < reasonsTold {
+			reasons = append(reasons, m.replicas[k].name+": "+report.Rejection)
 		}
 	}
 	if len(m.replicas) == 0 {
@@ -367,7 +380,7 @@ func (c *Core) showFindings(in Request) {
 	if c.saveError != "" {
 		l.finding(finding{code: findingNotSaved, text: c.saveError}, 0)
 	}
-	if c.signsHellos() && c.general.DefaultPassword() == "" {
+	if c.signsHellos() && c.acceptsAnonymous() {
 		l.finding(finding{code: findingOpenPort, text: "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication"}, 0)
 	}
 	for _, rc := range c.clusters {

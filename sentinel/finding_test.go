@@ -42,6 +42,7 @@ func TestFindings(t *testing.T) {
 		{"originals", func() { m.options.MaxLag = 1 }},
 		{"handover", func() {
 			m.role, m.info.MasterHost, m.info.MasterPort = replication.Replica, replica.addr.IP, replica.addr.Port
+			m.info.Role, replica.info.Role = replication.Replica, replication.Master
 			replica.role, replica.infoAt, replica.link.cmd.state = replication.Master, r.c.now.Mono, connUp
 		}},
 		{"foreign-data", func() {

@@ -114,10 +114,11 @@ var walkers = map[string]string{
 	"staggerTurns":     "the state of all sharers changes",
 	"movePeer":         "the address of all sharers changes",
 	"setPubSub":        "the state of all sharers changes",
-	"renumber":         "the address of all sharers changes",
+	"setIP":            "the address of all sharers changes",
 	"answer":           "when more than maxPending of each sharer were unanswered",
 	"removeDuplicates": "only for a silent run id at this Sentinel's address",
 	"identityReply":    "once for each connection to a peer",
+	"stop":             "once, when the process exits",
 	"kindReply":        "once for each connection to a peer",
 }
 

@@ -58,6 +58,9 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	if i.isNode() {
 		period = min(period, c.nodePeriod(i))
 	}
+	if i.awaitsRewriteToJoin() {
+		return min(period, joinPoll)
+	}
 	if i.infoError || i.infoAt == never || i.of.wantsSync() {
 		return min(period, fastInfo)
 	}
@@ -72,10 +75,12 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 		switch {
 		case f.awaitsHandover():
 			return min(p.infoPeriod, handoverLook)
+		case i.info.Loading && i.process.unchecked && !m.ofCluster():
+			return min(p.infoPeriod, loadingPoll)
 		// A master that hands over, or may be asked to, has writers that wait (G-31, G-35).
 		case i.role == replication.Replica || i.info.Failover > replication.NoFailover || c.mayBeHandingOver(m):
 			return min(p.infoPeriod, fastInfo)
-		case m.lagging:
+		case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
 			return min(p.infoPeriod, fastInfo)
 		}
 		return p.infoPeriod
@@ -87,11 +92,13 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 		return replication.PromotionPoll(f.polls)
 	case f.state == stateSelectSlave:
 		return min(p.infoPeriod, selectPoll)
+	case i.info.Loading && i.process.unchecked && m.copies.lossAt != 0:
+		return min(p.infoPeriod, loadingPoll)
 	case r.reconf == reconfSent || r.reconf == reconfInProgress:
 		return min(p.infoPeriod, replication.SyncPoll(c.now.Mono-r.sentAt))
 	case r.demoting:
 		return min(p.infoPeriod, replication.SyncPoll(c.now.Mono-r.demotedAt))
-	case m.odown || m.failover.state != stateNone || r.unlinked() || r.stray():
+	case m.odown || m.failover.state != stateNone || r.unlinked() || r.stray() || r.stale.pending:
 		return min(p.infoPeriod, fastInfo)
 	}
 	return p.infoPeriod
@@ -135,15 +142,15 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	if c.tilt {
 		return
 	}
-	if i.replica == nil {
-		c.considerLife(i.of)
-	} else {
-		c.considerLoss(i.of)
+	// Before any replica is pointed to a master that may have restarted with less data.
+	if i.of.copies.history.Pending > 0 {
+		c.reviewCopies(i.of)
 	}
 	if r := i.replica; r != nil {
 		c.considerRole(i.of, r)
 		c.considerPromotion(i.of, r, sentAt)
 		c.considerSync(i.of, r)
+		c.considerStaleClients(i.of, r)
 	} else {
 		c.considerHandover(i.of, sentAt)
 		// Else they would be looked at with their own next INFO only (B-524).
@@ -249,6 +256,7 @@ func (c *Core) learn(i *instance) {
 		c.observeReplica(i.replica)
 		c.recognise(i.replica)
 	}
+	c.observeCopy(i)
 	c.tellNode(i)
 }
 
@@ -349,7 +357,8 @@ func (m *master) lists(rep replication.Reported) bool {
 //
 // Rule: B-522.
 func (c *Core) looksSane(m *master) bool {
-	return m.role == replication.Master && !m.sdown && !m.odown &&
+	unchecked := m.copies.comparing || m.copies.unfit || m.process.unchecked
+	return m.role == replication.Master && !m.sdown && !m.odown && !unchecked &&
 		c.now.Mono-m.infoAt <= 2*c.params.infoPeriod
 }
 
@@ -374,12 +383,12 @@ func (r *replica) unlinked() bool {
 }
 
 // followsAddr reports whether r follows a.
-func (r *replica) followsAddr(a replication.Addr) bool { return r.reportsToFollow(a) }
+func (r *replica) followsAddr(a hostAddr) bool { return r.reportsToFollow(a) }
 
 // reportsToFollow reports whether i last reported to follow a.
-func (i *instance) reportsToFollow(a replication.Addr) bool {
+func (i *instance) reportsToFollow(a hostAddr) bool {
 	in := &i.info
-	return in.MasterPort == a.Port && (in.MasterHost == a.IP || equalFold(in.MasterHost, a.Host))
+	return in.MasterPort == a.Port && (a.hasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host))
 }
 
 // considerRole turns a stray replica back to the master: one that claims to be
@@ -392,7 +401,8 @@ func (c *Core) considerRole(m *master, r *replica) {
 		r.demoting = false
 		c.event(eventConvertToSlave, &r.instance, "")
 	}
-	if c.tilt || c.disk.sick || !r.stray() || c.leavesAlone(r) || c.inMaintenance(m) || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
+	suspended := c.inMaintenance(m) && !r.info.Detached() // no operator has detached it
+	if c.tilt || c.disk.sick || !r.stray() || c.leavesAlone(r) || suspended || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
 		return
 	}
 	// Who was told a moment ago cannot have obeyed yet. What is left of a failover has its own slots.
@@ -455,7 +465,7 @@ func (c *Core) convertTime(m *master, r *replica) time.Duration {
 // follow sends the transaction that makes r a replica of a.
 //
 // Rule: B-713, E-40.
-func (c *Core) follow(r *replica, a replication.Addr) {
+func (c *Core) follow(r *replica, a hostAddr) {
 	c.sendOrder(&r.instance, a)
 	r.infoNow = true
 	c.touch(&r.instance)

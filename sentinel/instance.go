@@ -29,7 +29,7 @@ type instance struct {
 	replica   *replica // itself, if it is one
 	peer      *peer    // itself, if it is one
 	name      string   // master: configured; replica: host:port as announced; peer: run id
-	addr      replication.Addr
+	addr      hostAddr
 	runID     string // "" = unknown
 	link      *link
 	boundName *hostName // the name that its address is known by; nil = it is an IP
@@ -66,6 +66,9 @@ type instance struct {
 	noted      string        // the last refusal of an order that was logged, and when
 	notedAt    time.Duration
 	stepwise   bool // it refused a role-change transaction, so it gets SLAVEOF alone from now on (E-52)
+
+	process    process
+	detachedAt time.Duration // when this Sentinel last detached it (D-14); 0 = never
 }
 
 // replica is a replica of a monitored master.
@@ -77,7 +80,6 @@ type replica struct {
 	left                 bool          // it had not followed when our switch was made (E-56)
 	tried                bool          // its promotion was tried in this failover and failed (E-53)
 	unconfirmedPromotion bool          // SLAVEOF NO ONE was sent to it, and it was not announced since (E-53, E-54)
-	wasSeen              bool          // it had answered INFO by then
 	wasOurs              bool          // in its last INFO before our SDOWN of the master it followed it (E-54)
 	followed             bool          // it has reported role:slave since it is known here
 	follows              bool          // in its last INFO as a replica it followed the master that we watch …
@@ -87,6 +89,8 @@ type replica struct {
 
 	demotedAt time.Duration // when SLAVEOF was last sent to a stray master; never
 	demoting  bool          // +convert-to-slave is told once it is a replica (E-57)
+
+	stale staleClients // if it is a former master (B-734)
 
 	lag replication.Lag
 
@@ -124,8 +128,11 @@ type peer struct {
 	disputeAt time.Duration // since when it announces another address in our config epoch; never (E-80)
 	vouched   bool          // it may well be a Sentinel: it was known before, or somebody did not deny it (E-6)
 
+	highestEpoch quorum.Epoch // the highest config epoch in its hellos (B-734)
+
 	opinionDown bool          // its last answer: it sees the master down
 	answeredAt  time.Duration // last answer; creation counts
+	hasAnswered bool          // answeredAt is the time of an answer
 	answered    bool          // it has answered since our SDOWN of the master
 	leader      quorum.RunID  // its vote as last answered, "" = none
 	leaderEpoch quorum.Epoch
@@ -140,7 +147,7 @@ type peer struct {
 
 // configuration is an address and the config epoch it was announced with.
 type configuration struct {
-	addr  replication.Addr
+	addr  hostAddr
 	epoch quorum.Epoch
 }
 
@@ -154,7 +161,7 @@ type voteReply struct {
 	retries       int
 }
 
-func newInstance(c *Core, k kind, of *master, addr replication.Addr) instance {
+func newInstance(c *Core, k kind, of *master, addr hostAddr) instance {
 	return instance{
 		kind: k, of: of, addr: addr,
 		sdownSince: never, helloAt: never, helloNext: never,

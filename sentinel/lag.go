@@ -26,7 +26,7 @@ func (c *Core) observeLag(i *instance) {
 	}
 	if r := i.replica; r != nil {
 		r.lag.Reply(r.info.Offset)
-		if m.hasForeignReplID(r) {
+		if c.hasForeignReplID(r) {
 			return
 		}
 		m.head.ObserveReplica(&r.info)
@@ -52,12 +52,17 @@ func (c *Core) observeLag(i *instance) {
 
 // lagOf is r's replication lag in bytes; known is false if r has never replied or holds another data set.
 func (c *Core) lagOf(r *replica) (bytes int64, known bool) {
-	switch {
-	case r.infoAt == never || r.of.hasForeignReplID(r):
+	if r.infoAt == never || c.hasForeignReplID(r) {
 		return 0, false
-	// A frozen replica cannot be measured, and must not keep its last good figure.
-	case r.sdown || !r.connected() || r.infoError || r.infoBusy && c.now.Mono-r.infoAsked > lagReplyTime:
-		return r.of.head.Ahead(r.info.Offset), true
 	}
-	return r.lag.Bytes(), true
+	return c.lagBytes(r), true
+}
+
+// lagBytes is r's replication lag, provided that it holds the master's data set.
+func (c *Core) lagBytes(r *replica) int64 {
+	// A frozen replica cannot be measured, and must not keep its last good figure.
+	if r.sdown || !r.connected() || r.infoError || r.infoBusy && c.now.Mono-r.infoAsked > lagReplyTime {
+		return r.of.head.Ahead(r.info.Offset)
+	}
+	return r.lag.Bytes()
 }

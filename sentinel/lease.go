@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/invariant"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
 	"gosentinel/quorum"
 )
 
@@ -79,6 +80,9 @@ func (c *Core) leaseCommand(in Request) {
 		c.releaseLeases(holder, serial, names)
 		c.reply(in.ID, resp.OK)
 		return
+	case equalFold(string(in.Args[4]), syncrep.Refusing) && len(names) == 2:
+		c.proxyRefusing(in)
+		return
 	case !isMillis || ask < 0 || ask > int64(leaseMax/time.Millisecond):
 		bad = string(in.Args[4])
 	case len(names) > maxLeaseNames:
@@ -117,6 +121,9 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	l.wanted, m.proxiedUntil = c.now.Mono, c.now.Mono+leaseMemory
 	c.touch(l)
 	c.touch(&m.node) // a vote that came to nothing is to be settled now (P-28)
+	if strings.HasSuffix(holder, syncrep.SharedLogin+syncrep.HolderSuffix) {
+		m.sync.sharedLoginUntil = c.now.Mono + leaseWant
+	}
 	if m.refusesHolder(holder) {
 		c.logOldProxy(m)
 		return 0, "upgrade"

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gosentinel/internal/invariant"
-	"gosentinel/replication"
 )
 
 type connState uint8
@@ -40,6 +39,8 @@ type conn struct {
 	ip            string        // that was dialled
 	upAt          time.Duration // when it was established
 	nameConfirmed bool          // a lookup started since then has returned ip
+	authError     string        // the error reply to its last AUTH
+	alternative   bool          // ip is not the instance's own, and is still being dialled (B-1128)
 }
 
 // link is the way to an instance: a command connection, for masters and
@@ -66,16 +67,23 @@ type link struct {
 	wellAt       time.Duration // the last acceptable reply, whatever has begun anew since; 0 = there was none
 	rtt          time.Duration // smoothed; 0 = not known
 	early        time.Duration // by how much the next PING comes before its period
+	pingError    string        // describes the last reply to PING, if an operator must correct its cause
 	unwell       bool          // the last reply to PING was not PONG …
 	denied       bool          // … but NOAUTH
 	unseen       bool          // the last attempt to connect failed for what we lack
 	refusedAt    time.Duration // the last connect was refused then; never = it was not
+	watchGap     time.Duration // the least time between dials that watch for a master's return (G-43)
 	refusals     int           // connects in a row that were, up to refusalsMin …
 	refusedSince time.Duration // … since then
 	renewedAt    time.Duration // when it was last opened anew for an order; never
 	movedAt      time.Duration // when its host name last left a connected IP; never
 	formerMaster string        // run id of the master that its host name has moved away from
 	complaints   complaints    // what is wrong with the instance
+	failure      linkFailure
+
+	interruptedAt time.Duration // when the server last closed a connection on which it was responding; never
+
+	search addressSearch
 
 	after time.Duration // downAfter as last computed; 0 = a sharer or its option has changed
 	downs int           // sharers that are SDOWN
@@ -85,7 +93,7 @@ type link struct {
 
 // newLink makes the link of i, which is i's alone until others join.
 func (c *Core) newLink(i *instance, dual bool) *link {
-	l := &link{users: []*instance{i}, dual: dual, refusedAt: never, renewedAt: never, movedAt: never,
+	l := &link{users: []*instance{i}, dual: dual, refusedAt: never, renewedAt: never, movedAt: never, interruptedAt: never,
 		peerProcess: peerProcess{knownAt: c.now.Mono, seenAt: never, accusedAt: never, namedAt: never, voteReplyGateOpened: never}}
 	l.cmd = conn{link: l, triedAt: never}
 	l.pub = conn{link: l, triedAt: never, pubsub: true}
@@ -253,13 +261,14 @@ func (c *Core) reopen(l *link, cn *conn) {
 	c.lastLink++
 	cn.id, cn.state, cn.sent, cn.answered = c.lastLink, connOpening, 0, false
 	cn.heardAt = c.now.Mono
-	cn.local, cn.ip, cn.nameConfirmed = "", addr.IP, false
 	c.conns[cn.id] = cn
 	// An attempt that outlives down-after would hide that the host is back.
 	timeout := min(max(l.downAfter(), 500*time.Millisecond), 5*time.Second) // W-26, R-24
+	addr, timeout = c.nextAttempt(cn, timeout)
+	cn.local, cn.ip, cn.nameConfirmed, cn.authError = "", addr.IP, false, ""
 	// The kernel would deliver a TAKEOVER when a cut ends, long after we gave it up, and old data would win (CL-35).
 	ofShard := l.users[0].kind != kindPeer && l.users[0].of.shard != nil
-	c.emitNow(Dial{Link: cn.id, Addr: addr, Timeout: timeout, PubSub: cn.pubsub, Abortive: ofShard})
+	c.emitNow(Dial{Link: cn.id, Addr: addr.public(), Timeout: timeout, PubSub: cn.pubsub, Abortive: ofShard})
 	// Not first when it is up: the commands wait in its queue, which saves a round trip (B-110).
 	c.greet(l, cn)
 	for _, i := range l.users {
@@ -344,7 +353,12 @@ func (c *Core) linkUp(in LinkUp) {
 		c.touch(l)
 		return
 	}
+	kept := c.endSearch(cn)
+	if !kept {
+		return
+	}
 	l.refusedAt, l.refusals = never, 0
+	l.recordConnected()
 	c.resolveAgain(l.users[0]) // another server may have taken over the IP that was dialled
 	c.staggerTurns(l)
 	c.touch(l) // from now on it can be stale, and its turn is another
@@ -381,10 +395,18 @@ func (c *Core) linkDown(in LinkDown) {
 		return
 	}
 	l := cn.link
-	// Before it is forgotten, and with it whether it had been up and had answered.
-	c.hearEnd(cn, in.Reason)
+	failedDial := !cn.pubsub && cn.state == connOpening
+	// Only the instance's own IP shows what is wrong with it (B-1128).
+	if cn.alternative {
+		in.Ours = in.Ours && l.search.localError
+	} else {
+		// Before it is forgotten, and with it whether it had been up and had answered.
+		c.hearEnd(cn, in.Reason)
+		c.recordConnectionEnd(cn, in)
+	}
+	c.noteConnectionClosed(cn)
 	c.forget(cn)
-	if !cn.pubsub {
+	if !cn.pubsub && !cn.alternative {
 		c.countRefusal(l, in.Refused)
 	}
 	// Our own lack of descriptors or memory is no sign that the instance is down.
@@ -393,6 +415,9 @@ func (c *Core) linkDown(in LinkDown) {
 	}
 	if cn.triedAt == c.now.Mono && in.Reason != "" {
 		c.linkTrouble(l, cn, in.Reason)
+	}
+	if failedDial {
+		c.tryNextAddress(l, in.Ours)
 	}
 	c.touch(l)
 	for _, i := range l.users {
@@ -565,6 +590,6 @@ type endpointText struct {
 	port int
 }
 
-func (c *Core) text(a replication.Addr) endpointText {
+func (c *Core) text(a hostAddr) endpointText {
 	return endpointText{a.Shown(c.announceHostnames), a.Port}
 }

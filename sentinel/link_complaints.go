@@ -39,7 +39,6 @@ type complaint struct {
 	since time.Duration // when it began last
 	told  time.Duration // when the log was last told; never
 	spoke bool          // the log knows of it, and is to hear of its end
-	tls   string        // the TLS error that ended the last connection, if one did
 }
 
 // complaints are what is wrong with an instance, as the log was told: each
@@ -169,12 +168,15 @@ func (c *Core) hearWords(cn *conn, k sendKind, v *resp.Value) {
 	}
 }
 
+// tooManyClients starts the error with which a full server closes a new connection.
+const tooManyClients = "ERR max number of clients"
+
 // refused tells what the error of a command means.
 func (c *Core) refused(cn *conn, command, words string) {
 	l := cn.link
 	text := c.words(l, words)
 	switch code, _, _ := strings.Cut(words, " "); {
-	case code == "DENIED" || strings.HasPrefix(words, "ERR max number of clients"):
+	case code == "DENIED" || strings.HasPrefix(words, tooManyClients):
 		c.complain(l, cn.topic(), "", "refuses %s: %s", cn.called(), text)
 	case code == "NOAUTH" || code == "LOADING" || code == "MASTERDOWN" || code == "BUSY":
 		c.complain(l, topicState, code, "replies to %s with an error: %s", command, text)
@@ -231,12 +233,6 @@ func (c *Core) hearEnd(cn *conn, reason string) {
 	case cn.state == connUp && !cn.answered && reason != "":
 		if cn.cutOff = min(cn.cutOff+1, manyCutOff); cn.cutOff == manyCutOff {
 			c.complain(l, cn.topic(), "", "closes %s without replying: %s", cn.called(), plain(reason))
-		}
-	}
-	if x := l.complaints.find(cn.topic(), ""); x != nil && reason != "" {
-		x.tls = ""
-		if strings.Contains(reason, handshake) {
-			x.tls = plain(reason)
 		}
 	}
 }

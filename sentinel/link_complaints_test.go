@@ -137,6 +137,7 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
 			w.pass(tickEvery)
+			markServersReached(w.c)
 			var lines []string
 			for k := range tc.times {
 				require.Empty(t, lines, "%d", k)

@@ -40,6 +40,8 @@ type hostName struct {
 	failed       bool          // that lookup returned no IP …
 	unresponsive bool          // … after lookupPatience or longer
 
+	reached map[int]string // by port: the IP to use instead of the first (B-1128)
+
 	latest      []string  // all IPs of the last successful lookup
 	inSettings  bool      // a candidate or zone-of line uses it
 	candidateOf []*master // those with a candidate line that wait for the lookup in flight
@@ -94,26 +96,26 @@ func (t *nameTable) wake(n *hostName) {
 // IP; its lookup is begun.
 //
 // Rule: B-1120, R-10, R-3.
-func (c *Core) address(host string, port int) (replication.Addr, bool) {
+func (c *Core) address(host string, port int) (hostAddr, bool) {
 	return c.addressBy(host, port, c.lookup)
 }
 
 // addressAsKnown is address for what may not be remembered: no lookup is begun.
-func (c *Core) addressAsKnown(host string, port int) (replication.Addr, bool) {
+func (c *Core) addressAsKnown(host string, port int) (hostAddr, bool) {
 	return c.addressBy(host, port, c.names.ip)
 }
 
-func (c *Core) addressBy(host string, port int, ip func(host string) string) (replication.Addr, bool) {
+func (c *Core) addressBy(host string, port int, ip func(host string) string) (hostAddr, bool) {
 	if port < 0 || port > 65535 || !conf.ValidHost(host) {
-		return replication.Addr{}, false
+		return hostAddr{}, false
 	}
 	if ip, ok := conf.CanonicalIP(host); ok {
-		return replication.Addr{Host: host, IP: ip, Port: port}, true
+		return hostAddr{Host: host, IP: ip, Port: port}, true
 	}
 	if !c.resolveHostnames {
-		return replication.Addr{}, false
+		return hostAddr{}, false
 	}
-	return replication.Addr{Host: host, IP: ip(host), Port: port}, true
+	return c.names.complete(hostAddr{Host: host, IP: ip(host), Port: port}), true
 }
 
 // lookup is the IP that host last resolved to, "" if none; the mention of a
@@ -164,8 +166,9 @@ func (c *Core) refreshName(l *link) {
 	if !c.resolveHostnames || isLiteral(host) {
 		return
 	}
-	if ip := c.lookup(host); ip != "" && l.cmd.state != connUp {
-		c.renumber(l, ip)
+	ip := c.lookup(host)
+	if ip != "" && l.cmd.state != connUp {
+		c.renumber(l, c.names.complete(l.users[0].addr).IP)
 	}
 	c.renewLookup(host)
 }
@@ -252,12 +255,11 @@ func (c *Core) unbindName(i *instance) {
 
 // applyIPs records what n resolves to and moves its instances there.
 func (c *Core) applyIPs(n *hostName, ips []string) {
-	if len(n.ips) == 0 || !contains(ips, n.ips[0]) {
-		n.ips = ips
-	}
+	n.setIPs(ips)
 	bearers := slices.Clone(n.instances) // merging may remove some
 	for _, i := range bearers {
 		c.followName(i, n, ips)
+		c.noteAddresses(i)
 	}
 	for _, i := range bearers {
 		c.mergeReplicas(i.of)
@@ -270,8 +272,16 @@ func (c *Core) renumber(l *link, ip string) {
 	if l.users[0].addr.IP == ip {
 		return
 	}
+	c.setIP(l, ip)
+	l.search = addressSearch{}
+	c.renewLink(l) // attempts at the old IP say nothing about the new one
+}
+
+// setIP changes the IP of the instances behind l, and leaves the connections open.
+func (c *Core) setIP(l *link, ip string) {
 	for _, i := range l.users {
 		old := i.addr
+		i.addr = old.withAlias(i.boundName.otherFamily(ip))
 		i.addr.IP = ip
 		switch i.kind {
 		case kindMaster:
@@ -293,7 +303,6 @@ func (c *Core) renumber(l *link, ip string) {
 			c.change()
 		}
 	}
-	c.renewLink(l) // attempts at the old IP say nothing about the new one
 }
 
 // mergeReplicas makes one of two replicas of m that turn out to be one: known
@@ -327,6 +336,8 @@ func (c *Core) mergeReplicas(m *master) {
 			keep.addr.Host = named.addr.Host
 			keep.name = c.replicaName(keep.addr)
 			c.bindName(&keep.instance)
+			keep.addr = keep.addr.withAlias(keep.boundName.otherFamily(keep.addr.IP))
+			keep.noteReached()
 			m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == lose })
 			c.retire(&lose.instance)
 			c.changeMaster(m)
@@ -341,13 +352,4 @@ func (c *Core) mergeReplicas(m *master) {
 func isLiteral(host string) bool {
 	_, ok := conf.CanonicalIP(host)
 	return ok
-}
-
-func contains(list []string, s string) bool {
-	for _, x := range list {
-		if x == s {
-			return true
-		}
-	}
-	return false
 }

@@ -104,17 +104,17 @@ func (n *hostName) partialAnswer(ips []string) bool {
 //
 // Rule: B-1125.
 func (c *Core) followName(i *instance, n *hostName, ips []string) {
-	l := i.link
+	l, ip := i.link, n.ipFor(i.addr.Port)
 	switch {
 	case !i.connected():
-		c.renumber(l, n.ips[0])
+		c.renumber(l, ip)
 	case slices.Contains(ips, i.addr.IP):
 		l.cmd.nameConfirmed = l.cmd.nameConfirmed || n.checkedAt >= l.cmd.upAt
 	case c.announceHostnames || !l.cmd.nameConfirmed:
-		c.logLine(LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+n.ips[0]+" instead of "+i.addr.IP+": reconnecting")
+		c.logLine(LevelWarning, "Host name "+i.addr.Host+" of "+i.describe(c)+" now resolves to "+ip+" instead of "+i.addr.IP+": reconnecting")
 		// The last INFO describes the server at the old IP.
 		i.infoAt, l.movedAt = never, c.now.Mono
-		c.renumber(l, n.ips[0])
+		c.renumber(l, ip)
 		// Names often move together, as when two pods swap IPs.
 		i.of.eachInstance(func(o *instance) {
 			if o.boundName != n && o.addr.Same(i.addr) {

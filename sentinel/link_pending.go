@@ -38,12 +38,18 @@ const (
 	sendOrder        // a change of role (E-52)
 	sendRest         // what rounds off one that is not in a transaction
 	sendAuth
-	sendName       // CLIENT SETNAME
-	sendProbe      // what fails on its arguments where it is permitted (G-12)
-	sendFailover   // FAILOVER to a master (G-17)
-	sendNotice     // SENTINEL SYNC NOTICE to a peer (SY-9)
-	sendDurability // CONFIG GET to a restarted master (SY-10)
-	sendDelivery   // MAINTENANCE, FORGET or ACK to a peer (B-440)
+	sendName        // CLIENT SETNAME
+	sendProbe       // what fails on its arguments where it is permitted (G-12)
+	sendFailover    // FAILOVER to a master (G-17)
+	sendNotice      // SENTINEL SYNC NOTICE to a peer (SY-9)
+	sendDurability  // CONFIG GET to a restarted master (SY-10)
+	sendPersistence // CONFIG GET save (D-8)
+	sendKillTest    // the tests of SY-18
+	sendFlushTest
+	sendResync // SY-15
+	sendBarrierTest
+	sendReattach // SLAVEOF to a detached replica at shutdown (D-15)
+	sendDelivery // MAINTENANCE, FORGET or ACK to a peer (B-440)
 
 	// To nodes of a cluster that is watched.
 	sendClusterInfo
@@ -181,6 +187,7 @@ func (c *Core) answer(in *Answer) {
 		}
 	}
 	c.hearWords(cn, p.is, &in.Value)
+	c.recordReply(cn, p.is, &in.Value)
 	if p.inst == nil || p.inst.gone || p.inst.link != cn.link {
 		c.inherit(cn.link, p, in.Value)
 		return
@@ -242,6 +249,14 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.noticeReply(p.inst.peer, v, p)
 	case sendDurability:
 		c.durabilityReply(p.inst, v)
+	case sendPersistence:
+		c.persistenceReply(p.inst, v)
+	case sendKillTest, sendFlushTest, sendBarrierTest:
+		c.fitnessReply(p.inst, p.is, v)
+	case sendResync:
+		c.resyncReply(p.inst, v)
+	case sendReattach:
+		c.reattaching--
 	case sendProbe:
 		c.hearProbe(p.inst, v)
 	case sendFailover:

@@ -134,7 +134,7 @@ func (c *Core) pong(l *link, v resp.Value) {
 			c.askAnew(i)
 		}
 	}
-	l.unwell = !pong
+	l.unwell, l.pingError = !pong, ""
 	if denied := strings.HasPrefix(v.Str, "NOAUTH"); denied != l.denied {
 		l.denied = denied
 		c.touch(l)
@@ -143,6 +143,7 @@ func (c *Core) pong(l *link, v resp.Value) {
 	case pong || strings.HasPrefix(v.Str, "LOADING") || strings.HasPrefix(v.Str, "MASTERDOWN"):
 		l.smoothRTT(now - l.lastPing)
 		l.lastOK, l.okStall, l.waits, l.wellAt = now, c.stalled, false, now
+		l.failure = linkFailure{}
 		c.touch(l) // its next PING is due later than a repetition of this one was
 		// LOADING does not end a reboot: until PONG its data may be gone (B-313).
 		if i := l.users[0]; pong && i.kind == kindMaster {
@@ -157,6 +158,8 @@ func (c *Core) pong(l *link, v resp.Value) {
 				c.touch(i)
 			}
 		}
+	case strings.HasPrefix(v.Str, "MISCONF"):
+		l.pingError = "MISCONF, because it cannot write to its disk"
 	// A script that runs too long makes a master look dead: end it, once for each
 	// time that it is down, as the original does.
 	case strings.HasPrefix(v.Str, "BUSY"):

@@ -17,6 +17,12 @@ const (
 	// refusedQuick is for how long a master that refuses is asked ten times in
 	// refused-after; then ten times a second, till it is down.
 	refusedQuick = 2 * time.Second
+	// awaitedRedial is how often a master is dialled while a failover waits for it (D-8).
+	awaitedRedial = 100 * time.Millisecond
+	// interruptedRedial is the least time between two connections that a synchronous master closes.
+	interruptedRedial = 20 * time.Millisecond
+	// watchGapPerMaster limits the dials for returning masters to 5,000 a second if all fail together.
+	watchGapPerMaster = 200 * time.Microsecond
 )
 
 // countRefusal takes how an attempt to connect has ended, or a connection.
@@ -25,12 +31,15 @@ func (c *Core) countRefusal(l *link, refused bool) {
 		l.refusals = 0
 		return
 	}
-	l.refusedAt = c.now.Mono
+	l.refusedAt, l.watchGap = c.now.Mono, time.Duration(len(c.masters))*watchGapPerMaster
 	if l.refusals == 0 {
 		l.refusedSince = c.now.Mono
 	}
 	l.refusals = min(l.refusals+1, refusalsMin)
 }
+
+// noteInterrupted records that the server has closed a connection on which it was responding.
+func (l *link) noteInterrupted(now time.Duration) { l.interruptedAt = now }
 
 // refusedEnd is when the master behind l is down because it refuses connections,
 // farAway if it is not by that.
@@ -51,8 +60,16 @@ func (m *master) refusedEnd() time.Duration {
 func (c *Core) redialGap(cn *conn) time.Duration {
 	l, usual := cn.link, c.params.pingPeriod
 	m := l.users[0].of
-	if l.users[0].kind != kindMaster || cn.pubsub || m.sdown {
+	if l.users[0].kind != kindMaster || cn.pubsub || m.sdown && !m.copies.waiting {
 		return usual
+	}
+	// Every Sentinel must see an awaited master return before any of them promotes a worse copy.
+	if m.sdown {
+		return min(usual, max(awaitedRedial, l.watchGap))
+	}
+	// Turning the mode on closes the connection (SY-17). A crash soon after must not be noticed late.
+	if m.wantsSync() && l.interruptedAt > cn.triedAt {
+		return min(usual, interruptedRedial)
 	}
 	// A process that ends may still take a connection, and end it.
 	if l.refusals == 0 && c.now.Mono-l.lastOK > refusedQuick {
@@ -62,8 +79,8 @@ func (c *Core) redialGap(cn *conn) time.Duration {
 	if m.refusedAfter > 0 {
 		gap = max(m.refusedAfter/10, 10*time.Millisecond)
 	}
-	if m.options.LostMaster == "failover" {
-		gap = min(gap, 20*time.Millisecond)
+	if m.actsOnLoss() {
+		gap = min(gap, max(20*time.Millisecond, l.watchGap))
 	}
 	if l.refusals > 0 && c.now.Mono-l.refusedSince > refusedQuick {
 		gap = max(gap, 100*time.Millisecond)

@@ -1,6 +1,8 @@
 package sentinel
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,17 +20,18 @@ func TestWantOfDescriptorsIsNoSignOfDeath(t *testing.T) {
 	r := newRig(t, boot)
 	m := r.c.masters[0]
 	warnings := 0
-	lack := func(es []Effect) []Effect {
-		for _, e := range es {
-			if d, ok := e.Action.(Dial); ok {
-				for _, e := range r.step(LinkDown{Link: d.Link, Ours: true, Reason: "Too many open files"}) {
-					if a, ok := e.Action.(Emit); ok && a.Event.LogOnly && a.Event.Level == LevelWarning {
-						warnings++
-					}
+	lack := func(es []Effect) {
+		// The failure of one connection can be followed by the next attempt in the same step.
+		for pending := slices.Clone(es); len(pending) > 0; pending = pending[1:] {
+			switch a := pending[0].Action.(type) {
+			case Dial:
+				pending = append(pending, r.step(LinkDown{Link: a.Link, Ours: true, Reason: "Too many open files"})...)
+			case Emit:
+				if strings.Contains(a.Event.Payload, "Too many open files") && a.Event.Level == LevelWarning {
+					warnings++
 				}
 			}
 		}
-		return es
 	}
 	for range 300 {
 		lack(r.wait(100 * time.Millisecond))

@@ -43,6 +43,7 @@ type master struct {
 	election      election
 	failover      failover
 	switched      switched
+	failovers     FailoverCounts
 	findings      findings
 	sync          syncState
 	openReport    *openReport   // of an outage or a change under way; nil = none
@@ -53,17 +54,16 @@ type master struct {
 	admitted      budget        // for Sentinels that hellos make known
 	lastPromotion promotion
 	view          clientView
-	guide         *guide              // whom it follows, as asked last; nil = never (E-81)
-	maintained    time.Duration       // till when it is not failed over by itself (G-80); 0 = it is
-	switches      []time.Duration     // when it was last switched, the oldest first (G-83)
-	turnedAway    []turnedAway        // hellos that did not count
-	life          replication.Process // its state when it last reported as a master (G-40)
-	loss          loss                // what it lacks since it restarted
-	former        []replication.Addr  // that it had before, the oldest first
-	forgotten     []replication.Addr  // replicas that a RESET has forgotten, till it answers INFO (G-62)
+	guide         *guide          // the server it replicates from, as last queried; nil = never (E-81)
+	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
+	switches      []time.Duration // when it was last switched, the oldest first (G-83)
+	turnedAway    []turnedAway    // hellos that did not count
+	copies        copyMemory      // what is known about the group's data (D-2)
+	former        []hostAddr      // that it had before, the oldest first
+	forgotten     []hostAddr      // replicas that a RESET has removed, until it replies to INFO (G-62)
 
 	restUntil    time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)
-	restFrom     replication.Addr
+	restFrom     hostAddr
 	handing      replication.FailoverState // of a FAILOVER of its own …
 	handingSince time.Duration             // … since then
 	abortedAt    time.Duration             // when it was told to end one, while it has not said that it has; never = it has
@@ -77,6 +77,7 @@ type master struct {
 // switched remembers the last change of address.
 type switched struct {
 	at    time.Duration // never = none
+	wall  Moment        // the system clock at that time; 0 = none
 	by    string        // run id of the peer that announced it, "" = we did
 	count uint32        // how many there were
 }
@@ -102,7 +103,7 @@ func (m *master) timing(c *Core) quorum.Timing {
 // replica from the moment its promotion is proven.
 //
 // Rule: B-402.
-func (m *master) current() replication.Addr { return m.currentInstance().addr }
+func (m *master) current() hostAddr { return m.currentInstance().addr }
 
 func (m *master) currentInstance() *instance {
 	if m.failover.promoted != nil && m.failover.state >= stateReconfSlaves {
@@ -143,7 +144,7 @@ func (m *master) derive() {
 	}
 }
 
-func (m *master) findReplica(addr replication.Addr) *replica {
+func (m *master) findReplica(addr hostAddr) *replica {
 	for _, r := range m.replicas {
 		if r.addr.Same(addr) {
 			return r
@@ -184,7 +185,9 @@ func (w *masterNode) act(c *Core) {
 	if m.leases != nil {
 		c.touch(m.leases) // whether they are renewed may change below
 	}
-	c.endLoss(m)
+	if !c.tilt {
+		c.reviewCopies(m)
+	}
 	// First: whether anybody may stand depends on it.
 	c.judgeODown(m)
 	c.judgeShard(m)
@@ -209,5 +212,5 @@ func (w *masterNode) due(c *Core) time.Duration {
 	if c.tilt {
 		return c.maintenanceDue(m)
 	}
-	return min(c.maintenanceDue(m), c.askDue(m), c.odownDue(m), c.electionDue(m), c.failoverDue(m), m.findings.next, m.sync.next)
+	return min(c.maintenanceDue(m), c.askDue(m), c.odownDue(m), c.electionDue(m), c.failoverDue(m), m.findings.next, m.sync.next, m.copiesDue())
 }

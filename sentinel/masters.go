@@ -17,7 +17,7 @@ import (
 // that removing a master and adding it again forgets none.
 //
 // Rule: K-2.8, E-18, E-21.
-func (c *Core) addMaster(name string, addr replication.Addr, options conf.Options, of *shard) *master {
+func (c *Core) addMaster(name string, addr hostAddr, options conf.Options, of *shard) *master {
 	invariant.That(c.byName[name] == nil, "K-2.8", "%s is already monitored", name)
 	m := &master{
 		shard:          of,
@@ -76,6 +76,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 	m := c.addMaster(f.Name, addr, f.Options.Clone(), of)
 	m.configEpoch = quorum.Epoch(f.ConfigEpoch)
 	c.resumeMaintenance(m)
+	c.loadHistory(m)
 	// Without the line the ballot stays at the current epoch: votes of a former life may be missing
 	// (E-21).
 	if f.HasLeaderEpoch {
@@ -108,7 +109,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 
 // newReplica adds a replica to m. The caller has made sure that m does not
 // have it yet, and announces it.
-func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
+func (c *Core) newReplica(m *master, addr hostAddr) *replica {
 	r := &replica{sentAt: never, demotedAt: never, joinedAt: never, record: replication.NewRecord(c.now.Mono), interruptedAt: farAway}
 	r.instance = newInstance(c, kindReplica, m, addr)
 	r.replica = r
@@ -125,7 +126,7 @@ func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
 }
 
 // replicaName is the name of a replica: its address as it is shown.
-func (c *Core) replicaName(a replication.Addr) string {
+func (c *Core) replicaName(a hostAddr) string {
 	return replication.Join(a.Shown(c.announceHostnames), a.Port)
 }
 
@@ -133,7 +134,7 @@ func (c *Core) replicaName(a replication.Addr) string {
 // The caller has made sure that m does not have it yet, and announces it.
 //
 // Rule: B-121.
-func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
+func (c *Core) newPeer(m *master, addr hostAddr, runID string) *peer {
 	invariant.That(runID != c.myID, "E-6", "adding this Sentinel as its own peer")
 	invariant.That(m.findPeer(runID) == nil, "B-430", "peer %s of %s is already known", runID, m.name)
 	p := &peer{
@@ -209,7 +210,7 @@ func (c *Core) resetMaster(m *master) {
 	m.link.markDown(&m.instance, false)
 	m.odown, m.rebooted, m.killSent = false, false, false
 	m.restUntil = never
-	m.life, m.loss = replication.Process{}, loss{}
+	m.copies, m.process.unchecked = copyMemory{}, false
 	// The epoch stays, or the same vote could be given to two (B-104, S-2).
 	m.ballot.Forget(false)
 	m.election.reset()
@@ -267,10 +268,14 @@ func (x *addrIndex) add(m *master) {
 		k := addrKey{m.addr.IP, m.addr.Port}
 		x.byIP[k] = append(x.byIP[k], m)
 	}
+	if m.addr.alias != "" {
+		k := addrKey{m.addr.alias, m.addr.Port}
+		x.byIP[k] = append(x.byIP[k], m)
+	}
 }
 
 // remove takes m out, which was filed under old.
-func (x *addrIndex) remove(m *master, old replication.Addr) {
+func (x *addrIndex) remove(m *master, old hostAddr) {
 	take := func(from map[addrKey][]*master, k addrKey) {
 		rest := slices.DeleteFunc(from[k], func(o *master) bool { return o == m })
 		if len(rest) == 0 {
@@ -283,13 +288,16 @@ func (x *addrIndex) remove(m *master, old replication.Addr) {
 	if old.IP != "" {
 		take(x.byIP, addrKey{old.IP, old.Port})
 	}
+	if old.alias != "" {
+		take(x.byIP, addrKey{old.alias, old.Port})
+	}
 }
 
 // find returns a master whose address is the same as a, or nil. Of several it
 // is one that was filed first, by IP before by host text.
 //
 // Rule: B-1122, K-2.3.
-func (x *addrIndex) find(a replication.Addr) *master {
+func (x *addrIndex) find(a hostAddr) *master {
 	if a.IP != "" {
 		if found := x.byIP[addrKey{a.IP, a.Port}]; len(found) > 0 {
 			return found[0]
@@ -298,11 +306,14 @@ func (x *addrIndex) find(a replication.Addr) *master {
 	if found := x.byHost[addrKey{strings.ToLower(a.Host), a.Port}]; len(found) > 0 {
 		return found[0]
 	}
+	if found := x.byIP[addrKey{a.alias, a.Port}]; len(found) > 0 {
+		return found[0]
+	}
 	return nil
 }
 
 // all are the masters whose address is the same as a, by IP if it has one: one may be watched under several names.
-func (x *addrIndex) all(a replication.Addr) []*master {
+func (x *addrIndex) all(a hostAddr) []*master {
 	if a.IP != "" {
 		return x.byIP[addrKey{a.IP, a.Port}]
 	}
@@ -310,7 +321,7 @@ func (x *addrIndex) all(a replication.Addr) []*master {
 }
 
 // reindex files m anew after its address, old until now, has changed.
-func (c *Core) reindex(m *master, old replication.Addr) {
+func (c *Core) reindex(m *master, old hostAddr) {
 	c.byAddr.remove(m, old)
 	c.byAddr.add(m)
 	invariant.That(c.byAddr.find(m.addr) != nil, "K-2.3", "master %s is not indexed by its address", m.name)

@@ -36,6 +36,7 @@ type Overview struct {
 	MaintenanceIneffective bool `json:"maintenance_ineffective,omitempty"`
 	// Sync is nil while synchronous mode is off.
 	Sync *SyncStatus `json:"sync,omitempty"`
+	Reachability
 
 	SDown         bool   `json:"-"`
 	ODown         bool   `json:"-"`
@@ -50,10 +51,26 @@ type Overview struct {
 	Quorate       string `json:"-"` // the text of CKQUORUM, without a leading "-"
 	QuorateOK     bool   `json:"-"`
 
+	Failovers FailoverCounts `json:"-"`
+
 	Addr           replication.Addr `json:"-"` // Address, by both host name and IP
 	Voters         int              `json:"-"` // Sentinels that count toward the majority, including this one
 	PeersRejecting int              `json:"-"` // voters that reject this Sentinel's credentials
 	PeersAwaited   int              `json:"-"` // voters that have neither replied nor been found down yet
+}
+
+// Reachability is the state of this Sentinel's connection to a server or a peer.
+//
+// Rule: O-31a.
+type Reachability struct {
+	// NeverReplied means that the age of the last PING reply counts from the start of monitoring instead.
+	NeverReplied bool `json:"never_replied,omitempty"`
+	// ConnectionError is nil while the connection works, and after a transient error.
+	ConnectionError *ConnectionError `json:"connection_error,omitempty"`
+}
+
+func (c *Core) reachability(i *instance) Reachability {
+	return Reachability{NeverReplied: i.link.neverReplied(), ConnectionError: c.connectionError(i)}
 }
 
 // Detail is one master with all that is known around it.
@@ -62,7 +79,7 @@ type Overview struct {
 type Detail struct {
 	Overview
 	FailoverState string            `json:"failover_state,omitempty"`
-	Options       map[string]string `json:"options"` // as SENTINEL MASTER names them; no secrets
+	Options       map[string]string `json:"options"` // as SENTINEL SET names them; no secrets
 	ReplicaList   []ReplicaDetail   `json:"replica_list"`
 	SentinelList  []PeerDetail      `json:"sentinel_list"`
 	Findings      []string          `json:"findings,omitempty"`
@@ -77,6 +94,7 @@ type ReplicaDetail struct {
 	LagBytes  *int64 `json:"lag_bytes"`        // null = unknown
 	Announced bool   `json:"announced"`        // it wants to be known to clients
 	Reconf    string `json:"reconf,omitempty"` // how far it has come in following a new master: sent, inprog, done
+	Reachability
 
 	Addr          replication.Addr `json:"-"` // Replica, by both host name and IP
 	FollowsMaster bool             `json:"-"` // Follows is the master, under any of its addresses
@@ -95,6 +113,7 @@ type PeerDetail struct {
 	VoteEpoch  uint64 `json:"vote_epoch,omitempty"`
 	Counts     bool   `json:"counts"` // as a voter (E-6)
 	Flags      string `json:"-"`      // as SENTINEL SENTINELS has them
+	Reachability
 }
 
 // Overviews gives some masters in figures: at most n, from the one at an index on,
@@ -128,23 +147,25 @@ func (c *Core) overview(m *master) Overview {
 		Address: c.replicaName(m.current()), RunID: m.currentInstance().runID, Epoch: uint64(m.configEpoch),
 		Replicas: len(m.replicas), Sentinels: len(m.peers) + 1, Usable: c.usable(m),
 		Needed: quorum.Need(m.voters(), m.options.Quorum), Quorum: m.options.Quorum,
-		LastPongMS: ms(c.now.Mono - m.link.lastOK), SwitchedAt: c.wall(m.switched.at), Maintenance: c.inMaintenance(m),
+		LastPongMS: ms(c.now.Mono - m.link.lastOK), SwitchedAt: m.switched.wall, Maintenance: c.inMaintenance(m),
 		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
-		RTTMicros: micros(m.link.rtt), Addr: m.current(), Voters: m.voters(),
+		RTTMicros: micros(m.link.rtt), Addr: m.current().public(), Voters: m.voters(),
 	}
 	o.PeersRejecting, o.PeersAwaited = c.acceptance(m)
 	o.Sync = c.syncReport(m)
+	o.Reachability = c.reachability(m.currentInstance())
+	o.Failovers = m.failovers
 	if verdict == VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)
 	}
-	l := c.limits(m)
-	for _, r := range m.replicas {
+	d := c.decision(m)
+	for k, r := range m.replicas {
 		if r.info.Announced && !r.sdown {
 			o.OKReplicas++
 		}
-		if c.eligible(r, l) {
+		if d.eligible(k) {
 			o.Promotable++
 			if lag, known := c.lagOf(r); known && (o.LagBytes == nil || lag > *o.LagBytes) {
 				o.LagBytes = &lag
@@ -208,10 +229,14 @@ func (c *Core) Detail(name string) (Detail, bool) {
 			d.Options[o.Name] = string(o.Append(nil, &m.options))
 		}
 	}
+	if m.shard == nil {
+		d.Options[conf.SyncReplicasOption] = itoa(m.options.SyncReplicas)
+	}
 	standings := c.standings(m)
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
-		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.info.Announced, Addr: r.addr}
+		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.info.Announced, Addr: r.addr.public()}
+		x.Reachability = c.reachability(&r.instance)
 		x.FollowsMaster = r.role == replication.Replica && (r.followsAddr(m.current()) || m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r)))
 		if r.info.MasterHost != "" {
 			x.Follows = replication.Join(r.info.MasterHost, r.info.MasterPort)
@@ -241,6 +266,7 @@ func (c *Core) peerDetail(p *peer) PeerDetail {
 	if p.link.isGosentinel {
 		x.Kind = "gosentinel"
 	}
+	x.Reachability = c.reachability(&p.instance)
 	x.Flags = string(c.printer().flags(nil, &p.instance))
 	leader, epoch := p.voteAt(c, c.now.Mono)
 	x.Vote, x.VoteEpoch = string(leader), uint64(epoch)

@@ -7,7 +7,6 @@ import (
 
 	"gosentinel/internal/invariant"
 	"gosentinel/quorum"
-	"gosentinel/replication"
 )
 
 // introduce finds the peer that sent h, or makes it known; nil if it cannot be.
@@ -38,7 +37,7 @@ func (c *Core) introduce(m *master, h helloMessage, from *instance) *peer {
 // is refused is looked up or remembered.
 //
 // Rule: B-430, E-6.
-func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *instance) *peer {
+func (c *Core) admit(m *master, h helloMessage, at hostAddr, from *instance) *peer {
 	var there *peer
 	for _, other := range m.peers {
 		if other.addr.Same(at) {
@@ -128,7 +127,7 @@ type claimed struct {
 // an event and a write.
 //
 // Rule: B-430, E-6, W-28.
-func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr, from *instance) {
+func (c *Core) hearMove(m *master, p *peer, h helloMessage, at hostAddr, from *instance) {
 	// Noted even where the move is refused: it may turn out to be the only claim for long enough.
 	if p.claim.host != h.ip || p.claim.port != h.port {
 		p.claim = claimed{h.ip, h.port, c.now.Mono}
@@ -162,7 +161,7 @@ func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr,
 const moveBurst = 2
 
 // movePeer gives a peer its new address, under every master that knows it.
-func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
+func (c *Core) movePeer(m *master, p *peer, addr hostAddr) {
 	// Read before the loop gives all the new address.
 	others, elsewhere := 0, !p.link.users[0].addr.Same(addr)
 	for _, u := range p.link.users {

@@ -6,7 +6,6 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/resp"
-	"gosentinel/replication"
 )
 
 // A peer entry with this Sentinel's own address raises the majority but can never vote.
@@ -60,7 +59,7 @@ func (p *peer) sameProcess(o *peer) bool {
 }
 
 // announces reports whether a is the address that announce-ip gives this Sentinel.
-func (c *Core) announces(a replication.Addr) bool {
+func (c *Core) announces(a hostAddr) bool {
 	if c.announceIP == "" || a.Port != c.helloPort() {
 		return false
 	}

@@ -232,6 +232,7 @@ func (c *Core) hearConfiguration(m *master, p *peer, h helloMessage, from *insta
 		}
 		return
 	}
+	c.notePeerSwitch(p, configuration{addr, h.masterConfig})
 	p.said = configuration{addr, h.masterConfig}
 	c.reportHeard(m, p, h.masterConfig)
 	if addr.Same(m.addr) {
@@ -312,6 +313,7 @@ func (c *Core) hearAgain(n *hostName) {
 //
 // Rule: B-432, E-40.
 func (c *Core) confirmSwitch(m *master, p *peer, h helloMessage) {
+	c.closeUnpublishedAttempt(m)
 	c.newConfiguration(m, h.masterConfig)
 	// Somebody has led in a later epoch, and to this address: there is nothing left for ours to do.
 	c.endAttempt(m)
@@ -327,7 +329,8 @@ func (c *Core) confirmSwitch(m *master, p *peer, h helloMessage) {
 // wait for our own disk to hear of it.
 //
 // Rule: B-432, E-40.
-func (c *Core) observeSwitch(m *master, p *peer, addr replication.Addr, h helloMessage) {
+func (c *Core) observeSwitch(m *master, p *peer, addr hostAddr, h helloMessage) {
+	c.closeUnpublishedAttempt(m)
 	c.newConfiguration(m, h.masterConfig)
 	from := c.text(m.addr)
 	c.event(eventConfigUpdateFrom, &p.instance, "")
@@ -335,6 +338,18 @@ func (c *Core) observeSwitch(m *master, p *peer, addr replication.Addr, h helloM
 	c.saySwitchHeard(m, endpointText{h.masterIP, h.masterPort})
 	c.switchMaster(m, addr, p.runID)
 	c.runReconfigScript(m, "observer", from, c.text(addr))
+}
+
+// closeUnpublishedAttempt gives an end event to an attempt whose +try-failover still waits for a
+// disk write. The peer's switch overtakes that event, so subscribers would otherwise see a
+// failover that starts after the switch and never ends.
+//
+// Rule: E-40.
+func (c *Core) closeUnpublishedAttempt(m *master) {
+	f := &m.failover
+	if f.state == stateWaitStart && f.voteSeq > c.durableSeq {
+		c.event(eventFailoverAbortNotElected, &m.instance, "")
+	}
 }
 
 // confirmedByPeer lets stray replicas act once a majority confirms our

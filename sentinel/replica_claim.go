@@ -69,7 +69,7 @@ func (c *Core) isMember(r *replica) bool {
 		return true
 	}
 	for _, data := range []string{in.ReplID, in.ReplID2} {
-		if data != "" && data != replication.NoReplID && (data == m.info.ReplID || data == m.info.ReplID2 || m.history().Contains(data)) {
+		if data != "" && data != replication.NoReplID && (data == m.info.ReplID || data == m.info.ReplID2 || m.isGroupReplID(data)) {
 			return true
 		}
 	}

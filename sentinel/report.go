@@ -34,7 +34,7 @@ type Report struct {
 	Dropped    int              `json:"dropped,omitempty"`    // marks beyond the bound
 	// Synchronous says that synchronous mode was on when it began.
 	Synchronous bool `json:"synchronous,omitempty"`
-	// Loss is LossAccepted or LossColdStart if the mode could not keep its guarantee. Only the leader knows it.
+	// Loss is one of the Loss constants if the promoted server may lack data. Only the leader knows it.
 	Loss string `json:"loss,omitempty"`
 }
 
@@ -43,14 +43,16 @@ type Report struct {
 // Rule: O-122.
 const (
 	LossAccepted  = "accepted"   // SENTINEL FAILOVER with FORCE
-	LossColdStart = "cold_start" // all members had restarted
+	LossColdStart = "cold_start" // more than k members had restarted
+	LossBestCopy  = "best_copy"  // no server was known to have the master's data (D-8)
 )
 
 // LossText describes Loss, or returns "".
 func (r *Report) LossText() string {
 	return map[string]string{
 		LossAccepted:  "FORCE accepted the loss of acknowledged writes",
-		LossColdStart: "cold start: writes that no member had saved are lost",
+		LossColdStart: "cold start: writes that no member still had are lost",
+		LossBestCopy:  "the best available copy was promoted, and data may be lost",
 	}[r.Loss]
 }
 

@@ -325,12 +325,12 @@ func (c *Core) reportFirstReplica(m *master) {
 	}
 }
 
-// reportLoss records a log line that says that synchronous mode gives up its guarantee. The
+// reportLoss records a log line that says that a promotion may lose data. The
 // report is handed in immediately, because no other Sentinel has this fact.
 //
 // Rule: O-122.
 func (c *Core) reportLoss(e *Event) {
-	loss := map[LogCode]string{LogSyncLossAccepted: LossAccepted, LogSyncColdStart: LossColdStart}[e.Code]
+	loss := map[LogCode]string{LogSyncLossAccepted: LossAccepted, LogSyncColdStart: LossColdStart, LogBestCopyPromoted: LossBestCopy}[e.Code]
 	if m := c.byName[e.Master]; loss != "" && m != nil {
 		x := c.openReport(m, "down")
 		x.Loss, x.handedIn = loss, true
@@ -366,6 +366,7 @@ func (c *Core) reportAbort(m *master, result string) {
 		return
 	}
 	x.Result, x.Loss = result, ""
+	m.countAbort()
 	c.mark(m, "gave_up", us, "this Sentinel's attempt in epoch %d ended: %s", m.failover.epoch, result)
 	if !m.sdown {
 		c.closeReport(m, result)
@@ -389,6 +390,7 @@ func (c *Core) reportSwitch(m *master, to string, ours bool) {
 	}
 	x.To, x.Epoch = to, uint64(m.configEpoch)
 	c.mark(m, "switched", us, "this Sentinel now returns %s as the master", to)
+	m.failovers.countSwitch(&x.Report)
 	c.closeReport(m, "switched")
 }
 

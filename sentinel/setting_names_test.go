@@ -38,8 +38,8 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 	require.Equal(t, "never", r.c.candidacy(first))
 	require.Empty(t, r.c.candidacy(second))
 	require.Equal(t, "a", r.c.zone(&second.instance))
-	require.Equal(t, 1, r.c.preferenceOrder(m, second.name), "its zone is preferred")
-	require.Equal(t, 2, r.c.preferenceOrder(m, first.name))
+	require.Equal(t, 1, r.c.decision(m).preferenceOrder(second.name), "its zone is preferred")
+	require.Equal(t, 2, r.c.decision(m).preferenceOrder(first.name))
 	require.Equal(t, []string{
 		"candidate typo.example" + port + " never has no effect: the host name does not resolve. Correct or remove the setting",
 		"candidate 192.0.2.1" + port + " avoid has no effect: it matches no known server of mm. Correct or remove the setting",

@@ -76,16 +76,18 @@ func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
 	owner, name := rc.view.Node(s.Owner), rc.name+"/"+rc.label(s)
 	return []func(m *master) bool{
 		// After a start no owner is known, and a node that was of no shard for a moment may have taken over since.
-		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
+		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && hostAddrOf(owner.Addr).Same(m.addr) },
 		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) }, // it has switched
 		func(m *master) bool { return m.shard.owner == "" && m.name == name && !rc.ownsAt(m.addr) },
-		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },
+		func(m *master) bool {
+			return !rc.view.Owns(m.shard.owner) && m.findReplica(hostAddrOf(owner.Addr)) != nil
+		},
 		func(m *master) bool { return rc.continues(s, m) },
 	}
 }
 
 // ownsAt reports whether the node at an address owns slots.
-func (rc *redisCluster) ownsAt(a replication.Addr) bool {
+func (rc *redisCluster) ownsAt(a hostAddr) bool {
 	n := rc.nodeAt(a)
 	return n != nil && rc.view.Owns(n.ID)
 }
@@ -102,7 +104,7 @@ func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
 
 // addShard begins to watch a shard.
 func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
-	at := rc.view.Node(s.Owner).Addr
+	at := hostAddrOf(rc.view.Node(s.Owner).Addr)
 	if len(rc.shards) >= maxShards || at.Port == 0 {
 		return nil
 	}
@@ -143,8 +145,8 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 	}
 	for _, id := range m.shard.nodes {
 		n := rc.view.Node(id)
-		at := n.Addr
-		if rc.view.At(at) != n || at.Same(m.addr) || m.findReplica(at) != nil || len(m.replicas) >= maxReplicas {
+		at := hostAddrOf(n.Addr)
+		if rc.view.At(n.Addr) != n || at.Same(m.addr) || m.findReplica(at) != nil || len(m.replicas) >= maxReplicas {
 			continue
 		}
 		r := c.newReplica(m, at)
@@ -152,7 +154,7 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 		c.event(eventSlave, &r.instance, "")
 	}
 	for _, r := range slices.Clone(m.replicas) {
-		if n := rc.view.At(r.addr); n == nil || c.isElsewhere(m, n) {
+		if n := rc.view.At(r.addr.public()); n == nil || c.isElsewhere(m, n) {
 			c.removeReplica(m, r)
 			for _, o := range m.replicas {
 				c.touch(&o.instance) // who publishes our hellos may be another
@@ -316,7 +318,7 @@ func (m *master) isPassedBy(n *cluster.Node) bool {
 }
 
 // notePassed notes what is known of the slots of m, which is about to have another address.
-func (c *Core) notePassed(m *master, next replication.Addr) {
+func (c *Core) notePassed(m *master, next hostAddr) {
 	if m.shard == nil || m.shard.of.view == nil {
 		return
 	}
@@ -335,7 +337,7 @@ func (c *Core) notePassed(m *master, next replication.Addr) {
 }
 
 // nodeAt is what is known of the node at an address; nil = nothing.
-func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
+func (rc *redisCluster) nodeAt(a hostAddr) *cluster.Node {
 	if rc.view == nil {
 		return nil
 	}
@@ -343,11 +345,11 @@ func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
 	if id := rc.member(a).id; id != "" {
 		return rc.view.Node(id)
 	}
-	return rc.view.At(a)
+	return rc.view.At(a.public())
 }
 
 // replacedAt is since when who answers at an address is of another cluster, or of none; farAway = it is not so.
-func (rc *redisCluster) replacedAt(a replication.Addr) time.Duration {
+func (rc *redisCluster) replacedAt(a hostAddr) time.Duration {
 	if x := rc.members[nodeAddr{a.IP, a.Port}]; x != nil {
 		return x.strangeSince
 	}

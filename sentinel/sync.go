@@ -21,6 +21,10 @@ const (
 	syncRetry = time.Second
 	// maxSyncBackoff bounds the pause between changes of the record that fail. Each one holds the writers.
 	maxSyncBackoff = 30 * time.Second
+	// minAbsenceGrace allows for replicas that reconnect and acknowledge once a second.
+	minAbsenceGrace = 3 * time.Second
+	// joinPoll is how often a replica is polled while only its rewrite keeps it from joining.
+	joinPoll = 200 * time.Millisecond
 	// recordPatience is how long the record of a new config epoch may take to arrive.
 	recordPatience = 500 * time.Millisecond
 )
@@ -35,6 +39,8 @@ type syncState struct {
 	asyncUntil time.Duration
 	forgotten  []replication.Addr // members that SENTINEL FORGET has named
 
+	attendance syncrep.Attendance
+
 	changeNeeded bool
 	changeSince  time.Duration // when that was first seen
 	retryAt      time.Duration // no change starts before
@@ -44,6 +50,10 @@ type syncState struct {
 	durableRunID string // the master process that runs with appendfsync always
 	askedRunID   string // the one that was asked about it, on the connection askedOn
 	askedOn      LinkID
+
+	sharedLoginUntil time.Duration // until then, a proxy is taken to use this Sentinel's login
+	refusal          string        // see proxyRefusal
+	refusalUntil     time.Duration
 
 	logged string        // the status that the log has
 	next   time.Duration // when stepSync is due
@@ -74,6 +84,11 @@ func (c *Core) stepSync(m *master) {
 	}
 	c.learnMembers(m)
 	c.askDurability(m)
+	c.testServers(m)
+	c.resyncUpgraded(m)
+	if m.synchronous() {
+		s.attendance.Observe(&s.record, c.syncServers(m, s.recordAt), c.now.Mono, m.absenceGrace())
+	}
 	if needed := c.needsSyncChange(m); needed != s.changeNeeded {
 		s.changeNeeded, s.changeSince = needed, c.now.Mono
 	}
@@ -101,6 +116,8 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	if !s.record.On() {
 		s.asyncUntil = c.leasedUntil(m)
 	}
+	c.acceptJoined(m, &record)
+	s.attendance.Adopt(&s.record, &record, c.now.Mono)
 	s.record, s.recordAt, s.changeNeeded, m.options.SyncRecord = record, c.now.Mono, false, record.String()
 	s.emptiedRunID = ""
 	m.failover.sync = syncAttempt{} // its offsets belong to the previous record
@@ -108,6 +125,7 @@ func (c *Core) adoptRecord(m *master, record syncrep.Record) {
 	c.changeMaster(m)
 	c.syncChanged(m)
 	m.eachInstance(c.askAnew)
+	c.touch(m.link) // the mode decides how soon it is dialled again
 	c.judgeDown(&m.instance)
 }
 
@@ -117,9 +135,10 @@ func (c *Core) learnMembers(m *master) {
 		return
 	}
 	for _, member := range m.sync.record.Members {
-		known := member.Addr.Same(m.addr) || member.RunID == m.runID || m.findReplica(member.Addr) != nil ||
+		addr := hostAddrOf(member.Addr)
+		known := addr.Same(m.addr) || member.RunID == m.runID || m.findReplica(addr) != nil ||
 			slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.runID == member.RunID })
-		if known || m.isForgotten(member.Addr) && !m.sdown || member == m.sync.record.Members[0] {
+		if known || m.isForgotten(addr) && !m.sdown || member == m.sync.record.Members[0] {
 			continue
 		}
 		host := member.Addr.Host
@@ -130,15 +149,30 @@ func (c *Core) learnMembers(m *master) {
 	}
 }
 
+// recordedAddr returns a as the record spells it. The Sentinel that wrote the record may have used
+// the other IP of a dual-stack name.
+func (s *syncState) recordedAddr(a hostAddr) replication.Addr {
+	byAlias := replication.Addr{Host: a.Host, IP: a.alias, Port: a.Port}
+	if s.record.MemberAt(a.public()) < 0 && s.record.MemberAt(byAlias) >= 0 {
+		return byAlias
+	}
+	return a.public()
+}
+
+func (s *syncState) isMember(a hostAddr) bool { return s.record.MemberAt(s.recordedAddr(a)) >= 0 }
+
 // syncServers returns m and then its replicas, with the INFO of those that have replied on their
 // current connection to a request sent at or after since.
 func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 	describe := func(i *instance) syncrep.Server {
-		s := syncrep.Server{Addr: i.addr, Discarded: i.info.Discarded() || i.info.Empty && i.role == replication.Master && i.info.RunID == m.sync.emptiedRunID}
+		s := syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Version: i.process.version, Discarded: i.info.Discarded() || i.info.Empty && i.role == replication.Master && i.info.RunID == m.sync.emptiedRunID}
 		// A master counts as down when it has merely restarted, so its silence is checked directly.
 		responds := i.link.silence(c) <= m.downAfter || i.infoAt+m.downAfter >= c.now.Mono
 		if i.reportedOnThisConnection() && i.infoSentAt >= since && !i.infoError && responds && i.info.RunID != "" {
 			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durableRunID
+		}
+		if s.Info != nil && m.sdown && !s.Info.Empty {
+			s.Copy = m.copies.history.Locate(s.Info)
 		}
 		return s
 	}
@@ -147,7 +181,11 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s := describe(&r.instance)
 		s.Addr.Host = c.listedHost(m, r)
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
+		s.Stopped = !r.connected() && r.link.refusals > 0
+		s.Incomplete, s.StaleFile = c.isIncomplete(&r.instance), r.process.doubt.staleFile && r.info.RewritingAOF
+		s.Stalled = m.hasStalled(s.Addr)
 		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
+		s.Excluded = s.Excluded || r.process.fitness.killDenied
 		servers = append(servers, s)
 	}
 	return servers
@@ -170,7 +208,7 @@ func (c *Core) listedHost(m *master, r *replica) string {
 }
 
 // mayKeepMaster reports whether the record can change without a promotion. Before the mode is on,
-// any working master will do.
+// any working master that permits CLIENT KILL will do (SY-17).
 func (m *master) mayKeepMaster(s *syncrep.Server) bool {
 	if m.sdown || m.isNode() {
 		return false
@@ -178,17 +216,50 @@ func (m *master) mayKeepMaster(s *syncrep.Server) bool {
 	if m.synchronous() {
 		return m.sync.record.Intact(s)
 	}
-	return s.Info != nil && s.Info.Role == replication.Master && !s.Info.Loading
+	return s.Info != nil && s.Info.Role == replication.Master && !s.Info.Loading && !m.process.fitness.killDenied
 }
 
 // proposeRecord returns the record that m should have, without an epoch.
 func (c *Core) proposeRecord(m *master, servers []syncrep.Server) syncrep.Record {
 	s := &m.sync
-	next := s.record.Propose(s.target, servers, s.forgotten)
+	next := c.proposeMembers(m, s.target, servers)
 	if s.record.On() && s.target > s.record.Replicas && !next.Covered(servers, 0) {
-		return s.record.Propose(s.record.Replicas, servers, s.forgotten) // members can still change
+		return c.proposeMembers(m, s.record.Replicas, servers) // members can still change
 	}
 	return next
+}
+
+func (c *Core) proposeMembers(m *master, k int, servers []syncrep.Server) syncrep.Record {
+	s := &m.sync
+	return s.attendance.Propose(&s.record, k, servers, s.forgotten, c.now.Mono)
+}
+
+// awaitsRewriteToJoin reports whether i is in sync, but not a member until its rewrite ends.
+// The group tolerates one failure less until then.
+//
+// Rule: SY-8.
+func (i *instance) awaitsRewriteToJoin() bool {
+	if !i.of.synchronous() || !i.info.RewritingAOF || !i.info.LinkUp || i.info.Priority == 0 {
+		return false
+	}
+	return !i.of.sync.record.HasProcess(i.info.RunID)
+}
+
+// absenceGrace is how long a member may be disconnected from m, or acknowledge nothing, before it leaves.
+//
+// Rule: SY-16.
+func (m *master) absenceGrace() time.Duration { return max(m.downAfter, minAbsenceGrace) }
+
+// hasStalled reports whether m lists a replica that has stopped acknowledging. It keeps listing
+// one whose host has failed until repl-timeout.
+func (m *master) hasStalled(addr replication.Addr) bool {
+	for listed, seconds := range replication.SecondsSinceAck(m.infoText) {
+		same := addr.Same(replication.Addr{Host: listed.Host, IP: listed.Host, Port: listed.Port})
+		if same && listed.Online && seconds > int64(m.absenceGrace()/time.Second) {
+			return true
+		}
+	}
+	return false
 }
 
 // needsSyncChange reports whether an election is needed to give m another record.
@@ -197,7 +268,7 @@ func (c *Core) proposeRecord(m *master, servers []syncrep.Server) syncrep.Record
 func (c *Core) needsSyncChange(m *master) bool {
 	s := &m.sync
 	switch {
-	case !m.wantsSync() || m.sdown || c.inMaintenance(m) && s.target == s.record.Replicas && m.hasCurrentRecord() && len(s.forgotten) == 0 && !m.replIDChanged():
+	case !m.wantsSync() || m.sdown || c.inMaintenance(m) && c.mayPostponeChange(m):
 		return false
 	case m.synchronous() && !m.hasCurrentRecord():
 		return true
@@ -210,6 +281,35 @@ func (c *Core) needsSyncChange(m *master) bool {
 	}
 	next := c.proposeRecord(m, servers)
 	return !next.SameContent(&s.record) && next.Covered(servers, 0)
+}
+
+// mayPostponeChange reports whether m's record is usable and no operator has asked for another.
+func (c *Core) mayPostponeChange(m *master) bool {
+	s := &m.sync
+	usable := m.hasCurrentRecord() && !m.replIDChanged() && c.olderMember(m) == nil
+	return usable && s.target == s.record.Replicas && len(s.forgotten) == 0
+}
+
+// olderMember returns a member replica that cannot follow the master's version, or nil.
+//
+// Rule: SY-15.
+func (c *Core) olderMember(m *master) *instance {
+	differs := func(r *replica) bool { return r.process.version != m.process.version }
+	if !slices.ContainsFunc(m.replicas, differs) { // each lease request gets here
+		return nil
+	}
+	return m.syncInstance(m.sync.record.OlderMember(c.syncServers(m, never)))
+}
+
+// syncInstance is the instance with index k in syncServers, or nil for -1.
+func (m *master) syncInstance(k int) *instance {
+	switch {
+	case k < 0:
+		return nil
+	case k == 0:
+		return &m.instance
+	}
+	return &m.replicas[k-1].instance
 }
 
 // replIDChanged reports whether the master has taken a new replication ID, as it does when its
@@ -237,14 +337,24 @@ func (m *master) syncDownTime() time.Duration {
 	s, in := &m.sync, &m.info
 	switch {
 	case !m.wantsSync() || m.infoAt == never || in.RunID == "":
+	case m.failover.state == stateReconfSlaves && !m.sdown: // the record already names the promoted server
+	case m.sdown && m.synchronous() && !m.reportedOnThisConnection() && !m.keptByNewRecord(): // a reply to PING may come from a new process
+		return never
 	case m.synchronous() && m.hasCurrentRecord() && m.infoSentAt >= s.recordAt && in.RunID != s.record.Members[0].RunID:
 		return m.infoAt
-	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !s.record.Members[0].Addr.Same(m.addr):
+	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !hostAddrOf(s.record.Members[0].Addr).Same(m.addr):
 		return m.infoAt // the record of its replacement arrives before the switch, and that is no recovery
 	case !m.synchronous() && startedAsReplica(in):
 		return m.infoAt
 	}
 	return farAway
+}
+
+// keptByNewRecord reports whether a record from during this SDOWN names the process that has replied
+// during it. The leader that wrote the record has also closed this Sentinel's connections to it.
+func (m *master) keptByNewRecord() bool {
+	s := &m.sync
+	return s.recordAt > m.sdownSince && m.infoAt >= m.sdownSince && m.info.RunID == s.record.Members[0].RunID
 }
 
 // startedAsReplica reports whether a server is a replica that has never reached its master.
@@ -293,6 +403,8 @@ func (c *Core) refuseSyncSetting(m *master, k int) string {
 		return prefix + c.syncPeerProblem(p)
 	case k > promotable:
 		return prefix + fmt.Sprintf("sync-replicas is %d, but '%s' has %s", k, m.name, plural.Count(promotable, "promotable replica"))
+	case !m.synchronous() && c.missingPermission(m) != "":
+		return prefix + c.missingPermission(m)
 	}
 	return ""
 }

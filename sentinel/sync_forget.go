@@ -21,7 +21,7 @@ import (
 func (m *master) refuseForgetMember(r *replica) string {
 	s := &m.sync
 	switch {
-	case s.record.MemberAt(r.addr) < 0:
+	case !s.isMember(r.addr):
 	case m.sdown:
 		return "ERR " + r.name + " is a member of the synchronous group, which cannot change while the master is down. " +
 			"Bring a missing member back, or run SENTINEL FAILOVER with FORCE to accept the loss of writes"
@@ -33,21 +33,22 @@ func (m *master) refuseForgetMember(r *replica) string {
 }
 
 // forgetMember has the next record leave out the member at an address.
-func (m *master) forgetMember(addr replication.Addr) {
-	if s := &m.sync; s.record.MemberAt(addr) >= 0 && !m.isForgotten(addr) {
-		s.forgotten, s.retryAt = append(s.forgotten, addr), 0
+func (m *master) forgetMember(addr hostAddr) {
+	s := &m.sync
+	if s.isMember(addr) && !m.isForgotten(addr) {
+		s.forgotten, s.retryAt = append(s.forgotten, s.recordedAddr(addr)), 0
 	}
 }
 
-func (m *master) isForgotten(addr replication.Addr) bool {
-	return slices.ContainsFunc(m.sync.forgotten, addr.Same)
+func (m *master) isForgotten(addr hostAddr) bool {
+	return slices.ContainsFunc(m.sync.forgotten, m.sync.recordedAddr(addr).Same)
 }
 
 // reviewForgotten cancels the removal of members that have returned, and stops monitoring the
 // others once no failover needs them.
 func (c *Core) reviewForgotten(m *master) {
 	m.sync.forgotten = slices.DeleteFunc(m.sync.forgotten, func(addr replication.Addr) bool {
-		switch r, member := m.findReplica(addr), m.sync.record.MemberAt(addr); {
+		switch r, member := m.findReplica(hostAddrOf(addr)), m.sync.record.MemberAt(addr); {
 		case member == 0: // another Sentinel has seen it return and promoted it
 			return true
 		case r == nil:
@@ -63,7 +64,7 @@ func (c *Core) reviewForgotten(m *master) {
 		return
 	}
 	for _, addr := range m.sync.forgotten {
-		if r := m.findReplica(addr); r != nil && m.listed(r) == nil {
+		if r := m.findReplica(hostAddrOf(addr)); r != nil && m.listed(r) == nil {
 			c.removeReplica(m, r)
 		}
 	}

@@ -23,6 +23,10 @@ type syncAttempt struct {
 	replID   string // of the master that reported required, when the master is kept
 	nextPoll time.Duration
 
+	// disconnectedOn is the connection on which the master was sent CLIENT KILL, at disconnectedAt (SY-17).
+	disconnectedOn LinkID
+	disconnectedAt time.Duration
+
 	chosen    syncChoice
 	selection syncrep.Selection
 	// restoring says that the server which the configuration names was sent the promotion, at restoredAt.
@@ -77,7 +81,8 @@ func (c *Core) selectSynchronously(m *master) {
 // awaitsMembers reports whether a connected member has yet to reply. It may be the preferred one.
 func (c *Core) awaitsMembers(m *master, servers []syncrep.Server) bool {
 	for k, r := range m.replicas {
-		if servers[k+1].Info == nil && r.connected() && !r.sdown && m.sync.record.MemberAt(r.addr) >= 0 {
+		reachable := (r.connected() || r.reconnecting()) && !r.sdown
+		if servers[k+1].Info == nil && reachable && m.sync.isMember(r.addr) {
 			return true
 		}
 	}
@@ -109,9 +114,14 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	if s.target > 0 && c.unsupportedSyncPeer(m) != nil {
 		next = s.record
 	}
-	switch unchanged := next.SameContent(&s.record); {
+	unchanged := next.SameContent(&s.record)
+	ready := !unchanged && next.Covered(servers, a.required) && !c.awaitsAnyReplica(m, servers)
+	if ready && !m.synchronous() {
+		ready = c.disconnectProxies(m)
+	}
+	switch {
 	case unchanged && !(s.changeNeeded && c.awaitsAnyReplica(m, servers)):
-	case !unchanged && next.Covered(servers, a.required) && !c.awaitsAnyReplica(m, servers):
+	case ready:
 		s.failures = 0
 	case !late && (unchanged || s.changeNeeded):
 		return
@@ -130,6 +140,19 @@ func (c *Core) keepMaster(m *master, servers []syncrep.Server, late bool) {
 	c.logMemberChanges(m, &next)
 	c.confirmMaster(m)
 	c.adoptRecord(m, next)
+}
+
+// disconnectProxies closes the master's client connections before the first record, and reports
+// whether that is done. A proxy that cannot reach the Sentinels has no other sign of the change.
+//
+// Rule: SY-17.
+func (c *Core) disconnectProxies(m *master) bool {
+	a, cn := &m.failover.sync, &m.link.cmd
+	if a.disconnectedOn != cn.id {
+		a.disconnectedOn, a.disconnectedAt = cn.id, c.now.Mono
+		c.sendNow(cn, pending{is: sendRest, inst: &m.instance}, replication.DisconnectClients(m.rename)[0])
+	}
+	return m.infoSentAt > a.disconnectedAt
 }
 
 // awaitsAnyReplica reports whether a replica may still reply in time to join with the others.
@@ -164,7 +187,10 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	f.sync.required, f.sync.bounded, f.sync.replID = a.Required, a.Required >= 0, ""
 	choice := c.syncChoice(m, &a, servers, &f.want)
 	// What is missing may still reply, and then nothing needs to be risked.
-	if choice.server < 0 || (choice.forced || choice.recovery != syncrep.NoRecovery) && !late && c.awaitsMembers(m, servers) || !c.proceed(m) {
+	masterMayReply := servers[0].Info == nil && m.connected() && m.link.silence(c) <= m.downAfter
+	risky := choice.forced || choice.recovery != syncrep.NoRecovery
+	waits := risky && !late && (masterMayReply || c.awaitsMembers(m, servers))
+	if choice.server < 0 || waits || !c.proceed(m) {
 		return
 	}
 	choice.forced = choice.forced || f.forced // without votes, proxies may still be acknowledging writes
@@ -175,12 +201,12 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 		return
 	}
 	f.sync.restoring, f.sync.restoredAt, f.sentOne = true, c.now.Mono, true
-	c.sendAlone(&m.instance, replication.Addr{})
+	c.sendAlone(&m.instance, hostAddr{})
 }
 
 // syncChoice picks the server to promote from an assessment of servers.
 func (c *Core) syncChoice(m *master, a *syncrep.Assessment, servers []syncrep.Server, want *failoverRequest) syncChoice {
-	record, l := &m.sync.record, c.limits(m)
+	record, l := &m.sync.record, c.decision(m).Limits
 	// The configured server itself is a choice if it is not the working master, such as after a restart.
 	allowed := func(k int) bool {
 		if k == 0 {
@@ -200,11 +226,22 @@ func (c *Core) syncChoice(m *master, a *syncrep.Assessment, servers []syncrep.Se
 	if k, why := record.Recover(a, servers); k >= 0 && allowed(k) {
 		return syncChoice{server: k, recovery: why}
 	}
-	if want.force {
-		better := func(k, other int) bool { return c.betterMember(m, servers, want, k, other) }
-		return syncChoice{server: record.LeastLoss(servers, allowed, better), forced: true}
+	if !want.force && !c.syncWaitIsOver(m) {
+		return syncChoice{server: -1}
 	}
-	return syncChoice{server: -1}
+	better := func(k, other int) bool { return c.betterMember(m, servers, want, k, other) }
+	best = record.LeastLoss(servers, allowed, better)
+	if best >= 0 && !want.force && servers[best].Info.Empty {
+		return syncChoice{server: -1}
+	}
+	return syncChoice{server: best, forced: true}
+}
+
+// syncWaitIsOver reports whether an operator has limited the wait for missing members, and it has passed.
+//
+// Rule: D-8, SY-12.
+func (c *Core) syncWaitIsOver(m *master) bool {
+	return m.sdown && c.now.Mono-m.sdownSince >= m.bestCopyWait()
 }
 
 // betterMember compares two servers that both have every acknowledged write. One that is a master
@@ -214,13 +251,22 @@ func (c *Core) betterMember(m *master, servers []syncrep.Server, want *failoverR
 	if isMaster(k) != isMaster(other) || other == 0 {
 		return isMaster(k) || !isMaster(other)
 	}
+	if servers[k].StaleFile != servers[other].StaleFile {
+		return servers[other].StaleFile
+	}
+	// Writes resume only with enough replicas that can follow its version (SY-15).
+	record := &m.sync.record
+	hasFollowers := func(k int) bool { return record.Followers(servers, k) >= record.Replicas }
+	if hasFollowers(k) != hasFollowers(other) {
+		return hasFollowers(k)
+	}
 	return replication.Better(c.syncCandidate(m.replicas[k-1], want), c.syncCandidate(m.replicas[other-1], want))
 }
 
 // syncCandidate describes r without the estimates of its data, which the record makes unnecessary.
 func (c *Core) syncCandidate(r *replica, want *failoverRequest) replication.Candidate {
-	candidate := c.asyncCandidate(r, want)
-	candidate.Unsynced, candidate.Evidence, candidate.Foreign, candidate.LinkDown = false, replication.HasData, false, 0
+	candidate := c.candidate(r, want)
+	candidate.LinkDown = 0
 	return candidate
 }
 
@@ -230,7 +276,7 @@ func (c *Core) syncBar(r *replica, want *failoverRequest) string {
 	servers := c.syncServers(m, never)
 	a := m.sync.record.Assess(servers)
 	k := 1 + slices.Index(m.replicas, r)
-	if recovered, _ := m.sync.record.Recover(&a, servers); want.force || recovered == k {
+	if recovered, _ := m.sync.record.Recover(&a, servers); want.force || recovered == k || c.syncWaitIsOver(m) {
 		return ""
 	}
 	switch report := a.Of(k); {
@@ -238,6 +284,8 @@ func (c *Core) syncBar(r *replica, want *failoverRequest) string {
 		return "it is not a member of the synchronous group"
 	case report.Standing != syncrep.Valid && report.Standing != syncrep.Unreachable:
 		return "it " + report.Standing.Describe()
+	case servers[k].StaleFile && !m.sdown:
+		return "it is rewriting its append-only file after a full sync"
 	case m.sdown && a.Required < 0:
 		return "too few members respond to show that it has every acknowledged write"
 	}
@@ -265,7 +313,7 @@ func (c *Core) refuseSyncFailover(m *master, want *failoverRequest) string {
 	case c.syncChoice(m, &a, servers, want).server >= 0:
 		return ""
 	case want.force:
-		return "NOGOODSLAVE No suitable replica to promote"
+		return textNoGoodReplica
 	}
 	return "NOGOODSLAVE The failover is blocked in synchronous mode: " + c.syncFailoverBlocked(m)
 }
@@ -279,11 +327,19 @@ func (c *Core) logSyncChoice(m *master, a *syncrep.Assessment, servers []syncrep
 		if m.failover.forced {
 			why = "the other Sentinels have not voted, so proxies may still be writing to the master"
 		}
+		cause := "with FORCE"
+		if !m.failover.want.force && c.syncWaitIsOver(m) {
+			cause = "after wait-for-best-copy"
+		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncLossAccepted, Master: m.name, Epoch: uint64(m.failover.epoch)},
-			fmt.Sprintf("Failover of '%s' with FORCE promotes %s, and acknowledged writes may be lost: %s", m.name, name, why))
+			fmt.Sprintf("Failover of '%s' %s promotes %s, and acknowledged writes may be lost: %s", m.name, cause, name, why))
 	case choice.recovery == syncrep.ColdStart:
+		which := "All members"
+		if a.Valid > 0 {
+			which = fmt.Sprintf("%d of the %d members", len(a.Reports)-a.Valid, len(a.Reports))
+		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
-			fmt.Sprintf("All members of '%s' have restarted. Promoting %s, which has the most recent data; writes that no member had saved are lost", m.name, name))
+			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which has the most recent data; writes that no member still has are lost", which, m.name, name))
 	case choice.recovery == syncrep.DurableMaster:
 		c.logLine(LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", name, m.name))
 	}
@@ -307,7 +363,7 @@ func (c *Core) recordPromotion(m *master, i *instance, a syncAttempt) {
 	if a.chosen.forced || a.chosen.recovery != syncrep.NoRecovery {
 		a.required = -1
 	}
-	c.adoptRecord(m, m.sync.record.Promoted(uint64(m.configEpoch), &syncrep.Server{Addr: i.addr, Info: &i.info}, a.required))
+	c.adoptRecord(m, m.sync.record.Promoted(uint64(m.configEpoch), &syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Info: &i.info}, a.required))
 }
 
 // finishRestore ends an attempt that promoted the server which the configuration already names.
@@ -330,7 +386,7 @@ func (c *Core) askDurability(m *master) {
 		return
 	}
 	s, member := &m.sync, m.sync.record.Members[0]
-	i := m.instanceAt(member.Addr)
+	i := m.instanceAt(hostAddrOf(member.Addr))
 	if i == nil || !i.reportedOnThisConnection() || i.info.AOFSize == 0 || i.info.Loading || i.link.full() ||
 		i.info.RunID == member.RunID || s.askedRunID == i.info.RunID && s.askedOn == i.link.cmd.id {
 		return

@@ -1,12 +1,15 @@
 package sentinel
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syncrep"
+	"gosentinel/internal/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -33,8 +36,10 @@ type SyncStatus struct {
 	State SyncState `json:"state"`
 	// Reason says what an activating or blocked group is waiting for.
 	Reason string `json:"reason,omitempty"`
-	// Risk says why a failure of the master would block the group.
-	Risk     string       `json:"risk,omitempty"`
+	// Risk says why a failure of the master would block the group, or could lose writes.
+	Risk string `json:"risk,omitempty"`
+	// Refusal is the error with which a proxy refuses all commands because of its own login.
+	Refusal  string       `json:"refusal,omitempty"`
 	Setting  int          `json:"setting"`  // this Sentinel's sync-replicas
 	Replicas int          `json:"replicas"` // the value in force
 	Quorum   int          `json:"quorum"`   // members that must respond for a failover
@@ -73,10 +78,26 @@ func (c *Core) syncStatus(m *master) SyncStatus {
 	if status.State = SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
 		status.State, status.Reason = SyncActivating, "a majority of the Sentinels has not confirmed the mode yet"
 	}
-	if missing := missingMembers(record, &a, 1); record.Quorum() > len(record.Members)-1-len(missing) {
-		status.Risk = "a failover would be blocked, because " + strings.Join(missing, ", ")
-	}
+	status.Risk, status.Refusal = c.riskOfFailure(m, &a), c.proxyRefusal(m)
 	return status
+}
+
+// riskOfFailure says what is wrong with the members of a group that accepts writes, or returns "".
+func (c *Core) riskOfFailure(m *master, a *syncrep.Assessment) string {
+	const loss = "a failover could lose writes, because "
+	record := &m.sync.record
+	missing := missingMembers(record, a, 1)
+	unfit := c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })
+	twin := record.Twin(&m.info)
+	switch {
+	case record.Quorum() > len(record.Members)-1-len(missing):
+		return "a failover would be blocked, because " + strings.Join(missing, ", ")
+	case unfit != "":
+		return loss + "member " + unfit
+	case twin != nil:
+		return loss + "the master lists several replicas as " + twin.Name() + "; give each its own replica-announce-ip or replica-announce-port"
+	}
+	return ""
 }
 
 func (c *Core) enforcingSentinels(m *master) (n int) {
@@ -105,19 +126,31 @@ func (c *Core) syncWithheld(m *master) string {
 	case m.isNode():
 		return "the master is a Redis Cluster node, which synchronous mode does not support"
 	case k > record.Replicas:
-		servers := c.syncServers(m, never)
-		if !m.mayKeepMaster(&servers[0]) {
-			return "the master is not available"
-		}
-		next := record.Propose(k, servers, m.sync.forgotten)
-		if n := next.Holders(servers, 0); n < k {
-			return fmt.Sprintf("sync-replicas is %d, but the master has %s in sync", k, plural.Count(n, "promotable replica"))
-		}
-		return "the Sentinels are agreeing on the members"
+		return c.whyNotRaised(m, k)
 	case !m.hasCurrentRecord():
 		return "the Sentinels are agreeing on the members"
 	}
+	older := c.olderMember(m)
+	if older != nil {
+		return fmt.Sprintf("member %s runs %s and would skip commands of the newer master. Upgrade it, unless enough other replicas are in sync for it to leave",
+			c.replicaName(older.addr), older.process.version)
+	}
 	return ""
+}
+
+// whyNotRaised says why m has no record with k replicas yet.
+func (c *Core) whyNotRaised(m *master, k int) string {
+	servers := c.syncServers(m, never)
+	unfit := c.unfitServer(m, func(i *instance) bool { return i.process.fitness.killDenied && c.mayJoin(i) })
+	if !m.mayKeepMaster(&servers[0]) {
+		return cmp.Or(unfit, "the master is not available")
+	}
+	next := m.sync.record.Propose(k, servers, m.sync.forgotten)
+	inSync := next.Holders(servers, 0)
+	if inSync < k {
+		return cmp.Or(unfit, fmt.Sprintf("sync-replicas is %d, but the master has %s in sync", k, plural.Count(inSync, "promotable replica")))
+	}
+	return "the Sentinels are agreeing on the members"
 }
 
 // syncBlocked says why a group in synchronous mode accepts no writes, or returns "".
@@ -156,13 +189,42 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 	if !m.synchronous() || c.syncChoice(m, &a, servers, &failoverRequest{}).server >= 0 {
 		return ""
 	}
-	force := ", or run SENTINEL FAILOVER " + m.name + " FORCE to accept the loss of acknowledged writes"
+	force := ", or run SENTINEL FAILOVER " + syntax.RedisWord(m.name) + " FORCE to accept the loss of acknowledged writes"
 	if k, _ := m.sync.record.Recover(&a, servers); k > 0 {
 		r := m.replicas[k-1]
-		why := replication.Reject(c.syncCandidate(r, &failoverRequest{}), c.limits(m))
+		why := replication.Reject(c.syncCandidate(r, &failoverRequest{}), c.decision(m).Limits)
 		return r.name + " has the most recent data after the restart, but cannot be promoted: " + why + ". Correct that" + force
 	}
-	return c.syncShortfall(m, &a) + ". Bring a missing member back" + force
+	failing := m.memberWithError(&a)
+	if failing != nil {
+		return fmt.Sprintf("%s replies to PING with %s. Correct that first", c.replicaName(failing.addr), failing.link.pingError)
+	}
+	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
+	if slices.ContainsFunc(a.Reports, mayReturn) {
+		return c.syncShortfall(m, &a) + ". Bring a missing member back" + force
+	}
+	return c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m, &a, servers)
+}
+
+// memberWithError returns a member that is connected but replies to PING with an error, or nil.
+// It still has its data, so accepting a loss would be the wrong advice.
+func (m *master) memberWithError(a *syncrep.Assessment) *instance {
+	for _, report := range a.Reports {
+		i := m.syncInstance(report.Server)
+		if i != nil && i.connected() && i.link.pingError != "" {
+			return i
+		}
+	}
+	return nil
+}
+
+// forceAdvice says what FORCE would do.
+func (c *Core) forceAdvice(m *master, a *syncrep.Assessment, servers []syncrep.Server) string {
+	k := c.syncChoice(m, a, servers, &failoverRequest{force: true}).server
+	if k < 0 {
+		return "No server may be promoted, even with FORCE"
+	}
+	return fmt.Sprintf("SENTINEL FAILOVER %s FORCE promotes %s, and discards any acknowledged write that it lacks", syntax.RedisWord(m.name), c.replicaName(hostAddrOf(servers[k].Addr)))
 }
 
 func (c *Core) syncShortfall(m *master, a *syncrep.Assessment) string {
@@ -245,7 +307,7 @@ func (c *Core) showSync(id ReqID, m *master) {
 		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(status.Reason), resp.Str("risk"), resp.Str(status.Risk),
 		resp.Str("setting"), resp.Str(itoa(status.Setting)), resp.Str("replicas"), resp.Str(itoa(status.Replicas)),
 		resp.Str("quorum"), resp.Str(itoa(status.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(status.Epoch)),
-		resp.Str("members"), resp.List(members...),
+		resp.Str("members"), resp.List(members...), resp.Str("refusal"), resp.Str(status.Refusal),
 	))
 }
 

@@ -121,7 +121,7 @@ tests:
   - name: Flapping
     interval: 30s
     input_series:
-      - {series: 'gosentinel_master_last_switch_timestamp_seconds{job="gosentinel",instance="a",master_name="m"}', values: '0 60 60 120 120 180 180 180 180 180 180 330x30'}
+      - {series: 'gosentinel_master_failovers_total{job="gosentinel",instance="a",master_name="m",result="switched"}', values: '0 1 1 2 2 3 3 3 3 3 3 4x30'}
     promql_expr_test:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="Flapping",severity="warning"}', value: 1}]}
@@ -134,6 +134,19 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="FailoverSlow",severity="info"}', value: 1}]}
+
+  - name: a fast failover after a slow one that another Sentinel led
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_last_switch_timestamp_seconds{job="gosentinel",instance="a",master_name="m"}', values: '0x10 330x30'}
+      - {series: 'gosentinel_master_last_failover_duration_seconds{job="gosentinel",instance="a",master_name="m"}', values: '5x41'}
+      - {series: 'gosentinel_master_last_failover_led{job="gosentinel",instance="a",master_name="m"}', values: '1x10 0x30'}
+      - {series: 'gosentinel_master_last_switch_timestamp_seconds{job="gosentinel",instance="b",master_name="m"}', values: '0x10 330x30'}
+      - {series: 'gosentinel_master_last_failover_duration_seconds{job="gosentinel",instance="b",master_name="m"}', values: '_x11 0.01x30'}
+      - {series: 'gosentinel_master_last_failover_led{job="gosentinel",instance="b",master_name="m"}', values: '0x10 1x30'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS)', eval_time: 5m, exp_samples: [{labels: '{alertname="FailoverSlow"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS)', eval_time: 5m30s, exp_samples: []}
 
   - name: SentinelDown
     interval: 30s
@@ -176,6 +189,17 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="ScriptsFailing",severity="warning"}', value: 1}]}
+
+  - name: events before the first scrape
+    interval: 30s
+    input_series:
+      - {series: 'redis_uptime_in_seconds{job="gosentinel",instance="a"}', values: '10+30x40'}
+      - {series: 'gosentinel_scripts_total{job="gosentinel",instance="a",result="failed"}', values: '1x40'}
+      - {series: 'gosentinel_tilts_total{job="gosentinel",instance="a"}', values: '1x40'}
+      - {series: 'gosentinel_master_failovers_total{job="gosentinel",instance="a",master_name="m",result="failed"}', values: '1x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing",alertname=~"ScriptsFailing|Tilt|FailoverFailed"})', eval_time: 0s, exp_samples: [{labels: '{}', value: 3}]}
+      - {expr: 'count(ALERTS)', eval_time: 15m, exp_samples: []}
 
   - name: CertificateExpires
     interval: 30s

@@ -6,7 +6,8 @@
 #   rule_files: [gosentinel.rules.yml]
 #
 # An alert about a master fires once, not once per Sentinel. The runbook annotation
-# names the alert's entry in the gosentinel manual.
+# names the alert's entry in the gosentinel manual. The command annotation quotes
+# the name for a shell, and turns a label's \xNN escapes back into bytes.
 groups:
   - name: gosentinel masters
     rules:
@@ -17,7 +18,9 @@ groups:
         annotations:
           summary: "Master {{ $labels.master_name }} is down and has not been failed over"
           description: "A quorum of Sentinels has reported the master down for 30 seconds. Find out what blocks the failover, then fix that or restart the master."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: &explainMaster >-
+            gosentinel explain {{ with $labels.master_name }}{{ if match "^-" . }}-- {{ end }}{{ if match `^[\w./:@-]+$` . }}{{ . }}{{ else
+            }}'{{ . | reReplaceAll `'` `'\''` | reReplaceAll `\\x([89a-f][0-9a-f]|5c)` `'$$'$0''` }}'{{ end }}{{ end }}
           runbook: "docs/guides/troubleshooting.md#masterdown"
       - alert: NotReady
         expr: max by (job, master_name) (gosentinel_master_failover_ready) == 0
@@ -26,7 +29,7 @@ groups:
         annotations:
           summary: "Master {{ $labels.master_name }} is not ready to fail over"
           description: "A failover would not succeed now. Fix the reported cause before the master fails."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#notready"
       - alert: NoQuorum
         expr: max by (job, master_name) (gosentinel_master_sentinels_usable - gosentinel_master_sentinels_needed) < 0
@@ -35,7 +38,7 @@ groups:
         annotations:
           summary: "Too few usable Sentinels to fail over master {{ $labels.master_name }}"
           description: "Start or reconnect the missing Sentinels. Remove decommissioned ones with SENTINEL FORGET."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#noquorum"
       - alert: NoPromotableReplica
         expr: max by (job, master_name) (gosentinel_master_replicas_promotable) == 0
@@ -44,7 +47,7 @@ groups:
         annotations:
           summary: "Master {{ $labels.master_name }} has no replica that can be promoted"
           description: "Check why each replica is rejected, for example because it is disconnected, lags too much or has priority 0."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#nopromotablereplica"
       - alert: SyncBlocked
         expr: max by (job, master_name) (gosentinel_master_sync_state{state="active"}) == 0
@@ -53,7 +56,7 @@ groups:
         annotations:
           summary: "Master {{ $labels.master_name }} accepts no writes in synchronous mode"
           description: "No Sentinel has reported the mode as active for 30 seconds. Find out what the group is waiting for, and bring back the missing members or Sentinels."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#syncblocked"
       - alert: SyncAtRisk
         expr: >-
@@ -62,9 +65,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A failover of master {{ $labels.master_name }} would be blocked in synchronous mode"
-          description: "Too few members have their data. Repair the missing replica, or add a new one and forget the old one, before the master fails."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          summary: "A failover of master {{ $labels.master_name }} would be blocked or could lose writes in synchronous mode"
+          description: "Too few members have their data, or a member is misconfigured. Repair or replace the member that the command names before the master fails."
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#syncatrisk"
       - alert: SentinelsDisagree
         expr: count by (job, master_name) (count by (job, master_name, master_address) (redis_sentinel_master_status)) > 1
@@ -73,7 +76,7 @@ groups:
         annotations:
           summary: "Sentinels report different addresses for master {{ $labels.master_name }}"
           description: "Clients may be writing to two masters (split-brain). Check the Sentinel that differs for a network partition or an authentication error."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#sentinelsdisagree"
       - alert: SentinelMissing
         expr: >-
@@ -84,36 +87,41 @@ groups:
         annotations:
           summary: "Master {{ $labels.master_name }} has more known Sentinels than Prometheus scrapes"
           description: "A Sentinel is down, missing from the scrape configuration, or decommissioned but still counted toward the majority."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#sentinelmissing"
       - alert: FailoverFailed
-        expr: sum by (job, master_name) (increase(gosentinel_master_failovers_total{result="failed"}[15m])) > 0
+        # increase misses events before a Sentinel's first scrape. In its first 15 minutes, all its events are recent.
+        expr: >-
+          sum by (job, master_name) (gosentinel_master_failovers_total{result="failed"} and on (job, instance) redis_uptime_in_seconds < 900
+          or increase(gosentinel_master_failovers_total{result="failed"}[15m])) > 0
         for: 0m
         labels: {severity: warning}
         annotations:
           summary: "A failover of master {{ $labels.master_name }} failed"
           description: "Sentinels retry automatically while the master is down. Check the failover history for the cause."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#failoverfailed"
       - alert: Flapping
-        expr: max by (job, master_name) (changes(gosentinel_master_last_switch_timestamp_seconds[1h])) > 3
+        # floor removes the fraction that increase adds by extrapolating.
+        expr: max by (job, master_name) (floor(increase(gosentinel_master_failovers_total{result="switched"}[1h]))) > 3
         for: 0m
         labels: {severity: warning}
         annotations:
           summary: "Master {{ $labels.master_name }} failed over {{ $value }} times in an hour"
           description: "If forks, snapshots or slow commands stall the master, set down-after-milliseconds well above the longest stall."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#flapping"
       - alert: FailoverSlow
         expr: >-
           max by (job, master_name) (gosentinel_master_last_failover_duration_seconds
-          and time() - gosentinel_master_last_switch_timestamp_seconds < 3600) > 1
+          and time() - gosentinel_master_last_switch_timestamp_seconds < 3600
+          unless gosentinel_master_last_failover_led == 0) > 1
         for: 0m
         labels: {severity: info}
         annotations:
           summary: "The last failover of master {{ $labels.master_name }} took {{ $value | humanizeDuration }} from SDOWN to writable"
           description: "Check which phase was slow. Common causes are a slow disk on a voting Sentinel and a slow replica."
-          command: "gosentinel explain {{ $labels.master_name }}"
+          command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#failoverslow"
 
   - name: gosentinel clusters
@@ -125,7 +133,9 @@ groups:
         annotations:
           summary: "Redis Cluster {{ $labels.cluster_name }} has lost the majority of its masters"
           description: "The cluster rejects queries and cannot hold an election. Check whether the Sentinels can promote replicas or what they are waiting for."
-          command: "gosentinel explain {{ $labels.cluster_name }}"
+          command: &explainCluster >-
+            gosentinel explain {{ with $labels.cluster_name }}{{ if match "^-" . }}-- {{ end }}{{ if match `^[\w./:@-]+$` . }}{{ . }}{{ else
+            }}'{{ . | reReplaceAll `'` `'\''` | reReplaceAll `\\x([89a-f][0-9a-f]|5c)` `'$$'$0''` }}'{{ end }}{{ end }}
           runbook: "docs/guides/troubleshooting.md#clustermajoritylost"
       - alert: ClusterSlotsLost
         expr: max by (job, cluster_name) (gosentinel_cluster_slots_covered) < 16384
@@ -134,7 +144,7 @@ groups:
         annotations:
           summary: "Redis Cluster {{ $labels.cluster_name }} has unassigned slots"
           description: "The cluster rejects all queries unless cluster-require-full-coverage is no. Start a node of the missing shard, or reassign the slots with redis-cli --cluster fix."
-          command: "gosentinel explain {{ $labels.cluster_name }}"
+          command: *explainCluster
           runbook: "docs/guides/troubleshooting.md#clusterslotslost"
       - alert: ClusterHostLoss
         expr: min by (job, cluster_name) (sum without (verdict) (gosentinel_cluster_host_loss{verdict=~"ask|nobody|data"})) > 0
@@ -143,7 +153,7 @@ groups:
         annotations:
           summary: "Redis Cluster {{ $labels.cluster_name }} has a single point of failure on {{ $value }} of its hosts"
           description: "The cluster would not recover automatically from the loss of any one of these hosts. Move a master, a replica or a Sentinel to another host."
-          command: "gosentinel explain {{ $labels.cluster_name }}"
+          command: *explainCluster
           runbook: "docs/guides/troubleshooting.md#clusterhostloss"
 
   - name: gosentinel processes
@@ -176,16 +186,20 @@ groups:
           command: "gosentinel status"
           runbook: "docs/guides/troubleshooting.md#looplate"
       - alert: Tilt
-        expr: increase(gosentinel_tilts_total[15m]) > 0
+        expr: >-
+          (gosentinel_tilts_total and on (job, instance) redis_uptime_in_seconds < 900
+          or increase(gosentinel_tilts_total[15m])) > 0
         for: 0m
         labels: {severity: warning}
         annotations:
           summary: "Sentinel {{ $labels.instance }} entered TILT mode"
-          description: "The clock jumped or the process stalled, so the Sentinel suspended failovers for 30 seconds. The log line after +tilt gives the cause."
+          description: "The process stalled or its host was suspended for more than 2 seconds, so the Sentinel suspended failovers for 30 seconds. The log line after +tilt gives the cause."
           command: "gosentinel status"
           runbook: "docs/guides/troubleshooting.md#tilt"
       - alert: ScriptsFailing
-        expr: sum by (job, instance) (increase(gosentinel_scripts_total{result=~"failed|killed"}[15m])) > 0
+        expr: >-
+          sum by (job, instance) (gosentinel_scripts_total{result=~"failed|killed"} and on (job, instance) redis_uptime_in_seconds < 900
+          or increase(gosentinel_scripts_total{result=~"failed|killed"}[15m])) > 0
         for: 0m
         labels: {severity: warning}
         annotations:

@@ -36,6 +36,8 @@ type result struct {
 	outage   time.Duration // the longest without an acknowledged write, including faults that must stop the group
 	failover time.Duration // the longest from a tolerated fault until both proxies serve
 	recovery time.Duration // the longest from a repair until both proxies serve
+	loads    int           // restarts in which a server with persistence loaded its files
+	blocks   int           // failovers to an upgraded server that too few replicas could follow
 }
 
 func (r *result) faultCount() (n int) {
@@ -89,13 +91,9 @@ func TestShortSchedules(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(i+1), func(t *testing.T) {
 			t.Parallel()
-			g := newGroup(t, fixture.Programs, 1, uint64(i))
+			g := newGroup(t, setup{programs: fixture.Programs, k: 1, seed: uint64(i)})
 			for _, name := range schedule {
-				if f := faultNamed(name); f.tolerated {
-					g.survive(f)
-				} else {
-					g.overlap(f)
-				}
+				g.run(faultNamed(name))
 			}
 			g.finish().assertSafe(t)
 		})
@@ -106,14 +104,14 @@ func TestShortSchedules(t *testing.T) {
 func TestAsynchronousModeFailsTheChecks(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
-	g := newGroup(t, fixture.Programs, 0, 0)
+	g := newGroup(t, setup{programs: fixture.Programs})
 	g.survive(faultNamed("stall all, then crash"))
 	r := g.finish()
 	require.Positive(t, r.lost)
 	require.Contains(t, strings.Join(r.violations, "\n"), "is Illegal")
 }
 
-// Rule: SY-3, SY-4, SY-5, SY-6, SY-7, SY-8, SY-10, SY-13.
+// Rule: SY-3, SY-4, SY-5, SY-6, SY-7, SY-8, SY-10, SY-13, SY-15, SY-16.
 func TestRandomSchedules(t *testing.T) {
 	if *totalFaults == 0 {
 		t.Skip("make chaos runs this test")
@@ -126,23 +124,80 @@ func TestRandomSchedules(t *testing.T) {
 	var mu sync.Mutex
 	var results []*result
 	t.Cleanup(func() { t.Log("\n" + table(results)) })
-	servers, ks := []string{"redis-7.0", "redis-8", "valkey-9"}, []int{1, 1, 2}
-	groups := len(servers) * len(ks)
-	for i := range groups {
-		server, k := servers[i/len(ks)], ks[i%len(ks)]
-		t.Run(fmt.Sprintf("%d-%s-k%d", i+1, server, k), func(t *testing.T) {
+	record := func(r *result) {
+		mu.Lock()
+		defer mu.Unlock()
+		results = append(results, r)
+	}
+	all := plans()
+	share := (*totalFaults + len(all) - 1) / len(all)
+	for i, p := range all {
+		t.Run(fmt.Sprintf("%d-%s", i+1, p), func(t *testing.T) {
 			t.Parallel()
-			g := newGroup(t, fixture.Server(t, server), k, seed+uint64(i))
-			for g.result.faultCount()*groups < *totalFaults {
-				g.randomRound()
+			s := setup{programs: fixture.Server(t, p.server), k: p.k, seed: seed + uint64(i), persistence: p.persistence}
+			if p.upgradeTo == "" {
+				record(runRandomSchedule(t, s, share))
+				return
 			}
-			r := g.finish()
-			r.assertSafe(t)
-			mu.Lock()
-			defer mu.Unlock()
-			results = append(results, r)
+			s.upgradeTo = fixture.Server(t, p.upgradeTo)
+			runUpgrades(t, s, share, record)
 		})
 	}
+}
+
+// plan describes one of the groups of make chaos.
+type plan struct {
+	server, upgradeTo string
+	k                 int
+	persistence       persistence
+}
+
+func (p plan) String() string {
+	if p.upgradeTo != "" {
+		return fmt.Sprintf("%s-to-%s-k%d", p.server, p.upgradeTo, p.k)
+	}
+	return fmt.Sprintf("%s-k%d-%s", p.server, p.k, p.persistence.name)
+}
+
+func plans() (all []plan) {
+	for _, server := range []string{"redis-7.0", "redis-8", "valkey-9"} {
+		all = append(all,
+			plan{server: server, k: 1, persistence: inMemory},
+			plan{server: server, k: 2, persistence: inMemory},
+			plan{server: server, k: 1, persistence: snapshots},
+			plan{server: server, k: 1, persistence: everySecond},
+			plan{server: server, k: 2, persistence: always},
+			// A master that keeps its role forces a full sync on all replicas, so no second server may be lost.
+			plan{server: server, k: 1, persistence: alwaysKeepingRole},
+		)
+	}
+	for _, target := range []string{"redis-8", "valkey-9"} {
+		all = append(all, plan{server: "redis-7.0", upgradeTo: target, k: 1}, plan{server: "redis-7.0", upgradeTo: target, k: 2})
+	}
+	return all
+}
+
+// runRandomSchedule runs each procedure once, in random order, and random rounds after each.
+func runRandomSchedule(t *testing.T, s setup, faultCount int) *result {
+	s.spareHosts = 2
+	g := newGroup(t, s)
+	procedures := []func(){
+		g.restartAll,
+		func() { g.replaceMember(true) },
+		func() { g.replaceMember(false) },
+	}
+	if g.persistence.enabled() {
+		procedures = append(procedures, g.restartFromFiles)
+	}
+	for done, i := range g.random.Perm(len(procedures)) {
+		procedures[i]()
+		for g.result.faultCount()*len(procedures) < faultCount*(done+1) {
+			g.randomRound()
+		}
+	}
+	r := g.finish()
+	r.assertSafe(t)
+	return r
 }
 
 // randomRound takes a healthy group through one to three faults and their repair.
@@ -180,10 +235,16 @@ func table(results []*result) string {
 		}
 		fmt.Fprintln(w)
 	}
-	for _, f := range faults {
-		row(f.name, func(n int, r *result) int { return n + r.faults[f.name] })
+	injected := map[string]int{}
+	for _, r := range results {
+		maps.Copy(injected, r.faults)
+	}
+	for _, name := range slices.Sorted(maps.Keys(injected)) {
+		row(name, func(n int, r *result) int { return n + r.faults[name] })
 	}
 	row("all faults", func(n int, r *result) int { return n + r.faultCount() })
+	row("restarts that loaded persisted data", func(n int, r *result) int { return n + r.loads })
+	row("blocked until an upgrade", func(n int, r *result) int { return n + r.blocks })
 	row("operations checked", func(n int, r *result) int { return n + r.checked })
 	row("unknown outcomes", func(n int, r *result) int { return n + r.outcomes[unknown] })
 	row("refused operations", func(n int, r *result) int { return n + r.outcomes[refused] })

@@ -5,8 +5,9 @@
 // service resumed after each fault.
 //
 // go test runs a short fixed schedule, and a control with the mode off in which
-// the same checks must fail. make chaos runs random schedules on every server.
-// Its flags follow -args:
+// the same checks must fail. make chaos runs random schedules on every server,
+// with and without persistence, together with rolling restarts, replaced members
+// and rolling upgrades. No schedule uses FORCE. Its flags follow -args:
 //
 //	-faults N   inject at least N faults in total
 //	-seed N     repeat the random choices of an earlier run; timing still varies

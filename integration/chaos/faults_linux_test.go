@@ -2,8 +2,6 @@ package chaos
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +26,7 @@ type fault struct {
 var faults = []fault{
 	{"kill server", func(g *group) func() { return g.killServer(g.anyServer(), false) }, true},
 	{"empty restart", (*group).restartEmpty, true},
+	{"restart from files", func(g *group) func() { return g.restartQuickly(g.anyServer(), false) }, true},
 	{"pause server", func(g *group) func() { return g.pause(g.anyServer()) }, true},
 	{"pause Sentinel", func(g *group) func() { return g.pause(g.any(g.sentinels)) }, true},
 	{"pause proxy", func(g *group) func() { return g.pause(g.any(g.proxies)) }, false},
@@ -74,6 +73,10 @@ func without(nodes []*node, excluded ...*node) []*node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return slices.Contains(excluded, n) })
 }
 
+func filter(nodes []*node, keep func(*node) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !keep(n) })
+}
+
 func names(nodes []*node) string {
 	var all []string
 	for _, n := range nodes {
@@ -108,38 +111,50 @@ func (g *group) kill(nodes ...*node) func() {
 	return func() {
 		g.note("start %s", names(nodes))
 		for _, n := range nodes {
-			require.NoError(g.t, n.Start())
-			require.NoError(g.t, n.ready())
-			n.faulty = false
+			g.start(n)
 		}
 	}
+}
+
+func (g *group) start(n *node) {
+	if g.hasNewerSnapshot(n) {
+		g.install(n)
+	}
+	loads := g.loads(n)
+	require.NoError(g.t, n.Start())
+	require.NoError(g.t, n.ready())
+	n.faulty = false
+	g.result.loads += g.loads(n) - loads
 }
 
 // mayLose reports whether the guarantee covers the loss of one more server.
 func (g *group) mayLose(server *node) bool { return !server.faulty && g.lost < max(g.k, 1) }
 
-// killServer kills a server. It restarts empty, or with the outdated snapshot of its last full sync.
+// killServer kills a server. It restarts empty, or from its files. Without persistence, that is the
+// outdated snapshot of its last full sync.
 func (g *group) killServer(server *node, empty bool) func() {
 	if !g.mayLose(server) {
 		return nil
 	}
 	g.lost++
 	restart := g.kill(server)
-	if empty {
-		require.NoError(g.t, os.RemoveAll(filepath.Join(filepath.Dir(server.Log), "dump.rdb")))
+	if empty && !g.persistence.keepsRole { // the guarantee does not cover a master that returns without its file
+		g.erase(server)
 	}
 	return restart
 }
 
-// restartEmpty restarts a server before the Sentinels can notice that it is down.
-func (g *group) restartEmpty() func() {
-	restart := g.killServer(g.anyServer(), true)
+// restartQuickly restarts a server before the Sentinels can notice that it is down.
+func (g *group) restartQuickly(server *node, empty bool) func() {
+	restart := g.killServer(server, empty)
 	if restart == nil {
 		return nil
 	}
 	restart()
 	return func() {}
 }
+
+func (g *group) restartEmpty() func() { return g.restartQuickly(g.anyServer(), true) }
 
 // drop discards the packets from one set of nodes to another. Its repair ends all partitions.
 func (g *group) drop(from, to []*node) func() {
@@ -202,7 +217,8 @@ func (g *group) stallThenCrash(choose func([]*node) []*node) func() {
 	if g.k == 0 {
 		g.awaitService("during the stall") // the control needs writes to lose, however slow the machine is
 	}
-	restart := g.killServer(master, true)
+	// With persistence, the master returns with writes that the new master may lack.
+	restart := g.killServer(master, !g.persistence.enabled())
 	return func() { heal(); restart() }
 }
 
@@ -300,6 +316,15 @@ func (g *group) inject(f fault) func() {
 	return repair
 }
 
+// run takes a healthy group through one fault and its repair.
+func (g *group) run(f fault) {
+	if f.tolerated {
+		g.survive(f)
+	} else {
+		g.overlap(f)
+	}
+}
+
 // survive injects a tolerated fault, and repairs it only after service has resumed.
 func (g *group) survive(f fault) {
 	var repair func()
@@ -309,8 +334,20 @@ func (g *group) survive(f fault) {
 		}
 		return nil
 	})
-	g.result.failover = max(g.result.failover, g.awaitService("during the fault"))
+	g.awaitTolerated()
 	g.repair(repair)
+}
+
+// awaitTolerated waits until service has resumed although a fault lasts.
+func (g *group) awaitTolerated() {
+	since := time.Now()
+	waited := g.await("service during the fault", func() error {
+		if g.needsUpgrade() {
+			return nil
+		}
+		return g.clients.servedSince(since)
+	})
+	g.result.failover = max(g.result.failover, waited)
 }
 
 // overlap injects faults at random intervals, and repairs them in random order.
@@ -337,9 +374,9 @@ func (g *group) repair(repairs ...func()) {
 		require.NoError(g.t, testbed.Until(patience, restore))
 	}
 	g.restore = nil
+	g.upgradeIfBlocked()
 	g.result.recovery = max(g.result.recovery, g.awaitService("after the repair"))
 	if g.k > 0 { // the control ends after one fault
-		g.await("a healthy group", g.healthy)
-		g.lost = 0
+		g.awaitHealthy()
 	}
 }

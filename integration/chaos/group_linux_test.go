@@ -17,6 +17,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/internal/reply"
+	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -34,18 +35,31 @@ type node struct {
 	addr   string
 	ready  func() error // waits until the process responds
 	faulty bool         // it is killed or paused, so no other fault may use the process
+
+	upgraded bool // it is a server that runs the release of upgradeTo
+}
+
+// setup is what distinguishes groups.
+type setup struct {
+	programs    testbed.Programs
+	k           int // sync-replicas; 0 turns the mode off
+	seed        uint64
+	persistence persistence
+	spareHosts  int              // for servers that replace a member
+	upgradeTo   testbed.Programs // set only for a rolling upgrade
 }
 
 // group is one master with its replicas, Sentinels, proxies and clients.
 type group struct {
+	setup
 	t      *testing.T
-	k      int // sync-replicas; 0 turns the mode off
 	random *rand.Rand
 	net    *netns.Network
 	bed    *testbed.Bed
 
 	servers, sentinels, proxies []*node
 	clients                     *workload
+	spares                      []*netns.Host
 
 	lastMaster *node
 	lost       int            // servers that were killed since the group was last healthy
@@ -55,21 +69,22 @@ type group struct {
 }
 
 // newGroup starts 2k+1 servers, or three with the mode off, and waits until the group serves clients.
-func newGroup(t *testing.T, programs testbed.Programs, k int, seed uint64) *group {
+func newGroup(t *testing.T, s setup) *group {
 	netns.Needs(t)
-	g := &group{t: t, k: k, random: rand.New(rand.NewPCG(seed, 1<<32))}
-	g.result = result{server: programs.Release.String(), faults: map[string]int{}}
-	servers := 2*max(k, 1) + 1
+	g := &group{setup: s, t: t, random: rand.New(rand.NewPCG(s.seed, 1<<32))}
+	g.result = result{server: s.programs.Release.String(), faults: map[string]int{}}
+	servers := 2*max(s.k, 1) + 1
 	var err error
-	g.net, err = netns.New(servers + 3 + 2)
+	g.net, err = netns.New(servers + 3 + 2 + s.spareHosts)
 	t.Cleanup(g.net.Close)
 	require.NoError(t, err)
-	g.bed = fixture.BedOf(t, programs)
+	g.bed = fixture.BedOf(t, s.programs)
 	t.Cleanup(g.report)
 	g.startServers(g.net.Hosts[:servers])
 	g.startSentinels(g.net.Hosts[servers : servers+3])
-	g.startProxies(g.net.Hosts[servers+3:])
-	g.clients = startWorkload([]string{g.proxies[0].addr, g.proxies[1].addr}, seed)
+	g.startProxies(g.net.Hosts[servers+3 : servers+5])
+	g.spares = g.net.Hosts[servers+5:]
+	g.clients = startWorkload([]string{g.proxies[0].addr, g.proxies[1].addr}, s.seed)
 	t.Cleanup(g.clients.stop)
 	g.await("the first start", g.healthy)
 	g.awaitService("after the first start")
@@ -81,21 +96,29 @@ func priority(server int) int { return 10 * (1 + server/2) }
 
 func (g *group) startServers(hosts []*netns.Host) {
 	for i, h := range hosts {
-		r, err := g.bed.PrepareRedis(fmt.Sprintf("server%d", i+1), testbed.RedisOptions{
-			Host: h.IP, Port: 6379, Wrapper: h.Wrapper(),
-			Lines: []string{"protected-mode no", fmt.Sprintf("replica-priority %d", priority(i))},
-		})
-		require.NoError(g.t, err)
-		switch {
-		case g.k > 0:
-			r.Argv = append(r.Argv, "--replicaof", "127.0.0.1", "1")
-		case i > 0:
-			r.Argv = append(r.Argv, "--replicaof", hosts[0].IP, "6379")
+		var lines []string
+		if i > 0 && !g.startsAsReplica() {
+			lines = append(lines, "replicaof "+hosts[0].IP+" 6379")
 		}
-		require.NoError(g.t, r.Up())
-		g.servers = append(g.servers, &node{Process: r.Process, host: h, addr: r.Addr(), ready: r.Ready})
+		g.servers = append(g.servers, g.startServer(fmt.Sprintf("server%d", i+1), h, priority(i), lines...))
 	}
 	g.lastMaster = g.servers[0]
+}
+
+func (g *group) startsAsReplica() bool { return g.k > 0 && !g.persistence.keepsRole }
+
+func (g *group) startServer(name string, h *netns.Host, priority int, lines ...string) *node {
+	common := []string{"protected-mode no", fmt.Sprintf("replica-priority %d", priority)}
+	r, err := g.bed.PrepareRedis(name, testbed.RedisOptions{
+		Host: h.IP, Port: 6379, Wrapper: h.Wrapper(),
+		Lines: slices.Concat(common, g.persistence.lines, lines),
+	})
+	require.NoError(g.t, err)
+	if g.startsAsReplica() {
+		r.Argv = append(r.Argv, "--replicaof", "127.0.0.1", "1")
+	}
+	require.NoError(g.t, r.Up())
+	return &node{Process: r.Process, host: h, addr: r.Addr(), ready: r.Ready}
 }
 
 func (g *group) startSentinels(hosts []*netns.Host) {
@@ -146,33 +169,68 @@ func (g *group) master() *node {
 	return g.lastMaster
 }
 
-// healthy returns nil if every server replicates from one master and is a valid member for every Sentinel.
-func (g *group) healthy() error {
-	master, runIDs := "", map[string]string{}
-	var infos []reply.Fields
-	for _, s := range g.servers {
-		v, err := testbed.Do(s.addr, "", "INFO", "server", "replication")
-		if err != nil {
-			return fmt.Errorf("%s: %w", s.Name, err)
-		}
-		info := reply.InfoFields(v.Str)
-		infos, runIDs[s.addr] = append(infos, info), info["run_id"]
-		if info["role"] == "master" {
-			master = s.addr
-		}
+// info returns the fields of a server's default INFO sections.
+func (n *node) info() (reply.Fields, error) {
+	v, err := testbed.Do(n.addr, "", "INFO")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", n.Name, err)
 	}
-	for i, s := range g.servers {
-		follows := infos[i]["master_host"] + ":" + infos[i]["master_port"]
-		if s.addr != master && (follows != master || infos[i]["master_link_status"] != "up") {
-			return fmt.Errorf("%s does not replicate from the master %q", s.Name, master)
+	return reply.InfoFields(v.Str), nil
+}
+
+func (n *node) isMaster() bool {
+	info, err := n.info()
+	return err == nil && info["role"] == "master"
+}
+
+// actingMaster returns the only server that reports the master role. No server may be faulty.
+func (g *group) actingMaster() (*node, error) {
+	masters := filter(g.servers, (*node).isMaster)
+	if len(masters) != 1 {
+		return nil, fmt.Errorf("the masters are %q", names(masters))
+	}
+	return masters[0], nil
+}
+
+// healthy returns nil if every server replicates from one master and is a valid member for every
+// Sentinel. A server with an older release than the master's must not be a member.
+func (g *group) healthy() error {
+	master, err := g.actingMaster()
+	if err != nil {
+		return err
+	}
+	runIDs := map[string]string{}
+	for _, s := range g.servers {
+		if master.upgraded && !s.upgraded {
+			continue
+		}
+		info, err := s.info()
+		if err != nil {
+			return err
+		}
+		runIDs[s.addr] = info["run_id"]
+		if s != master && !follows(info, master) {
+			return fmt.Errorf("%s does not replicate from the master %s", s.Name, master.Name)
 		}
 	}
 	for _, s := range g.sentinels {
-		if err := g.agrees(s, master, runIDs); err != nil {
+		err := g.agrees(s, master.addr, runIDs)
+		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}
 	}
 	return nil
+}
+
+func follows(info reply.Fields, master *node) bool {
+	return info["master_host"]+":"+info["master_port"] == master.addr && info["master_link_status"] == "up"
+}
+
+func syncMembers(status resp.Value) (members []reply.Fields) {
+	for _, member := range status.Elems[slices.Index(testbed.Texts(status), "members")+1].Elems {
+		members = append(members, reply.FieldsOf(member))
+	}
+	return members
 }
 
 // agrees returns nil if a Sentinel knows the master, its peers and the servers' current processes.
@@ -194,15 +252,14 @@ func (g *group) agrees(sentinel *node, master string, runIDs map[string]string) 
 		return fmt.Errorf("the mode is %s with k = %s: %s", status["state"], status["replicas"], status["reason"])
 	}
 	valid := 0
-	for _, member := range v.Elems[slices.Index(testbed.Texts(v), "members")+1].Elems {
-		m := reply.FieldsOf(member)
+	for _, m := range syncMembers(v) {
 		if m["state"] != "valid" || m["runid"] != runIDs[m["address"]] {
 			return fmt.Errorf("member %s is %s with run ID %s", m["address"], m["state"], m["runid"])
 		}
 		valid++
 	}
-	if valid != len(g.servers) {
-		return fmt.Errorf("%d of %d servers are members", valid, len(g.servers))
+	if valid != len(runIDs) {
+		return fmt.Errorf("%d of %d servers are members", valid, len(runIDs))
 	}
 	return nil
 }
@@ -219,6 +276,12 @@ func (g *group) await(what string, condition func() error) time.Duration {
 func (g *group) awaitService(when string) time.Duration {
 	since := time.Now()
 	return g.await("service "+when, func() error { return g.clients.servedSince(since) })
+}
+
+// awaitHealthy waits until no server counts as lost.
+func (g *group) awaitHealthy() {
+	g.await("a healthy group", g.healthy)
+	g.lost = 0
 }
 
 func (g *group) note(format string, args ...any) {

@@ -87,6 +87,9 @@ func conform(t *testing.T, deploy func(*testing.T, *testbed.Bed) *deployment) {
 				s.requireBounds(t)
 			}
 		}
+		if !switches {
+			checkHangUps(t, patient[seed%2], reference, seed)
+		}
 		for _, r := range append(d.masters(), reference) {
 			_, err := r.Do("FLUSHALL")
 			require.NoError(t, err)

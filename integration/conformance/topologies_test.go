@@ -6,6 +6,7 @@ import (
 	"net"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +37,10 @@ var (
 	shardTags = []string{"{b}", "{f}"} // both in the first shard
 )
 
-const nodeTimeout = 5 * time.Second
+const (
+	nodeTimeout     = 5 * time.Second
+	resubscribeTime = time.Second // that a proxy may take after a server has disconnected it
+)
 
 // serverLines configure the reference and the servers behind the proxy alike.
 func serverLines() []string {
@@ -65,6 +69,8 @@ func sentinelMaster(t *testing.T, bed *testbed.Bed) *deployment {
 		if err != nil {
 			return err
 		}
+		disconnection := "Disconnecting the clients of " + old.Addr()
+		earlier := strings.Count(sentinel.Tail(1<<20), disconnection)
 		// The Sentinel refuses until it has seen the former master as a replica.
 		if err := testbed.Until(*patience, func() error {
 			_, err := sentinel.Do("SENTINEL", "FAILOVER", "mm", "COORDINATED", "TIMEOUT", "20000")
@@ -73,9 +79,27 @@ func sentinelMaster(t *testing.T, bed *testbed.Bed) *deployment {
 			return err
 		}
 		_, err = c.Agree(old, *patience)
-		return errors.Join(err, c.Settle(*patience))
+		err = errors.Join(err, c.Settle(*patience))
+		if d.readOnly {
+			awaitSecondDisconnection(sentinel, disconnection, earlier)
+		}
+		return err
 	}
 	return d
+}
+
+// awaitSecondDisconnection extends a switchover until the Sentinel has disconnected the clients of
+// the former master again (B-734). The read-only endpoint uses that server by then.
+func awaitSecondDisconnection(sentinel *testbed.Sentinel, line string, earlier int) {
+	// The Sentinel omits the second disconnection if the first one was late, so a timeout is no failure.
+	_ = testbed.Until(10*time.Second, func() error {
+		if strings.Count(sentinel.Tail(1<<20), line) == earlier {
+			return errors.New("the Sentinel has not disconnected the clients again")
+		}
+		return nil
+	})
+	// A client cannot observe when the proxy has restored its subscriptions.
+	<-time.After(resubscribeTime)
 }
 
 func readOnlyEndpoint(t *testing.T, bed *testbed.Bed) *deployment {

@@ -70,7 +70,7 @@ func (h *host) read(path string) string {
 
 var (
 	plainRedisCLI = regexp.MustCompile(`(?m)^redis-cli -p`)
-	plainCLI      = regexp.MustCompile(`(?m)^gosentinel (status|explain|history|failover|(config|maintenance|forget) \w+)\b`)
+	plainCLI      = regexp.MustCompile(`(?m)^gosentinel (status|explain|history|failover|wait|(config|maintenance|forget) \w+)\b`)
 )
 
 // script prepares commands for this host, and adds the connection options where they have none.

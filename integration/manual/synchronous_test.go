@@ -40,9 +40,11 @@ func TestSynchronousGuide(t *testing.T) {
 	first.until(embedded+"SET greeting hello", "OK")
 	first.until(standalone+"GET greeting", "hello")
 
-	first.until(guide.block("Planned restarts and maintenance", "sh"), "")
+	restart := guide.section("Planned restarts and maintenance", "sh", 2)
+	first.until(restart[0], "")
 	master := d.newMaster(first)
 	everywhere(threeValid)
+	first.until(strings.Replace(restart[1], "10.0.0.3:6379", first.redisAddress(), 1), "")
 	d.requireNoDenials()
 
 	// With the master and one replica gone, the last member cannot prove that it has every write.

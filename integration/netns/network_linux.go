@@ -179,6 +179,15 @@ func (n *Network) Split(a, b []*Host) error {
 	return n.Cut(b, a)
 }
 
+// Rejoin ends the partition between two lists of hosts, in both directions.
+func (n *Network) Rejoin(a, b []*Host) error {
+	err := n.set(a, b, false)
+	if err != nil {
+		return err
+	}
+	return n.set(b, a, false)
+}
+
 // Heal ends all cuts.
 func (n *Network) Heal() error { return n.set(n.Hosts, n.Hosts, false) }
 

@@ -3,8 +3,10 @@ package page
 import (
 	"fmt"
 	"net"
+	"os/exec"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
@@ -21,8 +23,8 @@ func TestNamesThatAreNotUTF8(t *testing.T) {
 	require.NoError(t, err)
 	port := bed.Port()
 	lines := []string{fmt.Sprintf("#gosentinel http %d", port)}
-	for _, name := range []string{"caf\xe9", "caf\xe8", `caf\xe9`, `<b>$(x)\n`} {
-		lines = append(lines, fmt.Sprintf("sentinel monitor %s %s %d 1", name, master.Host, master.Port))
+	for _, name := range []string{"caf\xe9", "caf\xe8", `caf\xe9`, `<b>$(x)\n`, "-dash"} {
+		lines = append(lines, fmt.Sprintf("sentinel monitor %q %s %d 1", name, master.Host, master.Port))
 	}
 	_, err = bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: lines})
 	require.NoError(t, err)
@@ -36,13 +38,27 @@ func TestNamesThatAreNotUTF8(t *testing.T) {
 
 	b := visit(t, fmt.Sprintf("http://127.0.0.1:%d", port), "#/m/caf%E9")
 	b.says("h1", `caf\\xe9`) // says takes the source of a JavaScript string
-	b.says(".cmd", `explain $'caf\\xe9'`)
+	b.commandsPass("[caf\xe9]")
 	b.says("#settings", "failover-timeout")
 	b.says("table.cells", "this Sentinel")
-	for _, name := range []string{`caf\\xe8`, `caf\\x5cxe9`, `<b>$(x)\\n`} {
+	for name, arguments := range map[string]string{`caf\\xe8`: "[caf\xe8]", `caf\\x5cxe9`: `[caf\xe9]`, `<b>$(x)\\n`: `[<b>$(x)\n]`, "-dash": "[--][-dash]"} {
 		b.until("location.hash = '#/m/' + encodeURIComponent(" + quote(name) + "), true")
 		b.says("h1", name)
+		b.commandsPass(arguments)
 	}
-	b.says(".cmd", `explain $'<b>$(x)\\\\n'`)
 	b.calm()
+}
+
+// commandsPass checks the arguments into which bash splits each command to copy.
+func (b *tab) commandsPass(nameArguments string) {
+	b.t.Helper()
+	commands, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('.cmd code')].map(e => e.textContent)`))
+	require.NoError(b.t, err)
+	var got []string
+	for _, command := range commands {
+		out, err := exec.Command("bash", "-c", "set -- "+command+`; shift; printf '[%s]' "$@"`).CombinedOutput()
+		require.NoError(b.t, err, "%s: %s", command, out)
+		got = append(got, string(out))
+	}
+	require.Equal(b.t, []string{"[explain]" + nameArguments, "[failover][--coordinated]" + nameArguments, "[failover]" + nameArguments}, got)
 }

@@ -17,7 +17,8 @@ import (
 // Rule: O-50, O-28.
 func TestRealSentinel(t *testing.T) { // alone: one that is stopped for long judges nothing
 	bed := fixture.Bed(t)
-	c := fixture.Cluster(t, bed, testbed.ClusterOptions{HTTP: true})
+	// With a lower quorum, the dashboard's Sentinel may learn of the switch before it reaches SDOWN.
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{HTTP: true, Quorum: 3})
 	b := visit(t, fmt.Sprintf("http://127.0.0.1:%d", c.HTTP), "")
 	b.says("h1", c.Name)
 	b.says("h1", "Ready to fail over")
@@ -41,5 +42,7 @@ func TestRealSentinel(t *testing.T) { // alone: one that is stopped for long jud
 	b.says(".facts", "limit ")
 	b.says("table.cells", "this Sentinel")
 	b.says("p.note", "All responding Sentinels report master "+now.Addr())
+	b.fits(390)
+	b.screenshots("failover")
 	b.calm()
 }

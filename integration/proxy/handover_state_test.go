@@ -145,6 +145,35 @@ func TestHotRestartWithRelease(t *testing.T) {
 	d.refusesRestart(t, l.bed, "mm", current, "--cluster-shard", master.Addr())
 }
 
+// Release 0.2.0 is the first that supports a hot restart in every mode.
+//
+// Rule: P-112.
+func TestHotRestartWithReleaseInEveryMode(t *testing.T) {
+	t.Parallel()
+	released := fixture.Released(t, "8f7d26f5")
+	rollBackAndUpgrade := func(t *testing.T, bed *testbed.Bed, d *door, master *testbed.Redis) {
+		for i, binary := range []string{released, bed.Programs.Ours} {
+			requireStateSurvives(t, d, master, "b", func() { d.restartAs(t, bed, binary, "proxy-"+strconv.Itoa(i)) })
+		}
+	}
+	t.Run("--master", func(t *testing.T) {
+		t.Parallel()
+		l := prepare(t)
+		master := l.up(t)
+		d := open(t, l.bed, []*testbed.Sentinel{l.sentinel}, "--hold", longest, "--drain", longest, "--control", controlSocket(l.bed))
+		rollBackAndUpgrade(t, l.bed, d, master)
+	})
+	for _, mode := range []string{"--cluster", "--cluster-shard"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			bed := fixture.Bed(t)
+			master := shards(t, bed, 0)[0] // it has the slot of the tag "b"
+			d := openCluster(t, bed, mode, master.Addr(), "--hold", longest, "--drain", longest, "--control", controlSocket(bed))
+			rollBackAndUpgrade(t, bed, d, master)
+		})
+	}
+}
+
 // Rule: P-112.
 func TestHotRestartInClusterMode(t *testing.T) {
 	t.Parallel()

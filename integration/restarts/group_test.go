@@ -146,7 +146,7 @@ func (g *group) active(s *testbed.Sentinel) error {
 		return fmt.Errorf("%s reports %s: %s", s.Name, status["state"], status["reason"])
 	}
 	members := map[string]map[string]string{}
-	for _, member := range v.Elems[len(v.Elems)-1].Elems {
+	for _, member := range v.Elems[slices.Index(testbed.Texts(v), "members")+1].Elems {
 		fields := reply.FieldsOf(member)
 		members[fields["address"]] = fields
 	}

@@ -102,8 +102,8 @@ func TestBlockedFailoverNeedsForce(t *testing.T) {
 	master, missing, survivor := g.Redis[0], g.Redis[1], g.Redis[2]
 	p.awaitWritable(t)
 	awaitKeys(t, survivor, "writable")
+	master.Kill() // first, so that the other member cannot leave the group
 	missing.Kill()
-	master.Kill()
 	g.awaitMode(t, "blocked", 1)
 
 	reason := missing.Addr() + " is not responding"
@@ -130,7 +130,9 @@ func TestRecordSurvivesResetAndRestart(t *testing.T) {
 	for _, row := range do(t, s, "SENTINEL", "SETTINGS").Elems {
 		require.NotContains(t, testbed.Texts(row), "gosentinel-sync-record")
 	}
-	// The Sentinel can know a member that is down only from its record.
+	// The Sentinel can know a member that is down only from its record. It stays a member while
+	// the master does not respond.
+	resume := pause(t, g.Redis[0])
 	g.Redis[2].Kill()
 	members := func() []string {
 		var addresses []string
@@ -145,5 +147,6 @@ func TestRecordSurvivesResetAndRestart(t *testing.T) {
 	s.Kill()
 	require.NoError(t, s.Up())
 	require.ElementsMatch(t, all, members())
+	resume()
 	g.proxy(t).awaitWritable(t)
 }

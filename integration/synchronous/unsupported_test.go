@@ -10,14 +10,15 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-const lastRelease = "6768c3b"
+// releaseWithoutSync is the last release that has no synchronous mode.
+const releaseWithoutSync = "6768c3b"
 
 // Rule: SY-7.
 func TestReleasedProxyGetsNoLease(t *testing.T) {
 	t.Parallel()
 	g := pair(t, fixture.Bed(t))
 	addr := g.address()
-	old, err := g.bed.Program("released", fixture.Released(t, lastRelease), "proxy", "--listen", addr, "--master", g.Name, "--sentinel", g.Sentinels[0].Addr(), "--hold", "300")
+	old, err := g.bed.Program("released", fixture.Released(t, releaseWithoutSync), "proxy", "--listen", addr, "--master", g.Name, "--sentinel", g.Sentinels[0].Addr(), "--hold", "300")
 	require.NoError(t, err)
 	p := &proxy{old, addr}
 	awaitError(t, p, "READONLY", "SET", "key", "1")
@@ -37,7 +38,7 @@ func TestUnsupportedPeer(t *testing.T) {
 			g := pair(t, fixture.Bed(t))
 			p, master := g.proxy(t, "--hold", "300"), g.Redis[0]
 			p.awaitWritable(t)
-			g.bed.Programs.Ours = fixture.Released(t, lastRelease)
+			g.bed.Programs.Ours = fixture.Released(t, releaseWithoutSync)
 			peer, err := g.bed.Sentinel("peer", testbed.SentinelOptions{Kind: kind, Lines: []string{fmt.Sprintf("sentinel monitor mm %s %d 2", master.Host, master.Port)}})
 			require.NoError(t, err)
 			g.awaitMode(t, "blocked", 2)

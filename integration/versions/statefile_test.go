@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -94,9 +95,13 @@ func (s *split) merge(options ...string) {
 	require.NoError(s.t, os.Remove(s.state))
 }
 
-func eachRelease(t *testing.T, test func(t *testing.T, released string)) {
+// firstLayeredRelease is the index in fixture.Releases of the first release whose
+// state file holds only learned state and run-time changes.
+var firstLayeredRelease = slices.Index(fixture.Releases, "8f7d26f5")
+
+func eachRelease(t *testing.T, commits []string, test func(t *testing.T, released string)) {
 	t.Parallel()
-	for _, commit := range fixture.Releases {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, fixture.Released(t, commit))
@@ -106,7 +111,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, released string)) {
 
 // Rule: R-23.
 func TestStateFileUpgradeAndDowngrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, released string) {
+	eachRelease(t, fixture.Releases[:firstLayeredRelease], func(t *testing.T, released string) {
 		s := startSplit(t, fixture.Bed(t), released)
 		id := must(t, s, "SENTINEL MYID").Str
 		s.restart(fixture.Programs.Ours)
@@ -144,7 +149,7 @@ func TestStateFileUpgradeAndDowngrade(t *testing.T) {
 
 // Rule: R-23.
 func TestEditAndUpgradeInOneRestart(t *testing.T) {
-	eachRelease(t, func(t *testing.T, released string) {
+	eachRelease(t, fixture.Releases[:firstLayeredRelease], func(t *testing.T, released string) {
 		s := startSplit(t, fixture.Bed(t), released)
 		id := must(t, s, "SENTINEL MYID").Str
 		s.edit("first-secret", "second-secret")
@@ -164,6 +169,30 @@ func TestEditAndUpgradeInOneRestart(t *testing.T) {
 		log := s.read(s.Log)
 		require.Contains(t, log, "replaces the saved value of down-after-milliseconds of master 'm' (5000 instead of 7000)")
 		require.NotContains(t, log, "-secret")
+	})
+}
+
+// These releases share the current state file, so neither direction needs a conversion.
+//
+// Rule: R-23.
+func TestLayeredStateFileUpgradeAndRollback(t *testing.T) {
+	eachRelease(t, fixture.Releases[firstLayeredRelease:], func(t *testing.T, released string) {
+		s := startSplit(t, fixture.Bed(t), released)
+		id := must(t, s, "SENTINEL MYID").Str
+		must(t, s, "ACL SETUSER alice on >p +ping")
+		s.edit("sentinel auth-pass", "sentinel rename-command m CONFIG other\nsentinel auth-pass")
+		password := "first-secret"
+		for i, binary := range []string{fixture.Programs.Ours, released, fixture.Programs.Ours} {
+			next := fmt.Sprintf("secret-%d", i)
+			s.edit(password, next)
+			password = next
+			s.restart(binary)
+			s.has(id, "7000", password)
+			require.Contains(t, testbed.Texts(must(t, s, "ACL USERS")), "alice")
+			must(t, s, "SENTINEL FLUSHCONFIG")
+			require.NotContains(t, s.read(s.state), password)
+			require.NoFileExists(t, s.state+".before-upgrade")
+		}
 	})
 }
 

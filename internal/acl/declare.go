@@ -89,7 +89,7 @@ func (us *Users) Apply(d *Declarations) (notices []string, err error) {
 		}
 		for _, rule := range decl.rules {
 			if err := u.applyStored(us.table, rule, us.allChannels); err != nil {
-				line := fmt.Sprintf("Error loading ACL rule '%s' for the user named '%s': %v", rule, decl.name, err)
+				line := fmt.Sprintf("Error loading ACL rule '%s' for the user named '%s': %v", withoutPassword(rule), decl.name, err)
 				return notices, &LoadError{[]string{line, criticalText}}
 			}
 		}

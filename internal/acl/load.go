@@ -42,9 +42,9 @@ func (us *Users) Load(path string, text []byte) error {
 		case words[0] != "user" || len(words) < 2:
 			problems.WriteString(at + " should start with user keyword followed by the username. ")
 		case hasBlank(words[1]):
-			fmt.Fprintf(&problems, "'%s: username '%s' contains invalid characters. ", at, words[1])
+			fmt.Fprintf(&problems, "'%s: username '%s' contains invalid characters. ", at, withoutPassword(words[1]))
 		case seen[words[1]]:
-			fmt.Fprintf(&problems, "WARNING: Duplicate user '%s' found on line %d. ", words[1], number)
+			fmt.Fprintf(&problems, "WARNING: Duplicate user '%s' found on line %d. ", withoutPassword(words[1]), number)
 		default:
 			seen[words[1]] = true
 			u, wrong := us.parse(at, words[1], words[2:])
@@ -88,14 +88,14 @@ func (us *Users) parse(at, name string, rules []string) (u *User, problems strin
 	}
 	merged, err := mergeSelectors(rules)
 	if err != nil {
-		return u, at + ": " + err.Error() + " "
+		return u, at + ": " + withoutPassword(err.Error()) + " "
 	}
 	told := false
 	for _, rule := range merged {
 		err := u.applyStored(us.table, rule, us.allChannels)
 		switch {
 		case err == ErrUnknown:
-			problems += fmt.Sprintf("%s: Error in applying operation '%s': %v. ", at, rule, err)
+			problems += fmt.Sprintf("%s: Error in applying operation '%s': %v. ", at, withoutPassword(rule), err)
 		case err != nil && !told:
 			problems += fmt.Sprintf("%s: %v. ", at, err)
 			told = true
@@ -105,4 +105,15 @@ func (us *Users) parse(at, name string, rules []string) (u *User, problems strin
 		}
 	}
 	return u, problems
+}
+
+// withoutPassword masks a password that a tab or a missing space has joined to another word.
+//
+// Rule: C-161.
+func withoutPassword(text string) string {
+	before, _, found := strings.Cut(text, ">")
+	if !found {
+		return text
+	}
+	return before + ">***"
 }

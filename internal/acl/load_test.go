@@ -209,3 +209,12 @@ func FuzzLoad(f *testing.F) {
 		require.Equal(t, us.Lines(), again.Lines())
 	})
 }
+
+// Rule: C-161.
+func TestLoadErrorsHidePasswords(t *testing.T) {
+	for _, line := range []string{"user bob\ton\t>hunter2", "user bob on +@all>hunter2", "user bob on (>hunter2"} {
+		err := fresh().Load("u.acl", []byte(line))
+		require.ErrorContains(t, err, ">***")
+		require.NotContains(t, err.Error(), "hunter2")
+	}
+}

@@ -44,7 +44,7 @@ func CheckConfigCommand() *cobra.Command {
 			"probably unintended. It changes no file and opens no port.\n" +
 			"FILE defaults to " + usualConfig + "; use - for standard input.\n\n" +
 			"Exit status: 0 valid; 1 invalid; 2 usage error.",
-		Example: `  # Check the file, and that the service user can write it
+		Example: `  # Check the file, and the permissions of the service user
   gosentinel check-config /etc/redis/sentinel.conf --user redis
 
   # Before a rollback, check that Redis Sentinel 7.0 accepts it
@@ -73,7 +73,7 @@ func CheckConfigCommand() *cobra.Command {
 	f.BoolVar(&check.proxy, "proxy", false, "read FILE as a proxy's file; by default its content decides")
 	f.BoolVar(&check.strict, "strict", false, "exit with status 1 on warnings too")
 	f.StringVarP(&check.output, "output", "o", "text", "output `format`: text or json")
-	f.StringVar(&check.user, "user", "", "check that this operating system `user` can write the file")
+	f.StringVar(&check.user, "user", "", "check that this operating system `user` can access every file that startup needs")
 	complete(c, "for", conf.OriginalNames())
 	wrongUsage(c)
 	return c
@@ -143,9 +143,14 @@ func (c *configCheck) read(in io.Reader) (*conf.Report, error) {
 	case c.proxy || proxyd.IsFile(string(text)):
 		return c.checkProxy(string(text))
 	case c.file == "-":
-		return daemon.CheckConfig("", text, c.options...), nil
+		report, uses := daemon.CheckConfigFiles("", text, c.options...)
+		return report, c.checkAccess(report, uses)
 	}
-	report := daemon.CheckConfig(c.file, nil, c.options...)
+	report, uses := daemon.CheckConfigFiles(c.file, nil, c.options...)
+	err = c.checkAccess(report, uses)
+	if err != nil {
+		return nil, err
+	}
 	return report, c.checkFile(report)
 }
 
@@ -166,7 +171,22 @@ func (c *configCheck) checkProxy(text string) (*conf.Report, error) {
 			report.Reject(&conf.FatalError{Message: err.Error()})
 		}
 	}
-	return report, nil
+	report.ReviewProxyDurations()
+	paths := set.TLS.Files()
+	if c.file != "-" {
+		paths = append(paths, c.file)
+	}
+	for _, file := range set.SecretFiles() {
+		report.ReviewSecretFile(file)
+		paths = append(paths, file.Path)
+	}
+	var uses []daemon.FileUse
+	for _, path := range paths {
+		if path != "" {
+			uses = append(uses, daemon.FileUse{Path: path, Access: daemon.NeedRead})
+		}
+	}
+	return report, c.checkAccess(report, uses)
 }
 
 // inOrder sorts problems as the files are read from top to bottom, what is about the

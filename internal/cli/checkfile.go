@@ -31,11 +31,14 @@ type identity struct {
 // writes, 1 enters.
 func (a access) may(who identity, rights fs.FileMode) bool {
 	bits := a.mode.Perm()
+	allowedByACL, decidedByACL := a.aclAllows(who, rights)
 	switch {
 	case who.uid == 0:
 		return true
 	case who.uid == a.owner:
 		bits >>= 6
+	case decidedByACL:
+		return allowedByACL
 	case slices.Contains(who.groups, a.group):
 		bits >>= 3
 	}

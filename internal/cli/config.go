@@ -379,9 +379,9 @@ func (r *configReport) keep(patterns []string, global bool) error {
 		switch {
 		case len(r.Unread) == r.total, slices.ContainsFunc(r.Settings, func(x comparedSetting) bool { return matches(p, x) }):
 		case global:
-			return &failure{statusNotSo, fmt.Errorf("no Sentinel reports a global setting that matches %q", p)}
+			return &failure{statusNotSo, fmt.Errorf("no Sentinel reports a global setting that matches %q%s", p, suggestOption(p, true))}
 		default:
-			return &failure{statusNotSo, fmt.Errorf("no Sentinel reports an option that matches %q; for settings that belong to no master, use --global", p)}
+			return &failure{statusNotSo, fmt.Errorf("no Sentinel reports an option that matches %q%s; for settings that belong to no master, use --global", p, suggestOption(p, false))}
 		}
 	}
 	r.Settings = slices.DeleteFunc(r.Settings, func(x comparedSetting) bool {

@@ -22,6 +22,7 @@ import (
 type configChange struct {
 	*session
 	global, dryRun, force bool
+	yes                   bool
 	names                 []string // the master or cluster; none with --global
 	assignments           []assignment
 }
@@ -36,7 +37,9 @@ func (w *world) configSet() *cobra.Command {
 			"changed; repeat the command when it is back.\n\n" +
 			"Times and sizes can have units, as in 5s or 1mb. OPTION=VALUE also works, and\n" +
 			"the gosentinel- prefix and the -milliseconds suffix are optional. Give - as a\n" +
-			"password to read it from standard input.",
+			"password to read it from standard input.\n\n" +
+			"A time without a unit is in milliseconds. An implausible time causes a warning\n" +
+			"and, in a terminal, a prompt.",
 		Example: `  # Change two options
   gosentinel config set mymaster down-after 5s failover-timeout 1m
 
@@ -56,6 +59,10 @@ func (w *world) configSet() *cobra.Command {
 				o.names, args = args[:1], args[1:]
 			}
 			o.assignments, err = parseAssignments(c, args, o.global)
+			if err != nil && !o.global && isOptionName(o.names[0]) {
+				// The error would show the option's value, which can be a password.
+				return errors.New("missing argument MASTER (or --global) before the option")
+			}
 			return err
 		},
 	}
@@ -63,6 +70,7 @@ func (w *world) configSet() *cobra.Command {
 	f.BoolVar(&o.global, "global", false, "change settings that belong to no master")
 	f.BoolVar(&o.dryRun, "dry-run", false, "validate and show the changes without applying them")
 	f.BoolVar(&o.force, "force", false, "accept a quorum above the number of Sentinels, or a password that is rejected now")
+	f.BoolVar(&o.yes, "yes", false, "do not prompt before setting an implausible time")
 	w.command(c, func(ctx context.Context, s *session, _ []string) error {
 		o.session = s
 		return o.run(ctx)
@@ -95,6 +103,10 @@ func (o *configChange) run(ctx context.Context) error {
 		} else if err := o.validate(before[i]); err != nil {
 			return err
 		}
+	}
+	err = o.confirmDurations(before)
+	if err != nil {
+		return err
 	}
 	note, err := o.tryPassword(ctx, g, before)
 	if err != nil {
@@ -152,6 +164,30 @@ func (o *configChange) validate(m *memberSettings) error {
 			return refuse("quorum %d would prevent every failover, because %s knows only %s. Add --force to set it anyway",
 				quorum, m.Address, plural.Count(sentinels, "Sentinel"))
 		}
+	}
+	return nil
+}
+
+// confirmDurations warns about implausible durations. In a terminal, it also prompts if one of
+// them would change a Sentinel.
+//
+// Rule: O-111, C-163.
+func (o *configChange) confirmDurations(before []*memberSettings) error {
+	wouldChange := false
+	for _, a := range o.assignments {
+		if a.warning == "" {
+			continue
+		}
+		o.cmd.PrintErrln("Warning: " + a.warning)
+		wouldChange = wouldChange || slices.ContainsFunc(before, func(m *memberSettings) bool { return m != nil && !o.satisfies(m, a) })
+	}
+	skipsPrompt := o.yes || o.force || o.dryRun || o.form.output == "json"
+	if !wouldChange || skipsPrompt || !isInteractive(o.cmd) {
+		return nil
+	}
+	confirmed := askYes(o.cmd, "Apply this change anyway?")
+	if !confirmed {
+		return refuse("canceled")
 	}
 	return nil
 }

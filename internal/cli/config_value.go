@@ -82,6 +82,8 @@ type assignment struct {
 	secret bool
 	option *conf.Option  // nil for a global setting
 	global *globalOption // nil for a master's option
+
+	warning string // about a value that is valid but implausible; "" = none
 }
 
 func (a *assignment) isList() bool { return slices.Contains(listOptions, a.name) }
@@ -108,7 +110,10 @@ func parseAssignments(c *cobra.Command, args []string, global bool) (all []assig
 		name, inline, hasInline := strings.Cut(args[0], "=")
 		args = args[1:]
 		a, count, err := findAssignable(name, global)
+		followsPassword := len(all) > 0 && all[len(all)-1].secret
 		switch {
+		case err != nil && followsPassword && !isOptionName(name):
+			return nil, fmt.Errorf("the argument after the value of %s is not an option; quote a password that contains spaces", all[len(all)-1].name)
 		case err != nil:
 			return nil, err
 		case hasInline && count > 1:
@@ -131,6 +136,7 @@ func parseAssignments(c *cobra.Command, args []string, global bool) (all []assig
 			}
 		}
 		typed := a.display(a.text())
+		a.warning = durationWarning(a.name, a.values[count-1])
 		if err := a.normalize(); err != nil {
 			return nil, fmt.Errorf("invalid value %q for %s: %w", typed, a.name, err)
 		}
@@ -158,11 +164,11 @@ func findAssignable(typed string, global bool) (a assignment, values int, err er
 		for _, o := range globalOptions {
 			names = append(names, o.name)
 		}
-		return a, 0, fmt.Errorf("%q is not a setting that can be changed at run time; those are %s", typed, strings.Join(names, ", "))
+		return a, 0, fmt.Errorf("%q is not a setting that can be changed at run time%s; those are %s", typed, suggestOption(typed, true), strings.Join(names, ", "))
 	case a.global != nil:
 		return a, 0, fmt.Errorf("%s is a global setting: give --global instead of a master's name", a.global.name)
 	case a.option == nil:
-		return a, 0, fmt.Errorf("unknown option %q; 'config get MASTER' lists the options", typed)
+		return a, 0, fmt.Errorf("unknown option %q%s; 'config get MASTER' lists the options", typed, suggestOption(typed, false))
 	case a.option.Name == maintenanceOption:
 		return a, 0, errors.New("maintenance is not an option: use 'maintenance on' or 'maintenance off'")
 	case !a.option.IsSetting():
@@ -170,6 +176,56 @@ func findAssignable(typed string, global bool) (a assignment, values int, err er
 	}
 	a.name, a.secret = a.option.Name, a.option.Secret
 	return a, a.option.Values, nil
+}
+
+// isOptionName reports whether typed names a global setting or an option of a master.
+func isOptionName(typed string) bool {
+	name, _, _ := strings.Cut(typed, "=")
+	isOption := slices.ContainsFunc(optionSpellings(name), func(spelling string) bool { return conf.FindOption(spelling) != nil })
+	return isOption || findGlobalOption(name) != nil
+}
+
+// suggestOption returns " (did you mean ...?)" with the name that is nearest to typed, or "".
+//
+// Rule: O-111.
+func suggestOption(typed string, global bool) string {
+	var names []string
+	for _, o := range conf.AllOptions() {
+		if o.IsSetting() && !global {
+			short := strings.TrimSuffix(strings.TrimPrefix(o.Name, ownOptionPrefix), "-milliseconds")
+			names = append(names, short, o.Name)
+		}
+	}
+	for _, o := range globalOptions {
+		names = append(names, o.name)
+	}
+	name := strings.ReplaceAll(strings.ToLower(typed), "_", "-")
+	nearest := syntax.Nearest(name, names)
+	// A name that was shortened or extended, such as down-after-ms, is many edits away.
+	related := slices.IndexFunc(names, func(known string) bool {
+		return strings.HasPrefix(name, known+"-") || strings.HasPrefix(known, name+"-") || strings.HasSuffix(known, "-"+name)
+	})
+	if nearest == "" && related >= 0 {
+		nearest = names[related]
+	}
+	if nearest == "" || strings.EqualFold(nearest, typed) {
+		return ""
+	}
+	return fmt.Sprintf(" (did you mean %q?)", nearest)
+}
+
+// durationWarning returns the sentences that warn about an implausible duration, or "".
+func durationWarning(name, typed string) string {
+	warning := conf.DurationWarning(name, typed)
+	if warning == "" {
+		return ""
+	}
+	number, err := strconv.Atoi(typed)
+	meansSeconds := err == nil && conf.DurationWarning(name, typed+"s") == ""
+	if !meansSeconds {
+		return warning + "."
+	}
+	return fmt.Sprintf("%s. A number without a unit is in milliseconds; for %s, write %ds.", warning, plural.Count(number, "second"), number)
 }
 
 // normalize validates a's values with the code that the Sentinels use, and converts units.
@@ -231,6 +287,10 @@ func secretValue(c *cobra.Command, name, typed string) (string, error) {
 		return "", fmt.Errorf("standard input has no value for %s; to remove the password, give ''", name)
 	case strings.Contains(password, "\n"):
 		return "", fmt.Errorf("standard input has several lines, but %s is one password", name)
+	}
+	flaw := conf.NewSecret(password).Flaw()
+	if flaw != "" {
+		c.PrintErrln("Warning: the new " + name + " " + flaw + ".")
 	}
 	return password, nil
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -92,6 +93,8 @@ type diagnosis struct {
 	Findings   []doctor.Finding `json:"findings"`
 	NotChecked []unchecked      `json:"not_checked"`
 	OK         []string         `json:"ok"` // ids of checks that found nothing
+	// NeedsLogin are the checks that are incomplete because servers rejected doctor's login.
+	NeedsLogin []string `json:"needs_login,omitempty"`
 
 	passwords bool // the run needed one, so the fixes do too
 }
@@ -109,6 +112,9 @@ func diagnose(results []doctor.Result) diagnosis {
 		if r.NotChecked != "" {
 			d.NotChecked = append(d.NotChecked, unchecked{r.Check, r.NotChecked})
 		}
+		if r.NeedsLogin {
+			d.NeedsLogin = append(d.NeedsLogin, r.Check)
+		}
 		if r.OK() {
 			d.OK = append(d.OK, r.Check)
 		}
@@ -116,7 +122,7 @@ func diagnose(results []doctor.Result) diagnosis {
 	slices.SortStableFunc(d.Findings, func(a, b doctor.Finding) int {
 		switch {
 		case a.Severity == b.Severity:
-			return 0
+			return cmp.Compare(len(b.Consequences), len(a.Consequences)) // root causes first
 		case a.Severity.AtLeast(b.Severity):
 			return -1
 		}
@@ -128,6 +134,17 @@ func diagnose(results []doctor.Result) diagnosis {
 // fails tells whether something is as bad as least, or worse.
 func (d *diagnosis) fails(least doctor.Severity) bool {
 	return slices.ContainsFunc(d.Findings, func(f doctor.Finding) bool { return f.Severity.AtLeast(least) })
+}
+
+// loginNotice says that checks were skipped for lack of a password, or is "".
+//
+// Rule: O-69.
+func (d *diagnosis) loginNotice() string {
+	if len(d.NeedsLogin) == 0 {
+		return ""
+	}
+	return "Warning: the diagnosis is incomplete: " + plural.Count(len(d.NeedsLogin), "check") + " could not run, because Redis servers rejected doctor's login.\n" +
+		"Pass --config with a Sentinel's configuration file, or give the servers' password with --instance-askpass, --instance-pass-file or " + instancePassword + "."
 }
 
 func (d *diagnosis) writeJSON(out io.Writer) error { return writeJSON(out, d) }
@@ -142,6 +159,9 @@ func (d *diagnosis) writeText(out io.Writer) error {
 		fmt.Fprintf(&b, "%s %s: %s [%s]\n", sign, f.Subject, f.Sentence, f.Check)
 		for _, line := range f.Evidence {
 			b.WriteString("    " + line + "\n")
+		}
+		if len(f.Consequences) > 0 {
+			b.WriteString("  as a result:\n    " + strings.Join(f.Consequences, "\n    ") + "\n")
 		}
 		b.WriteString("  fix:\n    " + strings.ReplaceAll(f.Fix, "\n", "\n    ") + "\n\n")
 	}

@@ -12,7 +12,6 @@ import (
 
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/doctor"
-	"gosentinel/internal/secretfile"
 )
 
 // instancePassword is the variable that holds the password of --instance-user.
@@ -34,7 +33,8 @@ func (w *world) doctor() *cobra.Command {
 		Short: "Diagnose problems that could prevent a failover",
 		Long: "Queries every Sentinel and Redis instance twice, 5 seconds apart, and reports\n" +
 			"each persistent problem with its evidence and a fix. It changes nothing.\n" +
-			"Each fix can be pasted into a shell; steps that need a decision are comments.\n\n" +
+			"Each fix can be pasted into a shell; steps that need a decision are comments.\n" +
+			"If servers reject its login, it skips the checks that need them and warns.\n\n" +
 			"With --config it also tests the ACL permissions of Sentinel's user on each\n" +
 			"instance. The commands are queued after MULTI and never executed. Each denial\n" +
 			"leaves an entry in that instance's ACL LOG.",
@@ -94,6 +94,10 @@ func (o *doctorOptions) run(ctx context.Context, s *session) error {
 	if err := write(s.cmd.OutOrStdout()); err != nil {
 		return err
 	}
+	notice := d.loginNotice()
+	if notice != "" {
+		s.cmd.PrintErrln(notice)
+	}
 	if d.fails(doctor.Severity(o.failOn)) {
 		return &failure{status: statusNotSo}
 	}
@@ -112,11 +116,11 @@ func (o *doctorOptions) checks() ([]doctor.Check, error) {
 func (o *doctorOptions) login(s *session) (*login, error) {
 	password := os.Getenv(instancePassword)
 	if o.passFile != "" {
-		passwords, err := secretfile.Read("--instance-pass-file", o.passFile)
+		first, err := readPasswordFile(s.cmd, "--instance-pass-file", o.passFile)
 		if err != nil {
 			return nil, err
 		}
-		password = passwords[0].Reveal()
+		password = first
 	}
 	if o.askPass {
 		s.cmd.PrintErr("Instance password: ")

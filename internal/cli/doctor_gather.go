@@ -133,6 +133,7 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 		return survey.ListOf(answer)
 	}
 	d.Scripts = list("SENTINEL", "PENDING-SCRIPTS")
+	d.Standalone = e.standaloneProxies(ctx, s.Address)
 	if d.Ours {
 		d.Settings, d.SettingsRefusal = e.settings(ctx, s.Address)
 		d.Proxies = list("SENTINEL", "PROXY")
@@ -144,10 +145,34 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 	return d
 }
 
+// standaloneProxies returns those that are connected to a Sentinel. A user who may not list clients sees none.
+func (e *examiner) standaloneProxies(ctx context.Context, address string) (all []doctor.Fields) {
+	connected, _, _ := connectedProxies(ctx, e.sentinels, []watcher{{Address: address}})
+	for _, c := range connected {
+		if c.Embedded || len(c.sentinels) == 0 {
+			continue
+		}
+		var listen []string
+		for _, endpoint := range c.endpoints(1) {
+			listen = append(listen, endpoint.Address)
+		}
+		all = append(all, doctor.Fields{
+			"id": c.ID, "name": c.Master, "listen": strings.Join(listen, " "),
+			"master-error": c.MasterError, "exposed-server": c.ExposedServer,
+		})
+	}
+	return all
+}
+
 func masterFacts(m *survey.Master) doctor.Master {
 	d := doctor.Master{Name: m.Name, Called: m.Called, Fields: m.Fields, Quorum: m.Quorum, QuorumOK: m.QuorumOK, Replicas: m.Replicas, Sentinels: m.Sentinels, Standings: standings(m.Explanation)}
 	if m.Explanation == nil {
 		return d
+	}
+	d.NeverReplied = m.Explanation.NeverReplied
+	d.ConnectionErrors = map[string]doctor.ConnectionError{}
+	for _, e := range m.Explanation.ConnectionErrors {
+		d.ConnectionErrors[e.Address] = doctor.ConnectionError{Fault: string(e.Fault), Text: e.Text, Advice: e.Advice}
 	}
 	d.TLSFailures, d.Sync = map[string]string{}, syncFacts(m.Explanation)
 	for _, r := range m.Explanation.Reasons {

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/drain"
 	"gosentinel/internal/survey"
+	"gosentinel/replication"
 )
 
 const (
@@ -284,7 +285,7 @@ func (d *drainer) group(ctx context.Context, via contact, m *survey.Master) drai
 	cache, _ := d.Ask(ctx, via.address, "SENTINEL", "INFO-CACHE", via.name) // without it, the plan warns
 	infos := cachedInfos(cache)
 	server := func(f survey.Fields) drain.Server {
-		return drain.Server{Endpoint: d.endpoint(ctx, f.Address()), Address: f.Address(), Version: drain.VersionOf(infos[f["runid"]])}
+		return drain.Server{Endpoint: d.endpoint(ctx, f.Address()), Address: f.Address(), Version: replication.VersionOf(infos[f["runid"]])}
 	}
 	standings := map[string]map[string]any{}
 	for _, r := range m.Explanation.Reasons {

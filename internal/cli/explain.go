@@ -87,6 +87,12 @@ func (s *session) explainNow(ctx context.Context, master string) error {
 	if err := s.printExplanations(told, len(one.Masters)); err != nil {
 		return err
 	}
+	if s.form.output != "json" {
+		err := s.explainProxies(ctx, s.cmd.OutOrStdout(), &one)
+		if err != nil {
+			return err
+		}
+	}
 	if !ready {
 		return &failure{status: statusNotSo}
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"gosentinel/internal/drain"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
+	"gosentinel/replication"
 	"gosentinel/sentinel"
 )
 
@@ -71,7 +70,7 @@ func (w *world) failover() *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
 	f.BoolVar(&o.handed, "coordinated", false, "pause writes until the replica has caught up, so that no acknowledged write is lost (Redis 6.2 or later)")
-	f.BoolVar(&o.force, "force", false, "promote without the other Sentinels' votes even where proxies use leases, or although synchronous mode blocks it; acknowledged writes can be lost")
+	f.BoolVar(&o.force, "force", false, "promote a replica that is not in sync with the master, without the other Sentinels' votes even where proxies use leases, or although synchronous mode blocks it; acknowledged writes can be lost")
 	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port`")
 	f.StringVar(&o.drain.from, "from", "", "move all masters off this `host`: a name, an IP, or host:port for one server")
 	f.BoolVar(&o.drain.dryRun, "dry-run", false, "show what would be promoted and change nothing")
@@ -106,7 +105,7 @@ func (o *switchover) checkUsage(c *cobra.Command, args []string) error {
 
 // coordinates reports whether a Sentinel has SENTINEL FAILOVER COORDINATED.
 func coordinates(s *survey.Sentinel) bool {
-	v := drain.VersionOf(s.Info)
+	v := replication.VersionOf(s.Info)
 	return s.Kind() == survey.Ours || v.Valkey && v.Major >= 9
 }
 
@@ -200,9 +199,8 @@ func (o *switchover) confirm(what string) error {
 	if o.unattended() {
 		return &failure{statusUsage, errors.New("cannot prompt for confirmation because standard input is not a terminal: pass --yes")}
 	}
-	fmt.Fprintf(o.cmd.ErrOrStderr(), "Fail over %s now? Type yes: ", what)
-	answer, _ := bufio.NewReader(o.cmd.InOrStdin()).ReadString('\n')
-	if strings.TrimSpace(answer) != "yes" {
+	confirmed := askYes(o.cmd, "Fail over "+what+" now?")
+	if !confirmed {
 		return &failure{statusNotSo, fmt.Errorf("failover of %s canceled", what)}
 	}
 	return nil

@@ -17,7 +17,6 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/readlimit"
-	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
 	"gosentinel/internal/tlsconf"
@@ -42,6 +41,7 @@ type reach struct {
 	caFile, caDir, sni      string
 	certificate, privateKey string
 	configTLS               tlsconf.Settings // from --config; the flags override it
+	configState             *conf.State      // from --config; nil without it
 }
 
 func (r *reach) register(c *cobra.Command) {
@@ -127,7 +127,11 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 	if err := r.readTargets(c); err != nil {
 		return survey.Options{}, err
 	}
-	o := survey.Options{User: r.user, Password: cmp.Or(r.password, os.Getenv("REDISCLI_AUTH"))}
+	hasPassword := r.password != "" || r.passwordFile != "" || r.askPassword
+	if r.configState != nil && !hasPassword {
+		r.password = r.configPassword(c)
+	}
+	o := survey.Options{User: r.user, Password: cmp.Or(r.password, os.Getenv(passwordVariable))}
 	if c.Flags().Changed("pass") {
 		c.PrintErrln(visiblePassword)
 	}
@@ -135,11 +139,11 @@ func (r *reach) options(c *cobra.Command) (survey.Options, error) {
 		if c.Flags().Changed("pass") || r.askPassword {
 			return o, errors.New("--pass-file cannot be used with --pass or --askpass")
 		}
-		values, err := secretfile.Read("pass-file", r.passwordFile)
+		password, err := readPasswordFile(c, "--pass-file", r.passwordFile)
 		if err != nil {
 			return o, fmt.Errorf("--pass-file: %w", err)
 		}
-		o.Password = values[0].Reveal()
+		o.Password = password
 	}
 	if r.askPassword {
 		c.PrintErr("Password: ")
@@ -181,7 +185,7 @@ func (r *reach) readConfig(c *cobra.Command) error {
 	if port == 0 && s.UnixSocket != "" && !given("socket") {
 		r.socket = s.UnixSocket
 	}
-	r.password = cmp.Or(r.password, cfg.State.DefaultPassword())
+	r.configState = &cfg.State
 	if secure {
 		r.tls, r.configTLS = true, daemon.TLSSettings(t.WithPassphrases(cfg.State.SecretFiles))
 	}

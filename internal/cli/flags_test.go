@@ -49,3 +49,43 @@ func TestReach(t *testing.T) {
 		require.Equal(t, tc.password, o.Password, tc.args)
 	}
 }
+
+// Rule: O-61, C-162.
+func TestConfigSuppliesThePasswordOfTheUser(t *testing.T) {
+	dir := t.TempDir()
+	config := filepath.Join(dir, "sentinel.conf")
+	for name, text := range map[string]string{
+		"admin": "new\nold\n", "spaced": "padded \n",
+		"sentinel.conf": "dir " + dir + "\nrequirepass shared\nsentinel sentinel-user peer\nsentinel sentinel-pass of-peer\n" +
+			"#gosentinel user-pass-file admin admin\n#gosentinel user-pass-file app spaced\n#gosentinel user-pass-file lost missing\n",
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	for _, tc := range []struct{ args, variable, password, warning string }{
+		{"--user admin", "", "new", ""},
+		{"--user admin", "exported", "new", ""},
+		{"-u redis://admin:@h", "", "new", ""},
+		{"--user admin -a typed", "", "typed", "visible to other users"},
+		{"--user peer", "", "of-peer", ""},
+		{"--user default", "exported", "shared", ""},
+		{"--user other", "exported", "exported", ""},
+		{"--user other", "", "shared", ""},
+		{"--user lost", "", "shared", "cannot read the password of user lost"},
+		{"--user lost", "exported", "exported", ""},
+		{"--user app", "", "padded ", "ends with a space"},
+		{"--user admin --pass-file " + filepath.Join(dir, "spaced"), "", "padded ", "ends with a space"},
+	} {
+		t.Setenv("REDISCLI_AUTH", tc.variable)
+		var r reach
+		var stderr strings.Builder
+		c := &cobra.Command{}
+		c.SetErr(&stderr)
+		r.register(c)
+		require.NoError(t, c.ParseFlags(append(strings.Fields(tc.args), "--config", config)))
+		o, err := r.options(c)
+		require.NoError(t, err)
+		require.Equal(t, tc.password, o.Password, tc)
+		require.Contains(t, stderr.String(), tc.warning, tc)
+		require.Equal(t, tc.warning == "", stderr.Len() == 0, tc)
+	}
+}

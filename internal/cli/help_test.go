@@ -15,7 +15,7 @@ import (
 	"gosentinel/internal/proxy/proxyd"
 )
 
-var subcommandNames = strings.Fields("check-config completion config doctor events explain failover forget help history maintenance merge-config proxy replay status version")
+var subcommandNames = strings.Fields("check-config completion config doctor events explain failover forget help history maintenance merge-config proxy replay status version wait")
 
 // runMain runs the whole program in process; args[0] is its name.
 func runMain(args ...string) (status int, stdout, stderr string) {

@@ -25,6 +25,8 @@ type server struct {
 	Promotable bool   `json:"promotable"`
 	Detail     string `json:"detail,omitempty"`
 	Sync       string `json:"sync,omitempty"` // its state as a synchronous member, or not-member; absent while the mode is off
+	// Error is the Sentinel's last connection error, unless that was transient.
+	Error string `json:"error,omitempty"`
 }
 
 var serverMarks = map[string]mark{
@@ -37,7 +39,7 @@ var serverMarks = map[string]mark{
 // addMembers completes p with the servers and proxy endpoints of its masters. Everything
 // comes from the Sentinels, so it needs no credentials for the servers.
 func (s *session) addMembers(ctx context.Context, p *picture) {
-	reachable := slices.DeleteFunc(slices.Clone(p.Sentinels), func(w watcher) bool { return w.Error != "" })
+	reachable := p.reachable()
 	// Only gosentinel reports lag, so those Sentinels are queried first.
 	slices.SortStableFunc(reachable, func(a, b watcher) int { return strings.Compare(a.Kind, b.Kind) })
 	for i := range p.Masters {
@@ -84,7 +86,27 @@ func (s *session) members(ctx context.Context, address, name string) []server {
 		all = append(all, x)
 	}
 	addSyncStates(all, m)
+	addConnectionErrors(all, m)
 	return all
+}
+
+// addConnectionErrors puts each server's connection error before its other details.
+func addConnectionErrors(servers []server, m *survey.Master) {
+	if m.Explanation == nil {
+		return
+	}
+	for _, e := range m.Explanation.ConnectionErrors {
+		i := slices.IndexFunc(servers, func(x server) bool { return x.Address == e.Address })
+		if i < 0 {
+			continue
+		}
+		x := &servers[i]
+		x.Error = e.Text
+		x.Detail = strings.TrimSuffix(e.Text+"; "+x.Detail, "; ")
+		if x.State != "down" {
+			x.State = "disconnected"
+		}
+	}
 }
 
 // replicaVerdicts returns the data that a master's explanation has about each replica.

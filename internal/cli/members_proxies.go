@@ -30,6 +30,8 @@ type proxyEndpoint struct {
 	ID         string `json:"id"`
 	Standalone bool   `json:"standalone,omitempty"`
 	State      string `json:"state"` // as in SENTINEL PROXY, or else connected or unresponsive
+	// MasterError is why the proxy cannot reach the master.
+	MasterError string `json:"master_error,omitempty"`
 
 	// From SENTINEL PROXY.
 	Sentinel string `json:"sentinel,omitempty"`
@@ -50,9 +52,8 @@ type connectedProxy struct {
 
 // addProxies completes p with the endpoints that route to its masters.
 func (s *session) addProxies(ctx context.Context, p *picture, reachable []watcher) {
-	var connected []*connectedProxy
-	var embeddedErr, clientsErr error
-	listsEmbedded, queried := false, 0
+	var embeddedErr error
+	listsEmbedded := false
 	for _, w := range reachable {
 		if w.Kind == survey.Ours {
 			proxies, err := s.Ask(ctx, w.Address, "SENTINEL", "PROXY")
@@ -65,13 +66,8 @@ func (s *session) addProxies(ctx context.Context, p *picture, reachable []watche
 				}
 			}
 		}
-		// Proxies subscribe to a channel, so the filter omits most other clients.
-		clients, err := s.Ask(ctx, w.Address, "CLIENT", "LIST", "TYPE", "pubsub")
-		if clientsErr = cmp.Or(clientsErr, err); err == nil {
-			connected, queried = addConnected(connected, fmt.Sprint(clients), w.Address), queried+1
-		}
 	}
-	slices.SortFunc(connected, func(a, b *connectedProxy) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.ID, b.ID)) })
+	connected, queried, clientsErr := connectedProxies(ctx, s.Asker, reachable)
 	for _, c := range connected {
 		// A read-only user is denied SENTINEL PROXY, which can also pause writes.
 		if (!c.Embedded || !listsEmbedded) && slices.ContainsFunc(p.Masters, func(m standing) bool { return m.Name == c.Master }) {
@@ -84,6 +80,23 @@ func (s *session) addProxies(ctx context.Context, p *picture, reachable []watche
 	if queried == 0 && survey.Code(clientsErr) == "NOPERM" {
 		s.cmd.PrintErrln("Warning: cannot list standalone proxies: the user lacks +client|list")
 	}
+}
+
+// connectedProxies returns the proxies among the clients of some Sentinels, how many of those listed
+// their clients, and the first error.
+func connectedProxies(ctx context.Context, asker *survey.Asker, sentinels []watcher) (connected []*connectedProxy, queried int, firstErr error) {
+	for _, w := range sentinels {
+		// Proxies subscribe to a channel, so the filter omits most other clients.
+		clients, err := asker.Ask(ctx, w.Address, "CLIENT", "LIST", "TYPE", "pubsub")
+		if err != nil {
+			firstErr = cmp.Or(firstErr, err)
+			continue
+		}
+		connected = addConnected(connected, fmt.Sprint(clients), w.Address)
+		queried++
+	}
+	slices.SortFunc(connected, func(a, b *connectedProxy) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.ID, b.ID)) })
+	return connected, queried, firstErr
 }
 
 // addConnected adds the proxies in one Sentinel's CLIENT LIST.
@@ -109,6 +122,7 @@ func addConnected(all []*connectedProxy, clients, sentinel string) []*connectedP
 		}
 		if f.Number("idle") <= proxyIdleLimit && !slices.Contains(c.sentinels, sentinel) {
 			c.sentinels = append(c.sentinels, sentinel)
+			c.Announcement = a // a connection that is in use has the current one
 		}
 	}
 	return all
@@ -116,9 +130,10 @@ func addConnected(all []*connectedProxy, clients, sentinel string) []*connectedP
 
 func (c *connectedProxy) endpoints(queried int) (all []proxyEndpoint) {
 	for _, option := range proxyd.ListenOptions {
-		for _, address := range c.Listeners[option] {
+		for _, address := range c.Listeners[option.Name] {
 			e := newEndpoint(option, dialable(address, net.JoinHostPort(c.host, "0")), c.Master, c.ID)
 			e.Standalone, e.Host, e.Connected, e.Queried, e.State = !c.Embedded, c.host, len(c.sentinels), queried, "connected"
+			e.MasterError = c.MasterError
 			if e.Connected == 0 {
 				e.State = "unresponsive"
 			}
@@ -128,9 +143,9 @@ func (c *connectedProxy) endpoints(queried int) (all []proxyEndpoint) {
 	return all
 }
 
-func newEndpoint(option, address, name, id string) proxyEndpoint {
-	e := proxyEndpoint{Address: address, Kind: "read-write", TLS: option == "tls-listen", Name: name, ID: id}
-	if option == "read-only-listen" {
+func newEndpoint(option proxyd.ListenOption, address, name, id string) proxyEndpoint {
+	e := proxyEndpoint{Address: address, Kind: "read-write", TLS: option.TLS, Name: name, ID: id}
+	if option.ReadOnly {
 		e.Kind = "read-only"
 	}
 	return e
@@ -156,12 +171,13 @@ func (p *picture) routedBy(proxy survey.Fields) string {
 
 func endpointsOf(proxy survey.Fields, name, sentinel string) (all []proxyEndpoint) {
 	for _, field := range proxyd.ListenOptions {
-		for address := range strings.FieldsSeq(proxy[field]) {
+		for address := range strings.FieldsSeq(proxy[field.Name]) {
 			e, clients := newEndpoint(field, dialable(address, sentinel), name, proxy["id"]), proxy.Number("clients")
-			if field == "read-only-listen" {
+			if field.ReadOnly {
 				clients = proxy.Number("read-only-clients")
 			}
 			e.Sentinel, e.State, e.Clients = sentinel, proxy["state"], &clients
+			e.MasterError = proxy["master-error"]
 			all = append(all, e)
 		}
 	}
@@ -178,23 +194,33 @@ func dialable(listen, other string) string {
 	return net.JoinHostPort(own, port)
 }
 
+// condition returns the mark and the text of the endpoint's state.
+func (e *proxyEndpoint) condition() (mark, string) {
+	if e.failsCommands() {
+		return trouble, "cannot reach the master"
+	}
+	switch e.State {
+	case "writes":
+		return fine, "serving"
+	case "rests":
+		return fine, "idle"
+	case "held by hand":
+		return warning, "paused by HOLD"
+	case "connected":
+		state := fmt.Sprintf("connected to %d of %s", e.Connected, plural.Count(e.Queried, "Sentinel"))
+		if e.Connected >= quorum.Majority(e.Queried) {
+			return fine, state
+		}
+		return warning, state
+	}
+	return warning, e.State
+}
+
 func proxiesTable(endpoints []proxyEndpoint) *table {
 	t := &table{names: []string{"PROXY", "ROUTES TO", "KIND", ">CLIENTS", "SENTINEL", "STATE"}}
 	for _, e := range endpoints {
-		m, kind, state := warning, e.Kind, e.State
-		switch e.State {
-		case "writes":
-			m, state = fine, "serving"
-		case "rests":
-			m, state = fine, "idle"
-		case "held by hand":
-			state = "paused by HOLD"
-		case "connected":
-			state = fmt.Sprintf("connected to %d of %s", e.Connected, plural.Count(e.Queried, "Sentinel"))
-			if e.Connected >= quorum.Majority(e.Queried) {
-				m = fine
-			}
-		}
+		m, state := e.condition()
+		kind := e.Kind
 		// Sidecars have the same listening address on every host.
 		if host, _, _ := net.SplitHostPort(e.Address); e.Host != "" && host != e.Host {
 			state += ", from " + e.Host

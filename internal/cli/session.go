@@ -36,7 +36,7 @@ type session struct {
 func Commands() []*cobra.Command { return (&world{width: widthOf}).commands() }
 
 func (w *world) commands() []*cobra.Command {
-	return []*cobra.Command{w.status(), w.explain(), w.history(), w.events(), w.failover(), w.doctor(), w.config(), w.maintenance(), w.forget()}
+	return []*cobra.Command{w.status(), w.explain(), w.history(), w.events(), w.failover(), w.doctor(), w.config(), w.maintenance(), w.forget(), w.wait()}
 }
 
 // command completes a sub-command: with the flags that all of them have, and with
@@ -81,7 +81,7 @@ func (s *session) open(ctx context.Context) error {
 	var refused []error
 	for _, address := range s.reach.addresses() {
 		if _, err := s.Ask(ctx, address, "PING"); err != nil && survey.Code(err) != "NOPERM" {
-			refused = append(refused, withTLSAdvice(err))
+			refused = append(refused, s.reach.withLoginAdvice(withTLSAdvice(err)))
 			continue
 		}
 		s.first = address

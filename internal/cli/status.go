@@ -24,7 +24,7 @@ type picture struct {
 	Sentinels []watcher                  `json:"sentinels"`
 	Clusters  []sentinel.ClusterOverview `json:"clusters,omitempty"` // as the first Sentinel sees them
 	Masters   []standing                 `json:"masters"`
-	Proxies   []proxyEndpoint            `json:"proxies,omitempty"` // only for named masters
+	Proxies   []proxyEndpoint            `json:"proxies,omitempty"` // without named masters, only those that are not healthy
 }
 
 // watcher is one Sentinel; what is not known is absent.
@@ -45,6 +45,9 @@ type standing struct {
 	sentinel.Overview
 	Disagree []string `json:"disagree,omitempty"` // who names another master or config epoch than most
 	Members  []server `json:"members,omitempty"`  // only for named masters
+	// ConnectionErrors are those of the master, its replicas and the peers.
+	ConnectionErrors []sentinel.ConnectionError `json:"connection_errors,omitempty"`
+	causes           []sentinel.Reason
 }
 
 func (w *world) status() *cobra.Command {
@@ -54,7 +57,8 @@ func (w *world) status() *cobra.Command {
 		Short: "Show the state of all Sentinels and masters",
 		Long: "Lists the Sentinels, the Redis Clusters and up to " + strconv.Itoa(oneScreen) + " masters, unhealthy ones\n" +
 			"first. For a named master or cluster, it also lists each server with its role,\n" +
-			"state, lag and version, and the endpoints of embedded proxies.\n\n" +
+			"state, lag and version, and the endpoints of proxies. Connection errors and\n" +
+			"proxies that refuse commands follow the tables.\n\n" +
 			"A master is ready if a failover would succeed now. Each row starts with\n" +
 			". (healthy), * (in progress), ! (warning) or x (error).",
 		Example: `  # Show the deployment, starting from the Sentinel on this host
@@ -95,6 +99,8 @@ func (w *world) status() *cobra.Command {
 		p.Clusters = clusters
 		if len(masters) > 0 {
 			s.addMembers(ctx, p)
+		} else {
+			s.addFailingProxies(ctx, p)
 		}
 		if err := s.show(p, all || len(masters) > 0); err != nil {
 			return err
@@ -176,6 +182,7 @@ func standingOf(t survey.Table) standing {
 		}
 		if at.Name == "" {
 			at.Overview = r.Sentinel.Overview(r.Master)
+			at.addCauses(r.Master.Explanation)
 		}
 		if r.Master.Called != "" { // which keeps nobody from failing it over
 			at.Why += "; " + r.Sentinel.Address + " calls it " + r.Master.Called
@@ -189,12 +196,20 @@ func (m *standing) mark() mark {
 	switch {
 	case m.State == "failing_over":
 		return busy
-	case m.State == "down", m.syncState() == sentinel.SyncBlocked:
+	case m.State == "down", m.syncState() == sentinel.SyncBlocked, m.unreachable():
 		return trouble
 	case !m.Ready || len(m.Disagree) > 0:
 		return warning
 	}
 	return fine
+}
+
+// unreachable reports whether the Sentinel cannot use the master, and SDOWN alone would not say so.
+func (m *standing) unreachable() bool {
+	if m.ConnectionError == nil {
+		return false
+	}
+	return m.State == "up" || m.State == "suspected" && m.NeverReplied
 }
 
 // rank puts trouble first.
@@ -205,6 +220,8 @@ func rank(m mark) int {
 // word is the state for people.
 func (m *standing) word() string {
 	switch {
+	case m.unreachable():
+		return "unreachable"
 	case m.State == "down" && (m.Verdict == sentinel.VerdictNoMajority || m.Verdict == sentinel.VerdictNoReplica):
 		return "blocked"
 	case m.State == "up" && (m.syncState() == sentinel.SyncBlocked || m.syncState() == sentinel.SyncActivating):
@@ -263,6 +280,9 @@ func (s *session) show(p *picture, all bool) error {
 		if err := paint.write(out, t); err != nil {
 			return err
 		}
+	}
+	for _, note := range causeNotes(shown, p.Proxies) {
+		fmt.Fprintln(out, printable(note))
 	}
 	for i := range shown {
 		for _, note := range shown[i].syncNotes(s.cmd.Root().Name()) {

@@ -10,6 +10,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/syntax"
 	"gosentinel/sentinel"
 )
 
@@ -55,12 +56,12 @@ func (m *standing) syncCell() string {
 
 // syncNotes repeat a problem in full, because a terminal truncates the table's last column.
 func (m *standing) syncNotes(program string) []string {
-	if m.Sync == nil || m.Sync.State == sentinel.SyncActive && m.Sync.Risk == "" {
+	if m.Sync == nil || m.Sync.State == sentinel.SyncActive && m.Sync.Risk == "" && m.Sync.Refusal == "" {
 		return nil
 	}
 	notes := []string{syncSentence(m.Name, m.Sync)}
 	if m.Verdict == sentinel.VerdictNoReplica {
-		notes = append(notes, fmt.Sprintf("'%s failover MASTER --force' shows which server would be promoted before it prompts.", program))
+		notes = append(notes, fmt.Sprintf("To see which server would be promoted, and then confirm or cancel, run: %s failover %s --force", program, syntax.ShellWord(m.Name)))
 	}
 	return notes
 }
@@ -70,6 +71,8 @@ func syncSentence(name string, s *sentinel.SyncStatus) string {
 	switch {
 	case s.State == sentinel.SyncOff:
 		text += ": a failover can lose acknowledged writes"
+	case s.Refusal != "":
+		text += ", but a proxy refuses all commands: " + s.Refusal
 	case s.Risk != "":
 		text += "; " + s.Risk
 	case s.State == sentinel.SyncActive && len(s.Members) == s.Replicas+1:
@@ -151,8 +154,8 @@ func (t *replicaTarget) refuseMember(x *survey.Master) error {
 	switch s := syncOf(x); {
 	case s == nil || t.hasLeft(s):
 	case x.Fields.Down():
-		return refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with '%s failover MASTER --force'",
-			t.typed, x.Name, t.cmd.Root().Name())
+		return refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with `%s failover %s --force`",
+			t.typed, x.Name, t.cmd.Root().Name(), syntax.ShellWord(x.Name))
 	case len(s.Members) <= s.Replicas+1:
 		return refuse("synchronous mode of %s needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
 			x.Name, plural.Count(s.Replicas, "member replica"), t.typed)
@@ -164,7 +167,7 @@ func (t *replicaTarget) refuseMember(x *survey.Master) error {
 // recorded, and returns a note for each report that it has changed.
 func (s *session) addLosses(ctx context.Context, master string, reports []sentinel.Report) (notes []string) {
 	notes = make([]string, len(reports))
-	if s.reach.only || !slices.ContainsFunc(reports, func(r sentinel.Report) bool { return r.Synchronous && r.Loss == "" }) {
+	if s.reach.only || !slices.ContainsFunc(reports, func(r sentinel.Report) bool { return r.Loss == "" }) {
 		return notes
 	}
 	found, err := s.Survey(ctx, s.first, survey.Query{})

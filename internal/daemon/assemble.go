@@ -130,16 +130,17 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 		SetLogLevel: func(level string) { s.sink.SetLevel(level) },
 		Exit:        p.exit,
 
-		ConfigFile:       s.conf.File,
-		StateFile:        s.absolute(s.conf.State.StateFile),
-		Values:           s.conf.Values,
-		Users:            func() []string { return server.UserLines() },
-		Hears:            p.proxies.UpdateState,
-		StrictDurability: s.conf.State.StrictDurability,
-		Umask:            s.umask,
-		Trusted:          s.trusted,
-		Watcher:          p,
-		Metrics:          counters,
+		ConfigFile:    s.conf.File,
+		StateFile:     s.absolute(s.conf.State.StateFile),
+		Values:        s.conf.Values,
+		Users:         func() []string { return server.UserLines() },
+		LoginRequired: func() bool { return server.LoginRequired() },
+		Hears:         p.proxies.UpdateState,
+		Umask:         s.umask,
+		Trusted:       s.trusted,
+		KeepOwner:     s.needsConfigOwner(),
+		Watcher:       p,
+		Metrics:       counters,
 
 		Link: link.Options{Source: s.set.BindSourceAddr, TLS: s.tls.forLinks(), FileLimit: process.OpenFileLimit},
 	})
@@ -204,6 +205,7 @@ func (s *startup) facts(endpoints []endpoint) listener.Facts {
 		Executable:   s.executable(),
 		ConfigFile:   s.conf.File,
 		Listeners:    endpointTexts(endpoints),
+		Valkey:       s.valkeyFacts(),
 	}
 }
 

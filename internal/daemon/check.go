@@ -22,6 +22,12 @@ import (
 //
 // Rule: O-75.
 func CheckConfig(file string, text []byte, options ...string) *conf.Report {
+	r, _ := CheckConfigFiles(file, text, options...)
+	return r
+}
+
+// CheckConfigFiles is CheckConfig that also returns the files and directories that startup needs.
+func CheckConfigFiles(file string, text []byte, options ...string) (*conf.Report, []FileUse) {
 	in := conf.Input{Stdin: text, Args: conf.ParseArgs(options)}
 	in.Args.Stdin = file == ""
 	if file != "" {
@@ -31,7 +37,7 @@ func CheckConfig(file string, text []byte, options ...string) *conf.Report {
 	if isDir(in.File) {
 		r := conf.NewReport("")
 		r.Reject(&conf.FatalError{Message: (&conf.OpenError{Path: in.File, Err: strerror.Plain(unix.EISDIR)}).Error()})
-		return r
+		return r, nil
 	}
 	r := conf.Check(host, conf.Checks{Command: isCommand}, in)
 	for _, wrong := range supervisor.Check(withAbsolutePaths(r.Config, host)) {
@@ -39,8 +45,10 @@ func CheckConfig(file string, text []byte, options ...string) *conf.Report {
 	}
 	if !r.Failed() { // otherwise only the valid lines are known, which would give false errors
 		checkStartup(r, host)
+		reviewProxyPasswords(r, host)
 	}
-	return r
+	host.useSettings(r.Config)
+	return r, host.uses
 }
 
 // checkStartup repeats the steps of startup that follow the parsing and change nothing.
@@ -134,10 +142,10 @@ func checkTLS(r *conf.Report, host *lookHost) {
 		}
 	}
 	if _, err := supervisor.New(cfg); err != nil {
-		// The error quotes the first line of each proxy, which can hold a password.
+		// The error quotes the first line of each proxy, which is not the line at fault.
 		message := err.Error()
 		for _, line := range cfg.Proxies {
-			message = strings.ReplaceAll(message, ": '"+line.Text+"'", "")
+			message = strings.ReplaceAll(message, ": '"+conf.Redact(line.Text)+"'", "")
 		}
 		for text := range strings.SplitSeq(message, "\n") {
 			failsAtStartup(r, text)
@@ -170,7 +178,8 @@ func hasPath(line conf.ProxyLine) bool {
 // elsewhere, and no file is made or mended.
 type lookHost struct {
 	osHost
-	dir string
+	dir  string
+	uses []FileUse // what the configuration has needed so far
 }
 
 func (h *lookHost) path(name string) string {
@@ -181,22 +190,32 @@ func (h *lookHost) path(name string) string {
 }
 
 // ReadFile reads a file as a start would.
-func (h *lookHost) ReadFile(name string) ([]byte, error) { return h.osHost.ReadFile(h.path(name)) }
+func (h *lookHost) ReadFile(name string) ([]byte, error) {
+	h.use(name, NeedRead)
+	return h.osHost.ReadFile(h.path(name))
+}
 
 // ReadState reads the state file as it is.
 func (h *lookHost) ReadState(name string) ([]byte, error) { return h.ReadFile(name) }
 
 // Glob lists the files that match a pattern.
-func (h *lookHost) Glob(pattern string) []string { return h.osHost.Glob(h.path(pattern)) }
+func (h *lookHost) Glob(pattern string) []string {
+	h.useGlob(pattern)
+	return h.osHost.Glob(h.path(pattern))
+}
 
 // Executable asks access(2).
-func (h *lookHost) Executable(name string) bool { return h.osHost.Executable(h.path(name)) }
+func (h *lookHost) Executable(name string) bool {
+	h.use(name, NeedExecute)
+	return h.osHost.Executable(h.path(name))
+}
 
 // Getwd is where `dir` has led.
 func (h *lookHost) Getwd() string { return h.dir }
 
 // Chdir notes a directory that the process could go to.
 func (h *lookHost) Chdir(dir string) error {
+	h.use(dir, NeedExecute)
 	to := h.path(dir)
 	if err := unix.Access(to, unix.X_OK); err != nil {
 		return strerror.Plain(err)
@@ -210,6 +229,7 @@ func (h *lookHost) Chdir(dir string) error {
 
 // TryLog tells whether a log file could be opened or made.
 func (h *lookHost) TryLog(name string) error {
+	h.use(name, NeedWrite)
 	to := h.path(name)
 	err := unix.Access(to, unix.W_OK)
 	if err == unix.ENOENT {

@@ -127,6 +127,15 @@ func (s *startup) checkFile() error {
 	return abort{fmt.Sprintf("Sentinel config file %s is not writable: %s. Exiting...", path, strerror.Text(err))}
 }
 
+// needsConfigOwner reports whether the log or PID file is trusted only because it has the same
+// owner as the config file. If a save replaced the config file, the next start would refuse it.
+//
+// Rule: R-26.
+func (s *startup) needsConfigOwner() bool {
+	rewritesConfig := s.conf.State.StateFile == ""
+	return rewritesConfig && (s.trusted.Needed(s.set.LogFile) || s.trusted.Needed(s.set.PidFile))
+}
+
 // absolute is a path of the configuration, which is relative to `dir`.
 func (s *startup) absolute(path string) string {
 	if path == "" || strings.HasPrefix(path, "/") {
@@ -145,4 +154,15 @@ func (s *startup) executable() string {
 		return path
 	}
 	return s.args[0]
+}
+
+// openTrusted is os.OpenFile with the checks for shared directories.
+//
+// Rule: R-26.
+func (s *startup) openTrusted(name string, flag int, perm os.FileMode) (*os.File, error) {
+	f, err := safefile.Open(name, flag, perm, s.trusted)
+	if safefile.IsUntrusted(err) {
+		return nil, fmt.Errorf("%s is not trusted: %w", name, err)
+	}
+	return f, err
 }

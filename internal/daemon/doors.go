@@ -233,5 +233,5 @@ func (p *service) openHistory(id string) {
 		}, id[:8])
 		path = filepath.Join(filepath.Dir(p.node.persister.path), "sentinel-"+name+".history.jsonl")
 	}
-	p.history.Open(history.Options{Path: path, Size: set.HistorySize, Sentinel: id, Log: p.log})
+	p.history.Open(history.Options{Path: path, Size: set.HistorySize, Sentinel: id, Log: p.log, OpenFile: p.openTrusted})
 }

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -46,9 +47,6 @@ func (h osHost) ReadState(name string) ([]byte, error) {
 		return nil, strerror.Plain(err)
 	}
 	data, err := safefile.OSDisk{Trusted: h.trusted}.ReadFile(name)
-	if safefile.IsUntrusted(err) {
-		return nil, err
-	}
 	return data, strerror.Plain(err)
 }
 
@@ -84,6 +82,9 @@ func (osHost) Executable(name string) bool { return unix.Access(name, unix.X_OK)
 // Rule: C-24.
 func (h osHost) TryLog(name string) error {
 	f, err := logging.OpenFile(name, h.trusted)
+	if safefile.IsUntrusted(err) {
+		return fmt.Errorf("%s is not trusted: %w", name, err)
+	}
 	if err != nil {
 		return strerror.Plain(err)
 	}

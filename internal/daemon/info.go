@@ -21,13 +21,13 @@ const testMemoryUsage = "Please specify the amount of memory to test in megabyte
 // reports false if args begins with none. args are without the program's name.
 //
 // Rule: C-40 to C-44.
-func informed(args []string, stdout, stderr io.Writer) (status int, ok bool) {
+func informed(program string, args []string, stdout, stderr io.Writer) (status int, ok bool) {
 	if len(args) == 0 {
 		return 0, false
 	}
 	switch args[0] {
 	case "-v", "--version":
-		fmt.Fprintln(stdout, VersionLine())
+		fmt.Fprintln(stdout, versionLine(program))
 		return 0, true
 	case "--test-memory":
 		megabytes, err := 0, error(nil)
@@ -45,12 +45,16 @@ func informed(args []string, stdout, stderr io.Writer) (status int, ok bool) {
 	return 0, false
 }
 
-// VersionLine is what --version prints.
+// versionLine is what --version prints when the program has this name.
 //
 // Rule: C-40, R-2.
-func VersionLine() string {
-	return fmt.Sprintf("Redis server v=%s sha=00000000:0 malloc=go bits=%d build=%s gosentinel=%s",
-		conf.RedisVersion, strconv.IntSize, buildID(), Version)
+func versionLine(program string) string {
+	product, version := "Redis", conf.RedisVersion
+	if runsAsValkey(program) {
+		product, version = "Valkey", valkeyVersion
+	}
+	return fmt.Sprintf("%s server v=%s sha=00000000:0 malloc=go bits=%d build=%s gosentinel=%s",
+		product, version, strconv.IntSize, buildID(), Version)
 }
 
 // buildID is a hex number that differs between builds of different sources.

@@ -26,7 +26,7 @@ func TestInformationOptions(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var out, errs bytes.Buffer
-			status, ok := informed(tc.args, &out, &errs)
+			status, ok := informed("redis-sentinel", tc.args, &out, &errs)
 			require.True(t, ok)
 			require.Equal(t, tc.status, status)
 			require.Regexp(t, tc.stdout, out.String())
@@ -34,7 +34,7 @@ func TestInformationOptions(t *testing.T) {
 		})
 	}
 	for _, args := range [][]string{{}, {"s.conf", "-v"}, {"--port", "1"}, {"--VERSION"}, {"-V"}} {
-		_, ok := informed(args, nil, nil)
+		_, ok := informed("redis-sentinel", args, nil, nil)
 		require.Falsef(t, ok, "%q", args)
 	}
 }

@@ -38,9 +38,28 @@ func (n *node) run(ctx context.Context, ready func()) error {
 	}
 	for {
 		n.turn()
-		if n.exited || ctx.Err() != nil {
+		if n.exited {
 			return nil
 		}
+		if ctx.Err() != nil {
+			n.reattach()
+			return nil
+		}
+		n.wait()
+	}
+}
+
+// reattachTime is how long a shutdown waits for the replies of the replicas that it reattaches.
+const reattachTime = 500 * time.Millisecond
+
+// reattach lets the core undo what must not outlast the process.
+//
+// Rule: D-15.
+func (n *node) reattach() {
+	n.step(sentinel.Stopping{})
+	end := n.clock.now().Mono + reattachTime
+	for n.core.Reattaching() && !n.exited && n.clock.now().Mono < end {
+		n.turn()
 		n.wait()
 	}
 }
@@ -141,6 +160,15 @@ func (n *node) servePeers() {
 	clear(n.fromPeers)
 }
 
+// reportAccess gives the core the current state of the default user before the one request that depends on it.
+//
+// Rule: G-9.
+func (n *node) reportAccess(r sentinel.Request) {
+	if n.loginRequired != nil && r.Command.FullName == "sentinel|findings" {
+		n.step(sentinel.Access{LoginRequired: n.loginRequired()})
+	}
+}
+
 // clientSlice is for how long clients' commands are handled before instances,
 // peers and deadlines get their turn again: a fraction of what a failover may
 // take, and many commands.
@@ -178,6 +206,7 @@ func (n *node) serveClients() {
 	now := begin
 	for n.served < len(n.requests) && !n.exited && !n.outbox.Full() && now-begin < clientSlice {
 		if r := n.requests[n.served]; n.wanted(r.ID) {
+			n.reportAccess(r)
 			n.step(r)
 		}
 		n.served++
@@ -284,7 +313,7 @@ func (n *node) saved(r saveResult) {
 	if r.err != nil {
 		in.Reason = strerror.Text(r.err)
 	}
-	if r.err != nil && n.strict {
+	if r.err != nil && n.core.StrictDurability() {
 		n.carryOut(n.outbox.Refuse(r.seq))
 	} else {
 		n.carryOut(n.outbox.Release(r.seq, r.err == nil))

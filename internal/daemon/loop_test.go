@@ -238,9 +238,9 @@ func TestFailedSave(t *testing.T) {
 // commands that say so when they could not be saved.
 func TestStrictDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		core := &testCore{}
+		core := &testCore{strict: true}
 		voting(core)
-		w := newWorld(t, core, func(o *nodeOptions) { o.StrictDurability = true })
+		w := newWorld(t, core, nil)
 		w.start(t)
 		w.disk.SetFault(memdisk.Failing("write", syscall.ENOSPC))
 		w.request(1, "VOTE")
@@ -257,9 +257,9 @@ func TestStrictDurability(t *testing.T) {
 func TestHangingDisk(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			core := &testCore{}
+			core := &testCore{strict: strict}
 			voting(core)
-			w := newWorld(t, core, func(o *nodeOptions) { o.StrictDurability = strict })
+			w := newWorld(t, core, nil)
 			w.start(t)
 			free := make(chan struct{})
 			w.disk.SetFault(func(op, _ string) error {

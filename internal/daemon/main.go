@@ -45,7 +45,7 @@ func Main(args []string, std Streams) int {
 	}
 	title := process.TakeTitleArea()
 	if len(args) > 0 {
-		if status, ok := informed(args[1:], std.Out, std.Err); ok {
+		if status, ok := informed(args[0], args[1:], std.Out, std.Err); ok {
 			return status
 		}
 	}

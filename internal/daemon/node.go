@@ -23,6 +23,8 @@ type machine interface {
 	Step(now sentinel.Stamp, in sentinel.Input) []sentinel.Effect
 	NextDeadline() time.Duration
 	Connections() int
+	Reattaching() bool
+	StrictDurability() bool
 	Durable() (conf.State, sentinel.Seq)
 	ExpectedVote(now sentinel.Stamp) (conf.State, bool)
 	// Look is called by many at once, while nothing else is.
@@ -85,14 +87,16 @@ type nodeOptions struct {
 	// Users gives the users' lines of this moment (C-95); nil gives none. It
 	// is called on the persister's goroutine.
 	Users func() []string
+	// LoginRequired reports whether clients must authenticate. It must not block; nil leaves that to the core.
+	LoginRequired func() bool
 	// Hears is told each state that is to be written; nil for nobody. It is called on the persister's goroutine.
 	Hears func(*conf.State)
-	// StrictDurability is R-8's other mode.
-	StrictDurability bool
 	// Umask is that of the process at its start (C-106).
 	Umask fs.FileMode
 	// Trusted are the users whose files may be taken for ours.
 	Trusted safefile.Owners
+	// KeepOwner is set if the next start needs the config file to have the same owner.
+	KeepOwner bool
 
 	// Watcher hears of events and reports; nil for nobody. Metrics may be nil.
 	Watcher watcher
@@ -115,7 +119,6 @@ type node struct {
 	log         *slog.Logger
 	setLogLevel func(level string)
 	exit        func(code int)
-	strict      bool
 
 	inbox      *inbox
 	frontend   frontend
@@ -133,7 +136,9 @@ type node struct {
 	watcher   watcher
 	metrics   *metrics.Process
 	observers *observer.Guard // around every call of watcher and metrics
-	alive     func()          // called at each turn
+
+	loginRequired func() bool // see nodeOptions
+	alive         func()      // called at each turn
 
 	// What only the loop touches, but for what Look reads.
 	outbox   sentinel.Outbox
@@ -166,7 +171,7 @@ func newNode(o nodeOptions) (*node, error) {
 	}
 	n := &node{
 		clock: o.Clock, log: o.Log, setLogLevel: o.SetLogLevel, exit: o.Exit,
-		strict: o.StrictDurability, watcher: o.Watcher, metrics: o.Metrics, alive: func() {},
+		watcher: o.Watcher, metrics: o.Metrics, loginRequired: o.LoginRequired, alive: func() {},
 		observers: observer.NewGuard("metrics or event reporting", o.Log),
 	}
 	if o.links == nil {
@@ -191,6 +196,9 @@ func newNode(o nodeOptions) (*node, error) {
 		jobs:   make(chan saveJob, 1),
 		drafts: make(chan *conf.State, 1),
 		report: func(r saveResult) { n.inbox.put(item{saved: &r}) },
+	}
+	if o.KeepOwner {
+		n.persister.writer.KeepOwner()
 	}
 	if o.StateFile != "" {
 		n.persister.path = o.StateFile

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/acl"
 	"gosentinel/internal/supervisor"
+	"gosentinel/internal/syncrep"
 	"gosentinel/sentinel"
 )
 
@@ -82,12 +85,142 @@ func TestFilesOfReleasesOpen(t *testing.T) {
 		cfg, state = loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
 		require.Equal(t, 6380, state.Masters[0].Addr.Port, "the state file has the failover")
 		require.Equal(t, 3, state.Masters[0].ParallelSyncs, "it was set at run time")
-		require.True(t, cfg.StateOutdated())
+		copiesSettings := slices.Contains([]string{"e0ea0c9", "6768c3b"}, filepath.Base(t.Name()))
+		require.Equal(t, copiesSettings, cfg.StateOutdated())
+		if !copiesSettings {
+			requireStateFileKept(t, cfg, state, nil)
+		}
 		migrated := conf.Rewrite(cfg.Saved.Text, cfg.Values, nil, state)
 		require.NotContains(t, string(migrated), "fixture-password")
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "state.conf"), migrated, 0o600))
 		again, after := loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
 		require.Equal(t, state, after)
 		require.False(t, again.StateOutdated())
+	})
+}
+
+// requireStateFileKept checks that every line of a state file can be written
+// again from the loaded state alone.
+func requireStateFileKept(t *testing.T, cfg *conf.Config, state conf.State, users []string) {
+	rewritten := conf.Rewrite(nil, cfg.Values, users, state)
+	require.Subset(t, strings.Split(string(rewritten), "\n"), strings.Split(string(cfg.Saved.Text), "\n"))
+}
+
+// eachSyncRelease runs test on a private copy of each release's files for
+// synchronous mode and password files.
+func eachSyncRelease(t *testing.T, test func(t *testing.T, dir string)) {
+	fixtures, err := filepath.Glob(releaseFixtures + "*/sync")
+	require.NoError(t, err)
+	require.NotEmpty(t, fixtures)
+	for _, fixture := range fixtures {
+		t.Run(filepath.Base(filepath.Dir(fixture)), func(t *testing.T) {
+			dir := t.TempDir()
+			entries, err := os.ReadDir(fixture)
+			require.NoError(t, err)
+			for _, entry := range entries {
+				text := readFile(t, filepath.Join(fixture, entry.Name()))
+				text = strings.ReplaceAll(text, "/srv/gosentinel/sync", dir)
+				require.NoError(t, os.WriteFile(filepath.Join(dir, entry.Name()), []byte(text), 0o600))
+			}
+			test(t, dir)
+		})
+	}
+}
+
+// usersOf returns the ACL users that a startup with cfg has.
+func usersOf(t *testing.T, cfg *conf.Config) *acl.Users {
+	log := slog.New(slog.DiscardHandler)
+	table, err := commandTable(nil)
+	require.NoError(t, err)
+	users, err := loadUsers(cfg, "", table, log)
+	require.NoError(t, err)
+	applyPasswordFiles(users, cfg.State.SecretFiles, log)
+	return users
+}
+
+// Rule: SY-2.
+func TestSyncRecordsOfReleasesOpen(t *testing.T) {
+	eachSyncRelease(t, func(t *testing.T, dir string) {
+		for config, saved := range map[string]string{"sentinel.conf": "sentinel.conf", "merged.conf": "merged.conf", "with-state.conf": "state.conf"} {
+			_, state := loadThroughCore(t, filepath.Join(dir, config))
+			master := state.Masters[0]
+			record, err := syncrep.Parse(master.SyncRecord)
+			require.NoError(t, err)
+			require.Contains(t, readFile(t, filepath.Join(dir, saved)), `#gosentinel sync-record main "`+record.String()+`"`)
+			require.Equal(t, 1, master.SyncReplicas)
+			require.Equal(t, 1, record.Replicas)
+			require.Equal(t, master.ConfigEpoch, record.Epoch)
+			require.Positive(t, record.Inherited.Offset)
+			require.Len(t, record.Members, 3)
+			require.Equal(t, "127.0.0.1:6380", record.Members[0].Name())
+		}
+		cfg, state := loadThroughCore(t, filepath.Join(dir, "sentinel.conf"))
+		text := readFile(t, cfg.File)
+		rewritten := conf.Rewrite([]byte(text), cfg.Values, usersOf(t, cfg).Lines(), state)
+		// Loading a `user` line adds this default flag, as in Redis.
+		lines := strings.Split(strings.ReplaceAll(string(rewritten), " sanitize-payload", ""), "\n")
+		require.Subset(t, lines, strings.Split(text, "\n"))
+	})
+}
+
+// Rule: C-160.
+func TestPasswordFilesOfReleasesOpen(t *testing.T) {
+	want := map[string][]string{
+		"requirepass-file":              {"fixture-password", "previous-password"},
+		"user-pass-file observer":       {"observer-password"},
+		"sentinel-pass-file":            {"fixture-password", "previous-password"},
+		"auth-pass-file main":           {"fixture-password"},
+		"hello-secret-file":             {"fixture-hello-secret", "previous-hello-secret"},
+		"tls-key-file-pass-file":        {"key-passphrase"},
+		"tls-client-key-file-pass-file": {"key-passphrase"},
+	}
+	eachSyncRelease(t, func(t *testing.T, dir string) {
+		for _, config := range []string{"sentinel.conf", "merged.conf", "with-state.conf"} {
+			cfg, _ := loadThroughCore(t, filepath.Join(dir, config))
+			got := map[string][]string{}
+			for _, file := range cfg.State.SecretFiles {
+				for _, value := range file.Values {
+					got[file.String()] = append(got[file.String()], value.Reveal())
+				}
+			}
+			require.Equal(t, want, got, config)
+			users := usersOf(t, cfg)
+			require.NotNil(t, users.Authenticate([]byte("default"), []byte("previous-password")))
+			require.NotNil(t, users.Authenticate([]byte("observer"), []byte("observer-password")))
+			require.Nil(t, users.Authenticate([]byte("default"), []byte("observer-password")))
+		}
+	})
+}
+
+// The expected values are the configuration and the run-time changes in
+// testdata/releases/record.
+//
+// Rule: R-23.
+func TestRuntimeChangesOfReleasesOpen(t *testing.T) {
+	eachSyncRelease(t, func(t *testing.T, dir string) {
+		for _, config := range []string{"with-state.conf", "merged.conf"} {
+			cfg, state := loadThroughCore(t, filepath.Join(dir, config))
+			require.Len(t, state.Masters, 2, "the master 'retired' was removed")
+			main, added := state.Masters[0], state.Masters[1]
+			require.Equal(t, 6380, main.Addr.Port)
+			require.Equal(t, time.Second, main.DownAfter)
+			require.Equal(t, 3, main.ParallelSyncs)
+			require.Zero(t, main.MaxLag)
+			require.Equal(t, "added", added.Name)
+			require.Equal(t, "runtime-password", added.AuthPass.Reveal())
+			require.Equal(t, "127.0.0.1", state.AnnounceIP)
+			require.Equal(t, "verbose", state.LogLevel)
+			require.Len(t, state.Clusters[0].Shards, 1)
+			require.NotNil(t, usersOf(t, cfg).Authenticate([]byte("operator"), []byte("operator-password")))
+		}
+		path := filepath.Join(dir, "with-state.conf")
+		cfg, state := loadThroughCore(t, path)
+		requireStateFileKept(t, cfg, state, usersOf(t, cfg).Lines())
+
+		// The release's digests must still reveal a later edit of the config file.
+		edited := strings.Replace(readFile(t, path), "max-lag main 1mb", "max-lag main 2mb", 1)
+		require.NoError(t, os.WriteFile(path, []byte(edited), 0o600))
+		_, state = loadThroughCore(t, path)
+		require.EqualValues(t, 2<<20, state.Masters[0].MaxLag)
 	})
 }

@@ -65,6 +65,10 @@ func (p *service) watchSecrets() {
 				files = files.With(w.File)
 				p.applySecret(w.File, files)
 				p.log.Info("Reloaded " + w.File.String() + " from " + w.File.Path)
+				warning := w.File.Warning()
+				if warning != "" {
+					p.log.Warn("WARNING: " + warning)
+				}
 			}
 		}
 	}

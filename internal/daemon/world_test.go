@@ -31,6 +31,7 @@ type testCore struct {
 	expected func() (conf.State, bool) // nil expects no vote
 	deadline time.Duration
 	seq      sentinel.Seq
+	strict   bool
 
 	mu     sync.Mutex
 	inputs []sentinel.Input // but Ticks
@@ -39,8 +40,11 @@ type testCore struct {
 
 func (c *testCore) Start() []sentinel.Effect { return c.start }
 func (c *testCore) Connections() int         { return 0 }
+func (c *testCore) Reattaching() bool        { return false }
 
 func (c *testCore) NextDeadline() time.Duration { return c.deadline }
+
+func (c *testCore) StrictDurability() bool { return c.strict }
 
 func (c *testCore) Durable() (conf.State, sentinel.Seq) {
 	return conf.State{MyID: strings.Repeat("a", 40), CurrentEpoch: uint64(c.seq)}, c.seq
@@ -54,6 +58,9 @@ func (c *testCore) ExpectedVote(sentinel.Stamp) (conf.State, bool) {
 }
 
 func (c *testCore) Step(now sentinel.Stamp, in sentinel.Input) []sentinel.Effect {
+	if in == (sentinel.Stopping{}) {
+		return nil
+	}
 	c.mu.Lock()
 	if _, ok := in.(sentinel.Tick); ok {
 		c.ticks = append(c.ticks, now.Mono)

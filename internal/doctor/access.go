@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"slices"
-	"strings"
 
 	"gosentinel/internal/plural"
 )
@@ -47,17 +46,21 @@ func (l *look) sentinelAuth() {
 		for _, i := range g.instances {
 			down := g.sees(l, i)
 			if i.Refusal != "" && i.Code != "" && i.User == "" && len(down) == 0 {
-				l.skip(i.Address, i.Refusal)
+				l.skipInstance(i, i.Address, i.Refusal)
 			}
-			if i.Barred == "" && !l.shut(g, i.Address) || l.tlsBlocked(i.Address) != nil {
+			if !l.blamesLogin(g, i) {
 				continue
 			}
-			if slices.ContainsFunc(i.Rights, func(r Right) bool { return strings.HasPrefix(r.Answer, "NOPERM") }) {
-				continue // the password works, and sentinel-acl has the cause
-			}
 			var evidence []string
+			cause := "their password for " + g.name + " is wrong, or the network blocks them"
 			for _, v := range down {
-				evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTER, REPLICAS "+g.name, i.Address+" is down"))
+				e := l.connectionError(v, i.Address)
+				if e == nil || e.Fault != faultAuth {
+					evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTER, REPLICAS "+g.name, i.Address+" is down"))
+					continue
+				}
+				cause = "their password for " + g.name + " is wrong or missing"
+				evidence = append(evidence, quote(v.at.Address, "connection to "+i.Address, e.Text))
 			}
 			answer := "PONG"
 			if i.Barred != "" {
@@ -65,8 +68,9 @@ func (l *look) sentinelAuth() {
 			} else if i.Refusal != "" {
 				answer = i.Refusal
 			}
-			l.find(Error, i.Address, "this instance responds, but Sentinels cannot use it: their password for "+g.name+" is wrong, or the network blocks them",
+			l.find(Error, i.Address, "this instance responds, but Sentinels cannot use it: "+cause,
 				l.admit(g, i), append(evidence, quote(i.Address, "PING", answer))...)
+			l.addConsequences(i.Address)
 		}
 	}
 }
@@ -171,6 +175,7 @@ func (l *look) tlsMismatch() {
 			l.find(Error, address, "this "+kind+" is running, but a TLS mismatch keeps Sentinels from connecting to it", steps(
 				note("with `tls-replication yes`, Sentinels use TLS for every server and peer; with `no`, for none. This node must announce the matching port (tls-port or port)"),
 				note("each side's tls-ca-cert-file must accept the other's certificate. Edit the configuration file of the side that differs, and restart it")), evidence...)
+			l.addConsequences(address)
 		} else if mismatch != "" {
 			l.skip(address, "doctor's own connection failed ("+mismatch+"); check --tls, --cacert, --cert and --key")
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gosentinel/internal/syntax"
 )
 
 // clusters are the Redis Clusters that Sentinels of ours watch, each as the first of them has it that
@@ -86,7 +88,7 @@ func (l *look) clusterNode() {
 			}
 			at := g.newest().Fields
 			l.find(Warning, g.name, "this Redis Cluster shard is monitored as a standalone master; Sentinels track the cluster's own failovers but cannot perform one",
-				note(fmt.Sprintf("on every Sentinel, run SENTINEL REMOVE %s and add `#gosentinel cluster <name> %s %s %s` to its configuration file to monitor the whole cluster", g.name, at["ip"], at["port"], at["quorum"])),
+				note(fmt.Sprintf("on every Sentinel, run SENTINEL REMOVE %s and add `#gosentinel cluster <name> %s %s %s` to its configuration file to monitor the whole cluster", syntax.RedisWord(g.name), syntax.RedisWord(at["ip"]), at["port"], at["quorum"])),
 				quote(i.Address, "INFO cluster", "cluster_enabled 1"))
 			break
 		}
@@ -101,7 +103,7 @@ func (l *look) clusterUnknown() {
 				continue
 			}
 			l.find(Error, c.Name+" at "+s.Address, "this Sentinel has not received the Redis Cluster's topology from any node, so it cannot monitor the cluster",
-				steps(note("check that the node in `#gosentinel cluster "+c.Name+"` is running and reachable, or add seeds with `#gosentinel cluster-seed "+c.Name+" <host> <port>`. If the Sentinel's log shows that authentication fails:"),
+				steps(note("check that the node in `#gosentinel cluster "+syntax.RedisWord(c.Name)+"` is running and reachable, or add seeds with `#gosentinel cluster-seed "+syntax.RedisWord(c.Name)+" <host> <port>`. If the Sentinel's log shows that authentication fails:"),
 					l.setAuthPass(s, c.Name).disabled()), quote(s.Address, "SENTINEL CLUSTER "+c.Name, "state unknown"))
 		}
 	}
@@ -112,7 +114,7 @@ func (l *look) hostLoss() {
 		for _, loss := range c.Fatal {
 			why, fix := loss.Cause, note(loss.Fix)
 			if loss.Verdict != "data" {
-				fix = steps(fix, note("if one host runs most of the masters, the `moves` field of SENTINEL CLUSTER "+c.Name+" lists which to move"))
+				fix = steps(fix, note("if one host runs most of the masters, the `moves` field of SENTINEL CLUSTER "+syntax.RedisWord(c.Name)+" lists which to move"))
 			}
 			l.find(Warning, c.Name, "this Redis Cluster would stay down without host "+loss.Host+": "+why, fix,
 				quote(l.teller(c.Name), "SENTINEL CLUSTER "+c.Name, "host "+loss.Host+" if-lost "+loss.Verdict))

@@ -57,6 +57,7 @@ type Sentinel struct {
 	Clock           Clock
 	Scripts         []Fields // PENDING-SCRIPTS
 	Proxies         []Fields // SENTINEL PROXY; only ours have any
+	Standalone      []Fields // the standalone proxies in CLIENT LIST, with the field names of SENTINEL PROXY
 	Clusters        []Cluster
 	BadScripts      []string // scripts of masters that are missing or not executable, seen from its host
 }
@@ -86,7 +87,10 @@ type Master struct {
 	Standings   []Standing        // nil: it explains nothing
 	Loading     bool              // the master replies LOADING to this Sentinel
 	TLSFailures map[string]string // why this Sentinel cannot connect, by address
-	Sync        *Sync             // nil: synchronous mode is off, or this Sentinel does not have it
+	// ConnectionErrors are by address. Redis Sentinel reports none.
+	ConnectionErrors map[string]ConnectionError
+	NeverReplied     bool  // the master has not replied to this Sentinel since monitoring began
+	Sync             *Sync // nil: synchronous mode is off, or this Sentinel does not have it
 }
 
 // Standing is what a replica's prospects are.
@@ -120,6 +124,9 @@ type Instance struct {
 	Commands Fields
 	Barrier  Barrier
 }
+
+// RejectsLogin reports whether doctor had no password for it, or a wrong one.
+func (i *Instance) RejectsLogin() bool { return i.Code == "NOAUTH" || i.Code == "WRONGPASS" }
 
 // IsNode reports whether it is a node of a Redis Cluster.
 func (i *Instance) IsNode() bool { return i.Info["cluster_enabled"] == "1" }

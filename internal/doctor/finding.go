@@ -32,6 +32,8 @@ type Finding struct {
 	Sentence string   `json:"sentence"`
 	Evidence []string `json:"evidence"` // node: command: answer
 	Fix      string   `json:"fix"`
+	// Consequences are the effects of a root cause, which no other check reports.
+	Consequences []string `json:"consequences,omitempty"`
 }
 
 // Result is what became of one check: findings, or a reason why it was not made, wholly
@@ -42,6 +44,8 @@ type Result struct {
 	Check      string    `json:"check"`
 	Findings   []Finding `json:"findings,omitempty"`
 	NotChecked string    `json:"not_checked,omitempty"`
+	// NeedsLogin means that a server's password would have completed the check.
+	NeedsLogin bool `json:"needs_login,omitempty"`
 }
 
 // OK tells whether the check was made and found nothing.
@@ -63,7 +67,7 @@ func Run(f *Facts, checks []Check) []Result {
 		l := *base
 		l.check = c.ID
 		c.run(&l)
-		results[i] = Result{Check: c.ID, Findings: merge(l.findings, clusters), NotChecked: gaps(l.missing)}
+		results[i] = Result{Check: c.ID, Findings: merge(l.findings, clusters), NotChecked: gaps(l.missing), NeedsLogin: l.needsLogin}
 	}
 	return results
 }
@@ -98,12 +102,13 @@ type view struct {
 // look is what a check sees and finds.
 type look struct {
 	*Facts
-	groups   []group           // by name
-	resolved map[string]string // host names to their first address
-	peers    map[string]string // run ids of Sentinels to the host that others have for them
-	check    string
-	findings []Finding
-	missing  []gap
+	groups     []group           // by name
+	resolved   map[string]string // host names to their first address
+	peers      map[string]string // run ids of Sentinels to the host that others have for them
+	check      string
+	findings   []Finding
+	missing    []gap
+	needsLogin bool // one of missing is a server that rejected doctor's login
 	// forgetters has, for each stale entry, the Sentinel to which a fix sends FORGET.
 	forgetters map[string]string
 }
@@ -144,11 +149,17 @@ func newLook(f *Facts) *look {
 
 // find adds a finding.
 func (l *look) find(s Severity, subject, sentence string, fix script, evidence ...string) {
-	l.findings = append(l.findings, Finding{l.check, s, subject, sentence, evidence, strings.Join(fix, "\n")})
+	l.findings = append(l.findings, Finding{Check: l.check, Severity: s, Subject: subject, Sentence: sentence, Evidence: evidence, Fix: strings.Join(fix, "\n")})
 }
 
 // skip notes who could not be looked at, and why.
 func (l *look) skip(who, why string) { l.missing = append(l.missing, gap{why, who}) }
+
+// skipInstance is skip for a check that needs the reply of an instance, which may be nil.
+func (l *look) skipInstance(i *Instance, who, why string) {
+	l.skip(who, why)
+	l.needsLogin = l.needsLogin || i != nil && i.RejectsLogin()
+}
 
 // gap is something that could not be looked at.
 type gap struct{ why, who string }
@@ -227,7 +238,14 @@ func (l *look) host(name string) string {
 func (l *look) same(a, b string) bool {
 	hostA, portA := split(a)
 	hostB, portB := split(b)
-	return a == b || portA == portB && l.host(hostA) == l.host(hostB)
+	return a == b || portA == portB && (l.host(hostA) == l.host(hostB) || l.resolvesTo(hostA, hostB) || l.resolvesTo(hostB, hostA))
+}
+
+// resolvesTo reports whether ip is any of the addresses of a host name.
+func (l *look) resolvesTo(name, ip string) bool {
+	return slices.ContainsFunc(l.Names, func(n Name) bool {
+		return n.Host == name && len(n.Answers) > 0 && slices.Contains(n.Answers[0], ip)
+	})
 }
 
 // quote is one piece of evidence.

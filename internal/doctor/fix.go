@@ -2,11 +2,11 @@ package doctor
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"gosentinel/internal/syntax"
 )
 
 // InstancePassword is the variable that holds the password for instances, for doctor and for its fixes.
@@ -54,40 +54,16 @@ func (s script) disabled() (comments script) {
 // single command. If the variable is empty, the shell does not run the command.
 func (s script) withVariable(prefix, name string) script {
 	if prefix != "" {
-		prefix = shellWord(prefix)
+		prefix = syntax.ShellWord(prefix)
 	}
 	return script{s[0] + " " + prefix + `"${` + name + `:?}"`}
-}
-
-// shellWord quotes text so that a POSIX shell passes it as one argument, unchanged.
-func shellWord(text string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/:@%"
-	if text != "" && strings.Trim(text, plain) == "" {
-		return text
-	}
-	var b strings.Builder
-	for len(text) > 0 {
-		r, size := utf8.DecodeRuneInString(text)
-		switch {
-		case r == '\'':
-			b.WriteString(`'\''`)
-		case unicode.IsControl(r) || r == utf8.RuneError: // neither a terminal nor JSON passes these on
-			for _, c := range []byte(text[:size]) {
-				fmt.Fprintf(&b, `'"$(printf '\%03o')"'`, c)
-			}
-		default:
-			b.WriteString(text[:size])
-		}
-		text = text[size:]
-	}
-	return "'" + b.String() + "'"
 }
 
 // command is one shell command.
 func command(words ...string) script {
 	quoted := make([]string, len(words))
 	for i, w := range words {
-		quoted[i] = shellWord(w)
+		quoted[i] = syntax.ShellWord(w)
 	}
 	return script{strings.Join(quoted, " ")}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/syntax"
 )
 
 // pasted runs a fix in sh with stand-ins for the programs, and returns the commands that
@@ -34,7 +36,7 @@ func fixes(t *testing.T, f *Facts) (ran string) {
 // Rule: O-74.
 func TestShellWord(t *testing.T) {
 	for _, text := range []string{"", "plain", "+config|rewrite", "&a", ">p", "~*", "it's", "a b;c", "$(x)`y`", `\"`, "a\x1bb\xffc", "é", "#", "!x", "a{1,2}"} {
-		require.Equal(t, "["+text+"]\n", pasted(t, "show "+shellWord(text)))
+		require.Equal(t, "["+text+"]\n", pasted(t, "show "+syntax.ShellWord(text)))
 	}
 	require.Empty(t, pasted(t, note("a\nb")[0]))
 }

@@ -14,7 +14,7 @@ import (
 func (l *look) answering(g group) (all []*Instance) {
 	for _, i := range g.instances {
 		if len(i.Info) == 0 {
-			l.skip(i.Address, i.Refusal)
+			l.skipInstance(i, i.Address, i.Refusal)
 			continue
 		}
 		all = append(all, i)
@@ -63,11 +63,12 @@ func (l *look) writableReplica() {
 	}
 }
 
-// sees tells which Sentinels have an instance as down.
+// sees returns the Sentinels that have an instance as down, or report a connection error for it.
 func (g *group) sees(l *look, i *Instance) (down []view) {
 	for _, v := range g.views {
 		for _, f := range append([]Fields{v.Fields}, v.Replicas...) {
-			if l.same(f.Address(), i.Address) && f.Down() {
+			_, failing := v.ConnectionErrors[f.Address()]
+			if l.same(f.Address(), i.Address) && (f.Down() || failing) {
 				down = append(down, v)
 				break
 			}
@@ -160,7 +161,7 @@ func (l *look) emptyRestart() {
 			if l.failsOverRestart(g) {
 				continue
 			}
-			l.find(Error, i.Address, "this instance has no persistence and restarts automatically: as master it can return empty before a failover starts, and its replicas then lose their data too",
+			l.find(Error, i.Address, "this instance has no persistence and restarts automatically: as master it can return empty, and its replicas then lose their data too if they synchronize before the Sentinels replace it",
 				steps(l.configSet(i, "appendonly", "yes"), note("or, without persistence, set master-reboot-down-after-period on every Sentinel to fail over a restarted master")),
 				quote(i.Address, "CONFIG GET save appendonly", "none, no"), quote(i.Address, "INFO server", "process_supervised "+supervised))
 		}
@@ -228,7 +229,7 @@ func (l *look) backlog() {
 	for _, g := range l.groups {
 		master := g.master(l)
 		if master == nil || master.Config == nil || master.Rate < 0 {
-			l.skip(g.name, "could not read the master's settings and replication offset")
+			l.skipInstance(master, g.name, "could not read the master's settings and replication offset")
 			continue
 		}
 		gone := g.newest().Fields.Millis("down-after-milliseconds") + outage

@@ -40,6 +40,7 @@ var proxyStates = map[string]string{
 //
 // Rule: P-115.
 func (l *look) proxies() {
+	l.proxiesWithoutMaster()
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		for _, p := range s.Proxies {
@@ -86,7 +87,10 @@ func (l *look) tilt() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		total, uptime := s.Info.Number("sentinel_total_tilt"), time.Duration(s.Info.Number("uptime_in_seconds"))*time.Second
-		fix := note("find what stalls the process or changes its clock: CPU starvation, a virtual machine snapshot, or a clock step (chronyd's makestep)")
+		fix := note("find what stalls the process: CPU starvation or throttling, swapping, or a paused or suspended host. The log line after +tilt gives the length of the stall")
+		if !s.Ours {
+			fix = note("find what stalls the process: CPU starvation, swapping, a paused host, slow DNS or a slow disk. In Redis Sentinel, a clock step (chronyd's makestep) also causes TILT")
+		}
 		switch {
 		case s.Info["sentinel_tilt"] == "1":
 			l.find(Warning, s.Address, "this Sentinel is in TILT mode and takes no failover decisions", fix, quote(s.Address, "INFO sentinel", "sentinel_tilt 1"))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/reply"
+	"gosentinel/internal/syntax"
 )
 
 // deadReplicaAfter is how long a replica is down that is not coming back by itself.
@@ -22,7 +23,7 @@ func (l *look) staleReplicas() {
 					continue
 				}
 				if master == nil || len(master.Info) == 0 {
-					l.skip(g.name, "could not read the master's replica list")
+					l.skipInstance(master, g.name, "could not read the master's replica list")
 					continue
 				}
 				if slices.ContainsFunc(listed(master), func(a string) bool { return l.same(a, r.Address()) }) {
@@ -161,6 +162,7 @@ func (l *look) announcedLoopback() {
 			}
 			l.find(Error, f.Address(), "a "+kind+" of "+g.name+" announces a loopback or unspecified address, which other hosts cannot reach", note(fix),
 				quote(v.at.Address, "SENTINEL "+command+" "+g.name, "ip "+f["ip"]+" port "+f["port"]))
+			l.addConsequences(f.Address())
 		}
 	}
 }
@@ -172,7 +174,7 @@ func (l *look) announcedReplica() {
 			continue // their addresses are those of the cluster
 		}
 		if master == nil || len(master.Info) == 0 {
-			l.skip(g.name, "could not read the master's replica list")
+			l.skipInstance(master, g.name, "could not read the master's replica list")
 			continue
 		}
 		said := listed(master)
@@ -246,6 +248,9 @@ func (l *look) noCandidate() {
 			continue
 		}
 		v := g.newest()
+		if l.skipUndiscovered(g, g.widest()) {
+			continue
+		}
 		if v.allZero() {
 			continue // priority-zero says it
 		}
@@ -263,9 +268,9 @@ func (l *look) noCandidate() {
 			fixes = append(fixes, s.Replica+": "+s.Because)
 			evidence = append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, s.Replica+": "+s.Because))
 		}
-		more := "start another server with `replicaof " + v.Fields["ip"] + " " + v.Fields["port"] + "` and the same passwords and TLS settings"
+		more := "start another server with `replicaof " + syntax.RedisWord(v.Fields["ip"]) + " " + v.Fields["port"] + "` and the same passwords and TLS settings"
 		if g.ofNodes() {
-			more = "add another replica: redis-cli --cluster add-node <host>:<port> " + v.Fields.Address() + " --cluster-slave"
+			more = "add another replica: redis-cli --cluster add-node <host>:<port> " + syntax.ShellWord(v.Fields.Address()) + " --cluster-slave"
 		}
 		if fixes != nil {
 			more = "fix the ineligible replicas: " + strings.Join(fixes, "; ")

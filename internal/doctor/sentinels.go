@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/plural"
+	"gosentinel/internal/syntax"
 	"gosentinel/quorum"
 )
 
@@ -127,13 +128,16 @@ func (l *look) fewSentinels() {
 			continue
 		}
 		v := g.widest()
+		if l.skipUndiscovered(g, v) {
+			continue
+		}
 		if _, live := v.known(); live < 3 && v.absent() == 0 {
-			line := "sentinel monitor " + g.name
+			line := "sentinel monitor " + syntax.RedisWord(g.name)
 			if of := l.target(g.name); of != g.name {
-				line = "#gosentinel cluster " + of
+				line = "#gosentinel cluster " + syntax.RedisWord(of)
 			}
 			l.find(Warning, g.name, "this master is monitored by only "+plural.Count(live, "Sentinel")+"; losing one stops automatic failover",
-				note("run three Sentinels on separate hosts; add one with `"+line+" "+v.Fields["ip"]+" "+v.Fields["port"]+" 2` and the same credentials, and it discovers its peers automatically"),
+				note("run three Sentinels on separate hosts; add one with `"+line+" "+syntax.RedisWord(v.Fields["ip"])+" "+v.Fields["port"]+" 2` and the same credentials, and it discovers its peers automatically"),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
 	}
@@ -155,6 +159,9 @@ func (l *look) evenSentinels() {
 func (l *look) quorumSetting() {
 	for _, g := range l.groups {
 		for _, v := range g.views {
+			if l.skipUndiscovered(g, v) {
+				continue
+			}
 			all, _ := v.known()
 			want := int(v.Fields.Number("quorum"))
 			severity, sentence := Warning, ""

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/plural"
+	"gosentinel/internal/syncrep"
 )
 
 // The checks of synchronous mode. They pass for a group that does not use it.
@@ -75,6 +76,7 @@ func (l *look) syncState() {
 				fix = note("resolve the cause above; the Sentinels then resume automatically")
 			}
 			if v.Fields.Down() && s.Missing != nil {
+				fix = note("resume or reconnect an unreachable member without restarting it; a restarted member counts only after it has rejoined under a working master")
 				fix = steps(fix, note("only if their data is gone permanently, accept the loss of acknowledged writes:"), l.onSentinel(v.at, "FAILOVER", g.name, "FORCE").disabled())
 			}
 			l.find(Error, g.name, "proxies accept no writes, because synchronous mode is "+s.State+": "+s.Reason, fix, evidence...)
@@ -178,7 +180,7 @@ func (l *look) syncDisklessLoad() {
 	const option = "repl-diskless-load"
 	l.eachSynchronous(func(g group, _ view) {
 		for _, i := range l.configured(g) {
-			if i.Config[option] == "flush-before-load" {
+			if syncrep.FlushesEarly(i.Config[option]) {
 				l.find(Error, i.Address, "this instance deletes its data before it has received a whole snapshot, which can lose acknowledged writes in synchronous mode",
 					l.configSet(i, option, "disabled"), quote(i.Address, "CONFIG GET "+option, i.Config[option]))
 			}

@@ -46,6 +46,7 @@ func TestSyncChecks(t *testing.T) {
 			i.Config["appendonly"], i.Config["save"], i.Info["second_repl_offset"], i.Commands = "no", "", "-1", Fields{"cmdstat_info": "calls=1"}
 		}, "warning sync-restart 10.0.0.1:6379", ""},
 		{func(f *Facts) { f.Instances[1].Config["repl-diskless-load"] = "flush-before-load" }, "error sync-diskless-load 10.0.0.2:6379", "disabled"},
+		{func(f *Facts) { f.Instances[1].Config["repl-diskless-load"] = "flushdb" }, "error sync-diskless-load 10.0.0.2:6379", "disabled"},
 		{func(f *Facts) { f.Instances[1].Info["maxmemory_policy"] = "allkeys-lru" }, "", ""},
 		{func(f *Facts) {
 			f.Instances[1].Info["maxmemory"], f.Instances[1].Info["maxmemory_policy"] = "1000", "allkeys-lru"

@@ -5,6 +5,7 @@ package doctor
 //
 // Rule: O-70 and section 13 of the page of operations.
 var Checks = []Check{
+	{"server-unreachable", "Sentinels cannot connect to a master or replica, or it replies with an error.", "Follow the printed advice for that error.", (*look).serverUnreachable},
 	{"quorum-now", "Too few Sentinels are reachable to authorize a failover.", "Start the listed Sentinels, or fix the network.", (*look).quorumNow},
 	{"sentinel-unreachable", "A known Sentinel does not respond or rejects the password.", "Check its process, announced address and credentials.", (*look).sentinelUnreachable},
 	{"tls-mismatch", "TLS settings keep Sentinels from connecting to a running server or peer.", "Match `tls-replication`, the announced port and the CA.", (*look).tlsMismatch},
@@ -26,6 +27,7 @@ var Checks = []Check{
 	{"host-loss", "A cluster would not survive the loss of one host.", "Move the reported Sentinel or node.", (*look).hostLoss},
 	{"dns", "A host name resolves slowly, inconsistently or not at all.", "Give each name one stable address.", (*look).dns},
 	{"master-loading", "The master is loading its data set and rejects commands.", "Wait.", (*look).masterLoading},
+	{"replica-link-down", "A replica responds, but has no replication link to a working master.", "Read its log; check `masterauth` and the network.", (*look).replicaLinkDown},
 	{"no-candidate", "At most one replica can be promoted.", "Fix the reported causes, or add a replica.", (*look).noCandidate},
 	{"priority-zero", "All replicas have priority 0, except perhaps one on the master's host.", "Set `replica-priority 100`.", (*look).priorityZero},
 	{"cascade", "A replica replicates from another replica.", "Point it at the master with `REPLICAOF`.", (*look).cascade},
@@ -51,10 +53,11 @@ var Checks = []Check{
 	{"down-after", "`down-after-milliseconds` is shorter than a normal stall.", "Use the suggested value.", (*look).downAfter},
 	{"backlog", "The replication backlog is too small to cover a failover.", "Raise `repl-backlog-size`.", (*look).backlog},
 	{"full-parallel", "All replicas resynchronize concurrently and serve no reads.", "Set `parallel-syncs 1`.", (*look).fullParallel},
-	{"proxies", "A proxy has no writable master, or reaches too few Sentinels.", "Check `SENTINEL PROXY` and the Sentinel's log.", (*look).proxies},
+	{"proxies", "A proxy has no writable master, cannot connect to it, or reaches too few Sentinels.", "Check `SENTINEL PROXY` and the Sentinel's log.", (*look).proxies},
+	{"proxy-exposure", "A proxy opens a server without a password to the network, which bypasses protected mode.", "Require a password, or make the proxy listen on loopback.", (*look).proxyExposure},
 	{"save-failing", "A Sentinel cannot save its state.", "Fix the permissions, or set `state-config-file`.", (*look).saveFailing},
 	{"scripts", "A script is missing, keeps failing or is too slow.", "Run it manually as the Sentinel's user.", (*look).scripts},
-	{"tilt", "A Sentinel is in TILT mode, or enters it often.", "Look for CPU starvation and clock steps.", (*look).tilt},
+	{"tilt", "A Sentinel is in TILT mode, or enters it often.", "Look for CPU starvation, swapping and VM pauses.", (*look).tilt},
 	{"clock", "Clocks differ by more than one second.", "Run NTP.", (*look).clock},
 	{"tls-expiry", "A certificate is rejected or expires within 30 days.", "Renew it.", (*look).tlsExpiry},
 	{"connections", "A node uses over 80% of `maxclients`.", "Raise the limit, or pool connections.", (*look).connections},

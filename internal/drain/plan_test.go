@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/replication"
 )
 
 var (
@@ -99,9 +101,9 @@ func TestPlan(t *testing.T) {
 
 // Rule: G-89.
 func TestVersions(t *testing.T) {
-	require.Equal(t, valkey9, VersionOf(map[string]string{"redis_version": "7.2.4", "valkey_version": "9.1.0"}))
-	require.Equal(t, redis70, VersionOf(map[string]string{"redis_version": "7.0.15"}))
-	require.False(t, VersionOf(map[string]string{"redis_version": "7"}).Known())
+	require.Equal(t, valkey9, replication.VersionOf(map[string]string{"redis_version": "7.2.4", "valkey_version": "9.1.0"}))
+	require.Equal(t, redis70, replication.VersionOf(map[string]string{"redis_version": "7.0.15"}))
+	require.False(t, replication.VersionOf(map[string]string{"redis_version": "7"}).Known())
 	require.True(t, valkey9.CanFollow(redis70))
 	require.False(t, redis70.CanFollow(valkey9))
 	require.False(t, valkey9.CanFollow(redis88))

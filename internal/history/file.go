@@ -35,6 +35,7 @@ type file struct {
 	sentinel string
 	header   []byte // the first line, with its line feed
 	log      *slog.Logger
+	open     func(name string, flag int, perm os.FileMode) (*os.File, error)
 	queue    chan *sentinel.Report
 	done     chan struct{}
 	failing  atomic.Bool
@@ -56,6 +57,8 @@ type Options struct {
 	Size     int64  // bytes of the file, after which it becomes that with .1 behind its name; 0 = DefaultSize
 	Sentinel string // our run id: a file of another is left alone
 	Log      *slog.Logger
+	// OpenFile opens the history files, and may refuse them. The default is os.OpenFile.
+	OpenFile func(name string, flag int, perm os.FileMode) (*os.File, error)
 }
 
 // Open begins to keep reports in a file too, and to read what is there, both in the
@@ -68,6 +71,10 @@ func (s *Store) Open(o Options) {
 	f := &file{
 		path: o.Path, most: cmp.Or(o.Size, DefaultSize), sentinel: o.Sentinel, header: append(head, '\n'), log: o.Log,
 		queue: make(chan *sentinel.Report, maxWaiting), done: make(chan struct{}),
+	}
+	f.open = o.OpenFile
+	if f.open == nil {
+		f.open = os.OpenFile
 	}
 	s.file = f
 	guard := observer.NewGuard("the history file", o.Log)
@@ -136,7 +143,7 @@ func (f *file) append(r *sentinel.Report) {
 			return
 		}
 	}
-	out, err := os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	out, err := f.open(f.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
 	if err != nil {
 		f.fail(err)
 		return

@@ -42,7 +42,7 @@ func (s *Store) load(path string) (sc scan) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return sc
 	}
-	in, err := os.Open(path)
+	in, err := s.file.open(path, os.O_RDONLY, 0)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			s.file.fail(err)

@@ -130,9 +130,10 @@ func helloCommand(c *client, _ *command.Command, args [][]byte) {
 	}
 	c.info.proto = proto
 	c.mu.Unlock()
+	product, version := c.s.o.Facts.helloProduct()
 	c.say(resp.Pairs(
-		resp.Str("server"), resp.Str("redis"),
-		resp.Str("version"), resp.Str(c.s.o.Facts.RedisVersion),
+		resp.Str("server"), resp.Str(product),
+		resp.Str("version"), resp.Str(version),
 		resp.Str("proto"), resp.Int(int64(proto)),
 		resp.Str("id"), resp.Int(int64(c.id)),
 		resp.Str("mode"), resp.Str("sentinel"),

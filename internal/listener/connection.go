@@ -141,6 +141,7 @@ func (c *client) received(n int) bool {
 	c.s.stats.netIn.Add(uint64(n))
 	c.s.stats.reads.Add(1)
 	if int64(c.in.cost()) > c.s.o.QueryBufferLimit {
+		c.s.stats.overInput.Add(1)
 		c.s.log.Warn("Closing client that reached max query buffer length: " + c.line() + " (qbuf initial bytes: " + resp.Quote(string(c.in.buf[:min(len(c.in.buf), 64)])) + ")")
 		c.dropping = true
 	}

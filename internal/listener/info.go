@@ -117,6 +117,9 @@ func (s *Server) infoText(text []byte, want sections, sentinel string) []byte {
 		case sentinelSection:
 			l = append(l, sentinel...)
 		}
+		if s.o.Facts.Valkey != nil {
+			s.valkeyInfo(&l, section)
+		}
 	}
 	return l
 }
@@ -176,6 +179,9 @@ func (s *Server) serverInfo(l *lines) {
 	f, now, up := &s.o.Facts, time.Now(), int64(s.uptime()/time.Second)
 	*l = append(*l, "# Server\r\n"...)
 	l.str("redis_version:", f.RedisVersion)
+	if f.Valkey != nil {
+		s.valkeyServerInfo(l)
+	}
 	l.str("redis_git_sha1:", "00000000")
 	l.num("redis_git_dirty:", 0)
 	l.str("redis_build_id:", f.BuildID)

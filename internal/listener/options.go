@@ -104,4 +104,6 @@ type Facts struct {
 	Executable   string
 	ConfigFile   string   // absolute path
 	Listeners    []string // texts behind `listener<i>:`, with their index: `0:name=tcp,bind=127.0.0.1,port=26379`
+
+	Valkey *ValkeyFacts // nil unless the program stands in for Valkey's Sentinel
 }

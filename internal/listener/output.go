@@ -141,6 +141,9 @@ func (c *client) limit() OutputLimit {
 
 // drop closes a client that does not read.
 func (c *client) drop() {
+	if !c.dead.Load() { // several paths can find the same client over its limit
+		c.s.stats.overOutput.Add(1)
+	}
 	c.s.log.Warn("Client " + c.line() + " scheduled to be closed ASAP for overcoming of output buffer limits.")
 	c.kill()
 }

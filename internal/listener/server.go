@@ -257,6 +257,9 @@ func (s *Server) connected() int {
 	return len(s.clients)
 }
 
+// LoginRequired reports whether a new client must authenticate. It is safe for concurrent use.
+func (s *Server) LoginRequired() bool { return !s.open.Load() }
+
 // usersChanged brings what mirrors the users up to date. The caller holds
 // usersMu, or is alone.
 func (s *Server) usersChanged() {

@@ -24,7 +24,9 @@ type stats struct {
 	deniedCmd   atomic.Uint64
 	deniedChan  atomic.Uint64
 	deniedCert  atomic.Uint64
-	blocked     atomic.Int64 // parked by CLIENT PAUSE
+	overInput   atomic.Uint64 // clients closed for their query buffer
+	overOutput  atomic.Uint64 // clients closed for their output buffer
+	blocked     atomic.Int64  // parked by CLIENT PAUSE
 	tracking    atomic.Int64
 	overSoft    atomic.Int64 // clients over their soft output limit
 	now         atomic.Int64 // uptime, a second old at most

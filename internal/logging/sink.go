@@ -79,6 +79,8 @@ type Sink struct {
 	dropped int     // lines lost since the writer last took some
 	busy    bool    // the writer is writing what it took
 	closed  bool
+
+	refusal string // the last reported reason for not trusting the log file; only the writer uses it
 }
 
 // NewSink starts a sink that writes to stdout at level notice. Each line starts with pid.
@@ -247,7 +249,7 @@ func (s *Sink) write() {
 }
 
 // writeOut appends lines to the file, or to stdout. What cannot be written is
-// lost, silently.
+// lost, silently unless the file is not trusted.
 //
 // Rule: C-114.
 func (s *Sink) writeOut(file string, trusted safefile.Owners, lines []byte) {
@@ -256,11 +258,29 @@ func (s *Sink) writeOut(file string, trusted safefile.Owners, lines []byte) {
 		return
 	}
 	f, err := OpenFile(file, trusted)
+	if safefile.IsUntrusted(err) {
+		s.reportRefusal("Dropping log lines because " + file + " is not trusted: " + err.Error())
+	}
 	if err != nil {
 		return
 	}
+	s.refusal = ""
 	_, _ = f.Write(lines)
 	_ = f.Close()
+}
+
+// reportRefusal writes message to stdout, unless it repeats the previous one.
+//
+// Rule: R-26.
+func (s *Sink) reportRefusal(message string) {
+	if message == s.refusal {
+		return
+	}
+	s.refusal = message
+	s.mu.Lock()
+	line := s.form.append(nil, s.pid, time.Now(), LevelWarning, message, nil)
+	s.mu.Unlock()
+	_, _ = s.stdout.Write(line)
 }
 
 // levelMark is the character that shows a level.

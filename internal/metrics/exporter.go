@@ -80,9 +80,6 @@ func (e *Exporter) Gather() (out []*dto.MetricFamily, done func(), err error) {
 		if all, err = e.source.Masters(); err != nil {
 			return fail(err)
 		}
-		for i := range all {
-			e.process.meet(all[i].Name)
-		}
 	}
 	if out, err = e.process.registry.Gather(); err != nil {
 		return fail(err)
@@ -173,9 +170,7 @@ func (e *Exporter) vital(v *sentinel.Vitals) (out []*dto.MetricFamily) {
 		}
 		one(m.name, m.help, kind, value)
 	}
-	now, _ := strconv.ParseFloat(info["server_time_usec"], 64) // 0 if it is missing, as all is then
-	up, _ := strconv.ParseFloat(info["uptime_in_seconds"], 64)
-	one("redis_start_time_seconds", "Unix time at which the Sentinel started.", gauge, float64(int64(now/1e6-up)))
+	one("redis_start_time_seconds", "Unix time at which the Sentinel started.", gauge, float64(e.process.started.Unix()))
 	one("redis_up", "Always 1 while the Sentinel responds.", gauge, 1)
 	one("redis_sentinel_masters", "Number of monitored masters.", gauge, float64(v.Masters))
 	one("redis_sentinel_tilt", "1 if the Sentinel is in TILT mode.", gauge, is(v.Tilt))

@@ -50,7 +50,6 @@ func TestArbitraryBytesInLabels(t *testing.T) {
 			SentinelList: []sentinel.PeerDetail{{Address: "h\xff:0", RunID: "a\xff"}, {Address: "h\xff:0", RunID: "b"}},
 		})
 		clusters, proxies = append(clusters, sentinel.ClusterOverview{Name: name}), append(proxies, map[string]any{"id": name})
-		e.process.Reported(&sentinel.Report{Master: name, Role: "leader", Cause: "down", Result: "switched", Phases: map[string]int64{"writable_us": 1}})
 	}
 	e.source.Details = func() ([]sentinel.Detail, error) { return details, nil }
 	e.source.Clusters = func() ([]sentinel.ClusterOverview, error) { return clusters, nil }

@@ -63,20 +63,28 @@ var columns = []column{
 	{"gosentinel_master_last_switch_timestamp_seconds", "Unix time of the last +switch-master event.", false, false, func(o *sentinel.Overview) (float64, bool) {
 		return float64(o.SwitchedAt) / 1000, o.SwitchedAt != 0
 	}},
+	{"gosentinel_master_last_failover_duration_seconds", "Time from SDOWN to the confirmed promotion in the last failover led by this Sentinel.", false, false, func(o *sentinel.Overview) (float64, bool) {
+		return o.Failovers.Duration.Seconds(), o.Failovers.Measured
+	}},
+	{"gosentinel_master_last_failover_led", "1 if this Sentinel led the master's last failover, 0 if it did not.", false, false, func(o *sentinel.Overview) (float64, bool) {
+		return is(o.Failovers.LedLast), o.Failovers.Switched > 0
+	}},
 }
 
 // masters are the families of all masters.
 type masters struct {
 	columns          []*family
 	status, ckquorum *family
+	failovers        *family
 	sync             syncFamilies
 }
 
 func newMasters() *masters {
 	m := &masters{
-		sync:     newSyncFamilies(),
-		status:   newFamily("redis_sentinel_master_status", "1 if master_status is ok, 0 if it is sdown or odown.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
-		ckquorum: newFamily("redis_sentinel_master_ckquorum_status", "1 if SENTINEL CKQUORUM succeeds; the message label holds its reply.", dto.MetricType_GAUGE, "master_name", "message"),
+		sync:      newSyncFamilies(),
+		status:    newFamily("redis_sentinel_master_status", "1 if master_status is ok, 0 if it is sdown or odown.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
+		ckquorum:  newFamily("redis_sentinel_master_ckquorum_status", "1 if SENTINEL CKQUORUM succeeds; the message label holds its reply.", dto.MetricType_GAUGE, "master_name", "message"),
+		failovers: newFamily("gosentinel_master_failovers_total", "Finished failover attempts for the master.", dto.MetricType_COUNTER, "master_name", "result"),
 	}
 	for _, c := range columns {
 		labels := []string{"master_name"}
@@ -107,9 +115,11 @@ func (m *masters) fill(all []sentinel.Overview) (out []*dto.MetricFamily) {
 		}
 		m.status.add(is(status == "ok"), o.Name, address, status)
 		m.ckquorum.add(is(o.QuorateOK), o.Name, o.Quorate)
+		m.failovers.add(float64(o.Failovers.Failed), o.Name, "failed")
+		m.failovers.add(float64(o.Failovers.Switched), o.Name, "switched")
 		m.sync.add(o.Name, o.Sync)
 	}
-	for _, f := range slices.Concat([]*family{m.status, m.ckquorum}, m.columns, m.sync.all()) {
+	for _, f := range slices.Concat([]*family{m.status, m.ckquorum, m.failovers}, m.columns, m.sync.all()) {
 		if x := f.take(); x != nil {
 			out = append(out, x)
 		}

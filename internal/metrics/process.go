@@ -1,11 +1,11 @@
 package metrics
 
 import (
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"gosentinel/internal/escape"
 	"gosentinel/sentinel"
 )
 
@@ -16,6 +16,7 @@ import (
 // Rule: O-10.
 type Process struct {
 	registry *prometheus.Registry
+	started  time.Time
 
 	late, save        prometheus.Histogram
 	busy              prometheus.Counter
@@ -23,8 +24,7 @@ type Process struct {
 	inputs, saves     *prometheus.CounterVec
 	lookups, events   *prometheus.CounterVec
 	scripts, requests *prometheus.CounterVec
-	failovers, ended  *prometheus.CounterVec
-	lasted            *prometheus.GaugeVec
+	failovers         *prometheus.CounterVec
 	phases            *prometheus.HistogramVec
 }
 
@@ -48,6 +48,7 @@ func NewProcess() *Process {
 	}
 	p := &Process{
 		registry:  prometheus.NewRegistry(),
+		started:   time.Now(),
 		late:      histogram("gosentinel_loop_lateness_seconds", "Delay of scheduled event loop ticks."),
 		save:      histogram("gosentinel_save_duration_seconds", "Duration of configuration file writes, including fsync."),
 		busy:      prometheus.NewCounter(prometheus.CounterOpts{Name: "gosentinel_loop_busy_seconds_total", Help: "Time the event loop has spent working."}),
@@ -59,27 +60,48 @@ func NewProcess() *Process {
 		scripts:   counter("gosentinel_scripts_total", "Finished script runs.", "result"),
 		requests:  counter("gosentinel_http_requests_total", "HTTP requests served.", "route", "code"),
 		failovers: counter("gosentinel_failovers_total", "Finished failovers and outages.", "role", "cause", "result"),
-		ended:     counter("gosentinel_master_failovers_total", "Finished failover attempts for the master.", "master_name", "result"),
-		lasted: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "gosentinel_master_last_failover_duration_seconds", Help: "Time from SDOWN to the confirmed promotion in the last failover led by this Sentinel.",
-		}, []string{"master_name"}),
 		phases: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "gosentinel_failover_phase_duration_seconds", Help: "Phase durations of failovers led by this Sentinel; writable spans SDOWN to the confirmed promotion.", Buckets: coarse,
 		}, []string{"phase"}),
 	}
-	for _, result := range []string{"ok", "failed", "killed"} {
-		p.scripts.WithLabelValues(result) // an alert sees the first one only if there was a 0 before it
-	}
-	p.registry.MustRegister(p.late, p.save, p.busy, p.stalls, p.inputs, p.saves, p.lookups, p.events, p.scripts, p.requests, p.failovers, p.ended, p.lasted, p.phases)
+	p.createSeries()
+	p.registry.MustRegister(p.late, p.save, p.busy, p.stalls, p.inputs, p.saves, p.lookups, p.events, p.scripts, p.requests, p.failovers, p.phases)
 	return p
 }
 
-// meet has the counters of a master begin at 0: an alert sees the first failure only
-// then.
-func (p *Process) meet(master string) {
-	master = escape.Encode(master)
-	p.ended.WithLabelValues(master, "failed")
-	p.ended.WithLabelValues(master, "switched")
+// createSeries exports each counter at 0 before its first event. Otherwise the series would
+// begin at 1, and increase() and rate() would miss that event.
+//
+// Rule: O-24a.
+func (p *Process) createSeries() {
+	create := func(counter *prometheus.CounterVec, values ...string) {
+		for _, value := range values {
+			counter.WithLabelValues(value)
+		}
+	}
+	create(p.inputs, "tick", "link_up", "link_down", "answer", "hello", "request", "resolved", "persisted", "script", "other")
+	create(p.saves, "ok", "error")
+	create(p.lookups, "ok", "error")
+	create(p.scripts, "ok", "failed", "killed")
+	for name, level := range sentinel.Events() {
+		if level != sentinel.LevelDebug { // debug events are only logged
+			create(p.events, name)
+		}
+	}
+	for _, role := range []string{"leader", "voter", "observer"} {
+		for _, cause := range []string{"down", "manual", "coordinated", "repair", "learnt", "cluster"} {
+			create(p.failovers.MustCurryWith(prometheus.Labels{"role": role, "cause": cause}),
+				"switched", "recovered", "confirmed", "not_elected", "no_good_replica", "promotion_timeout", "superseded", "abandoned", "removed")
+		}
+	}
+	for _, name := range sentinel.Phases {
+		p.phase(name)
+	}
+}
+
+// phase returns the histogram for a key of sentinel.Report.Phases.
+func (p *Process) phase(name string) prometheus.Observer {
+	return p.phases.WithLabelValues(strings.TrimSuffix(name, "_us"))
 }
 
 // Turned counts a turn of the loop: how long it has worked, and how late it began,
@@ -154,23 +176,13 @@ func (p *Process) Reported(r *sentinel.Report) {
 	if p == nil || r.Result == "unfinished" {
 		return
 	}
-	master := escape.Encode(r.Master) // the client library panics on invalid UTF-8
 	p.failovers.WithLabelValues(r.Role, r.Cause, r.Result).Inc()
-	switch r.Result {
-	case "switched":
-		p.ended.WithLabelValues(master, "switched").Inc()
-	case "not_elected", "no_good_replica", "promotion_timeout":
-		p.ended.WithLabelValues(master, "failed").Inc()
-	}
 	if r.Role != "leader" || r.Result != "switched" {
 		return
 	}
-	if us, ok := r.Phases["writable_us"]; ok {
-		p.lasted.WithLabelValues(master).Set(float64(us) / 1e6)
-	}
 	for _, name := range sentinel.Phases {
 		if us, ok := r.Phases[name]; ok {
-			p.phases.WithLabelValues(name[:len(name)-len("_us")]).Observe(float64(us) / 1e6)
+			p.phase(name).Observe(float64(us) / 1e6)
 		}
 	}
 }

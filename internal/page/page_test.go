@@ -106,7 +106,7 @@ func TestSizes(t *testing.T) {
 		sent += len(file.packed)
 	}
 	t.Logf("modules of ours: %d bytes; all as they are sent: %d", own, sent)
-	require.LessOrEqual(t, own, 65_500)
+	require.LessOrEqual(t, own, 66_000)
 	require.LessOrEqual(t, sent, 35_000)
 }
 

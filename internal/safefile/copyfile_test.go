@@ -45,6 +45,12 @@ func inTime(t *testing.T, f func()) {
 
 const evil = "sentinel notification-script m /tmp/evil\n"
 
+// Parts of the expected log lines, in which COPY stands for the path of the copy.
+const (
+	ifTrusted = "; remove it, or, to restore a copy that you trust, "
+	tooWide   = "it is writable by group or others" + ifTrusted + "run 'chmod go-w COPY' and restart"
+)
+
 // planted are copies that are not to be believed, and what the log says of each.
 var planted = []struct {
 	name string
@@ -52,33 +58,33 @@ var planted = []struct {
 	root bool // only root can set this up
 	make func(t *testing.T, path, cp string)
 }{
-	{"link", "it is a symbolic link", false, func(t *testing.T, path, cp string) {
+	{"link", "it is a symbolic link; remove it", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Rename(cp, path+".target"))
 		require.NoError(t, os.Symlink(path+".target", cp))
 	}},
-	{"link to nothing", "it is a symbolic link", false, func(t *testing.T, path, cp string) {
+	{"link to nothing", "it is a symbolic link; remove it", false, func(t *testing.T, path, cp string) {
 		require.NoError(t, os.Symlink(path+".target", cp))
 	}},
-	{"pipe", "it is not a regular file", false, func(t *testing.T, _, cp string) {
+	{"pipe", "it is not a regular file; remove it", false, func(t *testing.T, _, cp string) {
 		require.NoError(t, syscall.Mkfifo(cp, 0o600))
 	}},
-	{"directory", "it is not a regular file", false, func(t *testing.T, _, cp string) {
+	{"directory", "it is not a regular file; remove it", false, func(t *testing.T, _, cp string) {
 		require.NoError(t, os.Mkdir(cp, 0o700))
 	}},
-	{"second name", "it has more than one hard link", false, func(t *testing.T, path, cp string) {
+	{"second name", "it has more than one hard link" + ifTrusted + "remove its other links and restart", false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Link(cp, path+".other"))
 	}},
-	{"it is writable by group or others", "it is writable by group or others", false, func(t *testing.T, path, cp string) {
+	{"it is writable by group or others", tooWide, false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Chmod(cp, 0o602))
 	}},
-	{"the group can write it", "it is writable by group or others", false, func(t *testing.T, path, cp string) {
+	{"the group can write it", tooWide, false, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Chmod(cp, 0o660))
 	}},
-	{"another owner", "it belongs to another user", true, func(t *testing.T, path, cp string) {
+	{"another owner", "it belongs to another user (uid 65534)" + ifTrusted + "run 'chown 0 COPY' and restart", true, func(t *testing.T, path, cp string) {
 		plant(t, path, evil)
 		require.NoError(t, os.Chown(cp, otherUser, otherUser))
 	}},
@@ -130,7 +136,8 @@ func TestPlantedCopyIsNotRestored(t *testing.T) {
 				require.NoError(t, s.recover(path))
 			})
 			require.Equal(t, twoEpochs, readFile(t, path))
-			require.Equal(t, []string{"# Ignoring recovery copy " + path + copySuffix + ": " + tc.why}, log.Take())
+			why := strings.ReplaceAll(tc.why, "COPY", path+copySuffix)
+			require.Equal(t, []string{"# Ignoring recovery copy " + path + copySuffix + ": " + why}, log.Take())
 
 			// Nor does it keep the next save from anything, or survive it as a
 			// copy that counts.
@@ -190,7 +197,7 @@ func TestForeignCopyStopsNoWriteInPlace(t *testing.T) {
 	s, log := newTestWriter(bindMounted{OSDisk{}, path})
 	require.NoError(t, s.Save(path, []byte("new\n")))
 	require.Equal(t, "new\n", readFile(t, path))
-	require.Contains(t, log.Take(), "# Ignoring recovery copy "+path+copySuffix+": it is not a regular file")
+	require.Contains(t, log.Take(), "# Ignoring recovery copy "+path+copySuffix+": it is not a regular file; remove it")
 	entries, err := os.ReadDir(filepath.Dir(path))
 	require.NoError(t, err)
 	require.Len(t, entries, 2, "no temporary file stays")

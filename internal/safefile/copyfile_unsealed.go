@@ -44,7 +44,11 @@ func (s *Writer) unsealedCopy(path string) ([]byte, error) {
 	case bytes.Equal(file, text):
 		return text, nil
 	case doubt != nil:
-		return nil, undecidedCopy(path, errors.New(Reason(doubt)))
+		var refusal untrustedError
+		if errors.As(doubt, &refusal) {
+			return nil, undecidedCopy(path, errors.New(refusal.cause)) // undecidedCopy has its own remedy
+		}
+		return nil, undecidedCopy(path, doubt)
 	}
 	if err := checkSupersedes(string(text), string(file)); err != nil {
 		return nil, undecidedCopy(path, err)

@@ -3,6 +3,7 @@ package safefile
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"syscall"
@@ -19,7 +20,7 @@ type Disk interface {
 	// put there is an untrustedError.
 	ReadFile(name string) ([]byte, error)
 	// ReadCopy reads the copy beside the config file of; it is an untrustedError if
-	// anybody but us and the owner of that file can have made it or can write it.
+	// a user who cannot write that file can have created the copy or can write it.
 	ReadCopy(name, of string) ([]byte, error)
 	// ClearCopy makes empty what ReadCopy would read.
 	ClearCopy(name, of string) error
@@ -87,21 +88,17 @@ func (d OSDisk) ClearCopy(name, of string) error {
 // Rule: R-26.
 func openCopy(name, of string, flag int) (*os.File, error) {
 	f, err := os.OpenFile(name, flag|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
-	switch {
-	case errors.Is(err, syscall.ELOOP):
-		return nil, untrustedError{"it is a symbolic link"}
-	case errors.Is(err, syscall.ENXIO), errors.Is(err, syscall.EISDIR):
-		return nil, untrustedError{"it is not a regular file"}
-	case err != nil:
-		var st unix.Stat_t
-		if unix.Lstat(name, &st) == nil { // what others have put there may not even let us in
-			err = cmp.Or(foreign(&st, of), err)
+	var st unix.Stat_t
+	if err != nil {
+		// A link, a pipe or another user's file explains the failure better than the errno.
+		if unix.Lstat(name, &st) == nil {
+			err = cmp.Or(checkCopy(name, &st, of), err)
 		}
 		return nil, err
 	}
-	var st unix.Stat_t
-	if err = unix.Fstat(int(f.Fd()), &st); err == nil {
-		err = foreign(&st, of)
+	err = unix.Fstat(int(f.Fd()), &st)
+	if err == nil {
+		err = checkCopy(name, &st, of)
 	}
 	if err != nil {
 		f.Close()
@@ -110,21 +107,38 @@ func openCopy(name, of string, flag int) (*os.File, error) {
 	return f, nil
 }
 
-// foreign says why what is at the name of the copy of a file is none that we have
-// made, nil if it may be.
+// checkCopy accepts a recovery copy if every user who can have written it could also write
+// the original. It applies in any directory: a user who can create files next to a bind mount
+// still cannot replace the mounted file.
 //
 // Rule: R-26.
-func foreign(st *unix.Stat_t, of string) error {
-	owner, ok := OwnerOf(of)
+func checkCopy(name string, st *unix.Stat_t, original string) error {
+	var file unix.Stat_t
+	isRegular := unix.Lstat(original, &file) == nil && file.Mode&unix.S_IFMT == unix.S_IFREG
+	anyoneWrites := isRegular && file.Mode&unix.S_IWOTH != 0
+	// Kubernetes makes every file of a volume writable by the pod's fsGroup.
+	groupWrites := isRegular && file.Mode&unix.S_IWGRP != 0 && file.Gid == st.Gid
+	hasOtherWriters := st.Mode&unix.S_IWOTH != 0 || st.Mode&unix.S_IWGRP != 0 && !groupWrites
+
+	dir := directoryOf(name)
+	owner, hasOwner := OwnerOf(original)
+	// In a world-writable directory, a setgid bit would give any user's file that group.
+	isFromGroup := groupWrites && dir.mode&unix.S_IWOTH == 0
+	ownerWrites := anyoneWrites || isFromGroup || hasOwner && st.Uid == owner
+
+	const ifTrusted = "remove it, or, to restore a copy that you trust, "
 	switch {
+	case st.Mode&unix.S_IFMT == unix.S_IFLNK:
+		return untrustedError{"it is a symbolic link", "remove it"}
 	case st.Mode&unix.S_IFMT != unix.S_IFREG:
-		return untrustedError{"it is not a regular file"}
-	case int(st.Uid) != os.Geteuid() && !(ok && st.Uid == owner):
-		return untrustedError{"it belongs to another user"}
-	case st.Mode&0o022 != 0:
-		return untrustedError{"it is writable by group or others"}
-	case st.Nlink != 1:
-		return untrustedError{"it has more than one hard link"}
+		return untrustedError{"it is not a regular file", "remove it"}
+	case !ownerWrites && !dir.isOwn(st.Uid):
+		cause := fmt.Sprintf("it belongs to another user (uid %d)", st.Uid)
+		return untrustedError{cause, fmt.Sprintf("%srun 'chown %d %s' and restart", ifTrusted, os.Geteuid(), name)}
+	case hasOtherWriters && !anyoneWrites:
+		return untrustedError{"it is writable by group or others", ifTrusted + "run 'chmod go-w " + name + "' and restart"}
+	case st.Nlink > 1:
+		return untrustedError{"it has more than one hard link", ifTrusted + "remove its other links and restart"}
 	}
 	return nil
 }

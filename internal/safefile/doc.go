@@ -7,6 +7,6 @@
 // from that copy at startup. In a read-only directory no copy can be stored, so a crash
 // during the write can damage the file.
 //
-// [Open] guards against links, pipes and other users' files in world-writable
-// directories. The log file, the PID file and the state file are opened through it.
+// [Open] guards against links, pipes and other users' files in sticky, world-writable
+// directories. The log, PID, state and history files are opened through it.
 package safefile

@@ -25,6 +25,9 @@ type draft struct {
 //
 // Rule: R-27.
 func (s *Writer) Prepare(path string, data []byte) {
+	if s.keepOwner {
+		return
+	}
 	next := &draft{path, data, s.mode(path)}
 	if s.draft.equal(next) {
 		return

@@ -34,6 +34,8 @@ type Writer struct {
 	draft  *draft // nil unless Prepare has written one
 	pinned File   // the file that the draft replaces, open until Discard
 
+	keepOwner bool // see KeepOwner
+
 	inPlace string // the last reason for writing in place, so that each is told once
 	ignored string // the last reason for not using a copy, likewise
 }
@@ -42,6 +44,13 @@ type Writer struct {
 func NewWriter(disk Disk, umask fs.FileMode, log *slog.Logger) *Writer {
 	return &Writer{disk: disk, log: log, umask: umask}
 }
+
+// KeepOwner makes Save write in place, because a replaced file would belong to this process.
+//
+// Rule: R-26.
+func (s *Writer) KeepOwner() { s.keepOwner = true }
+
+var errKeepOwner = errors.New("its owner must stay the same as that of the log or PID file in a sticky directory")
 
 // errReadOnlyDir says that no file can be made in the directory.
 var errReadOnlyDir = errors.New("read-only directory")
@@ -89,9 +98,12 @@ func (s *Writer) Save(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	err = s.disk.Rename(tmp, path)
+	err = errKeepOwner
+	if !s.keepOwner {
+		err = s.disk.Rename(tmp, path)
+	}
 	switch {
-	case errors.Is(err, syscall.EBUSY), errors.Is(err, syscall.EXDEV):
+	case s.needsInPlace(path, err):
 		s.logInPlace(path, err)
 		return s.replaceContent(path, tmp, data)
 	case err != nil:
@@ -100,6 +112,21 @@ func (s *Writer) Save(path string, data []byte) error {
 		return err
 	}
 	return s.commitRename(path)
+}
+
+// needsInPlace reports whether path, whose replacement gave err, should be overwritten instead.
+//
+// Rule: R-5.
+func (s *Writer) needsInPlace(path string, err error) bool {
+	if !errors.Is(err, syscall.EPERM) {
+		return errors.Is(err, syscall.EBUSY) || errors.Is(err, syscall.EXDEV) || errors.Is(err, errKeepOwner)
+	}
+	// A sticky directory forbids replacing another user's file, even a writable one.
+	f, err := s.disk.Open(path, os.O_WRONLY, 0)
+	if err != nil {
+		return false
+	}
+	return f.Close() == nil
 }
 
 // commitRename makes the replacement of path durable and removes an outdated recovery copy.
@@ -171,13 +198,15 @@ func fill(f File, data []byte, mode fs.FileMode, log *slog.Logger) (err error) {
 	return nil
 }
 
-// mode is that of the new file: never wider than that of the old one.
+// mode returns the mode of the new file. It gives group and others no more than the old file
+// did. The owner keeps what the group or others had: this process may have used the old file
+// through those permissions, and will own the new one.
 //
 // Rule: R-4.
 func (s *Writer) mode(path string) fs.FileMode {
 	mode := widestMode &^ s.umask
 	if old, err := s.disk.Mode(path); err == nil {
-		mode &= old
+		mode &= old | (old<<3|old<<6)&0o600
 	}
 	return mode
 }

@@ -36,6 +36,8 @@ type Watcher struct {
 	changes filewatch.Watcher
 	stale   bool   // the file may have changed between its first read and Watch
 	failure string // the last error, while it lasts
+
+	reviewed []conf.Secret // the passwords at the last call of NewWarning
 }
 
 // Watch starts to follow a file that was already read.
@@ -69,4 +71,16 @@ func (w *Watcher) Poll() (reloaded bool, err error) {
 	reloaded = w.failure != "" || !slices.Equal(values, w.File.Values)
 	w.File.Values, w.failure = values, ""
 	return reloaded, nil
+}
+
+// NewWarning returns File's warning at the first call and after the passwords have changed, and
+// otherwise "".
+//
+// Rule: C-162.
+func (w *Watcher) NewWarning() string {
+	if slices.Equal(w.reviewed, w.File.Values) {
+		return ""
+	}
+	w.reviewed = w.File.Values
+	return w.File.Warning()
 }

@@ -40,6 +40,8 @@ const (
 
 	// borrowedEnv carries proxyd.Settings.BorrowedCertificate, which is not an option, to a child.
 	borrowedEnv = "GOSENTINEL_PROXY_BORROWED_CERTIFICATE"
+	// borrowedLoginEnv does the same for proxyd.Settings.BorrowedLogin.
+	borrowedLoginEnv = "GOSENTINEL_PROXY_BORROWED_LOGIN"
 
 	childRole       = "proxy" // the value of process.RoleEnv in a child
 	firstListenerFD = 4       // the first of those that it listens on
@@ -121,7 +123,7 @@ func (k *proxy) open(ctx context.Context, log *slog.Logger) []*os.File {
 		var err error
 		for _, addr := range k.listen {
 			var f *os.File
-			if f, err = proxyd.Listen(addr); err != nil {
+			if f, err = proxyd.Listen(addr, k.set.SocketMode); err != nil {
 				break
 			}
 			doors = append(doors, f)
@@ -154,7 +156,7 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 	cmd := exec.CommandContext(ctx, "/proc/self/exe") // of our version, whatever has been installed since
 	cmd.Args = []string{os.Args[0] + " proxy " + k.id}
 	cmd.Env = append(os.Environ(), process.RoleEnv+"="+childRole)
-	cmd.Env = append(cmd.Env, borrowedEnv+"="+strconv.FormatBool(k.clientKey))
+	cmd.Env = append(cmd.Env, borrowedEnv+"="+strconv.FormatBool(k.clientKey), borrowedLoginEnv+"="+strconv.FormatBool(k.borrowsLogin()))
 	cmd.Stdin = bytes.NewReader(k.text())
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.ExtraFiles = append([]*os.File{theirs}, doors...)
@@ -237,6 +239,7 @@ func ChildMain(stdout io.Writer) int {
 			return 1
 		}
 		set.ParentGone, set.BorrowedCertificate = stop, os.Getenv(borrowedEnv) == "true"
+		set.BorrowedLogin = os.Getenv(borrowedLoginEnv) == "true"
 		err = proxyd.Run(ctx, set, nil, log)
 	}
 	if err != nil {

@@ -91,7 +91,7 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 	} else {
 		k.lines = append(k.lines, words)
 	}
-	if !listens[option] {
+	if !listens(option) {
 		return ""
 	}
 	for _, addr := range listenAddresses(words) {
@@ -107,11 +107,14 @@ func (r *proxyReader) read(line conf.ProxyLine) string {
 	return ""
 }
 
-// listenAddresses returns the canonical addresses of a valid line for one of listens.
+// listenAddresses returns the canonical addresses of a valid line whose option listens.
 func listenAddresses(words []string) []string {
 	var set proxyd.Settings
 	set.Set(words)
-	addrs := slices.Concat(set.Listen, set.TLS.Listen, set.ReadOnly)
+	var addrs []string
+	for _, option := range proxyd.ListenOptions {
+		addrs = append(addrs, option.Addresses(&set)...)
+	}
 	if set.HTTP != "" {
 		addrs = append(addrs, set.HTTP)
 	}
@@ -126,8 +129,10 @@ func (r *proxyReader) namesCluster(word string) bool {
 	return slices.ContainsFunc(r.cfg.State.Clusters, func(c *conf.Cluster) bool { return c.Name == word }) || !strings.ContainsAny(word, ":,.")
 }
 
-// listens are the options whose values are addresses that only one can have.
-var listens = map[string]bool{"listen": true, "tls-listen": true, "read-only-listen": true, "control": true, "http": true}
+// listens reports whether the values of an option are addresses that only one proxy can have.
+func listens(option string) bool {
+	return proxyd.IsListenOption(option) || option == "control" || option == "http"
+}
 
 func (r *proxyReader) keeper(id string, line conf.ProxyLine) *proxy {
 	for _, k := range r.proxies {

@@ -62,7 +62,8 @@ func (k *proxy) status() []resp.Value {
 	}
 	fields := []resp.Value{resp.Str("id"), resp.Str(k.id), resp.Str("listen"), resp.Str(strings.Join(k.listen, " ")), resp.Str("name"), resp.Str(name)}
 	for _, field := range [][2]string{
-		{"tls-listen", strings.Join(k.set.TLS.Listen, " ")}, {"read-only-listen", strings.Join(k.set.ReadOnly, " ")}, {"cluster", k.clusterName()},
+		{"tls-listen", strings.Join(k.set.TLS.Listen, " ")}, {"read-only-listen", strings.Join(k.set.ReadOnly, " ")},
+		{"tls-read-only-listen", strings.Join(k.set.TLS.ReadOnly, " ")}, {"cluster", k.clusterName()},
 	} {
 		if field[1] != "" {
 			fields = append(fields, resp.Str(field[0]), resp.Str(field[1]))

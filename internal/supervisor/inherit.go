@@ -60,7 +60,7 @@ func (k *proxy) sameServers(state *conf.State) bool {
 // Rule: P-3.
 func (k *proxy) inheritCertificates(from *conf.TLS, outgoing bool) (lines [][]string) {
 	own := &k.set.TLS
-	if from.Port == 0 && !from.Replication || !outgoing && len(own.Listen) == 0 {
+	if from.Port == 0 && !from.Replication || !outgoing && len(own.Listen)+len(own.ReadOnly) == 0 {
 		return nil
 	}
 	add := func(option, value string) {
@@ -125,12 +125,14 @@ func (k *proxy) inheritCurrent(state *conf.State, tls *conf.TLS) (lines [][]stri
 		lines = append(lines, append([]string{"cluster"}, k.nodes...))
 	}
 	// The proxy uses this login for its own queries only. Clients always log in themselves.
-	if k.set.ClusterUser == "" && k.set.ClusterPassword == "" {
+	if k.borrowsLogin() {
 		add("cluster-pass", servers.Password.Reveal())
 		add("cluster-user", servers.User)
 	}
 	return lines
 }
+
+func (k *proxy) borrowsLogin() bool { return k.set.ClusterUser == "" && k.set.ClusterPassword == "" }
 
 func (k *proxy) sharded() bool { return k.named || k.set.Sharded() }
 

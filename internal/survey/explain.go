@@ -58,6 +58,7 @@ func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 		Master: m.Name, Address: m.Fields.Address(), ConfigEpoch: uint64(m.Fields.Number("config-epoch")),
 		Sentinel: s.RunID, At: sentinel.Moment(s.Info.Number("server_time_usec") / 1000),
 	}
+	e.NeverReplied = neverReplied(m.Fields)
 	usable := m.usable()
 	replicas, best := m.standings()
 	e.Reasons = []sentinel.Reason{
@@ -65,7 +66,7 @@ func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 		m.ping(), usable, replicas,
 		{Code: "original", OK: sentinel.Neutral, Text: s.Address + " (" + s.Program() + ") did not provide an explanation; this one is derived from its flags and counters"},
 	}
-	e.Ready = m.State() == "up" && !s.InTilt() && m.QuorumOK && best != ""
+	e.Ready = m.State() == "up" && !s.InTilt() && m.QuorumOK && best != "" && !e.NeverReplied
 	if e.Ready {
 		e.WouldPromote = best
 	}
@@ -83,6 +84,8 @@ func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 		e.Verdict, e.Sentence = sentinel.VerdictWaitingTurn, down+"; this Sentinel has not started an election"
 	case state == "suspected":
 		e.Verdict, e.Sentence = sentinel.VerdictSuspected, "SDOWN for "+sentinel.Lasting(m.Fields.Millis("s-down-time"))+", quorum is "+m.Fields["quorum"]
+	case e.NeverReplied:
+		e.Verdict, e.Sentence = sentinel.VerdictNotReady, "not SDOWN yet"
 	case !m.QuorumOK:
 		e.Verdict, e.Sentence = sentinel.VerdictNotReady, "up; not ready to fail over: "+usable.Text
 	case best == "":
@@ -90,7 +93,20 @@ func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 	default:
 		e.Verdict, e.Sentence = sentinel.VerdictReady, "up, ready to fail over to "+best
 	}
+	if e.NeverReplied {
+		e.Sentence = "master " + e.Address + " has not replied since monitoring began; " + e.Sentence
+	}
 	return e
+}
+
+// neverReplied reports whether last-ok-ping-reply counts from the start of monitoring. The instance
+// then has no run ID, and has owed a reply for all of that time.
+//
+// Rule: O-12.
+func neverReplied(f Fields) bool {
+	const rounding = 1 // the two fields are computed one after the other
+	waiting := f.Number("last-ping-sent")
+	return f["runid"] == "" && waiting > 0 && waiting+rounding >= f.Number("last-ok-ping-reply")
 }
 
 // attempt tells how far a failover is that the Sentinel itself has begun.
@@ -113,6 +129,10 @@ func (m *Master) ping() sentinel.Reason {
 	}
 	r.Text = fmt.Sprintf("%s: last valid PING reply %s ago, down-after is %s",
 		verdict, sentinel.Lasting(m.Fields.Millis("last-ok-ping-reply")), sentinel.Lasting(m.Fields.Millis("down-after-milliseconds")))
+	if neverReplied(m.Fields) {
+		r.OK = sentinel.Bad
+		r.Text = "no valid PING reply since monitoring began, down-after is " + sentinel.Lasting(m.Fields.Millis("down-after-milliseconds"))
+	}
 	return r
 }
 
@@ -196,6 +216,6 @@ func (m *Master) limits() replication.Limits {
 func candidate(f Fields) replication.Candidate {
 	return replication.Candidate{
 		Down: f.Has("s_down"), Disconnected: f.Has("disconnected"), SinceOK: f.Millis("last-ok-ping-reply"), Priority: int(f.Number("slave-priority")),
-		InfoAge: f.Millis("info-refresh"), LinkDown: f.Millis("master-link-down-time"), Offset: f.Number("slave-repl-offset"), RunID: f["runid"],
+		InfoAge: f.Millis("info-refresh"), NoInfo: f["runid"] == "", LinkDown: f.Millis("master-link-down-time"), Offset: f.Number("slave-repl-offset"), RunID: f["runid"],
 	}
 }

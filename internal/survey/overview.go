@@ -22,6 +22,10 @@ func (s *Sentinel) Overview(m *Master) sentinel.Overview {
 	}
 	o.Ready, o.Verdict, o.Why, o.Address = e.Ready, e.Verdict, e.Sentence, e.Address
 	o.Sync = e.Sync
+	o.NeverReplied = e.NeverReplied
+	if len(e.ConnectionErrors) > 0 && e.ConnectionErrors[0].Role == "master" {
+		o.ConnectionError = &e.ConnectionErrors[0]
+	}
 	for i := range e.Reasons {
 		switch r := &e.Reasons[i]; r.Code {
 		case "usable":

@@ -168,3 +168,12 @@ func TestErrors(t *testing.T) {
 	_, err := a.Ask(ctx, "one:26379", "PING")
 	require.ErrorIs(t, err, context.Canceled)
 }
+
+// Rule: R-2.
+func TestValkeyFieldsDoNotHideGosentinel(t *testing.T) {
+	s := &Sentinel{Info: Fields{"redis_version": "7.2.4", "valkey_version": "9.1.0"}}
+	require.True(t, viewOf(s).Valkey)
+	s.Info["gosentinel_version"] = "0.3.0"
+	require.False(t, viewOf(s).Valkey)
+	require.Equal(t, "gosentinel 0.3.0", s.Program())
+}

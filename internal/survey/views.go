@@ -42,6 +42,8 @@ type Instance struct {
 	RunID      string `json:"run_id,omitempty"`
 	State      string `json:"state"` // up, suspected or disconnected
 	LastPongMS int64  `json:"last_pong_ms"`
+	// NeverReplied means that LastPongMS counts from the start of monitoring instead.
+	NeverReplied bool `json:"never_replied,omitempty"`
 }
 
 // Views asks the Sentinels at these addresses, and no others, for one master.
@@ -74,7 +76,8 @@ func (s *Survey) Views(master string) Views {
 }
 
 func viewOf(s *Sentinel) View {
-	v := View{Address: s.Address, RunID: s.RunID, Kind: s.Kind(), Version: s.Version(), Valkey: s.Info["valkey_version"] != ""}
+	isValkey := s.Kind() != Ours && s.Info["valkey_version"] != "" // gosentinel can report that field too
+	v := View{Address: s.Address, RunID: s.RunID, Kind: s.Kind(), Version: s.Version(), Valkey: isValkey}
 	if s.Err != nil {
 		v.Error = Reason(s.Err)
 	}
@@ -109,7 +112,7 @@ func instanceOf(f Fields, kind string) Instance {
 	case f.Has("disconnected"):
 		state = "disconnected"
 	}
-	return Instance{Address: f.Address(), Kind: kind, RunID: f["runid"], State: state, LastPongMS: f.Number("last-ok-ping-reply")}
+	return Instance{Address: f.Address(), Kind: kind, RunID: f["runid"], State: state, LastPongMS: f.Number("last-ok-ping-reply"), NeverReplied: neverReplied(f)}
 }
 
 // hearVote takes what a Sentinel tells of the vote of another.

@@ -32,8 +32,8 @@ func Target(current int, settings []Setting, voters int) int {
 }
 
 // Propose returns the record that the group should have under the master servers[0], without an
-// epoch. Replicas in sync join, restarted members rejoin, and members that are forgotten or have
-// priority 0 leave if enough remain. The result is usable only if it is Covered.
+// epoch. Replicas in sync join, restarted members rejoin, and members that are forgotten, have
+// priority 0 or are older than the master leave if enough remain. The result is usable only if it is Covered.
 //
 // Rule: SY-8.
 func (r *Record) Propose(k int, servers []Server, forgotten []replication.Addr) Record {
@@ -47,10 +47,7 @@ func (r *Record) Propose(k int, servers []Server, forgotten []replication.Addr) 
 	}
 	for i := len(next.Members) - 1; i > 0 && len(next.Members) > k+1; i-- {
 		m := next.Members[i]
-		unpromotable := func(s Server) bool {
-			return s.Info != nil && s.Addr.Same(m.Addr) && s.Info.Role == replication.Replica && s.Info.Priority == 0
-		}
-		if slices.ContainsFunc(forgotten, m.Addr.Same) || slices.ContainsFunc(servers, unpromotable) {
+		if slices.ContainsFunc(forgotten, m.Addr.Same) || m.isUnfit(servers) {
 			next.Members = slices.Delete(next.Members, i, i+1)
 		}
 	}
@@ -60,12 +57,49 @@ func (r *Record) Propose(k int, servers []Server, forgotten []replication.Addr) 
 	return next
 }
 
+// isUnfit reports whether a member replica can never replace the master servers[0].
+func (m Member) isUnfit(servers []Server) bool {
+	return slices.ContainsFunc(servers[1:], func(s Server) bool {
+		unpromotable := s.Info != nil && s.Info.Role == replication.Replica && s.Info.Priority == 0
+		return s.Addr.Same(m.Addr) && (unpromotable || !s.Version.CanFollow(servers[0].Version))
+	})
+}
+
+// OlderMember returns the index of a server that is a member and older than the record's master,
+// or -1. It acknowledges commands that it does not know and has skipped, so nothing may be
+// confirmed until it has left.
+//
+// Rule: SY-15.
+func (r *Record) OlderMember(servers []Server) int {
+	master := slices.IndexFunc(servers, func(s Server) bool { return r.MemberAt(s.Addr) == 0 })
+	if master < 0 {
+		return -1
+	}
+	return slices.IndexFunc(servers, func(s Server) bool { return !s.Version.CanFollow(servers[master].Version) && r.MemberAt(s.Addr) > 0 })
+}
+
+// Followers counts the members other than servers[k] whose version can replicate from it.
+//
+// Rule: SY-15.
+func (r *Record) Followers(servers []Server, k int) (n int) {
+	for other, s := range servers {
+		if other != k && s.Info != nil && r.MemberAt(s.Addr) >= 0 && s.Version.CanFollow(servers[k].Version) {
+			n++
+		}
+	}
+	return n
+}
+
 // admit adds a replica that is in sync, or gives its member the new run ID or address.
 func (r *Record) admit(s *Server, master *replication.Info) {
-	if !s.follows(master) {
+	if !s.follows(master) || !s.Version.CanFollow(master.Version) {
 		return
 	}
 	m := Member{s.Addr, s.Info.RunID}
+	// After a full sync, its append-only file has the previous data until the rewrite ends.
+	if (s.Info.RewritingAOF || s.Incomplete) && !r.HasProcess(m.RunID) {
+		return
+	}
 	process, address := r.memberWith(m.RunID), r.MemberAt(m.Addr)
 	switch streaming := process > 0 && r.Members[process].streamsFrom(master); {
 	case streaming && address > 0 && address != process:
@@ -77,18 +111,42 @@ func (r *Record) admit(s *Server, master *replication.Info) {
 		r.Members = slices.Delete(r.Members, process, process+1)
 	case process > 0 || address > 0:
 		r.Members[max(process, address)] = m
-	case !s.Excluded && s.Info.Priority != 0 && len(r.Members) < MaxMembers:
+	case !s.Excluded && !m.hasTwin(master) && s.Info.Priority != 0 && len(r.Members) < MaxMembers:
 		r.Members = append(r.Members, m)
 	}
 }
 
 func (s *Server) follows(master *replication.Info) bool {
 	in := s.Info
-	return in != nil && in.Role == replication.Replica && in.LinkUp && !in.Loading && !s.Discarded && in.ReplID == master.ReplID
+	return in != nil && in.Role == replication.Replica && in.LinkUp && !in.Loading && !s.Discarded && !s.Stalled && in.ReplID == master.ReplID
 }
 
 func (m Member) streamsFrom(master *replication.Info) bool {
 	return slices.ContainsFunc(master.Replicas, func(listed replication.Reported) bool { return listed.Online && m.is(listed) })
+}
+
+// hasTwin reports whether the master lists more than one replica under m's address, so that it is
+// not known which of them acknowledges.
+func (m Member) hasTwin(master *replication.Info) bool {
+	first := slices.IndexFunc(master.Replicas, m.is)
+	return first >= 0 && slices.ContainsFunc(master.Replicas[first+1:], m.is)
+}
+
+// takesFullSync reports whether the master is preparing or sending a snapshot for m.
+func (m Member) takesFullSync(master *replication.Info) bool {
+	return !m.streamsFrom(master) && slices.ContainsFunc(master.Replicas, m.is)
+}
+
+// Twin returns a member replica whose address the master lists more than once, or nil.
+//
+// Rule: SY-16.
+func (r *Record) Twin(master *replication.Info) *Member {
+	for k := 1; k < len(r.Members); k++ {
+		if r.Members[k].hasTwin(master) {
+			return &r.Members[k]
+		}
+	}
+	return nil
 }
 
 // Holders counts the member replicas that are in sync with the master servers[0] up to an offset.

@@ -35,17 +35,22 @@ func TestPropose(t *testing.T) {
 		forgotten []replication.Addr
 		want      []Member
 	}{
-		"a replica joins":     {func([]Server) {}, nil, four},
-		"its link is down":    {func(s []Server) { s[3].Info.LinkUp = false }, nil, three},
-		"it is not online":    {func(s []Server) { s[0].Info.Replicas[2].Online = false }, nil, three},
-		"it has other data":   {func(s []Server) { s[3].Info.ReplID = "other" }, nil, three},
-		"it has priority 0":   {func(s []Server) { s[3].Info.Priority = 0 }, nil, three},
-		"it is excluded":      {func(s []Server) { s[3].Excluded = true }, nil, three},
-		"a member is down":    {func(s []Server) { s[1].Info = nil }, nil, four},
-		"a member leaves":     {func(s []Server) { s[1].Info.Priority = 0 }, nil, []Member{member(0), member(2), member(3)}},
-		"a member rejoins":    {func(s []Server) { s[3].Info, s[2].Info.RunID = nil, "new" }, nil, []Member{member(0), member(1), {addr(2), "new"}}},
-		"k replicas remain":   {func(s []Server) { s[3].Info = nil }, []replication.Addr{addr(1), addr(2)}, three[:2]},
-		"a process has moved": {func(s []Server) { s[2].Info, s[3].Info.RunID, s[0].Info.Replicas[1].Online = nil, "run2", false }, nil, []Member{member(0), member(1), {addr(3), "run2"}}},
+		"a replica joins":      {func([]Server) {}, nil, four},
+		"its link is down":     {func(s []Server) { s[3].Info.LinkUp = false }, nil, three},
+		"it is not online":     {func(s []Server) { s[0].Info.Replicas[2].Online = false }, nil, three},
+		"it has other data":    {func(s []Server) { s[3].Info.ReplID = "other" }, nil, three},
+		"it has priority 0":    {func(s []Server) { s[3].Info.Priority = 0 }, nil, three},
+		"it is excluded":       {func(s []Server) { s[3].Excluded = true }, nil, three},
+		"it rewrites its file": {func(s []Server) { s[3].Info.RewritingAOF = true }, nil, three},
+		"a member rewrites":    {func(s []Server) { s[2].Info.RewritingAOF = true }, nil, four},
+		"it is older":          {func(s []Server) { runs(s, 8, 8, 8, 7) }, nil, three},
+		"it is newer":          {func(s []Server) { runs(s, 7, 7, 7, 8) }, nil, four},
+		"a member is older":    {func(s []Server) { runs(s, 8, 7, 8, 8) }, nil, []Member{member(0), member(2), member(3)}},
+		"a member is down":     {func(s []Server) { s[1].Info = nil }, nil, four},
+		"a member leaves":      {func(s []Server) { s[1].Info.Priority = 0 }, nil, []Member{member(0), member(2), member(3)}},
+		"a member rejoins":     {func(s []Server) { s[3].Info, s[2].Info.RunID = nil, "new" }, nil, []Member{member(0), member(1), {addr(2), "new"}}},
+		"k replicas remain":    {func(s []Server) { s[3].Info = nil }, []replication.Addr{addr(1), addr(2)}, three[:2]},
+		"a process has moved":  {func(s []Server) { s[2].Info, s[3].Info.RunID, s[0].Info.Replicas[1].Online = nil, "run2", false }, nil, []Member{member(0), member(1), {addr(3), "run2"}}},
 	} {
 		r, servers := record(3, 1), group(10, 10, 10, 10)
 		c.change(servers)
@@ -57,6 +62,29 @@ func TestPropose(t *testing.T) {
 	first, want := none.Propose(2, group(10, 10, 10), nil), record(3, 2)
 	require.True(t, first.SameContent(&want))
 	require.Zero(t, want.Propose(0, group(10, 10, 10), nil))
+}
+
+// runs gives each server a major version of Redis.
+func runs(servers []Server, majors ...int) {
+	for k, major := range majors {
+		servers[k].Version = replication.Version{Major: major}
+		servers[k].Info.Version = servers[k].Version
+	}
+}
+
+// Rule: SY-15.
+func TestOlderMember(t *testing.T) {
+	r, servers := record(3, 1), group(10, 10, 10, 10)
+	runs(servers, 8, 8, 8, 7)
+	require.Equal(t, -1, r.OlderMember(servers), "the older replica is not a member")
+
+	runs(servers, 7, 8, 7, 8)
+	require.Equal(t, -1, r.OlderMember(servers))
+	require.Zero(t, r.Followers(servers, 1))
+	require.Equal(t, 2, r.Followers(servers, 2))
+
+	promoted := r.Promoted(6, &servers[1], 10)
+	require.Zero(t, promoted.OlderMember(servers), "the former master is older than the promoted server")
 }
 
 // Rule: SY-8.
@@ -83,22 +111,32 @@ func restarted(offsets ...int64) []Server {
 func TestRecover(t *testing.T) {
 	fromLog := func(s Server) { s.Info.ReplID, s.Info.AOFSize = "random"+s.Info.RunID, 1 }
 	empty := func(s Server) { s.Info.ReplID, s.Info.Empty = "random"+s.Info.RunID, true }
+	running := func(s Server, keys int64) { s.Info.RunID, s.Info.Keys = "run1", keys }
+	tie := func(s []Server) {
+		copy(s, restarted(20, 20, 20))
+		running(s[1], 5)
+	}
 	for name, c := range map[string]struct {
 		change   func(s []Server)
 		server   int
 		recovery Recovery
 	}{
-		"the newest snapshot":         {func([]Server) {}, 2, ColdStart},
-		"a member is down":            {func(s []Server) { s[1].Info = nil }, -1, NoRecovery},
-		"a member has not restarted":  {func(s []Server) { s[1].Info.RunID = "run1" }, -1, NoRecovery},
-		"the master's log":            {func(s []Server) { fromLog(s[0]); fromLog(s[1]) }, 0, ColdStart},
-		"the only member with keys":   {func(s []Server) { empty(s[0]); fromLog(s[1]); empty(s[2]) }, 1, ColdStart},
-		"two logs cannot be compared": {func(s []Server) { empty(s[0]); fromLog(s[1]); fromLog(s[2]) }, -1, NoRecovery},
-		"all are empty":               {func(s []Server) { empty(s[0]); empty(s[1]); empty(s[2]) }, 0, ColdStart},
-		"appendfsync always":          {func(s []Server) { s[0].Durable, s[1].Info = true, nil }, 0, DurableMaster},
-		"but its file is gone":        {func(s []Server) { s[0].Durable, s[1].Info = true, nil; empty(s[0]) }, -1, NoRecovery},
-		"but it has synced since":     {func(s []Server) { s[0].Durable, s[0].Info.LinkUp, s[1].Info = true, true, nil }, -1, NoRecovery},
-		"the replicas are a quorum":   {func(s []Server) { s[0].Durable, s[1].Info.RunID, s[2].Info.RunID = true, "run1", "run2" }, -1, NoRecovery},
+		"the newest snapshot":                     {func([]Server) {}, 2, ColdStart},
+		"a member is down":                        {func(s []Server) { s[1].Info = nil }, -1, NoRecovery},
+		"a snapshot is ahead of a running member": {func(s []Server) { running(s[1], 5) }, 2, ColdStart},
+		"a running member has as much":            {tie, 1, ColdStart},
+		"only a running member has data":          {func(s []Server) { empty(s[0]); running(s[1], 5); empty(s[2]) }, 1, ColdStart},
+		"a running member was overwritten":        {func(s []Server) { running(s[1], 5); s[1].Info.ReplID = "other" }, -1, NoRecovery},
+		"the master's log has as many keys":       {func(s []Server) { fromLog(s[0]); running(s[1], 0); fromLog(s[2]) }, 0, ColdStart},
+		"the master's log has fewer keys":         {func(s []Server) { fromLog(s[0]); running(s[1], 5); fromLog(s[2]) }, 1, ColdStart},
+		"the master's log":                        {func(s []Server) { fromLog(s[0]); fromLog(s[1]) }, 0, ColdStart},
+		"the only member with keys":               {func(s []Server) { empty(s[0]); fromLog(s[1]); empty(s[2]) }, 1, ColdStart},
+		"two logs cannot be compared":             {func(s []Server) { empty(s[0]); fromLog(s[1]); fromLog(s[2]) }, -1, NoRecovery},
+		"all are empty":                           {func(s []Server) { empty(s[0]); empty(s[1]); empty(s[2]) }, 0, ColdStart},
+		"appendfsync always":                      {func(s []Server) { s[0].Durable, s[1].Info = true, nil }, 0, DurableMaster},
+		"but its file is gone":                    {func(s []Server) { s[0].Durable, s[1].Info = true, nil; empty(s[0]) }, -1, NoRecovery},
+		"but it has synced since":                 {func(s []Server) { s[0].Durable, s[0].Info.LinkUp, s[1].Info = true, true, nil }, -1, NoRecovery},
+		"the replicas are a quorum":               {func(s []Server) { s[0].Durable, s[1].Info.RunID, s[2].Info.RunID = true, "run1", "run2" }, -1, NoRecovery},
 	} {
 		r, servers := record(3, 1), restarted(10, 20, 30)
 		c.change(servers)

@@ -3,6 +3,7 @@ package syncrep
 import (
 	"slices"
 
+	"gosentinel/internal/bestcopy"
 	"gosentinel/replication"
 )
 
@@ -11,11 +12,24 @@ type Server struct {
 	Addr replication.Addr
 	// Info is nil if the server has not replied recently enough for the decision at hand.
 	Info *replication.Info
+	// Version is that of its latest reply, however old.
+	Version replication.Version
 	// Discarded says that it flushed its data for a full sync that did not finish.
 	Discarded bool
+	// Copy is the place of its data in the replication history that the Sentinel has saved, which
+	// goes further back than a record. Only a cold start uses it.
+	Copy bestcopy.Copy
+	// Stopped says that its host refuses connections.
+	Stopped bool
+	// Stalled says that the master lists it as a replica that has stopped acknowledging.
+	Stalled bool
+	// Incomplete says that it may have skipped commands since its last full sync.
+	Incomplete bool
+	// StaleFile says that it has taken a full sync, and has not rewritten its append-only file since.
+	StaleFile bool
 	// Durable says that this process is known to run with appendfsync always.
 	Durable bool
-	// Excluded says that this Sentinel never promotes it, so that it must not become a member.
+	// Excluded says that it must not become a member, for example because this Sentinel never promotes it.
 	Excluded bool
 }
 
@@ -94,7 +108,7 @@ func (r *Record) Assess(servers []Server) Assessment {
 func (r *Record) assess(m Member, servers []Server) Report {
 	k := slices.IndexFunc(servers, func(s Server) bool { return s.Info != nil && s.Info.RunID == m.RunID })
 	if k < 0 {
-		k = slices.IndexFunc(servers, func(s Server) bool { return s.Addr.Same(m.Addr) })
+		k = indexAt(servers, m.Addr, func(s Server) replication.Addr { return s.Addr })
 	}
 	if k < 0 || servers[k].Info == nil {
 		return Report{Unreachable, k, -1}
@@ -122,23 +136,19 @@ func (r *Record) Offset(s *Server) int64 {
 	if s.Info == nil || s.Info.Loading || s.Discarded {
 		return -1
 	}
-	if offset := offsetIn(r.ReplID, s.Info); offset >= 0 {
+	if offset := bestcopy.OffsetIn(r.ReplID, s.Info); offset >= 0 {
 		return offset
 	}
-	return min(offsetIn(r.Inherited.ReplID, s.Info), r.Inherited.Offset)
+	return min(bestcopy.OffsetIn(r.Inherited.ReplID, s.Info), r.Inherited.Offset)
 }
 
-// offsetIn returns how much of a history a server has, or -1. What a promoted server has written
-// under its new replication ID is not part of the former one.
-func offsetIn(replID string, in *replication.Info) int64 {
-	switch {
-	case replID == "":
-	case in.ReplID == replID:
-		return in.MasterOffset
-	case in.ReplID2 == replID && in.SecondOffset > 0:
-		return min(in.MasterOffset, in.SecondOffset-1)
+// copyOn describes a server's data by the record's history.
+func (r *Record) copyOn(s *Server) bestcopy.Copy {
+	offset := r.Offset(s)
+	if offset < 0 {
+		return bestcopy.Copy{Keys: s.Info.Keys}
 	}
-	return -1
+	return bestcopy.Copy{Era: 1, Offset: offset, Keys: s.Info.Keys}
 }
 
 // Selection is a server's data at the moment at which it was selected for promotion.
@@ -159,7 +169,7 @@ func Select(in *replication.Info) Selection {
 // Rule: SY-6.
 func (s Selection) Kept(in *replication.Info) bool {
 	flushed := in.Empty && !s.Empty && in.MasterOffset == s.Position.Offset // no command did that
-	return in.RunID == s.RunID && !in.Loading && !flushed && isWord(in.ReplID) && offsetIn(s.Position.ReplID, in) >= s.Position.Offset
+	return in.RunID == s.RunID && !in.Loading && !flushed && isWord(in.ReplID) && bestcopy.OffsetIn(s.Position.ReplID, in) >= s.Position.Offset
 }
 
 // Of returns the report of the member that is servers[server], or nil.

@@ -30,6 +30,8 @@ func TestCommitted(t *testing.T) {
 		{"the master's own address", 1, listed(0, "online", 10), -1},
 		{"another port", 1, strings.Replace(listed(1, "online", 10), "6379", "6380", 1), -1},
 		{"in a full sync", 1, listed(1, "send_bulk", 10), -1},
+		{"another replica has a member's address", 1, listed(1, "online", 20) + listed(1, "online", 10), 10},
+		{"one of those two is in a full sync", 1, listed(1, "send_bulk", 0) + listed(1, "online", 20), -1},
 		{"two connections of one member", 2, listed(1, "online", 10) + listed(1, "online", 20), -1},
 	} {
 		r := record(3, c.k)

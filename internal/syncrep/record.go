@@ -65,7 +65,20 @@ func (r *Record) SameContent(other *Record) bool {
 
 // MemberAt returns the index of the member with an address, or -1.
 func (r *Record) MemberAt(addr replication.Addr) int {
-	return slices.IndexFunc(r.Members, func(m Member) bool { return m.Addr.Same(addr) })
+	return indexAt(r.Members, addr, func(m Member) replication.Addr { return m.Addr })
+}
+
+// HasProcess reports whether the process with a run ID is a member.
+func (r *Record) HasProcess(runID string) bool { return r.memberWith(runID) >= 0 }
+
+// indexAt finds an address by its host before it tries the IP, because named hosts can exchange
+// their IPs when they restart.
+func indexAt[T any](list []T, addr replication.Addr, addrOf func(T) replication.Addr) int {
+	k := slices.IndexFunc(list, func(x T) bool { return addrOf(x).Port == addr.Port && strings.EqualFold(addrOf(x).Host, addr.Host) })
+	if k >= 0 {
+		return k
+	}
+	return slices.IndexFunc(list, func(x T) bool { return addrOf(x).Same(addr) })
 }
 
 func (r *Record) memberWith(runID string) int {

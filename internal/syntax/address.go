@@ -245,6 +245,15 @@ func credentials(s string) (from, to int) {
 
 // Redact replaces everything that may be the credentials of an address by asterisks.
 func Redact(s string) string {
+	// Some client libraries take the password as a parameter of the address.
+	const parameter = "password="
+	for i := range len(s) - len(parameter) {
+		end := i + len(parameter)
+		if strings.EqualFold(s[i:end], parameter) {
+			s = s[:end] + "***"
+			break
+		}
+	}
 	at := strings.LastIndexByte(s, '@')
 	if at < 0 {
 		return s

@@ -73,7 +73,7 @@ func TestAddresses(t *testing.T) {
 		assert.Equal(t, []Address{want}, all)
 	}
 	for _, s := range []string{"", ",", "26379", "h:", "h:0", "h:263790", "h:x", "a:1:2", "a;b", "[::1", "redis://", "http://h",
-		"redis://:hunter2@h/3", "redis://:hunter2%@h", "u:hunter2@h:1", "redis://:hunter2@h?db=1"} {
+		"redis://:hunter2@h/3", "redis://:hunter2%@h", "u:hunter2@h:1", "redis://:hunter2@h?db=1", "h:1,Password=hunter2", "redis://h?password=hunter2"} {
 		_, err := Addresses([]string{s}, 9)
 		require.Error(t, err, s)
 		assert.NotContains(t, err.Error(), "hunter2")

@@ -136,8 +136,12 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 		return read[sentinel.ScriptUp](d)
 	case kindScriptDone:
 		return read[sentinel.ScriptDone](d)
+	case kindStopping:
+		return sentinel.Stopping{}
 	case kindSlept:
 		return read[sentinel.Slept](d)
+	case kindAccess:
+		return read[sentinel.Access](d)
 	case kindSecretReloaded:
 		return read[reloadedSecret](d).input()
 	}

@@ -130,6 +130,9 @@ func (r *Recorder) NextDeadline() time.Duration { return r.core.NextDeadline() }
 // Connections is the core's.
 func (r *Recorder) Connections() int { return r.core.Connections() }
 
+// Reattaching is that of the core.
+func (r *Recorder) Reattaching() bool { return r.core.Reattaching() }
+
 // Look is the core's. It changes nothing and is no input: it is not recorded.
 func (r *Recorder) Look(dst []byte, now sentinel.Stamp, cmd *command.Command, args [][]byte, proto int) ([]byte, bool) {
 	return r.core.Look(dst, now, cmd, args, proto)
@@ -137,6 +140,9 @@ func (r *Recorder) Look(dst []byte, now sentinel.Stamp, cmd *command.Command, ar
 
 // Durable is the core's.
 func (r *Recorder) Durable() (conf.State, sentinel.Seq) { return r.core.Durable() }
+
+// StrictDurability is that of the core.
+func (r *Recorder) StrictDurability() bool { return r.core.StrictDurability() }
 
 // ExpectedVote forwards to the core. It changes no state, so it is not recorded.
 func (r *Recorder) ExpectedVote(now sentinel.Stamp) (conf.State, bool) {

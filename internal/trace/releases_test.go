@@ -82,9 +82,11 @@ func TestBootOfReleasesIsDecoded(t *testing.T) {
 		return st
 	}
 	boot("e0ea0c9")
-	st := boot("6768c3b")
-	require.Equal(t, conf.FailoverLimit{Most: 5, Within: 60e9}, st.Masters[0].FailoverLimit)
-	require.Equal(t, "watch", st.Clusters[0].ClusterFailover)
+	for _, release := range []string{"6768c3b", "8f7d26f5"} {
+		st := boot(release)
+		require.Equal(t, conf.FailoverLimit{Most: 5, Within: 60e9}, st.Masters[0].FailoverLimit)
+		require.Equal(t, "watch", st.Clusters[0].ClusterFailover)
+	}
 }
 
 // These structs are stored by field position. Appending a field keeps released

@@ -39,6 +39,7 @@ var everyInput = []sentinel.Input{
 	sentinel.LinkUp{Link: 1<<64 - 1, Local: "10.0.0.1"},
 	sentinel.LinkDown{Link: 2, Refused: true, Reason: "connection refused"},
 	sentinel.Slept{For: time.Hour},
+	sentinel.Access{LoginRequired: true},
 	sentinel.LinkDown{Link: 2, Reason: "Too many open files", Ours: true},
 	sentinel.Answer{Tag: 1<<63 + 5, Value: resp.Str("PONG\x00\xff")},
 	sentinel.Answer{Tag: 7},
@@ -367,7 +368,9 @@ type twin struct {
 func (w *twin) Start() []sentinel.Effect            { return w.c.Start() }
 func (w *twin) NextDeadline() time.Duration         { return w.c.NextDeadline() }
 func (w *twin) Durable() (conf.State, sentinel.Seq) { return w.c.Durable() }
-func (w *twin) Dump(to io.Writer) error             { return w.c.Dump(to) }
+
+func (w *twin) StrictDurability() bool  { return w.c.StrictDurability() }
+func (w *twin) Dump(to io.Writer) error { return w.c.Dump(to) }
 func (w *twin) encode(e *encoder, es []sentinel.Effect) []byte {
 	e.b = e.b[:0]
 	e.effects(es, nil)

@@ -44,6 +44,8 @@ const (
 	kindScriptDone
 	kindSlept
 	kindSecretReloaded
+	kindStopping
+	kindAccess
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -200,7 +202,10 @@ func (e *encoder) rare(in sentinel.Input) {
 		e.put(&in)
 	case sentinel.ScriptDone:
 		e.put(&in)
+	case sentinel.Stopping:
 	case sentinel.Slept:
+		e.put(&in)
+	case sentinel.Access:
 		e.put(&in)
 	default:
 		panic(fmt.Sprintf("unknown input type %T", in))
@@ -245,6 +250,10 @@ func kindOf(in sentinel.Input) inputKind {
 		return kindSlept
 	case sentinel.SecretReloaded:
 		return kindSecretReloaded
+	case sentinel.Stopping:
+		return kindStopping
+	case sentinel.Access:
+		return kindAccess
 	}
 	return kindStart
 }

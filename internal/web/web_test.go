@@ -182,7 +182,7 @@ func TestProbes(t *testing.T) {
 	require.Equal(t, "[+]loop ok\n[+]start ok\n[+]stopping ok\n[+]discovery ok\n[+]peers ok\nok\n", text(t, b.get("/readyz?verbose")))
 	require.Equal(t, "[-]quorum mm: NOQUORUM 1 usable Sentinels. Not enough available Sentinels to reach the specified quorum for this master\n"+
 		"[-]quorum a/b: NOQUORUM 1 usable Sentinels. Not enough available Sentinels to reach the specified quorum for this master\n", text(t, b.get("/readyz?quorum")))
-	require.Contains(t, text(t, b.get("/healthz")), "[-]masters mm: up; not ready to fail over: ")
+	require.Contains(t, text(t, b.get("/healthz")), "[-]masters mm: master 10.0.0.1:6379 has not replied since monitoring began")
 	b.age = 3 * time.Second
 	require.Equal(t, "[-]loop event loop stalled for 3s\n", text(t, b.get("/livez")))
 	require.Equal(t, 503, b.get("/master/mm").StatusCode)

@@ -117,8 +117,9 @@ func (g *group) ready() error {
 			if err = errors.Join(err, s.Sees(masterName, 2, 2)); err != nil {
 				return err
 			}
-			// The members are the last field.
-			if g.mode == "on" && (!slices.Contains(testbed.Texts(v), "active") || len(v.Elems[len(v.Elems)-1].Elems) < 3) {
+			members := v.Elems[slices.Index(testbed.Texts(v), "members")+1].Elems
+			active := slices.Contains(testbed.Texts(v), "active") && len(members) >= 3
+			if g.mode == "on" && !active {
 				return fmt.Errorf("synchronous mode is not active with three members on %s: %q", s.Name, testbed.Texts(v))
 			}
 		}

@@ -51,7 +51,7 @@ var clusterDefects = []defect{
 		{"sentinel/shard.go", " && !m.mayHaveReplaced(r)", ""},
 	}},
 	{name: "a slow node that has more is passed over", test: "TestSelectionWaitsForNodeWithMoreData", edits: []edit{
-		{"sentinel/failover_select.go", "m.awaitsNodeAheadOf(best)", "false"},
+		{"sentinel/failover_select.go", "m.awaitsNodeAheadOf(chosen.replica)", "false"},
 	}},
 	{name: "a shard waits for one that nobody can save", transcript: "cluster-shard-gone.txt", shows: `5461-10922 nobody`, edits: []edit{
 		{"cluster/decide.go", "s.Lost && s.Promising && due(s)", "s.Lost && due(s)"},
@@ -65,14 +65,14 @@ var clusterDefects = []defect{
 	}},
 	{name: "a master is known by its role alone", rule: "I-57", first: inClusters, edits: []edit{
 		{"sentinel/failover.go", "if m.shard != nil && !m.ownsShard(r) {", "if false {"},
-		{"sentinel/failover_select.go", "case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):", "case false:"},
+		{"sentinel/copy_table.go", "case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):", "case false:"},
 	}},
 	{name: "each Sentinel moves masters to where they belong", transcript: "cluster-roles.txt", shows: `s3 \+\S+ Moving the master of`, edits: []edit{
 		{"sentinel/cluster_repair.go", "act := c.tends(rc)", "act := len(rc.shards) > 0"},
 	}},
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{
-		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
-		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil },", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil },`},
+		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && hostAddrOf(owner.Addr).Same(m.addr) },", `return m.shard.owner == "" && hostAddrOf(owner.Addr).Same(m.addr) },`},
+		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(hostAddrOf(owner.Addr)) != nil", `return m.shard.owner == "" && m.findReplica(hostAddrOf(owner.Addr)) != nil`},
 		{"sentinel/shard.go", "return rc.continues(s, m) },", "return false },"},
 	}},
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
@@ -88,7 +88,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_hold.go", "grew := imports > 0 && imports != x.imports", "grew := false"},
 	}},
 	{name: "rescue promotes a replica without evidence of its data", rule: "I-59", first: withHazards, edits: []edit{
-		{"sentinel/evidence.go", "return replication.Assess(&r.info, &r.record, m.history())", "return replication.HasData"},
+		{"internal/bestcopy/table.go", "evidence, evidence != replication.HasData", "replication.HasData, false"},
 	}},
 	{name: "a late Sentinel trusts a replica with another shard's replication ID", ci: true, transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
 		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete) &&", "return seen && m == r.of && ids.incomplete &&"},

@@ -47,7 +47,7 @@ type defect struct {
 // selectMutants returns the mutants that a value of -mutants names. An empty selection is an error, so that a mistyped
 // name cannot pass.
 func selectMutants(selection string) ([]defect, error) {
-	all := slices.Concat(defects, clusterDefects, syncDefects)
+	all := slices.Concat(defects, clusterDefects, syncDefects, bestCopyDefects)
 	switch selection {
 	case "all":
 		return all, nil
@@ -68,7 +68,7 @@ func selectMutants(selection string) ([]defect, error) {
 func TestMutantSelection(t *testing.T) {
 	all, err := selectMutants("all")
 	require.NoError(t, err)
-	require.Len(t, all, len(defects)+len(clusterDefects)+len(syncDefects))
+	require.Len(t, all, len(defects)+len(clusterDefects)+len(syncDefects)+len(bestCopyDefects))
 
 	// Each mutant is a build of the core, and detection by random runs depends on the seeds.
 	ci, err := selectMutants("ci")
@@ -88,7 +88,7 @@ func TestMutantSelection(t *testing.T) {
 
 // Each edit can be made, whichever defects are looked for.
 func TestEditsFit(t *testing.T) {
-	for _, d := range slices.Concat(defects, clusterDefects, syncDefects) {
+	for _, d := range slices.Concat(defects, clusterDefects, syncDefects, bestCopyDefects) {
 		t.Run(d.name, func(t *testing.T) { overlay(t, d, t.TempDir()) })
 	}
 }

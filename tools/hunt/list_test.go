@@ -61,10 +61,10 @@ var defects = []defect{
 	if refused == "" {`},
 	}},
 	{name: "a master in a circle waits for ever", transcript: "master-in-circle.txt", shows: `slave of 10\.0\.0\.2`, edits: []edit{
-		{"sentinel/failover_misplaced.go", "in.Role != replication.Replica || in.LinkUp", "in.Role != replication.Master || in.LinkUp"},
+		{"internal/bestcopy/table.go", "s.Info.Role != replication.Replica || s.Info.LinkUp", "s.Info.Role != replication.Master || s.Info.LinkUp"},
 	}},
 	{name: "by hand the empty one goes before the data", transcript: "master-in-circle.txt", shows: `\+promoted-slave`, edits: []edit{
-		{"sentinel/failover_select.go", "c.evidence(best) != replication.HasData && f.want.to.Port == 0", "false"},
+		{"internal/bestcopy/table.go", "t.Mode == Asynchronous && t.Target == 0 &&", "t.Mode == Asynchronous && !t.Manual &&"},
 	}},
 	{name: "a clock that was ahead is not forgotten", rule: "I-24", first: 3620049737, edits: []edit{
 		{"sentinel/hello_signed.go", "return l.stamp > c.now.Wall", "return false"},
@@ -111,7 +111,7 @@ var defects = []defect{
 		{"quorum/timing.go", "return min(leaseBase, t.Election()/4) + 2*r", "return 2 * r"},
 	}},
 	{name: "drop E-54 (a)", transcript: "promotion-unseen.txt", shows: ` [1-9] outages with a second one`, edits: []edit{
-		{"sentinel/failover_select.go", "case m.failover.state >= stateSelectSlave && c.mayHaveBeenPromoted(m):", "case false:"},
+		{"sentinel/failover_select.go", "rolesMatter := c.mayHaveBeenPromoted(m) || ", "rolesMatter := "},
 	}},
 	{name: "announce a tried replica", transcript: "chosen-hangs.txt", shows: `BROKEN .* I-(7|9): .*`, edits: []edit{
 		{"sentinel/failover.go", "r.promoted, r.tried = false, f.sentOne", `r.promoted, r.tried = false, f.sentOne
@@ -154,17 +154,16 @@ var defects = []defect{
 		{"quorum/ballot.go", "if b.writing {\n\t\treturn", "if false {\n\t\treturn"},
 	}},
 	{name: "the worst replica", rule: "B-711", edits: []edit{
-		{"replication/rank.go", "invariant.That(best < 0 ||", "invariant.That(true ||"},
-		{"replication/rank.go", "Better(c, cs[best])", "Better(cs[best], c)"},
+		{"internal/bestcopy/decide.go", "Better(t.reports[k].Candidate, t.reports[best].Candidate)", "Better(t.reports[best].Candidate, t.reports[k].Candidate)"},
 	}},
 	{name: "a replica of another data set", test: "TestBest", edits: []edit{
 		{"replication/rank.go", "case a.Foreign != b.Foreign:", "case false:"},
 	}},
 	{name: "a replica that never synchronised", ci: true, transcript: "never-synchronised.txt", shows: `s1 \S+ \+selected-slave`, edits: []edit{
-		{"replication/rank.go", "case c.Unsynced && !l.ByHand:", "case false:"},
+		{"internal/bestcopy/table.go", "evidence, evidence != replication.HasData", "evidence, false"},
 	}},
 	{name: "a replica that never synchronised, in a random world", rule: "B-711", first: 1, edits: []edit{
-		{"replication/rank.go", "case c.Unsynced && !l.ByHand:", "case false:"},
+		{"internal/bestcopy/table.go", "evidence, evidence != replication.HasData", "evidence, false"},
 	}},
 	{name: "a configuration that is newer than the current epoch", test: "TestConfigurationByHello", edits: []edit{
 		{"sentinel/peer_hello.go", "c.adoptEpoch(h.masterConfig, m)", "_ = 0"},
@@ -175,8 +174,8 @@ var defects = []defect{
 	{name: "an opinion asked for in the moment of a switch", test: "TestAnOpinionIsOfTheAddressAskedAbout", edits: []edit{
 		{"sentinel/detect_odown.go", "sent.turn != m.switched.count", "sent.at < m.switched.at"},
 	}},
-	{name: "nothing is learnt of the data set in an outage", test: "TestTheDataSetIsLearntInTheOutage", edits: []edit{
-		{"sentinel/evidence.go", "return !known && slices", "return false && slices"},
+	{name: "nothing is learnt of the data set in an outage", test: "TestTheDataSetIsLearntInTheOutage", in: "sentinel", edits: []edit{
+		{"internal/bestcopy/table.go", "if !reached && len(ids) == 0 {", "if false {"},
 	}},
 	{name: "a forced failover goes on after a vote for another", transcript: "forced-voted-since.txt", shows: `\+switch-master`, edits: []edit{
 		{"sentinel/failover.go", "m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self()", "!f.forced && (m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self())"},
@@ -241,10 +240,10 @@ var defects = []defect{
 		{"sentinel/failover_stray.go", "k < r.departures", "k < 1"},
 	}},
 	{name: "a replica is promoted though the master only has another name", transcript: "master-is-replica.txt", shows: `\+selected-slave`, edits: []edit{
-		{"sentinel/failover.go", "case m.shard != nil || !c.adoptItsMaster(m):", "case true:"},
+		{"internal/bestcopy/decide.go", "if upstream != None {", "if false {"},
 	}},
 	{name: "whoever the master follows takes its place", transcript: "master-is-replica.txt", shows: `s\d \+1[45]\S+ \+elected-leader.*\ns\d \S+ \+switch-master`, edits: []edit{
-		{"sentinel/failover_misplaced.go", "case info == nil || info.Role != replication.Master || info.RunID == m.runID:", "case info == nil:"},
+		{"internal/bestcopy/decide.go", "case in.Role != replication.Master || in.RunID == master.Info.RunID:", "case false:"},
 	}},
 	{name: "time asleep is not counted", rule: "I-16", first: 801045, edits: []edit{
 		{"sentinel/core.go", "\t\tc.slept(in.For)\n", ""},
@@ -262,16 +261,16 @@ var defects = []defect{
 		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
 	}},
 	{name: "a master that has handed over is kept", rule: "I-24", first: 3, edits: []edit{
-		{"sentinel/failover_handover.go", "return m.options.AdoptHandover && handedOver", "return false && handedOver"},
+		{"internal/bestcopy/decide.go", "followed := t.AdoptHandover && ", "followed := false && "},
 	}},
 	{name: "a successor is a replica like any other", transcript: "handover-then-dies.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.2 6379`, edits: []edit{
-		{"sentinel/failover_select.go", "first = c.successor(m)", "first = nil"},
+		{"internal/bestcopy/decide.go", "if k != None {\n\t\treturn k, Handover", "if k != None && !t.Down {\n\t\treturn k, Handover"},
 	}},
 	{name: "a replica is promoted however far it is behind", transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
 		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
 	}},
 	{name: "promise is enough", transcript: "coordinated.txt", shows: `\+18\.\d+s \+convert-to-slave`, edits: []edit{
-		{"sentinel/failover_coordinated.go", "f.handing.accepted = true", "f.handing.accepted = true\n\t\tc.sendOrder(&f.promoted.instance, replication.Addr{})"},
+		{"sentinel/failover_coordinated.go", "f.handing.accepted = true", "f.handing.accepted = true\n\t\tc.sendOrder(&f.promoted.instance, hostAddr{})"},
 	}},
 	{name: "no ABORT", transcript: "coordinated-target-hangs.txt", shows: `failover-in-progress offset`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "	if abort {", "	if false {"},
@@ -295,10 +294,10 @@ var defects = []defect{
 		{"sentinel/replica_claim.go", "if len(id.claims) >= claimants && !c.isMember(r) {", "if false {"},
 	}},
 	{name: "a master that has lost its data is as good as any", transcript: "issue-2087-failover.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
-		{"sentinel/detect_sdown.go", "if c.now.Mono < m.lostUntil() {", "if false {"},
+		{"internal/bestcopy/restart.go", "return t.OnLoss != ReportOnly && ", "return false && "},
 	}},
 	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `restarted 0 bytes behind`, edits: []edit{
-		{"replication/restart.go", "; behind > 0 {", "; behind >= 0 {"},
+		{"internal/bestcopy/restart.go", "case certain && (order <= 0 || outgrown && own.Era == theirs.Era):", "case certain && (order < 0 || order > 0 && outgrown && own.Era == theirs.Era):"},
 	}},
 	{name: "a restart forgets maintenance", transcript: "maintenance-restart.txt", shows: `s1 \+2\d\.\d+s \+try-failover`, edits: []edit{
 		{"sentinel/maintenance.go", "if m.options.Maintenance.End > 0 && left > 0 {", "if false {"},
@@ -310,7 +309,7 @@ var defects = []defect{
 		{"sentinel/hello_signed.go", "	if !good {", "	if false {"},
 	}},
 	{name: "who is never to be promoted is the last choice", transcript: "candidates.txt", shows: `10.0.0.2:6379: (eligible|would be promoted)`, edits: []edit{
-		{"sentinel/failover_select.go", "case c.candidacy(r) == notPreferred:", "case false:"},
+		{"sentinel/copy_table.go", "case c.candidacy(r) == notPreferred:", "case false:"},
 	}},
 	{name: "a lease is granted after the vote", rule: "I-40", proxies: true, first: 54, edits: []edit{
 		{"sentinel/lease.go", "o.leases != nil && len(o.leases.votes) > 0 || o.ballot.Unfinished(o.configEpoch)", "o.leases != nil && len(o.leases.votes) > 0"},
@@ -369,12 +368,13 @@ var defects = []defect{
 	}},
 	{name: "a replica that discarded its data is promoted", ci: true, transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
 		{"replication/evidence.go", "case r.discarded:", "case false:"},
+		{"internal/bestcopy/table.go", "if !s.Info.Loading && !discarded {", "if !s.Info.Loading && (true || !discarded) {"},
 	}},
 	{name: "an old snapshot counts as evidence", transcript: "evidence-restarted.txt", shows: `\+28\.\d+s \+selected-slave`, edits: []edit{
 		{"replication/evidence.go", "stoppedLast && in.position() >= max(h.Newest(), r.offset)", "stoppedLast"},
 	}},
 	{name: "stale INFO counts towards min-good-replicas", ci: true, transcript: "min-good-stale.txt", shows: `\+selected-slave`, edits: []edit{
-		{"sentinel/failover_prefer.go", " && (!m.sdown || c.fresh(m, r))", ""},
+		{"sentinel/failover_prefer.go", "(!m.sdown || c.fresh(m, r))", "(true || c.fresh(m, r))"},
 	}},
 	{name: "an unchecked restarted master gets leases", transcript: "lost-master-one-write.txt", shows: `:250 :3`, edits: []edit{
 		{"sentinel/lease.go", "case c.awaitsRestartCheck(m):", "case false:"},

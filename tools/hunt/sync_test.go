@@ -31,4 +31,25 @@ var syncDefects = []defect{
 	{name: "sync: an interrupted pop returns null", test: "TestInterruptedPopIsRepeatedInSynchronousMode", edits: []edit{
 		{"internal/proxy/engine/blocking.go", " || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil", ""},
 	}},
+	{name: "sync: the engine releases replies without a barrier", ci: true, test: "TestReplyWaitsForAMember", edits: []edit{
+		{"internal/proxy/engine/barrier.go", "barrierCovers(r *request) bool {\n\tif ", "barrierCovers(r *request) bool {\n\tif true || "},
+	}},
+	{name: "sync: a release ignores the barrier", test: "TestRandomSessions", in: "internal/proxy/engine", edits: []edit{
+		{"internal/proxy/commit/decide.go", "case t > b.confirmed:", "case false:"},
+	}},
+	{name: "sync: a release ignores the lease", ci: true, test: "TestConfirmedReplyWaitsForALease", in: "internal/proxy/engine", edits: []edit{
+		{"internal/proxy/commit/decide.go", "case !leased:", "case false:"},
+	}},
+	{name: "sync: the engine releases writes without a lease", test: "TestReplyToAWriteWaitsForALease", edits: []edit{
+		{"internal/proxy/engine/release.go", "if !r.counted {", "if true {"},
+	}},
+	{name: "sync: confirmations outlast their record", test: "TestReplyIsConfirmedAgainUnderTheNextRecord", in: "internal/proxy/engine", edits: []edit{
+		{"internal/proxy/commit/barrier.go", "b.confirmed, b.settled, b.targets = 0, 0, b.targets[:0]", "b.settled, b.targets = 0, b.targets[:0]"},
+	}},
+	{name: "sync: a probe is sent for a write", test: "TestProbeIsSentOnlyForReadsFromASettledMaster", edits: []edit{
+		{"internal/proxy/commit/barrier.go", " && !b.wrote && ", " && "},
+	}},
+	{name: "sync: any gap counts as settled", test: "TestProbeIsSentOnlyForReadsFromASettledMaster", edits: []edit{
+		{"internal/proxy/commit/barrier.go", " && end == f.offset+ownTraffic", ""},
+	}},
 }

@@ -11,7 +11,7 @@ const labels = { nothing: 'no impact', self: 'cluster failover', ask: 'manual fa
 export function Cluster({ store, name }) {
   const { value, error } = useAnswer(name.includes('/') && 'clusters', 2000, store.news[name]), c = value?.clusters.find(c => c.shards.includes(name));
   const word = text => html`<${Chip} tone=${tones[text] || 'bad'}>${labels[text] || text}<//>`;
-  return c ? html`<${Panel} id="cluster" title=${'Redis Cluster ' + c.name} right=${html`<span class="mono">SENTINEL CLUSTER ${c.name}</span>`}>
+  return c ? html`<${Panel} id="cluster" title=${'Redis Cluster ' + c.name} right=${html`<span class="mono">SENTINEL CLUSTER</span>`}>
     <p class="note">${word(c.state)} ${c.masters_up} of ${plural(c.shards.length, 'master')} up, ${c.masters_needed} needed · ${number(c.slots_covered)} of 16,384 slots assigned · ${c.nodes_up} of ${plural(c.nodes, 'node')} up</p>
     <nav class="shards" aria-label="Shards">${c.shards.map(s => {
       const { shape, tone, word } = states[store.masters.get(s)?.is || 'tilt'];

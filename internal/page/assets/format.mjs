@@ -20,6 +20,9 @@ export function duration(ms) {
   return s < 172800 ? `${Math.floor(s / 3600)} h` : `${Math.floor(s / 86400)} d`;
 }
 
+/** Without any PONG, the API's age counts from the start of monitoring. */
+export const pongAge = (server, ms = server.last_pong_ms) => server.never_replied ? 'never' : duration(ms);
+
 /** 1234 is 1.2 kB */
 export function bytes(n) {
   if (n == null) return '–';

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster } from './cluster.mjs';
-import { bytes, date, duration, number, plural } from './format.mjs';
+import { bytes, date, duration, number, plural, pongAge } from './format.mjs';
 import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
 import { Chip, Glyph, Panel, Refused, Time, Wide, html, masterLink } from './parts.mjs';
 import { isHeld, isSilent, states } from './states.mjs';
@@ -13,7 +13,9 @@ import { Topology, Views } from './topology.mjs';
 const listed = 30; // reports
 
 /** A name as one shell word. The shell turns the API's escapes back into bytes. */
-const shellWord = name => /^[\w./:@-]+$/.test(name) ? name : `$'${name.replace(/'|\\(?!x([89a-f][\da-f]|5c))/g, '\\$&')}'`;
+const shellWord = name => /^[\w./:@-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''").replace(/\\x([89a-f][\da-f]|5c)/g, "'$$'$&''")}'`;
+
+const commands = ['explain', 'failover --coordinated', 'failover'];
 
 /** A command to copy. */
 function Command({ text }) {
@@ -28,21 +30,23 @@ function Command({ text }) {
 
 const Fact = ({ name, children, more }) => html`<div><dt>${name}</dt><dd class="num">${children}${more && html` <small>${more}</small>`}</dd></div>`;
 
-const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${duration(useSilence(m))}<//>`;
+const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${pongAge(m, useSilence(m))}<//>`;
 
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
-function Verdict({ m, detail, explained, last, part, count, program }) {
+function Verdict({ m, detail, sentence, last, part, count, program }) {
   const { shape, tone, word } = states[m.is], up = m.state === 'up';
-  const sentence = explained?.sentence || m.why, switched = last?.result === 'switched' && last.to === m.address;
+  const switched = last?.result === 'switched' && last.to === m.address;
+  const reason = detail?.sync?.reason;
+  const findings = detail?.findings?.filter(f => !reason || !f.includes(reason));
   return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
       <p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>
       <h1>${m.name} ${up && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`}</h1>
       <p class="say"><b class="mono">${m.address}</b>: ${sentence}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
-      ${detail?.findings?.map(f => html`<p class="finding"><${Glyph} shape="triangle" tone="warn" />${f}</p>`)}
+      ${findings?.map(f => html`<p class="finding"><${Glyph} shape="triangle" tone="warn" />${f}</p>`)}
       </div>
-      <div class="cmd"><${Command} text=${program + ' explain ' + shellWord(m.name)} /><${Command} text=${program + ' failover ' + shellWord(m.name)} /><span class="mute">the dashboard is read-only</span></div>
+      <div class="cmd">${commands.map(c => html`<${Command} text=${`${program} ${c} ${m.name[0] === '-' ? '-- ' : ''}${shellWord(m.name)}`} />`)}<span class="mute">--coordinated loses no writes; the master must be up</span></div>
       <dl class="facts">
         <${Fact} name="config epoch">${m.epoch}<//>
         <${Fact} name="Sentinels usable / known" more=${`${m.needed} needed, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
@@ -82,10 +86,13 @@ const Reasons = ({ list }) => html`<ul>${list?.map(r => {
   return html`<li><${Glyph} shape=${shape} tone=${tone} /><span><span class="vh">${r.ok}: </span>${r.text}</span>${r.sub?.length > 0 && html`<${Reasons} list=${r.sub} />`}</li>`;
 })}</ul>`;
 
+/** A panel above gives the cause. */
+const withoutCause = r => r.code === 'sync' && r.ok === 'no' ? { ...r, text: r.text.replace(/: .*/s, ' (see above)') } : r;
+
 function Explain({ m, answer }) {
   const title = m.state === 'failing_over' ? 'Failover progress' : isSilent(m) ? 'Why there is no failover yet' : 'Failover readiness';
-  return html`<${Panel} id="explain" title=${title} right=${html`<span class="mono">SENTINEL EXPLAIN ${m.name}</span>`}>
-    <div class="reasons">${answer.value && html`<${Reasons} list=${answer.value.reasons} />`}</div><${Refused} error=${answer.error} />
+  return html`<${Panel} id="explain" title=${title} right=${html`<span class="mono">SENTINEL EXPLAIN</span>`}>
+    <div class="reasons">${answer.value && html`<${Reasons} list=${answer.value.reasons?.map(withoutCause)} />`}</div><${Refused} error=${answer.error} />
   <//>`;
 }
 
@@ -125,8 +132,8 @@ function History({ reports, shown, answer }) {
   <//>`;
 }
 
-const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="as in SENTINEL MASTER">
-  <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
+const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="on this Sentinel">
+  <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name.replace('gosentinel-', '')}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
 
 /** This Sentinel's embedded proxies for the master. */
 const Proxies = ({ name }) => {
@@ -147,10 +154,11 @@ export function Master({ store, name, part, id }) {
   if (!m) return html`<section class="panel"><p class="note">${store.loaded ? `This Sentinel does not monitor ${name}` : store.refused.masters ? '' : 'Loading…'}</p></section>`;
   const drawn = reports.find(r => r.to || r.candidates?.length) || reports[0];
   const shown = id ? reports.find(r => r.id === id) || (asked?.id === id ? asked : undefined) : drawn;
-  const fresh = detail.value ? { ...m, last_pong_ms: detail.value.last_pong_ms, lag_bytes: detail.value.lag_bytes, heard: detail.at } : m;
+  const { why, sync } = detail.value || m; // from one reply, for comparison
+  const fresh = detail.value ? { ...m, last_pong_ms: detail.value.last_pong_ms, never_replied: detail.value.never_replied, lag_bytes: detail.value.lag_bytes, heard: detail.at } : m;
   return html`
-    <${Verdict} m=${fresh} detail=${detail.value} explained=${explained.value} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} />
-    <${Sync} sync=${(detail.value || m).sync} />
+    <${Verdict} m=${fresh} detail=${detail.value} sentence=${why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} />
+    <${Sync} sync=${sync} sentence=${why} />
     <${Cluster} store=${store} name=${name} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
     <div class="two">

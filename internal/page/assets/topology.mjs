@@ -1,7 +1,7 @@
 // The topology diagram and the connectivity table.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { bytes, cut, duration, plural, shorten } from './format.mjs';
+import { bytes, cut, plural, pongAge, shorten } from './format.mjs';
 import { Glyph, Panel, Refused, Wide, html } from './parts.mjs';
 import { useAnswer } from './store.mjs';
 
@@ -92,7 +92,7 @@ export function Views({ name, us, news }) {
       <tbody>${all.map(s => html`<tr key=${s.address} class=${s.disagrees ? 'odd' : ''}><th scope="row" class="mono">${s.address}<small>${s.run_id === us ? 'this Sentinel' : `${product(s)} ${s.version || ''}`}</small></th>
         ${s.error ? html`<td colspan=${columns.length + 2} class="bad">query failed: ${s.error}</td>` : html`${columns.map(a => {
           const i = s.instances?.find(o => o.address === a), [shape, tone, word] = sights[i?.state] || ['dash', 'mute', a === s.address ? 'self' : 'unknown'];
-          return html`<td class="sees" title=${word}><${Glyph} shape=${shape} tone=${tone} /><span class="vh">${word} </span>${i ? duration(i.last_pong_ms) : a === s.address ? 'self' : '–'}</td>`;
+          return html`<td class="sees" title=${word}><${Glyph} shape=${shape} tone=${tone} /><span class="vh">${word} </span>${i ? pongAge(i) : a === s.address ? 'self' : '–'}</td>`;
         })}<td class="n">${s.config_epoch}</td><td>${s.vote ? `${nameOf(s.vote)}, ${s.vote_epoch}` : '–'}</td>`}</tr>`)}</tbody>
     </table><//><p class="note">${odd.length ? html`<span class="bad">${odd.map(s => s.address).join(', ')} ${odd.length > 1 ? 'disagree' : 'disagrees'} with the majority about the master or its epoch.</span>` : `All responding Sentinels report master ${all.find(s => s.master)?.master}.`} Cells show the time since the last PONG; a half disc means SDOWN.</p>`}
   </div>`;

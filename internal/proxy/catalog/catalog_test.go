@@ -75,7 +75,7 @@ func TestFlags(t *testing.T) {
 			"blpop": Blocking | Write, "xread": ReadOnly | Blocking, "wait": Keyless, "waitaof": Keyless,
 			"eval": Script, "fcall_ro": Script | ReadOnly, "script load": Keyless, "script kill": Keyless | ReadOnly | NoData,
 			"ping": Keyless | ReadOnly | NoData, "xgroup help": Keyless | ReadOnly | NoData, "object encoding": ReadOnly, "memory usage": ReadOnly,
-			"config get": Keyless | ReadOnly | Admin | NoData, "config set": Keyless | Admin, "save": Keyless | Admin | NoMulti,
+			"config get": Keyless | ReadOnly | Admin | NoData, "config set": Keyless | Admin | NoData, "save": Keyless | Admin | NoMulti,
 			"client": Keyless | Container, "memory": Keyless | Container, "client setname": Keyless,
 			"debug": Keyless | Admin | ConnectionState, "vsim": ReadOnly | Module,
 		} {

@@ -34,7 +34,7 @@ const (
 	ConnectionState
 	// Write marks a command that changes data, which a replica refuses.
 	Write
-	// NoData marks a read-only command whose reply shows nothing of the data set, such as PING.
+	// NoData marks a command that neither shows nor changes replicated state, such as PING.
 	NoData
 )
 
@@ -52,6 +52,15 @@ var (
 		cluster|count-failure-reports cluster|countkeysinslot cluster|getkeysinslot cluster|getslotmigrations
 		cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes cluster|replicas
 		cluster|shards cluster|slaves cluster|slot-stats cluster|slots`)
+
+	// replicatedState are the harmless commands that show functions, scripts or the number of keys.
+	replicatedState = strings.Fields(`function|list function|dump script|exists script|show memory|stats
+		cluster|countkeysinslot cluster|getkeysinslot`)
+
+	// serverLocal commands change only the server that executes them. In synchronous mode their replies
+	// must not wait for a barrier, which these commands can block or repair.
+	serverLocal = strings.Fields(`client|pause client|unpause client|kill config|set config|rewrite config|resetstat
+		acl|setuser acl|deluser acl|load acl|save`)
 
 	// tracked are the other @connection commands whose effect the proxy reproduces, or that have
 	// none on their own connection. Any further command of that category is assumed to leave state.
@@ -84,7 +93,10 @@ func (d description) command() *Command {
 	}
 	safe := slices.Contains(harmless, d.name) || strings.HasSuffix(d.name, "|help") && !d.has("module") && !d.has("write")
 	if safe {
-		c.Flags |= ReadOnly | NoData
+		c.Flags |= ReadOnly
+	}
+	if safe && !slices.Contains(replicatedState, d.name) || slices.Contains(serverLocal, d.name) {
+		c.Flags |= NoData
 	}
 	if c.Flags&ReadOnly != 0 && d.has("may_replicate") {
 		c.Flags |= MayReplicate

@@ -12,6 +12,8 @@ import (
 // denialTime is how long a server's demand for a password is remembered.
 const denialTime = time.Second
 
+const maxLoginSize = 64 << 10
+
 type admission uint8
 
 const (
@@ -89,7 +91,21 @@ func (s *session) becomes(to identity, raw []byte, then func(*request)) *request
 	return r
 }
 
+// refusesLogin rejects a login that is too large to keep. Each server connection of the client repeats it.
+//
+// Rule: P-92.
+func (s *session) refusesLogin(c *command) bool {
+	if len(c.raw) <= maxLoginSize {
+		return false
+	}
+	s.reply("-ERR gosentinel: AUTH and HELLO are limited to 64 kB\r\n")
+	return true
+}
+
 func (s *session) auth(c *command) {
+	if s.refusesLogin(c) {
+		return
+	}
 	to := s.identity
 	to.login = string(encode(append([][]byte{[]byte("AUTH")}, c.args[1:]...)...))
 	s.becomes(to, c.raw, nil).login = true
@@ -110,6 +126,9 @@ func (s *session) selectDB(c *command) {
 
 // hello checks the options here, because a server logs the client in before it rejects a later one.
 func (s *session) hello(c *command) {
+	if s.refusesLogin(c) {
+		return
+	}
 	to, name, sent := s.identity, s.name, c.args[:min(2, len(c.args)):min(2, len(c.args))]
 	if len(c.args) > 1 {
 		version, _ := resp.ParseInt(c.args[1])

@@ -80,12 +80,17 @@ func (c *conn) blocked() *request {
 //
 // Rule: P-44, SY-3.
 func (s *session) interrupted(r *request) {
+	if s.sock.HungUp() {
+		s.endBlocked(r)
+		return
+	}
 	if again := r.blocks == blocksForever || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil; !again {
 		r.complete(s.nullArray())
 		return
 	}
 	r.discardReply()
-	r.state, r.refusal, s.retrying = refused, nil, true
+	r.markForRetry()
+	r.refusal, s.retrying = nil, true
 	if c := r.conn; c.owner == s {
 		c.lose() // a late CLIENT UNBLOCK must not end another command
 	}
@@ -96,7 +101,7 @@ func (s *session) interrupted(r *request) {
 // connection instead could lose an element that is pushed at the same moment.
 func (c *conn) unblock() {
 	r := c.blocked()
-	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.unblocking || c.upstream.Writes != WritesHeld {
+	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.unblocking || c.hungUp || c.upstream.Writes != WritesHeld {
 		return
 	}
 	through := c.pool.sharedConn(writeLane, false)
@@ -126,9 +131,7 @@ func (c *conn) unblock() {
 // an end of stream without a reply proves that for the time before the promotion.
 func (c *conn) retire() {
 	if r := c.blocked(); r != nil && r.writes && r.blocks != blocksOpaquely && c.head == len(c.pending)-1 && c.upstream.leaving() {
-		c.closeBy = c.worker.now + connectTimeout
-		c.worker.active = true
-		c.worker.loop.CloseWrite(&c.sock)
+		c.closeWrite()
 		return
 	}
 	c.lose()

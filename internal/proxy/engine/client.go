@@ -54,12 +54,14 @@ func clientHandler(c *command) handler {
 }
 
 // permitted sends a harmless command, and calls then if the server accepts it.
-func (s *session) permitted(then func(*request), args ...string) {
-	s.ask(resp.AppendCommand(nil, args...), func(r *request) {
+func (s *session) permitted(then func(*request), args ...string) *request {
+	r := s.ask(resp.AppendCommand(nil, args...), func(r *request) {
 		if !r.failed() {
 			then(r)
 		}
-	}).shared = true
+	})
+	r.shared = true
+	return r
 }
 
 func validName(name []byte) bool { return len(name) <= maxNameSize && resp.IsPlain(string(name)) }
@@ -69,7 +71,12 @@ func (s *session) aboutSelf(c *command) {
 	if c.Name == "client|setname" {
 		args = append(args, "")
 	}
-	s.permitted(s.clientEditor(c), args...)
+	r := s.permitted(s.clientEditor(c), args...)
+	if c.Name == "client|info" && s.watch != nil && s.watch.conn != nil {
+		// Only that connection knows whether a watched key has changed.
+		r.shared, r.via = false, s.watch.conn
+		r.detach = func(r *request) { r.shared, r.via = true, nil }
+	}
 }
 
 // clientEditor returns a function that replaces the server's reply by the proxy's.
@@ -88,7 +95,7 @@ func (s *session) clientEditor(c *command) func(*request) {
 		case command == "client|getname":
 			v = resp.Str(s.name)
 		case command == "client|info":
-			v = resp.Value{Kind: resp.Verbatim, Str: s.describe()}
+			v = resp.Value{Kind: resp.Verbatim, Str: s.describe(showsBrokenWatch(r.reply))}
 		}
 		r.reply = resp.Append(r.reply[:0], s.protocol(), v)
 	}
@@ -137,8 +144,8 @@ func (s *session) replyMode(c *command) {
 }
 
 // describe returns the session's line of CLIENT LIST. Fields that describe a server's internals are 0.
-func (s *session) describe() string {
-	now, flags, queued := s.worker.now, "", -1
+func (s *session) describe(watchBroken bool) string {
+	now, queued := s.worker.now, -1
 	var counts [subscriptionKinds]int
 	if s.state != nil {
 		counts = s.state.counts
@@ -147,11 +154,6 @@ func (s *session) describe() string {
 		queued = s.transaction.count
 	}
 	tracking := s.state != nil && s.state.tracking
-	for i, set := range []bool{s.subscribed(), queued >= 0, !s.idle() && s.queue[s.head].blocks != notBlocking, tracking} {
-		if set {
-			flags += "Pxbt"[i : i+1]
-		}
-	}
 	redirect, lastCommand := -1, "NULL"
 	if s.lastCommand != nil {
 		lastCommand = cmp.Or(s.lastCommand.Name, lastCommand)
@@ -162,7 +164,7 @@ func (s *session) describe() string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
 		"qbuf=%d qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n",
 		s.id, s.sock.PeerAddress(), s.sock.LocalAddress(), s.sock.Descriptor(), s.name, (now-s.connectedAt)/time.Second, (now-s.lastActive)/time.Second,
-		cmp.Or(flags, "N"), s.db, counts[channel], counts[pattern], counts[shardChannel], queued,
+		s.flags(watchBroken), s.db, counts[channel], counts[pattern], counts[shardChannel], queued,
 		len(s.sock.Unused()), s.sock.Unsent(), s.memory(), lastCommand, s.user(), redirect, s.protocol(), s.libraryInfo().name, s.libraryInfo().version)
 }
 
@@ -173,7 +175,7 @@ func survey[T any](r *request, visit func(*session) (T, bool), finish func(r *re
 	var mu sync.Mutex
 	var results []T
 	left := len(s.worker.engine.workers)
-	r.state = suspended
+	r.suspend()
 	s.worker.engine.broadcast(func(w *worker) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -268,7 +270,7 @@ func (s *session) listClients(c *command) {
 			if !filter.matches(o) {
 				return line{}, false
 			}
-			return line{o.id, o.describe()}, true
+			return line{o.id, o.describe(false)}, true
 		}, func(r *request, lines []line) {
 			slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.id, b.id) })
 			var text strings.Builder
@@ -345,7 +347,7 @@ func (s *session) unblockClient(c *command) {
 			for _, c := range o.own {
 				if o.id == id && c.blocked() != nil && c.serverID != "" {
 					c.tainted = true // the command may arrive late, when another client has the connection
-					return blocked{endpoint: o.endpoint, node: c.upstream.ID, serverID: c.serverID}, true
+					return blocked{endpoint: o.endpoint, node: c.upstream.key(), serverID: c.serverID}, true
 				}
 			}
 			return blocked{}, false
@@ -357,7 +359,7 @@ func (s *session) unblockClient(c *command) {
 					continue
 				}
 				upstreams := s.worker.views[b.endpoint].upstreams
-				if k := slices.IndexFunc(upstreams, func(u *upstream) bool { return u.ID == b.node }); k >= 0 {
+				if k := slices.IndexFunc(upstreams, func(u *upstream) bool { return u.key() == b.node }); k >= 0 {
 					args[2] = b.serverID
 					next := s.ask(resp.AppendCommand(nil, args...), nil)
 					r.silent, next.shared, next.target, next.fixed = true, true, upstreams[k], true

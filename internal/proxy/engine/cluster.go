@@ -114,6 +114,9 @@ func (s *session) forwardByKeys(c *command) {
 //
 // Rule: P-47.
 func (s *session) discoverKeys(c *command) {
+	if !s.reserveCopies(c.raw, 3) {
+		return
+	}
 	name, original := c.displayName(), bytes.Clone(c.raw)
 	unknown := "ERR unknown command '" + name + "'"
 	if c.Flags&catalog.Container != 0 && len(c.args) > 1 {
@@ -243,6 +246,8 @@ func (s *session) askAll(c *command, raw []byte, finish func(*request)) {
 		c.classify(r)
 		r.scripts = scripts
 		return
+	case len(masters) == 0 && !s.reserveCopies(raw, 3):
+		return
 	case len(masters) == 0: // a PING waits until the topology is known
 		later := command{c.Command, resp.FirstWords(bytes.Clone(c.raw), len(c.args)), nil}
 		later.raw, raw = encode(later.args...), bytes.Clone(raw)
@@ -267,8 +272,16 @@ func (s *session) askAll(c *command, raw []byte, finish func(*request)) {
 		}
 	}
 	g := &group{merge: merge, left: len(nodes), finish: finish}
-	for _, u := range nodes {
+	var shared []byte // one copy of a large request serves all nodes
+	if len(raw) > maxSharedRequest {
+		shared, raw = bytes.Clone(raw), nil
+	}
+	for i, u := range nodes {
 		r := s.ask(raw, nil)
+		if shared != nil {
+			r.raw, r.sharesRaw = shared, i < len(nodes)-1
+			r.charge()
+		}
 		c.classify(r)
 		if r.slot, r.group, r.scripts = u.FirstSlot, g, scripts; u.Standby {
 			r.target, r.fixed = u, true

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"strings"
 
 	"gosentinel/internal/proxy/catalog"
@@ -75,6 +76,9 @@ func (s *session) serve(args [][]byte, raw []byte) bool {
 	if handle != nil && !c.Fits(args) {
 		handle = (*session).wrongArity
 	}
+	if (handle != nil || cursorPosition(c) > 0) && !s.reserveCopies(raw, handlerCopies) {
+		return true
+	}
 	switch {
 	case s.subscribed() && !s.resp3 && !allowedWhileSubscribed(c):
 		handle = (*session).whileSubscribed
@@ -115,7 +119,7 @@ func (s *session) refusesWrite(c *command) bool {
 }
 
 func (s *session) beginCommand(c *command) {
-	s.worker.stats.Requests++
+	s.lastStats = s.worker.countCommand(c.Command)
 	s.lastCommand, s.lastActive = c.Command, s.worker.now
 	s.silent, s.skipNext = s.replyOff || s.skipNext, false
 }
@@ -146,7 +150,7 @@ func (c *command) classify(r *request) {
 	unknown := c.Command == &unknownCommand || c.Flags&catalog.Container != 0 && len(c.args) > 1
 	writes := c.Flags&catalog.ReadOnly == 0
 	r.writes = r.writes || writes
-	r.reads = r.reads || c.Flags&catalog.NoData == 0
+	r.showsData = r.showsData || c.Flags&catalog.NoData == 0 || c.requestsKeyCounts()
 	r.replicates = r.replicates || writes || c.Flags&(catalog.MayReplicate|catalog.Script) != 0
 	r.pubsub = r.pubsub || c.Name == "publish" || c.Name == "spublish" || strings.HasPrefix(c.Name, "pubsub|")
 	r.opaque = r.opaque || unknown || c.Flags&(catalog.Script|catalog.Module) != 0
@@ -154,6 +158,12 @@ func (c *command) classify(r *request) {
 	r.duringBusy = c.Name == "script|kill" || c.Name == "function|kill" || c.Name == "function|stats" || c.Name == "shutdown"
 	// These may take long, or have to get past a connection that is paused or running a script.
 	r.dedicated = r.dedicated || r.taints || r.duringBusy || c.Flags&(catalog.Admin|catalog.Module|catalog.Blocking) != 0 && c.Name != "xread" && c.Name != "xreadgroup"
+}
+
+// requestsKeyCounts reports whether c is INFO keyspace. Other forms of INFO are diagnostics, which
+// must work while synchronous mode holds all data.
+func (c *command) requestsKeyCounts() bool {
+	return c.Name == "info" && slices.ContainsFunc(c.args[1:], func(section []byte) bool { return is(section, "keyspace") })
 }
 
 // reject answers a command with an error. In a transaction, that makes EXEC fail.

@@ -203,7 +203,7 @@ func TestClientCommandsDescribeTheProxysClients(t *testing.T) {
 		lines := strings.Split(decode(c.send("CLIENT LIST").next()).Str, "\n")
 		require.Len(t, lines, 3)
 		require.Regexp(t, "^id=1 .* name=me .* user=default .* lib-name=lib ", lines[0])
-		require.Regexp(t, "^id=2 .* flags=P .* sub=1 .* user=app ", lines[1])
+		require.Regexp(t, "^id=2 .* flags=PU .* sub=1 .* user=app ", lines[1])
 		require.Regexp(t, "^id=2 [^\n]*\n$", decode(c.send("CLIENT LIST TYPE pubsub").next()).Str)
 		c.send("CLIENT INFO").expectContains("name=me")
 	}

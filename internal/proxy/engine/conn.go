@@ -65,6 +65,7 @@ type conn struct {
 
 	unblockSent, unblocking bool
 	closeBy                 time.Duration // set once the proxy has shut down its side
+	hungUp                  bool          // it has done so because the owner has
 
 	writer  *session // the last client that wrote on it, while that client has a mark for it
 	wroteAt time.Duration
@@ -101,13 +102,14 @@ func (c *conn) push(r *request, raw []byte) {
 	}
 	c.pending = append(c.pending, r)
 	c.worker.active = true
-	c.worker.loop.Write(&c.sock, raw)
+	c.worker.loop.WriteShared(&c.sock, raw)
 }
 
 // ask sends one of the proxy's own commands. onReply may be nil; it is not called if c closes.
 func (c *conn) ask(raw []byte, onReply func(reply []byte)) *request {
 	r := c.worker.newRequest()
-	r.state, r.onReply = inFlight, onReply
+	r.markSent()
+	r.onReply = onReply
 	c.push(r, raw)
 	return r
 }
@@ -204,7 +206,7 @@ func (c *conn) finish(r *request) {
 // afterReply releases what it can, and wakes the session only if it has more to do.
 func (s *session) afterReply() {
 	busy := s.release() || s.retrying || s.next < len(s.queue) || len(s.sock.Unused()) > 0 || s.sock.More
-	if busy || s.idle() && (len(s.own) > 0 || s.ending || s.draining || s.sock.Ended) {
+	if busy || s.sock.HungUp() || s.idle() && (len(s.own) > 0 || s.ending || s.draining) {
 		s.worker.wake(s)
 	}
 	s.checkMemory()
@@ -229,6 +231,10 @@ func (c *conn) broken() {
 		c.fail(c.sock.Failure(), "")
 		return
 	}
+	if c.hungUp {
+		c.lose()
+		return
+	}
 	u := c.upstream
 	u.scripts, u.mayHaveRestarted = nil, true
 	c.lose()
@@ -243,6 +249,13 @@ func (c *conn) broken() {
 			other.verify(false)
 		}
 	})
+}
+
+// closeWrite shuts down the proxy's side, and gives the server connectTimeout to reply or close.
+func (c *conn) closeWrite() {
+	c.closeBy = c.worker.now + connectTimeout
+	c.worker.active = true
+	c.worker.loop.CloseWrite(&c.sock)
 }
 
 // lose closes c and lets its requests and its owner recover.

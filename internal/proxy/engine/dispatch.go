@@ -50,7 +50,7 @@ func (s *session) send(r *request) bool {
 	case u != nil && r.writes && u.Writes == WritesRejected:
 		r.complete(replyReadOnly)
 		return true
-	case u == nil || r.writes && !u.writable():
+	case u == nil || r.writes && !u.writable() || r.showsData && !u.readable():
 		w.outdated = true
 		return s.wait(r, u)
 	case r.exposesData(u) && !s.admitSync(r, u):
@@ -80,12 +80,13 @@ func (s *session) destination(r *request) *upstream {
 	return s.route(r.slot)
 }
 
-func (s *session) route(slot int) *upstream {
-	v := s.view()
+func (s *session) route(slot int) *upstream { return s.view().route(slot, s.id) }
+
+func (v *view) route(slot int, client int64) *upstream {
 	if v.topology == nil {
 		return nil
 	}
-	if k := v.topology.Route(slot, s.id, v.reachable); k >= 0 {
+	if k := v.topology.Route(slot, client, v.reachable); k >= 0 {
 		return v.upstreams[k]
 	}
 	return nil
@@ -180,7 +181,9 @@ func (s *session) transmit(c *conn, r *request) {
 	if !slices.Contains(s.busy, c) {
 		s.busy = append(s.busy, c)
 	}
-	if r.state, r.conn, r.sentAt, r.asking = inFlight, c, w.now, false; !r.fixed {
+	r.markSent()
+	r.conn, r.sentAt, r.asking = c, w.now, false
+	if !r.fixed {
 		r.target = nil
 	}
 	s.inflight++
@@ -267,6 +270,8 @@ func (s *session) unavailable(r *request, u *upstream) string {
 		text = "READONLY gosentinel: writes to the slot's owner are paused because it may have been replaced"
 	case held:
 		text = "READONLY gosentinel: no write lease for '" + name + "'"
+	case u != nil && r.showsData && !u.readable():
+		text = "LOADING gosentinel: too few Sentinels respond to show that '" + name + "' still allows reads without a lease"
 	case !s.sharded():
 		text = "LOADING gosentinel: no master available for '" + name + "'"
 	case s.view().topology == nil:

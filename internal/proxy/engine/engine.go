@@ -27,7 +27,7 @@ const (
 type Options struct {
 	Name    string // the master's name, for error messages
 	Workers int
-	// Sharded says that the Main topology is a whole cluster, which clients see as one server.
+	// Sharded says that the topologies are of a whole cluster, which clients see as one server.
 	Sharded bool
 	// SplitMSet allows a non-atomic MSET across slots.
 	SplitMSet bool
@@ -47,8 +47,9 @@ type Options struct {
 // Limits are the settings that can change while the Engine runs.
 type Limits struct {
 	MaxClients   int
-	ClientBuffer int64 // bytes that the proxy buffers for one client
-	TotalBuffer  int64 // bytes that it buffers for all clients together
+	ClientBuffer int64         // bytes that the proxy buffers for one client
+	TotalBuffer  int64         // bytes that it buffers for all clients together
+	IdleTimeout  time.Duration // 0 means that idle clients stay connected
 }
 
 // Engine serves the clients of one proxy process. All its methods are safe for concurrent use.
@@ -69,6 +70,7 @@ type Engine struct {
 	commands catalogSource
 	scripts  scriptCache
 	memory   memoryLedger
+	refusals refusalLog
 
 	mu      sync.Mutex
 	layout  uint64
@@ -139,7 +141,10 @@ func (e *Engine) UpdateReadOnly(t Topology) {
 func (e *Engine) SetHold(d time.Duration) { e.hold.Store(int64(d)) }
 
 // SetLimits changes the limits. A lower MaxClients disconnects no client.
-func (e *Engine) SetLimits(l Limits) { e.limits.Store(&l) }
+func (e *Engine) SetLimits(l Limits) {
+	e.limits.Store(&l)
+	e.broadcast(func(*worker) {}) // each worker sets its timer again
+}
 
 // Wrote reports whether a write was sent or in flight since the previous call.
 func (e *Engine) Wrote() bool { return e.wrote.Swap(false) }
@@ -152,6 +157,7 @@ func (e *Engine) Accept(at Endpoint, sock sockets.Socket) {
 	if e.Clients(Main)+e.Clients(ReadOnly) > e.limits.Load().MaxClients {
 		e.clients[at].Add(-1)
 		e.rejected.Add(1)
+		e.LogRefusal("refused a client: max-clients is reached", "address", sock.PeerAddress(), "limit", e.limits.Load().MaxClients)
 		sock.Refuse("-ERR max number of clients reached\r\n")
 		return
 	}

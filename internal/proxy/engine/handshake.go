@@ -149,6 +149,9 @@ func (c *conn) verify(duringBusy bool) {
 	if u.ClusterID != "" {
 		check(u.wrongClusterID, "CLUSTER", "MYID")
 	}
+	if u.ClusterID != "" && u.endpoint == ReadOnly && c.connecting {
+		check(func(resp.Value) string { return "" }, "READONLY") // without it, a replica redirects each read
+	}
 	if c.lane == dedicated && c.connecting {
 		check(c.noteServerID, "CLIENT", "ID")
 	} else if !u.RequireMaster && u.ClusterID == "" {

@@ -367,7 +367,11 @@ func each(t *testing.T, kinds []topology, test func(t *testing.T, h *harness, s 
 func (h *harness) node(s *server) engine.Node {
 	addr := netip.MustParseAddrPort(s.addr)
 	if h.topology == master {
-		return engine.MasterNode(guard.Lease{Route: guard.Route{Addr: s.addr, Epoch: s.epoch}, Until: h.now() + leaseTime, Sends: true}, addr)
+		n := engine.MasterNode(guard.Lease{Route: guard.Route{Addr: s.addr, Epoch: s.epoch}, Until: h.now() + leaseTime, Sends: true}, addr)
+		if s.stream != nil {
+			n.Sync = s.syncMode()
+		}
+		return n
 	}
 	n := engine.Node{ID: s.addr, Name: s.addr, Addr: addr, Writes: engine.WritesAllowed, LeaseEnd: engine.Forever}
 	if h.topology == cluster {

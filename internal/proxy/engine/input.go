@@ -64,6 +64,7 @@ func (s *session) read() bool {
 	if len(in) == 0 {
 		return false
 	}
+	s.lastActive = s.worker.now
 	if s.upload != nil {
 		s.forwardUpload(in)
 		return true
@@ -84,7 +85,9 @@ func (s *session) read() bool {
 	case len(args) == 0:
 		s.sock.Use(n)
 	case is(args[0], "post") || is(args[0], "host:"):
-		s.close() // an HTTP request, possibly a cross-site attack
+		s.worker.engine.LogRefusal("refused a client: it sent an HTTP request, possibly a cross-site attack", "address", s.sock.PeerAddress())
+		s.close()
+	case !s.reserveCopies(in[:n], 1):
 	case s.serve(args, canonical(args, in[:n])):
 		s.sock.Use(n)
 	default:
@@ -137,6 +140,7 @@ func (s *session) requireAuthentication(in []byte) {
 		case s.authenticated:
 			r.silent = true
 		case hasPrefix(r.reply, "-NOAUTH"):
+			s.worker.engine.LogRefusal("refused a client: it sent a large request before it authenticated", "address", s.sock.PeerAddress())
 			r.complete(errorReply("ERR " + reason))
 			s.ending = true
 		default: // no server is available, and the request is too large to wait for one
@@ -185,21 +189,32 @@ func (s *session) prepareInput(starved bool) {
 	loop := &s.worker.loop
 	stalled := s.sock.Waits || slices.ContainsFunc(s.own, func(c *conn) bool { return c.sock.Waits })
 	unread := stalled && s.authenticated && !s.ending && (s.upload == nil || s.upload.conn == nil && !s.upload.discard)
-	if !s.sock.More || s.leaving() || !starved && !unread {
+	if !s.sock.More || s.leaving() || !starved && !unread && !s.readsAhead() {
 		loop.Keep(&s.sock)
 		return
 	}
-	if size := len(s.sock.Unused()); !s.sock.HasRoom() {
-		grown := max(2*size, sockets.BufferSize)
-		if s.partial != nil && s.partial.Needs() > size {
-			grown = min(grown, s.partial.Needs()+sockets.BufferSize)
-		}
+	if !s.sock.HasRoom() {
+		grown := s.nextInputSize()
 		if !s.reserveMemory(grown - s.sock.InputSize()) {
 			return
 		}
 		loop.Grow(&s.sock, grown)
 	}
 	loop.Reschedule(s)
+}
+
+// nextInputSize returns the size of the next read buffer. It fits the argument that is arriving, but
+// grows by at least half, so that the copies for a request with many arguments stay linear.
+//
+// Rule: P-92.
+func (s *session) nextInputSize() int {
+	size := len(s.sock.Unused())
+	if s.partial == nil {
+		return max(2*size, sockets.BufferSize)
+	}
+	fitting := min(2*size, s.partial.Needs()+sockets.BufferSize)
+	grown := min(max(fitting, size+size/2), maxRequestSize+sockets.BufferSize)
+	return max(grown, size+sockets.BufferSize)
 }
 
 // canonical returns a request in a form that every server accepts. Servers differ in how they

@@ -357,8 +357,10 @@ func TestConnectionsOfADyingServerAreNotUsed(t *testing.T) {
 // Rule: P-45, P-54.
 func TestWaitingRequestOfAClosedClientIsNotSent(t *testing.T) {
 	each(t, writable, func(t *testing.T, h *harness, s *server) {
+		h.SetHold(time.Minute)
 		h.holdWrites(s)
 		h.connect().send("SET a 1").close()
+		h.advance(1100 * time.Millisecond)
 		other := h.connect().send("SET b 1")
 		h.route(s)
 		s.expect("SET b 1").reply(ok)

@@ -72,6 +72,26 @@ func (s *session) checkMemory() {
 	}
 }
 
+// handlerCopies is the most copies of a request that exist while a handler serves it. SUBSCRIBE has
+// the most: the names, the command to the server, and the server's and the proxy's confirmations.
+const handlerCopies = 6
+
+// reserveCopies is reserveMemory for copies of a request. Small requests are counted afterwards.
+func (s *session) reserveCopies(raw []byte, copies int) bool {
+	return len(raw) < ledgerStep || s.reserveMemory(copies*len(raw))
+}
+
+// nextReplySize returns the capacity for a reply buffer that must grow to at least needed. The spare
+// room never takes a client over a limit that its reply would fit.
+func (s *session) nextReplySize(capacity, needed int) int {
+	if needed <= largeReply {
+		return max(2*capacity, needed)
+	}
+	limits := s.worker.engine.limits.Load()
+	room := min(limits.ClientBuffer, limits.TotalBuffer) - int64(s.memory()) - ledgerStep
+	return max(capacity+int(min(int64(capacity/2), room)), needed)
+}
+
 // reserveMemory checks the limits before the session allocates more bytes. It closes the client
 // that is over its limit, or the largest ones if all together are over theirs, and reports whether
 // s is still open.

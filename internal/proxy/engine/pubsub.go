@@ -119,7 +119,8 @@ func (s *session) subscribe(c *command) {
 		change.addConfirmation(s, c.Name, resp.Str(sub.name), kind)
 	}
 	change.request = s.ask(nil, nil)
-	change.request.state, change.request.silent = suspended, false
+	change.request.suspend()
+	change.request.silent = false
 	st.change = change
 	s.markStale(change.changed)
 }
@@ -176,7 +177,8 @@ func (s *session) subscribers(sub subscription) []*upstream {
 	}
 	switch masters := s.view().masters; {
 	case s.sharded() && sub.kind == shardChannel:
-		return []*upstream{s.route(int(slots.Of([]byte(sub.name))))}
+		// All clients use one replica of a shard for this, so that a subscription is never on two.
+		return []*upstream{s.view().route(int(slots.Of([]byte(sub.name))), 0)}
 	case s.sharded() && sub.everyMaster() && len(masters) > 0:
 		return masters
 	}
@@ -188,7 +190,8 @@ func (s *session) subscribers(sub subscription) []*upstream {
 func (s *session) homeNode() *upstream {
 	st, v := s.state, s.view()
 	// Every node of the read-only endpoint gets the messages, and one that lags would repeat some.
-	moved := st.homeGeneration != v.generation && s.endpoint != ReadOnly
+	stays := s.endpoint == ReadOnly && st.home != nil && !st.home.Standby
+	moved := st.homeGeneration != v.generation && !stays
 	if st.home == nil || moved || st.home.retired || s.ownConnTo(st.home) == nil {
 		st.home, st.homeGeneration = s.route(slots.NoKeys), v.generation
 	}

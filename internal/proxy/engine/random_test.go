@@ -58,37 +58,49 @@ type randomRun struct {
 	nodes       []*server
 	models      []*modelClient
 	keys        int
-	executed    map[string]int
+	executed    map[string]int    // only writes: in synchronous mode, a read can fail after it was executed
 	notExecuted map[string]string // keys whose client got an error
 	verified    int
+
+	synchronous bool
+	executions  []execution
 }
 
 func pick[T any](r *randomRun, from []T) T { return from[r.IntN(len(from))] }
 
-// Rule: P-42, P-43, P-46, I-48.
+// Rule: P-42, P-43, P-46, I-48, SY-3.
 func TestRandomSessions(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		for _, kind := range allTopologies {
-			t.Run(fmt.Sprint(kind, "-", seed), func(t *testing.T) {
-				r := &randomRun{harness: newHarness(t, kind, func(o *engine.Options) { o.Workers = 1 + int(seed%2) }), Rand: rng.New(seed),
-					executed: map[string]int{}, notExecuted: map[string]string{}}
-				r.nodes = []*server{r.newServer(), r.newServer()}
-				if seed%3 == 0 {
-					r.SetLimits(engine.Limits{MaxClients: 100, ClientBuffer: 400 << 10, TotalBuffer: 600 << 10})
-				}
-				for range 1500 {
-					r.act()
-					r.step()
-					r.checkReplies()
-				}
-				r.recover()
-				for key, reply := range r.notExecuted {
-					require.Zero(t, r.executed[key], "%s was executed, but its client got %q", key, reply)
-				}
-				require.Positive(t, r.verified)
-			})
+			t.Run(fmt.Sprint(kind, "-", seed), func(t *testing.T) { runRandomSessions(t, kind, seed, false) })
+		}
+		t.Run(fmt.Sprint("synchronous-", seed), func(t *testing.T) { runRandomSessions(t, master, seed, true) })
+	}
+}
+
+func runRandomSessions(t *testing.T, kind topology, seed uint64, synchronous bool) {
+	r := &randomRun{harness: newHarness(t, kind, func(o *engine.Options) { o.Workers = 1 + int(seed%2) }), Rand: rng.New(seed),
+		executed: map[string]int{}, notExecuted: map[string]string{}, synchronous: synchronous}
+	r.nodes = []*server{r.addServer(), r.addServer()}
+	if seed%3 == 0 {
+		r.SetLimits(engine.Limits{MaxClients: 100, ClientBuffer: 400 << 10, TotalBuffer: 600 << 10})
+	}
+	for range 1500 {
+		r.act()
+		r.step()
+		r.checkReplies()
+		if synchronous {
+			r.replicate()
+			r.step()
+			r.checkReplies()
 		}
 	}
+	r.recover()
+	for key, reply := range r.notExecuted {
+		require.Zero(t, r.executed[key], "%s was executed, but its client got %q", key, reply)
+	}
+	require.Positive(t, r.verified)
+	t.Logf("verified %d values", r.verified)
 }
 
 func (r *randomRun) act() {
@@ -159,7 +171,8 @@ func (r *randomRun) replaceNode() {
 		r.nodes[0].crash()
 		former.Writes = engine.WritesHeld
 	}
-	if r.nodes[0], former.Standby = r.newServer(), true; r.topology != cluster {
+	r.nodes[0], former.Standby = r.addServer(), true
+	if r.topology != cluster {
 		r.route(r.nodes...)
 		return
 	}
@@ -221,6 +234,9 @@ func (r *randomRun) serveOne(s *server, faults bool) {
 }
 
 func (r *randomRun) execute(c *call, command string) string {
+	if r.synchronous && isBarrierCommand(command) {
+		return c.conn.server.stream.execute(command)
+	}
 	words := strings.Split(command, " ")
 	var values []string
 	switch words[0] {
@@ -242,6 +258,9 @@ func (r *randomRun) execute(c *call, command string) string {
 			require.Equal(r.t, 1, r.executed[key], "%s was executed twice\n%s", key, r.transcript())
 		}
 		value := key + " " + c.identity() + " "
+		if r.synchronous {
+			value += r.noteExecution(c.conn.server, isWrite(words))
+		}
 		if words[len(words)-1] == "large" {
 			value += strings.Repeat("x", 300_000)
 		}
@@ -257,6 +276,9 @@ func (r *randomRun) execute(c *call, command string) string {
 }
 
 func (r *randomRun) checkReplies() {
+	if r.synchronous {
+		r.noteConfirmations()
+	}
 	r.models = slices.DeleteFunc(r.models, func(m *modelClient) bool {
 		for m.fd >= 0 {
 			reply, found := m.poll()
@@ -328,7 +350,11 @@ func (r *randomRun) checkResult(m *modelClient, words []string, v resp.Value) {
 		}
 		require.Len(r.t, values, len(keys), "%s", m)
 		for i, key := range keys {
-			require.Equal(r.t, fmt.Sprintf("%s %s/%d ", key, m.user, m.db), strings.TrimRight(values[i].Str, "x"), "%s", m)
+			value := strings.TrimRight(values[i].Str, "x")
+			if r.synchronous {
+				value = r.checkConfirmed(m, value)
+			}
+			require.Equal(r.t, fmt.Sprintf("%s %s/%d ", key, m.user, m.db), value, "%s", m)
 			r.verified++
 		}
 	}
@@ -338,6 +364,11 @@ func (r *randomRun) checkResult(m *modelClient, words []string, v resp.Value) {
 func (r *randomRun) recover() {
 	for _, s := range r.nodes {
 		clear(s.scripted)
+	}
+	if r.synchronous {
+		for _, replica := range r.nodes[0].stream.replicas {
+			replica.stalled = false
+		}
 	}
 	r.route(r.nodes...)
 	for _, m := range r.models {

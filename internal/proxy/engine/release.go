@@ -22,7 +22,7 @@ func (s *session) receive(r *request, piece []byte) {
 		r.reply = append(r.reply, piece...)
 		return
 	}
-	size := max(2*cap(r.reply), len(r.reply)+len(piece))
+	size := s.nextReplySize(cap(r.reply), len(r.reply)+len(piece))
 	if size > largeReply {
 		s.isolatedUntil, s.window = s.worker.now+isolationTime, initialWindow
 		if !s.reserveMemory(size - cap(r.reply)) {
@@ -45,11 +45,14 @@ func (s *session) release() (finished bool) {
 			}
 		}
 		r := s.queue[s.head]
-		partial := r.state == inFlight && len(r.reply) >= streamSize && r.finish == nil && r.group == nil && r.replies == 0
+		partial := r.state == inFlight && r.streamable()
 		if r.state != done && !partial || !s.leaseCovers(r) || !s.barrierCovers(r) {
 			break
 		}
-		if finish := r.finish; finish != nil {
+		if partial && r.beforePart != nil {
+			r.beforePart(r)
+		}
+		if finish := r.finish; finish != nil && !partial {
 			r.finish, finished = nil, true
 			s.worker.uncount(r)
 			if finish(r); !s.sock.Open() || r.state != done {
@@ -62,19 +65,29 @@ func (s *session) release() (finished bool) {
 				break
 			}
 		}
-		if !r.silent && len(reply) > 0 {
-			s.worker.loop.Write(&s.sock, reply)
+		if !r.silent && partial {
+			s.worker.loop.Write(&s.sock, reply) // the buffer takes the next part
+		} else if !r.silent && len(reply) > 0 {
+			s.worker.loop.WriteShared(&s.sock, reply)
 		} else if r.writes && !r.streamed && s.hidesRefusal(reply[min(r.lastReply, len(reply)):]) {
 			s.abort()
 			break
 		}
 		if partial {
-			r.reply, r.streamed, s.isolatedUntil = r.reply[:0], true, s.worker.now+isolationTime
+			r.reply, r.lastReply, r.streamed = r.reply[:0], 0, true
+			s.isolatedUntil = s.worker.now + isolationTime
 			break
 		}
 		s.dequeue(r, reply)
 	}
 	return finished && s.sock.Open()
+}
+
+// streamable reports whether the part of the reply that has arrived may be released. In a transaction
+// that must be part of the reply to EXEC, which shows that the request will not be sent again.
+func (r *request) streamable() bool {
+	large := len(r.reply)-r.lastReply >= streamSize
+	return large && r.received+1 >= r.replies && r.group == nil && (r.finish == nil || r.beforePart != nil)
 }
 
 // hidesRefusal reports whether a reply that CLIENT REPLY suppresses says that a failover kept a
@@ -115,8 +128,9 @@ func (s *session) dequeue(r *request, reply []byte) {
 		w.stats.ServerErrors++
 	}
 	if r.conn != nil && r.blocks == notBlocking {
-		w.stats.observe(w.now - r.readAt)
+		s.observeLatency(r)
 	}
+	s.lastActive = w.now
 	if r.upload && s.upload != nil {
 		s.upload.discard = true
 	}
@@ -139,7 +153,8 @@ func (s *session) dequeue(r *request, reply []byte) {
 func (s *session) pushMessage(frame []byte) {
 	r := s.newRequest(nil)
 	r.setReply(frame)
-	r.state, r.silent, r.message = done, false, true
+	r.markAnswered()
+	r.silent, r.message = false, true
 	s.enqueue(r)
 	if s.release() || !s.idle() {
 		s.worker.wake(s)

@@ -2,7 +2,10 @@ package engine
 
 import (
 	"bytes"
+	"strings"
 	"time"
+
+	"gosentinel/internal/proxy/commit"
 )
 
 const (
@@ -10,16 +13,6 @@ const (
 	requestOverhead  = 384
 	maxSpareRequests = 4096
 	maxSpareBuffer   = 2 << 10
-)
-
-type requestState uint8
-
-const (
-	unsent    requestState = iota
-	inFlight               // its connection has yet to read the reply
-	refused                // it was not executed and is to be sent again
-	suspended              // its finish function waits for another goroutine
-	done                   // it has its reply
 )
 
 // request is a command, or a whole transaction, from the time it is read until its reply is
@@ -31,9 +24,10 @@ type request struct {
 	reply   []byte
 	slot    int
 	readAt  time.Duration
+	stats   *CommandStats // of the client command that it serves, or nil
 
 	writes     bool // it needs a lease, and must not be executed twice
-	reads      bool // its reply shows data
+	showsData  bool // its reply shows replicated state, or confirms a change of it
 	replicates bool // CLIENT PAUSE WRITE blocks it
 	pubsub     bool // its result depends on where the subscribers are
 	opaque     bool // a script or module chooses its error texts
@@ -64,9 +58,12 @@ type request struct {
 	// the last one in reply.
 	replies, received, lastReply int
 
-	// finish runs just before release, in request order. It may replace the reply, or change
-	// the state to postpone the release.
+	// finish runs just before release, in request order. It may replace the reply, or call
+	// suspend to postpone the release.
 	finish func(*request)
+	// beforePart runs before each part of a large reply is released. Without it, a reply that has a
+	// finish function is kept whole.
+	beforePart func(*request)
 	// detach runs when via is lost or refuses the request. It either completes the request or
 	// clears via, so that the request is sent again.
 	detach func(*request)
@@ -81,13 +78,14 @@ type request struct {
 	sentAt    time.Duration
 	notBefore time.Duration
 	attempts  int
-	losses    int    // connections that broke while it was in flight
-	refusal   []byte // the error with which a server last refused it
-	barrier   uint64 // the one that its reply waits for in synchronous mode; 0 = none yet
-	counted   bool   // in worker.inflightWrites
-	streamed  bool   // the client has part of the reply
-	local     bool   // the proxy produced the reply
-	charged   int    // bytes counted in session.buffered
+	losses    int           // connections that broke while it was in flight
+	refusal   []byte        // the error with which a server last refused it
+	ticket    commit.Ticket // the barrier that its reply waits for in synchronous mode; 0 = none yet
+	counted   bool          // in worker.inflightWrites
+	streamed  bool          // the client has part of the reply
+	local     bool          // the proxy produced the reply
+	sharesRaw bool          // raw belongs to a later request of its group
+	charged   int           // bytes counted in session.buffered
 }
 
 func (w *worker) newRequest() *request {
@@ -126,7 +124,10 @@ func (w *worker) uncount(r *request) {
 
 // charge brings the session's buffer size up to date with the request's buffers.
 func (r *request) charge() {
-	size := requestOverhead + len(r.raw) + cap(r.reply)
+	size := requestOverhead + cap(r.reply)
+	if !r.sharesRaw {
+		size += len(r.raw)
+	}
 	r.session.buffered += size - r.charged
 	r.charged = size
 }
@@ -140,15 +141,19 @@ func (r *request) complete(reply string) {
 	r.reply = r.reply[:0]
 	if r.replies > 1 {
 		r.reply = append(append(r.reply, replyOK...), bytes.Repeat([]byte(replyQueued), r.replies-2)...)
+		if strings.HasPrefix(reply, "-BUSY ") {
+			reply = prefixExecAbort + reply[1:]
+		}
 	}
 	r.lastReply = len(r.reply)
 	r.reply = append(r.reply, reply...)
-	r.state, r.local = done, true
+	r.markAnswered()
+	r.local = true
 	r.session.worker.uncount(r)
 }
 
 func (r *request) discardReply() {
-	r.reply, r.received, r.lastReply, r.barrier = r.reply[:0], 0, 0, 0
+	r.reply, r.received, r.lastReply, r.ticket = r.reply[:0], 0, 0, 0
 	r.session.worker.uncount(r)
 }
 

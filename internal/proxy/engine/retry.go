@@ -33,7 +33,7 @@ func isRedirection(line []byte) bool { return hasPrefix(line, "-MOVED ") || hasP
 
 // temporary reports whether an error looks like one that ends with a failover or a slot migration.
 func (s *session) temporary(line []byte) bool {
-	if reason, ok := bytes.CutPrefix(line, []byte("-EXECABORT Transaction discarded because of: ")); ok {
+	if reason, ok := bytes.CutPrefix(line, []byte(prefixExecAbort)); ok {
 		line = append([]byte("-"), reason...)
 	}
 	switch {
@@ -92,7 +92,7 @@ func (s *session) landed(r *request) {
 func (s *session) replied(r *request) {
 	c := r.conn
 	s.landed(r)
-	r.state = done
+	r.markReplied()
 	if !s.authenticated && r.identity == nil { // a server checks the login before all but the command's name and arity
 		s.authenticated = !hasPrefix(r.reply, "-NOAUTH") && !hasPrefix(r.reply, "-ERR")
 	}
@@ -102,6 +102,9 @@ func (s *session) replied(r *request) {
 	}
 	if r.upload && s.upload != nil {
 		defer c.lose() // the server has replied early, and will not get the rest
+	}
+	if c.hungUp {
+		defer c.lose() // it can carry no further request
 	}
 	if r.replies > 1 && hasPrefix(r.reply, replyOK) && hasPrefix(r.reply[r.lastReply:], "-ERR unknown command") {
 		defer c.lose() // EXEC is disabled, so the connection is still in MULTI
@@ -115,10 +118,10 @@ func (s *session) replied(r *request) {
 			return
 		}
 	}
-	if r.exposesData(c.upstream) && r.barrier == 0 {
-		r.barrier = c.upstream.barrier.await()
+	if r.exposesData(c.upstream) && r.ticket == 0 {
+		r.ticket = c.upstream.barrier.Await(r.writes)
 	}
-	if first := s.queue[s.head]; first == r || first.barrier == 0 { // an earlier reply may be waiting for its barrier
+	if first := s.queue[s.head]; first == r || first.ticket == 0 { // an earlier reply may be waiting for its barrier
 		s.deadline = 0
 	}
 	s.window = min(s.window+1, maxWindow)
@@ -138,7 +141,8 @@ func (s *session) replied(r *request) {
 func (s *session) refuse(r *request, line []byte) {
 	c := r.conn
 	r.discardReply()
-	r.state, r.refusal, s.retrying = refused, line, true
+	r.markForRetry()
+	r.refusal, s.retrying = line, true
 	r.attempts++
 	if hasPrefix(line, "-UNBLOCKED ") {
 		defer c.lose() // the server closes the connection after this reply
@@ -194,18 +198,23 @@ func (s *session) redirectionTarget(line []byte, from *upstream) *upstream {
 // Rule: P-44, P-46, P-74.
 func (s *session) lost(r *request, planned bool) {
 	s.landed(r)
+	r.markLost()
+	if r.conn.hungUp && len(r.reply) == 0 && !r.streamed {
+		s.endBlocked(r)
+		return
+	}
 	s.resend(r, planned)
 }
 
 // resend arranges to send r again without its reply, or closes the client if that is unsafe.
 func (s *session) resend(r *request, planned bool) {
 	interruptible := r.blocks != notBlocking && r.blocks != blocksOpaquely && (!r.writes || planned && len(r.reply) == 0)
-	r.state = refused
 	if r.losses++; r.streamed || r.upload || r.writes && !interruptible || r.losses > maxLosses && !planned {
 		s.abort()
 		return
 	}
 	r.discardReply()
+	r.markForRetry()
 	r.refusal, s.retrying = nil, true
 	// The request may be what made the server close the connection, so others are not exposed again.
 	r.dedicated = r.dedicated || r.losses > 1 && r.identity == nil && !r.shared
@@ -258,7 +267,8 @@ func (s *session) overtaken(r *request, later []*request) bool {
 	for _, l := range later {
 		if executed(l) && r.writes {
 			l.discardReply()
-			l.state, l.refusal = refused, nil
+			l.markForRetry()
+			l.refusal = nil
 		}
 	}
 	return false

@@ -33,9 +33,9 @@ const restartNoticeTime = 10 * time.Second
 // cursorTag identifies the server process, because each one orders its keys differently.
 func (u *upstream) cursorTag() string {
 	if u.worker.now < u.unidentifiedUntil {
-		return u.ID + "/after/" + u.Incarnation
+		return u.key() + "/after/" + u.Incarnation
 	}
-	return u.ID + "/" + cmp.Or(u.runID, u.Incarnation)
+	return u.key() + "/" + cmp.Or(u.runID, u.Incarnation)
 }
 
 // noteRunID takes the reply to INFO on a connection that was opened after another one broke. A
@@ -152,11 +152,11 @@ func (s *session) scanCluster(r *request, c *command, number uint64) {
 
 // awaitTopology postpones the release of r until the view has all changes made so far, and then calls finish.
 func (s *session) awaitTopology(r *request, finish func()) {
-	r.state = suspended
+	r.suspend()
 	s.worker.engine.options.Confirm(func() {
 		s.worker.post(func(w *worker) {
 			if r.session != nil {
-				r.state = done
+				r.resume()
 				finish()
 				w.wake(s)
 			}

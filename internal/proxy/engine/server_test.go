@@ -29,6 +29,8 @@ type server struct {
 	scripted map[string]string
 	// keepHalfClosed keeps a connection open after the engine has shut down its side.
 	keepHalfClosed bool
+	// stream is nil unless the server is a master in synchronous mode.
+	stream *stream
 
 	down     atomic.Bool
 	dials    atomic.Int64
@@ -267,6 +269,8 @@ func (c *serverConn) execute(received *call) string {
 		return noAuth
 	case strings.HasSuffix(name, "subscribe"):
 		return c.subscribe(name, args[1:])
+	case c.server.stream != nil && isBarrierCommand(received.text):
+		return c.server.stream.receive(received)
 	case received.text == "WAIT 0 0":
 		return integer(0)
 	case received.text == "WAIT 1024 100": // only a WAIT that blocks makes the replica report

@@ -41,6 +41,7 @@ type session struct {
 	library                 *library
 	connectedAt, lastActive time.Duration
 	lastCommand             *catalog.Command
+	lastStats               *CommandStats // of lastCommand
 	// arrival is the worker's sequence number when the client connected or sent RESET.
 	arrival uint64
 
@@ -150,8 +151,12 @@ func (s *session) rest(starved bool) {
 		}
 	}
 	if s.finished(starved) {
+		s.logFailedHandshake()
 		s.closeAfterFlush()
 		return
+	}
+	if s.sock.HungUp() {
+		s.forwardHangUp()
 	}
 	s.prepareInput(starved)
 	s.checkMemory()
@@ -159,15 +164,14 @@ func (s *session) rest(starved bool) {
 
 func (s *session) finished(starved bool) bool {
 	switch {
-	case s.idle():
-		return s.ending || s.sock.Ended && (starved || s.restoring()) || s.draining && !s.stateful() && s.partial == nil
-	case !s.sock.Ended:
-		return false
+	case s.abandoned():
+		return true
+	case !s.idle():
+		return s.sock.Ended && s.upload != nil && starved
 	}
-	// A client may close its side and still read. But nothing is popped for it, and a request that
-	// waits for a master is not executed late.
-	head := s.queue[s.head]
-	return head.blocks != notBlocking && head.state == inFlight || s.deadline != 0 && s.waiting && head.awaiting == nil || s.upload != nil && starved
+	inputEnded := s.sock.Ended && (starved || len(s.sock.Unused()) == 0)
+	drained := s.draining && !s.stateful() && s.partial == nil
+	return s.ending || inputEnded || drained
 }
 
 // stateful reports whether closing the client would lose state that it has built up.
@@ -179,6 +183,7 @@ func (s *session) stateful() bool {
 func (s *session) newRequest(raw []byte) *request {
 	r := s.worker.newRequest()
 	r.session, r.slot, r.silent, r.readAt = s, slots.NoKeys, s.silent, s.worker.now
+	r.stats = s.lastStats
 	r.raw = append(r.raw, raw...)
 	return r
 }

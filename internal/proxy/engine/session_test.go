@@ -408,8 +408,9 @@ func TestStats(t *testing.T) {
 	s.expect("GET b").reply("-WRONGTYPE x\r\n")
 	c.expect(null, "-WRONGTYPE x\r\n")
 	c.expectContains("not supported")
-	want := engine.Stats{Requests: 3, ServerErrors: 1, ProxyErrors: 1, ServerConnections: 1, LatencySum: 40 * time.Millisecond}
-	want.Latency[7] = 2
+	want := engine.Stats{Requests: 3, ServerErrors: 1, ProxyErrors: 1, ServerConnections: 1}
+	want.Latency.Buckets[7], want.Latency.Sum = 2, 40*time.Millisecond
+	want.Commands = map[string]engine.CommandStats{"get": {Calls: 2, Latency: want.Latency}, "monitor": {Calls: 1}}
 	require.Equal(t, want, h.Stats())
 }
 

@@ -87,6 +87,9 @@ func (s *session) markAllStale() {
 func (s *session) layoutChanged() {
 	s.moved = s.authenticated
 	for _, c := range slices.Clone(s.own) {
+		if s.endpoint == ReadOnly {
+			break // its standby nodes serve clients too
+		}
 		if st := s.state; c.upstream.Standby && len(c.subs) > 0 && (c.upstream == st.home || c == st.formerHome) {
 			st.formerHome, st.notBefore = c, s.worker.now+busDelay
 		} else if c.upstream.Standby && c.idle() && (s.watch == nil || s.watch.conn != c) {
@@ -154,7 +157,8 @@ func (s *session) restore() {
 		st.change.confirm(s)
 	}
 	if r := st.heldReply; r != nil {
-		r.state, st.heldReply = done, nil
+		r.resume()
+		st.heldReply = nil
 	}
 	if st.invalidate {
 		st.invalidate = false
@@ -223,24 +227,41 @@ func (s *session) restoreTracking() bool {
 	return restored
 }
 
-// setMode serves a command that changes the connection until it is reversed.
-func (s *session) setMode(c *command) {
-	raw, tracking, caching := string(c.raw), c.Name == "client|tracking", ""
-	on, broadcast := tracking && is(c.args[2], "on"), false
-	for i := 3; tracking && i < len(c.args); i++ {
-		switch option := c.args[i]; {
+// trackingMode is what the options of CLIENT TRACKING select.
+type trackingMode struct {
+	broadcast, redirect bool
+	caching             string // as in serverState
+}
+
+func trackingOptions(words [][]byte) (mode trackingMode) {
+	for i := 0; i < len(words); i++ {
+		switch option := words[i]; {
 		case is(option, "prefix"):
 			i++
 		case is(option, "bcast"):
-			broadcast = true
+			mode.broadcast = true
 		case is(option, "optin"):
-			caching = "yes"
+			mode.caching = "yes"
 		case is(option, "optout"):
-			caching = "no"
+			mode.caching = "no"
 		case is(option, "redirect"):
-			s.reply("-ERR gosentinel: 'CLIENT TRACKING REDIRECT' is not supported through the proxy; use RESP3\r\n")
-			return
+			mode.redirect = true
 		}
+	}
+	return mode
+}
+
+// setMode serves a command that changes the connection until it is reversed.
+func (s *session) setMode(c *command) {
+	raw, tracking := string(c.raw), c.Name == "client|tracking"
+	on := tracking && is(c.args[2], "on")
+	var options trackingMode
+	if tracking {
+		options = trackingOptions(c.args[3:])
+	}
+	if options.redirect {
+		s.reply("-ERR gosentinel: 'CLIENT TRACKING REDIRECT' is not supported through the proxy; use RESP3\r\n")
+		return
 	}
 	if s.state != nil && s.state.modesSize()+len(raw) > maxModesSize {
 		s.reply("-ERR gosentinel: the connection's modes exceed the proxy's 1 MB limit; send RESET\r\n")
@@ -252,7 +273,7 @@ func (s *session) setMode(c *command) {
 		}
 		st := s.ensureState()
 		if tracking {
-			st.tracking, st.caching = on, caching
+			st.tracking, st.caching = on, options.caching
 		}
 		if n := len(st.modes); n == 0 || st.modes[n-1] != raw {
 			st.modes = append(st.modes, raw)
@@ -262,8 +283,9 @@ func (s *session) setMode(c *command) {
 		if r.conn.owner != s {
 			st.invalidate = st.tracking
 		}
-		if on && broadcast && s.sharded() {
-			r.state, st.heldReply = suspended, r
+		if on && options.broadcast && s.sharded() {
+			r.suspend()
+			st.heldReply = r
 		}
 	}).dedicated = true
 }

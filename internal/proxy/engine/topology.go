@@ -24,8 +24,8 @@ const (
 
 // Node is a server in a Topology.
 type Node struct {
-	// ID must be equal in all proxy processes. When an ID leaves the topology, the engine closes
-	// its connections and discards replies to writes that it has not released.
+	// ID must be equal in all proxy processes. When a node leaves the topology, the engine closes
+	// its connections and discards replies to writes that it has not released. See also key.
 	ID    string
 	Name  string         // the announced host:port
 	Alias string         // the announced hostname:port, if a cluster node has one
@@ -33,6 +33,9 @@ type Node struct {
 
 	Writes   WritePolicy
 	LeaseEnd time.Duration // on the clock of Now
+
+	// ReadsEnd is when the proxy no longer knows that synchronous mode is off. 0 is no limit.
+	ReadsEnd time.Duration
 
 	// Sync is nil unless the node's replies must wait for replicas.
 	Sync *Sync
@@ -51,6 +54,17 @@ type Node struct {
 
 	// Incarnation identifies the server process, if that is known. Scan cursors depend on it.
 	Incarnation string
+}
+
+// key says which nodes of two topologies are the same. In synchronous mode, a master keeps its key
+// when an election changes only the members, although its ID has the new epoch.
+//
+// Rule: P-55.
+func (n *Node) key() string {
+	if n.Sync == nil || n.Sync.Lineage.ReplID == "" {
+		return n.ID
+	}
+	return n.Sync.Lineage.Addr + "#" + n.Sync.Lineage.ReplID
 }
 
 // Topology maps requests to nodes. Values are immutable; Engine.Update replaces them.
@@ -156,7 +170,7 @@ func layoutOf(nodes []Node, owners []int16) uint64 {
 	h := fnv.New64a()
 	if owners == nil {
 		for i := range nodes {
-			h.Write([]byte(nodes[i].ID + "\n"))
+			h.Write([]byte(nodes[i].key() + "\n"))
 		}
 	}
 	for slot, owner := range owners {

@@ -15,6 +15,8 @@ const (
 	multiCommand = "*1\r\n$5\r\nMULTI\r\n"
 	execCommand  = "*1\r\n$4\r\nEXEC\r\n"
 	replyAborted = "-EXECABORT Transaction discarded because of previous errors.\r\n"
+
+	prefixExecAbort = "-EXECABORT Transaction discarded because of: "
 )
 
 // transaction is a MULTI that the client sends command by command. The proxy keeps the commands,
@@ -26,6 +28,8 @@ type transaction struct {
 	count   int
 	conn    *conn // on which the server has queued all commands so far, or nil
 	aborted bool
+	// refused says that the server has refused a command, so that it will refuse EXEC on conn too.
+	refused bool
 	// incomplete says that text lacks commands, which a previous process has queued on conn.
 	incomplete bool
 	edits      map[int]func(*request) // finish functions for single results, by position
@@ -137,6 +141,8 @@ func (s *session) serveWholeTransaction(c *command) bool {
 	if !bytes.HasPrefix(in, c.raw) {
 		return false
 	}
+	in = in[:min(len(in), uploadSize)] // the other path checks the memory limits command by command
+	w.queued = w.queued[:0]
 	for at := len(c.raw); ; {
 		args, n, err := w.lookahead.Next(in[at:])
 		if err != nil || len(args) == 0 {
@@ -153,8 +159,12 @@ func (s *session) serveWholeTransaction(c *command) bool {
 		if endsTransaction(&next) || t.add(s, &next) != "" || t.edits != nil {
 			return false
 		}
+		w.queued = append(w.queued, next.Command)
 	}
-	w.stats.Requests += uint64(t.count) + 1
+	w.countCommand(c.Command)
+	for _, queued := range w.queued {
+		w.countCommand(queued)
+	}
 	s.prefix = nil
 	s.sendTransaction(t, false)
 	return true
@@ -175,7 +185,9 @@ func (s *session) multi(c *command) {
 			} else {
 				r.setReply(r.reply[r.lastReply:])
 			}
-			if r.lastReply = 0; !r.failed() {
+			r.lastReply = 0
+			s.allowMultiWhileBusy(r)
+			if !r.failed() {
 				s.transaction = t
 			}
 		})
@@ -183,6 +195,7 @@ func (s *session) multi(c *command) {
 		return
 	}
 	r := s.ask(c.raw, func(r *request) {
+		s.allowMultiWhileBusy(r)
 		if r.failed() {
 			return
 		}
@@ -193,6 +206,15 @@ func (s *session) multi(c *command) {
 	r.dedicated, r.prefix, r.opensMulti = true, t.exec.prefix, true
 	if s.watch != nil {
 		r.via, r.detach = s.watch.conn, func(r *request) { r.complete(replyOK) }
+	}
+}
+
+// allowMultiWhileBusy accepts a MULTI that failed only because a running script keeps the proxy from
+// opening a connection. A busy server accepts it, and the client's next commands rely on that.
+func (s *session) allowMultiWhileBusy(r *request) {
+	busy := hasPrefix(r.reply, "-BUSY ") || hasPrefix(r.reply, prefixExecAbort+"BUSY ")
+	if busy && r.local && s.authenticated {
+		r.setReply([]byte(replyOK))
 	}
 }
 
@@ -211,7 +233,7 @@ func (s *session) nested(reply string, c *command) {
 
 func (s *session) queueCommand(c *command) {
 	t := s.transaction
-	if len(c.raw) > largeReply && !s.reserveMemory(2*len(c.raw)) {
+	if !s.reserveCopies(c.raw, 2) {
 		return
 	}
 	before := len(t.text)
@@ -227,7 +249,9 @@ func (s *session) queueCommand(c *command) {
 	r := s.newRequest(c.raw)
 	r.via, r.detach = t.conn, func(r *request) { r.complete(replyQueued) }
 	r.finish = func(r *request) {
-		if t.aborted = t.aborted || r.failed(); !r.failed() && !hasPrefix(r.reply, replyQueued) {
+		t.aborted = t.aborted || r.failed()
+		t.refused = t.refused || r.failed() && !r.local
+		if !r.failed() && !hasPrefix(r.reply, replyQueued) {
 			s.abort() // the server has executed it
 		}
 	}
@@ -239,6 +263,8 @@ func (s *session) exec(c *command) {
 	switch {
 	case t == nil:
 		s.ask(c.raw, nil).shared = true // for the server's own error
+	case t.refused && t.conn != nil:
+		s.execRefused(t, c)
 	case t.aborted:
 		s.endTransaction()
 		s.reply(replyAborted)
@@ -253,6 +279,21 @@ func (s *session) exec(c *command) {
 	}
 }
 
+// execRefused lets the server reject EXEC, because it may give a reason such as a busy script.
+func (s *session) execRefused(t *transaction, c *command) {
+	r := s.ask(c.raw, func(r *request) {
+		if !r.failed() {
+			s.abort() // the server has executed it after all
+			return
+		}
+		if !r.local && hasPrefix(r.reply, "-EXECABORT ") { // EXEC has cleared the server's state
+			t.conn, s.watch = nil, nil
+		}
+		s.endTransaction()
+	})
+	r.via, r.detach = t.conn, func(r *request) { r.complete(replyAborted) }
+}
+
 const replyMasterChanged = "-EXECABORT gosentinel: the master changed; transaction not executed\r\n"
 
 // sendTransaction queues the request that executes t. answered says that the client already has
@@ -260,14 +301,18 @@ const replyMasterChanged = "-EXECABORT gosentinel: the master changed; transacti
 //
 // Rule: P-44, P-73.
 func (s *session) sendTransaction(t *transaction, answered bool) {
+	if t.conn == nil && !s.reserveCopies(t.text, 1) {
+		return
+	}
 	whole := func(r *request) {
-		r.raw = append(append(append(r.raw[:0], multiCommand...), t.text...), execCommand...)
+		r.raw = slices.Grow(r.raw[:0], len(multiCommand)+len(t.text)+len(execCommand))
+		r.raw = append(append(append(r.raw, multiCommand...), t.text...), execCommand...)
 		r.replies, r.via, r.prefix = t.count+2, nil, t.exec.prefix
 		r.dedicated = r.dedicated || len(r.raw) > maxSharedRequest
 	}
 	r := s.newRequest(nil)
 	r.slot, r.scripts, r.ordered = t.exec.slot, t.exec.scripts, t.exec.slot < 0
-	r.writes, r.reads, r.replicates, r.opaque = t.exec.writes, true, t.exec.replicates, t.exec.opaque
+	r.writes, r.showsData, r.replicates, r.opaque = t.exec.writes, true, t.exec.replicates, t.exec.opaque
 	r.dedicated, r.taints, r.pubsub = t.exec.dedicated, t.exec.taints, t.exec.pubsub
 	if t.conn != nil {
 		r.raw, r.via = append(r.raw, execCommand...), t.conn
@@ -289,31 +334,25 @@ func (s *session) sendTransaction(t *transaction, answered bool) {
 	stateful := answered || s.watch != nil
 	if s.barrier = s.barrier || stateful; stateful || len(r.scripts) > 0 || r.opaque {
 		r.finish = func(r *request) { s.finishTransaction(t, r, answered) }
+		if t.edits == nil {
+			r.beforePart = func(r *request) { s.prepareResults(r, answered) }
+		}
 	}
 	s.enqueue(r)
 }
 
 func (s *session) finishTransaction(t *transaction, r *request, answered bool) {
-	if answered && r.replies > 1 && !hasPrefix(r.reply, replyOK) {
+	if answered && r.replies > 1 && !r.streamed && !hasPrefix(r.reply, replyOK) {
 		s.abort() // the server refused MULTI and then executed the commands one by one
 		return
 	}
-	results := bytes.Clone(r.reply[r.lastReply:])
 	if t.edits != nil && !r.local {
-		results = t.editResults(r, results)
-	}
-	if r.reply = r.reply[:r.lastReply]; answered {
-		// The client was told QUEUED, so the reason belongs in the reply to EXEC.
-		if _, reason, found := bytes.Cut(r.reply, []byte("\n-")); found && string(results) == replyAborted {
-			reason, _, _ = bytes.Cut(reason, []byte("\r"))
-			results = []byte(errorReply("EXECABORT Transaction discarded because of: " + string(reason)))
+		if !s.reserveCopies(r.reply, 2) {
+			return
 		}
-		r.reply, r.lastReply = r.reply[:0], 0
+		r.reply = append(r.reply[:r.lastReply], t.editResults(r, r.reply[r.lastReply:])...)
 	}
-	r.reply = append(r.reply, results...)
-	// Libraries assume that a script stays loaded while the connection lives, and cannot repeat
-	// a part of a transaction. After a reconnect they load it again.
-	s.ending = s.ending || s.moved && r.opaque && bytes.Contains(results, []byte("\n-NOSCRIPT "))
+	s.prepareResults(r, answered)
 	if !r.local && r.via != nil { // EXEC has cleared the server's state
 		t.conn, s.watch = nil, nil
 	}
@@ -327,6 +366,24 @@ func (s *session) finishTransaction(t *transaction, r *request, answered bool) {
 		c.pool.remove(c)
 		c.upstream.poolFor(to).add(c)
 	}
+}
+
+// prepareResults handles the reply to EXEC, or a part of it, before it is released.
+func (s *session) prepareResults(r *request, answered bool) {
+	queued, results := r.reply[:r.lastReply], r.reply[r.lastReply:]
+	// Libraries assume that a script stays loaded while the connection lives, and cannot repeat
+	// a part of a transaction. After a reconnect they load it again.
+	s.ending = s.ending || s.moved && r.opaque && bytes.Contains(results, []byte("\n-NOSCRIPT "))
+	if !answered || len(queued) == 0 {
+		return
+	}
+	// The client was told QUEUED, so the reason belongs in the reply to EXEC.
+	_, reason, refused := bytes.Cut(queued, []byte("\n-"))
+	if refused && string(results) == replyAborted {
+		reason, _, _ = bytes.Cut(reason, []byte("\r"))
+		results = []byte(prefixExecAbort + string(reason) + "\r\n")
+	}
+	r.reply, r.lastReply = append(r.reply[:0], results...), 0
 }
 
 // editResults applies the edits to the successful results in the reply to EXEC.

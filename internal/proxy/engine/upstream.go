@@ -49,7 +49,7 @@ type upstream struct {
 
 // matches reports whether n is the same server. A name that resolves to another address is not.
 func (u *upstream) matches(n *Node) bool {
-	return u.ID == n.ID && (!n.Addr.IsValid() || u.Addr == n.Addr || !u.connectedElsewhere(n))
+	return u.key() == n.key() && (!n.Addr.IsValid() || u.Addr == n.Addr || !u.connectedElsewhere(n))
 }
 
 func (u *upstream) connectedElsewhere(n *Node) (found bool) {
@@ -63,6 +63,9 @@ func (u *upstream) update(n Node) {
 	}
 	if n.Sync == nil && len(u.barrier.held) > 0 {
 		defer u.barrier.wakeHeld()
+	}
+	if n.Sync != nil {
+		u.barrier.Follow(&n.Sync.Record)
 	}
 	if u.Incarnation != n.Incarnation {
 		u.runID, u.unidentifiedUntil = "", 0
@@ -82,6 +85,9 @@ func (u *upstream) leased() bool { return !u.retired && !u.superseded() && u.wor
 
 // writable reports whether a write may be sent.
 func (u *upstream) writable() bool { return u.Writes == WritesAllowed && u.leased() }
+
+// readable reports whether a command that shows data may be sent in asynchronous mode.
+func (u *upstream) readable() bool { return u.ReadsEnd == 0 || u.worker.now < u.ReadsEnd }
 
 // leaving reports whether the node is being replaced, so that a closed connection is no crash.
 func (u *upstream) leaving() bool {

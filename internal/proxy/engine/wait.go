@@ -222,7 +222,8 @@ func (w *replicaWait) query(r *request) {
 	r.raw, r.finish, r.blocks = encode(w.args...), w.replied, blocksOpaquely
 	r.discardReply()
 	if r.state == done {
-		r.state, s.retrying = refused, true
+		r.markForRetry()
+		s.retrying = true
 	}
 }
 
@@ -259,6 +260,10 @@ func (w *replicaWait) replied(r *request) {
 	satisfied := true
 	for i, n := range countsOf(v) {
 		satisfied = satisfied && (i >= len(w.wanted) || n >= w.wanted[i])
+	}
+	if !satisfied && s.sock.HungUp() {
+		s.endBlocked(r)
+		return
 	}
 	if satisfied || s.worker.now >= w.until {
 		if w.lower(v); satisfied && w.next < len(s.writeMarks) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/proxy/catalog"
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
 )
@@ -46,6 +47,7 @@ type worker struct {
 	framer, lookahead resp.Framer
 	command           command // the one being served
 	spare             []*request
+	queued            []*catalog.Command // of the transaction that lookahead is reading
 
 	runnable, running []*session
 	waiting           []*session // in arrival order; see session.wait
@@ -64,11 +66,13 @@ type worker struct {
 	moveBy         time.Duration // see movingSubscriptions
 
 	retryAt, sweptAt time.Duration
+	idleCheckedAt    time.Duration
 	active           bool // a request was sent since the last sweep, or one is still in flight
 	timer            time.Time
 
-	handoff handoff
-	stats   Stats
+	handoff      handoff
+	stats        Stats
+	commandStats commandTable
 
 	stopping bool
 	stopped  chan struct{}
@@ -79,9 +83,9 @@ type worker struct {
 func newWorker(e *Engine, index int) (*worker, error) {
 	w := &worker{engine: e, index: index, now: e.options.Now(), stopped: make(chan struct{})}
 	w.framer.Authenticated, w.lookahead.Authenticated = true, true
-	w.views[Main].sharded = e.options.Sharded
 	for at := range w.views {
 		v := &w.views[at]
+		v.sharded = e.options.Sharded
 		v.reachable = func(node int) bool { return w.now >= v.upstreams[node].avoidUntil }
 	}
 	return w, w.loop.Open()
@@ -192,6 +196,8 @@ func (w *worker) nextTimer() time.Time {
 		period = retryTick
 	case w.active || w.connecting > 0 || w.inflightWrites > 0 || w.unsettled > 0:
 		period = sweepPeriod
+	case w.engine.limits.Load().IdleTimeout > 0:
+		period = idleCheckPeriod
 	}
 	if now := time.Now(); !w.timer.After(now) || w.timer.Sub(now) > period {
 		w.timer = now.Add(period)
@@ -201,6 +207,7 @@ func (w *worker) nextTimer() time.Time {
 
 func (w *worker) sweep() {
 	w.sweptAt, w.active = w.now, false
+	w.closeIdleClients()
 	if w.inflightWrites > 0 {
 		w.engine.wrote.Store(true) // the reply needs a lease too, however late it comes
 	}

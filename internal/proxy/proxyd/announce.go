@@ -17,19 +17,20 @@ type Announcement struct {
 	ID       string // random for each process
 	Master   string
 	Embedded bool
+	// MasterError is why the proxy cannot reach its master, or "" (O-132). The tracker appends it to the name.
+	MasterError string
 	// Listeners are host:port or unix:path, by the option that declares them.
 	Listeners map[string][]string
+	// ExposedServer is a server without a password that the proxy opens to the network, or "" (P-94).
+	ExposedServer string
 }
-
-// ListenOptions are the options that declare listeners for Redis clients.
-var ListenOptions = []string{"listen", "tls-listen", "read-only-listen"}
 
 // ClientName encodes a. Redis allows only printable ASCII without spaces in a name, and some
 // parsers of CLIENT LIST fail on a second equals sign in a field.
 func (a *Announcement) ClientName() string {
 	name := clientNamePrefix
 	add := func(key, value string) {
-		name += "," + key + ":" + strings.ReplaceAll(url.PathEscape(value), "=", "%3D")
+		name += announcedField(key, value)
 	}
 	add("id", a.ID)
 	add("master", a.Master)
@@ -37,11 +38,18 @@ func (a *Announcement) ClientName() string {
 		add("embedded", "yes")
 	}
 	for _, option := range ListenOptions {
-		for _, address := range a.Listeners[option] {
-			add(option, address)
+		for _, address := range a.Listeners[option.Name] {
+			add(option.Name, address)
 		}
 	}
+	if a.ExposedServer != "" {
+		add("exposed-server", a.ExposedServer)
+	}
 	return name
+}
+
+func announcedField(key, value string) string {
+	return "," + key + ":" + strings.ReplaceAll(url.PathEscape(value), "=", "%3D")
 }
 
 // ParseAnnouncement decodes a client name. It returns false for other clients, and for the
@@ -63,9 +71,14 @@ func ParseAnnouncement(clientName string) (a Announcement, ok bool) {
 			a.ID = value
 		case "master":
 			a.Master = value
+		case "master-error":
+			a.MasterError = value
 		case "embedded":
 			a.Embedded = value == "yes"
-		case "listen", "tls-listen", "read-only-listen":
+		case "exposed-server":
+			a.ExposedServer = value
+		}
+		if IsListenOption(key) {
 			a.Listeners[key] = append(a.Listeners[key], value)
 		}
 	}
@@ -75,15 +88,13 @@ func ParseAnnouncement(clientName string) (a Announcement, ok bool) {
 // clientName is the announcement of the open listeners.
 func (s *server) clientName(set *Settings) string {
 	a := Announcement{ID: s.id, Master: set.Master, Embedded: s.child, Listeners: map[string][]string{}}
-	for _, kind := range []struct {
-		option, suffix string
-		addresses      []string
-	}{{"listen", "", set.Listen}, {"tls-listen", tlsSuffix, set.TLS.Listen}, {"read-only-listen", readOnlySuffix, set.ReadOnly}} {
-		for _, address := range kind.addresses {
-			if d := s.doors[address+kind.suffix]; d != nil && strings.HasPrefix(address, "fd:") {
+	a.ExposedServer = s.tracking.exposure.exposedServer()
+	for _, option := range ListenOptions {
+		for _, address := range option.Addresses(set) {
+			if d := s.doors[address+option.suffix()]; d != nil && strings.HasPrefix(address, "fd:") {
 				address = boundAddress(descriptor(d.f), address)
 			}
-			a.Listeners[kind.option] = append(a.Listeners[kind.option], address)
+			a.Listeners[option.Name] = append(a.Listeners[option.Name], address)
 		}
 	}
 	return a.ClientName()

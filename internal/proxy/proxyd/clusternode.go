@@ -32,6 +32,9 @@ type clusterNode struct {
 	listed  time.Time      // when another last told of it
 	runID   string         // of its process; empty if the ACL denies INFO
 
+	pollsLink  bool          // the proxy has a read-only endpoint
+	linked     bool          // it is a replica that is connected to its master
+	linkErr    error         // why that is unknown
 	polledAt   time.Duration // when the query that returned nodes was sent, on the clock of engine.Now
 	migrations migrations
 }
@@ -66,6 +69,8 @@ type opinion struct {
 	err     error         // it does not answer
 	runID   string
 
+	linked     bool
+	linkErr    error
 	polledAt   time.Duration
 	migrations migrations
 }
@@ -135,6 +140,14 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 					n.Addr = replication.Addr{Host: at.Addr().String(), IP: at.Addr().String(), Port: int(at.Port())}
 				}
 			}
+		}
+		o.linked, o.linkErr = false, nil
+		self := cluster.Self(o.nodes)
+		if n.pollsLink && self != nil && !self.Master {
+			o.linked, o.linkErr = pollLink(c)
+		}
+		if c.broken {
+			return o.linkErr
 		}
 		select {
 		case tell <- o:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -188,11 +189,11 @@ func (l *loop) status() resp.Value {
 	case !l.shown.Sends:
 		state = "rests" // leases are asked for when somebody writes
 	}
-	return pairsOf(append([][2]string{
+	return pairsOf(slices.Concat([][2]string{
 		{"state", state}, {"master", l.shown.Route.Addr}, {"epoch", strconv.FormatUint(l.shown.Route.Epoch, 10)},
 		{"lease-ms-left", strconv.FormatInt(left.Milliseconds(), 10)}, {"sentinels", strconv.Itoa(known)}, {"connected-sentinels", strconv.Itoa(connected)},
 		{"clients", strconv.Itoa(l.engine.Clients(engine.Main))}, {"read-only-clients", strconv.Itoa(l.engine.Clients(engine.ReadOnly))},
-	}, syncFields(l.syncMode(l.shown.Sync))...))
+	}, syncFields(l.syncMode(&l.shown)), l.exposure.statusFields(), l.probe.statusFields()))
 }
 
 // pairsOf are names and values in turn.

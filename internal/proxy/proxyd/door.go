@@ -5,21 +5,23 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"strings"
 	"syscall"
 	"time"
 
-	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/sockets"
 )
 
 // door is where clients come in: who comes while it rests waits.
 type door struct {
-	f      *os.File
-	take   func(fd int)
-	rested chan struct{} // closed when nobody is let in any more; nil = it rests
+	f    *os.File
+	take func(fd int)
+	// exhausted is called when a connection cannot be accepted for lack of resources.
+	exhausted func(error)
+	rested    chan struct{} // closed when the accept loop has ended; nil while it is not running
 }
 
 // doors are all there are, by address.
@@ -39,26 +41,30 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 	if set.Control != "" {
 		control = append(control, "unix:"+set.Control)
 	}
-	for _, d := range []struct {
+	type group struct {
 		addrs []string
 		take  func(fd int)
 		how   string
-	}{
-		{set.Listen, func(fd int) { s.engine.Accept(engine.Main, sockets.New(fd, false)) }, ""},
-		{set.TLS.Listen, func(fd int) {
-			s.engine.Accept(engine.Main, sockets.New(fd, false).Encrypt(tls.Server, s.keys.now.Load().clients))
-		}, tlsSuffix},
-		{set.ReadOnly, func(fd int) { s.engine.Accept(engine.ReadOnly, sockets.New(fd, false)) }, readOnlySuffix},
-		{http, s.monitor.accept, httpSuffix},
-		{control, func(fd int) { go s.control(ctx, fd) }, controls},
-	} {
+		mode  fs.FileMode
+	}
+	var groups []group
+	for _, option := range ListenOptions {
+		groups = append(groups, group{option.Addresses(set), func(fd int) { s.acceptClient(option, fd) }, option.suffix(), set.SocketMode})
+	}
+	groups = append(groups,
+		group{http, s.monitor.accept, httpSuffix, set.SocketMode},
+		group{control, func(fd int) { go s.control(ctx, fd) }, controls, controlMode})
+	for _, d := range groups {
 		for _, addr := range d.addrs {
 			name := addr + d.how
+			if s.doors[name] != nil || former[name] != nil {
+				s.updateSocketMode(addr, d.mode)
+			}
 			if s.doors[name] != nil {
 				all[name] = s.doors[name]
 				continue
 			}
-			f, err := listener(addr, d.how == controls, former[name])
+			f, err := listener(addr, d.mode, former[name])
 			if err != nil && s.child && d.how != "" {
 				s.miss(name, err)
 				continue
@@ -70,12 +76,32 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 			if f == former[name] {
 				delete(former, name)
 			}
-			all[name] = &door{f: f, take: d.take}
+			all[name] = &door{f: f, take: d.take, exhausted: s.logExhaustion}
 			added[name] = all[name]
 			s.log.Info("listening on " + name)
 		}
 	}
 	return all, nil
+}
+
+func (s *server) acceptClient(option ListenOption, fd int) {
+	sock := sockets.New(fd, false)
+	if option.TLS {
+		sock = sock.Encrypt(tls.Server, s.keys.now.Load().clients)
+	}
+	s.engine.Accept(option.endpoint(), sock)
+}
+
+func (s *server) logExhaustion(err error) {
+	s.engine.LogRefusal("cannot accept new clients; raise the open file limit or lower max-clients", "error", err)
+}
+
+// updateSocketMode applies the mode to a listener that is already open, which keeps serving if that fails.
+func (s *server) updateSocketMode(addr string, mode fs.FileMode) {
+	err := applySocketMode(addr, mode)
+	if err != nil {
+		s.log.Warn("cannot set the permissions of "+addr, "error", err)
+	}
 }
 
 // miss notes that a door is to be tried again.
@@ -91,13 +117,13 @@ func (s *server) miss(name string, err error) {
 
 // listener is the socket of an address: a new one, or that of the former process; nil = there is
 // none.
-func listener(addr string, private bool, former *os.File) (*os.File, error) {
+func listener(addr string, mode fs.FileMode, former *os.File) (*os.File, error) {
 	if former != nil && !strings.HasPrefix(addr, "fd:") {
 		return former, nil
 	}
 	// What a service manager gives this process is newer than what it gave the former one. Who
 	// was started by hand was given nothing.
-	f, err := listen(addr, private)
+	f, err := Listen(addr, mode)
 	if err != nil && former != nil {
 		return former, nil
 	}
@@ -110,11 +136,10 @@ const acceptMost = 50 * time.Millisecond
 // doorAgain is how long it takes until a door is tried again that could not be opened.
 const doorAgain = time.Second
 
-// Suffixes that distinguish listeners in the log and in a hot restart.
-const tlsSuffix, readOnlySuffix = ", TLS", ", read-only"
-
 // controls marks the control socket, which is for its owner only.
 const controls = ", control"
+
+const controlMode fs.FileMode = 0o600
 
 // open lets clients in where they are not yet.
 func (all doors) open() {
@@ -126,7 +151,7 @@ func (all doors) open() {
 			_ = syscall.SetsockoptTimeval(descriptor(d.f), syscall.SOL_SOCKET, syscall.SO_RCVTIMEO, &syscall.Timeval{Usec: acceptMost.Microseconds()})
 			_ = d.f.SetReadDeadline(time.Time{}) // the runtime waits for it, so it has one
 			go func() {
-				accept(d.f, d.take)
+				accept(d.f, d.take, d.exhausted)
 				close(rested)
 			}()
 		}
@@ -148,41 +173,43 @@ func (all doors) close() {
 	}
 }
 
-// Listen opens a door, as a file that the runtime can wait for.
+// Listen opens a listener, as a file that the runtime can wait for. mode is Settings.SocketMode.
 //
 // Rule: P-5.
-func Listen(addr string) (*os.File, error) { return listen(addr, false) }
-
-// listen is Listen; what is private only its owner can connect to.
-func listen(addr string, private bool) (*os.File, error) {
+func Listen(addr string, mode fs.FileMode) (*os.File, error) {
 	if number, ok := strings.CutPrefix(addr, "fd:"); ok {
 		return inherited(number)
 	}
 	network := "tcp"
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		network, addr = "unix", path
-		removeStale(path)
+	target, isUnix := strings.CutPrefix(addr, "unix:")
+	if isUnix {
+		network = "unix"
+		removeStale(target)
 	}
 	var how net.ListenConfig
-	if private { // from the beginning: the file gets the mode of the socket
+	if isUnix && mode != 0 { // the file inherits the socket's mode, so it is never more open than that
 		how.Control = func(_, _ string, raw syscall.RawConn) error {
 			var failed error
-			return errors.Join(raw.Control(func(fd uintptr) { failed = syscall.Fchmod(int(fd), 0o600) }), failed)
+			return errors.Join(raw.Control(func(fd uintptr) { failed = syscall.Fchmod(int(fd), uint32(mode)) }), failed)
 		}
 	}
-	ln, err := how.Listen(context.Background(), network, addr)
+	ln, err := how.Listen(context.Background(), network, target)
+	if err != nil {
+		return nil, fmt.Errorf("listen: %w", err)
+	}
+	defer ln.Close()
+	err = applySocketMode(addr, mode)
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
 	if u, ok := ln.(*net.UnixListener); ok {
 		u.SetUnlinkOnClose(false)
 	}
-	defer ln.Close()
 	return ln.(interface{ File() (*os.File, error) }).File()
 }
 
 // accept has take take all who come, by a socket that does not block, until the door is closed.
-func accept(f *os.File, take func(fd int)) {
+func accept(f *os.File, take func(fd int), exhausted func(error)) {
 	raw, err := f.SyscallConn()
 	for err == nil {
 		err = raw.Read(func(fd uintptr) bool {
@@ -193,6 +220,7 @@ func accept(f *os.File, take func(fd int)) {
 			case syscall.EAGAIN:
 				return false
 			case syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM:
+				exhausted(failed)
 				<-time.After(100 * time.Millisecond) // until somebody has gone
 			}
 			return true

@@ -6,10 +6,15 @@ import (
 	"net/http/httptest"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/sockets"
 )
 
 // idleMonitor returns a monitor whose tracker is not running.
@@ -21,10 +26,23 @@ func idleMonitor(t *testing.T) (*monitor, *loop) {
 	return m, l
 }
 
+// runOneCommand makes the metrics with a command label appear.
+func runOneCommand(t *testing.T, e *engine.Engine) {
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
+	require.NoError(t, err)
+	t.Cleanup(func() { syscall.Close(pair[1]) })
+	e.SetLimits(engine.Limits{MaxClients: 1, ClientBuffer: 1 << 20, TotalBuffer: 1 << 20})
+	e.Accept(engine.Main, sockets.New(pair[0], false))
+	_, err = syscall.Write(pair[1], []byte("CLIENT ID\r\n"))
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return len(e.Stats().Commands) > 0 }, time.Minute, time.Millisecond)
+}
+
 // Rule: P-114.
 func TestMetricsMatchTheirList(t *testing.T) {
 	m, l := idleMonitor(t)
 	go l.run(t.Context())
+	runOneCommand(t, l.engine)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(m)
 	families, err := registry.Gather()

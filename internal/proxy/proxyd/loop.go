@@ -48,6 +48,10 @@ type loop struct {
 	leaving   chan bool // whether another process takes over, which is answered there
 	leaves    bool      // it does
 
+	witness *witness // nil until the first topology
+	login   loginCheck
+	probe   masterProbe
+
 	// What the engine has.
 	master           engine.Node
 	round            uint64
@@ -61,9 +65,14 @@ func newLoop(set *Settings, keys *keys, log *slog.Logger) *loop {
 	if length == 0 {
 		length = leaseLeast
 	}
+	holder := rand.Text()
+	if set.BorrowedLogin {
+		holder += syncrep.SharedLogin
+	}
 	return &loop{
-		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: rand.Text() + syncrep.HolderSuffix,
-		heard: make(chan heard), passed: make(chan guard.Passed, 1), leaving: make(chan bool), readOnly: len(set.ReadOnly) > 0,
+		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: holder + syncrep.HolderSuffix,
+		login: loginCheck{results: make(chan error, 1)},
+		heard: make(chan heard), passed: make(chan guard.Passed, 1), leaving: make(chan bool), readOnly: set.hasReadOnlyEndpoint(),
 	}
 }
 
@@ -123,6 +132,8 @@ func (l *loop) run(ctx context.Context) {
 			l.step(ctx, guard.Tick{})
 			l.checkHold(ctx)
 			l.look()
+			l.checkLogin(ctx)
+			l.probeMaster(ctx)
 			l.publish(ctx) // also repeats the DNS lookups that are due
 		}
 		l.pollServers(pollPeriod)
@@ -221,7 +232,8 @@ func (l *loop) want(ctx context.Context) {
 	}
 	l.askedAt = time.Now()
 	for _, s := range l.sentinels {
-		if s.conn != nil && s.runID != "" {
+		// Further requests would only delay the replies of a slow Sentinel until the guard ignores them.
+		if s.connected() && !s.hasPending(askLease) && !s.hasPending(askLook) {
 			l.step(ctx, guard.Bell{Source: s.runID})
 		}
 	}
@@ -303,6 +315,9 @@ func (l *loop) forget(s *sentinel) {
 // answer takes the answer to one question.
 func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) {
 	what := to.what
+	if what == askReport {
+		return // an older Sentinel rejects it
+	}
 	// Only the read-only endpoint requires SENTINEL REPLICAS, so existing ACLs may not allow it.
 	if what != askReplicas || l.readOnly {
 		s.refuses = s.refuses || v.Kind == resp.Error
@@ -387,7 +402,7 @@ func (l *loop) know(master map[string]string) {
 }
 
 func (l *loop) currentSnapshot() snapshot {
-	state := snapshot{nodes: engine.Single(l.master).Nodes()}
+	state := snapshot{nodes: engine.Single(l.master).Nodes(), readers: l.readers}
 	if l.shown.Sends {
 		state.lease = max(0, l.shown.Until-engine.Now())
 	}

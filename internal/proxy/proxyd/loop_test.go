@@ -1,6 +1,7 @@
 package proxyd
 
 import (
+	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
@@ -67,4 +69,23 @@ func TestASentinelWithTwoAddresses(t *testing.T) {
 	connects()
 	connects()
 	require.Equal(t, "11", shows())
+}
+
+// Rule: P-11.
+func TestWaitingClientsDoNotFloodASlowSentinel(t *testing.T) {
+	l := newLoop(&Settings{Master: "mm", Hold: -1, Lease: time.Second}, &keys{}, slog.New(slog.DiscardHandler))
+	l.engine = idleEngine(t)
+	conn, far := net.Pipe()
+	defer conn.Close()
+	go func() { _, _ = io.Copy(io.Discard, far) }() // it ends when conn closes
+	s := &sentinel{conn: conn, runID: "slow"}
+	l.sentinels = []*sentinel{s}
+	l.step(t.Context(), guard.Found{Source: s.runID})
+
+	const wants = 1000
+	for range wants {
+		l.askedAt, l.polledAt = time.Time{}, time.Time{}
+		l.want(t.Context())
+	}
+	require.Less(t, len(s.asked), wants/10, "only the guard's own period may add requests")
 }

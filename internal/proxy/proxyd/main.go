@@ -58,6 +58,7 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 		s.tracker.run(asking)
 		close(done)
 	}()
+	go s.tracking.exposure.run(asking, s.tracking)
 	defer func() {
 		stop()
 		<-done
@@ -90,6 +91,7 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 		poll = time.Tick(filewatch.Interval)
 	}
 	for ctx.Err() == nil {
+		s.tracking.exposure.listener.Store(s.remoteListener(&s.set))
 		var again <-chan time.Time
 		if s.missing {
 			again = time.After(doorAgain)
@@ -100,6 +102,8 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 				s.doors = doors
 				s.doors.open()
 			}
+		case <-s.tracking.exposure.changed:
+			s.updateTracker(asking)
 		case <-arrived:
 			arrived, successors = nil, s.successors
 		case to := <-successors:
@@ -204,13 +208,14 @@ func (s *server) startEngine(set *Settings) (err error) {
 		Log: s.log, Dial: s.keys.dialMaster,
 	}
 	hold := set.Hold
+	s.readOnly = set.hasReadOnlyEndpoint()
 	if set.Sharded() {
 		l := newShards(set, s.keys, s.log)
 		s.tracker, s.tracking, hold = l, &l.tracking, l.hold()
 		o.Name, o.Confirm = cmp.Or(set.Shard, "cluster"), l.confirm
 	} else {
 		l := newLoop(set, s.keys, s.log)
-		s.tracker, s.tracking, s.readOnly = l, &l.tracking, l.readOnly
+		s.tracker, s.tracking = l, &l.tracking
 		o.Applied = func(in guard.Passed) { newest(l.passed, in) }
 	}
 	if hold < 0 {
@@ -235,8 +240,8 @@ func (s *server) close() {
 //
 // Rule: P-8.
 func (s *server) reload(ctx context.Context, next Settings) error {
-	if next.Master != s.set.Master || next.Threads != s.set.Threads || next.Control != s.set.Control || len(next.ReadOnly) > 0 && !s.readOnly {
-		return errors.New("changing master, threads or control, or adding the first read-only-listen, requires a restart")
+	if next.Master != s.set.Master || next.Threads != s.set.Threads || next.Control != s.set.Control || next.hasReadOnlyEndpoint() && !s.readOnly {
+		return errors.New("changing master, threads or control, or adding the first read-only listener, requires a restart")
 	}
 	if next.Shard != s.set.Shard || next.Sharded() != s.set.Sharded() || next.SplitMSet != s.set.SplitMSet {
 		return errors.New("changing cluster mode, cluster-shard or cross-slot-mset requires a restart")
@@ -261,13 +266,19 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 	s.keys.login.Store(next.serverLogin())
 	s.doors, s.set = doors, next
 	s.doors.open()
-	next.clientName = s.clientName(&next)
 	s.engine.SetLimits(s.applyMemoryLimits())
+	s.updateTracker(ctx)
+	return nil
+}
+
+// updateTracker passes the current settings and announcement to the tracker.
+func (s *server) updateTracker(ctx context.Context) {
+	set := s.set
+	set.clientName = s.clientName(&set)
 	select {
-	case s.tracking.settings <- next:
+	case s.tracking.settings <- set:
 	case <-ctx.Done():
 	}
-	return nil
 }
 
 // fitting lowers a number of clients to what the descriptors allow.

@@ -26,7 +26,7 @@ const (
 //
 // Rule: P-92.
 func memoryBudget(set *Settings, available int64) (limits engine.Limits, soft int64) {
-	limits = engine.Limits{MaxClients: set.Clients, ClientBuffer: set.ClientBuffer, TotalBuffer: set.TotalBuffer}
+	limits = engine.Limits{MaxClients: set.Clients, ClientBuffer: set.ClientBuffer, TotalBuffer: set.TotalBuffer, IdleTimeout: set.IdleTimeout}
 	if limits.TotalBuffer == 0 {
 		limits.TotalBuffer = min(defaultTotalBuffer, available/2)
 	}

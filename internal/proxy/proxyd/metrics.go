@@ -28,9 +28,11 @@ var (
 	requestsDesc        = describe("requests_total", "Commands read from clients.")
 	errorsDesc          = describe("errors_total", "Error replies sent to clients, by source: server or proxy.", "source")
 	durationDesc        = describe("request_duration_seconds", "Time from reading a request to releasing its reply, without blocking commands.")
+	commandsDesc        = describe("commands_total", "Commands read from clients, by name.", "command")
+	commandDurationDesc = describe("command_duration_seconds", "The same as request_duration_seconds, by command. A transaction counts as exec.", "command")
 	retriesDesc         = describe("retries_total", "Requests that were sent to a server again.")
 	clientsDesc         = describe("client_connections", "Connected clients, by endpoint: main or read-only.", "endpoint")
-	closedDesc          = describe("closed_clients_total", "Clients that the proxy closed, by reason: max-clients, buffer-limit or state-lost.", "reason")
+	closedDesc          = describe("closed_clients_total", "Clients that the proxy closed, by reason: max-clients, buffer-limit, idle-timeout or state-lost.", "reason")
 	serversDesc         = describe("server_connections", "Open connections that carry client requests to servers.")
 	connectFailuresDesc = describe("connect_failures_total", "Failed attempts to connect to a server.")
 	bufferedDesc        = describe("buffered_bytes", "Bytes that count toward total-buffer-limit.")
@@ -65,6 +67,7 @@ func (m *monitor) Collect(out chan<- prometheus.Metric) {
 	counter(retriesDesc, stats.Retries)
 	counter(closedDesc, stats.ClientsRejected, "max-clients")
 	counter(closedDesc, stats.ClosedOverLimit, "buffer-limit")
+	counter(closedDesc, stats.ClosedIdle, "idle-timeout")
 	counter(closedDesc, stats.ClosedUnknown, "state-lost")
 	counter(connectFailuresDesc, stats.ConnectFailures)
 	gauge(clientsDesc, float64(m.tracking.engine.Clients(engine.Main)), "main")
@@ -82,11 +85,20 @@ func (m *monitor) Collect(out chan<- prometheus.Metric) {
 		gauge(syncReplicasDesc, float64(replicas))
 		counter(barriersDesc, stats.Barriers)
 	}
+	out <- histogram(durationDesc, &stats.Latency)
+	for name, command := range stats.Commands {
+		counter(commandsDesc, command.Calls, name)
+		out <- histogram(commandDurationDesc, &command.Latency, name)
+	}
+}
+
+func histogram(desc *prometheus.Desc, h *engine.Histogram, labels ...string) prometheus.Metric {
 	buckets, count := map[float64]uint64{}, uint64(0)
-	for i, n := range stats.Latency {
-		if count += n; i < len(engine.LatencyBounds) {
+	for i, n := range h.Buckets {
+		count += n
+		if i < len(engine.LatencyBounds) {
 			buckets[engine.LatencyBounds[i].Seconds()] = count
 		}
 	}
-	out <- prometheus.MustNewConstHistogram(durationDesc, count, stats.LatencySum.Seconds(), buckets)
+	return prometheus.MustNewConstHistogram(desc, count, h.Sum.Seconds(), buckets, labels...)
 }

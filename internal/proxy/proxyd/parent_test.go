@@ -17,12 +17,12 @@ import (
 // Rule: P-5: a socket that the process was started with.
 func TestListenOnADescriptor(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "socket")
-	theirs, err := Listen("unix:" + path)
+	theirs, err := Listen("unix:"+path, 0)
 	require.NoError(t, err)
 	defer theirs.Close()
 	fd, err := syscall.Dup(int(theirs.Fd())) // Listen takes it over
 	require.NoError(t, err)
-	f, err := Listen("fd:" + strconv.Itoa(fd))
+	f, err := Listen("fd:"+strconv.Itoa(fd), 0)
 	require.NoError(t, err)
 	conn, err := net.Dial("unix", path)
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func TestListenOnADescriptor(t *testing.T) {
 	require.NoError(t, err)
 	defer file.Close()
 	for _, number := range []string{strconv.Itoa(int(file.Fd())), "1000000", "three"} {
-		_, err = Listen("fd:" + number)
+		_, err = Listen("fd:"+number, 0)
 		require.ErrorContains(t, err, "listen: fd:"+number+" is not a listening socket")
 	}
 }
@@ -50,7 +50,7 @@ func TestListenOnADescriptor(t *testing.T) {
 // Rule: P-112: a door rests as soon as it is told, whatever others do to its socket.
 func TestDoorOnASocketThatBlocks(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "socket")
-	f, err := Listen("unix:" + path)
+	f, err := Listen("unix:"+path, 0)
 	require.NoError(t, err)
 	came := make(chan struct{}, 10)
 	all := doors{"": &door{f: f, take: func(fd int) {
@@ -72,7 +72,7 @@ func TestDoorOnASocketThatBlocks(t *testing.T) {
 // Rule: P-110, P-112: logins pass there, so nobody else can connect at any moment.
 func TestControlSocketIsForItsOwner(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "socket")
-	f, err := listen("unix:"+path, true)
+	f, err := Listen("unix:"+path, controlMode)
 	require.NoError(t, err)
 	defer f.Close()
 	info, err := os.Stat(path)
@@ -83,12 +83,12 @@ func TestControlSocketIsForItsOwner(t *testing.T) {
 // Rule: P-5: what a process that was killed has left is in nobody's way.
 func TestStaleSocket(t *testing.T) {
 	addr := "unix:" + filepath.Join(t.TempDir(), "socket")
-	first, err := Listen(addr)
+	first, err := Listen(addr, 0)
 	require.NoError(t, err)
-	_, err = Listen(addr)
+	_, err = Listen(addr, 0)
 	require.ErrorIs(t, err, syscall.EADDRINUSE)
 	require.NoError(t, first.Close())
-	second, err := Listen(addr)
+	second, err := Listen(addr, 0)
 	require.NoError(t, err)
 	require.NoError(t, second.Close())
 }

@@ -49,6 +49,14 @@ func firstPassword(values []conf.Secret) string {
 	return values[0].Reveal()
 }
 
+// SecretFiles returns the password files that were read, ordered by option.
+func (s *Settings) SecretFiles() (files conf.SecretFiles) {
+	for _, option := range slices.Sorted(maps.Keys(s.passwordFiles)) {
+		files = append(files, s.passwordFiles[option])
+	}
+	return files
+}
+
 // PasswordFiles follows the password files of a proxy. It is not safe for concurrent use.
 type PasswordFiles map[string]*secretfile.Watcher // by the option that takes the password inline
 
@@ -66,7 +74,7 @@ func (s *Settings) WatchPasswordFiles() PasswordFiles {
 // Poll reads the files that have changed and reports whether one was reloaded. It logs the
 // outcome after prefix. Call it every filewatch.Interval.
 //
-// Rule: P-8.
+// Rule: P-8, C-162.
 func (files PasswordFiles) Poll(log *slog.Logger, prefix string) (changed bool) {
 	for _, option := range slices.Sorted(maps.Keys(files)) {
 		w := files[option]
@@ -79,6 +87,10 @@ func (files PasswordFiles) Poll(log *slog.Logger, prefix string) (changed bool) 
 		case reloaded:
 			log.Info(prefix + "reloaded " + w.File.Setting + " from " + w.File.Path)
 			changed = true
+		}
+		warning := w.NewWarning()
+		if warning != "" {
+			log.Warn(prefix + warning)
 		}
 	}
 	return changed

@@ -113,3 +113,18 @@ func serveRecording(t *testing.T, control, recording string) <-chan string {
 	}()
 	return request
 }
+
+// Rule: P-8.
+func TestProxyPasswordFilesOfReleasesOpen(t *testing.T) {
+	for _, fixture := range releaseFixtures(t, "sync") {
+		t.Run(filepath.Base(filepath.Dir(fixture)), func(t *testing.T) {
+			t.Chdir(fixture)
+			s, err := Parse([]string{"proxy.conf"})
+			require.NoError(t, err)
+			require.Equal(t, []string{"127.0.0.1:26382", "127.0.0.1:26383"}, s.Sentinels)
+			require.Equal(t, "fixture-password", s.Password)
+			require.Equal(t, "fixture-password", s.ClusterPassword)
+			require.Equal(t, 7*time.Second, s.Hold)
+		})
+	}
+}

@@ -28,6 +28,7 @@ type resolver struct {
 	rules   map[string]string // `map`: by host:port, or by host
 	log     *slog.Logger
 	lookUp  func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	dial    dialFunc
 	entries map[hostUse]*hostEntry
 	results chan lookupResult
 }
@@ -36,7 +37,9 @@ type hostUse struct{ host, use string }
 
 type hostEntry struct {
 	host      string
+	port      uint16
 	ip        netip.Addr
+	suspect   bool      // requests have waited or connections have failed since the latest lookup began
 	startedAt time.Time // of the latest lookup
 	pending   bool
 	failed    bool
@@ -47,10 +50,15 @@ type lookupResult struct {
 	entry *hostEntry
 	ips   []netip.Addr
 	err   error
+
+	reachable netip.Addr // the one of several ips that accepted a connection, if they were probed
 }
 
 func newResolver(rules map[string]string, log *slog.Logger) *resolver {
-	return &resolver{rules: rules, log: log, lookUp: net.DefaultResolver.LookupNetIP, entries: map[hostUse]*hostEntry{}, results: make(chan lookupResult)}
+	return &resolver{
+		rules: rules, log: log, lookUp: net.DefaultResolver.LookupNetIP, dial: new(net.Dialer).DialContext,
+		entries: map[hostUse]*hostEntry{}, results: make(chan lookupResult),
+	}
 }
 
 // mapped applies the `map` rules to an announced address.
@@ -89,7 +97,7 @@ func (r *resolver) resolve(ctx context.Context, addr, use string) netip.AddrPort
 		e = &hostEntry{host: host}
 		r.entries[hostUse{host, use}] = e
 	}
-	e.used = true
+	e.used, e.port = true, withPort.Port()
 	if r.refresh(ctx, e, resolvePeriod); !e.ip.IsValid() {
 		return netip.AddrPort{}
 	}
@@ -108,6 +116,7 @@ func (r *resolver) prune() {
 // hurry repeats lookups early, because a server may have moved to another IP address.
 func (r *resolver) hurry(ctx context.Context) {
 	for e := range maps.Values(r.entries) {
+		e.suspect = true
 		r.refresh(ctx, e, resolveHurry)
 	}
 }
@@ -120,15 +129,42 @@ func (r *resolver) refresh(ctx context.Context, e *hostEntry, period time.Durati
 		return
 	}
 	e.pending, e.startedAt = true, time.Now()
+	current, port, suspect := e.ip, e.port, e.suspect
+	e.suspect = false
 	go func() {
 		limited, cancel := context.WithTimeout(ctx, resolveTimeout)
 		defer cancel()
 		ips, err := r.lookUp(limited, "ip", e.host)
+		result := lookupResult{entry: e, ips: ips, err: err}
+		result.reachable = r.choose(ctx, ips, current, port, suspect)
 		select {
-		case r.results <- lookupResult{e, ips, err}:
+		case r.results <- result:
 		case <-ctx.Done():
 		}
 	}()
+}
+
+// choose returns which of several addresses accepts connections, preferring the current one. It
+// returns the zero Addr if none does, or if there is no reason to probe. It may run on any goroutine.
+func (r *resolver) choose(ctx context.Context, ips []netip.Addr, current netip.Addr, port uint16, suspect bool) netip.Addr {
+	var others []netip.Addr
+	for _, ip := range ips {
+		if ip.Unmap() != current {
+			others = append(others, ip.Unmap())
+		}
+	}
+	listed := len(others) < len(ips)
+	if len(ips) < 2 || listed && !suspect {
+		return netip.Addr{}
+	}
+	// A change of address closes the server's connections, so a slow server must not lose a race.
+	if listed {
+		reached := probeAddress(ctx, r.dial, netip.AddrPortFrom(current, port))
+		if reached.IsValid() {
+			return reached
+		}
+	}
+	return firstReachable(ctx, r.dial, others, port)
 }
 
 // record stores the result of a lookup.
@@ -142,6 +178,11 @@ func (r *resolver) record(result lookupResult) {
 		r.log.Warn("cannot resolve server name "+e.host+"; keeping its current IP address", "address", e.ip, "error", result.err)
 	case e.failed:
 		r.log.Warn("cannot resolve server name "+e.host+"; requests for it wait until DNS responds", "error", result.err)
+	case result.reachable.IsValid() && result.reachable != e.ip:
+		if e.ip.IsValid() || failedBefore {
+			r.log.Info("server name " + e.host + " is now reached at " + result.reachable.String())
+		}
+		e.ip = result.reachable
 	case slices.ContainsFunc(result.ips, func(ip netip.Addr) bool { return ip.Unmap() == e.ip }):
 		// DNS servers rotate their records, and a change of address closes the server's connections.
 	default:

@@ -42,7 +42,7 @@ func newConfigs(set *TLS) (*configs, error) {
 		return nil, errors.New(option + " needs tls-ca-cert-file or tls-ca-cert-dir")
 	}
 	k := &configs{warnings: material.Warnings}
-	if len(set.Listen) > 0 {
+	if set.listenOption() != "" {
 		k.clients = material.Server(set.Clients)
 		k.clients.DynamicRecordSizingDisabled = true
 	}
@@ -60,8 +60,8 @@ func newConfigs(set *TLS) (*configs, error) {
 // needsCA names an option that makes the proxy verify certificates, or returns "".
 func (t *TLS) needsCA() string {
 	switch {
-	case len(t.Listen) > 0 && t.Clients != "no":
-		return "tls-listen without 'tls-auth-clients no'"
+	case t.listenOption() != "" && t.Clients != "no":
+		return t.listenOption() + " without 'tls-auth-clients no'"
 	case t.Master:
 		return "tls-master"
 	case t.Others:
@@ -79,13 +79,20 @@ func (k *configs) logWarnings(log *slog.Logger) {
 // dialMaster is engine.Options.Dial.
 func (k *keys) dialMaster(to netip.AddrPort) (sockets.Socket, error) {
 	s, err := sockets.Dial(to)
-	if config := k.now.Load().master; err == nil && config != nil {
-		if k.gate != nil {
-			config = k.gate.restrict(config, to)
-		}
+	config := k.forClients(to)
+	if err == nil && config != nil {
 		s = s.Encrypt(tls.Client, config)
 	}
 	return s, err
+}
+
+// forClients returns the configuration of a connection that carries client commands, or nil for plain TCP.
+func (k *keys) forClients(to netip.AddrPort) *tls.Config {
+	config := k.now.Load().master
+	if config != nil && k.gate != nil {
+		return k.gate.restrict(config, to)
+	}
+	return config
 }
 
 // dialSentinel connects to a Sentinel.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -45,6 +46,11 @@ type sentinel struct {
 // connected reports whether the Sentinel is connected and has identified itself.
 func (s *sentinel) connected() bool { return s.conn != nil && s.runID != "" }
 
+// hasPending reports whether a request of a kind has no reply yet.
+func (s *sentinel) hasPending(what question) bool {
+	return slices.ContainsFunc(s.asked, func(a asked) bool { return a.what == what })
+}
+
 // asked is one question; its serial is that of the guard.Ask that it comes of.
 type asked struct {
 	what   question
@@ -64,6 +70,7 @@ const (
 	askSentinels
 	askReplicas
 	askHello
+	askReport // see reportRefusal
 	askBell   // the subscription to bell
 	askEvents // the subscription to the events of a Redis Sentinel
 )

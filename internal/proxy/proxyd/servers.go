@@ -66,11 +66,12 @@ func (l *loop) pollServers(period time.Duration) {
 		return
 	}
 	for _, s := range l.sentinels {
-		if !s.connected() {
+		if !s.connected() || s.hasPending(askMaster) {
 			continue
 		}
 		l.polledAt = time.Now()
 		s.ask(askMaster, "SENTINEL", "MASTER", l.set.Master)
+		l.reportRefusal(s)
 		if l.readOnly || !s.servers.denied {
 			s.ask(askReplicas, "SENTINEL", "REPLICAS", l.set.Master)
 		}
@@ -118,8 +119,9 @@ func (l *loop) identify(n engine.Node) engine.Node {
 func (l *loop) publish(ctx context.Context) {
 	lease := l.byHand.limit(l.shown)
 	master := engine.MasterNode(lease, l.master.Addr)
-	master.Sync = l.syncMode(lease.Sync)
+	master.Sync = l.syncMode(&lease)
 	master.Addr = l.resolver.resolve(ctx, master.Name, master.ID)
+	master.ReadsEnd = l.readsEnd(ctx, &master)
 	if master = l.identify(master); lease.Round != l.round || !reflect.DeepEqual(master, l.master) {
 		l.master, l.round = master, lease.Round
 		l.engine.Update(engine.Single(master), lease.Round)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
 	"slices"
@@ -38,6 +39,9 @@ type Settings struct {
 	Control   string // path of the control socket; "" = there is none
 	HTTP      string // address for /metrics and the probes; "" means off
 
+	SocketMode  fs.FileMode   // of Unix listeners; 0 means the default
+	IdleTimeout time.Duration // 0 means that idle clients stay connected
+
 	ClientBuffer int64 // bytes buffered for one client
 	TotalBuffer  int64 // bytes buffered for all clients; 0 means the default, which depends on the cgroup
 
@@ -58,6 +62,8 @@ type Settings struct {
 	ParentGone func()
 	// BorrowedCertificate says that the certificate for outgoing connections is the parent Sentinel's.
 	BorrowedCertificate bool
+	// BorrowedLogin says the same of the login to the servers.
+	BorrowedLogin bool
 
 	clientName    string                     // on the Sentinels; the server derives it from the open listeners
 	passwordFiles map[string]conf.SecretFile // by the option that takes the password inline
@@ -67,8 +73,9 @@ type Settings struct {
 type TLS struct {
 	tlsconf.Settings
 	Listen         []string
-	Clients        string // whether they need a certificate: yes, no or optional
-	Master, Others bool   // connections to the master, and to Sentinels, are encrypted
+	ReadOnly       []string // as Listen, for the read-only endpoint
+	Clients        string   // whether they need a certificate: yes, no or optional
+	Master, Others bool     // connections to the master, and to Sentinels, are encrypted
 }
 
 // option reads the words behind its name into the settings; the text says what is wrong.
@@ -112,6 +119,8 @@ var options = map[string]option{
 	"map":                      {2, setMap},
 	"read-only-listen":         {0, listeners(func(s *Settings) *[]string { return &s.ReadOnly })},
 	"tls-listen":               {0, listeners(func(s *Settings) *[]string { return &s.TLS.Listen })},
+	"tls-read-only-listen":     {0, listeners(func(s *Settings) *[]string { return &s.TLS.ReadOnly })},
+	"unixsocketperm":           {1, value(func(s *Settings) *fs.FileMode { return &s.SocketMode }, parseSocketMode)},
 	"tls-cert-file":            {1, text(func(s *Settings) *string { return &s.TLS.Server.CertFile })},
 	"tls-key-file":             {1, text(func(s *Settings) *string { return &s.TLS.Server.KeyFile })},
 	"tls-key-file-pass":        {1, text(func(s *Settings) *string { return &s.TLS.Server.Password })},
@@ -143,6 +152,7 @@ var options = map[string]option{
 	"max-clients": {1, number(func(s *Settings) *int { return &s.Clients }, 1, 1000000)},
 	"threads":     {1, number(func(s *Settings) *int { return &s.Threads }, 1, 256)},
 
+	"idle-timeout":        {1, value(func(s *Settings) *time.Duration { return &s.IdleTimeout }, parseIdleTimeout)},
 	"client-buffer-limit": {1, bufferSize(func(s *Settings) *int64 { return &s.ClientBuffer })},
 	"total-buffer-limit":  {1, bufferSize(func(s *Settings) *int64 { return &s.TotalBuffer })},
 }
@@ -185,6 +195,16 @@ func millis(field func(*Settings) *time.Duration, least, most time.Duration) fun
 	})
 }
 
+// parseIdleTimeout rejects values below a second, which are probably seconds as in Redis's timeout.
+func parseIdleTimeout(word string) (time.Duration, error) {
+	const longest = 30 * 24 * time.Hour
+	d, err := syntax.Millis(word, 0, longest)
+	if err != nil || d > 0 && d < time.Second {
+		return 0, errors.New("expected 0, or a duration from 1s to 720h such as 300s; a number without a unit is milliseconds")
+	}
+	return d, nil
+}
+
 func bufferSize(field func(*Settings) *int64) func(*Settings, []string) string {
 	return value(field, func(word string) (int64, error) { return syntax.Size(word, 64<<10, 1<<40) })
 }
@@ -212,7 +232,7 @@ func IsFile(text string) (found bool) {
 		case len(words) < 2:
 		case words[0] == "port", words[0] == "sentinel" && (words[1] == "monitor" || words[1] == "myid" || words[1] == "state-config-file"):
 			return false
-		case slices.Contains([]string{"listen", "tls-listen", "read-only-listen", "master", "cluster", "cluster-shard"}, words[0]):
+		case IsListenOption(words[0]), slices.Contains([]string{"master", "cluster", "cluster-shard"}, words[0]):
 			found = true
 		}
 	}
@@ -258,6 +278,8 @@ func Read(name, text string, args []string) (s Settings, wrong []Problem) {
 			shown := words[0]
 			if end := strings.IndexFunc(shown, func(r rune) bool { return r == '=' || !unicode.IsPrint(r) }); end >= 0 {
 				shown = shown[:end] + "..." // the rest may be a password
+			} else if len(words) == 1 {
+				shown = conf.Redact(shown) // a password may be attached to the name
 			}
 			wrong = append(wrong, Problem{name, line, dashes + syntax.Redact(shown) + ": " + bad})
 		}
@@ -309,11 +331,12 @@ func (s *Settings) Sharded() bool { return len(s.Cluster) > 0 || s.Shard != "" }
 
 // Contradictions say what cannot be set together, or not alone.
 func (s *Settings) Contradictions() (all []string) {
-	if s.Sharded() && (s.Master+s.User+s.Password != "" || len(s.Sentinels)+len(s.ReadOnly) > 0 || s.Lease > 0) {
-		all = append(all, "master, sentinel, sentinel-user, sentinel-pass, lease and read-only-listen cannot be used with cluster or cluster-shard")
+	if s.Sharded() && (s.Master+s.User+s.Password != "" || len(s.Sentinels) > 0 || s.Lease > 0) {
+		all = append(all, "master, sentinel, sentinel-user, sentinel-pass and lease cannot be used with cluster or cluster-shard")
 	}
-	if len(s.TLS.Listen) > 0 && (s.TLS.Server.CertFile == "" || s.TLS.Server.KeyFile == "") {
-		all = append(all, "tls-listen needs tls-cert-file and tls-key-file")
+	hasCertificate := s.TLS.Server.CertFile != "" && s.TLS.Server.KeyFile != ""
+	if s.TLS.listenOption() != "" && !hasCertificate {
+		all = append(all, s.TLS.listenOption()+" needs tls-cert-file and tls-key-file")
 	}
 	if s.sentinelURL.TLS && !s.TLS.Others {
 		all = append(all, "tls-sentinel no contradicts the rediss:// URL of a Sentinel")

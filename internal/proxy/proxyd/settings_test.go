@@ -78,7 +78,7 @@ func TestParseCluster(t *testing.T) {
 	s, err = Parse([]string{"--listen", "127.0.0.1:1", "--cluster-shard", "db3", "7000", "--cluster", "db1:7000"})
 	require.NoError(t, err)
 	require.Equal(t, []string{"db3:7000", "db1:7000"}, s.seeds())
-	for _, wrong := range [][]string{{"--cluster", "db1:"}, {"--cluster-shard", "db1:1", "db2:1"}, {"--cluster", "db1:1", "--master", "mm"}, {"--cluster", "db1:1", "--read-only-listen", "127.0.0.1:2"}, {"--cluster", "db1:1", "--lease", "500"}} {
+	for _, wrong := range [][]string{{"--cluster", "db1:"}, {"--cluster-shard", "db1:1", "db2:1"}, {"--cluster", "db1:1", "--master", "mm"}, {"--cluster", "db1:1", "--lease", "500"}} {
 		_, err := Parse(append(wrong, "--listen", "127.0.0.1:1"))
 		require.Error(t, err, "%q", wrong)
 	}

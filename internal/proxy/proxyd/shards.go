@@ -46,10 +46,14 @@ type shards struct {
 	// What the engine has: all nodes, or the master of the one shard.
 	published []engine.Node
 	owners    *[cluster.Slots]int16
+
+	readOnly      bool              // there is a read-only endpoint
+	readers       engine.Topology   // of that endpoint; nil until the first one
+	readerMasters map[string]string // the master of each replica in readers, by node ID
 }
 
 func newShards(set *Settings, keys *keys, log *slog.Logger) *shards {
-	return &shards{tracking: newTracking(set, keys, log), heard: make(chan opinion), timeout: defaultNode, slot: -1}
+	return &shards{tracking: newTracking(set, keys, log), heard: make(chan opinion), timeout: defaultNode, slot: -1, readOnly: set.hasReadOnlyEndpoint()}
 }
 
 // leave always allows a hot restart, because cluster mode has no HOLD.
@@ -107,7 +111,7 @@ func (l *shards) watch(ctx context.Context, addr string, seed bool) {
 		return
 	}
 	ctx, end := context.WithCancel(ctx)
-	n := &clusterNode{addr: addr, seed: seed, end: end, ask: make(chan struct{}, 1), listed: time.Now()}
+	n := &clusterNode{addr: addr, seed: seed, end: end, ask: make(chan struct{}, 1), listed: time.Now(), pollsLink: l.readOnly}
 	n.pause.Store(int64(nodePeriod))
 	l.nodes = append(l.nodes, n)
 	go n.run(ctx, l.keys, l.heard)
@@ -135,7 +139,11 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 		l.timeout = o.timeout
 		l.engine.SetHold(l.hold())
 	}
-	changed := n.heardAt.IsZero() || n.runID != o.runID || n.migrations != o.migrations
+	changed := n.heardAt.IsZero() || n.runID != o.runID || n.migrations != o.migrations || n.linked != o.linked
+	if o.linkErr != nil && n.linkErr == nil {
+		l.log.Warn("the read-only endpoint cannot use a replica; allow INFO for cluster-user", "address", n.addr, "error", o.linkErr)
+	}
+	n.linked, n.linkErr = o.linked, o.linkErr
 	n.err, n.heardAt, n.nodes, n.runID = nil, time.Now(), o.nodes, o.runID
 	n.polledAt, n.migrations = o.polledAt, o.migrations
 	for _, other := range o.nodes {
@@ -205,6 +213,9 @@ func (l *shards) publish(ctx context.Context) {
 	} else if l.owners == nil || *l.owners != *owners || !reflect.DeepEqual(l.published, nodes) {
 		l.published, l.owners = nodes, owners
 		l.engine.Update(engine.Cluster(nodes, owners), 0)
+	}
+	if l.readOnly {
+		l.publishReaders(nodes, owners)
 	}
 	unpolled := func(n *clusterNode) bool { return n.heardAt.IsZero() && n.err == nil }
 	if len(l.now.Shards) > 0 && len(l.published) > 0 && resolved(l.published) && !slices.ContainsFunc(l.nodes, unpolled) {
@@ -369,8 +380,9 @@ func (l *shards) status() resp.Value {
 	if l.now != nil {
 		masters, nodes = len(l.now.Shards), len(l.now.Nodes)
 	}
-	return pairsOf([][2]string{{"state", state}, {"master", l.shardMaster()}, {"masters", strconv.Itoa(masters)}, {"nodes", strconv.Itoa(nodes)},
-		{"connected-nodes", strconv.Itoa(l.currentSnapshot().sources)}, {"clients", strconv.Itoa(l.engine.Clients(engine.Main))}})
+	return pairsOf(append([][2]string{{"state", state}, {"master", l.shardMaster()}, {"masters", strconv.Itoa(masters)}, {"nodes", strconv.Itoa(nodes)},
+		{"connected-nodes", strconv.Itoa(l.currentSnapshot().sources)}, {"clients", strconv.Itoa(l.engine.Clients(engine.Main))},
+		{"read-only-clients", strconv.Itoa(l.engine.Clients(engine.ReadOnly))}}, l.exposure.statusFields()...))
 }
 
 func (l *shards) currentSnapshot() snapshot {

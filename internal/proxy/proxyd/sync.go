@@ -10,13 +10,18 @@ import (
 // cannot be read confirms nothing, so commands fail instead of being acknowledged without it.
 //
 // Rule: SY-3.
-func (l *loop) syncMode(mode guard.Sync) *engine.Sync {
+func (l *loop) syncMode(lease *guard.Lease) *engine.Sync {
+	mode := lease.Sync
 	if !mode.On {
 		return nil
 	}
 	login := l.set.serverLogin()
 	sync := &engine.Sync{Reason: mode.Reason, User: login.user, Password: login.password}
 	sync.Record, _ = syncrep.Parse(mode.Record)
+	if l.master.Sync != nil {
+		sync.Lineage = l.master.Sync.Lineage
+	}
+	sync.Lineage = sync.Lineage.Next(lease.Route.Addr, &sync.Record)
 	return sync
 }
 

@@ -9,9 +9,8 @@ import (
 	"time"
 
 	"gosentinel/internal/plural"
+	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/syncrep"
-	"gosentinel/replication"
 )
 
 // syncCheckWait is how long the readiness check gives the replicas, within serverCheckTimeout.
@@ -42,50 +41,64 @@ func (m *monitor) checkSync(ctx context.Context, n *engine.Node) error {
 	if n.Sync.Reason != "" || !n.Sync.Record.On() {
 		return errors.New("synchronous mode is holding commands: " + cmp.Or(n.Sync.Reason, "the Sentinels have not reported the members"))
 	}
-	ctx, cancel := context.WithTimeout(ctx, serverCheckTimeout)
-	defer cancel()
-	keys := m.tracking.keys
-	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master)
-	if err == nil {
-		defer conn.Close()
-		defer context.AfterFunc(ctx, func() { conn.Close() })()
-		err = confirmOnce(&asker{conn: conn, patience: serverCheckTimeout}, n.Sync)
-	}
+	err := confirmOn(ctx, m.tracking.keys, n)
 	if err != nil {
 		return fmt.Errorf("synchronous mode cannot confirm commands on master %s: %w", n.Name, err)
 	}
 	return nil
 }
 
+// confirmOn runs one barrier on a new connection to a master.
+func confirmOn(ctx context.Context, keys *keys, n *engine.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, serverCheckTimeout)
+	defer cancel()
+	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	return confirmOnce(&asker{conn: conn, patience: serverCheckTimeout}, n.Sync)
+}
+
+// commandError is the failure of one command of a barrier.
+type commandError struct {
+	command string
+	cause   error
+}
+
+func (e *commandError) Error() string { return e.command + " failed: " + e.cause.Error() }
+
 func confirmOnce(c *asker, mode *engine.Sync) error {
-	record := &mode.Record
-	commands := [][]string{
-		{"INFO", "replication"},
-		{"PUBLISH", syncrep.Channel, ""},
-		{"WAIT", strconv.Itoa(record.Replicas), strconv.FormatInt(syncCheckWait.Milliseconds(), 10)},
-		{"INFO", "replication"},
+	err := logIn(c, mode)
+	if err != nil {
+		return &commandError{"AUTH", err}
 	}
-	if mode.User != "" {
-		commands = append([][]string{{"AUTH", mode.User, mode.Password}}, commands...)
-	} else if mode.Password != "" {
-		commands = append([][]string{{"AUTH", mode.Password}}, commands...)
-	}
-	var infos []string
-	for _, command := range commands {
+	barrier := commit.Barrier{Timeout: syncCheckWait}
+	barrier.Follow(&mode.Record)
+	ticket := barrier.Await(true)
+	for _, command := range barrier.Begin() {
 		v, err := c.do(command...)
 		if err != nil {
-			return fmt.Errorf("%s failed: %w", command[0], err)
+			return &commandError{command[0], err}
 		}
-		if command[0] == "INFO" {
-			infos = append(infos, v.Str)
-		}
+		barrier.Reply(engine.Now(), v.Str, false)
 	}
-	var before replication.Info
-	if before.Read(infos[0]); !record.Serves(&before) {
+	switch {
+	case !barrier.Health(engine.Now()).Known:
 		return errors.New("its role or replication ID has changed")
-	}
-	if record.Committed(infos[1]) < before.MasterOffset {
-		return fmt.Errorf("a write needs %s, and fewer confirmed within %v", plural.Count(record.Replicas, "member replica"), syncCheckWait)
+	case barrier.Release(ticket, true) != commit.Pass:
+		return fmt.Errorf("a write needs %s, and fewer confirmed within %v", plural.Count(mode.Record.Replicas, "member replica"), syncCheckWait)
 	}
 	return nil
+}
+
+func logIn(c *asker, mode *engine.Sync) (err error) {
+	switch {
+	case mode.User != "":
+		_, err = c.do("AUTH", mode.User, mode.Password)
+	case mode.Password != "":
+		_, err = c.do("AUTH", mode.Password)
+	}
+	return err
 }

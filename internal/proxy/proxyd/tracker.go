@@ -25,6 +25,7 @@ type tracking struct {
 	log      *slog.Logger
 	engine   *engine.Engine
 	resolver *resolver
+	exposure *exposure
 
 	wanted   chan struct{}
 	asked    chan order
@@ -38,7 +39,7 @@ type tracking struct {
 func newTracking(set *Settings, keys *keys, log *slog.Logger) tracking {
 	ready := make(chan struct{})
 	return tracking{
-		set: set, keys: keys, log: log, resolver: newResolver(set.Map, log),
+		set: set, keys: keys, log: log, resolver: newResolver(set.Map, log), exposure: newExposure(keys, log),
 		wanted: make(chan struct{}, 1), asked: make(chan order), settings: make(chan Settings), inspect: make(chan inspection),
 		ready: ready, markReady: sync.OnceFunc(func() { close(ready) }),
 	}
@@ -61,6 +62,7 @@ type inspection struct {
 // snapshot is the state of a tracker.
 type snapshot struct {
 	nodes      []engine.Node // of the main endpoint
+	readers    []engine.Node // the replicas of the read-only endpoint that are not among nodes
 	unassigned int           // slots without an owner, if the proxy serves a whole cluster
 	sources    int           // connected Sentinels or cluster nodes
 	lease      time.Duration // time left on the write lease, if the proxy may send writes under it

@@ -69,6 +69,29 @@ func TestTogether(t *testing.T) {
 	}
 }
 
+// Rule: P-49.
+func TestCursorIsExactInADouble(t *testing.T) {
+	for masters, exactOwnBits := range map[int]int{1: 41, 3: 41, 16: 41, 17: 38, 128: 38, 129: 34, 1000: 34} {
+		all := make(Masters, masters)
+		for bits := range 42 {
+			for _, own := range []uint64{1<<bits - 1, min(uint64(1)<<bits, MaxOwn)} {
+				c := Cursor{Own: own, Place: masters - 1}
+				n := all.Number(c)
+				require.Equal(t, c, all.Cursor(n))
+				require.Equal(t, own, ServerCursor(n))
+				require.Equal(t, own < 1<<exactOwnBits, n < 1<<53, "%d masters, cursor %d", masters, own)
+			}
+		}
+	}
+}
+
+// A client can send any number, including a short tag that has no room for this many masters.
+//
+// Rule: P-49.
+func TestForeignCursorRestarts(t *testing.T) {
+	require.Zero(t, make(Masters, 1500).Cursor(1<<53-1))
+}
+
 // Rule: P-73: a cursor leads back to its place as long as the masters are the same, and else to the beginning.
 func TestCursor(t *testing.T) {
 	all := Masters{"a", "b", "c"}

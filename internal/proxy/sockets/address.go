@@ -21,6 +21,13 @@ func (s *Socket) LocalAddress() string {
 	return format(address)
 }
 
+// IsUnix reports whether s is a Unix socket.
+func (s *Socket) IsUnix() bool {
+	address, _ := unix.Getsockname(s.fd)
+	_, isUnix := address.(*unix.SockaddrUnix)
+	return isUnix
+}
+
 func format(address unix.Sockaddr) string {
 	switch a := address.(type) {
 	case *unix.SockaddrInet4:

@@ -2,6 +2,7 @@ package sockets
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -33,6 +34,7 @@ type secure struct {
 	last     bool   // as Socket has it
 	rest     []byte // is encrypted, and not taken by the socket yet
 
+	established bool  // the handshake has succeeded
 	handshaking bool  // the handshake is not over
 	err         error // why the handshake or a read failed
 	mu          sync.Mutex
@@ -55,6 +57,21 @@ func (s *Socket) Secure() bool { return s.secure != nil }
 
 // handshaking reports whether s waits for the end of its handshake.
 func (s *Socket) handshaking() bool { return s.secure != nil && s.secure.handshaking }
+
+// HandshakeError returns why the TLS handshake has failed, or nil. A peer that just connects and
+// leaves, as a health check does, is not an error.
+func (s *Socket) HandshakeError() error {
+	t := s.secure
+	switch {
+	case t == nil || t.handshaking || t.established:
+		return nil
+	case errors.Is(t.err, io.EOF), errors.Is(t.err, unix.ECONNRESET):
+		return nil
+	case errors.Is(t.err, net.ErrClosed):
+		return errors.New("not completed within " + handshakeTimeout.String())
+	}
+	return t.err
+}
 
 // handshake makes the handshake of the socket with a tag.
 func (l *Loop) handshake(t *secure, tag uint64) {
@@ -81,6 +98,7 @@ func (l *Loop) takeHandshaken() {
 		s := p.Socket()
 		t := s.secure
 		t.handshaking, t.more, t.last = false, true, s.last
+		t.established = t.err == nil
 		s.full, s.More, s.Ended = false, t.err == nil, t.err != nil
 		l.markDirty(s)
 		l.ready = append(l.ready, p)

@@ -14,6 +14,8 @@ const (
 	BufferSize = 16 << 10
 	// freeBuffers is how many buffers a Loop keeps for the next use.
 	freeBuffers = 256
+	// sharedSize is the size above which WriteShared does not copy.
+	sharedSize = 4 * BufferSize
 )
 
 // Socket is a connection that never waits. Make it with New.
@@ -23,7 +25,7 @@ type Socket struct {
 	at   int
 	out  []byte // what is to be written; what is before sent has been
 	sent int
-	// queued follows out. It has pieces of BufferSize, so that a backlog is never copied.
+	// queued follows out. It has pieces of BufferSize and shared ones, so that a backlog is never copied.
 	queued     [][]byte
 	queuedSize int
 	More       bool // there may be more to read
@@ -44,6 +46,9 @@ func New(fd int, connecting bool) Socket { return Socket{fd: fd, full: connectin
 
 // Open reports whether the socket has not been dropped.
 func (s *Socket) Open() bool { return s.fd >= 0 }
+
+// HungUp reports whether the peer has closed its side, even if some of its input is still unread.
+func (s *Socket) HungUp() bool { return s.last || s.Ended }
 
 // Descriptor is that of the socket, which stays its own until Loop.Release.
 func (s *Socket) Descriptor() int { return s.fd }
@@ -212,13 +217,27 @@ func (l *Loop) Write(s *Socket, b []byte) {
 		s.out, b = append(s.out, b[:n]...), b[n:]
 	}
 	for s.queuedSize += len(b); len(b) > 0; {
-		if len(s.queued) == 0 || len(s.queued[len(s.queued)-1]) == BufferSize {
+		if len(s.queued) == 0 || len(s.queued[len(s.queued)-1]) >= BufferSize {
 			s.queued = append(s.queued, l.getBuffer())
 		}
 		last := &s.queued[len(s.queued)-1]
 		n := min(len(b), BufferSize-len(*last))
 		*last, b = append(*last, b[:n]...), b[n:]
 	}
+	l.markDirty(s)
+}
+
+// WriteShared is Write without a copy if b is large. The caller must never change a large b again.
+func (l *Loop) WriteShared(s *Socket, b []byte) {
+	if len(b) <= sharedSize {
+		l.Write(s, b)
+		return
+	}
+	if s.out == nil {
+		s.out = l.getBuffer()
+	}
+	s.queued = append(s.queued, slices.Clip(b))
+	s.queuedSize += len(b)
 	l.markDirty(s)
 }
 

@@ -78,6 +78,9 @@ func (r *runner) restart(c *command) {
 	case c.flag("logged"):
 		data = sim.LoggedData
 	}
+	if r.persistent() && data > sim.NoData {
+		c.bad("saved and logged cannot be combined with persistence=")
+	}
 	r.each(c, func(n *sim.Node) {
 		n.Crash()
 		n.Start()
@@ -106,7 +109,7 @@ func (r *runner) reuse(c *command) {
 	if !c.want(2, 2) {
 		return
 	}
-	opt := instanceOptions(c, c.addr(c.args[0]))
+	opt := r.serverOptions(c, c.addr(c.args[0]))
 	opt.Group, opt.Empty = c.args[1], !node
 	if node {
 		opt.Cluster = "another"
@@ -352,7 +355,7 @@ func (r *runner) write(c *command) {
 		return
 	}
 	for k := range n {
-		if !i.Write(i.OwnWrite(uint64(k + 1))) {
+		if !i.Write(r.writeID(i, k+1)) {
 			r.line(i.Name(), "refuses to write")
 			return
 		}
@@ -450,6 +453,10 @@ func (r *runner) dump(c *command) {
 		for _, i := range r.w.Instances() {
 			fmt.Fprintln(&r.out, i.State())
 		}
+		return
+	}
+	if c.args[0] == "copies" {
+		r.dumpCopies()
 		return
 	}
 	if c.args[0] == "figures" {

@@ -22,6 +22,9 @@
 //	        [hello-secret=TEXT] [hello-auth=watch|require]
 //	        [sync-replicas=K]      for a single master named m1: servers restart as replicas of a closed port, and a lost
 //	        acknowledged write breaks SY-5; with 0 the mode is off until SENTINEL SET
+//	        [persistence=none|snapshots|aof] [save-every=1h] [start=rewritten|fixed]
+//	        With persistence=, servers begin with one write and restart from their own files, and I-60 is checked for the
+//	        first master. start=fixed ignores CONFIG REWRITE at a start. master, replica, stray and reuse can override all three.
 //	sentinel NAME [addr=IP:PORT] [id=HEX40] [auth=PASS] [epoch=N] [announce-ip=IP] [hostnames] [watches=MASTER,...]
 //	master NAME ADDR [quorum= down-after= failover-timeout= parallel-syncs=] [reboot=3s] [notify=PATH]
 //	        [reconfig=PATH] [auth=PASS] [rename=OLD:NEW,...] [host=NAME] [priority=] [offset=] [sync=] [cluster]
@@ -37,6 +40,9 @@
 //	run until=EVENT [node=s1|all] [max=60s] [show=] ...
 //	crash WHO...                   a crashed host stops responding instead of refusing connections
 //	restart WHO... [empty|saved|logged]    without data; from the last snapshot; with an append-only file
+//	stop WHO...                    a clean shutdown, at which a server with persistence=snapshots saves
+//	start WHO...                   starts what is not running
+//	wipe ADDR...                   kills a server and deletes its data files; needs persistence=
 //	save ADDR...                   takes a snapshot
 //	reuse ADDR MASTER [of=ADDR] [cluster]    replaces the instance with an empty one in that group,
 //	        or with a node of an unrelated Redis Cluster that has data
@@ -63,6 +69,7 @@
 //	acl NAME... [deny=SUBCOMMAND,...]          the SENTINEL subcommands that these Sentinels refuse to their peers
 //	script PATH [code=N] [signal=N] [takes=1s] [missing]
 //	dump NAME|ADDR|instances|figures|writers|proxies      for a Redis Cluster: slot owners and lost writes
+//	dump copies             how many writes each server holds in memory and on disk
 //	explain NAME MASTER     that Sentinel's explanation of the master's state
 //	history NAME            that Sentinel's failover reports
 //	settle [max=60s]               removes all faults and reports when the Sentinels agree

@@ -81,6 +81,8 @@ type runner struct {
 	shards       []shardsSpec
 	settings     []func(w *sim.World) // dns and script, before there is a world
 	clients      int                  // that write
+	storage      storageOptions       // defaults for all servers
+	written      uint64               // writes so far, with persistence=
 }
 
 type instanceSpec struct {
@@ -116,6 +118,9 @@ var handlers = map[string]handler{
 	"run":       {after, (*runner).run},
 	"crash":     {after, (*runner).crash},
 	"restart":   {after, (*runner).restart},
+	"stop":      {after, (*runner).stop},
+	"start":     {after, (*runner).start},
+	"wipe":      {after, (*runner).wipe},
 	"pause":     {after, (*runner).pause},
 	"resume":    {after, (*runner).resume},
 	"cut":       {after, (*runner).cut},

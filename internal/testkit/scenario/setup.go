@@ -25,6 +25,11 @@ func (r *runner) cluster(c *command) {
 	r.defaults.FailoverTimeout = c.duration("failover-timeout", r.defaults.FailoverTimeout)
 	r.defaults.ParallelSyncs = c.number("parallel-syncs", r.defaults.ParallelSyncs)
 	r.defaults.SyncReplicas, r.sim.ExactReplication = c.number("sync-replicas", 0), c.has("sync-replicas")
+	r.storage = parseStorage(c, storageOptions{})
+	if r.persistent() && c.has("sync-replicas") {
+		c.bad("persistence= cannot be combined with sync-replicas=")
+	}
+	r.sim.ExactReplication = r.sim.ExactReplication || r.persistent()
 	r.originals = c.list("originals")
 	r.secret, r.auth = c.text("hello-secret", ""), c.text("hello-auth", "")
 	r.known, r.strict, r.described = c.flag("known"), c.flag("strict"), true
@@ -32,7 +37,7 @@ func (r *runner) cluster(c *command) {
 }
 
 // synchronous reports whether the cluster command has sync-replicas, even 0.
-func (r *runner) synchronous() bool { return r.sim.ExactReplication }
+func (r *runner) synchronous() bool { return r.sim.ExactReplication && !r.persistent() }
 
 func (r *runner) sentinel(c *command) {
 	if !c.want(1, 2) {
@@ -66,7 +71,7 @@ func (r *runner) master(c *command) {
 	m.RebootDownAfter = c.duration("reboot", 0)
 	m.NotificationScript = c.text("notify", "")
 	m.ClientReconfigScript = c.text("reconfig", "")
-	opt := instanceOptions(c, at)
+	opt := r.serverOptions(c, at)
 	opt.Group = m.Name
 	if node {
 		opt.Cluster = m.Name
@@ -101,7 +106,7 @@ func (r *runner) replica(c *command) {
 		c.bad("no master %s", c.args[0])
 		return
 	}
-	opt := instanceOptions(c, c.addr(c.args[1]))
+	opt := r.serverOptions(c, c.addr(c.args[1]))
 	opt.Hidden, opt.Group = hidden, m.Name
 	if node {
 		opt.Cluster = m.Name
@@ -116,7 +121,7 @@ func (r *runner) replica(c *command) {
 
 func (r *runner) stray(c *command) {
 	if c.want(1, 1) {
-		r.instances = append(r.instances, instanceSpec{opt: instanceOptions(c, c.addr(c.args[0]))})
+		r.instances = append(r.instances, instanceSpec{opt: r.serverOptions(c, c.addr(c.args[0]))})
 	}
 }
 
@@ -167,6 +172,9 @@ func (r *runner) makeWorld() error {
 	}
 	if r.synchronous() {
 		w.CheckSync()
+	}
+	if r.persistent() && len(r.masters) > 0 {
+		w.CheckCopies(r.masters[0].Name, r.masters[0].DownAfter, r.masters[0].FailoverTimeout)
 	}
 	for _, s := range r.instances {
 		s.opt.StartsAsReplica = r.synchronous()

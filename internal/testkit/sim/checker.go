@@ -60,6 +60,7 @@ type checker struct {
 	executed    map[uint64]ack            // writes through proxies
 	shards      *shardWatch               // nil where there is no cluster
 	sync        *syncWatch                // nil unless the run is in synchronous mode
+	copies      *copyWatch                // nil unless the servers have a Persistence
 	forged      map[Addr]bool             // where hellos that are not true have put other names than who listens there
 }
 

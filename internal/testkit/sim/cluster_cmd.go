@@ -272,6 +272,9 @@ func (b *member) reset(args []string) resp.Value {
 // some with a star behind it.
 func (i *Instance) configGet(names []string) resp.Value {
 	var out []resp.Value
+	if i.store != nil {
+		return i.storageSettings(names)
+	}
 	if i.opt.FsyncAlways {
 		return durabilitySettings()
 	}

@@ -33,6 +33,8 @@ type Disk struct {
 	jobs    int  // begun, in all lives
 	writes  int  // of them, real ones
 	behind  bool // the last write failed
+	// released says that effects were carried out without that write.
+	released bool
 }
 
 // Saved is what the file says now.
@@ -40,7 +42,7 @@ func (d *Disk) Saved() conf.State { return d.saved }
 
 // excused reports whether what this Sentinel says may not be on disk: its last
 // write failed, and it carries on.
-func (d *Disk) excused() bool { return d.behind && !d.node.opt.Boot.StrictDurability }
+func (d *Disk) excused() bool { return d.behind && d.released }
 
 // Writes is how many writes have begun.
 func (d *Disk) Writes() int { return d.writes }

@@ -31,6 +31,11 @@ type InstanceOptions struct {
 
 	StartsAsReplica bool // each restart has --replicaof with a closed port
 	FsyncAlways     bool // appendfsync always: each restart finds LoggedData
+
+	Persistence Persistence   // the files that a restart finds
+	SaveEvery   time.Duration // with Snapshots, the seconds of `save <seconds> 1`; 0 = one hour
+	FixedStart  bool          // with a Persistence, each start follows Master again, despite CONFIG REWRITE
+	NoPings     bool          // as a master, it sends no periodic PING to its replicas
 }
 
 // Instance is a simulated Redis: what a Sentinel can see of one, and what
@@ -47,6 +52,8 @@ type Instance struct {
 	Full         bool          // it is at its memory limit: nothing is queued in a transaction
 	FlushesEarly bool          // it discards its data when a full sync starts, as a diskless load does
 	Denied       []string      // commands that its users may not call, upper case
+
+	bootedAt time.Duration
 
 	opt    InstanceOptions
 	config struct { // redis.conf: what a restart finds
@@ -68,6 +75,7 @@ type Instance struct {
 	flushedAt  time.Duration // when it discarded its data for a full sync that has not finished; 0 = it did not
 	saved      snapshot      // what a restart can find
 	appendOnly bool          // it has loaded an append-only file
+	store      *storage      // nil if its Persistence is Scripted
 	hand       handOver
 	node       *member       // nil if it is no node of a cluster
 	pausedTill time.Duration // CLIENT PAUSE: till when who writes has to wait
@@ -158,6 +166,7 @@ func (w *World) AddInstance(o InstanceOptions) *Instance {
 		}
 		c.join(i)
 	}
+	i.initStorage()
 	i.boot()
 	return i
 }
@@ -168,6 +177,7 @@ func (i *Instance) boot() {
 	i.up, i.startedAt = true, i.w.now
 	i.life++
 	i.runID = i.w.hex40()
+	i.bootedAt = i.w.now
 	i.masterHost, i.masterPort = i.config.masterHost, i.config.masterPort
 	i.link = masterLink{downSince: -1, round: i.link.round + 1}
 	i.loadUntil = i.w.now + i.LoadTakes
@@ -244,6 +254,7 @@ func (i *Instance) fire(life uint64) {
 	if i.paused {
 		return
 	}
+	i.saveIfDue()
 	now := i.w.now
 	if i.masterHost != "" {
 		if i.link.state == linkNone {
@@ -255,7 +266,7 @@ func (i *Instance) fire(life uint64) {
 		}
 		return
 	}
-	if (now/cronPeriod)%(replPing/cronPeriod) == 0 {
+	if (now/cronPeriod)%(replPing/cronPeriod) == 0 && !i.opt.NoPings {
 		i.propagate(msg{kind: msgStream})
 	}
 }
@@ -332,6 +343,7 @@ func (i *Instance) psynced(c *conn, m msg) {
 	}
 	master := c.ends[1].p.(*Instance)
 	finish := func() {
+		i.noteSync(c, how == "FULL")
 		i.link.state, i.flushedAt = linkUp, 0
 		if id != i.replID {
 			i.replID2, i.second = i.replID, i.offset+1
@@ -408,6 +420,9 @@ func (i *Instance) slaveOf(host string, port int) {
 	if host == i.masterHost && (host == "" || port == i.masterPort) {
 		return
 	}
+	i.noteRoleChange(host)
+	keepsDownTime := host != "" && i.masterHost != "" && (i.store != nil || port == 0)
+	keepsReplicas := i.store != nil && host != "" && !i.opt.Redis6
 	if host == "" {
 		i.replID2, i.second = i.replID, i.offset+1
 		i.replID, i.flushedAt = i.w.hex40(), 0
@@ -417,8 +432,12 @@ func (i *Instance) slaveOf(host string, port int) {
 	i.masterHost, i.masterPort = host, port
 	i.pinned = false
 	i.dropLink()
-	i.link.downSince = -1
-	i.dropReplicas()
+	if !keepsDownTime {
+		i.link.downSince = -1
+	}
+	if !keepsReplicas {
+		i.dropReplicas()
+	}
 	i.changed()
 	i.connect()
 }

@@ -16,6 +16,7 @@ type snapshot struct {
 // synchronisation leaves one as well.
 func (i *Instance) Save() {
 	i.saved = snapshot{i.replID, i.offset, slices.Clip(i.writes), i.keys}
+	i.noteSave()
 }
 
 // Data is what an instance finds of its data when it starts.
@@ -40,9 +41,17 @@ func (i *Instance) Start(empty bool) {
 	}
 }
 
-// StartWith is Start with one kind of data.
+// StartWith is Start with one kind of data. A server with a Persistence loads its files
+// instead, which NoData deletes first.
 func (i *Instance) StartWith(d Data) {
 	if i.up || i.host.down || i.w.procs[i.addr] != process(i) {
+		return
+	}
+	if i.store != nil {
+		if d == NoData {
+			i.Wipe()
+		}
+		i.startFromDisk()
 		return
 	}
 	d = i.restartData(d)
@@ -75,13 +84,14 @@ func (i *Instance) StartWith(d Data) {
 // and master_repl_offset keep their old values, as on real servers.
 func (i *Instance) flushForSync() {
 	if i.FlushesEarly && i.flushedAt == 0 {
+		i.noteFlush()
 		i.writes, i.keys, i.flushedAt = nil, 0, max(i.w.now, 1)
 	}
 }
 
 // psyncID is the replication ID that the instance offers its master: none after a flush.
 func (i *Instance) psyncID() string {
-	if i.flushedAt > 0 {
+	if i.cannotResume() {
 		return "?"
 	}
 	return i.replID
@@ -110,8 +120,11 @@ func (i *Instance) Write(id uint64) bool {
 	if i.node != nil && i.node.refuses(id) != "" {
 		return false
 	}
-	i.offset++
+	if i.countsOffset() {
+		i.offset++
+	}
 	i.hold(id)
+	i.noteWrite(id)
 	i.stream(msg{kind: msgStream, num: int64(id)})
 	if i.node != nil {
 		i.w.check.shards.wrote(i)
@@ -123,6 +136,9 @@ func (i *Instance) Write(id uint64) bool {
 func (i *Instance) hold(id uint64) {
 	i.writes = append(i.writes, id)
 	i.keys++
+	if i.store != nil {
+		i.store.changes++
+	}
 	i.changed()
 }
 

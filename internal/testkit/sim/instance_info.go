@@ -39,11 +39,13 @@ func (i *Instance) info() string {
 	}
 	b.line("run_id", i.runID)
 	b.number("tcp_port", int64(i.addr.Port))
+	b.number("uptime_in_seconds", int64((i.w.now-i.bootedAt)/time.Second))
 	if i.opt.Zone != "" {
 		b.line("availability_zone", i.opt.Zone)
 	}
 	b = append(b, "\r\n# Persistence\r\n"...)
 	b.flag("loading", loading)
+	i.infoStorage(&b)
 	if i.appendOnly {
 		b.flag("aof_enabled", true)
 		b.number("aof_current_size", int64(1+i.keys))
@@ -89,7 +91,7 @@ func (i *Instance) infoReplica(b *infoWriter, down bool) {
 	b.number("master_last_io_seconds_ago", heard)
 	b.flag("master_sync_in_progress", i.link.state == linkSyncing)
 	offset := i.offset
-	if i.flushedAt > 0 {
+	if i.cannotResume() {
 		offset = 1
 	}
 	b.number("slave_repl_offset", offset)

@@ -24,7 +24,7 @@ type blockedWait struct {
 
 // propagate streams a command that changes no data. It still takes up room in the stream.
 func (i *Instance) propagate(m msg) {
-	if i.w.opt.ExactReplication {
+	if i.w.opt.ExactReplication && i.countsOffset() {
 		i.offset++
 		i.changed()
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -177,6 +178,9 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		return
 	}
 	ours, sure := k.dataSets(n, name)
+	if k.copies != nil {
+		ours, sure = nil, false // I-60 compares the writes themselves, where replication IDs only suggest them
+	}
 	k.unsynced(n, at, name, &r, ours)
 	k.emptied(n, at, name)
 	foreign := func(in *replication.Info) bool { return len(ours) > 0 && !ours[in.ReplID] && !ours[in.ReplID2] }
@@ -201,7 +205,9 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		}
 		switch {
 		case k.sync.bars(n, i, &o, &r):
-		case d.LostMaster == "failover" && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
+		case d.LostMaster != "report" && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
+		case d.LostMaster != "report" && k.copiesRestartedMaster(n, name, &o) && o.ReplID != r.ReplID: // D-10
+		case k.of(n, name).byHand && r.LinkUp && !o.LinkUp: // a healthy master is replaced only by a linked replica (D-13)
 		case o.Offset < least || o.LinkDown < 0 || o.Loading || i.flushedAt > 0: // may lack the evidence that a promotion needs
 		case o.LastIO > 10*time.Second && o.Offset < r.Offset: // its link has stalled and it is behind (ADR 0004)
 		case sure && foreign(&r) && !foreign(&o):
@@ -213,6 +219,13 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 				at, name, r.Priority, r.Offset, i.addr, o.Priority, o.Offset)
 		}
 	}
+}
+
+// copiesRestartedMaster reports whether an INFO shows the data of a master that is running after a restart.
+func (k *checker) copiesRestartedMaster(n *Node, name string, in *replication.Info) bool {
+	at := n.view[name]
+	master := k.w.Instance(Addr{k.w.meant(at.IP), at.Port})
+	return master != nil && master.up && master.startedAt > 0 && master.replID == in.ReplID
 }
 
 // leastOffset is what a replica must have that an automatic failover promotes, as
@@ -262,6 +275,10 @@ func (k *checker) orders(n *Node, to Addr, cmds [][]string) {
 // Rule: B-711, ADR 0004.
 func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, ours map[string]bool) {
 	if k.of(n, name).byHand || !neverSynced(r, ours) || k.sync.ranks(n, at) {
+		return
+	}
+	mayHaveData := func(i *Instance) bool { return i.opt.Group == name && (!i.up || i.keys > 0) }
+	if !slices.ContainsFunc(k.w.insts, mayHaveData) { // no copy is left to protect (D-8)
 		return
 	}
 	for a, h := range k.node(n).infos { // any order: one is enough

@@ -226,12 +226,19 @@ func (n *Node) tick() {
 	n.finish()
 }
 
+// strict reports whether effects wait for the retry of a failed write. Only gosentinel has that mode.
+func (n *Node) strict() bool {
+	core, ok := n.core.(interface{ StrictDurability() bool })
+	return n.opt.Boot.StrictDurability || ok && core.StrictDurability()
+}
+
 // written is the end of a write as the loop learns it.
 func (n *Node) written(seq sentinel.Seq, took time.Duration, reason string) {
+	n.Disk.released = reason != "" && (n.Disk.released || !n.strict())
 	switch {
 	case reason == "":
 		n.perform(n.out.Release(seq, true))
-	case n.opt.Boot.StrictDurability:
+	case n.strict():
 		n.perform(n.out.Refuse(seq))
 	default:
 		n.perform(n.out.Release(seq, false))

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/rng"
+	"gosentinel/internal/syncrep"
 	"gosentinel/sentinel"
 )
 
@@ -25,6 +27,10 @@ type Proxy struct {
 	rate  int64 // what its clock makes of a thousand
 
 	supportsSync bool // see AddSyncProxy
+	recordText   string
+	record       syncrep.Record
+	lineage      commit.Lineage
+	retryAt      time.Duration // see retryBarrier
 
 	sources []*source
 	sendAt  time.Duration // when the last thing that it has to send leaves
@@ -188,6 +194,7 @@ func (p *Proxy) ask(name string, serial int64, length time.Duration, release boo
 // see goes by another Lease.
 func (p *Proxy) see(l guard.Lease) {
 	p.lease = l
+	p.followRecord()
 	waiting := p.kept
 	p.kept = nil
 	for _, k := range waiting {
@@ -234,6 +241,7 @@ func (p *Proxy) connect() {
 	at := parseAddr(p.lease.Route.Addr)
 	p.backend = &backend{route: p.lease.Route, c: p.w.dial(p, Addr{p.w.meant(at.IP), at.Port}, time.Second)}
 	p.backend.c.ends[0].user = p.backend
+	p.backend.barrier.Follow(&p.record)
 }
 
 func (p *Proxy) leave() {

@@ -5,50 +5,33 @@ import (
 	"strconv"
 	"time"
 
+	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syncrep"
-	"gosentinel/replication"
 	"gosentinel/sentinel"
 )
 
-// barrier is a proxy's group commit for one backend. It follows the engine's, except that it
-// does not refuse commands early, which only makes more of them depend on the commit rule.
+// barrier is a proxy's group commit for one backend, with the decisions of the real proxy.
 //
 // Rule: SY-3.
 type barrier struct {
-	c               *conn
-	up, inFlight    bool
-	sent, confirmed uint64
-	targets         []barrierTarget
-	commands        []*operation // sent and not yet released, oldest first
-
-	text   string // of record
-	record syncrep.Record
-	info   replication.Info
-}
-
-type barrierTarget struct {
-	number uint64
-	offset int64
+	commit.Barrier
+	c        *conn
+	up       bool
+	commands []*operation // sent and not yet released, oldest first
 }
 
 // operation is a client's read or write.
 type operation struct {
-	id      uint64
-	read    bool
-	barrier uint64 // the one that covers its reply; 0 until that has arrived
-	sentAt  time.Duration
+	id     uint64
+	read   bool
+	ticket commit.Ticket // of the barrier that covers its reply; 0 until that has arrived
+	sentAt time.Duration
 	// seen is the last write that any client had seen when it was sent, at position seenCount.
 	seen      uint64
 	seenCount int
 	baseline  int // syncWatch.baselines at that time
 }
-
-// The tags of a barrier's two INFO commands.
-const (
-	tagTarget sentinel.Tag = 1 + iota
-	tagResult
-)
 
 // maxOperations is the number of clients of a proxy. Each has one command in flight.
 const maxOperations = 8
@@ -62,6 +45,10 @@ func (w *World) AddSyncProxy(group, ip string, seed uint64) *Proxy {
 
 func (p *Proxy) sendOperation(b *backend) {
 	if b.open >= maxOperations {
+		return
+	}
+	if p.lease.Sync.On && b.barrier.Admit(p.clock(), p.leases(), backendPatience) != commit.Send {
+		p.runBarrier(b)
 		return
 	}
 	op := &operation{id: p.rng.Uint64() >> 1, read: p.rng.Chance(0.3), sentAt: p.w.now}
@@ -83,13 +70,35 @@ func (p *Proxy) holdReply(b *backend, m *msg) {
 		return
 	}
 	at := slices.IndexFunc(b.barrier.commands, func(op *operation) bool { return op.id == uint64(m.tag) })
-	b.barrier.commands[at].barrier = b.barrier.sent + 1
+	op := b.barrier.commands[at]
+	op.ticket = b.barrier.Await(!op.read)
 	p.releaseLater()
 }
 
 // releaseLater reads the clock a little after the reply, as a real process does.
 func (p *Proxy) releaseLater() {
 	p.w.after(p.stall(), call(func() { p.do(p.release) }), 0)
+}
+
+// followRecord keeps the backend if an election has changed only the members, as the engine does.
+func (p *Proxy) followRecord() {
+	was := p.lineage
+	if p.lease.Sync.Record != p.recordText {
+		p.recordText = p.lease.Sync.Record
+		p.record, _ = syncrep.Parse(p.recordText)
+	}
+	p.lineage = commit.Lineage{}
+	if p.lease.Sync.On {
+		p.lineage = was.Next(p.lease.Route.Addr, &p.record)
+	}
+	switch b := p.backend; {
+	case b == nil:
+	case p.lineage != was:
+		p.leave()
+	case p.lineage != commit.Lineage{}:
+		b.route = p.lease.Route
+		b.barrier.Follow(&p.record)
+	}
 }
 
 // release acknowledges the replies that may be shown, and starts a barrier for the others.
@@ -103,17 +112,14 @@ func (p *Proxy) release() {
 		p.confirm()
 		return
 	}
-	g, mode, before := &b.barrier, p.lease.Sync, b.open
-	for len(g.commands) > 0 && p.leases() {
+	g, before := &b.barrier, b.open
+	for len(g.commands) > 0 && p.mayRelease(g, g.commands[0]) {
 		op := g.commands[0]
-		if op.barrier == 0 || mode.On && op.barrier > g.confirmed {
-			break
-		}
 		g.commands, b.open, b.since = g.commands[1:], b.open-1, p.w.now
 		if !op.read {
 			p.pass(kept{op.id, b.route})
 		}
-		p.w.check.sync.acknowledged(p, op, b.route.Epoch, mode.On)
+		p.w.check.sync.acknowledged(p, op, b.route.Epoch, p.lease.Sync.On)
 	}
 	p.runBarrier(b)
 	if b.open < before && !p.lease.Sends {
@@ -121,26 +127,29 @@ func (p *Proxy) release() {
 	}
 }
 
+func (p *Proxy) mayRelease(g *barrier, op *operation) bool {
+	if op.ticket == 0 || !p.lease.Sync.On {
+		return op.ticket != 0 && p.leases()
+	}
+	return g.Release(op.ticket, p.leases()) == commit.Pass
+}
+
 func (p *Proxy) runBarrier(b *backend) {
 	g := &b.barrier
-	if text := p.lease.Sync.Record; text != g.text {
-		g.text = text
-		g.record, _ = syncrep.Parse(text)
-	}
-	wanted := slices.ContainsFunc(g.commands, func(op *operation) bool { return op.barrier > g.confirmed })
+	held := slices.ContainsFunc(g.commands, func(op *operation) bool {
+		return op.ticket != 0 && g.Release(op.ticket, true) == commit.AwaitBarrier
+	})
 	switch {
-	case !wanted || !g.record.On() || g.inFlight:
+	case !g.Pending(held):
+	case p.clock() < g.NotBefore():
+		p.retryBarrier()
 	case g.c == nil:
 		g.c = p.w.dial(p, b.c.to, time.Second)
 		g.c.ends[0].user = g
 	case g.up:
-		g.sent++
-		g.inFlight = true
-		info := []string{"INFO", "replication"}
-		g.c.send(0, msg{kind: msgRequest, tag: tagTarget, cmds: [][]string{info}})
-		g.c.send(0, msg{kind: msgRequest, tag: tagResult, cmds: [][]string{
-			{"PUBLISH", syncrep.Channel, ""}, {"WAIT", strconv.Itoa(g.record.Replicas), "100"}, info,
-		}})
+		for _, command := range g.Begin() {
+			g.c.send(0, msg{kind: msgRequest, tag: 1, cmds: [][]string{command}})
+		}
 	}
 }
 
@@ -150,30 +159,21 @@ func (p *Proxy) fromBarrier(g *barrier, m *msg) {
 		g.up = true
 		p.releaseLater()
 	case msgRefused, msgDown:
-		g.c, g.up, g.inFlight = nil, false, false
+		g.c, g.up = nil, false
+		g.Disconnected()
 		p.retryBarrier()
 	case msgReply:
-		g.info.Read(m.value.Str)
-		served := m.value.Kind == resp.Bulk && g.record.Serves(&g.info)
-		if m.tag == tagTarget {
-			if served {
-				g.targets = append(g.targets, barrierTarget{g.sent, g.info.MasterOffset})
-			}
-			return
-		}
-		g.inFlight = false
-		before := g.confirmed
-		for committed := g.record.Committed(m.value.Str); served && len(g.targets) > 0 && g.targets[0].offset <= committed; {
-			g.confirmed, g.targets = g.targets[0].number, g.targets[1:]
-		}
-		if g.confirmed > before {
+		if g.Reply(p.clock(), m.value.Str, m.value.Kind == resp.Error) {
 			p.releaseLater()
-		} else {
-			p.retryBarrier()
 		}
 	}
 }
 
+// retryBarrier looks at the barrier again after a pause, once however often it is called.
 func (p *Proxy) retryBarrier() {
-	p.w.after(20*time.Millisecond, call(func() { p.do(p.release) }), 0)
+	if p.retryAt > p.w.now {
+		return
+	}
+	p.retryAt = p.w.now + 20*time.Millisecond
+	p.w.At(p.retryAt, func() { p.do(p.release) })
 }

@@ -37,6 +37,7 @@ type Plan struct {
 	Machines  bool          // the machines have faults of their own: in one of eight worlds
 	Cluster   *ClusterPlan  // a Redis Cluster is watched, and nothing else: from the seed ClusterWorlds on
 	Sync      *SyncPlan     // the group is in synchronous mode: from the seed SyncSeeds on
+	Restarts  *RestartPlan  // servers restart with their own files: from the seed RestartSeeds on
 	Faults    []string      // what has been done, for the report
 	Core      MakeCore      // makes the cores that are not originals; nil = the real one
 }
@@ -56,6 +57,9 @@ func pick[T any](r *rng.Rand, of ...T) T { return of[r.IntN(len(of))] }
 func NewPlan(seed uint64) *Plan {
 	if seed >= SyncSeeds && seed < SyncSeeds+ClusterWorlds {
 		return newSyncPlan(seed)
+	}
+	if seed >= RestartSeeds && seed < RestartSeeds+ClusterWorlds {
+		return newRestartPlan(seed)
 	}
 	if seed >= ClusterWorlds {
 		return newClusterPlan(seed)
@@ -106,6 +110,9 @@ func (p *Plan) String() string {
 	if p.Sync != nil {
 		fresh = fmt.Sprintf(" sync=%+v", *p.Sync)
 	}
+	if p.Restarts != nil {
+		fresh = fmt.Sprintf(" restarts=%+v", *p.Restarts)
+	}
 	if p.Fresh {
 		fresh = " fresh"
 	}
@@ -123,6 +130,10 @@ func (p *Plan) Make() *World {
 	}
 	if p.Sync != nil {
 		p.makeSync(w)
+		return w
+	}
+	if p.Restarts != nil {
+		p.makeRestarts(w)
 		return w
 	}
 	var masters []conf.Master
@@ -249,6 +260,11 @@ func (p *Plan) Play(watch func(*World)) (o Outcome) {
 	}
 	if p.Sync != nil {
 		o.Settled = p.playSync(w)
+		o.Violations = w.Violations()
+		return o
+	}
+	if p.Restarts != nil {
+		o.Settled = p.playRestarts(w)
 		o.Violations = w.Violations()
 		return o
 	}

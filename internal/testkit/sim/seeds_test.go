@@ -109,6 +109,7 @@ func (f figures) String() string {
 type result struct {
 	settled    time.Duration
 	violations []string
+	copies     CopyCounts
 	figures
 }
 
@@ -119,6 +120,7 @@ func playOne(seed uint64) result {
 		r.figures = figures{simulated: int(w.Now() / time.Second), elections: w.Elections(), promotions: w.Promotions(), late: w.LatePromotions(), second: w.SecondPromotions()}
 		r.tried, r.acked, r.lost = w.ClientWrites(w.Sentinels()[0])
 		r.sync = w.SyncCounts()
+		r.copies = w.CopyCounts()
 		e := w.LeaseExemptions()
 		r.proxied, r.exempt = b2i(len(w.Proxies()) > 0), b2i(e != 0)
 		r.forced, r.minority, r.lostVote = b2i(e&ExemptForced != 0), b2i(e&ExemptMinority != 0), b2i(e&ExemptLostVote != 0)

@@ -146,13 +146,15 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 			}
 			s.forced = append(s.forced, e.Epoch)
 		}
-		if !k.of(n, e.Master).forceAsked {
+		limited := masterIn(n.Disk.saved, e.Master).WaitForBestCopy
+		if !k.of(n, e.Master).forceAsked && (!limited.Set || limited.Forever) {
 			k.fail(n.name, "SY-12", "accepts a loss in epoch %d without FORCE", e.Epoch)
 		}
 		s.mayLose = append(s.mayLose, e.Epoch)
 	case sentinel.LogSyncColdStart:
-		if record := s.newest(); s.w.restarted(&record) < len(record.Members) && record.Epoch < e.Epoch {
-			k.fail(n.name, "SY-11", "makes a cold start in epoch %d, although a member of epoch %d is still running", e.Epoch, record.Epoch)
+		record := s.newest()
+		if s.w.restarted(&record) <= record.Replicas && record.Epoch < e.Epoch {
+			k.fail(n.name, "SY-11", "makes a cold start in epoch %d, although at most k members of epoch %d have restarted", e.Epoch, record.Epoch)
 		}
 		if !s.w.insts[0].opt.FsyncAlways {
 			s.mayLose = append(s.mayLose, e.Epoch)

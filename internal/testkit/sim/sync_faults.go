@@ -36,7 +36,7 @@ func (f *syncFaults) kinds() []syncFault {
 		{4, f.cutPair}, {4, f.isolate}, {4, f.split}, {3, f.breakLinks},
 		{2, f.slowDisk}, {1, f.stallDisk}, {1, f.stepClock}, {2, f.slowInfo}, {1, f.busy},
 		{4, f.failover}, {2, f.changePriority},
-		{b2i(p.Strict), f.failDisk},
+		{b2i(p.Strict || !p.Sync.Toggles), f.failDisk},
 		{2 * b2i(p.Machines), f.suspendSentinel},
 		{b2i(p.Sync.Reckless), f.restartAll},
 		{4 * b2i(p.Sync.Membership), f.addServer}, {4 * b2i(p.Sync.Membership), f.forgetServer},

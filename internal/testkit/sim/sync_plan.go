@@ -181,6 +181,7 @@ func (f *syncFaults) recover() time.Duration {
 
 // mustStop reports whether the group may wait for an operator: it has lost its master and more
 // than k members, and neither the master's append-only file nor a cold start can replace them.
+// It also waits if only a member with priority 0 can replace the master.
 //
 // Rule: SY-10, SY-11.
 func (w *World) mustStop(record *syncrep.Record, downAfter time.Duration) bool {
@@ -188,10 +189,29 @@ func (w *World) mustStop(record *syncrep.Record, downAfter time.Duration) bool {
 		return w.lacksCandidate(downAfter)
 	}
 	master := w.member(record.Members[0])
+	if !w.runs(record.Members[0]) && w.newestMemberIsBarred(record) {
+		return true
+	}
 	if w.runs(record.Members[0]) && master.hasHistory(record) || w.lost(record) <= record.Replicas || master.opt.FsyncAlways && master.keys > 0 {
 		return false
 	}
 	return w.restarted(record) < len(record.Members) || w.filesDiffer(record) || w.bestFileIsBarred(record)
+}
+
+// newestMemberIsBarred reports whether a running member with priority 0 is ahead of every running
+// member that may be promoted. Its priority has changed too late for it to leave the group.
+func (w *World) newestMemberIsBarred(record *syncrep.Record) bool {
+	var barred, promotable int64
+	for _, m := range record.Members[1:] {
+		switch i := w.member(m); {
+		case !w.runs(m):
+		case i.opt.Priority <= 0:
+			barred = max(barred, i.offset)
+		default:
+			promotable = max(promotable, i.offset)
+		}
+	}
+	return barred > promotable
 }
 
 // bestFileIsBarred reports whether a member replica with priority 0 has keys, and no member has more.

@@ -18,7 +18,7 @@ type room struct {
 
 // coreRooms is what the core is made of.
 var coreRooms = []string{"cluster", "conf", "quorum", "replication", "sentinel",
-	"internal/plural", "internal/acl", "internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant", "internal/syncrep"}
+	"internal/plural", "internal/acl", "internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant", "internal/syncrep", "internal/bestcopy"}
 
 // rooms is the import table of S2.1. Standard library packages are free but
 // for what purity bans.
@@ -28,7 +28,7 @@ var rooms = map[string]room{
 	"cluster":     {pure: true, own: []string{"replication", "internal/plural"}},
 	"replication": {pure: true, own: []string{"internal/invariant", "internal/plural"}},
 	"guard":       {pure: true, own: []string{"replication", "internal/reply", "internal/invariant", "internal/resp"}},
-	"sentinel": {pure: true, own: []string{"internal/syncrep", "cluster", "conf", "quorum", "replication", "internal/plural",
+	"sentinel": {pure: true, own: []string{"internal/bestcopy", "internal/syncrep", "cluster", "conf", "quorum", "replication", "internal/plural",
 		"internal/command", "internal/escape", "internal/resp", "internal/ordered", "internal/rng", "internal/invariant"}},
 
 	"internal/resp":        {pure: true, foreign: []string{"github.com/tidwall/redcon"}},
@@ -36,7 +36,8 @@ var rooms = map[string]room{
 	"internal/ordered":     {pure: true},
 	"internal/syntax":      {pure: true, own: []string{"internal/resp"}},
 	"internal/plural":      {pure: true},
-	"internal/syncrep":     {pure: true, own: []string{"replication"}},
+	"internal/syncrep":     {pure: true, own: []string{"replication", "internal/bestcopy"}},
+	"internal/bestcopy":    {pure: true, own: []string{"replication", "internal/plural"}},
 	"internal/rng":         {pure: true},
 	"internal/command":     {pure: true},
 	"internal/proxy/slots": {pure: true, own: []string{"internal/resp"}},
@@ -45,7 +46,7 @@ var rooms = map[string]room{
 	"internal/escape":      {pure: true},
 	"internal/observer":    {},
 
-	"internal/testkit/sim":      {pure: true, own: append([]string{"guard"}, coreRooms...)},
+	"internal/testkit/sim":      {pure: true, own: append([]string{"guard", "internal/proxy/commit"}, coreRooms...)},
 	"internal/testkit/scenario": {own: append([]string{"internal/testkit/sim"}, coreRooms...)},
 
 	"internal/readlimit": {foreign: []string{"golang.org/x/sys"}},
@@ -59,9 +60,10 @@ var rooms = map[string]room{
 	"internal/proxy/sockets": {own: []string{"internal/epoll"}, foreign: []string{"golang.org/x/sys"}},
 	"internal/proxy":         {},
 	"internal/proxy/catalog": {pure: true, own: []string{"internal/resp", "internal/proxy/slots"}},
-	"internal/proxy/engine":  {own: []string{"replication", "internal/plural", "internal/syncrep", "guard", "internal/resp", "internal/proxy/catalog", "internal/proxy/slots", "internal/proxy/sockets"}, foreign: []string{"golang.org/x/sys"}},
+	"internal/proxy/commit":  {pure: true, own: []string{"replication", "internal/plural", "internal/syncrep"}},
+	"internal/proxy/engine":  {own: []string{"replication", "internal/proxy/commit", "internal/invariant", "internal/syncrep", "guard", "internal/resp", "internal/proxy/catalog", "internal/proxy/slots", "internal/proxy/sockets"}, foreign: []string{"golang.org/x/sys"}},
 	"internal/proxy/proxyd": {own: []string{"internal/plural", "internal/syncrep", "conf", "internal/filewatch", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "cluster", "guard", "replication", "internal/reply", "internal/tlsconf", "internal/resp",
-		"internal/proxy/engine", "internal/proxy/sockets", "internal/web"}, foreign: []string{"github.com/prometheus/client_golang"}},
+		"internal/proxy/commit", "internal/proxy/engine", "internal/proxy/sockets", "internal/web"}, foreign: []string{"github.com/prometheus/client_golang"}},
 	"internal/trace":     {own: coreRooms, foreign: []string{"github.com/hashicorp/go-msgpack/v2"}},
 	"internal/strerror":  {},
 	"internal/safefile":  {own: []string{"conf", "internal/readlimit", "internal/strerror"}, foreign: []string{"golang.org/x/sys"}},
@@ -81,10 +83,10 @@ var rooms = map[string]room{
 	"internal/history": {own: []string{"sentinel", "internal/escape", "internal/observer", "internal/plural", "internal/resp"}},
 	"internal/web":     {own: []string{"conf", "sentinel", "internal/escape", "internal/history", "internal/observer"}},
 	"internal/page":    {},
-	"internal/drain":   {pure: true},
+	"internal/drain":   {pure: true, own: []string{"replication", "internal/plural"}},
 	"internal/survey":  {own: []string{"internal/tlsdiag", "cluster", "quorum", "replication", "sentinel", "internal/escape", "internal/plural", "internal/reply"}, foreign: []string{"github.com/redis/go-redis/v9"}},
-	"internal/doctor":  {pure: true, own: []string{"quorum", "internal/plural", "internal/reply"}},
-	"internal/cli": {own: []string{"internal/drain", "quorum", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "conf", "sentinel", "internal/daemon", "internal/escape", "internal/tlsconf",
+	"internal/doctor":  {pure: true, own: []string{"quorum", "internal/plural", "internal/reply", "internal/syncrep"}},
+	"internal/cli": {own: []string{"internal/drain", "replication", "quorum", "internal/secretfile", "internal/tlsdiag", "internal/readlimit", "conf", "sentinel", "internal/daemon", "internal/escape", "internal/tlsconf",
 		"internal/plural", "internal/proxy/proxyd", "internal/trace", "internal/survey", "internal/doctor", "internal/reply", "internal/syncrep"},
 		foreign: []string{"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/schollz/progressbar/v3", "golang.org/x/term"}},
 	"cmd/redis-sentinel": {own: []string{"conf", "internal/*"}, foreign: []string{"github.com/spf13/cobra"}},
@@ -118,6 +120,7 @@ var rooms = map[string]room{
 	"integration/manual":      {},
 	"integration/partition":   {own: []string{"integration/netns"}},
 	"integration/restarts":    {},
+	"integration/bestcopy":    {},
 	"integration/netns":       {own: []string{"integration/fixture", "internal/testkit/testbed"}, foreign: []string{"golang.org/x/sys"}},
 	"integration/chaos":       {own: []string{"integration/netns"}, foreign: []string{"github.com/anishathalye/porcupine"}},
 	"integration/soak":        {},

@@ -1,0 +1,56 @@
+package bestcopy
+
+import "testing"
+
+// r2 is certainly better than the only current replica. The key count of r3 must not hide that.
+//
+// Rule: D-6.
+func TestEstimateDoesNotHideCertainlyBetterCopy(t *testing.T) {
+	runDecisions(t, []decisionCase{
+		{"a third server has more keys", "promote best r2", func(g *testGroup) {
+			g.holds(800, 80, r1)
+			g.masterFails()
+			g.startsAsReplica(r2, Master, snapshot(900, 90))
+			g.startsAsReplica(r3, Master, aof(5000, 91))
+		}},
+	})
+}
+
+// Rule: D-7.
+func TestMoreThanTwiceTheKeysBeatsMastersAOF(t *testing.T) {
+	runDecisions(t, []decisionCase{
+		{"three keys against one", "promote best r1", func(g *testGroup) {
+			g.allReturn(aof(9000, 3))
+			g.startsAsReplica(Master, r1, aof(5000, 1))
+		}},
+	})
+}
+
+// A loading master responds and is not down, so a failover from a preStop hook must not erase it.
+//
+// Rule: D-13.
+func TestManualFailoverSparesLoadingMaster(t *testing.T) {
+	runDecisions(t, []decisionCase{
+		{"the only replica is empty", "wait", func(g *testGroup) {
+			g.request.Manual = true
+			g.only(r1)
+			g.startsAsReplica(r1, Master, noFile)
+			g.start(Master, noFile).Loading = true
+		}},
+	})
+}
+
+// The group had keys, the restart was never accepted, and r2 may still have them.
+//
+// Rule: D-8.
+func TestCopyOfEmptyRestartIsNotPromotedWhileServerIsMissing(t *testing.T) {
+	runDecisions(t, []decisionCase{
+		{"the master fails again", "wait", func(g *testGroup) {
+			g.only(r2)
+			g.stops(r2)
+			g.startsAsMaster(Master, noFile)
+			g.syncs(r1, g.info(Master))
+			g.masterFails()
+		}},
+	})
+}

@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"unsafe"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: O-111, C-163.
+func TestConfigSetWarnsAboutImplausibleDurations(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	out, changes := g.run(t, 0, "config set m down-after 5")
+	require.Contains(t, out, "Warning: down-after-milliseconds is only 5 ms")
+	require.Contains(t, out, "for 5 seconds, write 5s")
+	require.Contains(t, changes, "2: SET m down-after-milliseconds 5", "a script is not stopped")
+	for _, assignment := range []string{"down-after 30000s", "failover-timeout 180", "master-reboot-down-after-period 30", "refused-after 60",
+		"hold-while-streaming 30", "wait-for-best-copy 90", "failover-limit 3 3600"} {
+		out, _ = g.run(t, 0, "config set m --dry-run "+assignment)
+		require.Contains(t, out, "Warning: ", assignment)
+	}
+	out, _ = g.run(t, 0, "config set m down-after 5s refused-after 0 failover-limit 3 1h max-lag 5")
+	require.NotContains(t, out, "Warning")
+}
+
+// terminalWithInput returns a pseudo-terminal on which typed has been entered.
+func terminalWithInput(t *testing.T, typed string) *os.File {
+	t.Helper()
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
+	require.NoError(t, err)
+	t.Cleanup(func() { keyboard.Close() })
+	var locked, number uint32
+	_, _, errno := syscall.Syscall(syscall.SYS_IOCTL, keyboard.Fd(), syscall.TIOCSPTLCK, uintptr(unsafe.Pointer(&locked)))
+	require.Zero(t, errno)
+	_, _, errno = syscall.Syscall(syscall.SYS_IOCTL, keyboard.Fd(), syscall.TIOCGPTN, uintptr(unsafe.Pointer(&number)))
+	require.Zero(t, errno)
+	terminal, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
+	require.NoError(t, err)
+	t.Cleanup(func() { terminal.Close() })
+	_, err = keyboard.WriteString(typed)
+	require.NoError(t, err)
+	return terminal
+}
+
+// Rule: O-111.
+func TestConfigSetPromptsInATerminal(t *testing.T) {
+	for _, tc := range []struct {
+		args, typed     string
+		status, changes int
+	}{
+		{"down-after 5", "no\n", statusNotSo, 0},
+		{"down-after 5", "yes\n", 0, 3},
+		{"down-after 5 --yes", "no\n", 0, 3},
+		{"down-after 5 --json", "no\n", 0, 3},
+		{"down-after 5s", "no\n", 0, 3},
+	} {
+		g := newScriptedGroup(t, 3)
+		terminal := terminalWithInput(t, tc.typed)
+		w := world{dial: g.Dial, width: func(*cobra.Command) int { return 0 }}
+		root := &cobra.Command{Use: "gosentinel", SilenceUsage: true}
+		root.AddCommand(w.commands()...)
+		root.SetArgs(strings.Fields("config set m -h 10.0.0.11 " + tc.args))
+		root.SetIn(terminal)
+		root.SetOut(terminal)
+		root.SetErr(terminal)
+		require.Equal(t, tc.status, Status(root.ExecuteContext(t.Context())), tc)
+		g.mu.Lock()
+		changes := len(g.changes)
+		g.mu.Unlock()
+		require.Equal(t, tc.changes, changes, tc)
+	}
+}
+
+// Rule: O-111.
+func TestConfigSuggestsTheNearestOption(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	for typed, meant := range map[string]string{
+		"m down-aftr": "down-after", "m down_after_ms": "down-after", "m quorom": "quorum", "m maxlag": "max-lag",
+		"m timeout": "failover-timeout", "m gosentinel-max-lga": "gosentinel-max-lag", "--global log-level": "loglevel",
+	} {
+		g.refuses(t, statusUsage, "config set "+typed+" 1", fmt.Sprintf("did you mean %q?", meant))
+	}
+	g.refuses(t, statusNotSo, "config get m quorom", `did you mean "quorum"?`)
+	for _, line := range []string{"m zzzzzz 1", "m auth-pass correct hunter2", "auth-pass hunter2"} {
+		out, _ := g.run(t, statusUsage, "config set "+line)
+		require.NotContains(t, out, "did you mean")
+		require.NotContains(t, out, "hunter2")
+	}
+}

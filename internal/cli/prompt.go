@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"bufio"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+)
+
+// isInteractive reports whether all standard streams are terminals. A script that was started
+// from a terminal inherits its input, but usually redirects some output.
+func isInteractive(c *cobra.Command) bool {
+	for _, stream := range []any{c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr()} {
+		file, isFile := stream.(*os.File)
+		if !isFile || !term.IsTerminal(int(file.Fd())) {
+			return false
+		}
+	}
+	return true
+}
+
+// askYes prompts with a question and reports whether the reply is yes. Ctrl-C counts as no.
+//
+// Rule: O-64.
+func askYes(c *cobra.Command, question string) bool {
+	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	c.PrintErr(question + " Type yes: ")
+	reply := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(c.InOrStdin()).ReadString('\n') // the end of the input counts as no
+		reply <- line
+	}()
+	select {
+	case line := <-reply:
+		return strings.TrimSpace(line) == "yes"
+	case <-ctx.Done():
+		c.PrintErrln()
+		return false
+	}
+}

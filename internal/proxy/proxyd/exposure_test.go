@@ -1,0 +1,62 @@
+package proxyd
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/resp"
+)
+
+// serverReplying starts a server that gives one reply to each connection's PING.
+func serverReplying(t *testing.T, reply string) netip.AddrPort {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			_, _ = io.ReadFull(conn, resp.AppendCommand(nil, "PING")) // the client sees any failure
+			_, _ = io.WriteString(conn, reply)
+			conn.Close()
+		}
+	}()
+	return netip.MustParseAddrPort(listener.Addr().String())
+}
+
+// Rule: P-94.
+func TestExposure(t *testing.T) {
+	for bound, remote := range map[string]bool{"0.0.0.0:1": true, "[::]:1": true, "10.0.0.1:1": true, "127.0.0.2:1": false, "[::1]:1": false, "unix:/a": false} {
+		require.Equal(t, remote, acceptsRemoteClients(bound), bound)
+	}
+
+	var logged bytes.Buffer
+	k := &keys{}
+	k.now.Store(&configs{})
+	e := newExposure(k, slog.New(slog.NewTextHandler(&logged, nil)))
+	open, locked, loading := serverReplying(t, "+PONG\r\n"), serverReplying(t, "-NOAUTH x\r\n"), serverReplying(t, "-LOADING x\r\n")
+	server, certain := e.findOpen(t.Context(), []netip.AddrPort{locked})
+	require.True(t, server == "" && certain)
+	_, certain = e.findOpen(t.Context(), []netip.AddrPort{loading})
+	require.False(t, certain)
+	server, _ = e.findOpen(t.Context(), []netip.AddrPort{locked, open})
+	require.Equal(t, open.String(), server)
+
+	e.record(server, "0.0.0.0:1")
+	e.record(server, "0.0.0.0:1")
+	require.Equal(t, 1, strings.Count(logged.String(), "protected mode"))
+	require.Equal(t, [][2]string{{"exposed-server", server}}, e.statusFields())
+	announced, _ := ParseAnnouncement((&Announcement{ID: "a", ExposedServer: server}).ClientName())
+	require.Equal(t, server, announced.ExposedServer)
+	e.record("", "0.0.0.0:1")
+	require.Empty(t, e.statusFields())
+}

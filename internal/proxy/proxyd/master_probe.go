@@ -1,0 +1,100 @@
+package proxyd
+
+import (
+	"context"
+	"time"
+
+	"gosentinel/internal/proxy/engine"
+)
+
+const (
+	masterProbePeriod = 15 * time.Second
+	// masterProbeRetry is the delay of the first probe of a master, and the period after a failure.
+	masterProbeRetry = time.Second
+	// masterProbeFailures is how many probes in a row must fail before the error is reported.
+	masterProbeFailures = 3
+	maxMasterErrorBytes = 200
+)
+
+// masterProbe tests whether the proxy can reach the master, also while no client is connected. The
+// Sentinels cannot see that: the proxy has its own network path, TLS settings and address map.
+// The zero value is ready to use.
+//
+// Rule: O-132.
+type masterProbe struct {
+	master   string // the name for which the results hold
+	dueAt    time.Time
+	running  chan error // has room for one; nil while no probe is running
+	failures int
+	problem  string // the error to report; "" = none
+}
+
+// advance takes the result of the last probe, and starts the next one when that is due. It reports
+// whether the Sentinels should be sent the problem, or its end.
+func (p *masterProbe) advance(now time.Time, master string, probe func() error) (announce bool) {
+	if master != p.master {
+		announce = p.problem != ""
+		*p = masterProbe{master: master, dueAt: now.Add(masterProbeRetry)}
+		return announce
+	}
+	select {
+	case err := <-p.running:
+		announce = p.problem != ""
+		p.record(now, err)
+		return announce || p.problem != ""
+	default:
+	}
+	if p.running == nil && master != "" && !now.Before(p.dueAt) {
+		result := make(chan error, 1)
+		p.running = result
+		go func() { result <- probe() }()
+	}
+	return false
+}
+
+func (p *masterProbe) record(now time.Time, err error) {
+	if err == nil {
+		*p = masterProbe{master: p.master, dueAt: now.Add(masterProbePeriod)}
+		return
+	}
+	p.running = nil
+	p.dueAt = now.Add(masterProbeRetry)
+	p.failures++
+	if p.failures >= masterProbeFailures {
+		text := err.Error()
+		p.problem = text[:min(len(text), maxMasterErrorBytes)]
+	}
+}
+
+// probeMaster advances the probe. It repeats the announcement after each failure, which also covers
+// a Sentinel that has reconnected and a reload that has replaced the name.
+func (l *loop) probeMaster(ctx context.Context) {
+	master := l.master
+	readiness := monitor{tracking: &l.tracking}
+	probe := func() error { return readiness.checkServers(ctx, []engine.Node{master}) }
+	announce := l.probe.advance(time.Now(), master.Name, probe)
+	if !announce {
+		return
+	}
+	for _, s := range l.sentinels {
+		if s.connected() {
+			s.ask(askHello, "HELLO", "3", "SETNAME", l.probe.announcedIn(l.set.clientName))
+		}
+	}
+}
+
+// announcedIn adds the problem, if there is one, to the proxy's announcement.
+func (p *masterProbe) announcedIn(clientName string) string {
+	if p.problem == "" {
+		return clientName
+	}
+	return clientName + announcedField("master-error", p.problem)
+}
+
+// statusFields returns the field of STATUS that has the problem, if there is one.
+func (p *masterProbe) statusFields() [][2]string {
+	if p.problem == "" {
+		return nil
+	}
+	return [][2]string{{"master-error", p.problem}}
+}

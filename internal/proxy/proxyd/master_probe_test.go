@@ -1,0 +1,59 @@
+package proxyd
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/proxy/engine"
+)
+
+// Rule: O-132.
+func TestMasterProbeReportsOnlyRepeatedFailures(t *testing.T) {
+	var p masterProbe
+	now := time.Unix(1, 0)
+	p.advance(now, "a", nil)
+	probe := func(err error) (announce bool) {
+		now = now.Add(masterProbePeriod)
+		p.advance(now, "a", func() error { return err })
+		p.running <- <-p.running // waits for the result
+		return p.advance(now, "a", nil)
+	}
+	refused := errors.New("refused")
+	for _, err := range []error{refused, refused, nil, refused, refused} {
+		require.False(t, probe(err))
+		require.Empty(t, p.problem)
+	}
+	require.True(t, probe(refused))
+	require.Equal(t, "refused", p.problem)
+	require.True(t, probe(nil), "the end is announced")
+	require.Empty(t, p.problem)
+
+	p.problem = "of the previous master"
+	require.True(t, p.advance(now, "b", nil))
+	require.Empty(t, p.problem)
+}
+
+// Rule: O-132.
+func TestMasterProbeFailsForAnUnresolvedName(t *testing.T) {
+	const name = "redis.invalid:6379"
+	l := &loop{master: engine.Node{Name: name}, probe: masterProbe{master: name}}
+	l.probeMaster(context.Background())
+	require.ErrorContains(t, <-l.probe.running, "not resolved")
+}
+
+// Rule: O-132, P-116.
+func TestMasterErrorSurvivesTheAnnouncement(t *testing.T) {
+	const problem = "dial tcp [::1]:1: a=b, 50% + more"
+	p := masterProbe{problem: problem}
+	a := Announcement{ID: "id", Master: "mm"}
+	name := p.announcedIn(a.ClientName())
+	require.NotRegexp(t, `[ =]`, name)
+	parsed, ok := ParseAnnouncement(name)
+	require.True(t, ok)
+	require.Equal(t, "mm", parsed.Master)
+	require.Equal(t, problem, parsed.MasterError)
+}

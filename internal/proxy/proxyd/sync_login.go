@@ -1,0 +1,82 @@
+package proxyd
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"gosentinel/internal/proxy/commit"
+	"gosentinel/internal/syncrep"
+)
+
+const (
+	loginCheckPeriod = 15 * time.Second
+	// loginRecheck is the period while the login is refused, so that a correction shows soon.
+	loginRecheck = time.Second
+)
+
+// loginCheck tests the proxy's own login in synchronous mode, also while no client is connected.
+// The Sentinels do not know that login, so the proxy reports a refusal to them.
+//
+// Rule: SY-18.
+type loginCheck struct {
+	subject   loginSubject
+	startedAt time.Time
+	running   bool
+	results   chan error // has room for one
+	refusal   string
+}
+
+// loginSubject is what a result is valid for.
+type loginSubject struct {
+	master         commit.Lineage
+	user, password string
+}
+
+// checkLogin takes the result of the last test, and starts the next one if that is due.
+func (l *loop) checkLogin(ctx context.Context) {
+	c, master := &l.login, l.master
+	select {
+	case err := <-c.results:
+		c.running = false
+		c.record(err)
+	default:
+	}
+	if master.Sync == nil {
+		c.refusal = ""
+	}
+	if c.running || master.Sync == nil || !master.Sync.Record.On() || !master.Addr.IsValid() {
+		return
+	}
+	subject := loginSubject{master.Sync.Lineage, master.Sync.User, master.Sync.Password}
+	period := loginCheckPeriod
+	if c.refusal != "" || subject != c.subject {
+		period = loginRecheck
+	}
+	if time.Since(c.startedAt) < period {
+		return
+	}
+	c.subject, c.startedAt, c.running = subject, time.Now(), true
+	go func() { c.results <- confirmOn(ctx, l.keys, &master) }()
+}
+
+// record keeps only refusals. The Sentinels see other failures, such as missing replicas, themselves.
+func (c *loginCheck) record(err error) {
+	c.refusal = ""
+	var failed *commandError
+	if !errors.As(err, &failed) {
+		return
+	}
+	text := failed.cause.Error()
+	if syncrep.IsDenial(text) || strings.HasPrefix(text, "WRONGPASS") {
+		c.refusal = "its master-user needs +info +publish +wait &" + syncrep.Channel + " (" + failed.Error() + ")"
+	}
+}
+
+// reportRefusal is sent with each poll, because a Sentinel forgets the report after a few seconds.
+func (l *loop) reportRefusal(s *sentinel) {
+	if l.login.refusal != "" && !s.original {
+		s.ask(askReport, "SENTINEL", "LEASE", l.holder, "1", syncrep.Refusing, l.set.Master, l.login.refusal)
+	}
+}

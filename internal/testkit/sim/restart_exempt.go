@@ -1,0 +1,265 @@
+package sim
+
+import (
+	"slices"
+	"time"
+)
+
+// CopyExemption names a reason for which a full sync may destroy a better copy.
+//
+// Rule: I-60.
+type CopyExemption string
+
+// The exemptions. The specification of I-60 defines each.
+const (
+	ExemptTooSoon         CopyExemption = "too-soon"
+	ExemptBoundedWait     CopyExemption = "bounded-wait"
+	ExemptNoOffset        CopyExemption = "no-offset"
+	ExemptReplicationLag  CopyExemption = "replication-lag"
+	ExemptDeposedMaster   CopyExemption = "deposed-master"
+	ExemptNoPersistence   CopyExemption = "no-persistence"
+	ExemptDiverged        CopyExemption = "diverged"
+	ExemptStoppedTogether CopyExemption = "stopped-together"
+	ExemptTooLate         CopyExemption = "too-late"
+	ExemptReplacedMaster  CopyExemption = "replaced-master"
+	ExemptIdleOffset      CopyExemption = "idle-offset"
+	ExemptBriefMaster     CopyExemption = "brief-master"
+)
+
+const (
+	// lagWindow is how long before the end of a master's term a write may still be in flight.
+	lagWindow = 100 * time.Millisecond
+	// waitSlack allows a Sentinel to count the bounded wait from a server's last reply to PING.
+	waitSlack = 2 * time.Second
+	// restartWindow is how long a restarted master that accepts writes can be replaced by a returning copy.
+	restartWindow = 10 * time.Second
+	// lossLimit is how long a restarted master may accept writes before it is kept despite a loss.
+	lossLimit = time.Minute
+)
+
+func (w *trackedWrite) abandon(why CopyExemption) {
+	w.exemption = why
+	w.abandoned = true
+}
+
+// copyReport is what INFO shows about the origin of a copy.
+type copyReport struct {
+	ids       []string // replication IDs
+	offset    int64
+	empty     bool
+	uncounted bool // the offset does not cover all writes
+}
+
+// reportOf is what a server reports now, or would report after a start.
+func reportOf(i *Instance) copyReport {
+	if !i.up {
+		file := i.onDisk()
+		return copyReport{ids: []string{file.replID}, empty: len(file.writes) == 0}
+	}
+	return copyReport{ids: []string{i.replID, i.replID2}, offset: i.offset, empty: len(i.writes) == 0, uncounted: i.store.uncounted}
+}
+
+// distinguishable reports whether the servers' reports can show that the holder has a better copy
+// than the master had when its term began. Key counts and file sizes cannot, except for zero.
+func (k *copyWatch) distinguishable(holder *Instance, term *masterTerm) bool {
+	held := reportOf(holder)
+	keptSincePromotion := holder.up && k.server(holder).term.promoted
+	if term.initial.empty || keptSincePromotion {
+		return true
+	}
+	if held.uncounted {
+		return false
+	}
+	if held.sharesID(term.initial) {
+		return true
+	}
+	if !k.observed(held) {
+		return false
+	}
+	// A promotion must not prefer a copy of unknown origin to a replica that has kept its own in memory.
+	intact := term.promoted && holder.up && k.server(holder).hasHistory
+	return intact || term.observed
+}
+
+// observed reports whether the Sentinels have had the time to read one of the IDs on a serving master.
+func (k *copyWatch) observed(report copyReport) bool {
+	return slices.ContainsFunc(report.ids, func(id string) bool { return k.served[id] >= infoRound })
+}
+
+// lackedWrite is a write that a master lacks, with the servers that hold it in memory or on disk.
+type lackedWrite struct {
+	*trackedWrite
+	holders   []*Instance
+	reachable []*Instance // a subset of holders
+}
+
+// lackedBy lists the writes that other servers hold and master does not, except abandoned ones.
+func (k *copyWatch) lackedBy(master *Instance) []*lackedWrite {
+	var all []*lackedWrite
+	byID := map[uint64]*lackedWrite{}
+	for _, i := range k.members() {
+		for _, id := range missingFrom(master.writes, heldWrites(i)) {
+			if k.writes[id].abandoned {
+				continue
+			}
+			if byID[id] == nil {
+				byID[id] = &lackedWrite{trackedWrite: k.writes[id]}
+				all = append(all, byID[id])
+			}
+			w := byID[id]
+			w.holders = append(w.holders, i)
+			if k.reachable(i) {
+				w.reachable = append(w.reachable, i)
+			}
+		}
+	}
+	return all
+}
+
+// exemptAtPromotion decides which of the writes that a promoted server lacks may be lost. The others
+// are violations when a full sync destroys them, however soon that happens.
+func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
+	term := k.server(promoted).term
+	persistent := func(i *Instance) bool { return i.opt.Persistence != NoPersistence }
+	for _, w := range k.lackedBy(promoted) {
+		missing := len(w.reachable) == 0
+		switch {
+		case k.inFlight(w, promoted):
+			w.abandon(ExemptReplicationLag)
+		case missing && k.stoppedTogether(w, promoted):
+			w.abandon(ExemptStoppedTogether)
+		case missing && w.term.wasBrief() && !term.initial.empty:
+			w.abandon(ExemptBriefMaster)
+		case missing && !slices.ContainsFunc(w.holders, persistent):
+			w.abandon(ExemptNoPersistence)
+		case k.followsRestart(w) && len(missingFrom(heldWrites(w.term.master), promoted.writes)) > 0:
+			w.abandon(ExemptReplacedMaster)
+		case k.followsRestart(w) && aheadInOffset(term, w.term):
+			w.abandon(ExemptIdleOffset)
+		case missing && !term.initial.empty && (k.waitedFor(w.holders) || k.restartServedFor(restartWindow-waitSlack)):
+			w.abandon(ExemptBoundedWait)
+		case !missing && k.noneDistinguishable(w.reachable, term):
+			w.exemption = ExemptNoOffset
+		}
+	}
+}
+
+// exemptAfterRestart decides the same for a serving master that took its role from its start options.
+func (k *copyWatch) exemptAfterRestart(master *Instance) {
+	term := k.server(master).term
+	if term.promoted {
+		return
+	}
+	accepted := term.accepted
+	term.accepted, term.wrote = false, term.wrote || accepted
+	for _, w := range k.lackedBy(master) {
+		missing := len(w.reachable) == 0
+		running := slices.ContainsFunc(w.holders, (*Instance).Up)
+		switch {
+		case missing && k.waitedFor(w.holders) && k.w.now-term.began >= restartWindow-reactionTime:
+			w.abandon(ExemptBoundedWait)
+		case w.exemption != "":
+		case k.noneDistinguishable(w.holders, term):
+			w.exemption = ExemptNoOffset
+		case accepted && !running:
+			w.exemption = ExemptDiverged
+		}
+	}
+}
+
+// exemptOverwrite returns the exemption that covers only this full sync, or "".
+func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
+	master := k.upstreamOf(source)
+	term := k.server(master).term
+	switch {
+	case term.promoted && master.IsMaster():
+		return ""
+	case !k.couldProtect(victim, master):
+		return ExemptTooSoon
+	case (term.wrote || term.accepted) && max(k.majoritySince(), k.readySince(victim)) > master.loadUntil+restartWindow-waitSlack:
+		return ExemptTooLate
+	case !k.distinguishable(victim, term):
+		return ExemptNoOffset
+	}
+	return ""
+}
+
+// couldProtect reports whether the Sentinels had the time to keep the victim from a restarted master.
+func (k *copyWatch) couldProtect(victim, master *Instance) bool {
+	watchedSince := max(k.readySince(victim), k.majoritySince())
+	ordered := k.server(victim).pointedAt > max(victim.startedAt, master.startedAt)
+	sawBoth := k.w.now-max(watchedSince, k.readySince(master)) >= reactionTime
+	outage := master.startedAt - max(watchedSince, k.server(master).stoppedAt)
+	sawOutage := outage >= k.downAfter+infoRound+reactionTime
+	return ordered || sawBoth || sawOutage
+}
+
+// inFlight reports whether a write was still on its way to the promoted replica when its master's
+// term ended, and no other reachable server received it.
+func (k *copyWatch) inFlight(w *lackedWrite, promoted *Instance) bool {
+	received := slices.ContainsFunc(w.reachable, func(i *Instance) bool { return i != w.term.master })
+	recent := w.term.seenAt-w.at <= lagWindow
+	return recent && !received && slices.Contains(w.streamedTo, promoted)
+}
+
+// stoppedTogether reports whether the promoted server missed a write only because it stopped less
+// than a PING period before the master did.
+func (k *copyWatch) stoppedTogether(w *lackedWrite, promoted *Instance) bool {
+	stoppedAt := k.server(promoted).stoppedAt
+	return promoted.startedAt >= w.at && w.at >= stoppedAt && w.term.seenAt-stoppedAt <= pingPeriod+copyPoll
+}
+
+// wasBrief reports whether a restarted master stopped again before every Sentinel could see it.
+func (t *masterTerm) wasBrief() bool {
+	return t.began > 0 && !t.promoted && !t.master.up && t.seenAt-t.began < reactionTime
+}
+
+// followsRestart reports whether a write was accepted by a master that has just restarted.
+func (k *copyWatch) followsRestart(w *lackedWrite) bool {
+	return w.term.master != nil && w.term.began > 0 && !w.term.promoted && k.w.now-w.term.began <= lossLimit
+}
+
+// aheadInOffset reports whether one term began further along a replication stream than another.
+func aheadInOffset(term, other *masterTerm) bool {
+	isComparable := term.initial.sharesID(other.initial) || term.observed && other.observed
+	return isComparable && term.initial.offset > other.initial.offset
+}
+
+func (r copyReport) sharesID(other copyReport) bool {
+	return slices.ContainsFunc(r.ids, func(id string) bool { return id != zeroID && slices.Contains(other.ids, id) })
+}
+
+// restartServedFor reports whether the serving master has restarted, at least that long and at most lossLimit ago.
+func (k *copyWatch) restartServedFor(least time.Duration) bool {
+	term := k.serving
+	if term == nil || term.promoted || term.began == 0 || !term.master.up {
+		return false
+	}
+	return k.w.now-term.began >= least && k.w.now-term.began <= lossLimit
+}
+
+// waitedFor reports whether one of the holders, or any master, has been missing for the bounded wait.
+func (k *copyWatch) waitedFor(holders []*Instance) bool {
+	since := k.servedAt
+	for _, i := range holders {
+		since = min(since, k.server(i).presentAt)
+	}
+	return k.w.now-since >= k.wait-waitSlack
+}
+
+func (k *copyWatch) noneDistinguishable(holders []*Instance, term *masterTerm) bool {
+	return !slices.ContainsFunc(holders, func(i *Instance) bool { return k.distinguishable(i, term) })
+}
+
+// deposed reports whether another running master has replaced this one.
+func (k *copyWatch) deposed(master *Instance) bool {
+	serving := k.servingMaster()
+	if serving != nil && serving != master {
+		return true
+	}
+	began := k.server(master).term.began
+	return slices.ContainsFunc(k.members(), func(i *Instance) bool {
+		term := k.server(i).term
+		return i.up && i.IsMaster() && term.promoted && term.began > began
+	})
+}

@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var restartSeedCount = flag.Int("restart-seeds", 0, "how many random runs TestRestartSeeds plays; 0 = a fifth of -seeds, and at least 10")
+
+// Random restarts never overwrite a reachable better copy, and the group serves again afterwards.
+// TestSeeds plays a single run with -seed.
+//
+// Rule: I-60, I-61.
+func TestRestartSeeds(t *testing.T) {
+	if *seedOne != 0 {
+		return
+	}
+	var seeds []uint64
+	for k := range cmp.Or(*restartSeedCount, max(10, *seedCount/5)) {
+		seeds = append(seeds, RestartSeeds+*seedFirst+uint64(k))
+	}
+	var sum figures
+	failed := 0
+	exempt := map[CopyExemption]int{}
+	for k, o := range playAll(t, seeds) {
+		sum.add(o.figures)
+		for name, n := range o.copies.Exempt {
+			exempt[name] += n
+		}
+		if len(o.violations) > 0 {
+			failed++
+			t.Errorf("go test ./internal/testkit/sim -run TestSeeds -seed %d\n%v\n%s", seeds[k], NewPlan(seeds[k]), strings.Join(o.violations, "\n"))
+		}
+	}
+	fmt.Printf("restarts: %d runs, %d failed, %d simulated seconds, %d promotions, exempt full syncs: %v\n", len(seeds), failed, sum.simulated, sum.promotions, exempt)
+	require.NotZero(t, sum.simulated)
+}

@@ -1,0 +1,334 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/resp"
+	"gosentinel/replication"
+)
+
+// This file turns INFO replies into what a Sentinel remembers about a group's data.
+//
+// Rule: D-2, D-3.
+
+const (
+	// youngProcess is the uptime below which a server that is seen for the first time counts as restarted.
+	youngProcess = time.Minute
+	// shrinkAfter is how long the key count must stay low before the saved one is lowered. A queue
+	// that drains regularly would otherwise rewrite the file each time.
+	shrinkAfter = time.Minute
+	// historyDelay postpones the write of a changed history. Replies wait for writes, and the
+	// history changes just when clients are looking for a new master.
+	historyDelay = time.Second
+	// persistencePeriod is how often a server without an append-only file is asked for its save setting.
+	persistencePeriod = time.Minute
+)
+
+// copyMemory is what a Sentinel remembers about the data of one group.
+type copyMemory struct {
+	history  bestcopy.History
+	last     replication.Process // the master's state, before any pending restart
+	first    replication.Process // its state when it was first seen after that restart
+	progress bestcopy.Progress
+	keysAt   time.Duration // when the group last had about the saved number of keys
+	saveAt   time.Duration // when the changed history is written; 0 = it is unchanged
+	saveSeq  Seq           // any write with a higher number includes the change
+
+	lossText string        // what the master has lacked since its last restart
+	lossAt   time.Duration // when that was found; 0 = no loss is being acted on
+
+	review
+}
+
+// review holds the results of the latest reviewCopies.
+type review struct {
+	unfit, comparing bool
+	waiting          bool          // a missing server has been awaited in this outage
+	reviewAt         time.Duration // when it must be repeated without an input; 0 = never
+	waitLogged       bool
+}
+
+// process is what is known about the server process at an address. It outlasts a change of master.
+type process struct {
+	runID        string
+	version      replication.Version
+	seenAt       time.Duration // its first INFO reply
+	servingSince time.Duration // since when it has served its data
+	// unchecked says that it started recently, and that its data has not been confirmed since.
+	unchecked  bool
+	wasReplica bool
+
+	persistenceAt     time.Duration // when its save setting was last queried; 0 = never
+	persistenceDenied bool
+
+	fitness fitness
+	doubt   copyDoubt
+}
+
+// startedUnchecked reports whether i's role and data may come from its start options and files
+// alone. A process that was a replica and is a master now has been promoted.
+func (i *instance) startedUnchecked() bool {
+	promoted := i.process.wasReplica && i.info.Role == replication.Master
+	return i.process.unchecked && !promoted
+}
+
+// reportedOnThisConnection reports whether i's INFO came from the process that is
+// connected now. After a reconnect, an earlier reply may describe another process.
+func (i *instance) reportedOnThisConnection() bool {
+	return i.connected() && i.infoAt >= i.link.cmd.triedAt
+}
+
+// observeProcess notes from i's latest INFO whether it has restarted.
+func (c *Core) observeProcess(i *instance) {
+	p, in, m, now := &i.process, &i.info, i.of, c.now.Mono
+	if in.RunID != p.runID {
+		restarted := p.runID != ""
+		*p = process{runID: in.RunID, version: in.Version, seenAt: now, servingSince: now - in.Uptime, unchecked: restarted || i.mayHaveRestarted()}
+		if i.kind == kindMaster && restarted {
+			m.copies.lossText, m.copies.lossAt = "", 0
+		}
+		if i.kind == kindMaster && p.unchecked {
+			for _, r := range m.replicas {
+				c.askAnew(&r.instance)
+			}
+		}
+	}
+	if in.Loading {
+		p.servingSince = now
+	}
+	p.wasReplica = p.wasReplica || in.Role == replication.Replica
+	inSync := i.replica != nil && in.Role == replication.Replica && in.LinkUp && m.copies.history.Recent(in.ReplID)
+	if inSync && m.copies.history.Pending == 0 {
+		p.unchecked = false
+	}
+}
+
+// mayHaveRestarted judges a process that this Sentinel sees for the first time.
+func (i *instance) mayHaveRestarted() bool {
+	in, m := &i.info, i.of
+	saved := m.copies.history.RunID
+	switch {
+	case i.kind == kindMaster && saved != "":
+		return in.RunID != saved
+	case in.Role == replication.Replica && in.LinkDown < 0:
+		return true // it has had no link since it started
+	case i.kind == kindReplica && in.Role == replication.Master && in.Empty:
+		return true // it may have waited for any time since it started without its data
+	case i.kind == kindMaster && m.switched.at != never && !in.Empty:
+		return false // a peer has just announced it
+	}
+	return in.Uptime > 0 && in.Uptime <= youngProcess
+}
+
+// observeCopy adds i's latest INFO to the history of its group.
+func (c *Core) observeCopy(i *instance) {
+	m, in := i.of, &i.info
+	c.observeProcess(i)
+	if in.Loading {
+		return
+	}
+	if i == m.currentInstance() && i.kind == kindMaster && in.Role == replication.Master {
+		c.observeMaster(m)
+	}
+	if m.copies.history.Recent(in.ReplID) {
+		c.observeKeys(m, i)
+		c.observeProgress(m, i)
+	}
+	c.checkPersistence(i)
+	if i.replica != nil {
+		c.observeDoubts(i.replica)
+	}
+}
+
+// observeMaster records the replication ID and state of a loaded master.
+func (c *Core) observeMaster(m *master) {
+	memory, in, p := &m.copies, &m.info, &m.process
+	origin := bestcopy.Promotion
+	switch {
+	case m.startedUnchecked():
+		origin = bestcopy.Restart
+	case !p.wasReplica && in.RunID == memory.history.RunID:
+		origin = bestcopy.SameProcess
+	}
+	if memory.history.Observe(in, origin) {
+		c.historyChanged(m)
+	}
+	// From here on, History.Pending says whether the restart is unchecked.
+	p.unchecked, p.wasReplica = false, false
+	switch {
+	case memory.history.Pending == 0:
+		memory.last = replication.ProcessOf(in)
+	case memory.first.RunID != in.RunID:
+		memory.first = replication.ProcessOf(in)
+	}
+}
+
+// observeProgress remembers the most recent offset of the master's data, which the server that
+// reported it forgets if it restarts.
+func (c *Core) observeProgress(m *master, i *instance) {
+	memory := &m.copies
+	progress, known := bestcopy.ProgressOf(&i.info, c.now.Mono)
+	isAccepted := i.info.ReplID == memory.last.ReplID
+	if !known || !isAccepted {
+		return
+	}
+	// Only the master's own offset can be lower than an earlier one, after an accepted restart.
+	if i.kind == kindMaster && i.info.Role == replication.Master || progress.Offset >= memory.progress.Offset {
+		memory.progress = progress
+	}
+}
+
+// observeKeys keeps the saved key count within a factor of two. Only an accepted master can lower it.
+func (c *Core) observeKeys(m *master, i *instance) {
+	memory, keys := &m.copies, i.info.Keys
+	saved := memory.history.Keys
+	if keys > saved/2 {
+		memory.keysAt = c.now.Mono
+	}
+	accepted := i.kind == kindMaster && i.info.Role == replication.Master && memory.history.Pending == 0
+	shrunk := accepted && keys < saved && c.now.Mono >= memory.keysAt+shrinkAfter
+	if keys/2 >= max(saved, 1) || saved == 0 && keys > 0 || shrunk {
+		memory.history.Keys, memory.keysAt = keys, c.now.Mono
+		c.historyChanged(m)
+	}
+	// A file that says "no keys" would let a restarted Sentinel promote an empty server.
+	if saved == 0 && keys > 0 && m.shard == nil {
+		c.changeMaster(m)
+	}
+}
+
+// observeReplica adds the INFO that has just been read to r's record.
+func (c *Core) observeReplica(r *replica) {
+	m, synced := r.of, r.record.SyncedID
+	r.record.Observe(replication.Observation{
+		Info: &r.info, At: c.now.Mono, Follows: r.followsAddr(m.addr) || r.info.LinkUp && m.serves(r),
+		Interrupted: min(c.now.Mono, r.interruptedAt),
+	})
+	r.interruptedAt = farAway
+	// A master takes a new replication ID when its first replica connects.
+	if r.record.SyncedID != synced && m.infoAt != never && m.role == replication.Master && !m.sdown && m.info.ReplID != r.record.SyncedID {
+		c.askAnew(&m.instance)
+	}
+}
+
+// noteInterruption records when r stopped responding. A connection to a host that
+// lost power stays open, so the first unanswered PING bounds that time too.
+func (c *Core) noteInterruption(r *replica) {
+	// The master's list shows whether a member has stopped or is only out of this Sentinel's reach (SY-16).
+	if !r.connected() && r.interruptedAt == farAway && r.of.synchronous() {
+		c.askAnew(&r.of.instance)
+	}
+	if !r.connected() {
+		r.interruptedAt = min(r.interruptedAt, c.now.Mono, r.link.wellAt+c.params.pingPeriod)
+	}
+}
+
+// isGroupReplID reports whether id is a replication ID of m's present data.
+func (m *master) isGroupReplID(id string) bool {
+	return m.copies.history.Recent(id) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.record.SyncedID == id })
+}
+
+// checkPersistence finds out whether i can keep data across a restart. INFO shows an append-only
+// file and snapshots that were taken, but not whether snapshots are scheduled.
+//
+// Rule: D-8.
+func (c *Core) checkPersistence(i *instance) {
+	m, p := i.of, &i.process
+	switch {
+	case i.isNode() || m.shard != nil:
+	// CONFIG GET reveals masterauth, so ACL users rarely have it, and a denial would raise alerts.
+	case i.info.Persists || p.persistenceDenied || m.options.AuthUser != nil:
+		c.setVolatile(i, false)
+	case p.persistenceAt != 0 && c.now.Mono < p.persistenceAt+persistencePeriod:
+	case m.sdown || m.failover.state != stateNone || !i.connected() || i.link.full():
+	case i.replica != nil && c.leavesAlone(i.replica):
+	default:
+		p.persistenceAt = max(c.now.Mono, 1)
+		c.sendNow(&i.link.cmd, pending{is: sendPersistence, inst: i}, []string{m.rename("CONFIG"), "GET", "save"})
+	}
+}
+
+func (c *Core) persistenceReply(i *instance, v resp.Value) {
+	fields := v.Unfold().Elems
+	i.process.persistenceDenied = len(fields) != 2
+	c.setVolatile(i, len(fields) == 2 && fields[1].Str == "" && !i.info.Persists)
+}
+
+func (c *Core) setVolatile(i *instance, volatile bool) {
+	m, history := i.of, &i.of.copies.history
+	if !volatile && len(history.Volatile) == 0 {
+		return
+	}
+	if len(history.Volatile) == bestcopy.MaxVolatile {
+		history.Volatile = slices.DeleteFunc(history.Volatile, func(name string) bool {
+			return name != c.replicaName(m.addr) && m.replicaNamed(name) == nil
+		})
+	}
+	if history.SetVolatile(c.replicaName(i.addr), volatile) {
+		c.historyChanged(m)
+	}
+}
+
+// historyChanged includes m's history in the next write, and schedules one.
+func (c *Core) historyChanged(m *master) {
+	if m.shard != nil {
+		return // a cluster's nodes keep that state themselves
+	}
+	m.saved = nil
+	m.copies.saveSeq = c.seq
+	if m.copies.saveAt == 0 {
+		m.copies.saveAt = c.now.Mono + historyDelay
+		c.touch(&m.node)
+	}
+}
+
+// saveHistory writes a changed history, unless another write has included it.
+func (c *Core) saveHistory(m *master) {
+	memory := &m.copies
+	if memory.saveAt == 0 || c.now.Mono < memory.saveAt {
+		return
+	}
+	memory.saveAt = 0
+	if c.seq == memory.saveSeq {
+		c.changeMaster(m)
+	}
+}
+
+// loadHistory takes the saved history. It is only evidence, so an unusable one does not prevent
+// startup. One of another master was left by a rollback or by an edit of the monitor line.
+func (c *Core) loadHistory(m *master) {
+	history, address, err := bestcopy.ParseHistory(m.options.DataHistory)
+	m.options.DataHistory = ""
+	if err != nil {
+		c.logLine(LevelWarning, fmt.Sprintf("Ignoring the saved data-history of '%s': %s", m.name, err))
+	}
+	if address == c.replicaName(m.addr) {
+		m.copies.history, m.copies.keysAt = history, c.now.Mono
+	}
+}
+
+// switchCopies carries the memory over to a new master. promoted is its INFO as a master, if any.
+func (c *Core) switchCopies(m *master, promoted *replication.Info) {
+	old := m.copies
+	m.copies = copyMemory{history: old.history, keysAt: old.keysAt, saveAt: old.saveAt, saveSeq: old.saveSeq}
+	m.copies.history.Switch()
+	// An announcement does not vouch for a server that has restarted empty since it was made.
+	m.process.unchecked = m.process.unchecked && promoted.Empty && !m.process.wasReplica
+	if !m.process.unchecked {
+		m.copies.last = replication.ProcessOf(promoted)
+		m.copies.history.Observe(promoted, bestcopy.Promotion)
+	}
+}
+
+// retireProcess returns m's process as it is remembered once the server at addr has replaced it.
+func (m *master) retireProcess(addr hostAddr) process {
+	p := m.process
+	p.unchecked = p.unchecked || m.copies.history.Pending > 0
+	if !m.addr.Same(addr) {
+		m.process = process{}
+	}
+	return p
+}

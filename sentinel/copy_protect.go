@@ -1,0 +1,104 @@
+package sentinel
+
+import (
+	"fmt"
+	"time"
+
+	"gosentinel/internal/bestcopy"
+	"gosentinel/replication"
+)
+
+// A replica synchronizes with whatever starts at its master's address. While a decision is
+// pending, the Sentinels therefore detach the servers that bestcopy names: they point them to
+// port 0, on which nothing can listen. A detached server keeps its data and replication offset.
+//
+// The change is not written to the server's file, so a restart undoes it. Every Sentinel,
+// Redis Sentinel included, sees a misconfigured replica and points it back to a healthy master.
+//
+// Rule: D-14, D-15.
+
+// protectAfter is how long after ODOWN a failover that could proceed counts as pending.
+const protectAfter = 2 * time.Second
+
+// protect detaches the servers through which the best copy could be overwritten.
+func (c *Core) protect(m *master, d *decision) {
+	stalled := m.odown && (d.Action == bestcopy.Wait || c.now.Mono >= m.odownSince+protectAfter)
+	servers := d.Urgent
+	if d.Unfit || stalled {
+		servers = append(servers, d.Protect...)
+	}
+	if len(servers) == 0 || c.stopping || c.inMaintenance(m) || c.mayBePromoting(m) {
+		return
+	}
+	for _, k := range servers {
+		i := d.server(k)
+		if !c.mayDetach(i) {
+			continue
+		}
+		c.logLine(LevelWarning, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that a full sync cannot replace the best copy", i.describe(c)))
+		c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, replication.Detach(m.rename))
+		i.detachedAt, i.infoBusy = max(c.now.Mono, 1), false
+		c.askAnew(i)
+	}
+}
+
+// mayBePromoting reports whether this Sentinel, or a leader that has its vote, may be promoting a server.
+func (c *Core) mayBePromoting(m *master) bool {
+	f := &m.failover
+	return f.state > stateSelectSlave || f.sentOne || f.kind.isManual() || m.reinstated || c.awaitsLeader(m)
+}
+
+// awaitsLeader reports whether another Sentinel has this one's vote and is still acting on it.
+func (c *Core) awaitsLeader(m *master) bool {
+	b := &m.ballot
+	return b.Unfinished(m.configEpoch) && b.Vote != c.self() && c.now.Mono < b.LockEnd(c.standing(m))
+}
+
+// mayDetach reports whether detaching i cannot undo a promotion that this Sentinel has missed. A
+// promotion closes the server's client connections, so none has happened since the INFO that was
+// received on the connection which carries the command.
+func (c *Core) mayDetach(i *instance) bool {
+	repeated := i.detachedAt != 0 && (i.infoSentAt < i.detachedAt || c.now.Mono < i.detachedAt+demoteAgain)
+	if !i.reportedOnThisConnection() || i.info.Detached() || repeated || i.link.full() || i.isNode() {
+		return false
+	}
+	if i.replica != nil && (i.replica.unconfirmedPromotion || c.leavesAlone(i.replica)) {
+		return false
+	}
+	// A master whose connection has just been closed may be the new one, with its hello on the way.
+	reconnected := i.link.cmd.upAt > i.process.seenAt && c.now.Mono < i.link.cmd.upAt+2*c.params.publishPeriod
+	return i.role != replication.Master || !reconnected
+}
+
+// reattachesNow reports whether r was detached during an outage that ended with the same master.
+// After a failover, parallel-syncs paces it like any other replica.
+func (c *Core) reattachesNow(m *master, r *replica) bool {
+	return r.info.Detached() && (r.joinedAt != never || c.now.Mono > m.switched.at+m.failoverTimeout)
+}
+
+// stop points detached replicas back to their master's address, because no Sentinel may be left
+// to do so. Peers that still wait detach them again. Where the master is known to have less data,
+// reattaching them would erase the best copy.
+//
+// Rule: D-15.
+func (c *Core) stop() {
+	c.stopping = true
+	for _, m := range c.masters {
+		if m.copies.unfit || c.mayBePromoting(m) {
+			continue
+		}
+		for _, r := range m.replicas {
+			justDetached := r.detachedAt != 0 && r.infoSentAt < r.detachedAt
+			if !r.reportedOnThisConnection() || !r.info.Detached() && !justDetached || r.link.full() {
+				continue
+			}
+			c.logLine(LevelNotice, "Reattaching "+r.describe(c)+" before shutting down")
+			slaveof := replication.Alone(c.commands(m, &order{to: m.addr}))[0]
+			c.sendNow(&r.link.cmd, pending{is: sendReattach, inst: &r.instance}, slaveof)
+			c.reattaching++
+		}
+	}
+}
+
+// Reattaching reports whether commands that Stopping has caused still await their replies.
+func (c *Core) Reattaching() bool { return c.reattaching > 0 }

@@ -1,0 +1,139 @@
+package sentinel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"gosentinel/internal/bestcopy"
+	"gosentinel/quorum"
+	"gosentinel/replication"
+)
+
+// loadingPoll is how often a restarted server is queried while it loads, if a full sync that begins
+// as soon as it has finished could replace the best copy.
+const loadingPoll = 100 * time.Millisecond
+
+// reviewCopies acts on the parts of the decision that need no election: it marks an unfit master
+// as down, accepts a harmless restart, and protects the best copy.
+//
+// Rule: D-9, D-10, D-11, D-14.
+func (c *Core) reviewCopies(m *master) {
+	c.saveHistory(m)
+	memory := &m.copies
+	if m.failover.state > stateSelectSlave {
+		memory.reviewAt = 0
+		return // the decision is being carried out
+	}
+	if !m.inDoubt() {
+		memory.review = review{}
+		return
+	}
+	d := c.automaticDecision(m)
+	if d.Loss != "" && memory.lossAt == 0 {
+		memory.lossText, memory.lossAt = d.Loss, max(c.now.Mono, 1)
+		c.logLine(LevelWarning, m.describe(c)+" "+d.Loss)
+		m.eachInstance(func(i *instance) { c.touch(i) }) // servers are queried more often
+	}
+	// Without enough Sentinels the loss cannot be repaired yet. Waiting costs no writes while there are none.
+	if d.Loss != "" && (m.info.Empty || m.info.Unwritten) && c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
+		memory.lossAt = c.now.Mono
+	}
+	if d.Accept {
+		c.acceptRestart(m)
+	}
+	if d.Action == bestcopy.Wait && d.Reason != "" && !memory.waiting {
+		memory.waiting = true
+		c.touch(m.link) // it is dialled more often
+	}
+	memory.comparing = d.Comparing
+	// A broken connection to the master or to the better copy does not make the master fit, nor
+	// does a promotion that is about to be announced.
+	awaitsInfo := memory.unfit && (!m.reportedOnThisConnection() || d.Comparing || c.awaitsLeader(m))
+	if memory.unfit != d.Unfit && !awaitsInfo {
+		memory.unfit = d.Unfit
+		c.judgeDown(&m.instance)
+		c.touch(&m.instance)
+	}
+	c.logWait(m, d)
+	c.protect(m, d)
+	memory.reviewAt = c.nextOf(d.Deadline, m.odownSince+protectAfter)
+}
+
+// inDoubt reports whether a review can have any result. It spares a healthy group the table.
+func (m *master) inDoubt() bool {
+	serves := m.connected() && !m.sdown && m.role != replication.Replica && !m.info.Loading
+	return !serves || m.copies.history.Pending > 0 || slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		return r.process.unchecked && !r.info.LinkUp
+	})
+}
+
+// copiesDue is when reviewCopies has work to do without an input. Anything else that time alone
+// changes is noticed at the next INFO, which arrives each second while a loss is being acted on.
+func (m *master) copiesDue() time.Duration {
+	return min(cmp.Or(m.copies.saveAt, farAway), cmp.Or(m.copies.reviewAt, farAway))
+}
+
+// acceptRestart makes the restarted master's data the group's data.
+func (c *Core) acceptRestart(m *master) {
+	memory := &m.copies
+	memory.history.Accept()
+	memory.last, memory.lossAt = replication.ProcessOf(&m.info), 0
+	c.historyChanged(m)
+}
+
+// logWait logs once per outage that a promotion is postponed.
+//
+// Rule: D-8.
+func (c *Core) logWait(m *master, d *decision) {
+	if !m.odown || !d.waitsUntilDeadline() || m.copies.waitLogged || c.awaitsInfo(m, d) {
+		return
+	}
+	m.copies.waitLogged = true
+	c.logRejections(m, d)
+	c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' is postponed: %s. Run SENTINEL FAILOVER to promote it now", m.name, c.waitText(d)))
+}
+
+// waitText says why d is Wait and for how long, or returns "" if no server could be promoted anyway.
+func (c *Core) waitText(d *decision) string {
+	switch {
+	case d.Action != bestcopy.Wait:
+		return ""
+	case d.waitsUntilDeadline():
+		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono)
+	}
+	return d.Reason
+}
+
+// unfitTime is when m counts as down although it responds, or farAway.
+func (m *master) unfitTime() time.Duration {
+	if m.copies.unfit {
+		return never
+	}
+	return farAway
+}
+
+// unfitCause says why m counts as down although it responds, or returns "".
+func (m *master) unfitCause() string {
+	switch {
+	case !m.copies.unfit:
+		return ""
+	case m.role == replication.Replica:
+		return "the master has restarted as a replica"
+	}
+	return "the master " + m.copies.lossText
+}
+
+// awaitsRestartCheck reports whether leases are withheld because the master may have restarted and
+// has not been compared with its replicas yet. A failover would discard what proxies write meanwhile.
+//
+// Rule: G-44.
+func (c *Core) awaitsRestartCheck(m *master) bool {
+	if !m.copies.history.Known() || c.lossPolicy(m) == bestcopy.ReportOnly || m.currentInstance() != &m.instance {
+		return false
+	}
+	// Only INFO on the current connection shows which process is running.
+	seenBefore := m.copies.last.RunID != "" && m.infoAt != never
+	return seenBefore && !m.reportedOnThisConnection() || m.process.unchecked || m.copies.comparing
+}

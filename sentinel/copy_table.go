@@ -1,0 +1,369 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/conf"
+	"gosentinel/internal/bestcopy"
+	"gosentinel/replication"
+)
+
+// This file collects the facts from which bestcopy.Decide selects a master. It decides nothing.
+//
+// Rule: D-1.
+
+// linkDownFactor times down-after is how long a candidate may have been without its master link (B-711).
+const linkDownFactor = 10
+
+// decision is a bestcopy.Decision about m. Its server k+1 is m.replicas[k].
+type decision struct {
+	bestcopy.Decision
+	m *master
+}
+
+// decision is what must happen to m now, for the attempt in progress if there is one.
+func (c *Core) decision(m *master) *decision {
+	f := &m.failover
+	return c.decisionFor(m, &f.want, bestcopy.Request{Manual: f.kind.isManual(), Promoting: f.sentOne})
+}
+
+// automaticDecision is what must happen to m if no operator intervenes.
+func (c *Core) automaticDecision(m *master) *decision {
+	return c.decisionFor(m, &failoverRequest{}, bestcopy.Request{})
+}
+
+// manualDecision is what SENTINEL FAILOVER would do.
+func (c *Core) manualDecision(m *master, want *failoverRequest) *decision {
+	return c.decisionFor(m, want, bestcopy.Request{Manual: true})
+}
+
+func (c *Core) decisionFor(m *master, want *failoverRequest, request bestcopy.Request) *decision {
+	g := c.group(m, want)
+	if m.synchronous() {
+		for k, r := range m.replicas {
+			candidate := &g.Servers[k+1].Candidate
+			candidate.LinkDown = 0
+			if candidate.Barred == "" {
+				candidate.Barred = c.syncBar(r, want)
+			}
+		}
+	}
+	request.Force = want.force
+	if want.to.Port != 0 {
+		request.Target = m.indexOf(m.findReplica(want.to))
+	}
+	return &decision{bestcopy.Decide(g, request), m}
+}
+
+// indexOf is r's row in the table, or bestcopy.None.
+func (m *master) indexOf(r *replica) int {
+	k := slices.Index(m.replicas, r)
+	if k < 0 {
+		return bestcopy.None
+	}
+	return k + 1
+}
+
+// server is the instance in row k, or nil.
+func (d *decision) server(k int) *instance {
+	switch {
+	case k == bestcopy.Master:
+		return &d.m.instance
+	case k > 0:
+		return &d.m.replicas[k-1].instance
+	}
+	return nil
+}
+
+// chosen is the server that is promoted or adopted now, or that would replace a healthy master; else nil.
+func (d *decision) chosen() *instance {
+	if d.Action == bestcopy.Wait {
+		return nil
+	}
+	return d.server(d.Server)
+}
+
+// replica is the chosen server if that is a replica, else nil.
+func (d *decision) replica() *replica {
+	i := d.chosen()
+	if i == nil {
+		return nil
+	}
+	return i.replica
+}
+
+// replicas are the reports of m.replicas, in that order.
+func (d *decision) replicas() []bestcopy.Report { return d.Reports[1:] }
+
+// of is r's report. Loops use replicas instead.
+func (d *decision) of(r *replica) *bestcopy.Report { return &d.Reports[d.m.indexOf(r)] }
+
+// eligible reports whether m.replicas[k] may be promoted now.
+func (d *decision) eligible(k int) bool {
+	return d.Reports[k+1].Rejection == "" || d.Action == bestcopy.Promote && d.Server == k+1
+}
+
+// waitsUntilDeadline reports whether a promotion is only postponed.
+func (d *decision) waitsUntilDeadline() bool {
+	return d.Action == bestcopy.Wait && d.Deadline != bestcopy.Forever
+}
+
+// group is the table of m and its replicas.
+func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
+	g := &bestcopy.Group{
+		Now: c.now.Mono, Down: m.sdown, DownSince: m.sdownSince, Upstream: c.upstreamInfo(m),
+		Servers: make([]bestcopy.Server, 0, 1+len(m.replicas)),
+		Policy:  c.policy(m),
+		Memory: bestcopy.Memory{
+			History: &m.copies.history, Last: m.copies.last, First: m.copies.first, RestartSeen: m.process.seenAt, LossFound: m.copies.lossAt,
+			Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
+		},
+	}
+	own := c.row(&m.instance, c.replicaName(m.addr))
+	own.Restarted = own.Restarted || m.copies.history.Pending > 0
+	if want.coordinated {
+		own.Candidate.Barred = "a coordinated failover needs a replica"
+	}
+	g.Servers = append(g.Servers, own)
+	mayBePromoted := m.sdown && m.failover.state >= stateSelectSlave && c.mayHaveBeenPromoted(m)
+	for _, r := range m.replicas {
+		s := c.row(&r.instance, r.name)
+		s.Record, s.Candidate = &r.record, c.candidate(r, want)
+		s.Owner, s.Followed = c.ownsPlace(m, r), r.wasOurs
+		s.Promoted = mayBePromoted && m.turnedMaster(r)
+		s.Disowned = c.leavesAlone(r) && (m.isForgotten(r.addr) || c.now.Mono < r.identity.claimedUntil)
+		s.OtherShard = m.shard != nil && m.shard.mayHoldOtherShard(r)
+		g.Servers = append(g.Servers, s)
+	}
+	return g
+}
+
+// row holds what the master and the replicas have in common.
+func (c *Core) row(i *instance, name string) bestcopy.Server {
+	s := bestcopy.Server{Name: name, Info: &i.info, Since: i.link.lastOK, Follows: c.sourceOf(i), Restarted: i.startedUnchecked()}
+	switch {
+	case !i.connected() && i.link.refusals > 0:
+		s.Presence = bestcopy.Stopped
+	case !i.connected() || i.link.silence(c) > i.of.downAfter:
+		s.Presence = bestcopy.Unreachable
+	case !i.reportedOnThisConnection():
+		s.Presence = bestcopy.Unreported
+	default:
+		s.Since = i.process.servingSince
+	}
+	return s
+}
+
+// sourceOf is the row of the server that i replicates from.
+func (c *Core) sourceOf(i *instance) int {
+	m := i.of
+	if i.info.Role != replication.Replica || i.info.MasterPort == 0 || i.reportsToFollow(i.addr) {
+		return bestcopy.None
+	}
+	if i.reportsToFollow(m.addr) {
+		return bestcopy.Master
+	}
+	source, known := c.addressAsKnown(i.info.MasterHost, i.info.MasterPort)
+	k := slices.IndexFunc(m.replicas, func(r *replica) bool { return i.reportsToFollow(r.addr) || known && r.addr.Same(source) })
+	if k < 0 {
+		return bestcopy.Outside
+	}
+	return k + 1
+}
+
+func (c *Core) policy(m *master) bestcopy.Policy {
+	p := bestcopy.Policy{
+		Wait: m.bestCopyWait(), AdoptHandover: m.options.AdoptHandover, RefuseForeign: m.options.ForeignReplica == "never",
+		DownAfter: m.downAfter, OnLoss: c.lossPolicy(m), Limits: c.limits(m),
+	}
+	switch {
+	case m.ofCluster():
+		p.Mode = bestcopy.Cluster
+	case m.synchronous():
+		p.Mode = bestcopy.Synchronous
+	}
+	return p
+}
+
+// bestCopyWait is how long m waits for a missing server that may have a better copy.
+//
+// Rule: D-8.
+func (m *master) bestCopyWait() time.Duration {
+	wait := m.options.WaitForBestCopy
+	switch {
+	case wait.Forever, !wait.Set && (m.ofCluster() || m.synchronous()):
+		return bestcopy.Forever
+	case wait.Set:
+		return span(wait.Time)
+	}
+	return m.failoverTimeout
+}
+
+// actsOnLoss reports whether lost-master can cause a failover. Synchronous mode and clusters have
+// their own rules for a restarted master.
+func (m *master) actsOnLoss() bool {
+	return !m.ofCluster() && !m.synchronous() && m.options.LostMaster != conf.LostMasterReport
+}
+
+// lossPolicy is the lost-master setting in force.
+//
+// Rule: D-10.
+func (c *Core) lossPolicy(m *master) bestcopy.LossPolicy {
+	switch {
+	case !m.actsOnLoss():
+		return bestcopy.ReportOnly
+	case m.options.LostMaster == conf.LostMasterFailover:
+		return bestcopy.FailOverIfPossible
+	}
+	// Redis Sentinel never agrees that such a master is down, and a lone SDOWN only costs availability.
+	agreeing := 1
+	for _, p := range m.peers {
+		if p.link.isGosentinel || p.link.proof == proofNone {
+			agreeing++
+		}
+	}
+	if agreeing < m.options.Quorum && len(m.peers) > 0 {
+		return bestcopy.ReportOnly
+	}
+	return bestcopy.FailOverIfCertain
+}
+
+// limits are the spans that replicas of m are measured against.
+//
+// Rule: B-711, G-45.
+func (c *Core) limits(m *master) replication.Limits {
+	l := replication.Limits{
+		MaxSinceOK:  5 * c.params.pingPeriod,
+		MaxInfoAge:  3 * c.params.infoPeriod,
+		MaxLinkDown: linkDownFactor * m.downAfter,
+		MaxLag:      int64(m.options.MaxLag),
+		Writing:     !m.sdown && m.role == replication.Master && m.failover.state == stateNone,
+	}
+	if m.sdown {
+		// INFO comes each second while the master is down (B-502), so an older one has failed since.
+		l.MaxInfoAge = 5 * c.params.pingPeriod
+		// With the master down no replica is linked to it: that time is not held against any.
+		l.MaxLinkDown += c.now.Mono - m.deserted()
+	}
+	return l
+}
+
+// deserted is since when replicas cannot be expected to be linked to m, which is SDOWN. A master
+// that was demoted has dropped them earlier.
+//
+// Departs: a master that failed before this Sentinel started counts as gone since the last replica
+// lost its link. Redis Sentinel counts from its own start, and then rejects every replica (ADR 0002).
+func (m *master) deserted() time.Duration {
+	since := m.sdownSince
+	if m.role == replication.Replica {
+		since = min(since, m.roleSince)
+	}
+	if m.link.wellAt > 0 {
+		return min(since, m.link.wellAt) // it may have been forgotten since, and found down again
+	}
+	last := never
+	for _, r := range m.replicas {
+		if r.infoAt != never && r.info.LinkDown >= 0 && !r.info.LinkUp {
+			last = max(last, r.infoAt-r.info.LinkDown)
+		}
+	}
+	if last == never {
+		return since
+	}
+	return min(since, last)
+}
+
+// agreementDelay is how much later than down-after the Sentinels may agree on a failure:
+// one PING period until they notice it, and one for their replies.
+const agreementDelay = 2 * time.Second
+
+// lastServed is the latest time at which m is known to have been running. A late ODOWN means
+// that peers reached it for longer than this Sentinel did.
+func (m *master) lastServed() time.Duration {
+	if m.link.wellAt > 0 && m.sdown && m.odownSince >= m.sdownSince && m.role != replication.Replica {
+		return max(m.lastResponse(), m.odownSince-m.downAfter-agreementDelay)
+	}
+	return m.lastResponse()
+}
+
+// lastResponse is when m last responded to this Sentinel as a master.
+func (m *master) lastResponse() time.Duration {
+	if m.role == replication.Replica {
+		return min(m.link.wellAt, m.roleSince)
+	}
+	return m.link.wellAt
+}
+
+// candidate is r's rank, with the exclusions that do not depend on its data.
+func (c *Core) candidate(r *replica, want *failoverRequest) replication.Candidate {
+	now := c.now.Mono
+	return replication.Candidate{
+		// Unlike the flag, Disconnected ignores Pub/Sub and counts a connection that is being opened (W-25).
+		Down: r.sdown, Disconnected: !r.connected(), SinceOK: now - r.link.lastOK,
+		Priority: r.info.Priority, InfoAge: now - r.infoAt, NoInfo: r.infoAt == never, LinkDown: r.info.LinkDown,
+		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Empty: r.info.Empty,
+		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
+		Preference: preferenceRanks[c.candidacy(r)], Zone: c.zoneRank(r), Lag: c.lagBytes(r),
+	}
+}
+
+// bars says why r may not be chosen, whatever it is worth, or "".
+//
+// Rule: G-22, G-65, G-85.
+func (c *Core) bars(r *replica, want *failoverRequest) string {
+	m := r.of
+	switch {
+	case m.isForgotten(r.addr):
+		return "SENTINEL FORGET has removed it"
+	case c.leavesAlone(r):
+		return "other Sentinels monitor it as their master"
+	case r.is(&m.instance):
+		return "it is the master itself, at another address"
+	case m.shard != nil && m.shard.refuses(r):
+		return "its own configuration excludes it from failover"
+	case m.shard != nil && r.role == replication.Master && !m.ownsShard(r):
+		return "it is a master, but not of this shard" // a node that was reset
+	case m.shard != nil && m.shard.of.replacedAt(r.addr) < farAway:
+		return "another node replies at its address"
+	case m.shard != nil && m.shard.isUnknown(r):
+		return "no other cluster node knows it"
+	case m.shard != nil && m.shard.isAstray(r):
+		return "it replicates from a node other than this shard's master"
+	// It may have restarted and missed the last switch. It is not queried immediately while its master is up.
+	case m.sdown && !r.hasToldOwner():
+		return "it has not yet reported which master it replicates from"
+	case c.candidacy(r) == notPreferred:
+		return "the Sentinel configuration excludes it from promotion"
+	case c.mayBeExcluded(r):
+		return "a host name that the Sentinel configuration excludes from promotion is still being resolved"
+	}
+	return want.bars(m, r)
+}
+
+// ownsPlace reports whether r holds m's place by evidence other than replication: its cluster has
+// promoted it, or it is m's process and m's host name has moved.
+//
+// Rule: E-82, CL-20, B-1127.
+func (c *Core) ownsPlace(m *master, r *replica) bool {
+	switch {
+	case r.role != replication.Master:
+		return false
+	case m.shard != nil:
+		return m.ownsShard(r)
+	case m.ofCluster():
+		handedOver := m.role == replication.Replica && m.reportsToFollow(r.addr)
+		wasReset := r.info.Empty && !m.info.Empty
+		return r.isNode() && (m.odown || handedOver) && !wasReset
+	}
+	return m.renamedTo(r) && !r.tried && c.now.Mono-r.infoAt <= 2*fastInfo
+}
+
+// hasForeignReplID reports whether r's replication ID is known not to be one of m's.
+func (c *Core) hasForeignReplID(r *replica) bool {
+	m := r.of
+	if r.info.ReplID == m.copies.last.ReplID || r.info.ReplID == r.record.SyncedID {
+		return false // the usual case needs no table
+	}
+	return c.group(m, &failoverRequest{}).HasOtherID(&r.info)
+}

@@ -1,0 +1,139 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/replication"
+)
+
+// The demotion of a master disconnects its clients, but a Sentinel that has not learned of the
+// change yet sends them back. A client that does not check the role then stays on a replica and
+// gets -READONLY. So the clients of a former master are disconnected once more after the last
+// Sentinel has stopped announcing it.
+//
+// Every Sentinel is prepared to do this, and no coordination is needed: the first CLIENT KILL also
+// closes the connections of the other Sentinels, which take that as proof that the work is done.
+//
+// Rule: B-734.
+// Departs: ADR 0002.
+
+const (
+	// clientConnectTime is how long a client may take to connect to the address that it was given.
+	clientConnectTime = 500 * time.Millisecond
+	// laggardPeriods is for how many publish periods a peer that still announces a former master
+	// delays the disconnection.
+	laggardPeriods = 3
+)
+
+// staleClients tracks the clients that may still be connected to a former master. The zero value
+// means that there are none.
+type staleClients struct {
+	pending bool
+	since   time.Duration // when a Sentinel last stopped announcing the server as the master
+	sentOn  LinkID        // the connection that carried CLIENT KILL; 0 = not sent
+	sentAt  time.Duration
+}
+
+// expectStaleClients notes that a Sentinel has announced r as the master until now.
+func (c *Core) expectStaleClients(r *replica) {
+	if r.of.shard != nil {
+		return // cluster nodes redirect their clients
+	}
+	r.stale = staleClients{pending: true, since: c.now.Mono}
+	c.touch(&r.instance)
+}
+
+// notePeerSwitch handles a peer that is about to replace its configuration with next. This covers
+// a peer that is a Redis Sentinel, or that restarts before it has disconnected the clients itself.
+func (c *Core) notePeerSwitch(p *peer, next configuration) {
+	// After a partition, old hellos that were stuck in other connections arrive between new ones.
+	if next.epoch <= p.highestEpoch {
+		return
+	}
+	p.highestEpoch = next.epoch
+	// Right after this Sentinel's own switch, a gosentinel peer may only appear to be late, because
+	// its hellos did not arrive. If it was late, it disconnects the clients itself.
+	justSwitched := c.now.Mono-p.of.switched.at <= laggardPeriods*c.params.publishPeriod
+	if justSwitched && p.link.isGosentinel {
+		return
+	}
+	r := p.of.findReplica(p.said.addr)
+	if r != nil && !next.addr.Same(r.addr) {
+		c.expectStaleClients(r)
+	}
+}
+
+// clientsDisconnected notes that the server of i lost all its clients at the given time.
+func (i *instance) clientsDisconnected(at time.Duration) {
+	r := i.replica
+	if r != nil && at >= r.stale.since+clientConnectTime {
+		r.stale = staleClients{}
+	}
+}
+
+// noteConnectionClosed handles the end of cn. A server that was responding until then has either
+// run another Sentinel's CLIENT KILL or stopped. The end of an unresponsive connection proves nothing.
+func (c *Core) noteConnectionClosed(cn *conn) {
+	l := cn.link
+	responding := cn.answered && c.now.Mono-l.lastReply <= 2*c.params.pingPeriod
+	if cn.pubsub {
+		responding = cn.heardAt > cn.upAt && c.now.Mono-cn.heardAt <= c.params.publishPeriod
+	}
+	if cn.state == connUp && responding {
+		l.users[0].clientsDisconnected(c.now.Mono)
+		l.noteInterrupted(c.now.Mono)
+	}
+}
+
+// considerStaleClients runs after each INFO reply of r, so that the role is current when the
+// clients are disconnected. A promotion that follows closes this connection first.
+func (c *Core) considerStaleClients(m *master, r *replica) {
+	if !r.stale.pending {
+		return
+	}
+	if r.info.Uptime > 0 {
+		r.clientsDisconnected(r.infoSentAt - r.info.Uptime)
+	}
+	cn := &r.link.cmd
+	executed := r.stale.sentOn == cn.id && r.infoSentAt > r.stale.sentAt
+	if executed || r.isNode() {
+		r.stale = staleClients{}
+	}
+	if !r.stale.pending || r.stale.sentOn == cn.id || !c.mayDisconnectClients(m, r) {
+		return
+	}
+	c.logLine(LevelNotice, "Disconnecting the clients of "+r.name+", a former master of '"+m.name+"', so that they look up the current master")
+	for _, cmd := range replication.DisconnectClients(m.rename) {
+		c.sendGated(cn, pending{is: sendRest, inst: &r.instance}, cmd)
+	}
+	r.stale.sentOn, r.stale.sentAt = cn.id, c.now.Mono
+}
+
+// mayDisconnectClients reports whether r is a replica of m, and its clients would now find m.
+func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
+	// A Sentinel reconnects immediately only if its connection is a ping period old.
+	quietSince := max(r.stale.since, r.link.cmd.upAt)
+	if c.now.Mono-quietSince < max(c.params.pingPeriod, clientConnectTime) {
+		return false
+	}
+	isReplica := r.role == replication.Replica && !r.stray() && !r.is(&m.instance)
+	if !isReplica || c.leavesAlone(r) || r.nameUnchecked() {
+		return false
+	}
+	stable := m.failover.state == stateNone && m.connected() && c.looksSane(m) && !c.disk.sick
+	return stable && c.confirmed(m) && !c.awaitsLaggard(m, r)
+}
+
+// awaitsLaggard reports whether to wait for a reachable peer that still announces r. The wait is
+// bounded, because a misconfigured peer may never switch. If it does, notePeerSwitch starts over.
+func (c *Core) awaitsLaggard(m *master, r *replica) bool {
+	if c.now.Mono-r.stale.since > laggardPeriods*c.params.publishPeriod {
+		return false
+	}
+	for _, p := range m.peers {
+		if c.tells(p) && p.said.addr.Same(r.addr) {
+			return true
+		}
+	}
+	return false
+}

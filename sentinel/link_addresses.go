@@ -1,0 +1,239 @@
+package sentinel
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/replication"
+)
+
+// A host name can have several IPs, and its server may listen on only some of them. When the
+// command connection to an instance's own IP fails, the link tries the name's other IPs in turn.
+// The instance moves to another IP only after it has connected there, so the address of a server
+// that is down does not change.
+//
+// Rule: B-1128, B-1129.
+
+const (
+	// quickDial is the least time that an attempt gets while other IPs wait for their turn.
+	quickDial = 500 * time.Millisecond
+	// quickDialRoundTrips extends that on a slow network. It allows for a TLS handshake.
+	quickDialRoundTrips = 6
+)
+
+// addressSearch is the progress of a link through the IPs of its host name. A round tries the
+// instance's own IP and then each alternative.
+type addressSearch struct {
+	next       int    // 0 = the own IP, k = the k-th alternative
+	repeated   bool   // a whole round has failed
+	rechecked  bool   // the own IP was tried again after an alternative had connected
+	localError bool   // the last attempt at the own IP failed because of a local error
+	workedIP   string // the IP of the last established command connection
+}
+
+// ipFor returns the IP at which the server with this port was last reached, or else the first one.
+// Servers on one host may listen on different IPs.
+func (n *hostName) ipFor(port int) string {
+	ip, reached := n.reached[port]
+	if reached {
+		return ip
+	}
+	return n.ips[0]
+}
+
+// setIPs replaces the IPs of n. The first one stays first while the name has it.
+func (n *hostName) setIPs(ips []string) {
+	ordered := slices.Clone(ips)
+	if len(n.ips) > 0 && slices.Contains(ips, n.ips[0]) {
+		k := slices.Index(ordered, n.ips[0])
+		ordered[0], ordered[k] = ordered[k], ordered[0]
+	}
+	n.ips = ordered
+	maps.DeleteFunc(n.reached, func(_ int, ip string) bool { return !slices.Contains(ips, ip) })
+}
+
+// otherFamily returns the counterpart of ip if n has exactly one IPv4 and one IPv6 address, and
+// otherwise "". More addresses than that may belong to several hosts.
+func (n *hostName) otherFamily(ip string) string {
+	if n == nil || len(n.ips) != 2 || strings.Contains(n.ips[0], ":") == strings.Contains(n.ips[1], ":") {
+		return ""
+	}
+	k := slices.Index(n.ips, ip)
+	if k < 0 {
+		return ""
+	}
+	return n.ips[1-k]
+}
+
+// complete gives an address with a host name the IP and alias that are known for its port.
+func (t *nameTable) complete(a hostAddr) hostAddr {
+	n := t.known[strings.ToLower(a.Host)]
+	if n == nil || len(n.ips) == 0 {
+		return a
+	}
+	a.IP = n.ipFor(a.Port)
+	return a.withAlias(n.otherFamily(a.IP))
+}
+
+// addresses is the number of IPs that are known for a host name.
+func (t *nameTable) addresses(host string) int {
+	n := t.known[strings.ToLower(host)]
+	if n == nil {
+		return 0
+	}
+	return len(n.ips)
+}
+
+// rotate returns a with the IP whose turn it is in the given round.
+func (t *nameTable) rotate(a hostAddr, round int) hostAddr {
+	n := t.known[strings.ToLower(a.Host)]
+	if n == nil || len(n.ips) == 0 {
+		return a
+	}
+	return hostAddr{Host: a.Host, IP: n.ips[round%len(n.ips)], Port: a.Port}
+}
+
+// noteAddresses updates the alias of i after a lookup, and remembers where i is connected.
+func (c *Core) noteAddresses(i *instance) {
+	i.noteReached()
+	old := i.addr
+	i.addr = old.withAlias(i.boundName.otherFamily(old.IP))
+	if i.addr == old {
+		return
+	}
+	switch i.kind {
+	case kindMaster:
+		c.reindex(i.of, old)
+		c.touchMaster(i.of)
+	case kindReplica:
+		i.of.renumbered = true
+		c.touch(i)
+	}
+}
+
+// noteReached makes the IP at which i is connected the first choice for its name and port.
+func (i *instance) noteReached() {
+	n := i.boundName
+	if n == nil || !i.connected() || !slices.Contains(n.ips, i.addr.IP) || n.ipFor(i.addr.Port) == i.addr.IP {
+		return
+	}
+	if n.reached == nil {
+		n.reached = map[int]string{}
+	}
+	n.reached[i.addr.Port] = i.addr.IP
+}
+
+// alternatives returns the other IPs at which the instance behind l may be reached.
+func (c *Core) alternatives(l *link) []string {
+	i := l.users[0]
+	n := i.boundName
+	if n == nil || len(n.ips) < 2 || !c.resolveHostnames {
+		return nil
+	}
+	// The host is up and the process is not. An unresponsive alternative would delay the rapid
+	// attempts that detect a restart (G-43, G-52).
+	restarting := i.kind == kindMaster && !i.sdown && l.refusals > 0 && l.search.workedIP == i.addr.IP
+	if restarting {
+		return nil
+	}
+	var ips []string
+	for _, ip := range n.ips {
+		if ip != i.addr.IP && !i.isAnotherServer(ip) {
+			ips = append(ips, ip)
+		}
+	}
+	return ips
+}
+
+// isAnotherServer reports whether ip, with the port of i, is the address of a different instance
+// of the group. That happens if a name is shared, as by the pods of a Kubernetes Service.
+func (i *instance) isAnotherServer(ip string) bool {
+	runID := i.runID
+	if runID == "" && i.replica != nil {
+		runID = i.replica.identity.member // a switch clears the run ID
+	}
+	another := false
+	i.of.eachInstance(func(o *instance) {
+		if o == i || o.addr.Port != i.addr.Port || o.addr.IP != ip {
+			return
+		}
+		switch {
+		case runID != "" && o.runID != "":
+			another = another || runID != o.runID
+		case i.kind == kindMaster && o.kind == kindReplica:
+			another = another || o.role != replication.Master || o.replica.followed
+		default:
+			another = another || i.kind != o.kind
+		}
+	})
+	return another
+}
+
+// nextAttempt returns the address and the timeout with which cn is dialled. The Pub/Sub connection
+// always uses the instance's own IP.
+func (c *Core) nextAttempt(cn *conn, timeout time.Duration) (hostAddr, time.Duration) {
+	l := cn.link
+	addr, s := l.users[0].addr, &l.search
+	cn.alternative = false
+	if cn.pubsub {
+		return addr, timeout
+	}
+	others := c.alternatives(l)
+	if s.next > len(others) {
+		s.next = 0
+	}
+	if s.next > 0 {
+		cn.alternative = true
+		addr = hostAddr{Host: addr.Host, IP: others[s.next-1], Port: addr.Port}
+	}
+	// The first round is quick, so that an unresponsive IP does not cause SDOWN. Later rounds allow
+	// for a slow server, except where its own IP has worked and now refuses.
+	ownRefuses := l.refusals > 0 && s.workedIP == l.users[0].addr.IP
+	quick := !s.repeated || cn.alternative && ownRefuses
+	if quick && len(others) > 0 {
+		timeout = min(timeout, max(quickDial, quickDialRoundTrips*l.rtt))
+	}
+	return addr, timeout
+}
+
+// tryNextAddress continues the search after a failed attempt. Only a new round waits (B-111).
+func (c *Core) tryNextAddress(l *link, localError bool) {
+	s := &l.search
+	if s.next == 0 {
+		s.localError = localError
+	}
+	others := len(c.alternatives(l))
+	s.next++
+	if s.next <= others {
+		c.mayDial(&l.cmd)
+		return
+	}
+	s.next, s.repeated, s.rechecked = 0, others > 0, false
+}
+
+// endSearch handles an established command connection, and reports whether it is kept.
+func (c *Core) endSearch(cn *conn) bool {
+	l := cn.link
+	i, s := l.users[0], &l.search
+	// The host may just have come back on all its IPs. Where clients are given the IP, keep the
+	// one that they are known to reach.
+	mayHaveReturned := cn.alternative && s.workedIP == i.addr.IP && !s.rechecked
+	if mayHaveReturned && !c.announceHostnames {
+		*s = addressSearch{rechecked: true, workedIP: s.workedIP}
+		c.closeConn(cn)
+		c.mayDial(cn)
+		return false
+	}
+	*s = addressSearch{workedIP: cn.ip}
+	if cn.alternative {
+		cn.alternative = false
+		c.logLine(LevelNotice, "Cannot connect to "+replication.Join(i.addr.Host, i.addr.Port)+" at "+i.addr.IP+": using its address "+cn.ip)
+		c.setIP(l, cn.ip)
+		c.closeConn(&l.pub)
+		c.mayDial(&l.pub)
+	}
+	i.noteReached()
+	return true
+}

@@ -1,0 +1,128 @@
+package sentinel
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"gosentinel/internal/resp"
+)
+
+// ConnectionFault is the class of a connection error.
+//
+// Rule: O-31a.
+type ConnectionFault string
+
+// The classes of connection errors.
+const (
+	FaultDNS       ConnectionFault = "dns"       // the host name has never resolved
+	FaultRefused   ConnectionFault = "refused"   // the port is closed
+	FaultNetwork   ConnectionFault = "network"   // connecting timed out, or there is no route
+	FaultLocal     ConnectionFault = "local"     // this process lacks descriptors, ports or memory
+	FaultTLS       ConnectionFault = "tls"       // the error points to a TLS mismatch
+	FaultClosed    ConnectionFault = "closed"    // the connection ended before the first reply
+	FaultProtected ConnectionFault = "protected" // the server is in protected mode
+	FaultAuth      ConnectionFault = "auth"      // the password is wrong or missing
+	FaultReply     ConnectionFault = "reply"     // the server replies with another error
+)
+
+// failurePersistsAfter is how far apart two errors must be, with no valid reply between them, to be
+// reported for an instance that has worked before. It keeps a transient error out of the status.
+const failurePersistsAfter = 2 * time.Second
+
+// linkFailure is the last error of a link's command connection. It is the zero value from a valid
+// PING reply until the next error. It has no effect on failure detection.
+//
+// Rule: O-31a.
+type linkFailure struct {
+	fault       ConnectionFault
+	text        string
+	first, last time.Duration // the first and the last error since the last valid reply
+	logged      bool
+}
+
+func (f *linkFailure) persists() bool { return f.last-f.first >= failurePersistsAfter }
+
+// beforeConnecting reports whether the error ended an attempt to connect.
+func (f *linkFailure) beforeConnecting() bool {
+	return f.fault == FaultRefused || f.fault == FaultNetwork || f.fault == FaultLocal
+}
+
+// neverReplied reports whether l has had no valid PING reply. Its lastOK is then the time at which
+// monitoring began, and must not be presented as that of a reply.
+func (l *link) neverReplied() bool { return l.wellAt == 0 }
+
+func (c *Core) recordFailure(l *link, fault ConnectionFault, text string) {
+	f := &l.failure
+	if f.fault == "" {
+		f.first = c.now.Mono
+	}
+	f.fault, f.text, f.last = fault, text, c.now.Mono
+}
+
+// recordConnectionEnd records why a command connection failed. The end of one that has had a reply
+// says nothing: either that reply was the error, or the next attempt shows whether there is one.
+func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
+	if cn.pubsub || cn.answered || in.Reason == "" {
+		return
+	}
+	l := cn.link
+	c.recordFailure(l, faultOf(cn, in), plain(in.Reason))
+	// The other faults have complaints of their own, and +sdown reports the loss of a working instance.
+	f := &l.failure
+	unreachable := f.fault == FaultRefused || f.fault == FaultNetwork
+	neverReachedMaster := l.users[0].kind == kindMaster && l.neverReplied()
+	if unreachable && neverReachedMaster && f.persists() && !f.logged {
+		f.logged = true
+		c.logLine(LevelWarning, "Cannot connect to "+l.users[0].describe(c)+": "+f.text+". It has not replied since monitoring began")
+	}
+}
+
+func faultOf(cn *conn, in LinkDown) ConnectionFault {
+	switch {
+	case in.Ours:
+		return FaultLocal
+	case in.Refused:
+		return FaultRefused
+	case strings.Contains(in.Reason, handshake):
+		return FaultTLS
+	case cn.state == connOpening:
+		return FaultNetwork
+	}
+	return FaultClosed
+}
+
+// recordConnected forgets an error that the new connection disproves.
+func (l *link) recordConnected() {
+	if l.failure.beforeConnecting() {
+		l.failure = linkFailure{}
+	}
+}
+
+// recordReply records an error reply that keeps the instance from counting as up. A rejected AUTH
+// does so only if PING fails too, because a server may need no password.
+func (c *Core) recordReply(cn *conn, kind sendKind, v *resp.Value) {
+	if kind == sendAuth {
+		cn.authError = ""
+	}
+	if v.Kind != resp.Error || cn.pubsub {
+		return
+	}
+	l := cn.link
+	code, _, _ := strings.Cut(v.Str, " ")
+	firstSentence, _, _ := strings.Cut(c.words(l, v.Str), ". ")
+	text := strings.TrimSuffix(firstSentence, ".")
+	switch {
+	case code == "DENIED":
+		c.recordFailure(l, FaultProtected, text)
+	case strings.HasPrefix(v.Str, tooManyClients):
+		c.recordFailure(l, FaultReply, text)
+	case kind == sendAuth:
+		cn.authError = text
+	case kind != sendPing || code == "LOADING" || code == "MASTERDOWN":
+	case code == "NOAUTH":
+		c.recordFailure(l, FaultAuth, cmp.Or(cn.authError, text))
+	default:
+		c.recordFailure(l, FaultReply, text)
+	}
+}

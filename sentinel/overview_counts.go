@@ -1,0 +1,36 @@
+package sentinel
+
+import "time"
+
+// FailoverCounts describe the failovers of one master since this Sentinel began to monitor it.
+//
+// Rule: O-24b.
+type FailoverCounts struct {
+	Switched uint64 // changes of the master's address, whichever Sentinel led them
+	Failed   uint64 // failed attempts of this Sentinel
+	LedLast  bool   // this Sentinel led the last switch
+	// Duration is the time from SDOWN to a writable master in the last failover that this
+	// Sentinel led. It is valid only if Measured is set.
+	Duration time.Duration
+	Measured bool
+}
+
+// countSwitch counts the switch that ends a report.
+func (n *FailoverCounts) countSwitch(r *Report) {
+	n.Switched++
+	n.LedLast = r.Role == "leader"
+	if n.LedLast {
+		writableMicros, measured := r.Phases["writable_us"]
+		n.Duration = time.Duration(writableMicros) * time.Microsecond
+		n.Measured = measured
+	}
+}
+
+// countAbort counts the aborted attempt whose result is in m's open report.
+func (m *master) countAbort() {
+	// Candidates routinely lose an election during an outage, and one of them then leads the failover.
+	lostDuringOutage := m.sdown && m.openReport.Result == "not_elected"
+	if !lostDuringOutage && !m.openReport.onlyMembers() {
+		m.failovers.Failed++
+	}
+}

@@ -1,0 +1,75 @@
+package sentinel
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: O-24a.
+func TestSwitchTimeIsConstant(t *testing.T) {
+	w := alone(t, 1)
+	m := w.promote()
+	want := Moment(w.now.Wall)
+	require.Equal(t, 7000, m.addr.Port)
+
+	// The two clocks are rounded differently, and the wall clock can be set.
+	for _, shiftMS := range []int64{0, 1, -1, 3_600_000} {
+		w.advance(300 * time.Microsecond)
+		w.now.Wall += shiftMS
+		w.put(Tick{})
+		require.Equal(t, want, w.c.overview(m).SwitchedAt)
+	}
+}
+
+// Prometheus treats a decrease as a restart, and then counts the whole value again.
+//
+// Rule: O-24a.
+func TestTiltTimeIncludesARestartedTilt(t *testing.T) {
+	w := newWires(t, watched("mm", "10.0.0.1", 6379, 2))
+	w.advance(3 * time.Second)
+	w.put(Tick{})
+	w.pass(5 * time.Second)
+	w.advance(3 * time.Second)
+	w.put(Tick{})
+	v := w.c.Vitals()
+	require.EqualValues(t, 2, v.Tilts)
+	require.Equal(t, 8*time.Second, v.TiltTime+v.TiltSince)
+}
+
+// Rule: O-24b.
+func TestFailedPromotionCountsWhileTheMasterIsDown(t *testing.T) {
+	w := alone(t, 1)
+	m := w.c.masters[0]
+	w.saved()
+	require.Equal(t, stateWaitPromotion, m.failover.state)
+	require.Zero(t, w.c.overview(m).Failovers)
+
+	w.c.tryNext(m, "it rejected the command")
+	require.True(t, m.sdown)
+	require.Equal(t, FailoverCounts{Failed: 1}, w.c.overview(m).Failovers)
+}
+
+// Rule: O-24b.
+func TestSplitVoteIsNoFailedFailover(t *testing.T) {
+	w := alone(t, 1)
+	m := w.c.masters[0]
+	w.c.lostElection(m)
+	require.Zero(t, w.c.overview(m).Failovers)
+}
+
+// Rule: O-24b.
+func TestSwitchByAPeerOutdatesTheOwnDuration(t *testing.T) {
+	w := alone(t, 1)
+	w.advance(40 * time.Millisecond)
+	m := w.promote()
+	led := w.c.overview(m).Failovers
+	require.EqualValues(t, 1, led.Switched)
+	require.True(t, led.LedLast)
+	require.True(t, led.Measured)
+	require.GreaterOrEqual(t, led.Duration, 40*time.Millisecond)
+
+	w.c.saySwitchHeard(m, endpointText{"10.0.0.1", 6379})
+	require.Equal(t, FailoverCounts{Switched: 2, Measured: true, Duration: led.Duration}, w.c.overview(m).Failovers)
+}

@@ -1,0 +1,219 @@
+package sentinel
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"gosentinel/conf"
+	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
+)
+
+// The guarantee of synchronous mode depends on permissions and settings that INFO does not show.
+// This file tests them with commands that change nothing.
+//
+// Rule: SY-18.
+
+const (
+	// fitnessPeriod is how often the tests are repeated on one connection.
+	fitnessPeriod = 10 * time.Second
+	// proxyReportAge is for how long a proxy's statement holds. It repeats it every second.
+	proxyReportAge = 3 * time.Second
+	// noClientID is a client ID that no server assigns.
+	noClientID = "9223372036854775807"
+)
+
+// fitness is what the tests have shown about a server process.
+type fitness struct {
+	testedOn LinkID
+	testedAt time.Duration
+	pending  int // replies that are due on testedOn
+
+	killDenied    bool
+	barrierDenied bool   // tested only before SENTINEL SET turns the mode on
+	earlyFlush    string // its repl-diskless-load, if that deletes the data before a snapshot has arrived
+}
+
+// problem completes a sentence that starts with the server's name, or returns "".
+func (f *fitness) problem() string {
+	switch {
+	case f.killDenied:
+		return "denies CLIENT KILL to the Sentinels; grant +client|kill to their user"
+	case f.earlyFlush != "":
+		return "has repl-diskless-load " + f.earlyFlush + ", which deletes its data before a snapshot has arrived; set it to disabled"
+	}
+	return ""
+}
+
+// testServers repeats the tests that are due while the mode is on or set.
+func (c *Core) testServers(m *master) {
+	if !m.wantsSync() || m.sdown {
+		return
+	}
+	m.eachServer(func(i *instance) {
+		f := &i.process.fitness
+		if f.testedOn != i.link.cmd.id || c.now.Mono >= f.testedAt+fitnessPeriod {
+			c.testServer(i, false)
+		}
+	})
+}
+
+func (m *master) eachServer(visit func(*instance)) {
+	visit(&m.instance)
+	for _, r := range m.replicas {
+		visit(&r.instance)
+	}
+}
+
+// testServer sends the tests, and with barrier also the commands that a proxy needs.
+func (c *Core) testServer(i *instance, barrier bool) {
+	foreign := i.isNode() || i.replica != nil && c.leavesAlone(i.replica)
+	if !i.reportedOnThisConnection() || i.link.full() || foreign {
+		return
+	}
+	m, f, cn := i.of, &i.process.fitness, &i.link.cmd
+	if f.testedOn != cn.id {
+		f.pending = 0
+	}
+	f.testedOn, f.testedAt, f.barrierDenied = cn.id, c.now.Mono, false
+	send := func(kind sendKind, command ...string) {
+		f.pending++
+		c.sendNow(cn, pending{is: kind, inst: i}, command)
+	}
+	send(sendKillTest, m.rename("CLIENT"), "KILL", "ID", noClientID)
+	// CONFIG GET reveals masterauth, so ACL users rarely have it, and a denial would raise alerts.
+	if m.options.AuthUser == nil {
+		send(sendFlushTest, m.rename("CONFIG"), "GET", "repl-diskless-load")
+	}
+	if barrier {
+		send(sendBarrierTest, "WAIT", "0", "1")
+		send(sendBarrierTest, "PUBLISH", syncrep.Channel, "")
+	}
+}
+
+func (c *Core) fitnessReply(i *instance, kind sendKind, v resp.Value) {
+	f := &i.process.fitness
+	f.pending = max(0, f.pending-1)
+	denied := v.Kind == resp.Error && syncrep.IsDenial(v.Str)
+	switch {
+	case kind == sendBarrierTest:
+		f.barrierDenied = f.barrierDenied || denied
+	case v.Kind == resp.Error && !denied: // a busy server shows nothing
+	case kind == sendKillTest:
+		f.killDenied = denied
+	default:
+		f.earlyFlush = earlyFlush(v.Unfold().Elems)
+	}
+	c.touch(&i.of.node)
+	for _, s := range c.pendingSets {
+		c.touch(s)
+	}
+}
+
+func earlyFlush(setting []resp.Value) string {
+	if len(setting) == 2 && syncrep.FlushesEarly(setting[1].Str) {
+		return plain(setting[1].Str)
+	}
+	return ""
+}
+
+// unfitServer describes the first server that fails a test and that counts, or returns "".
+func (c *Core) unfitServer(m *master, counts func(*instance) bool) (text string) {
+	m.eachServer(func(i *instance) {
+		problem := i.process.fitness.problem()
+		if text == "" && problem != "" && counts(i) {
+			text = c.replicaName(i.addr) + " " + problem
+		}
+	})
+	return text
+}
+
+// mayJoin reports whether i is the master or a replica that the operator wants as a member.
+func (c *Core) mayJoin(i *instance) bool {
+	return i.replica == nil || i.info.Priority != 0 && c.candidacy(i.replica) != notPreferred
+}
+
+// missingPermission says what keeps the mode from working with this Sentinel's login, or returns "".
+func (c *Core) missingPermission(m *master) string {
+	var denial string
+	m.eachServer(func(i *instance) {
+		if i.process.fitness.barrierDenied && c.mayJoin(i) && denial == "" {
+			denial = c.replicaName(i.addr) + " denies WAIT or PUBLISH to the Sentinels' user, with which an embedded proxy confirms commands; " +
+				"grant +wait +publish &" + syncrep.Channel
+		}
+	})
+	return cmp.Or(c.unfitServer(m, c.mayJoin), denial)
+}
+
+// pendingSet is a SENTINEL SET that turns the mode on and waits for the tests. Once the setting is
+// accepted, proxies hold all commands, so a missing permission would be an outage.
+type pendingSet struct {
+	place
+	id            ReqID
+	of            *master
+	args          []string
+	notExecutable []string
+	deadline      time.Duration
+}
+
+// postponeSet starts the tests if a request would turn the mode on, and reports whether it has.
+func (c *Core) postponeSet(m *master, in Request) bool {
+	namesOption := slices.ContainsFunc(in.Args[3:], func(arg []byte) bool { return equalFold(string(arg), conf.SyncReplicasOption) })
+	if !namesOption || m.wantsSync() || m.shard != nil || len(c.pendingSets) >= preparationMost {
+		return false
+	}
+	s := &pendingSet{id: in.ID, of: m, notExecutable: slices.Clone(in.NotExecutable), deadline: c.now.Mono + preparationTime}
+	for _, arg := range in.Args {
+		s.args = append(s.args, string(arg))
+	}
+	m.eachServer(func(i *instance) { c.testServer(i, c.now.Mono < m.sync.sharedLoginUntil) })
+	c.pendingSets = append(c.pendingSets, s)
+	c.touch(s)
+	return true
+}
+
+func (s *pendingSet) due(*Core) time.Duration { return s.deadline }
+
+func (s *pendingSet) act(c *Core) {
+	testing := false
+	s.of.eachServer(func(i *instance) {
+		f := &i.process.fitness
+		testing = testing || f.pending > 0 && f.testedOn == i.link.cmd.id && !i.sdown
+	})
+	if testing && c.now.Mono < s.deadline {
+		return
+	}
+	c.pendingSets = slices.DeleteFunc(c.pendingSets, func(other *pendingSet) bool { return other == s })
+	c.drop(s)
+	if s.of.gone {
+		c.refuse(s.id, textNoMaster)
+		return
+	}
+	in := Request{ID: s.id, NotExecutable: s.notExecutable}
+	for _, arg := range s.args {
+		in.Args = append(in.Args, []byte(arg))
+	}
+	c.applyOptions(s.of, nil, in)
+}
+
+// proxyRefusing takes SENTINEL LEASE <holder> <serial> REFUSING <master> <error>. The Sentinel cannot
+// test the login of a standalone proxy, so the proxy reports it.
+func (c *Core) proxyRefusing(in Request) {
+	m := c.byName[string(in.Args[5])]
+	if m == nil {
+		c.refuse(in.ID, textNoMaster)
+		return
+	}
+	m.sync.refusal, m.sync.refusalUntil = plain(string(in.Args[6])), c.now.Mono+proxyReportAge
+	c.touch(&m.node)
+	c.reply(in.ID, resp.OK)
+}
+
+// proxyRefusal returns what a proxy has recently reported as the reason why it refuses all commands.
+func (c *Core) proxyRefusal(m *master) string {
+	if c.now.Mono < m.sync.refusalUntil {
+		return m.sync.refusal
+	}
+	return ""
+}

@@ -1,0 +1,135 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
+	"gosentinel/replication"
+)
+
+// A replica's offset can overstate its data in two ways that only its past shows.
+//
+// One that is older than its master skips the commands that it does not know. After its upgrade it
+// continues from its snapshot with a partial sync, and looks complete. It must take a full sync first.
+//
+// After a full sync, the append-only file has the previous data until its rewrite ends.
+//
+// Rule: SY-15, SY-16.
+
+const (
+	// resyncStagger separates the Sentinels, so that one full sync is enough.
+	resyncStagger = 3 * time.Second
+	// resyncRetry is the pause after a server has refused the commands.
+	resyncRetry = 30 * time.Second
+)
+
+// copyDoubt is what a Sentinel remembers about one replica process for these rules.
+type copyDoubt struct {
+	resyncAt   time.Duration // when this Sentinel forces a full sync; 0 = not scheduled
+	resyncedAt time.Duration // when a full sync from the master began; 0 = none is in progress
+
+	offset    int64 // in its latest INFO with a link
+	staleFile bool
+}
+
+func (c *Core) isIncomplete(i *instance) bool {
+	incomplete := i.of.copies.history.Incomplete
+	return len(incomplete) > 0 && slices.Contains(incomplete, c.replicaName(i.addr))
+}
+
+func (c *Core) setIncomplete(i *instance, incomplete bool) {
+	if i.of.copies.history.SetIncomplete(c.replicaName(i.addr), incomplete) {
+		c.changeMaster(i.of)
+	}
+}
+
+// observeDoubts takes a replica's latest INFO.
+func (c *Core) observeDoubts(r *replica) {
+	m, in, doubt := r.of, &r.info, &r.process.doubt
+	if !m.synchronous() || in.Role != replication.Replica {
+		return
+	}
+	resynced := in.Syncing || doubt.offset > 0 && replication.BacklogRestartedAfter(r.infoText, doubt.offset)
+	doubt.staleFile = (doubt.staleFile || resynced) && (in.RewritingAOF || !in.LinkUp)
+	if in.LinkUp {
+		doubt.offset = in.Offset
+	}
+
+	source := m.followedBy(r)
+	follows := r.followsAddr(m.addr) || in.ReplID == m.sync.record.ReplID
+	skips := follows && !in.Version.CanFollow(m.process.version)
+	copiesGaps := in.Syncing && source != nil && c.isIncomplete(&source.instance)
+	switch {
+	case skips || copiesGaps:
+		c.setIncomplete(&r.instance, true)
+	case in.Syncing && r.followsAddr(m.addr): // a full sync that no Sentinel had to force
+		doubt.resyncedAt = c.now.Mono
+	case doubt.resyncedAt != 0 && r.infoSentAt >= doubt.resyncedAt && in.LinkUp:
+		doubt.resyncAt, doubt.resyncedAt = 0, 0
+		c.setIncomplete(&r.instance, false)
+	}
+}
+
+// acceptJoined ends the doubt about each process that joins with the next record. The Sentinel that
+// proposed it has forced the full sync.
+func (c *Core) acceptJoined(m *master, next *syncrep.Record) {
+	for _, member := range next.Members {
+		i := m.instanceAt(hostAddrOf(member.Addr))
+		if i != nil && !m.sync.record.HasProcess(member.RunID) {
+			c.setIncomplete(i, false)
+		}
+	}
+}
+
+// resyncUpgraded forces the full sync of each replica that lacks only that to join.
+func (c *Core) resyncUpgraded(m *master) {
+	for _, r := range m.replicas {
+		doubt := &r.process.doubt
+		switch {
+		case !c.needsResync(r):
+			doubt.resyncAt = 0
+		case doubt.resyncAt == 0:
+			doubt.resyncAt = c.now.Mono + time.Duration(c.lowerRunIDs(m))*resyncStagger
+		}
+		if doubt.resyncAt == 0 || c.now.Mono < doubt.resyncAt || !c.mayRepoint(m, r) {
+			continue
+		}
+		doubt.resyncAt = c.now.Mono + resyncRetry
+		c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which may have skipped commands of a newer master")
+		c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, m.addr.Shown(c.announceHostnames), m.addr.Port)...)
+	}
+}
+
+func (c *Core) needsResync(r *replica) bool {
+	m, in := r.of, &r.info
+	if !m.synchronous() || !c.isIncomplete(&r.instance) || !r.reportedOnThisConnection() {
+		return false
+	}
+	inSync := in.LinkUp && in.ReplID == m.sync.record.ReplID && !in.RewritingAOF
+	wouldJoin := in.Version.CanFollow(m.process.version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)
+	stable := m.failover.state == stateNone && !m.sdown && !c.tilt && !c.inMaintenance(m) && !c.leavesAlone(r)
+	return inSync && wouldJoin && stable
+}
+
+// lowerRunIDs counts the responding peers that act before this Sentinel.
+func (c *Core) lowerRunIDs(m *master) (n int) {
+	for _, p := range m.peers {
+		if p.runID < c.myID && c.attentive(p) {
+			n++
+		}
+	}
+	return n
+}
+
+func (c *Core) resyncReply(i *instance, v resp.Value) {
+	refused := refusal(v)
+	if refused != "" {
+		c.note(i, "refused the commands for a full sync", refused)
+		return
+	}
+	i.process.doubt.resyncedAt = c.now.Mono
+	i.infoBusy = false
+	c.askAnew(i)
+}
