@@ -51,6 +51,21 @@ func TestBufferedReplyMayFillTheLimit(t *testing.T) {
 }
 
 // Rule: P-92.
+func TestBufferedPartOfAReplyCountsOnce(t *testing.T) {
+	h, first, second := startCluster(t)
+	h.limitClientBuffer(8 << 20)
+	c := h.connect().send("GET b", "GET a")
+	value := largeValue(7 << 20)
+	call := second.expect("GET a").replyPart(value[:6<<20])
+	h.await("the part to be buffered", func() bool { return h.Stats().BufferedBytes >= 6<<20 })
+	h.settle()
+	first.expect("GET b").reply(null)
+	c.expect(null)
+	call.reply(value[6<<20:])
+	c.expect(value)
+}
+
+// Rule: P-92.
 func TestRequestForAllMastersIsCopiedOnce(t *testing.T) {
 	h, first, second := startCluster(t)
 	h.limitClientBuffer(6 << 20)

@@ -66,7 +66,7 @@ func (s *session) release() (finished bool) {
 			}
 		}
 		if !r.silent && partial {
-			s.worker.loop.Write(&s.sock, reply) // the buffer takes the next part
+			s.writePart(r)
 		} else if !r.silent && len(reply) > 0 {
 			s.worker.loop.WriteShared(&s.sock, reply)
 		} else if r.writes && !r.streamed && s.hidesRefusal(reply[min(r.lastReply, len(reply)):]) {
@@ -81,6 +81,21 @@ func (s *session) release() (finished bool) {
 		s.dequeue(r, reply)
 	}
 	return finished && s.sock.Open()
+}
+
+// writePart sends the part of a reply that has arrived. A small buffer is copied and takes the next
+// part. One that grew behind an earlier reply moves to the socket, because a copy would double the
+// client's memory.
+//
+// Rule: P-92.
+func (s *session) writePart(r *request) {
+	if cap(r.reply) <= 2*streamSize {
+		s.worker.loop.Write(&s.sock, r.reply)
+		return
+	}
+	s.worker.loop.WriteShared(&s.sock, r.reply)
+	r.reply = nil
+	r.charge()
 }
 
 // streamable reports whether the part of the reply that has arrived may be released. In a transaction
