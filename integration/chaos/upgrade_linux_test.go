@@ -66,7 +66,9 @@ func (g *group) upgradeAll(planned bool, faultsPerStep int) {
 	for replicaIsPending() {
 		// The first replica has the best priority, so that only its release speaks against promoting it.
 		g.upgrade(without(g.outdated(), g.awaitMaster())[0])
-		if replicaIsPending() {
+		// With more than k upgraded replicas, a failover rightly promotes one of them (SY-15).
+		promotesOutdated := len(g.servers)-len(g.outdated()) <= g.k
+		if replicaIsPending() && (promotesOutdated || !planned) {
 			g.crashOutdatedMaster(false)
 		}
 		for i := 0; i < faultsPerStep && masterIsOutdated(); i++ {
