@@ -51,6 +51,9 @@ type Options struct {
 
 	WaitForBestCopy Wait   // for a missing server that may have a better copy (D-8)
 	DataHistory     string // the group's recent replication IDs, which the Sentinel maintains (D-3); "" = none
+
+	Servers AddressList // the declared servers, including the master (M-4)
+	Peers   AddressList // the declared Sentinels, including this one (M-5)
 }
 
 // SyncReplicasOption is the name of the option that turns on synchronous mode.
@@ -166,6 +169,10 @@ var options = []Option{
 	{Name: "gosentinel-wait-for-best-copy", Values: 1, field: waitField{func(o *Options) *Wait { return &o.WaitForBestCopy }}},
 	{Name: dataHistoryOption, Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.DataHistory }, same, same}}},
+	{Name: "gosentinel-servers", Values: 1, Of: OfMasters, form: setLine,
+		field: addressListField{func(o *Options) *AddressList { return &o.Servers }, 6379}},
+	{Name: "gosentinel-sentinels", Values: 1, Of: OfMasters, form: setLine,
+		field: addressListField{func(o *Options) *AddressList { return &o.Peers }, 26379}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

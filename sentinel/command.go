@@ -55,6 +55,7 @@ var handlers = map[string]handler{
 	"sentinel|monitor":                 {(*Core).monitor, nil},
 	"sentinel|myid":                    {(*Core).showMyID, look.myID},
 	"sentinel|pending-scripts":         {(*Core).pendingScripts, nil},
+	"sentinel|register":                {(*Core).registerCommand, nil},
 	"sentinel|remove":                  {(*Core).remove, nil},
 	"sentinel|replicas":                {(*Core).showReplicas, look.replicas},
 	"sentinel|reset":                   {(*Core).reset, nil},
@@ -137,6 +138,7 @@ func (c *Core) publish(in Request) {
 		return
 	}
 	c.receiveHello(in.Args[2], nil)
+	c.noteDirectHello(in.Args[2])
 	c.emitNow(Respond{ID: in.ID, Value: c.helloReply(in)}) // it shows nothing that must be on disk (E-40)
 }
 

@@ -112,12 +112,17 @@ func (c *Core) callGuide(m *master, to hostAddr, round int) {
 	if m.guide != nil {
 		c.dismissGuide(m.guide)
 	}
+	m.guide = c.queryAside(m, to, round)
+}
+
+// queryAside sends one INFO to a server that is not monitored, with the credentials of m.
+func (c *Core) queryAside(m *master, to hostAddr, round int) *guide {
 	timeout := selectMax / time.Duration(max(1, c.names.addresses(to.Host)))
 	g := &guide{of: m, addr: to, round: round, id: c.callAside(&m.instance, to, "-cmd", Dial{Timeout: timeout}), asked: c.now.Mono}
-	m.guide = g
 	c.guides[g.id] = g
 	c.emitNow(&Send{Link: g.id, Tag: makeTag(g.id, 1), Cmds: [][]string{{m.rename("INFO")}}})
 	c.touch(g)
+	return g
 }
 
 // callAside opens a connection that is no instance's link, with the credentials of
@@ -142,8 +147,13 @@ func (c *Core) guideAnswer(in *Answer) {
 		return
 	}
 	if v := in.Value; v.Kind == resp.Bulk || v.Kind == resp.Verbatim {
-		g.info.Read(v.Str)
-		g.info = replication.Info{Role: g.info.Role, RunID: strings.Clone(g.info.RunID), ReplID2: g.info.ReplID2} // of a text of any size
+		var all replication.Info
+		all.Read(v.Str)
+		// The text can have any size, so only copies of the fields in use are kept.
+		g.info = replication.Info{
+			Role: all.Role, RunID: strings.Clone(all.RunID), ReplID: strings.Clone(all.ReplID), ReplID2: strings.Clone(all.ReplID2),
+			MasterHost: strings.Clone(all.MasterHost), MasterPort: all.MasterPort, Loading: all.Loading, Empty: all.Empty,
+		}
 	}
 	// An error ends it as well: nothing else will be asked.
 	c.dismissGuide(g)

@@ -152,7 +152,7 @@ func (m *master) serves(r *replica) bool {
 		return false
 	}
 	// The master lists a crashed replica until that connection times out.
-	return m.listed(r) != nil && !(m.wantsSync() && startedAsReplica(&r.info))
+	return m.listed(r) != nil && !m.awaitsRole(&r.info)
 }
 
 // listed is how m lists r among its replicas, nil if it does not.

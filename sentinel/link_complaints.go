@@ -21,6 +21,7 @@ const (
 	topicKind                   // it is no Redis server
 	topicCluster                // what it says of its cluster cannot be used
 	topicOldProxy               // a proxy lacks synchronous mode
+	topicDeclared               // a declared address cannot be used
 )
 
 // Limits of complaints.

@@ -55,6 +55,7 @@ type master struct {
 	lastPromotion promotion
 	view          clientView
 	guide         *guide          // the server it replicates from, as last queried; nil = never (E-81)
+	applicants    []*guide        // registered servers that are being checked (M-3)
 	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
 	switches      []time.Duration // when it was last switched, the oldest first (G-83)
 	turnedAway    []turnedAway    // hellos that did not count
@@ -198,6 +199,7 @@ func (w *masterNode) act(c *Core) {
 	}
 	// Before the election, which must not wait for a discovery that this input has closed.
 	c.discover(m)
+	c.applyDeclared(m)
 	c.stepSync(m)
 	c.stepElection(m)
 	c.stepFailover(m)

@@ -57,6 +57,7 @@ type Overview struct {
 	Voters         int              `json:"-"` // Sentinels that count toward the majority, including this one
 	PeersRejecting int              `json:"-"` // voters that reject this Sentinel's credentials
 	PeersAwaited   int              `json:"-"` // voters that have neither replied nor been found down yet
+	Recognition    Recognition      `json:"-"`
 }
 
 // Reachability is the state of this Sentinel's connection to a server or a peer.
@@ -154,6 +155,7 @@ func (c *Core) overview(m *master) Overview {
 		RTTMicros: micros(m.link.rtt), Addr: m.current().public(), Voters: m.voters(),
 	}
 	o.PeersRejecting, o.PeersAwaited = c.acceptance(m)
+	o.Recognition = m.recognition()
 	o.Sync = c.syncReport(m)
 	o.Reachability = c.reachability(m.currentInstance())
 	o.Failovers = m.failovers

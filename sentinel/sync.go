@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/membership"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/syncrep"
 	"gosentinel/quorum"
@@ -332,11 +333,11 @@ func (c *Core) syncChangeTime(m *master) time.Duration {
 // syncDownTime is when the master counts as down although it responds, or farAway. Waiting for
 // down-after would give a restarted master time to overwrite its replicas.
 //
-// Rule: SY-10.
+// Rule: SY-10, M-1.
 func (m *master) syncDownTime() time.Duration {
 	s, in := &m.sync, &m.info
 	switch {
-	case !m.wantsSync() || m.infoAt == never || in.RunID == "":
+	case m.infoAt == never || in.RunID == "":
 	case m.failover.state == stateReconfSlaves && !m.sdown: // the record already names the promoted server
 	case m.sdown && m.synchronous() && !m.reportedOnThisConnection() && !m.keptByNewRecord(): // a reply to PING may come from a new process
 		return never
@@ -344,7 +345,7 @@ func (m *master) syncDownTime() time.Duration {
 		return m.infoAt
 	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !hostAddrOf(s.record.Members[0].Addr).Same(m.addr):
 		return m.infoAt // the record of its replacement arrives before the switch, and that is no recovery
-	case !m.synchronous() && startedAsReplica(in):
+	case !m.synchronous() && m.awaitsRole(in):
 		return m.infoAt
 	}
 	return farAway
@@ -360,6 +361,14 @@ func (m *master) keptByNewRecord() bool {
 // startedAsReplica reports whether a server is a replica that has never reached its master.
 func startedAsReplica(in *replication.Info) bool {
 	return in.Role == replication.Replica && in.LinkDown < 0 && !in.LinkUp && !in.Syncing && !in.Loading
+}
+
+// awaitsRole reports whether a server of m has started as a replica so that the Sentinels assign its
+// role. In asynchronous mode, any other source than the placeholder may be an operator's choice.
+//
+// Rule: M-1.
+func (m *master) awaitsRole(in *replication.Info) bool {
+	return startedAsReplica(in) && (m.wantsSync() || membership.Unassigned(in))
 }
 
 // mayRepoint reports whether this Sentinel may point r to its master. If the record is outdated,
@@ -382,7 +391,7 @@ func (c *Core) mayRepoint(m *master, r *replica) bool {
 //
 // Rule: SY-11.
 func (c *Core) joinsImmediately(m *master, r *replica) bool {
-	return m.wantsSync() && startedAsReplica(&r.info) && m.followedBy(r) == nil && r.runID != r.followedAs && c.confirmed(m)
+	return m.awaitsRole(&r.info) && m.followedBy(r) == nil && r.runID != r.followedAs && c.confirmed(m)
 }
 
 // refuseSyncSetting says why SENTINEL SET must not ask for k replicas, or returns "".

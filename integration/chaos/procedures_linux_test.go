@@ -79,10 +79,12 @@ func (g *group) switchOver(master *node) {
 // awaitMember waits until the current process of a server is a valid member. Like an operator, it
 // queries only one Sentinel, so the next step can begin before the others have the record.
 func (g *group) awaitMember(server *node) {
-	info, err := server.info()
-	require.NoError(g.t, err)
 	sentinel := g.any(g.sentinels)
 	g.await(server.Name+" to be a valid member", func() error {
+		info, err := server.info() // a role change can close this connection
+		if err != nil {
+			return err
+		}
 		v, err := testbed.Do(sentinel.addr, "", "SENTINEL", "SYNC", masterName)
 		if err != nil {
 			return err

@@ -107,6 +107,9 @@ func hash(password []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
+// HashRule returns the ACL rule that adds a password without revealing it.
+func HashRule(password string) string { return "#" + hash([]byte(password)) }
+
 // Reason is why a request was refused, as ACL LOG spells it.
 type Reason string
 

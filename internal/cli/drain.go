@@ -91,8 +91,7 @@ func parseHost(text string) (syntax.Address, error) {
 // drainHost moves the named masters and clusters, or all, off the host of --from.
 func (o *switchover) drainHost(ctx context.Context, names []string) error {
 	d := &drainer{switchover: o, workers: make(chan struct{}, drainWorkers), ips: map[string][]string{}}
-	begin := time.Now()
-	planning, stop := context.WithTimeout(ctx, o.timeout)
+	planning, stop := context.WithDeadline(ctx, o.begun.Add(o.timeout))
 	defer stop()
 	moves, err := d.findMasters(planning, names)
 	switch {
@@ -103,7 +102,7 @@ func (o *switchover) drainHost(ctx context.Context, names []string) error {
 	case err != nil:
 		return err
 	}
-	left := o.timeout - time.Since(begin) // the time at the prompt does not count
+	left := o.timeout - time.Since(o.begun) // the time at the prompt does not count
 	prompts := len(moves) > 0 && !o.yes && !o.unattended()
 	if o.drain.dryRun || prompts {
 		eachMove(moves, func(m *masterMove) { d.rehearse(planning, m) })

@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	drainPoll  = 50 * time.Millisecond  // between queries during a switchover
-	drainRetry = 500 * time.Millisecond // between attempts
-	briefDelay = 5 * time.Second        // how long a drain.Brief obstacle is waited for
-	maxOrders  = 3                      // switchovers of one master: each pauses its writers
+	drainPoll      = 50 * time.Millisecond  // between queries during a switchover
+	drainRetry     = 500 * time.Millisecond // between attempts
+	maxDrainRetry  = 8 * time.Second        // after several aborted switchovers, each of which pauses the writers
+	progressPeriod = 5 * time.Second        // between messages about a wait
 )
 
 // obstacle is why a master cannot move now.
@@ -58,7 +58,7 @@ func (d *drainer) rehearse(ctx context.Context, m *masterMove) {
 func (d *drainer) move(ctx context.Context, m *masterMove, turn *sync.Mutex) {
 	begin, orders := time.Now(), 0
 	m.Result, m.Reason, m.To, m.Warnings = moveFailed, "", "", nil
-	since := begin // of the current drain.Brief obstacle
+	delay := drain.Long // of the obstacle in m.Reason
 	var reported time.Time
 	for {
 		turn.Lock()
@@ -72,28 +72,41 @@ func (d *drainer) move(ctx context.Context, m *masterMove, turn *sync.Mutex) {
 			return
 		}
 		if ctx.Err() == nil || m.Reason == "" || m.To != "" { // else the query was cut short, and the last reason stands
-			m.Reason = blocked.reason
+			m.Reason, delay = blocked.reason, blocked.delay
 		}
-		if blocked.delay == drain.Long {
-			since = time.Now()
-		}
-		if ctx.Err() == nil && (blocked.delay == drain.Permanent || time.Since(since) > briefDelay) {
+		if ctx.Err() == nil && delay == drain.Permanent {
 			m.To, m.Warnings = "", nil
 			return
 		}
-		if ctx.Err() == nil && time.Since(reported) > briefDelay {
+		if ctx.Err() == nil && time.Since(reported) > progressPeriod {
 			reported = time.Now()
 			d.progress(m, "waiting: %s", m.Reason)
 		}
-		if sleepFor(ctx, drainRetry) != nil {
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				m.Result, m.Reason = moveTimedOut, fmt.Sprintf("timed out after %s: %s", d.timeout, m.Reason)
-			} else {
-				m.Reason = "interrupted: " + m.Reason
-			}
+		m.rotate()
+		if !waitActive(ctx, min(drainRetry<<min(orders/len(m.via), 8), maxDrainRetry)) {
+			d.giveUp(ctx, m, delay)
 			return
 		}
 	}
+}
+
+// giveUp records why the retries have ended. It is a timeout only if more time would have helped.
+func (d *drainer) giveUp(ctx context.Context, m *masterMove, delay drain.Delay) {
+	switch {
+	case !errors.Is(ctx.Err(), context.DeadlineExceeded):
+		m.Reason = "interrupted: " + m.Reason
+	case delay == drain.Long:
+		m.Result, m.Reason = moveTimedOut, fmt.Sprintf("timed out after %s: %s", d.timeout, m.Reason)
+	default:
+		m.To, m.Warnings = "", nil
+	}
+}
+
+// rotate selects the next Sentinel, because the obstacle may be only this one's, such as TILT or a
+// lost connection. It skips those that cannot be given a target, unless there are no others.
+func (m *masterMove) rotate() {
+	next := 1 + max(0, slices.IndexFunc(slices.Concat(m.via[1:], m.via[:1]), func(c contact) bool { return c.own }))
+	m.via = slices.Concat(m.via[next:], m.via[:next])
 }
 
 // attempt makes at most one switchover. It returns nil if m is off the host.
@@ -112,8 +125,6 @@ func (d *drainer) attempt(ctx context.Context, m *masterMove, orders *int) *obst
 		return d.await(ctx, m)
 	case at.obstacle() != nil:
 		return at.obstacle()
-	case *orders == maxOrders:
-		return &obstacle{fmt.Sprintf("the switchover was aborted %d times; the Sentinel's log has the cause", maxOrders), drain.Permanent}
 	}
 	m.From = at.address
 	command, blocked := d.chooseTarget(ctx, m)
@@ -147,7 +158,7 @@ func (d *drainer) await(ctx context.Context, m *masterMove) *obstacle {
 		case d.hasLeft(ctx, at):
 			promoted = at.address
 		case !at.failingOver:
-			return &obstacle{"the switchover to " + m.To + " was aborted", drain.Long}
+			return &obstacle{"the switchover to " + m.To + " was aborted; the log of " + m.via[0].address + " has the cause", drain.Brief}
 		}
 	}
 	if promoted == "" {
@@ -270,7 +281,7 @@ func (d *drainer) dryRun(ctx context.Context, via contact, command []string) *ob
 }
 
 // refusedBy classifies a Sentinel's refusal. Those that pass only after a while have no
-// code of their own; an unknown wording is still retried briefly.
+// code of their own; an unknown wording is retried too.
 func refusedBy(why string) *obstacle {
 	for _, passing := range []string{"INPROG", "TILT", "Try again", " behind"} {
 		if strings.Contains(why, passing) {

@@ -138,7 +138,7 @@ func TestDrainRetriesWithinLimits(t *testing.T) {
 		status, orders int
 	}{
 		"passing refusal": {fakeGroup{refusals: 2}, "1m", "mm: waiting: INPROG", 0, 1},
-		"aborted":         {fakeGroup{aborts: true}, "1m", "aborted 3 times", statusNotSo, maxOrders},
+		"aborted":         {fakeGroup{aborts: true}, "6s", "was aborted", statusNotSo, 3},
 		"master down":     {fakeGroup{flags: ",s_down"}, "2s", "timed out after 2s", statusTimeout, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -36,6 +36,7 @@ type reach struct {
 	passwordFile   string
 	askPassword    bool
 	config         string
+	profileRead    bool
 
 	tls, insecure           bool
 	caFile, caDir, sni      string
@@ -58,6 +59,7 @@ func (r *reach) register(c *cobra.Command) {
 	f.StringVar(&r.passwordFile, "pass-file", "", "read the password from the first line of this `file`")
 	f.BoolVar(&r.askPassword, "askpass", false, "prompt for the password")
 	f.StringVar(&r.config, "config", "", "read the address, password and TLS settings from this sentinel.conf `file`")
+	registerProfile(c)
 	f.BoolVar(&r.tls, "tls", false, "connect with TLS")
 	f.StringVar(&r.caFile, "cacert", "", "`file` of trusted CA certificates")
 	f.StringVar(&r.caDir, "cacertdir", "", "`directory` of trusted CA certificates")
@@ -119,6 +121,13 @@ func absolute(path string) string {
 
 // options are how all nodes are reached.
 func (r *reach) options(c *cobra.Command) (survey.Options, error) {
+	if !r.profileRead {
+		r.profileRead = true
+		err := applyProfile(c)
+		if err != nil {
+			return survey.Options{}, err
+		}
+	}
 	if r.config != "" {
 		if err := r.readConfig(c); err != nil {
 			return survey.Options{}, err

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/survey"
+	"gosentinel/internal/tlsdiag"
 )
 
 // world is what tests put in the place of the real one.
@@ -26,7 +27,8 @@ type session struct {
 	cmd   *cobra.Command
 	reach reach
 	form  form
-	first string // the address of the Sentinel that answers
+	first string    // the address of the Sentinel that answers
+	begun time.Time // when open started to connect
 	world *world
 }
 
@@ -78,17 +80,43 @@ func (s *session) open(ctx context.Context) error {
 	}
 	o.Dial = s.world.dial
 	s.Asker = survey.New(o)
+	s.begun = time.Now()
+	deadline := s.begun.Add(s.connectTime())
+	for {
+		mayPass, err := s.findFirst(ctx)
+		if err == nil {
+			return nil
+		}
+		if !mayPass || time.Until(deadline) < drainRetry || !waitActive(ctx, drainRetry) {
+			s.Close()
+			return nobody(err)
+		}
+	}
+}
+
+// connectTime is how long open retries. Only failover --from does, because it runs unattended while
+// the Sentinels may be restarting too.
+func (s *session) connectTime() time.Duration {
+	if s.cmd.Name() != "failover" || !s.cmd.Flags().Changed("from") {
+		return 0
+	}
+	timeout, _ := s.cmd.Flags().GetDuration("timeout") // failover defines it
+	return timeout
+}
+
+// findFirst tries each address once. mayPass says that the failure is not one of the login or of TLS.
+func (s *session) findFirst(ctx context.Context) (mayPass bool, err error) {
 	var refused []error
 	for _, address := range s.reach.addresses() {
-		if _, err := s.Ask(ctx, address, "PING"); err != nil && survey.Code(err) != "NOPERM" {
-			refused = append(refused, s.reach.withLoginAdvice(withTLSAdvice(err)))
-			continue
+		_, err := s.Ask(ctx, address, "PING")
+		if err == nil || survey.Code(err) == "NOPERM" {
+			s.first = address
+			return false, nil
 		}
-		s.first = address
-		return nil
+		mayPass = mayPass || survey.Code(err) == "" && tlsdiag.Of(err) == tlsdiag.None
+		refused = append(refused, s.reach.withLoginAdvice(withTLSAdvice(err)))
 	}
-	s.Close()
-	return nobody(errors.Join(refused...))
+	return mayPass, errors.Join(refused...)
 }
 
 // nobody is the end of a command that could ask nobody.

@@ -28,7 +28,7 @@ type Delay uint8
 // The delays, from the shortest.
 const (
 	Permanent Delay = iota // only an operator can remove it
-	Brief                  // a few seconds, in case the Sentinel's view is out of date
+	Brief                  // it passes only if the Sentinel's view is out of date or a server returns
 	Long                   // it is being resolved, as by a synchronization
 )
 

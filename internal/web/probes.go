@@ -19,6 +19,8 @@ const (
 	discoveryTime = 6 * time.Second
 	// helloTime is how long a Sentinel that knows no peers waits for their hello messages, which come every 2 s.
 	helloTime = 3 * time.Second
+	// stragglerTime is how long readiness waits for peers that a failover does not need. It outlasts a 30 s DNS cache.
+	stragglerTime = time.Minute
 	// maxProblems bounds the lines of a probe.
 	maxProblems = 100
 )
@@ -114,7 +116,7 @@ func (s *Server) ready(ctx context.Context) []check {
 	default:
 	}
 	if checks[0].why != "" { // a query would wait for the stalled loop
-		return append(checks, check{"discovery", ""}, check{"peers", ""})
+		return append(checks, check{"discovery", ""}, check{"peers", ""}, check{"counted", ""})
 	}
 	all, err := s.overviews(ctx)
 	age := time.Since(s.begun)
@@ -126,7 +128,34 @@ func (s *Server) ready(ctx context.Context) []check {
 	default:
 		checks = append(checks, checkEach(all, "discovery", func(o *sentinel.Overview) string { return undiscovered(o, age) })...)
 	}
-	return append(checks, checkEach(all, "peers", rejected)...)
+	checks = append(checks, checkEach(all, "peers", rejected)...)
+	switch {
+	case s.wasReady.Load():
+		return append(checks, check{"counted", ""})
+	case err != nil:
+		return append(checks, check{"counted", err.Error()})
+	}
+	checks = append(checks, checkEach(all, "counted", func(o *sentinel.Overview) string { return uncounted(o, age) })...)
+	if !slices.ContainsFunc(checks, func(c check) bool { return c.why != "" }) {
+		s.wasReady.Store(true)
+	}
+	return checks
+}
+
+// uncounted says which peers a Sentinel that has just started still waits for. Its own connections
+// prove nothing: the peers may still be dialling its previous address.
+//
+// Rule: M-6.
+func uncounted(o *sentinel.Overview, age time.Duration) string {
+	r := o.Recognition
+	hasEnough := age > stragglerTime && r.Confirmed >= o.Needed
+	switch {
+	case r.Confirmed < r.Required:
+		return fmt.Sprintf("counted by %d of the declared Sentinels, including itself, and %d are needed", r.Confirmed, r.Required)
+	case r.Awaited > 0 && !hasEnough:
+		return fmt.Sprintf("waiting for %d of the running peers to connect to this Sentinel; if that lasts, check announce-ip, DNS and the firewall", r.Awaited)
+	}
+	return ""
 }
 
 // undiscovered says what a Sentinel of that age still waits for. A rolling restart

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"gosentinel/internal/history"
@@ -81,6 +82,7 @@ type Server struct {
 	program  string
 	begun    time.Time
 	ending   chan struct{} // closed by Drain
+	wasReady atomic.Bool   // a later outage or a new peer must not fail the check of the start
 }
 
 // New makes a Server that serves nobody yet.

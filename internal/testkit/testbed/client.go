@@ -52,6 +52,15 @@ func DialTimeout(addr, pass string, patience time.Duration) (*Client, error) {
 // NewClient uses an established connection, such as one with TLS.
 func NewClient(conn net.Conn) *Client { return &Client{conn: conn} }
 
+// Login authenticates as an ACL user, and closes the connection if that fails.
+func (c *Client) Login(user, password string) error {
+	_, err := c.Do("AUTH", user, password)
+	if err != nil {
+		c.Close()
+	}
+	return err
+}
+
 // Close closes the connection.
 func (c *Client) Close() error { return c.conn.Close() }
 

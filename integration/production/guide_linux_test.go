@@ -1,0 +1,126 @@
+package production
+
+import (
+	"bytes"
+	"encoding/pem"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+)
+
+// Rule: M-6, M-11, M-12, M-13, M-20, M-21, M-22, M-23.
+func TestProductionGuide(t *testing.T) {
+	t.Run("default", func(t *testing.T) {
+		t.Parallel()
+		fixture.NeedsRedis(t)
+		followGuide(newSite(t, fixture.Programs))
+	})
+	t.Run("valkey", func(t *testing.T) {
+		t.Parallel()
+		followGuide(newSite(t, fixture.Server(t, "valkey")))
+	})
+}
+
+func followGuide(s *site) {
+	s.create()
+	group := s.hosts[:3]
+	s.survive("crashed server", func() { s.master().run(`pkill -KILL -x "redis-server|valkey-server"`) })
+	s.survive("rolling restart", func() {
+		for _, h := range group {
+			h.beginShutdown()
+			h.awaitShutdown()
+			h.boot()
+			s.awaitReady(h)
+		}
+	})
+	s.checkPermissions()
+	s.survive("power cut of all hosts", func() { each(group, (*host).cutPower, (*host).boot) })
+	s.survive("shutdown of all hosts", func() { each(group, (*host).beginShutdown, (*host).awaitShutdown, (*host).boot) })
+	s.survive("power cut of the master's host, and a new disk", func() { s.replaceDisk(s.master()) })
+	s.survive("added host", func() {
+		s.run(s.commands("Add a host")...)
+		require.Contains(s.t, s.run(s.hosts[3].admin("26379", "SENTINEL SYNC mymaster")), s.hosts[3].IP+":6379")
+	})
+	s.survive("renewed certificates", s.renew)
+}
+
+// each finishes a step on all hosts before the next.
+func each(hosts []*host, steps ...func(*host)) {
+	for _, step := range steps {
+		for _, h := range hosts {
+			step(h)
+		}
+	}
+}
+
+func (s *site) create() {
+	commands := s.commands("Create the group")
+	require.LessOrEqual(s.t, len(commands), 8)
+	if s.programs.Release.Is("valkey") {
+		commands[0] += " --valkey"
+	}
+	begin := time.Now()
+	require.Equal(s.t, commands[1:], printedCommands(s.run(commands[0])))
+	s.run(commands[1:]...)
+	s.startApplication()
+	s.t.Logf("%d commands; first write after %d ms", len(commands), time.Since(begin).Milliseconds())
+	s.awaitReady(s.hosts[:3]...)
+	require.Contains(s.t, s.run(s.commands("Connect an application")...), "OK")
+	fixture.Until(s.t, patience, func() error {
+		out, err := s.try(s.commands("Check the group")...)
+		s.t.Log(out)
+		return err
+	})
+}
+
+func printedCommands(output string) []string {
+	return regexp.MustCompile(`\b(scp|ssh) .*`).FindAllString(output, -1)
+}
+
+// checkPermissions fails if a generated user lacks a permission that its program has needed.
+func (s *site) checkPermissions() {
+	for _, h := range s.hosts[:3] {
+		for _, port := range []string{"6379", "26379"} {
+			require.Empty(s.t, strings.TrimSpace(s.run(h.admin(port, "ACL LOG"))), "denials on %s:%s", h.IP, port)
+		}
+	}
+}
+
+func (s *site) replaceDisk(h *host) {
+	h.cutPower()
+	require.NoError(s.t, s.writer.AwaitProgress(50, patience))
+	h.install()
+	h.boot()
+	for _, command := range s.commands("Create the group")[1:] {
+		if strings.Contains(command, h.IP) {
+			s.run(command)
+		}
+	}
+}
+
+func (s *site) renew() {
+	s.run(printedCommands(s.run(s.commands("Renew certificates")...))...)
+	dial := s.dialer()
+	for _, h := range s.hosts {
+		block, _ := pem.Decode([]byte(s.run("cat mymaster/renewed/*/" + h.IP + "/tls.crt")))
+		for _, port := range []string{":6379", ":6380", ":26379"} {
+			fixture.Until(s.t, patience, func() error {
+				conn, err := dial(h.IP + port)
+				if err != nil {
+					return err
+				}
+				defer conn.Close()
+				if !bytes.Equal(block.Bytes, conn.ConnectionState().PeerCertificates[0].Raw) {
+					return fmt.Errorf("%s%s still has the previous certificate", h.IP, port)
+				}
+				return nil
+			})
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package production
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/integration/netns"
+	"gosentinel/internal/testkit/testbed"
+)
+
+// host is a machine with systemd. Its disk is a directory.
+type host struct {
+	*netns.Host
+	site   *site
+	disk   string
+	cgroup string
+	init   *testbed.Process
+}
+
+// baseUnits stand in for the operating system's own.
+var baseUnits = map[string]string{
+	"multi-user.target":     "[Unit]\nAllowIsolate=yes\nWants=basic.target\n",
+	"basic.target":          "[Unit]\n",
+	"sysinit.target":        "[Unit]\n",
+	"network-online.target": "[Unit]\n",
+	"shutdown.target":       "[Unit]\nDefaultDependencies=no\n",
+	"off.service": "[Unit]\nDefaultDependencies=no\nRequires=shutdown.target\nAfter=shutdown.target\n" +
+		"SuccessAction=exit-force\n[Service]\nType=oneshot\nExecStart=/bin/true\n",
+	"service.d/log.conf": "[Service]\nStandardOutput=append:/var/log/%p.log\n",
+}
+
+// install gives the host a new disk with what the packages install.
+func (h *host) install() {
+	t := h.site.t
+	require.NoError(t, os.RemoveAll(h.disk))
+	for _, dir := range strings.Fields("etc/gosentinel usr/local/bin work/etc work/usr var/lib var/log var/tmp var/enabled var/config") {
+		require.NoError(t, os.MkdirAll(filepath.Join(h.disk, dir), 0o755))
+	}
+	for name, text := range baseUnits {
+		h.write("var/units/"+name, text, 0o644)
+	}
+	for _, unit := range []string{"gosentinel@.service", "gosentinel-server@.service"} {
+		h.write("var/units/"+unit, read(t, "../../deploy/systemd/"+unit), 0o644)
+	}
+	h.write("usr/lib/sysusers.d/gosentinel.conf", read(t, "../../packaging/files/sysusers.conf"), 0o644)
+	h.write("usr/bin/gosentinel", read(t, h.site.programs.Ours), 0o755)
+	server := string(h.site.programs.Release.Product) + "-server"
+	require.NoError(t, os.Symlink("/opt/bin/"+server, filepath.Join(h.disk, "usr/local/bin", server)))
+}
+
+func (h *host) write(name, text string, mode fs.FileMode) {
+	path := filepath.Join(h.disk, name)
+	require.NoError(h.site.t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(h.site.t, os.WriteFile(path, []byte(text), mode))
+}
+
+func (h *host) boot() {
+	t := h.site.t
+	require.NoError(t, os.Mkdir(h.cgroup, 0o755))
+	require.NoError(t, h.Link("up"))
+	script, err := filepath.Abs("testdata/boot")
+	require.NoError(t, err)
+	argv := slices.Concat([]string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, h.cgroup}, h.Wrapper(),
+		strings.Fields("unshare --mount --pid --ipc --uts --cgroup --fork --kill-child --mount-proc"),
+		[]string{script, h.disk, filepath.Dir(filepath.Dir(h.site.programs.Redis))})
+	if h.init == nil {
+		h.init, err = h.site.bed.Program("init-"+h.IP, argv...)
+	} else {
+		err = h.init.Start()
+	}
+	require.NoError(t, err)
+	h.write("pid", strconv.Itoa(h.init.PID()), 0o644)
+	fixture.Until(t, patience, func() error {
+		require.True(t, h.init.Running(), "systemd has exited")
+		_, err := h.site.try("ssh root@" + h.IP + " systemctl is-active multi-user.target")
+		return err
+	})
+}
+
+// cutPower ends all processes without a packet leaving the host. The page cache survives it.
+func (h *host) cutPower() {
+	require.NoError(h.site.t, h.Link("down"))
+	h.init.Kill()
+	h.removeCgroup()
+}
+
+func (h *host) beginShutdown() { h.run("systemctl start --no-block off.service") }
+
+func (h *host) awaitShutdown() {
+	require.True(h.site.t, h.init.Wait(patience), "the shutdown of %s hangs", h.IP)
+	h.removeCgroup()
+}
+
+// removeCgroup succeeds once all of the host's processes have ended.
+func (h *host) removeCgroup() {
+	fixture.Until(h.site.t, patience, func() error {
+		_, err := os.Stat(h.cgroup)
+		if os.IsNotExist(err) {
+			return nil
+		}
+		return exec.Command("find", h.cgroup, "-depth", "-type", "d", "-delete").Run()
+	})
+}
+
+func (h *host) run(command string) string {
+	h.site.t.Helper()
+	return h.site.run("ssh root@" + h.IP + " '" + command + "'")
+}
+
+func (h *host) close() {
+	if h.init != nil {
+		h.init.Kill()
+	}
+	h.removeCgroup()
+	logs, _ := filepath.Glob(filepath.Join(h.disk, "var/log/*.log"))
+	for _, path := range logs {
+		if h.site.t.Failed() || *showLogs {
+			h.site.t.Logf("%s:\n%s", path, read(h.site.t, path))
+		}
+	}
+}
+
+// ownCgroup returns this process's directory in a private mount of the cgroup2 hierarchy. The hosts'
+// cgroups are its children, so its limits apply to them.
+func ownCgroup(t *testing.T) string {
+	mountPoint, err := os.MkdirTemp("/run", "cgroup") // netns has made /run private
+	require.NoError(t, err)
+	err = unix.Mount("cgroup2", mountPoint, "cgroup2", 0, "")
+	fixture.Needs(t, err == nil, fmt.Sprintf("root and cgroup2 (%v)", err))
+	_, path, _ := strings.Cut("\n"+read(t, "/proc/self/cgroup"), "\n0::")
+	return filepath.Join(mountPoint, strings.TrimSpace(path))
+}
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
+}

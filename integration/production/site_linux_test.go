@@ -1,0 +1,159 @@
+package production
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"flag"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/integration/netns"
+	"gosentinel/internal/testkit/testbed"
+)
+
+const patience = 2 * time.Minute
+
+var showLogs = flag.Bool("logs", false, "print the hosts' logs even if the test passes")
+
+func TestMain(m *testing.M) { os.Exit(netns.Main(m)) }
+
+// site is four installed hosts and the administrator's machine.
+type site struct {
+	t        *testing.T
+	bed      *testbed.Bed
+	programs testbed.Programs
+	hosts    []*host
+	writer   *testbed.Writer
+}
+
+func newSite(t *testing.T, programs testbed.Programs) *site {
+	netns.Needs(t)
+	_, err := os.Stat("/lib/systemd/systemd")
+	fixture.Needs(t, err == nil, "systemd")
+	cgroup := ownCgroup(t)
+	network, err := netns.New(4)
+	t.Cleanup(network.Close)
+	require.NoError(t, err)
+	s := &site{t: t, bed: fixture.BedOf(t, programs), programs: programs}
+	require.NoError(t, os.Symlink(programs.Ours, filepath.Join(s.bed.Dir, "gosentinel")))
+	for _, plugged := range network.Hosts {
+		h := &host{
+			Host: plugged, site: s, disk: filepath.Join(s.bed.Dir, plugged.IP),
+			cgroup: filepath.Join(cgroup, fmt.Sprintf("gosentinel-%d-%s", os.Getpid(), plugged.IP)),
+		}
+		t.Cleanup(h.close)
+		h.install()
+		h.boot()
+		s.hosts = append(s.hosts, h)
+	}
+	return s
+}
+
+// commands returns the shell block under a heading of the guide, with this site's addresses.
+func (s *site) commands(heading string) []string {
+	_, section, found := strings.Cut(read(s.t, "../../docs/guides/production.md"), "\n## "+heading+"\n")
+	require.True(s.t, found, "the guide has no section %q", heading)
+	_, block, _ := strings.Cut(section, "```sh\n")
+	block, _, _ = strings.Cut(block, "\n```")
+	return strings.Split(strings.ReplaceAll(block, "10.0.0.", strings.TrimSuffix(s.hosts[0].IP, "1")), "\n")
+}
+
+// try runs commands on the administrator's machine.
+func (s *site) try(commands ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-ec", read(s.t, "testdata/remote.sh")+strings.Join(commands, "\n"))
+	cmd.Dir, cmd.WaitDelay = s.bed.Dir, time.Second
+	cmd.Env = []string{"HOSTS=" + s.bed.Dir, "PATH=" + s.bed.Dir + ":" + os.Getenv("PATH")}
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%q: %w\n%s", commands, err, out)
+	}
+	return string(out), err
+}
+
+func (s *site) run(commands ...string) string {
+	s.t.Helper()
+	out, err := s.try(commands...)
+	require.NoError(s.t, err)
+	return out
+}
+
+// dialer connects with only the files for clients, and verifies the host's name.
+func (s *site) dialer() func(address string) (*tls.Conn, error) {
+	roots := x509.NewCertPool()
+	require.True(s.t, roots.AppendCertsFromPEM([]byte(read(s.t, s.bed.Dir+"/mymaster/clients/ca.crt"))))
+	return func(address string) (*tls.Conn, error) {
+		return tls.DialWithDialer(&net.Dialer{Timeout: time.Second}, "tcp", address, &tls.Config{RootCAs: roots})
+	}
+}
+
+// startApplication writes through one proxy, and moves to the next after each failure.
+func (s *site) startApplication() {
+	address, err := url.Parse(read(s.t, s.bed.Dir+"/mymaster/clients/url"))
+	require.NoError(s.t, err)
+	password, _ := address.User.Password()
+	dial := s.dialer()
+	var turn atomic.Int64
+	s.writer = testbed.StartWriter(testbed.WriterOptions{Key: "orders", Connect: func() (*testbed.Client, error) {
+		conn, err := dial(net.JoinHostPort(s.hosts[turn.Add(1)%3].IP, address.Port()))
+		if err != nil {
+			return nil, err
+		}
+		c := testbed.NewClient(conn)
+		c.Timeout = time.Second
+		return c, c.Login(address.User.Username(), password)
+	}})
+	s.t.Cleanup(s.writer.Stop)
+	require.NoError(s.t, s.writer.AwaitProgress(1, patience))
+}
+
+func (s *site) awaitReady(hosts ...*host) {
+	s.t.Helper()
+	for _, h := range hosts {
+		s.run(strings.ReplaceAll(s.commands("Restart a host")[0], s.hosts[0].IP, h.IP))
+	}
+}
+
+// survive injects a fault, waits for the recovery and verifies every acknowledged write.
+func (s *site) survive(name string, fault func()) {
+	s.t.Helper()
+	require.NoError(s.t, s.writer.AwaitProgress(50, patience))
+	begin := time.Now()
+	s.t.Logf("%s: begins at %s", name, begin.Format(time.StampMilli))
+	fault()
+	require.NoError(s.t, s.writer.AwaitProgress(50, patience), name)
+	s.awaitReady(s.hosts[:3]...)
+	pause := testbed.LongestPause(s.writer.Attempts(), begin, time.Now())
+	require.NoError(s.t, s.writer.Verify(patience), name)
+	s.t.Logf("%s: longest pause %d ms; %d writes verified", name, pause.Milliseconds(), len(s.writer.Acknowledged()))
+}
+
+// admin returns a redis-cli command for one of the host's ports.
+func (h *host) admin(port, command string) string {
+	return fmt.Sprintf("cd mymaster/%[1]s; REDISCLI_AUTH=$(cat admin.pass) redis-cli --user admin --tls --cacert ca.crt --cert tls.crt --key tls.key -h %[1]s -p %s %s",
+		h.IP, port, command)
+}
+
+func (s *site) master() *host {
+	reply := s.run(s.hosts[0].admin("26379", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"))
+	for _, h := range s.hosts {
+		if strings.HasPrefix(reply, h.IP+"\n") {
+			return h
+		}
+	}
+	require.FailNow(s.t, "no host is the master", reply)
+	return nil
+}

@@ -1,0 +1,141 @@
+package bootstrap
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gosentinel/internal/syncrep"
+	"gosentinel/internal/syntax"
+	"gosentinel/quorum"
+)
+
+// The directories on a host, which the systemd units also name. Each has a subdirectory per group.
+const (
+	ConfigRoot = "/etc/gosentinel"
+	stateRoot  = "/var/lib/gosentinel"
+	dataRoot   = "/var/lib/gosentinel-server"
+)
+
+const groupVersion = 1
+
+// Group is the content of group.json, from which later hosts and certificates are made.
+type Group struct {
+	Version      int      `json:"version"`
+	Name         string   `json:"name"`
+	Hosts        []string `json:"hosts"`
+	Endpoint     string   `json:"endpoint"`
+	Valkey       bool     `json:"valkey"`
+	NoTLS        bool     `json:"no_tls"`
+	Async        bool     `json:"async"`
+	Quorum       int      `json:"quorum"`
+	ServerPort   int      `json:"server_port"`
+	ProxyPort    int      `json:"proxy_port"`
+	SentinelPort int      `json:"sentinel_port"`
+	ProbePort    int      `json:"probe_port"`
+}
+
+// InputError is a mistake in the arguments.
+type InputError string
+
+func (e InputError) Error() string { return string(e) }
+
+func invalid(format string, args ...any) error { return InputError(fmt.Sprintf(format, args...)) }
+
+var (
+	groupName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+	// The last label needs a letter first, so that a mistyped IP is not taken for a name.
+	hostName = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`)
+)
+
+// HasRun reports whether the server of a group has been started on this host.
+func HasRun(name string) bool {
+	_, err := os.Stat(path.Join(dataRoot, name))
+	return err == nil
+}
+
+// check validates everything but the hosts.
+func (g *Group) check() error {
+	if !groupName.MatchString(g.Name) {
+		return invalid("invalid group name %q: the first argument names the group, with up to 64 letters, digits, - and _", g.Name)
+	}
+	ports := []int{g.ServerPort, g.ProxyPort, g.SentinelPort, g.ProbePort, g.ProbePort + 1, g.ProbePort + 2}
+	for k, port := range ports {
+		if port < 1024 || port > 65535 {
+			return invalid("invalid port %d: the services are unprivileged, so use 1024 to 65535", port)
+		}
+		if slices.Contains(ports[:k], port) {
+			return invalid("port %d is used twice; the probes use %d to %d", port, g.ProbePort, g.ProbePort+2)
+		}
+	}
+	if g.Endpoint == "" {
+		return nil
+	}
+	var err error
+	g.Endpoint, err = canonicalHost(g.Endpoint)
+	return err
+}
+
+// addHosts appends hosts to the group, and returns them in their canonical form.
+func (g *Group) addHosts(words []string) ([]string, error) {
+	before := len(g.Hosts)
+	for _, word := range syntax.List(words...) {
+		host, err := canonicalHost(word)
+		switch {
+		case err != nil:
+			return nil, err
+		case slices.Contains(g.Hosts, host):
+			return nil, invalid("duplicate host %q: it is already in the group", word)
+		case slices.Contains([]string{clientsDir, privateDir, renewedDir}, host):
+			return nil, invalid("host %q has the name of another directory of the group; use its IP or its full name", word)
+		case len(g.Hosts) == syncrep.MaxMembers:
+			return nil, invalid("cannot add host %q: a group has at most %d", word, syncrep.MaxMembers)
+		}
+		g.Hosts = append(g.Hosts, host)
+	}
+	if len(g.Hosts) == before {
+		return nil, invalid("no host is given")
+	}
+	k := slices.IndexFunc(g.Hosts, func(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() })
+	if k >= 0 && len(g.Hosts) > 1 {
+		return nil, invalid("invalid host %q: the other hosts cannot reach a loopback address", g.Hosts[k])
+	}
+	return g.Hosts[before:], nil
+}
+
+func canonicalHost(word string) (string, error) {
+	ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(word, "["), "]"))
+	ip = ip.Unmap()
+	name := strings.TrimSuffix(strings.ToLower(word), ".")
+	switch {
+	case err == nil && ip.Zone() == "" && (ip.IsGlobalUnicast() || ip.IsLoopback()):
+		return ip.String(), nil
+	case err == nil:
+		return "", invalid("invalid host %q: it is a wildcard, broadcast, multicast or link-local address", word)
+	case strings.Contains(word, ":"):
+		return "", invalid("invalid host %q: give only an IP or a host name, and set ports with --server-port and the like", syntax.Redact(word))
+	case len(name) > 253 || !hostName.MatchString(name):
+		return "", invalid("invalid host %q: it is neither an IP address nor a host name", syntax.Redact(word))
+	}
+	return name, nil
+}
+
+// setDefaults derives the settings of a new group from its size.
+func (g *Group) setDefaults() {
+	g.Version = groupVersion
+	g.Quorum = quorum.Majority(len(g.Hosts))
+	g.Async = g.Async || len(g.Hosts) < 3
+}
+
+func isName(host string) bool { return net.ParseIP(host) == nil }
+
+func joinPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+// hostDir avoids colons, which scp takes for the end of a host name.
+func hostDir(host string) string { return strings.ReplaceAll(host, ":", "_") }

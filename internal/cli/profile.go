@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"gosentinel/internal/bootstrap"
+	"gosentinel/internal/readlimit"
+	"gosentinel/internal/syntax"
+)
+
+const (
+	profileVariable = "GOSENTINEL_PROFILE"
+	profileVersion  = "1"
+	maxProfileSize  = 64 << 10
+)
+
+var (
+	// profilePaths are the options whose relative paths start at the profile's directory.
+	profilePaths = []string{"socket", "pass-file", "cacert", "cacertdir", "cert", "key", "instance-pass-file", "requirepass-file", "masterauth-file"}
+	// profileOptions are the flags that a profile can set. None of them confirms or forces an action.
+	profileOptions = append([]string{"sentinel", "user", "tls", "sni", "instance-user", "probe", "master", "http", "stop-timeout", "user-pass-file"}, profilePaths...)
+	addressFlags   = []string{"host", "port", "socket", "sentinel", "uri", "config", "probe"}
+	passwordFlags  = []string{"pass", "pass-file", "askpass"}
+)
+
+func registerProfile(c *cobra.Command) {
+	c.Flags().String("profile", "", "read default options from this `file`, or none (default: "+profileVariable+", or the one that 'init' wrote for this host)")
+}
+
+// applyProfile sets the flags of c that the command line has left out.
+//
+// Rule: M-22.
+func applyProfile(c *cobra.Command) error {
+	path, err := findProfile(c, bootstrap.ConfigRoot)
+	if path == "" {
+		return err
+	}
+	text, err := readlimit.File(path, maxProfileSize)
+	if err != nil {
+		return fmt.Errorf("cannot read the profile: %w", err)
+	}
+	if syntax.IsUTF16(string(text)) {
+		return fmt.Errorf("%s: %s", path, syntax.UTF16Hint)
+	}
+	// This is decided first, because setting a flag marks it as given.
+	wanted := slices.DeleteFunc(slices.Clone(profileOptions), func(name string) bool { return !takesFromProfile(c, name) })
+	for number, line := range syntax.Lines(string(text)) {
+		name, value, err := parseProfileLine(line, filepath.Dir(path))
+		if err == nil && slices.Contains(wanted, name) {
+			err = c.Flags().Set(name, value)
+		}
+		if err != nil {
+			return fmt.Errorf("%s:%d: %w", path, number, err)
+		}
+	}
+	return nil
+}
+
+func takesFromProfile(c *cobra.Command, name string) bool {
+	given := c.Flags().Changed
+	hasURLLogin := given("uri") && strings.Contains(c.Flag("uri").Value.String(), "@") ||
+		given("sentinel") && strings.Contains(c.Flag("sentinel").Value.String(), "@")
+	switch {
+	case c.Flags().Lookup(name) == nil || given(name):
+		return false
+	case slices.Contains(addressFlags, name):
+		return !slices.ContainsFunc(addressFlags, given)
+	case name == "user":
+		return !hasURLLogin
+	case name == "pass-file": // it belongs to the profile's user
+		return !hasURLLogin && !given("user") && !slices.ContainsFunc(passwordFlags, given)
+	case name == "instance-pass-file":
+		return !given("instance-user")
+	case name == "key":
+		return !given("cert")
+	case name == "master": // elsewhere it would filter the output
+		return c.Name() == "server"
+	}
+	return true
+}
+
+// parseProfileLine returns no name for a blank line or a comment. Its errors do not quote the
+// line, because the file may be a password file that was given by mistake.
+func parseProfileLine(line, dir string) (name, value string, err error) {
+	words, balanced := syntax.Words(line)
+	switch {
+	case !balanced:
+		return "", "", errors.New("unbalanced quotes")
+	case len(words) == 0:
+		return "", "", nil
+	case len(words) == 1:
+		return "", "", errors.New("expected an option and its value, separated by a space")
+	}
+	name, value = strings.ToLower(strings.TrimPrefix(words[0], "--")), strings.Join(words[1:], ",")
+	user, file, isPair := strings.Cut(value, "=")
+	switch {
+	case name == "version" && value != profileVersion:
+		return "", "", errors.New("this gosentinel reads only version " + profileVersion + " of the profile format")
+	case name != "version" && !slices.Contains(profileOptions, name):
+		return "", "", errors.New("unknown option; a profile can set " + strings.Join(profileOptions, ", "))
+	case len(words) > 2 && name != "sentinel" && name != "probe":
+		return "", "", errors.New(name + " takes one value; put quotes around a value with spaces")
+	case slices.Contains(profilePaths, name) && !filepath.IsAbs(value):
+		value = filepath.Join(dir, value)
+	case name == "user-pass-file" && isPair && !filepath.IsAbs(file):
+		value = user + "=" + filepath.Join(dir, file)
+	}
+	return name, value, nil
+}
+
+// findProfile returns the profile's path, or "". A profile that the user has not named is ignored
+// when the command line has an address, so that its password is not sent to another group.
+func findProfile(c *cobra.Command, systemDir string) (string, error) {
+	named := cmp.Or(c.Flag("profile").Value.String(), os.Getenv(profileVariable))
+	switch {
+	case strings.EqualFold(named, "none"):
+		return "", nil
+	case named != "" || slices.ContainsFunc(addressFlags, c.Flags().Changed):
+		return named, nil
+	}
+	home, err := os.UserConfigDir()
+	personal := filepath.Join(home, "gosentinel", "profile")
+	if err == nil {
+		_, err = os.Stat(personal)
+	}
+	if err == nil {
+		return personal, nil
+	}
+	var found []string
+	groups, _ := os.ReadDir(systemDir) // most hosts have no such directory
+	for _, group := range groups {
+		path := filepath.Join(systemDir, group.Name(), "profile")
+		_, err := os.Stat(path)
+		if err == nil {
+			found = append(found, path)
+		}
+		if errors.Is(err, fs.ErrPermission) && bootstrap.HasRun(group.Name()) {
+			c.PrintErrln(printable("Warning: cannot read the profile " + path + "; run the command with sudo."))
+		}
+	}
+	if len(found) > 1 {
+		return "", fmt.Errorf("this host has several profiles; choose one with --profile or %s: %s", profileVariable, strings.Join(found, ", "))
+	}
+	return cmp.Or(found...), nil
+}

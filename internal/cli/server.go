@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gosentinel/conf"
+	"gosentinel/internal/serverd"
+	"gosentinel/internal/survey"
+	"gosentinel/internal/syntax"
+)
+
+// defaultProbe is where `server` serves its probes and `ready` queries them.
+const defaultProbe = "127.0.0.1:16379"
+
+// serverOptions are the flags of `gosentinel server`.
+type serverOptions struct {
+	serverd.Options
+	reach                   reach
+	requirePass, masterAuth string
+	userPasswords           []string
+}
+
+// Rule: M-10.
+func serverCommand() *cobra.Command {
+	var o serverOptions
+	c := &cobra.Command{
+		Use:   "server --master NAME [flags] -- PROGRAM [FILE] [OPTION...]",
+		Short: "Run a Redis or Valkey server that the Sentinels manage",
+		Long: "Starts the server as a replica and registers it with the Sentinels, which assign\n" +
+			"its role. On SIGTERM it first moves the master to another server. It exits with\n" +
+			"the server's status. The connection options are those for the Sentinels.",
+		Example: `  gosentinel server --master mymaster --sentinel 10.0.0.1,10.0.0.2 \
+      -- redis-server redis.conf --replica-announce-ip 10.0.0.4`,
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 || c.ArgsLenAtDash() != 0 {
+				return errors.New("put the server's command line after --, as in: -- redis-server redis.conf")
+			}
+			return nil
+		},
+		RunE: o.run,
+	}
+	f := c.Flags()
+	f.SortFlags = false
+	f.StringVar(&o.Master, "master", "", "`name` under which the Sentinels monitor the group")
+	f.StringVar(&o.requirePass, "requirepass-file", "", "`file` with the passwords of the server's default user")
+	f.StringVar(&o.masterAuth, "masterauth-file", "", "`file` with the password for replication")
+	f.StringArrayVar(&o.userPasswords, "user-pass-file", nil, "passwords of a user in the server's file, as `user=file`; repeatable")
+	f.StringVar(&o.HTTP, "http", defaultProbe, "`address` for /livez and /readyz, or no")
+	f.DurationVar(&o.StopTimeout, "stop-timeout", 20*time.Second, "after SIGTERM, try to move the master for this `duration`")
+	o.reach.register(c)
+	wrongUsage(c)
+	return c
+}
+
+func (o *serverOptions) run(c *cobra.Command, args []string) error {
+	_, err := o.reach.options(c)
+	if err == nil {
+		err = o.complete()
+	}
+	if err != nil {
+		return &failure{statusUsage, err}
+	}
+	// The first call has printed the warnings about the options.
+	quiet := &cobra.Command{}
+	quiet.Flags().AddFlagSet(c.Flags())
+	quiet.SetErr(io.Discard)
+	o.Login = func() (survey.Options, error) { return o.reach.options(quiet) }
+	o.Move = func(ctx context.Context, from string, sentinels []string, timeout time.Duration) error {
+		s := &session{cmd: c, reach: o.reach, world: &world{width: widthOf}}
+		s.reach.sentinels = sentinels
+		err := s.open(ctx)
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		move := switchover{session: s, yes: true, timeout: timeout, drain: drainOptions{from: from}}
+		return move.drainHost(ctx, []string{o.Master})
+	}
+	o.Argv, o.Sentinels = args, o.reach.addresses()
+	o.Log = slog.New(slog.NewTextHandler(c.OutOrStdout(), nil))
+	status, err := serverd.Run(o.Options)
+	if status == 0 {
+		return err
+	}
+	c.SilenceErrors = true
+	return &failure{status: status}
+}
+
+// complete checks the flags and converts them to serverd.Options.
+func (o *serverOptions) complete() error {
+	switch {
+	case !conf.ValidMasterName(o.Master):
+		return errors.New("--master must be the name under which the Sentinels monitor the group")
+	case o.StopTimeout < 0:
+		return errors.New("--stop-timeout must not be negative")
+	case o.reach.askPassword || o.reach.only:
+		return errors.New("--askpass and --only cannot be used, because the supervisor keeps connecting to all Sentinels")
+	}
+	if o.requirePass != "" {
+		o.Passwords = append(o.Passwords, serverd.PasswordFile{User: "default", Path: o.requirePass})
+	}
+	if o.masterAuth != "" {
+		o.Passwords = append(o.Passwords, serverd.PasswordFile{Path: o.masterAuth})
+	}
+	for _, pair := range o.userPasswords {
+		user, path, _ := strings.Cut(pair, "=")
+		if user == "" || path == "" {
+			return fmt.Errorf("--user-pass-file %q: expected user=file", pair)
+		}
+		o.Passwords = append(o.Passwords, serverd.PasswordFile{User: user, Path: path})
+	}
+	o.HTTP = syntax.Path(o.HTTP, defaultProbe)
+	if o.HTTP == "" {
+		return nil
+	}
+	address, err := syntax.ListenAddress(o.HTTP)
+	if err != nil {
+		return fmt.Errorf("--http: %w", err)
+	}
+	o.HTTP = address.String()
+	return nil
+}

@@ -1,0 +1,59 @@
+package membership
+
+import (
+	"cmp"
+	"fmt"
+
+	"gosentinel/quorum"
+)
+
+// Role is what one Sentinel counts a server as.
+type Role string
+
+// The roles in a reply to SENTINEL REGISTER.
+const (
+	// Master is the running master.
+	Master Role = "master"
+	// Member is an in-sync replica that confirms writes in synchronous mode.
+	Member Role = "member"
+	// Replica is an in-sync replica that is not expected to confirm writes.
+	Replica Role = "replica"
+	// Pending is any other server.
+	Pending Role = "pending"
+)
+
+// Report is one Sentinel's reply to SENTINEL REGISTER. A Sentinel that has not replied has only a Reason.
+type Report struct {
+	SentinelID string
+	Role       Role
+	Reason     string // why the server does not count
+	Voters     int    // the Sentinels of the group that it knows, including itself
+	Failover   bool   // it is leading a failover or a change of members
+}
+
+// NotReady says why a majority of the Sentinels does not count the server, or returns "".
+//
+// Rule: M-11.
+func NotReady(reports []Report) string {
+	counting := map[string]bool{} // one Sentinel can have several addresses
+	voters, objection, failure := 0, "", ""
+	for _, r := range reports {
+		voters = max(voters, r.Voters)
+		switch r.Role {
+		case Master, Member, Replica:
+			counting[r.SentinelID] = true
+		case Pending:
+			objection = cmp.Or(objection, r.Reason)
+		default:
+			failure = cmp.Or(failure, r.Reason)
+		}
+	}
+	reason := cmp.Or(objection, failure, "the others have not been queried yet")
+	switch {
+	case voters == 0:
+		return "no Sentinel has accepted the registration: " + reason
+	case len(counting) < quorum.Majority(voters):
+		return fmt.Sprintf("%d of %d Sentinels count this server: %s", len(counting), voters, reason)
+	}
+	return ""
+}

@@ -1,0 +1,69 @@
+package serverd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+
+	"gosentinel/internal/platform"
+)
+
+// child is the server's process.
+type child struct {
+	*os.Process
+	// exited receives its exit status, or 128 plus the signal that ended it.
+	exited chan int
+}
+
+// startChild starts the server with config on its standard input.
+//
+// Rule: M-10.
+func startChild(program string, args []string, config string) (*child, error) {
+	cmd := exec.Command(program, args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(config), os.Stdout, os.Stderr
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
+	// In its own process group, the server does not get a terminal's Ctrl-C before the master has moved.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	platform.SignalOnParentDeath(cmd.SysProcAttr, syscall.SIGKILL)
+	platform.AdoptOrphans()
+	started := make(chan error)
+	exited := make(chan int, 1)
+	go func() {
+		runtime.LockOSThread() // the kernel kills the child when this thread ends
+		err := cmd.Start()
+		started <- err
+		if err == nil {
+			exited <- reap(cmd.Process.Pid)
+		}
+	}()
+	err := <-started
+	if err != nil {
+		return nil, fmt.Errorf("cannot start the server: %w", err)
+	}
+	return &child{cmd.Process, exited}, nil
+}
+
+// reap collects every child that ends, as PID 1 must, and returns the server's status.
+func reap(server int) int {
+	for {
+		var status syscall.WaitStatus
+		pid, err := syscall.Wait4(-1, &status, 0, nil)
+		if err != nil && !errors.Is(err, syscall.EINTR) {
+			return 1
+		}
+		if pid != server {
+			continue
+		}
+		// A background save of a crashed server must not replace a file of the next one.
+		_ = syscall.Kill(-server, syscall.SIGKILL)
+		if status.Signaled() {
+			return 128 + int(status.Signal())
+		}
+		return status.ExitStatus()
+	}
+}

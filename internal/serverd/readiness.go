@@ -1,0 +1,88 @@
+package serverd
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"gosentinel/internal/membership"
+	"gosentinel/internal/web"
+)
+
+const (
+	fastPoll = 100 * time.Millisecond // while the server joins or stops
+	slowPoll = time.Second
+	// fastPollTime bounds the fast polling of a server that does not become ready.
+	fastPollTime = 30 * time.Second
+)
+
+// trackReadiness keeps the server registered until ctx ends.
+//
+// Rule: M-11.
+func (s *supervisor) trackReadiness(ctx context.Context) {
+	readyAt := time.Now()
+	for period := time.Duration(0); pause(ctx, period); {
+		reason := s.checkReadiness(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		s.setReadiness(reason)
+		period = slowPoll
+		if reason == "" {
+			readyAt = time.Now()
+		} else if time.Since(readyAt) < fastPollTime {
+			period = fastPoll
+		}
+	}
+}
+
+func (s *supervisor) checkReadiness(ctx context.Context) string {
+	if s.runID == "" {
+		info, err := s.info(ctx)
+		if err != nil {
+			return "the server is starting: " + err.Error()
+		}
+		s.runID = info.RunID
+	}
+	reports := s.register(ctx)
+	// Each role change briefly disconnects the Sentinels, which must not fail a probe.
+	if *s.notReady.Load() == "" && membership.NotReady(reports) != "" && pause(ctx, slowPoll) {
+		reports = s.register(ctx)
+	}
+	return membership.NotReady(reports)
+}
+
+// setReadiness publishes why the server is not ready, or "" if it is.
+func (s *supervisor) setReadiness(reason string) {
+	previous := s.notReady.Swap(&reason)
+	switch reason {
+	case *previous:
+	case "":
+		s.Log.Info("the server is ready")
+		s.notify(daemon.SdNotifyReady + "\nSTATUS=Ready")
+	default:
+		s.Log.Info("the server is not ready", "reason", reason)
+		s.notify("STATUS=Not ready: " + strings.ReplaceAll(reason, "\n", " "))
+	}
+}
+
+func (s *supervisor) notify(state string) {
+	_, err := daemon.SdNotify(false, state)
+	if err != nil {
+		s.Log.Warn("cannot notify systemd", "error", err)
+	}
+}
+
+// routes serves the probes. Liveness has no check of its own: the supervisor exits with the server,
+// and restarting a server that is loading or has no Sentinels would only lose data.
+func (s *supervisor) routes() http.Handler {
+	routes := http.NewServeMux()
+	routes.HandleFunc("GET /livez", func(w http.ResponseWriter, r *http.Request) { web.Probe(w, r) })
+	routes.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		web.Probe(w, r, web.Check{Name: "member", Problem: *s.notReady.Load()})
+	})
+	return routes
+}

@@ -1,0 +1,163 @@
+package serverd
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"gosentinel/internal/acl"
+	"gosentinel/internal/filewatch"
+	"gosentinel/internal/secretfile"
+	"gosentinel/internal/survey"
+	"gosentinel/internal/syntax"
+	"gosentinel/internal/web"
+	"gosentinel/replication"
+)
+
+// localUser is the supervisor's ACL user. Its password is random and exists only in this process.
+const localUser = "gosentinel-supervisor"
+
+// Options configure Run.
+type Options struct {
+	Argv        []string // the server's command line
+	Master      string   // the group's name
+	Sentinels   []string // at least one; the others are discovered
+	Passwords   []PasswordFile
+	HTTP        string // the address of the probes, or ""
+	StopTimeout time.Duration
+	Log         *slog.Logger
+	// Login returns the current credentials and certificates for the Sentinels.
+	Login func() (survey.Options, error)
+	// Move makes a coordinated switchover away from the server at an address.
+	Move func(ctx context.Context, from string, sentinels []string, timeout time.Duration) error
+}
+
+type supervisor struct {
+	Options
+	config   *serverConfig
+	address  syntax.Address
+	socket   string
+	password string // of localUser
+	watchers []*secretfile.Watcher
+	notReady atomic.Pointer[string]
+
+	// Only the goroutine that runs trackReadiness and then leave uses these.
+	runID   string
+	known   []string // the Sentinels' addresses
+	clients map[string]*survey.Asker
+}
+
+// Run supervises the server until it exits, and returns its exit status. An error means that it was
+// not started. Run reaps all children of this process.
+func Run(o Options) (int, error) {
+	signals := make(chan os.Signal, 8)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
+	defer signal.Stop(signals)
+	s, err := newSupervisor(o)
+	if err != nil {
+		return 0, err
+	}
+	if s.socket == "" {
+		dir, err := os.MkdirTemp("", "gosentinel-")
+		if err != nil {
+			return 0, fmt.Errorf("cannot create the server's socket; set TMPDIR or unixsocket to a writable place: %w", err)
+		}
+		defer os.RemoveAll(dir)
+		s.socket = filepath.Join(dir, "server.sock")
+	}
+	if o.HTTP != "" {
+		listener, err := net.Listen("tcp", o.HTTP)
+		if err != nil {
+			return 0, fmt.Errorf("cannot serve the probes; choose another address with --http: %w", err)
+		}
+		defer web.ServeMinimal(listener, s.routes(), o.Log).Close(0)
+	}
+	certificates := filewatch.New(s.config.tlsFiles()...)
+	lines := append(s.config.lines, "unixsocket "+syntax.RedisWord(s.socket),
+		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser\n")
+	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"))
+	if err != nil {
+		return 0, err
+	}
+	o.Log.Info("started the server as a replica", "pid", server.Pid, "group", o.Master, "address", s.address.String())
+	running, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go s.followFiles(running, certificates)
+	return s.supervise(running, server, signals), nil
+}
+
+func newSupervisor(o Options) (*supervisor, error) {
+	config, err := readServerConfig(o.Argv)
+	if err != nil {
+		return nil, err
+	}
+	address, err := config.address()
+	if err != nil {
+		return nil, err
+	}
+	s := &supervisor{
+		Options: o, config: config, address: address, socket: config.value("unixsocket"),
+		password: rand.Text(), known: o.Sentinels, clients: map[string]*survey.Asker{},
+	}
+	starting := "the server is starting"
+	s.notReady.Store(&starting)
+	return s, s.loadPasswords()
+}
+
+func (s *supervisor) supervise(running context.Context, server *child, signals <-chan os.Signal) int {
+	leaving, skipLeave := context.WithCancel(running)
+	defer skipLeave()
+	serving, beginStop := context.WithCancel(running)
+	defer beginStop()
+	go func() {
+		s.trackReadiness(serving)
+		if running.Err() == nil {
+			s.leave(leaving)
+		}
+		// A server refuses to stop while it cannot save its data. Killing it is left to the service manager.
+		for running.Err() == nil {
+			_ = server.Signal(syscall.SIGTERM)
+			pause(running, slowPoll)
+		}
+	}()
+	for {
+		select {
+		case status := <-server.exited:
+			s.Log.Info("the server has exited", "status", status)
+			return status
+		case received := <-signals:
+			switch {
+			case received == syscall.SIGINT && serving.Err() != nil:
+				skipLeave()
+			case received == syscall.SIGINT || received == syscall.SIGTERM:
+				beginStop()
+			default:
+				_ = server.Signal(received) // it fails only if the server has exited
+			}
+		}
+	}
+}
+
+// command runs one command on the server. It uses a new connection, because role changes close them.
+func (s *supervisor) command(ctx context.Context, words ...string) (any, error) {
+	client := survey.New(survey.Options{User: localUser, Password: s.password})
+	defer client.Close()
+	return client.Ask(ctx, s.socket, words...)
+}
+
+func (s *supervisor) info(ctx context.Context) (replication.Info, error) {
+	reply, err := s.command(ctx, "INFO")
+	text, _ := reply.(string)
+	var info replication.Info
+	info.Read(text)
+	return info, err
+}

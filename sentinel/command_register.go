@@ -1,0 +1,147 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/conf"
+	"gosentinel/internal/membership"
+	"gosentinel/internal/resp"
+	"gosentinel/replication"
+)
+
+const (
+	// maxApplicants bounds the unknown servers of one master that are being checked.
+	maxApplicants = 16
+	// applicantTTL is how long the result of such a check is used.
+	applicantTTL = 2 * time.Second
+	// registerPoll is the least time between INFO requests that registrations cause.
+	registerPoll = 100 * time.Millisecond
+)
+
+// registerCommand is SENTINEL REGISTER. It replies immediately, and the supervisor repeats it.
+//
+// Rule: M-2, K-2.28.
+func (c *Core) registerCommand(in Request) {
+	m := c.named(in)
+	if m == nil {
+		return
+	}
+	port, validPort := cleanPort(string(in.Args[4]))
+	addr, validHost := c.address(string(in.Args[3]), port)
+	runID := string(in.Args[5])
+	switch {
+	case m.ofCluster():
+		c.refuse(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster")
+	case !validPort || !conf.ValidRunID(runID):
+		c.refuse(in.ID, "ERR Invalid port or run ID for SENTINEL REGISTER")
+	case !validHost:
+		c.refuse(in.ID, "ERR Invalid host for SENTINEL REGISTER. A host name needs resolve-hostnames yes")
+	default:
+		role, reason := c.register(m, addr, runID)
+		c.reply(in.ID, c.registration(m, role, reason))
+	}
+}
+
+func (c *Core) registration(m *master, role membership.Role, reason string) resp.Value {
+	var peers []resp.Value
+	for _, p := range m.peers {
+		if p.proven() {
+			peers = append(peers, resp.Str(c.replicaName(p.addr)))
+		}
+	}
+	failover := "no"
+	if m.failover.state != stateNone {
+		failover = "yes"
+	}
+	return resp.Pairs(
+		resp.Str("id"), resp.Str(c.myID), resp.Str("role"), resp.Str(string(role)), resp.Str("reason"), resp.Str(reason),
+		resp.Str("voters"), resp.Str(itoa(m.voters())), resp.Str("failover"), resp.Str(failover), resp.Str("peers"), resp.List(peers...),
+	)
+}
+
+// register returns what the server counts as, and the reason if it is pending.
+func (c *Core) register(m *master, addr hostAddr, runID string) (membership.Role, string) {
+	i := m.instanceAt(addr)
+	if i == nil {
+		return membership.Pending, c.considerApplicant(m, addr, runID)
+	}
+	// A supervisor polls quickly while its server starts or stops, which is when INFO changes.
+	if i.connected() && !i.infoBusy && c.now.Mono-i.infoAsked >= registerPoll {
+		c.askAnew(i)
+	}
+	reason := c.whyPending(i, runID)
+	switch {
+	case reason != "":
+		return membership.Pending, reason
+	case i == m.currentInstance():
+		return membership.Master, ""
+	case m.sync.record.HasProcess(runID):
+		return membership.Member, ""
+	}
+	return membership.Replica, ""
+}
+
+// whyPending says why a monitored server is neither the master nor in sync, or returns "".
+//
+// Rule: M-2.
+func (c *Core) whyPending(i *instance, runID string) string {
+	m, in := i.of, &i.info
+	isMaster := i == m.currentInstance()
+	inSync := in.Role == replication.Replica && in.LinkUp && in.ReplID == m.currentInstance().info.ReplID
+	switch {
+	case !i.reportedOnThisConnection() || i.runID != runID:
+		return "the Sentinel has not reached this process; if that lasts, run 'gosentinel status'"
+	case in.Loading:
+		return "it is loading its data"
+	case membership.Unassigned(in):
+		return "it has no role yet; if that lasts, run 'gosentinel explain'"
+	case i.sdown || isMaster && in.Role != replication.Master:
+		return "the Sentinel considers it down"
+	case !isMaster && !inSync:
+		return "it is not in sync with the master"
+	case m.wantsSync() && c.mayJoin(i) && !m.sync.record.HasProcess(runID):
+		return "it is not a member of the synchronous group yet"
+	}
+	return ""
+}
+
+// considerApplicant checks an unknown server, starts monitoring it if it may join, and returns
+// why it does not count yet. Until then, the server gets no hello and no role change.
+//
+// Rule: M-3.
+func (c *Core) considerApplicant(m *master, addr hostAddr, runID string) string {
+	const checking = "the Sentinel is checking it"
+	m.applicants = slices.DeleteFunc(m.applicants, func(g *guide) bool { return g.over && c.now.Mono > g.asked+applicantTTL+selectMax })
+	k := slices.IndexFunc(m.applicants, func(g *guide) bool { return g.addr.Same(addr) })
+	switch {
+	case c.isUndeclared(m.options.Servers, addr):
+		return "it is not in the declared list of servers"
+	case addr.IP == "":
+		return "its host name has not been resolved"
+	case len(m.replicas) >= maxReplicas || k < 0 && len(m.applicants) >= maxApplicants:
+		return "the Sentinel has reached its limit of servers"
+	case k < 0:
+		m.applicants = append(m.applicants, c.queryAside(m, addr, 0))
+		return checking
+	case !m.applicants[k].over:
+		return checking
+	}
+	g := m.applicants[k]
+	source, _ := c.addressAsKnown(g.info.MasterHost, g.info.MasterPort)
+	applicant := membership.Applicant{
+		RunID: runID, Info: &g.info, FollowsMaster: source.Same(m.addr),
+		SharesHistory: m.isGroupReplID(g.info.ReplID),
+	}
+	refusal := applicant.Refusal()
+	if refusal == "" {
+		m.applicants = slices.Delete(m.applicants, k, k+1)
+		c.learnReplica(m, replication.Reported{Host: addr.Host, Port: addr.Port})
+		return "it has just been registered"
+	}
+	if c.now.Mono > g.asked+applicantTTL {
+		c.renewLookup(addr.Host)
+		m.applicants[k] = c.queryAside(m, c.names.rotate(addr, g.round+1), g.round+1)
+	}
+	return refusal
+}

@@ -1,0 +1,109 @@
+package sentinel
+
+import (
+	"slices"
+
+	"gosentinel/conf"
+	"gosentinel/quorum"
+	"gosentinel/replication"
+)
+
+// applyDeclared makes the known servers and Sentinels follow the declared lists. It removes only
+// what has stopped, so a wrong or outdated list cannot take a working process out of the group.
+//
+// Rule: M-4, M-5.
+func (c *Core) applyDeclared(m *master) {
+	if m.options.Servers == "" && m.options.Peers == "" || m.failover.state != stateNone {
+		return
+	}
+	for _, e := range m.options.Servers.Endpoints() {
+		addr, usable := c.declaredAddress(m, e)
+		// Until both are resolved, the name could be another spelling of the master.
+		isMaster := addr.Same(m.addr) || c.awaitsFirstLookup(e.Host) || m.addr.IP == ""
+		if usable && !isMaster && !m.isForgotten(addr) {
+			c.learnReplica(m, replication.Reported{Host: e.Host, Port: e.Port})
+		}
+	}
+	for _, e := range m.options.Peers.Endpoints() {
+		c.declaredAddress(m, e)
+	}
+	if c.looksSane(m) && m.reportedOnThisConnection() && c.confirmed(m) {
+		c.removeUndeclaredServer(m)
+		c.removeUndeclaredPeer(m)
+	}
+}
+
+// declaredAddress starts the lookup of a declared name, and logs one that cannot be used.
+func (c *Core) declaredAddress(m *master, e conf.Endpoint) (hostAddr, bool) {
+	addr, usable := c.address(e.Host, e.Port)
+	if !usable {
+		c.complain(m.link, topicDeclared, e.Host, "declares the host name %s, which has no effect without resolve-hostnames yes", e.Host)
+	}
+	return addr, usable
+}
+
+// isUndeclared reports whether there is a list, and addr is not in it.
+func (c *Core) isUndeclared(list conf.AddressList, addr hostAddr) bool {
+	return list != "" && !slices.ContainsFunc(list.Endpoints(), func(e conf.Endpoint) bool {
+		declared, usable := c.addressAsKnown(e.Host, e.Port)
+		mayResolveToIt := declared.IP == "" && isLiteral(addr.Host)
+		return !usable || mayResolveToIt || declared.Same(addr)
+	})
+}
+
+func (c *Core) removeUndeclaredServer(m *master) {
+	for _, r := range m.replicas {
+		// While the master is healthy and was seen after the replica failed, the replica has no data of its own.
+		hasLeft := r.sdown && m.infoAt > r.sdownSince && m.listed(r) == nil && !m.sync.isMember(r.addr)
+		if hasLeft && c.isUndeclared(m.options.Servers, r.addr) {
+			c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed: it is down and not in the declared list of servers")
+			c.removeReplica(m, r)
+			return
+		}
+	}
+}
+
+func (c *Core) removeUndeclaredPeer(m *master) {
+	for _, p := range m.peers {
+		if p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.refuseForget(p, false) == "" {
+			c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+m.name+"' removed: it is down and not in the declared list of Sentinels")
+			c.removePeer(p)
+			return
+		}
+	}
+}
+
+// Recognition says how many Sentinels have shown that they reach and count this process.
+//
+// Rule: M-6.
+type Recognition struct {
+	Confirmed int // those that have, including this Sentinel
+	Awaited   int // peers that are up and have not
+	Required  int // the majority of the declared Sentinels, or 0 without a list
+}
+
+func (m *master) recognition() Recognition {
+	r := Recognition{Confirmed: 1}
+	if m.options.Peers != "" {
+		r.Required = quorum.Majority(len(m.options.Peers.Endpoints()))
+	}
+	for _, p := range m.peers {
+		switch {
+		case !p.counts():
+		case p.hasConnected:
+			r.Confirmed++
+		case p.proven():
+			r.Awaited++
+		}
+	}
+	return r
+}
+
+// noteDirectHello records a hello that a peer has sent to this Sentinel's own port. A Sentinel sends
+// those only to peers that it knows, over the connection on which it requests their votes.
+func (c *Core) noteDirectHello(payload []byte) {
+	p := c.helloPeer(payload)
+	if p != nil {
+		p.hasConnected = true
+	}
+}
