@@ -300,7 +300,12 @@ func (g *Guard) hear(in Told) {
 	g.follow()
 	g.followSync()
 	switch {
-	case in.Serial <= s.floor || !ask.lease:
+	case in.Serial <= s.floor:
+	case !ask.lease:
+		// A proxy that has just become idle still holds its last lease, which would delay the vote.
+		if in.Voting && g.drainEnd == 0 && s.grant.until > g.now {
+			g.refused(s)
+		}
 	case in.Granted > 0 && (!g.sync.on || in.Sync.Record != ""):
 		// Clocks may differ by a fiftieth.
 		s.grant = grant{in.Route, ask.at + in.Granted*98/100, in.Sync.Record}

@@ -273,3 +273,14 @@ func TestLateAnswersPromiseNothing(t *testing.T) {
 	p.step(Told{Source: "nobody", Serial: late, Route: old, Granted: length, Voters: 3})
 	require.Zero(t, p.lease.Until, "it came on a connection that is gone")
 }
+
+// Rule: P-26.
+func TestIdleProxyReleasesItsLastLeaseForAVote(t *testing.T) {
+	p := newProxy(t, "a b c")
+	p.wait(restAfter - ms)
+	p.told(old, length, "a", "b", "c")
+	p.wait(2 * ms)
+	require.Equal(t, "ask a 0s", p.step(Bell{"a"}))
+	p.step(Told{Source: "a", Serial: p.serial["a"], Route: old, Voters: 3, Voting: true})
+	require.Equal(t, "release a", p.step(Passed{Round: p.lease.Round}))
+}

@@ -333,7 +333,12 @@ func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) 
 			l.step(ctx, in)
 		}
 	case what == askLease:
-		l.step(ctx, guard.Answer(s.runID, to.serial, v))
+		told := guard.Answer(s.runID, to.serial, v)
+		if told.Voters > s.voters {
+			l.lookAt = time.Time{} // it has met a peer whose lease may be needed
+		}
+		s.voters = told.Voters
+		l.step(ctx, told)
 	case what == askReplicas:
 		s.servers.recordReplicas(v)
 		l.polled = true

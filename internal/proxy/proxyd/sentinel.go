@@ -24,6 +24,8 @@ const bell = "__gosentinel__:lease"
 // sentinel is one address where a Sentinel may be. Its goroutine connects and reads; all
 // else belongs to the loop.
 type sentinel struct {
+	voters int // in its last reply to a lease request
+
 	addr  string
 	keys  *keys
 	seed  bool // the settings name it
