@@ -41,11 +41,13 @@ func (c *Core) manualDecision(m *master, want *failoverRequest) *decision {
 func (c *Core) decisionFor(m *master, want *failoverRequest, request bestcopy.Request) *decision {
 	g := c.group(m, want)
 	if m.synchronous() {
+		servers := c.syncServers(m, never)
+		assessment := m.sync.record.Assess(servers)
 		for k, r := range m.replicas {
 			candidate := &g.Servers[k+1].Candidate
 			candidate.LinkDown = 0
 			if candidate.Barred == "" {
-				candidate.Barred = c.syncBar(r, want)
+				candidate.Barred = c.syncBar(r, &assessment, servers, want)
 			}
 		}
 	}

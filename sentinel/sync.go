@@ -178,13 +178,14 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		return s
 	}
 	servers := append(make([]syncrep.Server, 0, 1+len(m.replicas)), describe(&m.instance))
+	stalled := m.stalledReplicas()
 	for _, r := range m.replicas {
 		s := describe(&r.instance)
 		s.Addr.Host = c.listedHost(m, r)
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
 		s.Stopped = !r.connected() && r.link.refusals > 0
 		s.Incomplete, s.StaleFile = c.isIncomplete(&r.instance), r.process.doubt.staleFile && r.info.RewritingAOF
-		s.Stalled = m.hasStalled(s.Addr)
+		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
 		s.Excluded = s.Excluded || r.process.fitness.killDenied
 		servers = append(servers, s)
@@ -251,16 +252,15 @@ func (i *instance) awaitsRewriteToJoin() bool {
 // Rule: SY-16.
 func (m *master) absenceGrace() time.Duration { return max(m.downAfter, minAbsenceGrace) }
 
-// hasStalled reports whether m lists a replica that has stopped acknowledging. It keeps listing
-// one whose host has failed until repl-timeout.
-func (m *master) hasStalled(addr replication.Addr) bool {
+// stalledReplicas returns the replicas that m lists although they have stopped acknowledging. It keeps
+// listing one whose host has failed until repl-timeout.
+func (m *master) stalledReplicas() (stalled []replication.Addr) {
 	for listed, seconds := range replication.SecondsSinceAck(m.infoText) {
-		same := addr.Same(replication.Addr{Host: listed.Host, IP: listed.Host, Port: listed.Port})
-		if same && listed.Online && seconds > int64(m.absenceGrace()/time.Second) {
-			return true
+		if listed.Online && seconds > int64(m.absenceGrace()/time.Second) {
+			stalled = append(stalled, replication.Addr{Host: listed.Host, IP: listed.Host, Port: listed.Port})
 		}
 	}
-	return false
+	return stalled
 }
 
 // needsSyncChange reports whether an election is needed to give m another record.

@@ -271,12 +271,10 @@ func (c *Core) syncCandidate(r *replica, want *failoverRequest) replication.Cand
 }
 
 // syncBar says why r cannot be promoted whatever the other members report, or returns "".
-func (c *Core) syncBar(r *replica, want *failoverRequest) string {
+func (c *Core) syncBar(r *replica, a *syncrep.Assessment, servers []syncrep.Server, want *failoverRequest) string {
 	m := r.of
-	servers := c.syncServers(m, never)
-	a := m.sync.record.Assess(servers)
 	k := 1 + slices.Index(m.replicas, r)
-	if recovered, _ := m.sync.record.Recover(&a, servers); want.force || recovered == k || c.syncWaitIsOver(m) {
+	if recovered, _ := m.sync.record.Recover(a, servers); want.force || recovered == k || c.syncWaitIsOver(m) {
 		return ""
 	}
 	switch report := a.Of(k); {
