@@ -52,7 +52,7 @@ func (h *host) local(text string) string {
 		"10.0.0.1 6379", "127.0.0.1 "+h.hosts[0].redisPort, "10.0.0.1:26379", "127.0.0.1:"+h.hosts[0].sentinelPort,
 		"port 26379", "port "+h.sentinelPort, "-p 26379", "-p "+h.sentinelPort,
 		"port 6379", "port "+h.redisPort, "-p 6379", "-p "+h.redisPort, ":6390", ":"+h.proxyPort, "-p 6390", "-p "+h.proxyPort,
-		"/etc/redis/tls", h.bed.Dir, "/etc/", h.dir+"/etc/", "/var/", h.dir+"/var/",
+		"/etc/gosentinel/tls", h.bed.Dir, "/etc/", h.dir+"/etc/", "/var/", h.dir+"/var/",
 	).Replace(text)
 }
 

@@ -3,9 +3,11 @@ package manual
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -65,11 +67,15 @@ func startWriters(d *deployment, password string) *writers {
 	return w
 }
 
-// clientTLS presents the security guide's certificate. It names no host, so it cannot be verified.
+// clientTLS presents the security guide's certificate, and verifies the name as an application would.
 func (d *deployment) clientTLS() *tls.Config {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(d.bed.Dir, "node.crt"), filepath.Join(d.bed.Dir, "node.key"))
 	require.NoError(d.t, err)
-	return &tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true}
+	ca, err := os.ReadFile(filepath.Join(d.bed.Dir, "ca.crt"))
+	require.NoError(d.t, err)
+	roots := x509.NewCertPool()
+	require.True(d.t, roots.AppendCertsFromPEM(ca))
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots}
 }
 
 func (c *writer) connect(password string) (*testbed.Client, error) {

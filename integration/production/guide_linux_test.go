@@ -27,6 +27,17 @@ func TestProductionGuide(t *testing.T) {
 	})
 }
 
+// Rule: M-20.
+func TestInitOptions(t *testing.T) {
+	fixture.NeedsRedis(t)
+	s := newSite(t, fixture.Programs)
+	options := " --no-tls --async --server-port 7000 --proxy-port 7001 --sentinel-port 7002 --probe-port 7003"
+	s.run(printedCommands(s.run(s.commands("Create the group")[0] + options))...)
+	require.Regexp(t, `^redis://app:\w+@[\d.]+:7001$`, s.run("cat mymaster/clients/url"))
+	require.Contains(t, s.run(`redis-cli -u "$(cat mymaster/clients/url)" SET k v`), "OK")
+	require.Regexp(t, `sync-replicas +0`, s.hosts[0].run("gosentinel config get mymaster gosentinel-sync-replicas"))
+}
+
 func followGuide(s *site) {
 	s.create()
 	group := s.hosts[:3]
@@ -73,8 +84,7 @@ func (s *site) create() {
 	s.awaitReady(s.hosts[:3]...)
 	require.Contains(s.t, s.run(s.commands("Connect an application")...), "OK")
 	fixture.Until(s.t, patience, func() error {
-		out, err := s.try(s.commands("Check the group")...)
-		s.t.Log(out)
+		_, err := s.try(s.commands("Check the group")...)
 		return err
 	})
 }

@@ -87,7 +87,7 @@ func TestSubcommands(t *testing.T) {
 			require.Equal(t, full+" "+tc.rest, describe(c))
 		}
 	}
-	counts := map[string]int{"acl": 13, "client": 17, "command": 7, "sentinel": 37}
+	counts := map[string]int{"acl": 13, "client": 17, "command": 7, "sentinel": 38}
 	for _, c := range table.Top() {
 		require.Len(t, c.Subcommands, counts[c.Name], c.Name)
 	}

@@ -179,7 +179,7 @@ func TestProbes(t *testing.T) {
 	require.Equal(t, "[-]discovery mm: waiting for the first INFO reply\n[-]discovery a/b: waiting for the first INFO reply\n", text(t, r))
 	require.Equal(t, 200, b.get("/readyz?exclude=discovery").StatusCode)
 	b.begun = b.begun.Add(-time.Minute)
-	require.Equal(t, "[+]loop ok\n[+]start ok\n[+]stopping ok\n[+]discovery ok\n[+]peers ok\nok\n", text(t, b.get("/readyz?verbose")))
+	require.Equal(t, "[+]loop ok\n[+]start ok\n[+]stopping ok\n[+]discovery ok\n[+]peers ok\n[+]counted ok\nok\n", text(t, b.get("/readyz?verbose")))
 	require.Equal(t, "[-]quorum mm: NOQUORUM 1 usable Sentinels. Not enough available Sentinels to reach the specified quorum for this master\n"+
 		"[-]quorum a/b: NOQUORUM 1 usable Sentinels. Not enough available Sentinels to reach the specified quorum for this master\n", text(t, b.get("/readyz?quorum")))
 	require.Contains(t, text(t, b.get("/healthz")), "[-]masters mm: master 10.0.0.1:6379 has not replied since monitoring began")

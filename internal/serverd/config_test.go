@@ -1,0 +1,35 @@
+package serverd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: M-10.
+func TestServerAddress(t *testing.T) {
+	for _, tc := range []struct{ file, options, want string }{
+		{"bind 127.0.0.1 10.0.0.1", "", "10.0.0.1:6379"},
+		{"\ufeffBIND -::1\r\nport 7000\r\n", "--port 7001", "[::1]:7001"},
+		{"port 0\ntls-port 7000\ntls-replication yes", "--replica-announce-ip a.test", "a.test:7000"},
+		{"slave-announce-ip 10.0.0.2\nreplica-announce-port 7002", "", "10.0.0.2:7002"},
+		{"bind * 127.0.0.1", "", "set replica-announce-ip"},
+		{"bind 10.0.0.1\nport 0\ntls-port 7000", "", "tls-replication yes"},
+		{"aclfile users.acl", "", "replace the word aclfile with include"},
+		{"", "--requirepass secret", "--requirepass-file"},
+		{"", "--cluster-enabled yes", "only a standalone server"},
+		{"unixsocket s", "", "absolute path"},
+	} {
+		path := filepath.Join(t.TempDir(), "redis.conf")
+		require.NoError(t, os.WriteFile(path, []byte(tc.file), 0o600))
+		s, err := newSupervisor(Options{Argv: append([]string{"redis-server", path}, strings.Fields(tc.options)...)})
+		if err != nil {
+			require.ErrorContains(t, err, tc.want)
+			continue
+		}
+		require.Equal(t, tc.want, s.address.String())
+	}
+}
