@@ -313,6 +313,12 @@ restarts: servers ## compare with Valkey's Sentinel which copy of the data survi
 		go test -C integration -count=1 -timeout 0 -v ./bestcopy -run '^TestBestCopyServes$$' \
 		-args -sets all -peer -logs "$(CURDIR)/bin/restarts" $(RESTARTS)
 
+KUBERNETES :=
+.PHONY: kubernetes
+kubernetes: build servers ## run the Helm chart through operations and faults on a cluster that this target creates
+	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
+		go test -C integration -count=1 -timeout 0 -v ./kubernetes -args -create -sentinel "$(CURDIR)/$(BIN)" -logs "$(CURDIR)/bin/kubernetes" $(KUBERNETES)
+
 .PHONY: partitions
 partitions: build servers ## compare gosentinel with Redis Sentinel in every network partition and print a table
 	go test -C integration -count=1 -timeout 60m -v ./partition -run 'Table$$' -args -all

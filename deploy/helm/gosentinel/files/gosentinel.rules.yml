@@ -1,0 +1,232 @@
+# Prometheus alerts for gosentinel. They expect a scrape job named gosentinel:
+#
+#   scrape_configs:
+#     - job_name: gosentinel
+#       static_configs: [{targets: ["s1:36379", "s2:36379", "s3:36379"]}]
+#   rule_files: [gosentinel.rules.yml]
+#
+# An alert about a master fires once, not once per Sentinel. The runbook annotation
+# names the alert's entry in the gosentinel manual. The command annotation quotes
+# the name for a shell, and turns a label's \xNN escapes back into bytes.
+groups:
+  - name: gosentinel masters
+    rules:
+      - alert: MasterDown
+        expr: max by (job, master_name) (gosentinel_master_odown) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} is down and has not been failed over"
+          description: "A quorum of Sentinels has reported the master down for 30 seconds. Find out what blocks the failover, then fix that or restart the master."
+          command: &explainMaster >-
+            gosentinel explain {{ with $labels.master_name }}{{ if match "^-" . }}-- {{ end }}{{ if match `^[\w./:@-]+$` . }}{{ . }}{{ else
+            }}'{{ . | reReplaceAll `'` `'\''` | reReplaceAll `\\x([89a-f][0-9a-f]|5c)` `'$$'$0''` }}'{{ end }}{{ end }}
+          runbook: "docs/guides/troubleshooting.md#masterdown"
+      - alert: NotReady
+        expr: max by (job, master_name) (gosentinel_master_failover_ready) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Master {{ $labels.master_name }} is not ready to fail over"
+          description: "A failover would not succeed now. Fix the reported cause before the master fails."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#notready"
+      - alert: NoQuorum
+        expr: max by (job, master_name) (gosentinel_master_sentinels_usable - gosentinel_master_sentinels_needed) < 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Too few usable Sentinels to fail over master {{ $labels.master_name }}"
+          description: "Start or reconnect the missing Sentinels. Remove decommissioned ones with SENTINEL FORGET."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#noquorum"
+      - alert: NoPromotableReplica
+        expr: max by (job, master_name) (gosentinel_master_replicas_promotable) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} has no replica that can be promoted"
+          description: "Check why each replica is rejected, for example because it is disconnected, lags too much or has priority 0."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#nopromotablereplica"
+      - alert: SyncBlocked
+        expr: max by (job, master_name) (gosentinel_master_sync_state{state="active"}) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} accepts no writes in synchronous mode"
+          description: "No Sentinel has reported the mode as active for 30 seconds. Find out what the group is waiting for, and bring back the missing members or Sentinels."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#syncblocked"
+      - alert: SyncAtRisk
+        expr: >-
+          min by (job, master_name) (gosentinel_master_sync_at_risk
+          and ignoring (state) gosentinel_master_sync_state{state="active"} == 1) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover of master {{ $labels.master_name }} would be blocked or could lose writes in synchronous mode"
+          description: "Too few members have their data, or a member is misconfigured. Repair or replace the member that the command names before the master fails."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#syncatrisk"
+      - alert: SentinelsDisagree
+        expr: count by (job, master_name) (count by (job, master_name, master_address) (redis_sentinel_master_status)) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Sentinels report different addresses for master {{ $labels.master_name }}"
+          description: "Clients may be writing to two masters (split-brain). Check the Sentinel that differs for a network partition or an authentication error."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#sentinelsdisagree"
+      - alert: SentinelMissing
+        expr: >-
+          count by (job, master_name) (redis_sentinel_master_sentinels)
+          < max by (job, master_name) (redis_sentinel_master_sentinels)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Master {{ $labels.master_name }} has more known Sentinels than Prometheus scrapes"
+          description: "A Sentinel is down, missing from the scrape configuration, or decommissioned but still counted toward the majority."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#sentinelmissing"
+      - alert: FailoverFailed
+        # increase misses events before a Sentinel's first scrape. In its first 15 minutes, all its events are recent.
+        expr: >-
+          sum by (job, master_name) (gosentinel_master_failovers_total{result="failed"} and on (job, instance) redis_uptime_in_seconds < 900
+          or increase(gosentinel_master_failovers_total{result="failed"}[15m])) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover of master {{ $labels.master_name }} failed"
+          description: "Sentinels retry automatically while the master is down. Check the failover history for the cause."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#failoverfailed"
+      - alert: Flapping
+        # floor removes the fraction that increase adds by extrapolating.
+        expr: max by (job, master_name) (floor(increase(gosentinel_master_failovers_total{result="switched"}[1h]))) > 3
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Master {{ $labels.master_name }} failed over {{ $value }} times in an hour"
+          description: "If forks, snapshots or slow commands stall the master, set down-after-milliseconds well above the longest stall."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#flapping"
+      - alert: FailoverSlow
+        expr: >-
+          max by (job, master_name) (gosentinel_master_last_failover_duration_seconds
+          and time() - gosentinel_master_last_switch_timestamp_seconds < 3600
+          unless gosentinel_master_last_failover_led == 0) > 1
+        for: 0m
+        labels: {severity: info}
+        annotations:
+          summary: "The last failover of master {{ $labels.master_name }} took {{ $value | humanizeDuration }} from SDOWN to writable"
+          description: "Check which phase was slow. Common causes are a slow disk on a voting Sentinel and a slow replica."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#failoverslow"
+
+  - name: gosentinel clusters
+    rules:
+      - alert: ClusterMajorityLost
+        expr: max by (job, cluster_name) (gosentinel_cluster_masters_up - gosentinel_cluster_masters_needed) < 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Redis Cluster {{ $labels.cluster_name }} has lost the majority of its masters"
+          description: "The cluster rejects queries and cannot hold an election. Check whether the Sentinels can promote replicas or what they are waiting for."
+          command: &explainCluster >-
+            gosentinel explain {{ with $labels.cluster_name }}{{ if match "^-" . }}-- {{ end }}{{ if match `^[\w./:@-]+$` . }}{{ . }}{{ else
+            }}'{{ . | reReplaceAll `'` `'\''` | reReplaceAll `\\x([89a-f][0-9a-f]|5c)` `'$$'$0''` }}'{{ end }}{{ end }}
+          runbook: "docs/guides/troubleshooting.md#clustermajoritylost"
+      - alert: ClusterSlotsLost
+        expr: max by (job, cluster_name) (gosentinel_cluster_slots_covered) < 16384
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Redis Cluster {{ $labels.cluster_name }} has unassigned slots"
+          description: "The cluster rejects all queries unless cluster-require-full-coverage is no. Start a node of the missing shard, or reassign the slots with redis-cli --cluster fix."
+          command: *explainCluster
+          runbook: "docs/guides/troubleshooting.md#clusterslotslost"
+      - alert: ClusterHostLoss
+        expr: min by (job, cluster_name) (sum without (verdict) (gosentinel_cluster_host_loss{verdict=~"ask|nobody|data"})) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Redis Cluster {{ $labels.cluster_name }} has a single point of failure on {{ $value }} of its hosts"
+          description: "The cluster would not recover automatically from the loss of any one of these hosts. Move a master, a replica or a Sentinel to another host."
+          command: *explainCluster
+          runbook: "docs/guides/troubleshooting.md#clusterhostloss"
+
+  - name: gosentinel processes
+    rules:
+      - alert: SentinelDown
+        expr: up{job="gosentinel"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sentinel {{ $labels.instance }} cannot be scraped"
+          description: "If the Sentinel is down, it cannot vote: start it. If it is running, check its HTTP listener and the scrape job's credentials."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#sentineldown"
+      - alert: SaveFailing
+        expr: gosentinel_save_failing == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Sentinel {{ $labels.instance }} cannot write its configuration file"
+          description: "A restart would lose its votes and the current master addresses. Check the free disk space and the permissions of the file and its directory."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#savefailing"
+      - alert: LoopLate
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(gosentinel_loop_lateness_seconds_bucket[5m]))) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The event loop of Sentinel {{ $labels.instance }} runs {{ $value | humanizeDuration }} late (p99)"
+          description: "The Sentinel is short of CPU, which delays failovers. Check the host's load and the container's CPU limit."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#looplate"
+      - alert: Tilt
+        expr: >-
+          (gosentinel_tilts_total and on (job, instance) redis_uptime_in_seconds < 900
+          or increase(gosentinel_tilts_total[15m])) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sentinel {{ $labels.instance }} entered TILT mode"
+          description: "The process stalled or its host was suspended for more than 2 seconds, so the Sentinel suspended failovers for 30 seconds. The log line after +tilt gives the cause."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#tilt"
+      - alert: ScriptsFailing
+        expr: >-
+          sum by (job, instance) (gosentinel_scripts_total{result=~"failed|killed"} and on (job, instance) redis_uptime_in_seconds < 900
+          or increase(gosentinel_scripts_total{result=~"failed|killed"}[15m])) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Scripts are failing on Sentinel {{ $labels.instance }}"
+          description: "A notification or client reconfiguration may have been missed. Run the script manually as the Sentinel's user. Under systemd, add it to ExecPaths."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#scriptsfailing"
+      - alert: CertificateExpires
+        expr: min by (job, instance, use) (gosentinel_tls_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations: &expires
+          summary: "The {{ $labels.use }} certificate of Sentinel {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the certificate and key files. The Sentinel reloads them automatically."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#certificateexpires"
+      - alert: CertificateExpires
+        expr: min by (job, instance, use) (gosentinel_tls_certificate_expiry_timestamp_seconds) - time() < 3 * 86400
+        for: 10m
+        labels: {severity: critical}
+        annotations: *expires
+      - alert: HistoryFailing
+        expr: gosentinel_history_failing == 1
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "Sentinel {{ $labels.instance }} cannot write its failover history"
+          description: "Failover still works, but a restart would lose the new reports. Check the free disk space and the history file's permissions."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#historyfailing"

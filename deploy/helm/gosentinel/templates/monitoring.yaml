@@ -1,0 +1,48 @@
+{{- $job := printf "%s/%s" .Release.Namespace (include "gosentinel.name" .) }}
+{{- if .Values.metrics.serviceMonitor.enabled }}
+apiVersion: v1
+kind: Secret
+{{ include "gosentinel.metadata" (list . "metrics") }}
+data:
+  username: {{ b64enc "default" }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+{{ include "gosentinel.metadata" (list . "") }}
+    {{- with .Values.metrics.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "gosentinel.selector" (list . "metrics") | nindent 6 }}
+  endpoints:
+    {{- range list "sentinel" "proxy" }}
+    - port: http
+      interval: 15s
+      relabelings:
+        - {action: keep, sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], regex: {{ . }}}
+        - {action: replace, targetLabel: job, replacement: {{ $job }}-{{ . }}}
+      {{- if eq . "sentinel" }}
+      basicAuth:
+        username: {name: {{ include "gosentinel.name" $ }}-metrics, key: username}
+        password: {name: {{ include "gosentinel.secret" $ | quote }}, key: {{ include "gosentinel.passwordKey" $ | quote }}}
+      {{- end }}
+    {{- end }}
+{{- end }}
+{{- if .Values.metrics.prometheusRule.enabled }}
+{{- /* Each selector gets this release's job, so that two releases do not raise each other's alerts. */}}
+{{- $rules := .Files.Get "files/gosentinel.rules.yml" | fromYaml }}
+{{- $matcher := printf "job=\"%s-sentinel\"" $job }}
+{{- range $rules.groups }}
+{{- range .rules }}
+{{- $expr := regexReplaceAll "\\b((?:gosentinel|redis|process)_\\w+)" .expr (printf "${1}{%s}" $matcher) }}
+{{- $_ := set . "expr" ($expr | replace "}{" "," | replace "job=\"gosentinel\"" $matcher) }}
+{{- end }}
+{{- end }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+{{ include "gosentinel.metadata" (list . "") }}
+    {{- with .Values.metrics.prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  {{- toYaml $rules | nindent 2 }}
+{{- end }}

@@ -1,0 +1,29 @@
+{{- range list "server" "sentinel" "proxy" }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+{{ include "gosentinel.metadata" (list $ .) }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "gosentinel.selector" (list $ .) | nindent 6 }}
+{{- end }}
+{{- if .Values.networkPolicy.enabled }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+{{ include "gosentinel.metadata" (list . "") }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "gosentinel.releaseSelector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "gosentinel.releaseSelector" . | nindent 14 }}
+    - from: {{ toJson .Values.networkPolicy.from }}
+      ports: [{port: 6379}, {port: 6380}, {port: 26379}, {port: 8080}]
+{{- end }}

@@ -1,0 +1,22 @@
+apiVersion: apps/v1
+kind: Deployment
+{{ include "gosentinel.metadata" (list . "proxy") }}
+spec:
+  strategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  {{- include "gosentinel.workload" (list . "proxy") | nindent 2 }}
+      containers:
+        - name: proxy
+          {{- include "gosentinel.image" . | nindent 10 }}
+          args: [proxy, /etc/gosentinel/proxy.conf]
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: read-only, containerPort: 6380}
+            - {name: http, containerPort: 8080}
+          resources: {{ toJson .Values.proxy.resources }}
+          # The proxy accepts connections until the Service has stopped sending them.
+          lifecycle: {preStop: {sleep: {seconds: 5}}}
+          {{- include "gosentinel.env" . | nindent 10 }}
+          # In an outage, /readyz would empty the Service, and clients would not get the reason.
+          {{- include "gosentinel.probes" "/livez" | nindent 10 }}
+          {{- include "gosentinel.container" . | nindent 10 }}

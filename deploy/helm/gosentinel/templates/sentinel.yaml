@@ -1,0 +1,22 @@
+apiVersion: apps/v1
+kind: StatefulSet
+{{ include "gosentinel.metadata" (list . "sentinel") }}
+spec:
+  serviceName: {{ include "gosentinel.name" . }}-headless
+  podManagementPolicy: Parallel
+  {{- include "gosentinel.workload" (list . "sentinel") | nindent 2 }}
+      containers:
+        - name: sentinel
+          {{- include "gosentinel.image" . | nindent 10 }}
+          args: [/etc/gosentinel/sentinel.conf, --sentinel, announce-ip, "$(POD_NAME).{{ include "gosentinel.domain" . }}"]
+          ports:
+            - {name: sentinel, containerPort: 26379}
+            - {name: http, containerPort: 8080}
+          resources: {{ toJson .Values.sentinel.resources }}
+          # The Service stops sending clients, and the proxies reconnect to the Sentinel that restarted before.
+          lifecycle: {preStop: {sleep: {seconds: 2}}}
+          {{- include "gosentinel.env" . | nindent 10 }}
+          {{- include "gosentinel.probes" "/readyz" | nindent 10 }}
+          {{- include "gosentinel.container" . | nindent 10 }}
+            - {name: data, mountPath: /data}
+  {{- include "gosentinel.claim" (list . "1Gi") | nindent 2 }}

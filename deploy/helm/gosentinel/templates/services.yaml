@@ -1,0 +1,40 @@
+{{- /* The Services for clients: suffix, component, port and target. */}}
+{{- range list (list "" "proxy" 6379 "redis") (list "read-only" "proxy" 6379 "read-only") (list "sentinel" "sentinel" 26379 "sentinel") }}
+---
+apiVersion: v1
+kind: Service
+{{ include "gosentinel.metadata" (list $ (first .)) }}
+spec:
+  selector:
+    {{- include "gosentinel.selector" (list $ (index . 1)) | nindent 4 }}
+  ports: [{name: tcp-{{ last . }}, port: {{ index . 2 }}, targetPort: {{ last . }}}]
+{{- end }}
+
+{{- /*
+Each server and Sentinel announces a Service of its own. Its IP outlives the pod, so a DNS cache
+cannot delay the pod's return, and a reused pod IP cannot lead to another process.
+*/}}
+{{- range $component, $port := dict "server" 6379 "sentinel" 26379 }}
+{{- range until (int (get $.Values $component).replicaCount) }}
+---
+apiVersion: v1
+kind: Service
+{{ include "gosentinel.metadata" (list $ (printf "%s-%d" $component .)) }}
+spec:
+  publishNotReadyAddresses: true
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ include "gosentinel.name" $ }}-{{ $component }}-{{ . }}
+  ports: [{name: tcp-{{ $component }}, port: {{ $port }}}]
+{{- end }}
+{{- end }}
+---
+apiVersion: v1
+kind: Service
+{{ include "gosentinel.metadata" (list . "headless") }}
+    app.kubernetes.io/component: metrics
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "gosentinel.releaseSelector" . | nindent 4 }}
+  ports: [{name: http, port: 8080, targetPort: http}]

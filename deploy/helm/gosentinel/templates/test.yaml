@@ -1,0 +1,21 @@
+apiVersion: v1
+kind: Pod
+{{ include "gosentinel.metadata" (list . "test") }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  restartPolicy: Never
+  {{- include "gosentinel.pod" . | nindent 2 }}
+  containers:
+    - name: test
+      {{- include "gosentinel.image" . | nindent 6 }}
+      args:
+        - check-write
+        - --uri={{ include "gosentinel.url" . }}
+        - --pass-file=/etc/gosentinel/password
+        {{- if .Values.tls.enabled }}
+        - --cacert=/etc/gosentinel/ca.crt
+        {{- end }}
+      resources: {{ toJson .Values.sentinel.resources }}
+      {{- include "gosentinel.container" . | nindent 6 }}

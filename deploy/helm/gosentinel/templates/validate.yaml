@@ -1,0 +1,49 @@
+{{- /* The checks that values.schema.json cannot express, or not with a useful message. */}}
+{{- $name := include "gosentinel.name" . }}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $name) }}
+{{- fail (printf "%q cannot name the Services: set fullnameOverride to at most 40 lower-case letters, digits and dashes, starting with a letter" $name) }}
+{{- end }}
+
+{{- with .Values }}
+{{- if not .image.repository }}
+{{- fail "image.repository is required: build deploy/docker/Dockerfile, push it, and pass --set image.repository=<your image>" }}
+{{- end }}
+{{- $needed := mul .syncReplicas 2 | add1 }}
+{{- if lt (int64 .server.replicaCount) $needed }}
+{{- fail (printf "syncReplicas=%v needs server.replicaCount of at least %d, so that writes continue while that many servers are down" .syncReplicas $needed) }}
+{{- end }}
+{{- if and .auth.existingSecret (or .auth.password .auth.additionalPassword) }}
+{{- fail "auth.existingSecret cannot be combined with auth.password or auth.additionalPassword" }}
+{{- end }}
+{{- if regexMatch "[\r\n]" (print .auth.password .auth.additionalPassword) }}
+{{- fail "auth.password and auth.additionalPassword must not contain a line break; remove the trailing newline" }}
+{{- end }}
+{{- $sources := list .tls.existingSecret .tls.certManager.issuerRef | compact | len }}
+{{- if ne $sources (ternary 1 0 .tls.enabled) }}
+{{- fail "TLS needs tls.enabled=true and exactly one of tls.existingSecret and tls.certManager.issuerRef" }}
+{{- end }}
+{{- if and .metrics.prometheusRule.enabled (not .metrics.serviceMonitor.enabled) }}
+{{- fail "metrics.prometheusRule.enabled needs metrics.serviceMonitor.enabled, whose job the rules select" }}
+{{- end }}
+{{- $managed := "replicaof|slaveof|requirepass|(master|primary)(auth|user)|aclfile|port|tls-port|bind|dir|appendonly|maxmemory|cluster-enabled|(replica|slave)-(announce-ip|announce-port|priority|read-only)" }}
+{{- with regexFind (printf "(?im)^\\s*(%s)\\s" $managed) .server.extraConfig }}
+{{- fail (printf "server.extraConfig must not set %s, which the chart manages" (trim .)) }}
+{{- end }}
+{{- if regexMatch "(?im)^\\s*repl-diskless-load\\s+\"?flush" .server.extraConfig }}
+{{- fail "server.extraConfig: this repl-diskless-load discards a replica's data before it has the new copy; use swapdb" }}
+{{- end }}
+{{- end }}
+
+{{- /* Old and new pods must work together during a rolling update. */}}
+{{- with dig "data" "sentinel.conf" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
+{{- if ne (contains "tls-port" .) $.Values.tls.enabled }}
+{{- fail "tls.enabled cannot change in an upgrade; install a new release and restore a backup" }}
+{{- end }}
+{{- if not (contains (printf "sentinel monitor %s " $.Values.sentinel.masterSet) .) }}
+{{- fail "sentinel.masterSet cannot change in an upgrade; install a new release and restore a backup" }}
+{{- end }}
+{{- $sentinels := regexFind "#gosentinel sentinels .*" . | splitList "," | len }}
+{{- if has (sub $sentinels $.Values.sentinel.replicaCount | int) (list 4 -4) }}
+{{- fail "change sentinel.replicaCount by at most 2 at a time, so that the remaining Sentinels are a majority" }}
+{{- end }}
+{{- end }}

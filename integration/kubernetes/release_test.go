@@ -1,0 +1,169 @@
+package kubernetes
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+)
+
+const (
+	patience = 3 * time.Minute
+	// testValues let five servers run on three small nodes.
+	testValues = " --set image.repository=gosentinel,image.tag=test,podAntiAffinityPreset=soft,server.resources.requests.memory=128Mi "
+	ownPods    = " -l app.kubernetes.io/instance=cache"
+)
+
+// release is the release "cache" in a namespace of its own.
+type release struct {
+	t          *testing.T
+	namespace  string
+	dir        string
+	repository string
+	cli        string // redis-cli or valkey-cli
+}
+
+func newRelease(t *testing.T, cli string) *release {
+	repository, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	r := &release{t: t, namespace: "test-" + strings.ToLower(rand.Text()[:6]), dir: t.TempDir(), repository: repository, cli: cli}
+	r.run("kubectl create namespace $ns; kubectl label namespace $ns pod-security.kubernetes.io/enforce=restricted")
+	t.Cleanup(func() {
+		if t.Failed() {
+			r.saveLogs("failure")
+			state, _ := r.try("kubectl get pods -o wide; kubectl exec cache-sentinel-0 -- gosentinel explain mymaster")
+			t.Log(state)
+		}
+		r.run("kubectl delete namespace $ns --wait=false; kubectl wait --for=delete pod --all --timeout 3m")
+	})
+	return r
+}
+
+func (r *release) try(script string) (string, error) {
+	const prelude = `cd %q; ns=%s; repo=%q; chart=$repo/deploy/helm/gosentinel; export HELM_NAMESPACE=$ns; kubectl() { command kubectl -n $ns "$@"; }` + "\n"
+	return inCluster(fmt.Sprintf(prelude, r.dir, r.namespace, r.repository) + strings.ReplaceAll(script, "redis-cli", r.cli))
+}
+
+func (r *release) run(script string) string {
+	r.t.Helper()
+	out, err := r.try(script)
+	require.NoError(r.t, err)
+	return out
+}
+
+// until repeats a script until it succeeds and its output matches. It polls slowly, because each
+// kubectl takes CPU time from the cluster.
+func (r *release) until(script, pattern string) (out string) {
+	r.t.Helper()
+	pace := time.NewTicker(time.Second)
+	defer pace.Stop()
+	fixture.Until(r.t, patience, func() (err error) {
+		out, err = r.try(script)
+		if err == nil && regexp.MustCompile(pattern).MatchString(out) {
+			return nil
+		}
+		<-pace.C
+		return errors.Join(err, fmt.Errorf("%s: want %s, got %s", script, pattern, out))
+	})
+	return out
+}
+
+func (r *release) install(values string) {
+	begin := time.Now()
+	r.run("helm install cache $chart --wait --timeout 3m" + testValues + values)
+	r.t.Log("installed in", time.Since(begin).Round(time.Second))
+	require.Contains(r.t, r.run("helm test cache --logs; kubectl delete pod cache-test"), "Wrote and read")
+	r.run("kubectl apply -f $repo/integration/kubernetes/testdata/writer.yaml; kubectl wait --for=condition=Ready pod/writer")
+}
+
+func (r *release) upgrade(values string) {
+	r.t.Helper()
+	r.run("helm upgrade cache $chart --reuse-values --set " + values)
+}
+
+// settle waits until all pods are current and ready, and the Sentinels know exactly that many servers.
+func (r *release) settle(servers int) {
+	r.t.Helper()
+	r.run("for w in statefulset/cache-server statefulset/cache-sentinel deployment/cache-proxy; do kubectl rollout status $w --timeout 3m; done")
+	r.until("kubectl get pods --no-headers"+ownPods, fmt.Sprintf(`^(\S+ +1/1 +Running.*\n?){%d}$`, servers+5))
+	r.until("kubectl exec cache-sentinel-0 -- gosentinel status", fmt.Sprintf(`ready .* %[1]d/%[1]d +3/3 .* active k=1 %[2]d/%[2]d`, servers-1, servers))
+}
+
+// check waits until the application can write, and verifies all its acknowledged writes.
+func (r *release) check() string {
+	r.t.Helper()
+	result := r.until("kubectl get --raw /api/v1/namespaces/$ns/pods/writer:8080/proxy/check", "^(ok|failed)")
+	require.Regexp(r.t, "^ok", result)
+	return result
+}
+
+func (r *release) scenario(name string, operation func()) {
+	r.t.Helper()
+	if !regexp.MustCompile(*only).MatchString(name) {
+		return
+	}
+	r.check()
+	begin := time.Now()
+	operation()
+	r.settle(3)
+	r.t.Logf("%s (%s, %s): %s", name, begin.Format(time.TimeOnly), time.Since(begin).Round(time.Second), r.check())
+	r.saveLogs(name)
+}
+
+func (r *release) saveLogs(name string) {
+	if *logDir == "" {
+		return
+	}
+	logs, _ := r.try("kubectl logs --prefix --timestamps --tail 500 --ignore-errors" + ownPods)
+	require.NoError(r.t, os.MkdirAll(*logDir, 0o755))
+	file := strings.ReplaceAll(filepath.Base(r.t.Name())+" "+name+".log", " ", "-")
+	require.NoError(r.t, os.WriteFile(filepath.Join(*logDir, file), []byte(logs), 0o644))
+}
+
+// master returns the name of the master's pod.
+func (r *release) master() string {
+	const row = `mymaster +ready +(cache-server-\d)`
+	return regexp.MustCompile(row).FindStringSubmatch(r.until("kubectl exec cache-sentinel-0 -- gosentinel status -o wide", row))[1]
+}
+
+func (r *release) moveMasterTo(pod string) {
+	if r.master() != pod {
+		r.run("kubectl exec cache-sentinel-0 -- gosentinel failover mymaster --coordinated --yes --to " + pod + ".$ns.svc.cluster.local:6379")
+	}
+}
+
+func (r *release) nodeOf(pod string) string {
+	return r.run("kubectl get pod " + pod + " -o jsonpath={.spec.nodeName}")
+}
+
+// masterNode returns the master's node, after moving the master off the application's node.
+func (r *release) masterNode() string {
+	for n := 0; r.nodeOf(r.master()) == r.nodeOf("writer"); n++ {
+		r.moveMasterTo(fmt.Sprint("cache-server-", n))
+	}
+	r.check()
+	return r.nodeOf(r.master())
+}
+
+// query returns a script that sends a command to the server in a pod.
+func query(pod, command string) string {
+	return "kubectl exec " + pod + " -c server -- sh -c 'REDISCLI_AUTH=$(head -1 /etc/gosentinel/password) redis-cli -s /opt/gosentinel/server.sock " + command + "'"
+}
+
+// guide returns the shell block under a heading of the Kubernetes guide.
+func (r *release) guide(heading string) string {
+	text, err := os.ReadFile("../../docs/guides/kubernetes.md")
+	require.NoError(r.t, err)
+	block := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindSubmatch(text)
+	require.NotNil(r.t, block, heading)
+	return string(block[1])
+}

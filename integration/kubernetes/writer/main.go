@@ -1,0 +1,62 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"time"
+
+	"gosentinel/internal/testkit/testbed"
+)
+
+// patience is below the API server's time limit for a proxied request.
+const patience = 20 * time.Second
+
+func main() {
+	writer := testbed.StartWriter(testbed.WriterOptions{Key: "orders", Connect: connect, Pace: 10 * time.Millisecond})
+	var mu sync.Mutex
+	since := time.Now()
+	http.HandleFunc("GET /check", func(w http.ResponseWriter, _ *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		err := writer.AwaitProgress(30, patience)
+		if err != nil {
+			fmt.Fprint(w, "waiting: ", err)
+			return
+		}
+		pause := testbed.LongestPause(writer.Attempts(), since, time.Now())
+		err = writer.Verify(patience)
+		if err != nil {
+			fmt.Fprint(w, "failed: ", err)
+			return
+		}
+		since = time.Now()
+		fmt.Fprintf(w, "ok: longest pause %d ms; %d writes verified", pause.Milliseconds(), len(writer.Acknowledged()))
+	})
+	log.Fatal(http.ListenAndServe(":8080", nil))
+}
+
+func connect() (*testbed.Client, error) {
+	password, err := os.ReadFile("/secrets/password")
+	if err != nil {
+		return nil, err
+	}
+	conn, err := net.DialTimeout("tcp", "cache:6379", 250*time.Millisecond)
+	if err != nil {
+		return nil, err
+	}
+	ca, err := os.ReadFile("/secrets/ca.crt")
+	if err == nil {
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(ca)
+		conn = tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: "cache"})
+	}
+	c := testbed.NewClient(conn)
+	c.Timeout = time.Second
+	return c, c.Login("default", string(password))
+}
