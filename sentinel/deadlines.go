@@ -1,11 +1,15 @@
 package sentinel
 
-import "time"
+import (
+	"time"
+
+	"gosentinel/quorum"
+)
 
 // never lies before every moment, farAway after every moment.
 const (
-	never   time.Duration = -1 << 60
-	farAway time.Duration = 1 << 60
+	never   = quorum.DistantPast
+	farAway = quorum.DistantFuture
 )
 
 // longest is the most that a time from a setting counts for, 417 days: who sets

@@ -254,7 +254,7 @@ func TestStartWaitsForWhatIsNotHeard(t *testing.T) {
 	p.link.isGosentinel, p.link.cmd.state = true, connUp
 	r.c.markFailed(m, r.c.self()) // so that it goes first
 	m.sdown, m.odown, m.odownSince = true, true, r.now.Mono
-	behind := time.Duration(1+r.c.penalty(m)) * r.c.slot(m)
+	behind := time.Duration(1+r.c.schedule(m).Penalty) * r.c.slot(m)
 	since := r.now.Mono
 	start := func() time.Duration { return r.c.startTime(m) - since - behind }
 	require.Zero(t, start())

@@ -95,95 +95,6 @@ func (c *Core) electionDue(m *master) time.Duration {
 	return farAway
 }
 
-// startTime is when we may stand for an election, farAway if not as things are.
-//
-// Rule: E-10, E-16, E-18, E-80, G-47, G-81, G-83.
-func (c *Core) startTime(m *master) time.Duration {
-	e := &m.election
-	// A peer that announced another address in our config epoch may have given in
-	// since: nothing is left to settle then.
-	if m.disputed != never && !m.stillDisputed() {
-		m.disputed = never
-	}
-	since := m.disputed
-	if since != never {
-		since = max(since, m.maintained)
-	}
-	switch {
-	case m.odown && !c.onlyFollows(m):
-		since = max(m.odownSince, c.heldUntil(m))
-	default:
-		since = max(since, c.followSince(m), c.stuckSince(m))
-	}
-	if since == never {
-		return c.confirmTime(m)
-	}
-	if c.tilt || c.disk.sick || c.outOfEpochs(m) {
-		return farAway
-	}
-	// The pause is read below: this very input may have made a replica eligible.
-	c.shortenPause(m)
-	// All that may hold a start back; the last to end counts.
-	if m.leases != nil && len(m.leases.votes) > 0 {
-		since = max(since, m.leases.end(c)) // somebody has asked for our vote before
-	}
-	t0 := max(since, e.lastAttempt+quorum.LeastGap(e.hurried), e.pauseUntil, c.votingSuspended.until, c.discoveryEnd(m))
-	if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() {
-		end := m.ballot.LockEnd(c.standing(m))
-		// After a restart the vote is unknown, and nobody is to be named as failed (E-44).
-		if end <= c.now.Mono && m.ballot.Vote != "" {
-			c.markFailed(m, m.ballot.Vote)
-		}
-		t0 = max(t0, end)
-	}
-	// A minority would burn an epoch with each attempt. The first one is free, since
-	// peers that look dead may only be slow, and nobody can win without them.
-	if e.attempts > 0 && c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
-		t0 = max(t0, e.lastAttempt+2*m.failoverTimeout)
-	}
-	if hopeless := !c.anyEligible(m); hopeless != e.hopeless {
-		e.hopeless, e.changedAt = hopeless, c.now.Mono
-	}
-	if !e.hopeless {
-		t0 = max(t0, e.changedAt) // ranks count from here
-	} else if m.synchronous() || c.decision(m).waitsUntilDeadline() {
-		return farAway // it would only use up epochs; the next INFO may change that
-	} else {
-		t0 = max(t0, c.hopeless(m))
-		if m.hasOriginal() {
-			t0 = max(t0, since+2*c.params.askPeriod)
-		}
-	}
-	c.tellPause(m)
-	rank, heard := 0, t0
-	// However late the other is heard, it delays us no longer than a lock could (ADR 0002).
-	limit := t0 + m.timing(c).Limit()
-	// Better placed peers go first: each gets a slot of its own in which it may ask
-	// us, so that requests do not collide.
-	for p := range c.better(m) {
-		rank++
-		if p.link.voteReplyGate > c.durableSeq { // it may have asked already, behind an answer of ours that waits for its write
-			heard = limit
-			c.awaitVoteRequests(m)
-		}
-		heard = min(max(heard, p.link.voteReplyGateOpened), limit)
-	}
-	return heard + time.Duration(rank+c.penalty(m))*c.slot(m)
-}
-
-// hopeless is until when no attempt of ours makes sense, as we see no replica
-// that could be promoted and somebody, we or whom we voted for, has just tried in
-// vain: until it is time for an original to try again, and a little longer. A
-// replica that becomes eligible ends it.
-//
-// Rule: E-58.
-func (c *Core) hopeless(m *master) time.Duration {
-	if !m.ballot.Unfinished(m.configEpoch) || m.ballot.Vote == "" {
-		return never
-	}
-	return m.ballot.CastAt() + m.timing(c).AttemptPause()
-}
-
 // outOfEpochs reports whether no newer epoch is left to stand in, which is logged
 // once: epochs do not begin again at 0, where every vote ever given would be
 // taken for a newer one.
@@ -284,21 +195,6 @@ func (c *Core) attentive(p *peer) bool {
 
 // slowWrite is how long a write may take before its Sentinel starts later (E-14).
 const slowWrite = 250 * time.Millisecond
-
-// penalty is by how many ranks we hold back because we are badly placed.
-//
-// Rule: E-14.
-func (c *Core) penalty(m *master) int {
-	n := 0
-	// Somebody else may see a replica that we do not: let all others go first.
-	if !c.anyEligible(m) {
-		n += m.voters()
-	}
-	if c.slowDisk {
-		n++
-	}
-	return n
-}
 
 // slot is the time between two ranks.
 func (c *Core) slot(m *master) time.Duration {

@@ -3,7 +3,6 @@ package sentinel
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"gosentinel/internal/bestcopy"
 	"gosentinel/internal/plural"
@@ -21,10 +20,11 @@ func (e explainer) start() (all []Reason) {
 	if c.tilt {
 		return []Reason{{Code: "tilt", OK: Bad, Text: "no election starts during TILT", Rule: "B-803"}}
 	}
-	r := Reason{Code: "place", OK: Neutral, Rule: "E-12", Data: facts("rank", c.rank(m), "penalty", c.penalty(m), "slot_ms", c.slot(m)),
+	schedule := c.schedule(m)
+	r := Reason{Code: "place", OK: Neutral, Rule: "E-12", Data: facts("rank", c.rank(m), "penalty", schedule.Penalty, "slot_ms", c.slot(m)),
 		Text: fmt.Sprintf("this Sentinel starts an election %s: %s, %s (slow disk or no eligible replica), %s delay per rank",
-			c.startText(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(c.penalty(m), "penalty rank"), Lasting(c.slot(m)))}
-	r.Sub = e.holds()
+			c.startText(m), plural.Count(c.rank(m), "higher-ranked peer"), plural.Count(schedule.Penalty, "penalty rank"), Lasting(c.slot(m)))}
+	r.Sub = e.holds(schedule)
 	if len(el.failed) > 0 {
 		var who []string
 		for _, id := range sortedKeys(el.failed) {
@@ -35,48 +35,58 @@ func (e explainer) start() (all []Reason) {
 	return []Reason{r}
 }
 
-// holds tells all that holds a start back for a time.
-func (e explainer) holds() (all []Reason) {
-	m, c := e.m, e.c
-	el := &m.election
-	lock, hopeless, minority := never, never, never
-	if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != c.self() {
-		lock = m.ballot.LockEnd(c.standing(m))
-	}
-	bestCopy := never
-	d := c.decision(m)
-	if d.waitsUntilDeadline() {
-		bestCopy = d.Deadline
-	} else if el.hopeless {
-		hopeless = c.hopeless(m)
-	}
-	if el.attempts > 0 && c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
-		minority = el.lastAttempt + 2*m.failoverTimeout
-	}
-	for _, hold := range []struct {
-		until           time.Duration
-		code, why, rule string
-	}{
-		{c.heldUntil(m), "held", c.heldBy(m), "G-81"},
-		{bestCopy, "best_copy", "a missing server may have a better copy", "D-8"},
-		{lock, "bind", "this Sentinel voted for " + c.candidateName(m, m.ballot.Vote), "E-11"},
-		{hopeless, "hopeless", "no replica can be promoted, and another Sentinel has just tried", "E-58"},
-		{el.lastAttempt + quorum.LeastGap(el.hurried), "gap", "minimum interval between attempts", "E-16"},
-		{minority, "minority", "too few Sentinels are up for another attempt", "E-16"},
-		{c.votingSuspended.until, "suspended", "the configuration file could not be written at startup", "E-45"},
-		{el.pauseUntil, "pause", fmt.Sprintf("backoff after %s, %d lost in a row", plural.Count(el.attempts, "attempt"), el.lost), "E-37"},
-		{c.discoveryEnd(m), "discovery", "peer discovery is in progress" + c.stillOpen(m), "E-18"},
-		{c.leasedUntil(m), "leases", "proxies hold leases on the master", "P-23"},
-	} {
-		r := Reason{Code: hold.code, OK: Bad, Text: "blocked: " + hold.why, Rule: hold.rule}
-		if left := hold.until - c.now.Mono; left <= 0 {
+// holds describes the holds of a schedule that have not ended.
+func (e explainer) holds(schedule quorum.Schedule) (all []Reason) {
+	for _, hold := range schedule.Holds {
+		left := hold.Until - e.c.now.Mono
+		if left <= 0 {
 			continue
-		} else if hold.until < farAway { // else something other than time ends it
-			r.Text, r.Data = "blocked for "+Lasting(left)+": "+hold.why, facts("left_ms", left)
+		}
+		why, rule := e.describeHold(hold.Name)
+		r := Reason{Code: string(hold.Name), OK: Bad, Text: "blocked: " + why, Rule: rule}
+		if hold.Until < farAway {
+			r.Text, r.Data = "blocked for "+Lasting(left)+": "+why, facts("left_ms", left)
 		}
 		all = append(all, r)
 	}
 	return all
+}
+
+func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
+	m, c := e.m, e.c
+	switch name {
+	case quorum.HoldDisk:
+		return "a write to disk has stalled", "E-14"
+	case quorum.HoldEpochs:
+		return "the current epoch is at its maximum", "E-15"
+	case quorum.HoldPolicy:
+		return c.heldBy(m), "G-81"
+	case quorum.HoldBestCopy:
+		return "a missing server may have a better copy", "D-8"
+	case quorum.HoldMembers:
+		return "no member of the synchronous group can be promoted", "SY-5"
+	case quorum.HoldLock:
+		return "this Sentinel voted for " + c.candidateName(m, m.ballot.Vote), "E-11"
+	case quorum.HoldNoReplica:
+		return "no replica can be promoted, and another Sentinel has just tried", "E-58"
+	case quorum.HoldRedisSentinel:
+		return "no replica can be promoted, so a Redis Sentinel tries first", "E-58"
+	case quorum.HoldGap:
+		return "minimum interval between attempts", "E-16"
+	case quorum.HoldMinority:
+		return "too few Sentinels are up for another attempt", "E-16"
+	case quorum.HoldSuspended:
+		return "the configuration file could not be written at startup", "E-45"
+	case quorum.HoldPause:
+		return fmt.Sprintf("backoff after %s, %d lost in a row", plural.Count(m.election.attempts, "attempt"), m.election.lost), "E-37"
+	case quorum.HoldDiscovery:
+		return "peer discovery is in progress" + c.stillOpen(m), "E-18"
+	case quorum.HoldLeases:
+		return "proxies hold leases on the master", "P-23"
+	case quorum.HoldPeerRequest:
+		return "a vote request of a higher-ranked peer may be waiting for this Sentinel's disk", "E-10"
+	}
+	return string(name), "E-10"
 }
 
 // attempt tells how our own attempt stands.

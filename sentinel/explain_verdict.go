@@ -75,7 +75,7 @@ func (c *Core) verdictOfOutage(m *master) (Verdict, string) {
 	case el.attempts > 0 && el.pauseUntil > now:
 		return VerdictPaused, fmt.Sprintf("%sthe last attempt failed; retrying in %s", down, Lasting(el.pauseUntil-now))
 	}
-	return VerdictWaitingTurn, fmt.Sprintf("%sthis Sentinel starts an election %s, delayed by %s", down, c.startText(m), plural.Count(c.rank(m)+c.penalty(m), "rank"))
+	return VerdictWaitingTurn, fmt.Sprintf("%sthis Sentinel starts an election %s, delayed by %s", down, c.startText(m), plural.Count(c.rank(m)+c.schedule(m).Penalty, "rank"))
 }
 
 // startText says when an attempt of ours begins.

@@ -127,7 +127,7 @@ var defects = []defect{
 		{"sentinel/detect_odown.go", "case c.promotionUnpublished(m) && !c.disk.sick:\n\t\treturn max", "case false:\n\t\treturn max"},
 	}},
 	{name: "no ear for what waits behind a vote", transcript: "mass-slow-disk.txt", shows: `s\d \S+ -failover-abort-not-elected`, edits: []edit{
-		{"sentinel/elect.go", "if p.link.voteReplyGate > c.durableSeq {", "if false {"},
+		{"sentinel/elect_schedule.go", "if p.link.voteReplyGate > c.durableSeq {", "if false {"},
 	}},
 	{name: "epoch test of E-21", transcript: "mass-twelve.txt", shows: `s\d \S+ -failover-abort-not-elected`, edits: []edit{
 		{"sentinel/elect_vote.go", "m.ballot.Answer(c.now.Mono, ask, c.standing(m))", `m.ballot.Answer(c.now.Mono, ask, func() quorum.Standing {
@@ -209,7 +209,7 @@ var defects = []defect{
 		{"sentinel/failover.go", "if c.recovered(m) {", "if false {"},
 	}},
 	{name: "nobody waits for who has tried in vain", transcript: "no-replica.txt", shows: `(?m)^([4-9]|\d\d+) elected`, edits: []edit{
-		{"sentinel/elect.go", "t0 = max(t0, c.hopeless(m))", ""},
+		{"quorum/schedule.go", "HoldNoReplica, c.VoteOpen,", "HoldNoReplica, false,"},
 	}},
 	{name: "show early", rule: "I-10", edits: []edit{
 		{"sentinel/emit.go", "c.emit(c.shown(m))", "c.emitNow(c.shown(m))"},
@@ -364,7 +364,7 @@ var defects = []defect{
 		{"guard/observe.go", "case s.shows.runID == \"\" && !g.promises(s):", "case false:"},
 	}},
 	{name: "an unfinished vote ends leases for good", rule: "I-44", proxies: true, edits: []edit{
-		{"sentinel/elect_confirm.go", "	if c.unconfirmed(m) {", "	if false {"},
+		{"sentinel/elect_schedule.go", "case c.unconfirmed(m):", "case false:"},
 	}},
 	{name: "a replica that discarded its data is promoted", ci: true, transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
 		{"replication/evidence.go", "case r.discarded:", "case false:"},

@@ -1,0 +1,155 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/quorum"
+)
+
+// This file collects the facts from which quorum.Candidacy schedules an election. Only startTime
+// and noteProgress change anything, so that explanations can use the same facts.
+
+// startTime returns when this Sentinel starts an election for m, or farAway.
+//
+// Rule: E-10.
+func (c *Core) startTime(m *master) time.Duration {
+	if m.disputed != never && !m.stillDisputed() {
+		m.disputed = never
+	}
+	need := c.electionNeed(m)
+	if need.purpose == quorum.NoElection {
+		return farAway // this spares a healthy group the facts
+	}
+	// A Sentinel that cannot start draws no conclusions from the time that passes.
+	mayReplace := !c.tilt && !c.disk.sick && !c.outOfEpochs(m) && need.purpose == quorum.ReplaceMaster
+	if mayReplace {
+		c.noteProgress(m, need.prospect)
+	}
+	facts := c.electionFacts(m, need)
+	waitsForServers := need.prospect == quorum.AwaitsBestCopy || need.prospect == quorum.AwaitsMembers
+	if mayReplace && !waitsForServers {
+		c.tellPause(m)
+		if facts.PeersAudible == farAway {
+			c.awaitVoteRequests(m)
+		}
+	}
+	return facts.Schedule().Start
+}
+
+// schedule is the schedule that startTime follows.
+func (c *Core) schedule(m *master) quorum.Schedule {
+	facts := c.electionFacts(m, c.electionNeed(m))
+	return facts.Schedule()
+}
+
+// noteProgress records what has changed since the previous step.
+//
+// Rule: E-11, E-58.
+func (c *Core) noteProgress(m *master, prospect quorum.Prospect) {
+	c.shortenPause(m)
+	// After a restart, the candidate of the last vote is unknown (E-44).
+	lockEnd := c.voteLockEnd(m)
+	if lockEnd != never && lockEnd <= c.now.Mono && m.ballot.Vote != "" {
+		c.markFailed(m, m.ballot.Vote)
+	}
+	e, hopeless := &m.election, prospect != quorum.CanSucceed
+	if hopeless != e.hopeless {
+		e.hopeless, e.changedAt = hopeless, c.now.Mono
+	}
+}
+
+// electionNeed is the part of a quorum.Candidacy that the state of the servers determines.
+type electionNeed struct {
+	purpose          quorum.Purpose
+	prospect         quorum.Prospect
+	since            time.Duration
+	policyUntil      time.Duration
+	bestCopyDeadline time.Duration
+}
+
+// Rule: E-80, G-47, G-81, G-83, P-28, SY-8.
+func (c *Core) electionNeed(m *master) electionNeed {
+	need := electionNeed{purpose: quorum.ReplaceMaster, policyUntil: never}
+	if m.odown && !c.onlyFollows(m) {
+		need.since, need.policyUntil = m.odownSince, c.heldUntil(m)
+	} else {
+		need.since = max(m.disputed, c.followSince(m), c.stuckSince(m))
+	}
+	if m.disputed != never {
+		need.policyUntil = max(need.policyUntil, m.maintained)
+	}
+	switch {
+	case max(need.since, need.policyUntil) != never:
+	case c.unconfirmed(m):
+		need.purpose = quorum.KeepMaster
+	case c.syncChangeTime(m) != farAway:
+		need.purpose, need.since = quorum.KeepMaster, c.syncChangeTime(m)
+	default:
+		return electionNeed{}
+	}
+	need.prospect, need.bestCopyDeadline = c.prospect(m, need.purpose)
+	return need
+}
+
+// prospect also returns the deadline of quorum.AwaitsBestCopy.
+func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, time.Duration) {
+	needsNoReplica := purpose == quorum.KeepMaster && !m.synchronous()
+	switch {
+	case needsNoReplica || c.anyEligible(m):
+		return quorum.CanSucceed, never
+	case m.synchronous():
+		return quorum.AwaitsMembers, never
+	}
+	d := c.decision(m)
+	if d.waitsUntilDeadline() {
+		return quorum.AwaitsBestCopy, d.Deadline
+	}
+	return quorum.NoReplica, never
+}
+
+// unconfirmed reports whether an unfinished vote keeps proxies from getting leases on a working
+// master. An election in a later epoch then confirms that master.
+//
+// Rule: P-28, G-37.
+func (c *Core) unconfirmed(m *master) bool {
+	wanted := m.leases != nil && c.now.Mono < m.leases.wanted+leaseWant
+	return wanted && !m.sdown && m.ballot.Unfinished(m.configEpoch) && !c.peerIsHandingOver(m)
+}
+
+func (c *Core) voteLockEnd(m *master) time.Duration {
+	if !m.ballot.Unfinished(m.configEpoch) || m.ballot.Vote == c.self() {
+		return never
+	}
+	return m.ballot.LockEnd(c.standing(m))
+}
+
+func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
+	e := &m.election
+	voteOpen := m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != ""
+	candidate := m.findPeer(string(m.ballot.Vote))
+	facts := quorum.Candidacy{
+		Purpose: need.purpose, Since: need.since, Timing: m.timing(c),
+		Tilt: c.tilt, DiskStalled: c.disk.sick, EpochsExhausted: c.lastEpoch(m) >= quorum.MaxEpoch,
+		PolicyUntil: need.policyUntil, SuspendedUntil: c.votingSuspended.until, DiscoveryUntil: c.discoveryEnd(m),
+		LeasedUntil: c.leasedUntil(m), VotesQueued: m.leases != nil && len(m.leases.votes) > 0,
+		VotedAt: m.ballot.CastAt(), VoteOpen: voteOpen, LockedUntil: c.voteLockEnd(m),
+		VotedForRedisSentinel: voteOpen && candidate != nil && !candidate.link.isGosentinel,
+
+		Attempts: e.attempts, LastAttempt: e.lastAttempt, Hurried: e.hurried, PauseUntil: e.pauseUntil, PauseAfterFailure: e.long,
+		InMinority: c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
+
+		Prospect: need.prospect, ProspectSince: e.changedAt, BestCopyDeadline: need.bestCopyDeadline,
+		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never,
+	}
+	if m.hasOriginal() {
+		facts.RedisSentinelLead = 2 * c.params.askPeriod
+	}
+	for p := range c.better(m) {
+		facts.Rank++
+		facts.PeersAudible = max(facts.PeersAudible, p.link.voteReplyGateOpened)
+		if p.link.voteReplyGate > c.durableSeq {
+			facts.PeersAudible = farAway
+		}
+	}
+	return facts
+}
