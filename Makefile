@@ -156,7 +156,7 @@ api: ## check with apidiff that the exported names of the releases are kept
 
 .PHONY: workflows
 workflows: ## check the GitHub workflows with actionlint
-	$(STAGE) .ci/actionlint
+	$(STAGE) actionlint=$$(.ci/tool actionlint actionlint=1.7) && "$$actionlint" .github/workflows/*.yml
 
 .PHONY: mod-tidy
 mod-tidy: ## check that go.mod and go.sum of all modules are tidy
@@ -322,6 +322,16 @@ kubernetes: build servers ## run the Helm chart through operations and faults on
 .PHONY: partitions
 partitions: build servers ## compare gosentinel with Redis Sentinel in every network partition and print a table
 	go test -C integration -count=1 -timeout 60m -v ./partition -run 'Table$$' -args -all
+
+.PHONY: comparisons
+comparisons: servers ## compare random requests, configuration files and proxy sessions with Redis, using new seeds
+	go test -C integration -count=1 -timeout 60m . -run 'Test(RandomRequests|Starts)AgainstTheOriginal' -parallel 10 \
+		-args -seed 0 -requests 50000 -config-seed 0 -configs 5000
+	go test -C integration -count=1 -timeout 60m ./conformance -args -seed 0 -rounds 20 -switchovers 10
+
+.PHONY: vulncheck
+vulncheck: ## check the program and its dependencies against the Go vulnerability database
+	go run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
 .PHONY: planted
 planted: ## run all mutants and report how many of SEEDS=200 simulations detect each

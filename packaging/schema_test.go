@@ -1,6 +1,7 @@
 package packaging
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"go/ast"
@@ -123,6 +124,11 @@ func (s *schema) match(where string, x any, d definition, e ast.Expr, name strin
 		}
 		return nil
 	case *ast.ArrayType:
+		text, isText := x.(string)
+		_, err := base64.StdEncoding.DecodeString(text)
+		if fmt.Sprint(e.Elt) == "byte" && isText && err == nil {
+			return nil
+		}
 		list, ok := x.([]any)
 		if !ok {
 			return []string{fmt.Sprintf("%s: a list is not %v", where, x)}

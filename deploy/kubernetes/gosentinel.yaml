@@ -4,7 +4,10 @@
 #   kubectl apply -f gosentinel.yaml
 #
 # The file requirepass holds the password of the Sentinels, and auth-pass that of the
-# Redis servers. The Sentinels reload both when the Secret changes.
+# Redis servers. The Sentinels reload both when the Secret changes. Write them without a
+# trailing newline, which secretKeyRef would pass to other pods as part of the password.
+#
+# To deploy the servers and proxies too, use the chart in deploy/helm/gosentinel.
 #
 # Edit the lines marked with <-. Later edits of the ConfigMap take effect with
 #
@@ -124,6 +127,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 3
+          # This waits until the peers have connected, which takes up to their DNS cache time.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
