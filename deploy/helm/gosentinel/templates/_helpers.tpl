@@ -148,6 +148,15 @@ template:
         maxSkew: 1
         whenUnsatisfiable: ScheduleAnyway
         labelSelector: {matchLabels: {{ $selector }}}
+      {{- if eq $component "proxy" }}
+      # During a rollout, anti-affinity also avoids the old pods, which can put all new ones on one node.
+      - topologyKey: kubernetes.io/hostname
+        maxSkew: 1
+        whenUnsatisfiable: DoNotSchedule
+        nodeTaintsPolicy: Honor
+        labelSelector: {matchLabels: {{ $selector }}}
+        matchLabelKeys: [pod-template-hash]
+      {{- end }}
     {{- include "gosentinel.pod" $root | nindent 4 }}
 {{- end }}
 
