@@ -8,26 +8,28 @@ import (
 	"time"
 )
 
-// How much the heap may grow between collections: by spareHeap at least, so
-// that a small Sentinel with many clients does not collect all the time, and by
-// lowestGrowth percent at least, so that a large one does not either.
+// Between collections, the heap may grow by what the process allocates in collectionGap, up to
+// spareHeap, and by at least lowestGrowth percent. A Sentinel with many clients thus collects
+// rarely, and an idle one keeps little spare memory.
 const (
-	spareHeap    = 24 << 20 // bytes
-	lowestGrowth = 50       // percent of what is in use
-	mostGrowth   = 800
-	usualGrowth  = 100 // that of the runtime
+	collectionGap = 2 * time.Second
+	spareHeap     = 24 << 20 // bytes
+	lowestGrowth  = 50       // percent of what is in use
+	mostGrowth    = 800
+	usualGrowth   = 100 // that of the runtime
 )
 
-// heapLook is how often the amount in use is looked at.
-const heapLook = 5 * time.Second
+// heapLook is how often the heap and the allocation rate are measured.
+const heapLook = time.Second
 
-// heapGrowth is the garbage collector's percentage for a heap of which so many
-// bytes were in use after the last collection; 0 bytes are not known yet.
-func heapGrowth(inUse uint64) int {
+// heapGrowth returns the garbage collector's percentage. inUse is the live heap after the last
+// collection, or 0 if there was none, and allocated is the allocation during the last heapLook.
+func heapGrowth(inUse, allocated uint64) int {
 	if inUse == 0 {
 		return usualGrowth
 	}
-	return int(max(lowestGrowth, min(mostGrowth, spareHeap*100/inUse)))
+	spare := min(spareHeap, allocated*uint64(collectionGap/heapLook))
+	return int(max(lowestGrowth, min(mostGrowth, spare*100/inUse)))
 }
 
 // nextCollection returns a channel that is closed after the next garbage collection.
@@ -47,12 +49,17 @@ func TuneGC(ctx context.Context) {
 
 func tuneGC(ctx context.Context, ticks <-chan time.Time) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	total := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	var before, allocated uint64
 	percent := usualGrowth
 	collected := nextCollection()
 	for {
 		limit := mostGrowth
 		select {
 		case <-ticks:
+			metrics.Read(total)
+			allocated = total[0].Value.Uint64() - before
+			before += allocated
 		case <-collected:
 			// A percentage that suits a small heap must not wait for the tick after the heap has grown.
 			collected, limit = nextCollection(), percent
@@ -60,7 +67,7 @@ func tuneGC(ctx context.Context, ticks <-chan time.Time) {
 			return
 		}
 		metrics.Read(live)
-		want := min(limit, heapGrowth(live[0].Value.Uint64()))
+		want := min(limit, heapGrowth(live[0].Value.Uint64(), allocated))
 		if 10*abs(want-percent) > percent { // setting it stops the world for a moment
 			percent = want
 			debug.SetGCPercent(percent)

@@ -25,9 +25,10 @@ func TestHeapGrowth(t *testing.T) {
 		{"however many", 1 << 40, 50},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			require.Equal(t, tc.want, heapGrowth(tc.inUse))
+			require.Equal(t, tc.want, heapGrowth(tc.inUse, spareHeap))
 		})
 	}
+	require.Equal(t, lowestGrowth, heapGrowth(6<<20, 1<<19), "an idle Sentinel")
 }
 
 func TestGrowthFallsAfterACollectionWithoutATick(t *testing.T) {
