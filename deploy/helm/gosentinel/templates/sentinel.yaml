@@ -13,8 +13,8 @@ spec:
             - {name: sentinel, containerPort: 26379}
             - {name: http, containerPort: 8080}
           resources: {{ toJson .Values.sentinel.resources }}
-          # The Service stops sending clients, and the proxies reconnect to the Sentinel that restarted before.
-          lifecycle: {preStop: {sleep: {seconds: 2}}}
+          # In a drain, this lets it finish the switchover of a master on the same node.
+          lifecycle: {preStop: {sleep: {seconds: 5}}}
           {{- include "gosentinel.env" . | nindent 10 }}
           {{- include "gosentinel.probes" "/readyz" | nindent 10 }}
           {{- include "gosentinel.container" . | nindent 10 }}
