@@ -124,7 +124,7 @@ func (r *release) misrouteToSecondRelease() {
 	r.run(route + "other-server-0; kubectl delete pod cache-server-2")
 	r.until("kubectl logs cache-sentinel-0", `(?s)WRONGPASS.*\+sdown slave cache-server-2|\+sdown slave cache-server-2.*WRONGPASS`)
 	require.Equal(r.t, "owner", r.run(query("other-server-0", `KEYS "*"`)))
-	require.NotContains(r.t, r.run("kubectl exec other-sentinel-0 -- gosentinel status mymaster -o wide"), "cache-")
+	require.NotContains(r.t, r.until("kubectl exec other-sentinel-0 -- gosentinel status mymaster -o wide", "ready: 1 of 1"), "cache-")
 	r.run(route + "cache-server-2; helm uninstall other")
 }
 
