@@ -1,26 +1,33 @@
 // Package sentinel is the core: one Sentinel as a pure state machine. It
-// watches masters, replicas and peers, agrees with its peers that a master is
-// down, elects a leader and carries a failover through. Inputs go in by
-// Core.Step, effects come out; there are no goroutines, clocks, sockets or
-// files here.
+// monitors masters, replicas and peers, agrees with its peers that a master is
+// down, elects a leader and performs the failover. [Core.Step] takes one input
+// and returns effects. The package uses no goroutines, clocks, sockets or files.
 //
-// Where to find what:
+// The core collects the facts for decisions that other pure packages make.
+// quorum.Schedule says when an election may start; elect_schedule.go feeds it,
+// for both deciding and explaining. Package bestcopy selects the master, syncrep
+// has the rules of synchronous mode, cluster decides on a rescue, and membership
+// admits the servers that their supervisor, package serverd, registers.
 //
-//	api.go, core.go, deadlines.go   inputs and effects, the step, who is due when
-//	master.go, instance.go, info.go what is known, and what INFO says
-//	link*.go     connections and pings, names, what an instance or our machine refuses
-//	peer*.go     who is a Sentinel of a master: hellos, identity, discovery
-//	detect_*.go  SDOWN, opinions and ODOWN, TILT, a machine that slept
-//	elect*.go    candidacy, votes, epochs
-//	copy_*.go    the input of bestcopy.Decide, restarted masters, detaching replicas
-//	failover.go  the steps of a failover, and of each kind of it:
-//	             _select acting on that decision, _order what replicas are told,
-//	             _repoint the rest, _switch the change of address, _manual
-//	             SENTINEL FAILOVER, _resume the leader is gone, _dispute two masters
-//	             of one config epoch, _misplaced the master is a replica, _cluster
-//	             the nodes of a Redis Cluster, _stray replicas that follow others
-//	durable*.go  what is written, what waits for it, a disk that hangs
-//	command*.go  the SENTINEL commands; _look those that need no step
-//	emit.go, event.go, script.go    events and scripts
-//	explain.go, dump.go, check.go   the state as text, what must hold after each step
+// The files are grouped by subject:
+//
+//	api.go, core.go, deadlines.go     inputs, effects, the step and deadlines
+//	master*.go, instance.go, info.go  monitored instances and their INFO
+//	link*.go                          connections, pings and host names
+//	peer*.go, hello_signed.go         hellos, peer identity and discovery
+//	detect_*.go                       SDOWN, ODOWN, TILT and suspended hosts
+//	elect*.go                         the election schedule, votes and epochs
+//	copy_*.go                         data history, restarts and detached replicas
+//	failover*.go                      the steps and kinds of a failover
+//	lease.go, sync*.go                proxy leases and synchronous mode
+//	declared.go, command_register.go  declared members and registration
+//	cluster*.go, shard.go             Redis Cluster
+//	durable*.go                       saved state and the effects that wait for it
+//	command*.go, maintenance.go       SENTINEL commands
+//	emit.go, event.go, script.go      events and scripts
+//	explain*.go, finding.go           explanations and findings
+//	report*.go, overview*.go          outage reports and monitoring data
+//	dump.go, check.go                 state dumps and invariants
+//
+// docs/development/architecture.md describes the packages around the core.
 package sentinel
