@@ -141,8 +141,8 @@ func (r *release) reportOutage() {
 // Rule: O-97.
 func plainManifest(t *testing.T) {
 	r := newRelease(t, "redis-cli")
-	r.run(`kubectl apply -f $repo/integration/kubernetes/testdata/redis.yaml
-kubectl create secret generic gosentinel --from-literal=requirepass=secret --from-literal=auth-pass=secret
+	r.apply("testdata/redis.yaml")
+	r.run(`kubectl create secret generic gosentinel --from-literal=requirepass=secret --from-literal=auth-pass=secret
 sed 's/gosentinel:latest/gosentinel:test/; s/redis-0.redis/redis/' $repo/deploy/kubernetes/gosentinel.yaml | kubectl apply -f -`)
 	const ask = "kubectl exec redis -- redis-cli -a secret -h gosentinel-0.gosentinel-peers -p 26379 SENTINEL "
 	const peers = ask + "SENTINELS mymaster | grep -cx sentinel" // their flags, if they are connected

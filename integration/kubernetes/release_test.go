@@ -82,8 +82,11 @@ func (r *release) install(values string) {
 	r.run("helm install cache $chart --wait --timeout 3m" + testValues + values)
 	r.t.Log("installed in", time.Since(begin).Round(time.Second))
 	require.Contains(r.t, r.run("helm test cache --logs; kubectl delete pod cache-test"), "Wrote and read")
-	r.run("kubectl apply -f $repo/integration/kubernetes/testdata/writer.yaml; kubectl wait --for=condition=Ready pod/writer")
+	r.apply("testdata/writer.yaml")
+	r.run("kubectl wait --for=condition=Ready pod/writer")
 }
+
+func (r *release) apply(path string) { r.run("kubectl apply -f $repo/integration/kubernetes/" + path) }
 
 func (r *release) upgrade(values string) {
 	r.t.Helper()

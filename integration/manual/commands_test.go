@@ -24,9 +24,9 @@ var (
 	otherHost = regexp.MustCompile(`10\.0\.0\.|^(redis-cli|gosentinel) .*(-h|-s|--host|--sentinel|--socket)[ =]`)
 )
 
-// Pages whose commands have their own tests: in this package, in integration/cluster, and
-// in the CLI's tests.
-var testedPages = []string{"synchronous.md", "quickstart.md", "migration.md", "security.md", "cluster.md", "cli.md"}
+// Pages whose commands have their own tests: in this package, in integration/cluster, in
+// integration/production and in the CLI's tests.
+var testedPages = []string{"synchronous.md", "quickstart.md", "migration.md", "security.md", "cluster.md", "cli.md", "production.md"}
 
 // testedElsewhere matches the commands that need more than a running deployment.
 var testedElsewhere = regexp.MustCompile(strings.Join([]string{

@@ -53,7 +53,7 @@ func applyProfile(c *cobra.Command) error {
 	}
 	// This is decided first, because setting a flag marks it as given.
 	wanted := slices.DeleteFunc(slices.Clone(profileOptions), func(name string) bool { return !takesFromProfile(c, name) })
-	for number, line := range syntax.Lines(string(text)) {
+	for number, line := range syntax.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
 		name, value, err := parseProfileLine(line, filepath.Dir(path))
 		if err == nil && slices.Contains(wanted, name) {
 			err = c.Flags().Set(name, value)

@@ -32,6 +32,7 @@ func TestProfile(t *testing.T) {
 		{profile, "-h d --user viewer", "viewer:@d:26379"},
 		{profile, "-u redis://u:p@d", "u:p@d:26379"},
 		{profile, "--profile none", ":@127.0.0.1:26379"},
+		{"# old Mac\rsentinel a\r", "", ":@a:26379"},
 		{"version 2", "", "profile:1: this gosentinel reads only version 1"},
 		{"\nforce yes", "", "profile:2: unknown option"},
 		{"tls perhaps", "", "profile:1: invalid argument"},
