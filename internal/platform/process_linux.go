@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -11,3 +12,30 @@ func SignalOnParentDeath(attr *syscall.SysProcAttr, signal syscall.Signal) { att
 
 // AdoptOrphans makes this process the parent of its orphaned descendants. If that fails, init reaps them.
 func AdoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
+
+const (
+	// StdinPath opens the standard input of the calling process.
+	StdinPath = "/proc/self/fd/0"
+	// DescriptorRoot is the directory into which paths such as /dev/stdout resolve.
+	DescriptorRoot = "/proc"
+)
+
+// Executable returns a path to the running program that stays valid after a package upgrade.
+func Executable() string { return "/proc/self/exe" }
+
+// StopSelf sends SIGSTOP to the calling thread, to which the goroutine must be locked.
+func StopSelf() { _ = unix.Tgkill(os.Getpid(), unix.Gettid(), unix.SIGSTOP) }
+
+// Rlimit is a soft and a hard resource limit.
+type Rlimit = unix.Rlimit
+
+// FileLimit returns the limit on open files, and replaces it if want is not nil.
+func FileLimit(want *Rlimit) (was Rlimit, err error) {
+	err = unix.Prlimit(0, unix.RLIMIT_NOFILE, want, &was)
+	return was, err
+}
+
+// ReadAttribute reads a Linux extended attribute of a file into data and returns its size.
+func ReadAttribute(path, name string, data []byte) (int, error) {
+	return unix.Getxattr(path, name, data)
+}

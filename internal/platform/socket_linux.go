@@ -1,0 +1,48 @@
+package platform
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// SetSendTimeout drops a TCP connection whose output stays unacknowledged for that long.
+// It has no effect on other sockets.
+func SetSendTimeout(fd int, timeout time.Duration) {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(timeout.Milliseconds()))
+}
+
+// SetSocketMark labels the packets of a socket for routing and firewall rules.
+func SetSocketMark(fd int, mark uint32) error {
+	return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, int(mark))
+}
+
+// DeferPortChoice makes connect, rather than bind, choose the local port if the kernel supports that.
+func DeferPortChoice(fd int) {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
+}
+
+// PeerPID returns the process at the other end of a Unix socket, or 0 if it is unknown.
+func PeerPID(fd int) int32 {
+	peer, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
+	if err != nil {
+		return 0
+	}
+	return peer.Pid
+}
+
+// ListenUnix listens on a Unix socket that never accepts a client that mode excludes.
+func ListenUnix(path string, mode fs.FileMode) (net.Listener, error) {
+	// The file inherits the socket's mode, less the umask.
+	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		var chmodErr error
+		err := raw.Control(func(fd uintptr) { chmodErr = unix.Fchmod(int(fd), uint32(mode)) })
+		return errors.Join(err, chmodErr)
+	}}
+	return config.Listen(context.Background(), "unix", path)
+}
