@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
+	"gosentinel/internal/platform"
 )
 
 // maxSymlinks is the number of symbolic links that Linux follows in one path.
@@ -83,7 +83,7 @@ func findObstacle(use daemon.FileUse, who identity) (obstacle *access, needed fs
 		current = filepath.Join(parent, names[0])
 		names = names[1:]
 		// /dev/stdout and /dev/fd lead into /proc, where they mean this process.
-		if current == "/proc" || links > maxSymlinks {
+		if current == platform.DescriptorRoot || links > maxSymlinks {
 			return nil, 0
 		}
 		obstacle = deniedAccess(parent, who, daemon.NeedExecute)
@@ -137,7 +137,7 @@ const (
 // file has no ACL or no entry matches the user.
 func (a access) aclAllows(who identity, rights fs.FileMode) (allowed, decided bool) {
 	data := make([]byte, aclMaxSize)
-	size, err := syscall.Getxattr(a.path, aclAttribute, data)
+	size, err := platform.ReadAttribute(a.path, aclAttribute, data)
 	if err != nil {
 		return false, false
 	}

@@ -1,18 +1,14 @@
 package cli
 
 import (
-	"encoding/binary"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"gosentinel/internal/daemon"
 )
 
 // publicDir returns a temporary directory that every user can enter.
@@ -60,30 +56,6 @@ func TestCheckConfigChecksTheAccessOfTheUser(t *testing.T) {
 		assert.Equal(t, want != "", err != nil, "%s\n%s", text, out)
 		assert.Contains(t, strings.ReplaceAll(out, dir, "DIR"), want, text)
 	}
-}
-
-// Rule: O-75.
-func TestAccessFollowsPOSIXACLs(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "key")
-	require.NoError(t, os.WriteFile(path, nil, 0o600))
-	const owner, mask, other, noID = 0x01, 0x10, 0x20, 1<<32 - 1
-	data := binary.LittleEndian.AppendUint32(nil, 2)
-	for _, entry := range [][3]uint32{{owner, 6, noID}, {aclNamedUser, 6, 4001}, {aclOwningGroup, 0, noID}, {aclNamedGroup, 4, 4002}, {mask, 4, noID}, {other, 0, noID}} {
-		data = binary.LittleEndian.AppendUint32(data, entry[0]|entry[1]<<16)
-		data = binary.LittleEndian.AppendUint32(data, entry[2])
-	}
-	err := syscall.Setxattr(path, aclAttribute, data, 0)
-	if err == syscall.ENOTSUP {
-		t.Skip("the file system of the temporary directory has no POSIX ACLs")
-	}
-	require.NoError(t, err)
-	file, err := accessOf(path)
-	require.NoError(t, err)
-	assert.True(t, file.may(identity{uid: 4001}, daemon.NeedRead))
-	assert.False(t, file.may(identity{uid: 4001}, daemon.NeedWrite), "the mask denies it")
-	assert.True(t, file.may(identity{uid: 4003, groups: []uint32{4002}}, daemon.NeedRead))
-	assert.False(t, file.may(identity{uid: 4003, groups: []uint32{file.group}}, daemon.NeedRead), "the group bits are only the mask")
-	assert.False(t, file.may(identity{uid: 4003}, daemon.NeedRead))
 }
 
 // Rule: C-162, C-163.

@@ -2,11 +2,8 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"strings"
-	"syscall"
 	"testing"
-	"unsafe"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
@@ -26,25 +23,6 @@ func TestConfigSetWarnsAboutImplausibleDurations(t *testing.T) {
 	}
 	out, _ = g.run(t, 0, "config set m down-after 5s refused-after 0 failover-limit 3 1h max-lag 5")
 	require.NotContains(t, out, "Warning")
-}
-
-// terminalWithInput returns a pseudo-terminal on which typed has been entered.
-func terminalWithInput(t *testing.T, typed string) *os.File {
-	t.Helper()
-	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
-	require.NoError(t, err)
-	t.Cleanup(func() { keyboard.Close() })
-	var locked, number uint32
-	_, _, errno := syscall.Syscall(syscall.SYS_IOCTL, keyboard.Fd(), syscall.TIOCSPTLCK, uintptr(unsafe.Pointer(&locked)))
-	require.Zero(t, errno)
-	_, _, errno = syscall.Syscall(syscall.SYS_IOCTL, keyboard.Fd(), syscall.TIOCGPTN, uintptr(unsafe.Pointer(&number)))
-	require.Zero(t, errno)
-	terminal, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
-	require.NoError(t, err)
-	t.Cleanup(func() { terminal.Close() })
-	_, err = keyboard.WriteString(typed)
-	require.NoError(t, err)
-	return terminal
 }
 
 // Rule: O-111.

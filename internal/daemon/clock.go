@@ -3,8 +3,7 @@ package daemon
 import (
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"gosentinel/internal/platform"
 	"gosentinel/sentinel"
 )
 
@@ -18,7 +17,7 @@ type clock struct {
 
 // newClock starts a clock at zero.
 func newClock() *clock {
-	c := &clock{zero: time.Now(), read: suspended}
+	c := &clock{zero: time.Now(), read: platform.TimeSuspended}
 	c.asleep, _ = c.read()
 	c.wall = c.ahead(c.now())
 	return c
@@ -58,14 +57,4 @@ func (c *clock) slept(now sentinel.Stamp) time.Duration {
 	}
 	c.asleep = asleep
 	return d
-}
-
-// suspended is for how long the machine has been suspended since its start. Who
-// is interrupted between the two clocks must not take that for sleep.
-func suspended() (time.Duration, bool) {
-	var boot, mono unix.Timespec
-	if unix.ClockGettime(unix.CLOCK_BOOTTIME, &boot) != nil || unix.ClockGettime(unix.CLOCK_MONOTONIC, &mono) != nil {
-		return 0, false
-	}
-	return time.Duration(boot.Nano() - mono.Nano()), true
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -32,6 +33,9 @@ func awaitDaemon(t *testing.T, pidFile string) int {
 //
 // Rule: C-124, C-125, C-126, C-127, C-36, C-39.
 func TestDaemonize(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("inspects the process through /proc")
+	}
 	for _, stdin := range []string{"", "sentinel down-after-milliseconds mm 1234\n"} {
 		dir, path, port := writeConf(t, "daemonize yes", "pidfile s.pid", "logfile s.log")
 		args := []string{"s.conf"} // found from the directory of the parent

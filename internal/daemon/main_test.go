@@ -27,6 +27,10 @@ const (
 	nobody   = 65534
 )
 
+// asUnit in the environment puts the system call filter of Debian's unit on
+// the process before Main.
+const asUnit = "GOSENTINEL_TEST_UNIT"
+
 func TestMain(m *testing.M) {
 	if os.Getenv(asDaemon) == "" {
 		os.Exit(m.Run())

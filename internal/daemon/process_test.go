@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -217,6 +218,9 @@ func TestSecondInterrupt(t *testing.T) {
 
 // Rule: C-68.
 func TestProcessTitle(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("process titles are set only on Linux")
+	}
 	for _, tc := range []struct {
 		name string
 		args []string

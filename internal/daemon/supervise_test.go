@@ -5,6 +5,7 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/platform"
 )
 
 // notifySocket plays systemd.
@@ -43,7 +46,7 @@ func (n *notifySocket) receive() string {
 // own, so that it is this socket that is full.
 func (n *notifySocket) fill() {
 	for {
-		fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+		fd, err := platform.Socket(unix.AF_UNIX, unix.SOCK_DGRAM)
 		require.NoError(n.t, err)
 		err = unix.Sendto(fd, []byte("x"), 0, &unix.SockaddrUnix{Name: n.path})
 		_ = unix.Close(fd)
@@ -59,6 +62,9 @@ func (n *notifySocket) fill() {
 //
 // Rule: C-120, C-123, C-124, C-99.
 func TestSystemd(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("systemd and abstract sockets exist only on Linux")
+	}
 	for _, tc := range []struct{ name, mode, socket string }{
 		{"asked for", "systemd", "notify"},
 		{"detected", "auto", "notify"},

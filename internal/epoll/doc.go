@@ -8,4 +8,8 @@
 // each call, and looks every 20 µs for the next. And calls that cannot wait
 // need not tell the scheduler that they might: that would wake its monitor,
 // which then looks around for milliseconds.
+//
+// Systems without epoll get a Waiter based on poll(2), which the build tag "poll"
+// also selects on Linux. To work with both, use only Read, Write and CloseSocket
+// on a socket that a Waiter watches.
 package epoll

@@ -1,3 +1,5 @@
+//go:build linux && !poll
+
 package epoll
 
 import (
@@ -7,6 +9,24 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// Backend names the system interface that a Waiter uses.
+const Backend = "epoll"
+
+// Event reports a change in the state of one socket.
+type Event = unix.EpollEvent
+
+// The bits of Event.Events.
+const (
+	Readable   = unix.EPOLLIN
+	Writable   = unix.EPOLLOUT
+	PeerClosed = unix.EPOLLRDHUP
+	HungUp     = unix.EPOLLHUP
+	Failed     = unix.EPOLLERR
+)
+
+// CloseSocket closes a socket that a Waiter may be watching.
+func CloseSocket(fd int) { unix.Close(fd) }
 
 // Poll watches descriptors. Wait and Take belong to one goroutine; Add and
 // Close may be called from any.

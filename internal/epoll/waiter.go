@@ -1,3 +1,5 @@
+//go:build linux && !poll
+
 package epoll
 
 import (

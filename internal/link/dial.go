@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/epoll"
+	"gosentinel/internal/platform"
 )
 
 // keepalive of outgoing connections, in seconds and tries: what the Go library
@@ -44,7 +45,7 @@ func (l *link) connect(to netip.AddrPort) error {
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
 	}
-	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	fd, err := platform.Socket(family, unix.SOCK_STREAM)
 	if err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func (l *link) connect(to netip.AddrPort) error {
 	for _, o := range []struct{ level, name, value int }{
 		{unix.IPPROTO_TCP, unix.TCP_NODELAY, 1},
 		{unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1},
-		{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, keepaliveIdle},
+		{unix.IPPROTO_TCP, platform.TCPKeepIdle, keepaliveIdle},
 		{unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, keepaliveInterval},
 		{unix.IPPROTO_TCP, unix.TCP_KEEPCNT, keepaliveCount},
 	} {
@@ -73,7 +74,7 @@ func (l *link) connect(to netip.AddrPort) error {
 		// The choice of our own port is left to connect: with thousands of
 		// connections from one address, bind searches long for a port that
 		// nobody has, and there are fewer of them than connections.
-		_ = unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
+		platform.DeferPortChoice(fd)
 		if err := unix.Bind(fd, sockaddr(l.set.source)); err != nil {
 			return err
 		}
@@ -128,7 +129,7 @@ type socket int
 
 func (fd socket) write(b []byte) (int, unix.Errno) { return epoll.Write(uintptr(fd), b) }
 func (fd socket) closeWrite()                      { _ = unix.Shutdown(int(fd), unix.SHUT_WR) } // a failure ends the read as well
-func (fd socket) close()                           { unix.Close(int(fd)) }
+func (fd socket) close()                           { epoll.CloseSocket(int(fd)) }
 
 // connected is how the attempt to connect ended.
 func (fd socket) connected() error {

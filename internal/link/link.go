@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"gosentinel/internal/epoll"
 	"gosentinel/internal/resp"
 )
 
@@ -65,7 +66,7 @@ type link struct {
 func (l *link) ready(events uint32) {
 	// Writable, or an error, is how a connect that did not wait ends.
 	if l.phase == dialing {
-		if events&(unix.EPOLLOUT|unix.EPOLLERR|unix.EPOLLHUP) == 0 {
+		if events&(epoll.Writable|epoll.Failed|epoll.HungUp) == 0 {
 			return
 		}
 		fd := l.transport.(socket)
@@ -77,12 +78,12 @@ func (l *link) ready(events uint32) {
 		l.established(fd.localIP())
 	}
 	// Room first: what is read next may be answered at once.
-	if events&unix.EPOLLOUT != 0 {
+	if events&epoll.Writable != 0 {
 		l.write()
 	}
 	// One that waits for its turn is read then: it must not get two.
-	if !l.unread && events&(unix.EPOLLIN|unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
-		l.read(events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0)
+	if !l.unread && events&(epoll.Readable|epoll.PeerClosed|epoll.HungUp|epoll.Failed) != 0 {
+		l.read(events&(epoll.PeerClosed|epoll.HungUp|epoll.Failed) != 0)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/tidwall/redcon"
 	"golang.org/x/sys/unix"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/resp"
 )
 
@@ -68,7 +70,7 @@ func silent(t *testing.T) (port int) { return server(t, func(net.Conn) {}) }
 
 // full is a far end that answers no attempt to connect: its queue is full.
 func full(t *testing.T) (port int) {
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	fd, err := platform.Socket(unix.AF_INET, unix.SOCK_STREAM)
 	require.NoError(t, err)
 	t.Cleanup(func() { unix.Close(fd) })
 	require.NoError(t, unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
@@ -238,6 +240,9 @@ func TestFailedDials(t *testing.T) {
 
 // Rule: B-112.
 func TestSourceAddress(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux binds to all of 127.0.0.0/8")
+	}
 	from := make(chan string, 1)
 	port := server(t, func(c net.Conn) { from <- c.RemoteAddr().(*net.TCPAddr).IP.String() })
 	b := newBed(t, Options{Source: "127.0.0.9"})

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"gosentinel/internal/command"
 	"gosentinel/internal/epoll"
 	"gosentinel/internal/resp"
@@ -129,7 +127,7 @@ type Set struct {
 	timed      timed            // those that end by themselves
 	buffers    buffers
 	in         [readSize]byte
-	found      []unix.EpollEvent // by Wait, for Tell
+	found      []epoll.Event // by Wait, for Tell
 
 	mu   sync.Mutex
 	mail []notice // what happened to TLS connections
@@ -175,7 +173,7 @@ func (s *Set) Tell() {
 	for i := range s.found {
 		tag := epoll.Tag(&s.found[i])
 		// The number may belong to another connection since the event was taken.
-		if l := s.socket(int(uint32(tag))); l != nil && l.generation == uint32(tag>>32) {
+		if l := s.socket(uint32(tag)); l != nil && l.generation == uint32(tag>>32) {
 			l.ready(s.found[i].Events)
 		}
 	}
@@ -191,8 +189,8 @@ func (s *Set) Tell() {
 func (s *Set) Wake() { s.waiter.Wake() }
 
 // socket is the link of a descriptor.
-func (s *Set) socket(fd int) *link {
-	if fd < len(s.sockets) {
+func (s *Set) socket(fd uint32) *link {
+	if uint(fd) < uint(len(s.sockets)) {
 		return s.sockets[fd]
 	}
 	return nil

@@ -34,7 +34,9 @@ func TestWithoutHangups(t *testing.T) {
 }
 
 func withoutHangups(s *Server) {
-	s.hangups.Close()
+	if s.hangups != nil {
+		s.hangups.Close()
+	}
 	s.hangups = nil
 }
 

@@ -1,10 +1,10 @@
+//go:build linux && !poll
+
 package listener
 
-import (
-	"golang.org/x/sys/unix"
+import "gosentinel/internal/epoll"
 
-	"gosentinel/internal/epoll"
-)
+type hangupWatcher = *epoll.Poll
 
 // hangupsAtOnce is how many ends are told at a time.
 const hangupsAtOnce = 128
@@ -35,11 +35,11 @@ func (s *Server) watchHangups() {
 
 // watch has a client, which must be listed, told of the end.
 func (s *Server) watch(c *client) {
-	c.watched = c.plain && s.hangups != nil && s.hangups.Add(c.fd, unix.EPOLLRDHUP, c.id) == nil
+	c.watched = c.plain && s.hangups != nil && s.hangups.Add(c.fd, epoll.PeerClosed, c.id) == nil
 }
 
 // hungUp tells clients that their far ends have closed.
-func (s *Server) hungUp(events []unix.EpollEvent) {
+func (s *Server) hungUp(events []epoll.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range events {

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/command"
+	"gosentinel/internal/epoll"
 	"gosentinel/internal/resp"
 )
 
@@ -189,7 +190,7 @@ func (s *Server) serverInfo(l *lines) {
 	l.str("os:", osName())
 	l.num("arch_bits:", strconv.IntSize)
 	l.str("monotonic_clock:", "POSIX clock_gettime")
-	l.str("multiplexing_api:", "epoll")
+	l.str("multiplexing_api:", epoll.Backend)
 	l.str("atomicvar_api:", "go-builtin")
 	l.str("gcc_version:", "0.0.0")
 	l.num("process_id:", int64(os.Getpid()))

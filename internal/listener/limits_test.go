@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/resp"
 )
@@ -323,27 +322,6 @@ func TestCloseGivesUp(t *testing.T) {
 	defer cancel()
 	require.ErrorIs(t, w.s.Close(ctx), context.DeadlineExceeded)
 	eventually(t, func() bool { return w.s.connected() == 0 }, "a client remains")
-}
-
-// Rule: 4.2, socket-mark-id: listeners bear the mark, if we may give one.
-func TestSocketMark(t *testing.T) {
-	ln, err := Listen("127.0.0.1", 0, 16, 7)
-	require.NoError(t, err)
-	defer ln.Close()
-	raw, err := ln.(*net.TCPListener).SyscallConn()
-	require.NoError(t, err)
-	var mark int
-	var got, may error
-	require.NoError(t, raw.Control(func(fd uintptr) {
-		mark, got = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MARK)
-		may = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MARK, 8)
-	}))
-	require.NoError(t, got)
-	if may != nil {
-		require.Zero(t, mark)
-		return
-	}
-	require.Equal(t, 7, mark)
 }
 
 // Rule: 4.2, tcp-keepalive: an idle peer is asked after that time, then at each

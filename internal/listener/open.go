@@ -7,10 +7,12 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/platform"
 )
 
 // maxUnixPath is one above the longest path of a Unix socket, in bytes.
-const maxUnixPath = 108
+const maxUnixPath = len(unix.RawSockaddrUnix{}.Path)
 
 // ListenError is why a socket cannot listen. Errno is 0 when no system call
 // failed.
@@ -106,13 +108,13 @@ func listenTCP(addr unix.Sockaddr, backlog int, mark uint32) (net.Listener, erro
 	if _, v6 := addr.(*unix.SockaddrInet6); v6 {
 		family = unix.AF_INET6
 	}
-	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	fd, err := platform.Socket(family, unix.SOCK_STREAM)
 	if err != nil {
 		return nil, failed("socket", err)
 	}
 	if mark != 0 {
 		// As in the original, a mark that cannot be set is no reason to fail.
-		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, int(mark))
+		_ = platform.SetSocketMark(fd, mark)
 	}
 	if family == unix.AF_INET6 {
 		if err := unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_V6ONLY, 1); err != nil {
@@ -136,7 +138,7 @@ func ListenUnix(path string, perm uint32, backlog int) (net.Listener, error) {
 		return nil, &ListenError{Text: "unix socket path too long (" + strconv.Itoa(len(path)) + "), must be under " + strconv.Itoa(maxUnixPath)}
 	}
 	_ = unix.Unlink(path)
-	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
+	fd, err := platform.Socket(unix.AF_UNIX, unix.SOCK_STREAM)
 	if err != nil {
 		return nil, failed("socket", err)
 	}

@@ -12,7 +12,6 @@ import (
 
 	"gosentinel/internal/acl"
 	"gosentinel/internal/command"
-	"gosentinel/internal/epoll"
 )
 
 // Defaults of Options.
@@ -43,7 +42,7 @@ type Server struct {
 	pause   pause
 	reserve reserve
 
-	hangups *epoll.Poll // nil if there is none
+	hangups hangupWatcher // nil if there is none
 
 	attacks everyMinute // the warning of K-1.2 step 1
 

@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+
+	"gosentinel/internal/platform"
 )
 
 // RoleEnv is the environment variable that tells a re-executed child its role: the daemon
@@ -45,7 +47,7 @@ func TakeInherited() Inherited {
 // Rule: C-124, C-125.
 func Daemonize(args []string, dir string, stdin []byte) error {
 	cmd := &exec.Cmd{
-		Path:        "/proc/self/exe",
+		Path:        platform.Executable(),
 		Args:        args,
 		Dir:         dir,
 		Env:         append(os.Environ(), RoleEnv+"="+daemonPlain),

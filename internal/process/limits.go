@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/safefile"
 	"gosentinel/internal/strerror"
 )
@@ -21,16 +22,11 @@ const spareFiles = 32
 
 // prlimit reads a resource limit of this process, and sets it if want is not
 // nil. Never by setrlimit(2), which the Debian unit forbids (C-119).
-type prlimit func(want *unix.Rlimit) (was unix.Rlimit, err error)
-
-func fileLimit(want *unix.Rlimit) (was unix.Rlimit, err error) {
-	err = unix.Prlimit(0, unix.RLIMIT_NOFILE, want, &was)
-	return was, err
-}
+type prlimit func(want *platform.Rlimit) (was platform.Rlimit, err error)
 
 // OpenFileLimit returns the current limit on open files, or 0 if it is unknown.
 func OpenFileLimit() int {
-	was, err := fileLimit(nil)
+	was, err := platform.FileLimit(nil)
 	if err != nil {
 		return 0
 	}
@@ -54,14 +50,14 @@ func raiseFileLimit(maxClients int, limit prlimit, log *slog.Logger) (allowed in
 		return maxClients, true
 	}
 	if was.Cur < was.Max {
-		if _, err := limit(&unix.Rlimit{Cur: was.Max, Max: was.Max}); err == nil {
+		if _, err := limit(&platform.Rlimit{Cur: was.Max, Max: was.Max}); err == nil {
 			was.Cur = was.Max
 		}
 	}
 	if was.Cur >= need {
 		return maxClients, true
 	}
-	_, err = limit(&unix.Rlimit{Cur: need, Max: need})
+	_, err = limit(&platform.Rlimit{Cur: need, Max: need})
 	if err == nil {
 		log.Info(fmt.Sprintf("Increased maximum number of open files to %d (it was originally set to %d).", need, was.Cur))
 		return maxClients, true
@@ -127,7 +123,7 @@ func WritePIDFile(path string, trusted safefile.Owners, log *slog.Logger) (remov
 // RaiseFileLimit raises the open file limit to fit maxClients connections, as far as it
 // can. It returns how many clients fit; ok is false if the limit is too low to start.
 func RaiseFileLimit(maxClients int, log *slog.Logger) (allowed int, ok bool) {
-	return raiseFileLimit(maxClients, fileLimit, log)
+	return raiseFileLimit(maxClients, platform.FileLimit, log)
 }
 
 // WarnBacklog logs a warning if the kernel's somaxconn is lower than tcp-backlog.

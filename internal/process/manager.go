@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
-	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/platform"
 )
 
 // Manager notifies the service manager, systemd or upstart, of the state of the process.
@@ -64,7 +65,7 @@ func (s *Manager) upstart() bool {
 	// Sent to this thread and not to the process: it is stopped before the call
 	// returns, where another thread might be told first and this one run on.
 	runtime.LockOSThread()
-	_ = unix.Tgkill(os.Getpid(), unix.Gettid(), syscall.SIGSTOP)
+	platform.StopSelf()
 	runtime.UnlockOSThread()
 	_ = os.Unsetenv("UPSTART_JOB")
 	return true

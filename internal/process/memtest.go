@@ -22,7 +22,7 @@ func MemoryTest(megabytes int, stdout, stderr io.Writer) int {
 		fmt.Fprint(stdout, memoryPassed)
 		return 0
 	}
-	area, err := unix.Mmap(-1, 0, megabytes<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+	area, err := unix.Mmap(-1, 0, megabytes<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		fmt.Fprintf(stderr, "Unable to allocate %d megabytes: %s\n", megabytes, strerror.Text(err))
 		return 1

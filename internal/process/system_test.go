@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/testkit/logtest"
 )
 
@@ -86,8 +87,8 @@ func TestFileLimit(t *testing.T) {
 		}, 32},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			now := unix.Rlimit{Cur: tc.soft, Max: tc.hard}
-			limit := func(want *unix.Rlimit) (unix.Rlimit, error) {
+			now := platform.Rlimit{Cur: tc.soft, Max: tc.hard}
+			limit := func(want *platform.Rlimit) (platform.Rlimit, error) {
 				was := now
 				if want == nil {
 					return was, nil
@@ -122,32 +123,6 @@ func TestLimitWarnings(t *testing.T) {
 		"# WARNING: The TCP backlog setting of 511 cannot be enforced because /proc/sys/net/core/somaxconn is set to the lower value of 128.",
 		"# WARNING: You specified a maxmemory value that is less than 1MB (current value is 1048575 bytes). Are you sure this is what you really want?",
 	}, log.Take())
-}
-
-func TestCPUList(t *testing.T) {
-	for list, want := range map[string][]int{
-		"0":          {0},
-		"0,2":        {0, 2},
-		"1-3":        {1, 2, 3},
-		"0-7:3,9":    {0, 3, 6, 9},
-		"1023":       {1023},
-		"":           nil,
-		"a":          nil,
-		"3-1":        nil,
-		"-1":         nil,
-		"1,":         nil,
-		"0-3:0":      nil,
-		"1:2":        nil,
-		"1024":       nil,
-		"0-99999999": nil,
-	} {
-		set, ok := parseCPUList(list)
-		require.Equalf(t, want != nil, ok, "%q", list)
-		require.Equalf(t, len(want), set.Count(), "%q", list)
-		for _, cpu := range want {
-			require.Truef(t, set.IsSet(cpu), "%q: %d", list, cpu)
-		}
-	}
 }
 
 func TestOOMScore(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/testkit/memdisk"
 )
@@ -311,8 +310,8 @@ func TestTornFileIsNoLaterFile(t *testing.T) {
 //
 // Rule.
 func TestASavePassesAnUnreadableCopy(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
+	if os.Geteuid() != 0 || runtime.GOOS != "linux" {
+		t.Skip("needs root on Linux")
 	}
 	for _, inPlace := range []bool{false, true} {
 		for _, name := range []string{"file", "directory"} {
@@ -337,7 +336,7 @@ func TestASavePassesAnUnreadableCopy(t *testing.T) {
 				done := make(chan error)
 				go func() {
 					runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-					done <- errors.Join(unix.Setfsuid(otherUser+1), s.Save(path, []byte("new\n")))
+					done <- errors.Join(setFileUser(otherUser+1), s.Save(path, []byte("new\n")))
 				}()
 				require.NoError(t, <-done)
 				require.Equal(t, "new\n", readFile(t, path))

@@ -47,7 +47,7 @@ func directoryOf(name string) directory {
 	if unix.Stat(path, &st) != nil {
 		return directory{path: path}
 	}
-	return directory{path: path, owner: st.Uid, mode: st.Mode}
+	return directory{path: path, owner: st.Uid, mode: uint32(st.Mode)}
 }
 
 // isShared reports whether the directory is sticky and world-writable, like /tmp. Only there

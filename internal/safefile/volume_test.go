@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/strerror"
 )
@@ -25,8 +24,8 @@ const (
 
 // volume returns a new directory that other users can reach.
 func volume(t *testing.T, owner int, mode fs.FileMode) string {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
+	if os.Geteuid() != 0 || runtime.GOOS != "linux" {
+		t.Skip("needs root on Linux")
 	}
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
@@ -45,7 +44,7 @@ func squashed(f func() error) error {
 	done := make(chan error)
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the goroutine
-		err := unix.Setfsuid(otherUser)
+		err := setFileUser(otherUser)
 		if err == nil {
 			err = f()
 		}

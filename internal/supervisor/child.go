@@ -20,6 +20,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/filewatch"
 	"gosentinel/internal/logging"
+	"gosentinel/internal/platform"
 	"gosentinel/internal/process"
 	"gosentinel/internal/proxy/proxyd"
 )
@@ -153,7 +154,7 @@ func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) s
 	defer theirs.Close()
 	defer k.child.Store(nil)
 	out := &proxyLog{log: log, prefix: "Proxy " + k.id + ": "}
-	cmd := exec.CommandContext(ctx, "/proc/self/exe") // of our version, whatever has been installed since
+	cmd := exec.CommandContext(ctx, platform.Executable()) // of our version, whatever has been installed since
 	cmd.Args = []string{os.Args[0] + " proxy " + k.id}
 	cmd.Env = append(os.Environ(), process.RoleEnv+"="+childRole)
 	cmd.Env = append(cmd.Env, borrowedEnv+"="+strconv.FormatBool(k.clientKey), borrowedLoginEnv+"="+strconv.FormatBool(k.borrowsLogin()))
@@ -230,7 +231,7 @@ func closeFiles(files []*os.File) {
 func ChildMain(stdout io.Writer) int {
 	process.SetCommandName("sentinel-proxy")
 	log := slog.New(slog.NewTextHandler(stdout, nil))
-	set, err := proxyd.Parse([]string{"/proc/self/fd/0"})
+	set, err := proxyd.Parse([]string{platform.StdinPath})
 	if err == nil {
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 		defer stop()

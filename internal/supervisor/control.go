@@ -7,8 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/resp"
 )
@@ -20,7 +19,7 @@ var (
 
 // pair is a connection between us and a child: it is asked there, and ends when we do.
 func pair() (ours *net.UnixConn, theirs *os.File, err error) {
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	fds, err := platform.Socketpair()
 	if err != nil {
 		return nil, nil, err
 	}

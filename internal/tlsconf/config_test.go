@@ -47,7 +47,10 @@ func load(t *testing.T, s Settings) *Material {
 
 // handshake returns the errors of both sides.
 func handshake(t *testing.T, server, client *tls.Config) error {
-	ln, err := net.Listen("unix", "@"+rand.Text())
+	dir, err := os.MkdirTemp("", "tls") // t.TempDir can be too long for a socket path
+	require.NoError(t, err)
+	defer os.RemoveAll(dir)
+	ln, err := net.Listen("unix", filepath.Join(dir, "socket"))
 	require.NoError(t, err)
 	defer ln.Close()
 	conn, err := net.Dial("unix", ln.Addr().String())

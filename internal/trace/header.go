@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 
 	"gosentinel/conf"
+	"gosentinel/internal/platform"
 	"gosentinel/sentinel"
 )
 
@@ -33,7 +34,7 @@ type Header struct {
 // thisBuild identifies the running executable, or is empty if that cannot be
 // read. The version does not: every plain `go build` reports the same one.
 var thisBuild = sync.OnceValue(func() string {
-	f, err := os.Open("/proc/self/exe") // still this executable after a package upgrade
+	f, err := os.Open(platform.Executable()) // still this executable after a package upgrade
 	if err != nil {
 		return ""
 	}

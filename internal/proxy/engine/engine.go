@@ -7,9 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"gosentinel/guard"
+	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/sockets"
 )
 
@@ -77,13 +76,11 @@ type Engine struct {
 	applied []guard.Passed // by worker
 }
 
-// Now is the clock of leases. It advances while the machine is suspended.
+// Now is the clock of leases. It advances while the machine is suspended, except on FreeBSD.
 //
 // Rule: P-35.
 func Now() time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // fails only for an invalid pointer
-	return time.Duration(t.Nano())
+	return platform.Uptime()
 }
 
 // New starts the workers. Requests wait for at most hold until Update supplies a topology.

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/guard"
+	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/proxy/sockets"
@@ -112,7 +113,7 @@ func (p *peer) close() {
 }
 
 func socketPair() [2]int {
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	pair, err := platform.NonblockingSocketpair()
 	if err != nil {
 		panic(err)
 	}

@@ -3,7 +3,6 @@ package proxyd
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/sockets"
 )
 
@@ -148,7 +148,8 @@ func (all doors) open() {
 			rested := make(chan struct{})
 			d.rested = rested
 			// A service manager that gives the same socket to another process has it block, here too.
-			_ = syscall.SetsockoptTimeval(descriptor(d.f), syscall.SOL_SOCKET, syscall.SO_RCVTIMEO, &syscall.Timeval{Usec: acceptMost.Microseconds()})
+			timeout := syscall.NsecToTimeval(acceptMost.Nanoseconds())
+			_ = syscall.SetsockoptTimeval(descriptor(d.f), syscall.SOL_SOCKET, syscall.SO_RCVTIMEO, &timeout)
 			_ = d.f.SetReadDeadline(time.Time{}) // the runtime waits for it, so it has one
 			go func() {
 				accept(d.f, d.take, d.exhausted)
@@ -180,20 +181,7 @@ func Listen(addr string, mode fs.FileMode) (*os.File, error) {
 	if number, ok := strings.CutPrefix(addr, "fd:"); ok {
 		return inherited(number)
 	}
-	network := "tcp"
-	target, isUnix := strings.CutPrefix(addr, "unix:")
-	if isUnix {
-		network = "unix"
-		removeStale(target)
-	}
-	var how net.ListenConfig
-	if isUnix && mode != 0 { // the file inherits the socket's mode, so it is never more open than that
-		how.Control = func(_, _ string, raw syscall.RawConn) error {
-			var failed error
-			return errors.Join(raw.Control(func(fd uintptr) { failed = syscall.Fchmod(int(fd), uint32(mode)) }), failed)
-		}
-	}
-	ln, err := how.Listen(context.Background(), network, target)
+	ln, err := openListener(addr, mode)
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
@@ -208,12 +196,24 @@ func Listen(addr string, mode fs.FileMode) (*os.File, error) {
 	return ln.(interface{ File() (*os.File, error) }).File()
 }
 
+func openListener(addr string, mode fs.FileMode) (net.Listener, error) {
+	path, isUnix := strings.CutPrefix(addr, "unix:")
+	if !isUnix {
+		return net.Listen("tcp", addr)
+	}
+	removeStale(path)
+	if mode == 0 {
+		return net.Listen("unix", path)
+	}
+	return platform.ListenUnix(path, mode)
+}
+
 // accept has take take all who come, by a socket that does not block, until the door is closed.
 func accept(f *os.File, take func(fd int), exhausted func(error)) {
 	raw, err := f.SyscallConn()
 	for err == nil {
 		err = raw.Read(func(fd uintptr) bool {
-			c, _, failed := syscall.Accept4(int(fd), syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC)
+			c, failed := platform.Accept(int(fd))
 			switch failed {
 			case nil:
 				take(c)

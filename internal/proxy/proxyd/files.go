@@ -5,6 +5,8 @@ import (
 	"net"
 	"os"
 	"syscall"
+
+	"gosentinel/internal/platform"
 )
 
 // errNobody is that nobody listens at a socket.
@@ -86,9 +88,7 @@ func descriptor(f *os.File) (fd int) {
 func peer(conn *net.UnixConn) (pid int32) {
 	if raw, err := conn.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) {
-			if who, err := syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED); err == nil {
-				pid = who.Pid
-			}
+			pid = platform.PeerPID(int(fd))
 		})
 	}
 	return pid

@@ -5,11 +5,11 @@ import (
 	"net"
 	"os"
 	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/engine"
 )
 
@@ -17,7 +17,7 @@ import (
 //
 // Rule: P-112.
 func TestClientWithManyDescriptors(t *testing.T) {
-	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	pair, err := platform.Socketpair()
 	require.NoError(t, err)
 	var ends [2]*files
 	for k, fd := range pair {

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/sockets"
 )
@@ -28,7 +29,7 @@ func idleMonitor(t *testing.T) (*monitor, *loop) {
 
 // runOneCommand makes the metrics with a command label appear.
 func runOneCommand(t *testing.T, e *engine.Engine) {
-	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
+	pair, err := platform.NonblockingSocketpair()
 	require.NoError(t, err)
 	t.Cleanup(func() { syscall.Close(pair[1]) })
 	e.SetLimits(engine.Limits{MaxClients: 1, ClientBuffer: 1 << 20, TotalBuffer: 1 << 20})

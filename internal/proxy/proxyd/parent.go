@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/resp"
 )
 
@@ -40,7 +41,7 @@ func Ask(child *net.UnixConn, words ...string) (resp.Value, error) {
 		ms, _ := strconv.Atoi(words[1])
 		patience += min(max(0, time.Duration(ms)*time.Millisecond), holdByHandMost)
 	}
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	fds, err := platform.Socketpair()
 	if err != nil {
 		return resp.Value{}, err
 	}
@@ -126,9 +127,9 @@ func (s *server) sort(ctx context.Context, orders <-chan order, next chan<- Sett
 func inherited(number string) (*os.File, error) {
 	fd, err := strconv.Atoi(number)
 	if err == nil {
-		var listens int
-		listens, err = syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN)
-		if err == nil && listens == 0 {
+		var listens bool
+		listens, err = platform.IsListening(fd)
+		if err == nil && !listens {
 			err = syscall.EINVAL
 		}
 	}

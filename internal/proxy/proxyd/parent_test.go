@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/resp"
 )
 
@@ -95,7 +96,7 @@ func TestStaleSocket(t *testing.T) {
 
 // Rule: P-2, P-110: a question that is answered late keeps no other from its answer, and is not taken for the end of who asks.
 func TestAskWhileAnotherWaits(t *testing.T) {
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	fds, err := platform.Socketpair()
 	require.NoError(t, err)
 	ends := [2]*net.UnixConn{}
 	for k, fd := range fds {

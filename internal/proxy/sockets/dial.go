@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"gosentinel/internal/platform"
 )
 
 const (
@@ -18,7 +20,7 @@ func Dial(to netip.AddrPort) (Socket, error) {
 	if ip := to.Addr().Unmap(); ip.Is4() {
 		family, addr = unix.AF_INET, &unix.SockaddrInet4{Port: int(to.Port()), Addr: ip.As4()}
 	}
-	fd, err := unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	fd, err := platform.Socket(family, unix.SOCK_STREAM)
 	if err != nil {
 		return Socket{fd: -1}, err
 	}
@@ -42,9 +44,9 @@ func (s *Socket) TuneClient() { tune(s.fd, clientTakes) }
 func tune(fd int, takes time.Duration) {
 	for _, o := range [][3]int{
 		{unix.IPPROTO_TCP, unix.TCP_NODELAY, 1}, {unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1},
-		{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, 15}, {unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, 5}, {unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 3},
-		{unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(takes.Milliseconds())},
+		{unix.IPPROTO_TCP, platform.TCPKeepIdle, 15}, {unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, 5}, {unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 3},
 	} {
 		_ = unix.SetsockoptInt(fd, o[0], o[1], o[2]) // a Unix socket has none of it
 	}
+	platform.SetSendTimeout(fd, takes)
 }

@@ -4,8 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"gosentinel/internal/epoll"
 )
 
@@ -80,9 +78,9 @@ func (l *Loop) Wait(until time.Time) []Handler {
 	for i := range events {
 		if p := l.find(epoll.Tag(&events[i])); p != nil {
 			s := p.Socket()
-			s.More = s.More || events[i].Events&^unix.EPOLLOUT != 0
-			s.last = s.last || events[i].Events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0
-			s.full = s.full && events[i].Events&^unix.EPOLLIN == 0
+			s.More = s.More || events[i].Events&^epoll.Writable != 0
+			s.last = s.last || events[i].Events&(epoll.PeerClosed|epoll.HungUp|epoll.Failed) != 0
+			s.full = s.full && events[i].Events&^epoll.Readable == 0
 			if t := s.secure; t != nil {
 				if t.handshaking {
 					t.wake()
@@ -117,7 +115,7 @@ func (l *Loop) Flush() {
 // find is the handler of an event, or nil if it is gone.
 func (l *Loop) find(tag uint64) Handler {
 	k, generation := uint32(tag), uint32(tag>>32)
-	if int(k) >= len(l.places) || l.places[k].generation != generation {
+	if uint(k) >= uint(len(l.places)) || l.places[k].generation != generation {
 		return nil
 	}
 	return l.places[k].handler
@@ -151,7 +149,7 @@ func (l *Loop) Drop(k uint32) {
 	if s.secure != nil {
 		s.secure.end()
 	}
-	unix.Close(s.fd)
+	epoll.CloseSocket(s.fd)
 	l.vacate(k)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -50,7 +51,7 @@ func (e *echo) Work() {
 // serve has a Loop echo to the other end of what it returns, and reports when that is dropped.
 func serve(t *testing.T, encrypt func(Socket) Socket) (net.Conn, <-chan struct{}) {
 	t.Helper()
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	pair, err := platform.NonblockingSocketpair()
 	require.NoError(t, err)
 	f := os.NewFile(uintptr(pair[1]), "")
 	defer f.Close()
@@ -160,7 +161,7 @@ func TestHandshakeThatFails(t *testing.T) {
 // Rule: P-100: a handshake that nobody goes on with is ended with its socket.
 func TestHandshakeThatIsDropped(t *testing.T) {
 	server, _ := configs(t)
-	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
+	pair, err := platform.NonblockingSocketpair()
 	require.NoError(t, err)
 	defer unix.Close(pair[1])
 	l := &Loop{}

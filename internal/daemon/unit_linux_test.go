@@ -13,10 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// asUnit in the environment puts the system call filter of Debian's unit on
-// the process before Main.
-const asUnit = "GOSENTINEL_TEST_UNIT"
-
 // deniedCalls are calls outside of what the unit allows.
 var deniedCalls = []uint32{
 	unix.SYS_FCHOWN, unix.SYS_FCHOWNAT, unix.SYS_SETUID, unix.SYS_SETGID, unix.SYS_SETREUID, unix.SYS_SETREGID,
