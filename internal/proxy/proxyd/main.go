@@ -299,5 +299,6 @@ func clientsThatFit() int {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
 		return math.MaxInt
 	}
-	return max(1, int(min(files.Cur, math.MaxInt32)-ownFiles)*2/3)
+	available := int64(min(files.Cur, math.MaxInt32)) - ownFiles
+	return max(1, int(available*2/3))
 }
