@@ -1,8 +1,8 @@
 # `make` builds and `make help` lists the targets. docs/development/testing.md
 # describes the test tiers and what each one needs.
 
-SHELL := /bin/bash
-.SHELLFLAGS := -o pipefail -c
+# The option is part of SHELL because GNU make 3.81, which macOS ships, ignores .SHELLFLAGS.
+SHELL := /usr/bin/env bash -o pipefail
 .DEFAULT_GOAL := all
 
 PREFIX ?= /usr/local
@@ -33,7 +33,7 @@ PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/ac
 
 .PHONY: help
 help: ## list the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /\1\t/' | expand -t 18
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "%-18s%s\n", $$1, $$2 }'
 
 .PHONY: all
 all: build ## build everything that make install needs (the default target)
@@ -167,6 +167,11 @@ COUNTING := TestNoStepGrows|MassFigure
 # The longest simulations. The invariants stage runs them.
 SIMULATIONS := ^Test(Seeds|CrashPoints|StateIsWhole|FailoversWithAndWithoutProxies|SettableValuesLoad|NoMoreAttemptsThanOriginalsWithoutAReplica)$$
 
+# The default temporary directory of macOS is too long for Unix socket paths, and is behind a symbolic link.
+ifeq ($(shell uname),Darwin)
+export TMPDIR := /private/tmp
+endif
+
 .PHONY: unit
 unit: ## the program's tests with -short; needs only Go
 	$(STAGE) go test $(TEST_FLAGS) -short -skip '$(COUNTING)|$(SIMULATIONS)' ./...
@@ -208,17 +213,59 @@ MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|
 # These saturate the CPU, so no other test with deadlines runs at the same time.
 LOAD_PACKAGES := ./clients ./stress
 INTEGRATION = go test -C integration $(TEST_FLAGS) -parallel 10
-# MAIN defines `main SERVER`, which runs them on one server. MAIN_TESTS mostly wait, so they
+# MAIN defines `main SERVER [FLAGS]`, which runs them on one server. MAIN_TESTS mostly wait, so they
 # overlap with the packages, and their output is printed afterwards.
 MAIN = main() ( \
-	export GOSENTINEL_TEST_DEFAULT=$$1; log=$$(mktemp); status=0; \
-	$(INTEGRATION) -run '$(MAIN_TESTS)' . ./synchronous >"$$log" 2>&1 & \
-	$(INTEGRATION) -p 1 $(MAIN_PACKAGES) || status=1; \
+	export GOSENTINEL_TEST_DEFAULT=$$1; shift; log=$$(mktemp); status=0; \
+	$(INTEGRATION) -run '$(MAIN_TESTS)' . ./synchronous "$$@" >"$$log" 2>&1 & \
+	$(INTEGRATION) -p 1 $(MAIN_PACKAGES) "$$@" || status=1; \
 	wait $$! || status=1; cat "$$log"; rm "$$log"; exit $$status );
 
 .PHONY: integration-main
 integration-main: servers ## migration, mixed-quorum, proxy, conformance, cluster and lost-write tests on the server on PATH
 	$(STAGE) $(MAIN) main "$${GOSENTINEL_TEST_DEFAULT:-PATH}"
+
+# PORTABLE defines `run_on BINARY ARGUMENTS`, which runs integration tests on a prebuilt program.
+# Only the program is rebuilt, so the tests come from the build cache of the other stages.
+PORTABLE = run_on() { $(INTEGRATION) "$${@:2}" -args -sentinel "$(CURDIR)/$$1"; };
+ONE_FAILOVER := -run '^TestThreeSentinelsFailOver$$' .
+# The packages that use internal/epoll directly.
+POLLING := ./internal/epoll ./internal/link ./internal/listener ./internal/proxy/sockets
+
+.PHONY: portable portable-poll portable-short portable-386
+portable: portable-poll portable-386 ## the main real-server tests on the poll(2) backend, and a failover as linux/386
+
+portable-poll: servers
+	$(STAGE) $(MAIN) go build -tags poll -o $(BIN)-poll ./cmd/redis-sentinel && \
+	main "$${GOSENTINEL_TEST_DEFAULT:-PATH}" -args -sentinel "$(CURDIR)/$(BIN)-poll"
+
+portable-386: servers
+	$(STAGE) $(PORTABLE) GOARCH=386 CGO_ENABLED=0 go build -trimpath -buildvcs=false -o $(BIN)-386 ./cmd/redis-sentinel && run_on $(BIN)-386 $(ONE_FAILOVER)
+
+portable-short: servers ## the socket tests and one failover on the poll(2) backend
+	$(STAGE) $(EACH) $(PORTABLE) each go test $(TEST_FLAGS) -short -tags poll $(POLLING); \
+	go build -tags poll -o $(BIN)-poll ./cmd/redis-sentinel || exit; \
+	each run_on $(BIN)-poll $(ONE_FAILOVER); exit $$failed
+
+PLATFORMS := darwin/arm64 freebsd/amd64 linux/386
+# go list -export compiles packages without linking them.
+COMPILE := -export -trimpath -buildvcs=false
+
+.PHONY: cross cross-all
+cross-all: PLATFORMS += linux/arm
+cross-all: WITH_TESTS := yes
+cross: ## compile the program for PLATFORMS='darwin/arm64 freebsd/amd64 linux/386'
+cross-all: ## the same and linux/arm, plus the unit tests and the demo for macOS
+cross cross-all:
+	$(STAGE) $(EACH) export CGO_ENABLED=0 $(FEWER_GCS); for platform in $(PLATFORMS); do \
+		echo "compiling for $$platform"; \
+		export GOOS=$$(dirname $$platform) GOARCH=$$(basename $$platform); \
+		each go list $(COMPILE) ./cmd/... >/dev/null; \
+		if [ -n "$(WITH_TESTS)" ] && [ $$GOOS = darwin ]; then \
+			each go list $(COMPILE) -test ./... >/dev/null; \
+			each go list -C tools $(COMPILE) ./demo >/dev/null; \
+		fi; \
+	done; exit $$failed
 
 .PHONY: matrix
 matrix: ## the same tests on each server in GOSENTINEL_TEST_SERVERS
