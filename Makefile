@@ -229,8 +229,8 @@ integration-main: servers ## migration, mixed-quorum, proxy, conformance, cluste
 # Only the program is rebuilt, so the tests come from the build cache of the other stages.
 PORTABLE = run_on() { $(INTEGRATION) "$${@:2}" -args -sentinel "$(CURDIR)/$$1"; };
 ONE_FAILOVER := -run '^TestThreeSentinelsFailOver$$' .
-# The packages that use internal/epoll directly.
-POLLING := ./internal/epoll ./internal/link ./internal/listener ./internal/proxy/sockets
+# The packages whose tests depend on the backend of internal/epoll.
+POLLING := ./internal/epoll ./internal/link ./internal/listener ./internal/proxy/sockets ./internal/proxy/engine
 
 .PHONY: portable portable-poll portable-short portable-386
 portable: portable-poll portable-386 ## the main real-server tests on the poll(2) backend, and a failover as linux/386

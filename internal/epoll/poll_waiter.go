@@ -22,12 +22,11 @@ type Event struct {
 	tag    uint64
 }
 
-// The bits of Event.Events. poll(2) has no portable event for a half-closed
-// connection, so a caller may only detect one by reading to the end of the input.
+// The bits of Event.Events.
 const (
 	Readable   = unix.POLLIN
 	Writable   = unix.POLLOUT
-	PeerClosed = unix.POLLHUP
+	PeerClosed = unix.POLLHUP | pollHalfClose
 	HungUp     = unix.POLLHUP
 	Failed     = unix.POLLERR
 )
@@ -88,7 +87,7 @@ func (w *Waiter) Add(fd int, tag uint64) error {
 	if len(w.sockets)+1 >= platform.MaxPollDescriptors {
 		return os.NewSyscallError("poll", unix.EMFILE)
 	}
-	s := &watch{waiter: w, fd: fd, tag: tag, armed: unix.POLLIN | unix.POLLOUT}
+	s := &watch{waiter: w, fd: fd, tag: tag, armed: unix.POLLIN | unix.POLLOUT | pollHalfClose}
 	w.sockets[fd] = s
 	watches.Store(fd, s)
 	return nil

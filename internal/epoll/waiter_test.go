@@ -1,6 +1,7 @@
 package epoll
 
 import (
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -114,4 +115,18 @@ func TestWakeIsNeverLost(t *testing.T) {
 		w.Wait(deadline, false)
 		waker.Wait()
 	}
+}
+
+// Rule: P-45.
+func TestWaiterReportsHalfCloseBehindUnreadInput(t *testing.T) {
+	if runtime.GOOS == "darwin" {
+		t.Skip("macOS has no POLLRDHUP")
+	}
+	local, remote := pair(t)
+	w := watching(t, local)
+	_, errno := Write(uintptr(remote), []byte("x"))
+	require.Zero(t, errno)
+	requireEvent(t, w, Readable)
+	require.NoError(t, unix.Shutdown(remote, unix.SHUT_WR))
+	requireEvent(t, w, PeerClosed)
 }

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,9 @@ func TestWriteOfAClosedClientWaitsBrieflyForALease(t *testing.T) {
 		"long":  encode("SET a 1") + strings.Repeat(encode("CLIENT SETINFO lib-name x"), 1000),
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "long" && runtime.GOOS == "darwin" {
+				t.Skip("macOS does not report a disconnect behind unread input")
+			}
 			h, s := start(t, master)
 			h.SetHold(time.Minute)
 			h.holdWrites(s)
