@@ -29,7 +29,7 @@ STAGED := bin/stage
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/membership ./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -110,13 +110,13 @@ background:
 	+@nice -n $(NICE) .ci/stages $(BACKGROUND)
 
 .PHONY: test
-test: servers ## lint, unit tests, a short simulation and the main real-server tests
-	+$(LANES) NICE=0 FOREGROUND='unit integration-main' BACKGROUND='lint api sim-short'
+test: servers ## unit tests, a short simulation and the main real-server tests
+	+$(LANES) NICE=0 FOREGROUND='integration-main sim-short' BACKGROUND='unit'
 
 .PHONY: test-rest
 test-rest: servers ## every stage that make test does not run
 	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-tools integration-load bench-quick invariants' \
-		BACKGROUND='test-packaging workflows mod-tidy counts model fuzz bench-smoke mutants sim-long'
+		BACKGROUND='lint api test-packaging workflows mod-tidy cross counts model fuzz bench-smoke mutants sim-long'
 
 .PHONY: test-all
 test-all: clients ## test, then test-rest: everything that CI runs
@@ -233,7 +233,7 @@ ONE_FAILOVER := -run '^TestThreeSentinelsFailOver$$' .
 POLLING := ./internal/epoll ./internal/link ./internal/listener ./internal/proxy/sockets ./internal/proxy/engine
 
 .PHONY: portable portable-poll portable-short portable-386
-portable: portable-poll portable-386 ## the main real-server tests on the poll(2) backend, and a failover as linux/386
+portable: portable-short portable-poll portable-386 ## the main real-server tests on the poll(2) backend, and a failover as linux/386
 
 portable-poll: servers
 	$(STAGE) $(MAIN) go build -tags poll -o $(BIN)-poll ./cmd/redis-sentinel && \
@@ -287,8 +287,8 @@ SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./int
 .PHONY: sim-short sim-long
 sim-short: SEEDS := 100
 sim-long: SEEDS := 500
-sim-long: SIM_FLAGS := -regressions=false -sync-seeds 100
-sim-short: ## the regression seeds and 100 random simulations, plus 10 in synchronous mode and 20 restart runs
+sim-long: SIM_FLAGS := -sync-seeds 100
+sim-short: ## 100 random simulations, plus 10 in synchronous mode and 20 restart runs
 sim-long: ## 500 random simulations, plus 100 in synchronous mode and 100 restart runs
 sim-short sim-long:
 	$(STAGE) $(SIMULATE)

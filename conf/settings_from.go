@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -24,7 +25,10 @@ type reader []value
 
 func (r reader) on(name string) bool { return r[index[name]].num != 0 }
 
-func (r reader) int(name string) int { return int(r[index[name]].num) }
+func (r reader) int64(name string) int64 { return r[index[name]].num }
+
+// int saturates where an int has 32 bits.
+func (r reader) int(name string) int { return int(min(r.int64(name), math.MaxInt)) }
 
 func (r reader) seconds(name string) time.Duration {
 	return time.Duration(r[index[name]].num) * time.Second
@@ -62,24 +66,24 @@ func newSettings(vals []value) Settings {
 		TCPBacklog:        r.int("tcp-backlog"),
 		TCPKeepalive:      r.seconds("tcp-keepalive"),
 		UnixSocket:        r.text("unixsocket"),
-		UnixSocketPerm:    uint32(r.int("unixsocketperm")),
+		UnixSocketPerm:    uint32(r.int64("unixsocketperm")),
 		UnixGroup:         r.text("unixsocketgroup"),
-		SocketMark:        uint32(r.int("socket-mark-id")),
+		SocketMark:        uint32(r.int64("socket-mark-id")),
 		TLS:               newTLS(r),
 		Timeout:           r.seconds("timeout"),
 		MaxClients:        r.int("maxclients"),
 		OutputNormal:      r.limit(classNormal),
 		OutputReplica:     r.limit(classReplica),
 		OutputPubSub:      r.limit(classPubSub),
-		QueryBufferLimit:  int64(r.int("client-query-buffer-limit")),
-		ProtoMaxBulkLen:   int64(r.int("proto-max-bulk-len")),
-		MaxMemoryClients:  int64(r.int("maxmemory-clients")),
+		QueryBufferLimit:  r.int64("client-query-buffer-limit"),
+		ProtoMaxBulkLen:   r.int64("proto-max-bulk-len"),
+		MaxMemoryClients:  r.int64("maxmemory-clients"),
 		RequirePass:       r.secret("requirepass"),
 		ACLFile:           r.text("aclfile"),
 		ACLPubSubAll:      r.word("acl-pubsub-default") == "allchannels",
-		ACLLogMaxLen:      int64(r.int("acllog-max-len")),
-		TrackingTableKeys: int64(r.int("tracking-table-max-keys")),
-		SlowlogMaxLen:     int64(r.int("slowlog-max-len")),
+		ACLLogMaxLen:      r.int64("acllog-max-len"),
+		TrackingTableKeys: r.int64("tracking-table-max-keys"),
+		SlowlogMaxLen:     r.int64("slowlog-max-len"),
 		Dir:               r.text("dir"),
 		Daemonize:         r.on("daemonize"),
 		Supervised:        r.word("supervised"),
@@ -90,7 +94,7 @@ func newSettings(vals []value) Settings {
 		OOMScoreAdj:       r.word("oom-score-adj"),
 		DisableTHP:        r.on("disable-thp"),
 		Hz:                r.int("hz"),
-		MaxMemory:         uint64(r.int("maxmemory")),
+		MaxMemory:         uint64(r.int64("maxmemory")),
 		LocaleCollate:     r.text("locale-collate"),
 		LogFile:           r.text("logfile"),
 		LogLevel:          r.word("loglevel"),

@@ -107,7 +107,7 @@ func TestParseInfoOfServers(t *testing.T) {
 	require.Equal(t, Version{Valkey: true, Major: 9, Minor: 1}, valkey.Version)
 	require.Equal(t, "eu-1a", ParseInfo([]byte("availability_zone:eu-1a\r\n")).Zone)
 	require.Equal(t, WaitingForSync, ParseInfo([]byte("master_failover_state:something-new\r\n")).Failover)
-	require.EqualValues(t, math.MaxInt64, ParseInfo([]byte(strings.Repeat("db0:keys=9223372036854775807,expires=0\r\n", 2))).Keys)
+	require.EqualValues(t, int64(math.MaxInt64), ParseInfo([]byte(strings.Repeat("db0:keys=9223372036854775807,expires=0\r\n", 2))).Keys)
 }
 
 // Reading what has not changed allocates nothing.

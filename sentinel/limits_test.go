@@ -78,7 +78,7 @@ func TestEpochsDoNotWrap(t *testing.T) {
 	}
 	r := downed(t, func(st *conf.State) { st.CurrentEpoch = math.MaxInt64 - 1 })
 	r.attempts(time.Hour, "-")
-	require.EqualValues(t, math.MaxInt64, r.c.epoch, "the last one is used")
+	require.EqualValues(t, int64(math.MaxInt64), r.c.epoch, "the last one is used")
 }
 
 // Times at the maximum mean never: nobody is down, no replica is rejected for

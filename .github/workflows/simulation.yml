@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [sim-soak, planted, vulncheck]
+        target: [sim-soak, planted, cross-all, vulncheck]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
