@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"syscall"
 	"time"
 
 	"gosentinel/internal/testkit/testbed"
@@ -16,15 +17,13 @@ type helper int
 
 // The helpers. The last ones are Sentinels of ours, by their level.
 const (
-	alone  helper = iota
-	person        // types what the fault says, as soon as that can be known
+	alone helper = iota
 	rescue
 	crash
-	fast
 )
 
 func (h helper) String() string {
-	return [...]string{"cluster alone", "operator", "rescue", "crash", "fast"}[h]
+	return [...]string{"cluster alone", "rescue", "crash"}[h]
 }
 
 // hasSentinels reports whether Sentinels of ours watch the cluster.
@@ -66,7 +65,7 @@ func (b *bench) expectCluster() time.Duration {
 
 // expect is what one run takes.
 func (row *clusterRow) expect() time.Duration {
-	d := 8*time.Second + row.fault.before + min(2*row.nodeTimeout, 20*time.Second)
+	d := 8*time.Second + min(2*row.nodeTimeout, 20*time.Second)
 	if row.helper.hasSentinels() {
 		d += warmUp
 	}
@@ -104,26 +103,16 @@ func (b *bench) ruin(bed *testbed.Bed, row *clusterRow) error {
 		return err
 	}
 	defer r.load.End()
-	if row.fault.prepare != nil {
-		if err := row.fault.prepare(r); err != nil {
-			return err
-		}
-	}
 	hit := time.Now()
-	if err := row.fault.hit(r); err != nil {
-		return err
+	for _, name := range row.fault.killed {
+		r.Node(name).Signal(syscall.SIGKILL)
 	}
 	patience := clusterPatience
 	if row.helper == alone {
 		patience = neverAfter(row.nodeTimeout)
 	}
-	if row.helper == person && row.fault.command != nil {
-		if err := row.fault.command(r); err != nil {
-			return err
-		}
-	}
 	var left [][]*testbed.Node
-	for shard := range r.Shards() - row.fault.gone {
+	for shard := range r.Shards() {
 		left = append(left, r.Shard(shard))
 	}
 	if r.load.SteadyAt(patience, left...) != nil {
@@ -136,7 +125,7 @@ func (b *bench) ruin(bed *testbed.Bed, row *clusterRow) error {
 // startRuin starts a cluster, with Sentinels that have run for a while if they are to help.
 func startRuin(bed *testbed.Bed, row *clusterRow) (*ruin, error) {
 	r := &ruin{helper: row.helper}
-	o := testbed.RedisClusterOptions{Layout: row.fault.layout, NodeTimeout: row.nodeTimeout, DownAfter: downAfter, Lines: row.fault.lines}
+	o := testbed.RedisClusterOptions{NodeTimeout: row.nodeTimeout, DownAfter: downAfter}
 	if r.helper.hasSentinels() {
 		o.Kinds = []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours}
 		o.SentinelLines = []string{fmt.Sprintf("#gosentinel cluster-failover drx %v", r.helper)}
@@ -166,7 +155,7 @@ func (b *bench) account(r *ruin, row *clusterRow, hit time.Time) error {
 	r.load.End()
 	var writable, gap time.Duration
 	lost, writes := 0, 0
-	for shard := range r.Shards() - row.fault.gone {
+	for shard := range r.Shards() {
 		s := r.load.Served(shard, hit)
 		writable, gap, writes = max(writable, s.Writable), max(gap, s.Gap), writes+s.Writes
 		n, err := r.load.LostOf(shard, hit.Add(-lagBefore))

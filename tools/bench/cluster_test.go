@@ -25,7 +25,7 @@ func TestClusterTable(t *testing.T) {
 	row := r.clusters[0]
 	row.sides[writableFigure].samples = []float64{1200, 1100, 1300}
 	row.sides[lostFigure].samples = []float64{4}
-	got, ok := find(r.results(), "one of three masters is killed/1000/writable", "rescue")
+	got, ok := find(r.results(), "one of three masters is killed/15000/writable", "rescue")
 	require.True(t, ok)
 	require.Equal(t, []float64{1200, 1300}, []float64{got.median, got.max})
 	require.Equal(t, "not within 1m0s in 1 of 4 runs", got.note)
