@@ -2,8 +2,7 @@
 // each check is a method of Tree that returns findings, and TestRepository runs
 // them all:
 //
-//   - Imports: a package imports only what its row in imports.go allows. A new
-//     package needs a new row.
+//   - Imports: no package imports in a direction that imports.go forbids.
 //   - Purity: deterministic packages use no goroutines, channels, clocks, mutable
 //     package variables or map iteration.
 //   - LinkFields: only the core's link*.go files write the fields of a link.
@@ -14,8 +13,8 @@
 //   - Lengths, Sleeps, Testdata and Unfinished: no oversized files or functions,
 //     sleeping tests, unused test data or markers of unfinished work.
 //
-// Further tests check that docs/spec/test-map.md has a row for every command,
-// directive and event. Formatting is checked by make lint.
+// Another test checks that the specification lists every event.
+// Formatting is checked by make lint.
 //
 // Rule: S2.1, S2.4, S2.9.
 package tidy

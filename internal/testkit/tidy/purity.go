@@ -30,7 +30,7 @@ var unordered = regexp.MustCompile(`^// .*\border\b`)
 func (t *Tree) Purity() (found []string) {
 	byDir := make(map[string][]*File)
 	for _, f := range t.Go {
-		if rooms[f.Package()].pure && !f.IsTest() {
+		if isPure(f.Package()) && !f.IsTest() {
 			byDir[f.Package()] = append(byDir[f.Package()], f)
 		}
 	}
