@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,136 +17,83 @@ import (
 
 var switchovers = flag.Int("switchovers", 4, "how many masters TestSwitchoversUnderWrites moves in each way")
 
-// writer sets one key after the other at the master that a Sentinel names, and asks
-// again when it is refused or cut off.
-type writer struct {
-	id        int
-	sentinels []*testbed.Sentinel
-	every     time.Duration
-	server    string // the address of its current connection
-
-	mu      sync.Mutex
-	exempt  string        // a server whose acknowledgements are not recorded
-	refused int           // writes that got -READONLY
-	acked   []int         // the keys that were acknowledged
-	last    time.Time     // when the last one was
-	gap     time.Duration // the longest time between two of them since the last reset …
-	waited  time.Duration // … and that a reply took
-}
-
-func (w *writer) key(n int) string { return fmt.Sprintf("w%d:%d", w.id, n) }
-
-// write goes on until stop.
-func (w *writer) write(stop <-chan struct{}) {
-	var c *testbed.Client
-	pace := time.NewTicker(w.every)
-	defer pace.Stop()
-	for n, tried := 0, 0; ; n++ {
-		select {
-		case <-stop:
-			if c != nil {
-				c.Close()
-			}
-			return
-		case <-pace.C:
-		}
-		if c == nil {
-			tried++
-			if c = w.connect(w.sentinels[tried%len(w.sentinels)]); c == nil {
-				continue
-			}
-		}
-		begin := time.Now()
-		_, err := c.Do("SET", w.key(n), "1")
-		now := time.Now()
-		w.mu.Lock()
-		w.waited = max(w.waited, now.Sub(begin))
-		if err != nil && strings.Contains(err.Error(), "READONLY") {
-			w.refused++
-		}
-		if err == nil {
-			if !w.last.IsZero() {
-				w.gap = max(w.gap, now.Sub(w.last))
-			}
-			if w.last = now; w.server != w.exempt {
-				w.acked = append(w.acked, n)
-			}
-		}
-		w.mu.Unlock()
-		if err != nil {
-			c.Close()
-			c = nil
-		}
-	}
-}
-
-func (w *writer) connect(s *testbed.Sentinel) *testbed.Client {
-	addr, err := s.Master("mm")
-	if err != nil {
-		return nil
-	}
-	c, err := testbed.Dial(addr, "")
-	if err != nil {
-		return nil
-	}
-	w.server = addr
-	return c
-}
-
-// load is some writers.
+// load is a group of writers that find the master through the Sentinels.
 type load struct {
-	writers []*writer
-	stop    chan struct{}
-	ended   sync.WaitGroup
+	testbed.Writers
+	measuredAt time.Time // of the last call of longest
+	exemptions []exemption
 }
 
-func startWriters(c *testbed.Cluster, n int) *load {
-	l := &load{stop: make(chan struct{})}
+// exemption excludes a server's acknowledgements from the counts, until the next exemption begins.
+type exemption struct {
+	server string
+	from   time.Time
+}
+
+func startWriters(t *testing.T, c *testbed.Cluster, n int) *load {
+	l := &load{}
 	for id := range n {
-		w := &writer{id: id, sentinels: c.Sentinels, every: 4 * time.Millisecond}
-		l.writers = append(l.writers, w)
-		l.ended.Go(func() { w.write(l.stop) })
+		tried := 0
+		connect := func() (*testbed.Client, error) {
+			tried++
+			addr, err := c.Sentinels[tried%len(c.Sentinels)].Master("mm")
+			if err != nil {
+				return nil, err
+			}
+			return testbed.Dial(addr, "")
+		}
+		l.Writers = append(l.Writers, testbed.StartWriter(testbed.WriterOptions{
+			Key: fmt.Sprintf("w%d:", id), KeyPerWrite: true, Connect: connect, Pace: 4 * time.Millisecond, FixedRate: true,
+		}))
 	}
+	t.Cleanup(l.Stop)
 	return l
 }
 
-// longest gives the longest times since it was last called: between two
-// acknowledged writes of one writer, and till an answer.
+// longest returns the longest gap between a writer's acknowledgements and the longest wait for a reply, since its last call.
 func (l *load) longest() (gap, waited time.Duration) {
-	for _, w := range l.writers {
-		w.mu.Lock()
-		gap, waited = max(gap, w.gap), max(waited, w.waited)
-		w.gap, w.waited = 0, 0
-		w.mu.Unlock()
+	now := time.Now()
+	for _, w := range l.Writers {
+		attempts := w.Attempts()
+		gap = max(gap, testbed.LongestPause(attempts, l.measuredAt, now))
+		for _, a := range attempts {
+			if a.Server != "" && a.End.After(l.measuredAt) {
+				waited = max(waited, a.End.Sub(a.Begin))
+			}
+		}
 	}
+	l.measuredAt = now
 	return gap, waited
 }
 
-// exempt stops recording the writes that one server acknowledges; "" records all again.
+// exempt stops counting the writes that one server acknowledges; "" counts all again.
 func (l *load) exempt(server string) {
-	for _, w := range l.writers {
-		w.mu.Lock()
-		w.exempt = server
-		w.mu.Unlock()
-	}
+	l.exemptions = append(l.exemptions, exemption{server, time.Now()})
 }
 
-// written is how many writes were acknowledged so far.
+func (l *load) isExempt(a testbed.Attempt) bool {
+	for _, e := range slices.Backward(l.exemptions) {
+		if a.End.After(e.from) {
+			return a.Server == e.server
+		}
+	}
+	return false
+}
+
+// written counts the acknowledged writes that are not exempt.
 func (l *load) written() (n int) {
-	for _, w := range l.writers {
-		w.mu.Lock()
-		n += len(w.acked)
-		w.mu.Unlock()
+	for _, w := range l.Writers {
+		n += len(slices.DeleteFunc(w.Acknowledged(), l.isExempt))
 	}
 	return n
 }
 
-// refused is how many writes got -READONLY so far.
+// refused counts the writes that got -READONLY.
 func (l *load) refused() (n int) {
-	for _, w := range l.writers {
-		w.mu.Lock()
-		n += w.refused
-		w.mu.Unlock()
+	for _, a := range l.Failures() {
+		if strings.Contains(a.Err.Error(), "READONLY") {
+			n++
+		}
 	}
 	return n
 }
@@ -162,23 +108,10 @@ func enough(n, want int) error {
 // lost ends the writing and counts the acknowledged writes, and those that the master
 // does not hold.
 func (l *load) lost(t *testing.T, master *testbed.Redis) (acked, lost int) {
-	close(l.stop)
-	l.ended.Wait()
-	c := must(master.Dial())
-	defer c.Close()
-	for _, w := range l.writers {
-		acked += len(w.acked)
-		for some := range slices.Chunk(w.acked, 500) {
-			args := []string{"EXISTS"}
-			for _, n := range some {
-				args = append(args, w.key(n))
-			}
-			v, err := c.Do(args...)
-			require.NoError(t, err)
-			lost += len(some) - int(v.Int)
-		}
-	}
-	return acked, lost
+	l.Stop()
+	missing, err := l.Lost(master)
+	require.NoError(t, err)
+	return l.written(), len(slices.DeleteFunc(missing, l.isExempt))
 }
 
 // Masters that are moved while eight writers write: a coordinated failover loses no
@@ -207,7 +140,7 @@ func TestSwitchoversUnderWrites(t *testing.T) {
 				t.Skip("measured only")
 			}
 			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: tc.kinds, DownAfter: 5 * time.Second, FailoverTimeout: 3 * time.Second})
-			l := startWriters(c, 8)
+			l := startWriters(t, c, 8)
 			var gaps, waits []time.Duration
 			for range *switchovers {
 				old := must(c.Master())
@@ -254,7 +187,7 @@ func TestInterruptedSwitchovers(t *testing.T) {
 			t.Parallel()
 			fixture.NeedsRedis(t)
 			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 2 * time.Second, FailoverTimeout: 3 * time.Second})
-			l := startWriters(c, 4)
+			l := startWriters(t, c, 4)
 			var waits []time.Duration
 			for k := range *switchovers {
 				master := must(c.Master())

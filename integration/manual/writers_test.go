@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -11,25 +10,22 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 )
 
 // writers are an application that appends numbers to lists, with one client per proxy.
 // A client never repeats a write, and reconnects after any error.
 type writers struct {
-	t    *testing.T
-	stop func()
-
-	mu      sync.Mutex
-	mode    writeMode
-	clients []*writer
+	t       *testing.T
+	proxies []string
+	tls     *tls.Config
+	current testbed.Writers // one per proxy
+	all     testbed.Writers // including the stopped writers of earlier modes
 }
 
 type writeMode struct {
@@ -38,32 +34,20 @@ type writeMode struct {
 	replicas int
 }
 
-type writer struct {
-	key, address string
-	tls          *tls.Config
-
-	// The mutex of writers guards these.
-	acknowledged []string
-	lastMode     writeMode // of the last acknowledged write
-	failures     map[string]int
-}
-
 func startWriters(d *deployment, password string) *writers {
-	ctx, cancel := context.WithCancel(d.t.Context())
-	var running sync.WaitGroup
-	w := &writers{t: d.t, mode: writeMode{password: password}, stop: func() { cancel(); running.Wait() }}
+	w := &writers{t: d.t, tls: d.clientTLS()}
 	for _, h := range d.hosts {
-		c := &writer{key: "app:" + h.name, address: "127.0.0.1:" + h.proxyPort, tls: d.clientTLS(), failures: map[string]int{}}
-		w.clients = append(w.clients, c)
-		running.Go(func() { w.run(ctx, c) })
+		w.proxies = append(w.proxies, "127.0.0.1:"+h.proxyPort)
 	}
 	d.t.Cleanup(func() {
-		w.stop()
-		for _, c := range w.clients {
-			d.t.Logf("%s: %d acknowledged writes; failures: %v", c.key, len(c.acknowledged), c.failures)
+		w.all.Stop()
+		failures := map[string]int{}
+		for _, a := range w.all.Failures() {
+			failures[a.Err.Error()]++
 		}
+		d.t.Logf("%d acknowledged writes; failures: %v", w.all.Count(), failures)
 	})
-	w.progress()
+	w.use(writeMode{password: password})
 	return w
 }
 
@@ -78,8 +62,8 @@ func (d *deployment) clientTLS() *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots}
 }
 
-func (c *writer) connect(password string) (*testbed.Client, error) {
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", c.address, c.tls)
+func (w *writers) connect(address, password string) (*testbed.Client, error) {
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", address, w.tls)
 	if err != nil {
 		return nil, err
 	}
@@ -91,75 +75,50 @@ func (c *writer) connect(password string) (*testbed.Client, error) {
 	return client, nil
 }
 
-func (w *writers) run(ctx context.Context, c *writer) {
-	pace := time.NewTicker(10 * time.Millisecond)
-	defer pace.Stop()
-	for next := 0; ctx.Err() == nil; <-pace.C {
-		mode := w.currentMode()
-		client, err := c.connect(mode.password)
-		for ; err == nil && ctx.Err() == nil && mode == w.currentMode(); <-pace.C {
-			next++
-			err = w.write(c, client, strconv.Itoa(next), mode)
-		}
-		if client != nil {
-			client.Close()
-		}
-		if err != nil {
-			w.mu.Lock()
-			c.failures[err.Error()]++
-			w.mu.Unlock()
-		}
+var errUnconfirmed = errors.New("too few replicas confirmed the write")
+
+func (mode writeMode) write(c *testbed.Client, key string, number int) (acknowledged int, err error) {
+	_, err = c.Do("RPUSH", key, strconv.Itoa(number))
+	if err != nil {
+		return 0, err
 	}
+	if mode.replicas == 0 {
+		return 1, nil
+	}
+	confirmed, err := c.Do("WAIT", strconv.Itoa(mode.replicas), "1000")
+	if err != nil {
+		return 0, err
+	}
+	if int(confirmed.Int) < mode.replicas {
+		return 0, errUnconfirmed
+	}
+	return 1, nil
 }
 
-func (w *writers) write(c *writer, client *testbed.Client, value string, mode writeMode) error {
-	if _, err := client.Do("RPUSH", c.key, value); err != nil {
-		return err
-	}
-	if mode.replicas > 0 {
-		confirmed, err := client.Do("WAIT", strconv.Itoa(mode.replicas), "1000")
-		if err != nil || int(confirmed.Int) < mode.replicas {
-			return err
-		}
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	c.acknowledged, c.lastMode = append(c.acknowledged, value), mode
-	return nil
-}
-
-func (w *writers) currentMode() writeMode {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.mode
-}
-
-// use reconnects the clients in another mode, and waits until each has written in it.
+// use replaces the clients with ones in another mode, and waits until each has written.
 func (w *writers) use(mode writeMode) {
 	w.t.Helper()
-	w.mu.Lock()
-	w.mode = mode
-	w.mu.Unlock()
+	w.current.Stop()
+	w.current = nil
+	for _, address := range w.proxies {
+		key := fmt.Sprintf("app:writer%d", len(w.all))
+		writer := testbed.StartWriter(testbed.WriterOptions{
+			Key:            key,
+			Connect:        func() (*testbed.Client, error) { return w.connect(address, mode.password) },
+			Write:          func(c *testbed.Client, number int) (int, error) { return mode.write(c, key, number) },
+			KeepConnection: func(err error) bool { return errors.Is(err, errUnconfirmed) },
+			Pace:           10 * time.Millisecond,
+		})
+		w.current = append(w.current, writer)
+		w.all = append(w.all, writer)
+	}
 	w.progress()
 }
 
 // progress waits until every proxy has acknowledged further writes.
 func (w *writers) progress() {
 	w.t.Helper()
-	for _, c := range w.clients {
-		goal := 0
-		fixture.Until(w.t, patience, func() error {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			if goal == 0 {
-				goal = len(c.acknowledged) + 2 // one may have been in flight
-			}
-			if len(c.acknowledged) < goal || c.lastMode != w.mode {
-				return fmt.Errorf("%s acknowledges no writes; failures: %v", c.address, c.failures)
-			}
-			return nil
-		})
-	}
+	require.NoError(w.t, w.current.AwaitProgress(1, patience))
 }
 
 var loginError = regexp.MustCompile(`WRONGPASS|NOAUTH|NOPERM`)
@@ -167,21 +126,15 @@ var loginError = regexp.MustCompile(`WRONGPASS|NOAUTH|NOPERM`)
 // verify stops the clients and checks that every acknowledged write was executed exactly once.
 func (w *writers) verify() {
 	w.t.Helper()
-	w.stop()
-	for _, c := range w.clients {
-		client, err := c.connect(w.mode.password)
+	w.all.Stop()
+	for _, writer := range w.current {
+		client, err := writer.Connect()
 		require.NoError(w.t, err)
-		list, err := client.Do("LRANGE", c.key, "0", "-1")
+		lost, err := w.all.Lost(client)
 		require.NoError(w.t, errors.Join(err, client.Close()))
-		stored := map[string]int{}
-		for _, value := range testbed.Texts(list) {
-			stored[value]++
-		}
-		for _, value := range c.acknowledged {
-			require.Equal(w.t, 1, stored[value], "copies of the acknowledged write %s in %s", value, c.key)
-		}
-		for failure := range c.failures {
-			require.NotRegexp(w.t, loginError, failure)
-		}
+		require.Empty(w.t, lost, "acknowledged writes lost")
+	}
+	for _, a := range w.all.Failures() {
+		require.NotRegexp(w.t, loginError, a.Err.Error())
 	}
 }

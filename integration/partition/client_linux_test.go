@@ -3,9 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"gosentinel/integration/netns"
@@ -18,136 +16,37 @@ const writeEvery = 10 * time.Millisecond
 // clientTimeout is how long a client waits for a connection or an answer.
 const clientTimeout = 300 * time.Millisecond
 
-// ack is one write that was acknowledged.
-type ack struct {
-	number int
-	at     time.Time
+// startClient starts an application on a host. It writes to the master that the Sentinels name,
+// and queries them again after a failure.
+func startClient(h *netns.Host, key string, sentinels []string) *testbed.Writer {
+	connect := func() (c *testbed.Client, err error) {
+		// A socket stays in the namespace in which it was created.
+		enterErr := h.Within(func() {
+			for _, s := range sentinels {
+				c, err = testbed.DialMaster(s, masterName, clientTimeout)
+				if err == nil {
+					return
+				}
+			}
+		})
+		return c, errors.Join(enterErr, err)
+	}
+	return testbed.StartWriter(testbed.WriterOptions{Key: key, Connect: connect, KeepConnection: lacksReplicas, Pace: writeEvery, FixedRate: true})
 }
 
-// client is an application on a host: it asks the Sentinels for the master,
-// writes there as long as that goes well, and asks again when it does not.
-type client struct {
-	key       string // of the set that gets the number of each write
-	sentinels []string
-
-	mu      sync.Mutex
-	acks    []ack
-	refused int // error replies
-
-	conn *testbed.Client
+// lacksReplicas reports whether the server is still a master, which may accept writes again.
+func lacksReplicas(err error) bool {
+	reply, isReply := errors.AsType[testbed.ReplyError](err)
+	return isReply && strings.HasPrefix(string(reply), "NOREPLICAS")
 }
 
-// start runs the client on a host until ctx ends; wait ends when it has.
-func (c *client) start(ctx context.Context, h *netns.Host, wait *sync.WaitGroup) {
-	wait.Go(func() {
-		h.Within(func() { c.run(ctx) })
-	})
-}
-
-func (c *client) run(ctx context.Context) {
-	tick := time.NewTicker(writeEvery)
-	defer tick.Stop()
-	for number := 1; ; number++ {
-		select {
-		case <-ctx.Done():
-			c.hangUp()
-			return
-		case <-tick.C:
-		}
-		c.write(number)
+// longestGap returns the longest time between two acknowledged writes, or from begin to the first one.
+func longestGap(w *testbed.Writer, begin time.Time) time.Duration {
+	acks := w.AcknowledgedSince(begin)
+	if len(acks) == 0 {
+		return 0
 	}
-}
-
-// write tries one write; it counts only if the master says that it did it.
-func (c *client) write(number int) {
-	if c.conn == nil && !c.connect() {
-		return
-	}
-	_, err := c.conn.Do("SADD", c.key, strconv.Itoa(number))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	refusal, isReply := errors.AsType[testbed.ReplyError](err)
-	switch {
-	case err == nil:
-		c.acks = append(c.acks, ack{number, time.Now()})
-	case isReply && strings.HasPrefix(string(refusal), "NOREPLICAS"):
-		c.refused++ // it is the master, and may take writes again
-	default:
-		c.hangUp()
-	}
-}
-
-// connect asks one Sentinel after the other, and dials what the first one to
-// answer names.
-func (c *client) connect() bool {
-	for _, s := range c.sentinels {
-		q, err := testbed.DialTimeout(s, "", clientTimeout)
-		if err != nil {
-			continue
-		}
-		q.Timeout = clientTimeout
-		v, err := q.Do("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName)
-		q.Close()
-		if err != nil || len(v.Elems) != 2 {
-			continue
-		}
-		conn, err := testbed.DialTimeout(v.Elems[0].Str+":"+v.Elems[1].Str, "", clientTimeout)
-		if err != nil {
-			continue
-		}
-		conn.Timeout = clientTimeout
-		c.conn = conn
-		return true
-	}
-	return false
-}
-
-func (c *client) hangUp() {
-	if c.conn != nil {
-		c.conn.Close()
-		c.conn = nil
-	}
-}
-
-// since are the writes acknowledged at t or later.
-func (c *client) since(t time.Time) []ack {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i, a := range c.acks {
-		if !a.at.Before(t) {
-			return append([]ack(nil), c.acks[i:]...)
-		}
-	}
-	return nil
-}
-
-// gap is the longest time between two acknowledged writes, or from begin to the
-// first one.
-func (c *client) gap(begin time.Time) time.Duration {
-	longest, last := time.Duration(0), begin
-	for _, a := range c.since(begin) {
-		longest, last = max(longest, a.at.Sub(last)), a.at
-	}
-	return longest
-}
-
-// lost counts the acknowledged writes that a master does not have.
-func (c *client) lost(m *testbed.Redis) (int, error) {
-	v, err := m.Do("SMEMBERS", c.key)
-	if err != nil {
-		return 0, err
-	}
-	there := map[string]bool{}
-	for _, e := range v.Elems {
-		there[e.Str] = true
-	}
-	n := 0
-	for _, a := range c.since(time.Time{}) {
-		if !there[strconv.Itoa(a.number)] {
-			n++
-		}
-	}
-	return n, nil
+	return testbed.LongestPause(acks, begin, acks[len(acks)-1].End)
 }
 
 // sample is what the watcher saw at worst.

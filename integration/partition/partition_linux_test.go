@@ -63,14 +63,15 @@ func play(s schedule, mix int, minReplicas bool) (out outcome, err error) {
 	defer end()
 
 	all := []string{sentinelAddr(w.homes["sentinel2"]), sentinelAddr(w.homes["sentinel3"]), sentinelAddr(w.homes["sentinel1"])}
-	near, far := &client{key: "near", sentinels: reversed(all)}, &client{key: "far", sentinels: all}
-	near.start(ctx, w.a, &wait)
-	far.start(ctx, w.p, &wait)
+	near := startClient(w.a, "near", reversed(all))
+	far := startClient(w.p, "far", all)
+	clients := testbed.Writers{near, far}
+	defer clients.Stop()
 	wait.Go(func() { out.worst = watch(ctx, w.cluster.Redis) })
-	for _, c := range []*client{near, far} {
+	for _, c := range clients {
 		if err := testbed.Until(30*time.Second, func() error {
-			if len(c.since(time.Time{})) < 100 {
-				return fmt.Errorf("client %s has not written yet", c.key)
+			if len(c.Acknowledged()) < 100 {
+				return fmt.Errorf("client %s has not written yet", c.Key)
 			}
 			return nil
 		}); err != nil {
@@ -90,17 +91,20 @@ func play(s schedule, mix int, minReplicas bool) (out outcome, err error) {
 	if err != nil {
 		return out, err
 	}
+	clients.Stop()
 	end()
 	m, err := w.cluster.Master()
 	if err != nil {
 		return out, err
 	}
-	out.unavailable = far.gap(begin)
-	for i, c := range []*client{near, far} {
-		out.acked[i] = len(c.since(begin))
-		if out.lost[i], err = c.lost(m); err != nil {
+	out.unavailable = longestGap(far, begin)
+	for i, c := range clients {
+		out.acked[i] = len(c.AcknowledgedSince(begin))
+		lost, err := c.Lost(m)
+		if err != nil {
 			return out, err
 		}
+		out.lost[i] = len(lost)
 	}
 	return out, nil
 }

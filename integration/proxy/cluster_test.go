@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -166,10 +167,7 @@ func clusterCrash(t *testing.T, hit func(*testbed.Redis), heal func(*testbed.Red
 	text(t, idle, "SET", "idle", "kept")
 	ws := startWriters(t, d, 4)
 	ws.goOn(t, 50)
-	kept := make([]int, len(ws.all))
-	for k, w := range ws.all {
-		kept[k] = len(w.known())
-	}
+	replicated := time.Now()
 	old := nodes[0]
 	at, err := old.Dial()
 	require.NoError(t, err)
@@ -177,10 +175,7 @@ func clusterCrash(t *testing.T, hit func(*testbed.Redis), heal func(*testbed.Red
 	must(t)(at.Do("PUBLISH", "x", "")) // WAIT is about what its own connection has asked for last
 	require.EqualValues(t, 1, must(t)(at.Do("WAIT", "1", "0")).Int)
 	hit(old)
-	since := make([]int64, len(ws.all))
-	for k, w := range ws.all {
-		since[k] = w.begun.Load()
-	}
+	fenced := time.Now()
 	other := d.client(t)
 	for n := range 50 { // its slot is one of another node
 		require.Equal(t, "OK", text(t, other, "SET", "foo", strconv.Itoa(n)))
@@ -190,19 +185,9 @@ func clusterCrash(t *testing.T, hit func(*testbed.Redis), heal func(*testbed.Red
 	require.NoError(t, nodes[3].IsMaster())
 	require.NoError(t, heal(old))
 	ws.goOn(t, 20)
-	ws.end()
+	ws.Stop()
 	require.Equal(t, "kept", text(t, idle, "GET", "idle"))
-	for k, w := range ws.all {
-		require.LessOrEqual(t, w.cuts, 1, "closed connections of %s", w.prefix)
-		lost := 0
-		for i, n := range w.acked {
-			if must(t)(idle.Do("EXISTS", w.prefix+strconv.FormatInt(n, 10))).Int == 0 {
-				lost++
-				require.True(t, i >= kept[k] && n <= since[k], "%s%d is lost", w.prefix, n)
-			}
-		}
-		t.Logf("%s %d writes, %d closed connections, %d lost that no replica had", w.prefix, len(w.acked), w.cuts, lost)
-	}
+	ws.checkAt(t, idle, replicated, fenced)
 }
 
 // An address for one shard: everything passes as at its master, MOVED too, and it follows when that changes.

@@ -1,11 +1,7 @@
 package proxy
 
 import (
-	"errors"
-	"fmt"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -16,94 +12,19 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// writer sets one key after the other, and connects again if its connection is closed.
-type writer struct {
-	prefix string
-	begun  atomic.Int64 // the number that it is at
+// writers are clients of one proxy. They may lose a connection, but must never be refused.
+type writers struct{ testbed.Writers }
 
-	mu    sync.Mutex
-	acked []int64
-	cuts  int // closed connections
-}
-
-// write goes on until stop. An error reply is one too many.
-func (w *writer) write(d *door, stop *atomic.Bool) error {
-	var c *testbed.Client
-	pace := time.NewTicker(5 * time.Millisecond)
-	defer pace.Stop()
-	for !stop.Load() {
-		if c == nil {
-			var err error
-			if c, err = d.dial(); err != nil {
-				return err
-			}
-			defer c.Close()
-		}
-		n := w.begun.Add(1)
-		_, err := c.Do("SET", w.prefix+strconv.FormatInt(n, 10), "1")
-		if refused, ok := errors.AsType[testbed.ReplyError](err); ok {
-			return refused
-		}
-		w.mu.Lock()
-		if err == nil {
-			w.acked = append(w.acked, n)
-		} else {
-			w.cuts++
-			c = nil
-		}
-		w.mu.Unlock()
-		<-pace.C
-	}
-	return nil
-}
-
-// known are the writes that were acknowledged so far.
-func (w *writer) known() []int64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.acked[:len(w.acked):len(w.acked)]
-}
-
-// writers are some of them at one proxy.
-type writers struct {
-	all   []*writer
-	stop  atomic.Bool
-	ended sync.WaitGroup
-}
-
-func startWriters(t *testing.T, d *door, n int) *writers {
-	ws := &writers{}
-	for k := range n {
-		w := &writer{prefix: fmt.Sprintf("w%d:", k)}
-		ws.all = append(ws.all, w)
-		ws.ended.Go(func() {
-			if err := w.write(d, &ws.stop); err != nil {
-				t.Errorf("writer %s: %v", w.prefix, err)
-			}
-		})
-	}
-	t.Cleanup(ws.end)
-	return ws
-}
-
-func (ws *writers) end() {
-	ws.stop.Store(true)
-	ws.ended.Wait()
+func startWriters(t *testing.T, d *door, n int) writers {
+	group := testbed.StartWriters(n, testbed.WriterOptions{Key: "w", KeyPerWrite: true, Connect: d.dial, FixedRate: true})
+	t.Cleanup(group.Stop)
+	return writers{group}
 }
 
 // goOn waits until each has had some more writes acknowledged.
-func (ws *writers) goOn(t *testing.T, more int) {
+func (ws writers) goOn(t *testing.T, more int) {
 	t.Helper()
-	for _, w := range ws.all {
-		from := len(w.known())
-		fixture.Until(t, patience, func() error {
-			if n := len(w.known()) - from; n < more && !t.Failed() {
-				return fmt.Errorf("%s: %d more writes, want %d", w.prefix, n, more)
-			}
-			return nil
-		})
-	}
-	require.False(t, t.Failed(), "a writer has failed")
+	require.NoError(t, ws.AwaitProgress(more, patience))
 }
 
 // A master that dies, or hangs, while clients write: each loses its connection once at
@@ -144,31 +65,23 @@ func crash(t *testing.T, hit func(*testbed.Redis), heal func(*testbed.Redis) err
 
 	old, err := c.Master()
 	require.NoError(t, err)
-	kept := make([]int, len(ws.all))
-	for k, w := range ws.all {
-		kept[k] = len(w.known())
-	}
+	replicated := time.Now()
 	reachReplicas(t, c, old)
 	hit(old)
-	since := make([]int64, len(ws.all)) // what is begun later is not executed by the old master
-	for k, w := range ws.all {
-		since[k] = w.begun.Load()
-	}
+	fenced := time.Now()
 	require.Equal(t, "kept", text(t, idle, "GET", "idle"))
 	ws.goOn(t, 20)
 	require.NoError(t, heal(old))
 	ws.goOn(t, 20)
 	require.NoError(t, c.Settle(patience))
 	ws.goOn(t, 20)
-	ws.end()
+	ws.Stop()
 	require.Equal(t, "kept", text(t, idle, "GET", "idle"))
-	ws.check(t, c, old, kept, since)
+	ws.check(t, c, old, replicated, fenced)
 }
 
-// check compares what was acknowledged with what the master holds. Of each writer the
-// first kept writes had reached all replicas when the old master was hit, and it was at
-// number since.
-func (ws *writers) check(t *testing.T, c *testbed.Cluster, old *testbed.Redis, kept []int, since []int64) {
+// check calls checkAt on the new master.
+func (ws writers) check(t *testing.T, c *testbed.Cluster, old *testbed.Redis, replicated, fenced time.Time) {
 	t.Helper()
 	master, err := c.Master()
 	require.NoError(t, err)
@@ -176,18 +89,27 @@ func (ws *writers) check(t *testing.T, c *testbed.Cluster, old *testbed.Redis, k
 	at, err := master.Dial()
 	require.NoError(t, err)
 	defer at.Close()
-	for k, w := range ws.all {
-		require.LessOrEqual(t, w.cuts, 1, "closed connections of %s", w.prefix)
-		lag := 0
-		for i, n := range w.acked {
-			v, err := at.Do("EXISTS", w.prefix+strconv.FormatInt(n, 10))
-			require.NoError(t, err)
-			if v.Int == 0 {
-				lag++
-				require.True(t, i >= kept[k] && n <= since[k], "%s%d is lost: %d of %d, the master was hit at %d", w.prefix, n, i, len(w.acked), since[k])
-			}
+	ws.checkAt(t, at, replicated, fenced)
+}
+
+// checkAt checks the stopped writers' failures and looks for their writes on a server. A write may be lost only if
+// it was acknowledged after the last known replication, and began before the old master was fenced.
+func (ws writers) checkAt(t *testing.T, server testbed.Server, replicated, fenced time.Time) {
+	t.Helper()
+	for _, w := range ws.Writers {
+		failures := w.Failures()
+		for _, a := range failures {
+			require.NotEmpty(t, a.Server, "%s could not connect: %v", w.Key, a.Err)
+			require.False(t, a.Refused(), "%s got an error reply: %v", w.Key, a.Err)
 		}
-		t.Logf("%s %d writes, %d closed connections, %d lost that no replica had", w.prefix, len(w.acked), w.cuts, lag)
+		require.LessOrEqual(t, len(failures), 1, "closed connections of %s", w.Key)
+		lost, err := w.Lost(server)
+		require.NoError(t, err)
+		for _, a := range lost {
+			mayBeLost := a.End.After(replicated) && a.Begin.Before(fenced)
+			require.True(t, mayBeLost, "%s is lost: %+v; replicated %v, fenced %v", w.KeyOf(a.Number), a, replicated, fenced)
+		}
+		t.Logf("%s %d writes, %d closed connections, %d lost that no replica had", w.Key, len(w.Acknowledged()), len(failures), len(lost))
 	}
 }
 

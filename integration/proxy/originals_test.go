@@ -34,23 +34,18 @@ func TestBeforeOriginals(t *testing.T) {
 
 			old, err := c.Master()
 			require.NoError(t, err)
-			kept, since := make([]int, len(ws.all)), make([]int64, len(ws.all))
-			for k, w := range ws.all {
-				kept[k] = len(w.known())
-			}
+			replicated := time.Now()
 			reachReplicas(t, c, old)
 			_, err = c.Sentinels[0].Do("SENTINEL", "FAILOVER", c.Name)
 			require.NoError(t, err)
 			_, err = c.Agree(old, patience)
 			require.NoError(t, err)
-			for k, w := range ws.all {
-				since[k] = w.begun.Load()
-			}
+			fenced := time.Now()
 			ws.goOn(t, 20)
 			require.NoError(t, c.Settle(patience))
 			require.Equal(t, "kept", text(t, idle, "GET", "idle"))
-			ws.end()
-			ws.check(t, c, old, kept, since)
+			ws.Stop()
+			ws.check(t, c, old, replicated, fenced)
 		})
 	}
 }

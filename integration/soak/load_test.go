@@ -17,9 +17,9 @@ type load struct {
 	stop context.CancelFunc
 	wait sync.WaitGroup
 
-	writes, refused atomic.Int64 // to the master
-	queries         atomic.Int64 // to Sentinels
-	subscriptions   atomic.Int64
+	writer        *testbed.Writer // to the master
+	queries       atomic.Int64    // to Sentinels
+	subscriptions atomic.Int64
 }
 
 // queriers is how many clients ask each Sentinel all the time.
@@ -28,7 +28,7 @@ const queriers = 2
 func startLoad(c *testbed.Cluster) *load {
 	ctx, stop := context.WithCancel(context.Background())
 	l := &load{stop: stop}
-	l.wait.Go(func() { l.write(ctx, c) })
+	l.writer = startWriter(c)
 	for _, s := range c.Sentinels {
 		for i := range queriers {
 			l.wait.Go(func() { l.query(ctx, c.Name, s.Addr(), uint64(i)) })
@@ -40,6 +40,7 @@ func startLoad(c *testbed.Cluster) *load {
 
 func (l *load) end() {
 	l.stop()
+	l.writer.Stop()
 	l.wait.Wait()
 }
 
@@ -53,45 +54,23 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// write asks any Sentinel for the master and writes there until that fails.
-func (l *load) write(ctx context.Context, c *testbed.Cluster) {
-	var conn *testbed.Client
-	for n := 0; pause(ctx, 5*time.Millisecond); n++ {
-		if conn == nil {
-			conn = dialMaster(c, n)
-			continue
-		}
-		if _, err := conn.Do("SET", "soak"+strconv.Itoa(n%1000), strconv.Itoa(n)); err != nil {
-			l.refused.Add(1)
-			conn.Close()
-			conn = nil
-			continue
-		}
-		l.writes.Add(1)
-	}
-	if conn != nil {
-		conn.Close()
-	}
-}
-
-func dialMaster(c *testbed.Cluster, n int) *testbed.Client {
-	s := c.Sentinels[n%len(c.Sentinels)]
-	q, err := testbed.DialTimeout(s.Addr(), "", 200*time.Millisecond)
-	if err != nil {
-		return nil
-	}
-	defer q.Close()
-	q.Timeout = 200 * time.Millisecond
-	v, err := q.Do("SENTINEL", "GET-MASTER-ADDR-BY-NAME", c.Name)
-	if err != nil || len(v.Elems) != 2 {
-		return nil
-	}
-	conn, err := testbed.DialTimeout(v.Elems[0].Str+":"+v.Elems[1].Str, "", 200*time.Millisecond)
-	if err != nil {
-		return nil
-	}
-	conn.Timeout = 500 * time.Millisecond
-	return conn
+// startWriter writes to the master, and queries the next Sentinel after each failure.
+// It reuses its keys, so that full syncs stay short in a long run.
+func startWriter(c *testbed.Cluster) *testbed.Writer {
+	tried := 0
+	return testbed.StartWriter(testbed.WriterOptions{
+		Connect: func() (*testbed.Client, error) {
+			tried++
+			return testbed.DialMaster(c.Sentinels[tried%len(c.Sentinels)].Addr(), c.Name, 500*time.Millisecond)
+		},
+		Write: func(conn *testbed.Client, n int) (int, error) {
+			_, err := conn.Do("SET", "soak"+strconv.Itoa(n%1000), strconv.Itoa(n))
+			if err != nil {
+				return 0, err
+			}
+			return 1, nil
+		},
+	})
 }
 
 // query asks one Sentinel this and that, on connections that do not last.

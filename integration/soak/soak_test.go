@@ -118,7 +118,7 @@ func (s *soak) report(begin time.Time, l *load, tried tally, longest time.Durati
 		fmt.Fprintf(&b, "  %3d times %s\n", s.did[f.name], f.name)
 	}
 	fmt.Fprintf(&b, "%v\nlongest time to agreement and rest %v\n", tried, longest.Round(time.Millisecond))
-	fmt.Fprintf(&b, "%d writes, %d broken off, %d queries, %d subscriptions\n", l.writes.Load(), l.refused.Load(), l.queries.Load(), l.subscriptions.Load())
+	fmt.Fprintf(&b, "%d writes, %d failed attempts, %d queries, %d subscriptions\n", len(l.writer.Acknowledged()), len(l.writer.Failures()), l.queries.Load(), l.subscriptions.Load())
 	witness := s.c.Sentinels[0]
 	for pid, all := range s.samples {
 		if s.names[pid] != witness.Name {

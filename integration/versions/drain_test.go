@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -30,25 +29,22 @@ func failover(t *testing.T, s *testbed.Sentinel, args ...string) (status int, st
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
-// countWrites increments a key on r until that fails, and then returns the last value acknowledged.
-func countWrites(t *testing.T, r *testbed.Redis) (last func() string) {
+// countWrites appends to a list on r. Its result waits until a write fails, and returns how many were acknowledged.
+func countWrites(t *testing.T, r *testbed.Redis) (count func() int) {
 	t.Helper()
-	client := dial(t, r)
-	client.Timeout = drainPatience
-	acked := must(t, client, "INCR counter").Int
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for tick := time.Tick(time.Millisecond); ; <-tick {
-			v, err := client.Do("INCR", "counter")
-			if err != nil {
-				return
-			}
-			acked = v.Int
-		}
+	w := testbed.StartWriter(testbed.WriterOptions{
+		Key: "writes", Connect: testbed.Connector(r.Addr(), drainPatience), Pace: time.Millisecond, RetryPace: time.Hour,
 	})
-	return func() string {
-		writer.Wait()
-		return fmt.Sprint(acked)
+	t.Cleanup(w.Abort)
+	require.NoError(t, w.AwaitProgress(1, drainPatience))
+	return func() int {
+		fixture.Until(t, drainPatience, func() error {
+			if len(w.Failures()) == 0 {
+				return errors.New("the former master still accepts writes")
+			}
+			return nil
+		})
+		return len(w.Acknowledged())
 	}
 }
 
@@ -73,12 +69,12 @@ func TestDrainDuringUpgrade(t *testing.T) {
 	s := start(t, bed, testbed.Ours, fmt.Sprintf("sentinel monitor mm 127.0.0.1 %d 1", first.Port))
 	fixture.Until(t, drainPatience, func() error { return s.Sees("mm", 2, 0) })
 
-	last := countWrites(t, first)
+	count := countWrites(t, first)
 	status, out, errs := failover(t, s, "--from", fmt.Sprint("localhost:", first.Port))
 	require.Zero(t, status, out+errs)
 	require.NoError(t, second.IsMaster(), "the upgraded replica has the better priority, but the other could not follow it")
 	require.NotContains(t, errs, "Warning")
-	require.Equal(t, last(), must(t, second, "GET counter").Str)
+	require.EqualValues(t, count(), must(t, second, "LLEN writes").Int)
 
 	status, out, errs = failover(t, s, "--from", second.Addr())
 	require.Zero(t, status, out+errs)

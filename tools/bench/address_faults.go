@@ -2,16 +2,12 @@ package main
 
 import (
 	"fmt"
-	"slices"
-	"strconv"
 	"time"
 
 	"gosentinel/internal/testkit/testbed"
 )
 
 const (
-	// existsKeys is how many keys one EXISTS asks for.
-	existsKeys = 1000
 	// trialTime is how long one trial was seen to take: HAProxy needs some checks for each
 	// change.
 	trialTime = 16 * time.Second
@@ -112,9 +108,14 @@ func (b *bench) try(c *testbed.Cluster, doors []*door, t trial) error {
 			return fmt.Errorf("%v: %w", d.way, err)
 		}
 	}
-	ws := startWriters(doors)
-	defer ws.end()
-	if err := ws.goOn(); err != nil {
+	var ws testbed.Writers
+	byDoor := map[*door]testbed.Writers{}
+	for _, d := range doors {
+		byDoor[d] = startWriters(d)
+		ws = append(ws, byDoor[d]...)
+	}
+	defer ws.Stop()
+	if err := ws.AwaitProgress(steadyWrites, healPatience); err != nil {
 		return err
 	}
 	hit := time.Now()
@@ -125,7 +126,7 @@ func (b *bench) try(c *testbed.Cluster, doors []*door, t trial) error {
 		return err
 	}
 	if !t.soon {
-		_ = ws.goOn() // who does not get there has a long gap
+		_ = ws.AwaitProgress(steadyWrites, healPatience) // who does not get there has a long gap
 	}
 	healed := time.Now()
 	if err := t.heal(old); err != nil {
@@ -134,16 +135,16 @@ func (b *bench) try(c *testbed.Cluster, doors []*door, t trial) error {
 	if err := c.Settle(healPatience); err != nil {
 		return err
 	}
-	_ = ws.goOn()
+	_ = ws.AwaitProgress(steadyWrites, healPatience)
 	over := time.Now()
-	ws.end()
+	ws.Stop()
 	now, err := c.Master()
 	if err != nil {
 		return err
 	}
 	for _, p := range t.parts(hit, healed, over) {
 		for _, d := range doors {
-			if err := b.judge(p, d, ws.of(d), now); err != nil {
+			if err := b.judge(p, d, byDoor[d], now); err != nil {
 				return err
 			}
 		}
@@ -168,45 +169,27 @@ func (d *door) leads(connections int) error {
 
 // judge adds up what the writers of a way have noticed, and looks for what was
 // acknowledged to them.
-func (b *bench) judge(p trialPart, d *door, all []*writer, master *testbed.Redis) error {
+func (b *bench) judge(p trialPart, d *door, all testbed.Writers, master *testbed.Redis) error {
 	var sum notice
 	lost := 0
 	for _, w := range all {
-		n := noticed(w.log, p.from, p.to)
+		n := noticed(w.Attempts(), p.from, p.to)
 		sum.gap = max(sum.gap, n.gap)
 		sum.errors += n.errors
 		sum.cuts += n.cuts
-		missing, err := w.missing(n.written, master)
+		missing, err := w.Lost(master)
 		if err != nil {
 			return err
 		}
-		lost += missing
+		for _, a := range missing {
+			if endedWithin(a, p.from, p.to) {
+				lost++
+			}
+		}
 	}
 	b.report.addWay(p.id+".gap", d.way, inMS(sum.gap))
 	b.report.addWay(p.id+".errors", d.way, float64(sum.errors))
 	b.report.addWay(p.id+".cuts", d.way, float64(sum.cuts))
 	b.report.addWay(p.id+".lost", d.way, float64(lost))
 	return nil
-}
-
-// missing is how many of some keys the master has not.
-func (w *writer) missing(numbers []int, master *testbed.Redis) (int, error) {
-	c, err := master.Dial()
-	if err != nil {
-		return 0, err
-	}
-	defer c.Close()
-	lost := len(numbers)
-	for part := range slices.Chunk(numbers, existsKeys) {
-		words := []string{"EXISTS"}
-		for _, n := range part {
-			words = append(words, w.prefix+strconv.Itoa(n))
-		}
-		v, err := c.Do(words...)
-		if err != nil {
-			return 0, err
-		}
-		lost -= int(v.Int)
-	}
-	return lost, nil
 }

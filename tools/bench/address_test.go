@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,21 +16,30 @@ import (
 func TestNoticed(t *testing.T) {
 	begin := time.Now()
 	at := func(ms int) time.Time { return begin.Add(time.Duration(ms) * time.Millisecond) }
+	type attempt = testbed.Attempt
+	cut := errors.New("connection closed")
+	refused := testbed.ReplyError("READONLY")
 	log := func(all ...attempt) []attempt { return all }
 	for _, tc := range []struct {
-		name string
-		log  []attempt
-		want notice
+		name    string
+		log     []attempt
+		want    notice
+		written []int
 	}{
-		{"nothing", nil, notice{gap: 90 * time.Millisecond}},
-		{"all is well", log(attempt{at(8), written}, attempt{at(40), written}, attempt{at(70), written}, attempt{at(99), written}, attempt{at(102), written}),
-			notice{gap: 32 * time.Millisecond, written: []int{1, 2, 3}}},
-		{"cut, and refused once", log(attempt{at(5), written}, attempt{at(12), cut}, attempt{at(20), refused}, attempt{at(80), written}),
-			notice{gap: 75 * time.Millisecond, errors: 1, cuts: 1, written: []int{3}}},
-		{"served no more", log(attempt{at(5), refused}, attempt{at(20), written}, attempt{at(101), written}),
-			notice{gap: 80 * time.Millisecond, written: []int{1}}},
+		{"nothing", nil, notice{gap: 90 * time.Millisecond}, nil},
+		{"all is well", log(attempt{End: at(8)}, attempt{End: at(40)}, attempt{End: at(70)}, attempt{End: at(99)}, attempt{End: at(102)}),
+			notice{gap: 32 * time.Millisecond}, []int{1, 2, 3}},
+		{"cut, and refused once", log(attempt{End: at(5)}, attempt{End: at(12), Err: cut}, attempt{End: at(20), Err: refused}, attempt{End: at(80)}),
+			notice{gap: 75 * time.Millisecond, errors: 1, cuts: 1}, []int{3}},
+		{"served no more", log(attempt{End: at(5), Err: refused}, attempt{End: at(20)}, attempt{End: at(101)}),
+			notice{gap: 80 * time.Millisecond}, []int{1}},
 	} {
-		t.Run(tc.name, func(t *testing.T) { require.Equal(t, tc.want, noticed(tc.log, at(10), at(100))) })
+		t.Run(tc.name, func(t *testing.T) {
+			require.Equal(t, tc.want, noticed(tc.log, at(10), at(100)))
+			for k, a := range tc.log {
+				require.Equal(t, slices.Contains(tc.written, k), a.Err == nil && endedWithin(a, at(10), at(100)))
+			}
+		})
 	}
 }
 

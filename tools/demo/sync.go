@@ -6,7 +6,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"gosentinel/internal/testkit/testbed"
@@ -131,103 +130,43 @@ func (g *group) ready() error {
 // crash stalls replication under load, kills the master, and looks for every acknowledged write.
 func (d *demo) crash(g *group) (o outcome, err error) {
 	d.say("  %d clients write through the proxy %s", writerCount, g.proxy)
-	l := startLoad(g.proxy)
-	defer l.stop()
-	if err := l.await(steadyWrites); err != nil {
+	l := testbed.StartWriters(writerCount, testbed.WriterOptions{Key: writesKey, Connect: testbed.Connector(g.proxy, patience), Pace: writePause})
+	defer l.Stop()
+	if err := awaitWrites(l, steadyWrites); err != nil {
 		return o, err
 	}
 	d.say("  replication stalls for %v", stall)
 	g.relay.stalled.Store(true)
-	before := l.count()
+	before := l.Count()
 	<-time.After(stall)
 	d.say("  kill -9 of the master %s", g.relay.Addr())
-	o.duringStall = l.count() - before
+	o.duringStall = l.Count() - before
 	g.relay.Close()
 	g.master.Kill()
-	if err := l.await(l.count() + steadyWrites); err != nil {
+	if err := awaitWrites(l, l.Count()+steadyWrites); err != nil {
 		return o, err
 	}
-	l.stop()
+	l.Stop()
 	master, err := g.sentinels[0].Master(masterName)
 	if err != nil {
 		return o, err
 	}
 	d.say("  the clients write to the new master %s", master)
-	stored, err := testbed.Do(g.proxy, "", "SMEMBERS", writesKey)
+	c, err := testbed.Connector(g.proxy, patience)()
 	if err != nil {
 		return o, err
 	}
-	o.acknowledged, o.failed = len(l.acknowledged), l.failed
-	for _, member := range testbed.Texts(stored) {
-		delete(l.acknowledged, member)
-	}
-	o.lost = len(l.acknowledged)
-	return o, nil
+	defer c.Close()
+	lost, err := l.Lost(c)
+	o.acknowledged = l.Count()
+	o.failed = len(l.Failures())
+	o.lost = len(lost)
+	return o, err
 }
 
-// load is a group of clients that add unique members to a set.
-type load struct {
-	stop func() // returns when all clients have ended
-
-	mu           sync.Mutex
-	acknowledged map[string]bool
-	failed       int // got an error, or lost their connection
-}
-
-func startLoad(addr string) *load {
-	var clients sync.WaitGroup
-	stopped := make(chan struct{})
-	l := &load{acknowledged: map[string]bool{}, stop: sync.OnceFunc(func() {
-		close(stopped)
-		clients.Wait()
-	})}
-	for id := range writerCount {
-		clients.Go(func() { l.write(addr, id, stopped) })
-	}
-	return l
-}
-
-func (l *load) write(addr string, id int, stopped <-chan struct{}) {
-	var c *testbed.Client
-	for n := 0; ; n++ {
-		select {
-		case <-stopped:
-			if c != nil {
-				c.Close()
-			}
-			return
-		case <-time.After(writePause):
-		}
-		var err error
-		if c == nil {
-			if c, err = testbed.Dial(addr, ""); err != nil {
-				continue
-			}
-			c.Timeout = patience
-		}
-		member := fmt.Sprintf("%d:%d", id, n)
-		_, err = c.Do("SADD", writesKey, member)
-		l.mu.Lock()
-		if err == nil {
-			l.acknowledged[member] = true
-		} else {
-			l.failed++
-			c.Close()
-			c = nil
-		}
-		l.mu.Unlock()
-	}
-}
-
-func (l *load) count() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.acknowledged)
-}
-
-func (l *load) await(writes int) error {
+func awaitWrites(l testbed.Writers, writes int) error {
 	return testbed.Until(2*patience, func() error {
-		if n := l.count(); n < writes {
+		if n := l.Count(); n < writes {
 			return fmt.Errorf("the proxy has acknowledged %d of %d writes", n, writes)
 		}
 		return nil

@@ -7,46 +7,28 @@ import (
 	"time"
 )
 
-// existsKeys is how many keys one EXISTS asks for.
-const existsKeys = 1000
-
 // Load writes to every node of a RedisCluster as if it were the master of its
 // shard, and remembers who acknowledged what, and when. So it sees a new master as
 // soon as that serves, and an old one for as long as it does.
 type Load struct {
 	cluster *RedisCluster
-	number  int // of this load, as its keys are its own
-	writers []*nodeWriter
-	once    sync.Once
-	stop    chan struct{}
-	ended   sync.WaitGroup
-}
-
-// nodeWriter sets one new key after the other at one node.
-type nodeWriter struct {
-	node *Node
-
-	mu     sync.Mutex
-	client *Client
-	ended  bool
-	acks   []ack
-}
-
-// ack is an acknowledged write.
-type ack struct {
-	number int
-	at     time.Time
+	writers map[*Node]*Writer
 }
 
 // Load starts to write, each writer with a pause between two writes, and waits
 // until every shard has taken some. Only one is to run at a time.
 func (c *RedisCluster) Load(pause time.Duration) (*Load, error) {
 	c.loads++
-	l := &Load{cluster: c, number: c.loads, stop: make(chan struct{})}
+	l := &Load{cluster: c, writers: map[*Node]*Writer{}}
 	for _, n := range c.Nodes {
-		w := &nodeWriter{node: n}
-		l.writers = append(l.writers, w)
-		l.ended.Go(func() { w.run(l, pause) })
+		l.writers[n] = StartWriter(WriterOptions{
+			Key:            fmt.Sprintf("{%s}%s:%d:", c.Tag(n.Shard), n.Name, c.loads),
+			KeyPerWrite:    true,
+			Connect:        n.dialForLoad,
+			KeepConnection: func(err error) bool { return Attempt{Err: err}.Refused() },
+			Pace:           pause,
+			FixedRate:      true,
+		})
 	}
 	if err := l.Steady(startPatience); err != nil {
 		l.End()
@@ -55,71 +37,24 @@ func (c *RedisCluster) Load(pause time.Duration) (*Load, error) {
 	return l, nil
 }
 
-// key is key number n of the writer at a node.
-func (l *Load) key(node *Node, n int) string {
-	return fmt.Sprintf("{%s}%s:%d:%d", l.cluster.Tag(node.Shard), node.Name, l.number, n)
-}
-
-func (w *nodeWriter) run(l *Load, pause time.Duration) {
-	tick := time.NewTicker(pause)
-	defer tick.Stop()
-	for n := 0; ; n++ {
-		if c := w.connected(); c != nil {
-			if _, err := c.Do("SET", l.key(w.node, n), "1"); err == nil {
-				w.mu.Lock()
-				w.acks = append(w.acks, ack{n, time.Now()})
-				w.mu.Unlock()
-			}
-		}
-		select {
-		case <-l.stop:
-			return
-		case <-tick.C:
-		}
-	}
-}
-
-// connected is the connection to the node, made anew if it broke; nil if there is
-// none to be had. It waits for an answer until the load ends: a node that hangs
-// executes what it had received when it goes on.
-func (w *nodeWriter) connected() *Client {
-	w.mu.Lock()
-	old := w.client
-	w.mu.Unlock()
-	if old != nil && !old.broken {
-		return old
-	}
-	c, err := w.node.Dial()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if old != nil {
-		old.Close()
-	}
-	w.client = nil
+// dialForLoad returns a connection that outlasts a pause of the node, because a node that resumes
+// executes and acknowledges the write that it had received.
+func (n *Node) dialForLoad() (*Client, error) {
+	c, err := n.Dial()
 	if err != nil {
-		return nil
-	}
-	if w.ended {
-		c.Close()
-		return nil
+		return nil, err
 	}
 	c.Timeout = time.Hour
-	w.client = c
-	return c
+	return c, nil
 }
 
 // End ends all writers. It may be called again.
 func (l *Load) End() {
-	l.once.Do(func() { close(l.stop) })
+	var stopping sync.WaitGroup
 	for _, w := range l.writers {
-		w.mu.Lock()
-		w.ended = true
-		if w.client != nil {
-			w.client.Close()
-		}
-		w.mu.Unlock()
+		stopping.Go(w.Abort)
 	}
-	l.ended.Wait()
+	stopping.Wait()
 }
 
 // steadyFor is for how long a shard has to take writes without a gap to be called
@@ -171,9 +106,9 @@ func (l *Load) Served(shard int, since time.Time) Served {
 // ServedAt is Served for some nodes of a shard.
 func (l *Load) ServedAt(nodes []*Node, since time.Time) (s Served) {
 	var all []time.Time
-	for _, w := range l.of(nodes) {
-		for _, a := range w.since(since) {
-			all = append(all, a.at)
+	for _, n := range nodes {
+		for _, a := range l.acknowledged(n, since) {
+			all = append(all, a.End)
 		}
 	}
 	slices.SortFunc(all, time.Time.Compare)
@@ -196,7 +131,7 @@ func (l *Load) Taken(n *Node, since time.Time) int { return len(l.span(n, since,
 // took none.
 func (l *Load) Last(n *Node, from, to time.Time) time.Duration {
 	if acks := l.span(n, from, to); len(acks) > 0 {
-		return acks[len(acks)-1].at.Sub(from)
+		return acks[len(acks)-1].End.Sub(from)
 	}
 	return 0
 }
@@ -210,11 +145,11 @@ func (l *Load) Twice(some, others []*Node, from, to time.Time) (twice time.Durat
 			if len(x) == 0 || len(y) == 0 {
 				continue
 			}
-			begin, end := x[0].at, x[len(x)-1].at
-			if y[0].at.After(begin) {
-				begin = y[0].at
+			begin, end := x[0].End, x[len(x)-1].End
+			if y[0].End.After(begin) {
+				begin = y[0].End
 			}
-			if last := y[len(y)-1].at; last.Before(end) {
+			if last := y[len(y)-1].End; last.Before(end) {
 				end = last
 			}
 			twice = max(twice, end.Sub(begin))
@@ -223,14 +158,18 @@ func (l *Load) Twice(some, others []*Node, from, to time.Time) (twice time.Durat
 	return twice
 }
 
-func (l *Load) span(n *Node, from, to time.Time) []ack {
-	for _, w := range l.writers {
-		if w.node == n {
-			acks := w.since(from)
-			return acks[:len(acks)-len(w.since(to))]
-		}
+func (l *Load) span(n *Node, from, to time.Time) []Attempt {
+	acks := l.acknowledged(n, from)
+	end, _ := slices.BinarySearchFunc(acks, to, compareEnd)
+	return acks[:end]
+}
+
+func (l *Load) acknowledged(n *Node, since time.Time) []Attempt {
+	w := l.writers[n]
+	if w == nil {
+		return nil // the node was added after the load started
 	}
-	return nil
+	return w.AcknowledgedSince(since)
 }
 
 // Lost is how many writes that a node acknowledged since a moment the present
@@ -245,24 +184,12 @@ func (l *Load) Lost(n *Node, since time.Time) (int, error) {
 		return 0, err
 	}
 	defer c.Close()
-	lost := 0
-	for _, w := range l.writers {
-		if w.node != n {
-			continue
-		}
-		for part := range slices.Chunk(w.since(since), existsKeys) {
-			words := []string{"EXISTS"}
-			for _, a := range part {
-				words = append(words, l.key(n, a.number))
-			}
-			v, err := c.Do(words...)
-			if err != nil {
-				return 0, err
-			}
-			lost += len(part) - int(v.Int)
-		}
+	acks := l.acknowledged(n, since)
+	if len(acks) == 0 {
+		return 0, nil
 	}
-	return lost, nil
+	lost, err := l.writers[n].lostKeys(c, acks)
+	return len(lost), err
 }
 
 // LostOf is Lost for all nodes of a shard.
@@ -275,21 +202,4 @@ func (l *Load) LostOf(shard int, since time.Time) (sum int, err error) {
 		sum += lost
 	}
 	return sum, nil
-}
-
-func (l *Load) of(nodes []*Node) (some []*nodeWriter) {
-	for _, w := range l.writers {
-		if slices.Contains(nodes, w.node) {
-			some = append(some, w)
-		}
-	}
-	return some
-}
-
-// since are the writes that were acknowledged at t or later.
-func (w *nodeWriter) since(t time.Time) []ack {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	i, _ := slices.BinarySearchFunc(w.acks, t, func(a ack, t time.Time) int { return a.at.Compare(t) })
-	return w.acks[i:len(w.acks):len(w.acks)]
 }

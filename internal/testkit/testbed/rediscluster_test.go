@@ -12,15 +12,15 @@ import (
 func TestLoad(t *testing.T) {
 	begin := time.Now()
 	at := func(ms int) time.Time { return begin.Add(time.Duration(ms) * time.Millisecond) }
-	acks := func(from, to int) (all []ack) {
+	acks := func(from, to int) (all []Attempt) {
 		for ms := from; ms <= to; ms += 10 {
-			all = append(all, ack{ms, at(ms)})
+			all = append(all, Attempt{Number: ms, End: at(ms)})
 		}
 		return all
 	}
 	m, s := &Node{Redis: &Redis{Process: &Process{Name: "m1"}}}, &Node{Redis: &Redis{Process: &Process{Name: "s1"}}}
 	c := &RedisCluster{Nodes: []*Node{m, s}}
-	l := &Load{cluster: c, writers: []*nodeWriter{{node: m, acks: acks(-50, 100)}, {node: s, acks: acks(450, 900)}}}
+	l := &Load{cluster: c, writers: map[*Node]*Writer{m: {acknowledged: acks(-50, 100)}, s: {acknowledged: acks(450, 900)}}}
 
 	got := l.Served(0, begin)
 	require.Equal(t, 11+46, got.Writes)
@@ -32,7 +32,7 @@ func TestLoad(t *testing.T) {
 	require.Zero(t, l.Twice([]*Node{m}, []*Node{s}, begin, at(900)))
 	require.Zero(t, l.Served(0, at(460)).Writable, "there was no gap since")
 
-	l.writers[0].acks = acks(0, 700)
+	l.writers[m].acknowledged = acks(0, 700)
 	require.Equal(t, 250*time.Millisecond, l.Twice([]*Node{m}, []*Node{s}, begin, at(900)))
 	require.Equal(t, 150*time.Millisecond, l.Twice([]*Node{s}, []*Node{m}, begin, at(601)))
 }

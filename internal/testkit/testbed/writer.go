@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -21,13 +22,24 @@ type WriterOptions struct {
 	Connect func() (*Client, error)
 	// Pace is the pause after a write, and RetryPace the one after a failure. The defaults are 5 ms and Pace.
 	Pace, RetryPace time.Duration
+	// FixedRate starts an attempt every Pace instead of pausing after each one. RetryPace is then unused.
+	FixedRate bool
+	// KeyPerWrite sets a new key for each write, named Key followed by the number, instead of appending to a list.
+	KeyPerWrite bool
+	// KeepConnection, if set, selects the failures after which the writer does not reconnect.
+	KeepConnection func(error) bool
+	// Write, if set, replaces the default command. It writes Batch consecutive numbers (one by default)
+	// and returns how many were acknowledged, with an error if that is not all of them.
+	Write func(c *Client, first int) (acknowledged int, err error)
+	Batch int
 }
 
 // Attempt is one write, or one failure to connect.
 type Attempt struct {
 	Number     int // the value that was appended, and the attempt's index
 	Begin, End time.Time
-	Err        error // nil if the write was acknowledged
+	Server     string // the remote address, or "" for a failure to connect
+	Err        error  // nil if the write was acknowledged
 }
 
 // Refused reports whether the attempt got an error reply.
@@ -42,9 +54,14 @@ type Writer struct {
 	WriterOptions
 	cancel context.CancelFunc
 	done   chan struct{}
+	ticks  <-chan time.Time // for FixedRate
 
-	mu       sync.Mutex
-	attempts []Attempt
+	aborted context.Context
+	abort   context.CancelFunc
+
+	mu           sync.Mutex
+	attempts     []Attempt
+	acknowledged []Attempt // the successful attempts, kept separately so that polling is cheap
 }
 
 // StartWriter starts a writer, which runs until Stop.
@@ -52,21 +69,29 @@ func StartWriter(o WriterOptions) *Writer {
 	o.Pace = cmp.Or(o.Pace, 5*time.Millisecond)
 	o.RetryPace = cmp.Or(o.RetryPace, o.Pace)
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &Writer{WriterOptions: o, cancel: cancel, done: make(chan struct{})}
+	w := &Writer{WriterOptions: o, cancel: cancel, done: make(chan struct{}), ticks: time.Tick(o.Pace)}
+	w.aborted, w.abort = context.WithCancel(context.Background())
+	if w.Write == nil {
+		w.Write = w.writeNumber
+	}
 	go func() {
 		defer close(w.done)
 		w.useConnection(ctx)
-		for rest(ctx, w.RetryPace) {
+		for w.rest(ctx, w.RetryPace) {
 			w.useConnection(ctx)
 		}
 	}()
 	return w
 }
 
-func rest(ctx context.Context, d time.Duration) bool {
+func (w *Writer) rest(ctx context.Context, d time.Duration) bool {
+	next := w.ticks
+	if !w.FixedRate {
+		next = time.After(d)
+	}
 	select {
 	case <-ctx.Done():
-	case <-time.After(d):
+	case <-next:
 	}
 	return ctx.Err() == nil
 }
@@ -80,19 +105,49 @@ func (w *Writer) useConnection(ctx context.Context) {
 		return
 	}
 	defer c.Close()
-	for {
-		err = w.write(c)
-		if err != nil || !rest(ctx, w.Pace) {
+	release := context.AfterFunc(w.aborted, func() { c.Close() })
+	defer release()
+	for running := true; running; running = w.rest(ctx, w.Pace) {
+		err = w.writeBatch(c)
+		usable := err == nil || w.KeepConnection != nil && w.KeepConnection(err)
+		if !usable {
 			return
 		}
 	}
 }
 
-func (w *Writer) write(c *Client) error {
-	begin := time.Now()
-	_, err := c.Do("RPUSH", w.Key, strconv.Itoa(len(w.Attempts())))
-	w.record(Attempt{Begin: begin, Err: err})
+func (w *Writer) writeBatch(c *Client) error {
+	attempt := Attempt{Begin: time.Now(), Server: c.conn.RemoteAddr().String()}
+	acknowledged, err := w.Write(c, len(w.Attempts()))
+	for range acknowledged {
+		w.record(attempt)
+	}
+	if err == nil {
+		return nil
+	}
+	// The rest of the batch may have been executed, so its numbers must not be reused.
+	attempt.Err = err
+	for range max(1, w.Batch-acknowledged) {
+		w.record(attempt)
+	}
 	return err
+}
+
+func (w *Writer) writeNumber(c *Client, number int) (int, error) {
+	command := []string{"RPUSH", w.Key, strconv.Itoa(number)}
+	if w.KeyPerWrite {
+		command = []string{"SET", w.KeyOf(number), "1"}
+	}
+	_, err := c.Do(command...)
+	if err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
+
+// KeyOf returns the key that a write sets under KeyPerWrite.
+func (w *Writer) KeyOf(number int) string {
+	return w.Key + strconv.Itoa(number)
 }
 
 func (w *Writer) record(a Attempt) {
@@ -100,11 +155,21 @@ func (w *Writer) record(a Attempt) {
 	defer w.mu.Unlock()
 	a.Number, a.End = len(w.attempts), time.Now()
 	w.attempts = append(w.attempts, a)
+	if a.Err == nil {
+		w.acknowledged = append(w.acknowledged, a)
+	}
 }
 
 // Stop waits for the write in flight. It may be called again.
 func (w *Writer) Stop() {
 	w.cancel()
+	<-w.done
+}
+
+// Abort is like Stop, but closes the connection instead of waiting for a reply.
+func (w *Writer) Abort() {
+	w.cancel()
+	w.abort()
 	<-w.done
 }
 
@@ -117,10 +182,22 @@ func (w *Writer) Attempts() []Attempt {
 
 // Acknowledged returns the successful attempts.
 func (w *Writer) Acknowledged() []Attempt {
-	return slices.DeleteFunc(slices.Clone(w.Attempts()), func(a Attempt) bool { return a.Err != nil })
+	return slices.Clone(w.AcknowledgedSince(time.Time{}))
 }
 
-// Failures returns the other attempts.
+// AcknowledgedSince returns the writes acknowledged at t or later. The caller must not change them.
+func (w *Writer) AcknowledgedSince(t time.Time) []Attempt {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first, _ := slices.BinarySearchFunc(w.acknowledged, t, compareEnd)
+	return slices.Clip(w.acknowledged[first:])
+}
+
+func compareEnd(a Attempt, t time.Time) int {
+	return a.End.Compare(t)
+}
+
+// Failures returns the failed attempts.
 func (w *Writer) Failures() []Attempt {
 	return slices.DeleteFunc(slices.Clone(w.Attempts()), func(a Attempt) bool { return a.Err == nil })
 }
@@ -162,8 +239,11 @@ type Server interface {
 	Do(args ...string) (resp.Value, error)
 }
 
-// Lost returns the acknowledged writes that a server lacks. A write that it has twice is an error.
+// Lost returns the acknowledged writes that a server lacks. A number that is in the list twice is an error.
 func (w *Writer) Lost(server Server) ([]Attempt, error) {
+	if w.KeyPerWrite {
+		return w.lostKeys(server, w.Acknowledged())
+	}
 	const page = 10_000
 	acknowledged := w.Acknowledged()
 	stored := map[string]bool{}
@@ -180,6 +260,25 @@ func (w *Writer) Lost(server Server) ([]Attempt, error) {
 		}
 	}
 	return slices.DeleteFunc(acknowledged, func(a Attempt) bool { return stored[strconv.Itoa(a.Number)] }), nil
+}
+
+func (w *Writer) lostKeys(server Server, acknowledged []Attempt) (lost []Attempt, err error) {
+	for page := range slices.Chunk(acknowledged, 1000) {
+		command := []string{"MGET"}
+		for _, a := range page {
+			command = append(command, w.KeyOf(a.Number))
+		}
+		values, err := server.Do(command...)
+		if err != nil {
+			return nil, err
+		}
+		for k, a := range page {
+			if values.Elems[k].Str != "1" {
+				lost = append(lost, a)
+			}
+		}
+	}
+	return lost, nil
 }
 
 // Verify checks on a new connection that each acknowledged write is stored exactly once. It retries
@@ -199,4 +298,95 @@ func (w *Writer) Verify(patience time.Duration) error {
 		return fmt.Errorf("%s lacks %d acknowledged writes, the first from %s", w.Key, len(lost), lost[0].End.Format(time.StampMilli))
 	}
 	return err
+}
+
+// Writers is a group of writers with different keys.
+type Writers []*Writer
+
+// StartWriters starts n writers, and adds an index to the key of each. They call o's functions concurrently.
+func StartWriters(n int, o WriterOptions) (group Writers) {
+	prefix := o.Key
+	for k := range n {
+		o.Key = fmt.Sprintf("%s%d:", prefix, k)
+		group = append(group, StartWriter(o))
+	}
+	return group
+}
+
+// Stop stops all writers. It may be called again.
+func (group Writers) Stop() {
+	for _, w := range group {
+		w.cancel()
+	}
+	for _, w := range group {
+		w.Stop()
+	}
+}
+
+// Count returns the number of acknowledged writes.
+func (group Writers) Count() (n int) {
+	for _, w := range group {
+		n += len(w.AcknowledgedSince(time.Time{}))
+	}
+	return n
+}
+
+// Failures returns the failed attempts of all writers.
+func (group Writers) Failures() (failures []Attempt) {
+	for _, w := range group {
+		failures = append(failures, w.Failures()...)
+	}
+	return failures
+}
+
+// AwaitProgress calls Writer.AwaitProgress on all writers concurrently.
+func (group Writers) AwaitProgress(n int, patience time.Duration) error {
+	errs := make([]error, len(group))
+	var waiting sync.WaitGroup
+	for k, w := range group {
+		waiting.Go(func() { errs[k] = w.AwaitProgress(n, patience) })
+	}
+	waiting.Wait()
+	return errors.Join(errs...)
+}
+
+// Lost returns the acknowledged writes of all writers that a server lacks.
+func (group Writers) Lost(server Server) (all []Attempt, err error) {
+	for _, w := range group {
+		lost, err := w.Lost(server)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, lost...)
+	}
+	return all, nil
+}
+
+// Connector returns a Connect function for an address. The timeout applies to connecting and to each reply.
+func Connector(addr string, timeout time.Duration) func() (*Client, error) {
+	return func() (*Client, error) {
+		c, err := DialTimeout(addr, "", timeout)
+		if err != nil {
+			return nil, err
+		}
+		c.Timeout = timeout
+		return c, nil
+	}
+}
+
+// DialMaster connects to the master that a Sentinel names, with a timeout as in Connector.
+func DialMaster(sentinel, name string, timeout time.Duration) (*Client, error) {
+	c, err := Connector(sentinel, timeout)()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	addr, err := c.Do("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name)
+	if err != nil {
+		return nil, err
+	}
+	if len(addr.Elems) != 2 {
+		return nil, fmt.Errorf("%s does not monitor %s", sentinel, name)
+	}
+	return Connector(net.JoinHostPort(addr.Elems[0].Str, addr.Elems[1].Str), timeout)()
 }
