@@ -19,8 +19,6 @@ type wayMeasure struct {
 const (
 	speedHeading  = "Proxy throughput"
 	faultsHeading = "Proxy under faults"
-	stormHeading  = "Proxy connection storm"
-	besideHeading = "Proxy with TLS, idle clients and Sentinels"
 )
 
 // faultFigures are what is measured of each fault, with the headings of their columns.
@@ -52,21 +50,6 @@ func addressMeasures(o options) (all []*wayMeasure) {
 	all = append(all,
 		&wayMeasure{id: "address.idle.memory", subject: speedHeading, name: idle + ": memory of each", unit: kilobytes, ways: proxies},
 		&wayMeasure{id: "address.idle.connections", subject: speedHeading, name: idle + ": connections at Redis", unit: count, ways: withDirect})
-	every, between := []way{direct, viaHAProxy, viaOurs}, []way{viaHAProxy, viaOurs}
-	only := []way{viaOurs}
-	all = append(all,
-		&wayMeasure{id: tlsQuery.id, subject: besideHeading, name: tlsQuery.String() + ", TLS on both sides", unit: perSecond, ways: every},
-		&wayMeasure{id: tlsQuery.id + ".cpu", subject: besideHeading, name: tlsQuery.String() + ", TLS on both sides: CPU per request", unit: microseconds, ways: between},
-		&wayMeasure{id: "beside.all", subject: besideHeading, name: fmt.Sprintf("%d idle clients, a failover, then a SET of each: time until all have their replies", o.sessions()), unit: milliseconds, ways: only},
-		&wayMeasure{id: "beside.failed", subject: besideHeading, name: "idle clients after a failover: clients without a reply", unit: count, ways: only},
-		&wayMeasure{id: "beside.kill", subject: besideHeading, name: "kill -9 of a master whose Sentinel has a proxy at full load: new master accepts writes, beyond down-after", unit: milliseconds, ways: only},
-		&wayMeasure{id: "beside.holders", subject: besideHeading, name: fmt.Sprintf("%d proxies that have leases: CPU of a Sentinel", o.holders()), unit: percent, ways: only})
-	storm := fmt.Sprintf("%d clients connect concurrently, each sends PING and SET: ", o.stormers())
-	all = append(all,
-		&wayMeasure{id: "storm.all", subject: stormHeading, name: storm + "time until all have their replies", unit: milliseconds, ways: every},
-		&wayMeasure{id: "storm.longest", subject: stormHeading, name: storm + "longest wait after connecting", unit: milliseconds, ways: every},
-		&wayMeasure{id: "storm.failed", subject: stormHeading, name: storm + "clients without a reply", unit: count, ways: every},
-		&wayMeasure{id: "storm.memory", subject: stormHeading, name: storm + "peak additional memory", unit: megabytes, ways: between})
 	for _, t := range o.trials() {
 		for _, p := range t.parts(time.Time{}, time.Time{}, time.Time{}) {
 			for _, what := range faultFigures {
@@ -104,14 +87,8 @@ func (m *wayMeasure) filledBy() string {
 	switch m.subject {
 	case speedHeading:
 		return throughputName
-	case stormHeading:
-		return stormName
-	case routedHeading:
-		return routedName
 	case syncHeading:
 		return syncName
-	case besideHeading:
-		return besideName
 	}
 	return addressName
 }

@@ -21,24 +21,18 @@ type subject struct {
 func subjects() []subject {
 	return []subject{
 		{"failover", (*bench).expectFailovers, (*bench).failovers},
-		{"fresh", (*bench).expectFresh, (*bench).fresh},
 		{"busy", (*bench).expectBusy, (*bench).busy},
 		{"mass", (*bench).expectMass, (*bench).mass},
 		{"fleet", (*bench).expectFleets, (*bench).fleets},
 		{"queries", (*bench).expectQueries, (*bench).queries},
 		{"startup", (*bench).expectStarts, (*bench).starts},
-		{"recording", (*bench).expectRecording, (*bench).recording},
-		{"watched", (*bench).expectWatched, (*bench).watched},
 		{throughputName, (*bench).expectAddressLoad, (*bench).throughput},
 		{addressName, (*bench).expectAddressFaults, (*bench).address},
-		{stormName, (*bench).expectStorm, (*bench).storm},
-		{besideName, (*bench).expectBeside, (*bench).beside},
-		{routedName, (*bench).expectRouted, (*bench).routed},
 		{syncName, (*bench).expectSync, (*bench).synchronous},
 	}
 }
 
-// askedFor are the parts that run only if they are named: they take another hour.
+// askedFor are the parts that run only if they are named: they take several minutes per repetition.
 func askedFor() []subject {
 	return []subject{{clusterName, (*bench).expectCluster, (*bench).redisClusters}}
 }
@@ -102,7 +96,6 @@ func (b *bench) measureAll() error {
 		b.progress.end()
 	}
 	b.progress.close()
-	b.report.derive()
 	return errors.Join(errs...)
 }
 

@@ -24,11 +24,7 @@ func catalogue(o options) (all []*measure) {
 		}
 		all = append(all, fleetMeasures(fleetID(n, ""), fmt.Sprintf("%d masters under one Sentinel", n), die)...)
 	}
-	const growth, asked, used = "Growth", "Queries, 50 connections", "CPU per query, 50 connections"
-	all = append(all,
-		&measure{id: "growth.cpu", subject: growth, name: "idle CPU per 100 additional masters", unit: percent},
-		&measure{id: "growth.bend", subject: growth, name: "idle CPU of an additional master in the largest fleet, relative to the smaller fleets", unit: times},
-		&measure{id: "growth.rss", subject: growth, name: "memory per additional master with its replicas", unit: kilobytes})
+	const asked, used = "Queries, 50 connections", "CPU per query, 50 connections"
 	for _, q := range queries() {
 		m := &measure{id: q.id, subject: asked, name: q.String(), unit: perSecond}
 		all = append(all, m)
@@ -42,14 +38,9 @@ func catalogue(o options) (all []*measure) {
 		all = append(all, &measure{id: q.id + ".cpu", subject: used, name: q.String(), unit: microseconds})
 	}
 	start := fmt.Sprintf("Start with %d masters in the file", o.startSize())
-	rec := fmt.Sprintf("Recording, %d masters under 3 Sentinels", o.crowd)
 	all = append(all,
 		&measure{id: "start.pong", subject: start, name: "first PONG", unit: milliseconds},
-		&measure{id: "start.listed", subject: start, name: "all masters listed", unit: milliseconds},
-		&measure{id: "recording.without", subject: rec, name: "idle, not recording", unit: percent},
-		&measure{id: "recording.with", subject: rec, name: "idle, recording", unit: percent},
-		&measure{id: "recording.cost", subject: rec, name: "added by recording", unit: percent})
-	all = append(all, watchedMeasures(o)...)
+		&measure{id: "start.listed", subject: start, name: "all masters listed", unit: milliseconds})
 	return all
 }
 
@@ -64,16 +55,12 @@ func failoverMeasures(sentinels int) (all []*measure) {
 }
 
 // harderMeasures are those of failovers under worse conditions.
-func harderMeasures() (all []*measure) {
-	for _, h := range []struct{ id, subject, name string }{
-		{"fresh", "Failover, fresh Sentinels", freshName},
-		{"busy", "Failover, busy host", busyName},
-	} {
-		all = append(all,
-			&measure{id: h.id + ".writable", subject: h.subject, name: h.name + ": new master accepts writes", unit: milliseconds},
-			&measure{id: h.id + ".named", subject: h.subject, name: h.name + ": all Sentinels report the new master", unit: milliseconds})
+func harderMeasures() []*measure {
+	const subject = "Failover, busy host"
+	return []*measure{
+		{id: "busy.writable", subject: subject, name: busyName + ": new master accepts writes", unit: milliseconds},
+		{id: "busy.named", subject: subject, name: busyName + ": all Sentinels report the new master", unit: milliseconds},
 	}
-	return all
 }
 
 // fleetMeasures are those of fleetRun.measures.
@@ -96,7 +83,7 @@ func fleetMeasures(id, subject string, die int) (all []*measure) {
 func (m *measure) filledBy() string {
 	first, _, _ := strings.Cut(m.id, ".")
 	return map[string]string{
-		"failover": "failover", "fresh": "fresh", "busy": "busy", "crowd": "mass", "fleet": "fleet", "growth": "fleet",
-		"query": "queries", "start": "startup", "recording": "recording", "watched": "watched",
+		"failover": "failover", "busy": "busy", "crowd": "mass", "fleet": "fleet",
+		"query": "queries", "start": "startup",
 	}[first]
 }

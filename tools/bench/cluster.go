@@ -164,7 +164,7 @@ func (b *bench) account(r *ruin, row *clusterRow, hit time.Time) error {
 		}
 		lost += n
 	}
-	for figure, v := range [len(clusterFigures)]float64{writableFigure: inMS(writable), gapFigure: inMS(gap), lostFigure: float64(lost), writesFigure: float64(writes), settledFigure: inMS(settled)} {
+	for figure, v := range [len(clusterFigures)]float64{writableFigure: writable.Seconds(), gapFigure: gap.Seconds(), lostFigure: float64(lost), writesFigure: float64(writes), settledFigure: settled.Seconds()} {
 		row.sides[figure].samples = append(row.sides[figure].samples, v)
 		b.report.tell(row.fault.name+", "+clusterFigures[figure].name, row.helper, clusterFigures[figure].unit, []float64{v})
 	}

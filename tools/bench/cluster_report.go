@@ -10,11 +10,11 @@ var clusterFigures = [...]struct {
 	id, name string
 	unit     unit
 }{
-	writableFigure: {"writable", "time until all shards accept writes", milliseconds},
-	gapFigure:      {"gap", "longest gap between writes", milliseconds},
+	writableFigure: {"writable", "time until all shards accept writes", seconds},
+	gapFigure:      {"gap", "longest gap between writes", seconds},
 	lostFigure:     {"lost", "lost writes", count},
 	writesFigure:   {"writes", "acknowledged writes", count},
-	settledFigure:  {"settled", "time until the old masters are replicas", milliseconds},
+	settledFigure:  {"settled", "time until the old masters are replicas", seconds},
 }
 
 // Places in clusterFigures.

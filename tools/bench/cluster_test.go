@@ -28,5 +28,5 @@ func TestClusterTable(t *testing.T) {
 	got, ok := find(r.results(), "one of three masters is killed/15000/writable", "rescue")
 	require.True(t, ok)
 	require.Equal(t, []float64{1200, 1300}, []float64{got.median, got.max})
-	require.Equal(t, "not within 1m0s in 1 of 4 runs", got.note)
+	require.Equal(t, "not within 60 s in 1 of 4 runs", got.note)
 }

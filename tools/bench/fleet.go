@@ -160,7 +160,7 @@ func (b *bench) discover(bed *testbed.Bed, h *herd, f fleetRun) ([]*testbed.Sent
 	}
 	for first, n := time.Now(), 1; ; n++ {
 		began := time.Now()
-		nodes, err := b.watch(bed, h, f.kind, "", f.sentinels)
+		nodes, err := b.watch(bed, h, f.kind, f.sentinels)
 		if err != nil {
 			return nil, err
 		}
@@ -191,12 +191,9 @@ func (b *bench) end(nodes []*testbed.Sentinel) {
 }
 
 // watch starts Sentinels that watch all masters of h.
-func (b *bench) watch(bed *testbed.Bed, h *herd, kind testbed.Kind, setting string, sentinels int) (nodes []*testbed.Sentinel, err error) {
+func (b *bench) watch(bed *testbed.Bed, h *herd, kind testbed.Kind, sentinels int) (nodes []*testbed.Sentinel, err error) {
 	for range sentinels {
 		lines := b.monitorLines(h, sentinels/2+1)
-		if setting != "" {
-			lines = append(lines, "#gosentinel "+setting)
-		}
 		b.started++
 		s, err := bed.Sentinel(fmt.Sprintf("%v%d", kind, b.started), testbed.SentinelOptions{Kind: kind, Lines: lines})
 		if err != nil {

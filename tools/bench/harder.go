@@ -13,44 +13,12 @@ import (
 )
 
 const (
-	freshName = "kill -9 one second after three new Sentinels discovered each other"
-	busyName  = "six busy loops, two fsync loops and four fork loops per two cores"
+	busyName = "six busy loops, two fsync loops and four fork loops per two cores"
 
-	// freshFor is how long fresh Sentinels have known each other.
-	freshFor = time.Second
 	// busyPatience is the longest that one takeover or healing may take beside
 	// other work.
 	busyPatience = 2 * time.Minute
 )
-
-func (b *bench) expectFresh() time.Duration {
-	return time.Duration(b.harder*len(b.kinds)) * 7 * time.Second
-}
-
-// fresh measures failovers of Sentinels that have just started with files that
-// name no other.
-func (b *bench) fresh() error {
-	for i := range b.harder {
-		for k, kind := range b.kinds {
-			b.progress.part(i*len(b.kinds)+k, b.harder*len(b.kinds), "failover of fresh Sentinels, run %d of %d", i+1, b.harder)
-			err := b.withBed(func(bed *testbed.Bed) error {
-				c, err := bed.Cluster(threeOf(kind))
-				if c != nil {
-					defer c.Events.Close()
-				}
-				if err != nil {
-					return err
-				}
-				pause(freshFor)
-				return b.round(&drill{fault: faults[0], id: "fresh", kind: kind, cluster: c, patience: healPatience})
-			})
-			if err != nil {
-				return fmt.Errorf("%v, run %d: %w", kind, i+1, err)
-			}
-		}
-	}
-	return nil
-}
 
 func threeOf(kind testbed.Kind) testbed.ClusterOptions {
 	return testbed.ClusterOptions{Kinds: []testbed.Kind{kind, kind, kind}, DownAfter: downAfter, FailoverTimeout: failoverTimeout}

@@ -26,7 +26,7 @@ type options struct {
 	fault    string // of Redis Clusters: only those whose names have it in them
 
 	runs    int           // failovers of each kind
-	harder  int           // failovers of fresh Sentinels, and on a busy host, of each kind
+	harder  int           // failovers on a busy host, of each kind
 	kills   int           // failovers of ours after kill -9, under 3 Sentinels
 	rounds  int           // of queries, of starts
 	masters []int         // sizes of the fleets
@@ -71,7 +71,7 @@ func parse(args []string) (options, error) {
 	f.StringVar(&o.fault, "fault", "", "measure only the cluster faults whose name contains these `words`")
 	f.BoolVar(&o.verbose, "v", false, "print each sample when it is taken")
 	f.IntVar(&o.runs, "runs", o.runs, "failovers of each kind")
-	f.IntVar(&o.harder, "harder", o.harder, "failovers of fresh Sentinels and on a busy host")
+	f.IntVar(&o.harder, "harder", o.harder, "failovers on a busy host")
 	f.IntVar(&o.kills, "kills", o.kills, "gosentinel failovers after kill -9 with 3 Sentinels")
 	f.IntVar(&o.rounds, "rounds", o.rounds, "rounds of queries and of starts")
 	f.IntVar(&o.repeats, "repeats", o.repeats, "repetitions of fleet discovery, mass failure and cluster faults")

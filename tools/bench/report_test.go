@@ -21,9 +21,7 @@ func sample(o options) *report {
 	r := newReport(o, bothKinds, testbed.Programs{})
 	for i, m := range r.measures {
 		for _, kind := range bothKinds {
-			if !m.oursOnly(kind) {
-				r.add(m.id, kind, float64(i+2), float64(i+1), float64(i+3))
-			}
+			r.add(m.id, kind, float64(i+2), float64(i+1), float64(i+3))
 		}
 	}
 	for _, m := range r.address {
@@ -65,26 +63,6 @@ func TestGapsAreTold(t *testing.T) {
 	r.rows = subjectNames()
 	r.note("start.pong", testbed.Ours, "no redis-benchmark")
 	require.NoError(t, r.gaps())
-}
-
-// What is calculated: 10 % and 20 MB for each hundred masters beside a base.
-func TestDerivedMeasures(t *testing.T) {
-	r := newReport(defaults(), bothKinds, testbed.Programs{})
-	for _, n := range r.masters {
-		r.add(fleetID(n, "cpu"), testbed.Ours, float64(n)/10)
-		r.add(fleetID(n, "rss"), testbed.Ours, 8+float64(n)/5)
-	}
-	r.add(fleetID(100, "cpu"), testbed.Original, 1)
-	r.add(fleetID(100, "rss"), testbed.Original, 1)
-	r.add("recording.with", testbed.Ours, 7)
-	r.add("recording.without", testbed.Ours, 4)
-	r.derive()
-	figure := func(id string) float64 { return r.byID[id].sides[testbed.Ours].median() }
-	require.InDelta(t, 10, figure("growth.cpu"), 1e-9)
-	require.InDelta(t, 1, figure("growth.bend"), 1e-9)
-	require.InDelta(t, 1024.0/5, figure("growth.rss"), 1e-9)
-	require.InDelta(t, 3, figure("recording.cost"), 1e-9)
-	require.Equal(t, "too few fleets", r.byID["growth.rss"].sides[testbed.Original].note)
 }
 
 func TestCommandLine(t *testing.T) {

@@ -58,7 +58,7 @@ func (r *report) results() (all []result) {
 		for k, figure := range clusterFigures {
 			s := row.sides[k]
 			if k == writableFigure && len(row.never) > 0 {
-				s.note = fmt.Sprintf("not within %v in %d of %d runs", row.never[0], len(row.never), len(row.never)+len(s.samples))
+				s.note = fmt.Sprintf("not within %g s in %d of %d runs", row.never[0].Seconds(), len(row.never), len(row.never)+len(s.samples))
 			}
 			id := fmt.Sprintf("%s/%d/%s", row.fault.name, row.nodeTimeout.Milliseconds(), figure.id)
 			add(result{subject: clusterName, id: id, measure: figure.name, unit: figure.unit, variant: row.helper.String()}, s)
