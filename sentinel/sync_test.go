@@ -32,3 +32,31 @@ func TestNewRecordEndsSDownOfRestartedMaster(t *testing.T) {
 		require.Equal(t, c.want, m.syncDownTime(), name)
 	}
 }
+
+// The record's master is monitored as a replica if its promotion was never announced.
+//
+// Rule: SY-10.
+func TestDurabilityOfUnannouncedMasterIsQueried(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	promoted := &m.replicas[0].instance
+	markResponding(c, promoted)
+	promoted.info.RunID = "restarted"
+	promoted.info.AOFSize = 1
+	m.sync.record = syncrep.Record{Epoch: 2, Replicas: 1, Members: []syncrep.Member{
+		{Addr: promoted.addr.public(), RunID: "promoted"},
+		{Addr: m.addr.public(), RunID: "former"},
+	}}
+	c.askDurability(m)
+	require.Equal(t, "restarted", m.sync.askedRunID)
+}
+
+// The mode decides how soon the master is dialled again.
+//
+// Rule: SY-2.
+func TestNewRecordReschedulesTheMasterLink(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	c.Step(c.now, Tick{})
+	require.False(t, m.link.entry().queued)
+	c.adoptRecord(m, syncrep.Record{Epoch: 2})
+	require.True(t, m.link.entry().queued)
+}

@@ -1,0 +1,171 @@
+package sentinel
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/resp"
+	"gosentinel/replication"
+)
+
+// respondingCluster returns a cluster in which every node has just replied, and its first shard.
+func respondingCluster(t *testing.T) (*Core, *redisCluster, *master) {
+	c := clusterOf(t).c
+	c.now.Mono += time.Minute
+	rc := c.clusters[0]
+	rc.eachNode(func(i *instance) {
+		markResponding(c, i)
+		node := rc.memberToChange(i.addr)
+		node.state.OK = true
+		node.stateAt = c.now.Mono
+	})
+	return c, rc, c.byName["drx/0"]
+}
+
+func markResponding(c *Core, i *instance) {
+	i.infoAt = c.now.Mono
+	i.link.cmd.state = connUp
+	i.link.lastOK = c.now.Mono
+	i.link.lastReply = c.now.Mono
+	i.link.waits = false
+	i.link.unwell = false
+}
+
+// A node that may be isolated may also still serve writes, which must delay a takeover.
+//
+// Rule: CL-31, CL-33.
+func TestNodeMayBeIsolatedBeforeSDOWN(t *testing.T) {
+	t.Run("no reply since a switch", func(t *testing.T) {
+		c, rc, m := respondingCluster(t)
+		require.False(t, c.outlook(rc).Shards[0].Silent)
+		m.switched.at = c.now.Mono
+		require.True(t, c.outlook(rc).Shards[0].Silent)
+	})
+	t.Run("overdue reply", func(t *testing.T) {
+		c, rc, m := respondingCluster(t)
+		m.link.waits = true
+		m.link.pendingSince = c.now.Mono - time.Second
+		require.True(t, c.outlook(rc).Shards[0].Silent)
+	})
+}
+
+// Rule: CL-31.
+func TestTakeoverAwaitsTheStateOfEveryReachableNode(t *testing.T) {
+	for _, wasOK := range []bool{true, false} {
+		c, rc, m := respondingCluster(t)
+		m.sdown = true
+		m.sdownSince = c.now.Mono - time.Millisecond
+		require.True(t, c.outlook(rc).Shards[0].Answered)
+
+		late := rc.memberToChange(c.byName["drx/5461"].addr)
+		late.state.OK = wasOK
+		late.stateAt = m.sdownSince - time.Second
+		require.False(t, c.outlook(rc).Shards[0].Answered, "last state was ok: %v", wasOK)
+	}
+}
+
+// Rule: CL-20.
+func TestOwnerMustReportItsSlotsItself(t *testing.T) {
+	c, rc, m := respondingCluster(t)
+	m.role = replication.Replica
+	owner := m.replicas[0]
+	c.hearNodes(rc, &c.byName["drx/5461"].instance, resp.Str(nodesText(2, 4)))
+	require.False(t, m.ownsShard(owner))
+	c.hearNodes(rc, &owner.instance, resp.Str(nodesText(4, 4)))
+	require.True(t, m.ownsShard(owner))
+}
+
+// Rule: CL-32.
+func TestShardWithANewOwnerIsNotLost(t *testing.T) {
+	c, rc, m := respondingCluster(t)
+	m.sdown = true
+	m.odown = true
+	require.True(t, c.outlook(rc).Shards[0].Lost)
+
+	m.role = replication.Replica
+	owner := m.replicas[0]
+	owner.role = replication.Master
+	owner.info.Role = replication.Master
+	c.hearNodes(rc, &owner.instance, resp.Str(nodesText(4, 4)))
+	require.False(t, c.outlook(rc).Shards[0].Lost)
+}
+
+// A master that was reset could take the slots from their owner if its epoch were raised.
+//
+// Rule: CL-35.
+func TestEpochOfMasterWithoutSlotsIsNotRaised(t *testing.T) {
+	c, rc, m := respondingCluster(t)
+	reset := c.byName["drx/5461"].replicas[0]
+	reset.role = replication.Master
+	for range 6 { // the nodes take turns
+		c.now.Mono += time.Second
+		c.confirmOwner(m, m.replicas[0], 1)
+	}
+	require.Equal(t, never, rc.member(reset.addr).raisedAt)
+}
+
+// Rule: CL-36.
+func TestReconnectedNodeMustReportItsMasterAgain(t *testing.T) {
+	c, rc, m := respondingCluster(t)
+	m.sdown = true
+	m.sdownSince = c.now.Mono - time.Second
+	rc.askedAt = c.now.Mono
+	r := m.replicas[0]
+	rc.memberToChange(r.addr).toldAt = c.now.Mono - 2*time.Millisecond
+	require.True(t, c.fresh(m, r))
+
+	r.link.cmd.triedAt = c.now.Mono - time.Millisecond
+	require.False(t, c.fresh(m, r))
+	c.askNode(&r.instance)
+	require.Equal(t, c.now.Mono, rc.member(r.addr).askedAt)
+}
+
+// Rule: CL-52.
+func TestBriefChangeRestartsTheWaitForFailback(t *testing.T) {
+	for name, change := range map[string]func(*Core, *master){
+		"epoch": func(_ *Core, m *master) {
+			rc := m.shard.of
+			rc.eachNode(func(i *instance) { rc.memberToChange(i.addr).state.CurrentEpoch++ })
+		},
+		"switch": func(c *Core, m *master) { m.switched.at = c.now.Mono },
+		"role": func(c *Core, m *master) {
+			m.replicas[0].info.Role = replication.Master
+			c.learn(&m.replicas[0].instance)
+		},
+		"restart": func(c *Core, m *master) {
+			m.runID = peerID(0)
+			m.info = replication.Info{Role: replication.Master, RunID: peerID(1)}
+			c.learn(&m.instance)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, rc, m := respondingCluster(t)
+			c.tend(rc)
+			c.now.Mono += time.Second
+			c.tend(rc)
+			require.Equal(t, c.now.Mono-time.Second, rc.tending.calmSince)
+			change(c, m)
+			c.tend(rc)
+			require.Equal(t, c.now.Mono, rc.tending.calmSince)
+		})
+	}
+}
+
+// The removed replica may have been the one that published this Sentinel's hellos.
+//
+// Rule: CL-8.
+func TestRemovingANodeReschedulesTheOtherReplicas(t *testing.T) {
+	c := clusterOf(t).c
+	m := c.byName["drx/0"]
+	gone := m.addr
+	gone.Port++
+	c.newReplica(m, gone)
+	kept := &m.replicas[0].instance
+	require.False(t, slices.Contains(c.work, node(kept)))
+	c.arrangeNodes(m, &m.shard.of.view.Shards[0])
+	require.Len(t, m.replicas, 1)
+	require.True(t, slices.Contains(c.work, node(kept)))
+}
