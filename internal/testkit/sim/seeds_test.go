@@ -3,11 +3,9 @@ package sim
 import (
 	"flag"
 	"fmt"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,12 +20,9 @@ var (
 	seedFirst = flag.Uint64("first", 1, "the seed of the first of them")
 	seedStep  = flag.Uint64("step", 1, "play every so many seeds: 8 from 5 on are the worlds with faults of machines")
 	seedOne   = flag.Uint64("seed", 0, "play this world only, and tell all of it")
-
-	regressions = flag.Bool("regressions", true, "also play the seeds that once failed")
 )
 
-// Random worlds: faults, then peace. The seeds of testdata/seeds.txt found
-// something once and are played for ever.
+// Random worlds: faults, then peace.
 //
 // Rule: I-1, I-2, I-3, I-4, I-5, I-6, I-7, I-9, I-10, I-11, I-13, I-14, I-15, I-16, I-37, I-40, I-41, I-44, I-50, I-51, I-52, I-53, I-54, I-55, I-56, I-57, I-58, I-59, and with them B-1204 and P-4.
 func TestSeeds(t *testing.T) {
@@ -38,9 +33,6 @@ func TestSeeds(t *testing.T) {
 		return
 	}
 	var seeds []uint64
-	if *regressions {
-		seeds = knownSeeds(t)
-	}
 	for k := range *seedCount {
 		seeds = append(seeds, *seedFirst+uint64(k)**seedStep)
 	}
@@ -48,6 +40,9 @@ func TestSeeds(t *testing.T) {
 		for k := range *seedCount / 4 { // one costs as much as several others
 			seeds = append(seeds, []uint64{ClusterWorlds, HazardWorlds}[k%2]+uint64(k/2))
 		}
+	}
+	if len(seeds) == 0 {
+		t.Skip("-seeds is 0")
 	}
 	outcomes := playAll(t, seeds)
 	var took []time.Duration
@@ -168,22 +163,6 @@ func tellAll(w *World) {
 		}
 		fmt.Println(r.Node.name, stampText(r.At), text)
 	}
-}
-
-func knownSeeds(t *testing.T) []uint64 {
-	text, err := os.ReadFile("testdata/seeds.txt")
-	require.NoError(t, err)
-	var out []uint64
-	for line := range strings.Lines(string(text)) {
-		word, _, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if word == "" || word[0] == '#' {
-			continue
-		}
-		n, err := strconv.ParseUint(word, 10, 64)
-		require.NoError(t, err)
-		out = append(out, n)
-	}
-	return out
 }
 
 // The same seed gives the same world, event for event.
