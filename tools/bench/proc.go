@@ -25,9 +25,6 @@ func cpuTime(pid int) time.Duration {
 // residentMB is how much memory of a process is in RAM.
 func residentMB(pid int) float64 { return statusMB(pid, "VmRSS:") }
 
-// peakMB is the most that residentMB has ever been.
-func peakMB(pid int) float64 { return statusMB(pid, "VmHWM:") }
-
 func statusMB(pid int, field string) float64 {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	_, rest, _ := strings.Cut(string(text), field)
