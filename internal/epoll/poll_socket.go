@@ -8,22 +8,48 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// watches maps a descriptor to its *watch. Like descriptors, it is process-wide.
-var watches sync.Map
+// watches has the watch of each descriptor. Like descriptors, it is process-wide. A slice needs a
+// fraction of a map's memory per idle client.
+var watches struct {
+	sync.RWMutex
+	byFD []*watch
+}
 
 // watch is the registration of one socket with a Waiter.
 type watch struct {
 	waiter *Waiter
 	fd     int
 	tag    uint64
+	index  int32 // in waiter.sockets
 	// armed holds the conditions to poll for. It is guarded by waiter.mu.
 	armed int16
 }
 
 func findWatch(fd int) *watch {
-	value, _ := watches.Load(fd)
-	found, _ := value.(*watch)
-	return found
+	watches.RLock()
+	defer watches.RUnlock()
+	if fd < 0 || fd >= len(watches.byFD) {
+		return nil
+	}
+	return watches.byFD[fd]
+}
+
+func (s *watch) register() {
+	watches.Lock()
+	defer watches.Unlock()
+	if s.fd >= len(watches.byFD) {
+		watches.byFD = append(watches.byFD, make([]*watch, s.fd+1)...)
+	}
+	watches.byFD[s.fd] = s
+}
+
+// unregister does nothing if the descriptor has been reused for another socket.
+func (s *watch) unregister() {
+	watches.Lock()
+	defer watches.Unlock()
+	if watches.byFD[s.fd] == s {
+		watches.byFD[s.fd] = nil
+	}
 }
 
 // rearm resumes polling for a condition, if a Waiter watches the socket.

@@ -41,11 +41,10 @@ func Tag(ev *Event) uint64 { return ev.tag }
 // condition is therefore disarmed until Read consumes input or Write runs out of room.
 type Waiter struct {
 	wakeReader, wakeWriter int
-	sockets                map[int]*watch
+	sockets                []*watch
 
-	// These buffers are reused by each Wait. polled[i] belongs to fds[i+1].
+	// These buffers are reused by each Wait. sockets[i] belongs to fds[i+1].
 	fds    []unix.PollFd
-	polled []*watch
 	events []Event
 
 	mu      sync.Mutex
@@ -62,7 +61,7 @@ func (w *Waiter) Open(bool) error {
 	}
 	w.wakeReader = pair[0]
 	w.wakeWriter = pair[1]
-	w.sockets = map[int]*watch{}
+	w.sockets = []*watch{}
 	return nil
 }
 
@@ -71,8 +70,8 @@ func (w *Waiter) Close() {
 	if w.sockets == nil {
 		return
 	}
-	for fd, s := range w.sockets { // any order
-		watches.CompareAndDelete(fd, s)
+	for _, s := range w.sockets {
+		s.unregister()
 	}
 	w.sockets = nil
 	unix.Close(w.wakeReader)
@@ -88,19 +87,23 @@ func (w *Waiter) Add(fd int, tag uint64) error {
 		return os.NewSyscallError("poll", unix.EMFILE)
 	}
 	s := &watch{waiter: w, fd: fd, tag: tag, armed: unix.POLLIN | unix.POLLOUT | pollHalfClose}
-	w.sockets[fd] = s
-	watches.Store(fd, s)
+	s.index = int32(len(w.sockets))
+	w.sockets = append(w.sockets, s)
+	s.register()
 	return nil
 }
 
 // Remove stops watching a socket and leaves it open.
 func (w *Waiter) Remove(fd int) error {
-	s := w.sockets[fd]
-	if s == nil {
+	s := findWatch(fd)
+	if s == nil || s.waiter != w {
 		return os.NewSyscallError("poll", unix.ENOENT)
 	}
-	delete(w.sockets, fd)
-	watches.CompareAndDelete(fd, s)
+	last := w.sockets[len(w.sockets)-1]
+	last.index = s.index
+	w.sockets[s.index] = last
+	w.sockets = w.sockets[:len(w.sockets)-1]
+	s.unregister()
 	return nil
 }
 
@@ -135,13 +138,12 @@ func (w *Waiter) prepare(busy bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.fds = append(w.fds[:0], unix.PollFd{Fd: int32(w.wakeReader), Events: unix.POLLIN})
-	w.polled = w.polled[:0]
-	for _, s := range w.sockets { // any order
-		// A disarmed socket is omitted, because poll(2) would still report its hangup.
-		if s.armed != 0 {
-			w.fds = append(w.fds, unix.PollFd{Fd: int32(s.fd), Events: s.armed})
-			w.polled = append(w.polled, s)
+	for _, s := range w.sockets {
+		entry := unix.PollFd{Fd: int32(s.fd), Events: s.armed}
+		if s.armed == 0 {
+			entry.Fd = -1 // otherwise poll(2) would still report its hangup
 		}
+		w.fds = append(w.fds, entry)
 	}
 	w.blocked = !busy && !w.woken
 	return w.blocked
@@ -158,7 +160,7 @@ func (w *Waiter) collect() []Event {
 		_, _ = unix.Read(w.wakeReader, discard[:]) // a leftover byte only ends one Wait early
 	}
 	w.events = w.events[:0]
-	for i, s := range w.polled {
+	for i, s := range w.sockets {
 		ready := w.fds[i+1].Revents
 		if ready&(unix.POLLHUP|unix.POLLERR|unix.POLLNVAL) != 0 {
 			ready |= s.armed // the next Read or Write returns the cause
