@@ -321,7 +321,7 @@ bench-build: build servers
 	go build -C tools -o ../$(BENCH) ./bench
 
 .PHONY: bench
-bench: bench-build ## compare with the Sentinel on PATH (one hour) and write docs/reference/benchmarks.csv
+bench: bench-build ## compare with the Sentinel on PATH and write docs/reference/benchmarks.csv
 	$(BENCH) -sentinel $(BIN) -out docs/reference
 
 .PHONY: bench-quick
@@ -333,7 +333,7 @@ bench-failover: bench-build ## failover times only, RUNS=20 of each fault
 	$(BENCH) -sentinel $(BIN) -rows failover -runs $(RUNS)
 
 .PHONY: bench-cluster
-bench-cluster: bench-build ## Redis Cluster recovery times: unassisted, manual and with Sentinels (one hour)
+bench-cluster: bench-build ## Redis Cluster recovery times: unassisted and with Sentinels
 	$(BENCH) -sentinel $(BIN) -rows cluster
 
 MINUTES := 30
