@@ -87,7 +87,10 @@ func helpText(c *cobra.Command) string {
 		options = proxyOptions()
 	} else {
 		c.InitDefaultHelpFlag()
-		usage, options = usage+" [options]", c.Flags().FlagUsagesWrapped(helpWidth)
+		options = c.Flags().FlagUsagesWrapped(helpWidth)
+		if !strings.Contains(usage, "[options]") {
+			usage += " [options]"
+		}
 	}
 	return fmt.Sprintf("Usage: %s\n\n%s\n\nExamples:\n%s\n\nOptions:\n%s", usage, c.Long, c.Example, options)
 }

@@ -120,7 +120,7 @@ func TestMistypedSubcommand(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for typed, want := range map[string]string{
 		"stauts": "Did you mean 'gs status'?\n",
-		"check":  "Did you mean 'gs check-config'?\n",
+		"check":  "Did you mean 'gs check-config' or 'gs check-write'?\n",
 		"DOCTOR": "Did you mean 'gs doctor'?\n",
 		"x\x1bc": `"x\x1bc" is neither a configuration file nor a subcommand.` + "\nRun 'gs help' to list the subcommands.\n",
 	} {

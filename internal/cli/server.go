@@ -32,7 +32,7 @@ type serverOptions struct {
 func serverCommand() *cobra.Command {
 	var o serverOptions
 	c := &cobra.Command{
-		Use:   "server --master NAME [flags] -- PROGRAM [FILE] [OPTION...]",
+		Use:   "server --master NAME [options] -- PROGRAM [ARGUMENT...]",
 		Short: "Run a Redis or Valkey server that the Sentinels manage",
 		Long: "Starts the server as a replica and registers it with the Sentinels, which assign\n" +
 			"its role. On SIGTERM it first moves the master to another server. It exits with\n" +
