@@ -105,6 +105,7 @@ func TestDecide(t *testing.T) {
 		{"… of which a node knows nothing yet", outlook(Rescue, "dead ok", "dead", "up"), 0, Wait, 8, false},
 		{"… which crash does not wait for", outlook(Crash, "dead ok", "dead", "up"), 0, TakeOver, 13, false},
 		{"… where both are dead", outlook(Crash, "dead ok", "silent", "up"), 0, Wait, 8, false},
+		{"… even if the silent master is not yet ODOWN", outlook(Crash, "dead ok", "silent unagreed", "up"), 0, Wait, 8, false},
 		{"… on which Sentinels do not agree", outlook(Rescue, "dead", "dead unagreed", "up"), 0, Wait, 12, false},
 		{"a host with two of three, and no node of the third", outlook(Rescue, "silent", "silent", "up"), 0, TakeOver, 13, false},
 		{"… that has been silent for a moment", outlook(Rescue, "silent lately", "silent", "up"), 0, Wait, 11, false},

@@ -169,3 +169,11 @@ func TestRemovingANodeReschedulesTheOtherReplicas(t *testing.T) {
 	require.Len(t, m.replicas, 1)
 	require.True(t, slices.Contains(c.work, node(kept)))
 }
+
+// Rule: CL-20.
+func TestFollowingAnOlderOwnerDoesNotHideTheCurrentOne(t *testing.T) {
+	c, rc, older := respondingCluster(t)
+	m := c.byName["drx/5461"]
+	c.notePassed(m, older.addr)
+	require.Less(t, m.shard.passed, rc.view.ShardOf(m.shard.owner).Epoch)
+}

@@ -503,3 +503,18 @@ func TestManualFailover(t *testing.T) {
 	g.info(r1).Priority = 0
 	require.False(t, g.decide(t).Guarded, "FORCE would not help")
 }
+
+// Otherwise, Sentinels that found the loss at different times keep a replica detached in turn.
+func TestSentinelsStopUndoingARestartTogether(t *testing.T) {
+	const restart = time.Hour
+	for _, found := range []time.Duration{time.Second, 9 * time.Second} {
+		g := &Group{Servers: []Server{{Since: restart}}}
+		g.History = &History{}
+		g.LossFound = restart + found
+		facts := table{Group: g}
+		g.Now = restart + firstLossLimit - time.Millisecond
+		require.True(t, facts.mayUndoRestart())
+		g.Now += time.Millisecond
+		require.False(t, facts.mayUndoRestart())
+	}
+}

@@ -68,6 +68,7 @@ func write(share, source string) error {
 // brackets is no HTML, and commands that read their own flags have none of cobra's.
 func plain(c *cobra.Command) {
 	c.Use = strings.NewReplacer("<", `\<`, ">", `\>`).Replace(c.Use)
+	c.Use = strings.Replace(c.Use, "[options]", "[flags]", 1) // or cobra appends its own
 	if c.DisableFlagParsing {
 		c.DisableFlagsInUseLine = true
 		c.InitDefaultHelpFlag()

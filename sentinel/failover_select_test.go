@@ -1,0 +1,107 @@
+package sentinel
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/resp"
+	"gosentinel/internal/syncrep"
+	"gosentinel/quorum"
+	"gosentinel/replication"
+)
+
+// selecting returns a leader, elected 150 ms ago, whose two replicas have replied since.
+func selecting(t *testing.T) (*Core, *master, *decision) {
+	c := newRig(t, around(watched("m", "10.0.0.1", 6379, 1), 2, 0)).c
+	m := c.byName["m"]
+	c.now.Mono += time.Minute
+	m.failover.state = stateSelectSlave
+	m.failover.stateSince = c.now.Mono
+	m.failover.electedAt = c.now.Mono
+	m.role = replication.Replica
+	c.now.Mono += 150 * time.Millisecond
+	for _, r := range m.replicas {
+		markResponding(c, &r.instance)
+	}
+	d := &decision{m: m, Decision: bestcopy.Decision{Basis: bestcopy.Current, Reports: make([]bestcopy.Report, 3)}}
+	require.True(t, c.informed(m, d))
+	return c, m, d
+}
+
+// Rule: E-50.
+func TestForeignReplicaIsNotChosenBeforeTheOthersReply(t *testing.T) {
+	c, m, d := selecting(t)
+	m.replicas[1].infoAt = 0
+	require.True(t, c.informed(m, d))
+	d.replicas()[0].Candidate.Foreign = true
+	require.False(t, c.informed(m, d))
+}
+
+// Rule: E-50.
+func TestSelectionWaitsForAReconnectingReplica(t *testing.T) {
+	c, m, d := selecting(t)
+	link := m.replicas[1].link
+	link.cmd.state = connClosed
+	link.interruptedAt = c.now.Mono
+	require.True(t, c.awaitsInfo(m, d))
+	link.refusals = 1
+	require.False(t, c.awaitsInfo(m, d))
+}
+
+func TestSelectionRedialsAnAwaitedMasterFirst(t *testing.T) {
+	c, m, d := selecting(t)
+	m.copies.waitLogged = true
+	require.False(t, c.informed(m, d))
+	c.now.Mono += awaitedRedial
+	require.True(t, c.informed(m, d))
+}
+
+// Rule: E-50.
+func TestInfoRequestedBeforeASwitchIsUsed(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	r := m.replicas[0]
+	c.inherit(r.link, pending{is: sendInfo, at: c.now.Mono}, resp.Str("role:slave\r\nmaster_replid:"+peerID(1)+"\r\n"))
+	require.Equal(t, peerID(1), r.info.ReplID)
+}
+
+// Rule: G-30.
+func TestDemotionNeedsNewerInfoFromTheMaster(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	markResponding(c, &m.instance)
+	m.infoBusy = false
+	m.infoNow = false
+	require.True(t, c.sure(m, m.infoAt-time.Millisecond))
+	require.False(t, c.sure(m, m.infoAt))
+	require.True(t, m.infoNow)
+}
+
+// Rule: E-81.
+func TestReinstatedMasterEndsTheElectionPause(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	m.reinstated = true
+	m.election.pauseUntil = c.now.Mono + time.Minute
+	c.roleChanged(&m.instance, replication.Master)
+	require.Equal(t, never, m.election.pauseUntil)
+}
+
+// Rule: SY-8.
+func TestKeepingASynchronousMasterNeedsItsMembers(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	prospect, _ := c.prospect(m, quorum.KeepMaster)
+	require.Equal(t, quorum.CanSucceed, prospect)
+	m.sync.record.Replicas = 1
+	m.sync.record.Members = make([]syncrep.Member, 3)
+	prospect, _ = c.prospect(m, quorum.KeepMaster)
+	require.Equal(t, quorum.AwaitsMembers, prospect)
+}
+
+// The master's latest offset shows whether it has outgrown a replica.
+func TestRestartedMasterIsPolledFastUntilItIsAccepted(t *testing.T) {
+	c, m := masterWithOneReplica(t)
+	require.Greater(t, c.usualInfoPeriod(&m.instance), fastInfo)
+	m.copies.history.Pending = 1
+	require.Equal(t, fastInfo, c.usualInfoPeriod(&m.instance))
+}
