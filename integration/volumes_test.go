@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -41,7 +42,11 @@ func (v volumeSetup) prepare(t *testing.T, kind testbed.Kind) (s *testbed.Sentin
 		require.NoError(t, os.Mkdir(filepath.Dir(path), 0o700))
 		require.NoError(t, os.Chown(filepath.Dir(path), 0, volumeGroup))
 		require.NoError(t, os.Chmod(filepath.Dir(path), dirMode))
-		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		// A process forked during the write would hold the file open, and executing it would fail with ETXTBSY.
+		syscall.ForkLock.RLock()
+		err := os.WriteFile(path, []byte(text), 0o600)
+		syscall.ForkLock.RUnlock()
+		require.NoError(t, err)
 		require.NoError(t, os.Chown(path, volumeHostUser, volumeGroup))
 		require.NoError(t, os.Chmod(path, mode))
 		return path

@@ -27,7 +27,10 @@ const patience = 2 * time.Minute
 
 var showLogs = flag.Bool("logs", false, "print the hosts' logs even if the test passes")
 
-func TestMain(m *testing.M) { os.Exit(netns.Main(m)) }
+func TestMain(m *testing.M) {
+	os.Setenv("CGO_ENABLED", "0") // as in the packages: the units allow no shared libraries
+	os.Exit(netns.Main(m))
+}
 
 // site is four installed hosts and the administrator's machine.
 type site struct {

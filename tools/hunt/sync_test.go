@@ -26,7 +26,7 @@ var syncDefects = []defect{
 		{"sentinel/failover_stray.go", "if m.synchronous() && c.syncing(m) <", "if false && c.syncing(m) <"},
 	}},
 	{name: "sync: a stale connection keeps a restarted replica out", transcript: "sync-rejoin.txt", shows: `10\.0\.0\.3:6379 slave of 127\.0\.0\.1:1`, edits: []edit{
-		{"sentinel/failover_stray.go", " && !(m.wantsSync() && startedAsReplica(&r.info))", ""},
+		{"sentinel/failover_stray.go", " && !m.awaitsRole(&r.info)", ""},
 	}},
 	{name: "sync: an interrupted pop returns null", test: "TestInterruptedPopIsRepeatedInSynchronousMode", edits: []edit{
 		{"internal/proxy/engine/blocking.go", " || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil", ""},
