@@ -28,7 +28,9 @@ const patience = 2 * time.Minute
 var showLogs = flag.Bool("logs", false, "print the hosts' logs even if the test passes")
 
 func TestMain(m *testing.M) {
-	os.Setenv("CGO_ENABLED", "0") // as in the packages: the units allow no shared libraries
+	// The units allow no shared libraries. These settings also reuse what make build has compiled.
+	os.Setenv("CGO_ENABLED", "0")
+	os.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath -buildvcs=false")
 	os.Exit(netns.Main(m))
 }
 
