@@ -10,8 +10,8 @@ import (
 	"gosentinel/internal/platform"
 )
 
-// Who vanishes is found out within 30 s, and who takes nothing of what he is sent after a minute, a
-// server after half of one.
+// Keepalives detect a dead peer within 30 s. Unacknowledged data times out after 60 s for a
+// client and after 30 s for a server.
 //
 // Rule: P-58.
 func TestWhoVanishesIsFoundOut(t *testing.T) {

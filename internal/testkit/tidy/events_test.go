@@ -14,8 +14,7 @@ import (
 
 var pageName = regexp.MustCompile("`([^`]+)`")
 
-// The pages name the events that there are and no other, and the law has the
-// level of each.
+// The specification lists exactly the events that exist, each with its log level.
 //
 // Rule: R-1, B-901, B-902.
 func TestPagesNameTheEvents(t *testing.T) {
