@@ -163,8 +163,10 @@ func TestSupervisorWithoutSentinels(t *testing.T) {
 	t.Parallel()
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		bed := fixture.BedOf(t, server)
-		s := supervise(t, bed, bed.Port())
-		s.awaitProbe("connection refused")
+		absentSentinel := bed.Port()
+		s := supervise(t, bed, absentSentinel)
+		// The port tells the supervisor's error from that of a probe which ran before it was listening.
+		s.awaitProbe(fmt.Sprint(absentSentinel, ": connect: connection refused"))
 		response, err := http.Get("http://" + s.probe + "/livez")
 		require.NoError(t, err)
 		require.NoError(t, response.Body.Close())
