@@ -43,7 +43,8 @@ func (c *Core) reviewCopies(m *master) {
 	if d.Accept {
 		c.acceptRestart(m)
 	}
-	if d.Action == bestcopy.Wait && d.Reason != "" && !memory.waiting {
+	awaited := d.Action == bestcopy.Wait && d.Reason != "" || m.mayHaveRestartedUnseen()
+	if awaited && !memory.waiting {
 		memory.waiting = true
 		c.touch(m.link) // it is dialled more often
 	}
@@ -59,6 +60,20 @@ func (c *Core) reviewCopies(m *master) {
 	c.logWait(m, d)
 	c.protect(m, d)
 	memory.reviewAt = c.nextOf(d.Deadline, m.odownSince+protectAfter)
+}
+
+// mayHaveRestartedUnseen reports whether a replica is linked to m under a replication ID that m has
+// not reported. That replica counts as current, but it may have copied a master that lost its data.
+//
+// Rule: D-8.
+func (m *master) mayHaveRestartedUnseen() bool {
+	if !m.sdown || m.info.ReplID == "" {
+		return false
+	}
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		linked := r.reportedOnThisConnection() && r.info.LinkUp && r.info.ReplID == r.record.SyncedID
+		return linked && r.info.ReplID != m.info.ReplID
+	})
 }
 
 // inDoubt reports whether a review can have any result. It spares a healthy group the table.

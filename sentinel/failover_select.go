@@ -120,7 +120,7 @@ func (c *Core) awaitsMaster(m *master, d *decision) bool {
 func (c *Core) informed(m *master, d *decision) bool {
 	now := c.now.Mono
 	// A replica that has become current during a wait may have found the master before this Sentinel.
-	mayBeBack := m.copies.waitLogged && d.Basis == bestcopy.Current
+	mayBeBack := (m.copies.waitLogged || m.mayHaveRestartedUnseen()) && d.Basis == bestcopy.Current
 	if mayBeBack && now < min(m.failover.electedAt+2*awaitedRedial, c.selectEnd(m)) {
 		return false
 	}
