@@ -138,9 +138,10 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]stri
 		}
 	})
 	// A surviving end would report the migration. If both ends are down, only the imported keys show it.
+	// A migration that is already known does not account for them, because a second one may have begun.
 	unseen := ""
 	for _, m := range down {
-		if len(down) > 1 && unseen == "" && migrating[m.shard.owner] == "" && m.shard.importedAt > rc.member(m.addr).selfAt {
+		if len(down) > 1 && unseen == "" && m.shard.importedAt > rc.member(m.addr).selfAt {
 			unseen = m.name + " has imported keys since its master was last polled, so a slot migration between failed masters may be unfinished"
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/cluster"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
 )
@@ -124,4 +125,37 @@ func TestEpochIsRaisedOnlyAfterTakeoverIsKnown(t *testing.T) {
 	rc.memberToChange(next.addr).state.CurrentEpoch = 3
 	require.NotPanics(t, func() { r.c.raiseEpochs(rc) })
 	require.Equal(t, next.addr, rc.raising.todo[0], "it is still waiting for its turn")
+}
+
+// The target of one migration starts to import a second slot, and fails together with its source.
+//
+// Rule: CL-42.
+func TestKnownMigrationDoesNotHideAnother(t *testing.T) {
+	c, rc, target := respondingCluster(t)
+	source := c.byName["drx/10922"]
+	down := []*master{target, source}
+	c.noteOpenSlots(rc, &target.instance, []cluster.Migration{{Slot: 5461, Importing: true, Peer: nodeID(2)}})
+	require.NotContains(t, c.promotionRisks(rc, down)[source], "imported keys")
+
+	c.now.Mono += time.Second
+	c.hearImports(rc, &target.replicas[0].instance, resp.Str("cmdstat_restore-asking:calls=2,"))
+	require.Contains(t, c.promotionRisks(rc, down)[source], "imported keys")
+}
+
+// Two replicas exchange shards and are promoted while this Sentinel is down.
+//
+// Rule: CL-4.
+func TestShardsKeepTheirNamesAfterRestart(t *testing.T) {
+	r := clusterOf(t)
+	for _, m := range r.c.clusters[0].shards {
+		m.shard.owner, m.shard.slots = "", nil // the file has neither
+	}
+	r.hears(strings.NewReplacer(
+		"master - 0 0 1 connected 0-5460", "master,fail - 0 0 1 connected",
+		"master - 0 0 3 connected 10922-16383", "master,fail - 0 0 3 connected",
+		"slave "+nodeID(3)+" 0 0 3 connected", "master - 0 0 7 connected 0-5460",
+		"slave "+nodeID(1)+" 0 0 1 connected", "master - 0 0 8 connected 10922-16383",
+	).Replace(nodesText(2)))
+	require.Equal(t, nodeID(6), r.c.byName["drx/0"].shard.owner)
+	require.Equal(t, nodeID(4), r.c.byName["drx/10922"].shard.owner)
 }

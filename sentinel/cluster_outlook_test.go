@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/cluster"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
 )
@@ -176,4 +177,22 @@ func TestFollowingAnOlderOwnerDoesNotHideTheCurrentOne(t *testing.T) {
 	m := c.byName["drx/5461"]
 	c.notePassed(m, older.addr)
 	require.Less(t, m.shard.passed, rc.view.ShardOf(m.shard.owner).Epoch)
+}
+
+// The cluster replaces a crashed master, and the new one is isolated before this Sentinel polls it.
+//
+// Rule: CL-33.
+func TestIsolatedOwnerMayServe(t *testing.T) {
+	c, rc, m := respondingCluster(t)
+	m.sdown = true
+	m.link.cmd.state = connClosed
+	m.link.refusedAt = c.now.Mono
+	m.link.lastReply -= time.Minute
+	m.replicas[0].sdown = true
+	require.Equal(t, cluster.Dead, c.outlook(rc).Shards[0].Master)
+
+	c.hearNodes(rc, nil, resp.Str(nodesText(2, 4)))
+	shard := c.outlook(rc).Shards[0]
+	require.Equal(t, cluster.Silent, shard.Master)
+	require.Equal(t, m.replicas[0].link.lastReply, shard.HeardAt)
 }

@@ -77,8 +77,9 @@ func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
 	return []func(m *master) bool{
 		// After a start no owner is known, and a node that was of no shard for a moment may have taken over since.
 		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && hostAddrOf(owner.Addr).Same(m.addr) },
-		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) }, // it has switched
+		// The name outranks the saved list of nodes, because replicas may have moved while this Sentinel was down.
 		func(m *master) bool { return m.shard.owner == "" && m.name == name && !rc.ownsAt(m.addr) },
+		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) }, // it has switched
 		func(m *master) bool {
 			return !rc.view.Owns(m.shard.owner) && m.findReplica(hostAddrOf(owner.Addr)) != nil
 		},
@@ -397,6 +398,24 @@ func (c *Core) doubtful(i *instance) bool {
 	return !i.sdown && (!i.connected() || c.unproven(i) || i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.pingPeriod, i.of.downAfter)/2)
 }
 
+// unreachableOwner returns the replica that the cluster has promoted in place of m, if it stopped
+// responding before this Sentinel could follow it. It may be serving, even if m's process is gone.
+//
+// Rule: CL-33.
+func (c *Core) unreachableOwner(m *master) *replica {
+	if !m.sdown {
+		return nil
+	}
+	for _, r := range m.replicas {
+		node := m.shard.of.nodeAt(r.addr)
+		mayBeIsolated := c.sight(&r.instance) == cluster.Silent || c.doubtful(&r.instance)
+		if mayBeIsolated && node != nil && node.ID == m.shard.owner {
+			return r
+		}
+	}
+	return nil
+}
+
 // outlook is what decides on a shard that has lost its master.
 //
 // Rule: CL-31 to CL-33.
@@ -440,6 +459,11 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		}
 		if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
 			s.Reached = n.IsUp()
+		}
+		owner := c.unreachableOwner(m)
+		if owner != nil && s.Master != cluster.Up {
+			s.Master = cluster.Silent
+			s.HeardAt = max(s.HeardAt, owner.link.lastReply)
 		}
 		if lost {
 			s.HeardAt = max(s.HeardAt, m.odownSince-m.downAfter) // by others, if we were cut off ourselves
