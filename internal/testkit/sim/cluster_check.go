@@ -142,6 +142,7 @@ func (s *shardWatch) look() {
 			}
 			note(&c.master, w.now, i.up && i.node.me.slots != 0)
 			note(&c.dead, w.now, !i.up)
+			i.joinMastersShard()
 			if i.Synced() {
 				c.syncedIn, c.syncedWith = i.life, i.opt.Group
 			}

@@ -141,6 +141,9 @@ const polledWithin = 4 * time.Second
 func (s *shardWatch) noteMigrations(c *RedisCluster) {
 	for _, m := range c.migrations {
 		for _, n := range s.w.nodes {
+			if !n.up {
+				continue // its life already counts the next process, which has polled nothing
+			}
 			for _, end := range []*Instance{m.from, m.to} {
 				if r := s.of(n, end); r.hears > 0 && r.named > 0 && s.w.now-max(r.hears, r.named, m.openedAt) > polledWithin {
 					m.seenBy[n] = n.life + 1
@@ -154,7 +157,8 @@ func (s *shardWatch) noteMigrations(c *RedisCluster) {
 // reaches while the other is dead, or from a replica of the target that has executed the import.
 func (s *shardWatch) knows(n *Node, m *Migration) bool {
 	return m.seenBy[n] == n.life+1 || slices.ContainsFunc(m.to.node.of.nodes, func(i *Instance) bool {
-		witness := i == m.from && !m.to.up || i == m.to && !m.from.up ||
+		shows := slices.ContainsFunc(i.node.open, func(o openSlot) bool { return o.of == m }) // a demotion clears it
+		witness := shows && (!m.to.up || !m.from.up) ||
 			!m.from.up && !m.to.up && i.node.me.master == m.to.NodeID() && i.node.imported > 0
 		return witness && s.answers(n, i)
 	})
@@ -192,7 +196,11 @@ func (s *shardWatch) promotesSafely(n *Node, i *Instance, cmd []string) {
 // seconds in which the Sentinel reached the master do not count: no poll can show whether they were replicated.
 func (s *shardWatch) missedWrites(n *Node, r, m *Instance, downAfter time.Duration) (missed int) {
 	x, seen := entry(s.nodes, r), s.of(n, m)
-	if x.syncedIn == r.life && x.syncedWith == m.opt.Group {
+	life := r.life
+	if !r.up {
+		life-- // the order is addressed to the process that has just ended
+	}
+	if x.syncedIn == life && x.syncedWith == m.opt.Group {
 		return 0
 	}
 	// The documented exception of CL-43: this Sentinel has never seen the master, and no node that it reaches
@@ -210,7 +218,7 @@ func (s *shardWatch) missedWrites(n *Node, r, m *Instance, downAfter time.Durati
 		until = min(until, replied)
 	}
 	// A demoted master that kept running is judged like a replica whose link is down (B-711).
-	if x.ownedIn == r.life {
+	if x.ownedIn == life {
 		until -= 10 * downAfter
 	}
 	lacks := map[uint64]bool{}
@@ -226,4 +234,19 @@ func (s *shardWatch) missedWrites(n *Node, r, m *Instance, downAfter time.Durati
 		}
 	}
 	return missed
+}
+
+// holdsOtherShard reports whether a replica was moved and has not synchronized with its new master.
+func (s *shardWatch) holdsOtherShard(r *Instance) bool {
+	synced := entry(s.nodes, r).syncedWith
+	return synced != "" && synced != r.opt.Group
+}
+
+// joinMastersShard updates the group of a replica whose master was moved to another shard and promoted there.
+func (i *Instance) joinMastersShard() {
+	master := i.w.Instance(i.Master())
+	ownsSlots := master != nil && master.node != nil && master.node.votes()
+	if ownsSlots && master.opt.isShard() {
+		i.opt.Group = master.opt.Group
+	}
 }

@@ -281,6 +281,9 @@ func (f *clusterFaults) bringBack(i *Instance) {
 		return
 	}
 	m := f.of.nodes[home]
+	if i.up && i.node.me.slots == 0 {
+		i.writes, i.keys = nil, 0 // FLUSHALL: a node that has loaded an old snapshot refuses REPLICATE
+	}
 	i.Command("CLUSTER", "MEET", m.addr.IP, fmt.Sprint(m.addr.Port))
 	i.Command("CLUSTER", "REPLICATE", m.node.me.id)
 	f.w.At(f.w.now+time.Second, func() { f.bringBack(i) })

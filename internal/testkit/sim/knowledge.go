@@ -200,6 +200,9 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		if i.node != nil && k.w.now-k.shards.of(n, i).hears < justHeard {
 			continue // it has told INFO, perhaps, and not yet whom it follows (CL-36)
 		}
+		if i.node != nil && k.shards.holdsOtherShard(i) {
+			continue // CL-43 rejects it
+		}
 		if k.node(n).infos[i.addr].at <= k.node(n).outages[name].movedAt || o.Role != replication.Replica || o.Priority == 0 || o.LinkDown > d.DownAfter || !k.follows(n, name, o) {
 			continue
 		}

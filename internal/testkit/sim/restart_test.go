@@ -22,7 +22,7 @@ func TestRestartSeeds(t *testing.T) {
 	}
 	var seeds []uint64
 	for k := range cmp.Or(*restartSeedCount, max(10, *seedCount/5)) {
-		seeds = append(seeds, RestartSeeds+*seedFirst+uint64(k))
+		seeds = append(seeds, RestartSeeds+*seedFirst%ClusterWorlds+uint64(k))
 	}
 	var sum figures
 	failed := 0

@@ -23,7 +23,7 @@ func TestSyncSeeds(t *testing.T) {
 	}
 	var seeds []uint64
 	for k := range cmp.Or(*syncSeedCount, max(10, *seedCount/10)) {
-		seeds = append(seeds, SyncSeeds+*seedFirst+uint64(k))
+		seeds = append(seeds, SyncSeeds+*seedFirst%ClusterWorlds+uint64(k))
 	}
 	var sum figures
 	for k, o := range playAll(t, seeds) {
