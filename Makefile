@@ -308,11 +308,13 @@ fuzz: ## every fuzz test for FUZZTIME=3000x inputs, or a time such as 10m
 BENCHTIME := 1s
 .PHONY: bench-packages bench-smoke
 bench-smoke: BENCHTIME := 20ms
+# Setting up this size takes longer than all other benchmarks of the core together.
+bench-smoke: BENCH_FLAGS := -skip BenchmarkStep/instances=100000
 bench-packages: ## benchmarks of the packages, BENCHTIME=1s each
 bench-smoke: ## the same for 20 ms each, to check that they run
 bench-packages bench-smoke:
 	$(STAGE) for module in . tools; do \
-		go test -C $$module -vet=off -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) ./... || exit 1; \
+		go test -C $$module -vet=off -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) $(BENCH_FLAGS) ./... || exit 1; \
 	done | grep -v 'no test files'
 
 BENCH := bin/bench
