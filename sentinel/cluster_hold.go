@@ -143,6 +143,10 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]stri
 	for _, m := range down {
 		if len(down) > 1 && unseen == "" && m.shard.importedAt > rc.member(m.addr).selfAt {
 			unseen = m.name + " has imported keys since its master was last polled, so a slot migration between failed masters may be unfinished"
+			known := migrating[m.shard.owner]
+			if known != "" {
+				unseen = known + "; also, " + unseen
+			}
 		}
 	}
 	risks := map[*master]string{}
