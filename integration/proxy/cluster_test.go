@@ -203,6 +203,8 @@ func TestOneShard(t *testing.T) {
 	_, err := c.Do("GET", "foo")
 	require.ErrorContains(t, err, "MOVED 12182 "+nodes[2].Addr())
 	nodes[0].Kill()
+	// A write that is forwarded before the proxy notices the crash closes the connection. A read is retried.
+	must(t)(c.Do("GET", "b"))
 	require.Equal(t, "OK", text(t, c, "SET", "b", "2"))
 	require.NoError(t, nodes[3].IsMaster())
 	require.Equal(t, "2", must(t)(nodes[3].Do("GET", "b")).Str)
