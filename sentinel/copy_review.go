@@ -52,7 +52,9 @@ func (c *Core) reviewCopies(m *master) {
 	// A broken connection to the master or to the better copy does not make the master fit, nor
 	// does a promotion that is about to be announced.
 	awaitsInfo := memory.unfit && (!m.reportedOnThisConnection() || d.Comparing || c.awaitsLeader(m))
-	if memory.unfit != d.Unfit && !awaitsInfo {
+	// SDOWN is itself an input of the decision, so undoing it at the same instant could loop forever.
+	justMarked := memory.unfit && m.sdown && m.sdownSince == c.now.Mono
+	if memory.unfit != d.Unfit && !awaitsInfo && !justMarked {
 		memory.unfit = d.Unfit
 		c.judgeDown(&m.instance)
 		c.touch(&m.instance)
