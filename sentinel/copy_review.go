@@ -52,8 +52,10 @@ func (c *Core) reviewCopies(m *master) {
 	// A broken connection to the master or to the better copy does not make the master fit, nor
 	// does a promotion that is about to be announced.
 	awaitsInfo := memory.unfit && (!m.reportedOnThisConnection() || d.Comparing || c.awaitsLeader(m))
-	// SDOWN is itself an input of the decision, so undoing it at the same instant could loop forever.
-	justMarked := memory.unfit && m.sdown && m.sdownSince == c.now.Mono
+	// SDOWN lowers the age at which INFO is too old, which can reverse the decision until the
+	// replicas have replied. Undoing it at the same instant could loop forever.
+	downFor := c.now.Mono - m.sdownSince
+	justMarked := memory.unfit && m.sdown && (downFor == 0 || downFor < selectAny && c.awaitsInfo(m, d))
 	if memory.unfit != d.Unfit && !awaitsInfo && !justMarked {
 		memory.unfit = d.Unfit
 		c.judgeDown(&m.instance)
