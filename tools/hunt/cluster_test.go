@@ -15,7 +15,7 @@ var clusterDefects = []defect{
 		{"cluster/decide.go", "if until > o.Now {", "if until > o.Now+time.Hour {"},
 	}},
 	{name: "silence is taken for death", transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
-		{"sentinel/shard.go", "	return cluster.Silent\n", "	return cluster.Dead\n"},
+		{"sentinel/cluster_outlook.go", "	return cluster.Silent\n", "	return cluster.Dead\n"},
 	}},
 	{name: "who needs no full coverage is thought to stop", transcript: "cluster-partial.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"cluster/decide.go", "	if o.Partial {", "	if false {"},
