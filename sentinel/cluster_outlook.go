@@ -21,8 +21,8 @@ func (c *Core) sight(i *instance) cluster.Sight {
 	return cluster.Silent
 }
 
-// unproven reports whether a node has not answered yet since its shard has another master: all begin
-// anew then, and none is down for its down-after, though it may have been silent for long.
+// unproven reports whether a node has not replied since its shard changed master. A switch restarts
+// the down-after timers, so even a node that has long been unresponsive is not SDOWN yet.
 func (c *Core) unproven(i *instance) bool { return !i.sdown && i.link.lastReply <= i.of.switched.at }
 
 // doubtful reports whether a node that is not down may be about to be.
@@ -54,7 +54,7 @@ func (c *Core) unreachableOwner(m *master) *replica {
 func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 	o := &cluster.Outlook{Level: cluster.LevelNamed(rc.proto.options.ClusterFailover), Always: rc.proto.options.ClusterTakeover == "always", Now: c.now.Mono, ReturnedAt: rc.returnedAt, Shards: make([]cluster.Lookout, 0, len(rc.shards))}
 	answered, good, witness := never, never, ""
-	owed := farAway // since when somebody who is up has not been heard on the cluster
+	owed := farAway // the oldest CLUSTER INFO reply among the reachable nodes
 	rc.eachNode(func(i *instance) {
 		x := rc.member(i.addr)
 		o.NodeTimeout = max(o.NodeTimeout, x.timeout)
