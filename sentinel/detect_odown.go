@@ -111,7 +111,8 @@ func (c *Core) askTime(m *master, p *peer) time.Duration {
 	// One whose write does not return could not use the votes: it lets them go.
 	if m.failover.wantsVotes() && !c.disk.sick {
 		next := p.askedAt + m.timing(c).Renew()
-		if p.askedAt == never {
+		needsNewRecord := p.refusedOutdatedRecord() && p.askedAt < m.sync.recordAt
+		if p.askedAt == never || needsNewRecord {
 			next = c.now.Mono
 		}
 		if p.voteReply.kind == quorum.VoteWithheld {

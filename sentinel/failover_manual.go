@@ -71,6 +71,31 @@ func (c *Core) countManual(m *master) {
 	}
 }
 
+// awaitsManualSwitch reports whether an operator's request to replace m is accepted and not yet fulfilled.
+func (m *master) awaitsManualSwitch() bool {
+	f := &m.failover
+	return f.kind.isManual() && f.state < stateReconfSlaves
+}
+
+// continueManual handles a manual failover after a peer's election has kept the master, as a change
+// of synchronous members does. That does not fulfil the request, so it must not end it silently.
+//
+// Rule: E-62.
+func (c *Core) continueManual(m *master) {
+	f := &m.failover
+	mayRepeatElection := f.state == stateWaitStart && c.now.Mono < f.startedAt+manualHeldMax
+	// The peer may have restored a master that was down, and FORCE must not replace that one.
+	stillWanted := !m.sdown && !f.want.force
+	switch {
+	case stillWanted && f.epoch > m.configEpoch:
+		c.touch(&m.node)
+	case stillWanted && mayRepeatElection && !c.outOfEpochs(m):
+		c.nextManualEpoch(m)
+	default:
+		c.abortUnelected(m, "", fmt.Sprintf("Failover of '%s' aborted: another Sentinel confirmed the master in epoch %d", m.name, m.configEpoch))
+	}
+}
+
 // abortUnelected ends a manual failover that did not get the votes it needs.
 func (c *Core) abortUnelected(m *master, code LogCode, why string) {
 	if code == "" {
@@ -90,6 +115,7 @@ func (c *Core) pollManual(m *master) (held, gone, silent bool) {
 			held = held || c.now.Mono-p.voteReply.withheldSince <= manualHeldMax
 		case quorum.VoteForOther, quorum.VoteRefused:
 			gone = gone || p.leaderEpoch >= m.failover.epoch
+			held = held || p.refusedOutdatedRecord()
 		case quorum.NoReply:
 			// A link that has just broken says nothing of its peer, who may be helping another to this
 			// very epoch.
@@ -97,6 +123,16 @@ func (c *Core) pollManual(m *master) (held, gone, silent bool) {
 		}
 	}
 	return held, gone, silent
+}
+
+// refusedOutdatedRecord reports whether p refused a manual failover's vote request that carried
+// an earlier synchronous record. It may grant the same request with the current one.
+//
+// Rule: E-62, SY-7.
+func (p *peer) refusedOutdatedRecord() bool {
+	m, reply := p.of, &p.voteReply
+	refused := m.failover.kind.isManual() && reply.kind == quorum.VoteRefused
+	return refused && m.synchronous() && reply.sentAt < m.sync.recordAt
 }
 
 // nextManualEpoch stands again, above every epoch heard of.

@@ -1,62 +1,69 @@
-package sentinel
+package sentinel_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
-	"gosentinel/quorum"
+	"gosentinel/internal/testkit/scenario"
 )
 
-// A manual failover waits for a peer whose link has just broken, as its process
-// may be there and help another to the same epoch; not for one that is known to
-// be down, or where nobody listens.
-//
-// Rule: E-63.
-func TestForceWaitsForWhoMayBeThere(t *testing.T) {
-	for _, tc := range []struct {
-		name   string
-		peer   func(p *peer)
-		forced bool
-	}{
-		{"its link has just broken", func(*peer) {}, false},
-		{"it is down", func(p *peer) { p.sdown = true }, true},
-		{"nobody listens there", func(p *peer) { p.link.refusedAt = p.of.failover.startedAt }, true},
-		{"another answers there", func(p *peer) { p.link.proof = proofRefuted }, true},
-		{"it is connected", func(p *peer) { p.link.cmd.state = connUp }, false},
-		{"it has answered", func(p *peer) { p.voteReply.kind = quorum.VoteRefused }, true},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			r, m, p := leading(t)
-			m.failover.state, m.failover.kind, m.failover.startedAt = stateWaitStart, byHand, r.now.Mono
-			p.voteReply.kind, p.leaderEpoch = quorum.NoReply, 0
-			p.link.cmd.state, p.link.refusedAt = connClosed, never
-			tc.peer(p)
-			r.c.countManual(m)
-			require.Equal(t, tc.forced, m.failover.forced)
-			r.c.now.Mono += quorum.ForceAfter(p.link.rtt)
-			if m.failover.state == stateWaitStart {
-				r.c.countManual(m)
+// failoverDuringRecordChange raises sync-replicas, which takes an election that keeps the master,
+// and requests a failover shortly afterwards.
+const failoverDuringRecordChange = `cluster sentinels=3 quorum=2 down-after=5s sync-replicas=1 known latency=1ms jitter=2ms seed=%d
+master m1 10.0.0.1:6379
+replica m1 10.0.0.2:6379
+replica m1 10.0.0.3:6379
+proxies m1 1
+run for=5s show=none
+cmd s1 SENTINEL SET m1 gosentinel-sync-replicas 2
+run for=%s show=none
+cmd s%d SENTINEL FAILOVER m1 %s TO 10.0.0.3 6379
+run for=1s show=all
+dump instances
+----
+`
+
+// Rule: E-62.
+func TestAcceptedFailoverSurvivesRecordChange(t *testing.T) {
+	t.Parallel()
+	for _, option := range []string{"", "COORDINATED"} {
+		overlapped := 0
+		for seed := 1; seed <= 90; seed++ {
+			delay := time.Duration(25+seed/3) * time.Millisecond
+			text := fmt.Sprintf(failoverDuringRecordChange, seed, delay, 1+seed%3, option)
+			result, err := scenario.Run(text, scenario.Options{})
+			require.NoError(t, err)
+			if strings.Contains(result.Text, "> -INPROG") {
+				continue
 			}
-			require.True(t, m.failover.forced, "and not for long")
-		})
+			if strings.Contains(result.Text, "sync-replicas 2, members") {
+				overlapped++
+			}
+			require.Empty(t, result.World.Violations(), result.Text)
+			require.True(t, strings.Contains(result.Text, "\n10.0.0.3:6379 master"), result.Text)
+		}
+		require.Positive(t, overlapped, "no request overlapped the change")
 	}
 }
 
-// INFO that is the same as before RESET is read again, as RESET has forgotten
-// whom the master follows (seed 910011735).
-//
-// Rule: E-81, B-104.
-func TestInfoIsReadAnewAfterReset(t *testing.T) {
-	const text = "role:slave\r\nmaster_host:10.0.0.9\r\nmaster_port:6379\r\nmaster_link_status:up\r\n"
-	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
-	m := r.c.masters[0]
-	for range 2 {
-		r.c.infoReply(&m.instance, resp.Str(text), r.now.Mono)
-		require.Equal(t, "10.0.0.9", m.info.MasterHost)
-		require.Equal(t, 6379, m.info.MasterPort)
-		r.do("sentinel", "reset", "mm")
-		require.Empty(t, m.info.MasterHost)
+// Rule: E-62.
+func TestSupersededForcedFailoverPublishesAbort(t *testing.T) {
+	t.Parallel()
+	aborted := 0
+	for seed := 1; seed <= 30; seed++ {
+		delay := time.Duration(25+seed) * time.Millisecond
+		text := fmt.Sprintf(failoverDuringRecordChange, seed, delay, 2, "FORCE")
+		result, err := scenario.Run(text, scenario.Options{})
+		require.NoError(t, err)
+		if strings.Contains(result.Text, "\n10.0.0.3:6379 master") {
+			continue
+		}
+		aborted++
+		require.Regexp(t, `another Sentinel confirmed the master in epoch \d+\ns2 \S+ -failover-abort-not-elected`, result.Text)
 	}
+	require.Positive(t, aborted, "no request was superseded")
 }

@@ -313,15 +313,22 @@ func (c *Core) hearAgain(n *hostName) {
 //
 // Rule: B-432, E-40.
 func (c *Core) confirmSwitch(m *master, p *peer, h helloMessage) {
-	c.closeUnpublishedAttempt(m)
-	c.newConfiguration(m, h.masterConfig)
-	// Somebody has led in a later epoch, and to this address: there is nothing left for ours to do.
-	c.endAttempt(m)
+	if m.awaitsManualSwitch() {
+		c.newConfiguration(m, h.masterConfig)
+		c.continueManual(m)
+	} else {
+		c.closeUnpublishedAttempt(m)
+		c.newConfiguration(m, h.masterConfig)
+		// Another leader has decided on this address, which leaves this attempt nothing to do.
+		c.endAttempt(m)
+	}
 	if _, secret := c.toldLast(m); secret {
 		c.event(eventConfigUpdateFrom, &p.instance, "")
 		c.saySwitchHeard(m, c.text(m.addr))
 	}
-	c.reportConfirmed(m)
+	if m.failover.state == stateNone {
+		c.reportConfirmed(m)
+	}
 	c.showHeard(m)
 }
 

@@ -29,17 +29,20 @@ func (g *group) isValidMember(t *testing.T, server *testbed.Redis) bool {
 	})
 }
 
-// switchTo moves the master with a coordinated failover. As the guide says, it repeats a request
-// that lost its election to a change of members.
+// switchTo moves the master with a coordinated failover. It repeats a request that the Sentinel
+// refuses, or whose election times out on a busy host.
 func (g *group) switchTo(t *testing.T, from, to *testbed.Redis) {
 	t.Helper()
 	s := g.Sentinels[0]
-	lostElections := func() int { return strings.Count(s.Tail(1<<20), "aborted: not enough votes") }
+	lostElections := func() int { return strings.Count(s.Tail(1<<20), "-failover-abort-not-elected") }
 	lostBefore, accepted := 0, false
 	fixture.Until(t, patience, func() error {
+		if to.IsMaster() == nil {
+			return nil
+		}
 		lost := lostElections()
 		if !accepted || lost > lostBefore {
-			_, err := s.Do("SENTINEL", "FAILOVER", g.Name, "COORDINATED", "TO", to.Host, strconv.Itoa(to.Port))
+			_, err := s.Do("SENTINEL", "FAILOVER", g.Name, "COORDINATED", "TO", to.Host, strconv.Itoa(to.Port), "TIMEOUT", "20000")
 			lostBefore, accepted = lost, err == nil
 			if err != nil {
 				return err
