@@ -148,8 +148,15 @@ func TestHungDisk(t *testing.T) {
 			require.NotContains(t, must(first.Line("sentinel monitor")), portOf(must(c.At(next))), "its file cannot be written")
 
 			require.NoError(t, os.Remove(file))
-			require.NoError(t, testbed.Until(hungPatience, func() error { return first.Names(c.Name, next) }))
 			require.NoError(t, testbed.Until(hungPatience, func() error {
+				// Redis Sentinels sometimes fail over a second time.
+				if kind == testbed.Original {
+					next = must(others[0].Master(c.Name))
+				}
+				err := first.Names(c.Name, next)
+				if err != nil {
+					return err
+				}
 				if line, err := first.Line("sentinel monitor"); err != nil || !strings.Contains(line, portOf(must(c.At(next)))) {
 					return fmt.Errorf("its file has %q: %v", line, err)
 				}
