@@ -80,13 +80,9 @@ func TestGroupCommands(t *testing.T) {
 	})
 	require.Contains(t, run(1, "forget replica mm "+master.Addr()), "is the master")
 	require.Contains(t, run(1, "forget sentinel mm "+c.Sentinels[2].Addr()), "still running")
+	require.Contains(t, run(1, "forget replica mm "+replica.Addr()), "still a running replica")
 	replica.Kill()
-	fixture.Until(t, time.Minute, func() error { // refused until every Sentinel has noticed
-		if status, out, errs := invoke(t, c.Sentinels[0], "forget", "replica", "mm", replica.Addr()); status != 5 {
-			return errors.New(out + errs)
-		}
-		return nil
-	})
+	run(5, "forget replica mm "+replica.Addr())
 	require.Equal(t, "unchanged unchanged skipped", results(5, "forget replica mm "+replica.Addr()))
 }
 

@@ -50,6 +50,7 @@ func (w *world) forgetReplica() *cobra.Command {
 		})
 		target.resolve(ctx, known)
 		target.settle = func() string { return s.awaitSync(ctx, g, args[0], target.hasLeft) }
+		target.started = time.Now()
 		return o.run(ctx, g, &target)
 	})
 }
@@ -58,6 +59,10 @@ type replicaTarget struct {
 	*removal
 	endpoint
 	settle func() string // waits until a synchronous group has dropped the replica, and describes the group
+	// started precedes the first check. waited runs from then to the previous check, and so to
+	// before the Sentinels were last queried.
+	started time.Time
+	waited  time.Duration
 }
 
 func knownReplicasOf(g group) (all []string) {
@@ -74,19 +79,33 @@ func (t *replicaTarget) is(*groupMember) bool { return false }
 
 func (t *replicaTarget) departure() string { return "the master to stop listing " + t.typed }
 
-func (t *replicaTarget) check(g group) (string, error) {
-	return "", g.eachMaster(func(m *groupMember, x *survey.Master) error {
+// isRunning decides about a replica that a Sentinel shows as connected. A stopped one looks the same
+// during each reconnection attempt, so only a reply during this command or the timeout settles it.
+func (t *replicaTarget) isRunning(f survey.Fields) bool {
+	return f.Millis("last-ok-ping-reply") < t.waited || time.Since(t.started) >= t.timeout
+}
+
+// seemsResponsive reports whether a Sentinel has noticed no failure of a server, even before SDOWN.
+func seemsResponsive(f survey.Fields) bool {
+	return f != nil && !f.Down() && f.Millis("last-ping-sent") < 2*time.Second
+}
+
+func (t *replicaTarget) check(g group) (waitFor string, err error) {
+	err = g.eachMaster(func(m *groupMember, x *survey.Master) error {
 		if t.matches(x.Fields.Address()) {
 			return refuse("%s is the master of %s. Move the master with '%s failover', and stop the server", t.typed, x.Name, t.cmd.Root().Name())
 		}
 		for _, at := range knownReplicas(x) {
 			f := replicaFields(x, at)
+			replicating := seemsResponsive(f) && f["role-reported"] == "slave" && followsMaster(f, x)
 			switch {
 			case !t.matches(at):
 			case x.State() == "failing_over":
 				return refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
-			case f != nil && !f.Down() && f.Millis("last-ping-sent") < 2*time.Second && f["role-reported"] == "slave" && followsMaster(f, x):
+			case replicating && t.isRunning(f):
 				return refuse("%s is still a running replica of %s, so the Sentinels would discover it again. Stop it first", t.typed, x.Name)
+			case replicating:
+				waitFor = t.departure()
 			case t.refuseMember(x) != nil:
 				return t.refuseMember(x)
 			case x.Fields.Down() && !t.force:
@@ -95,6 +114,8 @@ func (t *replicaTarget) check(g group) (string, error) {
 		}
 		return nil
 	})
+	t.waited = time.Since(t.started)
+	return waitFor, err
 }
 
 func (t *replicaTarget) commands(m *groupMember) (all [][]string) {

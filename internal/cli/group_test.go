@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/resp"
+	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
 )
 
@@ -239,6 +241,40 @@ func TestForgetReplicaNeedsAMaster(t *testing.T) {
 	out, changes := g.run(t, 0, "forget replica m 10.1.0.2 --force")
 	require.Len(t, changes, 3)
 	require.Contains(t, out, "has no other replica")
+}
+
+const connectedReplica = "ip=10.1.0.2 port=6379 flags=slave role-reported=slave master-host=10.1.0.1 master-port=6379 master-link-status=ok "
+
+// Rule: O-113.
+func TestForgetReplicaRefusesOnlyOneThatReplies(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	g.reply("sentinel replicas m", resp.List(pairs(connectedReplica+"last-ok-ping-reply=100")))
+	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2", "is still a running replica")
+	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2 --timeout 0", "is still a running replica")
+
+	// The Sentinel is reconnecting to a replica that stopped before the command began.
+	reconnecting := survey.Fields{"ip": "10.1.0.2", "port": "6379", "role-reported": "slave", "last-ok-ping-reply": "900"}
+	view := &groupMember{}
+	view.Masters = []survey.Master{{Name: "m", Replicas: []survey.Fields{reconnecting}}}
+	target := replicaTarget{
+		removal:  &removal{timeout: time.Hour},
+		endpoint: endpoint{forms: []string{"10.1.0.2:6379"}},
+		started:  time.Now(),
+		waited:   forgetPoll,
+	}
+	waitFor, err := target.check(group{view})
+	require.NoError(t, err)
+	require.Equal(t, target.departure(), waitFor)
+}
+
+// Rule: O-125.
+func TestWaitDoesNotCountAnUnresponsiveReplica(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	restarted := pairs(connectedReplica + "ip=10.1.0.3")
+	g.reply("sentinel replicas m", resp.List(restarted, pairs(connectedReplica)))
+	g.run(t, 0, "wait m 10.1.0.3:6379 --timeout 0")
+	g.reply("sentinel replicas m", resp.List(restarted, pairs(connectedReplica+"last-ping-sent=2500")))
+	g.run(t, statusTimeout, "wait m 10.1.0.3:6379 --timeout 0")
 }
 
 // Rule: O-114.

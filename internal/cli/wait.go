@@ -147,7 +147,7 @@ func (o *restartWait) describe(x, first *survey.Master) drain.Restart {
 }
 
 func restartPeer(f survey.Fields, x *survey.Master) drain.Peer {
-	connected := !f.Down() && !f.Has("disconnected") && f["master-link-status"] == "ok" && followsMaster(f, x)
+	connected := seemsResponsive(f) && f["master-link-status"] == "ok" && followsMaster(f, x)
 	p := drain.Peer{Address: f.Address(), InSync: connected, Needed: f["slave-priority"] != "0"}
 	mode := syncOf(x)
 	if mode == nil {
