@@ -144,6 +144,7 @@ func (tw *storedTwins) describe(known []string, info func(name string) string) (
 		}
 		fmt.Fprintf(&out, " ids=%d/%d same-offset=%t", number(id), number(f["master_replid2"]), offset == firstOffset[id])
 		fmt.Fprintf(&out, " no-second=%t never-linked=%t", f["second_repl_offset"] == "-1", f["master_link_down_since_seconds"] == "-1")
+		fmt.Fprintf(&out, " backlog=%s", f["repl_backlog_active"])
 		fmt.Fprintf(&out, " resumable=%t", f["slave_repl_offset"] == offset)
 		// Later servers also move the offset when they load or write an append-only file.
 		if tw.release.Before(7, 2) {

@@ -92,7 +92,10 @@ type Info struct {
 	// RewritingAOF says that a rewrite of its append-only file is running or scheduled. After a full
 	// sync, the file on disk holds the previous data until that rewrite ends.
 	RewritingAOF bool
-	Version      Version
+	// NoBacklog says that it has no replication backlog. Such a master takes a new replication ID
+	// when a replica connects.
+	NoBacklog bool
+	Version   Version
 
 	// Own is gosentinel_version, which only gosentinel reports.
 	//
@@ -239,6 +242,8 @@ func (in *Info) read(key, value string, old *Info) {
 		in.Failover = failoverState(value)
 	case "min_slaves_good_slaves":
 		in.MinReplicas, in.GoodReplicas = true, int(clamp(number(value), 0, MaxReported))
+	case "repl_backlog_active":
+		in.NoBacklog = value == "0"
 	case "second_repl_offset":
 		in.SecondOffset = number(value)
 	case "master_replid":

@@ -13,11 +13,13 @@ type Process struct {
 	Offset  int64
 	Keys    int64
 	AOFSize int64
+	// NoBacklog says that ReplID lasts only until a replica connects.
+	NoBacklog bool
 }
 
 // ProcessOf extracts the Process from an INFO reply.
 func ProcessOf(in *Info) Process {
-	return Process{in.RunID, in.ReplID, in.position(), in.Keys, in.AOFSize}
+	return Process{in.RunID, in.ReplID, in.position(), in.Keys, in.AOFSize, in.NoBacklog}
 }
 
 // Loss describes what a restarted master lacks compared with a replica. The

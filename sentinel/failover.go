@@ -52,6 +52,8 @@ type failover struct {
 	sentOne   bool          // SLAVEOF NO ONE has been sent to somebody
 	demoted   bool          // the old master was told to follow the new one (E-57)
 
+	learnedUntil time.Duration // until when a replica that a peer has named may take to reply (D-16)
+
 	upstreamFailed bool // the server that the master replicates from could not be queried (E-81)
 	loggedUpstream bool // the log says why that server is not adopted
 

@@ -154,7 +154,7 @@ func (c *Core) selectServer(m *master) {
 	inTime := c.now.Mono < c.selectEnd(m)
 	chosen := d.chosen()
 	switch {
-	case chosen == nil || !c.informed(m, d):
+	case c.awaitsPeerServers(m, d), chosen == nil, !c.informed(m, d):
 	case chosen.replica == nil && m.infoAt <= m.failover.electedAt:
 	case chosen.replica == nil:
 		c.restoreMaster(m, d)
@@ -238,7 +238,7 @@ func (c *Core) selectEnd(m *master) time.Duration {
 
 func (c *Core) selectDue(m *master) time.Duration {
 	f := &m.failover
-	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny), c.leadershipDue(m))
+	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil), c.leadershipDue(m))
 }
 
 // explainRejections logs why no server was selected.

@@ -160,6 +160,7 @@ type voteReply struct {
 	withheldSince time.Duration // never = not held
 	retryAt       time.Duration // when a held peer is asked again
 	retries       int
+	servers       serverQuery
 }
 
 func newInstance(c *Core, k kind, of *master, addr hostAddr) instance {

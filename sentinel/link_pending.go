@@ -34,6 +34,7 @@ const (
 	sendAsk
 	sendKindQuestion // INFO server to a peer (E-5)
 	sendListQuestion // SENTINEL SENTINELS to a peer (E-18)
+	sendServerQuery  // SENTINEL REPLICAS to a peer (D-16)
 	sendIdentity     // SENTINEL MYID to a peer (E-6)
 	sendOrder        // a change of role (E-52)
 	sendRest         // what rounds off one that is not in a transaction
@@ -239,6 +240,8 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.kindReply(l, v)
 	case sendListQuestion:
 		c.listReply(p.inst.peer, v)
+	case sendServerQuery:
+		c.serversReply(p.inst.peer, v, p)
 	case sendIdentity:
 		c.identityReply(l, v)
 	case sendOrder:

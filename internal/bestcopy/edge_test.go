@@ -1,6 +1,10 @@
 package bestcopy
 
-import "testing"
+import (
+	"testing"
+
+	"gosentinel/replication"
+)
 
 // r2 is certainly better than the only current replica. The key count of r3 must not hide that.
 //
@@ -51,6 +55,46 @@ func TestCopyOfEmptyRestartIsNotPromotedWhileServerIsMissing(t *testing.T) {
 			g.startsAsMaster(Master, noFile)
 			g.syncs(r1, g.info(Master))
 			g.masterFails()
+		}},
+	})
+}
+
+// A master takes a new replication ID for its first replica, which a Sentinel can miss.
+//
+// Rule: D-4, D-9.
+func TestFirstReplicaUnderUnseenID(t *testing.T) {
+	// The last INFO showed an empty master. r1 then synchronized and received a key.
+	newlyFormed := func(g *testGroup, hadBacklog bool) {
+		g.only(r1)
+		g.History.Keys = 0
+		g.holds(0, 0, Master)
+		g.info(Master).NoBacklog = !hadBacklog
+		g.stops(Master)
+		*g.Servers[r1].Record = replication.NewRecord(g.Now)
+		g.info(r1).ReplID = "unseen"
+		g.holds(50, 1, r1)
+	}
+	runDecisions(t, []decisionCase{
+		{"the master restarts as a replica", "promote best r1", func(g *testGroup) {
+			newlyFormed(g, false)
+			g.startsAsReplica(Master, None, noFile)
+		}},
+		{"the master restarts as a master", "promote best r1", func(g *testGroup) {
+			newlyFormed(g, false)
+			g.startsAsMaster(Master, noFile)
+		}},
+		{"the master is missing", "wait 3m0s for r1", func(g *testGroup) {
+			newlyFormed(g, false)
+			g.markDown()
+		}},
+		{"a master with a backlog keeps its ID", "promote best m", func(g *testGroup) {
+			newlyFormed(g, true)
+			g.startsAsReplica(Master, None, noFile)
+		}},
+		{"the replica follows another group's master", "promote best m", func(g *testGroup) {
+			newlyFormed(g, false)
+			g.joinsOtherGroup(r1)
+			g.startsAsReplica(Master, None, noFile)
 		}},
 	})
 }

@@ -141,6 +141,7 @@ func (t *table) lacks(k, other int) loss {
 	own.Extra, theirs.Extra = 0, 0
 	order, certain := Compare(theirs, own)
 	current := other != Master && !t.reports[other].Candidate.Unsynced
+	missedFlush := !current && t.History.Known() && t.History.Keys == 0 && !t.mayHaveUnseenID(other)
 	switch {
 	case certain && (order <= 0 || outgrown && own.Era == theirs.Era):
 		return loss{}
@@ -148,8 +149,8 @@ func (t *table) lacks(k, other int) loss {
 		return loss{"restarted with data from before an earlier restart; " + name + " has newer data", true}
 	case certain:
 		return loss{fmt.Sprintf("restarted %s behind %s", plural.Count(int(theirs.Offset-own.Offset), "byte"), name), true}
-	case own.Keys == 0 && !current && t.History.Known() && t.History.Keys == 0:
-		return loss{} // the group was flushed, and the other server missed that
+	case own.Keys == 0 && missedFlush:
+		return loss{}
 	case own.Keys == 0 && t.Last.Keys > 0:
 		return loss{fmt.Sprintf("restarted empty after holding %s; %s has %d", plural.Count(int(t.Last.Keys), "key"), name, theirs.Keys), true}
 	case own.Keys == 0:

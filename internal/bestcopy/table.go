@@ -236,6 +236,9 @@ func (t *table) isForeign(k int) bool {
 	if own.Era > 0 || t.Last.ReplID == "" || !hasHadLink(s.Info) || k != Master && !t.hasOtherID(s.Info) {
 		return false
 	}
+	if t.mayHaveUnseenID(k) {
+		return false
+	}
 	for other := range t.Servers {
 		isSource := t.reports[other].Copy.Stream == own.Stream && !hasHadLink(t.Servers[other].Info)
 		if isSource && !t.Servers[other].Disowned {
@@ -243,6 +246,14 @@ func (t *table) isForeign(k int) bool {
 		}
 	}
 	return true
+}
+
+// mayHaveUnseenID reports whether a replica may have synchronized with the master after this
+// Sentinel's last INFO. A master without a backlog takes a new replication ID for that.
+func (t *table) mayHaveUnseenID(k int) bool {
+	s := &t.Servers[k]
+	followedMaster := hasHadLink(s.Info) && (s.Follows == Master || s.Info.Detached())
+	return t.Last.NoBacklog && followedMaster && t.reports[k].Copy.Era == 0
 }
 
 // isCurrent reports whether a replica is eligible and known to have the master's data.

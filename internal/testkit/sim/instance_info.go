@@ -62,6 +62,9 @@ func (i *Instance) info() string {
 	b.line("master_replid2", i.replID2)
 	b.number("master_repl_offset", i.offset)
 	b.number("second_repl_offset", i.second)
+	if i.store != nil {
+		b.flag("repl_backlog_active", i.store.backlog)
+	}
 	if i.node != nil {
 		b = append(b, "\r\n# Cluster\r\ncluster_enabled:1\r\n"...)
 	}

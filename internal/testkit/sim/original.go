@@ -381,6 +381,8 @@ func (o *original) request(in sentinel.Request) {
 		reply(o.manual(args[2]))
 	case len(args) == 3 && strings.EqualFold(args[1], "sentinels"):
 		reply(o.listPeers(args[2]))
+	case len(args) == 3 && strings.EqualFold(args[1], "replicas"):
+		reply(o.listReplicas(args[2]))
 	case len(args) == 3 && strings.EqualFold(args[1], "master"), len(args) == 3 && strings.EqualFold(args[1], "get-master-addr-by-name"):
 		reply(o.showMaster(strings.ToLower(args[1]), args[2]))
 	default:
@@ -434,6 +436,23 @@ func (o *original) listPeers(name string) resp.Value {
 				flags = "s_down,sentinel"
 			}
 			list[k] = resp.List(resp.Str("name"), resp.Str(p.runID), resp.Str("runid"), resp.Str(p.runID), resp.Str("flags"), resp.Str(flags))
+		}
+		return resp.List(list...)
+	}
+	return resp.Err("ERR No such master with that name")
+}
+
+// listReplicas is SENTINEL REPLICAS, with the fields that a leader reads.
+//
+// Rule: K-2.1, D-16.
+func (o *original) listReplicas(name string) resp.Value {
+	for _, m := range o.masters {
+		if m.conf.Name != name {
+			continue
+		}
+		var list []resp.Value
+		for _, r := range m.replicas {
+			list = append(list, resp.List(resp.Str("ip"), resp.Str(r.addr.IP), resp.Str("port"), resp.Str(strconv.Itoa(r.addr.Port))))
 		}
 		return resp.List(list...)
 	}

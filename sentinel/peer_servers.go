@@ -1,0 +1,91 @@
+package sentinel
+
+import (
+	"slices"
+	"strings"
+
+	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/reply"
+	"gosentinel/internal/resp"
+	"gosentinel/replication"
+)
+
+// Each Sentinel discovers replicas on its own, so a leader may not know the server that has the
+// best copy. Before it promotes a server that is not current, it asks its peers for their replicas.
+//
+// Rule: D-16.
+
+// serverQuery is the state of SENTINEL REPLICAS to one peer in this attempt.
+type serverQuery struct {
+	sentOn   LinkID
+	answered bool
+}
+
+// awaitsPeerServers reports whether d must wait, because the table may lack a server. It sends the
+// queries that are still needed.
+func (c *Core) awaitsPeerServers(m *master, d *decision) bool {
+	f := &m.failover
+	comparesCopies := d.Action == bestcopy.Wait || d.Basis == bestcopy.BestAvailable
+	if !comparesCopies || f.kind.isManual() || m.ofCluster() {
+		return false
+	}
+	answered, outstanding := 1, false
+	for _, p := range m.peers {
+		switch {
+		case p.voteReply.servers.answered:
+			answered++
+		case p.connected() && !p.sdown && !p.mute():
+			c.queryServers(p)
+			outstanding = true
+		}
+	}
+	mayStillReply := outstanding && c.now.Mono < f.electedAt+selectAny
+	// Any majority includes a Sentinel that counted each ready server (M-11).
+	if answered < m.need() || mayStillReply {
+		return true
+	}
+	return c.now.Mono < f.learnedUntil && slices.ContainsFunc(m.replicas, (*replica).awaitsFirstInfo)
+}
+
+func (r *replica) awaitsFirstInfo() bool { return r.infoAt == never && r.link.refusals == 0 }
+
+func (c *Core) queryServers(p *peer) {
+	query, cn := &p.voteReply.servers, &p.link.cmd
+	if query.sentOn == cn.id || p.link.full() {
+		return
+	}
+	query.sentOn = cn.id
+	sent := pending{is: sendServerQuery, inst: &p.instance, epoch: p.of.failover.epoch}
+	c.sendNow(cn, sent, []string{"SENTINEL", "REPLICAS", p.of.name})
+}
+
+// serversReply starts monitoring the replicas that p knows. An error counts as an empty list: an
+// ACL that denies the command must not prevent every failover.
+func (c *Core) serversReply(p *peer, v resp.Value, sent pending) {
+	m, f := p.of, &p.of.failover
+	if f.state != stateSelectSlave || sent.epoch != f.epoch || p.mute() {
+		return
+	}
+	p.voteReply.servers.answered = true
+	c.touch(&m.node)
+	_, hasOtherMaster := c.knowsMasterAs(p)
+	if hasOtherMaster {
+		return
+	}
+	known := len(m.replicas)
+	for _, row := range v.Elems[:min(len(v.Elems), replication.MaxReported)] {
+		c.learnFromPeer(m, reply.FieldsOf(row.Unfold()))
+	}
+	if len(m.replicas) > known {
+		f.learnedUntil = c.now.Mono + selectAny
+	}
+}
+
+func (c *Core) learnFromPeer(m *master, row reply.Fields) {
+	port, validPort := cleanPort(row["port"])
+	addr, validHost := c.addressAsKnown(row["ip"], port)
+	if validPort && validHost && !addr.Same(m.addr) && !m.isForgotten(addr) {
+		// The clone keeps the replica from holding the whole reply in memory.
+		c.learnReplica(m, replication.Reported{Host: strings.Clone(row["ip"]), Port: port})
+	}
+}
