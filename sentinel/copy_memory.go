@@ -55,6 +55,7 @@ type review struct {
 type process struct {
 	runID        string
 	version      replication.Version
+	startedAt    time.Duration // by its uptime, so up to a second early
 	seenAt       time.Duration // its first INFO reply
 	servingSince time.Duration // since when it has served its data
 	// unchecked says that it started recently, and that its data has not been confirmed since.
@@ -86,7 +87,10 @@ func (c *Core) observeProcess(i *instance) {
 	p, in, m, now := &i.process, &i.info, i.of, c.now.Mono
 	if in.RunID != p.runID {
 		restarted := p.runID != ""
-		*p = process{runID: in.RunID, version: in.Version, seenAt: now, servingSince: now - in.Uptime, unchecked: restarted || i.mayHaveRestarted()}
+		*p = process{
+			runID: in.RunID, version: in.Version, startedAt: now - in.Uptime, seenAt: now, servingSince: now - in.Uptime,
+			unchecked: restarted || i.mayHaveRestarted(),
+		}
 		if i.kind == kindMaster && restarted {
 			m.copies.lossText, m.copies.lossAt = "", 0
 		}

@@ -84,7 +84,9 @@ func (m *master) mayHaveRestartedUnseen() bool {
 func (m *master) inDoubt() bool {
 	serves := m.connected() && !m.sdown && m.role != replication.Replica && !m.info.Loading
 	return !serves || m.copies.history.Pending > 0 || slices.ContainsFunc(m.replicas, func(r *replica) bool {
-		return r.process.unchecked && !r.info.LinkUp
+		// A server that has become a master keeps the link status that it last reported as a replica.
+		linked := r.info.Role == replication.Replica && r.info.LinkUp
+		return r.process.unchecked && !linked
 	})
 }
 

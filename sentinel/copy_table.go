@@ -132,6 +132,7 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 	for _, r := range m.replicas {
 		s := c.row(&r.instance, r.name)
 		s.Record, s.Candidate = &r.record, c.candidate(r, want)
+		s.SourceRestarted = s.Follows > bestcopy.Master && r.confSince < m.replicas[s.Follows-1].process.startedAt
 		s.Owner, s.Followed = c.ownsPlace(m, r), r.wasOurs
 		s.Promoted = mayBePromoted && m.turnedMaster(r)
 		s.Disowned = c.leavesAlone(r) && (m.isForgotten(r.addr) || c.now.Mono < r.identity.claimedUntil)

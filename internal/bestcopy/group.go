@@ -41,6 +41,8 @@ type Server struct {
 	Restarted bool
 	// Follows is the server that it replicates from, None or Outside.
 	Follows int
+	// SourceRestarted says that the process at that address started after this server began to follow it.
+	SourceRestarted bool
 	// Candidate holds its rank and the exclusions that do not depend on its data.
 	Candidate replication.Candidate
 

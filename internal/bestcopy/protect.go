@@ -36,8 +36,9 @@ func (t *table) urgent() []int {
 	var servers []int
 	for k := range t.Servers {
 		source := t.Servers[k].Follows
-		// A replica that has not restarted itself was pointed there by an operator, as in a restore.
-		if source <= Master || !t.Servers[source].Restarted || !t.Servers[k].Restarted || !t.awaitsSync(k) {
+		// Otherwise an operator has pointed it to the running process, as in a restore.
+		unintended := t.Servers[k].Restarted || t.Servers[k].SourceRestarted
+		if source <= Master || !t.Servers[source].Restarted || !unintended || !t.awaitsSync(k) {
 			continue
 		}
 		order, _ := Compare(t.reports[k].Copy, t.reports[source].Copy)

@@ -232,6 +232,11 @@ func TestServersToDetach(t *testing.T) {
 			g.startsAsReplica(r2, r1, snapshot(900, 90))
 			g.startsAsReplica(r3, r1, snapshot(800, 80))
 		}},
+		{"its source in a chain has restarted empty", nil, []int{r2}, func(g *testGroup) {
+			g.Servers[r2].Follows = r1
+			g.startsAsMaster(r1, noFile)
+			g.Servers[r2].SourceRestarted = true
+		}},
 		{"an operator pointed it to that server", nil, nil, func(g *testGroup) {
 			g.startsAsMaster(r1, snapshot(800, 80))
 			g.follows(r2, r1)
