@@ -99,6 +99,14 @@ func (r *replica) reconnecting() bool {
 	return recent && !r.connected() && r.link.refusals == 0
 }
 
+// awaitedAfterReset reports whether r has lost a working connection and is about to reply on a new one.
+//
+// Rule: E-50.
+func (r *replica) awaitedAfterReset() bool {
+	reconnected := r.connected() && r.infoAt != never && !r.reportedOnThisConnection()
+	return (reconnected || r.reconnecting()) && !r.sdown && !r.tried
+}
+
 // awaitsMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
 func (c *Core) awaitsMaster(m *master, d *decision) bool {
 	electedAt := m.failover.electedAt
@@ -125,6 +133,10 @@ func (c *Core) informed(m *master, d *decision) bool {
 		return false
 	}
 	if c.awaitsMaster(m, d) && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
+		return false
+	}
+	// A replica is not current until it has replied on its new connection, however fresh its last INFO is.
+	if slices.ContainsFunc(m.replicas, (*replica).awaitedAfterReset) && now < min(m.failover.someEnd(), c.selectEnd(m)) {
 		return false
 	}
 	if !c.awaitsInfo(m, d) || now >= min(c.anyEnd(m), c.selectEnd(m)) {

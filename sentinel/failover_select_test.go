@@ -51,6 +51,22 @@ func TestSelectionWaitsForAReconnectingReplica(t *testing.T) {
 	require.False(t, c.awaitsInfo(m, d))
 }
 
+// A manual failover can be elected long after the INFO that it requested.
+//
+// Rule: E-50.
+func TestSelectionWaitsForTheFirstReplyOnANewConnection(t *testing.T) {
+	c, m, d := selecting(t)
+	m.role = replication.Master
+	c.now.Mono += 2 * selectAny
+	m.failover.electedAt = c.now.Mono
+	m.failover.stateSince = c.now.Mono
+	require.True(t, c.informed(m, d))
+	m.replicas[1].link.cmd.triedAt = c.now.Mono
+	require.False(t, c.informed(m, d))
+	c.now.Mono += selectSome
+	require.True(t, c.informed(m, d))
+}
+
 func TestSelectionRedialsAnAwaitedMasterFirst(t *testing.T) {
 	c, m, d := selecting(t)
 	m.copies.waitLogged = true
