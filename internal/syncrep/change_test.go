@@ -147,6 +147,32 @@ func TestRecover(t *testing.T) {
 	}
 }
 
+// The master and one member have lost their files. A former member still has an old snapshot.
+//
+// Rule: SY-11, SY-12.
+func TestMembersLogBeatsFormerMembersSnapshot(t *testing.T) {
+	r, servers := record(3, 1), restarted(0, 0, 0, 5)
+	for _, s := range servers[:3] {
+		s.Info.ReplID, s.Info.Empty = "random"+s.Info.RunID, true
+	}
+	logged, former := servers[1].Info, servers[3].Info
+	logged.Empty, logged.Keys, logged.AOFSize = false, 9, 1
+	former.Keys = 6
+	all := func(int) bool { return true }
+	earlier := func(int, int) bool { return false }
+
+	a := r.Assess(servers)
+	server, recovery := r.Recover(&a, servers)
+	require.Equal(t, 1, server)
+	require.Equal(t, ColdStart, recovery)
+	require.Equal(t, 1, r.LeastLoss(servers, all, earlier))
+	require.Equal(t, 3, r.LeastLoss(servers, func(k int) bool { return k != 1 }, earlier), "the member may not be promoted")
+
+	former.Keys = 9
+	_, recovery = r.Recover(&a, servers)
+	require.Equal(t, NoRecovery, recovery, "the member's file may be truncated")
+}
+
 // Rule: SY-12.
 func TestLeastLoss(t *testing.T) {
 	r, servers := record(3, 1), group(-1, 20, 10, 99)

@@ -55,11 +55,23 @@ func (r *Record) files(a *Assessment, servers []Server) (files []Report, complet
 		case a.Of(k) != nil || s.Excluded:
 		case s.Info == nil || s.Info.Loading:
 			complete = complete && !allEmpty
+		case slices.ContainsFunc(a.Reports, func(member Report) bool { return member.logBeats(s, servers) }):
 		case s.Info.Priority != 0 && (allEmpty || r.Offset(s) >= 0 || s.Copy.Era > 0):
 			files = append(files, Report{Restarted, k, r.Offset(s)})
 		}
 	}
 	return files, complete
+}
+
+// logBeats reports whether the member has loaded its own append-only file, with more keys than a
+// server that is not a member. The file has no offset, but it was current when the member joined
+// (SY-8), and has received every write since.
+func (member Report) logBeats(nonMember *Server, servers []Server) bool {
+	if member.Standing != Restarted {
+		return false
+	}
+	s := &servers[member.Server]
+	return s.hasOwnFile() && s.Info.AOFSize > 0 && s.Info.Keys > nonMember.Info.Keys
 }
 
 // hasOwnFile reports whether a restarted server has keys that it did not get from another server.
@@ -133,9 +145,14 @@ func isNewerInHistory(a, b *Server) bool {
 //
 // Rule: SY-12.
 func (r *Record) LeastLoss(servers []Server, allowed func(server int) bool, better func(server, other int) bool) int {
-	best := -1
+	a, best := r.Assess(servers), -1
 	for k := range servers {
-		if in := servers[k].Info; in == nil || in.Loading || !allowed(k) {
+		in := servers[k].Info
+		if in == nil || in.Loading || !allowed(k) {
+			continue
+		}
+		beats := func(member Report) bool { return member.logBeats(&servers[k], servers) && allowed(member.Server) }
+		if a.Of(k) == nil && slices.ContainsFunc(a.Reports, beats) {
 			continue
 		}
 		if best < 0 {
