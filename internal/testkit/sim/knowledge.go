@@ -213,6 +213,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		case k.of(n, name).byHand && r.LinkUp && !o.LinkUp: // a healthy master is replaced only by a linked replica (D-13)
 		case o.Offset < least || o.LinkDown < 0 || o.Loading || i.flushedAt > 0: // may lack the evidence that a promotion needs
 		case o.LastIO > 10*time.Second && o.Offset < r.Offset: // its link has stalled and it is behind (ADR 0004)
+		case o.ReplID2 == r.ReplID && o.Offset <= r.Offset && o.SecondOffset > o.Offset: // a new ID for the same data
 		case sure && foreign(&r) && !foreign(&o):
 			k.fail(n.name, "B-711", "chooses %s for %s, of another data set than %s", at, name, i.addr)
 		case foreign(&o) && !foreign(&r): // comes after it, whatever its priority

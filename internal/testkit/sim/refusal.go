@@ -54,7 +54,7 @@ func (k *checker) refused(n *Node, name string, args []string, at time.Duration,
 		s.older[from.name] = at
 		return
 	}
-	if e <= m.ConfigEpoch || leader == n.ID() || k.sync.hasOlderRecord(from, n) {
+	if e <= m.ConfigEpoch || leader == n.ID() || k.sync.refusesForRecord(from, n, e) {
 		return
 	}
 	election := min(10*time.Second, m.FailoverTimeout)

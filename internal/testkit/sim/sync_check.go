@@ -213,16 +213,17 @@ func (s *syncWatch) recordOf(n *Node) *syncrep.Record {
 	return &record
 }
 
-// hasOlderRecord reports whether a voter must refuse a candidate because of the candidate's record.
+// refusesForRecord reports whether a voter must refuse a candidate in an epoch, because the
+// candidate's record is older than its own, or because that epoch already has a record.
 //
 // Rule: SY-7.
-func (s *syncWatch) hasOlderRecord(candidate, voter *Node) bool {
+func (s *syncWatch) refusesForRecord(candidate, voter *Node, epoch uint64) bool {
 	if s == nil {
 		return false
 	}
 	own, _ := syncrep.Parse(voter.Disk.saved.Masters[0].SyncRecord)
 	other, _ := syncrep.Parse(candidate.Disk.saved.Masters[0].SyncRecord)
-	return own.On() && other.Epoch < own.Epoch
+	return own.On() && (other.Epoch < own.Epoch || epoch <= own.Epoch)
 }
 
 // bars reports whether the mode keeps n from preferring the server i, whose INFO is other, to the chosen one.
