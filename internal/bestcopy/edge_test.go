@@ -2,6 +2,9 @@ package bestcopy
 
 import (
 	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"gosentinel/replication"
 )
@@ -97,4 +100,30 @@ func TestFirstReplicaUnderUnseenID(t *testing.T) {
 			g.startsAsReplica(Master, None, noFile)
 		}},
 	})
+}
+
+// A Sentinel starts 30 s after the master has restarted empty, and the master replies first.
+//
+// Rule: D-9.
+func TestNewSentinelWaitsForTheFirstReplyOfAReplica(t *testing.T) {
+	g := newGroup()
+	g.only(r1)
+	g.startsAsMaster(Master, noFile)
+	g.acceptsWrites(500, 5)
+	g.after(30 * time.Second)
+	g.RestartSeen = g.Now
+	detached := g.info(r1)
+	detached.MasterHost, detached.MasterPort = "127.0.0.1", 0
+	g.Servers[r1].Follows = None
+
+	g.Servers[r1].Info, g.Servers[r1].Presence = &replication.Info{}, Unreported
+	d := g.decide(t)
+	require.False(t, d.Accept)
+	require.True(t, d.Comparing)
+
+	g.Servers[r1].Presence = Stopped
+	require.True(t, g.decide(t).Accept, "a replica that is not running is not awaited")
+
+	g.Servers[r1].Info, g.Servers[r1].Presence = detached, Present
+	require.True(t, g.decide(t).Unfit)
 }

@@ -43,10 +43,11 @@ func (t *table) checkRestart() restart {
 	if t.History.Pending == 0 || !t.serves(Master) {
 		return restart{}
 	}
-	r := restart{complete: true}
 	if !t.mayUndoRestart() {
-		return r
+		awaited := t.mayFindDetached()
+		return restart{comparing: awaited, complete: !awaited}
 	}
+	r := restart{complete: true}
 	for k := 1; k < len(t.Servers); k++ {
 		s := &t.Servers[k]
 		if !t.available(k) || s.Candidate.InfoAge > t.Now-t.RestartSeen || t.mayHaveCopiedMaster(k) {
@@ -84,13 +85,32 @@ func (t *table) willReport(k int) bool {
 	return (s.Presence <= Unreported || reconnecting) && !s.Info.Loading && inTime
 }
 
+// mayFindDetached reports whether a replica's first reply can still show that a peer has found a
+// loss. A Sentinel that has just started can receive the master's reply before that.
+func (t *table) mayFindDetached() bool {
+	if t.LossFound != 0 || t.Now >= t.Servers[Master].Since+t.agreementLimit() {
+		return false
+	}
+	for k := 1; k < len(t.Servers); k++ {
+		s := &t.Servers[k]
+		if s.Info.Role == replication.Unknown && !s.Disowned && t.willReport(k) {
+			return true
+		}
+	}
+	return false
+}
+
+// agreementLimit is how long after the master has loaded the Sentinels may still act on a loss.
+func (t *table) agreementLimit() time.Duration {
+	if !t.History.Known() {
+		return firstLossLimit
+	}
+	return lossLimit
+}
+
 // mayUndoRestart reports whether the restarted master may still be replaced by a better copy.
 func (t *table) mayUndoRestart() bool {
-	s := &t.Servers[Master]
-	limit := lossLimit
-	if !t.History.Known() {
-		limit = firstLossLimit
-	}
+	s, limit := &t.Servers[Master], t.agreementLimit()
 	nothingToLose := t.History.Known() && (s.Info.Empty || s.Info.Unwritten)
 	switch {
 	case t.LossFound == 0:
