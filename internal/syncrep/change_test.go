@@ -168,7 +168,10 @@ func TestMembersLogBeatsFormerMembersSnapshot(t *testing.T) {
 	require.Equal(t, 1, r.LeastLoss(servers, all, earlier))
 	require.Equal(t, 3, r.LeastLoss(servers, func(k int) bool { return k != 1 }, earlier), "the member may not be promoted")
 
-	former.Keys = 9
+	former.LinkDown = 0
+	require.Equal(t, 3, r.LeastLoss(servers, all, earlier), "a replica that kept running is ranked by its offset")
+
+	former.LinkDown, former.Keys = -1, 9
 	_, recovery = r.Recover(&a, servers)
 	require.Equal(t, NoRecovery, recovery, "the member's file may be truncated")
 }

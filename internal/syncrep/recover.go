@@ -64,10 +64,12 @@ func (r *Record) files(a *Assessment, servers []Server) (files []Report, complet
 }
 
 // logBeats reports whether the member has loaded its own append-only file, with more keys than a
-// server that is not a member. The file has no offset, but it was current when the member joined
-// (SY-8), and has received every write since.
+// server that is not a member has loaded. The file has no offset, but it was current when the member
+// joined (SY-8), and has received every write since.
 func (member Report) logBeats(nonMember *Server, servers []Server) bool {
-	if member.Standing != Restarted {
+	// A replica that kept running may have received deletions that a power cut removed from the file.
+	hasReplicated := nonMember.Info.Role == replication.Replica && nonMember.Info.LinkDown >= 0
+	if member.Standing != Restarted || hasReplicated {
 		return false
 	}
 	s := &servers[member.Server]

@@ -17,7 +17,7 @@ var bestCopyDefects = []defect{
 		{"sentinel/failover_select.go", "return (reconnected || r.reconnecting()) &&", "return false && reconnected &&"},
 	}},
 	{name: "best copy: a former member's snapshot blocks a cold start", test: "TestMembersLogBeatsFormerMembersSnapshot", edits: []edit{
-		{"internal/syncrep/recover.go", "if member.Standing != Restarted {", "if true {"},
+		{"internal/syncrep/recover.go", "if member.Standing != Restarted ||", "if true ||"},
 	}},
 	{name: "best copy: no server is detached", rule: "I-60", first: sim.RestartSeeds, edits: []edit{
 		{"sentinel/copy_protect.go", "if len(servers) == 0 || c.stopping", "if true || c.stopping"},
