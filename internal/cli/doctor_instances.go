@@ -124,6 +124,9 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 			i.Config[name] = value
 		}
 	}
+	if i.ReplaysAsDefaultUser() {
+		i.Users = serverUsers(ctx, a, p.address)
+	}
 	closed := as.password != "" && slices.Contains([]string{"NOAUTH", "NOPERM"}, survey.Code(anonymous(ctx, a, p.address)))
 	i.NeedsPassword = closed || e.access.InstanceUser != ""
 	if i.Config != nil && i.Config["requirepass"] == "" && closed {
@@ -141,6 +144,17 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 		}
 	}
 	return i
+}
+
+// serverUsers returns the users of a server, or none if ACL LIST fails.
+func serverUsers(ctx context.Context, a *survey.Asker, address string) doctor.ServerUsers {
+	value, _ := a.Ask(ctx, address, "ACL", "LIST")
+	items, _ := value.([]any)
+	lines := make([]string, len(items))
+	for k, item := range items {
+		lines[k], _ = item.(string)
+	}
+	return doctor.ReadServerUsers(lines)
 }
 
 // anonymous is the error of a PING without a password.

@@ -123,6 +123,8 @@ type Instance struct {
 	// Commands is INFO commandstats. It and Barrier are gathered only in synchronous mode.
 	Commands Fields
 	Barrier  Barrier
+	// Users is ACL LIST. It is gathered only if ReplaysAsDefaultUser.
+	Users ServerUsers
 }
 
 // RejectsLogin reports whether doctor had no password for it, or a wrong one.

@@ -48,3 +48,6 @@ func (a Applicant) Refusal() string {
 	}
 	return ""
 }
+
+// SupervisorUser is the ACL user that `gosentinel server` adds to its server.
+const SupervisorUser = "gosentinel-supervisor"

@@ -10,64 +10,18 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/conf"
 	"gosentinel/internal/membership"
-	"gosentinel/internal/readlimit"
 	"gosentinel/internal/syntax"
 )
 
 // serverConfig is the server's command line and its configuration file.
 type serverConfig struct {
 	program string
-	options []string // the arguments after the file
-	lines   []string // the file
-	// values has the last value of each directive. Included files are not read.
-	values map[string][]string
-}
+	options []string            // the arguments after the file
+	lines   []string            // the file, with each include replaced by the included lines
+	values  map[string][]string // the last value of each directive
 
-// readServerConfig parses PROGRAM [FILE] [--DIRECTIVE VALUE...].
-//
-// Rule: M-10.
-func readServerConfig(argv []string) (*serverConfig, error) {
-	c := &serverConfig{program: argv[0], options: argv[1:], values: map[string][]string{}}
-	if len(c.options) > 0 && !strings.HasPrefix(c.options[0], "--") {
-		err := c.readFile(c.options[0])
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the server's configuration: %w", err)
-		}
-		c.options = c.options[1:]
-	}
-	name := ""
-	for _, arg := range c.options {
-		words := strings.Fields(arg)
-		if strings.HasPrefix(arg, "--") {
-			name, words = strings.ToLower(words[0][2:]), words[1:]
-			c.values[name] = nil
-		}
-		if slices.Contains([]string{"requirepass", "masterauth", "primaryauth"}, name) {
-			return nil, fmt.Errorf("--%s would show the password to other users; put --requirepass-file or --masterauth-file before the --", name)
-		}
-		c.values[name] = append(c.values[name], words...)
-	}
-	return c, c.check()
-}
-
-func (c *serverConfig) readFile(path string) error {
-	text, err := readlimit.File(path, conf.MaxSize)
-	if err != nil {
-		return err
-	}
-	if syntax.IsUTF16(string(text)) {
-		return fmt.Errorf("%s: %s", path, syntax.UTF16Hint)
-	}
-	for _, line := range syntax.Lines(string(text)) {
-		c.lines = append(c.lines, line)
-		words, _ := syntax.Words(line) // the server reports syntax errors
-		if len(words) > 0 {
-			c.values[strings.ToLower(words[0])] = words[1:]
-		}
-	}
-	return nil
+	filesRead, bytesRead int
 }
 
 func (c *serverConfig) check() error {
@@ -120,7 +74,7 @@ func (c *serverConfig) address() (syntax.Address, error) {
 // boundIP returns the first specific IP in bind, preferring one that is not a loopback address.
 func (c *serverConfig) boundIP() string {
 	loopback := ""
-	for _, word := range c.values["bind"] {
+	for _, word := range strings.Fields(strings.Join(c.values["bind"], " ")) {
 		ip, err := netip.ParseAddr(strings.TrimPrefix(word, "-"))
 		switch {
 		case err != nil || ip.IsUnspecified():
@@ -133,12 +87,20 @@ func (c *serverConfig) boundIP() string {
 	return loopback
 }
 
+// findUser returns the index of a user's line and its rules, or -1.
+func (c *serverConfig) findUser(user string) (line int, rules []string) {
+	for k, text := range c.lines {
+		words, _ := syntax.Words(text)
+		if len(words) >= 2 && strings.EqualFold(words[0], "user") && words[1] == user {
+			return k, words[2:]
+		}
+	}
+	return -1, nil
+}
+
 // addRules appends ACL rules to a user's line, because a server rejects a second line for a user.
 func (c *serverConfig) addRules(user string, rules []string) error {
-	k := slices.IndexFunc(c.lines, func(line string) bool {
-		words, _ := syntax.Words(line)
-		return len(words) >= 2 && strings.EqualFold(words[0], "user") && words[1] == user
-	})
+	k, _ := c.findUser(user)
 	switch {
 	case k >= 0:
 		c.lines[k] += " " + strings.Join(rules, " ")
@@ -163,11 +125,8 @@ func (c *serverConfig) arguments(host string) []string {
 func (c *serverConfig) tlsFiles() (paths []string) {
 	for _, name := range []string{"tls-cert-file", "tls-key-file", "tls-client-cert-file", "tls-client-key-file", "tls-ca-cert-file", "tls-ca-cert-dir"} {
 		path := c.value(name)
-		switch {
-		case filepath.IsAbs(path):
-			paths = append(paths, path)
-		case path != "":
-			paths = append(paths, filepath.Join(c.value("dir"), path))
+		if path != "" {
+			paths = append(paths, c.resolve(path))
 		}
 	}
 	return paths

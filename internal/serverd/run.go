@@ -16,6 +16,7 @@ import (
 
 	"gosentinel/internal/acl"
 	"gosentinel/internal/filewatch"
+	"gosentinel/internal/membership"
 	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
@@ -24,7 +25,7 @@ import (
 )
 
 // localUser is the supervisor's ACL user. Its password is random and exists only in this process.
-const localUser = "gosentinel-supervisor"
+const localUser = membership.SupervisorUser
 
 // Options configure Run.
 type Options struct {
@@ -49,6 +50,8 @@ type supervisor struct {
 	password string // of localUser
 	watchers []*secretfile.Watcher
 	notReady atomic.Pointer[string]
+	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
+	defaultRules []string
 
 	// Only the goroutine that runs trackReadiness and then leave uses these.
 	runID   string
@@ -91,7 +94,10 @@ func Run(o Options) (int, error) {
 	o.Log.Info("started the server as a replica", "pid", server.Pid, "group", o.Master, "address", s.address.String())
 	running, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go s.followFiles(running, certificates)
+	go func() {
+		s.restoreDefaultUser(running) // first, because it would undo a reload of that user's passwords
+		s.followFiles(running, certificates)
+	}()
 	return s.supervise(running, server, signals), nil
 }
 
@@ -110,7 +116,11 @@ func newSupervisor(o Options) (*supervisor, error) {
 	}
 	starting := "the server is starting"
 	s.notReady.Store(&starting)
-	return s, s.loadPasswords()
+	err = s.loadPasswords()
+	if err != nil {
+		return nil, err
+	}
+	return s, s.permitReplay()
 }
 
 func (s *supervisor) supervise(running context.Context, server *child, signals <-chan os.Signal) int {
