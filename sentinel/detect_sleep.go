@@ -70,6 +70,7 @@ func (c *Core) age(d time.Duration) {
 	}
 	for _, m := range c.masters {
 		m.eachInstance(func(i *instance) {
+			c.watchPublish(i.link)
 			back(&i.infoAt)
 			i.infoNow = i.infoNow || i.kind != kindPeer && (m.sdown || m.failover.state != stateNone)
 			c.touch(i)

@@ -53,10 +53,10 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 		return
 	}
 	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated}
-	c.question(p, &m.instance, m.rename("FAILOVER"), "TIMEOUT", "0")
+	c.question(p, &m.instance)
 	for _, r := range m.replicas {
 		if want.to.Port == 0 || want.to.Same(r.addr) {
-			c.question(p, &r.instance, m.rename("REPLCONF"), "GETACK")
+			c.question(p, &r.instance)
 		}
 	}
 	c.preparations = append(c.preparations, p)
@@ -64,15 +64,24 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 }
 
 // question has one instance asked. Who is known to be silent is not waited for.
-func (c *Core) question(p *preparation, i *instance, probe ...string) {
+func (c *Core) question(p *preparation, i *instance) {
 	if i.sdown || !i.connected() {
 		return
 	}
 	p.awaits = append(p.awaits, i)
 	c.askAnew(i)
 	if p.probes {
-		c.sendNow(&i.link.cmd, pending{is: sendProbe, inst: i}, probe)
+		c.sendHandoverProbe(i)
 	}
+}
+
+// sendHandoverProbe tests whether i permits its command of a switchover. The invalid arguments make it fail.
+func (c *Core) sendHandoverProbe(i *instance) {
+	probe := []string{i.of.rename("REPLCONF"), "GETACK"}
+	if i.kind == kindMaster {
+		probe = []string{i.of.rename("FAILOVER"), "TIMEOUT", "0"}
+	}
+	c.sendNow(&i.link.cmd, pending{is: sendProbe, inst: i}, probe)
 }
 
 // hearProbe takes the answer of i to its probe.

@@ -85,6 +85,9 @@ type link struct {
 
 	search addressSearch
 
+	pause          pauseCheck
+	hellosResumeAt time.Duration // no hello is sent before, because the server was paused (B-412)
+
 	after time.Duration // downAfter as last computed; 0 = a sharer or its option has changed
 	downs int           // sharers that are SDOWN
 
@@ -211,6 +214,7 @@ func (l *link) act(c *Core) {
 	}
 	c.watchName(l)
 	c.closeStale(l)
+	c.checkPause(l)
 	c.reopen(l, &l.cmd)
 	c.reopen(l, &l.pub)
 	if l.pingDue(c) <= c.now.Mono {
@@ -220,7 +224,7 @@ func (l *link) act(c *Core) {
 }
 
 func (l *link) due(c *Core) time.Duration {
-	return min(l.pingDue(c), c.dialDue(&l.cmd), c.dialDue(&l.pub), l.cmdStaleDue(c), l.pubStaleDue(c))
+	return min(l.pingDue(c), c.dialDue(&l.cmd), c.dialDue(&l.pub), l.cmdStaleDue(c), l.pubStaleDue(c), l.pauseCheckDue())
 }
 
 // dialDue is when cn is to be opened, if it is missing: a while after the last
@@ -435,6 +439,11 @@ func (c *Core) helloFromLink(in Hello) {
 	if cn == nil {
 		return
 	}
+	isReply := in.Failed || in.Payload == nil
+	if isReply && cn.id == cn.link.pause.probedOn {
+		c.pauseProbeReply(cn.link)
+		return
+	}
 	if in.Failed {
 		c.hearSubscription(cn, &in)
 		// So that it is shown as disconnected for as long as it refuses, as in the original (B-115).
@@ -547,41 +556,6 @@ func (c *Core) forget(cn *conn) {
 	}
 	cn.pending.clear()
 	cn.id, cn.state, cn.local, cn.ping = 0, connClosed, "", nil
-}
-
-// closeStale closes connections on which nothing moves any more.
-//
-// Rule: B-116, B-117.
-func (c *Core) closeStale(l *link) {
-	// Each for itself: a lost hello channel must not cost the PINGs (W-25).
-	if l.cmdStaleDue(c) <= c.now.Mono {
-		c.closeConn(&l.cmd)
-	}
-	if l.pubStaleDue(c) <= c.now.Mono {
-		c.closeConn(&l.pub)
-	}
-}
-
-func (l *link) cmdStaleDue(c *Core) time.Duration {
-	if l.cmd.state != connUp || !l.waits {
-		return farAway
-	}
-	// Half, so that a second connection can be tried before it is found down.
-	half, minAge := l.downAfter()/2, c.params.minLinkReconnectPeriod
-	if l.denied && c.credentials(l.users[0]) != nil { // we may have become known to it since
-		half = 0
-		if c.loginFromFile(l.users[0]) { // either side may reload its file at any moment (C-160)
-			minAge = c.params.pingPeriod
-		}
-	}
-	return max(l.cmd.triedAt+minAge, l.pendingSince+half, l.lastReply+half) + 1
-}
-
-func (l *link) pubStaleDue(c *Core) time.Duration {
-	if !l.dual || l.pub.state != connUp {
-		return farAway
-	}
-	return max(l.pub.triedAt+c.params.minLinkReconnectPeriod, l.pub.heardAt+3*c.params.publishPeriod) + 1
 }
 
 // endpointText is an address as scripts and events show it.

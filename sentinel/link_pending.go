@@ -138,6 +138,7 @@ func (c *Core) enlist(cn *conn, p pending, cmds [][]string) *Send {
 	}
 	p.tag, p.at = makeTag(cn.id, cn.sent), c.now.Mono
 	cn.pending.push(p)
+	c.watchPublish(cn.link)
 	return &Send{Link: cn.id, Tag: p.tag, Cmds: cmds}
 }
 
@@ -181,6 +182,10 @@ func (c *Core) answer(in *Answer) {
 	if !ok {
 		return
 	}
+	if p.is.blockedByPause() && cn.link.dual {
+		c.touch(cn.link) // cancels the deadline of the pause check
+	}
+	c.watchPublish(cn.link)
 	if full {
 		c.touch(cn.link)
 		for _, i := range cn.link.users {

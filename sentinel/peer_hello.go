@@ -426,7 +426,7 @@ func (c *Core) helloDue(i *instance) time.Duration {
 	if i.kind != kindPeer && c.parksHellos(i) {
 		return c.parkedUntil(i)
 	}
-	next := i.helloNext
+	next := max(i.helloNext, i.link.hellosResumeAt)
 	if i.kind == kindReplica {
 		next = max(next, i.replica.aloneUntil())
 	}
