@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/acl"
+	"gosentinel/internal/bestcopy"
 	"gosentinel/internal/supervisor"
 	"gosentinel/internal/syncrep"
 	"gosentinel/sentinel"
@@ -106,20 +107,19 @@ func requireStateFileKept(t *testing.T, cfg *conf.Config, state conf.State, user
 	require.Subset(t, strings.Split(string(rewritten), "\n"), strings.Split(string(cfg.Saved.Text), "\n"))
 }
 
-// eachSyncRelease runs test on a private copy of each release's files for
-// synchronous mode and password files.
-func eachSyncRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	fixtures, err := filepath.Glob(releaseFixtures + "*/sync")
+// eachReleasedDir runs test on a private copy of each directory of a release that matches pattern.
+func eachReleasedDir(t *testing.T, pattern string, test func(t *testing.T, dir string)) {
+	fixtures, err := filepath.Glob(releaseFixtures + "*/" + pattern)
 	require.NoError(t, err)
 	require.NotEmpty(t, fixtures)
 	for _, fixture := range fixtures {
-		t.Run(filepath.Base(filepath.Dir(fixture)), func(t *testing.T) {
+		t.Run(strings.TrimPrefix(fixture, releaseFixtures), func(t *testing.T) {
 			dir := t.TempDir()
 			entries, err := os.ReadDir(fixture)
 			require.NoError(t, err)
 			for _, entry := range entries {
 				text := readFile(t, filepath.Join(fixture, entry.Name()))
-				text = strings.ReplaceAll(text, "/srv/gosentinel/sync", dir)
+				text = strings.NewReplacer("/srv/gosentinel/sync", dir, "/etc/gosentinel/main", dir, "/var/lib/gosentinel/main", dir).Replace(text)
 				require.NoError(t, os.WriteFile(filepath.Join(dir, entry.Name()), []byte(text), 0o600))
 			}
 			test(t, dir)
@@ -140,7 +140,7 @@ func usersOf(t *testing.T, cfg *conf.Config) *acl.Users {
 
 // Rule: SY-2.
 func TestSyncRecordsOfReleasesOpen(t *testing.T) {
-	eachSyncRelease(t, func(t *testing.T, dir string) {
+	eachReleasedDir(t, "sync", func(t *testing.T, dir string) {
 		for config, saved := range map[string]string{"sentinel.conf": "sentinel.conf", "merged.conf": "merged.conf", "with-state.conf": "state.conf"} {
 			_, state := loadThroughCore(t, filepath.Join(dir, config))
 			master := state.Masters[0]
@@ -174,7 +174,7 @@ func TestPasswordFilesOfReleasesOpen(t *testing.T) {
 		"tls-key-file-pass-file":        {"key-passphrase"},
 		"tls-client-key-file-pass-file": {"key-passphrase"},
 	}
-	eachSyncRelease(t, func(t *testing.T, dir string) {
+	eachReleasedDir(t, "sync", func(t *testing.T, dir string) {
 		for _, config := range []string{"sentinel.conf", "merged.conf", "with-state.conf"} {
 			cfg, _ := loadThroughCore(t, filepath.Join(dir, config))
 			got := map[string][]string{}
@@ -197,7 +197,7 @@ func TestPasswordFilesOfReleasesOpen(t *testing.T) {
 //
 // Rule: R-23.
 func TestRuntimeChangesOfReleasesOpen(t *testing.T) {
-	eachSyncRelease(t, func(t *testing.T, dir string) {
+	eachReleasedDir(t, "sync", func(t *testing.T, dir string) {
 		for _, config := range []string{"with-state.conf", "merged.conf"} {
 			cfg, state := loadThroughCore(t, filepath.Join(dir, config))
 			require.Len(t, state.Masters, 2, "the master 'retired' was removed")
@@ -222,5 +222,41 @@ func TestRuntimeChangesOfReleasesOpen(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte(edited), 0o600))
 		_, state = loadThroughCore(t, path)
 		require.EqualValues(t, 2<<20, state.Masters[0].MaxLag)
+	})
+}
+
+// Rule: D-3, M-4, M-5.
+func TestDataHistoryOfReleasesOpens(t *testing.T) {
+	eachReleasedDir(t, "best-copy", func(t *testing.T, dir string) {
+		cfg, state := loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
+		requireStateFileKept(t, cfg, state, nil)
+		m := state.Masters[0]
+		history, master, err := bestcopy.ParseHistory(m.DataHistory)
+		require.NoError(t, err)
+		require.Equal(t, "127.0.0.1:6383", master)
+		require.GreaterOrEqual(t, len(history.Branches), 2, "the failover began a branch")
+		require.EqualValues(t, 4, history.Keys)
+		require.Equal(t, conf.LostMasterAuto, m.LostMaster, "it was set at run time")
+		require.Equal(t, conf.Wait{Set: true, Time: 90 * time.Second}, m.WaitForBestCopy)
+		require.EqualValues(t, "127.0.0.1:6382,127.0.0.1:6383", m.Servers)
+		require.EqualValues(t, "127.0.0.1:26384", m.Peers)
+	})
+}
+
+// Rule: M-20.
+func TestGeneratedSentinelsOfReleasesOpen(t *testing.T) {
+	eachReleasedDir(t, "group/*[._]*", func(t *testing.T, dir string) {
+		cfg, state := loadThroughCore(t, filepath.Join(dir, "sentinel.conf"))
+		require.Empty(t, cfg.Log)
+		m := state.Masters[0]
+		require.Equal(t, []int{6379, 2, 1}, []int{m.Addr.Port, m.Quorum, m.SyncReplicas})
+		require.Equal(t, 200*time.Millisecond, m.RefusedAfter)
+		require.Len(t, m.Replicas, 2)
+		users := usersOf(t, cfg)
+		for _, user := range []string{"admin", "peer", "server", "viewer"} {
+			password := []byte(readFile(t, filepath.Join(dir, user+".pass")))
+			require.NotNil(t, users.Authenticate([]byte(user), password), user)
+			require.Nil(t, users.Authenticate([]byte("default"), password))
+		}
 	})
 }

@@ -1,0 +1,185 @@
+package bootstrap
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	createdAt = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	// testHosts and testGroup are also what testdata/releases/record passes to init.
+	testHosts = []string{"192.0.2.1", "b.test", "2001:db8::3"}
+	testGroup = Group{Name: "main", Endpoint: "redis.test", ServerPort: 6379, ProxyPort: 6380, SentinelPort: 26379, ProbePort: 16379}
+)
+
+func create(t *testing.T, g Group) (root string) {
+	t.Helper()
+	root = filepath.Join(t.TempDir(), g.Name)
+	_, err := Create(root, g, testHosts, createdAt)
+	require.NoError(t, err)
+	return root
+}
+
+// readTree returns the files below root by their relative paths.
+func readTree(t *testing.T, root string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	require.NoError(t, fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(filepath.Join(root, name))
+		files[name] = string(text)
+		return err
+	}))
+	return files
+}
+
+// verify checks the key pair in dir as a peer would that has the clients' CA certificate.
+func verify(t *testing.T, files map[string]string, dir, name string, now time.Time) error {
+	t.Helper()
+	pair, err := tls.X509KeyPair([]byte(files[dir+"/tls.crt"]), []byte(files[dir+"/tls.key"]))
+	require.NoError(t, err, dir)
+	require.False(t, pair.Leaf.IsCA, dir)
+	require.Equal(t, files["clients/ca.crt"], files[dir+"/ca.crt"])
+	roots := x509.NewCertPool()
+	require.True(t, roots.AppendCertsFromPEM([]byte(files["clients/ca.crt"])))
+	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		_, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: name, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addAndRenew adds the host d.test, renews all certificates, and returns their relative directory.
+func addAndRenew(t *testing.T, root string, now time.Time) string {
+	t.Helper()
+	_, err := Add(root, "main", []string{"d.test"}, now)
+	require.NoError(t, err)
+	_, err = Renew(root, "main", now)
+	require.NoError(t, err)
+	renewals, err := fs.Glob(os.DirFS(root), "renewed/*")
+	require.NoError(t, err)
+	require.Len(t, renewals, 1)
+	return renewals[0]
+}
+
+// Rule: M-20, M-21.
+func TestCertificatesAreValidOnlyForTheirHostAndTime(t *testing.T) {
+	root := create(t, testGroup)
+	afterExpiry := createdAt.AddDate(2, 0, 1)
+	renewed := addAndRenew(t, root, afterExpiry)
+	files := readTree(t, root)
+	for _, host := range testHosts {
+		dir := hostDir(host)
+		require.NoError(t, verify(t, files, dir, host, createdAt.Add(-time.Hour)), "a host's clock may be behind")
+		require.NoError(t, verify(t, files, dir, host, createdAt.AddDate(2, 0, -1)))
+		require.ErrorContains(t, verify(t, files, dir, host, afterExpiry), "expired")
+		require.ErrorContains(t, verify(t, files, dir, "d.test", createdAt), "not d.test")
+		require.NoError(t, verify(t, files, path.Join(renewed, dir), host, afterExpiry))
+	}
+	_, err := Renew(root, "main", createdAt.AddDate(19, 0, 0))
+	require.ErrorContains(t, err, "the CA expires on 2050-01-01")
+}
+
+// Rule: M-20, M-21.
+func TestSecretsAreOnlyWhereTheyAreNeeded(t *testing.T) {
+	root := create(t, testGroup)
+	addAndRenew(t, root, createdAt)
+	files := readTree(t, root)
+	require.Contains(t, files, "private/ca.key")
+	for name, secret := range files {
+		for other, text := range files {
+			if other == name || !strings.Contains(text, secret) {
+				continue
+			}
+			require.NotEqual(t, ".key", path.Ext(name), "%s is also in %s", name, other)
+			isAppURL := other == "clients/url" && path.Base(name) == "app.pass"
+			if path.Ext(name) == ".pass" && !isAppURL {
+				require.Equal(t, path.Base(name), path.Base(other), "%s is also in %s", name, other)
+			}
+		}
+	}
+	forClients := slices.Sorted(maps.Keys(readTree(t, filepath.Join(root, "clients"))))
+	require.Equal(t, []string{"app.pass", "ca.crt", "profile", "url", "viewer.pass"}, forClients)
+}
+
+// Rule: M-20, M-21.
+func TestFilesArePrivateWithAnyUmask(t *testing.T) {
+	previous := syscall.Umask(0)
+	defer syscall.Umask(previous)
+	root := create(t, testGroup)
+	addAndRenew(t, root, createdAt)
+	require.NoError(t, filepath.Walk(root, func(name string, info fs.FileInfo, err error) error {
+		require.NoError(t, err)
+		require.Zero(t, info.Mode()&0o077, name)
+		return nil
+	}))
+}
+
+// Rule: M-21.
+func TestDamagedGroupIsRefusedAndUnchanged(t *testing.T) {
+	for _, tc := range []struct{ file, from, to, want string }{
+		{"group.json", `"version": 1`, `"version": 2, "later": 1`, "it has version 2"},
+		{"group.json", `"version": 1,`, "", "it has version 0"},
+		{"group.json", `"async"`, `"asink"`, `unknown field "asink"`},
+		{"group.json", `"quorum": 2`, `"quorum": 0`, "quorum must be at least 1"},
+		{"group.json", `"main"`, `"other"`, `describes the group "other"`},
+		{"group.json", `"b.test"`, `"b/test"`, `invalid host "b/test"`},
+		{"group.json", "6380", "6379", "port 6379 is used twice"},
+		{"group.json", "}", "", "unexpected EOF"},
+		{"ca.key", "BEGIN", "", "cannot use ca.crt and ca.key"},
+	} {
+		root := create(t, testGroup)
+		files := readTree(t, root)
+		name := "private/" + tc.file
+		files[name] = strings.Replace(files[name], tc.from, tc.to, 1)
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(files[name]), 0o600))
+		_, err := Add(root, "main", []string{"d.test"}, createdAt)
+		require.ErrorContains(t, err, tc.want)
+		_, err = Renew(root, "main", createdAt)
+		require.ErrorContains(t, err, tc.want)
+		require.Equal(t, files, readTree(t, root))
+	}
+}
+
+// Rule: M-21.
+func TestAddRefusesAnEmptyPasswordAndAConcurrentAdd(t *testing.T) {
+	for _, name := range []string{"app.pass", "group.json.new"} {
+		root := create(t, testGroup)
+		require.NoError(t, os.WriteFile(filepath.Join(root, "private", name), nil, 0o600))
+		before := readTree(t, root)
+		_, err := Add(root, "main", []string{"d.test"}, createdAt)
+		require.ErrorContains(t, err, name)
+		require.Equal(t, before, readTree(t, root))
+	}
+}
+
+// Rule: M-20.
+func TestGroupWithoutTLSHasNoCertificates(t *testing.T) {
+	g := testGroup
+	g.NoTLS = true
+	root := create(t, g)
+	files := readTree(t, root)
+	for name, text := range files {
+		require.NotRegexp(t, `\.(crt|key)\b`, name+" "+text)
+	}
+	require.Equal(t, fmt.Sprintf("redis://app:%s@redis.test:6380", files["private/app.pass"]), files["clients/url"])
+	_, err := Renew(root, "main", createdAt)
+	require.ErrorContains(t, err, "--no-tls")
+}
