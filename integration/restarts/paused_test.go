@@ -3,6 +3,7 @@ package restarts
 import (
 	"errors"
 	"fmt"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -50,6 +51,18 @@ func TestFailoverOfAPausedMaster(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Rule: B-412, O-72.
+func TestDoctorDoesNotTakeAPauseForADenial(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	g := newGroup(t, fixture.Programs)
+	g.do(g.settle(), "CLIENT", "PAUSE", downAfter, "WRITE")
+	s := g.sentinels[0]
+	report, _ := exec.Command(fixture.Programs.Ours, "doctor", "-p", fmt.Sprint(s.Port), "--config", s.Conf, "--check", "sync-acl,sentinel-acl").CombinedOutput()
+	require.Contains(t, string(report), "CLIENT PAUSE")
+	require.NotContains(t, string(report), "NOPERM")
 }
 
 func (g *group) awaitAsynchronous() {

@@ -214,6 +214,10 @@ func (e *examiner) rehearse(ctx context.Context, i *doctor.Instance) {
 	case err != nil:
 		return
 	}
+	i.Untested = unanswered(answers)
+	if i.Untested != "" {
+		return
+	}
 	for k, answer := range answers {
 		rights[k].Answer = answer.Text()
 		if answer.Err != nil {
@@ -230,6 +234,16 @@ func (e *examiner) rehearse(ctx context.Context, i *doctor.Instance) {
 		}
 	}
 	i.Rights = rights
+}
+
+// unanswered explains a test of permissions in which a command got no reply, or returns "".
+func unanswered(answers []survey.Answer) string {
+	for _, answer := range answers {
+		if answer.Err != nil && survey.Code(answer.Err) == "" {
+			return "it did not reply to the test of permissions; its writes may be paused by CLIENT PAUSE"
+		}
+	}
+	return ""
 }
 
 // sent are the commands that a Sentinel sends to an instance, with the rule of ACL SETUSER

@@ -73,6 +73,10 @@ func (e *examiner) examineSync(ctx context.Context, i *doctor.Instance) {
 	if err != nil {
 		return
 	}
+	i.Barrier.Untested = unanswered(answers)
+	if i.Barrier.Untested != "" {
+		return
+	}
 	i.Barrier.User = cmp.Or(proxy.user, "default")
 	for k, answer := range answers {
 		if answer.Err != nil {

@@ -116,8 +116,10 @@ type Instance struct {
 	// of all that nothing is known without the Sentinel's file.
 	User, Barred string
 	Rights       []Right
-	Needs        []string // the ACL rules for all commands that Sentinel sends to it
-	Clock        Clock
+	// Untested says why the test of the permissions did not finish, or is "".
+	Untested string
+	Needs    []string // the ACL rules for all commands that Sentinel sends to it
+	Clock    Clock
 	// Rate is how many bytes of replication stream it makes in a second; negative = unknown.
 	Rate int64
 	// Commands is INFO commandstats. It and Barrier are gathered only in synchronous mode.

@@ -88,6 +88,10 @@ func (l *look) shut(g group, address string) bool {
 func (l *look) rights(found func(g group, i *Instance, refused []Right), is func(answer string) bool) {
 	for _, g := range l.groups {
 		for _, i := range g.instances {
+			if i.Untested != "" {
+				l.skip(i.Address, i.Untested)
+				continue
+			}
 			if i.Rights == nil {
 				if i.Barred == "" {
 					l.skip(i.Address, "Sentinel's credentials are unknown; pass its configuration file with --config")

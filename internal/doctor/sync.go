@@ -33,6 +33,8 @@ type Barrier struct {
 	Denied []string // the commands that User may not run
 	// Refused are the users whose barrier the ACL LOG shows as denied in the last seconds.
 	Refused []string
+	// Untested says why the test did not finish, or is "".
+	Untested string
 }
 
 // synchronous returns the newest view that reports the mode.
@@ -210,6 +212,8 @@ func (l *look) syncACL() {
 			}
 			switch {
 			case b.Refused != nil:
+			case b.Untested != "":
+				l.skip(i.Address, b.Untested)
 			case b.User == "":
 				l.skip(i.Address, "the proxies' login is unknown; --config tests the Sentinel's user, which embedded proxies use by default")
 			case b.Denied != nil:
