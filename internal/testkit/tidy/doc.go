@@ -10,8 +10,8 @@
 //     defined rule is cited by a test or listed as untested.
 //   - Links and Named: the files, headings and Go names that pages mention exist.
 //   - Decisions: ADRs have the standard sections, and ADR 0001 lists every module.
-//   - Lengths, Sleeps, Testdata and Unfinished: no oversized files or functions,
-//     sleeping tests, unused test data or markers of unfinished work.
+//   - Lengths, Testdata and Unfinished: no oversized files or functions,
+//     unused test data or markers of unfinished work.
 //
 // Another test checks that the specification lists every event.
 // Formatting is checked by make lint.

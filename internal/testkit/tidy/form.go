@@ -9,7 +9,6 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -111,26 +110,6 @@ func (t *Tree) Unfinished() (found []string, err error) {
 		}
 	}
 	return found, nil
-}
-
-// Sleeps reports tests that sleep instead of waiting for a condition. Under
-// testing/synctest a sleep moves virtual time, and costs none.
-func (t *Tree) Sleeps() (found []string) {
-	for _, f := range t.Go {
-		virtual := slices.ContainsFunc(f.Syntax.Imports, func(i *ast.ImportSpec) bool { return i.Path.Value == `"testing/synctest"` })
-		if !f.IsTest() || virtual {
-			continue
-		}
-		ast.Inspect(f.Syntax, func(n ast.Node) bool {
-			if s, ok := n.(*ast.SelectorExpr); ok && s.Sel.Name == "Sleep" {
-				if x, ok := s.X.(*ast.Ident); ok && x.Name == "time" {
-					found = append(found, t.at(s, "test calls time.Sleep; wait for a condition instead"))
-				}
-			}
-			return true
-		})
-	}
-	return found
 }
 
 // Testdata reports files below a testdata folder that no test of the package

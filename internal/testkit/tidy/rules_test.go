@@ -64,9 +64,6 @@ func TestRules(t *testing.T) {
 			(*Tree).Lengths, []string{":2: function f has 85 lines"}},
 		{"switch with a body", "conf/a.go", "package a\nfunc f(x int) {\n\tswitch x {\n\tcase 1:\n" + long + "\t}\n}\n", (*Tree).Lengths,
 			[]string{":2: function f has 73 lines"}},
-
-		{"sleep", "conf/a_test.go", "package a\nimport \"time\"\nfunc f() {\n\ttime.Sleep(1)\n}\n", (*Tree).Sleeps, []string{":4: test calls time.Sleep"}},
-		{"sleep of virtual time", "conf/a_test.go", "package a\nimport (\n\"testing/synctest\"\n\"time\"\n)\nfunc f() {\n\ttime.Sleep(1)\n}\n", (*Tree).Sleeps, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tree := &Tree{Set: token.NewFileSet()}

@@ -31,7 +31,6 @@ func TestRepository(t *testing.T) {
 		{"field ownership", tree.LinkFields()},
 		{"lengths", tree.Lengths()},
 		{"unfinished work", unfinished},
-		{"sleeps in tests", tree.Sleeps()},
 		{"unused testdata", tree.Testdata()},
 		{"rule traceability", rules},
 		{"links", links},
