@@ -100,6 +100,7 @@ type behind struct {
 //
 // Rule: B-1110, C-63, B-401, B-102.
 func TestBehindPortMappings(t *testing.T) {
+	t.Parallel()
 	for _, kinds := range [][]testbed.Kind{
 		{testbed.Ours, testbed.Ours, testbed.Ours},
 		{testbed.Ours, testbed.Original, testbed.Ours},
@@ -199,6 +200,7 @@ func (b *behind) failsOver(t *testing.T) {
 //
 // Rule: behaviour.md 1.2 (names of replicas), C-56, C-69, B-401, B-1121.
 func TestIPv6(t *testing.T) {
+	t.Parallel()
 	if ln, err := net.Listen("tcp", "[::1]:0"); err != nil {
 		t.Skipf("skipped for want of ::1: %v", err)
 	} else {

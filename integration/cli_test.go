@@ -34,8 +34,9 @@ func invoke(t *testing.T, s *testbed.Sentinel, args ...string) (status int, stdo
 //
 // Rule: O-12, O-60, O-63.
 func TestCommandLine(t *testing.T) {
+	t.Parallel()
 	fixture.NeedsOriginal(t)
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Original, testbed.Ours}})
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Original, testbed.Ours}, DownAfter: fixture.LongDownAfter})
 	for _, s := range c.Sentinels[:2] {
 		t.Run(s.Kind.String(), func(t *testing.T) {
 			old, err := c.Master()
@@ -70,6 +71,7 @@ func TestCommandLine(t *testing.T) {
 	s := c.Sentinels[0]
 	status, _, errs := invoke(t, s, "failover", "mm")
 	require.Equal(t, 2, status, "no terminal for the prompt: %s", errs)
+	set(t, s, c.Name, "down-after-milliseconds", "3000") // the rest of the test needs failure detection
 	for _, r := range c.Redis {
 		if r.IsMaster() != nil {
 			r.Kill()

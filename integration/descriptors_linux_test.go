@@ -21,6 +21,7 @@ import (
 //
 // Rule: C-76, B-310.
 func TestClientsLeaveDescriptors(t *testing.T) {
+	t.Parallel()
 	// A refused connection is retried after a second, so down-after must be longer than that.
 	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 5 * time.Second})
 	old := must(c.Master())

@@ -92,6 +92,11 @@ func (f hungDiskFile) Sync() error {
 	return with
 }
 
+// `make compile-rest` runs this test, so that TestHungDisk finds its variant in the build cache.
+func TestBuildHungDisk(t *testing.T) {
+	require.FileExists(t, withHungDisk(t, testbed.Ours).Ours)
+}
+
 // The disk of the Sentinel that is placed best hangs when the master dies: the
 // others fail over without waiting for the end of its vote, it looks stuck to
 // clients and peers as the original does, and is well as soon as its write
@@ -105,7 +110,10 @@ func TestHungDisk(t *testing.T) {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
 			bed := fixture.BedOf(t, withHungDisk(t, kind))
-			c := fixture.Cluster(t, bed, testbed.ClusterOptions{Kinds: []testbed.Kind{kind, kind, kind}})
+			c := fixture.Cluster(t, bed, testbed.ClusterOptions{
+				Kinds:     []testbed.Kind{kind, kind, kind},
+				DownAfter: 3 * time.Second, // see TestMixedQuorum
+			})
 			first, id := bestPlaced(t, c)
 			for _, s := range c.Sentinels {
 				if kind == testbed.Ours {

@@ -31,7 +31,7 @@ func TestIDsThatAreNotHexadecimal(t *testing.T) {
 			}
 			// It leads: its opinion alone is enough, the others see no failure yet.
 			for i, s := range c.Sentinels {
-				option, value := "down-after-milliseconds", "8000"
+				option, value := "down-after-milliseconds", "60000"
 				if i == 0 {
 					option, value = "quorum", "1"
 				}

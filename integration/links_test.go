@@ -83,6 +83,7 @@ var sentinelID = regexp.MustCompile(`sentinel-[0-9a-f]{8}-`)
 //
 // Rule: B-113, R-21, B-1207.
 func TestCommandsOnOpen(t *testing.T) {
+	t.Parallel()
 	fixture.NeedsOriginal(t)
 	for _, pass := range []string{"", "TestPass"} {
 		t.Run("password "+fmt.Sprint(pass != ""), func(t *testing.T) {
@@ -165,7 +166,7 @@ func opening(t *testing.T, kind testbed.Kind, pass string) (first []string) {
 // Rule: R-21, B-121, B-1207.
 func TestConnectionsOfACluster(t *testing.T) {
 	t.Parallel()
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{})
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.LongDownAfter})
 	var want []string
 	for _, s := range c.Sentinels {
 		id, err := s.Do("SENTINEL", "MYID")

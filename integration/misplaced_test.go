@@ -67,6 +67,7 @@ func misplaced(t *testing.T, kinds []testbed.Kind) {
 		return nil
 	}
 	if kinds[0] == testbed.Original {
+		fixture.OneCandidate(t, &testbed.Cluster{Name: "mm", Sentinels: sentinels}, sentinels[0])
 		// Three attempts have come to nothing, and nothing has changed.
 		fixture.Until(t, 90*time.Second, func() error {
 			if n := len(events.Named(begin, "", "-failover-abort-no-good-slave")); n < 3 {

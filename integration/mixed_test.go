@@ -41,7 +41,7 @@ func TestMixedQuorum(t *testing.T) {
 func mixedCrash(t *testing.T, c *testbed.Cluster, kind testbed.Kind) {
 	leader := ofKind(c, kind)
 	for _, s := range c.Sentinels {
-		option, value := "down-after-milliseconds", "8000"
+		option, value := "down-after-milliseconds", "60000"
 		if s == leader {
 			option, value = "quorum", "1"
 		}
@@ -52,7 +52,7 @@ func mixedCrash(t *testing.T, c *testbed.Cluster, kind testbed.Kind) {
 	old.Kill()
 	now, err := c.Agree(old, 15*time.Second)
 	require.NoError(t, err)
-	require.Equal(t, c.Best(old).Name, now.Name)
+	requireBestPromoted(t, c, begin, old, now)
 
 	elected := c.Events.Named(begin, "", "+elected-leader")
 	require.Len(t, elected, 1)
@@ -73,6 +73,18 @@ func mixedCrash(t *testing.T, c *testbed.Cluster, kind testbed.Kind) {
 		set(t, s, c.Name, "quorum", "2")
 	}
 	rests(t, c, begin, now)
+}
+
+// requireBestPromoted checks the choice of replica, unless a Redis Sentinel made it.
+// That choice depends on which INFO replies have arrived when it wins the election (W-6).
+func requireBestPromoted(t *testing.T, c *testbed.Cluster, begin time.Time, old, promoted *testbed.Redis) {
+	t.Helper()
+	for _, s := range c.Sentinels {
+		if s.Kind == testbed.Original && len(c.Events.Named(begin, s.Name, "+selected-slave")) > 0 {
+			return
+		}
+	}
+	require.Equal(t, c.Best(old).Name, promoted.Name)
 }
 
 // requireLearnt checks that every Sentinel but the leader has learnt the switch

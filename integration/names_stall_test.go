@@ -34,7 +34,7 @@ func TestNameServerFallsSilent(t *testing.T) {
 	asked := time.Now()
 	_, err := c.Sentinels[0].Do("SENTINEL", "MONITOR", "other", "nowhere", "6379", "2")
 	require.EqualError(t, err, "ERR Invalid IP address or hostname specified")
-	require.WithinRange(t, time.Now(), asked.Add(1900*time.Millisecond), asked.Add(4500*time.Millisecond))
+	fixture.Measured(t, "lookup timeout", time.Since(asked), 1900*time.Millisecond, 4500*time.Millisecond)
 
 	// Redis servers resolve by their hosts file here.
 	require.NoError(t, c.Redis[0].Up())
@@ -55,7 +55,7 @@ func TestNameServerFallsSilent(t *testing.T) {
 	s.Kill()
 	start := time.Now()
 	require.NoError(t, s.Up())
-	require.Less(t, time.Since(start), 4*time.Second, "a start waits for no lookup")
+	fixture.Measured(t, "startup without DNS", time.Since(start), 0, 4*time.Second)
 	p := probe(t, s, "mm")
 	require.NoError(t, s.Names("mm", "redis2:6379"))
 	fixture.Until(t, 30*time.Second, func() error {

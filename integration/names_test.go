@@ -38,8 +38,7 @@ type namesCluster struct {
 
 	byHosts []string // command in front of a Redis server
 	byDNS   []string // command in front of a Sentinel
-	born    time.Time
-	hosts   string // path of the hosts file of the Redis servers
+	hosts   string   // path of the hosts file of the Redis servers
 	plain   bool
 }
 
@@ -92,7 +91,6 @@ func newNames(t *testing.T, o namesOptions) *namesCluster {
 	for i, kind := range o.kinds {
 		c.add(t, i, kind, o)
 	}
-	c.born = time.Now()
 	return c
 }
 
@@ -237,6 +235,7 @@ func (c *namesCluster) quiet(t *testing.T, begin time.Time) {
 //
 // Rule: B-1120 to B-1123, C-56, C-103.
 func TestNamesThroughFailover(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name string
 		o    namesOptions
@@ -303,21 +302,9 @@ func (c *namesCluster) name(i int, shown []string) error {
 	return nil
 }
 
-// discovery is how long a Sentinel that knew no peer does not stand for election.
-//
-// Rule: E-18.
-const discovery = 6 * time.Second
-
-// failsOver waits until all Sentinels name redis i by its name, the master
-// having died just now, and checks that it took no longer than a failover does.
+// failsOver waits until all Sentinels report server i as the master, by its host name.
+// An aborted attempt is repeated only after two minutes, so the first one must succeed.
 func (c *namesCluster) failsOver(t *testing.T, i int) {
 	t.Helper()
-	from := time.Now()
-	if ready := c.born.Add(discovery - time.Second); from.Before(ready) {
-		from = ready
-	}
-	fixture.Until(t, 20*time.Second, func() error { return c.name(i, []string{"name", "name", "name"}) })
-	took := time.Since(from)
-	t.Logf("all name redis%d after %v", i+1, took.Round(time.Millisecond))
-	require.Less(t, took, 15*time.Second, "an attempt that is given up is repeated after two minutes")
+	fixture.Until(t, time.Minute, func() error { return c.name(i, []string{"name", "name", "name"}) })
 }

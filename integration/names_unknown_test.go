@@ -55,7 +55,7 @@ func TestNamesThatDoNotResolve(t *testing.T) {
 	begin := time.Now()
 	_, err = s.Do("SENTINEL", "MONITOR", "other", "ghost7", "6379", "1")
 	require.EqualError(t, err, "ERR Invalid IP address or hostname specified")
-	require.Less(t, time.Since(begin), 4*time.Second, "the name server answers at once")
+	fixture.Measured(t, "lookup of an unknown name", time.Since(begin), 0, 4*time.Second)
 
 	// redis3 said ghost5 before or after it was first listed.
 	want := []string{c.ip["redis2"] + ":6379 " + c.ip["redis2"], "ghost3:6380 ghost3", "ghost5:6379 ghost5"}

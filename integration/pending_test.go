@@ -20,7 +20,7 @@ import (
 func TestNothingIsPendingOnLinksThatAreUp(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsOriginal(t)
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Original}})
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Original}, DownAfter: fixture.LongDownAfter})
 	for _, s := range c.Sentinels {
 		t.Run(fmt.Sprint(s.Kind), func(t *testing.T) {
 			for _, ask := range [][]string{{"SENTINEL", "MASTERS"}, {"SENTINEL", "REPLICAS", c.Name}, {"SENTINEL", "SENTINELS", c.Name}} {

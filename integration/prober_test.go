@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -116,6 +117,6 @@ func (p *prober) neverBlocked(t *testing.T) {
 	longest, usual, text, err := p.slowest()
 	t.Log(text)
 	require.NoError(t, err)
-	require.Less(t, usual, usualAnswer, text)
-	require.Less(t, longest, longestAnswer, text)
+	fixture.Measured(t, "median reply time", usual, 0, usualAnswer)
+	fixture.Measured(t, "longest reply time", longest, 0, longestAnswer)
 }

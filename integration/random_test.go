@@ -39,6 +39,7 @@ func settings() []setting {
 //
 // Rule: K-1.2, K-1.3, K-2.0 to K-2.16, K-5, K-6.2 to K-6.5, K-8.1, K-8.2.
 func TestRandomRequestsAgainstTheOriginal(t *testing.T) {
+	t.Parallel()
 	fixture.NeedsOriginal(t)
 	s := *seed
 	if s == 0 {

@@ -19,7 +19,7 @@ import (
 
 var restarts = flag.Int("restarts", 20, "how many random moments")
 
-var restartSeed = flag.Uint64("restart-seed", uint64(time.Now().UnixNano()), "seed of the random moments")
+var restartSeed = flag.Uint64("restart-seed", 1, "seed of the random moments")
 
 // stranger is a candidate that nobody knows.
 const stranger = "00000000000000000000000000000000000000ff"

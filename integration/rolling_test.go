@@ -50,6 +50,7 @@ func replace(t *testing.T, c *testbed.Cluster, s *testbed.Sentinel, kind testbed
 func failsOver(t *testing.T, c *testbed.Cluster, step int) {
 	t.Helper()
 	old := must(c.Master())
+	begin := time.Now()
 	if step%2 == 0 {
 		if candidate := ofKind(c, testbed.Original); candidate != nil && ofKind(c, testbed.Ours) == nil {
 			defer fixture.OneCandidate(t, c, candidate)()
@@ -62,7 +63,7 @@ func failsOver(t *testing.T, c *testbed.Cluster, step int) {
 	}
 	now, err := c.Agree(old, 20*time.Second)
 	require.NoError(t, err, "step %d", step)
-	require.Equal(t, c.Best(old).Name, now.Name, "step %d", step)
+	requireBestPromoted(t, c, begin, old, now)
 	if !old.Running() {
 		require.NoError(t, old.Up())
 	}

@@ -206,6 +206,7 @@ func portOf(r *testbed.Redis) string {
 //
 // Rule: R-5, R-14 (#5226), R-23.
 func TestBindMountedFile(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name, file string
 		lines      []string

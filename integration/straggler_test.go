@@ -28,6 +28,7 @@ func TestTheSwitchDoesNotWaitForAStraggler(t *testing.T) {
 			const timeout = 15 * time.Second
 			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{
 				Replicas: 3, Kinds: []testbed.Kind{kind, kind, kind}, FailoverTimeout: timeout,
+				DownAfter: 3 * time.Second, // see TestMixedQuorum
 			})
 			old, promoted, straggler := c.Redis[0], c.Redis[1], c.Redis[2]
 			wrong := []*testbed.Redis{straggler}

@@ -139,7 +139,7 @@ func TestSwitchoversUnderWrites(t *testing.T) {
 			if !tc.keeps && *switchovers < 20 {
 				t.Skip("measured only")
 			}
-			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: tc.kinds, DownAfter: 5 * time.Second, FailoverTimeout: 3 * time.Second})
+			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: tc.kinds, DownAfter: fixture.LongDownAfter, FailoverTimeout: 3 * time.Second})
 			l := startWriters(t, c, 8)
 			var gaps, waits []time.Duration
 			for range *switchovers {
@@ -234,7 +234,7 @@ func TestInterruptedSwitchovers(t *testing.T) {
 func TestRightToFailover(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{FailoverTimeout: 3 * time.Second})
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.LongDownAfter, FailoverTimeout: 3 * time.Second})
 	for _, r := range c.Redis {
 		must(must(r.Dial()).Do("ACL", "SETUSER", "default", "-failover"))
 	}

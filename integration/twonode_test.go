@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
@@ -132,7 +131,7 @@ func (n *twoNodes) goThere(t *testing.T) {
 	begin := time.Now()
 	require.True(t, n.redis[0].Stop(10*time.Second))
 	fixture.Until(t, 30*time.Second, n.redis[1].IsMaster)
-	n.within(t, begin, 3*time.Second, 15*time.Second, "redis2 is master")
+	fixture.Measured(t, "redis2 is master", time.Since(begin), 3*time.Second, 15*time.Second)
 	fixture.Until(t, 30*time.Second, func() error { return n.tells(1) })
 	n.switched(t, begin)
 
@@ -145,7 +144,8 @@ func (n *twoNodes) goThere(t *testing.T) {
 		}
 		return err
 	})
-	n.within(t, back, 0, 8*time.Second, "redis1 is a replica")
+	// Redis Sentinel needs about ten seconds to demote a former master.
+	fixture.Measured(t, "redis1 is a replica", time.Since(back), 0, 8*time.Second)
 }
 
 // comeBack stops redis2 as soon as redis1 is a linked replica of it.
@@ -154,24 +154,13 @@ func (n *twoNodes) comeBack(t *testing.T) {
 	begin := time.Now()
 	require.True(t, n.redis[1].Stop(10*time.Second))
 	fixture.Until(t, 40*time.Second, n.redis[0].IsMaster)
-	n.within(t, begin, 3*time.Second, 15*time.Second, "redis1 is master again")
+	fixture.Measured(t, "redis1 is master again", time.Since(begin), 3*time.Second, 15*time.Second)
 	fixture.Until(t, 30*time.Second, func() error { return n.tells(0) })
 
 	require.NoError(t, n.redis[1].Up())
 	fixture.Until(t, 20*time.Second, func() error { return n.redis[1].Follows(n.shown[0]) })
 	fixture.Until(t, 20*time.Second, func() error { return n.sentinel.Sees("master01", 1, 0) })
 	n.switched(t, begin)
-}
-
-// within checks how long ago begin is; the test goes on in any case. What is
-// longer than most is another way of getting there, not a slow machine: the
-// original has an old master replicate after some ten seconds.
-func (n *twoNodes) within(t *testing.T, begin time.Time, least, most time.Duration, what string) {
-	t.Helper()
-	took := time.Since(begin)
-	t.Logf("%s after %v", what, took.Round(time.Millisecond))
-	assert.GreaterOrEqual(t, took, least, what)
-	assert.LessOrEqual(t, took, most, what)
 }
 
 // tells reports by nil that INFO names redis i+1 as the healthy master.

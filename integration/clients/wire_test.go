@@ -102,7 +102,7 @@ func description(header string, fields ...string) string {
 var link = []string{
 	"link-pending-commands", number, "link-refcount", "1",
 	"last-ping-sent", number, "last-ok-ping-reply", number, "last-ping-reply", number,
-	"down-after-milliseconds", "1000",
+	"down-after-milliseconds", fmt.Sprint(fixture.LongDownAfter.Milliseconds()),
 }
 
 // Requests that clients send which cannot be run here, or that those which can
@@ -111,7 +111,7 @@ var link = []string{
 // Rule: R-13, K-2.1, K-2.2, K-2.8, K-1.3, K-3, K-4, K-6.3.
 func TestRequestsOfClients(t *testing.T) {
 	t.Parallel()
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Replicas: 1, Kinds: []testbed.Kind{testbed.Ours, testbed.Ours}})
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Replicas: 1, Kinds: []testbed.Kind{testbed.Ours, testbed.Ours}, DownAfter: fixture.LongDownAfter})
 	m, r, peer := c.Redis[0], c.Redis[1], c.Sentinels[1]
 	port := func(p int) string { return fmt.Sprint(p) }
 

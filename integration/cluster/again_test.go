@@ -46,5 +46,5 @@ func TestShardsGoBackAndForth(t *testing.T) {
 	require.NoError(t, l.Steady(patience))
 	fixture.Until(t, patience, func() error { return c.Settle(0) })
 	require.NoError(t, l.Steady(patience))
-	require.Less(t, l.Served(0, died).Writable, 15*time.Second)
+	fixture.Measured(t, "write outage", l.Served(0, died).Writable, 0, 15*time.Second)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -26,7 +27,7 @@ func TestCrashedMastersAreReplacedAtOnce(t *testing.T) {
 		}
 		require.NoError(t, l.Steady(patience))
 		for shard := range c.Shards() {
-			require.Less(t, l.Served(shard, died).Writable, nodeTimeout, "the cluster alone would be quicker")
+			fixture.Measured(t, "write outage", l.Served(shard, died).Writable, 0, nodeTimeout)
 		}
 		for _, name := range names {
 			require.NoError(t, c.Node(name).Up())

@@ -58,7 +58,7 @@ func sentinelMaster(t *testing.T, bed *testbed.Bed) *deployment {
 	require.NoError(t, err)
 	fixture.Until(t, *patience, func() error { return replica.Follows(master.Addr()) })
 	sentinel, err := bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{
-		fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port), "sentinel down-after-milliseconds mm 8000",
+		fmt.Sprintf("sentinel monitor mm %s %d 1", master.Host, master.Port), "sentinel down-after-milliseconds mm 60000",
 	}})
 	require.NoError(t, err)
 	c := &testbed.Cluster{Name: "mm", Redis: []*testbed.Redis{master, replica}, Sentinels: []*testbed.Sentinel{sentinel}}

@@ -199,7 +199,7 @@ func holds(t *testing.T, o outcome) {
 		require.LessOrEqual(t, o.lost[0], int(4*time.Second/writeEvery), "writes beside the old master\n%s", o.transcript)
 	}
 	if o.mix == "ours" {
-		require.Less(t, o.unavailable, downAfter+5*time.Second, o.transcript)
+		fixture.Measured(t, "write outage", o.unavailable, 0, downAfter+5*time.Second)
 	}
 }
 

@@ -105,10 +105,16 @@ func (w *world) addSentinels(o options) error {
 		first = w.a
 	}
 	for i, h := range []*netns.Host{first, w.b, w.c} {
+		// Redis Sentinels split their votes at random. The table measures that. Otherwise, all
+		// but sentinel2 get a quorum that they cannot reach, so that they only vote.
+		quorum := 2
+		if !*all && o.kinds[1] == testbed.Original && h != w.b {
+			quorum = len(o.kinds) + 1
+		}
 		s, err := w.bed.Sentinel(fmt.Sprintf("sentinel%d", i+1), testbed.SentinelOptions{
 			Kind: o.kinds[i], Host: h.IP, Port: 26379, Wrapper: h.Wrapper(),
 			Lines: []string{
-				fmt.Sprintf("sentinel monitor %s %s 6379 2", masterName, w.a.IP),
+				fmt.Sprintf("sentinel monitor %s %s 6379 %d", masterName, w.a.IP, quorum),
 				fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, downAfter.Milliseconds()),
 				fmt.Sprintf("sentinel failover-timeout %s %d", masterName, failoverTimeout.Milliseconds()),
 			},

@@ -71,6 +71,8 @@ func deployMaster(t *testing.T, replicas int, serverLines ...string) *deployment
 
 func deployCluster(t *testing.T, replicas [3]int, serverLines ...string) *deployment {
 	d := &deployment{bed: fixture.Bed(t), cluster: true, shards: make([][]*testbed.Redis, 3), users: new(atomic.Int64)}
+	// Redis would otherwise move a spare replica to a shard that has none.
+	serverLines = append([]string{"cluster-allow-replica-migration no"}, serverLines...)
 	options := testbed.RedisClusterOptions{Places: []testbed.Place{{IP: "127.0.0.1"}}, NodeTimeout: time.Minute, Lines: serverLines}
 	for _, n := range replicas {
 		options.Layout = append(options.Layout, make([]int, 1+n))

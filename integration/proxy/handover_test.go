@@ -281,7 +281,7 @@ func stopped(pid int) error {
 func TestReadOnlyAddressIsHandedOver(t *testing.T) {
 	t.Parallel()
 	bed := fixture.Bed(t)
-	c := fixture.Cluster(t, bed, testbed.ClusterOptions{})
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: fixture.LongDownAfter})
 	addr := address(bed)
 	d := open(t, bed, c.Sentinels, "--hold", longest, "--read-only-listen", addr, "--control", "unix:"+filepath.Join(bed.Dir, "control"))
 	master, err := c.Master()

@@ -21,7 +21,7 @@ import (
 func TestPlannedSwitchWithoutAnError(t *testing.T) {
 	t.Parallel()
 	bed := fixture.Bed(t)
-	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: 10 * time.Second, FailoverTimeout: 30 * time.Second})
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: fixture.LongDownAfter, FailoverTimeout: 30 * time.Second})
 	g := gather(t, open(t, bed, c.Sentinels, "--hold", longest))
 	counters := map[string]*member{}
 	for _, key := range []string{"count:1", "count:2"} {

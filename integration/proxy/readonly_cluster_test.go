@@ -59,8 +59,7 @@ func awaitReadsOn(t *testing.T, clients []*wireClient, key string, shard []*test
 func TestClusterReadOnlyEndpoint(t *testing.T) {
 	t.Parallel()
 	const readOnly = "-READONLY You can't write against a read only replica."
-	// Redis would move a replica of the first shard to the third, which has none.
-	d := deployCluster(t, [3]int{2, 1, 0}, "cluster-allow-replica-migration no")
+	d := deployCluster(t, [3]int{2, 1, 0})
 	addr, shardAddr := address(d.bed), address(d.bed)
 	writer := d.withProxy(t, "--read-only-listen", addr).connect(t)
 	d.withProxy(t, "--cluster-shard", d.master().Addr(), "--read-only-listen", shardAddr)

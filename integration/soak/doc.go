@@ -10,5 +10,5 @@
 // executed them and when: it is compared with what the servers hold, and with when
 // each of them was promoted.
 //
-// `make soak MINUTES=30`; CI runs one minute, and half of one.
+// `make soak MINUTES=30` runs both with a new seed, and SEED=42 repeats a run.
 package soak

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"os"
 	"testing"
-	"time"
 
 	"gosentinel/integration/fixture"
 )
@@ -12,7 +11,7 @@ import (
 var (
 	minutes = flag.Float64("minutes", 0.5, "how long to go on; half of that at the proxies")
 	crowds  = flag.Int("crowds", 3, "how often there is a client of each kind at the proxies")
-	seed    = flag.Uint64("seed", uint64(time.Now().UnixNano()), "of the choice of faults")
+	seed    = flag.Uint64("seed", 1, "of the choice of faults")
 )
 
 func TestMain(m *testing.M) {

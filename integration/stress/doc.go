@@ -3,7 +3,6 @@
 // that accept and never answer, a disk whose fsync takes long, clients that ask
 // for long replies without end. Each test prints its figures.
 //
-// CI runs a short version, which shows that all of it works and judges no
-// figure; `go test -C integration -v ./stress -args -full` has
-// the full numbers and judges them.
+// By default, the tests use small numbers and check no figure. `make stress` uses
+// the full numbers and checks them.
 package stress

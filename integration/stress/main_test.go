@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	os.Exit(fixture.Main(m))
 }
 
-// short is a number for CI, or the full one.
+// short is a number for the default run, or the full one.
 func short(ci, issue int) int {
 	if *full {
 		return issue
@@ -43,7 +43,7 @@ func say(t *testing.T, format string, args ...any) {
 	fmt.Printf("%s: %s\n", t.Name(), fmt.Sprintf(format, args...))
 }
 
-// atMost judges a figure. Only the full run does: what CI asserts must hold
+// atMost judges a figure. Only the full run does: what the default run asserts must hold
 // whatever else the machine has to do.
 func atMost[T cmp.Ordered](t *testing.T, got, most T, what string) {
 	t.Helper()

@@ -20,9 +20,13 @@ func TestCrashWhileReplicationStalls(t *testing.T) {
 	g := newGroup(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 2 * time.Second, Lines: []string{modeOn}})
 	master, p := g.Redis[0], g.proxy(t)
 	l := startLoad(t, p)
+	direct, err := master.Dial()
+	require.NoError(t, err)
+	defer direct.Close()
+	direct.Timeout = patience // the default is too short for the large value on a busy machine
 	resume := pause(t, g.Redis[1:]...)
 	// This overflows the socket buffers, so that later writes never leave the master.
-	do(t, master, "SET", "filler", strings.Repeat("x", 24<<20))
+	do(t, direct, "SET", "filler", strings.Repeat("x", 24<<20))
 	awaitBarriers(t, master)
 	master.Kill()
 	resume()
