@@ -25,6 +25,11 @@ MODULES := . tools integration packaging
 BIN := bin/redis-sentinel
 STAGED := bin/stage
 
+# Go compiles every package again for each set of options. The tests, tools and linters
+# therefore use those of the released binary. Only the race detector needs cgo.
+export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 2>/dev/null)) -trimpath -buildvcs=false
+
 # Packages without goroutines, as listed in internal/testkit/tidy. The race detector
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
@@ -33,7 +38,7 @@ PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/ac
 
 .PHONY: help
 help: ## list the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "%-18s%s\n", $$1, $$2 }'
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "%-20s%s\n", $$1, $$2 }'
 
 .PHONY: all
 all: build ## build everything that make install needs (the default target)
@@ -44,7 +49,7 @@ all: build ## build everything that make install needs (the default target)
 # The binary is static because the systemd units do not allow shared libraries to be mapped.
 .PHONY: build
 build: ## build bin/redis-sentinel
-	CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "$$(packaging/version flags)" -o $(BIN) ./cmd/redis-sentinel
+	go build -ldflags "$$(packaging/version flags)" -o $(BIN) ./cmd/redis-sentinel
 
 # install builds only if a source file has changed. After `make`, `sudo make install`
 # therefore needs no Go on root's PATH and leaves no root-owned files in the tree.
@@ -98,10 +103,10 @@ demo: build servers ## show one failover on real processes; DEMO=--keep leaves i
 	@go build -C tools -o ../bin/demo ./demo
 	@bin/demo -sentinel $(BIN) $(DEMO)
 
-# A tier is two lanes of stages that run concurrently. Tests with deadlines mostly wait, and
-# run in the foreground lane. CPU-bound stages use the idle time, with niceness NICE.
-# A failed stage does not stop the others.
-LANES = @$(MAKE) --no-print-directory -k -j2 foreground background
+# .ci/stages runs targets in order. A failed stage does not stop the others.
+# LANES runs two such lists concurrently. Real-server tests mostly wait, and run in FOREGROUND.
+# BACKGROUND uses the idle time, with niceness NICE.
+LANES = $(MAKE) --no-print-directory -k -j2 foreground background
 
 .PHONY: foreground background
 foreground:
@@ -110,23 +115,34 @@ background:
 	+@nice -n $(NICE) .ci/stages $(BACKGROUND)
 
 .PHONY: test
-test: servers ## unit tests, a short simulation and the main real-server tests
-	+$(LANES) NICE=0 FOREGROUND='integration-main sim-short' BACKGROUND='unit'
+test: servers compile ## unit tests, a short simulation and the main real-server tests
+	+@$(LANES) NICE=0 FOREGROUND='integration-main' BACKGROUND='unit sim-short'
 
+# The packaging tests run builds, so they do not overlap with the real-server tests.
 .PHONY: test-rest
-test-rest: servers ## every stage that make test does not run
-	+$(LANES) NICE=10 FOREGROUND='matrix race integration-rest test-tools integration-load bench-quick invariants' \
-		BACKGROUND='lint api test-packaging workflows mod-tidy cross counts model fuzz bench-smoke mutants sim-long'
+test-rest: servers compile-rest ## lint, the API check, packaging and the other real-server tests
+	+@$(LANES) NICE=19 FOREGROUND='integration-rest integration-clients test-tools test-packaging' \
+		BACKGROUND='lint api workflows mod-tidy counts unit-long'
 
 .PHONY: test-all
 test-all: clients ## test, then test-rest: everything that CI runs
 	@status=0; for tier in test test-rest; do $(MAKE) --no-print-directory $$tier || status=1; done; exit $$status
 
+# The nightly workflow runs each part as a job.
+PARTS := race invariants model fuzz planted sim-long sim-soak cross-all vulncheck packages-equal bench-smoke bench-quick \
+	matrix matrix-rest portable frameworks timing comparisons soak stress restarts chaos kubernetes
+
+.PHONY: nightly nightly-parts
+nightly: ## the tests that are too slow for CI; PARTS='race fuzz' selects
+	+@servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers .ci/stages $(PARTS)
+nightly-parts: ## list the parts of make nightly
+	@echo $(PARTS)
+
 .PHONY: check
 check: lint api mod-tidy invariants race counts mutants test-tools test-packaging ## lint and the tests of all modules except integration
 
 .PHONY: integration
-integration: clients integration-main integration-rest integration-load ## all tests on real processes, on the server on PATH
+integration: clients integration-main integration-rest integration-load ## CI's tests on real processes, plus the frameworks and a short stress run
 
 .PHONY: short
 short: sim-long fuzz bench-smoke bench-quick ## short runs of the simulator, the fuzz tests and the benchmarks
@@ -139,6 +155,23 @@ EACH = failed=0; each() { "$$@" || failed=1; };
 TEST_FLAGS = -count=1 -vet=off -timeout 30m $(VERBOSE)
 # Trades memory for CPU time in compilers, linters and simulations.
 FEWER_GCS := GOGC=400
+
+# A compiler that runs beside a test can make it miss a deadline, so each tier compiles first.
+# go list -export compiles without linking. Tests named TestBuild* build further binaries.
+.PHONY: compile compile-rest
+compile: ## build the program, the released binaries and the tests of make test
+	$(STAGE) set -e; export $(FEWER_GCS); \
+	$(MAKE) --no-print-directory build; \
+	go list -export -test ./... >/dev/null; \
+	go list -C integration -export -test . ./synchronous $(MAIN_PACKAGES) >/dev/null; \
+	$(INTEGRATION) -run '^TestBuild' ./fixture
+
+compile-rest: compile ## also build the tests of make test-rest
+	$(STAGE) set -e; export $(FEWER_GCS); \
+	for module in $(MODULES); do go list -C $$module -export -test ./... >/dev/null; done; \
+	go list -C packaging -export github.com/goreleaser/nfpm/v2/cmd/nfpm >/dev/null; \
+	go list -C tools -export honnef.co/go/tools/cmd/staticcheck >/dev/null; \
+	$(INTEGRATION) -run '^TestBuild' .
 
 .PHONY: lint
 lint: ## gofmt, go vet and staticcheck on all modules
@@ -164,7 +197,7 @@ mod-tidy: ## check that go.mod and go.sum of all modules are tidy
 
 # These tests count work, so they skip themselves when invariant checks are compiled in.
 COUNTING := TestNoStepGrows|MassFigure
-# The longest simulations. The invariants stage runs them.
+# The longest simulations. The stages unit-long and invariants run them.
 SIMULATIONS := ^Test(Seeds|CrashPoints|StateIsWhole|FailoversWithAndWithoutProxies|SettableValuesLoad|NoMoreAttemptsThanOriginalsWithoutAReplica)$$
 
 # The default temporary directory of macOS is too long for Unix socket paths, and is behind a symbolic link.
@@ -176,22 +209,29 @@ endif
 unit: ## the program's tests with -short; needs only Go
 	$(STAGE) go test $(TEST_FLAGS) -short -skip '$(COUNTING)|$(SIMULATIONS)' ./...
 
+# .ci/summary reports a test that is missing from this list.
+SKIPPED_WHEN_SHORT := ^Test(RescueOfManyShards|CipherListsMatchOpenSSL|OutageCostIsLinear)$$
+
+.PHONY: unit-long
+unit-long: ## the slow tests that make unit leaves out
+	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -run '$(SIMULATIONS)|$(SKIPPED_WHEN_SHORT)' $(PURE) ./internal/tlsconf ./internal/trace
+
 .PHONY: invariants
 invariants: ## all tests of the pure packages, with invariant checks after each step
 	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -tags invariants $(PURE) ./internal/trace
 
 .PHONY: race
 race: ## all tests of the other packages, with the race detector
-	$(STAGE) go test $(TEST_FLAGS) -race -skip '^Test(StateIsWhole|Repository)$$' $$(go list ./... | grep -vxF "$$(printf 'gosentinel%s\n' $(PURE:.%=%))")
+	$(STAGE) CGO_ENABLED=1 go test $(TEST_FLAGS) -race -skip '^Test(StateIsWhole|Repository)$$' $$(go list ./... | grep -vxF "$$(printf 'gosentinel%s\n' $(PURE:.%=%))")
 
 .PHONY: counts
 counts: ## the tests that count the core's work per step
 	$(STAGE) go test $(TEST_FLAGS) -run '$(COUNTING)' ./sentinel ./internal/testkit/sim
 
-# Each mutant needs a build of the core, so CI runs the fixed subset that tools/hunt
-# marks for it. make planted runs all of them.
+# Each mutant needs a build of the core, so this runs only those that tools/hunt
+# marks with ci. make planted runs all of them.
 .PHONY: mutants
-mutants: ## check that the tests detect the mutants selected for CI
+mutants: ## check that the tests detect a sample of the mutants
 	$(STAGE) $(FEWER_GCS) go test -C tools $(TEST_FLAGS) ./hunt
 
 .PHONY: model
@@ -199,8 +239,8 @@ model: ## check the model of synchronous mode with Spin
 	$(STAGE) model/check
 
 .PHONY: test-tools
-test-tools: servers ## the tests of the other tools
-	$(STAGE) go test -C tools $(TEST_FLAGS) $$(go list -C tools ./... | grep -vE '/(hunt|apicheck)$$')
+test-tools: servers ## the tests of the other tools, and that each mutant's edit still applies
+	$(STAGE) go test -C tools $(TEST_FLAGS) -skip '^TestDefectsAreFound$$' $$(go list -C tools ./... | grep -v '/apicheck$$')
 
 .PHONY: test-packaging
 test-packaging: ## the tests of the packages and deployment files
@@ -208,21 +248,22 @@ test-packaging: ## the tests of the packages and deployment files
 
 # The main real-server tests are MAIN_PACKAGES and the MAIN_TESTS of two other packages.
 # They must pass on every supported server. All other tests run in integration-rest.
-MAIN_PACKAGES := ./proxy ./cluster ./conformance
+MAIN_PACKAGES := ./proxy ./cluster ./conformance ./restarts
 MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver|CrashWhileReplicationStalls)$$
 # These saturate the CPU, so no other test with deadlines runs at the same time.
-LOAD_PACKAGES := ./clients ./stress
-INTEGRATION = go test -C integration $(TEST_FLAGS) -parallel 10
+LOAD_PACKAGES := ./clients ./soak ./stress
+# A target that uses INTEGRATION depends on build, or passes another binary with -sentinel.
+INTEGRATION = GOSENTINEL_TEST_BINARY="$(CURDIR)/$(BIN)" go test -C integration $(TEST_FLAGS) -parallel 10
 # MAIN defines `main SERVER [FLAGS]`, which runs them on one server. MAIN_TESTS mostly wait, so they
 # overlap with the packages, and their output is printed afterwards.
 MAIN = main() ( \
 	export GOSENTINEL_TEST_DEFAULT=$$1; shift; log=$$(mktemp); status=0; \
 	$(INTEGRATION) -run '$(MAIN_TESTS)' . ./synchronous "$$@" >"$$log" 2>&1 & \
-	$(INTEGRATION) -p 1 $(MAIN_PACKAGES) "$$@" || status=1; \
+	$(INTEGRATION) -p 3 $(MAIN_PACKAGES) "$$@" || status=1; \
 	wait $$! || status=1; cat "$$log"; rm "$$log"; exit $$status );
 
 .PHONY: integration-main
-integration-main: servers ## migration, mixed-quorum, proxy, conformance, cluster and lost-write tests on the server on PATH
+integration-main: servers build ## migration, mixed-quorum, proxy, conformance, cluster, supervisor and lost-write tests on the server on PATH
 	$(STAGE) $(MAIN) main "$${GOSENTINEL_TEST_DEFAULT:-PATH}"
 
 # PORTABLE defines `run_on BINARY ARGUMENTS`, which runs integration tests on a prebuilt program.
@@ -235,12 +276,12 @@ POLLING := ./internal/epoll ./internal/link ./internal/listener ./internal/proxy
 .PHONY: portable portable-poll portable-short portable-386
 portable: portable-short portable-poll portable-386 ## the main real-server tests on the poll(2) backend, and a failover as linux/386
 
-portable-poll: servers
+portable-poll: servers compile
 	$(STAGE) $(MAIN) go build -tags poll -o $(BIN)-poll ./cmd/redis-sentinel && \
 	main "$${GOSENTINEL_TEST_DEFAULT:-PATH}" -args -sentinel "$(CURDIR)/$(BIN)-poll"
 
 portable-386: servers
-	$(STAGE) $(PORTABLE) GOARCH=386 CGO_ENABLED=0 go build -trimpath -buildvcs=false -o $(BIN)-386 ./cmd/redis-sentinel && run_on $(BIN)-386 $(ONE_FAILOVER)
+	$(STAGE) $(PORTABLE) GOARCH=386 go build -o $(BIN)-386 ./cmd/redis-sentinel && run_on $(BIN)-386 $(ONE_FAILOVER)
 
 portable-short: servers ## the socket tests and one failover on the poll(2) backend
 	$(STAGE) $(EACH) $(PORTABLE) each go test $(TEST_FLAGS) -short -tags poll $(POLLING); \
@@ -248,8 +289,6 @@ portable-short: servers ## the socket tests and one failover on the poll(2) back
 	each run_on $(BIN)-poll $(ONE_FAILOVER); exit $$failed
 
 PLATFORMS := darwin/arm64 freebsd/amd64 linux/386
-# go list -export compiles packages without linking them.
-COMPILE := -export -trimpath -buildvcs=false
 
 .PHONY: cross cross-all
 cross-all: PLATFORMS += linux/arm
@@ -257,30 +296,52 @@ cross-all: WITH_TESTS := yes
 cross: ## compile the program for PLATFORMS='darwin/arm64 freebsd/amd64 linux/386'
 cross-all: ## the same and linux/arm, plus the unit tests and the demo for macOS
 cross cross-all:
-	$(STAGE) $(EACH) export CGO_ENABLED=0 $(FEWER_GCS); for platform in $(PLATFORMS); do \
+	$(STAGE) $(EACH) export $(FEWER_GCS); for platform in $(PLATFORMS); do \
 		echo "compiling for $$platform"; \
 		export GOOS=$$(dirname $$platform) GOARCH=$$(basename $$platform); \
-		each go list $(COMPILE) ./cmd/... >/dev/null; \
+		each go list -export ./cmd/... >/dev/null; \
 		if [ -n "$(WITH_TESTS)" ] && [ $$GOOS = darwin ]; then \
-			each go list $(COMPILE) -test ./... >/dev/null; \
-			each go list -C tools $(COMPILE) ./demo >/dev/null; \
+			each go list -export -test ./... >/dev/null; \
+			each go list -C tools -export ./demo >/dev/null; \
 		fi; \
 	done; exit $$failed
 
 .PHONY: matrix
-matrix: ## the same tests on each server in GOSENTINEL_TEST_SERVERS
+matrix: compile ## integration-main on each server in GOSENTINEL_TEST_SERVERS
 	$(STAGE) $(EACH) $(MAIN) IFS=: read -ra folders <<<"$$GOSENTINEL_TEST_SERVERS"; \
 	[ $${#folders[@]} -gt 0 ] || echo "skipped: GOSENTINEL_TEST_SERVERS lists no servers"; \
 	for folder in "$${folders[@]}"; do echo "server: $$folder"; each main "$$folder"; done; exit $$failed
 
-.PHONY: integration-rest
-integration-rest: servers ## the other tests on real processes, except those that generate load
-	$(STAGE) $(INTEGRATION) -p 2 -skip '$(MAIN_TESTS)' \
-		$$(go list -C integration ./... | grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES)))")
+# The other packages. ./versions tests the differences between servers, so it always uses all of them.
+REST_PACKAGES = $$(go list -C integration ./... | \
+	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./versions))")
+# Only matrix-rest runs these: the dashboard with 3,000 masters, a check of recorded Redis output
+# that does not involve gosentinel, and the production guide on a second server.
+NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestProductionGuide$$/^valkey$$
 
-.PHONY: integration-load
-integration-load: servers ## client libraries under load, and the stress tests with small numbers
-	$(STAGE) go test -C integration $(TEST_FLAGS) -p 1 -parallel 6 $(LOAD_PACKAGES)
+.PHONY: integration-rest
+integration-rest: servers build ## the other tests on real processes, except those that generate load
+	$(STAGE) $(EACH) \
+	GOSENTINEL_TEST_DEFAULT=$${GOSENTINEL_TEST_DEFAULT:-PATH} $(INTEGRATION) -p 3 -parallel 16 -skip '$(MAIN_TESTS)|$(NIGHTLY_TESTS)' $(REST_PACKAGES) || failed=1; \
+	$(INTEGRATION) ./versions || failed=1; exit $$failed
+
+.PHONY: matrix-rest
+matrix-rest: servers compile-rest ## the same and NIGHTLY_TESTS, with the repeats on every server
+	$(STAGE) $(INTEGRATION) -p 2 -skip '$(MAIN_TESTS)' $(REST_PACKAGES)
+
+.PHONY: timing
+timing: servers compile-rest ## check the durations that fixture.Measured otherwise only logs; needs an idle machine
+	$(STAGE) $(INTEGRATION) -p 1 -parallel 6 . ./cluster ./partition -args -timing
+
+.PHONY: integration-clients frameworks integration-load
+integration-clients: servers build ## client libraries through failovers
+	$(STAGE) $(INTEGRATION) -parallel 6 -skip '^TestFrameworks' ./clients
+
+frameworks: servers build ## application frameworks through the proxy
+	$(STAGE) $(INTEGRATION) -run '^TestFrameworks' ./clients
+
+integration-load: servers build ## both of these, and the stress tests with small numbers
+	$(STAGE) $(INTEGRATION) -p 1 -parallel 6 ./clients ./stress
 
 SIMULATE = $(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(VERBOSE) ./internal/testkit/sim -run '^Test(Sync|Restart)?Seeds$$' -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST)) $(SIM_FLAGS)
 
@@ -340,8 +401,8 @@ bench-cluster: bench-build ## Redis Cluster recovery times: unassisted and with 
 
 MINUTES := 30
 .PHONY: soak
-soak: servers ## random faults on real processes under load and -race for MINUTES=30
-	go test -C integration -count=1 -timeout $$(( 2 * $(MINUTES) + 30 ))m -v ./soak -args -minutes $(MINUTES) -crowds 13
+soak: servers ## random faults on real processes under load and -race for MINUTES=30; SEED=42 repeats a run
+	CGO_ENABLED=1 go test -C integration -count=1 -timeout $$(( 2 * $(MINUTES) + 30 ))m -v ./soak -args -minutes $(MINUTES) -crowds 13 -seed $(or $(SEED),$$(date +%s))
 
 .PHONY: stress
 stress: servers ## run the stress tests at full size and print their measurements
@@ -373,10 +434,11 @@ partitions: build servers ## compare gosentinel with Redis Sentinel in every net
 	go test -C integration -count=1 -timeout 60m -v ./partition -run 'Table$$' -args -all
 
 .PHONY: comparisons
-comparisons: servers ## compare random requests, configuration files and proxy sessions with Redis, using new seeds
+comparisons: servers ## compare random requests, configuration files and proxy sessions with Redis, and kill Sentinels at random, using new seeds
 	go test -C integration -count=1 -timeout 60m . -run 'Test(RandomRequests|Starts)AgainstTheOriginal' -parallel 10 \
 		-args -seed 0 -requests 50000 -config-seed 0 -configs 5000
 	go test -C integration -count=1 -timeout 60m ./conformance -args -seed 0 -rounds 20 -switchovers 10
+	go test -C integration -count=1 -timeout 60m . -run '^TestRestartAtAnyMoment$$' -args -restart-seed $$(date +%s)
 
 .PHONY: vulncheck
 vulncheck: ## check the program and its dependencies against the Go vulnerability database
