@@ -184,11 +184,14 @@ func TestUserSignalsKill(t *testing.T) {
 // Rule: K-7.
 func TestQuitShowsGoroutines(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGQUIT, syscall.SIGABRT} {
-		dir, path, _ := writeConf(t, "pidfile s.pid")
+		dir, path, port := writeConf(t, "pidfile s.pid")
 		c := start(t, ourselves(dir, path))
 		c.awaitLine("+monitor")
+		// The Go runtime can crash while it prints the stack of a goroutine that is waking up.
+		// A Sentinel that has started and has no master to connect to is idle.
+		require.Equal(t, "+OK", call(t, "tcp", fmt.Sprintf("127.0.0.1:%d", port), "SENTINEL REMOVE mm"))
 		c.signal(sig)
-		require.Equal(t, 2, c.wait())
+		require.Equal(t, 2, c.wait(), "%v\n%s", c.cmd.ProcessState, c.errs.String())
 		require.Contains(t, c.errs.String(), "\ngoroutine ")
 		require.FileExists(t, filepath.Join(dir, "s.pid"))
 	}
@@ -227,14 +230,17 @@ func TestProcessTitle(t *testing.T) {
 		want string // %p is the port, %f the file
 	}{
 		{"default", nil, "redis-sentinel 127.0.0.1:%p [sentinel]"},
-		{"beyond the arguments", []string{"--proc-title-template", "{title} {{ {config-file} {port} {tls-port} {config-file} {config-file} {server-mode}"},
-			"redis-sentinel { %f %p 0 %f %f [sentinel]"},
-		{"off", []string{"--set-proc-title", "no"}, "redis-sentinel\x00%f\x00--set-proc-title\x00no"},
+		// Redis truncates a title at 255 bytes, so the path, whose length depends on TMPDIR, occurs only once.
+		{"variables", []string{"--proc-title-template", "{title} {{ {config-file} {port} {tls-port} {server-mode}"},
+			"redis-sentinel { %f %p 0 [sentinel]"},
+		{"beyond the arguments", []string{"--proc-title-template", strings.Repeat("{title}", 17) + "{port}"}, strings.Repeat("redis-sentinel", 17) + "%p"},
+		{"off", []string{"--set-proc-title", "no"}, "redis-sentinel\x00s.conf\x00--set-proc-title\x00no"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dir, path, port := writeConf(t)
 			want := strings.NewReplacer("%p", fmt.Sprint(port), "%f", path).Replace(tc.want)
-			for _, cmd := range []*exec.Cmd{ourselves(dir, append([]string{path}, tc.args...)...), original(t, dir, append([]string{path}, tc.args...)...)} {
+			args := append([]string{filepath.Base(path)}, tc.args...)
+			for _, cmd := range []*exec.Cmd{ourselves(dir, args...), original(t, dir, args...)} {
 				c := start(t, cmd)
 				c.awaitLine("+monitor")
 				title := readFile(t, fmt.Sprintf("/proc/%d/cmdline", cmd.Process.Pid))
