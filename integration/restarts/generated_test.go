@@ -196,8 +196,8 @@ func TestGeneratedGroup(t *testing.T) {
 	t.Parallel()
 	check := func(t *testing.T, hosts []*generatedHost) {
 		for _, h := range hosts {
-			h.await(h.proxy, "app", "SET key before", "OK")
 			h.requirePasswords()
+			h.await(h.proxy, "app", "SET key before", "OK")
 		}
 		rotatePasswords(t, hosts)
 		hosts[0].requireNewLogins()

@@ -40,7 +40,7 @@ type defect struct {
 	test       string // where a random world shows it too seldom …
 	in         string // … of this package; "" = that of the first edit
 	transcript string
-	shows      string
+	shows      string // a pattern for the transcript, or for the output of the failed test
 	edits      []edit
 }
 
@@ -150,9 +150,20 @@ func (d defect) inTest(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	text, err := exec.CommandContext(ctx, "go", "test", "-C", filepath.Join("../..", d.in), "-overlay", overlay(t, d, t.TempDir()), "-run", "^"+d.test+"$", ".").CombinedOutput()
+	dir := t.TempDir()
+	args := []string{"test", "-C", filepath.Join("../..", d.in), "-vet=off", "-failfast", "-run", "^" + d.test + "$", "."}
+	if strings.HasPrefix(d.in, "integration") {
+		// These tests run the program, which an overlay of the test binary would not change.
+		program := filepath.Join(dir, "redis-sentinel")
+		output(t, "go", "build", "-C", "../..", "-overlay", overlay(t, d, dir), "-o", program, "./cmd/redis-sentinel")
+		args = append(args, "-args", "-sentinel", program)
+	} else {
+		args = append(args, "-overlay", overlay(t, d, dir))
+	}
+	text, err := exec.CommandContext(ctx, "go", args...).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(text), "--- FAIL: "+d.test)
+	require.Regexp(t, d.shows, string(text), "the test failed for another reason")
 }
 
 // build makes this command with a core that has the defect.

@@ -282,7 +282,7 @@ var defects = []defect{
 		{"sentinel/peer_hello.go", "if i.kind != kindPeer && c.parksHellos(i) {", "if false {"},
 	}},
 	{name: "probe by an ABORT", transcript: "coordinated.txt", shows: `FAILOVER ABORT`, edits: []edit{
-		{"sentinel/failover_prepare.go", `m.rename("FAILOVER"), "TIMEOUT", "0")`, `m.rename("FAILOVER"), "ABORT")`},
+		{"sentinel/failover_prepare.go", `"TIMEOUT", "0"`, `"ABORT"`},
 	}},
 	{name: "no order lies in wait", transcript: "hang.txt", shows: `slave 10.0.0.1:6379 .* new reported role is master`, edits: []edit{
 		{"sentinel/failover.go", "if m.link.cmd.state == connClosed || m.isNode() || ", "if m.sdown || !m.connected() || m.isNode() || "},
@@ -381,5 +381,37 @@ var defects = []defect{
 	}},
 	{name: "a failover is forced behind proxies", ci: true, transcript: "proxy-force.txt", shows: `\+18\.\d+s Failover of 'm1' is forced`, edits: []edit{
 		{"sentinel/failover_request.go", "return !w.force && m.usesLeases()", "return false"},
+	}},
+	{name: "deployment: all passwords are one constant", test: "TestInitGeneratesDistinctPasswords", in: "internal/cli", shows: "is used twice", edits: []edit{
+		{"internal/bootstrap/bootstrap.go", "[]byte(rand.Text())", `bytes.Repeat([]byte("A"), len(rand.Text()))`},
+	}},
+	{name: "deployment: a server needs no password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the server serves an anonymous client", edits: []edit{
+		{"internal/bootstrap/templates/server.conf", "user default off resetpass", "user default on nopass"},
+	}},
+	{name: "deployment: a Sentinel needs no password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the Sentinel serves an anonymous client", edits: []edit{
+		{"internal/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
+	}},
+	{name: "deployment: three hosts are asynchronous", test: "TestInitDerivesModeAndQuorum", in: "internal/cli", shows: "sentinel.conf of a b c", edits: []edit{
+		{"internal/bootstrap/group.go", "len(g.Hosts) < 3", "len(g.Hosts) <= 3"},
+	}},
+	{name: "deployment: a certificate lacks the endpoint", test: "TestInitCertificatesHaveTheEndpoint", in: "internal/cli", shows: "not Redis.test", edits: []edit{
+		{"internal/bootstrap/certificate.go", "host, g.Endpoint, ", "host, "},
+	}},
+	{name: "deployment: a server keeps a rotated password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the server accepts the old password", edits: []edit{
+		{"internal/serverd/secrets.go", "passwordRules(file.Values)...)", "passwordRules(file.Values)[1:]...)"},
+	}},
+	{name: "deployment: a Sentinel keeps a rotated password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the Sentinel accepts the old password", edits: []edit{
+		{"internal/daemon/secrets.go", "p.server.SetFilePasswords(user, passwords)", `for _, atStartup := range p.conf.State.SecretFiles {
+			name, old := fileUser(atStartup)
+			if name == user {
+				p.server.SetFilePasswords(user, append(passwords, old...))
+			}
+		}`},
+	}},
+	{name: "deployment: a stopping server stays promotable", test: "TestStoppingServerIsNotPromoted", in: "integration/restarts", shows: "the stopping replica was promoted", edits: []edit{
+		{"internal/serverd/stop.go", `_, _ = s.command(ctx, "CONFIG", "SET", "replica-priority", "0")`, ""},
+	}},
+	{name: "deployment: the lease clock ignores suspend", test: "TestLeaseClockCountsSuspend", in: "internal/proxy/engine", shows: "the clock on which leases", edits: []edit{
+		{"internal/platform/clock_linux.go", "unix.CLOCK_BOOTTIME", "unix.CLOCK_MONOTONIC"},
 	}},
 }
