@@ -197,8 +197,10 @@ mod-tidy: ## check that go.mod and go.sum of all modules are tidy
 
 # These tests count work, so they skip themselves when invariant checks are compiled in.
 COUNTING := TestNoStepGrows|MassFigure
-# The longest simulations. The stages unit-long and invariants run them.
+# The longest simulations. The invariants stage runs them.
 SIMULATIONS := ^Test(Seeds|CrashPoints|StateIsWhole|FailoversWithAndWithoutProxies|SettableValuesLoad|NoMoreAttemptsThanOriginalsWithoutAReplica)$$
+# Exhaustive searches, which unit-long runs.
+SEARCHES := ^Test(AcceptedFailoverSurvivesRecordChange|NoOrderOfEventsLosesAWrite|TheModelFindsDefects)$$
 
 # The default temporary directory of macOS is too long for Unix socket paths, and is behind a symbolic link.
 ifeq ($(shell uname),Darwin)
@@ -207,14 +209,14 @@ endif
 
 .PHONY: unit
 unit: ## the program's tests with -short; needs only Go
-	$(STAGE) go test $(TEST_FLAGS) -short -skip '$(COUNTING)|$(SIMULATIONS)' ./...
+	$(STAGE) go test $(TEST_FLAGS) -short -skip '$(COUNTING)|$(SIMULATIONS)|$(SEARCHES)' ./...
 
 # .ci/summary reports a test that is missing from this list.
 SKIPPED_WHEN_SHORT := ^Test(RescueOfManyShards|CipherListsMatchOpenSSL|OutageCostIsLinear)$$
 
 .PHONY: unit-long
-unit-long: ## the slow tests that make unit leaves out
-	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -run '$(SIMULATIONS)|$(SKIPPED_WHEN_SHORT)' $(PURE) ./internal/tlsconf ./internal/trace
+unit-long: ## the slow tests that make unit leaves out, except the longest simulations
+	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -run '$(SEARCHES)|$(SKIPPED_WHEN_SHORT)' ./guard ./sentinel ./internal/testkit/sim ./internal/tlsconf
 
 .PHONY: invariants
 invariants: ## all tests of the pure packages, with invariant checks after each step
