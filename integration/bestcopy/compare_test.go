@@ -183,8 +183,8 @@ func play(s scenario, programs testbed.Programs, kind testbed.Kind, limit time.D
 		return result
 	}
 	result.outcome, result.err = g.finalState(limit)
-	if result.err == nil && result.keys > s.best() {
-		result.err = fmt.Errorf("%d keys survived, but the scenario expects at most %d", result.keys, s.best())
+	if result.err == nil && result.writes > s.best() {
+		result.err = fmt.Errorf("%d writes survived, but the scenario expects at most %d", result.writes, s.best())
 	}
 	return result
 }

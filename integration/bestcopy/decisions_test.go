@@ -17,7 +17,7 @@ const (
 	// immediateSync lets a returning master overwrite its replicas before a Sentinel can react.
 	immediateSync = "repl-diskless-sync-delay 0"
 	waitForever   = "#gosentinel wait-for-best-copy mm forever"
-	oldKeys       = 100
+	oldWrites     = 100
 )
 
 // testGroup returns a group that ends with the test. Its processes are not started yet.
@@ -28,7 +28,7 @@ func testGroup(t *testing.T, o groupOptions) *group {
 	return newGroup(fixture.Bed(t), o)
 }
 
-// loadedGroup returns a running group in which every server has allKeys keys.
+// loadedGroup returns a running group in which every server has all writes.
 func loadedGroup(t *testing.T, o groupOptions) *group {
 	g := testGroup(t, o)
 	require.NoError(t, g.start())
@@ -36,13 +36,13 @@ func loadedGroup(t *testing.T, o groupOptions) *group {
 	return g
 }
 
-// requireFinal checks that g converges with exactly that many keys, and returns its master.
-func requireFinal(t *testing.T, g *group, keys int) *testbed.Redis {
+// requireFinal checks that g converges with exactly that many writes, and returns its master.
+func requireFinal(t *testing.T, g *group, writes int) *testbed.Redis {
 	t.Helper()
 	result, err := g.finalState(patience)
 	require.NoError(t, err)
 	require.NoError(t, result.unsettled)
-	require.Equal(t, keys, result.keys, "keys on the master")
+	require.Equal(t, writes, result.writes, "writes on the master")
 	master, err := g.serving()
 	require.NoError(t, err)
 	return master
@@ -87,7 +87,7 @@ func TestMasterRestartsAsReplicaOfItsReplica(t *testing.T) {
 				require.NoError(t, poll(patience, func() error { return g.polledSince(restarted) }))
 				require.NoError(t, g.requestFailover())
 			}
-			requireFinal(t, g, allKeys)
+			requireFinal(t, g, allWrites)
 		})
 	}
 }
@@ -109,7 +109,7 @@ func TestRestartedReplicaIsPromotedBeforeEmptyMasterReturns(t *testing.T) {
 	require.NoError(t, poll(patience, func() error { return g.keepsMaster(replica) }))
 
 	require.NoError(t, master.Up())
-	require.Equal(t, replica.Name, requireFinal(t, g, allKeys).Name)
+	require.Equal(t, replica.Name, requireFinal(t, g, allWrites).Name)
 }
 
 // To copy production's data, an operator makes another group's master a replica of production's.
@@ -127,7 +127,7 @@ func TestMasterOfAnotherGroupIsNotAdopted(t *testing.T) {
 				sentinelLines: []string{"#gosentinel adopt-handover staging " + adopt}})
 			require.NoError(t, production.start())
 			source := production.Redis[0]
-			require.NoError(t, production.fill(source, allKeys))
+			require.NoError(t, production.fill(source, allWrites))
 			require.NoError(t, staging.start())
 
 			_, err := staging.Redis[0].Do("CONFIG", "SET", "replica-priority", "0")
@@ -163,7 +163,7 @@ func TestMasterOfAnotherGroupIsNotAdopted(t *testing.T) {
 func TestConfigurationThatNamesAReplicaFindsTheMaster(t *testing.T) {
 	t.Parallel()
 	g := loadedGroup(t, groupOptions{persistence: []persistence{memoryOnly, memoryOnly, memoryOnly}, monitored: 1})
-	require.Equal(t, g.Redis[0].Name, requireFinal(t, g, allKeys).Name)
+	require.Equal(t, g.Redis[0].Name, requireFinal(t, g, allWrites).Name)
 }
 
 // unsynchronisedGroup returns a healthy master whose only replica waits for its first snapshot.
@@ -173,7 +173,7 @@ func unsynchronisedGroup(t *testing.T) *group {
 		serverLines: []string{"repl-diskless-sync yes", "repl-diskless-sync-delay 3600"},
 	})
 	require.NoError(t, g.addServer())
-	require.NoError(t, g.fill(g.Redis[0], allKeys))
+	require.NoError(t, g.fill(g.Redis[0], allWrites))
 	require.NoError(t, g.addServer())
 	require.NoError(t, g.addSentinels())
 	started := time.Now()
@@ -189,9 +189,9 @@ func unsynchronisedGroup(t *testing.T) *group {
 		}
 		return g.polledSince(started)
 	}))
-	keys, err := keyCount(g.Redis[1])
+	writes, err := g.writesOn(g.Redis[1])
 	require.NoError(t, err)
-	require.Zero(t, keys, "keys on the replica")
+	require.Zero(t, writes, "writes on the replica")
 	return g
 }
 
@@ -205,9 +205,9 @@ func TestManualFailoverRefusesUnsynchronisedReplica(t *testing.T) {
 
 	require.NoError(t, holds(shortTimeout, func() error { return g.keepsMaster(master) }))
 	require.Error(t, g.Redis[1].IsMaster(), "the replica was promoted")
-	keys, err := keyCount(master)
+	writes, err := g.writesOn(master)
 	require.NoError(t, err)
-	require.Equal(t, allKeys, keys)
+	require.Equal(t, allWrites, writes)
 }
 
 func TestForcedFailoverPromotesUnsynchronisedReplica(t *testing.T) {
@@ -219,8 +219,8 @@ func TestForcedFailoverPromotesUnsynchronisedReplica(t *testing.T) {
 	require.NoError(t, poll(patience, func() error { return g.keepsMaster(replica) }))
 }
 
-// waitingGroup returns a group that waits forever for its missing master, which saved all keys
-// when it was stopped. The replica has restarted from a snapshot of oldKeys keys.
+// waitingGroup returns a group that waits forever for its missing master, which saved all writes
+// when it was stopped. The replica has restarted from a snapshot taken after oldWrites.
 func waitingGroup(t *testing.T) *group {
 	g := testGroup(t, groupOptions{
 		persistence:   []persistence{snapshots, snapshots},
@@ -229,7 +229,7 @@ func waitingGroup(t *testing.T) *group {
 	})
 	require.NoError(t, g.start())
 	master, replica := g.Redis[0], g.Redis[1]
-	require.NoError(t, g.load(master, map[*testbed.Redis]int{replica: oldKeys}))
+	require.NoError(t, g.load(master, map[*testbed.Redis]int{replica: oldWrites}))
 	replica.Kill()
 	require.NoError(t, stop(syscall.SIGTERM, master.Process))
 	require.NoError(t, replica.Up())
@@ -253,7 +253,7 @@ func TestWaitForeverKeepsTheReplicaUntilTheMasterReturnsEmpty(t *testing.T) {
 
 	require.NoError(t, wipe(master.Process, master.Conf))
 	require.NoError(t, master.Up())
-	require.Equal(t, replica.Name, requireFinal(t, g, oldKeys).Name)
+	require.Equal(t, replica.Name, requireFinal(t, g, oldWrites).Name)
 }
 
 // detachedGroup returns a waiting group whose Sentinels have detached the replica.
@@ -298,15 +298,15 @@ func TestRedisSentinelReattachesDetachedReplicas(t *testing.T) {
 	// The master returns before Redis Sentinel marks it down, or it would promote the old snapshot.
 	require.NoError(t, g.startSentinels())
 	require.NoError(t, master.Up())
-	require.Equal(t, master.Name, requireFinal(t, g, allKeys).Name)
+	require.Equal(t, master.Name, requireFinal(t, g, allWrites).Name)
 }
 
 // requireMasterKept crashes and restarts the master, and checks that no failover follows.
-func requireMasterKept(t *testing.T, g *group, keys int) {
+func requireMasterKept(t *testing.T, g *group, writes int) {
 	master := g.Redis[0]
 	master.Kill()
 	require.NoError(t, master.Up())
-	require.Equal(t, master.Name, requireFinal(t, g, keys).Name)
+	require.Equal(t, master.Name, requireFinal(t, g, writes).Name)
 	for _, s := range g.Sentinels {
 		state, err := s.State(g.Name)
 		require.NoError(t, err)
@@ -326,5 +326,5 @@ func TestLostMasterReportKeepsAnEmptyMaster(t *testing.T) {
 func TestRestartFromAppendOnlyFileKeepsTheMaster(t *testing.T) {
 	t.Parallel()
 	g := loadedGroup(t, groupOptions{persistence: []persistence{appendOnly, appendOnly, appendOnly}})
-	requireMasterKept(t, g, allKeys)
+	requireMasterKept(t, g, allWrites)
 }

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/workload"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 	// only one copy of the data, so this only has to outlast a pending SDOWN.
 	stablePeriod = downAfter + time.Second
 
-	allKeys = 1000
+	allWrites = 1000
 	// defaultSyncDelay is the servers' default for repl-diskless-sync-delay, in seconds.
 	defaultSyncDelay = "5"
 )
@@ -64,17 +65,21 @@ type groupOptions struct {
 // group is a replication group whose processes can be stopped and restarted.
 type group struct {
 	testbed.Cluster
-	bed      *testbed.Bed
-	options  groupOptions
-	original map[string][]byte // configuration files as first written, by path
-	written  int               // keys that every replica has confirmed
+	bed         *testbed.Bed
+	options     groupOptions
+	original    map[string][]byte // configuration files as first written, by path
+	data        *workload.Data
+	checkpoints map[int]workload.Checkpoint // by the number of writes
 }
 
 func newGroup(bed *testbed.Bed, o groupOptions) *group {
 	if o.name == "" {
 		o.name = "mm"
 	}
-	return &group{Cluster: testbed.Cluster{Name: o.name}, bed: bed, options: o, original: map[string][]byte{}}
+	return &group{
+		Cluster: testbed.Cluster{Name: o.name}, bed: bed, options: o, original: map[string][]byte{},
+		data: workload.New(), checkpoints: map[int]workload.Checkpoint{0: nil},
+	}
 }
 
 // start starts the servers and the Sentinels, and waits until they all know each other.
@@ -222,7 +227,7 @@ func (g *group) moveMaster() error {
 	return g.awaitSettled()
 }
 
-// fill writes keys until the master has total of them, and waits until all replicas confirm.
+// fill runs the workload until it has made total writes, and waits until all replicas confirm.
 func (g *group) fill(master *testbed.Redis, total int) error {
 	client, err := master.Dial()
 	if err != nil {
@@ -230,11 +235,7 @@ func (g *group) fill(master *testbed.Redis, total int) error {
 	}
 	defer client.Close()
 	client.Timeout = patience
-	command := []string{"MSET"}
-	for i := g.written; i < total; i++ {
-		command = append(command, "key"+strconv.Itoa(i), strconv.Itoa(i))
-	}
-	_, err = client.Do(command...)
+	err = g.data.Run(client, total-g.data.Steps())
 	if err != nil {
 		return err
 	}
@@ -246,25 +247,25 @@ func (g *group) fill(master *testbed.Redis, total int) error {
 	if int(confirmed.Int) < replicas {
 		return fmt.Errorf("%d of %d replicas confirmed the write to %s", confirmed.Int, replicas, master.Name)
 	}
-	g.written = total
+	g.checkpoints[total] = g.data.Checkpoint()
 	return nil
 }
 
-// load writes allKeys keys. Each server in snapshotKeys saves when it has that many.
+// load makes all writes. Each server in snapshotWrites saves when it has that many.
 // It returns once every Sentinel has polled every server after the last write.
-func (g *group) load(master *testbed.Redis, snapshotKeys map[*testbed.Redis]int) error {
-	steps := []int{allKeys}
-	for _, keys := range snapshotKeys {
-		steps = append(steps, keys)
+func (g *group) load(master *testbed.Redis, snapshotWrites map[*testbed.Redis]int) error {
+	steps := []int{allWrites}
+	for _, writes := range snapshotWrites {
+		steps = append(steps, writes)
 	}
 	slices.Sort(steps)
-	for _, keys := range slices.Compact(steps) {
-		err := g.fill(master, keys)
+	for _, writes := range slices.Compact(steps) {
+		err := g.fill(master, writes)
 		if err != nil {
 			return err
 		}
 		for _, server := range g.Redis {
-			if snapshotKeys[server] != keys {
+			if snapshotWrites[server] != writes {
 				continue
 			}
 			err = save(server)

@@ -3,10 +3,13 @@ package bestcopy
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/workload"
 )
 
 // poll waits until condition returns nil, and returns its last error after limit.
@@ -45,9 +48,20 @@ func info(server *testbed.Redis, section string) (reply.Fields, error) {
 	return reply.InfoFields(text.Str), err
 }
 
-func keyCount(server *testbed.Redis) (int, error) {
-	size, err := server.Do("DBSIZE")
-	return int(size.Int), err
+// writesOn returns after how many writes the group had exactly the values that a server has now.
+func (g *group) writesOn(server *testbed.Redis) (int, error) {
+	c, err := server.Dial()
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	for _, writes := range slices.Sorted(maps.Keys(g.checkpoints)) {
+		err = g.data.Holds(c, g.checkpoints[writes])
+		if !errors.Is(err, workload.ErrWrongData) {
+			return writes, err
+		}
+	}
+	return 0, fmt.Errorf("%s has data that the group never had: %w", server.Name, err)
 }
 
 // sentinelsRunning returns an error if a Sentinel has exited.
@@ -120,22 +134,22 @@ func (g *group) converged() (*testbed.Redis, error) {
 // outcome is the state in which a group ends.
 type outcome struct {
 	up        bool  // the Sentinels name one master, which accepts writes
-	keys      int   // on that master; if there is none, the most on any running server
+	writes    int   // on that master; if there is none, the most on any running server
 	unsettled error // why the group has not converged, or nil
 }
 
 func (o outcome) String() string {
 	switch {
 	case !o.up:
-		return fmt.Sprintf("down %d", o.keys)
+		return fmt.Sprintf("down %d", o.writes)
 	case o.unsettled != nil:
-		return fmt.Sprintf("up %d unsettled", o.keys)
+		return fmt.Sprintf("up %d unsettled", o.writes)
 	}
-	return fmt.Sprintf("up %d", o.keys)
+	return fmt.Sprintf("up %d", o.writes)
 }
 
-// serves reports whether the group is up with at least that many keys.
-func (o outcome) serves(keys int) bool { return o.up && o.keys >= keys }
+// serves reports whether the group is up with at least that many writes.
+func (o outcome) serves(writes int) bool { return o.up && o.writes >= writes }
 
 // finalState waits up to limit for the group to converge, checks that it stays converged on
 // the same master, and returns the outcome. An error means that it could not be measured.
@@ -157,18 +171,18 @@ func (g *group) finalState(limit time.Duration) (outcome, error) {
 	master, err := g.serving()
 	if err == nil {
 		result.up = true
-		result.keys, err = keyCount(master)
+		result.writes, err = g.writesOn(master)
 		return result, errors.Join(err, g.sentinelsRunning())
 	}
 	for _, server := range g.Redis {
 		if !server.Running() {
 			continue
 		}
-		keys, err := keyCount(server)
+		writes, err := g.writesOn(server)
 		if err != nil {
 			return result, err
 		}
-		result.keys = max(result.keys, keys)
+		result.writes = max(result.writes, writes)
 	}
 	return result, g.sentinelsRunning()
 }

@@ -13,35 +13,35 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// worseThanPeer reports whether gosentinel ends with fewer keys than the peer, or is down while
+// worseThanPeer reports whether gosentinel ends with fewer writes than the peer, or is down while
 // the peer serves as many.
 func (tr *trial) worseThanPeer() bool {
 	bothMeasured := tr.peer != nil && tr.peer.err == nil && tr.gosentinel.err == nil
 	if !bothMeasured {
 		return false
 	}
-	fewerKeys := tr.gosentinel.keys < tr.peer.keys
-	needlesslyDown := !tr.gosentinel.up && tr.peer.serves(tr.gosentinel.keys)
-	return fewerKeys || needlesslyDown
+	fewerWrites := tr.gosentinel.writes < tr.peer.writes
+	needlesslyDown := !tr.gosentinel.up && tr.peer.serves(tr.gosentinel.writes)
+	return fewerWrites || needlesslyDown
 }
 
 // verdict returns why the trial fails, or nil.
 func (tr *trial) verdict() error {
-	keys, exemption := tr.required()
+	writes, exemption := tr.required()
 	result := tr.gosentinel
 	switch {
 	case result.err != nil:
 		return result.err
 	case !result.up:
 		return fmt.Errorf("no master serves: %v", result.unsettled)
-	case result.keys < keys:
-		return fmt.Errorf("the master has %d keys instead of %d", result.keys, keys)
+	case result.writes < writes:
+		return fmt.Errorf("the master has %d writes instead of %d", result.writes, writes)
 	case result.unsettled != nil:
 		return fmt.Errorf("the group has not converged: %w", result.unsettled)
 	case tr.peer != nil && tr.peer.err != nil:
 		return fmt.Errorf("under the peer: %w", tr.peer.err)
 	case exemption != "" && tr.worseThanPeer():
-		return fmt.Errorf("the master has %d keys, and %d under the peer", result.keys, tr.peer.keys)
+		return fmt.Errorf("the master has %d writes, and %d under the peer", result.writes, tr.peer.writes)
 	}
 	return nil
 }
@@ -145,10 +145,10 @@ func summaryLine(label string, trials []*trial) string {
 
 func TestVerdict(t *testing.T) {
 	t.Parallel()
-	up := func(keys int) *run { return &run{outcome: outcome{up: true, keys: keys}} }
-	down := func(keys int) *run { return &run{outcome: outcome{keys: keys}} }
-	unsettled := &run{outcome: outcome{up: true, keys: 700, unsettled: errors.New("a replica is detached")}}
-	// The master's snapshot has 700 keys, and those of the replicas have 400 and 100.
+	up := func(writes int) *run { return &run{outcome: outcome{up: true, writes: writes}} }
+	down := func(writes int) *run { return &run{outcome: outcome{writes: writes}} }
+	unsettled := &run{outcome: outcome{up: true, writes: 700, unsettled: errors.New("a replica is detached")}}
+	// The master's snapshot has 700 writes, and those of the replicas have 400 and 100.
 	inTime := unequalScenario(3, rewrittenFirst, theMaster, newestLast, "")
 	late := unequalScenario(3, rewrittenFirst, theMaster, newestLate, "")
 	unknown := newScenario("sentinels", snapshots, rewrittenFirst, masterSlow)
@@ -169,7 +169,7 @@ func TestVerdict(t *testing.T) {
 		{"late: the peer keeps more", late, up(400), up(700), false},
 		{"late: no master serves", late, down(700), down(700), false},
 		{"unknown: the master's snapshot serves", unknown, up(100), up(100), true},
-		{"unknown: the peer keeps more", unknown, up(100), up(allKeys), false},
+		{"unknown: the peer keeps more", unknown, up(100), up(allWrites), false},
 	} {
 		tr := trial{scenario: c.scenario, gosentinel: *c.gosentinel, peer: c.peer}
 		assert.Equal(t, c.passes, tr.verdict() == nil, c.name)

@@ -70,14 +70,14 @@ const (
 	allLoseFiles   sentinelFault = "all_lose_files" // as restartAtOnset, all with their original files
 )
 
-// scenario is one group and one fault. All servers hold allKeys keys when the fault begins.
+// scenario is one group and one fault. All servers hold all writes when the fault begins.
 type scenario struct {
 	set             string
 	servers         int
 	persistence     persistence
 	layout          layout
 	clean           bool   // processes get SIGTERM instead of SIGKILL
-	snapshotKeys    [3]int // by role
+	snapshotWrites  [3]int // by role
 	fault           fault
 	sentinels       sentinelFault // empty if there is none
 	failoverTimeout time.Duration
@@ -103,35 +103,35 @@ func (s scenario) outages() []outage {
 	return slices.DeleteFunc(slices.Clone(s.fault.outages), func(o outage) bool { return int(o.role) >= s.servers })
 }
 
-// survivingCopy returns how many keys a server has after the fault, and how long it is absent.
-func (s scenario) survivingCopy(r role) (keys int, absence time.Duration) {
+// survivingCopy returns how many writes a server has after the fault, and how long it is absent.
+func (s scenario) survivingCopy(r role) (writes int, absence time.Duration) {
 	index := slices.IndexFunc(s.fault.outages, func(o outage) bool { return o.role == r })
 	if index < 0 {
-		return allKeys, 0
+		return allWrites, 0
 	}
 	o := s.fault.outages[index]
 	switch {
 	case o.absence == never, o.wiped, s.persistence == memoryOnly:
 		return 0, o.absence
 	case s.persistence == snapshots && !s.clean:
-		return s.snapshotKeys[r], o.absence
+		return s.snapshotWrites[r], o.absence
 	}
-	return allKeys, o.absence
+	return allWrites, o.absence
 }
 
-// bestWithin returns the keys of the best copy among the servers that are absent for at most limit.
+// bestWithin returns the writes of the best copy among the servers that are absent for at most limit.
 func (s scenario) bestWithin(limit time.Duration) int {
 	best := 0
 	for r := range role(s.servers) {
-		keys, absence := s.survivingCopy(r)
+		writes, absence := s.survivingCopy(r)
 		if absence <= limit {
-			best = max(best, keys)
+			best = max(best, writes)
 		}
 	}
 	return best
 }
 
-// best returns the keys of the best copy that survives the fault.
+// best returns the writes of the best copy that survives the fault.
 func (s scenario) best() int { return s.bestWithin(never) }
 
 // bestCopyTooLate reports whether the best copy cannot be reached in time: every server that has
@@ -145,18 +145,18 @@ func (s scenario) bestCopyTooLate() bool {
 // files, and the only server that they still know is a master that returns with less data, or a
 // replica of that master. They cannot distinguish that from a new group.
 func (s scenario) bestCopyUnknown() bool {
-	keys, absence := s.survivingCopy(theMaster)
+	writes, absence := s.survivingCopy(theMaster)
 	// After a failover, the files name the first server, which fixed start options make a master again.
 	followsTheMaster := !s.layout.moved || !s.layout.fixed && absence != never
-	return s.sentinels == allLoseFiles && followsTheMaster && keys < s.best()
+	return s.sentinels == allLoseFiles && followsTheMaster && writes < s.best()
 }
 
-// required returns the keys that gosentinel must serve, and the exemption if that is not the best copy.
-func (s scenario) required() (keys int, exemption string) {
+// required returns the writes that gosentinel must serve, and the exemption if that is not the best copy.
+func (s scenario) required() (writes int, exemption string) {
 	switch {
 	case s.bestCopyUnknown():
-		keys, _ = s.survivingCopy(theMaster)
-		return keys, "cannot be known"
+		writes, _ = s.survivingCopy(theMaster)
+		return writes, "cannot be known"
 	case s.bestCopyTooLate():
 		return s.bestWithin(s.failoverTimeout), "cannot be reached in time"
 	}
@@ -192,13 +192,13 @@ func (s scenario) prepare(g *group) ([]*testbed.Redis, error) {
 		return nil, err
 	}
 	servers := append([]*testbed.Redis{master}, g.Others(master)...)
-	snapshotKeys := map[*testbed.Redis]int{}
+	snapshotWrites := map[*testbed.Redis]int{}
 	if s.persistence == snapshots {
 		for r, server := range servers {
-			snapshotKeys[server] = s.snapshotKeys[r]
+			snapshotWrites[server] = s.snapshotWrites[r]
 		}
 	}
-	err = g.load(master, snapshotKeys)
+	err = g.load(master, snapshotWrites)
 	if err != nil {
 		return nil, err
 	}

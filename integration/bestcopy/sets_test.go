@@ -62,7 +62,7 @@ func newScenario(set string, p persistence, l layout, f fault) scenario {
 		servers:         3,
 		persistence:     p,
 		layout:          l,
-		snapshotKeys:    [3]int{100, 100, 100},
+		snapshotWrites:  [3]int{100, 100, 100},
 		fault:           f,
 		failoverTimeout: shortTimeout,
 	}
@@ -127,7 +127,7 @@ func unequalScenario(servers int, l layout, newest role, a arrival, sentinels se
 	s.diskless = true
 	for r := range role(servers) {
 		age := (int(r-newest) + servers) % servers
-		s.snapshotKeys[r] = 700 - 300*age
+		s.snapshotWrites[r] = 700 - 300*age
 		o := outage{role: r, absence: a.others}
 		if r == newest {
 			o.absence = a.newest

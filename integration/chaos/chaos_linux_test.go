@@ -52,6 +52,10 @@ func (g *group) finish() *result {
 	r := &g.result
 	g.clients.stop()
 	require.NoError(g.t, g.clients.readBack())
+	err := g.clients.application.Verify(2 * patience)
+	if err != nil {
+		r.violations = append(r.violations, err.Error())
+	}
 	r.outcomes = map[outcome]int{}
 	for _, history := range g.clients.keys {
 		r.check(history)

@@ -9,10 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	realistic "gosentinel/internal/testkit/workload"
 )
 
 const (
@@ -31,6 +33,8 @@ const (
 type workload struct {
 	proxies []string
 	stop    func() // returns when every client has finished
+	// application runs alongside the clients whose history is checked for linearizability.
+	application *realistic.Application
 
 	mu        sync.Mutex
 	keys      [][]*operation // the history of each key; writes go to the last
@@ -42,7 +46,16 @@ func startWorkload(proxies []string, seed uint64) *workload {
 	ctx, cancel := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	w := &workload{proxies: proxies, keys: make([][]*operation, 1), lastWrite: make([]time.Time, len(proxies))}
-	w.stop = func() { cancel(); clients.Wait() }
+	var turn atomic.Int32
+	connect := func() (*testbed.Client, error) {
+		return testbed.Connector(proxies[int(turn.Add(1))%len(proxies)], clientTimeout)()
+	}
+	w.application = realistic.Start(connect, meanPause/2)
+	w.stop = func() {
+		cancel()
+		w.application.Stop()
+		clients.Wait()
+	}
 	for i := range clientsPerProxy * len(proxies) {
 		clients.Go(func() { w.runClient(ctx, i%len(proxies), rand.New(rand.NewPCG(seed, uint64(i)))) })
 	}

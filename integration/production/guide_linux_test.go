@@ -81,6 +81,7 @@ func (s *site) create() {
 	s.run(commands[1:]...)
 	s.startApplication()
 	s.t.Logf("%d commands; first write after %d ms", len(commands), time.Since(begin).Milliseconds())
+	require.NoError(s.t, s.writer.AwaitFinishedJob(patience))
 	s.awaitReady(s.hosts[:3]...)
 	require.Contains(s.t, s.run(s.commands("Connect an application")...), "OK")
 	fixture.Until(s.t, patience, func() error {

@@ -21,6 +21,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/workload"
 )
 
 const patience = 2 * time.Minute
@@ -40,7 +41,7 @@ type site struct {
 	bed      *testbed.Bed
 	programs testbed.Programs
 	hosts    []*host
-	writer   *testbed.Writer
+	writer   *workload.Application
 }
 
 func newSite(t *testing.T, programs testbed.Programs) *site {
@@ -112,7 +113,7 @@ func (s *site) startApplication() {
 	password, _ := address.User.Password()
 	dial := s.dialer()
 	var turn atomic.Int64
-	s.writer = testbed.StartWriter(testbed.WriterOptions{Key: "orders", Connect: func() (*testbed.Client, error) {
+	connect := func() (*testbed.Client, error) {
 		conn, err := dial(net.JoinHostPort(s.hosts[turn.Add(1)%3].IP, address.Port()))
 		if err != nil {
 			return nil, err
@@ -120,7 +121,8 @@ func (s *site) startApplication() {
 		c := testbed.NewClient(conn)
 		c.Timeout = time.Second
 		return c, c.Login(address.User.Username(), password)
-	}})
+	}
+	s.writer = workload.Start(connect, 5*time.Millisecond)
 	s.t.Cleanup(s.writer.Stop)
 	require.NoError(s.t, s.writer.AwaitProgress(1, patience))
 }
@@ -141,9 +143,9 @@ func (s *site) survive(name string, fault func()) {
 	fault()
 	require.NoError(s.t, s.writer.AwaitProgress(50, patience), name)
 	s.awaitReady(s.hosts[:3]...)
-	pause := testbed.LongestPause(s.writer.Attempts(), begin, time.Now())
+	report := s.writer.Since(begin)
 	require.NoError(s.t, s.writer.Verify(patience), name)
-	s.t.Logf("%s: longest pause %d ms; %d writes verified", name, pause.Milliseconds(), len(s.writer.Acknowledged()))
+	s.t.Logf("%s: %s", name, report)
 }
 
 // admin returns a redis-cli command for one of the host's ports.

@@ -18,6 +18,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/workload"
 )
 
 const (
@@ -39,7 +40,7 @@ type group struct {
 	servers   []*testbed.Redis
 	sentinels []*testbed.Sentinel
 	proxy     string
-	written   int // the keys 0 to written-1 were acknowledged
+	data      *workload.Data
 }
 
 // replicaOption returns the option that the shipped drop-in adds to the server's command.
@@ -53,7 +54,7 @@ func replicaOption(t *testing.T, server testbed.Programs) []string {
 
 // newServers starts three empty servers, as the drop-in does.
 func newServers(t *testing.T, server testbed.Programs, lines ...string) *group {
-	g := &group{t: t, bed: fixture.BedOf(t, server)}
+	g := &group{t: t, bed: fixture.BedOf(t, server), data: workload.New()}
 	for i := range 3 {
 		r, err := g.bed.PrepareRedis(fmt.Sprint("server", i), testbed.RedisOptions{Lines: lines})
 		require.NoError(t, err)
@@ -162,33 +163,34 @@ func (g *group) active(s *testbed.Sentinel) error {
 	return s.Sees(name, 2, 2)
 }
 
-// write adds keys through the proxy. SET is safe to repeat after an error.
+// write continues the workload through the proxy, until it has both filled and drained its queue.
 func (g *group) write() {
 	g.t.Helper()
-	for range 10 {
-		fixture.Until(g.t, patience, func() error {
-			_, err := testbed.Do(g.proxy, "", "SET", strconv.Itoa(g.written), "x")
+	left := workload.Cycle
+	fixture.Until(g.t, patience, func() error {
+		c, err := g.connect()
+		if err != nil {
 			return err
-		})
-		g.written++
-	}
+		}
+		defer c.Close()
+		for ; left > 0; left-- {
+			err = g.data.Step(c)
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
-// requireNoLoss checks that the proxy serves every acknowledged key, and accepts more.
+func (g *group) connect() (*testbed.Client, error) { return testbed.Dial(g.proxy, "") }
+
+// requireNoLoss checks that the proxy serves every acknowledged write, and accepts more.
 func (g *group) requireNoLoss() {
 	g.t.Helper()
+	require.NoError(g.t, g.data.Verify(g.connect, patience))
 	g.write()
-	exists := []string{"EXISTS"}
-	for key := range g.written {
-		exists = append(exists, strconv.Itoa(key))
-	}
-	fixture.Until(g.t, patience, func() error {
-		v, err := testbed.Do(g.proxy, "", exists...)
-		if err == nil {
-			require.EqualValues(g.t, g.written, v.Int, "acknowledged writes are lost")
-		}
-		return err
-	})
+	require.NoError(g.t, g.data.Verify(g.connect, patience))
 }
 
 // awaitRewrites waits for the first append-only files. A server refuses to shut down before.

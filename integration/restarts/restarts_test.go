@@ -7,12 +7,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/workload"
 )
 
 func eachServer(t *testing.T, test func(*testing.T, testbed.Programs)) {
@@ -90,7 +92,7 @@ func TestColdStart(t *testing.T) {
 	for files, line := range map[string]string{"rdb": "save 3600 1", "aof": "appendonly yes"} {
 		t.Run(files, func(t *testing.T) {
 			eachServer(t, func(t *testing.T, server testbed.Programs) {
-				g := newGroup(t, server, line)
+				g := newGroup(t, server, append(workload.LargeDataSet(time.Millisecond), line)...)
 				g.awaitRewrites()
 				replicas := g.replicasOf(g.servers[0])
 				require.True(t, replicas[0].Stop(patience))
@@ -178,7 +180,7 @@ func TestEmptyMasterOverwritesReplicas(t *testing.T) {
 		})
 		g.awaitLog("acknowledged writes may be lost")
 		g.settle()
-		g.written = 0
+		g.data = workload.New()
 		g.requireNoLoss()
 	})
 }

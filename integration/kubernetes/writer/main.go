@@ -12,31 +12,35 @@ import (
 	"time"
 
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/workload"
 )
 
 // patience is below the API server's time limit for a proxied request.
 const patience = 20 * time.Second
 
 func main() {
-	writer := testbed.StartWriter(testbed.WriterOptions{Key: "orders", Connect: connect, Pace: 10 * time.Millisecond})
+	writer := workload.Start(connect, 10*time.Millisecond)
 	var mu sync.Mutex
 	since := time.Now()
 	http.HandleFunc("GET /check", func(w http.ResponseWriter, _ *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
 		err := writer.AwaitProgress(30, patience)
+		if err == nil {
+			err = writer.AwaitFinishedJob(patience)
+		}
 		if err != nil {
 			fmt.Fprint(w, "waiting: ", err)
 			return
 		}
-		pause := testbed.LongestPause(writer.Attempts(), since, time.Now())
+		report := writer.Since(since)
 		err = writer.Verify(patience)
 		if err != nil {
 			fmt.Fprint(w, "failed: ", err)
 			return
 		}
 		since = time.Now()
-		fmt.Fprintf(w, "ok: longest pause %d ms; %d writes verified", pause.Milliseconds(), len(writer.Acknowledged()))
+		fmt.Fprint(w, "ok: ", report)
 	})
 	log.Fatal(http.ListenAndServe(":8080", nil))
 }

@@ -80,9 +80,16 @@ func (c *Client) Do(args ...string) (resp.Value, error) {
 }
 
 // Send writes one command without waiting for its reply.
-func (c *Client) Send(args ...string) error {
+func (c *Client) Send(args ...string) error { return c.SendAll([][]string{args}) }
+
+// SendAll writes a pipeline without waiting for its replies.
+func (c *Client) SendAll(commands [][]string) error {
+	var out []byte
+	for _, args := range commands {
+		out = resp.AppendCommand(out, args...)
+	}
 	c.extend()
-	_, err := c.conn.Write(resp.AppendCommand(nil, args...))
+	_, err := c.conn.Write(out)
 	c.broken = c.broken || err != nil
 	return err
 }

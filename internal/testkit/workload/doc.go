@@ -1,0 +1,10 @@
+// Package workload is the application of the deployment, restart and chaos tests. It adds, updates
+// and deletes keys, and uses expiring keys, transactions, scripts, a stream, a second database, large
+// values and a job queue. It verifies the value of everything that it has written or deleted.
+//
+// The data is a set of items. An item is one or two keys whose values follow from its version, and
+// each write raises the version of one item. A write that fails may still be executed, even much
+// later, so its item is never written again and may have either version.
+//
+// [Start] runs the workload continuously. [Data.Step] runs one deterministic operation.
+package workload
