@@ -70,6 +70,10 @@ type Info struct {
 	Loading bool  // it reads its data, and neither its keys nor its replication ids are true yet
 	Keys    int64 // in all data bases; 0 as well if it does not tell
 	AOFSize int64 // aof_current_size, bytes; 0 without an append-only file
+	// AppendOnly is aof_enabled. A new file has the size 0.
+	AppendOnly bool
+	// AOFBaseSize is aof_base_size, bytes. It is 0 if the server has created the file and not rewritten it.
+	AOFBaseSize int64
 	// SecondOffset is second_repl_offset, bytes: what lies before it is of ReplID2's
 	// data set too; -1 means nothing does.
 	SecondOffset int64
@@ -86,9 +90,11 @@ type Info struct {
 	Persists bool
 	// Unwritten says that no command has changed its data since it started.
 	Unwritten bool
-	// LoadedNoKeys says that it has no append-only file and has loaded no key from a snapshot.
-	// Redis 6.2 does not report that.
-	LoadedNoKeys bool
+	// LoadedNoKeys says that it has no append-only file and has found no key in a snapshot, not even
+	// an expired one. ReportsLoad is false for Redis 6.2, which does not report that.
+	LoadedNoKeys, ReportsLoad bool
+	// RejectedCommands is unexpected_error_replies, which counts the replicated commands that failed.
+	RejectedCommands int64
 	// RewritingAOF says that a rewrite of its append-only file is running or scheduled. After a full
 	// sync, the file on disk holds the previous data until that rewrite ends.
 	RewritingAOF bool
@@ -125,7 +131,7 @@ func ParseInfo(text []byte) Info {
 func (in *Info) Read(text string) {
 	old := *in
 	*in = Info{Priority: defaultPriority, Announced: true, Replicas: old.Replicas[:0]}
-	var unchanged, savesKnown, appendOnly bool
+	var unchanged, savesKnown, appendOnly, loadedExpired bool
 	var redisVersion, valkeyVersion string
 	for len(text) > 0 {
 		var line string
@@ -150,6 +156,7 @@ func (in *Info) Read(text string) {
 		case 'l':
 			in.Loading = in.Loading || strings.HasPrefix(line, "loading:1")
 		case 'u':
+			readNumber(&in.RejectedCommands, line, "unexpected_error_replies:")
 			seconds, ok := strings.CutPrefix(line, "uptime_in_seconds:")
 			if ok {
 				in.Uptime = time.Duration(clamp(number(strings.TrimSuffix(seconds, "\r")), 0, maxSeconds)+1) * time.Second
@@ -163,9 +170,8 @@ func (in *Info) Read(text string) {
 			rewriting := strings.HasPrefix(line, "aof_rewrite_in_progress:1") || strings.HasPrefix(line, "aof_rewrite_scheduled:1")
 			in.RewritingAOF = in.RewritingAOF || rewriting
 			appendOnly = appendOnly || strings.HasPrefix(line, "aof_enabled:1")
-			if size, ok := strings.CutPrefix(line, "aof_current_size:"); ok {
-				in.AOFSize = number(strings.TrimSuffix(size, "\r"))
-			}
+			readNumber(&in.AOFSize, line, "aof_current_size:")
+			readNumber(&in.AOFBaseSize, line, "aof_base_size:")
 			if zone, ok := strings.CutPrefix(line, "availability_zone:"); ok && len(zone) <= maxText {
 				in.Zone = kept(strings.TrimSuffix(zone, "\r"), old.Zone)
 			}
@@ -179,17 +185,27 @@ func (in *Info) Read(text string) {
 				if key == "redis_version" {
 					redisVersion = value
 				}
+				loadedExpired = loadedExpired || (key == "rdb_last_load_keys_expired" && value != "0")
 				unchanged = unchanged || key == "rdb_changes_since_last_save" && value == "0"
 				savesKnown = savesKnown || key == "rdb_saves" || key == "rdb_last_bgsave_time_sec" && value == "-1"
 			}
 		}
 	}
 	in.Version = parseVersion(redisVersion, valkeyVersion)
+	in.AppendOnly = appendOnly
 	in.RewritingAOF = in.RewritingAOF && appendOnly
 	in.Persists = in.Persists || appendOnly
 	// A snapshot resets the count of changes.
 	in.Unwritten = unchanged && savesKnown && !in.Persists
-	in.LoadedNoKeys = in.LoadedNoKeys && !appendOnly && !in.Loading
+	in.LoadedNoKeys = in.LoadedNoKeys && !loadedExpired && !appendOnly && !in.Loading
+}
+
+// readNumber sets field if line starts with prefix.
+func readNumber(field *int64, line, prefix string) {
+	value, found := strings.CutPrefix(line, prefix)
+	if found {
+		*field = number(strings.TrimSuffix(value, "\r"))
+	}
 }
 
 // maxText is how long a text of a reply may be, in bytes: a host name, or a
@@ -210,7 +226,7 @@ func (in *Info) read(key, value string, old *Info) {
 	case "rdb_saves":
 		in.Persists = in.Persists || number(value) > 0
 	case "rdb_last_load_keys_loaded":
-		in.LoadedNoKeys = value == "0"
+		in.LoadedNoKeys, in.ReportsLoad = value == "0", true
 	case "role":
 		switch value {
 		case "master":

@@ -100,7 +100,7 @@ func TestParseInfoOfServers(t *testing.T) {
 			MasterOffset: 50, SecondOffset: 51, Keys: 1, Failover: NoFailover, Uptime: time.Second, Unwritten: true,
 		},
 	} {
-		want.Version = Version{Major: 7}
+		want.Version, want.ReportsLoad = Version{Major: 7}, true
 		t.Run(name, func(t *testing.T) { require.Equal(t, want, ParseInfo([]byte(serverInfo(t, name)))) })
 	}
 	valkey := ParseInfo([]byte("redis_version:7.2.4\r\nvalkey_version:9.1.0\r\n"))

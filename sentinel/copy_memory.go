@@ -37,8 +37,11 @@ type copyMemory struct {
 	saveAt   time.Duration // when the changed history is written; 0 = it is unchanged
 	saveSeq  Seq           // any write with a higher number includes the change
 
-	lossText string        // what the master has lacked since its last restart
-	lossAt   time.Duration // when that was found; 0 = no loss is being acted on
+	lossText   string        // what the master has lacked since its last restart
+	lossAt     time.Duration // when that was found; 0 = no loss is being acted on
+	lossAgreed bool          // see bestcopy.Memory
+	doubtText  string        // signs of a loss in that restart that did not justify a failover
+	doubtAt    time.Duration
 
 	review
 }
@@ -61,9 +64,11 @@ type process struct {
 	// unchecked says that it started recently, and that its data has not been confirmed since.
 	unchecked  bool
 	wasReplica bool
+	sawOutage  bool // it has responded while the master was ODOWN
 
-	persistenceAt     time.Duration // when its save setting was last queried; 0 = never
-	persistenceDenied bool
+	persistenceAt      time.Duration // when its save setting was last queried; 0 = never
+	persistenceDenied  bool
+	persistenceAskedOn LinkID // the connection on which the reply is outstanding; 0 = none
 
 	fitness fitness
 	doubt   copyDoubt
@@ -92,7 +97,7 @@ func (c *Core) observeProcess(i *instance) {
 			unchecked: restarted || i.mayHaveRestarted(),
 		}
 		if i.kind == kindMaster && restarted {
-			m.copies.lossText, m.copies.lossAt = "", 0
+			m.copies.lossText, m.copies.lossAt, m.copies.doubtText = "", 0, ""
 		}
 		if i.kind == kindMaster && p.unchecked {
 			for _, r := range m.replicas {
@@ -103,11 +108,25 @@ func (c *Core) observeProcess(i *instance) {
 	if in.Loading {
 		p.servingSince = now
 	}
+	p.sawOutage = p.sawOutage || (m.odown && !m.copies.unfit)
 	p.wasReplica = p.wasReplica || in.Role == replication.Replica
 	inSync := i.replica != nil && in.Role == replication.Replica && in.LinkUp && m.copies.history.Recent(in.ReplID)
 	if inSync && m.copies.history.Pending == 0 {
 		p.unchecked = false
 	}
+}
+
+// waitedForMaster reports whether r was already waiting for the master before that restarted. In a
+// restore, an operator starts the master first.
+//
+// Rule: D-9.
+func (r *replica) waitedForMaster() bool {
+	// A detached replica shows an outage that a peer has seen.
+	if !r.process.sawOutage && !r.info.Detached() {
+		return false
+	}
+	const uptimeResolution = time.Second
+	return r.process.startedAt+uptimeResolution <= r.of.process.startedAt
 }
 
 // mayHaveRestarted judges a process that this Sentinel sees for the first time.
@@ -247,16 +266,20 @@ func (c *Core) checkPersistence(i *instance) {
 	case i.info.Persists || p.persistenceDenied || m.options.AuthUser != nil:
 		c.setVolatile(i, false)
 	case p.persistenceAt != 0 && c.now.Mono < p.persistenceAt+persistencePeriod:
-	case m.sdown || m.failover.state != stateNone || !i.connected() || i.link.full():
+	case !i.connected() || i.link.full():
+	// A failover needs the reply only from a server that has restarted.
+	case (m.sdown || m.failover.state != stateNone) && !p.unchecked:
 	case i.replica != nil && c.leavesAlone(i.replica):
 	default:
-		p.persistenceAt = max(c.now.Mono, 1)
+		p.persistenceAt, p.persistenceAskedOn = max(c.now.Mono, 1), i.link.cmd.id
 		c.sendNow(&i.link.cmd, pending{is: sendPersistence, inst: i}, []string{m.rename("CONFIG"), "GET", "save"})
 	}
 }
 
 func (c *Core) persistenceReply(i *instance, v resp.Value) {
 	fields := v.Unfold().Elems
+	i.process.persistenceAskedOn = 0
+	c.touch(&i.of.node)
 	i.process.persistenceDenied = len(fields) != 2
 	c.setVolatile(i, len(fields) == 2 && fields[1].Str == "" && !i.info.Persists)
 }

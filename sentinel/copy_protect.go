@@ -88,16 +88,43 @@ func (c *Core) stop() {
 			continue
 		}
 		for _, r := range m.replicas {
-			justDetached := r.detachedAt != 0 && r.infoSentAt < r.detachedAt
-			if !r.reportedOnThisConnection() || !r.info.Detached() && !justDetached || r.link.full() {
-				continue
+			sent := c.reattach(r, sendReattach, "shutting down")
+			if sent {
+				c.reattaching++
 			}
-			c.logLine(LevelNotice, "Reattaching "+r.describe(c)+" before shutting down")
-			slaveof := replication.Alone(c.commands(m, &order{to: m.addr}))[0]
-			c.sendNow(&r.link.cmd, pending{is: sendReattach, inst: &r.instance}, slaveof)
-			c.reattaching++
 		}
 	}
+}
+
+// reattachBeforeForgetting undoes the detaching of m's replicas. A master does not list a detached
+// replica, so no Sentinel would discover it again.
+//
+// Rule: D-15.
+func (c *Core) reattachBeforeForgetting(m *master) {
+	for _, r := range m.replicas {
+		c.reattach(r, sendPlain, "forgetting it")
+	}
+}
+
+// reattach points r to the master's address if it is detached, and reports whether it has.
+func (c *Core) reattach(r *replica, reply sendKind, occasion string) bool {
+	justDetached := r.detachedAt != 0 && r.infoSentAt <= r.detachedAt
+	switch {
+	case !r.info.Detached() && !justDetached:
+		return false
+	case !r.reportedOnThisConnection(), r.promoted, r.unconfirmedPromotion:
+		return false // it may have been promoted since that INFO
+	case r.link.full():
+		return false
+	}
+	c.logLine(LevelNotice, "Reattaching "+r.describe(c)+" before "+occasion)
+	slaveof := replication.Alone(c.commands(r.of, &order{to: r.of.current()}))[0]
+	send := c.sendNow
+	if c.promotionUnpublished(r.of) {
+		send = c.sendGated // the address must not be revealed before it is saved
+	}
+	send(&r.link.cmd, pending{is: reply, inst: &r.instance}, slaveof)
+	return true
 }
 
 // Reattaching reports whether commands that Stopping has caused still await their replies.

@@ -31,15 +31,7 @@ func (c *Core) reviewCopies(m *master) {
 		return
 	}
 	d := c.automaticDecision(m)
-	if d.Loss != "" && memory.lossAt == 0 {
-		memory.lossText, memory.lossAt = d.Loss, max(c.now.Mono, 1)
-		c.logLine(LevelWarning, m.describe(c)+" "+d.Loss)
-		m.eachInstance(func(i *instance) { c.touch(i) }) // servers are queried more often
-	}
-	// Without enough Sentinels the loss cannot be repaired yet. Waiting costs no writes while there are none.
-	if d.Loss != "" && (m.info.Empty || m.info.Unwritten) && c.usable(m) < quorum.Need(m.voters(), m.options.Quorum) {
-		memory.lossAt = c.now.Mono
-	}
+	c.recordLoss(m, d)
 	if d.Accept {
 		c.acceptRestart(m)
 	}
@@ -64,6 +56,51 @@ func (c *Core) reviewCopies(m *master) {
 	c.logWait(m, d)
 	c.protect(m, d)
 	memory.reviewAt = c.nextOf(d.Deadline, m.odownSince+protectAfter)
+}
+
+// recordLoss logs what a restarted master lacks, and follows whether the peers agree.
+func (c *Core) recordLoss(m *master, d *decision) {
+	memory := &m.copies
+	switch {
+	case memory.lossAt != 0:
+		// Until the peers have seen the restart, an ODOWN may still be that of the outage before it.
+		agreed := m.odown && c.now.Mono >= memory.lossAt+agreementDelay
+		if agreed && m.canElect() {
+			memory.lossAgreed = true
+		}
+	case d.Loss != "":
+		memory.lossText, memory.lossAt, memory.lossAgreed = d.Loss, max(c.now.Mono, 1), false
+		c.logLine(LevelWarning, m.describe(c)+" "+d.Loss)
+		m.eachInstance(func(i *instance) { c.touch(i) }) // servers are queried more often
+	case d.Doubt != "" && !d.Comparing && memory.doubtText == "":
+		memory.doubtText, memory.doubtAt = d.Doubt+". That does not justify a failover, so it stays the master", c.now.Mono
+		c.logLine(LevelWarning, m.describe(c)+" "+memory.doubtText)
+	}
+}
+
+// canElect reports whether enough Sentinels for an election are connected. A dead peer is not SDOWN
+// until down-after has passed.
+func (m *master) canElect() bool {
+	connected := 1
+	for _, p := range m.peers {
+		if p.connected() && !p.sdown && !p.mute() {
+			connected++
+		}
+	}
+	return connected >= quorum.Need(m.voters(), m.options.Quorum)
+}
+
+// doubtShownFor is how long a doubt is a finding: long enough for an alert, but it usually has a
+// harmless cause and must not need an operator to clear it.
+const doubtShownFor = 15 * time.Minute
+
+// lossFinding is the text of the finding about m's last restart, or "".
+func (c *Core) lossFinding(m *master) string {
+	memory := &m.copies
+	if memory.lossText == "" && c.now.Mono < memory.doubtAt+doubtShownFor {
+		return memory.doubtText
+	}
+	return memory.lossText
 }
 
 // mayHaveRestartedUnseen reports whether a replica is linked to m under a replication ID that m has
@@ -99,6 +136,9 @@ func (m *master) copiesDue() time.Duration {
 // acceptRestart makes the restarted master's data the group's data.
 func (c *Core) acceptRestart(m *master) {
 	memory := &m.copies
+	if memory.unfit {
+		c.logLine(LevelWarning, "Accepting the restart of "+m.describe(c)+": no better copy could be promoted in time, so its replicas will copy its data")
+	}
 	memory.history.Accept()
 	memory.last, memory.lossAt = replication.ProcessOf(&m.info), 0
 	c.historyChanged(m)

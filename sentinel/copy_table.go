@@ -1,11 +1,13 @@
 package sentinel
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/syncrep"
 	"gosentinel/replication"
 )
 
@@ -19,43 +21,43 @@ const linkDownFactor = 10
 // decision is a bestcopy.Decision about m. Its server k+1 is m.replicas[k].
 type decision struct {
 	bestcopy.Decision
-	m *master
+	m         *master
+	successor *replica       // the replica to which the master has handed over, or nil
+	sync      syncrep.Choice // only in synchronous mode
 }
 
 // decision is what must happen to m now, for the attempt in progress if there is one.
 func (c *Core) decision(m *master) *decision {
 	f := &m.failover
-	return c.decisionFor(m, &f.want, bestcopy.Request{Manual: f.kind.isManual(), Promoting: f.sentOne})
+	return c.decisionFor(m, &f.want, bestcopy.Request{Manual: f.kind.isManual(), Promoting: f.sentOne}, f)
 }
 
 // automaticDecision is what must happen to m if no operator intervenes.
 func (c *Core) automaticDecision(m *master) *decision {
-	return c.decisionFor(m, &failoverRequest{}, bestcopy.Request{})
+	return c.decisionFor(m, &failoverRequest{}, bestcopy.Request{}, nil)
 }
 
 // manualDecision is what SENTINEL FAILOVER would do.
 func (c *Core) manualDecision(m *master, want *failoverRequest) *decision {
-	return c.decisionFor(m, want, bestcopy.Request{Manual: true})
+	return c.decisionFor(m, want, bestcopy.Request{Manual: true}, nil)
 }
 
-func (c *Core) decisionFor(m *master, want *failoverRequest, request bestcopy.Request) *decision {
+// decisionFor is the only entry to the selection of a master, in every mode. attempt is the failover
+// that will carry the decision out, or nil for a preview.
+func (c *Core) decisionFor(m *master, want *failoverRequest, request bestcopy.Request, attempt *failover) *decision {
 	g := c.group(m, want)
-	if m.synchronous() {
-		servers := c.syncServers(m, never)
-		assessment := m.sync.record.Assess(servers)
-		for k, r := range m.replicas {
-			candidate := &g.Servers[k+1].Candidate
-			candidate.LinkDown = 0
-			if candidate.Barred == "" {
-				candidate.Barred = c.syncBar(r, &assessment, servers, want)
-			}
-		}
-	}
 	request.Force = want.force
 	if want.to.Port != 0 {
 		request.Target = m.indexOf(m.findReplica(want.to))
 	}
-	return &decision{bestcopy.Decide(g, request), m}
+	d := &decision{Decision: bestcopy.Decide(g, request), m: m}
+	if d.Basis == bestcopy.Handover {
+		d.successor = d.replica()
+	}
+	if m.synchronous() {
+		c.decideSynchronously(d, g, want, attempt)
+	}
+	return d
 }
 
 // indexOf is r's row in the table, or bestcopy.None.
@@ -118,7 +120,8 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		Servers: make([]bestcopy.Server, 0, 1+len(m.replicas)),
 		Policy:  c.policy(m),
 		Memory: bestcopy.Memory{
-			History: &m.copies.history, Last: m.copies.last, First: m.copies.first, RestartSeen: m.process.seenAt, LossFound: m.copies.lossAt,
+			History: &m.copies.history, Last: m.copies.last, First: m.copies.first, RestartSeen: m.process.seenAt,
+			LossFound: m.copies.lossAt, LossAgreed: m.copies.lossAgreed,
 			Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
 		},
 	}
@@ -133,6 +136,8 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		s := c.row(&r.instance, r.name)
 		s.Record, s.Candidate = &r.record, c.candidate(r, want)
 		s.SourceRestarted = s.Follows > bestcopy.Master && r.confSince < m.replicas[s.Follows-1].process.startedAt
+		s.PersistenceQueried = r.connected() && r.process.persistenceAskedOn == r.link.cmd.id
+		s.Waited = r.waitedForMaster()
 		s.Owner, s.Followed = c.ownsPlace(m, r), r.wasOurs
 		s.Promoted = mayBePromoted && m.turnedMaster(r)
 		s.Disowned = c.leavesAlone(r) && (m.isForgotten(r.addr) || c.now.Mono < r.identity.claimedUntil)
@@ -144,7 +149,8 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 
 // row holds what the master and the replicas have in common.
 func (c *Core) row(i *instance, name string) bestcopy.Server {
-	s := bestcopy.Server{Name: name, Info: &i.info, Since: i.link.lastOK, Follows: c.sourceOf(i), Restarted: i.startedUnchecked()}
+	s := bestcopy.Server{Name: name, Info: &i.info, Follows: c.sourceOf(i), Restarted: i.startedUnchecked()}
+	s.Since = cmp.Or(i.link.wellAt, i.link.lastOK) // each failover resets lastOK
 	switch {
 	case !i.connected() && i.link.refusals > 0:
 		s.Presence = bestcopy.Stopped
@@ -177,7 +183,7 @@ func (c *Core) sourceOf(i *instance) int {
 
 func (c *Core) policy(m *master) bestcopy.Policy {
 	p := bestcopy.Policy{
-		Wait: m.bestCopyWait(), AdoptHandover: m.options.AdoptHandover, RefuseForeign: m.options.ForeignReplica == "never",
+		Wait: m.bestCopyWait(), EmptyWait: m.emptyWait(), AdoptHandover: m.options.AdoptHandover, RefuseForeign: m.options.ForeignReplica == "never",
 		DownAfter: m.downAfter, OnLoss: c.lossPolicy(m), Limits: c.limits(m),
 	}
 	switch {
@@ -203,6 +209,19 @@ func (m *master) bestCopyWait() time.Duration {
 	return m.failoverTimeout
 }
 
+// minEmptyWait gives the server with the data the time to restart, however short failover-timeout is.
+const minEmptyWait = 30 * time.Second
+
+// emptyWait is how long m waits for a missing server that may have keys before it accepts an empty master.
+//
+// Rule: D-8.
+func (m *master) emptyWait() time.Duration {
+	if m.ofCluster() || m.wantsSync() {
+		return bestcopy.Forever
+	}
+	return max(m.bestCopyWait(), minEmptyWait)
+}
+
 // actsOnLoss reports whether lost-master can cause a failover. Synchronous mode and clusters have
 // their own rules for a restarted master.
 func (m *master) actsOnLoss() bool {
@@ -219,10 +238,10 @@ func (c *Core) lossPolicy(m *master) bestcopy.LossPolicy {
 	case m.options.LostMaster == conf.LostMasterFailover:
 		return bestcopy.FailOverIfPossible
 	}
-	// Redis Sentinel never agrees that such a master is down, and a lone SDOWN only costs availability.
+	// An SDOWN that cannot become ODOWN only costs availability.
 	agreeing := 1
 	for _, p := range m.peers {
-		if p.link.isGosentinel || p.link.proof == proofNone {
+		if p.mayAgreeOnLoss() {
 			agreeing++
 		}
 	}
@@ -230,6 +249,17 @@ func (c *Core) lossPolicy(m *master) bestcopy.LossPolicy {
 		return bestcopy.ReportOnly
 	}
 	return bestcopy.FailOverIfCertain
+}
+
+// mayAgreeOnLoss reports whether p could flag a master as down because it has lost data.
+func (p *peer) mayAgreeOnLoss() bool {
+	switch {
+	case p.sdown:
+		return false
+	case p.link.kindOn == 0:
+		return true // it may be starting too
+	}
+	return p.link.isGosentinel && !p.link.ignoresLoss
 }
 
 // limits are the spans that replicas of m are measured against.

@@ -168,7 +168,7 @@ func (d *decision) standingOf(k int) Standing {
 	default:
 		s.Verdict = "eligible"
 		if best != nil && d.Basis != bestcopy.BestAvailable {
-			by, advantage := replication.Advantage(d.Reports[d.Server].Candidate, cand)
+			by, advantage := d.advantageOver(k)
 			s.By, s.Because = by, best.name+" "+advantage
 		}
 	}
@@ -187,6 +187,14 @@ func (d *decision) whyBest() (by, text string) {
 	if next < 0 {
 		return "", "it is the only eligible replica"
 	}
-	by, advantage := replication.Advantage(d.Reports[d.Server].Candidate, reports[next].Candidate)
+	by, advantage := d.advantageOver(next)
 	return by, "it " + advantage + ", " + d.m.replicas[next].name + " is the next choice"
+}
+
+// advantageOver says why the selected replica ranks before m.replicas[k].
+func (d *decision) advantageOver(k int) (by, text string) {
+	if d.m.synchronous() && d.sync.Advantages[k+1] != "" {
+		return "synchronous_mode", d.sync.Advantages[k+1]
+	}
+	return replication.Advantage(d.Reports[d.Server].Candidate, d.replicas()[k].Candidate)
 }

@@ -27,7 +27,7 @@ func (s *SyncStatus) Summary() string {
 
 // Describe completes a sentence that starts with the member's address.
 func (m *SyncMember) Describe() string {
-	for s := syncrep.Valid; s <= syncrep.OtherHistory; s++ {
+	for s := syncrep.Valid; s <= syncrep.Rejecting; s++ {
 		if s.String() == m.State {
 			return s.Describe()
 		}
@@ -149,6 +149,11 @@ func (c *Core) findSync(m *master, add addFinding) {
 		}
 		add(findingSyncMemberMissing, &m.instance, "%s, so %s. The member leaves automatically once enough other replicas are in sync", strings.Join(missing, ", "), effect)
 	}
+	for _, r := range m.replicas {
+		if r.isRejecting() {
+			add(findingSyncMemberMissing, &r.instance, "it %s, so it cannot be a member. %s", syncrep.Rejecting.Describe(), textRejecting)
+		}
+	}
 	for _, p := range m.peers {
 		if k := p.sync.setting.Replicas; p.sync.heard && p.counts() && !p.sdown && k != s.Setting {
 			add(findingSyncSettings, &p.instance, "sync-replicas is %d on this peer and %d on this Sentinel, and %d is in force. Set the same value on all Sentinels", k, s.Setting, s.Replicas)
@@ -160,34 +165,25 @@ func (c *Core) findSync(m *master, add addFinding) {
 	}
 }
 
-// rehearseSync returns the server that a requested failover would promote, or "" if the usual
-// ranking decides, and the lines of its dry run about the mode.
-func (c *Core) rehearseSync(m *master, want *failoverRequest) (target string, lines []string) {
+// rehearseSync returns the lines of a dry run that concern the mode.
+func (c *Core) rehearseSync(d *decision) []string {
+	m := d.m
 	status := c.syncReport(m)
 	if status == nil {
-		return "", nil
+		return nil
 	}
 	state := status.Summary()
 	if m.sdown {
 		state = string(status.State) // the other lines have the reason
 	}
-	lines = []string{"sync: " + state}
-	if !m.synchronous() {
-		return "", lines
-	}
-	servers := c.syncServers(m, never)
-	a := m.sync.record.Assess(servers)
-	choice := c.syncChoice(m, &a, servers, want)
-	if choice.server >= 0 && m.sdown {
-		target = c.replicaName(hostAddrOf(servers[choice.server].Addr))
-	}
+	lines := []string{"sync: " + state}
 	switch {
-	case choice.forced && choice.server >= 0 && m.sdown:
-		lines = append(lines, "loss: acknowledged writes may be lost, because "+c.syncShortfall(m, &a))
-	case choice.forced && choice.server >= 0:
+	case d.sync.Basis == syncrep.Forced && m.sdown:
+		lines = append(lines, "loss: acknowledged writes may be lost, because "+c.syncShortfall(m, &d.sync.Assessment))
+	case d.sync.Basis == syncrep.Forced:
 		lines = append(lines, "loss: FORCE does not wait for the replica to catch up, so acknowledged writes may be lost")
-	case choice.recovery == syncrep.ColdStart:
+	case d.sync.Basis == syncrep.ColdStart:
 		lines = append(lines, "loss: too many members have restarted, so writes that no member still has are lost")
 	}
-	return target, lines
+	return lines
 }

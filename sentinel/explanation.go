@@ -111,7 +111,7 @@ type Standing struct {
 	RunID      string `json:"run_id,omitempty"`
 	Verdict    string `json:"verdict"`           // chosen, carried on, would be promoted, eligible or rejected
 	Because    string `json:"because,omitempty"` // for a rejected one the limit it broke, else the first key in which it differs from its rival
-	By         string `json:"by,omitempty"`      // that key: synced, data_set, preference, priority, zone, offset or run_id
+	By         string `json:"by,omitempty"`      // that key: synced, data_set, preference, priority, zone, offset, run_id or synchronous_mode
 	Priority   int    `json:"priority"`
 	Offset     int64  `json:"offset"`
 	LinkDownMS int64  `json:"link_down_ms"` // its link to the master

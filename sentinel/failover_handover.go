@@ -25,11 +25,7 @@ func (c *Core) successor(m *master) *replica {
 	if !slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.role == replication.Master }) {
 		return nil // the usual case needs no table
 	}
-	d := c.automaticDecision(m)
-	if d.Basis != bestcopy.Handover {
-		return nil
-	}
-	return d.replica()
+	return c.automaticDecision(m).successor
 }
 
 // followSince is from when m is to be left for its successor; never = there is

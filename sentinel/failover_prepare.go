@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -212,8 +211,6 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 	if chosen := d.chosen(); chosen != nil {
 		to = c.replicaName(chosen.addr)
 	}
-	syncTarget, syncLines := c.rehearseSync(m, &p.want)
-	to = cmp.Or(syncTarget, to)
 	say("%s", verdict)
 	if bad != "" {
 		say("reason: %s", bad)
@@ -224,7 +221,7 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 	}
 	for k, r := range m.replicas {
 		switch reason := d.replicas()[k].Rejection; {
-		case r.name == syncTarget || r == target && syncTarget == "":
+		case r == target:
 			say("%s: would be promoted", r.name)
 		case reason != "":
 			say("%s: %s", r.name, reason)
@@ -250,7 +247,7 @@ func (c *Core) rehearsal(p *preparation, target *replica, bad, why string) (line
 		on = "on"
 	}
 	say("min-replicas: %s", on)
-	for _, line := range syncLines {
+	for _, line := range c.rehearseSync(d) {
 		say("%s", line)
 	}
 	return lines

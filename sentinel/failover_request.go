@@ -155,10 +155,8 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 	}
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
 	switch {
-	case m.synchronous() && m.sdown && want.to.Port == 0:
-		if why := c.refuseSyncFailover(m, want); why != "" {
-			return why
-		}
+	case d.chosen() == nil && m.synchronous() && m.sdown && !want.force:
+		return "NOGOODSLAVE The failover is blocked in synchronous mode: " + c.syncFailoverBlocked(m)
 	case d.Guarded:
 		return textNoGoodReplica + ": " + textNotInSync
 	case d.chosen() == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil:

@@ -110,9 +110,8 @@ func (r *replica) awaitedAfterReset() bool {
 // awaitsMaster reports whether d depends on the master's own INFO, and requests it if it is too old.
 func (c *Core) awaitsMaster(m *master, d *decision) bool {
 	electedAt := m.failover.electedAt
-	responds := m.connected() && m.link.silence(c) <= m.downAfter
 	ordinary := d.Basis == bestcopy.Current && m.role == replication.Master && !(m.failover.kind.isManual() && m.info.Empty)
-	if ordinary || !responds || m.infoAt > electedAt || m.shard != nil {
+	if ordinary || !c.responds(m) || m.infoAt > electedAt || m.shard != nil {
 		return false
 	}
 	if m.infoAsked < electedAt {

@@ -234,8 +234,9 @@ func (c *Core) findings(m *master) (found []finding) {
 			add(x.code, &m.instance, "%s", x.text)
 		}
 	}
-	if m.copies.lossText != "" {
-		add(findingLostMaster, &m.instance, "%s", m.copies.lossText)
+	loss := c.lossFinding(m)
+	if loss != "" {
+		add(findingLostMaster, &m.instance, "%s", loss)
 	}
 	m.eachTLSFailure(func(i *instance, cause string) { add(findingTLSMismatch, i, "cannot connect: %s", cause) })
 	if m.loading() { // its replicas cannot connect, which is not their fault

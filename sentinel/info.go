@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/membership"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
 )
@@ -186,6 +187,8 @@ func (c *Core) askAnew(i *instance) {
 func (i *instance) readInfo(text string) {
 	old := i.info
 	i.info.Read(text)
+	// Its supervisor is about to start the rewrite, if it has not yet.
+	i.info.RewritingAOF = i.info.RewritingAOF || membership.Preparing(&i.info)
 	// What equals the kept part of a longer text is another text.
 	if i.infoAnew = len(text) > maxInfoText; i.infoAnew {
 		text = strings.Clone(text[:strings.LastIndexByte(text[:maxInfoText], '\n')+1])

@@ -180,6 +180,7 @@ func (c *Core) removeMaster(m *master) {
 		c.touch(m.leases)
 	}
 	c.endAck(m)
+	c.reattachBeforeForgetting(m)
 	m.eachInstance(c.retire)
 	c.drop(&m.node)
 	c.byAddr.remove(m, m.addr)
@@ -199,6 +200,7 @@ func (c *Core) resetMaster(m *master) {
 	if m.failover.state >= stateReconfSlaves {
 		c.endFailover(m, false)
 	}
+	c.reattachBeforeForgetting(m)
 	m.forgotten = append(m.forgotten, m.addresses()...)
 	for _, r := range m.replicas {
 		c.retire(&r.instance)

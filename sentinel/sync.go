@@ -51,6 +51,7 @@ type syncState struct {
 	durableRunID string // the master process that runs with appendfsync always
 	askedRunID   string // the one that was asked about it, on the connection askedOn
 	askedOn      LinkID
+	asking       bool // its reply is outstanding
 
 	sharedLoginUntil time.Duration // until then, a proxy is taken to use this Sentinel's login
 	refusal          string        // see proxyRefusal
@@ -172,7 +173,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		if i.reportedOnThisConnection() && i.infoSentAt >= since && !i.infoError && responds && i.info.RunID != "" {
 			s.Info, s.Durable = &i.info, i.info.RunID == m.sync.durableRunID
 		}
-		if s.Info != nil && m.sdown && !s.Info.Empty {
+		if s.Info != nil && m.sdown {
 			s.Copy = m.copies.history.Locate(s.Info)
 		}
 		return s
@@ -185,6 +186,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
 		s.Stopped = !r.connected() && r.link.refusals > 0
 		s.Incomplete, s.StaleFile = c.isIncomplete(&r.instance), r.process.doubt.staleFile && r.info.RewritingAOF
+		s.Rejecting = r.isRejecting()
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
 		s.Excluded = s.Excluded || r.process.fitness.killDenied
@@ -287,7 +289,7 @@ func (c *Core) needsSyncChange(m *master) bool {
 // mayPostponeChange reports whether m's record is usable and no operator has asked for another.
 func (c *Core) mayPostponeChange(m *master) bool {
 	s := &m.sync
-	usable := m.hasCurrentRecord() && !m.replIDChanged() && c.olderMember(m) == nil
+	usable := m.hasCurrentRecord() && !m.replIDChanged() && c.olderMember(m) == nil && m.rejectingMember() == nil
 	return usable && s.target == s.record.Replicas && len(s.forgotten) == 0
 }
 

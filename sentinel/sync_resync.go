@@ -32,6 +32,8 @@ type copyDoubt struct {
 
 	offset    int64 // in its latest INFO with a link
 	staleFile bool
+
+	rejections rejections
 }
 
 func (c *Core) isIncomplete(i *instance) bool {
@@ -40,6 +42,10 @@ func (c *Core) isIncomplete(i *instance) bool {
 }
 
 func (c *Core) setIncomplete(i *instance, incomplete bool) {
+	if !incomplete {
+		i.process.doubt.rejections.found = false
+		i.process.doubt.rejections.undated = false
+	}
 	if i.of.copies.history.SetIncomplete(c.replicaName(i.addr), incomplete) {
 		c.changeMaster(i.of)
 	}
@@ -48,6 +54,9 @@ func (c *Core) setIncomplete(i *instance, incomplete bool) {
 // observeDoubts takes a replica's latest INFO.
 func (c *Core) observeDoubts(r *replica) {
 	m, in, doubt := r.of, &r.info, &r.process.doubt
+	if m.wantsSync() {
+		c.observeRejections(r)
+	}
 	if !m.synchronous() || in.Role != replication.Replica {
 		return
 	}
@@ -97,7 +106,7 @@ func (c *Core) resyncUpgraded(m *master) {
 			continue
 		}
 		doubt.resyncAt = c.now.Mono + resyncRetry
-		c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which may have skipped commands of a newer master")
+		c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which may have skipped commands of its master")
 		c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, m.addr.Shown(c.announceHostnames), m.addr.Port)...)
 	}
 }
@@ -106,6 +115,9 @@ func (c *Core) needsResync(r *replica) bool {
 	m, in := r.of, &r.info
 	if !m.synchronous() || !c.isIncomplete(&r.instance) || !r.reportedOnThisConnection() {
 		return false
+	}
+	if r.isRejecting() {
+		return false // it would reject the same commands again
 	}
 	inSync := in.LinkUp && in.ReplID == m.sync.record.ReplID && !in.RewritingAOF
 	wouldJoin := in.Version.CanFollow(m.process.version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)

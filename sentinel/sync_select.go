@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/bestcopy"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syncrep"
 	"gosentinel/replication"
@@ -27,18 +28,11 @@ type syncAttempt struct {
 	disconnectedOn LinkID
 	disconnectedAt time.Duration
 
-	chosen    syncChoice
+	basis     syncrep.Basis
 	selection syncrep.Selection
 	// restoring says that the server which the configuration names was sent the promotion, at restoredAt.
 	restoring  bool
 	restoredAt time.Duration
-}
-
-// syncChoice is a server to promote: an index in syncServers, or -1.
-type syncChoice struct {
-	server   int
-	recovery syncrep.Recovery
-	forced   bool // nothing shows that it has every acknowledged write
 }
 
 // usesSyncRules reports whether selectSynchronously decides m's attempt. Until the mode is on,
@@ -180,61 +174,49 @@ func (c *Core) logMemberChanges(m *master, next *syncrep.Record) {
 // Rule: SY-5, SY-11, SY-12.
 func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	f := &m.failover
-	a := m.sync.record.Assess(servers)
-	if f.sync.bounded && f.sync.replID == "" && (a.Required < 0 || f.sync.required < a.Required) {
-		a.Required = f.sync.required
-	}
-	f.sync.required, f.sync.bounded, f.sync.replID = a.Required, a.Required >= 0, ""
-	choice := c.syncChoice(m, &a, servers, &f.want)
-	// What is missing may still reply, and then nothing needs to be risked.
-	masterMayReply := servers[0].Info == nil && m.connected() && m.link.silence(c) <= m.downAfter
-	risky := choice.forced || choice.recovery != syncrep.NoRecovery
-	waits := risky && !late && (masterMayReply || c.awaitsMembers(m, servers))
-	if choice.server < 0 || waits || !c.proceed(m) {
+	d := c.decision(m)
+	f.sync.required, f.sync.bounded, f.sync.replID = d.sync.Required, d.sync.Required >= 0, ""
+	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp {
 		return
 	}
-	choice.forced = choice.forced || f.forced // without votes, proxies may still be acknowledging writes
-	f.sync.chosen, f.sync.selection = choice, syncrep.Select(servers[choice.server].Info)
-	c.logSyncChoice(m, &a, servers)
-	if choice.server > 0 {
-		c.choose(m, m.replicas[choice.server-1])
+	// A reply that is still due can make the risk unnecessary.
+	risky := d.sync.Basis != syncrep.Complete
+	if risky && !late && c.awaitsSyncReply(m, servers) {
+		return
+	}
+	if !c.proceed(m) {
+		return
+	}
+	chosen := d.chosen()
+	f.sync.basis, f.sync.selection = d.sync.Basis, syncrep.Select(&chosen.info)
+	if f.forced {
+		f.sync.basis = syncrep.Forced // without votes, proxies may still be acknowledging writes
+	}
+	c.logSyncChoice(m, d)
+	if chosen.replica != nil {
+		c.choose(m, chosen.replica)
 		return
 	}
 	f.sync.restoring, f.sync.restoredAt, f.sentOne = true, c.now.Mono, true
 	c.sendAlone(&m.instance, hostAddr{})
 }
 
-// syncChoice picks the server to promote from an assessment of servers.
-func (c *Core) syncChoice(m *master, a *syncrep.Assessment, servers []syncrep.Server, want *failoverRequest) syncChoice {
-	record, l := &m.sync.record, c.decision(m).Limits
-	// The configured server itself is a choice if it is not the working master, such as after a restart.
-	allowed := func(k int) bool {
-		if k == 0 {
-			return want.to.Port == 0 && !want.coordinated && !record.Intact(&servers[0]) && m.connected() && m.link.silence(c) <= m.downAfter
-		}
-		return replication.Reject(c.syncCandidate(m.replicas[k-1], want), l) == ""
+func (c *Core) awaitsSyncReply(m *master, servers []syncrep.Server) bool {
+	switch {
+	case servers[0].Info == nil && c.responds(m):
+		return true
+	case m.sync.asking && c.conns[m.sync.askedOn] != nil:
+		return true
 	}
-	best := -1
-	for k := range servers {
-		if a.Complete(k) && allowed(k) && (best < 0 || c.betterMember(m, servers, want, k, best)) {
-			best = k
-		}
+	return c.awaitsMembers(m, servers)
+}
+
+// syncCanPromote applies min-good-replicas to a decision. It does not hold back a recovery from restarts.
+func (c *Core) syncCanPromote(d *decision) bool {
+	if d.replica() != nil && d.sync.Basis == syncrep.Complete {
+		return c.enoughGood(d.m)
 	}
-	if best >= 0 && (best == 0 || c.enoughGood(m)) {
-		return syncChoice{server: best}
-	}
-	if k, why := record.Recover(a, servers); k >= 0 && allowed(k) {
-		return syncChoice{server: k, recovery: why}
-	}
-	if !want.force && !c.syncWaitIsOver(m) {
-		return syncChoice{server: -1}
-	}
-	better := func(k, other int) bool { return c.betterMember(m, servers, want, k, other) }
-	best = record.LeastLoss(servers, allowed, better)
-	if best >= 0 && !want.force && servers[best].Info.Empty {
-		return syncChoice{server: -1}
-	}
-	return syncChoice{server: best, forced: true}
+	return d.chosen() != nil
 }
 
 // syncWaitIsOver reports whether an operator has limited the wait for missing members, and it has passed.
@@ -244,83 +226,27 @@ func (c *Core) syncWaitIsOver(m *master) bool {
 	return m.sdown && c.now.Mono-m.sdownSince >= m.bestCopyWait()
 }
 
-// betterMember compares two servers that both have every acknowledged write. One that is a master
-// already comes first, because clients that bypass the proxies may have written to it.
-func (c *Core) betterMember(m *master, servers []syncrep.Server, want *failoverRequest, k, other int) bool {
-	isMaster := func(k int) bool { return servers[k].Info.Role == replication.Master }
-	if isMaster(k) != isMaster(other) || other == 0 {
-		return isMaster(k) || !isMaster(other)
-	}
-	if servers[k].StaleFile != servers[other].StaleFile {
-		return servers[other].StaleFile
-	}
-	// Writes resume only with enough replicas that can follow its version (SY-15).
-	record := &m.sync.record
-	hasFollowers := func(k int) bool { return record.Followers(servers, k) >= record.Replicas }
-	if hasFollowers(k) != hasFollowers(other) {
-		return hasFollowers(k)
-	}
-	return replication.Better(c.syncCandidate(m.replicas[k-1], want), c.syncCandidate(m.replicas[other-1], want))
-}
-
-// syncCandidate describes r without the estimates of its data, which the record makes unnecessary.
-func (c *Core) syncCandidate(r *replica, want *failoverRequest) replication.Candidate {
-	candidate := c.candidate(r, want)
-	candidate.LinkDown = 0
-	return candidate
-}
-
-// syncBar says why r cannot be promoted whatever the other members report, or returns "".
-func (c *Core) syncBar(r *replica, a *syncrep.Assessment, servers []syncrep.Server, want *failoverRequest) string {
-	m := r.of
-	k := 1 + slices.Index(m.replicas, r)
-	if recovered, _ := m.sync.record.Recover(a, servers); want.force || recovered == k || c.syncWaitIsOver(m) {
-		return ""
-	}
-	switch report := a.Of(k); {
-	case report == nil:
-		return "it is not a member of the synchronous group"
-	case report.Standing != syncrep.Valid && report.Standing != syncrep.Unreachable:
-		return "it " + report.Standing.Describe()
-	case servers[k].StaleFile && !m.sdown:
-		return "it is rewriting its append-only file after a full sync"
-	case m.sdown && a.Required < 0:
-		return "too few members respond to show that it has every acknowledged write"
-	}
-	return ""
-}
-
 // syncMaySucceed reports whether an election for m can achieve anything, by the latest INFO.
 func (c *Core) syncMaySucceed(m *master) bool {
-	servers := c.syncServers(m, never)
-	a := m.sync.record.Assess(servers)
-	if m.mayKeepMaster(&servers[0]) || c.syncChoice(m, &a, servers, &failoverRequest{}).server >= 0 {
+	if m.mayKeepMaster(&c.syncServers(m, never)[0]) {
+		return true
+	}
+	d := c.automaticDecision(m)
+	if c.syncCanPromote(d) {
 		return true
 	}
 	// Offsets read at different times can make every candidate look behind.
-	return a.Required >= 0 && slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) })
+	return d.sync.Required >= 0 && slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) })
 }
 
-// refuseSyncFailover is the reply to SENTINEL FAILOVER of a master that is down, if no server can be promoted.
-//
-// Rule: SY-12.
-func (c *Core) refuseSyncFailover(m *master, want *failoverRequest) string {
-	servers := c.syncServers(m, never)
-	a := m.sync.record.Assess(servers)
-	switch {
-	case c.syncChoice(m, &a, servers, want).server >= 0:
-		return ""
-	case want.force:
-		return textNoGoodReplica
+func (c *Core) logSyncChoice(m *master, d *decision) {
+	a, name := &d.sync.Assessment, c.replicaName(d.chosen().addr)
+	claim, caveat := "has the most recent data", ""
+	if d.sync.Estimate {
+		claim, caveat = "probably has the most recent data", "; "+bestcopy.TextEstimate
 	}
-	return "NOGOODSLAVE The failover is blocked in synchronous mode: " + c.syncFailoverBlocked(m)
-}
-
-func (c *Core) logSyncChoice(m *master, a *syncrep.Assessment, servers []syncrep.Server) {
-	choice := m.failover.sync.chosen
-	name := replication.Join(servers[choice.server].Addr.Host, servers[choice.server].Addr.Port)
-	switch {
-	case choice.forced:
+	switch m.failover.sync.basis {
+	case syncrep.Forced:
 		why := c.syncShortfall(m, a)
 		if m.failover.forced {
 			why = "the other Sentinels have not voted, so proxies may still be writing to the master"
@@ -330,15 +256,15 @@ func (c *Core) logSyncChoice(m *master, a *syncrep.Assessment, servers []syncrep
 			cause = "after wait-for-best-copy"
 		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncLossAccepted, Master: m.name, Epoch: uint64(m.failover.epoch)},
-			fmt.Sprintf("Failover of '%s' %s promotes %s, and acknowledged writes may be lost: %s", m.name, cause, name, why))
-	case choice.recovery == syncrep.ColdStart:
+			fmt.Sprintf("Failover of '%s' %s promotes %s, and acknowledged writes may be lost: %s", m.name, cause, name, why+caveat))
+	case syncrep.ColdStart:
 		which := "All members"
 		if a.Valid > 0 {
 			which = fmt.Sprintf("%d of the %d members", len(a.Reports)-a.Valid, len(a.Reports))
 		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
-			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which has the most recent data; writes that no member still has are lost", which, m.name, name))
-	case choice.recovery == syncrep.DurableMaster:
+			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which %s; writes that it lacks are lost%s", which, m.name, name, claim, caveat))
+	case syncrep.DurableMaster:
 		c.logLine(LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", name, m.name))
 	}
 }
@@ -358,7 +284,7 @@ func (c *Core) verifyPromotion(m *master, i *instance) bool {
 //
 // Rule: SY-6.
 func (c *Core) recordPromotion(m *master, i *instance, a syncAttempt) {
-	if a.chosen.forced || a.chosen.recovery != syncrep.NoRecovery {
+	if a.basis != syncrep.Complete {
 		a.required = -1
 	}
 	c.adoptRecord(m, m.sync.record.Promoted(uint64(m.configEpoch), &syncrep.Server{Addr: m.sync.recordedAddr(i.addr), Info: &i.info}, a.required))
@@ -389,7 +315,7 @@ func (c *Core) askDurability(m *master) {
 		i.info.RunID == member.RunID || s.askedRunID == i.info.RunID && s.askedOn == i.link.cmd.id {
 		return
 	}
-	s.askedRunID, s.askedOn = i.info.RunID, i.link.cmd.id
+	s.askedRunID, s.askedOn, s.asking = i.info.RunID, i.link.cmd.id, true
 	c.sendNow(&i.link.cmd, pending{is: sendDurability, inst: i}, []string{m.rename("CONFIG"), "GET", "*appendfsync*"})
 }
 
@@ -398,12 +324,13 @@ func (c *Core) durabilityReply(i *instance, v resp.Value) {
 	if i.link.cmd.id != m.sync.askedOn {
 		return // another server has been asked since
 	}
+	m.sync.asking = false
+	c.touch(&m.node)
 	settings := map[string]string{}
 	for fields := v.Unfold().Elems; len(fields) >= 2; fields = fields[2:] {
 		settings[fields[0].Str] = fields[1].Str
 	}
 	if settings["appendfsync"] == "always" && settings["no-appendfsync-on-rewrite"] != "yes" {
 		m.sync.durableRunID = m.sync.askedRunID
-		c.touch(&m.node)
 	}
 }

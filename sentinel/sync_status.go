@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"gosentinel/internal/membership"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syncrep"
 	"gosentinel/internal/syntax"
 	"gosentinel/quorum"
-	"gosentinel/replication"
 )
 
 // SyncState says whether synchronous mode protects a master's writes.
@@ -51,7 +51,7 @@ type SyncStatus struct {
 type SyncMember struct {
 	Address string `json:"address"`
 	RunID   string `json:"run_id"`
-	// State is valid, unreachable, loading, restarted, discarded or other-history.
+	// State is valid, unreachable, loading, restarted, discarded, other-history or rejecting.
 	State  string `json:"state"`
 	Offset int64  `json:"offset"` // -1 if it is unknown
 }
@@ -130,6 +130,10 @@ func (c *Core) syncWithheld(m *master) string {
 	case !m.hasCurrentRecord():
 		return "the Sentinels are agreeing on the members"
 	}
+	rejecting := m.rejectingMember()
+	if rejecting != nil {
+		return "member " + rejecting.name + " " + syncrep.Rejecting.Describe() + ", and leaves once enough other replicas are in sync. " + textRejecting
+	}
 	older := c.olderMember(m)
 	if older != nil {
 		return fmt.Sprintf("member %s runs %s and would skip commands of the newer master. Upgrade it, unless enough other replicas are in sync for it to leave",
@@ -184,16 +188,18 @@ func (c *Core) syncBlocked(m *master, servers []syncrep.Server) string {
 //
 // Rule: SY-5.
 func (c *Core) syncFailoverBlocked(m *master) string {
-	servers := c.syncServers(m, never)
-	a := m.sync.record.Assess(servers)
-	if !m.synchronous() || c.syncChoice(m, &a, servers, &failoverRequest{}).server >= 0 {
+	d := c.automaticDecision(m)
+	if !m.synchronous() || c.syncCanPromote(d) {
 		return ""
 	}
 	force := ", or run SENTINEL FAILOVER " + syntax.RedisWord(m.name) + " FORCE to accept the loss of acknowledged writes"
-	if k, _ := m.sync.record.Recover(&a, servers); k > 0 {
-		r := m.replicas[k-1]
-		why := replication.Reject(c.syncCandidate(r, &failoverRequest{}), c.decision(m).Limits)
-		return r.name + " has the most recent data after the restart, but cannot be promoted: " + why + ". Correct that" + force
+	a, awaited := d.sync.Assessment, d.server(d.sync.Awaited)
+	switch {
+	case awaited == nil:
+	case membership.Preparing(&awaited.info):
+		return c.replicaName(awaited.addr) + " has the best copy after the restart, and is promoted once it has written its append-only file"
+	case awaited.replica != nil:
+		return awaited.name + " has the most recent data after the restart, but cannot be promoted: " + d.of(awaited.replica).Rejection + ". Correct that" + force
 	}
 	failing := m.memberWithError(&a)
 	if failing != nil {
@@ -203,7 +209,7 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 	if slices.ContainsFunc(a.Reports, mayReturn) {
 		return c.syncShortfall(m, &a) + ". Bring a missing member back" + force
 	}
-	return c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m, &a, servers)
+	return c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m)
 }
 
 // memberWithError returns a member that is connected but replies to PING with an error, or nil.
@@ -219,12 +225,12 @@ func (m *master) memberWithError(a *syncrep.Assessment) *instance {
 }
 
 // forceAdvice says what FORCE would do.
-func (c *Core) forceAdvice(m *master, a *syncrep.Assessment, servers []syncrep.Server) string {
-	k := c.syncChoice(m, a, servers, &failoverRequest{force: true}).server
-	if k < 0 {
+func (c *Core) forceAdvice(m *master) string {
+	chosen := c.manualDecision(m, &failoverRequest{force: true}).chosen()
+	if chosen == nil {
 		return "No server may be promoted, even with FORCE"
 	}
-	return fmt.Sprintf("SENTINEL FAILOVER %s FORCE promotes %s, and discards any acknowledged write that it lacks", syntax.RedisWord(m.name), c.replicaName(hostAddrOf(servers[k].Addr)))
+	return fmt.Sprintf("SENTINEL FAILOVER %s FORCE promotes %s, and discards any acknowledged write that it lacks", syntax.RedisWord(m.name), c.replicaName(chosen.addr))
 }
 
 func (c *Core) syncShortfall(m *master, a *syncrep.Assessment) string {

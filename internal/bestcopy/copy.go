@@ -21,24 +21,25 @@ type Copy struct {
 	Keys  int64
 }
 
-// Compare returns a positive order if a is the better copy, a negative one if b is, and 0 if
-// nothing tells them apart. The order is certain only if it follows from replication offsets.
-// Otherwise it is an estimate: an append-only file stores no offset, so only key counts are left.
+// Placed reports whether the copy is part of the group's history.
+func (c Copy) Placed() bool { return c.Era > 0 }
+
+// Compare orders two copies by replication position: the order is positive if a is ahead. It is
+// known only if they have positions in the same history. An append-only file stores none.
 //
 // Rule: D-5.
-func Compare(a, b Copy) (order int, certain bool) {
+func Compare(a, b Copy) (order int, known bool) {
 	if !shareOffsets(a, b) {
-		return cmp.Or(cmp.Compare(a.Keys, b.Keys), cmp.Compare(a.Era, b.Era)), false
+		return 0, false
 	}
-	order = cmp.Or(cmp.Compare(a.Era, b.Era), cmp.Compare(a.Offset, b.Offset))
-	if order != 0 {
-		return order, true
-	}
-	return cmp.Compare(a.Extra, b.Extra), a.Extra == b.Extra
+	return cmp.Or(cmp.Compare(a.Era, b.Era), cmp.Compare(a.Offset, b.Offset), cmp.Compare(a.Extra, b.Extra)), true
 }
 
 func shareOffsets(a, b Copy) bool {
-	return a.Era > 0 && b.Era > 0 || a.Stream != "" && a.Stream == b.Stream
+	if a.Placed() {
+		return b.Placed()
+	}
+	return a.Stream != "" && a.Stream == b.Stream
 }
 
 // OffsetIn returns how much of one replication stream a server has, or -1. What a promoted server
@@ -78,6 +79,9 @@ func (h *History) Locate(in *replication.Info) Copy {
 	l := newLocator(&Group{Servers: []Server{{Info: in}}, Memory: Memory{History: h}})
 	return l.locate(in)
 }
+
+// inLatestEra reports whether a copy's offset can be compared with the master's last one.
+func (l *locator) inLatestEra(c Copy) bool { return c.Placed() && c.Era == l.line[0].era }
 
 func (l *locator) segmentOf(id string) *segment {
 	for k := range l.line {

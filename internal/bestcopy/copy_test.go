@@ -19,13 +19,13 @@ func TestCompare(t *testing.T) {
 		{"later era", Copy{Era: 2, Offset: 1}, Copy{Era: 1, Offset: 900, Keys: 90}, 1, true},
 		{"higher offset", Copy{Era: 1, Offset: 11}, Copy{Era: 1, Offset: 10, Extra: 900, Keys: 90}, 1, true},
 		{"same offset", Copy{Era: 1, Offset: 10, Keys: 1}, Copy{Era: 1, Offset: 10, Keys: 90}, 0, true},
-		{"continued under its own ID", Copy{Era: 1, Offset: 10, Extra: 1}, Copy{Era: 1, Offset: 10, Keys: 90}, 1, false},
+		{"continued under its own ID", Copy{Era: 1, Offset: 10, Extra: 1}, Copy{Era: 1, Offset: 10, Keys: 90}, 1, true},
 		{"shared stream", Copy{Stream: "s", Offset: 11}, Copy{Stream: "s", Offset: 10, Keys: 90}, 1, true},
-		{"different streams", Copy{Stream: "s", Offset: 1, Keys: 2}, Copy{Stream: "t", Offset: 900, Keys: 1}, 1, false},
+		{"different streams", Copy{Stream: "s", Offset: 1, Keys: 2}, Copy{Stream: "t", Offset: 900, Keys: 1}, 0, false},
 		{"different streams, same keys", Copy{Stream: "s", Offset: 1, Keys: 2}, Copy{Stream: "t", Offset: 900, Keys: 2}, 0, false},
-		{"unplaced with more keys", Copy{Stream: "s", Keys: 2}, Copy{Era: 1, Offset: 900, Keys: 1}, 1, false},
-		{"placed with the same keys", Copy{Era: 1, Keys: 2}, Copy{Stream: "s", Offset: 900, Keys: 2}, 1, false},
-		{"no replication IDs", Copy{Keys: 2}, Copy{Offset: 900, Keys: 1}, 1, false},
+		{"unplaced with more keys", Copy{Stream: "s", Keys: 2}, Copy{Era: 1, Offset: 900, Keys: 1}, 0, false},
+		{"placed with the same keys", Copy{Era: 1, Keys: 2}, Copy{Stream: "s", Offset: 900, Keys: 2}, 0, false},
+		{"no replication IDs", Copy{Keys: 2}, Copy{Offset: 900, Keys: 1}, 0, false},
 		{"no copies", Copy{}, Copy{}, 0, false},
 	}
 	for _, tc := range tests {

@@ -167,16 +167,11 @@ func TestBestCopyIsSelected(t *testing.T) {
 			g.allReturn(snapshot(900, 90))
 			g.startsAsReplica(Master, r1, snapshot(800, 95))
 		}},
-		{"the master's append-only file wins an estimate", "promote best m", func(g *testGroup) {
-			g.allReturn(aof(9000, 200))
-			g.startsAsReplica(Master, r1, aof(5000, 100))
+		{"the master's append-only file has more deletions", "promote best m", func(g *testGroup) {
+			g.allReturn(aof(5000, 1000))
+			g.startsAsReplica(Master, r1, aof(9000, 0))
 		}},
-		{"another server has far more keys", "promote best r1", func(g *testGroup) {
-			g.allReturn(aof(9000, 202))
-			g.startsAsReplica(Master, r1, aof(5000, 100))
-		}},
-		{"the master's append-only file has shrunk", "promote best r1", func(g *testGroup) {
-			g.usesAOF()
+		{"the master's append-only file has lost its tail", "promote best r1", func(g *testGroup) {
 			g.allReturn(aof(4500, 90))
 			g.startsAsReplica(Master, r1, aof(4000, 80))
 		}},
@@ -296,15 +291,26 @@ func TestServersThatAreAwaited(t *testing.T) {
 // Rule: D-8.
 func TestEmptyServers(t *testing.T) {
 	runDecisions(t, []decisionCase{
-		{"the master may have the data", "wait", func(g *testGroup) {
+		{"the master may have the data", "wait 5m0s for r1", func(g *testGroup) { g.allReturn(noFile, noFile) }},
+		{"it does not return", "promote best r1", func(g *testGroup) {
 			g.allReturn(noFile, noFile)
-			g.after(time.Hour)
+			g.after(testEmptyWait)
 		}},
-		{"the history is unknown", "wait", func(g *testGroup) {
+		{"it is still loading", "wait 5m0s for r1", func(g *testGroup) {
+			g.allReturn(noFile)
+			g.after(time.Hour)
+			g.start(Master, noFile).Loading = true
+		}},
+		{"the history is unknown", "wait 5m0s for r1", func(g *testGroup) {
 			g.allReturn(noFile)
 			g.History = &History{}
 			g.sentinelRestarts()
+		}},
+		{"only a retired replica is missing", "promote best m", func(g *testGroup) {
+			g.only(r1)
+			g.stops(r1)
 			g.after(time.Hour)
+			g.startsAsReplica(Master, None, noFile)
 		}},
 		{"the group had no keys", "promote best r1", func(g *testGroup) {
 			g.History.Keys = 0
@@ -324,19 +330,17 @@ func TestEmptyServers(t *testing.T) {
 			g.allReturn(noFile)
 			g.after(testWait)
 		}},
-		{"one missing server has persistence", "wait", func(g *testGroup) {
+		{"one missing server has persistence", "wait 5m0s for r1", func(g *testGroup) {
 			g.History.SetVolatile("m", true)
 			g.allReturn(noFile, noFile)
 			g.stops(r2)
-			g.after(time.Hour)
 		}},
-		{"a server with priority 0 has the data", "wait", func(g *testGroup) {
+		{"a server with priority 0 has the data", "wait 5m0s for r1", func(g *testGroup) {
 			g.History.Volatile = []string{"m", "r1", "r2"}
 			g.only(r2)
 			g.info(r2).Priority = 0
 			g.masterFails()
 			g.startsAsReplica(r1, Master, noFile)
-			g.after(time.Hour)
 		}},
 	})
 }
@@ -502,19 +506,4 @@ func TestManualFailover(t *testing.T) {
 	require.True(t, g.decide(t).Guarded)
 	g.info(r1).Priority = 0
 	require.False(t, g.decide(t).Guarded, "FORCE would not help")
-}
-
-// Otherwise, Sentinels that found the loss at different times keep a replica detached in turn.
-func TestSentinelsStopUndoingARestartTogether(t *testing.T) {
-	const restart = time.Hour
-	for _, found := range []time.Duration{time.Second, 9 * time.Second} {
-		g := &Group{Servers: []Server{{Since: restart}}}
-		g.History = &History{}
-		g.LossFound = restart + found
-		facts := table{Group: g}
-		g.Now = restart + firstLossLimit - time.Millisecond
-		require.True(t, facts.mayUndoRestart())
-		g.Now += time.Millisecond
-		require.False(t, facts.mayUndoRestart())
-	}
 }

@@ -3,7 +3,7 @@
 //
 // [Decide] takes a table of all servers, what the Sentinel remembers and the request, and returns
 // keep, promote, adopt or wait. Automatic and manual failovers, explanations and dry runs all call
-// it. [Compare] orders two copies; synchronous mode and cluster rescue use it too. [History] is the
+// it. [Best] ranks copies when no master serves; synchronous mode uses it too. [History] is the
 // part of the Sentinel's memory that survives its restart.
 //
 // The package is pure. docs/spec/best-copy.md has the rules.

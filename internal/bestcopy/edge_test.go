@@ -23,16 +23,6 @@ func TestEstimateDoesNotHideCertainlyBetterCopy(t *testing.T) {
 	})
 }
 
-// Rule: D-7.
-func TestMoreThanTwiceTheKeysBeatsMastersAOF(t *testing.T) {
-	runDecisions(t, []decisionCase{
-		{"three keys against one", "promote best r1", func(g *testGroup) {
-			g.allReturn(aof(9000, 3))
-			g.startsAsReplica(Master, r1, aof(5000, 1))
-		}},
-	})
-}
-
 // A loading master responds and is not down, so a failover from a preStop hook must not erase it.
 //
 // Rule: D-13.
@@ -52,7 +42,7 @@ func TestManualFailoverSparesLoadingMaster(t *testing.T) {
 // Rule: D-8.
 func TestCopyOfEmptyRestartIsNotPromotedWhileServerIsMissing(t *testing.T) {
 	runDecisions(t, []decisionCase{
-		{"the master fails again", "wait", func(g *testGroup) {
+		{"the master fails again", "wait 5m0s for r1", func(g *testGroup) {
 			g.only(r2)
 			g.stops(r2)
 			g.startsAsMaster(Master, noFile)
@@ -102,7 +92,7 @@ func TestFirstReplicaUnderUnseenID(t *testing.T) {
 	})
 }
 
-// A Sentinel starts 30 s after the master has restarted empty, and the master replies first.
+// A Sentinel starts 15 s after the master has restarted empty, and the master replies first.
 //
 // Rule: D-9.
 func TestNewSentinelWaitsForTheFirstReplyOfAReplica(t *testing.T) {
@@ -110,7 +100,7 @@ func TestNewSentinelWaitsForTheFirstReplyOfAReplica(t *testing.T) {
 	g.only(r1)
 	g.startsAsMaster(Master, noFile)
 	g.acceptsWrites(500, 5)
-	g.after(30 * time.Second)
+	g.after(15 * time.Second)
 	g.RestartSeen = g.Now
 	detached := g.info(r1)
 	detached.MasterHost, detached.MasterPort = "127.0.0.1", 0

@@ -39,6 +39,10 @@ type Server struct {
 	// Restarted says that this process started recently, and has neither replicated from the
 	// master nor been promoted or accepted since.
 	Restarted bool
+	// Waited says that this process was already running while the master was ODOWN, before its restart.
+	Waited bool
+	// PersistenceQueried says that a reply is due which can change its entry in History.Volatile.
+	PersistenceQueried bool
 	// Follows is the server that it replicates from, None or Outside.
 	Follows int
 	// SourceRestarted says that the process at that address started after this server began to follow it.
@@ -64,7 +68,7 @@ type Mode uint8
 // The modes.
 const (
 	Asynchronous Mode = iota
-	// Synchronous leaves the data to internal/syncrep, whose result is in each Candidate.
+	// Synchronous leaves the selection to internal/syncrep.
 	Synchronous
 	// Cluster never changes a role itself, and never acts on a restart of the master.
 	Cluster
@@ -85,6 +89,7 @@ type Policy struct {
 	Mode          Mode
 	OnLoss        LossPolicy
 	Wait          time.Duration // for a missing server that may have a better copy; may be Forever
+	EmptyWait     time.Duration // the same if the alternative is an empty server
 	DownAfter     time.Duration
 	AdoptHandover bool
 	RefuseForeign bool // never promote a replica whose replication ID is not the master's
@@ -108,9 +113,11 @@ type Memory struct {
 	Progress Progress
 	// LastServed and LinkDeadline are those of replication.History.
 	LastServed, LinkDeadline time.Duration
-	// RestartSeen is when the master's pending restart was noticed. LossFound is since when
-	// the Sentinels have been able to act on a Loss of that restart, or 0.
+	// RestartSeen is when the master's pending restart was noticed, and LossFound when a Loss of
+	// that restart was, or 0.
 	RestartSeen, LossFound time.Duration
+	// LossAgreed says that the master has been ODOWN for that loss, with enough Sentinels for an election.
+	LossAgreed bool
 }
 
 // Group is all that Decide knows.
@@ -190,6 +197,8 @@ type Decision struct {
 
 	// Loss completes a sentence about a restarted master that lacks data, or is "".
 	Loss string
+	// Doubt does the same for signs of a loss that do not justify a failover.
+	Doubt string
 	// Unfit says that the master counts as down although it responds.
 	Unfit bool
 	// InCycle says that the master was demoted with its data, and follows one of its own replicas.

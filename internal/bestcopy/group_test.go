@@ -19,7 +19,9 @@ const (
 
 const (
 	testWait        = 3 * time.Minute
+	testEmptyWait   = 5 * time.Minute
 	testMaxLinkDown = 50 * time.Second
+	aofHeader       = 89
 	neverLinked     = -time.Second
 )
 
@@ -34,7 +36,7 @@ type testGroup struct {
 func newGroup() *testGroup {
 	g := &testGroup{}
 	g.Now = time.Hour
-	g.Policy = Policy{Wait: testWait, AdoptHandover: true}
+	g.Policy = Policy{Wait: testWait, EmptyWait: testEmptyWait, AdoptHandover: true}
 	g.Limits = replication.Limits{MaxSinceOK: 5 * time.Second, MaxInfoAge: 5 * time.Second, MaxLinkDown: testMaxLinkDown}
 	g.History = &History{Keys: 100}
 	for k, name := range []string{"m", "r1", "r2", "r3"} {
@@ -152,7 +154,8 @@ func (g *testGroup) start(k int, f file) *replication.Info {
 	in := started(fmt.Sprint(s.Info.RunID, "id"))
 	in.RunID, in.Priority, in.Unwritten = s.Info.RunID+"x", s.Info.Priority, true
 	in.MasterOffset, in.Keys, in.AOFSize = f.offset, f.keys, f.aofSize
-	in.LoadedNoKeys = f == noFile
+	in.LoadedNoKeys, in.ReportsLoad = f == noFile, true
+	in.AppendOnly, in.AOFBaseSize = f.aofSize > 0, min(f.aofSize, aofHeader)
 	s.Info, s.Presence, s.Since, s.Restarted, s.Follows = in, Present, g.Now, true, None
 	return in
 }

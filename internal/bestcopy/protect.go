@@ -1,6 +1,10 @@
 package bestcopy
 
-import "gosentinel/replication"
+import (
+	"slices"
+
+	"gosentinel/replication"
+)
 
 // endangered lists the servers through which the best copy could be replaced before the decision
 // is carried out: replicas that would synchronize with whatever starts at their source's address,
@@ -8,50 +12,69 @@ import "gosentinel/replication"
 //
 // Rule: D-14.
 func (t *table) endangered(action Action) []int {
-	pending := action == Promote || action == Wait
-	if !pending || t.Mode != Asynchronous || t.Manual || t.serves(Master) && !t.isUnfit() {
+	switch {
+	case action == Keep, action == Adopt, t.Mode != Asynchronous, t.Manual:
+		return nil
+	case t.serves(Master) && !t.isUnfit():
 		return nil
 	}
-	var servers []int
-	for k := range t.Servers {
-		s := &t.Servers[k]
-		// Another leader may just have pointed it to a new master.
-		hasNewMaster := s.Follows > Master && t.serves(s.Follows) && !t.Servers[s.Follows].Restarted
-		isStray := k != Master && t.serves(k) && s.Restarted && t.History.Known() && !t.isForeign(k)
-		if t.awaitsSync(k) && !hasNewMaster || isStray && action == Wait {
-			servers = append(servers, k)
+	return t.where(func(k int) bool {
+		if t.serves(k) {
+			return action == Wait && t.isStrayMaster(k)
 		}
-	}
-	return servers
+		return t.awaitsSync(k) && !t.hasNewMaster(k)
+	})
 }
 
-// urgent lists the replicas that are about to replace their copy with the worse one of a restarted
-// server other than the master. That takes seconds, which is less than failure detection.
+// isStrayMaster reports whether a master has that role only from its start options.
+func (t *table) isStrayMaster(k int) bool {
+	if k == Master || !t.History.Known() {
+		return false
+	}
+	return t.Servers[k].Restarted && !t.isForeign(k)
+}
+
+// hasNewMaster reports whether another leader may just have pointed a replica to a promoted server.
+func (t *table) hasNewMaster(k int) bool {
+	return t.followsOtherMaster(k) && !t.Servers[t.Servers[k].Follows].Restarted
+}
+
+// urgent lists the replicas that are about to replace their copy with that of a restarted server
+// other than the master. That takes seconds, which is less than failure detection.
 //
 // Rule: D-14.
 func (t *table) urgent() []int {
 	if t.Mode != Asynchronous || !t.History.Known() {
 		return nil
 	}
-	var servers []int
-	for k := range t.Servers {
-		source := t.Servers[k].Follows
-		// Otherwise an operator has pointed it to the running process, as in a restore.
-		unintended := t.Servers[k].Restarted || t.Servers[k].SourceRestarted
-		if source <= Master || !t.Servers[source].Restarted || !unintended || !t.awaitsSync(k) {
-			continue
-		}
-		order, _ := Compare(t.reports[k].Copy, t.reports[source].Copy)
-		if order > 0 && t.Servers[source].Presence == Present {
-			servers = append(servers, k)
-		}
+	return t.where(t.mayCopyWorseServer)
+}
+
+func (t *table) mayCopyWorseServer(k int) bool {
+	s := &t.Servers[k]
+	if s.Follows <= Master || !t.awaitsSync(k) {
+		return false
 	}
-	return servers
+	source := &t.Servers[s.Follows]
+	switch {
+	case !source.Restarted, source.Presence != Present:
+		return false
+	case !s.Restarted && !s.SourceRestarted:
+		return false // an operator has pointed it to the running process, as in a restore
+	}
+	order, known := Compare(t.reports[k].Copy, t.reports[s.Follows].Copy)
+	return !known || order > 0
 }
 
 // awaitsSync reports whether a server with a copy that could be promoted is a replica without a link.
 func (t *table) awaitsSync(k int) bool {
 	s := &t.Servers[k]
-	unlinked := s.Info.Role == replication.Replica && !s.Info.LinkUp
-	return unlinked && t.available(k) && t.hasKeys(k) && t.isPromotable(k) && (k != Master || s.Restarted)
+	switch {
+	case s.Info.Role != replication.Replica, s.Info.LinkUp, !t.available(k):
+		return false
+	case k == Master && !s.Restarted:
+		return false // an operator has demoted it
+	}
+	isWorthKeeping := t.hasKeys(k) || slices.Contains(t.restart.ahead, k)
+	return isWorthKeeping && t.isPromotable(k)
 }

@@ -1,11 +1,9 @@
 package bestcopy
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"gosentinel/internal/plural"
 	"gosentinel/replication"
 )
 
@@ -13,27 +11,23 @@ const (
 	// restartWindow is how long a restarted master may have accepted writes and still be replaced.
 	// Those writes are discarded, so a better copy that turns up later no longer wins.
 	restartWindow = 10 * time.Second
-	// lossLimit is how long the Sentinels have to agree on a loss.
-	lossLimit = time.Minute
-	// firstLossLimit applies instead without a history. Peers that have none either may never agree,
-	// because they learn of replicas from the master, which does not list a detached one.
-	firstLossLimit = 15 * time.Second
+	// agreementLimit is how long the peers have to agree on a loss. One that is running reconnects
+	// to the master and compares it within two seconds.
+	agreementLimit = 5 * time.Second
+	// repairLimit is how long Sentinels that agree have to replace the master: restartWindow for
+	// missing servers, and as much again for the election.
+	repairLimit = 2 * restartWindow
 	// reconnectTime is how long after its last reply a server is expected to be connected again.
 	reconnectTime = 3 * time.Second
 )
 
-// loss is what one copy lacks compared with another. The zero value is nothing.
-type loss struct {
-	text    string // completes a sentence about the restarted master
-	certain bool
-}
-
 // restart is the result of comparing a restarted master with the other servers.
 type restart struct {
-	loss      loss
-	ahead     []int // the servers that have what it lacks
-	comparing bool  // a server that responds has not reported since the restart
-	complete  bool  // every server has been compared
+	loss      string // what the policy treats as a loss
+	doubt     string // what is only reported
+	ahead     []int  // the servers that have what the master has lost
+	comparing bool   // a server that responds has not reported since the restart
+	accept    bool
 }
 
 // checkRestart compares a restarted master with each other server.
@@ -43,199 +37,154 @@ func (t *table) checkRestart() restart {
 	if t.History.Pending == 0 || !t.serves(Master) {
 		return restart{}
 	}
-	if !t.mayUndoRestart() {
-		awaited := t.mayFindDetached()
-		return restart{comparing: awaited, complete: !awaited}
+	inTime := t.mayUndoRestart()
+	if !inTime && t.LossFound != 0 {
+		return restart{accept: true}
 	}
-	r := restart{complete: true}
+	var r restart
+	var absent bool
 	for k := 1; k < len(t.Servers); k++ {
-		s := &t.Servers[k]
-		if !t.available(k) || s.Candidate.InfoAge > t.Now-t.RestartSeen || t.mayHaveCopiedMaster(k) {
-			r.complete = r.complete && s.Disowned
-			r.comparing = r.comparing || t.willReport(k)
-			continue
-		}
-		// Every restart from an append-only file is a possible loss, so the default ignores those.
-		found := t.lacks(Master, k)
-		if found.text == "" || !found.certain && t.OnLoss != FailOverIfPossible {
-			continue
-		}
-		r.ahead = append(r.ahead, k)
-		if r.loss.text == "" || found.certain && !r.loss.certain {
-			r.loss = found
+		switch {
+		case t.Servers[k].Disowned:
+		case t.isComparable(k):
+			r.add(k, t.lacks(Master, k), inTime, t.OnLoss)
+		case t.willReport(k):
+			r.comparing = true
+		default:
+			absent = true
 		}
 	}
+	mayTurnUp := r.comparing || (absent && inTime)
+	r.accept = r.loss == "" && !mayTurnUp
 	return r
 }
 
-// mayHaveCopiedMaster reports whether a server is linked to the master under an unknown replication
-// ID. A master takes a new ID for its first replica, and that replica may report it first.
-func (t *table) mayHaveCopiedMaster(k int) bool {
+// add takes the result of the comparison with server k.
+func (r *restart) add(k int, found loss, inTime bool, policy LossPolicy) {
+	required := proven
+	if policy == FailOverIfPossible {
+		required = possible
+	}
+	switch {
+	case found.certainty >= required && inTime:
+		if r.loss == "" {
+			r.loss = found.text
+		}
+		r.ahead = append(r.ahead, k)
+	case found.certainty >= suspected && r.doubt == "":
+		r.doubt = found.text
+	}
+}
+
+// isComparable reports whether a server's INFO can be compared with the restarted master.
+func (t *table) isComparable(k int) bool {
 	s := &t.Servers[k]
-	isUnknown := t.reports[k].Copy.Era == 0 && s.Info.ReplID != t.Servers[Master].Info.ReplID
-	return s.Follows == Master && s.Info.LinkUp && isUnknown && t.History.Known()
+	switch {
+	case !t.available(k), s.Candidate.InfoAge > t.Now-t.RestartSeen:
+		return false
+	case s.PersistenceQueried && !t.keptRunning(k):
+		return false
+	case s.Follows != Master, !s.Info.LinkUp, t.reports[k].Copy.Placed(), !t.History.Known():
+		return true
+	}
+	// A master takes a new ID for its first replica, and that replica may report it first.
+	return s.Info.ReplID == t.Servers[Master].Info.ReplID
 }
 
 // willReport reports whether a server that has not been compared is likely to be in a moment.
 func (t *table) willReport(k int) bool {
 	s := &t.Servers[k]
-	// Each role change closes the connections of the other Sentinels.
-	reconnecting := s.Presence == Unreachable && t.Now < s.Since+reconnectTime
-	inTime := t.LossFound != 0 || t.Now < t.RestartSeen+restartWindow
-	return (s.Presence <= Unreported || reconnecting) && !s.Info.Loading && inTime
-}
-
-// mayFindDetached reports whether a replica's first reply can still show that a peer has found a
-// loss. A Sentinel that has just started can receive the master's reply before that.
-func (t *table) mayFindDetached() bool {
-	if t.LossFound != 0 || t.Now >= t.Servers[Master].Since+t.agreementLimit() {
+	switch {
+	case s.Info.Loading:
 		return false
+	case t.LossFound == 0 && t.Now >= t.RestartSeen+restartWindow:
+		return false
+	case s.Presence == Unreachable:
+		// Each role change closes the connections of the other Sentinels.
+		return t.Now < s.Since+reconnectTime
 	}
-	for k := 1; k < len(t.Servers); k++ {
-		s := &t.Servers[k]
-		if s.Info.Role == replication.Unknown && !s.Disowned && t.willReport(k) {
-			return true
-		}
-	}
-	return false
-}
-
-// agreementLimit is how long after the master has loaded the Sentinels may still act on a loss.
-func (t *table) agreementLimit() time.Duration {
-	if !t.History.Known() {
-		return firstLossLimit
-	}
-	return lossLimit
+	return s.Presence != Stopped
 }
 
 // mayUndoRestart reports whether the restarted master may still be replaced by a better copy.
-func (t *table) mayUndoRestart() bool {
-	s, limit := &t.Servers[Master], t.agreementLimit()
-	nothingToLose := t.History.Known() && (s.Info.Empty || s.Info.Unwritten)
-	switch {
-	case t.LossFound == 0:
-	case nothingToLose || t.LossFound > s.Since+limit:
-		return t.Now < t.LossFound+limit
-	default: // all Sentinels give up together, whenever each of them found the loss
-		return t.Now < s.Since+limit
-	}
-	foundByPeer := t.Now < s.Since+limit && t.anyDetached()
-	return nothingToLose || foundByPeer || t.Now <= s.Since+restartWindow
-}
-
-// lastKeys is about how many keys the master had before its restart.
-func (t *table) lastKeys() int64 {
-	if t.Last.RunID != "" {
-		return t.Last.Keys
-	}
-	return t.History.Keys
-}
-
-// lacks compares the copy of a restarted master, held by server k, with that of another server.
 //
-// Rule: D-9.
-func (t *table) lacks(k, other int) loss {
-	in, name := t.Servers[k].Info, t.Servers[other].Name
-	own, theirs := t.reports[k].Copy, t.reports[other].Copy
-	// Clients may have written to the master since it started.
-	aofSize := in.AOFSize
-	if k == Master && t.First.RunID == in.RunID {
-		own.Keys, aofSize = t.First.Keys, t.First.AOFSize
-	}
-	startedEmpty := k == Master && in.LoadedNoKeys && own.Era == 0
-	if startedEmpty && theirs.Era > 0 {
-		own.Keys = 0
-	}
-	otherID := t.Servers[other].Info.ReplID
-	if t.isForeign(other) || theirs.Keys == 0 || otherID == in.ReplID && t.segmentOf(otherID) == nil {
-		return loss{}
-	}
-	// A failover would discard more than it restores. The gap may be only hellos, which have offsets too.
-	outgrown := t.LossFound == 0 && !in.Unwritten && own.Keys >= theirs.Keys && own.Extra > theirs.Offset-own.Offset
-	// What either has written since it restarted is not the group's data, unless the master wrote it
-	// between two restarts.
-	hasLaterWrites := t.History.isPending(otherID) && theirs.Offset == own.Offset && theirs.Keys > own.Keys
-	if hasLaterWrites && k == Master {
-		theirs.Offset += theirs.Extra
-	}
-	own.Extra, theirs.Extra = 0, 0
-	order, certain := Compare(theirs, own)
-	current := other != Master && !t.reports[other].Candidate.Unsynced
-	missedFlush := !current && t.History.Known() && t.History.Keys == 0 && !t.mayHaveUnseenID(other)
+// Rule: D-10.
+func (t *table) mayUndoRestart() bool {
+	master := &t.Servers[Master]
 	switch {
-	case certain && (order <= 0 || outgrown && own.Era == theirs.Era):
-		return loss{}
-	case certain && own.Era != theirs.Era:
-		return loss{"restarted with data from before an earlier restart; " + name + " has newer data", true}
-	case certain:
-		return loss{fmt.Sprintf("restarted %s behind %s", plural.Count(int(theirs.Offset-own.Offset), "byte"), name), true}
-	case own.Keys == 0 && missedFlush:
-		return loss{}
-	case own.Keys == 0 && t.Last.Keys > 0:
-		return loss{fmt.Sprintf("restarted empty after holding %s; %s has %d", plural.Count(int(t.Last.Keys), "key"), name, theirs.Keys), true}
-	case own.Keys == 0:
-		return loss{fmt.Sprintf("restarted empty; %s has %s", name, plural.Count(int(theirs.Keys), "key")), true}
+	case t.LossFound != 0 && t.LossAgreed:
+		return t.Now < t.LossFound+repairLimit
+	case t.LossFound != 0:
+		return t.Now < t.LossFound+agreementLimit
+	case t.Now <= master.Since+restartWindow:
+		return true
+	case t.Now < master.Since+repairLimit && t.anyDetached():
+		return true // a peer has found a loss in time
+	case !t.History.Known():
+		return false
 	}
-	// Key counts prove little: the other server may have missed deletions. They count only if it was
-	// up to date, or if most of the master's keys have disappeared.
-	upToDate := theirs.Era > 0 && theirs.Offset >= t.Last.Offset && (current || t.Last.Offset > 0)
-	hasFewerKeys := own.Keys < theirs.Keys && (upToDate || own.Keys < t.lastKeys()/2)
-	switch {
-	case hasFewerKeys && aofSize == 0:
-		return loss{fmt.Sprintf("restarted without its replication history and with %s; %s has %d", plural.Count(int(own.Keys), "key"), name, theirs.Keys), true}
-	case hasFewerKeys && aofSize < t.Last.AOFSize: // a rewrite also shortens the file, but removes no key
-		return loss{fmt.Sprintf("restarted with an append-only file of %s, down from %d; %s has the data", plural.Count(int(aofSize), "byte"), t.Last.AOFSize, name), true}
-	case hasFewerKeys && own.Keys < t.lastKeys()/4:
-		return loss{fmt.Sprintf("restarted with %s after holding about %d; %s has %d", plural.Count(int(own.Keys), "key"), t.lastKeys(), name, theirs.Keys), true}
-	case upToDate:
-		return loss{text: fmt.Sprintf("restarted without its replication history; %s has it up to offset %d", name, theirs.Offset)}
-	}
-	return loss{}
+	// Replacing a master without new data discards nothing, so a missing server gets the usual wait.
+	hasNothingNew := master.Info.Empty || master.Info.Unwritten
+	return hasNothingNew && t.Now-max(master.Since, t.RestartSeen) < t.EmptyWait
 }
 
 // sharesLoss reports whether promoting a replica would make a restarted master's loss permanent.
 //
 // Rule: D-10.
 func (t *table) sharesLoss(k int) bool {
-	canReplace := func(other int) bool { return t.excludes(t.Servers[other].Candidate) == "" }
-	isAhead := slices.Contains(t.restart.ahead, k)
-	// The better copy may be out of sight for a moment while the master is down for lacking it.
-	actsOnLoss := t.LossFound != 0 && t.Down && t.serves(Master) && !t.Manual
-	if !isAhead && (actsOnLoss || slices.ContainsFunc(t.restart.ahead, canReplace)) {
-		return true
+	if t.serves(Master) && !slices.Contains(t.restart.ahead, k) {
+		return slices.ContainsFunc(t.restart.ahead, t.isAllowed) || t.isDownForLoss()
 	}
 	// The master may have failed again, or be a replica, after it has passed its copy on.
-	master, id := &t.Servers[Master], t.Servers[k].Info.ReplID
-	copied := t.History.isPending(id) || master.Restarted && id == master.Info.ReplID && t.segmentOf(id) == nil
-	if !copied || t.serves(Master) && !isAhead {
+	if !t.copiedRestartedMaster(k) {
 		return false
 	}
 	for other := 1; other < len(t.Servers); other++ {
-		if t.available(other) && canReplace(other) && t.lacks(k, other).certain {
+		canReplace := t.available(other) && t.isAllowed(other)
+		if canReplace && t.lacks(k, other).certainty == proven {
 			return true
 		}
 	}
 	return false
 }
 
+// isDownForLoss holds even while the better copy is out of sight for a moment.
+func (t *table) isDownForLoss() bool { return t.LossFound != 0 && t.Down && !t.Manual }
+
+func (t *table) copiedRestartedMaster(k int) bool {
+	master, id := &t.Servers[Master], t.Servers[k].Info.ReplID
+	switch {
+	case t.History.isPending(id):
+		return true
+	case t.segmentOf(id) != nil:
+		return false // the ID is from before the restart
+	}
+	return master.Restarted && id == master.Info.ReplID
+}
+
 // isUnfit reports whether the master responds but must be replaced.
 //
 // Rule: D-10, D-11.
 func (t *table) isUnfit() bool {
-	s := &t.Servers[Master]
+	master := &t.Servers[Master]
 	switch {
-	case t.Mode != Asynchronous || s.Presence != Present:
+	case t.Mode != Asynchronous, master.Presence != Present:
 		return false
-	// No server can synchronize in a cycle, so there is time for an operator to choose the new master.
-	case t.followsReplica(Master) && t.available(s.Follows) && !t.Servers[s.Follows].Restarted && t.Now < t.RestartSeen+t.DownAfter:
+	case master.Info.Role != replication.Replica:
+		return t.OnLoss != ReportOnly && slices.ContainsFunc(t.restart.ahead, t.isPromotable)
+	case t.followsRunningReplica() && t.Now < t.RestartSeen+t.DownAfter:
+		// No server can synchronize in a cycle, so there is time for an operator to choose the new master.
 		return false
-	case s.Info.Role == replication.Replica:
-		return s.Restarted && t.History.Known() || s.Follows > Master && t.onlyStartedAsMaster(s.Follows)
+	case master.Restarted && t.History.Known():
+		return true
 	}
-	return t.OnLoss != ReportOnly && slices.ContainsFunc(t.restart.ahead, t.isPromotable)
+	return master.Follows > Master && t.onlyStartedAsMaster(master.Follows)
 }
 
-// mayAccept reports whether no other server can still turn out to have more than the restarted master.
-func (t *table) mayAccept() bool {
-	return t.restart.complete && t.restart.loss.text == ""
+func (t *table) followsRunningReplica() bool {
+	if !t.followsReplica(Master) {
+		return false
+	}
+	source := t.Servers[Master].Follows
+	return t.available(source) && !t.Servers[source].Restarted
 }

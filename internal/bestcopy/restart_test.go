@@ -8,7 +8,7 @@ import (
 )
 
 // The losses that a comparison can find.
-const noLoss, possibleLoss, certainLoss = "none", "possible", "certain"
+const noLoss, possibleLoss, suspectedLoss, certainLoss = "none", "possible", "suspected", "certain"
 
 type lossCase struct {
 	name, loss string
@@ -29,6 +29,7 @@ func runLosses(t *testing.T, tests []lossCase) {
 				tc.events(g)
 				d := g.decide(t)
 				require.Equal(t, want.reported, d.Loss != "", "policy %d: loss %q", policy, d.Loss)
+				require.Equal(t, tc.loss == suspectedLoss && !want.reported, d.Doubt != "", "policy %d: doubt %q", policy, d.Doubt)
 				require.Equal(t, !want.reported, d.Accept, "policy %d", policy)
 				require.Equal(t, want.replaced, d.Unfit, "policy %d", policy)
 				require.Equal(t, want.replaced, d.Action == Promote, "policy %d", policy)
@@ -57,24 +58,28 @@ func TestRestartedMasterIsComparedWithCurrentReplicas(t *testing.T) {
 			g.acceptsWrites(0, 100)
 			g.First.Keys = 100
 		}},
-		{"no ID and fewer keys", certainLoss, restart(file{keys: 99})},
+		{"no ID, and a key has expired", suspectedLoss, restart(file{keys: 99})},
 		{"no ID and all keys", possibleLoss, restart(file{keys: 100})},
 		{"complete append-only file", possibleLoss, withAOF(aof(5000, 100))},
 		{"rewritten append-only file", possibleLoss, withAOF(aof(2000, 100))},
-		{"truncated append-only file", certainLoss, withAOF(aof(4999, 99))},
-		{"append-only file with a quarter of the keys", possibleLoss, withAOF(aof(5000, 25))},
-		{"append-only file with less than a quarter", certainLoss, withAOF(aof(5000, 24))},
-		{"has written more than it lacks", noLoss, func(g *testGroup) {
-			g.startsAsMaster(Master, snapshot(900, 100))
-			g.acceptsWrites(101, 0)
+		{"rewritten, and a key has expired", suspectedLoss, withAOF(aof(2000, 99))},
+		{"a queue was drained", suspectedLoss, withAOF(aof(6000, 0))},
+		{"append-only file without data", certainLoss, withAOF(aof(aofHeader, 0))},
+		{"new append-only file", certainLoss, func(g *testGroup) {
+			g.startsAsMaster(Master, noFile)
+			g.info(Master).AppendOnly, g.info(Master).LoadedNoKeys = true, false
 		}},
-		{"has written as much as it lacks", certainLoss, func(g *testGroup) {
-			g.startsAsMaster(Master, snapshot(900, 100))
-			g.acceptsWrites(100, 0)
+		{"new append-only file, already written to", certainLoss, func(g *testGroup) {
+			withAOF(aof(300, 5))(g)
+			g.info(Master).AOFBaseSize = 0
 		}},
-		{"has written more, but started with fewer keys", certainLoss, func(g *testGroup) {
-			g.startsAsMaster(Master, snapshot(900, 99))
-			g.acceptsWrites(5000, 500)
+		{"every key of its snapshot has expired", suspectedLoss, func(g *testGroup) {
+			g.startsAsMaster(Master, noFile)
+			g.info(Master).LoadedNoKeys = false
+		}},
+		{"the replicas are ahead, and empty", certainLoss, func(g *testGroup) {
+			g.holds(1100, 0, Master, r1, r2, r3)
+			g.startsAsMaster(Master, snapshot(1000, 100))
 		}},
 		{"empty, and refilled since", certainLoss, func(g *testGroup) {
 			g.startsAsMaster(Master, noFile)
@@ -105,7 +110,7 @@ func TestRestartedMasterIsComparedWithWeakerEvidence(t *testing.T) {
 			g.holds(900, 90, r1, r2, r3)
 			g.startsAsMaster(Master, file{keys: 50})
 		}},
-		{"less than half, and the replicas were behind", certainLoss, func(g *testGroup) {
+		{"less than half, and the replicas were behind", suspectedLoss, func(g *testGroup) {
 			g.holds(900, 90, r1, r2, r3)
 			g.startsAsMaster(Master, file{keys: 49})
 		}},
@@ -117,21 +122,41 @@ func TestRestartedMasterIsComparedWithWeakerEvidence(t *testing.T) {
 	})
 }
 
+// Rule: D-9.
+func TestRestartedMasterIsComparedWithRestartedReplicas(t *testing.T) {
+	restart := func(master file, waited, persists bool) func(*testGroup) {
+		return func(g *testGroup) {
+			g.History.SetVolatile("r1", !persists)
+			g.allReturn(snapshot(1000, 100))
+			g.Servers[r1].Waited = waited
+			g.startsAsMaster(Master, master)
+		}
+	}
+	runLosses(t, []lossCase{
+		{"older snapshot, as in a restore", suspectedLoss, restart(snapshot(900, 90), false, true)},
+		{"older snapshot, and the replica was waiting", certainLoss, restart(snapshot(900, 90), true, true)},
+		{"empty, and the replica persists", certainLoss, restart(noFile, false, true)},
+		{"empty, and the replica has a leftover file", suspectedLoss, restart(noFile, true, false)},
+		{"the same snapshot", noLoss, restart(snapshot(1000, 90), true, true)},
+	})
+}
+
 // Rule: D-9, D-10.
 func TestRestartCanBeUndoneForLimitedTime(t *testing.T) {
 	written := func(g *testGroup) { g.acceptsWrites(10, 1) }
 	tests := []struct {
 		name         string
 		events       func(*testGroup)
-		still, ended time.Duration // ended is 0 if there is no limit
+		still, ended time.Duration
 	}{
-		{"no write", func(*testGroup) {}, time.Hour, 0},
+		{"no write", func(*testGroup) {}, testEmptyWait - 1, testEmptyWait},
 		{"writes", written, 10 * time.Second, 10*time.Second + 1},
 		{"a replica is detached", func(g *testGroup) {
 			written(g)
 			g.info(r1).MasterHost = "127.0.0.1"
-		}, time.Minute - 1, time.Minute},
-		{"the Sentinels do not agree", func(g *testGroup) { g.LossFound = g.Now }, time.Minute - 1, time.Minute},
+		}, 20*time.Second - 1, 20 * time.Second},
+		{"the Sentinels do not agree", func(g *testGroup) { g.LossFound = g.Now }, 5*time.Second - 1, 5 * time.Second},
+		{"they agree, but elect no leader", func(g *testGroup) { g.LossFound, g.LossAgreed = g.Now, true }, 20*time.Second - 1, 20 * time.Second},
 	}
 	for _, tc := range tests {
 		t.Run(tc.name, func(t *testing.T) {
@@ -140,9 +165,6 @@ func TestRestartCanBeUndoneForLimitedTime(t *testing.T) {
 			tc.events(g)
 			g.after(tc.still)
 			require.True(t, g.decide(t).Unfit)
-			if tc.ended == 0 {
-				return
-			}
 			g.after(tc.ended - tc.still)
 			d := g.decide(t)
 			require.Equal(t, Keep, d.Action)

@@ -48,40 +48,61 @@ func newTable(g *Group, request Request) *table {
 	return t
 }
 
-// currentIDs returns the master's replication IDs and those that replicas received from it. A
-// Sentinel that has not reached this master trusts the replicas that follow it and have had a
-// link, because its saved history may be out of date.
+// where returns the servers that match.
+func (t *table) where(matches func(k int) bool) []int {
+	var servers []int
+	for k := range t.Servers {
+		if matches(k) {
+			servers = append(servers, k)
+		}
+	}
+	return servers
+}
+
+// currentIDs returns the master's replication IDs and those that replicas received from it.
 func (g *Group) currentIDs() []string {
 	var ids []string
-	add := func(id string) {
-		if id != "" && !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
-	}
 	replicas := g.Servers[1:]
 	for k := range replicas {
-		add(replicas[k].Record.SyncedID)
+		ids = appendID(ids, replicas[k].Record.SyncedID)
 	}
+	// The saved history of a Sentinel that has not reached this master may be out of date.
 	reached := g.Last.ReplID != "" || g.History.Pending > 0
-	if !reached && len(ids) == 0 {
-		for k := range replicas {
-			s := &replicas[k]
-			// A replica that has just started may have had that link with another restarted server.
-			unproven := s.Restarted && g.History.Known()
-			if s.Follows == Master && hasHadLink(s.Info) && !unproven {
-				add(s.Info.ReplID)
-			}
+	if !reached {
+		if len(ids) == 0 {
+			ids = g.followerIDs()
+		}
+		if len(ids) > 0 {
+			return ids
 		}
 	}
-	if reached || len(ids) == 0 {
-		add(g.Last.ReplID)
-		for _, b := range g.History.Branches {
-			if g.History.Recent(b.ID) {
-				add(b.ID)
-			}
+	ids = appendID(ids, g.Last.ReplID)
+	for _, b := range g.History.Branches {
+		if g.History.Recent(b.ID) {
+			ids = appendID(ids, b.ID)
 		}
 	}
 	return ids
+}
+
+// followerIDs returns the replication IDs of the replicas that follow the master and have had a link.
+func (g *Group) followerIDs() (ids []string) {
+	for _, s := range g.Servers[1:] {
+		switch {
+		case s.Follows != Master, !hasHadLink(s.Info):
+		case s.Restarted && g.History.Known(): // that link may have been with another restarted server
+		default:
+			ids = appendID(ids, s.Info.ReplID)
+		}
+	}
+	return ids
+}
+
+func appendID(ids []string, id string) []string {
+	if id == "" || slices.Contains(ids, id) {
+		return ids
+	}
+	return append(ids, id)
 }
 
 // HasOtherID reports whether a server's replication ID is known not to be the master's. Its offset
@@ -92,8 +113,13 @@ func (g *Group) HasOtherID(in *replication.Info) bool {
 }
 
 func (t *table) hasOtherID(in *replication.Info) bool {
-	return in.ReplID != "" && t.Known() && !t.Contains(in.ReplID) && !t.Contains(in.ReplID2)
+	if in.ReplID == "" || !t.Known() {
+		return false
+	}
+	return !t.Contains(in.ReplID) && !t.Contains(in.ReplID2)
 }
+
+func isLinked(in *replication.Info) bool { return in.Role == replication.Replica && in.LinkUp }
 
 func hasHadLink(in *replication.Info) bool { return in.Role == replication.Replica && in.LinkDown >= 0 }
 
@@ -117,31 +143,51 @@ func (t *table) GrewFrom(id string) bool {
 func (t *table) assess(k int) Report {
 	s := &t.Servers[k]
 	r := Report{Candidate: s.Candidate}
-	discarded := s.Info.Discarded() || k != Master && s.Info.ReplID != "" && !s.Record.Holds(s.Info, s.Info.ReplID)
-	if !s.Info.Loading && !discarded {
+	if t.holdsCopy(k) {
 		r.Copy = t.locate(s.Info)
 	}
 	if k == Master || t.Mode == Synchronous {
 		return r
 	}
-	// It may have copied a master that restarted empty.
-	emptied := s.Info.Empty && t.History.Keys > 0 && r.Copy.Era == 0
+	r.Candidate.Evidence = t.evidence(k, r.Copy)
+	r.Candidate.Unsynced = r.Candidate.Evidence != replication.HasData
+	r.Candidate.Foreign = t.hasOtherID(s.Info)
+	return r
+}
+
+// holdsCopy reports whether a server has the data that its replication ID and offset describe.
+func (t *table) holdsCopy(k int) bool {
+	s := &t.Servers[k]
+	switch {
+	case s.Info.Loading, s.Info.Discarded():
+		return false
+	case k == Master, s.Info.ReplID == "":
+		return true
+	}
+	return s.Record.Holds(s.Info, s.Info.ReplID)
+}
+
+// evidence adds to replication.Assess what the other servers and the history show.
+func (t *table) evidence(k int, own Copy) replication.Evidence {
+	s := &t.Servers[k]
 	evidence := replication.Assess(s.Info, s.Record, evidenceHistory{t})
 	switch {
 	case s.Presence == Unreported && s.Info.Role != replication.Unknown:
-		evidence = replication.Unreported
-	case s.OtherShard, evidence == replication.HasData && emptied:
-		evidence = replication.OtherHistory
-	case evidence == replication.OtherHistory && r.Copy.Era > 0:
-		evidence = replication.Outdated
-	case evidence == replication.HasData && (t.missedFailover(k) || t.copiedRestartedServer(k)):
-		evidence = replication.Outdated
-	case evidence == replication.HasData && t.snapshotMayBeOld(k):
-		evidence = replication.Unproven
+		return replication.Unreported
+	case s.OtherShard:
+		return replication.OtherHistory
+	case evidence == replication.OtherHistory && own.Placed():
+		return replication.Outdated
+	case evidence != replication.HasData:
+		return evidence
+	case s.Info.Empty && !own.Placed() && t.History.Keys > 0:
+		return replication.OtherHistory // it may have copied a master that restarted empty
+	case t.missedFailover(k), t.copiedRestartedServer(k):
+		return replication.Outdated
+	case t.snapshotMayBeOld(k, own):
+		return replication.Unproven
 	}
-	r.Candidate.Evidence, r.Candidate.Unsynced = evidence, evidence != replication.HasData
-	r.Candidate.Foreign = t.hasOtherID(s.Info)
-	return r
+	return evidence
 }
 
 // progressSlack is how long the master may have run on after a Progress that still counts as its
@@ -149,30 +195,52 @@ func (t *table) assess(k int) Report {
 const progressSlack = time.Second
 
 // snapshotMayBeOld reports whether a replica has loaded a snapshot that is not known to have the
-// master's last offset. A healthy group is queried only every 10 s, so if all servers stop together,
-// the highest known offset can be that old.
-func (t *table) snapshotMayBeOld(k int) bool {
+// master's last offset.
+func (t *table) snapshotMayBeOld(k int, own Copy) bool {
 	s := &t.Servers[k]
-	fromSnapshot := s.Restarted && s.Info.ReplID != "" && !hasHadLink(s.Info) && s.Info.AOFSize == 0
-	isLast := t.Progress.At >= t.Memory.LastServed-progressSlack && offsetOf(s.Info) >= t.Progress.Offset
-	return t.Mode == Asynchronous && fromSnapshot && !isLast
+	switch {
+	case t.Mode != Asynchronous, s.Info.ReplID == "":
+		return false
+	case !s.Restarted, hasHadLink(s.Info):
+		return false
+	case keepsAOF(s.Info):
+		// Only the snapshot of a supervised stop has a position. The master may have stopped a moment later.
+		return own.Placed()
+	case t.Progress.At < t.Memory.LastServed-progressSlack:
+		return true // a healthy group is queried only every 10 s, so the last offset is unknown
+	}
+	return offsetOf(s.Info) < t.Progress.Offset
 }
 
 // copiedRestartedServer reports whether a replica's last link was not to the master and followed a
 // restart. Its link timer then says nothing about the age of its data.
 func (t *table) copiedRestartedServer(k int) bool {
 	s := &t.Servers[k]
-	restarted := s.Restarted || s.Follows > Master && t.Servers[s.Follows].Restarted
-	return restarted && t.History.Known() && hasHadLink(s.Info) && !t.Contains(s.Info.ReplID)
+	switch {
+	case !t.History.Known(), !hasHadLink(s.Info), t.Contains(s.Info.ReplID):
+		return false
+	case s.Restarted:
+		return true
+	}
+	return s.Follows > Master && t.Servers[s.Follows].Restarted
 }
 
 // missedFailover reports whether a server has had no link or receives another master's writes,
 // while this Sentinel knows the configured master only from a peer's announcement.
 func (t *table) missedFailover(k int) bool {
-	s := &t.Servers[k]
-	neverReached := t.History.Known() && t.History.RunID == ""
-	followsOtherMaster := s.Info.LinkUp && s.Follows > Master && t.serves(s.Follows)
-	return neverReached && (!hasHadLink(s.Info) || followsOtherMaster)
+	in := t.Servers[k].Info
+	switch {
+	case !t.History.Known(), t.History.RunID != "":
+		return false
+	case !hasHadLink(in):
+		return true
+	}
+	return in.LinkUp && t.followsOtherMaster(k)
+}
+
+func (t *table) followsOtherMaster(k int) bool {
+	source := t.Servers[k].Follows
+	return source > Master && t.serves(source)
 }
 
 // dataBar says why a replica's data excludes it, or returns "".
@@ -200,18 +268,28 @@ const textGuarded = "it is not in sync with the master, which is up and would lo
 // guardsMaster reports whether a manual failover would replace a master that responds and may have keys.
 func (t *table) guardsMaster() bool {
 	s := &t.Servers[Master]
-	responds := !t.Down && s.Presence <= Unreported && s.Info.Role != replication.Replica
-	isEmpty := t.available(Master) && s.Info.Empty
-	return t.Manual && responds && !isEmpty && t.restart.loss.text == ""
+	switch {
+	case !t.Manual:
+		return false
+	case t.Down, s.Presence > Unreported, s.Info.Role == replication.Replica:
+		return false
+	case t.available(Master) && s.Info.Empty:
+		return false
+	}
+	return t.restart.loss == ""
 }
 
 // hasMastersData reports whether a replica is current and still receives the master's writes.
 func (t *table) hasMastersData(k int) bool {
-	in := t.Servers[k].Info
+	in, master := t.Servers[k].Info, t.Servers[Master].Info
+	switch {
+	case t.reports[k].Candidate.Unsynced:
+		return false
+	case master.Loading:
+		return true // no replica can be linked to it
+	}
 	// A link to a master that has since restarted can stay up until it times out.
-	linked := in.Role == replication.Replica && in.LinkUp && in.ReplID == t.Servers[Master].Info.ReplID
-	// No replica can be linked to a master that is loading.
-	return (linked || t.Servers[Master].Info.Loading) && !t.reports[k].Candidate.Unsynced
+	return isLinked(in) && in.ReplID == master.ReplID
 }
 
 // available reports whether a server's copy can be read now.
@@ -230,15 +308,17 @@ func (t *table) serves(k int) bool {
 // Rule: D-4.
 func (t *table) isForeign(k int) bool {
 	s, own := &t.Servers[k], t.reports[k].Copy
-	if s.Disowned || s.OtherShard || s.Candidate.Node {
+	switch {
+	case s.Disowned, s.OtherShard, s.Candidate.Node:
 		return true
-	}
-	if own.Era > 0 || t.Last.ReplID == "" || !hasHadLink(s.Info) || k != Master && !t.hasOtherID(s.Info) {
+	case own.Placed(), !hasHadLink(s.Info):
+		return false
+	case t.Last.ReplID == "", t.mayHaveUnseenID(k):
+		return false // the master's replication ID is unknown
+	case k != Master && !t.hasOtherID(s.Info):
 		return false
 	}
-	if t.mayHaveUnseenID(k) {
-		return false
-	}
+	// It may have copied a member that has loaded a file.
 	for other := range t.Servers {
 		isSource := t.reports[other].Copy.Stream == own.Stream && !hasHadLink(t.Servers[other].Info)
 		if isSource && !t.Servers[other].Disowned {
@@ -252,8 +332,13 @@ func (t *table) isForeign(k int) bool {
 // Sentinel's last INFO. A master without a backlog takes a new replication ID for that.
 func (t *table) mayHaveUnseenID(k int) bool {
 	s := &t.Servers[k]
-	followedMaster := hasHadLink(s.Info) && (s.Follows == Master || s.Info.Detached())
-	return t.Last.NoBacklog && followedMaster && t.reports[k].Copy.Era == 0
+	switch {
+	case !t.Last.NoBacklog:
+		return false
+	case !hasHadLink(s.Info), t.reports[k].Copy.Placed():
+		return false
+	}
+	return s.Follows == Master || s.Info.Detached()
 }
 
 // isCurrent reports whether a replica is eligible and known to have the master's data.
@@ -267,6 +352,9 @@ func (t *table) excludes(c replication.Candidate) string {
 	return replication.Reject(c, t.limits)
 }
 
+// isAllowed reports whether nothing but its data can prevent a promotion of a replica.
+func (t *table) isAllowed(k int) bool { return t.excludes(t.Servers[k].Candidate) == "" }
+
 // isPromotable reports whether a server may be promoted if it has the best copy.
 //
 // Rule: D-7.
@@ -277,19 +365,28 @@ func (t *table) isPromotable(k int) bool {
 	if t.excludes(t.reports[k].Candidate) != "" {
 		return false
 	}
-	return t.Manual || t.available(k) && !t.isForeign(k)
+	if t.Manual {
+		return true
+	}
+	return t.available(k) && !t.isForeign(k)
 }
 
 // mayRestoreMaster reports whether the configured master is a replica without a working source.
 func (t *table) mayRestoreMaster() bool {
 	s := &t.Servers[Master]
-	allowed := t.Mode == Asynchronous && t.Target == 0 && !t.Promoting && s.Candidate.Barred == ""
-	if !allowed || !t.available(Master) || s.Info.Role != replication.Replica || s.Info.LinkUp {
+	switch {
+	case t.Mode != Asynchronous:
 		return false
+	case t.Target != 0, t.Promoting, s.Candidate.Barred != "":
+		return false // the request needs a replica
+	case !t.available(Master), s.Info.Role != replication.Replica, s.Info.LinkUp:
+		return false
+	case s.Info.Syncing && !s.Restarted:
+		return false // an operator has demoted it, and its source is only slow
+	case hasHadLink(s.Info) && !t.followsReplica(Master):
+		return false // its source may only be out of this Sentinel's reach
 	}
-	// A master that an operator has demoted may have a source that is only slow, or out of our reach.
-	hasSource := s.Info.Syncing && !s.Restarted || hasHadLink(s.Info) && !t.followsReplica(Master)
-	return !hasSource && s.Info.Failover <= replication.NoFailover
+	return s.Info.Failover <= replication.NoFailover
 }
 
 // followsReplica reports whether a server follows a replica of the group, as it does in a cycle.

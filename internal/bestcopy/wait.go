@@ -6,111 +6,159 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/membership"
 	"gosentinel/internal/plural"
 )
 
 // namesShown bounds the servers that one sentence names.
 const namesShown = 4
 
+// TextEstimate explains a choice for which Best has reported an estimate.
+const TextEstimate = "the choice is an estimate, because the copies have no replication position in common"
+
 // waitOrPromote decides when no replica is current and best has the best available copy.
 //
 // Rule: D-8.
-func (t *table) waitOrPromote(best int) Decision {
-	rivals := t.rivals(best)
-	if !t.hasKeys(best) && !t.mayPromoteEmpty(rivals) {
-		reason := "only empty servers can be promoted, and " + t.names(rivals) + " may have the data"
-		return Decision{Action: Wait, Server: None, Reason: reason}
+func (t *table) waitOrPromote(best int, estimate bool) Decision {
+	s := &t.Servers[best]
+	rivals := t.where(func(k int) bool { return t.isRival(k, best) })
+	awaited := slices.DeleteFunc(slices.Clone(rivals), func(k int) bool { return !t.isWorthAwaiting(k, best) })
+	d := Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: t.deadline(best, awaited)}
+	d.Reason = t.names(awaited) + " may have a better copy than " + s.Name
+	if t.Now >= d.Deadline && membership.Preparing(s.Info) {
+		d.Deadline = after(s.Since, t.Policy.Wait)
+		d.Reason = "the append-only file is still being written on " + s.Name
 	}
-	deadline := t.deadline(best, rivals)
-	if t.Now >= deadline {
-		return Decision{Action: Promote, Server: best, Basis: BestAvailable, Risk: t.risk(best, rivals)}
+	if t.Now < d.Deadline {
+		return d
 	}
-	reason := t.names(rivals) + " may have a better copy than " + t.Servers[best].Name
-	return Decision{Action: Wait, Server: best, Basis: BestAvailable, Reason: reason, Deadline: deadline}
+	return Decision{Action: Promote, Server: best, Basis: BestAvailable, Risk: t.risk(best, rivals, estimate)}
 }
 
-// rivals lists the servers that cannot be promoted now but may have a better copy than best.
-func (t *table) rivals(best int) []int {
-	var rivals []int
-	for k := range t.Servers {
-		if k == best || t.Servers[k].Disowned {
-			continue
-		}
-		order, _ := Compare(t.reports[k].Copy, t.reports[best].Copy)
-		isBetter := t.available(k) && order > 0 && t.hasKeys(k) && !t.isPromotable(k) && !t.isForeign(k)
-		// A master that is known to have lost data is not worth waiting for, and neither is a copy of it.
-		isReplaced := t.serves(Master) && t.Servers[k].Info.ReplID == t.Servers[Master].Info.ReplID
-		if !t.available(k) || isBetter && !isReplaced {
-			rivals = append(rivals, k)
-		}
+// isRival reports whether a server cannot be promoted now but may have a better copy than best.
+func (t *table) isRival(k, best int) bool {
+	switch {
+	case k == best, t.Servers[k].Disowned:
+		return false
+	case !t.available(k):
+		return true
+	case t.isPromotable(k), t.isForeign(k):
+		return false
+	case t.serves(Master) && t.Servers[k].Info.ReplID == t.Servers[Master].Info.ReplID:
+		return false // it is the master that has lost data, or a copy of it
 	}
-	return rivals
+	pair := []Entry{t.entry(best), t.entry(k)}
+	winner, _ := Best(pair, func(server, _ int) bool { return server == best })
+	return winner == k
 }
 
-// mayPromoteEmpty reports whether nothing suggests that any rival has data.
-func (t *table) mayPromoteEmpty(rivals []int) bool {
-	hadNoKeys := t.History.Known() && t.History.Keys == 0
-	return !slices.ContainsFunc(rivals, func(k int) bool { return t.available(k) || !hadNoKeys && !t.isVolatile(k) })
+func (t *table) isWorthAwaiting(k, best int) bool {
+	s := &t.Servers[k]
+	switch {
+	case s.Presence <= Unreported, t.Policy.Wait == Forever:
+		return true
+	case k != Master && t.Progress.At-s.Since > t.Policy.Wait:
+		return false // it had already been missing for a whole wait while the master was serving
+	case s.Presence == Stopped && t.isVolatile(k):
+		// Its data has ended with its process, unless a firewall is what refuses the connections.
+		return !t.hasKeys(best)
+	}
+	return true
 }
 
 func (t *table) isVolatile(k int) bool { return slices.Contains(t.History.Volatile, t.Servers[k].Name) }
 
-// deadline is when the wait for the rivals ends.
-func (t *table) deadline(best int, rivals []int) time.Duration {
-	masterIsWhole := best == Master && t.hasKeys(Master) && (t.isIntact() || t.loadedOwnAOF())
-	if len(rivals) == 0 || masterIsWhole {
-		return t.Now
-	}
-	if t.Policy.Wait == Forever && !t.serves(Master) {
-		return Forever
-	}
-	downSince := t.Now
+// deadline is when the wait for the awaited servers ends.
+func (t *table) deadline(best int, awaited []int) time.Duration {
+	start := t.Now
 	if t.Down {
-		downSince = t.DownSince
+		start = t.DownSince
 	}
-	wait := t.Policy.Wait
-	if t.serves(Master) { // it accepts writes meanwhile, and the failover discards them
-		wait = min(wait, restartWindow)
-	}
-	isWorthWaiting := func(k int) bool {
-		s := &t.Servers[k]
-		lostItsData := s.Presence == Stopped && t.isVolatile(k) && t.hasKeys(best)
-		goneLongBefore := k != Master && s.Presence > Unreported && s.Since < t.Servers[Master].Since-t.Policy.Wait && !t.available(Master)
-		return !lostItsData && !goneLongBefore
-	}
-	if !slices.ContainsFunc(rivals, isWorthWaiting) {
+	switch {
+	case len(awaited) == 0:
 		return t.Now
+	case best == Master && t.masterIsWhole():
+		return t.Now
+	case t.serves(Master):
+		// It accepts writes meanwhile, and the failover discards them.
+		return start + min(t.Policy.Wait, restartWindow)
 	}
 	// After a power cut the servers return one by one, so the wait begins with the first of them.
-	firstBack := t.Servers[best].Since
-	for k := range t.Servers {
-		if t.isPromotable(k) && t.hasKeys(k) {
-			firstBack = min(firstBack, t.Servers[k].Since)
+	start = max(start, t.firstReturn(best))
+	if t.hasKeys(best) || !slices.ContainsFunc(awaited, t.mayHaveKeys) {
+		return after(start, t.Policy.Wait)
+	}
+	// An empty master would erase everything. Loading ends without an operator, so it does not use up the wait.
+	for _, k := range awaited {
+		if t.Servers[k].Info.Loading {
+			start = max(start, t.Servers[k].Since)
 		}
 	}
-	if t.serves(Master) {
-		return downSince + wait
+	return after(start, t.EmptyWait)
+}
+
+func after(start, wait time.Duration) time.Duration {
+	if wait == Forever {
+		return Forever
 	}
-	return max(downSince, firstBack) + wait
+	return start + wait
+}
+
+func (t *table) firstReturn(best int) time.Duration {
+	first := t.Servers[best].Since
+	for _, k := range t.where(t.isPromotable) {
+		if t.hasKeys(k) {
+			first = min(first, t.Servers[k].Since)
+		}
+	}
+	return first
+}
+
+func (t *table) mayHaveKeys(k int) bool {
+	if t.Servers[k].Presence == Present {
+		return true // it is loading, or it is awaited because it has the better copy
+	}
+	return !t.groupWasEmpty() && !t.isVolatile(k)
+}
+
+// masterIsWhole reports whether no replica can have more than the master, which is now a replica itself.
+func (t *table) masterIsWhole() bool {
+	in, e := t.Servers[Master].Info, t.entry(Master)
+	switch {
+	case e.Source == Running:
+		return true
+	case e.Source != Continuous, !keepsAOF(in), hasHadLink(in):
+		return false
+	case e.Copy.Placed():
+		return e.Copy.Offset >= t.Last.Offset
+	case t.Last.AOFSize > 0:
+		// A rewrite also shortens the file, but removes no key.
+		return in.AOFSize >= t.Last.AOFSize || in.Keys >= t.Last.Keys
+	}
+	// The saved key count is accurate within a factor of two. A lower one is only a reason to wait.
+	return in.Keys >= t.lastKeys()/2
 }
 
 // risk says what a promotion of best may lose, or returns "" if nothing suggests a loss.
-func (t *table) risk(best int, rivals []int) string {
+func (t *table) risk(best int, rivals []int, estimate bool) string {
 	own := t.reports[best].Copy
 	var facts []string
-	if len(rivals) > 0 && !(best == Master && t.isIntact()) {
+	if len(rivals) > 0 && t.entry(best).Source != Running {
 		facts = append(facts, t.names(rivals)+" may have a better copy, which a full sync will replace")
 	}
 	if t.Manual && t.reports[best].Candidate.Unsynced {
 		facts = append(facts, t.reports[best].Candidate.Evidence.String())
 	}
-	inLatestEra := own.Era > 0 && own.Era == t.line[0].era
+	inLatestEra := t.inLatestEra(own)
 	switch {
 	case inLatestEra && own.Offset < t.Last.Offset:
 		facts = append(facts, fmt.Sprintf("it lacks at least %s of the replication stream, and has %s where the master had %d",
 			plural.Count(int(t.Last.Offset-own.Offset), "byte"), plural.Count(int(own.Keys), "key"), t.Last.Keys))
-	case own.Keys < t.Last.Keys:
+	case !inLatestEra && own.Keys < t.Last.Keys:
 		facts = append(facts, fmt.Sprintf("it has %s where the master had %d", plural.Count(int(own.Keys), "key"), t.Last.Keys))
+	}
+	if estimate {
+		facts = append(facts, TextEstimate)
 	}
 	return strings.Join(facts, "; ")
 }

@@ -31,6 +31,6 @@ func TestColdStartAfterHostsExchangeTheirIPs(t *testing.T) {
 		require.Equal(t, k, report.Server)
 		require.Equal(t, k, r.MemberAt(servers[k].Addr))
 	}
-	promoted, _ := r.Recover(&a, servers)
+	promoted := decide(r, servers, Request{}).Server
 	require.Equal(t, 2, promoted)
 }

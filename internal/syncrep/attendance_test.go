@@ -113,8 +113,7 @@ func TestColdStartConsidersFormerMembers(t *testing.T) {
 			s.Info.RunID += "-restarted"
 		}
 		c.change(servers)
-		a := r.Assess(servers)
-		promoted, _ := r.Recover(&a, servers)
+		promoted := decide(r, servers, Request{}).Server
 		require.Equal(t, c.want, promoted, name)
 	}
 }
@@ -127,13 +126,11 @@ func TestColdStartFromSnapshotsOlderThanTheRecord(t *testing.T) {
 		s.Info.Role, s.Info.ReplID = replication.Replica, "old"
 		servers[k].Copy = bestcopy.Copy{Era: 1, Offset: s.Info.MasterOffset}
 	}
-	a := r.Assess(servers)
-	promoted, _ := r.Recover(&a, servers)
+	promoted := decide(r, servers, Request{}).Server
 	require.Equal(t, 1, promoted)
 
 	servers[2].Info.ReplID = history
-	a = r.Assess(servers)
-	promoted, _ = r.Recover(&a, servers)
+	promoted = decide(r, servers, Request{}).Server
 	require.Equal(t, 2, promoted, "any part of the record's history is newer")
 }
 

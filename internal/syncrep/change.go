@@ -61,7 +61,7 @@ func (r *Record) Propose(k int, servers []Server, forgotten []replication.Addr) 
 func (m Member) isUnfit(servers []Server) bool {
 	return slices.ContainsFunc(servers[1:], func(s Server) bool {
 		unpromotable := s.Info != nil && s.Info.Role == replication.Replica && s.Info.Priority == 0
-		return s.Addr.Same(m.Addr) && (unpromotable || !s.Version.CanFollow(servers[0].Version))
+		return s.Addr.Same(m.Addr) && (unpromotable || s.Rejecting || !s.Version.CanFollow(servers[0].Version))
 	})
 }
 

@@ -31,12 +31,18 @@ type Server struct {
 	Durable bool
 	// Excluded says that it must not become a member, for example because this Sentinel never promotes it.
 	Excluded bool
+	// Rejecting says that this process has rejected a replicated command since its last full sync.
+	Rejecting bool
+	// Promotable says that nothing but its data can prevent its promotion, and Candidate is its
+	// rank. Only Decide uses them.
+	Promotable bool
+	Candidate  replication.Candidate
 }
 
 // Standing says whether a member's offset can be trusted.
 type Standing uint8
 
-// Only Valid members count towards the quorum.
+// Only a Valid member has the data up to its offset.
 const (
 	Valid Standing = iota
 	Unreachable
@@ -44,18 +50,19 @@ const (
 	Restarted
 	Discarded
 	OtherHistory
+	Rejecting
 )
 
 // String is the code in replies and JSON.
 func (s Standing) String() string {
-	return [...]string{"valid", "unreachable", "loading", "restarted", "discarded", "other-history"}[s]
+	return [...]string{"valid", "unreachable", "loading", "restarted", "discarded", "other-history", "rejecting"}[s]
 }
 
 // Describe completes a sentence that starts with the member's name.
 func (s Standing) Describe() string {
 	return [...]string{
 		"has its data", "is not responding", "is loading", "has restarted and has not rejoined",
-		"discarded its data for a full sync", "has another replication history",
+		"discarded its data for a full sync", "has another replication history", "has rejected replicated commands",
 	}[s]
 }
 
@@ -87,7 +94,9 @@ func (r *Record) Assess(servers []Server) Assessment {
 	var offsets []int64
 	for _, m := range r.Members {
 		report := r.assess(m, servers)
-		if a.Reports = append(a.Reports, report); report.Standing == Valid {
+		a.Reports = append(a.Reports, report)
+		// A member that has rejected commands lacks data, but its offset still bounds what it has acknowledged.
+		if report.Standing == Valid || report.Standing == Rejecting {
 			offsets = append(offsets, report.Offset)
 		}
 	}
@@ -124,6 +133,8 @@ func (r *Record) assess(m Member, servers []Server) Report {
 		report.Standing = Discarded
 	case report.Offset < 0:
 		report.Standing = OtherHistory
+	case s.Rejecting:
+		report.Standing = Rejecting
 	}
 	return report
 }
@@ -140,15 +151,6 @@ func (r *Record) Offset(s *Server) int64 {
 		return offset
 	}
 	return min(bestcopy.OffsetIn(r.Inherited.ReplID, s.Info), r.Inherited.Offset)
-}
-
-// copyOn describes a server's data by the record's history.
-func (r *Record) copyOn(s *Server) bestcopy.Copy {
-	offset := r.Offset(s)
-	if offset < 0 {
-		return bestcopy.Copy{Keys: s.Info.Keys}
-	}
-	return bestcopy.Copy{Era: 1, Offset: offset, Keys: s.Info.Keys}
 }
 
 // Selection is a server's data at the moment at which it was selected for promotion.

@@ -61,10 +61,10 @@ var defects = []defect{
 	if refused == "" {`},
 	}},
 	{name: "a master in a circle waits for ever", transcript: "master-in-circle.txt", shows: `slave of 10\.0\.0\.2`, edits: []edit{
-		{"internal/bestcopy/table.go", "s.Info.Role != replication.Replica || s.Info.LinkUp", "s.Info.Role != replication.Master || s.Info.LinkUp"},
+		{"internal/bestcopy/table.go", "s.Info.Role != replication.Replica, s.Info.LinkUp", "s.Info.Role != replication.Master, s.Info.LinkUp"},
 	}},
 	{name: "by hand the empty one goes before the data", transcript: "master-in-circle.txt", shows: `\+promoted-slave`, edits: []edit{
-		{"internal/bestcopy/table.go", "t.Mode == Asynchronous && t.Target == 0 &&", "t.Mode == Asynchronous && !t.Manual &&"},
+		{"internal/bestcopy/table.go", "case t.Target != 0, t.Promoting,", "case t.Manual, t.Promoting,"},
 	}},
 	{name: "a clock that was ahead is not forgotten", rule: "I-24", first: 3620049737, edits: []edit{
 		{"sentinel/hello_signed.go", "return l.stamp > c.now.Wall", "return false"},
@@ -160,10 +160,10 @@ var defects = []defect{
 		{"replication/rank.go", "case a.Foreign != b.Foreign:", "case false:"},
 	}},
 	{name: "a replica that never synchronised", ci: true, transcript: "never-synchronised.txt", shows: `s1 \S+ \+selected-slave`, edits: []edit{
-		{"internal/bestcopy/table.go", "evidence, evidence != replication.HasData", "evidence, false"},
+		{"internal/bestcopy/table.go", "r.Candidate.Evidence != replication.HasData", "false"},
 	}},
 	{name: "a replica that never synchronised, in a random world", rule: "B-711", first: 1, edits: []edit{
-		{"internal/bestcopy/table.go", "evidence, evidence != replication.HasData", "evidence, false"},
+		{"internal/bestcopy/table.go", "r.Candidate.Evidence != replication.HasData", "false"},
 	}},
 	{name: "a configuration that is newer than the current epoch", test: "TestConfigurationByHello", edits: []edit{
 		{"sentinel/peer_hello.go", "c.adoptEpoch(h.masterConfig, m)", "_ = 0"},
@@ -175,7 +175,7 @@ var defects = []defect{
 		{"sentinel/detect_odown.go", "sent.turn != m.switched.count", "sent.at < m.switched.at"},
 	}},
 	{name: "nothing is learnt of the data set in an outage", test: "TestTheDataSetIsLearntInTheOutage", in: "sentinel", edits: []edit{
-		{"internal/bestcopy/table.go", "if !reached && len(ids) == 0 {", "if false {"},
+		{"internal/bestcopy/table.go", "ids = g.followerIDs()", "ids = nil"},
 	}},
 	{name: "a forced failover goes on after a vote for another", transcript: "forced-voted-since.txt", shows: `\+switch-master`, edits: []edit{
 		{"sentinel/failover.go", "m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self()", "!f.forced && (m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self())"},
@@ -243,7 +243,7 @@ var defects = []defect{
 		{"internal/bestcopy/decide.go", "if upstream != None {", "if false {"},
 	}},
 	{name: "whoever the master follows takes its place", transcript: "master-is-replica.txt", shows: `s\d \+1[45]\S+ \+elected-leader.*\ns\d \S+ \+switch-master`, edits: []edit{
-		{"internal/bestcopy/decide.go", "case in.Role != replication.Master || in.RunID == master.Info.RunID:", "case false:"},
+		{"internal/bestcopy/adopt.go", "case in.Role != replication.Master, in.RunID == master.Info.RunID:", "case false:"},
 	}},
 	{name: "time asleep is not counted", rule: "I-16", first: 801045, edits: []edit{
 		{"sentinel/core.go", "\t\tc.slept(in.For)\n", ""},
@@ -261,7 +261,7 @@ var defects = []defect{
 		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
 	}},
 	{name: "a master that has handed over is kept", rule: "I-24", first: 3, edits: []edit{
-		{"internal/bestcopy/decide.go", "followed := t.AdoptHandover && ", "followed := false && "},
+		{"internal/bestcopy/adopt.go", "case !t.AdoptHandover,", "case true,"},
 	}},
 	{name: "a successor is a replica like any other", transcript: "handover-then-dies.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.2 6379`, edits: []edit{
 		{"internal/bestcopy/decide.go", "if k != None {\n\t\treturn k, Handover", "if k != None && !t.Down {\n\t\treturn k, Handover"},
@@ -297,7 +297,7 @@ var defects = []defect{
 		{"internal/bestcopy/restart.go", "return t.OnLoss != ReportOnly && ", "return false && "},
 	}},
 	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `restarted 0 bytes behind`, edits: []edit{
-		{"internal/bestcopy/restart.go", "case certain && (order <= 0 || outgrown && own.Era == theirs.Era):", "case certain && (order < 0 || order > 0 && outgrown && own.Era == theirs.Era):"},
+		{"internal/bestcopy/loss.go", "if order <= 0 {", "if order < 0 {"},
 	}},
 	{name: "a restart forgets maintenance", transcript: "maintenance-restart.txt", shows: `s1 \+2\d\.\d+s \+try-failover`, edits: []edit{
 		{"sentinel/maintenance.go", "if m.options.Maintenance.End > 0 && left > 0 {", "if false {"},
@@ -368,7 +368,7 @@ var defects = []defect{
 	}},
 	{name: "a replica that discarded its data is promoted", ci: true, transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
 		{"replication/evidence.go", "case r.discarded:", "case false:"},
-		{"internal/bestcopy/table.go", "if !s.Info.Loading && !discarded {", "if !s.Info.Loading && (true || !discarded) {"},
+		{"internal/bestcopy/table.go", "if t.holdsCopy(k) {", "if !s.Info.Loading {"},
 	}},
 	{name: "an old snapshot counts as evidence", transcript: "evidence-restarted.txt", shows: `\+28\.\d+s \+selected-slave`, edits: []edit{
 		{"replication/evidence.go", "stoppedLast && in.position() >= max(h.Newest(), r.offset)", "stoppedLast"},

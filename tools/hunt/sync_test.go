@@ -17,7 +17,7 @@ var syncDefects = []defect{
 		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
 	}},
 	{name: "sync: no cold start", rule: "I-44", first: sim.SyncSeeds, edits: []edit{
-		{"internal/syncrep/recover.go", "return k, ColdStart", "return -1, NoRecovery"},
+		{"internal/syncrep/recover.go", "return s.best(entries, ColdStart)", "return none"},
 	}},
 	{name: "sync: an old snapshot is trusted", ci: true, transcript: "sync-old-snapshot.txt", shows: `BROKEN .* SY-5: `, edits: []edit{
 		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},

@@ -11,6 +11,7 @@ import (
 // events are told when they are on disk.
 type outage struct {
 	down    bool
+	downAt  time.Duration   // of the last SDOWN
 	movedAt time.Duration   // when it took the master's address for its own
 	history map[Addr]string // the id of the data set that each instance told last
 }
@@ -43,6 +44,7 @@ func (k *checker) outageOf(n *Node, e sentinel.Event) {
 	case e.Name == "+sdown", e.Name == "+try-failover" && !nw.outages[name].down:
 		o := nw.outages[name]
 		old := o.history
+		o.downAt = k.w.now
 		o.down, o.history = e.Name == "+sdown", map[Addr]string{}
 		nw.outages[name] = o
 		for _, i := range k.w.insts {

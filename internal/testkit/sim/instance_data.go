@@ -29,6 +29,7 @@ const (
 	NoData                 // it has lost all
 	SavedData              // the last snapshot; none was made: nothing
 	LoggedData             // the append-only file, which is whole
+	TornData               // the append-only file without its last writes, as after a power cut
 )
 
 // Start starts the process if it does not run and its host is up. With empty
@@ -68,6 +69,10 @@ func (i *Instance) StartWith(d Data) {
 		i.offset, i.writes, i.keys = 0, nil, 0
 	case LoggedData:
 		i.offset = 0
+		i.expireAtStart()
+	case TornData:
+		i.offset = 0
+		i.loseLastWrites()
 	case SavedData:
 		s := i.saved
 		i.offset, i.writes, i.keys = s.offset, s.writes, s.keys
@@ -135,7 +140,7 @@ func (i *Instance) Write(id uint64) bool {
 // hold adds a write to the data.
 func (i *Instance) hold(id uint64) {
 	i.writes = append(i.writes, id)
-	i.keys++
+	i.keys = i.w.keysAfter(i.keys, id)
 	if i.store != nil {
 		i.store.changes++
 	}

@@ -48,7 +48,8 @@ func (i *Instance) info() string {
 	i.infoStorage(&b)
 	if i.appendOnly {
 		b.flag("aof_enabled", true)
-		b.number("aof_current_size", int64(1+i.keys))
+		b.number("aof_current_size", int64(aofHeaderBytes+len(i.writes)*aofCommandBytes))
+		b.number("aof_base_size", aofHeaderBytes)
 	}
 	b = append(b, "\r\n# Replication\r\n"...)
 	if i.masterHost == "" {

@@ -45,11 +45,13 @@ type storage struct {
 	changes   int64    // rdb_changes_since_last_save
 	saves     int64    // snapshots that this process has saved
 	loaded    int      // keys of the last snapshot that this process has loaded
-	unflushed []uint64 // the append-only file's writes while a diskless load has emptied the memory
+	expired   int      // keys of that snapshot that had expired
+	unflushed snapshot // the append-only file's data while a diskless load has emptied the memory
 
 	aofExists    bool
 	aofHeader    bool // aof_current_size includes the header, which it does not in a new file
 	aofRewritten int  // writes that the last rewrite compacted
+	aofReplayed  int  // commands that were loaded at the start, which only Redis 6.2 counts as part of the base
 
 	backlog     bool  // without a backlog, the offset does not move and no replica can continue
 	backlogFrom int64 // the lowest offset from which a replica can continue
@@ -131,11 +133,10 @@ func (i *Instance) onDisk() snapshot {
 	if i.opt.Persistence != AppendOnly {
 		return i.saved
 	}
-	writes := i.writes
 	if i.flushedAt > 0 {
-		writes = i.store.unflushed
+		return i.store.unflushed
 	}
-	return snapshot{writes: writes, keys: len(writes)}
+	return snapshot{writes: i.writes, keys: i.keys}
 }
 
 // startFromDisk starts a stopped server with its start options and its files.
@@ -147,9 +148,13 @@ func (i *Instance) startFromDisk() {
 	file := i.onDisk()
 	header := i.store.aofHeader || i.store.aofExists && !i.opt.Redis6
 	i.store = &storage{savedAt: i.w.now, aofExists: true, aofHeader: header, aofRewritten: i.store.aofRewritten}
+	if i.opt.Redis6 {
+		i.store.aofReplayed = max(0, len(file.writes)-i.store.aofRewritten)
+	}
 	i.writes = file.writes
 	i.keys = file.keys
-	i.store.loaded = file.keys
+	i.store.expired = i.expireAtStart()
+	i.store.loaded = i.keys
 	i.flushedAt = 0
 	i.offset = 0
 	i.newHistory()
@@ -248,8 +253,8 @@ func (i *Instance) noteSync(c *conn, full bool) {
 	i.startBacklog(sent.offset)
 	i.store.uncounted = false
 	i.store.aofHeader = true
-	i.store.aofRewritten = len(sent.writes)
-	i.store.loaded = len(sent.writes)
+	i.store.aofRewritten, i.store.aofReplayed = len(sent.writes), 0
+	i.store.loaded, i.store.expired = sent.keys, 0
 }
 
 // noteFlush precedes the start of a diskless load, which destroys the copy in memory.
@@ -257,7 +262,7 @@ func (i *Instance) noteFlush() {
 	if i.store == nil {
 		return
 	}
-	i.store.unflushed = i.writes
+	i.store.unflushed = snapshot{writes: i.writes, keys: i.keys}
 	i.w.check.copies.overwrites(i, i.link.c)
 }
 
@@ -271,17 +276,19 @@ func (i *Instance) infoStorage(b *infoWriter) {
 	if !i.opt.Redis6 {
 		b.number("rdb_saves", i.store.saves)
 		b.number("rdb_last_load_keys_loaded", int64(i.store.loaded))
+		b.number("rdb_last_load_keys_expired", int64(i.store.expired))
 	}
 	b.flag("aof_enabled", i.opt.Persistence == AppendOnly)
 	if i.opt.Persistence != AppendOnly {
 		return
 	}
 	appended := max(0, len(i.onDisk().writes)-i.store.aofRewritten)
-	size := i.store.aofRewritten*aofKeyBytes + appended*aofCommandBytes
+	base := i.store.aofRewritten * aofKeyBytes
 	if i.store.aofHeader {
-		size += aofHeaderBytes
+		base += aofHeaderBytes
 	}
-	b.number("aof_current_size", int64(size))
+	b.number("aof_current_size", int64(base+appended*aofCommandBytes))
+	b.number("aof_base_size", int64(base+i.store.aofReplayed*aofCommandBytes))
 }
 
 // storageSettings is the reply to CONFIG GET for the settings save and appendonly.

@@ -114,7 +114,7 @@ func (i *Instance) restartData(d Data) Data {
 		i.Save()
 		d = SavedData
 	}
-	i.appendOnly = d == LoggedData && i.w.opt.ExactReplication
+	i.appendOnly = (d == LoggedData || d == TornData) && i.w.opt.ExactReplication
 	return d
 }
 

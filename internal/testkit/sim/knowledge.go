@@ -181,8 +181,10 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 	if k.copies != nil {
 		ours, sure = nil, false // I-60 compares the writes themselves, where replication IDs only suggest them
 	}
-	k.unsynced(n, at, name, &r, ours)
-	k.emptied(n, at, name)
+	if !k.waitedForData(n, name) {
+		k.unsynced(n, at, name, &r, ours)
+		k.emptied(n, at, name)
+	}
 	foreign := func(in *replication.Info) bool { return len(ours) > 0 && !ours[in.ReplID] && !ours[in.ReplID2] }
 	least := k.leastOffset(n, name, foreign)
 	if r.Offset < least {
@@ -223,6 +225,20 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 				at, name, r.Priority, r.Offset, i.addr, o.Priority, o.Offset)
 		}
 	}
+}
+
+// minEmptyWait is the shortest wait before an empty server replaces one that may have data.
+const minEmptyWait = 30 * time.Second
+
+// waitedForData reports whether n may promote an empty server, because the wait of an asynchronous group has ended.
+//
+// Rule: D-8.
+func (k *checker) waitedForData(n *Node, name string) bool {
+	o, saved := k.node(n).outages[name], masterIn(n.Disk.saved, name)
+	if !o.down || saved == nil || saved.SyncReplicas > 0 {
+		return false
+	}
+	return k.w.now-o.downAt >= max(saved.FailoverTimeout, minEmptyWait)
 }
 
 // copiesRestartedMaster reports whether an INFO shows the data of a master that is running after a restart.

@@ -54,17 +54,20 @@ type masterTerm struct {
 	observed bool          // the Sentinels knew one of those replication IDs by then
 	accepted bool          // it has accepted a write since the last sample
 	wrote    bool          // it has accepted a write at all
+	// minorityFor is how long some Sentinels, but no majority, have been running in this term.
+	minorityFor time.Duration
 }
 
 // trackedServer is what the checker remembers about a server.
 type trackedServer struct {
-	term       *masterTerm   // its current or last term
-	hiddenAt   time.Duration // when it was last paused or partitioned from the majority
-	presentAt  time.Duration // when it was last reachable
-	runningAt  time.Duration // when it was last running
-	stoppedAt  time.Duration // runningAt before its last start
-	pointedAt  time.Duration // when SLAVEOF last gave it a master
-	hasHistory bool          // it has completed a sync since its start
+	term           *masterTerm   // its current or last term
+	hiddenAt       time.Duration // when it was last paused or partitioned from the majority
+	presentAt      time.Duration // when it was last reachable
+	runningAt      time.Duration // when it was last running
+	stoppedAt      time.Duration // runningAt before its last start
+	pointedAt      time.Duration // when SLAVEOF last gave it a master
+	hasHistory     bool          // it has completed a sync since its start
+	followedMaster bool          // one of those syncs was with the serving master
 }
 
 // CopyCounts describe the full syncs that destroyed writes, in a run that checks I-60.
@@ -131,6 +134,7 @@ func (k *copyWatch) fire(uint64) {
 		}
 		if i.up && i.IsMaster() {
 			s.term.seenAt = now
+			k.noteMinority(s.term)
 		}
 		if s.term == k.serving { // it goes on serving while the Sentinels are down
 			k.servedAt = s.term.seenAt
@@ -141,12 +145,24 @@ func (k *copyWatch) fire(uint64) {
 	if master == nil {
 		return
 	}
+	for _, i := range k.members() {
+		if i != master && k.upstreamOf(i) == master {
+			k.server(i).followedMaster = true
+		}
+	}
 	k.servedAt = now
 	k.serving = k.server(master).term
 	if master.store.backlog {
 		k.served[master.replID] += copyPoll
 	}
 	k.exemptAfterRestart(master)
+}
+
+func (k *copyWatch) noteMinority(term *masterTerm) {
+	anyRunning := slices.ContainsFunc(k.w.nodes, func(n *Node) bool { return n.up })
+	if anyRunning && k.majoritySince() == k.w.now {
+		term.minorityFor += copyPoll
+	}
 }
 
 func (k *copyWatch) majority() int { return len(k.w.nodes)/2 + 1 }
@@ -207,7 +223,7 @@ func (k *copyWatch) started(i *Instance) {
 	}
 	s := k.server(i)
 	s.stoppedAt = s.runningAt
-	s.hasHistory = false
+	s.hasHistory, s.followedMaster = false, false
 	k.beginTerm(i, false)
 }
 

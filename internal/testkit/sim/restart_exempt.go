@@ -23,6 +23,10 @@ const (
 	ExemptTooLate         CopyExemption = "too-late"
 	ExemptReplacedMaster  CopyExemption = "replaced-master"
 	ExemptIdleOffset      CopyExemption = "idle-offset"
+	ExemptMayBeRestore    CopyExemption = "may-be-restore"
+	ExemptLeftover        CopyExemption = "leftover"
+	ExemptNoMajority      CopyExemption = "no-majority"
+	ExemptNoKeys          CopyExemption = "no-keys"
 	ExemptBriefMaster     CopyExemption = "brief-master"
 )
 
@@ -33,6 +37,8 @@ const (
 	waitSlack = 2 * time.Second
 	// restartWindow is how long a restarted master that accepts writes can be replaced by a returning copy.
 	restartWindow = 10 * time.Second
+	// agreementLimit is how long a Sentinel acts on a loss without its peers.
+	agreementLimit = 5 * time.Second
 	// lossLimit is how long a restarted master may accept writes before it is kept despite a loss.
 	lossLimit = time.Minute
 )
@@ -46,7 +52,8 @@ func (w *trackedWrite) abandon(why CopyExemption) {
 type copyReport struct {
 	ids       []string // replication IDs
 	offset    int64
-	empty     bool
+	keys      int
+	empty     bool // it holds no write, not even a deletion
 	uncounted bool // the offset does not cover all writes
 }
 
@@ -56,7 +63,7 @@ func reportOf(i *Instance) copyReport {
 		file := i.onDisk()
 		return copyReport{ids: []string{file.replID}, empty: len(file.writes) == 0}
 	}
-	return copyReport{ids: []string{i.replID, i.replID2}, offset: i.offset, empty: len(i.writes) == 0, uncounted: i.store.uncounted}
+	return copyReport{ids: []string{i.replID, i.replID2}, offset: i.offset, keys: i.keys, empty: len(i.writes) == 0, uncounted: i.store.uncounted}
 }
 
 // distinguishable reports whether the servers' reports can show that the holder has a better copy
@@ -95,7 +102,7 @@ type lackedWrite struct {
 
 // lackedBy lists the writes that other servers hold and master does not, except abandoned ones.
 func (k *copyWatch) lackedBy(master *Instance) []*lackedWrite {
-	var all []*lackedWrite
+	var lacked []*lackedWrite
 	byID := map[uint64]*lackedWrite{}
 	for _, i := range k.members() {
 		for _, id := range missingFrom(master.writes, heldWrites(i)) {
@@ -104,7 +111,7 @@ func (k *copyWatch) lackedBy(master *Instance) []*lackedWrite {
 			}
 			if byID[id] == nil {
 				byID[id] = &lackedWrite{trackedWrite: k.writes[id]}
-				all = append(all, byID[id])
+				lacked = append(lacked, byID[id])
 			}
 			w := byID[id]
 			w.holders = append(w.holders, i)
@@ -113,7 +120,7 @@ func (k *copyWatch) lackedBy(master *Instance) []*lackedWrite {
 			}
 		}
 	}
-	return all
+	return lacked
 }
 
 // exemptAtPromotion decides which of the writes that a promoted server lacks may be lost. The others
@@ -136,9 +143,11 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 			w.abandon(ExemptReplacedMaster)
 		case k.followsRestart(w) && aheadInOffset(term, w.term):
 			w.abandon(ExemptIdleOffset)
-		case missing && !term.initial.empty && (k.waitedFor(w.holders) || k.restartServedFor(restartWindow-waitSlack)):
+		case missing && (k.waitedFor(w.holders) || k.restartServedFor(restartWindow-waitSlack)):
 			w.abandon(ExemptBoundedWait)
 		case !missing && k.noneDistinguishable(w.reachable, term):
+			w.exemption = ExemptNoOffset
+		case all(w.holders, (*Instance).Up) && k.noneDistinguishable(w.holders, term):
 			w.exemption = ExemptNoOffset
 		}
 	}
@@ -158,6 +167,10 @@ func (k *copyWatch) exemptAfterRestart(master *Instance) {
 		switch {
 		case missing && k.waitedFor(w.holders) && k.w.now-term.began >= restartWindow-reactionTime:
 			w.abandon(ExemptBoundedWait)
+		case !missing && all(w.reachable, k.hasLeftover):
+			w.exemption = ExemptLeftover
+		case !missing && all(w.reachable, func(i *Instance) bool { return k.hasLeftover(i) || k.mayBeRestore(i, term) }):
+			w.exemption = ExemptMayBeRestore
 		case w.exemption != "":
 		case k.noneDistinguishable(w.holders, term):
 			w.exemption = ExemptNoOffset
@@ -172,16 +185,47 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 	master := k.upstreamOf(source)
 	term := k.server(master).term
 	switch {
+	case victim.keys == 0 && term.initial.keys == 0:
+		return ExemptNoKeys
 	case term.promoted && master.IsMaster():
 		return ""
 	case !k.couldProtect(victim, master):
 		return ExemptTooSoon
 	case (term.wrote || term.accepted) && max(k.majoritySince(), k.readySince(victim)) > master.loadUntil+restartWindow-waitSlack:
 		return ExemptTooLate
+	case term.minorityFor >= agreementLimit-waitSlack:
+		return ExemptNoMajority
+	case k.hasLeftover(victim):
+		return ExemptLeftover
+	case k.mayBeRestore(victim, term):
+		return ExemptMayBeRestore
 	case !k.distinguishable(victim, term):
 		return ExemptNoOffset
 	}
 	return ""
+}
+
+func all(servers []*Instance, holds func(*Instance) bool) bool {
+	return !slices.ContainsFunc(servers, func(i *Instance) bool { return !holds(i) })
+}
+
+// hasLeftover reports whether a server without persistence has its data from the file of an earlier full sync.
+func (k *copyWatch) hasLeftover(i *Instance) bool {
+	return i.opt.Persistence == NoPersistence && k.loadedFile(i)
+}
+
+func (k *copyWatch) loadedFile(i *Instance) bool {
+	return i.startedAt > 0 && !k.server(i).followedMaster
+}
+
+// mayBeRestore reports whether a master has started with data, and the holder of a better copy has
+// restarted too, without the Sentinels having seen it wait during the master's ODOWN.
+func (k *copyWatch) mayBeRestore(holder *Instance, term *masterTerm) bool {
+	if term.initial.empty || !k.loadedFile(holder) {
+		return false
+	}
+	odownAt := max(k.server(term.master).stoppedAt, k.majoritySince()) + k.downAfter
+	return term.began < max(odownAt, k.readySince(holder))+reactionTime
 }
 
 // couldProtect reports whether the Sentinels had the time to keep the victim from a restarted master.

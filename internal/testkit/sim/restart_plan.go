@@ -53,6 +53,7 @@ func newRestartPlan(seed uint64) *Plan {
 		TickLate: pick(r, 0, time.Millisecond),
 
 		ExactReplication: true,
+		DeletesKeys:      true,
 	}
 	p.Options.Jitter = r.Duration(p.Options.Latency)
 	p.Restarts = &RestartPlan{Redis6: r.Chance(0.15), Failovers: pick(r, 0, 0, 1, 1, 2), Outages: pick(r, 1, 1, 2, 3), KeepWriting: r.Chance(0.5)}

@@ -92,6 +92,7 @@ func (f *figures) add(g figures) {
 	f.sync.Reads += g.sync.Reads
 	f.sync.Records += g.sync.Records
 	f.sync.AcceptedLosses += g.sync.AcceptedLosses
+	f.sync.Previews += g.sync.Previews
 	f.sync.Stopped += g.sync.Stopped
 }
 

@@ -32,6 +32,8 @@ type syncWatch struct {
 	mayLose []uint64
 	forced  []uint64 // those of FORCE without votes, which may have two leaders
 	records map[uint64]string
+	// mustKeep are the writes that clients had seen and a running, valid member held, by the epoch of a cold start.
+	mustKeep map[uint64][]uint64
 
 	activeEpoch uint64 // a Sentinel has reported the mode active under this record; 0 = not since it was off
 	activeAt    time.Duration
@@ -43,12 +45,13 @@ type SyncCounts struct {
 	Writes, Reads  int // acknowledged under the guarantee
 	Records        int
 	AcceptedLosses int // losses after FORCE, a cold start or turning the mode off
+	Previews       int // failovers that were compared with their dry run
 	Stopped        int // 1 if too many servers were lost, so that the group waited for FORCE
 }
 
 // CheckSync starts the checks of synchronous mode. The only master must be named m1.
 func (w *World) CheckSync() {
-	w.check.sync = &syncWatch{w: w, logs: map[uint64][]uint64{}, records: map[uint64]string{}}
+	w.check.sync = &syncWatch{w: w, logs: map[uint64][]uint64{}, records: map[uint64]string{}, mustKeep: map[uint64][]uint64{}}
 }
 
 // SyncCounts returns the counts of a synchronous run.
@@ -156,9 +159,37 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 		if s.w.restarted(&record) <= record.Replicas && record.Epoch < e.Epoch {
 			k.fail(n.name, "SY-11", "makes a cold start in epoch %d, although at most k members of epoch %d have restarted", e.Epoch, record.Epoch)
 		}
+		s.mustKeep[e.Epoch] = s.heldByRunningMembers(s.recordOf(n))
 		if !s.w.insts[0].opt.FsyncAlways {
 			s.mayLose = append(s.mayLose, e.Epoch)
 		}
+	}
+}
+
+// heldByRunningMembers returns the acknowledged writes that the best valid member has in memory.
+func (s *syncWatch) heldByRunningMembers(record *syncrep.Record) []uint64 {
+	held := 0
+	for _, m := range record.Members {
+		i := s.w.member(m)
+		if s.w.runs(m) && i.hasHistory(record) {
+			held = max(held, commonPrefix(i.writes, s.seen))
+		}
+	}
+	return s.seen[:held]
+}
+
+// checkColdStart demands those writes of the master that a cold start has promoted.
+//
+// Rule: SY-11.
+func (s *syncWatch) checkColdStart(n *Node, record *syncrep.Record) {
+	required := s.mustKeep[record.Epoch]
+	if len(required) == 0 || !record.On() || !s.w.runs(record.Members[0]) {
+		return
+	}
+	master := s.w.member(record.Members[0])
+	kept := commonPrefix(master.writes, required)
+	if kept < len(required) {
+		s.w.check.fail(n.name, "SY-11", "promotes %s in a cold start, which lacks %d writes of a running member", master.name, len(required)-kept)
 	}
 }
 
@@ -181,6 +212,7 @@ func (s *syncWatch) saved(n *Node) {
 	default:
 		s.records[record.Epoch] = text
 		s.Records++
+		s.checkColdStart(n, &record)
 		if !record.On() {
 			s.ended(n, record.Epoch)
 		}

@@ -74,7 +74,7 @@ func (f *syncFaults) mayLose() bool {
 	return f.p.Sync.Reckless || !record.On() || f.w.lost(&record) < record.Replicas
 }
 
-var dataNames = [...]string{AllData: "a current snapshot", NoData: "no data", SavedData: "an old snapshot", LoggedData: "an append-only file"}
+var dataNames = [...]string{AllData: "a current snapshot", NoData: "no data", SavedData: "an old snapshot", LoggedData: "an append-only file", TornData: "a truncated append-only file"}
 
 // restart kills a server or takes the power from its host. If the group must not lose another
 // one, it isolates the server instead.
@@ -83,7 +83,7 @@ func (f *syncFaults) restart(i *Instance) string {
 	if !f.mayLose() {
 		return fmt.Sprintf("isolate %s for %v", ip, f.cut([]string{ip}, f.hosts(), false))
 	}
-	how, data := "crash", pick(f.r, AllData, NoData, NoData, SavedData, LoggedData)
+	how, data := "crash", pick(f.r, AllData, NoData, NoData, SavedData, LoggedData, TornData)
 	if f.r.Chance(0.25) {
 		how = "power off"
 		f.w.HostDown(ip)

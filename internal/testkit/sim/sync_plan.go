@@ -56,6 +56,7 @@ func newSyncPlan(seed uint64) *Plan {
 		TickLate: pick(r, 0, time.Millisecond, 5*time.Millisecond),
 
 		ExactReplication: true,
+		DeletesKeys:      true,
 	}
 	p.Options.Jitter = r.Duration(p.Options.Latency)
 	p.Sync = &SyncPlan{
@@ -139,7 +140,11 @@ func (p *Plan) playSync(w *World) time.Duration {
 		w.check.sync.poll(f.node(), syncGroup)
 		f.one()
 	}
-	return f.recover()
+	took := f.recover()
+	if p.Sync.K > 0 && f.unhealthy() == "" {
+		f.checkPreview()
+	}
+	return took
 }
 
 // recover ends the faults. The group must then serve again, unless it has lost more than k
@@ -195,7 +200,7 @@ func (w *World) mustStop(record *syncrep.Record, downAfter time.Duration) bool {
 	if w.runs(record.Members[0]) && master.hasHistory(record) || w.lost(record) <= record.Replicas || master.opt.FsyncAlways && master.keys > 0 {
 		return false
 	}
-	return w.restarted(record) < len(record.Members) || w.filesDiffer(record) || w.bestFileIsBarred(record)
+	return w.restarted(record) < len(record.Members) || w.bestFileIsBarred(record)
 }
 
 // newestMemberIsBarred reports whether a running member with priority 0 is ahead of every running
@@ -223,18 +228,6 @@ func (w *World) bestFileIsBarred(record *syncrep.Record) bool {
 	return most > 0 && slices.ContainsFunc(record.Members[1:], func(m syncrep.Member) bool {
 		return w.member(m).opt.Priority <= 0 && w.member(m).keys == most
 	})
-}
-
-// filesDiffer reports whether several members have keys, and one of them has no offset to compare.
-func (w *World) filesDiffer(record *syncrep.Record) bool {
-	withKeys, unranked := 0, false
-	for _, m := range record.Members {
-		if i := w.member(m); i.keys > 0 {
-			withKeys++
-			unranked = unranked || !i.hasHistory(record)
-		}
-	}
-	return withKeys > 1 && unranked
 }
 
 // lacksCandidate reports whether, with the mode off, the master has restarted as an empty replica

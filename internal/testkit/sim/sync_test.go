@@ -35,6 +35,7 @@ func TestSyncSeeds(t *testing.T) {
 	fmt.Printf("synchronous mode: %d runs, %d simulated seconds, %d promotions, %+v\n", len(seeds), sum.simulated, sum.promotions, sum.sync)
 	require.NotZero(t, sum.sync.Writes)
 	require.NotZero(t, sum.sync.Reads)
+	require.NotZero(t, sum.sync.Previews)
 }
 
 // The same faults and the same checker do lose acknowledged writes with the mode off.

@@ -38,6 +38,8 @@ type Options struct {
 	// ExactReplication makes every streamed command move the offset, a sync copy the data of the
 	// moment of PSYNC, and a restart change the replication ID of a master. Synchronous mode needs it.
 	ExactReplication bool
+	// DeletesKeys makes writes also update and delete keys, and lets keys expire. It needs ExactReplication.
+	DeletesKeys bool
 }
 
 // A Record is one event told by one Sentinel.

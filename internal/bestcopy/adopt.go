@@ -1,0 +1,128 @@
+package bestcopy
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/replication"
+)
+
+// roleAge is how old the INFO may be that shows a server as the master to adopt.
+const roleAge = 2 * time.Second
+
+// successor returns the server that has already taken the master's place, or None. It may have
+// accepted writes, so any other choice would lose them.
+//
+// Rule: D-12.
+func (t *table) successor() (int, Basis) {
+	k := t.highest(t.hasTakenOver)
+	if k != None {
+		return k, Handover
+	}
+	return t.highest(t.isResumed), Resumed
+}
+
+// highest returns the matching master with the highest offset, or None.
+func (t *table) highest(matches func(k int) bool) int {
+	best := None
+	for k := 1; k < len(t.Servers); k++ {
+		s := &t.Servers[k]
+		switch {
+		case s.Candidate.Down, s.Candidate.Disconnected, s.Disowned:
+		case s.Info.Role != replication.Master, !matches(k):
+		case best == None, s.Info.MasterOffset > t.Servers[best].Info.MasterOffset:
+			best = k
+		}
+	}
+	return best
+}
+
+// isResumed reports whether a leader promoted this server and failed before announcing it.
+func (t *table) isResumed(k int) bool {
+	s := &t.Servers[k]
+	switch {
+	case !s.Promoted, s.Restarted:
+		return false
+	case s.Candidate.Priority == 0:
+		return false // no leader selects it
+	case s.Candidate.Tried:
+		return false
+	}
+	return s.Followed || t.Contains(s.Info.ReplID2)
+}
+
+// hasTakenOver reports whether the master has handed over to this server.
+func (t *table) hasTakenOver(k int) bool {
+	s, master := &t.Servers[k], &t.Servers[Master]
+	switch {
+	case s.Owner:
+		return true
+	case t.Mode == Cluster, s.Candidate.Node:
+		return false // only the slots show which node is the master
+	case !t.AdoptHandover, master.Follows != k, t.onlyStartedAsMaster(k):
+		return false
+	case s.Candidate.InfoAge > roleAge, s.Candidate.Tried:
+		return false
+	}
+	return s.Info.ReplID == master.Info.ReplID || !t.hasOtherID(s.Info)
+}
+
+// onlyStartedAsMaster reports whether the master follows a server because of the start options of both.
+func (t *table) onlyStartedAsMaster(k int) bool {
+	if !t.History.Known() {
+		return false
+	}
+	if t.Servers[Master].Info.RunID == t.History.RunID {
+		return false // the master has not restarted, so an operator has demoted it
+	}
+	return t.Servers[k].Restarted || t.anyDetached()
+}
+
+// anyDetached reports whether a server is detached. That shows that another Sentinel has seen a
+// restart, even if this one was not watching.
+func (t *table) anyDetached() bool {
+	return slices.ContainsFunc(t.Servers, func(s Server) bool { return s.Info.Detached() })
+}
+
+// upstream returns the master that the configured master replicates from, if it may be adopted.
+// Otherwise it returns None and, if there is such a server, the reason.
+//
+// Rule: D-12.
+func (t *table) upstream() (int, string) {
+	master := &t.Servers[Master]
+	k, in := master.Follows, t.Group.Upstream
+	switch {
+	case t.Mode != Asynchronous, t.Manual, t.Promoting:
+		return None, ""
+	case !t.available(Master), !isLinked(master.Info), k == None:
+		return None, ""
+	case k == Outside && in == nil:
+		return Outside, ""
+	case k == Outside:
+	case !t.available(k), t.Servers[k].Candidate.InfoAge > roleAge:
+		in = &replication.Info{}
+	default:
+		in = t.Servers[k].Info
+	}
+	switch {
+	case in.Role == replication.Unknown:
+		return None, "does not reply to INFO"
+	case in.Role != replication.Master, in.RunID == master.Info.RunID:
+		return None, "is not a master either and reports role:" + in.Role.String()
+	case !t.isMember(k, in):
+		return None, "is not a member of this group and is not adopted. To monitor it instead, use SENTINEL REMOVE and SENTINEL MONITOR"
+	case k != Outside && t.onlyStartedAsMaster(k):
+		return None, ""
+	}
+	return k, ""
+}
+
+func (t *table) isMember(k int, in *replication.Info) bool {
+	switch {
+	case !t.History.Known():
+		return true // this Sentinel has never seen a master, so its file may simply name a replica
+	case t.History.Recent(in.ReplID2):
+		return true // it was promoted from the group's data
+	}
+	return k != Outside && !t.Servers[k].Disowned
+}

@@ -1,0 +1,62 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/resp"
+)
+
+// previewLag is how long the announced replica receives nothing. It is shorter than every down-after
+// and than the wait of a planned failover, so it must not change the choice.
+const previewLag = 150 * time.Millisecond
+
+// checkPreview ends a run with a dry run and the failover that it describes. Both must name the same
+// replica. Priorities are made distinct first, because the offsets change in between.
+//
+// Rule: D-1.
+func (f *syncFaults) checkPreview() {
+	w, n, master := f.w, f.node(), f.leader()
+	first := f.r.IntN(len(w.insts))
+	for k, i := range w.insts {
+		if i.opt.Priority > 0 {
+			i.SetPriority(1 + (first+k)%len(w.insts))
+		}
+	}
+	request := []string{"SENTINEL", "FAILOVER", syncGroup}
+	if f.p.Handover {
+		request = append(request, "COORDINATED", "TIMEOUT", "2000")
+	}
+	epoch := w.check.sync.newest().Epoch
+	announced := f.dryRun(n, request)
+	if announced == nil {
+		return
+	}
+	w.Cut(master.host.ip, announced.host.ip)
+	n.Command(nil, request...)
+	w.Run(previewLag)
+	w.HealAll()
+	// Only the next record counts: a change of members that comes first can change the choice.
+	w.RunUntil(infoRound, func() bool { return w.check.sync.newest().Epoch > epoch })
+	promoted := w.member(w.check.sync.newest().Members[0])
+	if promoted == master {
+		return
+	}
+	w.check.sync.Previews++
+	if promoted != announced {
+		w.check.fail(n.name, "D-1", "announces %s in a dry run, and promotes %s", announced.name, promoted.name)
+	}
+}
+
+// dryRun returns the replica that n would promote, or nil if it would refuse the request.
+func (f *syncFaults) dryRun(n *Node, request []string) *Instance {
+	var lines []resp.Value
+	n.Command(func(v resp.Value) { lines = v.Unfold().Elems }, append(slices.Clone(request), "DRYRUN")...)
+	f.w.RunUntil(time.Second, func() bool { return lines != nil })
+	if len(lines) < 2 || lines[0].Str != "yes" {
+		return nil
+	}
+	target := strings.TrimPrefix(lines[1].Str, "target: ")
+	return f.w.insts[slices.IndexFunc(f.w.insts, func(i *Instance) bool { return i.name == target })]
+}

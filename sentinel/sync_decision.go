@@ -1,0 +1,61 @@
+package sentinel
+
+import (
+	"cmp"
+
+	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/syncrep"
+	"gosentinel/replication"
+)
+
+// decideSynchronously replaces the selection in d with that of syncrep.Decide. attempt is the
+// failover that will carry it out, or nil for a preview.
+//
+// Rule: D-1, SY-5.
+func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failoverRequest, attempt *failover) {
+	m := d.m
+	masterIsUp := !m.sdown && m.connected() && m.role == replication.Master
+	request := syncrep.Request{Planned: masterIsUp, Force: want.force, WaitIsOver: c.syncWaitIsOver(m), Required: -1}
+	since := never
+	if attempt != nil && attempt.state >= stateSelectSlave {
+		since = attempt.electedAt
+		if attempt.sync.bounded && attempt.sync.replID == "" {
+			request.Required = attempt.sync.required
+		}
+	}
+	servers := c.syncServers(m, since)
+	// The configured server itself is a choice if it is not the working master, such as after a restart.
+	needsReplica := want.to.Port != 0 || want.coordinated
+	servers[0].Promotable = !needsReplica && !m.sync.record.Intact(&servers[0]) && c.responds(m)
+	for k := 1; k < len(servers); k++ {
+		s := &servers[k]
+		s.Candidate = g.Servers[k].Candidate
+		s.Candidate.LinkDown = 0 // the record makes this estimate of its data unnecessary
+		s.Promotable = replication.Reject(s.Candidate, d.Limits) == ""
+	}
+	d.sync = m.sync.record.Decide(servers, request)
+
+	for k := 1; k < len(servers); k++ {
+		report := &d.Reports[k]
+		report.Candidate = servers[k].Candidate
+		report.Candidate.Barred = cmp.Or(report.Candidate.Barred, d.sync.Bars[k])
+		report.Rejection = replication.Reject(report.Candidate, d.Limits)
+	}
+	d.Server, d.Basis = d.sync.Server, bestcopy.BestAvailable
+	if d.sync.Basis <= syncrep.CatchingUp {
+		d.Basis = bestcopy.Current
+	}
+	if d.sync.Estimate {
+		d.Risk = bestcopy.TextEstimate
+	}
+	switch {
+	case d.Action == bestcopy.Keep:
+	case d.Server == bestcopy.None:
+		d.Action = bestcopy.Wait
+	default:
+		d.Action = bestcopy.Promote
+	}
+}
+
+// responds reports whether m replies to PING. It can be SDOWN nevertheless, because it has restarted.
+func (c *Core) responds(m *master) bool { return m.connected() && m.link.silence(c) <= m.downAfter }
