@@ -30,7 +30,6 @@ hidden byte rewrites;     /* after a full sync, the append-only file is out of d
 hidden byte older;        /* the set of servers that start with an older version; a restart upgrades them */
 hidden byte twin;         /* this server is not a member, and the master lists it under the address of server 1 */
 hidden byte holds;        /* the proxy holds a reply and runs barriers while it has no lease */
-hidden byte probes;       /* a barrier can be a single INFO */
 hidden byte check_durable, check_available, goal;
 
 /* Each switch removes one rule or assumption. */
@@ -40,7 +39,7 @@ hidden byte no_run_id, no_discard_check, no_history_check, no_second_id_limit, n
 hidden byte no_verify, no_whole_snapshot, no_cover, no_intact, no_fsync_check;
 hidden byte no_confirm, no_own_confirm, no_client_kill, no_delay_bound, no_replica_start;
 hidden byte no_rewrite_wait, no_prompt_leave, no_version_join, no_version_lease, no_upgrade_resync, no_snapshot_source;
-hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage, no_probe_offset, no_probe_record;
+hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage;
 
 hidden byte linearizable, durable, available, unreached, i, j, n, set;
 hidden short offset;
@@ -91,7 +90,6 @@ bool disconnected;    /* the master does not list server 1 */
 #define MEASURED 2
 #define PASSED 3
 byte stage, reply, target;
-unsigned probeLimit : 2; /* a probe passes below this offset, because of an earlier barrier */
 bool marked;             /* the reply has taken the path that the goal requires */
 
 #define OFFSET(s) COUNT(server[s].history)
@@ -292,7 +290,7 @@ inline release(shown) {
 	CHECK(unreached, !(goal == 8 && (seen & unknown) != 0 && ROUTE != 0 && server[0].old));
 	CHECK(unreached, !(goal == 9 && seen != 0 && HAS(older, ROUTE) && restarted > 0));
 	CHECK(unreached, !(goal == 10 && shown != 0 && ROUTE == 0 && OFFSET(2) == 0 && TWIN_LISTED));
-	CHECK(unreached, !((goal == 11 || goal == 12) && shown != 0 && marked))
+	CHECK(unreached, !(goal == 11 && shown != 0 && marked))
 }
 
 /* SY-3. Sets n to the number of members with an offset. The master lists replicas by address, so a restarted member counts. */
@@ -320,9 +318,8 @@ inline dropReply() {
 	IF(goal != 7, marked = false)
 }
 
-inline pass(wanted) {
+inline pass() {
 	printf("the barrier passes under record %d\n", settled);
-	IF(probes, probeLimit = MAX(probeLimit, wanted + 1));
 	stage = PASSED; target = 0
 }
 
@@ -348,18 +345,8 @@ end:	do
 		IF(n >= record[settled].k || no_barrier, CHECK(linearizable, reply < STALE); dropReply()) }
 
 	/* A command that was sent under a lease can be executed and confirmed after the next election. */
-	:: d_step { holds && stage == MEASURED && SERVING -> count(target); IF(n >= record[settled].k, pass(target)) }
+	:: d_step { holds && stage == MEASURED && SERVING -> count(target); IF(n >= record[settled].k, pass()) }
 	:: d_step { stage == PASSED && LEASED -> release(reply & ~STALE); CHECK(linearizable, reply < STALE); dropReply() }
-
-	/* A probe reads the master's offset and the acknowledgements in one INFO. */
-	:: d_step { probes && stage == ARRIVED && SERVING ->
-		count(OFFSET(ROUTE));
-		if
-		:: n >= record[settled].k || OFFSET(ROUTE) < probeLimit || no_probe_offset && probeLimit > 0 ->
-			IF(goal == 12, marked = n < record[settled].k);
-			printf("probe: "); pass(OFFSET(ROUTE))
-		:: else
-		fi }
 
 	:: d_step { no_read_barrier && LEASED && SERVING -> release(DATA(ROUTE)) }
 	od
@@ -450,8 +437,7 @@ inline follow(e) {
 		IF(!no_follow, stage = ARRIVED; target = 0);
 		IF(goal == 11 && record[e].members != record[settled].members, marked = true)
 	:: else -> dropReply()
-	fi;
-	IF(!no_probe_record || record[e].id != record[settled].id, probeLimit = 0)
+	fi
 }
 
 inline checkAvailable() {
@@ -532,7 +518,7 @@ init {
 		LOAD(servers); LOAD(members); LOAD(k); LOAD(writes); LOAD(elections);
 		LOAD(restarts); LOAD(flushes); LOAD(renewals); LOAD(delays);
 		LOAD(changes); LOAD(stepwise); LOAD(overlap); LOAD(fsync_always); LOAD(as_master);
-		LOAD(rewrites); LOAD(older); LOAD(twin); LOAD(holds); LOAD(probes);
+		LOAD(rewrites); LOAD(older); LOAD(twin); LOAD(holds);
 		LOAD(check_durable); LOAD(check_available); LOAD(goal);
 		LOAD(no_barrier); LOAD(no_read_barrier); LOAD(no_barrier_order); LOAD(no_barrier_id); LOAD(no_member_check);
 		LOAD(no_freeze); LOAD(no_known_record); LOAD(no_fresh_info); LOAD(no_quorum); LOAD(no_required); LOAD(no_inherited_offset);
@@ -541,9 +527,9 @@ init {
 		LOAD(no_confirm); LOAD(no_own_confirm); LOAD(no_client_kill); LOAD(no_delay_bound); LOAD(no_replica_start);
 		LOAD(no_rewrite_wait); LOAD(no_prompt_leave); LOAD(no_version_join); LOAD(no_version_lease); LOAD(no_upgrade_resync);
 		LOAD(no_snapshot_source);
-		LOAD(no_lowest_offset); LOAD(no_member_listed); LOAD(no_follow); LOAD(no_lineage); LOAD(no_probe_offset); LOAD(no_probe_record);
+		LOAD(no_lowest_offset); LOAD(no_member_listed); LOAD(no_follow); LOAD(no_lineage);
 		assert(k > 0 && k < members && members <= servers && servers <= SERVERS && writes <= 2 && elections < EPOCHS);
-		assert((!twin || twin >= members && twin < servers && !changes) && (!holds || stepwise) && (!probes || holds));
+		assert((!twin || twin >= members && twin < servers && !changes) && (!holds || stepwise));
 
 		setRecord(0, k, 0, 1, BIT(members) - 1, BIT(members) - 1, 0, 0);
 		for (s : 0 .. SERVERS - 1) {

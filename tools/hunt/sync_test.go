@@ -44,12 +44,6 @@ var syncDefects = []defect{
 		{"internal/proxy/engine/release.go", "if !r.counted {", "if true {"},
 	}},
 	{name: "sync: confirmations outlast their record", test: "TestReplyIsConfirmedAgainUnderTheNextRecord", in: "internal/proxy/engine", edits: []edit{
-		{"internal/proxy/commit/barrier.go", "b.confirmed, b.settled, b.targets = 0, 0, b.targets[:0]", "b.settled, b.targets = 0, b.targets[:0]"},
-	}},
-	{name: "sync: a probe is sent for a write", test: "TestProbeIsSentOnlyForReadsFromASettledMaster", edits: []edit{
-		{"internal/proxy/commit/barrier.go", " && !b.wrote && ", " && "},
-	}},
-	{name: "sync: any gap counts as settled", test: "TestProbeIsSentOnlyForReadsFromASettledMaster", edits: []edit{
-		{"internal/proxy/commit/barrier.go", " && end == f.offset+ownTraffic", ""},
+		{"internal/proxy/commit/barrier.go", "b.confirmed, b.targets = 0, b.targets[:0]", "b.targets = b.targets[:0]"},
 	}},
 }

@@ -189,84 +189,17 @@ func TestFormerMemberConfirmsNothing(t *testing.T) {
 	}
 }
 
+// A paused master sends no GETACK, so another client's write can take up exactly as much of the stream.
+//
 // Rule: SY-3.
-func TestProbeIsSentOnlyForReadsFromASettledMaster(t *testing.T) {
-	nothing := func(*group) {}
-	for name, test := range map[string]struct {
-		before, after func(*group) // the first barrier
-		want          string
-	}{
-		"only the barrier's traffic": {nothing, nothing, probeCommands},
-		"a write waits":              {nothing, func(g *group) { g.Await(true) }, fullCommands},
-		"the connection closed":      {nothing, (*group).Disconnected, fullCommands},
-		"another record":             {nothing, func(g *group) { g.Follow(recordOf(2, 1, "a")) }, fullCommands},
-		"one byte more":              {func(g *group) { g.duringWait = 1 }, nothing, fullCommands},
-		"one byte less":              {func(g *group) { g.duringWait = -1 }, nothing, fullCommands},
-		"an unconfirmed write":       {(*group).stall, nothing, fullCommands},
-		"WAIT failed":                {func(g *group) { g.errors = map[string]string{"WAIT": "ERR failed"} }, nothing, fullCommands},
-	} {
-		t.Run(name, func(t *testing.T) {
-			g := newGroup(t)
-			g.write()
-			test.before(g)
-			g.run()
-			test.after(g)
-			g.Await(false)
-			require.Equal(t, test.want, g.run())
-		})
-	}
-}
-
-// Rule: SY-3.
-func TestProbeConfirmsOnlyAcknowledgedData(t *testing.T) {
-	for name, test := range map[string]struct {
-		change func(*group)
-		want   Verdict
-		next   string
-	}{
-		"an idle master":         {func(*group) {}, Pass, probeCommands},
-		"an unconfirmed byte":    {func(g *group) { g.offset++ }, AwaitBarrier, fullCommands},
-		"a barrier's size":       {func(g *group) { g.offset += publishSize + getAckSize }, AwaitBarrier, fullCommands},
-		"another replication ID": {func(g *group) { g.replID = otherReplID }, AwaitBarrier, fullCommands},
-		"a demoted master":       {func(g *group) { g.role = "slave" }, AwaitBarrier, fullCommands},
-		"an acknowledged write": {func(g *group) {
-			g.offset += 30
-			g.replicas[0].offset = g.offset
-		}, Pass, probeCommands},
-	} {
-		t.Run(name, func(t *testing.T) {
-			g := newGroup(t)
-			require.Equal(t, fullCommands, g.run())
-			test.change(g)
-			ticket := g.Await(false)
-			require.Equal(t, probeCommands, g.run())
-			g.expect(test.want, ticket)
-			require.Equal(t, test.next, g.run())
-		})
-	}
-}
-
-func TestFailedProbesBackOff(t *testing.T) {
+func TestReadWaitsForAWriteOfTheSizeOfGetAck(t *testing.T) {
 	g := newGroup(t)
-	// fullBarriersBeforeProbe has another client write before each barrier if the master is busy.
-	fullBarriersBeforeProbe := func(busy bool) int {
-		for n := range 2 * maxProbeGap {
-			if busy {
-				g.offset += 30
-			}
-			g.Await(false)
-			if g.run() == probeCommands {
-				return n
-			}
-		}
-		return -1
-	}
-	var gaps []int
-	for range 9 {
-		gaps = append(gaps, fullBarriersBeforeProbe(true))
-	}
-	require.Equal(t, []int{1, 1, 3, 7, 15, 31, 63, 64, 64}, gaps)
-	require.Equal(t, 64, fullBarriersBeforeProbe(false))
-	require.Equal(t, 0, fullBarriersBeforeProbe(true), "the last probe passed")
-	require.Equal(t, 1, fullBarriersBeforeProbe(true), "a probe that passes resets the back-off")
+	g.stall()
+	first := g.write()
+	g.replicas[0].offset = g.offset
+	g.run() // the offset grows by the PUBLISH and by bytes that no replica acknowledges
+	g.expect(Pass, first)
+	read := g.Await()
+	g.run()
+	g.expect(AwaitBarrier, read)
 }

@@ -17,8 +17,7 @@ const (
 	otherReplID = "2222222222222222222222222222222222222222"
 	hold        = 10 * time.Second
 
-	fullCommands  = "INFO PUBLISH WAIT INFO"
-	probeCommands = "INFO"
+	fullCommands = "INFO PUBLISH WAIT INFO"
 )
 
 // The sizes are computed independently of ownTraffic, so that the tests check that constant.
@@ -54,7 +53,6 @@ type group struct {
 	offset       int64
 	replicas     []replica
 	errors       map[string]string // by command
-	duringWait   int64             // bytes that other clients add to the stream
 }
 
 // newGroup returns an idle group with k = 1 and the member replica "a".
@@ -101,7 +99,7 @@ func (g *group) requestAcknowledgements() {
 			g.replicas[i].offset = g.offset
 		}
 	}
-	g.offset += getAckSize + g.duringWait
+	g.offset += getAckSize
 }
 
 // run executes a whole barrier and returns the names of its commands.
@@ -117,7 +115,7 @@ func (g *group) run() (names string) {
 // write returns the ticket for the reply to a write that the master has just executed.
 func (g *group) write() Ticket {
 	g.offset += 30
-	return g.Await(true)
+	return g.Await()
 }
 
 func (g *group) stall() {

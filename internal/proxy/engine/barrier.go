@@ -78,7 +78,7 @@ func (s *session) barrierCovers(r *request) bool {
 	u := r.conn.upstream
 	b := &u.barrier
 	if r.ticket == 0 { // a large reply has begun to arrive, or the mode has just been turned on
-		r.ticket = b.Await(r.writes)
+		r.ticket = b.Await()
 	}
 	s.allowBarrier()
 	verdict := b.Release(r.ticket, u.leased())

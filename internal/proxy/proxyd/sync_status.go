@@ -76,7 +76,7 @@ func confirmOnce(c *asker, mode *engine.Sync) error {
 	}
 	barrier := commit.Barrier{Timeout: syncCheckWait}
 	barrier.Follow(&mode.Record)
-	ticket := barrier.Await(true)
+	ticket := barrier.Await()
 	for _, command := range barrier.Begin() {
 		v, err := c.do(command...)
 		if err != nil {

@@ -71,7 +71,7 @@ func (p *Proxy) holdReply(b *backend, m *msg) {
 	}
 	at := slices.IndexFunc(b.barrier.commands, func(op *operation) bool { return op.id == uint64(m.tag) })
 	op := b.barrier.commands[at]
-	op.ticket = b.barrier.Await(!op.read)
+	op.ticket = b.barrier.Await()
 	p.releaseLater()
 }
 
