@@ -268,5 +268,6 @@ func TestSwitchoverWithAPausedPop(t *testing.T) {
 	fixture.Until(t, patience, d.shards[0][1].IsMaster)
 	d.connect(t).expect("1", "RPUSH jobs a")
 	c.expectNext("[jobs a]")
-	onServer(t, old, "PING")
+	// The Sentinel closes all connections when it demotes the old master, so one attempt is not enough.
+	fixture.Until(t, patience, func() error { return old.Follows(d.shards[0][1].Addr()) })
 }
