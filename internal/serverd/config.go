@@ -21,6 +21,8 @@ type serverConfig struct {
 	lines   []string            // the file, with each include replaced by the included lines
 	values  map[string][]string // the last value of each directive
 
+	renamesConfig bool // rename-command hides CONFIG
+
 	filesRead, bytesRead int
 }
 

@@ -152,7 +152,13 @@ func (c *serverConfig) set(name string, values []string) {
 	if name == "dir" && len(values) == 1 {
 		values = []string{c.resolve(values[0])}
 	}
+	if name == "slave-priority" {
+		name = "replica-priority"
+	}
 	c.values[name] = values
+	if name == "rename-command" && strings.EqualFold(c.value(name), "config") {
+		c.renamesConfig = true
+	}
 }
 
 // resolve returns the file that the server opens for path, given the directives that were read so far.

@@ -1,6 +1,7 @@
 package serverd
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -40,19 +41,19 @@ func (s *supervisor) trackReadiness(ctx context.Context) {
 }
 
 func (s *supervisor) checkReadiness(ctx context.Context) string {
+	info, err := s.pollData(ctx)
 	if s.runID == "" {
-		info, err := s.info(ctx)
 		if err != nil {
 			return "the server is starting: " + err.Error()
 		}
-		s.runID = info.RunID
+		s.runID = info["run_id"]
 	}
 	reports := s.register(ctx)
 	// Each role change briefly disconnects the Sentinels, which must not fail a probe.
 	if *s.notReady.Load() == "" && membership.NotReady(reports) != "" && pause(ctx, slowPoll) {
 		reports = s.register(ctx)
 	}
-	return membership.NotReady(reports)
+	return cmp.Or(s.data.notDurable, membership.NotReady(reports))
 }
 
 // setReadiness publishes why the server is not ready, or "" if it is.

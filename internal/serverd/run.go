@@ -17,6 +17,7 @@ import (
 	"gosentinel/internal/acl"
 	"gosentinel/internal/filewatch"
 	"gosentinel/internal/membership"
+	"gosentinel/internal/reply"
 	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
@@ -54,6 +55,7 @@ type supervisor struct {
 	defaultRules []string
 
 	// Only the goroutine that runs trackReadiness and then leave uses these.
+	data    dataState
 	runID   string
 	known   []string // the Sentinels' addresses
 	clients map[string]*survey.Asker
@@ -84,9 +86,13 @@ func Run(o Options) (int, error) {
 		}
 		defer web.ServeMinimal(listener, s.routes(), o.Log).Close(0)
 	}
+	err = s.chooseData()
+	if err != nil {
+		return 0, err
+	}
 	certificates := filewatch.New(s.config.tlsFiles()...)
 	lines := append(s.config.lines, "unixsocket "+syntax.RedisWord(s.socket),
-		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser\n")
+		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser +shutdown\n")
 	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"))
 	if err != nil {
 		return 0, err
@@ -124,14 +130,19 @@ func newSupervisor(o Options) (*supervisor, error) {
 }
 
 func (s *supervisor) supervise(running context.Context, server *child, signals <-chan os.Signal) int {
+	running, exited := context.WithCancel(running)
+	defer exited()
 	leaving, skipLeave := context.WithCancel(running)
 	defer skipLeave()
 	serving, beginStop := context.WithCancel(running)
 	defer beginStop()
+	finished := make(chan struct{})
 	go func() {
+		defer close(finished)
 		s.trackReadiness(serving)
 		if running.Err() == nil {
 			s.leave(leaving)
+			s.stopWithSnapshot(running, server.Pid)
 		}
 		// A server refuses to stop while it cannot save its data. Killing it is left to the service manager.
 		for running.Err() == nil {
@@ -143,6 +154,9 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 		select {
 		case status := <-server.exited:
 			s.Log.Info("the server has exited", "status", status)
+			exited()
+			<-finished
+			s.recordExit(status)
 			return status
 		case received := <-signals:
 			switch {
@@ -157,9 +171,13 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	}
 }
 
+func (s *supervisor) newClient() *survey.Asker {
+	return survey.New(survey.Options{User: localUser, Password: s.password})
+}
+
 // command runs one command on the server. It uses a new connection, because role changes close them.
 func (s *supervisor) command(ctx context.Context, words ...string) (any, error) {
-	client := survey.New(survey.Options{User: localUser, Password: s.password})
+	client := s.newClient()
 	defer client.Close()
 	return client.Ask(ctx, s.socket, words...)
 }
@@ -170,4 +188,10 @@ func (s *supervisor) info(ctx context.Context) (replication.Info, error) {
 	var info replication.Info
 	info.Read(text)
 	return info, err
+}
+
+func (s *supervisor) infoFields(ctx context.Context) (reply.Fields, error) {
+	answer, err := s.command(ctx, "INFO")
+	text, _ := answer.(string)
+	return reply.InfoFields(text), err
 }

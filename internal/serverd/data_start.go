@@ -1,0 +1,186 @@
+package serverd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"gosentinel/internal/membership"
+	"gosentinel/internal/reply"
+)
+
+const textWriting = "the server is writing its append-only file"
+
+// dataState is what the supervisor knows about the server's data files.
+type dataState struct {
+	files  dataFiles
+	record snapshotRecord
+	// notDurable says why a server that started from a snapshot has no current append-only file, or is "".
+	notDurable string
+	seen       stamp        // the snapshot at the previous poll
+	lastInfo   reply.Fields // INFO at the previous poll
+	wasWriting bool         // the previous poll showed a save or a full sync
+	final      bool         // SHUTDOWN SAVE is the only request to stop that the server has received
+}
+
+// chooseData decides which file the server loads.
+//
+// Rule: M-15.
+func (s *supervisor) chooseData() error {
+	files := s.config.dataFiles()
+	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot)}
+	if s.data.record.SavingPID != 0 {
+		_ = os.Remove(filepath.Join(filepath.Dir(files.snapshot), fmt.Sprintf("temp-%d.rdb", s.data.record.SavingPID)))
+	}
+	appendOnly, err := files.appendOnly()
+	if err != nil {
+		return fmt.Errorf("cannot read the server's data directory: %w", err)
+	}
+	if s.config.renamesConfig {
+		s.data.record.AppendOnly = nil // the append-only file could not be enabled again
+	}
+	found := membership.Starting{
+		Persistence:       s.config.persistence(),
+		Snapshot:          s.data.record.originOf(s.data.seen, appendOnly),
+		HasAppendOnlyFile: len(appendOnly) > 0,
+	}
+	switch found.Decide() {
+	case membership.KeepSnapshot:
+		kept := files.keptPath()
+		s.Log.Warn("not loading a snapshot of unknown origin; delete it if it is not a backup", "renamed-to", kept,
+			"to-restore", "stop the server, turn persistence on, move any append-only files away and rename it back")
+		return moveSnapshot(files.snapshot, kept)
+	case membership.DiscardSnapshot:
+		unused := files.snapshot + ".unused"
+		s.Log.Info("not loading a leftover snapshot, because persistence is off", "renamed-to", unused)
+		return moveSnapshot(files.snapshot, unused)
+	case membership.FromSnapshot:
+		err = s.startFromSnapshot()
+		if err != nil {
+			return err
+		}
+	}
+	if s.data.seen.exists() && found.Snapshot != membership.FinalSnapshot {
+		s.setRecord(snapshotRecord{Snapshot: s.data.seen})
+	}
+	return nil
+}
+
+func moveSnapshot(from, to string) error {
+	err := os.Rename(from, to)
+	if err != nil {
+		return fmt.Errorf("the server must not load or overwrite this snapshot; move it away: %w", err)
+	}
+	return nil
+}
+
+func (s *supervisor) startFromSnapshot() error {
+	files := s.data.files
+	if s.config.renamesConfig {
+		return fmt.Errorf("the server would ignore %s, and CONFIG is renamed; rename the file to %s to load it", files.snapshot, files.single)
+	}
+	s.Log.Info("starting from the snapshot, and then writing a new append-only file", "snapshot", files.snapshot)
+	s.data.notDurable = "the server is loading its snapshot"
+	s.config.options = append(s.config.options, "--appendonly", "no")
+	// Priority 0 forbids a promotion, which the marker would allow.
+	if s.config.priority() != "0" {
+		s.config.options = append(s.config.options, "--replica-priority", strconv.Itoa(membership.PreparingPriority))
+	}
+	return nil
+}
+
+func (c *serverConfig) priority() string {
+	const serverDefault = "100"
+	return cmp.Or(c.value("replica-priority"), serverDefault)
+}
+
+func (s *supervisor) setRecord(record snapshotRecord) {
+	s.data.record = record
+	err := s.data.files.writeRecord(record)
+	if err != nil {
+		s.Log.Warn("cannot record the origin of the snapshot; the next start may need a full sync", "error", err)
+	}
+}
+
+// pollData follows the server's data files, and returns its INFO.
+func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
+	// In this order, INFO shows whatever the server did to write the file.
+	snapshot := stampOf(s.data.files.snapshot)
+	info, err := s.infoFields(ctx)
+	if err != nil {
+		return nil, err
+	}
+	writing := mayHaveWrittenSnapshot(s.data.lastInfo, info)
+	if snapshot != s.data.seen && snapshot.exists() {
+		if writing || s.data.wasWriting {
+			s.setRecord(snapshotRecord{Snapshot: snapshot})
+		}
+	}
+	s.data.seen, s.data.lastInfo, s.data.wasWriting = snapshot, info, writing
+	if s.data.notDurable != "" && info["loading"] == "0" {
+		s.data.notDurable = s.enableAppendOnly(ctx, info)
+	}
+	return info, nil
+}
+
+// mayHaveWrittenSnapshot reports whether two INFO replies show a save or a full sync.
+func mayHaveWrittenSnapshot(before, now reply.Fields) bool {
+	for _, running := range []string{"rdb_bgsave_in_progress", "master_sync_in_progress", "loading"} {
+		if now[running] == "1" {
+			return true
+		}
+	}
+	for _, result := range []string{"rdb_last_save_time", "rdb_saves", "master_replid", "master_link_status", "aof_base_size"} {
+		if now[result] != before[result] {
+			return true
+		}
+	}
+	return false
+}
+
+// enableAppendOnly takes the next step toward a current append-only file. It returns why there is
+// none yet, or "". The server replaces the previous files only when the new ones are complete.
+func (s *supervisor) enableAppendOnly(ctx context.Context, info reply.Fields) string {
+	if info["aof_enabled"] != "1" {
+		s.removeFinalSnapshot()
+		_, err := s.command(ctx, "CONFIG", "SET", "appendonly", "yes")
+		if err != nil {
+			return "cannot enable the append-only file: " + err.Error()
+		}
+		return textWriting
+	}
+	if info["aof_last_bgrewrite_status"] != "ok" {
+		return "the server cannot write its append-only file; check its log and the free disk space"
+	}
+	if isRewriting(info) {
+		return textWriting
+	}
+	// A priority that was set in the meantime stays. A master does not report its own.
+	if info["role"] == "master" || info.Number("slave_priority") == membership.PreparingPriority {
+		_, err := s.command(ctx, "CONFIG", "SET", "replica-priority", s.config.priority())
+		if err != nil {
+			return "cannot restore replica-priority: " + err.Error()
+		}
+	}
+	s.Log.Info("the append-only file is complete")
+	return ""
+}
+
+func isRewriting(info reply.Fields) bool {
+	return info["aof_rewrite_in_progress"] == "1" || info["aof_rewrite_scheduled"] == "1"
+}
+
+// removeFinalSnapshot frees disk space for the rewrite. The previous append-only file has the same data.
+func (s *supervisor) removeFinalSnapshot() {
+	if s.config.savesSnapshots() {
+		return // the operator expects a snapshot
+	}
+	files := s.data.files
+	appendOnly, err := files.appendOnly()
+	if err == nil && s.data.record.originOf(stampOf(files.snapshot), appendOnly) == membership.FinalSnapshot {
+		_ = os.Remove(files.snapshot)
+	}
+}

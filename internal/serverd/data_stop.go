@@ -1,0 +1,168 @@
+package serverd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"gosentinel/internal/membership"
+	"gosentinel/internal/reply"
+	"gosentinel/internal/survey"
+)
+
+const (
+	// saveTimeout never ends a save. Limiting a stop is left to the service manager.
+	saveTimeout = 24 * time.Hour
+	// saveAttempts allows for role changes, each of which closes the supervisor's connection.
+	saveAttempts = 3
+)
+
+// stopWithSnapshot stops a server that has an append-only file with SHUTDOWN SAVE, because only a
+// snapshot stores the replication position. If it returns while the server runs, SIGTERM must follow.
+//
+// Rule: M-16.
+func (s *supervisor) stopWithSnapshot(running context.Context, pid int) {
+	var err error
+	for range saveAttempts {
+		err = s.tryFinalSnapshot(running, pid)
+		if err == nil || survey.Code(err) != "" {
+			break
+		}
+		// A server that exits sends no reply, so success looks like a closed connection.
+		wait := fastPoll
+		if s.data.final {
+			wait = slowPoll
+		}
+		stillRunning := pause(running, wait)
+		if !stillRunning {
+			return
+		}
+	}
+	s.data.final = false
+	if err != nil && s.config.persistence() == membership.AppendOnlyFile {
+		s.Log.Warn("stopping without a final snapshot; the next start may need a full sync", "reason", err)
+	}
+}
+
+// tryFinalSnapshot returns nil only if the server needs no final snapshot.
+func (s *supervisor) tryFinalSnapshot(running context.Context, pid int) error {
+	info, err := s.awaitDurable(running)
+	if err != nil {
+		return err
+	}
+	s.data.final = false // the server has replied, so an earlier attempt did not stop it
+	if s.config.savesSnapshots() {
+		err = s.keepUnknownSnapshot() // SIGTERM would overwrite it too
+		if err != nil {
+			return err
+		}
+	}
+	if s.config.persistence() != membership.AppendOnlyFile {
+		return nil
+	}
+	err = s.checkAppendOnly(running, info)
+	if err != nil {
+		return err
+	}
+	err = s.keepUnknownSnapshot()
+	if err != nil {
+		return err
+	}
+	s.Log.Info("saving a final snapshot")
+	s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot, SavingPID: pid})
+	s.data.final = true
+	client := s.newClient().Patient(saveTimeout)
+	defer client.Close()
+	_, err = client.Ask(running, s.socket, "SHUTDOWN", "SAVE")
+	return err
+}
+
+// awaitDurable waits for a rewrite of the append-only file, and returns the latest INFO. A server
+// refuses to stop during the first rewrite after a start from a snapshot or after a full sync.
+func (s *supervisor) awaitDurable(running context.Context) (reply.Fields, error) {
+	for {
+		info, err := s.pollData(running)
+		if err != nil {
+			return nil, err
+		}
+		failing := info["aof_last_bgrewrite_status"] != "ok"
+		if info["loading"] == "1" || failing {
+			return info, nil
+		}
+		if !isRewriting(info) && s.data.notDurable != textWriting {
+			return info, nil
+		}
+		pause(running, fastPoll)
+	}
+}
+
+// checkAppendOnly returns nil if the append-only files on disk hold the data in the server's memory.
+func (s *supervisor) checkAppendOnly(ctx context.Context, before reply.Fields) error {
+	switch {
+	case s.config.renamesConfig:
+		return errors.New("CONFIG is renamed")
+	case s.data.notDurable != "":
+		return errors.New(s.data.notDurable)
+	case before["loading"] == "1":
+		return errors.New("the server is loading")
+	case before["aof_enabled"] != "1":
+		return errors.New("the append-only file has been turned off")
+	}
+	// A restore may replace the files of a running server, and a snapshot would undo it.
+	replaced := errors.New("the append-only files on disk are not those that the server writes")
+	needsManifest := !strings.HasPrefix(before["redis_version"], "6.")
+	if needsManifest && !stampOf(s.data.files.manifest).exists() {
+		return replaced
+	}
+	size, err := s.data.files.appendOnlySize()
+	if err != nil {
+		return err
+	}
+	after, err := s.infoFields(ctx)
+	if err != nil {
+		return err
+	}
+	if size < before.Number("aof_current_size") || size > after.Number("aof_current_size") {
+		return replaced
+	}
+	return nil
+}
+
+// keepUnknownSnapshot gives a snapshot that the server did not write a second name. The first name
+// stays valid, in case the save fails.
+func (s *supervisor) keepUnknownSnapshot() error {
+	if s.data.record.originOf(s.data.seen, nil) != membership.UnknownSnapshot {
+		return nil
+	}
+	kept := s.data.files.keptPath()
+	err := os.Link(s.data.files.snapshot, kept)
+	if err != nil {
+		return fmt.Errorf("cannot preserve a snapshot that the server did not write: %w", err)
+	}
+	s.Log.Warn("the server will replace a snapshot that it did not write; restore a backup only while the server is stopped", "kept-as", kept)
+	s.setRecord(snapshotRecord{Snapshot: s.data.seen})
+	return nil
+}
+
+// recordExit records the snapshot that the server has left.
+func (s *supervisor) recordExit(status int) {
+	if status != 0 {
+		// The final snapshot may be damaged, so the next start uses the append-only file.
+		if s.data.record.AppendOnly != nil {
+			s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot})
+		}
+		return
+	}
+	record := snapshotRecord{Snapshot: stampOf(s.data.files.snapshot)}
+	if !record.Snapshot.exists() || record.Snapshot == s.data.seen {
+		return
+	}
+	appendOnly, err := s.data.files.appendOnly()
+	if s.data.final && err == nil {
+		record.AppendOnly = appendOnly
+	}
+	s.setRecord(record)
+}

@@ -1,0 +1,171 @@
+package serverd
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/membership"
+	"gosentinel/internal/readlimit"
+)
+
+const (
+	recordVersion = 1
+	// maxRecordSize has room for thousands of files. An append-only directory normally has three.
+	maxRecordSize = 1 << 20
+)
+
+// stamp identifies one state of a file. The zero value means that the file does not exist.
+type stamp struct {
+	Name     string `json:"name"`
+	Size     int64  `json:"size"`
+	Modified int64  `json:"modified"` // Unix time in nanoseconds
+}
+
+func (s stamp) exists() bool { return s.Name != "" }
+
+func stampOf(path string) stamp {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return stamp{}
+	}
+	return stamp{Name: info.Name(), Size: info.Size(), Modified: info.ModTime().UnixNano()}
+}
+
+// snapshotRecord is the stored origin of the snapshot. It counts only while its stamps match the
+// files, so a record that is stale, torn or missing costs at most a full sync.
+//
+// Rule: M-16.
+type snapshotRecord struct {
+	Version  int   `json:"version"`
+	Snapshot stamp `json:"snapshot"`
+	// AppendOnly is set if the snapshot is final. These files have the same data.
+	AppendOnly []stamp `json:"append_only,omitempty"`
+	// SavingPID is the server that has begun a final snapshot. A kill leaves its temporary file.
+	SavingPID int `json:"saving_pid,omitempty"`
+}
+
+// dataFiles are the paths of a server's data.
+type dataFiles struct {
+	snapshot string
+	single   string // the append-only file of Redis 6.2, which later versions convert
+	manifest string // of the append-only files since Redis 7.0
+}
+
+func (c *serverConfig) dataFiles() dataFiles {
+	name := cmp.Or(c.value("appendfilename"), "appendonly.aof")
+	dir := cmp.Or(c.value("appenddirname"), "appendonlydir")
+	return dataFiles{
+		snapshot: c.resolve(cmp.Or(c.value("dbfilename"), "dump.rdb")),
+		single:   c.resolve(name),
+		manifest: c.resolve(filepath.Join(dir, name+".manifest")),
+	}
+}
+
+func (c *serverConfig) persistence() membership.Persistence {
+	switch {
+	case c.isOn("appendonly"):
+		return membership.AppendOnlyFile
+	case c.savesSnapshots():
+		return membership.Snapshots
+	}
+	return membership.NoPersistence
+}
+
+// savesSnapshots reports whether the server saves a snapshot without being asked.
+func (c *serverConfig) savesSnapshots() bool {
+	_, isSet := c.values["save"]
+	if !isSet {
+		return true // the server has default save points
+	}
+	if strings.Trim(c.value("save"), `"' `) != "" {
+		return true
+	}
+	onSignal := strings.ToLower(strings.Join(c.values["shutdown-on-sigterm"], " "))
+	return slices.Contains(strings.Fields(onSignal), "save")
+}
+
+// appendOnly returns the append-only files that a server would load, with their manifest.
+func (f dataFiles) appendOnly() ([]stamp, error) {
+	_, err := os.Stat(f.manifest)
+	if errors.Is(err, fs.ErrNotExist) {
+		// The file of Redis 6.2 is empty until its first rewrite has ended.
+		single := stampOf(f.single)
+		if single.Size == 0 {
+			return nil, nil
+		}
+		return []stamp{single}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Dir(f.manifest)
+	entries, err := os.ReadDir(dir)
+	var stamps []stamp
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), filepath.Base(f.single)) {
+			stamps = append(stamps, stampOf(filepath.Join(dir, entry.Name())))
+		}
+	}
+	return stamps, err
+}
+
+// appendOnlySize returns what the server reports as aof_current_size if these are its files.
+func (f dataFiles) appendOnlySize() (int64, error) {
+	stamps, err := f.appendOnly()
+	var size int64
+	for _, file := range stamps {
+		if file.Name != filepath.Base(f.manifest) {
+			size += file.Size
+		}
+	}
+	return size, err
+}
+
+func (f dataFiles) recordPath() string { return f.snapshot + ".gosentinel" }
+
+// keptPath is the name under which a snapshot of unknown origin is preserved.
+func (f dataFiles) keptPath() string {
+	return f.snapshot + ".kept-" + time.Now().UTC().Format("20060102T150405.000Z")
+}
+
+// readRecord returns an empty record if there is none that this release understands.
+func (f dataFiles) readRecord() snapshotRecord {
+	text, err := readlimit.File(f.recordPath(), maxRecordSize)
+	if err != nil {
+		return snapshotRecord{}
+	}
+	var record snapshotRecord
+	err = json.Unmarshal(text, &record)
+	if err != nil || record.Version != recordVersion {
+		return snapshotRecord{}
+	}
+	return record
+}
+
+func (f dataFiles) writeRecord(record snapshotRecord) error {
+	record.Version = recordVersion
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(f.recordPath(), append(text, '\n'), 0o600)
+}
+
+func (r snapshotRecord) originOf(snapshot stamp, appendOnly []stamp) membership.Snapshot {
+	switch {
+	case !snapshot.exists():
+		return membership.NoSnapshot
+	case snapshot != r.Snapshot:
+		return membership.UnknownSnapshot
+	case len(appendOnly) > 0 && slices.Equal(appendOnly, r.AppendOnly):
+		return membership.FinalSnapshot
+	}
+	return membership.OwnSnapshot
+}
