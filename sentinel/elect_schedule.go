@@ -113,6 +113,8 @@ func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, tim
 // Rule: P-28, G-37.
 func (c *Core) unconfirmed(m *master) bool {
 	wanted := m.leases != nil && c.now.Mono < m.leases.wanted+leaseWant
+	// In synchronous mode, the vote also keeps replicas from being pointed to the master (SY-13).
+	wanted = wanted || m.synchronous()
 	return wanted && !m.sdown && m.ballot.Unfinished(m.configEpoch) && !c.peerIsHandingOver(m)
 }
 
