@@ -18,6 +18,8 @@ const (
 	saveTimeout = 24 * time.Hour
 	// saveAttempts allows for role changes, each of which closes the supervisor's connection.
 	saveAttempts = 3
+	// firstBaseSize bounds the empty base file, about 90 bytes, that a new server creates but does not count.
+	firstBaseSize = 128
 )
 
 // stopWithSnapshot stops a server that has an append-only file with SHUTDOWN SAVE, because only a
@@ -125,7 +127,11 @@ func (s *supervisor) checkAppendOnly(ctx context.Context, before reply.Fields) e
 	if err != nil {
 		return err
 	}
-	if size < before.Number("aof_current_size") || size > after.Number("aof_current_size") {
+	smallest, largest := before.Number("aof_current_size"), after.Number("aof_current_size")
+	if needsManifest && after.Number("aof_base_size") == 0 {
+		largest += firstBaseSize
+	}
+	if size < smallest || size > largest {
 		return replaced
 	}
 	return nil
