@@ -140,10 +140,15 @@ func (i *instance) mayHaveRestarted() bool {
 		return true // it has had no link since it started
 	case i.kind == kindReplica && in.Role == replication.Master && in.Empty:
 		return true // it may have waited for any time since it started without its data
-	case i.kind == kindMaster && m.switched.at != never && !in.Empty:
+	case i.kind == kindMaster && m.switched.at != never && looksPromoted(in):
 		return false // a peer has just announced it
 	}
 	return in.Uptime > 0 && in.Uptime <= youngProcess
+}
+
+// looksPromoted reports whether a master has data, and the second replication ID that a promotion leaves.
+func looksPromoted(in *replication.Info) bool {
+	return !in.Empty && in.ReplID2 != replication.NoReplID
 }
 
 // observeCopy adds i's latest INFO to the history of its group.
@@ -342,8 +347,8 @@ func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 	old := m.copies
 	m.copies = copyMemory{history: old.history, keysAt: old.keysAt, saveAt: old.saveAt, saveSeq: old.saveSeq}
 	m.copies.history.Switch()
-	// An announcement does not vouch for a server that has restarted empty since it was made.
-	m.process.unchecked = m.process.unchecked && promoted.Empty && !m.process.wasReplica
+	// An announcement does not vouch for a server that has restarted since it was made.
+	m.process.unchecked = m.process.unchecked && !looksPromoted(promoted) && !m.process.wasReplica
 	if !m.process.unchecked {
 		m.copies.last = replication.ProcessOf(promoted)
 		m.copies.history.Observe(promoted, bestcopy.Promotion)

@@ -107,6 +107,7 @@ func (t *table) contenders(current int, unfit bool) []Entry {
 func (t *table) entry(k int) Entry {
 	e := Entry{Server: k, Info: t.Servers[k].Info, Copy: t.reports[k].Copy, WasMaster: k == Master}
 	e.Source = SourceOf(e.Info, e.Copy)
+	e.Incumbent = e.Info.Role == replication.Master && t.Servers[Master].Info.Role == replication.Replica
 	switch {
 	case e.Source == NoData:
 	case e.Info.Loading, t.isForeign(k):

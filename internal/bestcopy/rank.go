@@ -36,6 +36,9 @@ type Entry struct {
 	Copy      Copy
 	Source    Source
 	WasMaster bool // it was the group's master before the outage
+	// Incumbent says that it started as a master while the group's master started as a replica.
+	// Without a Sentinel, the other servers would copy it.
+	Incumbent bool
 }
 
 // SourceOf classifies a copy by its server's INFO. Only the caller can know that it is Unrelated or Running.
@@ -104,6 +107,7 @@ func bestOfEachStream(entries []Entry, preferred func(server, other int) bool) [
 		// The winner has all of the loser's data, so what vouches for that vouches for it too.
 		winner.Source = max(winner.Source, loser.Source)
 		winner.WasMaster = winner.WasMaster || loser.WasMaster
+		winner.Incumbent = winner.Incumbent || loser.Incumbent
 		leaders[at] = winner
 	}
 	return leaders
@@ -123,10 +127,17 @@ func compareWithoutPositions(a, b Entry) int {
 	switch {
 	case a.Source != b.Source:
 		return cmp.Compare(a.Source, b.Source)
-	case a.WasMaster == b.WasMaster:
-		// The last resort. It is wrong if the newer copy has deleted more keys than it has added.
-		return cmp.Or(cmp.Compare(a.Copy.Keys, b.Copy.Keys), cmp.Compare(a.Copy.Era, b.Copy.Era))
-	case a.WasMaster:
+	case a.WasMaster != b.WasMaster:
+		return sign(a.WasMaster)
+	case a.Incumbent != b.Incumbent:
+		return sign(a.Incumbent) // a key count is no reason to overwrite a running master
+	}
+	// The last resort. It is wrong if the newer copy has deleted more keys than it has added.
+	return cmp.Or(cmp.Compare(a.Copy.Keys, b.Copy.Keys), cmp.Compare(a.Copy.Era, b.Copy.Era))
+}
+
+func sign(firstWins bool) int {
+	if firstWins {
 		return 1
 	}
 	return -1
