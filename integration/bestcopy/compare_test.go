@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	setNames    = flag.String("sets", "sample", "comma-separated sets to run: sample, base, matrix, pair, unequal, sentinels or all")
+	setNames    = flag.String("sets", "sample", "comma-separated sets to run: sample, base, matrix, pair, unequal, sentinels, synchronous, restores, retired, mixed or all")
 	namePattern = flag.String("scenarios", "", "run only the scenarios whose names match this regular expression")
 	serverName  = flag.String("server", "", "run every selected scenario on this server, such as redis-6.2 or valkey")
 	withPeer    = flag.Bool("peer", false, "also run each scenario under Valkey's Sentinel")
@@ -105,7 +105,7 @@ func selectTrials(t *testing.T) []*trial {
 	require.NoError(t, err, "-scenarios")
 	sets := strings.Split(*setNames, ",")
 	if *setNames == "all" {
-		sets = []string{"base", "matrix", "pair", "unequal", "sentinels"}
+		sets = []string{"base", "matrix", "pair", "unequal", "sentinels", "synchronous", "restores", "retired", "mixed"}
 		if *serverName != "" {
 			sets = slices.DeleteFunc(sets, func(set string) bool { return set == "matrix" })
 		}
@@ -119,9 +119,14 @@ func selectTrials(t *testing.T) []*trial {
 			// A hash keeps a scenario on its server when others are added.
 			hash := sha256.Sum256([]byte(s.name()))
 			server := servers[int(hash[0])%len(servers)]
-			if pattern.MatchString(s.name()) {
-				trials = append(trials, &trial{scenario: s, server: server})
+			if !pattern.MatchString(s.name()) {
+				continue
 			}
+			s.redis6 = server.Release.Is("redis-6.2")
+			if s.older.count > 0 {
+				s.older.program = fixture.Released(t, s.older.commit)
+			}
+			trials = append(trials, &trial{scenario: s, server: server})
 		}
 	}
 	return trials

@@ -60,6 +60,8 @@ type groupOptions struct {
 	kind            testbed.Kind
 	failoverTimeout time.Duration
 	monitored       int // index of the server that sentinel.conf names
+	synchronous     bool
+	programs        []string // binaries that replace those of the first Sentinels
 }
 
 // group is a replication group whose processes can be stopped and restarted.
@@ -70,6 +72,7 @@ type group struct {
 	original    map[string][]byte // configuration files as first written, by path
 	data        *workload.Data
 	checkpoints map[int]workload.Checkpoint // by the number of writes
+	backup      []byte                      // the master's snapshot before the fault
 }
 
 func newGroup(bed *testbed.Bed, o groupOptions) *group {
@@ -146,11 +149,17 @@ func (g *group) addSentinels() error {
 		fmt.Sprintf("sentinel down-after-milliseconds %s %d", g.Name, downAfter.Milliseconds()),
 		fmt.Sprintf("sentinel failover-timeout %s %d", g.Name, g.options.failoverTimeout.Milliseconds()),
 	}, g.options.sentinelLines...)
+	if g.options.synchronous {
+		lines = append(lines, fmt.Sprintf("#gosentinel sync-replicas %s 1", g.Name))
+	}
 	for i := range 3 {
 		name := fmt.Sprintf("%s-sentinel%d", g.Name, i+1)
 		s, err := g.bed.PrepareSentinel(name, testbed.SentinelOptions{Kind: g.options.kind, Lines: lines})
 		if err != nil {
 			return err
+		}
+		if i < len(g.options.programs) {
+			s.Program = g.options.programs[i]
 		}
 		g.Sentinels = append(g.Sentinels, s)
 		g.original[s.Conf], err = os.ReadFile(s.Conf)
@@ -338,6 +347,19 @@ func (g *group) appendFilesComplete() error {
 // restoreConfig discards what a stopped process has written to its configuration file.
 func (g *group) restoreConfig(path string) error {
 	return os.WriteFile(path, g.original[path], 0o644)
+}
+
+// startAsReplica makes a stopped server start without a master, as synchronous mode requires.
+func (g *group) startAsReplica(server *testbed.Redis) error {
+	text, err := os.ReadFile(server.Conf)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(server.Conf, fmt.Appendf(text, "replicaof 127.0.0.1 %d\n", g.bed.Port()), 0o644)
+}
+
+func snapshotPath(server *testbed.Redis) string {
+	return filepath.Join(filepath.Dir(server.Conf), "dump.rdb")
 }
 
 // wipe leaves a stopped process only its log and its configuration file.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/reply"
+	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
 )
@@ -128,7 +129,36 @@ func (g *group) converged() (*testbed.Redis, error) {
 			return nil, fmt.Errorf("%s reports the flags %s for %s", s.Name, state["flags"], master.Name)
 		}
 	}
-	return master, g.replicatesFrom(master)
+	return master, errors.Join(g.replicatesFrom(master), g.membersValid())
+}
+
+// membersValid returns nil if the group is asynchronous, or every running server is a valid member.
+func (g *group) membersValid() error {
+	if !g.options.synchronous {
+		return nil
+	}
+	for _, s := range g.Sentinels {
+		status, err := s.Do("SENTINEL", "SYNC", g.Name)
+		if err != nil {
+			return err
+		}
+		fields := reply.FieldsOf(status)
+		if fields["state"] != "active" {
+			return fmt.Errorf("%s reports the state %s: %s", s.Name, fields["state"], fields["reason"])
+		}
+		states := map[string]string{}
+		label := slices.IndexFunc(status.Elems, func(v resp.Value) bool { return v.Str == "members" })
+		for _, value := range status.Elems[label+1].Elems {
+			member := reply.FieldsOf(value)
+			states[member["address"]] = member["state"]
+		}
+		for _, server := range g.Redis {
+			if server.Running() && states[server.Addr()] != "valid" {
+				return fmt.Errorf("%s does not report %s as a valid member", s.Name, server.Name)
+			}
+		}
+	}
+	return nil
 }
 
 // outcome is the state in which a group ends.

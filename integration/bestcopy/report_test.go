@@ -139,7 +139,10 @@ func summaryLine(label string, trials []*trial) string {
 			count(func(tr *trial) bool { return tr.peer.serves(tr.best()) }), count((*trial).worseThanPeer))
 	}
 	return line + fmt.Sprintf("; exempt: %d; failed: %d\n",
-		count(func(tr *trial) bool { return tr.bestCopyUnknown() || tr.bestCopyTooLate() }),
+		count(func(tr *trial) bool {
+			_, exemption := tr.required()
+			return exemption != ""
+		}),
 		count(func(tr *trial) bool { return tr.verdict() != nil }))
 }
 

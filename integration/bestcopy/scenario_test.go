@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -28,9 +29,10 @@ const never = time.Duration(math.MaxInt64)
 
 // outage stops one server.
 type outage struct {
-	role    role
-	absence time.Duration // from the start of the fault until the server starts again
-	wiped   bool          // it returns without its data files
+	role     role
+	absence  time.Duration // from the start of the fault until the server starts again
+	wiped    bool          // it returns without its data files
+	restored bool          // an operator has replaced its snapshot with the backup
 }
 
 // fault stops several processes at the same moment.
@@ -84,6 +86,20 @@ type scenario struct {
 	// diskless gives Redis 6.2 the replication defaults of later versions. With its own, a replica
 	// that starts is overwritten before a Sentinel can be expected to connect to it.
 	diskless bool
+	// synchronous turns on synchronous mode. The peer has no such mode, and runs the same fault without it.
+	synchronous bool
+	// redis6 says that the servers run Redis 6.2, which restores no position when it starts as a master.
+	redis6 bool
+	// retired adds a replica that is stopped for good before the fault.
+	retired bool
+	older   olderSentinels
+}
+
+// olderSentinels are the Sentinels that have not been upgraded yet.
+type olderSentinels struct {
+	count   int
+	commit  string
+	program string // the binary of that commit
 }
 
 func (s scenario) name() string {
@@ -94,6 +110,9 @@ func (s scenario) name() string {
 	parts := []string{s.set, string(s.persistence), s.layout.String(), signal, s.fault.name}
 	if s.sentinels != "" {
 		parts = append(parts, string(s.sentinels))
+	}
+	if s.older.count > 0 {
+		parts = append(parts, fmt.Sprintf("%d_on_%s", s.older.count, s.older.commit))
 	}
 	return strings.Join(parts, "/")
 }
@@ -131,8 +150,60 @@ func (s scenario) bestWithin(limit time.Duration) int {
 	return best
 }
 
+// isRestore reports whether the operator wants the group to return to the backup.
+func (s scenario) isRestore() bool {
+	return slices.ContainsFunc(s.fault.outages, func(o outage) bool { return o.restored })
+}
+
 // best returns the writes of the best copy that survives the fault.
-func (s scenario) best() int { return s.bestWithin(never) }
+func (s scenario) best() int {
+	if s.isRestore() {
+		return s.snapshotWrites[theMaster]
+	}
+	return s.bestWithin(never)
+}
+
+// mayBeRestore reports whether the fault looks like a restore: the master returns as a master with
+// older data, and no server with more kept running or was waiting while the master was down.
+func (s scenario) mayBeRestore() bool {
+	masterWrites, masterAbsence := s.survivingCopy(theMaster)
+	startsAsReplica := s.synchronous || s.layout == fixedMoved
+	if startsAsReplica || masterWrites == 0 {
+		return false
+	}
+	if len(s.outages()) < s.servers {
+		return false // a replica kept running
+	}
+	bestWaiting := s.bestWithin(masterAbsence - downAfter)
+	return bestWaiting <= masterWrites && masterWrites < s.best()
+}
+
+// startingMaster is the server whose configuration makes it a master when it starts.
+func (s scenario) startingMaster() role {
+	if s.layout == fixedMoved {
+		return firstReplica
+	}
+	return theMaster
+}
+
+// lacksPosition reports whether Redis 6.2 starts as a master from an older snapshot before a
+// failover has replaced it. Nothing distinguishes that snapshot from a current one.
+func (s scenario) lacksPosition() bool {
+	if !s.redis6 || s.synchronous {
+		return false
+	}
+	if s.layout == fixedMoved && len(s.outages()) < s.servers {
+		return false // it is not the group's master, and a replica that kept running beats it
+	}
+	writes, absence := s.survivingCopy(s.startingMaster())
+	return absence <= s.failoverTimeout && writes > 0 && writes < s.best()
+}
+
+// lacksMajority reports whether most Sentinels run a release that does not compare copies.
+func (s scenario) lacksMajority() bool {
+	writes, _ := s.survivingCopy(theMaster)
+	return s.older.commit == releaseWithoutComparison && s.older.count > 1 && writes < s.best()
+}
 
 // bestCopyTooLate reports whether the best copy cannot be reached in time: every server that has
 // it returns after the bounded wait, and another server has data to serve until then.
@@ -157,6 +228,15 @@ func (s scenario) required() (writes int, exemption string) {
 	case s.bestCopyUnknown():
 		writes, _ = s.survivingCopy(theMaster)
 		return writes, "cannot be known"
+	case s.mayBeRestore():
+		writes, _ = s.survivingCopy(theMaster)
+		return writes, "may have been replaced by a restore"
+	case s.lacksPosition():
+		writes, _ = s.survivingCopy(s.startingMaster())
+		return writes, "cannot be proven without a position"
+	case s.lacksMajority():
+		writes, _ = s.survivingCopy(theMaster)
+		return writes, "is unknown to most Sentinels"
 	case s.bestCopyTooLate():
 		return s.bestWithin(s.failoverTimeout), "cannot be reached in time"
 	}
@@ -168,6 +248,13 @@ func (s scenario) groupOptions(kind testbed.Kind) groupOptions {
 		persistence:     slices.Repeat([]persistence{s.persistence}, s.servers),
 		kind:            kind,
 		failoverTimeout: s.failoverTimeout,
+	}
+	if kind == testbed.Ours {
+		o.synchronous = s.synchronous
+		o.programs = slices.Repeat([]string{s.older.program}, s.older.count)
+	}
+	if s.retired {
+		o.persistence = append(o.persistence, s.persistence)
 	}
 	if s.diskless {
 		o.serverLines = []string{"repl-diskless-sync yes"}
@@ -202,6 +289,19 @@ func (s scenario) prepare(g *group) ([]*testbed.Redis, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.isRestore() {
+		g.backup, err = os.ReadFile(snapshotPath(master))
+		if err != nil {
+			return nil, err
+		}
+	}
+	if s.retired {
+		servers[s.servers].Kill()
+		err = holds(retirement, g.sentinelsRunning)
+		if err != nil {
+			return nil, err
+		}
+	}
 	return servers, poll(patience, func() error {
 		current, err := g.converged()
 		if err == nil && current != master {
@@ -232,7 +332,7 @@ func (s scenario) inject(g *group, servers []*testbed.Redis) error {
 	for _, o := range s.outages() {
 		victims = append(victims, servers[o.role].Process)
 		if o.absence != never {
-			steps = append(steps, step{o.absence, func() error { return s.restartServer(g, servers[o.role], o.wiped) }})
+			steps = append(steps, step{o.absence, func() error { return s.restartServer(g, servers[o.role], o) }})
 		}
 	}
 	if stopsSentinels {
@@ -264,8 +364,14 @@ func (s scenario) inject(g *group, servers []*testbed.Redis) error {
 	return nil
 }
 
-func (s scenario) restartServer(g *group, server *testbed.Redis, wiped bool) error {
-	if wiped {
+func (s scenario) restartServer(g *group, server *testbed.Redis, o outage) error {
+	if o.restored {
+		err := os.WriteFile(snapshotPath(server), g.backup, 0o644)
+		if err != nil {
+			return err
+		}
+	}
+	if o.wiped {
 		err := wipe(server.Process, server.Conf)
 		if err != nil {
 			return err
@@ -273,6 +379,12 @@ func (s scenario) restartServer(g *group, server *testbed.Redis, wiped bool) err
 	}
 	if s.layout.fixed {
 		err := g.restoreConfig(server.Conf)
+		if err != nil {
+			return err
+		}
+	}
+	if g.options.synchronous {
+		err := g.startAsReplica(server)
 		if err != nil {
 			return err
 		}

@@ -23,6 +23,11 @@ const (
 	longAbsence = 45 * time.Second
 	// briefAbsence outlasts downAfter and the sync delay, but not longTimeout.
 	briefAbsence = 8 * time.Second
+	// retirement is how long a retired replica has been down when the fault begins.
+	retirement = lateAbsence
+
+	releaseWithoutComparison = "8f7d26f5"
+	releaseWithKeyCounts     = "f2ff3428"
 )
 
 var (
@@ -176,8 +181,86 @@ func sentinelSet() []scenario {
 	)
 }
 
+// synchronousSet omits allMasterLost, in which synchronous mode waits for an operator by design.
+func synchronousSet() []scenario {
+	const set = "synchronous"
+	layouts := []layout{rewrittenFirst}
+	faults := []fault{masterQuick, masterSlow, masterAndReplica, replicasDuringOutage, allTogether,
+		allMasterLate, replicasReturnEmpty, masterReturnsEmpty}
+	all := slices.Concat(
+		combine(set, allPersistence, layouts, faults, func(*scenario) {}),
+		combine(set, []persistence{snapshots}, layouts, faults, func(s *scenario) { s.clean = true }),
+	)
+	for newest := range role(3) {
+		all = append(all, unequalScenario(3, rewrittenFirst, newest, together, restartAtOnset))
+	}
+	for k := range all {
+		all[k].set = set
+		all[k].synchronous = true
+	}
+	return all
+}
+
+// restoreSet stops all servers, gives the master a backup and starts it before its replicas.
+func restoreSet() []scenario {
+	var all []scenario
+	for _, replicas := range []struct {
+		name string
+		outage
+	}{{"kept", outage{}}, {"wiped", outage{wiped: true}}, {"restored", outage{restored: true}}} {
+		for _, absence := range []time.Duration{0, briefAbsence} {
+			f := fault{name: fmt.Sprintf("replicas_%s_after_%v", replicas.name, absence)}
+			f.outages = []outage{{role: theMaster, absence: absence, restored: true}}
+			for _, r := range []role{firstReplica, secondReplica} {
+				o := replicas.outage
+				o.role, o.absence = r, absence
+				f.outages = append(f.outages, o)
+			}
+			for _, sentinels := range []sentinelFault{"", restartAtOnset} {
+				s := newScenario("restores", snapshots, rewrittenFirst, f)
+				s.clean = true
+				s.sentinels = sentinels
+				all = append(all, s)
+			}
+		}
+	}
+	return all
+}
+
+// retiredSet is a pair whose Sentinels remember a third server. It includes caches that lose all
+// data, because they must serve again too.
+func retiredSet() []scenario {
+	recreated := fault{name: "recreated", outages: []outage{{role: firstReplica, wiped: true}, {role: theMaster, wiped: true}}}
+	var all []scenario
+	for _, p := range allPersistence {
+		for _, l := range mainLayouts {
+			for _, f := range []fault{masterAndReplica, masterReturnsEmpty, recreated} {
+				s := newScenario("retired", p, l, f)
+				s.servers = 2
+				s.retired = true
+				all = append(all, s)
+			}
+		}
+	}
+	return all
+}
+
+// mixedSet is a rolling upgrade of the Sentinels that is one or two thirds complete.
+func mixedSet() []scenario {
+	var all []scenario
+	for _, commit := range []string{releaseWithoutComparison, releaseWithKeyCounts} {
+		for count := 1; count <= 2; count++ {
+			all = append(all, combine("mixed", allPersistence, []layout{rewrittenFirst}, []fault{masterQuick, allTogether}, func(s *scenario) {
+				s.older = olderSentinels{count: count, commit: commit}
+				s.diskless = true
+			})...)
+		}
+	}
+	return all
+}
+
 func allScenarios() []scenario {
-	return slices.Concat(baseSet(), pairSet(), unequalSet(), sentinelSet())
+	return slices.Concat(baseSet(), pairSet(), unequalSet(), sentinelSet(), synchronousSet(), restoreSet(), retiredSet(), mixedSet())
 }
 
 // sample names the scenarios that run by default. None of them has an exemption.
@@ -192,6 +275,10 @@ var sample = []string{
 	"unequal/rdb/rewritten/first/kill/replica2_of_3_early/restart",
 	"sentinels/rdb/rewritten/first/kill/replicas_during_outage/restart_midway",
 	"sentinels/aof/rewritten/moved/kill/all_together/all_lose_files",
+	"synchronous/aof/rewritten/first/kill/master_and_replica",
+	"restores/rdb/rewritten/first/term/replicas_kept_after_0s",
+	"restores/rdb/rewritten/first/term/replicas_kept_after_0s/restart",
+	"retired/rdb/fixed/moved/kill/recreated",
 }
 
 func TestScenarioSets(t *testing.T) {

@@ -92,7 +92,7 @@ func TestColdStart(t *testing.T) {
 	for files, line := range map[string]string{"rdb": "save 3600 1", "aof": "appendonly yes"} {
 		t.Run(files, func(t *testing.T) {
 			eachServer(t, func(t *testing.T, server testbed.Programs) {
-				g := newGroup(t, server, append(workload.LargeDataSet(time.Millisecond), line)...)
+				g := newGroup(t, server, append(workload.LargeDataSet(server.Release, time.Millisecond), line)...)
 				g.awaitRewrites()
 				replicas := g.replicasOf(g.servers[0])
 				require.True(t, replicas[0].Stop(patience))

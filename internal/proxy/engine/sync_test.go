@@ -76,16 +76,13 @@ func TestRepliesWithoutDataNeedNoBarrier(t *testing.T) {
 }
 
 // Rule: SY-3.
-func TestReadsFromAnIdleMasterAddNothingToTheStream(t *testing.T) {
+func TestReadsFromAnIdleMasterWaitForAReplica(t *testing.T) {
 	h, s, _ := startSync(t)
 	c := h.connect()
 	c.roundTrip(s, "SET a 1")
-	offset, infos := s.stream.offset, s.count(barrierInfo)
+	offset := s.stream.offset
 	c.roundTrip(s, "GET a")
-	require.Equal(t, offset, s.stream.offset)
-	require.Equal(t, infos+1, s.count(barrierInfo))
-	c.roundTrip(s, "SET a 2")
-	require.Greater(t, s.stream.offset, offset)
+	require.Greater(t, s.stream.offset, offset, "the read needs a barrier of its own")
 }
 
 // Rule: SY-3.

@@ -137,7 +137,7 @@ func TestPlantedDefectsAreFound(t *testing.T) {
 				}
 				return in
 			}
-		}, nil), 28},
+		}, nil), 3},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()

@@ -156,7 +156,11 @@ var copyCases = []struct {
 		g.a.Follow("", 0)
 		g.follow(g.b, g.a)
 	}},
-	{"an empty replica is promoted after the wait", Snapshots, fails, func(g copyRig) {
+	{"an empty replica is promoted without waiting", Snapshots, fails, func(g copyRig) {
+		g.a.Wipe()
+		promoteAfter(time.Minute)(g)
+	}},
+	{"an empty replica is promoted after the wait", Snapshots, ExemptBoundedWait, func(g copyRig) {
 		g.a.Wipe()
 		promoteAfter(3 * time.Minute)(g)
 	}},

@@ -224,6 +224,10 @@ func (k *copyWatch) mayBeRestore(holder *Instance, term *masterTerm) bool {
 	if term.initial.empty || !k.loadedFile(holder) {
 		return false
 	}
+	own := k.server(holder).term
+	if own != nil && own.promoted && own.began >= holder.startedAt {
+		return false // the holder has been promoted since its restart
+	}
 	odownAt := max(k.server(term.master).stoppedAt, k.majoritySince()) + k.downAfter
 	return term.began < max(odownAt, k.readySince(holder))+reactionTime
 }

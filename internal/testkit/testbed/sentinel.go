@@ -21,6 +21,8 @@ type Sentinel struct {
 	Port int
 	Pass string
 	Conf string // path of its sentinel.conf
+	// Program replaces the binary that Kind selects, for example with an earlier release.
+	Program string
 
 	bed     *Bed
 	wrapper []string
@@ -86,6 +88,9 @@ func (s *Sentinel) Launch() error {
 	program := s.bed.Programs.Ours
 	if s.Kind == Original {
 		program = s.bed.Programs.Original
+	}
+	if s.Program != "" {
+		program = s.Program
 	}
 	if program == "" {
 		return fmt.Errorf("testbed: there is no redis-sentinel of kind %v", s.Kind)

@@ -98,11 +98,15 @@ func (a *Application) Since(begin time.Time) Report {
 }
 
 // LargeDataSet returns server directives with which each key takes perKey to save and to load, so that
-// a few keys behave like gigabytes. The server replies to clients while it loads, as it would then.
-func LargeDataSet(perKey time.Duration) []string {
-	return []string{
+// a few keys behave like gigabytes. The server replies to clients while it loads, as it would then,
+// except for Redis 6.2, which lacks that setting.
+func LargeDataSet(release testbed.Release, perKey time.Duration) []string {
+	lines := []string{
 		fmt.Sprint("key-load-delay ", perKey.Microseconds()),
 		fmt.Sprint("rdb-key-save-delay ", perKey.Microseconds()),
-		"loading-process-events-interval-bytes 1024",
 	}
+	if release.Is("redis-6.2") {
+		return lines
+	}
+	return append(lines, "loading-process-events-interval-bytes 1024")
 }

@@ -1,0 +1,108 @@
+package bestcopy
+
+import (
+	"os"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
+)
+
+// requireNoFailover checks that g converges on its first master with all writes, without any intervention.
+func requireNoFailover(t *testing.T, g *group) {
+	t.Helper()
+	require.Equal(t, g.Redis[0].Name, requireFinal(t, g, allWrites).Name)
+	for _, s := range g.Sentinels {
+		log, err := os.ReadFile(s.Log)
+		require.NoError(t, err)
+		require.NotContains(t, string(log), "+switch-master", s.Name)
+		require.NotContains(t, string(log), "Detaching", s.Name)
+	}
+}
+
+// patientGroup returns a loaded group whose master is not flagged as down during a restart.
+func patientGroup(t *testing.T, server testbed.Programs, p persistence) *group {
+	g := newGroup(fixture.BedOf(t, server), groupOptions{
+		persistence:     []persistence{p, p, p},
+		failoverTimeout: shortTimeout,
+		serverLines:     []string{"repl-diskless-sync yes"},
+		sentinelLines:   []string{"sentinel down-after-milliseconds mm 60000"},
+	})
+	require.NoError(t, g.start())
+	require.NoError(t, g.load(g.Redis[0], nil))
+	return g
+}
+
+// A master drops expired keys while it loads, but a replica keeps them until its master deletes them.
+//
+// Rule: D-9.
+func TestKeysThatExpireDuringACleanRestartAreNoLoss(t *testing.T) {
+	t.Parallel()
+	const lifetime = 2 * time.Second
+	g := patientGroup(t, fixture.Server(t, "redis-6.2"), snapshots)
+	master := g.Redis[0]
+	_, err := master.Do("EVAL", "for i = 1, 500 do redis.call('SET', 'expiring:' .. i, i, 'PX', ARGV[1]) end",
+		"0", strconv.FormatInt(lifetime.Milliseconds(), 10))
+	require.NoError(t, err)
+	require.NoError(t, stop(syscall.SIGTERM, master.Process))
+	require.NoError(t, holds(lifetime, g.sentinelsRunning))
+	require.NoError(t, master.Up())
+	requireNoFailover(t, g)
+}
+
+// One Sentinel cannot replace a master, so it must not keep that master from serving either.
+//
+// Rule: D-10.
+func TestSentinelWithoutAMajorityAcceptsARestart(t *testing.T) {
+	t.Parallel()
+	g := loadedGroup(t, groupOptions{persistence: []persistence{memoryOnly, memoryOnly, memoryOnly}})
+	require.NoError(t, stop(syscall.SIGKILL, g.sentinelProcesses()[1:]...))
+	g.Sentinels = g.Sentinels[:1]
+	requireMasterKept(t, g, 0)
+}
+
+// Rule: D-15.
+func TestForgottenReplicasAreReattachedFirst(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"RESET", "REMOVE"} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			g := detachedGroup(t)
+			master, replica := g.Redis[0], g.Redis[1]
+			for _, s := range g.Sentinels {
+				_, err := s.Do("SENTINEL", command, g.Name)
+				require.NoError(t, err)
+			}
+			require.NoError(t, master.Up())
+			require.NoError(t, poll(patience, func() error { return replica.Follows(master.Addr()) }))
+		})
+	}
+}
+
+// Workers drain a queue after the master's restart, before the Sentinel on its host has started.
+//
+// Rule: D-9.
+func TestDrainedQueueIsNoLoss(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	g := patientGroup(t, fixture.Programs, appendOnly)
+	master, late := g.Redis[0], g.Sentinels[0]
+	_, err := master.Do("EVAL", "for i = 1, 5000 do redis.call('SET', 'queued:' .. i, i) end", "0")
+	require.NoError(t, err)
+	written := time.Now()
+	require.NoError(t, poll(patience, func() error { return g.polledSince(written) }))
+	require.NoError(t, stop(syscall.SIGTERM, late.Process, master.Process))
+
+	require.NoError(t, master.Up())
+	require.NoError(t, poll(patience, func() error {
+		_, err := master.Do("EVAL", "for i = 1, 5000 do redis.call('DEL', 'queued:' .. i) end", "0")
+		return err
+	}))
+	require.NoError(t, late.Up())
+	requireNoFailover(t, g)
+}
