@@ -264,7 +264,7 @@ var defects = []defect{
 		{"internal/bestcopy/adopt.go", "case !t.AdoptHandover,", "case true,"},
 	}},
 	{name: "a successor is a replica like any other", transcript: "handover-then-dies.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.2 6379`, edits: []edit{
-		{"internal/bestcopy/decide.go", "if k != None {\n\t\treturn k, Handover", "if k != None && !t.Down {\n\t\treturn k, Handover"},
+		{"internal/bestcopy/adopt.go", "if k != None {\n\t\treturn k, Handover", "if k != None && !t.Down {\n\t\treturn k, Handover"},
 	}},
 	{name: "a replica is promoted however far it is behind", transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
 		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
