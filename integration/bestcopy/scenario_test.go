@@ -90,7 +90,7 @@ type scenario struct {
 	synchronous bool
 	// redis6 says that the servers run Redis 6.2, which restores no position when it starts as a master.
 	redis6 bool
-	// retired adds a replica that is stopped for good before the fault.
+	// retired adds a replica that is stopped permanently before the fault.
 	retired bool
 	older   olderSentinels
 }
