@@ -131,7 +131,7 @@ func ParseInfo(text []byte) Info {
 func (in *Info) Read(text string) {
 	old := *in
 	*in = Info{Priority: defaultPriority, Announced: true, Replicas: old.Replicas[:0]}
-	var unchanged, savesKnown, appendOnly, loadedExpired bool
+	var unchanged, savesKnown, loadedExpired bool
 	var redisVersion, valkeyVersion string
 	for len(text) > 0 {
 		var line string
@@ -167,11 +167,7 @@ func (in *Info) Read(text string) {
 				valkeyVersion = version
 			}
 		case 'a':
-			rewriting := strings.HasPrefix(line, "aof_rewrite_in_progress:1") || strings.HasPrefix(line, "aof_rewrite_scheduled:1")
-			in.RewritingAOF = in.RewritingAOF || rewriting
-			appendOnly = appendOnly || strings.HasPrefix(line, "aof_enabled:1")
-			readNumber(&in.AOFSize, line, "aof_current_size:")
-			readNumber(&in.AOFBaseSize, line, "aof_base_size:")
+			in.readAppendOnly(line)
 			if zone, ok := strings.CutPrefix(line, "availability_zone:"); ok && len(zone) <= maxText {
 				in.Zone = kept(strings.TrimSuffix(zone, "\r"), old.Zone)
 			}
@@ -192,12 +188,20 @@ func (in *Info) Read(text string) {
 		}
 	}
 	in.Version = parseVersion(redisVersion, valkeyVersion)
-	in.AppendOnly = appendOnly
-	in.RewritingAOF = in.RewritingAOF && appendOnly
-	in.Persists = in.Persists || appendOnly
+	in.RewritingAOF = in.RewritingAOF && in.AppendOnly
+	in.Persists = in.Persists || in.AppendOnly
 	// A snapshot resets the count of changes.
 	in.Unwritten = unchanged && savesKnown && !in.Persists
-	in.LoadedNoKeys = in.LoadedNoKeys && !loadedExpired && !appendOnly && !in.Loading
+	in.LoadedNoKeys = in.LoadedNoKeys && !loadedExpired && !in.AppendOnly && !in.Loading
+}
+
+// readAppendOnly reads a line that may describe the append-only file.
+func (in *Info) readAppendOnly(line string) {
+	rewriting := strings.HasPrefix(line, "aof_rewrite_in_progress:1") || strings.HasPrefix(line, "aof_rewrite_scheduled:1")
+	in.RewritingAOF = in.RewritingAOF || rewriting
+	in.AppendOnly = in.AppendOnly || strings.HasPrefix(line, "aof_enabled:1")
+	readNumber(&in.AOFSize, line, "aof_current_size:")
+	readNumber(&in.AOFBaseSize, line, "aof_base_size:")
 }
 
 // readNumber sets field if line starts with prefix.
