@@ -30,11 +30,37 @@ func (c *RedisCluster) Load(pause time.Duration) (*Load, error) {
 			FixedRate:      true,
 		})
 	}
-	if err := l.Steady(startPatience); err != nil {
+	err := Until(startPatience, l.allShardsAccept)
+	if err != nil {
 		l.End()
 		return nil, err
 	}
 	return l, nil
+}
+
+// allShardsAccept returns nil if each shard has a node that accepts writes. Unlike Steady, it does
+// not limit their latency, which depends on how busy the machine is.
+func (l *Load) allShardsAccept() error {
+	for shard := range l.cluster.Shards() {
+		if !slices.ContainsFunc(l.cluster.Shard(shard), l.accepts) {
+			return fmt.Errorf("no node of shard %d has accepted every write for %v", shard, steadyFor)
+		}
+	}
+	return nil
+}
+
+// accepts reports whether a node's latest acknowledgements span steadyFor without a failure between them.
+func (l *Load) accepts(n *Node) bool {
+	acks := l.acknowledged(n, time.Time{})
+	for k := len(acks) - 2; k >= 0; k-- {
+		if acks[k].Number+1 != acks[k+1].Number {
+			return false
+		}
+		if acks[len(acks)-1].End.Sub(acks[k].End) >= steadyFor {
+			return true
+		}
+	}
+	return false
 }
 
 // dialForLoad returns a connection that outlasts a pause of the node, because a node that resumes
