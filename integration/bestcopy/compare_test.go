@@ -187,6 +187,10 @@ func play(s scenario, programs testbed.Programs, kind testbed.Kind, limit time.D
 	if result.err != nil {
 		return result
 	}
+	// A Sentinel of 0.3.0 keeps detaching replicas for a minute, even if its peers have accepted the restart.
+	if s.older.commit == releaseWithKeyCounts {
+		limit += time.Minute
+	}
 	result.outcome, result.err = g.finalState(limit)
 	if result.err == nil && result.writes > s.best() {
 		result.err = fmt.Errorf("%d writes survived, but the scenario expects at most %d", result.writes, s.best())

@@ -107,7 +107,7 @@ func (t *table) contenders(current int, unfit bool) []Entry {
 func (t *table) entry(k int) Entry {
 	e := Entry{Server: k, Info: t.Servers[k].Info, Copy: t.reports[k].Copy, WasMaster: k == Master}
 	e.Source = SourceOf(e.Info, e.Copy)
-	e.Incumbent = e.Info.Role == replication.Master && t.Servers[Master].Info.Role == replication.Replica
+	e.Incumbent = startedAsMaster(e) && t.Servers[Master].Info.Role == replication.Replica
 	switch {
 	case e.Source == NoData:
 	case e.Info.Loading, t.isForeign(k):
@@ -118,6 +118,16 @@ func (t *table) entry(k int) Entry {
 		e.Source = Continuous // this snapshot is known to be recent
 	}
 	return e
+}
+
+// startedAsMaster also recognizes a Redis 6.2 server that has been detached since. It has loaded a
+// snapshot without the position, which a replica would have restored.
+func startedAsMaster(e Entry) bool {
+	if e.Info.Role == replication.Master {
+		return true
+	}
+	lostPosition := e.Source == Undated && !e.Copy.Placed() && !hasHadLink(e.Info)
+	return lostPosition && e.Info.Detached() && !e.Info.ReportsLoad
 }
 
 // winsTie decides between server k and an earlier one with an equal copy.

@@ -51,8 +51,10 @@ func (t *table) lacks(k, other int) loss {
 func (t *table) lacksByPosition(k, other int, own, theirs Copy) loss {
 	s := &t.Servers[other]
 	// What a server has written since it restarted is not the group's data, unless the master wrote
-	// it between two restarts.
-	if t.History.isPending(s.Info.ReplID) && theirs.Offset == own.Offset {
+	// it between two restarts. A replica shows that even if no Sentinel saw the first of them.
+	replicated := hasHadLink(s.Info) && !s.Info.LinkUp
+	fromMaster := replicated || t.History.isPending(s.Info.ReplID)
+	if fromMaster && theirs.Offset == own.Offset {
 		theirs.Offset += theirs.Extra
 		own.Offset = max(own.Offset, OffsetIn(s.Info.ReplID, t.Servers[k].Info))
 	}

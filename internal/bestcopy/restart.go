@@ -140,12 +140,20 @@ func (t *table) sharesLoss(k int) bool {
 		return false
 	}
 	for other := 1; other < len(t.Servers); other++ {
+		// What the master has written since its latest restart is no reason to keep it.
+		if t.copiedServingMaster(other) {
+			continue
+		}
 		canReplace := t.available(other) && t.isAllowed(other)
 		if canReplace && t.lacks(k, other).certainty == proven {
 			return true
 		}
 	}
 	return false
+}
+
+func (t *table) copiedServingMaster(k int) bool {
+	return t.serves(Master) && t.Servers[k].Info.ReplID == t.Servers[Master].Info.ReplID
 }
 
 // isDownForLoss holds even while the better copy is out of sight for a moment.

@@ -44,7 +44,7 @@ func (t *table) isRival(k, best int) bool {
 		return true
 	case t.isPromotable(k), t.isForeign(k):
 		return false
-	case t.serves(Master) && t.Servers[k].Info.ReplID == t.Servers[Master].Info.ReplID:
+	case t.copiedServingMaster(k):
 		return false // it is the master that has lost data, or a copy of it
 	}
 	pair := []Entry{t.entry(best), t.entry(k)}
