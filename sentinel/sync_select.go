@@ -38,7 +38,11 @@ type syncAttempt struct {
 // usesSyncRules reports whether selectSynchronously decides m's attempt. Until the mode is on,
 // a master that is down is replaced as usual.
 func (m *master) usesSyncRules() bool {
-	return m.synchronous() || m.sync.target > 0 && m.failover.kind == ofDispute && m.disputed == never
+	if m.synchronous() {
+		return true
+	}
+	keepsMaster := m.failover.kind == ofDispute && m.disputed == never
+	return m.sync.target > 0 && keepsMaster && !m.sdown
 }
 
 // selectSynchronously keeps the master under a new record, or promotes a server that has every
