@@ -233,10 +233,24 @@ func (c *Core) noGoodReplica(m *master) {
 	c.attemptFailed(m, m.timing(c).AttemptPause())
 }
 
-// someEnd is when a good replica that has told INFO is enough, anyEnd when no INFO
-// is waited for any more, selectEnd when a choice that could not be made is given up.
-func (f *failover) someEnd() time.Duration     { return f.electedAt + selectSome }
-func (c *Core) anyEnd(m *master) time.Duration { return c.freshSince(m) + selectAny }
+// someEnd is when the leader stops waiting for other replicas if an eligible one has replied. A manual
+// failover is not urgent, so a short stall of the preferred replica must not override its priority.
+func (f *failover) someEnd() time.Duration {
+	if f.kind.isManual() {
+		return f.electedAt + selectAny
+	}
+	return f.electedAt + selectSome
+}
+
+// anyEnd is when the leader stops waiting for INFO altogether.
+func (c *Core) anyEnd(m *master) time.Duration {
+	if m.failover.kind.isManual() {
+		return m.failover.someEnd()
+	}
+	return c.freshSince(m) + selectAny
+}
+
+// selectEnd is when the attempt is aborted if no server could be selected.
 func (c *Core) selectEnd(m *master) time.Duration {
 	f := &m.failover
 	end := f.stateSince + selectMax
