@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -32,6 +33,14 @@ type copyWatch struct {
 	servedAt time.Duration            // when the group last had a serving master
 	serving  *masterTerm              // of that master
 	counts   CopyCounts
+
+	witnessed map[witness]bool
+}
+
+// witness is a Sentinel that was running while the serving master had a replication ID.
+type witness struct {
+	node   *Node
+	replID string
 }
 
 // trackedWrite is a write that a master has accepted.
@@ -55,7 +64,8 @@ type masterTerm struct {
 	accepted bool          // it has accepted a write since the last sample
 	wrote    bool          // it has accepted a write at all
 	// minorityFor is how long some Sentinels, but no majority, have been running in this term.
-	minorityFor time.Duration
+	minorityFor  time.Duration
+	firstWriteAt time.Duration
 }
 
 // trackedServer is what the checker remembers about a server.
@@ -85,6 +95,8 @@ func (w *World) CheckCopies(group string, downAfter, wait time.Duration) {
 		servers: map[*Instance]*trackedServer{},
 		served:  map[string]time.Duration{},
 		counts:  CopyCounts{Exempt: map[CopyExemption]int{}},
+
+		witnessed: map[witness]bool{},
 	}
 	w.check.copies = k
 	w.after(0, k, 0)
@@ -154,6 +166,11 @@ func (k *copyWatch) fire(uint64) {
 	k.serving = k.server(master).term
 	if master.store.backlog {
 		k.served[master.replID] += copyPoll
+	}
+	for _, n := range k.w.nodes {
+		if n.up {
+			k.witnessed[witness{n, master.replID}] = true
+		}
 	}
 	k.exemptAfterRestart(master)
 }
@@ -247,6 +264,7 @@ func (k *copyWatch) wrote(master *Instance, id uint64) {
 	}
 	term := k.server(master).term
 	term.accepted = true
+	term.firstWriteAt = cmp.Or(term.firstWriteAt, k.w.now)
 	term.seenAt = k.w.now
 	write := &trackedWrite{order: len(k.writes), at: k.w.now, term: term}
 	for _, i := range k.members() {

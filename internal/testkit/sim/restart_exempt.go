@@ -28,6 +28,8 @@ const (
 	ExemptNoMajority      CopyExemption = "no-majority"
 	ExemptNoKeys          CopyExemption = "no-keys"
 	ExemptBriefMaster     CopyExemption = "brief-master"
+	ExemptLoadUnreported  CopyExemption = "load-unreported"
+	ExemptUnknownHistory  CopyExemption = "unknown-history"
 )
 
 const (
@@ -143,6 +145,10 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 			w.abandon(ExemptReplacedMaster)
 		case k.followsRestart(w) && aheadInOffset(term, w.term):
 			w.abandon(ExemptIdleOffset)
+		case k.followsRestart(w) && w.term.master.opt.Redis6 && w.term.initial.keys == 0:
+			w.abandon(ExemptLoadUnreported)
+		case !missing && term.initial.keys == 0 && all(w.reachable, hasNoKeys):
+			w.exemption = ExemptNoKeys
 		case missing && (k.waitedFor(w.holders) || k.restartServedFor(restartWindow-waitSlack)):
 			w.abandon(ExemptBoundedWait)
 		case !missing && k.noneDistinguishable(w.reachable, term):
@@ -201,8 +207,34 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 		return ExemptMayBeRestore
 	case !k.distinguishable(victim, term):
 		return ExemptNoOffset
+	case term.hidesEmptyStart():
+		return ExemptLoadUnreported
+	case k.anySentinelLacksHistory(victim, term):
+		return ExemptUnknownHistory
 	}
 	return ""
+}
+
+func hasNoKeys(i *Instance) bool { return i.keys == 0 }
+
+// hidesEmptyStart reports whether a Redis 6.2 master with snapshots has started empty and accepted a
+// write before the Sentinels reconnected. Its INFO is then that of a master that has loaded a snapshot.
+func (t *masterTerm) hidesEmptyStart() bool {
+	options := t.master.opt
+	if !options.Redis6 || options.Persistence != Snapshots || !t.initial.empty {
+		return false
+	}
+	return t.firstWriteAt != 0 && t.firstWriteAt-t.began <= pingPeriod
+}
+
+// anySentinelLacksHistory reports whether only a saved history can rank the two copies, and a
+// running Sentinel was down while the replication ID of the master's snapshot was being served.
+func (k *copyWatch) anySentinelLacksHistory(holder *Instance, term *masterTerm) bool {
+	if term.initial.empty || reportOf(holder).sharesID(term.initial) {
+		return false
+	}
+	snapshotID := term.initial.ids[len(term.initial.ids)-1]
+	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool { return n.up && !k.witnessed[witness{n, snapshotID}] })
 }
 
 func all(servers []*Instance, holds func(*Instance) bool) bool {
@@ -250,10 +282,13 @@ func (k *copyWatch) inFlight(w *lackedWrite, promoted *Instance) bool {
 	return recent && !received && slices.Contains(w.streamedTo, promoted)
 }
 
-// stoppedTogether reports whether the promoted server missed a write only because it stopped less
-// than a PING period before the master did.
+// stoppedTogether reports whether the promoted server missed a write only because it stopped, or
+// saved its last snapshot, less than a PING period before the master stopped.
 func (k *copyWatch) stoppedTogether(w *lackedWrite, promoted *Instance) bool {
 	stoppedAt := k.server(promoted).stoppedAt
+	if promoted.opt.Persistence == Snapshots && len(promoted.writes) > 1 {
+		stoppedAt = min(stoppedAt, w.at)
+	}
 	return promoted.startedAt >= w.at && w.at >= stoppedAt && w.term.seenAt-stoppedAt <= pingPeriod+copyPoll
 }
 

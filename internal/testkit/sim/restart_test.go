@@ -40,3 +40,14 @@ func TestRestartSeeds(t *testing.T) {
 	fmt.Printf("restarts: %d runs, %d failed, %d simulated seconds, %d promotions, exempt full syncs: %v\n", len(seeds), failed, sum.simulated, sum.promotions, exempt)
 	require.NotZero(t, sum.simulated)
 }
+
+// Rule: I-60, SY-2.
+func TestSeedsThatFoundFaults(t *testing.T) {
+	for fault, seed := range map[string]uint64{
+		"a replica has writes from a restart that no Sentinel saw":   4000007101231,
+		"a copy of the restarted master bars the replicas with more": 4000007106119,
+		"the master fails while synchronous mode is being turned on": 3000007101009,
+	} {
+		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
+	}
+}

@@ -281,6 +281,9 @@ func (s *syncWatch) ranks(n *Node, at Addr) bool {
 		return false
 	}
 	record, i := s.recordOf(n), s.w.Instance(at)
+	if len(i.writes) > 0 {
+		return true // it is empty because its keys were deleted
+	}
 	hasKeys := func(m syncrep.Member) bool { return s.w.member(m).keys > 0 }
 	return i.hasHistory(record) || i == s.w.member(record.Members[0]) && !slices.ContainsFunc(record.Members, hasKeys)
 }

@@ -164,6 +164,11 @@ func (f *syncFaults) recover() time.Duration {
 		f.set(f.p.Sync.K, w.nodes)
 	}
 	why := f.await(f.p.settleWithin())
+	// A Sentinel refuses a higher k until it knows enough promotable replicas, so the operator repeats it.
+	if why != "" && f.p.Sync.Toggles {
+		f.set(f.p.Sync.K, w.nodes)
+		why = f.await(f.p.settleWithin())
+	}
 	if record := s.newest(); why != "" && w.mustStop(&record, f.p.DownAfter) {
 		if status := w.nodes[0].syncStatus(syncGroup); status["state"] == string(sentinel.SyncActive) || status["reason"] == "" {
 			w.check.fail(w.nodes[0].name, "SY-14", "reports %q for a group that has stopped", status["state"])

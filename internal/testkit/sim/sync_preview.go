@@ -28,7 +28,7 @@ func (f *syncFaults) checkPreview() {
 	if f.p.Handover {
 		request = append(request, "COORDINATED", "TIMEOUT", "2000")
 	}
-	epoch := w.check.sync.newest().Epoch
+	before := w.check.sync.newest()
 	announced := f.dryRun(n, request)
 	if announced == nil {
 		return
@@ -37,10 +37,10 @@ func (f *syncFaults) checkPreview() {
 	n.Command(nil, request...)
 	w.Run(previewLag)
 	w.HealAll()
-	// Only the next record counts: a change of members that comes first can change the choice.
-	w.RunUntil(infoRound, func() bool { return w.check.sync.newest().Epoch > epoch })
+	w.RunUntil(infoRound, func() bool { return w.check.sync.newest().Epoch > before.Epoch })
 	promoted := w.member(w.check.sync.newest().Members[0])
-	if promoted == master {
+	// A server that has joined since the dry run can change the choice.
+	if promoted == master || !before.HasProcess(promoted.runID) {
 		return
 	}
 	w.check.sync.Previews++
