@@ -159,7 +159,8 @@ func (s *supervisor) enableAppendOnly(ctx context.Context, info reply.Fields) st
 		return textWriting
 	}
 	// A priority that was set in the meantime stays. A master does not report its own.
-	if info["role"] == "master" || info.Number("slave_priority") == membership.PreparingPriority {
+	hasMarker := info["role"] == "master" || info.Number("slave_priority") == membership.PreparingPriority
+	if hasMarker && !s.stopping {
 		_, err := s.command(ctx, "CONFIG", "SET", "replica-priority", s.config.priority())
 		if err != nil {
 			return "cannot restore replica-priority: " + err.Error()

@@ -97,6 +97,7 @@ func (s *supervisor) awaitDurable(running context.Context) (reply.Fields, error)
 		if !isRewriting(info) && s.data.notDurable != textWriting {
 			return info, nil
 		}
+		s.setReadiness("the server stops when it has rewritten its append-only file")
 		pause(running, fastPoll)
 	}
 }

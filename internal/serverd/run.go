@@ -55,10 +55,11 @@ type supervisor struct {
 	defaultRules []string
 
 	// Only the goroutine that runs trackReadiness and then leave uses these.
-	data    dataState
-	runID   string
-	known   []string // the Sentinels' addresses
-	clients map[string]*survey.Asker
+	data     dataState
+	runID    string
+	stopping bool     // the server's priority must stay 0
+	known    []string // the Sentinels' addresses
+	clients  map[string]*survey.Asker
 }
 
 // Run supervises the server until it exits, and returns its exit status. An error means that it was

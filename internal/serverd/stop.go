@@ -18,6 +18,7 @@ const moveAttempt = 5 * time.Second
 //
 // Rule: M-12.
 func (s *supervisor) leave(ctx context.Context) {
+	s.stopping = true
 	s.setReadiness("the server is stopping")
 	s.notify(daemon.SdNotifyStopping)
 	if s.runID == "" {
