@@ -112,12 +112,7 @@ func TestANeverSynchronisedReplicaIsNotPromoted(t *testing.T) {
 		master, replica, s, events := loner(t, testbed.Ours)
 		begin := time.Now()
 		master.Kill()
-		fixture.Until(t, 30*time.Second, func() error {
-			if len(events.Named(begin, "", "-failover-abort-no-good-slave")) == 0 {
-				return fmt.Errorf("it goes on")
-			}
-			return nil
-		})
+		fixture.Logged(t, s.Process, "Failover of 'mm' is postponed")
 		require.Empty(t, events.Named(begin, "", "+selected-slave"))
 		require.Contains(t, s.Tail(1<<20), "it has never synchronised with the master")
 		require.NoError(t, master.Up())

@@ -191,11 +191,17 @@ func TestRescueWaitsForReplicaWithData(t *testing.T) {
 		c.do("m1", "SET", firstKey, "new")
 		return c
 	}
+	// The second master fails last. Its shard is rescued unless the Sentinels can see the outdated replica by then.
+	failWithOutdatedReplica := func(c durable) {
+		c.Node("m1").Kill()
+		require.NoError(c.t, c.Node("s1").Up())
+		c.reports("flags slave ", "REPLICAS", c.names[0])
+		c.Node("m2").Kill()
+	}
 	t.Run("restarted", func(t *testing.T) {
 		t.Parallel()
 		c := outdate(t)
-		c.failFirstTwo()
-		require.NoError(t, c.Node("s1").Up())
+		failWithOutdatedReplica(c)
 		c.holds(why)
 		c.restartFirstTwo()
 		c.eventually("new", "m1", "GET", firstKey)
@@ -215,8 +221,7 @@ func TestRescueWaitsForReplicaWithData(t *testing.T) {
 	t.Run("operator accepts the loss", func(t *testing.T) {
 		t.Parallel()
 		c := outdate(t)
-		c.failFirstTwo()
-		require.NoError(t, c.Node("s1").Up())
+		failWithOutdatedReplica(c)
 		c.holds(why)
 		_, err := c.Sentinels[0].Do("SENTINEL", "FAILOVER", c.names[0])
 		require.NoError(t, err)

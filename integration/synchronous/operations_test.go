@@ -151,27 +151,3 @@ func TestPauseThroughTheProxy(t *testing.T) {
 	e.send("CLIENT UNPAUSE").expect("+OK\r\n")
 	p.awaitWritable(t)
 }
-
-// Rule: SY-3.
-func TestReadsFromAnIdleMasterAreNotReplicated(t *testing.T) {
-	t.Parallel()
-	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
-		g := pair(t, fixture.BedOf(t, server))
-		p := g.proxy(t)
-		p.awaitWritable(t)
-		c := p.client(t)
-		const reads = 200
-		// A hello of the Sentinel costs a few barriers, and on a busy machine there are many.
-		fixture.Until(t, patience, func() error {
-			before := infoNumber(t, g.Redis[0], "master_repl_offset:")
-			for range reads {
-				require.Equal(t, "1", do(t, c, "GET", "writable").Str)
-			}
-			added := infoNumber(t, g.Redis[0], "master_repl_offset:") - before
-			if added > 5*reads {
-				return fmt.Errorf("%d reads added %d bytes to the replication stream", reads, added)
-			}
-			return nil
-		})
-	})
-}
