@@ -20,7 +20,7 @@
 
 /* Bounds. */
 hidden byte servers, members, k, writes, elections;
-hidden byte restarts, flushes, renewals, delays; /* how many faults of each kind */
+hidden byte restarts, flushes, renewals, delays, detaches; /* how many faults of each kind */
 hidden byte changes;      /* members and k may change, up to this k */
 hidden byte stepwise;     /* a barrier takes several steps */
 hidden byte overlap;      /* a leader reads the members one by one, and continues after a later election */
@@ -38,7 +38,7 @@ hidden byte no_freeze, no_known_record, no_fresh_info, no_quorum, no_required, n
 hidden byte no_run_id, no_discard_check, no_history_check, no_second_id_limit, no_inherited_id;
 hidden byte no_verify, no_whole_snapshot, no_cover, no_intact, no_fsync_check;
 hidden byte no_confirm, no_own_confirm, no_client_kill, no_delay_bound, no_replica_start;
-hidden byte no_rewrite_wait, no_prompt_leave, no_version_join, no_version_lease, no_upgrade_resync, no_snapshot_source;
+hidden byte no_rewrite_wait, no_version_join, no_version_lease, no_upgrade_resync, no_snapshot_source;
 hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage;
 
 hidden byte linearizable, durable, available, unreached, i, j, n, set;
@@ -81,7 +81,7 @@ Attempt attempt[EPOCHS];
 byte epoch, settled;
 byte written;
 byte seen; /* the writes that released replies have acknowledged or shown */
-byte restarted, flushed, renewed, delayed;
+byte restarted, flushed, renewed, delayed, detached;
 unsigned unknown : 2; /* the writes that the older version cannot execute */
 bool disconnected;    /* the master does not list server 1 */
 
@@ -237,8 +237,6 @@ end:	do
 			server[me].skipped = server[j].skipped;
 			printf("server %d completes a full sync from server %d\n", me, j);
 			server[me].rewriting = rewrites;
-			/* Assumption: a member leaves before any leader selects it. An election alone can be too late. */
-			IF(rewrites && !no_prompt_leave, invalidate(me));
 			checkDurable()
 		fi }
 
@@ -256,6 +254,9 @@ end:	do
 	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 1 -> restart(me, 1, true) }
 	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 2 -> restart(me, 2, true) }
 	:: d_step { restarted < restarts && fsync_always && MASTER(me) -> restart(me, (server[me].rewriting -> 0 : 3), false) }
+
+	/* SY-20. The command may reach any server at any time, which includes every delay. */
+	:: d_step { detached < detaches && UP(me) != NONE -> detached++; server[me].follows = NONE; printf("server %d is detached\n", me) }
 
 	/* A master takes a new ID when it frees or creates its backlog. */
 	:: d_step { renewed < renewals && MASTER(me) ->
@@ -373,11 +374,11 @@ inline read(s) {
 	:: offset >= 0 && A.phase == READING && !HAS(A.replied, s) ->
 		printf("leader %d reads offset %d from server %d\n", me, offset, s);
 		A.replied = A.replied | BIT(s);
+		IF(!no_inherited_offset && server[s].id != BASE.inheritedID && server[s].id2 != BASE.inheritedID, offset = MAX(offset, BASE.inherited));
 		A.required = (s == BASE.master -> offset : MAX(A.required, offset));
 		if
 		:: s == BASE.master || COUNT(A.replied) >= COUNT(BASE.members) - BASE.k - no_quorum ->
-			A.phase = SELECTING; A.replied = 0;
-			IF(!no_inherited_offset, A.required = MAX(A.required, BASE.inherited))
+			A.phase = SELECTING; A.replied = 0
 		:: else
 		fi
 	:: else
@@ -396,15 +397,15 @@ inline promote(s, late) {
 }
 
 /* SY-5. The ranking is left open: any valid member with the required offset can be the best. */
-#define COMPLETE (offset >= A.required || offset >= 0 && no_required)
+#define COMPLETE(s) ((offset >= A.required || offset >= 0 && no_required) && (!server[s].rewriting || no_rewrite_wait))
 #define SELECT(s) \
 	d_step { LEADS && A.phase == SELECTING && HAS(BASE.members, s) && !(s == BASE.master && INTACT(A.base)) -> \
-		assess(A.base, s); IF(COMPLETE, promote(s, false)) } \
+		assess(A.base, s); IF(COMPLETE(s), promote(s, false)) } \
 	:: d_step { LEADS && A.phase == SELECTING && HAS(BASE.members, s) && !MASTER(s) && delayed < delays -> \
-		assess(A.base, s); IF(COMPLETE, promote(s, true)) }
+		assess(A.base, s); IF(COMPLETE(s), promote(s, true)) }
 
 /* SY-8, SY-15. Replicas in sync may join or rejoin, any replica may leave, and k may change. */
-#define MAY_JOIN(s) (STREAMS(s, BASE.master) && (!server[s].rewriting || no_rewrite_wait) && (!OLDER(s, BASE.master) || no_version_join))
+#define MAY_JOIN(s) (STREAMS(s, BASE.master) && (!OLDER(s, BASE.master) || no_version_join))
 #define MAYBE_CHANGE(s) \
 	if \
 	:: s != BASE.master && MAY_JOIN(s) && !HAS(BASE.running, s) -> joining = joining | BIT(s) \
@@ -516,7 +517,7 @@ init {
 	byte s;
 	atomic {
 		LOAD(servers); LOAD(members); LOAD(k); LOAD(writes); LOAD(elections);
-		LOAD(restarts); LOAD(flushes); LOAD(renewals); LOAD(delays);
+		LOAD(restarts); LOAD(flushes); LOAD(renewals); LOAD(delays); LOAD(detaches);
 		LOAD(changes); LOAD(stepwise); LOAD(overlap); LOAD(fsync_always); LOAD(as_master);
 		LOAD(rewrites); LOAD(older); LOAD(twin); LOAD(holds);
 		LOAD(check_durable); LOAD(check_available); LOAD(goal);
@@ -525,7 +526,7 @@ init {
 		LOAD(no_run_id); LOAD(no_discard_check); LOAD(no_history_check); LOAD(no_second_id_limit); LOAD(no_inherited_id);
 		LOAD(no_verify); LOAD(no_whole_snapshot); LOAD(no_cover); LOAD(no_intact); LOAD(no_fsync_check);
 		LOAD(no_confirm); LOAD(no_own_confirm); LOAD(no_client_kill); LOAD(no_delay_bound); LOAD(no_replica_start);
-		LOAD(no_rewrite_wait); LOAD(no_prompt_leave); LOAD(no_version_join); LOAD(no_version_lease); LOAD(no_upgrade_resync);
+		LOAD(no_rewrite_wait); LOAD(no_version_join); LOAD(no_version_lease); LOAD(no_upgrade_resync);
 		LOAD(no_snapshot_source);
 		LOAD(no_lowest_offset); LOAD(no_member_listed); LOAD(no_follow); LOAD(no_lineage);
 		assert(k > 0 && k < members && members <= servers && servers <= SERVERS && writes <= 2 && elections < EPOCHS);

@@ -39,11 +39,11 @@ func (c *Core) registerCommand(in Request) {
 		c.refuse(in.ID, "ERR Invalid host for SENTINEL REGISTER. A host name needs resolve-hostnames yes")
 	default:
 		role, reason := c.register(m, addr, runID)
-		c.reply(in.ID, c.registration(m, role, reason))
+		c.reply(in.ID, c.registration(m, role, reason, c.reliance(m, addr, runID)))
 	}
 }
 
-func (c *Core) registration(m *master, role membership.Role, reason string) resp.Value {
+func (c *Core) registration(m *master, role membership.Role, reason string, reliance membership.Reliance) resp.Value {
 	var peers []resp.Value
 	for _, p := range m.peers {
 		if p.proven() {
@@ -57,7 +57,32 @@ func (c *Core) registration(m *master, role membership.Role, reason string) resp
 	return resp.Pairs(
 		resp.Str("id"), resp.Str(c.myID), resp.Str("role"), resp.Str(string(role)), resp.Str("reason"), resp.Str(reason),
 		resp.Str("voters"), resp.Str(itoa(m.voters())), resp.Str("failover"), resp.Str(failover), resp.Str("peers"), resp.List(peers...),
+		resp.Str("reliance"), resp.Str(string(reliance)), resp.Str("sync-replicas"), resp.Str(itoa(m.sync.record.Replicas)),
 	)
+}
+
+// reliance says whether the group can do without a server.
+//
+// Rule: M-17.
+func (c *Core) reliance(m *master, addr hostAddr, runID string) membership.Reliance {
+	record, self := &m.sync.record, m.instanceAt(addr)
+	group := membership.Group{
+		IsMaster: self == m.currentInstance(), IsMember: record.HasProcess(runID), SyncReplicas: record.Replicas,
+		Serving: m.reportedOnThisConnection() && !m.sdown && m.role == replication.Master && m.copies.history.Pending == 0,
+	}
+	if m.wantsSync() && c.syncStatus(m).State != SyncActive {
+		group.Serving = false
+	}
+	for _, r := range m.replicas {
+		if &r.instance == self {
+			continue
+		}
+		current := r.reportedOnThisConnection() && !r.sdown && r.info.LinkUp && !m.lags(r)
+		group.Others = append(group.Others, membership.Other{
+			Running: !r.sdown && r.link.refusals == 0, Promotable: c.mayJoin(&r.instance), Confirms: current && record.HasProcess(r.runID),
+		})
+	}
+	return group.Reliance()
 }
 
 // register returns what the server counts as, and the reason if it is pending.

@@ -20,8 +20,8 @@ const (
 	// shrinkAfter is how long the key count must stay low before the saved one is lowered. A queue
 	// that drains regularly would otherwise rewrite the file each time.
 	shrinkAfter = time.Minute
-	// historyDelay postpones the write of a changed history. Replies wait for writes, and the
-	// history changes just when clients are looking for a new master.
+	// historyDelay postpones the write of a changed history. It changes during a failover, when
+	// it would delay the writes of votes and records.
 	historyDelay = time.Second
 	// persistencePeriod is how often a server without an append-only file is asked for its save setting.
 	persistencePeriod = time.Minute
@@ -224,7 +224,7 @@ func (c *Core) observeKeys(m *master, i *instance) {
 	}
 	// A file that says "no keys" would let a restarted Sentinel promote an empty server.
 	if saved == 0 && keys > 0 && m.shard == nil {
-		c.changeMaster(m)
+		c.changeAdvisory()
 	}
 }
 
@@ -325,7 +325,7 @@ func (c *Core) saveHistory(m *master) {
 	}
 	memory.saveAt = 0
 	if c.seq == memory.saveSeq {
-		c.changeMaster(m)
+		c.changeAdvisory()
 	}
 }
 

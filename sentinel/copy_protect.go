@@ -31,15 +31,17 @@ func (c *Core) protect(m *master, d *decision) {
 		return
 	}
 	for _, k := range servers {
-		i := d.server(k)
-		if !c.mayDetach(i) {
-			continue
+		if c.mayDetach(d.server(k)) {
+			c.detach(d.server(k), LevelWarning, "a full sync cannot replace the best copy")
 		}
-		c.logLine(LevelWarning, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that a full sync cannot replace the best copy", i.describe(c)))
-		c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, replication.Detach(m.rename))
-		i.detachedAt, i.infoBusy = max(c.now.Mono, 1), false
-		c.askAnew(i)
 	}
+}
+
+func (c *Core) detach(i *instance, level Level, purpose string) {
+	c.logLine(level, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that %s", i.describe(c), purpose))
+	c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, replication.Detach(i.of.rename))
+	i.detachedAt, i.infoBusy = max(c.now.Mono, 1), false
+	c.askAnew(i)
 }
 
 // mayBePromoting reports whether this Sentinel, or a leader that has its vote, may be promoting a server.

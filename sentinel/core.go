@@ -74,10 +74,11 @@ type Core struct {
 	tiltAt   time.Duration
 	tilts    int // that began since the start, or began anew
 
-	seq        Seq // of the last change of durable state
-	durableSeq Seq // all writes up to here have returned well, or are carried on without
-	dirty      bool
-	saveError  string
+	seq         Seq // of the last change of durable state
+	durableSeq  Seq // all writes up to here have returned well, or are carried on without
+	requiredSeq Seq // of the last change for which effects wait; see changeAdvisory
+	dirty       bool
+	saveError   string
 	// toldEpochs: that no epochs are left has been logged.
 	toldEpochs           bool
 	votingSuspended      votingSuspension
@@ -315,8 +316,8 @@ func (c *Core) emit(a Action) {
 		return
 	}
 	after := Seq(0)
-	if c.seq > c.durableSeq {
-		after = c.seq
+	if c.requiredSeq > c.durableSeq {
+		after = c.requiredSeq
 	}
 	c.put(Effect{After: after, Action: a})
 }
@@ -342,6 +343,14 @@ const outKept = 1024
 
 // change marks the durable state as changed by this step.
 func (c *Core) change() {
+	c.changeAdvisory()
+	c.requiredSeq = c.seq
+}
+
+// changeAdvisory starts a write for which nothing waits, because no vote or lease depends on it.
+//
+// Rule: R-8.
+func (c *Core) changeAdvisory() {
 	if !c.dirty {
 		c.dirty = true
 		c.seq++

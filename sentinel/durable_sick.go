@@ -20,7 +20,9 @@ type disk struct {
 	began   time.Duration // the write under way; never = none
 	stall   time.Duration // Core.stalled then
 	failing bool          // strict-durability: what waits has not been written yet, but the disk answers
-	sick    bool          // it has been so for too long
+	unsaved bool          // a write that was not merely advisory has failed, and none has succeeded since
+	stuck   bool          // it has been so for too long, so this Sentinel does not lead
+	sick    bool          // and more than an advisory change is waiting
 }
 
 // writeBegins notes that the state has become dirty: if no write is under way,
@@ -45,14 +47,14 @@ func (c *Core) writeReturned(in Persisted) {
 			c.writeBegins()
 		}
 	}
-	if !d.sick {
+	if !d.stuck {
 		return
 	}
 	// One that answers with errors is no longer stuck, but under strict-durability still keeps from
 	// leading.
-	d.sick = d.failing
+	d.stuck, d.sick = d.failing, d.sick && d.failing
 	c.emitNow(DiskSick{On: d.sick})
-	if !d.sick {
+	if !d.stuck {
 		c.warnNow(fmt.Sprintf("Configuration file writes have recovered; the last write took %d ms", in.Took.Milliseconds()))
 		c.touchAll()
 	}
@@ -62,10 +64,24 @@ func (c *Core) writeReturned(in Persisted) {
 // stalls are left out: its answer may lie there unread.
 func (c *Core) diskDue() time.Duration {
 	d := &c.disk
-	if d.sick || d.began == never {
+	switch {
+	case d.sick, d.began == never:
 		return farAway
+	case !d.stuck:
+		return d.began + c.stalled - d.stall + sickAfter + 1
+	case c.requiredSeq > c.durableSeq:
+		return c.now.Mono
 	}
-	return d.began + c.stalled - d.stall + sickAfter + 1
+	return farAway
+}
+
+// diskProblem says why the state is not saved, or returns "". It includes advisory writes, because
+// the next vote would fail in the same way.
+func (c *Core) diskProblem() string {
+	if c.saveError == "" && c.disk.stuck {
+		return "a write has stalled for more than a second"
+	}
+	return c.saveError
 }
 
 // checkDisk looks whether the write under way takes too long. A Sentinel with a
@@ -79,6 +95,12 @@ func (c *Core) checkDisk() {
 		return
 	}
 	d := &c.disk
+	d.stuck = true
+	if c.requiredSeq <= c.durableSeq {
+		c.warnNow("The data history has not been saved for more than a second. This Sentinel keeps serving, but cannot vote or lead a failover until the write completes. Check the disk")
+		c.touchAll()
+		return
+	}
 	d.sick = true
 	// A disk that answers with errors keeps us from leading, but not from answering.
 	c.emitNow(DiskSick{On: true, Silent: !d.failing})

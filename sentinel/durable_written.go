@@ -51,6 +51,8 @@ func (c *Core) StrictDurability() bool {
 func (c *Core) persisted(in Persisted) {
 	invariant.That(in.Seq <= c.seq, "E-40", "change %d is reported as written, but the latest change is %d", in.Seq, c.seq)
 	c.saveError = in.Reason
+	required := c.disk.unsaved || in.Seq == 0 || c.requiredSeq > c.durableSeq
+	c.disk.unsaved = required && in.Reason != ""
 	c.writeReturned(in)
 	c.slowDisk = in.Reason != "" || in.Took > slowWrite
 	if in.Reason != "" && in.Seq == 0 && c.votingSuspended.until == never {

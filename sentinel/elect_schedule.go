@@ -21,7 +21,7 @@ func (c *Core) startTime(m *master) time.Duration {
 		return farAway // this spares a healthy group the facts
 	}
 	// A Sentinel that cannot start draws no conclusions from the time that passes.
-	mayReplace := !c.tilt && !c.disk.sick && !c.outOfEpochs(m) && need.purpose == quorum.ReplaceMaster
+	mayReplace := !c.tilt && !c.disk.stuck && !c.outOfEpochs(m) && need.purpose == quorum.ReplaceMaster
 	if mayReplace {
 		c.noteProgress(m, need.prospect)
 	}
@@ -131,7 +131,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 	candidate := m.findPeer(string(m.ballot.Vote))
 	facts := quorum.Candidacy{
 		Purpose: need.purpose, Since: need.since, Timing: m.timing(c),
-		Tilt: c.tilt, DiskStalled: c.disk.sick, EpochsExhausted: c.lastEpoch(m) >= quorum.MaxEpoch,
+		Tilt: c.tilt, DiskStalled: c.disk.stuck, EpochsExhausted: c.lastEpoch(m) >= quorum.MaxEpoch,
 		PolicyUntil: need.policyUntil, SuspendedUntil: c.votingSuspended.until, DiscoveryUntil: c.discoveryEnd(m),
 		LeasedUntil: c.leasedUntil(m), VotesQueued: m.leases != nil && len(m.leases.votes) > 0,
 		VotedAt: m.ballot.CastAt(), VoteOpen: voteOpen, LockedUntil: c.voteLockEnd(m),

@@ -92,7 +92,7 @@ func (c *Core) show(m *master) {
 	if m.view.seq <= c.durableSeq {
 		m.view.from = endpointText{} // that switch is no secret any more
 	}
-	m.view.seq = c.seq
+	m.view.seq = c.requiredSeq
 }
 
 // showHeard is show, for an address that a peer announces: it is durable there.

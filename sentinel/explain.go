@@ -39,6 +39,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 	x := Explanation{
 		Master: name, Address: c.replicaName(m.current()), ConfigEpoch: uint64(m.configEpoch), CurrentEpoch: uint64(c.epoch),
 		Sentinel: c.myID, At: Moment(c.now.Wall), Sync: c.syncReport(m), ConnectionErrors: c.connectionErrors(m),
+		ServerProblems: c.serverProblems(m),
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == VerdictReady
@@ -46,7 +47,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 		x.WouldPromote = c.replicaName(best.addr)
 	}
 	x.NeverReplied = m.currentInstance().link.neverReplied()
-	for _, some := range [][]Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
+	for _, some := range [][]Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), problemReasons(x.ServerProblems), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
 		x.Reasons = append(x.Reasons, some...)
 	}
 	return x, true
@@ -267,8 +268,8 @@ func (e explainer) save() []Reason {
 	switch c := e.c; {
 	case c.disk.sick:
 		return []Reason{{Code: "save", OK: Bad, Text: "a configuration file write has stalled", Rule: "R-8"}}
-	case c.saveError != "":
-		return []Reason{{Code: "save", OK: Bad, Text: "the configuration file cannot be written: " + c.saveError, Rule: "R-8"}}
+	case c.diskProblem() != "":
+		return []Reason{{Code: "save", OK: Bad, Text: "the configuration file cannot be written: " + c.diskProblem(), Rule: "R-8"}}
 	case c.slowDisk:
 		return []Reason{{Code: "save", OK: Neutral, Text: "the last configuration file write was slow, so other Sentinels start an election first", Rule: "E-14"}}
 	}

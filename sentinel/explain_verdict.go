@@ -112,8 +112,8 @@ func (c *Core) notReady(m *master) string {
 		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)
 	case c.disk.sick:
 		return "a configuration file write has stalled"
-	case c.saveError != "" && c.StrictDurability():
-		return "the configuration file cannot be written: " + c.saveError
+	case c.diskProblem() != "" && c.StrictDurability():
+		return "the configuration file cannot be written: " + c.diskProblem()
 	case c.lastEpoch(m) >= quorum.MaxEpoch:
 		return "the current epoch is at its maximum"
 	case c.votingSuspended.until > now:

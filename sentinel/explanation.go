@@ -51,6 +51,8 @@ type Explanation struct {
 	NeverReplied bool `json:"never_replied,omitempty"`
 	// ConnectionErrors are those of the master, the replicas and the peers, in that order.
 	ConnectionErrors []ConnectionError `json:"connection_errors,omitempty"`
+	// ServerProblems are those of the servers that respond.
+	ServerProblems []ServerProblem `json:"server_problems,omitempty"`
 	// Sync is nil while synchronous mode is off.
 	Sync *SyncStatus `json:"sync,omitempty"`
 }

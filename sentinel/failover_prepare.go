@@ -51,7 +51,7 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 		c.refuse(id, "ERR Too many failover requests are pending. Try again later")
 		return
 	}
-	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated}
+	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated || want.prefersCoordination(m)}
 	c.question(p, &m.instance)
 	for _, r := range m.replicas {
 		if want.to.Port == 0 || want.to.Same(r.addr) {
@@ -115,6 +115,7 @@ func (p *preparation) act(c *Core) {
 		c.refuse(p.id, textNoMaster)
 		return
 	}
+	c.coordinateIfPossible(p)
 	target, why := c.prepared(p)
 	bad := c.refusal(m, &p.want)
 	switch {
@@ -129,6 +130,23 @@ func (p *preparation) act(c *Core) {
 			p.want.timeout = p.usualTimeout(target)
 		}
 		c.manualFailover(m, p.id, p.want)
+	}
+}
+
+// coordinateIfPossible turns a plain request into a coordinated one, unless that would be refused or
+// select another replica.
+//
+// Rule: SY-20.
+func (c *Core) coordinateIfPossible(p *preparation) {
+	if !p.probes || !p.want.prefersCoordination(p.of) {
+		return
+	}
+	plain, _ := c.prepared(p)
+	p.want.coordinated = true
+	target, obstacle := c.prepared(p)
+	p.want.coordinated = obstacle == "" && target == plain && !p.refusesAck(target)
+	if p.want.coordinated {
+		p.want.timeout = selectMax // as long as the plain failover would wait for its replica
 	}
 }
 

@@ -120,7 +120,7 @@ func (c *Core) failoverCommand(in Request) {
 	switch {
 	case bad != "":
 		c.refuse(in.ID, bad)
-	case want.coordinated || want.dryRun || recheck:
+	case want.coordinated, want.dryRun, recheck, want.prefersCoordination(m):
 		c.prepare(m, in.ID, want)
 	default:
 		c.manualFailover(m, in.ID, want)
@@ -171,6 +171,14 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 		}
 	}
 	return ""
+}
+
+// prefersCoordination reports whether a plain failover is coordinated if the servers allow it. The
+// old master then needs no full sync, and stays a member.
+//
+// Rule: SY-20.
+func (w *failoverRequest) prefersCoordination(m *master) bool {
+	return m.synchronous() && !m.sdown && !w.force && !w.coordinated
 }
 
 // replacesElection reports whether FORCE may end the current attempt. A partitioned

@@ -1,6 +1,7 @@
 package sentinel_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,4 +32,24 @@ run for=300ms show=+selected-slave
 resume 10.0.0.2:6379
 run for=2s show=+selected-slave`)
 	require.Contains(t, text, "+selected-slave slave 10.0.0.2:6379")
+}
+
+// Rule: R-8.
+func TestLeasesDoNotWaitForTheDataHistory(t *testing.T) {
+	for _, fault := range []string{"stall", "fail"} {
+		text := play(t, `cluster sentinels=3 quorum=2 down-after=5s sync-replicas=1 known
+master m1 10.0.0.1:6379
+replica m1 10.0.0.2:6379
+proxies m1 1
+run for=5s show=none
+disk s1 `+fault+`
+write 10.0.0.1:6379 5000
+run for=5s show=none
+cmd s1 SENTINEL FINDINGS
+cmd s1 SENTINEL LEASE other+sync1 1 777 m1
+run for=100ms show=none`)
+		_, output, _ := strings.Cut(text, "----")
+		require.Contains(t, output, "not-saved", fault)
+		require.Contains(t, output, ":777", fault)
+	}
 }

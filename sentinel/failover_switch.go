@@ -14,7 +14,7 @@ func (c *Core) saySwitch(m *master, from, to endpointText) {
 	// Until the write is done clients know the address before, and not that of a switch they never
 	// saw.
 	m.view.from, _ = c.toldLast(m)
-	m.view.seq = c.seq
+	m.view.seq = c.requiredSeq
 	c.sayAddress(eventSwitchMaster, m, from, to)
 }
 

@@ -62,6 +62,7 @@ const (
 	findingSyncSettings
 	findingSyncOldProxy
 	findingNeverReached
+	findingSyncLoop
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -115,6 +116,7 @@ var findingKinds = [...]struct {
 	findingSyncActivating:    {"sync-activating", LevelWarning},
 	findingSyncMemberMissing: {"sync-member-missing", LevelWarning},
 	findingSyncSettings:      {"sync-settings-differ", LevelWarning},
+	findingSyncLoop:          {"sync-loop", LevelWarning},
 	findingSyncOldProxy:      {"sync-old-proxy", LevelWarning},
 }
 
@@ -223,6 +225,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findUnacknowledged(m, add)
 	c.findUnmatched(m, add)
 	c.findSync(m, add)
+	c.findServerProblems(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}
@@ -378,8 +381,8 @@ func (c *Core) showFindings(in Request) {
 		}
 	}
 	l := c.printer()
-	if c.saveError != "" {
-		l.finding(finding{code: findingNotSaved, text: c.saveError}, 0)
+	if c.diskProblem() != "" {
+		l.finding(finding{code: findingNotSaved, text: c.diskProblem()}, 0)
 	}
 	if c.signsHellos() && c.acceptsAnonymous() {
 		l.finding(finding{code: findingOpenPort, text: "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication"}, 0)

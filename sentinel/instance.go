@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gosentinel/internal/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -74,6 +75,7 @@ type instance struct {
 // replica is a replica of a monitored master.
 type replica struct {
 	instance
+	resyncs              health.Resyncs
 	promoted             bool
 	reconf               reconfState
 	sentAt               time.Duration // when it was told to follow the promoted replica

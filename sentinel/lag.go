@@ -42,6 +42,7 @@ func (c *Core) observeLag(i *instance) {
 		return
 	}
 	m.head.ObserveMaster(&i.info)
+	c.observeStreams(m)
 	// By its next periodic query, a replica that is seconds behind would have passed this offset.
 	for _, r := range m.replicas {
 		if !r.sdown && r.connected() && m.head.Ahead(r.info.Offset) > notable {

@@ -165,7 +165,7 @@ func (c *Core) whyNoLease(m *master, l *leases) string {
 		return "young"
 	case c.mayBeVotedOut(m):
 		return "vote"
-	case c.saveError != "", c.disk.sick:
+	case c.disk.unsaved, c.disk.sick:
 		return "save"
 	case m.currentInstance().sdown:
 		return "down"

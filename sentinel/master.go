@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -31,6 +32,8 @@ type master struct {
 
 	head    replication.Head // what its replicas' lag is measured against
 	lagging bool             // since its last INFO reply, a linked replica was found to lag (O-22)
+
+	checkpoints health.Checkpoints
 
 	rebooted   bool // its run id changed and it has not said PONG since (B-313)
 	rebootedAt time.Duration

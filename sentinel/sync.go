@@ -41,6 +41,7 @@ type syncState struct {
 	forgotten  []replication.Addr // members that SENTINEL FORGET has named
 
 	attendance syncrep.Attendance
+	spansHosts bool
 
 	changeNeeded bool
 	changeSince  time.Duration // when that was first seen
@@ -84,6 +85,7 @@ func (c *Core) stepSync(m *master) {
 		s.target, s.failures, s.retryAt = target, 0, 0
 		c.syncChanged(m)
 	}
+	s.spansHosts = m.spansHosts()
 	c.learnMembers(m)
 	c.askDurability(m)
 	c.testServers(m)
@@ -137,7 +139,7 @@ func (c *Core) learnMembers(m *master) {
 		return
 	}
 	for _, member := range m.sync.record.Members {
-		addr := hostAddrOf(member.Addr)
+		addr := m.sync.addrOf(member)
 		known := addr.Same(m.addr) || member.RunID == m.runID || m.findReplica(addr) != nil ||
 			slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.runID == member.RunID })
 		if known || m.isForgotten(addr) && !m.sdown || member == m.sync.record.Members[0] {
@@ -150,18 +152,6 @@ func (c *Core) learnMembers(m *master) {
 		c.learnReplica(m, replication.Reported{Host: host, Port: member.Addr.Port})
 	}
 }
-
-// recordedAddr returns a as the record spells it. The Sentinel that wrote the record may have used
-// the other IP of a dual-stack name.
-func (s *syncState) recordedAddr(a hostAddr) replication.Addr {
-	byAlias := replication.Addr{Host: a.Host, IP: a.alias, Port: a.Port}
-	if s.record.MemberAt(a.public()) < 0 && s.record.MemberAt(byAlias) >= 0 {
-		return byAlias
-	}
-	return a.public()
-}
-
-func (s *syncState) isMember(a hostAddr) bool { return s.record.MemberAt(s.recordedAddr(a)) >= 0 }
 
 // syncServers returns m and then its replicas, with the INFO of those that have replied on their
 // current connection to a request sent at or after since.
@@ -185,7 +175,9 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Addr.Host = c.listedHost(m, r)
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
 		s.Stopped = !r.connected() && r.link.refusals > 0
-		s.Incomplete, s.StaleFile = c.isIncomplete(&r.instance), r.process.doubt.staleFile && r.info.RewritingAOF
+		s.Incomplete = c.isIncomplete(&r.instance)
+		s.StaleFile = (r.process.doubt.staleFile && r.info.RewritingAOF) || membership.Preparing(&r.info)
+		s.Unwanted = c.candidacy(r) == notPreferred && !r.process.doubt.stayedOut
 		s.Rejecting = r.isRejecting()
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
@@ -283,7 +275,8 @@ func (c *Core) needsSyncChange(m *master) bool {
 		return false
 	}
 	next := c.proposeRecord(m, servers)
-	return !next.SameContent(&s.record) && next.Covered(servers, 0)
+	// An election pauses the clients, and fails if the remaining members lag.
+	return !next.SameContent(&s.record) && next.Covered(servers, m.checkpoints.Due())
 }
 
 // mayPostponeChange reports whether m's record is usable and no operator has asked for another.
@@ -345,7 +338,7 @@ func (m *master) syncDownTime() time.Duration {
 		return never
 	case m.synchronous() && m.hasCurrentRecord() && m.infoSentAt >= s.recordAt && in.RunID != s.record.Members[0].RunID:
 		return m.infoAt
-	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !hostAddrOf(s.record.Members[0].Addr).Same(m.addr):
+	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !s.addrOf(s.record.Members[0]).Same(m.addr):
 		return m.infoAt // the record of its replacement arrives before the switch, and that is no recovery
 	case !m.synchronous() && m.awaitsRole(in):
 		return m.infoAt
@@ -370,7 +363,10 @@ func startedAsReplica(in *replication.Info) bool {
 //
 // Rule: M-1.
 func (m *master) awaitsRole(in *replication.Info) bool {
-	return startedAsReplica(in) && (m.wantsSync() || membership.Unassigned(in))
+	if membership.Unassigned(in) && !in.Loading {
+		return true
+	}
+	return startedAsReplica(in) && m.wantsSync()
 }
 
 // mayRepoint reports whether this Sentinel may point r to its master. If the record is outdated,

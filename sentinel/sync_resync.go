@@ -33,6 +33,10 @@ type copyDoubt struct {
 	offset    int64 // in its latest INFO with a link
 	staleFile bool
 
+	// stayedOut says that it has been outside the group since this Sentinel began to exclude it. If it
+	// is a member again, a peer has other settings, and removing it would repeat indefinitely.
+	stayedOut bool
+
 	rejections rejections
 }
 
@@ -56,14 +60,20 @@ func (c *Core) observeDoubts(r *replica) {
 	m, in, doubt := r.of, &r.info, &r.process.doubt
 	if m.wantsSync() {
 		c.observeRejections(r)
+		isOut := doubt.stayedOut || (m.synchronous() && !m.sync.record.HasProcess(in.RunID))
+		doubt.stayedOut = isOut && c.candidacy(r) == notPreferred
 	}
-	if !m.synchronous() || in.Role != replication.Replica {
+	if !m.wantsSync() || in.Role != replication.Replica {
 		return
 	}
 	resynced := in.Syncing || doubt.offset > 0 && replication.BacklogRestartedAfter(r.infoText, doubt.offset)
-	doubt.staleFile = (doubt.staleFile || resynced) && (in.RewritingAOF || !in.LinkUp)
+	firstLink := doubt.offset == 0 // a full sync may have ended before this Sentinel was watching
+	doubt.staleFile = (doubt.staleFile || resynced || firstLink) && (in.RewritingAOF || !in.LinkUp)
 	if in.LinkUp {
-		doubt.offset = in.Offset
+		doubt.offset = max(in.Offset, 1)
+	}
+	if !m.synchronous() {
+		return
 	}
 
 	source := m.followedBy(r)
@@ -85,7 +95,7 @@ func (c *Core) observeDoubts(r *replica) {
 // proposed it has forced the full sync.
 func (c *Core) acceptJoined(m *master, next *syncrep.Record) {
 	for _, member := range next.Members {
-		i := m.instanceAt(hostAddrOf(member.Addr))
+		i := m.instanceAt(m.sync.addrOf(member))
 		if i != nil && !m.sync.record.HasProcess(member.RunID) {
 			c.setIncomplete(i, false)
 		}

@@ -28,6 +28,8 @@ type syncAttempt struct {
 	disconnectedOn LinkID
 	disconnectedAt time.Duration
 
+	detachedAt time.Duration // when the first replica's stream was stopped (SY-20); 0 = none was
+
 	basis     syncrep.Basis
 	selection syncrep.Selection
 	// restoring says that the server which the configuration names was sent the promotion, at restoredAt.
@@ -191,6 +193,9 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	if !c.proceed(m) {
 		return
 	}
+	if !late && c.levelReplicas(m, d) {
+		return
+	}
 	chosen := d.chosen()
 	f.sync.basis, f.sync.selection = d.sync.Basis, syncrep.Select(&chosen.info)
 	if f.forced {
@@ -203,6 +208,33 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	}
 	f.sync.restoring, f.sync.restoredAt, f.sentOne = true, c.now.Mono, true
 	c.sendAlone(&m.instance, hostAddr{})
+}
+
+// levelLimit bounds the wait of levelReplicas. It covers a replica that is slow under load, and is
+// short compared with the full sync that it prevents.
+const levelLimit = time.Second
+
+// levelReplicas detaches the other member replicas, and reports whether the promotion must wait
+// until the chosen one has all that they have. A running master keeps sending expiries and hellos.
+//
+// Rule: SY-20.
+func (c *Core) levelReplicas(m *master, d *decision) bool {
+	a := &m.failover.sync
+	if m.failover.kind.coordinates() {
+		return false // the master stops its stream itself
+	}
+	if len(d.sync.Streaming) == 0 && !d.sync.Trails {
+		return false
+	}
+	if a.detachedAt == 0 {
+		a.detachedAt = c.now.Mono
+	}
+	for _, k := range d.sync.Streaming {
+		if c.mayDetach(d.server(k)) {
+			c.detach(d.server(k), LevelNotice, "it cannot get ahead of the new master")
+		}
+	}
+	return c.now.Mono < a.detachedAt+levelLimit
 }
 
 func (c *Core) awaitsSyncReply(m *master, servers []syncrep.Server) bool {
@@ -314,7 +346,7 @@ func (c *Core) askDurability(m *master) {
 		return
 	}
 	s, member := &m.sync, m.sync.record.Members[0]
-	i := m.instanceAt(hostAddrOf(member.Addr))
+	i := m.instanceAt(m.sync.addrOf(member))
 	if i == nil || !i.reportedOnThisConnection() || i.info.AOFSize == 0 || i.info.Loading || i.link.full() ||
 		i.info.RunID == member.RunID || s.askedRunID == i.info.RunID && s.askedOn == i.link.cmd.id {
 		return

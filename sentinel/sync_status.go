@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gosentinel/internal/health"
 	"gosentinel/internal/membership"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
@@ -89,6 +90,7 @@ func (c *Core) riskOfFailure(m *master, a *syncrep.Assessment) string {
 	missing := missingMembers(record, a, 1)
 	unfit := c.unfitServer(m, func(i *instance) bool { return m.sync.isMember(i.addr) })
 	twin := record.Twin(&m.info)
+	barred := slices.IndexFunc(m.replicas, func(r *replica) bool { return record.HasProcess(r.runID) && c.candidacy(r) == notPreferred })
 	switch {
 	case record.Quorum() > len(record.Members)-1-len(missing):
 		return "a failover would be blocked, because " + strings.Join(missing, ", ")
@@ -96,6 +98,9 @@ func (c *Core) riskOfFailure(m *master, a *syncrep.Assessment) string {
 		return loss + "member " + unfit
 	case twin != nil:
 		return loss + "the master lists several replicas as " + twin.Name() + "; give each its own replica-announce-ip or replica-announce-port"
+	case barred >= 0:
+		return "a failover could be blocked, because member " + m.replicas[barred].name + " confirms writes but is never promoted. " +
+			"It leaves once all Sentinels have that candidate setting and enough other replicas are in sync"
 	}
 	return ""
 }
@@ -196,10 +201,14 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 	a, awaited := d.sync.Assessment, d.server(d.sync.Awaited)
 	switch {
 	case awaited == nil:
-	case membership.Preparing(&awaited.info):
-		return c.replicaName(awaited.addr) + " has the best copy after the restart, and is promoted once it has written its append-only file"
+	case membership.Preparing(&awaited.info), awaited.info.RewritingAOF:
+		return c.replicaName(awaited.addr) + " has the best copy, and is promoted once it has written its append-only file"
 	case awaited.replica != nil:
 		return awaited.name + " has the most recent data after the restart, but cannot be promoted: " + d.of(awaited.replica).Rejection + ". Correct that" + force
+	}
+	loading := c.loadingMembers(m, &a)
+	if len(loading) > 0 {
+		return strings.Join(loading, ", ") + ". The Sentinels compare the copies when loading ends"
 	}
 	failing := m.memberWithError(&a)
 	if failing != nil {
@@ -210,6 +219,20 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 		return c.syncShortfall(m, &a) + ". Bring a missing member back" + force
 	}
 	return c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m)
+}
+
+// loadingMembers describes the progress of each member that is loading its data.
+func (c *Core) loadingMembers(m *master, a *syncrep.Assessment) (texts []string) {
+	// Each change of the text is logged.
+	const stepPercent = 10
+	for _, report := range a.Reports {
+		if report.Standing == syncrep.Loading {
+			i := m.syncInstance(report.Server)
+			percent := health.LoadedPercent(i.infoText) / stepPercent * stepPercent
+			texts = append(texts, fmt.Sprintf("%s is loading its data (%d%%)", c.replicaName(i.addr), percent))
+		}
+	}
+	return texts
 }
 
 // memberWithError returns a member that is connected but replies to PING with an error, or nil.
@@ -320,4 +343,9 @@ func (c *Core) showSync(id ReqID, m *master) {
 // logOldProxy reports a proxy that gets no lease because it would not wait for replicas.
 func (c *Core) logOldProxy(m *master) {
 	c.complain(m.link, topicOldProxy, m.name, "is in synchronous mode, so a proxy of an older version gets no write lease. Upgrade the proxy")
+}
+
+// Loading reports whether a member is loading its data, which ends without an operator.
+func (s *SyncStatus) Loading() bool {
+	return slices.ContainsFunc(s.Members, func(m SyncMember) bool { return m.State == syncrep.Loading.String() })
 }

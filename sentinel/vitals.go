@@ -40,7 +40,7 @@ type Vitals struct {
 // Rule: O-7.
 func (c *Core) Vitals() Vitals {
 	v := Vitals{
-		RunID: c.myID, Epoch: uint64(c.epoch), Masters: len(c.masters), Tilt: c.tilt, SaveError: c.saveError, DiskSick: c.disk.sick,
+		RunID: c.myID, Epoch: uint64(c.epoch), Masters: len(c.masters), Tilt: c.tilt, SaveError: c.diskProblem(), DiskSick: c.disk.sick,
 		ScriptsRunning: c.scripts.running, ScriptsQueued: len(c.scripts.queue), Simulated: int(c.simulate), Resolve: c.resolveHostnames, Counts: c.counts,
 	}
 	v.Tilts = uint64(c.tilts)

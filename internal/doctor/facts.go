@@ -89,6 +89,7 @@ type Master struct {
 	TLSFailures map[string]string // why this Sentinel cannot connect, by address
 	// ConnectionErrors are by address. Redis Sentinel reports none.
 	ConnectionErrors map[string]ConnectionError
+	ServerProblems   []ServerProblem
 	NeverReplied     bool  // the master has not replied to this Sentinel since monitoring began
 	Sync             *Sync // nil: synchronous mode is off, or this Sentinel does not have it
 }

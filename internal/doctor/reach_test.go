@@ -141,3 +141,12 @@ func TestOnlyRedisSentinelEntersTiltForAClockStep(t *testing.T) {
 		require.Equal(t, !ours, strings.Contains(l.findings[0].Fix, "clock"))
 	}
 }
+
+// Rule: SY-22.
+func TestSyncLoopIsReportedOnce(t *testing.T) {
+	f := sound()
+	all(f, func(m *Master) {
+		m.ServerProblems = []ServerProblem{{"10.0.0.3:6379", "sync-loop", "repeats"}, {"10.0.0.2:6379", "lagging", "lags"}}
+	})
+	require.Equal(t, []string{"error sync-loop 10.0.0.3:6379"}, told(Run(f, Checks)))
+}

@@ -149,7 +149,8 @@ func (l *look) announcedLoopback() {
 		v := g.widest()
 		far := g.far(l)
 		for i, f := range slices.Concat([]Fields{v.Fields}, v.Replicas, v.Sentinels) {
-			loopback, none := isHere(l.host(f["ip"]))
+			// A name is not resolved, because Debian maps each host's own name to 127.0.1.1.
+			loopback, none := isHere(f["ip"])
 			if !none && !(loopback && far) {
 				continue
 			}

@@ -21,6 +21,7 @@ type Sync struct {
 	State, Reason, Risk string
 	Replicas            int      // the higher of the setting and the value in force
 	Missing             []string // a sentence for each member that is not valid
+	Loading             bool     // one of those is loading its data
 	// Peer is the address of a peer that keeps the mode from working, and PeerProblem says why.
 	Peer, PeerProblem string
 	PeerDenied        bool // its ACL refuses SENTINEL SYNC
@@ -80,6 +81,9 @@ func (l *look) syncState() {
 			if v.Fields.Down() && s.Missing != nil {
 				fix = note("resume or reconnect an unreachable member without restarting it; a restarted member counts only after it has rejoined under a working master")
 				fix = steps(fix, note("only if their data is gone permanently, accept the loss of acknowledged writes:"), l.onSentinel(v.at, "FAILOVER", g.name, "FORCE").disabled())
+			}
+			if s.Loading {
+				fix = note("wait until the servers have loaded their data")
 			}
 			l.find(Error, g.name, "proxies accept no writes, because synchronous mode is "+s.State+": "+s.Reason, fix, evidence...)
 		}

@@ -28,6 +28,7 @@ var Checks = []Check{
 	{"dns", "A host name resolves slowly, inconsistently or not at all.", "Give each name one stable address.", (*look).dns},
 	{"master-loading", "The master is loading its data set and rejects commands.", "Wait.", (*look).masterLoading},
 	{"replica-link-down", "A replica responds, but has no replication link to a working master.", "Read its log; check `masterauth` and the network.", (*look).replicaLinkDown},
+	{"sync-loop", "A replica keeps taking full syncs.", "Raise `client-output-buffer-limit`, or free its disk.", (*look).syncLoop},
 	{"no-candidate", "At most one replica can be promoted.", "Fix the reported causes, or add a replica.", (*look).noCandidate},
 	{"priority-zero", "All replicas have priority 0, except perhaps one on the master's host.", "Set `replica-priority 100`.", (*look).priorityZero},
 	{"cascade", "A replica replicates from another replica.", "Point it at the master with `REPLICAOF`.", (*look).cascade},

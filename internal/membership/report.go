@@ -24,11 +24,13 @@ const (
 
 // Report is one Sentinel's reply to SENTINEL REGISTER. A Sentinel that has not replied has only a Reason.
 type Report struct {
-	SentinelID string
-	Role       Role
-	Reason     string // why the server does not count
-	Voters     int    // the Sentinels of the group that it knows, including itself
-	Failover   bool   // it is leading a failover or a change of members
+	SentinelID  string
+	Role        Role
+	Reason      string // why the server does not count
+	Voters      int    // the Sentinels of the group that it knows, including itself
+	Failover    bool   // it is leading a failover or a change of members
+	Reliance    Reliance
+	Synchronous bool
 }
 
 // NotReady says why a majority of the Sentinels does not count the server, or returns "".

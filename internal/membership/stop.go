@@ -5,8 +5,15 @@ import (
 	"time"
 )
 
-// stopGrace bounds the waits that cannot end when the whole group is stopping.
-const stopGrace = 2 * time.Second
+const (
+	// stopGrace bounds the waits that cannot end when the whole group is stopping.
+	stopGrace = 2 * time.Second
+	// signalSpread is how far apart the servers of a group that is stopped together may get SIGTERM.
+	signalSpread = 500 * time.Millisecond
+	// lingerTime lets such a group's master stop first. A restarted master has no backlog, so a replica
+	// that has missed even one byte needs a full sync.
+	lingerTime = 2 * stopGrace
+)
 
 // StopStep is what a supervisor does next after SIGTERM.
 type StopStep uint8
@@ -21,9 +28,13 @@ const (
 // Stopping is a server that is to be stopped, and can no longer be selected for promotion.
 type Stopping struct {
 	IsMaster bool
-	// Alone is how long a master has had no connected replica.
+	// IsNeeded says that a serving master would stop without this replica.
+	IsNeeded bool
+	// IsLinked says that a replica still receives its master's stream.
+	IsLinked bool
+	// Alone is how long a master has had no replica that could replace it.
 	Alone time.Duration
-	// AsReplica is how long the supervisor has waited while the server was a replica.
+	// AsReplica is how long the supervisor has waited since the server was last the master or needed.
 	AsReplica time.Duration
 	Reports   []Report
 }
@@ -43,7 +54,13 @@ func (s Stopping) Next() StopStep {
 		return MoveMaster
 	case inFailover: // the leader may have selected this server, or may need its offset
 		return KeepRunning
+	case s.IsNeeded:
+		return KeepRunning
 	case isCounted && s.AsReplica < stopGrace: // a member that has left does not count as lost
+		return KeepRunning
+	case s.IsLinked && s.AsReplica < signalSpread:
+		return KeepRunning
+	case s.IsLinked && s.AsReplica < lingerTime && !MostReport(s.Reports, Spare): // the master may be stopping too
 		return KeepRunning
 	}
 	return StopNow

@@ -44,6 +44,7 @@ func (a *Attendance) Observe(r *Record, servers []Server, now, grace time.Durati
 	if !r.Intact(&servers[0]) || now < a.settledAt {
 		return
 	}
+	hasEnoughFiles := r.Covered(withoutStaleFiles(servers), 0)
 	for k := 1; k < len(r.Members); k++ {
 		m := r.Members[k]
 		master := servers[0].Info
@@ -62,15 +63,19 @@ func (a *Attendance) Observe(r *Record, servers []Server, now, grace time.Durati
 		}
 		restarted := s.Info != nil && s.Info.RunID != m.RunID
 		disconnected := !listed && (s.Stopped || now >= a.unlistedSince[k]+grace)
-		resyncing := s.StaleFile || m.takesFullSync(master)
+		resyncing := (s.StaleFile && hasEnoughFiles) || m.takesFullSync(master)
 		if restarted || disconnected || resyncing || s.Stalled || m.hasTwin(master) {
 			a.absent = append(a.absent, m)
 		}
 	}
 }
 
-// Propose is r.Propose without the absent members. Replicas that are held down join only if the
-// record would otherwise have too few in sync.
+func withoutStaleFiles(servers []Server) []Server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return s.StaleFile })
+}
+
+// Propose is r.Propose without the absent members. Replicas that are held down, or are still writing
+// their append-only file, join only if the record would otherwise have too few in sync.
 func (a *Attendance) Propose(r *Record, k int, servers []Server, forgotten []replication.Addr, now time.Duration) Record {
 	steady := slices.Clone(servers)
 	for i := range steady {
@@ -79,6 +84,14 @@ func (a *Attendance) Propose(r *Record, k int, servers []Server, forgotten []rep
 	next := r.Propose(k, steady, forgotten)
 	if !next.Covered(servers, 0) {
 		next = r.Propose(k, servers, forgotten)
+	}
+	// Such a member has each write in memory, and Decide does not promote it until its file is complete.
+	if !next.Covered(servers, 0) {
+		all := slices.Clone(servers)
+		for i := range all {
+			all[i].StaleFile = false
+		}
+		next = r.Propose(k, all, forgotten)
 	}
 	a.shrink(&next)
 	return next

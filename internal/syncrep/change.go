@@ -61,7 +61,7 @@ func (r *Record) Propose(k int, servers []Server, forgotten []replication.Addr) 
 func (m Member) isUnfit(servers []Server) bool {
 	return slices.ContainsFunc(servers[1:], func(s Server) bool {
 		unpromotable := s.Info != nil && s.Info.Role == replication.Replica && s.Info.Priority == 0
-		return s.Addr.Same(m.Addr) && (unpromotable || s.Rejecting || !s.Version.CanFollow(servers[0].Version))
+		return s.Addr.Same(m.Addr) && (unpromotable || s.Unwanted || s.Rejecting || !s.Version.CanFollow(servers[0].Version))
 	})
 }
 
@@ -96,8 +96,7 @@ func (r *Record) admit(s *Server, master *replication.Info) {
 		return
 	}
 	m := Member{s.Addr, s.Info.RunID}
-	// After a full sync, its append-only file has the previous data until the rewrite ends.
-	if (s.Info.RewritingAOF || s.Incomplete) && !r.HasProcess(m.RunID) {
+	if (s.StaleFile || s.Incomplete) && !r.HasProcess(m.RunID) {
 		return
 	}
 	process, address := r.memberWith(m.RunID), r.MemberAt(m.Addr)

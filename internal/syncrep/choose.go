@@ -25,8 +25,10 @@ type Server struct {
 	Stalled bool
 	// Incomplete says that it may have skipped commands since its last full sync.
 	Incomplete bool
-	// StaleFile says that it has taken a full sync, and has not rewritten its append-only file since.
+	// StaleFile says that it has restarted or taken a full sync, and is still rewriting its append-only file.
 	StaleFile bool
+	// Unwanted says that it must leave, because this Sentinel never promotes it.
+	Unwanted bool
 	// Durable says that this process is known to run with appendfsync always.
 	Durable bool
 	// Excluded says that it must not become a member, for example because this Sentinel never promotes it.
@@ -92,12 +94,14 @@ type Assessment struct {
 func (r *Record) Assess(servers []Server) Assessment {
 	a := Assessment{Required: -1}
 	var offsets []int64
+	resynced := false
 	for _, m := range r.Members {
 		report := r.assess(m, servers)
 		a.Reports = append(a.Reports, report)
 		// A member that has rejected commands lacks data, but its offset still bounds what it has acknowledged.
 		if report.Standing == Valid || report.Standing == Rejecting {
 			offsets = append(offsets, report.Offset)
+			resynced = resynced || bestcopy.OffsetIn(r.Inherited.ReplID, servers[report.Server].Info) < 0
 		}
 	}
 	slices.Sort(offsets)
@@ -107,8 +111,9 @@ func (r *Record) Assess(servers []Server) Assessment {
 	if r.On() && a.Reports[0].Standing == Valid && (a.Required < 0 || a.Reports[0].Offset < a.Required) {
 		a.Required = a.Reports[0].Offset
 	}
-	// A member that followed a lagging replica may have lost inherited writes without a trace.
-	if a.Required >= 0 {
+	// A member without the inherited replication ID has taken a full sync since the promotion. If that
+	// came from a lagging replica, it has lost inherited writes without a trace.
+	if a.Required >= 0 && resynced {
 		a.Required = max(a.Required, r.Inherited.Offset)
 	}
 	return a

@@ -36,12 +36,16 @@ type Choice struct {
 	Basis  Basis
 	// Estimate says that no replication position supports the choice.
 	Estimate bool
-	// Awaited has the best copy after a restart but cannot be promoted yet, or is bestcopy.None.
+	// Awaited has the best copy but cannot be promoted yet, or is bestcopy.None.
 	Awaited int
 	// Bars say why the mode excludes each server, or are "".
 	Bars []string
 	// Advantages say what Server has over each other server, or are "" if the usual ranking decides.
 	Advantages []string
+	// Streaming are the other member replicas that still receive the master's stream, and Trails
+	// says that Server is still catching up with one. See levelReplicas.
+	Streaming []int
+	Trails    bool
 	Assessment
 }
 
@@ -87,6 +91,11 @@ func (s *selection) choose() Choice {
 		if s.members.Complete(member) {
 			c.Basis = Complete
 		}
+		// If it were killed during the rewrite, it would restart without the writes that it has acknowledged.
+		if s.servers[member].StaleFile && !s.Force && !s.WaitIsOver {
+			return Choice{Server: bestcopy.None, Awaited: member}
+		}
+		s.levelReplicas(&c)
 		return c
 	}
 	recovered := s.recover()
@@ -106,6 +115,30 @@ func (s *selection) choose() Choice {
 	}
 	return forced
 }
+
+// levelReplicas finds what must happen before the promotion so that no replica ends up ahead of the
+// new master. Such a replica would need a full sync, and clients would wait for it.
+//
+// Rule: SY-20.
+func (s *selection) levelReplicas(c *Choice) {
+	chosen := &s.servers[c.Server]
+	if c.Server == bestcopy.Master || chosen.isMaster() || !s.isValid(c.Server) {
+		return
+	}
+	for k := 1; k < len(s.servers); k++ {
+		if k == c.Server || !s.isValid(k) || s.servers[k].isMaster() {
+			continue
+		}
+		if s.servers[k].Info.LinkUp {
+			c.Streaming = append(c.Streaming, k)
+		}
+		if chosen.Info.LinkUp && s.offsetOf(k) > s.offsetOf(c.Server) {
+			c.Trails = true
+		}
+	}
+}
+
+func (s *selection) offsetOf(k int) int64 { return s.Offset(&s.servers[k]) }
 
 // canServe reports whether a restarted server may be promoted, and would keep the writes that it accepts.
 func (s *selection) canServe(k int) bool {
@@ -160,6 +193,8 @@ func (s *selection) compare(k, other int) (preferred bool, advantage string) {
 		return b.StaleFile, "has a complete append-only file"
 	case s.hasFollowers(k) != s.hasFollowers(other):
 		return s.hasFollowers(k), "runs a version that enough members can follow"
+	case !s.Planned && s.offsetOf(k) != s.offsetOf(other):
+		return s.offsetOf(k) > s.offsetOf(other), "is further ahead, so that the other needs no full sync"
 	}
 	return replication.Better(a.Candidate, b.Candidate), ""
 }
@@ -187,7 +222,7 @@ func (s *selection) bar(k int) string {
 	case report.Standing != Valid && report.Standing != Unreachable:
 		return "it " + report.Standing.Describe()
 	case s.Planned && s.servers[k].StaleFile:
-		return "it is rewriting its append-only file after a full sync"
+		return "it is still writing its append-only file after a restart or a full sync"
 	case !s.Planned && s.members.Required < 0:
 		return "too few members respond to show that it has every acknowledged write"
 	}

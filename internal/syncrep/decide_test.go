@@ -138,3 +138,29 @@ func TestRejectingMember(t *testing.T) {
 	servers[1].Rejecting = true
 	require.Equal(t, []Member{member(0), member(2)}, r.Propose(1, servers, nil).Members)
 }
+
+// Rule: SY-20.
+func TestNoReplicaEndsUpAheadOfTheNewMaster(t *testing.T) {
+	servers := group(30, 20, 25, 20)
+	servers[1].Info.Priority = 1
+	r := record(4, 2)
+	planned := decide(r, servers, Request{Planned: true})
+	require.Equal(t, 1, planned.Server, "it can still catch up")
+	require.True(t, planned.Trails)
+	require.Equal(t, []int{2, 3}, planned.Streaming)
+
+	servers[3].Info.LinkUp = false
+	automatic := decide(r, servers, Request{})
+	require.Equal(t, 2, automatic.Server)
+	require.False(t, automatic.Trails)
+	require.Equal(t, []int{1}, automatic.Streaming)
+}
+
+// Rule: SY-16.
+func TestAMemberIsNotPromotedDuringItsFirstRewrite(t *testing.T) {
+	servers := group(30, 30)
+	servers[0].Info, servers[1].StaleFile = nil, true
+	choice := decide(record(2, 1), servers, Request{})
+	require.Equal(t, []int{-1, 1}, []int{choice.Server, choice.Awaited})
+	require.Equal(t, 1, decide(record(2, 1), servers, Request{Force: true}).Server)
+}

@@ -1,0 +1,78 @@
+package membership
+
+import (
+	"slices"
+
+	"gosentinel/quorum"
+)
+
+// Reliance says whether a group can do without one of its servers. It is "" if none of the other
+// values applies, and in the replies of 0.3.0.
+type Reliance string
+
+// The values of the field reliance in a reply to SENTINEL REGISTER.
+const (
+	// Spare is a replica without which the master keeps serving, and keeps a replica if it has another.
+	Spare Reliance = "spare"
+	// Needed is a replica without which the master would stop serving until another one is in sync.
+	Needed Reliance = "needed"
+	// Irreplaceable is a master whose replicas are all stopping, stopped or not promotable.
+	Irreplaceable Reliance = "irreplaceable"
+)
+
+// Other is a replica other than the server in question.
+type Other struct {
+	Running    bool
+	Promotable bool // a stopping server is not
+	Confirms   bool // it is a member whose offset is current
+}
+
+// Group is one Sentinel's view of a server's group.
+type Group struct {
+	IsMaster, IsMember bool // the server in question
+	Serving            bool // the master accepts writes
+	SyncReplicas       int
+	Others             []Other
+}
+
+// Reliance judges the server in question.
+//
+// Rule: M-17.
+func (g Group) Reliance() Reliance {
+	hasSuccessor := slices.ContainsFunc(g.Others, func(o Other) bool { return o.Running && o.Promotable })
+	confirming := 0
+	for _, o := range g.Others {
+		if o.Confirms && o.Promotable {
+			confirming++
+		}
+	}
+	switch {
+	case g.IsMaster && !hasSuccessor:
+		return Irreplaceable
+	case g.IsMaster, !g.Serving:
+		return ""
+	case confirming >= g.SyncReplicas && (hasSuccessor || len(g.Others) == 0):
+		return Spare
+	case g.IsMember && len(g.Others) >= g.SyncReplicas:
+		return Needed
+	}
+	return "" // no server could take its place, so waiting would not help
+}
+
+// MostReport reports whether a majority of the Sentinels gives that reliance.
+func MostReport(reports []Report, reliance Reliance) bool {
+	agreeing := map[string]bool{} // one Sentinel can have several addresses
+	voters := 0
+	for _, r := range reports {
+		voters = max(voters, r.Voters)
+		if r.Reliance == reliance {
+			agreeing[r.SentinelID] = true
+		}
+	}
+	return voters > 0 && len(agreeing) >= quorum.Majority(voters)
+}
+
+// AnyReports reports whether any Sentinel gives that reliance.
+func AnyReports(reports []Report, reliance Reliance) bool {
+	return slices.ContainsFunc(reports, func(r Report) bool { return r.Reliance == reliance })
+}

@@ -1,0 +1,89 @@
+package sentinel
+
+import (
+	"fmt"
+
+	"gosentinel/internal/health"
+	"gosentinel/replication"
+)
+
+// ProblemCode says what is wrong with a server that responds.
+type ProblemCode string
+
+// The problems of a server.
+const (
+	// ProblemLagging is a connected replica that is seconds behind its master.
+	ProblemLagging ProblemCode = "lagging"
+	// ProblemSyncLoop is a replica that keeps taking full syncs.
+	ProblemSyncLoop ProblemCode = "sync-loop"
+)
+
+// ServerProblem is a problem of the master or of a replica.
+type ServerProblem struct {
+	Address string      `json:"address"`
+	Code    ProblemCode `json:"code"`
+	// Text completes a sentence that starts with the address.
+	Text string `json:"text"`
+}
+
+// observeStreams takes from a loaded master's INFO how well each replica keeps up.
+//
+// Rule: SY-21, SY-22.
+func (c *Core) observeStreams(m *master) {
+	m.checkpoints.Observe(m.info.ReplID, m.info.MasterOffset, c.now.Mono)
+	for _, r := range m.replicas {
+		// A stopped replica did not cause another one's full syncs.
+		if !r.sdown && r.followsAddr(m.addr) {
+			r.resyncs.Observe(m.info.RunID, m.infoText, r.info.LinkUp, c.now.Mono)
+		}
+	}
+}
+
+// lags reports whether r lacks what m had a few seconds ago. Its link can be up nevertheless.
+//
+// Rule: SY-21.
+func (m *master) lags(r *replica) bool {
+	offset, listed := r.info.Offset, m.listed(r)
+	if offset >= m.checkpoints.Due() {
+		return false
+	}
+	// The replica's own INFO can be older than the checkpoint.
+	for entry, acknowledged := range replication.Acknowledged(m.infoText) {
+		if listed != nil && entry == *listed {
+			offset = max(offset, acknowledged)
+		}
+	}
+	return offset < m.checkpoints.Due()
+}
+
+func (c *Core) serverProblems(m *master) (problems []ServerProblem) {
+	if m.sdown || m.role != replication.Master {
+		return nil
+	}
+	for _, r := range m.replicas {
+		loop := r.resyncs.Problem(r.infoText)
+		switch {
+		case r.sdown:
+		case loop != "":
+			problems = append(problems, ServerProblem{r.name, ProblemSyncLoop, loop})
+		case r.info.LinkUp && m.lags(r):
+			problems = append(problems, ServerProblem{r.name, ProblemLagging, fmt.Sprintf("is more than %s behind the master", Lasting(health.MaxLag))})
+		}
+	}
+	return problems
+}
+
+func (c *Core) findServerProblems(m *master, add addFinding) {
+	for _, problem := range c.serverProblems(m) {
+		if problem.Code == ProblemSyncLoop {
+			add(findingSyncLoop, &m.replicaNamed(problem.Address).instance, "it %s", problem.Text)
+		}
+	}
+}
+
+func problemReasons(problems []ServerProblem) (reasons []Reason) {
+	for _, p := range problems {
+		reasons = append(reasons, Reason{Code: "server", OK: Bad, Text: p.Address + " " + p.Text, Data: facts("address", p.Address, "problem", string(p.Code))})
+	}
+	return reasons
+}
