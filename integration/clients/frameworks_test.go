@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"slices"
 	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
@@ -184,4 +185,43 @@ func TestFrameworksInClusterMode(t *testing.T) {
 		}
 		require.NoError(t, c.Settle(patience))
 	}, crashes...)
+}
+
+// A stall within the hold time causes no error. After a longer one, Sidekiq and BullMQ resume, and a
+// Celery worker may need a restart.
+//
+// Rule: SY-3, SY-23.
+func TestFrameworksWhileReplicasStall(t *testing.T) {
+	t.Parallel()
+	bed, r := reportingBed(t)
+	c := fixture.Cluster(r.on(t), bed, testbed.ClusterOptions{DownAfter: fixture.LongDownAfter, Lines: []string{"#gosentinel sync-replicas mm 1"}})
+	proxy := net.JoinHostPort("127.0.0.1", strconv.Itoa(bed.Port()))
+	const hold = 6500 * time.Millisecond // that of a group from init
+	fixture.Proxy(r.on(t), bed, "proxy", proxy, c.Name, c.Sentinels, "--hold", hold.String())
+	patientSidekiq := sidekiq(t, "")
+	patientSidekiq.env = append(patientSidekiq.env, "NETWORK_TIMEOUT=60")
+	all := startFrameworks(r.on(t), bed, proxy, bullMQ(t, ""), patientSidekiq, celery(t, "", "task", "result"))
+	stall := func(length time.Duration) {
+		for _, replica := range c.Redis[1:] {
+			replica.Signal(syscall.SIGSTOP)
+			defer replica.Signal(syscall.SIGCONT)
+		}
+		time.Sleep(length)
+	}
+	check := func(phase string, check func(*workload, testing.TB)) {
+		for _, w := range all {
+			r.run(t, phase+"/"+w.name, func(t testing.TB) { check(w, t) })
+		}
+	}
+	check("startup", (*workload).completesAll)
+	stall(5 * time.Second)
+	check("short stall", (*workload).completesAll)
+	stall(3 * hold)
+	worker := all[2].processes[0]
+	time.Sleep(hold) // a worker that has got an error shuts down slowly
+	if !worker.Running() {
+		t.Log("the Celery worker has exited")
+		require.NoError(t, worker.Start())
+	}
+	check("long stall", (*workload).resumes)
 }

@@ -180,18 +180,6 @@ func TestWithoutConfirmation(t *testing.T) {
 	read.send("GET unreplicated")
 	awaitKeys(t, master, "unknown", "unknown-too")
 
-	// A client's heartbeats do not extend the hold time.
-	fixture.Until(t, 20*time.Second, func() error {
-		if _, err := busy.Write([]byte("PING\r\n")); err == nil {
-			return fmt.Errorf("the connection is still open")
-		}
-		return nil
-	})
-	busy.expectClosed()
-	write.expectClosed()
-	_, err := testbed.NewClient(read).Receive()
-	require.Regexp(t, "^NOREPLICAS ", err)
-
 	refused := func(reason string) {
 		t.Helper()
 		err := awaitError(t, watcher, reason, "GET", "refused")
@@ -204,9 +192,20 @@ func TestWithoutConfirmation(t *testing.T) {
 		require.Regexp(t, "^NOREPLICAS .*; command not executed$", err)
 		require.Zero(t, do(t, master, "EXISTS", "refused").Int)
 	}
+	fixture.Logged(t, p.Process, "replication has stalled")
 	refused("replication has stalled")
+	// Those refusals took several hold times. Executed commands keep their replies, and a pipeline has no gap.
+	busy.send("INCR behind")
+	awaitBarriers(t, master)
+	write.expectNothing("SET")
+	read.expectNothing("GET")
 	resume()
+	write.expect("+OK\r\n")
+	busy.expect("+OK\r\n:1\r\n")
+	read.expect("$1\r\n1\r\n")
 	g.Redis[1].Kill()
+	p.exchange(t).send("GET probe") // it may be executed before the proxy notices
+	awaitBarriers(t, master)
 	refused("needs 1 member replica, and the master has 0")
 	require.Equal(t, "1", do(t, &proxy{addr: readOnly}, "GET", "unknown").Str, "the read-only endpoint is not synchronous")
 

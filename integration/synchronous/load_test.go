@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -78,4 +80,29 @@ func (l *load) finish(t *testing.T) (failures []error) {
 		failures = append(failures, a.Err)
 	}
 	return failures
+}
+
+// Rule: SY-23.
+func TestBulkWriterWaitsForTheReplica(t *testing.T) {
+	t.Parallel()
+	g := pair(t, fixture.Bed(t))
+	master, p := g.Redis[0], g.proxy(t)
+	p.awaitWritable(t)
+	const keys, size = 1000, 16000
+	var commands [][]string
+	for n := range keys {
+		commands = append(commands, []string{"SET", fmt.Sprint("bulk", n), strings.Repeat("x", size)})
+	}
+	bulk, sent := p.exchange(t), make(chan error, 1)
+	resume := pause(t, g.Redis[1])
+	go func() {
+		c := testbed.NewClient(bulk)
+		c.Timeout = patience
+		sent <- c.SendAll(commands)
+	}()
+	awaitBarriers(t, master)
+	require.Less(t, do(t, master, "DBSIZE").Int*size, int64(1<<20), "unconfirmed bytes")
+	resume()
+	bulk.expect(strings.Repeat("+OK\r\n", keys))
+	require.NoError(t, <-sent)
 }

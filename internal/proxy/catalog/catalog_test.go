@@ -79,8 +79,10 @@ func TestFlags(t *testing.T) {
 			"client": Keyless | Container, "memory": Keyless | Container, "client setname": Keyless,
 			"debug": Keyless | Admin | ConnectionState, "vsim": ReadOnly | Module,
 		} {
-			require.Equal(t, want, c.Find(split(text)).Flags, text)
+			require.Equal(t, want, c.Find(split(text)).Flags&^Fast, text)
 		}
+		require.NotZero(t, c.Find(split("get")).Flags&Fast)
+		require.Zero(t, c.Find(split("sunion")).Flags&Fast)
 		for name, d := range c.descriptions {
 			if d.has("@connection") {
 				require.Zero(t, d.command().Flags&ConnectionState, "add %s to harmless or tracked", name)

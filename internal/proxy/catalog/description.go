@@ -21,7 +21,7 @@ type description struct {
 	reported bool // from a running server, not only from the built-in table
 }
 
-var relevantFlags = strings.Fields("write readonly may_replicate blocking admin no_multi module movablekeys @connection")
+var relevantFlags = strings.Fields("write readonly fast may_replicate blocking admin no_multi module movablekeys @connection")
 
 func (d description) has(flag string) bool { return slices.Contains(d.flags, flag) }
 

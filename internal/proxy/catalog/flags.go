@@ -36,6 +36,8 @@ const (
 	Write
 	// NoData marks a command that neither shows nor changes replicated state, such as PING.
 	NoData
+	// Fast marks a command that takes constant or logarithmic time for each argument.
+	Fast
 )
 
 var (
@@ -80,7 +82,7 @@ var (
 	reportedFlags = []struct {
 		name string
 		flag Flags
-	}{{"readonly", ReadOnly}, {"write", Write}, {"blocking", Blocking}, {"admin", Admin}, {"no_multi", NoMulti}, {"module", Module}}
+	}{{"readonly", ReadOnly}, {"write", Write}, {"blocking", Blocking}, {"admin", Admin}, {"no_multi", NoMulti}, {"module", Module}, {"fast", Fast}}
 )
 
 // command derives what the proxy needs from what a server says.

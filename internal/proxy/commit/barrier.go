@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"gosentinel/internal/syncrep"
@@ -40,6 +41,11 @@ type Barrier struct {
 	notBefore time.Duration
 	fruitless int // barriers in a row that confirmed nothing
 
+	committed  int64         // the offset that the members have acknowledged
+	advancedAt time.Duration // when that last changed
+	threaded   bool          // the master serves a replica from an I/O thread
+
+	window window
 	flight flight
 	health health
 	info   replication.Info
@@ -50,12 +56,14 @@ type target struct {
 	ticket Ticket
 	offset int64
 	at     time.Duration
+	covers int64 // the position in the window that is confirmed with it
 }
 
 // flight is the barrier that has been sent. The zero value is none.
 type flight struct {
 	commands [][]string // that have no reply yet
 	replies  int
+	covers   int64
 	failure  Problem // for the first error
 }
 
@@ -97,7 +105,7 @@ func (b *Barrier) NotBefore() time.Duration { return b.notBefore }
 // own connection, and passes each reply to Reply.
 func (b *Barrier) Begin() (commands [][]string) {
 	b.sent++
-	b.flight = flight{commands: b.commands}
+	b.flight = flight{commands: b.commands, covers: b.window.admitted()}
 	b.wanted = false
 	return b.flight.commands
 }
@@ -120,7 +128,7 @@ func (b *Barrier) Reply(now time.Duration, text string, failed bool) (finished b
 	b.info.Read(text)
 	served := !failed && b.record.On() && b.record.Serves(&b.info)
 	if f.replies == 1 && served {
-		b.targets = append(b.targets, target{b.sent, b.info.MasterOffset, now})
+		b.targets = append(b.targets, target{b.sent, b.info.MasterOffset, now, f.covers})
 	}
 	if finished {
 		b.finish(now, text, served)
@@ -134,6 +142,10 @@ func (b *Barrier) finish(now time.Duration, info string, served bool) {
 	if served {
 		committed = b.record.Committed(info)
 	}
+	if committed != b.committed {
+		b.committed, b.advancedAt = committed, now
+	}
+	b.threaded = usesIOThreads(info)
 	b.confirmUpTo(committed)
 	if b.fruitless >= eagerBarriers {
 		b.notBefore = now + retryPause
@@ -149,6 +161,7 @@ func (b *Barrier) confirmUpTo(offset int64) {
 	b.fruitless++
 	if passed > 0 {
 		b.confirmed, b.fruitless = b.targets[passed-1].ticket, 0
+		b.window.confirmed = b.targets[passed-1].covers
 	}
 	b.targets = slices.Delete(b.targets, 0, passed)
 	// The oldest targets show a stall, and the newest covers the rest.
@@ -156,6 +169,15 @@ func (b *Barrier) confirmUpTo(offset int64) {
 		b.targets = slices.Delete(b.targets, eagerBarriers, len(b.targets)-1)
 	}
 }
+
+func usesIOThreads(info string) bool {
+	const field = ",io-thread="
+	return strings.Count(info, field) > strings.Count(info, field+"0")
+}
+
+// MayOversleep reports whether the master needs input to finish the barrier in flight. With
+// io-threads, Redis 8.8 can leave a WAIT blocked until its 100 ms timer if nothing else wakes it.
+func (b *Barrier) MayOversleep() bool { return b.threaded && len(b.flight.commands) > 0 }
 
 // Disconnected ends the barrier in flight, because its connection has closed.
 func (b *Barrier) Disconnected() {

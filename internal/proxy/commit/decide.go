@@ -6,10 +6,6 @@ import (
 	"gosentinel/internal/syncrep"
 )
 
-// shortageGrace is how long commands wait for replicas before they are refused. It covers the time
-// that replicas need to follow a new master.
-const shortageGrace = 2 * time.Second
-
 // Admission is the decision about a command that has not been sent.
 type Admission uint8
 
@@ -18,15 +14,15 @@ const (
 	Send       Admission = iota
 	NeedsLease           // the proxy has no lease under a record
 	NeedsCheck           // the state of the replicas is unknown until the next barrier
-	Postpone             // replicas are missing, but may be about to connect
+	Postpone             // replicas are missing or stalled; it waits for up to the hold time
 	Refuse               // it gets the Problem as its error, and is not executed
 )
 
-// Admit decides whether a command may be sent. One that could not be confirmed is refused before
-// it is executed, so that its client knows the outcome. hold is the proxy's hold time.
+// Admit decides whether a command may be sent. One that could not be confirmed is not executed, so
+// that its client knows the outcome.
 //
 // Rule: SY-3.
-func (b *Barrier) Admit(now time.Duration, leased bool, hold time.Duration) Admission {
+func (b *Barrier) Admit(now time.Duration, leased bool) Admission {
 	h := &b.health
 	switch {
 	case !leased || !b.record.On():
@@ -38,7 +34,7 @@ func (b *Barrier) Admit(now time.Duration, leased bool, hold time.Duration) Admi
 	switch {
 	case !h.known(now):
 		return NeedsCheck
-	case h.problem.Permanent || now >= h.since+min(shortageGrace, hold):
+	case h.problem.Permanent:
 		return Refuse
 	}
 	return Postpone

@@ -18,21 +18,18 @@ func TestAdmit(t *testing.T) {
 		g.write()
 	}
 	for name, test := range map[string]struct {
-		state     func(*group)
-		lasts     time.Duration // between the first barrier and the second
-		age, hold time.Duration // age is that of the second barrier
-		want      Admission
+		state func(*group)
+		lasts time.Duration // between the first barrier and the second
+		age   time.Duration // of the second barrier
+		want  Admission
 	}{
-		"a healthy group":            {healthy, 0, maxHealthAge - 1, hold, Send},
-		"an outdated result":         {healthy, 0, maxHealthAge, hold, NeedsCheck},
-		"a demoted master":           {func(g *group) { g.role = "slave" }, 0, 0, hold, NeedsCheck},
-		"a short shortage":           {missing, shortageGrace - 1, 0, hold, Postpone},
-		"a lasting shortage":         {missing, shortageGrace, 0, hold, Refuse},
-		"a shortage beyond the hold": {missing, time.Second, 0, time.Second, Refuse},
-		"an outdated shortage":       {missing, shortageGrace, maxHealthAge, hold, NeedsCheck},
-		"a slow replica":             {stalled, StalledAfter - 1, 0, hold, Send},
-		"a stalled replica":          {stalled, StalledAfter, 0, hold, Postpone},
-		"a stall without hold time":  {stalled, StalledAfter, 0, 0, Refuse},
+		"a healthy group":      {healthy, 0, maxHealthAge - 1, Send},
+		"an outdated result":   {healthy, 0, maxHealthAge, NeedsCheck},
+		"a demoted master":     {func(g *group) { g.role = "slave" }, 0, 0, NeedsCheck},
+		"a lasting shortage":   {missing, time.Hour, 0, Postpone},
+		"an outdated shortage": {missing, time.Hour, maxHealthAge, NeedsCheck},
+		"a slow replica":       {stalled, StalledAfter - 1, 0, Send},
+		"a stalled replica":    {stalled, StalledAfter, 0, Postpone},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGroup(t)
@@ -40,8 +37,8 @@ func TestAdmit(t *testing.T) {
 			g.run()
 			g.now += test.lasts
 			g.run()
-			require.Equal(t, NeedsLease, g.Admit(g.now+test.age, false, test.hold))
-			require.Equal(t, test.want, g.Admit(g.now+test.age, true, test.hold))
+			require.Equal(t, NeedsLease, g.Admit(g.now+test.age, false))
+			require.Equal(t, test.want, g.Admit(g.now+test.age, true))
 			require.Equal(t, test.want != Send, g.Pending(false), "only a barrier can change the decision")
 		})
 	}
@@ -50,13 +47,13 @@ func TestAdmit(t *testing.T) {
 // Rule: SY-3.
 func TestAdmitNeedsARecordAndABarrierOnTheConnection(t *testing.T) {
 	var b Barrier
-	require.Equal(t, NeedsLease, b.Admit(time.Hour, true, hold))
+	require.Equal(t, NeedsLease, b.Admit(time.Hour, true))
 	g := newGroup(t)
-	require.Equal(t, NeedsCheck, g.Admit(g.now, true, hold))
+	require.Equal(t, NeedsCheck, g.Admit(g.now, true))
 	g.run()
-	require.Equal(t, Send, g.Admit(g.now, true, hold))
+	require.Equal(t, Send, g.Admit(g.now, true))
 	g.Disconnected()
-	require.Equal(t, NeedsCheck, g.Admit(g.now, true, hold))
+	require.Equal(t, NeedsCheck, g.Admit(g.now, true))
 }
 
 // Rule: SY-3.
@@ -86,9 +83,11 @@ func TestShortageIsReportedUntilItEnds(t *testing.T) {
 	g.run()
 	missing := Problem{Text: "NOREPLICAS gosentinel: synchronous mode needs 2 member replicas, and the master has 1"}
 	require.Equal(t, Health{Problem: missing, Known: true}, g.Health(g.now))
-	g.now += StalledAfter
 	g.replicas = append(g.replicas, replica{host: "b", stalled: true})
-	g.run()
+	for range 3 {
+		g.now += StalledAfter
+		g.run()
+	}
 	require.Contains(t, g.Health(g.now).Problem.Text, "NOREPLICAS gosentinel: replication has stalled")
 	require.True(t, g.Health(g.now).Lasting)
 	g.replicas[1].stalled = false
@@ -115,12 +114,12 @@ func TestBarrierErrors(t *testing.T) {
 			g := newGroup(t)
 			g.errors = map[string]string{test.command: test.reply}
 			g.run()
-			require.Equal(t, test.want, g.Admit(g.now, true, hold))
+			require.Equal(t, test.want, g.Admit(g.now, true))
 			require.Regexp(t, test.problem, g.Health(g.now).Problem.Text)
 			require.Equal(t, test.want == Refuse, g.Health(g.now).Lasting)
 			g.errors = nil
 			g.run()
-			require.Equal(t, Send, g.Admit(g.now, true, hold))
+			require.Equal(t, Send, g.Admit(g.now, true))
 		})
 	}
 }
@@ -128,7 +127,7 @@ func TestBarrierErrors(t *testing.T) {
 func TestRefusedLogin(t *testing.T) {
 	g := newGroup(t)
 	g.LoginRefused(g.now, "WRONGPASS invalid password")
-	require.Equal(t, Refuse, g.Admit(g.now, true, hold))
+	require.Equal(t, Refuse, g.Admit(g.now, true))
 	require.Regexp(t, "^NOPERM .* refused the login with WRONGPASS", g.Health(g.now).Problem.Text)
 	require.Greater(t, g.NotBefore(), g.now)
 }
@@ -153,4 +152,48 @@ func TestLineage(t *testing.T) {
 	} {
 		require.Equal(t, test.want, test.from.Next(test.addr, test.record), name)
 	}
+}
+
+// Rule: SY-23.
+func TestAReplicaThatAdvancesHasNotStalled(t *testing.T) {
+	g := newGroup(t)
+	g.stall()
+	ticket := g.write()
+	for range 5 {
+		g.now += StalledAfter
+		g.replicas[0].offset++
+		g.run()
+		g.expect(AwaitBarrier, ticket)
+		require.Equal(t, Send, g.Admit(g.now, true))
+	}
+}
+
+// Rule: SY-23.
+func TestWritersTakeTurnsInTheWindow(t *testing.T) {
+	g := newGroup(t)
+	var bulk, gone, other, small Share
+	require.True(t, g.Pace(&bulk, 100*WindowBytes), "one write of any size passes")
+	require.False(t, g.Pace(&gone, WindowBytes))
+	require.False(t, g.Pace(&other, WindowBytes))
+	require.False(t, g.Pace(&bulk, WindowBytes))
+	require.True(t, g.Pace(&small, freeBytes), "small writes do not queue")
+	g.run()
+	g.run()
+	require.False(t, g.Pace(&bulk, WindowBytes), "it has queued last")
+	require.True(t, g.Pace(&other, WindowBytes), "a client that has gone holds nothing")
+	require.True(t, g.Pace(&small, freeBytes))
+
+	g.stall()
+	g.write()
+	g.run()
+	require.False(t, g.Pace(&bulk, WindowBytes), "the barrier has not passed")
+	g.replicas[0].stalled = false
+	g.run()
+	require.True(t, g.Pace(&bulk, WindowBytes))
+}
+
+func TestUsesIOThreads(t *testing.T) {
+	require.False(t, usesIOThreads("slave0:lag=0\r\n"))
+	require.False(t, usesIOThreads("slave0:lag=0,io-thread=0\r\n"))
+	require.True(t, usesIOThreads("slave0:lag=0,io-thread=0\r\nslave1:lag=0,io-thread=1\r\n"))
 }

@@ -15,7 +15,6 @@ import (
 const (
 	replID      = "1111111111111111111111111111111111111111"
 	otherReplID = "2222222222222222222222222222222222222222"
-	hold        = 10 * time.Second
 
 	fullCommands = "INFO PUBLISH WAIT INFO"
 )

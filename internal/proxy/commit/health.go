@@ -24,6 +24,9 @@ type Problem struct {
 	Permanent bool
 }
 
+// IsDenial reports whether the proxy's user lacks a permission, so that no reply will be confirmed.
+func (p Problem) IsDenial() bool { return syncrep.IsDenial(p.Text) }
+
 // health is the result of the latest barrier.
 type health struct {
 	problem   Problem
@@ -73,7 +76,7 @@ func (b *Barrier) assess(now time.Duration, served bool) {
 
 func (b *Barrier) shortage(now time.Duration, served bool) Problem {
 	online := b.record.Online(&b.info)
-	stalled := len(b.targets) > 0 && now >= b.targets[0].at+StalledAfter
+	stalled := len(b.targets) > 0 && now >= max(b.targets[0].at, b.advancedAt)+StalledAfter
 	switch {
 	case !served:
 	case online < b.record.Replicas:

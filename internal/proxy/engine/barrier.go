@@ -30,10 +30,12 @@ type Sync struct {
 // barrier is a worker's group commit for one node.
 type barrier struct {
 	commit.Barrier
-	conn  *conn
-	held  []*session    // their first reply waits for a barrier
-	dueAt time.Duration // since when the next one could have been sent
-	raw   []byte        // a buffer for its commands
+	conn   *conn
+	held   []*session    // their first reply waits for a barrier
+	dueAt  time.Duration // since when the next one could have been sent
+	sentAt time.Duration // when the one in flight was sent, or last followed by wakeMaster
+	paced  bool          // a session waits for room in the window
+	raw    []byte        // a buffer for its commands
 }
 
 // exposesData reports whether the reply to r, sent to u, needs a barrier. A read does too: it
@@ -48,9 +50,9 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 	if !w.engine.wrote.Load() {
 		w.engine.wrote.Store(true) // reads need the lease too
 	}
-	switch b.Admit(w.now, u.leased(), time.Duration(w.engine.hold.Load())) {
+	switch b.Admit(w.now, u.leased()) {
 	case commit.Send:
-		return true
+		return s.pace(r, b)
 	case commit.Refuse:
 		r.complete(errorReply(b.Health(w.now).Problem.Text + suffixNotExecuted))
 		return false
@@ -61,6 +63,53 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 	}
 	s.wait(r, u)
 	return false
+}
+
+// pace reports whether r fits the window of unconfirmed writes. If not, it parks the session, and the
+// hold time does not run, because the replicas are acknowledging.
+//
+// Rule: SY-23.
+func (s *session) pace(r *request, b *barrier) bool {
+	if !r.writes || r.paced {
+		return true
+	}
+	if s.share == nil {
+		s.share = &commit.Share{}
+	}
+	size := len(r.raw)
+	if r.upload {
+		size = commit.WindowBytes
+	}
+	r.paced = b.Pace(s.share, size)
+	if !r.paced {
+		s.deadline, b.paced = 0, true
+		s.park()
+	}
+	return r.paced
+}
+
+// keepsReply reports whether a reply from u waits for its confirmation beyond the hold time. The
+// command has been executed, so dropping the reply could lose a popped job.
+//
+// Rule: SY-3.
+func (s *session) keepsReply(u *upstream) bool {
+	switch {
+	case u.Sync == nil, s.sock.HungUp():
+		return false
+	case u.lastError != "":
+		return false // the master is unreachable or has lost its role
+	}
+	return !u.barrier.Health(s.worker.now).Problem.IsDenial()
+}
+
+// followsKeptReply reports whether r is behind such a reply. An error would not reach the client
+// any earlier, and would leave a gap in its pipeline.
+func (s *session) followsKeptReply(r *request) bool {
+	if s.idle() {
+		return false
+	}
+	first := s.queue[s.head]
+	return first != r && first.ticket != 0 && !first.local && s.keepsReply(first.conn.upstream)
 }
 
 // allowBarrier starts the hold time, and makes it long enough for a barrier of a healthy group.
@@ -88,7 +137,7 @@ func (s *session) barrierCovers(r *request) bool {
 		return true
 	case u.retired:
 		s.repeatUnconfirmed()
-	case s.expired():
+	case s.expired() && !s.keepsReply(u):
 		return s.giveUpUnconfirmed(r, u)
 	case verdict == commit.AwaitLease:
 		s.worker.outdated = true
@@ -154,6 +203,9 @@ func (u *upstream) runBarrier() {
 	if b.conn != nil && !b.conn.sock.Open() {
 		u.barrierConnLost()
 	}
+	if b.MayOversleep() {
+		u.wakeMaster()
+	}
 	if !b.Pending(len(b.held) > 0) {
 		return
 	}
@@ -161,11 +213,28 @@ func (u *upstream) runBarrier() {
 		w.barrierDue = true
 		return
 	}
-	b.dueAt = 0
+	b.dueAt, b.sentAt = 0, w.now
 	onReply := u.barrierReply
 	for _, command := range b.Begin() {
 		b.raw = resp.AppendCommand(b.raw[:0], command...)
 		b.conn.ask(b.raw, onReply)
+	}
+	w.wakesMaster = w.wakesMaster || b.MayOversleep()
+}
+
+// wakePeriod is the shortest timer that the event loop supports on every platform.
+const wakePeriod = time.Millisecond
+
+// wakeMaster sends an empty line, which a server reads and ignores.
+func (u *upstream) wakeMaster() {
+	w, b := u.worker, &u.barrier
+	if w.now >= b.conn.progressAt+stallTime {
+		return // the master's own timer would have woken it
+	}
+	w.wakesMaster = true
+	if w.now >= b.sentAt+wakePeriod/2 {
+		b.sentAt = w.now
+		w.loop.Write(&b.conn.sock, []byte("\r\n"))
 	}
 }
 
@@ -242,6 +311,8 @@ func (u *upstream) barrierReply(reply []byte) {
 	}
 	u.noteHealth(before)
 	w.stats.Barriers++
+	w.changed = w.changed || b.paced
+	b.paced = false
 	b.wakeHeld()
 }
 

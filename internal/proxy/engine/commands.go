@@ -152,6 +152,7 @@ func (c *command) classify(r *request) {
 	r.writes = r.writes || writes
 	r.showsData = r.showsData || c.Flags&catalog.NoData == 0 || c.requestsKeyCounts()
 	r.replicates = r.replicates || writes || c.Flags&(catalog.MayReplicate|catalog.Script) != 0
+	r.costly = r.costly || c.Flags&(catalog.Fast|catalog.NoData) == 0
 	r.pubsub = r.pubsub || c.Name == "publish" || c.Name == "spublish" || strings.HasPrefix(c.Name, "pubsub|")
 	r.opaque = r.opaque || unknown || c.Flags&(catalog.Script|catalog.Module) != 0
 	r.taints = r.taints || unknown || c.Flags&catalog.ConnectionState != 0

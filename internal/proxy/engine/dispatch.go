@@ -243,7 +243,7 @@ func (s *session) expired() bool {
 
 // wait parks the session, or completes r with an error if the hold time is over.
 func (s *session) wait(r *request, u *upstream) bool {
-	if s.expired() {
+	if s.expired() && !s.followsKeptReply(r) {
 		r.complete(s.unavailable(r, u))
 		return true
 	}

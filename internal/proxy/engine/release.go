@@ -124,7 +124,7 @@ func (s *session) leaseCovers(r *request) bool {
 	switch {
 	case u.leased():
 		return true
-	case u.retired || u.superseded() || s.expired():
+	case u.retired, u.superseded(), s.expired() && !s.keepsReply(u):
 		s.abort()
 	default:
 		s.worker.outdated = true

@@ -31,6 +31,7 @@ type request struct {
 	replicates bool // CLIENT PAUSE WRITE blocks it
 	pubsub     bool // its result depends on where the subscribers are
 	opaque     bool // a script or module chooses its error texts
+	costly     bool // its run time can grow with the data
 	dedicated  bool // it needs a connection of its own
 	shared     bool // it must not use the session's own connection
 	taints     bool // it may leave unknown state on its connection
@@ -81,6 +82,8 @@ type request struct {
 	losses    int           // connections that broke while it was in flight
 	refusal   []byte        // the error with which a server last refused it
 	ticket    commit.Ticket // the barrier that its reply waits for in synchronous mode; 0 = none yet
+	paced     bool          // it has had its turn in the window of unconfirmed writes
+	suspect   bool          // the server stopped responding when it was sent
 	counted   bool          // in worker.inflightWrites
 	streamed  bool          // the client has part of the reply
 	local     bool          // the proxy produced the reply

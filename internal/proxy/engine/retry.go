@@ -18,7 +18,13 @@ const (
 	maxPause         = 200 * time.Millisecond
 	// maxLosses stops a read that makes the server close the connection each time.
 	maxLosses = 3
+	// suspectAfter is how long a read must have gone unanswered to be a possible cause of its server's
+	// failure. It is below any down-after-milliseconds that is usable in production.
+	suspectAfter = 500 * time.Millisecond
 )
+
+// replySuspect has a prefix after which client libraries do not retry.
+const replySuspect = "-ERR gosentinel: the server failed during this read; it was not repeated, because a slow command may be the cause\r\n"
 
 // exactRefusals are the whole texts with which servers refuse a command before they execute it.
 var exactRefusals = []string{
@@ -86,6 +92,20 @@ func (s *session) landed(r *request) {
 	if s.worker.now-r.sentAt > time.Second {
 		s.deadline = 0 // the request was blocked, not refused over and over
 	}
+	r.suspect = r.mayHaveBlockedServer(s.worker.now)
+}
+
+// mayHaveBlockedServer reports whether repeating r could make the next server fail too.
+//
+// Rule: P-46.
+func (r *request) mayHaveBlockedServer(now time.Duration) bool {
+	switch {
+	case !r.costly, r.blocks != notBlocking:
+		return false
+	case r.sentAt > r.conn.progressAt+stallTime:
+		return false // the server had already stopped responding
+	}
+	return now >= r.sentAt+suspectAfter
 }
 
 // replied handles the complete reply to r.
@@ -214,6 +234,11 @@ func (s *session) resend(r *request, planned bool) {
 		return
 	}
 	r.discardReply()
+	if r.suspect {
+		r.complete(replySuspect)
+		s.worker.wake(s)
+		return
+	}
 	r.markForRetry()
 	r.refusal, s.retrying = nil, true
 	// The request may be what made the server close the connection, so others are not exposed again.

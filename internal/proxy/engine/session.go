@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/catalog"
+	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/proxy/sockets"
 	"gosentinel/internal/resp"
@@ -80,6 +81,7 @@ type session struct {
 
 	partial *resp.Framer // holds the position in a request that is larger than the read buffer
 	upload  *upload
+	share   *commit.Share // in synchronous mode
 
 	transaction  *transaction
 	watch        *watch

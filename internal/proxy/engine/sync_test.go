@@ -86,15 +86,16 @@ func TestReadsFromAnIdleMasterWaitForAReplica(t *testing.T) {
 }
 
 // Rule: SY-3.
-func TestUnconfirmedReplyEndsWithTheHoldTime(t *testing.T) {
-	for command, want := range map[string]string{"SET a 1": closed, "GET a": "the result of the read was not confirmed"} {
+func TestUnconfirmedReplyOutlastsTheHoldTime(t *testing.T) {
+	for _, command := range []string{"SET a 1", "GET a"} {
 		t.Run(command, func(t *testing.T) {
-			h, s, _ := startSync(t)
+			h, s, member := startSync(t)
 			c := h.connect().sendUnconfirmed(s, command, ok)
-			h.advance(holdTime / 2)
+			h.advance(2 * holdTime)
 			c.expectNothing()
-			h.advance(holdTime / 2)
-			c.expectContains(want)
+			member.acknowledged = s.stream.lastWrite
+			h.advance(barrierPause)
+			c.expect(ok)
 		})
 	}
 }

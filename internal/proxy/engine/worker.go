@@ -54,6 +54,7 @@ type worker struct {
 	changed           bool       // something happened that may let a waiting session continue
 	outdated          bool       // Options.Refresh is due at the end of the round
 	barrierDue        bool       // a barrier waits for its connection or its time
+	wakesMaster       bool       // a barrier in flight needs wakeMaster
 	conns             []*conn
 	connecting        int
 	restoring         int // sessions whose subscriptions or tracking are not in place
@@ -115,7 +116,7 @@ func (w *worker) run() {
 			w.sweep()
 		}
 		w.runSessions()
-		w.barrierDue = false
+		w.barrierDue, w.wakesMaster = false, false
 		w.runBarriers()
 		w.loop.Flush()
 		if w.outdated {
@@ -192,6 +193,8 @@ func (w *worker) nextTimer() time.Time {
 	switch {
 	case len(w.runnable) > 0 || w.changed:
 		period = 0
+	case w.wakesMaster:
+		period = wakePeriod
 	case len(w.waiting) > 0 || w.barrierDue:
 		period = retryTick
 	case w.active || w.connecting > 0 || w.inflightWrites > 0 || w.unsettled > 0:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/redial"
 	"gosentinel/internal/tlsconf"
 )
 
@@ -21,6 +22,8 @@ type keys struct {
 	now   atomic.Pointer[configs]
 	login atomic.Pointer[serverLogin] // read for each new connection
 	gate  *certificateGate            // nil if the client certificate is the proxy's own
+
+	sentinels redial.Dialer
 }
 
 // configs are for each kind of connection; nil is for plain ones.
@@ -97,7 +100,9 @@ func (k *keys) forClients(to netip.AddrPort) *tls.Config {
 
 // dialSentinel connects to a Sentinel.
 func (k *keys) dialSentinel(ctx context.Context, addr string) (net.Conn, error) {
-	return k.dial(ctx, addr, k.now.Load().sentinels)
+	ctx, end := context.WithTimeout(ctx, secureTimeout)
+	defer end()
+	return k.sentinels.Dial(ctx, addr, k.now.Load().sentinels)
 }
 
 // dial connects to an address, by TLS if there is a config.

@@ -47,7 +47,7 @@ func (p *Proxy) sendOperation(b *backend) {
 	if b.open >= maxOperations {
 		return
 	}
-	if p.lease.Sync.On && b.barrier.Admit(p.clock(), p.leases(), backendPatience) != commit.Send {
+	if p.lease.Sync.On && b.barrier.Admit(p.clock(), p.leases()) != commit.Send {
 		p.runBarrier(b)
 		return
 	}

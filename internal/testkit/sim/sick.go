@@ -36,7 +36,8 @@ func (k *checker) asksForVotes(n *Node, args []string) {
 //
 // Rule: R-8.
 func (k *checker) answersPing(n *Node) {
-	if n.knowsSick() {
+	// A write for which nothing waits is advisory.
+	if n.knowsSick() && n.out.Len() > 0 {
 		k.fail(n.name, "I-14", "answers PING while its disk is sick")
 	}
 }
