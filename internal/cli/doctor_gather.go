@@ -170,6 +170,9 @@ func masterFacts(m *survey.Master) doctor.Master {
 		return d
 	}
 	d.NeverReplied = m.Explanation.NeverReplied
+	for _, p := range m.Explanation.ServerProblems {
+		d.ServerProblems = append(d.ServerProblems, doctor.ServerProblem{Address: p.Address, Code: string(p.Code), Text: p.Text})
+	}
 	d.ConnectionErrors = map[string]doctor.ConnectionError{}
 	for _, e := range m.Explanation.ConnectionErrors {
 		d.ConnectionErrors[e.Address] = doctor.ConnectionError{Fault: string(e.Fault), Text: e.Text, Advice: e.Advice}

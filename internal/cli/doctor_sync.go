@@ -27,6 +27,7 @@ func syncFacts(e *sentinel.Explanation) *doctor.Sync {
 	for _, m := range s.Members {
 		if !m.Valid() {
 			d.Missing = append(d.Missing, m.Address+" "+m.Describe())
+			d.Loading = s.Loading()
 		}
 	}
 	for _, r := range e.Reasons {

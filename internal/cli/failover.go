@@ -158,7 +158,8 @@ func (o *switchover) preview(ctx context.Context, one *survey.Sentinel, m *surve
 	}
 	fmt.Fprint(o.cmd.ErrOrStderr(), plan.text())
 	if !plan.Possible {
-		if syncOf(m) != nil && m.Explanation.Verdict == sentinel.VerdictNoReplica && !o.force {
+		isBlocked := syncOf(m) != nil && m.Explanation.Verdict == sentinel.VerdictNoReplica
+		if isBlocked && !o.force && !syncOf(m).Loading() {
 			return &failure{statusNotSo, fmt.Errorf("failover of %s not started: no server is known to have every acknowledged write. Bring a missing member back, or add --force to accept the loss", o.master)}
 		}
 		return &failure{statusNotSo, fmt.Errorf("failover of %s not started: the dry run failed for the reason above", o.master)}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
+	"gosentinel/internal/redial"
 	"gosentinel/internal/serverd"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
@@ -54,7 +55,7 @@ func serverCommand() *cobra.Command {
 	f.StringVar(&o.masterAuth, "masterauth-file", "", "`file` with the password for replication")
 	f.StringArrayVar(&o.userPasswords, "user-pass-file", nil, "passwords of a user in the server's file, as `user=file`; repeatable")
 	f.StringVar(&o.HTTP, "http", defaultProbe, "`address` for /livez and /readyz, or no")
-	f.DurationVar(&o.StopTimeout, "stop-timeout", 20*time.Second, "after SIGTERM, try to move the master for this `duration`")
+	f.DurationVar(&o.StopTimeout, "stop-timeout", 20*time.Second, "after SIGTERM, try to move the master, or wait for another replica, for this `duration`")
 	o.reach.register(c)
 	wrongUsage(c)
 	return c
@@ -72,9 +73,14 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 	quiet := &cobra.Command{}
 	quiet.Flags().AddFlagSet(c.Flags())
 	quiet.SetErr(io.Discard)
-	o.Login = func() (survey.Options, error) { return o.reach.options(quiet) }
+	dialer := &redial.Dialer{}
+	o.Login = func() (survey.Options, error) {
+		login, err := o.reach.options(quiet)
+		login.Redial = dialer
+		return login, err
+	}
 	o.Move = func(ctx context.Context, from string, sentinels []string, timeout time.Duration) error {
-		s := &session{cmd: c, reach: o.reach, world: &world{width: widthOf}}
+		s := &session{cmd: c, reach: o.reach, world: &world{width: widthOf, redial: dialer}}
 		s.reach.sentinels = sentinels
 		err := s.open(ctx)
 		if err != nil {

@@ -11,14 +11,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gosentinel/internal/redial"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/tlsdiag"
 )
 
 // world is what tests put in the place of the real one.
 type world struct {
-	dial  func(ctx context.Context, network, address string) (net.Conn, error) // nil = the network
-	width func(c *cobra.Command) int                                           // of the terminal, 0 = there is none
+	redial *redial.Dialer                                                       // only the supervisor has one
+	dial   func(ctx context.Context, network, address string) (net.Conn, error) // nil = the network
+	width  func(c *cobra.Command) int                                           // of the terminal, 0 = there is none
 }
 
 // session is one call of a sub-command that asks Sentinels.
@@ -78,7 +80,7 @@ func (s *session) open(ctx context.Context) error {
 	if err != nil {
 		return &failure{statusUsage, err}
 	}
-	o.Dial = s.world.dial
+	o.Dial, o.Redial = s.world.dial, s.world.redial
 	s.Asker = survey.New(o)
 	s.begun = time.Now()
 	deadline := s.begun.Add(s.connectTime())

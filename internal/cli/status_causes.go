@@ -16,7 +16,7 @@ import (
 // Rule: O-114, O-132.
 
 // causeCodes are the reasons of an explanation that status prints in full.
-var causeCodes = []string{"connection", "replica_link"}
+var causeCodes = []string{"connection", "replica_link", "server"}
 
 // addCauses keeps what a Sentinel's explanation says about connections and replication links.
 func (m *standing) addCauses(e *sentinel.Explanation) {

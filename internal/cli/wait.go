@@ -148,6 +148,12 @@ func (o *restartWait) describe(x, first *survey.Master) drain.Restart {
 
 func restartPeer(f survey.Fields, x *survey.Master) drain.Peer {
 	connected := seemsResponsive(f) && f["master-link-status"] == "ok" && followsMaster(f, x)
+	if x.Explanation != nil {
+		isBehind := func(p sentinel.ServerProblem) bool {
+			return p.Address == f.Address() && (p.Code == sentinel.ProblemLagging || p.Code == sentinel.ProblemSyncLoop)
+		}
+		connected = connected && !slices.ContainsFunc(x.Explanation.ServerProblems, isBehind)
+	}
 	p := drain.Peer{Address: f.Address(), InSync: connected, Needed: f["slave-priority"] != "0"}
 	mode := syncOf(x)
 	if mode == nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 
 	"gosentinel/internal/membership"
@@ -23,6 +22,7 @@ type dataState struct {
 	seen       stamp        // the snapshot at the previous poll
 	lastInfo   reply.Fields // INFO at the previous poll
 	wasWriting bool         // the previous poll showed a save or a full sync
+	loaded     bool         // the server has loaded its file
 	final      bool         // SHUTDOWN SAVE is the only request to stop that the server has received
 }
 
@@ -32,9 +32,7 @@ type dataState struct {
 func (s *supervisor) chooseData() error {
 	files := s.config.dataFiles()
 	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot)}
-	if s.data.record.SavingPID != 0 {
-		_ = os.Remove(filepath.Join(filepath.Dir(files.snapshot), fmt.Sprintf("temp-%d.rdb", s.data.record.SavingPID)))
-	}
+	s.removeTemporaryFiles()
 	appendOnly, err := files.appendOnly()
 	if err != nil {
 		return fmt.Errorf("cannot read the server's data directory: %w", err)
@@ -120,6 +118,7 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 		}
 	}
 	s.data.seen, s.data.lastInfo, s.data.wasWriting = snapshot, info, writing
+	s.data.loaded = s.data.loaded || info["loading"] == "0"
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
 	}
@@ -145,6 +144,7 @@ func mayHaveWrittenSnapshot(before, now reply.Fields) bool {
 // none yet, or "". The server replaces the previous files only when the new ones are complete.
 func (s *supervisor) enableAppendOnly(ctx context.Context, info reply.Fields) string {
 	if info["aof_enabled"] != "1" {
+		s.prepareBacklog(ctx)
 		s.removeFinalSnapshot()
 		_, err := s.command(ctx, "CONFIG", "SET", "appendonly", "yes")
 		if err != nil {

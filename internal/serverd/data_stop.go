@@ -26,10 +26,10 @@ const (
 // snapshot stores the replication position. If it returns while the server runs, SIGTERM must follow.
 //
 // Rule: M-16.
-func (s *supervisor) stopWithSnapshot(running context.Context, pid int) {
+func (s *supervisor) stopWithSnapshot(running context.Context) {
 	var err error
 	for range saveAttempts {
-		err = s.tryFinalSnapshot(running, pid)
+		err = s.tryFinalSnapshot(running)
 		if err == nil || survey.Code(err) != "" {
 			break
 		}
@@ -50,7 +50,7 @@ func (s *supervisor) stopWithSnapshot(running context.Context, pid int) {
 }
 
 // tryFinalSnapshot returns nil only if the server needs no final snapshot.
-func (s *supervisor) tryFinalSnapshot(running context.Context, pid int) error {
+func (s *supervisor) tryFinalSnapshot(running context.Context) error {
 	info, err := s.awaitDurable(running)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (s *supervisor) tryFinalSnapshot(running context.Context, pid int) error {
 		return err
 	}
 	s.Log.Info("saving a final snapshot")
-	s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot, SavingPID: pid})
+	s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot})
 	s.data.final = true
 	client := s.newClient().Patient(saveTimeout)
 	defer client.Close()
@@ -170,6 +170,7 @@ func (s *supervisor) recordExit(status int) {
 	appendOnly, err := s.data.files.appendOnly()
 	if s.data.final && err == nil {
 		record.AppendOnly = appendOnly
+		record.SyncMaster = s.synchronous && s.data.lastInfo["role"] == "master"
 	}
 	s.setRecord(record)
 }

@@ -47,8 +47,8 @@ type snapshotRecord struct {
 	Snapshot stamp `json:"snapshot"`
 	// AppendOnly is set if the snapshot is final. These files have the same data.
 	AppendOnly []stamp `json:"append_only,omitempty"`
-	// SavingPID is the server that has begun a final snapshot. A kill leaves its temporary file.
-	SavingPID int `json:"saving_pid,omitempty"`
+	// SyncMaster says that the server stopped as the master of a synchronous group.
+	SyncMaster bool `json:"sync_master,omitempty"`
 }
 
 // dataFiles are the paths of a server's data.

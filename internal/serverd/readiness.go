@@ -48,6 +48,9 @@ func (s *supervisor) checkReadiness(ctx context.Context) string {
 		}
 		s.runID = info["run_id"]
 	}
+	if err == nil {
+		s.paceFullSyncs(ctx, info)
+	}
 	reports := s.register(ctx)
 	// Each role change briefly disconnects the Sentinels, which must not fail a probe.
 	if *s.notReady.Load() == "" && membership.NotReady(reports) != "" && pause(ctx, slowPoll) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -55,11 +56,13 @@ type supervisor struct {
 	defaultRules []string
 
 	// Only the goroutine that runs trackReadiness and then leave uses these.
-	data     dataState
-	runID    string
-	stopping bool     // the server's priority must stay 0
-	known    []string // the Sentinels' addresses
-	clients  map[string]*survey.Asker
+	data        dataState
+	runID       string
+	synchronous bool // the group's mode in the latest report
+	pacing      syncPacing
+	stopping    bool     // the server's priority must stay 0
+	known       []string // the Sentinels' addresses
+	clients     map[string]*survey.Asker
 }
 
 // Run supervises the server until it exits, and returns its exit status. An error means that it was
@@ -92,8 +95,9 @@ func Run(o Options) (int, error) {
 		return 0, err
 	}
 	certificates := filewatch.New(s.config.tlsFiles()...)
-	lines := append(s.config.lines, "unixsocket "+syntax.RedisWord(s.socket),
-		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser +shutdown\n")
+	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.socket),
+		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser +shutdown +replicaof\n")
+	staleSocket := modifiedAt(s.socket)
 	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"))
 	if err != nil {
 		return 0, err
@@ -105,7 +109,13 @@ func Run(o Options) (int, error) {
 		s.restoreDefaultUser(running) // first, because it would undo a reload of that user's passwords
 		s.followFiles(running, certificates)
 	}()
-	return s.supervise(running, server, signals), nil
+	status := s.supervise(running, server, signals)
+	// A server checks its configuration and opens its sockets before it loads.
+	listened := modifiedAt(s.socket).After(staleSocket)
+	if status == 1 && listened && !s.data.loaded {
+		s.setAsideDamagedData(running)
+	}
+	return status, nil
 }
 
 func newSupervisor(o Options) (*supervisor, error) {
@@ -119,7 +129,7 @@ func newSupervisor(o Options) (*supervisor, error) {
 	}
 	s := &supervisor{
 		Options: o, config: config, address: address, socket: config.value("unixsocket"),
-		password: rand.Text(), known: o.Sentinels, clients: map[string]*survey.Asker{},
+		password: rand.Text(), known: o.Sentinels, clients: map[string]*survey.Asker{}, pacing: syncPacing{started: time.Now()},
 	}
 	starting := "the server is starting"
 	s.notReady.Store(&starting)
@@ -143,7 +153,7 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 		s.trackReadiness(serving)
 		if running.Err() == nil {
 			s.leave(leaving)
-			s.stopWithSnapshot(running, server.Pid)
+			s.stopWithSnapshot(running)
 		}
 		// A server refuses to stop while it cannot save its data. Killing it is left to the service manager.
 		for running.Err() == nil {

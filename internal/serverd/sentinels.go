@@ -32,6 +32,11 @@ func (s *supervisor) register(ctx context.Context) []membership.Report {
 		})
 	}
 	wg.Wait()
+	for _, r := range reports {
+		if r.SentinelID != "" {
+			s.synchronous = r.Synchronous
+		}
+	}
 	s.updateKnown(reports, slices.Concat(peers...))
 	return reports
 }
@@ -65,7 +70,8 @@ func parseReport(reply any, err error) (membership.Report, []string) {
 	}
 	return membership.Report{
 		SentinelID: f["id"], Role: membership.Role(f["role"]), Reason: f["reason"],
-		Voters: int(f.Number("voters")), Failover: f["failover"] == "yes",
+		Voters: int(f.Number("voters")), Failover: f["failover"] == "yes", Reliance: membership.Reliance(f["reliance"]),
+		Synchronous: f.Number("sync-replicas") > 0,
 	}, peers
 }
 

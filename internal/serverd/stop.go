@@ -11,7 +11,7 @@ import (
 	"gosentinel/replication"
 )
 
-// moveAttempt bounds one call of Options.Move, after which the supervisor checks whether a replica is left.
+// moveAttempt bounds one call of Options.Move, after which the supervisor tries another Sentinel.
 const moveAttempt = 5 * time.Second
 
 // leave returns when the group no longer needs the server, or cannot do without it in time.
@@ -27,7 +27,8 @@ func (s *supervisor) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.StopTimeout)
 	defer cancel()
 	masterAt, followedAt := time.Now(), time.Now()
-	for round := 0; ctx.Err() == nil; round++ {
+	moving := make(chan struct{}, 1)
+	for round := 0; ctx.Err() == nil; {
 		// In this order, a failover either sees priority 0, or shows in the reports or in the role.
 		// Without CONFIG, the remaining steps still work for one server at a time.
 		_, _ = s.command(ctx, "CONFIG", "SET", "replica-priority", "0")
@@ -39,32 +40,48 @@ func (s *supervisor) leave(ctx context.Context) {
 		}
 		now := time.Now()
 		isMaster := info.Role == replication.Master || info.Failover > replication.NoFailover
-		if isMaster {
+		// A master that has stopped needs no replica, although the Sentinels may not have noticed yet.
+		isNeeded := info.LinkUp && membership.AnyReports(reports, membership.Needed)
+		if isNeeded {
+			s.setReadiness("the server stops when another replica is in sync, because the master needs one")
+		}
+		if isMaster || isNeeded {
 			masterAt = now
 		}
-		if len(info.Replicas) > 0 || !isMaster {
+		hasSuccessor := len(info.Replicas) > 0 && !membership.MostReport(reports, membership.Irreplaceable)
+		hasSentinel := slices.ContainsFunc(reports, func(r membership.Report) bool { return r.SentinelID != "" })
+		if (hasSuccessor && hasSentinel) || !isMaster {
 			followedAt = now
 		}
-		stopping := membership.Stopping{IsMaster: isMaster, Alone: now.Sub(followedAt), AsReplica: now.Sub(masterAt), Reports: reports}
+		stopping := membership.Stopping{IsMaster: isMaster, IsNeeded: isNeeded, IsLinked: info.LinkUp, Alone: now.Sub(followedAt), AsReplica: now.Sub(masterAt), Reports: reports}
 		switch stopping.Next() {
 		case membership.StopNow:
 			s.Log.Info("stopping the server", "master", isMaster)
 			return
 		case membership.MoveMaster:
-			s.moveMaster(ctx, round)
-			masterAt = time.Now()
+			if len(moving) == 0 {
+				s.startMove(ctx, round, moving)
+				round++
+			}
 		}
 		pause(ctx, fastPoll)
 	}
 	s.Log.Warn("stopping the server without waiting any longer; if it is the master, the Sentinels will fail over", "stop-timeout", s.StopTimeout)
 }
 
-// moveMaster starts each round with another Sentinel, because one may be stopping with this host.
-func (s *supervisor) moveMaster(ctx context.Context, round int) {
+// startMove moves the master in the background, because its replicas may begin to stop meanwhile.
+// moving holds a value until that ends.
+func (s *supervisor) startMove(ctx context.Context, round int, moving chan struct{}) {
+	// Each round starts with another Sentinel, because one may be stopping with this host.
 	first := round % len(s.known)
-	err := s.Move(ctx, s.address.String(), slices.Concat(s.known[first:], s.known[:first]), moveAttempt)
-	if err != nil {
-		s.Log.Warn("the master has not moved yet", "error", err)
-		pause(ctx, 4*fastPoll)
-	}
+	sentinels := slices.Concat(s.known[first:], s.known[:first])
+	moving <- struct{}{}
+	go func() {
+		defer func() { <-moving }()
+		err := s.Move(ctx, s.address.String(), sentinels, moveAttempt)
+		if err != nil && ctx.Err() == nil {
+			s.Log.Warn("the master has not moved yet", "error", err)
+			pause(ctx, 4*fastPoll)
+		}
+	}()
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"gosentinel/internal/redial"
 )
 
 // Limits of a survey.
@@ -37,6 +39,8 @@ type Options struct {
 	TLS      *tls.Config // nil = none. A server name in it is asked of each node
 	// Dial connects to an address, TLS included; nil = by TCP, or to a unix socket.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Redial, if not nil, replaces the default for TCP, and keeps host names usable during a DNS outage.
+	Redial *redial.Dialer
 
 	replyTimeout time.Duration // 0 = patience
 }
@@ -154,9 +158,17 @@ func (a *Asker) reach(address string) *redis.Options {
 	if strings.HasPrefix(address, "/") {
 		network = "unix"
 	}
+	dial := a.options.Dial
+	if a.options.Redial != nil && network == "tcp" {
+		dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, patience)
+			defer cancel()
+			return a.options.Redial.Dial(ctx, address, a.options.TLS)
+		}
+	}
 	return &redis.Options{
 		Network: network, Addr: address, OnConnect: setName, Protocol: 2,
-		Dialer: a.options.Dial, Username: a.options.User, Password: a.options.Password, TLSConfig: a.options.TLS,
+		Dialer: dial, Username: a.options.User, Password: a.options.Password, TLSConfig: a.options.TLS,
 		PoolSize: 1, PipelinePoolSize: -1, PoolTimeout: time.Minute,
 		DialTimeout: patience, ReadTimeout: cmp.Or(a.options.replyTimeout, patience), WriteTimeout: patience, ContextTimeoutEnabled: true,
 		MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,

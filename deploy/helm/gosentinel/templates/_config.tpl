@@ -39,8 +39,7 @@ unixsocket /opt/gosentinel/server.sock
 appendonly {{ ternary "yes" "no" .Values.persistence.enabled }}
 save ""
 maxmemory {{ include "gosentinel.maxmemory" . }}
-repl-backlog-size {{ div (include "gosentinel.maxmemory" .) 32 }}
-repl-diskless-sync-delay 0
+repl-diskless-sync-delay 1
 masteruser {{ include "gosentinel.user" . }}
 user {{ include "gosentinel.user" . }} on ~* &* +@all
 {{ .Values.server.extraConfig }}
