@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/membership ./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/health ./internal/membership ./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -400,6 +400,12 @@ bench-failover: bench-build ## failover times only, RUNS=20 of each fault
 .PHONY: bench-cluster
 bench-cluster: bench-build ## Redis Cluster recovery times: unassisted and with Sentinels
 	$(BENCH) -sentinel $(BIN) -rows cluster
+
+MEGABYTES := 100,1000
+.PHONY: bench-availability
+bench-availability: build servers ## pauses of an init group and of Valkey's Sentinel at MEGABYTES=100,1000, and TLS throughput; needs root
+	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
+		$(INTEGRATION) -timeout 0 -v -run '^$$' -bench . -benchtime 1x ./availability -args -megabytes $(MEGABYTES)
 
 MINUTES := 30
 .PHONY: soak

@@ -1,0 +1,3 @@
+// Package site runs a group from `gosentinel init` on loopback addresses. It changes only the paths
+// and addresses in the generated files.
+package site
