@@ -124,7 +124,7 @@ var defects = []defect{
 		{"sentinel/detect_odown.go", "next := p.askedAt + m.timing(c).Renew()", "next := p.askedAt + time.Hour"},
 	}},
 	{name: "a promotion that is kept secret is not defended", transcript: "leader-slow-disk.txt", shows: otherStands, edits: []edit{
-		{"sentinel/detect_odown.go", "case c.promotionUnpublished(m) && !c.disk.sick:\n\t\treturn max", "case false:\n\t\treturn max"},
+		{"sentinel/detect_odown.go", "case c.promotionUnpublished(m) && !c.disk.stuck:\n\t\treturn max", "case false:\n\t\treturn max"},
 	}},
 	{name: "no ear for what waits behind a vote", transcript: "mass-slow-disk.txt", shows: `s\d \S+ -failover-abort-not-elected`, edits: []edit{
 		{"sentinel/elect_schedule.go", "if p.link.voteReplyGate > c.durableSeq {", "if false {"},
@@ -221,8 +221,8 @@ var defects = []defect{
 		{"sentinel/failover_repoint.go", "c.saySwitch(m, c.text(m.addr), c.text(to))", "c.saySwitchHeard(m, c.text(to))"},
 	}},
 	{name: "voters are kept though the disk is sick", rule: "I-14", edits: []edit{
-		{"sentinel/detect_odown.go", "if m.failover.wantsVotes() && !c.disk.sick {", "if m.failover.wantsVotes() {"},
-		{"sentinel/detect_odown.go", `"*", m.failover.wantsVotes() && !c.disk.sick`, `"*", m.failover.wantsVotes()`},
+		{"sentinel/detect_odown.go", "if m.failover.wantsVotes() && !c.disk.stuck {", "if m.failover.wantsVotes() {"},
+		{"sentinel/detect_odown.go", `"*", m.failover.wantsVotes() && !c.disk.stuck`, `"*", m.failover.wantsVotes()`},
 	}},
 	{name: "a sick disk is kept from the peers", rule: "I-14", edits: []edit{
 		{"sentinel/durable_sick.go", "Silent: !d.failing", "Silent: false"},
