@@ -327,7 +327,7 @@ const maxReplicas = 4096
 // Rule: B-102, B-511.
 func (c *Core) learnReplica(m *master, rep replication.Reported) {
 	// By the text first: the same lines come with every INFO, and resolving each is dear (W-34).
-	if len(m.replicas) >= maxReplicas || m.lists(rep) {
+	if len(m.replicas) >= maxReplicas || m.lists(rep) || rep.Host == membership.HiddenHost {
 		return
 	}
 	addr, ok := c.address(rep.Host, rep.Port)

@@ -112,7 +112,7 @@ func (c *Core) receiveHello(raw []byte, from *instance) {
 	}
 	c.hearClaim(&h, from)
 	m := c.mentioned(&h)
-	if m == nil {
+	if m == nil || c.isImportedHello(m, &h, from) {
 		return
 	}
 	if quorum.Absurd(c.epoch, h.epoch) || quorum.Absurd(max(c.epoch, m.configEpoch), h.masterConfig) {

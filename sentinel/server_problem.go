@@ -16,6 +16,8 @@ const (
 	ProblemLagging ProblemCode = "lagging"
 	// ProblemSyncLoop is a replica that keeps taking full syncs.
 	ProblemSyncLoop ProblemCode = "sync-loop"
+	// ProblemImporting is a master that replicates from outside the group, as during an import or a restore.
+	ProblemImporting ProblemCode = "importing"
 )
 
 // ServerProblem is a problem of the master or of a replica.
@@ -57,6 +59,9 @@ func (m *master) lags(r *replica) bool {
 }
 
 func (c *Core) serverProblems(m *master) (problems []ServerProblem) {
+	if c.isImporting(m) {
+		return []ServerProblem{{c.replicaName(m.addr), ProblemImporting, c.importText(m)}}
+	}
 	if m.sdown || m.role != replication.Master {
 		return nil
 	}

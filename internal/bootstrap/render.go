@@ -87,7 +87,7 @@ func (d *deployment) hostDirectories(hosts []string, now time.Time) (map[string]
 		for _, name := range passwordFiles {
 			files[name] = d.private[name]
 		}
-		for _, name := range []string{"server.conf", "server.env", "supervisor.conf", "sentinel.conf", "profile"} {
+		for _, name := range []string{"server.conf", "server.env", "backup.env", "supervisor.conf", "sentinel.conf", "profile"} {
 			files[name] = render(name, d.view(host))
 		}
 		all[hostDir(host)] = files

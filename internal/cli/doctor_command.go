@@ -21,9 +21,7 @@ const instancePassword = doctor.InstancePassword
 type doctorOptions struct {
 	only, skip []string
 	failOn     string
-	user       string // of instances
-	askPass    bool
-	passFile   string
+	instanceLogin
 }
 
 func (w *world) doctor() *cobra.Command {
@@ -57,9 +55,7 @@ func (w *world) doctor() *cobra.Command {
 	f.StringSliceVar(&o.only, "check", nil, "run only these `checks` (comma-separated)")
 	f.StringSliceVar(&o.skip, "skip", nil, "skip these `checks` (comma-separated)")
 	f.StringVar(&o.failOn, "fail-on", "error", "lowest `severity` that gives exit status 1: error, warning or info")
-	f.StringVar(&o.user, "instance-user", "", "query instances as this `user`, which needs CONFIG GET (default: Sentinel's user from --config)")
-	f.BoolVar(&o.askPass, "instance-askpass", false, "prompt for the instance password instead of reading "+instancePassword)
-	f.StringVar(&o.passFile, "instance-pass-file", "", "read the instance password from the first line of this `file`")
+	o.instanceLogin.register(c, "query instances as this `user`, which needs CONFIG GET (default: Sentinel's user from --config)")
 	complete(c, "check", checkIDs())
 	complete(c, "skip", checkIDs())
 	complete(c, "fail-on", []string{"error", "warning", "info"})
@@ -112,8 +108,21 @@ func (o *doctorOptions) checks() ([]doctor.Check, error) {
 	return chosen(o.only, o.skip)
 }
 
-// login is who asks instances, nil if nobody is named.
-func (o *doctorOptions) login(s *session) (*login, error) {
+// instanceLogin has the flags for a login to the servers.
+type instanceLogin struct {
+	user, passFile string
+	askPass        bool
+}
+
+func (o *instanceLogin) register(c *cobra.Command, userUsage string) {
+	f := c.Flags()
+	f.StringVar(&o.user, "instance-user", "", userUsage)
+	f.BoolVar(&o.askPass, "instance-askpass", false, "prompt for the instance password instead of reading "+instancePassword)
+	f.StringVar(&o.passFile, "instance-pass-file", "", "read the instance password from the first line of this `file`")
+}
+
+// login returns nil if neither a user nor a password is given.
+func (o *instanceLogin) login(s *session) (*login, error) {
 	password := os.Getenv(instancePassword)
 	if o.passFile != "" {
 		first, err := readPasswordFile(s.cmd, "--instance-pass-file", o.passFile)

@@ -103,6 +103,7 @@ func failingOver(s *survey.Survey) string {
 func (e *examiner) facts(ctx context.Context, s *survey.Survey) *doctor.Facts {
 	f := &doctor.Facts{Sentinels: make([]doctor.Sentinel, len(s.Sentinels)), File: e.fileFacts(), Program: e.program, Access: e.access}
 	each(len(s.Sentinels), func(i int) { f.Sentinels[i] = e.sentinelFacts(ctx, &s.Sentinels[i]) })
+	f.BackupAges = backupAges()
 	where := places(s)
 	f.Instances = make([]doctor.Instance, len(where))
 	each(len(where), func(i int) { f.Instances[i] = e.instance(ctx, where[i]) })

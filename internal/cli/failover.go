@@ -187,8 +187,8 @@ func (o *switchover) words(more ...string) ([]string, error) {
 }
 
 // unattended reports whether standard input is something other than a terminal.
-func (o *switchover) unattended() bool {
-	in, ok := o.cmd.InOrStdin().(*os.File)
+func (s *session) unattended() bool {
+	in, ok := s.cmd.InOrStdin().(*os.File)
 	return ok && !term.IsTerminal(int(in.Fd()))
 }
 
@@ -197,14 +197,7 @@ func (o *switchover) confirm(what string) error {
 	if o.yes {
 		return nil
 	}
-	if o.unattended() {
-		return &failure{statusUsage, errors.New("cannot prompt for confirmation because standard input is not a terminal: pass --yes")}
-	}
-	confirmed := askYes(o.cmd, "Fail over "+what+" now?")
-	if !confirmed {
-		return &failure{statusNotSo, fmt.Errorf("failover of %s canceled", what)}
-	}
-	return nil
+	return o.prompt("Fail over "+what+" now?", "failover of "+what)
 }
 
 // order sends the command that changes something.

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"strings"
@@ -42,4 +44,16 @@ func askYes(c *cobra.Command, question string) bool {
 		c.PrintErrln()
 		return false
 	}
+}
+
+// prompt returns an error unless the operator confirms an action.
+func (s *session) prompt(question, action string) error {
+	if s.unattended() {
+		return &failure{statusUsage, errors.New("cannot prompt for confirmation because standard input is not a terminal: pass --yes")}
+	}
+	confirmed := askYes(s.cmd, question)
+	if !confirmed {
+		return &failure{statusNotSo, fmt.Errorf("%s canceled", action)}
+	}
+	return nil
 }

@@ -32,6 +32,8 @@ type session struct {
 	first string    // the address of the Sentinel that answers
 	begun time.Time // when open started to connect
 	world *world
+
+	connection survey.Options // of the Asker
 }
 
 // Commands are the sub-commands that ask Sentinels.
@@ -40,7 +42,8 @@ type session struct {
 func Commands() []*cobra.Command { return (&world{width: widthOf}).commands() }
 
 func (w *world) commands() []*cobra.Command {
-	return []*cobra.Command{w.status(), w.explain(), w.history(), w.events(), w.failover(), w.doctor(), w.config(), w.maintenance(), w.forget(), w.wait()}
+	return []*cobra.Command{w.status(), w.explain(), w.history(), w.events(), w.failover(), w.doctor(), w.config(), w.maintenance(), w.forget(), w.wait(),
+		w.backup(), w.restore(), w.importData()}
 }
 
 // command completes a sub-command: with the flags that all of them have, and with
@@ -81,7 +84,7 @@ func (s *session) open(ctx context.Context) error {
 		return &failure{statusUsage, err}
 	}
 	o.Dial, o.Redial = s.world.dial, s.world.redial
-	s.Asker = survey.New(o)
+	s.Asker, s.connection = survey.New(o), o
 	s.begun = time.Now()
 	deadline := s.begun.Add(s.connectTime())
 	for {

@@ -32,6 +32,8 @@ type Facts struct {
 	File      *File         // nil: none was given
 	Program   string        // the installed name of this program, for suggested commands
 	Access    Access
+	// BackupAges has the age of the newest scheduled backup on this host, for each group that has a schedule.
+	BackupAges map[string]time.Duration
 }
 
 // Sentinel is what one Sentinel says, and what was seen of it.

@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -149,4 +150,13 @@ func TestSyncLoopIsReportedOnce(t *testing.T) {
 		m.ServerProblems = []ServerProblem{{"10.0.0.3:6379", "sync-loop", "repeats"}, {"10.0.0.2:6379", "lagging", "lags"}}
 	})
 	require.Equal(t, []string{"error sync-loop 10.0.0.3:6379"}, told(Run(f, Checks)))
+}
+
+// Rule: M-46.
+func TestBackupOverdue(t *testing.T) {
+	f := sound()
+	f.BackupAges = map[string]time.Duration{"mm": backupPeriod, "other": 9 * backupPeriod}
+	require.Empty(t, told(Run(f, Checks)))
+	f.BackupAges["mm"]++
+	require.Equal(t, []string{"warning backup-overdue mm"}, told(Run(f, Checks)))
 }

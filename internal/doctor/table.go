@@ -45,6 +45,7 @@ var Checks = []Check{
 	{"writes-refused", "`min-replicas-to-write` makes the master reject writes, now or after a failover.", "Restore or add a replica, or lower the limit.", (*look).writesRefused},
 	{"empty-restart", "A master without persistence can restart empty and wipe its replicas.", "Enable persistence or `master-reboot-down-after-period`.", (*look).emptyRestart},
 	{"aof-replay-acl", "The user `default` is restricted, so a restart drops transactions and script writes from the append-only file.", "Disable that user, but give it `~* &* +@all`.", (*look).aofReplayACL},
+	{"backup-overdue", "This host's daily backup has not succeeded for 30 hours.", "Read the journal of `gosentinel-backup@`.", (*look).backupOverdue},
 	{"sync-state", "Synchronous mode is blocked or activating, or a member is missing.", "Restore the reported server or Sentinel.", (*look).syncState},
 	{"sync-replicas", "`sync-replicas` leaves no spare replica, as with two servers, or exceeds the replicas.", "Add a replica.", (*look).syncReplicas},
 	{"sync-peers", "A Sentinel lacks synchronous mode, or denies `SENTINEL SYNC`.", "Upgrade it, or run the printed `ACL SETUSER`.", (*look).syncPeers},

@@ -51,3 +51,7 @@ func (a Applicant) Refusal() string {
 
 // SupervisorUser is the ACL user that `gosentinel server` adds to its server.
 const SupervisorUser = "gosentinel-supervisor"
+
+// HiddenHost is the address that a backup or an import announces to the server that it copies. The
+// name cannot resolve, so that server's Sentinels do not take it for a replica.
+const HiddenHost = "gosentinel-transfer.invalid"

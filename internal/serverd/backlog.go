@@ -2,17 +2,15 @@ package serverd
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/tidwall/redcon"
-
 	"gosentinel/internal/membership"
+	"gosentinel/internal/standin"
 	"gosentinel/internal/survey"
 	"gosentinel/replication"
 )
@@ -43,7 +41,6 @@ func (s *supervisor) grantPartialSync(ctx context.Context) error {
 		return err
 	}
 	defer listener.Close()
-	go func() { _ = redcon.Serve(listener, replyAsMaster, nil, nil) }()
 
 	// A Sentinel that assigns a role closes this connection, so these commands cannot undo that.
 	client := s.newSingleConnection()
@@ -85,33 +82,18 @@ func (s *supervisor) newSingleConnection() *survey.Asker {
 }
 
 func (s *supervisor) listenAsMaster() (net.Listener, error) {
-	const address = membership.PlaceholderHost + ":0"
-	c := s.config
-	if !c.isOn("tls-replication") {
-		return net.Listen("tcp", address)
+	c, master := s.config, standin.Master{Sync: continueWithoutData}
+	if c.isOn("tls-replication") {
+		master.CertFile, master.KeyFile = c.resolve(c.value("tls-cert-file")), c.resolve(c.value("tls-key-file"))
 	}
-	pair, err := tls.LoadX509KeyPair(c.resolve(c.value("tls-cert-file")), c.resolve(c.value("tls-key-file")))
-	if err != nil {
-		return nil, err
-	}
-	return tls.Listen("tcp", address, &tls.Config{Certificates: []tls.Certificate{pair}})
+	return master.Listen()
 }
 
-// replyAsMaster completes a replica's handshake. It sends no data, so the replica's offset stays.
-func replyAsMaster(conn redcon.Conn, command redcon.Command) {
-	argument := ""
-	if len(command.Args) > 1 {
-		argument = string(command.Args[1])
-	}
-	isPSync := strings.EqualFold(string(command.Args[0]), "PSYNC")
-	switch {
-	case conn.Context() != nil: // a reply would now be part of the replication stream
-	case isPSync && argument == "?":
-		conn.Close() // it has no position to continue from
-	case isPSync:
-		conn.SetContext(true)
-		conn.WriteString("CONTINUE")
-	default:
-		conn.WriteString("OK")
+// continueWithoutData leaves the replica's data, replication ID and offset as they are.
+func continueWithoutData(conn net.Conn, replID string) {
+	defer conn.Close()
+	if replID != "?" {
+		_, _ = io.WriteString(conn, "+CONTINUE\r\n")
+		_, _ = io.Copy(io.Discard, conn) // until the replica disconnects
 	}
 }

@@ -1,0 +1,2 @@
+// Package transfer tests backup, restore and import on real servers.
+package transfer

@@ -1,0 +1,119 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"gosentinel/internal/transfer"
+)
+
+// transferCommand has what backup, restore and import share.
+type transferCommand struct {
+	*session
+	instanceLogin
+	yes, dryRun bool
+}
+
+// errDryRun ends a dry run where the operator would be prompted.
+var errDryRun = errors.New("dry run")
+
+// transferStep does the work of a command. It returns the JSON document and the text to print.
+type transferStep func(ctx context.Context, g *transfer.Group, argument string) (document any, text []string, err error)
+
+func (o *transferCommand) registerConfirmation(c *cobra.Command) {
+	c.Flags().BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "run the checks, show what would be replaced and change nothing")
+}
+
+func (o *transferCommand) command(w *world, c *cobra.Command, step transferStep) *cobra.Command {
+	o.instanceLogin.register(c, "log in to the servers as this `user` (default: the login for the Sentinels)")
+	return w.command(c, func(ctx context.Context, s *session, args []string) error {
+		o.session = s
+		options, err := o.groupOptions(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		g, err := transfer.Open(ctx, options)
+		defer g.Close()
+		if err != nil {
+			return &failure{statusNotSo, err}
+		}
+		document, text, err := step(ctx, g, args[1])
+		o.progress("")
+		if errors.Is(err, errDryRun) {
+			text, err = []string{"The checks have passed. Nothing was changed."}, nil
+		}
+		if err != nil {
+			return &failure{Status(err), err}
+		}
+		return s.print(document, &table{}, text)
+	})
+}
+
+func (o *transferCommand) groupOptions(ctx context.Context, name string) (transfer.Options, error) {
+	options := transfer.Options{Name: name, SentinelLogin: o.connection, ServerLogin: o.connection, Progress: o.progress, Notice: o.notice, Confirm: o.confirm}
+	login, err := o.login(o.session)
+	if err != nil {
+		return options, &failure{statusUsage, err}
+	}
+	if login != nil {
+		options.ServerLogin.User, options.ServerLogin.Password = login.user, login.password
+	}
+	sentinels, err := o.openGroup(ctx, groupQuery{names: []string{name}})
+	if err != nil {
+		return options, err
+	}
+	if slices.ContainsFunc(sentinels, func(m *groupMember) bool { return slices.Contains(m.clusters, m.owner(name)) }) {
+		return options, refuse("%s is a Redis Cluster, which this command does not support", name)
+	}
+	// A Sentinel that has missed a failover still names the former master.
+	sentinels = slices.DeleteFunc(sentinels, func(m *groupMember) bool { return m.Master(name) == nil })
+	slices.SortStableFunc(sentinels, func(a, b *groupMember) int {
+		return cmp.Compare(b.Master(name).Fields.Number("config-epoch"), a.Master(name).Fields.Number("config-epoch"))
+	})
+	for _, m := range sentinels {
+		options.Sentinels = append(options.Sentinels, m.Address)
+	}
+	return options, nil
+}
+
+// terminalWidth returns 0 if a stream is not a terminal.
+func terminalWidth(stream any) int {
+	file, isFile := stream.(*os.File)
+	if !isFile {
+		return 0
+	}
+	width, _, _ := term.GetSize(int(file.Fd()))
+	return max(width, 0)
+}
+
+func (o *transferCommand) progress(text string) {
+	const eraseLine = "\r\x1b[K"
+	width := terminalWidth(o.cmd.ErrOrStderr())
+	if width > 0 {
+		fmt.Fprintf(o.cmd.ErrOrStderr(), "%s%.*s", eraseLine, width-1, printable(text))
+	}
+}
+
+func (o *transferCommand) notice(text string) {
+	o.progress("")
+	o.cmd.PrintErrln(printable(text))
+}
+
+func (o *transferCommand) confirm(plan string) error {
+	o.notice(plan)
+	switch {
+	case o.dryRun:
+		return errDryRun
+	case o.yes:
+		return nil
+	}
+	return o.prompt("Continue?", o.cmd.Name())
+}

@@ -1,0 +1,133 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	dateLayout    = "20060102T150405.000Z"
+	partialPrefix = ".gosentinel-partial-"
+)
+
+func namePrefix(group string) string { return url.PathEscape(group) + "-" }
+
+func datedName(group string, at time.Time) string {
+	return namePrefix(group) + at.UTC().Format(dateLayout) + ".rdb"
+}
+
+// Dated returns the times of a group's backups in a directory, oldest first.
+func Dated(dir, group string) ([]time.Time, error) {
+	entries, err := os.ReadDir(dir)
+	var times []time.Time
+	for _, entry := range entries {
+		at, _ := time.Parse(dateLayout+".rdb", strings.TrimPrefix(entry.Name(), namePrefix(group)))
+		if entry.Type().IsRegular() && entry.Name() == datedName(group, at) {
+			times = append(times, at)
+		}
+	}
+	return times, err
+}
+
+// prune always keeps the backup that was just written, even if the clock has gone back.
+func prune(written, group string, keep int) (removed []string, err error) {
+	dir := filepath.Dir(written)
+	times, err := Dated(dir, group)
+	times = slices.DeleteFunc(times, func(at time.Time) bool { return datedName(group, at) == filepath.Base(written) })
+	for _, at := range times[:max(0, len(times)-(keep-1))] {
+		path := filepath.Join(dir, datedName(group, at))
+		err = os.Remove(path)
+		if err != nil {
+			return removed, fmt.Errorf("wrote %s, but cannot prune: %w", written, err)
+		}
+		removed = append(removed, path)
+	}
+	return removed, err
+}
+
+// publish gives a file its name only when it is complete and on disk. Its mode is 600.
+func publish(path string, write func(io.Writer) error) error {
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	removeAbandoned(dir.Name())
+	file, err := os.CreateTemp(dir.Name(), partialPrefix)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	defer file.Close()
+	_ = tryLock(file) // without locks, removeAbandoned removes nothing
+	err = write(&sparingWriter{file: file})
+	if err == nil {
+		err = file.Sync()
+	}
+	if err == nil {
+		err = os.Rename(file.Name(), path)
+	}
+	if err == nil {
+		err = dir.Sync()
+	}
+	return err
+}
+
+func tryLock(file *os.File) error {
+	return syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+}
+
+// removeAbandoned removes what killed commands have left. A running one holds a lock.
+func removeAbandoned(dir string) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		isOwn := strings.HasPrefix(entry.Name(), partialPrefix) && (entry.IsDir() || entry.Type().IsRegular())
+		if !isOwn {
+			continue
+		}
+		file, err := os.Open(filepath.Join(dir, entry.Name()))
+		if err != nil {
+			continue
+		}
+		err = tryLock(file)
+		if err == nil {
+			_ = os.RemoveAll(file.Name())
+		}
+		file.Close()
+	}
+}
+
+// diskSpace returns the bytes that an ordinary user may still write, and the size of the file system.
+func diskSpace(path string) (free, total int64, err error) {
+	var fs syscall.Statfs_t
+	err = syscall.Statfs(path, &fs)
+	return int64(fs.Bavail) * int64(fs.Bsize), int64(fs.Blocks) * int64(fs.Bsize), err
+}
+
+// sparingWriter fails before it fills a disk that a server may be using.
+type sparingWriter struct {
+	file    *os.File
+	written int64
+}
+
+var errDiskSpace = errors.New("too little disk space")
+
+func (w *sparingWriter) Write(p []byte) (int, error) {
+	// A server needs the size of a snapshot for its next rewrite, and room to append until then.
+	const appendShare, maxAppendRoom = 20, 1 << 30
+	w.written += int64(len(p))
+	free, total, err := diskSpace(w.file.Name())
+	reserve := w.written + min(total/appendShare, maxAppendRoom)
+	if err == nil && total > 0 && free-int64(len(p)) < reserve {
+		return 0, fmt.Errorf("%w in %s: %s must stay free for a server that may use this disk", errDiskSpace, filepath.Dir(w.file.Name()), Megabytes(reserve))
+	}
+	return w.file.Write(p)
+}

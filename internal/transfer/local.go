@@ -1,0 +1,72 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"gosentinel/internal/reply"
+)
+
+// localServer is a server of the group that shares this command's network and files.
+type localServer struct {
+	*server
+	config   reply.Fields
+	uid, gid int // of its data directory
+}
+
+// findLocal prefers the master, which then need not move.
+func (g *Group) findLocal(ctx context.Context) (*localServer, error) {
+	for _, s := range g.servers {
+		host, _, _ := net.SplitHostPort(s.address)
+		probe, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
+		if err != nil {
+			continue
+		}
+		probe.Close()
+		config, err := s.settings(ctx)
+		if err != nil {
+			return nil, err
+		}
+		dir, err := os.Stat(config["dir"])
+		if err != nil {
+			return nil, fmt.Errorf("cannot use the data directory of %s; run this command as root or as the server's user: %w", s.address, err)
+		}
+		owner := dir.Sys().(*syscall.Stat_t)
+		return &localServer{s, config, int(owner.Uid), int(owner.Gid)}, nil
+	}
+	return nil, errors.New("run this command on the host, or in the container, of one of the group's servers")
+}
+
+// hand gives a file that root has created to the server's user.
+func (l *localServer) hand(path string) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	return os.Lchown(path, l.uid, l.gid)
+}
+
+// moveMasterTo makes a coordinated switchover, unless that server is the master.
+func (g *Group) moveMasterTo(ctx context.Context, address string) error {
+	host, port, _ := net.SplitHostPort(address)
+	deadline := time.Now().Add(stallLimit)
+	for g.master().address != address {
+		g.Progress("moving the master to " + address)
+		_, refusal := g.askSentinel(ctx, "FAILOVER", "COORDINATED", "TO", host, port)
+		if time.Now().After(deadline) {
+			return errors.Join(fmt.Errorf("cannot move the master to this host; run the command on that of %s", g.master().address), refusal)
+		}
+		err := sleep(ctx, time.Second)
+		if err == nil {
+			err = g.discover(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return g.requireAll(ctx)
+}

@@ -1,0 +1,51 @@
+package sentinel
+
+import (
+	"fmt"
+
+	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/health"
+	"gosentinel/internal/membership"
+	"gosentinel/replication"
+)
+
+// An import or a restore makes the master a replica of another server during maintenance. A Sentinel
+// only reports that, and ignores the hellos that the source replicates.
+//
+// Rule: M-45.
+
+// isImporting also holds after the maintenance has expired.
+func (c *Core) isImporting(m *master) bool {
+	if m.options.Maintenance.Stamp == 0 || m.ofCluster() {
+		return false
+	}
+	return c.sourceOf(&m.instance) == bestcopy.Outside && !membership.Unassigned(&m.info)
+}
+
+// isImportedHello reports whether a hello may come from a source's Sentinel that uses the same master name.
+func (c *Core) isImportedHello(m *master, h *helloMessage, from *instance) bool {
+	switch {
+	case from == nil, m.ofCluster(), m.findPeer(h.runID) != nil:
+		return false
+	case !c.inMaintenance(m) && !c.isImporting(m): // a hello can arrive before the INFO that shows an import
+		return false
+	}
+	announced, known := c.addressAsKnown(h.masterIP, h.masterPort)
+	return !known || m.instanceAt(announced) == nil
+}
+
+// importText completes a sentence about a master that isImporting.
+func (c *Core) importText(m *master) string {
+	in := &m.info
+	progress := "it has no connection"
+	switch {
+	case in.Loading:
+		progress = fmt.Sprintf("it has loaded %d%%", health.LoadedPercent(m.infoText))
+	case in.Syncing:
+		progress = "it is receiving a snapshot"
+	case in.LinkUp:
+		progress = fmt.Sprintf("it is in sync, with a lag of %d s since it last received data", int(in.LastIO.Seconds()))
+	}
+	return "is importing data from " + replication.Join(in.MasterHost, in.MasterPort) + ": " + progress +
+		". End an import with 'gosentinel import' and --finish or --abort. Repeat an interrupted 'gosentinel restore'"
+}
