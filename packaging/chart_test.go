@@ -2,6 +2,7 @@ package packaging
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -117,4 +118,15 @@ func TestChartAlertsSelectTheirRelease(t *testing.T) {
 		t.Skip("skipped for want of promtool")
 	}
 	require.NoError(t, err, string(out))
+}
+
+// Rule: M-46.
+func TestChartSchedulesBackups(t *testing.T) {
+	const backup = "backup.enabled=true,backup.upload.image=rclone/rclone,backup.upload.args={copy,/backups,remote:bucket},metrics.prometheusRule.enabled=true"
+	require.NotContains(t, fmt.Sprint(rendered(t, "")), "CronJob")
+	text := fmt.Sprint(rendered(t, backup))
+	require.Contains(t, text, "initContainers:[map[args:[backup mymaster /backups --keep=7]")
+	require.Contains(t, text, "containers:[map[args:[copy /backups remote:bucket]")
+	require.Contains(t, text, "SentinelBackupOverdue")
+	require.Contains(t, fmt.Sprint(rendered(t, "backup.enabled=true")), " containers:[map[args:[backup mymaster")
 }

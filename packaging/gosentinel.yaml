@@ -22,6 +22,8 @@ contents:
   - {src: lib/systemd/system/gosentinel-proxy@.service, dst: /usr/lib/systemd/system/gosentinel-proxy@.service}
   - {src: lib/systemd/system/gosentinel@.service, dst: /usr/lib/systemd/system/gosentinel@.service}
   - {src: lib/systemd/system/gosentinel-server@.service, dst: /usr/lib/systemd/system/gosentinel-server@.service}
+  - {src: lib/systemd/system/gosentinel-backup@.service, dst: /usr/lib/systemd/system/gosentinel-backup@.service}
+  - {src: lib/systemd/system/gosentinel-backup@.timer, dst: /usr/lib/systemd/system/gosentinel-backup@.timer}
   - {src: lib/sysusers.d/gosentinel.conf, dst: /usr/lib/sysusers.d/gosentinel.conf}
   - {src: files/sentinel.conf, dst: /etc/gosentinel/sentinel.conf, type: config|noreplace, file_info: {mode: 0640}}
   - {src: files/lintian, dst: /usr/share/lintian/overrides/gosentinel, packager: deb}

@@ -107,9 +107,9 @@ func (r *release) restoreBackup() {
 	r.run("kubectl delete pod writer")
 	r.run(query(r.master(), "SET state saved"))
 	r.until(query("cache-server-0", "GET state"), "saved")
-	r.run(r.guide("Back up"))
+	r.run(r.guideIn("backup.md", "Back up on Kubernetes"))
 	require.Equal(r.t, "OK", r.run(query(r.master(), "SET state changed")))
-	r.run(r.guide("Restore"))
+	r.run(r.guideIn("backup.md", "Restore on Kubernetes"))
 	r.settle(3)
 	require.Equal(r.t, "saved", r.run(query(r.master(), "GET state")))
 }

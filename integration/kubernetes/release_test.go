@@ -163,8 +163,10 @@ func query(pod, command string) string {
 }
 
 // guide returns the shell block under a heading of the Kubernetes guide.
-func (r *release) guide(heading string) string {
-	text, err := os.ReadFile("../../docs/guides/kubernetes.md")
+func (r *release) guide(heading string) string { return r.guideIn("kubernetes.md", heading) }
+
+func (r *release) guideIn(file, heading string) string {
+	text, err := os.ReadFile("../../docs/guides/" + file)
 	require.NoError(r.t, err)
 	block := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindSubmatch(text)
 	require.NotNil(r.t, block, heading)

@@ -59,6 +59,25 @@ func followGuide(s *site) {
 		require.Contains(s.t, s.run(s.hosts[3].admin("26379", "SENTINEL SYNC mymaster")), s.hosts[3].IP+":6379")
 	})
 	s.survive("renewed certificates", s.renew)
+	s.backUpAndRestore()
+}
+
+// backUpAndRestore uses a replica's host, so the restore must move the master first.
+//
+// Rule: M-46.
+func (s *site) backUpAndRestore() {
+	h := s.hosts[0]
+	if s.master() == h {
+		h = s.hosts[1]
+	}
+	s.writer.Stop()
+	h.run("systemctl is-active gosentinel-backup@mymaster.timer && touch -d 2020-01-01 /etc/gosentinel/mymaster/backup.env")
+	require.Contains(s.t, h.run("gosentinel doctor --check backup-overdue"), "no scheduled backup")
+	h.run("systemctl start gosentinel-backup@mymaster")
+	require.NotContains(s.t, h.run("gosentinel doctor --check backup-overdue"), "no scheduled backup")
+	require.Contains(s.t, s.run(s.master().admin("6379", "FLUSHALL")), "OK")
+	h.run("gosentinel restore mymaster /var/lib/gosentinel-backup/mymaster/*.rdb --yes")
+	require.NoError(s.t, s.writer.Verify(patience))
 }
 
 // each finishes a step on all hosts before the next.

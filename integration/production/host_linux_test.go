@@ -50,7 +50,7 @@ func (h *host) install() {
 	for name, text := range baseUnits {
 		h.write("var/units/"+name, text, 0o644)
 	}
-	for _, unit := range []string{"gosentinel@.service", "gosentinel-server@.service"} {
+	for _, unit := range []string{"gosentinel@.service", "gosentinel-server@.service", "gosentinel-backup@.service", "gosentinel-backup@.timer"} {
 		h.write("var/units/"+unit, read(t, "../../deploy/systemd/"+unit), 0o644)
 	}
 	h.write("usr/lib/sysusers.d/gosentinel.conf", read(t, "../../packaging/files/sysusers.conf"), 0o644)

@@ -47,6 +47,18 @@ persistence:
   size: 8Gi
   storageClass: ""
 
+# Scheduled backups to a volume of their own, which "helm uninstall" keeps.
+backup:
+  enabled: false
+  schedule: "17 3 * * *"
+  keep: 7
+  size: 8Gi
+  storageClass: "" # that of persistence by default
+  # With metrics.prometheusRule, an alert fires if no backup has succeeded for this long.
+  overdueHours: 30
+  # A container that runs after each backup, with the files at /backups.
+  upload: {}
+
 auth:
   # Generated at installation if empty, and kept by upgrades.
   password: ""

@@ -38,6 +38,12 @@ spec:
 {{- $_ := set . "expr" ($expr | replace "}{" "," | replace "job=\"gosentinel\"" $matcher) }}
 {{- end }}
 {{- end }}
+{{- if (.Values.backup).enabled }}
+{{- $cron := printf "{namespace=%q,cronjob=\"%s-backup\"}" .Release.Namespace (include "gosentinel.name" .) }}
+{{- $expr := printf "time() - (kube_cronjob_status_last_successful_time%s or kube_cronjob_created%s) > %d * 3600" $cron $cron (int .Values.backup.overdueHours) }}
+{{- $alert := dict "alert" "SentinelBackupOverdue" "expr" $expr "labels" (dict "severity" "warning") "annotations" (dict "summary" (printf "The scheduled backup of %s is overdue" $job)) }}
+{{- $_ := set $rules "groups" (append $rules.groups (dict "name" "gosentinel-backup" "rules" (list $alert))) }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -1,0 +1,65 @@
+{{- /* "helm upgrade --reuse-values" from 0.3.0 has no backup values. */}}
+{{- if (.Values.backup).enabled }}
+{{- $name := printf "%s-backup" (include "gosentinel.name" .) }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+{{ include "gosentinel.metadata" (list . "backup") }}
+  annotations:
+    helm.sh/resource-policy: keep
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: {{ .Values.backup.size }}}}
+  {{- with .Values.backup.storageClass | default .Values.persistence.storageClass }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+---
+apiVersion: batch/v1
+kind: CronJob
+{{ include "gosentinel.metadata" (list . "backup") }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 6
+      template:
+        metadata:
+          labels: {{ include "gosentinel.selector" (list . "backup") | fromYaml | toJson }}
+        spec:
+          # A failed upload must not repeat the backup, which would prune older ones.
+          restartPolicy: OnFailure
+          {{- include "gosentinel.pod" . | nindent 10 }}
+            - {name: backups, persistentVolumeClaim: {claimName: {{ quote $name }}}}
+          {{ ternary "containers" "initContainers" (empty .Values.backup.upload) }}:
+            - name: backup
+              {{- include "gosentinel.image" . | nindent 14 }}
+              args: [backup, {{ quote .Values.sentinel.masterSet }}, /backups, "--keep={{ int .Values.backup.keep }}"]
+              resources: {{ toJson .Values.sentinel.resources }}
+              {{- include "gosentinel.env" . | nindent 14 }}
+              {{- include "gosentinel.container" . | nindent 14 }}
+                - {name: backups, mountPath: /backups}
+          {{- with .Values.backup.upload }}
+          {{- $defaults := dict "name" "upload" "securityContext" (include "gosentinel.container" $ | fromYaml).securityContext }}
+          {{- $mounts := append (.volumeMounts | default list) (dict "name" "backups" "mountPath" "/backups" "readOnly" true) }}
+          containers:
+            - {{ mergeOverwrite $defaults . (dict "volumeMounts" $mounts) | toJson }}
+          {{- end }}
+---
+# Most storage classes bind a claim only when a pod uses it, and "helm --wait" would wait for that.
+apiVersion: batch/v1
+kind: Job
+{{ include "gosentinel.metadata" (list . (printf "backup-%d" .Release.Revision)) }}
+spec:
+  ttlSecondsAfterFinished: 60
+  template:
+    spec:
+      restartPolicy: Never
+      {{- include "gosentinel.pod" . | nindent 6 }}
+        - {name: backups, persistentVolumeClaim: {claimName: {{ quote $name }}}}
+      containers:
+        - name: bind-volume
+          {{- include "gosentinel.image" . | nindent 10 }}
+          args: [version]
+          resources: {{ toJson .Values.sentinel.resources }}
+          {{- include "gosentinel.container" . | nindent 10 }}
+{{- end }}
