@@ -122,7 +122,7 @@ func TestChartAlertsSelectTheirRelease(t *testing.T) {
 
 // Rule: M-46.
 func TestChartSchedulesBackups(t *testing.T) {
-	const backup = "backup.enabled=true,backup.upload.image=rclone/rclone,backup.upload.args={copy,/backups,remote:bucket},metrics.prometheusRule.enabled=true"
+	const backup = "backup.enabled=true,backup.upload.image=rclone/rclone,backup.upload.args={copy,/backups,remote:bucket},metrics.serviceMonitor.enabled=true,metrics.prometheusRule.enabled=true"
 	require.NotContains(t, fmt.Sprint(rendered(t, "")), "CronJob")
 	text := fmt.Sprint(rendered(t, backup))
 	require.Contains(t, text, "initContainers:[map[args:[backup mymaster /backups --keep=7]")
