@@ -193,7 +193,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	if !c.proceed(m) {
 		return
 	}
-	if !late && c.levelReplicas(m, d) {
+	if !late && c.levelReplicas(m, d, servers) {
 		return
 	}
 	chosen := d.chosen()
@@ -218,12 +218,14 @@ const levelLimit = time.Second
 // until the chosen one has all that they have. A running master keeps sending expiries and hellos.
 //
 // Rule: SY-20.
-func (c *Core) levelReplicas(m *master, d *decision) bool {
+func (c *Core) levelReplicas(m *master, d *decision, servers []syncrep.Server) bool {
 	a := &m.failover.sync
 	if m.failover.kind.coordinates() {
 		return false // the master stops its stream itself
 	}
-	if len(d.sync.Streaming) == 0 && !d.sync.Trails {
+	// While the master sends its stream, a member that is slow to reply may be receiving it too.
+	mayStream := d.chosen().info.LinkUp && c.awaitsMembers(m, servers)
+	if len(d.sync.Streaming) == 0 && !d.sync.Trails && !mayStream {
 		return false
 	}
 	if a.detachedAt == 0 {
