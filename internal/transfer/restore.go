@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -178,6 +179,11 @@ func (g *Group) backUpReplaced(ctx context.Context, local *localServer, out io.W
 	client := master.client.Patient(saveTimeout)
 	defer client.Close()
 	_, err := client.Ask(ctx, master.address, "SAVE")
+	for err != nil && strings.Contains(err.Error(), "already in progress") {
+		g.Progress("waiting for a background save")
+		_ = sleep(ctx, slowPoll) // the next request fails if ctx has ended
+		_, err = client.Ask(ctx, master.address, "SAVE")
+	}
 	if err != nil {
 		return err
 	}
