@@ -22,6 +22,7 @@ type serverConfig struct {
 	values  map[string][]string // the last value of each directive
 
 	renamesConfig bool // rename-command hides CONFIG
+	hasPipe       bool // a file can be read only once
 
 	filesRead, bytesRead int
 }
@@ -123,9 +124,13 @@ func (c *serverConfig) arguments(host string) []string {
 	})
 }
 
+func (c *serverConfig) text() string { return strings.Join(c.lines, "\n") }
+
+var tlsFileSettings = []string{"tls-cert-file", "tls-key-file", "tls-client-cert-file", "tls-client-key-file", "tls-ca-cert-file", "tls-ca-cert-dir"}
+
 // tlsFiles returns the certificate and key files that the server uses.
 func (c *serverConfig) tlsFiles() (paths []string) {
-	for _, name := range []string{"tls-cert-file", "tls-key-file", "tls-client-cert-file", "tls-client-key-file", "tls-ca-cert-file", "tls-ca-cert-dir"} {
+	for _, name := range tlsFileSettings {
 		path := c.value(name)
 		if path != "" {
 			paths = append(paths, c.resolve(path))

@@ -2,6 +2,7 @@ package serverd
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -70,11 +71,7 @@ func (c *serverConfig) readOptions(options []option) error {
 		}
 	}
 	for _, o := range options[:lastMoved+1] {
-		line := o.name
-		for _, value := range o.values {
-			line += " " + syntax.RedisWord(value)
-		}
-		err := c.addLine(line)
+		err := c.addLine(joinWords(append([]string{o.name}, o.values...)))
 		if err != nil {
 			return fmt.Errorf("cannot read the server's configuration: %w", err)
 		}
@@ -95,6 +92,8 @@ func (c *serverConfig) readFile(path string) error {
 	if err != nil {
 		return err
 	}
+	info, err := os.Stat(path)
+	c.hasPipe = c.hasPipe || (err == nil && !info.Mode().IsRegular())
 	c.bytesRead += len(text)
 	if c.bytesRead > conf.MaxSize {
 		return fmt.Errorf("%s: the configuration and its included files exceed %d bytes", path, conf.MaxSize)

@@ -3,7 +3,9 @@ package serverd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -31,6 +33,7 @@ func (s *supervisor) trackReadiness(ctx context.Context) {
 			return
 		}
 		s.setReadiness(reason)
+		s.followFiles(ctx)
 		period = slowPoll
 		if reason == "" {
 			readyAt = time.Now()
@@ -56,7 +59,18 @@ func (s *supervisor) checkReadiness(ctx context.Context) string {
 	if *s.notReady.Load() == "" && membership.NotReady(reports) != "" && pause(ctx, slowPoll) {
 		reports = s.register(ctx)
 	}
-	return cmp.Or(s.data.notDurable, membership.NotReady(reports))
+	return cmp.Or(s.keepSocket(), s.data.notDurable, membership.NotReady(reports))
+}
+
+// keepSocket renews the socket's times, because cleaners such as systemd-tmpfiles delete old files. It
+// returns why the server is not ready if the socket is gone.
+func (s *supervisor) keepSocket() string {
+	now := time.Now()
+	err := os.Chtimes(s.socket, now, now)
+	if os.IsNotExist(err) {
+		return "the supervisor cannot control the server, because " + s.socket + " has been deleted; move the master away and restart this service"
+	}
+	return ""
 }
 
 // setReadiness publishes why the server is not ready, or "" if it is.
@@ -87,6 +101,10 @@ func (s *supervisor) routes() http.Handler {
 	routes.HandleFunc("GET /livez", func(w http.ResponseWriter, r *http.Request) { web.Probe(w, r) })
 	routes.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		web.Probe(w, r, web.Check{Name: "member", Problem: *s.notReady.Load()})
+	})
+	routes.HandleFunc("GET /config", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(s.configStatus.Load()) // it fails only if the client has gone
 	})
 	return routes
 }

@@ -3,6 +3,7 @@ package serverd
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"gosentinel/internal/acl"
 )
@@ -12,13 +13,12 @@ import (
 //
 // Rule: M-14.
 func (s *supervisor) permitReplay() error {
+	s.config.grantDisabledDefault()
+	s.reloader.applied = s.config.settings()
 	line, rules := s.config.findUser("default")
 	user := acl.ReadServerUser(rules)
-	if line < 0 || user.Unrestricted() {
+	if line < 0 || user.Unrestricted() || !user.CanLogIn() {
 		return nil
-	}
-	if !user.CanLogIn() {
-		return s.config.addRules("default", user.GrantAll())
 	}
 	// Clients use this user, so it is disabled for as long as it has more than its own permissions.
 	if !s.config.isOn("appendonly") {
@@ -26,6 +26,14 @@ func (s *supervisor) permitReplay() error {
 	}
 	s.defaultRules = rules
 	return s.config.addRules("default", append(user.GrantAll(), "off"))
+}
+
+func (c *serverConfig) grantDisabledDefault() {
+	line, rules := c.findUser("default")
+	user := acl.ReadServerUser(rules)
+	if line >= 0 && !user.Unrestricted() && !user.CanLogIn() {
+		c.lines[line] += " " + strings.Join(user.GrantAll(), " ")
+	}
 }
 
 // restoreDefaultUser waits until the server has loaded its data, and then gives the user "default"

@@ -46,17 +46,21 @@ type Options struct {
 
 type supervisor struct {
 	Options
-	config   *serverConfig
-	address  syntax.Address
-	socket   string
-	password string // of localUser
-	watchers []*secretfile.Watcher
-	notReady atomic.Pointer[string]
+	config       *serverConfig
+	address      syntax.Address
+	socket       string
+	password     string // of localUser
+	watchers     []*secretfile.Watcher
+	notReady     atomic.Pointer[string]
+	configStatus atomic.Pointer[ConfigStatus]
+	// mayReload is set once nothing would undo a reload of the user "default".
+	mayReload atomic.Bool
 	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
 	defaultRules []string
 
 	// Only the goroutine that runs trackReadiness and then leave uses these.
 	data        dataState
+	reloader    reloader
 	runID       string
 	synchronous bool // the group's mode in the latest report
 	pacing      syncPacing
@@ -94,9 +98,8 @@ func Run(o Options) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	certificates := filewatch.New(s.config.tlsFiles()...)
 	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.socket),
-		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser +shutdown +replicaof\n")
+		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser +acl|deluser +shutdown +replicaof\n")
 	staleSocket := modifiedAt(s.socket)
 	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"))
 	if err != nil {
@@ -106,8 +109,8 @@ func Run(o Options) (int, error) {
 	running, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
-		s.restoreDefaultUser(running) // first, because it would undo a reload of that user's passwords
-		s.followFiles(running, certificates)
+		s.restoreDefaultUser(running)
+		s.mayReload.Store(true)
 	}()
 	status := s.supervise(running, server, signals)
 	// A server checks its configuration and opens its sockets before it loads.
@@ -131,6 +134,8 @@ func newSupervisor(o Options) (*supervisor, error) {
 		Options: o, config: config, address: address, socket: config.value("unixsocket"),
 		password: rand.Text(), known: o.Sentinels, clients: map[string]*survey.Asker{}, pacing: syncPacing{started: time.Now()},
 	}
+	s.reloader = reloader{certificates: filewatch.New(config.tlsFiles()...), pending: map[string]*reload{}, seen: config.text(), processed: config.text()}
+	s.configStatus.Store(&ConfigStatus{})
 	starting := "the server is starting"
 	s.notReady.Store(&starting)
 	err = s.loadPasswords()

@@ -3,12 +3,10 @@ package serverd
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/acl"
-	"gosentinel/internal/filewatch"
 	"gosentinel/internal/secretfile"
 	"gosentinel/internal/syntax"
 )
@@ -31,11 +29,17 @@ func (s *supervisor) loadPasswords() error {
 			return fmt.Errorf("cannot read a password file: %w", err)
 		}
 		s.watchers = append(s.watchers, secretfile.Watch(file))
-		if f.User == "" {
-			s.config.lines = append(s.config.lines, "masterauth "+syntax.RedisWord(file.Values[0].Reveal()))
+	}
+	return s.addPasswords(s.config)
+}
+
+func (s *supervisor) addPasswords(config *serverConfig) error {
+	for _, w := range s.watchers {
+		if w.File.Name == "" {
+			config.lines = append(config.lines, "masterauth "+syntax.RedisWord(w.File.Values[0].Reveal()))
 			continue
 		}
-		err = s.config.addRules(f.User, passwordRules(file.Values))
+		err := config.addRules(w.File.Name, passwordRules(w.File.Values))
 		if err != nil {
 			return err
 		}
@@ -64,31 +68,30 @@ type reload struct {
 	failure string // the last error that was logged
 }
 
-// followFiles passes changed passwords and certificates to the running server.
+// followSecrets passes changed passwords and certificates to the running server.
 //
 // Rule: M-13.
-func (s *supervisor) followFiles(ctx context.Context, certificates filewatch.Watcher) {
-	pending := map[string]*reload{} // by subject
-	for pause(ctx, filewatch.Interval) {
-		for _, w := range s.watchers {
-			changed, err := w.Poll()
-			if err != nil {
-				s.Log.Warn("cannot reload a password file; keeping the previous passwords", "error", err)
-			}
-			if changed {
-				pending[w.File.String()] = &reload{command: reloadCommand(w.File)}
-			}
-			warning := w.NewWarning()
-			if warning != "" {
-				s.Log.Warn(warning)
-			}
+func (s *supervisor) followSecrets(ctx context.Context) {
+	pending := s.reloader.pending
+	for _, w := range s.watchers {
+		changed, err := w.Poll()
+		if err != nil {
+			s.Log.Warn("cannot reload a password file; keeping the previous passwords", "error", err)
 		}
-		if certificates.Changed() {
-			// Setting one TLS file makes the server read all of them again.
-			pending["TLS certificates"] = &reload{command: []string{"CONFIG", "SET", "tls-cert-file", s.config.value("tls-cert-file")}}
+		if changed {
+			pending[w.File.String()] = &reload{command: reloadCommand(w.File)}
 		}
-		s.applyReloads(ctx, pending)
+		warning := w.NewWarning()
+		if warning != "" {
+			s.Log.Warn(warning)
+		}
 	}
+	renewed := s.reloader.certificates.Changed()
+	if renewed {
+		// Setting one TLS file makes the server read all of them again.
+		pending["TLS certificates"] = &reload{command: []string{"CONFIG", "SET", "tls-cert-file", s.config.value("tls-cert-file")}}
+	}
+	s.applyReloads(ctx, pending)
 }
 
 func (s *supervisor) applyReloads(ctx context.Context, pending map[string]*reload) {
@@ -100,9 +103,7 @@ func (s *supervisor) applyReloads(ctx context.Context, pending map[string]*reloa
 			delete(pending, subject)
 		case err.Error() != r.failure:
 			r.failure = err.Error()
-			// An error about an unknown command would repeat the password.
-			cause, _, _ := strings.Cut(r.failure, ", with args")
-			s.Log.Warn("cannot reload "+subject+"; retrying every second", "error", cause)
+			s.Log.Warn("cannot reload "+subject+"; retrying every second", "error", withoutArguments(err))
 		}
 	}
 }

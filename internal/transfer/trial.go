@@ -8,16 +8,13 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
-	"runtime"
 	"strings"
 	"syscall"
 
-	"gosentinel/internal/platform"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
+	"gosentinel/internal/trial"
 	"gosentinel/replication"
 )
 
@@ -51,20 +48,17 @@ func (l *localServer) trialConfig(ctx context.Context, port, password string) (s
 	return strings.Join(lines, "\n") + "\n", err
 }
 
-// trialCommand runs as the server's user, because the server has named the program.
-func (l *localServer) trialCommand(ctx context.Context, dir, config string) *exec.Cmd {
-	program := l.info["executable"]
-	_, err := os.Stat(program)
+// trialServer runs as the server's user, because the server has named the program.
+func (l *localServer) trialServer(dir, config string) trial.Server {
+	s := trial.Server{Program: l.info["executable"], Config: config, Dir: dir, Failure: fmt.Sprint(replication.VersionOf(l.info), " cannot load the file")}
+	_, err := os.Stat(s.Program)
 	if err != nil {
-		program = filepath.Base(program) // a server that was found on the PATH reports a wrong directory
+		s.Program = filepath.Base(s.Program) // a server that was found on the PATH reports a wrong directory
 	}
-	cmd := exec.CommandContext(ctx, program, "-")
-	cmd.Dir, cmd.Stdin, cmd.SysProcAttr = dir, strings.NewReader(config), &syscall.SysProcAttr{}
 	if os.Geteuid() == 0 && l.uid != 0 {
-		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(l.uid), Gid: uint32(l.gid)}
+		s.User = &syscall.Credential{Uid: uint32(l.uid), Gid: uint32(l.gid)}
 	}
-	platform.SignalOnParentDeath(cmd.SysProcAttr, syscall.SIGKILL)
-	return cmd
+	return s
 }
 
 func unusedPort() (string, error) {
@@ -89,31 +83,23 @@ func (g *Group) tryLoading(ctx context.Context, l *localServer, dir string) (int
 		return 0, err
 	}
 	ctx, end := context.WithCancelCause(ctx)
-	exited := make(chan struct{})
-	defer func() {
-		end(nil)
-		<-exited
-	}()
-	go func() {
-		runtime.LockOSThread() // the kernel kills the server when this thread ends
-		output, err := l.trialCommand(ctx, dir, config).CombinedOutput()
-		end(fmt.Errorf("%s cannot load the file: %s", replication.VersionOf(l.info), loadFailure(string(output), err)))
-		close(exited)
-	}()
+	defer end(nil)
+	ctx, stop := l.trialServer(dir, config).Start(ctx)
+	defer stop()
 	go guardMemory(ctx, end)
 
-	trial := newServer("127.0.0.1:"+port, survey.Options{Password: password})
-	defer trial.client.Close()
-	for trial.info["loading"] != "0" {
-		g.Progress("loading the file into a temporary server (" + cmp.Or(trial.info["loading_loaded_perc"], "0") + "%)")
+	temporary := newServer("127.0.0.1:"+port, survey.Options{Password: password})
+	defer temporary.client.Close()
+	for temporary.info["loading"] != "0" {
+		g.Progress("loading the file into a temporary server (" + cmp.Or(temporary.info["loading_loaded_perc"], "0") + "%)")
 		err = sleep(ctx, slowPoll)
 		if err != nil {
 			return 0, err
 		}
-		_ = trial.refresh(ctx) // it may not be listening yet
+		_ = temporary.refresh(ctx) // it may not be listening yet
 	}
-	keys, _ := trial.keys()
-	return keys, g.checkReplaceable(ctx, trial)
+	keys, _ := temporary.keys()
+	return keys, g.checkReplaceable(ctx, temporary)
 }
 
 func guardMemory(ctx context.Context, end context.CancelCauseFunc) {
@@ -124,21 +110,3 @@ func guardMemory(ctx context.Context, end context.CancelCauseFunc) {
 		_ = sleep(ctx, poll)
 	}
 }
-
-// loadFailure extracts the causes from the log of a server that has exited.
-func loadFailure(log string, err error) string {
-	const maxCauses = 3 // a crash report follows them
-	var causes []string
-	for line := range strings.Lines(log) {
-		_, message, isWarning := strings.Cut(strings.TrimSpace(line), " # ")
-		if isWarning && !startupMessage.MatchString(message) && len(causes) < maxCauses {
-			causes = append(causes, message)
-		}
-	}
-	if len(causes) == 0 {
-		return fmt.Sprintf("%v %.300s", err, strings.Join(strings.Fields(log), " "))
-	}
-	return strings.Join(causes, "; ")
-}
-
-var startupMessage = regexp.MustCompile(`^(oO0|WARNING|Configuration loaded|Server initialized)|just started|maxclients|open files`)

@@ -1,0 +1,180 @@
+package serverd
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"gosentinel/internal/survey"
+	"gosentinel/internal/syntax"
+	"gosentinel/internal/trial"
+)
+
+// This file finds out what an edit of the configuration changes. A temporary server checks the file,
+// computes each value, including the default for a removed line, and shows which can change at run time.
+//
+// Rule: M-50.
+
+// trialTimeout is for a server without data, which may load large modules.
+const trialTimeout = 30 * time.Second
+
+// startupSettings need a restart even if the server can change them. The supervisor or the Sentinels
+// rely on their values, or the temporary server has other ones.
+var startupSettings = append(strings.Fields("bind port tls-port tls-replication unixsocket replica-announce-ip replica-announce-port dir dbfilename"), tlsFileSettings...)
+
+// Settings are a server's configuration at one time.
+type Settings struct {
+	config *serverConfig
+	// lines has the values of each directive's lines. A user's name is part of the directive.
+	lines map[string][][]string
+}
+
+// ReadSettings reads a server's command line and its files.
+func ReadSettings(argv []string) (*Settings, error) {
+	config, err := readServerConfig(argv)
+	if err != nil {
+		return nil, err
+	}
+	_, err = config.address()
+	return config.settings(), err
+}
+
+func (c *serverConfig) settings() *Settings {
+	s := &Settings{config: c, lines: map[string][][]string{}}
+	for _, line := range slices.Concat(c.bufferDefaults(), c.lines) {
+		words, _ := syntax.Words(line) // the server reports syntax errors
+		if len(words) == 0 {
+			continue
+		}
+		name, values := strings.ReplaceAll(strings.ToLower(words[0]), "slave", "replica"), words[1:]
+		if name == "user" && len(values) > 0 {
+			name, values = "user "+values[0], values[1:]
+		}
+		s.lines[name] = append(s.lines[name], values)
+	}
+	return s
+}
+
+// Change is the difference between two Settings.
+type Change struct {
+	// Live and Restart are the directives that a running server can and cannot take.
+	Live, Restart []string
+
+	values []string   // the arguments of CONFIG SET
+	users  [][]string // ACL commands
+}
+
+// ChangeFrom checks s, and compares it with the settings of a running server. user may be nil.
+func (s *Settings) ChangeFrom(ctx context.Context, running *Settings, user *syscall.Credential) (Change, error) {
+	dir, err := os.MkdirTemp("", "gosentinel-")
+	if err != nil {
+		return Change{}, err
+	}
+	defer os.RemoveAll(dir)
+	if user != nil {
+		err = os.Chown(dir, int(user.Uid), int(user.Gid))
+		if err != nil {
+			return Change{}, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
+	defer cancel()
+	socket := filepath.Join(dir, "trial.sock")
+	ctx, stop := s.config.trialServer(socket, user).Start(ctx)
+	defer stop()
+	client := survey.New(survey.Options{User: localUser, Password: "unused"}).Patient(trialTimeout)
+	defer client.Close()
+	ask := func(words ...string) (any, error) { return client.Ask(ctx, socket, words...) }
+	for pause(ctx, fastPoll/5) {
+		_, err = ask("PING")
+		if err == nil {
+			change := s.compare(running, ask)
+			return change, context.Cause(ctx)
+		}
+	}
+	return Change{}, context.Cause(ctx)
+}
+
+// trialServer listens only on a socket in a private directory, and uses none of the real server's data.
+func (c *serverConfig) trialServer(socket string, user *syscall.Credential) trial.Server {
+	lines := c.bufferDefaults()
+	for _, line := range c.lines {
+		words, _ := syntax.Words(line)
+		if len(words) < 2 {
+			lines = append(lines, line)
+			continue
+		}
+		name := strings.ToLower(words[0])
+		switch {
+		case name == "dir", name == "rename-command", name == "replicaof", name == "slaveof":
+			continue
+		case name == "loadmodule", slices.Contains(tlsFileSettings, name):
+			words[1], _ = filepath.Abs(c.resolve(words[1]))
+			line = joinWords(words)
+		}
+		lines = append(lines, line)
+	}
+	dir := filepath.Dir(socket)
+	options := slices.Concat(c.options, strings.Fields("--port 0 --tls-port 0 --daemonize no --supervised no --syslog-enabled no --replicaof no one"),
+		[]string{"--dir", dir, "--unixsocket", socket, "--pidfile", "trial.pid", "--logfile", ""})
+	lines = append(lines, "user "+localUser+" on nopass +ping +config|get +config|set\n")
+	return trial.Server{Program: c.program, Options: options, Config: strings.Join(lines, "\n"), Dir: dir, User: user, Failure: "the server rejects its configuration"}
+}
+
+func joinWords(words []string) string {
+	line := words[0]
+	for _, word := range words[1:] {
+		line += " " + syntax.RedisWord(word)
+	}
+	return line
+}
+
+func (s *Settings) compare(running *Settings, ask func(...string) (any, error)) (change Change) {
+	all := maps.Clone(running.lines)
+	maps.Copy(all, s.lines)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if slices.EqualFunc(s.lines[name], running.lines[name], slices.Equal) {
+			continue
+		}
+		isLive := s.addCommand(&change, name, ask)
+		if isLive {
+			change.Live = append(change.Live, name)
+		} else {
+			change.Restart = append(change.Restart, name)
+		}
+	}
+	return change
+}
+
+// addCommand adds what gives a running server the directive's new value, and reports whether anything can.
+func (s *Settings) addCommand(change *Change, name string, ask func(...string) (any, error)) bool {
+	user, isUser := strings.CutPrefix(name, "user ")
+	switch {
+	case isUser && s.lines[name] != nil:
+		change.users = append(change.users, slices.Concat([]string{"ACL", "SETUSER", user, "reset"}, s.lines[name][0]))
+		return true
+	case name == "user default":
+		return false // it cannot be deleted
+	case isUser:
+		change.users = append(change.users, []string{"ACL", "DELUSER", user})
+		return true
+	case name == "requirepass" && s.lines["user default"] != nil:
+		return false // CONFIG SET would override that line, and a start does not
+	case s.config.renamesConfig, slices.Contains(startupSettings, name):
+		return false
+	}
+	answer, getErr := ask("CONFIG", "GET", name)
+	value := survey.FieldsOf(answer)[name]
+	_, setErr := ask("CONFIG", "SET", name, value)
+	if cmp.Or(getErr, setErr) != nil {
+		return false
+	}
+	change.values = append(change.values, name, value)
+	return true
+}

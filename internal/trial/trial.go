@@ -1,0 +1,76 @@
+package trial
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"syscall"
+
+	"gosentinel/internal/platform"
+)
+
+// Server describes a temporary server.
+type Server struct {
+	Program string
+	Options []string // override Config
+	Config  string
+	Dir     string
+	User    *syscall.Credential // nil for this process's own
+	// Failure begins the error if the server exits.
+	Failure string
+}
+
+// Start runs the server until stop is called. If it exits before that, running ends with the cause.
+func (s Server) Start(ctx context.Context) (running context.Context, stop func()) {
+	running, end := context.WithCancelCause(ctx)
+	cmd := exec.CommandContext(running, s.Program, append([]string{"-"}, s.Options...)...)
+	cmd.Dir, cmd.Stdin, cmd.SysProcAttr = s.Dir, strings.NewReader(s.Config), &syscall.SysProcAttr{Credential: s.User}
+	platform.SignalOnParentDeath(cmd.SysProcAttr, syscall.SIGKILL)
+	exited := make(chan struct{})
+	go func() {
+		runtime.LockOSThread() // the kernel kills the server when this thread ends
+		output, err := cmd.CombinedOutput()
+		end(fmt.Errorf("%s: %s", s.Failure, cause(string(output), err)))
+		close(exited)
+	}()
+	return running, func() {
+		end(nil)
+		<-exited
+	}
+}
+
+var (
+	startupMessage = regexp.MustCompile(`^(oO0|WARNING|Configuration loaded|Server initialized)|just started|maxclients|open files`)
+	rejectedLine   = regexp.MustCompile(`>>> '([^\s']*).*\n(.*)`)
+	// Redis 8 takes an unknown directive for a module's, and logs it with its value.
+	unknownLine = regexp.MustCompile(`Unresolved Configuration.*\n.*>>> '([^\s']*)`)
+	// A rejected ACL rule that names no command, key or channel may be a password.
+	secretRule = regexp.MustCompile(`(declaration|rule) '[^-+~&%].*'`)
+)
+
+// cause extracts from a server's log why it has exited. It repeats no value of the configuration.
+func cause(log string, err error) string {
+	log = secretRule.ReplaceAllString(log, "$1")
+	unknown, rejected := unknownLine.FindStringSubmatch(log), rejectedLine.FindStringSubmatch(log)
+	switch {
+	case unknown != nil:
+		return unknown[1] + ": unknown directive"
+	case rejected != nil:
+		return rejected[1] + ": " + rejected[2]
+	}
+	const maxCauses = 3 // a crash report follows them
+	var causes []string
+	for line := range strings.Lines(log) {
+		_, message, isWarning := strings.Cut(strings.TrimSpace(line), " # ")
+		if isWarning && !startupMessage.MatchString(message) && len(causes) < maxCauses {
+			causes = append(causes, message)
+		}
+	}
+	if len(causes) == 0 {
+		return fmt.Sprintf("%v %.300s", err, strings.Join(strings.Fields(log), " "))
+	}
+	return strings.Join(causes, "; ")
+}
