@@ -77,6 +77,10 @@ func (c *Core) request(in Request) {
 	}
 	h, ok := handlers[in.Command.FullName]
 	invariant.That(ok, "K-1.2", "the core received a command that the listener handles")
+	if c.disk.failing && c.requiredSeq > c.durableSeq {
+		c.requestWithoutDisk(in, h)
+		return
+	}
 	h.run(c, in)
 }
 

@@ -2,7 +2,11 @@ package sentinel
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
+
+	"gosentinel/internal/resp"
 )
 
 // sickAfter is how long one write may be under way before its disk counts as
@@ -115,4 +119,37 @@ func (c *Core) checkDisk() {
 // warnNow writes a warning to the log, whatever is not on disk yet.
 func (c *Core) warnNow(text string) {
 	c.emitNow(Emit{Event{Payload: text, Level: LevelWarning, LogOnly: true}})
+}
+
+// diagnostics are the commands that change nothing, and on whose replies no vote or lease depends.
+var diagnostics = strings.Fields(`info role sentinel|ckquorum sentinel|clusters sentinel|explain sentinel|findings sentinel|info-cache
+	sentinel|master sentinel|masters sentinel|pending-scripts sentinel|replicas sentinel|sentinels sentinel|slaves`)
+
+// requestWithoutDisk handles a command while a change cannot be saved, which can last for days.
+//
+// Rule: R-8.
+func (c *Core) requestWithoutDisk(in Request, h handler) {
+	name := in.Command.FullName
+	isDiagnostic := slices.Contains(diagnostics, name)
+	// Clients find the master with some of these commands, and a restart would forget that promotion.
+	hidesPromotion := slices.ContainsFunc(c.masters, func(m *master) bool {
+		return m.lastPromotion.seq > c.durableSeq && m.lastPromotion.epoch == m.configEpoch
+	})
+	// Supervisors and proxies repeat these, and the waiting replies would fill the outbox.
+	isPolled := name == "sentinel|register" || name == "sentinel|lease"
+	switch {
+	case isDiagnostic && !hidesPromotion:
+		first := len(c.out)
+		h.run(c, in)
+		for k := first; k < len(c.out); k++ {
+			_, isReply := c.out[k].Action.(Respond)
+			if isReply {
+				c.out[k].After = 0
+			}
+		}
+	case isDiagnostic, isPolled && c.disk.sick:
+		c.emitNow(Respond{ID: in.ID, Value: resp.Err("ERR This Sentinel cannot save its state: " + c.saveError)})
+	default:
+		h.run(c, in)
+	}
 }

@@ -210,6 +210,9 @@ func (e explainer) usable() []Reason {
 func (e explainer) ballot() []Reason {
 	c, m := e.c, e.m
 	b := &m.ballot
+	if c.disk.failing {
+		return nil // a restart may forget the vote
+	}
 	// Once its configuration is there, and its name forgotten, a vote explains nothing.
 	if b.Epoch == 0 || b.Vote == "" && !b.Unfinished(m.configEpoch) {
 		return nil

@@ -37,6 +37,9 @@ type Overview struct {
 	// Sync is nil while synchronous mode is off.
 	Sync *SyncStatus `json:"sync,omitempty"`
 	Reachability
+	// Resources are the master's. Health is nil if no server has a problem.
+	Resources *ServerResources `json:"resources,omitempty"`
+	Health    *ServerHealth    `json:"health,omitempty"`
 
 	SDown         bool   `json:"-"`
 	ODown         bool   `json:"-"`
@@ -89,12 +92,13 @@ type Detail struct {
 // ReplicaDetail is one replica.
 type ReplicaDetail struct {
 	Standing
-	State     string `json:"state"`            // up, suspected or disconnected
-	Follows   string `json:"follows"`          // host:port, as it reports; "" = nobody, or unknown
-	LinkUp    bool   `json:"link_up"`          // to its master
-	LagBytes  *int64 `json:"lag_bytes"`        // null = unknown
-	Announced bool   `json:"announced"`        // it wants to be known to clients
-	Reconf    string `json:"reconf,omitempty"` // how far it has come in following a new master: sent, inprog, done
+	State     string           `json:"state"`            // up, suspected or disconnected
+	Follows   string           `json:"follows"`          // host:port, as it reports; "" = nobody, or unknown
+	LinkUp    bool             `json:"link_up"`          // to its master
+	LagBytes  *int64           `json:"lag_bytes"`        // null = unknown
+	Announced bool             `json:"announced"`        // it wants to be known to clients
+	Reconf    string           `json:"reconf,omitempty"` // how far it has come in following a new master: sent, inprog, done
+	Resources *ServerResources `json:"resources,omitempty"`
 	Reachability
 
 	Addr          replication.Addr `json:"-"` // Replica, by both host name and IP
@@ -158,6 +162,7 @@ func (c *Core) overview(m *master) Overview {
 	o.Recognition = m.recognition()
 	o.Sync = c.syncReport(m)
 	o.Reachability = c.reachability(m.currentInstance())
+	o.Resources, o.Health = m.currentInstance().resources(), HealthOf(c.serverProblems(m))
 	o.Failovers = m.failovers
 	if verdict == VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)
@@ -239,6 +244,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 		r := m.replicaNamed(standings[i].Replica)
 		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.info.Announced, Addr: r.addr.public()}
 		x.Reachability = c.reachability(&r.instance)
+		x.Resources = r.resources()
 		x.FollowsMaster = r.role == replication.Replica && (r.followsAddr(m.current()) || m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r)))
 		if r.info.MasterHost != "" {
 			x.Follows = replication.Join(r.info.MasterHost, r.info.MasterPort)

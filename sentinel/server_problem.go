@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"fmt"
+	"slices"
 
 	"gosentinel/internal/health"
 	"gosentinel/replication"
@@ -18,7 +19,72 @@ const (
 	ProblemSyncLoop ProblemCode = "sync-loop"
 	// ProblemImporting is a master that replicates from outside the group, as during an import or a restore.
 	ProblemImporting ProblemCode = "importing"
+	// ProblemOutOfMemory is a master that rejects writes at maxmemory.
+	ProblemOutOfMemory ProblemCode = "out-of-memory"
+	// ProblemPersistence is a server whose last write of a data file has failed.
+	ProblemPersistence ProblemCode = "persistence"
 )
+
+// ServerResources are what a server's latest INFO says about its memory, its files and its sync.
+type ServerResources = health.Resources
+
+// resources returns nil if the server's INFO is missing or outdated.
+func (i *instance) resources() *ServerResources {
+	if !i.reportedOnThisConnection() {
+		return nil
+	}
+	return health.ReadResources(i.infoText)
+}
+
+// Rule: M-53.
+func (c *Core) resourceProblems(m *master) (problems []ServerProblem) {
+	check := func(i *instance) {
+		r := i.resources()
+		if r == nil {
+			return
+		}
+		if i == m.currentInstance() && r.IsFull() {
+			problems = append(problems, ServerProblem{c.replicaName(i.addr), ProblemOutOfMemory, "has reached maxmemory and rejects writes with OOM"})
+		}
+		if r.PersistenceError != "" {
+			problems = append(problems, ServerProblem{c.replicaName(i.addr), ProblemPersistence, "cannot write its " + r.PersistenceError})
+		}
+	}
+	check(&m.instance)
+	for _, r := range m.replicas {
+		check(&r.instance)
+	}
+	return problems
+}
+
+// Problem returns the first problem with a code, or nil.
+func (h *ServerHealth) Problem(code ProblemCode) *ServerProblem {
+	if h == nil {
+		return nil
+	}
+	k := slices.IndexFunc(h.Problems, func(p ServerProblem) bool { return p.Code == code })
+	if k < 0 {
+		return nil
+	}
+	return &h.Problems[k]
+}
+
+// ServerHealth has the problems of a group's servers. An Overview points to it, and so stays comparable.
+type ServerHealth struct {
+	Problems []ServerProblem `json:"problems"`
+}
+
+// HealthOf returns nil if there are no problems.
+func HealthOf(problems []ServerProblem) *ServerHealth {
+	if len(problems) == 0 {
+		return nil
+	}
+	return &ServerHealth{problems}
+}
+
+func (c *Core) serverProblems(m *master) []ServerProblem {
+	return append(c.resourceProblems(m), c.replicationProblems(m)...)
+}
 
 // ServerProblem is a problem of the master or of a replica.
 type ServerProblem struct {
@@ -58,7 +124,7 @@ func (m *master) lags(r *replica) bool {
 	return offset < m.checkpoints.Due()
 }
 
-func (c *Core) serverProblems(m *master) (problems []ServerProblem) {
+func (c *Core) replicationProblems(m *master) (problems []ServerProblem) {
 	if c.isImporting(m) {
 		return []ServerProblem{{c.replicaName(m.addr), ProblemImporting, c.importText(m)}}
 	}
@@ -79,7 +145,7 @@ func (c *Core) serverProblems(m *master) (problems []ServerProblem) {
 }
 
 func (c *Core) findServerProblems(m *master, add addFinding) {
-	for _, problem := range c.serverProblems(m) {
+	for _, problem := range c.replicationProblems(m) {
 		if problem.Code == ProblemSyncLoop {
 			add(findingSyncLoop, &m.replicaNamed(problem.Address).instance, "it %s", problem.Text)
 		}

@@ -1,6 +1,6 @@
 # promtool test rules gosentinel.rules.test.yml
 #
-# The first test keeps every value just inside its threshold and expects no alert.
+# The first test keeps every value just inside its threshold and expects no alert but the notice of its failovers.
 # Each other test checks when one alert starts firing.
 rule_files: [gosentinel.rules.yml]
 evaluation_interval: 30s
@@ -46,7 +46,7 @@ tests:
       - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="a",master_name="m"}', values: '0x240'}
       - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="b",master_name="m"}', values: '1x240'}
     promql_expr_test:
-      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 2h, exp_samples: []}
+      - {expr: 'count_over_time(ALERTS{alertstate="firing",alertname!="FailedOver"}[2h])', eval_time: 2h, exp_samples: []}
 
   - name: MasterDown and its annotations
     interval: 30s
@@ -270,3 +270,83 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="SyncAtRisk",severity="warning"}', value: 1}]}
+
+  - name: OutOfMemory
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_out_of_memory{job="gosentinel",instance="a",master_name="m"}', values: '0x9 1x60'}
+    alert_rule_test:
+      - {alertname: OutOfMemory, eval_time: 5m, exp_alerts: []}
+      - alertname: OutOfMemory
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: gosentinel, master_name: m, severity: critical}
+            exp_annotations:
+              summary: "Master m has reached maxmemory and rejects writes"
+              description: "Delete keys, or raise maxmemory on every server."
+              command: gosentinel explain m
+              runbook: "docs/guides/troubleshooting.md#outofmemory"
+
+  - name: MemoryNearlyFull
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_memory_nearly_full{job="gosentinel",instance="a",master_name="m"}', values: '0x9 1x60'}
+    alert_rule_test:
+      - {alertname: MemoryNearlyFull, eval_time: 5m, exp_alerts: []}
+      - alertname: MemoryNearlyFull
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: gosentinel, master_name: m, severity: warning}
+            exp_annotations:
+              summary: "Master m uses over 90% of maxmemory"
+              description: "It cannot evict keys, so writes fail at the limit. Delete keys, or raise maxmemory on every server."
+              command: gosentinel explain m
+              runbook: "docs/guides/troubleshooting.md#memorynearlyfull"
+
+  - name: PersistenceFailing
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_persistence_error{job="gosentinel",instance="a",master_name="m"}', values: '0x9 1x60'}
+    alert_rule_test:
+      - {alertname: PersistenceFailing, eval_time: 5m, exp_alerts: []}
+      - alertname: PersistenceFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: gosentinel, master_name: m, severity: critical}
+            exp_annotations:
+              summary: "A server of m cannot write its data files"
+              description: "Check the disk space and the log of that server."
+              command: gosentinel explain m
+              runbook: "docs/guides/troubleshooting.md#persistencefailing"
+
+  - name: FullSyncLoop
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_full_sync_loop{job="gosentinel",instance="a",master_name="m"}', values: '0x9 1x60'}
+    alert_rule_test:
+      - {alertname: FullSyncLoop, eval_time: 5m, exp_alerts: []}
+      - alertname: FullSyncLoop
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: gosentinel, master_name: m, severity: warning}
+            exp_annotations:
+              summary: "A replica of m keeps taking full syncs"
+              description: "Raise client-output-buffer-limit for replicas, or free the disk of that replica."
+              command: gosentinel explain m
+              runbook: "docs/guides/troubleshooting.md#fullsyncloop"
+
+  - name: FailedOver
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_last_switch_timestamp_seconds{job="gosentinel",instance="a",master_name="m"}', values: '300x60'}
+    alert_rule_test:
+      - {alertname: FailedOver, eval_time: 21m, exp_alerts: []}
+      - alertname: FailedOver
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: gosentinel, master_name: m, severity: info}
+            exp_annotations:
+              summary: "Master m has moved to another server"
+              description: "If this was not planned, check the failover history and the previous master."
+              command: gosentinel explain m
+              runbook: "docs/guides/troubleshooting.md#failedover"

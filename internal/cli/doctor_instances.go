@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/doctor"
+	"gosentinel/internal/health"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/tlsdiag"
@@ -94,7 +96,7 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 	defer func() { a.Close() }()
 	i := doctor.Instance{Address: p.address, Master: p.master, Rate: -1}
 	commands := [][]string{{"INFO"}}
-	for _, name := range askedSettings {
+	for _, name := range slices.Concat(askedSettings, doctor.FailoverSettings) {
 		commands = append(commands, []string{"CONFIG", "GET", name})
 	}
 	answers := a.AskAll(ctx, p.address, commands)
@@ -124,9 +126,12 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 			i.Config[name] = value
 		}
 	}
-	if i.ReplaysAsDefaultUser() {
-		i.Users = serverUsers(ctx, a, p.address)
+	i.Resources = health.ReadResources(answers[0].Text())
+	for _, match := range moduleLine.FindAllStringSubmatch(answers[0].Text(), -1) {
+		i.Modules = append(i.Modules, match[1])
 	}
+	users, err := a.Ask(ctx, p.address, "ACL", "LIST")
+	i.Users, i.Accounts, i.UsersDenied = doctor.ReadServerUsers(textsOf(users)), doctor.ReadAccounts(textsOf(users), e.digest), err != nil
 	closed := as.password != "" && slices.Contains([]string{"NOAUTH", "NOPERM"}, survey.Code(anonymous(ctx, a, p.address)))
 	i.NeedsPassword = closed || e.access.InstanceUser != ""
 	if i.Config != nil && i.Config["requirepass"] == "" && closed {
@@ -146,16 +151,7 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 	return i
 }
 
-// serverUsers returns the users of a server, or none if ACL LIST fails.
-func serverUsers(ctx context.Context, a *survey.Asker, address string) doctor.ServerUsers {
-	value, _ := a.Ask(ctx, address, "ACL", "LIST")
-	items, _ := value.([]any)
-	lines := make([]string, len(items))
-	for k, item := range items {
-		lines[k], _ = item.(string)
-	}
-	return doctor.ReadServerUsers(lines)
-}
+var moduleLine = regexp.MustCompile(`(?m)^module:name=([^,]+)`)
 
 // anonymous is the error of a PING without a password.
 func anonymous(ctx context.Context, like *survey.Asker, address string) error {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gosentinel/internal/drain"
+	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
 	"gosentinel/replication"
 )
@@ -296,7 +297,7 @@ func (d *drainer) group(ctx context.Context, via contact, m *survey.Master) drai
 	cache, _ := d.Ask(ctx, via.address, "SENTINEL", "INFO-CACHE", via.name) // without it, the plan warns
 	infos := cachedInfos(cache)
 	server := func(f survey.Fields) drain.Server {
-		return drain.Server{Endpoint: d.endpoint(ctx, f.Address()), Address: f.Address(), Version: replication.VersionOf(infos[f["runid"]])}
+		return drain.Server{Endpoint: d.endpoint(ctx, f.Address()), Address: f.Address(), Version: replication.VersionOf(reply.InfoFields(infos[f["runid"]]))}
 	}
 	standings := map[string]map[string]any{}
 	for _, r := range m.Explanation.Reasons {

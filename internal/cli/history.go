@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -124,8 +125,34 @@ func (s *session) printHistory(outages []outage) error {
 		}
 		t.add(m, cells...)
 	}
-	return s.painter().write(out, t)
+	paint := s.painter()
+	if paint.width > 0 {
+		fitHistory(t, paint.width)
+		paint.width = 0 // long host names wrap instead of being truncated
+	}
+	return paint.write(out, t)
 }
+
+// fitHistory removes what matters less than the addresses until the table fits a terminal.
+func fitHistory(t *table, width int) {
+	for _, name := range []string{"ID", ">EPOCH", "CAUSE", ">WRITABLE AFTER", "STARTED"} {
+		needed := 0
+		for _, w := range t.widths(true) {
+			needed += w + len("  ")
+		}
+		switch {
+		case needed <= width:
+		case name == "STARTED":
+			for _, l := range t.lines {
+				l.cells[0] = milliseconds.ReplaceAllString(l.cells[0], "")
+			}
+		default:
+			*t = *t.without(name)
+		}
+	}
+}
+
+var milliseconds = regexp.MustCompile(`\.\d{3}`)
 
 // histories merges what the Sentinels remember, the newest first, and gives why some
 // tell nothing.

@@ -3,11 +3,14 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/health"
+	"gosentinel/internal/plural"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
 )
@@ -26,7 +29,8 @@ type server struct {
 	Detail     string `json:"detail,omitempty"`
 	Sync       string `json:"sync,omitempty"` // its state as a synchronous member, or not-member; absent while the mode is off
 	// Error is the Sentinel's last connection error, unless that was transient.
-	Error string `json:"error,omitempty"`
+	Error     string            `json:"error,omitempty"`
+	Resources *health.Resources `json:"resources,omitempty"`
 }
 
 var serverMarks = map[string]mark{
@@ -85,9 +89,37 @@ func (s *session) members(ctx context.Context, address, name string) []server {
 		}
 		all = append(all, x)
 	}
+	addResources(all)
 	addSyncStates(all, m)
 	addConnectionErrors(all, m)
 	return all
+}
+
+// addResources puts what the servers report about themselves before their other details.
+func addResources(servers []server) {
+	for k := range servers {
+		x := &servers[k]
+		if x.Resources == nil || serverMarks[x.State] == trouble {
+			x.Resources = nil
+			continue
+		}
+		details := []string{x.Resources.Progress, x.Detail}
+		if x.Resources.EvictedKeys > 0 {
+			details = append(details, "has evicted "+plural.Count(int(x.Resources.EvictedKeys), "key"))
+		}
+		x.Detail = strings.Join(slices.DeleteFunc(details, func(text string) bool { return text == "" }), "; ")
+	}
+}
+
+// memoryText is the share of maxmemory, or the size if there is no limit.
+func memoryText(r *health.Resources) string {
+	switch {
+	case r == nil:
+		return "-"
+	case r.MaxMemoryBytes <= 0:
+		return lagText(&r.MemoryBytes)
+	}
+	return fmt.Sprintf("%d%% of %s", 100*r.MemoryBytes/r.MaxMemoryBytes, lagText(&r.MaxMemoryBytes))
 }
 
 // addConnectionErrors puts each server's connection error before its other details.
@@ -151,15 +183,15 @@ func replicaFields(m *survey.Master, address string) survey.Fields {
 }
 
 // cachedInfos indexes the reply of SENTINEL INFO-CACHE for one master by run ID.
-func cachedInfos(cache any) map[string]survey.Fields {
-	infos := map[string]survey.Fields{}
+func cachedInfos(cache any) map[string]string {
+	infos := map[string]string{}
 	top, _ := cache.([]any)
 	for _, item := range top {
 		entries, _ := item.([]any)
 		for _, entry := range entries {
 			for _, text := range textsOf(entry) {
 				if info := reply.InfoFields(text); info["run_id"] != "" {
-					infos[info["run_id"]] = info
+					infos[info["run_id"]] = text
 				}
 			}
 		}
@@ -167,8 +199,9 @@ func cachedInfos(cache any) map[string]survey.Fields {
 	return infos
 }
 
-func serverOf(role string, f, info survey.Fields, m *survey.Master) server {
-	x := server{Address: f.Address(), Role: role, Version: cmp.Or(info["valkey_version"], info["redis_version"])}
+func serverOf(role string, f survey.Fields, infoText string, m *survey.Master) server {
+	info := reply.InfoFields(infoText)
+	x := server{Address: f.Address(), Role: role, Version: cmp.Or(info["valkey_version"], info["redis_version"]), Resources: health.ReadResources(infoText)}
 	switch {
 	case info["valkey_version"] != "":
 		x.Server = "valkey"
@@ -215,6 +248,8 @@ func membersTable(masters []standing) *table {
 	if withSync {
 		t.names = slices.Insert(t.names, len(t.names)-1, "SYNC")
 	}
+	t.names, t.spare = slices.Insert(t.names, len(t.names)-1, ">MEMORY"), []string{"VERSION"}
+	t.lastWidth = len("next master")
 	if len(masters) > 1 {
 		t.names = slices.Insert(t.names, 0, "MASTER")
 	}
@@ -225,6 +260,7 @@ func membersTable(masters []standing) *table {
 			if withSync {
 				cells = slices.Insert(cells, len(cells)-1, orDash(strings.ReplaceAll(x.Sync, "-", " ")))
 			}
+			cells = slices.Insert(cells, len(cells)-1, memoryText(x.Resources))
 			t.add(x.mark(), cells[len(cells)-len(t.names):]...)
 		}
 	}

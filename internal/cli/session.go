@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/redial"
+	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/tlsdiag"
 )
@@ -112,16 +114,36 @@ func (s *session) connectTime() time.Duration {
 // findFirst tries each address once. mayPass says that the failure is not one of the login or of TLS.
 func (s *session) findFirst(ctx context.Context) (mayPass bool, err error) {
 	var refused []error
+	fallback := ""
 	for _, address := range s.reach.addresses() {
 		_, err := s.Ask(ctx, address, "PING")
 		if err == nil || survey.Code(err) == "NOPERM" {
-			s.first = address
-			return false, nil
+			isUsable := len(s.reach.addresses()) == 1 || s.savesState(ctx, address)
+			if isUsable {
+				s.first = address
+				return false, nil
+			}
+			fallback = cmp.Or(fallback, address)
+			continue
 		}
 		mayPass = mayPass || survey.Code(err) == "" && tlsdiag.Of(err) == tlsdiag.None
 		refused = append(refused, s.reach.withLoginAdvice(withTLSAdvice(err)))
 	}
+	if fallback != "" {
+		s.first = fallback
+		return false, nil
+	}
 	return mayPass, errors.Join(refused...)
+}
+
+// savesState is false for a Sentinel with a full disk, which replies to PING but can change nothing.
+func (s *session) savesState(ctx context.Context, address string) bool {
+	answer, err := s.Ask(ctx, address, "INFO")
+	if err != nil {
+		return survey.Code(err) == "NOPERM"
+	}
+	text, _ := answer.(string)
+	return reply.InfoFields(text)["gosentinel_save_error"] == ""
 }
 
 // nobody is the end of a command that could ask nobody.

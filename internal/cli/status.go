@@ -57,9 +57,10 @@ func (w *world) status() *cobra.Command {
 		Short: "Show the state of all Sentinels and masters",
 		Long: "Lists the Sentinels, the Redis Clusters and up to " + strconv.Itoa(oneScreen) + " masters, unhealthy ones\n" +
 			"first. For a named master or cluster, it also lists each server with its role,\n" +
-			"state, lag and version, and the endpoints of proxies. Connection errors and\n" +
+			"state, lag, memory and version, and the proxies. Connection errors and\n" +
 			"proxies that refuse commands follow the tables.\n\n" +
-			"A master is ready if a failover would succeed now. Each row starts with\n" +
+			"A master is ready if it has memory for writes, its servers can save their data,\n" +
+			"and a failover would succeed now. Each row starts with\n" +
 			". (healthy), * (in progress), ! (warning) or x (error).",
 		Example: `  # Show the deployment, starting from the Sentinel on this host
   gosentinel status
@@ -196,13 +197,15 @@ func (m *standing) mark() mark {
 	switch {
 	case m.State == "failing_over":
 		return busy
-	case m.State == "down", m.syncState() == sentinel.SyncBlocked, m.unreachable():
+	case m.State == "down", m.syncState() == sentinel.SyncBlocked, m.unreachable(), m.has(sentinel.ProblemOutOfMemory):
 		return trouble
-	case !m.Ready || len(m.Disagree) > 0:
+	case !m.Ready || len(m.Disagree) > 0, m.has(sentinel.ProblemPersistence):
 		return warning
 	}
 	return fine
 }
+
+func (m *standing) has(code sentinel.ProblemCode) bool { return m.Health.Problem(code) != nil }
 
 // unreachable reports whether the Sentinel cannot use the master, and SDOWN alone would not say so.
 func (m *standing) unreachable() bool {
@@ -226,6 +229,10 @@ func (m *standing) word() string {
 		return "blocked"
 	case m.State == "up" && (m.syncState() == sentinel.SyncBlocked || m.syncState() == sentinel.SyncActivating):
 		return string(m.syncState())
+	case m.State == "up" && m.has(sentinel.ProblemOutOfMemory):
+		return "out of memory"
+	case m.State == "up" && m.has(sentinel.ProblemPersistence):
+		return "disk error"
 	case m.State == "up" && !m.Ready:
 		return "not ready"
 	case m.State == "up":

@@ -109,6 +109,8 @@ type table struct {
 	names []string
 	lines []line
 	spare []string // names of columns that go, in this order, where the last has no room
+	// lastWidth is the room that the last column needs; 0 means lastRoom.
+	lastWidth int
 }
 
 // lastRoom is how much room the last column is to have.
@@ -177,22 +179,27 @@ func (p painter) row(l line, names []string, widths []int) string {
 
 // narrow takes columns away until the last has room.
 func (t *table) narrow(width int) *table {
+	room := cmp.Or(t.lastWidth, lastRoom)
 	for _, name := range t.spare {
-		taken := lastRoom
+		taken := room
 		for _, w := range t.widths(true)[:len(t.names)-1] {
 			taken += w + len("  ")
 		}
 		if taken <= width {
 			break
 		}
-		i := slices.Index(t.names, name)
-		less := &table{names: slices.Delete(slices.Clone(t.names), i, i+1), lines: slices.Clone(t.lines)}
-		for j, l := range less.lines {
-			less.lines[j].cells = slices.Delete(slices.Clone(l.cells), i, i+1)
-		}
-		t = less
+		t = t.without(name)
 	}
 	return t
+}
+
+func (t *table) without(column string) *table {
+	i := slices.Index(t.names, column)
+	less := &table{names: slices.Delete(slices.Clone(t.names), i, i+1), lines: slices.Clone(t.lines)}
+	for j, l := range less.lines {
+		less.lines[j].cells = slices.Delete(slices.Clone(l.cells), i, i+1)
+	}
+	return less
 }
 
 // widths are those of the columns.

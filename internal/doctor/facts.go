@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"gosentinel/internal/health"
 	"gosentinel/internal/reply"
 
 	"strings"
@@ -128,8 +129,12 @@ type Instance struct {
 	// Commands is INFO commandstats. It and Barrier are gathered only in synchronous mode.
 	Commands Fields
 	Barrier  Barrier
-	// Users is ACL LIST. It is gathered only if ReplaysAsDefaultUser.
-	Users ServerUsers
+	// Users and Accounts are ACL LIST, unless UsersDenied.
+	Users       ServerUsers
+	Accounts    map[string]Account
+	UsersDenied bool
+	Modules     []string
+	Resources   *health.Resources
 }
 
 // RejectsLogin reports whether doctor had no password for it, or a wrong one.

@@ -54,20 +54,11 @@ func (r *Resyncs) Problem(replicaInfo string) string {
 	const raiseLimit = "raise client-output-buffer-limit for replicas on every server"
 	text := fmt.Sprintf("has begun at least %d full syncs without staying in sync", r.attempts)
 	switch {
-	case failsToWrite(replicaInfo):
+	case failedFile(replicaInfo) != "":
 		return text + ", and cannot write its files: check its disk space"
 	case r.overflowed:
 		return text + ", because its output buffer on the master overflows: " + raiseLimit
 	}
 	// Redis 7.0 counts no overflows, and no server reports that it could not store a snapshot that it received.
 	return text + ". If the master's log mentions output buffer limits, " + raiseLimit + ". Otherwise check the replica's log and disk space"
-}
-
-func failsToWrite(info string) bool {
-	for _, status := range []string{"aof_last_write_status", "aof_last_bgrewrite_status", "rdb_last_bgsave_status"} {
-		if field(info, status) == "err" {
-			return true
-		}
-	}
-	return false
 }

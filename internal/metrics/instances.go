@@ -12,6 +12,7 @@ import (
 // instances are the families of single instances.
 type instances struct {
 	up, pong, info, lag, promotable, hello, peer *family
+	resources                                    resourceFamilies
 }
 
 func newInstances() *instances {
@@ -19,6 +20,7 @@ func newInstances() *instances {
 		return newFamily(name, help, dto.MetricType_GAUGE, labels...)
 	}
 	return &instances{
+		resources:  newResourceFamilies("gosentinel_instance_", "master_name", "address"),
 		up:         of("gosentinel_instance_up", "1 if the instance is connected and not SDOWN.", "master_name", "kind", "address"),
 		pong:       of("gosentinel_instance_ping_age_seconds", "Seconds since the instance's last valid PING reply.", "master_name", "kind", "address"),
 		info:       of("gosentinel_instance_info_age_seconds", "Seconds since the replica's last INFO reply.", "master_name", "kind", "address"),
@@ -35,6 +37,7 @@ func (x *instances) fill(all []sentinel.Detail) (out []*dto.MetricFamily) {
 	for i := range all {
 		d := &all[i]
 		x.up.add(is(!d.SDown), d.Name, "master", d.Address)
+		x.resources.add(d.Resources, d.Name, d.Address)
 		x.pong.add(float64(d.LastPongMS)/1000, d.Name, "master", d.Address)
 		for k := range d.ReplicaList {
 			r := &d.ReplicaList[k]
@@ -47,6 +50,9 @@ func (x *instances) fill(all []sentinel.Detail) (out []*dto.MetricFamily) {
 				x.lag.add(float64(*r.LagBytes), d.Name, r.Replica)
 			}
 			x.promotable.add(is(r.Verdict != "rejected"), d.Name, r.Replica)
+			if r.Replica != d.Address { // a promoted replica is listed twice until the failover ends
+				x.resources.add(r.Resources, d.Name, r.Replica)
+			}
 		}
 		for k := range d.SentinelList {
 			p := &d.SentinelList[k]
@@ -61,7 +67,7 @@ func (x *instances) fill(all []sentinel.Detail) (out []*dto.MetricFamily) {
 			x.hello.add(float64(p.HelloAgeMS)/1000, d.Name, p.Address)
 		}
 	}
-	for _, f := range []*family{x.up, x.pong, x.info, x.lag, x.promotable, x.hello, x.peer} {
+	for _, f := range append([]*family{x.up, x.pong, x.info, x.lag, x.promotable, x.hello, x.peer}, x.resources...) {
 		if m := f.take(); m != nil {
 			out = append(out, m)
 		}

@@ -49,6 +49,9 @@ var columns = []column{
 	{"gosentinel_master_failover_in_progress", "1 while this Sentinel is attempting a failover.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Failing) })},
 	{"gosentinel_master_failover_ready", "1 if a failover could succeed now.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Ready) })},
 	{"gosentinel_master_maintenance", "1 while the master is in maintenance mode.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Maintenance) })},
+	{"gosentinel_master_out_of_memory", "1 if the master rejects writes at maxmemory.", false, false, hasProblem(sentinel.ProblemOutOfMemory)},
+	{"gosentinel_master_persistence_error", "1 if the master or a replica cannot write a data file.", false, false, hasProblem(sentinel.ProblemPersistence)},
+	{"gosentinel_master_full_sync_loop", "1 if a replica keeps taking full syncs.", false, false, hasProblem(sentinel.ProblemSyncLoop)},
 	{"gosentinel_master_sentinels_usable", "Number of usable Sentinels, as SENTINEL CKQUORUM counts them.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Usable) })},
 	{"gosentinel_master_sentinels_needed", "Votes needed for a failover: the larger of majority and quorum.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Needed) })},
 	{"gosentinel_master_replicas_promotable", "Number of replicas eligible for promotion.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.Promotable) })},
@@ -77,11 +80,13 @@ type masters struct {
 	status, ckquorum *family
 	failovers        *family
 	sync             syncFamilies
+	memory           resourceFamilies
 }
 
 func newMasters() *masters {
 	m := &masters{
 		sync:      newSyncFamilies(),
+		memory:    newResourceFamilies("gosentinel_master_", "master_name")[:memoryMetrics],
 		status:    newFamily("redis_sentinel_master_status", "1 if master_status is ok, 0 if it is sdown or odown.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
 		ckquorum:  newFamily("redis_sentinel_master_ckquorum_status", "1 if SENTINEL CKQUORUM succeeds; the message label holds its reply.", dto.MetricType_GAUGE, "master_name", "message"),
 		failovers: newFamily("gosentinel_master_failovers_total", "Finished failover attempts for the master.", dto.MetricType_COUNTER, "master_name", "result"),
@@ -118,8 +123,9 @@ func (m *masters) fill(all []sentinel.Overview) (out []*dto.MetricFamily) {
 		m.failovers.add(float64(o.Failovers.Failed), o.Name, "failed")
 		m.failovers.add(float64(o.Failovers.Switched), o.Name, "switched")
 		m.sync.add(o.Name, o.Sync)
+		m.memory.add(o.Resources, o.Name)
 	}
-	for _, f := range slices.Concat([]*family{m.status, m.ckquorum, m.failovers}, m.columns, m.sync.all()) {
+	for _, f := range slices.Concat([]*family{m.status, m.ckquorum, m.failovers}, m.columns, m.sync.all(), m.memory) {
 		if x := f.take(); x != nil {
 			out = append(out, x)
 		}

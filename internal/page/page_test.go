@@ -106,8 +106,8 @@ func TestSizes(t *testing.T) {
 		sent += len(file.packed)
 	}
 	t.Logf("modules of ours: %d bytes; all as they are sent: %d", own, sent)
-	require.LessOrEqual(t, own, 66_000)
-	require.LessOrEqual(t, sent, 35_000)
+	require.LessOrEqual(t, own, 68_000)
+	require.LessOrEqual(t, sent, 36_000)
 }
 
 // Rule: O-50: libraries are as their checksums say.

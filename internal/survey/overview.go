@@ -21,7 +21,7 @@ func (s *Sentinel) Overview(m *Master) sentinel.Overview {
 		return o
 	}
 	o.Ready, o.Verdict, o.Why, o.Address = e.Ready, e.Verdict, e.Sentence, e.Address
-	o.Sync = e.Sync
+	o.Sync, o.Health = e.Sync, sentinel.HealthOf(e.ServerProblems)
 	o.NeverReplied = e.NeverReplied
 	if len(e.ConnectionErrors) > 0 && e.ConnectionErrors[0].Role == "master" {
 		o.ConnectionError = &e.ConnectionErrors[0]

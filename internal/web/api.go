@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/pprof"
 	"os"
@@ -44,9 +45,7 @@ func (s *Server) routes() http.Handler {
 		{"/api/v1/events", words("psubscribe *", "sentinel masters"), s.stream.serve, false},
 	}
 	if s.o.Proxies != nil {
-		all = append(all, route{"/api/v1/proxies", words("sentinel proxy"), func(w http.ResponseWriter, _ *http.Request) {
-			answer(w, http.StatusOK, map[string]any{"proxies": s.o.Proxies()})
-		}, false})
+		all = append(all, route{"/api/v1/proxies", nil, s.proxies, false})
 	}
 	if s.o.Survey != nil {
 		all = append(all, route{"/api/v1/masters/{name}/views", words("sentinel explain x"), s.views, false})
@@ -260,4 +259,18 @@ func (s *Server) reports(w http.ResponseWriter, r *http.Request) {
 func (s *Server) oneReport(w http.ResponseWriter, r *http.Request) {
 	found := s.o.History.Find(escape.Decode(r.PathValue("id")))
 	give(w, found, nil, found != nil, "failover report not found; /api/v1/reports lists the reports")
+}
+
+// proxies accepts CLIENT LIST, which shows the proxies too. A read-only user cannot have SENTINEL PROXY,
+// because that also holds their clients.
+func (s *Server) proxies(w http.ResponseWriter, r *http.Request) {
+	err := s.o.Access.Permit(r, words("client list")...)
+	if err != nil && !errors.Is(err, ErrNoAuth) {
+		err = s.o.Access.Permit(r, words("sentinel proxy")...)
+	}
+	if err != nil {
+		deny(w, err)
+		return
+	}
+	answer(w, http.StatusOK, map[string]any{"proxies": s.o.Proxies()})
 }

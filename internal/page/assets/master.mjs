@@ -135,6 +135,18 @@ function History({ reports, shown, answer }) {
 const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="on this Sentinel">
   <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name.replace('gosentinel-', '')}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
 
+/** What each server reports about its memory, its files and its sync. */
+function Servers({ detail }) {
+  const all = [detail, ...detail?.replica_list || []].filter(s => s?.resources);
+  return all.length > 0 && html`<${Panel} id="servers" title="Servers" right="from their latest INFO"><${Wide} label="Memory and files"><table>
+    <thead><tr><th>Server</th><th class="n">Memory</th><th class="n">maxmemory</th><th class="n">Evicted keys</th><th>Condition</th></tr></thead>
+    <tbody>${all.map(({ address, replica = address, resources: r }) => {
+      const problems = detail.health?.problems.filter(p => p.address === replica).map(p => p.text).join('; ');
+      return html`<tr><th scope="row" class="mono">${replica}</th><td class="n">${bytes(r.memory_bytes)}</td><td class="n">${r.maxmemory_bytes ? bytes(r.maxmemory_bytes) : 'none'}</td>
+        <td class="n">${number(r.evicted_keys)}</td><td class=${problems ? 'bad' : ''}>${problems || r.progress || 'OK'}</td></tr>`;
+    })}</tbody></table><//><//>`;
+}
+
 /** This Sentinel's embedded proxies for the master. */
 const Proxies = ({ name }) => {
   const all = (useAnswer('proxies', 5000).value?.proxies || []).filter(p => p.name === name);
@@ -159,6 +171,7 @@ export function Master({ store, name, part, id }) {
   return html`
     <${Verdict} m=${fresh} detail=${detail.value} sentence=${why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} />
     <${Sync} sync=${sync} sentence=${why} />
+    <${Servers} detail=${detail.value} />
     <${Cluster} store=${store} name=${name} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
     <div class="two">

@@ -165,9 +165,9 @@ function about(name) {
   if (name) store.news[name] = (store.news[name] || 0) + 1;
 }
 
-/** The texts of masters that are not ready contain durations, which no event updates. Synchronous mode also changes without events. */
+/** The texts of masters that are not ready contain durations, which no event updates. Synchronous mode and memory also change without events. */
 export async function keepFresh() {
-  if (store.stream === 'live' && !document.hidden && store.sorted.some(m => !m.ready || m.sync)) await load();
+  if (store.stream === 'live' && !document.hidden && store.sorted.some(m => !m.ready || m.sync || m.resources)) await load();
   setTimeout(keepFresh, store.masters.size > 200 ? 10000 : 2000);
 }
 

@@ -49,6 +49,51 @@ groups:
           description: "Check why each replica is rejected, for example because it is disconnected, lags too much or has priority 0."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#nopromotablereplica"
+      - alert: OutOfMemory
+        expr: max by (job, master_name) (gosentinel_master_out_of_memory) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} has reached maxmemory and rejects writes"
+          description: "Delete keys, or raise maxmemory on every server."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#outofmemory"
+      - alert: MemoryNearlyFull
+        expr: max by (job, master_name) (gosentinel_master_memory_nearly_full) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Master {{ $labels.master_name }} uses over 90% of maxmemory"
+          description: "It cannot evict keys, so writes fail at the limit. Delete keys, or raise maxmemory on every server."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#memorynearlyfull"
+      - alert: PersistenceFailing
+        expr: max by (job, master_name) (gosentinel_master_persistence_error) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A server of {{ $labels.master_name }} cannot write its data files"
+          description: "Check the disk space and the log of that server."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#persistencefailing"
+      - alert: FullSyncLoop
+        expr: max by (job, master_name) (gosentinel_master_full_sync_loop) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica of {{ $labels.master_name }} keeps taking full syncs"
+          description: "Raise client-output-buffer-limit for replicas, or free the disk of that replica."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#fullsyncloop"
+      - alert: FailedOver
+        expr: time() - max by (job, master_name) (gosentinel_master_last_switch_timestamp_seconds) < 900
+        for: 0m
+        labels: {severity: info}
+        annotations:
+          summary: "Master {{ $labels.master_name }} has moved to another server"
+          description: "If this was not planned, check the failover history and the previous master."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#failedover"
       - alert: SyncBlocked
         expr: max by (job, master_name) (gosentinel_master_sync_state{state="active"}) == 0
         for: 30s
