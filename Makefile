@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/health ./internal/membership ./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -318,8 +318,8 @@ matrix: compile ## integration-main on each server in GOSENTINEL_TEST_SERVERS
 REST_PACKAGES = $$(go list -C integration ./... | \
 	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./versions))")
 # Only matrix-rest runs these: the dashboard with 3,000 masters, a check of recorded Redis output
-# that does not involve gosentinel, and the production guide on a second server.
-NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestProductionGuide$$/^valkey$$
+# that does not involve gosentinel, two long operations on hosts, and the production guide on a second server.
+NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^TestUpgradeAndRollBackAGroup$$|^TestProductionGuide$$/^valkey$$
 
 .PHONY: integration-rest
 integration-rest: servers build ## the other tests on real processes, except those that generate load

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -224,4 +225,24 @@ func TestFrameworksWhileReplicasStall(t *testing.T) {
 		require.NoError(t, worker.Start())
 	}
 	check("long stall", (*workload).resumes)
+}
+
+// The frameworks have only the options that the client guide lists.
+//
+// Rule: M-20.
+func TestFrameworksWithTheURLFromInit(t *testing.T) {
+	t.Parallel()
+	bed, r := reportingBed(t)
+	h := site.Start(r.on(t), bed, site.Options{}).Hosts[0]
+	frameworks := append(socketIOAdapters(t, bed, false), bullMQ(t, ""), celery(t, "", "task", "result", "requeue", "chord"), sidekiq(t, ""))
+	for k, f := range frameworks {
+		url := "rediss://app:" + h.Password("app") + "@" + h.ProxyAddr
+		if f.name == "Celery" {
+			url += "/0?ssl_cert_reqs=required"
+		}
+		frameworks[k].env = append(f.env, "URL="+url, "SSL_CERT_FILE="+h.Path("ca.crt"), "NODE_EXTRA_CA_CERTS="+h.Path("ca.crt"))
+	}
+	for _, w := range startFrameworks(r.on(t), bed, h.ProxyAddr, frameworks...) {
+		r.run(t, w.name, w.completesAll)
+	}
 }

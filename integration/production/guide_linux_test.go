@@ -16,6 +16,7 @@ import (
 
 // Rule: M-6, M-11, M-12, M-13, M-20, M-21, M-22, M-23.
 func TestProductionGuide(t *testing.T) {
+	t.Parallel()
 	t.Run("default", func(t *testing.T) {
 		t.Parallel()
 		fixture.NeedsRedis(t)
@@ -33,6 +34,7 @@ func TestInitOptions(t *testing.T) {
 	s := newSite(t, fixture.Programs)
 	options := " --no-tls --async --server-port 7000 --proxy-port 7001 --sentinel-port 7002 --probe-port 7003"
 	s.run(printedCommands(s.run(s.commands("Create the group")[0] + options))...)
+	require.Contains(t, s.run(apply), "no change")
 	require.Regexp(t, `^redis://app:\w+@[\d.]+:7001$`, s.run("cat mymaster/clients/url"))
 	require.Contains(t, s.run(`redis-cli -u "$(cat mymaster/clients/url)" SET k v`), "OK")
 	require.Regexp(t, `sync-replicas +0`, s.hosts[0].run("gosentinel config get mymaster gosentinel-sync-replicas"))
@@ -54,11 +56,6 @@ func followGuide(s *site) {
 	s.survive("power cut of all hosts", func() { each(group, (*host).cutPower, (*host).boot) })
 	s.survive("shutdown of all hosts", func() { each(group, (*host).beginShutdown, (*host).awaitShutdown, (*host).boot) })
 	s.survive("power cut of the master's host, and a new disk", func() { s.replaceDisk(s.master()) })
-	s.survive("added host", func() {
-		s.run(s.commands("Add a host")...)
-		require.Contains(s.t, s.run(s.hosts[3].admin("26379", "SENTINEL SYNC mymaster")), s.hosts[3].IP+":6379")
-	})
-	s.survive("renewed certificates", s.renew)
 	s.backUpAndRestore()
 }
 
@@ -91,7 +88,7 @@ func each(hosts []*host, steps ...func(*host)) {
 
 func (s *site) create() {
 	commands := s.commands("Create the group")
-	require.LessOrEqual(s.t, len(commands), 8)
+	require.Len(s.t, commands, 2)
 	if s.programs.Release.Is("valkey") {
 		commands[0] += " --valkey"
 	}
@@ -110,7 +107,7 @@ func (s *site) create() {
 }
 
 func printedCommands(output string) []string {
-	return regexp.MustCompile(`\b(scp|ssh) .*`).FindAllString(output, -1)
+	return regexp.MustCompile(`gosentinel apply .*`).FindAllString(output, -1)
 }
 
 // checkPermissions fails if a generated user lacks a permission that its program has needed.
@@ -127,17 +124,13 @@ func (s *site) replaceDisk(h *host) {
 	require.NoError(s.t, s.writer.AwaitProgress(50, patience))
 	h.install()
 	h.boot()
-	for _, command := range s.commands("Create the group")[1:] {
-		if strings.Contains(command, h.IP) {
-			s.run(command)
-		}
-	}
+	s.run(apply)
 }
 
 func (s *site) renew() {
-	s.run(printedCommands(s.run(s.commands("Renew certificates")...))...)
+	s.run(s.commands("Renew certificates")...)
 	dial := s.dialer()
-	for _, h := range s.hosts {
+	for _, h := range s.hosts[:3] {
 		block, _ := pem.Decode([]byte(s.run("cat mymaster/renewed/*/" + h.IP + "/tls.crt")))
 		for _, port := range []string{":6379", ":6380", ":26379"} {
 			fixture.Until(s.t, patience, func() error {

@@ -30,7 +30,8 @@ type host struct {
 
 // baseUnits stand in for the operating system's own.
 var baseUnits = map[string]string{
-	"multi-user.target":     "[Unit]\nAllowIsolate=yes\nWants=basic.target\n",
+	"multi-user.target":     "[Unit]\nAllowIsolate=yes\nWants=basic.target sshd.service\n",
+	"sshd.service":          "[Service]\nType=notify\nRuntimeDirectory=sshd\nExecStart=/usr/sbin/sshd -D -f /var/ssh/config\n",
 	"basic.target":          "[Unit]\n",
 	"sysinit.target":        "[Unit]\n",
 	"network-online.target": "[Unit]\n",
@@ -55,6 +56,10 @@ func (h *host) install() {
 	}
 	h.write("usr/lib/sysusers.d/gosentinel.conf", read(t, "../../packaging/files/sysusers.conf"), 0o644)
 	h.write("usr/bin/gosentinel", read(t, h.site.programs.Ours), 0o755)
+	h.write("var/ssh/config", "HostKey /var/ssh/key\nAuthorizedKeysFile /var/ssh/key.pub\nStrictModes no\nAllowUsers deployer\nPasswordAuthentication no\n", 0o644)
+	h.write("var/ssh/key", read(t, h.site.bed.Dir+"/key"), 0o600)
+	h.write("var/ssh/key.pub", read(t, h.site.bed.Dir+"/key.pub"), 0o644)
+	h.write("etc/sudoers", "Defaults !fqdn, !pam_session, env_reset, secure_path=/usr/local/bin:/usr/bin:/bin\ndeployer ALL=(ALL) NOPASSWD: ALL\n", 0o440)
 	server := string(h.site.programs.Release.Product) + "-server"
 	require.NoError(t, os.Symlink("/opt/bin/"+server, filepath.Join(h.disk, "usr/local/bin", server)))
 }
@@ -83,7 +88,7 @@ func (h *host) boot() {
 	h.write("pid", strconv.Itoa(h.init.PID()), 0o644)
 	fixture.Until(t, patience, func() error {
 		require.True(t, h.init.Running(), "systemd has exited")
-		_, err := h.site.try("ssh root@" + h.IP + " systemctl is-active multi-user.target")
+		_, err := h.site.try("console " + h.IP + " systemctl is-active multi-user.target")
 		return err
 	})
 }
@@ -115,7 +120,7 @@ func (h *host) removeCgroup() {
 
 func (h *host) run(command string) string {
 	h.site.t.Helper()
-	return h.site.run("ssh root@" + h.IP + " '" + command + "'")
+	return h.site.run("console " + h.IP + " '" + command + "'")
 }
 
 func (h *host) close() {

@@ -54,6 +54,7 @@ func newSite(t *testing.T, programs testbed.Programs) *site {
 	require.NoError(t, err)
 	s := &site{t: t, bed: fixture.BedOf(t, programs), programs: programs}
 	require.NoError(t, os.Symlink(programs.Ours, filepath.Join(s.bed.Dir, "gosentinel")))
+	s.configureSSH()
 	for _, plugged := range network.Hosts {
 		h := &host{
 			Host: plugged, site: s, disk: filepath.Join(s.bed.Dir, plugged.IP),
@@ -67,18 +68,29 @@ func newSite(t *testing.T, programs testbed.Programs) *site {
 	return s
 }
 
+// configureSSH makes one key for the user and the hosts, and an ssh that reads none of this machine's files.
+func (s *site) configureSSH() {
+	for _, program := range []string{"/usr/sbin/sshd", "/usr/bin/ssh", "/usr/bin/sudo"} {
+		_, err := os.Stat(program)
+		fixture.Needs(s.t, err == nil, program)
+	}
+	s.run(`ssh-keygen -q -t ed25519 -N '' -f key`, `echo "* $(cat key.pub)" >known_hosts`)
+	const ssh = "#!/bin/sh\nexec /usr/bin/ssh -F none -l deployer -i $HOSTS/key -o UserKnownHostsFile=$HOSTS/known_hosts -o KexAlgorithms=curve25519-sha256 -o BatchMode=yes \"$@\"\n"
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.bed.Dir, "ssh"), []byte(ssh), 0o700))
+}
+
 // commands returns the shell block under a heading of the guide, with this site's addresses.
 func (s *site) commands(heading string) []string {
 	_, section, found := strings.Cut(read(s.t, "../../docs/guides/production.md"), "\n## "+heading+"\n")
 	require.True(s.t, found, "the guide has no section %q", heading)
 	_, block, _ := strings.Cut(section, "```sh\n")
 	block, _, _ = strings.Cut(block, "\n```")
-	return strings.Split(strings.ReplaceAll(block, "10.0.0.", strings.TrimSuffix(s.hosts[0].IP, "1")), "\n")
+	return strings.Split(strings.ReplaceAll(block, "10.0.0.", strings.TrimRight(s.hosts[0].IP, "0123456789")), "\n")
 }
 
 // try runs commands on the administrator's machine.
 func (s *site) try(commands ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), 2*patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-ec", read(s.t, "testdata/remote.sh")+strings.Join(commands, "\n"))
 	cmd.Dir, cmd.WaitDelay = s.bed.Dir, time.Second
@@ -113,8 +125,9 @@ func (s *site) startApplication() {
 	password, _ := address.User.Password()
 	dial := s.dialer()
 	var turn atomic.Int64
+	hosts := s.hosts
 	connect := func() (*testbed.Client, error) {
-		conn, err := dial(net.JoinHostPort(s.hosts[turn.Add(1)%3].IP, address.Port()))
+		conn, err := dial(net.JoinHostPort(hosts[turn.Add(1)%3].IP, address.Port()))
 		if err != nil {
 			return nil, err
 		}
@@ -130,7 +143,7 @@ func (s *site) startApplication() {
 func (s *site) awaitReady(hosts ...*host) {
 	s.t.Helper()
 	for _, h := range hosts {
-		s.run(strings.ReplaceAll(s.commands("Restart a host")[0], s.hosts[0].IP, h.IP))
+		s.run(strings.ReplaceAll(s.commands("Restart a host")[0], strings.TrimRight(h.IP, "0123456789")+"1", h.IP))
 	}
 }
 

@@ -73,6 +73,9 @@ func (h *Host) reissueCertificate(root string) {
 	h.tls.RootCAs.AddCert(ca.Leaf)
 }
 
+// TLS returns the configuration of a client with the host's certificate, or nil.
+func (h *Host) TLS() *tls.Config { return h.tls }
+
 // Dial connects to one of the host's addresses as a user or, for "", anonymously.
 func (h *Host) Dial(address, user string, timeout time.Duration) (*testbed.Client, error) {
 	conn, err := net.DialTimeout("tcp", address, timeout)

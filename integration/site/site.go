@@ -82,7 +82,7 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 		relocate := strings.NewReplacer(append([]string{
 			"/etc/gosentinel/" + Name, h.Dir, "/var/lib/gosentinel/" + Name, h.Dir, "/var/lib/gosentinel-server/" + Name, h.Data,
 			":60000", fmt.Sprint(":", bed.Port()), ":60001", fmt.Sprint(":", bed.Port()), ":60002", fmt.Sprint(":", bed.Port()),
-			"listen :", "listen " + ip + ":",
+			"listen :", "listen " + ip + ":", "http *", "http 127.0.0.1",
 		}, addresses...)...)
 		for _, file := range []string{"server.conf", "sentinel.conf", "supervisor.conf", "profile"} {
 			h.Write(file, relocate.Replace(h.Read(file)))

@@ -8,18 +8,21 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
-	"gosentinel/conf"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/secretfile"
+	"gosentinel/internal/hostplan"
 	"gosentinel/internal/syntax"
+	"gosentinel/quorum"
 )
 
 const (
 	clientsDir  = "clients"
 	privateDir  = "private" // never leaves the administrator's machine
 	renewedDir  = "renewed"
+	removedDir  = "removed" // the hosts that apply has yet to stop
+	scriptsDir  = "scripts"
 	groupFile   = "group.json"
 	maxFileSize = 1 << 20
 )
@@ -27,30 +30,44 @@ const (
 // passwordFiles has one file per ACL user, and the secret that signs hellos.
 var passwordFiles = []string{"admin.pass", "app.pass", "hello.pass", "peer.pass", "replica.pass", "sentinel.pass", "server.pass", "viewer.pass"}
 
-// deployment is a group with its secrets.
+// sharedFiles are the editable files from which each host's are derived. Only backup.env is optional.
+var sharedFiles = []string{"backup.env", "profile", "sentinel.conf", "server.conf", "server.env", "supervisor.conf"}
+
+// deployment is a group's directory.
 type deployment struct {
 	Group
 	root    string
-	private directory
+	removed []string
+
+	shared, private directory
+	stored          map[string]directory // what is on disk, by directory
+	converted       map[string][]string  // hostplan.Manifest.Converted by host, during a conversion
+	generated       []string             // new password files
+
+	disk *os.Root
+	lock *os.File
 }
+
+func newPassword() []byte { return []byte(rand.Text() + "\n") }
 
 // Create writes a new group below root, and returns the instructions for the user.
 //
 // Rule: M-20.
 func Create(root string, g Group, hosts []string, now time.Time) (string, error) {
-	d := &deployment{Group: g, root: root, private: directory{}}
+	d := &deployment{Group: g, root: root, shared: directory{}, private: directory{}, stored: map[string]directory{}}
 	err := d.check()
-	if err != nil {
-		return "", err
+	if err == nil {
+		hosts, err = d.addHosts(hosts)
 	}
-	hosts, err = d.addHosts(hosts)
 	if err != nil {
 		return "", err
 	}
 	d.setDefaults()
-	d.private[groupFile] = d.encode()
 	for _, name := range passwordFiles {
-		d.private[name] = []byte(rand.Text())
+		d.private[name] = newPassword()
+	}
+	for _, name := range sharedFiles {
+		d.shared[name] = render(name, d.view())
 	}
 	if !d.NoTLS {
 		ca, err := newCA(d.Name, now)
@@ -59,60 +76,109 @@ func Create(root string, g Group, hosts []string, now time.Time) (string, error)
 		}
 		d.private["ca.crt"], d.private["ca.key"] = ca.certificate, ca.key
 	}
-	all, err := d.hostDirectories(hosts, now)
-	if err != nil {
-		return "", err
-	}
-	all[privateDir], all[clientsDir] = d.private, d.clientDirectory()
 	err = os.MkdirAll(root, 0o700)
+	if err == nil {
+		err = d.acquire()
+	}
 	if err != nil {
 		return "", err
 	}
-	return d.instructions("created", root, hosts), writeAll(root, all)
+	defer d.Close()
+	created := slices.Concat([]string{privateDir, clientsDir}, hosts, sharedFiles)
+	// Scripts that were already there would be delivered to the hosts.
+	err = d.requireAbsent(append(created, scriptsDir, removedDir))
+	if err != nil {
+		return "", err
+	}
+	_, err = d.save(now)
+	if err != nil {
+		for _, name := range created {
+			err = errors.Join(err, d.disk.RemoveAll(hostDir(name)))
+		}
+	}
+	return d.instructions("created"), err
+}
+
+func (d *deployment) requireAbsent(names []string) error {
+	for _, name := range names {
+		_, err := d.disk.Lstat(hostDir(name))
+		if err == nil {
+			return fmt.Errorf("%s already exists, and init overwrites nothing; for an existing group use --add or --renew, and otherwise --dir", filepath.Join(d.root, hostDir(name)))
+		}
+	}
+	return nil
+}
+
+// edit opens a group, changes it, and derives the hosts' directories again.
+func edit(root, name, instructions string, now time.Time, change func(*deployment) error) (string, error) {
+	d, err := load(root, name)
+	if err != nil {
+		return "", err
+	}
+	defer d.Close()
+	err = d.convert()
+	if err == nil {
+		err = change(d)
+	}
+	if err != nil {
+		return "", err
+	}
+	_, err = d.save(now)
+	return d.instructions(instructions), err
 }
 
 // Add writes the directories of further hosts, and returns the instructions for the user.
 //
 // Rule: M-21.
 func Add(root, name string, hosts []string, now time.Time) (string, error) {
-	// The draft is created first and exclusively, so that concurrent calls cannot drop each other's hosts.
-	path := filepath.Join(root, privateDir, groupFile)
-	draft, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if os.IsExist(err) {
-		return "", fmt.Errorf("%s.new exists; delete it if no other init is running", path)
-	}
-	if err != nil {
-		return "", notFound(root, err)
-	}
-	steps, err := addTo(draft, root, name, hosts, now)
-	err = errors.Join(err, draft.Sync(), draft.Close())
-	if err != nil {
-		return "", errors.Join(err, os.Remove(draft.Name()))
-	}
-	return steps, os.Rename(draft.Name(), path)
+	return edit(root, name, "added", now, func(d *deployment) error {
+		added, err := d.addHosts(hosts)
+		if err != nil {
+			return err
+		}
+		added = slices.DeleteFunc(slices.Clone(added), func(host string) bool { return slices.Contains(d.removed, host) })
+		d.removed = slices.DeleteFunc(d.removed, func(host string) bool { return slices.Contains(d.Hosts, host) })
+		return d.requireAbsent(added)
+	})
 }
 
-func addTo(draft *os.File, root, name string, hosts []string, now time.Time) (string, error) {
-	d, err := load(root, name)
-	if err != nil {
-		return "", err
-	}
-	hosts, err = d.addHosts(hosts)
-	if err != nil {
-		return "", err
-	}
-	all, err := d.hostDirectories(hosts, now)
-	if err != nil {
-		return "", err
-	}
-	_, err = draft.Write(d.encode())
-	if err != nil {
-		return "", err
-	}
-	return d.instructions("added", root, hosts), writeAll(root, all)
+// Remove marks hosts for removal, and returns the instructions for the user.
+//
+// Rule: M-21.
+func Remove(root, name string, hosts []string, now time.Time) (string, error) {
+	return edit(root, name, "removed", now, func(d *deployment) error {
+		for _, word := range syntax.List(hosts...) {
+			host, _ := canonicalHost(word)
+			k := slices.Index(d.Hosts, host)
+			if k < 0 {
+				return invalid("%q is not in the group, whose hosts are %s", syntax.Redact(word), strings.Join(d.Hosts, ", "))
+			}
+			d.Hosts, d.removed = slices.Delete(d.Hosts, k, k+1), append(d.removed, host)
+		}
+		needed := max(d.Quorum, d.minimumHosts())
+		if len(d.Hosts) < needed {
+			return invalid("the group must keep at least %d hosts; add the replacement first", needed)
+		}
+		slices.Sort(d.removed)
+		d.Quorum = min(d.Quorum, quorum.Majority(len(d.Hosts)))
+		return nil
+	})
 }
 
-// Renew writes new keys and certificates to a new directory, and returns the instructions for the user.
+// minimumHosts is the number with which synchronous mode survives the loss of one.
+func (d *deployment) minimumHosts() int {
+	for _, line := range hostplan.Directives(d.shared["sentinel.conf"]) {
+		var replicas int
+		_, err := fmt.Sscanf(line, "#gosentinel sync-replicas "+d.Name+" %d", &replicas)
+		if err == nil && replicas > 0 {
+			return replicas + 2 // with the master and a spare
+		}
+	}
+	return 1
+}
+
+// Renew issues new keys and certificates, and returns the instructions for the user. It converts no
+// directory, because a conflict must not let certificates expire.
 //
 // Rule: M-21.
 func Renew(root, name string, now time.Time) (string, error) {
@@ -120,22 +186,26 @@ func Renew(root, name string, now time.Time) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	defer d.Close()
 	if d.NoTLS {
 		return "", invalid("group %s was created with --no-tls, so it has no certificates", name)
 	}
-	all := map[string]directory{}
+	target := filepath.Join(renewedDir, now.UTC().Format("20060102-150405"))
 	for _, host := range d.Hosts {
-		all[hostDir(host)], err = d.certificates(host, now)
+		files, err := d.certificates(host, now)
+		if err == nil {
+			err = WriteFiles(d.disk, filepath.Join(target, hostDir(host)), nil, files)
+		}
 		if err != nil {
-			return "", err
+			return "", errors.Join(err, d.disk.RemoveAll(target))
 		}
 	}
-	target := filepath.Join(root, renewedDir, now.UTC().Format("20060102-150405"))
-	err = os.MkdirAll(target, 0o700)
-	if err != nil {
-		return "", err
+	v := d.view()
+	v.Source = filepath.Join(root, target)
+	if d.isConverted() {
+		_, _ = d.save(now) // apply repeats this, and reports an edit that is in the way
 	}
-	return d.instructions("renewed", target, d.Hosts), writeAll(target, all)
+	return string(render("renewed", v)), nil
 }
 
 func (d *deployment) encode() []byte {
@@ -144,37 +214,7 @@ func (d *deployment) encode() []byte {
 }
 
 func notFound(root string, cause error) error {
-	return fmt.Errorf("cannot open the group in %s; give the directory that init wrote with --dir: %w", root, cause)
-}
-
-func load(root, name string) (*deployment, error) {
-	path := filepath.Join(root, privateDir, groupFile)
-	text, err := readlimit.File(path, maxFileSize)
-	if err != nil {
-		return nil, notFound(root, err)
-	}
-	d := &deployment{root: root, private: directory{}}
-	err = d.decode(text, name)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s", path, err)
-	}
-	for _, file := range passwordFiles {
-		_, err = secretfile.Read(conf.UserPassFile, filepath.Join(root, privateDir, file))
-		if err != nil {
-			return nil, err
-		}
-	}
-	files := passwordFiles
-	if !d.NoTLS {
-		files = append([]string{"ca.crt", "ca.key"}, files...)
-	}
-	for _, file := range files {
-		d.private[file], err = readlimit.File(filepath.Join(root, privateDir, file), maxFileSize)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return d, nil
+	return fmt.Errorf("cannot open the group in %s; give the directory that init wrote, with --dir for init: %w", root, cause)
 }
 
 func (d *deployment) decode(text []byte, name string) error {
@@ -188,7 +228,7 @@ func (d *deployment) decode(text []byte, name string) error {
 		return fmt.Errorf("it has version %d, and this gosentinel reads version %d", d.Version, groupVersion)
 	case err != nil:
 		return err
-	case d.Name != name:
+	case name != "" && d.Name != name:
 		return fmt.Errorf("it describes the group %q, not %q", d.Name, name)
 	case d.Quorum < 1:
 		return errors.New("quorum must be at least 1")

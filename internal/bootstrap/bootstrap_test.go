@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"gosentinel/internal/acl"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -83,15 +85,17 @@ func addAndRenew(t *testing.T, root string, now time.Time) string {
 func TestCertificatesAreValidOnlyForTheirHostAndTime(t *testing.T) {
 	root := create(t, testGroup)
 	afterExpiry := createdAt.AddDate(2, 0, 1)
-	renewed := addAndRenew(t, root, afterExpiry)
 	files := readTree(t, root)
+	renewed := addAndRenew(t, root, afterExpiry)
+	later := readTree(t, root)
 	for _, host := range testHosts {
 		dir := hostDir(host)
 		require.NoError(t, verify(t, files, dir, host, createdAt.Add(-time.Hour)), "a host's clock may be behind")
 		require.NoError(t, verify(t, files, dir, host, createdAt.AddDate(2, 0, -1)))
 		require.ErrorContains(t, verify(t, files, dir, host, afterExpiry), "expired")
 		require.ErrorContains(t, verify(t, files, dir, "d.test", createdAt), "not d.test")
-		require.NoError(t, verify(t, files, path.Join(renewed, dir), host, afterExpiry))
+		require.NoError(t, verify(t, later, path.Join(renewed, dir), host, afterExpiry))
+		require.NoError(t, verify(t, later, dir, host, afterExpiry))
 	}
 	_, err := Renew(root, "main", createdAt.AddDate(19, 0, 0))
 	require.ErrorContains(t, err, "the CA expires on 2050-01-01")
@@ -105,7 +109,8 @@ func TestSecretsAreOnlyWhereTheyAreNeeded(t *testing.T) {
 	require.Contains(t, files, "private/ca.key")
 	for name, secret := range files {
 		for other, text := range files {
-			if other == name || !strings.Contains(text, secret) {
+			isRenewal := strings.HasSuffix(name, other) || strings.HasSuffix(other, name)
+			if isRenewal || !strings.Contains(text, strings.TrimSpace(secret)) {
 				continue
 			}
 			require.NotEqual(t, ".key", path.Ext(name), "%s is also in %s", name, other)
@@ -116,7 +121,7 @@ func TestSecretsAreOnlyWhereTheyAreNeeded(t *testing.T) {
 		}
 	}
 	forClients := slices.Sorted(maps.Keys(readTree(t, filepath.Join(root, "clients"))))
-	require.Equal(t, []string{"app.pass", "ca.crt", "profile", "url", "viewer.pass"}, forClients)
+	require.Equal(t, []string{"app.pass", "ca.crt", "profile", "prometheus.yml", "url", "viewer.pass"}, forClients)
 }
 
 // Rule: M-20, M-21.
@@ -159,14 +164,63 @@ func TestDamagedGroupIsRefusedAndUnchanged(t *testing.T) {
 }
 
 // Rule: M-21.
-func TestAddRefusesAnEmptyPasswordAndAConcurrentAdd(t *testing.T) {
-	for _, name := range []string{"app.pass", "group.json.new"} {
-		root := create(t, testGroup)
-		require.NoError(t, os.WriteFile(filepath.Join(root, "private", name), nil, 0o600))
-		before := readTree(t, root)
-		_, err := Add(root, "main", []string{"d.test"}, createdAt)
-		require.ErrorContains(t, err, name)
-		require.Equal(t, before, readTree(t, root))
+func TestAddRefusesAnEmptyPasswordAndAConcurrentCommand(t *testing.T) {
+	root := create(t, testGroup)
+	other, err := Open(root)
+	require.NoError(t, err)
+	requireAddRefused(t, root, "another init or apply")
+	other.Close()
+	require.NoError(t, os.WriteFile(filepath.Join(root, "private/app.pass"), nil, 0o600))
+	requireAddRefused(t, root, "app.pass")
+}
+
+func requireAddRefused(t *testing.T, root, reason string) {
+	t.Helper()
+	before := readTree(t, root)
+	_, err := Add(root, "main", []string{"e.test"}, createdAt)
+	require.ErrorContains(t, err, reason)
+	require.Equal(t, before, readTree(t, root))
+}
+
+func appendLine(t *testing.T, root, name, line string) {
+	require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(readTree(t, root)[name]+line+"\n"), 0o600))
+}
+
+// Rule: M-51.
+func TestEditsReachEveryHost(t *testing.T) {
+	root := create(t, testGroup)
+	appendLine(t, root, "server.conf", "user billing on ~*")
+	appendLine(t, root, "private/app.pass", "second")
+	appendLine(t, root, "b.test/local.conf", "hz 20")
+	addAndRenew(t, root, createdAt)
+	files := readTree(t, root)
+	for _, host := range []string{"b.test", "d.test"} {
+		require.Contains(t, files[host+"/server.conf"], "user billing on ~* "+acl.HashRule(strings.TrimSpace(files["private/billing.pass"])))
+		require.Equal(t, []string{files["clients/app.pass"], "second"}, strings.Fields(files[host+"/app.pass"]))
+		require.Contains(t, files[host+"/sentinel.conf"], "parallel-syncs main 3\n")
+	}
+	require.Contains(t, files, "b.test/local.conf")
+	appendLine(t, root, "b.test/server.conf", "hz 30")
+	requireAddRefused(t, root, "b.test/server.conf is derived")
+}
+
+// Rule: M-21, M-51.
+func TestRemovedHostsStaySeedsUntilTheyHaveLeft(t *testing.T) {
+	root := create(t, testGroup)
+	_, err := Remove(root, "main", testHosts[:1], createdAt)
+	require.ErrorContains(t, err, "at least 3 hosts")
+	_, err = Add(root, "main", []string{"x", "y", "z"}, createdAt)
+	require.NoError(t, err)
+	_, err = Remove(root, "main", testHosts, createdAt)
+	require.NoError(t, err)
+	d, err := Open(root)
+	require.NoError(t, err)
+	defer d.Close()
+	require.ElementsMatch(t, testHosts, d.Removed())
+	for _, host := range d.Removed() {
+		require.Contains(t, string(d.Files["x"]["sentinel.conf"]), "monitor main "+host)
+		require.NoError(t, d.Retire(host))
+		require.NotContains(t, fmt.Sprint(readTree(t, root+"/x")), host)
 	}
 }
 
@@ -179,7 +233,7 @@ func TestGroupWithoutTLSHasNoCertificates(t *testing.T) {
 	for name, text := range files {
 		require.NotRegexp(t, `\.(crt|key)\b`, name+" "+text)
 	}
-	require.Equal(t, fmt.Sprintf("redis://app:%s@redis.test:6380", files["private/app.pass"]), files["clients/url"])
+	require.Equal(t, fmt.Sprintf("redis://app:%s@redis.test:6380", strings.TrimSpace(files["private/app.pass"])), files["clients/url"])
 	_, err := Renew(root, "main", createdAt)
 	require.ErrorContains(t, err, "--no-tls")
 }

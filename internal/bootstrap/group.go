@@ -19,11 +19,14 @@ import (
 // The directories on a host, which the systemd units also name. Each has a subdirectory per group.
 const (
 	ConfigRoot = "/etc/gosentinel"
-	stateRoot  = "/var/lib/gosentinel"
+	StateRoot  = "/var/lib/gosentinel"
 	dataRoot   = "/var/lib/gosentinel-server"
 )
 
 const groupVersion = 1
+
+// ToleratesLoss is the smallest number of hosts that keeps a majority without one of them.
+const ToleratesLoss = 3
 
 // Group is the content of group.json, from which later hosts and certificates are made.
 type Group struct {
@@ -60,6 +63,9 @@ func HasRun(name string) bool {
 	return err == nil
 }
 
+// IsGroupName reports whether a name is safe in paths and in the names of units.
+func IsGroupName(name string) bool { return groupName.MatchString(name) }
+
 // check validates everything but the hosts.
 func (g *Group) check() error {
 	if !groupName.MatchString(g.Name) {
@@ -92,7 +98,7 @@ func (g *Group) addHosts(words []string) ([]string, error) {
 			return nil, err
 		case slices.Contains(g.Hosts, host):
 			return nil, invalid("duplicate host %q: it is already in the group", word)
-		case slices.Contains([]string{clientsDir, privateDir, renewedDir}, host):
+		case slices.Contains([]string{clientsDir, privateDir, renewedDir, removedDir, scriptsDir}, host), slices.Contains(sharedFiles, host):
 			return nil, invalid("host %q has the name of another directory of the group; use its IP or its full name", word)
 		case len(g.Hosts) == syncrep.MaxMembers:
 			return nil, invalid("cannot add host %q: a group has at most %d", word, syncrep.MaxMembers)
@@ -130,7 +136,7 @@ func canonicalHost(word string) (string, error) {
 func (g *Group) setDefaults() {
 	g.Version = groupVersion
 	g.Quorum = quorum.Majority(len(g.Hosts))
-	g.Async = g.Async || len(g.Hosts) < 3
+	g.Async = g.Async || len(g.Hosts) < ToleratesLoss
 }
 
 func isName(host string) bool { return net.ParseIP(host) == nil }

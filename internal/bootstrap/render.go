@@ -4,12 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"embed"
+	"net/url"
 	"path"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"text/template"
 	"time"
 
+	"gosentinel/internal/hostplan"
 	"gosentinel/internal/invariant"
 	"gosentinel/internal/syntax"
 )
@@ -20,30 +24,24 @@ var templateFiles embed.FS
 // view is the data of a template.
 type view struct {
 	Group
-	Host     string
-	Bind     string
+	Host     string // to which applications connect
 	Config   string // the directories on the host
 	State    string
 	Data     string
-	Root     string   // the group's directory on this machine
-	Source   string   // where the directories of Targets are
-	Targets  []string // the hosts that the instructions are for
-	Password string   // of the application
+	Root     string // the group's directory on this machine
+	Source   string // where renewed certificates are
+	Password string // of the application
 }
 
-func (d *deployment) view(host string) view {
-	v := view{
-		Group: d.Group, Host: host, Bind: host, Root: d.root, Password: string(d.private["app.pass"]),
-		Config: path.Join(ConfigRoot, d.Name), State: path.Join(stateRoot, d.Name), Data: path.Join(dataRoot, d.Name),
+func (d *deployment) view() view {
+	return view{
+		Group: d.Group, Host: cmp.Or(d.Endpoint, d.Hosts[0]), Root: d.root, Password: "PASSWORD",
+		Config: path.Join(ConfigRoot, d.Name), State: path.Join(StateRoot, d.Name), Data: path.Join(dataRoot, d.Name),
 	}
-	if isName(host) {
-		v.Bind = "* -::*" // on the host itself, its name often resolves to a loopback address
-	}
-	return v
 }
 
 func render(name string, v view) []byte {
-	functions := template.FuncMap{"address": joinPort, "hostDir": hostDir, "local": localPath, "remote": remotePath, "plus": func(a, b int) int { return a + b }}
+	functions := template.FuncMap{"address": joinPort, "local": localPath, "plus": func(a, b int) int { return a + b }}
 	all := template.Must(template.New("").Funcs(functions).ParseFS(templateFiles, "templates/*"))
 	var text bytes.Buffer
 	err := all.ExecuteTemplate(&text, name, v)
@@ -51,21 +49,13 @@ func render(name string, v view) []byte {
 	return text.Bytes()
 }
 
-// localPath quotes a path for the shell, and keeps scp from taking it for an option or a host.
+// localPath quotes a path for the shell, and keeps it from being taken for an option.
 func localPath(elements ...string) string {
 	joined := filepath.Join(elements...)
-	isAmbiguous := strings.HasPrefix(joined, "-") || strings.Contains(joined, ":")
-	if isAmbiguous && !filepath.IsAbs(joined) {
+	if strings.HasPrefix(joined, "-") {
 		joined = "./" + joined
 	}
 	return syntax.ShellWord(joined)
-}
-
-func remotePath(host, dir string) string {
-	if strings.Contains(host, ":") {
-		return syntax.ShellWord("root@[" + host + "]:" + dir)
-	}
-	return "root@" + host + ":" + dir
 }
 
 func (d *deployment) certificates(host string, now time.Time) (directory, error) {
@@ -77,29 +67,42 @@ func (d *deployment) certificates(host string, now time.Time) (directory, error)
 	return directory{"ca.crt": ca.certificate, "tls.crt": pair.certificate, "tls.key": pair.key}, err
 }
 
-func (d *deployment) hostDirectories(hosts []string, now time.Time) (map[string]directory, error) {
-	all := map[string]directory{}
-	for _, host := range hosts {
-		files, err := d.certificates(host, now)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range passwordFiles {
-			files[name] = d.private[name]
-		}
-		for _, name := range []string{"server.conf", "server.env", "backup.env", "supervisor.conf", "sentinel.conf", "profile"} {
-			files[name] = render(name, d.view(host))
-		}
-		all[hostDir(host)] = files
+// expand replaces the placeholders of a shared file. A line is repeated for each value of a list.
+//
+// Rule: M-51.
+func (d *deployment) expand(text []byte, host string) []byte {
+	// Until a removed host has left, new hosts must find the group through it, and not form another.
+	seeds := slices.Concat(d.removed, d.Hosts)
+	bind := host
+	if isName(host) {
+		bind = "* -::*" // on the host itself, its name often resolves to a loopback address
 	}
-	return all, nil
+	single := strings.NewReplacer("@HOST@", host, "@BIND@", bind, "@FIRST_HOST@", seeds[0], "@QUORUM@", strconv.Itoa(d.Quorum))
+	expanded := []byte{}
+	for line := range strings.Lines(single.Replace(string(text))) {
+		line = strings.TrimSuffix(line, "\n") + "\n"
+		values := seeds[:1]
+		switch {
+		case strings.Contains(line, "@EACH_REPLICA@"):
+			values = seeds[1:]
+		case strings.Contains(line, "@EACH_SENTINEL@"):
+			values = seeds
+		}
+		for _, seed := range values {
+			expanded = append(expanded, strings.NewReplacer("@EACH_REPLICA@", seed, "@EACH_SENTINEL@", joinPort(seed, d.SentinelPort)).Replace(line)...)
+		}
+	}
+	return expanded
 }
 
 func (d *deployment) clientDirectory() directory {
-	v := d.view(cmp.Or(d.Endpoint, d.Hosts[0]))
+	// Clients take a whole file as their password.
+	current := func(name string) string { return hostplan.Passwords(d.private[name])[0].Reveal() }
+	v := d.view()
+	v.Password = url.User(current("app.pass")).String()
 	files := directory{
-		"app.pass": d.private["app.pass"], "viewer.pass": d.private["viewer.pass"],
-		"url": render("url", v), "profile": render("client-profile", v),
+		"app.pass": []byte(current("app.pass")), "viewer.pass": []byte(current("viewer.pass")),
+		"url": render("url", v), "profile": d.expand(render("client-profile", v), v.Host), "prometheus.yml": render("prometheus", v),
 	}
 	if !d.NoTLS {
 		files["ca.crt"] = d.private["ca.crt"]
@@ -107,8 +110,4 @@ func (d *deployment) clientDirectory() directory {
 	return files
 }
 
-func (d *deployment) instructions(name, source string, hosts []string) string {
-	v := d.view(cmp.Or(d.Endpoint, d.Hosts[0]))
-	v.Source, v.Targets, v.Password = source, hosts, "PASSWORD"
-	return string(render(name, v))
-}
+func (d *deployment) instructions(name string) string { return string(render(name, d.view())) }

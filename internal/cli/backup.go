@@ -64,7 +64,7 @@ func (w *world) restore() *cobra.Command {
 		Long: "Checks that the file loads, backs up the present data, and replaces it on every\n" +
 			"server. Run it on the host of one of the servers, which becomes the master.\n" +
 			"If it is interrupted, repeat it.",
-		Example: "  gosentinel restore mymaster backup.rdb --dry-run\n  gosentinel restore mymaster - --yes < backup.rdb",
+		Example: "  gosentinel restore mymaster backup.rdb --dry-run\n  gosentinel restore mymaster backup.rdb",
 	}
 	o.registerConfirmation(c)
 	c.Args = cobra.MatchAll(arguments(0, "MASTER", "FILE"), func(_ *cobra.Command, args []string) error {

@@ -36,8 +36,8 @@ func (w *world) importData() *cobra.Command {
 			"up. Within 24 hours, repeat the command with --finish to stop writes on the\n" +
 			"source and open the group, or with --abort. For a rediss:// source, run it on\n" +
 			"the host of one of the group's servers.",
-		Example: "  gosentinel import mymaster redis://old:6379 --source-pass-file old.pass\n" +
-			"  gosentinel import mymaster redis://old:6379 --source-pass-file old.pass --finish",
+		Example: "  gosentinel import mymaster redis://old:6379\n" +
+			"  gosentinel import mymaster redis://old:6379 --finish",
 		Args: cobra.MatchAll(arguments(0, "MASTER", "URL"), o.readSource),
 	}
 	f := c.Flags()

@@ -13,9 +13,9 @@ import (
 
 // initOptions are the flags of `gosentinel init`.
 type initOptions struct {
-	group      bootstrap.Group
-	dir        string
-	add, renew bool
+	group              bootstrap.Group
+	dir                string
+	add, remove, renew bool
 }
 
 // Rule: M-20, M-21.
@@ -24,15 +24,16 @@ func initCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init NAME HOST...",
 		Short: "Write the files for a new, secured group",
-		Long: "Writes one directory for each host and one for clients, with certificates,\n" +
-			"passwords, ACLs and the configuration of a server, a Sentinel and a proxy. It\n" +
-			"then prints the next commands. It connects to no host and overwrites no file.\n\n" +
+		Long: "Writes one editable configuration for the servers and one for the Sentinels,\n" +
+			"with passwords and certificates, and derives a directory for each host and one\n" +
+			"for clients. It connects to no host: 'apply' delivers the files.\n\n" +
 			"With three or more hosts, the group uses synchronous mode.",
 		Example: `  # A new group
   gosentinel init mymaster 10.0.0.1 10.0.0.2 10.0.0.3
 
   # Later, in the same directory
   gosentinel init mymaster --add 10.0.0.4
+  gosentinel init mymaster --remove 10.0.0.1
   gosentinel init mymaster --renew`,
 		Args: o.checkUsage,
 		RunE: o.run,
@@ -46,9 +47,10 @@ func initCommand() *cobra.Command {
 	f.IntVar(&g.ServerPort, "server-port", 6379, "`port` of the servers")
 	f.IntVar(&g.ProxyPort, "proxy-port", 6380, "`port` of the proxies, to which applications connect")
 	f.IntVar(&g.SentinelPort, "sentinel-port", 26379, "`port` of the Sentinels")
-	f.IntVar(&g.ProbePort, "probe-port", 16379, "first of three loopback HTTP `port`s: server, proxy and Sentinel")
+	f.IntVar(&g.ProbePort, "probe-port", 16379, "first of three HTTP `port`s: server, proxy and Sentinel")
 	f.StringVar(&g.Endpoint, "endpoint", "", "DNS `name` or load balancer address through which applications reach the proxies")
 	f.BoolVar(&o.add, "add", false, "add the hosts to the existing group")
+	f.BoolVar(&o.remove, "remove", false, "remove the hosts from the existing group")
 	f.BoolVar(&o.renew, "renew", false, "issue new certificates for the existing group")
 	wrongUsage(c)
 	return c
@@ -56,13 +58,13 @@ func initCommand() *cobra.Command {
 
 func (o *initOptions) checkUsage(c *cobra.Command, args []string) error {
 	for _, name := range []string{"valkey", "no-tls", "async", "server-port", "proxy-port", "sentinel-port", "probe-port", "endpoint"} {
-		if (o.add || o.renew) && c.Flags().Changed(name) {
-			return fmt.Errorf("--%s applies only to a new group; --add and --renew use the options in group.json", name)
+		if (o.add || o.remove || o.renew) && c.Flags().Changed(name) {
+			return fmt.Errorf("--%s applies only to a new group; an existing one has the options in group.json", name)
 		}
 	}
 	switch {
-	case o.add && o.renew:
-		return errors.New("--add and --renew cannot be combined")
+	case o.add && o.renew, o.add && o.remove, o.remove && o.renew:
+		return errors.New("--add, --remove and --renew cannot be combined")
 	case o.renew:
 		return arguments(0, "NAME")(c, args)
 	}
@@ -77,6 +79,8 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 	switch {
 	case o.renew:
 		steps, err = bootstrap.Renew(dir, name, time.Now())
+	case o.remove:
+		steps, err = bootstrap.Remove(dir, name, hosts, time.Now())
 	case o.add:
 		steps, err = bootstrap.Add(dir, name, hosts, time.Now())
 	default:

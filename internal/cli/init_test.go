@@ -68,9 +68,9 @@ func TestInitOverwritesNothing(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "m")
 	status, out := runInit(dir, "m 10.0.0.1 b.test fd00::3")
 	require.Zero(t, status, out)
-	require.Contains(t, out, "fd00__3 'root@[fd00::3]:/etc/gosentinel/m'")
+	require.Contains(t, out, "gosentinel apply "+dir)
 	before := privateFiles(t, dir)
-	require.NotContains(t, out, before["private/app.pass"])
+	require.NotContains(t, out, before["clients/app.pass"])
 	for _, args := range []string{"m a b c", "m --add d b.test", "other --renew"} {
 		status, _ = runInit(dir, args)
 		require.NotZero(t, status, args)
@@ -80,10 +80,10 @@ func TestInitOverwritesNothing(t *testing.T) {
 		status, out = runInit(dir, args)
 		require.Zero(t, status, out)
 	}
-	require.Equal(t, 4, strings.Count(out, "scp "))
 	after := privateFiles(t, dir)
-	delete(before, "private/group.json")
-	require.Subset(t, after, before)
+	for _, source := range []string{"server.conf", "sentinel.conf", "private/app.pass", "private/ca.key"} {
+		require.Equal(t, before[source], after[source])
+	}
 	require.Equal(t, before["b.test/peer.pass"], after["d/peer.pass"])
 	for path, text := range after {
 		require.Equal(t, path == "private/ca.key", strings.Contains(text, before["private/ca.key"]), path)

@@ -2,15 +2,23 @@ package cli
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"gosentinel/conf"
+	"gosentinel/internal/bootstrap"
+	"gosentinel/internal/readlimit"
 	"gosentinel/internal/syntax"
 )
 
@@ -26,14 +34,18 @@ func readyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "ready",
 		Short: "Check that this host's supervised server is ready",
-		Long: "Queries /readyz over plain HTTP. A server is ready when a majority of the\n" +
+		Long: "Queries /readyz over HTTP or HTTPS. A server is ready when a majority of the\n" +
 			"Sentinels count it as the master or as in sync. With a profile from 'init', it\n" +
 			"also checks the host's Sentinel and proxy.\n\n" +
 			"Exit status: 0 ready; 1 not ready; 2 usage error; 4 timed out.",
 		Example: "  gosentinel ready --wait 10m",
 		Args:    arguments(0),
 		RunE: func(c *cobra.Command, _ []string) error {
-			err := applyProfile(c)
+			isExplicit := c.Flags().Changed("probe")
+			profile, err := findProfile(c, bootstrap.ConfigRoot)
+			if profile != "" {
+				err = applyProfile(c)
+			}
 			if err != nil {
 				return &failure{statusUsage, err}
 			}
@@ -43,6 +55,9 @@ func readyCommand() *cobra.Command {
 			}
 			if err != nil {
 				return &failure{statusUsage, fmt.Errorf("--probe: %w", err)}
+			}
+			if profile != "" && !isExplicit {
+				followListeners(profile, addresses)
 			}
 			return awaitReady(c, addresses, wait)
 		},
@@ -80,14 +95,8 @@ func awaitReady(c *cobra.Command, addresses []syntax.Address, wait time.Duration
 
 // probeAll returns the first failure.
 func probeAll(ctx context.Context, addresses []syntax.Address) error {
-	// This transport ignores HTTP_PROXY.
-	client := http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, address := range addresses {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address.String()+"/readyz", nil)
-		if err != nil {
-			return err
-		}
-		response, err := client.Do(request)
+		response, err := probe(ctx, address)
 		if err != nil {
 			return fmt.Errorf("%s does not respond; check that its service is running: %w", address, errors.Unwrap(err))
 		}
@@ -99,3 +108,46 @@ func probeAll(ctx context.Context, addresses []syntax.Address) error {
 	}
 	return nil
 }
+
+// probe tries HTTPS if the listener rejects HTTP. It sends no secret, so it verifies no certificate.
+func probe(ctx context.Context, address syntax.Address) (*http.Response, error) {
+	// This transport ignores HTTP_PROXY.
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	client := http.Client{Timeout: probeTimeout, Transport: transport}
+	get := func(scheme string) (*http.Response, error) {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+address.String()+"/readyz", nil)
+		if err != nil {
+			return nil, err
+		}
+		return client.Do(request)
+	}
+	response, err := get("http")
+	switch {
+	case os.IsTimeout(err):
+	case err != nil:
+		return get("https")
+	case response.StatusCode == http.StatusBadRequest:
+		response.Body.Close()
+		return get("https")
+	}
+	return response, err
+}
+
+// followListeners points loopback probes to the addresses in the sentinel.conf beside the profile,
+// because an operator may have moved a listener for a remote Prometheus.
+func followListeners(profile string, addresses []syntax.Address) {
+	text, _ := readlimit.File(filepath.Join(filepath.Dir(profile), "sentinel.conf"), conf.MaxSize) // most profiles have none
+	for _, match := range httpListener.FindAllSubmatch(text, -1) {
+		listener, err := syntax.ListenAddress(string(match[1]))
+		if err != nil || !net.ParseIP(listener.Host).IsGlobalUnicast() {
+			continue
+		}
+		for k := range addresses {
+			if addresses[k].Port == listener.Port && net.ParseIP(addresses[k].Host).IsLoopback() {
+				addresses[k].Host = listener.Host
+			}
+		}
+	}
+}
+
+var httpListener = regexp.MustCompile(`(?m)^#gosentinel +(?:proxy +\S+ +)?http +(\S+)`)

@@ -51,7 +51,7 @@ func newRoot(name string, start func()) *cobra.Command {
 		Run:                        func(*cobra.Command, []string) { start() },
 	}
 	root.AddCommand(versionCommand(), replayCommand(), proxyCommand(), CheckConfigCommand(), mergeConfigCommand(), CompletionCommand())
-	root.AddCommand(initCommand(), serverCommand(), readyCommand(), copyBinaryCommand(), checkWriteCommand())
+	root.AddCommand(initCommand(), applyCommand(), serverCommand(), readyCommand(), copyBinaryCommand(), checkWriteCommand())
 	root.AddCommand(Commands()...)
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { fmt.Fprint(c.OutOrStdout(), helpText(c)) })
 	root.SetHelpCommand(helpCommand())

@@ -44,3 +44,6 @@ func FileLimit(want *Rlimit) (Rlimit, error) {
 
 // ReadAttribute fails, because this system does not have Linux's extended attributes.
 func ReadAttribute(path, name string, data []byte) (int, error) { return 0, errors.ErrUnsupported }
+
+// Exchange is needed only on hosts with systemd.
+func Exchange(*os.File, string, *os.File, string) error { return errors.ErrUnsupported }

@@ -39,3 +39,8 @@ func FileLimit(want *Rlimit) (was Rlimit, err error) {
 func ReadAttribute(path, name string, data []byte) (int, error) {
 	return unix.Getxattr(path, name, data)
 }
+
+// Exchange swaps two entries of open directories atomically.
+func Exchange(dirA *os.File, a string, dirB *os.File, b string) error {
+	return unix.Renameat2(int(dirA.Fd()), a, int(dirB.Fd()), b, unix.RENAME_EXCHANGE)
+}

@@ -1,12 +1,6 @@
-# ssh and scp for the test's hosts. $HOSTS/<ip>/pid has the process whose child is the host's systemd.
-ssh() {
+# Runs a command on a host's console. $HOSTS/<ip>/pid has the process whose child is the host's systemd.
+console() {
 	local init
-	init=$(pgrep -P "$(cat "$HOSTS/${1#root@}/pid")") || return
+	init=$(pgrep -P "$(cat "$HOSTS/$1/pid")") || return
 	nsenter -t "$init" --net --mount --pid --uts --ipc --cgroup env -i PATH=/usr/local/bin:/usr/bin:/bin sh -c "${*:2}"
-}
-
-scp() {
-	local target=${*: -1}
-	target=${target#root@}
-	cp "${@:1:$#-1}" "$HOSTS/${target%%:*}/var/config/${target#*:/etc/gosentinel/}"
 }

@@ -5,8 +5,7 @@ const { setTimeout: pause } = require("node:timers/promises");
 const { FlowProducer, Queue, QueueEvents, Worker } = require("bullmq");
 const { done, error, repeat, until } = require("./report");
 
-const [host, port] = process.env.PROXY.split(":");
-const options = { connection: { host, port: Number(port) } };
+const options = { connection: { url: process.env.URL || `redis://${process.env.PROXY}` } };
 if (process.env.PREFIX) options.prefix = process.env.PREFIX;
 
 async function main() {

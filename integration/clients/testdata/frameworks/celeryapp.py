@@ -16,7 +16,7 @@ from celery.exceptions import Reject
 # redis-py 4.3 deadlocks if it finalizes a lost subscription while it holds its pool's lock.
 gc.disable()
 
-url = "redis://" + os.environ["PROXY"]
+url = os.environ.get("URL") or "redis://" + os.environ["PROXY"]
 app = Celery("celeryapp", broker=url, backend=url)
 if os.environ.get("PREFIX"):
     app.conf.broker_transport_options = {"global_keyprefix": os.environ["PREFIX"]}

@@ -10,7 +10,7 @@ Redis.silence_deprecations = true
 Sidekiq.logger.level = Logger::WARN
 Sidekiq.logger.formatter = proc { |_, _, _, text| "error #{text.to_s.tr("\n", " ")}\n" }
 
-options = {url: "redis://#{ENV.fetch("PROXY")}"}
+options = {url: ENV["URL"] || "redis://#{ENV.fetch("PROXY")}"}
 options[:namespace] = ENV["PREFIX"] unless ENV["PREFIX"].to_s.empty?
 options[:network_timeout] = ENV["NETWORK_TIMEOUT"].to_i if ENV["NETWORK_TIMEOUT"]
 Sidekiq.redis = options

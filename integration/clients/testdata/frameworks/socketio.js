@@ -14,7 +14,7 @@ const sharded = process.env.ADAPTER === "sharded";
 process.on("unhandledRejection", error);
 
 async function connect() {
-  const url = `redis://${process.env.PROXY}`;
+  const url = process.env.URL || `redis://${process.env.PROXY}`;
   if (sharded) return require("redis").createClient({ url }).on("error", error).connect();
   const { Redis } = require("ioredis");
   return new Redis(url).on("error", error).on("close", () => error("connection closed"));

@@ -1,0 +1,167 @@
+package production
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+)
+
+const apply = "gosentinel apply mymaster"
+
+func newGroup(t *testing.T) *site {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	s := newSite(t, fixture.Programs)
+	s.create()
+	return s
+}
+
+// task performs a change under the workload. doctor must find nothing afterwards.
+func (s *site) task(name string, change func()) {
+	s.t.Helper()
+	s.survive(name, change)
+	require.Contains(s.t, "\n"+s.hosts[0].run("gosentinel doctor"), "\n0 findings", name)
+}
+
+// follow performs a section of the guide.
+func (s *site) follow(heading string) (output string) {
+	s.t.Helper()
+	commands := s.commands(heading)
+	s.task(fmt.Sprintf("%s (%d commands)", heading, len(commands)), func() { output = s.run(commands...) })
+	return output
+}
+
+func (s *site) requireEverywhere(command, want string) {
+	s.t.Helper()
+	for _, h := range s.hosts[:3] {
+		require.Contains(s.t, s.run(h.admin("6379", command)), want, h.IP)
+	}
+}
+
+// onAll returns the output of a command on the group's hosts.
+func (s *site) onAll(command string) (output string) {
+	for _, h := range s.hosts[:3] {
+		output += h.run(command)
+	}
+	return output
+}
+
+const showProcesses = "systemctl show -p MainPID gosentinel@mymaster gosentinel-server@mymaster"
+
+// Rule: M-50, M-51, M-52, M-54.
+func TestApplyWithoutRestarts(t *testing.T) {
+	s := newGroup(t)
+	processes := s.onAll(showProcesses)
+	require.Regexp(t, `(?s)\+ maxmemory 4gb.*Updating `+s.master().IP+`...\nUp to date`, s.follow("Change a setting"))
+	s.requireEverywhere("CONFIG GET maxmemory", "4294967296")
+	require.NotRegexp(t, `#\w{64}`, s.follow("Add a user"))
+	const login = "AUTH billing $(cat ../private/billing.pass)"
+	s.requireEverywhere(login, "OK")
+	old := strings.TrimSpace(s.run("cat mymaster/private/replica.pass"))
+	require.NotContains(t, s.follow("Rotate a password"), old)
+	s.requireEverywhere("AUTH replica "+old, "WRONGPASS")
+	s.requireEverywhere("CONFIG GET masterauth", s.run("cat mymaster/private/replica.pass"))
+	s.task("Renew certificates", s.renew)
+
+	added := s.hosts[3]
+	s.task("Add a host", func() { s.run(s.commands("Add a host")...) })
+	require.Contains(t, s.run(added.admin("6379", login)), "OK")
+	added.run("gosentinel failover mymaster --yes --to " + added.IP + ":6379")
+	s.follow("Remove a host")
+	require.NotContains(t, s.hosts[0].run("gosentinel status mymaster; cat /etc/gosentinel/mymaster/*.conf"), added.IP)
+	require.Equal(t, processes, s.onAll(showProcesses))
+}
+
+// refuses makes an edit that apply must not leave on any host, and takes it back.
+func (s *site) refuses(reason, edit string) {
+	s.t.Helper()
+	const showFiles = "sha256sum /etc/gosentinel/mymaster/*"
+	before := s.onAll(showFiles)
+	out, err := s.try("cp -a mymaster saved", edit, apply)
+	require.Error(s.t, err, out)
+	require.Regexp(s.t, reason, out)
+	require.Equal(s.t, before, s.onAll(showFiles))
+	s.run("rm -r mymaster", "mv saved mymaster")
+}
+
+// Rule: M-51, M-52.
+func TestApplyMistakesAndRestarts(t *testing.T) {
+	s := newGroup(t)
+	last := s.hosts[2]
+	s.task("mistakes", func() {
+		s.refuses("server.conf: .*maxmemroy", "echo 'maxmemroy 1gb' >>mymaster/server.conf")
+		s.refuses("did you mean 'refused-after'", "echo '#gosentinel refusd-after mymaster 1s' >>mymaster/sentinel.conf")
+		s.refuses("would reject each other", "echo shortcut >mymaster/private/peer.pass")
+		s.refuses("the directory that created this group", "rm -r mymaster; "+s.commands("Create the group")[0])
+		// Only a start shows that this address does not exist.
+		s.refuses("back on its previous files", "echo 'bind 192.0.2.99' >>mymaster/server.conf")
+		last.run("echo hz 20 >>/etc/gosentinel/mymaster/server.conf")
+		s.refuses("edited on the host: server.conf", "true")
+		s.run(apply + " --overwrite")
+		s.requireEverywhere("CONFIG GET hz", "10")
+	})
+	s.task("unreachable host", func() {
+		last.run("systemctl stop sshd")
+		s.refuses("add --skip "+last.IP, "echo 'hz 30' >>mymaster/server.conf")
+		s.run("echo 'hz 30' >>mymaster/server.conf", apply+" --skip "+last.IP)
+		_, err := s.try(apply + " --restart --skip " + last.IP)
+		require.ErrorContains(t, err, "a restart is not safe")
+		last.run("systemctl start sshd")
+		s.run(apply)
+		s.requireEverywhere("CONFIG GET hz", "30")
+	})
+	s.follow("Notify on a failover")
+	s.task("setting that needs a restart", func() {
+		require.Contains(t, s.run("echo 'databases 20' >>mymaster/server.conf", apply), "restart the server for databases")
+	})
+	s.requireEverywhere("CONFIG GET databases", "20")
+	require.Contains(t, last.run("cat /var/lib/gosentinel/mymaster/failovers.log"), "mymaster has moved to "+s.master().IP)
+}
+
+// Rule: M-21, M-52.
+func TestReplaceADeadHost(t *testing.T) {
+	s := newGroup(t)
+	dead, added := s.hosts[0], s.hosts[3]
+	s.hosts = s.hosts[1:]
+	s.task("replaced host", func() {
+		dead.cutPower()
+		s.run("gosentinel init mymaster --add "+added.IP, "gosentinel init mymaster --remove "+dead.IP, apply)
+	})
+	s.task("restart with the new seeds", func() { s.run(apply + " --restart") })
+}
+
+// Rule: M-51.
+func TestUpgradeAndRollBackAGroup(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	s := newSite(t, fixture.Programs)
+	previous := fixture.Released(t, "f2ff3428")
+	installPackage := func(h *host, program string) {
+		h.write("var/tmp/gosentinel", read(t, program), 0o755)
+		h.run("install /var/tmp/gosentinel /usr/bin")
+	}
+	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", previous, 1), "echo 'maxmemory 1gb' | tee -a mymaster/*/server.conf")
+	for _, h := range s.hosts[:3] {
+		installPackage(h, previous)
+		s.run("cp -r mymaster/" + h.IP + " " + h.IP + "/var/config/mymaster")
+		h.run("systemctl enable --now --no-block gosentinel-server@mymaster")
+	}
+	s.awaitReady(s.hosts[:3]...)
+	s.startApplication()
+	s.refuses("needs gosentinel 0.4.0", "true")
+	each(s.hosts[:3], func(h *host) { installPackage(h, s.programs.Ours) })
+	s.follow("Upgrade")
+	s.requireEverywhere("CONFIG GET maxmemory", "1073741824")
+	s.run(`sed -i '/^user default/s/$/ ~* \&* +@all/' mymaster/server.conf`, apply)
+	s.survive("rollback", func() {
+		for _, h := range s.hosts[:3] {
+			installPackage(h, previous)
+			h.run("systemctl restart gosentinel@mymaster gosentinel-server@mymaster")
+			s.awaitReady(s.hosts[:3]...)
+		}
+	})
+}

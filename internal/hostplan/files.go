@@ -1,0 +1,102 @@
+package hostplan
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// ManifestName is the file that says what the other files of a directory were generated as.
+const ManifestName = "manifest.json"
+
+// ScriptsDir is the prefix of the files that are executable.
+const ScriptsDir = "scripts/"
+
+const manifestVersion = 1
+
+// Files are the contents of a directory by relative path.
+type Files map[string][]byte
+
+// Names returns the sorted paths.
+func (f Files) Names() []string { return slices.Sorted(maps.Keys(f)) }
+
+// Manifest tells a generated file from an edited one.
+//
+// Rule: M-51.
+type Manifest struct {
+	Version int               `json:"version"`
+	Digests map[string]string `json:"sha256"`
+	// Converted are the digests of what 0.3.0 wrote for this host, which has no manifest until the first apply.
+	Converted []string `json:"converted,omitempty"`
+}
+
+// Digest identifies a file's content.
+func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+// Manifest returns the zero value if there is none.
+func (f Files) Manifest() (m Manifest, err error) {
+	if f[ManifestName] == nil {
+		return m, nil
+	}
+	err = json.Unmarshal(f[ManifestName], &m)
+	if err != nil || m.Version != manifestVersion {
+		return m, fmt.Errorf("%s is damaged or from a later release; this one reads version %d", ManifestName, manifestVersion)
+	}
+	return m, nil
+}
+
+// Seal adds the manifest.
+func (f Files) Seal(converted []string) {
+	delete(f, ManifestName)
+	m := Manifest{Version: manifestVersion, Digests: map[string]string{}, Converted: converted}
+	for _, name := range f.Names() {
+		m.Digests[name] = Digest(f[name])
+	}
+	text, _ := json.MarshalIndent(m, "", "  ") // it has only strings and a number
+	f[ManifestName] = append(text, '\n')
+}
+
+// Merge returns what the directory holds after an update to sealed files, and the edited files that
+// the update would overwrite or delete. A file that was never generated stays.
+//
+// Rule: M-51.
+func (f Files) Merge(wanted Files) (result Files, edited []string, err error) {
+	before, err := f.Manifest()
+	if err != nil {
+		return nil, nil, err
+	}
+	after, err := wanted.Manifest()
+	if err != nil {
+		return nil, nil, err
+	}
+	result = maps.Clone(wanted)
+	for _, name := range f.Names() {
+		content, isWanted := wanted[name]
+		digest := Digest(f[name])
+		switch {
+		case name == ManifestName:
+		case !isWanted && before.Digests[name] == "":
+			result[name] = f[name]
+		case bytes.Equal(content, f[name]), digest == before.Digests[name]:
+		case before.Version == 0 && slices.Contains(after.Converted, digest):
+		default:
+			edited = append(edited, name)
+		}
+	}
+	return result, edited, nil
+}
+
+// Changed returns the sorted paths that differ.
+func (f Files) Changed(next Files) []string {
+	all := Files{}
+	maps.Copy(all, f)
+	maps.Copy(all, next)
+	return slices.DeleteFunc(all.Names(), func(name string) bool {
+		before, existed := f[name]
+		after, exists := next[name]
+		return existed == exists && bytes.Equal(before, after)
+	})
+}

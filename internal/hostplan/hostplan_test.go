@@ -1,0 +1,71 @@
+package hostplan
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func sealed(namesAndTexts ...string) Files {
+	f := Files{}
+	for pair := range slices.Chunk(namesAndTexts, 2) {
+		f[pair[0]] = []byte(pair[1])
+	}
+	f.Seal(nil)
+	return f
+}
+
+// Rule: M-51.
+func TestMergeFindsOnlyEditsThatWouldBeLost(t *testing.T) {
+	host := sealed("plain", "1", "edited", "1", "agreed", "1", "dropped", "1")
+	host["edited"], host["agreed"], host["own"] = []byte("x"), []byte("2"), []byte("x")
+	result, edited, err := host.Merge(sealed("plain", "2", "edited", "2", "agreed", "2"))
+	require.NoError(t, err)
+	require.Equal(t, []string{"edited"}, edited)
+	require.Equal(t, []string{"agreed", "edited", ManifestName, "own", "plain"}, result.Names())
+}
+
+// Rule: M-52.
+func TestDescriptionHasNoSecrets(t *testing.T) {
+	for _, line := range []string{
+		"user a on >hunter2", "USER a on hunter2", `user a ">x hunter2"`, `user a ">hunter2`, "usr a on >hunter2", "requirpass hunter2",
+		"sentinel auth-pass m hunter2", "#gosentinel hello-secret hunter2", "#gosentinel proxy app master-pass hunter2",
+		"#gosentinel proxy app sentinel redis://u:hunter2@h", "rename-command CONFIG hunter2", "API_TOKEN=hunter2",
+	} {
+		text := strings.Join(sealed("a.conf", "", "a.pass", "x").Describe(sealed("a.conf", "hz 5\n"+line, "a.pass", "hunter2")), "\n")
+		require.NotContains(t, text, "hunter2")
+		require.Contains(t, text, "+ hz 5")
+	}
+}
+
+// Rule: M-52.
+func TestRotationNeedsEveryStep(t *testing.T) {
+	steps := []string{"old", "old\nnew", "new\nold", "new"}
+	for from := range steps {
+		for to := from; to < len(steps); to++ {
+			reason := sealed("peer.pass", steps[from]).Incompatibility(sealed("peer.pass", steps[to]))
+			require.Equal(t, to > from+1, reason != "", "%d to %d", from, to)
+		}
+	}
+}
+
+// Rule: M-52.
+func TestRestartsAreNeededAndSafe(t *testing.T) {
+	files := func(monitor, included string) Files {
+		return sealed("sentinel.conf", "include /etc/l*.conf\nsentinel monitor m "+monitor, "local.conf", included)
+	}
+	before := files("a 1 2", "")
+	require.Zero(t, before.Restarts(files("b 1 2\nsentinel known-replica m c 1", "# comment")))
+	require.Equal(t, Restarts{Sentinel: true}, before.Restarts(files("a 1 3", "")))
+	require.Equal(t, Restarts{Sentinel: true}, before.Restarts(files("a 1 2", "#gosentinel http no")))
+
+	ready, broken := State{Host: "a", SentinelRuns: true, ServerReady: true, Ready: true}, State{Host: "b", SentinelRuns: true}
+	group := []State{ready, broken, {Host: "c"}}
+	require.Contains(t, ready.Obstacle(Restarts{Server: true}, group), "b is not ready")
+	require.Contains(t, broken.Obstacle(Restarts{Sentinel: true}, group), "c is not ready")
+	require.Empty(t, ready.Obstacle(Restarts{}, group))
+	require.Empty(t, broken.Obstacle(Restarts{Server: true}, group))
+	require.Empty(t, broken.Obstacle(Restarts{Sentinel: true}, group[1:]), "nothing is serving")
+}

@@ -1,0 +1,53 @@
+package hostplan
+
+import "slices"
+
+// State is how a host is at one time. The zero value is a host that is down.
+type State struct {
+	Host string
+	// ServerRuns and SentinelRuns say that the service is not stopped.
+	ServerRuns, SentinelRuns bool
+	// ServerReady says that the group counts on its server, and Ready that its Sentinel and proxy work too.
+	ServerReady, Ready bool
+	IsMaster           bool
+	Problem            string // why it is not ready
+}
+
+// Rank orders the hosts, lowest first.
+//
+// Rule: M-52.
+func (s State) Rank() int {
+	switch {
+	case s.IsMaster && s.ServerReady:
+		return 2 // a bad change has failed on a replica by then, and the master moves only once
+	case s.Ready:
+		return 1
+	}
+	return 0 // the change may be its repair, and the others cannot restart without it
+}
+
+// Obstacle says why services of this host must not stop now, or returns "".
+//
+// Rule: M-52.
+func (s State) Obstacle(stopping Restarts, group []State) string {
+	isServing := false
+	for _, each := range group {
+		isServing = isServing || each.ServerReady
+	}
+	losesCopy := stopping.Server && s.ServerReady
+	losesVote := stopping.Sentinel && s.SentinelRuns && isServing
+	if !losesCopy && !losesVote {
+		return ""
+	}
+	return FirstProblem(slices.DeleteFunc(slices.Clone(group), func(other State) bool { return other.Host == s.Host }))
+}
+
+// FirstProblem returns "" if all hosts are ready.
+func FirstProblem(hosts []State) string {
+	for _, s := range hosts {
+		if !s.Ready {
+			return s.Host + " is not ready: " + s.Problem
+		}
+	}
+	return ""
+}
