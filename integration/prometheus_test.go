@@ -30,6 +30,7 @@ func TestPrometheus(t *testing.T) {
 	scenarios := map[string]func(*testing.T, *sync.Map){
 		"one failover": scrapeOneFailover, "failed promotion": scrapeFailedPromotion, "flapping": scrapeFlapping,
 		"process faults": scrapeProcessFaults, "synchronous mode": scrapeSynchronousMode, "cluster": scrapeCluster,
+		"server faults": scrapeServerFaults,
 	}
 	var verified sync.Map
 	var completed atomic.Int32
@@ -154,16 +155,16 @@ func scrapeOneFailover(t *testing.T, verified *sync.Map) {
 	if seconds > 1 {
 		p.tolerated = append(p.tolerated, "FailoverSlow")
 	}
-	p.expectAlerts()
+	p.expectAlerts("FailedOver")
 	p.expectValue(`count(count_over_time(gosentinel_master_last_switch_timestamp_seconds[1h]) >= 20)`, 3)
 	p.expectStableSeries()
 	require.Empty(t, must(p.query(`count_over_time(ALERTS{alertname=~"Flapping|FailoverFailed|NoQuorum"}[1h])`)))
 
 	g.Sentinels[0].Kill()
 	p.expectPanels(map[string]panelValues{"Sentinels down": {"": 1}, "Sentinels usable and needed": {"usable mm": 2, "needed mm": 2}})
-	p.expectAlerts("SentinelDown", "SentinelMissing")
+	p.expectAlerts("FailedOver", "SentinelDown", "SentinelMissing")
 	g.Sentinels[1].Kill()
-	p.expectAlerts("SentinelDown", "SentinelMissing", "NoQuorum", "NotReady")
+	p.expectAlerts("FailedOver", "SentinelDown", "SentinelMissing", "NoQuorum", "NotReady")
 }
 
 func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
@@ -185,7 +186,7 @@ func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
 
 	mustDo(t, replica, "ACL", "SETUSER", "default", "+@all")
 	must(g.Agree(old, prometheusPatience))
-	p.expectAlerts("FailoverFailed", "FailoverSlow", "NoPromotableReplica", "NotReady")
+	p.expectAlerts("FailedOver", "FailoverFailed", "FailoverSlow", "NoPromotableReplica", "NotReady")
 }
 
 func scrapeFlapping(t *testing.T, verified *sync.Map) {
@@ -206,9 +207,9 @@ func scrapeFlapping(t *testing.T, verified *sync.Map) {
 	switchOver(1)
 	switchOver(2)
 	switchOver(3)
-	p.expectAlerts()
+	p.expectAlerts("FailedOver")
 	switchOver(4)
-	require.Equal(t, "Master mm failed over 4 times in an hour", p.expectAlerts("Flapping")["Flapping"]["summary"])
+	require.Equal(t, "Master mm failed over 4 times in an hour", p.expectAlerts("FailedOver", "Flapping")["Flapping"]["summary"])
 
 	// The replica applies no writes. It rejects hellos, because a paused PUBLISH would delay the PINGs behind it.
 	master := must(g.Master())
@@ -317,4 +318,27 @@ func scrapeCluster(t *testing.T, verified *sync.Map) {
 	c.Nodes[2].Kill()
 	p.expectPanels(map[string]panelValues{"Masters up and needed": {"drx up": 1, "drx needed": 2}})
 	p.expectAlerts(append(active, "ClusterMajorityLost", "MasterDown")...)
+}
+
+// Rule: M-53, SY-22.
+func scrapeServerFaults(t *testing.T, verified *sync.Map) {
+	bed := fixture.Bed(t)
+	g := startScrapedGroup(t, bed, 2, 1, "sentinel down-after-milliseconds mm 60000")
+	must(g.Sentinels[0].Do("SENTINEL", "DEBUG", "info-period", "1000"))
+	p := startPrometheus(t, bed, verified, g.targets...)
+	master, failing := g.Redis[0], g.Redis[1]
+	mustDo(t, master, "CONFIG", "SET", "maxmemory", "1")
+	p.expectAlerts("OutOfMemory", "MemoryNearlyFull")
+	mustDo(t, master, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+	p.expectAlerts()
+
+	// The replica can store neither its own snapshot nor one that it receives.
+	obstacle := filepath.Join(filepath.Dir(failing.Conf), "dump.rdb")
+	require.NoError(t, os.RemoveAll(obstacle))
+	require.NoError(t, os.Mkdir(obstacle, 0o700))
+	mustDo(t, failing, "BGSAVE")
+	p.expectAlerts("PersistenceFailing")
+	mustDo(t, master, "CONFIG", "SET", "repl-diskless-sync-delay", "1")
+	mustDo(t, failing, "REPLICAOF", "NO", "ONE")
+	p.expectAlerts("PersistenceFailing", "FullSyncLoop")
 }

@@ -132,8 +132,8 @@ tests:
       - {series: 'gosentinel_master_last_switch_timestamp_seconds{job="gosentinel",instance="a",master_name="m"}', values: '0x10 330x30'}
       - {series: 'gosentinel_master_last_failover_duration_seconds{job="gosentinel",instance="a",master_name="m"}', values: '1x10 1.1x30'}
     promql_expr_test:
-      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
-      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="FailoverSlow",severity="info"}', value: 1}]}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing",alertname!="FailedOver"})', eval_time: 5m, exp_samples: []}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing",alertname!="FailedOver"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="FailoverSlow",severity="info"}', value: 1}]}
 
   - name: a fast failover after a slow one that another Sentinel led
     interval: 30s
