@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"syscall"
 	"time"
 
 	"gosentinel/internal/reply"
+	"gosentinel/internal/safefile"
+	"gosentinel/internal/survey"
 )
 
 // localServer is a server of the group that shares this command's network and files.
@@ -22,15 +25,13 @@ type localServer struct {
 // findLocal prefers the master, which then need not move.
 func (g *Group) findLocal(ctx context.Context) (*localServer, error) {
 	for _, s := range g.servers {
-		host, _, _ := net.SplitHostPort(s.address)
-		probe, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
-		if err != nil {
-			continue
-		}
-		probe.Close()
 		config, err := s.settings(ctx)
 		if err != nil {
 			return nil, err
+		}
+		isLocal := s.hasLocalIP() || s.ownsSocket(ctx, config["unixsocket"])
+		if !isLocal {
+			continue
 		}
 		dir, err := os.Stat(config["dir"])
 		if err != nil {
@@ -40,6 +41,28 @@ func (g *Group) findLocal(ctx context.Context) (*localServer, error) {
 		return &localServer{s, config, int(owner.Uid), int(owner.Gid)}, nil
 	}
 	return nil, errors.New("run this command on the host, or in the container, of one of the group's servers")
+}
+
+func (s *server) hasLocalIP() bool {
+	host, _, _ := net.SplitHostPort(s.address)
+	probe, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
+	if err == nil {
+		probe.Close()
+	}
+	return err == nil
+}
+
+// ownsSocket finds the server in a pod, which announces the address of a Service.
+func (s *server) ownsSocket(ctx context.Context, path string) bool {
+	// Another user could create a socket in /tmp, and would receive the password.
+	owner, exists := safefile.OwnerOf(path)
+	if !filepath.IsAbs(path) || !exists || int(owner) != os.Geteuid() {
+		return false
+	}
+	local := newServer(path, survey.Options{User: s.login.User, Password: s.login.Password})
+	defer local.client.Close()
+	err := local.refresh(ctx)
+	return err == nil && local.info["run_id"] == s.info["run_id"]
 }
 
 // hand gives a file that root has created to the server's user.
