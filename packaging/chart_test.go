@@ -23,11 +23,15 @@ const (
 
 // helm runs a command that contacts no cluster.
 func helm(t *testing.T, command, values string) (string, error) {
+	return helmOn(t, "../"+chart, command, values)
+}
+
+func helmOn(t *testing.T, dir, command, values string) (string, error) {
 	program, err := exec.Command("../.ci/tool", "helm", "kubernetes-helm=4.2.0").Output()
 	if err != nil {
 		t.Skip("skipped for want of helm")
 	}
-	args := append(strings.Fields(command), "../"+chart, "--kube-version", "1.34.0", "--set", "image.repository=gosentinel,"+values)
+	args := append(strings.Fields(command), dir, "--kube-version", "1.34.0", "--set", "image.repository=gosentinel,"+values)
 	out, err := exec.Command(strings.TrimSpace(string(program)), args...).CombinedOutput()
 	return string(out), err
 }
@@ -51,7 +55,7 @@ func rendered(t *testing.T, values string) map[string]map[string]any {
 // Rule: M-30, M-31.
 func TestChartIsValid(t *testing.T) {
 	s := newSchema(t, "k8s.io/api", "k8s.io/apimachinery", "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring")
-	for _, values := range []string{"", allFeatures, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
+	for _, values := range []string{"", allFeatures + "," + platformValues, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
 		out, err := helm(t, "lint --strict", values)
 		require.NoError(t, err, out)
 		for name, object := range rendered(t, values) {
@@ -85,6 +89,7 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 		"image.repository=":                     "image.repository is required",
 		"server.replicaCount=2":                 "at least 3",
 		"syncReplicas=2":                        "at least 5",
+		"sentinel.replicaCount=1":               "only for development",
 		"sentinel.replicaCount=2":               "replicaCount",
 		"server.replicas=5":                     "replicas",
 		"tls.enabled=true":                      "exactly one of",
@@ -129,4 +134,52 @@ func TestChartSchedulesBackups(t *testing.T) {
 	require.Contains(t, text, "containers:[map[args:[copy /backups remote:bucket]")
 	require.Contains(t, text, "SentinelBackupOverdue")
 	require.Contains(t, fmt.Sprint(rendered(t, "backup.enabled=true")), " containers:[map[args:[backup mymaster")
+}
+
+const platformValues = "global.imageRegistry=mirror.test/hub,global.storageClass=shared,commonLabels.team=shop,priorityClassName=high," +
+	"service.type=LoadBalancer,service.annotations.internal=only,pdb.create=false,metrics.enabled=true,auth.acl.existingSecret=users"
+
+// Rule: M-33.
+func TestChartTakesPlatformValues(t *testing.T) {
+	all := rendered(t, platformValues+",image.repository=other.test/team/gosentinel")
+	for name, object := range all {
+		require.Equal(t, "shop", at(object, "metadata", "labels", "team"), name)
+		require.NotContains(t, name, "PodDisruptionBudget")
+	}
+	require.Equal(t, "LoadBalancer", at(all["Service/cache"], "spec", "type"))
+	require.Nil(t, at(all["Service/cache-sentinel"], "spec", "type"))
+	for _, want := range []string{"image:mirror.test/hub/team/gosentinel:", "image:mirror.test/hub/redis:", "hub/oliver006/redis_exporter",
+		"storageClassName:shared", "priorityClassName:high", "include /etc/gosentinel/users.acl"} {
+		require.Contains(t, fmt.Sprint(all["StatefulSet/cache-server"]), want)
+	}
+	own := strings.Fields("podLabels.a priorityClassName affinity.nodeAffinity.a tolerations[0].key extraEnvVars[0].name extraVolumes[0].name extraVolumeMounts[0].name sidecars[0].name")
+	for component, kind := range map[string]string{"server": "StatefulSet", "sentinel": "StatefulSet", "proxy": "Deployment"} {
+		all = rendered(t, component+"."+strings.Join(own, "=marker,"+component+".")+"=marker")
+		text := fmt.Sprint(all[kind+"/cache-"+component])
+		require.Equal(t, len(own), strings.Count(text, "marker"))
+		require.Equal(t, len(own), strings.Count(fmt.Sprint(all), "marker"))
+		require.Contains(t, text, "podAntiAffinity")
+	}
+	for _, example := range []string{"cache", "development"} {
+		out, err := helm(t, "lint --strict --values ../"+chart+"/examples/"+example+".yaml", "")
+		require.NoError(t, err, out)
+	}
+}
+
+// Rule: M-33.
+func TestSubchartLeavesTheReleaseNameToItsParent(t *testing.T) {
+	parent := t.TempDir()
+	require.NoError(t, os.CopyFS(parent+"/charts/gosentinel", os.DirFS("../"+chart)))
+	const header = "apiVersion: v2\nname: shop\nversion: 1.0.0\n"
+	require.NoError(t, os.WriteFile(parent+"/Chart.yaml", []byte(header), 0o600))
+	out, err := helmOn(t, parent, "template shop", "gosentinel.image.repository=x,gosentinel.networkPolicy.enabled=true")
+	require.NoError(t, err, out)
+	require.NotContains(t, out, `name: "shop"`)
+	require.Contains(t, out, "redis://shop-gosentinel.")
+	require.Contains(t, out, `name: "shop-server"`, "the volumes depend on this name")
+
+	const aliases = "dependencies: [{name: gosentinel, version: '*', alias: a}, {name: gosentinel, version: '*', alias: b}]\n"
+	require.NoError(t, os.WriteFile(parent+"/Chart.yaml", []byte(header+aliases), 0o600))
+	out, _ = helmOn(t, parent, "template shop", "a.image.repository=x,b.image.repository=x")
+	require.Contains(t, out, "give each its own fullnameOverride")
 }

@@ -25,7 +25,8 @@ x-server: &server
   entrypoint: [
     gosentinel, server, --master=mymaster, "--sentinel=sentinel-1,sentinel-2,sentinel-3",
     --pass-file=/run/secrets/password, --requirepass-file=/run/secrets/password, --masterauth-file=/run/secrets/password,
-    "--", redis-server, --appendonly, "yes", --repl-diskless-sync-delay, "0"]
+    --module-dir=/usr/local/lib/redis/modules,
+    "--", redis-server, --appendonly, "yes", --repl-diskless-sync-delay, "1"]
 
 services:
   server-1: {<<: *server, command: [--replica-announce-ip, server-1], volumes: ["server-1:/data"]}

@@ -35,12 +35,17 @@ func TestChartOnACluster(t *testing.T) {
 		r.scenario("restart the servers", func() { r.run("kubectl rollout restart statefulset/cache-server") })
 		r.scenario("second release", r.misrouteToSecondRelease)
 		r.scenario("outage", r.reportOutage)
+		r.crashWithoutPersistence()
 	})
 	t.Run("manifest", plainManifest)
+	t.Run("transfers", transfers)
+	t.Run("subchart", upgradeSubchart)
+	t.Run("mistakes", mistakes) // last, because it deletes a Node
 }
 
+const kill = "killall -9 redis-server valkey-server"
+
 func (r *release) runScenarios() {
-	const kill = "killall -9 redis-server valkey-server"
 	r.scenario("delete the master", func() { r.run("kubectl delete pod " + r.master()) })
 	r.scenario("drain its node", func() {
 		node := r.masterNode()
@@ -72,8 +77,9 @@ func (r *release) runScenarios() {
 	r.restoreBackup()
 }
 
-func (r *release) crashMaster(script string) {
-	pod := r.master()
+func (r *release) crashMaster(script string) { r.crash(r.master(), script) }
+
+func (r *release) crash(pod, script string) {
 	restarts := "kubectl get pod " + pod + " -o jsonpath={.status.containerStatuses[0].restartCount}"
 	before := r.run(restarts)
 	_, _ = r.try("kubectl exec " + pod + " -c server -- sh -c '" + script + "'") // the shell ends with the container

@@ -79,7 +79,7 @@ func prepareCluster(t *testing.T) {
 	}
 	dir := t.TempDir()
 	mustRun(t, "go", "build", "-o", dir, "./writer")
-	mustRun(t, "testdata/images", dir, fixture.Programs.Ours, dir+"/writer", "redis:test-7="+fixture.Server(t, "redis-7").Redis,
+	mustRun(t, "env", "PREVIOUS="+fixture.Released(t, previousRelease), "testdata/images", dir, fixture.Programs.Ours, dir+"/writer", "redis:test-7="+fixture.Server(t, "redis-7").Redis,
 		"redis:test-8="+fixture.Server(t, "redis-8").Redis, "valkey:test-9="+fixture.Server(t, "valkey").Redis)
 	archives, err := filepath.Glob(dir + "/*.tar")
 	require.NoError(t, err)

@@ -77,9 +77,11 @@ func (r *release) until(script, pattern string) (out string) {
 	return out
 }
 
-func (r *release) install(values string) {
+func (r *release) install(values string) { r.installChart("$chart", values) }
+
+func (r *release) installChart(chart, values string) {
 	begin := time.Now()
-	r.run("helm install cache $chart --wait --timeout 3m" + testValues + values)
+	r.run("helm install cache " + chart + " --wait --timeout 3m" + testValues + values)
 	r.t.Log("installed in", time.Since(begin).Round(time.Second))
 	require.Contains(r.t, r.run("helm test cache --logs; kubectl delete pod cache-test"), "Wrote and read")
 	r.apply("testdata/writer.yaml")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"time"
 
@@ -54,6 +55,7 @@ func serverCommand() *cobra.Command {
 	f.StringVar(&o.requirePass, "requirepass-file", "", "`file` with the passwords of the server's default user")
 	f.StringVar(&o.masterAuth, "masterauth-file", "", "`file` with the password for replication")
 	f.StringArrayVar(&o.userPasswords, "user-pass-file", nil, "passwords of a user in the server's file, as `user=file`; repeatable")
+	f.StringVar(&o.ModuleDir, "module-dir", os.Getenv("GOSENTINEL_MODULE_DIR"), "load the modules in this `directory`, if it exists (default: GOSENTINEL_MODULE_DIR)")
 	f.StringVar(&o.HTTP, "http", defaultProbe, "`address` for /livez and /readyz, or no")
 	f.DurationVar(&o.StopTimeout, "stop-timeout", 20*time.Second, "after SIGTERM, try to move the master, or wait for another replica, for this `duration`")
 	o.reach.register(c)

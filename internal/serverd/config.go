@@ -21,8 +21,9 @@ type serverConfig struct {
 	lines   []string            // the file, with each include replaced by the included lines
 	values  map[string][]string // the last value of each directive
 
-	renamesConfig bool // rename-command hides CONFIG
-	hasPipe       bool // a file can be read only once
+	modules       []string // the file names in loadmodule lines
+	renamesConfig bool     // rename-command hides CONFIG
+	hasPipe       bool     // a file can be read only once
 
 	filesRead, bytesRead int
 }

@@ -155,6 +155,9 @@ func (c *serverConfig) set(name string, values []string) {
 		name = "replica-priority"
 	}
 	c.values[name] = values
+	if name == "loadmodule" {
+		c.modules = append(c.modules, filepath.Base(c.value(name)))
+	}
 	if name == "rename-command" && strings.EqualFold(c.value(name), "config") {
 		c.renamesConfig = true
 	}

@@ -33,3 +33,18 @@ func TestServerAddress(t *testing.T) {
 		require.Equal(t, tc.want, s.address.String())
 	}
 }
+
+// Rule: M-33.
+func TestModulesOfTheImageAreLoadedOnce(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"json.so", "search.so", "README"} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o700))
+	}
+	o := Options{Argv: []string{"redis-server", "--loadmodule", dir + "/search.so", "TIMEOUT", "5"}, ModuleDir: dir}
+	config, err := o.readConfig()
+	require.NoError(t, err)
+	require.Equal(t, "loadmodule "+dir+"/json.so", config.text())
+	o.ModuleDir += "/absent"
+	_, err = o.readConfig()
+	require.NoError(t, err)
+}

@@ -57,7 +57,7 @@ func (s *supervisor) followConfig(ctx context.Context) {
 	}
 	r := &s.reloader
 	previous := r.seen
-	config, err := readServerConfig(s.Argv)
+	config, err := s.readConfig()
 	r.seen = fmt.Sprint(err)
 	if err == nil {
 		r.seen = config.text()

@@ -35,6 +35,7 @@ type Options struct {
 	Master      string   // the group's name
 	Sentinels   []string // at least one; the others are discovered
 	Passwords   []PasswordFile
+	ModuleDir   string // or ""
 	HTTP        string // the address of the probes, or ""
 	StopTimeout time.Duration
 	Log         *slog.Logger
@@ -122,7 +123,7 @@ func Run(o Options) (int, error) {
 }
 
 func newSupervisor(o Options) (*supervisor, error) {
-	config, err := readServerConfig(o.Argv)
+	config, err := o.readConfig()
 	if err != nil {
 		return nil, err
 	}

@@ -1,3 +1,7 @@
+global:
+  imageRegistry: "" # replaces the registry of each image
+  storageClass: "" # at installation, unless persistence.storageClass is set
+
 # The gosentinel image. It is required; docs/guides/kubernetes.md says how to build it.
 image:
   repository: ""
@@ -25,6 +29,15 @@ server:
   maxmemoryPercent: 50
   # Further lines of redis.conf, such as "appendfsync always".
   extraConfig: ""
+  # sentinel and proxy accept the following values too.
+  podLabels: {}
+  priorityClassName: ""
+  affinity: {} # a podAntiAffinity here replaces the preset
+  tolerations: [] # replace the top-level ones
+  extraEnvVars: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  sidecars: []
 
 sentinel:
   replicaCount: 3
@@ -40,6 +53,15 @@ proxy:
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 512Mi}
+
+# The Service for reads and writes.
+service:
+  type: ClusterIP
+  annotations: {}
+
+# Without disruption budgets, a drain can stop several servers together.
+pdb:
+  create: true
 
 # Append-only files for the servers. The Sentinels always get a small volume of this class for their votes.
 persistence:
@@ -67,6 +89,9 @@ auth:
   # Use this with tools that run "helm template". The key has one password per line; the first is sent.
   existingSecret: ""
   existingSecretPasswordKey: password
+  acl:
+    # Its key users.acl has further "user" lines for the servers.
+    existingSecret: ""
 
 tls:
   enabled: false
@@ -76,6 +101,15 @@ tls:
     issuerRef: {}
 
 metrics:
+  # Adds redis_exporter to each server. The Sentinels and proxies always have metrics.
+  enabled: false
+  image:
+    repository: oliver006/redis_exporter
+    tag: v1.67.0
+    pullPolicy: IfNotPresent
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {memory: 128Mi}
   serviceMonitor: {enabled: false, labels: {}}
   prometheusRule: {enabled: false, labels: {}}
 
@@ -89,6 +123,9 @@ networkPolicy:
 podAntiAffinityPreset: hard
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
+commonLabels: {} # on every object and pod
+podLabels: {}
 podAnnotations: {}
 podSecurityContext:
   runAsNonRoot: true

@@ -36,6 +36,7 @@ type monitor struct {
 	tracking *tracking
 	leases   bool // the proxy serves a master that Sentinels monitor
 	stopping atomic.Bool
+	wasReady atomic.Bool // every check has passed once
 	// sampling is held while a goroutine waits for the engine, so that a stalled worker ties up only one.
 	sampling chan struct{}
 	queue    connQueue
@@ -103,6 +104,10 @@ func (m *monitor) livez(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Query().Has("once") && m.wasReady.Load() {
+		m.livez(w, r)
+		return
+	}
 	ctx := r.Context()
 	state, _, err := m.sample(ctx)
 	checks := []web.Check{check("loop", err), {Name: "stopping"}}
@@ -127,6 +132,10 @@ func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	}
 	if !m.leases {
 		checks = append(checks, check("cluster", checkCluster(state)))
+	}
+	hasProblem := slices.ContainsFunc(checks, func(c web.Check) bool { return c.Problem != "" })
+	if !hasProblem && len(excluded) == 0 {
+		m.wasReady.Store(true)
 	}
 	web.Probe(w, r, checks...)
 }

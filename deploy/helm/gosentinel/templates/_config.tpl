@@ -19,13 +19,17 @@ port {{ last . }}
 {{- end }}
 {{- end }}
 
+{{- define "gosentinel.bytes" -}}
+{{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[MGT]i?" .)) | int64 }}
+{{- end }}
+
 {{- define "gosentinel.maxmemory" -}}
 {{- $limit := dig "limits" "memory" "" .Values.server.resources | toString }}
 {{- if not (regexMatch "^[0-9]+(\\.[0-9]+)?[MGT]i?$" $limit) }}
 {{- fail "server.resources.limits.memory must be a size such as 512Mi or 4Gi, because maxmemory is derived from it" }}
 {{- end }}
-{{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
-{{- $bytes := mulf (regexFind "^[0-9.]+" $limit) (get $units (regexFind "[MGT]i?" $limit)) | int64 }}
+{{- $bytes := include "gosentinel.bytes" $limit | int64 }}
 {{- if lt $bytes 128000000 }}
 {{- fail "server.resources.limits.memory must be at least 128M, to leave room for the supervisor and for forks" }}
 {{- end }}
@@ -42,6 +46,9 @@ maxmemory {{ include "gosentinel.maxmemory" . }}
 repl-diskless-sync-delay 1
 masteruser {{ include "gosentinel.user" . }}
 user {{ include "gosentinel.user" . }} on ~* &* +@all
+{{- if (.Values.auth.acl).existingSecret }}
+include /etc/gosentinel/users.acl
+{{- end }}
 {{ .Values.server.extraConfig }}
 {{- end }}
 
@@ -80,7 +87,7 @@ sentinel auth-user {{ $group }} {{ $user }}
 {{ $tls }}read-only-listen :6380
 http :8080
 master {{ .Values.sentinel.masterSet }}
-sentinel {{ include "gosentinel.hosts" (list . "sentinel" 3) }}
+sentinel {{ include "gosentinel.seeds" . }}
 sentinel-user {{ include "gosentinel.user" . }}
 sentinel-pass-file /etc/gosentinel/password
 master-user {{ include "gosentinel.user" . }}
@@ -94,7 +101,7 @@ tls-sentinel yes
 
 {{- define "gosentinel.profile" -}}
 version 1
-sentinel {{ include "gosentinel.hosts" (list . "sentinel" 3) }}
+sentinel {{ include "gosentinel.seeds" . }}
 user {{ include "gosentinel.user" . }}
 pass-file password
 instance-pass-file password

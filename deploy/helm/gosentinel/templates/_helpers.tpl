@@ -4,6 +4,31 @@
 {{ .Values.fullnameOverride | default .Release.Name }}
 {{- end }}
 
+{{/*
+The name of the main Service and of the other objects without a suffix. A parent chart usually gives its
+own the release's name. The workloads keep that name as their prefix, because their volumes depend on it.
+*/}}
+{{- define "gosentinel.mainName" -}}
+{{ include "gosentinel.name" . }}
+{{- if and (contains "/charts/" .Template.BasePath) (not .Values.fullnameOverride) }}-{{ kebabcase .Chart.Name }}{{ end }}
+{{- end }}
+
+{{/* The installed Sentinels' StatefulSet as JSON, or {}. No procedure deletes it, and it always has volumes. */}}
+{{- define "gosentinel.installed" -}}
+{{ lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-sentinel" (include "gosentinel.name" .)) | toJson }}
+{{- end }}
+
+{{/* The name and key of the Secret from which the installed pods read their passwords, as YAML. */}}
+{{- define "gosentinel.installedSecret" -}}
+{{- range dig "spec" "template" "spec" "volumes" list (include "gosentinel.installed" . | fromJson) }}
+{{- if eq .name "config" }}
+{{- $secret := (index .projected.sources 1).secret }}
+name: {{ quote $secret.name }}
+key: {{ quote (first $secret.items).key }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "gosentinel.domain" -}}
 {{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
@@ -14,7 +39,10 @@
 {{- end }}
 
 {{- define "gosentinel.secret" -}}
-{{ .Values.auth.existingSecret | default (include "gosentinel.name" .) }}
+{{- $installed := include "gosentinel.installedSecret" . | fromYaml }}
+{{- /* A generated Secret keeps its name, because applications refer to it. */}}
+{{- $generated := ternary $installed.name (include "gosentinel.mainName" .) (eq (toString $installed.key) "accepted") }}
+{{- .Values.auth.existingSecret | default $generated }}
 {{- end }}
 
 {{- define "gosentinel.passwordKey" -}}
@@ -26,7 +54,7 @@
 {{- end }}
 
 {{- define "gosentinel.url" -}}
-redis{{ if .Values.tls.enabled }}s{{ end }}://{{ include "gosentinel.name" . }}.{{ include "gosentinel.domain" . }}:6379
+redis{{ if .Values.tls.enabled }}s{{ end }}://{{ include "gosentinel.mainName" . }}.{{ include "gosentinel.domain" . }}:6379
 {{- end }}
 
 {{/* The names of a component's pods, separated by commas. Takes (list $ component count). */}}
@@ -47,20 +75,49 @@ app.kubernetes.io/instance: {{ include "gosentinel.name" . | quote }}
 app.kubernetes.io/component: {{ last . }}
 {{- end }}
 
-{{/* Takes (list $ suffix). It ends with the labels, so that the caller can add some. */}}
+{{- define "gosentinel.seeds" -}}
+{{ include "gosentinel.hosts" (list . "sentinel" (min 3 .Values.sentinel.replicaCount)) }}
+{{- end }}
+
+{{/* Takes (list $ suffix), and optionally further labels and a whole name. */}}
 {{- define "gosentinel.metadata" -}}
-{{- $root := first . -}}
+{{- $root := first . }}
+{{- $given := concat . (list nil nil) }}
+{{- $name := ternary (include "gosentinel.mainName" $root) (printf "%s-%s" (include "gosentinel.name" $root) (index . 1)) (empty (index . 1)) }}
+{{- $labels := set (include "gosentinel.releaseSelector" $root | fromYaml) "app.kubernetes.io/managed-by" $root.Release.Service -}}
 metadata:
-  name: {{ printf "%s-%s" (include "gosentinel.name" $root) (last .) | trimSuffix "-" | quote }}
+  name: {{ index $given 3 | default $name | quote }}
   namespace: {{ $root.Release.Namespace | quote }}
   labels:
-    {{- include "gosentinel.releaseSelector" $root | nindent 4 }}
-    app.kubernetes.io/managed-by: {{ $root.Release.Service }}
+    {{- merge (dict) (index $given 2 | default dict) $labels ($root.Values.commonLabels | default dict) | toYaml | nindent 4 }}
+{{- end }}
+
+{{/* Takes (list $ image). global.imageRegistry replaces a registry in the repository. */}}
+{{- define "gosentinel.imageOf" -}}
+{{- $root := first . }}
+{{- $image := last . }}
+{{- $repository := $image.repository }}
+{{- with ($root.Values.global).imageRegistry }}
+{{- $prefix := printf "%s/" (trimSuffix "/" .) }}
+{{- $repository = print $prefix (regexReplaceAll "^([^/]*[.:][^/]*|localhost)/" (trimPrefix $prefix $repository) "") }}
+{{- end -}}
+image: {{ printf "%s:%v" $repository ($image.tag | default $root.Chart.AppVersion) | quote }}
+imagePullPolicy: {{ $image.pullPolicy }}
 {{- end }}
 
 {{- define "gosentinel.image" -}}
-image: {{ printf "%s:%v" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{ include "gosentinel.imageOf" (list . .Values.image) }}
+{{- end }}
+
+{{/* Further entries of a list. Takes (list entries indentation). */}}
+{{- define "gosentinel.more" -}}
+{{- with first . }}{{ toYaml . | nindent (last $) }}{{ end }}
+{{- end }}
+
+{{- define "gosentinel.podLabels" -}}
+{{- $values := (first .).Values }}
+{{- $own := get $values (last .) | default dict }}
+{{- merge (include "gosentinel.selector" . | fromYaml) ($own.podLabels | default dict) ($values.podLabels | default dict) ($values.commonLabels | default dict) | toJson }}
 {{- end }}
 
 {{/* It ends with the mounts, so that the caller can add some. */}}
@@ -91,8 +148,11 @@ readinessProbe:
   timeoutSeconds: 2
 {{- end }}
 
-{{/* It ends with the volumes, so that the caller can add some. */}}
+{{/* Takes (list $ component). It ends with the volumes, so that the caller can add some. */}}
 {{- define "gosentinel.pod" -}}
+{{- $component := last . }}
+{{- $own := get (first .).Values $component | default dict }}
+{{- with first . -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 dnsConfig:
@@ -100,13 +160,16 @@ dnsConfig:
 securityContext: {{ toJson .Values.podSecurityContext }}
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
-tolerations: {{ toJson .Values.tolerations }}
+tolerations: {{ $own.tolerations | default .Values.tolerations | toJson }}
+{{- with $own.priorityClassName | default .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 volumes:
   - name: config
     projected:
       defaultMode: 288 # 0440
       sources:
-        - configMap: {name: {{ include "gosentinel.name" . | quote }}}
+        - configMap: {name: {{ include "gosentinel.mainName" . | quote }}, items: [{key: profile, path: profile}]}
         - secret:
             name: {{ include "gosentinel.secret" . | quote }}
             items:
@@ -117,6 +180,16 @@ volumes:
             name: {{ include "gosentinel.tlsSecret" . | quote }}
             items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}, {key: ca.crt, path: ca.crt}]
         {{- end }}
+        {{- if and (eq $component "server") (.Values.auth.acl).existingSecret }}
+        - secret: {name: {{ quote .Values.auth.acl.existingSecret }}, items: [{key: users.acl, path: users.acl}]}
+        {{- end }}
+        {{- if $own.replicaCount }}
+        # The configuration is part of the pod, so a bad one cannot reach a pod that the rollout has not replaced.
+        - downwardAPI:
+            items: [{path: {{ $component }}.conf, fieldRef: {fieldPath: "metadata.annotations['gosentinel/config']"}}]
+        {{- end }}
+  {{- include "gosentinel.more" (list $own.extraVolumes 2) }}
+{{- end }}
 {{- end }}
 
 {{/* The start of a workload's spec, up to the pod's volumes. */}}
@@ -124,16 +197,19 @@ volumes:
 {{- $root := first . }}
 {{- $component := last . }}
 {{- $selector := include "gosentinel.selector" . | fromYaml | toJson }}
-{{- $checksum := include (printf "gosentinel.%s.conf" $component) $root | sha256sum -}}
+{{- $affinity := (get $root.Values $component).affinity | default dict }}
+{{- $config := print (include (printf "gosentinel.%s.conf" $component) $root) "\n" -}}
 replicas: {{ (get $root.Values $component).replicaCount }}
 selector:
   matchLabels: {{ $selector }}
 template:
   metadata:
-    labels: {{ $selector }}
-    annotations: {{ merge (dict "checksum/config" $checksum) $root.Values.podAnnotations | toJson }}
+    labels: {{ include "gosentinel.podLabels" . }}
+    annotations: {{ merge (dict "gosentinel/config" $config) $root.Values.podAnnotations | toJson }}
   spec:
     affinity:
+      {{- include "gosentinel.more" (list $affinity 6) }}
+      {{- if not (hasKey $affinity "podAntiAffinity") }}
       podAntiAffinity:
         {{- if and (eq $root.Values.podAntiAffinityPreset "hard") (ne $component "proxy") }}
         requiredDuringSchedulingIgnoredDuringExecution:
@@ -143,6 +219,7 @@ template:
           - weight: 100
             podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {{ $selector }}}}
         {{- end }}
+      {{- end }}
     topologySpreadConstraints:
       - topologyKey: topology.kubernetes.io/zone
         maxSkew: 1
@@ -157,7 +234,7 @@ template:
         labelSelector: {matchLabels: {{ $selector }}}
         matchLabelKeys: [pod-template-hash]
       {{- end }}
-    {{- include "gosentinel.pod" $root | nindent 4 }}
+    {{- include "gosentinel.pod" . | nindent 4 }}
 {{- end }}
 
 {{/* Takes (list $ size). */}}
@@ -169,7 +246,22 @@ volumeClaimTemplates:
     spec:
       accessModes: [ReadWriteOnce]
       resources: {requests: {storage: {{ last . }}}}
-      {{- with (first .).Values.persistence.storageClass }}
+      {{- with include "gosentinel.storageClass" (first .) }}
       storageClassName: {{ quote . }}
       {{- end }}
+{{- end }}
+
+{{/* A claim's class cannot change, and 0.3.0 ignored the global value, so that applies only at installation. */}}
+{{- define "gosentinel.storageClass" -}}
+{{- $class := (.Values.global).storageClass }}
+{{- range dig "spec" "volumeClaimTemplates" list (include "gosentinel.installed" . | fromJson) }}
+{{- $class = .spec.storageClassName }}
+{{- end }}
+{{- .Values.persistence.storageClass | default $class | default "" }}
+{{- end }}
+
+{{/* Changes when a rollout would replace the component's pods. Takes (list $ component). */}}
+{{- define "gosentinel.revision" -}}
+{{- $workload := include (printf "%s/%s.yaml" (first .).Template.BasePath (last .)) (first .) | fromYaml }}
+{{- toJson $workload.spec.template | sha256sum }}
 {{- end }}

@@ -9,7 +9,7 @@ kind: PersistentVolumeClaim
 spec:
   accessModes: [ReadWriteOnce]
   resources: {requests: {storage: {{ .Values.backup.size }}}}
-  {{- with .Values.backup.storageClass | default .Values.persistence.storageClass }}
+  {{- with .Values.backup.storageClass | default (include "gosentinel.storageClass" .) }}
   storageClassName: {{ quote . }}
   {{- end }}
 ---
@@ -24,11 +24,11 @@ spec:
       backoffLimit: 6
       template:
         metadata:
-          labels: {{ include "gosentinel.selector" (list . "backup") | fromYaml | toJson }}
+          labels: {{ include "gosentinel.podLabels" (list . "backup") }}
         spec:
           # A failed upload must not repeat the backup, which would prune older ones.
           restartPolicy: OnFailure
-          {{- include "gosentinel.pod" . | nindent 10 }}
+          {{- include "gosentinel.pod" (list . "backup") | nindent 10 }}
             - {name: backups, persistentVolumeClaim: {claimName: {{ quote $name }}}}
           {{ ternary "containers" "initContainers" (empty .Values.backup.upload) }}:
             - name: backup
@@ -52,9 +52,11 @@ kind: Job
 spec:
   ttlSecondsAfterFinished: 60
   template:
+    metadata:
+      labels: {{ include "gosentinel.podLabels" (list . "backup") }}
     spec:
       restartPolicy: Never
-      {{- include "gosentinel.pod" . | nindent 6 }}
+      {{- include "gosentinel.pod" (list . "backup") | nindent 6 }}
         - {name: backups, persistentVolumeClaim: {claimName: {{ quote $name }}}}
       containers:
         - name: bind-volume

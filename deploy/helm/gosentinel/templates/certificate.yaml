@@ -9,7 +9,7 @@ spec:
   usages: [digital signature, key encipherment, server auth, client auth]
   dnsNames:
     {{- range list "" "-read-only" "-sentinel" }}
-    {{- $service := print (include "gosentinel.name" $) . }}
+    {{- $service := print (include (ternary "gosentinel.mainName" "gosentinel.name" (empty .)) $) . }}
     - {{ quote $service }}
     - {{ $service }}.{{ $.Release.Namespace }}
     - {{ $service }}.{{ $.Release.Namespace }}.svc

@@ -8,8 +8,7 @@ data:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-{{ include "gosentinel.metadata" (list . "") }}
-    {{- with .Values.metrics.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "gosentinel.metadata" (list . "" .Values.metrics.serviceMonitor.labels) }}
 spec:
   selector:
     matchLabels:
@@ -26,6 +25,11 @@ spec:
         username: {name: {{ include "gosentinel.name" $ }}-metrics, key: username}
         password: {name: {{ include "gosentinel.secret" $ | quote }}, key: {{ include "gosentinel.passwordKey" $ | quote }}}
       {{- end }}
+    {{- end }}
+    {{- if .Values.metrics.enabled }}
+    - port: metrics
+      interval: 15s
+      relabelings: [{action: replace, targetLabel: job, replacement: {{ $job }}-server}]
     {{- end }}
 {{- end }}
 {{- if .Values.metrics.prometheusRule.enabled }}
@@ -47,8 +51,7 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-{{ include "gosentinel.metadata" (list . "") }}
-    {{- with .Values.metrics.prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+{{ include "gosentinel.metadata" (list . "" .Values.metrics.prometheusRule.labels) }}
 spec:
   {{- toYaml $rules | nindent 2 }}
 {{- end }}

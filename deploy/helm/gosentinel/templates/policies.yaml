@@ -1,3 +1,4 @@
+{{- if dig "create" true (.Values.pdb | default dict) }}
 {{- range list "server" "sentinel" "proxy" }}
 ---
 apiVersion: policy/v1
@@ -8,6 +9,7 @@ spec:
   selector:
     matchLabels:
       {{- include "gosentinel.selector" (list $ .) | nindent 6 }}
+{{- end }}
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
@@ -25,5 +27,5 @@ spec:
             matchLabels:
               {{- include "gosentinel.releaseSelector" . | nindent 14 }}
     - from: {{ toJson .Values.networkPolicy.from }}
-      ports: [{port: 6379}, {port: 6380}, {port: 26379}, {port: 8080}]
+      ports: [{port: 6379}, {port: 6380}, {port: 26379}, {port: 8080}{{ if .Values.metrics.enabled }}, {port: 9121}{{ end }}]
 {{- end }}

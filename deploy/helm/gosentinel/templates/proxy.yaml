@@ -17,6 +17,9 @@ spec:
           # The proxy accepts connections until the Service has stopped sending them.
           lifecycle: {preStop: {sleep: {seconds: 5}}}
           {{- include "gosentinel.env" . | nindent 10 }}
-          # In an outage, /readyz would empty the Service, and clients would not get the reason.
-          {{- include "gosentinel.probes" "/livez" | nindent 10 }}
+            {{- include "gosentinel.more" (list .Values.proxy.extraEnvVars 12) }}
+          # A new proxy must work before it replaces one. In a later outage it stays in the Service, so that clients get the reason.
+          {{- include "gosentinel.probes" (quote "/readyz?once") | nindent 10 }}
           {{- include "gosentinel.container" . | nindent 10 }}
+            {{- include "gosentinel.more" (list .Values.proxy.extraVolumeMounts 12) }}
+        {{- include "gosentinel.more" (list .Values.proxy.sidecars 8) }}

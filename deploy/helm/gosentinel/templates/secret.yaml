@@ -1,17 +1,39 @@
-{{- if not .Values.auth.existingSecret }}
-{{- $installed := lookup "v1" "Secret" .Release.Namespace (include "gosentinel.name" .) }}
-{{- $previous := dig "data" "password" "" $installed | b64dec }}
-{{- $password := .Values.auth.password | default $previous | default (randAlphaNum 32) }}
-{{- $accepted := list $password .Values.auth.additionalPassword | compact | uniq }}
-{{- $wasAccepted := dig "data" "accepted" "" $installed | b64dec | splitList "\n" | has $password }}
+{{- /* The passwords in a Secret, one per line. Takes (list $ name key). */}}
+{{- define "gosentinel.passwordsIn" -}}
+{{ dig "data" (last .) "" (lookup "v1" "Secret" (first .).Release.Namespace (index . 1)) | b64dec | replace "\r" "" }}
+{{- end }}
+
+{{- $auth := .Values.auth }}
+{{- $name := include "gosentinel.secret" . }}
+{{- $installed := include "gosentinel.installedSecret" . | fromYaml | default (dict "name" $name "key" "accepted") }}
+{{- $previous := include "gosentinel.passwordsIn" (list . $installed.name $installed.key) | splitList "\n" | compact }}
+{{- $accepted := list ($auth.password | default (first $previous) | default (randAlphaNum 32)) $auth.additionalPassword | compact | uniq }}
+{{- if $auth.existingSecret }}
+{{- $accepted = include "gosentinel.passwordsIn" (list . $name $auth.existingSecretPasswordKey) | splitList "\n" | compact }}
+{{- $owner := dig "metadata" "labels" "app.kubernetes.io/instance" "" (lookup "v1" "Secret" .Release.Namespace $name) }}
+{{- if and .Release.IsUpgrade (eq $installed.name $name) (eq $installed.key "accepted") (eq $owner (include "gosentinel.name" .)) }}
+{{- fail "auth.existingSecret names the generated Secret, which this upgrade would delete; copy it to another name" }}
+{{- end }}
+{{- end }}
+
 {{- /* Pods see a changed Secret at different times, so both versions must accept each other's password. */}}
-{{- if and $previous (not (and $wasAccepted (has $previous $accepted))) }}
+{{- if and $previous $accepted (not (and (has (first $accepted) $previous) (has (first $previous) $accepted))) }}
+{{- if or $auth.existingSecret (ne $installed.name $name) }}
+{{- fail (printf "the Secret %s must start with the password that the pods have from the Secret %s; rotate it afterwards" $name $installed.name) }}
+{{- end }}
 {{- fail "rotate the password in three upgrades: set auth.additionalPassword to the new one, then swap it with auth.password, then clear it" }}
 {{- end }}
+
+{{- /* The upgrade may delete the only copy of the present password, so the new one must be known. */}}
+{{- if and $previous (not $accepted) }}
+{{- fail (printf "create the Secret %s with the present password under the key %s first" $name $auth.existingSecretPasswordKey) }}
+{{- end }}
+
+{{- if not $auth.existingSecret }}
 apiVersion: v1
 kind: Secret
-{{ include "gosentinel.metadata" (list . "") }}
+{{ include "gosentinel.metadata" (list . "" nil $name) }}
 data:
-  password: {{ b64enc $password | quote }}
+  password: {{ first $accepted | b64enc | quote }}
   accepted: {{ join "\n" $accepted | b64enc | quote }}
 {{- end }}

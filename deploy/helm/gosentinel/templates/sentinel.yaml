@@ -16,7 +16,10 @@ spec:
           # In a drain, this lets it finish the switchover of a master on the same node.
           lifecycle: {preStop: {sleep: {seconds: 5}}}
           {{- include "gosentinel.env" . | nindent 10 }}
+            {{- include "gosentinel.more" (list .Values.sentinel.extraEnvVars 12) }}
           {{- include "gosentinel.probes" "/readyz" | nindent 10 }}
           {{- include "gosentinel.container" . | nindent 10 }}
             - {name: data, mountPath: /data}
+            {{- include "gosentinel.more" (list .Values.sentinel.extraVolumeMounts 12) }}
+        {{- include "gosentinel.more" (list .Values.sentinel.sidecars 8) }}
   {{- include "gosentinel.claim" (list . "1Gi") | nindent 2 }}

@@ -10,7 +10,8 @@ spec:
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}
-      terminationGracePeriodSeconds: 120
+      # A server that the group needs waits up to --stop-timeout for another one, and then saves its data.
+      terminationGracePeriodSeconds: 900
       initContainers:
         - name: copy-binary
           {{- include "gosentinel.image" . | nindent 10 }}
@@ -20,14 +21,13 @@ spec:
             - {name: run, mountPath: /opt/gosentinel}
       containers:
         - name: server
-          image: {{ printf "%s:%v" .Values.server.image.repository .Values.server.image.tag | quote }}
-          imagePullPolicy: {{ .Values.server.image.pullPolicy }}
+          {{- include "gosentinel.imageOf" (list . .Values.server.image) | nindent 10 }}
           command:
             - /opt/gosentinel/gosentinel
             - server
             - --master={{ .Values.sentinel.masterSet }}
             - --http=:8080
-            - --stop-timeout=60s
+            - --stop-timeout=10m
             - --requirepass-file=/etc/gosentinel/password
             - --masterauth-file=/etc/gosentinel/password
             - --user-pass-file={{ include "gosentinel.user" . }}=/etc/gosentinel/password
@@ -41,10 +41,26 @@ spec:
             - {name: http, containerPort: 8080}
           resources: {{ toJson .Values.server.resources }}
           {{- include "gosentinel.env" . | nindent 10 }}
+            - {name: GOSENTINEL_MODULE_DIR, value: /usr/local/lib/redis/modules}
+            {{- include "gosentinel.more" (list .Values.server.extraEnvVars 12) }}
           {{- include "gosentinel.probes" "/readyz" | nindent 10 }}
           {{- include "gosentinel.container" . | nindent 10 }}
             - {name: run, mountPath: /opt/gosentinel}
             - {name: data, mountPath: /data}
+            {{- include "gosentinel.more" (list .Values.server.extraVolumeMounts 12) }}
+        {{- if .Values.metrics.enabled }}
+        - name: metrics
+          {{- include "gosentinel.imageOf" (list . (required "metrics.image is missing; upgrade with --reset-then-reuse-values" .Values.metrics.image)) | nindent 10 }}
+          env:
+            - {name: REDIS_ADDR, value: "unix:///opt/gosentinel/server.sock"}
+            - name: REDIS_PASSWORD
+              valueFrom: {secretKeyRef: {name: {{ include "gosentinel.secret" . | quote }}, key: {{ include "gosentinel.passwordKey" . | quote }}}}
+          ports: [{name: metrics, containerPort: 9121}]
+          resources: {{ .Values.metrics.resources | default dict | toJson }}
+          securityContext: {{ (include "gosentinel.container" . | fromYaml).securityContext | toJson }}
+          volumeMounts: [{name: run, mountPath: /opt/gosentinel, readOnly: true}]
+        {{- end }}
+        {{- include "gosentinel.more" (list .Values.server.sidecars 8) }}
   {{- if .Values.persistence.enabled }}
   {{- include "gosentinel.claim" (list . .Values.persistence.size) | nindent 2 }}
   {{- end }}

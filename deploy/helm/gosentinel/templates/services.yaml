@@ -4,7 +4,15 @@
 apiVersion: v1
 kind: Service
 {{ include "gosentinel.metadata" (list $ (first .)) }}
+  {{- /* Only the main Service, because an annotation can name one IP or host name. */}}
+  {{- $service := ternary ($.Values.service | default dict) dict (empty (first .)) }}
+  {{- with $service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
+  {{- if ne ($service.type | default "ClusterIP") "ClusterIP" }}
+  type: {{ $service.type }}
+  {{- end }}
   selector:
     {{- include "gosentinel.selector" (list $ (index . 1)) | nindent 4 }}
   ports: [{name: tcp-{{ last . }}, port: {{ index . 2 }}, targetPort: {{ last . }}}]
@@ -30,11 +38,14 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-{{ include "gosentinel.metadata" (list . "headless") }}
-    app.kubernetes.io/component: metrics
+{{ include "gosentinel.metadata" (list . "headless" (dict "app.kubernetes.io/component" "metrics")) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
     {{- include "gosentinel.releaseSelector" . | nindent 4 }}
-  ports: [{name: http, port: 8080, targetPort: http}]
+  ports:
+    - {name: http, port: 8080, targetPort: http}
+    {{- if .Values.metrics.enabled }}
+    - {name: metrics, port: 9121, targetPort: metrics}
+    {{- end }}

@@ -1,12 +1,12 @@
 apiVersion: v1
 kind: Pod
-{{ include "gosentinel.metadata" (list . "test") }}
+{{ include "gosentinel.metadata" (list . "test" .Values.podLabels) }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation
 spec:
   restartPolicy: Never
-  {{- include "gosentinel.pod" . | nindent 2 }}
+  {{- include "gosentinel.pod" (list . "test") | nindent 2 }}
   containers:
     - name: test
       {{- include "gosentinel.image" . | nindent 6 }}

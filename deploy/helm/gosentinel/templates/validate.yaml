@@ -3,8 +3,17 @@
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $name) }}
 {{- fail (printf "%q cannot name the Services: set fullnameOverride to at most 40 lower-case letters, digits and dashes, starting with a letter" $name) }}
 {{- end }}
+{{- /* All subcharts share .Release. */}}
+{{- $claim := print "gosentinel/" $name }}
+{{- if ne (get .Release $claim | default .Template.BasePath) .Template.BasePath }}
+{{- fail "this release has several gosentinel subcharts: give each its own fullnameOverride" }}
+{{- end }}
+{{- $_ := set .Release $claim .Template.BasePath }}
 
 {{- with .Values }}
+{{- if and (eq (int .sentinel.replicaCount) 1) (gt (int .server.replicaCount) 1) }}
+{{- fail "sentinel.replicaCount=1 is only for development with server.replicaCount=1" }}
+{{- end }}
 {{- if not .image.repository }}
 {{- fail "image.repository is required: build deploy/docker/Dockerfile, push it, and pass --set image.repository=<your image>" }}
 {{- end }}
@@ -35,7 +44,8 @@
 {{- end }}
 
 {{- /* Old and new pods must work together during a rolling update. */}}
-{{- with dig "data" "sentinel.conf" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "gosentinel.mainName" .) | default (lookup "v1" "ConfigMap" .Release.Namespace $name) }}
+{{- with dig "data" "sentinel.conf" "" $installed }}
 {{- if ne (contains "tls-port" .) $.Values.tls.enabled }}
 {{- fail "tls.enabled cannot change in an upgrade; install a new release and restore a backup" }}
 {{- end }}
@@ -43,7 +53,31 @@
 {{- fail "sentinel.masterSet cannot change in an upgrade; install a new release and restore a backup" }}
 {{- end }}
 {{- $sentinels := regexFind "#gosentinel sentinels .*" . | splitList "," | len }}
+{{- $servers := regexFind "#gosentinel servers .*" . | splitList "," | len }}
+{{- if or (ne (eq $sentinels 1) (eq (int $.Values.sentinel.replicaCount) 1)) (and (gt $servers 1) (eq (int $.Values.server.replicaCount) 1)) }}
+{{- fail "a release cannot change to or from the development size; install a new release and import the data" }}
+{{- end }}
 {{- if has (sub $sentinels $.Values.sentinel.replicaCount | int) (list 4 -4) }}
 {{- fail "change sentinel.replicaCount by at most 2 at a time, so that the remaining Sentinels are a majority" }}
+{{- end }}
+{{- end }}
+
+{{- /* A rollout begins with the highest pod, whether or not the others are ready. */}}
+{{- range list "server" "sentinel" }}
+{{- $workload := printf "%s-%s" $name . }}
+{{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace $workload }}
+{{- $restarts := ne (dig "metadata" "annotations" (printf "gosentinel/%s-revision" .) "" $installed) (include "gosentinel.revision" (list $ .)) }}
+{{- $isAccepted := dig "metadata" "annotations" "gosentinel/allow-degraded-upgrade" "" $set }}
+{{- /* With no ready pod, there is nothing to protect, and the upgrade may be the repair. */}}
+{{- if and $restarts (dig "status" "readyReplicas" 0 $set) (not $isAccepted) }}
+{{- range $ordinal := until (sub $set.spec.replicas 1 | int) }}
+{{- $isReady := false }}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $workload $ordinal)) }}
+{{- if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end }}
+{{- end }}
+{{- if not $isReady }}
+{{- fail (printf "%s-%d is not ready, and this upgrade would stop a second pod. Repair it first, or accept an outage with: kubectl -n %s annotate statefulset %s gosentinel/allow-degraded-upgrade=yes" $workload $ordinal $.Release.Namespace $workload) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
