@@ -33,6 +33,13 @@ func mistakes(t *testing.T) {
 	r.installChart("./previous", "--set image.tag=previous,server.image.tag=test-8,podAntiAffinityPreset=hard,global.storageClass=ignored")
 	r.scenario("upgrade from 0.3.0", func() { r.upgrade("image.tag=test") })
 	require.Equal(t, "from the module", r.run(throughService("cache", "EXAMPLE.HELLO")))
+	r.scenario("grow the volumes", func() {
+		const pods = "kubectl get pods -o jsonpath={..metadata.uid}" + ownPods
+		before := r.run(pods)
+		r.run(strings.ReplaceAll(r.guide("Grow the volumes"), "deploy/helm/gosentinel", "$chart"))
+		r.settle(3)
+		require.Equal(t, before, r.run(pods))
+	})
 	r.scenario("bad configuration", func() {
 		r.upgrade("'server.extraConfig=maxmemory-policy allkeys_lru'")
 		r.until("kubectl logs cache-server-2 -c server", "allkeys_lru")
@@ -48,13 +55,6 @@ func mistakes(t *testing.T) {
 		r.run("kubectl wait --for=condition=Ready=false pod/cache-server-1 --timeout 2m; helm rollback cache")
 	})
 	r.scenario("other Secret", r.useOtherSecret)
-	r.scenario("grow the volumes", func() {
-		const pods = "kubectl get pods -o jsonpath={..metadata.uid}" + ownPods
-		before := r.run(pods)
-		r.run(strings.ReplaceAll(r.guide("Grow the volumes"), "deploy/helm/gosentinel", "$chart"))
-		r.settle(3)
-		require.Equal(t, before, r.run(pods))
-	})
 	if *kubeconfig == "" {
 		r.scenario("lost node", r.replaceNode)
 	}
