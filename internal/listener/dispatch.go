@@ -2,7 +2,9 @@ package listener
 
 import (
 	"bytes"
+	"cmp"
 	"time"
+	"unicode"
 
 	"gosentinel/internal/command"
 	"gosentinel/internal/resp"
@@ -221,7 +223,8 @@ func (c *client) checked(args [][]byte) *command.Command {
 		c.refuse(command.ErrorText(args, cmd, err))
 		return nil
 	}
-	if text := c.forbidden(cmd, args); text != "" {
+	text := cmp.Or(c.forbidden(cmd, args), c.s.valkeyRefusal(cmd, args))
+	if text != "" {
 		c.submitAndWait()
 		c.setLast(cmd)
 		c.refuse(text)
@@ -385,3 +388,20 @@ func is(word []byte, lower string) bool {
 func syntaxError() resp.Value { return resp.Err("ERR syntax error") }
 
 func notInteger() resp.Value { return resp.Err(command.NotIntegerText) }
+
+// valkeyRefusal returns the error with which Valkey 9.1.2 begins its reply to a control character, or "".
+// It does not repeat the value, which may be a password.
+//
+// Rule: K-2.10.
+func (s *Server) valkeyRefusal(cmd *command.Command, args [][]byte) string {
+	if s.o.Facts.Valkey == nil || cmd.FullName != "sentinel|set" {
+		return ""
+	}
+	isControl := func(r rune) bool { return r <= unicode.MaxASCII && unicode.IsControl(r) }
+	for _, arg := range args[3:] {
+		if bytes.ContainsFunc(arg, isControl) {
+			return "ERR Invalid argument for SENTINEL SET: a value must not contain control characters"
+		}
+	}
+	return ""
+}
