@@ -166,7 +166,7 @@ func (l *look) emptyRestart() {
 				continue
 			}
 			l.find(Error, i.Address, "this instance has no persistence and restarts automatically: as master it can return empty, and its replicas then lose their data too if they synchronize before the Sentinels replace it",
-				steps(l.configSet(i, "appendonly", "yes"), note("or, without persistence, set master-reboot-down-after-period on every Sentinel to fail over a restarted master")),
+				steps(l.configSet(i, "appendonly", "yes"), note("or, without persistence, keep lost-master auto and a repl-diskless-sync-delay of 5, so that gosentinel replaces an empty master in time; Redis Sentinel needs master-reboot-down-after-period")),
 				quote(i.Address, "CONFIG GET save appendonly", "none, no"), quote(i.Address, "INFO server", "process_supervised "+supervised))
 		}
 	}

@@ -43,7 +43,7 @@ var Checks = []Check{
 	{"open-sentinel", "A Sentinel accepts remote clients without a password.", "Set `sentinel-pass` everywhere, then `requirepass`.", (*look).openSentinel},
 	{"unfenced", "An isolated master keeps accepting writes.", "With two or more replicas, set `min-replicas-to-write 1`.", (*look).unfenced},
 	{"writes-refused", "`min-replicas-to-write` makes the master reject writes, now or after a failover.", "Restore or add a replica, or lower the limit.", (*look).writesRefused},
-	{"empty-restart", "A master without persistence can restart empty and wipe its replicas.", "Enable persistence or `master-reboot-down-after-period`.", (*look).emptyRestart},
+	{"empty-restart", "A master without persistence can restart empty and wipe its replicas.", "Enable persistence, or keep `lost-master auto` and the default sync delay.", (*look).emptyRestart},
 	{"aof-replay-acl", "The user `default` is restricted, so a restart drops transactions and script writes from the append-only file.", "Disable that user, but give it `~* &* +@all`.", (*look).aofReplayACL},
 	{"backup-overdue", "This host's daily backup has not succeeded for 30 hours.", "Read the journal of `gosentinel-backup@`.", (*look).backupOverdue},
 	{"memory", "The master is at or near `maxmemory` and cannot evict keys.", "Delete keys, or raise `maxmemory`.", (*look).memory},
