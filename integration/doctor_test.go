@@ -310,7 +310,7 @@ func (w *ward) plantPeople(bed *testbed.Bed) {
 	}
 	told, fixes, _ := w.doctor()
 	require.Equal(t, []string{"crossed-masters r1", "no-candidate lone", "peer-auth s3", "renamed-commands r4", "save-failing s2",
-		"sentinel-auth r3", "sentinel-auth r3", "writes-refused lone"}, told, "r3 is one of both, mm and twin")
+		"sentinel-auth r3", "sentinel-auth r3", "server-drift r3", "server-drift r3", "writes-refused lone"}, told, "r3 is one of both, mm and twin")
 	for check, fix := range map[string]string{
 		"crossed-masters":  "redis-cli -h s1 SENTINEL REMOVE twin\n",
 		"no-candidate":     "replicaof 127.77.1.4 ",

@@ -145,8 +145,8 @@ tests:
       - {series: 'gosentinel_master_last_failover_duration_seconds{job="gosentinel",instance="b",master_name="m"}', values: '_x11 0.01x30'}
       - {series: 'gosentinel_master_last_failover_led{job="gosentinel",instance="b",master_name="m"}', values: '0x10 1x30'}
     promql_expr_test:
-      - {expr: 'count by (alertname) (ALERTS)', eval_time: 5m, exp_samples: [{labels: '{alertname="FailoverSlow"}', value: 1}]}
-      - {expr: 'count by (alertname) (ALERTS)', eval_time: 5m30s, exp_samples: []}
+      - {expr: 'count by (alertname) (ALERTS{alertname!="FailedOver"})', eval_time: 5m, exp_samples: [{labels: '{alertname="FailoverSlow"}', value: 1}]}
+      - {expr: 'count by (alertname) (ALERTS{alertname!="FailedOver"})', eval_time: 5m30s, exp_samples: []}
 
   - name: SentinelDown
     interval: 30s

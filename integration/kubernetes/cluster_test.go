@@ -32,7 +32,10 @@ func TestMain(m *testing.M) {
 	os.Exit(fixture.Main(m))
 }
 
-const clusterScript = "testdata/cluster"
+const (
+	clusterScript = "testdata/cluster"
+	moduleSource  = "testdata/module.c"
+)
 
 // output runs a program and returns its standard output.
 func output(argv ...string) (string, error) {
@@ -79,7 +82,7 @@ func prepareCluster(t *testing.T) {
 	}
 	dir := t.TempDir()
 	mustRun(t, "go", "build", "-o", dir, "./writer")
-	mustRun(t, "env", "PREVIOUS="+fixture.Released(t, previousRelease), "testdata/images", dir, fixture.Programs.Ours, dir+"/writer", "redis:test-7="+fixture.Server(t, "redis-7").Redis,
+	mustRun(t, "env", "MODULE_SOURCE="+moduleSource, "PREVIOUS="+fixture.Released(t, previousRelease), "testdata/images", dir, fixture.Programs.Ours, dir+"/writer", "redis:test-7="+fixture.Server(t, "redis-7").Redis,
 		"redis:test-8="+fixture.Server(t, "redis-8").Redis, "valkey:test-9="+fixture.Server(t, "valkey").Redis)
 	archives, err := filepath.Glob(dir + "/*.tar")
 	require.NoError(t, err)

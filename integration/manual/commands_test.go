@@ -39,6 +39,7 @@ var testedElsewhere = regexp.MustCompile(strings.Join([]string{
 	`^gosentinel merge-config `,          // needs a state file: TestMigrationAndRollback
 	`^redis-cli -h 10\.0\.0\.1 .*CONFIG`, // sample output of doctor: integration/doctor_test.go
 	`SENTINEL MONITOR`,                   // sentinel.TestMonitor
+	`^gosentinel (restore|import) `,      // integration/transfer
 }, "|"))
 
 // The single commands of all other pages succeed against a healthy deployment that has

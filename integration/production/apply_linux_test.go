@@ -68,7 +68,9 @@ func TestApplyWithoutRestarts(t *testing.T) {
 	s.task("Renew certificates", s.renew)
 
 	added := s.hosts[3]
-	s.task("Add a host", func() { s.run(s.commands("Add a host")...) })
+	s.survive("Add a host", func() { s.run(s.commands("Add a host")...) })
+	// With four hosts, doctor rightly notes that they tolerate no more failures than three.
+	require.Regexp(t, `(?s)even-sentinels.*\n1 finding;`, added.run("gosentinel doctor"))
 	require.Contains(t, s.run(added.admin("6379", login)), "OK")
 	added.run("gosentinel failover mymaster --yes --to " + added.IP + ":6379")
 	s.follow("Remove a host")

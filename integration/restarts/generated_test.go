@@ -81,10 +81,10 @@ func (h *generatedHost) requirePasswords() {
 			for _, wrong := range []string{"", "wrong"} {
 				require.True(h.t, h.refuses(s, "AUTH", user, wrong), "the %s accepts %s with the password %q", s.name, user, wrong)
 			}
-			require.Equal(h.t, user != "admin", h.refuses(s, "AUTH", user, h.Read("admin.pass")), "%s on the %s", user, s.name)
+			require.Equal(h.t, user != "admin", h.refuses(s, "AUTH", user, h.Password("admin")), "%s on the %s", user, s.name)
 		}
 		for _, user := range s.users {
-			require.False(h.t, h.refuses(s, "AUTH", user, h.Read(user+".pass")), "%s on the %s", user, s.name)
+			require.False(h.t, h.refuses(s, "AUTH", user, h.Password(user)), "%s on the %s", user, s.name)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func (h *generatedHost) requirePasswords() {
 func rotatePasswords(t *testing.T, hosts []*generatedHost) {
 	old := map[string]string{}
 	for _, user := range strings.Fields("admin app peer replica sentinel server viewer") {
-		old[user] = hosts[0].Read(user + ".pass")
+		old[user] = hosts[0].Password(user)
 		for _, h := range hosts {
 			h.Write(user+".pass", "first-"+user+"\nsecond-"+user+"\n")
 		}

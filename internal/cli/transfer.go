@@ -41,10 +41,10 @@ func (o *transferCommand) command(w *world, c *cobra.Command, step transferStep)
 			return err
 		}
 		g, err := transfer.Open(ctx, options)
-		defer g.Close()
 		if err != nil {
 			return &failure{statusNotSo, err}
 		}
+		defer g.Close()
 		document, text, err := step(ctx, g, args[1])
 		o.progress("")
 		if errors.Is(err, errDryRun) {

@@ -93,11 +93,17 @@ func (h *host) stage(dir string, files hostplan.Files) error {
 }
 
 func (h *host) exchange() error {
-	top, topErr := h.root.Open(".")
+	top, err := h.root.Open(".")
+	if err != nil {
+		return err
+	}
 	defer top.Close()
-	work, workErr := h.root.Open(h.work)
+	work, err := h.root.Open(h.work)
+	if err != nil {
+		return err
+	}
 	defer work.Close()
-	err := errors.Join(topErr, workErr, h.root.MkdirAll(h.Group, 0o700))
+	err = h.root.MkdirAll(h.Group, 0o700)
 	if err == nil {
 		err = platform.Exchange(top, h.Group, work, spareDir)
 	}

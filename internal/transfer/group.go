@@ -34,12 +34,17 @@ type Group struct {
 	servers   []*server // the configured master first
 }
 
-// Open finds the servers of a group. The caller must call Close, even after an error.
+// Open finds the servers of a group.
 func Open(ctx context.Context, o Options) (*Group, error) {
 	// A change of maintenance mode waits for the disk and for the peers.
 	const sentinelTimeout = 10 * time.Second
 	g := &Group{Options: o, sentinels: survey.New(o.SentinelLogin).Patient(sentinelTimeout)}
-	return g, g.discover(ctx)
+	err := g.discover(ctx)
+	if err != nil {
+		g.Close()
+		return nil, err
+	}
+	return g, nil
 }
 
 // Close closes all connections.

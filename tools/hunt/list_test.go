@@ -383,7 +383,7 @@ var defects = []defect{
 		{"sentinel/failover_request.go", "return !w.force && m.usesLeases()", "return false"},
 	}},
 	{name: "deployment: all passwords are one constant", test: "TestInitGeneratesDistinctPasswords", in: "internal/cli", shows: "is used twice", edits: []edit{
-		{"internal/bootstrap/bootstrap.go", "[]byte(rand.Text())", `bytes.Repeat([]byte("A"), len(rand.Text()))`},
+		{"internal/bootstrap/bootstrap.go", `[]byte(rand.Text() + "\n")`, `bytes.Repeat([]byte("A"), len(rand.Text()))`},
 	}},
 	{name: "deployment: a server needs no password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the server serves an anonymous client", edits: []edit{
 		{"internal/bootstrap/templates/server.conf", "user default off resetpass", "user default on nopass"},
@@ -392,7 +392,7 @@ var defects = []defect{
 		{"internal/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
 	}},
 	{name: "deployment: three hosts are asynchronous", test: "TestInitDerivesModeAndQuorum", in: "internal/cli", shows: "sentinel.conf of a b c", edits: []edit{
-		{"internal/bootstrap/group.go", "len(g.Hosts) < 3", "len(g.Hosts) <= 3"},
+		{"internal/bootstrap/group.go", "len(g.Hosts) < ToleratesLoss", "len(g.Hosts) <= ToleratesLoss"},
 	}},
 	{name: "deployment: a certificate lacks the endpoint", test: "TestInitCertificatesHaveTheEndpoint", in: "internal/cli", shows: "not Redis.test", edits: []edit{
 		{"internal/bootstrap/certificate.go", "host, g.Endpoint, ", "host, "},
