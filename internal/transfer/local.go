@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -24,12 +25,14 @@ type localServer struct {
 
 // findLocal prefers the master, which then need not move.
 func (g *Group) findLocal(ctx context.Context) (*localServer, error) {
+	// Containers can share a socket without sharing a network, so an IP is the better evidence.
+	byIP := slices.ContainsFunc(g.servers, (*server).hasLocalIP)
 	for _, s := range g.servers {
 		config, err := s.settings(ctx)
 		if err != nil {
 			return nil, err
 		}
-		isLocal := s.hasLocalIP() || s.ownsSocket(ctx, config["unixsocket"])
+		isLocal := s.hasLocalIP() || (!byIP && s.ownsSocket(ctx, config["unixsocket"]))
 		if !isLocal {
 			continue
 		}
