@@ -105,6 +105,7 @@ func (c *Core) lossFinding(m *master) string {
 
 // mayHaveRestartedUnseen reports whether a replica is linked to m under a replication ID that m has
 // not reported. That replica counts as current, but it may have copied a master that lost its data.
+// A replica that has restarted during the outage is a sign too: in a restore, m starts just before it.
 //
 // Rule: D-8.
 func (m *master) mayHaveRestartedUnseen() bool {
@@ -112,6 +113,10 @@ func (m *master) mayHaveRestartedUnseen() bool {
 		return false
 	}
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		hasRestarted := r.process.unchecked && r.process.seenAt > m.sdownSince
+		if hasRestarted && m.shard == nil {
+			return true
+		}
 		linked := r.reportedOnThisConnection() && r.info.LinkUp && r.info.ReplID == r.record.SyncedID
 		return linked && r.info.ReplID != m.info.ReplID
 	})
