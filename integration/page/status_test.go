@@ -116,3 +116,17 @@ func TestMasterThatNeverReplied(t *testing.T) {
 	b.until(`!document.querySelector('.row .a')`)
 	b.calm()
 }
+
+// Rule: M-53.
+func TestFullMasterIsNotShownAsReady(t *testing.T) {
+	t.Parallel()
+	m := healthy("orders", "10.0.5.1")
+	m.Resources = &sentinel.ServerResources{MemoryBytes: 4e9, MaxMemoryBytes: 4e9}
+	m.Health = sentinel.HealthOf([]sentinel.ServerProblem{{Address: m.Address, Code: sentinel.ProblemOutOfMemory, Text: "has reached maxmemory"}})
+	m.ReplicaList[0].Resources = &sentinel.ServerResources{MemoryBytes: 1e9, Progress: "has loaded 25%"}
+	b := open(t, newAPI([]*sentinel.Detail{m}, nil), "#/m/orders")
+	b.says("h1", "Out of memory")
+	b.says("#servers", "has reached maxmemory")
+	b.says("#servers", "has loaded 25%")
+	b.screenshots("full")
+}
