@@ -32,6 +32,8 @@ type copyDoubt struct {
 
 	offset    int64 // in its latest INFO with a link
 	staleFile bool
+	// backlogFrom is an offset from which its backlog could continue, in its latest INFO with a link.
+	backlogFrom int64
 
 	// stayedOut says that it has been outside the group since this Sentinel began to exclude it. If it
 	// is a member again, a peer has other settings, and removing it would repeat indefinitely.
@@ -66,11 +68,16 @@ func (c *Core) observeDoubts(r *replica) {
 	if !m.wantsSync() || in.Role != replication.Replica {
 		return
 	}
-	resynced := in.Syncing || doubt.offset > 0 && replication.BacklogRestartedAfter(r.infoText, doubt.offset)
+	resynced := in.Syncing || (doubt.offset > 0 && replication.BacklogRestartedAfter(r.infoText, doubt.backlogFrom))
 	firstLink := doubt.offset == 0 // a full sync may have ended before this Sentinel was watching
 	doubt.staleFile = (doubt.staleFile || resynced || firstLink) && (in.RewritingAOF || !in.LinkUp)
 	if in.LinkUp {
 		doubt.offset = max(in.Offset, 1)
+		// A full sync at this very offset shows only in the loss of the backlog's last byte.
+		doubt.backlogFrom = doubt.offset - 1
+		if replication.BacklogRestartedAfter(r.infoText, doubt.backlogFrom) {
+			doubt.backlogFrom = doubt.offset // the backlog is empty
+		}
 	}
 	if !m.synchronous() {
 		return
