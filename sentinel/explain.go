@@ -269,7 +269,7 @@ func (e explainer) replicas() []Reason {
 // save tells how the file fares.
 func (e explainer) save() []Reason {
 	switch c := e.c; {
-	case c.disk.sick:
+	case c.disk.sick && !c.disk.failing:
 		return []Reason{{Code: "save", OK: Bad, Text: "a configuration file write has stalled", Rule: "R-8"}}
 	case c.diskProblem() != "":
 		return []Reason{{Code: "save", OK: Bad, Text: "the configuration file cannot be written: " + c.diskProblem(), Rule: "R-8"}}

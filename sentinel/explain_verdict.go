@@ -110,7 +110,7 @@ func (c *Core) notReady(m *master) string {
 		return c.heldBy(m)
 	case usable < need:
 		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)
-	case c.disk.sick:
+	case c.disk.sick && !c.disk.failing:
 		return "a configuration file write has stalled"
 	case c.diskProblem() != "" && c.StrictDurability():
 		return "the configuration file cannot be written: " + c.diskProblem()
