@@ -324,7 +324,7 @@ func (w *ward) plantPeople(bed *testbed.Bed) {
 	require.NoError(t, os.Rename(dir+".gone", dir))
 	do(w, "SENTINEL REMOVE lone", s...)
 	do(w, "SENTINEL REMOVE twin", s...)
-	do(w, "ACL SETUSER sentinel >"+guardPass, r[2])
+	do(w, "ACL SETUSER sentinel resetpass >"+guardPass, r[2])
 }
 
 // plantTwo leaves two Sentinels, which know of no third.
