@@ -64,10 +64,6 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 
 // question has one instance asked. Who is known to be silent is not waited for.
 func (c *Core) question(p *preparation, i *instance) {
-	// The failover would wait for a replica whose connection has just been closed, so its preview does too.
-	if !i.sdown && i.replica != nil && i.replica.reconnecting() {
-		p.awaits = append(p.awaits, i)
-	}
 	if i.sdown || !i.connected() {
 		return
 	}
