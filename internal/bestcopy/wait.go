@@ -53,11 +53,14 @@ func (t *table) isRival(k, best int) bool {
 }
 
 func (t *table) isWorthAwaiting(k, best int) bool {
-	s := &t.Servers[k]
+	s, wait := &t.Servers[k], t.Policy.Wait
+	if !t.hasKeys(best) && t.mayHaveKeys(k) {
+		wait = t.EmptyWait
+	}
 	switch {
-	case s.Presence <= Unreported, t.Policy.Wait == Forever:
+	case s.Presence <= Unreported, wait == Forever:
 		return true
-	case k != Master && t.Progress.At-s.Since > t.Policy.Wait:
+	case k != Master && t.Progress.At-s.Since > wait:
 		return false // it had already been missing for a whole wait while the master was serving
 	case s.Presence == Stopped && t.isVolatile(k):
 		// Its data has ended with its process, unless a firewall is what refuses the connections.

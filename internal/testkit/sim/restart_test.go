@@ -44,10 +44,11 @@ func TestRestartSeeds(t *testing.T) {
 // Rule: I-60, SY-2.
 func TestSeedsThatFoundFaults(t *testing.T) {
 	for fault, seed := range map[string]uint64{
-		"a replica has writes from a restart that no Sentinel saw":   4000007101231,
-		"a copy of the restarted master bars the replicas with more": 4000007106119,
-		"the master fails while synchronous mode is being turned on": 3000007101009,
-		"a new master crashes before a replica has caught up":        3000007105025,
+		"a replica has writes from a restart that no Sentinel saw":    4000007101231,
+		"a copy of the restarted master bars the replicas with more":  4000007106119,
+		"the master fails while synchronous mode is being turned on":  3000007101009,
+		"a new master crashes before a replica has caught up":         3000007105025,
+		"an empty server wins over one that has been missing briefly": 3000008201412,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
