@@ -41,6 +41,8 @@ type preparation struct {
 	awaits []*instance          // those that were asked
 	said   map[*instance]string // the errors by which they have answered the probe
 	probes bool                 // they were sent one, too
+
+	askedOn map[*instance]LinkID // the connection that carried each query
 }
 
 // prepare asks m and those of its replicas that could take over.
@@ -52,6 +54,7 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 		return
 	}
 	p := &preparation{id: id, of: m, want: want, asked: c.now.Mono, said: map[*instance]string{}, probes: want.coordinated || want.prefersCoordination(m)}
+	p.askedOn = map[*instance]LinkID{}
 	c.question(p, &m.instance)
 	for _, r := range m.replicas {
 		if want.to.Port == 0 || want.to.Same(r.addr) {
@@ -62,12 +65,24 @@ func (c *Core) prepare(m *master, id ReqID, want failoverRequest) {
 	c.touch(p)
 }
 
-// question has one instance asked. Who is known to be silent is not waited for.
+// question makes p wait for i, unless i is known to be unresponsive.
 func (c *Core) question(p *preparation, i *instance) {
-	if i.sdown || !i.connected() {
+	// The failover would wait for a replica whose connection has just been closed, so its preview does too.
+	reconnecting := i.replica != nil && i.replica.reconnectingSince(p.asked)
+	reachable := i.connected() || reconnecting
+	if i.sdown || !reachable {
 		return
 	}
 	p.awaits = append(p.awaits, i)
+	c.queryOnce(p, i)
+}
+
+// queryOnce sends p's queries once per connection, because a closed connection loses their replies.
+func (c *Core) queryOnce(p *preparation, i *instance) {
+	if i.gone || !i.connected() || p.askedOn[i] == i.link.cmd.id {
+		return
+	}
+	p.askedOn[i] = i.link.cmd.id
 	c.askAnew(i)
 	if p.probes {
 		c.sendHandoverProbe(i)
@@ -105,6 +120,9 @@ func (c *Core) heardInfo(i *instance) {
 func (p *preparation) due(*Core) time.Duration { return p.asked + preparationTime }
 
 func (p *preparation) act(c *Core) {
+	for _, i := range p.awaits {
+		c.queryOnce(p, i)
+	}
 	if c.now.Mono < p.due(c) && slices.ContainsFunc(p.awaits, func(i *instance) bool { return !i.gone && !p.hasHeard(i) }) {
 		return
 	}

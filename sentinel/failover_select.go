@@ -94,8 +94,10 @@ func (c *Core) awaitsInfo(m *master, d *decision) bool {
 // another Sentinel disconnects its clients. It may still be the best replica.
 //
 // Rule: E-50.
-func (r *replica) reconnecting() bool {
-	recent := r.link.interruptedAt > r.of.failover.electedAt-selectSome
+func (r *replica) reconnecting() bool { return r.reconnectingSince(r.of.failover.electedAt) }
+
+func (r *replica) reconnectingSince(at time.Duration) bool {
+	recent := r.link.interruptedAt > at-selectSome
 	return recent && !r.connected() && r.link.refusals == 0
 }
 
