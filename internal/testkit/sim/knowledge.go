@@ -210,6 +210,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		}
 		switch {
 		case k.sync.bars(n, i, &o, &r):
+		case i.IsMaster(): // another leader has just promoted it, which has closed n's connection
 		case d.LostMaster != "report" && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
 		case d.LostMaster != "report" && k.copiesRestartedMaster(n, name, &o) && o.ReplID != r.ReplID: // D-10
 		case k.of(n, name).byHand && r.LinkUp && !o.LinkUp: // a healthy master is replaced only by a linked replica (D-13)

@@ -135,7 +135,7 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 		switch {
 		case k.inFlight(w, promoted):
 			w.abandon(ExemptReplicationLag)
-		case missing && k.stoppedTogether(w, promoted):
+		case missing && (k.stoppedTogether(w, promoted) || k.sourceStoppedTogether(w, promoted)):
 			w.abandon(ExemptStoppedTogether)
 		case missing && w.term.wasBrief() && !term.initial.empty:
 			w.abandon(ExemptBriefMaster)
@@ -228,13 +228,16 @@ func (t *masterTerm) hidesEmptyStart() bool {
 }
 
 // anySentinelLacksHistory reports whether only a saved history can rank the two copies, and a
-// running Sentinel was down while the replication ID of the master's snapshot was being served.
+// running Sentinel was down while the replication ID of either copy was being served.
 func (k *copyWatch) anySentinelLacksHistory(holder *Instance, term *masterTerm) bool {
 	if term.initial.empty || reportOf(holder).sharesID(term.initial) {
 		return false
 	}
 	snapshotID := term.initial.ids[len(term.initial.ids)-1]
-	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool { return n.up && !k.witnessed[witness{n, snapshotID}] })
+	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool {
+		knowsBoth := k.witnessed[witness{n, snapshotID}] && k.witnessed[witness{n, holder.replID}]
+		return n.up && !knowsBoth
+	})
 }
 
 func all(servers []*Instance, holds func(*Instance) bool) bool {
@@ -290,6 +293,17 @@ func (k *copyWatch) stoppedTogether(w *lackedWrite, promoted *Instance) bool {
 		stoppedAt = min(stoppedAt, w.at)
 	}
 	return promoted.startedAt >= w.at && w.at >= stoppedAt && w.term.seenAt-stoppedAt <= pingPeriod+copyPoll
+}
+
+// sourceStoppedTogether is the same for a chained replica, which loses its link when the replica
+// that it follows stops.
+func (k *copyWatch) sourceStoppedTogether(w *lackedWrite, promoted *Instance) bool {
+	source := k.w.Instance(promoted.Master())
+	if source == nil || source == w.term.master {
+		return false
+	}
+	lostAt := promoted.link.downSince
+	return lostAt > 0 && w.at >= lostAt && w.term.seenAt-lostAt <= pingPeriod+copyPoll
 }
 
 // wasBrief reports whether a restarted master stopped again before every Sentinel could see it.

@@ -166,6 +166,7 @@ func (f *syncFaults) recover() time.Duration {
 	why := f.await(f.p.settleWithin())
 	// A Sentinel refuses a higher k until it knows enough promotable replicas, so the operator repeats it.
 	if why != "" && f.p.Sync.Toggles {
+		f.attachUnknownServers()
 		f.set(f.p.Sync.K, w.nodes)
 		why = f.await(f.p.settleWithin())
 	}
@@ -187,6 +188,18 @@ func (f *syncFaults) recover() time.Duration {
 		w.check.fail(syncGroup, "I-44", "the group has not recovered: %s", why)
 	}
 	return w.now - start
+}
+
+// attachUnknownServers points the servers that no Sentinel has discovered at the master, as an
+// operator does who has added them during an outage.
+func (f *syncFaults) attachUnknownServers() {
+	master := f.leader()
+	for _, i := range f.w.insts {
+		if i.up && i != master && !f.w.isKnown(i) {
+			i.Follow(master.addr.IP, master.addr.Port)
+		}
+	}
+	f.w.Run(2 * infoRound) // one round to discover them, and one to see them in sync
 }
 
 // mustStop reports whether the group may wait for an operator: it has lost its master and more

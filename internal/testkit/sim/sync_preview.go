@@ -29,7 +29,7 @@ func (f *syncFaults) checkPreview() {
 		request = append(request, "COORDINATED", "TIMEOUT", "2000")
 	}
 	before := w.check.sync.newest()
-	announced := f.dryRun(n, request)
+	announced, unreachable := f.dryRun(n, request)
 	if announced == nil {
 		return
 	}
@@ -39,8 +39,8 @@ func (f *syncFaults) checkPreview() {
 	w.HealAll()
 	w.RunUntil(infoRound, func() bool { return w.check.sync.newest().Epoch > before.Epoch })
 	promoted := w.member(w.check.sync.newest().Members[0])
-	// A server that has joined since the dry run can change the choice.
-	if promoted == master || !before.HasProcess(promoted.runID) {
+	// A server that has joined or become reachable since the dry run can change the choice.
+	if promoted == master || !before.HasProcess(promoted.runID) || unreachable[promoted.name] {
 		return
 	}
 	w.check.sync.Previews++
@@ -49,14 +49,21 @@ func (f *syncFaults) checkPreview() {
 	}
 }
 
-// dryRun returns the replica that n would promote, or nil if it would refuse the request.
-func (f *syncFaults) dryRun(n *Node, request []string) *Instance {
+// dryRun returns the replica that n would promote, or nil if it would refuse the request, and the
+// names of the replicas that it reports as unreachable.
+func (f *syncFaults) dryRun(n *Node, request []string) (announced *Instance, unreachable map[string]bool) {
 	var lines []resp.Value
 	n.Command(func(v resp.Value) { lines = v.Unfold().Elems }, append(slices.Clone(request), "DRYRUN")...)
 	f.w.RunUntil(time.Second, func() bool { return lines != nil })
 	if len(lines) < 2 || lines[0].Str != "yes" {
-		return nil
+		return nil, nil
+	}
+	unreachable = map[string]bool{}
+	for _, line := range lines {
+		name, state, _ := strings.Cut(line.Str, ": ")
+		unreachable[name] = state == "down" || state == "disconnected" || strings.HasPrefix(state, "no valid PING reply")
+		f.note("dry run: " + line.Str)
 	}
 	target := strings.TrimPrefix(lines[1].Str, "target: ")
-	return f.w.insts[slices.IndexFunc(f.w.insts, func(i *Instance) bool { return i.name == target })]
+	return f.w.insts[slices.IndexFunc(f.w.insts, func(i *Instance) bool { return i.name == target })], unreachable
 }
