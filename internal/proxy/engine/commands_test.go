@@ -125,6 +125,23 @@ func TestWaitAfterAnotherClientTookTheConnection(t *testing.T) {
 }
 
 // Rule: P-52.
+func TestWaitLeavesAConnectionToItsLatestWriter(t *testing.T) {
+	h, s := start(t, master)
+	earlier, later := h.connect(), h.connect()
+	used := earlier.roundTrip(s, "BLPOP a 0").conn
+	h.advance(time.Second)
+	h.connect().send("BLPOP b 0") // starts the count that frees the connection
+	s.expect("BLPOP b 0")
+	h.advance(time.Millisecond)
+	require.Same(t, used, later.roundTrip(s, "BLPOP c 0").conn)
+
+	earlier.send("WAIT 1 0").expect(integer(1))
+	later.send("WAIT 1 0")
+	require.Same(t, used, s.expect("WAIT 1 100").reply(integer(1)).conn)
+	later.expect(integer(1))
+}
+
+// Rule: P-52.
 func TestWaitDoesNotConfirmLostWrites(t *testing.T) {
 	each(t, writable, func(t *testing.T, h *harness, s *server) {
 		before, during, continues := h.connect(), h.connect(), h.connect()

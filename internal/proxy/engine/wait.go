@@ -63,7 +63,12 @@ func (c *conn) countReplicas(slices int) {
 		if c.counting = false; v.Kind != resp.Integer {
 			return
 		}
-		if c.countedAt, c.replicas = sentAt, v.Int; v.Int == 0 && slices > 1 && c.owner == nil {
+		// A count of 0 says nothing about the writes that an earlier count has covered.
+		if v.Int > 0 {
+			c.countedAt, c.replicas = sentAt, v.Int
+			return
+		}
+		if slices > 1 && c.owner == nil {
 			c.uncounted = true
 			c.countReplicas(slices - 1)
 		}
@@ -191,7 +196,7 @@ func (w *replicaWait) query(r *request) {
 			w.next++
 			continue
 		}
-		if open && s.claim(m.conn) {
+		if open && !w.leavesToLaterWriter(m) && s.claim(m.conn) {
 			break
 		}
 		s.dropMark(m)
@@ -225,6 +230,16 @@ func (w *replicaWait) query(r *request) {
 		r.markForRetry()
 		s.retrying = true
 	}
+}
+
+// leavesToLaterWriter reports whether an earlier count satisfies the WAIT, while another client has
+// written on the pooled connection since. A claim would keep that client's WAIT from using it.
+func (w *replicaWait) leavesToLaterWriter(m writeMark) bool {
+	if m.conn.writer == nil || m.conn.writer == w.session {
+		return false
+	}
+	needsOnlyReplicas := len(w.wanted) == 1
+	return needsOnlyReplicas && m.acknowledged() >= max(w.wanted[0], 1)
 }
 
 // claim reports whether the session's WAIT can be sent on c, which it takes out of the pool if necessary.
