@@ -127,29 +127,21 @@ func (s *session) printHistory(outages []outage) error {
 	}
 	paint := s.painter()
 	if paint.width > 0 {
-		fitHistory(t, paint.width)
+		t = fitHistory(t, paint.width)
 		paint.width = 0 // long host names wrap instead of being truncated
 	}
 	return paint.write(out, t)
 }
 
 // fitHistory removes what matters less than the addresses until the table fits a terminal.
-func fitHistory(t *table, width int) {
-	for _, name := range []string{"ID", ">EPOCH", "CAUSE", ">WRITABLE AFTER", "STARTED"} {
-		needed := 0
-		for _, w := range t.widths(true) {
-			needed += w + len("  ")
-		}
-		switch {
-		case needed <= width:
-		case name == "STARTED":
-			for _, l := range t.lines {
-				l.cells[0] = milliseconds.ReplaceAllString(l.cells[0], "")
-			}
-		default:
-			*t = *t.without(name)
+func fitHistory(t *table, width int) *table {
+	t = t.withoutUntil([]string{"ID", ">EPOCH", "CAUSE", ">WRITABLE AFTER"}, func(t *table) bool { return t.span(len(t.names)) <= width })
+	if t.span(len(t.names)) > width {
+		for _, l := range t.lines {
+			l.cells[0] = milliseconds.ReplaceAllString(l.cells[0], "")
 		}
 	}
+	return t
 }
 
 var milliseconds = regexp.MustCompile(`\.\d{3}`)

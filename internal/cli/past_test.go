@@ -114,3 +114,12 @@ func TestFile(t *testing.T) {
 	require.Len(t, all[0].Told, 2)
 	require.Len(t, all[3].Told, 2)
 }
+
+// Rule: O-62.
+func TestHistoryKeepsAddressesAt80Columns(t *testing.T) {
+	f := remembering(t)
+	f.width = 80
+	_, out, _ := f.call(t, "history", "-h", "10.0.0.12", "--utc", "--color", "never")
+	require.Regexp(t, `(?s)FROM +TO.*switched.* [\d.]+:6379 +[\d.]+:6379`, out)
+	require.NotRegexp(t, `.{81}`, out)
+}

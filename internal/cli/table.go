@@ -180,17 +180,26 @@ func (p painter) row(l line, names []string, widths []int) string {
 // narrow takes columns away until the last has room.
 func (t *table) narrow(width int) *table {
 	room := cmp.Or(t.lastWidth, lastRoom)
-	for _, name := range t.spare {
-		taken := room
-		for _, w := range t.widths(true)[:len(t.names)-1] {
-			taken += w + len("  ")
-		}
-		if taken <= width {
+	return t.withoutUntil(t.spare, func(t *table) bool { return t.span(len(t.names)-1)+room <= width })
+}
+
+// withoutUntil removes the named columns in order until the table fits.
+func (t *table) withoutUntil(names []string, fits func(*table) bool) *table {
+	for _, name := range names {
+		if fits(t) {
 			break
 		}
 		t = t.without(name)
 	}
 	return t
+}
+
+// span is the width of the first columns with their separators.
+func (t *table) span(columns int) (width int) {
+	for _, w := range t.widths(true)[:columns] {
+		width += w + len("  ")
+	}
+	return width
 }
 
 func (t *table) without(column string) *table {
