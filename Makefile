@@ -318,8 +318,8 @@ matrix: compile ## integration-main on each server in GOSENTINEL_TEST_SERVERS
 REST_PACKAGES = $$(go list -C integration ./... | \
 	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./versions))")
 # Only matrix-rest runs these: the dashboard with 3,000 masters, a check of recorded Redis output
-# that does not involve gosentinel, two long operations on hosts, and the production guide on a second server.
-NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^TestUpgradeAndRollBackAGroup$$|^TestProductionGuide$$/^valkey$$
+# that does not involve gosentinel, long operations on hosts, and the production guide on a second server.
+NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads)$$|^TestProductionGuide$$/^valkey$$
 
 .PHONY: integration-rest
 integration-rest: servers build ## the other tests on real processes, except those that generate load

@@ -99,6 +99,7 @@ func TestApplyMistakesAndRestarts(t *testing.T) {
 		s.refuses("did you mean 'refused-after'", "echo '#gosentinel refusd-after mymaster 1s' >>mymaster/sentinel.conf")
 		s.refuses("would reject each other", "echo shortcut >mymaster/private/peer.pass")
 		s.refuses("the directory that created this group", "rm -r mymaster; "+s.commands("Create the group")[0])
+		s.refuses("could not reach each other", "echo 'tls-port 7000' >>mymaster/server.conf")
 		// Only a start shows that this address does not exist.
 		s.refuses("back on its previous files", "echo 'bind 192.0.2.99' >>mymaster/server.conf")
 		last.run("echo hz 20 >>/etc/gosentinel/mymaster/server.conf")
@@ -166,4 +167,26 @@ func TestUpgradeAndRollBackAGroup(t *testing.T) {
 			s.awaitReady(s.hosts[:3]...)
 		}
 	})
+}
+
+// The replicas of a group with this setting log in a second time and send SYNC.
+//
+// Rule: M-20.
+func TestDualChannelReplication(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, fixture.Server(t, "valkey"))
+	s.create()
+	s.run("echo 'dual-channel-replication-enabled yes' >>mymaster/server.conf", apply)
+	s.survive("new disk", func() { s.replaceDisk(s.master()) })
+	require.Regexp(t, `cmdstat_sync:calls=[1-9].*rejected_calls=0`, s.run(s.master().admin("6379", "INFO commandstats")))
+}
+
+// Rule: M-52.
+func TestApplyWaitsForSlowLoads(t *testing.T) {
+	s := newGroup(t)
+	// Each start then takes at least 20 s, which is four times down-after.
+	s.run(s.master().admin("6379", `EVAL "for k = 1, 2000 do redis.call('SET', 'slow:' .. k, k) end" 0`))
+	s.run(`printf 'key-load-delay 10000\nloading-process-events-interval-bytes 1024\n' >>mymaster/server.conf`)
+	s.task("slow restarts", func() { s.run(apply + " --restart") })
+	s.requireEverywhere("GET slow:2000", "2000")
 }

@@ -122,7 +122,29 @@ func (f Files) Incompatibility(next Files) string {
 				"and rotate in three steps with apply after each: append the new password, move it to the first line, delete the old one", name)
 		}
 	}
+	for _, name := range []string{"server.conf", "sentinel.conf"} {
+		before, after := f.internalPort(name), next.internalPort(name)
+		if before != after {
+			return fmt.Sprintf("%s changes %s to %s, so old and new hosts could not reach each other. "+
+				"Create another group and run gosentinel import", name, before, after)
+		}
+	}
 	return ""
+}
+
+// internalPort describes the port on which the other hosts reach the program that reads a file.
+func (f Files) internalPort(name string) string {
+	values := map[string]string{"port": "(unset)", "tls-port": "(unset)"}
+	for _, line := range f.startupLines(name) {
+		words, _ := syntax.Words(strings.ToLower(line))
+		if len(words) == 2 {
+			values[words[0]] = words[1]
+		}
+	}
+	if values["tls-replication"] == "yes" {
+		return "port " + values["tls-port"] + " with TLS"
+	}
+	return "port " + values["port"] + " without TLS"
 }
 
 // Restarts are the services of a host that must restart.

@@ -69,3 +69,15 @@ func TestRestartsAreNeededAndSafe(t *testing.T) {
 	require.Empty(t, broken.Obstacle(Restarts{Server: true}, group))
 	require.Empty(t, broken.Obstacle(Restarts{Sentinel: true}, group[1:]), "nothing is serving")
 }
+
+// Rule: M-52.
+func TestHostsKeepTheirPortsAndTLS(t *testing.T) {
+	const running = "port 0\ntls-port 6379\ntls-replication yes\n"
+	for _, name := range []string{"server.conf", "sentinel.conf"} {
+		refusal := func(edit string) string { return sealed(name, running).Incompatibility(sealed(name, running+edit)) }
+		require.Contains(t, refusal("TLS-Port 7000"), name+" changes port 6379 with TLS to port 7000 with TLS")
+		require.Contains(t, refusal("tls-replication no\nport 6379"), "to port 6379 without TLS")
+		require.Empty(t, refusal("port 7000"), "the hosts do not use an additional port")
+		require.Empty(t, refusal(`tls-port "6379"`))
+	}
+}
