@@ -237,3 +237,14 @@ func TestGroupWithoutTLSHasNoCertificates(t *testing.T) {
 	_, err := Renew(root, "main", createdAt)
 	require.ErrorContains(t, err, "--no-tls")
 }
+
+// Rule: M-51.
+func TestSharedFileWithoutSettingsIsRefused(t *testing.T) {
+	for _, name := range []string{"server.conf", "sentinel.conf"} {
+		for _, text := range []string{"", "# comment\rport 6379\r"} {
+			root := create(t, testGroup)
+			require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
+			requireAddRefused(t, root, name+" has no settings")
+		}
+	}
+}

@@ -25,7 +25,7 @@ func (d *deployment) isConverted() bool { return d.private[layoutFile] != nil }
 func (d *deployment) convert() error {
 	if d.isConverted() {
 		if strings.TrimSpace(string(d.private[layoutFile])) != strings.TrimSpace(layoutVersion) {
-			return fmt.Errorf("%s has the layout of a later release", d.root)
+			return fmt.Errorf("%s is damaged or names the layout of a later release; this one reads layout 2", path.Join(d.root, privateDir, layoutFile))
 		}
 		return nil
 	}
