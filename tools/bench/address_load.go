@@ -52,7 +52,7 @@ func clientsThatFit() int { return max(1, (openFiles()-3*spareFiles)/2) }
 
 // addressLoad measures what the ways to a master cost that nothing happens to.
 func (b *bench) addressLoad(bed *testbed.Bed) error {
-	c, err := lone(bed)
+	c, err := loadTarget(bed)
 	if err != nil {
 		return err
 	}
@@ -80,11 +80,22 @@ func (b *bench) addressLoad(bed *testbed.Bed) error {
 	return nil
 }
 
-// lone is a master without replicas under one Sentinel, which never takes it for dead.
-func lone(bed *testbed.Bed) (*testbed.Cluster, error) {
+// loadTarget starts a master with two replicas, and one Sentinel whose down-after outlasts any load.
+// The result lists only the master, because twemproxy cannot select it.
+func loadTarget(bed *testbed.Bed) (*testbed.Cluster, error) {
 	r, err := bed.Redis("redis", testbed.RedisOptions{})
 	if err != nil {
 		return nil, err
+	}
+	for _, name := range []string{"replica1", "replica2"} {
+		replica, err := bed.Redis(name, testbed.RedisOptions{Master: r})
+		if err != nil {
+			return nil, err
+		}
+		err = testbed.Until(startPatience, func() error { return replica.Follows(r.Addr()) })
+		if err != nil {
+			return nil, err
+		}
 	}
 	s, err := bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{
 		fmt.Sprintf("sentinel monitor mm %s %d 1", r.Host, r.Port), "sentinel down-after-milliseconds mm 60000"}})
