@@ -67,9 +67,16 @@ func (c *Core) mayDetach(i *instance) bool {
 	if i.replica != nil && (i.replica.unconfirmedPromotion || c.leavesAlone(i.replica)) {
 		return false
 	}
+	heardHellos := c.now.Mono >= i.link.cmd.upAt+2*c.params.publishPeriod
+	if i.role != replication.Master || heardHellos {
+		return true
+	}
 	// A master whose connection has just been closed may be the new one, with its hello on the way.
-	reconnected := i.link.cmd.upAt > i.process.seenAt && c.now.Mono < i.link.cmd.upAt+2*c.params.publishPeriod
-	return i.role != replication.Master || !reconnected
+	if i.link.cmd.upAt > i.process.seenAt {
+		return false
+	}
+	// This Sentinel may have been down during the promotion. Peers that know of it do not agree on ODOWN.
+	return i.of.odown
 }
 
 // reattachesNow reports whether r was detached during an outage that ended with the same master.

@@ -76,6 +76,7 @@ type trackedServer struct {
 	runningAt      time.Duration // when it was last running
 	stoppedAt      time.Duration // runningAt before its last start
 	pointedAt      time.Duration // when SLAVEOF last gave it a master
+	promotedID     string        // the replication ID under which it served after its last promotion
 	hasHistory     bool          // it has completed a sync since its start
 	followedMaster bool          // one of those syncs was with the serving master
 }
@@ -164,6 +165,9 @@ func (k *copyWatch) fire(uint64) {
 	}
 	k.servedAt = now
 	k.serving = k.server(master).term
+	if k.serving.promoted {
+		k.server(master).promotedID = master.replID
+	}
 	if master.store.backlog {
 		k.served[master.replID] += copyPoll
 	}

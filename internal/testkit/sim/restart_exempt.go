@@ -145,8 +145,10 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 			w.abandon(ExemptReplacedMaster)
 		case k.followsRestart(w) && aheadInOffset(term, w.term):
 			w.abandon(ExemptIdleOffset)
-		case k.followsRestart(w) && w.term.master.opt.Redis6 && w.term.initial.keys == 0:
+		case k.followsRestart(w) && w.term.loadedNoKeysUnreported():
 			w.abandon(ExemptLoadUnreported)
+		case !missing && k.serving.loadedNoKeysUnreported() && all(w.reachable, hasNoKeys):
+			w.exemption = ExemptLoadUnreported
 		case !missing && term.initial.keys == 0 && all(w.reachable, hasNoKeys):
 			w.exemption = ExemptNoKeys
 		case missing && (k.waitedFor(w.holders) || k.restartServedFor(restartWindow-waitSlack)):
@@ -209,13 +211,22 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 		return ExemptNoOffset
 	case term.hidesEmptyStart():
 		return ExemptLoadUnreported
-	case k.anySentinelLacksHistory(victim, term):
+	case k.anySentinelLacksHistory(victim, term), k.anySentinelMissedPromotion(term):
 		return ExemptUnknownHistory
 	}
 	return ""
 }
 
 func hasNoKeys(i *Instance) bool { return i.keys == 0 }
+
+// loadedNoKeysUnreported reports whether a Redis 6.2 master has restarted without keys. Its INFO is
+// the same whether it has loaded a snapshot without keys or no snapshot.
+func (t *masterTerm) loadedNoKeysUnreported() bool {
+	if t == nil || t.began == 0 || t.promoted {
+		return false
+	}
+	return t.master.opt.Redis6 && t.initial.keys == 0
+}
 
 // hidesEmptyStart reports whether a Redis 6.2 master with snapshots has started empty and accepted a
 // write before the Sentinels reconnected. Its INFO is then that of a master that has loaded a snapshot.
@@ -237,6 +248,18 @@ func (k *copyWatch) anySentinelLacksHistory(holder *Instance, term *masterTerm) 
 	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool {
 		knowsBoth := k.witnessed[witness{n, snapshotID}] && k.witnessed[witness{n, holder.replID}]
 		return n.up && !knowsBoth
+	})
+}
+
+// anySentinelMissedPromotion reports whether a running Sentinel was down from before the master's
+// promotion until after its restart. It takes the snapshot's second replication ID for that promotion.
+func (k *copyWatch) anySentinelMissedPromotion(term *masterTerm) bool {
+	s := k.server(term.master)
+	if term.initial.empty || s.promotedID == "" {
+		return false
+	}
+	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool {
+		return n.up && n.startedAt > s.stoppedAt && !k.witnessed[witness{n, s.promotedID}]
 	})
 }
 

@@ -49,6 +49,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"the master fails while synchronous mode is being turned on":  3000007101009,
 		"a new master crashes before a replica has caught up":         3000007105025,
 		"an empty server wins over one that has been missing briefly": 3000008201412,
+		"a Sentinel that missed a failover detaches the new master":   4000008300393,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
