@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -107,7 +108,14 @@ func (v *verdict) check(history []*operation) {
 	}
 	v.checked += len(operations)
 	v.lost += lostWrites(history)
-	if result := porcupine.CheckOperationsTimeout(model, operations, checkerTimeout); result != porcupine.Ok {
+	// Operations with an unknown outcome multiply the search. They may all take effect last, so a
+	// history that is linearizable without them is linearizable with them.
+	completed := slices.DeleteFunc(slices.Clone(operations), func(o porcupine.Operation) bool { return o.Return == math.MaxInt64 })
+	result := porcupine.CheckOperationsTimeout(model, completed, checkerTimeout)
+	if result != porcupine.Ok {
+		result = porcupine.CheckOperationsTimeout(model, operations, checkerTimeout)
+	}
+	if result != porcupine.Ok {
 		var text strings.Builder
 		fmt.Fprintf(&text, "Porcupine's result for key %s is %s:", history[0].key, result)
 		for _, o := range history {

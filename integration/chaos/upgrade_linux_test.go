@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"testing"
 
+	"gosentinel/internal/reply"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -148,8 +150,12 @@ func (g *group) crashOutdatedMaster(stallOutdated bool) {
 
 func (g *group) highestOffset(replicas []*node) (highest int) {
 	for _, replica := range replicas {
-		info, err := replica.info()
-		require.NoError(g.t, err)
+		var info reply.Fields
+		// The failover is in progress, and each role change closes the server's connections.
+		g.await("INFO of "+replica.Name, func() (err error) {
+			info, err = replica.info()
+			return err
+		})
 		offset, err := strconv.Atoi(info["master_repl_offset"])
 		require.NoError(g.t, err)
 		highest = max(highest, offset)
