@@ -120,7 +120,11 @@ func TestClusterCursorsFitADouble(t *testing.T) {
 	t.Parallel()
 	const keys = 150_000
 	c := deployCluster(t, [3]int{}).connect(t)
-	c.expect("nil", "EVAL", "for i = 1, ARGV[1] do redis.call('SET', KEYS[1] .. i, '') end", "1", "{b}", strconv.Itoa(keys))
+	// On a busy machine, a single script could block the node until the cluster marks it as failed.
+	const batch = 1000
+	for n := range keys / batch {
+		c.expect("nil", "EVAL", "for i = 1, ARGV[1] do redis.call('SET', KEYS[1] .. ':' .. i, '') end", "1", "{b}"+strconv.Itoa(n), strconv.Itoa(batch))
+	}
 	seen := 0
 	for cursor := "0"; cursor != "0" || seen == 0; {
 		c.send("SCAN", cursor, "COUNT", "2000")
