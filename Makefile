@@ -456,9 +456,10 @@ comparisons: servers ## compare random requests, configuration files and proxy s
 vulncheck: ## check the program and its dependencies against the Go vulnerability database
 	go run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
+PLANTED :=
 .PHONY: planted
-planted: ## run all mutants and report how many of SEEDS=200 simulations detect each
-	go test -C tools -count=1 -timeout 60m -v ./hunt -run '^TestDefectsAreFound$$' -args -mutants all -every-seed -seeds $(SEEDS)
+planted: ## check that a test or one of SEEDS=200 simulations detects each mutant; PLANTED=-every-seed counts those that do
+	$(FEWER_GCS) go test -C tools -count=1 -timeout 0 -v ./hunt -run '^TestDefectsAreFound$$' -args -mutants all -seeds $(SEEDS) $(PLANTED)
 
 .PHONY: sim-soak
 sim-soak: ## run simulations with new seeds for one hour
