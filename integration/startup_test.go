@@ -84,6 +84,8 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 var (
 	echoedLine  = regexp.MustCompile(`(?m)^stderr >>> .*$`)
 	namesSecret = regexp.MustCompile(`(?i)pass|auth|user|secret|rename-command|\S\s+"?[<>#!]`)
+	// Redis can also name a password as the cause of the error.
+	quotedPassword = regexp.MustCompile(`Error in user declaration '[<>#!][^']+'`)
 )
 
 // maskEchoedLine gives Redis's report of a rejected line the masks that gosentinel put into its
@@ -98,7 +100,8 @@ func maskEchoedLine(redis, gosentinel string) string {
 	if err != nil || !matches {
 		return redis
 	}
-	return strings.Replace(redis, plain, masked, 1)
+	redis = strings.Replace(redis, plain, masked, 1)
+	return quotedPassword.ReplaceAllString(redis, "Error in user declaration '***'")
 }
 
 // emptyHost matches the line that Redis writes for a master whose name does not
