@@ -26,8 +26,9 @@ func healthy(name, net string) *sentinel.Detail {
 			Address: net + "1:6379", RunID: fmt.Sprintf("%x", name)[:8] + "a0", Epoch: 12, Replicas: 2, Promotable: 2, Sentinels: 3, Usable: 3, Needed: 2, Quorum: 2, LastPongMS: 61, LagBytes: pointer(0)},
 		Options: map[string]string{"down-after-milliseconds": "1000", "failover-timeout": "60000", "parallel-syncs": "1", "quorum": "2", "notification-script": "/etc/redis/notify.sh"},
 	}
+	d.Resources = &sentinel.ServerResources{MemoryBytes: 13e8, MaxMemoryBytes: 4e9}
 	for i, address := range []string{net + "2:6379", net + "3:6379"} {
-		d.ReplicaList = append(d.ReplicaList, sentinel.ReplicaDetail{State: "up", Follows: d.Address, LinkUp: true, LagBytes: pointer(int64(1234 * i)), Announced: true,
+		d.ReplicaList = append(d.ReplicaList, sentinel.ReplicaDetail{Resources: d.Resources, State: "up", Follows: d.Address, LinkUp: true, LagBytes: pointer(int64(1234 * i)), Announced: true,
 			Standing: sentinel.Standing{Replica: address, Verdict: []string{"would be promoted", "eligible"}[i], Because: []string{"same priority, 1,234 bytes ahead", "its offset is 1,234 bytes behind"}[i],
 				Priority: 100, Offset: 88_412_672, InfoAgeMS: pointer(4100), PingAgeMS: 61}})
 	}
@@ -51,6 +52,7 @@ func few(now time.Time) ([]*sentinel.Detail, []sentinel.Report) {
 	}
 	p.ReplicaList = []sentinel.ReplicaDetail{row("10.0.3.13:6379", "up", "would be promoted", "it is the only eligible replica", 100, pointer(0)),
 		row("10.0.3.14:6379", "up", "rejected", "priority 0", 0, pointer(1234)), row("10.0.3.11:6379", "suspected", "rejected", "down for 4 min", 100, nil)}
+	p.ReplicaList[0].Resources, p.ReplicaList[1].Resources = p.Resources, p.Resources
 
 	held := healthy("sessions", "10.0.4.1")
 	held.Maintenance, held.Ready, held.Verdict, held.Why = true, false, sentinel.VerdictMaintenance, "in maintenance for another 21 min: automatic failover is disabled"

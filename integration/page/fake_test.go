@@ -115,7 +115,7 @@ func (a *api) vitals() map[string]any {
 			unready++
 		}
 	}
-	return map[string]any{"address": sentinels[0], "run_id": runIDs[0], "version": "0.2.0", "epoch": 41, "started_at": moment(a.started), "masters": len(a.masters),
+	return map[string]any{"address": sentinels[0], "run_id": runIDs[0], "version": "0.4.0", "epoch": 41, "started_at": moment(a.started), "masters": len(a.masters),
 		"not_ready": unready, "tilt": false, "save_error": "", "scripts_running": 0, "scripts_queued": 0}
 }
 
@@ -219,7 +219,7 @@ func views(d *sentinel.Detail) any {
 				instances = append(instances, row{"address": other, "kind": "sentinel", "run_id": runIDs[k], "state": "up", "last_pong_ms": 130 + 110*i + 70*k})
 			}
 		}
-		all = append(all, row{"address": address, "run_id": runIDs[i], "kind": []string{"gosentinel", "gosentinel", "original"}[i], "version": []string{"0.2.0", "0.2.0", "7.0.15"}[i],
+		all = append(all, row{"address": address, "run_id": runIDs[i], "kind": []string{"gosentinel", "gosentinel", "original"}[i], "version": []string{"0.4.0", "0.4.0", "7.0.15"}[i],
 			"current_epoch": 41, "config_epoch": d.Epoch, "master": d.Address, "state": d.State, "vote": runIDs[0], "vote_epoch": 41, "instances": instances})
 	}
 	return row{"master": d.Name, "at": moment(time.Now()), "sentinels": all}
