@@ -84,9 +84,10 @@ func TestStartsAgainstTheOriginal(t *testing.T) {
 var (
 	echoedLine  = regexp.MustCompile(`(?m)^stderr >>> .*$`)
 	namesSecret = regexp.MustCompile(`(?i)pass|auth|user|secret|rename-command|\S\s+"?[<>#!]`)
-	// Redis can also name a password as the cause of the error.
-	quotedPassword = regexp.MustCompile(`Error in user declaration '[<>#!][^']+'`)
+	quotedRule  = regexp.MustCompile(`Error in user declaration '(.+)':`)
 )
+
+const maskedRule = "Error in user declaration '***':"
 
 // maskEchoedLine gives Redis's report of a rejected line the masks that gosentinel put into its
 // own (C-161), if the two are otherwise equal. The tests of conf check which words are masked.
@@ -101,7 +102,12 @@ func maskEchoedLine(redis, gosentinel string) string {
 		return redis
 	}
 	redis = strings.Replace(redis, plain, masked, 1)
-	return quotedPassword.ReplaceAllString(redis, "Error in user declaration '***'")
+	// Redis can quote one of the masked words again as the cause of the error.
+	quoted := quotedRule.FindStringSubmatch(redis)
+	if quoted == nil || strings.Count(masked, quoted[1]) == strings.Count(plain, quoted[1]) || !strings.Contains(gosentinel, maskedRule) {
+		return redis
+	}
+	return strings.Replace(redis, quoted[0], maskedRule, 1)
 }
 
 // emptyHost matches the line that Redis writes for a master whose name does not
