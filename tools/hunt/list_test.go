@@ -318,7 +318,7 @@ var defects = []defect{
 	{name: "votes do not wait for leases", ci: true, test: "TestVotesWaitForLeases", edits: []edit{
 		{"sentinel/lease.go", "if c.now.Mono >= c.leasedUntil(m) || v.epoch", "if true || v.epoch"},
 	}},
-	{name: "leases last however long the master has been silent", test: "TestFailoversWithAndWithoutProxies", in: "internal/testkit/sim", edits: []edit{
+	{name: "leases last however long the master has been silent", test: "TestWhenALeaseIsGranted", edits: []edit{
 		{"sentinel/lease.go", "granted = min(ask, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)", "granted = ask"},
 	}},
 	{name: "REMOVE and MONITOR end leases", test: "TestVotesWaitForLeases", edits: []edit{
@@ -370,7 +370,7 @@ var defects = []defect{
 		{"replication/evidence.go", "case r.discarded:", "case false:"},
 		{"internal/bestcopy/table.go", "if t.holdsCopy(k) {", "if !s.Info.Loading {"},
 	}},
-	{name: "an old snapshot counts as evidence", transcript: "evidence-restarted.txt", shows: `\+28\.\d+s \+selected-slave`, edits: []edit{
+	{name: "an old snapshot counts as evidence", test: "TestAssess", edits: []edit{
 		{"replication/evidence.go", "stoppedLast && in.position() >= max(h.Newest(), r.offset)", "stoppedLast"},
 	}},
 	{name: "stale INFO counts towards min-good-replicas", ci: true, transcript: "min-good-stale.txt", shows: `\+selected-slave`, edits: []edit{
