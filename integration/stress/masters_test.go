@@ -12,15 +12,15 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// A hundred connections that pipeline MASTERS do not delay a mass failover by
-// more than a fifth: the time from the fault to the last promotion, which is
-// what writers wait. It includes down-after, which is short here so that it
-// hides little; both figures are printed. The clients run on the same machine
-// at the same priority, so what they cost themselves counts too.
+// A hundred connections that pipeline MASTERS delay a mass failover by at most a fifth. The clients
+// run on the same machine at the same priority, so their own CPU time counts too.
 //
 // Rule: K-2.1.
 func TestPipelinedMasters(t *testing.T) {
-	const downAfter = 300 * time.Millisecond
+	// With a shorter down-after, the discovery alone overloads two cores and starts failovers.
+	const downAfter = 2 * time.Second
+	// Only 300 ms of it count in the comparison, so that it hides little of the delay.
+	const uncounted = downAfter - 300*time.Millisecond
 	masters, rounds := short(100, 300), short(2, 15)
 	f := newFleet(t, fixture.Programs, masters, 1, downAfter)
 	var addrs []string
@@ -43,7 +43,7 @@ func TestPipelinedMasters(t *testing.T) {
 	alone, beside := median(quiet), median(loaded)
 	say(t, "medians %s and %s: %+.0f %%; beyond down-after %s and %s",
 		ms(alone), ms(beside), 100*(beside.Seconds()/alone.Seconds()-1), ms(alone-downAfter), ms(beside-downAfter))
-	atMost(t, beside, alone*6/5, "beside the clients")
+	atMost(t, beside-uncounted, (alone-uncounted)*6/5, "beside the clients")
 }
 
 // turnOver kills all masters, and gives when the last successor was promoted.
