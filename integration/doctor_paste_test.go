@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -113,6 +114,18 @@ func TestDoctorFixesServers(t *testing.T) {
 	t.Parallel()
 	w := newWard(t, fixture.Bed(t))
 	do(w, "SENTINEL SET mm gosentinel-sync-replicas 1", w.sentinels...)
+	// The activation closes the master's client connections, including those of this test (SY-17).
+	fixture.Until(t, time.Minute, func() error {
+		v, err := w.sentinels[0].Do("SENTINEL", "SYNC", "mm")
+		if err != nil {
+			return err
+		}
+		state := reply.FieldsOf(v)["state"]
+		if state != "active" {
+			return fmt.Errorf("synchronous mode is %s", state)
+		}
+		return nil
+	})
 	o := operatorOf(t, w.sentinels[0])
 	o.env = []string{"REDISCLI_INSTANCE_AUTH=" + wardPass, "AUTH_PASS=" + guardPass}
 	o.options = append(o.options, "--config", w.sentinels[0].Conf)
