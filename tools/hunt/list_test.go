@@ -269,7 +269,7 @@ var defects = []defect{
 	{name: "a replica is promoted however far it is behind", transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
 		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
 	}},
-	{name: "promise is enough", transcript: "coordinated.txt", shows: `\+18\.\d+s \+convert-to-slave`, edits: []edit{
+	{name: "promise is enough", transcript: "coordinated.txt", shows: `-role-change slave 10\.0\.0\.1:6379 .* is master`, edits: []edit{
 		{"sentinel/failover_coordinated.go", "f.handing.accepted = true", "f.handing.accepted = true\n\t\tc.sendOrder(&f.promoted.instance, hostAddr{})"},
 	}},
 	{name: "no ABORT", transcript: "coordinated-target-hangs.txt", shows: `failover-in-progress offset`, edits: []edit{
@@ -278,7 +278,7 @@ var defects = []defect{
 	{name: "no end of a FAILOVER that hangs", transcript: "coordinated-both-die.txt", shows: `longest answer took 2\d`, edits: []edit{
 		{"sentinel/failover_handover.go", "return m.handingSince + stuckInProgress", "return never"},
 	}},
-	{name: "hellos wait at a master that hands over", transcript: "coordinated-both-die.txt", shows: `\+sdown master m1`, edits: []edit{
+	{name: "hellos wait at a master that hands over", transcript: "coordinated-both-die.txt", shows: `\+17\.\d+s < s1: SUBSCRIBE`, edits: []edit{
 		{"sentinel/peer_hello.go", "if i.kind != kindPeer && c.parksHellos(i) {", "if false {"},
 	}},
 	{name: "probe by an ABORT", transcript: "coordinated.txt", shows: `FAILOVER ABORT`, edits: []edit{
