@@ -41,9 +41,11 @@ func (s *server) follow(ctx context.Context, address string) error {
 	}
 }
 
+var disconnectClients = []string{"CLIENT", "KILL", "TYPE", "normal"}
+
 // announce makes the Sentinels and the proxies notice the master's new role, and invalidates the caches of clients.
 func (g *Group) announce(ctx context.Context) error {
-	return g.master().do(ctx, "CLIENT", "KILL", "TYPE", "normal")
+	return g.master().do(ctx, disconnectClients...)
 }
 
 // copying is what awaitServers remembers about a server.
@@ -139,6 +141,13 @@ func (g *Group) promote(ctx context.Context) error {
 	if named.Address() != g.master().address {
 		return errors.New("the Sentinels have replaced the master meanwhile")
 	}
+	// The replicas reconnect immediately, and are normal clients during their handshake. Closing that
+	// connection would delay them by up to a second, so both commands go in one pipeline.
+	answers := g.master().client.AskAll(ctx, g.master().address, [][]string{{"REPLICAOF", "NO", "ONE"}, disconnectClients})
+	if answers[0].Err == nil && answers[1].Err == nil {
+		return nil
+	}
+	// The separate commands wait for a server that is loading, and replace a closed connection.
 	err = g.master().follow(ctx, "")
 	if err != nil {
 		return err
