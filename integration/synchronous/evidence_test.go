@@ -29,8 +29,13 @@ func (g *group) restartWith(t *testing.T, server *testbed.Redis, line string) {
 // awaitRejoin waits until a restarted server's new process is a member.
 func (g *group) awaitRejoin(t *testing.T, server *testbed.Redis) {
 	t.Helper()
-	runID := reply.InfoFields(do(t, server, "INFO", "server").Str)["run_id"]
 	fixture.Until(t, patience, func() error {
+		// The Sentinels close the server's connections when they point it to the master.
+		info, err := server.Do("INFO", "server")
+		if err != nil {
+			return err
+		}
+		runID := reply.InfoFields(info.Str)["run_id"]
 		for _, member := range field(do(t, g.Sentinels[0], "SENTINEL", "SYNC", g.Name), "members").Elems {
 			if field(member, "runid").Str == runID {
 				return nil
