@@ -90,7 +90,7 @@ var defects = []defect{
 	{name: "somebody else's node is a candidate", test: "TestReject", edits: []edit{
 		{"replication/rank.go", "case c.Node:", "case false:"},
 	}},
-	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
+	{name: "an INFO that was refused is asked for a period later", transcript: "busy-old-master.txt", shows: `\+27\.\d+s \+convert-to-slave`, edits: []edit{
 		{"sentinel/detect_sdown.go", "\t\tc.askAnew(i)\n\t\tc.event(", "\t\tc.event("},
 		{"sentinel/link_ping.go", "if pong && l.unwell {", "if false {"},
 		{"sentinel/info.go", "if i.infoError || i.infoAt == never || ", "if "},
