@@ -161,7 +161,7 @@ func (a *Asker) reach(address string) *redis.Options {
 	dial := a.options.Dial
 	if a.options.Redial != nil && network == "tcp" {
 		dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, patience)
+			ctx, cancel := context.WithTimeout(ctx, a.dialTimeout())
 			defer cancel()
 			return a.options.Redial.Dial(ctx, address, a.options.TLS)
 		}
@@ -170,7 +170,7 @@ func (a *Asker) reach(address string) *redis.Options {
 		Network: network, Addr: address, OnConnect: setName, Protocol: 2,
 		Dialer: dial, Username: a.options.User, Password: a.options.Password, TLSConfig: a.options.TLS,
 		PoolSize: 1, PipelinePoolSize: -1, PoolTimeout: time.Minute,
-		DialTimeout: patience, ReadTimeout: cmp.Or(a.options.replyTimeout, patience), WriteTimeout: patience, ContextTimeoutEnabled: true,
+		DialTimeout: a.dialTimeout(), ReadTimeout: cmp.Or(a.options.replyTimeout, patience), WriteTimeout: patience, ContextTimeoutEnabled: true,
 		MaxRetries: -1, DialerRetries: 1, DisableIdentity: true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}

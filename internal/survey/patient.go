@@ -10,3 +10,14 @@ func (a *Asker) Patient(timeout time.Duration) *Asker {
 	o.replyTimeout = timeout
 	return New(o)
 }
+
+// patientDial covers a lost SYN, or a TLS handshake on a busy host. It is shorter than the wait for
+// a reply, because every unreachable host delays a command by that much.
+const patientDial = 3 * time.Second
+
+func (a *Asker) dialTimeout() time.Duration {
+	if a.options.replyTimeout == 0 {
+		return patience
+	}
+	return patientDial
+}
