@@ -30,6 +30,7 @@ type deployment struct {
 	shards   [][]*testbed.Redis
 	sentinel *testbed.Sentinel
 	backend  []string // the proxy options that name the servers
+	env      []string // further environment variables for withProxy
 	users    *atomic.Int64
 }
 
@@ -91,7 +92,7 @@ func (d *deployment) withProxy(t *testing.T, options ...string) *deployment {
 	t.Helper()
 	port := strconv.Itoa(d.bed.Port())
 	addr, other := net.JoinHostPort("127.0.0.1", port), *d
-	other.door = &door{fixture.ProxyWith(t, d.bed, "proxy"+port, addr, slices.Concat(d.backend, options, []string{"--hold", longest})...), addr}
+	other.door = &door{fixture.ProxyWithEnv(t, d.bed, d.env, "proxy"+port, addr, slices.Concat(d.backend, options, []string{"--hold", longest})...), addr}
 	t.Cleanup(other.Kill)
 	_, err := other.client(t).Do("DEL", "{b}ready") // waits for the topology and the first lease
 	require.True(t, err == nil || strings.HasPrefix(err.Error(), "NOAUTH"), err)

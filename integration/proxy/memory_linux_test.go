@@ -132,7 +132,11 @@ func largeMGET(t *testing.T, d *deployment) {
 
 func idleClients(t *testing.T, d *deployment) {
 	const warmUp, measured, batch = 1000, 8000, 50
-	d = d.withProxy(t, "--threads", "1")
+	// Resident memory includes garbage, which polling a cluster produces continuously. By default it
+	// can equal the live heap, so the result would depend on how long the test takes.
+	frequentGC := *d
+	frequentGC.env = []string{"GOGC=10"}
+	d = frequentGC.withProxy(t, "--threads", "1")
 	add := func(n int) int {
 		for range n / batch {
 			var clients [batch]*wireClient
