@@ -121,7 +121,7 @@ func transfers(t *testing.T) {
 	notes := r.run("helm install cache $chart" + development + ",persistence.size=200Mi,auth.acl.existingSecret=users," +
 		"metrics.enabled=true,metrics.image.repository=exporter,metrics.image.tag=test,backup.enabled=true")
 	require.Contains(t, notes, "persistence.size is less than")
-	require.Equal(t, "OK", r.run(throughService("cache", "AUTH billing secret")))
+	r.until(throughService("cache", "AUTH billing secret"), "^OK$") // a node learns of a ready pod later than Helm does
 	r.until("kubectl get --raw /api/v1/namespaces/$ns/pods/cache-server-0:9121/proxy/metrics", "\nredis_up 1")
 	require.Equal(t, "OK", r.run(throughService("cache", "SET state saved")))
 	r.run("kubectl create job now --from cronjob/cache-backup; kubectl wait --for=condition=Complete job/now --timeout 2m; kubectl delete job now")
