@@ -276,7 +276,16 @@ func (g *group) removeMember() func() {
 	if len(g.restore) > 0 { // with k raised too, or no promotable replica left, the group must stop
 		return nil
 	}
-	return g.reconfigure([]*node{replica}, []string{"CONFIG", "SET", "replica-priority"}, 0, priority(slices.Index(g.servers, replica)))
+	repair := g.reconfigure([]*node{replica}, []string{"CONFIG", "SET", "replica-priority"}, 0, priority(slices.Index(g.servers, replica)))
+	if len(g.restore) == 0 {
+		return repair // the replica has another fault, and was left alone
+	}
+	// A failover in the meantime saves priority 0 in the replica's file, and a restart would bring it back.
+	g.restore = append(g.restore, func() error {
+		_, err := testbed.Do(replica.addr, "", "CONFIG", "REWRITE")
+		return err
+	})
+	return repair
 }
 
 // raiseK raises sync-replicas by one. The guarantee for the group's own k holds throughout.
