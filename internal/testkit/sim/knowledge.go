@@ -160,6 +160,9 @@ const justHeard = 300 * time.Millisecond
 //
 // Rule: B-711, E-51, E-54, ADR 0004.
 func (k *checker) chosen(n *Node, at Addr, name string) {
+	if k.copies != nil {
+		k.copies.noteSelection(k.w.Instance(at))
+	}
 	r, ok := k.knows(n, at)
 	if k.w.now-max(k.node(n).awake, k.node(n).woke) < freshInfo { // who is down is judged anew, or what was known is old
 		return
@@ -208,15 +211,18 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		if k.node(n).infos[i.addr].at <= k.node(n).outages[name].movedAt || o.Role != replication.Replica || o.Priority == 0 || o.LinkDown > d.DownAfter || !k.follows(n, name, o) {
 			continue
 		}
+		// With lost-master report, a manual failover is how an operator gets the data back (D-13).
+		prefersLostData := d.LostMaster != "report" || k.of(n, name).byHand
 		switch {
 		case k.sync.bars(n, i, &o, &r):
 		case i.IsMaster(): // another leader has just promoted it, which has closed n's connection
-		case d.LostMaster != "report" && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
+		case prefersLostData && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
 		case d.LostMaster != "report" && k.copiesRestartedMaster(n, name, &o) && o.ReplID != r.ReplID: // D-10
 		case k.of(n, name).byHand && r.LinkUp && !o.LinkUp: // a healthy master is replaced only by a linked replica (D-13)
 		case o.Offset < least || o.LinkDown < 0 || o.Loading || i.flushedAt > 0: // may lack the evidence that a promotion needs
 		case o.LastIO > 10*time.Second && o.Offset < r.Offset: // its link has stalled and it is behind (ADR 0004)
 		case o.ReplID2 == r.ReplID && o.Offset <= r.Offset && o.SecondOffset > o.Offset: // a new ID for the same data
+		case o.ReplID2 == r.ReplID && r.Priority < o.Priority && k.restartedSinceSwitch(n, name): // both IDs are the master's (D-6)
 		case sure && foreign(&r) && !foreign(&o):
 			k.fail(n.name, "B-711", "chooses %s for %s, of another data set than %s", at, name, i.addr)
 		case foreign(&o) && !foreign(&r): // comes after it, whatever its priority
@@ -247,6 +253,14 @@ func (k *checker) copiesRestartedMaster(n *Node, name string, in *replication.In
 	at := n.view[name]
 	master := k.w.Instance(Addr{k.w.meant(at.IP), at.Port})
 	return master != nil && master.up && master.startedAt > 0 && master.replID == in.ReplID
+}
+
+// restartedSinceSwitch reports whether the master that n monitors has restarted since n switched to it.
+func (k *checker) restartedSinceSwitch(n *Node, name string) bool {
+	at := n.view[name]
+	master := k.w.Instance(Addr{k.w.meant(at.IP), at.Port})
+	switchedAt := k.node(n).outages[name].movedAt
+	return master != nil && switchedAt > 0 && master.startedAt > switchedAt
 }
 
 // leastOffset is what a replica must have that an automatic failover promotes, as

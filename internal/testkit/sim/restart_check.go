@@ -76,6 +76,7 @@ type trackedServer struct {
 	runningAt      time.Duration // when it was last running
 	stoppedAt      time.Duration // runningAt before its last start
 	pointedAt      time.Duration // when SLAVEOF last gave it a master
+	selectedAt     time.Duration // when a leader last selected it for promotion
 	promotedID     string        // the replication ID under which it served after its last promotion
 	hasHistory     bool          // it has completed a sync since its start
 	followedMaster bool          // one of those syncs was with the serving master
@@ -119,6 +120,13 @@ func (k *copyWatch) server(i *Instance) *trackedServer {
 		k.beginTerm(i, false)
 	}
 	return k.servers[i]
+}
+
+// noteSelection records that a leader has selected a replica for promotion.
+func (k *copyWatch) noteSelection(i *Instance) {
+	if i != nil && k.watches(i) {
+		k.server(i).selectedAt = k.w.now
+	}
 }
 
 func (k *copyWatch) members() []*Instance {

@@ -186,6 +186,8 @@ var copyCases = []struct {
 		g.w.Cut(g.m.host.ip, g.a.host.ip)
 		crashAfterWrite(g)
 	}},
+	{"a write follows the selection", AppendOnly, ExemptAfterSelection, writeAfterSelection(0)},
+	{"a write follows the selection of an earlier attempt", AppendOnly, fails, writeAfterSelection(time.Second)},
 	{"the old master accepts a write after the promotion", Snapshots, ExemptDeposedMaster, func(g copyRig) {
 		g.a.Follow("", 0)
 		g.write(g.m)
@@ -219,6 +221,19 @@ func promoteAfter(wait time.Duration) func(copyRig) {
 		g.w.Run(wait)
 		g.a.Follow("", 0)
 		g.follow(g.m, g.a)
+	}
+}
+
+// writeAfterSelection promotes server a without a write that b has received.
+func writeAfterSelection(delay time.Duration) func(copyRig) {
+	return func(g copyRig) {
+		g.w.check.copies.noteSelection(g.a)
+		g.w.Run(delay)
+		g.w.Cut(g.m.host.ip, g.a.host.ip)
+		g.write(g.m)
+		g.w.Run(20 * time.Millisecond)
+		g.a.Follow("", 0)
+		g.follow(g.b, g.a)
 	}
 }
 

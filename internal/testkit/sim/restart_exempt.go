@@ -16,6 +16,7 @@ const (
 	ExemptBoundedWait     CopyExemption = "bounded-wait"
 	ExemptNoOffset        CopyExemption = "no-offset"
 	ExemptReplicationLag  CopyExemption = "replication-lag"
+	ExemptAfterSelection  CopyExemption = "after-selection"
 	ExemptDeposedMaster   CopyExemption = "deposed-master"
 	ExemptNoPersistence   CopyExemption = "no-persistence"
 	ExemptDiverged        CopyExemption = "diverged"
@@ -135,6 +136,8 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 		switch {
 		case k.inFlight(w, promoted):
 			w.abandon(ExemptReplicationLag)
+		case k.followsSelection(w, promoted):
+			w.abandon(ExemptAfterSelection)
 		case missing && (k.stoppedTogether(w, promoted) || k.sourceStoppedTogether(w, promoted)):
 			w.abandon(ExemptStoppedTogether)
 		case missing && w.term.wasBrief() && !term.initial.empty:
@@ -306,6 +309,16 @@ func (k *copyWatch) inFlight(w *lackedWrite, promoted *Instance) bool {
 	received := slices.ContainsFunc(w.reachable, func(i *Instance) bool { return i != w.term.master })
 	recent := w.term.seenAt-w.at <= lagWindow
 	return recent && !received && slices.Contains(w.streamedTo, promoted)
+}
+
+// followsSelection reports whether a running master accepted a write between the selection of a linked
+// replica and its promotion. No comparison of the replicas could have included that write.
+func (k *copyWatch) followsSelection(w *lackedWrite, promoted *Instance) bool {
+	selectedAt := k.server(promoted).selectedAt
+	if selectedAt == 0 || k.w.now-selectedAt > lagWindow {
+		return false
+	}
+	return w.at >= selectedAt && slices.Contains(w.streamedTo, promoted)
 }
 
 // stoppedTogether reports whether the promoted server missed a write only because it stopped, or
