@@ -295,9 +295,9 @@ func TestRedisSentinelReattachesDetachedReplicas(t *testing.T) {
 	for _, s := range g.Sentinels {
 		s.Kind = testbed.Original
 	}
-	// The master returns before Redis Sentinel marks it down, or it would promote the old snapshot.
-	require.NoError(t, g.startSentinels())
+	// The master starts first. Redis Sentinel would promote the old snapshot if it saw the master down.
 	require.NoError(t, master.Up())
+	require.NoError(t, g.startSentinels())
 	require.Equal(t, master.Name, requireFinal(t, g, allWrites).Name)
 }
 
