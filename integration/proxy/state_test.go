@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -228,9 +229,21 @@ func notificationsSurvive(t *testing.T, d *deployment, switchover func()) {
 	c.expect("[pong ]", "PING") // no duplicate
 }
 
+// awaitSubscribers connects for each poll, because a Sentinel disconnects a server's clients after a role change.
 func awaitSubscribers(t *testing.T, r *testbed.Redis, subcommand, channel string, n int) {
 	t.Helper()
-	dialWire(t, r.Addr()).eventually("["+channel+" "+strconv.Itoa(n)+"]", "PUBSUB", subcommand, channel)
+	want := "[" + channel + " " + strconv.Itoa(n) + "]"
+	fixture.Until(t, replyPatience, func() error {
+		counts, err := testbed.Do(r.Addr(), "", "PUBSUB", subcommand, channel)
+		if err != nil {
+			return err
+		}
+		got := renderReply(counts)
+		if got != want {
+			return fmt.Errorf("PUBSUB %s on %s returns %s, want %s", subcommand, r.Name, got, want)
+		}
+		return nil
+	})
 }
 
 func largeWatchStillProtects(t *testing.T, d *deployment, switchover func()) {
