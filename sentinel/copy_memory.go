@@ -64,7 +64,8 @@ type process struct {
 	// unchecked says that it started recently, and that its data has not been confirmed since.
 	unchecked  bool
 	wasReplica bool
-	sawOutage  bool // it has responded while the master was ODOWN
+	replID     string // in its previous INFO
+	sawOutage  bool   // it has responded while the master was ODOWN
 
 	persistenceAt      time.Duration // when its save setting was last queried; 0 = never
 	persistenceDenied  bool
@@ -109,7 +110,11 @@ func (c *Core) observeProcess(i *instance) {
 		p.servingSince = now
 	}
 	p.sawOutage = p.sawOutage || (m.odown && !m.copies.unfit)
-	p.wasReplica = p.wasReplica || in.Role == replication.Replica
+	// Only a promotion turns a process's replication ID into its second one. That shows a time as a
+	// replica which was too short for this Sentinel to see.
+	promoted := p.replID != "" && in.ReplID2 == p.replID
+	p.wasReplica = p.wasReplica || in.Role == replication.Replica || promoted
+	p.replID = in.ReplID
 	inSync := i.replica != nil && in.Role == replication.Replica && in.LinkUp && m.copies.history.Recent(in.ReplID)
 	if inSync && m.copies.history.Pending == 0 {
 		p.unchecked = false
