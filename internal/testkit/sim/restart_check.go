@@ -34,6 +34,8 @@ type copyWatch struct {
 	serving  *masterTerm              // of that master
 	counts   CopyCounts
 
+	majorityAt time.Duration // when a majority of the Sentinels was last running
+
 	witnessed map[witness]bool
 }
 
@@ -64,7 +66,9 @@ type masterTerm struct {
 	accepted bool          // it has accepted a write since the last sample
 	wrote    bool          // it has accepted a write at all
 	// minorityFor is how long some Sentinels, but no majority, have been running in this term.
-	minorityFor  time.Duration
+	minorityFor time.Duration
+	// peersDown says that one of them has been without a majority for long enough to mark its peers SDOWN.
+	peersDown    bool
 	firstWriteAt time.Duration
 }
 
@@ -142,6 +146,9 @@ func (k *copyWatch) beginTerm(i *Instance, promoted bool) {
 func (k *copyWatch) fire(uint64) {
 	now := k.w.now
 	k.w.after(copyPoll, k, 0)
+	if k.majoritySince() < now {
+		k.majorityAt = now
+	}
 	for _, i := range k.members() {
 		s := k.server(i)
 		if i.paused || k.partitioned(i) {
@@ -189,8 +196,16 @@ func (k *copyWatch) fire(uint64) {
 
 func (k *copyWatch) noteMinority(term *masterTerm) {
 	anyRunning := slices.ContainsFunc(k.w.nodes, func(n *Node) bool { return n.up })
-	if anyRunning && k.majoritySince() == k.w.now {
-		term.minorityFor += copyPoll
+	if !anyRunning || k.majoritySince() < k.w.now {
+		return
+	}
+	term.minorityFor += copyPoll
+	for _, n := range k.w.nodes {
+		// A Sentinel counts down-after from a peer's last reply, which can be a PING period earlier.
+		alone := k.w.now - max(n.startedAt, k.majorityAt)
+		if n.up && alone >= k.downAfter-pingPeriod {
+			term.peersDown = true
+		}
 	}
 }
 

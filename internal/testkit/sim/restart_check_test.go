@@ -81,6 +81,8 @@ var copyCases = []struct {
 		g.w.nodes[1].Crash()
 		g.returnEmpty(time.Minute)
 	}},
+	{"a Sentinel whose peers are SDOWN points a replica to the empty master", Snapshots, ExemptNoMajority, reattachAloneAfter(time.Minute)},
+	{"the same when its peers have only just stopped", Snapshots, fails, reattachAloneAfter(0)},
 	{"the empty master accepts more writes during a slow sync", Snapshots, fails, func(g copyRig) {
 		g.a.opt.SyncTakes = 5 * time.Second
 		g.returnEmpty(0)
@@ -212,6 +214,19 @@ func TestCopyChecker(t *testing.T) {
 				require.Len(t, exempt, 1)
 			}
 		})
+	}
+}
+
+func reattachAloneAfter(outage time.Duration) func(copyRig) {
+	return func(g copyRig) {
+		g.b.Stop()
+		g.a.Follow(noMaster.IP, 0)
+		g.w.nodes[0].Crash()
+		g.w.nodes[1].Crash()
+		g.returnEmpty(outage)
+		g.w.Run(time.Second)
+		g.w.check.copies.server(g.a).pointedAt = g.w.now
+		g.follow(g.a, g.m)
 	}
 }
 

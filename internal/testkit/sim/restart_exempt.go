@@ -204,7 +204,7 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 		return ExemptTooSoon
 	case (term.wrote || term.accepted) && max(k.majoritySince(), k.readySince(victim)) > master.loadUntil+restartWindow-waitSlack:
 		return ExemptTooLate
-	case term.minorityFor >= agreementLimit-waitSlack:
+	case term.minorityFor >= agreementLimit-waitSlack, term.peersDown:
 		return ExemptNoMajority
 	case k.hasLeftover(victim):
 		return ExemptLeftover

@@ -50,6 +50,8 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a new master crashes before a replica has caught up":         3000007105025,
 		"an empty server wins over one that has been missing briefly": 3000008201412,
 		"a Sentinel that missed a failover detaches the new master":   4000008300393,
+		"peers miss the detachment of a promoted server without keys": 4002612304549,
+		"a lone Sentinel accepts a loss when its peers become SDOWN":  4002612305579,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
