@@ -1,6 +1,8 @@
 package integration
 
 import (
+	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -33,13 +35,17 @@ func TestStartByHostNameWritesNoFile(t *testing.T) {
 				replica, err := bed.Redis("redis2", testbed.RedisOptions{Master: master})
 				require.NoError(t, err)
 				fixture.Until(t, 20*time.Second, func() error { return replica.Follows(master.Addr()) })
-				s, err := bed.PrepareSentinel("sentinel", testbed.SentinelOptions{Kind: kind, Port: bed.Port(), Lines: []string{
+				lines := []string{
 					"sentinel resolve-hostnames yes",
 					"sentinel announce-hostnames " + announce,
 					"sentinel monitor mm localhost " + portOf(master) + " 1",
 					"sentinel known-replica mm localhost " + portOf(replica),
 					"sentinel myid " + strings.Repeat("a", 40),
-				}})
+				}
+				if kind == testbed.Ours {
+					lines = append(lines, learnDataHistory(t, bed, lines))
+				}
+				s, err := bed.PrepareSentinel("sentinel", testbed.SentinelOptions{Kind: kind, Port: bed.Port(), Lines: lines})
 				require.NoError(t, err)
 				before := readText(t, s.Conf)
 				require.NoError(t, s.Up())
@@ -51,4 +57,22 @@ func TestStartByHostNameWritesNoFile(t *testing.T) {
 			})
 		}
 	}
+}
+
+// learnDataHistory returns the line that a Sentinel saves about an idle group a second after its
+// first start (D-3). A Sentinel that starts with that line has nothing to add.
+func learnDataHistory(t *testing.T, bed *testbed.Bed, lines []string) (history string) {
+	s, err := bed.Sentinel("learner", testbed.SentinelOptions{Lines: lines})
+	require.NoError(t, err)
+	bothWithoutPersistence := regexp.MustCompile(`#gosentinel data-history .*;[^;]+:\d+,[^;]+:\d+;.*`)
+	fixture.Until(t, time.Minute, func() error {
+		history = bothWithoutPersistence.FindString(readText(t, s.Conf))
+		if history == "" {
+			return errors.New("the history does not list both servers")
+		}
+		return nil
+	})
+	s.Kill()
+	// A history is loaded only if it names the master as the monitor line does.
+	return strings.Replace(history, " 1;127.0.0.1:", " 1;localhost:", 1)
 }
