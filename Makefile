@@ -315,8 +315,9 @@ matrix: compile ## integration-main on each server in GOSENTINEL_TEST_SERVERS
 	for folder in "$${folders[@]}"; do echo "server: $$folder"; each main "$$folder"; done; exit $$failed
 
 # The other packages. ./versions tests the differences between servers, so it always uses all of them.
-REST_PACKAGES = $$(go list -C integration ./... | \
-	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./versions))")
+# ./production takes the longest, so it starts first.
+REST_PACKAGES = ./production $$(go list -C integration ./... | \
+	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./production ./versions))")
 # Only matrix-rest runs these: the dashboard with 3,000 masters, a check of recorded Redis output
 # that does not involve gosentinel, long operations on hosts, and the production guide on a second server.
 NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads)$$|^TestProductionGuide$$/^valkey$$

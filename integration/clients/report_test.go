@@ -24,6 +24,7 @@ type report struct{ failures []string }
 func reportingBed(t *testing.T) (*testbed.Bed, *report) {
 	t.Helper()
 	fixture.NeedsRedis(t)
+	fixture.Admit(t)
 	bed, err := testbed.New(fixture.Programs)
 	require.NoError(t, err)
 	r := &report{}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/sentinel"
 )
 
@@ -14,6 +15,7 @@ import (
 // Rule: O-51, O-53.
 func TestDeadMasterOnHold(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	a := newAPI(masters, reports)
 	b := open(t, a, "#/m/sessions")
@@ -37,6 +39,7 @@ func TestDeadMasterOnHold(t *testing.T) {
 // Rule: O-12.
 func TestConnectivityOffScreen(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	a := newAPI(masters, reports)
 	b := open(t, a, "#/m/orders")
@@ -51,6 +54,7 @@ func TestConnectivityOffScreen(t *testing.T) {
 
 func TestLastTickIsRounded(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	reports[0].Marks[len(reports[0].Marks)-1].At = 1_103_456
 	b := open(t, newAPI(masters, reports), "#/m/payments-eu-1")

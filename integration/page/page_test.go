@@ -81,6 +81,7 @@ func TestShots(t *testing.T) {
 // Rule: O-50, O-51, O-52, O-54, O-56.
 func TestParts(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	reports[0].Began = moment(time.Date(2026, 3, 4, 23, 30, 0, 5e6, time.UTC))
 	b := open(t, newAPI(masters, reports), "#/m/payments-eu-1", call(emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"}))
@@ -121,6 +122,7 @@ func TestParts(t *testing.T) {
 // Rule: CL-81, O-54.
 func TestCluster(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	shards, clusters := sharded()
 	a := newAPI(append(masters, shards...), reports)
@@ -153,6 +155,7 @@ func TestCluster(t *testing.T) {
 // Rule: O-28, O-53.
 func TestFailover(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	a := newAPI(masters, reports)
 	b := open(t, a, "#/m/orders")
@@ -254,6 +257,7 @@ func (b *tab) changes(a *api) {
 // Rule: O-55.
 func TestLostAndRefused(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	a := newAPI(masters, reports)
 	a.denied["/explain"] = "NOPERM this user has no permissions to run the 'sentinel|explain' command"

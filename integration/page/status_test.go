@@ -50,6 +50,7 @@ func (b *tab) screenshots(name string) {
 // Rule: O-54.
 func TestNarrowWindow(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	masters, reports := few(time.Now())
 	shards, clusters := sharded()
 	long := healthy(strings.Repeat("payments", 12), strings.Repeat("subdomain.", 8)+"redis")
@@ -108,6 +109,7 @@ func TestBlockedGroupGivesItsReasonOnce(t *testing.T) {
 // Rule: O-56.
 func TestMasterThatNeverReplied(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	d := healthy("orders", "10.0.5.1")
 	d.State, d.Ready, d.Verdict, d.Why = "suspected", false, sentinel.VerdictSuspected, "SDOWN"
 	d.NeverReplied, d.LastPongMS = true, 77_000
@@ -120,6 +122,7 @@ func TestMasterThatNeverReplied(t *testing.T) {
 // Rule: M-53.
 func TestFullMasterIsNotShownAsReady(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	m := healthy("orders", "10.0.5.1")
 	m.Resources = &sentinel.ServerResources{MemoryBytes: 4e9, MaxMemoryBytes: 4e9}
 	m.Health = sentinel.HealthOf([]sentinel.ServerProblem{{Address: m.Address, Code: sentinel.ProblemOutOfMemory, Text: "has reached maxmemory"}})

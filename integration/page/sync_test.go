@@ -8,12 +8,14 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/sentinel"
 )
 
 // Rule: SY-14, O-51.
 func TestSynchronousMode(t *testing.T) {
 	t.Parallel()
+	fixture.Admit(t)
 	group := func(name string, state sentinel.SyncState, reason string, members ...string) *sentinel.Detail {
 		d := healthy(name, "10.0.3.1")
 		d.Sync = &sentinel.SyncStatus{State: state, Reason: reason, Setting: 1, Replicas: 1, Quorum: 2}

@@ -297,6 +297,7 @@ func TestClusterCutOff(t *testing.T) {
 	} {
 		t.Run(tc.cut, func(t *testing.T) {
 			t.Parallel()
+			fixture.Admit(t)
 			cuts := clusterCuts()
 			o, err := playCluster(cuts[slices.IndexFunc(cuts, func(c clusterCut) bool { return c.name == tc.cut })])
 			require.NoError(t, err)

@@ -24,6 +24,7 @@ func TestLateSentinelLeavesNoClientOnFormerMaster(t *testing.T) {
 	for _, mix := range mixes[:2] {
 		t.Run(mix.name, func(t *testing.T) {
 			t.Parallel()
+			fixture.Admit(t)
 			const patience = time.Minute
 			w, err := newWorld(options{kinds: mix.kinds})
 			t.Cleanup(func() { require.NoError(t, w.close()) })

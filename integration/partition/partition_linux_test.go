@@ -167,6 +167,7 @@ func TestPartitions(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s, %s, min-replicas %v", tc.schedule, mixes[tc.mix].name, tc.minReplicas), func(t *testing.T) {
 			t.Parallel()
+			fixture.Admit(t)
 			o, err := play(find(t, tc.schedule), tc.mix, tc.minReplicas)
 			require.NoError(t, err)
 			t.Log("\n" + table([]outcome{o}))

@@ -48,6 +48,7 @@ func newSite(t *testing.T, programs testbed.Programs) *site {
 	netns.Needs(t)
 	_, err := os.Stat("/lib/systemd/systemd")
 	fixture.Needs(t, err == nil, "systemd")
+	fixture.Admit(t)
 	cgroup := ownCgroup(t)
 	network, err := netns.New(4)
 	t.Cleanup(network.Close)
