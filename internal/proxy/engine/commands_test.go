@@ -125,6 +125,34 @@ func TestWaitAfterAnotherClientTookTheConnection(t *testing.T) {
 }
 
 // Rule: P-52.
+func TestInterruptedCountOfReplicasIsRepeated(t *testing.T) {
+	h, s := start(t, master)
+	s.intercept("WAIT")
+	s.intercept("WATCH")
+	writer := h.connect()
+	used := writer.roundTrip(s, "BLPOP a 0").conn
+	h.advance(time.Second)
+	h.connect().send("BLPOP b 0") // starts the count
+	count := s.expect("WAIT 1024 100")
+	s.expect("BLPOP b 0")
+
+	writer.send("WATCH a")
+	h.advance(time.Millisecond)
+	count.reply(integer(0))
+	require.Same(t, used, s.expect("WATCH a").reply(ok).conn)
+	writer.expect(ok)
+	writer.send("UNWATCH").expect(ok)
+
+	h.connect().send("BLPOP b 0")
+	s.expect("WAIT 1024 100").reply(integer(1))
+	require.NotSame(t, used, s.expect("BLPOP b 0").conn)
+	h.advance(time.Millisecond)
+	h.connect().send("BLPOP b 0")
+	require.Same(t, used, s.expect("BLPOP b 0").conn)
+	writer.send("WAIT 1 0").expect(integer(1))
+}
+
+// Rule: P-52.
 func TestWaitLeavesAConnectionToItsLatestWriter(t *testing.T) {
 	h, s := start(t, master)
 	earlier, later := h.connect(), h.connect()

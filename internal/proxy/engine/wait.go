@@ -68,8 +68,12 @@ func (c *conn) countReplicas(slices int) {
 			c.countedAt, c.replicas = sentAt, v.Int
 			return
 		}
-		if slices > 1 && c.owner == nil {
-			c.uncounted = true
+		if slices <= 1 {
+			return
+		}
+		// If its writer has taken the connection back, the count starts again once it is pooled.
+		c.uncounted = true
+		if c.owner == nil {
 			c.countReplicas(slices - 1)
 		}
 	})
