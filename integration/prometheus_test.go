@@ -307,9 +307,19 @@ func scrapeCluster(t *testing.T, verified *sync.Map) {
 		"Masters up and needed": {"drx up": 3, "drx needed": 2}, "Unassigned slots": nil, "Hosts by impact of their loss": {"drx data": 3},
 	})
 
-	for _, node := range c.Nodes {
-		mustDo(t, node.Redis, "CLUSTER", "DELSLOTS", "0")
-	}
+	// A bus message that the slot's owner sent earlier can assign the slot again on another node.
+	fixture.Until(t, prometheusPatience, func() error {
+		for _, node := range c.Nodes {
+			_, err := node.Do("CLUSTER", "DELSLOTS", "0")
+			if err != nil {
+				require.ErrorContains(t, err, "already unassigned")
+			}
+		}
+		if len(must(p.query("gosentinel_cluster_slots_covered < 16384"))) == 0 {
+			return errors.New("all slots are covered")
+		}
+		return nil
+	})
 	p.expectPanels(map[string]panelValues{"Unassigned slots": {"drx": 1}})
 	active = append(active, "ClusterSlotsLost")
 	p.expectAlerts(active...)

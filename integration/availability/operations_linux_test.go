@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -68,10 +69,13 @@ func get(t *testing.T, h *site.Host, route, password string) (int, string) {
 func TestMonitoringSeesTheServers(t *testing.T) {
 	t.Parallel()
 	s := site.Start(t, fixture.Bed(t), site.Options{ServerLines: []string{"maxmemory 8mb"}})
-	h, _ := s.Roles()
+	longDownAfter := strconv.FormatInt(fixture.LongDownAfter.Milliseconds(), 10)
 	for _, each := range s.Hosts {
 		require.NotContains(t, each.Sentinel.Tail(1000), "-failover-abort-no-good-slave", "the first start")
+		_, err := each.Do(each.SentinelAddr, "admin", "SENTINEL", "SET", site.Name, "down-after-milliseconds", longDownAfter)
+		require.NoError(t, err)
 	}
+	h, _ := s.Roles()
 	status, _ := get(t, h, "/api/v1/proxies", "wrong")
 	require.Equal(t, http.StatusUnauthorized, status)
 	status, _ = get(t, h, "/api/v1/proxies", h.Password("viewer"))
