@@ -215,6 +215,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		prefersLostData := d.LostMaster != "report" || k.of(n, name).byHand
 		switch {
 		case k.sync.bars(n, i, &o, &r):
+		case o.RunID != i.runID: // it has restarted since that INFO, and its next one is awaited only briefly (E-50)
 		case i.IsMaster(): // another leader has just promoted it, which has closed n's connection
 		case prefersLostData && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
 		case d.LostMaster != "report" && k.copiesRestartedMaster(n, name, &o) && o.ReplID != r.ReplID: // D-10
