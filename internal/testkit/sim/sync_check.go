@@ -155,15 +155,41 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 		}
 		s.mayLose = append(s.mayLose, e.Epoch)
 	case sentinel.LogSyncColdStart:
-		record := s.newest()
-		if s.w.restarted(&record) <= record.Replicas && record.Epoch < e.Epoch {
-			k.fail(n.name, "SY-11", "makes a cold start in epoch %d, although at most k members of epoch %d have restarted", e.Epoch, record.Epoch)
-		}
-		s.mustKeep[e.Epoch] = s.heldByRunningMembers(s.recordOf(n))
+		s.noteColdStart(n, e.Epoch)
+	}
+}
+
+// noteColdStart checks that a cold start is necessary, and records what it may lose.
+//
+// Rule: SY-11.
+func (s *syncWatch) noteColdStart(n *Node, epoch uint64) {
+	record, own := s.newest(), s.recordOf(n)
+	s.mustKeep[epoch] = s.heldByRunningMembers(own)
+	isNecessary := s.w.restarted(&record) > record.Replicas || record.Epoch >= epoch
+	if isNecessary {
 		if !s.w.insts[0].opt.FsyncAlways {
-			s.mayLose = append(s.mayLose, e.Epoch)
+			s.mayLose = append(s.mayLose, epoch)
+		}
+		return
+	}
+	// A majority can elect a leader without knowing that restarted members have rejoined.
+	// That leader makes a cold start, which must then lose nothing.
+	if s.w.restarted(own) > own.Replicas && !s.savedByMajority(record.Epoch) {
+		return
+	}
+	s.w.check.fail(n.name, "SY-11", "makes a cold start in epoch %d, although at most k members of epoch %d have restarted", epoch, record.Epoch)
+}
+
+// savedByMajority reports whether most Sentinels have saved a record of at least an epoch.
+func (s *syncWatch) savedByMajority(epoch uint64) bool {
+	saved := 0
+	for _, n := range s.w.nodes {
+		record, _ := syncrep.Parse(n.Disk.saved.Masters[0].SyncRecord)
+		if record.Epoch >= epoch {
+			saved++
 		}
 	}
+	return saved > len(s.w.nodes)/2
 }
 
 // heldByRunningMembers returns the acknowledged writes that the best valid member has in memory.
