@@ -329,14 +329,13 @@ func (f *faults) slowInfo() string {
 
 func (f *faults) changePriority() string {
 	i := f.instance()
-	was, changed := f.priorities[i]
+	_, changed := f.priorities[i]
 	if !changed { // else an earlier change may not be undone yet
-		was = i.opt.Priority
-		f.priorities[i] = was
+		f.priorities[i] = i.opt.Priority
 	}
 	p := pick(f.r, -1, 1, 50, 100)
 	i.SetPriority(p)
-	return fmt.Sprintf("priority of %s is %d for %v", i.name, p, f.later(func() { i.SetPriority(was) }))
+	return fmt.Sprintf("priority of %s is %d for %v", i.name, p, f.later(func() { i.SetPriority(f.priorities[i]) }))
 }
 
 // write lets clients write to whatever takes writes, so that offsets differ.

@@ -54,6 +54,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a lone Sentinel accepts a loss when its peers become SDOWN":  4002612305579,
 		"the preferred replica restarts during the election":          1798632815,
 		"only one Sentinel knows that restarted members are back":     3002612402002,
+		"a fault restores a priority after the dry run":               3002612403505,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}

@@ -22,6 +22,7 @@ func (f *syncFaults) checkPreview() {
 	for k, i := range w.insts {
 		if i.opt.Priority > 0 {
 			i.SetPriority(1 + (first+k)%len(w.insts))
+			f.priorities[i] = i.opt.Priority // an earlier fault may yet restore this value
 		}
 	}
 	request := []string{"SENTINEL", "FAILOVER", syncGroup}
