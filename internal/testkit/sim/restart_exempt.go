@@ -150,7 +150,7 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 			w.abandon(ExemptIdleOffset)
 		case k.followsRestart(w) && w.term.loadedNoKeysUnreported():
 			w.abandon(ExemptLoadUnreported)
-		case !missing && k.serving.loadedNoKeysUnreported() && all(w.reachable, hasNoKeys):
+		case !missing && k.serving.loadedNoKeysUnreported() && all(w.reachable, k.servesOrHasNoKeys):
 			w.exemption = ExemptLoadUnreported
 		case !missing && term.initial.keys == 0 && all(w.reachable, hasNoKeys):
 			w.exemption = ExemptNoKeys
@@ -221,6 +221,9 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 }
 
 func hasNoKeys(i *Instance) bool { return i.keys == 0 }
+
+// servesOrHasNoKeys disregards the keys that clients have written to the serving master since its restart.
+func (k *copyWatch) servesOrHasNoKeys(i *Instance) bool { return i == k.serving.master || hasNoKeys(i) }
 
 // loadedNoKeysUnreported reports whether a Redis 6.2 master has restarted without keys. Its INFO is
 // the same whether it has loaded a snapshot without keys or no snapshot.

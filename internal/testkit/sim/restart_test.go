@@ -55,6 +55,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"the preferred replica restarts during the election":          1798632815,
 		"only one Sentinel knows that restarted members are back":     3002612402002,
 		"a fault restores a priority after the dry run":               3002612403505,
+		"a Redis 6.2 master loads no keys and then accepts writes":    4002612405518,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
