@@ -114,6 +114,7 @@ func (w *World) handOver() (wrong []string) {
 	w.Run(tiltPeriod) // in TILT nobody does anything (B-803)
 	to, watchers := map[string]*Instance{}, map[string][]*Node{}
 	promotions := map[*Instance]int{}
+	rivals := map[Addr]bool{} // the masters of Sentinels that are split from the watchers
 	for _, g := range w.groups {
 		at, ok := w.nodes[0].View(g)
 		m := w.Instance(Addr{w.ip(at.IP), at.Port})
@@ -127,6 +128,9 @@ func (w *World) handOver() (wrong []string) {
 				to[g] = r
 				// Strangers may have another master in peace (G-65).
 				watchers[g] = slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return n.watchedAt(g) != m.addr })
+				for _, n := range w.nodes {
+					rivals[n.watchedAt(g)] = n.watchedAt(g) != m.addr
+				}
 				break
 			}
 		}
@@ -141,6 +145,9 @@ func (w *World) handOver() (wrong []string) {
 	for _, g := range w.groups {
 		t := to[g]
 		for _, n := range watchers[g] {
+			if rivals[n.watchedAt(g)] {
+				continue // the Sentinels have met again, and the higher epoch has won
+			}
 			if at, ok := n.View(g); ok && (Addr{w.ip(at.IP), at.Port}) != t.addr {
 				wrong = append(wrong, fmt.Sprintf("%s %s I-24: names %s as %s, which has handed over to %s", stampText(w.now), n.name, at, g, t.name))
 			}

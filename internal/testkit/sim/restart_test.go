@@ -56,6 +56,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"only one Sentinel knows that restarted members are back":     3002612402002,
 		"a fault restores a priority after the dry run":               3002612403505,
 		"a Redis 6.2 master loads no keys and then accepts writes":    4002612405518,
+		"split Sentinels meet again during a handover":                276,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
