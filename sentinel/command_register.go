@@ -58,6 +58,7 @@ func (c *Core) registration(m *master, role membership.Role, reason string, reli
 		resp.Str("id"), resp.Str(c.myID), resp.Str("role"), resp.Str(string(role)), resp.Str("reason"), resp.Str(reason),
 		resp.Str("voters"), resp.Str(itoa(m.voters())), resp.Str("failover"), resp.Str(failover), resp.Str("peers"), resp.List(peers...),
 		resp.Str("reliance"), resp.Str(string(reliance)), resp.Str("sync-replicas"), resp.Str(itoa(m.sync.record.Replicas)),
+		resp.Str("quorum"), resp.Str(itoa(m.options.Quorum)),
 	)
 }
 

@@ -70,17 +70,21 @@ func (s *supervised) awaitProbe(want string) {
 
 // startAsyncSentinels starts three Sentinels that know only one server, and whose timeouts outlast the test.
 func startAsyncSentinels(t *testing.T, bed *testbed.Bed, firstPort int, server *supervised) {
-	for k, port := range []int{firstPort, bed.Port(), bed.Port()} {
-		_, err := bed.Sentinel(fmt.Sprint("sentinel", k), testbed.SentinelOptions{Kind: testbed.Ours, Port: port, Lines: []string{
-			"sentinel monitor " + name + " 127.0.0.1 " + server.port + " 2",
-			"sentinel down-after-milliseconds " + name + " " + downAfter,
-			"sentinel failover-timeout " + name + " " + downAfter,
-			"#gosentinel auth-pass-file " + name + " " + server.secret,
-			"#gosentinel sentinel-pass-file " + server.secret,
-			"user default on nopass &* +@all",
-		}})
-		require.NoError(t, err)
+	for _, port := range []int{firstPort, bed.Port(), bed.Port()} {
+		startAsyncSentinel(t, bed, port, server)
 	}
+}
+
+func startAsyncSentinel(t *testing.T, bed *testbed.Bed, port int, server *supervised) {
+	_, err := bed.Sentinel(fmt.Sprint("sentinel", port), testbed.SentinelOptions{Kind: testbed.Ours, Port: port, Lines: []string{
+		"sentinel monitor " + name + " 127.0.0.1 " + server.port + " 2",
+		"sentinel down-after-milliseconds " + name + " " + downAfter,
+		"sentinel failover-timeout " + name + " " + downAfter,
+		"#gosentinel auth-pass-file " + name + " " + server.secret,
+		"#gosentinel sentinel-pass-file " + server.secret,
+		"user default on nopass &* +@all",
+	}})
+	require.NoError(t, err)
 }
 
 func masterOf(t *testing.T, servers []*supervised) *supervised {
@@ -130,6 +134,23 @@ func TestSupervisedAsynchronousGroup(t *testing.T) {
 			require.True(t, s.Wait(patience), "stopping the whole group hangs")
 		}
 	})
+}
+
+// The Sentinels that this one has not met could elect a leader which knows none of its replicas.
+//
+// Rule: M-11.
+func TestSentinelBelowItsQuorumCannotMakeAServerReady(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	bed := fixture.Bed(t)
+	port := bed.Port()
+	server := supervise(t, bed, port)
+	server.do("REPLICAOF", "NO", "ONE")
+	startAsyncSentinel(t, bed, port, server)
+	server.awaitProbe("1 of 2 Sentinels count this server")
+
+	startAsyncSentinel(t, bed, bed.Port(), server)
+	server.awaitProbe("ready")
 }
 
 // Rule: M-3.

@@ -39,6 +39,14 @@ func TestNotReady(t *testing.T) {
 	require.Equal(t, "1 of 3 Sentinels count this server: refused", NotReady([]Report{a, a, down}))
 	require.Equal(t, "2 of 5 Sentinels count this server: loading", NotReady([]Report{down, a, b, pending}))
 	require.Equal(t, "no Sentinel has accepted the registration: refused", NotReady([]Report{down}))
+
+	alone := Report{SentinelID: "a", Role: Master, Voters: 1, Quorum: 1}
+	require.Empty(t, NotReady([]Report{alone}))
+	alone.Quorum = 2
+	require.Equal(t, "1 of 2 Sentinels count this server: refused", NotReady([]Report{alone, down}))
+	// A high quorum must not make readiness depend on every Sentinel.
+	a.Quorum = 3
+	require.Empty(t, NotReady([]Report{a, b, down}))
 }
 
 // Rule: M-12.

@@ -62,9 +62,8 @@ func (g Group) Reliance() Reliance {
 // MostReport reports whether a majority of the Sentinels gives that reliance.
 func MostReport(reports []Report, reliance Reliance) bool {
 	agreeing := map[string]bool{} // one Sentinel can have several addresses
-	voters := 0
+	voters := groupSize(reports)
 	for _, r := range reports {
-		voters = max(voters, r.Voters)
 		if r.Reliance == reliance {
 			agreeing[r.SentinelID] = true
 		}

@@ -28,9 +28,20 @@ type Report struct {
 	Role        Role
 	Reason      string // why the server does not count
 	Voters      int    // the Sentinels of the group that it knows, including itself
+	Quorum      int    // 0 from a Sentinel of release 0.3.0
 	Failover    bool   // it is leading a failover or a change of members
 	Reliance    Reliance
 	Synchronous bool
+}
+
+// groupSize is the least number of Sentinels that the group has. A Sentinel that has just started may
+// know fewer than its quorum, while the others can already elect a leader without it.
+func groupSize(reports []Report) int {
+	size := 0
+	for _, r := range reports {
+		size = max(size, r.Voters, r.Quorum)
+	}
+	return size
 }
 
 // NotReady says why a majority of the Sentinels does not count the server, or returns "".
@@ -38,9 +49,8 @@ type Report struct {
 // Rule: M-11.
 func NotReady(reports []Report) string {
 	counting := map[string]bool{} // one Sentinel can have several addresses
-	voters, objection, failure := 0, "", ""
+	voters, objection, failure := groupSize(reports), "", ""
 	for _, r := range reports {
-		voters = max(voters, r.Voters)
 		switch r.Role {
 		case Master, Member, Replica:
 			counting[r.SentinelID] = true
@@ -50,7 +60,7 @@ func NotReady(reports []Report) string {
 			failure = cmp.Or(failure, r.Reason)
 		}
 	}
-	reason := cmp.Or(objection, failure, "the others have not been queried yet")
+	reason := cmp.Or(objection, failure, "the others have not been discovered or queried yet")
 	switch {
 	case voters == 0:
 		return "no Sentinel has accepted the registration: " + reason
