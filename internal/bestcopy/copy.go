@@ -92,6 +92,17 @@ func (l *locator) segmentOf(id string) *segment {
 	return nil
 }
 
+// idAge counts the replication IDs that the group has had since the newest one that a server reports.
+// It is highest for a server that reports none of them.
+func (l *locator) idAge(in *replication.Info) int {
+	for age, s := range l.line {
+		if s.id == in.ReplID || s.id == in.ReplID2 {
+			return age
+		}
+	}
+	return len(l.line)
+}
+
 // locate follows a server's replication ID back until it meets the group's history.
 //
 // Rule: D-4.

@@ -130,9 +130,14 @@ func startedAsMaster(e Entry) bool {
 	return lostPosition && e.Info.Detached() && !e.Info.ReportsLoad
 }
 
-// winsTie decides between server k and an earlier one with an equal copy.
+// winsTie decides between server k and an earlier one whose copy ranks the same.
 func (t *table) winsTie(k, other int) bool {
+	age, otherAge := t.idAge(t.Servers[k].Info), t.idAge(t.Servers[other].Info)
 	switch {
+	case age != otherAge:
+		// A master without a backlog accepts writes without advancing its offset. They reach its first
+		// replica in a full sync, under a new replication ID.
+		return age < otherAge
 	case t.serves(k) != t.serves(other):
 		return t.serves(k) // its replicas need no full sync
 	case other == Master:

@@ -117,3 +117,30 @@ func TestNewSentinelWaitsForTheFirstReplyOfAReplica(t *testing.T) {
 	g.Servers[r1].Info, g.Servers[r1].Presence = detached, Present
 	require.True(t, g.decide(t).Unfit)
 }
+
+// A master that was promoted from a snapshot has no backlog, so its writes do not advance its offset.
+// The snapshot of its first replica has those writes at the same offset, under a later replication ID.
+//
+// Rule: D-7.
+func TestLaterReplicationIDWinsAtEqualOffsets(t *testing.T) {
+	restartAll := func(g *testGroup, withLaterID ...int) {
+		g.only(r2)
+		g.History.Branches = []Branch{{ID: "a"}, {"b", "a", 1000}}
+		for k := range g.Servers {
+			g.info(k).ReplID = "b"
+		}
+		g.holds(1200, 100, Master, r1, r2)
+		g.masterFails()
+		for k := range g.Servers {
+			g.startsAsReplica(k, None, snapshot(1000, 100))
+		}
+		for _, k := range withLaterID {
+			g.info(k).ReplID = "b"
+		}
+	}
+	runDecisions(t, []decisionCase{
+		{"only a replica has the later ID", "promote best r2", func(g *testGroup) { restartAll(g, r2) }},
+		{"the master has it too", "promote best m", func(g *testGroup) { restartAll(g, Master, r2) }},
+		{"no server has it", "promote best m", func(g *testGroup) { restartAll(g) }},
+	})
+}

@@ -57,6 +57,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a fault restores a priority after the dry run":               3002612403505,
 		"a Redis 6.2 master loads no keys and then accepts writes":    4002612405518,
 		"split Sentinels meet again during a handover":                276,
+		"two snapshots have the same offset and different writes":     4001798645168,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
