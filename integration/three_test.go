@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
@@ -53,6 +54,35 @@ func TestThreeSentinelsFailOver(t *testing.T) {
 			loadInOriginal(t, c)
 		})
 	}
+}
+
+// Every Sentinel that reconfigures a server also disconnects its clients, so a connection can be
+// closed twice within the second that normally separates two attempts to connect.
+//
+// Rule: E-50.
+func TestFailoverRedialsThePreferredReplica(t *testing.T) {
+	t.Parallel()
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.LongDownAfter})
+	old := c.Redis[0]
+	want := c.Best(old)
+	disconnectTwice := func() {
+		for range 2 {
+			require.NoError(t, c.Settle(30*time.Second))
+			_, err := want.Do("CLIENT", "KILL", "TYPE", "normal")
+			require.NoError(t, err)
+		}
+	}
+
+	disconnectTwice()
+	preview, err := c.Sentinels[0].Do("SENTINEL", "FAILOVER", c.Name, "DRYRUN")
+	require.NoError(t, err)
+	assert.Equal(t, "target: "+want.Addr(), preview.Elems[1].Str)
+
+	disconnectTwice()
+	command(t, c, old)
+	promoted, err := c.Agree(old, 20*time.Second)
+	require.NoError(t, err)
+	require.Equal(t, want.Name, promoted.Name)
 }
 
 func kill(_ *testing.T, _ *testbed.Cluster, m *testbed.Redis) { m.Kill() }

@@ -101,6 +101,9 @@ func (c *Core) stepFailover(m *master) {
 		return
 	}
 	if f.state == stateSelectSlave {
+		for _, r := range m.replicas {
+			c.redialForSelection(r, f.electedAt)
+		}
 		switch {
 		case m.usesSyncRules():
 			if !c.awaitCatchUp(m) {

@@ -121,6 +121,9 @@ func (p *preparation) due(*Core) time.Duration { return p.asked + preparationTim
 
 func (p *preparation) act(c *Core) {
 	for _, i := range p.awaits {
+		if i.replica != nil && !i.gone {
+			c.redialForSelection(i.replica, p.asked)
+		}
 		c.queryOnce(p, i)
 	}
 	if c.now.Mono < p.due(c) && slices.ContainsFunc(p.awaits, func(i *instance) bool { return !i.gone && !p.hasHeard(i) }) {

@@ -96,9 +96,29 @@ func (c *Core) awaitsInfo(m *master, d *decision) bool {
 // Rule: E-50.
 func (r *replica) reconnecting() bool { return r.reconnectingSince(r.of.failover.electedAt) }
 
+// reconnectWindow is how long a healthy replica can stay disconnected: the second between two
+// attempts to connect (B-111), and the time that the selection allows for a reply.
+const reconnectWindow = time.Second + selectSome
+
 func (r *replica) reconnectingSince(at time.Duration) bool {
-	recent := r.link.interruptedAt > at-selectSome
+	recent := r.link.interruptedAt > at-reconnectWindow
 	return recent && !r.connected() && r.link.refusals == 0
+}
+
+// redialForSelection connects to a reconnecting replica immediately, because the usual delay
+// outlasts a selection that began at the given time.
+//
+// Rule: E-50.
+func (c *Core) redialForSelection(r *replica, began time.Duration) {
+	cn := &r.link.cmd
+	if cn.state != connClosed || !r.reconnectingSince(began) {
+		return
+	}
+	// A server that drops each new connection gets only one extra attempt.
+	lastAttemptWorked := r.link.wellAt > cn.triedAt
+	if cn.triedAt < began || lastAttemptWorked {
+		c.mayDial(cn)
+	}
 }
 
 // awaitedAfterReset reports whether r has lost a working connection and is about to reply on a new one.

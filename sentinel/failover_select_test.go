@@ -121,3 +121,23 @@ func TestRestartedMasterIsPolledFastUntilItIsAccepted(t *testing.T) {
 	m.copies.history.Pending = 1
 	require.Equal(t, fastInfo, c.usualInfoPeriod(&m.instance))
 }
+
+// Rule: E-50.
+func TestSelectionRedialsOncePerWorkingConnection(t *testing.T) {
+	c, m, _ := selecting(t)
+	r, electedAt := m.replicas[1], m.failover.electedAt
+	redials := func(triedAt, repliedAt time.Duration) bool {
+		r.link.cmd.state = connClosed
+		r.link.cmd.triedAt = triedAt
+		r.link.wellAt = repliedAt
+		r.link.interruptedAt = repliedAt
+		c.redialForSelection(r, electedAt)
+		return c.dialDue(&r.link.cmd) <= c.now.Mono
+	}
+	before, after := electedAt-500*time.Millisecond, electedAt+time.Millisecond
+	require.True(t, redials(before, before))
+	require.False(t, redials(after, before), "the extra attempt has failed")
+	require.True(t, redials(after, after+time.Millisecond))
+	r.link.refusals = 1
+	require.False(t, redials(before, before), "the server is not running")
+}
