@@ -113,12 +113,32 @@ func (c *Core) observeProcess(i *instance) {
 	// Only a promotion turns a process's replication ID into its second one. That shows a time as a
 	// replica which was too short for this Sentinel to see.
 	promoted := p.replID != "" && in.ReplID2 == p.replID
+	if p.unchecked && i.promotedFromSnapshot() {
+		promoted = true
+	}
 	p.wasReplica = p.wasReplica || in.Role == replication.Replica || promoted
 	p.replID = in.ReplID
 	inSync := i.replica != nil && in.Role == replication.Replica && in.LinkUp && m.copies.history.Recent(in.ReplID)
 	if inSync && m.copies.history.Pending == 0 {
 		p.unchecked = false
 	}
+}
+
+// promotedFromSnapshot recognizes an announced master that loaded a snapshot as a replica. It has no
+// backlog when it is promoted, so its first replica clears the second replication ID that shows the promotion.
+//
+// Rule: D-9.
+func (i *instance) promotedFromSnapshot() bool {
+	switch {
+	case i.kind != kindMaster, i.of.switched.at == never:
+		return false
+	case i.info.ReplID2 != replication.NoReplID:
+		return false // a server that starts as a master from a snapshot has one too
+	case i.info.AppendOnly:
+		return false // newer servers then advance their offset even without a backlog
+	}
+	// Any other server that starts as a master begins its backlog at offset 0.
+	return replication.BacklogRestartedAfter(i.infoText, 0)
 }
 
 // waitedForMaster reports whether r was already waiting for the master before that restarted. In a

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math"
 	"strconv"
 	"time"
 
@@ -65,6 +66,11 @@ func (i *Instance) info() string {
 	b.number("second_repl_offset", i.second)
 	if i.store != nil {
 		b.flag("repl_backlog_active", i.store.backlog)
+	}
+	if i.store != nil && i.store.backlog {
+		b.number("repl_backlog_size", math.MaxInt32) // the model never trims it
+		b.number("repl_backlog_first_byte_offset", i.store.backlogFrom+1)
+		b.number("repl_backlog_histlen", i.offset-i.store.backlogFrom)
 	}
 	if i.node != nil {
 		b = append(b, "\r\n# Cluster\r\ncluster_enabled:1\r\n"...)

@@ -58,6 +58,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a Redis 6.2 master loads no keys and then accepts writes":    4002612405518,
 		"split Sentinels meet again during a handover":                276,
 		"two snapshots have the same offset and different writes":     4001798645168,
+		"peers first see a server without keys after its promotion":   4002612500142,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}

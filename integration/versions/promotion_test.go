@@ -1,0 +1,72 @@
+package versions
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
+)
+
+// A Sentinel first connects to a master without keys after a peer has announced it. Only the start
+// of the backlog tells a promoted replica with a drained queue from a server that has lost its data.
+//
+// Rule: D-9.
+func TestAnnouncedMasterWithoutKeys(t *testing.T) {
+	t.Parallel()
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		require.NotContains(t, announceKeylessMaster(t, server, true), "restarted empty")
+		require.Contains(t, announceKeylessMaster(t, server, false), "restarted empty")
+	})
+}
+
+// announceKeylessMaster returns the Sentinel's log once it has judged that master.
+func announceKeylessMaster(t *testing.T, server testbed.Programs, promoted bool) string {
+	bed := fixture.BedOf(t, server)
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours}, DownAfter: fixture.LongDownAfter})
+	sentinel, old, stale, current := c.Sentinels[0], c.Redis[0], c.Redis[1], c.Redis[2]
+	client := dial(t, old)
+	must(t, client, "RPUSH queue job")
+	require.EqualValues(t, 2, must(t, client, "WAIT 2 0").Int)
+	must(t, stale, "REPLICAOF 127.0.0.1 1")
+	must(t, client, "LPOP queue")
+	require.EqualValues(t, 1, must(t, client, "WAIT 1 0").Int)
+	must(t, current, "SAVE")
+	old.Kill()
+	current.Kill()
+
+	// A new address keeps the Sentinel from seeing the process before the announcement.
+	var options testbed.RedisOptions
+	if promoted {
+		options = testbed.RedisOptions{Master: old, Lines: []string{"dir " + filepath.Dir(current.Conf)}}
+	}
+	next, err := bed.Redis("next", options)
+	require.NoError(t, err)
+	for _, command := range []string{"REPLICAOF NO ONE", "RPUSH queue job", "LPOP queue", "PUBLISH channel message"} {
+		must(t, next, command)
+	}
+	follower, err := bed.Redis("follower", testbed.RedisOptions{Master: next})
+	require.NoError(t, err)
+	fixture.Until(t, time.Minute, func() error { return follower.Follows(next.Addr()) })
+
+	hello := fmt.Sprintf("127.0.0.1,%d,%s,5,%s,127.0.0.1,%d,5", bed.Port(), strings.Repeat("a", 40), c.Name, next.Port)
+	must(t, sentinel, "PUBLISH __sentinel__:hello "+hello)
+	_, replID, _ := strings.Cut(must(t, next, "INFO replication").Str, "master_replid:")
+	// The data history has the new master's ID, and none of its IDs is pending.
+	accepted := regexp.MustCompile(`data-history \S+ 1;[^;]+;\d+;0;.*` + replID[:40])
+	fixture.Until(t, time.Minute, func() error {
+		saved, err := sentinel.File()
+		rejected := strings.Contains(sentinel.Tail(1<<20), "restarted empty")
+		if err == nil && !rejected && !accepted.MatchString(saved) {
+			return fmt.Errorf("the data history lacks the new master:\n%s", saved)
+		}
+		return err
+	})
+	return sentinel.Tail(1 << 20)
+}
