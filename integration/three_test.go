@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -83,6 +84,24 @@ func TestFailoverRedialsThePreferredReplica(t *testing.T) {
 	promoted, err := c.Agree(old, 20*time.Second)
 	require.NoError(t, err)
 	require.Equal(t, want.Name, promoted.Name)
+}
+
+// A fixed start option names the first master, which has failed since. The replica would copy
+// whatever starts at that address, so it must not wait for failover-timeout.
+//
+// Rule: R-24.
+func TestRestartedReplicaLeavesADeadFormerMaster(t *testing.T) {
+	t.Parallel()
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.LongDownAfter, FailoverTimeout: time.Hour})
+	old, replica := c.Redis[0], c.Redis[2]
+	command(t, c, old)
+	master := must(c.Agree(old, 20*time.Second))
+	require.NoError(t, c.Settle(30*time.Second))
+	old.Kill()
+	replica.Kill()
+	replica.Argv = append(replica.Argv, "--replicaof", old.Host, strconv.Itoa(old.Port))
+	require.NoError(t, replica.Up())
+	fixture.Until(t, 40*time.Second, func() error { return replica.Follows(master.Addr()) })
 }
 
 func kill(_ *testing.T, _ *testbed.Cluster, m *testbed.Redis) { m.Kill() }

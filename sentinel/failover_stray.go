@@ -35,7 +35,13 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 	// A file may set parallel-syncs below 1, and still nobody is to be left behind for ever.
 	slot := c.syncing(m) < max(m.options.ParallelSyncs, 1)
 	// Not while a vote is undecided: its candidate may be promoting just this replica (E-44).
-	if slot && c.confirmed(m) && !paced && !m.ballot.Unfinished(m.configEpoch) {
+	undecided := m.ballot.Unfinished(m.configEpoch)
+	// An election that restores a restarted master never produces a new configuration, so the replicas
+	// that restarted with it wait only while its leader is acting.
+	if r.restartedWithOtherSource() {
+		undecided = c.awaitsLeader(m)
+	}
+	if slot && c.confirmed(m) && !paced && !undecided {
 		wait = min(wait, 2*c.params.publishPeriod)
 	}
 	return since + wait
@@ -48,8 +54,8 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 //
 // Rule: R-24, W-14.
 func (m *master) leftBehind(r *replica) bool {
-	// Once it has followed the present master, no failover explains that it follows another.
-	if r.joinedAt != never {
+	// Once it has followed the present master, only a start option can predate the failover.
+	if r.joinedAt != never && !r.restartedWithOtherSource() {
 		return false
 	}
 	if r.info.Detached() {
@@ -62,6 +68,12 @@ func (m *master) leftBehind(r *replica) bool {
 	}
 	o := m.followedBy(r)
 	return o != nil && (o.sdown || o.infoAt == never || o.stray())
+}
+
+// restartedWithOtherSource reports whether r has neither followed the master nor had a link since it
+// restarted. Its source then comes from its start options or from being detached, not from an operator.
+func (r *replica) restartedWithOtherSource() bool {
+	return r.process.unchecked && r.info.LinkDown < 0 && r.runID != r.followedAs
 }
 
 // followedBy is the replica of m that r says to follow, nil if it is none.

@@ -234,7 +234,7 @@ var defects = []defect{
 		{"sentinel/peer_identity.go", "return p.link.proof != proofRefuted || p.vouched", "return p.link.proof != proofRefuted"},
 	}},
 	{name: "whoever was moved counts as left behind", transcript: "fix-slave-config.txt", shows: `s1 \+3\d\.\d+s \+fix-slave-config`, edits: []edit{
-		{"sentinel/failover_stray.go", "if r.joinedAt != never {\n\t\treturn false", "if r.joinedAt != never {\n\t\treturn true"},
+		{"sentinel/failover_stray.go", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn false", "if r.joinedAt != never && !r.restartedWithOtherSource() {\n\t\treturn true"},
 	}},
 	{name: "a replica is torn between two masters", transcript: "replica-moved.txt", shows: `s1 \+93\.\d+s \+fix-slave-config`, edits: []edit{
 		{"sentinel/failover_stray.go", "k < r.departures", "k < 1"},

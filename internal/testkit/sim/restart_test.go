@@ -59,6 +59,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"split Sentinels meet again during a handover":                276,
 		"two snapshots have the same offset and different writes":     4001798645168,
 		"peers first see a server without keys after its promotion":   4002612500142,
+		"a replica restarts with a dead former master as its source":  4002612502105,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
