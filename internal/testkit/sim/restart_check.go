@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -36,7 +37,7 @@ type copyWatch struct {
 
 	majorityAt time.Duration // when a majority of the Sentinels was last running
 
-	witnessed map[witness]bool
+	witnessed map[witness]time.Duration // since when
 }
 
 // witness is a Sentinel that was running while the serving master had a replication ID.
@@ -102,7 +103,7 @@ func (w *World) CheckCopies(group string, downAfter, wait time.Duration) {
 		served:  map[string]time.Duration{},
 		counts:  CopyCounts{Exempt: map[CopyExemption]int{}},
 
-		witnessed: map[witness]bool{},
+		witnessed: map[witness]time.Duration{},
 	}
 	w.check.copies = k
 	w.after(0, k, 0)
@@ -146,6 +147,7 @@ func (k *copyWatch) beginTerm(i *Instance, promoted bool) {
 func (k *copyWatch) fire(uint64) {
 	now := k.w.now
 	k.w.after(copyPoll, k, 0)
+	k.forgetUnsavedIDs()
 	if k.majoritySince() < now {
 		k.majorityAt = now
 	}
@@ -187,11 +189,19 @@ func (k *copyWatch) fire(uint64) {
 		k.served[master.replID] += copyPoll
 	}
 	for _, n := range k.w.nodes {
-		if n.up {
-			k.witnessed[witness{n, master.replID}] = true
+		if n.up && !k.knows(n, master.replID) {
+			k.witnessed[witness{n, master.replID}] = now
 		}
 	}
 	k.exemptAfterRestart(master)
+}
+
+// forgetUnsavedIDs drops what a Sentinel had no time to read and save before it was killed (D-3).
+func (k *copyWatch) forgetUnsavedIDs() {
+	maps.DeleteFunc(k.witnessed, func(seen witness, since time.Duration) bool {
+		killed := !seen.node.up || seen.node.startedAt > since
+		return killed && k.w.now-since <= reactionTime
+	})
 }
 
 func (k *copyWatch) noteMinority(term *masterTerm) {

@@ -160,6 +160,8 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 			w.exemption = ExemptNoOffset
 		case all(w.holders, (*Instance).Up) && k.noneDistinguishable(w.holders, term):
 			w.exemption = ExemptNoOffset
+		case !missing && all(w.reachable, func(i *Instance) bool { return k.anySentinelCannotPlace(i, term) }):
+			w.exemption = ExemptUnknownHistory
 		}
 	}
 }
@@ -183,6 +185,8 @@ func (k *copyWatch) exemptAfterRestart(master *Instance) {
 		case !missing && all(w.reachable, func(i *Instance) bool { return k.hasLeftover(i) || k.mayBeRestore(i, term) }):
 			w.exemption = ExemptMayBeRestore
 		case w.exemption != "":
+		case all(w.holders, func(i *Instance) bool { return i.up && k.mayBeRestore(i, term) }):
+			w.exemption = ExemptMayBeRestore // the Sentinels decide as soon as every holder has replied
 		case k.noneDistinguishable(w.holders, term):
 			w.exemption = ExemptNoOffset
 		case accepted && !running:
@@ -252,10 +256,24 @@ func (k *copyWatch) anySentinelLacksHistory(holder *Instance, term *masterTerm) 
 	}
 	snapshotID := term.initial.ids[len(term.initial.ids)-1]
 	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool {
-		knowsBoth := k.witnessed[witness{n, snapshotID}] && k.witnessed[witness{n, holder.replID}]
+		knowsBoth := k.knows(n, snapshotID) && k.knows(n, holder.replID)
 		return n.up && !knowsBoth
 	})
 }
+
+// anySentinelCannotPlace reports whether the holder has loaded a file whose replication ID neither
+// the promoted server nor the history of a running Sentinel has.
+func (k *copyWatch) anySentinelCannotPlace(holder *Instance, term *masterTerm) bool {
+	held := reportOf(holder)
+	if term.initial.empty || !k.loadedFile(holder) || held.sharesID(term.initial) {
+		return false
+	}
+	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool {
+		return n.up && !k.knows(n, holder.replID) && !k.knows(n, holder.replID2)
+	})
+}
+
+func (k *copyWatch) knows(n *Node, replID string) bool { return k.witnessed[witness{n, replID}] > 0 }
 
 // anySentinelMissedPromotion reports whether a running Sentinel was down from before the master's
 // promotion until after its restart. It takes the snapshot's second replication ID for that promotion.
@@ -265,7 +283,7 @@ func (k *copyWatch) anySentinelMissedPromotion(term *masterTerm) bool {
 		return false
 	}
 	return slices.ContainsFunc(k.w.nodes, func(n *Node) bool {
-		return n.up && n.startedAt > s.stoppedAt && !k.witnessed[witness{n, s.promotedID}]
+		return n.up && n.startedAt > s.stoppedAt && !k.knows(n, s.promotedID)
 	})
 }
 
@@ -365,13 +383,15 @@ func (r copyReport) sharesID(other copyReport) bool {
 	return slices.ContainsFunc(r.ids, func(id string) bool { return id != zeroID && slices.Contains(other.ids, id) })
 }
 
-// restartServedFor reports whether the serving master has restarted, at least that long and at most lossLimit ago.
+// restartServedFor reports whether the serving master has restarted at least that long ago, and may still be replaced.
 func (k *copyWatch) restartServedFor(least time.Duration) bool {
 	term := k.serving
 	if term == nil || term.promoted || term.began == 0 || !term.master.up {
 		return false
 	}
-	return k.w.now-term.began >= least && k.w.now-term.began <= lossLimit
+	// A master that has accepted no write stays replaceable for the whole bounded wait (D-10).
+	replaceable := k.w.now-term.began <= lossLimit || term.firstWriteAt == 0
+	return replaceable && k.w.now-term.began >= least
 }
 
 // waitedFor reports whether one of the holders, or any master, has been missing for the bounded wait.

@@ -60,6 +60,10 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"two snapshots have the same offset and different writes":     4001798645168,
 		"peers first see a server without keys after its promotion":   4002612500142,
 		"a replica restarts with a dead former master as its source":  4002612502105,
+		"an unwritten master is replaced minutes after its restart":   4002612500654,
+		"the leader was down while a snapshot's ID was served":        4002612503429,
+		"a master crashes right after its restore is accepted":        4002612503512,
+		"a Sentinel is killed before it has saved a replication ID":   4002612504076,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
