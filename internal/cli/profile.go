@@ -124,8 +124,10 @@ func findProfile(c *cobra.Command, systemDir string) (string, error) {
 	switch {
 	case strings.EqualFold(named, "none"):
 		return "", nil
-	case named != "" || slices.ContainsFunc(addressFlags, c.Flags().Changed):
+	case named != "":
 		return named, nil
+	case slices.ContainsFunc(addressFlags, c.Flags().Changed):
+		return profileOfConfig(c, systemDir), nil
 	}
 	home, err := os.UserConfigDir()
 	personal := filepath.Join(home, "gosentinel", "profile")
@@ -151,4 +153,24 @@ func findProfile(c *cobra.Command, systemDir string) (string, error) {
 		return "", fmt.Errorf("this host has several profiles; choose one with --profile or %s: %s", profileVariable, strings.Join(found, ", "))
 	}
 	return cmp.Or(found...), nil
+}
+
+// profileOfConfig returns the profile of the group whose installed sentinel.conf is the command
+// line's only address, or "". That file has several users, so it does not determine a login.
+func profileOfConfig(c *cobra.Command, systemDir string) string {
+	given := slices.DeleteFunc(slices.Clone(addressFlags), func(name string) bool { return !c.Flags().Changed(name) })
+	if !slices.Equal(given, []string{"config"}) {
+		return ""
+	}
+	config, err := filepath.Abs(c.Flag("config").Value.String())
+	groupDir := filepath.Join(systemDir, filepath.Base(filepath.Dir(config)))
+	if err != nil || config != filepath.Join(groupDir, "sentinel.conf") {
+		return ""
+	}
+	profile := filepath.Join(groupDir, "profile")
+	_, err = os.Stat(profile)
+	if err != nil {
+		return ""
+	}
+	return profile
 }

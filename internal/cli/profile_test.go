@@ -59,7 +59,14 @@ func TestHostProfileIsOnlyForItsGroup(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, group, "profile"), nil, 0o600))
 	}
 	install("a")
-	for args, want := range map[string]string{"": filepath.Join(dir, "a", "profile"), "-p 26380": ""} {
+	profile, config := filepath.Join(dir, "a", "profile"), "--config "+filepath.Join(dir, "a", "sentinel.conf")
+	for args, want := range map[string]string{
+		"":                         profile,
+		"-p 26380":                 "",
+		config:                     profile,
+		config + " -p 26380":       "",
+		"--config a/sentinel.conf": "",
+	} {
 		_, c := parsedReach(t, args)
 		path, err := findProfile(c, dir)
 		require.NoError(t, err)
