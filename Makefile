@@ -463,12 +463,12 @@ planted: ## check that a test or one of SEEDS=200 simulations detects each mutan
 	$(FEWER_GCS) go test -C tools -count=1 -timeout 0 -v ./hunt -run '^TestDefectsAreFound$$' -args -mutants all -seeds $(SEEDS) $(PLANTED)
 
 .PHONY: sim-soak
-sim-soak: ## run simulations with new seeds for one hour
-	@end=$$(( $$(date +%s) + 3600 )); first=$$(date +%s); \
-	while [ $$(date +%s) -lt $$end ]; do \
-		go test -count=1 -timeout 60m ./internal/testkit/sim -run '^Test(Sync|Restart)?Seeds$$' -args -seeds 500 -first $$first || exit 1; \
+sim-soak: ## run simulations with new seeds for one hour, and report every one that fails
+	$(STAGE) $(EACH) first=$$(date +%s); \
+	while [ $$SECONDS -lt 3600 ]; do \
+		each $(MAKE) --no-print-directory sim SEED= SEEDS=500 FIRST=$$first; \
 		first=$$(( first + 500 )); \
-	done
+	done; exit $$failed
 
 .PHONY: replay
 replay: build ## replay the trace FILE=<path>
