@@ -36,6 +36,7 @@ type copyWatch struct {
 	counts   CopyCounts
 
 	majorityAt time.Duration // when a majority of the Sentinels was last running
+	drained    []uint64      // the latest writes after which a serving master had no keys
 
 	witnessed map[witness]time.Duration // since when
 }
@@ -184,6 +185,9 @@ func (k *copyWatch) fire(uint64) {
 	k.serving = k.server(master).term
 	if k.serving.promoted {
 		k.server(master).promotedID = master.replID
+	}
+	if hasNoKeys(master) && len(master.writes) > 0 {
+		k.drained = master.writes
 	}
 	if master.store.backlog {
 		k.served[master.replID] += copyPoll

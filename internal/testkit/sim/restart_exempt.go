@@ -200,7 +200,7 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 	master := k.upstreamOf(source)
 	term := k.server(master).term
 	switch {
-	case victim.keys == 0 && term.initial.keys == 0:
+	case term.initial.keys == 0 && k.hasNoLiveKeys(victim):
 		return ExemptNoKeys
 	case term.promoted && master.IsMaster():
 		return ""
@@ -225,6 +225,11 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 }
 
 func hasNoKeys(i *Instance) bool { return i.keys == 0 }
+
+// hasNoLiveKeys includes an outdated copy whose keys have all since expired or been deleted on the master.
+func (k *copyWatch) hasNoLiveKeys(i *Instance) bool {
+	return hasNoKeys(i) || len(missingFrom(k.drained, i.writes)) == 0
+}
 
 // servesOrHasNoKeys disregards the keys that clients have written to the serving master since its restart.
 func (k *copyWatch) servesOrHasNoKeys(i *Instance) bool { return i == k.serving.master || hasNoKeys(i) }
