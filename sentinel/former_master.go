@@ -120,6 +120,10 @@ func (c *Core) mayDisconnectClients(m *master, r *replica) bool {
 	if !isReplica || c.leavesAlone(r) || r.nameUnchecked() {
 		return false
 	}
+	// The leader may have selected r. Closing its connection would drop the promotion command.
+	if c.awaitsLeader(m) {
+		return false
+	}
 	stable := m.failover.state == stateNone && m.connected() && c.looksSane(m) && !c.disk.sick
 	return stable && c.confirmed(m) && !c.awaitsLaggard(m, r)
 }
