@@ -349,7 +349,7 @@ func (i *Instance) psynced(c *conn, m msg) {
 			i.replID2, i.second = i.replID, i.offset+1
 			i.replID = id
 		}
-		if how == "FULL" && !i.w.opt.OldSync {
+		if how == "FULL" {
 			i.replID2, i.second = zeroID, -1
 		}
 		if i.w.opt.ExactReplication {

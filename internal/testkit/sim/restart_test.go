@@ -65,6 +65,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a master crashes right after its restore is accepted":        4002612503512,
 		"a Sentinel is killed before it has saved a replication ID":   4002612504076,
 		"an outdated replica has only keys that have expired":         4002612511792,
+		"replicas copy a former master that has restarted empty":      1798664560,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}

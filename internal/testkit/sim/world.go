@@ -29,11 +29,11 @@ type Options struct {
 	Fsync    time.Duration // what a write of a Sentinel's file takes; 0 = 1 ms
 	TickLate time.Duration // ticks come late by up to this
 	WallBase int64         // Unix milliseconds at time 0; 0 = 2024-01-01 00:00 UTC
-	// OldSync keeps mistakes of the instances, so that the worlds of old seeds stay what
-	// they are: a replica loses what is streamed while it is sent a snapshot, and keeps
-	// the name of the data that it had before; one that is stopped meanwhile takes a link
-	// that has ended for up; one that is a write ahead of a promotion counts as in step;
-	// who loads tells of keys that are not there yet.
+	// OldSync keeps these differences from real servers, so that recorded seeds stay reproducible:
+	//   - A replica loses the writes that are streamed during its full sync.
+	//   - A replica that is paused during a full sync can report a closed link as up.
+	//   - A replica that is one write ahead of a promoted server gets a partial resync.
+	//   - A loading server reports keys that it has not loaded yet.
 	OldSync bool
 	// ExactReplication makes every streamed command move the offset, a sync copy the data of the
 	// moment of PSYNC, and a restart change the replication ID of a master. Synchronous mode needs it.
