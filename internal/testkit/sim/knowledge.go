@@ -219,6 +219,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		case i.IsMaster(): // another leader has just promoted it, which has closed n's connection
 		case prefersLostData && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
 		case d.LostMaster != "report" && k.copiesRestartedMaster(n, name, &o) && o.ReplID != r.ReplID: // D-10
+		case k.undoesFailedRestart(n, name, k.w.Instance(at), i):
 		case k.of(n, name).byHand && r.LinkUp && !o.LinkUp: // a healthy master is replaced only by a linked replica (D-13)
 		case o.Offset < least || o.LinkDown < 0 || o.Loading || i.flushedAt > 0: // may lack the evidence that a promotion needs
 		case o.LastIO > 10*time.Second && o.Offset < r.Offset: // its link has stalled and it is behind (ADR 0004)
@@ -254,6 +255,33 @@ func (k *checker) copiesRestartedMaster(n *Node, name string, in *replication.In
 	at := n.view[name]
 	master := k.w.Instance(Addr{k.w.meant(at.IP), at.Port})
 	return master != nil && master.up && master.startedAt > 0 && master.replID == in.ReplID
+}
+
+// undoesFailedRestart reports whether other has copied a master that restarted and failed again,
+// and chosen holds a write that this copy lacks. It is the exemption restarted-and-failed.
+//
+// Rule: D-10.
+func (k *checker) undoesFailedRestart(n *Node, name string, chosen, other *Instance) bool {
+	at := n.view[name]
+	master := k.w.Instance(Addr{k.w.meant(at.IP), at.Port})
+	switch {
+	case master == nil, master.up, master.startedAt == 0:
+		return false
+	case k.w.now-master.startedAt > restartWindow:
+		return false // the restart has been accepted
+	case other.replID != master.replID:
+		return false
+	case chosen.replID != master.replID2:
+		return false // the chosen copy is not from the history that the master continued
+	case masterIn(n.Disk.saved, name).LostMaster == "report" && hasExtraWrite(other, chosen):
+		return false // that policy keeps what the restarted master has written
+	}
+	return hasExtraWrite(chosen, other)
+}
+
+// hasExtraWrite reports whether a holds a write that b lacks.
+func hasExtraWrite(a, b *Instance) bool {
+	return slices.ContainsFunc(a.writes, func(write uint64) bool { return !slices.Contains(b.writes, write) })
 }
 
 // restartedSinceSwitch reports whether the master that n monitors has restarted since n switched to it.
