@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: D-10.
+func TestRestartedAndFailedNeedsARecentLoss(t *testing.T) {
+	g := newCopyRig(t, Snapshots)
+	exempt := func(chosen, other *Instance) bool {
+		return g.w.check.undoesFailedRestart(g.w.nodes[0], g.m.opt.Group, chosen, other)
+	}
+	g.m.Save()
+	g.write(g.m)
+	g.w.Run(100 * time.Millisecond)
+	g.a.Follow(noMaster.IP, 0)
+	g.m.Crash()
+	require.False(t, exempt(g.a, g.b), "the master has not restarted")
+
+	g.m.Start(false)
+	g.w.Run(2 * time.Second)
+	g.m.Crash()
+	require.True(t, exempt(g.a, g.b))
+	require.False(t, exempt(g.b, g.a), "the chosen replica shares the loss")
+
+	g.w.Run(restartWindow)
+	require.False(t, exempt(g.a, g.b), "the restart is too old")
+}
+
+// Rule: I-60.
+func TestOnlyAnUnwrittenMasterStaysReplaceable(t *testing.T) {
+	g := newCopyRig(t, Snapshots)
+	g.a.Stop()
+	g.b.Stop()
+	g.returnEmpty(0)
+	g.w.Run(2 * lossLimit)
+	require.True(t, g.w.check.copies.restartServedFor(restartWindow))
+	require.True(t, g.write(g.m))
+	require.False(t, g.w.check.copies.restartServedFor(restartWindow))
+}
+
+// Rule: I-60, D-3.
+func TestKilledSentinelForgetsOnlyANewReplicationID(t *testing.T) {
+	g := newCopyRig(t, Snapshots)
+	early, late := g.w.nodes[0], g.w.nodes[1]
+	g.m.Stop()
+	g.m.Start(false)
+	g.w.Run(time.Second)
+	early.Crash()
+	g.w.Run(reactionTime)
+	late.Crash()
+	g.w.Run(time.Second)
+	require.False(t, g.w.check.copies.knows(early, g.m.replID))
+	require.True(t, g.w.check.copies.knows(late, g.m.replID))
+}
+
+// Rule: I-60.
+func TestWriteAfterADrainCountsAsALiveKey(t *testing.T) {
+	g := newCopyRig(t, Snapshots)
+	g.a.Follow(noMaster.IP, 0)
+	require.False(t, g.w.check.copies.hasNoLiveKeys(g.a))
+	g.m.keys = 0
+	g.w.Run(time.Second)
+	require.True(t, g.write(g.m))
+	g.w.Run(time.Second)
+	require.True(t, g.w.check.copies.hasNoLiveKeys(g.a))
+	require.False(t, g.w.check.copies.hasNoLiveKeys(g.b))
+}
