@@ -74,6 +74,16 @@ func (m *master) wantsSync() bool {
 // epoch and the address, so the two can arrive separately.
 func (m *master) hasCurrentRecord() bool { return m.sync.record.Epoch == uint64(m.configEpoch) }
 
+// replacedInRecord reports whether a record that is newer than m's configuration names another
+// master process. That lasts until the next election if its leader stopped before the announcement.
+func (m *master) replacedInRecord() bool {
+	record := &m.sync.record
+	if !record.On() || record.Epoch <= uint64(m.configEpoch) {
+		return false
+	}
+	return m.info.RunID != record.Members[0].RunID
+}
+
 // stepSync follows the settings, talks to the peers and notes whether the record must change.
 func (c *Core) stepSync(m *master) {
 	s := &m.sync
@@ -340,6 +350,8 @@ func (m *master) syncDownTime() time.Duration {
 		return m.infoAt
 	case m.sdown && m.synchronous() && s.record.Epoch >= uint64(m.configEpoch) && in.RunID != s.record.Members[0].RunID && !s.addrOf(s.record.Members[0]).Same(m.addr):
 		return m.infoAt // the record of its replacement arrives before the switch, and that is no recovery
+	case m.replacedInRecord() && m.infoSentAt >= s.recordAt && !s.record.HasProcess(in.RunID):
+		return m.infoAt // it has restarted after a promotion that was never announced
 	case !m.synchronous() && m.awaitsRole(in):
 		return m.infoAt
 	}

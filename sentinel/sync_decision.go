@@ -15,6 +15,9 @@ import (
 func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failoverRequest, attempt *failover) {
 	m := d.m
 	masterIsUp := !m.sdown && m.connected() && m.role == replication.Master
+	if m.replacedInRecord() {
+		masterIsUp = false // no member is pointed to it again (SY-13), so none can catch up
+	}
 	request := syncrep.Request{Planned: masterIsUp, Force: want.force, WaitIsOver: c.syncWaitIsOver(m), Required: -1}
 	since := never
 	if attempt != nil && attempt.state >= stateSelectSlave {

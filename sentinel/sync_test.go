@@ -60,3 +60,27 @@ func TestNewRecordReschedulesTheMasterLink(t *testing.T) {
 	c.adoptRecord(m, syncrep.Record{Epoch: 2})
 	require.True(t, m.link.entry().queued)
 }
+
+// Rule: SY-10.
+func TestRestartAfterUnannouncedPromotionIsSDown(t *testing.T) {
+	for name, c := range map[string]struct {
+		runID   string
+		askedAt time.Duration
+		down    bool
+	}{
+		"the former master has restarted":      {"restarted", 8, true},
+		"it keeps running, as in a switchover": {"former", 8, false},
+		"the record keeps it":                  {"recorded", 8, false},
+		"its INFO is older than the record":    {"restarted", 6, false},
+	} {
+		m := &master{}
+		m.link = &link{}
+		m.configEpoch = 1
+		m.info.RunID = c.runID
+		m.infoSentAt = c.askedAt
+		m.infoAt = c.askedAt
+		m.sync.record = syncrep.Record{Epoch: 2, Replicas: 1, Members: []syncrep.Member{{RunID: "recorded"}, {RunID: "former"}}}
+		m.sync.recordAt = 7
+		require.Equal(t, c.down, m.syncDownTime() != farAway, name)
+	}
+}
