@@ -54,9 +54,31 @@ func (t *table) checkRestart() restart {
 			absent = true
 		}
 	}
+	r.ahead = append(r.ahead, t.drainedAfter(r.ahead)...)
 	mayTurnUp := r.comparing || (absent && inTime)
 	r.accept = r.loss == "" && !mayTurnUp
 	return r
+}
+
+// drainedAfter returns the other replicas that have no keys, at a later position than one of the
+// given servers. They prove no loss themselves, but promoting the older copy would restore deleted keys.
+//
+// Rule: D-10.
+func (t *table) drainedAfter(ahead []int) []int {
+	return t.where(func(k int) bool {
+		switch {
+		case k == Master, t.hasKeys(k), slices.Contains(ahead, k):
+			return false
+		case t.Servers[k].Disowned, !t.isComparable(k):
+			return false
+		}
+		return slices.ContainsFunc(ahead, func(other int) bool {
+			own, theirs := t.reports[k].Copy, t.reports[other].Copy
+			own.Extra = 0 // what it has received since a restart is not the group's data
+			order, _ := Compare(own, theirs)
+			return order > 0
+		})
+	})
 }
 
 // add takes the result of the comparison with server k.

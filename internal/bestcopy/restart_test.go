@@ -315,3 +315,18 @@ func TestCopyOfRestartedMasterIsNotABetterCopy(t *testing.T) {
 	require.Equal(t, r2, d.Server)
 	require.False(t, d.Accept)
 }
+
+// Rule: D-10.
+func TestDrainedReplicaReplacesEmptyMasterOnlyIfItIsNewer(t *testing.T) {
+	for drainedAt, want := range map[int64]int{950: r2, 900: r1, 850: r1} {
+		g := newGroup()
+		g.only(r2)
+		g.stops(Master)
+		g.startsAsReplica(r1, Master, snapshot(900, 90))
+		g.startsAsReplica(r2, Master, snapshot(drainedAt, 0))
+		g.startsAsMaster(Master, noFile)
+		d := g.decide(t)
+		require.Equal(t, want, d.Server, "drained at offset %d", drainedAt)
+		require.Equal(t, Promote, d.Action, "drained at offset %d", drainedAt)
+	}
+}
