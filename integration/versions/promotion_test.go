@@ -1,7 +1,9 @@
 package versions
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -69,4 +71,41 @@ func announceKeylessMaster(t *testing.T, server testbed.Programs, promoted bool)
 		return err
 	})
 	return sentinel.Tail(1 << 20)
+}
+
+// A finished job must not return when a master that restarts empty is replaced.
+//
+// Rule: D-10.
+func TestDrainedReplicaWinsOverAnOlderCopy(t *testing.T) {
+	t.Parallel()
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		options := testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours}, DownAfter: fixture.LongDownAfter}
+		c := fixture.Cluster(t, fixture.BedOf(t, server), options)
+		old, stale, drained := c.Redis[0], c.Redis[1], c.Redis[2]
+		for _, replica := range c.Others(old) {
+			must(t, replica, "CONFIG SET replica-priority 100") // a better priority outranks any offset
+		}
+		client := dial(t, old)
+		must(t, client, "RPUSH queue finished")
+		require.EqualValues(t, 2, must(t, client, "WAIT 2 0").Int)
+		must(t, stale, "REPLICAOF 127.0.0.1 1")
+		must(t, client, "LPOP queue")
+		require.EqualValues(t, 1, must(t, client, "WAIT 1 0").Int)
+		must(t, drained, "REPLICAOF 127.0.0.1 1")
+		must(t, client, "MSET a 1 b 2")
+		fixture.Until(t, time.Minute, func() error {
+			cached := fmt.Sprint(must(t, c.Sentinels[0], "SENTINEL INFO-CACHE "+c.Name))
+			if !strings.Contains(cached, "keys=2") {
+				return errors.New("the Sentinel has not seen the master's keys")
+			}
+			return nil
+		})
+
+		old.Kill()
+		require.NoError(t, os.RemoveAll(filepath.Join(filepath.Dir(old.Conf), "dump.rdb")))
+		require.NoError(t, old.Up())
+		promoted, err := c.Agree(old, time.Minute)
+		require.NoError(t, err)
+		require.Zero(t, must(t, promoted, "LLEN queue").Int)
+	})
 }
