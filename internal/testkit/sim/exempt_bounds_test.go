@@ -69,3 +69,17 @@ func TestWriteAfterADrainCountsAsALiveKey(t *testing.T) {
 	require.True(t, g.w.check.copies.hasNoLiveKeys(g.a))
 	require.False(t, g.w.check.copies.hasNoLiveKeys(g.b))
 }
+
+// Rule: D-8.
+func TestOnlyAnUnlistedServerIsUndiscovered(t *testing.T) {
+	p := NewPlan(RestartSeeds)
+	w := p.Make()
+	w.Run(2 * infoRound)
+	for _, i := range w.insts {
+		i.Crash()
+		require.True(t, w.check.anySentinelLists(i), i.name)
+	}
+	added := &Instance{opt: w.insts[0].opt}
+	added.addr = Addr{"10.0.1.99", 6379}
+	require.False(t, w.check.anySentinelLists(added))
+}

@@ -341,7 +341,15 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 	if k.of(n, name).byHand || !neverSynced(r, ours) || k.sync.ranks(n, at) {
 		return
 	}
-	mayHaveData := func(i *Instance) bool { return i.opt.Group == name && (!i.up || i.keys > 0) }
+	mayHaveData := func(i *Instance) bool {
+		switch {
+		case i.opt.Group != name:
+			return false
+		case i.up:
+			return i.keys > 0
+		}
+		return k.anySentinelLists(i) // the exemption undiscovered: no Sentinel can wait for it
+	}
 	if !slices.ContainsFunc(k.w.insts, mayHaveData) { // no copy is left to protect (D-8)
 		return
 	}
@@ -351,6 +359,22 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 		}
 	}
 	k.fail(n.name, "B-711", "chooses %s for %s, which has never synchronised", at, name)
+}
+
+// anySentinelLists reports whether a Sentinel's file names a server as its group's master or replica.
+func (k *checker) anySentinelLists(i *Instance) bool {
+	for _, n := range k.w.nodes {
+		saved := masterIn(n.Disk.saved, i.opt.Group)
+		if saved == nil {
+			continue
+		}
+		for _, listed := range append(slices.Clone(saved.Replicas), saved.Addr) {
+			if k.sameHost(Addr{listed.Host, listed.Port}, i.addr) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // emptied checks that an automatic failover does not choose a replica that had already
