@@ -341,6 +341,11 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 	if k.of(n, name).byHand || !neverSynced(r, ours) || k.sync.ranks(n, at) {
 		return
 	}
+	chosen := k.w.Instance(at)
+	hasMore := func(i *Instance) bool { return i.opt.Group == name && hasExtraWrite(i, chosen) }
+	if len(chosen.writes) > 0 && !slices.ContainsFunc(k.w.insts, hasMore) {
+		return // it has every surviving write, and is empty because its keys were deleted
+	}
 	mayHaveData := func(i *Instance) bool {
 		switch {
 		case i.opt.Group != name:

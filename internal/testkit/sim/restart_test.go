@@ -66,6 +66,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a Sentinel is killed before it has saved a replication ID":   4002612504076,
 		"an outdated replica has only keys that have expired":         4002612511792,
 		"replicas copy a former master that has restarted empty":      1798664560,
+		"the newest snapshot has no keys while the mode is off":       3001798691013,
 		"the only stopped servers were never discovered":              3001798688545,
 		"the newest copy has no keys when the master returns empty":   4001798681031,
 		"both masters restart after an unannounced promotion":         3001798676698,
