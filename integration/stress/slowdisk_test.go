@@ -104,12 +104,19 @@ func TestSlowDisk(t *testing.T) {
 func TestSlowDiskMass(t *testing.T) {
 	const downAfter = 5 * time.Second
 	masters := short(100, 1000)
-	fail := func(with testbed.Programs) time.Duration {
-		f := newFleet(t, with, masters, 1, downAfter)
-		<-time.After(quietStart)
-		return f.massFailover(f.masters) - downAfter
+	// A subtest stops its fleet before the next starts. Two full fleets need 21,000 file descriptors,
+	// and the first would take CPU time from the second.
+	fail := func(name string, with testbed.Programs) (took time.Duration) {
+		passed := t.Run(name, func(t *testing.T) {
+			f := newFleet(t, with, masters, 1, downAfter)
+			<-time.After(quietStart)
+			took = f.massFailover(f.masters) - downAfter
+		})
+		require.True(t, passed)
+		return took
 	}
-	fast, slow := fail(fixture.Programs), fail(slowDisk(t))
+	fast := fail("fast", fixture.Programs)
+	slow := fail("slow", slowDisk(t))
 	say(t, "%d masters die together: the last replica is promoted %s ms beyond down-after, with a slow disk %s", masters, ms(fast), ms(slow))
 	atMost(t, slow-fast, 6*slowWrite+noise, "until the last is promoted")
 }
