@@ -33,12 +33,7 @@ func announceKeylessMaster(t *testing.T, server testbed.Programs, promoted bool)
 	bed := fixture.BedOf(t, server)
 	c := fixture.Cluster(t, bed, testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours}, DownAfter: fixture.LongDownAfter})
 	sentinel, old, stale, current := c.Sentinels[0], c.Redis[0], c.Redis[1], c.Redis[2]
-	client := dial(t, old)
-	must(t, client, "RPUSH queue job")
-	require.EqualValues(t, 2, must(t, client, "WAIT 2 0").Int)
-	must(t, stale, "REPLICAOF 127.0.0.1 1")
-	must(t, client, "LPOP queue")
-	require.EqualValues(t, 1, must(t, client, "WAIT 1 0").Int)
+	drainQueue(t, old, stale)
 	must(t, current, "SAVE")
 	old.Kill()
 	current.Kill()
@@ -85,14 +80,9 @@ func TestDrainedReplicaWinsOverAnOlderCopy(t *testing.T) {
 		for _, replica := range c.Others(old) {
 			must(t, replica, "CONFIG SET replica-priority 100") // a better priority outranks any offset
 		}
-		client := dial(t, old)
-		must(t, client, "RPUSH queue finished")
-		require.EqualValues(t, 2, must(t, client, "WAIT 2 0").Int)
-		must(t, stale, "REPLICAOF 127.0.0.1 1")
-		must(t, client, "LPOP queue")
-		require.EqualValues(t, 1, must(t, client, "WAIT 1 0").Int)
+		drainQueue(t, old, stale)
 		must(t, drained, "REPLICAOF 127.0.0.1 1")
-		must(t, client, "MSET a 1 b 2")
+		must(t, old, "MSET a 1 b 2")
 		fixture.Until(t, time.Minute, func() error {
 			cached := fmt.Sprint(must(t, c.Sentinels[0], "SENTINEL INFO-CACHE "+c.Name))
 			if !strings.Contains(cached, "keys=2") {
@@ -108,4 +98,14 @@ func TestDrainedReplicaWinsOverAnOlderCopy(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, must(t, promoted, "LLEN queue").Int)
 	})
+}
+
+// drainQueue adds and removes one job. Of the two replicas, stale misses the removal.
+func drainQueue(t *testing.T, master, stale *testbed.Redis) {
+	client := dial(t, master)
+	must(t, client, "RPUSH queue job")
+	require.EqualValues(t, 2, must(t, client, "WAIT 2 0").Int)
+	must(t, stale, "REPLICAOF 127.0.0.1 1")
+	must(t, client, "LPOP queue")
+	require.EqualValues(t, 1, must(t, client, "WAIT 1 0").Int)
 }
