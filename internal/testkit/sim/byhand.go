@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -37,7 +38,10 @@ func (b *byHand) one() {
 	}
 	r.Command("SLAVEOF", "NO", "ONE")
 	m.Command("SLAVEOF", r.addr.IP, strconv.Itoa(r.addr.Port))
-	b.w.check.switched[m.opt.Group] = handSwitch{old: m, now: r, at: b.w.now, oldLife: m.life, nowLife: r.life, promotions: r.Promotions}
+	b.w.check.switched[m.opt.Group] = handSwitch{
+		old: m, now: r, at: b.w.now, oldLife: m.life, nowLife: r.life, promotions: r.Promotions,
+		unseenBy: b.w.check.missedBothRestarts(m, r),
+	}
 	b.p.Faults = append(b.p.Faults, stampText(b.w.now)+" "+m.name+" and "+r.name+" change places by hand")
 }
 
@@ -52,6 +56,22 @@ type handSwitch struct {
 	at               time.Duration
 	oldLife, nowLife uint64
 	promotions       int
+	unseenBy         []*Node // see missedBothRestarts
+}
+
+// missedBothRestarts lists the Sentinels that have read no INFO from either server since both restarted.
+// They cannot tell a manual role swap from the servers' start options. It is the exemption unseen-swap.
+//
+// Rule: D-12.
+func (k *checker) missedBothRestarts(a, b *Instance) []*Node {
+	var nodes []*Node
+	for _, n := range k.w.nodes {
+		infos := k.node(n).infos
+		if infos[a.addr].asked < a.startedAt && infos[b.addr].asked < b.startedAt {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // stands reports whether nothing has happened to the two since.
@@ -70,6 +90,9 @@ func (k *checker) needless(n *Node, name string, to Addr) {
 		return
 	}
 	if k.w.now-h.at < d.DownAfter+20*time.Second || k.w.now-k.of(n, name).manualAt < manualPatience {
+		return
+	}
+	if slices.Contains(h.unseenBy, n) {
 		return
 	}
 	for _, i := range []*Instance{h.old, h.now} {

@@ -62,6 +62,8 @@ type checker struct {
 	sync        *syncWatch                // nil unless the run is in synchronous mode
 	copies      *copyWatch                // nil unless the servers have a Persistence
 	forged      map[Addr]bool             // where hellos that are not true have put other names than who listens there
+
+	manuallyChosenAt map[*Instance]time.Duration // when a manual failover last selected each server
 }
 
 // askOf is a vote request as its voter saw it.
@@ -172,6 +174,8 @@ func (k *checker) init(w *World) {
 		hidden40: map[*Proxy][]uint64{},
 		alone40:  map[string][]uint64{},
 		executed: map[uint64]ack{},
+
+		manuallyChosenAt: map[*Instance]time.Duration{},
 	}
 }
 

@@ -83,3 +83,71 @@ func TestOnlyAnUnlistedServerIsUndiscovered(t *testing.T) {
 	added.addr = Addr{"10.0.1.99", 6379}
 	require.False(t, w.check.anySentinelLists(added))
 }
+
+// Rule: B-711.
+func TestDrainedReplicaNeedsEveryWrite(t *testing.T) {
+	g := newCopyRig(t, Snapshots)
+	g.a.Follow(noMaster.IP, 0)
+	require.True(t, g.w.check.hasEveryWrite(g.a))
+	require.True(t, g.write(g.m))
+	require.False(t, g.w.check.hasEveryWrite(g.a))
+}
+
+// Rule: D-8.
+func TestEmptyGroupNeedsTheWaitAndAnEmptyServer(t *testing.T) {
+	g := newCopyRig(t, AppendOnly)
+	k, n := g.w.check, g.w.nodes[0]
+	g.m.Wipe()
+	g.a.Stop()
+	require.False(t, k.waitedForEmptyServer(n, g.m))
+	g.w.Run(k.copies.downAfter + k.copies.wait)
+	require.True(t, k.waitedForEmptyServer(n, g.m))
+	require.False(t, k.waitedForEmptyServer(n, g.a))
+}
+
+// Rule: D-13.
+func TestOperatorChoiceEndsWithTimeOrARestart(t *testing.T) {
+	g := newCopyRig(t, Snapshots)
+	k := g.w.check
+	k.manuallyChosenAt[g.a] = g.w.now
+	k.manuallyChosenAt[g.b] = g.w.now
+	g.b.Stop()
+	g.b.Start(false)
+	require.True(t, k.repeatsManualChoice(g.a))
+	require.False(t, k.repeatsManualChoice(g.b))
+	require.False(t, k.repeatsManualChoice(g.m))
+	g.w.Run(restartWindow + time.Second)
+	require.False(t, k.repeatsManualChoice(g.a))
+}
+
+// Rule: D-12.
+func TestUnseenSwapNeedsTwoUnseenRestarts(t *testing.T) {
+	p := NewPlan(RestartSeeds)
+	w := p.Make()
+	w.Run(2 * infoRound)
+	a, b := w.insts[0], w.insts[1]
+	a.Stop()
+	a.Start(false)
+	require.Empty(t, w.check.missedBothRestarts(a, b))
+	b.Stop()
+	b.Start(false)
+	require.Len(t, w.check.missedBothRestarts(a, b), len(w.nodes))
+	w.Run(reactionTime)
+	require.Empty(t, w.check.missedBothRestarts(a, b))
+}
+
+// Rule: I-60, D-10.
+func TestNoMajorityDoesNotCoverWritesAfterTheAcceptedLoss(t *testing.T) {
+	g := newCopyRig(t, Snapshots)
+	k := g.w.check.copies
+	g.a.Stop()
+	g.w.nodes[0].Crash()
+	g.w.nodes[1].Crash()
+	g.returnEmpty(0)
+	require.True(t, g.write(g.m))
+	g.w.Run(agreementLimit)
+	g.returnEmpty(0)
+	g.a.Start(false)
+	require.True(t, k.keptWithoutMajority(g.a, k.server(g.m).term))
+	require.False(t, k.keptWithoutMajority(g.b, k.server(g.m).term))
+}

@@ -163,6 +163,9 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 	if k.copies != nil {
 		k.copies.noteSelection(k.w.Instance(at))
 	}
+	if k.of(n, name).byHand {
+		k.manuallyChosenAt[k.w.Instance(at)] = k.w.now
+	}
 	r, ok := k.knows(n, at)
 	if k.w.now-max(k.node(n).awake, k.node(n).woke) < freshInfo { // who is down is judged anew, or what was known is old
 		return
@@ -184,7 +187,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 	if k.copies != nil {
 		ours, sure = nil, false // I-60 compares the writes themselves, where replication IDs only suggest them
 	}
-	if !k.waitedForData(n, name) {
+	if !k.waitedForMaster(n, name, minEmptyWait) {
 		k.unsynced(n, at, name, &r, ours)
 		k.emptied(n, at, name)
 	}
@@ -239,15 +242,15 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 // minEmptyWait is the shortest wait before an empty server replaces one that may have data.
 const minEmptyWait = 30 * time.Second
 
-// waitedForData reports whether n may promote an empty server, because the wait of an asynchronous group has ended.
+// waitedForMaster reports whether the wait of an asynchronous group has ended on n, and has lasted at least minWait.
 //
 // Rule: D-8.
-func (k *checker) waitedForData(n *Node, name string) bool {
+func (k *checker) waitedForMaster(n *Node, name string, minWait time.Duration) bool {
 	o, saved := k.node(n).outages[name], masterIn(n.Disk.saved, name)
 	if !o.down || saved == nil || saved.SyncReplicas > 0 {
 		return false
 	}
-	return k.w.now-o.downAt >= max(saved.FailoverTimeout, minEmptyWait)
+	return k.w.now-o.downAt >= max(saved.FailoverTimeout, minWait)
 }
 
 // copiesRestartedMaster reports whether an INFO shows the data of a master that is running after a restart.
@@ -271,8 +274,8 @@ func (k *checker) undoesFailedRestart(n *Node, name string, chosen, other *Insta
 		return false // the restart has been accepted
 	case other.replID != master.replID:
 		return false
-	case chosen.replID != master.replID2:
-		return false // the chosen copy is not from the history that the master continued
+	case chosen.replID != master.replID2 && other.keys > 0:
+		return false // the master has continued another history than the chosen copy's
 	case masterIn(n.Disk.saved, name).LostMaster == "report" && hasExtraWrite(other, chosen):
 		return false // that policy keeps what the restarted master has written
 	}
@@ -342,9 +345,11 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 		return
 	}
 	chosen := k.w.Instance(at)
-	hasMore := func(i *Instance) bool { return i.opt.Group == name && hasExtraWrite(i, chosen) }
-	if len(chosen.writes) > 0 && !slices.ContainsFunc(k.w.insts, hasMore) {
-		return // it has every surviving write, and is empty because its keys were deleted
+	if k.repeatsManualChoice(chosen) {
+		return
+	}
+	if k.hasEveryWrite(chosen) {
+		return // it is empty because its keys were deleted
 	}
 	mayHaveData := func(i *Instance) bool {
 		switch {
@@ -352,6 +357,8 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 			return false
 		case i.up:
 			return i.keys > 0
+		case k.waitedForEmptyServer(n, i):
+			return false
 		}
 		return k.anySentinelLists(i) // the exemption undiscovered: no Sentinel can wait for it
 	}
@@ -364,6 +371,32 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 		}
 	}
 	k.fail(n.name, "B-711", "chooses %s for %s, which has never synchronised", at, name)
+}
+
+// hasEveryWrite reports whether a server has writes, and no server of its group has any other.
+func (k *checker) hasEveryWrite(server *Instance) bool {
+	hasMore := func(i *Instance) bool { return i.opt.Group == server.opt.Group && hasExtraWrite(i, server) }
+	return len(server.writes) > 0 && !slices.ContainsFunc(k.w.insts, hasMore)
+}
+
+// waitedForEmptyServer reports whether a stopped server has no data, and n has waited the ordinary
+// time for it. It is the exemption empty-group.
+//
+// Rule: D-8.
+func (k *checker) waitedForEmptyServer(n *Node, i *Instance) bool {
+	if i.keys > 0 || i.onDisk().keys > 0 {
+		return false
+	}
+	return k.waitedForMaster(n, i.opt.Group, 0)
+}
+
+// repeatsManualChoice reports whether a manual failover has just selected the same process. The
+// operator has then accepted its data. It is the exemption operator-choice.
+//
+// Rule: D-13.
+func (k *checker) repeatsManualChoice(i *Instance) bool {
+	at := k.manuallyChosenAt[i]
+	return at > i.startedAt && k.w.now-at <= restartWindow
 }
 
 // anySentinelLists reports whether a Sentinel's file names a server as its group's master or replica.

@@ -36,7 +36,6 @@ type copyWatch struct {
 	counts   CopyCounts
 
 	majorityAt time.Duration // when a majority of the Sentinels was last running
-	drained    []uint64      // the latest writes after which a serving master had no keys
 
 	witnessed map[witness]time.Duration // since when
 }
@@ -55,12 +54,15 @@ type trackedWrite struct {
 	streamedTo []*Instance
 	exemption  CopyExemption // why the write may be lost; "" = it may not
 	abandoned  bool          // the group has moved on without it, so it no longer makes a copy better
+	drained    bool          // a serving master has held it without having any keys
 }
 
 // masterTerm is one period in which a server is a master.
 type masterTerm struct {
 	master   *Instance
+	previous *masterTerm // of the same server
 	began    time.Duration
+	loadedAt time.Duration // when it had loaded its data; set by its first write
 	seenAt   time.Duration // when it was last known to continue
 	promoted bool          // false: the server started as a master
 	initial  copyReport    // what the server reported when the term began
@@ -141,7 +143,11 @@ func (k *copyWatch) members() []*Instance {
 
 func (k *copyWatch) beginTerm(i *Instance, promoted bool) {
 	report := reportOf(i)
-	k.server(i).term = &masterTerm{master: i, began: k.w.now, seenAt: k.w.now, promoted: promoted, initial: report, observed: k.observed(report)}
+	s := k.server(i)
+	s.term = &masterTerm{
+		master: i, previous: s.term, began: k.w.now, seenAt: k.w.now,
+		promoted: promoted, initial: report, observed: k.observed(report),
+	}
 }
 
 // fire samples the group.
@@ -186,8 +192,10 @@ func (k *copyWatch) fire(uint64) {
 	if k.serving.promoted {
 		k.server(master).promotedID = master.replID
 	}
-	if hasNoKeys(master) && len(master.writes) > 0 {
-		k.drained = master.writes
+	if hasNoKeys(master) {
+		for _, id := range master.writes {
+			k.writes[id].drained = true
+		}
 	}
 	if master.store.backlog {
 		k.served[master.replID] += copyPoll
@@ -305,6 +313,7 @@ func (k *copyWatch) wrote(master *Instance, id uint64) {
 	}
 	term := k.server(master).term
 	term.accepted = true
+	term.loadedAt = master.loadUntil
 	term.firstWriteAt = cmp.Or(term.firstWriteAt, k.w.now)
 	term.seenAt = k.w.now
 	write := &trackedWrite{order: len(k.writes), at: k.w.now, term: term}

@@ -137,17 +137,13 @@ var copyCases = []struct {
 		g.a.Follow("", 0)
 		g.follow(g.m, g.a)
 	}},
-	{"the master ran only for a moment after its restart", AppendOnly, ExemptBriefMaster, func(g copyRig) {
-		g.a.opt.SyncTakes, g.b.opt.SyncTakes = 5*time.Second, 5*time.Second
-		g.m.Stop()
-		g.w.Run(time.Second)
-		g.m.Start(false)
-		g.write(g.m)
-		g.w.Run(time.Second)
-		g.m.Stop()
-		g.w.Run(time.Second)
-		g.a.Follow("", 0)
-		g.follow(g.m, g.a)
+	{"the master ran only for a moment after its restart", AppendOnly, ExemptBriefMaster, stopAgainAfter(time.Second, false)},
+	{"it stopped again during the full sync", AppendOnly, ExemptResyncPending, stopAgainAfter(4*time.Second, false)},
+	{"the same, but the promoted replica has restarted too", AppendOnly, fails, stopAgainAfter(4*time.Second, true)},
+	{"the promoted replica had the time for a full sync", AppendOnly, fails, func(g copyRig) {
+		g.a.Follow(noMaster.IP, 0)
+		g.b.Stop()
+		stopAgainAfter(9*time.Second, false)(g)
 	}},
 	{"the missing servers have no persistence", NoPersistence, ExemptNoPersistence, func(g copyRig) {
 		g.b.Save()
@@ -280,4 +276,24 @@ func TestRecoveryCheckerFindsGroupWithoutMaster(t *testing.T) {
 	_, serving = g.recover()
 	require.False(t, serving)
 	require.Contains(t, strings.Join(g.w.Violations(), "\n"), " I-61: ")
+}
+
+// stopAgainAfter restarts the master, which accepts a write and stops again. Then a is promoted without a wait.
+func stopAgainAfter(uptime time.Duration, restartReplica bool) func(copyRig) {
+	return func(g copyRig) {
+		g.a.opt.SyncTakes, g.b.opt.SyncTakes = 5*time.Second, 5*time.Second
+		g.m.Stop()
+		g.w.Run(time.Second)
+		g.m.Start(false)
+		g.write(g.m)
+		g.w.Run(uptime)
+		g.m.Stop()
+		g.w.Run(time.Second)
+		if restartReplica {
+			g.a.Stop()
+			g.a.Start(false)
+		}
+		g.a.Follow("", 0)
+		g.follow(g.m, g.a)
+	}
 }

@@ -29,6 +29,7 @@ const (
 	ExemptNoMajority      CopyExemption = "no-majority"
 	ExemptNoKeys          CopyExemption = "no-keys"
 	ExemptBriefMaster     CopyExemption = "brief-master"
+	ExemptResyncPending   CopyExemption = "resync-pending"
 	ExemptLoadUnreported  CopyExemption = "load-unreported"
 	ExemptUnknownHistory  CopyExemption = "unknown-history"
 )
@@ -142,6 +143,8 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 			w.abandon(ExemptStoppedTogether)
 		case missing && w.term.wasBrief() && !term.initial.empty:
 			w.abandon(ExemptBriefMaster)
+		case missing && k.resyncWasPending(w, promoted):
+			w.abandon(ExemptResyncPending)
 		case missing && !slices.ContainsFunc(w.holders, persistent):
 			w.abandon(ExemptNoPersistence)
 		case k.followsRestart(w) && len(missingFrom(heldWrites(w.term.master), promoted.writes)) > 0:
@@ -204,11 +207,11 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 		return ExemptNoKeys
 	case term.promoted && master.IsMaster():
 		return ""
-	case !k.couldProtect(victim, master):
+	case !k.couldProtect(victim, source, master):
 		return ExemptTooSoon
 	case (term.wrote || term.accepted) && max(k.majoritySince(), k.readySince(victim)) > master.loadUntil+restartWindow-waitSlack:
 		return ExemptTooLate
-	case term.minorityFor >= agreementLimit-waitSlack, term.peersDown:
+	case k.keptWithoutMajority(victim, term):
 		return ExemptNoMajority
 	case k.hasLeftover(victim):
 		return ExemptLeftover
@@ -228,7 +231,8 @@ func hasNoKeys(i *Instance) bool { return i.keys == 0 }
 
 // hasNoLiveKeys includes an outdated copy whose keys have all since expired or been deleted on the master.
 func (k *copyWatch) hasNoLiveKeys(i *Instance) bool {
-	return hasNoKeys(i) || len(missingFrom(k.drained, i.writes)) == 0
+	mayBeLive := func(id uint64) bool { return !k.writes[id].drained }
+	return hasNoKeys(i) || !slices.ContainsFunc(i.writes, mayBeLive)
 }
 
 // servesOrHasNoKeys disregards the keys that clients have written to the serving master since its restart.
@@ -320,9 +324,10 @@ func (k *copyWatch) mayBeRestore(holder *Instance, term *masterTerm) bool {
 }
 
 // couldProtect reports whether the Sentinels had the time to keep the victim from a restarted master.
-func (k *copyWatch) couldProtect(victim, master *Instance) bool {
+// The victim's source is that master or one of its replicas.
+func (k *copyWatch) couldProtect(victim, source, master *Instance) bool {
 	watchedSince := max(k.readySince(victim), k.majoritySince())
-	ordered := k.server(victim).pointedAt > max(victim.startedAt, master.startedAt)
+	ordered := k.server(victim).pointedAt > max(victim.startedAt, source.startedAt, master.startedAt)
 	sawBoth := k.w.now-max(watchedSince, k.readySince(master)) >= reactionTime
 	outage := master.startedAt - max(watchedSince, k.server(master).stoppedAt)
 	sawOutage := outage >= k.downAfter+infoRound+reactionTime
@@ -371,6 +376,41 @@ func (k *copyWatch) sourceStoppedTogether(w *lackedWrite, promoted *Instance) bo
 // wasBrief reports whether a restarted master stopped again before every Sentinel could see it.
 func (t *masterTerm) wasBrief() bool {
 	return t.began > 0 && !t.promoted && !t.master.up && t.seenAt-t.began < reactionTime
+}
+
+// resyncWasPending reports whether a restarted master accepted a write and stopped again before the
+// promoted replica, whose link that restart had broken, could complete a full sync.
+func (k *copyWatch) resyncWasPending(w *lackedWrite, promoted *Instance) bool {
+	term := w.term
+	switch {
+	case term.began == 0, term.promoted:
+		return false
+	case len(w.streamedTo) > 0:
+		return false // replication had resumed
+	case promoted.startedAt >= term.began, !k.server(promoted).hasHistory:
+		return false // its copy comes from a file, so it must wait (D-8)
+	}
+	// The replica needs time to reconnect before its full sync begins.
+	return term.seenAt-term.loadedAt <= reactionTime+promoted.opt.SyncTakes
+}
+
+// lackedMajority reports whether too few Sentinels were running to replace this restarted master in time.
+func (t *masterTerm) lackedMajority() bool {
+	return t.minorityFor >= agreementLimit-waitSlack || t.peersDown
+}
+
+// keptWithoutMajority includes the master's previous restart, if the victim's copy is older than that.
+// The Sentinels have accepted that loss, and another restart does not reopen the decision.
+func (k *copyWatch) keptWithoutMajority(victim *Instance, term *masterTerm) bool {
+	if term.lackedMajority() {
+		return true
+	}
+	previous := term.previous
+	if previous == nil || previous.promoted || !previous.lackedMajority() {
+		return false
+	}
+	newest := k.writes[victim.writes[len(victim.writes)-1]]
+	return previous.initial.empty && newest.at < previous.began
 }
 
 // followsRestart reports whether a write was accepted by a master that has just restarted.

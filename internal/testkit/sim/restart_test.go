@@ -72,6 +72,14 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"both masters restart after an unannounced promotion":         3001798676698,
 		"a new master restarts, is copied and fails again":            1798661787,
 		"a new master enters a crash loop after its promotion":        1798669892,
+		"a restarted master stops before its replicas have resynced":  4001798713718,
+		"a master restarts again after a minority accepted its loss":  4001798712768,
+		"a master is drained, restarts empty and is drained again":    4001798729188,
+		"a replica's source restarts while no Sentinel is running":    4001798730702,
+		"Sentinels disagree about a manually promoted empty server":   1798707801,
+		"an empty group fails over after the ordinary wait":           1798722651,
+		"a master restarts empty, is copied and fails again":          1798726027,
+		"an operator swaps two servers whose restarts nobody saw":     1798722173,
 	} {
 		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
 	}
