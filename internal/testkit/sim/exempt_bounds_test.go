@@ -151,3 +151,30 @@ func TestNoMajorityDoesNotCoverWritesAfterTheAcceptedLoss(t *testing.T) {
 	require.True(t, k.keptWithoutMajority(g.a, k.server(g.m).term))
 	require.False(t, k.keptWithoutMajority(g.b, k.server(g.m).term))
 }
+
+// Rule: I-11.
+func TestCycleIsExemptOnlyBeforeDiscovery(t *testing.T) {
+	p := NewPlan(RestartSeeds)
+	w := p.Make()
+	w.check.fresh = true
+	master, replica := w.insts[0], w.insts[1]
+	master.Follow(replica.addr.IP, replica.addr.Port)
+	require.True(t, w.inUndiscoveredCycle(master))
+	master.Follow("", 0)
+	w.Run(2 * infoRound)
+	master.Follow(replica.addr.IP, replica.addr.Port)
+	require.False(t, w.inUndiscoveredCycle(master))
+}
+
+// Rule: G-12.
+func TestLateInfoNeedsTheWholeWait(t *testing.T) {
+	p := NewPlan(RestartSeeds)
+	w := p.Make()
+	w.Run(2 * infoRound)
+	n, silent, healthy, began := w.nodes[0], w.insts[1], w.insts[2], w.now
+	silent.Stop()
+	require.Empty(t, w.check.missedPreview(n, began))
+	w.Run(infoRound)
+	require.True(t, w.check.missedPreview(n, began)[silent])
+	require.False(t, w.check.missedPreview(n, began)[healthy])
+}

@@ -105,7 +105,7 @@ func (w *World) disagreement() string {
 				return i.name + " is in the middle of a FAILOVER"
 			}
 			if i.addr == master {
-				if !i.IsMaster() && !w.forgotten(g) {
+				if !i.IsMaster() && !w.forgotten(g) && !w.inUndiscoveredCycle(i) {
 					return fmt.Sprintf("%s is not a master", i.name)
 				}
 				continue
@@ -189,6 +189,20 @@ func (w *World) inOneEpoch(group string) bool {
 		}
 	}
 	return len(epochs) == 1
+}
+
+// inUndiscoveredCycle reports whether the configured master and another server follow each other,
+// while no Sentinel has discovered any replica. It is the exemption undiscovered-cycle.
+//
+// Rule: I-11, D-7.
+func (w *World) inUndiscoveredCycle(master *Instance) bool {
+	source := w.Instance(master.Master())
+	if !w.check.fresh || source == nil || source.Master() != master.addr {
+		return false
+	}
+	return !slices.ContainsFunc(w.insts, func(i *Instance) bool {
+		return i != master && i.opt.Group == master.opt.Group && w.check.anySentinelLists(i)
+	})
 }
 
 // isKnown reports whether any Sentinel has heard of an instance: a replica is

@@ -30,10 +30,12 @@ func (f *syncFaults) checkPreview() {
 		request = append(request, "COORDINATED", "TIMEOUT", "2000")
 	}
 	before := w.check.sync.newest()
+	began := w.now
 	announced, unreachable := f.dryRun(n, request)
 	if announced == nil {
 		return
 	}
+	late := w.check.missedPreview(n, began)
 	w.Cut(master.host.ip, announced.host.ip)
 	n.Command(nil, request...)
 	w.Run(previewLag)
@@ -44,10 +46,29 @@ func (f *syncFaults) checkPreview() {
 	if promoted == master || !before.HasProcess(promoted.runID) || unreachable[promoted.name] {
 		return
 	}
+	if late[promoted] || late[announced] {
+		return
+	}
 	w.check.sync.Previews++
 	if promoted != announced {
 		w.check.fail(n.name, "D-1", "announces %s in a dry run, and promotes %s", announced.name, promoted.name)
 	}
+}
+
+// previewWait is how long a dry run waits for INFO (G-12).
+const previewWait = 500 * time.Millisecond
+
+// missedPreview returns the servers for whose INFO a dry run has waited in vain. It has ranked them
+// by their previous priority. This is the exemption late-info.
+func (k *checker) missedPreview(n *Node, began time.Duration) map[*Instance]bool {
+	if k.w.now-began < previewWait {
+		return nil
+	}
+	late := map[*Instance]bool{}
+	for _, i := range k.w.insts {
+		late[i] = k.node(n).infos[i.addr].asked < began
+	}
+	return late
 }
 
 // dryRun returns the replica that n would promote, or nil if it would refuse the request, and the
