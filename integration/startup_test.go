@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -166,7 +167,20 @@ var newerEventClass = regexp.MustCompile(`(?i:notify-keyspace-events).*[ocaSTIV]
 // file, the table of differences cannot tell the two apart.
 var defaultPercentiles = regexp.MustCompile(`(?i)latency-tracking-info-percentiles\W+50\W+99\W+99\.9`)
 
+var announcedPort = regexp.MustCompile(`(?im)^["' \t]*sentinel["' \t]+announce-port["' \t]+(-?\d+)`)
+
+// announcesInvalidPort finds a port outside 0 to 65535, which Redis accepts and gosentinel refuses (R-3).
+func announcesInvalidPort(text string) bool {
+	return slices.ContainsFunc(announcedPort.FindAllStringSubmatch(text, -1), func(match []string) bool {
+		_, err := strconv.ParseUint(match[1], 10, 16)
+		return err != nil
+	})
+}
+
 func usable(text string) bool {
+	if announcesInvalidPort(text) {
+		return false
+	}
 	differs := []*regexp.Regexp{unusable, refusedName, refusedUser, keptAlias, misread, newerEventClass, defaultPercentiles}
 	return !slices.ContainsFunc(differs, func(r *regexp.Regexp) bool { return r.MatchString(text) }) && !knownTwice(text)
 }
