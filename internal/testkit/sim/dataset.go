@@ -10,10 +10,11 @@ import (
 // outage is what a Sentinel makes of a master, as its core sees it at once: its
 // events are told when they are on disk.
 type outage struct {
-	down    bool
-	downAt  time.Duration   // of the last SDOWN
-	movedAt time.Duration   // when it took the master's address for its own
-	history map[Addr]string // the id of the data set that each instance told last
+	down     bool
+	downAt   time.Duration   // of the last SDOWN
+	movedAt  time.Duration   // when it took the master's address for its own
+	history  map[Addr]string // the id of the data set that each instance told last
+	parentID string          // the second replication ID that the master last reported in that role
 }
 
 // outageOf follows the events of a core that change what it knows of a master's
@@ -92,6 +93,11 @@ func (k *checker) noteHistory(n *Node, from Addr) {
 		i.heardText, i.heardInfo = text, replication.ParseInfo([]byte(text))
 	}
 	in := i.heardInfo
+	if in.Role == replication.Master && k.shows(n, name, from) {
+		o := k.node(n).outages[name]
+		o.parentID = in.ReplID2
+		k.node(n).outages[name] = o
+	}
 	if in.Role == replication.Master && k.shows(n, name, from) ||
 		in.Role == replication.Replica && in.LinkDown >= 0 && (k.follows(n, name, in) || k.followsDown(n, name, in)) {
 		k.node(n).outages[name].history[from] = in.ReplID

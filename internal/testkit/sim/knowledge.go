@@ -365,6 +365,9 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 	if !slices.ContainsFunc(k.w.insts, mayHaveData) { // no copy is left to protect (D-8)
 		return
 	}
+	if k.node(n).outages[name].parentID == r.ReplID {
+		return // a master that has restarted as a replica no longer reports what it continued
+	}
 	for a, h := range k.node(n).infos { // any order: one is enough
 		if i := k.w.Instance(a); i != nil && i.opt.Group == name && strings.Contains(h.text, "master_replid2:"+r.ReplID) {
 			return

@@ -234,6 +234,8 @@ func (s *syncWatch) saved(n *Node) {
 		s.w.check.fail(n.name, "SY-2", "saves a record that cannot be read: %v", err)
 	case known && old != text && !slices.Contains(s.forced, record.Epoch):
 		s.w.check.fail(n.name, "SY-2", "saves a second record for epoch %d", record.Epoch)
+	case known && old != text && !record.On():
+		s.ended(n, record.Epoch) // the elected leader shares this epoch with a forced failover
 	case known || text == "":
 	default:
 		s.records[record.Epoch] = text
