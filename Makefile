@@ -463,8 +463,8 @@ planted: ## check that a test or one of SEEDS=200 simulations detects each mutan
 	$(FEWER_GCS) go test -C tools -count=1 -timeout 0 -v ./hunt -run '^TestDefectsAreFound$$' -args -mutants all -seeds $(SEEDS) $(PLANTED)
 
 .PHONY: sim-soak
-sim-soak: ## run simulations with new seeds for one hour, and report every one that fails
-	$(STAGE) $(EACH) first=$$(date +%s); \
+sim-soak: ## run simulations with new seeds for one hour, and report every one that fails; SOAK_FIRST=<seed> repeats a run
+	$(STAGE) $(EACH) first=$(or $(SOAK_FIRST),$$(date +%s)); \
 	while [ $$SECONDS -lt 3600 ]; do \
 		each $(MAKE) --no-print-directory sim SEED= SEEDS=500 FIRST=$$first; \
 		first=$$(( first + 500 )); \
