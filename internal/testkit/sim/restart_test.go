@@ -79,7 +79,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"Sentinels disagree about a manually promoted empty server":   1798707801,
 		"an empty group fails over after the ordinary wait":           1798722651,
 		"a master restarts empty, is copied and fails again":          1798726027,
-		"an operator swaps two servers whose restarts nobody saw":     1798722173,
+		"an operator swaps two servers after undetected restarts":     1798722173,
 		"the mode is turned off in the epoch of a forced failover":    3001798692554,
 		"an empty former master replaces its restarted successor":     3001798691076,
 		"the master is in a cycle with an undiscovered server":        2612605796,
