@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -140,24 +139,12 @@ func recorded(rnd *rand.Rand, all oracleCases, n int) (some []oracleCase) {
 // surroundings, or whose place in the order of the start has changed (2.4).
 var unusable = regexp.MustCompile(`(?im)^["' \t-]*(port|tls-port|bind|unixsocket|daemonize|supervised|syslog-enabled|oom-score-adj|maxclients|pidfile|dir|tls-replication|tls-cluster|cluster-enabled|replicaof|slaveof|appendonly|aclfile|maxmemory|activedefrag|locale-collate|socket-mark-id|server_cpulist|logfile|always-show-logo|set-proc-title|loglevel)\b`)
 
-// misread are numbers of sentinel lines that the original misreads and ours
-// refuses (R-3), which conf compares one by one, and masters that go down
-// while we look.
-var misread = regexp.MustCompile(`(?im)^["' \t]*sentinel["' \t]+(monitor\s+\S+\s+\S+\s+\S*[^0-9\s"-]|(monitor|known-\w+)\s+\S+\s+\S+\s+\S+\s+\S*[^0-9\s"-]|` +
-	`known-\w+\s+\S+\s+\S+\s+\S*[^0-9\s"-]|announce-port\s+\S*[^0-9\s"-]|current-epoch\s+\S*[^0-9\s"]|` +
-	`(parallel-syncs|\w+-epoch|\w+-timeout|\S+-milliseconds|\S+-period)\s+\S+\s+\S*[^0-9\s"-]|down-after-milliseconds\s+\S+\s+\d{1,4}\s*$|` +
-	`(monitor|known-\w+|announce-port|parallel-syncs|\w+-timeout|\S+-milliseconds|\S+-period)\s.*["\s]\d{10,})`)
+// downTooSoon matches a timeout that can expire during the comparison.
+var downTooSoon = regexp.MustCompile(`(?im)down-after-milliseconds\S*\s+\S+\s+"?\d{1,4}"?\s*$`)
 
 // keptAlias are names that Redis replaces and gosentinel keeps (C-132), which conf
 // compares.
 var keptAlias = regexp.MustCompile(`(?i)lua-time-limit|(hash|zset)-max-ziplist|list-max-ziplist-size`)
-
-// refusedName matches a quoted master name that is empty or contains white space or an
-// escape. Redis accepts such names and gosentinel refuses them (R-3), which conf compares.
-var refusedName = regexp.MustCompile(`(?im)^["' \t]*sentinel["' \t]+monitor["']?[ \t]+(""|''|["'][^"'\n]*[\\ \t])`)
-
-// refusedUser matches a user line with an escaped newline, which gosentinel refuses (R-3).
-var refusedUser = regexp.MustCompile(`(?im)^["' \t]*user["' \t].*\\n`)
 
 // newerEventClass matches the keyspace event classes that Redis 8 added. gosentinel
 // accepts them and Redis 7.0 does not.
@@ -167,21 +154,11 @@ var newerEventClass = regexp.MustCompile(`(?i:notify-keyspace-events).*[ocaSTIV]
 // file, the table of differences cannot tell the two apart.
 var defaultPercentiles = regexp.MustCompile(`(?i)latency-tracking-info-percentiles\W+50\W+99\W+99\.9`)
 
-var announcedPort = regexp.MustCompile(`(?im)^["' \t]*sentinel["' \t]+announce-port["' \t]+(-?\d+)`)
-
-// announcesInvalidPort finds a port outside 0 to 65535, which Redis accepts and gosentinel refuses (R-3).
-func announcesInvalidPort(text string) bool {
-	return slices.ContainsFunc(announcedPort.FindAllStringSubmatch(text, -1), func(match []string) bool {
-		_, err := strconv.ParseUint(match[1], 10, 16)
-		return err != nil
-	})
-}
-
 func usable(text string) bool {
-	if announcesInvalidPort(text) {
+	if slices.ContainsFunc(strings.Split(text, "\n"), redisMishandles) {
 		return false
 	}
-	differs := []*regexp.Regexp{unusable, refusedName, refusedUser, keptAlias, misread, newerEventClass, defaultPercentiles}
+	differs := []*regexp.Regexp{unusable, downTooSoon, keptAlias, newerEventClass, defaultPercentiles}
 	return !slices.ContainsFunc(differs, func(r *regexp.Regexp) bool { return r.MatchString(text) }) && !knownTwice(text)
 }
 
