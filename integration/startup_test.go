@@ -110,9 +110,9 @@ func maskEchoedLine(redis, gosentinel string) string {
 	return strings.Replace(redis, quoted[0], maskedRule, 1)
 }
 
-// emptyHost matches the line that Redis writes for a master whose name does not
+// emptyHost matches the line that Redis writes for an instance whose name does not
 // resolve. gosentinel keeps the name (R-10).
-var emptyHost = regexp.MustCompile(`(?m)^file sentinel monitor \S+  \d`)
+var emptyHost = regexp.MustCompile(`(?m)^file sentinel (monitor|known-replica|known-sentinel) \S+  \d`)
 
 // hasUnknownDirective reports whether Redis stopped at a line that gosentinel keeps
 // with a warning (C-130).
