@@ -34,8 +34,11 @@ var faithfulArguments = map[string][]func(string) bool{
 	"sentinel-pass":                   {resp.IsPlain},
 }
 
-// isSmallNumber allows nine digits, which always fit in a signed 32-bit integer.
-var isSmallNumber = regexp.MustCompile(`^-?\d{1,9}$`).MatchString
+// Nine digits always fit in a signed 32-bit integer, or in 64 bits with a unit such as gb.
+var (
+	isSmallNumber = regexp.MustCompile(`^-?\d{1,9}$`).MatchString
+	largeNumber   = regexp.MustCompile(`\d{10}`)
+)
 
 func isAnyWord(string) bool {
 	return true
@@ -59,16 +62,26 @@ func redisMishandles(line string) bool {
 	if !balanced || len(words) < 2 {
 		return false
 	}
-	directive := strings.ToLower(words[0])
-	if strings.Contains(strings.Join(words, ""), "\n") {
-		// The other directives that refuse a line feed are in unusable.
-		return directive == "sentinel" || directive == "user"
+	values := strings.Join(words[1:], " ")
+	hasLineFeed := strings.Contains(values, "\n")
+	switch strings.ToLower(words[0]) {
+	case "sentinel":
+		return hasLineFeed || hasUnfaithfulArgument(words[1], words[2:])
+	case "user":
+		// Redis writes the name without escaping its quotes.
+		return hasLineFeed || strings.ContainsAny(words[1], `"'`)
+	case "include":
+		// Redis lets the file name split its log message.
+		return hasLineFeed
+	case "save", "client-output-buffer-limit", "cluster-link-sendbuf-limit":
+		// Redis accepts numbers that overflow when it reads or writes these directives.
+		return largeNumber.MatchString(values)
 	}
-	if directive != "sentinel" {
-		return false
-	}
-	checks := faithfulArguments[strings.ToLower(words[1])]
-	arguments := words[2:]
+	return false
+}
+
+func hasUnfaithfulArgument(directive string, arguments []string) bool {
+	checks := faithfulArguments[strings.ToLower(directive)]
 	if len(arguments) != len(checks) {
 		// Both programs check the argument count before they read a value.
 		return false
@@ -96,6 +109,10 @@ func TestStartupComparisonSkipsOnlyMishandledValues(t *testing.T) {
 		`sentinel auth-pass m "\"1"`:           false,
 		`sentinel auth-pass m 'a\nb'`:          true,
 		`user "a\x0Ab"`:                        false,
+		`user "a'b"`:                           false,
+		`user ""`:                              true,
+		`save 1 18446744073709551615`:          false,
+		`save 1 999999999`:                     true,
 		`requirepass "a\nb"`:                   true,
 	} {
 		assert.Equal(t, compared, usable(line), line)
