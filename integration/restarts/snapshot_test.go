@@ -253,3 +253,29 @@ func TestCleanRestartsKeepThePosition(t *testing.T) {
 		require.Empty(t, master.do("GET", "deleted"))
 	})
 }
+
+// Rule: M-15.
+func TestDataDirectoriesOfReleasesLoad(t *testing.T) {
+	t.Parallel()
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		if server.Release.Before(7, 0) {
+			return // Redis 7.0 wrote the files
+		}
+		bed := fixture.BedOf(t, server)
+		for _, recorded := range fixture.Recorded(t, "data") {
+			// The snapshot and the append-only files must each have all the data.
+			for _, removed := range []string{"dump.rdb", "appendonlydir"} {
+				dir := t.TempDir()
+				require.NoError(t, os.CopyFS(dir, os.DirFS(recorded)))
+				require.NoError(t, os.RemoveAll(filepath.Join(dir, removed)))
+				s := &stored{supervise(t, bed, bed.Port(), "--dir", dir, "--save", "", "--appendonly", "yes"), dir}
+				s.awaitInfo("loading", "0")
+				c, err := testbed.Dial("127.0.0.1:"+s.port, password)
+				require.NoError(t, err)
+				fixture.RequireRecordedData(t, c)
+				c.Close()
+				s.stop()
+			}
+		}
+	})
+}

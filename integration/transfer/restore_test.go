@@ -139,3 +139,21 @@ func TestBackUpAndRestoreUnderRedisSentinel(t *testing.T) {
 	defer client.Close()
 	require.NoError(t, data.Holds(client, saved))
 }
+
+// Rule: M-40, M-42.
+func TestBackupsOfReleasesRestore(t *testing.T) {
+	eachGroup(t, func(t *testing.T, g group) {
+		for _, backup := range fixture.Recorded(t, "backups/*.rdb") {
+			dates, err := transfer.Dated(filepath.Dir(backup), "main")
+			require.NoError(t, err)
+			require.Len(t, dates, 1, "--keep must recognize the name")
+			path, err := filepath.Abs(backup)
+			require.NoError(t, err)
+			g.run("restore", site.Name, path, "--yes")
+			c, err := g.Hosts[0].Connect()
+			require.NoError(t, err)
+			fixture.RequireRecordedData(t, c)
+			c.Close()
+		}
+	})
+}

@@ -87,3 +87,30 @@ func TestConversionKeepsEditsOrNamesTheConflict(t *testing.T) {
 	addAndRenew(t, root, createdAt)
 	require.Contains(t, readTree(t, root)["d.test/server.conf"], "user billing on >secret\nsyslog-ident d.test\n")
 }
+
+// Rule: M-51.
+func TestDerivedFilesOfReleasesAreRecognized(t *testing.T) {
+	manifests, err := filepath.Glob("../../testdata/releases/*/group/b.test/manifest.json")
+	require.NoError(t, err)
+	require.NotEmpty(t, manifests)
+	for _, manifest := range manifests {
+		fixture := filepath.Join(manifest, "../..")
+		root := copyGroup(t, fixture)
+		d, err := Open(root)
+		require.NoError(t, err)
+		d.Close()
+		require.Equal(t, readTree(t, fixture), readTree(t, root), "an upgrade alone gives apply nothing to deliver")
+
+		// Only the release's manifest distinguishes an outdated file from an edited one.
+		root = copyGroup(t, fixture)
+		appendLine(t, root, "server.conf", "maxmemory 1gb")
+		d, err = Open(root)
+		require.NoError(t, err)
+		d.Close()
+		require.Contains(t, readTree(t, root)["b.test/server.conf"], "\nmaxmemory 1gb")
+
+		root = copyGroup(t, fixture)
+		appendLine(t, root, "b.test/server.conf", "maxmemory 1gb")
+		requireAddRefused(t, root, "is derived, but has been edited")
+	}
+}

@@ -25,7 +25,7 @@ func TestProfilesOfReleasesOpen(t *testing.T) {
 			require.NoError(t, err, path)
 			password, err := os.ReadFile(filepath.Join(filepath.Dir(path), user+".pass"))
 			require.NoError(t, err)
-			require.Equal(t, []string{user, string(password)}, []string{login.User, login.Password}, path)
+			require.Equal(t, []string{user, strings.TrimSpace(string(password))}, []string{login.User, login.Password}, path)
 			require.Equal(t, []string{"192.0.2.1:26379", "b.test:26379", "[2001:db8::3]:26379"}, r.addresses())
 			require.NotNil(t, login.TLS, path)
 			require.Equal(t, filepath.Join(filepath.Dir(path), "ca.crt"), r.caFile)

@@ -113,6 +113,11 @@ func eachReleasedDir(t *testing.T, pattern string, test func(t *testing.T, dir s
 	require.NoError(t, err)
 	require.NotEmpty(t, fixtures)
 	for _, fixture := range fixtures {
+		info, err := os.Stat(fixture)
+		require.NoError(t, err)
+		if !info.IsDir() {
+			continue
+		}
 		t.Run(strings.TrimPrefix(fixture, releaseFixtures), func(t *testing.T) {
 			dir := t.TempDir()
 			entries, err := os.ReadDir(fixture)
@@ -254,7 +259,7 @@ func TestGeneratedSentinelsOfReleasesOpen(t *testing.T) {
 		require.Len(t, m.Replicas, 2)
 		users := usersOf(t, cfg)
 		for _, user := range []string{"admin", "peer", "server", "viewer"} {
-			password := []byte(readFile(t, filepath.Join(dir, user+".pass")))
+			password := []byte(strings.TrimSpace(readFile(t, filepath.Join(dir, user+".pass"))))
 			require.NotNil(t, users.Authenticate([]byte(user), password), user)
 			require.Nil(t, users.Authenticate([]byte("default"), password))
 		}

@@ -1,9 +1,13 @@
 package serverd
 
 import (
+	"encoding/json"
+	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -30,4 +34,33 @@ func TestServerFilesOfReleasesOpen(t *testing.T) {
 		require.False(t, acl.ReadServerUser(rules).CanLogIn())
 		require.True(t, acl.ReadServerUser(rules).Unrestricted(), "the server could not replay its transactions")
 	}
+}
+
+// Rule: M-15, M-16, M-25.
+func TestSnapshotRecordsOfReleasesOpen(t *testing.T) {
+	paths, err := filepath.Glob("../../testdata/releases/*/data")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		argv := []string{"redis-server", "--dir", copyData(t, path), "--appendonly", "yes", "--replica-announce-ip", "127.0.0.1"}
+		s, err := newSupervisor(Options{Argv: argv, Log: slog.New(slog.DiscardHandler)})
+		require.NoError(t, err)
+		require.NoError(t, s.chooseData())
+		require.Contains(t, strings.Join(s.config.options, " "), "--appendonly no", "the server must load the final snapshot")
+		require.True(t, s.data.record.SyncMaster)
+	}
+}
+
+// copyData restores the modification times of a recorded data directory, which git does not keep.
+func copyData(t *testing.T, fixture string) (dir string) {
+	dir = t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(fixture)))
+	text, err := os.ReadFile(fixture + "-times.json")
+	require.NoError(t, err)
+	var times map[string]int64
+	require.NoError(t, json.Unmarshal(text, &times))
+	for name, nanoseconds := range times {
+		require.NoError(t, os.Chtimes(filepath.Join(dir, name), time.Time{}, time.Unix(0, nanoseconds)))
+	}
+	return dir
 }
