@@ -392,15 +392,26 @@ func notInteger() resp.Value { return resp.Err(command.NotIntegerText) }
 // valkeyRefusal returns the error with which Valkey 9.1.2 begins its reply to a control character, or "".
 // It does not repeat the value, which may be a password.
 //
-// Rule: K-2.10.
+// Rule: K-2.8, K-2.10, K-2.11.
 func (s *Server) valkeyRefusal(cmd *command.Command, args [][]byte) string {
-	if s.o.Facts.Valkey == nil || cmd.FullName != "sentinel|set" {
+	if s.o.Facts.Valkey == nil {
+		return ""
+	}
+	var name string
+	switch {
+	case cmd.FullName == "sentinel|monitor":
+		name, args = "MONITOR", args[2:]
+	case cmd.FullName == "sentinel|set":
+		name, args = "SET", args[3:] // the master's name is only looked up
+	case cmd.FullName == "sentinel|config" && is(args[2], "set"):
+		name, args = "CONFIG SET", args[3:]
+	default:
 		return ""
 	}
 	isControl := func(r rune) bool { return r <= unicode.MaxASCII && unicode.IsControl(r) }
-	for _, arg := range args[3:] {
+	for _, arg := range args {
 		if bytes.ContainsFunc(arg, isControl) {
-			return "ERR Invalid argument for SENTINEL SET: a value must not contain control characters"
+			return "ERR Invalid argument for SENTINEL " + name + ": a value must not contain control characters"
 		}
 	}
 	return ""
