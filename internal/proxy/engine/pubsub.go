@@ -189,8 +189,12 @@ func (s *session) subscribers(sub subscription) []*upstream {
 // gets PUBLISH, whose reply counts only local subscribers.
 func (s *session) homeNode() *upstream {
 	st, v := s.state, s.view()
-	// Every node of the read-only endpoint gets the messages, and one that lags would repeat some.
-	stays := s.endpoint == ReadOnly && st.home != nil && !st.home.Standby
+	stays := false
+	if st.home != nil && !st.home.Standby {
+		// Every node of the read-only endpoint gets the messages, and one that lags would repeat some.
+		// Leaving an unresponsive node would silently drop the messages that it has yet to deliver.
+		stays = s.endpoint == ReadOnly || st.home.Liveness != Responding
+	}
 	moved := st.homeGeneration != v.generation && !stays
 	if st.home == nil || moved || st.home.retired || s.ownConnTo(st.home) == nil {
 		st.home, st.homeGeneration = s.route(slots.NoKeys), v.generation

@@ -212,7 +212,9 @@ func (s *session) stateConn(u *upstream) *conn {
 func (s *session) restoreTracking() bool {
 	restored := true
 	for _, c := range slices.Clone(s.own) {
-		restored = c.owner != s || c.configure(false) && restored
+		if c.owner == s && s.awaitsModesOn(c.upstream) {
+			restored = c.configure(false) && restored
+		}
 	}
 	if !s.state.tracking {
 		return restored
@@ -222,9 +224,27 @@ func (s *session) restoreTracking() bool {
 		nodes = s.view().masters
 	}
 	for _, u := range nodes {
-		restored = s.sock.Open() && s.stateConn(u) != nil && restored
+		if s.sock.Open() && s.awaitsModesOn(u) {
+			restored = s.stateConn(u) != nil && restored
+		}
 	}
 	return restored
+}
+
+// awaitsModesOn reports whether a node must have the session's identity and modes before the session
+// continues. An unresponsive node gets them with the next request for it, which is early enough
+// unless it pushes messages to the client.
+//
+// Rule: P-71.
+func (s *session) awaitsModesOn(u *upstream) bool {
+	if u == nil || u.Liveness == Responding {
+		return true
+	}
+	c := s.ownConnTo(u)
+	if c != nil && c.pool.identity != s.identity {
+		return true // it would keep pushing with the previous user and protocol
+	}
+	return flagsOfModes(s.state.modes).broadcast
 }
 
 // trackingMode is what the options of CLIENT TRACKING select.

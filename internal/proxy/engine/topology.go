@@ -22,6 +22,15 @@ const (
 	WritesRejected                    // it gets READONLY
 )
 
+// Liveness says whether a cluster node replies to the proxy's polls.
+type Liveness uint8
+
+const (
+	Responding   Liveness = iota
+	Unresponsive          // its latest poll got no reply, which a slow command can cause
+	Down                  // it has been unresponsive for so long that its subscribers should reconnect
+)
+
 // Node is a server in a Topology.
 type Node struct {
 	// ID must be equal in all proxy processes. When a node leaves the topology, the engine closes
@@ -42,6 +51,8 @@ type Node struct {
 
 	// Standby marks a node that owns no slot, which only a redirection can reach.
 	Standby bool
+	// Liveness matters only to requests that another node can serve.
+	Liveness Liveness
 	// FirstSlot is the lowest slot of a cluster master.
 	FirstSlot int
 	// Importing and Migrating say that the node is the target or the source of a slot migration.
@@ -152,13 +163,19 @@ type cluster struct {
 
 func (t *cluster) Route(slot int, _ int64, reachable func(int) bool) int {
 	first := int(t.owners[max(0, slot)])
-	usable := func(k int) bool { return !t.nodes[k].Standby && t.nodes[k].Writes == WritesAllowed && reachable(k) }
-	if slot >= 0 || first >= 0 && usable(first) {
+	if slot >= 0 {
 		return first
 	}
-	for k := range t.nodes {
-		if usable(k) {
-			return k
+	// A master whose writes are held still serves logins and PING, so it is the second choice.
+	for _, writes := range [...]WritePolicy{WritesAllowed, WritesHeld} {
+		usable := func(k int) bool { return !t.nodes[k].Standby && t.nodes[k].Writes == writes && reachable(k) }
+		if first >= 0 && usable(first) {
+			return first
+		}
+		for k := range t.nodes {
+			if usable(k) {
+				return k
+			}
 		}
 	}
 	return first

@@ -80,6 +80,9 @@ func (u *upstream) update(n Node) {
 // makes its replies to writes void (P-75).
 func (u *upstream) superseded() bool { return u.Standby && u.Writes == WritesHeld }
 
+// reachable reports whether the node should get requests that another node could serve.
+func (u *upstream) reachable() bool { return u.Liveness == Responding && u.worker.now >= u.avoidUntil }
+
 // leased reports whether the reply to a write may be released.
 func (u *upstream) leased() bool { return !u.retired && !u.superseded() && u.worker.now < u.LeaseEnd }
 

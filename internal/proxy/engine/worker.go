@@ -87,7 +87,7 @@ func newWorker(e *Engine, index int) (*worker, error) {
 	for at := range w.views {
 		v := &w.views[at]
 		v.sharded = e.options.Sharded
-		v.reachable = func(node int) bool { return w.now >= v.upstreams[node].avoidUntil }
+		v.reachable = func(node int) bool { return v.upstreams[node].reachable() }
 	}
 	return w, w.loop.Open()
 }
@@ -272,6 +272,7 @@ func (w *worker) adopt(at Endpoint, t Topology) {
 	for _, u := range paused {
 		u.eachConn((*conn).unblock)
 	}
+	v.bypassUnresponsive()
 	if moved {
 		v.generation++
 		w.eachSession(func(s *session) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -59,6 +60,22 @@ func (n *clusterNode) id() string {
 		}
 	}
 	return ""
+}
+
+// liveness counts only timeouts and failed connection attempts. An error reply may concern just the
+// proxy's own user, and a closed connection may come from CLIENT KILL.
+//
+// Rule: P-71.
+func (n *clusterNode) liveness(downAfter time.Duration) engine.Liveness {
+	var failure *net.OpError
+	cannotConnect := errors.As(n.err, &failure) && failure.Op == "dial"
+	switch {
+	case !cannotConnect && !os.IsTimeout(n.err):
+		return engine.Responding
+	case time.Since(n.heardAt) > downAfter:
+		return engine.Down
+	}
+	return engine.Unresponsive
 }
 
 // opinion is what the goroutine of a clusterNode tells the loop.
@@ -125,6 +142,9 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 	for {
 		o.polledAt = engine.Now()
 		v, err := c.do("CLUSTER", "NODES")
+		if c.broken {
+			return err
+		}
 		if err != nil {
 			return cmp.Or(rejected, err)
 		}

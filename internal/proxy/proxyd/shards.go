@@ -139,7 +139,7 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 		l.timeout = o.timeout
 		l.engine.SetHold(l.hold())
 	}
-	changed := n.heardAt.IsZero() || n.runID != o.runID || n.migrations != o.migrations || n.linked != o.linked
+	changed := n.heardAt.IsZero() || n.err != nil || n.runID != o.runID || n.migrations != o.migrations || n.linked != o.linked
 	if o.linkErr != nil && n.linkErr == nil {
 		l.log.Warn("the read-only endpoint cannot use a replica; allow INFO for cluster-user", "address", n.addr, "error", o.linkErr)
 	}
@@ -230,7 +230,9 @@ func (l *shards) topology(ctx context.Context) ([]engine.Node, *[cluster.Slots]i
 	votes, doubts := l.doubts()
 	minority := 2*votes <= len(l.now.Shards) // the reachable masters may have been replaced
 	runIDs, open := map[string]string{}, map[string]migrations{}
+	liveness := map[string]engine.Liveness{} // by address, because a node that has never replied has no known ID
 	for _, n := range l.nodes {
+		liveness[n.addr] = n.liveness(l.silent())
 		if id := n.id(); n.err == nil || runIDs[id] == "" {
 			runIDs[id], open[id] = n.runID, n.migrations
 		}
@@ -242,6 +244,7 @@ func (l *shards) topology(ctx context.Context) ([]engine.Node, *[cluster.Slots]i
 		index[n.ID], nodes[k] = k, engine.Node{
 			ID: n.ID, Name: n.Addr.IP + port, Addr: l.resolver.resolve(ctx, addressOf(n), n.ID+strconv.FormatBool(owner)),
 			Writes: engine.WritesAllowed, LeaseEnd: engine.Forever, Standby: !owner, FirstSlot: -1, ClusterID: n.ID, Incarnation: runIDs[n.ID],
+			Liveness:  liveness[l.resolver.mapped(addressOf(n))],
 			Importing: n.Master && open[n.ID].importing, Migrating: open[n.ID].migrating,
 		}
 		if n.Name != "" {

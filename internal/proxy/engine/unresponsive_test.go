@@ -1,0 +1,74 @@
+package engine_test
+
+import (
+	"testing"
+
+	"gosentinel/internal/proxy/engine"
+)
+
+func (h *harness) setLiveness(liveness engine.Liveness, servers ...*server) {
+	h.routeWith(func(n *engine.Node) { n.Liveness = liveness }, servers...)
+}
+
+// Rule: P-71.
+func TestKeylessRequestsLeaveAnUnresponsiveNode(t *testing.T) {
+	h, first, second := startCluster(t)
+	info, multi, reader, publisher, login, tracker := h.connect(), h.connect(), h.connect(), h.connect(), h.connect(), h.connect()
+	info.send("INFO")
+	late := first.expect("INFO")
+	multi.send("MULTI").expectNothing()
+	reader.send("GET b")
+	read := first.expect("GET b")
+	publisher.send("PUBLISH x hi")
+	published := first.expect("PUBLISH x hi")
+	first.intercept("AUTH app")
+	login.send("AUTH app pw")
+	first.expect("AUTH app pw")
+	first.intercept("CLIENT TRACKING")
+	tracker.send("CLIENT TRACKING on")
+	first.expect("CLIENT TRACKING on")
+
+	h.setLiveness(engine.Unresponsive, first, second)
+	second.expect("INFO").reply(bulk("second"))
+	info.expect(bulk("second"))
+	multi.expect(ok)
+	login.expect(ok)
+	tracker.expect(ok)
+	tracker.roundTrip(second, "GET a")
+	h.connect().subscribe("x").expectMessage(second, "x")
+
+	// The node was only slow. No late reply reaches the wrong client, and no write is repeated.
+	late.reply(bulk("first"))
+	read.reply(bulk("b"))
+	published.reply(integer(0))
+	reader.expect(bulk("b"))
+	publisher.expect(integer(0))
+	h.route(first, second)
+	info.roundTrip(first, "INFO")
+	tracker.send("GET b")
+	first.expect("CLIENT TRACKING on").proceed()
+	first.expect("GET b").reply(null)
+	tracker.expect(null)
+}
+
+// Rule: P-71.
+func TestSubscribersLeaveOnlyANodeThatIsDown(t *testing.T) {
+	h, first, second := startCluster(t)
+	c := h.connect().subscribe("x")
+	h.setLiveness(engine.Down, first)
+	c.expectMessage(first, "x") // no other node could serve it
+	h.setLiveness(engine.Unresponsive, first, second)
+	c.expectMessage(first, "x")
+	h.setLiveness(engine.Down, first, second)
+	c.expect(closed)
+}
+
+// Rule: P-71, P-75.
+func TestKeylessRequestsWhileAllWritesAreHeld(t *testing.T) {
+	h, first, second := startCluster(t)
+	nodes := []engine.Node{h.node(first), h.node(second)}
+	nodes[0].Writes, nodes[1].Writes = engine.WritesHeld, engine.WritesHeld
+	nodes[0].Liveness = engine.Down
+	h.update(clusterOf(nodes, func(slot int) int { return min(slot, 1) }))
+	h.connect().roundTrip(second, "INFO")
+}
