@@ -130,7 +130,7 @@ test-all: clients ## test, then test-rest: everything that CI runs
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross-all vulncheck packages-equal bench-smoke bench-quick \
-	matrix matrix-rest portable frameworks timing comparisons soak stress restarts transfers chaos kubernetes
+	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential transfers chaos kubernetes
 
 .PHONY: nightly nightly-parts
 nightly: ## the tests that are too slow for CI; PARTS='race fuzz' selects
@@ -435,6 +435,16 @@ restarts: servers ## compare with Valkey's Sentinel which copy of the data survi
 	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
 		go test -C integration -count=1 -timeout 0 -v ./bestcopy -run '^TestBestCopyServes$$' \
 		-args -sets all -peer -logs "$(CURDIR)/bin/restarts" $(RESTARTS)
+
+DIFFERENTIAL :=
+.PHONY: differential
+differential: SEEDS := 100
+differential: build servers ## compare with each server's own Sentinel under SEEDS=100 random fault sequences; SEED=17,49 selects
+	rm -rf bin/differential
+	$(STAGE) $(EACH) servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} || exit; export GOSENTINEL_TEST_SERVERS=$$servers; \
+	[ -n "$(SEED)" ] || each env $(INTEGRATION) -parallel 24 ./differential -skip '^TestNoWorseThanPeer$$' -args -long $(DIFFERENTIAL); \
+	each env $(INTEGRATION) -timeout 0 -v ./differential -run '^TestNoWorseThanPeer$$' \
+		-args -seeds $(or $(SEED),$(FIRST)-$$(( $(FIRST) + $(SEEDS) - 1 ))) -logs "$(CURDIR)/bin/differential" $(DIFFERENTIAL); exit $$failed
 
 KUBERNETES :=
 .PHONY: kubernetes

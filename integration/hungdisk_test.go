@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ import (
 
 // hungFile hangs the fsyncs of a Sentinel while it is in the directory of its
 // configuration.
-const hungFile = "hung"
+const hungFile = fixture.HungDiskFile
 
 // hungPatience is less than a voter is bound at most in these tests, and far
 // more than a busy machine needs.
@@ -35,21 +34,7 @@ func withHungDisk(t *testing.T, kind testbed.Kind) testbed.Programs {
 	dir, with := t.TempDir(), fixture.Programs
 	if kind == testbed.Original {
 		fixture.NeedsOriginal(t)
-		gcc, err := exec.LookPath("gcc")
-		if err != nil {
-			t.Skip("the original's disk cannot be hung without gcc")
-		}
-		source, lib := filepath.Join(dir, "hung.c"), filepath.Join(dir, "hung.so")
-		require.NoError(t, os.WriteFile(source, []byte(`
-#include <sys/syscall.h>
-#include <unistd.h>
-int fsync(int fd) {
-	while (access("`+hungFile+`", F_OK) == 0) usleep(2000);
-	return syscall(SYS_fsync, fd);
-}
-`), 0o644))
-		out, err := exec.Command(gcc, "-shared", "-fPIC", "-o", lib, source).CombinedOutput()
-		require.NoError(t, err, "%s", out)
+		lib := fixture.SlowDiskLibrary(t)
 		with.Original = filepath.Join(dir, "redis-sentinel")
 		require.NoError(t, os.WriteFile(with.Original, []byte("#!/bin/sh\nLD_PRELOAD='"+lib+"' exec "+fixture.Programs.Original+" \"$@\"\n"), 0o755))
 		return with

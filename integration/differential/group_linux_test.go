@@ -1,0 +1,265 @@
+package differential
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"gosentinel/internal/testkit/testbed"
+)
+
+const (
+	masterName = "mm"
+	// patience bounds a wait for something that must happen, even on a busy machine.
+	patience = time.Minute
+	// pollPeriod is longer than that of testbed.Until, because dozens of groups poll concurrently.
+	pollPeriod = 500 * time.Millisecond
+	// warmUp outlasts the three hello periods in which a new Sentinel may start no election.
+	warmUp = 8 * time.Second
+	// defaultSyncDelay is the servers' default repl-diskless-sync-delay, which the test bed overrides.
+	defaultSyncDelay = "5"
+	// sentinelACL has the permissions that Redis Sentinel needs.
+	sentinelACL = "allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill"
+)
+
+type persistence string
+
+const (
+	snapshots     persistence = "rdb"
+	appendOnly    persistence = "aof"
+	noPersistence persistence = "none"
+)
+
+// login says how the Sentinels authenticate to the servers.
+type login string
+
+const (
+	defaultUser   login = "none"
+	minimalUser   login = "minimal"
+	configGetUser login = "config-get" // may also run CONFIG GET
+)
+
+// options describe a group. The zero value has gosentinel, two replicas, snapshots and no HAProxy.
+type options struct {
+	kind            testbed.Kind
+	persistence     persistence
+	login           login
+	replicas        int
+	downAfter       time.Duration
+	failoverTimeout time.Duration
+	diskLibrary     string // from fixture.SlowDiskLibrary; slowDisks needs it
+	haproxyClients  int
+	haproxyOptions  string // added to each server line
+}
+
+// group is a master, its replicas, three Sentinels and their clients. Each process has its own IP address.
+type group struct {
+	options
+	testbed.Cluster
+	bed     *testbed.Bed
+	clients []*client
+
+	roles    []*testbed.Redis               // the master, then the replicas; see assignRoles
+	stopped  map[*testbed.Process]time.Time // the processes that the test has stopped, and when
+	absences spans                          // when a server was stopped or paused
+	filtered bool                           // the group has an nftables table
+}
+
+func newGroup(bed *testbed.Bed, o options) *group {
+	o.persistence = cmp.Or(o.persistence, snapshots)
+	o.login = cmp.Or(o.login, defaultUser)
+	o.replicas = cmp.Or(o.replicas, 2)
+	o.downAfter = cmp.Or(o.downAfter, 5*time.Second)
+	o.failoverTimeout = cmp.Or(o.failoverTimeout, time.Minute)
+	g := &group{options: o, bed: bed, stopped: map[*testbed.Process]time.Time{}}
+	g.Name = masterName
+	g.addClients()
+	return g
+}
+
+// setUp returns when the group is healthy and the clients have changed keys since the last snapshot.
+func (g *group) setUp() error {
+	if err := g.startServers(); err != nil {
+		return err
+	}
+	if err := g.startSentinels(); err != nil {
+		return err
+	}
+	warm := time.After(warmUp)
+	if err := g.startClients(); err != nil {
+		return err
+	}
+	if err := poll(patience, func() error { return g.Settle(0) }); err != nil {
+		return err
+	}
+	if g.persistence == snapshots {
+		for _, server := range g.Redis {
+			if _, err := server.Do("SAVE"); err != nil {
+				return err
+			}
+		}
+	}
+	<-warm
+	for _, c := range g.clients {
+		if err := c.AwaitProgress(deleteEvery, patience); err != nil {
+			return err
+		}
+	}
+	g.assignRoles(g.Redis[0])
+	return g.Redis[0].IsMaster()
+}
+
+// close releases what closing the test bed does not.
+func (g *group) close() error {
+	g.stopClients()
+	return g.clearFilters()
+}
+
+func (g *group) startServers() error {
+	if err := g.addServer(nil); err != nil {
+		return err
+	}
+	master := g.Redis[0]
+	// The keys come first, so that they are in the file that a full sync leaves on each replica.
+	for _, c := range g.clients {
+		if err := c.preload(master); err != nil {
+			return err
+		}
+	}
+	if _, err := master.Do("CONFIG", "SET", "repl-diskless-sync-delay", "0"); err != nil {
+		return err
+	}
+	for range g.replicas {
+		if err := g.addServer(master); err != nil {
+			return err
+		}
+	}
+	if err := poll(patience, func() error { return g.replicatesFrom(master) }); err != nil {
+		return err
+	}
+	_, err := master.Do("CONFIG", "SET", "repl-diskless-sync-delay", defaultSyncDelay)
+	return err
+}
+
+func (g *group) addServer(master *testbed.Redis) error {
+	number := len(g.Redis) + 1
+	o := testbed.RedisOptions{Host: g.bed.IP(number), Master: master}
+	o.Lines = []string{"protected-mode no", "replica-announce-ip " + o.Host, "repl-diskless-sync-delay " + defaultSyncDelay}
+	if g.persistence != noPersistence {
+		o.Lines = append(o.Lines, "save 3600 1")
+	}
+	if g.persistence == appendOnly {
+		o.Lines = append(o.Lines, "appendonly yes")
+	}
+	user := "user sentinel on >secret " + sentinelACL
+	if g.login == configGetUser {
+		user += " +config|get"
+	}
+	if g.login != defaultUser {
+		o.Lines = append(o.Lines, user)
+	}
+	if g.diskLibrary != "" {
+		o.Wrapper = []string{"env", "LD_PRELOAD=" + g.diskLibrary}
+	}
+	server, err := g.bed.Redis(fmt.Sprintf("redis%d", number), o)
+	g.Redis = append(g.Redis, server)
+	return err
+}
+
+func (g *group) startSentinels() error {
+	for number := 1; number <= 3; number++ {
+		host := g.bed.IP(100 + number)
+		lines := []string{
+			"protected-mode no",
+			"sentinel announce-ip " + host,
+			fmt.Sprintf("sentinel monitor %s %s %d 2", masterName, g.Redis[0].Host, g.Redis[0].Port),
+			fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, g.downAfter.Milliseconds()),
+			fmt.Sprintf("sentinel failover-timeout %s %d", masterName, g.failoverTimeout.Milliseconds()),
+		}
+		if g.kind == testbed.Ours {
+			lines = append(lines, "bind-source-addr "+host) // for withholdHellos
+		}
+		if g.login != defaultUser {
+			lines = append(lines, "sentinel auth-user "+masterName+" sentinel", "sentinel auth-pass "+masterName+" secret")
+		}
+		sentinel, err := g.bed.Sentinel(fmt.Sprintf("sentinel%d", number), testbed.SentinelOptions{Kind: g.kind, Host: host, Lines: lines})
+		if err != nil {
+			return err
+		}
+		g.Sentinels = append(g.Sentinels, sentinel)
+	}
+	return nil
+}
+
+// announced returns the master according to the first Sentinel that responds.
+func (g *group) announced() (*testbed.Redis, error) {
+	for _, sentinel := range g.Sentinels {
+		addr, err := sentinel.Master(masterName)
+		if err == nil {
+			return g.At(addr)
+		}
+	}
+	return nil, errors.New("no Sentinel responds")
+}
+
+// announcedUp is like announced, but skips Sentinels that flag the master as down.
+func (g *group) announcedUp() (*testbed.Redis, error) {
+	for _, sentinel := range g.Sentinels {
+		state, err := sentinel.State(masterName)
+		if err == nil && !strings.Contains(state["flags"], "_down") {
+			return g.At(state["ip"] + ":" + state["port"])
+		}
+	}
+	return nil, errors.New("no Sentinel reports a healthy master")
+}
+
+func (g *group) replicatesFrom(master *testbed.Redis) error {
+	for _, replica := range g.Others(master) {
+		if err := replica.Follows(master.Addr()); err != nil {
+			return err
+		}
+	}
+	return master.IsMaster()
+}
+
+// converged checks that the Sentinels name one master, and that all other servers replicate from it.
+func (g *group) converged() error {
+	master, err := g.Master()
+	if err != nil {
+		return err
+	}
+	return g.replicatesFrom(master)
+}
+
+// awaitRecovery waits until the group has converged and all clients write. That must last for longer
+// than a hello period, because a Sentinel may be about to announce another master.
+func (g *group) awaitRecovery(limit time.Duration) error {
+	const stablePolls = 6
+	return poll(limit, func() error {
+		for range stablePolls {
+			if err := g.clientsWrite(); err != nil {
+				return err
+			}
+			if err := g.converged(); err != nil {
+				return err
+			}
+			time.Sleep(pollPeriod)
+		}
+		return nil
+	})
+}
+
+func poll(limit time.Duration, condition func() error) error {
+	return testbed.Until(limit, func() error {
+		err := condition()
+		if err != nil {
+			time.Sleep(pollPeriod)
+		}
+		return err
+	})
+}
+
+// wholeLog is more bytes than a process logs in one run.
+const wholeLog = 16 << 20

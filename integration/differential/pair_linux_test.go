@@ -1,0 +1,127 @@
+package differential
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"gosentinel/internal/testkit/testbed"
+)
+
+const (
+	downAfter       = 3 * time.Second
+	failoverTimeout = 20 * time.Second
+	// recoveryLimit lets the peer repeat a failed election, which it does after twice failoverTimeout.
+	recoveryLimit = 2*failoverTimeout + 5*time.Second
+)
+
+var groupNames = map[testbed.Kind]string{testbed.Ours: "gosentinel", testbed.Original: "peer"}
+
+// pair runs a plan on two groups. Both begin each step together, so they have the same load and the same timeline.
+type pair struct {
+	groups  []*group
+	journal strings.Builder
+}
+
+func (p *pair) both(work func(*group) error) error {
+	errs := make([]error, len(p.groups))
+	var running sync.WaitGroup
+	for k, g := range p.groups {
+		running.Go(func() {
+			if err := work(g); err != nil {
+				errs[k] = fmt.Errorf("%s: %w", groupNames[g.kind], err)
+			}
+		})
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+func (p *pair) note(event any) {
+	fmt.Fprintln(&p.journal, time.Now().Format(logTime), "TEST", event)
+}
+
+func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string) (result comparison, err error) {
+	for _, kind := range []testbed.Kind{testbed.Ours, testbed.Original} {
+		bed, err := testbed.New(server)
+		if err != nil {
+			return result, err
+		}
+		p.groups = append(p.groups, newGroup(bed, options{
+			kind: kind, persistence: plan.persistence, login: plan.login, downAfter: downAfter,
+			failoverTimeout: failoverTimeout, diskLibrary: diskLibrary, haproxyClients: clientsPerRoute,
+		}))
+	}
+	if err := p.both((*group).setUp); err != nil {
+		return result, fmt.Errorf("set-up: %w", err)
+	}
+	begin := time.Now()
+	for _, s := range plan.steps {
+		if err := p.apply(s); err != nil {
+			return result, fmt.Errorf("%v: %w", s, err)
+		}
+	}
+	if err := p.both(func(g *group) error { return g.awaitRecovery(recoveryLimit) }); err != nil {
+		p.note(err) // the outcome shows it
+	}
+	p.note("measure")
+	outcomes := map[testbed.Kind]*outcome{testbed.Ours: &result.gosentinel, testbed.Original: &result.peer}
+	err = p.both(func(g *group) (err error) {
+		*outcomes[g.kind], err = g.measure(begin)
+		return err
+	})
+	return result, err
+}
+
+func (p *pair) apply(s step) error {
+	p.updateRoles()
+	p.note(s)
+	err := p.both(func(g *group) error { return g.apply(s) })
+	if err != nil && s.verb == failover {
+		// After other faults, a Sentinel may be down or have no replica to promote.
+		p.note(err)
+		return nil
+	}
+	return err
+}
+
+// updateRoles keeps the previous roles until both groups have a running master. Otherwise a fault
+// would hit the new master of the faster group, and only the dead master of the slower one.
+func (p *pair) updateRoles() {
+	var masters []*testbed.Redis
+	for _, g := range p.groups {
+		master, err := g.announced()
+		if err != nil || !master.Running() {
+			return
+		}
+		masters = append(masters, master)
+	}
+	for k, g := range p.groups {
+		g.assignRoles(masters[k])
+	}
+}
+
+func (p *pair) close() error {
+	return p.both(func(g *group) error { return errors.Join(g.close(), g.bed.Close()) })
+}
+
+// saveLogs writes one file per group, with the steps and the logs of its clients and processes.
+func (p *pair) saveLogs(dir, heading string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return p.both(func(g *group) error {
+		parts := []string{heading, p.journal.String()}
+		for _, c := range g.clients {
+			if c.Writer != nil {
+				parts = append(parts, "--- "+c.name+"\n"+c.history())
+			}
+		}
+		parts = append(parts, g.bed.Logs(wholeLog))
+		return os.WriteFile(filepath.Join(dir, groupNames[g.kind]+".log"), []byte(strings.Join(parts, "")), 0o644)
+	})
+}

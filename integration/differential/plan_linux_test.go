@@ -1,0 +1,128 @@
+package differential
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// plan is what a seed selects.
+type plan struct {
+	server      string // a name for fixture.Server, or defaultServer
+	persistence persistence
+	login       login
+	steps       []step
+}
+
+const defaultServer = "default"
+
+type verb string
+
+const (
+	stop     verb = "stop"
+	kill     verb = "kill"
+	start    verb = "start"
+	restart  verb = "restart" // stop, and start after the duration
+	crash    verb = "crash"   // kill, and start after the duration
+	pause    verb = "pause"
+	failover verb = "failover"
+	slowDisk verb = "slow-disk" // the duration is that of each fsync
+	fastDisk verb = "fast-disk"
+	drop     verb = "drop-role-change"
+	wait     verb = "wait"
+)
+
+type step struct {
+	verb     verb
+	target   target
+	duration time.Duration
+}
+
+func (s step) String() string {
+	text := strings.TrimSpace(fmt.Sprint(s.verb, " ", s.target))
+	if s.duration == 0 {
+		return text
+	}
+	return text + " " + s.duration.String()
+}
+
+func (p plan) String() string {
+	var steps []string
+	for _, s := range p.steps {
+		steps = append(steps, s.String())
+	}
+	return fmt.Sprintf("server=%s persistence=%s acl=%s: %s", p.server, p.persistence, p.login, strings.Join(steps, "; "))
+}
+
+// oneOf selects a choice. Repeating a choice makes it more likely.
+func oneOf[T any](r *rand.Rand, choices ...T) T {
+	return choices[r.IntN(len(choices))]
+}
+
+func planOf(seed int) plan {
+	r := rand.New(rand.NewPCG(uint64(seed), 0))
+	p := plan{
+		server:      oneOf(r, defaultServer, "redis-6.2", "redis-8.8", "valkey-9.1"),
+		persistence: oneOf(r, snapshots, snapshots, appendOnly, appendOnly, noPersistence),
+		login:       oneOf(r, defaultUser, defaultUser, minimalUser, configGetUser),
+	}
+	for range oneOf(r, 2, 3, 4) {
+		p.steps = append(p.steps, randomAction(r)...)
+		p.steps = append(p.steps, step{wait, "", oneOf(r, 300*time.Millisecond, time.Second, 3*time.Second, 7*time.Second)})
+	}
+	p.steps = append(p.steps, step{start, allServers, 0}, step{start, allSentinels, 0})
+	return p
+}
+
+func randomAction(r *rand.Rand) []step {
+	server := oneOf(r, theMaster, theMaster, theMaster, masterHost, firstReplica, lastReplica)
+	// One downtime ends before the Sentinels detect it, and the other after a failover.
+	downtime := oneOf(r, downAfter-time.Second, 2*downAfter)
+	manual := step{failover, oneOf(r, sentinel1, sentinel2, sentinel3), 0}
+	// The master stays down for so long that a failed promotion exceeds the margin for outages.
+	longCrash := step{crash, theMaster, 6 * downAfter}
+	promotion := oneOf(r, manual, longCrash, longCrash)
+	// A role change calls fsync twice, which stays below downAfter.
+	slow := step{slowDisk, oneOf(r, allServers, allReplicas), oneOf[time.Duration](r, 300, 1200, 1200) * time.Millisecond}
+	return oneOf(r, [][]step{
+		{{restart, server, immediately}},
+		{{crash, server, immediately}},
+		{{restart, server, downtime}},
+		{{crash, server, downtime}},
+		{{oneOf(r, stop, kill), server, 0}},
+		{{pause, oneOf(r, theMaster, theMaster, firstReplica), downtime}},
+		{manual},
+		{{restart, oneOf(r, sentinel1, sentinel2, allSentinels), immediately}},
+		{{restart, oneOf(r, allServers, allReplicas), immediately}},
+		{{drop, "", 0}, promotion},
+		{slow, promotion, {fastDisk, allServers, 0}},
+	}...)
+}
+
+func (g *group) apply(s step) error {
+	switch s.verb {
+	case stop:
+		g.stop(s.target, syscall.SIGTERM)
+	case kill:
+		g.stop(s.target, syscall.SIGKILL)
+	case start:
+		return g.start(s.target)
+	case restart:
+		return g.restart(s.target, syscall.SIGTERM, s.duration)
+	case crash:
+		return g.restart(s.target, syscall.SIGKILL, s.duration)
+	case pause:
+		g.pause(s.target, s.duration)
+	case failover:
+		return g.failOver(s.target, 2*downAfter)
+	case slowDisk, fastDisk:
+		return g.slowDisks(s.target, s.duration)
+	case drop:
+		return g.dropRoleChange()
+	case wait:
+		time.Sleep(s.duration)
+	}
+	return nil
+}
