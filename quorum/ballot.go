@@ -53,6 +53,8 @@ type Standing struct {
 	SelfLocked bool
 	// Lock is the span of Timing.Lock for the Sentinel we voted for.
 	Lock time.Duration
+	// Extension is added to Timing.Limit while a promotion appears to be in progress (E-11).
+	Extension time.Duration
 	// VotedDead says that the process we voted for is dead (E-11), VotedKnown
 	// that it is a peer of this master.
 	VotedDead, VotedKnown bool
@@ -133,7 +135,7 @@ func (b *Ballot) LockEnd(s Standing) time.Duration {
 	if b.writing {
 		return b.since + s.Timing.Limit()
 	}
-	return min(b.heardAt+s.Lock, b.since+s.Timing.Limit())
+	return min(b.heardAt+s.Lock, b.since+s.Timing.Limit()+s.Extension)
 }
 
 // Written says that the vote in this epoch is on disk. Until then its candidate

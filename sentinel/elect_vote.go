@@ -71,7 +71,7 @@ func (c *Core) yield(m *master, candidate quorum.RunID) {
 func (c *Core) standing(m *master) quorum.Standing {
 	s := quorum.Standing{
 		Self: c.self(), Config: m.configEpoch, Timing: m.timing(c),
-		SelfLocked: c.selfLocked(m),
+		SelfLocked: c.selfLocked(m), Extension: c.lockExtension(m),
 	}
 	original, rtt := true, time.Duration(0)
 	if p := m.findPeer(string(m.ballot.Vote)); p != nil && p.counts() {
@@ -103,7 +103,7 @@ func (c *Core) selfLocked(m *master) bool {
 	case f.state == stateWaitStart:
 		return !c.disk.sick && !c.tilt // else it begins nothing by its vote, and keeps it from nobody
 	default:
-		return c.freshVotes(m) >= m.need() && c.now.Mono < m.ballot.CastAt()+m.timing(c).Limit()
+		return c.freshVotes(m) >= m.need() && c.now.Mono < m.ballot.CastAt()+m.timing(c).Limit()+c.lockExtension(m)
 	}
 }
 

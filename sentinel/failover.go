@@ -49,6 +49,7 @@ type failover struct {
 	promoted  *replica
 	sentAt    time.Duration // when SLAVEOF NO ONE was last sent
 	polls     int           // INFO replies since, + 1
+	retries   int           // promotions that were lost and repeated (E-53)
 	sentOne   bool          // SLAVEOF NO ONE has been sent to somebody
 	demoted   bool          // the old master was told to follow the new one (E-57)
 
@@ -76,8 +77,8 @@ func (f *failover) wantsVotes() bool {
 	return f.state >= stateWaitStart && f.state <= stateWaitPromotion
 }
 
-// promotion is the configuration that our last promotion made.
-type promotion struct {
+// promotedConfig is the configuration that our last promotion made.
+type promotedConfig struct {
 	epoch quorum.Epoch
 	seq   Seq // its write
 	at    time.Duration
@@ -142,7 +143,7 @@ func (c *Core) failoverDue(m *master) time.Duration {
 		if f.kind.coordinates() {
 			return c.handoverDue(m)
 		}
-		return f.promotionEnd()
+		return c.promotionDue(m)
 	case stateReconfSlaves:
 		return c.reconfDue(m)
 	case stateNone:
@@ -366,69 +367,13 @@ func (c *Core) sendNoOne(m *master) {
 	}
 	f.sentAt, f.polls = c.now.Mono, 0
 	f.again, f.refused = false, ""
+	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
 	// An INFO that is under way was asked for before the order, and proves nothing: one behind it
 	// does.
 	r.infoBusy, r.infoNow = false, true
 	c.touch(&r.instance)
 	c.enter(m, stateWaitPromotion)
 	c.event(eventFailoverStateWaitPromotion, &r.instance, "")
-}
-
-// promotionTry is how long one replica may take to report role:master (E-53).
-const promotionTry = 2 * time.Second
-
-func (f *failover) promotionEnd() time.Duration { return f.sentAt + max(promotionTry, f.tryFor) + 1 }
-
-// watchPromotion gives up on a replica that does not become a master.
-//
-// Rule: E-53, W-18.
-func (c *Core) watchPromotion(m *master) {
-	f := &m.failover
-	r := f.promoted
-	switch {
-	case f.kind.coordinates():
-		c.watchHandover(m)
-	case r.sdown:
-		c.tryNext(m, "it is down")
-	// Its process died on the order: waiting for its word would cost two seconds.
-	case !r.connected() && r.link.refusedAt > f.sentAt:
-		c.tryNext(m, "it refuses connections")
-	case c.now.Mono >= f.promotionEnd():
-		c.tryNext(m, "it did not report the master role in time")
-	case f.again:
-		c.promoteAlone(m)
-	}
-}
-
-// tryNext gives the chosen replica up and chooses again, in the same epoch.
-//
-// Rule: E-53, B-712.
-func (c *Core) tryNext(m *master, why string) {
-	f := &m.failover
-	r := f.promoted
-	invariant.That(r != nil && r.promoted, "E-53", "abandoning a replica of %s that was not selected", m.name)
-	c.logLine(LevelWarning, fmt.Sprintf("Promotion of %s aborted: %s", r.describe(c), why))
-	c.withdrawOrder(r)
-	// It may become a master yet, long after this: others must know (E-54).
-	r.promoted, r.tried = false, f.sentOne
-	r.unconfirmedPromotion = r.unconfirmedPromotion || f.sentOne
-	f.promoted = nil
-	started := f.electedAt
-	// The bound is of the whole attempt: each replica alone has its two seconds.
-	if c.decision(m).replica() == nil || c.now.Mono > started+m.failoverTimeout {
-		c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
-		c.attemptFailed(m, m.timing(c).AttemptPause())
-		return
-	}
-	c.enter(m, stateSelectSlave)
-	for _, o := range m.replicas {
-		// Not all had answered when the first was chosen: that took one good one and 100 ms (E-50).
-		if !c.fresh(m, o) {
-			o.infoNow = true
-			c.touch(&o.instance)
-		}
-	}
-	c.touch(&m.node)
 }
 
 // considerPromotion ends the wait when the chosen replica's INFO, asked for
@@ -438,6 +383,7 @@ func (c *Core) tryNext(m *master, why string) {
 // Rule: B-530, E-52, E-53, E-60, S-6, G-19.
 func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	f := &m.failover
+	c.acceptLatePromotion(m, r)
 	if !r.promoted || f.state != stateWaitPromotion || askedAt < f.sentAt {
 		return
 	}
@@ -462,6 +408,9 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.endAttempt(m)
 		return
 	}
+	if !f.kind.coordinates() && !c.mayConfirm(m, r) {
+		return
+	}
 	if m.synchronous() && !c.verifyPromotion(m, &r.instance) {
 		c.tryNext(m, "its data changed after it was selected")
 		return
@@ -482,7 +431,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	if m.synchronous() {
 		c.recordPromotion(m, &r.instance, f.sync)
 	}
-	m.lastPromotion = promotion{f.epoch, c.seq, c.now.Mono}
+	m.lastPromotion = promotedConfig{f.epoch, c.seq, c.now.Mono}
 	// From here on the promotion is told, but each word of it waits for the write.
 	c.awaitWrite(m) // what the voters are asked, and when, is another matter once it is on disk
 	c.show(m)

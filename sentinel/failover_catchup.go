@@ -27,6 +27,9 @@ type catchUp struct {
 	runID    string               // of the master process that reported target
 	nextPoll time.Duration        // when the candidate is polled again
 	excuse   string               // why a candidate is promoted without having caught up
+
+	missingBytes int64         // what the candidate lacked at the previous poll
+	progressAt   time.Duration // when that last decreased; 0 = never
 }
 
 // needsCatchUp reports whether the attempt moves a master whose writers proxies hold.
@@ -74,6 +77,7 @@ func (c *Core) awaitCatchUp(m *master) bool {
 	if r == nil || m.synchronous() && (m.sdown || !m.connected()) || r.role == replication.Master || w.target.Missing(&r.info) == 0 {
 		return false
 	}
+	w.noteProgress(r, c.now.Mono)
 	inTime := c.now.Mono < c.catchUpEnd(m)
 	gone := m.sourceGone(r)
 	switch {
@@ -99,6 +103,18 @@ func (c *Core) awaitCatchUp(m *master) bool {
 		return true
 	}
 	return false
+}
+
+// noteProgress extends the wait for a candidate that is catching up, but not for a stalled one.
+func (w *catchUp) noteProgress(r *replica, now time.Duration) {
+	if !w.target.Known() {
+		return
+	}
+	missing := w.target.Missing(&r.info)
+	if missing < w.missingBytes {
+		w.progressAt = now
+	}
+	w.missingBytes = missing
 }
 
 // sourceGone says why r cannot get the missing writes from m, or "" if it still can.

@@ -41,3 +41,25 @@ func TestCatchUpWithoutTheMaster(t *testing.T) {
 		})
 	}
 }
+
+// Rule: G-28, E-50.
+func TestSelectionWaitsLongerForSlowServers(t *testing.T) {
+	w := alone(t, 1)
+	m, now := w.c.masters[0], w.now.Mono
+	m.failover = failover{state: stateSelectSlave, stateSince: now, forced: true}
+	wait, r := &m.failover.catchUp, m.replicas[0]
+	wait.target = replication.Position{ReplID: "a", Offset: 100}
+	r.info.ReplID, r.info.Offset = "a", 50
+	wait.noteProgress(r, now)
+	wait.noteProgress(r, now+time.Second)
+	require.Equal(t, now+2*time.Second, w.c.selectEnd(m), "replication has stalled")
+
+	r.info.Offset++
+	wait.noteProgress(r, now+time.Second)
+	require.Equal(t, now+3*time.Second, w.c.selectEnd(m), "the replica is catching up")
+
+	*wait = catchUp{}
+	m.sdown = true
+	w.c.markFailed(m, w.c.self())
+	require.Equal(t, now+4*time.Second, w.c.selectEnd(m), "an earlier attempt has failed")
+}

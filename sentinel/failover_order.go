@@ -208,6 +208,7 @@ func (c *Core) promoteAlone(m *master) {
 	}
 	// Polls begin anew: they get rarer with time, and the next answer is due in milliseconds (E-52).
 	f.again, f.polls = false, 0
+	r.promotionSent.on = r.link.cmd.id
 	c.sendAlone(&r.instance, hostAddr{})
 }
 

@@ -88,9 +88,8 @@ func (c *Core) switchRoles(m *master) {
 		return
 	}
 	h.step, f.sentOne, f.sentAt = stepPromoting, true, c.now.Mono
-	c.sendOrder(&r.instance, hostAddr{})
-	r.infoBusy = false
-	c.askAnew(&r.instance)
+	// In a transaction, CONFIG REWRITE on a slow disk would delay the confirmation beyond TIMEOUT.
+	c.sendAlone(&r.instance, hostAddr{})
 }
 
 // undoDemotion makes m a master again after an incomplete switchover without

@@ -277,7 +277,11 @@ func (c *Core) anyEnd(m *master) time.Duration {
 // selectEnd is when the attempt is aborted if no server could be selected.
 func (c *Core) selectEnd(m *master) time.Duration {
 	f := &m.failover
-	end := f.stateSince + selectMax
+	end := max(f.stateSince, f.catchUp.progressAt) + selectMax
+	// An earlier attempt in this outage may have failed only because the servers reply slowly.
+	if m.sdown && m.election.failed[c.self()] {
+		end += selectMax
+	}
 	// With a short failover-timeout the voters are free before: the next leader would begin anew, and so on for ever.
 	if bound := m.ballot.CastAt() + m.timing(c).Limit()*7/8; bound > f.stateSince && !f.forced {
 		return min(end, bound)

@@ -122,6 +122,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		// The usual period is ten seconds, and a promise made for this instance may be
 		// waiting (field reports: a BUSY old master took writes for six).
 		i.infoNext = c.now.Mono + time.Second
+		c.touch(&i.of.node) // an error ends the wait for a promotion
 		return
 	}
 	if i.replica != nil && i.of.failover.state == stateWaitPromotion && i.replica.promoted {

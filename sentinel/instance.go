@@ -77,6 +77,7 @@ type replica struct {
 	instance
 	resyncs              health.Resyncs
 	promoted             bool
+	promotionSent        sentPromotion
 	reconf               reconfState
 	sentAt               time.Duration // when it was told to follow the promoted replica
 	left                 bool          // it had not followed when our switch was made (E-56)

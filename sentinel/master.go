@@ -55,7 +55,7 @@ type master struct {
 	told          budget        // for configurations that hellos tell
 	answers       budget        // for answers to hellos of older ones, on channels
 	admitted      budget        // for Sentinels that hellos make known
-	lastPromotion promotion
+	lastPromotion promotedConfig
 	view          clientView
 	guide         *guide          // the server it replicates from, as last queried; nil = never (E-81)
 	applicants    []*guide        // registered servers that are being checked (M-3)

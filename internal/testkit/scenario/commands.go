@@ -341,6 +341,7 @@ func (r *runner) instance(c *command) {
 		i.Denied = c.list("deny")
 	}
 	i.InfoDelay = c.duration("info-delay", i.InfoDelay)
+	i.RewriteTakes = c.duration("rewrite", i.RewriteTakes)
 	i.LoadTakes = c.duration("load", i.LoadTakes)
 }
 

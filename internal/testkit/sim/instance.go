@@ -46,6 +46,7 @@ type Instance struct {
 	Busy         bool          // a script runs for too long: -BUSY till SCRIPT KILL
 	Unkillable   bool          // SCRIPT KILL is refused
 	LoadTakes    time.Duration // after a start it answers LOADING for so long
+	RewriteTakes time.Duration // CONFIG REWRITE blocks the server for this long
 	FailRewrite  bool          // CONFIG REWRITE fails
 	DenyInfo     bool          // INFO is answered with an error
 	IgnoreRole   bool          // SLAVEOF says +OK and does nothing

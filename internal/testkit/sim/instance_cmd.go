@@ -30,10 +30,27 @@ func (i *Instance) handle(c *conn, end int, m msg) {
 		cl.closing = true
 		i.sweep()
 	case msgRequest:
-		i.request(cl, &m)
+		i.afterRewrite(cl, &m)
 	case msgAck:
 		i.acknowledged(cl, m.num)
 	}
+}
+
+// afterRewrite runs a request, after blocking the server for RewriteTakes if it contains CONFIG REWRITE.
+func (i *Instance) afterRewrite(cl *client, m *msg) {
+	isRewrite := func(cmd []string) bool { return slices.Equal(cmd, []string{"CONFIG", "REWRITE"}) }
+	if i.RewriteTakes == 0 || cl.closing || !slices.ContainsFunc(m.cmds, isRewrite) {
+		i.request(cl, m)
+		return
+	}
+	blocked, life := *m, i.life
+	i.Pause()
+	i.do(func() { i.request(cl, &blocked) })
+	i.w.At(i.w.now+i.RewriteTakes, func() {
+		if i.life == life {
+			i.Resume()
+		}
+	})
 }
 
 // request runs the commands of one request and answers with the last reply.

@@ -11,7 +11,7 @@ const module = "gosentinel/"
 // purePackages are deterministic (S2.1). Their subpackages are not included.
 var purePackages = []string{
 	"cluster", "conf", "guard", "quorum", "replication", "sentinel",
-	"internal/acl", "internal/bestcopy", "internal/command", "internal/doctor", "internal/drain", "internal/escape", "internal/health",
+	"internal/acl", "internal/bestcopy", "internal/command", "internal/doctor", "internal/drain", "internal/escape", "internal/health", "internal/promotion",
 	"internal/hostplan", "internal/membership", "internal/ordered", "internal/plural", "internal/reply", "internal/resp", "internal/rng",
 	"internal/syncrep", "internal/syntax",
 	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/slots", "internal/testkit/sim",

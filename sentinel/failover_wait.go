@@ -1,0 +1,204 @@
+package sentinel
+
+import (
+	"fmt"
+	"time"
+
+	"gosentinel/internal/invariant"
+	"gosentinel/internal/promotion"
+	"gosentinel/replication"
+)
+
+// This file covers the time between sending a promotion and its confirmation, on the leader and on
+// its voters.
+
+// sentPromotion identifies the latest promotion that a replica was sent.
+type sentPromotion struct {
+	at    time.Duration
+	on    LinkID
+	runID string
+}
+
+// restartedSincePromotion reports whether another process has replaced the one that was selected.
+// It may report the master role without having the data.
+func (r *replica) restartedSincePromotion() bool {
+	return !r.isNode() && r.runID != r.promotionSent.runID
+}
+
+// graceEnd is when a promotion stops being prompt.
+func (f *failover) graceEnd() time.Duration { return f.sentAt + promotion.Grace + 1 }
+
+// promotionLimit is when the leader stops waiting for a replica that is blocked. A cluster node
+// needs no long wait, because the Sentinels adopt whichever node comes to own the slots (E-82).
+func (m *master) promotionLimit() time.Duration {
+	f := &m.failover
+	if f.promoted.isNode() {
+		return f.sentAt + f.tryFor + 1
+	}
+	return f.electedAt + m.failoverTimeout + 1
+}
+
+// promotionDue is when watchPromotion has work to do without an input.
+func (c *Core) promotionDue(m *master) time.Duration {
+	return c.nextOf(m.failover.graceEnd(), m.promotionLimit(), c.leadershipEnd(m))
+}
+
+// watchPromotion waits for the selected replica, repeats its promotion or abandons it.
+//
+// Rule: E-53, W-18.
+func (c *Core) watchPromotion(m *master) {
+	f := &m.failover
+	r := f.promoted
+	if f.kind.coordinates() {
+		c.watchHandover(m)
+		return
+	}
+	action, reason := promotion.Decide(c.pendingPromotion(m))
+	switch {
+	case action == promotion.Abandon:
+		c.tryNext(m, reason)
+	case action == promotion.Retry:
+		// The replica's data may have changed meanwhile, so the whole selection is repeated.
+		c.logLine(LevelWarning, fmt.Sprintf("Repeating the selection for %s: %s", r.describe(c), reason))
+		f.retries++
+		c.selectAgain(m)
+	case f.again:
+		c.promoteAlone(m)
+	case c.isLate(r) && !c.proceed(m):
+		r.unconfirmedPromotion = true
+	}
+}
+
+func (c *Core) pendingPromotion(m *master) promotion.Pending {
+	f := &m.failover
+	r := f.promoted
+	p := promotion.Pending{
+		Elapsed: c.now.Mono - f.sentAt, TimedOut: c.now.Mono >= m.promotionLimit(), Retries: f.retries,
+		Down: r.sdown, Stopped: !r.connected() && r.link.refusedAt > f.sentAt,
+	}
+	if r.isNode() {
+		return p
+	}
+	isReplica := r.role != replication.Master
+	reconnected := r.link.cmd.id != r.promotionSent.on && r.reportedOnThisConnection()
+	p.Lost = r.restartedSincePromotion() || (reconnected && isReplica && !f.again)
+	p.Responding = r.infoError || (isReplica && r.infoSentAt > f.sentAt)
+	p.LastResort = r.sdown && c.isLastResort(m)
+	return p
+}
+
+// isLastResort reports whether to keep waiting for a selected replica that is SDOWN. Its promotion
+// may simply take longer than down-after.
+func (c *Core) isLastResort(m *master) bool {
+	f := &m.failover
+	switch {
+	case f.forced:
+		return false // without votes, this Sentinel cannot tell that its peers have moved on
+	case c.decision(m).replica() != nil:
+		return false
+	case m.sdown:
+		return true
+	}
+	// The master works, but proxies hold its writers until the failover ends.
+	return f.kind.isManual() && !m.usesLeases()
+}
+
+// isLate reports whether r's promotion has taken so long that another leader may have finished a
+// failover since. From then on, the leader needs fresh votes to keep waiting and to announce it.
+func (c *Core) isLate(r *replica) bool {
+	return !r.isNode() && c.now.Mono-r.promotionSent.at > promotion.Grace
+}
+
+// mayConfirm reports whether the master role of r completes this attempt's promotion.
+func (c *Core) mayConfirm(m *master, r *replica) bool {
+	if r.restartedSincePromotion() {
+		return false
+	}
+	return !c.isLate(r) || c.mayPromote(m) == leads
+}
+
+// acceptLatePromotion returns to an abandoned replica that has become a master before its replacement.
+//
+// Rule: E-53.
+func (c *Core) acceptLatePromotion(m *master, r *replica) {
+	f := &m.failover
+	switch {
+	case f.state != stateWaitPromotion, !r.tried, r.promotionSent.at < f.electedAt:
+		return
+	case r.role != replication.Master, r.sdown, r.isNode():
+		return
+	case m.synchronous():
+		return // SY-6 verifies only the latest selection
+	case !c.mayConfirm(m, r):
+		return
+	}
+	c.logLine(LevelNotice, fmt.Sprintf("Promotion of %s completed late, so %s is no longer needed", r.describe(c), f.promoted.name))
+	c.deselect(m)
+	r.promoted, r.tried = true, false
+	f.promoted, f.sentAt = r, r.promotionSent.at
+}
+
+// tryNext abandons the selected replica and selects another one in the same epoch.
+//
+// Rule: E-53, B-712.
+func (c *Core) tryNext(m *master, why string) {
+	r := m.failover.promoted
+	invariant.That(r != nil && r.promoted, "E-53", "abandoning a replica of %s that was not selected", m.name)
+	c.logLine(LevelWarning, fmt.Sprintf("Promotion of %s aborted: %s", r.describe(c), why))
+	r.tried = m.failover.sentOne
+	c.selectAgain(m)
+}
+
+func (c *Core) deselect(m *master) {
+	f := &m.failover
+	r := f.promoted
+	c.withdrawOrder(r)
+	// It may still become a master, long after this (E-54).
+	r.unconfirmedPromotion = r.unconfirmedPromotion || f.sentOne
+	r.promoted, f.promoted = false, nil
+	c.touch(&r.instance)
+}
+
+// selectAgain returns to the selection, or aborts the attempt if no candidate or no time is left.
+func (c *Core) selectAgain(m *master) {
+	c.deselect(m)
+	if c.decision(m).replica() == nil || c.now.Mono > m.failover.electedAt+m.failoverTimeout {
+		c.event(eventFailoverAbortSlaveTimeout, &m.instance, "")
+		c.attemptFailed(m, m.timing(c).AttemptPause())
+		return
+	}
+	c.enter(m, stateSelectSlave)
+	for _, o := range m.replicas {
+		// The first selection did not wait for every replica (E-50).
+		if !c.fresh(m, o) {
+			o.infoNow = true
+			c.touch(&o.instance)
+		}
+	}
+	c.touch(&m.node)
+}
+
+// lockExtension is how much longer than usual a renewed vote locks this Sentinel, because its own
+// view of the replicas suggests that a promotion is in progress. Without such a sign, the leader
+// may be the one that is partitioned, and a peer must be able to replace it.
+//
+// Rule: E-11.
+func (c *Core) lockExtension(m *master) time.Duration {
+	if !m.ballot.Unfinished(m.configEpoch) || m.ofCluster() {
+		return 0
+	}
+	votedAt := m.ballot.CastAt()
+	var extension time.Duration
+	for _, r := range m.replicas {
+		switch {
+		case r.sdown:
+			extension = max(extension, r.sdownSince-votedAt) // the leader selects again from then
+		case r.link.refusals > 0:
+		case r.link.silence(c) > selectAny+r.link.rtt, !r.reportedOnThisConnection():
+			return m.failoverTimeout // the promotion blocks it, and then closes its connections
+		case r.role == replication.Master:
+			extension = max(extension, r.roleSince-votedAt) // the announcement is due
+		}
+	}
+	return min(extension, m.failoverTimeout)
+}
