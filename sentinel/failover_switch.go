@@ -105,6 +105,7 @@ func (c *Core) switchMaster(m *master, addr hostAddr, by string) {
 // master role (E-53), and whatever moves it out of the group continues to do so.
 func (r *replica) inherit(old *replica, now time.Duration) {
 	r.unconfirmedPromotion, r.departures, r.stale = old.unconfirmedPromotion, old.departures, old.stale
+	r.stranded, r.clientsKilledAt = old.stranded, old.clientsKilledAt
 	r.identity, r.record, r.process = old.identity, old.record.Switched(min(now, old.interruptedAt)), old.process
 }
 

@@ -31,7 +31,6 @@ type staleClients struct {
 	pending bool
 	since   time.Duration // when a Sentinel last stopped announcing the server as the master
 	sentOn  LinkID        // the connection that carried CLIENT KILL; 0 = not sent
-	sentAt  time.Duration
 }
 
 // expectStaleClients notes that a Sentinel has announced r as the master until now.
@@ -40,6 +39,7 @@ func (c *Core) expectStaleClients(r *replica) {
 		return // cluster nodes redirect their clients
 	}
 	r.stale = staleClients{pending: true, since: c.now.Mono}
+	r.stranded.WasMaster()
 	c.touch(&r.instance)
 }
 
@@ -95,18 +95,43 @@ func (c *Core) considerStaleClients(m *master, r *replica) {
 		r.clientsDisconnected(r.infoSentAt - r.info.Uptime)
 	}
 	cn := &r.link.cmd
-	executed := r.stale.sentOn == cn.id && r.infoSentAt > r.stale.sentAt
+	executed := r.stale.sentOn == cn.id && r.infoSentAt > r.clientsKilledAt
 	if executed || r.isNode() {
 		r.stale = staleClients{}
 	}
 	if !r.stale.pending || r.stale.sentOn == cn.id || !c.mayDisconnectClients(m, r) {
 		return
 	}
-	c.logLine(LevelNotice, "Disconnecting the clients of "+r.name+", a former master of '"+m.name+"', so that they look up the current master")
+	c.disconnectClients(r, "so that they look up the current master")
+}
+
+// considerStrandedWriters runs after each INFO reply of r. Load balancers and DNS keep sending clients
+// to a demoted master for longer than any Sentinel does.
+//
+// Rule: B-735.
+func (c *Core) considerStrandedWriters(m *master, r *replica) {
+	if r.isNode() {
+		return
+	}
+	if r.role == replication.Master {
+		r.stranded.WasMaster()
+		return
+	}
+	// A peer's CLIENT KILL closes this Sentinel's connection too.
+	disconnectedAt := max(r.clientsKilledAt, r.link.cmd.upAt)
+	stranded := r.stranded.Observe(r.infoText, c.now.Mono, disconnectedAt)
+	if stranded && c.mayDisconnectClients(m, r) {
+		c.disconnectClients(r, "because it is still rejecting writes with READONLY")
+	}
+}
+
+func (c *Core) disconnectClients(r *replica, reason string) {
+	m, cn := r.of, &r.link.cmd
+	c.logLine(LevelNotice, "Disconnecting the clients of "+r.name+", a former master of '"+m.name+"', "+reason)
 	for _, cmd := range replication.DisconnectClients(m.rename) {
 		c.sendGated(cn, pending{is: sendRest, inst: &r.instance}, cmd)
 	}
-	r.stale.sentOn, r.stale.sentAt = cn.id, c.now.Mono
+	r.stale.sentOn, r.clientsKilledAt = cn.id, c.now.Mono
 }
 
 // mayDisconnectClients reports whether r is a replica of m, and its clients would now find m.

@@ -99,7 +99,7 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 		return min(p.infoPeriod, replication.SyncPoll(c.now.Mono-r.sentAt))
 	case r.demoting:
 		return min(p.infoPeriod, replication.SyncPoll(c.now.Mono-r.demotedAt))
-	case m.odown || m.failover.state != stateNone || r.unlinked() || r.stray() || r.stale.pending:
+	case m.odown || m.failover.state != stateNone || r.unlinked() || r.stray() || r.stale.pending, r.stranded.Watching():
 		return min(p.infoPeriod, fastInfo)
 	}
 	return p.infoPeriod
@@ -153,6 +153,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		c.considerPromotion(i.of, r, sentAt)
 		c.considerSync(i.of, r)
 		c.considerStaleClients(i.of, r)
+		c.considerStrandedWriters(i.of, r)
 	} else {
 		c.considerHandover(i.of, sentAt)
 		// Else they would be looked at with their own next INFO only (B-524).

@@ -93,7 +93,9 @@ type replica struct {
 	demotedAt time.Duration // when SLAVEOF was last sent to a stray master; never
 	demoting  bool          // +convert-to-slave is told once it is a replica (E-57)
 
-	stale staleClients // if it is a former master (B-734)
+	stale           staleClients // if it is a former master (B-734)
+	stranded        health.StrandedWriters
+	clientsKilledAt time.Duration // when this Sentinel last disconnected either kind of client
 
 	lag replication.Lag
 
