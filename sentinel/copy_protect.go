@@ -67,15 +67,21 @@ func (c *Core) mayDetach(i *instance) bool {
 	if i.replica != nil && (i.replica.unconfirmedPromotion || c.leavesAlone(i.replica)) {
 		return false
 	}
+	if i.role != replication.Master {
+		return true
+	}
+	if !c.mayDemote(i) {
+		return false
+	}
 	heardHellos := c.now.Mono >= i.link.cmd.upAt+2*c.params.publishPeriod
-	if i.role != replication.Master || heardHellos {
+	if heardHellos {
 		return true
 	}
 	// A master whose connection has just been closed may be the new one, with its hello on the way.
 	if i.link.cmd.upAt > i.process.seenAt {
 		return false
 	}
-	// This Sentinel may have been down during the promotion. Peers that know of it do not agree on ODOWN.
+	// This Sentinel may have been briefly partitioned during the promotion. Peers that know of it do not agree on ODOWN.
 	return i.of.odown
 }
 

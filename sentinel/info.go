@@ -455,7 +455,7 @@ func (c *Core) convertsAtOnce(m *master, r *replica) bool {
 	if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m) {
 		return false
 	}
-	return !r.followed || r.unconfirmedPromotion
+	return (!r.followed || r.unconfirmedPromotion) && c.mayDemote(&r.instance)
 }
 
 // convertTime is when a replica that claims to be a master may be converted.
@@ -463,8 +463,7 @@ func (c *Core) convertTime(m *master, r *replica) time.Duration {
 	if c.convertsAtOnce(m, r) {
 		return c.now.Mono
 	}
-	wait := 4 * c.params.publishPeriod
-	return max(r.roleSince, r.lastDown(), never) + wait
+	return max(r.roleSince, r.lastDown(), never) + c.demotionWait()
 }
 
 // follow sends the transaction that makes r a replica of a.

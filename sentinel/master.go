@@ -27,6 +27,8 @@ type master struct {
 	peers      []*peer
 	renumbered bool // a replica has a new IP, which another may have too
 
+	monitoredSince time.Duration // when this process began to monitor it
+
 	configEpoch quorum.Epoch
 	ballot      quorum.Ballot
 

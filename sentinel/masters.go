@@ -27,6 +27,7 @@ func (c *Core) addMaster(name string, addr hostAddr, options conf.Options, of *s
 		abortedAt:      never,
 		restUntil:      never,
 		discoverySince: c.now.Mono,
+		monitoredSince: c.now.Mono,
 		closedAt:       never,
 		ballot:         quorum.Restore(c.now.Mono, c.epoch, false),
 		switched:       switched{at: never},
