@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/membership"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
 )
@@ -69,6 +70,7 @@ type process struct {
 
 	persistenceAt      time.Duration // when its save setting was last queried; 0 = never
 	persistenceDenied  bool
+	savesSnapshots     bool   // its save setting is not empty
 	persistenceAskedOn LinkID // the connection on which the reply is outstanding; 0 = none
 
 	fitness fitness
@@ -290,12 +292,14 @@ func (m *master) isGroupReplID(id string) bool {
 // Rule: D-8.
 func (c *Core) checkPersistence(i *instance) {
 	m, p := i.of, &i.process
+	replyLost := p.persistenceAskedOn != 0 && p.persistenceAskedOn != i.link.cmd.id
+	askedRecently := p.persistenceAt != 0 && c.now.Mono < p.persistenceAt+persistencePeriod
 	switch {
 	case i.isNode() || m.shard != nil:
-	// CONFIG GET reveals masterauth, so ACL users rarely have it, and a denial would raise alerts.
-	case i.info.Persists || p.persistenceDenied || m.options.AuthUser != nil:
+	// Each denial adds to ACL LOG, so a process that has refused is not asked again.
+	case i.showsPersistence() || p.persistenceDenied:
 		c.setVolatile(i, false)
-	case p.persistenceAt != 0 && c.now.Mono < p.persistenceAt+persistencePeriod:
+	case askedRecently && !replyLost:
 	case !i.connected() || i.link.full():
 	// A failover needs the reply only from a server that has restarted.
 	case (m.sdown || m.failover.state != stateNone) && !p.unchecked:
@@ -306,11 +310,15 @@ func (c *Core) checkPersistence(i *instance) {
 	}
 }
 
+// showsPersistence includes a supervised server that is about to enable its append-only file.
+func (i *instance) showsPersistence() bool { return i.info.Persists || membership.Preparing(&i.info) }
+
 func (c *Core) persistenceReply(i *instance, v resp.Value) {
 	fields := v.Unfold().Elems
 	i.process.persistenceAskedOn = 0
 	c.touch(&i.of.node)
 	i.process.persistenceDenied = len(fields) != 2
+	i.process.savesSnapshots = len(fields) == 2 && fields[1].Str != ""
 	c.setVolatile(i, len(fields) == 2 && fields[1].Str == "" && !i.info.Persists)
 }
 

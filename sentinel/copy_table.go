@@ -136,7 +136,6 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		s := c.row(&r.instance, r.name)
 		s.Record, s.Candidate = &r.record, c.candidate(r, want)
 		s.SourceRestarted = s.Follows > bestcopy.Master && r.confSince < m.replicas[s.Follows-1].process.startedAt
-		s.PersistenceQueried = r.connected() && r.process.persistenceAskedOn == r.link.cmd.id
 		s.Waited = r.waitedForMaster()
 		s.Owner, s.Followed = c.ownsPlace(m, r), r.wasOurs
 		s.Promoted = mayBePromoted && m.turnedMaster(r)
@@ -151,6 +150,8 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 func (c *Core) row(i *instance, name string) bestcopy.Server {
 	s := bestcopy.Server{Name: name, Info: &i.info, Follows: c.sourceOf(i), Restarted: i.startedUnchecked()}
 	s.Since = cmp.Or(i.link.wellAt, i.link.lastOK) // each failover resets lastOK
+	s.Persistent = i.showsPersistence() || i.process.savesSnapshots
+	s.PersistenceQueried = i.connected() && i.process.persistenceAskedOn == i.link.cmd.id
 	switch {
 	case !i.connected() && i.link.refusals > 0:
 		s.Presence = bestcopy.Stopped

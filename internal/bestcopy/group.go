@@ -41,7 +41,9 @@ type Server struct {
 	Restarted bool
 	// Waited says that this process was already running while the master was ODOWN, before its restart.
 	Waited bool
-	// PersistenceQueried says that a reply is due which can change its entry in History.Volatile.
+	// Persistent says that this process is known to keep an append-only file or snapshots.
+	Persistent bool
+	// PersistenceQueried says that a reply is due which can change that, or its entry in History.Volatile.
 	PersistenceQueried bool
 	// Follows is the server that it replicates from, None or Outside.
 	Follows int

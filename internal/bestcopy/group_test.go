@@ -42,7 +42,7 @@ func newGroup() *testGroup {
 	for k, name := range []string{"m", "r1", "r2", "r3"} {
 		in := started("a")
 		in.RunID, in.Priority, in.Keys, in.MasterOffset = name, 100, 100, 1000
-		s := Server{Name: name, Info: in, Follows: None}
+		s := Server{Name: name, Info: in, Follows: None, Persistent: true}
 		if k != Master {
 			in.Role, in.LinkUp, in.Offset = replication.Replica, true, 1000
 			s.Follows, s.Record = Master, &replication.Record{}

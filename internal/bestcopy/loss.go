@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"gosentinel/internal/plural"
+	"gosentinel/replication"
 )
 
 // certainty says how well a loss is established. The zero value is no loss.
@@ -67,16 +68,15 @@ func (t *table) lacksByPosition(k, other int, own, theirs Copy) loss {
 	if own.Era != theirs.Era {
 		text = "restarted with data from before an earlier restart; " + s.Name + " has newer data"
 	}
+	doubt := t.doubtAbout(other)
 	switch {
-	case t.loadedLeftover(other):
-		return loss{suspected, text + textLeftover}
+	case doubt != "":
+		return loss{suspected, text + ", but " + doubt}
 	case t.keptRunning(other), s.Waited, t.startedEmpty(k, own, theirs):
 		return loss{proven, text}
 	}
 	return loss{suspected, text + ", but both restarted together, as in a restore from a backup"}
 }
-
-const textLeftover = ", but only from a file that a full sync left on that server, which has no persistence"
 
 func (t *table) lacksEverything(other int) loss {
 	name, keys := t.Servers[other].Name, t.reports[other].Copy.Keys
@@ -84,11 +84,12 @@ func (t *table) lacksEverything(other int) loss {
 	if t.Last.Keys > 0 {
 		text = fmt.Sprintf("restarted empty after holding %s; %s has %d", plural.Count(int(t.Last.Keys), "key"), name, keys)
 	}
+	doubt := t.doubtAbout(other)
 	switch {
 	case keys == 0, t.missedFlush(other):
 		return loss{}
-	case t.loadedLeftover(other):
-		return loss{suspected, text + textLeftover}
+	case doubt != "":
+		return loss{suspected, text + ", but " + doubt}
 	}
 	return loss{proven, text}
 }
@@ -140,13 +141,41 @@ func (t *table) keptRunning(k int) bool {
 	return hasHadLink(s.Info) && fromMaster
 }
 
-// loadedLeftover reports whether a server without persistence has loaded the file of its last full
-// sync. That file can be months old, and has the keys that were deleted since.
-func (t *table) loadedLeftover(k int) bool {
-	if t.keptRunning(k) || t.mayHaveUnseenID(k) {
+// doubtAbout says why a server's copy must not replace a running master, or returns "". An old copy
+// has the keys that were deleted since, which is worse than an empty start for a cache.
+//
+// Rule: D-9.
+func (t *table) doubtAbout(k int) string {
+	s, master := &t.Servers[k], &t.Servers[Master]
+	inMemory := t.keptRunning(k) || t.mayHaveUnseenID(k)
+	switch {
+	case inMemory && !t.isStale(k):
+		return ""
+	case inMemory && !s.Persistent && !master.Persistent:
+		return "that copy is outdated, and the group is not known to have persistence"
+	case inMemory:
+	case t.isVolatile(k):
+		return "only from a file that a full sync left on that server, which has no persistence"
+	case s.Waited:
+		return "" // Redis Sentinel would have promoted it, so waiting for the master must not cost its data
+	case !s.Persistent:
+		return "only from a file that an old full sync may have left, because CONFIG GET save failed on that server"
+	}
+	knowsLoad := master.Info.ReportsLoad || master.Info.AppendOnly || t.isVolatile(Master)
+	if !knowsLoad {
+		return "those keys may have been deleted, because the master does not report what it has loaded"
+	}
+	return ""
+}
+
+// isStale reports whether a running server stopped replicating too early to count as current.
+func (t *table) isStale(k int) bool {
+	candidate := &t.reports[k].Candidate
+	// The link timer includes the master's outage, during which the replica missed nothing.
+	if t.Last.Offset > 0 && t.wasUpToDate(k) {
 		return false
 	}
-	return t.isVolatile(k)
+	return candidate.Evidence == replication.Outdated || candidate.LinkDown > t.limits.MaxLinkDown
 }
 
 // missedFlush reports whether a server has keys only because it has missed their deletion.

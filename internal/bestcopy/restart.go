@@ -101,10 +101,11 @@ func (r *restart) add(k int, found loss, inTime bool, policy LossPolicy) {
 // isComparable reports whether a server's INFO can be compared with the restarted master.
 func (t *table) isComparable(k int) bool {
 	s := &t.Servers[k]
+	awaitsSettings := s.PersistenceQueried || t.Servers[Master].PersistenceQueried
 	switch {
 	case !t.available(k), s.Candidate.InfoAge > t.Now-t.RestartSeen:
 		return false
-	case s.PersistenceQueried && !t.keptRunning(k):
+	case awaitsSettings && t.doubtAbout(k) != "", s.PersistenceQueried && !t.keptRunning(k):
 		return false
 	case s.Follows != Master, !s.Info.LinkUp, t.reports[k].Copy.Placed(), !t.History.Known():
 		return true

@@ -141,6 +141,46 @@ func TestRestartedMasterIsComparedWithRestartedReplicas(t *testing.T) {
 	})
 }
 
+// Rule: D-9.
+func TestMissingEvidenceProvesNoLoss(t *testing.T) {
+	current := func(*testGroup) {}
+	stale := func(g *testGroup) {
+		g.dropLinksTo(Master)
+		g.holds(2000, 10, Master)
+		g.after(2 * testMaxLinkDown)
+	}
+	longOutage := func(g *testGroup) {
+		g.stops(Master)
+		g.after(2 * testMaxLinkDown)
+	}
+	restarted := func(g *testGroup) { g.allReturn(snapshot(1000, 100)) }
+	waited := func(g *testGroup) {
+		restarted(g)
+		g.Servers[r1].Waited = true
+	}
+	emptyMaster := func(persistent, reportsLoad bool, replicas func(*testGroup)) func(*testGroup) {
+		return func(g *testGroup) {
+			replicas(g)
+			g.startsAsMaster(Master, noFile)
+			g.info(Master).ReportsLoad = reportsLoad
+			for k := range g.Servers {
+				g.Servers[k].Persistent = persistent
+			}
+		}
+	}
+	runLosses(t, []lossCase{
+		{"persistence, stale replicas", certainLoss, emptyMaster(true, true, stale)},
+		{"no known persistence, current replicas", certainLoss, emptyMaster(false, true, current)},
+		{"no known persistence, long outage", certainLoss, emptyMaster(false, true, longOutage)},
+		{"no known persistence, stale replicas", suspectedLoss, emptyMaster(false, true, stale)},
+		{"no known persistence, restarted replica", suspectedLoss, emptyMaster(false, true, restarted)},
+		{"no known persistence, waiting replica", certainLoss, emptyMaster(false, true, waited)},
+		{"Redis 6.2, current replicas", certainLoss, emptyMaster(true, false, current)},
+		{"Redis 6.2, stale replicas", suspectedLoss, emptyMaster(true, false, stale)},
+		{"Redis 6.2, restarted replica", suspectedLoss, emptyMaster(true, false, restarted)},
+	})
+}
+
 // Rule: D-9, D-10.
 func TestRestartCanBeUndoneForLimitedTime(t *testing.T) {
 	written := func(g *testGroup) { g.acceptsWrites(10, 1) }
