@@ -206,7 +206,14 @@ func (o *switchover) order(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = o.Ask(ctx, o.first, words...)
+	if ctx.Err() != nil {
+		return &failure{statusNotSo, fmt.Errorf("interrupted before the failover of %s was requested", o.master)}
+	}
+	// The Sentinel replies only after it has queried the servers and saved the new epoch.
+	_, err = o.AskWithin(ctx, o.timeout, o.first, words...)
+	if err != nil && ctx.Err() != nil {
+		return o.unfinished(ctx)
+	}
 	return refusal(err)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -100,4 +101,12 @@ func TestWatchWithoutTerminal(t *testing.T) {
 	status, out, errs := f.call(t, "status", "--watch", "-h", "10.0.0.11")
 	require.Zero(t, status, errs)
 	require.Regexp(t, `^[\d:]{8}\.\d{3}  ! mm  not ready  10\.0\.3\.11:6379 .*no replica can be promoted`, out)
+}
+
+// Rule: O-60.
+func TestFailoverWaitsForASentinelWithASlowDisk(t *testing.T) {
+	const fsync = 1200 * time.Millisecond
+	f := moving(t, func() { <-time.After(fsync) }, "+switch-master mm 10.0.3.11 6379 10.0.3.12 6379")
+	status, _, errs := f.call(t, "failover", "mm", "-h", "10.0.0.11", "--yes")
+	require.Zero(t, status, errs)
 }

@@ -100,6 +100,11 @@ func (a *Asker) Ask(ctx context.Context, address string, command ...string) (any
 // AskAll sends commands on one connection, and gives their answers in that order.
 // Behind a connection that fails all answers are that failure.
 func (a *Asker) AskAll(ctx context.Context, address string, commands [][]string) []Answer {
+	return a.askAll(ctx, address, commands, 0)
+}
+
+// askAll uses the Asker's own reply timeout if timeout is 0.
+func (a *Asker) askAll(ctx context.Context, address string, commands [][]string, timeout time.Duration) []Answer {
 	select {
 	case a.turns <- struct{}{}:
 	case <-ctx.Done():
@@ -108,7 +113,13 @@ func (a *Asker) AskAll(ctx context.Context, address string, commands [][]string)
 	defer func() { <-a.turns }()
 	l := a.take(address)
 	defer a.release(l)
-	return a.nameMismatch(ctx, address, converse(ctx, l.Client, address, commands))
+	client := l.Client
+	if timeout > 0 {
+		client = client.WithTimeout(timeout) // it shares the connection
+		// A canceled context does not end a read.
+		defer context.AfterFunc(ctx, a.Close)()
+	}
+	return a.nameMismatch(ctx, address, converse(ctx, client, address, commands))
 }
 
 // take gives the line to an address; the caller has a turn, so if there is no

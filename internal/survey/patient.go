@@ -1,6 +1,9 @@
 package survey
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // Patient returns an Asker that connects as a does but waits up to timeout for each
 // reply. Commands that change something need it: their replies wait for a disk write
@@ -9,6 +12,12 @@ func (a *Asker) Patient(timeout time.Duration) *Asker {
 	o := a.options
 	o.replyTimeout = timeout
 	return New(o)
+}
+
+// AskWithin is Ask with a longer timeout for this command alone. If ctx ends first, it closes a's connections.
+func (a *Asker) AskWithin(ctx context.Context, timeout time.Duration, address string, command ...string) (any, error) {
+	answer := a.askAll(ctx, address, [][]string{command}, max(timeout, patience))[0]
+	return answer.Value, answer.Err
 }
 
 // patientDial covers a lost SYN, or a TLS handshake on a busy host. It is shorter than the wait for
