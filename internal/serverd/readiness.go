@@ -44,7 +44,14 @@ func (s *supervisor) trackReadiness(ctx context.Context) {
 }
 
 func (s *supervisor) checkReadiness(ctx context.Context) string {
-	info, err := s.pollData(ctx)
+	polling := ctx
+	if *s.notReady.Load() == "" {
+		// A ready server may hang, and waiting for it would delay the Sentinels' report of that.
+		var cancel context.CancelFunc
+		polling, cancel = context.WithTimeout(ctx, slowPoll)
+		defer cancel()
+	}
+	info, err := s.pollData(polling)
 	if s.runID == "" {
 		if err != nil {
 			return "the server is starting: " + err.Error()

@@ -192,11 +192,15 @@ func (s *supervisor) newClient() *survey.Asker {
 	return survey.New(survey.Options{User: localUser, Password: s.password})
 }
 
+// serverReplyTimeout covers a server that is blocked by several slow fsyncs, as in a role change.
+// A server that has exited closes the connection, so that causes no wait.
+const serverReplyTimeout = 10 * time.Second
+
 // command runs one command on the server. It uses a new connection, because role changes close them.
 func (s *supervisor) command(ctx context.Context, words ...string) (any, error) {
 	client := s.newClient()
 	defer client.Close()
-	return client.Ask(ctx, s.socket, words...)
+	return client.AskWithin(ctx, serverReplyTimeout, s.socket, words...)
 }
 
 func (s *supervisor) info(ctx context.Context) (replication.Info, error) {

@@ -11,8 +11,13 @@ import (
 	"gosentinel/replication"
 )
 
-// moveAttempt bounds one call of Options.Move, after which the supervisor tries another Sentinel.
-const moveAttempt = 5 * time.Second
+const (
+	// moveAttempt bounds the first call of Options.Move, after which the supervisor tries another Sentinel.
+	moveAttempt = 5 * time.Second
+	// moveDoublings is how often that bound doubles. Each call repeats dozens of round trips before it
+	// requests the switchover, so a fixed bound would never be enough on a slow network.
+	moveDoublings = 3
+)
 
 // leave returns when the group no longer needs the server, or cannot do without it in time.
 //
@@ -75,10 +80,12 @@ func (s *supervisor) startMove(ctx context.Context, round int, moving chan struc
 	// Each round starts with another Sentinel, because one may be stopping with this host.
 	first := round % len(s.known)
 	sentinels := slices.Concat(s.known[first:], s.known[:first])
+	deadline, _ := ctx.Deadline()
+	timeout := min(moveAttempt<<min(round, moveDoublings), time.Until(deadline))
 	moving <- struct{}{}
 	go func() {
 		defer func() { <-moving }()
-		err := s.Move(ctx, s.address.String(), sentinels, moveAttempt)
+		err := s.Move(ctx, s.address.String(), sentinels, timeout)
 		if err != nil && ctx.Err() == nil {
 			s.Log.Warn("the master has not moved yet", "error", err)
 			pause(ctx, 4*fastPoll)
