@@ -46,6 +46,7 @@ type conn struct {
 
 	setup      int  // replies that must arrive before a client may use it
 	connecting bool // the first of those have not arrived
+	isRetry    bool // the previous connection attempt to its node failed
 	rejection  *rejection
 	openedAt   uint64 // worker.sequence
 	checkedAt  uint64 // when the default user was last checked on it
@@ -333,8 +334,8 @@ func (c *conn) sweep() {
 		c.nudge()
 	}
 	switch {
-	case c.connecting && now >= c.progressAt+connectTimeout:
-		c.fail("no reply within "+connectTimeout.String(), "")
+	case c.overdue():
+		c.timeOutHandshake()
 	case c.closeBy > 0 && now >= c.closeBy:
 		c.lose()
 	case !c.idle() && c.lane != dedicated:

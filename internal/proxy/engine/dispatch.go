@@ -116,6 +116,9 @@ func (s *session) sendTo(u *upstream, r *request, awaited *conn) bool {
 	}
 	if c.owner == s && !c.configure(r.duringBusy) || !c.ready() {
 		r.awaiting = c
+		if c.isRetry && c.overdue() {
+			return s.wait(r, u)
+		}
 		s.park()
 		return false
 	}
@@ -205,6 +208,8 @@ func (s *session) unconnected(u *upstream, r *request) bool {
 		r.complete(u.rejection)
 		return true
 	case s.worker.now < u.retryAt || !u.Addr.IsValid():
+		return s.wait(r, u)
+	case u.lastError != "" && u.hasOverdueHandshake():
 		return s.wait(r, u)
 	}
 	s.park() // other connections are being opened, and each has a timeout

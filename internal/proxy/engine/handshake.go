@@ -13,6 +13,10 @@ import (
 
 const connectTimeout = time.Second
 
+// SlowServerTimeout is how long a server that is known to be slow has for a reply. It covers a few
+// turns of an event loop that waits for a slow fsync in each.
+const SlowServerTimeout = 8 * time.Second
+
 // rejection is a server's reason for turning a connection down, where waiting would not help.
 type rejection struct {
 	reply string
@@ -42,11 +46,32 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 	if c == nil {
 		return nil
 	}
-	c.connecting = true
+	c.connecting, c.isRetry = true, u.lastError != ""
 	w.connecting++
 	c.changeIdentity(identity{}, p.identity, duringBusy)
 	c.verify(duringBusy)
 	return c
+}
+
+// overdue reports whether the handshake has exceeded connectTimeout.
+func (c *conn) overdue() bool { return c.connecting && c.worker.now >= c.progressAt+connectTimeout }
+
+// timeOutHandshake makes the node count as unavailable. A retry stays open if the host has accepted
+// it, because a server that is always this slow could otherwise never be used.
+//
+// Rule: P-57.
+func (c *conn) timeOutHandshake() {
+	mayBeSlow := c.isRetry && c.sock.Connected()
+	if mayBeSlow && c.worker.now < c.progressAt+SlowServerTimeout {
+		c.upstream.avoidUntil = c.worker.now + avoidTime
+		c.worker.outdated = true
+		return
+	}
+	c.fail("no reply within "+connectTimeout.String(), "")
+}
+
+func (u *upstream) hasOverdueHandshake() bool {
+	return slices.ContainsFunc(u.worker.conns, func(c *conn) bool { return c.upstream == u && c.overdue() })
 }
 
 func (u *upstream) isConnecting() bool {

@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"testing"
+	"time"
 
 	"gosentinel/internal/proxy/engine"
 )
@@ -71,4 +72,25 @@ func TestKeylessRequestsWhileAllWritesAreHeld(t *testing.T) {
 	nodes[0].Liveness = engine.Down
 	h.update(clusterOf(nodes, func(slot int) int { return min(slot, 1) }))
 	h.connect().roundTrip(second, "INFO")
+}
+
+// Rule: P-54, P-57.
+func TestRetriedHandshakeWaitsForASlowServer(t *testing.T) {
+	const fsync = 1200 * time.Millisecond
+	h, s := start(t, cluster)
+	h.SetHold(2 * fsync)
+	s.intercept("CLUSTER MYID")
+	reader, writer := h.connect().send("GET a"), h.connect()
+	first := s.expect("CLUSTER MYID")
+	h.advance(fsync)
+	first.conn.awaitClose()
+	retry := s.expectRetry("CLUSTER MYID")
+	writer.send("SET a 1").expectNothing()
+	h.advance(fsync)
+	writer.expectNothing()
+	h.advance(2 * fsync)
+	reader.expectContains("not responding")
+	writer.expectContains("not responding")
+	retry.proceed()
+	reader.roundTrip(s, "GET a")
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gosentinel/internal/proxy/engine"
 )
 
 // verdictLifetime is how long a server's treatment of the certificate is assumed not to change.
@@ -83,12 +85,12 @@ func (g *certificateGate) allows(config *tls.Config, to netip.AddrPort) (bool, e
 // probe finds out what the certificate grants without a password, and returns why clients must
 // not get that, or "".
 func (g *certificateGate) probe(config *tls.Config, to netip.AddrPort) (refusal string, err error) {
-	conn, err := g.keys.dial(context.Background(), to.String(), config)
+	conn, err := g.keys.dial(context.Background(), to.String(), config, engine.SlowServerTimeout)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	c := &asker{conn: conn, patience: nodeTimeout}
+	c := &asker{conn: conn, patience: engine.SlowServerTimeout}
 	v, err := c.do("PING")
 	switch {
 	case c.broken:

@@ -17,8 +17,13 @@ import (
 	"gosentinel/replication"
 )
 
-// nodeTimeout is how long a node has for an answer.
-const nodeTimeout = time.Second
+const (
+	// nodeTimeout is how long a node has for a reply, unless it is known to be slow.
+	nodeTimeout = time.Second
+	// pollSlack is how many times longer than the previous poll the next may take. A poll that arrives
+	// late in one blocked turn of the server's event loop is much faster than one that waits for two.
+	pollSlack = 4
+)
 
 // clusterNode is one address where a node of the cluster may be. Its goroutine asks; all but pause belongs to the loop.
 type clusterNode struct {
@@ -94,8 +99,13 @@ type opinion struct {
 
 // run asks n until ctx ends.
 func (n *clusterNode) run(ctx context.Context, keys *keys, tell chan<- opinion) {
+	timeout := nodeTimeout
 	for ctx.Err() == nil {
-		err := n.converse(ctx, keys, tell)
+		err := n.converse(ctx, keys, tell, timeout)
+		timeout = nodeTimeout
+		if os.IsTimeout(err) {
+			timeout = engine.SlowServerTimeout // the node already counts as unresponsive
+		}
 		select {
 		case tell <- opinion{from: n, err: err}:
 		case <-ctx.Done():
@@ -114,14 +124,14 @@ func (n *clusterNode) rest(ctx context.Context) {
 }
 
 // converse asks on one connection until that fails.
-func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opinion) error {
-	conn, err := keys.dial(ctx, n.addr, keys.now.Load().master)
+func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opinion, timeout time.Duration) error {
+	conn, err := keys.dial(ctx, n.addr, keys.now.Load().master, timeout)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	c := &asker{conn: conn, patience: nodeTimeout}
+	c := &asker{conn: conn, patience: timeout}
 	var rejected error // the default user may still allow the queries
 	if words := keys.login.Load().command(); words != nil {
 		if _, rejected = c.do(words...); c.broken {
@@ -175,6 +185,7 @@ func (n *clusterNode) converse(ctx context.Context, keys *keys, tell chan<- opin
 			return ctx.Err()
 		}
 		o.timeout = 0
+		c.patience = min(max(nodeTimeout, pollSlack*(engine.Now()-o.polledAt)), engine.SlowServerTimeout)
 		n.rest(ctx)
 	}
 }

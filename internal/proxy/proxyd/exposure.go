@@ -125,7 +125,7 @@ func (e *exposure) findOpen(ctx context.Context, servers []netip.AddrPort) (serv
 
 // ping returns the reply that a client without a login would get, or "" if the connection fails.
 func (e *exposure) ping(ctx context.Context, addr netip.AddrPort) string {
-	conn, err := e.keys.dial(ctx, addr.String(), e.keys.forClients(addr))
+	conn, err := e.keys.dial(ctx, addr.String(), e.keys.forClients(addr), nodeTimeout)
 	if err != nil {
 		return ""
 	}

@@ -19,9 +19,9 @@ import (
 
 const (
 	stallTimeout = 2 * time.Second // after which an event loop that does not respond counts as stalled
-	// The lease check and the server check together fit into the default timeout of a Kubernetes probe.
+	// With a dead master, the lease check and the server check together fit into the default timeout of a Kubernetes probe.
 	leaseCheckTimeout  = 400 * time.Millisecond
-	serverCheckTimeout = 500 * time.Millisecond
+	serverCheckTimeout = 500 * time.Millisecond // for each step, because a distant master needs up to eight round trips
 	maxCheckedServers  = 3
 	httpGrace          = time.Second // for requests in progress when the process exits
 
@@ -171,7 +171,7 @@ func checkCluster(state snapshot) error {
 
 // checkServers succeeds if a master responds. It tries only a few masters of a cluster, concurrently.
 func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
-	ctx, cancel := context.WithTimeout(ctx, serverCheckTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results, started := make(chan error, maxCheckedServers), 0
 	err := errors.New("no master is known")
@@ -199,11 +199,10 @@ func (m *monitor) checkServers(ctx context.Context, nodes []engine.Node) error {
 // ping accepts an authentication error as a response: the proxy has no credentials of its own for a master.
 func (m *monitor) ping(ctx context.Context, n *engine.Node) error {
 	keys := m.tracking.keys
-	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master)
+	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master, serverCheckTimeout)
 	if err == nil {
 		defer conn.Close()
-		deadline, _ := ctx.Deadline()
-		c := &asker{conn: conn, patience: time.Until(deadline)}
+		c := &asker{conn: conn, patience: serverCheckTimeout}
 		if _, err = c.do("PING"); err == nil && len(n.RunIDs) > 0 {
 			info, _ := c.do("INFO", "server") // like the engine, skip the check if the ACL denies it
 			if id := reply.InfoFields(info.Str)["run_id"]; id != "" && !slices.Contains(n.RunIDs, id) {

@@ -15,7 +15,7 @@ import (
 	"gosentinel/internal/tlsconf"
 )
 
-const secureTimeout = time.Second // of Sentinels and nodes of a cluster, connecting included
+const secureTimeout = time.Second // for a TCP connection, including a Sentinel's TLS handshake
 
 // keys are the certificates and the login for connections, by the newest settings.
 type keys struct {
@@ -105,13 +105,25 @@ func (k *keys) dialSentinel(ctx context.Context, addr string) (net.Conn, error) 
 	return k.sentinels.Dial(ctx, addr, k.now.Load().sentinels)
 }
 
-// dial connects to an address, by TLS if there is a config.
-func (k *keys) dial(ctx context.Context, addr string, config *tls.Config) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: secureTimeout}
-	if config == nil {
-		return dialer.DialContext(ctx, "tcp", addr)
+// dial connects to a server, with TLS if config is not nil. The handshake has its own timeout,
+// because it waits for the server's event loop, while the host's kernel accepts the connection.
+func (k *keys) dial(ctx context.Context, addr string, config *tls.Config, timeout time.Duration) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: min(timeout, secureTimeout)}
+	conn, err := dialer.DialContext(ctx, "tcp", addr)
+	if err != nil || config == nil {
+		return conn, err
 	}
-	ctx, end := context.WithTimeout(ctx, secureTimeout)
-	defer end()
-	return (&tls.Dialer{NetDialer: &dialer, Config: config}).DialContext(ctx, "tcp", addr)
+	if config.ServerName == "" {
+		config = config.Clone()
+		config.ServerName, _, _ = net.SplitHostPort(addr) // for SNI
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	secure := tls.Client(conn, config)
+	err = secure.HandshakeContext(ctx)
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return secure, nil
 }

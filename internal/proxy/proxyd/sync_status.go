@@ -50,9 +50,7 @@ func (m *monitor) checkSync(ctx context.Context, n *engine.Node) error {
 
 // confirmOn runs one barrier on a new connection to a master.
 func confirmOn(ctx context.Context, keys *keys, n *engine.Node) error {
-	ctx, cancel := context.WithTimeout(ctx, serverCheckTimeout)
-	defer cancel()
-	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master)
+	conn, err := keys.dial(ctx, n.Addr.String(), keys.now.Load().master, serverCheckTimeout)
 	if err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ func (l *loop) useWitness(ctx context.Context, addr netip.AddrPort) {
 
 func (w *witness) run(ctx context.Context, keys *keys) {
 	for ctx.Err() == nil {
-		conn, err := keys.dial(ctx, w.addr.String(), keys.now.Load().master)
+		conn, err := keys.dial(ctx, w.addr.String(), keys.now.Load().master, engine.SlowServerTimeout)
 		if err == nil {
 			stop := context.AfterFunc(ctx, func() { conn.Close() })
 			w.watch(conn)

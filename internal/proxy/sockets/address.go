@@ -21,6 +21,12 @@ func (s *Socket) LocalAddress() string {
 	return format(address)
 }
 
+// Connected reports whether the other host has accepted the connection.
+func (s *Socket) Connected() bool {
+	_, err := unix.Getpeername(s.fd)
+	return err == nil
+}
+
 // IsUnix reports whether s is a Unix socket.
 func (s *Socket) IsUnix() bool {
 	address, _ := unix.Getsockname(s.fd)
