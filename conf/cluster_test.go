@@ -175,7 +175,7 @@ func TestClusterErrors(t *testing.T) {
 func TestClusterLinesWithoutEffect(t *testing.T) {
 	file := lines("sentinel monitor m 10.0.0.1 6379 2", "#gosentinel cluster c 10.0.0.2 6379 2",
 		"#gosentinel cluster-seed gone 10.0.0.2 6379", "#gosentinel cluster-set gone auth-pass x", "#gosentinel cluster-roles gone keep", "#gosentinel cluster-set m auth-pass x",
-		"#gosentinel cluster-roles m restore", "#gosentinel lost-master c failover",
+		"#gosentinel cluster-roles m restore", "#gosentinel foreign-replica c never",
 		"#gosentinel shard monitor gone/a 10.0.0.2 6379 2", "#gosentinel shard config-epoch gone/a 7",
 		"#gosentinel cluster-seed c 10.0.0.2 6379")
 	cfg, err := load(file)
@@ -191,7 +191,7 @@ func TestClusterLinesWithoutEffect(t *testing.T) {
 		"#gosentinel cluster-roles gone: no such cluster, ignored",
 		"#gosentinel cluster-set m: no such cluster, ignored",
 		"#gosentinel cluster-roles m: does not apply to a master, ignored",
-		"#gosentinel lost-master c: does not apply to a cluster, ignored",
+		"#gosentinel foreign-replica c: does not apply to a cluster, ignored",
 		"Cluster c lists seed 10.0.0.2 6379 twice; ignoring the duplicate",
 	}, told)
 	require.Equal(t, DefaultOptions(2), cfg.State.Masters[0].Options)
@@ -223,7 +223,7 @@ func TestClusterInAStateFile(t *testing.T) {
 	require.Contains(t, written, "\n#gosentinel cluster-failover cache rescue\n")
 	require.Contains(t, written, "\n#gosentinel unset cache auth-pass\n")
 	require.NotContains(t, written, "parallel-syncs cache")
-	require.NotContains(t, written, "lost-master cache")
+	require.NotContains(t, written, "foreign-replica cache")
 	again, err := loadWithState(main, written)
 	require.NoError(t, err)
 	require.Equal(t, cfg.State.Clusters, again.State.Clusters)
@@ -289,6 +289,7 @@ func TestClusterOptions(t *testing.T) {
 		"gosentinel-candidate": "10.0.0.1:1 never", "gosentinel-prefer-zone": "z", "gosentinel-maintenance": "", "gosentinel-failover-limit": "3 4000",
 		"gosentinel-refused-after": "100", "gosentinel-cluster-failover": "fast", "gosentinel-cluster-takeover": "always", "gosentinel-cluster-roles": "restore",
 		"gosentinel-cluster-repair": "yes", "gosentinel-cluster-shard": "10.0.0.1:1 m1", "gosentinel-wait-for-best-copy": "30s",
+		"gosentinel-lost-master": "report",
 	}
 	c := &Cluster{Name: "c", Seeds: []Endpoint{{"10.0.0.1", 1}}, Options: DefaultOptions(1)}
 	c.Maintenance = Maintenance{End: 5, Stamp: 4, By: peerID} // has a command of its own

@@ -146,7 +146,7 @@ var options = []Option{
 	{Name: "gosentinel-max-lag", Values: 1,
 		field: byteCount(func(o *Options) *int { return &o.MaxLag }, MaxNumber)},
 	{Name: "gosentinel-guard-foreign", Values: 1, Of: OfMasters, field: toggle{func(o *Options) *bool { return &o.GuardForeign }}},
-	{Name: lostMasterOption, Values: 1, Of: OfMasters,
+	{Name: lostMasterOption, Values: 1,
 		field: choice{func(o *Options) *string { return &o.LostMaster }, []string{LostMasterAuto, LostMasterReport, LostMasterFailover}}},
 	{Name: "gosentinel-foreign-replica", Values: 1, Of: OfMasters,
 		field: choice{func(o *Options) *string { return &o.ForeignReplica }, []string{"last", "never"}}},

@@ -52,7 +52,7 @@ func (r *rewriter) ownKey(words []string) (key slotKey, placed bool) {
 	case len(words) < 2:
 		return key, false
 	case words[0] == lostMasterAutoLine:
-		return FindOption(lostMasterOption).key(OfMasters), r.writesOf(OfMasters, words[1])
+		return FindOption(lostMasterOption).key(OfMasters), r.writesOf(OfAll, words[1])
 	case words[0] == "cluster-seed":
 		return key, r.writesOf(OfClusters, words[1])
 	case words[0] == "cluster-set" && len(words) > 2:
