@@ -155,7 +155,8 @@ type member struct {
 	votedOwn  bool    // … which went to one that stood by itself, as nobody had told it to
 	forgotten []forgotten
 	open      []openSlot
-	imported  int // keys received through MIGRATE since the process started
+	movedFrom Addr // its previous address, if any
+	imported  int  // keys received through MIGRATE since the process started
 
 	ok         bool // cluster_state
 	startedAt  time.Duration
@@ -395,8 +396,23 @@ func (i *Instance) ConfigEpoch() uint64 {
 func (i *Instance) Readdress(to Addr) {
 	i.Crash()
 	delete(i.w.procs, i.addr)
+	if i.node != nil {
+		i.node.movedFrom = i.addr
+	}
 	i.addr, i.name, i.host = to, to.String(), i.w.host(to.IP)
 	i.w.procs[to] = i
+}
+
+// ownerMovedFrom reports whether the running owner of a shard has left that address.
+func (w *World) ownerMovedFrom(shard string, addr Addr) bool {
+	for _, c := range w.clusters {
+		for _, i := range c.holders() {
+			if i.up && i.opt.Group == shard && i.node.movedFrom == addr {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // MoveShard gives a shard to another master with its data, as resharding does.

@@ -238,6 +238,11 @@ func clusterIn(s conf.State, name string) *conf.Cluster {
 	return nil
 }
 
+// isOfOtherCluster reports whether i is a node of a cluster that n does not monitor.
+func (n *Node) isOfOtherCluster(i *Instance) bool {
+	return i.opt.isShard() && clusterIn(n.Disk.saved, i.opt.Cluster) == nil
+}
+
 // isTakeover reports whether a command is CLUSTER FAILOVER TAKEOVER.
 func isTakeover(cmd []string) bool {
 	return len(cmd) == 3 && strings.EqualFold(cmd[0], "CLUSTER") && strings.EqualFold(cmd[2], "TAKEOVER")

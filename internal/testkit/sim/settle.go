@@ -331,7 +331,7 @@ func (w *World) groupOf(a Addr) string {
 // masterOf is the name of the master that the instance at an address belongs
 // to, or, of one that belongs to none, of the master that n watches there.
 func (n *Node) masterOf(a Addr) string {
-	if name := n.w.groupOf(a); name != "" {
+	if name := n.w.groupOf(a); name != "" && !n.isOfOtherCluster(n.w.Instance(a)) {
 		return name
 	}
 	for _, d := range mastersIn(n.Disk.saved) {
