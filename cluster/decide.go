@@ -89,6 +89,8 @@ type Lookout struct {
 	Taken     string        // a node in reach that has taken over, under an epoch that does not prove it yet; "" = none
 	Witness   string        // a node in reach that has said since then that all is well; "" = none
 	Unsafe    string        // why promoting a replica could lose keys that its master still has; "" = no known reason
+	Unfit     bool          // its master has restarted with less data than a replica has; if it is Up, it still votes
+	Replaced  bool          // another node has its master's address, so the cluster may never mark the master as failed
 }
 
 // Act is what is to be done for a shard.
@@ -150,6 +152,14 @@ const (
 	RowUnpolled = 15 // a node that could know of such a risk has not replied yet
 )
 
+// Rows for failures that the cluster does not detect.
+//
+// Rule: CL-45, CL-46.
+const (
+	rowUnfit    = 16
+	rowReplaced = 17
+)
+
 // Decide says what is to be done for the shard at an index, whose master is lost. To decide for several shards, use a
 // Decider.
 //
@@ -163,6 +173,7 @@ func Decide(o *Outlook, of int) Decision { return NewDecider(o).Decide(of) }
 type Decider struct {
 	*Outlook
 	up, silent, lost int
+	replaced         int
 	majorityHeardAt  time.Duration // a majority of the masters has certainly been up at this time or later
 	quietAt          time.Duration // see quietSince
 	serving          string        // see mayServe
@@ -178,7 +189,8 @@ func NewDecider(o *Outlook) *Decider {
 		Outlook:         o,
 		up:              o.count(func(s *Lookout) bool { return s.Master == Up }),
 		silent:          o.count(func(s *Lookout) bool { return s.Master == Silent }),
-		lost:            o.count(func(s *Lookout) bool { return s.Lost }),
+		lost:            o.count(func(s *Lookout) bool { return s.Lost && s.Master != Up }),
+		replaced:        o.count(func(s *Lookout) bool { return s.Replaced }),
 		majorityHeardAt: math.MinInt64,
 		quietAt:         o.quietSince(),
 		serving:         o.mayServe(),
@@ -196,7 +208,7 @@ func NewDecider(o *Outlook) *Decider {
 		d.majorityHeardAt = heard[len(heard)-o.half()]
 	}
 	d.firstForced = o.first(func(s *Lookout) bool { return d.elect(s).Act == Force && s.Unsafe == "" })
-	d.firstUntaken = o.first(func(s *Lookout) bool { return s.Taken == "" })
+	d.firstUntaken = o.first(func(s *Lookout) bool { return s.Taken == "" && s.Master != Up })
 	return d
 }
 
@@ -231,7 +243,8 @@ func (o *Decider) Decide(of int) Decision {
 	case d.Act == Force && o.firstForced >= 0 && o.firstForced < of:
 		return Decision{Row: 9, Because: "waiting for the failover of " + o.Shards[o.firstForced].Name}
 	}
-	if d.Act != Wait && o.Unpolled != "" {
+	// A migration does not hold the election for an unfit master, so no report of one is needed.
+	if d.Act != Wait && o.Unpolled != "" && d.Row != rowUnfit {
 		return Decision{Row: RowUnpolled, Because: o.Unpolled + " has not yet reported whether a slot is being migrated"}
 	}
 	return d
@@ -252,12 +265,19 @@ func (o *Decider) elect(s *Lookout) Decision {
 		return Decision{Row: 1, Because: "cluster-failover is watch"}
 	case !s.Answered:
 		return Decision{Row: 3, Because: "no cluster node is responding"}
+	case !o.Majority() && s.Unfit && s.Master == Up:
+		// A takeover would replace one voter with another, and the cluster would stay down.
+		return Decision{Row: rowUnfit, Because: "the master has restarted with less data, but too few masters are up to elect a replica"}
 	case !o.Majority():
 		return Decision{}
 	// The majority includes masters that may have failed together with this one. An election without their votes
 	// could not be repeated for two node timeouts.
 	case o.majorityHeardAt <= s.SilentAt:
 		return Decision{Row: 4, Because: "the cluster's majority depends on a master that may be down"}
+	case s.Unfit:
+		return Decision{Act: Force, Row: rowUnfit, Because: "the master has restarted with less data, which the cluster does not detect"}
+	case s.Replaced:
+		return Decision{Act: Force, Row: rowReplaced, Because: "another node has the master's address, so the cluster may never start an election"}
 	case s.Stranded && s.Master == Silent && o.Now < o.ReturnedAt+regroup:
 		return Decision{Row: 4, Until: o.ReturnedAt + regroup, Because: "other masters have just recovered, and this one may recover too"}
 	case s.Stranded:
@@ -272,7 +292,9 @@ func (o *Decider) elect(s *Lookout) Decision {
 func (o *Decider) takeOver(of int) Decision {
 	s := &o.Shards[of]
 	allDead := o.silent == 0 // lost or not: the witness may see it
-	if s.Witness != "" && !(o.Level >= Crash && allDead) {
+	// Redis counts a replaced master as reachable indefinitely, so waiting for the witness would never end.
+	skipsWitness := allDead && (o.Level >= Crash || o.replaced > 0)
+	if s.Witness != "" && !skipsWitness {
 		return Decision{Row: 8, Because: s.Witness + " still sees a majority of the masters"}
 	}
 	// It may be serving, and a second one would make it drop what it has acknowledged.

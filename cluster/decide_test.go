@@ -28,6 +28,10 @@ func outlook(level Level, shards ...string) *Outlook {
 			switch word {
 			case "stranded":
 				s.Stranded = true
+			case "unfit":
+				s.Unfit, s.Lost = true, true
+			case "replaced":
+				s.Replaced = true
 			case "linked":
 				s.Linked = true
 			case "doubtful":
@@ -80,6 +84,15 @@ func TestDecide(t *testing.T) {
 		always bool
 	}{
 		{"watch", outlook(Watch, "dead", "dead", "up"), 0, Wait, 1, false},
+		{"unfit", outlook(Rescue, "up unfit", "up", "up"), 0, Force, 16, false},
+		{"an unfit master votes", outlook(Rescue, "up unfit", "dead", "up"), 0, Force, 16, false},
+		{"unfit masters take turns", outlook(Rescue, "up unfit", "up unfit", "up"), 1, Wait, 9, false},
+		{"unfit without a majority", outlook(Rescue, "up unfit", "dead", "dead"), 0, Wait, 16, false},
+		{"an unfit master delays no rescue", outlook(Rescue, "up unfit", "dead", "dead"), 1, TakeOver, 13, false},
+		{"replaced", outlook(Rescue, "dead replaced", "up", "up"), 0, Force, 17, false},
+		{"replaced at level watch", outlook(Watch, "dead replaced", "up", "up"), 0, Wait, 1, false},
+		{"a witness counts a replaced master", outlook(Rescue, "dead replaced ok", "up"), 0, TakeOver, 13, false},
+		{"a witness may reach an unresponsive master", outlook(Rescue, "dead replaced ok", "silent", "up"), 0, Wait, 8, false},
 		{"nobody answers", outlook(Rescue, "dead unanswered", "dead", "up"), 0, Wait, 3, false},
 		{"one of three: the cluster elects", outlook(Rescue, "dead", "up", "up"), 0, Wait, 7, false},
 		{"… but not what was lost with others", outlook(Rescue, "dead stranded", "up", "up"), 0, Force, 4, false},

@@ -110,6 +110,8 @@ type shard struct {
 
 	importedAt time.Duration // when a replica last reported newly imported keys; never
 	holdLogged bool          // the current hold has been logged
+
+	ownerData replication.Process // the master's data when it last identified itself as the owner
 }
 
 const (

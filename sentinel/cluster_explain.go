@@ -74,7 +74,10 @@ func (e explainer) cluster() []Reason {
 			continue
 		}
 		how := "is unresponsive and may still be serving clients"
-		if s.Master == cluster.Dead {
+		switch {
+		case s.Replaced:
+			how = "has lost its address to another node"
+		case s.Master == cluster.Dead:
 			how = "refuses connections, so its process has stopped"
 		}
 		lastReply := "last reply: " + e.ago(s.HeardAt)

@@ -55,6 +55,9 @@ func (c *Core) hearSelf(rc *redisCluster, i *instance, v resp.Value) {
 		c.hearNodes(rc, i, v)
 		return
 	}
+	if me.ID == i.of.shard.owner && !i.info.Loading {
+		i.of.shard.ownerData = replication.ProcessOf(&i.info)
+	}
 	c.noteOpenSlots(rc, i, open)
 }
 
@@ -122,7 +125,7 @@ func (rc *redisCluster) openSlots() int {
 }
 
 // promotionRisks says, for each shard whose master is down, why promoting a replica could lose or fork keys that the
-// master still has. Shards without such a risk have no entry.
+// master still has. Shards without such a risk map to "".
 //
 // Rule: CL-41 to CL-43.
 func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]string {
@@ -151,6 +154,11 @@ func (c *Core) promotionRisks(rc *redisCluster, down []*master) map[*master]stri
 	}
 	risks := map[*master]string{}
 	for _, m := range down {
+		// Waiting would erase the better copy, so only the risk to other shards counts (CL-45).
+		if c.respondsUnfit(m) {
+			risks[m] = c.slotMismatch(m)
+			continue
+		}
 		for _, why := range []string{migrating[m.shard.owner], unseen, c.slotMismatch(m), c.staleReplicas(m)} {
 			if why != "" {
 				risks[m] = why
@@ -239,6 +247,9 @@ func (rc *redisCluster) collectReplIDs() replIDs {
 //
 // Rule: CL-43.
 func (s *shard) mayHoldOtherShard(r *replica) bool {
+	if r.copiedOtherNode() {
+		return true
+	}
 	ids := &s.of.sweep.replIDs
 	m, seen := ids.shards[r.info.ReplID]
 	return seen && (m != r.of || ids.incomplete) && r.of.infoAt == never && r.record.SyncedID != r.info.ReplID

@@ -14,6 +14,10 @@ func (c *Core) sight(i *instance) cluster.Sight {
 	switch {
 	case !i.sdown:
 		return cluster.Up
+	case i.kind == kindMaster && i.of.hasOtherNode():
+		return cluster.Dead
+	case i.kind == kindMaster && c.respondsUnfit(i.of):
+		return cluster.Up
 	// One refusal is of its process, and holds until the next attempt.
 	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.pingPeriod+tickEvery:
 		return cluster.Dead
@@ -63,7 +67,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 			o.Partial = o.Partial || x.partial
 		case cluster.Up:
 			answered = max(answered, x.stateAt)
-			if i.connected() && !i.link.unwell {
+			if i.connected() && !i.link.unwell && !i.sdown {
 				owed = min(owed, x.stateAt)
 			}
 			if x.state.OK && x.stateAt > good {
@@ -88,6 +92,9 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 			// Nodes are asked at once, and one that says that all is well goes before others. For a second at most: it may not answer that.
 			Answered: answered > m.sdownSince && (owed > m.sdownSince || c.now.Mono >= m.sdownSince+time.Second),
 			Doubtful: c.doubtful(at), Unsafe: risks[m],
+		}
+		if at.sdown {
+			s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
 		}
 		if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
 			s.Reached = n.IsUp()

@@ -144,6 +144,8 @@ func (c *Core) clusterState(rc *redisCluster, up int) string {
 		return "down"
 	case up < len(rc.shards) || rc.view.Covered < cluster.Slots:
 		return "degraded"
+	case slices.ContainsFunc(rc.shards, c.respondsUnfit):
+		return "degraded"
 	}
 	switch len(rc.refusingMasters()) {
 	case 0:

@@ -36,6 +36,16 @@ func (m *master) ofCluster() bool {
 	return nodes
 }
 
+// isOnlyWatched reports whether m is a cluster node that the Sentinels never fail over automatically.
+//
+// Rule: CL-25, CL-31.
+func (m *master) isOnlyWatched() bool {
+	if m.shard == nil {
+		return m.ofCluster()
+	}
+	return m.options.ClusterFailover == "watch"
+}
+
 // nodePeriod is how often a node is asked for INFO at least: what the cluster
 // does is seen by nothing else.
 //

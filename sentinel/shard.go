@@ -365,10 +365,10 @@ func (c *Core) noteStrangers(rc *redisCluster) {
 	}
 	rc.eachNode(func(i *instance) {
 		x := rc.members[nodeAddr{i.addr.IP, i.addr.Port}]
-		if x == nil || x.id == "" || (rc.view.Node(x.id) == nil) == (x.strangeSince < farAway) {
+		if x == nil || x.id == "" || rc.isOtherNode(i, x.id) == (x.strangeSince < farAway) {
 			return
 		}
-		if x.strangeSince = farAway; rc.view.Node(x.id) == nil {
+		if x.strangeSince = farAway; rc.isOtherNode(i, x.id) {
 			x.strangeSince = c.now.Mono
 		}
 		c.touch(i)

@@ -176,7 +176,10 @@ func (s *shardWatch) promotesSafely(n *Node, i *Instance, cmd []string) {
 	affected := func(end *Instance) bool {
 		r := s.of(n, end)
 		failed := !end.up && r.silent > 0 && r.named > 0 && s.w.now-max(r.silent, r.named) > conf.DownAfter+pingPeriod
-		return end.NodeID() == m.id || isTakeover(cmd) && failed
+		if end.NodeID() == m.id {
+			return !s.restartedBehind(end, i)
+		}
+		return isTakeover(cmd) && failed
 	}
 	// Rule: I-58.
 	for _, x := range c.migrations {
@@ -190,6 +193,16 @@ func (s *shardWatch) promotesSafely(n *Node, i *Instance, cmd []string) {
 			s.w.check.fail(n.name, "I-59", "sends %s to %s, which has not synchronised since it was restarted or moved and lacks %d writes of %s", cmd[2], i.name, missed, holders[k].name)
 		}
 	}
+}
+
+// restartedBehind reports whether a running master has restarted without the last write that its replica holds.
+//
+// Rule: CL-45.
+func (s *shardWatch) restartedBehind(m, r *Instance) bool {
+	if !m.up || m.node.startedAt <= 0 || len(r.writes) == 0 || s.holdsOtherShard(r) {
+		return false
+	}
+	return !slices.Contains(m.writes, r.writes[len(r.writes)-1])
 }
 
 // missedWrites counts the writes that a master holds and a restarted or moved replica lacks. Writes of the last

@@ -1,0 +1,66 @@
+package sentinel
+
+// This file recognizes two failures of a shard's master that the cluster does not detect, because a
+// server still responds at its address: the master has lost data, or another node has replaced it.
+//
+// Rule: CL-45, CL-46.
+
+// respondsUnfit reports whether m is SDOWN for its data alone. The unfit mark outlasts a second failure.
+func (c *Core) respondsUnfit(m *master) bool {
+	return m.copies.unfit && m.reportedOnThisConnection() && m.link.silence(c) <= m.downAfter
+}
+
+// isOtherNode reports whether the node with this ID, which replies at i's address, cannot be i.
+func (rc *redisCluster) isOtherNode(i *instance, id string) bool {
+	switch {
+	case rc.view.Node(id) == nil:
+		return true
+	case i.kind != kindMaster, rc.view.Owns(id):
+		return false
+	}
+	// A recreated master that has joined the cluster again has a new ID and none of its slots.
+	return i.of.ownerHasStayed()
+}
+
+// ownerHasStayed reports whether the shard's slots still belong to the node that had m's address, and
+// that node has not reappeared elsewhere.
+func (m *master) ownerHasStayed() bool {
+	view := m.shard.of.view
+	if view == nil || !view.Owns(m.shard.owner) {
+		return false
+	}
+	addr := view.Node(m.shard.owner).Addr
+	return addr.Port == 0 || hostAddrOf(addr).Same(m.addr)
+}
+
+// hasOtherNode reports whether this Sentinel has found another node in the place of the shard's owner.
+func (m *master) hasOtherNode() bool {
+	return m.shard.of.replacedAt(m.addr) < farAway && m.ownerHasStayed()
+}
+
+// isReplaced reports whether this Sentinel or the cluster has found that.
+func (m *master) isReplaced() bool {
+	if m.hasOtherNode() {
+		return true
+	}
+	return m.ownerHasStayed() && m.shard.of.view.Node(m.shard.owner).Lost
+}
+
+// copiedOtherNode reports whether r has exchanged the shard's data for that of the node which has
+// replaced its master. Replication goes by address and ignores node IDs.
+func (r *replica) copiedOtherNode() bool {
+	m, owner := r.of, r.of.shard.ownerData
+	switch {
+	case !m.isReplaced():
+		return false
+	case r.info.LinkDown < 0:
+		return false // it has copied nothing since it started
+	case owner.RunID != "" && owner.Keys == 0 && r.info.Empty:
+		return false // there was nothing to lose
+	case owner.RunID == "", owner.NoBacklog:
+		// The replication ID that the owner gave its replicas is unknown.
+		return r.info.Empty || r.info.ReplID == m.info.ReplID
+	}
+	// The other node's ID is no guide: it changes when that node restarts, or when the owner returns.
+	return r.info.ReplID != owner.ReplID && r.info.ReplID2 != owner.ReplID
+}
