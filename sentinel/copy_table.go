@@ -223,10 +223,10 @@ func (m *master) emptyWait() time.Duration {
 	return max(m.bestCopyWait(), minEmptyWait)
 }
 
-// actsOnLoss reports whether lost-master can cause a failover. Synchronous mode and clusters have
-// their own rules for a restarted master.
+// actsOnLoss reports whether lost-master can cause a failover. Synchronous mode has its own
+// rules for a restarted master.
 func (m *master) actsOnLoss() bool {
-	return !m.ofCluster() && !m.synchronous() && m.options.LostMaster != conf.LostMasterReport
+	return !m.isOnlyWatched() && !m.synchronous() && m.options.LostMaster != conf.LostMasterReport
 }
 
 // lossPolicy is the lost-master setting in force.

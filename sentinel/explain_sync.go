@@ -70,6 +70,8 @@ func (c *Core) downCause(m *master) string {
 	switch silence := m.link.silence(c); {
 	case m.copies.unfit && silence <= m.downAfter:
 		return m.unfitCause()
+	case m.shard != nil && m.hasOtherNode():
+		return "another node has the master's address"
 	case m.link.neverReplied():
 		return "no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
 	case m.syncDownTime() == farAway || silence > m.downAfter:

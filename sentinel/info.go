@@ -76,7 +76,7 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 		switch {
 		case f.awaitsHandover():
 			return min(p.infoPeriod, handoverLook)
-		case i.info.Loading && i.process.unchecked && !m.ofCluster():
+		case i.info.Loading && i.process.unchecked && !m.isOnlyWatched():
 			return min(p.infoPeriod, loadingPoll)
 		// A master that hands over, or may be asked to, has writers that wait (G-31, G-35).
 		case i.role == replication.Replica || i.info.Failover > replication.NoFailover || c.mayBeHandingOver(m):

@@ -199,8 +199,12 @@ func (t *table) copiedRestartedMaster(k int) bool {
 func (t *table) isUnfit() bool {
 	master := &t.Servers[Master]
 	switch {
-	case t.Mode != Asynchronous, master.Presence != Present:
+	case t.Mode == Synchronous, master.Presence != Present:
 		return false
+	case t.Mode == Cluster:
+		// An outdated replica never takes a shard over (CL-43).
+		canReplace := func(k int) bool { return t.isPromotable(k) && !t.reports[k].Candidate.Unsynced }
+		return t.OnLoss != ReportOnly && slices.ContainsFunc(t.restart.ahead, canReplace)
 	case master.Info.Role != replication.Replica:
 		return t.OnLoss != ReportOnly && slices.ContainsFunc(t.restart.ahead, t.isPromotable)
 	case t.followsRunningReplica() && t.Now < t.RestartSeen+t.DownAfter:

@@ -254,9 +254,11 @@ func TestUnfitMasterIsReplaced(t *testing.T) {
 			g.Mode = Synchronous
 			g.startsAsMaster(Master, noFile)
 		}},
-		{"cluster", "keep", func(g *testGroup) {
+		{"cluster", "promote current r2", func(g *testGroup) {
 			g.Mode = Cluster
-			g.startsAsMaster(Master, noFile)
+			g.info(r1).Priority = 1
+			g.startsAsMaster(Master, snapshot(900, 90))
+			g.syncs(r1, g.info(Master))
 		}},
 		{"restarted as a replica", "promote current r1", func(g *testGroup) { g.startsAsReplica(Master, r1, noFile) }},
 		{"restarted as a replica, without a history", "keep", func(g *testGroup) {

@@ -252,7 +252,7 @@ func (t *table) dataBar(k int) string {
 	case k == Master:
 	case t.RefuseForeign && t.hasOtherID(s.Info):
 		return "it holds a different data set"
-	case t.Mode != Asynchronous || t.Force || s.Presence > Unreported:
+	case t.Mode == Synchronous || t.Force || s.Presence > Unreported:
 	case t.sharesLoss(k) && s.Info.ReplID == t.Servers[Master].Info.ReplID:
 		return "it already replicates from the restarted master"
 	case t.sharesLoss(k):
@@ -269,7 +269,7 @@ const textGuarded = "it is not in sync with the master, which is up and would lo
 func (t *table) guardsMaster() bool {
 	s := &t.Servers[Master]
 	switch {
-	case !t.Manual:
+	case !t.Manual, t.Mode == Cluster:
 		return false
 	case t.Down, s.Presence > Unreported, s.Info.Role == replication.Replica:
 		return false

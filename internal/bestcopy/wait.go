@@ -82,6 +82,8 @@ func (t *table) deadline(best int, awaited []int) time.Duration {
 		return t.Now
 	case best == Master && t.masterIsWhole():
 		return t.Now
+	case t.serves(Master) && t.Mode == Cluster:
+		return t.Now // a cluster node cannot be detached, so a full sync would replace the best copy meanwhile
 	case t.serves(Master):
 		// It accepts writes meanwhile, and the failover discards them.
 		return start + min(t.Policy.Wait, restartWindow)
