@@ -85,6 +85,7 @@ type member struct {
 	imports       uint64              // keys that it has received through MIGRATE
 	importsAt     time.Duration       // when it last replied to that query; never
 	refusingSince time.Duration       // since when it has reported that it refuses queries; never = it does not
+	foreignReplID string              // its replication ID when it was found to have copied another node than the owner
 }
 
 // unheard is a member that has said nothing. Nobody knows how that one behaves: the more
@@ -351,6 +352,9 @@ func (c *Core) nodeReply(i *instance, is sendKind, v resp.Value) {
 		return
 	}
 	rc := i.of.shard.of
+	if i.replica != nil {
+		i.replica.noteForeignCopy()
+	}
 	switch is {
 	case sendClusterInfo:
 		c.hearState(rc, rc.memberToChange(i.addr), v)

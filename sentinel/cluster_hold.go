@@ -247,7 +247,8 @@ func (rc *redisCluster) collectReplIDs() replIDs {
 //
 // Rule: CL-43.
 func (s *shard) mayHoldOtherShard(r *replica) bool {
-	if r.copiedOtherNode() {
+	foreignID := s.of.member(r.addr).foreignReplID
+	if r.copiedOtherNode() || (foreignID != "" && foreignID == r.info.ReplID) {
 		return true
 	}
 	ids := &s.of.sweep.replIDs

@@ -50,12 +50,14 @@ func (m *master) isReplaced() bool {
 // replaced its master. Replication goes by address and ignores node IDs.
 func (r *replica) copiedOtherNode() bool {
 	m, owner := r.of, r.of.shard.ownerData
+	// The history also counts keys that only a replica has reported so far.
+	wasEmpty := owner.RunID != "" && owner.Keys == 0 && m.copies.history.Keys == 0
 	switch {
 	case !m.isReplaced():
 		return false
 	case r.info.LinkDown < 0:
 		return false // it has copied nothing since it started
-	case owner.RunID != "" && owner.Keys == 0 && r.info.Empty:
+	case wasEmpty && r.info.Empty:
 		return false // there was nothing to lose
 	case owner.RunID == "", owner.NoBacklog:
 		// The replication ID that the owner gave its replicas is unknown.
@@ -63,4 +65,17 @@ func (r *replica) copiedOtherNode() bool {
 	}
 	// The other node's ID is no guide: it changes when that node restarts, or when the owner returns.
 	return r.info.ReplID != owner.ReplID && r.info.ReplID2 != owner.ReplID
+}
+
+// noteForeignCopy remembers such a copy until r has synchronized with the owner. An owner that returns
+// with its directory would otherwise look older than that copy, and be replaced by it.
+func (r *replica) noteForeignCopy() {
+	m := r.of
+	member := m.shard.of.memberToChange(r.addr)
+	switch {
+	case r.copiedOtherNode():
+		member.foreignReplID = r.info.ReplID
+	case r.info.LinkUp && r.info.ReplID == m.shard.ownerData.ReplID:
+		member.foreignReplID = ""
+	}
 }

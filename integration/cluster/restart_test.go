@@ -31,6 +31,12 @@ func (c durable) set(value string) {
 	require.NoError(c.t, c.Settle(patience))
 }
 
+func (c durable) maintenance(state string) {
+	c.t.Helper()
+	status, out := ask(c.t, c.Sentinels[0], "maintenance", state, c.Name)
+	require.Zero(c.t, status, out)
+}
+
 // restartFirst kills the first master, deletes some of its files, and starts it with a sync delay.
 func (c durable) restartFirst(syncDelay time.Duration, deleted ...string) {
 	c.t.Helper()
@@ -70,6 +76,30 @@ func TestShardSurvivesTheLossOfItsMastersFiles(t *testing.T) {
 	}
 }
 
+// A replica that has copied a recreated master must not replace the original when its files return.
+//
+// Rule: CL-46.
+func TestRecreatedMasterGetsItsFilesBack(t *testing.T) {
+	t.Parallel()
+	c := startRestartable(t, testbed.RedisClusterOptions{Layout: [][]int{{0, 1}}})
+	c.do("m1", "SAVE")
+	dir, backup := filepath.Dir(c.Node("m1").Conf), t.TempDir()
+	require.NoError(t, os.CopyFS(backup, os.DirFS(dir)))
+	c.reports("db0:keys=1", "INFO-CACHE", c.names[0])
+	c.maintenance("on")
+	c.restartFirst(0, "dump.rdb", "nodes.conf")
+	c.eventually("0", "s1", "DBSIZE")
+	c.reports("nothing shows that it has the master's data", "EXPLAIN", c.names[0])
+	c.maintenance("off")
+
+	c.Node("m1").Kill()
+	require.NoError(t, os.RemoveAll(dir))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(backup)))
+	c.restartFirst(3 * time.Second)
+	c.eventually("1", "s1", "DBSIZE")
+	c.eventually("old", "m1", "GET", firstKey)
+}
+
 // The restore procedure of docs/guides/cluster.md.
 //
 // Rule: CL-45.
@@ -78,12 +108,10 @@ func TestShardIsRestoredInMaintenanceMode(t *testing.T) {
 	c := startRestartable(t, testbed.RedisClusterOptions{Layout: [][]int{{0, 1}}})
 	c.do("m1", "SAVE")
 	c.set("new")
-	status, out := ask(t, c.Sentinels[0], "maintenance", "on", c.Name)
-	require.Zero(t, status, out)
+	c.maintenance("on")
 	c.restartFirst(3 * time.Second)
 	require.NoError(t, c.Settle(patience))
-	status, out = ask(t, c.Sentinels[0], "maintenance", "off", c.Name)
-	require.Zero(t, status, out)
+	c.maintenance("off")
 	c.reports("ready to fail over to "+c.Node("s1").Addr(), "EXPLAIN", c.names[0])
 	c.eventually("old", "m1", "GET", firstKey)
 }

@@ -9,7 +9,7 @@ const withHazards = 2 * inClusters
 // clusterDefects are those of the table in the specification of Redis Cluster, in its order.
 var clusterDefects = []defect{
 	{name: "a node that says that all is well is not heard", rule: "I-50", first: inClusters, edits: []edit{
-		{"cluster/decide.go", `if s.Witness != "" && !(o.Level >= Crash && allDead) {`, `if s.Witness != "" && !allDead && false {`},
+		{"cluster/decide.go", `if s.Witness != "" && !skipsWitness {`, `if s.Witness != "" && !skipsWitness && false {`},
 	}},
 	{name: "silent masters are not waited for", ci: true, transcript: "cluster-silent.txt", shows: `BROKEN .* I-51: .*`, edits: []edit{
 		{"cluster/decide.go", "if until > o.Now {", "if until > o.Now+time.Hour {"},

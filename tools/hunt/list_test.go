@@ -294,7 +294,7 @@ var defects = []defect{
 		{"sentinel/replica_claim.go", "if len(id.claims) >= claimants && !c.isMember(r) {", "if false {"},
 	}},
 	{name: "a master that has lost its data is as good as any", transcript: "issue-2087-failover.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
-		{"internal/bestcopy/restart.go", "return t.OnLoss != ReportOnly && ", "return false && "},
+		{"internal/bestcopy/restart.go", "slices.ContainsFunc(t.restart.ahead, t.isPromotable)", "false"},
 	}},
 	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `restarted 0 bytes behind`, edits: []edit{
 		{"internal/bestcopy/loss.go", "if order <= 0 {", "if order < 0 {"},
