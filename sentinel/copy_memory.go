@@ -53,6 +53,8 @@ type review struct {
 	waiting          bool          // a missing server has been awaited in this outage
 	reviewAt         time.Duration // when it must be repeated without an input; 0 = never
 	waitLogged       bool
+	loggedDeadline   time.Duration
+	loggedReason     string
 }
 
 // process is what is known about the server process at an address. It outlasts a change of master.

@@ -149,14 +149,20 @@ func (c *Core) acceptRestart(m *master) {
 	c.historyChanged(m)
 }
 
-// logWait logs once per outage that a promotion is postponed.
+// logWait logs that a promotion is postponed, and again if the logged time no longer holds.
 //
 // Rule: D-8.
 func (c *Core) logWait(m *master, d *decision) {
-	if !m.odown || !d.waitsUntilDeadline() || m.copies.waitLogged || c.awaitsInfo(m, d) {
+	if !m.odown || !d.waitsUntilDeadline() || c.awaitsInfo(m, d) {
 		return
 	}
-	m.copies.waitLogged = true
+	memory := &m.copies
+	// A loading server moves the deadline at each INFO, so a later deadline alone is not logged.
+	extended := d.Deadline > memory.loggedDeadline && d.Reason != memory.loggedReason
+	if memory.waitLogged && !extended && c.now.Mono < memory.loggedDeadline {
+		return
+	}
+	memory.waitLogged, memory.loggedDeadline, memory.loggedReason = true, d.Deadline, d.Reason
 	c.logRejections(m, d)
 	c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' is postponed: %s. Run SENTINEL FAILOVER to promote it now", m.name, c.waitText(d)))
 }
