@@ -118,10 +118,11 @@ func (c *Core) considerStrandedWriters(m *master, r *replica) {
 		return
 	}
 	// A peer's CLIENT KILL closes this Sentinel's connection too.
-	disconnectedAt := max(r.clientsKilledAt, r.link.cmd.upAt)
+	disconnectedAt := max(r.clientsKilledAt, r.link.interruptedAt)
 	stranded := r.stranded.Observe(r.infoText, c.now.Mono, disconnectedAt)
 	if stranded && c.mayDisconnectClients(m, r) {
 		c.disconnectClients(r, "because it is still rejecting writes with READONLY")
+		c.askAnew(&r.instance) // for the count that later rejections are compared with
 	}
 }
 
