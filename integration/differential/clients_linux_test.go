@@ -20,6 +20,7 @@ type client struct {
 	name    string
 	route   route
 	stored  []string // acknowledged and not deleted, oldest first
+	skipped []string // the same, but missing when their deletion was due
 	deleted []string
 }
 
@@ -55,7 +56,7 @@ func (c *client) write(conn *testbed.Client, number int) (int, error) {
 
 func (c *client) deleteOldest(conn *testbed.Client) (int, error) {
 	key := c.stored[0]
-	_, err := conn.Do("DEL", key)
+	removed, err := conn.Do("DEL", key)
 	if isErrorReply(err) {
 		return 0, err
 	}
@@ -64,7 +65,30 @@ func (c *client) deleteOldest(conn *testbed.Client) (int, error) {
 		return 0, err // the outcome is unknown, so the key may or may not exist
 	}
 	c.deleted = append(c.deleted, key)
+	if removed.Int == 0 {
+		return 1, c.skipMissing(conn)
+	}
 	return 1, nil
+}
+
+// skipMissing advances to the oldest key that exists. Deleting lost keys would hide their loss, and a
+// group that has lost all old keys could never show a returned one.
+func (c *client) skipMissing(conn *testbed.Client) error {
+	if len(c.stored) == 0 {
+		return nil
+	}
+	values, err := conn.Do(append([]string{"MGET"}, c.stored...)...)
+	if err != nil {
+		return err
+	}
+	for _, value := range values.Elems {
+		if value.Str != "" {
+			break
+		}
+		c.skipped = append(c.skipped, c.stored[0])
+		c.stored = c.stored[1:]
+	}
+	return nil
 }
 
 func isErrorReply(err error) bool {
@@ -229,7 +253,7 @@ func (g *group) measure(begin time.Time) (outcome, error) {
 		return result, fmt.Errorf("read the master's keys: %w", err)
 	}
 	for _, c := range g.clients {
-		result.routes[c.route].add(c.stored, c.deleted, exists, pausesOf(c.AcknowledgedSince(begin), observed))
+		result.routes[c.route].add(append(c.skipped, c.stored...), c.deleted, exists, pausesOf(c.AcknowledgedSince(begin), observed))
 	}
 	// D-8 extends the wait if the best copy is empty, which here needs a group without persistence.
 	limit := g.failoverTimeout
