@@ -58,6 +58,7 @@ func (c *Core) countManual(m *master) {
 	// (S-2).
 	case !c.ownVoteCounts(m):
 	case !silent || c.now.Mono >= c.forceTime(m):
+		m.election.lost++
 		switch {
 		case f.kind.coordinates():
 			c.abortUnelected(m, "", "Coordinated failover of '"+m.name+"' aborted: not enough votes")
@@ -172,10 +173,16 @@ func (c *Core) forceTime(m *master) time.Duration {
 	if m.usesLeases() {
 		wait += leaseMax // others may have granted some, and cannot tell
 	}
-	if m.failover.kind.coordinates() {
+	f := &m.failover
+	if f.kind.coordinates() {
 		wait = max(wait, manualHeldMax) // it cannot be forced, so a slow voter would abort it
 	}
-	return m.failover.startedAt + wait
+	// Voters with slow disks would otherwise abort every repeat of a request that needs their votes.
+	needsVotes := f.kind.coordinates() || m.shard != nil || f.want.protectsLeases(m)
+	if needsVotes && m.election.lost > 0 {
+		wait = max(wait, m.timing(c).Limit())
+	}
+	return f.startedAt + wait
 }
 
 // manualDue is when countManual may decide without an input.
