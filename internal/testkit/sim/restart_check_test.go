@@ -75,6 +75,8 @@ var copyCases = []struct {
 	play        func(g copyRig)
 }{
 	{"the master returns empty immediately", Snapshots, ExemptTooSoon, func(g copyRig) { g.returnEmpty(0) }},
+	{"Redis 6.2 returns empty together with its replicas", Snapshots, ExemptLoadUnreported, returnEmptyTogether(true)},
+	{"the same on a server that reports its load", Snapshots, fails, returnEmptyTogether(false)},
 	{"the master returns empty after a long outage", Snapshots, fails, func(g copyRig) { g.returnEmpty(time.Minute) }},
 	{"the same without a majority of the Sentinels", Snapshots, ExemptTooSoon, func(g copyRig) {
 		g.w.nodes[0].Crash()
@@ -295,5 +297,18 @@ func stopAgainAfter(uptime time.Duration, restartReplica bool) func(copyRig) {
 		}
 		g.a.Follow("", 0)
 		g.follow(g.m, g.a)
+	}
+}
+
+func returnEmptyTogether(redis6 bool) func(copyRig) {
+	return func(g copyRig) {
+		g.m.opt.Redis6 = redis6
+		for _, replica := range []*Instance{g.a, g.b} {
+			replica.opt.SyncTakes = 5 * time.Second
+			replica.Stop()
+		}
+		g.returnEmpty(0)
+		g.a.Start(false)
+		g.b.Start(false)
 	}
 }

@@ -151,10 +151,6 @@ func (k *copyWatch) exemptAtPromotion(promoted *Instance) {
 			w.abandon(ExemptReplacedMaster)
 		case k.followsRestart(w) && aheadInOffset(term, w.term):
 			w.abandon(ExemptIdleOffset)
-		case k.followsRestart(w) && w.term.loadedNoKeysUnreported():
-			w.abandon(ExemptLoadUnreported)
-		case !missing && k.serving.loadedNoKeysUnreported() && all(w.reachable, k.servesOrHasNoKeys):
-			w.exemption = ExemptLoadUnreported
 		case !missing && term.initial.keys == 0 && all(w.reachable, hasNoKeys):
 			w.exemption = ExemptNoKeys
 		case missing && (k.waitedFor(w.holders) || k.restartServedFor(restartWindow-waitSlack)):
@@ -188,6 +184,8 @@ func (k *copyWatch) exemptAfterRestart(master *Instance) {
 		case !missing && all(w.reachable, func(i *Instance) bool { return k.hasLeftover(i) || k.mayBeRestore(i, term) }):
 			w.exemption = ExemptMayBeRestore
 		case w.exemption != "":
+		case !missing && term.mayHaveLoadedNoKeys() && all(w.reachable, func(i *Instance) bool { return k.restartedTogether(i, term) }):
+			w.exemption = ExemptLoadUnreported
 		case all(w.holders, func(i *Instance) bool { return i.up && k.mayBeRestore(i, term) }):
 			w.exemption = ExemptMayBeRestore // the Sentinels decide as soon as every holder has replied
 		case k.noneDistinguishable(w.holders, term):
@@ -219,7 +217,7 @@ func (k *copyWatch) exemptOverwrite(victim, source *Instance) CopyExemption {
 		return ExemptMayBeRestore
 	case !k.distinguishable(victim, term):
 		return ExemptNoOffset
-	case term.hidesEmptyStart():
+	case term.hidesEmptyStart(), term.mayHaveLoadedNoKeys() && k.restartedTogether(victim, term):
 		return ExemptLoadUnreported
 	case k.anySentinelLacksHistory(victim, term), k.anySentinelMissedPromotion(term):
 		return ExemptUnknownHistory
@@ -235,26 +233,16 @@ func (k *copyWatch) hasNoLiveKeys(i *Instance) bool {
 	return hasNoKeys(i) || !slices.ContainsFunc(i.writes, mayBeLive)
 }
 
-// servesOrHasNoKeys disregards the keys that clients have written to the serving master since its restart.
-func (k *copyWatch) servesOrHasNoKeys(i *Instance) bool { return i == k.serving.master || hasNoKeys(i) }
-
-// loadedNoKeysUnreported reports whether a Redis 6.2 master has restarted without keys. Its INFO is
-// the same whether it has loaded a snapshot without keys or no snapshot.
-func (t *masterTerm) loadedNoKeysUnreported() bool {
-	if t == nil || t.began == 0 || t.promoted {
-		return false
-	}
-	return t.master.opt.Redis6 && t.initial.keys == 0
+// mayHaveLoadedNoKeys reports whether a Redis 6.2 master with snapshots has started empty. Its INFO is
+// that of a master whose keys were all deleted before its last snapshot.
+func (t *masterTerm) mayHaveLoadedNoKeys() bool {
+	options := t.master.opt
+	return options.Redis6 && options.Persistence == Snapshots && t.initial.empty
 }
 
-// hidesEmptyStart reports whether a Redis 6.2 master with snapshots has started empty and accepted a
-// write before the Sentinels reconnected. Its INFO is then that of a master that has loaded a snapshot.
+// hidesEmptyStart reports whether such a master has accepted a write before the Sentinels reconnected.
 func (t *masterTerm) hidesEmptyStart() bool {
-	options := t.master.opt
-	if !options.Redis6 || options.Persistence != Snapshots || !t.initial.empty {
-		return false
-	}
-	return t.firstWriteAt != 0 && t.firstWriteAt-t.began <= pingPeriod
+	return t.mayHaveLoadedNoKeys() && t.firstWriteAt != 0 && t.firstWriteAt-t.began <= pingPeriod
 }
 
 // anySentinelLacksHistory reports whether only a saved history can rank the two copies, and a
@@ -309,10 +297,15 @@ func (k *copyWatch) loadedFile(i *Instance) bool {
 	return i.startedAt > 0 && !k.server(i).followedMaster
 }
 
-// mayBeRestore reports whether a master has started with data, and the holder of a better copy has
-// restarted too, without the Sentinels having seen it wait during the master's ODOWN.
+// mayBeRestore reports whether a master has started with data, together with the holder of a better copy.
 func (k *copyWatch) mayBeRestore(holder *Instance, term *masterTerm) bool {
-	if term.initial.empty || !k.loadedFile(holder) {
+	return !term.initial.empty && k.restartedTogether(holder, term)
+}
+
+// restartedTogether reports whether the holder has restarted too, without the Sentinels having seen it
+// wait during the master's ODOWN.
+func (k *copyWatch) restartedTogether(holder *Instance, term *masterTerm) bool {
+	if !k.loadedFile(holder) {
 		return false
 	}
 	own := k.server(holder).term
