@@ -45,7 +45,7 @@ var clusterDefects = []defect{
 		{"sentinel/link.go", "Abortive: ofShard", "Abortive: ofShard && false"},
 	}},
 	{name: "an order that was given up stays on its connection", transcript: "cluster-late-order.txt", shows: `0-16383 10.0.0.2:6381`, edits: []edit{
-		{"sentinel/failover.go", "c.withdrawOrder(r)", ""},
+		{"sentinel/failover_wait.go", "c.withdrawOrder(r)", ""},
 	}},
 	{name: "a former owner is believed after a start", test: "TestFormerOwnerIsNotFollowedAfterStart", edits: []edit{
 		{"sentinel/shard.go", " && !m.mayHaveReplaced(r)", ""},

@@ -114,7 +114,7 @@ var defects = []defect{
 		{"sentinel/failover_select.go", "rolesMatter := c.mayHaveBeenPromoted(m) || ", "rolesMatter := "},
 	}},
 	{name: "announce a tried replica", transcript: "chosen-hangs.txt", shows: `BROKEN .* I-(7|9): .*`, edits: []edit{
-		{"sentinel/failover.go", "r.promoted, r.tried = false, f.sentOne", `r.promoted, r.tried = false, f.sentOne
+		{"sentinel/failover_wait.go", "r.tried = m.failover.sentOne", `r.tried = m.failover.sentOne
 	c.event(eventPromotedSlave, &r.instance, "")`},
 	}},
 	{name: "silence is loss", transcript: "slow-disk.txt", shows: `s1 \S+ -failover-abort-not-elected`, edits: []edit{
@@ -138,8 +138,11 @@ var defects = []defect{
 		return s
 	}())`},
 	}},
+	{name: "voters replace a leader during a slow promotion", transcript: "promotion-slow.txt", shows: `s2 \S+ \+elected-leader`, edits: []edit{
+		{"sentinel/failover_wait.go", "return m.failoverTimeout //", "return 0 //"},
+	}},
 	{name: "bind without limit", transcript: "endless-candidate.txt", shows: `BROKEN .* I-12: .*|no \+switch-master within 8s`, edits: []edit{
-		{"quorum/ballot.go", "return min(b.heardAt+s.Lock, b.since+s.Timing.Limit())", "return b.heardAt + s.Lock"},
+		{"quorum/ballot.go", "return min(b.heardAt+s.Lock, b.since+s.Timing.Limit()+s.Extension)", "return b.heardAt + s.Lock"},
 	}},
 	{name: "an original binds anew in each epoch", transcript: "original-robs.txt", shows: `s3 \S+ \+vote-for-leader <s1> 9`, edits: []edit{
 		{"quorum/ballot.go", "if !same {", "if same || !same {"},

@@ -324,7 +324,9 @@ func (f *faults) failover() string {
 func (f *faults) slowInfo() string {
 	i := f.instance()
 	i.InfoDelay = f.r.Duration(400 * time.Millisecond)
-	return fmt.Sprintf("INFO of %s takes %v for %v", i.name, i.InfoDelay, f.later(func() { i.InfoDelay = 0 }))
+	i.RewriteTakes = 20 * i.InfoDelay // up to 8 s, which outlasts an unextended vote lock
+	lasts := f.later(func() { i.InfoDelay, i.RewriteTakes = 0, 0 })
+	return fmt.Sprintf("INFO of %s takes %v, and CONFIG REWRITE %v, for %v", i.name, i.InfoDelay, i.RewriteTakes, lasts)
 }
 
 func (f *faults) changePriority() string {

@@ -63,6 +63,9 @@ func (k *checker) refused(n *Node, name string, args []string, at time.Duration,
 	if from.opt.Original || !n.reaches(from) || !known || kindAt > at { // not known to be of our kind, after a restart, counts as one (E-5)
 		since, limit = max(since, s.older[from.name]), election+time.Second
 	}
+	if k.promotedSince(k.byID(leader), s.since-election) {
+		limit += m.FailoverTimeout
+	}
 	first, again := s.newer[from.name]
 	if !again {
 		first, s.newer[from.name] = at, at
@@ -70,6 +73,19 @@ func (k *checker) refused(n *Node, name string, args []string, at time.Duration,
 	if at-since > limit+patience && at-first > proofTakes {
 		k.fail(n.name, "I-12", "refuses %s a vote for %s in epoch %d for longer than %v, after one for %s in %d", from.name, name, e, limit, k.nameOf(leader), epoch)
 	}
+}
+
+// promotedSince reports whether a leader has sent a promotion, for which its voters may wait (E-11).
+func (k *checker) promotedSince(leader *Node, since time.Duration) bool {
+	if leader == nil {
+		return false
+	}
+	for _, at := range k.node(leader).tried { // any order: one is enough
+		if at >= since {
+			return true
+		}
+	}
+	return false
 }
 
 // caution is how long a Sentinel that cannot write its file at its start votes
