@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -212,7 +212,7 @@ unit: ## the program's tests with -short; needs only Go
 	$(STAGE) go test $(TEST_FLAGS) -short -skip '$(COUNTING)|$(SIMULATIONS)|$(SEARCHES)' ./...
 
 # .ci/summary reports a test that is missing from this list.
-SKIPPED_WHEN_SHORT := ^Test(RescueOfManyShards|CipherListsMatchOpenSSL|OutageCostIsLinear)$$
+SKIPPED_WHEN_SHORT := ^Test(RescueOfManyShards|CipherListsMatchOpenSSL|OutageCostIsLinear|ExemptionCounts)$$
 
 .PHONY: unit-long
 unit-long: ## the slow tests that make unit leaves out, except the longest simulations

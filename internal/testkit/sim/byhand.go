@@ -93,6 +93,7 @@ func (k *checker) needless(n *Node, name string, to Addr) {
 		return
 	}
 	if slices.Contains(h.unseenBy, n) {
+		k.countExemption("unseen-swap")
 		return
 	}
 	for _, i := range []*Instance{h.old, h.now} {

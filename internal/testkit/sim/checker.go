@@ -28,40 +28,41 @@ type checker struct {
 	// strangers: and Sentinels too, where a quorum is no majority of all.
 	strangers bool
 
-	leaders     map[epochOf]string // who acts as leader
-	forced      map[epochOf]bool   // by hand, without votes
-	disputed    map[string]bool    // two addresses were announced with one epoch
-	votes       map[voteOf]string  // for whom, as anybody heard
-	votedAt     map[voteOf]time.Duration
-	standing    map[voteOf]*standing
-	addresses   map[epochOf]Addr // announced with this config epoch
-	announced   map[announcement]bool
-	mistakes    map[addressOf]bool        // announced so by an original that takes another's epoch for its own
-	promoted    map[epochOf]string        // the replica announced
-	newest      map[string]uint64         // highest epoch with a leader, by master
-	watched     map[*Node]*nodeWatch      // by Sentinel
-	elections   int                       // +elected-leader
-	promotions  int                       // +promoted-slave
-	late        int                       // promotions begun after a later leader (S-8)
-	outage      map[string][]Addr         // replicas promoted since one was announced, by master
-	twice       int                       // outages in which a second replica was promoted
-	answers     map[askOf]time.Duration   // when a voter last answered a candidate that it has its vote
-	asks        map[askOf]bool            // vote requests that were answered
-	inOrder     time.Duration             // since when all is in order; 0 = it is not
-	switched    map[string]handSwitch     // the last switch by hand, by master
-	begun       map[string]bool           // masters failed over since then by an attempt begun before
-	orders40    map[string][]supersession // promotions by those who were elected, by master (I-40)
-	forced40    map[string][]uint64       // epochs of those for which nobody was asked (I-41)
-	hidden40    map[*Proxy][]uint64       // epochs of those that a proxy could not learn of (I-41)
-	alone40     map[string][]uint64       // epochs of those that one original made by itself, by master
-	minorityLed map[epochOf]bool          // elections won without a majority of all Sentinels
-	voteLost    map[epochOf]bool          // elections of which a voter forgot its vote in a crash
-	exemptions  Exemption                 // those that the lease checks have used
-	executed    map[uint64]ack            // writes through proxies
-	shards      *shardWatch               // nil where there is no cluster
-	sync        *syncWatch                // nil unless the run is in synchronous mode
-	copies      *copyWatch                // nil unless the servers have a Persistence
-	forged      map[Addr]bool             // where hellos that are not true have put other names than who listens there
+	leaders         map[epochOf]string // who acts as leader
+	forced          map[epochOf]bool   // by hand, without votes
+	disputed        map[string]bool    // two addresses were announced with one epoch
+	votes           map[voteOf]string  // for whom, as anybody heard
+	votedAt         map[voteOf]time.Duration
+	standing        map[voteOf]*standing
+	addresses       map[epochOf]Addr // announced with this config epoch
+	announced       map[announcement]bool
+	mistakes        map[addressOf]bool        // announced so by an original that takes another's epoch for its own
+	promoted        map[epochOf]string        // the replica announced
+	newest          map[string]uint64         // highest epoch with a leader, by master
+	watched         map[*Node]*nodeWatch      // by Sentinel
+	elections       int                       // +elected-leader
+	promotions      int                       // +promoted-slave
+	late            int                       // promotions begun after a later leader (S-8)
+	outage          map[string][]Addr         // replicas promoted since one was announced, by master
+	twice           int                       // outages in which a second replica was promoted
+	answers         map[askOf]time.Duration   // when a voter last answered a candidate that it has its vote
+	asks            map[askOf]bool            // vote requests that were answered
+	inOrder         time.Duration             // since when all is in order; 0 = it is not
+	switched        map[string]handSwitch     // the last switch by hand, by master
+	begun           map[string]bool           // masters failed over since then by an attempt begun before
+	orders40        map[string][]supersession // promotions by those who were elected, by master (I-40)
+	forced40        map[string][]uint64       // epochs of those for which nobody was asked (I-41)
+	hidden40        map[*Proxy][]uint64       // epochs of those that a proxy could not learn of (I-41)
+	alone40         map[string][]uint64       // epochs of those that one original made by itself, by master
+	minorityLed     map[epochOf]bool          // elections won without a majority of all Sentinels
+	voteLost        map[epochOf]bool          // elections of which a voter forgot its vote in a crash
+	otherExemptions []string                  // those of the other checks, except I-60
+	exemptions      Exemption                 // those that the lease checks have used
+	executed        map[uint64]ack            // writes through proxies
+	shards          *shardWatch               // nil where there is no cluster
+	sync            *syncWatch                // nil unless the run is in synchronous mode
+	copies          *copyWatch                // nil unless the servers have a Persistence
+	forged          map[Addr]bool             // where hellos that are not true have put other names than who listens there
 
 	manuallyChosenAt map[*Instance]time.Duration // when a manual failover last selected each server
 }

@@ -223,6 +223,7 @@ func (k *checker) chosen(n *Node, at Addr, name string) {
 		case prefersLostData && k.w.Instance(at).keys > i.keys: // it still has what the master came back without (G-42)
 		case d.LostMaster != "report" && k.copiesRestartedMaster(n, name, &o) && o.ReplID != r.ReplID: // D-10
 		case k.undoesFailedRestart(n, name, k.w.Instance(at), i):
+			k.countExemption("restarted-and-failed")
 		case k.of(n, name).byHand && r.LinkUp && !o.LinkUp: // a healthy master is replaced only by a linked replica (D-13)
 		case o.Offset < least || o.LinkDown < 0 || o.Loading || i.flushedAt > 0: // may lack the evidence that a promotion needs
 		case o.LastIO > 10*time.Second && o.Offset < r.Offset: // its link has stalled and it is behind (ADR 0004)
@@ -346,6 +347,7 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 	}
 	chosen := k.w.Instance(at)
 	if k.repeatsManualChoice(chosen) {
+		k.countExemption("operator-choice")
 		return
 	}
 	if k.hasEveryWrite(chosen) {
@@ -358,9 +360,13 @@ func (k *checker) unsynced(n *Node, at Addr, name string, r *replication.Info, o
 		case i.up:
 			return i.keys > 0
 		case k.waitedForEmptyServer(n, i):
+			k.countExemption("empty-group")
+			return false
+		case !k.anySentinelLists(i): // no Sentinel can wait for it
+			k.countExemption("undiscovered")
 			return false
 		}
-		return k.anySentinelLists(i) // the exemption undiscovered: no Sentinel can wait for it
+		return true
 	}
 	if !slices.ContainsFunc(k.w.insts, mayHaveData) { // no copy is left to protect (D-8)
 		return

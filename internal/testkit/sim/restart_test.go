@@ -43,6 +43,8 @@ func TestRestartSeeds(t *testing.T) {
 
 // Rule: I-60, SY-2.
 func TestSeedsThatFoundFaults(t *testing.T) {
+	var seeds []uint64
+	var results []result
 	for fault, seed := range map[string]uint64{
 		"a replica has writes from a restart that no Sentinel saw":    4000007101231,
 		"a copy of the restarted master bars the replicas with more":  4000007106119,
@@ -85,6 +87,13 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"the master is in a cycle with an undiscovered server":        2612605796,
 		"a replica's INFO arrives too late for the dry run":           3002612605521,
 	} {
-		require.Empty(t, playAll(t, []uint64{seed})[0].violations, fault)
+		played := playAll(t, []uint64{seed})[0]
+		require.Empty(t, played.violations, fault)
+		seeds, results = append(seeds, seed), append(results, played)
 	}
+	requireExemptions(t, seeds, results, map[string]int{
+		"bounded-wait": 1, "diverged": 1, "late-info": 1, "lease-forced": 1, "may-be-restore": 1, "no-keys": 2,
+		"no-majority": 3, "replaced-master": 2, "restarted-and-failed": 1, "resync-pending": 1, "too-soon": 3,
+		"undiscovered": 1, "undiscovered-cycle": 1, "unknown-history": 1,
+	})
 }

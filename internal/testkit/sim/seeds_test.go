@@ -106,6 +106,7 @@ type result struct {
 	settled    time.Duration
 	violations []string
 	copies     CopyCounts
+	exemptions []string
 	figures
 }
 
@@ -117,6 +118,7 @@ func playOne(seed uint64) result {
 		r.tried, r.acked, r.lost = w.ClientWrites(w.Sentinels()[0])
 		r.sync = w.SyncCounts()
 		r.copies = w.CopyCounts()
+		r.exemptions = w.UsedExemptions()
 		e := w.LeaseExemptions()
 		r.proxied, r.exempt = b2i(len(w.Proxies()) > 0), b2i(e != 0)
 		r.forced, r.minority, r.lostVote = b2i(e&ExemptForced != 0), b2i(e&ExemptMinority != 0), b2i(e&ExemptLostVote != 0)

@@ -33,6 +33,7 @@ func (w *World) HealFaults() {
 		i.Resume()
 		i.Start(false)
 		i.InfoDelay, i.Busy, i.DenyInfo, i.IgnoreRole, i.FailRewrite = 0, false, false, false, false
+		i.RewriteTakes = 0
 	}
 	for _, n := range w.nodes {
 		w.HostUp(n.host.ip)
@@ -105,7 +106,11 @@ func (w *World) disagreement() string {
 				return i.name + " is in the middle of a FAILOVER"
 			}
 			if i.addr == master {
-				if !i.IsMaster() && !w.forgotten(g) && !w.inUndiscoveredCycle(i) {
+				switch {
+				case i.IsMaster(), w.forgotten(g):
+				case w.inUndiscoveredCycle(i):
+					w.check.countExemption("undiscovered-cycle")
+				default:
 					return fmt.Sprintf("%s is not a master", i.name)
 				}
 				continue

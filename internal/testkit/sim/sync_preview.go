@@ -47,6 +47,7 @@ func (f *syncFaults) checkPreview() {
 		return
 	}
 	if late[promoted] || late[announced] {
+		w.check.countExemption("late-info")
 		return
 	}
 	w.check.sync.Previews++
