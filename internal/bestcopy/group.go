@@ -72,7 +72,7 @@ const (
 	Asynchronous Mode = iota
 	// Synchronous leaves the selection to internal/syncrep.
 	Synchronous
-	// Cluster never changes a role itself, and never acts on a restart of the master.
+	// Cluster leaves role changes to CLUSTER FAILOVER, and cannot detach a replica.
 	Cluster
 )
 

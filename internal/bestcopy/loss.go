@@ -159,7 +159,7 @@ func (t *table) doubtAbout(k int) string {
 	case s.Waited:
 		return "" // Redis Sentinel would have promoted it, so waiting for the master must not cost its data
 	case !s.Persistent:
-		return "only from a file that an old full sync may have left, because CONFIG GET save failed on that server"
+		return "only from a file that an old full sync may have left, because that server is not known to save snapshots"
 	}
 	knowsLoad := master.Info.ReportsLoad || master.Info.AppendOnly || t.isVolatile(Master)
 	if !knowsLoad {
