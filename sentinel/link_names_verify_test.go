@@ -85,6 +85,7 @@ func TestNoReconfigurationBeforeTheLookup(t *testing.T) {
 		st.Masters[0].GuardForeign = false
 		st.Masters[0].Replicas = []conf.Endpoint{{Host: "db2", Port: 7000}}
 		w := newWires(t, st)
+		w.c.masters[0].monitoredSince = never // a starting Sentinel would wait anyway (B-525)
 		w.put(Resolved{Host: "db2", IPs: []string{"10.0.0.2"}})
 		w.pass(tickEvery)
 		w.up(6379, false)
