@@ -120,6 +120,8 @@ func (t *table) willReport(k int) bool {
 	switch {
 	case s.Info.Loading:
 		return false
+	case s.Presence == Present && s.PersistenceQueried:
+		return true // however late it has returned, it must not be reattached just before that reply
 	case t.LossFound == 0 && t.Now >= t.RestartSeen+restartWindow:
 		return false
 	case s.Presence == Unreachable:

@@ -372,3 +372,15 @@ func TestDrainedReplicaReplacesEmptyMasterOnlyIfItIsNewer(t *testing.T) {
 		require.Equal(t, Promote, d.Action, "drained at offset %d", drainedAt)
 	}
 }
+
+// Rule: D-9.
+func TestLateReplicaIsComparedBeforeItIsReattached(t *testing.T) {
+	g := newGroup()
+	g.only(r1)
+	g.stops(r1)
+	g.startsAsMaster(Master, noFile)
+	g.after(25 * time.Second)
+	g.startsAsReplica(r1, Master, snapshot(1000, 100))
+	g.Servers[r1].PersistenceQueried = true
+	require.True(t, g.decide(t).Comparing)
+}
