@@ -144,6 +144,9 @@ func (c *Core) acceptRestart(m *master) {
 	if memory.unfit {
 		c.logLine(LevelWarning, "Accepting the restart of "+m.describe(c)+": no better copy could be promoted in time, so its replicas will copy its data")
 	}
+	if memory.lossAt != 0 {
+		memory.lossText += ". It was not replaced, so a full sync overwrites that copy"
+	}
 	memory.history.Accept()
 	memory.last, memory.lossAt = replication.ProcessOf(&m.info), 0
 	c.historyChanged(m)
@@ -153,7 +156,7 @@ func (c *Core) acceptRestart(m *master) {
 //
 // Rule: D-8.
 func (c *Core) logWait(m *master, d *decision) {
-	if !m.odown || !d.waitsUntilDeadline() || c.awaitsInfo(m, d) {
+	if !m.odown || !d.waitsUntilDeadline() || c.awaitsInfo(m, d) || c.awaitsLeader(m) {
 		return
 	}
 	memory := &m.copies

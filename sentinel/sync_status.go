@@ -169,7 +169,9 @@ func (c *Core) syncBlocked(m *master, servers []syncrep.Server) string {
 		return fmt.Sprintf("only %d of %s respond, and %d are needed", c.usable(m), plural.Count(m.voters(), "Sentinel"), need)
 	}
 	if m.sdown {
-		if why := c.syncFailoverBlocked(m); why != "" {
+		// A server that is being promoted may not reply, which is no reason to suggest FORCE.
+		promoting := m.failover.state == stateWaitPromotion || (c.awaitsLeader(m) && c.lockExtension(m) > 0)
+		if why := c.syncFailoverBlocked(m); why != "" && !promoting {
 			return "the master is down, and the failover is blocked: " + why
 		}
 		if why := c.heldBy(m); why != "" {
