@@ -32,7 +32,7 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	switch {
 	case f.kind.isManual() && (!m.sdown || f.want.lossless):
 		d.Because = "manual switchover"
-		f.tryFor = handoverTry
+		f.switchesNode = true
 	case f.kind.isManual():
 		if d.Act = cluster.TakeOver; c.outlook(m.shard.of).Majority() {
 			d.Act = cluster.Force
@@ -75,7 +75,7 @@ func (c *Core) withdrawOrder(r *replica) {
 
 // awaitsNode reports whether the master of a shard has been asked to hand over: meanwhile it
 // holds back what is published there, and all that follows on the same connection.
-func (f *failover) awaitsNode() bool { return f.tryFor > 0 && f.state == stateWaitPromotion }
+func (f *failover) awaitsNode() bool { return f.switchesNode && f.state == stateWaitPromotion }
 
 // refuseHandover is why a master that is up cannot hand over to r now, or "". Redis 7.0 counts
 // the votes of a node's last election for the next one, if that comes within four node-timeouts;

@@ -62,12 +62,12 @@ type failover struct {
 	refused   string        // the error that SLAVEOF NO ONE alone was answered with …
 	refusedAt time.Duration // … and when that was sent
 
-	tookOver    bool          // a node was told to take over without a vote of its cluster (CL-35)
-	tryFor      time.Duration // how long a node may take, if longer than usual
-	handing     handingOver   // how far its master has come that was asked to hand over
-	demoteLater bool          // the old master is demoted once a majority has the record
-	sync        syncAttempt   // what the leader has found out in synchronous mode
-	catchUp     catchUp       // the wait for the candidate of a planned failover (G-27)
+	tookOver     bool        // a node was told to take over without a vote of its cluster (CL-35)
+	switchesNode bool        // the master of a shard is up, and hands over itself (CL-40)
+	handing      handingOver // how far its master has come that was asked to hand over
+	demoteLater  bool        // the old master is demoted once a majority has the record
+	sync         syncAttempt // what the leader has found out in synchronous mode
+	catchUp      catchUp     // the wait for the candidate of a planned failover (G-27)
 }
 
 // wantsVotes reports whether this attempt needs votes, or fresh ones.
@@ -387,6 +387,9 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	if !r.promoted || f.state != stateWaitPromotion || askedAt < f.sentAt {
 		return
 	}
+	if r.promotionSent.repliedAt == 0 {
+		r.promotionSent.repliedAt = c.now.Mono
+	}
 	// A refusal alone proves nothing, and neither does INFO that was asked for before
 	// it: both together end the wait.
 	if r.role != replication.Master {
@@ -415,13 +418,12 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 		c.tryNext(m, "its data changed after it was selected")
 		return
 	}
-	if f.kind.coordinates() {
+	if f.kind.coordinates() && c.mayPromote(m) == leads {
+		c.saveHandover(m)
+		return
+	}
+	if f.kind.coordinates() || f.handing.saving {
 		c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switchover completed in %d ms", m.name, ms(c.now.Mono-f.handing.since)))
-		// It changes no role there, but its configuration is written. Where others lead by now they
-		// may just be telling it another.
-		if f.handing.step != stepPromoting && c.mayPromote(m) == leads {
-			c.sendOrder(&r.instance, hostAddr{})
-		}
 		m.info.Failover, m.infoAnew = replication.NoFailover, true // there is nothing to be ended before it is told to follow (G-35)
 	}
 	c.tookOver(m, r)

@@ -23,6 +23,7 @@ type handingOver struct {
 	accepted bool                 // the master has replied to the command of this step
 	ackLink  LinkID               // on which the replica is asked to tell its master how far it is
 	paused   bool                 // the master was sent CLIENT PAUSE, and did not refuse it
+	saving   bool                 // the replica has taken over, and is rewriting its configuration
 	pausedAt time.Duration        // when that was last sent
 	leadEnd  time.Duration        // when the pause has lasted for pauseLead
 	target   replication.Position // the master's, as reported after the command of this step (G-36)
@@ -169,6 +170,24 @@ func (c *Core) considerHandover(m *master, askedAt time.Duration) {
 	default:
 		c.abortFailover(m)
 	}
+}
+
+// saveHandover makes the new master rewrite its configuration, and continues as an ordinary promotion.
+// If it were announced first, a slow disk would make it look down and cause another failover.
+//
+// Rule: G-19.
+func (c *Core) saveHandover(m *master) {
+	f := &m.failover
+	r := f.promoted
+	if f.handing.step != stepPromoting { // that step includes the rewrite
+		c.sendOrder(&r.instance, hostAddr{})
+	}
+	f.kind, f.handing.saving = byHand, true
+	f.sentOne, f.sentAt = true, c.now.Mono
+	f.want.coordinated = false
+	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
+	c.askAnew(&r.instance)
+	c.askAnew(&m.instance)
 }
 
 const textNotCaughtUp = "the replica did not catch up in time"

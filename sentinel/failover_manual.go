@@ -174,7 +174,7 @@ func (c *Core) forceTime(m *master) time.Duration {
 		wait += leaseMax // others may have granted some, and cannot tell
 	}
 	f := &m.failover
-	if f.kind.coordinates() {
+	if f.kind.coordinates() || m.shard != nil {
 		wait = max(wait, manualHeldMax) // it cannot be forced, so a slow voter would abort it
 	}
 	// Voters with slow disks would otherwise abort every repeat of a request that needs their votes.

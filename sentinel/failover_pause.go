@@ -51,7 +51,7 @@ func (c *Core) unpause(i *instance) {
 // awaitsUnpause reports whether i stays paused until it has replied to its demotion.
 func (i *instance) awaitsUnpause() bool {
 	f := &i.of.failover
-	if i.kind == kindMaster && f.demoteLater && f.handing.paused {
+	if i.kind == kindMaster && (f.demoteLater || f.handing.saving) && f.handing.paused {
 		return true
 	}
 	return slices.ContainsFunc(i.link.cmd.pending.all(), func(p pending) bool { return p.order != nil && p.order.unpause })

@@ -17,6 +17,8 @@ type sentPromotion struct {
 	at    time.Duration
 	on    LinkID
 	runID string
+
+	repliedAt time.Duration // its first INFO reply since; 0 = none
 }
 
 // restartedSincePromotion reports whether another process has replaced the one that was selected.
@@ -28,14 +30,23 @@ func (r *replica) restartedSincePromotion() bool {
 // graceEnd is when a promotion stops being prompt.
 func (f *failover) graceEnd() time.Duration { return f.sentAt + promotion.Grace + 1 }
 
-// promotionLimit is when the leader stops waiting for a replica that is blocked. A cluster node
-// needs no long wait, because the Sentinels adopt whichever node comes to own the slots (E-82).
+// awaitsClusterElection reports whether the selected node was told to request its cluster's votes.
+func (f *failover) awaitsClusterElection() bool {
+	return f.promoted.isNode() && f.sentOne && !f.tookOver
+}
+
+// promotionLimit is when the leader stops waiting for a replica that is blocked. A takeover gets no
+// long wait, because it must be withdrawn before the conditions for it change (CL-35).
 func (m *master) promotionLimit() time.Duration {
 	f := &m.failover
-	if f.promoted.isNode() {
-		return f.sentAt + f.tryFor + 1
+	limit := f.electedAt + m.failoverTimeout + 1
+	switch {
+	case f.awaitsClusterElection():
+		return max(limit, f.sentAt+handoverTry+1)
+	case f.promoted.isNode():
+		return f.graceEnd()
 	}
-	return f.electedAt + m.failoverTimeout + 1
+	return limit
 }
 
 // promotionDue is when watchPromotion has work to do without an input.
@@ -77,6 +88,10 @@ func (c *Core) pendingPromotion(m *master) promotion.Pending {
 		Down: r.sdown, Stopped: !r.connected() && r.link.refusedAt > f.sentAt,
 	}
 	if r.isNode() {
+		// A node responds during its election, and reports the master role before it reports its slots.
+		electionEnd := max(f.sentAt, r.promotionSent.repliedAt, r.roleSince) + handoverTry
+		p.Responding = r.infoError || r.infoSentAt > electionEnd
+		p.LastResort = r.sdown && f.kind.isManual() && c.isLastResort(m)
 		return p
 	}
 	isReplica := r.role != replication.Master
@@ -96,7 +111,7 @@ func (c *Core) isLastResort(m *master) bool {
 		return false // without votes, this Sentinel cannot tell that its peers have moved on
 	case c.decision(m).replica() != nil:
 		return false
-	case m.sdown:
+	case m.sdown, m.role == replication.Replica:
 		return true
 	}
 	// The master works, but proxies hold its writers until the failover ends.
@@ -184,7 +199,7 @@ func (c *Core) selectAgain(m *master) {
 //
 // Rule: E-11.
 func (c *Core) lockExtension(m *master) time.Duration {
-	if !m.ballot.Unfinished(m.configEpoch) || m.ofCluster() {
+	if !m.ballot.Unfinished(m.configEpoch) {
 		return 0
 	}
 	votedAt := m.ballot.CastAt()
