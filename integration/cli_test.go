@@ -72,10 +72,11 @@ func TestCommandLine(t *testing.T) {
 	status, _, errs := invoke(t, s, "failover", "mm")
 	require.Equal(t, 2, status, "no terminal for the prompt: %s", errs)
 	set(t, s, c.Name, "down-after-milliseconds", "3000") // the rest of the test needs failure detection
-	for _, r := range c.Redis {
-		if r.IsMaster() != nil {
-			r.Kill()
-		}
+	// The former master may still report that role, so the Sentinels decide which servers are replicas.
+	master, err := c.Master()
+	require.NoError(t, err)
+	for _, r := range c.Others(master) {
+		r.Kill()
 	}
 	fixture.Until(t, 20*time.Second, func() error {
 		if status, out, _ := invoke(t, s, "status", "mm"); status != 1 {
