@@ -48,8 +48,10 @@ func TestLateSentinelLeavesNoClientOnFormerMaster(t *testing.T) {
 				defer c.Close()
 				clients = append(clients, c)
 			}
-			_, err = clients[0].Do("INCR", "n")
-			require.ErrorContains(t, err, "READONLY")
+			// A rejected write would make the peers disconnect this client before the late Sentinel returns (B-735).
+			role, err := clients[0].Do("ROLE")
+			require.NoError(t, err)
+			require.Equal(t, "slave", role.Elems[0].Str)
 
 			require.NoError(t, w.net.Heal())
 			fixture.Until(t, patience, func() error {
