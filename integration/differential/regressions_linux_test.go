@@ -116,6 +116,8 @@ func TestClientsOfDemotedMaster(t *testing.T) {
 			g.stopClients()
 			require.NoError(t, g.failOver(sentinel1, patience))
 			require.NoError(t, g.Settle(patience))
+			// Every former master loses its clients once more, a second after the switch (B-734).
+			require.NoError(t, poll(patience, former.SentinelsStayConnected))
 			for range rejected {
 				_, err := former.Do("SET", "key", "1")
 				require.ErrorContains(t, err, "READONLY")

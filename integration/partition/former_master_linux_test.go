@@ -2,8 +2,6 @@ package partition
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -39,7 +37,7 @@ func TestLateSentinelLeavesNoClientOnFormerMaster(t *testing.T) {
 			fixture.Until(t, patience, func() error { return former.Follows(promoted.Addr()) })
 
 			// Both peers have finished with the former master when their connections to it stay open.
-			fixture.Until(t, patience, func() error { return sentinelsStayConnected(former) })
+			fixture.Until(t, patience, former.SentinelsStayConnected)
 			require.NoError(t, late.Names(masterName, former.Addr()))
 			var clients []*testbed.Client
 			for _, server := range w.cluster.Redis {
@@ -68,27 +66,4 @@ func TestLateSentinelLeavesNoClientOnFormerMaster(t *testing.T) {
 			}
 		})
 	}
-}
-
-// sentinelsStayConnected checks that two Sentinels have had their command connections to a server
-// for longer than a pending disconnection can wait for a peer.
-func sentinelsStayConnected(server *testbed.Redis) error {
-	const leastAgeSeconds = 8
-	list, err := server.Do("CLIENT", "LIST")
-	if err != nil {
-		return err
-	}
-	old := 0
-	for line := range strings.Lines(list.Str) {
-		_, rest, _ := strings.Cut(line, "-cmd age=")
-		var ageSeconds int
-		_, err := fmt.Sscan(rest, &ageSeconds)
-		if err == nil && ageSeconds >= leastAgeSeconds {
-			old++
-		}
-	}
-	if old < 2 {
-		return fmt.Errorf("only %d Sentinel connections are %d s old:\n%s", old, leastAgeSeconds, list.Str)
-	}
-	return nil
 }
