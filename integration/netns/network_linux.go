@@ -86,8 +86,9 @@ type Network struct {
 	number int
 	Hosts  []*Host
 
-	mu   sync.Mutex // guards missing and the cables of the hosts
-	gone map[[2]*Host]bool
+	mu      sync.Mutex // guards missing and the cables of the hosts
+	gone    map[[2]*Host]bool
+	quality map[[2]*Host]Quality // nil unless the network is routed
 }
 
 // networks counts those made by this program, so that no two are alike.
@@ -101,6 +102,8 @@ type Host struct {
 
 	cable io.WriteCloser // lines for `ip -batch`, within the namespace
 	shell *exec.Cmd
+
+	tunnel atomic.Pointer[os.File] // to the router, or nil
 }
 
 // nowhere is the hardware address of nobody.
@@ -111,14 +114,15 @@ func New(hosts int) (*Network, error) {
 	n := &Network{number: int(networks.Add(1)), gone: map[[2]*Host]bool{}}
 	bridge := fmt.Sprintf("bridge%d", n.number)
 	if err := n.setup([]string{
-		"link add " + bridge + " type bridge",
+		// Without an address of its own, the bridge would change it when a host is unplugged.
+		"link add " + bridge + " address 02:00:00:00:00:fe type bridge",
 		fmt.Sprintf("addr add %s/24 dev %s", n.address(254), bridge),
 		"link set " + bridge + " up",
 	}); err != nil {
 		return n, err
 	}
 	for i := 1; i <= hosts; i++ {
-		h, err := n.plug(bridge, i)
+		h, err := n.plug(i)
 		if err != nil {
 			return n, err
 		}
@@ -139,31 +143,36 @@ func (n *Network) setup(lines []string) error {
 }
 
 // plug adds a host.
-func (n *Network) plug(bridge string, i int) (*Host, error) {
+func (n *Network) plug(i int) (*Host, error) {
 	h := &Host{
 		name: fmt.Sprintf("n%dh%d", n.number, i),
 		IP:   n.address(i),
 		mac:  fmt.Sprintf("02:00:00:00:%02x:%02x", n.number, i),
 	}
+	return h, n.connect(h)
+}
+
+// connect creates the host's namespace and its link to the bridge.
+func (n *Network) connect(h *Host) error {
 	end := "v" + h.name
 	if err := n.setup([]string{
 		"netns add " + h.name,
 		fmt.Sprintf("link add %s type veth peer name eth0 address %s netns %s", end, h.mac, h.name),
-		fmt.Sprintf("link set %s master %s up", end, bridge),
+		fmt.Sprintf("link set %s master bridge%d up", end, n.number),
 		fmt.Sprintf("-n %s addr add %s/24 dev eth0", h.name, h.IP),
 		fmt.Sprintf("-n %s link set eth0 up", h.name),
 		fmt.Sprintf("-n %s link set lo up", h.name),
 	}); err != nil {
-		return nil, err
+		return err
 	}
 	h.shell = exec.Command("ip", "-n", h.name, "-force", "-batch", "-")
 	h.shell.Stderr = os.Stderr
 	cable, err := h.shell.StdinPipe()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	h.cable = cable
-	return h, h.shell.Start()
+	return h.shell.Start()
 }
 
 // Cut loses every packet from a host of one list to a host of the other. With
@@ -209,6 +218,9 @@ func (n *Network) set(from, to []*Host, gone bool) error {
 			}
 			fmt.Fprintf(&lines, "neigh replace %s lladdr %s dev eth0 nud permanent\n", b.IP, mac)
 		}
+		if n.quality != nil {
+			continue // the router drops the packets
+		}
 		if _, err := io.WriteString(a.cable, lines.String()); err != nil {
 			return fmt.Errorf("cut at %s: %w", a.name, err)
 		}
@@ -234,9 +246,7 @@ next:
 // Close removes everything.
 func (n *Network) Close() {
 	for _, h := range n.Hosts {
-		h.cable.Close()
-		h.shell.Wait()
-		ip("netns del " + h.name)
+		_ = n.Unplug(h) // it can be unplugged already
 	}
 	ip(fmt.Sprintf("link del bridge%d", n.number))
 }

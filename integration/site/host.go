@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -28,8 +29,12 @@ type Host struct {
 	ServerAddr, SentinelAddr, ProxyAddr string
 	Server, Sentinel                    *testbed.Process
 
-	site *Site
-	tls  *tls.Config // nil without TLS
+	SupervisorHTTPPort, ProxyHTTPPort, SentinelHTTPPort int
+
+	site    *Site
+	wrapper []string    // runs a program in the host's network namespace, if it has one
+	off     bool        // it has no power
+	tls     *tls.Config // nil without TLS
 }
 
 // Path returns the path of a configuration file.
@@ -153,9 +158,13 @@ func (h *Host) FullSyncs() int {
 	return strings.Count(log, "Full resync from") + strings.Count(log, "Starting to receive RDB and replication stream")
 }
 
+// Argv returns the command line that runs a program on the host.
+func (h *Host) Argv(argv ...string) []string { return slices.Concat(h.wrapper, argv) }
+
 // Command returns a gosentinel command with the host's profile.
 func (h *Host) Command(args ...string) *exec.Cmd {
-	cmd := exec.Command(h.site.Bed.Programs.Ours, args...)
+	argv := append(h.Argv(h.site.Bed.Programs.Ours), args...)
+	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), "GOSENTINEL_PROFILE="+h.Path("profile"))
 	return cmd
 }

@@ -31,6 +31,8 @@ type Options struct {
 	IPs          []string // by default, three of the Bed's
 	NoTLS, Async bool
 	ServerLines  []string // appended to server.conf
+
+	disks []string // the mount points of Machines
 }
 
 // Site is a group.
@@ -78,12 +80,20 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 			site: s, IP: ip, Dir: filepath.Join(root, placeholder(k)), Data: filepath.Join(bed.Dir, fmt.Sprint("data", k)),
 			ServerAddr: ip + ":" + server, SentinelAddr: ip + ":" + sentinel, ProxyAddr: ip + ":" + proxy,
 		}
+		state := h.Dir
+		// Hosts that share a network stack cannot all listen on every address.
+		listeners := []string{"listen :", "listen " + ip + ":", "http *", "http 127.0.0.1"}
+		if o.disks != nil {
+			state = o.disks[k]
+			h.Data = filepath.Join(state, "data")
+			listeners = nil
+		}
+		h.SupervisorHTTPPort, h.ProxyHTTPPort, h.SentinelHTTPPort = bed.Port(), bed.Port(), bed.Port()
 		require.NoError(t, os.Mkdir(h.Data, 0o700))
-		relocate := strings.NewReplacer(append([]string{
-			"/etc/gosentinel/" + Name, h.Dir, "/var/lib/gosentinel/" + Name, h.Dir, "/var/lib/gosentinel-server/" + Name, h.Data,
-			":60000", fmt.Sprint(":", bed.Port()), ":60001", fmt.Sprint(":", bed.Port()), ":60002", fmt.Sprint(":", bed.Port()),
-			"listen :", "listen " + ip + ":", "http *", "http 127.0.0.1",
-		}, addresses...)...)
+		relocate := strings.NewReplacer(slices.Concat([]string{
+			"/etc/gosentinel/" + Name, h.Dir, "/var/lib/gosentinel/" + Name, state, "/var/lib/gosentinel-server/" + Name, h.Data,
+			":60000", fmt.Sprint(":", h.SupervisorHTTPPort), ":60001", fmt.Sprint(":", h.ProxyHTTPPort), ":60002", fmt.Sprint(":", h.SentinelHTTPPort),
+		}, listeners, addresses)...)
 		for _, file := range []string{"server.conf", "sentinel.conf", "supervisor.conf", "profile"} {
 			h.Write(file, relocate.Replace(h.Read(file)))
 		}
@@ -101,10 +111,10 @@ func (s *Site) Launch() {
 	programs := s.Bed.Programs
 	for k, h := range s.Hosts {
 		var err error
-		h.Sentinel, err = s.Bed.Program(fmt.Sprint("sentinel", k), programs.Ours, h.Path("sentinel.conf"))
+		h.Sentinel, err = s.Bed.Program(fmt.Sprint("sentinel", k), h.Argv(programs.Ours, h.Path("sentinel.conf"))...)
 		require.NoError(s.t, err)
-		h.Server, err = s.Bed.Program(fmt.Sprint("server", k), programs.Ours, "server", "--profile", h.Path("supervisor.conf"), "--stop-timeout", "10m", "--",
-			programs.Redis, h.Path("server.conf"), "--unixsocket", filepath.Join(s.Bed.Dir, fmt.Sprint(k, ".sock")))
+		h.Server, err = s.Bed.Program(fmt.Sprint("server", k), h.Argv(programs.Ours, "server", "--profile", h.Path("supervisor.conf"), "--stop-timeout", "10m", "--",
+			programs.Redis, h.Path("server.conf"), "--unixsocket", filepath.Join(s.Bed.Dir, fmt.Sprint(k, ".sock")))...)
 		require.NoError(s.t, err)
 	}
 }
@@ -174,7 +184,7 @@ func (s *Site) StopServers() {
 func (s *Site) StartMissing() {
 	for _, h := range s.Hosts {
 		for _, p := range []*testbed.Process{h.Sentinel, h.Server} {
-			if !p.Running() {
+			if !p.Running() && !h.off {
 				require.NoError(s.t, p.Start())
 			}
 		}

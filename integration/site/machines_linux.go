@@ -1,0 +1,134 @@
+package site
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/disk"
+	"gosentinel/integration/netns"
+	"gosentinel/internal/testkit/testbed"
+)
+
+// Hardware describes each host's disk. The zero value is 512 MB of ext4.
+type Hardware struct {
+	FileSystem disk.FileSystem
+	Megabytes  int
+	CanStall   bool
+}
+
+// Machines is a group of three hosts on a routed network. Each has a disk for its server's data and
+// its Sentinel's state. The test package must use netns.Main.
+type Machines struct {
+	*Site
+	Network *netns.Network
+	Disks   map[*Host]*disk.Disk
+
+	stacks map[*Host]*netns.Host
+}
+
+// StartMachines is Start for such a group.
+func StartMachines(t testing.TB, bed *testbed.Bed, o Options, hardware Hardware) *Machines {
+	m := GenerateMachines(t, bed, o, hardware)
+	m.Launch()
+	m.AwaitHealthy()
+	return m
+}
+
+// GenerateMachines is Generate for such a group.
+func GenerateMachines(t testing.TB, bed *testbed.Bed, o Options, hardware Hardware) *Machines {
+	netns.Needs(t)
+	newDisk := disk.New
+	if hardware.CanStall {
+		newDisk = disk.NewStallable
+	}
+	disks := make([]*disk.Disk, 3)
+	for k := range disks {
+		dir := filepath.Join(bed.Dir, fmt.Sprint("disk", k))
+		disks[k] = newDisk(t, dir, cmp.Or(hardware.FileSystem, disk.Ext4), cmp.Or(hardware.Megabytes, 512))
+		o.disks = append(o.disks, dir)
+	}
+	network, err := netns.NewRouted(len(disks))
+	t.Cleanup(network.Close)
+	require.NoError(t, err)
+	for _, stack := range network.Hosts {
+		o.IPs = append(o.IPs, stack.IP)
+	}
+	m := &Machines{Site: Generate(t, bed, o), Network: network, Disks: map[*Host]*disk.Disk{}, stacks: map[*Host]*netns.Host{}}
+	for k, h := range m.Hosts {
+		h.wrapper = network.Hosts[k].Wrapper()
+		m.stacks[h] = network.Hosts[k]
+		m.Disks[h] = disks[k]
+		disks[k].Sync()
+	}
+	return m
+}
+
+// Stacks returns the hosts as the Network knows them.
+func (m *Machines) Stacks(hosts ...*Host) (stacks []*netns.Host) {
+	for _, h := range hosts {
+		stacks = append(stacks, m.stacks[h])
+	}
+	return stacks
+}
+
+// PowerOff cuts the hosts' power together, and returns the time of the cut. Afterwards the test can
+// read and edit what is left on their disks.
+func (m *Machines) PowerOff(hosts ...*Host) time.Time {
+	var pids []int
+	for _, h := range hosts {
+		pids = append(pids, suspendTree(h.Server.PID())...)
+		pids = append(pids, suspendTree(h.Sentinel.PID())...)
+	}
+	cut := time.Now()
+	for _, h := range hosts {
+		m.Disks[h].CutPower()
+	}
+	for _, h := range hosts {
+		require.NoError(m.t, m.Network.Unplug(m.stacks[h]))
+		h.off = true
+	}
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // a child can have died with its parent
+	}
+	for _, h := range hosts {
+		h.Server.Kill()
+		h.Sentinel.Kill()
+		m.Disks[h].Remount()
+	}
+	return cut
+}
+
+// PowerOn boots hosts.
+func (m *Machines) PowerOn(hosts ...*Host) {
+	for _, h := range hosts {
+		require.NoError(m.t, m.Network.Replug(m.stacks[h]))
+		h.off = false
+	}
+	m.StartMissing()
+}
+
+// suspendTree stops a process and its descendants, and returns their IDs. A pid of 0 is no process.
+func suspendTree(pid int) []int {
+	if pid == 0 || syscall.Kill(pid, syscall.SIGSTOP) != nil {
+		return nil
+	}
+	pids := []int{pid}
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
+	for _, list := range lists {
+		text, _ := os.ReadFile(list) // the thread can have ended
+		for _, field := range strings.Fields(string(text)) {
+			child, _ := strconv.Atoi(field)
+			pids = append(pids, suspendTree(child)...)
+		}
+	}
+	return pids
+}
