@@ -41,6 +41,9 @@ func (l *look) otherDataSet() {
 			if master == nil || i == master || i.Info["role"] != "slave" || len(master.Info) == 0 || i.Info["master_sync_in_progress"] == "1" || i.Info["loading"] == "1" {
 				continue
 			}
+			if master.Info["role"] == "slave" {
+				continue // during a cold start, each server has a random replication ID
+			}
 			id := i.Info["master_replid"]
 			if id == "" || id == master.Info["master_replid"] || id == master.Info["master_replid2"] {
 				continue

@@ -57,7 +57,7 @@ var ofSentinels = []planted{
 	{func(f *Facts) {
 		peers(f, 3, func(p Fields) { p["flags"], p["last-hello-message"] = "s_down,sentinel", "599000" })
 		f.Sentinels[2].Open = true
-	}, "warning open-sentinel 10.0.1.3:26379"},
+	}, "error sentinel-unreachable 10.0.1.3:26379, warning open-sentinel 10.0.1.3:26379"},
 }
 
 // ofInstances are changes of who is watched.
@@ -127,7 +127,10 @@ var ofInstances = []planted{
 	}, "error sentinel-auth 10.0.0.2:6379"},
 	{func(f *Facts) { f.Instances[1].Rights[0].Answer = "NOPERM this user has no permissions" }, "error sentinel-acl 10.0.0.2:6379"},
 	{func(f *Facts) { f.Instances[1].Rights[0].Answer = "ERR unknown command 'SLAVEOF'" }, "error renamed-commands 10.0.0.2:6379"},
-	{func(f *Facts) { peers(f, 3, func(p Fields) { p["flags"] = "s_down,sentinel" }) }, "error peer-auth 10.0.1.3:26379"},
+	{func(f *Facts) { peers(f, 3, func(p Fields) { p["flags"] = "s_down,sentinel" }) }, "error sentinel-unreachable 10.0.1.3:26379"},
+	{func(f *Facts) {
+		peers(f, 3, func(p Fields) { p["flags"], p["last-ok-ping-reply"] = "s_down,sentinel", "9000" })
+	}, "error peer-auth 10.0.1.3:26379"},
 	{func(f *Facts) { f.Sentinels[0].Open = true }, "warning open-sentinel 10.0.1.1:26379"},
 	{func(f *Facts) { f.Sentinels[0].Open, f.File.DenyScripts = true, false }, "error open-sentinel 10.0.1.1:26379"},
 	{func(f *Facts) { f.Sentinels[0].Open, f.Sentinels[0].Exposed = true, "" }, ""},

@@ -49,9 +49,9 @@ func (l *look) proxies() {
 			said := quote(s.Address, "SENTINEL PROXY "+p["id"], state+", connected to "+plural.Count(int(connected), "Sentinel"))
 			switch {
 			case !slices.Contains(working, p["state"]):
-				l.find(Error, s.Address, "the proxy on "+p["listen"]+" has no writable master: "+state, note("check the `Proxy "+p["id"]+"` lines in this Sentinel's log; the proxy should route to "+p["name"]), said)
+				l.find(Error, s.Address, proxyName(p, s)+" has no writable master: "+state, note("check the `Proxy "+p["id"]+"` lines in this Sentinel's log; the proxy should route to "+p["name"]), said)
 			case known > 0 && 2*connected <= known: // one before a cluster asks none
-				l.find(Warning, s.Address, fmt.Sprintf("the proxy on %s reaches only %d of %s; losing another can block writes", p["listen"], connected, plural.Count(int(known), "Sentinel")), note("fix the network between that host and the Sentinels"), said)
+				l.find(Warning, s.Address, fmt.Sprintf("%s reaches only %d of %s; losing another can block writes", proxyName(p, s), connected, plural.Count(int(known), "Sentinel")), note("fix the network between that host and the Sentinels"), said)
 			}
 		}
 	}

@@ -33,7 +33,15 @@ func (l *look) knownProxies() (all []knownProxy) {
 	return all
 }
 
-func (p *knownProxy) name() string { return "the proxy on " + p.Fields["listen"] }
+func (p *knownProxy) name() string { return proxyName(p.Fields, p.at) }
+
+// proxyName uses the Sentinel's address for a proxy that has only TLS or read-only listeners.
+func proxyName(proxy Fields, at *Sentinel) string {
+	if proxy["listen"] == "" {
+		return "the proxy " + proxy["id"] + " of " + at.Address
+	}
+	return "the proxy on " + proxy["listen"]
+}
 
 func (p *knownProxy) evidence(field string) string {
 	return quote(p.at.Address, p.source, field+" "+p.Fields[field])

@@ -76,7 +76,9 @@ func (l *look) blamesLogin(g group, i *Instance) bool {
 		e := l.connectionError(v, i.Address)
 		return e != nil && e.Fault == faultAuth
 	})
-	downWithoutCause := l.shut(g, i.Address) && !l.failsOtherwise(g, i)
+	// gosentinel reports a rejected login, so only Redis Sentinel leaves the cause open.
+	hidesCause := slices.ContainsFunc(g.sees(l, i), func(v view) bool { return v.ConnectionErrors == nil })
+	downWithoutCause := hidesCause && l.shut(g, i.Address) && !l.failsOtherwise(g, i)
 	return i.Barred != "" || rejected || downWithoutCause
 }
 

@@ -90,8 +90,12 @@ func (l *look) sentinelUnreachable() {
 	for i := range l.Sentinels {
 		s := &l.Sentinels[i]
 		host, _ := split(s.Address)
-		if s.Refusal == "" || l.isStale(s.Address) || len(l.lockedOut(s)) > 0 || l.leadsHome(host) || l.tlsBlocked(s.Address) != nil {
+		if l.isStale(s.Address) || len(l.lockedOut(s)) > 0 || l.leadsHome(host) || l.tlsBlocked(s.Address) != nil {
 			continue // another check has the cause
+		}
+		if s.Refusal == "" {
+			l.reportPartitioned(s)
+			continue
 		}
 		fix := "check that the Sentinel is running, that " + s.Address + " is its correct address (`sentinel announce-ip`), and that no firewall blocks it"
 		if s.Code != "" {
@@ -411,22 +415,4 @@ func (l *look) staleSentinels() {
 				plural.Form(len(ids), "Sentinel", "Sentinels"), list(ids), plural.Form(len(ids), "counts", "count"), plural.Count(quorum.Majority(all), "vote"), quorum.Majority(live)), fix, evidence...)
 		}
 	}
-}
-
-// lockedOut are the Sentinels that have one as down that refuses whoever has no password.
-func (l *look) lockedOut(s *Sentinel) (peers []*Sentinel) {
-	if s.Open || s.Refusal != "" && s.Code == "" {
-		return nil
-	}
-	for i := range l.Sentinels {
-		p := &l.Sentinels[i]
-		if slices.ContainsFunc(p.Masters, func(m Master) bool {
-			return slices.ContainsFunc(m.Sentinels, func(f Fields) bool {
-				return (f.Address() == s.Address || s.RunID != "" && f["runid"] == s.RunID) && f.Down()
-			})
-		}) {
-			peers = append(peers, p)
-		}
-	}
-	return peers
 }

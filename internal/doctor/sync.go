@@ -41,8 +41,17 @@ type Barrier struct {
 // synchronous returns the newest view that reports the mode.
 func (g *group) synchronous() (v view, ok bool) {
 	for _, x := range g.views {
-		if x.Sync != nil && (!ok || x.Fields.Number("config-epoch") > v.Fields.Number("config-epoch")) {
+		if x.Sync == nil {
+			continue
+		}
+		if !ok {
 			v, ok = x, true
+		}
+		lead := x.Fields.Number("config-epoch") - v.Fields.Number("config-epoch")
+		// A Sentinel that is partitioned from the master reports the mode as blocked, although the group serves.
+		reachesMaster := lead == 0 && v.Fields.Down() && !x.Fields.Down()
+		if lead > 0 || reachesMaster {
+			v = x
 		}
 	}
 	return v, ok
