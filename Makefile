@@ -130,7 +130,7 @@ test-all: clients ## test, then test-rest: everything that CI runs
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross-all vulncheck packages-equal bench-smoke bench-quick \
-	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential transfers chaos kubernetes
+	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential outages power-cuts transfers chaos kubernetes
 
 .PHONY: nightly nightly-parts
 nightly: ## the tests that are too slow for CI; PARTS='race fuzz' selects
@@ -423,6 +423,15 @@ PARALLEL := 4
 chaos: servers ## check synchronous mode under FAULTS=900 faults, restarts and upgrades on Redis 7.0, Redis 8 and Valkey 9; SEED=42 repeats a run
 	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
 		go test -C integration -count=1 -timeout 0 -parallel $(PARALLEL) -v ./chaos -args -faults $(FAULTS) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos"
+
+CUTS := 50
+.PHONY: outages power-cuts
+outages: build servers ## long network faults, stalled disks and cold starts on real file systems; needs root
+	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers $(INTEGRATION) -v ./outages -args -long
+
+power-cuts: build servers ## cut the power of a whole group CUTS=50 times on ext4 and XFS; SEED=42 repeats a run; needs root
+	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
+		$(INTEGRATION) -parallel $(PARALLEL) -v ./outages -run '^TestSeededPowerCuts$$' -args -cuts $(CUTS) -seed $(or $(SEED),$$(date +%s))
 
 .PHONY: transfers
 transfers: build servers ## backup, restore and import on every server, with each fault at each step

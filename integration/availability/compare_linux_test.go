@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -26,7 +27,7 @@ var sizes = flag.String("megabytes", "100,1000", "the sizes of the data set in B
 
 // contender is a group under gosentinel or under Valkey's Sentinel.
 type contender struct {
-	*site.Site
+	*site.Machines
 	t         testing.TB
 	peer      bool
 	megabytes int
@@ -49,7 +50,7 @@ func BenchmarkFaults(b *testing.B) {
 				c.measure("hang", c.hang)
 				c.measure("clean restart of all hosts", c.restartAll)
 				c.measure("full disk", c.fullDisk)
-				c.measure("power cut", c.powerCut)
+				c.measurePowerCut()
 			})
 		}
 	}
@@ -57,11 +58,9 @@ func BenchmarkFaults(b *testing.B) {
 
 func newContender(t testing.TB, peer bool, megabytes int) *contender {
 	c := &contender{t: t, peer: peer, megabytes: megabytes}
-	c.Site = site.Generate(t, fixture.BedOf(t, fixture.Server(t, "valkey-9.1")), site.Options{})
-	for _, h := range c.Hosts {
-		require.NoError(t, syscall.Mount("tmpfs", h.Data, "tmpfs", 0, ""))
-		t.Cleanup(func() { require.NoError(t, syscall.Unmount(h.Data, syscall.MNT_DETACH)) })
-	}
+	// A disk can hold a snapshot, two generations of append-only files and a full sync's file together.
+	hardware := site.Hardware{Megabytes: 500 + 4*megabytes}
+	c.Machines = site.GenerateMachines(t, fixture.BedOf(t, fixture.Server(t, "valkey-9.1")), site.Options{}, hardware)
 	if peer {
 		launchPeer(t, c.Site)
 	} else {
@@ -128,8 +127,7 @@ func (c *contender) measure(event string, cause func()) {
 	ledger.Stop()
 	lost, err := ledger.Lost(c)
 	require.NoError(c.t, err)
-	fmt.Printf("| %s | %s | pause %.1f s | %d errors | %d lost | %d full syncs |\n",
-		c.t.Name(), event, report.LongestPause.Seconds(), report.Errors+c.rejected, len(lost), c.FullSyncs()-syncs)
+	c.printRow(event, report.LongestPause, report.Errors+c.rejected, len(lost), c.FullSyncs()-syncs)
 	if !c.peer {
 		require.Empty(c.t, lost)
 		require.NoError(c.t, c.app.Verify(site.Patience))
@@ -227,14 +225,11 @@ func (c *contender) rollingRestart() {
 
 func (c *contender) fullDisk() {
 	master, replicas := c.Roles()
-	const headroom = 1 << 20 // for what the server appends between the two calls
-	var disk syscall.Statfs_t
-	require.NoError(c.t, syscall.Statfs(master.Data, &disk))
-	used := int64(disk.Blocks-disk.Bfree) * int64(disk.Bsize)
-	require.NoError(c.t, syscall.Mount("", master.Data, "", syscall.MS_REMOUNT, fmt.Sprint("size=", used+headroom)))
-	require.ErrorIs(c.t, os.WriteFile(filepath.Join(master.Data, "filler"), make([]byte, 2*headroom), 0o600), syscall.ENOSPC)
+	filler := filepath.Join(master.Data, "filler")
+	out, _ := exec.Command("fallocate", "--length", "1T", filler).CombinedOutput() // ext4 keeps what it could allocate
+	require.Contains(c.t, string(out), "No space left")
 	c.awaitReplacement(replicas)
-	require.NoError(c.t, syscall.Mount("", master.Data, "", syscall.MS_REMOUNT, "size=50%"))
+	require.NoError(c.t, os.Remove(filler))
 	// A replica exits if it cannot write its append-only file.
 	c.Await(func() error {
 		c.StartMissing()
@@ -253,13 +248,29 @@ func (c *contender) restartAll() {
 	c.StartMissing()
 }
 
-// powerCut kills every process. The files keep what was written but not flushed.
-func (c *contender) powerCut() {
-	for _, h := range c.Hosts {
-		h.Sentinel.Kill()
+// measurePowerCut comes last, because the workload cannot continue after a loss.
+func (c *contender) measurePowerCut() {
+	ledger := testbed.StartWriter(testbed.WriterOptions{Key: "power cut", Connect: c.connect, Pace: pace})
+	c.app.Stop()
+	time.Sleep(workload.EverysecLoss)
+	syncs := c.FullSyncs()
+	c.PowerOff(c.Hosts...)
+	ledger.Abort()
+	boot := time.Now()
+	c.PowerOn(c.Hosts...)
+	next := testbed.StartWriter(testbed.WriterOptions{Key: "boot", Connect: c.connect, Pace: pace})
+	defer next.Stop()
+	require.NoError(c.t, next.AwaitProgress(1, site.Patience))
+	pause := time.Since(boot)
+	c.settle()
+	lost, err := ledger.Lost(c)
+	require.NoError(c.t, err)
+	c.printRow("power cut", pause, len(next.Failures()), len(lost), c.FullSyncs()-syncs)
+	if !c.peer {
+		require.NoError(c.t, c.app.Verify(site.Patience))
 	}
-	for _, h := range c.Hosts {
-		h.Crash()
-	}
-	c.StartMissing()
+}
+
+func (c *contender) printRow(event string, pause time.Duration, failures, lost, syncs int) {
+	fmt.Printf("| %s | %s | pause %.1f s | %d errors | %d lost | %d full syncs |\n", c.t.Name(), event, pause.Seconds(), failures, lost, syncs)
 }

@@ -17,9 +17,11 @@ import (
 	"gosentinel/internal/testkit/workload"
 )
 
+var runTests = func(m *testing.M) int { return fixture.Main(m) }
+
 func TestMain(m *testing.M) {
 	flag.Parse()
-	os.Exit(fixture.Main(m))
+	os.Exit(runTests(m))
 }
 
 const pace = 20 * time.Millisecond

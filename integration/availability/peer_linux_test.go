@@ -42,9 +42,9 @@ func launchPeer(t testing.TB, s *site.Site) {
 		h.Append("sentinel.conf", lines...)
 		h.Append("sentinel.conf", "sentinel auth-user "+site.Name+" admin", "sentinel auth-pass "+site.Name+" "+h.Password("admin"), "protected-mode no")
 		var err error
-		h.Server, err = s.Bed.Program(fmt.Sprint("server", k), s.Bed.Programs.Redis, h.Path("server.conf"))
+		h.Server, err = s.Bed.Program(fmt.Sprint("server", k), h.Argv(s.Bed.Programs.Redis, h.Path("server.conf"))...)
 		require.NoError(t, err)
-		h.Sentinel, err = s.Bed.Program(fmt.Sprint("sentinel", k), s.Bed.Programs.Original, h.Path("sentinel.conf"))
+		h.Sentinel, err = s.Bed.Program(fmt.Sprint("sentinel", k), h.Argv(s.Bed.Programs.Original, h.Path("sentinel.conf"))...)
 		require.NoError(t, err)
 	}
 }

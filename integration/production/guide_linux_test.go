@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/workload"
 )
 
 // Rule: M-6, M-11, M-12, M-13, M-20, M-21, M-22, M-23.
@@ -53,10 +54,23 @@ func followGuide(s *site) {
 		}
 	})
 	s.checkPermissions()
-	s.survive("power cut of all hosts", func() { each(group, (*host).cutPower, (*host).boot) })
+	s.cutAllPower(group)
 	s.survive("shutdown of all hosts", func() { each(group, (*host).beginShutdown, (*host).awaitShutdown, (*host).boot) })
 	s.survive("power cut of the master's host, and a new disk", func() { s.replaceDisk(s.master()) })
 	s.backUpAndRestore()
+}
+
+// cutAllPower verifies the writes that must survive, and then starts a new application.
+func (s *site) cutAllPower(group []*host) {
+	durable := s.writer.Checkpoint()
+	time.Sleep(workload.EverysecLoss)
+	each(group, (*host).freeze, (*host).cutPower)
+	s.writer.Stop()
+	each(group, (*host).boot)
+	s.awaitReady(group...)
+	require.NoError(s.t, s.writer.VerifyUpTo(durable, patience))
+	require.Contains(s.t, s.run(s.master().admin("6379", "FLUSHALL")), "OK")
+	s.startApplication()
 }
 
 // backUpAndRestore uses a replica's host, so the restore must move the master first.

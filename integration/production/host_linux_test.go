@@ -14,18 +14,21 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"gosentinel/integration/disk"
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
 )
 
-// host is a machine with systemd. Its disk is a directory.
+// host is a machine with systemd.
 type host struct {
 	*netns.Host
-	site   *site
-	disk   string
-	cgroup string
-	init   *testbed.Process
+	site      *site
+	disk      string // where its device is mounted
+	device    *disk.Disk
+	cgroup    string
+	init      *testbed.Process
+	unplugged bool
 }
 
 // baseUnits stand in for the operating system's own.
@@ -44,7 +47,8 @@ var baseUnits = map[string]string{
 // install gives the host a new disk with what the packages install.
 func (h *host) install() {
 	t := h.site.t
-	require.NoError(t, os.RemoveAll(h.disk))
+	require.NoError(t, exec.Command("find", h.disk, "-xdev", "-mindepth", "1", "-delete").Run())
+	defer h.device.Sync()
 	for _, dir := range strings.Fields("etc/gosentinel usr/local/bin work/etc work/usr var/lib var/log var/tmp var/enabled var/config") {
 		require.NoError(t, os.MkdirAll(filepath.Join(h.disk, dir), 0o755))
 	}
@@ -73,7 +77,10 @@ func (h *host) write(name, text string, mode fs.FileMode) {
 func (h *host) boot() {
 	t := h.site.t
 	require.NoError(t, os.Mkdir(h.cgroup, 0o755))
-	require.NoError(t, h.Link("up"))
+	if h.unplugged {
+		require.NoError(t, h.site.network.Replug(h.Host))
+		h.unplugged = false
+	}
 	script, err := filepath.Abs("testdata/boot")
 	require.NoError(t, err)
 	argv := slices.Concat([]string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, h.cgroup}, h.Wrapper(),
@@ -91,13 +98,23 @@ func (h *host) boot() {
 		_, err := h.site.try("console " + h.IP + " systemctl is-active multi-user.target")
 		return err
 	})
+	h.device.Sync() // the first boot has added users, which a real host got long before
 }
 
-// cutPower ends all processes without a packet leaving the host. The page cache survives it.
+// freeze stops all of the host's processes, so that several hosts can lose power at one moment.
+func (h *host) freeze() {
+	require.NoError(h.site.t, os.WriteFile(filepath.Join(h.cgroup, "cgroup.freeze"), []byte("1"), 0o600))
+}
+
+// cutPower ends all processes without a packet leaving the host, and loses what is not on its disk.
 func (h *host) cutPower() {
-	require.NoError(h.site.t, h.Link("down"))
+	h.freeze()
+	h.device.CutPower()
+	require.NoError(h.site.t, h.site.network.Unplug(h.Host))
+	h.unplugged = true
 	h.init.Kill()
 	h.removeCgroup()
+	h.device.Remount()
 }
 
 func (h *host) beginShutdown() { h.run("systemctl start --no-block off.service") }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/disk"
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
@@ -25,6 +26,9 @@ import (
 )
 
 const patience = 2 * time.Minute
+
+// diskMegabytes holds a few copies of the binary, and the append-only files up to their first rewrite.
+const diskMegabytes = 1000
 
 var showLogs = flag.Bool("logs", false, "print the hosts' logs even if the test passes")
 
@@ -40,6 +44,7 @@ type site struct {
 	t        *testing.T
 	bed      *testbed.Bed
 	programs testbed.Programs
+	network  *netns.Network
 	hosts    []*host
 	writer   *workload.Application
 }
@@ -50,10 +55,10 @@ func newSite(t *testing.T, programs testbed.Programs) *site {
 	fixture.Needs(t, err == nil, "systemd")
 	fixture.Admit(t)
 	cgroup := ownCgroup(t)
-	network, err := netns.New(4)
+	network, err := netns.NewRouted(4)
 	t.Cleanup(network.Close)
 	require.NoError(t, err)
-	s := &site{t: t, bed: fixture.BedOf(t, programs), programs: programs}
+	s := &site{t: t, bed: fixture.BedOf(t, programs), programs: programs, network: network}
 	require.NoError(t, os.Symlink(programs.Ours, filepath.Join(s.bed.Dir, "gosentinel")))
 	s.configureSSH()
 	for _, plugged := range network.Hosts {
@@ -61,6 +66,7 @@ func newSite(t *testing.T, programs testbed.Programs) *site {
 			Host: plugged, site: s, disk: filepath.Join(s.bed.Dir, plugged.IP),
 			cgroup: filepath.Join(cgroup, fmt.Sprintf("gosentinel-%d-%s", os.Getpid(), plugged.IP)),
 		}
+		h.device = disk.New(t, h.disk, disk.Ext4, diskMegabytes)
 		t.Cleanup(h.close)
 		h.install()
 		h.boot()

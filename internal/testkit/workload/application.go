@@ -72,6 +72,18 @@ func (a *Application) Verify(patience time.Duration) error {
 	return a.data.Verify(a.producer.Connect, patience)
 }
 
+// EverysecLoss is the documented loss from a power cut of all hosts with appendfsync everysec.
+const EverysecLoss = 2 * time.Second
+
+// Checkpoint returns the present state.
+func (a *Application) Checkpoint() Checkpoint { return a.data.Checkpoint() }
+
+// VerifyUpTo is Verify for a group that may have lost the writes after a checkpoint. The application
+// cannot continue after such a loss, so stop it before the group serves again.
+func (a *Application) VerifyUpTo(durable Checkpoint, patience time.Duration) error {
+	return a.data.verify(a.producer.Connect, func() Checkpoint { return durable }, patience)
+}
+
 // Report is what the clients have seen in a period.
 type Report struct {
 	Writes       int           // acknowledged

@@ -33,6 +33,10 @@ func (d *Data) Checkpoint() Checkpoint {
 // Verify checks that a group has every acknowledged write exactly once. It ignores other keys. The workload
 // may continue meanwhile. It repeats a read that fails on a new connection, but not one that shows wrong data.
 func (d *Data) Verify(connect func() (*testbed.Client, error), patience time.Duration) error {
+	return d.verify(connect, d.Checkpoint, patience)
+}
+
+func (d *Data) verify(connect func() (*testbed.Client, error), oldest func() Checkpoint, patience time.Duration) error {
 	var wrong error
 	err := testbed.Until(patience, func() error {
 		c, err := connect()
@@ -40,7 +44,7 @@ func (d *Data) Verify(connect func() (*testbed.Client, error), patience time.Dur
 			return err
 		}
 		defer c.Close()
-		err = d.check(c, d.Checkpoint(), d.sentVersion)
+		err = d.check(c, oldest(), d.sentVersion)
 		if errors.Is(err, ErrWrongData) {
 			wrong = err
 			return nil
