@@ -30,6 +30,7 @@ func (c *Core) registerCommand(in Request) {
 	port, validPort := cleanPort(string(in.Args[4]))
 	addr, validHost := c.address(string(in.Args[3]), port)
 	runID := string(in.Args[5])
+	conditions, validConditions := parseConditions(in.Args[6:])
 	switch {
 	case m.ofCluster():
 		c.refuse(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster")
@@ -37,7 +38,10 @@ func (c *Core) registerCommand(in Request) {
 		c.refuse(in.ID, "ERR Invalid port or run ID for SENTINEL REGISTER")
 	case !validHost:
 		c.refuse(in.ID, "ERR Invalid host for SENTINEL REGISTER. A host name needs resolve-hostnames yes")
+	case !validConditions:
+		c.refuse(in.ID, "ERR syntax error")
 	default:
+		c.recordConditions(m, addr, conditions)
 		role, reason := c.register(m, addr, runID)
 		c.reply(in.ID, c.registration(m, role, reason, c.reliance(m, addr, runID)))
 	}

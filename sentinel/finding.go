@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/command"
+	"gosentinel/internal/membership"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syntax"
@@ -28,6 +29,8 @@ const (
 	findingEvenSentinels
 	findingStalePeer
 	findingStaleReplica
+	findingStartFailed
+	findingReloadRejected
 	findingNoCandidate
 	findingForeignData
 	findingNoMinReplicas
@@ -81,6 +84,8 @@ var findingKinds = [...]struct {
 	findingEvenSentinels:   {"even-sentinels", LevelNotice},
 	findingStalePeer:       {"stale-peer", LevelWarning},
 	findingStaleReplica:    {"stale-replica", LevelWarning},
+	findingStartFailed:     {membership.StartFailed, LevelWarning},
+	findingReloadRejected:  {membership.ReloadRejected, LevelWarning},
 	findingNoCandidate:     {"no-candidate", LevelWarning},
 	findingForeignData:     {"foreign-data", LevelWarning},
 	findingNoMinReplicas:   {"no-min-replicas", LevelNotice},
@@ -223,6 +228,7 @@ func (c *Core) findings(m *master) (found []finding) {
 		}
 	}
 	c.findUnacknowledged(m, add)
+	c.findConditions(m, add)
 	c.findUnmatched(m, add)
 	c.findSync(m, add)
 	c.findServerProblems(m, add)

@@ -64,9 +64,12 @@ type master struct {
 	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
 	switches      []time.Duration // when it was last switched, the oldest first (G-83)
 	turnedAway    []turnedAway    // hellos that did not count
-	copies        copyMemory      // what is known about the group's data (D-2)
-	former        []hostAddr      // that it had before, the oldest first
-	forgotten     []hostAddr      // replicas that a RESET has removed, until it replies to INFO (G-62)
+
+	conditions []serverCondition // reported by supervisors (M-26)
+
+	copies    copyMemory // what is known about the group's data (D-2)
+	former    []hostAddr // that it had before, the oldest first
+	forgotten []hostAddr // replicas that a RESET has removed, until it replies to INFO (G-62)
 
 	restUntil    time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)
 	restFrom     hostAddr

@@ -125,9 +125,9 @@ func sentinelCommand() *Command {
 				Summary: "Shows the proxies that this Sentinel supervises, or holds their writes.", Since: "7.2.4", Complexity: "O(N) where N is the number of proxies.",
 				Arguments: []Argument{str("id", optional), choice("action", integer("milliseconds").after("HOLD"), word("resume", "RESUME")).may(optional)},
 			}),
-			sentinelSub("register", 6, Docs{
+			sentinelSub("register", -6, Docs{
 				Summary: "Registers a server with its group, and returns what it counts as.", Since: "7.2.4", Complexity: "O(N) where N is the number of instances.",
-				Arguments: append(masterName(), str("ip"), integer("port"), str("runid")),
+				Arguments: append(masterName(), str("ip"), integer("port"), str("runid"), group("condition", str("code"), str("text")).after("CONDITION").may(optional, multiple, multipleToken)),
 			}),
 			sentinelSub("remove", 3, Docs{
 				Summary: "Stops monitoring a master.", Since: "2.8.4", Complexity: "O(1)", Arguments: masterName(),
@@ -256,7 +256,7 @@ PENDING-SCRIPTS
     Get pending scripts information.
 PROXY [<id> [HOLD <ms>|RESUME]]
     Show the supervised proxies, or hold or resume writes on one of them.
-REGISTER <master-name> <ip> <port> <runid>
+REGISTER <master-name> <ip> <port> <runid> [CONDITION <code> <text> ...]
     Register a server with its group, and show what it counts as.
 REMOVE <master-name>
     Remove master from Sentinel's monitor list.

@@ -73,6 +73,9 @@ func (w *Watcher) Poll() (reloaded bool, err error) {
 	return reloaded, nil
 }
 
+// Failure returns why the file was unusable at the last Poll, or "".
+func (w *Watcher) Failure() string { return w.failure }
+
 // NewWarning returns File's warning at the first call and after the passwords have changed, and
 // otherwise "".
 //

@@ -78,8 +78,8 @@ func (s *supervisor) followConfig(ctx context.Context) {
 	}
 	r.processed, r.status.Rejected = r.seen, ""
 	if err != nil {
-		r.status.Rejected = err.Error()
-		s.Log.Error("cannot reload the configuration; keeping the previous one. Correct it before the next restart", "error", err)
+		r.status.Rejected = s.withoutPasswords(err)
+		s.Log.Error("cannot reload the configuration; keeping the previous one. Correct it before the next restart", "error", r.status.Rejected)
 	}
 }
 

@@ -68,6 +68,8 @@ type supervisor struct {
 	stopping    bool     // the server's priority must stay 0
 	known       []string // the Sentinels' addresses
 	clients     map[string]*survey.Asker
+	// startFailure is the text of the condition start-failed, or "".
+	startFailure string
 }
 
 // Run supervises the server until it exits, and returns its exit status. An error means that it was

@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/acl"
 	"gosentinel/internal/secretfile"
+	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
 )
 
@@ -64,8 +65,9 @@ func reloadCommand(file conf.SecretFile) []string {
 
 // reload is a change that the server has not accepted yet.
 type reload struct {
-	command []string
-	failure string // the last error that was logged
+	command  []string
+	failure  string // the last error that was logged
+	rejected bool   // the server was available, and refused the change
 }
 
 // followSecrets passes changed passwords and certificates to the running server.
@@ -97,6 +99,7 @@ func (s *supervisor) followSecrets(ctx context.Context) {
 func (s *supervisor) applyReloads(ctx context.Context, pending map[string]*reload) {
 	for subject, r := range pending {
 		_, err := s.command(ctx, r.command...)
+		r.rejected = survey.Code(err) == "ERR"
 		switch {
 		case err == nil:
 			s.Log.Info("reloaded " + subject)

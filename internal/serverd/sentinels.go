@@ -19,6 +19,8 @@ const maxSentinels = 128
 func (s *supervisor) register(ctx context.Context) []membership.Report {
 	reports := make([]membership.Report, len(s.known))
 	peers := make([][]string, len(s.known))
+	command := []string{"SENTINEL", "REGISTER", s.Master, s.address.Host, strconv.Itoa(s.address.Port), s.runID}
+	conditions := s.conditionArguments()
 	var wg sync.WaitGroup
 	for k, address := range s.known {
 		client, err := s.client(address)
@@ -27,7 +29,11 @@ func (s *supervisor) register(ctx context.Context) []membership.Report {
 			continue
 		}
 		wg.Go(func() {
-			reply, err := client.Ask(ctx, address, "SENTINEL", "REGISTER", s.Master, s.address.Host, strconv.Itoa(s.address.Port), s.runID)
+			reply, err := client.Ask(ctx, address, slices.Concat(command, conditions)...)
+			if len(conditions) > 0 && survey.Code(err) == "ERR" {
+				// Sentinels up to release 0.4.0 accept no conditions.
+				reply, err = client.Ask(ctx, address, command...)
+			}
 			reports[k], peers[k] = parseReport(reply, err)
 		})
 	}

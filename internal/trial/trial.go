@@ -49,11 +49,14 @@ var (
 	unknownLine = regexp.MustCompile(`Unresolved Configuration.*\n.*>>> '([^\s']*)`)
 	// A rejected ACL rule that names no command, key or channel may be a password.
 	secretRule = regexp.MustCompile(`(declaration|rule) '[^-+~&%].*'`)
+	// So may a first word with other characters than a directive has, as in a wrapped ACL line or requirepass=x.
+	notADirective = regexp.MustCompile(`>>> '[\w.-]*[^\w\s.'-][^\s']*`)
 )
 
 // cause extracts from a server's log why it has exited. It repeats no value of the configuration.
 func cause(log string, err error) string {
 	log = secretRule.ReplaceAllString(log, "$1")
+	log = notADirective.ReplaceAllString(log, ">>> '***")
 	unknown, rejected := unknownLine.FindStringSubmatch(log), rejectedLine.FindStringSubmatch(log)
 	switch {
 	case unknown != nil:

@@ -1,0 +1,40 @@
+package membership
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Condition is a problem that only a server's supervisor can see. It never changes what the server counts as.
+//
+// Rule: M-26.
+type Condition struct {
+	Code string
+	// Text states the cause and the repair. It completes a sentence that starts with the server's address.
+	Text string
+}
+
+// The codes of conditions, which are also the names of their findings.
+const (
+	StartFailed    = "start-failed"
+	ReloadRejected = "reload-rejected"
+)
+
+// MaxConditionBytes has room for a cause and for a repair that names several long paths.
+const MaxConditionBytes = 1024
+
+// ConditionText returns text as one printable line of at most MaxConditionBytes.
+func ConditionText(text string) string {
+	var line strings.Builder
+	for _, r := range text {
+		shown := string(r)
+		if !strconv.IsPrint(r) {
+			shown = strings.Trim(strconv.QuoteRune(r), "'")
+		}
+		if line.Len()+len(shown) > MaxConditionBytes {
+			break
+		}
+		line.WriteString(shown)
+	}
+	return line.String()
+}

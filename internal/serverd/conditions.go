@@ -1,0 +1,80 @@
+package serverd
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"gosentinel/internal/membership"
+	"gosentinel/internal/syntax"
+)
+
+// conditionArguments returns the clauses of SENTINEL REGISTER for the problems that only the supervisor sees.
+//
+// Rule: M-26.
+func (s *supervisor) conditionArguments() (args []string) {
+	for _, condition := range []membership.Condition{
+		{Code: membership.StartFailed, Text: s.startFailure},
+		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
+	} {
+		if condition.Text != "" {
+			args = append(args, "CONDITION", condition.Code, membership.ConditionText(condition.Text))
+		}
+	}
+	return args
+}
+
+// reloadFailure describes the changed files that the server has rejected, or returns "".
+func (s *supervisor) reloadFailure() string {
+	var causes []string
+	if s.reloader.status.Rejected != "" {
+		causes = append(causes, s.reloader.status.Rejected)
+	}
+	for _, w := range s.watchers {
+		if w.Failure() != "" {
+			causes = append(causes, w.Failure())
+		}
+	}
+	for _, subject := range slices.Sorted(maps.Keys(s.reloader.pending)) {
+		if s.reloader.pending[subject].rejected {
+			causes = append(causes, "the server rejects the new "+subject)
+		}
+	}
+	if len(causes) == 0 {
+		return ""
+	}
+	return "keeps its previous configuration, because a reload was rejected. Correct its files before the next restart: " + strings.Join(causes, "; ")
+}
+
+// withoutPasswords masks the server's passwords in an error. The errors of a configuration repeat no
+// values, but a password that was pasted on a line of its own appears as the name of a directive.
+func (s *supervisor) withoutPasswords(err error) string {
+	passwords := s.config.passwords()
+	for _, w := range s.watchers {
+		for _, password := range w.File.Values {
+			passwords = append(passwords, password.Reveal())
+		}
+	}
+	text := err.Error()
+	for _, password := range passwords {
+		// Only that position is masked. Masking a weak password inside other words would reveal it.
+		text = strings.ReplaceAll(text, ": "+password+": ", ": ***: ")
+		text = strings.ReplaceAll(text, ": "+strings.ToLower(password)+": ", ": ***: ")
+	}
+	return text
+}
+
+// passwords returns the clear-text passwords of the configuration.
+func (c *serverConfig) passwords() []string {
+	passwords := slices.Concat(c.values["requirepass"], c.values["masterauth"], c.values["primaryauth"])
+	for _, line := range c.lines {
+		words, _ := syntax.Words(line) // the server reports syntax errors
+		for _, word := range words {
+			password, isRule := strings.CutPrefix(word, ">")
+			if isRule {
+				passwords = append(passwords, password)
+			}
+		}
+	}
+	return passwords
+}

@@ -1,0 +1,102 @@
+package sentinel
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/membership"
+)
+
+// This file turns the conditions that supervisors send with SENTINEL REGISTER into findings.
+//
+// Rule: M-26.
+
+const (
+	// conditionTTL is twice the longest pause that Kubernetes makes between the starts of a failing container.
+	conditionTTL = 10 * time.Minute
+	// maxConditions bounds the conditions of one master. It allows both kinds for 32 servers.
+	maxConditions = 64
+)
+
+// serverCondition belongs to an address rather than an instance, because a failover replaces
+// instances, and a server that has never started has none.
+type serverCondition struct {
+	addr       hostAddr
+	code       findingCode
+	text       string
+	reportedAt time.Duration
+	monitored  bool // the server had an instance at that time
+}
+
+// parseConditions parses [CONDITION code text]... It skips unknown codes, which a later release may send.
+func parseConditions(args [][]byte) (conditions []serverCondition, ok bool) {
+	const clauseWords = 3
+	for clause := range slices.Chunk(args, clauseWords) {
+		if len(clause) != clauseWords || !strings.EqualFold(string(clause[0]), "condition") {
+			return nil, false
+		}
+		for _, code := range []findingCode{findingStartFailed, findingReloadRejected} {
+			if string(clause[1]) == findingKinds[code].name {
+				conditions = append(conditions, serverCondition{code: code, text: membership.ConditionText(string(clause[2]))})
+			}
+		}
+	}
+	return conditions, true
+}
+
+// recordConditions replaces the conditions of the server at addr.
+func (c *Core) recordConditions(m *master, addr hostAddr, reported []serverCondition) {
+	m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
+		// A server in a crash loop registers while it loads, which does not show that it can start.
+		withdrawn := old.addr.Same(addr) && old.code != findingStartFailed
+		return withdrawn || !c.conditionHolds(m, old)
+	})
+	monitored := m.instanceAt(addr) != nil
+	if !monitored && c.isUndeclared(m.options.Servers, addr) {
+		return
+	}
+	for _, condition := range reported {
+		condition.addr = addr
+		condition.reportedAt = c.now.Mono
+		condition.monitored = monitored
+		m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
+			return old.addr.Same(addr) && old.code == condition.code
+		})
+		if len(m.conditions) < maxConditions {
+			m.conditions = append(m.conditions, condition)
+		}
+	}
+}
+
+func (c *Core) conditionHolds(m *master, condition serverCondition) bool {
+	if c.now.Mono-condition.reportedAt >= conditionTTL {
+		return false
+	}
+	i := m.instanceAt(condition.addr)
+	if i == nil {
+		return !condition.monitored // a server that was removed from the group needs no repair
+	}
+	if condition.code != findingStartFailed {
+		return true
+	}
+	hasStarted := i.reportedOnThisConnection() && !i.sdown && !i.info.Loading
+	return !hasStarted
+}
+
+func (c *Core) findConditions(m *master, add addFinding) {
+	// Each registration reorders the list, and readers need a stable order.
+	sorted := slices.SortedStableFunc(slices.Values(m.conditions), func(a, b serverCondition) int {
+		return strings.Compare(c.replicaName(a.addr), c.replicaName(b.addr))
+	})
+	for _, condition := range sorted {
+		if !c.conditionHolds(m, condition) {
+			continue
+		}
+		i := m.instanceAt(condition.addr)
+		if i == nil {
+			i = &m.instance
+		}
+		add(condition.code, i, "server %s %s", c.replicaName(condition.addr), condition.text)
+	}
+}
