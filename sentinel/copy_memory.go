@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/health"
 	"gosentinel/internal/membership"
 	"gosentinel/internal/resp"
 	"gosentinel/replication"
@@ -77,6 +78,7 @@ type process struct {
 
 	fitness fitness
 	doubt   copyDoubt
+	fsyncs  health.Fsyncs
 }
 
 // startedUnchecked reports whether i's role and data may come from its start options and files
@@ -113,6 +115,7 @@ func (c *Core) observeProcess(i *instance) {
 	if in.Loading {
 		p.servingSince = now
 	}
+	p.fsyncs.Observe(i.infoText, now)
 	p.sawOutage = p.sawOutage || (m.odown && !m.copies.unfit)
 	// Only a promotion turns a process's replication ID into its second one. That shows a time as a
 	// replica which was too short for this Sentinel to see.

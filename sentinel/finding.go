@@ -66,6 +66,7 @@ const (
 	findingSyncOldProxy
 	findingNeverReached
 	findingSyncLoop
+	findingStalledDisk
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -116,6 +117,7 @@ var findingKinds = [...]struct {
 	findingLoading:            {"master-loading", LevelWarning},
 	findingNeverReached:       {"never-reached", LevelWarning},
 	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
+	findingStalledDisk:        {"stalled-disk", LevelWarning},
 
 	findingSyncBlocked:       {"sync-blocked", LevelWarning},
 	findingSyncActivating:    {"sync-activating", LevelWarning},
@@ -232,6 +234,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findUnmatched(m, add)
 	c.findSync(m, add)
 	c.findServerProblems(m, add)
+	c.findStalledDisks(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}
