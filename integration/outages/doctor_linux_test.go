@@ -26,8 +26,8 @@ func TestDoctorNamesABlockedColdStart(t *testing.T) {
 	master, replicas := m.Roles()
 	m.PowerOff(m.Hosts...)
 	m.PowerOn(master, replicas[0])
-	report := master.AwaitOutput("has restarted and has not rejoined", "doctor")
-	require.Contains(t, report, "[server-unreachable]")
+	report := master.AwaitOutput("[server-unreachable]", "doctor")
+	require.Contains(t, report, "has restarted and has not rejoined")
 	require.NotContains(t, report, "-auth]")
 	require.NotContains(t, report, "[other-data-set]")
 }
