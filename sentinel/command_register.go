@@ -41,7 +41,7 @@ func (c *Core) registerCommand(in Request) {
 	case !validConditions:
 		c.refuse(in.ID, "ERR syntax error")
 	default:
-		c.recordConditions(m, addr, conditions)
+		c.recordConditions(m, addr, runID, conditions)
 		role, reason := c.register(m, addr, runID)
 		c.reply(in.ID, c.registration(m, role, reason, c.reliance(m, addr, runID)))
 	}
@@ -58,12 +58,16 @@ func (c *Core) registration(m *master, role membership.Role, reason string, reli
 	if m.failover.state != stateNone {
 		failover = "yes"
 	}
-	return resp.Pairs(
+	fields := []resp.Value{
 		resp.Str("id"), resp.Str(c.myID), resp.Str("role"), resp.Str(string(role)), resp.Str("reason"), resp.Str(reason),
 		resp.Str("voters"), resp.Str(itoa(m.voters())), resp.Str("failover"), resp.Str(failover), resp.Str("peers"), resp.List(peers...),
 		resp.Str("reliance"), resp.Str(string(reliance)), resp.Str("sync-replicas"), resp.Str(itoa(m.sync.record.Replicas)),
 		resp.Str("quorum"), resp.Str(itoa(m.options.Quorum)),
-	)
+	}
+	if m.final.offset != "" && m.final.runID == m.runID {
+		fields = append(fields, resp.Str(membership.FinalOffset), resp.Str(m.final.offset))
+	}
+	return resp.Pairs(fields...)
 }
 
 // reliance says whether the group can do without a server.

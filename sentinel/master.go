@@ -66,6 +66,7 @@ type master struct {
 	turnedAway    []turnedAway    // hellos that did not count
 
 	conditions []serverCondition // reported by supervisors (M-26)
+	final      finalOffset
 
 	copies    copyMemory // what is known about the group's data (D-2)
 	former    []hostAddr // that it had before, the oldest first

@@ -29,24 +29,29 @@ type serverCondition struct {
 	monitored  bool // the server had an instance at that time
 }
 
-// parseConditions parses [CONDITION code text]... It skips unknown codes, which a later release may send.
-func parseConditions(args [][]byte) (conditions []serverCondition, ok bool) {
+// parseConditions returns the texts of [CONDITION code text]... by code. A later release may send other codes.
+func parseConditions(args [][]byte) (texts map[string]string, ok bool) {
 	const clauseWords = 3
+	texts = map[string]string{}
 	for clause := range slices.Chunk(args, clauseWords) {
 		if len(clause) != clauseWords || !strings.EqualFold(string(clause[0]), "condition") {
 			return nil, false
 		}
-		for _, code := range []findingCode{findingStartFailed, findingReloadRejected} {
-			if string(clause[1]) == findingKinds[code].name {
-				conditions = append(conditions, serverCondition{code: code, text: membership.ConditionText(string(clause[2]))})
-			}
-		}
+		texts[string(clause[1])] = membership.ConditionText(string(clause[2]))
 	}
-	return conditions, true
+	return texts, true
 }
 
+// finalOffset is where the replication stream of a stopping master process ends.
+//
+// Rule: M-28.
+type finalOffset struct{ runID, offset string }
+
 // recordConditions replaces the conditions of the server at addr.
-func (c *Core) recordConditions(m *master, addr hostAddr, reported []serverCondition) {
+func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts map[string]string) {
+	if runID == m.runID {
+		m.final = finalOffset{runID, texts[membership.FinalOffset]}
+	}
 	m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
 		// A server in a crash loop registers while it loads, which does not show that it can start.
 		withdrawn := old.addr.Same(addr) && old.code != findingStartFailed
@@ -56,10 +61,12 @@ func (c *Core) recordConditions(m *master, addr hostAddr, reported []serverCondi
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return
 	}
-	for _, condition := range reported {
-		condition.addr = addr
-		condition.reportedAt = c.now.Mono
-		condition.monitored = monitored
+	for _, code := range []findingCode{findingStartFailed, findingReloadRejected} {
+		text := texts[findingKinds[code].name]
+		if text == "" {
+			continue
+		}
+		condition := serverCondition{addr: addr, code: code, text: text, reportedAt: c.now.Mono, monitored: monitored}
 		m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
 			return old.addr.Same(addr) && old.code == condition.code
 		})
@@ -80,7 +87,7 @@ func (c *Core) conditionHolds(m *master, condition serverCondition) bool {
 	if condition.code != findingStartFailed {
 		return true
 	}
-	hasStarted := i.reportedOnThisConnection() && !i.sdown && !i.info.Loading
+	hasStarted := i.reportedOnThisConnection() && !i.info.Loading
 	return !hasStarted
 }
 

@@ -151,7 +151,7 @@ func damage(t *testing.T, h *site.Host) (file string) {
 	f, err := os.OpenFile(files[len(files)-1], os.O_WRONLY|os.O_APPEND, 0)
 	require.NoError(t, err)
 	defer f.Close()
-	_, err = f.Write(make([]byte, 512))
+	_, err = f.Write(append(make([]byte, 512), "data after a lost block"...))
 	require.NoError(t, err)
 	return f.Name()
 }

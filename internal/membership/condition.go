@@ -5,20 +5,23 @@ import (
 	"strings"
 )
 
-// Condition is a problem that only a server's supervisor can see. It never changes what the server counts as.
+// Condition is a state that only a server's supervisor can see. It never changes what the server counts as.
 //
 // Rule: M-26.
 type Condition struct {
 	Code string
-	// Text states the cause and the repair. It completes a sentence that starts with the server's address.
 	Text string
 }
 
-// The codes of conditions, which are also the names of their findings.
+// The codes of problems, which are also the names of their findings. Their text states the cause and
+// the repair, and completes a sentence that starts with the server's address.
 const (
 	StartFailed    = "start-failed"
 	ReloadRejected = "reload-rejected"
 )
+
+// FinalOffset is the code of a server that is saving before it exits. The text is its replication offset.
+const FinalOffset = "final-offset"
 
 // MaxConditionBytes has room for a cause and for a repair that names several long paths.
 const MaxConditionBytes = 1024

@@ -59,4 +59,9 @@ func TestStopping(t *testing.T) {
 	require.Equal(t, StopNow, Stopping{Reports: member, AsReplica: stopGrace}.Next())
 	require.Equal(t, KeepRunning, Stopping{Reports: failover, AsReplica: time.Minute}.Next())
 	require.Equal(t, StopNow, Stopping{}.Next())
+
+	saving := []Report{{Role: Member, FinalOffset: 100}}
+	require.Equal(t, StopNow, Stopping{Reports: saving, IsNeeded: true, Offset: 100}.Next())
+	require.Equal(t, KeepRunning, Stopping{Reports: saving, IsNeeded: true, Offset: 99}.Next())
+	require.Equal(t, KeepRunning, Stopping{Reports: saving, IsNeeded: true, Offset: 101}.Next(), "the master has resumed")
 }

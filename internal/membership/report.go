@@ -32,6 +32,7 @@ type Report struct {
 	Failover    bool   // it is leading a failover or a change of members
 	Reliance    Reliance
 	Synchronous bool
+	FinalOffset int64 // where the stream of a stopping master ends, or 0
 }
 
 // groupSize is the least number of Sentinels that the group has. A Sentinel that has just started may

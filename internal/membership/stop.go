@@ -32,6 +32,8 @@ type Stopping struct {
 	IsNeeded bool
 	// IsLinked says that a replica still receives its master's stream.
 	IsLinked bool
+	// Offset is how much of that stream it has applied.
+	Offset int64
 	// Alone is how long a master has had no replica that could replace it.
 	Alone time.Duration
 	// AsReplica is how long the supervisor has waited since the server was last the master or needed.
@@ -45,6 +47,7 @@ type Stopping struct {
 func (s Stopping) Next() StopStep {
 	inFailover := slices.ContainsFunc(s.Reports, func(r Report) bool { return r.Failover })
 	isCounted := slices.ContainsFunc(s.Reports, func(r Report) bool { return r.Role == Member || r.Role == Master })
+	hasWholeStream := slices.ContainsFunc(s.Reports, func(r Report) bool { return r.FinalOffset > 0 && r.FinalOffset == s.Offset })
 	switch {
 	case s.IsMaster && s.Alone >= stopGrace:
 		return StopNow
@@ -54,6 +57,8 @@ func (s Stopping) Next() StopStep {
 		return MoveMaster
 	case inFailover: // the leader may have selected this server, or may need its offset
 		return KeepRunning
+	case hasWholeStream: // the master is saving, and accepts no more writes
+		return StopNow
 	case s.IsNeeded:
 		return KeepRunning
 	case isCounted && s.AsReplica < stopGrace: // a member that has left does not count as lost

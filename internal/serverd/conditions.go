@@ -9,13 +9,14 @@ import (
 	"gosentinel/internal/syntax"
 )
 
-// conditionArguments returns the clauses of SENTINEL REGISTER for the problems that only the supervisor sees.
+// conditionArguments returns the clauses of SENTINEL REGISTER for what only the supervisor sees.
 //
 // Rule: M-26.
 func (s *supervisor) conditionArguments() (args []string) {
 	for _, condition := range []membership.Condition{
 		{Code: membership.StartFailed, Text: s.startFailure},
 		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
+		{Code: membership.FinalOffset, Text: s.finalOffset},
 	} {
 		if condition.Text != "" {
 			args = append(args, "CONDITION", condition.Code, membership.ConditionText(condition.Text))

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -64,38 +65,32 @@ func mayWriteIn(dir, pid string) bool {
 	return err != nil || os.SameFile(ours, theirs)
 }
 
-// setAsideDamagedData follows a start that failed before the data was loaded. If the file is the cause and
-// the group has the data, the next start is an empty one, and the server rejoins with a full sync.
-func (s *supervisor) setAsideDamagedData(ctx context.Context) {
-	files := s.data.files
-	damaged := s.damagedFile(ctx)
-	if damaged == "" {
-		return
+// existing returns the data files and directories in the order in which to move them away. The snapshot
+// goes first. Left alone, it would be loaded instead of the append-only files.
+func (f dataFiles) existing() []string {
+	return slices.DeleteFunc([]string{f.snapshot, f.single, filepath.Dir(f.manifest)}, func(path string) bool {
+		_, err := os.Lstat(path)
+		return err != nil
+	})
+}
+
+// setAside moves the data to a new directory, so that the server starts empty and rejoins with a full sync.
+func (f dataFiles) setAside() (dir string, err error) {
+	dir, err = os.MkdirTemp(filepath.Dir(f.snapshot), "damaged-"+time.Now().UTC().Format("20060102T150405Z")+"-")
+	if err != nil {
+		return "", err
 	}
-	const runIDLength = 40
-	s.runID = strings.Repeat("0", runIDLength) // no process
-	reports := s.register(ctx)
-	if len(reports) < len(s.known) {
-		reports = s.register(ctx) // the first round has discovered more Sentinels
-	}
-	if !membership.MostReport(reports, membership.Spare) {
-		s.Log.Error("the server cannot load its data, which may be the only copy because the group is not serving; "+
-			"copy the directory and repair that file, or move the data away to accept its loss", "file", damaged)
-		return
-	}
-	aside, err := os.MkdirTemp(filepath.Dir(files.snapshot), "damaged-"+time.Now().UTC().Format("20060102T150405Z")+"-")
-	// The snapshot goes first. Left alone, it would be loaded instead of the append-only files.
-	for _, path := range []string{files.snapshot, files.single, filepath.Dir(files.manifest)} {
-		_, missing := os.Lstat(path)
-		if err == nil && missing == nil {
-			err = os.Rename(path, filepath.Join(aside, filepath.Base(path)))
+	for _, path := range f.existing() {
+		err = renameDurably(path, filepath.Join(dir, filepath.Base(path)))
+		if err != nil {
+			return "", err
 		}
 	}
-	if err != nil {
-		s.Log.Error("cannot set the damaged data aside", "file", damaged, "error", err)
-		return
-	}
-	s.Log.Warn("set the server's damaged data aside, so that its next start copies the master; delete it once the server has rejoined", "file", damaged, "moved-to", aside)
+	return dir, nil
+}
+
+func (f dataFiles) isSnapshot(path string) bool {
+	return path == f.snapshot || strings.HasSuffix(path, ".rdb")
 }
 
 // damagedFile returns a file that the server was loading and that its own checker rejects, or "".
@@ -122,7 +117,7 @@ func (s *supervisor) checkerRejects(ctx context.Context, path string) bool {
 	// The server's program is a checker when it runs under that name.
 	check := exec.CommandContext(ctx, s.config.program, path)
 	check.Args[0] = "redis-check-aof"
-	if path == s.data.files.snapshot || strings.HasSuffix(path, ".rdb") {
+	if s.data.files.isSnapshot(path) {
 		check.Args[0] = "redis-check-rdb"
 	}
 	output, err := check.CombinedOutput()

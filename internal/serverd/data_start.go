@@ -33,6 +33,7 @@ func (s *supervisor) chooseData() error {
 	files := s.config.dataFiles()
 	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot)}
 	s.removeTemporaryFiles()
+	s.trimZeroTail()
 	appendOnly, err := files.appendOnly()
 	if err != nil {
 		return fmt.Errorf("cannot read the server's data directory: %w", err)
@@ -68,7 +69,7 @@ func (s *supervisor) chooseData() error {
 }
 
 func moveSnapshot(from, to string) error {
-	err := os.Rename(from, to)
+	err := renameDurably(from, to)
 	if err != nil {
 		return fmt.Errorf("the server must not load or overwrite this snapshot; move it away: %w", err)
 	}
@@ -99,6 +100,8 @@ func (s *supervisor) setRecord(record snapshotRecord) {
 	s.data.record = record
 	err := s.data.files.writeRecord(record)
 	if err != nil {
+		// The previous record may call a snapshot final that no longer is.
+		_ = os.Remove(s.data.files.recordPath())
 		s.Log.Warn("cannot record the origin of the snapshot; the next start may need a full sync", "error", err)
 	}
 }

@@ -149,6 +149,10 @@ func (s *supervisor) keepUnknownSnapshot() error {
 	if err != nil {
 		return fmt.Errorf("cannot preserve a snapshot that the server did not write: %w", err)
 	}
+	err = syncName(kept)
+	if err != nil {
+		return fmt.Errorf("cannot sync the preserved snapshot %s: %w", kept, err)
+	}
 	s.Log.Warn("the server will replace a snapshot that it did not write; restore a backup only while the server is stopped", "kept-as", kept)
 	s.setRecord(snapshotRecord{Snapshot: s.data.seen})
 	return nil

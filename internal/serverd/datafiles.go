@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"gosentinel/internal/membership"
 	"gosentinel/internal/readlimit"
+	"gosentinel/internal/safefile"
 )
 
 const (
@@ -39,7 +41,7 @@ func stampOf(path string) stamp {
 }
 
 // snapshotRecord is the stored origin of the snapshot. It counts only while its stamps match the
-// files, so a record that is stale, torn or missing costs at most a full sync.
+// files, so a record that is stale, torn or missing costs at most a full sync and a kept snapshot.
 //
 // Rule: M-16.
 type snapshotRecord struct {
@@ -155,7 +157,20 @@ func (f dataFiles) writeRecord(record snapshotRecord) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(f.recordPath(), append(text, '\n'), 0o600)
+	// The stamps must still match after a power cut, and a server syncs its files' content but not their times.
+	stamped := []string{f.snapshot}
+	for _, part := range record.AppendOnly {
+		stamped = append(stamped, f.single, filepath.Join(filepath.Dir(f.manifest), part.Name))
+	}
+	for _, path := range stamped {
+		err = syncFile(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	const ownerOnly = 0o077 // a umask
+	writer := safefile.NewWriter(safefile.OSDisk{}, ownerOnly, slog.New(slog.DiscardHandler))
+	return writer.Save(f.recordPath(), append(text, '\n'))
 }
 
 func (r snapshotRecord) originOf(snapshot stamp, appendOnly []stamp) membership.Snapshot {

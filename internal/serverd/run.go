@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -59,7 +60,8 @@ type supervisor struct {
 	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
 	defaultRules []string
 
-	// Only the goroutine that runs trackReadiness and then leave uses these.
+	// Only the goroutine that runs trackReadiness and then leave uses these. After leave,
+	// announceFinalOffset takes over those that register uses.
 	data        dataState
 	reloader    reloader
 	runID       string
@@ -68,17 +70,22 @@ type supervisor struct {
 	stopping    bool     // the server's priority must stay 0
 	known       []string // the Sentinels' addresses
 	clients     map[string]*survey.Asker
-	// startFailure is the text of the condition start-failed, or "".
-	startFailure string
+	// startFailure and finalOffset are the texts of those conditions, or "".
+	startFailure, finalOffset string
 }
 
 // Run supervises the server until it exits, and returns its exit status. An error means that it was
 // not started. Run reaps all children of this process.
-func Run(o Options) (int, error) {
+func Run(o Options) (status int, err error) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	defer signal.Stop(signals)
 	s, err := newSupervisor(o)
+	defer func() {
+		if err != nil && s != nil {
+			s.reportStartFailure(context.Background(), "was not started: "+err.Error())
+		}
+	}()
 	if err != nil {
 		return 0, err
 	}
@@ -115,15 +122,15 @@ func Run(o Options) (int, error) {
 		s.restoreDefaultUser(running)
 		s.mayReload.Store(true)
 	}()
-	status := s.supervise(running, server, signals)
-	// A server checks its configuration and opens its sockets before it loads.
-	listened := modifiedAt(s.socket).After(staleSocket)
-	if status == 1 && listened && !s.data.loaded {
-		s.setAsideDamagedData(running)
+	status = s.supervise(running, server, signals)
+	if status != 0 && !s.data.loaded && !s.stopping {
+		listened := modifiedAt(s.socket).After(staleSocket)
+		s.handleFailedStart(running, status, listened)
 	}
 	return status, nil
 }
 
+// newSupervisor returns a supervisor even with an error if it knows the address under which to report that.
 func newSupervisor(o Options) (*supervisor, error) {
 	config, err := o.readConfig()
 	if err != nil {
@@ -143,7 +150,7 @@ func newSupervisor(o Options) (*supervisor, error) {
 	s.notReady.Store(&starting)
 	err = s.loadPasswords()
 	if err != nil {
-		return nil, err
+		return s, err
 	}
 	return s, s.permitReplay()
 }
@@ -155,12 +162,13 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	defer skipLeave()
 	serving, beginStop := context.WithCancel(running)
 	defer beginStop()
-	finished := make(chan struct{})
-	go func() {
-		defer close(finished)
+	var workers sync.WaitGroup
+	workers.Go(func() {
 		s.trackReadiness(serving)
 		if running.Err() == nil {
 			s.leave(leaving)
+			pid := s.data.lastInfo["process_id"]
+			workers.Go(func() { s.announceFinalOffset(running, pid) })
 			s.stopWithSnapshot(running)
 		}
 		// A server refuses to stop while it cannot save its data. Killing it is left to the service manager.
@@ -168,13 +176,13 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 			_ = server.Signal(syscall.SIGTERM)
 			pause(running, slowPoll)
 		}
-	}()
+	})
 	for {
 		select {
 		case status := <-server.exited:
 			s.Log.Info("the server has exited", "status", status)
 			exited()
-			<-finished
+			workers.Wait()
 			s.recordExit(status)
 			return status
 		case received := <-signals:

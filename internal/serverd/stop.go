@@ -58,7 +58,10 @@ func (s *supervisor) leave(ctx context.Context) {
 		if (hasSuccessor && hasSentinel) || !isMaster {
 			followedAt = now
 		}
-		stopping := membership.Stopping{IsMaster: isMaster, IsNeeded: isNeeded, IsLinked: info.LinkUp, Alone: now.Sub(followedAt), AsReplica: now.Sub(masterAt), Reports: reports}
+		stopping := membership.Stopping{
+			IsMaster: isMaster, IsNeeded: isNeeded, IsLinked: info.LinkUp, Offset: info.Offset,
+			Alone: now.Sub(followedAt), AsReplica: now.Sub(masterAt), Reports: reports,
+		}
 		switch stopping.Next() {
 		case membership.StopNow:
 			s.Log.Info("stopping the server", "master", isMaster)

@@ -1,0 +1,100 @@
+package serverd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"gosentinel/internal/datafile"
+	"gosentinel/internal/membership"
+	"gosentinel/internal/syntax"
+)
+
+// This file tells the Sentinels why a server has not started, and how to repair it.
+//
+// Rule: M-19, M-26.
+
+// reportStartFailure registers without a process, so the server cannot count as running.
+func (s *supervisor) reportStartFailure(ctx context.Context, text string) []membership.Report {
+	const runIDLength = 40
+	s.runID = strings.Repeat("0", runIDLength)
+	s.startFailure = text
+	reports := s.register(ctx)
+	if len(reports) < len(s.known) {
+		reports = s.register(ctx) // the first round has discovered more Sentinels
+	}
+	return reports
+}
+
+// handleFailedStart follows a server that has exited before it had loaded its data. A server checks
+// its configuration and opens its sockets before it loads, and exits with status 1 if it rejects anything.
+func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened bool) {
+	if status != 1 {
+		s.reportStartFailure(ctx, fmt.Sprintf("exited with status %d during its start. Read its log, and check that its data fits in memory", status))
+		return
+	}
+	_, err := s.data.files.appendedFiles()
+	if errors.Is(err, datafile.ErrFormat) {
+		s.reportStartFailure(ctx, "cannot load the damaged manifest of its append-only files. "+s.moveAdvice()+" Otherwise restore a backup")
+		return
+	}
+	if !listened {
+		s.reportStartFailure(ctx, s.explainEarlyExit(ctx))
+		return
+	}
+	damaged := s.damagedFile(ctx)
+	if damaged == "" {
+		s.reportStartFailure(ctx, "exited while loading its data. Read its log, and check for a missing file or module, or data of a newer server version")
+		return
+	}
+	text := fmt.Sprintf("cannot load its damaged file %s. %s %s", filepath.Base(damaged), s.moveAdvice(), s.salvageAdvice(damaged))
+	reports := s.reportStartFailure(ctx, text)
+	if !membership.MostReport(reports, membership.Spare) {
+		s.Log.Error("the server's data may be the only copy, because the group is not serving; the server "+text, "file", damaged)
+		return
+	}
+	aside, err := s.data.files.setAside()
+	if err != nil {
+		s.Log.Error("cannot set the damaged data aside", "file", damaged, "error", err)
+		return
+	}
+	s.Log.Warn("set the server's damaged data aside, so that its next start copies the master; delete it once the server has rejoined", "file", damaged, "moved-to", aside)
+	s.reportStartFailure(ctx, "had damaged data, which is now in "+aside+". Its next start copies the master")
+}
+
+// explainEarlyExit uses a temporary server, because the real one's output can contain passwords.
+func (s *supervisor) explainEarlyExit(ctx context.Context) string {
+	settings := s.config.settings()
+	_, err := settings.ChangeFrom(ctx, settings, nil)
+	if err != nil {
+		return "cannot start until its configuration is corrected: " + s.withoutPasswords(err)
+	}
+	return "exited before it opened its sockets. Read its log, and check that its address is free and that it can write its directory and log file"
+}
+
+// moveAdvice precedes any advice to repair a file. A repaired file lacks writes, and a cold start
+// may still prefer it to an intact copy, but never prefers an empty server.
+func (s *supervisor) moveAdvice() string {
+	dir, _ := filepath.Abs(filepath.Dir(s.data.files.snapshot))
+	var names []string
+	for _, path := range s.data.files.existing() {
+		names = append(names, syntax.ShellWord(filepath.Base(path)))
+	}
+	return fmt.Sprintf("If another server has the data, run `cd %s && mv %s $(mktemp -d damaged-XXXXXX)` on this server's host, and start it again.",
+		syntax.ShellWord(dir), strings.Join(names, " "))
+}
+
+func (s *supervisor) salvageAdvice(damaged string) string {
+	if s.data.files.isSnapshot(damaged) {
+		return "Otherwise restore a backup"
+	}
+	checker := "redis-check-aof"
+	if strings.HasPrefix(filepath.Base(s.config.program), "valkey") {
+		checker = "valkey-check-aof"
+	}
+	path, _ := filepath.Abs(damaged)
+	return fmt.Sprintf("Otherwise restore a backup, or copy that directory and run `%s --fix %s`, which discards the file's writes after the damage",
+		checker, syntax.ShellWord(path))
+}
