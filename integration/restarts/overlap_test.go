@@ -21,7 +21,8 @@ import (
 func TestReplicasSaveWhileTheMasterDoes(t *testing.T) {
 	t.Parallel()
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
-		s := site.Start(t, fixture.BedOf(t, server), site.Options{NoTLS: true})
+		// No timeout may release the replicas.
+		s := site.Start(t, fixture.BedOf(t, server), site.Options{NoTLS: true, ServerLines: []string{"repl-timeout 600"}})
 		master, replicas := s.Roles()
 		app := workload.Start(master.Connect, 20*time.Millisecond)
 		defer app.Stop()
