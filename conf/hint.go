@@ -92,7 +92,7 @@ func subNames() []string {
 
 // ownNames are the names of settings of our own.
 func ownNames() []string {
-	names := append([]string{ownProxy}, secretFileSettings...)
+	names := append([]string{ownProxy, ownRefuseWhenIsolated}, secretFileSettings...)
 	for name := range ownSettings { // in any order: sorted below
 		names = append(names, name)
 	}

@@ -191,6 +191,10 @@ func parseDoor(value string) (d Door, ok bool) {
 // none of ownSettings, as what such a line says is for package proxyd to judge.
 const ownProxy = "proxy"
 
+// ownRefuseWhenIsolated is a second form of the proxy option of that name. It allows a rollback to
+// 0.4.0, which ignores an unknown setting but rejects an unknown proxy option.
+const ownRefuseWhenIsolated = "refuse-when-isolated"
+
 // ProxyLine is a line `#gosentinel proxy <id> <option> <values>`.
 //
 // Rule: P-1.
@@ -263,6 +267,13 @@ func (l *loader) own(line string) string {
 	name := lower(words[0])
 	if name == ownProxy {
 		l.cfg.Proxies = append(l.cfg.Proxies, ProxyLine{l.here.n, line, words[1:]})
+		return ""
+	}
+	if name == ownRefuseWhenIsolated {
+		if len(words) != 3 {
+			return "expected refuse-when-isolated <proxy ID> yes|no"
+		}
+		l.cfg.Proxies = append(l.cfg.Proxies, ProxyLine{l.here.n, line, []string{words[1], name, words[2]}})
 		return ""
 	}
 	if message, ok := l.cfg.State.SecretFiles.declare(words); ok {

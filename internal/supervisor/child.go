@@ -146,6 +146,12 @@ func (k *proxy) open(ctx context.Context, log *slog.Logger) []*os.File {
 // serve runs one child and tells how it ended. When ctx ends the child sees the end of
 // parentFile, as it does when we are killed.
 func (k *proxy) serve(ctx context.Context, doors []*os.File, log *slog.Logger) string {
+	for _, f := range doors {
+		err := proxyd.ResumeListener(f) // the previous child may have exited while it was isolated
+		if err != nil {
+			return err.Error()
+		}
+	}
 	ours, theirs, err := pair()
 	if err != nil {
 		return err.Error()

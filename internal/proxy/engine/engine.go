@@ -64,6 +64,7 @@ type Engine struct {
 	rejected  atomic.Uint64
 	turn      atomic.Uint32
 	wrote     atomic.Bool
+	received  atomic.Bool
 	unsettled atomic.Int64 // workers that may still be moving subscriptions after a layout change
 
 	commands catalogSource

@@ -14,6 +14,7 @@ const (
 
 // receive takes a piece of the reply to r.
 func (s *session) receive(r *request, piece []byte) {
+	s.worker.engine.noteReply(s.endpoint)
 	if g := r.group; g != nil && !g.admit(len(piece)) {
 		r.reply = nil
 		return

@@ -193,7 +193,7 @@ func (l *loop) status() resp.Value {
 		{"state", state}, {"master", l.shown.Route.Addr}, {"epoch", strconv.FormatUint(l.shown.Route.Epoch, 10)},
 		{"lease-ms-left", strconv.FormatInt(left.Milliseconds(), 10)}, {"sentinels", strconv.Itoa(known)}, {"connected-sentinels", strconv.Itoa(connected)},
 		{"clients", strconv.Itoa(l.engine.Clients(engine.Main))}, {"read-only-clients", strconv.Itoa(l.engine.Clients(engine.ReadOnly))},
-	}, syncFields(l.syncMode(&l.shown)), l.exposure.statusFields(), l.probe.statusFields()))
+	}, syncFields(l.syncMode(&l.shown)), l.exposure.statusFields(), l.probe.statusFields(), l.isolation.verdict.statusFields()))
 }
 
 // pairsOf are names and values in turn.

@@ -22,6 +22,14 @@ type door struct {
 	// exhausted is called when a connection cannot be accepted for lack of resources.
 	exhausted func(error)
 	rested    chan struct{} // closed when the accept loop has ended; nil while it is not running
+
+	suspended bool  // see suspend
+	loopback  doors // serve local clients while a wildcard listener is suspended
+}
+
+func (d *door) close() {
+	d.loopback.close()
+	d.f.Close()
 }
 
 // doors are all there are, by address.
@@ -144,7 +152,7 @@ const controlMode fs.FileMode = 0o600
 // open lets clients in where they are not yet.
 func (all doors) open() {
 	for _, d := range all { // any order: each for itself
-		if d.rested == nil {
+		if d.rested == nil && !d.suspended {
 			rested := make(chan struct{})
 			d.rested = rested
 			// A service manager that gives the same socket to another process has it block, here too.
@@ -162,6 +170,9 @@ func (all doors) open() {
 // rest lets nobody in until open.
 func (all doors) rest() {
 	for _, d := range all { // any order: each for itself
+		if d.suspended {
+			continue
+		}
 		_ = d.f.SetReadDeadline(time.Now())
 		<-d.rested
 		d.rested = nil
@@ -170,7 +181,7 @@ func (all doors) rest() {
 
 func (all doors) close() {
 	for _, d := range all { // any order: each for itself
-		d.f.Close()
+		d.close()
 	}
 }
 

@@ -34,6 +34,7 @@ func Options() []OptionHelp {
 		{"drain", "<ms or duration>", "5000", "how long shutdown waits for pending replies"},
 		{"max-clients", "<number>", "10000", "maximum number of client connections"},
 		{"idle-timeout", "<ms or duration>", "0 (off)", "close a client that is idle for this long, unless it is blocked or subscribed"},
+		{"refuse-when-isolated", "yes|no", "no", "refuse remote clients during a network partition, so that they use another proxy"},
 		{"client-buffer-limit", "<size>", "256mb", "close a client whose buffered requests and replies exceed this size"},
 		{"total-buffer-limit", "<size>", "1gb, at most half the cgroup's memory limit", "close the largest clients when all buffers together exceed this size"},
 		{"threads", "<number>", "1", "number of threads that serve clients"},

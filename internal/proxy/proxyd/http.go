@@ -21,7 +21,7 @@ const (
 	stallTimeout = 2 * time.Second // after which an event loop that does not respond counts as stalled
 	// With a dead master, the lease check and the server check together fit into the default timeout of a Kubernetes probe.
 	leaseCheckTimeout  = 400 * time.Millisecond
-	serverCheckTimeout = 500 * time.Millisecond // for each step, because a distant master needs up to eight round trips
+	serverCheckTimeout = 500 * time.Millisecond // for each step, because a distant master needs several round trips
 	maxCheckedServers  = 3
 	httpGrace          = time.Second // for requests in progress when the process exits
 
@@ -104,12 +104,16 @@ func (m *monitor) livez(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Query().Has("once") && m.wasReady.Load() {
-		m.livez(w, r)
-		return
-	}
 	ctx := r.Context()
 	state, _, err := m.sample(ctx)
+	if state.isolated != nil && !slices.Contains(r.URL.Query()["exclude"], "isolation") {
+		web.Probe(w, r, check("isolation", state.isolated))
+		return
+	}
+	if r.URL.Query().Has("once") && m.wasReady.Load() {
+		web.Probe(w, r, check("loop", err))
+		return
+	}
 	checks := []web.Check{check("loop", err), {Name: "stopping"}}
 	if m.stopping.Load() {
 		checks[1].Problem = "the proxy is shutting down"

@@ -52,6 +52,8 @@ type loop struct {
 	login   loginCheck
 	probe   masterProbe
 
+	isolation isolationWatch
+
 	// What the engine has.
 	master           engine.Node
 	round            uint64
@@ -71,7 +73,7 @@ func newLoop(set *Settings, keys *keys, log *slog.Logger) *loop {
 	}
 	return &loop{
 		tracking: newTracking(set, keys, log), g: guard.New(engine.Now(), length), holder: holder + syncrep.HolderSuffix,
-		login: loginCheck{results: make(chan error, 1)},
+		login: loginCheck{results: make(chan error, 1)}, isolation: isolationWatch{results: make(chan pathTest, 1)},
 		heard: make(chan heard), passed: make(chan guard.Passed, 1), leaving: make(chan bool), readOnly: set.hasReadOnlyEndpoint(),
 	}
 }
@@ -125,6 +127,9 @@ func (l *loop) run(ctx context.Context) {
 		case result := <-l.resolver.results:
 			l.resolver.record(result)
 			l.publish(ctx)
+		case l.isolation.last = <-l.isolation.results:
+			l.isolation.testing = false
+			l.checkIsolation(ctx)
 		case <-timer.C:
 			if l.engine.Wrote() || !l.heldAt.IsZero() {
 				l.step(ctx, guard.Wanted{})
@@ -134,6 +139,7 @@ func (l *loop) run(ctx context.Context) {
 			l.look()
 			l.checkLogin(ctx)
 			l.probeMaster(ctx)
+			l.checkIsolation(ctx)
 			l.publish(ctx) // also repeats the DNS lookups that are due
 		}
 		l.pollServers(pollPeriod)
@@ -223,6 +229,9 @@ func (l *loop) byRunID(id string) *sentinel {
 //
 // Rule: P-11.
 func (l *loop) want(ctx context.Context) {
+	if l.shown.Sends {
+		l.isolation.requestsFail = true
+	}
 	if l.heldAt.IsZero() && !l.shown.Sends {
 		l.heldAt = time.Now()
 	}
@@ -407,7 +416,7 @@ func (l *loop) know(master map[string]string) {
 }
 
 func (l *loop) currentSnapshot() snapshot {
-	state := snapshot{nodes: engine.Single(l.master).Nodes(), readers: l.readers}
+	state := snapshot{nodes: engine.Single(l.master).Nodes(), readers: l.readers, isolated: l.isolation.verdict.err()}
 	if l.shown.Sends {
 		state.lease = max(0, l.shown.Until-engine.Now())
 	}

@@ -85,6 +85,7 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arrived <-chan struct{}) bool {
 	var successors chan successor
 	var files watchedFiles
+	var verdict isolationVerdict
 	var poll <-chan time.Time
 	if !s.child { // a Sentinel watches the files of its children
 		files.follow(&s.set)
@@ -93,7 +94,8 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 	for ctx.Err() == nil {
 		s.tracking.exposure.listener.Store(s.remoteListener(&s.set))
 		var again <-chan time.Time
-		if s.missing {
+		retry := s.applyVerdict(verdict)
+		if s.missing || retry {
 			again = time.After(doorAgain)
 		}
 		select {
@@ -104,9 +106,11 @@ func (s *server) serve(ctx, asking context.Context, reload <-chan Settings, arri
 			}
 		case <-s.tracking.exposure.changed:
 			s.updateTracker(asking)
+		case verdict = <-s.tracking.verdicts:
 		case <-arrived:
 			arrived, successors = nil, s.successors
 		case to := <-successors:
+			s.applyVerdict(isolationVerdict{}) // the new process expects sockets that listen
 			if s.handOver(ctx, to) {
 				return true
 			}
@@ -141,7 +145,7 @@ func (s *server) drain() {
 	s.monitor.stopping.Store(true)
 	for name, d := range s.doors { // any order
 		if !strings.HasSuffix(name, httpSuffix) { // probes and scrapes continue until the process exits
-			d.f.Close()
+			d.close()
 		}
 	}
 	s.engine.Drain()
@@ -259,7 +263,7 @@ func (s *server) reload(ctx context.Context, next Settings) error {
 	}
 	for addr, d := range s.doors { // any order: each for itself
 		if doors[addr] == nil {
-			d.f.Close()
+			d.close()
 		}
 	}
 	configs.logWarnings(s.log)

@@ -26,21 +26,39 @@ type serverReport struct {
 	healthy []string          // addresses of the replicas that can serve reads
 	runIDs  map[string]string // by address
 	denied  bool              // its ACL does not allow SENTINEL REPLICAS
+
+	receivedAt   time.Time
+	epoch        int64     // of the configuration
+	sentinels    int       // including the one that reports
+	replicas     []string  // addresses of all replicas
+	masterSeenAt time.Time // of the master's last reply to the Sentinel; zero while it is failing
 }
 
-func (r *serverReport) recordMaster(fields map[string]string) {
+func (r *serverReport) recordMaster(fields reply.Fields) {
 	r.master = r.recordRunID(fields)
+	r.receivedAt = time.Now()
+	r.epoch = fields.Number("config-epoch")
+	r.sentinels = int(fields.Number("num-other-sentinels")) + 1
+	r.masterSeenAt = time.Time{}
+	if !isFailing(fields) {
+		r.masterSeenAt = r.receivedAt.Add(-fields.Millis("last-ok-ping-reply"))
+	}
+}
+
+func isFailing(server reply.Fields) bool {
+	return strings.Contains(server["flags"], "down") || strings.Contains(server["flags"], "disconnected")
 }
 
 func (r *serverReport) recordReplicas(v resp.Value) {
 	r.denied, r.healthy = strings.HasPrefix(v.Str, "NOPERM"), nil
+	r.replicas = nil
 	listed := map[string]bool{r.master: true}
 	for _, row := range v.Elems {
 		f := reply.FieldsOf(row)
 		addr := r.recordRunID(f)
 		listed[addr] = true
-		failing := strings.Contains(f["flags"], "down") || strings.Contains(f["flags"], "disconnected")
-		if !failing && f["master-link-status"] == "ok" && f["role-reported"] == "slave" {
+		r.replicas = append(r.replicas, addr)
+		if !isFailing(f) && f["master-link-status"] == "ok" && f["role-reported"] == "slave" {
 			r.healthy = append(r.healthy, addr)
 		}
 	}

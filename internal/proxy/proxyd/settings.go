@@ -42,6 +42,8 @@ type Settings struct {
 	SocketMode  fs.FileMode   // of Unix listeners; 0 means the default
 	IdleTimeout time.Duration // 0 means that idle clients stay connected
 
+	RefuseWhenIsolated bool // refuse remote clients during a network partition
+
 	ClientBuffer int64 // bytes buffered for one client
 	TotalBuffer  int64 // bytes buffered for all clients; 0 means the default, which depends on the cgroup
 
@@ -151,6 +153,8 @@ var options = map[string]option{
 	"drain":       {1, millis(func(s *Settings) *time.Duration { return &s.Drain }, 0, 600000)},
 	"max-clients": {1, number(func(s *Settings) *int { return &s.Clients }, 1, 1000000)},
 	"threads":     {1, number(func(s *Settings) *int { return &s.Threads }, 1, 256)},
+
+	"refuse-when-isolated": {1, yes(func(s *Settings) *bool { return &s.RefuseWhenIsolated })},
 
 	"idle-timeout":        {1, value(func(s *Settings) *time.Duration { return &s.IdleTimeout }, parseIdleTimeout)},
 	"client-buffer-limit": {1, bufferSize(func(s *Settings) *int64 { return &s.ClientBuffer })},
@@ -333,6 +337,9 @@ func (s *Settings) Sharded() bool { return len(s.Cluster) > 0 || s.Shard != "" }
 func (s *Settings) Contradictions() (all []string) {
 	if s.Sharded() && (s.Master+s.User+s.Password != "" || len(s.Sentinels) > 0 || s.Lease > 0) {
 		all = append(all, "master, sentinel, sentinel-user, sentinel-pass and lease cannot be used with cluster or cluster-shard")
+	}
+	if s.Sharded() && s.RefuseWhenIsolated {
+		all = append(all, "refuse-when-isolated cannot be used with cluster or cluster-shard")
 	}
 	hasCertificate := s.TLS.Server.CertFile != "" && s.TLS.Server.KeyFile != ""
 	if s.TLS.listenOption() != "" && !hasCertificate {

@@ -31,6 +31,7 @@ type tracking struct {
 	asked    chan order
 	settings chan Settings
 	inspect  chan inspection
+	verdicts chan isolationVerdict // holds the newest
 	// ready is closed once the engine has a topology with which it can continue another process's clients.
 	ready     chan struct{}
 	markReady func()
@@ -41,7 +42,7 @@ func newTracking(set *Settings, keys *keys, log *slog.Logger) tracking {
 	return tracking{
 		set: set, keys: keys, log: log, resolver: newResolver(set.Map, log), exposure: newExposure(keys, log),
 		wanted: make(chan struct{}, 1), asked: make(chan order), settings: make(chan Settings), inspect: make(chan inspection),
-		ready: ready, markReady: sync.OnceFunc(func() { close(ready) }),
+		verdicts: make(chan isolationVerdict, 1), ready: ready, markReady: sync.OnceFunc(func() { close(ready) }),
 	}
 }
 
@@ -66,6 +67,7 @@ type snapshot struct {
 	unassigned int           // slots without an owner, if the proxy serves a whole cluster
 	sources    int           // connected Sentinels or cluster nodes
 	lease      time.Duration // time left on the write lease, if the proxy may send writes under it
+	isolated   error         // why the proxy refuses remote clients, if it does
 }
 
 // snapshot may be called from any goroutine. It fails if ctx ends before the tracker responds.

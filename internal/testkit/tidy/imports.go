@@ -14,7 +14,7 @@ var purePackages = []string{
 	"internal/acl", "internal/bestcopy", "internal/command", "internal/doctor", "internal/drain", "internal/escape", "internal/health", "internal/promotion",
 	"internal/hostplan", "internal/membership", "internal/ordered", "internal/plural", "internal/reply", "internal/resp", "internal/rng",
 	"internal/syncrep", "internal/syntax",
-	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/slots", "internal/testkit/sim",
+	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/isolation", "internal/proxy/slots", "internal/testkit/sim",
 }
 
 func isPure(dir string) bool {

@@ -86,6 +86,7 @@ sentinel auth-user {{ $group }} {{ $user }}
 {{ $tls }}listen :6379
 {{ $tls }}read-only-listen :6380
 http :8080
+refuse-when-isolated yes
 master {{ .Values.sentinel.masterSet }}
 sentinel {{ include "gosentinel.seeds" . }}
 sentinel-user {{ include "gosentinel.user" . }}

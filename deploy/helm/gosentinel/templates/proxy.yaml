@@ -18,7 +18,8 @@ spec:
           lifecycle: {preStop: {sleep: {seconds: 5}}}
           {{- include "gosentinel.env" . | nindent 10 }}
             {{- include "gosentinel.more" (list .Values.proxy.extraEnvVars 12) }}
-          # A new proxy must work before it replaces one. In a later outage it stays in the Service, so that clients get the reason.
+          # A new proxy must work before it replaces one. In a later outage it stays in the Service, so that clients get the reason,
+          # unless a network partition isolates it.
           {{- include "gosentinel.probes" (quote "/readyz?once") | nindent 10 }}
           {{- include "gosentinel.container" . | nindent 10 }}
             {{- include "gosentinel.more" (list .Values.proxy.extraVolumeMounts 12) }}

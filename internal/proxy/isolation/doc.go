@@ -1,0 +1,3 @@
+// Package isolation decides whether a network partition keeps a proxy from serving clients that
+// another proxy could serve. It is pure.
+package isolation
