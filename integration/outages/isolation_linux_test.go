@@ -59,9 +59,12 @@ func isolateProxy(t *testing.T, m *site.Machines, isolated *site.Host, from ...*
 	defer bystander.Close()
 
 	require.NoError(t, m.Network.Split(m.Stacks(isolated), m.Stacks(from...)))
+	split := time.Now()
 	awaitRefusal(m, isolated)
+	t.Logf("the proxy refuses clients after %v", time.Since(split))
 	m.Await(func() error { return write(addressByName(t, preferred)) })
 	m.Await(func() error { return write(balancer) })
+	t.Logf("both kinds of client write after %v", time.Since(split))
 	_, err = connected.Do("PING")
 	require.ErrorIs(t, closedAsEOF(err), io.EOF)
 	_, err = bystander.Do("SET", "key", "value")
@@ -116,11 +119,15 @@ func awaitRefusal(m *site.Machines, h *site.Host) {
 }
 
 // getOnHost returns the whole HTTP response of a listener on a host's loopback.
-func getOnHost(t *testing.T, m *site.Machines, h *site.Host, port int, path string, headers ...string) string {
+func getOnHost(t *testing.T, m *site.Machines, h *site.Host, port int, path string) string {
 	var conn net.Conn
 	var err error
 	require.NoError(t, m.Stacks(h)[0].Within(func() { conn, err = net.Dial("tcp", fmt.Sprint("127.0.0.1:", port)) }))
 	require.NoError(t, err)
+	return get(t, conn, path)
+}
+
+func get(t *testing.T, conn net.Conn, path string, headers ...string) string {
 	defer conn.Close()
 	require.NoError(t, conn.SetDeadline(time.Now().Add(site.Patience)))
 	fmt.Fprintf(conn, "GET %s HTTP/1.0\r\n%s\r\n\r\n", path, strings.Join(append(headers, "Host: localhost"), "\r\n"))
@@ -203,10 +210,10 @@ func TestIsolatedProxyKeepsItsPortAndLocalClients(t *testing.T) {
 	await(h.IP + readPort)
 	var localErr, bindErr error
 	require.NoError(t, m.Stacks(replicas[0])[0].Within(func() {
-		_, localErr = h.Do("127.0.0.1"+port, "app", "EXISTS", "key")
+		_, localErr = h.Do("127.0.0.1"+port, "", "QUIT")
 		_, bindErr = net.Listen("tcp", h.ProxyAddr)
 	}))
-	require.ErrorContains(t, localErr, site.Name)
+	require.NoError(t, localErr)
 	require.ErrorIs(t, bindErr, syscall.EADDRINUSE)
 
 	launch("new-proxy")

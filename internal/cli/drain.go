@@ -35,6 +35,9 @@ const (
 
 // drainOptions are the options of failover that belong to --from.
 type drainOptions struct {
+	// timeoutPerPhase restarts the timeout after the search, which can use most of a short one on a slow network.
+	timeoutPerPhase bool
+
 	from           string
 	dryRun         bool
 	allowDowngrade bool
@@ -103,6 +106,9 @@ func (o *switchover) drainHost(ctx context.Context, names []string) error {
 		return err
 	}
 	left := o.timeout - time.Since(o.begun) // the time at the prompt does not count
+	if o.drain.timeoutPerPhase {
+		left = o.timeout
+	}
 	prompts := len(moves) > 0 && !o.yes && !o.unattended()
 	if o.drain.dryRun || prompts {
 		eachMove(moves, func(m *masterMove) { d.rehearse(planning, m) })

@@ -67,7 +67,7 @@ func completeTarget(c *cobra.Command, s *session, list string) {
 		if len(args) == 0 {
 			return s.completeMasters(c, args, typed)
 		}
-		ctx, stop := context.WithTimeout(context.Background(), time.Second)
+		ctx, stop := context.WithTimeout(context.Background(), completionTimeout)
 		defer stop()
 		if len(args) == 1 && s.open(ctx) == nil {
 			defer s.Close()

@@ -89,7 +89,7 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 			return err
 		}
 		defer s.Close()
-		move := switchover{session: s, yes: true, timeout: timeout, drain: drainOptions{from: from}}
+		move := switchover{session: s, yes: true, timeout: timeout, drain: drainOptions{from: from, timeoutPerPhase: true}}
 		return move.drainHost(ctx, []string{o.Master})
 	}
 	o.Argv, o.Sentinels = args, o.reach.addresses()

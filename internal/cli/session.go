@@ -156,11 +156,14 @@ func (s *session) unknownMaster(name string) error {
 	return &failure{statusNotSo, fmt.Errorf("%s does not monitor a master named %q; list masters with '%s status --all'", s.first, name, s.cmd.Root().Name())}
 }
 
+// completionTimeout allows for a TLS login and a few queries at a round trip of 160 ms.
+const completionTimeout = 2 * time.Second
+
 // completeMasters gives the shell the names of masters, if a Sentinel tells them.
 //
 // Rule: O-60.
 func (s *session) completeMasters(c *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	ctx, stop := context.WithTimeout(context.Background(), time.Second)
+	ctx, stop := context.WithTimeout(context.Background(), completionTimeout)
 	defer stop()
 	if s.open(ctx) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

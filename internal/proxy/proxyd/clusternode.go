@@ -216,11 +216,16 @@ type asker struct {
 }
 
 func (c *asker) do(words ...string) (resp.Value, error) {
+	return c.exchange(resp.AppendCommand(nil, words...))
+}
+
+// exchange sends requests, which may be none or several, and returns the next reply.
+func (c *asker) exchange(requests []byte) (resp.Value, error) {
 	c.broken = true
 	if err := c.conn.SetDeadline(time.Now().Add(c.patience)); err != nil {
 		return resp.Value{}, err
 	}
-	if _, err := c.conn.Write(resp.AppendCommand(nil, words...)); err != nil {
+	if _, err := c.conn.Write(requests); err != nil {
 		return resp.Value{}, err
 	}
 	for part := make([]byte, 16<<10); ; {

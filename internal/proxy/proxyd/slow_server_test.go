@@ -35,7 +35,9 @@ func slowServer(t *testing.T, slow string, delay time.Duration, text string) (*k
 			if strings.Contains(string(command[:n]), slow) {
 				<-time.After(delay)
 			}
-			_, _ = conn.Write(resp.AppendBulk(nil, text)) // the next read reports a failure
+			for range strings.Count(string(command[:n]), "*") { // one array for each pipelined command
+				_, _ = conn.Write(resp.AppendBulk(nil, text)) // the next read reports a failure
+			}
 		}
 	}
 	go func() {

@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/plural"
 	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/resp"
 )
 
 // syncCheckWait is how long the readiness check gives the replicas, within serverCheckTimeout.
@@ -75,8 +76,14 @@ func confirmOnce(c *asker, mode *engine.Sync) error {
 	barrier := commit.Barrier{Timeout: syncCheckWait}
 	barrier.Follow(&mode.Record)
 	ticket := barrier.Await()
-	for _, command := range barrier.Begin() {
-		v, err := c.do(command...)
+	commands := barrier.Begin()
+	var pipeline []byte
+	for _, command := range commands {
+		pipeline = resp.AppendCommand(pipeline, command...)
+	}
+	for _, command := range commands {
+		v, err := c.exchange(pipeline)
+		pipeline = nil
 		if err != nil {
 			return &commandError{command[0], err}
 		}
