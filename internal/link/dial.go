@@ -65,6 +65,7 @@ func (l *link) connect(to netip.AddrPort) error {
 	} {
 		_ = unix.SetsockoptInt(fd, o.level, o.name, o.value) // a system that has it not does without
 	}
+	platform.LimitBackoff(fd)
 	if l.abortive {
 		if err := unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}); err != nil {
 			return err

@@ -7,10 +7,12 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"gosentinel/internal/platform"
 	"gosentinel/internal/tlsdiag"
 )
 
@@ -70,6 +72,9 @@ func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, erro
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
 	var d net.Dialer // with TCP_NODELAY and keepalive
+	d.Control = func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) { platform.LimitBackoff(int(fd)) })
+	}
 	if t.set.source.IsValid() {
 		d.LocalAddr = net.TCPAddrFromAddrPort(t.set.source)
 	}

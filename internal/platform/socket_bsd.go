@@ -37,3 +37,6 @@ func ListenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 	}
 	return net.FileListener(file)
 }
+
+// LimitBackoff does nothing on this system, which has no such limit for one socket.
+func LimitBackoff(int) {}

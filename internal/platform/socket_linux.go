@@ -46,3 +46,12 @@ func ListenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 	}}
 	return config.Listen(context.Background(), "unix", path)
 }
+
+// tcpRTOMaxMS is TCP_RTO_MAX_MS. Kernels before Linux 6.15 reject it.
+const tcpRTOMaxMS = 44
+
+// LimitBackoff makes a TCP socket retransmit at least once per MaxRetransmitGap, if the kernel supports
+// that. Without SetSendTimeout, the kernel then uses up its retries in about 15 s.
+func LimitBackoff(fd int) {
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMaxMS, int(MaxRetransmitGap.Milliseconds()))
+}

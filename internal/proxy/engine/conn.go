@@ -229,6 +229,9 @@ func (c *conn) misbehaved(in []byte) {
 // Rule: P-51, P-76.
 func (c *conn) broken() {
 	if c.connecting {
+		if c.sock.HasNoRoute() {
+			c.upstream.outage.observe(c.worker.now)
+		}
 		c.fail(c.sock.Failure(), "")
 		return
 	}
@@ -329,6 +332,9 @@ func (c *conn) recycle() {
 
 // Rule: P-45.
 func (c *conn) sweep() {
+	if c.closeIfInBackoff() {
+		return
+	}
 	now := c.worker.now
 	if now >= c.progressAt+stallTime {
 		c.nudge()

@@ -38,9 +38,15 @@ func (p *pool) open(l lane, duringBusy bool) *conn {
 		return nil
 	}
 	sock, err := w.engine.options.Dial(u.Addr)
+	if sockets.IsNoRoute(err) {
+		u.outage.observe(w.now)
+	}
 	if err != nil {
 		u.failed(err.Error(), "")
 		return nil
+	}
+	if l == barrierLane {
+		sock.FailFast() // every client waits for this connection, and replacing it loses nothing
 	}
 	c := p.register(sock, l)
 	if c == nil {
@@ -66,6 +72,9 @@ func (c *conn) timeOutHandshake() {
 		c.upstream.avoidUntil = c.worker.now + avoidTime
 		c.worker.outdated = true
 		return
+	}
+	if !c.sock.Connected() {
+		c.upstream.outage.observe(c.worker.now)
 	}
 	c.fail("no reply within "+connectTimeout.String(), "")
 }

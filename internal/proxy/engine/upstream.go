@@ -25,6 +25,7 @@ type upstream struct {
 	pools    map[identity]*pool
 	conns    int
 	barrier  barrier
+	outage   outage
 
 	retryAt, backoff time.Duration
 	avoidUntil       time.Duration
@@ -148,6 +149,7 @@ func (u *upstream) failed(reason, rejection string) {
 }
 
 func (u *upstream) connected() {
+	u.outage.end(u.worker.now)
 	if u.rejection == "" { // a full server accepts one connection whenever another one closes
 		u.backoff = 0
 	}
@@ -213,7 +215,7 @@ func (p *pool) sharedConn(l lane, duringBusy bool) *conn {
 	usable := 0
 	for _, c := range p.shared[l] {
 		switch {
-		case c.tainted:
+		case c.tainted, c.waitsSinceOutage():
 		case c.stalled:
 			stalled = c
 			usable++
@@ -245,7 +247,7 @@ func (p *pool) take(s *session) *conn {
 	best := -1
 	for k := len(p.idle) - 1; k >= 0; k-- {
 		c := p.idle[k]
-		if c.tainted {
+		if c.tainted || c.waitsSinceOutage() {
 			continue
 		}
 		if c.writer == s {

@@ -1,6 +1,7 @@
 package sockets
 
 import (
+	"errors"
 	"net/netip"
 	"time"
 
@@ -25,6 +26,7 @@ func Dial(to netip.AddrPort) (Socket, error) {
 		return Socket{fd: -1}, err
 	}
 	tune(fd, serverTakes)
+	platform.LimitBackoff(fd)
 	if err := unix.Connect(fd, addr); err != nil && err != unix.EINPROGRESS {
 		unix.Close(fd)
 		return Socket{fd: -1}, err
@@ -49,4 +51,36 @@ func tune(fd int, takes time.Duration) {
 		_ = unix.SetsockoptInt(fd, o[0], o[1], o[2]) // a Unix socket has none of it
 	}
 	platform.SetSendTimeout(fd, takes)
+}
+
+// failFastTimeout allows for two keepalive probes, or three retransmissions, before backoff costs seconds.
+const failFastTimeout = 3 * time.Second
+
+// FailFast makes the kernel close the connection soon after the other host stops acknowledging. The host
+// of a busy server still acknowledges, provided that the connection never fills its receive buffer.
+//
+// Rule: P-58.
+func (s *Socket) FailFast() {
+	const probeSeconds = 1
+	_ = unix.SetsockoptInt(s.fd, unix.IPPROTO_TCP, platform.TCPKeepIdle, probeSeconds)
+	_ = unix.SetsockoptInt(s.fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, probeSeconds)
+	platform.SetSendTimeout(s.fd, failFastTimeout)
+}
+
+// DiscardOnClose makes the kernel drop undelivered output when the socket is closed.
+func (s *Socket) DiscardOnClose() {
+	_ = unix.SetsockoptLinger(s.fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+}
+
+// IsNoRoute reports whether an error says that the network cannot reach a host.
+func IsNoRoute(err error) bool {
+	return errors.Is(err, unix.EHOSTUNREACH) || errors.Is(err, unix.ENETUNREACH)
+}
+
+// HasNoRoute reports whether s has ended with such an error.
+func (s *Socket) HasNoRoute() bool {
+	if s.secure != nil && !s.secure.handshaking {
+		return IsNoRoute(s.secure.err)
+	}
+	return IsNoRoute(s.errno)
 }

@@ -1,0 +1,6 @@
+package platform
+
+import "time"
+
+// MaxRetransmitGap is the limit that LimitBackoff sets. Linux accepts no lower one.
+const MaxRetransmitGap = time.Second
