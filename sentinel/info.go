@@ -59,6 +59,9 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	if i.isNode() {
 		period = min(period, c.nodePeriod(i))
 	}
+	if i.replica != nil && i.replica.linkWatch.Active() {
+		period = min(period, relinkPoll)
+	}
 	if i.awaitsRewriteToJoin() {
 		return min(period, joinPoll)
 	}
@@ -139,6 +142,8 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 		for _, r := range i.of.replicas {
 			c.touch(&r.instance) // how often it is asked depends on whether the master lists it
 		}
+	} else {
+		c.considerStalledLink(i.of, i.replica)
 	}
 	// What is known may be told in TILT, but nothing follows from it (B-803).
 	if c.tilt {

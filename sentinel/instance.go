@@ -97,7 +97,8 @@ type replica struct {
 	stranded        health.StrandedWriters
 	clientsKilledAt time.Duration // when this Sentinel last disconnected either kind of client
 
-	lag replication.Lag
+	lag       replication.Lag
+	linkWatch health.LinkWatch
 
 	record        replication.Record // what its earlier INFO replies showed about its data
 	interruptedAt time.Duration      // when it stopped responding after its last INFO; farAway = it did not

@@ -48,6 +48,7 @@ const (
 	sendKillTest    // the tests of SY-18
 	sendFlushTest
 	sendResync // SY-15
+	sendRelink // B-736
 	sendBarrierTest
 	sendReattach // SLAVEOF to a detached replica at shutdown (D-15)
 	sendDelivery // MAINTENANCE, FORGET or ACK to a peer (B-440)
@@ -263,6 +264,8 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.fitnessReply(p.inst, p.is, v)
 	case sendResync:
 		c.resyncReply(p.inst, v)
+	case sendRelink:
+		c.relinkReply(p.inst, v)
 	case sendReattach:
 		c.reattaching--
 	case sendProbe:

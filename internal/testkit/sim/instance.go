@@ -422,7 +422,7 @@ func (i *Instance) slaveOf(host string, port int) {
 		return
 	}
 	i.noteRoleChange(host)
-	keepsDownTime := host != "" && i.masterHost != "" && (i.store != nil || port == 0)
+	keepsDownTime := host != "" && i.masterHost != "" && (i.store != nil || port == 0 || i.masterPort == 0)
 	keepsReplicas := i.store != nil && host != "" && !i.opt.Redis6
 	if host == "" {
 		i.replID2, i.second = i.replID, i.offset+1

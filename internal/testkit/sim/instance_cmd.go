@@ -391,6 +391,19 @@ func (i *Instance) client(cl *client, cmd []string) resp.Value {
 	if strings.EqualFold(cmd[2], "ID") { // only the test of a permission uses this form
 		return resp.Int(0)
 	}
+	switch strings.ToLower(cmd[3]) {
+	case "master":
+		if i.link.state != linkUp {
+			return resp.Int(0)
+		}
+		i.dropLink()
+		i.connect()
+		return resp.Int(1)
+	case "slave":
+		n := i.replicas()
+		i.dropReplicas()
+		return resp.Int(int64(n))
+	}
 	n := 0
 	for _, o := range i.clients {
 		if o != cl && o.replica == nil && o.pubsub == strings.EqualFold(cmd[3], "pubsub") && !o.closing {

@@ -1,0 +1,112 @@
+package sentinel
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"gosentinel/internal/health"
+	"gosentinel/internal/resp"
+	"gosentinel/replication"
+)
+
+// This file repairs the replication links that health.LinkWatch finds stalled.
+//
+// A Sentinel watches only after an outage that it has seen end. Reaching both servers does not show
+// that they reach each other, and closing a link during a partition would age the replica for a
+// failover and discard its output buffer on the master.
+//
+// Rule: B-736.
+// Departs: ADR 0002.
+
+const (
+	// relinkPoll is the INFO period during a watch. Writes may be waiting for the link.
+	relinkPoll = 100 * time.Millisecond
+	// peerReturnTime is how much later than its host's server a peer can be reached: the longest gap
+	// between two SYNs of a Sentinel.
+	peerReturnTime = 2 * time.Second
+)
+
+// watchReplicationLinks takes a valid reply to PING, before it resets the clocks of l.
+func (c *Core) watchReplicationLinks(l *link) {
+	i := l.users[0]
+	if i.kind == kindPeer || l.silence(c) < health.LinkSilence || i.isNode() || i.of.isOnlyWatched() {
+		return
+	}
+	for _, r := range i.of.replicas {
+		if i.kind == kindMaster || r == i.replica {
+			r.linkWatch.Start(c.now.Mono)
+			c.touch(&r.instance)
+		}
+	}
+}
+
+// considerStalledLink runs after each INFO reply of r.
+func (c *Core) considerStalledLink(m *master, r *replica) {
+	if !r.linkWatch.Active() {
+		return
+	}
+	follows := r.role == replication.Replica && !r.stray()
+	masterAway := m.link.silence(c) >= health.LinkSilence // its return starts another watch
+	if !follows || masterAway {
+		r.linkWatch.Stop()
+		return
+	}
+	sample := health.LinkSample{
+		Master: &m.info, Replica: &r.info, MasterText: m.infoText, Listed: m.listed(r),
+		QueriedAt: min(m.infoSentAt, r.infoSentAt),
+	}
+	repair := r.linkWatch.Observe(sample, c.now.Mono)
+	if r.linkWatch.Active() && !m.infoError {
+		c.askAnew(&m.instance)
+	}
+	if repair == health.LeaveLink || !c.mayRelink(m, r, repair) {
+		return
+	}
+	r.linkWatch.Stop()
+	c.logLine(LevelNotice, "Reconnecting "+r.describe(c)+" to its master: both respond again, but the replication link is stalled")
+	if m.synchronous() && m.connected() && sample.BlocksWrites(m.sync.record.Replicas) {
+		c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
+	}
+	cmds := [][]string{{m.rename("CLIENT"), "KILL", "TYPE", "master"}}
+	if repair == health.RedialLink {
+		// A replica ignores SLAVEOF for its present master, and CLIENT KILL does not end a connection attempt.
+		follow := []string{m.rename("SLAVEOF"), r.info.MasterHost, strconv.Itoa(r.info.MasterPort)}
+		cmds = [][]string{{m.rename("MULTI")}, replication.Detach(m.rename), follow, {m.rename("EXEC")}}
+	}
+	c.sendGated(&r.link.cmd, pending{is: sendRelink, inst: &r.instance}, cmds...)
+}
+
+func (c *Core) mayRelink(m *master, r *replica, repair health.LinkRepair) bool {
+	if c.tilt || c.disk.sick || c.inMaintenance(m) || c.leavesAlone(r) || !r.connected() {
+		return false
+	}
+	if m.failover.state != stateNone || !c.looksSane(m) || c.leavesRelinkToPeer(m, r) {
+		return false
+	}
+	if repair == health.CloseLink {
+		return true
+	}
+	// SLAVEOF could undo a promotion that this Sentinel has not learned of.
+	return !c.awaitsLeader(m) && c.confirmed(m) && c.mayRepoint(m, r)
+}
+
+// leavesRelinkToPeer reports whether a peer runs on r's host, and this Sentinel does not. That peer
+// reaches the master over the same path as r, so it knows best whether a new link would work.
+func (c *Core) leavesRelinkToPeer(m *master, r *replica) bool {
+	if r.addr.hasIP(r.link.cmd.local) {
+		return false
+	}
+	mayReturn := r.linkWatch.Age(c.now.Mono) < peerReturnTime
+	return slices.ContainsFunc(m.peers, func(p *peer) bool {
+		willAct := p.link.isGosentinel && !p.sdown
+		return r.addr.hasIP(p.addr.IP) && (willAct || mayReturn)
+	})
+}
+
+func (c *Core) relinkReply(i *instance, v resp.Value) {
+	refused := refusal(v)
+	if refused != "" {
+		c.note(i, "refused the commands that repair a replication link", refused)
+	}
+}
