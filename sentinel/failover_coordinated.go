@@ -44,6 +44,9 @@ const (
 	// it looks at that ten times a second.
 	handoverMargin = 500 * time.Millisecond
 	handoverLook   = 100 * time.Millisecond // how often the master is asked meanwhile (G-18)
+	// handoverRoundTrips covers the master's connection to the replica after the catch-up: TCP, TLS, the
+	// replication handshake, and the INFO that shows the result. That takes about eight.
+	handoverRoundTrips = 10
 )
 
 // awaitsHandover reports whether a master has been asked to hand over, and it is not
@@ -200,7 +203,8 @@ func (f *failover) handoverEnd() time.Duration {
 	if f.handing.step == stepPausing && f.handing.accepted {
 		return max(f.catchUpLimit(), f.handing.leadEnd+1)
 	}
-	return max(f.catchUpLimit(), f.sentAt) + handoverMargin
+	roundTrip := max(f.promoted.link.rtt, f.promoted.of.link.rtt)
+	return max(f.catchUpLimit(), f.sentAt) + handoverMargin + handoverRoundTrips*roundTrip
 }
 
 // watchHandover takes the next step of a coordinated failover, or aborts one that does not end.

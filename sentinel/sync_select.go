@@ -158,7 +158,12 @@ func (c *Core) disconnectProxies(m *master) bool {
 // awaitsAnyReplica reports whether a replica may still reply in time to join with the others.
 func (c *Core) awaitsAnyReplica(m *master, servers []syncrep.Server) bool {
 	for k, r := range m.replicas {
-		if servers[k+1].Info == nil && r.connected() && !r.sdown && c.now.Mono < m.failover.someEnd() {
+		end := m.failover.someEnd()
+		// A distant replica that never replied in time would cause one election after another.
+		if !m.sync.isMember(r.addr) && r.info.LinkUp {
+			end = m.failover.electedAt + selectAny
+		}
+		if servers[k+1].Info == nil && r.connected() && !r.sdown && c.now.Mono < end {
 			return true
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
 )
@@ -55,8 +56,16 @@ func TestCommandsAndProbesWorkBetweenDistantHosts(t *testing.T) {
 	require.True(t, master.Server.Wait(site.Patience))
 	log := master.Server.Tail(1 << 20)
 	require.Contains(t, log, `msg="stopping the server" master=false`)
-	// At this distance, a switchover needs most of its 1.5 s limit. On a busy machine, a second election completes it.
-	if *long {
-		require.NotContains(t, log, "may have lost")
-	}
+	require.NotContains(t, log, "may have lost")
+}
+
+// Rule: SY-8.
+func TestDistantReplicaJoins(t *testing.T) {
+	t.Parallel()
+	netns.Needs(t)
+	fixture.NeedsRedis(t)
+	m := site.GenerateMachines(t, fixture.Bed(t), site.Options{}, site.Hardware{})
+	m.Network.SetQuality(m.Stacks(m.Hosts[2]), m.Stacks(m.Hosts[:2]...), distant)
+	m.Launch()
+	m.AwaitHealthy()
 }
