@@ -30,6 +30,7 @@ hidden byte rewrites;     /* after a full sync, the append-only file is out of d
 hidden byte older;        /* the set of servers that start with an older version; a restart upgrades them */
 hidden byte twin;         /* this server is not a member, and the master lists it under the address of server 1 */
 hidden byte holds;        /* the proxy holds a reply and runs barriers while it has no lease */
+hidden byte cold;         /* servers have append-only files, and a cold start can continue without some members */
 hidden byte check_durable, check_available, goal;
 
 /* Each switch removes one rule or assumption. */
@@ -40,6 +41,7 @@ hidden byte no_verify, no_whole_snapshot, no_cover, no_intact, no_fsync_check;
 hidden byte no_confirm, no_own_confirm, no_client_kill, no_delay_bound, no_replica_start;
 hidden byte no_rewrite_wait, no_version_join, no_version_lease, no_upgrade_resync, no_snapshot_source;
 hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage;
+hidden byte no_cold_master, no_cold_intact, no_cold_restarts;
 
 hidden byte linearizable, durable, available, unreached, i, j, n, set;
 hidden short offset;
@@ -84,6 +86,8 @@ byte seen; /* the writes that released replies have acknowledged or shown */
 byte restarted, flushed, renewed, delayed, detached;
 unsigned unknown : 2; /* the writes that the older version cannot execute */
 bool disconnected;    /* the master does not list server 1 */
+byte intact;          /* the servers whose data is that of an append-only file which lacks at most its last write */
+byte unsynced;        /* the last write of each master that has restarted */
 
 /* The reply that the proxy holds. */
 #define ARRIVED 1
@@ -182,6 +186,10 @@ inline invalidate(s) {
 inline restart(s, kept, snapshot) {
 	restarted++;
 	printf("server %d restarts with offset %d\n", s, kept);
+	IF(cold && MASTER(s), unsynced = unsynced | (HAS(server[s].history, 1) -> BIT(1) : server[s].history));
+	/* A second restart neither repairs a file nor finds anything unsynced in it. */
+	set = (UP(s) == NONE -> HAS(intact, s) && kept >= OFFSET(s) : kept + 1 >= OFFSET(s));
+	intact = (cold && !snapshot && set -> intact | BIT(s) : intact & ~BIT(s));
 	for (i : 0 .. 2) { IF(OFFSET(s) > kept, server[s].history = server[s].history & ~BIT(2 - i)) }
 	server[s].id = (snapshot -> server[s].id : 0); server[s].id2 = 0; server[s].fork = 0;
 	server[s].flushed = false; server[s].orders = 0; server[s].rewriting = false;
@@ -221,6 +229,7 @@ end:	do
 
 	:: d_step { REPLICA(me) && SERVES(UP(me)) && !(STREAMS(me, UP(me)) && OFFSET(me) == OFFSET(UP(me))) && !COPIES_GAP ->
 		j = UP(me);
+		intact = intact & ~BIT(me);
 		if
 		:: STREAMS(me, j) ->
 			set = server[j].history & ~server[me].history;
@@ -253,6 +262,8 @@ end:	do
 	:: d_step { LOSSY && !server[me].flushed -> restart(me, 0, true) }
 	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 1 -> restart(me, 1, true) }
 	:: d_step { LOSSY && !server[me].flushed && OFFSET(me) >= 2 -> restart(me, 2, true) }
+	:: d_step { LOSSY && cold && OFFSET(me) >= 1 -> restart(me, 1, false) }
+	:: d_step { LOSSY && cold && OFFSET(me) >= 2 -> restart(me, 2, false) }
 	:: d_step { restarted < restarts && fsync_always && MASTER(me) -> restart(me, (server[me].rewriting -> 0 : 3), false) }
 
 	/* SY-20. The command may reach any server at any time, which includes every delay. */
@@ -291,6 +302,7 @@ inline release(shown) {
 	CHECK(unreached, !(goal == 8 && (seen & unknown) != 0 && ROUTE != 0 && server[0].old));
 	CHECK(unreached, !(goal == 9 && seen != 0 && HAS(older, ROUTE) && restarted > 0));
 	CHECK(unreached, !(goal == 10 && shown != 0 && ROUTE == 0 && OFFSET(2) == 0 && TWIN_LISTED));
+	CHECK(unreached, !(goal == 12 && shown != 0 && ROUTE == 0 && HAS(intact, 0) && HAS(record[settled].running, 2) && STREAMS(2, 0)));
 	CHECK(unreached, !(goal == 11 && shown != 0 && marked))
 }
 
@@ -404,6 +416,17 @@ inline promote(s, late) {
 	:: d_step { LEADS && A.phase == SELECTING && HAS(BASE.members, s) && !MASTER(s) && delayed < delays -> \
 		assess(A.base, s); IF(COMPLETE(s), promote(s, true)) }
 
+/*
+ * SY-11. The other members may be missing, and may still be running. The properties give up only
+ * the master's unsynced write, and only if more than k servers have really restarted.
+ */
+#define FILES (BASE.members & ~BASE.running & (no_cold_intact -> BASE.members : intact))
+#define COLD_START(s) d_step { \
+	cold && LEADS && A.phase == READING && A.replied == 0 && HAS(FILES, s) && \
+	(s == BASE.master || no_cold_master) && (COUNT(FILES) > BASE.k || no_cold_restarts) -> \
+	IF(restarted > BASE.k, seen = seen & ~(unsynced & ~DATA(s))); \
+	A.recovering = true; promote(s, false) }
+
 /* SY-8, SY-15. Replicas in sync may join or rejoin, any replica may leave, and k may change. */
 #define MAY_JOIN(s) (STREAMS(s, BASE.master) && (!OLDER(s, BASE.master) || no_version_join))
 #define MAYBE_CHANGE(s) \
@@ -465,6 +488,7 @@ end:	do
 		MAYBE_READ(0); MAYBE_READ(1); MAYBE_READ(2); MAYBE_READ(3); MAYBE_READ(4);
 		d_step { IF(A.phase == READING && !overlap, A.replied = 0; A.required = 0) } }
 	:: SELECT(0) :: SELECT(1) :: SELECT(2) :: SELECT(3) :: SELECT(4)
+	:: COLD_START(0) :: COLD_START(1) :: COLD_START(2) :: COLD_START(3) :: COLD_START(4)
 
 	/* SY-10. */
 	:: d_step { LEADS && A.phase == READING && A.replied == 0 && !HAS(BASE.running, BASE.master) &&
@@ -529,6 +553,7 @@ init {
 		LOAD(no_rewrite_wait); LOAD(no_version_join); LOAD(no_version_lease); LOAD(no_upgrade_resync);
 		LOAD(no_snapshot_source);
 		LOAD(no_lowest_offset); LOAD(no_member_listed); LOAD(no_follow); LOAD(no_lineage);
+		LOAD(cold); LOAD(no_cold_master); LOAD(no_cold_intact); LOAD(no_cold_restarts);
 		assert(k > 0 && k < members && members <= servers && servers <= SERVERS && writes <= 2 && elections < EPOCHS);
 		assert((!twin || twin >= members && twin < servers && !changes) && (!holds || stepwise));
 

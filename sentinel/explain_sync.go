@@ -185,7 +185,7 @@ func (c *Core) rehearseSync(d *decision) []string {
 	case d.sync.Basis == syncrep.Forced:
 		lines = append(lines, "loss: FORCE does not wait for the replica to catch up, so acknowledged writes may be lost")
 	case d.sync.Basis == syncrep.ColdStart:
-		lines = append(lines, "loss: too many members have restarted, so writes that no member still has are lost")
+		lines = append(lines, "loss: too many members have restarted, so writes that no responding member has are lost")
 	}
 	return lines
 }

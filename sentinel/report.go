@@ -51,7 +51,7 @@ const (
 func (r *Report) LossText() string {
 	return map[string]string{
 		LossAccepted:  "FORCE accepted the loss of acknowledged writes",
-		LossColdStart: "cold start: writes that no member still had are lost",
+		LossColdStart: "cold start: writes that no responding member had are lost",
 		LossBestCopy:  "the best available copy was promoted, and data may be lost",
 	}[r.Loss]
 }

@@ -36,6 +36,9 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 		s.Candidate.LinkDown = 0 // the record makes this estimate of its data unnecessary
 		s.Promotable = replication.Reject(s.Candidate, d.Limits) == ""
 	}
+	for k := range servers {
+		servers[k].Waited = c.coldStartWaitIsOver(m.syncInstance(k))
+	}
 	d.sync = m.sync.record.Decide(servers, request)
 
 	for k := 1; k < len(servers); k++ {
@@ -58,6 +61,19 @@ func (c *Core) decideSynchronously(d *decision, g *bestcopy.Group, want *failove
 	default:
 		d.Action = bestcopy.Promote
 	}
+}
+
+// coldStartWaitIsOver reports whether i has had its data loaded for failover-timeout of this outage.
+// Time before that does not count, because hosts boot together however long the power was off.
+// An explicit wait-for-best-copy replaces this wait.
+//
+// Rule: SY-11.
+func (c *Core) coldStartWaitIsOver(i *instance) bool {
+	m := i.of
+	if !m.sdown || m.options.WaitForBestCopy.Set {
+		return false
+	}
+	return c.now.Mono-max(m.sdownSince, i.process.servingSince) >= m.failoverTimeout
 }
 
 // responds reports whether m replies to PING. It can be SDOWN nevertheless, because it has restarted.

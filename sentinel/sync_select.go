@@ -302,14 +302,26 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 			fmt.Sprintf("Failover of '%s' %s promotes %s, and acknowledged writes may be lost: %s", m.name, cause, name, why+caveat))
 	case syncrep.ColdStart:
 		which := "All members"
-		if a.Valid > 0 {
-			which = fmt.Sprintf("%d of the %d members", len(a.Reports)-a.Valid, len(a.Reports))
+		missing := m.sync.record.Unreachable(a)
+		restarted := len(a.Reports) - a.Valid - len(missing)
+		if restarted < len(a.Reports) {
+			which = fmt.Sprintf("%d of the %d members", restarted, len(a.Reports))
+		}
+		if len(missing) > 0 {
+			claim += " of those that respond"
+			caveat += ". " + missingMembersLoss(missing)
 		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
 			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which %s; writes that it lacks are lost%s", which, m.name, name, claim, caveat))
 	case syncrep.DurableMaster:
 		c.logLine(LevelWarning, fmt.Sprintf("Master %s of '%s' has restarted with appendfsync always, so it has every acknowledged write", name, m.name))
 	}
+}
+
+// missingMembersLoss describes the risk of a cold start without some members.
+func missingMembersLoss(missing []string) string {
+	return strings.Join(missing, ", ") + " did not return within failover-timeout, so acknowledged writes that were saved only there may be lost: " +
+		"normally at most the last two seconds with appendfsync everysec"
 }
 
 // verifyPromotion checks the INFO that shows the chosen server as a master.

@@ -216,6 +216,10 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 	if failing != nil {
 		return fmt.Sprintf("%s replies to PING with %s. Correct that first", c.replicaName(failing.addr), failing.link.pingError)
 	}
+	if d.sync.IntactFiles && !m.options.WaitForBestCopy.Set {
+		return c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout. " +
+			"Bring a missing member back" + force
+	}
 	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
 	if slices.ContainsFunc(a.Reports, mayReturn) {
 		return c.syncShortfall(m, &a) + ". Bring a missing member back" + force

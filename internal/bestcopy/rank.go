@@ -63,6 +63,17 @@ func isBlank(in *replication.Info) bool {
 // keepsAOF includes a supervised server that has loaded the snapshot of its clean stop.
 func keepsAOF(in *replication.Info) bool { return in.AOFSize > 0 || membership.Preparing(in) }
 
+// LoadedIntactFile reports whether a restarted server has the data of its own append-only file, and
+// the other entries show no damage to it. A replica's shorter file is no such sign, because replicas lag.
+//
+// Rule: SY-11.
+func LoadedIntactFile(e Entry, all []Entry) bool {
+	if e.Source != Continuous || hasHadLink(e.Info) {
+		return false
+	}
+	return !e.WasMaster || !lostItsTail(e, all)
+}
+
 // Best returns the server with the best copy, or None, and whether that is only an estimate. Both
 // modes use it when no master serves. preferred decides between a server and an earlier, equal one.
 //

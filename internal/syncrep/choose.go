@@ -35,6 +35,8 @@ type Server struct {
 	Excluded bool
 	// Rejecting says that this process has rejected a replicated command since its last full sync.
 	Rejecting bool
+	// Waited says that it has waited long enough for missing members since it loaded its data.
+	Waited bool
 	// Promotable says that nothing but its data can prevent its promotion, and Candidate is its
 	// rank. Only Decide uses them.
 	Promotable bool
@@ -185,6 +187,16 @@ func (a *Assessment) Of(server int) *Report {
 		return &a.Reports[k]
 	}
 	return nil
+}
+
+// Unreachable returns the names of the members that do not respond.
+func (r *Record) Unreachable(a *Assessment) (names []string) {
+	for k, report := range a.Reports {
+		if report.Standing == Unreachable {
+			names = append(names, r.Members[k].Name())
+		}
+	}
+	return names
 }
 
 // Complete reports whether servers[server] is known to have every acknowledged write.

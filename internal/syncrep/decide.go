@@ -26,7 +26,7 @@ const (
 	Complete            // it has every acknowledged write
 	CatchingUp          // it must not be promoted until it is Complete
 	DurableMaster       // the master has restarted with appendfsync always, so its file has every write
-	ColdStart           // more than k members have restarted, all respond, and it has the best copy
+	ColdStart           // more than k members have restarted, and it has the best copy of those that respond
 	Forced              // nothing shows that it has every acknowledged write
 )
 
@@ -38,6 +38,8 @@ type Choice struct {
 	Estimate bool
 	// Awaited has the best copy but cannot be promoted yet, or is bestcopy.None.
 	Awaited int
+	// IntactFiles says that a cold start waits for missing members only until enough servers have Waited.
+	IntactFiles bool
 	// Bars say why the mode excludes each server, or are "".
 	Bars []string
 	// Advantages say what Server has over each other server, or are "" if the usual ranking decides.
@@ -102,7 +104,7 @@ func (s *selection) choose() Choice {
 	if recovered.Server != bestcopy.None && s.canServe(recovered.Server) {
 		return recovered
 	}
-	blocked := Choice{Server: bestcopy.None, Awaited: recovered.Server}
+	blocked := Choice{Server: bestcopy.None, Awaited: recovered.Server, IntactFiles: recovered.IntactFiles}
 	if !s.Force && !s.WaitIsOver {
 		return blocked
 	}

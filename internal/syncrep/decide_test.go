@@ -80,6 +80,37 @@ func TestRecover(t *testing.T) {
 	}
 }
 
+// Rule: SY-11.
+func TestColdStartWithoutAMember(t *testing.T) {
+	for name, c := range map[string]struct {
+		k      int
+		change func(s []Server)
+		basis  Basis
+	}{
+		"intact files":                   {1, func([]Server) {}, ColdStart},
+		"fewer than k other files":       {2, func([]Server) {}, NoBasis},
+		"the master has just loaded":     {1, func(s []Server) { s[0].Waited = false }, NoBasis},
+		"the replica has just loaded":    {1, func(s []Server) { s[1].Waited = false }, NoBasis},
+		"the master is missing instead":  {1, func(s []Server) { s[2].Info, s[0].Info = s[0].Info, nil }, NoBasis},
+		"the master's file is truncated": {1, func(s []Server) { fromLogs(s[:2], 100, 1000) }, NoBasis},
+		"the master's file is gone":      {1, func(s []Server) { fromLogs(s[:2], 0, 9) }, NoBasis},
+		"the replica's file is gone":     {1, func(s []Server) { fromLogs(s[:2], 9, 0) }, NoBasis},
+		"the master has only a snapshot": {1, func(s []Server) { s[0].Info.AOFSize = 0 }, NoBasis},
+		"the replica has synced since":   {1, func(s []Server) { s[1].Info.LinkDown = 0 }, NoBasis},
+		"the replica kept running":       {1, func(s []Server) { s[1].Info = group(10, 20)[1].Info }, NoBasis},
+		"the last member is loading":     {1, func(s []Server) { s[2].Info = &replication.Info{Loading: true} }, NoBasis},
+	} {
+		servers := restarted(0, 0, 0)
+		fromLogs(servers, 9, 9, 9)
+		for k := range servers {
+			servers[k].Waited = true
+		}
+		servers[2].Info = nil
+		c.change(servers)
+		require.Equal(t, c.basis, decide(record(3, c.k), servers, Request{}).Basis, name)
+	}
+}
+
 // The master and one member have lost their files. A former member still has an old snapshot.
 //
 // Rule: SY-11, SY-12.

@@ -25,12 +25,22 @@ func (s *selection) recover() Choice {
 	}
 	var entries []bestcopy.Entry
 	for _, report := range s.members.Reports {
-		// A missing member may have the best copy. One that was overwritten while it was running shows
-		// that an assumption does not hold, and the operator may still have its files.
-		if !slices.Contains([]Standing{Valid, Restarted, Rejecting}, report.Standing) {
+		switch report.Standing {
+		case Valid, Restarted, Rejecting:
+			entries = append(entries, s.entry(report.Server))
+		case Unreachable:
+		default:
+			// A member that is loading may have the best copy. One that was overwritten while it was running
+			// shows that an assumption does not hold, and the operator may still have its files.
 			return none
 		}
-		entries = append(entries, s.entry(report.Server))
+	}
+	if len(entries) < len(s.Members) {
+		intact, waited := s.intactFiles(entries)
+		if !waited {
+			none.IntactFiles = intact
+			return none
+		}
 	}
 	membersHaveData := slices.ContainsFunc(entries, holdsGroupData)
 	// A replica that stopped first has left the group, but its snapshot can still be the newest.
@@ -44,6 +54,30 @@ func (s *selection) recover() Choice {
 		}
 	}
 	return s.best(entries, ColdStart)
+}
+
+// intactFiles reports whether the former master, which is entries[0], and k other members have
+// loaded intact append-only files, and whether they have also waited for the missing members.
+//
+// The master's file lacks only what it had not synced, which bounds the loss. The other files expose
+// its truncation, and their servers can acknowledge writes. A member that kept running does not
+// count: after at most k restarts, no write may be lost, and a missing member may have the only copy.
+func (s *selection) intactFiles(entries []bestcopy.Entry) (intact, waited bool) {
+	master := entries[0]
+	if !bestcopy.LoadedIntactFile(master, entries) {
+		return false, false
+	}
+	files, waitedFiles := 0, 0
+	for _, e := range entries[1:] {
+		if s.members.Of(e.Server).Standing != Restarted || !bestcopy.LoadedIntactFile(e, entries) {
+			continue
+		}
+		files++
+		if s.servers[e.Server].Waited {
+			waitedFiles++
+		}
+	}
+	return files >= s.Replicas, waitedFiles >= s.Replicas && s.servers[master.Server].Waited
 }
 
 // holdsGroupData excludes an empty snapshot, which the group's first full sync may have left.

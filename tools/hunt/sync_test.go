@@ -19,6 +19,9 @@ var syncDefects = []defect{
 	{name: "sync: no cold start", rule: "I-44", first: sim.SyncSeeds, edits: []edit{
 		{"internal/syncrep/recover.go", "return s.best(entries, ColdStart)", "return none"},
 	}},
+	{name: "sync: a cold start does not wait for a member", transcript: "sync-cold-start-missing.txt", shows: `BROKEN .* SY-11: `, edits: []edit{
+		{"internal/syncrep/recover.go", "if !waited {", "if !waited && !intact {"},
+	}},
 	{name: "sync: an old snapshot is trusted", ci: true, transcript: "sync-old-snapshot.txt", shows: `BROKEN .* SY-5: `, edits: []edit{
 		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
 	}},

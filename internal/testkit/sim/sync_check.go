@@ -164,7 +164,13 @@ func (s *syncWatch) event(n *Node, e sentinel.Event) {
 // Rule: SY-11.
 func (s *syncWatch) noteColdStart(n *Node, epoch uint64) {
 	record, own := s.newest(), s.recordOf(n)
-	s.mustKeep[epoch] = s.heldByRunningMembers(own)
+	responding := slices.DeleteFunc(slices.Clone(own.Members), func(m syncrep.Member) bool {
+		return s.lastInfo(n, m).asked < s.w.check.of(n, syncGroup).electedAt
+	})
+	if len(responding) < len(own.Members) {
+		s.checkMissingMembers(n, own, responding)
+	}
+	s.mustKeep[epoch] = s.heldByRunningMembers(own, responding)
 	isNecessary := s.w.restarted(&record) > record.Replicas || record.Epoch >= epoch
 	if isNecessary {
 		if !s.w.insts[0].opt.FsyncAlways {
@@ -180,6 +186,32 @@ func (s *syncWatch) noteColdStart(n *Node, epoch uint64) {
 	s.w.check.fail(n.name, "SY-11", "makes a cold start in epoch %d, although at most k members of epoch %d have restarted", epoch, record.Epoch)
 }
 
+func (s *syncWatch) lastInfo(n *Node, m syncrep.Member) heard {
+	return s.w.check.node(n).infos[Addr{m.Addr.Host, m.Addr.Port}]
+}
+
+// checkMissingMembers checks a cold start for which only some members have replied to the leader.
+//
+// Rule: SY-11.
+func (s *syncWatch) checkMissingMembers(n *Node, record *syncrep.Record, responding []syncrep.Member) {
+	options := masterIn(n.Disk.saved, syncGroup)
+	var waited []syncrep.Member
+	for _, m := range responding {
+		reply := s.lastInfo(n, m)
+		in := replication.ParseInfo([]byte(reply.text))
+		uptime := in.Uptime + time.Second + s.w.now - reply.asked // INFO rounds it down
+		if in.RunID != m.RunID && in.AOFSize > 0 && uptime >= options.FailoverTimeout {
+			waited = append(waited, m)
+		}
+	}
+	switch {
+	case options.WaitForBestCopy.Set:
+		s.w.check.fail(n.name, "SY-11", "makes a cold start without a member, although wait-for-best-copy is set")
+	case len(waited) <= record.Replicas, waited[0] != record.Members[0]:
+		s.w.check.fail(n.name, "SY-11", "makes a cold start without a member before the master and k others have run on append-only files for failover-timeout")
+	}
+}
+
 // savedByMajority reports whether most Sentinels have saved a record of at least an epoch.
 func (s *syncWatch) savedByMajority(epoch uint64) bool {
 	saved := 0
@@ -192,10 +224,10 @@ func (s *syncWatch) savedByMajority(epoch uint64) bool {
 	return saved > len(s.w.nodes)/2
 }
 
-// heldByRunningMembers returns the acknowledged writes that the best valid member has in memory.
-func (s *syncWatch) heldByRunningMembers(record *syncrep.Record) []uint64 {
+// heldByRunningMembers returns the acknowledged writes that the best valid one of some members has in memory.
+func (s *syncWatch) heldByRunningMembers(record *syncrep.Record, members []syncrep.Member) []uint64 {
 	held := 0
-	for _, m := range record.Members {
+	for _, m := range members {
 		i := s.w.member(m)
 		if s.w.runs(m) && i.hasHistory(record) {
 			held = max(held, commonPrefix(i.writes, s.seen))
