@@ -133,7 +133,7 @@ func (c *Core) reattach(r *replica, reply sendKind, occasion string) bool {
 		return false
 	}
 	c.logLine(LevelNotice, "Reattaching "+r.describe(c)+" before "+occasion)
-	slaveof := replication.Alone(c.commands(r.of, &order{to: r.of.current()}))[0]
+	slaveof := replication.Alone(c.commands(&r.instance, &order{to: r.of.current()}))[0]
 	send := c.sendNow
 	if c.promotionUnpublished(r.of) {
 		send = c.sendGated // the address must not be revealed before it is saved

@@ -43,8 +43,9 @@ type LogCode string
 const (
 	LogManualFailover       LogCode = "manual-failover"        // SENTINEL FAILOVER was accepted
 	LogRoleRestore          LogCode = "role-restore"           // cluster-roles restore starts a switchover to Instance
+	LogDiskSwitchover       LogCode = "disk-switchover"        // a coordinated failover starts because the master's disk has stalled
 	LogSyncLossAccepted     LogCode = "sync-loss-accepted"     // FORCE promotes a server in Epoch that may lack acknowledged writes
-	LogSyncColdStart        LogCode = "sync-cold-start"        // all members have restarted, and one is promoted in Epoch
+	LogSyncColdStart        LogCode = "sync-cold-start"        // more than k members have restarted, and one is promoted in Epoch
 	LogBestCopyPromoted     LogCode = "best-copy-promoted"     // a server that may lack data is promoted in Epoch
 	LogFailoverForced       LogCode = "failover-forced"        // a manual failover continues in Epoch without enough votes
 	LogMasterRecovered      LogCode = "master-recovered"       // the leader aborted because the master is responding again

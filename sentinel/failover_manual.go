@@ -25,6 +25,13 @@ func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
 		c.abortUnelected(m, "", "Election for '"+m.name+"' aborted in favour of SENTINEL FAILOVER with FORCE")
 	}
 	c.logCoded(LevelNotice, Event{Code: LogManualFailover, Master: m.name}, "Executing user requested FAILOVER of '"+m.name+"'")
+	c.startRequested(m, want)
+	// Behind the start, so that OK too waits for the write of the vote (E-40).
+	c.emit(Respond{ID: id, Value: resp.OK})
+}
+
+// startRequested starts the election for a failover request.
+func (c *Core) startRequested(m *master, want failoverRequest) {
 	kind := byHand
 	if want.coordinated {
 		kind = coordinated
@@ -37,8 +44,6 @@ func (c *Core) manualFailover(m *master, id ReqID, want failoverRequest) {
 	for _, r := range m.replicas {
 		r.infoNow = true
 	}
-	// Behind the start, so that OK too waits for the write of the vote (E-40).
-	c.emit(Respond{ID: id, Value: resp.OK})
 }
 
 // countManual decides without the votes needed: in a newer epoch, or by force.

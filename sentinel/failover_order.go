@@ -28,11 +28,12 @@ type order struct {
 func (o *order) promotes() bool { return o.to.Host == "" }
 
 // commands are the transaction.
-func (c *Core) commands(m *master, o *order) [][]string {
+func (c *Core) commands(i *instance, o *order) [][]string {
+	m := i.of
 	if o.promotes() {
 		return replication.Promote(m.rename)
 	}
-	return replication.Follow(m.rename, o.to.Shown(c.announceHostnames), o.to.Port)
+	return i.withoutStalledRewrite(replication.Follow(m.rename, o.to.Shown(c.announceHostnames), o.to.Port))
 }
 
 // sendOrder makes i a replica of to, or a master if to is the zero Addr.
@@ -45,7 +46,7 @@ func (c *Core) sendOrder(i *instance, to hostAddr) { c.changeRole(i, order{to: t
 func (c *Core) changeRole(i *instance, o order) {
 	invariant.That(!i.isNode(), "E-83", "changing the role of cluster node %s", i.name)
 	invariant.That(i.link.cmd.state != connClosed, "B-713", "changing the role of %s without a connection", i.name)
-	cmds := c.commands(i.of, &o)
+	cmds := c.commands(i, &o)
 	if o.alone = i.mayRefuseSlaveof(); o.alone {
 		cmds = replication.Alone(cmds)[:1]
 	}
@@ -95,7 +96,7 @@ func (c *Core) resendAlone(i *instance, o order) {
 	if o.promotes() {
 		c.mustLead(i)
 	}
-	c.sendNow(&i.link.cmd, pending{is: sendOrder, inst: i, order: &o}, replication.Alone(c.commands(i.of, &o))[0])
+	c.sendNow(&i.link.cmd, pending{is: sendOrder, inst: i, order: &o}, replication.Alone(c.commands(i, &o))[0])
 	// Nothing but INFO tells what has come of it, so it follows at once.
 	i.infoBusy = false
 	c.askAnew(i)
@@ -107,7 +108,7 @@ func (c *Core) resendAlone(i *instance, o order) {
 // Rule: E-52, G-53.
 func (c *Core) sendFollowUps(i *instance, o *order) {
 	i.clientsDisconnected(c.now.Mono)
-	for _, cmd := range replication.Alone(c.commands(i.of, o))[1:] {
+	for _, cmd := range replication.Alone(c.commands(i, o))[1:] {
 		c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, cmd)
 	}
 	if o.unpause {

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -133,13 +134,17 @@ func (p *preparation) act(c *Core) {
 	c.drop(p)
 	m := p.of
 	if m.gone {
-		c.refuse(p.id, textNoMaster)
+		if !p.want.stalledDisk {
+			c.refuse(p.id, textNoMaster)
+		}
 		return
 	}
 	c.coordinateIfPossible(p)
 	target, why := c.prepared(p)
 	bad := c.refusal(m, &p.want)
 	switch {
+	case p.want.stalledDisk:
+		c.startDiskSwitchover(m, p.want, cmp.Or(bad, why))
 	case p.want.dryRun:
 		c.reply(p.id, resp.List(c.rehearsal(p, target, bad, why)...))
 	case bad != "":

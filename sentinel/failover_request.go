@@ -17,6 +17,7 @@ type failoverRequest struct {
 	coordinated bool
 	lossless    bool // COORDINATED for a cluster shard: never take over from a master that is down
 	dryRun      bool
+	stalledDisk bool          // this Sentinel made the request, so no client awaits a reply (SY-25)
 	force       bool          // FORCE: accept a loss of data, and promote without votes even where proxies use leases
 	to          hostAddr      // the zero Addr: whichever is best
 	timeout     time.Duration // how long writers may wait; 0 = as is usual
@@ -93,6 +94,8 @@ func (w *failoverRequest) bars(m *master, r *replica) string {
 		return "TO names another replica"
 	case w.coordinated && !m.streamsTo(r):
 		return "the master does not list it as online"
+	case w.stalledDisk && !r.process.fsyncs.Healthy(r.infoAt):
+		return "its disk is not known to be healthy"
 	}
 	return ""
 }

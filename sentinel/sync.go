@@ -43,6 +43,8 @@ type syncState struct {
 	attendance syncrep.Attendance
 	spansHosts bool
 
+	diskSwitchover diskSwitchover
+
 	changeNeeded bool
 	changeSince  time.Duration // when that was first seen
 	retryAt      time.Duration // no change starts before
@@ -100,6 +102,7 @@ func (c *Core) stepSync(m *master) {
 	c.askDurability(m)
 	c.testServers(m)
 	c.resyncUpgraded(m)
+	c.stepDiskSwitchover(m)
 	if m.synchronous() {
 		s.attendance.Observe(&s.record, c.syncServers(m, s.recordAt), c.now.Mono, m.absenceGrace())
 	}

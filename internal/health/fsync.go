@@ -14,7 +14,7 @@ const (
 	// recoveryTime is how long a disk must go without a delay to count as healthy. It exceeds the time
 	// to detect a persistent stall, so disks that stall together never replace each other.
 	recoveryTime = 15 * time.Second
-	// masterRecoveryTime applies after a persistent stall as the master. The master's load may have
+	// masterRecoveryTime applies to a master that was demoted during a stall. The master's load may have
 	// caused that stall, and the role would otherwise move back and forth.
 	masterRecoveryTime = 10 * time.Minute
 )
@@ -27,6 +27,7 @@ type Fsyncs struct {
 	// These describe the previous INFO.
 	enabled      bool
 	saving       bool
+	wasMaster    bool
 	delays       int64
 	fileBytes    int64
 	pending      bool
@@ -63,9 +64,11 @@ func (f *Fsyncs) Observe(info string, now time.Duration) {
 	}
 	f.delays, f.fileBytes, f.pending = delays, fileBytes, pending
 	f.saving = failedFile(info) == ""
-	if f.Persistent() && field(info, "role") == "master" {
+	isMaster := field(info, "role") == "master"
+	if f.inStall && f.wasMaster && !isMaster {
 		f.healthyAt = now + masterRecoveryTime
 	}
+	f.wasMaster = isMaster
 }
 
 func (f *Fsyncs) noteDelay(now time.Duration) {
@@ -75,6 +78,9 @@ func (f *Fsyncs) noteDelay(now time.Duration) {
 	f.lastDelay, f.progressed = now, false
 	f.healthyAt = max(f.healthyAt, now+recoveryTime)
 }
+
+// Delayed reports whether an fsync was delayed recently, so that the next INFO may show a stall.
+func (f *Fsyncs) Delayed() bool { return f.inStall }
 
 // Stalled reports whether fsyncs are delayed repeatedly. A single delay is common on a busy disk.
 func (f *Fsyncs) Stalled() bool { return f.inStall && f.lastDelay > f.firstDelay }

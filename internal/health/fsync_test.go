@@ -68,7 +68,8 @@ func TestFsyncs(t *testing.T) {
 func TestStalledMasterRecoversLaterThanReplica(t *testing.T) {
 	replica, now := observeDisk("slave", hungDisk+"....")
 	require.True(t, replica.Healthy(now+15*time.Second))
-	master, now := observeDisk("master", hungDisk+"....")
+	master, now := observeDisk("master", hungDisk)
+	master.Observe("\nrole:slave\r\naof_enabled:1\r\n", now)
 	require.False(t, master.Healthy(now+9*time.Minute))
 	require.True(t, master.Healthy(now+10*time.Minute))
 }

@@ -314,6 +314,8 @@ func (r *runner) instance(c *command) {
 			i.Unkillable = on
 		case "fail-rewrite":
 			i.FailRewrite = on
+		case "fsync-hangs":
+			i.FsyncHangs = on
 		case "deny-info":
 			i.DenyInfo = on
 		case "ignore-role":

@@ -132,6 +132,7 @@ type masterWatch struct {
 	ownWill     bool                   // … without the votes
 	leaseAsked  bool                   // a proxy has asked this process for a lease
 	forceAsked  bool                   // this process has received SENTINEL FAILOVER with FORCE
+	forDisk     bool                   // its last requested failover was for a stalled disk
 	targetAsked Addr                   // the replica last named by SENTINEL FAILOVER TO
 	wins        []uint64               // epochs of elections that its core has won and not told yet
 	spared      int                    // attempts that its core gave up because the master had recovered
@@ -321,7 +322,7 @@ func parseAddr(text string) Addr {
 // Rule: CL-54.
 func (k *checker) line(n *Node, e sentinel.Event) {
 	switch e.Code {
-	case sentinel.LogManualFailover, sentinel.LogRoleRestore:
+	case sentinel.LogManualFailover, sentinel.LogDiskSwitchover, sentinel.LogRoleRestore:
 		k.of(n, e.Master).asked = k.w.now
 	case sentinel.LogFailoverForced: // possibly in a later epoch than that of its +try-failover (E-62)
 		m := k.of(n, e.Master)

@@ -48,6 +48,7 @@ type Instance struct {
 	LoadTakes    time.Duration // after a start it answers LOADING for so long
 	RewriteTakes time.Duration // CONFIG REWRITE blocks the server for this long
 	FailRewrite  bool          // CONFIG REWRITE fails
+	FsyncHangs   bool          // INFO shows a pending fsync, and another delay every 2 s
 	DenyInfo     bool          // INFO is answered with an error
 	IgnoreRole   bool          // SLAVEOF says +OK and does nothing
 	Full         bool          // it is at its memory limit: nothing is queued in a transaction
@@ -76,6 +77,7 @@ type Instance struct {
 	flushedAt  time.Duration // when it discarded its data for a full sync that has not finished; 0 = it did not
 	saved      snapshot      // what a restart can find
 	appendOnly bool          // it has loaded an append-only file
+	hasStalled bool          // its INFO has shown FsyncHangs
 	store      *storage      // nil if its Persistence is Scripted
 	hand       handOver
 	node       *member       // nil if it is no node of a cluster

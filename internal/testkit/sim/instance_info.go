@@ -47,6 +47,11 @@ func (i *Instance) info() string {
 	b = append(b, "\r\n# Persistence\r\n"...)
 	b.flag("loading", loading)
 	i.infoStorage(&b)
+	if i.FsyncHangs {
+		i.hasStalled = true
+		b.number("aof_pending_bio_fsync", 1)
+		b.number("aof_delayed_fsync", int64(i.w.now/(2*time.Second)))
+	}
 	if i.appendOnly {
 		b.flag("aof_enabled", true)
 		b.number("aof_current_size", int64(aofHeaderBytes+len(i.writes)*aofCommandBytes))

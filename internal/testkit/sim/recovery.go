@@ -12,8 +12,9 @@ const sparedMost = 3
 func (k *checker) intends(n *Node, e sentinel.Event) {
 	if e.Name == "" {
 		switch e.Code {
-		case sentinel.LogManualFailover:
+		case sentinel.LogManualFailover, sentinel.LogDiskSwitchover:
 			k.node(n).byHand = e.Master
+			k.of(n, e.Master).forDisk = e.Code == sentinel.LogDiskSwitchover
 		case sentinel.LogRoleRestore:
 			k.node(n).byHand, k.node(n).backTo = e.Master, e.Instance
 			k.shards.moves(n, e.Master)

@@ -326,6 +326,10 @@ func (s *syncWatch) bars(n *Node, i *Instance, other, chosen *replication.Info) 
 		return false
 	}
 	record, k := s.recordOf(n), &s.w.check
+	attempt := k.of(n, syncGroup)
+	if attempt.byHand && attempt.forDisk && i.hasStalled {
+		return true // SY-25
+	}
 	member := slices.ContainsFunc(record.Members, func(m syncrep.Member) bool { return m.RunID == other.RunID })
 	// A member that has only the inherited history is as good as any, if that is all that is required.
 	behind := other.ReplID != chosen.ReplID || other.Offset < chosen.Offset

@@ -1,0 +1,120 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gosentinel/quorum"
+)
+
+// A master whose disk has stalled keeps acknowledging writes that its file lacks, and a cold start
+// prefers that file. This file moves the role away with the coordinated failover that an operator
+// would request. Other modes have no such bound to protect, and keep a master that responds.
+//
+// Rule: SY-25.
+
+const (
+	// diskSwitchoverTurn separates the Sentinels' attempts. They see a stall up to one poll apart.
+	diskSwitchoverTurn = fastInfo
+	// diskSwitchoverRetry is the pause between attempts. Each election pauses the clients, so it
+	// doubles that pause, up to maxDiskSwitchoverDoublings times.
+	diskSwitchoverRetry        = 5 * time.Second
+	maxDiskSwitchoverDoublings = 6
+)
+
+// diskSwitchover is this Sentinel's progress during one stall of the master's disk.
+type diskSwitchover struct {
+	nextAt    time.Duration // 0 = no attempt is scheduled
+	elections int
+}
+
+// stepDiskSwitchover needs no deadline, because each INFO reply leads here.
+func (c *Core) stepDiskSwitchover(m *master) {
+	s := &m.sync.diskSwitchover
+	if !m.process.fsyncs.Stalled() {
+		*s = diskSwitchover{}
+		return
+	}
+	if !c.wantsDiskSwitchover(m) {
+		if m.process.fsyncs.Persistent() && c.now.Mono >= s.nextAt {
+			s.nextAt = 0 // the Sentinels take turns again when the obstacle is gone
+		}
+		return
+	}
+	if s.nextAt == 0 {
+		s.nextAt = c.now.Mono + time.Duration(c.diskSwitchoverRank(m))*diskSwitchoverTurn
+	}
+	if c.now.Mono < s.nextAt || len(c.preparations) >= preparationMost {
+		return
+	}
+	s.nextAt = c.now.Mono + diskSwitchoverRetry
+	c.prepare(m, 0, failoverRequest{coordinated: true, stalledDisk: true, timeout: selectMax})
+}
+
+func (c *Core) wantsDiskSwitchover(m *master) bool {
+	switch {
+	case !m.synchronous(), !m.process.fsyncs.Persistent():
+		return false
+	case m.sdown, m.failover.state != stateNone, m.ballot.Unfinished(m.configEpoch):
+		return false // another election may replace the master
+	case c.now.Mono < c.heldUntil(m), !c.enoughGood(m):
+		return false // the operator's limits on automatic failovers apply
+	case c.disk.stuck, c.votersWithoutStalledDisks(m) < quorum.Need(m.voters(), m.options.Quorum):
+		return false // a Sentinel that cannot save its vote stops granting leases, and the group would stop
+	}
+	return c.manualDecision(m, &failoverRequest{coordinated: true, stalledDisk: true}).replica() != nil
+}
+
+// votersWithoutStalledDisks assumes that each stalled server shares its disk with one Sentinel.
+// Different addresses do not rule that out, for example in containers.
+func (c *Core) votersWithoutStalledDisks(m *master) int {
+	voters := c.usable(m)
+	m.eachServer(func(i *instance) {
+		alreadyDown := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sdown && i.addr.hasIP(p.addr.IP) })
+		if i.process.fsyncs.Stalled() && !alreadyDown {
+			voters--
+		}
+	})
+	return voters
+}
+
+// diskSwitchoverRank is the election rank, except that Sentinels on the master's host come last.
+func (c *Core) diskSwitchoverRank(m *master) (rank int) {
+	if m.addr.hasIP(c.announceIP) || c.ownIPs[m.addr.IP] {
+		return m.voters() + c.rank(m)
+	}
+	for p := range c.better(m) {
+		if !m.addr.hasIP(p.addr.IP) {
+			rank++
+		}
+	}
+	return rank
+}
+
+// startDiskSwitchover ends the preparation. obstacle is why a coordinated failover is not possible, or "".
+func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle string) {
+	if !c.wantsDiskSwitchover(m) {
+		return // the disk has recovered, or a peer was first
+	}
+	if obstacle != "" {
+		c.note(&m.instance, "has a stalled disk, but a coordinated failover is not possible", obstacle)
+		return
+	}
+	s := &m.sync.diskSwitchover
+	s.elections++
+	s.nextAt = c.now.Mono + diskSwitchoverRetry<<min(s.elections, maxDiskSwitchoverDoublings)
+	c.logCoded(LevelWarning, Event{Code: LogDiskSwitchover, Master: m.name},
+		fmt.Sprintf("Starting a coordinated failover of '%s', because the disk of master %s keeps delaying fsyncs", m.name, c.replicaName(m.addr)))
+	c.startRequested(m, want)
+}
+
+// withoutStalledRewrite removes CONFIG REWRITE from a role change if i's disk has stalled. The
+// command would block the server, whose acknowledgements the new master may need.
+func (i *instance) withoutStalledRewrite(cmds [][]string) [][]string {
+	if !i.of.synchronous() || !i.process.fsyncs.Stalled() {
+		return cmds
+	}
+	rewrite := []string{i.of.rename("CONFIG"), "REWRITE"}
+	return slices.DeleteFunc(cmds, func(cmd []string) bool { return slices.Equal(cmd, rewrite) })
+}
