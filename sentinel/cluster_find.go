@@ -8,6 +8,7 @@ import (
 	"gosentinel/cluster"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/syntax"
+	"gosentinel/quorum"
 	"gosentinel/replication"
 )
 
@@ -19,6 +20,9 @@ func (c *Core) findShard(m *master, add addFinding) {
 	rc, i := m.shard.of, &m.instance
 	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.decider(rc).Timeout()+15*time.Second {
 		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run SENTINEL FAILOVER %s", lasts/time.Second, c.decide(m).Because, syntax.RedisWord(m.name))
+	}
+	if at := m.currentInstance(); !at.sdown && rc.member(at.addr).refusingSince != never {
+		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN. Restore the missing masters or slots, and check the cluster bus", c.replicaName(at.addr))
 	}
 	if len(m.replicas) == 0 {
 		add(findingNoReplica, i, "the shard has no replica, so its slots are unavailable if the master fails. Add one with redis-cli --cluster add-node ... --cluster-slave")
@@ -67,12 +71,36 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 		}
 	}
 	c.findLosses(rc, add)
-	if moves := c.moves(rc); len(moves) > 0 && rc.proto.options.ClusterRoles != "restore" {
-		what := make([]string, len(moves))
-		for k, m := range moves {
-			what[k] = rc.shards[m.Shard].name + " to " + m.To
-		}
+	c.findPlacement(rc, add)
+}
+
+// findPlacement reports masters that failovers could spread better. A layout that allows no better
+// placement, or one that cluster-shard asks for, has no moves.
+func (c *Core) findPlacement(rc *redisCluster, add addFinding) {
+	moves := c.moves(rc)
+	if len(moves) == 0 {
+		return
+	}
+	i := &rc.shards[0].instance
+	what := make([]string, len(moves))
+	for k, move := range moves {
+		what[k] = rc.shards[move.Shard].name + " to " + move.To
+	}
+	if rc.proto.options.ClusterRoles != "restore" {
 		add(findingClusterRoles, i, "masters are unevenly placed; suggested moves: %s. Set cluster-roles restore, or run SENTINEL FAILOVER manually", strings.Join(what, ", "))
+	}
+	mastersOn := map[string]int{}
+	for _, m := range rc.shards {
+		mastersOn[c.hostOf(m.currentInstance())]++
+	}
+	for _, move := range moves {
+		host := c.hostOf(rc.shards[move.Shard].currentInstance())
+		remaining := len(rc.shards) - mastersOn[host]
+		if mastersOn[host] > 1 && remaining < quorum.Majority(len(rc.shards)) {
+			add(findingMastersPiledUp, i, "%s runs %d of %d masters, so the cluster could not hold an election without that host. To spread them, fail over %s",
+				host, mastersOn[host], len(rc.shards), strings.Join(what, ", "))
+			return
+		}
 	}
 }
 

@@ -2,8 +2,6 @@ package sentinel
 
 import (
 	"strings"
-
-	"gosentinel/replication"
 )
 
 // ConnectionError says why this Sentinel cannot use a server or a peer.
@@ -162,15 +160,8 @@ func (e explainer) connections(all []ConnectionError) (reasons []Reason) {
 
 // replicationLinks gives a reason for each replica that responds but does not replicate from a working master.
 func (e explainer) replicationLinks() (reasons []Reason) {
-	m := e.m
-	masterWorks := !m.sdown && !m.loading() && m.failover.state == stateNone && e.c.unreachable(m) == ""
-	if !masterWorks {
-		return nil
-	}
-	for _, r := range m.replicas {
-		responds := !r.sdown && r.connected() && r.infoAt != never
-		linkDown := r.role == replication.Replica && !r.info.LinkUp && !r.info.Syncing && !r.info.Loading
-		if !responds || !linkDown {
+	for _, r := range e.m.replicas {
+		if !e.c.hasBrokenLink(r) {
 			continue
 		}
 		text := "replica " + r.name + " is not replicating: its link to the master was down in its last INFO reply"

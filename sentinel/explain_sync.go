@@ -53,7 +53,7 @@ func (c *Core) syncImpairment(m *master) string {
 
 // syncRisk says why the mode would block a failover of m, or returns "".
 func (c *Core) syncRisk(m *master) string {
-	if s := c.syncReport(m); s != nil {
+	if s := c.syncReport(m); s != nil && !s.NoSpare {
 		return s.Risk
 	}
 	return ""
@@ -137,6 +137,12 @@ func (c *Core) findSync(m *master, add addFinding) {
 		add(findingSyncBlocked, &m.instance, "a proxy refuses all commands: %s", s.Refusal)
 	case s.State == SyncActivating:
 		add(findingSyncActivating, &m.instance, "proxies hold commands, because synchronous mode is %s", s.Summary())
+	}
+	switch {
+	case s.NoSpare:
+		add(findingSyncNoSpare, &c.lostSpare(m, s.Members).instance, "%s", s.Risk)
+	case s.Risk != "":
+		add(findingSyncAtRisk, &m.instance, "%s", s.Risk)
 	}
 	var missing []string
 	for _, member := range s.Members {

@@ -55,6 +55,16 @@ const (
 	findingClusterRoles
 	findingHostLoss
 	findingClusterUnknown
+	findingReplicaDown
+	findingReplicaLinkDown
+	findingPeerDown
+	findingSyncAtRisk
+	findingSyncNoSpare
+	findingClusterDown
+	findingMastersPiledUp
+	findingOutOfMemory
+	findingMemoryNearlyFull
+	findingPersistence
 	findingUnmatchedCandidate
 	findingUnmatchedZone
 	findingLoading
@@ -111,6 +121,17 @@ var findingKinds = [...]struct {
 	findingClusterRoles:    {"roles", LevelNotice},
 	findingHostLoss:        {"host-loss", LevelWarning},
 	findingClusterUnknown:  {"cluster-unknown", LevelWarning},
+
+	findingReplicaDown:      {"replica-down", LevelWarning},
+	findingReplicaLinkDown:  {"replica-link-down", LevelWarning},
+	findingPeerDown:         {"peer-down", LevelWarning},
+	findingSyncAtRisk:       {"sync-at-risk", LevelWarning},
+	findingSyncNoSpare:      {"sync-no-spare", LevelWarning},
+	findingClusterDown:      {"cluster-down", LevelWarning},
+	findingMastersPiledUp:   {"masters-piled-up", LevelWarning},
+	findingOutOfMemory:      {"out-of-memory", LevelWarning},
+	findingMemoryNearlyFull: {"memory-nearly-full", LevelWarning},
+	findingPersistence:      {"persistence", LevelWarning},
 
 	findingUnmatchedCandidate: {"unmatched-candidate", LevelWarning},
 	findingUnmatchedZone:      {"unmatched-zone", LevelNotice},
@@ -174,8 +195,7 @@ func (c *Core) stepFindings(m *master) {
 		old := m.findings.find(f)
 		if old == nil {
 			m.findings.list = append(m.findings.list, toldFinding{f.code, f.i.name, f.text, c.now.Mono, c.now.Mono})
-			kind := findingKinds[f.code]
-			c.logLine(kind.level, "Finding "+kind.name+" "+f.i.name+": "+f.text)
+			c.logFinding(f.code, findingKinds[f.code].level, f.i.name+": "+f.text)
 			continue
 		}
 		old.last = c.now.Mono
@@ -183,7 +203,7 @@ func (c *Core) stepFindings(m *master) {
 	rest := m.findings.list[:0]
 	for _, f := range m.findings.list {
 		if c.now.Mono-f.last >= overAfter {
-			c.logLine(LevelNotice, "Finding "+findingKinds[f.code].name+" "+f.about+" resolved")
+			c.logFinding(f.code, LevelNotice, f.about+" resolved")
 			continue
 		}
 		rest = append(rest, f)
@@ -210,6 +230,7 @@ func (c *Core) findings(m *master) (found []finding) {
 		found = append(found, finding{code, i, fmt.Sprintf(format, args...)})
 	}
 	c.findGroup(m, add)
+	c.findLostRedundancy(m, add)
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
 			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). If it was removed permanently, run SENTINEL FORGET %s SENTINEL %s",
@@ -390,17 +411,9 @@ func (c *Core) showFindings(in Request) {
 		}
 	}
 	l := c.printer()
-	if c.diskProblem() != "" {
-		l.finding(finding{code: findingNotSaved, text: c.diskProblem()}, 0)
-	}
-	if c.signsHellos() && c.acceptsAnonymous() {
-		l.finding(finding{code: findingOpenPort, text: "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication"}, 0)
-	}
-	for _, rc := range c.clusters {
-		if len(in.Args) < 3 || string(in.Args[2]) == rc.name {
-			c.findUnknown(rc, func(code findingCode, i *instance, format string, args ...any) {
-				l.finding(finding{code, i, fmt.Sprintf(format, args...)}, 0)
-			})
+	for _, f := range c.processFindings() {
+		if f.i == nil || len(in.Args) < 3 || string(in.Args[2]) == f.i.of.name {
+			l.finding(f, 0)
 		}
 	}
 	for _, m := range masters {
@@ -417,20 +430,15 @@ func (c *Core) showFindings(in Request) {
 
 // finding is a row of SENTINEL FINDINGS.
 func (t printer) finding(f finding, since time.Duration) {
-	level, name, instance := "info", "", ""
-	if findingKinds[f.code].level == LevelWarning {
-		level = "warning"
-	}
-	if f.i != nil {
-		name = f.i.of.name
-		if f.i.kind != kindMaster {
-			instance = f.i.describe(t.c)
-		}
+	public := t.c.publicFinding(f)
+	instance := ""
+	if public.Address != "" {
+		instance = f.i.describe(t.c)
 	}
 	t.startRow()
-	t.str("code", findingKinds[f.code].name)
-	t.str("level", level)
-	t.str("master", name)
+	t.str("code", public.Code)
+	t.str("level", public.Level)
+	t.str("master", public.Master)
 	t.str("instance", instance)
 	t.num("since-ms", ms(since))
 	t.str("text", f.text)

@@ -40,6 +40,8 @@ type Overview struct {
 	// Resources are the master's. Health is nil if no server has a problem.
 	Resources *ServerResources `json:"resources,omitempty"`
 	Health    *ServerHealth    `json:"health,omitempty"`
+	// Problems is nil if no finding of the master is a problem. It does not affect Ready.
+	Problems *Problems `json:"problems,omitempty"`
 
 	SDown         bool   `json:"-"`
 	ODown         bool   `json:"-"`
@@ -163,6 +165,7 @@ func (c *Core) overview(m *master) Overview {
 	o.Sync = c.syncReport(m)
 	o.Reachability = c.reachability(m.currentInstance())
 	o.Resources, o.Health = m.currentInstance().resources(), HealthOf(c.serverProblems(m))
+	o.Problems = c.problems(c.findings(m))
 	o.Failovers = m.failovers
 	if verdict == VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)

@@ -144,17 +144,45 @@ func (c *Core) replicationProblems(m *master) (problems []ServerProblem) {
 	return problems
 }
 
-func (c *Core) findServerProblems(m *master, add addFinding) {
-	for _, problem := range c.replicationProblems(m) {
-		if problem.Code == ProblemSyncLoop {
-			add(findingSyncLoop, &m.replicaNamed(problem.Address).instance, "it %s", problem.Text)
+// findingCode returns the finding of the same name. Lag and an import have none, because they occur in normal operation.
+func (p ServerProblem) findingCode() (findingCode, bool) {
+	for code, kind := range &findingKinds {
+		if kind.name == string(p.Code) {
+			return findingCode(code), true
 		}
+	}
+	return 0, false
+}
+
+// Finding returns p as a finding of a master, and whether it counts as one.
+func (p ServerProblem) Finding(master string) (Finding, bool) {
+	_, isFinding := p.findingCode()
+	return Finding{Code: string(p.Code), Level: FindingWarning, Master: master, Address: p.Address, Text: p.sentence()}, isFinding
+}
+
+func (p ServerProblem) sentence() string { return p.Address + " " + p.Text }
+
+func (c *Core) findServerProblems(m *master, add addFinding) {
+	for _, problem := range c.serverProblems(m) {
+		code, isFinding := problem.findingCode()
+		if !isFinding {
+			continue
+		}
+		about := &m.instance
+		if r := m.replicaNamed(problem.Address); r != nil {
+			about = &r.instance
+		}
+		add(code, about, "%s", problem.sentence())
+	}
+	memory := m.currentInstance().resources()
+	if memory != nil && memory.IsNearlyFull() && !memory.IsFull() {
+		add(findingMemoryNearlyFull, &m.instance, "the master uses over 90%% of maxmemory and cannot evict keys. Delete keys, or raise maxmemory on every server")
 	}
 }
 
 func problemReasons(problems []ServerProblem) (reasons []Reason) {
 	for _, p := range problems {
-		reasons = append(reasons, Reason{Code: "server", OK: Bad, Text: p.Address + " " + p.Text, Data: facts("address", p.Address, "problem", string(p.Code))})
+		reasons = append(reasons, Reason{Code: "server", OK: Bad, Text: p.sentence(), Data: facts("address", p.Address, "problem", string(p.Code))})
 	}
 	return reasons
 }

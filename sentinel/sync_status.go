@@ -39,6 +39,8 @@ type SyncStatus struct {
 	Reason string `json:"reason,omitempty"`
 	// Risk says why a failure of the master would block the group, or could lose writes.
 	Risk string `json:"risk,omitempty"`
+	// NoSpare means that Risk is only about lost redundancy: a replica could still be promoted safely.
+	NoSpare bool `json:"no_spare,omitempty"`
 	// Refusal is the error with which a proxy refuses all commands because of its own login.
 	Refusal  string       `json:"refusal,omitempty"`
 	Setting  int          `json:"setting"`  // this Sentinel's sync-replicas
@@ -80,6 +82,10 @@ func (c *Core) syncStatus(m *master) SyncStatus {
 		status.State, status.Reason = SyncActivating, "a majority of the Sentinels has not confirmed the mode yet"
 	}
 	status.Risk, status.Refusal = c.riskOfFailure(m, &a), c.proxyRefusal(m)
+	if absent := c.lostSpare(m, status.Members); absent != nil && status.Risk == "" {
+		status.Risk = "the loss of one more server would stop the group, because " + absent.name + " is not a working member"
+		status.NoSpare = true
+	}
 	return status
 }
 

@@ -32,6 +32,7 @@ type Vitals struct {
 	ScriptsQueued  int
 	Simulated      int // flags of SIMULATE-FAILURE
 	Resolve        bool
+	Problems       *Problems // those that belong to no master, or nil
 	Counts
 }
 
@@ -43,6 +44,7 @@ func (c *Core) Vitals() Vitals {
 		RunID: c.myID, Epoch: uint64(c.epoch), Masters: len(c.masters), Tilt: c.tilt, SaveError: c.diskProblem(), DiskSick: c.disk.sick,
 		ScriptsRunning: c.scripts.running, ScriptsQueued: len(c.scripts.queue), Simulated: int(c.simulate), Resolve: c.resolveHostnames, Counts: c.counts,
 	}
+	v.Problems = c.problems(c.processFindings())
 	v.Tilts = uint64(c.tilts)
 	if c.tilt {
 		v.TiltSince = c.now.Mono - c.tiltAt

@@ -350,3 +350,34 @@ tests:
               description: "If this was not planned, check the failover history and the previous master."
               command: gosentinel explain m
               runbook: "docs/guides/troubleshooting.md#failedover"
+
+  - name: Degraded, for a code that the rules do not name
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="new"}', values: '_ 1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="b",master_name="m",code="new"}', values: '_ 1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="out-of-memory"}', values: '_ 1x40'}
+    promql_expr_test:
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="Degraded",severity="warning"}', value: 1}]}
+
+  - name: a rolling restart that takes four minutes per server
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="replica-down",address="x:1"}', values: '1x8 stale'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="replica-down",address="x:2"}', values: '_x8 1x8 stale'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="sync-no-spare",address="x:1"}', values: '1x8 stale'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="sync-no-spare",address="x:2"}', values: '_x8 1x8 stale'}
+      - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="a",master_name="m",state="active"}', values: '1x40'}
+      - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="a",master_name="m"}', values: '1x16 0x20'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: []}
+
+  - name: ClusterDown
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="c/0",code="cluster-down"}', values: '_ 1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="c/1",code="cluster-down"}', values: '_ 1x40'}
+    promql_expr_test:
+      - {expr: 'count by (alertname, cluster_name) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - {expr: 'count by (alertname, cluster_name) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [{labels: '{alertname="ClusterDown",cluster_name="c"}', value: 1}]}

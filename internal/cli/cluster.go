@@ -8,25 +8,51 @@ import (
 	"strings"
 
 	"gosentinel/internal/escape"
+	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
 )
 
-// clusters gives the Redis Clusters that are to be shown, and the names of the masters:
-// where a cluster is named its shards are meant.
-//
+// selection is what the arguments of status stand for.
+type selection struct {
+	clusters   []sentinel.ClusterOverview
+	masters    []string // the arguments, with each cluster replaced by its shards
+	notChecked []string // why a cluster is missing from clusters
+}
+
 // Rule: CL-6.
-func (s *session) clusters(ctx context.Context, names []string) (shown []sentinel.ClusterOverview, masters []string, err error) {
-	all, err := s.Clusters(ctx, s.first)
-	for _, c := range all {
-		i := slices.Index(names, c.Name)
-		if len(names) == 0 || i >= 0 {
-			shown = append(shown, c)
-		}
-		if i >= 0 && len(c.Shards) > 0 {
-			names = slices.Concat(names[:i], c.Shards, names[i+1:])
+func (s *session) selectClusters(ctx context.Context, names []string) (selection, error) {
+	all, denied, err := s.Clusters(ctx, s.first)
+	chosen := selection{masters: names}
+	isWanted := func(cluster string) bool { return len(names) == 0 || slices.Contains(names, cluster) }
+	expand := func(cluster string, shards []string) {
+		i := slices.Index(chosen.masters, cluster)
+		if i >= 0 && len(shards) > 0 {
+			chosen.masters = slices.Concat(chosen.masters[:i], shards, chosen.masters[i+1:])
 		}
 	}
-	return shown, names, err
+	for _, c := range all {
+		if isWanted(c.Name) {
+			chosen.clusters = append(chosen.clusters, c)
+			expand(c.Name, c.Shards)
+		}
+	}
+	for _, c := range denied {
+		if isWanted(c.Name) {
+			chosen.notChecked = append(chosen.notChecked, s.first+": "+c.String())
+			expand(c.Name, s.shardsByName(ctx, c.Name))
+		}
+	}
+	return chosen, err
+}
+
+// shardsByName finds a cluster's shards without SENTINEL CLUSTER.
+func (s *session) shardsByName(ctx context.Context, cluster string) (shards []string) {
+	for _, m := range s.Sentinel(ctx, s.first, survey.Query{}).Masters {
+		if strings.HasPrefix(m.Name, cluster+"/") {
+			shards = append(shards, m.Name)
+		}
+	}
+	return shards
 }
 
 var clusterMarks = map[string]mark{"up": fine, "degraded": warning, "rescuing": busy, "down": trouble, "unknown": trouble}

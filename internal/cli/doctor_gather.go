@@ -138,12 +138,26 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 	if d.Ours {
 		d.Settings, d.SettingsRefusal = e.settings(ctx, s.Address)
 		d.Proxies = list("SENTINEL", "PROXY")
-		clusters, _ := e.sentinels.Clusters(ctx, s.Address)
+		e.addProblems(ctx, &d, s)
+		clusters, denied, _ := e.sentinels.Clusters(ctx, s.Address)
+		for _, c := range denied {
+			d.NotChecked = append(d.NotChecked, c.String())
+		}
 		for i := range clusters {
 			d.Clusters = append(d.Clusters, clusterFacts(&clusters[i]))
 		}
 	}
 	return d
+}
+
+func (e *examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *survey.Sentinel) {
+	findings, err := e.sentinels.Findings(ctx, s)
+	if err != nil {
+		d.NotChecked = append(d.NotChecked, err.Error())
+	}
+	for _, f := range sentinel.ProblemsOf(findings).List() {
+		d.Problems = append(d.Problems, doctor.Problem{Code: f.Code, Master: f.Master, Address: f.Address, Text: f.Text})
+	}
 }
 
 // standaloneProxies returns those that are connected to a Sentinel. A user who may not list clients sees none.
@@ -171,9 +185,6 @@ func masterFacts(m *survey.Master) doctor.Master {
 		return d
 	}
 	d.NeverReplied = m.Explanation.NeverReplied
-	for _, p := range m.Explanation.ServerProblems {
-		d.ServerProblems = append(d.ServerProblems, doctor.ServerProblem{Address: p.Address, Code: string(p.Code), Text: p.Text})
-	}
 	d.ConnectionErrors = map[string]doctor.ConnectionError{}
 	for _, e := range m.Explanation.ConnectionErrors {
 		d.ConnectionErrors[e.Address] = doctor.ConnectionError{Fault: string(e.Fault), Text: e.Text, Advice: e.Advice}

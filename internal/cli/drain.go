@@ -153,7 +153,7 @@ func (d *drainer) findMasters(ctx context.Context, names []string) ([]*masterMov
 	if err != nil {
 		return nil, nobody(err)
 	}
-	clusters, err := d.Clusters(ctx, d.first)
+	clusters, _, err := d.Clusters(ctx, d.first)
 	if err != nil {
 		return nil, nobody(err)
 	}

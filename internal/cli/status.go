@@ -25,6 +25,11 @@ type picture struct {
 	Clusters  []sentinel.ClusterOverview `json:"clusters,omitempty"` // as the first Sentinel sees them
 	Masters   []standing                 `json:"masters"`
 	Proxies   []proxyEndpoint            `json:"proxies,omitempty"` // without named masters, only those that are not healthy
+	// Findings are those of the first Sentinel that monitors each master.
+	Findings   []sentinel.Finding `json:"findings,omitempty"`
+	NotChecked []string           `json:"not_checked,omitempty"` // the queries that were denied or failed
+
+	queried map[string]findingsByMaster // by the Sentinel's address
 }
 
 // watcher is one Sentinel; what is not known is absent.
@@ -57,10 +62,10 @@ func (w *world) status() *cobra.Command {
 		Short: "Show the state of all Sentinels and masters",
 		Long: "Lists the Sentinels, the Redis Clusters and up to " + strconv.Itoa(oneScreen) + " masters, unhealthy ones\n" +
 			"first. For a named master or cluster, it also lists each server with its role,\n" +
-			"state, lag, memory and version, and the proxies. Connection errors and\n" +
+			"state, lag, memory and version, and the proxies. Findings, connection errors and\n" +
 			"proxies that refuse commands follow the tables.\n\n" +
-			"A master is ready if it has memory for writes, its servers can save their data,\n" +
-			"and a failover would succeed now. Each row starts with\n" +
+			"A master is ready if a failover would succeed now and the Sentinel reports no\n" +
+			"problem, such as a replica that is down. Each row starts with\n" +
 			". (healthy), * (in progress), ! (warning) or x (error).",
 		Example: `  # Show the deployment, starting from the Sentinel on this host
   gosentinel status
@@ -86,7 +91,8 @@ func (w *world) status() *cobra.Command {
 		case watch && len(masters) == 0:
 			return s.watch(ctx, masters)
 		}
-		clusters, masters, err := s.clusters(ctx, masters)
+		chosen, err := s.selectClusters(ctx, masters)
+		masters = chosen.masters
 		switch {
 		case err != nil:
 			return nobody(err)
@@ -97,7 +103,8 @@ func (w *world) status() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		p.Clusters = clusters
+		p.Clusters = chosen.clusters
+		p.NotChecked = append(p.NotChecked, chosen.notChecked...)
 		if len(masters) > 0 {
 			s.addMembers(ctx, p)
 		} else {
@@ -138,27 +145,35 @@ func (s *session) look(ctx context.Context, masters []string) (*picture, error) 
 	for i := range found.Sentinels {
 		p.Sentinels[i] = watcherOf(&found.Sentinels[i])
 	}
+	p.queried = map[string]findingsByMaster{}
+	first := &found.Sentinels[0]
+	p.Findings = s.findingsOf(ctx, p, first).withoutMaster(first, masters)
 	for _, t := range found.Tables() {
 		if masters != nil && !slices.Contains(masters, t.Master) {
 			continue
 		}
-		s.ensureExplained(ctx, t)
-		p.Masters = append(p.Masters, standingOf(t))
+		source := s.ensureExplained(ctx, t)
+		findings := s.findingsOf(ctx, p, source)[t.Master]
+		m := standingOf(t)
+		m.Problems = sentinel.ProblemsOf(findings)
+		p.Masters = append(p.Masters, m)
+		p.Findings = append(p.Findings, findings...)
 	}
 	slices.SortStableFunc(p.Masters, func(a, b standing) int { return cmp.Compare(rank(a.mark()), rank(b.mark())) })
 	return p, nil
 }
 
-// ensureExplained asks about a master that only others than the first Sentinel watch.
-func (s *session) ensureExplained(ctx context.Context, t survey.Table) {
-	i := slices.IndexFunc(t.Rows, func(r survey.Row) bool { return r.Master != nil })
-	if t.Rows[i].Master.Explanation != nil {
-		return
+// ensureExplained returns the first Sentinel that monitors a master, and fetches its explanation if the survey has not.
+func (s *session) ensureExplained(ctx context.Context, t survey.Table) *survey.Sentinel {
+	row := t.Rows[slices.IndexFunc(t.Rows, func(r survey.Row) bool { return r.Master != nil })]
+	if row.Master.Explanation != nil {
+		return row.Sentinel
 	}
-	one := s.Sentinel(ctx, t.Rows[i].Sentinel.Address, survey.Query{Masters: []string{t.Master}, Explain: true})
+	one := s.Sentinel(ctx, row.Sentinel.Address, survey.Query{Masters: []string{t.Master}, Explain: true})
 	if m := one.Master(t.Master); m != nil {
-		t.Rows[i].Master.Explanation = m.Explanation
+		row.Master.Explanation = m.Explanation
 	}
+	return row.Sentinel
 }
 
 func watcherOf(s *survey.Sentinel) watcher {
@@ -197,15 +212,15 @@ func (m *standing) mark() mark {
 	switch {
 	case m.State == "failing_over":
 		return busy
-	case m.State == "down", m.syncState() == sentinel.SyncBlocked, m.unreachable(), m.has(sentinel.ProblemOutOfMemory):
+	case m.State == "down", m.syncState() == sentinel.SyncBlocked, m.unreachable(), m.has(sentinel.ProblemOutOfMemory), m.Problems.Has("cluster-down"):
 		return trouble
-	case !m.Ready || len(m.Disagree) > 0, m.has(sentinel.ProblemPersistence):
+	case !m.Ready || len(m.Disagree) > 0, m.Problems != nil:
 		return warning
 	}
 	return fine
 }
 
-func (m *standing) has(code sentinel.ProblemCode) bool { return m.Health.Problem(code) != nil }
+func (m *standing) has(code sentinel.ProblemCode) bool { return m.Problems.Has(string(code)) }
 
 // unreachable reports whether the Sentinel cannot use the master, and SDOWN alone would not say so.
 func (m *standing) unreachable() bool {
@@ -233,15 +248,19 @@ func (m *standing) word() string {
 		return "out of memory"
 	case m.State == "up" && m.has(sentinel.ProblemPersistence):
 		return "disk error"
+	case m.State == "up" && m.Problems.Has("cluster-down"):
+		return "cluster down"
 	case m.State == "up" && !m.Ready:
 		return "not ready"
+	case m.State == "up" && m.Problems != nil:
+		return "degraded"
 	case m.State == "up":
 		return "ready"
 	}
 	return strings.ReplaceAll(m.State, "_", " ")
 }
 
-// judge gives the exit status: whether a failover of each master would succeed now.
+// judge gives the exit status.
 func (p *picture) judge(named []string) error {
 	for _, name := range named {
 		isCluster := slices.ContainsFunc(p.Clusters, func(c sentinel.ClusterOverview) bool { return c.Name == name })
@@ -249,8 +268,10 @@ func (p *picture) judge(named []string) error {
 			return &failure{statusNotSo, fmt.Errorf("no Sentinel monitors a master named %q", name)}
 		}
 	}
-	// Of one that nobody tells of there may be no shard to judge.
-	if slices.ContainsFunc(p.Masters, func(m standing) bool { return m.mark() != fine }) || slices.ContainsFunc(p.Clusters, func(c sentinel.ClusterOverview) bool { return c.State == "unknown" }) {
+	masterFails := slices.ContainsFunc(p.Masters, func(m standing) bool { return m.mark() != fine })
+	// Releases up to 0.4.0 report CLUSTERDOWN in the cluster's state before they have a finding.
+	clusterFails := slices.ContainsFunc(p.Clusters, func(c sentinel.ClusterOverview) bool { return c.State != "up" })
+	if masterFails || clusterFails || sentinel.ProblemsOf(p.Findings) != nil {
 		return &failure{status: statusNotSo}
 	}
 	return nil
@@ -270,9 +291,6 @@ func (s *session) show(p *picture, all bool) error {
 			return err
 		}
 	}
-	if len(p.Masters) == 0 {
-		return nil
-	}
 	shown := p.Masters
 	if !all {
 		shown = shown[:min(oneScreen, len(shown))]
@@ -288,13 +306,16 @@ func (s *session) show(p *picture, all bool) error {
 			return err
 		}
 	}
-	for _, note := range causeNotes(shown, p.Proxies) {
+	for _, note := range slices.Concat(p.findingNotes(p.Masters[len(shown):]), causeNotes(shown, p.Proxies)) {
 		fmt.Fprintln(out, printable(note))
 	}
 	for i := range shown {
 		for _, note := range shown[i].syncNotes(s.cmd.Root().Name()) {
 			fmt.Fprintln(out, printable(note))
 		}
+	}
+	if len(p.Masters) == 0 {
+		return nil
 	}
 	_, err := fmt.Fprintln(out, p.count(len(shown)))
 	return err
@@ -333,6 +354,9 @@ func mastersTable(masters []standing) *table {
 	for i := range masters {
 		m := &masters[i]
 		why := strings.Join(append(m.Disagree[:len(m.Disagree):len(m.Disagree)], m.Why), "; ")
+		if m.Ready && m.Problems != nil {
+			why = m.problemCodes() + "; " + why
+		}
 		cells := []string{m.Name, m.word(), m.Address, strconv.FormatUint(m.Epoch, 10), fmt.Sprintf("%d/%d", m.Promotable, m.Replicas),
 			fmt.Sprintf("%d/%d (%d)", m.Usable, m.Sentinels, m.Needed)}
 		if withSync {

@@ -37,7 +37,7 @@ func causeNotes(masters []standing, proxies []proxyEndpoint) (notes []string) {
 	seen := map[string]bool{}
 	for i := range masters {
 		for _, r := range masters[i].causes {
-			if seen[r.Text] {
+			if seen[r.Text] || masters[i].hasFindingFor(r) {
 				continue
 			}
 			seen[r.Text] = true

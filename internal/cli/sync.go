@@ -54,12 +54,19 @@ func (m *standing) syncCell() string {
 	return fmt.Sprintf("%s k=%d %d/%d", m.Sync.State, m.Sync.Replicas, valid, len(m.Sync.Members))
 }
 
-// syncNotes repeat a problem in full, because a terminal truncates the table's last column.
+// syncNotes repeat a problem in full, unless a finding does, because a terminal truncates the table's last column.
 func (m *standing) syncNotes(program string) []string {
-	if m.Sync == nil || m.Sync.State == sentinel.SyncActive && m.Sync.Risk == "" && m.Sync.Refusal == "" {
+	if m.Sync == nil {
 		return nil
 	}
-	notes := []string{syncSentence(m.Name, m.Sync)}
+	serves := m.Sync.State == sentinel.SyncActive && m.Sync.Refusal == ""
+	if serves && (m.Sync.Risk == "" || m.Problems.Has("sync-at-risk") || m.Problems.Has("sync-no-spare")) {
+		return nil
+	}
+	var notes []string
+	if !m.Problems.Has("sync-blocked") && !m.Problems.Has("sync-activating") {
+		notes = append(notes, syncSentence(m.Name, m.Sync))
+	}
 	if m.Verdict == sentinel.VerdictNoReplica {
 		notes = append(notes, fmt.Sprintf("To see which server would be promoted, and then confirm or cancel, run: %s failover %s --force", program, syntax.ShellWord(m.Name)))
 	}

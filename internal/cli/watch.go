@@ -126,7 +126,7 @@ func (s *session) printChanges(pictures <-chan seen) error {
 		t := mastersTable(now.picture.Masters)
 		for i, l := range t.lines {
 			m := &now.picture.Masters[i]
-			state := fmt.Sprint(m.word(), m.Address, m.Epoch, m.Verdict, m.Disagree)
+			state := fmt.Sprint(m.word(), m.Address, m.Epoch, m.Verdict, m.Disagree, m.problemCodes())
 			if known[m.Name] == state {
 				continue
 			}

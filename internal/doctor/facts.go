@@ -62,6 +62,8 @@ type Sentinel struct {
 	Proxies         []Fields // SENTINEL PROXY; only ours have any
 	Standalone      []Fields // the standalone proxies in CLIENT LIST, with the field names of SENTINEL PROXY
 	Clusters        []Cluster
+	Problems        []Problem
+	NotChecked      []string // why Clusters or Problems is incomplete
 	BadScripts      []string // scripts of masters that are missing or not executable, seen from its host
 }
 
@@ -92,7 +94,6 @@ type Master struct {
 	TLSFailures map[string]string // why this Sentinel cannot connect, by address
 	// ConnectionErrors are by address. Redis Sentinel reports none.
 	ConnectionErrors map[string]ConnectionError
-	ServerProblems   []ServerProblem
 	NeverReplied     bool  // the master has not replied to this Sentinel since monitoring began
 	Sync             *Sync // nil: synchronous mode is off, or this Sentinel does not have it
 }

@@ -146,10 +146,14 @@ func TestOnlyRedisSentinelEntersTiltForAClockStep(t *testing.T) {
 // Rule: SY-22.
 func TestSyncLoopIsReportedOnce(t *testing.T) {
 	f := sound()
-	all(f, func(m *Master) {
-		m.ServerProblems = []ServerProblem{{"10.0.0.3:6379", "sync-loop", "repeats"}, {"10.0.0.2:6379", "lagging", "lags"}}
-	})
-	require.Equal(t, []string{"error sync-loop 10.0.0.3:6379"}, told(Run(f, Checks)))
+	for i := range f.Sentinels {
+		f.Sentinels[i].Problems = []Problem{
+			{"sync-loop", "mm", "10.0.0.3:6379", "has a check of its own"},
+			{"persistence", "mm", "10.0.0.2:6379", "has a check that does not see it"},
+			{"of-a-later-release", "mm", "", "has no check"},
+		}
+	}
+	require.Equal(t, []string{"error sync-loop 10.0.0.3:6379", "warning sentinel-findings 10.0.0.2:6379", "warning sentinel-findings mm"}, told(Run(f, Checks)))
 }
 
 // Rule: M-46.

@@ -56,6 +56,7 @@ var Checks = []Check{
 	{"sync-diskless-load", "A synchronous member deletes its data before a full resynchronization completes.", "Set `repl-diskless-load disabled`.", (*look).syncDisklessLoad},
 	{"sync-eviction", "A synchronous member can evict acknowledged writes.", "Set `maxmemory-policy noeviction`.", (*look).syncEviction},
 	{"sync-acl", "The proxy's user lacks an ACL permission to confirm writes.", "Run the printed `ACL SETUSER`.", (*look).syncACL},
+	{"sentinel-findings", "A Sentinel reports a problem that no other check covers.", "Follow the advice in its text.", (*look).sentinelFindings},
 	{"down-after", "`down-after-milliseconds` is shorter than a normal stall.", "Use the suggested value.", (*look).downAfter},
 	{"backlog", "The replication backlog is too small to cover a failover.", "Raise `repl-backlog-size`.", (*look).backlog},
 	{"full-parallel", "All replicas resynchronize concurrently and serve no reads.", "Set `parallel-syncs 1`.", (*look).fullParallel},

@@ -90,6 +90,9 @@ func (e *Exporter) Gather() (out []*dto.MetricFamily, done func(), err error) {
 	}
 	out = append(out, e.vital(&v)...)
 	out = append(out, e.masters.fill(all)...)
+	if problems := problemFamily(&v, all); problems != nil {
+		out = append(out, problems)
+	}
 	if e.level != "process" {
 		clusters, err := e.source.Clusters()
 		if err != nil {

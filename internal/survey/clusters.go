@@ -9,29 +9,51 @@ import (
 	"gosentinel/sentinel"
 )
 
-// Clusters are the Redis Clusters that a Sentinel of ours watches, in the figures of the
-// HTTP API. An original has none, nor has one that refuses to tell; the error is why
-// nobody answered.
+// Clusters returns the Redis Clusters that a Sentinel monitors, as the HTTP API has them. Redis Sentinel
+// has none. denied has the clusters that the user may not read.
 //
 // Rule: CL-80.
-func (a *Asker) Clusters(ctx context.Context, address string) ([]sentinel.ClusterOverview, error) {
+func (a *Asker) Clusters(ctx context.Context, address string) (all []sentinel.ClusterOverview, denied []DeniedCluster, err error) {
 	names, err := a.Ask(ctx, address, "SENTINEL", "CLUSTERS")
 	if err != nil && Code(err) == "" {
-		return nil, err
+		return nil, nil, err
 	}
 	var commands [][]string
 	list, _ := names.([]any)
+	if Code(err) == "NOPERM" {
+		list = a.shardPrefixes(ctx, address)
+	}
 	for _, name := range list {
 		text, _ := name.(string)
 		commands = append(commands, []string{"SENTINEL", "CLUSTER", text})
 	}
-	var all []sentinel.ClusterOverview
-	for _, answer := range a.AskAll(ctx, address, commands) {
-		if answer.Err == nil { // else it is gone, or the user may only list them
+	for i, answer := range a.AskAll(ctx, address, commands) {
+		switch {
+		case answer.Err == nil:
 			all = append(all, clusterOf(answer.Value))
+		case Code(answer.Err) == "NOPERM":
+			denied = append(denied, DeniedCluster{Name: commands[i][2]})
 		}
 	}
-	return all, nil
+	return all, denied, nil
+}
+
+// shardPrefixes substitutes for SENTINEL CLUSTERS: a shard is named <cluster>/<label>.
+func (a *Asker) shardPrefixes(ctx context.Context, address string) (names []any) {
+	for _, m := range a.Sentinel(ctx, address, Query{}).Masters {
+		prefix, _, isShard := strings.Cut(m.Name, "/")
+		if isShard {
+			names = append(names, prefix)
+		}
+	}
+	return slices.Compact(names)
+}
+
+// DeniedCluster is a cluster for which the user may not run SENTINEL CLUSTER.
+type DeniedCluster struct{ Name string }
+
+func (d DeniedCluster) String() string {
+	return "SENTINEL CLUSTER " + d.Name + " was denied (NOPERM); grant this user +sentinel|cluster"
 }
 
 // clusterNames are those of all Redis Clusters that some Sentinel watches. Who has no master with

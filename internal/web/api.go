@@ -94,6 +94,8 @@ type vitals struct {
 	LoopAgeMS      int64           `json:"loop_age_ms"`
 	ScriptsRunning int             `json:"scripts_running"`
 	ScriptsQueued  int             `json:"scripts_queued"`
+
+	Problems *sentinel.Problems `json:"problems,omitempty"`
 }
 
 // installedName returns the executable's file name for the commands that the dashboard
@@ -116,6 +118,7 @@ func (s *Server) vitals(ctx context.Context) (vitals, error) {
 	out := vitals{
 		Address: s.o.Address, RunID: v.RunID, Version: s.o.Version, Epoch: v.Epoch, StartedAt: sentinel.Moment(s.begun.UnixMilli()), Masters: v.Masters,
 		Program: s.program, Tilt: v.Tilt, SaveError: v.SaveError, LoopAgeMS: s.o.Age().Milliseconds(), ScriptsRunning: v.ScriptsRunning, ScriptsQueued: v.ScriptsQueued,
+		Problems: v.Problems,
 	}
 	for i := range all {
 		if !all[i].Ready {

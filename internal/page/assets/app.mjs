@@ -110,6 +110,7 @@ function App() {
     <section class="fleet" aria-label="All masters">
       <div class="head"><h2><span class="num">${number(masters.length)}</span> ${masters.length === 1 ? 'master' : 'masters'}</h2><${Summary} masters=${masters} /><span class="hint mute">one cell per master, grouped by name</span></div>
       <${Band} store=${store} selected=${name} theme=${theme} />
+      ${v.problems?.map(p => html`<p class="finding warn">${p.master} ${p.code}: ${p.text}</p>`)}
       <${Refused} error=${store.refused.sentinel} />
     </section>
     <main>

@@ -5,12 +5,14 @@ export const states = {
   blocked: { shape: 'cross', tone: 'bad', word: 'Blocked' },
   down: { shape: 'square', tone: 'bad', word: 'Down', many: 'down (ODOWN)' },
   full: { shape: 'square', tone: 'bad', word: 'Out of memory' },
+  refusing: { shape: 'square', tone: 'bad', word: 'Cluster down' },
   failing: { shape: 'diamond', tone: 'prog', word: 'Failing over' },
   suspected: { shape: 'half', tone: 'warn', word: 'Suspected', many: 'suspected (SDOWN)' },
   activating: { shape: 'half', tone: 'warn', word: 'Activating', many: 'activating synchronous mode' },
   tilt: { shape: 'triangle', tone: 'warn', word: 'TILT', many: 'unknown (TILT)' },
   disk: { shape: 'triangle', tone: 'warn', word: 'Disk error', many: 'with a disk error' },
   unready: { shape: 'triangle', tone: 'warn', word: 'Not ready', many: 'up, but not ready to fail over' },
+  degraded: { shape: 'triangle', tone: 'warn', word: 'Degraded' },
   held: { shape: 'bars', tone: 'accent', word: 'On hold', many: 'with failover on hold' },
   ready: { shape: 'disc', tone: 'ok', word: 'Ready' },
 };
@@ -23,7 +25,7 @@ export const isHeld = m => !m.maintenance_ineffective && (m.maintenance || m.ver
 
 export const validMembers = sync => sync.members?.filter(m => m.state === 'valid').length;
 
-const hasProblem = (m, code) => m.health?.problems.some(p => p.code === code);
+const hasProblem = (m, code) => m.problems?.some(p => p.code === code);
 
 /** The key in states of an overview. A hold never hides that the master is down. */
 export function stateOf(m) {
@@ -34,8 +36,10 @@ export function stateOf(m) {
   if (m.sync && m.sync.state !== 'active') return m.sync.state;
   if (hasProblem(m, 'out-of-memory')) return 'full';
   if (hasProblem(m, 'persistence')) return 'disk';
-  if (isHeld(m)) return 'held';
-  return m.ready && !m.sync?.risk ? 'ready' : 'unready';
+  if (hasProblem(m, 'cluster-down')) return 'refusing';
+  if (!m.ready && !isHeld(m)) return 'unready';
+  if (m.problems) return 'degraded';
+  return isHeld(m) ? 'held' : 'ready';
 }
 
 export const isProblem = state => state !== 'ready' && state !== 'held';

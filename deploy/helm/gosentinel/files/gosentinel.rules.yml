@@ -22,8 +22,26 @@ groups:
             gosentinel explain {{ with $labels.master_name }}{{ if match "^-" . }}-- {{ end }}{{ if match `^[\w./:@-]+$` . }}{{ . }}{{ else
             }}'{{ . | reReplaceAll `'` `'\''` | reReplaceAll `\\x([89a-f][0-9a-f]|5c)` `'$$'$0''` }}'{{ end }}{{ end }}
           runbook: "docs/guides/troubleshooting.md#masterdown"
+      - alert: Degraded
+        # Every problem in SENTINEL FINDINGS, except those that another alert reports. The address
+        # label gives each replica of a rolling restart its own five minutes.
+        expr: >-
+          max by (job, master_name, code, address) (gosentinel_problem{
+          code!~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved",
+          code!~"out-of-memory|memory-nearly-full|persistence|sync-loop|sync-blocked|sync-activating|sync-at-risk|sync-no-spare",
+          code!~"cluster-down|cluster-stuck|host-loss|no-replica"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ or $labels.master_name "A Sentinel" }} has the problem {{ $labels.code }}{{ with $labels.address }} on {{ . }}{{ end }}'
+          description: "A Sentinel has reported this finding for five minutes. The command shows its cause and its fix."
+          command: "gosentinel doctor"
+          runbook: "docs/guides/troubleshooting.md#degraded"
       - alert: NotReady
-        expr: max by (job, master_name) (gosentinel_master_failover_ready) == 0
+        # A single server with a single Sentinel is not meant to fail over.
+        expr: >-
+          max by (job, master_name) (gosentinel_master_failover_ready) == 0
+          unless max by (job, master_name) (redis_sentinel_master_slaves + redis_sentinel_master_sentinels) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -41,7 +59,9 @@ groups:
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#noquorum"
       - alert: NoPromotableReplica
-        expr: max by (job, master_name) (gosentinel_master_replicas_promotable) == 0
+        expr: >-
+          max by (job, master_name) (gosentinel_master_replicas_promotable) == 0
+          unless max by (job, master_name) (redis_sentinel_master_slaves + redis_sentinel_master_sentinels) == 1
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -104,13 +124,16 @@ groups:
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#syncblocked"
       - alert: SyncAtRisk
+        # A rolling restart lacks a spare from its first server to its last, so that risk is timed per server.
         expr: >-
           min by (job, master_name) (gosentinel_master_sync_at_risk
           and ignoring (state) gosentinel_master_sync_state{state="active"} == 1) == 1
+          unless on (job, master_name) gosentinel_problem{code="sync-no-spare"}
+          or max by (job, master_name, address) (gosentinel_problem{code="sync-no-spare"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A failover of master {{ $labels.master_name }} would be blocked or could lose writes in synchronous mode"
+          summary: "A failure of master {{ $labels.master_name }} would stop the group or could lose writes in synchronous mode"
           description: "Too few members have their data, or a member is misconfigured. Repair or replace the member that the command names before the master fails."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#syncatrisk"
@@ -171,6 +194,15 @@ groups:
 
   - name: gosentinel clusters
     rules:
+      - alert: ClusterDown
+        expr: max by (job, cluster_name) (label_replace(gosentinel_problem{code="cluster-down"}, "cluster_name", "$1", "master_name", "([^/]*)/.*"))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Redis Cluster {{ $labels.cluster_name }} rejects queries with CLUSTERDOWN"
+          description: "Restore the missing masters or slots, and check that the nodes reach each other on the cluster bus."
+          command: "gosentinel status"
+          runbook: "docs/guides/troubleshooting.md#clusterdown"
       - alert: ClusterMajorityLost
         expr: max by (job, cluster_name) (gosentinel_cluster_masters_up - gosentinel_cluster_masters_needed) < 0
         for: 30s

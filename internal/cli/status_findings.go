@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"gosentinel/internal/survey"
+	"gosentinel/sentinel"
+)
+
+// How status shows the Sentinels' findings.
+//
+// Rule: O-140.
+
+// findingsByMaster has one Sentinel's findings. Those about the Sentinel itself are under "".
+type findingsByMaster map[string][]sentinel.Finding
+
+// findingsOf queries each Sentinel at most once per picture.
+func (s *session) findingsOf(ctx context.Context, p *picture, one *survey.Sentinel) findingsByMaster {
+	byMaster, queried := p.queried[one.Address]
+	if queried {
+		return byMaster
+	}
+	findings, err := s.Findings(ctx, one)
+	if err != nil {
+		p.NotChecked = append(p.NotChecked, one.Address+": "+err.Error())
+	}
+	byMaster = findingsByMaster{}
+	for _, f := range findings {
+		byMaster[f.Master] = append(byMaster[f.Master], f)
+	}
+	p.queried[one.Address] = byMaster
+	return byMaster
+}
+
+// withoutMaster returns the findings about the Sentinel itself, and about its clusters that have no known
+// shard. Of those clusters it includes only the named ones, unless names is nil.
+func (all findingsByMaster) withoutMaster(one *survey.Sentinel, names []string) (findings []sentinel.Finding) {
+	for name, list := range all {
+		isWanted := name == "" || names == nil || slices.Contains(names, name)
+		if isWanted && one.Master(name) == nil {
+			findings = append(findings, list...)
+		}
+	}
+	slices.SortStableFunc(findings, func(a, b sentinel.Finding) int { return cmp.Compare(a.Master, b.Master) })
+	return findings
+}
+
+// findingNotes has a line for each finding, except those of the hidden masters. A line that several
+// masters share, such as one about a peer, appears once.
+func (p *picture) findingNotes(hidden []standing) (notes []string) {
+	isHidden := map[string]bool{}
+	for i := range hidden {
+		isHidden[hidden[i].Name] = true
+	}
+	seen := map[string]bool{}
+	for _, f := range p.Findings {
+		// Advice on settings would repeat on every run. The placement of masters changes with each failover.
+		isAdvice := f.Level == sentinel.FindingInfo && f.Code != "roles"
+		if isAdvice || isHidden[f.Master] || seen[f.Address+f.Text] {
+			continue
+		}
+		seen[f.Address+f.Text] = f.Address != ""
+		sign := fine
+		if f.IsProblem() {
+			sign = warning
+		}
+		subject := cmp.Or(f.Master, p.Sentinels[0].Address)
+		if !strings.Contains(f.Text, f.Address) {
+			subject += " " + f.Address
+		}
+		notes = append(notes, string(sign)+" "+subject+": "+f.Text+" ["+f.Code+"]")
+	}
+	for _, why := range p.NotChecked {
+		notes = append(notes, "? not checked: "+why)
+	}
+	return notes
+}
+
+// problemCodes lists the codes of a master's problems, or returns "".
+func (m *standing) problemCodes() string {
+	var codes []string
+	for _, f := range m.Problems.List() {
+		if !slices.Contains(codes, f.Code) {
+			codes = append(codes, f.Code)
+		}
+	}
+	return strings.Join(codes, ", ")
+}
+
+// hasFindingFor reports whether a finding already says what a reason of the explanation says.
+func (m *standing) hasFindingFor(r sentinel.Reason) bool {
+	if r.Code == "replica_link" {
+		return m.Problems.Has("replica-link-down")
+	}
+	code, _ := r.Data["problem"].(string)
+	return m.Problems.Has(code)
+}

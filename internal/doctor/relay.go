@@ -1,0 +1,125 @@
+package doctor
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Problem is a finding of a Sentinel that makes the deployment unhealthy. Master and Address may be "".
+type Problem struct{ Code, Master, Address, Text string }
+
+// detailedBy names, for a Sentinel's finding, the checks that report the same fault with its cause and
+// a fix. They also work with Redis Sentinel. A finding needs no entry to be reported.
+var detailedBy = map[string][]func(*look){
+	"not-saved":            {(*look).saveFailing},
+	"open-port":            {(*look).openSentinel},
+	"never-reached":        serverChecks,
+	"replica-down":         serverChecks,
+	"stale-replica":        serverChecks,
+	"peer-down":            peerChecks,
+	"stale-peer":           peerChecks,
+	"replica-link-down":    {(*look).replicaLinkDown, (*look).rejoinAuth},
+	"no-majority":          {(*look).quorumNow, (*look).peerAuth},
+	"quorum-too-large":     {(*look).quorumSetting},
+	"no-candidate":         {(*look).noCandidate, (*look).priorityZero},
+	"foreign-data":         {(*look).otherDataSet},
+	"few-good-replicas":    {(*look).writesRefused},
+	"master-loading":       {(*look).masterLoading},
+	"tls-mismatch":         {(*look).tlsMismatch},
+	"out-of-memory":        {(*look).memory},
+	"memory-nearly-full":   {(*look).memory},
+	"persistence":          {(*look).persistence},
+	"backup-overdue":       {(*look).backupOverdue},
+	"sync-loop":            {(*look).syncLoop},
+	"sync-blocked":         {(*look).syncState},
+	"sync-activating":      {(*look).syncState},
+	"sync-member-missing":  {(*look).syncState},
+	"sync-at-risk":         {(*look).syncState},
+	"sync-settings-differ": {(*look).disagreeSettings},
+	"cluster-unknown":      {(*look).clusterUnknown},
+	"host-loss":            {(*look).hostLoss},
+	"no-replica":           {(*look).hostLoss},
+}
+
+var (
+	serverChecks = []func(*look){(*look).serverUnreachable, (*look).sentinelAuth, (*look).sentinelACL, (*look).tlsMismatch, (*look).staleReplicas}
+	peerChecks   = []func(*look){(*look).sentinelUnreachable, (*look).peerAuth, (*look).tlsMismatch, (*look).staleSentinels}
+)
+
+// sentinelFindings reports each problem of the Sentinels that no other check reports.
+//
+// Rule: O-140.
+func (l *look) sentinelFindings() {
+	for i := range l.Sentinels {
+		s := &l.Sentinels[i]
+		for _, why := range s.NotChecked {
+			l.skip(s.Address, why)
+		}
+	}
+	details := map[string][]Finding{}
+	l.eachProblem(func(s *Sentinel, p Problem) {
+		if _, known := details[p.Code]; !known {
+			details[p.Code] = l.preview(detailedBy[p.Code])
+		}
+		if slices.ContainsFunc(details[p.Code], func(f Finding) bool { return l.sharesSubject(f, s, p) }) {
+			return
+		}
+		severity := Warning
+		if p.Code == "cluster-down" {
+			severity = Error // clients are failing now
+		}
+		l.relay(severity, s, p, "see `"+p.Code+"` in the manual's list of findings")
+	})
+}
+
+// eachProblem visits each problem once, with the first Sentinel that reports it.
+func (l *look) eachProblem(visit func(*Sentinel, Problem)) {
+	reporters := map[Problem]*Sentinel{}
+	for i := range l.Sentinels {
+		s := &l.Sentinels[i]
+		for _, p := range s.Problems {
+			key := Problem{Code: p.Code, Master: cmp.Or(p.Master, s.Address), Address: p.Address}
+			reporters[key] = cmp.Or(reporters[key], s)
+			if reporters[key] == s {
+				visit(s, p)
+			}
+		}
+	}
+}
+
+func (l *look) relay(severity Severity, s *Sentinel, p Problem, fix string) {
+	l.find(severity, cmp.Or(p.Address, p.Master, s.Address), p.Text, note(fix), quote(s.Address, strings.TrimSpace("SENTINEL FINDINGS "+p.Master), p.Code))
+}
+
+// relayCode reports the problems that have a check of their own name.
+func (l *look) relayCode(code string, severity Severity, fix string) {
+	l.eachProblem(func(s *Sentinel, p Problem) {
+		if p.Code == code {
+			l.relay(severity, s, p, fix)
+		}
+	})
+}
+
+// preview returns what some checks find, without reporting it.
+func (l *look) preview(checks []func(*look)) []Finding {
+	scratch := newLook(l.Facts)
+	for _, check := range checks {
+		check(scratch)
+	}
+	return scratch.findings
+}
+
+// sharesSubject reports whether f is about the process or the group that p is about.
+func (l *look) sharesSubject(f Finding, s *Sentinel, p Problem) bool {
+	subject, _, _ := strings.Cut(f.Subject, " ")
+	switch {
+	case p.Master == "":
+		return l.same(subject, s.Address)
+	case subject == p.Master, subject == l.target(p.Master):
+		return true
+	case p.Address != "":
+		return l.same(subject, p.Address)
+	}
+	return slices.ContainsFunc(s.Masters, func(m Master) bool { return m.Name == p.Master && l.same(subject, m.Fields.Address()) })
+}

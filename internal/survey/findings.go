@@ -1,0 +1,86 @@
+package survey
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gosentinel/internal/reply"
+	"gosentinel/sentinel"
+)
+
+// Findings returns the findings of a Sentinel that has been queried with Explain. If it does not
+// provide them, the error says why, and the result has only what its other replies show.
+//
+// Rule: O-140.
+func (a *Asker) Findings(ctx context.Context, s *Sentinel) ([]sentinel.Finding, error) {
+	if s.Kind() != Ours {
+		return s.downInstances(), nil
+	}
+	answer, err := a.Ask(ctx, s.Address, "SENTINEL", "FINDINGS")
+	if err != nil {
+		return s.withServerProblems(nil), fmt.Errorf("SENTINEL FINDINGS failed: %s", Reason(err))
+	}
+	aligned := map[string]string{}
+	for i := range s.Masters {
+		if m := &s.Masters[i]; m.Called != "" {
+			aligned[m.Called] = m.Name
+		}
+	}
+	var findings []sentinel.Finding
+	for _, row := range ListOf(answer) {
+		f := sentinel.Finding{Code: row["code"], Level: row["level"], Master: row["master"], Address: instanceAddress(row["instance"]), Text: row["text"]}
+		if name, renamed := aligned[f.Master]; renamed {
+			f.Master = name
+		}
+		findings = append(findings, f)
+	}
+	return s.withServerProblems(findings), nil
+}
+
+// instanceAddress extracts the address from "<role> <name> <host> <port> @ ...".
+func instanceAddress(instance string) string {
+	words := strings.Fields(instance)
+	if len(words) < 4 {
+		return ""
+	}
+	return reply.Join(words[2], words[3])
+}
+
+// withServerProblems adds the findings that releases up to 0.4.0 have only in their explanations.
+func (s *Sentinel) withServerProblems(findings []sentinel.Finding) []sentinel.Finding {
+	listed := findings
+	for i := range s.Masters {
+		m := &s.Masters[i]
+		if m.Explanation == nil {
+			continue
+		}
+		for _, problem := range m.Explanation.ServerProblems {
+			f, isFinding := problem.Finding(m.Name)
+			isListed := slices.ContainsFunc(listed, func(other sentinel.Finding) bool { return other.Master == f.Master && other.Code == f.Code })
+			if isFinding && !isListed {
+				findings = append(findings, f)
+			}
+		}
+	}
+	return findings
+}
+
+// downInstances derives findings from the flags that Redis Sentinel also reports.
+func (s *Sentinel) downInstances() (findings []sentinel.Finding) {
+	add := func(m *Master, code, role string, instances []Fields) {
+		for _, f := range instances {
+			if f.Has("s_down") {
+				text := role + " " + f.Address() + " is down. Start it or, if it was removed permanently, run SENTINEL RESET on one Sentinel at a time"
+				findings = append(findings, sentinel.Finding{Code: code, Level: sentinel.FindingWarning, Master: m.Name, Address: f.Address(), Text: text})
+			}
+		}
+	}
+	for i := range s.Masters {
+		m := &s.Masters[i]
+		add(m, "replica-down", "replica", m.Replicas)
+		add(m, "peer-down", "Sentinel", m.Sentinels)
+	}
+	return findings
+}

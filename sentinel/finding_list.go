@@ -1,0 +1,118 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Finding is a row of SENTINEL FINDINGS. The command line, the dashboard and the metrics all show these.
+//
+// Rule: O-140.
+type Finding struct {
+	Code  string `json:"code"`
+	Level string `json:"level"` // FindingWarning or FindingInfo
+	// Master is the name of a master or cluster, or "" for a finding about the Sentinel itself.
+	Master string `json:"master,omitempty"`
+	// Address is the replica or peer that the finding is about, or "".
+	Address string `json:"address,omitempty"`
+	Text    string `json:"text"`
+}
+
+// The levels of a Finding.
+const (
+	FindingWarning = "warning"
+	FindingInfo    = "info"
+)
+
+// IsProblem reports whether the finding makes a deployment unhealthy: whether it fails status and raises an alert.
+func (f Finding) IsProblem() bool {
+	switch f.Code {
+	case findingKinds[findingTwoSentinels].name, findingKinds[findingTakeoverAlways].name:
+		return false // the operator has chosen this
+	case findingKinds[findingLostMaster].name:
+		return false // a past event, which an intended restore also causes and no repair clears
+	}
+	return f.Level == FindingWarning
+}
+
+// Problems are the findings for which IsProblem holds. Structs point to them, and so stay comparable.
+type Problems []Finding
+
+// ProblemsOf returns nil if none of the findings is a problem.
+func ProblemsOf(findings []Finding) *Problems {
+	var problems Problems
+	for _, f := range findings {
+		if f.IsProblem() {
+			problems = append(problems, f)
+		}
+	}
+	if problems == nil {
+		return nil
+	}
+	return &problems
+}
+
+// List returns the problems. p may be nil.
+func (p *Problems) List() []Finding {
+	if p == nil {
+		return nil
+	}
+	return *p
+}
+
+// Has reports whether there is a problem with a code. p may be nil.
+func (p *Problems) Has(code string) bool {
+	return slices.ContainsFunc(p.List(), func(f Finding) bool { return f.Code == code })
+}
+
+func (c *Core) publicFinding(f finding) Finding {
+	kind := findingKinds[f.code]
+	public := Finding{Code: kind.name, Level: FindingInfo, Text: f.text}
+	if kind.level == LevelWarning {
+		public.Level = FindingWarning
+	}
+	if f.i == nil {
+		return public
+	}
+	public.Master = f.i.of.name
+	if f.i.kind != kindMaster {
+		public.Address = c.replicaName(f.i.addr)
+	}
+	return public
+}
+
+func (c *Core) problems(found []finding) *Problems {
+	public := make([]Finding, len(found))
+	for k, f := range found {
+		public[k] = c.publicFinding(f)
+	}
+	return ProblemsOf(public)
+}
+
+// processFindings are the findings that belong to no master.
+func (c *Core) processFindings() (found []finding) {
+	add := func(code findingCode, i *instance, format string, args ...any) {
+		found = append(found, finding{code, i, fmt.Sprintf(format, args...)})
+	}
+	if c.diskProblem() != "" {
+		add(findingNotSaved, nil, "%s", c.diskProblem())
+	}
+	if c.signsHellos() && c.acceptsAnonymous() {
+		add(findingOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication")
+	}
+	for _, rc := range c.clusters {
+		c.findUnknown(rc, add)
+	}
+	return found
+}
+
+// logFinding omits the findings that ordinary restarts and failovers cause. The log has events for those.
+//
+// Rule: G-7.
+func (c *Core) logFinding(code findingCode, level Level, text string) {
+	switch code {
+	case findingReplicaDown, findingReplicaLinkDown, findingPeerDown, findingSyncAtRisk, findingSyncNoSpare, findingClusterDown:
+		return
+	}
+	c.logLine(level, "Finding "+findingKinds[code].name+" "+text)
+}

@@ -1,0 +1,63 @@
+package sentinel
+
+import (
+	"slices"
+
+	"gosentinel/internal/syntax"
+	"gosentinel/replication"
+)
+
+// Lost redundancy is measured against the servers and Sentinels that the group is known to have, not
+// against a recommended number. A small group therefore has lost none, nor has one that forgot a server.
+//
+// Rule: O-141.
+
+func (c *Core) findLostRedundancy(m *master, add addFinding) {
+	name := syntax.RedisWord(m.name)
+	for _, r := range m.replicas {
+		switch {
+		case r.sdown && m.ofCluster():
+			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run CLUSTER FORGET on the other nodes", r.name)
+		case r.sdown:
+			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run SENTINEL FORGET %s REPLICA %s %d",
+				r.name, name, syntax.RedisWord(r.addr.Shown(c.announceHostnames)), r.addr.Port)
+		case c.hasBrokenLink(r):
+			add(findingReplicaLinkDown, &r.instance, "replica %s is not replicating. Read its log, and check masterauth and its network path to the master", r.name)
+		}
+	}
+	for _, p := range m.peers {
+		if p.sdown && p.counts() {
+			add(findingPeerDown, &p.instance, "Sentinel %s is down and cannot vote. Start it or, if it was removed permanently, run 'gosentinel forget sentinel'", c.replicaName(p.addr))
+		}
+	}
+}
+
+// hasBrokenLink reports whether r responds, but does not replicate from a working master.
+func (c *Core) hasBrokenLink(r *replica) bool {
+	responds := !r.sdown && r.connected() && r.infoAt != never
+	linkDown := r.role == replication.Replica && !r.info.LinkUp && !r.info.Syncing && !r.info.Loading
+	if !responds || !linkDown {
+		return false
+	}
+	m := r.of
+	return !m.sdown && !m.loading() && m.failover.state == stateNone && c.unreachable(m) == ""
+}
+
+// lostSpare returns a replica whose absence leaves a synchronous group without a spare member, or nil.
+func (c *Core) lostSpare(m *master, members []SyncMember) *replica {
+	var absent *replica
+	valid := 0
+	for _, r := range m.replicas {
+		isValid := slices.ContainsFunc(members, func(member SyncMember) bool { return member.RunID == r.runID && member.Valid() })
+		switch {
+		case isValid:
+			valid++
+		case r.sdown, c.mayJoin(&r.instance): // a supervisor sets priority 0 before it stops its server
+			absent = r
+		}
+	}
+	if valid > m.sync.record.Replicas {
+		return nil
+	}
+	return absent
+}
