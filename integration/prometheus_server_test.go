@@ -3,15 +3,11 @@ package integration
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
-	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -77,8 +73,8 @@ func (d *grafanaDashboard) queries() map[string][]grafanaQuery {
 
 // prometheusServer is a Prometheus that evaluates the shipped alert rules.
 type prometheusServer struct {
-	t         *testing.T
-	url       string
+	t *testing.T
+	*fixture.Prometheus
 	dashboard *grafanaDashboard
 	// tolerated are alerts that an overloaded machine can cause at any time.
 	tolerated []string
@@ -89,39 +85,12 @@ type prometheusServer struct {
 // startPrometheus scrapes the targets as job "gosentinel", and returns after their first scrape.
 // An unrelated job has a target that is down.
 func startPrometheus(t *testing.T, bed *testbed.Bed, verified *sync.Map, targets ...string) *prometheusServer {
-	program, err := exec.LookPath("prometheus")
-	fixture.Needs(t, err == nil, "prometheus")
-	dir := t.TempDir()
-	config := filepath.Join(dir, "prometheus.yml")
-	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `
-global: {scrape_interval: 500ms, evaluation_interval: 500ms}
-rule_files: [%q]
-scrape_configs:
+	server := fixture.StartPrometheus(t, bed, alertRulesPath, fmt.Sprintf(`
   - {job_name: gosentinel, static_configs: [{targets: %s}]}
-  - {job_name: unrelated, static_configs: [{targets: ["127.0.0.1:%d"]}]}
-`, must(filepath.Abs(alertRulesPath)), must(json.Marshal(targets)), bed.Port()), 0o644))
-	address := fmt.Sprintf("127.0.0.1:%d", bed.Port())
-	must(bed.Program("prometheus", program, "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address))
-	p := &prometheusServer{t: t, url: "http://" + address, dashboard: readGrafanaDashboard(t), tolerated: []string{"LoopLate", "Tilt"}, verified: verified}
+  - {job_name: unrelated, static_configs: [{targets: ["127.0.0.1:%d"]}]}`, must(json.Marshal(targets)), bed.Port()))
+	p := &prometheusServer{t: t, Prometheus: server, dashboard: readGrafanaDashboard(t), tolerated: []string{"LoopLate", "Tilt"}, verified: verified}
 	p.expectValue(`count(gosentinel_build_info) + count(up{job="unrelated"})`, float64(len(targets)+1))
 	return p
-}
-
-func (p *prometheusServer) get(path string, data any) error {
-	response, err := http.Get(p.url + "/api/v1/" + path)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	body := struct {
-		Error string
-		Data  any
-	}{Data: data}
-	err = json.NewDecoder(response.Body).Decode(&body)
-	if err == nil && body.Error != "" {
-		err = errors.New(body.Error)
-	}
-	return err
 }
 
 type prometheusSample struct {
@@ -133,7 +102,7 @@ func (s prometheusSample) value() float64 { return must(strconv.ParseFloat(s.Val
 
 func (p *prometheusServer) query(expr string) ([]prometheusSample, error) {
 	var data struct{ Result []prometheusSample }
-	err := p.get("query?query="+url.QueryEscape(expr), &data)
+	err := p.Get("query?query="+url.QueryEscape(expr), &data)
 	return data.Result, err
 }
 
@@ -184,7 +153,7 @@ func (p *prometheusServer) activeAlerts(since time.Time) (map[string]map[string]
 			}
 		}
 	}
-	err := p.get("rules", &data)
+	err := p.Get("rules", &data)
 	active := map[string]map[string]string{}
 	for _, group := range data.Groups {
 		for _, rule := range group.Rules {
@@ -209,7 +178,7 @@ func (p *prometheusServer) variables() (*strings.Replacer, error) {
 			continue // the data source
 		}
 		var values []string
-		err := p.get("label/"+definition[2]+"/values?match[]="+url.QueryEscape(definition[1]), &values)
+		err := p.Get("label/"+definition[2]+"/values?match[]="+url.QueryEscape(definition[1]), &values)
 		if err != nil || len(values) == 0 {
 			return nil, fmt.Errorf("variable %s has no values: %v", variable.Name, err)
 		}
@@ -290,7 +259,7 @@ func (p *prometheusServer) expectSeries(title, legend string, low, high float64)
 func (p *prometheusServer) expectStableSeries() {
 	p.t.Helper()
 	var names []string
-	require.NoError(p.t, p.get("label/__name__/values?match[]="+url.QueryEscape(`{__name__=~"(gosentinel|redis)_.*"}`), &names))
+	require.NoError(p.t, p.Get("label/__name__/values?match[]="+url.QueryEscape(`{__name__=~"(gosentinel|redis)_.*"}`), &names))
 	require.Contains(p.t, names, "redis_start_time_seconds")
 	for _, name := range names {
 		switch {

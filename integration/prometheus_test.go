@@ -155,16 +155,16 @@ func scrapeOneFailover(t *testing.T, verified *sync.Map) {
 	if seconds > 1 {
 		p.tolerated = append(p.tolerated, "FailoverSlow")
 	}
-	p.expectAlerts("FailedOver")
+	p.expectAlerts("FailedOver", "Degraded")
 	p.expectValue(`count(count_over_time(gosentinel_master_last_switch_timestamp_seconds[1h]) >= 20)`, 3)
 	p.expectStableSeries()
 	require.Empty(t, must(p.query(`count_over_time(ALERTS{alertname=~"Flapping|FailoverFailed|NoQuorum"}[1h])`)))
 
 	g.Sentinels[0].Kill()
 	p.expectPanels(map[string]panelValues{"Sentinels down": {"": 1}, "Sentinels usable and needed": {"usable mm": 2, "needed mm": 2}})
-	p.expectAlerts("FailedOver", "SentinelDown", "SentinelMissing")
+	p.expectAlerts("FailedOver", "Degraded", "SentinelDown", "SentinelMissing")
 	g.Sentinels[1].Kill()
-	p.expectAlerts("FailedOver", "SentinelDown", "SentinelMissing", "NoQuorum", "NotReady")
+	p.expectAlerts("FailedOver", "Degraded", "SentinelDown", "SentinelMissing", "NoQuorum", "NotReady")
 }
 
 func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
@@ -186,7 +186,7 @@ func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
 
 	mustDo(t, replica, "ACL", "SETUSER", "default", "+@all")
 	must(g.Agree(old, prometheusPatience))
-	p.expectAlerts("FailedOver", "FailoverFailed", "FailoverSlow", "NoPromotableReplica", "NotReady")
+	p.expectAlerts("FailedOver", "FailoverFailed", "FailoverSlow", "Degraded", "NoPromotableReplica", "NotReady")
 }
 
 func scrapeFlapping(t *testing.T, verified *sync.Map) {
@@ -282,7 +282,7 @@ func scrapeSynchronousMode(t *testing.T, verified *sync.Map) {
 
 	g.Redis[1].Kill()
 	expect("blocked", 1)
-	p.expectAlerts("SyncBlocked", "NotReady", "NoPromotableReplica")
+	p.expectAlerts("SyncBlocked", "Degraded", "NotReady", "NoPromotableReplica")
 	require.NoError(t, g.Redis[1].Up())
 	p.expectAlerts()
 
@@ -301,7 +301,7 @@ func scrapeCluster(t *testing.T, verified *sync.Map) {
 	}))
 	t.Cleanup(c.Events.Close)
 	p := startPrometheus(t, bed, verified, target)
-	active := []string{"ClusterHostLoss", "NoPromotableReplica", "NotReady"} // no shard has a replica
+	active := []string{"ClusterHostLoss"} // no shard has a replica
 	require.Equal(t, "gosentinel explain drx", p.expectAlerts(active...)["ClusterHostLoss"]["command"])
 	p.expectPanels(map[string]panelValues{
 		"Masters up and needed": {"drx up": 3, "drx needed": 2}, "Unassigned slots": nil, "Hosts by impact of their loss": {"drx data": 3},
@@ -321,7 +321,7 @@ func scrapeCluster(t *testing.T, verified *sync.Map) {
 		return nil
 	})
 	p.expectPanels(map[string]panelValues{"Unassigned slots": {"drx": 1}})
-	active = append(active, "ClusterSlotsLost")
+	active = append(active, "ClusterSlotsLost", "ClusterDown", "Degraded")
 	p.expectAlerts(active...)
 
 	c.Nodes[1].Kill()
@@ -350,5 +350,6 @@ func scrapeServerFaults(t *testing.T, verified *sync.Map) {
 	p.expectAlerts("PersistenceFailing")
 	mustDo(t, master, "CONFIG", "SET", "repl-diskless-sync-delay", "1")
 	mustDo(t, failing, "REPLICAOF", "NO", "ONE")
+	p.tolerated = append(p.tolerated, "Degraded") // its link is down between the syncs
 	p.expectAlerts("PersistenceFailing", "FullSyncLoop")
 }

@@ -7,7 +7,6 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/command"
-	"gosentinel/internal/membership"
 	"gosentinel/internal/plural"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/syntax"
@@ -31,6 +30,7 @@ const (
 	findingStaleReplica
 	findingStartFailed
 	findingReloadRejected
+	findingBackupOverdue
 	findingNoCandidate
 	findingForeignData
 	findingNoMinReplicas
@@ -95,8 +95,9 @@ var findingKinds = [...]struct {
 	findingEvenSentinels:   {"even-sentinels", LevelNotice},
 	findingStalePeer:       {"stale-peer", LevelWarning},
 	findingStaleReplica:    {"stale-replica", LevelWarning},
-	findingStartFailed:     {membership.StartFailed, LevelWarning},
-	findingReloadRejected:  {membership.ReloadRejected, LevelWarning},
+	findingStartFailed:     {"start-failed", LevelWarning},
+	findingReloadRejected:  {"reload-rejected", LevelWarning},
+	findingBackupOverdue:   {"backup-overdue", LevelWarning},
 	findingNoCandidate:     {"no-candidate", LevelWarning},
 	findingForeignData:     {"foreign-data", LevelWarning},
 	findingNoMinReplicas:   {"no-min-replicas", LevelNotice},

@@ -27,7 +27,7 @@ const (
 // IsProblem reports whether the finding makes a deployment unhealthy: whether it fails status and raises an alert.
 func (f Finding) IsProblem() bool {
 	switch f.Code {
-	case findingKinds[findingTwoSentinels].name, findingKinds[findingTakeoverAlways].name:
+	case findingKinds[findingTwoSentinels].name, findingKinds[findingTakeoverAlways].name, findingKinds[findingOpenPort].name:
 		return false // the operator has chosen this
 	case findingKinds[findingLostMaster].name:
 		return false // a past event, which an intended restore also causes and no repair clears

@@ -15,7 +15,7 @@ import (
 const (
 	// conditionTTL is twice the longest pause that Kubernetes makes between the starts of a failing container.
 	conditionTTL = 10 * time.Minute
-	// maxConditions bounds the conditions of one master. It allows both kinds for 32 servers.
+	// maxConditions bounds the conditions of one master. It allows two for each of 32 servers.
 	maxConditions = 64
 )
 
@@ -61,7 +61,7 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return
 	}
-	for _, code := range []findingCode{findingStartFailed, findingReloadRejected} {
+	for _, code := range []findingCode{findingStartFailed, findingReloadRejected, findingBackupOverdue} {
 		text := texts[findingKinds[code].name]
 		if text == "" {
 			continue

@@ -2,6 +2,7 @@ package page
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"net/http/httptest"
 	"os"
@@ -36,23 +37,14 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
-	path, err := exec.LookPath("chromium")
-	if err != nil {
+	ctx, stop, err := StartChromium("127.0.0.1")
+	if errors.Is(err, exec.ErrNotFound) {
 		return fixture.Main(m)
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1200, 800), chromedp.Flag("disable-gpu", true), chromedp.Flag("disable-software-rasterizer", true), chromedp.WSURLReadTimeout(patience),
-		// Whatever is asked for by another name than that of this host leads nowhere.
-		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
-	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
-	allocator, end := chromedp.NewExecAllocator(context.Background(), options...)
-	defer end()
-	ctx, closeBrowser := chromedp.NewContext(allocator)
-	defer closeBrowser()
-	if err := chromedp.Do(ctx); err != nil {
+	if err != nil {
 		panic(err)
 	}
+	defer stop()
 	browser = ctx
 	return fixture.Main(m)
 }

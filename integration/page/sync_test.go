@@ -29,6 +29,7 @@ func TestSynchronousMode(t *testing.T) {
 	down.State, down.Ready, down.Why = "down", false, "down"
 	exposed := group("exposed", sentinel.SyncActive, "", "valid", "valid", "loading")
 	exposed.Sync.Risk = "a failover would be blocked, because 10.0.3.13:6379 is loading"
+	exposed.Ready, exposed.NotReadyReason = false, exposed.Sync.Risk
 	b := open(t, newAPI([]*sentinel.Detail{
 		down, exposed, healthy("plain", "10.0.3.1"),
 		group("protected", sentinel.SyncActive, "", "valid", "valid", "valid"),

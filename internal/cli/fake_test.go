@@ -59,6 +59,9 @@ func (f *fakes) serve(t *testing.T, address string, table map[string][]resp.Valu
 		if v, ok := table[strings.ToLower(strings.Join(args, " "))]; ok {
 			return v
 		}
+		if strings.Join(args, " ") == "SENTINEL FINDINGS" {
+			return []resp.Value{resp.List()}
+		}
 		return []resp.Value{resp.Err("ERR No such master with that name")}
 	}))
 }

@@ -43,7 +43,7 @@ func newScriptedGroup(t *testing.T, running int) *scriptedGroup {
 			"ping": resp.Status("PONG"), "info": resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n"), "sentinel myid": resp.Str(runIDOf(i)),
 			"sentinel masters": resp.List(pairs(masterEntry)), "sentinel master m": pairs(masterEntry),
 			"sentinel sentinels m": resp.List(peerEntry((i+1)%3, ""), peerEntry((i+2)%3, "")),
-			"sentinel set":         resp.OK, "sentinel forget": resp.OK, "sentinel config get *": resp.List(),
+			"sentinel set":         resp.OK, "sentinel forget": resp.OK, "sentinel config get *": resp.List(), "sentinel findings": resp.List(),
 		}
 		require.NoError(t, g.Serve(fmt.Sprintf("10.0.0.%d:26379", 11+i), func(args []string) []resp.Value {
 			g.mu.Lock()
@@ -323,4 +323,24 @@ func TestStatusListsConnectedProxies(t *testing.T) {
 	g.reply("client list type pubsub", resp.Err("NOPERM denied"))
 	out, _ = g.run(t, 0, "status m")
 	require.Contains(t, out, "lacks +client|list")
+}
+
+// Rule: O-140.
+func TestStatusShowsFindings(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	g.reply("sentinel explain m json", resp.Str(`{"master":"m","ready":true}`))
+	for _, tc := range []struct {
+		reply resp.Value
+		exit  int
+		shown string
+	}{
+		{resp.List(pairs("code=of-a-later-release level=warning master=m text=broken")), 1, "! m: broken [of-a-later-release]"},
+		{resp.List(pairs("code=not-saved level=warning text=full")), 1, "! 10.0.0.11:26379: full [not-saved]"},
+		{resp.List(pairs("code=two-sentinels level=warning master=m text=small")), 0, ". m: small [two-sentinels]"},
+		{resp.Err("NOPERM denied"), 0, "? not checked: 10.0.0.11:26379: SENTINEL FINDINGS failed: NOPERM"},
+	} {
+		g.reply("sentinel findings", tc.reply)
+		out, _ := g.run(t, tc.exit, "status")
+		require.Contains(t, out, tc.shown)
+	}
 }

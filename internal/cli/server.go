@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -91,6 +92,9 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 		defer s.Close()
 		move := switchover{session: s, yes: true, timeout: timeout, drain: drainOptions{from: from, timeoutPerPhase: true}}
 		return move.drainHost(ctx, []string{o.Master})
+	}
+	if profile := c.Flag("profile").Value.String(); filepath.Base(profile) == "supervisor.conf" {
+		o.OverdueBackup = watchBackups(c.Context(), filepath.Join(filepath.Dir(profile), "backup.env"), o.Master)
 	}
 	o.Argv, o.Sentinels = args, o.reach.addresses()
 	o.Log = slog.New(slog.NewTextHandler(c.OutOrStdout(), nil))

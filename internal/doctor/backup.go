@@ -10,14 +10,29 @@ import (
 // backupPeriod is a day, the timer's random delay of three hours, and three more for the backup itself.
 const backupPeriod = 30 * time.Hour
 
+// OverdueBackup judges the age of a host's newest backup. Both results are "" unless it is overdue.
+// problem completes a sentence about the host.
+//
 // Rule: M-46.
+func OverdueBackup(group string, age time.Duration) (problem, fix string) {
+	if age <= backupPeriod {
+		return "", ""
+	}
+	unit := syntax.ShellWord("gosentinel-backup@" + group)
+	return fmt.Sprintf("has saved no scheduled backup for %d hours", int(age.Hours())),
+		"read `journalctl -u " + unit + "`, and repeat the backup with `systemctl start " + unit + "`"
+}
+
+// backupOverdue also judges this host's files, because its supervisor may be stopped or of an earlier release.
 func (l *look) backupOverdue() {
+	l.relayCode("backup-overdue", Warning, "repeat the backup on that host")
+	if len(l.findings) > 0 {
+		return
+	}
 	for _, g := range l.groups {
-		age := l.BackupAges[g.name]
-		if age > backupPeriod {
-			unit := syntax.ShellWord("gosentinel-backup@" + g.name)
-			l.find(Warning, g.name, fmt.Sprintf("this host has saved no scheduled backup for %d hours", int(age.Hours())),
-				note("read `journalctl -u "+unit+"`, and repeat the backup with `systemctl start "+unit+"`"))
+		problem, fix := OverdueBackup(g.name, l.BackupAges[g.name])
+		if problem != "" {
+			l.find(Warning, g.name, "this host "+problem, note(fix))
 		}
 	}
 }

@@ -13,7 +13,6 @@ type Problem struct{ Code, Master, Address, Text string }
 // a fix. They also work with Redis Sentinel. A finding needs no entry to be reported.
 var detailedBy = map[string][]func(*look){
 	"not-saved":            {(*look).saveFailing},
-	"open-port":            {(*look).openSentinel},
 	"never-reached":        serverChecks,
 	"replica-down":         serverChecks,
 	"stale-replica":        serverChecks,

@@ -18,6 +18,7 @@ type Condition struct {
 const (
 	StartFailed    = "start-failed"
 	ReloadRejected = "reload-rejected"
+	BackupOverdue  = "backup-overdue"
 )
 
 // FinalOffset is the code of a server that is saving before it exits. The text is its replication offset.

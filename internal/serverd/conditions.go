@@ -17,12 +17,20 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.StartFailed, Text: s.startFailure},
 		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
+		{Code: membership.BackupOverdue, Text: s.backupFailure()},
 	} {
 		if condition.Text != "" {
 			args = append(args, "CONDITION", condition.Code, membership.ConditionText(condition.Text))
 		}
 	}
 	return args
+}
+
+func (s *supervisor) backupFailure() string {
+	if s.OverdueBackup == nil {
+		return ""
+	}
+	return s.OverdueBackup()
 }
 
 // reloadFailure describes the changed files that the server has rejected, or returns "".

@@ -42,6 +42,8 @@ type Options struct {
 	Log         *slog.Logger
 	// Login returns the current credentials and certificates for the Sentinels.
 	Login func() (survey.Options, error)
+	// OverdueBackup returns the text of the condition backup-overdue, or "". It may be nil, and must not block.
+	OverdueBackup func() string
 	// Move makes a coordinated switchover away from the server at an address.
 	Move func(ctx context.Context, from string, sentinels []string, timeout time.Duration) error
 }

@@ -1,0 +1,37 @@
+package page
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"time"
+
+	"github.com/chromedp/chromedp"
+)
+
+// StartChromium starts a headless browser that can reach only one IP address.
+// The error is exec.ErrNotFound if Chromium is not installed.
+func StartChromium(ip string) (browser context.Context, stop func(), err error) {
+	path, err := exec.LookPath("chromium")
+	if err != nil {
+		return nil, nil, err
+	}
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1200, 800), chromedp.WSURLReadTimeout(time.Minute),
+		chromedp.Flag("disable-gpu", true), chromedp.Flag("disable-software-rasterizer", true),
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE "+ip))
+	if os.Geteuid() == 0 {
+		options = append(options, chromedp.NoSandbox)
+	}
+	allocator, release := chromedp.NewExecAllocator(context.Background(), options...)
+	browser, closeBrowser := chromedp.NewContext(allocator)
+	stop = func() {
+		closeBrowser()
+		release()
+	}
+	err = chromedp.Do(browser)
+	if err != nil {
+		stop()
+		return nil, nil, err
+	}
+	return browser, stop, nil
+}

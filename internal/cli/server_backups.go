@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"gosentinel/internal/doctor"
+)
+
+// backupCheckPeriod is how soon a repeated backup ends the finding. A check reads one small directory.
+const backupCheckPeriod = 5 * time.Second
+
+// watchBackups returns a function that describes an overdue backup of a group, or returns "".
+// The files are read in the background, so that a hung backup volume cannot stall the supervisor.
+//
+// Rule: M-46.
+func watchBackups(ctx context.Context, schedule, group string) func() string {
+	var age atomic.Int64
+	go func() {
+		for {
+			age.Store(int64(backupAge(schedule, group)))
+			if sleepFor(ctx, backupCheckPeriod) != nil {
+				return
+			}
+		}
+	}()
+	return func() string {
+		problem, fix := doctor.OverdueBackup(group, time.Duration(age.Load()))
+		if problem == "" {
+			return ""
+		}
+		return problem + "; on its host, " + fix
+	}
+}
