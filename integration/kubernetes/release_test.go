@@ -136,8 +136,8 @@ func (r *release) saveLogs(name string) {
 
 // master returns the name of the master's pod.
 func (r *release) master() string {
-	const row = `mymaster +ready +(cache-server-\d)`
-	return regexp.MustCompile(row).FindStringSubmatch(r.until("kubectl exec cache-sentinel-0 -- gosentinel status -o wide", row))[1]
+	const row = `mymaster +(?:ready|degraded) +(cache-server-\d)`
+	return regexp.MustCompile(row).FindStringSubmatch(r.until("kubectl exec cache-sentinel-0 -- gosentinel status -o wide || [ $? = 1 ]", row))[1]
 }
 
 func (r *release) moveMasterTo(pod string) {

@@ -95,6 +95,10 @@ func TestCommandsOfThePages(t *testing.T) {
 				// It exits with 1 because everything runs on one host.
 				script = fmt.Sprintf("{ %s\n} || [ $? = 1 ]", script)
 			}
+			if strings.HasPrefix(line, "gosentinel status") {
+				// After a failover, it exits with 1 until the Sentinel has seen every replica connect.
+				first.until("gosentinel status", "")
+			}
 			if _, err := d.sh.try(first.local(script)); err != nil {
 				t.Errorf("%s: %v", path, err)
 			}

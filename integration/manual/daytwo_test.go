@@ -114,9 +114,11 @@ func (h *host) redisAddress() string { return "127.0.0.1:" + h.redisPort }
 // awaitMembers waits until the Sentinels report exactly these servers, with eligible replicas.
 func (d dayTwo) awaitMembers(hosts ...*host) (members []member) {
 	d.t.Helper()
-	out := d.hosts[0].until("gosentinel status mymaster\n", fmt.Sprintf(`ready.* %d/%[1]d +\d/\d`, len(hosts)-1))
+	// The group is degraded while a Sentinel that is being removed is down.
+	const orDegraded = " || [ $? = 1 ]"
+	out := d.hosts[0].until("gosentinel status mymaster"+orDegraded, fmt.Sprintf(`(ready|degraded).* %d/%[1]d +\d/\d \(\d\) +(peer-down; )?up, ready`, len(hosts)-1))
 	var status struct{ Masters []struct{ Members []member } }
-	require.NoError(d.t, json.Unmarshal([]byte(d.hosts[0].until("gosentinel status mymaster --json", "")), &status))
+	require.NoError(d.t, json.Unmarshal([]byte(d.hosts[0].until("gosentinel status mymaster --json"+orDegraded, "")), &status))
 	require.Len(d.t, status.Masters, 1)
 	var want, got []string
 	for _, h := range hosts {
