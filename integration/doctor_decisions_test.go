@@ -298,7 +298,14 @@ func TestDoctorFixesAnUnknownCluster(t *testing.T) {
 	o.env = []string{"AUTH_PASS=secret"}
 	o.decide("cluster-unknown")
 	o.finds("", "cluster-unknown")
-	o.sees("3 of 3", "status")
+	fixture.Until(t, time.Minute, func() error {
+		// A cluster on one host is degraded, so status counts no master as ready.
+		_, out, _ := invoke(t, s, "status")
+		if strings.Count(out, "up, ready to fail over") != 3 {
+			return fmt.Errorf("not every shard can fail over: %s", out)
+		}
+		return nil
+	})
 	nodes[0].Kill()
 	fixture.Until(t, time.Minute, nodes[3].IsMaster)
 	o.sees(nodes[3].Addr(), "status")
