@@ -226,6 +226,9 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 		return c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout. " +
 			"Bring a missing member back" + force
 	}
+	if d.sync.AwaitsFormerMember {
+		return "all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back" + force
+	}
 	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
 	if slices.ContainsFunc(a.Reports, mayReturn) {
 		return c.syncShortfall(m, &a) + ". Bring a missing member back" + force

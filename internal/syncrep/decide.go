@@ -40,6 +40,8 @@ type Choice struct {
 	Awaited int
 	// IntactFiles says that a cold start waits for missing members only until enough servers have Waited.
 	IntactFiles bool
+	// AwaitsFormerMember says that no member has data, so a cold start waits for a server that has left the group.
+	AwaitsFormerMember bool
 	// Bars say why the mode excludes each server, or are "".
 	Bars []string
 	// Advantages say what Server has over each other server, or are "" if the usual ranking decides.
@@ -104,7 +106,7 @@ func (s *selection) choose() Choice {
 	if recovered.Server != bestcopy.None && s.canServe(recovered.Server) {
 		return recovered
 	}
-	blocked := Choice{Server: bestcopy.None, Awaited: recovered.Server, IntactFiles: recovered.IntactFiles}
+	blocked := Choice{Server: bestcopy.None, Awaited: recovered.Server, IntactFiles: recovered.IntactFiles, AwaitsFormerMember: recovered.AwaitsFormerMember}
 	if !s.Force && !s.WaitIsOver {
 		return blocked
 	}

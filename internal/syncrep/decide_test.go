@@ -195,3 +195,15 @@ func TestAMemberIsNotPromotedDuringItsFirstRewrite(t *testing.T) {
 	require.Equal(t, []int{-1, 1}, []int{choice.Server, choice.Awaited})
 	require.Equal(t, 1, decide(record(2, 1), servers, Request{Force: true}).Server)
 }
+
+// Rule: SY-11.
+func TestOnlyEmptyMembersAwaitAFormerMember(t *testing.T) {
+	for _, keys := range []int64{0, 9} {
+		servers := restarted(0, 0, 0)
+		fromLogs(servers, keys, keys, keys)
+		servers[2].Info = nil
+		choice := decide(record(2, 1), servers, Request{})
+		require.Equal(t, keys == 0, choice.AwaitsFormerMember)
+		require.Equal(t, keys > 0, choice.Basis == ColdStart)
+	}
+}

@@ -48,6 +48,7 @@ func (s *selection) recover() Choice {
 		switch {
 		case s.members.Of(k) != nil, server.Excluded:
 		case !server.hasLoaded() && !membersHaveData:
+			none.AwaitsFormerMember = true
 			return none
 		case server.hasLoaded() && server.Info.Priority != 0:
 			entries = append(entries, s.entry(k))
