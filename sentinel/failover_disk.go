@@ -79,17 +79,26 @@ func (c *Core) votersWithoutStalledDisks(m *master) int {
 	return voters
 }
 
-// diskSwitchoverRank is the election rank, except that Sentinels on the master's host come last.
+// diskSwitchoverRank orders the Sentinels by ID, except that those on the master's host come last.
 func (c *Core) diskSwitchoverRank(m *master) (rank int) {
 	if m.addr.hasIP(c.announceIP) || c.ownIPs[m.addr.IP] {
-		return m.voters() + c.rank(m)
+		rank = m.voters()
 	}
-	for p := range c.better(m) {
-		if !m.addr.hasIP(p.addr.IP) {
+	for _, p := range m.peers {
+		if p.runID < c.myID && !p.sdown && !m.addr.hasIP(p.addr.IP) {
 			rank++
 		}
 	}
 	return rank
+}
+
+// givesWayToRival reports whether this Sentinel's switchover has split the vote with a peer that has a
+// lower ID. Only that peer tries another epoch. If both did, they would split each one.
+func (c *Core) givesWayToRival(m *master) bool {
+	return m.failover.want.stalledDisk && slices.ContainsFunc(m.peers, func(p *peer) bool {
+		isRival := p.leader == quorum.RunID(p.runID) && p.leaderEpoch >= m.failover.epoch
+		return isRival && p.runID < c.myID
+	})
 }
 
 // startDiskSwitchover ends the preparation. obstacle is why a coordinated failover is not possible, or "".

@@ -54,7 +54,7 @@ func (c *Core) countManual(m *master) {
 	held, gone, silent := c.pollManual(m)
 	switch {
 	// Somebody is failing it over just now: if he gets through there is nothing left to do (E-62).
-	case held && c.now.Mono < f.startedAt+manualHeldMax:
+	case (held || c.givesWayToRival(m)) && c.now.Mono < f.startedAt+manualHeldMax:
 		return
 	// A new epoch needs no durable vote in the old one: it casts its own.
 	case gone && f.epochs < manualEpochs && !c.outOfEpochs(m):
