@@ -201,10 +201,13 @@ func (c *Core) refuseHello(payload []byte, from *instance, code findingCode, why
 	ip, rest, _ := bytes.Cut(payload, []byte{','})
 	port, _, _ := bytes.Cut(rest, []byte{','})
 	who := plain(shortID(string(id)) + " " + string(ip) + ":" + string(port))
-	if code == findingUnsigned {
-		c.turnAway(string(name), code, "unsigned hello from %s", who)
-	} else {
+	// A peer that is still on "watch" sends each hello in both forms, which needs no repair.
+	p := c.helloPeer(payload)
+	alsoSigns := p != nil && p.signedAt > 0 && c.now.Mono-p.signedAt <= 3*c.params.publishPeriod
+	if code != findingUnsigned {
 		c.turnAway(string(name), code, "hello with an invalid signature from %s: %s", who, why)
+	} else if !alsoSigns {
+		c.turnAway(string(name), code, "unsigned hello from %s", who)
 	}
 	h := helloMessage{runID: string(id[:min(len(id), maxCandidate)]), master: string(name)}
 	c.dropHello(&h, from, why)
