@@ -86,7 +86,7 @@ func (s *site) backUpAndRestore() {
 	require.Contains(s.t, h.run("gosentinel doctor --check backup-overdue"), "no scheduled backup")
 	h.run("systemctl start gosentinel-backup@mymaster")
 	// The supervisor withdraws its report within seconds.
-	h.run("timeout 90 sh -c 'until gosentinel doctor --check backup-overdue --fail-on warning; do sleep 1; done'")
+	h.run(`timeout 90 sh -c "until gosentinel doctor --check backup-overdue --fail-on warning; do sleep 1; done"`)
 	require.Contains(s.t, s.run(s.master().admin("6379", "FLUSHALL")), "OK")
 	h.run("gosentinel restore mymaster /var/lib/gosentinel-backup/mymaster/*.rdb --yes")
 	require.NoError(s.t, s.writer.Verify(patience))

@@ -25,14 +25,14 @@ func OverdueBackup(group string, age time.Duration) (problem, fix string) {
 
 // backupOverdue also judges this host's files, because its supervisor may be stopped or of an earlier release.
 func (l *look) backupOverdue() {
-	l.relayCode("backup-overdue", Warning, "repeat the backup on that host")
-	if len(l.findings) > 0 {
-		return
-	}
 	for _, g := range l.groups {
 		problem, fix := OverdueBackup(g.name, l.BackupAges[g.name])
 		if problem != "" {
 			l.find(Warning, g.name, "this host "+problem, note(fix))
 		}
+	}
+	// This comes second, because a finding whose subject changes between doctor's two passes is dropped.
+	if len(l.findings) == 0 {
+		l.relayCode("backup-overdue", Warning, "repeat the backup on that host")
 	}
 }
