@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/site"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // networkFault drops the packets between two lists of hosts.
@@ -111,7 +112,13 @@ func TestProxyRepeatsAReadWhoseReplyIsInBackoff(t *testing.T) {
 	t.Parallel()
 	m := start(t, site.Options{Async: true}, site.Hardware{})
 	master, replicas := m.Roles()
-	client, err := replicas[0].Dial(replicas[0].ProxyAddr, "app", site.Patience)
+	// An isolated proxy keeps only its loopback clients.
+	h := replicas[0]
+	var client *testbed.Client
+	var err error
+	require.NoError(t, m.Stacks(h)[0].Within(func() {
+		client, err = h.Dial(strings.Replace(h.ProxyAddr, h.IP, "127.0.0.1", 1), "app", site.Patience)
+	}))
 	require.NoError(t, err)
 	defer client.Close()
 	_, err = client.Do("GET", "key")

@@ -118,9 +118,12 @@ func TestRollingUpgradeLeavesOutTheOlderServer(t *testing.T) {
 		server.Argv[0] = newer.Redis
 		restart(t, server)
 		fixture.Until(t, patience, func() error {
-			info := do(t, server, "INFO", "server").Str
+			info, err := server.Do("INFO", "server")
+			if err != nil {
+				return err // repointing a server disconnects its clients
+			}
 			members := field(do(t, g.Sentinels[0], "SENTINEL", "SYNC", g.Name), "members").Elems
-			if !slices.ContainsFunc(members, func(m resp.Value) bool { return strings.Contains(info, field(m, "runid").Str) }) {
+			if !slices.ContainsFunc(members, func(m resp.Value) bool { return strings.Contains(info.Str, field(m, "runid").Str) }) {
 				return fmt.Errorf("%s has not rejoined", server.Name)
 			}
 			return nil
