@@ -100,6 +100,9 @@ func (c *Core) register(m *master, addr hostAddr, runID string) (membership.Role
 	if i == nil {
 		return membership.Pending, c.considerApplicant(m, addr, runID)
 	}
+	if i.runID == runID {
+		i.process.supervised = true
+	}
 	// A supervisor polls quickly while its server starts or stops, which is when INFO changes.
 	if i.connected() && !i.infoBusy && c.now.Mono-i.infoAsked >= registerPoll {
 		c.askAnew(i)

@@ -79,6 +79,8 @@ type process struct {
 	fitness fitness
 	doubt   copyDoubt
 	fsyncs  health.Fsyncs
+
+	supervised bool // its supervisor has registered it
 }
 
 // startedUnchecked reports whether i's role and data may come from its start options and files

@@ -10,7 +10,8 @@ import (
 
 // A master whose disk has stalled keeps acknowledging writes that its file lacks, and a cold start
 // prefers that file. This file moves the role away with the coordinated failover that an operator
-// would request. Other modes have no such bound to protect, and keep a master that responds.
+// would request. Only synchronous and supervised groups promise a bound on that loss. Others keep a
+// master that responds, as with Redis Sentinel.
 //
 // Rule: SY-25.
 
@@ -31,7 +32,7 @@ type diskSwitchover struct {
 
 // stepDiskSwitchover needs no deadline, because each INFO reply leads here.
 func (c *Core) stepDiskSwitchover(m *master) {
-	s := &m.sync.diskSwitchover
+	s := &m.diskSwitchover
 	if !m.process.fsyncs.Stalled() {
 		*s = diskSwitchover{}
 		return
@@ -52,9 +53,11 @@ func (c *Core) stepDiskSwitchover(m *master) {
 	c.prepare(m, 0, failoverRequest{coordinated: true, stalledDisk: true, timeout: selectMax})
 }
 
+func (m *master) leavesStalledDisk() bool { return m.synchronous() || m.process.supervised }
+
 func (c *Core) wantsDiskSwitchover(m *master) bool {
 	switch {
-	case !m.synchronous(), !m.process.fsyncs.Persistent():
+	case !m.leavesStalledDisk(), !m.process.fsyncs.Persistent():
 		return false
 	case m.sdown, m.failover.state != stateNone, m.ballot.Unfinished(m.configEpoch):
 		return false // another election may replace the master
@@ -110,7 +113,7 @@ func (c *Core) startDiskSwitchover(m *master, want failoverRequest, obstacle str
 		c.note(&m.instance, "has a stalled disk, but a coordinated failover is not possible", obstacle)
 		return
 	}
-	s := &m.sync.diskSwitchover
+	s := &m.diskSwitchover
 	s.elections++
 	s.nextAt = c.now.Mono + diskSwitchoverRetry<<min(s.elections, maxDiskSwitchoverDoublings)
 	c.logCoded(LevelWarning, Event{Code: LogDiskSwitchover, Master: m.name},

@@ -82,6 +82,8 @@ type master struct {
 	badReplica   string                    // the last replica host that was no address, logged once
 
 	saved *conf.Master // as last given to Durable; nil = changed since
+
+	diskSwitchover diskSwitchover
 }
 
 // switched remembers the last change of address.
@@ -209,6 +211,7 @@ func (w *masterNode) act(c *Core) {
 	// Before the election, which must not wait for a discovery that this input has closed.
 	c.discover(m)
 	c.applyDeclared(m)
+	c.stepDiskSwitchover(m)
 	c.stepSync(m)
 	c.stepElection(m)
 	c.stepFailover(m)

@@ -43,8 +43,6 @@ type syncState struct {
 	attendance syncrep.Attendance
 	spansHosts bool
 
-	diskSwitchover diskSwitchover
-
 	changeNeeded bool
 	changeSince  time.Duration // when that was first seen
 	retryAt      time.Duration // no change starts before
@@ -102,7 +100,6 @@ func (c *Core) stepSync(m *master) {
 	c.askDurability(m)
 	c.testServers(m)
 	c.resyncUpgraded(m)
-	c.stepDiskSwitchover(m)
 	if m.synchronous() {
 		s.attendance.Observe(&s.record, c.syncServers(m, s.recordAt), c.now.Mono, m.absenceGrace())
 	}

@@ -42,7 +42,16 @@ func requireEverysecLoss(t *testing.T, m *site.Machines, h *site.Host, ledger *t
 // Rule: SY-25.
 func TestMasterWithStalledDiskIsReplaced(t *testing.T) {
 	t.Parallel()
-	m := start(t, site.Options{}, site.Hardware{FileSystem: disk.XFS, CanStall: true})
+	for _, async := range []bool{false, true} {
+		t.Run(fmt.Sprint("async=", async), func(t *testing.T) {
+			t.Parallel()
+			stallMastersDisk(t, async)
+		})
+	}
+}
+
+func stallMastersDisk(t *testing.T, async bool) {
+	m := start(t, site.Options{Async: async}, site.Hardware{FileSystem: disk.XFS, CanStall: true})
 	master, replicas := m.Roles()
 	ledger := startLedger(t, replicas[0])
 	m.Disks[master].Stall()
