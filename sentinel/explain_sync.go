@@ -131,6 +131,8 @@ func (c *Core) findSync(m *master, add addFinding) {
 	}
 	switch stuckAt := m.findings.syncStuckAt; {
 	case stuckAt == 0 || c.now.Mono < stuckAt:
+	case s.State == SyncBlocked && c.isPartitionedFromMaster(m):
+		add(findingSyncBlocked, &m.instance, "%s", s.Reason)
 	case s.State == SyncBlocked:
 		add(findingSyncBlocked, &m.instance, "proxies accept no writes, because synchronous mode is %s", s.Summary())
 	case s.Refusal != "":

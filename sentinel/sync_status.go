@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"gosentinel/internal/health"
 	"gosentinel/internal/membership"
@@ -174,6 +175,9 @@ func (c *Core) syncBlocked(m *master, servers []syncrep.Server) string {
 	if need := quorum.Need(m.voters(), m.options.Quorum); c.usable(m) < need {
 		return fmt.Sprintf("only %d of %s respond, and %d are needed", c.usable(m), plural.Count(m.voters(), "Sentinel"), need)
 	}
+	if c.isPartitionedFromMaster(m) {
+		return "this Sentinel cannot reach the master, but a peer can, so other hosts may be serving. Check the network"
+	}
 	if m.sdown {
 		// A server that is being promoted may not reply, which is no reason to suggest FORCE.
 		promoting := m.failover.state == stateWaitPromotion || (c.awaitsLeader(m) && c.lockExtension(m) > 0)
@@ -223,8 +227,8 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 		return fmt.Sprintf("%s replies to PING with %s. Correct that first", c.replicaName(failing.addr), failing.link.pingError)
 	}
 	if d.sync.IntactFiles && !m.options.WaitForBestCopy.Set {
-		return c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout. " +
-			"Bring a missing member back" + force
+		return c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout (" +
+			Lasting(m.failoverTimeout) + "). Wait for that, or bring a missing member back"
 	}
 	if d.sync.AwaitsFormerMember {
 		return "all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back" + force
@@ -363,4 +367,17 @@ func (c *Core) logOldProxy(m *master) {
 // Loading reports whether a member is loading its data, which ends without an operator.
 func (s *SyncStatus) Loading() bool {
 	return slices.ContainsFunc(s.Members, func(m SyncMember) bool { return m.State == syncrep.Loading.String() })
+}
+
+// isPartitionedFromMaster reports whether a peer still reaches a master that does not respond to this Sentinel.
+func (c *Core) isPartitionedFromMaster(m *master) bool {
+	// Sentinels notice a dead master up to one PING period apart, which is at most a second.
+	const detectionSpread = 2 * time.Second
+	if !m.sdown || m.odown || c.responds(m) {
+		return false
+	}
+	return slices.ContainsFunc(m.peers, func(p *peer) bool {
+		isCurrent := p.answered && !p.sdown && p.answeredAt > m.sdownSince+detectionSpread
+		return isCurrent && !p.opinionDown
+	})
 }

@@ -15,6 +15,7 @@ func TestDoctorNamesAPartialPartition(t *testing.T) {
 	master, replicas := m.Roles()
 	require.NoError(t, m.Network.Split(m.Stacks(master), m.Stacks(replicas[0])))
 	require.NotContains(t, replicas[1].AwaitOutput("network partition", "doctor"), "-auth]")
+	require.NotContains(t, replicas[0].AwaitOutput("but a peer can", "status", "--sentinel", replicas[0].SentinelAddr), "accept no writes")
 	// The group serves, so advice to accept a loss of data would be wrong.
 	require.NotContains(t, replicas[0].AwaitOutput("[server-unreachable]", "doctor"), "FORCE")
 }
