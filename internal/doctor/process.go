@@ -15,7 +15,7 @@ func (l *look) saveFailing() {
 		s := &l.Sentinels[i]
 		if why := s.Info["gosentinel_save_error"]; why != "" {
 			l.find(Error, s.Address, "this Sentinel cannot save its state; a restart would lose the current configuration and its votes",
-				note("give the Sentinel's user write access to the file and its directory (with systemd, also ReadWritePaths=), or set `sentinel state-config-file <writable path>`"), quote(s.Address, "INFO", "gosentinel_save_error "+why))
+				note("if its disk is full, free some space; otherwise give the Sentinel's user write access to the file and its directory (with systemd, also ReadWritePaths=), or set `sentinel state-config-file <writable path>`"), quote(s.Address, "INFO", "gosentinel_save_error "+why))
 		}
 	}
 	if l.File != nil && l.File.Unwritable != "" {

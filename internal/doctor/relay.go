@@ -65,10 +65,15 @@ func (l *look) sentinelFindings() {
 			return
 		}
 		severity := Warning
-		if p.Code == "cluster-down" {
+		fix := "see `" + p.Code + "` in the manual's list of findings"
+		switch p.Code {
+		case "cluster-down":
 			severity = Error // clients are failing now
+		case "start-failed":
+			severity = Error // so that it precedes its consequences
+			fix = "correct this first, because it causes the other findings about this server; its supervisor's log has the details"
 		}
-		l.relay(severity, s, p, "see `"+p.Code+"` in the manual's list of findings")
+		l.relay(severity, s, p, fix)
 	})
 }
 

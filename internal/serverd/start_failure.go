@@ -82,7 +82,7 @@ func (s *supervisor) moveAdvice() string {
 	for _, path := range s.data.files.existing() {
 		names = append(names, syntax.ShellWord(filepath.Base(path)))
 	}
-	return fmt.Sprintf("If another server has the data, run `cd %s && mv %s $(mktemp -d damaged-XXXXXX)` on this server's host, and start it again.",
+	return fmt.Sprintf("If a server that was in sync has started, run `cd %s && mv %s $(mktemp -d damaged-XXXXXX)` on this server's host, and start it again.",
 		syntax.ShellWord(dir), strings.Join(names, " "))
 }
 
