@@ -17,9 +17,10 @@ import (
 
 var distant = netns.Quality{RoundTrip: 160 * time.Millisecond}
 
+// This test runs alone. The router is part of the test program, so other tests would lengthen the round trip.
+//
 // Rule: M-11, M-12, P-114.
 func TestCommandsAndProbesWorkBetweenDistantHosts(t *testing.T) {
-	t.Parallel()
 	m := start(t, site.Options{}, site.Hardware{})
 	master, replicas := m.Roles()
 	h := replicas[0]

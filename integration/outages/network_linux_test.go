@@ -100,6 +100,9 @@ func (o networkOutage) run(t *testing.T) {
 	if o.name == "master" {
 		return // a failover replaces the links
 	}
+	if o.name == "total" && current != master {
+		return // two Sentinels have reached each other before the master, and agreed that it is down
+	}
 	require.Same(t, master, current)
 	require.Equal(t, fullSyncs, m.FullSyncs())
 	if o.seconds > 10 { // otherwise TCP may be first
