@@ -62,7 +62,18 @@ func openViews(t *testing.T, bed *testbed.Bed, sentinel, password string, target
 		_, err := cdp.Call(ctx, tab, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: headers})
 		return err
 	})
-	require.NoError(t, chromedp.Do(browser, logIn, chromedp.Navigate("http://"+targets[0])))
+	// Chromium aborts its pending requests when another test adds a network interface.
+	fixture.Until(t, site.Patience, func() error {
+		err := chromedp.Do(browser, logIn, chromedp.Navigate("http://"+targets[0]))
+		if err != nil {
+			return err
+		}
+		rendered, err := chromedp.Run(browser, chromedp.Evaluate[bool](`document.body.innerText.trim() !== ''`))
+		if !rendered {
+			return errors.Join(errors.New("the dashboard's scripts have not loaded"), err)
+		}
+		return nil
+	})
 	return &views{t: t, sentinel: sentinel, password: password, browser: browser, prometheus: prometheus}
 }
 
