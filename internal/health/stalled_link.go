@@ -14,6 +14,9 @@ const (
 	// stallProof is how long a link must stay stalled while both ends respond. A server that was only
 	// paused or busy reads its sockets as soon as it responds again.
 	stallProof = 400 * time.Millisecond
+	// ackStallProof applies while the replica receives data. One that has just resumed sends its next
+	// acknowledgement up to a second later.
+	ackStallProof = time.Second + stallProof
 	// maxSampleAge allows for two round trips on a congested network. A server that takes longer is slow.
 	maxSampleAge = 2 * time.Second
 	// linkWatchTime ends a watch that cannot act. By then the outage says little about the network.
@@ -91,7 +94,11 @@ func (w *LinkWatch) Observe(s LinkSample, now time.Duration) LinkRepair {
 	if stall != w.stall {
 		w.stall, w.stalledAt = stall, now
 	}
-	if s.QueriedAt < w.stalledAt+stallProof {
+	proof := stallProof
+	if stall.repair == CloseLink && s.Replica.LastIO < LinkSilence {
+		proof = ackStallProof
+	}
+	if s.QueriedAt < w.stalledAt+proof {
 		return LeaveLink
 	}
 	return stall.repair

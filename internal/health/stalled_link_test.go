@@ -74,6 +74,13 @@ func TestLinkWatch(t *testing.T) {
 	}
 	advancing := func(poll int) LinkSample { return sampleOf(entryOf("a", "online", 800+poll/3, 9), "") }
 	require.Equal(t, LeaveLink, firstRepair(0, advancing))
+	resumed := func(poll int) LinkSample {
+		if poll < 10 {
+			return sampleOf(stalled, "")
+		}
+		return sampleOf(live, "")
+	}
+	require.Equal(t, LeaveLink, firstRepair(0, resumed), "its next acknowledgement takes a second")
 }
 
 // Rule: B-736.
