@@ -24,6 +24,7 @@ import (
 )
 
 var sizes = flag.String("megabytes", "100,1000", "the sizes of the data set in BenchmarkFaults")
+var powerCutOnly = flag.Bool("power-cut-only", false, "skip the other events of BenchmarkFaults")
 
 // contender is a group under gosentinel or under Valkey's Sentinel.
 type contender struct {
@@ -43,6 +44,10 @@ func BenchmarkFaults(b *testing.B) {
 		for _, name := range []string{"gosentinel", "valkey"} {
 			b.Run(size+"MB/"+name, func(b *testing.B) {
 				c := newContender(b, name == "valkey", megabytes)
+				if *powerCutOnly {
+					c.measurePowerCut()
+					return
+				}
 				c.measure("crash", c.crash)
 				c.measure("manual failover", c.manualFailover)
 				c.measure("rolling restart", c.rollingRestart)
