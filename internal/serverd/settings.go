@@ -3,6 +3,7 @@ package serverd
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -72,7 +73,7 @@ type Change struct {
 
 // ChangeFrom checks s, and compares it with the settings of a running server. user may be nil.
 func (s *Settings) ChangeFrom(ctx context.Context, running *Settings, user *syscall.Credential) (Change, error) {
-	dir, err := os.MkdirTemp("", "gosentinel-")
+	dir, err := s.config.makeTrialDir()
 	if err != nil {
 		return Change{}, err
 	}
@@ -99,6 +100,20 @@ func (s *Settings) ChangeFrom(ctx context.Context, running *Settings, user *sysc
 		}
 	}
 	return Change{}, context.Cause(ctx)
+}
+
+// makeTrialDir falls back on the directory of the server's socket, which must be writable even in a
+// container with a read-only root.
+func (c *serverConfig) makeTrialDir() (string, error) {
+	dir, err := os.MkdirTemp("", "gosentinel-")
+	socket := c.value("unixsocket")
+	if err != nil && socket != "" {
+		dir, err = os.MkdirTemp(filepath.Dir(socket), "trial-")
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot test the configuration; set TMPDIR to a writable directory: %w", err)
+	}
+	return dir, nil
 }
 
 // trialServer listens only on a socket in a private directory, and uses none of the real server's data.
