@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"gosentinel/conf"
@@ -66,6 +67,10 @@ func (c *Core) registration(m *master, role membership.Role, reason string, reli
 	}
 	if m.final.offset != "" && m.final.runID == m.runID {
 		fields = append(fields, resp.Str(membership.FinalOffset), resp.Str(m.final.offset))
+	}
+	newest, _ := c.newestRevision(m)
+	if newest > 0 {
+		fields = append(fields, resp.Str(membership.NewestRevision), resp.Str(strconv.FormatInt(newest, 10)))
 	}
 	return resp.Pairs(fields...)
 }

@@ -81,6 +81,7 @@ type process struct {
 	fsyncs  health.Fsyncs
 
 	supervised bool // its supervisor has registered it
+	revision   revisionReport
 }
 
 // startedUnchecked reports whether i's role and data may come from its start options and files
@@ -103,7 +104,7 @@ func (c *Core) observeProcess(i *instance) {
 		restarted := p.runID != ""
 		*p = process{
 			runID: in.RunID, version: in.Version, startedAt: now - in.Uptime, seenAt: now, servingSince: now - in.Uptime,
-			unchecked: restarted || i.mayHaveRestarted(),
+			unchecked: restarted || i.mayHaveRestarted(), revision: p.revision,
 		}
 		if i.kind == kindMaster && restarted {
 			m.copies.lossText, m.copies.lossAt, m.copies.doubtText = "", 0, ""

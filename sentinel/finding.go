@@ -77,6 +77,7 @@ const (
 	findingNeverReached
 	findingSyncLoop
 	findingStalledDisk
+	findingConfigOutdated
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -98,6 +99,7 @@ var findingKinds = [...]struct {
 	findingStartFailed:     {"start-failed", LevelWarning},
 	findingReloadRejected:  {"reload-rejected", LevelWarning},
 	findingBackupOverdue:   {"backup-overdue", LevelWarning},
+	findingConfigOutdated:  {"config-outdated", LevelWarning},
 	findingNoCandidate:     {"no-candidate", LevelWarning},
 	findingForeignData:     {"foreign-data", LevelWarning},
 	findingNoMinReplicas:   {"no-min-replicas", LevelNotice},
@@ -253,6 +255,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	}
 	c.findUnacknowledged(m, add)
 	c.findConditions(m, add)
+	c.findOutdatedServers(m, add)
 	c.findUnmatched(m, add)
 	c.findSync(m, add)
 	c.findServerProblems(m, add)

@@ -57,7 +57,11 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 		withdrawn := old.addr.Same(addr) && old.code != findingStartFailed
 		return withdrawn || !c.conditionHolds(m, old)
 	})
-	monitored := m.instanceAt(addr) != nil
+	server := m.instanceAt(addr)
+	monitored := server != nil
+	if monitored {
+		c.recordRevision(server, texts)
+	}
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return
 	}

@@ -351,6 +351,17 @@ tests:
               command: gosentinel explain m
               runbook: "docs/guides/troubleshooting.md#failedover"
 
+  - name: ConfigOutdated
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="rollout",code="config-outdated"}', values: '_ 1x40 stale'}
+      # The skipped host becomes the master, which has no address label.
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="config-outdated",address="c:6379"}', values: '_ 1x29 stale'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="config-outdated"}', values: '_x31 1x40'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 30m, exp_samples: []}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 30m30s, exp_samples: [{labels: '{alertname="ConfigOutdated",severity="warning"}', value: 1}]}
+
   - name: Degraded, for a code that the rules do not name
     interval: 30s
     input_series:

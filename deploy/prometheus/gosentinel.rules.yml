@@ -29,7 +29,7 @@ groups:
           max by (job, master_name, code, address) (gosentinel_problem{
           code!~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved",
           code!~"out-of-memory|memory-nearly-full|persistence|sync-loop|sync-blocked|sync-activating|sync-at-risk|sync-no-spare",
-          code!~"cluster-down|cluster-stuck|host-loss|no-replica"})
+          code!~"cluster-down|cluster-stuck|host-loss|no-replica|config-outdated"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -37,6 +37,16 @@ groups:
           description: "A Sentinel has reported this finding for five minutes. The command shows its cause and its fix."
           command: "gosentinel doctor"
           runbook: "docs/guides/troubleshooting.md#degraded"
+      - alert: ConfigOutdated
+        # The last host of a rollout is outdated until all others have restarted and loaded their data.
+        expr: max by (job, master_name) (gosentinel_problem{code="config-outdated"})
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "A server of {{ $labels.master_name }} has an outdated configuration"
+          description: "A host has missed a change, and a failover to it would bring back old users and settings. Run gosentinel apply without --skip."
+          command: "gosentinel doctor"
+          runbook: "docs/guides/troubleshooting.md#configoutdated"
       - alert: NotReady
         # A single server with a single Sentinel is not meant to fail over.
         expr: >-

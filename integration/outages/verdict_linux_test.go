@@ -59,6 +59,8 @@ func TestEveryViewGivesTheSameVerdict(t *testing.T) {
 		}},
 		"pair": {observeGroup(2, site.Options{Async: true}, false), []condition{
 			{"small by design", nothing, healthy},
+			{"skipped host", func(o *observed) { setRevision(7, o.site.Hosts[0]) }, verdict{"config-outdated", "without --skip", []string{"ConfigOutdated"}}},
+			{"finished rollout", func(o *observed) { setRevision(7, o.site.Hosts...) }, healthy},
 			{"overdue backup", (*observed).missBackups, degraded("backup-overdue")},
 			{"rejected reload", (*observed).breakConfiguration, degraded("reload-rejected")},
 		}},

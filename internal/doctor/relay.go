@@ -69,6 +69,8 @@ func (l *look) sentinelFindings() {
 		switch p.Code {
 		case "cluster-down":
 			severity = Error // clients are failing now
+		case "config-outdated":
+			fix = "unless a rollout is in progress, run `gosentinel apply` without --skip"
 		case "start-failed":
 			severity = Error // so that it precedes its consequences
 			fix = "correct this first, because it causes the other findings about this server; its supervisor's log has the details"

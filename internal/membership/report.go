@@ -33,6 +33,8 @@ type Report struct {
 	Reliance    Reliance
 	Synchronous bool
 	FinalOffset int64 // where the stream of a stopping master ends, or 0
+	// NewestRevision is the highest revision of a live server, or 0.
+	NewestRevision int64
 }
 
 // groupSize is the least number of Sentinels that the group has. A Sentinel that has just started may

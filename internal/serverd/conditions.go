@@ -18,6 +18,8 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		{Code: membership.BackupOverdue, Text: s.backupFailure()},
+		{Code: membership.Revision, Text: s.revision()},
+		{Code: membership.NewestRevision, Text: s.newerRevision},
 	} {
 		if condition.Text != "" {
 			args = append(args, "CONDITION", condition.Code, membership.ConditionText(condition.Text))

@@ -61,7 +61,7 @@ func (s *supervisor) checkReadiness(ctx context.Context) string {
 	if err == nil {
 		s.paceFullSyncs(ctx, info)
 	}
-	reports := s.register(ctx)
+	reports := s.registerWithRevision(ctx)
 	// Each role change briefly disconnects the Sentinels, which must not fail a probe.
 	if *s.notReady.Load() == "" && membership.NotReady(reports) != "" && pause(ctx, slowPoll) {
 		reports = s.register(ctx)

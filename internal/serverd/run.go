@@ -74,6 +74,8 @@ type supervisor struct {
 	clients     map[string]*survey.Asker
 	// startFailure and finalOffset are the texts of those conditions, or "".
 	startFailure, finalOffset string
+	// newerRevision is the text of the condition newest-revision, or "".
+	newerRevision string
 }
 
 // Run supervises the server until it exits, and returns its exit status. An error means that it was

@@ -1,0 +1,65 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/internal/membership"
+)
+
+// This file finds the servers that `apply` has left out. No decision depends on it, because a
+// rollout needs readiness and switchovers while the revisions differ.
+//
+// Rule: M-55.
+
+// revisionTTL covers several registrations, even if an unreachable Sentinel delays each of them.
+const revisionTTL = 15 * time.Second
+
+// revisionReport is what a supervisor has last reported. The zero value has expired.
+type revisionReport struct {
+	own     int64
+	relayed int64 // the newest revision according to any Sentinel, or 0
+	expires time.Duration
+}
+
+func (c *Core) recordRevision(i *instance, conditions map[string]string) {
+	own, reported := membership.ParseRevision(conditions[membership.Revision])
+	if !reported {
+		i.process.revision = revisionReport{}
+		return
+	}
+	relayed, _ := membership.ParseRevision(conditions[membership.NewestRevision])
+	i.process.revision = revisionReport{own: own, relayed: relayed, expires: c.now.Mono + revisionTTL}
+}
+
+func (c *Core) hasRevision(i *instance) bool { return c.now.Mono < i.process.revision.expires }
+
+// newestRevision returns the highest revision of a live server, and whether it has counted every server.
+// It ignores relayed numbers, which would otherwise circulate forever after a rollback.
+func (c *Core) newestRevision(m *master) (newest int64, complete bool) {
+	complete = true
+	m.eachInstance(func(i *instance) {
+		switch {
+		case i.kind == kindPeer:
+		case i.sdown || !c.hasRevision(i):
+			complete = false
+		default:
+			newest = max(newest, i.process.revision.own)
+		}
+	})
+	return newest, complete
+}
+
+func (c *Core) findOutdatedServers(m *master, add addFinding) {
+	newest, complete := c.newestRevision(m)
+	m.eachInstance(func(i *instance) {
+		report, current := i.process.revision, newest
+		if !complete {
+			// After a restart or a network partition, the other supervisors need a moment to register.
+			current = max(current, report.relayed)
+		}
+		if c.hasRevision(i) && report.own < current {
+			add(findingConfigOutdated, i, "server %s has revision %d of the configuration while another has %d, so its users and settings may be outdated. Run `gosentinel apply` without --skip",
+				c.replicaName(i.addr), report.own, current)
+		}
+	})
+}
