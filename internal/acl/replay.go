@@ -11,6 +11,7 @@ import "strings"
 type ServerUser struct {
 	enabled       bool
 	hasCredential bool // a password, or nopass
+	noPass        bool
 	allKeys       bool
 	allCommands   bool
 	exceptions    bool // a rule after +@all denies a command or a category
@@ -40,6 +41,7 @@ func (u *ServerUser) apply(rule string) {
 		u.enabled = rule == "on"
 	case rule == "nopass", strings.HasPrefix(rule, ">"), strings.HasPrefix(rule, "#"):
 		u.hasCredential = true
+		u.noPass = rule == "nopass"
 	case rule == "resetpass":
 		u.hasCredential = false
 	case rule == "~*", rule == "allkeys", rule == "%rw~*":
@@ -62,6 +64,9 @@ func (u *ServerUser) apply(rule string) {
 
 // CanLogIn reports whether a client can authenticate as the user.
 func (u ServerUser) CanLogIn() bool { return u.enabled && u.hasCredential }
+
+// NeedsNoPassword reports whether any client can authenticate as the user.
+func (u ServerUser) NeedsNoPassword() bool { return u.CanLogIn() && u.noPass }
 
 // Unrestricted reports whether the user may run every command on every key.
 func (u ServerUser) Unrestricted() bool { return u.AllowsByDefault() && !u.exceptions }

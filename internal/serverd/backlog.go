@@ -46,7 +46,7 @@ func (s *supervisor) grantPartialSync(ctx context.Context) error {
 	client := s.newSingleConnection()
 	defer client.Close()
 	readInfo := func() (replication.Info, error) {
-		answer, err := client.Ask(ctx, s.socket, "INFO", "replication")
+		answer, err := client.Ask(ctx, s.control.socket, "INFO", "replication")
 		text, _ := answer.(string)
 		return replication.ParseInfo([]byte(text)), err
 	}
@@ -55,13 +55,13 @@ func (s *supervisor) grantPartialSync(ctx context.Context) error {
 		return err
 	}
 	host, port, _ := net.SplitHostPort(listener.Addr().String())
-	_, err = client.Ask(ctx, s.socket, "REPLICAOF", host, port)
+	_, err = client.Ask(ctx, s.control.socket, "REPLICAOF", host, port)
 	deadline := time.Now().Add(backlogTimeout)
 	for err == nil && !info.LinkUp && time.Now().Before(deadline) {
 		pause(ctx, fastPoll/10)
 		info, err = readInfo()
 	}
-	_, err = client.Ask(ctx, s.socket, "REPLICAOF", membership.PlaceholderHost, strconv.Itoa(membership.PlaceholderPort))
+	_, err = client.Ask(ctx, s.control.socket, "REPLICAOF", membership.PlaceholderHost, strconv.Itoa(membership.PlaceholderPort))
 	if err == nil && info.NoBacklog {
 		return errors.New("the server has not synchronized with the supervisor")
 	}
@@ -74,11 +74,11 @@ func (s *supervisor) newSingleConnection() *survey.Asker {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		again := dialed.Swap(true)
 		if again {
-			return nil, errors.New("the server has closed the connection")
+			return nil, errClosed
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
-	return survey.New(survey.Options{User: localUser, Password: s.password, Dial: dial}).Patient(time.Minute)
+	return survey.New(survey.Options{User: localUser, Password: s.control.password, Dial: dial}).Patient(time.Minute)
 }
 
 func (s *supervisor) listenAsMaster() (net.Listener, error) {

@@ -25,6 +25,7 @@ type serverConfig struct {
 	renamesConfig bool     // rename-command hides CONFIG
 	hasPipe       bool     // a file can be read only once
 
+	fileSizes            map[string]int // in bytes, by path
 	filesRead, bytesRead int
 }
 

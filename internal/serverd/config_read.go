@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/conf"
 	"gosentinel/internal/readlimit"
 	"gosentinel/internal/syntax"
 )
@@ -15,11 +14,18 @@ import (
 // maxConfigFiles ends a cycle of includes. It is far more than a conf.d directory holds.
 const maxConfigFiles = 256
 
+// maxConfigBytes has room for over 10,000 users. The supervisor shares a memory limit with its server,
+// and a reload needs many times the size of the text.
+const maxConfigBytes = 2 << 20
+
+// maxConfigLines bounds the memory for very short lines, each of which costs far more than its text.
+const maxConfigLines = 100_000
+
 // readServerConfig parses PROGRAM [FILE] [--DIRECTIVE VALUE...].
 //
 // Rule: M-10.
 func readServerConfig(argv []string) (*serverConfig, error) {
-	c := &serverConfig{program: argv[0], values: map[string][]string{}}
+	c := &serverConfig{program: argv[0], values: map[string][]string{}, fileSizes: map[string]int{}}
 	args := argv[1:]
 	if len(args) > 0 && !strings.HasPrefix(args[0], "--") {
 		err := c.readFile(args[0])
@@ -88,20 +94,24 @@ func (c *serverConfig) readFile(path string) error {
 	if c.filesRead > maxConfigFiles {
 		return fmt.Errorf("%s: more than %d files are included; check for a file that includes itself", path, maxConfigFiles)
 	}
-	text, err := readlimit.File(path, conf.MaxSize)
+	text, err := readlimit.File(path, maxConfigBytes)
 	if err != nil {
 		return err
 	}
 	info, err := os.Stat(path)
 	c.hasPipe = c.hasPipe || (err == nil && !info.Mode().IsRegular())
+	c.fileSizes[path] = len(text)
 	c.bytesRead += len(text)
-	if c.bytesRead > conf.MaxSize {
-		return fmt.Errorf("%s: the configuration and its included files exceed %d bytes", path, conf.MaxSize)
+	if c.bytesRead > maxConfigBytes {
+		return fmt.Errorf("%s: the configuration and its included files exceed the limit of %d MiB", path, maxConfigBytes>>20)
 	}
 	if syntax.IsUTF16(string(text)) {
 		return fmt.Errorf("%s: %s", path, syntax.UTF16Hint)
 	}
 	for _, line := range syntax.Lines(string(text)) {
+		if len(c.lines) >= maxConfigLines {
+			return fmt.Errorf("%s: the configuration and its included files exceed the limit of %d lines", path, maxConfigLines)
+		}
 		err = c.addLine(line)
 		if err != nil {
 			return err

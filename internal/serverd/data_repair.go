@@ -3,6 +3,7 @@ package serverd
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,23 +66,53 @@ func mayWriteIn(dir, pid string) bool {
 	return err != nil || os.SameFile(ours, theirs)
 }
 
-// existing returns the data files and directories in the order in which to move them away. The snapshot
-// goes first. Left alone, it would be loaded instead of the append-only files.
-func (f dataFiles) existing() []string {
-	return slices.DeleteFunc([]string{f.snapshot, f.single, filepath.Dir(f.manifest)}, func(path string) bool {
-		_, err := os.Lstat(path)
-		return err != nil
-	})
+// ownDataFiles returns the files that the server can load, in the order in which to move them away. The
+// snapshot goes first. Left alone, it would be loaded instead of the append-only files.
+func (s *supervisor) ownDataFiles() (paths []string) {
+	files := s.data.files
+	if stampOf(files.snapshot).exists() {
+		paths = append(paths, files.snapshot)
+	}
+	if s.config.persistence() != membership.AppendOnlyFile {
+		return paths // any append-only files may belong to another server
+	}
+	return append(paths, files.appendOnlyPaths()...)
 }
 
-// setAside moves the data to a new directory, so that the server starts empty and rejoins with a full sync.
-func (f dataFiles) setAside() (dir string, err error) {
-	dir, err = os.MkdirTemp(filepath.Dir(f.snapshot), "damaged-"+time.Now().UTC().Format("20060102T150405Z")+"-")
+// appendOnlyPaths lists the manifest before its parts, so that an interrupted move leaves nothing to load.
+func (f dataFiles) appendOnlyPaths() []string {
+	paths := []string{f.single, f.manifest}
+	parts, _ := f.appendOnly() // chooseData reports an unreadable directory
+	for _, part := range parts {
+		path := filepath.Join(filepath.Dir(f.manifest), part.Name)
+		if !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+	return slices.DeleteFunc(paths, func(path string) bool { return !stampOf(path).exists() })
+}
+
+// relative returns the name of a data file within the server's directory.
+func (f dataFiles) relative(path string) string {
+	name, _ := filepath.Rel(filepath.Dir(f.snapshot), path) // both derive from dir
+	return name
+}
+
+// setAside moves data files to a new directory with the same layout. It moves no directory, because
+// servers can share one.
+func (f dataFiles) setAside(label string, paths []string) (dir string, err error) {
+	dir, err = os.MkdirTemp(filepath.Dir(f.snapshot), label+"-"+time.Now().UTC().Format("20060102T150405Z")+"-")
 	if err != nil {
 		return "", err
 	}
-	for _, path := range f.existing() {
-		err = renameDurably(path, filepath.Join(dir, filepath.Base(path)))
+	for _, path := range paths {
+		target := filepath.Join(dir, f.relative(path))
+		parent := filepath.Dir(target)
+		err = errors.Join(os.MkdirAll(parent, 0o700), syncName(parent), syncName(dir))
+		if err != nil {
+			return "", err
+		}
+		err = renameDurably(path, target)
 		if err != nil {
 			return "", err
 		}
@@ -93,38 +124,80 @@ func (f dataFiles) isSnapshot(path string) bool {
 	return path == f.snapshot || strings.HasSuffix(path, ".rdb")
 }
 
+// loadedFiles returns the files that the server loads, without their manifest: Valkey 9.1's checker
+// rejects every manifest that names a snapshot.
+func (s *supervisor) loadedFiles() []string {
+	files := s.data.files
+	appendOnly, _ := files.appendOnly()
+	if s.config.persistence() != membership.AppendOnlyFile || len(appendOnly) == 0 {
+		return []string{files.snapshot}
+	}
+	return slices.DeleteFunc(files.appendOnlyPaths(), func(path string) bool { return path == files.manifest })
+}
+
 // damagedFile returns a file that the server was loading and that its own checker rejects, or "".
 func (s *supervisor) damagedFile(ctx context.Context) string {
-	files := s.data.files
-	loading := []string{files.snapshot}
-	appendOnly, _ := files.appendOnly()
-	if s.config.persistence() == membership.AppendOnlyFile && len(appendOnly) > 0 {
-		loading = []string{files.single}
-		// Each part is checked alone, because Valkey 9.1 rejects every manifest that names a snapshot.
-		for _, part := range appendOnly {
-			loading = append(loading, filepath.Join(filepath.Dir(files.manifest), part.Name))
+	for _, path := range s.loadedFiles() {
+		_, err := readHeader(path)
+		if err != nil {
+			continue // a checker also rejects an intact file that it may not read
 		}
-	}
-	for _, path := range loading {
-		if path != files.manifest && stampOf(path).exists() && s.checkerRejects(ctx, path) {
+		checker := "redis-check-aof"
+		if s.data.files.isSnapshot(path) {
+			checker = "redis-check-rdb"
+		}
+		_, rejected := s.runChecker(ctx, checker, path)
+		if rejected {
 			return path
 		}
 	}
 	return ""
 }
 
-func (s *supervisor) checkerRejects(ctx context.Context, path string) bool {
+var (
+	// newerHeader matches the formats after that of Redis 6.2, which every supported server reads.
+	newerHeader = regexp.MustCompile(`^(REDIS(00[1-9]\d|0[1-9]\d\d|[1-9]\d{3})|VALKEY\d{3})$`)
+	// unsupportedFormat matches what the checkers print about such a header if their server cannot load it.
+	unsupportedFormat = regexp.MustCompile(`Can't handle RDB format|Wrong signature|(Foreign|Future) RDB version`)
+)
+
+// newerFile returns a file in a format that the server does not support, or "".
+func (s *supervisor) newerFile(ctx context.Context) string {
+	paths := s.loadedFiles()
+	if s.data.notDurable != "" {
+		paths = []string{s.data.files.snapshot}
+	}
+	for _, path := range paths {
+		header, err := readHeader(path)
+		if err != nil || !newerHeader.Match(header) {
+			continue
+		}
+		output, _ := s.runChecker(ctx, "redis-check-rdb", path)
+		if unsupportedFormat.MatchString(output) {
+			return path
+		}
+	}
+	return ""
+}
+
+func readHeader(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, int64(len("REDIS0009"))))
+}
+
+func (s *supervisor) runChecker(ctx context.Context, checker, path string) (output string, rejected bool) {
 	// The server's program is a checker when it runs under that name.
 	check := exec.CommandContext(ctx, s.config.program, path)
-	check.Args[0] = "redis-check-aof"
-	if s.data.files.isSnapshot(path) {
-		check.Args[0] = "redis-check-rdb"
-	}
-	output, err := check.CombinedOutput()
+	check.Args[0] = checker
+	text, err := check.CombinedOutput()
 	// A wrapper script loses the name, and the server then rejects the file as a configuration.
-	ranAsServer := strings.Contains(string(output), "CONFIG FILE ERROR")
-	var rejected *exec.ExitError
-	return errors.As(err, &rejected) && !ranAsServer
+	ranAsServer := strings.Contains(string(text), "CONFIG FILE ERROR")
+	var exit *exec.ExitError
+	return string(text), errors.As(err, &exit) && !ranAsServer
 }
 
 // modifiedAt returns the zero Time if the file does not exist.

@@ -24,6 +24,9 @@ type dataState struct {
 	wasWriting bool         // the previous poll showed a save or a full sync
 	loaded     bool         // the server has loaded its file
 	final      bool         // SHUTDOWN SAVE is the only request to stop that the server has received
+	inUse      bool         // this process has had data or an append-only file
+	// leftBehind has the append-only files at the first poll that showed appendonly off, and is nil while it is on.
+	leftBehind *[]stamp
 }
 
 // chooseData decides which file the server loads.
@@ -33,6 +36,10 @@ func (s *supervisor) chooseData() error {
 	files := s.config.dataFiles()
 	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot)}
 	s.removeTemporaryFiles()
+	err := s.setAbandonedAside()
+	if err != nil {
+		return err
+	}
 	s.trimZeroTail()
 	appendOnly, err := files.appendOnly()
 	if err != nil {
@@ -97,6 +104,7 @@ func (c *serverConfig) priority() string {
 }
 
 func (s *supervisor) setRecord(record snapshotRecord) {
+	record.Abandoned = s.data.record.Abandoned // it outlasts any snapshot
 	s.data.record = record
 	err := s.data.files.writeRecord(record)
 	if err != nil {
@@ -125,6 +133,7 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
 	}
+	s.trackAbandoned(info)
 	return info, nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	"gosentinel/internal/membership"
 	"gosentinel/internal/reply"
@@ -14,8 +13,6 @@ import (
 )
 
 const (
-	// saveTimeout never ends a save. Limiting a stop is left to the service manager.
-	saveTimeout = 24 * time.Hour
 	// saveAttempts allows for role changes, each of which closes the supervisor's connection.
 	saveAttempts = 3
 	// firstBaseSize bounds the empty base file, about 90 bytes, that a new server creates but does not count.
@@ -76,9 +73,7 @@ func (s *supervisor) tryFinalSnapshot(running context.Context) error {
 	s.Log.Info("saving a final snapshot")
 	s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot})
 	s.data.final = true
-	client := s.newClient().Patient(saveTimeout)
-	defer client.Close()
-	_, err = client.Ask(running, s.socket, "SHUTDOWN", "SAVE")
+	_, err = s.control.do(running, "SHUTDOWN", "SAVE") // limiting a stop is left to the service manager
 	return err
 }
 

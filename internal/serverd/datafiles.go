@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,7 +42,7 @@ func stampOf(path string) stamp {
 }
 
 // snapshotRecord is the stored origin of the snapshot. It counts only while its stamps match the
-// files, so a record that is stale, torn or missing costs at most a full sync and a kept snapshot.
+// files. With a record that is stale, torn or missing, the snapshot is kept but may not be loaded.
 //
 // Rule: M-16.
 type snapshotRecord struct {
@@ -50,7 +51,8 @@ type snapshotRecord struct {
 	// AppendOnly is set if the snapshot is final. These files have the same data.
 	AppendOnly []stamp `json:"append_only,omitempty"`
 	// SyncMaster says that the server stopped as the master of a synchronous group.
-	SyncMaster bool `json:"sync_master,omitempty"`
+	SyncMaster bool           `json:"sync_master,omitempty"`
+	Abandoned  abandonedFiles `json:"abandoned,omitzero"`
 }
 
 // dataFiles are the paths of a server's data.
@@ -93,6 +95,9 @@ func (c *serverConfig) savesSnapshots() bool {
 	return slices.Contains(strings.Fields(onSignal), "save")
 }
 
+// partSuffix matches what a server adds to appendfilename. Another server's name may begin with the same text.
+var partSuffix = regexp.MustCompile(`^(\.manifest|\.\d+\.(base|incr)\.(rdb|aof))?$`)
+
 // appendOnly returns the append-only files that a server would load, with their manifest.
 func (f dataFiles) appendOnly() ([]stamp, error) {
 	_, err := os.Stat(f.manifest)
@@ -111,7 +116,8 @@ func (f dataFiles) appendOnly() ([]stamp, error) {
 	entries, err := os.ReadDir(dir)
 	var stamps []stamp
 	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), filepath.Base(f.single)) {
+		suffix, hasName := strings.CutPrefix(entry.Name(), filepath.Base(f.single))
+		if hasName && partSuffix.MatchString(suffix) {
 			stamps = append(stamps, stampOf(filepath.Join(dir, entry.Name())))
 		}
 	}
@@ -159,7 +165,7 @@ func (f dataFiles) writeRecord(record snapshotRecord) error {
 	}
 	// The stamps must still match after a power cut, and a server syncs its files' content but not their times.
 	stamped := []string{f.snapshot}
-	for _, part := range record.AppendOnly {
+	for _, part := range slices.Concat(record.AppendOnly, record.Abandoned.Files) {
 		stamped = append(stamped, f.single, filepath.Join(filepath.Dir(f.manifest), part.Name))
 	}
 	for _, path := range stamped {

@@ -73,9 +73,9 @@ func (s *supervisor) checkReadiness(ctx context.Context) string {
 // returns why the server is not ready if the socket is gone.
 func (s *supervisor) keepSocket() string {
 	now := time.Now()
-	err := os.Chtimes(s.socket, now, now)
+	err := os.Chtimes(s.control.socket, now, now)
 	if os.IsNotExist(err) {
-		return "the supervisor cannot control the server, because " + s.socket + " has been deleted; move the master away and restart this service"
+		return "the supervisor cannot control the server, because " + s.control.socket + " has been deleted; move the master away and restart this service"
 	}
 	return ""
 }

@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/filewatch"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/trial"
 )
 
 // ConfigStatus is the reply to GET /config. It has no values, because the route needs no password.
@@ -22,6 +23,14 @@ type ConfigStatus struct {
 	Rejected  string    `json:"rejected,omitempty"`
 }
 
+const (
+	// retryInterval spaces the attempts at a failed reload, each of which starts a temporary server.
+	retryInterval = 3 * time.Second
+	// emptyFileGrace is the time that a command such as `tool > file` has to fill the file again. It is
+	// short, because emptying a file is also how an operator deletes its last user.
+	emptyFileGrace = 10 * time.Second
+)
+
 // reloader is the state of followFiles.
 type reloader struct {
 	polledAt     time.Time
@@ -30,6 +39,10 @@ type reloader struct {
 	applied      *Settings
 	// seen and processed are the configuration's text at the last poll and at the last reload.
 	seen, processed string
+	seenAt          time.Time      // when seen last changed
+	fileSizes       map[string]int // at the last successful reload
+	failure         string         // the last error that was logged
+	failedAt        time.Time      // when the reload of processed failed, or zero if a retry cannot help
 	status          ConfigStatus
 }
 
@@ -62,29 +75,56 @@ func (s *supervisor) followConfig(ctx context.Context) {
 	if err == nil {
 		r.seen = config.text()
 	}
+	isRetryDue := !r.failedAt.IsZero() && time.Since(r.failedAt) >= retryInterval
 	switch {
-	case r.seen == r.processed:
-		return
 	case r.seen != previous:
+		r.seenAt, r.failure = time.Now(), ""
 		return // an editor may still be writing
+	case r.seen == r.processed && !isRetryDue:
+		return
 	case !s.data.loaded || s.data.notDurable != "":
 		return // the start is still changing settings itself
 	}
 	if err == nil {
 		err = s.reloadConfig(ctx, config)
 	}
-	if errors.Is(err, errUnavailable) {
+	if errors.Is(err, errPostponed) || ctx.Err() != nil {
 		return
 	}
-	r.processed, r.status.Rejected = r.seen, ""
-	if err != nil {
-		r.status.Rejected = s.withoutPasswords(err)
-		s.Log.Error("cannot reload the configuration; keeping the previous one. Correct it before the next restart", "error", r.status.Rejected)
+	r.processed, r.status.Rejected, r.failedAt = r.seen, "", time.Time{}
+	if err == nil {
+		return
+	}
+	r.status.Rejected = s.publicRejection(ctx, err)
+	s.logReloadFailure(err)
+	if !needsEdit(err) {
+		r.failedAt = time.Now()
 	}
 }
 
-// errUnavailable means that the server may accept the same change later.
-var errUnavailable = errors.New("the server is unavailable")
+func (s *supervisor) logReloadFailure(err error) {
+	text := s.withoutPasswords(err)
+	if text != s.reloader.failure {
+		s.Log.Error("cannot reload the configuration; keeping the previous one. Correct it before the next restart", "error", text)
+	}
+	s.reloader.failure = text
+}
+
+var (
+	// errPostponed means that the next poll continues the reload.
+	errPostponed             = errors.New("the reload is postponed")
+	errRemovesAuthentication = errors.New("a reload never turns authentication off; restart the server if that is intended")
+)
+
+// needsEdit reports whether the text itself is at fault. Any other cause, such as a full disk or a missing
+// certificate, can end while the text stays the same.
+func needsEdit(err error) bool {
+	var exit *trial.ExitError
+	if errors.As(err, &exit) {
+		return exit.Directive != ""
+	}
+	return errors.Is(err, errRemovesAuthentication)
+}
 
 func (s *supervisor) reloadConfig(ctx context.Context, config *serverConfig) error {
 	r := &s.reloader
@@ -97,6 +137,15 @@ func (s *supervisor) reloadConfig(ctx context.Context, config *serverConfig) err
 	}
 	config.grantDisabledDefault()
 	edited := config.settings()
+	removed := edited.removedAuthentication(r.applied)
+	if len(removed) > 0 {
+		// The file may be incomplete, so none of its changes applies.
+		r.status.Restart = removed
+		return fmt.Errorf("%s: %w", strings.Join(removed, ", "), errRemovesAuthentication)
+	}
+	if r.awaitsContent(config) {
+		return errPostponed
+	}
 	change, err := edited.ChangeFrom(ctx, r.applied, nil)
 	if err == nil {
 		err = s.applyChange(ctx, change)
@@ -111,12 +160,22 @@ func (s *supervisor) reloadConfig(ctx context.Context, config *serverConfig) err
 			s.config.values[name] = config.values[name]
 		}
 	}
-	r.status.Restart = change.Restart
+	r.status.Restart, r.fileSizes = change.Restart, config.fileSizes
 	s.Log.Info("reloaded the configuration", "changed", strings.Join(change.Live, ", "))
 	if len(change.Restart) > 0 {
 		s.Log.Warn("these settings take effect only after a restart", "settings", strings.Join(change.Restart, ", "))
 	}
 	return nil
+}
+
+// awaitsContent reports whether a file has been emptied so recently that its writer may still be running.
+func (r *reloader) awaitsContent(config *serverConfig) bool {
+	for path, size := range config.fileSizes {
+		if size == 0 && r.fileSizes[path] > 0 {
+			return time.Since(r.seenAt) < emptyFileGrace
+		}
+	}
+	return false
 }
 
 // applyChange sends the settings first. They change together or not at all, and only they can still fail.
@@ -135,7 +194,8 @@ func (s *supervisor) applyChange(ctx context.Context, change Change) error {
 			return errors.New(withoutArguments(err))
 		}
 		if err != nil {
-			return errUnavailable
+			s.logReloadFailure(fmt.Errorf("cannot send the change to the server; retrying: %w", err))
+			return errPostponed
 		}
 	}
 	return nil

@@ -20,6 +20,7 @@ import (
 	"gosentinel/internal/filewatch"
 	"gosentinel/internal/membership"
 	"gosentinel/internal/reply"
+	"gosentinel/internal/resp"
 	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
@@ -52,8 +53,7 @@ type supervisor struct {
 	Options
 	config       *serverConfig
 	address      syntax.Address
-	socket       string
-	password     string // of localUser
+	control      controlConnection
 	watchers     []*secretfile.Watcher
 	notReady     atomic.Pointer[string]
 	configStatus atomic.Pointer[ConfigStatus]
@@ -93,13 +93,13 @@ func Run(o Options) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if s.socket == "" {
+	if s.control.socket == "" {
 		dir, err := os.MkdirTemp("", "gosentinel-")
 		if err != nil {
 			return 0, fmt.Errorf("cannot create the server's socket; set TMPDIR or unixsocket to a writable place: %w", err)
 		}
 		defer os.RemoveAll(dir)
-		s.socket = filepath.Join(dir, "server.sock")
+		s.control.socket = filepath.Join(dir, "server.sock")
 	}
 	if o.HTTP != "" {
 		listener, err := net.Listen("tcp", o.HTTP)
@@ -112,9 +112,9 @@ func Run(o Options) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.socket),
-		"user "+localUser+" on "+acl.HashRule(s.password)+" +info +client|setname +config|set +acl|setuser +acl|deluser +shutdown +replicaof\n")
-	staleSocket := modifiedAt(s.socket)
+	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.control.socket),
+		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof\n")
+	staleSocket := modifiedAt(s.control.socket)
 	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"))
 	if err != nil {
 		return 0, err
@@ -128,7 +128,7 @@ func Run(o Options) (status int, err error) {
 	}()
 	status = s.supervise(running, server, signals)
 	if status != 0 && !s.data.loaded && !s.stopping {
-		listened := modifiedAt(s.socket).After(staleSocket)
+		listened := modifiedAt(s.control.socket).After(staleSocket)
 		s.handleFailedStart(running, status, listened)
 	}
 	return status, nil
@@ -145,10 +145,12 @@ func newSupervisor(o Options) (*supervisor, error) {
 		return nil, err
 	}
 	s := &supervisor{
-		Options: o, config: config, address: address, socket: config.value("unixsocket"),
-		password: rand.Text(), known: o.Sentinels, clients: map[string]*survey.Asker{}, pacing: syncPacing{started: time.Now()},
+		Options: o, config: config, address: address,
+		control: controlConnection{socket: config.value("unixsocket"), password: rand.Text(), busy: make(chan struct{}, 1)},
+		known:   o.Sentinels, clients: map[string]*survey.Asker{}, pacing: syncPacing{started: time.Now()},
 	}
 	s.reloader = reloader{certificates: filewatch.New(config.tlsFiles()...), pending: map[string]*reload{}, seen: config.text(), processed: config.text()}
+	s.reloader.fileSizes = config.fileSizes
 	s.configStatus.Store(&ConfigStatus{})
 	starting := "the server is starting"
 	s.notReady.Store(&starting)
@@ -202,31 +204,25 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	}
 }
 
-func (s *supervisor) newClient() *survey.Asker {
-	return survey.New(survey.Options{User: localUser, Password: s.password})
-}
-
 // serverReplyTimeout covers a server that is blocked by several slow fsyncs, as in a role change.
 // A server that has exited closes the connection, so that causes no wait.
 const serverReplyTimeout = 10 * time.Second
 
-// command runs one command on the server. It uses a new connection, because role changes close them.
-func (s *supervisor) command(ctx context.Context, words ...string) (any, error) {
-	client := s.newClient()
-	defer client.Close()
-	return client.AskWithin(ctx, serverReplyTimeout, s.socket, words...)
+// command runs one command on the server.
+func (s *supervisor) command(ctx context.Context, words ...string) (resp.Value, error) {
+	ctx, cancel := context.WithTimeout(ctx, serverReplyTimeout)
+	defer cancel()
+	return s.control.do(ctx, words...)
 }
 
 func (s *supervisor) info(ctx context.Context) (replication.Info, error) {
-	reply, err := s.command(ctx, "INFO")
-	text, _ := reply.(string)
+	answer, err := s.command(ctx, "INFO")
 	var info replication.Info
-	info.Read(text)
+	info.Read(answer.Str)
 	return info, err
 }
 
 func (s *supervisor) infoFields(ctx context.Context) (reply.Fields, error) {
 	answer, err := s.command(ctx, "INFO")
-	text, _ := answer.(string)
-	return reply.InfoFields(text), err
+	return reply.InfoFields(answer.Str), err
 }

@@ -43,5 +43,5 @@ func TestEachSupervisorHasItsOwnPassword(t *testing.T) {
 	require.NoError(t, err)
 	second, err := withPasswordFile(t, "app", "same")
 	require.NoError(t, err)
-	require.NotEqual(t, first.password, second.password)
+	require.NotEqual(t, first.control.password, second.control.password)
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/readlimit"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
 	"gosentinel/internal/trial"
@@ -111,7 +112,8 @@ func (c *serverConfig) makeTrialDir() (string, error) {
 		dir, err = os.MkdirTemp(filepath.Dir(socket), "trial-")
 	}
 	if err != nil {
-		return "", fmt.Errorf("cannot test the configuration; set TMPDIR to a writable directory: %w", err)
+		// The path is left out, because its random part would make each retry look like a new failure.
+		return "", fmt.Errorf("cannot test the configuration; set TMPDIR to a writable directory: %w", readlimit.Reason(err))
 	}
 	return dir, nil
 }
@@ -151,10 +153,11 @@ func joinWords(words []string) string {
 }
 
 func (s *Settings) compare(running *Settings, ask func(...string) (any, error)) (change Change) {
+	change.Restart = s.removedAuthentication(running)
 	all := maps.Clone(running.lines)
 	maps.Copy(all, s.lines)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if slices.EqualFunc(s.lines[name], running.lines[name], slices.Equal) {
+		if slices.EqualFunc(s.lines[name], running.lines[name], slices.Equal) || slices.Contains(change.Restart, name) {
 			continue
 		}
 		isLive := s.addCommand(&change, name, ask)
@@ -174,12 +177,12 @@ func (s *Settings) addCommand(change *Change, name string, ask func(...string) (
 	case isUser && s.lines[name] != nil:
 		change.users = append(change.users, slices.Concat([]string{"ACL", "SETUSER", user, "reset"}, s.lines[name][0]))
 		return true
-	case name == "user default":
+	case name == defaultUser:
 		return false // it cannot be deleted
 	case isUser:
 		change.users = append(change.users, []string{"ACL", "DELUSER", user})
 		return true
-	case name == "requirepass" && s.lines["user default"] != nil:
+	case name == "requirepass" && s.lines[defaultUser] != nil:
 		return false // CONFIG SET would override that line, and a start does not
 	case s.config.renamesConfig, slices.Contains(startupSettings, name):
 		return false

@@ -44,6 +44,14 @@ func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened
 		s.reportStartFailure(ctx, s.explainEarlyExit(ctx))
 		return
 	}
+	newer := s.newerFile(ctx)
+	if newer != "" {
+		text := "cannot load " + filepath.Base(newer) + ", which has the format of a newer version or another product. " +
+			"Install the server version that wrote it or, if the master runs this version, move this server's data files away"
+		s.Log.Error("the server "+text, "file", newer)
+		s.reportStartFailure(ctx, text)
+		return
+	}
 	damaged := s.damagedFile(ctx)
 	if damaged == "" {
 		s.reportStartFailure(ctx, "exited while loading its data. Read its log, and check for a missing file or module, or data of a newer server version")
@@ -55,7 +63,7 @@ func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened
 		s.Log.Error("the server's data may be the only copy, because the group is not serving; the server "+text, "file", damaged)
 		return
 	}
-	aside, err := s.data.files.setAside()
+	aside, err := s.data.files.setAside("damaged", s.ownDataFiles())
 	if err != nil {
 		s.Log.Error("cannot set the damaged data aside", "file", damaged, "error", err)
 		return
@@ -79,8 +87,8 @@ func (s *supervisor) explainEarlyExit(ctx context.Context) string {
 func (s *supervisor) moveAdvice() string {
 	dir, _ := filepath.Abs(filepath.Dir(s.data.files.snapshot))
 	var names []string
-	for _, path := range s.data.files.existing() {
-		names = append(names, syntax.ShellWord(filepath.Base(path)))
+	for _, path := range s.ownDataFiles() {
+		names = append(names, syntax.ShellWord(s.data.files.relative(path)))
 	}
 	return fmt.Sprintf("If a server that was in sync has started, run `cd %s && mv %s $(mktemp -d damaged-XXXXXX)` on this server's host, and start it again.",
 		syntax.ShellWord(dir), strings.Join(names, " "))
