@@ -31,7 +31,10 @@ func helmOn(t *testing.T, dir, command, values string) (string, error) {
 	if err != nil {
 		t.Skip("skipped for want of helm")
 	}
-	args := append(strings.Fields(command), dir, "--kube-version", "1.34.0", "--set", "image.repository=gosentinel,"+values)
+	args := append(strings.Fields(command), dir, "--set", "image.repository=gosentinel,"+values)
+	if args[0] != "install" { // which lacks this flag
+		args = append(args, "--kube-version", "1.34.0")
+	}
 	out, err := exec.Command(strings.TrimSpace(string(program)), args...).CombinedOutput()
 	return string(out), err
 }
@@ -134,6 +137,50 @@ func TestChartSchedulesBackups(t *testing.T) {
 	require.Contains(t, text, "containers:[map[args:[copy /backups remote:bucket]")
 	require.Contains(t, text, "SentinelBackupOverdue")
 	require.Contains(t, fmt.Sprint(rendered(t, "backup.enabled=true")), " containers:[map[args:[backup mymaster")
+}
+
+// Rule: M-34.
+func TestBackupHasADeadline(t *testing.T) {
+	for value, want := range map[string]int{"null": 21600, "600": 600} {
+		cronJob := rendered(t, "backup.enabled=true,backup.activeDeadlineSeconds="+value)["CronJob/cache-backup"]
+		require.Equal(t, want, at(cronJob, "spec", "jobTemplate", "spec", "activeDeadlineSeconds"))
+	}
+}
+
+// Rule: M-34.
+func TestBindJobStaysUntilItsPodChanges(t *testing.T) {
+	jobName := func(values string) string {
+		for _, object := range rendered(t, "backup.enabled=true,"+values) {
+			if object["kind"] == "Job" {
+				require.NotContains(t, object["spec"], "ttlSecondsAfterFinished")
+				return at(object, "metadata", "name").(string)
+			}
+		}
+		require.FailNow(t, "the chart has no Job")
+		return ""
+	}
+	name := jobName("")
+	require.Equal(t, name, jobName("backup.keep=3,server.replicaCount=5"))
+	for _, values := range []string{"image.tag=next", "commonLabels.team=shop", "nodeSelector.disk=fast"} {
+		require.NotEqual(t, name, jobName(values), values)
+	}
+	require.LessOrEqual(t, len(jobName("fullnameOverride="+strings.Repeat("a", 40))), 63, "the name becomes a label")
+}
+
+// Rule: M-32.
+func TestChartWarnsAboutUnquotedTags(t *testing.T) {
+	install := func(values string) string {
+		path := filepath.Join(t.TempDir(), "values.yaml")
+		require.NoError(t, os.WriteFile(path, []byte(values), 0o600))
+		out, err := helm(t, "install cache --dry-run=client --values "+path, "")
+		require.NoError(t, err, out)
+		return out
+	}
+	require.NotContains(t, install(`{server: {image: {tag: "8.0"}}, metrics: {image: null}}`), "Warning:")
+	out := install("{server: {image: {tag: 8.0}}, image: {tag: 20260101}}")
+	require.Contains(t, out, "Warning: server.image.tag was read as the number 8.")
+	require.Contains(t, out, "Warning: image.tag was read as the number 20260101.")
+	require.Contains(t, out, `"gosentinel:20260101"`)
 }
 
 const platformValues = "global.imageRegistry=mirror.test/hub,global.storageClass=shared,commonLabels.team=shop,priorityClassName=high," +

@@ -19,7 +19,7 @@ server:
   # A stock image. With "valkey" in its name, the program is valkey-server.
   image:
     repository: redis
-    tag: "8.2"
+    tag: "8.2" # keep the quotes: an unquoted 8.0 becomes the floating tag 8
     pullPolicy: IfNotPresent
   replicaCount: 3
   resources:
@@ -73,6 +73,9 @@ persistence:
 backup:
   enabled: false
   schedule: "17 3 * * *"
+  # A backup and its upload fail after this time, because no later backup starts while one hangs.
+  # Six hours allow a slow upload and end well before the next daily run.
+  activeDeadlineSeconds: 21600
   keep: 7
   size: 8Gi
   storageClass: "" # that of persistence by default

@@ -100,8 +100,13 @@ metadata:
 {{- with ($root.Values.global).imageRegistry }}
 {{- $prefix := printf "%s/" (trimSuffix "/" .) }}
 {{- $repository = print $prefix (regexReplaceAll "^([^/]*[.:][^/]*|localhost)/" (trimPrefix $prefix $repository) "") }}
+{{- end }}
+{{- $tag := $image.tag | default $root.Chart.AppVersion }}
+{{- /* Helm reads an unquoted 20260101 as a float, which would print as 2.0260101e+07. */}}
+{{- if kindIs "float64" $tag }}
+{{- $tag = int64 $tag }}
 {{- end -}}
-image: {{ printf "%s:%v" $repository ($image.tag | default $root.Chart.AppVersion) | quote }}
+image: {{ printf "%s:%v" $repository $tag | quote }}
 imagePullPolicy: {{ $image.pullPolicy }}
 {{- end }}
 

@@ -22,6 +22,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 6
+      {{- /* "helm upgrade --reuse-values" from 0.4.0 lacks this value. */}}
+      activeDeadlineSeconds: {{ .Values.backup.activeDeadlineSeconds | default 21600 | int }}
       template:
         metadata:
           labels: {{ include "gosentinel.podLabels" (list . "backup") }}
@@ -46,22 +48,28 @@ spec:
           {{- end }}
 ---
 # Most storage classes bind a claim only when a pod uses it, and "helm --wait" would wait for that.
+# The finished Job must stay: Helm waits for a missing Job, and Argo CD recreates it.
+# A Job's pod template is immutable, so each template gets its own name.
+{{- $pod := include "gosentinel.bindPod" . | fromYaml }}
 apiVersion: batch/v1
 kind: Job
-{{ include "gosentinel.metadata" (list . (printf "backup-%d" .Release.Revision)) }}
+{{ include "gosentinel.metadata" (list . (printf "backup-bind-%.8s" (toJson $pod | sha256sum))) }}
 spec:
-  ttlSecondsAfterFinished: 60
   template:
-    metadata:
-      labels: {{ include "gosentinel.podLabels" (list . "backup") }}
-    spec:
-      restartPolicy: Never
-      {{- include "gosentinel.pod" (list . "backup") | nindent 6 }}
-        - {name: backups, persistentVolumeClaim: {claimName: {{ quote $name }}}}
-      containers:
-        - name: bind-volume
-          {{- include "gosentinel.image" . | nindent 10 }}
-          args: [version]
-          resources: {{ toJson .Values.sentinel.resources }}
-          {{- include "gosentinel.container" . | nindent 10 }}
+    {{- toYaml $pod | nindent 4 }}
+{{- end }}
+
+{{- define "gosentinel.bindPod" -}}
+metadata:
+  labels: {{ include "gosentinel.podLabels" (list . "backup") }}
+spec:
+  restartPolicy: Never
+  {{- include "gosentinel.pod" (list . "backup") | nindent 2 }}
+    - {name: backups, persistentVolumeClaim: {claimName: {{ include "gosentinel.name" . }}-backup}}
+  containers:
+    - name: bind-volume
+      {{- include "gosentinel.image" . | nindent 6 }}
+      args: [version]
+      resources: {{ toJson .Values.sentinel.resources }}
+      {{- include "gosentinel.container" . | nindent 6 }}
 {{- end }}
