@@ -69,8 +69,14 @@ func prepareCluster(t *testing.T) {
 	if !*create && *kubeconfig == "" {
 		t.Skip("run make kubernetes")
 	}
+	t.Cleanup(func() {
+		if t.Skipped() {
+			t.Error("install the missing prerequisite named above")
+		}
+	})
 	importImage := strings.Fields(*load)
 	mustRun(t, clusterScript, "install")
+	archives := buildImages(t) // first, so that a missing program fails before the cluster starts
 	if *kubeconfig == "" {
 		mustRun(t, clusterScript, "up")
 		t.Cleanup(func() { mustRun(t, clusterScript, "down") })
@@ -80,13 +86,18 @@ func prepareCluster(t *testing.T) {
 		require.FileExists(t, *kubeconfig)
 		require.NotEmpty(t, importImage, "-kubeconfig needs -load")
 	}
+	for _, archive := range archives {
+		mustRun(t, append(importImage, archive)...)
+	}
+}
+
+// buildImages returns the paths of the image archives.
+func buildImages(t *testing.T) []string {
 	dir := t.TempDir()
 	mustRun(t, "go", "build", "-o", dir, "./writer")
 	mustRun(t, "env", "MODULE_SOURCE="+moduleSource, "PREVIOUS="+fixture.Released(t, previousRelease), "testdata/images", dir, fixture.Programs.Ours, dir+"/writer", "redis:test-7="+fixture.Server(t, "redis-7").Redis,
 		"redis:test-8="+fixture.Server(t, "redis-8").Redis, "valkey:test-9="+fixture.Server(t, "valkey").Redis)
 	archives, err := filepath.Glob(dir + "/*.tar")
 	require.NoError(t, err)
-	for _, archive := range archives {
-		mustRun(t, append(importImage, archive)...)
-	}
+	return archives
 }
