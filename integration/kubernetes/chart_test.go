@@ -13,6 +13,8 @@ import (
 // Rule: M-4, M-6, M-12, M-30, M-31, M-32.
 func TestChartOnACluster(t *testing.T) {
 	prepareCluster(t)
+	t.Run("backup-jobs", backupJobs)
+	t.Run("no-restart", changesWithoutRestart)
 	t.Run("redis", func(t *testing.T) {
 		r := newRelease(t, "redis-cli")
 		r.install("--set server.image.tag=test-7")

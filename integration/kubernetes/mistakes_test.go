@@ -10,10 +10,13 @@ import (
 
 const (
 	previousRelease = "f2ff3428"
-	// unpackPrevious writes that release's chart to ./previous.
-	unpackPrevious = "mkdir previous; git -C $repo archive " + previousRelease + ":deploy/helm/gosentinel | tar -xC previous"
-	development    = " --wait --values $chart/examples/development.yaml" + testValues + "--set server.image.tag=test-8"
+	development     = " --wait --values $chart/examples/development.yaml" + testValues + "--set server.image.tag=test-8"
 )
+
+// unpackChart returns a script that writes the chart of a commit to ./previous.
+func unpackChart(commit string) string {
+	return "mkdir previous; git -C $repo archive " + commit + ":deploy/helm/gosentinel | tar -xC previous"
+}
 
 func (r *release) fails(reason, script string) {
 	r.t.Helper()
@@ -29,7 +32,7 @@ func throughService(service, command string) string {
 // Rule: M-33.
 func mistakes(t *testing.T) {
 	r := newRelease(t, "redis-cli")
-	r.run(unpackPrevious)
+	r.run(unpackChart(previousRelease))
 	r.installChart("./previous", "--set image.tag=previous,server.image.tag=test-8,podAntiAffinityPreset=hard,global.storageClass=ignored")
 	r.scenario("upgrade from 0.3.0", func() { r.upgrade("image.tag=test") })
 	require.Equal(t, "from the module", r.run(throughService("cache", "EXAMPLE.HELLO")))
@@ -148,7 +151,7 @@ func transfers(t *testing.T) {
 // Rule: M-33.
 func upgradeSubchart(t *testing.T) {
 	r := newRelease(t, "redis-cli")
-	r.run(unpackPrevious + `; mkdir -p shop/charts; mv previous shop/charts/gosentinel
+	r.run(unpackChart(previousRelease) + `; mkdir -p shop/charts; mv previous shop/charts/gosentinel
 printf 'apiVersion: v2\nname: shop\nversion: 1.0.0\n' >shop/Chart.yaml
 echo 'gosentinel: {image: {repository: gosentinel, tag: test}, server: {image: {tag: test-8}, resources: {requests: {memory: 128Mi}}}}' >shop/values.yaml
 helm install cache ./shop --wait`)

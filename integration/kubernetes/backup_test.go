@@ -1,0 +1,38 @@
+package kubernetes
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// firstReleaseWithBackups is 0.4.0, whose Job for binding the volume expires.
+const firstReleaseWithBackups = "b5fb9af5"
+
+// Rule: M-34.
+func backupJobs(t *testing.T) {
+	r := newRelease(t, "redis-cli")
+	r.run(unpackChart(firstReleaseWithBackups))
+	// The schedule is 30 February, so only the test starts backups.
+	r.run("helm install cache ./previous" + development + ",backup.enabled=true,'backup.schedule=0 0 30 2 *' --wait=hookOnly")
+	r.until(throughService("cache", "SET state saved"), "^OK$")
+
+	r.run("helm upgrade cache $chart --reuse-values --wait --wait-for-jobs")
+	r.until("kubectl get jobs --no-headers", `^cache-backup-bind-\w+ +Complete.*$`)
+	const jobIDs = "kubectl get jobs -o jsonpath={.items[*].metadata.uid}"
+	before := r.run(jobIDs)
+	r.upgrade("'backup.activeDeadlineSeconds=5,backup.upload.image=redis:test-8,backup.upload.command={sleep,1h}' --wait")
+	require.Equal(t, before, r.run(jobIDs), "an unrelated change keeps the Job")
+
+	r.run("kubectl create job hung --from cronjob/cache-backup")
+	r.until("kubectl get job hung -o jsonpath={.status.conditions[*].reason}", "DeadlineExceeded")
+	r.run("kubectl delete pod -l job-name=hung --grace-period=1")
+
+	// Argo CD applies the output of "helm template", in which the release's revision is always 1.
+	for _, team := range []string{"shop", "billing"} {
+		r.run("helm get values cache -o yaml | helm template cache $chart --values - --show-only templates/backup.yaml --set podLabels.team=" + team + " >backup.yaml")
+		r.run("kubectl apply -f backup.yaml")
+		r.until("kubectl get pods -l team="+team, "Completed")
+		r.run("kubectl diff -f backup.yaml")
+	}
+}
