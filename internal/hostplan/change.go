@@ -51,18 +51,32 @@ func redact(line string) string {
 	return line
 }
 
-// Difference returns the removed and the added directives, without secrets.
-func Difference(before, after []byte) (lines []string) {
-	add := func(sign string, own, other []string) {
-		for _, line := range own {
-			if !slices.Contains(other, line) {
-				lines = append(lines, sign+redact(line))
-			}
+// Difference returns the removed and the added directives, without secrets. The last line of a
+// setting wins, so a line that is repeated or moved down counts as added.
+func Difference(before, after []byte) []string {
+	old := Directives(before)
+	positions := map[string][]int{}
+	for k, line := range old {
+		positions[line] = append(positions[line], k)
+	}
+	var removed, added []string
+	remove := func(lines []string) {
+		for _, line := range lines {
+			removed = append(removed, "- "+redact(line))
 		}
 	}
-	add("- ", Directives(before), Directives(after))
-	add("+ ", Directives(after), Directives(before))
-	return lines
+	next := 0 // the first old line that is neither kept nor removed yet
+	for _, line := range Directives(after) {
+		k, _ := slices.BinarySearch(positions[line], next)
+		if k == len(positions[line]) {
+			added = append(added, "+ "+redact(line))
+			continue
+		}
+		remove(old[next:positions[line][k]])
+		next = positions[line][k] + 1
+	}
+	remove(old[next:])
+	return append(removed, added...)
 }
 
 // Describe says what changes, without secrets.
@@ -71,7 +85,7 @@ func (f Files) Describe(next Files) (lines []string) {
 		_, existed := f[name]
 		_, exists := next[name]
 		switch {
-		case name == ManifestName:
+		case IsMetadata(name):
 		case !existed:
 			lines = append(lines, "add "+name)
 		case !exists:

@@ -7,10 +7,20 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // ManifestName is the file that says what the other files of a directory were generated as.
 const ManifestName = "manifest.json"
+
+// SourceName is the file with a host's source files and their history. RevisionName has only the
+// number of the latest revision, for the supervisor.
+const SourceName, RevisionName = "source.json", "revision"
+
+// IsMetadata reports whether a file only describes the others.
+func IsMetadata(name string) bool {
+	return name == ManifestName || name == SourceName || name == RevisionName
+}
 
 // ScriptsDir is the prefix of the files that are executable.
 const ScriptsDir = "scripts/"
@@ -35,6 +45,23 @@ type Manifest struct {
 
 // Digest identifies a file's content.
 func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+// WithLF replaces the CRLF line endings that a checkout on Windows has.
+func WithLF(text []byte) []byte { return []byte(strings.ReplaceAll(string(text), "\r\n", "\n")) }
+
+// IsWitness reports whether these are the files of a host without a server.
+func (f Files) IsWitness() bool { return f["sentinel.conf"] != nil && f["server.conf"] == nil }
+
+// Option returns the rest of a file's last line that has a prefix.
+func (f Files) Option(name, prefix string) (value string) {
+	for _, line := range Directives(f[name]) {
+		rest, found := strings.CutPrefix(line, prefix)
+		if found {
+			value = strings.Trim(rest, " \t\"'")
+		}
+	}
+	return value
+}
 
 // Manifest returns the zero value if there is none.
 func (f Files) Manifest() (m Manifest, err error) {
@@ -77,10 +104,11 @@ func (f Files) Merge(wanted Files) (result Files, edited []string, err error) {
 		content, isWanted := wanted[name]
 		digest := Digest(f[name])
 		switch {
-		case name == ManifestName:
+		case IsMetadata(name):
 		case !isWanted && before.Digests[name] == "":
 			result[name] = f[name]
 		case bytes.Equal(content, f[name]), digest == before.Digests[name]:
+		case Digest(WithLF(f[name])) == before.Digests[name]: // git has converted it
 		case before.Version == 0 && slices.Contains(after.Converted, digest):
 		default:
 			edited = append(edited, name)

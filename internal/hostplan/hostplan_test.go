@@ -81,3 +81,45 @@ func TestHostsKeepTheirPortsAndTLS(t *testing.T) {
 		require.Empty(t, refusal(`tls-port "6379"`))
 	}
 }
+
+// Rule: M-52.
+func TestDifferenceShowsRepeatedAndMovedLines(t *testing.T) {
+	const before = "hz 1\nhz 2\n"
+	require.Equal(t, []string{"+ hz 1"}, Difference([]byte(before), []byte(before+"hz 1")))
+	require.Equal(t, []string{"- hz 1"}, Difference([]byte(before+"hz 1"), []byte(before)))
+	require.Equal(t, []string{"- hz 1", "+ hz 1"}, Difference([]byte(before), []byte("hz 2\nhz 1")))
+}
+
+// Rule: M-63.
+func TestRisksToData(t *testing.T) {
+	for name, tc := range map[string]struct {
+		edit func(replica, master *DataChange)
+		want string
+	}{
+		"a full cache restarts":        {func(r, _ *DataChange) { r.Restarts = true }, ""},
+		"a limit rises":                {func(r, _ *DataChange) { r.After.MaxMemory = 101 }, ""},
+		"a limit is removed":           {func(r, _ *DataChange) { r.After.MaxMemory = 0 }, ""},
+		"a lower limit fits":           {func(r, m *DataChange) { r.After.MaxMemory, m.Usage.UsedBytes = 50, 40 }, ""},
+		"a skipped host catches up":    {func(r, _ *DataChange) { r.Before.MaxMemory, r.Usage.MaxMemory = 200, 200 }, ""},
+		"an empty replica gets a typo": {func(r, _ *DataChange) { r.After.MaxMemory, r.Usage.UsedBytes = 4, 0 }, "would evict"},
+		"a restart undoes CONFIG SET":  {func(r, m *DataChange) { r.Restarts, r.Usage.MaxMemory, m.Usage.MaxMemory = true, 0, 0 }, "would evict"},
+		"no server runs":               {func(r, m *DataChange) { r.After.MaxMemory, r.Usage, m.Usage = 4, nil, nil }, "no running server"},
+		"a database is dropped":        {func(r, _ *DataChange) { r.After.Databases = 3 }, "database 3 has keys"},
+		"one of two copies moves":      {func(r, _ *DataChange) { r.After.Dir = "/new" }, ""},
+		"the only copy moves":          {func(r, m *DataChange) { r.After.Dir, m.State.ServerReady = "/new", false }, "no other server"},
+		"the only copy is renamed":     {func(r, m *DataChange) { r.After.FileNames, m.State.ServerReady = "new", false }, "no other server"},
+	} {
+		var group []DataChange
+		for _, host := range []string{"replica", "master"} {
+			storage := Storage{MaxMemory: 100, Databases: 16}
+			group = append(group, DataChange{
+				State:  State{Host: host, ServerReady: true, IsMaster: host == "master"},
+				Before: storage, After: storage, Usage: &Usage{MaxMemory: 100, UsedBytes: 102, Databases: 4},
+			})
+		}
+		tc.edit(&group[0], &group[1])
+		risks := strings.Join(group[0].Risks(group), "")
+		require.Equal(t, tc.want == "", risks == "", name)
+		require.Contains(t, risks, tc.want, name)
+	}
+}

@@ -11,7 +11,17 @@ type State struct {
 	ServerReady, Ready bool
 	IsMaster           bool
 	Problem            string // why it is not ready
+	// IsWitness says that the host has no server.
+	IsWitness bool
+	// Exit describes a service that has exited since apply connected, or since it updated the host.
+	Exit string
 }
+
+// Serves reports whether the group counts on this host.
+func (s State) Serves() bool { return s.ServerReady || s.Ready }
+
+// Runs reports whether none of the host's services is stopped.
+func (s State) Runs() bool { return s.SentinelRuns && (s.ServerRuns || s.IsWitness) }
 
 // Rank orders the hosts, lowest first.
 //

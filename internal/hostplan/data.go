@@ -1,0 +1,91 @@
+package hostplan
+
+import "fmt"
+
+// Storage has the settings of a server that can cost it data.
+type Storage struct {
+	MaxMemory int64 // bytes; 0 means no limit
+	Databases int
+	Dir       string
+	FileNames string // of the snapshot and the append-only files
+}
+
+// Usage is what a running server reports.
+type Usage struct {
+	MaxMemory int64 // differs from the file's value after CONFIG SET
+	UsedBytes int64 // that count toward MaxMemory
+	Databases int   // up to the last one that has keys
+}
+
+// DataChange describes the update of one server.
+type DataChange struct {
+	State         State
+	Before, After Storage
+	Usage         *Usage // nil if the server is down or loading
+	Restarts      bool
+}
+
+// Risks says how the update could lose data. group has all installed servers, including this one.
+//
+// Rule: M-63.
+func (c DataChange) Risks(group []DataChange) (risks []string) {
+	usage := groupUsage(group)
+	switch {
+	case !c.lowersMemory(usage):
+	case usage == nil:
+		risks = append(risks, fmt.Sprintf("maxmemory falls to %s, and no running server can show that the data fits", mebibytes(c.After.MaxMemory)))
+	case c.After.MaxMemory < usage.UsedBytes:
+		risks = append(risks, fmt.Sprintf("maxmemory falls to %s, but %s are in use, so the master would evict keys or reject writes",
+			mebibytes(c.After.MaxMemory), mebibytes(usage.UsedBytes)))
+	}
+	if usage != nil && c.After.Databases < usage.Databases {
+		risks = append(risks, fmt.Sprintf("databases falls to %d, but database %d has keys", c.After.Databases, usage.Databases-1))
+	}
+	movesFiles := c.Before.Dir != c.After.Dir || c.Before.FileNames != c.After.FileNames
+	if movesFiles && !c.hasOtherCopy(group) {
+		risks = append(risks, fmt.Sprintf("dir or the name of a data file changes, and no other server is ready to supply the data; "+
+			"stop this server and move its files from %s first", c.Before.Dir))
+	}
+	return risks
+}
+
+// lowersMemory ignores a limit that stays, because a full cache is often slightly above it.
+func (c DataChange) lowersMemory(group *Usage) bool {
+	isBelow := func(limit int64) bool { return limit == 0 || c.After.MaxMemory < limit }
+	switch {
+	case c.After.MaxMemory == 0:
+		return false
+	case c.After.MaxMemory == c.Before.MaxMemory && !c.Restarts:
+		return false // a reload leaves the running value alone
+	case group != nil && !isBelow(group.MaxMemory):
+		return false // the master already has this limit, and this host is catching up
+	case c.Usage != nil:
+		return isBelow(c.Usage.MaxMemory)
+	}
+	return isBelow(c.Before.MaxMemory)
+}
+
+// groupUsage prefers the master's. Otherwise it takes the largest, because a new replica is empty.
+func groupUsage(group []DataChange) (usage *Usage) {
+	for _, c := range group {
+		switch {
+		case c.Usage == nil:
+		case c.State.IsMaster:
+			return c.Usage
+		case usage == nil || c.Usage.UsedBytes > usage.UsedBytes:
+			usage = c.Usage
+		}
+	}
+	return usage
+}
+
+func (c DataChange) hasOtherCopy(group []DataChange) bool {
+	for _, other := range group {
+		if other.State.Host != c.State.Host && other.State.ServerReady {
+			return true
+		}
+	}
+	return false
+}
+
+func mebibytes(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
