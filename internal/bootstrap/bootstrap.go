@@ -19,7 +19,7 @@ import (
 
 const (
 	clientsDir  = "clients"
-	privateDir  = "private" // never leaves the administrator's machine
+	privateDir  = "private"
 	renewedDir  = "renewed"
 	removedDir  = "removed" // the hosts that apply has yet to stop
 	scriptsDir  = "scripts"
@@ -38,8 +38,14 @@ type deployment struct {
 	Group
 	root    string
 	removed []string
+	// removedWitnesses are the removed hosts that had no server.
+	removedWitnesses []string
+	record           record
+	warning          string // for the instructions
+	previousEndpoint string // which new certificates name too
 
 	shared, private directory
+	folders         map[string]directory // the scripts and the hosts' files, by directory
 	stored          map[string]directory // what is on disk, by directory
 	converted       map[string][]string  // hostplan.Manifest.Converted by host, during a conversion
 	generated       []string             // new password files
@@ -50,15 +56,21 @@ type deployment struct {
 
 func newPassword() []byte { return []byte(rand.Text() + "\n") }
 
+func newDeployment(root string, g Group) *deployment {
+	return &deployment{Group: g, root: root, shared: directory{}, private: directory{}, folders: map[string]directory{}, stored: map[string]directory{}}
+}
+
 // Create writes a new group below root, and returns the instructions for the user.
 //
 // Rule: M-20.
 func Create(root string, g Group, hosts []string, now time.Time) (string, error) {
-	d := &deployment{Group: g, root: root, shared: directory{}, private: directory{}, stored: map[string]directory{}}
+	d := newDeployment(root, g)
 	err := d.check()
-	if err == nil {
-		hosts, err = d.addHosts(hosts)
+	if err != nil {
+		return "", err
 	}
+	d.Witnesses = nil
+	_, err = d.addMembers(hosts, g.Witnesses)
 	if err != nil {
 		return "", err
 	}
@@ -70,33 +82,38 @@ func Create(root string, g Group, hosts []string, now time.Time) (string, error)
 		d.shared[name] = render(name, d.view())
 	}
 	if !d.NoTLS {
-		ca, err := newCA(d.Name, now)
+		err = d.addCA(now)
 		if err != nil {
 			return "", err
 		}
-		d.private["ca.crt"], d.private["ca.key"] = ca.certificate, ca.key
 	}
-	err = os.MkdirAll(root, 0o700)
-	if err == nil {
-		err = d.acquire()
-	}
+	return d.instructions("created"), d.create(now)
+}
+
+// create writes a new directory, or leaves nothing behind.
+func (d *deployment) create(now time.Time) error {
+	err := os.MkdirAll(d.root, 0o700)
 	if err != nil {
-		return "", err
+		return err
+	}
+	err = d.acquire()
+	if err != nil {
+		return err
 	}
 	defer d.Close()
-	created := slices.Concat([]string{privateDir, clientsDir}, hosts, sharedFiles)
 	// Scripts that were already there would be delivered to the hosts.
-	err = d.requireAbsent(append(created, scriptsDir, removedDir))
+	created := slices.Concat([]string{privateDir, clientsDir, scriptsDir, removedDir}, d.Hosts, sharedFiles)
+	err = d.requireAbsent(created)
 	if err != nil {
-		return "", err
+		return err
 	}
 	_, err = d.save(now)
 	if err != nil {
-		for _, name := range created {
+		for _, name := range append(created, recordFile) {
 			err = errors.Join(err, d.disk.RemoveAll(hostDir(name)))
 		}
 	}
-	return d.instructions("created"), err
+	return err
 }
 
 func (d *deployment) requireAbsent(names []string) error {
@@ -130,11 +147,20 @@ func edit(root, name, instructions string, now time.Time, change func(*deploymen
 // Add writes the directories of further hosts, and returns the instructions for the user.
 //
 // Rule: M-21.
-func Add(root, name string, hosts []string, now time.Time) (string, error) {
+func Add(root, name string, hosts []string, now time.Time, witnesses ...string) (string, error) {
 	return edit(root, name, "added", now, func(d *deployment) error {
-		added, err := d.addHosts(hosts)
+		if !d.NoTLS && d.private["ca.key"] == nil {
+			return errNoCAKey
+		}
+		added, err := d.addMembers(hosts, witnesses)
 		if err != nil {
 			return err
+		}
+		for _, host := range added {
+			changesRole := slices.Contains(d.removedWitnesses, host) != slices.Contains(d.Witnesses, host)
+			if changesRole && slices.Contains(d.removed, host) {
+				return invalid("apply the removal of %s before you add it in another role", host)
+			}
 		}
 		added = slices.DeleteFunc(slices.Clone(added), func(host string) bool { return slices.Contains(d.removed, host) })
 		d.removed = slices.DeleteFunc(d.removed, func(host string) bool { return slices.Contains(d.Hosts, host) })
@@ -147,26 +173,35 @@ func Add(root, name string, hosts []string, now time.Time) (string, error) {
 // Rule: M-21.
 func Remove(root, name string, hosts []string, now time.Time) (string, error) {
 	return edit(root, name, "removed", now, func(d *deployment) error {
+		before := Group{Hosts: slices.Clone(d.Hosts), Endpoint: d.Endpoint}
 		for _, word := range syntax.List(hosts...) {
-			host, _ := canonicalHost(word)
+			host, _ := CanonicalHost(word)
 			k := slices.Index(d.Hosts, host)
 			if k < 0 {
 				return invalid("%q is not in the group, whose hosts are %s", syntax.Redact(word), strings.Join(d.Hosts, ", "))
 			}
 			d.Hosts, d.removed = slices.Delete(d.Hosts, k, k+1), append(d.removed, host)
+			k = slices.Index(d.Witnesses, host)
+			if k >= 0 {
+				d.Witnesses = slices.Delete(d.Witnesses, k, k+1)
+				d.removedWitnesses = append(d.removedWitnesses, host)
+			}
 		}
-		needed := max(d.Quorum, d.minimumHosts())
-		if len(d.Hosts) < needed {
-			return invalid("the group must keep at least %d hosts; add the replacement first", needed)
+		if len(d.Servers()) < d.minimumServers() {
+			return invalid("the group must keep at least %d hosts with a server; add the replacement first", d.minimumServers())
 		}
+		if len(d.Hosts) < d.Quorum {
+			return invalid("the group must keep at least %d hosts; add the replacement first", d.Quorum)
+		}
+		d.warning = before.RemovalWarning(d.removed)
 		slices.Sort(d.removed)
 		d.Quorum = min(d.Quorum, quorum.Majority(len(d.Hosts)))
 		return nil
 	})
 }
 
-// minimumHosts is the number with which synchronous mode survives the loss of one.
-func (d *deployment) minimumHosts() int {
+// minimumServers is the number with which synchronous mode, or a group with a witness, survives the loss of one.
+func (d *deployment) minimumServers() int {
 	for _, line := range hostplan.Directives(d.shared["sentinel.conf"]) {
 		var replicas int
 		_, err := fmt.Sscanf(line, "#gosentinel sync-replicas "+d.Name+" %d", &replicas)
@@ -174,38 +209,10 @@ func (d *deployment) minimumHosts() int {
 			return replicas + 2 // with the master and a spare
 		}
 	}
+	if len(d.Witnesses) > 0 {
+		return witnessedServers
+	}
 	return 1
-}
-
-// Renew issues new keys and certificates, and returns the instructions for the user. It converts no
-// directory, because a conflict must not let certificates expire.
-//
-// Rule: M-21.
-func Renew(root, name string, now time.Time) (string, error) {
-	d, err := load(root, name)
-	if err != nil {
-		return "", err
-	}
-	defer d.Close()
-	if d.NoTLS {
-		return "", invalid("group %s was created with --no-tls, so it has no certificates", name)
-	}
-	target := filepath.Join(renewedDir, now.UTC().Format("20060102-150405"))
-	for _, host := range d.Hosts {
-		files, err := d.certificates(host, now)
-		if err == nil {
-			err = WriteFiles(d.disk, filepath.Join(target, hostDir(host)), nil, files)
-		}
-		if err != nil {
-			return "", errors.Join(err, d.disk.RemoveAll(target))
-		}
-	}
-	v := d.view()
-	v.Source = filepath.Join(root, target)
-	if d.isConverted() {
-		_, _ = d.save(now) // apply repeats this, and reports an edit that is in the way
-	}
-	return string(render("renewed", v)), nil
 }
 
 func (d *deployment) encode() []byte {
@@ -236,5 +243,5 @@ func (d *deployment) decode(text []byte, name string) error {
 	hosts := d.Hosts
 	d.Hosts = nil
 	_, err = d.addHosts(hosts)
-	return errors.Join(err, d.check())
+	return errors.Join(err, d.check(), d.checkWitnesses())
 }

@@ -213,8 +213,7 @@ func TestRemovedHostsStaySeedsUntilTheyHaveLeft(t *testing.T) {
 	require.NoError(t, err)
 	_, err = Remove(root, "main", testHosts, createdAt)
 	require.NoError(t, err)
-	d, err := Open(root)
-	require.NoError(t, err)
+	d := derive(t, root)
 	defer d.Close()
 	require.ElementsMatch(t, testHosts, d.Removed())
 	for _, host := range d.Removed() {
@@ -231,7 +230,9 @@ func TestGroupWithoutTLSHasNoCertificates(t *testing.T) {
 	root := create(t, g)
 	files := readTree(t, root)
 	for name, text := range files {
-		require.NotRegexp(t, `\.(crt|key)\b`, name+" "+text)
+		if name != ignoreFile {
+			require.NotRegexp(t, `\.(crt|key)\b`, name+" "+text)
+		}
 	}
 	require.Equal(t, fmt.Sprintf("redis://app:%s@redis.test:6380", strings.TrimSpace(files["private/app.pass"])), files["clients/url"])
 	_, err := Renew(root, "main", createdAt)
@@ -247,4 +248,70 @@ func TestSharedFileWithoutSettingsIsRefused(t *testing.T) {
 			requireAddRefused(t, root, name+" has no settings")
 		}
 	}
+}
+
+func derive(t *testing.T, root string) *Directory {
+	t.Helper()
+	d, err := Open(root)
+	require.NoError(t, err)
+	require.NoError(t, d.Derive(d.Hosts))
+	return d
+}
+
+// Rule: M-21.
+func TestEndpointCanChangeAndRemovalWarnsWithoutOne(t *testing.T) {
+	root := create(t, testGroup)
+	later := createdAt.Add(time.Hour)
+	_, err := SetEndpoint(root, "main", "new.test", later)
+	require.NoError(t, err)
+	files := readTree(t, root)
+	require.Contains(t, files["clients/url"], "@new.test:")
+	require.NoError(t, verify(t, files, "b.test", "new.test", later))
+	require.NoError(t, verify(t, files, "b.test", "redis.test", later), "applications need time to switch")
+	_, err = Add(root, "main", []string{"x", "y"}, later)
+	require.NoError(t, err)
+	text, err := Remove(root, "main", testHosts[:1], later)
+	require.NoError(t, err)
+	require.NotContains(t, text, "Warning")
+	_, err = SetEndpoint(root, "main", "", later)
+	require.NoError(t, err)
+	text, err = Remove(root, "main", []string{"b.test"}, later)
+	require.NoError(t, err)
+	require.Contains(t, text, "URL names b.test")
+}
+
+// Rule: M-66.
+func TestWitnessIsNeverListedAsAServer(t *testing.T) {
+	g, root := testGroup, t.TempDir()
+	g.Witnesses = []string{"old-witness"}
+	text, err := Create(root, g, []string{"a", "b"}, createdAt)
+	require.NoError(t, err)
+	require.Contains(t, text, "asynchronous")
+	_, err = Remove(root, "main", []string{"a"}, createdAt)
+	require.ErrorContains(t, err, "at least 2 hosts with a server")
+	_, err = Add(root, "main", nil, createdAt, "new-witness")
+	require.NoError(t, err)
+	_, err = Remove(root, "main", g.Witnesses, createdAt)
+	require.NoError(t, err)
+	d := derive(t, root)
+	defer d.Close()
+	require.True(t, d.Files["new-witness"].IsWitness())
+	require.NotContains(t, string(d.Files["new-witness"]["profile"]), ":16379")
+	require.NotRegexp(t, "witness|sync-replicas", string(d.Files["a"]["sentinel.conf"]))
+	require.Contains(t, string(d.Files["a"]["supervisor.conf"]), "old-witness:26379")
+}
+
+// Rule: M-51, M-62.
+func TestCheckoutOfAnEarlierReleaseWithCRLF(t *testing.T) {
+	root := copyGroup(t, "../../testdata/releases/b5fb9af5/group")
+	before := readTree(t, root)
+	for name, text := range before {
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(strings.ReplaceAll(text, "\n", "\r\n")), 0o600))
+	}
+	appendLine(t, root, "private/app.pass", "second ")
+	require.NoError(t, os.Chmod(filepath.Join(root, "private/ca.key"), 0o644))
+	d := derive(t, root)
+	defer d.Close()
+	require.Equal(t, before["b.test/server.conf"], string(d.Files["b.test"]["server.conf"]))
+	require.Regexp(t, "app.pass has a leading or trailing space.*ca.key are readable", fmt.Sprint(d.Warnings()))
 }

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	caYears   = 20
-	hostYears = 2
+	caOrganization = "gosentinel CA"
+	caYears        = 20
+	hostYears      = 2
 	// clockSkew backdates certificates for hosts whose clocks are behind.
 	clockSkew = 24 * time.Hour
 )
@@ -25,14 +26,15 @@ type keyPair struct{ certificate, key []byte }
 
 func newCA(group string, now time.Time) (keyPair, error) {
 	return sign(&x509.Certificate{
-		Subject:   pkix.Name{Organization: []string{"gosentinel CA"}, CommonName: group},
+		// Some TLS libraries cannot trust an old and a new CA that have the same name.
+		Subject:   pkix.Name{Organization: []string{caOrganization}, CommonName: group, SerialNumber: rand.Text()},
 		NotBefore: now.Add(-clockSkew), NotAfter: now.AddDate(caYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}, nil)
 }
 
 // issue returns a host's certificate, which serves as both server and client certificate.
-func (ca keyPair) issue(g *Group, host string, now time.Time) (keyPair, error) {
+func (ca keyPair) issue(g *Group, host, alias string, now time.Time) (keyPair, error) {
 	issuer, err := tls.X509KeyPair(ca.certificate, ca.key)
 	if err != nil {
 		return keyPair{}, fmt.Errorf("cannot use ca.crt and ca.key: %w", err)
@@ -46,7 +48,7 @@ func (ca keyPair) issue(g *Group, host string, now time.Time) (keyPair, error) {
 	if template.NotAfter.After(issuer.Leaf.NotAfter) {
 		return keyPair{}, fmt.Errorf("the CA expires on %s, before a new certificate would; replace the CA", issuer.Leaf.NotAfter.Format(time.DateOnly))
 	}
-	for _, name := range []string{host, g.Endpoint, "localhost", "127.0.0.1", "::1"} {
+	for _, name := range []string{host, g.Endpoint, alias, "localhost", "127.0.0.1", "::1"} {
 		switch {
 		case name == "":
 		case isName(name):

@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"bytes"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -27,7 +28,10 @@ func (d *deployment) derive(host string, serverConfig []byte, now time.Time) (di
 		wanted[name] = d.expand(text, host)
 	}
 	wanted["server.conf"] = d.expand(serverConfig, host)
-	for name, text := range d.stored[scriptsDir] {
+	if slices.Contains(d.Witnesses, host) {
+		removeServer(wanted)
+	}
+	for name, text := range d.folders[scriptsDir] {
 		wanted[hostplan.ScriptsDir+name] = text
 	}
 	for name, text := range d.private {
@@ -44,7 +48,7 @@ func (d *deployment) derive(host string, serverConfig []byte, now time.Time) (di
 		manifest.Converted = d.converted[host]
 	}
 	wanted.Seal(manifest.Converted)
-	files, edited, err := d.stored[host].Merge(wanted)
+	files, edited, err := d.folders[hostDir(host)].Merge(wanted)
 	if len(edited) > 0 {
 		return nil, fmt.Errorf("%s is derived, but has been edited; make that edit in %s, and delete the derived file",
 			filepath.Join(dir, edited[0]), filepath.Join(d.root, d.sourceOf(edited[0])))
@@ -53,6 +57,17 @@ func (d *deployment) derive(host string, serverConfig []byte, now time.Time) (di
 		return nil, err
 	}
 	return files, d.addCertificate(files, host, now)
+}
+
+// removeServer turns a host's files into those of a witness.
+//
+// Rule: M-66.
+func removeServer(files directory) {
+	serverProbe := regexp.MustCompile(`(?m)^(probe.*?) +` + regexp.QuoteMeta(files.Option("supervisor.conf", "http ")) + `\b`)
+	files["profile"] = serverProbe.ReplaceAll(files["profile"], []byte("$1"))
+	for _, name := range []string{"backup.env", "server.conf", "server.env", "supervisor.conf"} {
+		delete(files, name)
+	}
 }
 
 func (d *deployment) sourceOf(name string) string {
@@ -79,8 +94,14 @@ func (d *deployment) addCertificate(files directory, host string, now time.Time)
 	}
 	if files["tls.crt"] == nil {
 		issued, err := d.certificates(host, now)
+		if errors.Is(err, errNoCAKey) {
+			return nil // only a delivery to this host needs it
+		}
+		if err != nil {
+			return err
+		}
 		maps.Copy(files, issued)
-		return err
+		d.record.noteGenerated(files["tls.crt"])
 	}
 	current, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
 	for _, renewal := range d.renewals(host) {
@@ -120,6 +141,7 @@ func (d *deployment) withPasswords(config []byte) ([]byte, error) {
 		}
 		if d.private[file] == nil {
 			d.private[file] = newPassword()
+			d.record.noteGenerated(d.private[file])
 			d.generated = append(d.generated, filepath.Join(d.root, privateDir, file))
 		}
 		line = strings.TrimSpace(line)

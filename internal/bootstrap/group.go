@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -20,7 +21,7 @@ import (
 const (
 	ConfigRoot = "/etc/gosentinel"
 	StateRoot  = "/var/lib/gosentinel"
-	dataRoot   = "/var/lib/gosentinel-server"
+	DataRoot   = "/var/lib/gosentinel-server"
 )
 
 const groupVersion = 1
@@ -33,6 +34,7 @@ type Group struct {
 	Version      int      `json:"version"`
 	Name         string   `json:"name"`
 	Hosts        []string `json:"hosts"`
+	Witnesses    []string `json:"witnesses,omitempty"` // the Hosts that have no server
 	Endpoint     string   `json:"endpoint"`
 	Valkey       bool     `json:"valkey"`
 	NoTLS        bool     `json:"no_tls"`
@@ -57,9 +59,9 @@ var (
 	hostName = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z]([a-z0-9-]{0,61}[a-z0-9])?$`)
 )
 
-// HasRun reports whether the server of a group has been started on this host.
+// HasRun reports whether the Sentinel of a group has been started on this host.
 func HasRun(name string) bool {
-	_, err := os.Stat(path.Join(dataRoot, name))
+	_, err := os.Stat(path.Join(StateRoot, name))
 	return err == nil
 }
 
@@ -84,15 +86,52 @@ func (g *Group) check() error {
 		return nil
 	}
 	var err error
-	g.Endpoint, err = canonicalHost(g.Endpoint)
+	g.Endpoint, err = CanonicalHost(g.Endpoint)
 	return err
+}
+
+// Servers returns the hosts that are not witnesses.
+func (g Group) Servers() []string { return without(g.Hosts, g.Witnesses) }
+
+func without(hosts, excluded []string) []string {
+	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return slices.Contains(excluded, host) })
+}
+
+// VerifiedName is the name that applications expect in a host's certificate.
+func (g Group) VerifiedName(host string) string { return cmp.Or(g.Endpoint, host) }
+
+func (g Group) urlHost() string { return g.VerifiedName(g.Hosts[0]) }
+
+// witnessedServers is the least number with which a witness is useful: a master and a replica.
+const witnessedServers = 2
+
+func (g *Group) checkWitnesses() error {
+	if len(without(g.Witnesses, g.Hosts)) > 0 {
+		return invalid("every witness must also be listed in hosts")
+	}
+	if len(g.Witnesses) > 0 && len(g.Servers()) < witnessedServers {
+		return invalid("a group with a witness needs at least two other hosts, because a witness has no copy of the data")
+	}
+	return nil
+}
+
+// addMembers appends hosts with and without a server, and returns all of them.
+//
+// Rule: M-66.
+func (g *Group) addMembers(servers, witnesses []string) ([]string, error) {
+	added, err := g.addHosts(slices.Concat(servers, witnesses))
+	if err != nil {
+		return nil, err
+	}
+	g.Witnesses = append(g.Witnesses, added[len(syntax.List(servers...)):]...)
+	return added, g.checkWitnesses()
 }
 
 // addHosts appends hosts to the group, and returns them in their canonical form.
 func (g *Group) addHosts(words []string) ([]string, error) {
 	before := len(g.Hosts)
 	for _, word := range syntax.List(words...) {
-		host, err := canonicalHost(word)
+		host, err := CanonicalHost(word)
 		switch {
 		case err != nil:
 			return nil, err
@@ -115,7 +154,8 @@ func (g *Group) addHosts(words []string) ([]string, error) {
 	return g.Hosts[before:], nil
 }
 
-func canonicalHost(word string) (string, error) {
+// CanonicalHost validates an IP address or a host name.
+func CanonicalHost(word string) (string, error) {
 	ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(word, "["), "]"))
 	ip = ip.Unmap()
 	name := strings.TrimSuffix(strings.ToLower(word), ".")
@@ -136,7 +176,7 @@ func canonicalHost(word string) (string, error) {
 func (g *Group) setDefaults() {
 	g.Version = groupVersion
 	g.Quorum = quorum.Majority(len(g.Hosts))
-	g.Async = g.Async || len(g.Hosts) < ToleratesLoss
+	g.Async = g.Async || len(g.Servers()) < ToleratesLoss
 }
 
 func isName(host string) bool { return net.ParseIP(host) == nil }

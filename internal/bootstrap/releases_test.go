@@ -78,9 +78,7 @@ func TestConversionKeepsEditsOrNamesTheConflict(t *testing.T) {
 		appendLine(t, root, hostDir(host)+"/server.conf", "user billing on >secret\nsyslog-ident "+host)
 	}
 	before := readTree(t, root)
-	d, err := Open(root)
-	require.NoError(t, err)
-	d.Close()
+	derive(t, root).Close()
 	for name, text := range before {
 		require.Equal(t, strings.TrimSpace(text), strings.TrimSpace(readTree(t, root)[name]), name)
 	}
@@ -96,17 +94,14 @@ func TestDerivedFilesOfReleasesAreRecognized(t *testing.T) {
 	for _, manifest := range manifests {
 		fixture := filepath.Join(manifest, "../..")
 		root := copyGroup(t, fixture)
-		d, err := Open(root)
-		require.NoError(t, err)
-		d.Close()
-		require.Equal(t, readTree(t, fixture), readTree(t, root), "an upgrade alone gives apply nothing to deliver")
+		derive(t, root).Close()
+		require.Subset(t, readTree(t, root), readTree(t, fixture), "an upgrade alone changes no file")
+		require.Equal(t, readTree(t, fixture+"/b.test"), readTree(t, root+"/b.test"))
 
 		// Only the release's manifest distinguishes an outdated file from an edited one.
 		root = copyGroup(t, fixture)
 		appendLine(t, root, "server.conf", "maxmemory 1gb")
-		d, err = Open(root)
-		require.NoError(t, err)
-		d.Close()
+		derive(t, root).Close()
 		require.Contains(t, readTree(t, root)["b.test/server.conf"], "\nmaxmemory 1gb")
 
 		root = copyGroup(t, fixture)

@@ -2,14 +2,15 @@ package bootstrap
 
 import (
 	"bytes"
-	"cmp"
 	"embed"
+	"errors"
 	"net/url"
 	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"text/template"
 	"time"
 
@@ -31,20 +32,24 @@ type view struct {
 	Root     string // the group's directory on this machine
 	Source   string // where renewed certificates are
 	Password string // of the application
+	Warning  string
 }
 
 func (d *deployment) view() view {
 	return view{
-		Group: d.Group, Host: cmp.Or(d.Endpoint, d.Hosts[0]), Root: d.root, Password: "PASSWORD",
-		Config: path.Join(ConfigRoot, d.Name), State: path.Join(StateRoot, d.Name), Data: path.Join(dataRoot, d.Name),
+		Group: d.Group, Host: d.urlHost(), Warning: d.warning, Root: d.root, Password: "PASSWORD",
+		Config: path.Join(ConfigRoot, d.Name), State: path.Join(StateRoot, d.Name), Data: path.Join(DataRoot, d.Name),
 	}
 }
 
-func render(name string, v view) []byte {
+var templates = sync.OnceValue(func() *template.Template {
 	functions := template.FuncMap{"address": joinPort, "local": localPath, "plus": func(a, b int) int { return a + b }}
-	all := template.Must(template.New("").Funcs(functions).ParseFS(templateFiles, "templates/*"))
+	return template.Must(template.New("").Funcs(functions).ParseFS(templateFiles, "templates/*"))
+})
+
+func render(name string, v view) []byte {
 	var text bytes.Buffer
-	err := all.ExecuteTemplate(&text, name, v)
+	err := templates().ExecuteTemplate(&text, name, v)
 	invariant.That(err == nil, "M-20", "template %s: %v", name, err)
 	return text.Bytes()
 }
@@ -58,12 +63,17 @@ func localPath(elements ...string) string {
 	return syntax.ShellWord(joined)
 }
 
+var errNoCAKey = errors.New("private/ca.key is missing, so this directory cannot issue certificates; restore that file, or replace the CA with init --new-ca")
+
 func (d *deployment) certificates(host string, now time.Time) (directory, error) {
 	if d.NoTLS {
 		return directory{}, nil
 	}
+	if d.private["ca.key"] == nil {
+		return nil, errNoCAKey
+	}
 	ca := keyPair{d.private["ca.crt"], d.private["ca.key"]}
-	pair, err := ca.issue(&d.Group, host, now)
+	pair, err := ca.issue(&d.Group, host, d.previousEndpoint, now)
 	return directory{"ca.crt": ca.certificate, "tls.crt": pair.certificate, "tls.key": pair.key}, err
 }
 
@@ -73,18 +83,19 @@ func (d *deployment) certificates(host string, now time.Time) (directory, error)
 func (d *deployment) expand(text []byte, host string) []byte {
 	// Until a removed host has left, new hosts must find the group through it, and not form another.
 	seeds := slices.Concat(d.removed, d.Hosts)
+	servers := slices.Concat(without(d.removed, d.removedWitnesses), d.Servers())
 	bind := host
 	if isName(host) {
 		bind = "* -::*" // on the host itself, its name often resolves to a loopback address
 	}
-	single := strings.NewReplacer("@HOST@", host, "@BIND@", bind, "@FIRST_HOST@", seeds[0], "@QUORUM@", strconv.Itoa(d.Quorum))
+	single := strings.NewReplacer("@HOST@", host, "@BIND@", bind, "@FIRST_HOST@", servers[0], "@QUORUM@", strconv.Itoa(d.Quorum))
 	expanded := []byte{}
 	for line := range strings.Lines(single.Replace(string(text))) {
 		line = strings.TrimSuffix(line, "\n") + "\n"
 		values := seeds[:1]
 		switch {
 		case strings.Contains(line, "@EACH_REPLICA@"):
-			values = seeds[1:]
+			values = servers[1:]
 		case strings.Contains(line, "@EACH_SENTINEL@"):
 			values = seeds
 		}

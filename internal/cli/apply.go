@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gosentinel/conf"
 	"gosentinel/internal/bootstrap"
+	"gosentinel/internal/doctor"
 	"gosentinel/internal/rollout"
 	"gosentinel/internal/syntax"
 )
@@ -16,8 +18,27 @@ import (
 // applyOptions are the flags of `gosentinel apply`.
 type applyOptions struct {
 	rollout.Options
-	ssh, user          string
+	sshOptions
 	yes, local, onHost bool
+}
+
+// sshOptions are the flags with which init and apply reach the hosts.
+type sshOptions struct{ ssh, user string }
+
+func (o *sshOptions) register(c *cobra.Command) {
+	c.Flags().StringVar(&o.user, "ssh-user", "", "log in as this `user` (default: that of ssh's configuration)")
+	c.Flags().StringVar(&o.ssh, "ssh", "ssh", "ssh `command` with options, such as 'ssh -p 2222'")
+}
+
+func (o *sshOptions) dialer(timeout time.Duration) (rollout.Dialer, error) {
+	command, _ := syntax.Words(o.ssh)
+	if len(command) == 0 {
+		return nil, bootstrap.InputError("--ssh must be a command")
+	}
+	if o.user != "" {
+		command = append(command, "-l", o.user)
+	}
+	return rollout.SSH(command, timeout), nil
 }
 
 // Rule: M-52.
@@ -29,7 +50,8 @@ func applyCommand() *cobra.Command {
 		Long: "Checks the directory from 'init' on every host, shows what changes, and delivers\n" +
 			"it through ssh, as root or with sudo. It starts new hosts. It updates running\n" +
 			"ones one at a time, the master last, and restarts only where that is needed and\n" +
-			"safe. A host that fails gets its previous files back, and the command stops.\n\n" +
+			"safe. If a host rejects the change, all get their previous files back.\n\n" +
+			"It refuses to undo a change that this copy of the directory has not seen.\n\n" +
 			"Exit status: 0 completed; 1 failed; 2 usage error.",
 		Example: `  echo 'maxmemory 4gb' >> mymaster/server.conf
   gosentinel apply mymaster
@@ -50,12 +72,13 @@ func applyCommand() *cobra.Command {
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not prompt in a terminal")
 	f.BoolVar(&o.Restart, "restart", false, "restart all services, one host at a time")
 	f.BoolVar(&o.Overwrite, "overwrite", false, "discard edits that were made on a host")
+	f.BoolVar(&o.Revert, "revert", false, "undo changes that were applied from another copy of the directory")
+	f.BoolVar(&o.Force, "force", false, "accept a change that can lose data, or a certificate that fails the check")
 	f.StringSliceVar(&o.Skip, "skip", nil, "leave out this `host`; repeatable")
 	f.BoolVar(&o.local, "local", false, "only derive the hosts' directories, for another tool to deliver")
-	f.StringVar(&o.user, "ssh-user", "", "log in as this `user` (default: that of ssh's configuration)")
-	f.StringVar(&o.ssh, "ssh", "ssh", "ssh `command` with options, such as 'ssh -p 2222'")
+	o.register(c)
 	f.DurationVar(&o.Timeout, "timeout", 10*time.Minute, "wait this `duration` for each host to be ready")
-	f.BoolVar(&o.onHost, "on-host", false, "carry out one request from standard input")
+	f.BoolVar(&o.onHost, "on-host", false, "execute requests from standard input")
 	f.Lookup("on-host").Hidden = true
 	wrongUsage(c)
 	return c
@@ -63,35 +86,35 @@ func applyCommand() *cobra.Command {
 
 func (o *applyOptions) run(c *cobra.Command, args []string) error {
 	if o.onHost {
-		return rollout.Serve(c.InOrStdin(), c.OutOrStdout())
+		return rollout.Serve(c.InOrStdin(), c.OutOrStdout(), sentinelCommands)
 	}
 	// With less, every host would time out while it reloads its files, and be rolled back.
 	const minTimeout = 5 * time.Second
-	o.SSH, _ = syntax.Words(o.ssh)
-	switch {
-	case len(o.SSH) == 0:
-		return &failure{statusUsage, errors.New("--ssh must be a command")}
-	case o.Timeout < minTimeout:
+	if o.Timeout < minTimeout {
 		return &failure{statusUsage, fmt.Errorf("--timeout must be at least %s", minTimeout)}
-	case o.user != "":
-		o.SSH = append(o.SSH, "-l", o.user)
+	}
+	var err error
+	o.Dial, err = o.dialer(o.Timeout)
+	if err != nil {
+		return &failure{statusUsage, err}
 	}
 	dir, err := bootstrap.Open(args[0])
 	if err != nil {
 		return &failure{statusNotSo, err}
 	}
 	defer dir.Close()
-	o.Print = func(line string) { fmt.Fprintln(c.OutOrStdout(), printable(line)) }
+	o.Print = linePrinter(c)
 	o.Confirm = func() error { return o.confirm(c) }
-	for _, path := range dir.Generated() {
-		o.Print("Generated a password in " + path)
-	}
 	for _, host := range o.Skip {
 		if !slices.Contains(append(dir.Removed(), dir.Hosts...), host) {
 			return &failure{statusUsage, fmt.Errorf("--skip: %q is not a host of this group", host)}
 		}
 	}
 	if o.local {
+		err = rollout.Derive(dir, dir.Hosts, o.Print)
+		if err != nil {
+			return &failure{statusNotSo, err}
+		}
 		o.Print("The hosts' directories in " + args[0] + " are up to date.")
 		return nil
 	}
@@ -111,4 +134,14 @@ func (o *applyOptions) confirm(c *cobra.Command) error {
 		return errors.New("apply canceled")
 	}
 	return nil
+}
+
+func linePrinter(c *cobra.Command) func(string) {
+	return func(line string) { fmt.Fprintln(c.OutOrStdout(), printable(line)) }
+}
+
+// sentinelCommands lets apply test the same permissions as doctor.
+func sentinelCommands(config *conf.Config, master, server string) [][]string {
+	_, commands := (&examiner{file: config}).sent(&doctor.Instance{Master: master, Address: server})
+	return commands
 }

@@ -4,18 +4,21 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/bootstrap"
+	"gosentinel/internal/rollout"
 )
 
 // initOptions are the flags of `gosentinel init`.
 type initOptions struct {
-	group              bootstrap.Group
-	dir                string
-	add, remove, renew bool
+	group bootstrap.Group
+	sshOptions
+	dir, from                 string
+	add, remove, renew, newCA bool
 }
 
 // Rule: M-20, M-21.
@@ -26,15 +29,22 @@ func initCommand() *cobra.Command {
 		Short: "Write the files for a new, secured group",
 		Long: "Writes one editable configuration for the servers and one for the Sentinels,\n" +
 			"with passwords and certificates, and derives a directory for each host and one\n" +
-			"for clients. It connects to no host: 'apply' delivers the files.\n\n" +
-			"With three or more hosts, the group uses synchronous mode.",
+			"for clients. It changes no host: 'apply' delivers the files.\n\n" +
+			"With three or more servers, the group uses synchronous mode.",
 		Example: `  # A new group
   gosentinel init mymaster 10.0.0.1 10.0.0.2 10.0.0.3
+
+  # Two servers, and a third host that only votes
+  gosentinel init mymaster 10.0.0.1 10.0.0.2 --witness 10.0.0.3
 
   # Later, in the same directory
   gosentinel init mymaster --add 10.0.0.4
   gosentinel init mymaster --remove 10.0.0.1
-  gosentinel init mymaster --renew`,
+  gosentinel init mymaster --renew
+  gosentinel init mymaster --endpoint redis.example.com
+
+  # Rebuild a lost directory
+  gosentinel init mymaster --from 10.0.0.1`,
 		Args: o.checkUsage,
 		RunE: o.run,
 	}
@@ -49,26 +59,61 @@ func initCommand() *cobra.Command {
 	f.IntVar(&g.SentinelPort, "sentinel-port", 26379, "`port` of the Sentinels")
 	f.IntVar(&g.ProbePort, "probe-port", 16379, "first of three HTTP `port`s: server, proxy and Sentinel")
 	f.StringVar(&g.Endpoint, "endpoint", "", "DNS `name` or load balancer address through which applications reach the proxies")
+	f.StringSliceVar(&g.Witnesses, "witness", nil, "a further `host` that runs a Sentinel and a proxy, but no server")
 	f.BoolVar(&o.add, "add", false, "add the hosts to the existing group")
 	f.BoolVar(&o.remove, "remove", false, "remove the hosts from the existing group")
 	f.BoolVar(&o.renew, "renew", false, "issue new certificates for the existing group")
+	f.BoolVar(&o.newCA, "new-ca", false, "add a new CA to the existing group, to replace a lost CA key")
+	f.StringVar(&o.from, "from", "", "rebuild the directory from this `host` of the running group")
+	o.register(c)
 	wrongUsage(c)
 	return c
 }
 
+// modes returns the given flags that select what happens to an existing group.
+func (o *initOptions) modes(c *cobra.Command, args []string) (modes []string) {
+	for name, isGiven := range map[string]bool{
+		"add": o.add, "remove": o.remove, "renew": o.renew, "new-ca": o.newCA,
+		"from": c.Flags().Changed("from"), "endpoint": c.Flags().Changed("endpoint") && len(args) == 1,
+	} {
+		if isGiven {
+			modes = append(modes, name)
+		}
+	}
+	slices.Sort(modes)
+	// --endpoint renews the certificates anyway.
+	if slices.Equal(modes, []string{"endpoint", "renew"}) {
+		return modes[:1]
+	}
+	return modes
+}
+
 func (o *initOptions) checkUsage(c *cobra.Command, args []string) error {
-	for _, name := range []string{"valkey", "no-tls", "async", "server-port", "proxy-port", "sentinel-port", "probe-port", "endpoint"} {
-		if (o.add || o.remove || o.renew) && c.Flags().Changed(name) {
+	modes, given := o.modes(c, args), c.Flags().Changed
+	switch {
+	case (given("ssh") || given("ssh-user")) && !given("from"):
+		return errors.New("--ssh and --ssh-user apply only to --from")
+	case len(modes) == 0:
+		return arguments(len(args), "NAME", "HOST")(c, args)
+	case len(modes) > 1:
+		return fmt.Errorf("--%s and --%s cannot be combined", modes[0], modes[1])
+	case given("endpoint") && modes[0] != "endpoint":
+		return fmt.Errorf("--%s and --endpoint cannot be combined", modes[0])
+	case given("witness") && !o.add:
+		return errors.New("--witness applies only to a new group and to --add")
+	}
+	for _, name := range []string{"valkey", "no-tls", "async", "server-port", "proxy-port", "sentinel-port", "probe-port"} {
+		if given(name) {
 			return fmt.Errorf("--%s applies only to a new group; an existing one has the options in group.json", name)
 		}
 	}
 	switch {
-	case o.add && o.renew, o.add && o.remove, o.remove && o.renew:
-		return errors.New("--add, --remove and --renew cannot be combined")
-	case o.renew:
-		return arguments(0, "NAME")(c, args)
+	case given("witness"):
+		return arguments(len(args), "NAME")(c, args)
+	case o.add || o.remove:
+		return arguments(len(args), "NAME", "HOST")(c, args)
 	}
-	return arguments(len(args), "NAME", "HOST")(c, args)
+	return arguments(0, "NAME")(c, args)
 }
 
 func (o *initOptions) run(c *cobra.Command, args []string) error {
@@ -77,12 +122,18 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 	var steps string
 	var err error
 	switch {
+	case c.Flags().Changed("from"):
+		steps, err = o.rebuild(c, dir, name)
+	case slices.Contains(o.modes(c, args), "endpoint"):
+		steps, err = bootstrap.SetEndpoint(dir, name, o.group.Endpoint, time.Now())
+	case o.newCA:
+		steps, err = bootstrap.NewCA(dir, name, time.Now())
 	case o.renew:
 		steps, err = bootstrap.Renew(dir, name, time.Now())
 	case o.remove:
 		steps, err = bootstrap.Remove(dir, name, hosts, time.Now())
 	case o.add:
-		steps, err = bootstrap.Add(dir, name, hosts, time.Now())
+		steps, err = bootstrap.Add(dir, name, hosts, time.Now(), o.group.Witnesses...)
 	default:
 		o.group.Name = name
 		steps, err = bootstrap.Create(dir, o.group, hosts, time.Now())
@@ -96,4 +147,20 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 	}
 	_, err = fmt.Fprint(c.OutOrStdout(), steps)
 	return err
+}
+
+func (o *initOptions) rebuild(c *cobra.Command, dir, name string) (string, error) {
+	dial, err := o.dialer(0) // reading waits for nothing
+	if err != nil {
+		return "", err
+	}
+	first, err := bootstrap.CanonicalHost(o.from)
+	if err != nil {
+		return "", err
+	}
+	sources, err := rollout.Fetch(c.Context(), dial, name, first, linePrinter(c))
+	if err != nil {
+		return "", err
+	}
+	return bootstrap.Rebuild(dir, sources, time.Now())
 }

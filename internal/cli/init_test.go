@@ -53,6 +53,12 @@ func TestInitRefusesBadInput(t *testing.T) {
 		"m a --proxy-port 6379":      "6379 is used twice",
 		"m a --server-port 80":       "invalid port 80",
 		"m a --endpoint $(id)":       `"$(id)"`,
+		"m a --witness b":            "at least two other hosts",
+		"m a b --witness b":          "duplicate host",
+		"m --renew --witness b":      "only to a new group and to --add",
+		"m --from a --renew":         "cannot be combined",
+		"m --from=-v":                "invalid host",
+		"m a --ssh-user root":        "only to --from",
 		"m --add a --valkey":         "only to a new group",
 	} {
 		dir := filepath.Join(t.TempDir(), "m")

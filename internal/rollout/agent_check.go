@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,18 +19,26 @@ import (
 // check validates the new files with the host's own programs, and returns what installing them takes.
 //
 // Rule: M-52.
-func (h *host) check(ctx context.Context, state hostplan.State) (plan, error) {
+func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 	next, edited, err := h.current.Merge(h.Files)
 	if err != nil {
-		return plan{}, err
+		return Plan{}, err
 	}
-	p := plan{IsNew: len(h.current) == 0, Writes: len(h.current.Changed(next)) > 0, Changes: h.current.Describe(next), Edited: edited}
+	p := Plan{IsNew: len(h.current) == 0, Writes: len(h.current.Changed(next)) > 0, Changes: h.current.Describe(next), Edited: edited}
 	// A host that has missed a rotation is not ready, and must be able to catch up.
 	reason := h.current.Incompatibility(next)
 	if reason != "" && state.Ready {
 		return p, errors.New(reason)
 	}
-	change, err := h.checkFiles(ctx, next)
+	if next.IsWitness() && state.ServerRuns {
+		return p, errors.New("it cannot become a witness while its server runs; remove the host from the group first")
+	}
+	after, change, err := h.checkFiles(ctx, next)
+	if err != nil {
+		return p, err
+	}
+	before := h.installed()
+	err = cmp.Or(checkNames(ctx, h.Resolve), checkPorts(before, after, state), h.checkDataDir(before, after))
 	if err != nil {
 		return p, err
 	}
@@ -40,16 +49,19 @@ func (h *host) check(ctx context.Context, state hostplan.State) (plan, error) {
 	needed.Server = needed.Server || len(p.Settings) > 0 || cannotReload
 	p.Restarts.Server = state.ServerRuns && (needed.Server || unfinished.Server || h.RestartAll)
 	p.Restarts.Sentinel = state.SentinelRuns && (needed.Sentinel || unfinished.Sentinel || h.RestartAll)
+	if before.server != nil && after.server != nil {
+		p.Data = &hostplan.DataChange{State: state, Before: before.storage(), After: after.storage(), Usage: before.usage(ctx), Restarts: p.Restarts.Server}
+	}
 	return p, nil
 }
 
 // checkFiles works on a copy whose paths point into that copy.
-func (h *host) checkFiles(ctx context.Context, next hostplan.Files) (serverd.Change, error) {
+func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setup, change serverd.Change, err error) {
 	copied := filepath.Join(h.work, "check")
 	defer h.root.RemoveAll(copied)
 	dir := filepath.Join(bootstrap.ConfigRoot, copied)
 	relocate := strings.NewReplacer(h.dir+"/", dir+"/", path.Join(bootstrap.StateRoot, h.Group), dir)
-	read := func(files hostplan.Files) (*serverd.Settings, error) {
+	read := func(files hostplan.Files) (setup, error) {
 		relocated := hostplan.Files{}
 		for name, text := range files {
 			if path.Ext(name) == ".conf" {
@@ -59,27 +71,30 @@ func (h *host) checkFiles(ctx context.Context, next hostplan.Files) (serverd.Cha
 		}
 		err := h.stage(copied, relocated)
 		if err != nil {
-			return nil, err
+			return setup{}, err
 		}
-		return serverd.ReadSettings([]string{strings.Trim(option(files["server.env"], "SERVER="), `"'`), filepath.Join(dir, "server.conf")})
+		return readSetup(h.Group, dir, files)
 	}
-	running, unusable := read(h.current)
-	edited, err := read(next)
-	if unusable != nil {
-		running = edited // the supervisor, if there is one, reports what needs a restart
+	rejection := func(err error) error {
+		return errors.New("server.conf: " + strings.ReplaceAll(err.Error(), dir, h.dir))
 	}
-	var change serverd.Change
-	if err == nil {
-		change, err = edited.ChangeFrom(ctx, running, &h.owner)
-	}
+	running, _ := read(h.current)
+	after, err = read(next)
 	if err != nil {
-		return change, errors.New("server.conf: " + strings.ReplaceAll(err.Error(), dir, h.dir))
+		return after, change, rejection(err)
 	}
-	return change, h.checkSentinel(dir)
+	if after.server != nil {
+		// If the present files are unusable, the supervisor reports what needs a restart.
+		change, err = after.server.ChangeFrom(ctx, cmp.Or(running.server, after.server), &h.owner)
+		if err != nil {
+			return after, change, rejection(err)
+		}
+	}
+	return after, change, h.checkSentinel(dir)
 }
 
 // checkSentinel also refuses a mistyped setting, about which a start would only warn.
-func (h *host) checkSentinel(dir string) error {
+func (h *agent) checkSentinel(dir string) error {
 	output, runErr := h.gosentinel("check-config", filepath.Join(dir, "sentinel.conf"), "--output", "json")
 	var problems []struct{ Severity, Code, Message, Hint string }
 	err := json.Unmarshal(output, &problems)
@@ -92,15 +107,4 @@ func (h *host) checkSentinel(dir string) error {
 		}
 	}
 	return nil
-}
-
-// option returns the rest of the last line that has a prefix.
-func option(text []byte, prefix string) (value string) {
-	for _, line := range hostplan.Directives(text) {
-		rest, found := strings.CutPrefix(line, prefix)
-		if found {
-			value = strings.TrimSpace(rest)
-		}
-	}
-	return value
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -26,43 +27,80 @@ const (
 // install replaces the host's files atomically. If they do not work, it puts the previous ones back.
 //
 // Rule: M-52.
-func (h *host) install(ctx context.Context, before hostplan.State) error {
+func (h *agent) install(ctx context.Context, before hostplan.State) (rejected bool, err error) {
+	// A probe that already fails says nothing about the change, which may be its repair.
+	working := h.workingProbes(ctx, before)
+	previous := h.current
+	err = h.replaceFiles()
+	if err != nil {
+		return false, fmt.Errorf("%w. The host keeps its previous files", err)
+	}
+	failure := h.activate(ctx, before, working)
+	rejected = failure != nil && len(previous) > 0
+	if rejected {
+		err = h.rollBack(ctx, previous, before)
+		if err != nil {
+			return false, fmt.Errorf("%w. The rollback to the previous files has failed too: %w", failure, err)
+		}
+	}
+	return rejected, errors.Join(failure, h.setUnfinished(hostplan.Restarts{}), h.root.RemoveAll(filepath.Join(h.work, spareDir)))
+}
+
+func (h *agent) replaceFiles() error {
 	next, edited, err := h.current.Merge(h.Files)
+	if err != nil {
+		return err
+	}
 	if len(edited) > 0 && !h.Overwrite {
 		return errors.New("edited on the host since the check: " + strings.Join(edited, ", "))
 	}
-	spare := filepath.Join(h.work, spareDir)
-	if err == nil {
-		err = h.stage(spare, next)
-	}
-	if err == nil {
-		err = h.setUnfinished(h.Restarts)
-	}
-	if err == nil {
-		err = h.exchange()
-	}
+	err = h.stage(filepath.Join(h.work, spareDir), next)
 	if err != nil {
-		return fmt.Errorf("%w. The host keeps its previous files", err)
+		return err
 	}
-	previous := h.current
+	err = h.setUnfinished(h.Restarts)
+	if err != nil {
+		return err
+	}
+	err = h.exchange()
+	if err != nil {
+		return err
+	}
 	h.current = next
-	failure := h.activate(ctx, before)
-	if failure != nil && len(previous) > 0 {
-		h.current = previous
-		err = h.exchange()
-		if err == nil {
-			err = h.activate(ctx, before)
-		}
-		if err != nil {
-			return fmt.Errorf("%w. The rollback to the previous files has failed too: %w", failure, err)
-		}
-		failure = fmt.Errorf("%w. The host is back on its previous files", failure)
+	return nil
+}
+
+func (h *agent) rollBack(ctx context.Context, previous hostplan.Files, before hostplan.State) error {
+	err := h.exchange()
+	if err != nil {
+		return err
 	}
-	return errors.Join(failure, h.setUnfinished(hostplan.Restarts{}), h.root.RemoveAll(spare))
+	h.current = previous
+	return h.activate(ctx, before, nil)
+}
+
+// uninstall removes the files of a first installation, so that nothing starts at the next boot.
+//
+// Rule: M-65.
+func (h *agent) uninstall() error {
+	if len(h.initial) > 0 {
+		return errors.New("the group was installed before this run")
+	}
+	err := h.retire()
+	if err != nil {
+		return err
+	}
+	h.current = nil
+	err = errors.Join(h.root.RemoveAll(h.Group), h.writeDropIns())
+	if err != nil || h.KeepState || h.hadState {
+		return err
+	}
+	// The Sentinel would keep waiting for the hosts and ports of this attempt.
+	return os.RemoveAll(filepath.Join(bootstrap.StateRoot, h.Group))
 }
 
 // stage writes a complete directory. Unchanged files are hard links, so they keep their modes and times.
-func (h *host) stage(dir string, files hostplan.Files) error {
+func (h *agent) stage(dir string, files hostplan.Files) error {
 	err := errors.Join(h.root.RemoveAll(dir), h.root.Mkdir(dir, 0o700))
 	if err != nil {
 		return err
@@ -92,7 +130,7 @@ func (h *host) stage(dir string, files hostplan.Files) error {
 	})
 }
 
-func (h *host) exchange() error {
+func (h *agent) exchange() error {
 	top, err := h.root.Open(".")
 	if err != nil {
 		return err
@@ -117,13 +155,13 @@ func (h *host) exchange() error {
 // An empty file records each restart that is due, because the next apply would see no difference.
 const serverDue, sentinelDue = "restart-server", "restart-sentinel"
 
-func (h *host) unfinished() hostplan.Restarts {
+func (h *agent) unfinished() hostplan.Restarts {
 	_, serverErr := h.root.Stat(filepath.Join(h.work, serverDue))
 	_, sentinelErr := h.root.Stat(filepath.Join(h.work, sentinelDue))
 	return hostplan.Restarts{Server: serverErr == nil, Sentinel: sentinelErr == nil}
 }
 
-func (h *host) setUnfinished(due hostplan.Restarts) error {
+func (h *agent) setUnfinished(due hostplan.Restarts) error {
 	set := func(name string, isDue bool) error {
 		if isDue {
 			return h.root.WriteFile(filepath.Join(h.work, name), nil, 0o600)
@@ -135,33 +173,49 @@ func (h *host) setUnfinished(due hostplan.Restarts) error {
 
 // activate makes the services use the current files. It does not wait for a host that was not ready,
 // because that may need the other hosts first.
-func (h *host) activate(ctx context.Context, before hostplan.State) error {
+func (h *agent) activate(ctx context.Context, before hostplan.State, working []probe) error {
 	reloadedAt := time.Now().Add(reloadTime)
 	err := h.restart()
-	if err != nil || !before.ServerReady {
+	if err != nil || !before.Serves() {
 		return err
 	}
-	exits := h.exits()
-	return poll(ctx, h.Timeout, func() (string, error) {
-		if h.exits() != exits {
-			return "", fmt.Errorf("a service has exited; read journalctl -u 'gosentinel*@%s'", h.Group)
-		}
-		status, err := h.configStatus()
-		switch {
-		case time.Now().Before(reloadedAt):
-			return "the files have not been reloaded", nil
-		case err != nil: // it is starting, or is from 0.3.0
-		case status.CheckedAt.Before(reloadedAt.Add(-filewatch.Interval)):
-			return "the server has not accepted the files; read its journal", nil
-		case status.Rejected != "":
-			return "", errors.New("server.conf: " + status.Rejected)
-		case len(status.Restart) > 0:
-			return "", errors.New("these settings need a restart, so add --restart: " + strings.Join(status.Restart, ", "))
-		}
+	time.Sleep(time.Until(reloadedAt))
+	err = poll(ctx, h.Timeout, func() (string, error) {
 		state, err := h.state()
-		if state.ServerReady && !before.Ready {
+		if err != nil {
 			return "", err
 		}
-		return state.Problem, err
+		if state.Exit != "" {
+			return "", errors.New(state.Exit)
+		}
+		reason, err := h.awaitedReload(reloadedAt)
+		if err != nil || reason != "" {
+			return reason, err
+		}
+		if state.Ready || (state.ServerReady && !before.Ready) {
+			return "", nil
+		}
+		// A host whose logins are denied would never become ready.
+		return state.Problem, h.firstDenial(ctx, working)
 	})
+	if err != nil {
+		return err
+	}
+	_, err = h.verify(ctx, working)
+	return err
+}
+
+// awaitedReload returns why the server does not use the current files yet, or an error if it never will.
+func (h *agent) awaitedReload(reloadedAt time.Time) (string, error) {
+	status, err := h.configStatus()
+	switch {
+	case err != nil: // the supervisor is starting or is from 0.3.0, or the host is a witness
+	case status.CheckedAt.Before(reloadedAt.Add(-filewatch.Interval)):
+		return "the server has not accepted the files; read its journal", nil
+	case status.Rejected != "":
+		return "", errors.New("server.conf: " + status.Rejected)
+	case len(status.Restart) > 0:
+		return "", errors.New("these settings need a restart, so add --restart: " + strings.Join(status.Restart, ", "))
+	}
+	return "", nil
 }

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,8 +19,8 @@ import (
 	"gosentinel/internal/serverd"
 )
 
-func (h *host) serverUnit() string   { return "gosentinel-server@" + h.Group + ".service" }
-func (h *host) sentinelUnit() string { return "gosentinel@" + h.Group + ".service" }
+func (h *agent) serverUnit() string   { return "gosentinel-server@" + h.Group + ".service" }
+func (h *agent) sentinelUnit() string { return "gosentinel@" + h.Group + ".service" }
 
 func output(cmd *exec.Cmd) ([]byte, error) {
 	out, err := cmd.Output()
@@ -43,7 +44,7 @@ func systemctl(commands ...string) (text string, err error) {
 }
 
 // gosentinel runs a command with the host's profile, as the user that owns that profile.
-func (h *host) gosentinel(args ...string) ([]byte, error) {
+func (h *agent) gosentinel(args ...string) ([]byte, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -54,14 +55,15 @@ func (h *host) gosentinel(args ...string) ([]byte, error) {
 	return output(cmd)
 }
 
-func (h *host) serverProbe() string { return option(h.current["supervisor.conf"], "http ") }
+func (h *agent) serverProbe() string { return h.current.Option("supervisor.conf", "http ") }
 
-func (h *host) state() (hostplan.State, error) {
+func (h *agent) state() (hostplan.State, error) {
 	server, serverErr := systemctl("show --value -p ActiveState " + h.serverUnit())
 	sentinel, sentinelErr := systemctl("show --value -p ActiveState " + h.sentinelUnit())
 	stopped := []string{"", "inactive", "failed"}
 	s := hostplan.State{Host: h.Host, ServerRuns: !slices.Contains(stopped, server), SentinelRuns: !slices.Contains(stopped, sentinel)}
-	if !s.ServerRuns {
+	s.IsWitness, s.Exit = h.current.IsWitness(), h.exit()
+	if !s.ServerRuns && !s.IsWitness {
 		s.Problem = h.serverUnit() + " is stopped"
 		return s, errors.Join(serverErr, sentinelErr)
 	}
@@ -69,6 +71,11 @@ func (h *host) state() (hostplan.State, error) {
 	s.Ready = err == nil
 	if err != nil {
 		s.Problem = err.Error()
+	}
+	if s.IsWitness {
+		return s, sentinelErr
+	}
+	if !s.Ready {
 		_, err = h.gosentinel("ready", "--profile", "none", "--probe", h.serverProbe())
 	}
 	s.ServerReady = err == nil
@@ -80,7 +87,7 @@ func (h *host) state() (hostplan.State, error) {
 }
 
 // masterAddress returns "" if no Sentinel responds.
-func (h *host) masterAddress() string {
+func (h *agent) masterAddress() string {
 	var status struct {
 		Masters []struct{ Name, Address string }
 	}
@@ -94,7 +101,7 @@ func (h *host) masterAddress() string {
 	return ""
 }
 
-func (h *host) configStatus() (status serverd.ConfigStatus, err error) {
+func (h *agent) configStatus() (status serverd.ConfigStatus, err error) {
 	if h.serverProbe() == "" {
 		return status, errors.New("supervisor.conf has no http option")
 	}
@@ -108,16 +115,10 @@ func (h *host) configStatus() (status serverd.ConfigStatus, err error) {
 	return status, err
 }
 
-// exits changes when systemd restarts a service that has exited.
-func (h *host) exits() string {
-	counts, _ := systemctl("show --value -p NRestarts " + h.serverUnit() + " " + h.sentinelUnit())
-	return counts
-}
-
 // restart stops the services that need it, and starts all. The server stops first, so that its Sentinel
 // can help to move the master.
-func (h *host) restart() error {
-	err := h.permitScripts()
+func (h *agent) restart() error {
+	err := h.writeDropIns()
 	if err != nil {
 		return err
 	}
@@ -133,30 +134,71 @@ func (h *host) restart() error {
 		return err
 	}
 	_, _ = systemctl("reset-failed " + h.serverUnit() + " " + h.sentinelUnit()) // zeroes NRestarts of a unit that is loaded
-	_, err = systemctl("enable "+h.serverUnit(), "start "+h.sentinelUnit(), "start --no-block "+h.serverUnit())
-	return err
+	return h.start()
 }
 
-// permitScripts lets the Sentinel run programs for as long as the group has scripts. "enable" reloads it.
-func (h *host) permitScripts() error {
-	path := filepath.Join("/etc/systemd/system", h.sentinelUnit()+".d", "apply-scripts.conf")
-	if !h.current.HasScripts() {
-		return os.RemoveAll(path)
+func (h *agent) start() error {
+	enabled := h.serverUnit() // it starts the Sentinel too
+	if h.current.IsWitness() {
+		enabled = h.sentinelUnit()
 	}
-	err := os.MkdirAll(filepath.Dir(path), 0o755)
+	_, err := systemctl("enable " + enabled) // this also reloads the drop-ins
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(path, []byte("# Written by gosentinel apply, because the group has scripts.\n[Service]\nNoExecPaths=\n"), 0o644)
-}
-
-// retire keeps the host's files and data.
-func (h *host) retire() error {
-	_, err := systemctl("disable --now "+h.serverUnit(), "stop "+h.sentinelUnit()+" gosentinel-backup@"+h.Group+".timer")
+	startedAt := time.Now()
+	defer h.watchExits(startedAt)
+	_, err = systemctl("start " + h.sentinelUnit())
+	if err != nil {
+		return fmt.Errorf("%s does not start: %s", h.sentinelUnit(), cmp.Or(journal(h.sentinelUnit(), startedAt), err.Error()))
+	}
+	_, err = systemctl("start --no-block " + enabled)
 	return err
 }
 
-func (h *host) forget() error {
+const (
+	unitDir    = "/etc/systemd/system"
+	dataDropIn = "apply-data.conf"
+)
+
+// writeDropIns opens the units' sandboxes as far as the current files need.
+func (h *agent) writeDropIns() error {
+	scripts := ""
+	if h.current.HasScripts() {
+		scripts = "# Written by gosentinel apply, because the group has scripts.\n[Service]\nNoExecPaths=\n"
+	}
+	return errors.Join(writeDropIn(h.sentinelUnit(), "apply-scripts.conf", scripts), writeDropIn(h.serverUnit(), dataDropIn, h.installed().dataAccess()))
+}
+
+// writeDropIn deletes the file if text is "".
+func writeDropIn(unit, name, text string) error {
+	dir := filepath.Join(unitDir, unit+".d")
+	if text == "" {
+		return os.RemoveAll(filepath.Join(dir, name))
+	}
+	present, _ := os.ReadFile(filepath.Join(dir, name))
+	if string(present) == text {
+		return nil // a full disk or a power cut could leave a rewritten file empty
+	}
+	err := os.MkdirAll(dir, 0o755)
+	if err != nil {
+		return err
+	}
+	f, err := os.Create(filepath.Join(dir, name))
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(text)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// retire keeps the host's files and data.
+func (h *agent) retire() error {
+	_, err := systemctl("disable --now "+h.serverUnit(), "disable --now "+h.sentinelUnit(), "stop gosentinel-backup@"+h.Group+".timer")
+	return err
+}
+
+func (h *agent) forget() error {
 	for _, member := range [][2]string{{"sentinel", h.Sentinel}, {"replica", h.Server}} {
 		_, err := h.gosentinel("forget", member[0], h.Group, member[1])
 		// All remaining hosts are ready, so a Sentinel that was not reached is being removed too.

@@ -1,0 +1,77 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// exitWatch has the number of times that systemd had restarted each unit at one moment.
+type exitWatch struct {
+	since    time.Time
+	restarts map[string]int
+}
+
+func (h *agent) units() []string { return []string{h.sentinelUnit(), h.serverUnit()} }
+
+func restarts(unit string) int {
+	text, _ := systemctl("show --value -p NRestarts " + unit) // state reports a systemctl that fails
+	count, _ := strconv.Atoi(text)
+	return count
+}
+
+func (h *agent) watchExits(since time.Time) {
+	h.watch = exitWatch{since: since, restarts: map[string]int{}}
+	for _, unit := range h.units() {
+		h.watch.restarts[unit] = restarts(unit)
+	}
+}
+
+// exit describes a service that has exited since watchExits, or returns "".
+//
+// Rule: M-65.
+func (h *agent) exit() string {
+	for _, unit := range h.units() {
+		if restarts(unit) > h.watch.restarts[unit] {
+			return fmt.Sprintf("%s has exited: %s", unit, cmp.Or(journal(unit, h.watch.since), "read journalctl -u "+unit))
+		}
+	}
+	return ""
+}
+
+// journal returns the line that explains a unit's exit, or "".
+func journal(unit string, since time.Time) string {
+	// A crash report of the server has a few hundred lines.
+	out, _ := exec.Command("journalctl", "--quiet", "--output=cat", "--lines=1000", "--unit="+unit, fmt.Sprintf("--since=@%d", since.Unix())).Output()
+	return exitCause(unit, string(out))
+}
+
+var (
+	failureLine = regexp.MustCompile(`(?i)error|fatal|failed|cannot|can't|could not|denied`)
+	// The supervisor logs these while any server starts, and Redis warns about kernel settings.
+	routineLine = regexp.MustCompile(`is not ready|WARNING`)
+)
+
+// exitCause returns the last error before systemd's first report of an exit, or else that report.
+func exitCause(unit, log string) string {
+	const maxBytes = 600 // a cause with its repair
+	lines := strings.Split(strings.TrimSpace(log), "\n")
+	end := slices.IndexFunc(lines, func(line string) bool {
+		return strings.HasPrefix(line, unit+": ") && strings.Contains(line, "process exited")
+	})
+	if end < 0 {
+		end = len(lines) - 1
+	}
+	cause := lines[end]
+	for _, line := range lines[:end+1] {
+		if failureLine.MatchString(line) && !routineLine.MatchString(line) {
+			cause = line
+		}
+	}
+	return cause[:min(len(cause), maxBytes)]
+}
