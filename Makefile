@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/revision ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -320,7 +320,7 @@ REST_PACKAGES = ./production $$(go list -C integration ./... | \
 	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./production ./versions))")
 # Only matrix-rest runs these: the dashboard with 3,000 masters, a check of recorded Redis output
 # that does not involve gosentinel, long operations on hosts, and the production guide on a second server.
-NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads)$$|^TestProductionGuide$$/^valkey$$
+NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads|GroupOfThePreviousRelease|LostDirectoryAndCA|ConvertAndRemoveAGroup)$$|^TestProductionGuide$$/^valkey$$
 
 .PHONY: integration-rest
 integration-rest: servers build ## the other tests on real processes, except those that generate load

@@ -58,6 +58,7 @@ func TestApplyWithoutRestarts(t *testing.T) {
 	processes := s.onAll(showProcesses)
 	require.Regexp(t, `(?s)\+ maxmemory 4gb.*Updating `+s.master().IP+`...\nUp to date`, s.follow("Change a setting"))
 	s.requireEverywhere("CONFIG GET maxmemory", "4294967296")
+	require.Equal(t, "3\n", s.run("rm connections", apply+" >apply.log", "wc -l <connections"))
 	require.NotRegexp(t, `#\w{64}`, s.follow("Add a user"))
 	const login = "AUTH billing $(cat ../private/billing.pass)"
 	s.requireEverywhere(login, "OK")
@@ -98,10 +99,15 @@ func TestApplyMistakesAndRestarts(t *testing.T) {
 		s.refuses("server.conf: .*maxmemroy", "echo 'maxmemroy 1gb' >>mymaster/server.conf")
 		s.refuses("did you mean 'refused-after'", "echo '#gosentinel refusd-after mymaster 1s' >>mymaster/sentinel.conf")
 		s.refuses("would reject each other", "echo shortcut >mymaster/private/peer.pass")
-		s.refuses("the directory that created this group", "rm -r mymaster; "+s.commands("Create the group")[0])
+		s.refuses("would undo changes to .*peer.pass", "rm -r mymaster; "+s.commands("Create the group")[0])
 		s.refuses("could not reach each other", "echo 'tls-port 7000' >>mymaster/server.conf")
-		// Only a start shows that this address does not exist.
-		s.refuses("back on its previous files", "echo 'bind 192.0.2.99' >>mymaster/server.conf")
+		s.refuses("no interface of the host has that address", "echo 'bind 192.0.2.99' >>mymaster/server.conf")
+		s.refuses("would evict keys", "echo 'maxmemory 4kb' >>mymaster/server.conf")
+		s.refuses("cannot write to dir /var/missing", "echo 'dir /var/missing' >>mymaster/server.conf")
+		s.refuses("lacks the extended key usage clientAuth", fmt.Sprintf("openssl req -x509 -key mymaster/%[1]s/tls.key -out mymaster/%[1]s/tls.crt -subj /CN=own "+
+			"-CA mymaster/private/ca.crt -CAkey mymaster/private/ca.key -addext subjectAltName=IP:%[1]s -addext extendedKeyUsage=serverAuth", last.IP))
+		// Only a start shows that the server cannot create this socket.
+		s.refuses("has exited: .*back on its previous files", "echo 'unixsocket /var/missing/socket' >>mymaster/server.conf")
 		last.run("echo hz 20 >>/etc/gosentinel/mymaster/server.conf")
 		s.refuses("edited on the host: server.conf", "true")
 		s.run(apply + " --overwrite")
@@ -113,6 +119,7 @@ func TestApplyMistakesAndRestarts(t *testing.T) {
 		s.run("echo 'hz 30' >>mymaster/server.conf", apply+" --skip "+last.IP)
 		_, err := s.try(apply + " --restart --skip " + last.IP)
 		require.ErrorContains(t, err, "a restart is not safe")
+		require.Contains(t, last.run("! gosentinel status"), "--skip")
 		last.run("systemctl start sshd")
 		s.run(apply)
 		s.requireEverywhere("CONFIG GET hz", "30")
@@ -143,26 +150,22 @@ func TestUpgradeAndRollBackAGroup(t *testing.T) {
 	fixture.NeedsRedis(t)
 	s := newSite(t, fixture.Programs)
 	previous := fixture.Released(t, "f2ff3428")
-	installPackage := func(h *host, program string) {
-		h.write("var/tmp/gosentinel", read(t, program), 0o755)
-		h.run("install /var/tmp/gosentinel /usr/bin")
-	}
 	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", previous, 1), "echo 'maxmemory 1gb' | tee -a mymaster/*/server.conf")
 	for _, h := range s.hosts[:3] {
-		installPackage(h, previous)
+		h.installPackage(previous)
 		s.run("cp -r mymaster/" + h.IP + " " + h.IP + "/var/config/mymaster")
 		h.run("systemctl enable --now --no-block gosentinel-server@mymaster")
 	}
 	s.awaitReady(s.hosts[:3]...)
 	s.startApplication()
 	s.refuses("needs gosentinel 0.4.0", "true")
-	each(s.hosts[:3], func(h *host) { installPackage(h, s.programs.Ours) })
+	each(s.hosts[:3], func(h *host) { h.installPackage(s.programs.Ours) })
 	s.follow("Upgrade")
 	s.requireEverywhere("CONFIG GET maxmemory", "1073741824")
 	s.run(`sed -i '/^user default/s/$/ ~* \&* +@all/' mymaster/server.conf`, apply)
 	s.survive("rollback", func() {
 		for _, h := range s.hosts[:3] {
-			installPackage(h, previous)
+			h.installPackage(previous)
 			h.run("systemctl restart gosentinel@mymaster gosentinel-server@mymaster")
 			s.awaitReady(s.hosts[:3]...)
 		}
@@ -189,4 +192,9 @@ func TestApplyWaitsForSlowLoads(t *testing.T) {
 	s.run(`printf 'key-load-delay 10000\nloading-process-events-interval-bytes 1024\n' >>mymaster/server.conf`)
 	s.task("slow restarts", func() { s.run(apply + " --restart") })
 	s.requireEverywhere("GET slow:2000", "2000")
+}
+
+func (h *host) installPackage(program string) {
+	h.write("var/tmp/gosentinel", read(h.site.t, program), 0o755)
+	h.run("install /var/tmp/gosentinel /usr/bin")
 }

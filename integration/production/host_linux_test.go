@@ -64,6 +64,8 @@ func (h *host) install() {
 	h.write("var/ssh/key", read(t, h.site.bed.Dir+"/key"), 0o600)
 	h.write("var/ssh/key.pub", read(t, h.site.bed.Dir+"/key.pub"), 0o644)
 	h.write("etc/sudoers", "Defaults !fqdn, !pam_session, env_reset, secure_path=/usr/local/bin:/usr/bin:/bin\ndeployer ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+	// The hosts have no journald.
+	h.write("usr/local/bin/journalctl", "#!/bin/sh\nunit=${4#--unit=}\ntail -n 20 /var/log/${unit%@*}.log\n", 0o755)
 	server := string(h.site.programs.Release.Product) + "-server"
 	require.NoError(t, os.Symlink("/opt/bin/"+server, filepath.Join(h.disk, "usr/local/bin", server)))
 }

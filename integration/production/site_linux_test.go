@@ -82,16 +82,18 @@ func (s *site) configureSSH() {
 		fixture.Needs(s.t, err == nil, program)
 	}
 	s.run(`ssh-keygen -q -t ed25519 -N '' -f key`, `echo "* $(cat key.pub)" >known_hosts`)
-	const ssh = "#!/bin/sh\nexec /usr/bin/ssh -F none -l deployer -i $HOSTS/key -o UserKnownHostsFile=$HOSTS/known_hosts -o KexAlgorithms=curve25519-sha256 -o BatchMode=yes \"$@\"\n"
+	const ssh = "#!/bin/sh\necho >>$HOSTS/connections\nexec /usr/bin/ssh -F none -l deployer -i $HOSTS/key -o UserKnownHostsFile=$HOSTS/known_hosts -o KexAlgorithms=curve25519-sha256 -o BatchMode=yes \"$@\"\n"
 	require.NoError(s.t, os.WriteFile(filepath.Join(s.bed.Dir, "ssh"), []byte(ssh), 0o700))
 }
 
-// commands returns the shell block under a heading of the guide, with this site's addresses.
-func (s *site) commands(heading string) []string {
-	_, section, found := strings.Cut(read(s.t, "../../docs/guides/production.md"), "\n## "+heading+"\n")
-	require.True(s.t, found, "the guide has no section %q", heading)
-	_, block, _ := strings.Cut(section, "```sh\n")
-	block, _, _ = strings.Cut(block, "\n```")
+// commands returns the first shell block under a heading of the guides, with this site's addresses.
+func (s *site) commands(heading string) []string { return s.block(heading, 1) }
+
+func (s *site) block(heading string, number int) []string {
+	guides := read(s.t, "../../docs/guides/production.md") + read(s.t, "../../docs/guides/team.md")
+	_, section, found := strings.Cut(guides, "\n## "+heading+"\n")
+	require.True(s.t, found, "the guides have no section %q", heading)
+	block, _, _ := strings.Cut(strings.Split(section, "```sh\n")[number], "\n```")
 	return strings.Split(strings.ReplaceAll(block, "10.0.0.", strings.TrimRight(s.hosts[0].IP, "0123456789")), "\n")
 }
 

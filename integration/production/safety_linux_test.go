@@ -1,0 +1,108 @@
+package production
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
+)
+
+func (s *site) fails(reason string, commands ...string) {
+	s.t.Helper()
+	out, err := s.try(commands...)
+	require.Error(s.t, err, out)
+	require.Regexp(s.t, reason, out)
+}
+
+// Rule: M-64, M-65.
+func TestChangesThatBreakNewConnectionsAreRolledBack(t *testing.T) {
+	t.Parallel()
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		s := newSite(t, server)
+		s.create()
+		s.survive("bad changes", func() {
+			s.refuses("a replica's login.*WRONGPASS", "sed -i /^masteruser/d mymaster/server.conf")
+			s.refuses("a replica's login.*NOPERM", "sed -i 's/ +psync//' mymaster/server.conf")
+			s.refuses("a Sentinel's login.*NOPERM", "sed -i 's/ +slaveof//' mymaster/server.conf")
+			s.refuses("a write through the proxy.*NOREPLICAS.*was rolled back", "echo 'min-replicas-to-write 5' >>mymaster/server.conf")
+		})
+		s.survive("crashed server", func() { s.master().run("systemctl kill -s KILL gosentinel-server@mymaster") })
+	})
+}
+
+// Rule: M-52, M-63, M-65.
+func TestFirstInstallationAndTheOnlyCopy(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	s := newSite(t, fixture.Programs)
+	h := s.hosts[0]
+	s.run("gosentinel init mymaster "+h.IP, "echo 'unixsocket /var/missing/socket' >>mymaster/server.conf")
+	s.fails("(?i)has exited: .*socket.*was undone", apply)
+	require.Empty(t, h.run(`find /etc/systemd/system /var/lib/gosentinel /etc/gosentinel/ -name "*mymaster" -o -name "*mymaster.service"`))
+	h.run("! systemctl is-active gosentinel@mymaster gosentinel-server@mymaster")
+	s.run("sed -i /^unixsocket/d mymaster/server.conf", apply)
+	s.fails("needs port 6379.*No host was changed", "gosentinel init other "+h.IP, "gosentinel apply other")
+
+	s.run(h.admin("6379", "SET kept yes"))
+	h.run("install -d -o gosentinel /var/data")
+	s.fails("no other server is ready", "echo 'dir /var/data' >>mymaster/server.conf", apply+" --restart")
+	h.run("systemctl stop gosentinel-server@mymaster && mv /var/lib/gosentinel-server/mymaster/* /var/data")
+	s.run(apply + " --force")
+	require.Equal(t, "yes\n", s.run(h.admin("6379", "GET kept")))
+
+	// The second run starts while the first one waits for the reload.
+	s.fails(`another init or apply .* since `, "cp -a mymaster second", "echo 'hz 20' >>mymaster/server.conf",
+		apply+" | { sed /Updating/q; gosentinel apply second; }")
+	fixture.Until(t, patience, func() error {
+		_, err := s.try(apply)
+		return err
+	})
+	s.fails("would undo changes to server.conf", "gosentinel apply second")
+}
+
+// Rule: M-21, M-62.
+func TestLostDirectoryAndCA(t *testing.T) {
+	s := newGroup(t)
+	s.follow("Add a user")
+	s.follow("Use a separate data disk")
+	s.requireEverywhere("CONFIG GET dir", "/var/data/redis")
+	processes := s.onAll(showProcesses)
+	s.run("mv mymaster lost")
+	require.Equal(t, 3, strings.Count(s.follow("Rebuild a lost directory"), "no change"))
+	s.run("diff -r -x ca.key -x .applied lost mymaster")
+	s.follow("Replace the CA")
+	s.writer.Stop()
+	s.run(s.master().admin("6379", "FLUSHALL"))
+	s.startApplication() // with both CAs
+	s.task("new certificates", func() { s.run(s.block("Replace the CA", 2)...) })
+	require.Equal(t, processes, s.onAll(showProcesses))
+	s.fails("certificate verify failed", `redis-cli -u "$(cat lost/clients/url)" --cacert lost/clients/ca.crt PING`)
+	s.survive("crashed server", func() { s.master().run("systemctl kill -s KILL gosentinel-server@mymaster") })
+}
+
+// Rule: M-52, M-60.
+func TestGroupOfThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	s := newSite(t, fixture.Programs)
+	previous := fixture.Released(t, "b5fb9af5")
+	previousApply := previous + " apply mymaster"
+	install := func(program string) { each(s.hosts[:3], func(h *host) { h.installPackage(program) }) }
+	install(previous)
+	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", previous, 1), previousApply, "cp -a mymaster colleague")
+	s.startApplication()
+	processes := s.onAll(showProcesses)
+	require.Contains(t, s.follow("Change a setting"), "has gosentinel 0.4.0")
+	install(s.programs.Ours)
+	s.run("echo 'hz 20' >>mymaster/server.conf", previousApply)
+	s.follow("Add a user")
+	require.Equal(t, processes, s.onAll(showProcesses))
+	s.fails("would undo changes to server.conf", "gosentinel apply colleague")
+	s.fails("upgrade gosentinel on your machine", previousApply)
+	s.follow("Upgrade")
+	install(previous)
+	s.task("rollback", func() { s.run(previousApply + " --restart") })
+}
