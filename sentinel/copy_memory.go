@@ -115,6 +115,9 @@ func (c *Core) observeProcess(i *instance) {
 			}
 		}
 	}
+	if i.kind == kindMaster && in.Role == replication.Master {
+		m.addrIsSeed = false
+	}
 	if in.Loading {
 		p.servingSince = now
 	}

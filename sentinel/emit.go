@@ -37,6 +37,7 @@ func (c *Core) sayEpoch(t eventType, epoch quorum.Epoch, m *master) {
 
 // sayVote tells of a vote of ours.
 func (c *Core) sayVote(m *master, candidate quorum.RunID, epoch quorum.Epoch) {
+	m.addrIsSeed = false // the election is about this address
 	c.say(eventVoteForLeader, Event{
 		Payload: string(candidate) + " " + strconv.FormatUint(uint64(epoch), 10),
 		RunID:   string(candidate), Epoch: uint64(epoch),
@@ -68,7 +69,7 @@ func (c *Core) say(t eventType, e Event, m *master) {
 		c.report(t, &e, m)
 	}
 	if e.Level == LevelWarning && m != nil && m.options.NotificationScript != "" {
-		c.runScript(row.rank, m.options.NotificationScript, e.Name, e.Payload)
+		c.notify(t, &e, m)
 	}
 }
 

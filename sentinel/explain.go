@@ -40,6 +40,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 		Master: name, Address: c.replicaName(m.current()), ConfigEpoch: uint64(m.configEpoch), CurrentEpoch: uint64(c.epoch),
 		Sentinel: c.myID, At: Moment(c.now.Wall), Sync: c.syncReport(m), ConnectionErrors: c.connectionErrors(m),
 		ServerProblems: c.serverProblems(m),
+		Supervised:     m.hasSupervisedServer(),
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == VerdictReady
@@ -102,7 +103,7 @@ func (e explainer) ago(t time.Duration) string {
 func (e explainer) config() []Reason {
 	c, m := e.c, e.m
 	text := fmt.Sprintf("master %s, config epoch %d, current epoch %d", c.replicaName(m.current()), m.configEpoch, c.epoch)
-	if m.switched.at != never {
+	if m.switched.wall != 0 {
 		by := "this Sentinel"
 		if m.switched.by != "" {
 			by = c.candidateName(m, quorum.RunID(m.switched.by))

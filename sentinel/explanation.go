@@ -53,6 +53,8 @@ type Explanation struct {
 	ConnectionErrors []ConnectionError `json:"connection_errors,omitempty"`
 	// ServerProblems are those of the servers that respond.
 	ServerProblems []ServerProblem `json:"server_problems,omitempty"`
+	// Supervised says that a server of the group runs under `gosentinel server`.
+	Supervised bool `json:"supervised,omitempty"`
 	// Sync is nil while synchronous mode is off.
 	Sync *SyncStatus `json:"sync,omitempty"`
 }

@@ -82,6 +82,7 @@ func (c *Core) confirmMaster(m *master) {
 	c.event(eventFailoverEnd, &m.instance, "")
 	c.endAttempt(m)
 	c.reportConfirmed(m)
+	c.dropHeldNotifications(m)
 	c.show(m)
 	c.helloAll(m)
 }

@@ -28,6 +28,8 @@ type master struct {
 	renumbered bool // a replica has a new IP, which another may have too
 
 	monitoredSince time.Duration // when this process began to monitor it
+	// addrIsSeed says that only the configuration file names addr as the master (M-56).
+	addrIsSeed bool
 
 	configEpoch quorum.Epoch
 	ballot      quorum.Ballot

@@ -76,6 +76,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 	}
 	m := c.addMaster(f.Name, addr, f.Options.Clone(), of)
 	m.configEpoch = quorum.Epoch(f.ConfigEpoch)
+	m.addrIsSeed = f.ConfigEpoch == 0 && len(f.Sentinels) == 0
 	c.resumeMaintenance(m)
 	c.loadHistory(m)
 	// Without the line the ballot stays at the current epoch: votes of a former life may be missing

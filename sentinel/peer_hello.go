@@ -250,6 +250,10 @@ func (c *Core) hearConfiguration(m *master, p *peer, h helloMessage, from *insta
 			c.confirmSwitch(m, p, h)
 			return
 		}
+		if c.isJoining(m) {
+			c.learnMaster(m, p, addr, h)
+			return
+		}
 		c.observeSwitch(m, p, addr, h)
 	case h.masterConfig < m.configEpoch:
 		c.answerHello(m, p, from)
@@ -328,6 +332,7 @@ func (c *Core) confirmSwitch(m *master, p *peer, h helloMessage) {
 	}
 	if m.failover.state == stateNone {
 		c.reportConfirmed(m)
+		c.dropHeldNotifications(m)
 	}
 	c.showHeard(m)
 }

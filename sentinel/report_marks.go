@@ -374,6 +374,10 @@ func (c *Core) reportAbort(m *master, result string) {
 }
 
 func (c *Core) reportSwitch(m *master, to string, ours bool) {
+	if c.isJoining(m) {
+		m.openReport = nil // an outage of the configured address was not one of the master
+		return
+	}
 	// Clients hear of a switch of ours that the disk has held back: it has its report.
 	if to == c.replicaName(m.addr) {
 		c.closeReport(m, "superseded")

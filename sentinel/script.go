@@ -38,6 +38,7 @@ type scriptJob struct {
 	starts  int
 	since   time.Duration // running: since when
 	next    time.Duration // waiting: not before
+	heldFor string        // the master whose next configuration may cancel it (M-57), or ""
 }
 
 // scripts is the queue of notification and reconfiguration scripts, oldest
@@ -56,10 +57,12 @@ type scripts struct {
 //
 // Rule: B-923.
 func (c *Core) runScript(rank scriptRank, path string, args ...string) {
+	c.queueScript(&scriptJob{rank: rank, argv: append([]string{path}, args...), next: c.now.Mono})
+}
+
+func (c *Core) queueScript(job *scriptJob) {
 	s := &c.scripts
-	s.queue = append(s.queue, &scriptJob{
-		rank: rank, argv: append([]string{path}, args...), next: c.now.Mono,
-	})
+	s.queue = append(s.queue, job)
 	if len(s.queue) > maxScripts {
 		drop := len(s.queue) - 1
 		for k := drop - 1; k >= 0; k-- {

@@ -1,0 +1,104 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/conf"
+)
+
+// This file keeps a new host of a supervised group from looking like a failover. Its Sentinel starts
+// with an address that may be long outdated, and a synchronous group admits its server by an election.
+//
+// Rule: M-56, M-57.
+// Departs: ADR 0002.
+
+// notificationHold covers the discovery of peers, which takes up to 6 s, and an election that needs a second round.
+const notificationHold = 15 * time.Second
+
+// hasSupervisedServer reports whether a supervisor has registered one of m's current processes.
+func (m *master) hasSupervisedServer() bool {
+	return m.process.supervised || slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.process.supervised })
+}
+
+// expectsSupervisors also recognizes the files of init and of the Helm chart, because the first
+// hello can arrive before the first registration. No file of Redis Sentinel has these settings.
+func (c *Core) expectsSupervisors(m *master) bool {
+	if m.hasSupervisedServer() {
+		return true
+	}
+	if m.ofCluster() || c.general.StateFile == "" {
+		return false
+	}
+	return c.general.HelloAuth == conf.AuthRequire || len(m.options.Servers) > 0
+}
+
+// learnMaster replaces the configured address with the first one that a peer announces. It
+// publishes the usual events, because clients and proxies may have been given the old address.
+func (c *Core) learnMaster(m *master, p *peer, addr hostAddr, h helloMessage) {
+	c.newConfiguration(m, h.masterConfig)
+	m.addrIsSeed = true // until the switch, so that its events are neither reported nor notified
+	c.event(eventConfigUpdateFrom, &p.instance, "")
+	c.saySwitchHeard(m, endpointText{h.masterIP, h.masterPort})
+	c.switchMaster(m, addr, p.runID)
+	m.switched.wall = 0
+	m.switches = nil
+	m.addrIsSeed = false
+	c.dropHeldNotifications(m)
+}
+
+// isJoining reports whether this Sentinel has yet to learn the master of a supervised group.
+func (c *Core) isJoining(m *master) bool { return m.addrIsSeed && c.expectsSupervisors(m) }
+
+// notify queues the notification script for a warning.
+func (c *Core) notify(t eventType, e *Event, m *master) {
+	job := &scriptJob{rank: events[t].rank, argv: []string{m.options.NotificationScript, e.Name, e.Payload}, next: c.now.Mono}
+	switch {
+	case !c.expectsSupervisors(m):
+	case t == eventMonitor:
+		return // every start has this event, and a new host can restart the other Sentinels
+	case t == eventVoteForLeader && e.Epoch <= uint64(m.configEpoch):
+		return // the election's result has overtaken the request
+	case m.mayBeRoutine(t):
+		job.heldFor = m.name
+		job.next += notificationHold
+	default:
+		c.releaseHeldNotifications(m)
+	}
+	c.queueScript(job)
+}
+
+// mayBeRoutine reports whether a joining Sentinel or a change of members can explain an event.
+func (m *master) mayBeRoutine(t eventType) bool {
+	switch {
+	case m.addrIsSeed:
+		return true
+	case m.sdown:
+		return false
+	case t == eventNewEpoch, t == eventNewEpochHeard, t == eventVoteForLeader:
+		return true // a voter does not know what the election is for
+	}
+	return events[t].rank == scriptStep && m.changesMembers()
+}
+
+func (j *scriptJob) isHeldFor(m *master) bool {
+	return j.heldFor != "" && j.heldFor == m.name && j.starts == 0
+}
+
+func (c *Core) releaseHeldNotifications(m *master) {
+	for _, j := range c.scripts.queue {
+		if j.isHeldFor(m) {
+			j.heldFor = ""
+			j.next = c.now.Mono
+		}
+	}
+}
+
+// dropHeldNotifications is called when a new configuration has needed no failover.
+func (c *Core) dropHeldNotifications(m *master) {
+	if m.sdown || len(c.scripts.queue) == 0 {
+		return
+	}
+	c.scripts.queue = slices.DeleteFunc(c.scripts.queue, func(j *scriptJob) bool { return j.isHeldFor(m) })
+	c.touch(&c.scripts)
+}
