@@ -230,7 +230,7 @@ func (l *findings) find(f finding) *toldFinding {
 // Rule: G-9.
 func (c *Core) findings(m *master) (found []finding) {
 	add := func(code findingCode, i *instance, format string, args ...any) {
-		found = append(found, finding{code, i, fmt.Sprintf(format, args...)})
+		found = append(found, finding{code, i, fmt.Sprintf(format, args...) + m.howToChange(code)})
 	}
 	c.findGroup(m, add)
 	c.findLostRedundancy(m, add)

@@ -116,3 +116,14 @@ func (c *Core) logFinding(code findingCode, level Level, text string) {
 	}
 	c.logLine(level, "Finding "+findingKinds[code].name+" "+text)
 }
+
+// howToChange completes a finding that advises a setting, because a supervised group keeps its settings in shared files.
+//
+// Rule: M-58.
+func (m *master) howToChange(code findingCode) string {
+	advisesSetting := code == findingMemoryNearlyFull || code == findingSyncLoop || code == findingSyncSettings
+	if !advisesSetting || !m.hasSupervisedServer() {
+		return ""
+	}
+	return ". Change settings with `gosentinel apply`, or in the Helm chart's values"
+}

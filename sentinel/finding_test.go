@@ -73,3 +73,12 @@ func TestFindingsCommand(t *testing.T) {
 		"*12\r\n$4\r\ncode\r\n$12\r\none-sentinel\r\n$5\r\nlevel\r\n$4\r\ninfo\r\n$6\r\nmaster\r\n$2\r\nmm\r\n$8\r\ninstance\r\n$0\r\n\r\n"+
 		"$8\r\nsince-ms\r\n$5\r\n50000\r\n$4\r\ntext\r\n$78\r\nonly 1 Sentinel monitors this master: no failover is possible while it is down", r.line("SENTINEL", "FINDINGS", "mm"))
 }
+
+// Rule: M-58.
+func TestAdviceNamesApplyOnlyInASupervisedGroup(t *testing.T) {
+	m := newRig(t, watched("mm", "10.0.0.1", 6379, 2)).c.byName["mm"]
+	require.Empty(t, m.howToChange(findingMemoryNearlyFull))
+	m.process.supervised = true
+	require.Contains(t, m.howToChange(findingMemoryNearlyFull), "gosentinel apply")
+	require.Empty(t, m.howToChange(findingReplicaDown))
+}

@@ -185,6 +185,7 @@ func masterFacts(m *survey.Master) doctor.Master {
 		return d
 	}
 	d.NeverReplied = m.Explanation.NeverReplied
+	d.Supervised = m.Explanation.Supervised
 	d.ConnectionErrors = map[string]doctor.ConnectionError{}
 	for _, e := range m.Explanation.ConnectionErrors {
 		d.ConnectionErrors[e.Address] = doctor.ConnectionError{Fault: string(e.Fault), Text: e.Text, Advice: e.Advice}

@@ -32,6 +32,9 @@ func (l *look) rejoinAuth() {
 			}
 			fix := steps(note("set MASTERAUTH to the password of "+masters[0]+" (of masteruser, if replicas log in as another user than `default`)"),
 				l.onInstance(i, "CONFIG", "SET", "masterauth").withVariable("", "MASTERAUTH"), l.persist(i))
+			if l.isSupervised(i.Address) {
+				fix = note("give this server the masteruser and the password that " + masters[0] + " accepts")
+			}
 			if len(slices.Compact(passwords)) > 1 && i.Config["masteruser"] == "" {
 				fix = note("the instances have different passwords, so no masterauth fits them all: give them one requirepass, and use it as masterauth and auth-pass")
 			}
@@ -93,6 +96,9 @@ func (l *look) admit(g group, i *Instance) (fix script) {
 	if i.User != "default" { // it may not exist yet
 		fix = l.grantAll(i)
 	}
+	if l.isSupervised(i.Address) {
+		return steps(note("enable the user "+i.User+" on this server, with the password that the other servers accept"), fix)
+	}
 	return steps(note("set AUTH_PASS to the Sentinels' auth-pass, which the other instances accept"), fix,
 		l.onInstance(i, "ACL", "SETUSER", i.User, "on").withVariable(">", "AUTH_PASS"), l.aclSave(i))
 }
@@ -109,7 +115,7 @@ func (l *look) peerAuth() {
 		for _, p := range peers {
 			names = append(names, p.Address)
 			evidence = append(evidence, quote(p.Address, "SENTINEL SENTINELS", s.Address+" is down"))
-			if p.setting("", "sentinel-pass")["settable"] == "no" {
+			if p.setting("", "sentinel-pass")["settable"] == "no" || l.isSupervised(p.Address) {
 				fix = steps(fix, note("write that password to the sentinel-pass-file of "+p.Address))
 				continue
 			}

@@ -58,7 +58,7 @@ func (l *look) serverDrift() {
 				continue
 			}
 			l.find(Warning, i.Address, "after a failover of "+g.name+" to this replica, applications would see other settings: "+strings.Join(found, "; "),
-				note("make the change on every server, for example with `gosentinel apply`. ACL SETUSER and CONFIG SET are not replicated, and through a proxy they reach only the master"),
+				note("make the change on every server, or restart a server to discard its unsaved changes. Users and settings are not replicated, and through a proxy a change reaches only the master"),
 				quote(master.Address, "INFO replication", "role master"))
 		}
 	}

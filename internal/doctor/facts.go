@@ -95,6 +95,7 @@ type Master struct {
 	// ConnectionErrors are by address. Redis Sentinel reports none.
 	ConnectionErrors map[string]ConnectionError
 	NeverReplied     bool  // the master has not replied to this Sentinel since monitoring began
+	Supervised       bool  // a supervisor has registered one of its servers
 	Sync             *Sync // nil: synchronous mode is off, or this Sentinel does not have it
 }
 

@@ -111,6 +111,7 @@ type look struct {
 	needsLogin bool // one of missing is a server that rejected doctor's login
 	// forgetters has, for each stale entry, the Sentinel to which a fix sends FORGET.
 	forgetters map[string]string
+	supervised map[string]bool // by the name of a group or the address of a node
 }
 
 func newLook(f *Facts) *look {
@@ -144,11 +145,13 @@ func newLook(f *Facts) *look {
 		g.instances = append(g.instances, &f.Instances[i])
 	}
 	slices.SortFunc(l.groups, func(a, b group) int { return strings.Compare(a.name, b.name) })
+	l.supervised = supervisedSubjects(l.groups)
 	return l
 }
 
 // find adds a finding.
 func (l *look) find(s Severity, subject, sentence string, fix script, evidence ...string) {
+	fix = l.withLastingChange(subject, fix)
 	l.findings = append(l.findings, Finding{Check: l.check, Severity: s, Subject: subject, Sentence: sentence, Evidence: evidence, Fix: strings.Join(fix, "\n")})
 }
 

@@ -107,6 +107,9 @@ func (l *look) instance(g group, address string) *Instance {
 
 // persist makes the run-time changes of an instance survive its restart.
 func (l *look) persist(i *Instance) script {
+	if l.isSupervised(i.Address) {
+		return nil
+	}
 	if file, known := i.Info["config_file"]; known && file == "" {
 		return note(i.Address + " has no configuration file: make the same change in its command line")
 	}
@@ -115,18 +118,19 @@ func (l *look) persist(i *Instance) script {
 
 // configSet changes a setting of an instance permanently.
 func (l *look) configSet(i *Instance, name, value string) script {
-	return steps(l.onInstance(i, "CONFIG", "SET", name, value), l.persist(i))
+	return steps(l.setOption(i, name, value), l.persist(i))
 }
 
 // grantAll gives Sentinel's user every permission that it needs, when they could not be tested.
-// The channel has its own command, because Redis rejects it for a user that has all channels.
 func (l *look) grantAll(i *Instance) script {
-	return steps(l.onInstance(i, append([]string{"ACL", "SETUSER", i.User}, i.Needs...)...),
-		note("the next command fails harmlessly if the user has allchannels"), l.onInstance(i, "ACL", "SETUSER", i.User, HelloRule))
+	return steps(l.grant(i, i.User, i.Needs...), l.grantChannel(i, i.User, HelloRule))
 }
 
 // aclSave makes a change of an instance's users permanent.
 func (l *look) aclSave(i *Instance) script {
+	if l.isSupervised(i.Address) {
+		return nil
+	}
 	switch file, known := i.Config["aclfile"]; {
 	case !known:
 		return steps(note("ACL SAVE fails harmlessly if the server has no aclfile"), l.onInstance(i, "ACL", "SAVE"), l.persist(i))

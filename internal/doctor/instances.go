@@ -128,7 +128,7 @@ func (l *look) sentinelACL() {
 			names = append(names, r.Command)
 			evidence = append(evidence, quote(i.Address, "MULTI, "+r.Command, r.Answer))
 		}
-		grant := l.onInstance(i, append([]string{"ACL", "SETUSER", i.User}, rules...)...)
+		grant := l.grant(i, i.User, rules...)
 		if refused[0].Known == "MULTI" { // nothing else could be tested
 			grant = l.grantAll(i)
 		}

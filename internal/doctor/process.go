@@ -141,6 +141,9 @@ const (
 func (l *look) tlsExpiry() {
 	for _, c := range l.TLS {
 		fix := note("renew the certificate and replace tls-cert-file and tls-key-file. gosentinel reloads them automatically; Redis Sentinel needs a restart; redis-server needs a restart or CONFIG SET tls-cert-file")
+		if l.isSupervised(c.Address) {
+			fix = note("renew the certificate; servers and Sentinels reload it automatically")
+		}
 		left := plural.Count(int(c.Expires/(24*time.Hour)), "day")
 		switch {
 		case c.Failure != "":

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"gosentinel/internal/acl"
-	"gosentinel/internal/membership"
 	"gosentinel/replication"
 )
 
@@ -69,7 +68,7 @@ func (l *look) checkDefaultUser(i *Instance) {
 	if user.Unrestricted() || !i.Users.hasOtherLogin() {
 		return
 	}
-	_, supervised := i.Users[membership.SupervisorUser]
+	supervised := i.hasSupervisorUser()
 	if supervised && user.CanLogIn() {
 		return // the supervisor restricts this user only after the replay
 	}

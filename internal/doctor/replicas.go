@@ -160,6 +160,9 @@ func (l *look) announcedLoopback() {
 				kind, command, fix = "master", "MASTER", "stop all Sentinels, put the master's routable address in the line that monitors "+l.target(g.name)+" in each configuration file, and start them"
 			case i > len(v.Replicas):
 				kind, command, fix = "Sentinel", "SENTINELS", "on that Sentinel: SENTINEL CONFIG SET announce-ip <routable address>"
+				if l.isSupervised(g.name) {
+					fix = "give that Sentinel a routable address in `sentinel announce-ip`"
+				}
 			}
 			l.find(Error, f.Address(), "a "+kind+" of "+g.name+" announces a loopback or unspecified address, which other hosts cannot reach", note(fix),
 				quote(v.at.Address, "SENTINEL "+command+" "+g.name, "ip "+f["ip"]+" port "+f["port"]))
@@ -185,10 +188,13 @@ func (l *look) announcedReplica() {
 				continue
 			}
 			i := l.instance(g, r.Address())
+			fix := steps(l.setOption(i, "replica-announce-ip", r["ip"]), l.configSet(i, "replica-announce-port", r["port"]),
+				note("a replica announces its address only when it connects"), l.onInstance(i, "CLIENT", "KILL", "TYPE", "master"))
+			if l.isSupervised(i.Address) { // all hosts share the file, so it cannot name one address
+				fix = note("make this server announce " + r.Address() + ", and restart it; a group from init needs `replica-announce-ip @HOST@`")
+			}
 			l.find(Error, r.Address(), "Sentinels know this replica of "+g.name+" by a different address than its master does; after a failover it will be listed twice",
-				steps(l.onInstance(i, "CONFIG", "SET", "replica-announce-ip", r["ip"]), l.configSet(i, "replica-announce-port", r["port"]),
-					note("a replica announces its address only when it connects"), l.onInstance(i, "CLIENT", "KILL", "TYPE", "master")),
-				quote(g.newest().at.Address, "SENTINEL REPLICAS "+g.name, r.Address()), quote(master.Address, "INFO replication", strings.Join(said, " ")))
+				fix, quote(g.newest().at.Address, "SENTINEL REPLICAS "+g.name, r.Address()), quote(master.Address, "INFO replication", strings.Join(said, " ")))
 		}
 	}
 }

@@ -157,6 +157,8 @@ func (l *look) align(s *Sentinel, master, name, value string, model *Sentinel) s
 			where = "command line"
 		}
 		return note("in the " + where + " of " + s.Address + ", set " + strings.TrimPrefix(name, "gosentinel-") + " as on " + model.Address + " (" + cmp.Or(value, "unset") + "), then restart it")
+	case master == "" && l.isSupervised(s.Address) && row["source"] != "runtime": // a run-time value would hide the file's
+		return note("set " + name + " in sentinel.conf as on " + model.Address + " (" + cmp.Or(value, "unset") + ")")
 	case master == "":
 		return steps(l.onSentinel(s, "CONFIG", "SET", name, value), s.overridden("", name))
 	}

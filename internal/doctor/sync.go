@@ -154,9 +154,13 @@ func (l *look) syncPeers() {
 				continue
 			}
 			user := cmp.Or(v.at.setting("", "sentinel-user")["value"], "default")
-			report(v.Sync.Peer, "this Sentinel denies SENTINEL SYNC to its peers", steps(
+			fix := steps(
 				l.client(v.Sync.Peer, l.Access.SentinelTLS, l.Access.SentinelUser, []string{"ACL", "SETUSER", user, "+sentinel|sync"}),
-				note("also add +sentinel|sync to that user in its configuration or ACL file")), evidence)
+				note("also add +sentinel|sync to that user in its configuration or ACL file"))
+			if l.isSupervised(g.name) {
+				fix = note("append `+sentinel|sync` to the line `user " + user + "` in sentinel.conf")
+			}
+			report(v.Sync.Peer, "this Sentinel denies SENTINEL SYNC to its peers", fix, evidence)
 		}
 	})
 }
@@ -177,8 +181,9 @@ func (l *look) syncRestart() {
 		for _, i := range l.configured(g) {
 			switch {
 			case i.syncsEveryWrite():
+			case l.isSupervised(i.Address): // it always starts as a replica
 			case i.startedAsMaster():
-				durable := steps(l.onInstance(i, "CONFIG", "SET", "appendonly", "yes"), l.onInstance(i, "CONFIG", "SET", "no-appendfsync-on-rewrite", "no"), l.configSet(i, "appendfsync", "always"))
+				durable := steps(l.setOption(i, "appendonly", "yes"), l.setOption(i, "no-appendfsync-on-rewrite", "no"), l.configSet(i, "appendfsync", "always"))
 				l.find(Warning, i.Address, "this master appears to have started as a master and does not sync every write to disk; if it restarts that way, it can overwrite its replicas and lose acknowledged writes",
 					steps(note("add `--replicaof 127.0.0.1 1` to the command line of every server, as the start-as-replica systemd drop-ins do; in the configuration file, a promotion would remove it"),
 						note("or sync every write to disk, which is slower:"), durable.disabled()),
@@ -238,7 +243,6 @@ func (l *look) syncACL() {
 }
 
 func (l *look) grantBarrier(i *Instance, user string) script {
-	setUser, last := []string{"ACL", "SETUSER", user}, len(i.Barrier.Rules)-1
-	return steps(l.onInstance(i, slices.Concat(setUser, i.Barrier.Rules[:last])...),
-		note("the next command fails harmlessly if the user has allchannels"), l.onInstance(i, append(setUser, i.Barrier.Rules[last])...), l.aclSave(i))
+	last := len(i.Barrier.Rules) - 1
+	return steps(l.grant(i, user, i.Barrier.Rules[:last]...), l.grantChannel(i, user, i.Barrier.Rules[last]), l.aclSave(i))
 }

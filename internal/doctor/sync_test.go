@@ -61,6 +61,7 @@ func TestSyncChecks(t *testing.T) {
 		ran := fixes(t, f)
 		require.Contains(t, ran, tc.runs, tc.want)
 		require.Equal(t, tc.runs == "", ran == "", "%s runs %s", tc.want, ran)
+		requireLastingFixes(t, f)
 	}
 }
 

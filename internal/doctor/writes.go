@@ -78,7 +78,7 @@ func (l *look) unfenced() {
 			off := "min-replicas-to-write"
 			if i.Config["min-replicas-max-lag"] == "0" {
 				off = "min-replicas-max-lag"
-				fix = steps(fix, l.onInstance(i, "CONFIG", "SET", off, "10"))
+				fix = steps(fix, l.setOption(i, off, "10"))
 			}
 			fix = steps(fix, l.configSet(i, "min-replicas-to-write", "1"))
 			evidence = append(evidence, quote(i.Address, "CONFIG GET "+off, "0"))
