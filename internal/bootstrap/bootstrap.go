@@ -178,7 +178,7 @@ func Remove(root, name string, hosts []string, now time.Time) (string, error) {
 			host, _ := CanonicalHost(word)
 			k := slices.Index(d.Hosts, host)
 			if k < 0 {
-				return invalid("%q is not in the group, whose hosts are %s", syntax.Redact(word), strings.Join(d.Hosts, ", "))
+				return invalid("%q is not in the group, whose hosts are %s; if a removed host has returned, use --add and then --remove", syntax.Redact(word), strings.Join(d.Hosts, ", "))
 			}
 			d.Hosts, d.removed = slices.Delete(d.Hosts, k, k+1), append(d.removed, host)
 			k = slices.Index(d.Witnesses, host)

@@ -93,6 +93,8 @@ func (o *initOptions) checkUsage(c *cobra.Command, args []string) error {
 	switch {
 	case (given("ssh") || given("ssh-user")) && !given("from"):
 		return errors.New("--ssh and --ssh-user apply only to --from")
+	case len(modes) == 0 && given("witness") && len(args) == 1:
+		return errors.New("missing argument HOST; to add a witness to an existing group, use --add --witness")
 	case len(modes) == 0:
 		return arguments(len(args), "NAME", "HOST")(c, args)
 	case len(modes) > 1:

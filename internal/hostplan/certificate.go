@@ -25,7 +25,7 @@ func (f Files) CheckCertificate(next Files, name string, peers []Files, now time
 	}
 	err := next.trusts(next, name, now)
 	if err != nil {
-		return fmt.Errorf("tls.crt cannot be used with private/ca.crt: %w; replace it, or issue another with init --renew", err)
+		return fmt.Errorf("tls.crt would be rejected: %w; replace it, or run init --renew and apply in a directory that has private/ca.key", err)
 	}
 	for _, peer := range peers {
 		if peer.trusts(peer, "", now) != nil {

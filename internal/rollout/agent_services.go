@@ -70,7 +70,7 @@ func (h *agent) state() (hostplan.State, error) {
 	_, err := h.gosentinel("ready")
 	s.Ready = err == nil
 	if err != nil {
-		s.Problem = err.Error()
+		s.Problem = h.fullDisk() + err.Error()
 	}
 	if s.IsWitness {
 		return s, sentinelErr
@@ -84,6 +84,18 @@ func (h *agent) state() (hostplan.State, error) {
 		s.IsMaster = master == h.Host
 	}
 	return s, sentinelErr
+}
+
+// fullDisk returns the start of a sentence if the server's disk is full, which its probe does not say.
+func (h *agent) fullDisk() string {
+	const minFreeBytes = 1 << 20 // a failed write can leave a few blocks
+	dir := h.current.Option("server.conf", "dir ")
+	var disk syscall.Statfs_t
+	err := syscall.Statfs(dir, &disk)
+	if err != nil || disk.Blocks == 0 || int64(disk.Bavail)*int64(disk.Bsize) >= minFreeBytes {
+		return ""
+	}
+	return "the disk of " + dir + " is full; "
 }
 
 // masterAddress returns "" if no Sentinel responds.

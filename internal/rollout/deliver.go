@@ -89,7 +89,7 @@ func (r *run) removeHosts(ctx context.Context) error {
 func (r *run) remove(name string) error {
 	r.Print("Removing " + name + "; the Sentinels forget it after 30 seconds...")
 	if r.unreachable[name] != nil {
-		r.warn(fmt.Sprintf("%v. If that host starts again, it rejoins the group", r.unreachable[name]))
+		r.warn(fmt.Sprintf("%v. If that host starts again, it rejoins the group; then run init --add and --remove for it, and apply", r.unreachable[name]))
 	}
 	if r.leaving[name] != nil {
 		err := r.leaving[name].Stop()

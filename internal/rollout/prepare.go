@@ -32,7 +32,11 @@ func (r *run) connect(ctx context.Context) error {
 		return errors.New("every host is skipped")
 	}
 	for _, name := range r.dir.Removed() {
-		if slices.Contains(r.Skip, name) || r.hasLeft(name) {
+		if slices.Contains(r.Skip, name) {
+			continue
+		}
+		if r.hasLeft(name) {
+			r.findReturned(ctx, name)
 			continue
 		}
 		h, err := r.open(ctx, name)
@@ -74,6 +78,24 @@ func (r *run) hasLeft(name string) bool {
 	return slices.Contains(bootstrap.Newest(r.sources).Left, name)
 }
 
+// findReturned repeats the removal of a host that was down at the time, and has rejoined. Errors are
+// normal here: the host may be gone, or may belong to another group of the same name by now.
+func (r *run) findReturned(ctx context.Context, name string) {
+	h, err := r.Dial(ctx, r.dir.Name, name)
+	if err != nil {
+		return
+	}
+	files, _ := h.Files()
+	members, _ := r.members[0].Files()
+	state, _ := h.State()
+	isAccepted := len(files) > 0 && members.Incompatibility(files) == ""
+	if isAccepted && (state.ServerRuns || state.SentinelRuns) {
+		r.leaving[name] = h
+		return
+	}
+	h.Close()
+}
+
 func (r *run) derive(context.Context) error {
 	fetched := r.dir.Fetch(r.sources, r.Revert)
 	err := Derive(r.dir, r.names(), r.Print)
@@ -84,7 +106,7 @@ func (r *run) derive(context.Context) error {
 		r.Print("Fetched from the hosts: " + strings.Join(fetched, ", "))
 	}
 	for _, name := range r.dir.Removed() {
-		if r.hasLeft(name) {
+		if r.hasLeft(name) && r.leaving[name] == nil {
 			err = errors.Join(err, r.dir.Retire(name))
 		}
 	}
@@ -251,6 +273,9 @@ func (r *run) risks(m *member) (risks []string) {
 		risks = m.plan.Data.Risks(servers)
 	}
 	installed, _ := m.Files()
+	if len(r.sources) > 0 && bootstrap.Newest(r.sources).Group.Endpoint != r.dir.Endpoint {
+		installed = nil // an unchanged certificate must name the new endpoint too
+	}
 	err := installed.CheckCertificate(r.dir.Files[m.name], r.dir.VerifiedName(m.name), peers, time.Now())
 	if err != nil {
 		risks = append(risks, err.Error())

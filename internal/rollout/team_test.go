@@ -99,3 +99,21 @@ func TestRebuildAndReplaceTheCA(t *testing.T) {
 	s.applies("new")
 	s.applies("shortcut")
 }
+
+// Rule: M-52, M-63.
+func TestCloneCompletesARemovalButCannotChangeTheEndpoint(t *testing.T) {
+	s := runningSite(t)
+	s.replaceCWithD()
+	s.sh("cp -a own other")
+	s.hosts["c"].isDown = true
+	s.applies("own")
+	s.hosts["c"].isDown = false
+	s.applies("other")
+	require.False(t, s.hosts["c"].runs)
+
+	s.must(bootstrap.SetEndpoint(s.path("own"), "m", "redis.test", time.Now()))
+	s.sh("cp own/private/group.json other/private")
+	s.refuses("other", "not redis.test")
+	s.applies("own")
+	s.applies("other")
+}
