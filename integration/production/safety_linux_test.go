@@ -1,6 +1,7 @@
 package production
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -105,4 +106,19 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 	s.follow("Upgrade")
 	install(previous)
 	s.task("rollback", func() { s.run(previousApply + " --restart") })
+}
+
+// Rule: M-63, M-65.
+func TestRollbackKeepsANewerServer(t *testing.T) {
+	newer := filepath.Dir(fixture.Server(t, "valkey").Redis)
+	s := newGroup(t)
+	for _, h := range s.hosts[:3] {
+		s.run("cp -a "+newer+"/.. "+h.IP+"/var/newer", "chmod 755 "+h.IP+"/var/newer")
+	}
+	s.survive("rejected upgrade", func() {
+		s.fails("server.env stays.*was rolled back", "cp -a mymaster saved", "echo SERVER=/var/newer/bin/valkey-server >mymaster/server.env",
+			"echo 'min-replicas-to-write 5' >>mymaster/server.conf", apply)
+	})
+	s.requireEverywhere("INFO server", "valkey_version")
+	s.fails("may not load the data of Valkey", "gosentinel apply saved")
 }

@@ -1,6 +1,11 @@
 package hostplan
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+
+	"gosentinel/replication"
+)
 
 // Storage has the settings of a server that can cost it data.
 type Storage struct {
@@ -15,6 +20,7 @@ type Usage struct {
 	MaxMemory int64 // differs from the file's value after CONFIG SET
 	UsedBytes int64 // that count toward MaxMemory
 	Databases int   // up to the last one that has keys
+	Version   replication.Version
 }
 
 // DataChange describes the update of one server.
@@ -23,6 +29,7 @@ type DataChange struct {
 	Before, After Storage
 	Usage         *Usage // nil if the server is down or loading
 	Restarts      bool
+	Program       replication.Version // that runs after a restart
 }
 
 // Risks says how the update could lose data. group has all installed servers, including this one.
@@ -40,6 +47,9 @@ func (c DataChange) Risks(group []DataChange) (risks []string) {
 	}
 	if usage != nil && c.After.Databases < usage.Databases {
 		risks = append(risks, fmt.Sprintf("databases falls to %d, but database %d has keys", c.After.Databases, usage.Databases-1))
+	}
+	if usage != nil && c.Restarts && !c.Program.CanFollow(usage.Version) {
+		risks = append(risks, fmt.Sprintf("the server would restart as %s, which may not load the data of %s; check server.env and the installed package", c.Program, usage.Version))
 	}
 	movesFiles := c.Before.Dir != c.After.Dir || c.Before.FileNames != c.After.FileNames
 	if movesFiles && !c.hasOtherCopy(group) {
@@ -89,3 +99,21 @@ func (c DataChange) hasOtherCopy(group []DataChange) bool {
 }
 
 func mebibytes(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
+
+// ForRollback returns the previous files f, with the server's new program if the previous one cannot
+// load what that has written.
+//
+// Rule: M-65.
+func (f Files) ForRollback(rejected Files, previous, running replication.Version) Files {
+	if previous.CanFollow(running) {
+		return f
+	}
+	files := maps.Clone(f)
+	files["server.env"] = rejected["server.env"]
+	manifest, _ := f.Manifest() // the check has read it
+	if manifest.Digests != nil {
+		manifest.Digests["server.env"] = Digest(files["server.env"])
+		files[ManifestName] = manifest.encode()
+	}
+	return files
+}

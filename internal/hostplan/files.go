@@ -82,8 +82,12 @@ func (f Files) Seal(converted []string) {
 	for _, name := range f.Names() {
 		m.Digests[name] = Digest(f[name])
 	}
+	f[ManifestName] = m.encode()
+}
+
+func (m Manifest) encode() []byte {
 	text, _ := json.MarshalIndent(m, "", "  ") // it has only strings and a number
-	f[ManifestName] = append(text, '\n')
+	return append(text, '\n')
 }
 
 // Merge returns what the directory holds after an update to sealed files, and the edited files that

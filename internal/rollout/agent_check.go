@@ -51,6 +51,7 @@ func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 	p.Restarts.Sentinel = state.SentinelRuns && (needed.Sentinel || unfinished.Sentinel || h.RestartAll)
 	if before.server != nil && after.server != nil {
 		p.Data = &hostplan.DataChange{State: state, Before: before.storage(), After: after.storage(), Usage: before.usage(ctx), Restarts: p.Restarts.Server}
+		p.Data.Program = h.programVersion(ctx, next)
 	}
 	return p, nil
 }

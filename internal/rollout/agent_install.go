@@ -43,6 +43,9 @@ func (h *agent) install(ctx context.Context, before hostplan.State) (rejected bo
 			return false, fmt.Errorf("%w. The rollback to the previous files has failed too: %w", failure, err)
 		}
 	}
+	if rejected && len(previous.Changed(h.current)) > 0 {
+		failure = fmt.Errorf("%w (the new server.env stays, because the previous program cannot load the data)", failure)
+	}
 	return rejected, errors.Join(failure, h.setUnfinished(hostplan.Restarts{}), h.root.RemoveAll(filepath.Join(h.work, spareDir)))
 }
 
@@ -71,11 +74,22 @@ func (h *agent) replaceFiles() error {
 }
 
 func (h *agent) rollBack(ctx context.Context, previous hostplan.Files, before hostplan.State) error {
+	restored := previous
+	// Only a server that has kept running can have written files in its own format.
+	if h.exit() == "" && h.Restarts.Server {
+		restored = previous.ForRollback(h.current, h.programVersion(ctx, previous), h.programVersion(ctx, h.current))
+	}
+	if len(previous.Changed(restored)) > 0 {
+		err := h.stage(filepath.Join(h.work, spareDir), restored)
+		if err != nil {
+			return err
+		}
+	}
 	err := h.exchange()
 	if err != nil {
 		return err
 	}
-	h.current = previous
+	h.current = restored
 	return h.activate(ctx, before, nil)
 }
 

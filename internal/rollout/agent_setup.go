@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"gosentinel/conf"
 	"gosentinel/internal/bootstrap"
@@ -19,6 +21,7 @@ import (
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
 	"gosentinel/internal/tlsconf"
+	"gosentinel/replication"
 )
 
 // setup is a host's directory as its services read it.
@@ -82,6 +85,7 @@ func (s setup) usage(ctx context.Context) *hostplan.Usage {
 		return nil
 	}
 	u := &hostplan.Usage{MaxMemory: info.Number("maxmemory"), UsedBytes: info.Number("used_memory") - info.Number("mem_not_counted_for_evict")}
+	u.Version = replication.VersionOf(info)
 	for field := range info {
 		var index int
 		_, err = fmt.Sscanf(field, "db%d", &index)
@@ -90,6 +94,15 @@ func (s setup) usage(ctx context.Context) *hostplan.Usage {
 		}
 	}
 	return u
+}
+
+// programVersion returns the zero value if the program in server.env reports none.
+func (h *agent) programVersion(ctx context.Context, files hostplan.Files) replication.Version {
+	cmd := exec.CommandContext(ctx, files.Option("server.env", "SERVER="), "--version")
+	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Credential: &h.owner}
+	out, _ := cmd.Output() // the trial server reports a program that does not run
+	product, number, _ := strings.Cut(strings.ToLower(string(out)), " server v=")
+	return replication.VersionOf(map[string]string{product + "_version": number})
 }
 
 // endpoint is an address of one of the host's services.

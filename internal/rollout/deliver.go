@@ -190,6 +190,10 @@ func (r *run) joinsSkippedHosts() bool { return r.skipsHosts() && r.hasServed }
 
 func (r *run) rollBack(ctx context.Context, m *member, previous hostplan.Files) error {
 	r.Print("Rolling back " + m.name + "...")
+	data := m.plan.Data
+	if data != nil && data.Usage != nil {
+		previous = previous.ForRollback(r.dir.Files[m.name], data.Usage.Version, data.Program)
+	}
 	// The way back can need another restart than the change did, as when the change set a password.
 	u := Update{Files: previous, Overwrite: true}
 	plan, err := m.Check(u)

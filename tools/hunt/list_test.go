@@ -395,7 +395,7 @@ var defects = []defect{
 		{"internal/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
 	}},
 	{name: "deployment: three hosts are asynchronous", test: "TestInitDerivesModeAndQuorum", in: "internal/cli", shows: "sentinel.conf of a b c", edits: []edit{
-		{"internal/bootstrap/group.go", "len(g.Hosts) < ToleratesLoss", "len(g.Hosts) <= ToleratesLoss"},
+		{"internal/bootstrap/group.go", "len(g.Servers()) < ToleratesLoss", "len(g.Servers()) <= ToleratesLoss"},
 	}},
 	{name: "deployment: a certificate lacks the endpoint", test: "TestInitCertificatesHaveTheEndpoint", in: "internal/cli", shows: "not Redis.test", edits: []edit{
 		{"internal/bootstrap/certificate.go", "host, g.Endpoint, ", "host, "},
