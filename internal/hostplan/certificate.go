@@ -33,7 +33,8 @@ func (f Files) CheckCertificate(next Files, name string, peers []Files, now time
 		}
 		if peer.trusts(next, "", now) != nil || next.trusts(peer, "", now) != nil {
 			return errors.New("hosts with the old and the new certificates would reject each other. " +
-				"Change the CA in three steps with apply after each: add the new CA to private/ca.crt, replace the certificates, delete the old CA")
+				"Change the CA in three steps with apply after each: add the new CA to private/ca.crt, replace the certificates, delete the old CA. " +
+				"If this host is being added, apply once with --skip for it first")
 		}
 	}
 	return nil

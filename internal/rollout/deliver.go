@@ -72,7 +72,8 @@ func (r *run) install(m *member) error {
 func (r *run) removeHosts(ctx context.Context) error {
 	for _, name := range r.dir.Removed() {
 		if r.skipsHosts() {
-			return errors.New("a removal is not safe while a remaining host is skipped")
+			// The other changes may be what the skipped host needs, such as trust in its CA.
+			return cmp.Or(r.updateHosts(ctx), errors.New("a removal is not safe while a remaining host is skipped"))
 		}
 		err := r.await(ctx, hostplan.FirstProblem)
 		if err != nil {

@@ -101,6 +101,18 @@ func TestRebuildAndReplaceTheCA(t *testing.T) {
 }
 
 // Rule: M-52, M-63.
+func TestReplaceADeadHostWithoutTheCAKey(t *testing.T) {
+	s := runningSite(t)
+	s.hosts["c"].isDown = true
+	s.sh("rm own/private/ca.key")
+	s.must(bootstrap.NewCA(s.path("own"), "m", time.Now()))
+	s.replaceCWithD()
+	s.refuses("own", "apply once with --skip")
+	require.ErrorContains(t, s.apply("own", Options{Skip: []string{"d"}}), "a removal is not safe")
+	s.applies("own")
+}
+
+// Rule: M-52, M-63.
 func TestCloneCompletesARemovalButCannotChangeTheEndpoint(t *testing.T) {
 	s := runningSite(t)
 	s.replaceCWithD()
