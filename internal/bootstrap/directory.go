@@ -53,7 +53,7 @@ func (d *Directory) Derive(needed []string) error {
 	d.Files = files
 	for _, host := range needed {
 		if !d.NoTLS && files[host]["tls.crt"] == nil {
-			return fmt.Errorf("%s has no certificate: %w", host, errNoCAKey)
+			return fmt.Errorf("%s has no certificate here, so run apply in the directory that added it. %w", host, errNoCAKey)
 		}
 	}
 	return nil

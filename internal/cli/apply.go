@@ -3,7 +3,9 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -118,7 +120,9 @@ func (o *applyOptions) run(c *cobra.Command, args []string) error {
 		o.Print("The hosts' directories in " + args[0] + " are up to date.")
 		return nil
 	}
-	err = rollout.Run(c.Context(), dir, o.Options)
+	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	err = rollout.Run(ctx, dir, o.Options)
 	if err != nil {
 		return &failure{statusNotSo, err}
 	}

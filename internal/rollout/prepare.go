@@ -21,7 +21,7 @@ func (r *run) connect(ctx context.Context) error {
 		}
 		h, err := r.open(ctx, name)
 		if errors.Is(err, ErrUnreachable) {
-			return fmt.Errorf("%w. To continue without this host, add --skip %s", err, name)
+			return fmt.Errorf("%w. To continue without this host, add --skip %s; if a colleague has removed it, pull that change", err, name)
 		}
 		if err != nil {
 			return err

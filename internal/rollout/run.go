@@ -84,6 +84,9 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 		return nil
 	}
 	err = r.execute(ctx, delivery)
+	if ctx.Err() != nil {
+		return errors.New("interrupted. A host finishes the update that it has begun; repeat the command to continue")
+	}
 	if err != nil {
 		return fmt.Errorf("%w. %sCorrect the cause, and repeat the command", err, r.undo(ctx, err))
 	}
