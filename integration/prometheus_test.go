@@ -30,7 +30,7 @@ func TestPrometheus(t *testing.T) {
 	scenarios := map[string]func(*testing.T, *sync.Map){
 		"one failover": scrapeOneFailover, "failed promotion": scrapeFailedPromotion, "flapping": scrapeFlapping,
 		"process faults": scrapeProcessFaults, "synchronous mode": scrapeSynchronousMode, "cluster": scrapeCluster,
-		"server faults": scrapeServerFaults,
+		"server faults": scrapeServerFaults, "outdated host": scrapeOutdatedHost,
 	}
 	var verified sync.Map
 	var completed atomic.Int32
@@ -352,4 +352,23 @@ func scrapeServerFaults(t *testing.T, verified *sync.Map) {
 	mustDo(t, failing, "REPLICAOF", "NO", "ONE")
 	p.tolerated = append(p.tolerated, "Degraded") // its link is down between the syncs
 	p.expectAlerts("PersistenceFailing", "FullSyncLoop")
+}
+
+// Rule: M-55.
+func scrapeOutdatedHost(t *testing.T, verified *sync.Map) {
+	bed := fixture.Bed(t)
+	g := startScrapedGroup(t, bed, 1, 1, "sentinel down-after-milliseconds mm 60000")
+	p := startPrometheus(t, bed, verified, g.targets...)
+	// A report expires, so each is repeated, as a supervisor does.
+	report := func(server *testbed.Redis, revision string) *testbed.Process {
+		_, runID, _ := strings.Cut(must(server.Do("INFO", "server")).Str, "run_id:")
+		return must(bed.Program(server.Name+"-revision"+revision, bed.Programs.CLI, "-u", "redis://"+g.Sentinels[0].Addr(), "-r", "-1", "-i", "1",
+			"SENTINEL", "REGISTER", "mm", server.Host, strconv.Itoa(server.Port), strings.Fields(runID)[0], "CONDITION", "revision", revision))
+	}
+	report(g.Redis[0], "2")
+	outdated := report(g.Redis[1], "1")
+	p.expectAlerts("ConfigOutdated")
+	outdated.Kill()
+	report(g.Redis[1], "2")
+	p.expectAlerts()
 }
