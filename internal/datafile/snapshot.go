@@ -1,7 +1,6 @@
 package datafile
 
 import (
-	"bytes"
 	"encoding/binary"
 	"io"
 	"strconv"
@@ -69,24 +68,6 @@ func PreambleSize(r io.Reader) (int64, error) {
 			in.skipValue(kind)
 		}
 	}
-	return 0, in.err
-}
-
-// ReplicationOffset returns the offset in the header of any server's snapshot, which may be unfinished.
-func ReplicationOffset(r io.Reader) (int64, error) {
-	const field = "\x0brepl-offset" // with its length
-	in := newInput(r)
-	in.skip(uint64(len(preambleHeader)))
-	for in.take(1)[0] == opField {
-		name, _ := in.buffer.Peek(len(field)) // the next read reports the error
-		if bytes.Equal(name, []byte(field)) {
-			in.skipString()
-			offset := in.integerString()
-			return offset, in.err
-		}
-		in.skipPair()
-	}
-	in.fail(ErrFormat)
 	return 0, in.err
 }
 

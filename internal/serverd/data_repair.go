@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gosentinel/internal/membership"
+	"gosentinel/internal/trial"
 )
 
 // This file cleans up after a server that has crashed.
@@ -190,14 +191,11 @@ func readHeader(path string) ([]byte, error) {
 }
 
 func (s *supervisor) runChecker(ctx context.Context, checker, path string) (output string, rejected bool) {
-	// The server's program is a checker when it runs under that name.
-	check := exec.CommandContext(ctx, s.config.program, path)
-	check.Args[0] = checker
-	text, err := check.CombinedOutput()
+	output, err := trial.Server{Program: s.config.program}.Check(ctx, checker, path)
 	// A wrapper script loses the name, and the server then rejects the file as a configuration.
-	ranAsServer := strings.Contains(string(text), "CONFIG FILE ERROR")
+	ranAsServer := strings.Contains(output, "CONFIG FILE ERROR")
 	var exit *exec.ExitError
-	return string(text), errors.As(err, &exit) && !ranAsServer
+	return output, errors.As(err, &exit) && !ranAsServer
 }
 
 // modifiedAt returns the zero Time if the file does not exist.

@@ -11,7 +11,6 @@ import (
 	"gosentinel/internal/datafile"
 	"gosentinel/internal/membership"
 	"gosentinel/internal/readlimit"
-	"gosentinel/internal/syntax"
 )
 
 // trimZeroTail removes the zeros that a power cut leaves if a file's size has reached the disk and
@@ -71,28 +70,16 @@ func (s *supervisor) trimFile(path string) (int64, error) {
 // appendedFiles returns the files to which the server has appended commands, oldest first. A base
 // file is not among them: it is synced before the manifest names it.
 func (f dataFiles) appendedFiles() (paths []string, err error) {
-	text, err := readlimit.File(f.manifest, maxRecordSize)
+	text, err := readlimit.File(f.manifest, datafile.MaxManifestBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return []string{f.single}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	for _, line := range syntax.Lines(string(text)) {
-		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		words, _ := syntax.Words(line) // an invalid line names no file
-		fields := map[string]string{}
-		for pair := range slices.Chunk(words, 2) {
-			fields[pair[0]] = pair[len(pair)-1]
-		}
-		if !filepath.IsLocal(fields["file"]) {
-			return nil, datafile.ErrFormat
-		}
-		if fields["type"] == "i" {
-			paths = append(paths, filepath.Join(filepath.Dir(f.manifest), fields["file"]))
-		}
+	manifest, err := datafile.ParseManifest(text)
+	for _, name := range manifest.Increments {
+		paths = append(paths, filepath.Join(filepath.Dir(f.manifest), name))
 	}
-	return paths, nil
+	return paths, err
 }

@@ -58,6 +58,15 @@ func (s Server) Start(ctx context.Context) (running context.Context, stop func()
 	}
 }
 
+// Check runs the program under a name such as redis-check-rdb, which makes it that checker.
+func (s Server) Check(ctx context.Context, checker, path string) (output string, err error) {
+	cmd := exec.CommandContext(ctx, s.Program, path)
+	cmd.Args[0] = checker
+	cmd.Dir, cmd.SysProcAttr = s.Dir, &syscall.SysProcAttr{Credential: s.User}
+	text, err := cmd.CombinedOutput()
+	return string(text), err
+}
+
 var (
 	startupMessage = regexp.MustCompile(`^(oO0|WARNING|Configuration loaded|Server initialized)|just started|maxclients|open files`)
 	rejectedLine   = regexp.MustCompile(`>>> '([^\s']*).*\n(.*)`)
