@@ -3,8 +3,10 @@ package standin
 import (
 	"crypto/subtle"
 	"crypto/tls"
+	"io"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/tidwall/redcon"
 )
@@ -36,7 +38,7 @@ func (m Master) Listen() (net.Listener, error) {
 	if config != nil {
 		listener = tls.NewListener(listener, config)
 	}
-	go func() { _ = redcon.Serve(listener, m.reply, nil, nil) }()
+	go func() { _ = redcon.Serve(limitedListener{listener}, m.reply, nil, nil) }()
 	return listener, nil
 }
 
@@ -47,11 +49,38 @@ func (m Master) reply(conn redcon.Conn, command redcon.Command) {
 		conn.SetContext(true)
 	}
 	switch {
-	case name != "PSYNC" || len(args) < 2:
-		conn.WriteString("OK")
 	case m.Password != "" && conn.Context() == nil:
 		conn.WriteError("NOAUTH Authentication required.")
+	case name != "PSYNC" || len(args) < 2:
+		conn.WriteString("OK")
 	default:
-		go m.Sync(conn.Detach().NetConn(), string(args[1]))
+		unlimited := conn.Detach().NetConn().(*handshakeConn).Conn
+		_ = unlimited.SetDeadline(time.Time{}) // it fails only if the connection is closed
+		go m.Sync(unlimited, string(args[1]))
 	}
 }
+
+// A replica's handshake is a few short commands. Any local user can connect, and must not be able
+// to make this process buffer more.
+const (
+	maxHandshakeBytes = 64 << 10
+	handshakeTimeout  = time.Minute // the default repl-timeout
+)
+
+type limitedListener struct{ net.Listener }
+
+func (l limitedListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout)) // it fails only if the connection is closed
+	return &handshakeConn{conn, io.LimitReader(conn, maxHandshakeBytes)}, nil
+}
+
+type handshakeConn struct {
+	net.Conn
+	limited io.Reader
+}
+
+func (c *handshakeConn) Read(p []byte) (int, error) { return c.limited.Read(p) }
