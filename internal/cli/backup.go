@@ -5,14 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/bootstrap"
+	"gosentinel/internal/hostplan"
 	"gosentinel/internal/plural"
+	"gosentinel/internal/readlimit"
+	"gosentinel/internal/serverd"
 	"gosentinel/internal/transfer"
 )
 
@@ -23,12 +28,24 @@ func (w *world) backup() *cobra.Command {
 		Short: "Save a snapshot of a group's data",
 		Long: "Saves an RDB file with every write acknowledged so far, from a replica if one is\n" +
 			"in sync. The file appears only when it is complete and verified. In a directory,\n" +
-			"it gets a dated name. With -, it goes to standard output.",
+			"it gets a dated name. With -, it goes to standard output.\n\n" +
+			"Without a master or Sentinels, it saves this host's copy and says what that may\n" +
+			"lack.",
 		Example: "  gosentinel backup mymaster backup.rdb\n  gosentinel backup mymaster /var/backups --keep 7",
 	}
-	keep := c.Flags().Int("keep", 0, "after a success, delete all but the newest `N` of this group's backups in the directory")
+	keep := c.Flags().Int("keep", 0, "delete all but the newest `N` of this group's backups in the directory, and the last before a sharp fall")
+	server := c.Flags().String("server", "", "save the copy of the server at this `host:port`, whatever its role")
+	o.directServer = func(group string) string {
+		if *server == "" && o.noSentinel != nil {
+			return installedServer(c, group)
+		}
+		return *server
+	}
 	c.Args = cobra.MatchAll(arguments(0, "MASTER", "FILE"), func(c *cobra.Command, args []string) error {
+		_, _, invalid := net.SplitHostPort(*server)
 		switch {
+		case c.Flags().Changed("server") && invalid != nil:
+			return errors.New("--server must be host:port")
 		case c.Flags().Changed("keep") && (*keep < 1 || args[1] == "-"):
 			return errors.New("--keep needs a number from 1 and a directory")
 		case args[1] == "-" && terminalWidth(c.OutOrStdout()) > 0:
@@ -45,28 +62,57 @@ func (w *world) backup() *cobra.Command {
 		} else {
 			b, err = g.BackUpTo(ctx, path, *keep)
 		}
-		text := []string{fmt.Sprintf("Saved %s from %s to %s", transfer.Megabytes(b.Bytes), b.Server, cmp.Or(b.File, "standard output"))}
-		if !b.Verified {
-			text = append(text, "Warning: the file has no checksum, because that server has rdbchecksum no.")
-		}
-		for _, pruned := range b.Pruned {
-			text = append(text, "Deleted "+pruned)
-		}
-		return b, text, err
+		return b, backupReport(b), err
 	})
+}
+
+func backupReport(b transfer.Backup) []string {
+	text := []string{fmt.Sprintf("Saved %s (%s) from %s to %s", transfer.Megabytes(b.Bytes), plural.Count(int(b.Keys), "key"), b.Server, cmp.Or(b.File, "standard output"))}
+	if b.MayLack != "" {
+		text = append(text, "Warning: "+b.MayLack+".")
+	}
+	if !b.Verified {
+		text = append(text, "Warning: the file has no checksum, because that server has rdbchecksum no.")
+	}
+	for _, path := range b.Protected {
+		text = append(text, "Warning: keeping "+path+", because the next backup has at most half of its data. Delete it if that fall was intended.")
+	}
+	for _, path := range b.Pruned {
+		text = append(text, "Deleted "+path)
+	}
+	return text
+}
+
+// installedServer returns the address of the group's server whose files are in the profile's directory, or "".
+func installedServer(c *cobra.Command, group string) string {
+	profile, _ := findProfile(c, bootstrap.ConfigRoot) // the command has already applied it
+	dir := filepath.Dir(profile)
+	options, _ := readlimit.File(filepath.Join(dir, "supervisor.conf"), maxProfileSize) // most profiles have none
+	if profile == "" || !slices.Contains(hostplan.Directives(options), "master "+group) {
+		return ""
+	}
+	settings, err := serverd.ReadSettings([]string{"", filepath.Join(dir, "server.conf")})
+	if err != nil {
+		return ""
+	}
+	return settings.Address()
 }
 
 func (w *world) restore() *cobra.Command {
 	var o transferCommand
 	c := &cobra.Command{
-		Use:   "restore MASTER FILE|-",
+		Use:   "restore MASTER FILE|DIRECTORY|-",
 		Short: "Replace a group's data with a snapshot",
 		Long: "Checks that the file loads, backs up the present data, and replaces it on every\n" +
 			"server. Run it on the host of one of the servers, which becomes the master.\n" +
-			"If it is interrupted, repeat it.",
+			"It continues if the ssh connection drops. After another interruption, repeat it.\n\n" +
+			"It accepts an RDB or append-only file, also with gzip, and an appendonlydir.",
 		Example: "  gosentinel restore mymaster backup.rdb --dry-run\n  gosentinel restore mymaster backup.rdb",
 	}
 	o.registerConfirmation(c)
+	var input transfer.Input
+	c.Flags().BoolVar(&input.Partial, "partial", false, "accept an append-only file up to its first damage, or one file of an appendonlydir")
+	c.Flags().BoolVar(&input.LowMemory, "low-memory", false, "check a snapshot without loading a second copy (automatic if that does not fit)")
 	c.Args = cobra.MatchAll(arguments(0, "MASTER", "FILE"), func(_ *cobra.Command, args []string) error {
 		if args[1] == "-" && !o.yes && !o.dryRun {
 			return errors.New("cannot prompt for confirmation while reading standard input: pass --yes")
@@ -74,17 +120,17 @@ func (w *world) restore() *cobra.Command {
 		return nil
 	})
 	return o.command(w, c, func(ctx context.Context, g *transfer.Group, path string) (any, []string, error) {
-		input := c.InOrStdin()
-		if path != "-" {
-			file, err := os.Open(path)
-			if err != nil {
-				return nil, nil, err
-			}
-			defer file.Close()
-			input = file
+		defer input.Close()
+		err := input.Open(path, c.InOrStdin())
+		if err != nil {
+			return nil, nil, err
 		}
-		r, err := g.Restore(ctx, input)
-		return r, []string{fmt.Sprintf("Restored %s to %s.", plural.Count(int(r.Keys), "key"), r.Master), "To undo it: " + r.Undo}, err
+		r, err := g.Restore(ctx, &input)
+		text := []string{fmt.Sprintf("Restored %s to %s.", plural.Count(int(r.Keys), "key"), r.Master)}
+		if r.AppendOnly != "" {
+			text = append(text, "The replaced append-only files are in "+r.AppendOnly)
+		}
+		return r, append(text, "To undo it: "+r.Undo), err
 	})
 }
 

@@ -36,7 +36,11 @@ type session struct {
 	world *world
 
 	connection survey.Options // of the Asker
+	noSentinel error          // why no Sentinel could be queried
 }
+
+// handlesNoSentinel annotates a command that also runs if session.noSentinel is set.
+const handlesNoSentinel = "handles-no-sentinel"
 
 // Commands are the sub-commands that ask Sentinels.
 //
@@ -66,8 +70,10 @@ func (w *world) command(c *cobra.Command, run func(ctx context.Context, s *sessi
 		if err := s.form.check(); err != nil {
 			return &failure{statusUsage, err}
 		}
-		if err := s.open(ctx); err != nil {
-			return err
+		s.noSentinel = s.open(ctx)
+		isTolerated := c.Annotations[handlesNoSentinel] != "" && Status(s.noSentinel) == statusNobody
+		if s.noSentinel != nil && !isTolerated {
+			return s.noSentinel
 		}
 		defer func() { s.Close() }() // run may replace the Asker
 		err := run(ctx, s, args)

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -19,6 +21,8 @@ type transferCommand struct {
 	*session
 	instanceLogin
 	yes, dryRun bool
+	// directServer, if set, returns the server to use instead of the Sentinels, or "".
+	directServer func(group string) string
 }
 
 // errDryRun ends a dry run where the operator would be prompted.
@@ -34,6 +38,7 @@ func (o *transferCommand) registerConfirmation(c *cobra.Command) {
 
 func (o *transferCommand) command(w *world, c *cobra.Command, step transferStep) *cobra.Command {
 	o.instanceLogin.register(c, "log in to the servers as this `user` (default: the login for the Sentinels)")
+	c.Annotations = map[string]string{handlesNoSentinel: "yes"}
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
 		o.session = s
 		options, err := o.groupOptions(ctx, args[0])
@@ -51,6 +56,9 @@ func (o *transferCommand) command(w *world, c *cobra.Command, step transferStep)
 			text, err = []string{"The checks have passed. Nothing was changed."}, nil
 		}
 		if err != nil {
+			if o.noSentinel != nil && !c.Flags().Changed("server") {
+				return &failure{statusNobody, err}
+			}
 			return &failure{Status(err), err}
 		}
 		return s.print(document, &table{}, text)
@@ -65,6 +73,15 @@ func (o *transferCommand) groupOptions(ctx context.Context, name string) (transf
 	}
 	if login != nil {
 		options.ServerLogin.User, options.ServerLogin.Password = login.user, login.password
+	}
+	if o.directServer != nil {
+		options.Server = o.directServer(name)
+	}
+	if options.Server != "" {
+		return options, nil
+	}
+	if o.noSentinel != nil {
+		return options, fmt.Errorf(`%w. Only backup --server HOST:PORT needs none; see "The group is down" in the backup guide`, o.noSentinel)
 	}
 	sentinels, err := o.openGroup(ctx, groupQuery{names: []string{name}})
 	if err != nil {
@@ -109,11 +126,16 @@ func (o *transferCommand) notice(text string) {
 
 func (o *transferCommand) confirm(plan string) error {
 	o.notice(plan)
-	switch {
-	case o.dryRun:
+	if o.dryRun {
 		return errDryRun
-	case o.yes:
-		return nil
 	}
-	return o.prompt("Continue?", o.cmd.Name())
+	if !o.yes {
+		err := o.prompt("Continue?", o.cmd.Name())
+		if err != nil {
+			return err
+		}
+	}
+	// The group does not serve until the command has finished, so a dropped ssh connection must not end it.
+	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
+	return nil
 }

@@ -23,26 +23,62 @@ type Backup struct {
 	Bytes    int64    `json:"bytes"`
 	Verified bool     `json:"checksum_verified"` // false if the server has rdbchecksum no
 	Pruned   []string `json:"pruned,omitempty"`
+	// Keys is the server's count just before the snapshot.
+	Keys int64 `json:"keys"`
+	// Protected are the backups that precede a sharp fall, and are not pruned.
+	Protected []string `json:"protected,omitempty"`
+	// MayLack is set if no master has confirmed that the file has every acknowledged write.
+	MayLack string `json:"may_lack,omitempty"`
 }
 
-// BackUp writes a snapshot with every write that the master has acknowledged so far.
+// BackUp writes a snapshot with every write that the master has acknowledged so far. Without a
+// master, it saves a remaining copy.
 //
 // Rule: M-40.
 func (g *Group) BackUp(ctx context.Context, out io.Writer) (Backup, error) {
-	master := g.master()
-	err := master.refresh(ctx)
+	return g.verified(out, func(out *snapshotWriter, b *Backup) error {
+		err := g.checkMaster(ctx)
+		if errors.Is(err, errNoMaster) {
+			return g.backUpLastCopy(ctx, out, b, err)
+		}
+		if err != nil {
+			return err
+		}
+		return g.backUpCurrent(ctx, out, b)
+	})
+}
+
+// snapshotWriter checks what it passes on.
+type snapshotWriter struct {
+	io.Writer
+	check checker
+}
+
+// verified returns the bytes that were received even if it fails.
+func (g *Group) verified(out io.Writer, write func(*snapshotWriter, *Backup) error) (Backup, error) {
+	b := Backup{Master: g.Name}
+	var w snapshotWriter
+	w.Writer = io.MultiWriter(&w.check, out, &meter{show: g.Progress, what: "received"})
+	err := write(&w, &b)
+	b.Bytes = w.check.size
 	if err != nil {
-		return Backup{}, err
+		return b, err
 	}
-	if !master.isMaster() {
-		return Backup{}, fmt.Errorf("%s is not a master at the moment; run 'gosentinel status'", master.address)
+	err = w.check.verify()
+	if err != nil {
+		return b, fmt.Errorf("the snapshot from %s %w", b.Server, err)
 	}
+	b.Verified = w.check.hasChecksum()
+	return b, nil
+}
+
+// backUpCurrent takes the master's position from its latest INFO.
+func (g *Group) backUpCurrent(ctx context.Context, out *snapshotWriter, b *Backup) (err error) {
+	master := g.master()
 	required := master.position()
 	if master.info["repl_backlog_active"] != "1" {
 		required = position{} // it has no replica, and takes a new replication ID for this snapshot
 	}
-	var check checker
-	out = io.MultiWriter(&check, out, &meter{show: g.Progress, what: "received"})
 	for _, s := range slices.Concat(g.servers[1:], g.servers[:1]) {
 		if s != master && !s.catchesUp(ctx, required) {
 			continue
@@ -50,30 +86,22 @@ func (g *Group) BackUp(ctx context.Context, out io.Writer) (Backup, error) {
 		g.Progress("waiting for a snapshot from " + s.address)
 		err = s.download(ctx, required, out)
 		if err == nil {
-			return finished(Backup{Master: g.Name, Server: s.address}, &check)
+			b.Server = s.address
+			b.Keys, _ = s.keys()
+			return nil
 		}
 		err = fmt.Errorf("cannot take a snapshot from %s: %w", s.address, cmp.Or(context.Cause(ctx), err))
-		if check.size > 0 {
+		if out.check.size > 0 {
 			break // the output cannot be taken back
 		}
 	}
-	return Backup{}, err
-}
-
-func finished(b Backup, check *checker) (Backup, error) {
-	err := check.verify()
-	if err != nil {
-		return b, fmt.Errorf("the snapshot from %s %w", b.Server, err)
-	}
-	b.Bytes, b.Verified = check.size, check.hasChecksum()
-	return b, nil
+	return err
 }
 
 // catchesUp reports whether a replica soon has all data up to a position.
 func (s *server) catchesUp(ctx context.Context, required position) bool {
 	err := s.awaitPosition(ctx, required, health.MaxLag)
-	hasRejectedCommands := s.info.Number("unexpected_error_replies") > 0
-	return err == nil && !hasRejectedCommands
+	return err == nil && s.rejectedCommands() == 0
 }
 
 // meter shows how much has been written to it.
@@ -106,14 +134,37 @@ func (g *Group) BackUpTo(ctx context.Context, path string, keep int) (Backup, er
 	case err == nil && !info.Mode().IsRegular():
 		return Backup{}, errors.New(path + " is not a regular file; use - to write to standard output")
 	}
-	var b Backup
-	err = publish(path, func(out io.Writer) (err error) {
-		b, err = g.BackUp(ctx, out)
-		return err
-	})
-	b.File = path
-	if err == nil && keep > 0 {
-		b.Pruned, err = prune(path, g.Name, keep)
+	b, err := g.publishBackup(ctx, path, keep > 0)
+	if err != nil {
+		return b, err
+	}
+	// A copy that may be outdated replaces no other backup.
+	if keep > 0 && b.MayLack == "" {
+		err = b.prune(keep)
 	}
 	return b, err
+}
+
+// publishBackup deletes an older backup only after the disk has proved too full.
+//
+// Rule: M-47.
+func (g *Group) publishBackup(ctx context.Context, path string, mayPrune bool) (Backup, error) {
+	var pruned []string
+	for {
+		var b Backup
+		failure := publish(path, func(out io.Writer) (err error) {
+			b, err = g.BackUp(ctx, out)
+			return err
+		})
+		b.File, b.Pruned = path, pruned
+		if !mayPrune || !isDiskFull(failure) {
+			return b, failure
+		}
+		deleted, err := makeRoom(path, g.Name, b.Bytes)
+		if err != nil || deleted == "" {
+			return b, errors.Join(failure, err)
+		}
+		g.Notice("Warning: the disk is too small for --keep, so " + deleted + " was deleted early.")
+		pruned = append(pruned, deleted)
+	}
 }

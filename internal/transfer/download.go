@@ -50,13 +50,23 @@ func (s *server) dialAsReplica(ctx context.Context) (*replicaConn, error) {
 	context.AfterFunc(ctx, func() { conn.Close() })
 	c := &replicaConn{Conn: conn}
 	c.in = bufio.NewReader(c)
-	if s.login.Password != "" || s.login.User != "" {
-		_, err = c.command("AUTH", cmp.Or(s.login.User, "default"), s.login.Password)
+	err = c.logIn(s.login.User, s.login.Password)
+	if err != nil {
+		return c, err
 	}
-	if err == nil {
-		_, err = c.command("REPLCONF", "ip-address", membership.HiddenHost, "capa", "eof")
-	}
+	_, err = c.command("REPLCONF", "ip-address", membership.HiddenHost, "capa", "eof")
 	return c, err
+}
+
+func (c *replicaConn) logIn(user, password string) error {
+	if user == "" && password == "" {
+		return nil
+	}
+	_, err := c.command("AUTH", cmp.Or(user, "default"), password)
+	if err != nil && strings.Contains(err.Error(), "wrong number of arguments") { // Redis 5 has no users
+		_, err = c.command("AUTH", password)
+	}
+	return err
 }
 
 func (c *replicaConn) command(args ...string) (string, error) {
@@ -97,6 +107,10 @@ func (s *server) download(ctx context.Context, required position, out io.Writer)
 	_, err = c.command("REPLCONF", "rdb-only", "1")
 	if err != nil {
 		return err
+	}
+	// Otherwise Valkey writes an older format, and fails on data that needs its own.
+	if s.info["valkey_version"] != "" {
+		_, _ = c.command("REPLCONF", "version", s.info["valkey_version"]) // a version that rejects this has one format
 	}
 	line, err := c.command("PSYNC", "?", "-1")
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -35,22 +34,6 @@ func Dated(dir, group string) ([]time.Time, error) {
 		}
 	}
 	return times, err
-}
-
-// prune always keeps the backup that was just written, even if the clock has gone back.
-func prune(written, group string, keep int) (removed []string, err error) {
-	dir := filepath.Dir(written)
-	times, err := Dated(dir, group)
-	times = slices.DeleteFunc(times, func(at time.Time) bool { return datedName(group, at) == filepath.Base(written) })
-	for _, at := range times[:max(0, len(times)-(keep-1))] {
-		path := filepath.Join(dir, datedName(group, at))
-		err = os.Remove(path)
-		if err != nil {
-			return removed, fmt.Errorf("wrote %s, but cannot prune: %w", written, err)
-		}
-		removed = append(removed, path)
-	}
-	return removed, err
 }
 
 // publish gives a file its name only when it is complete and on disk. Its mode is 600.
@@ -120,12 +103,16 @@ type sparingWriter struct {
 
 var errDiskSpace = errors.New("too little disk space")
 
-func (w *sparingWriter) Write(p []byte) (int, error) {
-	// A server needs the size of a snapshot for its next rewrite, and room to append until then.
+// diskReserve is what a server needs: the size of a snapshot for its next rewrite, and room to append until then.
+func diskReserve(snapshotBytes, diskBytes int64) int64 {
 	const appendShare, maxAppendRoom = 20, 1 << 30
+	return snapshotBytes + min(diskBytes/appendShare, maxAppendRoom)
+}
+
+func (w *sparingWriter) Write(p []byte) (int, error) {
 	w.written += int64(len(p))
 	free, total, err := diskSpace(w.file.Name())
-	reserve := w.written + min(total/appendShare, maxAppendRoom)
+	reserve := diskReserve(w.written, total)
 	if err == nil && total > 0 && free-int64(len(p)) < reserve {
 		return 0, fmt.Errorf("%w in %s: %s must stay free for a server that may use this disk", errDiskSpace, filepath.Dir(w.file.Name()), Megabytes(reserve))
 	}

@@ -31,8 +31,7 @@ func TestPruneRemovesOnlyOlderBackupsOfTheGroup(t *testing.T) {
 	for _, name := range append([]string{on(2), on(3)}, kept...) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
-	_, err := prune(filepath.Join(dir, on(1)), "a/b", 2)
-	require.NoError(t, err)
+	require.NoError(t, (&Backup{Master: "a/b", File: filepath.Join(dir, on(1))}).prune(2))
 	require.ElementsMatch(t, kept, namesIn(t, dir))
 }
 

@@ -48,6 +48,12 @@ func (g *Group) announce(ctx context.Context) error {
 	return g.master().do(ctx, disconnectClients...)
 }
 
+// These errors follow a server's address.
+var (
+	errSyncLoop       = errors.New("repeats its full sync; check its log, its disk space and its source's client-output-buffer-limit")
+	errNotReplicating = errors.New("does not replicate the new data; its log has the cause")
+)
+
 // copying is what awaitServers remembers about a server.
 type copying struct {
 	activeAt time.Time
@@ -65,14 +71,14 @@ func (c *copying) step(s *server, target position, now time.Time) (string, error
 	doing := ""
 	switch {
 	case c.attempts > maxAttempts:
-		return "", errors.New("repeats its full sync; check its log, its disk space and its source's client-output-buffer-limit")
+		return "", errSyncLoop
 	case s.info["loading"] == "1":
 		doing = "is loading (" + s.info["loading_loaded_perc"] + "%)"
 	case syncing:
 		doing = "has received " + Megabytes(s.info.Number("master_sync_read_bytes"))
 	case !s.isLinked() || s.position().replID != target.replID:
 		if now.Sub(c.activeAt) > stallLimit {
-			return "", errors.New("does not replicate the new data; its log has the cause")
+			return "", errNotReplicating
 		}
 		return "is connecting", nil
 	case !s.position().covers(target):

@@ -19,6 +19,8 @@ import (
 type Options struct {
 	Name      string
 	Sentinels []string
+	// Server is the only one that a backup uses if there are no Sentinels.
+	Server string
 	// SentinelLogin and ServerLogin have the credentials and TLS settings.
 	SentinelLogin, ServerLogin survey.Options
 	// Progress shows a line that the next one replaces, and Notice one that stays.
@@ -39,6 +41,10 @@ func Open(ctx context.Context, o Options) (*Group, error) {
 	// A change of maintenance mode waits for the disk and for the peers.
 	const sentinelTimeout = 10 * time.Second
 	g := &Group{Options: o, sentinels: survey.New(o.SentinelLogin).Patient(sentinelTimeout)}
+	if len(o.Sentinels) == 0 {
+		g.servers = []*server{newServer(o.Server, o.ServerLogin)}
+		return g, nil
+	}
 	err := g.discover(ctx)
 	if err != nil {
 		g.Close()
@@ -90,24 +96,69 @@ func (g *Group) discover(ctx context.Context) error {
 			g.servers = append(g.servers, newServer(replica.Address(), g.ServerLogin))
 		}
 	}
-	err = g.master().refresh(ctx)
+	return nil
+}
+
+const (
+	seeGroupDown = `see "The group is down" in the backup guide`
+	seeDeadHost  = `see "A host is dead" in the backup guide`
+)
+
+var errNoMaster = errors.New("no master is confirmed")
+
+// reachMaster reads the INFO of the server that the Sentinels name, whatever its role.
+func (g *Group) reachMaster(ctx context.Context) error {
+	err := g.master().probe(ctx)
 	switch {
-	case survey.Code(err) != "":
+	case slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM"}, survey.Code(err)):
 		return fmt.Errorf("%w; give the servers' login with --instance-user and --instance-pass-file", err)
+	case len(g.Sentinels) == 0:
+		return fmt.Errorf("%w without a Sentinel", errNoMaster)
 	case err != nil:
-		return fmt.Errorf("the master does not respond: %w", err)
+		return fmt.Errorf("%w (%w)", errNoMaster, err)
 	case g.master().info["cluster_enabled"] == "1":
 		return fmt.Errorf("%s is a Redis Cluster, which this command does not support", g.Name)
 	}
 	return nil
 }
 
-// checkReplaceable verifies that every server can take the data that another server holds.
+func (g *Group) checkMaster(ctx context.Context) error {
+	err := g.reachMaster(ctx)
+	if err != nil {
+		return err
+	}
+	if !g.master().isMaster() {
+		return fmt.Errorf("%w (%s is a replica at the moment)", errNoMaster, g.master().address)
+	}
+	return nil
+}
+
+// dataNeeds is what a server must have to hold a data set.
+type dataNeeds struct {
+	version           replication.Version
+	databases, memory int64
+	modules           []reply.Fields
+}
+
+func (s *server) needs(ctx context.Context) dataNeeds {
+	n := dataNeeds{version: replication.VersionOf(s.info), memory: s.dataMemory()}
+	_, n.databases = s.keys()
+	n.modules, _ = s.modules(ctx) // a managed source may deny it
+	// A cache is briefly above its limit after each write.
+	if s.info.Number("maxmemory") > 0 && s.info["maxmemory_policy"] != "noeviction" {
+		n.memory = min(n.memory, s.info.Number("maxmemory"))
+	}
+	return n
+}
+
+// memoryTolerance is how much the same data can differ in size between two servers, whose hash
+// tables have grown at other times. A full group must still accept its own backup.
+const memoryTolerance = 0.1
+
+// checkReplaceable verifies that every server can take the data.
 //
 // Rule: M-41.
-func (g *Group) checkReplaceable(ctx context.Context, data *server) error {
-	_, databases := data.keys()
-	modules, _ := data.modules(ctx) // a managed source may deny it
+func (g *Group) checkReplaceable(ctx context.Context, data dataNeeds) error {
 	for _, s := range g.servers {
 		settings, settingsErr := s.settings(ctx)
 		loaded, err := s.modules(ctx)
@@ -115,16 +166,20 @@ func (g *Group) checkReplaceable(ctx context.Context, data *server) error {
 		if err != nil {
 			return err
 		}
-		memory := cmp.Or(s.info.Number("maxmemory"), s.info.Number("total_system_memory"))
+		limit := s.info.Number("maxmemory")
+		margin := int64(float64(limit) * memoryTolerance)
+		memory := cmp.Or(limit, s.info.Number("total_system_memory"))
 		switch {
-		case !replication.VersionOf(s.info).CanFollow(replication.VersionOf(data.info)):
-			return fmt.Errorf("%s runs %s, which cannot replicate from %s", s.address, replication.VersionOf(s.info), replication.VersionOf(data.info))
-		case databases > settings.Number("databases"):
-			return fmt.Errorf("the data needs %d databases, and %s has %s", databases, s.address, settings["databases"])
-		case memory > 0 && data.dataMemory() > memory:
-			return fmt.Errorf("too little memory: the data needs %s, and %s may use %s; raise maxmemory", Megabytes(data.dataMemory()), s.address, Megabytes(memory))
+		case !replication.VersionOf(s.info).CanFollow(data.version):
+			return fmt.Errorf("%s runs %s, which cannot replicate from %s", s.address, replication.VersionOf(s.info), data.version)
+		case data.databases > settings.Number("databases"):
+			return fmt.Errorf("the data needs %d databases, and %s has %s", data.databases, s.address, settings["databases"])
+		case memory > 0 && data.memory > memory+margin:
+			return fmt.Errorf("too little memory: the data needs %s, and %s may use %s; raise maxmemory", Megabytes(data.memory), s.address, Megabytes(memory))
+		case s == g.master() && limit > 0 && data.memory > limit-margin:
+			g.Notice(fmt.Sprintf("Warning: the data needs %s and maxmemory is %s, so the group may evict keys or reject writes immediately.", Megabytes(data.memory), Megabytes(limit)))
 		}
-		for _, module := range modules {
+		for _, module := range data.modules {
 			if !slices.ContainsFunc(loaded, func(other reply.Fields) bool { return other["name"] == module["name"] }) {
 				return fmt.Errorf("%s lacks the module %s", s.address, module["name"])
 			}
@@ -135,14 +190,21 @@ func (g *Group) checkReplaceable(ctx context.Context, data *server) error {
 
 // requireAll reads every server's INFO. One that is missing would return with the replaced data.
 func (g *Group) requireAll(ctx context.Context) error {
-	_, err := g.askSentinel(ctx, "MAINTENANCE")
+	err := g.reachMaster(ctx)
+	if errors.Is(err, errNoMaster) {
+		return fmt.Errorf("%w; wait for the failover, or %s", err, seeGroupDown)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = g.askSentinel(ctx, "MAINTENANCE")
 	if err != nil {
 		return fmt.Errorf("this command needs maintenance mode, which Redis Sentinel lacks: %w", err)
 	}
 	for _, s := range g.servers {
 		err = s.refresh(ctx)
 		if err != nil {
-			return fmt.Errorf("every server must be running; start this one, or remove it with 'gosentinel forget replica': %w", err)
+			return fmt.Errorf("every server must be running; start this one, or remove it with 'gosentinel forget replica' (%s): %w", seeDeadHost, err)
 		}
 	}
 	return nil
@@ -153,7 +215,7 @@ func (g *Group) suspendFailover(ctx context.Context, period time.Duration) error
 	_, refusal := g.askSentinel(ctx, "MAINTENANCE", "ON", strconv.Itoa(int(period.Seconds())))
 	status, err := g.sentinelFields(ctx, "MAINTENANCE")
 	if status["effective"] != "yes" {
-		return errors.Join(errors.New("cannot turn maintenance mode on"), refusal, err)
+		return errors.New(oneLine([]error{errors.New("cannot turn maintenance mode on"), refusal, err, errors.New(seeGroupDown)}))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -72,6 +73,7 @@ func (i *Importer) Start(ctx context.Context) error {
 	if err != nil {
 		return unchanged(err)
 	}
+	i.reportSettings(ctx)
 	ours, _ := i.master().keys()
 	theirs, _ := i.source.keys()
 	err = i.Confirm(fmt.Sprintf("This replaces the %s of %s with the %s of %s, without a backup. Until --finish or --abort, %s serves no clients and does not fail over.",
@@ -88,9 +90,18 @@ func (i *Importer) Start(ctx context.Context) error {
 	if err != nil {
 		return unchanged(err)
 	}
-	err = i.followSource(ctx, ca, local)
-	if err == nil {
-		err = i.catchUp(ctx)
+	isFirstAttempt, syncs := len(i.marks) == 0, i.source.info["sync_full"]
+	err = inOrder(
+		func() error { return i.followSource(ctx, ca, local) },
+		func() error { return i.catchUp(ctx) },
+		func() error { return i.recordOrigin(ctx) },
+	)
+	// The source has sent nothing, so the group can serve its own data again.
+	if isFirstAttempt && errors.Is(err, errNotReplicating) && i.source.info["sync_full"] == syncs {
+		endErr := i.end(ctx, func(context.Context) {})
+		if endErr == nil {
+			return unchanged(fmt.Errorf("the master %s cannot replicate from %s; its log has the cause", i.master().address, i.source.address))
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("%w. The import is incomplete: repeat the command to continue, or add --abort", err)
@@ -99,16 +110,29 @@ func (i *Importer) Start(ctx context.Context) error {
 	return nil
 }
 
+func (i *Importer) recordOrigin(ctx context.Context) error {
+	shared, copied := i.marks.shared(), i.master().position()
+	shared.Origin.ReplID, shared.Origin.Offset = copied.replID, copied.offset
+	return i.writeMarks(ctx, i.marks, shared)
+}
+
 func (i *Importer) checkStart(ctx context.Context) (ca *x509.Certificate, local *localServer, err error) {
 	if i.isComplete() {
 		return nil, nil, errors.New("the group already has the source's last write; add --finish")
 	}
 	err = i.checkSource(ctx, i.source, i.options)
 	if err == nil {
-		err = i.checkReplaceable(ctx, i.source)
+		err = i.checkReplaceable(ctx, i.source.needs(ctx))
 	}
 	if err == nil {
 		ca, err = i.source.checkReplication(ctx)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	err = i.checkApplied()
+	if !i.options.Replace {
+		err = cmp.Or(err, i.checkHistory())
 	}
 	if err != nil {
 		return nil, nil, err
@@ -121,15 +145,20 @@ func (i *Importer) checkStart(ctx context.Context) (ca *x509.Certificate, local 
 			return nil, nil, fmt.Errorf("%s has %s; add --replace to discard them", i.Name, plural.Count(int(keys), "key"))
 		}
 	}
-	if ca != nil {
-		local, err = i.findLocal(ctx) // the master needs the CA as a file
+	// The master needs the CA as a file, and reaches a loopback address only on its own host.
+	isOutOfReach := i.source.isLoopback(ctx) && !i.master().hasLocalIP()
+	if ca != nil || isOutOfReach {
+		local, err = findLocal(ctx, i.servers)
+	}
+	if err != nil && isOutOfReach {
+		err = fmt.Errorf("the group cannot reach the loopback address %s; give another address, or %w", i.source.address, err)
 	}
 	return ca, local, err
 }
 
 func (i *Importer) followSource(ctx context.Context, ca *x509.Certificate, local *localServer) error {
 	master := i.master()
-	err := i.writeMarks(ctx, i.marks, mark{Source: i.marks.shared().Source})
+	err := i.writeMarks(ctx, i.marks, mark{Source: i.marks.shared().Source, Origin: origin{RunID: i.source.info["run_id"]}})
 	if err == nil {
 		err = i.suspendFailover(ctx, importLease)
 	}
@@ -186,16 +215,21 @@ func (i *Importer) restoreSettings(ctx context.Context, servers []*server) error
 
 // catchUp waits for the full syncs, and then for what the source has written during them.
 func (i *Importer) catchUp(ctx context.Context) error {
+	// The source's own replicas may each need a full sync too.
+	maxSyncs := i.source.info.Number("sync_full") + i.source.info.Number("connected_slaves") + maxAttempts
 	for range 2 {
 		offset := i.source.position().offset
 		err := i.awaitServers(ctx, i.servers, func() (position, error) {
-			// A source takes a new replication ID for its first replica, and after a restart.
 			err := i.source.refresh(ctx)
+			if i.source.info.Number("sync_full") > maxSyncs {
+				err = fmt.Errorf("%s %w", i.master().address, errSyncLoop) // too quickly for a poll of the master to see it
+			}
+			// A source takes a new replication ID for its first replica.
 			now := i.source.position()
-			return position{now.replID, min(now.offset, offset)}, err
+			return position{now.replID, min(now.offset, offset)}, cmp.Or(err, i.checkHistory(), i.checkApplied())
 		})
 		if err != nil {
-			return err
+			return i.disconnect(ctx, err)
 		}
 	}
 	i.Result.LagBytes = max(0, i.source.position().offset-i.master().position().offset)
@@ -211,7 +245,7 @@ func (i *Importer) Finish(ctx context.Context) error {
 	}
 	complete := i.isComplete()
 	if !complete {
-		err := i.checkSource(ctx, i.source, i.options)
+		err := inOrder(func() error { return i.checkSource(ctx, i.source, i.options) }, i.checkHistory, i.checkApplied)
 		if err != nil {
 			return err
 		}
@@ -283,6 +317,10 @@ func (i *Importer) drainSource(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("%s lacks the source's last write: %w", s.address, err)
 		}
+	}
+	err = cmp.Or(i.checkHistory(), i.checkApplied())
+	if err != nil {
+		return err
 	}
 	shared.Complete, shared.ReplID = true, i.source.position().replID
 	i.Result.LagBytes = 0

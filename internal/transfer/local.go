@@ -23,11 +23,11 @@ type localServer struct {
 	uid, gid int // of its data directory
 }
 
-// findLocal prefers the master, which then need not move.
-func (g *Group) findLocal(ctx context.Context) (*localServer, error) {
+// findLocal prefers the first server. In a group that is the master, which then need not move.
+func findLocal(ctx context.Context, servers []*server) (*localServer, error) {
 	// Containers can share a socket without sharing a network, so an IP is the better evidence.
-	byIP := slices.ContainsFunc(g.servers, (*server).hasLocalIP)
-	for _, s := range g.servers {
+	byIP := slices.ContainsFunc(servers, (*server).hasLocalIP)
+	for _, s := range servers {
 		config, err := s.settings(ctx)
 		if err != nil {
 			return nil, err

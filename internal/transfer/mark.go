@@ -21,7 +21,7 @@ import (
 
 const (
 	markUser    = "gosentinel-import"
-	markVersion = 1
+	markVersion = 2 // version 1 has masterauth in clear text
 )
 
 // setting is a directive and its value.
@@ -32,6 +32,11 @@ type mark struct {
 	Version int `json:"version"`
 	// Own are this server's settings before the import.
 	Own []setting `json:"own,omitempty"`
+	// Password is the encrypted masterauth of Own.
+	Password []byte `json:"password,omitempty"`
+	// Rejected is the server's count of rejected commands before the import.
+	Rejected int64  `json:"rejected,omitempty"`
+	Origin   origin `json:"origin,omitzero"`
 	// Source are the source's settings before it was made to refuse writes.
 	Source []setting `json:"source,omitempty"`
 	// Complete says that every server has the source's last write, under the replication ID ReplID.
@@ -47,6 +52,9 @@ func (all marks) shared() (m mark) {
 	for _, each := range all {
 		m.Complete = m.Complete || each.Complete
 		m.ReplID = cmp.Or(m.ReplID, each.ReplID)
+		if each.Origin.ReplID != "" || m.Origin == (origin{}) {
+			m.Origin = each.Origin
+		}
 		if each.Source != nil {
 			m.Source = each.Source
 		}
@@ -68,10 +76,16 @@ func (g *Group) readMarks(ctx context.Context) (marks, error) {
 		text, err := base64.RawURLEncoding.DecodeString(strings.Trim(fmt.Sprint(valueOf(user, "keys")), "~[]"))
 		var m mark
 		err = errors.Join(err, json.Unmarshal(text, &m))
-		if err != nil || m.Version != markVersion {
+		if err != nil || m.Version < 1 || m.Version > markVersion {
 			return nil, fmt.Errorf("%s has an ACL user %s that this release cannot read", s.address, markUser)
 		}
 		all[s] = m
+	}
+	for s := range all {
+		err := g.unseal(ctx, s, all)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return all, nil
 }
@@ -79,8 +93,13 @@ func (g *Group) readMarks(ctx context.Context) (marks, error) {
 // writeMarks gives every server the shared part, and keeps its own.
 func (g *Group) writeMarks(ctx context.Context, all marks, shared mark) error {
 	for _, s := range g.servers {
-		all[s] = mark{Version: markVersion, Own: all[s].Own, Source: shared.Source, Complete: shared.Complete, ReplID: shared.ReplID}
-		text, err := json.Marshal(all[s])
+		own, isMarked := all[s]
+		if !isMarked {
+			own.Rejected = s.rejectedCommands()
+		}
+		shared.Version, shared.Own, shared.Rejected = markVersion, own.Own, own.Rejected
+		all[s] = shared
+		text, err := json.Marshal(s.seal(shared))
 		if err == nil {
 			err = s.do(ctx, "ACL", "SETUSER", markUser, "reset", "~"+base64.RawURLEncoding.EncodeToString(text))
 		}

@@ -4,16 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	"gosentinel/internal/plural"
-	"gosentinel/internal/syntax"
 )
 
 const (
@@ -22,32 +17,43 @@ const (
 	restoreLease = 30 * time.Second
 )
 
-// Restore describes a restore. A dry run fills in only the key counts.
+// Restore describes a restore. A dry run fills in only the key counts and the time.
 type Restore struct {
 	Master       string `json:"master"`
 	Keys         int64  `json:"keys"`
 	ReplacedKeys int64  `json:"replaced_keys"`
 	Backup       string `json:"backup,omitempty"` // of the replaced data
 	Undo         string `json:"undo,omitempty"`   // a command
+	// AppendOnly has the replaced append-only files of this host.
+	AppendOnly  string    `json:"append_only,omitempty"`
+	ExpiredKeys int64     `json:"expired_keys"` // in the file, and not in Keys
+	MadeAt      time.Time `json:"made_at,omitzero"`
 }
 
-// Restore replaces the group's data with a snapshot.
+// Restore replaces the group's data with all of the input.
 //
 // Rule: M-41, M-42.
-func (g *Group) Restore(ctx context.Context, input io.Reader) (Restore, error) {
+func (g *Group) Restore(ctx context.Context, in *Input) (Restore, error) {
 	r := Restore{Master: g.Name}
 	local, spool, err := g.prepareRestore(ctx)
 	if err != nil {
 		return r, unchanged(err)
 	}
 	defer spool.close()
-	err = spool.fill(local, io.TeeReader(input, &meter{show: g.Progress, what: "read"}))
-	if err == nil {
-		r.Keys, err = g.tryLoading(ctx, local, spool.dir.Name())
+	err = spool.fill(local, in, &meter{show: g.Progress, what: "read"})
+	if err != nil {
+		return r, unchanged(fmt.Errorf("cannot read the file: %w", err))
 	}
+	err = inOrder(
+		func() error { return g.inspect(ctx, local, spool, in) },
+		func() error { return g.checkLoadable(ctx, local, spool, in.LowMemory) },
+		spool.checkRoom,
+	)
 	if err != nil {
 		return r, unchanged(err)
 	}
+	r.Keys, r.ExpiredKeys, r.MadeAt = spool.keys, spool.expired, spool.madeAt
+	g.Notice(spool.describe(in.modified))
 	r.ReplacedKeys, _ = g.master().keys()
 	err = g.Confirm(fmt.Sprintf("This replaces the %s of %s on %s with the %s in the file, after a backup to %s. Clients wait or get errors until it ends.",
 		plural.Count(int(r.ReplacedKeys), "key"), g.Name, plural.Count(len(g.servers), "server"), plural.Count(int(r.Keys), "key"), local.config["dir"]))
@@ -61,6 +67,7 @@ func (g *Group) Restore(ctx context.Context, input io.Reader) (Restore, error) {
 	if err != nil {
 		return r, unchanged(err)
 	}
+	local.server = g.master() // discover has closed its connection
 	err = g.replace(ctx, local, spool, &r)
 	return r, err
 }
@@ -79,7 +86,7 @@ func (g *Group) prepareRestore(ctx context.Context) (*localServer, *spool, error
 	if len(marks) > 0 {
 		return nil, nil, errors.New("an import is in progress; end it with 'gosentinel import' and --finish or --abort")
 	}
-	local, err := g.findLocal(ctx)
+	local, err := findLocal(ctx, g.servers)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -88,7 +95,12 @@ func (g *Group) prepareRestore(ctx context.Context) (*localServer, *spool, error
 }
 
 func (g *Group) replace(ctx context.Context, local *localServer, spool *spool, r *Restore) error {
-	listener, err := spool.serve(local)
+	password, resetPassword, err := local.requirePassword(ctx)
+	defer resetPassword()
+	if err != nil {
+		return unchanged(err)
+	}
+	listener, err := spool.serve(local, password)
 	if err != nil {
 		return unchanged(err)
 	}
@@ -114,9 +126,9 @@ func (g *Group) replace(ctx context.Context, local *localServer, spool *spool, r
 		err = g.reopen(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%w. The restore is incomplete: repeat the command to continue, or run %s", err, r.Undo)
+		return fmt.Errorf("%w. The restore is incomplete, and the group may not serve: repeat the command on this host to continue, or undo it with %s", err, r.Undo)
 	}
-	return nil
+	return os.RemoveAll(local.attemptPath())
 }
 
 // keepRenewing calls renew now, and then often enough for restoreLease until end is called.
@@ -149,49 +161,14 @@ func (g *Group) backUpAndFollow(ctx context.Context, local *localServer, spool *
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(local.config["dir"], "before-restore-"+datedName(g.Name, time.Now()))
-	err = publish(path, func(out io.Writer) error { return g.backUpReplaced(ctx, local, out) })
+	err = g.saveUndo(ctx, local, spool, r)
 	if err != nil {
-		return fmt.Errorf("cannot back up the present data: %w", err)
+		return err
 	}
-	err = errors.Join(local.hand(path), spool.checkRoom())
-	if err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	r.Backup, r.Undo = path, "gosentinel restore "+syntax.ShellWord(g.Name)+" "+syntax.ShellWord(path)
 	g.Notice("Saved the present data. To undo the restore, run on this host: " + r.Undo)
 	err = master.follow(ctx, source)
 	if err != nil {
 		return err
 	}
 	return g.announce(ctx)
-}
-
-// backUpReplaced also works after an interrupted restore, when the master is a replica without a link
-// and therefore sends no snapshot.
-func (g *Group) backUpReplaced(ctx context.Context, local *localServer, out io.Writer) error {
-	master := g.master()
-	if master.isMaster() {
-		_, err := g.BackUp(ctx, out)
-		return err
-	}
-	const saveTimeout = time.Hour
-	client := master.client.Patient(saveTimeout)
-	defer client.Close()
-	_, err := client.Ask(ctx, master.address, "SAVE")
-	for err != nil && strings.Contains(err.Error(), "already in progress") {
-		g.Progress("waiting for a background save")
-		_ = sleep(ctx, slowPoll) // the next request fails if ctx has ended
-		_, err = client.Ask(ctx, master.address, "SAVE")
-	}
-	if err != nil {
-		return err
-	}
-	file, err := os.OpenFile(pathOf(local.config, "dbfilename"), os.O_RDONLY|syscall.O_NOFOLLOW, 0)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	_, err = io.Copy(out, file)
-	return err
 }

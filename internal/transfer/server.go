@@ -54,6 +54,16 @@ func (s *server) refresh(ctx context.Context) error {
 	return err
 }
 
+// probe is refresh for a server whose host may be down.
+func (s *server) probe(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return s.refresh(ctx)
+}
+
+// rejectedCommands counts the commands of a master or of an append-only file that have failed.
+func (s *server) rejectedCommands() int64 { return s.info.Number("unexpected_error_replies") }
+
 func (s *server) settings(ctx context.Context) (reply.Fields, error) {
 	answer, err := s.ask(ctx, "CONFIG", "GET", "*")
 	return survey.FieldsOf(answer), err
@@ -97,7 +107,7 @@ func (s *server) keys() (keys, databases int64) {
 // dataMemory is the memory that another server needs for the same data.
 func (s *server) dataMemory() int64 {
 	buffers := s.info.Number("mem_replication_backlog") + s.info.Number("mem_clients_slaves") + s.info.Number("mem_clients_normal")
-	return s.info.Number("used_memory") - buffers
+	return s.info.Number("used_memory") - buffers - s.info.Number("mem_aof_buffer")
 }
 
 // pathOf returns the file that a setting names.

@@ -1,10 +1,10 @@
 package transfer
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"hash/crc64"
+	"io"
 )
 
 const (
@@ -40,7 +40,7 @@ func (c *checker) verify() error {
 	switch {
 	case c.size == 0:
 		return errors.New("is empty")
-	case !bytes.HasPrefix(c.head, []byte("REDIS")) && !bytes.HasPrefix(c.head, []byte("VALKEY")):
+	case !isSnapshot(c.head):
 		return errors.New("is not an RDB file")
 	case c.size < headerBytes+trailerBytes || c.tail[0] != endMarker:
 		return errors.New("is truncated")
@@ -48,4 +48,34 @@ func (c *checker) verify() error {
 		return errors.New("is corrupt: its checksum is wrong")
 	}
 	return nil
+}
+
+// checksumEnd returns the first offset at which the data ends in its own checksum, or 0 if there is none.
+// Testing only the whole file would accept two snapshots in a row.
+func checksumEnd(r io.Reader) (int64, error) {
+	var crc, lastEight uint64
+	var offset, end int64
+	buffer := make([]byte, 64<<10)
+	for {
+		n, err := r.Read(buffer)
+		for _, b := range buffer[:n] {
+			crc = jones[byte(crc)^b] ^ (crc >> 8)
+			offset++
+			followsMarker := lastEight>>56 == endMarker
+			lastEight = lastEight<<8 | uint64(b)
+			// The CRC reaches 0 early if the checksum ends in zeros, so the last match of such a run counts.
+			if crc != 0 && end > 0 {
+				return end, nil
+			}
+			if crc == 0 && followsMarker {
+				end = offset
+			}
+		}
+		if errors.Is(err, io.EOF) {
+			return end, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
 }

@@ -65,14 +65,18 @@ func (g *Group) loginSettings(ctx context.Context, o Source, ca *x509.Certificat
 
 func (l *localServer) writeFile(name string, content []byte) (string, error) {
 	path := filepath.Join(l.config["dir"], name)
+	return path, l.copyTo(path, bytes.NewReader(content))
+}
+
+func (l *localServer) copyTo(path string, content io.Reader) error {
 	err := publish(path, func(out io.Writer) error {
-		_, err := out.Write(content)
+		_, err := io.Copy(out, content)
 		return err
 	})
 	if err != nil {
-		return "", err
+		return err
 	}
-	return path, l.hand(path)
+	return l.hand(path)
 }
 
 func encodePEM(kind string, der []byte) []byte {
@@ -103,7 +107,7 @@ func encodePair(pair *tls.Certificate) ([]byte, error) {
 
 // removeLoginFiles does nothing on another host than the master's.
 func (g *Group) removeLoginFiles(ctx context.Context) {
-	local, err := g.findLocal(ctx)
+	local, err := findLocal(ctx, g.servers)
 	if err == nil {
 		_ = os.Remove(filepath.Join(local.config["dir"], caFile))
 		_ = os.Remove(filepath.Join(local.config["dir"], clientFile))

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -19,10 +21,12 @@ import (
 
 // spool is a private copy of a restore's input, so that the group gets the bytes that were checked.
 type spool struct {
-	data, dir *os.File // the server's directory and the spool's own, both locked
-	file      *os.File
-	size      int64
-	replID    string // new, so that no server can continue from the replaced data
+	data, dir  *os.File // the server's directory and the spool's own, both locked
+	file       *os.File
+	size       int64
+	inputBytes int64 // the size before any conversion
+	contents
+	replID string // new, so that no server can continue from the replaced data
 }
 
 func newSpool(local *localServer) (*spool, error) {
@@ -58,21 +62,23 @@ func (s *spool) close() {
 	s.data.Close()
 }
 
-func (s *spool) fill(local *localServer, input io.Reader) (err error) {
-	s.file, err = os.OpenFile(filepath.Join(s.dir.Name(), spoolName), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+func (s *spool) path(name string) string { return filepath.Join(s.dir.Name(), name) }
+
+func (s *spool) fill(local *localServer, in *Input, progress io.Writer) error {
+	stream, err := in.decode()
 	if err != nil {
 		return err
 	}
-	var check checker
-	s.size, err = io.CopyBuffer(io.MultiWriter(&check, &sparingWriter{file: s.file}), input, make([]byte, copyBuffer))
+	s.file, err = os.OpenFile(s.path(spoolName), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	err = check.verify()
+	s.size, err = io.Copy(io.MultiWriter(&sparingWriter{file: s.file}, progress), stream)
 	if err != nil {
-		return fmt.Errorf("the file %w", err)
+		return err
 	}
-	return errors.Join(local.hand(s.file.Name()), local.hand(s.dir.Name()), s.checkRoom())
+	s.inputBytes = s.size
+	return errors.Join(local.hand(s.file.Name()), local.hand(s.dir.Name()))
 }
 
 // checkRoom verifies that the local server can store the snapshot, and a new append-only file beside it.
@@ -84,9 +90,28 @@ func (s *spool) checkRoom() error {
 	return nil
 }
 
-// serve offers the snapshot to the local server, whose settings need no change for that.
-func (s *spool) serve(local *localServer) (net.Listener, error) {
-	master := standin.Master{Password: cmp.Or(local.config["masterauth"], local.config["primaryauth"]), Sync: s.send}
+// requirePassword returns the password with which the server logs in to a master. A server without one
+// gets one until reset is called. If the command is killed first, a master without a password accepts it too.
+func (l *localServer) requirePassword(ctx context.Context) (password string, reset func(), err error) {
+	const prefix = "gosentinel-restore-"
+	password = cmp.Or(l.config["masterauth"], l.config["primaryauth"])
+	user := l.config["masteruser"]
+	switch {
+	case strings.HasPrefix(password, prefix):
+		user = ""
+	case password != "":
+		return password, func() {}, nil
+	}
+	password = prefix + rand.Text()
+	reset = func() {
+		_ = l.configure(context.WithoutCancel(ctx), []setting{{"masterauth", ""}, {"masteruser", user}})
+	}
+	return password, reset, l.configure(ctx, []setting{{"masteruser", "default"}, {"masterauth", password}})
+}
+
+// serve offers the snapshot to the local server.
+func (s *spool) serve(local *localServer, password string) (net.Listener, error) {
+	master := standin.Master{Password: password, Sync: s.send}
 	if local.config["tls-replication"] == "yes" {
 		master.CertFile, master.KeyFile = pathOf(local.config, "tls-cert-file"), pathOf(local.config, "tls-key-file")
 	}

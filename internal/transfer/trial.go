@@ -6,12 +6,18 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
+	"time"
 
+	"gosentinel/internal/plural"
+	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
 	"gosentinel/internal/trial"
@@ -26,10 +32,36 @@ import (
 // memoryReserve is what the trial leaves to the running server. Loading allocates far less in one poll.
 const memoryReserve = 48 << 20
 
+// loadingSetting matches the settings that decide whether data loads, and how much memory it takes.
+var loadingSetting = regexp.MustCompile(`^((hash|set|zset)-max-.*|(list|stream|array|hll)-.*|databases|proto-max-bulk-len|rdb-version-check)$`)
+
+// commandsName is the spool's name while the temporary server loads it as an append-only file.
+const commandsName = "appendonly.aof"
+
 // trialConfig returns the temporary server's configuration.
-func (l *localServer) trialConfig(ctx context.Context, port, password string) (string, error) {
-	lines := []string{"bind 127.0.0.1", "port " + port, "requirepass " + password, `save ""`, "loglevel warning", "dbfilename " + spoolName,
-		"databases " + l.config["databases"], "sanitize-dump-payload yes"}
+func (l *localServer) trialConfig(ctx context.Context, port, password string, c contents) (string, error) {
+	lines := []string{"bind 127.0.0.1", "port " + port, "requirepass " + password, `save ""`, "loglevel warning", "dbfilename " + spoolName}
+	for _, name := range slices.Sorted(maps.Keys(l.config)) {
+		isOfModule := strings.Contains(name, ".")
+		if isOfModule || loadingSetting.MatchString(name) || name == "sanitize-dump-payload" {
+			lines = append(lines, name+" "+syntax.RedisWord(l.config[name]))
+		}
+	}
+	if !c.hasChecksum {
+		lines = append(lines, "sanitize-dump-payload yes") // nothing else would find a damaged value
+	}
+	if c.hasCommands {
+		lines = append(lines, "appendonly yes", "appendfilename "+commandsName, "aof-load-truncated no", "auto-aof-rewrite-percentage 0")
+		// The server executes whatever the file has. No server writes these commands to one.
+		for _, command := range strings.Fields("acl config debug migrate replicaof slaveof") {
+			lines = append(lines, "rename-command "+command+` ""`)
+		}
+	}
+	modules, err := l.moduleLines(ctx)
+	return strings.Join(append(lines, modules...), "\n") + "\n", err
+}
+
+func (l *localServer) moduleLines(ctx context.Context) (lines []string, err error) {
 	answer, err := l.ask(ctx, "MODULE", "LIST")
 	modules, _ := answer.([]any)
 	for _, module := range modules {
@@ -45,7 +77,7 @@ func (l *localServer) trialConfig(ctx context.Context, port, password string) (s
 		}
 		lines = append(lines, line)
 	}
-	return strings.Join(lines, "\n") + "\n", err
+	return lines, err
 }
 
 // trialServer runs as the server's user, because the server has named the program.
@@ -71,22 +103,43 @@ func unusedPort() (string, error) {
 	return port, err
 }
 
-// tryLoading checks that every server can load the snapshot in dir, and returns its number of keys.
-func (g *Group) tryLoading(ctx context.Context, l *localServer, dir string) (int64, error) {
+var errNoMemory = errors.New("too little memory to check the file alongside the running server")
+
+// checkLoadable verifies that every server can load the spool, which is a snapshot afterwards.
+//
+// Rule: M-41, M-49.
+func (g *Group) checkLoadable(ctx context.Context, l *localServer, s *spool, lowMemory bool) error {
+	cannotFit := !s.hasCommands && s.header.Numbers["used-mem"] > spareMemory()-memoryReserve
+	if lowMemory || cannotFit {
+		return g.checkWithoutLoading(ctx, l, s)
+	}
+	if s.hasCommands {
+		err := os.Rename(s.path(spoolName), s.path(commandsName))
+		if err != nil {
+			return err
+		}
+	}
+	err := g.tryLoading(ctx, l, s)
+	if errors.Is(err, errNoMemory) {
+		return g.checkWithoutLoading(ctx, l, s)
+	}
+	return err
+}
+
+func (g *Group) tryLoading(ctx context.Context, l *localServer, s *spool) error {
 	port, err := unusedPort()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	password := rand.Text()
-	config, err := l.trialConfig(ctx, port, password)
+	config, err := l.trialConfig(ctx, port, password, s.contents)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	ctx, stop := l.trialServer(dir, config).Start(ctx)
+	ctx, end := guardMemory(ctx)
+	defer end()
+	ctx, stop := l.trialServer(s.dir.Name(), config).Start(ctx)
 	defer stop()
-	go guardMemory(ctx, end)
 
 	temporary := newServer("127.0.0.1:"+port, survey.Options{Password: password})
 	defer temporary.client.Close()
@@ -94,19 +147,70 @@ func (g *Group) tryLoading(ctx context.Context, l *localServer, dir string) (int
 		g.Progress("loading the file into a temporary server (" + cmp.Or(temporary.info["loading_loaded_perc"], "0") + "%)")
 		err = sleep(ctx, slowPoll)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		_ = temporary.refresh(ctx) // it may not be listening yet
 	}
-	keys, _ := temporary.keys()
-	return keys, g.checkReplaceable(ctx, temporary)
+	if temporary.rejectedCommands() > 0 {
+		return fmt.Errorf("the server rejects %s of the append-only file, such as a SELECT beyond its %s databases or an option of a later version",
+			plural.Count(int(temporary.rejectedCommands()), "command"), l.config["databases"])
+	}
+	return inOrder(
+		func() error { return g.checkReplaceable(ctx, temporary.needs(ctx)) },
+		func() error { return s.convert(ctx, temporary) },
+		func() error { return s.countKeys(ctx, l, temporary) },
+	)
 }
 
-func guardMemory(ctx context.Context, end context.CancelCauseFunc) {
-	for ctx.Err() == nil {
-		if spareMemory() < memoryReserve {
-			end(errors.New("too little memory to test the file beside the running server; add memory, or restore into a new group"))
-		}
-		_ = sleep(ctx, poll)
+// convert replaces an append-only file with a snapshot of its data.
+func (s *spool) convert(ctx context.Context, temporary *server) error {
+	if !s.hasCommands {
+		return nil
 	}
+	// The snapshot takes the place of the commands on the disk. The server only appends expiries from now on.
+	err := s.truncate(0)
+	if err != nil {
+		return err
+	}
+	const saveTimeout = time.Hour
+	client := temporary.client.Patient(saveTimeout)
+	defer client.Close()
+	// In one pipeline, no key expires between the count and the snapshot.
+	answers := client.AskAll(ctx, temporary.address, [][]string{{"INFO"}, {"SAVE"}})
+	if answers[1].Err != nil {
+		return fmt.Errorf("the temporary server cannot save a snapshot in %s: %w", s.data.Name(), answers[1].Err)
+	}
+	s.expired = reply.InfoFields(answers[0].Text()).Number("expired_keys")
+	s.file.Close()
+	s.size = sizeOf(s.path(spoolName))
+	s.file, err = os.OpenFile(s.path(spoolName), os.O_RDONLY|syscall.O_NOFOLLOW, 0)
+	return err
+}
+
+// countKeys needs the checker on Redis 6.2, and after an append-only file, whose expired keys a server loads.
+func (s *spool) countKeys(ctx context.Context, l *localServer, temporary *server) error {
+	skipped, isReported := temporary.info.Int("rdb_last_load_keys_expired")
+	if isReported && !s.hasCommands {
+		s.keys, _ = temporary.keys()
+		s.expired = skipped + temporary.info.Number("expired_keys")
+		return nil
+	}
+	report, err := l.scan(ctx, s.path(spoolName))
+	s.keys = report.keys
+	s.expired += report.expired
+	return err
+}
+
+// guardMemory returns a context that ends with errNoMemory before the running server would lack memory.
+func guardMemory(parent context.Context) (context.Context, func()) {
+	ctx, end := context.WithCancelCause(parent)
+	go func() {
+		// The first pause is longer, because a server that was just killed is still releasing its memory.
+		for period := slowPoll / 2; sleep(ctx, period) == nil; period = poll {
+			if spareMemory() < memoryReserve {
+				end(errNoMemory)
+			}
+		}
+	}()
+	return ctx, func() { end(nil) }
 }

@@ -1,0 +1,145 @@
+package transfer
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"gosentinel/internal/datafile"
+	"gosentinel/internal/readlimit"
+)
+
+// Input is the data of a restore, as one stream.
+//
+// Rule: M-41.
+type Input struct {
+	// Partial accepts one file of an append-only directory, and commands up to the first damage.
+	Partial bool
+	// LowMemory checks a snapshot without loading it.
+	LowMemory bool
+
+	stream      io.Reader
+	files       []*os.File
+	isDirectory bool
+	modified    time.Time // of the last file; zero for a pipe
+}
+
+var partName = regexp.MustCompile(`\.\d+\.(base|incr)\.(rdb|aof)(\.gz)?$`)
+
+var errOnePart = errors.New("the file is only one part of an append-only directory, and lacks the writes in the others; " +
+	"give that directory, or add --partial to restore only this part")
+
+// Open accepts a file, an append-only directory, its manifest or its parent, or "-" for stdin. Close must follow.
+func (in *Input) Open(path string, stdin io.Reader) error {
+	if path == "-" {
+		in.stream = stdin
+		return nil
+	}
+	paths, err := in.resolve(path)
+	if err != nil {
+		return err
+	}
+	// A base file followed by its increments is a valid single append-only file.
+	var streams []io.Reader
+	for _, path := range paths {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		in.files = append(in.files, file)
+		streams = append(streams, file)
+		info, err := file.Stat()
+		if err == nil && info.Mode().IsRegular() {
+			in.modified = info.ModTime()
+		}
+	}
+	in.stream = io.MultiReader(streams...)
+	return nil
+}
+
+// Close closes the files.
+func (in *Input) Close() {
+	for _, file := range in.files {
+		file.Close()
+	}
+}
+
+func (in *Input) resolve(path string) ([]string, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+		return nil, err
+	case info.IsDir():
+		path, err = findManifest(path)
+		if err != nil {
+			return nil, err
+		}
+	case partName.MatchString(path) && !in.Partial:
+		return nil, unchanged(errOnePart)
+	case filepath.Ext(path) != ".manifest":
+		return []string{path}, nil
+	}
+	in.isDirectory = true
+	return partsOf(path)
+}
+
+func findManifest(dir string) (string, error) {
+	for _, pattern := range []string{"*.manifest", "appendonlydir/*.manifest"} {
+		names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
+		if len(names) > 1 {
+			return "", fmt.Errorf("%s has several manifests; give the path of one", dir)
+		}
+		if len(names) == 1 {
+			return filepath.Join(dir, names[0]), nil
+		}
+	}
+	return "", fmt.Errorf("%s is a directory without a readable manifest; give a file or an append-only directory", dir)
+}
+
+// partsOf returns the paths of the files that a manifest lists.
+func partsOf(manifestPath string) (paths []string, err error) {
+	text, err := readlimit.File(manifestPath, datafile.MaxManifestBytes)
+	if err != nil {
+		return nil, err
+	}
+	manifest, err := datafile.ParseManifest(text)
+	if err != nil || len(manifest.Parts()) == 0 {
+		return nil, fmt.Errorf("%s is not a valid manifest", manifestPath)
+	}
+	for _, name := range manifest.Parts() {
+		paths = append(paths, filepath.Join(filepath.Dir(manifestPath), name))
+	}
+	return paths, nil
+}
+
+// decode decompresses the input. It refuses another kind of file before that can fill the disk.
+func (in *Input) decode() (io.Reader, error) {
+	const gzipMagic = "\x1f\x8b"
+	stream := bufio.NewReader(in.stream)
+	head, err := stream.Peek(headerBytes)
+	if bytes.HasPrefix(head, []byte(gzipMagic)) {
+		plain, gzipErr := gzip.NewReader(stream)
+		if gzipErr != nil {
+			return nil, gzipErr
+		}
+		stream = bufio.NewReader(plain)
+		head, err = stream.Peek(headerBytes)
+	}
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	case len(head) == 0:
+		return nil, errors.New("it is empty")
+	case !isSnapshot(head) && !commandStart.Match(head):
+		return nil, errors.New("it is not an RDB file or an append-only file; unpack archives, and any compression other than gzip")
+	}
+	return stream, nil
+}

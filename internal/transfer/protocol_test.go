@@ -1,0 +1,42 @@
+package transfer
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: M-41.
+func TestChecksumEndFindsTheFirstOfTwoSnapshots(t *testing.T) {
+	// One checksum in 256 ends in a zero.
+	for n := range 2000 {
+		var c checker
+		file := fmt.Appendf(nil, "REDIS0010%d\xff\xff", n)
+		_, _ = c.Write(file)
+		file = binary.LittleEndian.AppendUint64(file, c.crc)
+		end, err := checksumEnd(bytes.NewReader(bytes.Repeat(file, 1+n%2)))
+		require.NoError(t, err)
+		require.EqualValues(t, len(file), end)
+	}
+}
+
+type recordedConn struct {
+	net.Conn
+	sent strings.Builder
+}
+
+func (c *recordedConn) Write(p []byte) (int, error) { return c.sent.Write(p) }
+
+// Rule: M-43.
+func TestLoginWithoutUsers(t *testing.T) {
+	var conn recordedConn
+	c := replicaConn{&conn, bufio.NewReader(strings.NewReader("-ERR wrong number of arguments for 'auth' command\r\n+OK\r\n"))}
+	require.NoError(t, c.logIn("", "pw"))
+	require.Contains(t, conn.sent.String(), "*2\r\n$4\r\nAUTH\r\n$2\r\npw\r\n")
+}
