@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/revision ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/retention ./internal/revision ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -251,7 +251,7 @@ test-packaging: ## the tests of the packages and deployment files
 # The main real-server tests are MAIN_PACKAGES and the MAIN_TESTS of two other packages.
 # They must pass on every supported server. All other tests run in integration-rest.
 MAIN_PACKAGES := ./proxy ./cluster ./conformance ./restarts
-MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver|CrashWhileReplicationStalls)$$
+MAIN_TESTS := ^Test(TakeoverAndRollback|RollingReplacementAndReturn|MixedQuorum|ThreeSentinelsFailOver|CrashWhileReplicationStalls|EveryDataTypeSurvivesABackup)$$
 # These saturate the CPU, so no other test with deadlines runs at the same time.
 LOAD_PACKAGES := ./clients ./soak ./stress
 # A target that uses INTEGRATION depends on build, or passes another binary with -sentinel.
@@ -260,7 +260,7 @@ INTEGRATION = GOSENTINEL_TEST_BINARY="$(CURDIR)/$(BIN)" go test -C integration $
 # overlap with the packages, and their output is printed afterwards.
 MAIN = main() ( \
 	export GOSENTINEL_TEST_DEFAULT=$$1; shift; log=$$(mktemp); status=0; \
-	$(INTEGRATION) -run '$(MAIN_TESTS)' . ./synchronous "$$@" >"$$log" 2>&1 & \
+	$(INTEGRATION) -run '$(MAIN_TESTS)' . ./synchronous ./transfer "$$@" >"$$log" 2>&1 & \
 	$(INTEGRATION) -p 3 $(MAIN_PACKAGES) "$$@" || status=1; \
 	wait $$! || status=1; cat "$$log"; rm "$$log"; exit $$status );
 
@@ -320,7 +320,7 @@ REST_PACKAGES = ./production $$(go list -C integration ./... | \
 	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./production ./versions))")
 # Only matrix-rest runs these: the dashboard with 3,000 masters, a check of recorded Redis output
 # that does not involve gosentinel, long operations on hosts, and the production guide on a second server.
-NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads|RollbackKeepsANewerServer|GroupOfThePreviousRelease|LostDirectoryAndCA|ConvertAndRemoveAGroup)$$|^TestProductionGuide$$/^valkey$$
+NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads|RollbackKeepsANewerServer|GroupOfThePreviousRelease|LostDirectoryAndCA|ConvertAndRemoveAGroup|BackupGuideOnABadDay|ImportFromLoopbackOnAReplica)$$|^TestProductionGuide$$/^valkey$$
 
 .PHONY: integration-rest
 integration-rest: servers build ## the other tests on real processes, except those that generate load

@@ -22,6 +22,13 @@ func TestMain(m *testing.M) {
 
 var debugLines = []string{"enable-debug-command yes", "loading-process-events-interval-bytes 1024", "repl-diskless-sync-delay 0"}
 
+func debugLinesOf(server testbed.Programs) []string {
+	if server.Release.Before(7, 0) {
+		return []string{"repl-diskless-sync-delay 0"}
+	}
+	return debugLines
+}
+
 // group is a group from init.
 type group struct {
 	*site.Site
@@ -88,7 +95,7 @@ func (g group) requireState(data *workload.Data, state workload.Checkpoint) {
 }
 
 func (g group) server(name string, lines ...string) *testbed.Redis {
-	r, err := g.Bed.Redis(name, testbed.RedisOptions{Pass: "other", Lines: append(lines, debugLines...)})
+	r, err := g.Bed.Redis(name, testbed.RedisOptions{Pass: "other", Lines: append(lines, debugLinesOf(g.Bed.Programs)...)})
 	require.NoError(g.t, err)
 	return r
 }

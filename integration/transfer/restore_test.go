@@ -73,7 +73,7 @@ func TestRestoreChangesNothingUnlessTheFileLoads(t *testing.T) {
 	const checksumBytes = 8
 	for reason, content := range map[string][]byte{
 		"is empty":           nil,
-		"is not an RDB file": []byte("*1\r\n$4\r\nPING\r\n"),
+		"is not an RDB file": []byte("key,value\n"),
 		"is truncated":       good[:bytes.Index(good, []byte("value:"))],
 		"is corrupt":         bytes.Replace(good, []byte("value:"), []byte("VALUE:"), 1),
 		"format version":     slices.Concat([]byte("REDIS0079"), good[9:len(good)-checksumBytes], make([]byte, checksumBytes)),
