@@ -48,7 +48,11 @@ func TestFullCacheImportsAtTheSameLimit(t *testing.T) {
 		do(t, source, "EVAL", "for i = 1, 9000 do redis.call('SETRANGE', i, 1000, 'x') end", "0")
 		do(t, source, "CONFIG", "RESETSTAT") // an import refuses a Redis 6.2 that runs scripts
 		require.Regexp(t, "maxmemory-policy is .?allkeys-lru", g.run(importOf(source)...))
+		// This is the state that 0.4.0 leaves.
+		released := `{"version":1,"own":[["replica-announce-ip","127.0.0.1"],["masteruser","replica"],["masterauth","released"]]}`
+		h.Admin("ACL", "SETUSER", "gosentinel-import", "reset", "~"+base64.RawURLEncoding.EncodeToString([]byte(released)))
 		g.run(importOf(source, "--finish")...)
+		require.Contains(t, testbed.Texts(h.Admin("CONFIG", "GET", "masterauth")), "released")
 		require.Greater(t, h.Admin("DBSIZE").Int, int64(2000))
 	})
 }
