@@ -137,6 +137,7 @@ func TestRestoreLoadsAllOfItsInputOrNothing(t *testing.T) {
 
 		// The files that a restore keeps are a valid input, and their base alone is not.
 		h.Admin("SET", "today", "1")
+		require.Contains(t, g.run("restore", site.Name, h.Data, "--dry-run"), "It has 2 keys")
 		_, kept, _ := strings.Cut(g.run(g.restoreOf(snapshot)...), "append-only files are in ")
 		kept = strings.Fields(kept)[0]
 		g.run("restore", site.Name, kept, "--yes")

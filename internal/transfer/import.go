@@ -253,6 +253,10 @@ func (i *Importer) Finish(ctx context.Context) error {
 			return fmt.Errorf("%s is not following %s; run the command without --finish to continue, or with --abort", i.Name, i.source.address)
 		}
 	}
+	began := i.marks.shared().Origin.RunID
+	if !complete && began != "" && began != i.source.info["run_id"] {
+		i.Notice("Warning: the source has restarted from a snapshot since the import began. The group lacks any later writes too.")
+	}
 	plan := "This makes " + i.source.address + " refuse writes, and opens " + i.Name + " with its data."
 	if i.options.LeaveWritable {
 		plan = "This opens " + i.Name + ". Later writes to " + i.source.address + " are not copied."

@@ -28,6 +28,7 @@ type Input struct {
 
 	stream      io.Reader
 	files       []*os.File
+	chosen      string // the file that was found in a directory
 	isDirectory bool
 	modified    time.Time // of the last file; zero for a pipe
 }
@@ -74,14 +75,16 @@ func (in *Input) Close() {
 
 func (in *Input) resolve(path string) ([]string, error) {
 	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if info.IsDir() {
+		path, err = findData(path)
+		in.chosen = path
+	}
 	switch {
 	case err != nil:
 		return nil, err
-	case info.IsDir():
-		path, err = findManifest(path)
-		if err != nil {
-			return nil, err
-		}
 	case partName.MatchString(path) && !in.Partial:
 		return nil, unchanged(errOnePart)
 	case filepath.Ext(path) != ".manifest":
@@ -91,8 +94,9 @@ func (in *Input) resolve(path string) ([]string, error) {
 	return partsOf(path)
 }
 
-func findManifest(dir string) (string, error) {
-	for _, pattern := range []string{"*.manifest", "appendonlydir/*.manifest"} {
+// findData searches a directory in the order of a server with appendonly yes.
+func findData(dir string) (string, error) {
+	for _, pattern := range []string{"*.manifest", "appendonlydir/*.manifest", "appendonly.aof"} {
 		names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
 		if len(names) > 1 {
 			return "", fmt.Errorf("%s has several manifests; give the path of one", dir)
@@ -101,7 +105,7 @@ func findManifest(dir string) (string, error) {
 			return filepath.Join(dir, names[0]), nil
 		}
 	}
-	return "", fmt.Errorf("%s is a directory without a readable manifest; give a file or an append-only directory", dir)
+	return "", fmt.Errorf("%s has neither a readable manifest nor appendonly.aof; give the path of one file, such as dump.rdb", dir)
 }
 
 // partsOf returns the paths of the files that a manifest lists.

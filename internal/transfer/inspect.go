@@ -75,6 +75,9 @@ func (s *spool) snapshotEnd(ctx context.Context, local *localServer) (int64, err
 	if !isSnapshot(s.peek(0)) {
 		return 0, nil
 	}
+	if bytes.HasPrefix(s.peek(0), []byte("VALKEY")) && local.info["valkey_version"] == "" {
+		return 0, errors.New("the file has the format of Valkey 9 or later, which Redis cannot load; restore it into a group that runs Valkey")
+	}
 	s.header = datafile.ReadHeader(s.from(0))
 	if s.header.Numbers["ctime"] > 0 {
 		s.madeAt = time.Unix(s.header.Numbers["ctime"], 0)

@@ -40,6 +40,9 @@ func (g *Group) Restore(ctx context.Context, in *Input) (Restore, error) {
 		return r, unchanged(err)
 	}
 	defer spool.close()
+	if in.chosen != "" {
+		g.Notice("Reading " + in.chosen)
+	}
 	err = spool.fill(local, in, &meter{show: g.Progress, what: "read"})
 	if err != nil {
 		return r, unchanged(fmt.Errorf("cannot read the file: %w", err))
