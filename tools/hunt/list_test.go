@@ -394,6 +394,15 @@ var defects = []defect{
 	{name: "deployment: a Sentinel needs no password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the Sentinel serves an anonymous client", edits: []edit{
 		{"internal/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
 	}},
+	{name: "transfer: a failed backup prunes and succeeds", test: "TestRetentionKeepsAUsefulBackup", in: "integration/transfer", shows: "An error is expected", edits: []edit{
+		{"internal/transfer/backup.go", "keep > 0)\n\tif err != nil {", "keep > 0)\n\tif err != nil && keep == 0 {"},
+	}},
+	{name: "transfer: the write pause ends before the backup", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
+		{"internal/transfer/restore.go", "err = g.saveUndo(", "_ = master.do(ctx, `CLIENT`, `UNPAUSE`)\nerr = g.saveUndo("},
+	}},
+	{name: "transfer: the write pause is not renewed", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
+		{"internal/transfer/restore.go", "err = g.saveUndo(", "endPause()\nerr = g.saveUndo("},
+	}},
 	{name: "deployment: three hosts are asynchronous", test: "TestInitDerivesModeAndQuorum", in: "internal/cli", shows: "sentinel.conf of a b c", edits: []edit{
 		{"internal/bootstrap/group.go", "len(g.Servers()) < ToleratesLoss", "len(g.Servers()) <= ToleratesLoss"},
 	}},
