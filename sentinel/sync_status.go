@@ -237,6 +237,9 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 	if slices.ContainsFunc(a.Reports, mayReturn) {
 		return c.syncShortfall(m, &a) + ". Bring a missing member back" + force
 	}
+	if c.isImporting(m) {
+		return "an import or a restore is replacing the data. Let it finish, or repeat its command"
+	}
 	return c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m)
 }
 
