@@ -30,7 +30,7 @@ func TestBackupGuideOnABadDay(t *testing.T) {
 	dead.cutPower()
 	require.Contains(t, h.script("! gosentinel restore mymaster backup.rdb --yes"), "A host is dead")
 	h.script(s.commands("A host is dead")...)
-	h.script(s.commands("Recover from a mistaken flush")...)
+	h.script(strings.Join(s.commands("Recover from a mistaken flush"), "\n") + " --yes")
 	requireAllData()
 	dead.boot()
 	s.awaitReady(s.hosts[:3]...)

@@ -48,8 +48,8 @@ func (w *world) backup() *cobra.Command {
 			return errors.New("--server must be host:port")
 		case c.Flags().Changed("keep") && (*keep < 1 || args[1] == "-"):
 			return errors.New("--keep needs a number from 1 and a directory")
-		case args[1] == "-" && terminalWidth(c.OutOrStdout()) > 0:
-			return errors.New("standard output is a terminal; redirect it, or give a file")
+		case args[1] == "-" && isTerminal(c.OutOrStdout()):
+			return errors.New("standard output is a terminal, which would corrupt the data; redirect it, give a file, or omit -t from ssh or kubectl")
 		}
 		return nil
 	})
@@ -70,6 +70,9 @@ func backupReport(b transfer.Backup) []string {
 	text := []string{fmt.Sprintf("Saved %s (%s) from %s to %s", transfer.Megabytes(b.Bytes), plural.Count(int(b.Keys), "key"), b.Server, cmp.Or(b.File, "standard output"))}
 	if b.MayLack != "" {
 		text = append(text, "Warning: "+b.MayLack+".")
+	}
+	if filepath.Ext(b.File) == ".gz" {
+		text = append(text, "Warning: the file is not compressed. To compress it, give - and pipe the output to gzip.")
 	}
 	if !b.Verified {
 		text = append(text, "Warning: the file has no checksum, because that server has rdbchecksum no.")

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -31,7 +32,7 @@ func (f *failure) Error() string {
 	if f.why == nil {
 		return "check failed"
 	}
-	return printable(f.why.Error())
+	return printable(strings.ReplaceAll(f.why.Error(), "\n", "; ")) // errors.Join uses newlines
 }
 
 func (f *failure) Unwrap() error { return f.why }

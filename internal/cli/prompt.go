@@ -16,13 +16,12 @@ import (
 // isInteractive reports whether all standard streams are terminals. A script that was started
 // from a terminal inherits its input, but usually redirects some output.
 func isInteractive(c *cobra.Command) bool {
-	for _, stream := range []any{c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr()} {
-		file, isFile := stream.(*os.File)
-		if !isFile || !term.IsTerminal(int(file.Fd())) {
-			return false
-		}
-	}
-	return true
+	return isTerminal(c.InOrStdin()) && isTerminal(c.OutOrStdout()) && isTerminal(c.ErrOrStderr())
+}
+
+func isTerminal(stream any) bool {
+	file, isFile := stream.(*os.File)
+	return isFile && term.IsTerminal(int(file.Fd()))
 }
 
 // askYes prompts with a question and reports whether the reply is yes. Ctrl-C counts as no.

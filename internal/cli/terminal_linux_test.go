@@ -28,3 +28,12 @@ func terminalWithInput(t *testing.T, typed string) *os.File {
 	require.NoError(t, err)
 	return terminal
 }
+
+// `ssh -tt` from a script creates a terminal without a size, which still converts newlines.
+//
+// Rule: M-40.
+func TestBackupRefusesATerminalWithoutASize(t *testing.T) {
+	backup := (&world{}).backup()
+	backup.SetOut(terminalWithInput(t, ""))
+	require.ErrorContains(t, backup.Args(backup, []string{"mymaster", "-"}), "is a terminal")
+}

@@ -114,7 +114,8 @@ func (w *sparingWriter) Write(p []byte) (int, error) {
 	free, total, err := diskSpace(w.file.Name())
 	reserve := diskReserve(w.written, total)
 	if err == nil && total > 0 && free-int64(len(p)) < reserve {
-		return 0, fmt.Errorf("%w in %s: %s must stay free for a server that may use this disk", errDiskSpace, filepath.Dir(w.file.Name()), Megabytes(reserve))
+		return 0, fmt.Errorf("%w in %s: the file needs at least %s, and %s must stay free for a server that may use this disk",
+			errDiskSpace, filepath.Dir(w.file.Name()), Megabytes(w.written), Megabytes(reserve))
 	}
 	return w.file.Write(p)
 }

@@ -29,16 +29,8 @@ func (s *server) follow(ctx context.Context, address string) error {
 	if address != "" {
 		host, port, _ = net.SplitHostPort(address)
 	}
-	for {
-		err := s.do(ctx, "REPLICAOF", host, port)
-		if survey.Code(err) != "LOADING" {
-			return err
-		}
-		err = sleep(ctx, slowPoll)
-		if err != nil {
-			return err
-		}
-	}
+	_, err := s.askLoaded(ctx, "REPLICAOF", host, port)
+	return err
 }
 
 var disconnectClients = []string{"CLIENT", "KILL", "TYPE", "normal"}
@@ -51,7 +43,7 @@ func (g *Group) announce(ctx context.Context) error {
 // These errors follow a server's address.
 var (
 	errSyncLoop       = errors.New("repeats its full sync; check its log, its disk space and its source's client-output-buffer-limit")
-	errNotReplicating = errors.New("does not replicate the new data; its log has the cause")
+	errNotReplicating = errors.New("does not replicate the new data; check its disk space and its log")
 )
 
 // copying is what awaitServers remembers about a server.

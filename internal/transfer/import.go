@@ -70,6 +70,9 @@ func (g *Group) Import(ctx context.Context, o Source, step func(*Importer, conte
 // Rule: M-43.
 func (i *Importer) Start(ctx context.Context) error {
 	ca, local, err := i.checkStart(ctx)
+	if errors.Is(err, errOtherHistory) {
+		return err // replication may have changed the data
+	}
 	if err != nil {
 		return unchanged(err)
 	}

@@ -36,13 +36,16 @@ func (o origin) isContinuedBy(source *server) bool {
 	return source.position().replID == o.ReplID
 }
 
+var errOtherHistory = errors.New("the source has restarted or has another history than when the import began")
+
 func (i *Importer) checkHistory() error {
 	if i.marks.shared().Origin.isContinuedBy(i.source) {
 		return nil
 	}
 	keys, _ := i.source.keys()
-	return fmt.Errorf("the source has restarted or has another history than when the import began, so it may have lost data; it has %s now. "+
-		"To accept its present data, run the command with --replace and without --finish", plural.Count(int(keys), "key"))
+	copied, _ := i.master().keys()
+	return fmt.Errorf("%w, so it may have lost data. It has %s now, and the group, which follows it, has %d. "+
+		"To accept its present data, run the command with --replace and without --finish; otherwise use --abort", errOtherHistory, plural.Count(int(keys), "key"), copied)
 }
 
 // checkApplied finds commands that a replica has skipped, which its offset does not show.

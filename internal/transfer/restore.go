@@ -45,7 +45,7 @@ func (g *Group) Restore(ctx context.Context, in *Input) (Restore, error) {
 	}
 	err = spool.fill(local, in, &meter{show: g.Progress, what: "read"})
 	if err != nil {
-		return r, unchanged(fmt.Errorf("cannot read the file: %w", err))
+		return r, unchanged(fmt.Errorf("cannot copy the file for checking: %w", err))
 	}
 	err = inOrder(
 		func() error { return g.inspect(ctx, local, spool, in) },

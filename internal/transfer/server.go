@@ -42,6 +42,17 @@ func (s *server) ask(ctx context.Context, command ...string) (any, error) {
 	return answer, err
 }
 
+// askLoaded waits while the server is loading, as it may be after an interrupted command.
+func (s *server) askLoaded(ctx context.Context, command ...string) (any, error) {
+	for {
+		answer, err := s.ask(ctx, command...)
+		if survey.Code(err) != "LOADING" {
+			return answer, err
+		}
+		_ = sleep(ctx, slowPoll) // the next request fails if ctx has ended
+	}
+}
+
 func (s *server) do(ctx context.Context, command ...string) error {
 	_, err := s.ask(ctx, command...)
 	return err
@@ -70,7 +81,7 @@ func (s *server) settings(ctx context.Context) (reply.Fields, error) {
 }
 
 func (s *server) modules(ctx context.Context) ([]reply.Fields, error) {
-	answer, err := s.ask(ctx, "MODULE", "LIST")
+	answer, err := s.askLoaded(ctx, "MODULE", "LIST")
 	return survey.ListOf(answer), err
 }
 

@@ -62,7 +62,7 @@ func (l *localServer) trialConfig(ctx context.Context, port, password string, c 
 }
 
 func (l *localServer) moduleLines(ctx context.Context) (lines []string, err error) {
-	answer, err := l.ask(ctx, "MODULE", "LIST")
+	answer, err := l.askLoaded(ctx, "MODULE", "LIST")
 	modules, _ := answer.([]any)
 	for _, module := range modules {
 		// Built-in modules have no file.
