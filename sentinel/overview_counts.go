@@ -28,9 +28,11 @@ func (n *FailoverCounts) countSwitch(r *Report) {
 
 // countAbort counts the aborted attempt whose result is in m's open report.
 func (m *master) countAbort() {
-	// Candidates routinely lose an election during an outage, and one of them then leads the failover.
-	lostDuringOutage := m.sdown && m.openReport.Result == "not_elected"
-	if !lostDuringOutage && !m.openReport.onlyMembers() {
+	// Candidates compete during an outage, and to record a switch that the servers have made themselves.
+	// They routinely lose an election, and one of them then leads.
+	competes := m.sdown || !m.failover.kind.isManual()
+	lostToPeer := competes && m.openReport.Result == "not_elected"
+	if !lostToPeer && !m.openReport.onlyMembers() {
 		m.failovers.Failed++
 	}
 }

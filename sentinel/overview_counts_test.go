@@ -73,3 +73,16 @@ func TestSwitchByAPeerOutdatesTheOwnDuration(t *testing.T) {
 	w.c.saySwitchHeard(m, endpointText{"10.0.0.1", 6379})
 	require.Equal(t, FailoverCounts{Switched: 2, Measured: true, Duration: led.Duration}, w.c.overview(m).Failovers)
 }
+
+// The Sentinels also hold an election without an outage, to record a switch that a cluster has made.
+//
+// Rule: O-24b.
+func TestSplitVoteWithoutAnOutageFailsOnlyARequest(t *testing.T) {
+	for kind, want := range map[failoverKind]uint64{automatic: 0, ofHandover: 0, ofDispute: 0, byHand: 1, coordinated: 1} {
+		w := alone(t, 1)
+		m := w.c.masters[0]
+		m.sdown, m.failover.kind = false, kind
+		w.c.lostElection(m)
+		require.Equal(t, want, w.c.overview(m).Failovers.Failed, kind)
+	}
+}
