@@ -131,6 +131,7 @@ func (t printer) master(m *master) {
 			t.option(o, &m.options)
 		}
 	}
+	t.journal(&m.instance)
 	t.endRow()
 }
 
@@ -151,6 +152,7 @@ func (t printer) replica(r *replica) {
 	t.num("slave-priority", int64(r.info.Priority))
 	t.num("slave-repl-offset", r.info.Offset)
 	t.str("replica-announced", "1")
+	t.journal(&r.instance)
 	t.endRow()
 }
 

@@ -68,6 +68,7 @@ type master struct {
 	turnedAway    []turnedAway    // hellos that did not count
 
 	conditions []serverCondition // reported by supervisors (M-26)
+	journals   []serverJournal
 	final      finalOffset
 
 	copies    copyMemory // what is known about the group's data (D-2)

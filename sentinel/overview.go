@@ -57,6 +57,7 @@ type Overview struct {
 	QuorateOK     bool   `json:"-"`
 
 	Failovers FailoverCounts `json:"-"`
+	Journal   JournalReach   `json:"-"`
 
 	Addr           replication.Addr `json:"-"` // Address, by both host name and IP
 	Voters         int              `json:"-"` // Sentinels that count toward the majority, including this one
@@ -167,6 +168,7 @@ func (c *Core) overview(m *master) Overview {
 	o.Resources, o.Health = m.currentInstance().resources(), HealthOf(c.serverProblems(m))
 	o.Problems = c.problems(c.findings(m))
 	o.Failovers = m.failovers
+	o.Journal = m.journalReach()
 	if verdict == VerdictNotReady {
 		o.NotReadyReason = c.notReady(m)
 	}

@@ -61,6 +61,7 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 	monitored := server != nil
 	if monitored {
 		c.recordRevision(server, texts)
+		m.recordJournal(addr, texts[membership.Journal])
 	}
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return

@@ -27,7 +27,7 @@ var (
 	// profilePaths are the options whose relative paths start at the profile's directory.
 	profilePaths = []string{"socket", "pass-file", "cacert", "cacertdir", "cert", "key", "instance-pass-file", "requirepass-file", "masterauth-file"}
 	// profileOptions are the flags that a profile can set. None of them confirms or forces an action.
-	profileOptions = append([]string{"sentinel", "user", "tls", "sni", "instance-user", "probe", "master", "http", "stop-timeout", "user-pass-file"}, profilePaths...)
+	profileOptions = append([]string{"sentinel", "user", "tls", "sni", "instance-user", "probe", "master", "http", "stop-timeout", "journal", "journal-size", "user-pass-file"}, profilePaths...)
 	addressFlags   = []string{"host", "port", "socket", "sentinel", "uri", "config", "probe"}
 	passwordFlags  = []string{"pass", "pass-file", "askpass"}
 )

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,6 +29,8 @@ type serverOptions struct {
 	serverd.Options
 	reach                   reach
 	requirePass, masterAuth string
+	journalAge, journalSize string
+	checkOnly               bool
 	userPasswords           []string
 }
 
@@ -59,6 +62,9 @@ func serverCommand() *cobra.Command {
 	f.StringVar(&o.ModuleDir, "module-dir", os.Getenv("GOSENTINEL_MODULE_DIR"), "load the modules in this `directory`, if it exists (default: GOSENTINEL_MODULE_DIR)")
 	f.StringVar(&o.HTTP, "http", defaultProbe, "`address` for /livez and /readyz, or no")
 	f.DurationVar(&o.StopTimeout, "stop-timeout", 20*time.Second, "after SIGTERM, try to move the master, or wait for another replica, for this `duration`")
+	f.StringVar(&o.journalAge, "journal", "no", "keep replaced append-only files for this `duration`, for restore --at")
+	f.StringVar(&o.journalSize, "journal-size", "", "limit those files to this `size`, such as 20gb (default: a quarter of the disk)")
+	f.BoolVar(&o.checkOnly, "check", false, "check these options and exit")
 	o.reach.register(c)
 	wrongUsage(c)
 	return c
@@ -71,6 +77,9 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 	}
 	if err != nil {
 		return &failure{statusUsage, err}
+	}
+	if o.checkOnly {
+		return nil
 	}
 	// The first call has printed the warnings about the options.
 	quiet := &cobra.Command{}
@@ -116,6 +125,10 @@ func (o *serverOptions) complete() error {
 	case o.reach.askPassword || o.reach.only:
 		return errors.New("--askpass and --only cannot be used, because the supervisor keeps connecting to all Sentinels")
 	}
+	err := o.completeJournal()
+	if err != nil {
+		return err
+	}
 	if o.requirePass != "" {
 		o.Passwords = append(o.Passwords, serverd.PasswordFile{User: "default", Path: o.requirePass})
 	}
@@ -138,5 +151,26 @@ func (o *serverOptions) complete() error {
 		return fmt.Errorf("--http: %w", err)
 	}
 	o.HTTP = address.String()
+	return nil
+}
+
+func (o *serverOptions) completeJournal() (err error) {
+	isOn, err := syntax.Bool(o.journalAge)
+	if err == nil && !isOn {
+		return nil
+	}
+	// A bare 24 probably means hours, and 24 seconds would delete the journal.
+	o.Journal.Age, err = syntax.Duration(o.journalAge, 0)
+	if err != nil || o.Journal.Age < time.Second {
+		return fmt.Errorf("--journal %q: expected a duration such as 24h, or no", o.journalAge)
+	}
+	if o.journalSize == "" {
+		return nil
+	}
+	const leastBytes = 1_000_000 // a smaller number probably lacks its unit
+	o.Journal.Bytes, err = syntax.Size(o.journalSize, leastBytes, math.MaxInt64)
+	if err != nil {
+		return fmt.Errorf("--journal-size %q: expected a size of at least 1mb, such as 20gb", o.journalSize)
+	}
 	return nil
 }

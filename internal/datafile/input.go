@@ -25,7 +25,7 @@ func newInput(r io.Reader) *input {
 }
 
 func (in *input) fail(err error) {
-	if in.err != nil {
+	if err == nil || in.err != nil {
 		return
 	}
 	in.err = err

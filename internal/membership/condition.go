@@ -24,6 +24,9 @@ const (
 // FinalOffset is the code of a server that is saving before it exits. The text is its replication offset.
 const FinalOffset = "final-offset"
 
+// Journal is the code of a server with a journal. The text is a timeline.Summary.
+const Journal = "journal"
+
 // MaxConditionBytes has room for a cause and for a repair that names several long paths.
 const MaxConditionBytes = 1024
 

@@ -47,6 +47,9 @@ func groupSize(reports []Report) int {
 	return size
 }
 
+// Majority is the number of Sentinels that speak for the group.
+func Majority(reports []Report) int { return quorum.Majority(max(groupSize(reports), 1)) }
+
 // NotReady says why a majority of the Sentinels does not count the server, or returns "".
 //
 // Rule: M-11.

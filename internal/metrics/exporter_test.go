@@ -20,6 +20,7 @@ func masterNamed(name string) sentinel.Overview {
 		Name: name, Address: "[::1]:6379", Replicas: 2, OKReplicas: 1, Sentinels: 3, OKSentinels: 3, Quorum: 2, Quorate: "OK", QuorateOK: true,
 		LastPongMS: 1500, LagBytes: &lag, SwitchedAt: 2000, Ready: true, DownAfterMS: 1000, Resources: &sentinel.ServerResources{},
 		Failovers: sentinel.FailoverCounts{Switched: 1, LedLast: true, Duration: time.Second, Measured: true},
+		Journal:   sentinel.JournalReach{Oldest: 1, Newest: 2},
 		Problems:  &sentinel.Problems{{Master: name, Code: "host-loss", Text: "one host"}, {Master: name, Code: "host-loss", Text: "another"}},
 	}
 }

@@ -72,6 +72,12 @@ var columns = []column{
 	{"gosentinel_master_last_failover_led", "1 if this Sentinel led the master's last failover, 0 if it did not.", false, false, func(o *sentinel.Overview) (float64, bool) {
 		return is(o.Failovers.LedLast), o.Failovers.Switched > 0
 	}},
+	{"gosentinel_master_journal_oldest_timestamp_seconds", "Unix time of the oldest second that a live server's journal can restore exactly.", false, false, func(o *sentinel.Overview) (float64, bool) {
+		return float64(o.Journal.Oldest), o.Journal.Oldest != 0
+	}},
+	{"gosentinel_master_journal_newest_timestamp_seconds", "Unix time of the newest second that a live server's journal can restore exactly.", false, false, func(o *sentinel.Overview) (float64, bool) {
+		return float64(o.Journal.Newest), o.Journal.Newest != 0
+	}},
 }
 
 // masters are the families of all masters.

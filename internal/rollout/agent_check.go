@@ -90,6 +90,10 @@ func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setu
 		if err != nil {
 			return after, change, rejection(err)
 		}
+		_, err = h.gosentinel("server", "--check", "--profile", filepath.Join(dir, "supervisor.conf"), "--", "server")
+		if err != nil {
+			return after, change, errors.New("supervisor.conf: " + strings.ReplaceAll(err.Error(), dir, h.dir))
+		}
 	}
 	return after, change, h.checkSentinel(dir)
 }

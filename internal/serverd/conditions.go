@@ -20,6 +20,7 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.BackupOverdue, Text: s.backupFailure()},
 		{Code: membership.Revision, Text: s.revision()},
 		{Code: membership.NewestRevision, Text: s.newerRevision},
+		{Code: membership.Journal, Text: s.journalSummary()},
 	} {
 		if condition.Text != "" {
 			args = append(args, "CONDITION", condition.Code, membership.ConditionText(condition.Text))

@@ -24,6 +24,7 @@ import (
 	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
+	"gosentinel/internal/timeline"
 	"gosentinel/internal/web"
 	"gosentinel/replication"
 )
@@ -40,6 +41,7 @@ type Options struct {
 	ModuleDir   string // or ""
 	HTTP        string // the address of the probes, or ""
 	StopTimeout time.Duration
+	Journal     timeline.Limits // an Age of 0 turns it off
 	Log         *slog.Logger
 	// Login returns the current credentials and certificates for the Sentinels.
 	Login func() (survey.Options, error)
@@ -57,6 +59,7 @@ type supervisor struct {
 	watchers     []*secretfile.Watcher
 	notReady     atomic.Pointer[string]
 	configStatus atomic.Pointer[ConfigStatus]
+	journal      journaling
 	// mayReload is set once nothing would undo a reload of the user "default".
 	mayReload atomic.Bool
 	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
@@ -112,6 +115,7 @@ func Run(o Options) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	s.openJournal()
 	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.control.socket),
 		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof\n")
 	staleSocket := modifiedAt(s.control.socket)
@@ -168,6 +172,7 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	defer skipLeave()
 	serving, beginStop := context.WithCancel(running)
 	defer beginStop()
+	go s.keepJournal(running)
 	var workers sync.WaitGroup
 	workers.Go(func() {
 		s.trackReadiness(serving)

@@ -43,6 +43,7 @@ func (s *supervisor) register(ctx context.Context) []membership.Report {
 			s.synchronous = r.Synchronous
 		}
 	}
+	s.shareWithJournal(reports)
 	s.updateKnown(reports, slices.Concat(peers...))
 	return reports
 }

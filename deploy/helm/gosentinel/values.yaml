@@ -29,6 +29,9 @@ server:
   maxmemoryPercent: 50
   # Further lines of redis.conf, such as "appendfsync always".
   extraConfig: ""
+  # How far "restore --at" can go back, such as 24h. Deleted data stays on the volume as long.
+  journal: ""
+  journalSize: "" # such as 4gb; by default a quarter of the volume
   # sentinel and proxy accept the following values too.
   podLabels: {}
   priorityClassName: ""

@@ -62,6 +62,17 @@ func (c *Command) Slot(args [][]byte) int {
 	return slot
 }
 
+// Keys returns a request's keys and shard channels.
+func (c *Command) Keys(args [][]byte) (keys [][]byte) {
+	for _, spec := range c.keys {
+		first, last := spec.locate(args)
+		for k := first; k <= last && k < len(args); k += spec.step {
+			keys = append(keys, args[k])
+		}
+	}
+	return keys
+}
+
 func noKeys() (first, last int) { return 0, -1 }
 
 // locate returns the positions of the first and the last key. They may lie past the end of args.

@@ -13,7 +13,7 @@ var purePackages = []string{
 	"cluster", "conf", "guard", "quorum", "replication", "sentinel",
 	"internal/acl", "internal/bestcopy", "internal/command", "internal/doctor", "internal/drain", "internal/escape", "internal/health", "internal/promotion",
 	"internal/hostplan", "internal/membership", "internal/ordered", "internal/plural", "internal/reply", "internal/resp", "internal/retention", "internal/revision", "internal/rng",
-	"internal/syncrep", "internal/syntax",
+	"internal/syncrep", "internal/syntax", "internal/timeline",
 	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/isolation", "internal/proxy/slots", "internal/testkit/sim",
 }
 

@@ -28,6 +28,12 @@ spec:
             - --master={{ .Values.sentinel.masterSet }}
             - --http=:8080
             - --stop-timeout=10m
+            {{- with .Values.server.journal }}
+            - --journal={{ . }}
+            {{- end }}
+            {{- with .Values.server.journalSize }}
+            - --journal-size={{ . }}
+            {{- end }}
             - --requirepass-file=/etc/gosentinel/password
             - --masterauth-file=/etc/gosentinel/password
             - --user-pass-file={{ include "gosentinel.user" . }}=/etc/gosentinel/password
