@@ -34,7 +34,7 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/retention ./internal/revision ./internal/rng ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/retention ./internal/revision ./internal/rng ./internal/timeline ./internal/testkit/scenario ./internal/testkit/sim
 
 .PHONY: help
 help: ## list the targets
@@ -130,7 +130,7 @@ test-all: clients ## test, then test-rest: everything that CI runs
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross-all vulncheck packages-equal bench-smoke bench-quick \
-	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential outages power-cuts transfers chaos kubernetes
+	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential outages power-cuts transfers moments chaos kubernetes
 
 .PHONY: nightly nightly-parts
 nightly: ## the tests that are too slow for CI; PARTS='race fuzz' selects
@@ -436,6 +436,12 @@ power-cuts: build servers ## cut the power of a whole group CUTS=50 times on ext
 .PHONY: transfers
 transfers: build servers ## backup, restore and import on every server, with each fault at each step
 	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers $(INTEGRATION) ./transfer -args -every-fault
+
+MOMENTS := 50
+.PHONY: moments
+moments: build servers ## restore MOMENTS=50 seconds of the journal across faults on every server; SEED=42 repeats a run; needs root
+	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
+		$(INTEGRATION) -v ./outages -run '^TestSeededMoments$$' -args -moments $(MOMENTS) -seed $(or $(SEED),$$(date +%s))
 
 RESTARTS :=
 .PHONY: restarts

@@ -77,6 +77,22 @@ func (r *release) runScenarios() {
 		r.run("kubectl delete pvc --wait=false" + sentinels + "; kubectl delete pod" + sentinels)
 	})
 	r.restoreBackup()
+	r.undoFlush()
+}
+
+// Rule: M-86.
+func (r *release) undoFlush() {
+	r.upgrade("server.journal=24h")
+	r.settle(3)
+	inMaster := "kubectl exec " + r.master() + " -c server -- /opt/gosentinel/"
+	r.until(inMaster+"gosentinel journal mymaster", r.master()+`\S+ +exact`)
+	for _, options := range []string{" --keys state", ""} {
+		r.run("sleep 2; " + query(r.master(), "FLUSHDB") + "; sleep 2") // a flush needs a second of its own
+		undo := r.run(inMaster + "gosentinel journal mymaster | grep -o 'gosentinel restore.*' | tail -1")
+		r.run(inMaster + undo + " --yes" + options)
+		require.Equal(r.t, "saved", r.run(query(r.master(), "GET state")))
+	}
+	r.settle(3)
 }
 
 func (r *release) crashMaster(script string) { r.crash(r.master(), script) }

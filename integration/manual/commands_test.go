@@ -35,11 +35,11 @@ var testedElsewhere = regexp.MustCompile(strings.Join([]string{
 	`^gosentinel replay `,                        // integration.TestRecordedFailoverReplays
 	`^gosentinel events`, `--watch`, `v1/events`, // these never exit
 	`SENTINEL FORGET`, `^gosentinel (forget|failover --from) `, // TestDayTwoOperations
-	`grep master_link_status`,              // needs a replica: TestDayTwoOperations
-	`^gosentinel merge-config `,            // needs a state file: TestMigrationAndRollback
-	`^redis-cli -h 10\.0\.0\.1 .*CONFIG`,   // sample output of doctor: integration/doctor_test.go
-	`SENTINEL MONITOR`,                     // sentinel.TestMonitor
-	`^gosentinel (backup|restore|import) `, // integration/transfer
+	`grep master_link_status`,                      // needs a replica: TestDayTwoOperations
+	`^gosentinel merge-config `,                    // needs a state file: TestMigrationAndRollback
+	`^redis-cli -h 10\.0\.0\.1 .*CONFIG`,           // sample output of doctor: integration/doctor_test.go
+	`SENTINEL MONITOR`,                             // sentinel.TestMonitor
+	`^gosentinel (backup|restore|import|journal) `, // integration/transfer
 }, "|"))
 
 // The single commands of all other pages succeed against a healthy deployment that has

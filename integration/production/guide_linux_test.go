@@ -90,6 +90,18 @@ func (s *site) backUpAndRestore() {
 	require.Contains(s.t, s.run(s.master().admin("6379", "FLUSHALL")), "OK")
 	h.run("gosentinel restore mymaster /var/lib/gosentinel-backup/mymaster/*.rdb --yes")
 	require.NoError(s.t, s.writer.Verify(patience))
+	s.undoFlush(h)
+}
+
+// Rule: M-86.
+func (s *site) undoFlush(master *host) {
+	at := strings.TrimSpace(master.script("sleep 1; date -u +%FT%TZ; sleep 1"))
+	require.Contains(s.t, s.run(master.admin("6379", "FLUSHALL")), "OK")
+	adapt := strings.NewReplacer("10m", at, "cart:", "", "restore mymaster", "restore mymaster --yes")
+	for _, heading := range []string{"Bring back some keys", "Find the time", "Save an earlier second", "Return the whole group"} {
+		master.script(adapt.Replace(strings.Join(s.commands(heading), "\n")))
+		require.NoError(s.t, s.writer.Verify(patience))
+	}
 }
 
 // each finishes a step on all hosts before the next.

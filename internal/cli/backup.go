@@ -24,36 +24,52 @@ import (
 func (w *world) backup() *cobra.Command {
 	var o transferCommand
 	c := &cobra.Command{
-		Use:   "backup MASTER FILE|DIRECTORY|-",
+		Use:   "backup MASTER|CLUSTER FILE|DIRECTORY|-",
 		Short: "Save a snapshot of a group's data",
 		Long: "Saves an RDB file with every write acknowledged so far, from a replica if one is\n" +
 			"in sync. The file appears only when it is complete and verified. In a directory,\n" +
 			"it gets a dated name. With -, it goes to standard output.\n\n" +
 			"Without a master or Sentinels, it saves this host's copy and says what that may\n" +
-			"lack.",
-		Example: "  gosentinel backup mymaster backup.rdb\n  gosentinel backup mymaster /var/backups --keep 7",
+			"lack. With --at, it saves an earlier second from this host's journal.\n\n" +
+			"For a Redis Cluster, it pauses writes briefly, and saves a dated set with all\n" +
+			"shards at one moment in the directory.",
+		Example: "  gosentinel backup mymaster backup.rdb\n  gosentinel backup mymaster /var/backups --keep 7\n  gosentinel backup mymaster before.rdb --at 10m",
 	}
 	keep := c.Flags().Int("keep", 0, "delete all but the newest `N` of this group's backups in the directory, and the last before a sharp fall")
 	server := c.Flags().String("server", "", "save the copy of the server at this `host:port`, whatever its role")
+	maxPause := c.Flags().Duration("max-pause", transfer.DefaultMaxPause, "pause the writes of a cluster for at most this `duration`")
+	checkMoment := o.registerMoment(c)
 	o.directServer = func(group string) string {
 		if *server == "" && o.noSentinel != nil {
 			return installedServer(c, group)
 		}
 		return *server
 	}
-	c.Args = cobra.MatchAll(arguments(0, "MASTER", "FILE"), func(c *cobra.Command, args []string) error {
+	c.Args = cobra.MatchAll(arguments(0, "MASTER", "FILE"), checkMoment, func(c *cobra.Command, args []string) error {
 		_, _, invalid := net.SplitHostPort(*server)
 		switch {
 		case c.Flags().Changed("server") && invalid != nil:
 			return errors.New("--server must be host:port")
 		case c.Flags().Changed("keep") && (*keep < 1 || args[1] == "-"):
 			return errors.New("--keep needs a number from 1 and a directory")
+		case o.moment != nil && *keep > 0:
+			return errors.New("--keep cannot be used with --at")
+		case *maxPause < time.Millisecond || *maxPause > time.Minute:
+			return errors.New("--max-pause must be from 1ms to 1m")
 		case args[1] == "-" && isTerminal(c.OutOrStdout()):
 			return errors.New("standard output is a terminal, which would corrupt the data; redirect it, give a file, or omit -t from ssh or kubectl")
 		}
 		return nil
 	})
-	return o.command(w, c, func(ctx context.Context, g *transfer.Group, path string) (any, []string, error) {
+	return o.command(w, c, func(ctx context.Context, g *transfer.Group, args []string) (any, []string, error) {
+		path := args[0]
+		if g.IsCluster() {
+			b, err := g.BackUpCluster(ctx, path, *keep, *maxPause)
+			return b, clusterBackupReport(b), err
+		}
+		if c.Flags().Changed("max-pause") {
+			o.notice("Warning: --max-pause has no effect, because the backup of a single master pauses nothing.")
+		}
 		var b transfer.Backup
 		var err error
 		if path == "-" {
@@ -68,6 +84,7 @@ func (w *world) backup() *cobra.Command {
 
 func backupReport(b transfer.Backup) []string {
 	text := []string{fmt.Sprintf("Saved %s (%s) from %s to %s", transfer.Megabytes(b.Bytes), plural.Count(int(b.Keys), "key"), b.Server, cmp.Or(b.File, "standard output"))}
+	text = append(text, momentText(b.Provenance)...)
 	if b.MayLack != "" {
 		text = append(text, "Warning: "+b.MayLack+".")
 	}
@@ -77,10 +94,21 @@ func backupReport(b transfer.Backup) []string {
 	if !b.Verified {
 		text = append(text, "Warning: the file has no checksum, because that server has rdbchecksum no.")
 	}
-	for _, path := range b.Protected {
+	return append(text, pruningReport(b.Protected, b.Pruned)...)
+}
+
+func clusterBackupReport(b transfer.ClusterBackup) []string {
+	return append([]string{
+		fmt.Sprintf("Saved %s (%s) from %s to %s", transfer.Megabytes(b.Bytes), plural.Count(int(b.Keys), "key"), plural.Count(len(b.Shards), "shard"), b.Directory),
+		fmt.Sprintf("Writes were paused for %d ms.", b.PauseMS),
+	}, pruningReport(b.Protected, b.Pruned)...)
+}
+
+func pruningReport(protected, pruned []string) (text []string) {
+	for _, path := range protected {
 		text = append(text, "Warning: keeping "+path+", because the next backup has at most half of its data. Delete it if that fall was intended.")
 	}
-	for _, path := range b.Pruned {
+	for _, path := range pruned {
 		text = append(text, "Deleted "+path)
 	}
 	return text
@@ -99,42 +127,6 @@ func installedServer(c *cobra.Command, group string) string {
 		return ""
 	}
 	return settings.Address()
-}
-
-func (w *world) restore() *cobra.Command {
-	var o transferCommand
-	c := &cobra.Command{
-		Use:   "restore MASTER FILE|DIRECTORY|-",
-		Short: "Replace a group's data with a snapshot",
-		Long: "Checks that the file loads, backs up the present data, and replaces it on every\n" +
-			"server. Run it on the host of one of the servers, which becomes the master.\n" +
-			"It continues if the ssh connection drops. After another interruption, repeat it.\n\n" +
-			"It accepts an RDB or append-only file, also with gzip, and an appendonlydir.",
-		Example: "  gosentinel restore mymaster backup.rdb --dry-run\n  gosentinel restore mymaster backup.rdb",
-	}
-	o.registerConfirmation(c)
-	var input transfer.Input
-	c.Flags().BoolVar(&input.Partial, "partial", false, "accept an append-only file up to its first damage, or one file of an appendonlydir")
-	c.Flags().BoolVar(&input.LowMemory, "low-memory", false, "check a snapshot without loading a second copy (automatic if that does not fit)")
-	c.Args = cobra.MatchAll(arguments(0, "MASTER", "FILE"), func(_ *cobra.Command, args []string) error {
-		if args[1] == "-" && !o.yes && !o.dryRun {
-			return errors.New("cannot prompt for confirmation while reading standard input: pass --yes")
-		}
-		return nil
-	})
-	return o.command(w, c, func(ctx context.Context, g *transfer.Group, path string) (any, []string, error) {
-		defer input.Close()
-		err := input.Open(path, c.InOrStdin())
-		if err != nil {
-			return nil, nil, err
-		}
-		r, err := g.Restore(ctx, &input)
-		text := []string{fmt.Sprintf("Restored %s to %s.", plural.Count(int(r.Keys), "key"), r.Master)}
-		if r.AppendOnly != "" {
-			text = append(text, "The replaced append-only files are in "+r.AppendOnly)
-		}
-		return r, append(text, "To undo it: "+r.Undo), err
-	})
 }
 
 // scheduledBackups is where gosentinel-backup@.service writes.

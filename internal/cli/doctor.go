@@ -45,6 +45,7 @@ func (e *examiner) examine(ctx context.Context, checks []doctor.Check, between t
 	after.Names, after.TLS = lookUp(ctx, second), e.certificates(ctx, after)
 	before.Names, before.TLS = after.Names, after.TLS
 	e.complete(ctx, before, after, took)
+	e.journals = doctor.JournalReach(after)
 	return doctor.Lasting(doctor.Run(before, checks), doctor.Run(after, checks)), ctx.Err()
 }
 
@@ -95,6 +96,8 @@ type diagnosis struct {
 	OK         []string         `json:"ok"` // ids of checks that found nothing
 	// NeedsLogin are the checks that are incomplete because servers rejected doctor's login.
 	NeedsLogin []string `json:"needs_login,omitempty"`
+	// Journals says how far back the journal of each group reaches.
+	Journals []string `json:"journals,omitempty"`
 
 	passwords bool // the run needed one, so the fixes do too
 }
@@ -179,6 +182,9 @@ func (d *diagnosis) writeText(out io.Writer) error {
 	}
 	for _, why := range whys {
 		fmt.Fprintf(&b, "? not checked: %s\n    %s\n", strings.Join(same[why], ", "), why)
+	}
+	for _, line := range d.Journals {
+		b.WriteString(line + "\n")
 	}
 	fmt.Fprintf(&b, "%s; %s passed, %d incomplete\n", plural.Count(len(d.Findings), "finding"), plural.Count(len(d.OK), "check"), len(d.NotChecked))
 	_, err := io.WriteString(out, printableLines(b.String()))

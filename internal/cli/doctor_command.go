@@ -82,6 +82,7 @@ func (o *doctorOptions) run(ctx context.Context, s *session) error {
 		return err
 	}
 	d := diagnose(results)
+	d.Journals = e.journals
 	d.passwords = e.login != nil || s.reach.password != "" || s.reach.askPassword || os.Getenv("REDISCLI_AUTH") != ""
 	write := d.writeText
 	if s.form.output == "json" {

@@ -24,6 +24,8 @@ import (
 //
 // Rule: O-71.
 type examiner struct {
+	journals []string // from the last pass
+
 	first     string // the Sentinel that leads to the others
 	sentinels *survey.Asker
 	instances *survey.Asker // nil: they are reached like the Sentinels

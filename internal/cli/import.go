@@ -52,6 +52,7 @@ func (w *world) importData() *cobra.Command {
 	f.StringVar(&o.certFile, "source-cert", "", "client certificate `file` for the source")
 	f.StringVar(&o.keyFile, "source-key", "", "private key `file` of that certificate")
 	f.StringVar(&o.hostName, "source-sni", "", "expect this `name` in the source's certificate")
+	o.noCluster = "which this command does not support; restore a backup of the source instead"
 	return o.command(w, c, o.run)
 }
 
@@ -100,7 +101,7 @@ func (o *importCommand) readSourceTLS() error {
 	return nil
 }
 
-func (o *importCommand) run(ctx context.Context, g *transfer.Group, _ string) (any, []string, error) {
+func (o *importCommand) run(ctx context.Context, g *transfer.Group, _ []string) (any, []string, error) {
 	step := (*transfer.Importer).Start
 	switch {
 	case o.finish:

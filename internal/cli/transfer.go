@@ -23,13 +23,16 @@ type transferCommand struct {
 	yes, dryRun bool
 	// directServer, if set, returns the server to use instead of the Sentinels, or "".
 	directServer func(group string) string
+	// noCluster completes a sentence about a Redis Cluster if the command cannot handle one.
+	noCluster string
+	moment    *transfer.Moment
 }
 
 // errDryRun ends a dry run where the operator would be prompted.
 var errDryRun = errors.New("dry run")
 
 // transferStep does the work of a command. It returns the JSON document and the text to print.
-type transferStep func(ctx context.Context, g *transfer.Group, argument string) (document any, text []string, err error)
+type transferStep func(ctx context.Context, g *transfer.Group, args []string) (document any, text []string, err error)
 
 func (o *transferCommand) registerConfirmation(c *cobra.Command) {
 	c.Flags().BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
@@ -50,7 +53,7 @@ func (o *transferCommand) command(w *world, c *cobra.Command, step transferStep)
 			return &failure{statusNotSo, err}
 		}
 		defer g.Close()
-		document, text, err := step(ctx, g, args[1])
+		document, text, err := step(ctx, g, args[1:])
 		o.progress("")
 		if errors.Is(err, errDryRun) {
 			text, err = []string{"The checks have passed. Nothing was changed."}, nil
@@ -67,6 +70,7 @@ func (o *transferCommand) command(w *world, c *cobra.Command, step transferStep)
 
 func (o *transferCommand) groupOptions(ctx context.Context, name string) (transfer.Options, error) {
 	options := transfer.Options{Name: name, SentinelLogin: o.connection, ServerLogin: o.connection, Progress: o.progress, Notice: o.notice, Confirm: o.confirm}
+	options.Moment = o.moment
 	login, err := o.login(o.session)
 	if err != nil {
 		return options, &failure{statusUsage, err}
@@ -88,7 +92,8 @@ func (o *transferCommand) groupOptions(ctx context.Context, name string) (transf
 		return options, err
 	}
 	if slices.ContainsFunc(sentinels, func(m *groupMember) bool { return slices.Contains(m.clusters, m.owner(name)) }) {
-		return options, refuse("%s is a Redis Cluster, which this command does not support", name)
+		options.ClusterSeeds, err = o.clusterSeeds(sentinels, name)
+		return options, err
 	}
 	// A Sentinel that has missed a failover still names the former master.
 	sentinels = slices.DeleteFunc(sentinels, func(m *groupMember) bool { return m.Master(name) == nil })
@@ -99,6 +104,27 @@ func (o *transferCommand) groupOptions(ctx context.Context, name string) (transf
 		options.Sentinels = append(options.Sentinels, m.Address)
 	}
 	return options, nil
+}
+
+// clusterSeeds returns the masters of a cluster that some Sentinel considers up.
+func (o *transferCommand) clusterSeeds(sentinels group, name string) (seeds []string, err error) {
+	if o.noCluster != "" {
+		return nil, refuse("%s is a Redis Cluster, %s", name, o.noCluster)
+	}
+	for _, m := range sentinels {
+		if m.owner(name) != name {
+			return nil, refuse("%s is one shard of a Redis Cluster; give the cluster's name, %s", name, m.owner(name))
+		}
+		for _, shard := range m.Masters {
+			if m.owner(shard.Name) == name && !shard.Fields.Down() && !slices.Contains(seeds, shard.Fields.Address()) {
+				seeds = append(seeds, shard.Fields.Address())
+			}
+		}
+	}
+	if len(seeds) == 0 {
+		return nil, refuse("the Sentinels know no running master of the cluster %s", name)
+	}
+	return seeds, nil
 }
 
 // terminalWidth returns 0 if a stream is not a terminal.

@@ -29,6 +29,7 @@ type Backup struct {
 	Protected []string `json:"protected,omitempty"`
 	// MayLack is set if no master has confirmed that the file has every acknowledged write.
 	MayLack string `json:"may_lack,omitempty"`
+	Provenance
 }
 
 // BackUp writes a snapshot with every write that the master has acknowledged so far. Without a
@@ -37,6 +38,9 @@ type Backup struct {
 // Rule: M-40.
 func (g *Group) BackUp(ctx context.Context, out io.Writer) (Backup, error) {
 	return g.verified(out, func(out *snapshotWriter, b *Backup) error {
+		if g.Moment != nil {
+			return g.backUpMoment(ctx, out, b)
+		}
 		err := g.checkMaster(ctx)
 		if errors.Is(err, errNoMaster) {
 			return g.backUpLastCopy(ctx, out, b, err)
@@ -127,6 +131,8 @@ func (g *Group) BackUpTo(ctx context.Context, path string, keep int) (Backup, er
 	info, err := os.Stat(path)
 	isDirectory := err == nil && info.IsDir()
 	switch {
+	case isDirectory && g.Moment != nil: // it must not count as a recent backup
+		path = filepath.Join(path, datedName(g.Name+"-at", g.Moment.At.Time()))
 	case isDirectory:
 		path = filepath.Join(path, datedName(g.Name, time.Now()))
 	case keep > 0 || strings.HasSuffix(path, "/"):

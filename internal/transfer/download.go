@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	copyBuffer  = 1 << 20
-	dialTimeout = 10 * time.Second
+	copyBuffer       = 1 << 20
+	connectionBuffer = 64 << 10
+	dialTimeout      = 10 * time.Second
 	// endMarkBytes is the length of the random text that ends a snapshot of unknown size.
 	endMarkBytes = 40
 )
@@ -37,10 +38,13 @@ func (c *replicaConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// dialAsReplica logs in and announces an address that no Sentinel monitors. The connection ends with ctx.
-//
-// Rule: M-40.
-func (s *server) dialAsReplica(ctx context.Context) (*replicaConn, error) {
+func (c *replicaConn) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(replyTimeout))
+	return c.Conn.Write(p)
+}
+
+// dial logs in. The connection ends with ctx.
+func (s *server) dial(ctx context.Context) (*replicaConn, error) {
 	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn, err := new(redial.Dialer).Dial(dialing, s.address, s.login.TLS)
@@ -49,13 +53,30 @@ func (s *server) dialAsReplica(ctx context.Context) (*replicaConn, error) {
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
 	c := &replicaConn{Conn: conn}
-	c.in = bufio.NewReader(c)
-	err = c.logIn(s.login.User, s.login.Password)
+	c.in = bufio.NewReaderSize(c, connectionBuffer)
+	return c, c.logIn(s.login.User, s.login.Password)
+}
+
+// dialAsReplica announces an address that no Sentinel monitors.
+//
+// Rule: M-40.
+func (s *server) dialAsReplica(ctx context.Context, options ...string) (*replicaConn, error) {
+	c, err := s.dial(ctx)
 	if err != nil {
 		return c, err
 	}
-	_, err = c.command("REPLCONF", "ip-address", membership.HiddenHost, "capa", "eof")
+	_, err = c.command(append([]string{"REPLCONF", "ip-address", membership.HiddenHost}, options...)...)
 	return c, err
+}
+
+// errorReply is an error that a server has sent.
+type errorReply string
+
+func (e errorReply) Error() string { return string(e) }
+
+func (e errorReply) code() string {
+	code, _, _ := strings.Cut(string(e), " ")
+	return code
 }
 
 func (c *replicaConn) logIn(user, password string) error {
@@ -85,7 +106,7 @@ func (c *replicaConn) line() (string, error) {
 		case err != nil:
 			return "", err
 		case strings.HasPrefix(line, "-"):
-			return "", errors.New(line[1:])
+			return "", errorReply(line[1:])
 		case line != "":
 			return line, nil
 		}
@@ -99,19 +120,32 @@ var errOlderSnapshot = errors.New("its snapshot began before this backup")
 func (s *server) download(ctx context.Context, required position, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c, err := s.dialAsReplica(ctx)
+	c, err := s.dialForSnapshot(ctx, "capa", "eof")
 	if err != nil {
 		return err
 	}
-	// The server then sends no stream, and never counts this connection for WAIT or min-replicas-to-write.
-	_, err = c.command("REPLCONF", "rdb-only", "1")
+	err = c.beginSnapshot(required)
 	if err != nil {
 		return err
+	}
+	return c.receiveSnapshot(out)
+}
+
+func (s *server) dialForSnapshot(ctx context.Context, options ...string) (*replicaConn, error) {
+	// The server then sends no stream, and never counts this connection for WAIT or min-replicas-to-write.
+	c, err := s.dialAsReplica(ctx, append(options, "rdb-only", "1")...)
+	if err != nil {
+		return nil, err
 	}
 	// Otherwise Valkey writes an older format, and fails on data that needs its own.
 	if s.info["valkey_version"] != "" {
 		_, _ = c.command("REPLCONF", "version", s.info["valkey_version"]) // a version that rejects this has one format
 	}
+	return c, nil
+}
+
+// beginSnapshot returns when the server has forked.
+func (c *replicaConn) beginSnapshot(required position) error {
 	line, err := c.command("PSYNC", "?", "-1")
 	if err != nil {
 		return err
@@ -124,7 +158,11 @@ func (s *server) download(ctx context.Context, required position, out io.Writer)
 	if required.replID != "" && !taken.covers(required) {
 		return errOlderSnapshot
 	}
-	line, err = c.line()
+	return nil
+}
+
+func (c *replicaConn) receiveSnapshot(out io.Writer) error {
+	line, err := c.line()
 	if err != nil {
 		return err
 	}

@@ -64,6 +64,21 @@ func publish(path string, write func(io.Writer) error) error {
 	return err
 }
 
+// makePartialDir returns a new, locked directory. If the command is killed, the next one removes it.
+func makePartialDir(parent string) (*os.File, error) {
+	removeAbandoned(parent)
+	path, err := os.MkdirTemp(parent, partialPrefix)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	_ = tryLock(dir) // without locks, removeAbandoned removes nothing
+	return dir, nil
+}
+
 func tryLock(file *os.File) error {
 	return syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 }

@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/timeline"
 	"gosentinel/replication"
 )
 
@@ -21,6 +22,10 @@ type Options struct {
 	Sentinels []string
 	// Server is the only one that a backup uses if there are no Sentinels.
 	Server string
+	// ClusterSeeds are nodes of the Redis Cluster with that name, if it is one.
+	ClusterSeeds []string
+	// Moment, if set, is the input of a backup or a restore.
+	Moment *Moment
 	// SentinelLogin and ServerLogin have the credentials and TLS settings.
 	SentinelLogin, ServerLogin survey.Options
 	// Progress shows a line that the next one replaces, and Notice one that stays.
@@ -33,7 +38,9 @@ type Options struct {
 type Group struct {
 	Options
 	sentinels *survey.Asker
-	servers   []*server // the configured master first
+	servers   []*server                   // the configured master first
+	shards    []*shard                    // of a cluster
+	journals  map[string]timeline.Summary // by address
 }
 
 // Open finds the servers of a group.
@@ -41,7 +48,7 @@ func Open(ctx context.Context, o Options) (*Group, error) {
 	// A change of maintenance mode waits for the disk and for the peers.
 	const sentinelTimeout = 10 * time.Second
 	g := &Group{Options: o, sentinels: survey.New(o.SentinelLogin).Patient(sentinelTimeout)}
-	if len(o.Sentinels) == 0 {
+	if o.Server != "" {
 		g.servers = []*server{newServer(o.Server, o.ServerLogin)}
 		return g, nil
 	}
@@ -81,22 +88,54 @@ func (g *Group) sentinelFields(ctx context.Context, subcommand string) (reply.Fi
 }
 
 func (g *Group) discover(ctx context.Context) error {
-	master, err := g.sentinelFields(ctx, "MASTER")
-	if err != nil {
-		return err
+	if g.IsCluster() {
+		return g.discoverCluster(ctx)
 	}
-	replicas, err := g.askSentinel(ctx, "REPLICAS")
+	addresses, err := g.readServers(ctx)
 	if err != nil {
 		return err
 	}
 	g.Close()
-	g.servers = []*server{newServer(master.Address(), g.ServerLogin)}
-	for _, replica := range survey.ListOf(replicas) {
-		if replica["port"] != "0" { // redis-cli --rdb leaves such an entry
-			g.servers = append(g.servers, newServer(replica.Address(), g.ServerLogin))
-		}
+	g.servers = nil
+	for _, address := range addresses {
+		g.servers = append(g.servers, newServer(address, g.ServerLogin))
 	}
 	return nil
+}
+
+// readServers returns the master and its replicas, and notes their journals.
+func (g *Group) readServers(ctx context.Context) (addresses []string, err error) {
+	master, err := g.sentinelFields(ctx, "MASTER")
+	if err != nil {
+		return nil, err
+	}
+	replicas, err := g.askSentinel(ctx, "REPLICAS")
+	if err != nil {
+		return nil, err
+	}
+	g.journals = map[string]timeline.Summary{}
+	for _, listed := range append([]reply.Fields{master}, survey.ListOf(replicas)...) {
+		if listed["port"] == "0" { // redis-cli --rdb leaves such an entry
+			continue
+		}
+		addresses = append(addresses, listed.Address())
+		summary, found := timeline.ParseSummary(listed[timeline.SummaryField])
+		if found {
+			g.journals[listed.Address()] = summary
+		}
+	}
+	return addresses, nil
+}
+
+func isLoginError(err error) bool {
+	return slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM"}, survey.Code(err))
+}
+
+func explainLogin(err error) error {
+	if isLoginError(err) {
+		return fmt.Errorf("%w; give the servers' login with --instance-user and --instance-pass-file", err)
+	}
+	return err
 }
 
 const (
@@ -110,14 +149,14 @@ var errNoMaster = errors.New("no master is confirmed")
 func (g *Group) reachMaster(ctx context.Context) error {
 	err := g.master().probe(ctx)
 	switch {
-	case slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM"}, survey.Code(err)):
-		return fmt.Errorf("%w; give the servers' login with --instance-user and --instance-pass-file", err)
+	case isLoginError(err):
+		return explainLogin(err)
 	case len(g.Sentinels) == 0:
 		return fmt.Errorf("%w without a Sentinel", errNoMaster)
 	case err != nil:
 		return fmt.Errorf("%w (%w)", errNoMaster, err)
 	case g.master().info["cluster_enabled"] == "1":
-		return fmt.Errorf("%s is a Redis Cluster, which this command does not support", g.Name)
+		return fmt.Errorf("%s is a single node of a Redis Cluster; monitor the whole cluster with '#gosentinel cluster'", g.Name)
 	}
 	return nil
 }

@@ -21,6 +21,9 @@ import (
 //
 // Rule: M-41.
 type Input struct {
+	// Path is a file, an append-only directory, its manifest or its parent, or "-" for Stdin.
+	Path  string
+	Stdin io.Reader
 	// Partial accepts one file of an append-only directory, and commands up to the first damage.
 	Partial bool
 	// LowMemory checks a snapshot without loading it.
@@ -30,7 +33,9 @@ type Input struct {
 	files       []*os.File
 	chosen      string // the file that was found in a directory
 	isDirectory bool
-	modified    time.Time // of the last file; zero for a pipe
+	modified    time.Time  // of the last file; zero for a pipe
+	shard       *shardFile // or nil
+	digest      string     // the SHA-256 from a manifest or from an earlier pass, or ""
 }
 
 var partName = regexp.MustCompile(`\.\d+\.(base|incr)\.(rdb|aof)(\.gz)?$`)
@@ -38,13 +43,21 @@ var partName = regexp.MustCompile(`\.\d+\.(base|incr)\.(rdb|aof)(\.gz)?$`)
 var errOnePart = errors.New("the file is only one part of an append-only directory, and lacks the writes in the others; " +
 	"give that directory, or add --partial to restore only this part")
 
-// Open accepts a file, an append-only directory, its manifest or its parent, or "-" for stdin. Close must follow.
-func (in *Input) Open(path string, stdin io.Reader) error {
-	if path == "-" {
-		in.stream = stdin
+// explain names the file, for a command that has several.
+func (in *Input) explain(err error) error {
+	if in.Path == "" || errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", in.Path, err)
+}
+
+// open must be followed by close.
+func (in *Input) open() error {
+	if in.Path == "-" {
+		in.stream = in.Stdin
 		return nil
 	}
-	paths, err := in.resolve(path)
+	paths, err := in.resolve(in.Path)
 	if err != nil {
 		return err
 	}
@@ -66,8 +79,7 @@ func (in *Input) Open(path string, stdin io.Reader) error {
 	return nil
 }
 
-// Close closes the files.
-func (in *Input) Close() {
+func (in *Input) close() {
 	for _, file := range in.files {
 		file.Close()
 	}
@@ -78,6 +90,9 @@ func (in *Input) resolve(path string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if setOf(path) != "" {
+		return nil, fmt.Errorf("%s is the backup of a Redis Cluster; to copy its keys to a single master, add --keys '*'", path)
+	}
 	if info.IsDir() {
 		path, err = findData(path)
 		in.chosen = path
@@ -86,7 +101,7 @@ func (in *Input) resolve(path string) ([]string, error) {
 	case err != nil:
 		return nil, err
 	case partName.MatchString(path) && !in.Partial:
-		return nil, unchanged(errOnePart)
+		return nil, errOnePart
 	case filepath.Ext(path) != ".manifest":
 		return []string{path}, nil
 	}
@@ -105,7 +120,7 @@ func findData(dir string) (string, error) {
 			return filepath.Join(dir, names[0]), nil
 		}
 	}
-	return "", fmt.Errorf("%s has neither a readable manifest nor appendonly.aof; give the path of one file, such as dump.rdb", dir)
+	return "", fmt.Errorf("%s has neither a readable manifest nor appendonly.aof; give the path of one file, such as dump.rdb, or of one dated set of a cluster", dir)
 }
 
 // partsOf returns the paths of the files that a manifest lists.

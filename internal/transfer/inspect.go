@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
 	"gosentinel/internal/datafile"
@@ -28,6 +26,7 @@ type contents struct {
 	hasCommands   bool
 	madeAt        time.Time // zero if the file does not say
 	keys, expired int64     // keys leaves the expired ones out
+	provenance    Provenance
 }
 
 var (
@@ -107,8 +106,8 @@ func (g *Group) inspectCommands(s *spool, start int64, in *Input) error {
 			return err
 		}
 		complete = start + entry.End
-		seconds, err := strconv.ParseInt(strings.TrimPrefix(entry.Annotation, "TS:"), 10, 64)
-		if err == nil {
+		seconds, isStamped := entry.Timestamp()
+		if isStamped {
 			s.madeAt = time.Unix(seconds, 0)
 		}
 	}
@@ -133,12 +132,14 @@ func isSnapshot(head []byte) bool {
 // describe lets the operator recognize the file.
 func (c contents) describe(modified time.Time) string {
 	const layout = "2006-01-02 15:04:05 MST"
-	age := "does not say when it was made"
+	age := "file does not say when it was made"
 	switch {
+	case !c.provenance.At.IsZero():
+		age = "journal was read up to and including " + c.provenance.At.Format(time.RFC3339)
 	case !c.madeAt.IsZero():
-		age = "was made at " + c.madeAt.Format(layout)
+		age = "file was made at " + c.madeAt.Format(layout)
 	case !modified.IsZero():
-		age = "was last modified at " + modified.Format(layout)
+		age = "file was last modified at " + modified.Format(layout)
 	}
-	return fmt.Sprintf("The file %s. It has %s, of which %d %s expired.", age, plural.Count(int(c.keys+c.expired), "key"), c.expired, plural.Form(int(c.expired), "has", "have"))
+	return fmt.Sprintf("The %s. It has %s, of which %d %s expired.", age, plural.Count(int(c.keys+c.expired), "key"), c.expired, plural.Form(int(c.expired), "has", "have"))
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -32,6 +33,7 @@ type recordedConn struct {
 }
 
 func (c *recordedConn) Write(p []byte) (int, error) { return c.sent.Write(p) }
+func (c *recordedConn) SetDeadline(time.Time) error { return nil }
 
 // Rule: M-43.
 func TestLoginWithoutUsers(t *testing.T) {

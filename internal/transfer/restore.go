@@ -28,6 +28,7 @@ type Restore struct {
 	AppendOnly  string    `json:"append_only,omitempty"`
 	ExpiredKeys int64     `json:"expired_keys"` // in the file, and not in Keys
 	MadeAt      time.Time `json:"made_at,omitzero"`
+	Provenance
 }
 
 // Restore replaces the group's data with all of the input.
@@ -35,20 +36,12 @@ type Restore struct {
 // Rule: M-41, M-42.
 func (g *Group) Restore(ctx context.Context, in *Input) (Restore, error) {
 	r := Restore{Master: g.Name}
-	local, spool, err := g.prepareRestore(ctx)
+	local, spool, err := g.prepareRestore(ctx, in)
 	if err != nil {
 		return r, unchanged(err)
 	}
 	defer spool.close()
-	if in.chosen != "" {
-		g.Notice("Reading " + in.chosen)
-	}
-	err = spool.fill(local, in, &meter{show: g.Progress, what: "read"})
-	if err != nil {
-		return r, unchanged(fmt.Errorf("cannot copy the file for checking: %w", err))
-	}
 	err = inOrder(
-		func() error { return g.inspect(ctx, local, spool, in) },
 		func() error { return g.checkLoadable(ctx, local, spool, in.LowMemory) },
 		spool.checkRoom,
 	)
@@ -56,10 +49,15 @@ func (g *Group) Restore(ctx context.Context, in *Input) (Restore, error) {
 		return r, unchanged(err)
 	}
 	r.Keys, r.ExpiredKeys, r.MadeAt = spool.keys, spool.expired, spool.madeAt
+	r.Provenance = spool.provenance
+	source := "in the file"
+	if g.Moment != nil {
+		source = "of " + g.Moment.At.String()
+	}
 	g.Notice(spool.describe(in.modified))
 	r.ReplacedKeys, _ = g.master().keys()
-	err = g.Confirm(fmt.Sprintf("This replaces the %s of %s on %s with the %s in the file, after a backup to %s. Clients wait or get errors until it ends.",
-		plural.Count(int(r.ReplacedKeys), "key"), g.Name, plural.Count(len(g.servers), "server"), plural.Count(int(r.Keys), "key"), local.config["dir"]))
+	err = g.Confirm(fmt.Sprintf("This replaces the %s of %s on %s with the %s %s, after a backup to %s. Clients wait or get errors until it ends.",
+		plural.Count(int(r.ReplacedKeys), "key"), g.Name, plural.Count(len(g.servers), "server"), plural.Count(int(r.Keys), "key"), source, local.config["dir"]))
 	if err != nil {
 		return r, err
 	}
@@ -77,7 +75,7 @@ func (g *Group) Restore(ctx context.Context, in *Input) (Restore, error) {
 
 func unchanged(err error) error { return fmt.Errorf("%w. The data is unchanged", err) }
 
-func (g *Group) prepareRestore(ctx context.Context) (*localServer, *spool, error) {
+func (g *Group) prepareRestore(ctx context.Context, in *Input) (*localServer, *spool, error) {
 	err := g.requireAll(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -93,7 +91,8 @@ func (g *Group) prepareRestore(ctx context.Context) (*localServer, *spool, error
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := newSpool(local)
+	local = g.preferJournalOf(ctx, g.Moment, local)
+	s, err := g.stage(ctx, local, in)
 	return local, s, err
 }
 

@@ -158,6 +158,6 @@ func (s *server) awaitPosition(ctx context.Context, required position, patience 
 		case s.position().covers(required):
 			return nil
 		}
-		_ = sleep(ctx, poll) // the next poll fails if the time is up
+		_ = sleep(ctx, time.Millisecond) // writes may be paused meanwhile; the next poll fails if the time is up
 	}
 }

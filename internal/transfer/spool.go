@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/journal"
 	"gosentinel/internal/resp"
 	"gosentinel/internal/standin"
 )
@@ -26,7 +28,8 @@ type spool struct {
 	size       int64
 	inputBytes int64 // the size before any conversion
 	contents
-	replID string // new, so that no server can continue from the replaced data
+	journal *journal.Reader // or nil; it stays open so that the spool does not displace the journal
+	replID  string          // new, so that no server can continue from the replaced data
 }
 
 func newSpool(local *localServer) (*spool, error) {
@@ -37,21 +40,17 @@ func newSpool(local *localServer) (*spool, error) {
 	err = tryLock(data)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		data.Close()
-		return nil, errors.New("another restore is running on this host")
+		return nil, errors.New("another restore is running on this host, or a backup with --at")
 	}
-	removeAbandoned(data.Name())
 	var id [20]byte
 	rand.Read(id[:])
 	s := &spool{data: data, replID: hex.EncodeToString(id[:])}
-	path, err := os.MkdirTemp(data.Name(), partialPrefix)
-	if err == nil {
-		s.dir, err = os.Open(path)
-	}
+	s.dir, err = makePartialDir(data.Name())
 	if err != nil {
 		data.Close()
 		return nil, err
 	}
-	_ = tryLock(s.dir) // without locks, removeAbandoned removes nothing
+	s.journal, _ = journal.Open(journal.Dir(local.manifestPath())) // the server may have none
 	return s, nil
 }
 
@@ -60,24 +59,78 @@ func (s *spool) close() {
 	s.file.Close()
 	s.dir.Close()
 	s.data.Close()
+	if s.journal != nil {
+		s.journal.Close()
+	}
 }
 
 func (s *spool) path(name string) string { return filepath.Join(s.dir.Name(), name) }
 
-func (s *spool) fill(local *localServer, in *Input, progress io.Writer) error {
-	stream, err := in.decode()
+// stage returns a spool with the group's Moment, or else with the input.
+func (g *Group) stage(ctx context.Context, local *localServer, in *Input) (*spool, error) {
+	s, err := newSpool(local)
+	if err != nil {
+		return nil, err
+	}
+	if g.Moment != nil {
+		err = g.spoolMoment(ctx, local, s, *g.Moment)
+	} else {
+		err = g.spoolFile(ctx, local, s, in)
+	}
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (g *Group) spoolFile(ctx context.Context, local *localServer, s *spool, in *Input) error {
+	defer in.close()
+	err := in.open()
 	if err != nil {
 		return err
 	}
+	if in.chosen != "" {
+		g.Notice("Reading " + in.chosen)
+	}
+	hash := sha256.New()
+	err = s.fill(local, &meter{show: g.Progress, what: "read"}, func(out io.Writer) error {
+		stream, err := in.decode()
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.MultiWriter(out, hash), stream)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("cannot copy the file for checking: %w", err)
+	}
+	digest := hex.EncodeToString(hash.Sum(nil))
+	switch in.digest {
+	case "":
+		in.digest = digest
+	case digest:
+		if in.shard != nil {
+			s.hasChecksum = true
+			return nil // the backup has inspected the same bytes
+		}
+	default:
+		return errors.New("the file is damaged or has been replaced: its SHA-256 checksum has changed")
+	}
+	return g.inspect(ctx, local, s, in)
+}
+
+func (s *spool) fill(local *localServer, progress io.Writer, write func(io.Writer) error) (err error) {
 	s.file, err = os.OpenFile(s.path(spoolName), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	s.size, err = io.Copy(io.MultiWriter(&sparingWriter{file: s.file}, progress), stream)
+	out := &sparingWriter{file: s.file}
+	err = write(io.MultiWriter(out, progress))
 	if err != nil {
 		return err
 	}
-	s.inputBytes = s.size
+	s.size, s.inputBytes = out.written, out.written
 	return errors.Join(local.hand(s.file.Name()), local.hand(s.dir.Name()))
 }
 

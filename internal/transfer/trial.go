@@ -43,7 +43,7 @@ func (l *localServer) trialConfig(ctx context.Context, port, password string, c 
 	lines := []string{"bind 127.0.0.1", "port " + port, "requirepass " + password, `save ""`, "loglevel warning", "dbfilename " + spoolName}
 	for _, name := range slices.Sorted(maps.Keys(l.config)) {
 		isOfModule := strings.Contains(name, ".")
-		if isOfModule || loadingSetting.MatchString(name) || name == "sanitize-dump-payload" {
+		if isOfModule || loadingSetting.MatchString(name) || name == "sanitize-dump-payload" || name == "rdbcompression" {
 			lines = append(lines, name+" "+syntax.RedisWord(l.config[name]))
 		}
 	}
@@ -103,7 +103,7 @@ func unusedPort() (string, error) {
 	return port, err
 }
 
-var errNoMemory = errors.New("too little memory to check the file alongside the running server")
+var errNoMemory = errors.New("too little memory to load a second copy of the data alongside the running server")
 
 // checkLoadable verifies that every server can load the spool, which is a snapshot afterwards.
 //
@@ -113,20 +113,27 @@ func (g *Group) checkLoadable(ctx context.Context, l *localServer, s *spool, low
 	if lowMemory || cannotFit {
 		return g.checkWithoutLoading(ctx, l, s)
 	}
+	err := g.withLoaded(ctx, l, s, func(ctx context.Context, temporary *server) error {
+		return inOrder(
+			func() error { return g.checkReplaceable(ctx, temporary.needs(ctx)) },
+			func() error { return s.convert(ctx, temporary) },
+			func() error { return s.countKeys(ctx, l, temporary) },
+		)
+	})
+	if errors.Is(err, errNoMemory) && g.Moment == nil {
+		return g.checkWithoutLoading(ctx, l, s)
+	}
+	return err
+}
+
+// withLoaded calls use while a temporary server has the spool's data.
+func (g *Group) withLoaded(ctx context.Context, l *localServer, s *spool, use func(context.Context, *server) error) error {
 	if s.hasCommands {
 		err := os.Rename(s.path(spoolName), s.path(commandsName))
 		if err != nil {
 			return err
 		}
 	}
-	err := g.tryLoading(ctx, l, s)
-	if errors.Is(err, errNoMemory) {
-		return g.checkWithoutLoading(ctx, l, s)
-	}
-	return err
-}
-
-func (g *Group) tryLoading(ctx context.Context, l *localServer, s *spool) error {
 	port, err := unusedPort()
 	if err != nil {
 		return err
@@ -145,7 +152,7 @@ func (g *Group) tryLoading(ctx context.Context, l *localServer, s *spool) error 
 	defer temporary.client.Close()
 	for temporary.info["loading"] != "0" {
 		g.Progress("loading the file into a temporary server (" + cmp.Or(temporary.info["loading_loaded_perc"], "0") + "%)")
-		err = sleep(ctx, slowPoll)
+		err = sleep(ctx, poll)
 		if err != nil {
 			return err
 		}
@@ -155,11 +162,11 @@ func (g *Group) tryLoading(ctx context.Context, l *localServer, s *spool) error 
 		return fmt.Errorf("the server rejects %s of the append-only file, such as a SELECT beyond its %s databases or an option of a later version",
 			plural.Count(int(temporary.rejectedCommands()), "command"), l.config["databases"])
 	}
-	return inOrder(
-		func() error { return g.checkReplaceable(ctx, temporary.needs(ctx)) },
-		func() error { return s.convert(ctx, temporary) },
-		func() error { return s.countKeys(ctx, l, temporary) },
-	)
+	err = use(ctx, temporary)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
 }
 
 // convert replaces an append-only file with a snapshot of its data.

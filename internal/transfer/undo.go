@@ -116,7 +116,7 @@ func (l *localServer) keepAppendOnly(ctx context.Context, prefix string) (string
 		return "", nil
 	}
 	single := pathOf(l.config, "appendfilename")
-	manifest := filepath.Join(pathOf(l.config, "appenddirname"), l.config["appendfilename"]+".manifest")
+	manifest := l.manifestPath()
 	switch {
 	case l.config["appenddirname"] == "" && sizeOf(single) > 0: // Redis 6.2
 		return prefix + ".aof", l.keepFile(single, prefix+".aof")

@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gosentinel/internal/plural"
+	"gosentinel/internal/timeline"
+	"gosentinel/internal/transfer"
+)
+
+const noClusterJournal = "which has no journal; restore a backup instead"
+
+var errEmptyPattern = errors.New("--keys is empty; --keys '*' selects all")
+
+// registerMoment adds --at, and returns the check that reads it.
+func (o *transferCommand) registerMoment(c *cobra.Command) cobra.PositionalArgs {
+	at := c.Flags().String("at", "", "use the data at the end of this second of the journal: an RFC 3339 or local `time`, or an age such as 10m")
+	approximate := c.Flags().Bool("approximate", false, "with --at, accept this host's copy even if it was not the confirmed master then")
+	return func(c *cobra.Command, _ []string) error {
+		if !c.Flags().Changed("at") {
+			if *approximate {
+				return errors.New("--approximate needs --at")
+			}
+			return nil
+		}
+		second, err := timeline.ParseTime(*at, time.Now())
+		if err != nil {
+			return fmt.Errorf("--at %q: %w", *at, err)
+		}
+		o.moment, o.noCluster = &transfer.Moment{At: second, Approximate: *approximate}, noClusterJournal
+		return nil
+	}
+}
+
+func momentText(p transfer.Provenance) []string {
+	switch {
+	case p.At.IsZero():
+		return nil
+	case p.Approximate != "":
+		return []string{"The data is approximately that of " + p.At.Format(time.RFC3339) + "."}
+	}
+	return []string{"The data is that of " + p.At.Format(time.RFC3339) + ", including that whole second."}
+}
+
+// Rule: M-86.
+func (w *world) journal() *cobra.Command {
+	o := transferCommand{noCluster: noClusterJournal}
+	c := &cobra.Command{
+		Use:   "journal MASTER",
+		Short: "Show the times that can be restored, and past flushes",
+		Long: "Lists the seconds that 'restore --at' and 'backup --at' accept, and the host that\n" +
+			"has each. It also lists the flushes in this host's journal, with the command that\n" +
+			"returns to the second before. Run it on the host of one of the servers.",
+		Example: "  gosentinel journal mymaster\n  gosentinel journal mymaster --keys 'cart:*'",
+	}
+	pattern := c.Flags().String("keys", "", "also list the commands on keys that match this `pattern`, as in SCAN")
+	limit := c.Flags().Int("limit", 20, "list the newest `N` rows for each command")
+	o.directServer = func(group string) string {
+		if o.noSentinel == nil {
+			return ""
+		}
+		return installedServer(c, group)
+	}
+	c.Args = cobra.MatchAll(arguments(0, "MASTER"), func(c *cobra.Command, _ []string) error {
+		const maxLimit = 100_000 // more than the seconds of a day
+		switch {
+		case c.Flags().Changed("keys") && *pattern == "":
+			return errEmptyPattern
+		case *limit < 1 || *limit > maxLimit:
+			return fmt.Errorf("--limit must be from 1 to %d", maxLimit)
+		}
+		return nil
+	})
+	return o.command(w, c, func(ctx context.Context, g *transfer.Group, _ []string) (any, []string, error) {
+		l, err := g.List(ctx, *pattern, *limit)
+		return l, append(periodLines(l), eventLines(l, *pattern)...), err
+	})
+}
+
+var qualityTexts = map[timeline.Quality]string{
+	timeline.Exact:       "exact",
+	timeline.Replica:     "approximate: replica",
+	timeline.Unconfirmed: "approximate: unconfirmed master",
+	timeline.Ambiguous:   "none: the clock was set back",
+}
+
+// plainLines lays a table out at its full width.
+func plainLines(t *table) []string {
+	var text strings.Builder
+	_ = painter{headers: true}.write(&text, t) // a Builder does not fail
+	return strings.Split(text.String(), "\n")
+}
+
+func periodLines(l transfer.Listing) []string {
+	heading := fmt.Sprintf("The journal of %s keeps %s besides the server's own files.", l.Server, transfer.Megabytes(l.Bytes))
+	if l.LimitedBy != "" {
+		heading += " It is limited by " + string(l.LimitedBy) + "."
+	}
+	lines := []string{heading}
+	for _, problem := range l.Problems {
+		lines = append(lines, "Warning: "+problem)
+	}
+	t := &table{names: []string{"FROM", "TO", "SERVER", "DATA"}}
+	for _, p := range l.Periods {
+		t.add(unmarked, p.From.Format(time.RFC3339), p.To.Format(time.RFC3339), p.Server, qualityTexts[p.Quality])
+	}
+	return append(append(lines, ""), plainLines(t)...)
+}
+
+func eventLines(l transfer.Listing, pattern string) []string {
+	switch {
+	case len(l.Events) > 0:
+	case pattern == "":
+		return []string{"This host's journal has no flush. To find other changes, add --keys PATTERN."}
+	default:
+		return []string{"This host's journal has no flush, and no command on a matching key."}
+	}
+	t := &table{names: []string{"TIME", ">DB", "COMMAND", ">COUNT", "FIRST KEY"}}
+	var notes []string
+	if l.Omitted > 0 {
+		notes = append(notes, "Not shown: "+plural.Count(l.Omitted, "older row")+". Raise --limit or narrow --keys.")
+	}
+	for k, e := range l.Events {
+		at := e.At.Format(time.RFC3339)
+		t.add(unmarked, at, strconv.Itoa(e.Database), e.Command, strconv.FormatInt(e.Count, 10), e.Key)
+		if !e.IsFlush && k < len(l.Events)-1 {
+			continue
+		}
+		notes = append(notes, "To return to the second before the "+e.Command+" at "+at+":")
+		if e.Undo != "" {
+			notes = append(notes, "  "+e.Undo)
+		}
+		if e.Advice != "" {
+			notes = append(notes, "  Note: "+e.Advice+".")
+		}
+	}
+	return append(plainLines(t), notes...)
+}
