@@ -110,11 +110,20 @@ func TestOneMasterIntoThreeShardsIntoFour(t *testing.T) {
 		require.Equal(t, want, three.digests())
 		three.expect(1, "not empty", "restore", file, "--yes")
 
+		source := three.Shard(0)[1].Redis
+		do(t, source, "CONFIG", "SET", "repl-diskless-sync-delay", "60")
+		onDisk := filepath.Join(filepath.Dir(source.Conf), "dump.rdb")
+		require.NoError(t, os.RemoveAll(onDisk))
 		set := three.backUp().Directory
+		require.NoFileExists(t, onDisk)
+		delay, err := source.Do("CONFIG", "GET", "repl-diskless-sync-delay")
+		require.NoError(t, err)
+		require.Equal(t, "60", delay.Elems[1].Str)
 		four.refusesBeforeWriting(set)
 		do(t, four.master(3), "ACL", "SETUSER", "default", "-restore")
 		four.expect(1, "incomplete; repeat", "restore", set, "--yes")
 		do(t, four.master(3), "ACL", "SETUSER", "default", "+restore")
+		four.expect(0, "has not finished", "backup", four.bed.Dir, "--max-pause", "20s")
 		four.expect(1, "other files was interrupted", "restore", file, "--yes")
 		four.expect(0, "Restored", "restore", set, "--yes")
 		require.Equal(t, want, four.digests())
@@ -127,6 +136,8 @@ func TestOneMasterIntoThreeShardsIntoFour(t *testing.T) {
 
 		three.requireOneMoment(single)
 		require.NoDirExists(t, set, "--keep")
+		do(t, source, "ACL", "SETUSER", "default", "-config")
+		three.expect(0, "its own disk first", "backup", three.bed.Dir, "--max-pause", "20s")
 		do(t, three.master(0), "CLUSTER", "SETSLOT", "0", "MIGRATING", three.Shard(1)[0].ID)
 		three.expect(1, "migration is in progress", "backup", three.bed.Dir)
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -30,13 +31,28 @@ func (o *transferCommand) registerMoment(c *cobra.Command) cobra.PositionalArgs 
 			}
 			return nil
 		}
-		second, err := timeline.ParseTime(*at, time.Now())
+		second, err := parseMoment(*at)
 		if err != nil {
 			return fmt.Errorf("--at %q: %w", *at, err)
 		}
 		o.moment, o.noCluster = &transfer.Moment{At: second, Approximate: *approximate}, noClusterJournal
 		return nil
 	}
+}
+
+// parseMoment refuses a local time if Go has fallen back on UTC, as it does for a TZ such as CET-1 or a typo.
+func parseMoment(text string) (timeline.Second, error) {
+	now, zone := time.Now(), strings.TrimPrefix(os.Getenv("TZ"), ":")
+	second, err := timeline.ParseTime(text, now)
+	isZoneKnown := zone == "" || zone == "UTC" || time.Local.String() != "UTC"
+	if err != nil || isZoneKnown {
+		return second, err
+	}
+	elsewhere, _ := timeline.ParseTime(text, now.In(time.FixedZone("", 1))) // an error differs too
+	if elsewhere != second {
+		return 0, fmt.Errorf("TZ=%s is not the name of a known zone; add an offset such as +01:00", zone)
+	}
+	return second, nil
 }
 
 func momentText(p transfer.Provenance) []string {

@@ -9,8 +9,10 @@ import (
 	"os/signal"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"gosentinel/internal/transfer"
@@ -39,8 +41,34 @@ func (o *transferCommand) registerConfirmation(c *cobra.Command) {
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "run the checks, show what would be replaced and change nothing")
 }
 
+// singleValue refuses a second value, which would silently replace the first.
+type singleValue struct {
+	pflag.Value
+	flag *pflag.Flag
+}
+
+func (v singleValue) Set(text string) error {
+	if v.flag.Changed {
+		return errors.New("it can be given only once; run one command for each")
+	}
+	return v.Value.Set(text)
+}
+
 func (o *transferCommand) command(w *world, c *cobra.Command, step transferStep) *cobra.Command {
 	o.instanceLogin.register(c, "log in to the servers as this `user` (default: the login for the Sentinels)")
+	for _, name := range []string{"at", "keys", "db"} {
+		flag := c.Flags().Lookup(name)
+		if flag != nil {
+			flag.Value = singleValue{flag.Value, flag}
+		}
+	}
+	// This follows the parsing of --at, and precedes any goroutine.
+	c.PreRun = func(c *cobra.Command, _ []string) {
+		utc, _ := c.Flags().GetBool("utc") // every command has it
+		if utc {
+			time.Local = time.UTC
+		}
+	}
 	c.Annotations = map[string]string{handlesNoSentinel: "yes"}
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
 		o.session = s

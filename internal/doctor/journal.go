@@ -33,6 +33,8 @@ func (l *look) journal() {
 				l.find(Info, address, "the journal is not recording: "+summary.Problem, note("upgrade the server"+turnOff))
 			case summary.Problem != "":
 				l.find(Warning, address, "the journal is not recording: "+summary.Problem, note("correct that"+turnOff))
+			case summary.LimitedBy == timeline.BySpace:
+				l.find(Warning, address, "the journal has lost its oldest files early, because disk space was low", note("free disk space, or lower journal-size"))
 			}
 		})
 	}

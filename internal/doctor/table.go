@@ -45,7 +45,7 @@ var Checks = []Check{
 	{"writes-refused", "`min-replicas-to-write` makes the master reject writes, now or after a failover.", "Restore or add a replica, or lower the limit.", (*look).writesRefused},
 	{"empty-restart", "A master without persistence can restart empty and wipe its replicas.", "Enable persistence, or keep `lost-master auto` and the default sync delay.", (*look).emptyRestart},
 	{"aof-replay-acl", "The user `default` is restricted, so a restart drops transactions and script writes from the append-only file.", "Disable that user, but give it `~* &* +@all`.", (*look).aofReplayACL},
-	{"journal", "A server's journal is turned on but is not recording.", "Correct the cause that it names.", (*look).journal},
+	{"journal", "A server's journal is not recording, or was shortened for lack of disk space.", "Correct the cause that it names.", (*look).journal},
 	{"backup-overdue", "A host's daily backup has not succeeded for 30 hours.", "Read the journal of `gosentinel-backup@`.", (*look).backupOverdue},
 	{"memory", "The master is at or near `maxmemory` and cannot evict keys.", "Delete keys, or raise `maxmemory`.", (*look).memory},
 	{"persistence", "A server cannot write its snapshot or append-only file.", "Free its disk.", (*look).persistence},

@@ -183,15 +183,21 @@ func (s *Store) expired(disk timeline.Disk, counted map[uint64]int64) (dirs []st
 	for k, e := range slices.Backward(s.entries) {
 		kept[k].Age = time.Since(e.endedAt)
 		disk.Snapshot = max(disk.Snapshot, e.baseBytes)
+		var input int64
 		for inode, size := range e.sizes {
+			input += size
 			_, isShared := counted[inode]
 			if !isShared {
 				kept[k].Bytes += size
 				counted[inode] = size
 			}
 		}
+		disk.Input = max(disk.Input, input)
 	}
 	count, cause := timeline.Expire(kept, s.limits, disk)
+	if cause == timeline.BySpace && s.limitedBy != cause {
+		s.log.Warn("deleting the oldest files of the journal early, because disk space is low", "free-bytes", disk.Free, "reserved-bytes", disk.Reserve())
+	}
 	if count > 0 {
 		s.limitedBy = cause
 	}

@@ -14,6 +14,7 @@ import (
 	"gosentinel/internal/bootstrap"
 	"gosentinel/internal/hostplan"
 	"gosentinel/internal/serverd"
+	"gosentinel/internal/syntax"
 )
 
 // check validates the new files with the host's own programs, and returns what installing them takes.
@@ -25,6 +26,9 @@ func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 		return Plan{}, err
 	}
 	p := Plan{IsNew: len(h.current) == 0, Writes: len(h.current.Changed(next)) > 0, Changes: h.current.Describe(next), Edited: edited}
+	if hasJournal(h.current) && !hasJournal(next) {
+		p.Changes = append(p.Changes, "delete the journal, so that no earlier second can be restored")
+	}
 	// A host that has missed a rotation is not ready, and must be able to catch up.
 	reason := h.current.Incompatibility(next)
 	if reason != "" && state.Ready {
@@ -54,6 +58,11 @@ func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 		p.Data.Program = h.programVersion(ctx, next)
 	}
 	return p, nil
+}
+
+func hasJournal(files hostplan.Files) bool {
+	age, _ := syntax.Duration(files.Option("supervisor.conf", "journal "), 0) // "no" is 0 too
+	return age > 0
 }
 
 // checkFiles works on a copy whose paths point into that copy.

@@ -26,6 +26,8 @@ type Disk struct {
 	Free, Total int64
 	// Memory and Snapshot are the size of the data now, and that of the largest base file.
 	Memory, Snapshot int64
+	// Input is the size of the largest period, which a restore copies.
+	Input int64
 	// InUse says that a command is reading the journal, and is using the space that was reserved for it.
 	InUse bool
 }
@@ -34,14 +36,14 @@ type Disk struct {
 func (d Disk) Reserve() int64 {
 	// The server keeps appending until the next check and the deletion have finished.
 	const appendShare, minAppendRoom = 10, 32 << 20
-	// A restore stores its input, a backup and the server's copy before the rewrite.
-	const restoreCopies = 3
+	// A restore also stores a backup, and the server's copy before its rewrite.
+	const restoreCopies = 2
 	rewrite := max(d.Memory, d.Snapshot)
 	reserve := rewrite + max(d.Total/appendShare, minAppendRoom)
 	if d.InUse {
 		return reserve
 	}
-	return reserve + restoreCopies*d.Snapshot
+	return reserve + d.Input + restoreCopies*d.Snapshot
 }
 
 // Cause is the limit for which periods are deleted.

@@ -76,13 +76,13 @@ func TestExpire(t *testing.T) {
 		count, cause := Expire([]Kept{{3 * time.Hour, gb}, {time.Hour, gb}, {time.Minute, 0}, {0, 0}}, limits, disk)
 		return fmt.Sprintf("%d %s", count, cause)
 	}
-	roomy := Disk{Free: 5 * gb, Total: 10 * gb, Snapshot: gb}
+	roomy := Disk{Free: 5 * gb, Total: 10 * gb, Snapshot: gb, Input: gb}
 	require.Equal(t, "0 ", expire(Limits{Age: day}, roomy))
 	require.Equal(t, "1 age", expire(Limits{Age: 2 * time.Hour}, roomy))
 	require.Equal(t, "1 journal-size", expire(Limits{day, gb}, roomy))
 	require.Equal(t, "1 journal-size", expire(Limits{Age: day}, Disk{Free: 2 * gb, Total: 4 * gb}))
-	require.Equal(t, "1 free disk space", expire(Limits{Age: day}, Disk{Free: 4 * gb, Total: 10 * gb, Snapshot: gb}))
-	require.Equal(t, "0 ", expire(Limits{Age: day}, Disk{Free: 2 * gb, Total: 10 * gb, Snapshot: gb, InUse: true}))
+	require.Equal(t, "1 free disk space", expire(Limits{Age: day}, Disk{Free: 4 * gb, Total: 10 * gb, Snapshot: gb, Input: gb}))
+	require.Equal(t, "0 ", expire(Limits{Age: day}, Disk{Free: 2 * gb, Total: 10 * gb, Snapshot: gb, Input: gb, InUse: true}))
 	require.Equal(t, "2 free disk space", expire(Limits{Age: day}, Disk{Total: 10 * gb, Memory: 9 * gb, InUse: true}))
 }
 

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"gosentinel/internal/proxy/slots"
 )
 
 // This file takes the snapshots of all shards at one moment.
@@ -35,13 +37,18 @@ type ClusterBackup struct {
 	PauseMS   int64    `json:"pause_ms"`
 	Pruned    []string `json:"pruned,omitempty"`
 	Protected []string `json:"protected,omitempty"`
+	// MayLack is set if a restore of the cluster has not finished.
+	MayLack string `json:"may_lack,omitempty"`
 }
 
 // capture is one shard's part in an attempt.
 type capture struct {
 	*shard
-	source *server
-	conn   *replicaConn
+	source  *server
+	conn    *replicaConn
+	request [][]string // begins the snapshot
+	// onDisk says why the source must write the snapshot to its disk first, or is nil.
+	onDisk error
 	// paused is the master's position once all masters have paused. It is zero if the master has no backlog.
 	paused  position
 	resumed bool
@@ -62,6 +69,13 @@ func (g *Group) BackUpCluster(ctx context.Context, parent string, keep int, maxP
 	}
 	defer dir.Close()
 	defer os.RemoveAll(dir.Name())
+	_, bySlot := g.clusterOwners()
+	markers, _ := bySlot[slots.Of([]byte(fillMarker))].ask(ctx, "EXISTS", fillMarker) // the login may lack that permission
+	if markers == int64(1) {
+		b.MayLack = "a restore of this cluster has not finished, so the set lacks keys. Repeat that restore, or delete the key " + fillMarker
+		g.Notice("Warning: " + b.MayLack)
+		keep = 0
+	}
 	for range pauseAttempts {
 		err = g.captureAll(ctx, dir.Name(), maxPause, &b)
 		if !errors.Is(err, errPauseMissed) {
@@ -98,6 +112,11 @@ func (g *Group) captureAll(ctx context.Context, dir string, maxPause time.Durati
 	if err != nil {
 		return err
 	}
+	for _, c := range captures {
+		if c.onDisk != nil {
+			g.Notice(fmt.Sprintf("Warning: %s writes the snapshot to its own disk first, and rejects writes if that fills up. To avoid that, allow CONFIG and CLIENT REPLY (%v).", c.source.address, c.onDisk))
+		}
+	}
 	began := time.Now()
 	err = beginSnapshots(ctx, captures, maxPause)
 	b.PauseMS = max(b.PauseMS, time.Since(began).Milliseconds())
@@ -107,7 +126,7 @@ func (g *Group) captureAll(ctx context.Context, dir string, maxPause time.Durati
 	}
 	g.Progress("receiving the snapshots")
 	err = concurrently(captures, func(c *capture) error {
-		err := publish(filepath.Join(dir, c.file.File), c.receive)
+		err := c.receive(filepath.Join(dir, c.file.File))
 		if err != nil {
 			cancel(fmt.Errorf("cannot save the snapshot of %s: %w", c.source.address, err))
 		}
@@ -135,10 +154,13 @@ func (c *capture) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// With capa eof, the node would wait for repl-diskless-sync-delay before it forks.
 	c.conn, err = c.source.dialForSnapshot(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot take a snapshot from %s: %w", c.source.address, err)
+	}
+	c.request, c.onDisk = c.conn.immediateDisklessSync(ctx, c.source)
+	if c.onDisk != nil {
+		c.request = [][]string{fullSyncCommand}
 	}
 	return nil
 }
@@ -201,7 +223,7 @@ func (c *capture) begin(ctx context.Context) error {
 		}
 	}
 	keepOpen := context.AfterFunc(ctx, func() { c.conn.Close() })
-	err := c.conn.beginSnapshot(c.paused)
+	err := c.conn.beginSnapshot(c.paused, c.request...)
 	if !keepOpen() {
 		return errors.New(c.source.address + " has not forked in time")
 	}
@@ -221,10 +243,15 @@ func (c *capture) begin(ctx context.Context) error {
 	return nil
 }
 
-func (c *capture) receive(out io.Writer) error {
+func (c *capture) receive(path string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
 	var check checker
 	digest := sha256.New()
-	err := c.conn.receiveSnapshot(io.MultiWriter(&check, digest, out))
+	err = c.conn.receiveSnapshot(io.MultiWriter(&check, digest, &sparingWriter{file: file}))
 	if err != nil {
 		return err
 	}
@@ -237,5 +264,5 @@ func (c *capture) receive(out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("it %w", err)
 	}
-	return nil
+	return file.Sync()
 }

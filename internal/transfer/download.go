@@ -124,7 +124,7 @@ func (s *server) download(ctx context.Context, required position, out io.Writer)
 	if err != nil {
 		return err
 	}
-	err = c.beginSnapshot(required)
+	err = c.beginSnapshot(required, fullSyncCommand)
 	if err != nil {
 		return err
 	}
@@ -145,8 +145,16 @@ func (s *server) dialForSnapshot(ctx context.Context, options ...string) (*repli
 }
 
 // beginSnapshot returns when the server has forked.
-func (c *replicaConn) beginSnapshot(required position) error {
-	line, err := c.command("PSYNC", "?", "-1")
+func (c *replicaConn) beginSnapshot(required position, request ...[]string) error {
+	var packet []byte
+	for _, command := range request {
+		packet = resp.AppendCommand(packet, command...)
+	}
+	_, err := c.Write(packet)
+	if err != nil {
+		return err
+	}
+	line, err := c.line()
 	if err != nil {
 		return err
 	}

@@ -109,6 +109,9 @@ func (c *keyCopy) admit(ctx context.Context, in *Input, database int, found []an
 		slot := int(slots.Of([]byte(key)))
 		// After a migration, a node deletes the keys of its former slots in the background.
 		isStale := in.shard != nil && !slices.ContainsFunc(in.shard.Slots, func(r [2]int) bool { return r[0] <= slot && slot <= r[1] })
+		if key == fillMarker && c.Pattern == "" {
+			return nil, errors.New("the backup was taken during an unfinished restore, and lacks keys; to restore it anyway, add --keys '*'")
+		}
 		if isStale || key == fillMarker {
 			continue
 		}

@@ -59,7 +59,7 @@ func (s *server) checkHasData(ctx context.Context) error {
 	case err != nil:
 		return err
 	case s.info["cluster_enabled"] == "1":
-		return errors.New(s.address + " is a node of a Redis Cluster")
+		return errors.New(s.address + " is a node of a Redis Cluster; omit --server to save all shards")
 	case s.info["loading"] == "1":
 		return errors.New(s.address + " is still loading its data")
 	case keys == 0:

@@ -403,6 +403,19 @@ var defects = []defect{
 	{name: "transfer: the write pause is not renewed", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
 		{"internal/transfer/restore.go", "err = g.saveUndo(", "endPause()\nerr = g.saveUndo("},
 	}},
+	{name: "journal: a cut includes the next second", test: "TestTruncationNeverGivesAnotherMoment", edits: []edit{
+		{"internal/journal/reader.go", "return stamp <= at", "return stamp <= at+1"},
+	}},
+	{name: "journal: nothing expires", test: "TestJournalYieldsASmallDisk", in: "integration/transfer", shows: "No space left", edits: []edit{
+		{"internal/serverd/journal.go", "store.Prune()", ""},
+	}},
+	{name: "journal: HPERSIST is not repaired", test: "TestPrintedCommandUndoesAFlush", in: "integration/transfer", shows: "Not equal", edits: []edit{
+		{"internal/journal/reader.go", "for repairPersist &&", "for false &&"},
+	}},
+	{name: "journal: a cluster backup does not pause", test: "TestOneMasterIntoThreeShardsIntoFour", in: "integration/transfer", shows: "is not greater than or equal", edits: []edit{
+		{"internal/transfer/cluster_backup.go", "\tc.paused, err =", "\t_ = c.resume(ctx)\n\tc.paused, err ="},
+		{"internal/transfer/cluster_backup.go", "if c.paused.replID !=", "if false && c.paused.replID !="},
+	}},
 	{name: "deployment: three hosts are asynchronous", test: "TestInitDerivesModeAndQuorum", in: "internal/cli", shows: "sentinel.conf of a b c", edits: []edit{
 		{"internal/bootstrap/group.go", "len(g.Servers()) < ToleratesLoss", "len(g.Servers()) <= ToleratesLoss"},
 	}},
