@@ -128,5 +128,8 @@ func TestJournalYieldsASmallDisk(t *testing.T) {
 	}
 	require.NotContains(t, h.Server.Tail(1<<20), "No space left")
 	require.NotContains(t, h.AwaitOutput("limited by free disk space", "journal", site.Name), "keeps 0.0 MB")
-	require.Contains(t, g.run("restore", site.Name, "--at", endSecond(), "--yes"), "Restored 2 keys")
+	endSecond()
+	oldest := regexp.MustCompile(`\d{4}-\S+`).FindString(g.run("journal", site.Name))
+	g.run("restore", site.Name, "--at", oldest, "--dry-run") // its copy must not displace that second
+	require.Contains(t, g.run("restore", site.Name, "--at", oldest, "--yes"), "Restored 2 keys")
 }

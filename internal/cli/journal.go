@@ -60,9 +60,9 @@ func momentText(p transfer.Provenance) []string {
 	case p.At.IsZero():
 		return nil
 	case p.Approximate != "":
-		return []string{"The data is approximately that of " + p.At.Format(time.RFC3339) + "."}
+		return []string{"The source was an approximate copy of " + p.At.Format(time.RFC3339) + "."}
 	}
-	return []string{"The data is that of " + p.At.Format(time.RFC3339) + ", including that whole second."}
+	return []string{"The source was the journal up to " + p.At.Format(time.RFC3339) + ", including that whole second."}
 }
 
 // Rule: M-86.

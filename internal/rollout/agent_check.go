@@ -101,7 +101,8 @@ func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setu
 		}
 		_, err = h.gosentinel("server", "--check", "--profile", filepath.Join(dir, "supervisor.conf"), "--", "server")
 		if err != nil {
-			return after, change, errors.New("supervisor.conf: " + strings.ReplaceAll(err.Error(), dir, h.dir))
+			cause, _, _ := strings.Cut(err.Error(), " Run '") // the hint about --help
+			return after, change, errors.New("supervisor.conf: " + strings.ReplaceAll(cause, dir, h.dir))
 		}
 	}
 	return after, change, h.checkSentinel(dir)

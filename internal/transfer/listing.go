@@ -118,6 +118,10 @@ func (g *Group) undoOf(local string, periods []timeline.Period, e journal.Event,
 	undo = fmt.Sprintf("gosentinel restore %s --at %s", syntax.ShellWord(g.Name), before)
 	if pattern != "" {
 		undo += " --keys " + syntax.ShellWord(pattern)
+		hasDeleted := slices.Contains([]string{"DEL", "UNLINK", "FLUSHDB", "FLUSHALL"}, e.Command)
+		if !hasDeleted {
+			undo += " --replace"
+		}
 	}
 	if doubt == "" {
 		return undo, ""

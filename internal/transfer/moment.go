@@ -39,6 +39,14 @@ type Provenance struct {
 // recordingDelay covers a second, its confirmation, and a server that postpones its writes for two more.
 const recordingDelay = 6 * time.Second
 
+// repetition completes "repeat the command". An age would mean a later second by then. m may be nil.
+func (m *Moment) repetition() string {
+	if m == nil {
+		return ""
+	}
+	return " with --at " + m.At.String()
+}
+
 // awaitRecording pauses and returns true if the second is so recent that another attempt may succeed.
 func (m Moment) awaitRecording(ctx context.Context) bool {
 	return time.Since(m.At.Time()) < recordingDelay && sleep(ctx, slowPoll) == nil
@@ -108,7 +116,7 @@ func (g *Group) preferJournalOf(ctx context.Context, m *Moment, local *localServ
 func (g *Group) judge(local string, periods []timeline.Period, m Moment) (index int, doubt string, err error) {
 	index, quality := timeline.Locate(periods, m.At)
 	others := strings.Join(slices.DeleteFunc(g.exactServers(m.At), func(address string) bool { return address == local }), " or ")
-	advice := "No other server reports that second as exact; 'gosentinel journal " + syntax.ShellWord(g.Name) + "' lists the times that can be restored"
+	advice := "No other server reports that second as exact, but a replica may have it for --approximate; 'gosentinel journal " + syntax.ShellWord(g.Name) + "' lists the times that can be restored"
 	if others != "" {
 		advice = "For the exact data, run the command on the host of " + others
 	}
@@ -138,9 +146,9 @@ func nearest(periods []timeline.Period, at timeline.Second) string {
 		switch {
 		case span.Quality == timeline.Ambiguous:
 		case span.Last < at:
-			before = "; its last second before that is " + span.Last.String()
+			before = "; its last second before that is " + span.Last.String() + " (" + string(span.Quality) + ")"
 		case after == "":
-			after = "; its first second after that is " + span.First.String()
+			after = "; its first second after that is " + span.First.String() + " (" + string(span.Quality) + ")"
 		}
 	}
 	return before + after

@@ -128,7 +128,7 @@ func (g *Group) replace(ctx context.Context, local *localServer, spool *spool, r
 		err = g.reopen(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%w. The restore is incomplete, and the group may not serve: repeat the command on this host to continue, or undo it with %s", err, r.Undo)
+		return fmt.Errorf("%w. The restore is incomplete, and the group may not serve: repeat the command%s on this host to continue, or undo it with %s", err, g.Moment.repetition(), r.Undo)
 	}
 	return os.RemoveAll(local.attemptPath())
 }

@@ -43,7 +43,7 @@ func (g *Group) RestoreKeys(ctx context.Context, inputs []*Input, selection Sele
 	case err == nil:
 		return r.result, nil
 	case r.hasBegun:
-		return r.result, fmt.Errorf("%w. The restore is incomplete; repeat the command to continue", err)
+		return r.result, fmt.Errorf("%w. The restore is incomplete; repeat the command%s to continue", err, g.Moment.repetition())
 	}
 	return r.result, unchanged(err)
 }

@@ -106,17 +106,10 @@ func (g *Group) spoolFile(ctx context.Context, local *localServer, s *spool, in 
 		return fmt.Errorf("cannot copy the file for checking: %w", err)
 	}
 	digest := hex.EncodeToString(hash.Sum(nil))
-	switch in.digest {
-	case "":
-		in.digest = digest
-	case digest:
-		if in.shard != nil {
-			s.hasChecksum = true
-			return nil // the backup has inspected the same bytes
-		}
-	default:
+	if in.digest != "" && in.digest != digest {
 		return errors.New("the file is damaged or has been replaced: its SHA-256 checksum has changed")
 	}
+	in.digest = digest
 	return g.inspect(ctx, local, s, in)
 }
 
