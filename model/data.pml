@@ -30,6 +30,7 @@ hidden byte rewrites;     /* after a full sync, the append-only file is out of d
 hidden byte older;        /* the set of servers that start with an older version; a restart upgrades them */
 hidden byte twin;         /* this server is not a member, and the master lists it under the address of server 1 */
 hidden byte holds;        /* the proxy holds a reply and runs barriers while it has no lease */
+hidden byte probes;       /* barriers run at any time, and the offset is read behind the command on its own connection */
 hidden byte cold;         /* servers have append-only files, and a cold start can continue without some members */
 hidden byte check_durable, check_available, goal;
 
@@ -41,6 +42,7 @@ hidden byte no_verify, no_whole_snapshot, no_cover, no_intact, no_fsync_check;
 hidden byte no_confirm, no_own_confirm, no_client_kill, no_delay_bound, no_replica_start;
 hidden byte no_rewrite_wait, no_version_join, no_version_lease, no_upgrade_resync, no_snapshot_source;
 hidden byte no_lowest_offset, no_member_listed, no_follow, no_lineage;
+hidden byte no_probe_connection, no_probe_id, no_forget_offset;
 hidden byte no_cold_master, no_cold_intact, no_cold_restarts;
 
 hidden byte linearizable, durable, available, unreached, i, j, n, set;
@@ -94,6 +96,8 @@ byte unsynced;        /* the last write of each master that has restarted */
 #define MEASURED 2
 #define PASSED 3
 byte stage, reply, target;
+byte committed;          /* one more than the highest offset that any INFO has confirmed under this record, or 0 */
+byte early;              /* the offset in the latest INFO on another connection */
 bool marked;             /* the reply has taken the path that the goal requires */
 
 #define OFFSET(s) COUNT(server[s].history)
@@ -361,6 +365,21 @@ end:	do
 	:: d_step { holds && stage == MEASURED && SERVING -> count(target); IF(n >= record[settled].k, pass()) }
 	:: d_step { stage == PASSED && LEASED -> release(reply & ~STALE); CHECK(linearizable, reply < STALE); dropReply() }
 
+	/*
+	 * The proxy cannot tell in which order the master has served two connections. Any number of overlapping
+	 * barriers, probes and polls can therefore read the acknowledgements before or after the command.
+	 */
+	:: d_step { probes && SERVING ->
+		for (j : 0 .. writes) { count(j); IF(n >= record[settled].k, committed = MAX(committed, j + 1)) }
+		IF(no_probe_connection, early = OFFSET(ROUTE));
+		printf("the members have acknowledged offset %d\n", committed - 1) }
+	/* A correct probe is the step to MEASURED above. ROLE would show a master, but no replication ID. */
+	:: d_step { stage == ARRIVED && no_probe_id && MASTER(ROUTE) -> stage = MEASURED; target = OFFSET(ROUTE) }
+	:: d_step { stage == ARRIVED && no_probe_connection && SERVING -> stage = MEASURED; target = early }
+	:: d_step { stage == MEASURED && target < committed && LEASED ->
+		CHECK(unreached, !(goal == 13 && reply != 0));
+		release(reply & ~STALE); CHECK(linearizable, reply < STALE); dropReply() }
+
 	:: d_step { no_read_barrier && LEASED && SERVING -> release(DATA(ROUTE)) }
 	od
 }
@@ -454,11 +473,12 @@ inline change(newK) {
 	joining = 0; leaving = 0
 }
 
-/* The proxy keeps its reply if record e keeps the master and its replication ID, but discards every confirmation. */
+/* The proxy keeps its reply if record e keeps the master and its replication ID, but discards every confirmation. A probe stays. */
 inline follow(e) {
+	IF(!no_forget_offset || record[e].id != record[settled].id, committed = 0);
 	if
 	:: holds && stage != 0 && (record[e].master == ROUTE && record[e].id == record[settled].id || no_lineage) ->
-		IF(!no_follow, stage = ARRIVED; target = 0);
+		IF(!no_follow && !(probes && stage == MEASURED), stage = ARRIVED; target = 0);
 		IF(goal == 11 && record[e].members != record[settled].members, marked = true)
 	:: else -> dropReply()
 	fi
@@ -543,7 +563,8 @@ init {
 		LOAD(servers); LOAD(members); LOAD(k); LOAD(writes); LOAD(elections);
 		LOAD(restarts); LOAD(flushes); LOAD(renewals); LOAD(delays); LOAD(detaches);
 		LOAD(changes); LOAD(stepwise); LOAD(overlap); LOAD(fsync_always); LOAD(as_master);
-		LOAD(rewrites); LOAD(older); LOAD(twin); LOAD(holds);
+		LOAD(rewrites); LOAD(older); LOAD(twin); LOAD(holds); LOAD(probes);
+		LOAD(no_probe_connection); LOAD(no_probe_id); LOAD(no_forget_offset);
 		LOAD(check_durable); LOAD(check_available); LOAD(goal);
 		LOAD(no_barrier); LOAD(no_read_barrier); LOAD(no_barrier_order); LOAD(no_barrier_id); LOAD(no_member_check);
 		LOAD(no_freeze); LOAD(no_known_record); LOAD(no_fresh_info); LOAD(no_quorum); LOAD(no_required); LOAD(no_inherited_offset);
