@@ -338,7 +338,7 @@ func (c *Core) candidate(r *replica, want *failoverRequest) replication.Candidat
 		Priority: r.info.Priority, InfoAge: now - r.infoAt, NoInfo: r.infoAt == never, LinkDown: r.info.LinkDown,
 		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Empty: r.info.Empty,
 		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
-		Preference: preferenceRanks[c.candidacy(r)], Zone: c.zoneRank(r), Lag: c.lagBytes(r),
+		Preference: preferenceRanks[c.candidacy(r)], Zone: c.zoneRank(&r.instance), Lag: c.lagBytes(r),
 	}
 }
 

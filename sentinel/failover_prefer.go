@@ -18,7 +18,9 @@ const notPreferred = "never"
 
 // candidacy is the word that candidate has for r, "" if none. Several lines can match one
 // replica: never wins, then the line with the host by which r is known, then the first.
-func (c *Core) candidacy(r *replica) (word string) {
+func (c *Core) candidacy(r *replica) string { return c.candidacyOf(&r.instance) }
+
+func (c *Core) candidacyOf(r *instance) (word string) {
 	for _, p := range r.of.options.Candidates {
 		switch host, _ := candidateHost(p); {
 		case !c.isCandidate(p, r.addr):
@@ -35,13 +37,13 @@ func (c *Core) candidacy(r *replica) (word string) {
 // none is.
 //
 // Rule: G-85.
-func (c *Core) zoneRank(r *replica) int {
+func (c *Core) zoneRank(r *instance) int {
 	wanted := r.of.options.PreferZone
 	if wanted == "" {
 		return 0
 	}
 	all := strings.Split(wanted, ",")
-	if at := slices.Index(all, strings.ToLower(c.zone(&r.instance))); at >= 0 {
+	if at := slices.Index(all, strings.ToLower(c.zone(r))); at >= 0 {
 		return at
 	}
 	return len(all)

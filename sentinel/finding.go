@@ -78,6 +78,7 @@ const (
 	findingSyncLoop
 	findingStalledDisk
 	findingConfigOutdated
+	findingMasterNotPreferred
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -149,6 +150,8 @@ var findingKinds = [...]struct {
 	findingSyncSettings:      {"sync-settings-differ", LevelWarning},
 	findingSyncLoop:          {"sync-loop", LevelWarning},
 	findingSyncOldProxy:      {"sync-old-proxy", LevelWarning},
+
+	findingMasterNotPreferred: {"master-not-preferred", LevelNotice},
 }
 
 const (
@@ -256,6 +259,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findUnacknowledged(m, add)
 	c.findConditions(m, add)
 	c.findOutdatedServers(m, add)
+	c.findMisplacedMaster(m, add)
 	c.findUnmatched(m, add)
 	c.findSync(m, add)
 	c.findServerProblems(m, add)

@@ -42,6 +42,7 @@ type syncState struct {
 
 	attendance syncrep.Attendance
 	spansHosts bool
+	priorities []serverPriority
 
 	changeNeeded bool
 	changeSince  time.Duration // when that was first seen
@@ -96,6 +97,7 @@ func (c *Core) stepSync(m *master) {
 		c.syncChanged(m)
 	}
 	s.spansHosts = m.spansHosts()
+	m.rememberPriorities()
 	c.learnMembers(m)
 	c.askDurability(m)
 	c.testServers(m)

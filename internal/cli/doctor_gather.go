@@ -157,7 +157,8 @@ func (e *examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *surve
 	if err != nil {
 		d.NotChecked = append(d.NotChecked, err.Error())
 	}
-	for _, f := range sentinel.ProblemsOf(findings).List() {
+	misplaced := slices.DeleteFunc(slices.Clone(findings), func(f sentinel.Finding) bool { return f.Code != "master-not-preferred" })
+	for _, f := range append(sentinel.ProblemsOf(findings).List(), misplaced...) {
 		d.Problems = append(d.Problems, doctor.Problem{Code: f.Code, Master: f.Master, Address: f.Address, Text: f.Text})
 	}
 }

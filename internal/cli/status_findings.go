@@ -58,7 +58,7 @@ func (p *picture) findingNotes(hidden []standing) (notes []string) {
 	seen := map[string]bool{}
 	for _, f := range p.Findings {
 		// Advice on settings would repeat on every run. The placement of masters changes with each failover.
-		isAdvice := f.Level == sentinel.FindingInfo && f.Code != "roles"
+		isAdvice := f.Level == sentinel.FindingInfo && f.Code != "roles" && f.Code != "master-not-preferred"
 		if isAdvice || isHidden[f.Master] || seen[f.Address+f.Text] {
 			continue
 		}

@@ -69,6 +69,8 @@ func (l *look) sentinelFindings() {
 		switch p.Code {
 		case "cluster-down":
 			severity = Error // clients are failing now
+		case "master-not-preferred":
+			severity, fix = Info, "run that command; it loses no write"
 		case "config-outdated":
 			fix = "unless a rollout is in progress, run `gosentinel apply` without --skip"
 		case "start-failed":
