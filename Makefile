@@ -130,7 +130,7 @@ test-all: clients ## test, then test-rest: everything that CI runs
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross-all vulncheck packages-equal bench-smoke bench-quick \
-	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential outages power-cuts transfers moments chaos kubernetes
+	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential outages power-cuts transfers moments chaos chaos-delay kubernetes
 
 .PHONY: nightly nightly-parts
 nightly: ## the tests that are too slow for CI; PARTS='race fuzz' selects
@@ -418,11 +418,16 @@ stress: servers ## run the stress tests at full size and print their measurement
 	go test -C integration -count=1 -timeout 30m -v ./stress -args -full
 
 FAULTS := 900
+DELAY := 0
 PARALLEL := 4
 .PHONY: chaos
-chaos: servers ## check synchronous mode under FAULTS=900 faults, restarts and upgrades on Redis 7.0, Redis 8 and Valkey 9; SEED=42 repeats a run
+chaos: servers ## check synchronous mode under FAULTS=900 faults, restarts and upgrades on Redis 7.0, Redis 8 and Valkey 9; DELAY=20ms adds a round trip; SEED=42 repeats a run
 	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
-		go test -C integration -count=1 -timeout 0 -parallel $(PARALLEL) -v ./chaos -args -faults $(FAULTS) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos"
+		go test -C integration -count=1 -timeout 0 -parallel $(PARALLEL) -v ./chaos -args -faults $(FAULTS) -delay $(DELAY) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos"
+
+.PHONY: chaos-delay
+chaos-delay: ## the same with DELAY=20ms, at which barriers overlap
+	@$(MAKE) --no-print-directory chaos DELAY=20ms
 
 CUTS := 50
 .PHONY: outages power-cuts

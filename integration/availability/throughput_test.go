@@ -28,7 +28,7 @@ listen redis
 `
 
 // BenchmarkTLS compares two synchronous proxies with two HAProxy processes, which wait for no replica.
-// Both have TLS on both sides and use the same servers.
+// Both have TLS on both sides and use the same servers. A second group runs release 0.4.0.
 func BenchmarkTLS(b *testing.B) {
 	const rounds = 7
 	haproxy, err := exec.LookPath("haproxy")
@@ -48,25 +48,34 @@ func BenchmarkTLS(b *testing.B) {
 		})
 		ours, theirs = append(ours, h.ProxyAddr), append(theirs, address)
 	}
-	for _, command := range []string{"set", "get"} {
-		var ratios []float64
+	oldBed := fixture.Bed(b)
+	oldBed.Programs.Ours = fixture.Released(b, "b5fb9af5")
+	oldMaster, oldReplicas := site.Start(b, oldBed, site.Options{}).Roles()
+	released := []string{oldReplicas[0].ProxyAddr, oldReplicas[1].ProxyAddr}
+	for _, l := range []load{{"set", 1, 1, 1, 2000}, {"get", 1, 1, 1, 2000}, {"set", 2, 25, 1, 15_000}, {"get", 2, 25, 1, 15_000}, {"set", 2, 25, 16, 80_000}} {
+		var toHAProxy, toReleased []float64
 		for range rounds {
-			ratios = append(ratios, rate(b, master, ours, command)/rate(b, master, theirs, command))
+			own := l.rate(b, master, ours)
+			toHAProxy, toReleased = append(toHAProxy, own/l.rate(b, master, theirs)), append(toReleased, own/l.rate(b, oldMaster, released))
 		}
-		slices.Sort(ratios)
-		fmt.Printf("| %s | %.2f times HAProxy (%.2f to %.2f) |\n", command, ratios[rounds/2], ratios[0], ratios[rounds-1])
+		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s |\n", l.command, l.proxies*l.clients, l.pipeline, spread("%.2f", toHAProxy), spread("%.2f", toReleased))
 	}
 }
 
-// rate returns the requests per second of 25 clients on each address together.
-func rate(t testing.TB, h *site.Host, addresses []string, command string) float64 {
-	const requests = 20_000
+// load has its clients and requests on each proxy.
+type load struct {
+	command                              string
+	proxies, clients, pipeline, requests int
+}
+
+// rate returns the requests per second on all proxies together.
+func (l load) rate(t testing.TB, h *site.Host, addresses []string) float64 {
 	var wg sync.WaitGroup
 	begin := time.Now()
-	for _, address := range addresses {
+	for _, address := range addresses[:l.proxies] {
 		host, port, _ := net.SplitHostPort(address)
 		cmd := exec.Command("redis-benchmark", "-h", host, "-p", port, "--tls", "--cacert", h.Path("ca.crt"),
-			"--user", "admin", "-a", h.Password("admin"), "-c", "25", "-n", fmt.Sprint(requests), "-q", "-t", command)
+			"--user", "admin", "-a", h.Password("admin"), "-c", fmt.Sprint(l.clients), "-P", fmt.Sprint(l.pipeline), "-n", fmt.Sprint(l.requests), "-q", "-t", l.command)
 		wg.Go(func() {
 			out, err := cmd.CombinedOutput()
 			if err != nil {
@@ -75,5 +84,10 @@ func rate(t testing.TB, h *site.Host, addresses []string, command string) float6
 		})
 	}
 	wg.Wait()
-	return float64(requests*len(addresses)) / time.Since(begin).Seconds()
+	return float64(l.requests*l.proxies) / time.Since(begin).Seconds()
+}
+
+func spread(format string, values []float64) string {
+	slices.Sort(values)
+	return fmt.Sprintf(format+" ("+format+"–"+format+")", values[len(values)/2], values[0], values[len(values)-1])
 }

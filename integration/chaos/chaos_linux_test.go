@@ -22,6 +22,7 @@ import (
 var (
 	totalFaults = flag.Int("faults", 0, "run random schedules with at least this many faults in total")
 	firstSeed   = flag.Uint64("seed", 0, "seed of the random schedules; 0 takes the time")
+	roundTrip   = flag.Duration("delay", 0, "round trip between any two hosts")
 	logDir      = flag.String("logs", "", "absolute directory in which to keep the logs of each group")
 )
 

@@ -74,10 +74,7 @@ func newGroup(t *testing.T, s setup) *group {
 	g := &group{setup: s, t: t, random: rand.New(rand.NewPCG(s.seed, 1<<32))}
 	g.result = result{server: s.programs.Release.String(), faults: map[string]int{}}
 	servers := 2*max(s.k, 1) + 1
-	var err error
-	g.net, err = netns.New(servers + 3 + 2 + s.spareHosts)
-	t.Cleanup(g.net.Close)
-	require.NoError(t, err)
+	g.net = newNetwork(t, servers+3+2+s.spareHosts)
 	g.bed = fixture.BedOf(t, s.programs)
 	t.Cleanup(g.report)
 	g.startServers(g.net.Hosts[:servers])
@@ -89,6 +86,20 @@ func newGroup(t *testing.T, s setup) *group {
 	g.await("the first start", g.healthy)
 	g.awaitService("after the first start")
 	return g
+}
+
+func newNetwork(t *testing.T, hosts int) *netns.Network {
+	create := netns.New
+	if *roundTrip > 0 {
+		create = netns.NewRouted
+	}
+	n, err := create(hosts)
+	t.Cleanup(n.Close)
+	require.NoError(t, err)
+	if *roundTrip > 0 {
+		n.SetQuality(n.Hosts, n.Hosts, netns.Quality{RoundTrip: *roundTrip})
+	}
+	return n
 }
 
 // priority differs among the servers, so that the Sentinels prefer a replica even when it lags.

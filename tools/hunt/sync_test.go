@@ -46,6 +46,15 @@ var syncDefects = []defect{
 	{name: "sync: the engine releases writes without a lease", test: "TestReplyToAWriteWaitsForALease", edits: []edit{
 		{"internal/proxy/engine/release.go", "if !r.counted {", "if true {"},
 	}},
+	{name: "sync: a probe takes its offset from the barrier's connection", test: "TestEarlyBarrierConfirmsNothing", edits: []edit{
+		{"internal/proxy/engine/barrier_send.go", "probe = p\n\t}\n\tc.ask(", "probe = p\n\t}\n\tb.lines[0].conn.ask("},
+	}},
+	{name: "sync: a probe ignores the replication ID", test: "TestEarlyBarrierConfirmsNothing", in: "internal/proxy/engine", edits: []edit{
+		{"internal/proxy/commit/probe.go", "if b.observe(now, text, failed) {", "if b.observe(now, text, failed) || !failed {"},
+	}},
+	{name: "sync: acknowledged offsets outlast their record", test: "TestReplyIsConfirmedAgainUnderTheNextRecord", in: "internal/proxy/engine", edits: []edit{
+		{"internal/proxy/commit/barrier.go", "\tb.committed = -1\n", ""},
+	}},
 	{name: "sync: confirmations outlast their record", test: "TestReplyIsConfirmedAgainUnderTheNextRecord", in: "internal/proxy/engine", edits: []edit{
 		{"internal/proxy/commit/barrier.go", "b.confirmed, b.targets = 0, b.targets[:0]", "b.targets = b.targets[:0]"},
 	}},

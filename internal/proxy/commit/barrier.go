@@ -17,6 +17,10 @@ const (
 	retryPause = 10 * time.Millisecond
 	// eagerBarriers may fail in a row before the next ones are spaced out.
 	eagerBarriers = 4
+	// MaxFlights barriers can overlap. A command then waits a sixteenth of a barrier's time on average.
+	MaxFlights = 8
+	// minSpacing separates overlapping barriers. On a faster network, they cost more CPU time than they save waiting.
+	minSpacing = time.Millisecond
 )
 
 // Ticket is the number of the barrier that a reply waits for. Barriers are numbered from 1.
@@ -38,15 +42,18 @@ type Barrier struct {
 	targets         []target // of the barriers that are not confirmed, oldest first
 	wanted          bool     // a reply or a command needs another barrier
 
+	flights       int           // barriers in flight
+	newestEnded   bool          // the barrier with the number sent is not among them
+	beganAt, took time.Duration // the newest barrier's start, and the time of the last one to finish
+
 	notBefore time.Duration
 	fruitless int // barriers in a row that confirmed nothing
 
-	committed  int64         // the offset that the members have acknowledged
+	committed  int64         // the highest offset that the members have acknowledged under record, or -1
 	advancedAt time.Duration // when that last changed
 	threaded   bool          // the master serves a replica from an I/O thread
 
 	window window
-	flight flight
 	health health
 	info   replication.Info
 }
@@ -59,20 +66,25 @@ type target struct {
 	covers int64 // the position in the window that is confirmed with it
 }
 
-// flight is the barrier that has been sent. The zero value is none.
-type flight struct {
+// Flight is the barrier on one of the proxy's connections. WAIT blocks that, so each overlapping
+// barrier needs its own. The zero value is none.
+type Flight struct {
 	commands [][]string // that have no reply yet
 	replies  int
+	ticket   Ticket
+	beganAt  time.Duration
 	covers   int64
 	failure  Problem // for the first error
 }
 
+// Active reports whether replies are outstanding.
+func (f *Flight) Active() bool { return len(f.commands) > 0 }
+
 // barrierCommands returns the commands of a barrier. WAIT covers only what its own connection has put
 // into the replication stream, which is the purpose of the PUBLISH.
 func barrierCommands(replicas int, timeout time.Duration) [][]string {
-	info := []string{"INFO", "replication"}
 	wait := []string{"WAIT", strconv.Itoa(replicas), strconv.FormatInt(timeout.Milliseconds(), 10)}
-	return [][]string{info, {"PUBLISH", syncrep.Channel, ""}, wait, info}
+	return [][]string{InfoCommand, {"PUBLISH", syncrep.Channel, ""}, wait, InfoCommand}
 }
 
 // Follow sets the record of the current lease, which is not On while there is none. Earlier
@@ -83,38 +95,59 @@ func (b *Barrier) Follow(record *syncrep.Record) {
 	}
 	b.record, b.commands = *record, barrierCommands(record.Replicas, cmp.Or(b.Timeout, defaultTimeout))
 	b.confirmed, b.targets = 0, b.targets[:0]
+	b.committed = -1
 	b.health.checkedAt = 0
 }
 
-// Await returns the ticket for a reply that has just arrived.
-func (b *Barrier) Await() Ticket {
-	b.wanted = true
+// Request makes a barrier Pending.
+func (b *Barrier) Request() { b.wanted = true }
+
+// Await returns the ticket for a reply that has just arrived. If a probe follows its command, a barrier
+// has already left with that, and the ticket is only a fallback.
+func (b *Barrier) Await(p *Probe) Ticket {
+	b.wanted = b.wanted || p == nil
 	return b.sent + 1
 }
 
-// Pending reports whether another barrier is needed and none is in flight. held says that replies
-// are still waiting for one.
+// Pending reports whether another barrier is needed. held says that replies are still waiting for one.
+//
+// Rule: SY-27.
 func (b *Barrier) Pending(held bool) bool {
-	return b.record.On() && len(b.flight.commands) == 0 && (b.wanted || held)
+	isFailing := b.fruitless >= eagerBarriers || !b.health.isGood()
+	switch {
+	case !b.record.On():
+		return false
+	case b.flights == 0:
+		return b.wanted || held
+	case isFailing, b.flights >= MaxFlights:
+		return false
+	}
+	return b.wanted || (held && b.newestEnded)
 }
 
-// NotBefore returns the earliest time for Begin.
-func (b *Barrier) NotBefore() time.Duration { return b.notBefore }
+// NotBefore returns the earliest time for Begin. Overlapping barriers are spread evenly.
+func (b *Barrier) NotBefore() time.Duration {
+	if b.flights == 0 {
+		return b.notBefore
+	}
+	return max(b.notBefore, b.beganAt+max(minSpacing, b.took/MaxFlights))
+}
 
-// Begin starts a barrier that is Pending. The caller sends the commands in one write on the proxy's
-// own connection, and passes each reply to Reply.
-func (b *Barrier) Begin() (commands [][]string) {
+// Begin starts a barrier that is Pending. The caller sends the commands in one write on the
+// connection of f, and passes each reply to Reply.
+func (b *Barrier) Begin(f *Flight, now time.Duration) (commands [][]string) {
 	b.sent++
-	b.flight = flight{commands: b.commands, covers: b.window.admitted()}
-	b.wanted = false
-	return b.flight.commands
+	b.flights++
+	*f = Flight{commands: b.commands, ticket: b.sent, beganAt: now, covers: b.window.admitted()}
+	b.wanted, b.newestEnded = false, false
+	b.beganAt, b.health.askedAt = now, now
+	return f.commands
 }
 
-// Reply takes the next reply of the barrier in flight, and reports whether it was the last one.
+// Reply takes the next reply of a barrier, and reports whether it was the last one.
 // text is the reply to INFO or the message of an error. The result of WAIT is not used, because it
 // counts replicas that are not members.
-func (b *Barrier) Reply(now time.Duration, text string, failed bool) (finished bool) {
-	f := &b.flight
+func (b *Barrier) Reply(f *Flight, now time.Duration, text string, failed bool) (finished bool) {
 	command := f.commands[0][0]
 	f.commands = f.commands[1:]
 	f.replies++
@@ -125,47 +158,62 @@ func (b *Barrier) Reply(now time.Duration, text string, failed bool) (finished b
 	if command != "INFO" {
 		return false
 	}
-	b.info.Read(text)
-	served := !failed && b.record.On() && b.record.Serves(&b.info)
+	served := b.observe(now, text, failed)
 	if f.replies == 1 && served {
-		b.targets = append(b.targets, target{b.sent, b.info.MasterOffset, now, f.covers})
+		b.targets = append(b.targets, target{f.ticket, b.info.MasterOffset, now, f.covers})
 	}
 	if finished {
-		b.finish(now, text, served)
+		b.finish(f, now, text, served)
 	}
 	return finished
 }
 
-// finish evaluates the last INFO of a barrier.
-func (b *Barrier) finish(now time.Duration, info string, served bool) {
-	committed := int64(-1)
-	if served {
-		committed = b.record.Committed(info)
+// observe takes the acknowledgements from an INFO of any connection, and reports whether it is from the record's master.
+func (b *Barrier) observe(now time.Duration, text string, failed bool) (served bool) {
+	b.info.Read(text)
+	if failed || !b.record.On() || !b.record.Serves(&b.info) {
+		return false
 	}
-	if committed != b.committed {
+	committed := b.record.Committed(text)
+	if committed > b.committed {
 		b.committed, b.advancedAt = committed, now
 	}
+	return true
+}
+
+func (b *Barrier) land(f *Flight) {
+	b.flights--
+	b.newestEnded = b.newestEnded || f.ticket == b.sent
+}
+
+// finish evaluates the last INFO of a barrier.
+func (b *Barrier) finish(f *Flight, now time.Duration, info string, served bool) {
+	b.land(f)
+	b.took = now - f.beganAt
 	b.threaded = usesIOThreads(info)
-	b.confirmUpTo(committed)
+	if f.ticket > b.confirmed {
+		b.fruitless++
+	}
+	if served {
+		b.confirmTargets()
+	}
 	if b.fruitless >= eagerBarriers {
 		b.notBefore = now + retryPause
 	}
-	b.assess(now, served)
+	b.assess(now, served, f.failure)
 }
 
-func (b *Barrier) confirmUpTo(offset int64) {
-	passed := 0
-	for passed < len(b.targets) && b.targets[passed].offset <= offset {
-		passed++
+// confirmTargets does not rely on their order, because overlapping barriers can overtake each other.
+func (b *Barrier) confirmTargets() {
+	for _, t := range b.targets {
+		if t.offset <= b.committed && t.ticket > b.confirmed {
+			b.confirmed, b.fruitless = t.ticket, 0
+			b.window.confirmed = t.covers
+		}
 	}
-	b.fruitless++
-	if passed > 0 {
-		b.confirmed, b.fruitless = b.targets[passed-1].ticket, 0
-		b.window.confirmed = b.targets[passed-1].covers
-	}
-	b.targets = slices.Delete(b.targets, 0, passed)
+	b.targets = slices.DeleteFunc(b.targets, func(t target) bool { return t.ticket <= b.confirmed })
 	// The oldest targets show a stall, and the newest covers the rest.
-	if len(b.targets) > 2*eagerBarriers {
+	if len(b.targets) > MaxFlights {
 		b.targets = slices.Delete(b.targets, eagerBarriers, len(b.targets)-1)
 	}
 }
@@ -177,12 +225,20 @@ func usesIOThreads(info string) bool {
 
 // MayOversleep reports whether the master needs input to finish the barrier in flight. With
 // io-threads, Redis 8.8 can leave a WAIT blocked until its 100 ms timer if nothing else wakes it.
-func (b *Barrier) MayOversleep() bool { return b.threaded && len(b.flight.commands) > 0 }
+func (b *Barrier) MayOversleep() bool { return b.threaded && b.flights > 0 }
 
-// Disconnected ends the barrier in flight, because its connection has closed.
-func (b *Barrier) Disconnected() {
-	b.wanted = b.wanted || len(b.flight.commands) > 0
-	b.flight = flight{}
+// Abandon ends the barrier on a connection that has closed.
+func (b *Barrier) Abandon(f *Flight) {
+	if f.Active() {
+		b.wanted = true
+		b.land(f)
+	}
+	*f = Flight{}
+}
+
+// Disconnected is Abandon for the first connection, which shows the master's health.
+func (b *Barrier) Disconnected(f *Flight) {
+	b.Abandon(f)
 	b.health.checkedAt = 0
 }
 

@@ -15,7 +15,7 @@ func TestBarrierCommands(t *testing.T) {
 		b := Barrier{Timeout: timeout}
 		b.Follow(recordOf(1, 2, "a", "b"))
 		info := []string{"INFO", "replication"}
-		require.Equal(t, [][]string{info, {"PUBLISH", "__gosentinel__:sync", ""}, {"WAIT", "2", want}, info}, b.Begin())
+		require.Equal(t, [][]string{info, {"PUBLISH", "__gosentinel__:sync", ""}, {"WAIT", "2", want}, info}, b.Begin(&Flight{}, 0))
 	}
 }
 
@@ -25,9 +25,9 @@ func TestPending(t *testing.T) {
 	require.True(t, g.Pending(true), "replies are held")
 	g.write()
 	require.True(t, g.Pending(false))
-	g.Begin()
+	g.Begin(&g.flight, g.now)
 	require.False(t, g.Pending(true), "a barrier is in flight")
-	g.Disconnected()
+	g.Disconnected(&g.flight)
 	require.True(t, g.Pending(false), "the lost barrier must be repeated")
 	g.run()
 	require.False(t, g.Pending(false))
@@ -40,7 +40,7 @@ func TestBarrierNeverCoversALaterReply(t *testing.T) {
 	for repliesBefore := range 4 {
 		g := newGroup(t)
 		early := g.write()
-		commands := g.Begin()
+		commands := g.Begin(&g.flight, g.now)
 		g.execute(commands[:repliesBefore]...)
 		late := g.write()
 		g.expect(AwaitBarrier, early, "the barrier has not finished")
@@ -98,7 +98,7 @@ func TestBothInfoRepliesMustComeFromTheRecordsMaster(t *testing.T) {
 			t.Run(name+" in the "+which, func(t *testing.T) {
 				g := newGroup(t)
 				ticket := g.write()
-				for i, command := range g.Begin() {
+				for i, command := range g.Begin(&g.flight, g.now) {
 					g.role, g.replID, g.errors = "master", replID, nil
 					if i == at {
 						change(g)
@@ -177,7 +177,7 @@ func TestFormerMemberConfirmsNothing(t *testing.T) {
 		g := newGroup(t)
 		g.replicas = append(g.replicas, replica{host: "b", stalled: true})
 		ticket := g.write()
-		commands := g.Begin()
+		commands := g.Begin(&g.flight, g.now)
 		g.execute(commands[:repliesBefore]...)
 		g.Follow(recordOf(2, 1, "b"))
 		g.execute(commands[repliesBefore:]...)
@@ -199,7 +199,7 @@ func TestReadWaitsForAWriteOfTheSizeOfGetAck(t *testing.T) {
 	g.replicas[0].offset = g.offset
 	g.run() // the offset grows by the PUBLISH and by bytes that no replica acknowledges
 	g.expect(Pass, first)
-	read := g.Await()
+	read := g.Await(nil)
 	g.run()
 	g.expect(AwaitBarrier, read)
 }

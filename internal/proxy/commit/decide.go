@@ -52,13 +52,15 @@ const (
 
 // Release decides whether the client may see a reply. leased must come from a clock reading that
 // is later than the barrier's last reply: no leader can then have read the offsets before the
-// replicas acknowledged them.
+// replicas acknowledged them. p may be nil.
 //
 // Rule: SY-3.
-func (b *Barrier) Release(t Ticket, leased bool) Verdict {
+func (b *Barrier) Release(t Ticket, p *Probe, leased bool) Verdict {
 	switch {
 	case !leased:
 		return AwaitLease
+	case b.Covers(p):
+		return Pass
 	case t > b.confirmed:
 		return AwaitBarrier
 	}

@@ -52,7 +52,7 @@ func TestAdmitNeedsARecordAndABarrierOnTheConnection(t *testing.T) {
 	require.Equal(t, NeedsCheck, g.Admit(g.now, true))
 	g.run()
 	require.Equal(t, Send, g.Admit(g.now, true))
-	g.Disconnected()
+	g.Disconnected(&g.flight)
 	require.Equal(t, NeedsCheck, g.Admit(g.now, true))
 }
 
@@ -72,7 +72,7 @@ func TestRelease(t *testing.T) {
 		{unconfirmed, true, AwaitBarrier},
 		{unconfirmed, false, AwaitLease},
 	} {
-		require.Equal(t, test.want, g.Release(test.ticket, test.leased), "%+v", test)
+		require.Equal(t, test.want, g.Release(test.ticket, nil, test.leased), "%+v", test)
 	}
 }
 

@@ -45,8 +45,9 @@ type replica struct {
 // group is a Barrier with the master that executes its commands.
 type group struct {
 	Barrier
-	t   *testing.T
-	now time.Duration
+	flight Flight
+	t      *testing.T
+	now    time.Duration
 
 	role, replID string
 	offset       int64
@@ -87,7 +88,7 @@ func (g *group) execute(commands ...[]string) (finished bool) {
 		default:
 			g.requestAcknowledgements()
 		}
-		finished = g.Reply(g.now, text, failed)
+		finished = g.Reply(&g.flight, g.now, text, failed)
 	}
 	return finished
 }
@@ -103,7 +104,7 @@ func (g *group) requestAcknowledgements() {
 
 // run executes a whole barrier and returns the names of its commands.
 func (g *group) run() (names string) {
-	commands := g.Begin()
+	commands := g.Begin(&g.flight, g.now)
 	require.True(g.t, g.execute(commands...))
 	for _, command := range commands {
 		names += " " + command[0]
@@ -114,7 +115,7 @@ func (g *group) run() (names string) {
 // write returns the ticket for the reply to a write that the master has just executed.
 func (g *group) write() Ticket {
 	g.offset += 30
-	return g.Await()
+	return g.Await(nil)
 }
 
 func (g *group) stall() {
@@ -125,5 +126,5 @@ func (g *group) stall() {
 
 func (g *group) expect(want Verdict, ticket Ticket, why ...any) {
 	g.t.Helper()
-	require.Equal(g.t, want, g.Release(ticket, true), why...)
+	require.Equal(g.t, want, g.Release(ticket, nil, true), why...)
 }

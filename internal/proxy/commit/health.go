@@ -12,6 +12,8 @@ import (
 const (
 	// maxHealthAge is for how long a barrier's result shows the state of the replicas.
 	maxHealthAge = 500 * time.Millisecond
+	// PollPeriod keeps that result fresh in a quiet group, even if one reply is late.
+	PollPeriod = maxHealthAge / 2
 	// StalledAfter without an acknowledgement, no more commands are sent.
 	StalledAfter = time.Second
 )
@@ -31,6 +33,7 @@ func (p Problem) IsDenial() bool { return syncrep.IsDenial(p.Text) }
 type health struct {
 	problem   Problem
 	since     time.Duration // when there was last no problem
+	askedAt   time.Duration // when the latest barrier or poll was sent
 	checkedAt time.Duration // 0 = no barrier has reached the record's master on this connection
 }
 
@@ -61,9 +64,37 @@ func (b *Barrier) Health(now time.Duration) Health {
 	return Health{h.problem, h.known(now), lasting}
 }
 
-// assess records why commands cannot be confirmed, after a barrier.
-func (b *Barrier) assess(now time.Duration, served bool) {
-	problem := b.flight.failure
+// Poll keeps the health known while no command needs a barrier. If it returns true, the caller sends
+// InfoCommand, which adds nothing to the replication stream, and passes the reply to Polled.
+//
+// Rule: SY-27.
+func (b *Barrier) Poll(now time.Duration) bool {
+	h := &b.health
+	// Repeating a denied barrier would only fill ACL LOG.
+	if now < h.askedAt+PollPeriod || h.problem.Permanent {
+		return false
+	}
+	h.askedAt = now
+	// Only a whole barrier shows that commands can be confirmed again.
+	b.wanted = b.wanted || !h.isGood()
+	return h.isGood()
+}
+
+func (h *health) isGood() bool { return h.checkedAt != 0 && h.problem.Text == "" }
+
+// Polled takes the reply to a poll.
+func (b *Barrier) Polled(now time.Duration, text string, failed bool) {
+	served := b.observe(now, text, failed)
+	if served {
+		b.confirmTargets()
+	}
+	if b.health.isGood() {
+		b.assess(now, served, Problem{})
+	}
+}
+
+// assess records why commands cannot be confirmed. problem is the first error of a barrier.
+func (b *Barrier) assess(now time.Duration, served bool, problem Problem) {
 	if !problem.Permanent {
 		problem = b.shortage(now, served)
 	}

@@ -1,12 +1,10 @@
 package engine
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
 	"gosentinel/internal/proxy/commit"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/syncrep"
 )
 
@@ -14,9 +12,6 @@ import (
 // all replies of a worker, which makes it a group commit.
 //
 // Rule: SY-3.
-
-// gatherTime bounds the delay of a barrier for replies that are on their way.
-const gatherTime = time.Millisecond
 
 // Sync puts a node in synchronous mode.
 type Sync struct {
@@ -30,7 +25,9 @@ type Sync struct {
 // barrier is a worker's group commit for one node.
 type barrier struct {
 	commit.Barrier
-	conn   *conn
+	lines [commit.MaxFlights]barrierLine
+	// growAt is the earliest time to open a line after the first.
+	growAt time.Duration
 	held   []*session    // their first reply waits for a barrier
 	dueAt  time.Duration // since when the next one could have been sent
 	sentAt time.Duration // when the one in flight was sent, or last followed by wakeMaster
@@ -47,6 +44,7 @@ func (r *request) exposesData(u *upstream) bool {
 // admitSync reports whether r may be sent. If not, it has parked the session or completed r.
 func (s *session) admitSync(r *request, u *upstream) bool {
 	w, b := s.worker, &u.barrier
+	w.staysReady = true
 	if !w.engine.wrote.Load() {
 		w.engine.wrote.Store(true) // reads need the lease too
 	}
@@ -127,10 +125,10 @@ func (s *session) barrierCovers(r *request) bool {
 	u := r.conn.upstream
 	b := &u.barrier
 	if r.ticket == 0 { // a large reply has begun to arrive, or the mode has just been turned on
-		r.ticket = b.Await()
+		r.ticket = b.Await(nil)
 	}
 	s.allowBarrier()
-	verdict := b.Release(r.ticket, u.leased())
+	verdict := b.Release(r.ticket, r.probe, u.leased())
 	switch {
 	case verdict == commit.Pass:
 		s.deadline = 0
@@ -187,133 +185,6 @@ func (u *upstream) syncRefusal(name string) string {
 		return problem
 	}
 	return "LOADING gosentinel: no master available for '" + name + "'"
-}
-
-// runBarriers sends the barriers that are due at the end of a round.
-func (w *worker) runBarriers() {
-	for _, u := range w.views[Main].masters {
-		if u.Sync != nil && u.Sync.Record.On() {
-			u.runBarrier()
-		}
-	}
-}
-
-func (u *upstream) runBarrier() {
-	w, b := u.worker, &u.barrier
-	if b.conn != nil && !b.conn.sock.Open() {
-		u.barrierConnLost()
-	}
-	if b.MayOversleep() {
-		u.wakeMaster()
-	}
-	if !b.Pending(len(b.held) > 0) {
-		return
-	}
-	if w.now < b.NotBefore() || u.gathering() || !u.connectBarrier() {
-		w.barrierDue = true
-		return
-	}
-	b.dueAt, b.sentAt = 0, w.now
-	onReply := u.barrierReply
-	for _, command := range b.Begin() {
-		b.raw = resp.AppendCommand(b.raw[:0], command...)
-		b.conn.ask(b.raw, onReply)
-	}
-	w.wakesMaster = w.wakesMaster || b.MayOversleep()
-}
-
-// wakePeriod is the shortest timer that the event loop supports on every platform.
-const wakePeriod = time.Millisecond
-
-// wakeMaster sends an empty line, which a server reads and ignores.
-func (u *upstream) wakeMaster() {
-	w, b := u.worker, &u.barrier
-	if w.now >= b.conn.progressAt+stallTime {
-		return // the master's own timer would have woken it
-	}
-	w.wakesMaster = true
-	if w.now >= b.sentAt+wakePeriod/2 {
-		b.sentAt = w.now
-		w.loop.Write(&b.conn.sock, []byte("\r\n"))
-	}
-}
-
-// gathering reports whether the barrier waits for replies that are about to arrive. A barrier costs
-// the servers as much as dozens of commands, so covering those replies too is worth a short delay.
-func (u *upstream) gathering() bool {
-	w, b := u.worker, &u.barrier
-	if b.dueAt == 0 {
-		b.dueAt = w.now
-	}
-	if w.now >= b.dueAt+gatherTime {
-		return false
-	}
-	for _, p := range u.pools {
-		for _, lane := range p.shared[:barrierLane] {
-			if slices.ContainsFunc(lane, func(c *conn) bool { return !c.idle() && !c.stalled }) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// connectBarrier reports whether the barrier's connection is ready, and opens it if necessary.
-func (u *upstream) connectBarrier() bool {
-	b := &u.barrier
-	// A login that works is kept after a reload, because the server may not know the new one yet.
-	denied := b.Health(u.worker.now).Problem.Permanent
-	if b.conn != nil && denied && b.conn.pool.identity != u.Sync.identity() {
-		b.conn.close()
-		b.conn = nil
-	}
-	if b.conn == nil {
-		b.conn = u.poolFor(u.Sync.identity()).open(barrierLane, false)
-	}
-	return b.conn != nil && b.conn.ready()
-}
-
-func (s *Sync) identity() (as identity) {
-	if s.User != "" {
-		as.login = string(resp.AppendCommand(nil, "AUTH", s.User, s.Password))
-	} else if s.Password != "" {
-		as.login = string(resp.AppendCommand(nil, "AUTH", s.Password))
-	}
-	return as
-}
-
-func (u *upstream) barrierConnLost() {
-	w, b := u.worker, &u.barrier
-	why := b.conn.rejection
-	b.conn = nil
-	b.Disconnected()
-	if why != nil {
-		before := b.Health(w.now)
-		b.LoginRefused(w.now, errorText([]byte(why.reply)))
-		u.noteHealth(before)
-	}
-}
-
-// errorText returns the message of an error reply.
-func errorText(reply []byte) string { return string(bytes.TrimSpace(reply[1:])) }
-
-func (u *upstream) barrierReply(reply []byte) {
-	w, b := u.worker, &u.barrier
-	before := b.Health(w.now)
-	var finished bool
-	if isError(reply) {
-		finished = b.Reply(w.now, errorText(reply), true)
-	} else {
-		finished = b.Reply(w.now, string(reply), false)
-	}
-	if !finished || u.Sync == nil {
-		return
-	}
-	u.noteHealth(before)
-	w.stats.Barriers++
-	w.changed = w.changed || b.paced
-	b.paced = false
-	b.wakeHeld()
 }
 
 // noteHealth lets waiting commands act on the result of a barrier, and logs a lasting problem.

@@ -43,6 +43,8 @@ type conn struct {
 	progressAt time.Duration
 	// partlyAnswered says that requests were still pending after the latest reply; see nudge.
 	partlyAnswered bool
+	// needsProbe says that a command which needs a barrier has been sent since the last probe.
+	needsProbe bool
 
 	setup      int  // replies that must arrive before a client may use it
 	connecting bool // the first of those have not arrived

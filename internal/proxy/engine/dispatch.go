@@ -186,6 +186,11 @@ func (s *session) transmit(c *conn, r *request) {
 	}
 	r.markSent()
 	r.conn, r.sentAt, r.asking = c, w.now, false
+	r.probe = nil
+	if r.exposesData(c.upstream) && c.takesProbes() {
+		c.needsProbe = true
+		c.upstream.barrier.Request()
+	}
 	if !r.fixed {
 		r.target = nil
 	}

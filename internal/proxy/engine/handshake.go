@@ -254,7 +254,9 @@ func (c *conn) commonFailure(reply []byte, duringBusy bool) bool {
 
 // fail closes a connection that shows that the node is unavailable.
 func (c *conn) fail(reason, rejection string) {
-	c.upstream.failed(reason, rejection)
+	if !c.isOptional() {
+		c.upstream.failed(reason, rejection)
+	}
 	c.lose()
 }
 

@@ -82,6 +82,7 @@ type request struct {
 	losses    int           // connections that broke while it was in flight
 	refusal   []byte        // the error with which a server last refused it
 	ticket    commit.Ticket // the barrier that its reply waits for in synchronous mode; 0 = none yet
+	probe     *commit.Probe // follows it on its connection, or is nil
 	paced     bool          // it has had its turn in the window of unconfirmed writes
 	suspect   bool          // the server stopped responding when it was sent
 	counted   bool          // in worker.inflightWrites

@@ -139,7 +139,7 @@ func (s *session) replied(r *request) {
 		}
 	}
 	if r.exposesData(c.upstream) && r.ticket == 0 {
-		r.ticket = c.upstream.barrier.Await()
+		r.ticket = c.upstream.barrier.Await(r.probe)
 	}
 	if first := s.queue[s.head]; first == r || first.ticket == 0 { // an earlier reply may be waiting for its barrier
 		s.deadline = 0

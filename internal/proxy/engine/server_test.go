@@ -71,6 +71,7 @@ type call struct {
 	raw      string
 	output   string
 	finished bool
+	isProbe  bool // the server executes it when the earlier commands have their replies
 }
 
 func (n *network) newServer() *server {
@@ -173,6 +174,9 @@ func (c *call) replyPart(text string) *call {
 	c.output += text
 	for conn := c.conn; len(conn.pending) > 0; conn.pending = conn.pending[1:] {
 		first := conn.pending[0]
+		if first.isProbe {
+			first.output, first.finished = conn.server.stream.execute(barrierInfo), true
+		}
 		if conn.out, first.output = append(conn.out, first.output...), ""; !first.finished {
 			break
 		}
@@ -236,6 +240,10 @@ func (c *serverConn) receive(received *call) {
 	received.text = strings.Join(received.args, " ")
 	s.history = append(s.history, fmt.Sprint("#", c.id, " ", shorten(received.text)))
 	c.pending = append(c.pending, received)
+	if s.stream != nil && received.text == barrierInfo && !isBarrierCommand(c.pending[0].text) {
+		received.isProbe = true
+		return
+	}
 	reply, scripted := "", false
 	for prefix, text := range s.scripted {
 		if strings.HasPrefix(received.text, prefix) {

@@ -183,7 +183,7 @@ type pool struct {
 	shared   [dedicated][]*conn
 	idle     []*conn // dedicated connections without an owner, most recently used last
 
-	catalogDenied, scriptLoadDenied bool
+	catalogDenied, scriptLoadDenied, probeDenied bool
 }
 
 func (p *pool) add(c *conn) {

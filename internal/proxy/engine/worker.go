@@ -50,11 +50,11 @@ type worker struct {
 	queued            []*catalog.Command // of the transaction that lookahead is reading
 
 	runnable, running []*session
-	waiting           []*session // in arrival order; see session.wait
-	changed           bool       // something happened that may let a waiting session continue
-	outdated          bool       // Options.Refresh is due at the end of the round
-	barrierDue        bool       // a barrier waits for its connection or its time
-	wakesMaster       bool       // a barrier in flight needs wakeMaster
+	waiting           []*session    // in arrival order; see session.wait
+	changed           bool          // something happened that may let a waiting session continue
+	outdated          bool          // Options.Refresh is due at the end of the round
+	barrierDelay      time.Duration // until runBarriers has work without an event
+	staysReady        bool          // it has served synchronous mode, and keeps the lease and the health fresh
 	conns             []*conn
 	connecting        int
 	restoring         int // sessions whose subscriptions or tracking are not in place
@@ -116,7 +116,6 @@ func (w *worker) run() {
 			w.sweep()
 		}
 		w.runSessions()
-		w.barrierDue, w.wakesMaster = false, false
 		w.runBarriers()
 		w.loop.Flush()
 		if w.outdated {
@@ -193,15 +192,14 @@ func (w *worker) nextTimer() time.Time {
 	switch {
 	case len(w.runnable) > 0 || w.changed:
 		period = 0
-	case w.wakesMaster:
-		period = wakePeriod
-	case len(w.waiting) > 0 || w.barrierDue:
+	case len(w.waiting) > 0:
 		period = retryTick
 	case w.active || w.connecting > 0 || w.inflightWrites > 0 || w.unsettled > 0:
 		period = sweepPeriod
 	case w.engine.limits.Load().IdleTimeout > 0:
 		period = idleCheckPeriod
 	}
+	period = min(period, w.barrierDelay)
 	if now := time.Now(); !w.timer.After(now) || w.timer.Sub(now) > period {
 		w.timer = now.Add(period)
 	}
@@ -215,6 +213,9 @@ func (w *worker) sweep() {
 		w.engine.wrote.Store(true) // the reply needs a lease too, however late it comes
 	}
 	for _, u := range w.views[Main].masters {
+		if u.Sync != nil && w.staysReady {
+			w.engine.wrote.Store(true)
+		}
 		if len(u.barrier.held) > 0 {
 			w.active = true
 			u.barrier.wakeHeld() // a master that hangs finishes no barrier

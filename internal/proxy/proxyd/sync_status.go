@@ -75,8 +75,9 @@ func confirmOnce(c *asker, mode *engine.Sync) error {
 	}
 	barrier := commit.Barrier{Timeout: syncCheckWait}
 	barrier.Follow(&mode.Record)
-	ticket := barrier.Await()
-	commands := barrier.Begin()
+	ticket := barrier.Await(nil)
+	var flight commit.Flight
+	commands := barrier.Begin(&flight, engine.Now())
 	var pipeline []byte
 	for _, command := range commands {
 		pipeline = resp.AppendCommand(pipeline, command...)
@@ -87,12 +88,12 @@ func confirmOnce(c *asker, mode *engine.Sync) error {
 		if err != nil {
 			return &commandError{command[0], err}
 		}
-		barrier.Reply(engine.Now(), v.Str, false)
+		barrier.Reply(&flight, engine.Now(), v.Str, false)
 	}
 	switch {
 	case !barrier.Health(engine.Now()).Known:
 		return errors.New("its role or replication ID has changed")
-	case barrier.Release(ticket, true) != commit.Pass:
+	case barrier.Release(ticket, nil, true) != commit.Pass:
 		return fmt.Errorf("a write needs %s, and fewer confirmed within %v", plural.Count(mode.Record.Replicas, "member replica"), syncCheckWait)
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 // Rule: SY-3.
 type barrier struct {
 	commit.Barrier
+	flight   commit.Flight
 	c        *conn
 	up       bool
 	commands []*operation // sent and not yet released, oldest first
@@ -71,7 +72,7 @@ func (p *Proxy) holdReply(b *backend, m *msg) {
 	}
 	at := slices.IndexFunc(b.barrier.commands, func(op *operation) bool { return op.id == uint64(m.tag) })
 	op := b.barrier.commands[at]
-	op.ticket = b.barrier.Await()
+	op.ticket = b.barrier.Await(nil)
 	p.releaseLater()
 }
 
@@ -131,23 +132,23 @@ func (p *Proxy) mayRelease(g *barrier, op *operation) bool {
 	if op.ticket == 0 || !p.lease.Sync.On {
 		return op.ticket != 0 && p.leases()
 	}
-	return g.Release(op.ticket, p.leases()) == commit.Pass
+	return g.Release(op.ticket, nil, p.leases()) == commit.Pass
 }
 
 func (p *Proxy) runBarrier(b *backend) {
 	g := &b.barrier
 	held := slices.ContainsFunc(g.commands, func(op *operation) bool {
-		return op.ticket != 0 && g.Release(op.ticket, true) == commit.AwaitBarrier
+		return op.ticket != 0 && g.Release(op.ticket, nil, true) == commit.AwaitBarrier
 	})
 	switch {
-	case !g.Pending(held):
+	case g.flight.Active(), !g.Pending(held):
 	case p.clock() < g.NotBefore():
 		p.retryBarrier()
 	case g.c == nil:
 		g.c = p.w.dial(p, b.c.to, time.Second)
 		g.c.ends[0].user = g
 	case g.up:
-		for _, command := range g.Begin() {
+		for _, command := range g.Begin(&g.flight, p.clock()) {
 			g.c.send(0, msg{kind: msgRequest, tag: 1, cmds: [][]string{command}})
 		}
 	}
@@ -160,10 +161,10 @@ func (p *Proxy) fromBarrier(g *barrier, m *msg) {
 		p.releaseLater()
 	case msgRefused, msgDown:
 		g.c, g.up = nil, false
-		g.Disconnected()
+		g.Disconnected(&g.flight)
 		p.retryBarrier()
 	case msgReply:
-		if g.Reply(p.clock(), m.value.Str, m.value.Kind == resp.Error) {
+		if g.Reply(&g.flight, p.clock(), m.value.Str, m.value.Kind == resp.Error) {
 			p.releaseLater()
 		}
 	}

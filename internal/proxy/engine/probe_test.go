@@ -1,0 +1,96 @@
+package engine_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/proxy/commit"
+)
+
+const barrierWait = "WAIT 1 100"
+
+// Rule: SY-26.
+func TestBarrierLeavesWithItsCommand(t *testing.T) {
+	h, s, _ := startSync(t)
+	c := h.connect()
+	c.roundTrip(s, "SET a 0")
+	s.stream.waitBlocks = true
+	write := s.expectAfter(c, "SET a 1")
+	barriers := s.count(barrierWait)
+	s.stream.write()
+	write.reply(ok)
+	c.expectNothing()
+	s.finishBarrier()
+	c.expect(ok)
+	require.Equal(t, barriers, s.count(barrierWait))
+}
+
+// The master serves the whole barrier before the write, so every offset on that connection is acknowledged.
+//
+// Rule: SY-26.
+func TestEarlyBarrierConfirmsNothing(t *testing.T) {
+	for name, execute := range map[string]func(*stream){
+		"in the same history": (*stream).write,
+		"in another history":  func(st *stream) { st.replID, st.offset = strings.Repeat("f", 40), 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, s, member := startSync(t)
+			c := h.connect()
+			write := s.expectAfter(c, "SET a 1")
+			h.settle()
+			member.stalled = true
+			execute(s.stream)
+			write.reply(ok)
+			h.advance(barrierPause)
+			c.expectNothing()
+		})
+	}
+}
+
+// Rule: SY-27.
+func TestBarriersOverlap(t *testing.T) {
+	h, s, _ := startSync(t)
+	first, second := h.connect(), h.connect()
+	first.roundTrip(s, "SET a 0")
+	s.stream.waitBlocks = true
+	write := func(c *client) {
+		call := s.expectAfter(c, "SET a 1")
+		s.stream.write()
+		call.reply(ok)
+		h.advance(2 * time.Millisecond)
+	}
+	write(first)
+	s.expect(barrierWait)
+	s.expect(barrierInfo)
+	write(second)
+	s.finishBarrier()
+	first.expect(ok)
+	second.expect(ok)
+}
+
+// Rule: SY-27.
+func TestQuietProxyFollowsTheReplicas(t *testing.T) {
+	h, s, _ := startSync(t)
+	c := h.connect()
+	c.roundTrip(s, "SET a 0")
+	beQuiet := func() {
+		for range 4 {
+			h.advance(commit.PollPeriod)
+		}
+	}
+	barriers := s.count(barrierWait)
+	beQuiet()
+	require.Equal(t, barriers, s.count(barrierWait), "polls add nothing to the replication stream")
+	s.stream.waitBlocks = true
+	s.expectAfter(c, "SET a 1").reply(ok) // no barrier has finished
+	s.finishBarrier()
+	c.expect(ok)
+
+	s.stream.waitBlocks, s.stream.replicas = false, nil
+	beQuiet()
+	c.send("SET a 2").advance(barrierPause)
+	s.expectNothing()
+}
