@@ -14,12 +14,6 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// writers are clients on one host. Direct ones send WAIT with each write.
-type writers struct {
-	clients  []*testbed.Client
-	commands [][]string
-}
-
 func connectWriters(b *testing.B, m *site.Machines, from, master *site.Host, n int, direct bool) writers {
 	w, address := writers{commands: [][]string{{"SET", "key", "value"}}}, from.ProxyAddr
 	to := from
@@ -38,37 +32,9 @@ func connectWriters(b *testing.B, m *site.Machines, from, master *site.Host, n i
 	return w
 }
 
-// meanLatency has the first n clients write concurrently, each after a pause. Their starts are spread over stagger.
-func (w writers) meanLatency(b *testing.B, n, writes int, pause, stagger time.Duration) time.Duration {
-	var mu sync.Mutex
-	var total time.Duration
-	var running sync.WaitGroup
-	for k, c := range w.clients[:n] {
-		running.Go(func() {
-			time.Sleep(stagger * time.Duration(k) / time.Duration(n))
-			for range writes {
-				time.Sleep(pause)
-				begin := time.Now()
-				_ = c.SendAll(w.commands) // Receive reports a failure
-				for range w.commands {
-					_, err := c.Receive()
-					if err != nil {
-						b.Error(err)
-					}
-				}
-				mu.Lock()
-				total += time.Since(begin)
-				mu.Unlock()
-			}
-		})
-	}
-	running.Wait()
-	return total / time.Duration(n*writes)
-}
-
 // BenchmarkRoundTrips runs each row on the master's host and on another one concurrently.
 func BenchmarkRoundTrips(b *testing.B) {
-	const far, near, many, rounds = 60 * time.Millisecond, 2 * time.Millisecond, 50, 3
+	const far, near, many, rounds = 60 * time.Millisecond, 2 * time.Millisecond, manyClients, 3
 	m := site.StartMachines(b, fixture.Bed(b), site.Options{}, site.Hardware{})
 	master, replicas := m.Roles()
 	var direct, proxied []writers

@@ -2,7 +2,6 @@ package availability
 
 import (
 	"fmt"
-	"net"
 	"os/exec"
 	"slices"
 	"sync"
@@ -13,6 +12,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
+	"gosentinel/internal/testkit/testbed"
 )
 
 const haproxyConfig = `global
@@ -30,7 +30,7 @@ listen redis
 // BenchmarkTLS compares two synchronous proxies with two HAProxy processes, which wait for no replica.
 // Both have TLS on both sides and use the same servers. A second group runs release 0.4.0.
 func BenchmarkTLS(b *testing.B) {
-	const rounds = 7
+	const rounds = 41
 	haproxy, err := exec.LookPath("haproxy")
 	fixture.Needs(b, err == nil, "haproxy")
 	s := site.Start(b, fixture.Bed(b), site.Options{})
@@ -50,41 +50,74 @@ func BenchmarkTLS(b *testing.B) {
 	}
 	oldBed := fixture.Bed(b)
 	oldBed.Programs.Ours = fixture.Released(b, "b5fb9af5")
-	oldMaster, oldReplicas := site.Start(b, oldBed, site.Options{}).Roles()
+	_, oldReplicas := site.Start(b, oldBed, site.Options{}).Roles()
 	released := []string{oldReplicas[0].ProxyAddr, oldReplicas[1].ProxyAddr}
-	for _, l := range []load{{"set", 1, 1, 1, 2000}, {"get", 1, 1, 1, 2000}, {"set", 2, 25, 1, 15_000}, {"get", 2, 25, 1, 15_000}, {"set", 2, 25, 16, 80_000}} {
+	own, peer, old := connectAll(b, replicas, ours), connectAll(b, replicas, theirs), connectAll(b, oldReplicas, released)
+	set, get := []string{"SET", "key", "value"}, []string{"GET", "key"}
+	for _, load := range []struct {
+		commands          [][]string
+		clients, requests int
+	}{
+		{[][]string{set}, 1, 150}, {[][]string{get}, 1, 150}, {[][]string{set}, manyClients, 50}, {[][]string{get}, manyClients, 50},
+		{slices.Repeat([][]string{set}, 16), manyClients, 15},
+	} {
+		latency := func(clients []*testbed.Client) float64 {
+			return float64(writers{clients, load.commands}.meanLatency(b, load.clients, load.requests, 0, 0))
+		}
 		var toHAProxy, toReleased []float64
 		for range rounds {
-			own := l.rate(b, master, ours)
-			toHAProxy, toReleased = append(toHAProxy, own/l.rate(b, master, theirs)), append(toReleased, own/l.rate(b, oldMaster, released))
+			mean := latency(own)
+			toReleased, toHAProxy = append(toReleased, latency(old)/mean), append(toHAProxy, latency(peer)/mean)
 		}
-		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s |\n", l.command, l.proxies*l.clients, l.pipeline, spread("%.2f", toHAProxy), spread("%.2f", toReleased))
+		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s |\n", load.commands[0][0], load.clients, len(load.commands), spread("%.2f", toHAProxy), spread("%.2f", toReleased))
 	}
 }
 
-// load has its clients and requests on each proxy.
-type load struct {
-	command                              string
-	proxies, clients, pipeline, requests int
+const manyClients = 50
+
+// connectAll spreads the clients over the hosts' addresses. The handshakes are not part of any round.
+func connectAll(b *testing.B, hosts []*site.Host, addresses []string) (clients []*testbed.Client) {
+	for k := range manyClients {
+		c, err := hosts[k%len(hosts)].Dial(addresses[k%len(hosts)], "app", site.Patience)
+		require.NoError(b, err)
+		b.Cleanup(func() { c.Close() })
+		clients = append(clients, c)
+	}
+	return clients
 }
 
-// rate returns the requests per second on all proxies together.
-func (l load) rate(t testing.TB, h *site.Host, addresses []string) float64 {
-	var wg sync.WaitGroup
-	begin := time.Now()
-	for _, address := range addresses[:l.proxies] {
-		host, port, _ := net.SplitHostPort(address)
-		cmd := exec.Command("redis-benchmark", "-h", host, "-p", port, "--tls", "--cacert", h.Path("ca.crt"),
-			"--user", "admin", "-a", h.Password("admin"), "-c", fmt.Sprint(l.clients), "-P", fmt.Sprint(l.pipeline), "-n", fmt.Sprint(l.requests), "-q", "-t", l.command)
-		wg.Go(func() {
-			out, err := cmd.CombinedOutput()
-			if err != nil {
-				t.Errorf("%v: %s", err, out)
+// writers are clients on one host. Direct ones send WAIT with each write.
+type writers struct {
+	clients  []*testbed.Client
+	commands [][]string
+}
+
+// meanLatency has the first n clients write concurrently, each after a pause. Their starts are spread over stagger.
+func (w writers) meanLatency(b *testing.B, n, writes int, pause, stagger time.Duration) time.Duration {
+	var mu sync.Mutex
+	var total time.Duration
+	var running sync.WaitGroup
+	for k, c := range w.clients[:n] {
+		running.Go(func() {
+			time.Sleep(stagger * time.Duration(k) / time.Duration(n))
+			for range writes {
+				time.Sleep(pause)
+				begin := time.Now()
+				_ = c.SendAll(w.commands) // Receive reports a failure
+				for range w.commands {
+					_, err := c.Receive()
+					if err != nil {
+						b.Error(err)
+					}
+				}
+				mu.Lock()
+				total += time.Since(begin)
+				mu.Unlock()
 			}
 		})
 	}
-	wg.Wait()
-	return float64(l.requests*l.proxies) / time.Since(begin).Seconds()
+	running.Wait()
+	return total / time.Duration(n*writes)
 }
 
 func spread(format string, values []float64) string {

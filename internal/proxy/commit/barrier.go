@@ -17,10 +17,6 @@ const (
 	retryPause = 10 * time.Millisecond
 	// eagerBarriers may fail in a row before the next ones are spaced out.
 	eagerBarriers = 4
-	// MaxFlights barriers can overlap. A command then waits a sixteenth of a barrier's time on average.
-	MaxFlights = 8
-	// minSpacing separates overlapping barriers. On a faster network, they cost more CPU time than they save waiting.
-	minSpacing = time.Millisecond
 )
 
 // Ticket is the number of the barrier that a reply waits for. Barriers are numbered from 1.
@@ -42,9 +38,8 @@ type Barrier struct {
 	targets         []target // of the barriers that are not confirmed, oldest first
 	wanted          bool     // a reply or a command needs another barrier
 
-	flights       int           // barriers in flight
-	newestEnded   bool          // the barrier with the number sent is not among them
-	beganAt, took time.Duration // the newest barrier's start, and the time of the last one to finish
+	flights     int  // barriers in flight
+	newestEnded bool // the barrier with the number sent is not among them
 
 	notBefore time.Duration
 	fruitless int // barriers in a row that confirmed nothing
@@ -54,6 +49,7 @@ type Barrier struct {
 	threaded   bool          // the master serves a replica from an I/O thread
 
 	window window
+	timing timing
 	health health
 	info   replication.Info
 }
@@ -106,6 +102,7 @@ func (b *Barrier) Request() { b.wanted = true }
 // has already left with that, and the ticket is only a fallback.
 func (b *Barrier) Await(p *Probe) Ticket {
 	b.wanted = b.wanted || p == nil
+	b.timing.replies++
 	return b.sent + 1
 }
 
@@ -125,12 +122,12 @@ func (b *Barrier) Pending(held bool) bool {
 	return b.wanted || (held && b.newestEnded)
 }
 
-// NotBefore returns the earliest time for Begin. Overlapping barriers are spread evenly.
+// NotBefore returns the earliest time for Begin.
 func (b *Barrier) NotBefore() time.Duration {
 	if b.flights == 0 {
 		return b.notBefore
 	}
-	return max(b.notBefore, b.beganAt+max(minSpacing, b.took/MaxFlights))
+	return max(b.notBefore, b.timing.nextOverlap())
 }
 
 // Begin starts a barrier that is Pending. The caller sends the commands in one write on the
@@ -140,7 +137,8 @@ func (b *Barrier) Begin(f *Flight, now time.Duration) (commands [][]string) {
 	b.flights++
 	*f = Flight{commands: b.commands, ticket: b.sent, beganAt: now, covers: b.window.admitted()}
 	b.wanted, b.newestEnded = false, false
-	b.beganAt, b.health.askedAt = now, now
+	b.health.askedAt = now
+	b.timing.begin(now)
 	return f.commands
 }
 
@@ -189,7 +187,7 @@ func (b *Barrier) land(f *Flight) {
 // finish evaluates the last INFO of a barrier.
 func (b *Barrier) finish(f *Flight, now time.Duration, info string, served bool) {
 	b.land(f)
-	b.took = now - f.beganAt
+	b.timing.finish(now - f.beganAt)
 	b.threaded = usesIOThreads(info)
 	if f.ticket > b.confirmed {
 		b.fruitless++

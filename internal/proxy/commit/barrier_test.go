@@ -203,3 +203,22 @@ func TestReadWaitsForAWriteOfTheSizeOfGetAck(t *testing.T) {
 	g.run()
 	g.expect(AwaitBarrier, read)
 }
+
+// Rule: SY-27.
+func TestOnlyABusyNearbyGroupWaitsForReplies(t *testing.T) {
+	g := newGroup(t)
+	leavesEarlyAfter := func(barriers, replies int, took time.Duration) bool {
+		for range barriers {
+			for range replies {
+				g.write()
+			}
+			commands := g.Begin(&g.flight, g.now)
+			g.now += took
+			g.execute(commands...)
+		}
+		return g.LeavesEarly()
+	}
+	require.True(t, leavesEarlyAfter(1, 1, nearby/5))
+	require.False(t, leavesEarlyAfter(50, 50, 3*nearby), "load delays the barriers")
+	require.True(t, leavesEarlyAfter(3, 50, 60*nearby))
+}

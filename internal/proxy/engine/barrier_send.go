@@ -106,7 +106,9 @@ func (u *upstream) eachSharedConn(visit func(*conn)) {
 
 // takesProbes excludes a dedicated connection, on which a probe could become part of a transaction or
 // wait behind a blocking command.
-func (c *conn) takesProbes() bool { return c.lane < barrierLane && !c.pool.probeDenied }
+func (c *conn) takesProbes() bool {
+	return c.lane < barrierLane && !c.pool.probeDenied && c.upstream.barrier.LeavesEarly()
+}
 
 // probe follows the commands in flight that have no probe yet.
 func (c *conn) probe() {

@@ -3,7 +3,6 @@ package engine_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -60,7 +59,7 @@ func TestBarriersOverlap(t *testing.T) {
 		call := s.expectAfter(c, "SET a 1")
 		s.stream.write()
 		call.reply(ok)
-		h.advance(2 * time.Millisecond)
+		h.advance(barrierPause)
 	}
 	write(first)
 	s.expect(barrierWait)

@@ -1,0 +1,48 @@
+package commit
+
+import "time"
+
+// Early and overlapping barriers save round trips, but each covers fewer commands. This file decides
+// when the round trips matter more than that CPU time. Safety does not depend on it.
+//
+// Rule: SY-27.
+
+const (
+	// MaxFlights barriers can overlap. A command then waits a sixteenth of a barrier's time on average.
+	MaxFlights = 8
+	// nearby is the resolution of the proxy's timers, so barriers that take less cannot be spread.
+	nearby = time.Millisecond
+	// crowd is the number of replies per barrier from which clients queue for the CPU in a nearby group.
+	crowd = 4
+	// floorInertia lets a floor ignore hundreds of barriers that load has delayed a little, and still follow
+	// a move to another region within a few.
+	floorInertia = 256
+)
+
+type timing struct {
+	beganAt time.Duration // of the newest barrier
+	// took is the time of the last barrier to finish, and floor estimates the network's share of it.
+	took, floor time.Duration
+	// replies have arrived since the newest barrier began, and batch before that.
+	replies, batch int
+}
+
+func (t *timing) begin(now time.Duration) { t.beganAt, t.batch, t.replies = now, t.replies, 0 }
+
+func (t *timing) finish(took time.Duration) {
+	if t.floor == 0 {
+		t.floor = took
+	}
+	t.took, t.floor = took, min(took, t.floor+(took-t.floor)/floorInertia)
+}
+
+// nextOverlap spreads barriers evenly. In a nearby group, one overlaps only another that is late.
+func (t *timing) nextOverlap() time.Duration {
+	if t.floor < nearby {
+		return t.beganAt + retryPause
+	}
+	return t.beganAt + max(nearby, t.took/MaxFlights)
+}
+
+// LeavesEarly reports whether a barrier should leave with its commands instead of after their replies.
+func (b *Barrier) LeavesEarly() bool { return b.timing.floor >= nearby || b.timing.batch < crowd }
