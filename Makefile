@@ -320,7 +320,7 @@ REST_PACKAGES = ./production $$(go list -C integration ./... | \
 	grep -vxF "$$(printf 'gosentinel/integration%s\n' $(patsubst .%,%,$(MAIN_PACKAGES) $(LOAD_PACKAGES) ./production ./versions))")
 # Only matrix-rest runs these: the dashboard with 3,000 masters, a check of recorded Redis output
 # that does not involve gosentinel, long operations on hosts, and the production guide on a second server.
-NIGHTLY_TESTS := ^TestFleet$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads|RollbackKeepsANewerServer|GroupOfThePreviousRelease|LostDirectoryAndCA|ConvertAndRemoveAGroup|BackupGuideOnABadDay|ImportFromLoopbackOnAReplica)$$|^TestProductionGuide$$/^valkey$$
+NIGHTLY_TESTS := ^TestFleet$$|^TestSeededMoments$$|^TestConfigOfTheOriginal$$|^TestReplaceADeadHost$$|^Test(UpgradeAndRollBackAGroup|DualChannelReplication|ApplyWaitsForSlowLoads|RollbackKeepsANewerServer|GroupOfThePreviousRelease|LostDirectoryAndCA|ConvertAndRemoveAGroup|BackupGuideOnABadDay|ImportFromLoopbackOnAReplica)$$|^TestProductionGuide$$/^valkey$$
 
 .PHONY: integration-rest
 integration-rest: servers build ## the other tests on real processes, except those that generate load

@@ -43,6 +43,9 @@ func followClusterExample(t *testing.T, bed *testbed.Bed) {
 		}
 		for k, line := range strings.Split(strings.TrimSpace(on(host, start[0])), "\n") {
 			argv := strings.Fields(line)
+			if argv[0] == "redis-server" {
+				argv = append(argv, "--cluster-port", fmt.Sprint(bed.Port())) // the default may belong to another test
+			}
 			argv[0] = map[string]string{"redis-server": bed.Programs.Redis, "gosentinel": bed.Programs.Ours}[argv[0]]
 			_, err := bed.Program(fmt.Sprint("service", host, "-", k), argv...)
 			require.NoError(t, err)

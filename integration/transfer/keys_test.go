@@ -66,5 +66,5 @@ func TestKeysAreReplicatedWhileTheGroupServes(t *testing.T) {
 	replicas[0].Crash()
 	master.AwaitOutput("Kept 5000", restore...)
 	replicas[1].Crash()
-	g.fails("synchronous mode is|0 replicas in sync", restore...)
+	g.fails("synchronous mode is|0 replicas connected|only 0 of 1", restore...)
 }

@@ -71,9 +71,9 @@ func (w *world) journal() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "journal MASTER",
 		Short: "Show the times that can be restored, and past flushes",
-		Long: "Lists the seconds that 'restore --at' and 'backup --at' accept, and the host that\n" +
-			"has each. It also lists the flushes in this host's journal, with the command that\n" +
-			"returns to the second before. Run it on the host of one of the servers.",
+		Long: "Lists the seconds that 'restore --at' and 'backup --at' accept, and their hosts.\n" +
+			"It also lists the flushes in this host's journal, with the command that returns\n" +
+			"to the second before. Run it on the host of one of the servers.",
 		Example: "  gosentinel journal mymaster\n  gosentinel journal mymaster --keys 'cart:*'",
 	}
 	pattern := c.Flags().String("keys", "", "also list the commands on keys that match this `pattern`, as in SCAN")

@@ -165,9 +165,10 @@ func (s *Store) disk() (timeline.Disk, error) {
 		return timeline.Disk{}, err
 	}
 	defer dir.Close()
+	// In this order, the files of a command that has just ended do not count.
+	lockErr := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	var stat syscall.Statfs_t
 	err = syscall.Fstatfs(int(dir.Fd()), &stat)
-	lockErr := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	return timeline.Disk{
 		Free: int64(stat.Bavail) * int64(stat.Bsize), Total: int64(stat.Blocks) * int64(stat.Bsize),
 		InUse: errors.Is(lockErr, syscall.EWOULDBLOCK),

@@ -43,14 +43,14 @@ func (o *owner) prepare(ctx context.Context, source replication.Version) error {
 	}
 	o.maxValueBytes = min(settings.Number("proto-max-bulk-len"), settings.Number("client-query-buffer-limit"))
 	o.evictedBefore = o.info.Number("evicted_keys")
-	inSync, _ := o.countReplicas(0)
+	connected := o.info.Number("connected_slaves")
 	switch {
 	case !replication.VersionOf(o.info).CanFollow(source):
 		return fmt.Errorf("%s runs %s, which cannot read the values of %s; run the command on its host", o.address, replication.VersionOf(o.info), source)
-	case inSync < o.minReplicas:
-		return fmt.Errorf("%s has %s in sync and needs %d to confirm the writes; start a replica, or forget the dead ones", o.address, plural.Count(int(inSync), "replica"), o.minReplicas)
+	case connected < o.minReplicas:
+		return fmt.Errorf("%s has %s connected and needs %d to confirm the writes; start a replica, or forget the dead ones", o.address, plural.Count(int(connected), "replica"), o.minReplicas)
 	}
-	return nil
+	return o.awaitReplication(ctx)
 }
 
 // checkMemory returns a warning if mayEvict is set and the server is a full cache.
