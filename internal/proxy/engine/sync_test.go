@@ -143,7 +143,7 @@ func TestConfirmedReplyWaitsForALease(t *testing.T) {
 
 // Rule: SY-3.
 func TestReplyIsConfirmedAgainUnderTheNextRecord(t *testing.T) {
-	for _, command := range []string{"SET a 1", "GET a"} {
+	for _, command := range []string{"SET a 1", "GET a", "BLPOP a 1"} { // the last gets no probe
 		t.Run(command, func(t *testing.T) {
 			h, s, _ := startSync(t)
 			joining := s.stream.replicas[1]
