@@ -36,6 +36,29 @@ func TestUserWithoutInfoIsDeniedOnce(t *testing.T) {
 	})
 }
 
+// Rule: SY-27.
+func TestKilledConnectionIsReplacedInTheBackground(t *testing.T) {
+	t.Parallel()
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		g := pair(t, fixture.BedOf(t, server))
+		master := g.Redis[0]
+		do(t, master, "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all")
+		c := g.proxy(t).client(t)
+		require.NoError(t, c.Login("app", "secret"))
+		do(t, c, "SET", "n", "0")
+		killed := do(t, master, "CLIENT", "KILL", "USER", "app").Int
+		require.Positive(t, killed)
+		fixture.Until(t, patience, func() error {
+			open := strings.Count(do(t, master, "CLIENT", "LIST").Str, "user=app")
+			if open < int(killed) {
+				return fmt.Errorf("%d of %d connections are back", open, killed)
+			}
+			return nil
+		})
+		require.EqualValues(t, 1, do(t, c, "INCR", "n").Int)
+	})
+}
+
 // Rule: SY-28.
 func TestMasterOnAnUnpreferredServerIsReported(t *testing.T) {
 	t.Parallel()

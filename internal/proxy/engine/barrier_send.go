@@ -198,6 +198,9 @@ func (u *upstream) freeLine() *barrierLine {
 
 // isOptional reports whether the node is available without c.
 func (c *conn) isOptional() bool {
+	if c.isSpare {
+		return c.connecting
+	}
 	return c.lane == barrierLane && c != c.upstream.barrier.lines[0].conn
 }
 
@@ -273,6 +276,7 @@ func (u *upstream) afterBarrier(before commit.Health) {
 		return
 	}
 	u.noteHealth(before)
+	u.reopenLanes()
 	w.changed = w.changed || b.paced
 	b.paced = false
 	b.wakeHeld()

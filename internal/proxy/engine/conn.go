@@ -49,6 +49,7 @@ type conn struct {
 	setup      int  // replies that must arrive before a client may use it
 	connecting bool // the first of those have not arrived
 	isRetry    bool // the previous connection attempt to its node failed
+	isSpare    bool // it was opened before a request needed it
 	rejection  *rejection
 	openedAt   uint64 // worker.sequence
 	checkedAt  uint64 // when the default user was last checked on it
@@ -269,6 +270,7 @@ func (c *conn) lose() {
 	if !c.sock.Open() {
 		return
 	}
+	c.rememberLoss()
 	owner, planned := c.owner, c.upstream.leaving() && (c.closeBy == 0 || c.sock.Ended)
 	pending := c.pending[c.head:]
 	c.pending, c.head = nil, 0

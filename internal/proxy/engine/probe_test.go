@@ -75,13 +75,8 @@ func TestQuietProxyFollowsTheReplicas(t *testing.T) {
 	h, s, _ := startSync(t)
 	c := h.connect()
 	c.roundTrip(s, "SET a 0")
-	beQuiet := func() {
-		for range 4 {
-			h.advance(commit.PollPeriod)
-		}
-	}
 	barriers := s.count(barrierWait)
-	beQuiet()
+	h.beQuiet()
 	require.Equal(t, barriers, s.count(barrierWait), "polls add nothing to the replication stream")
 	s.stream.waitBlocks = true
 	s.expectAfter(c, "SET a 1").reply(ok) // no barrier has finished
@@ -89,7 +84,47 @@ func TestQuietProxyFollowsTheReplicas(t *testing.T) {
 	c.expect(ok)
 
 	s.stream.waitBlocks, s.stream.replicas = false, nil
-	beQuiet()
+	h.beQuiet()
 	c.send("SET a 2").advance(barrierPause)
 	s.expectNothing()
+}
+
+// Rule: SY-27.
+func TestQuietProxyReplacesItsConnections(t *testing.T) {
+	for name, fault := range map[string]func(*harness, *server) *server{
+		"closed by the master": func(_ *harness, s *server) *server {
+			s.disconnect()
+			return s
+		},
+		"failover": func(h *harness, s *server) *server {
+			s.crash()
+			next := h.newServer().synchronize()
+			h.route(next)
+			return next
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, s, _ := startSync(t)
+			c := h.connect()
+			c.roundTrip(s, "SET a 0")
+			c.roundTrip(s, "GET a")
+			s = fault(h, s)
+			h.beQuiet()
+			before := s.open()
+			require.Contains(t, before, c.roundTrip(s, "SET a 1").conn)
+			require.Contains(t, before, c.roundTrip(s, "GET a").conn)
+
+			c.close()
+			h.settle()
+			s.disconnect()
+			h.beQuiet()
+			require.Len(t, s.open(), 1, "without a client, only the barrier reconnects")
+		})
+	}
+}
+
+func (h *harness) beQuiet() {
+	for range 4 {
+		h.advance(commit.PollPeriod)
+	}
 }

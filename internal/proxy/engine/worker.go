@@ -55,6 +55,7 @@ type worker struct {
 	outdated          bool          // Options.Refresh is due at the end of the round
 	barrierDelay      time.Duration // until runBarriers has work without an event
 	staysReady        bool          // it has served synchronous mode, and keeps the lease and the health fresh
+	lostLanes         []lostLane
 	conns             []*conn
 	connecting        int
 	restoring         int // sessions whose subscriptions or tracking are not in place
