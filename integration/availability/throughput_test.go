@@ -30,7 +30,7 @@ listen redis
 // BenchmarkTLS compares two synchronous proxies with two HAProxy processes, which wait for no replica.
 // Both have TLS on both sides and use the same servers. A second group runs release 0.4.0.
 func BenchmarkTLS(b *testing.B) {
-	const rounds = 41
+	const rounds = 25
 	haproxy, err := exec.LookPath("haproxy")
 	fixture.Needs(b, err == nil, "haproxy")
 	s := site.Start(b, fixture.Bed(b), site.Options{})
@@ -66,8 +66,14 @@ func BenchmarkTLS(b *testing.B) {
 		}
 		var toHAProxy, toReleased []float64
 		for range rounds {
-			mean := latency(own)
-			toReleased, toHAProxy = append(toReleased, latency(old)/mean), append(toHAProxy, latency(peer)/mean)
+			// Each release runs once after HAProxy and once after the other, so the order favours neither.
+			peerTime := latency(peer)
+			ownTime, oldTime := latency(own), latency(old)
+			peerTime += latency(peer)
+			oldTime += latency(old)
+			ownTime += latency(own)
+			toReleased = append(toReleased, oldTime/ownTime)
+			toHAProxy = append(toHAProxy, peerTime/ownTime)
 		}
 		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s |\n", load.commands[0][0], load.clients, len(load.commands), spread("%.2f", toHAProxy), spread("%.2f", toReleased))
 	}

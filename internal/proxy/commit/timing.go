@@ -14,6 +14,8 @@ const (
 	nearby = time.Millisecond
 	// crowd is the number of replies per barrier from which clients queue for the CPU in a nearby group.
 	crowd = 4
+	// maxBatch lets a client that remains alone have early barriers again after about a dozen commands.
+	maxBatch = 4 * crowd
 	// floorInertia lets a floor ignore hundreds of barriers that load has delayed a little, and still follow
 	// a move to another region within a few.
 	floorInertia = 256
@@ -23,11 +25,16 @@ type timing struct {
 	beganAt time.Duration // of the newest barrier
 	// took is the time of the last barrier to finish, and floor estimates the network's share of it.
 	took, floor time.Duration
-	// replies have arrived since the newest barrier began, and batch before that.
+	// replies have arrived since the newest barrier began, and batch is the recent peak of that number.
 	replies, batch int
 }
 
-func (t *timing) begin(now time.Duration) { t.beganAt, t.batch, t.replies = now, t.replies, 0 }
+// begin lowers batch gradually, because many clients also produce an occasional small one.
+func (t *timing) begin(now time.Duration) {
+	t.beganAt = now
+	t.batch = max(min(t.replies, maxBatch), t.batch-1)
+	t.replies = 0
+}
 
 func (t *timing) finish(took time.Duration) {
 	if t.floor == 0 {
