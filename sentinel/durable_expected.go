@@ -15,9 +15,8 @@ const (
 )
 
 // ExpectedVote predicts what Durable will return after the next vote, if an
-// election is imminent. The daemon uses it to flush that content to a temporary file
-// in advance. It is only a hint: no state changes and no decision depends on it.
-// The cost is linear in the number of masters.
+// election is imminent. It changes no state, and its cost is linear in the number
+// of masters. The daemon does not use it; it is part of the released API.
 //
 // Rule: R-27.
 func (c *Core) ExpectedVote(now Stamp) (conf.State, bool) {

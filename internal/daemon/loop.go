@@ -137,7 +137,6 @@ func (n *node) turn() {
 	// After all inputs of the turn, so that one write covers them.
 	n.write(now.Mono)
 	n.links.Flush()
-	n.draftVote(now)
 	n.frontend.Beat()
 	n.alive()
 	// Ready when what the start tells has left, or when it is known that the disk does not take it

@@ -26,7 +26,6 @@ type machine interface {
 	Reattaching() bool
 	StrictDurability() bool
 	Durable() (conf.State, sentinel.Seq)
-	ExpectedVote(now sentinel.Stamp) (conf.State, bool)
 	// Look is called by many at once, while nothing else is.
 	Look(dst []byte, now sentinel.Stamp, cmd *command.Command, args [][]byte, proto int) ([]byte, bool)
 }
@@ -141,10 +140,9 @@ type node struct {
 	alive         func()      // called at each turn
 
 	// What only the loop touches, but for what Look reads.
-	outbox   sentinel.Outbox
-	dirt     dirt
-	drafting drafting
-	ring     crashRing
+	outbox sentinel.Outbox
+	dirt   dirt
+	ring   crashRing
 
 	items    []item             // taken out of inbox
 	requests []sentinel.Request // the same; those up to served have been handled
@@ -194,7 +192,6 @@ func newNode(o nodeOptions) (*node, error) {
 		users:  o.Users,
 		hears:  o.Hears,
 		jobs:   make(chan saveJob, 1),
-		drafts: make(chan *conf.State, 1),
 		report: func(r saveResult) { n.inbox.put(item{saved: &r}) },
 	}
 	if o.KeepOwner {

@@ -37,7 +37,6 @@ type persister struct {
 	backup []byte            // the state file as loaded, if it is to be copied before the first write
 	hears  func(*conf.State) // is told what is written; nil = nobody is
 	jobs   chan saveJob      // the loop never has more than one under way
-	drafts chan *conf.State  // states to prepare; nil discards the draft. Only the loop sends
 	report func(saveResult)  // called from the persister's goroutine
 }
 
@@ -57,7 +56,9 @@ func (p *persister) start() saveResult {
 	first := make(chan saveResult, 1)
 	go func() {
 		first <- p.do(probe)
-		p.serve()
+		for job := range p.jobs {
+			p.report(p.do(job))
+		}
 	}()
 	select {
 	case r := <-first:
@@ -65,23 +66,6 @@ func (p *persister) start() saveResult {
 	case <-time.After(probeTime):
 		p.told(probe, errNoAnswer)
 		return saveResult{took: probeTime, err: errNoAnswer}
-	}
-}
-
-// serve performs jobs and prepares drafts until the jobs channel is closed.
-func (p *persister) serve() {
-	p.draft(nil) // a crash may have left one
-	defer p.draft(nil)
-	for {
-		select {
-		case job, open := <-p.jobs:
-			if !open {
-				return
-			}
-			p.report(p.do(job))
-		case state := <-p.drafts:
-			p.draft(state)
-		}
 	}
 }
 

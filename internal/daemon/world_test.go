@@ -28,7 +28,6 @@ type testCore struct {
 	start    []sentinel.Effect
 	step     func(now sentinel.Stamp, in sentinel.Input) []sentinel.Effect
 	look     func(now sentinel.Stamp) bool
-	expected func() (conf.State, bool) // nil expects no vote
 	deadline time.Duration
 	seq      sentinel.Seq
 	strict   bool
@@ -48,13 +47,6 @@ func (c *testCore) StrictDurability() bool { return c.strict }
 
 func (c *testCore) Durable() (conf.State, sentinel.Seq) {
 	return conf.State{MyID: strings.Repeat("a", 40), CurrentEpoch: uint64(c.seq)}, c.seq
-}
-
-func (c *testCore) ExpectedVote(sentinel.Stamp) (conf.State, bool) {
-	if c.expected == nil {
-		return conf.State{}, false
-	}
-	return c.expected()
 }
 
 func (c *testCore) Step(now sentinel.Stamp, in sentinel.Input) []sentinel.Effect {

@@ -31,9 +31,6 @@ type Writer struct {
 	log   *slog.Logger
 	umask fs.FileMode
 
-	draft  *draft // nil unless Prepare has written one
-	pinned File   // the file that the draft replaces, open until Discard
-
 	keepOwner bool // see KeepOwner
 
 	inPlace string // the last reason for writing in place, so that each is told once
@@ -78,9 +75,6 @@ func (s *Writer) Save(path string, data []byte) error {
 	if len(path)+len(".XXXXXX") >= pathLimit {
 		s.log.Warn("Config file full path is too long")
 		return syscall.ENAMETOOLONG
-	}
-	if s.renameDraft(path, data) {
-		return s.commitRename(path)
 	}
 	tmp, err := s.stage(path, data)
 	if errors.Is(err, errReadOnlyDir) {

@@ -144,11 +144,6 @@ func (r *Recorder) Durable() (conf.State, sentinel.Seq) { return r.core.Durable(
 // StrictDurability is that of the core.
 func (r *Recorder) StrictDurability() bool { return r.core.StrictDurability() }
 
-// ExpectedVote forwards to the core. It changes no state, so it is not recorded.
-func (r *Recorder) ExpectedVote(now sentinel.Stamp) (conf.State, bool) {
-	return r.core.ExpectedVote(now)
-}
-
 // Dump is the core's.
 func (r *Recorder) Dump(w io.Writer) error { return r.core.Dump(w) }
 
