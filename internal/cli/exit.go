@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"gosentinel/internal/rollout"
 )
 
 // Exit statuses of the sub-commands.
@@ -16,7 +18,8 @@ const (
 	statusUsage   = 2 // the command line is wrong
 	statusNobody  = 3 // nobody could be asked
 	statusTimeout = 4 // time is up
-	statusPartial = 5 // the command succeeded for only some of its targets
+
+	statusPartial = rollout.StatusPartial
 )
 
 const statusHelp = "\n\nExit status: 0 healthy or completed; 1 unhealthy or failed; 2 usage error;\n" +

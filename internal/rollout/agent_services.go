@@ -26,9 +26,24 @@ func output(cmd *exec.Cmd) ([]byte, error) {
 	out, err := cmd.Output()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && len(exit.Stderr) > 0 {
-		err = errors.New(strings.TrimPrefix(strings.Join(strings.Fields(string(exit.Stderr)), " "), "Error: "))
+		return out, commandError{exit}
 	}
 	return out, err
+}
+
+// commandError has a command's standard error as its message, and keeps the exit status.
+type commandError struct{ *exec.ExitError }
+
+func (e commandError) Error() string {
+	return strings.TrimPrefix(strings.Join(strings.Fields(string(e.Stderr)), " "), "Error: ")
+}
+
+// StatusPartial is the exit status of a command that succeeded for only some of its targets.
+const StatusPartial = 5
+
+func isPartial(err error) bool {
+	var exit interface{ ExitCode() int }
+	return errors.As(err, &exit) && exit.ExitCode() == StatusPartial
 }
 
 // systemctl runs commands in order, until one fails.
@@ -214,8 +229,10 @@ func (h *agent) forget() error {
 	for _, member := range [][2]string{{"sentinel", h.Sentinel}, {"replica", h.Server}} {
 		_, err := h.gosentinel("forget", member[0], h.Group, member[1])
 		// All remaining hosts are ready, so a Sentinel that was not reached is being removed too.
-		isPartial := err != nil && strings.Contains(err.Error(), "incomplete on") && h.MoreRemovals
-		if err != nil && !isPartial {
+		if h.MoreRemovals && isPartial(err) {
+			continue
+		}
+		if err != nil {
 			return fmt.Errorf("cannot remove %s: %w", member[1], err)
 		}
 	}

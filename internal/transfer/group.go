@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gosentinel/internal/reply"
@@ -259,10 +258,16 @@ func (g *Group) suspendFailover(ctx context.Context, period time.Duration) error
 	return nil
 }
 
+// resumeFailover checks the Sentinel's state after an error, because one that has changed it also replies
+// with an error while peers are unreachable. It keeps sending them the change.
 func (g *Group) resumeFailover(ctx context.Context) error {
-	_, err := g.askSentinel(ctx, "MAINTENANCE", "OFF")
-	if err != nil && !strings.Contains(err.Error(), "not acknowledged by") {
-		return fmt.Errorf("cannot turn maintenance mode off: %w", err)
+	_, refusal := g.askSentinel(ctx, "MAINTENANCE", "OFF")
+	if refusal == nil {
+		return nil
+	}
+	status, err := g.sentinelFields(ctx, "MAINTENANCE")
+	if err != nil || status["maintenance"] != "no" {
+		return fmt.Errorf("cannot turn maintenance mode off: %w", refusal)
 	}
 	return nil
 }
