@@ -1,4 +1,4 @@
-# `make` builds and `make help` lists the targets. docs/development/testing.md
+# `make` builds and `make help` lists the main targets. docs/development/testing.md
 # describes the test tiers and what each one needs.
 
 # The option is part of SHELL because GNU make 3.81, which macOS ships, ignores .SHELLFLAGS.
@@ -36,9 +36,14 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
 	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/retention ./internal/revision ./internal/rng ./internal/timeline ./internal/testkit/scenario ./internal/testkit/sim
 
-.PHONY: help
-help: ## list the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "%-20s%s\n", $$1, $$2 }'
+# DESCRIBE prints the targets whose names match a pattern.
+DESCRIBE = grep -hE "^$(1):.*\#\# " $(MAKEFILE_LIST) | awk -F ':.*\#\# ' '{ printf "  %-21s%s\n", $$1, $$2 }'
+
+.PHONY: help help-all
+help: ## list the main targets
+	@for target in demo all install unit test lint help-all; do $(call DESCRIBE,$$target); done
+help-all: ## list every target
+	@$(call DESCRIBE,[a-z-]+)
 
 .PHONY: all
 all: build ## build everything that make install needs (the default target)

@@ -70,7 +70,7 @@ func (w *world) configSet() *cobra.Command {
 	f.BoolVar(&o.global, "global", false, "change settings that belong to no master")
 	f.BoolVar(&o.dryRun, "dry-run", false, "validate and show the changes without applying them")
 	f.BoolVar(&o.force, "force", false, "accept a quorum above the number of Sentinels, or a password that is rejected now")
-	f.BoolVar(&o.yes, "yes", false, "do not prompt before setting an implausible time")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not prompt before setting an implausible time")
 	w.command(c, func(ctx context.Context, s *session, _ []string) error {
 		o.session = s
 		return o.run(ctx)

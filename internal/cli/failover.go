@@ -68,7 +68,7 @@ func (w *world) failover() *cobra.Command {
 		Args: o.checkUsage,
 	}
 	f := c.Flags()
-	f.BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not prompt for confirmation")
 	f.BoolVar(&o.handed, "coordinated", false, "pause writes until the replica has caught up, so that no acknowledged write is lost (Redis 6.2 or later)")
 	f.BoolVar(&o.force, "force", false, "promote a replica that is not in sync with the master, without the other Sentinels' votes even where proxies use leases, or although synchronous mode blocks it; acknowledged writes can be lost")
 	f.StringVar(&o.to, "to", "", "promote the replica at this `host:port`")

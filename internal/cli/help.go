@@ -61,12 +61,24 @@ func helpTopic(topic *cobra.Command, path []string) (*cobra.Command, error) {
 	return topic, nil
 }
 
+// helpGroups orders the subcommands by task. A test checks that each is listed once.
+var helpGroups = []struct{ title, names string }{
+	{"Set up a group", "init apply import"},
+	{"Inspect and diagnose", "status doctor explain history events check-config replay"},
+	{"Operate", "failover maintenance config forget merge-config"},
+	{"Back up and undo", "backup restore journal"},
+	{"Services, probes and containers", "proxy server ready wait check-write copy-binary"},
+	{"Other", "help version completion"},
+}
+
+func subcommandLine(c *cobra.Command) string { return fmt.Sprintf("  %-13s %s\n", c.Name(), c.Short) }
+
 // subcommandList describes each subcommand of c in one line.
 func subcommandList(c *cobra.Command) string {
 	var b strings.Builder
 	for _, sub := range c.Commands() {
 		if !sub.Hidden {
-			fmt.Fprintf(&b, "  %-13s %s\n", sub.Name(), sub.Short)
+			b.WriteString(subcommandLine(sub))
 		}
 	}
 	return b.String()
@@ -106,10 +118,13 @@ func rootHelp(root *cobra.Command) string {
        %[1]s -h or --help
        %[1]s --test-memory <megabytes>
        %[1]s --check-system
-
-Subcommands:
 `, root.Name())
-	b.WriteString(subcommandList(root))
+	for _, group := range helpGroups {
+		fmt.Fprintf(&b, "\n%s:\n", group.title)
+		for name := range strings.FieldsSeq(group.names) {
+			b.WriteString(subcommandLine(subcommand(root, name)))
+		}
+	}
 	fmt.Fprintf(&b, "\n%s\n\nExamples:\n%s\n\nRun '%s help <subcommand>' for its options and examples.\n", root.Long, root.Example, root.Name())
 	return b.String()
 }

@@ -41,7 +41,11 @@ func TestHelpListsSubcommands(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^  ([a-z-]+)  +[A-Z]`).FindAllStringSubmatch(help, -1) {
 		listed = append(listed, m[1])
 	}
-	require.Equal(t, subcommandNames, listed)
+	require.ElementsMatch(t, subcommandNames, listed)
+	require.Contains(t, help, "\nSet up a group:\n  init ")
+	for _, c := range Root(nil).Commands() {
+		require.Equal(t, !c.Hidden, slices.Contains(listed, c.Name()), c.Name())
+	}
 	requireFitsTerminal(t, help)
 	for _, flag := range []string{"-h", "--help"} {
 		status, out, errs := runMain("redis-sentinel", flag)
@@ -158,5 +162,13 @@ func TestInstalledName(t *testing.T) {
 		require.Equal(t, "Error: missing argument MASTER\nRun '"+want+" failover --help' for usage.\n", errs)
 		_, script, _ := runMain(argv0, "completion", "bash")
 		require.Contains(t, script, "-F __start_"+want+" "+want+"\n")
+	}
+}
+
+func TestYesHasItsShortForm(t *testing.T) {
+	for _, parent := range Root(nil).Commands() {
+		for _, c := range append(slices.Clone(parent.Commands()), parent) {
+			require.Equal(t, c.Flags().Lookup("yes"), c.Flags().ShorthandLookup("y"), c.CommandPath())
+		}
 	}
 }

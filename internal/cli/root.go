@@ -33,7 +33,14 @@ func newRoot(name string, start func()) *cobra.Command {
 			"there. Any directive can be given as an option, with two leading dashes. A\n" +
 			"final - reads more directives from standard input. If a file has the name of a\n" +
 			"subcommand, the file takes precedence.",
-		Example: `  # Start a Sentinel
+		Example: `  # Create a group on three hosts
+  gosentinel init mymaster 10.0.0.1 10.0.0.2 10.0.0.3
+  gosentinel apply mymaster
+
+  # On a host with a Sentinel, check the group
+  gosentinel status mymaster
+
+  # Start a Sentinel
   gosentinel /etc/redis/sentinel.conf
 
   # Override directives of the file

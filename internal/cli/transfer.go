@@ -37,7 +37,7 @@ var errDryRun = errors.New("dry run")
 type transferStep func(ctx context.Context, g *transfer.Group, args []string) (document any, text []string, err error)
 
 func (o *transferCommand) registerConfirmation(c *cobra.Command) {
-	c.Flags().BoolVar(&o.yes, "yes", false, "do not prompt for confirmation")
+	c.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not prompt for confirmation")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "run the checks, show what would be replaced and change nothing")
 }
 
