@@ -11,8 +11,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"gosentinel/internal/httpserve"
 	"gosentinel/internal/membership"
-	"gosentinel/internal/web"
 )
 
 const (
@@ -105,9 +105,9 @@ func (s *supervisor) notify(state string) {
 // and restarting a server that is loading or has no Sentinels would only lose data.
 func (s *supervisor) routes() http.Handler {
 	routes := http.NewServeMux()
-	routes.HandleFunc("GET /livez", func(w http.ResponseWriter, r *http.Request) { web.Probe(w, r) })
+	routes.HandleFunc("GET /livez", func(w http.ResponseWriter, r *http.Request) { httpserve.Probe(w, r) })
 	routes.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		web.Probe(w, r, web.Check{Name: "member", Problem: *s.notReady.Load()})
+		httpserve.Probe(w, r, httpserve.Check{Name: "member", Problem: *s.notReady.Load()})
 	})
 	routes.HandleFunc("GET /config", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

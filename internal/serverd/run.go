@@ -18,6 +18,7 @@ import (
 
 	"gosentinel/internal/acl"
 	"gosentinel/internal/filewatch"
+	"gosentinel/internal/httpserve"
 	"gosentinel/internal/membership"
 	"gosentinel/internal/reply"
 	"gosentinel/internal/resp"
@@ -25,7 +26,6 @@ import (
 	"gosentinel/internal/survey"
 	"gosentinel/internal/syntax"
 	"gosentinel/internal/timeline"
-	"gosentinel/internal/web"
 	"gosentinel/replication"
 )
 
@@ -109,7 +109,7 @@ func Run(o Options) (status int, err error) {
 		if err != nil {
 			return 0, fmt.Errorf("cannot serve the probes; choose another address with --http: %w", err)
 		}
-		defer web.ServeMinimal(listener, s.routes(), o.Log).Close(0)
+		defer httpserve.ServeMinimal(listener, s.routes(), o.Log).Close(0)
 	}
 	err = s.chooseData()
 	if err != nil {

@@ -33,26 +33,6 @@ var probeRoutes = []string{"/livez", "/readyz", "/healthz"}
 // Methods that only read.
 var readers = []string{http.MethodGet, http.MethodHead, http.MethodOptions}
 
-// dress gives every answer the headers that keep it to ourselves.
-//
-// Rule: O-15.
-func dress(inner http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h := w.Header()
-		h.Set("Cache-Control", "no-store")
-		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("Referrer-Policy", "no-referrer")
-		h.Set("X-Frame-Options", "DENY")
-		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		// No route takes a body. On a connection that stays open, net/http would wait
-		// for the body before it sends the response.
-		if r.ContentLength != 0 {
-			h.Set("Connection", "close")
-		}
-		inner.ServeHTTP(w, r)
-	})
-}
-
 // guard lets those through who may read the route.
 //
 // Rule: O-4, O-16 to O-18.

@@ -14,6 +14,7 @@ import (
 
 	"gosentinel/internal/escape"
 	"gosentinel/internal/history"
+	"gosentinel/internal/httpserve"
 	"gosentinel/internal/syntax"
 	"gosentinel/sentinel"
 )
@@ -76,7 +77,7 @@ func (s *Server) routes() http.Handler {
 		mux.HandleFunc("/assets/", s.guard(route{"/assets/", nil, s.o.Page.ServeHTTP, false}))
 	}
 	mux.HandleFunc("/", s.guard(route{"other", nil, rest, false}))
-	return dress(mux)
+	return httpserve.WithHeaders(mux)
 }
 
 // vitals are how this Sentinel is.

@@ -3,6 +3,8 @@ package web
 import (
 	"crypto/tls"
 	"net/http"
+
+	"gosentinel/internal/httpserve"
 )
 
 // TLS returns the configuration for a TLS listener. It offers HTTP/1.1 only, because
@@ -36,10 +38,8 @@ func (s *Server) lacksCertificate(r *http.Request) bool {
 		return false
 	}
 	// r.TLS is not set, because the listener wraps the connection.
-	if c, ok := r.Context().Value(connKey{}).(*trackedConn); ok {
-		if secure, ok := c.Conn.(*tls.Conn); ok {
-			return len(secure.ConnectionState().VerifiedChains) == 0
-		}
+	if secure, ok := httpserve.Conn(r).(*tls.Conn); ok {
+		return len(secure.ConnectionState().VerifiedChains) == 0
 	}
 	return true
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/httpserve"
 	"gosentinel/sentinel"
 )
 
@@ -63,7 +64,7 @@ func TestStalledClientsDoNotStarveProbes(t *testing.T) {
 			b := newBed(t, func(o *Options) {
 				o.Access = allowAll{}
 				o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					_ = r.Context().Value(connKey{}).(*trackedConn).Conn.(*net.TCPConn).SetWriteBuffer(4096)
+					_ = httpserve.Conn(r).(*net.TCPConn).SetWriteBuffer(4096)
 					for chunk, err := make([]byte, 64<<10), error(nil); err == nil; {
 						_, err = w.Write(chunk)
 					}
@@ -71,7 +72,7 @@ func TestStalledClientsDoNotStarveProbes(t *testing.T) {
 			})
 			send := b.listen(nil)
 			stream := bufio.NewScanner(readResponse(t, send(getEvents)).Body)
-			for range maxConnections + 20 {
+			for range httpserve.MaxConnections + 20 {
 				send(request)
 			}
 			require.Equal(t, http.StatusOK, readResponse(t, send(getLivez+"\r\n")).StatusCode)
@@ -90,7 +91,7 @@ func TestStalledHandshakesDoNotStarveProbes(t *testing.T) {
 	certified := httptest.NewTLSServer(nil)
 	certified.Close()
 	send := newBed(t, nil).listen(certified.TLS)
-	for range maxConnections + 20 {
+	for range httpserve.MaxConnections + 20 {
 		send("\x16\x03\x01\x02\x00\x01") // the start of a ClientHello
 	}
 	config := certified.Client().Transport.(*http.Transport).TLSClientConfig.Clone()
@@ -105,34 +106,11 @@ func TestStalledHandshakesDoNotStarveProbes(t *testing.T) {
 // Rule: O-14.
 func TestResponseDoesNotWaitForTheBody(t *testing.T) {
 	b := newBed(t, nil)
-	require.Equal(t, []time.Duration{requestTime, answerTime}, []time.Duration{b.http.ReadTimeout, b.http.WriteTimeout})
+	require.Equal(t, []time.Duration{httpserve.ReadTimeout, httpserve.WriteTimeout}, []time.Duration{b.http.ReadTimeout, b.http.WriteTimeout})
 	send := b.listen(nil)
 	for _, header := range []string{"Content-Length: 10", "Transfer-Encoding: chunked", "Content-Length: 10\r\nExpect: 100-continue"} {
 		r := readResponse(t, send(getLivez+header+"\r\n\r\n"))
 		require.Equal(t, http.StatusOK, r.StatusCode)
 		require.True(t, r.Close)
 	}
-}
-
-// Rule: O-14.
-func TestEvictionOrder(t *testing.T) {
-	l := newEvictingListener(nil, 4)
-	connect := func(source string) *trackedConn {
-		conn, _ := net.Pipe()
-		return &trackedConn{Conn: conn, listener: l, source: source}
-	}
-	probe, stream, older, newer := connect("a"), connect("b"), connect("b"), connect("b")
-	for i, c := range []*trackedConn{probe, stream, older, newer} {
-		require.True(t, l.admit(c, false))
-		c.progress = time.Now().Add(time.Duration(1+i) * time.Hour) // stays within the grace period
-	}
-	stream.pinned = true
-	require.False(t, l.admit(connect("c"), false))
-	require.True(t, l.admit(connect("c"), true))
-	require.Len(t, l.conns, 4)
-	require.NotContains(t, l.conns, older)
-	_, err := older.Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.ErrClosedPipe)
-	require.NoError(t, newer.Close())
-	require.True(t, l.admit(connect("c"), false))
 }

@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
-	"gosentinel/internal/escape"
+	"gosentinel/internal/httpserve"
 	"gosentinel/sentinel"
 )
 
@@ -21,48 +20,12 @@ const (
 	helloTime = 3 * time.Second
 	// stragglerTime is how long readiness waits for peers that a failover does not need. It outlasts a 30 s DNS cache.
 	stragglerTime = time.Minute
-	// maxProblems bounds the lines of a probe.
-	maxProblems = 100
 )
 
 // check is one line of a probe: why it fails, or "".
 type check struct {
 	name string
 	why  string
-}
-
-// probe answers as kube-apiserver does.
-//
-// Rule: O-19.
-func probe(w http.ResponseWriter, r *http.Request, checks []check) {
-	query := r.URL.Query()
-	left := map[string]bool{}
-	for _, name := range query["exclude"] {
-		left[name] = true
-	}
-	var b strings.Builder
-	bad := 0
-	for _, c := range checks {
-		switch {
-		case left[c.name]:
-		case c.why != "":
-			if bad++; bad <= maxProblems {
-				fmt.Fprintf(&b, "[-]%s %s\n", c.name, strings.ReplaceAll(escape.Encode(c.why), "\n", " "))
-			}
-		case query.Has("verbose"):
-			fmt.Fprintf(&b, "[+]%s ok\n", c.name)
-		}
-	}
-	if bad > maxProblems {
-		fmt.Fprintf(&b, "and %d more\n", bad-maxProblems)
-	}
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	if bad > 0 {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	} else {
-		b.WriteString("ok\n")
-	}
-	_, _ = w.Write([]byte(b.String())) // whoever has gone hears nothing
 }
 
 // probe withholds the reasons, which name masters and servers, from a client that lacks a required certificate.
@@ -75,7 +38,11 @@ func (s *Server) probe(w http.ResponseWriter, r *http.Request, checks []check) {
 		}
 		checks = slices.Compact(checks)
 	}
-	probe(w, r, checks)
+	var lines []httpserve.Check
+	for _, c := range checks {
+		lines = append(lines, httpserve.Check{Name: c.name, Problem: c.why})
+	}
+	httpserve.Probe(w, r, lines...)
 }
 
 // loop is whether it turns.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gosentinel/internal/escape"
+	"gosentinel/internal/httpserve"
 	"gosentinel/internal/observer"
 	"gosentinel/sentinel"
 )
@@ -114,7 +115,7 @@ func (t *stream) look() {
 		}
 	}
 	t.mu.Unlock()
-	ctx, stop := context.WithTimeout(context.Background(), answerTime)
+	ctx, stop := context.WithTimeout(context.Background(), httpserve.WriteTimeout)
 	defer stop()
 	for _, name := range names {
 		_ = t.s.panics.Run(func() { t.putMaster(ctx, name) }) // net/http does not recover on a timer's goroutine
@@ -147,7 +148,7 @@ func (t *stream) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer t.leave()
-	defer pin(r)()
+	defer httpserve.Pin(r)()
 	control := http.NewResponseController(w)
 	w.Header().Set("Content-Type", "text/event-stream")
 	fmt.Fprintf(w, "retry: %d\n\n", retryMillis)
@@ -158,7 +159,7 @@ func (t *stream) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	for {
 		// Before the first write: a batch that exceeds the buffer is sent before the flush.
-		if control.SetWriteDeadline(time.Now().Add(answerTime)) != nil {
+		if control.SetWriteDeadline(time.Now().Add(httpserve.WriteTimeout)) != nil {
 			return
 		}
 		batch, next, gap, news := t.since(at)
@@ -186,7 +187,7 @@ func (t *stream) serve(w http.ResponseWriter, r *http.Request) {
 
 // beat tells all how this Sentinel is, while anybody follows: one look for all of them.
 func (t *stream) beat() {
-	ctx, stop := context.WithTimeout(context.Background(), answerTime)
+	ctx, stop := context.WithTimeout(context.Background(), httpserve.WriteTimeout)
 	defer stop()
 	_ = t.s.panics.Run(func() { // already logged
 		if v, err := t.s.vitals(ctx); err == nil {

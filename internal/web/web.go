@@ -11,21 +11,15 @@ import (
 	"time"
 
 	"gosentinel/internal/history"
+	"gosentinel/internal/httpserve"
 	"gosentinel/internal/observer"
 	"gosentinel/sentinel"
 )
 
-// Limits. maxConnections applies to each listener, maxStreams to all together.
+// maxStreams applies to all listeners together.
 //
 // Rule: O-14.
-const (
-	maxConnections = 256
-	maxHeader      = 16 << 10
-	requestTime    = 5 * time.Second
-	idleTime       = 2 * time.Minute
-	answerTime     = 10 * time.Second
-	maxStreams     = 64
-)
+const maxStreams = 64
 
 // ErrBusy reports that too many queries are waiting or that the event loop is stalled.
 var ErrBusy = errors.New("the Sentinel's event loop is busy or stalled; retry later")
@@ -89,19 +83,14 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{o: o, panics: observer.NewGuard("an HTTP handler", o.Log), program: installedName(), begun: time.Now(), ending: make(chan struct{})}
 	s.stream = newStream(s)
-	s.http = &http.Server{
-		Handler: s.routes(), ReadTimeout: requestTime, WriteTimeout: answerTime, IdleTimeout: idleTime, MaxHeaderBytes: maxHeader,
-		DisableGeneralOptionsHandler: true, // it would read the request body
-		ConnContext:                  withConn,
-		ErrorLog:                     slog.NewLogLogger(o.Log.Handler(), slog.LevelDebug),
-	}
+	s.http = httpserve.New(s.routes(), o.Log)
 	return s
 }
 
 // Serve lets clients in through one socket until Close. With TLS ln speaks it
 // already.
 func (s *Server) Serve(ln net.Listener) error {
-	err := s.http.Serve(newEvictingListener(ln, maxConnections))
+	err := s.http.Serve(httpserve.Limit(ln))
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

@@ -19,6 +19,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/history"
+	"gosentinel/internal/httpserve"
 	"gosentinel/sentinel"
 )
 
@@ -358,7 +359,7 @@ func TestSlowAndHugeRequests(t *testing.T) {
 		return string(answer)
 	}
 	require.Empty(t, say("GET /livez HTTP/1.1\r\nHost: x"))
-	require.Contains(t, say("GET /livez HTTP/1.1\r\nHost: x\r\nX: "+strings.Repeat("x", 2*maxHeader)+"\r\n\r\n"), "431 Request Header Fields Too Large")
+	require.Contains(t, say("GET /livez HTTP/1.1\r\nHost: x\r\nX: "+strings.Repeat("x", 2*httpserve.MaxHeader)+"\r\n\r\n"), "431 Request Header Fields Too Large")
 	require.Contains(t, say("GET /livez HTTP/1.0\r\n\r\n"), "200 OK")
 	b.Close()
 	require.NoError(t, <-served)

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gosentinel/internal/httpserve"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/reply"
-	"gosentinel/internal/web"
 )
 
 const (
@@ -40,7 +40,7 @@ type monitor struct {
 	// sampling is held while a goroutine waits for the engine, so that a stalled worker ties up only one.
 	sampling chan struct{}
 	queue    connQueue
-	server   *web.Minimal
+	server   *httpserve.Minimal
 }
 
 func newMonitor(t *tracking, leases bool) *monitor {
@@ -49,7 +49,7 @@ func newMonitor(t *tracking, leases bool) *monitor {
 	routes.Handle("GET /metrics", metricsHandler(m))
 	routes.HandleFunc("GET /livez", m.livez)
 	routes.HandleFunc("GET /readyz", m.readyz)
-	m.server = web.ServeMinimal(m.queue, routes, t.log)
+	m.server = httpserve.ServeMinimal(m.queue, routes, t.log)
 	return m
 }
 
@@ -91,30 +91,30 @@ func (m *monitor) sample(ctx context.Context) (snapshot, engine.Stats, error) {
 	return snapshot{}, engine.Stats{}, errStalled
 }
 
-func check(name string, err error) web.Check {
+func check(name string, err error) httpserve.Check {
 	if err != nil {
-		return web.Check{Name: name, Problem: err.Error()}
+		return httpserve.Check{Name: name, Problem: err.Error()}
 	}
-	return web.Check{Name: name}
+	return httpserve.Check{Name: name}
 }
 
 func (m *monitor) livez(w http.ResponseWriter, r *http.Request) {
 	_, _, err := m.sample(r.Context())
-	web.Probe(w, r, check("loop", err))
+	httpserve.Probe(w, r, check("loop", err))
 }
 
 func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	state, _, err := m.sample(ctx)
 	if state.isolated != nil && !slices.Contains(r.URL.Query()["exclude"], "isolation") {
-		web.Probe(w, r, check("isolation", state.isolated))
+		httpserve.Probe(w, r, check("isolation", state.isolated))
 		return
 	}
 	if r.URL.Query().Has("once") && m.wasReady.Load() {
-		web.Probe(w, r, check("loop", err))
+		httpserve.Probe(w, r, check("loop", err))
 		return
 	}
-	checks := []web.Check{check("loop", err), {Name: "stopping"}}
+	checks := []httpserve.Check{check("loop", err), {Name: "stopping"}}
 	if m.stopping.Load() {
 		checks[1].Problem = "the proxy is shutting down"
 	}
@@ -137,11 +137,11 @@ func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	if !m.leases {
 		checks = append(checks, check("cluster", checkCluster(state)))
 	}
-	hasProblem := slices.ContainsFunc(checks, func(c web.Check) bool { return c.Problem != "" })
+	hasProblem := slices.ContainsFunc(checks, func(c httpserve.Check) bool { return c.Problem != "" })
 	if !hasProblem && len(excluded) == 0 {
 		m.wasReady.Store(true)
 	}
-	web.Probe(w, r, checks...)
+	httpserve.Probe(w, r, checks...)
 }
 
 // checkLease requests a lease as a write would, because an idle proxy has none.

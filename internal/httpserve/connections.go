@@ -1,4 +1,4 @@
-package web
+package httpserve
 
 import (
 	"context"
@@ -131,14 +131,14 @@ func (c *trackedConn) abort() {
 
 type connKey struct{}
 
-// withConn makes a connection available to pin.
+// withConn makes a connection available to Conn and Pin.
 func withConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, conn)
 }
 
-// pin exempts the connection of r from eviction until unpin is called. Callers
+// Pin exempts the connection of r from eviction until unpin is called. Callers
 // must pin far fewer connections than the limit.
-func pin(r *http.Request) (unpin func()) {
+func Pin(r *http.Request) (unpin func()) {
 	c, ok := r.Context().Value(connKey{}).(*trackedConn)
 	set := func(pinned bool) {
 		if ok {
