@@ -33,8 +33,8 @@ export GOFLAGS := $(filter-out -trimpath -buildvcs=false,$(shell go env GOFLAGS 
 # Packages without goroutines, as listed in internal/testkit/tidy. The race detector
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
-PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/acl ./internal/bestcopy ./internal/command ./internal/doctor \
-	./internal/health ./internal/hostplan ./internal/membership ./internal/ordered ./internal/promotion ./internal/proxy/commit ./internal/resp ./internal/retention ./internal/revision ./internal/rng ./internal/timeline ./internal/testkit/scenario ./internal/testkit/sim
+PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/wire/acl ./internal/rules/bestcopy ./internal/wire/command ./internal/ops/doctor \
+	./internal/rules/health ./internal/ops/hostplan ./internal/rules/membership ./internal/base/ordered ./internal/rules/promotion ./internal/proxy/commit ./internal/wire/resp ./internal/ops/retention ./internal/ops/revision ./internal/base/rng ./internal/rules/timeline ./internal/testkit/scenario ./internal/testkit/sim
 
 # DESCRIBE prints the targets whose names match a pattern.
 DESCRIBE = grep -hE "^$(1):.*\#\# " $(MAKEFILE_LIST) | awk -F ':.*\#\# ' '{ printf "  %-21s%s\n", $$1, $$2 }'
@@ -221,11 +221,11 @@ SKIPPED_WHEN_SHORT := ^Test(RescueOfManyShards|CipherListsMatchOpenSSL|OutageCos
 
 .PHONY: unit-long
 unit-long: ## the slow tests that make unit leaves out, except the longest simulations
-	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -run '$(SEARCHES)|$(SKIPPED_WHEN_SHORT)' ./guard ./sentinel ./internal/testkit/sim ./internal/tlsconf
+	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -run '$(SEARCHES)|$(SKIPPED_WHEN_SHORT)' ./guard ./sentinel ./internal/testkit/sim ./internal/sys/tlsconf
 
 .PHONY: invariants
 invariants: ## all tests of the pure packages, with invariant checks after each step
-	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -tags invariants $(PURE) ./internal/trace
+	$(STAGE) $(FEWER_GCS) go test $(TEST_FLAGS) -tags invariants $(PURE) ./internal/daemon/trace
 
 .PHONY: race
 race: ## all tests of the other packages, with the race detector
@@ -277,8 +277,8 @@ integration-main: servers build ## migration, mixed-quorum, proxy, conformance, 
 # Only the program is rebuilt, so the tests come from the build cache of the other stages.
 PORTABLE = run_on() { $(INTEGRATION) "$${@:2}" -args -sentinel "$(CURDIR)/$$1"; };
 ONE_FAILOVER := -run '^TestThreeSentinelsFailOver$$' .
-# The packages whose tests depend on the backend of internal/epoll.
-POLLING := ./internal/epoll ./internal/link ./internal/listener ./internal/proxy/sockets ./internal/proxy/engine
+# The packages whose tests depend on the backend of internal/sys/epoll.
+POLLING := ./internal/sys/epoll ./internal/daemon/link ./internal/daemon/listener ./internal/proxy/sockets ./internal/proxy/engine
 
 .PHONY: portable portable-poll portable-short portable-386
 portable: portable-short portable-poll portable-386 ## the main real-server tests on the poll(2) backend, and a failover as linux/386

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/plural"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 )
 
 // Level is how much Sentinels do for a shard that has lost its master.

@@ -3,8 +3,8 @@ package conf
 import (
 	"strings"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 )
 
 // Args is what the arguments of the daemon say.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // line is one line to place in the file. A forced line is appended if no slot

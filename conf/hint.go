@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // hints say what to do about errors whose text does not.

@@ -27,7 +27,7 @@ type Host interface {
 }
 
 // Checks are the rules that belong to other packages. A nil function accepts
-// everything. (User lines are checked by internal/acl, see Config.Users.)
+// everything. (User lines are checked by internal/wire/acl, see Config.Users.)
 type Checks struct {
 	// Command tells whether the Sentinel has a command of this name, in any
 	// case, for `rename-command` (C-84).

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/acl"
+	"gosentinel/internal/wire/acl"
 )
 
 // maxIncludes is how many included files one configuration may have: far more

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 )
 
 // redacted replaces a secret where its length does not matter.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // warnNearMiss reports a comment that was probably meant as a #gosentinel line. It

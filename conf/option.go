@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 )
 
 // Options are the options of a master. Each has a row in options, by which the

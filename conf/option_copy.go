@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // The values of lost-master: what follows when the master has restarted with less data.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // field is how an option is kept in Options, read and written.

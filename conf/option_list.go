@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // maxDeclared bounds an AddressList.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // quantity is a number that, unlike those of Redis's options, may have a unit.

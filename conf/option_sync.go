@@ -1,6 +1,6 @@
 package conf
 
-import "gosentinel/internal/syncrep"
+import "gosentinel/internal/rules/syncrep"
 
 const syncRecordOption = ownOption + "sync-record"
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // What a setting can belong to, as the state file spells it.

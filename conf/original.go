@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/acl"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/acl"
+	"gosentinel/internal/wire/syntax"
 )
 
 // Original is a program that sentinel.conf may go back to.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 )
 
 // ownPrefix begins a line that sets a setting of our own; to the original such

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 )
 
 // place is where a line stands. The zero place is none.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // marker is the comment before the first line that a rewrite appends.

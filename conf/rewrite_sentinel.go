@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // claim marks the lines that a rewrite manages: those that it does not place again are dropped.

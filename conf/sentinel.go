@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // Messages of `sentinel` directives.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/acl"
+	"gosentinel/internal/wire/acl"
 )
 
 // SavedState describes the state file as Load found it.

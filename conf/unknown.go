@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // maxUnknownWarnings bounds the log output for a file full of unknown directives.

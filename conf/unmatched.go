@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // warnAt warns about the current line. The log gets the position and the hint too,

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // What a value may be is asked here and nowhere else: by reading a file, and by

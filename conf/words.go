@@ -1,6 +1,6 @@
 package conf
 
-import "gosentinel/internal/resp"
+import "gosentinel/internal/wire/resp"
 
 // blanks are stripped from both ends of a line.
 const blanks = " \t\r\n"

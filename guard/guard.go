@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // Route is where the master is: an address with the epoch of its configuration. The

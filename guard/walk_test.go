@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/guard"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // walk is a random walk of a Guard among Sentinels that keep to the rules, and somebody who

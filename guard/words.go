@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // Whatever a running Sentinel accepts it finds again after a restart, and what

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // hungFile hangs the fsyncs of a Sentinel while it is in the directory of its
@@ -39,7 +39,7 @@ func withHungDisk(t *testing.T, kind testbed.Kind) testbed.Programs {
 		require.NoError(t, os.WriteFile(with.Original, []byte("#!/bin/sh\nLD_PRELOAD='"+lib+"' exec "+fixture.Programs.Original+" \"$@\"\n"), 0o755))
 		return with
 	}
-	path, err := filepath.Abs("../internal/safefile/disk.go")
+	path, err := filepath.Abs("../internal/sys/safefile/disk.go")
 	require.NoError(t, err)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)

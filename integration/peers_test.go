@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // The peers' ACL user may not receive MAINTENANCE or FORGET. The replies and findings say

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/sim"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 var twinNames = []string{"M", "T", "R"}

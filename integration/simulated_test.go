@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/sim"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 // twins are a master M with the replicas T and R, twice at the same addresses:

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // An operator moves a replica of one watched master to another with REPLICAOF.

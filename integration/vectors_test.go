@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // vector is bytes sent and bytes received. A request in words is sent as a

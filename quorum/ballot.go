@@ -3,7 +3,7 @@ package quorum
 import (
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // Ballot is our vote for one master: in which epoch it was cast and for whom.

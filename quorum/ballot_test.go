@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 var testTiming = Timing{ElectionTimeout: 10 * time.Second, FailoverTimeout: 180 * time.Second}

@@ -1,6 +1,6 @@
 package quorum
 
-import "gosentinel/internal/invariant"
+import "gosentinel/internal/base/invariant"
 
 // Epoch counts elections. The zero Epoch is before the first; an epoch never
 // falls.

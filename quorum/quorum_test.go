@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // Rule: B-620, S-4: a leader needs a majority of the voters and quorum votes.

@@ -3,7 +3,7 @@ package quorum
 import (
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // VoteReply is what one peer's answer to a vote request means to the candidate.

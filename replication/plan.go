@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // Rename gives the word by which a command is known to an instance.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/base/plural"
 )
 
 // Candidate is a replica as the choice of a new master sees it. Ages are

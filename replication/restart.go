@@ -3,7 +3,7 @@ package replication
 import (
 	"fmt"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 )
 
 // Process is a master's state as of one INFO reply. The zero value is unknown.

@@ -3,8 +3,8 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/command"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

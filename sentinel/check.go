@@ -3,7 +3,7 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // checkedAtOnce is how many nodes one Check looks at: all of a small core, and

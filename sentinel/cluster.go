@@ -9,8 +9,8 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/conf"
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

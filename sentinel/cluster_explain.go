@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/escape"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/escape"
+	"gosentinel/internal/wire/resp"
 )
 
 // explainCluster tells of each shard of a cluster how it does, in one sentence, and what

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

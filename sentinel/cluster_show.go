@@ -7,7 +7,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -13,7 +13,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // The decision for one shard depends on all nodes of its cluster. Re-evaluating every failed shard after every reply

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 func nodeID(n int) string { return fmt.Sprintf("%040x", n) }

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"gosentinel/internal/command"
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 )
 
 // Replies of more than one command (K-2).

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 )
 
 // Errors of SENTINEL MONITOR (K-2.8).

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 )
 
 const textOnlyConfig = "ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...]/ SET <param> <value> [<param> <value> ...] are supported."

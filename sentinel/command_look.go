@@ -3,8 +3,8 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/command"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 )
 
 // What one Look may have to go through: who has the core in hand meanwhile keeps

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/escape"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/escape"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 )
 

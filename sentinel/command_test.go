@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/command"
+	"gosentinel/internal/wire/command"
 )
 
 // Rule: K-1.1, K-1.2: the core answers what the listener does not: all of SENTINEL but

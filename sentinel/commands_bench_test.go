@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // BenchmarkMasters is SENTINEL MASTERS with its encoding.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/health"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/health"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

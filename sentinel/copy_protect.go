@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
 )
 

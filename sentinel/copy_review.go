@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

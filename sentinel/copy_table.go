@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/base/rng"
 	"gosentinel/quorum"
 )
 

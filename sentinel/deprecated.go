@@ -1,6 +1,6 @@
 package sentinel
 
-import "gosentinel/internal/command"
+import "gosentinel/internal/wire/command"
 
 // Settle returns the actions that waited for the write of seq.
 //

@@ -3,8 +3,8 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/resp"
 )
 
 // Outbox holds back effects whose After is not yet durable, in their order.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // sickAfter is how long one write may be under way before its disk counts as

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
 )
 

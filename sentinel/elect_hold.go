@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 )
 
 // What an operator has set that holds an automatic failover back, though the master

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // endConnection ends the command connection to a port, once there is one, and returns the warnings logged.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

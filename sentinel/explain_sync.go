@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/plural"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/syncrep"
 )
 
 // How verdicts, explanations, findings and dry runs present synchronous mode.

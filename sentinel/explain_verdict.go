@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
 )
 

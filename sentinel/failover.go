@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

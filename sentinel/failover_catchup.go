@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/replication"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/bestcopy"
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 )
 

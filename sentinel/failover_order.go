@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/plural"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

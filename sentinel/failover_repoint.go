@@ -3,7 +3,7 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 	"gosentinel/replication"
 )
 

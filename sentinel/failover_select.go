@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/replication"
 )
 

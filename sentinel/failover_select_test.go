@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/promotion"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/promotion"
 	"gosentinel/replication"
 )
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -3,7 +3,7 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // Whoever may publish on an instance can announce a master, and would be sent the

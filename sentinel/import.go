@@ -3,9 +3,9 @@ package sentinel
 import (
 	"fmt"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/health"
-	"gosentinel/internal/membership"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/health"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 )
 

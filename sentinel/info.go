@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

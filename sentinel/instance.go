@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/health"
+	"gosentinel/internal/rules/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

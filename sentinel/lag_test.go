@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // lagRig is a master that is written at lagRate, with one replica. Both reply to INFO when the core queries them.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 )
 

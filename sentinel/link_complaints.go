@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // topic is what is wrong with an instance.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/ordered"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/base/ordered"
 	"gosentinel/replication"
 )
 

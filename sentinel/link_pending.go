@@ -3,8 +3,8 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 )
 

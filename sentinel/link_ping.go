@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/resp"
 )
 
 // restartClocks makes the ping clocks those of a link just created; the next

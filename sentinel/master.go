@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/health"
+	"gosentinel/internal/rules/health"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

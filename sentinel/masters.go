@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // MAINTENANCE, FORGET and ACK are forwarded to every peer. A peer can refuse them

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // A peer entry with this Sentinel's own address raises the majority but can never vote.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/ordered"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/ordered"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

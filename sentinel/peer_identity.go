@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // A hello proves nothing: whoever may publish can name any run id at any

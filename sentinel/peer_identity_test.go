@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // met is a Sentinel that has heard of two peers and has a link to each, on which

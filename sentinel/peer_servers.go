@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/health"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/rules/health"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

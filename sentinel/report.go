@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/escape"
+	"gosentinel/internal/wire/escape"
 )
 
 // Report tells what became of one outage or one change of a master, as one

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/quorum"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 )
 
 // rig drives one Core by hand, on virtual time.

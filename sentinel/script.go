@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/resp"
 )
 
 // Limits of the script queue (behaviour.md, section 2).

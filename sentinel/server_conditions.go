@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/membership"
+	"gosentinel/internal/rules/membership"
 )
 
 // This file turns the conditions that supervisors send with SENTINEL REGISTER into findings.

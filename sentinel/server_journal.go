@@ -3,7 +3,7 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/internal/timeline"
+	"gosentinel/internal/rules/timeline"
 )
 
 // This file relays what the supervisors report about their journals. No decision depends on it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gosentinel/internal/health"
+	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
 )
 

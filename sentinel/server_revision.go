@@ -3,7 +3,7 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/membership"
+	"gosentinel/internal/rules/membership"
 )
 
 // This file finds the servers that `apply` has left out. No decision depends on it, because a

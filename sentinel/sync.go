@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 )
 

@@ -3,8 +3,8 @@ package sentinel
 import (
 	"cmp"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 )
 

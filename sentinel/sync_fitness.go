@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 )
 
 // The guarantee of synchronous mode depends on permissions and settings that INFO does not show.

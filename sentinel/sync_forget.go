@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/replication"
 )
 

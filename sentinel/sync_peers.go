@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )

@@ -3,8 +3,8 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 

@@ -3,7 +3,7 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 )
 

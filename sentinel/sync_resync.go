@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

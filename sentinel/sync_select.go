@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/health"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/health"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 )
 
 // The leader that keeps a restarted master closes the other Sentinels' connections to it. If their

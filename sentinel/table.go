@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"gosentinel/conf"
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 )
 

@@ -18,9 +18,9 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
+	"gosentinel/internal/wire/resp"
 )
 
 var sizes = flag.String("megabytes", "100,1000", "the sizes of the data set in BenchmarkFaults")

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/site"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // launchPeer runs a generated group's servers without the supervisor, under the Bed's own Sentinel.

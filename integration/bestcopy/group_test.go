@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
+	"gosentinel/internal/wire/reply"
 )
 
 const (

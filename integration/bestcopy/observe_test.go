@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 // poll waits until condition returns nil, and returns its last error after limit.

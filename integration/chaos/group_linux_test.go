@@ -16,9 +16,9 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

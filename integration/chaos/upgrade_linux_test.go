@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"gosentinel/internal/reply"
+	"gosentinel/internal/wire/reply"
 
 	"github.com/stretchr/testify/require"
 )

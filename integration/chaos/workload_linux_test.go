@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
 	realistic "gosentinel/internal/testkit/workload"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/page"
+	"gosentinel/internal/daemon/page"
 	"gosentinel/sentinel"
 )
 

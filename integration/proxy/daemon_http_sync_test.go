@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // No client writes, so the probes alone must find the mode and its problems.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 func TestSameAsTheServer(t *testing.T) {

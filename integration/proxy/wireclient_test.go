@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // replyPatience is shorter than the proxy's hold time in these tests, so that a request that the

@@ -12,8 +12,8 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // awaitFinding waits until the Sentinels of hosts have a finding that contains want or, for "", none with that code.

@@ -12,8 +12,8 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // generatedHost runs the files that init wrote for one host.

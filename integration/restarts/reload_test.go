@@ -14,9 +14,9 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 // edited is a supervised server without Sentinels or password files, and with an unusable TMPDIR.

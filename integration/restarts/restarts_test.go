@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
+	"gosentinel/internal/wire/reply"
 )
 
 func eachServer(t *testing.T, test func(*testing.T, testbed.Programs)) {

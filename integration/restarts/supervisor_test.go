@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 const password = `pass "word" #1`

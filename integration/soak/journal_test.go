@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // enter is the script by which clients write: a token goes to the end of a list that all

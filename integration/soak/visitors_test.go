@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // answerPatience is how long an answer may take, longer than any `hold`.

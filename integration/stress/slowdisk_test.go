@@ -35,7 +35,7 @@ const quietStart = 6 * time.Second
 // the programs with it.
 func slowDisk(t *testing.T) testbed.Programs {
 	dir := t.TempDir()
-	path, err := filepath.Abs("../../internal/safefile/disk.go")
+	path, err := filepath.Abs("../../internal/sys/safefile/disk.go")
 	require.NoError(t, err)
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)

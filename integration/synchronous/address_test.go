@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // A server that the Sentinel knows by its IP confirms writes when it announces a host name.

@@ -12,10 +12,10 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
+	"gosentinel/internal/wire/reply"
 )
 
 // The source is another group from init, with the same name, other passwords and its own CA.

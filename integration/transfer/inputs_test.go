@@ -15,8 +15,8 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // eachSingleHost runs a test on a group of one host of each server, including Redis 6.2.

@@ -14,9 +14,9 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
+	"gosentinel/internal/ops/transfer"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
-	"gosentinel/internal/transfer"
 )
 
 // Rule: M-40, M-42.

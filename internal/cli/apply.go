@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
-	"gosentinel/internal/bootstrap"
-	"gosentinel/internal/doctor"
-	"gosentinel/internal/rollout"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/doctor"
+	"gosentinel/internal/ops/rollout"
+	"gosentinel/internal/wire/syntax"
 )
 
 // applyOptions are the flags of `gosentinel apply`.

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/bootstrap"
-	"gosentinel/internal/hostplan"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/readlimit"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/ops/transfer"
 	"gosentinel/internal/serverd"
-	"gosentinel/internal/transfer"
+	"gosentinel/internal/sys/readlimit"
 )
 
 func (w *world) backup() *cobra.Command {

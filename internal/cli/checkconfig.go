@@ -14,7 +14,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
 	"gosentinel/internal/proxy/proxyd"
-	"gosentinel/internal/readlimit"
+	"gosentinel/internal/sys/readlimit"
 )
 
 // usualConfig is where Debian's package has the file.

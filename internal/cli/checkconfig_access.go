@@ -12,7 +12,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 )
 
 // maxSymlinks is the number of symbolic links that Linux follows in one path.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/escape"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
 )
 

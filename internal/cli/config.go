@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/internal/survey"
 )
 

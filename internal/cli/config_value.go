@@ -15,8 +15,8 @@ import (
 	"golang.org/x/term"
 
 	"gosentinel/conf"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 )
 
 // maintenanceOption is in the option table but is changed only by SENTINEL MAINTENANCE.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
-	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/sys/secretfile"
 )
 
 // passwordVariable is the environment variable that holds the password for the Sentinels.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/doctor"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/doctor"
 )
 
 // Times of an examination.

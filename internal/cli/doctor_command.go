@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"gosentinel/internal/daemon"
-	"gosentinel/internal/doctor"
+	"gosentinel/internal/ops/doctor"
 )
 
 // instancePassword is the variable that holds the password of --instance-user.

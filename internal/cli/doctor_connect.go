@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"gosentinel/internal/daemon"
-	"gosentinel/internal/doctor"
+	"gosentinel/internal/ops/doctor"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/tlsdiag"
+	"gosentinel/internal/sys/tlsdiag"
 )
 
 // withTLSAdvice adds the option that resolves a TLS mismatch of the CLI's own connection.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/doctor"
+	"gosentinel/internal/ops/doctor"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/tlsdiag"
+	"gosentinel/internal/sys/tlsdiag"
 	"gosentinel/sentinel"
 )
 

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/doctor"
-	"gosentinel/internal/health"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/ops/doctor"
+	"gosentinel/internal/rules/health"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/tlsdiag"
+	"gosentinel/internal/sys/tlsdiag"
+	"gosentinel/internal/wire/reply"
 )
 
 // askedSettings are the settings of instances that checks look at.

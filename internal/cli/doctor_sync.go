@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/doctor"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/ops/doctor"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/wire/reply"
 	"gosentinel/sentinel"
 )
 

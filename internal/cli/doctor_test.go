@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/doctor"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/ops/doctor"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

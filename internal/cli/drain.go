@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/drain"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/drain"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel"
 )
 

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/drain"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/ops/drain"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/reply"
 	"gosentinel/replication"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/escape"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/rollout"
+	"gosentinel/internal/ops/rollout"
 )
 
 // Exit statuses of the sub-commands.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
 )

@@ -16,10 +16,10 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
-	"gosentinel/internal/readlimit"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
-	"gosentinel/internal/tlsconf"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/tlsconf"
+	"gosentinel/internal/wire/syntax"
 )
 
 // reach is whom to ask, and how; its flags are those of redis-cli.

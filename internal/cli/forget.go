@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 )
 
 // forgetPoll is how often forget queries the Sentinels while it waits.

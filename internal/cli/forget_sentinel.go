@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/internal/survey"
 )
 

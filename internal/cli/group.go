@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/internal/survey"
 )
 

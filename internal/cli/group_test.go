@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/proxyd"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/transfer"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
-	"gosentinel/internal/transfer"
+	"gosentinel/internal/wire/syntax"
 )
 
 // importCommand is `gosentinel import`.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/bootstrap"
-	"gosentinel/internal/rollout"
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/rollout"
 )
 
 // initOptions are the flags of `gosentinel init`.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/plural"
-	"gosentinel/internal/timeline"
-	"gosentinel/internal/transfer"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/transfer"
+	"gosentinel/internal/rules/timeline"
 )
 
 const noClusterJournal = "which has no journal; restore a backup instead"

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/health"
-	"gosentinel/internal/plural"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/health"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/reply"
 )
 
 // server is a master or one of its replicas, as a Sentinel sees it.

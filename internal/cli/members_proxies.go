@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/survey"
 	"gosentinel/quorum"

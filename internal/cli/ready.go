@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
-	"gosentinel/internal/bootstrap"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/syntax"
 )
 
 const (

@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/trace"
+	"gosentinel/internal/daemon/trace"
 )
 
 // replayCommand replays a file that --gosentinel-trace has recorded.

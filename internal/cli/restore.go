@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/plural"
-	"gosentinel/internal/transfer"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/transfer"
 )
 
 type restoreCommand struct {

@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
-	"gosentinel/internal/redial"
 	"gosentinel/internal/serverd"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/sys/redial"
+	"gosentinel/internal/wire/syntax"
 )
 
 // defaultProbe is where `server` serves its probes and `ready` queries them.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/doctor"
+	"gosentinel/internal/ops/doctor"
 )
 
 // backupCheckPeriod is how soon a repeated backup ends the finding. A check reads one small directory.

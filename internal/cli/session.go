@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/redial"
-	"gosentinel/internal/reply"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/tlsdiag"
+	"gosentinel/internal/sys/redial"
+	"gosentinel/internal/sys/tlsdiag"
+	"gosentinel/internal/wire/reply"
 )
 
 // world is what tests put in the place of the real one.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"gosentinel/internal/escape"
+	"gosentinel/internal/wire/escape"
 )
 
 // form is how output looks.

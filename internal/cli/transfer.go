@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"gosentinel/internal/transfer"
+	"gosentinel/internal/ops/transfer"
 )
 
 // transferCommand has what backup, restore and import share.

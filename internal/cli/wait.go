@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gosentinel/internal/drain"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/drain"
 	"gosentinel/internal/survey"
 	"gosentinel/quorum"
 	"gosentinel/sentinel"

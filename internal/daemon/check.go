@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
-	"gosentinel/internal/acl"
-	"gosentinel/internal/process"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/strerror"
-	"gosentinel/internal/supervisor"
+	"gosentinel/internal/daemon/launcher"
+	"gosentinel/internal/daemon/process"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/strerror"
+	"gosentinel/internal/wire/acl"
 )
 
 // CheckConfig says what a start with a config file would refuse, all of it, and what it
@@ -40,7 +40,7 @@ func CheckConfigFiles(file string, text []byte, options ...string) (*conf.Report
 		return r, nil
 	}
 	r := conf.Check(host, conf.Checks{Command: isCommand}, in)
-	for _, wrong := range supervisor.Check(withAbsolutePaths(r.Config, host)) {
+	for _, wrong := range launcher.Check(withAbsolutePaths(r.Config, host)) {
 		r.Reject(wrong)
 	}
 	if !r.Failed() { // otherwise only the valid lines are known, which would give false errors
@@ -141,7 +141,7 @@ func checkTLS(r *conf.Report, host *lookHost) {
 			return
 		}
 	}
-	if _, err := supervisor.New(cfg); err != nil {
+	if _, err := launcher.New(cfg); err != nil {
 		// The error quotes the first line of each proxy, which is not the line at fault.
 		message := err.Error()
 		for _, line := range cfg.Proxies {

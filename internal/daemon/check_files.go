@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gosentinel/conf"
-	"gosentinel/internal/secretfile"
+	"gosentinel/internal/sys/secretfile"
 )
 
 // The permissions that startup can need, as bits of one digit of a file mode.
@@ -67,7 +67,7 @@ func reviewProxyPasswords(r *conf.Report, host *lookHost) {
 			continue
 		}
 		file := conf.SecretFile{Setting: "proxy " + line.Words[0] + " " + line.Words[1], Path: host.path(line.Words[2])}
-		file.Values, _ = secretfile.Read(file.Setting, file.Path) // supervisor.Check reports the error
+		file.Values, _ = secretfile.Read(file.Setting, file.Path) // launcher.Check reports the error
 		r.ReviewSecretFile(file)
 	}
 }

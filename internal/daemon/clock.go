@@ -3,7 +3,7 @@ package daemon
 import (
 	"time"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/sentinel"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/link"
+	"gosentinel/internal/daemon/link"
 	"gosentinel/sentinel"
 )
 

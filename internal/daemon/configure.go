@@ -13,12 +13,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/logging"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/safefile"
-	"gosentinel/internal/strerror"
-	"gosentinel/internal/supervisor"
+	"gosentinel/internal/daemon/launcher"
+	"gosentinel/internal/daemon/logging"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/safefile"
+	"gosentinel/internal/sys/strerror"
+	"gosentinel/internal/wire/command"
 )
 
 // configure reads the configuration, turns the log to where it says and checks
@@ -54,7 +54,7 @@ func (s *startup) configure() error {
 		return err
 	}
 	var err error
-	if s.proxies, err = supervisor.New(s.conf); err != nil {
+	if s.proxies, err = launcher.New(s.conf); err != nil {
 		return err
 	}
 	return s.checkFile()

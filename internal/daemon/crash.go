@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/history"
-	"gosentinel/internal/listener"
-	"gosentinel/internal/metrics"
-	"gosentinel/internal/page"
-	"gosentinel/internal/strerror"
+	"gosentinel/internal/daemon/history"
+	"gosentinel/internal/daemon/listener"
+	"gosentinel/internal/daemon/metrics"
+	"gosentinel/internal/daemon/page"
+	"gosentinel/internal/daemon/web"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/web"
+	"gosentinel/internal/sys/strerror"
 	"gosentinel/sentinel"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/logging"
-	"gosentinel/internal/web"
+	"gosentinel/internal/daemon/logging"
+	"gosentinel/internal/daemon/web"
 	"gosentinel/sentinel"
 )
 

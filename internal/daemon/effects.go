@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"log/slog"
 
-	"gosentinel/internal/escape"
-	"gosentinel/internal/link"
-	"gosentinel/internal/logging"
+	"gosentinel/internal/daemon/link"
+	"gosentinel/internal/daemon/logging"
+	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
 )
 

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
-	"gosentinel/internal/listener"
+	"gosentinel/internal/daemon/listener"
 )
 
 // endpoint is one way in: the sockets of one kind.

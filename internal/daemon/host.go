@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
-	"gosentinel/internal/logging"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/safefile"
-	"gosentinel/internal/strerror"
+	"gosentinel/internal/daemon/logging"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/safefile"
+	"gosentinel/internal/sys/strerror"
 )
 
 // osHost is the real world for conf.Load. The zero osHost has read no config

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"gosentinel/conf"
-	"gosentinel/internal/process"
+	"gosentinel/internal/daemon/process"
 )
 
 // testMemoryUsage is the error of --test-memory without its number.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/logging"
+	"gosentinel/internal/daemon/logging"
 	"gosentinel/sentinel"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/link"
+	"gosentinel/internal/daemon/link"
 	"gosentinel/sentinel"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/observer"
-	"gosentinel/internal/web"
+	"gosentinel/internal/daemon/observer"
+	"gosentinel/internal/daemon/web"
 	"gosentinel/sentinel"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"gosentinel/internal/command"
-	"gosentinel/internal/link"
-	"gosentinel/internal/strerror"
+	"gosentinel/internal/daemon/link"
+	"gosentinel/internal/sys/strerror"
+	"gosentinel/internal/wire/command"
 	"gosentinel/sentinel"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/link"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/daemon/link"
 	"gosentinel/internal/testkit/logtest"
 	"gosentinel/internal/testkit/memdisk"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
 )

@@ -16,11 +16,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/conf"
-	"gosentinel/internal/logging"
-	"gosentinel/internal/process"
-	"gosentinel/internal/safefile"
-	"gosentinel/internal/strerror"
-	"gosentinel/internal/supervisor"
+	"gosentinel/internal/daemon/launcher"
+	"gosentinel/internal/daemon/logging"
+	"gosentinel/internal/daemon/process"
+	"gosentinel/internal/sys/safefile"
+	"gosentinel/internal/sys/strerror"
 )
 
 // flushTime bounds how long the end of the process waits for a log that cannot
@@ -40,8 +40,8 @@ type Streams struct {
 //
 // Rule: C-33 to C-51.
 func Main(args []string, std Streams) int {
-	if supervisor.IsChild() {
-		return supervisor.ChildMain(std.Out)
+	if launcher.IsChild() {
+		return launcher.ChildMain(std.Out)
 	}
 	title := process.TakeTitleArea()
 	if len(args) > 0 {
@@ -86,7 +86,7 @@ type startup struct {
 	manager *process.Manager
 	tls     *tlsKeys // nil: TLS is not used
 
-	proxies *supervisor.Supervisor
+	proxies *launcher.Launcher
 }
 
 // newStartup looks at the process as it is.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/link"
-	"gosentinel/internal/metrics"
-	"gosentinel/internal/observer"
-	"gosentinel/internal/safefile"
+	"gosentinel/internal/daemon/link"
+	"gosentinel/internal/daemon/metrics"
+	"gosentinel/internal/daemon/observer"
+	"gosentinel/internal/sys/safefile"
+	"gosentinel/internal/wire/command"
 	"gosentinel/sentinel"
 )
 

@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/history"
-	"gosentinel/internal/observer"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/daemon/history"
+	"gosentinel/internal/daemon/observer"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

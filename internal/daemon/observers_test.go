@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/history"
-	"gosentinel/internal/metrics"
-	"gosentinel/internal/observer"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/daemon/history"
+	"gosentinel/internal/daemon/metrics"
+	"gosentinel/internal/daemon/observer"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/safefile"
-	"gosentinel/internal/strerror"
+	"gosentinel/internal/sys/safefile"
+	"gosentinel/internal/sys/strerror"
 	"gosentinel/sentinel"
 )
 

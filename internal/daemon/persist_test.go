@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/memdisk"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

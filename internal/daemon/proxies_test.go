@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 // An address that is in use keeps nothing from starting, and is served as soon as it is

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/acl"
-	"gosentinel/internal/bestcopy"
-	"gosentinel/internal/supervisor"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/daemon/launcher"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/acl"
 	"gosentinel/sentinel"
 )
 
@@ -45,7 +45,7 @@ func eachRelease(t *testing.T, test func(t *testing.T, dir string)) {
 func loadThroughCore(t *testing.T, path string) (*conf.Config, conf.State) {
 	cfg, err := conf.Load(&lookHost{dir: filepath.Dir(path)}, conf.Checks{Command: isCommand}, conf.Input{File: path})
 	require.NoError(t, err)
-	_, err = supervisor.New(cfg)
+	_, err = launcher.New(cfg)
 	require.NoError(t, err)
 	core, err := sentinel.New(sentinel.Stamp{}, cfg.State, 1)
 	require.NoError(t, err)

@@ -5,10 +5,10 @@ import (
 	"sync"
 
 	"gosentinel/conf"
-	"gosentinel/internal/acl"
-	"gosentinel/internal/filewatch"
-	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/sys/filewatch"
+	"gosentinel/internal/sys/secretfile"
+	"gosentinel/internal/wire/acl"
 	"gosentinel/sentinel"
 )
 

@@ -11,12 +11,12 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/history"
-	"gosentinel/internal/listener"
-	"gosentinel/internal/logging"
-	"gosentinel/internal/process"
-	"gosentinel/internal/strerror"
-	"gosentinel/internal/trace"
+	"gosentinel/internal/daemon/history"
+	"gosentinel/internal/daemon/listener"
+	"gosentinel/internal/daemon/logging"
+	"gosentinel/internal/daemon/process"
+	"gosentinel/internal/daemon/trace"
+	"gosentinel/internal/sys/strerror"
 )
 
 // closeTime bounds how long the end waits for clients that do not read.

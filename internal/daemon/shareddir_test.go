@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/process"
-	"gosentinel/internal/safefile"
+	"gosentinel/internal/daemon/process"
+	"gosentinel/internal/sys/safefile"
 	"gosentinel/internal/testkit/logtest"
 )
 

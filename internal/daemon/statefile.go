@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/strerror"
+	"gosentinel/internal/sys/strerror"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

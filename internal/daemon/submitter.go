@@ -1,7 +1,7 @@
 package daemon
 
 import (
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/filewatch"
-	"gosentinel/internal/tlsconf"
+	"gosentinel/internal/sys/filewatch"
+	"gosentinel/internal/sys/tlsconf"
 )
 
 // Log lines of TLS settings that cannot be used.

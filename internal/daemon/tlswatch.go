@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"gosentinel/internal/filewatch"
+	"gosentinel/internal/sys/filewatch"
 )
 
 // watch reloads the TLS files when they have changed, until ctx is done. It

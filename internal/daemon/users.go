@@ -5,10 +5,10 @@ import (
 	"log/slog"
 
 	"gosentinel/conf"
-	"gosentinel/internal/acl"
-	"gosentinel/internal/command"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/strerror"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/strerror"
+	"gosentinel/internal/wire/acl"
+	"gosentinel/internal/wire/command"
 )
 
 // commandTable is the commands under the names that rename-command gives them.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gosentinel/internal/listener"
+	"gosentinel/internal/daemon/listener"
 )
 
 const (

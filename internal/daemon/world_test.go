@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/command"
-	"gosentinel/internal/link"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/daemon/link"
 	"gosentinel/internal/testkit/logtest"
 	"gosentinel/internal/testkit/memdisk"
+	"gosentinel/internal/wire/command"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/acl"
+	"gosentinel/internal/wire/acl"
 )
 
 // removedAuthentication returns the directives through which s admits a client without a credential

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/standin"
+	"gosentinel/internal/data/standin"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/survey"
 	"gosentinel/replication"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 )
 
 // child is the server's process.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/syntax"
 )
 
 // conditionArguments returns the clauses of SENTINEL REGISTER for what only the supervisor sees.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: M-26.

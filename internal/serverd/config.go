@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/syntax"
 )
 
 // serverConfig is the server's command line and its configuration file.

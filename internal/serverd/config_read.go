@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/syntax"
 )
 
 // maxConfigFiles ends a cycle of includes. It is far more than a conf.d directory holds.

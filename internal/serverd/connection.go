@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // controlConnection is the supervisor's connection to its server. A server at maxclients accepts no

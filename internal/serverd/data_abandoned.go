@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/reply"
 )
 
 // A server leaves its append-only files behind when appendonly is turned off, and prefers them to any

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/trial"
+	"gosentinel/internal/data/trial"
+	"gosentinel/internal/rules/membership"
 )
 
 // This file cleans up after a server that has crashed.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"strconv"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/reply"
 )
 
 const textWriting = "the server is writing its append-only file"

@@ -7,9 +7,9 @@ import (
 	"os"
 	"strings"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/reply"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/datafile"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/readlimit"
+	"gosentinel/internal/data/datafile"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/sys/readlimit"
 )
 
 // trimZeroTail removes the zeros that a power cut leaves if a file's size has reached the disk and

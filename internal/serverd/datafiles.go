@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/safefile"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/safefile"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"gosentinel/internal/safefile"
+	"gosentinel/internal/sys/safefile"
 )
 
 // syncFile makes a file's content, modification time and name survive a power cut.

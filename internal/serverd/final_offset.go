@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"gosentinel/internal/datafile"
+	"gosentinel/internal/data/datafile"
 )
 
 // announceFinalOffset tells the Sentinels where a stopping server's replication stream ends, so that

@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/journal"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/data/journal"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/rules/timeline"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/timeline"
+	"gosentinel/internal/wire/reply"
 )
 
 // This file drives the journal. It has goroutines of its own, so that readiness and stops never wait for it.

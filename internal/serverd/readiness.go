@@ -11,8 +11,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"gosentinel/internal/httpserve"
-	"gosentinel/internal/membership"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/sys/httpserve"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/reply"
-	"gosentinel/internal/syntax"
-	"gosentinel/internal/trial"
+	"gosentinel/internal/data/trial"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/syntax"
 )
 
 // quotation matches from a server's first quote to its last, because a password can contain quotes.

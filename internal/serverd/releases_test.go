@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/acl"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/wire/acl"
+	"gosentinel/internal/wire/syntax"
 )
 
 // Rule: M-10, M-14.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/filewatch"
+	"gosentinel/internal/data/trial"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/trial"
+	"gosentinel/internal/sys/filewatch"
 )
 
 // ConfigStatus is the reply to GET /config. It has no values, because the route needs no password.

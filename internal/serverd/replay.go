@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/acl"
+	"gosentinel/internal/wire/acl"
 )
 
 // permitReplay gives the user "default" the permissions that the server needs to replay the

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/membership"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/syntax"
 )
 
 // bufferDefaults are lines that precede the server's configuration, which can therefore override them.

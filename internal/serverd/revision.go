@@ -9,9 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/hostplan"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/readlimit"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/sys/readlimit"
 )
 
 // maxRevisionBytes is far more than the file's two lines need.
@@ -28,7 +27,7 @@ func (s *supervisor) revision() string {
 	dir := filepath.Dir(s.Argv[1])
 	text, err := readlimit.File(filepath.Join(dir, "revision"), maxRevisionBytes)
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err = os.Stat(filepath.Join(dir, hostplan.ManifestName))
+		_, err = os.Stat(filepath.Join(dir, membership.ManifestName))
 		if err != nil {
 			return ""
 		}

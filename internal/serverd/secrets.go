@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/acl"
-	"gosentinel/internal/secretfile"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/sys/secretfile"
+	"gosentinel/internal/wire/acl"
+	"gosentinel/internal/wire/syntax"
 )
 
 // PasswordFile gives the server the passwords of an ACL user or, without a User, its masterauth.

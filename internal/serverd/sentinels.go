@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"sync"
 
-	"gosentinel/internal/membership"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/survey"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/membership"
+	"gosentinel/internal/rules/membership"
 )
 
 // Rule: M-11.

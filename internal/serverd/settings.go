@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/readlimit"
+	"gosentinel/internal/data/trial"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/syntax"
-	"gosentinel/internal/trial"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/syntax"
 )
 
 // This file finds out what an edit of the configuration changes. A temporary server checks the file,

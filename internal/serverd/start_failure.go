@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gosentinel/internal/datafile"
-	"gosentinel/internal/membership"
-	"gosentinel/internal/syntax"
+	"gosentinel/internal/data/datafile"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/syntax"
 )
 
 // This file tells the Sentinels why a server has not started, and how to repair it.

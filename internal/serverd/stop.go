@@ -7,7 +7,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"gosentinel/internal/membership"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"gosentinel/internal/redial"
+	"gosentinel/internal/sys/redial"
 )
 
 // Limits of a survey.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/escape"
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/escape"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 	"gosentinel/sentinel"

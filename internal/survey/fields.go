@@ -3,7 +3,7 @@ package survey
 import (
 	"strconv"
 
-	"gosentinel/internal/reply"
+	"gosentinel/internal/wire/reply"
 )
 
 // Fields are names with values, as SENTINEL MASTER, REPLICAS and SENTINELS give

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/reply"
+	"gosentinel/internal/wire/reply"
 	"gosentinel/sentinel"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"gosentinel/internal/escape"
+	"gosentinel/internal/wire/escape"
 	"gosentinel/sentinel"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"strings"
 
-	"gosentinel/internal/tlsdiag"
+	"gosentinel/internal/sys/tlsdiag"
 )
 
 // opCause is a network error that prints without the operation and addresses.

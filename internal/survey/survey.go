@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/reply"
+	"gosentinel/internal/wire/reply"
 	"gosentinel/sentinel"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // says is a Sentinel that answers from a table: the command in lower case, and its

@@ -152,6 +152,16 @@ func (l *loader) Import(pkg string) (*types.Package, error) {
 		return nil, err
 	}
 	config := types.Config{Importer: l, IgnoreFuncBodies: true}
-	l.loaded[pkg], err = config.Check(pkg, fset, []*ast.File{file}, nil)
+	l.loaded[pkg], err = config.Check(comparablePath(pkg), fset, []*ast.File{file}, nil)
 	return l.loaded[pkg], err
+}
+
+// comparablePath identifies an internal package by its name. Other modules can use values of its
+// types, but cannot import it, so its folder is not part of the API.
+func comparablePath(pkg string) string {
+	const internal = module + "/internal/"
+	if strings.HasPrefix(pkg, internal) {
+		return internal + path.Base(pkg)
+	}
+	return pkg
 }

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // idleClients is how many clients do nothing at the same time, where the limit on open

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/reply"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 const (

@@ -88,7 +88,7 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_hold.go", "grew := imports > 0 && imports != x.imports", "grew := false"},
 	}},
 	{name: "rescue promotes a replica without evidence of its data", rule: "I-59", first: withHazards, edits: []edit{
-		{"internal/bestcopy/table.go", "t.evidence(k, r.Copy)", "replication.HasData"},
+		{"internal/rules/bestcopy/table.go", "t.evidence(k, r.Copy)", "replication.HasData"},
 	}},
 	{name: "a late Sentinel trusts a replica with another shard's replication ID", ci: true, transcript: "cluster-moved-replica.txt", shows: `BROKEN .* I-59: .*`, edits: []edit{
 		{"sentinel/cluster_hold.go", "return seen && (m != r.of || ids.incomplete) &&", "return seen && m == r.of && ids.incomplete &&"},

@@ -61,10 +61,10 @@ var defects = []defect{
 	if refused == "" {`},
 	}},
 	{name: "a master in a circle waits for ever", transcript: "master-in-circle.txt", shows: `slave of 10\.0\.0\.2`, edits: []edit{
-		{"internal/bestcopy/table.go", "s.Info.Role != replication.Replica, s.Info.LinkUp", "s.Info.Role != replication.Master, s.Info.LinkUp"},
+		{"internal/rules/bestcopy/table.go", "s.Info.Role != replication.Replica, s.Info.LinkUp", "s.Info.Role != replication.Master, s.Info.LinkUp"},
 	}},
 	{name: "by hand the empty one goes before the data", transcript: "master-in-circle.txt", shows: `\+promoted-slave`, edits: []edit{
-		{"internal/bestcopy/table.go", "case t.Target != 0, t.Promoting,", "case t.Manual, t.Promoting,"},
+		{"internal/rules/bestcopy/table.go", "case t.Target != 0, t.Promoting,", "case t.Manual, t.Promoting,"},
 	}},
 	{name: "a clock that was ahead is not forgotten", rule: "I-24", first: 3620049737, edits: []edit{
 		{"sentinel/hello_signed.go", "return l.stamp > c.now.Wall", "return false"},
@@ -157,16 +157,16 @@ var defects = []defect{
 		{"quorum/ballot.go", "if b.writing {\n\t\treturn", "if false {\n\t\treturn"},
 	}},
 	{name: "the worst replica", rule: "B-711", edits: []edit{
-		{"internal/bestcopy/decide.go", "Better(t.reports[k].Candidate, t.reports[best].Candidate)", "Better(t.reports[best].Candidate, t.reports[k].Candidate)"},
+		{"internal/rules/bestcopy/decide.go", "Better(t.reports[k].Candidate, t.reports[best].Candidate)", "Better(t.reports[best].Candidate, t.reports[k].Candidate)"},
 	}},
 	{name: "a replica of another data set", test: "TestBest", edits: []edit{
 		{"replication/rank.go", "case a.Foreign != b.Foreign:", "case false:"},
 	}},
 	{name: "a replica that never synchronised", ci: true, transcript: "never-synchronised.txt", shows: `s1 \S+ \+selected-slave`, edits: []edit{
-		{"internal/bestcopy/table.go", "r.Candidate.Evidence != replication.HasData", "false"},
+		{"internal/rules/bestcopy/table.go", "r.Candidate.Evidence != replication.HasData", "false"},
 	}},
 	{name: "a replica that never synchronised, in a random world", rule: "B-711", first: 1, edits: []edit{
-		{"internal/bestcopy/table.go", "r.Candidate.Evidence != replication.HasData", "false"},
+		{"internal/rules/bestcopy/table.go", "r.Candidate.Evidence != replication.HasData", "false"},
 	}},
 	{name: "a configuration that is newer than the current epoch", test: "TestConfigurationByHello", edits: []edit{
 		{"sentinel/peer_hello.go", "c.adoptEpoch(h.masterConfig, m)", "_ = 0"},
@@ -178,7 +178,7 @@ var defects = []defect{
 		{"sentinel/detect_odown.go", "sent.turn != m.switched.count", "sent.at < m.switched.at"},
 	}},
 	{name: "nothing is learnt of the data set in an outage", test: "TestTheDataSetIsLearntInTheOutage", in: "sentinel", edits: []edit{
-		{"internal/bestcopy/table.go", "ids = g.followerIDs()", "ids = nil"},
+		{"internal/rules/bestcopy/table.go", "ids = g.followerIDs()", "ids = nil"},
 	}},
 	{name: "a forced failover goes on after a vote for another", transcript: "forced-voted-since.txt", shows: `\+switch-master`, edits: []edit{
 		{"sentinel/failover.go", "m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self()", "!f.forced && (m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self())"},
@@ -243,10 +243,10 @@ var defects = []defect{
 		{"sentinel/failover_stray.go", "k < r.departures", "k < 1"},
 	}},
 	{name: "a replica is promoted though the master only has another name", transcript: "master-is-replica.txt", shows: `\+selected-slave`, edits: []edit{
-		{"internal/bestcopy/decide.go", "if upstream != None {", "if false {"},
+		{"internal/rules/bestcopy/decide.go", "if upstream != None {", "if false {"},
 	}},
 	{name: "whoever the master follows takes its place", transcript: "master-is-replica.txt", shows: `s\d \+1[45]\S+ \+elected-leader.*\ns\d \S+ \+switch-master`, edits: []edit{
-		{"internal/bestcopy/adopt.go", "case in.Role != replication.Master, in.RunID == master.Info.RunID:", "case false:"},
+		{"internal/rules/bestcopy/adopt.go", "case in.Role != replication.Master, in.RunID == master.Info.RunID:", "case false:"},
 	}},
 	{name: "time asleep is not counted", rule: "I-16", first: 801045, edits: []edit{
 		{"sentinel/core.go", "\t\tc.slept(in.For)\n", ""},
@@ -264,10 +264,10 @@ var defects = []defect{
 		{"sentinel/info.go", "if c.now.Mono < c.fixTime(m, r) ||", "if true ||"},
 	}},
 	{name: "a master that has handed over is kept", rule: "I-24", first: 3, edits: []edit{
-		{"internal/bestcopy/adopt.go", "case !t.AdoptHandover,", "case true,"},
+		{"internal/rules/bestcopy/adopt.go", "case !t.AdoptHandover,", "case true,"},
 	}},
 	{name: "a successor is a replica like any other", transcript: "handover-then-dies.txt", shows: `switch-master m1 10.0.0.1 6379 10.0.0.2 6379`, edits: []edit{
-		{"internal/bestcopy/adopt.go", "if k != None {\n\t\treturn k, Handover", "if k != None && !t.Down {\n\t\treturn k, Handover"},
+		{"internal/rules/bestcopy/adopt.go", "if k != None {\n\t\treturn k, Handover", "if k != None && !t.Down {\n\t\treturn k, Handover"},
 	}},
 	{name: "a replica is promoted however far it is behind", transcript: "max-lag.txt", shows: `BROKEN .* G-45: .*`, edits: []edit{
 		{"replication/rank.go", "case l.MaxLag > 0 &&", "case false &&"},
@@ -297,10 +297,10 @@ var defects = []defect{
 		{"sentinel/replica_claim.go", "if len(id.claims) >= claimants && !c.isMember(r) {", "if false {"},
 	}},
 	{name: "a master that has lost its data is as good as any", transcript: "issue-2087-failover.txt", shows: `10.0.0.1:6379 master`, edits: []edit{
-		{"internal/bestcopy/restart.go", "slices.ContainsFunc(t.restart.ahead, t.isPromotable)", "false"},
+		{"internal/rules/bestcopy/restart.go", "slices.ContainsFunc(t.restart.ahead, t.isPromotable)", "false"},
 	}},
 	{name: "a clean restart is a loss", transcript: "rdb-rolled-back.txt", shows: `restarted 0 bytes behind`, edits: []edit{
-		{"internal/bestcopy/loss.go", "if order <= 0 {", "if order < 0 {"},
+		{"internal/rules/bestcopy/loss.go", "if order <= 0 {", "if order < 0 {"},
 	}},
 	{name: "a restart forgets maintenance", transcript: "maintenance-restart.txt", shows: `s1 \+2\d\.\d+s \+try-failover`, edits: []edit{
 		{"sentinel/maintenance.go", "if m.options.Maintenance.End > 0 && left > 0 {", "if false {"},
@@ -371,7 +371,7 @@ var defects = []defect{
 	}},
 	{name: "a replica that discarded its data is promoted", ci: true, transcript: "evidence-diskless.txt", shows: `\+switch-master m1 10.0.0.1 6379 10.0.0.2`, edits: []edit{
 		{"replication/evidence.go", "case r.discarded:", "case false:"},
-		{"internal/bestcopy/table.go", "if t.holdsCopy(k) {", "if !s.Info.Loading {"},
+		{"internal/rules/bestcopy/table.go", "if t.holdsCopy(k) {", "if !s.Info.Loading {"},
 	}},
 	{name: "an old snapshot counts as evidence", test: "TestAssess", edits: []edit{
 		{"replication/evidence.go", "stoppedLast && in.position() >= max(h.Newest(), r.offset)", "stoppedLast"},
@@ -386,41 +386,41 @@ var defects = []defect{
 		{"sentinel/failover_request.go", "return !w.force && m.usesLeases()", "return false"},
 	}},
 	{name: "deployment: all passwords are one constant", test: "TestInitGeneratesDistinctPasswords", in: "internal/cli", shows: "is used twice", edits: []edit{
-		{"internal/bootstrap/bootstrap.go", `[]byte(rand.Text() + "\n")`, `bytes.Repeat([]byte("A"), len(rand.Text()))`},
+		{"internal/ops/bootstrap/bootstrap.go", `[]byte(rand.Text() + "\n")`, `bytes.Repeat([]byte("A"), len(rand.Text()))`},
 	}},
 	{name: "deployment: a server needs no password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the server serves an anonymous client", edits: []edit{
-		{"internal/bootstrap/templates/server.conf", "user default off resetpass", "user default on nopass"},
+		{"internal/ops/bootstrap/templates/server.conf", "user default off resetpass", "user default on nopass"},
 	}},
 	{name: "deployment: a Sentinel needs no password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the Sentinel serves an anonymous client", edits: []edit{
-		{"internal/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
+		{"internal/ops/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
 	}},
 	{name: "transfer: a failed backup prunes and succeeds", test: "TestRetentionKeepsAUsefulBackup", in: "integration/transfer", shows: "An error is expected", edits: []edit{
-		{"internal/transfer/backup.go", "keep > 0)\n\tif err != nil {", "keep > 0)\n\tif err != nil && keep == 0 {"},
+		{"internal/ops/transfer/backup.go", "keep > 0)\n\tif err != nil {", "keep > 0)\n\tif err != nil && keep == 0 {"},
 	}},
 	{name: "transfer: the write pause ends before the backup", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
-		{"internal/transfer/restore.go", "err = g.saveUndo(", "_ = master.do(ctx, `CLIENT`, `UNPAUSE`)\nerr = g.saveUndo("},
+		{"internal/ops/transfer/restore.go", "err = g.saveUndo(", "_ = master.do(ctx, `CLIENT`, `UNPAUSE`)\nerr = g.saveUndo("},
 	}},
 	{name: "transfer: the write pause is not renewed", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
-		{"internal/transfer/restore.go", "err = g.saveUndo(", "endPause()\nerr = g.saveUndo("},
+		{"internal/ops/transfer/restore.go", "err = g.saveUndo(", "endPause()\nerr = g.saveUndo("},
 	}},
 	{name: "journal: a cut includes the next second", test: "TestTruncationNeverGivesAnotherMoment", edits: []edit{
-		{"internal/journal/reader.go", "return stamp <= at", "return stamp <= at+1"},
+		{"internal/data/journal/reader.go", "return stamp <= at", "return stamp <= at+1"},
 	}},
 	{name: "journal: nothing expires", test: "TestJournalYieldsASmallDisk", in: "integration/transfer", shows: "No space left", edits: []edit{
 		{"internal/serverd/journal.go", "store.Prune()", ""},
 	}},
 	{name: "journal: HPERSIST is not repaired", test: "TestPrintedCommandUndoesAFlush", in: "integration/transfer", shows: "Not equal", edits: []edit{
-		{"internal/journal/reader.go", "for repairPersist &&", "for false &&"},
+		{"internal/data/journal/reader.go", "for repairPersist &&", "for false &&"},
 	}},
 	{name: "journal: a cluster backup does not pause", test: "TestOneMasterIntoThreeShardsIntoFour", in: "integration/transfer", shows: "is not greater than or equal", edits: []edit{
-		{"internal/transfer/cluster_backup.go", "\tc.paused, err =", "\t_ = c.resume(ctx)\n\tc.paused, err ="},
-		{"internal/transfer/cluster_backup.go", "if c.paused.replID !=", "if false && c.paused.replID !="},
+		{"internal/ops/transfer/cluster_backup.go", "\tc.paused, err =", "\t_ = c.resume(ctx)\n\tc.paused, err ="},
+		{"internal/ops/transfer/cluster_backup.go", "if c.paused.replID !=", "if false && c.paused.replID !="},
 	}},
 	{name: "deployment: three hosts are asynchronous", test: "TestInitDerivesModeAndQuorum", in: "internal/cli", shows: "sentinel.conf of a b c", edits: []edit{
-		{"internal/bootstrap/group.go", "len(g.Servers()) < ToleratesLoss", "len(g.Servers()) <= ToleratesLoss"},
+		{"internal/ops/bootstrap/group.go", "len(g.Servers()) < ToleratesLoss", "len(g.Servers()) <= ToleratesLoss"},
 	}},
 	{name: "deployment: a certificate lacks the endpoint", test: "TestInitCertificatesHaveTheEndpoint", in: "internal/cli", shows: "not Redis.test", edits: []edit{
-		{"internal/bootstrap/certificate.go", "host, g.Endpoint, ", "host, "},
+		{"internal/ops/bootstrap/certificate.go", "host, g.Endpoint, ", "host, "},
 	}},
 	{name: "deployment: a server keeps a rotated password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the server accepts the old password", edits: []edit{
 		{"internal/serverd/secrets.go", "passwordRules(file.Values)...)", "passwordRules(file.Values)[1:]...)"},
@@ -437,6 +437,6 @@ var defects = []defect{
 		{"internal/serverd/stop.go", `_, _ = s.command(ctx, "CONFIG", "SET", "replica-priority", "0")`, ""},
 	}},
 	{name: "deployment: the lease clock ignores suspend", test: "TestLeaseClockCountsSuspend", in: "internal/proxy/engine", shows: "the clock on which leases", edits: []edit{
-		{"internal/platform/clock_linux.go", "unix.CLOCK_BOOTTIME", "unix.CLOCK_MONOTONIC"},
+		{"internal/sys/platform/clock_linux.go", "unix.CLOCK_BOOTTIME", "unix.CLOCK_MONOTONIC"},
 	}},
 }

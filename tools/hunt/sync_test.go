@@ -5,25 +5,25 @@ import "gosentinel/internal/testkit/sim"
 // syncDefects each remove one rule of synchronous mode.
 var syncDefects = []defect{
 	{name: "sync: a barrier needs no replica", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
-		{"internal/syncrep/commit.go", "return acknowledged[len(acknowledged)-r.Replicas]", "return 1 << 62"},
+		{"internal/rules/syncrep/commit.go", "return acknowledged[len(acknowledged)-r.Replicas]", "return 1 << 62"},
 	}},
 	{name: "sync: one member too few is a quorum", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
-		{"internal/syncrep/record.go", "return len(r.Members) - r.Replicas }", "return max(1, len(r.Members)-r.Replicas-1) }"},
+		{"internal/rules/syncrep/record.go", "return len(r.Members) - r.Replicas }", "return max(1, len(r.Members)-r.Replicas-1) }"},
 	}},
 	{name: "sync: a member that is behind is promoted", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
-		{"internal/syncrep/choose.go", " && a.Required >= 0 && r.Offset >= a.Required", " && a.Required >= 0"},
+		{"internal/rules/syncrep/choose.go", " && a.Required >= 0 && r.Offset >= a.Required", " && a.Required >= 0"},
 	}},
 	{name: "sync: a restarted member is valid", rule: "SY-5", first: sim.SyncSeeds, edits: []edit{
-		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
+		{"internal/rules/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
 	}},
 	{name: "sync: no cold start", rule: "I-44", first: sim.SyncSeeds, edits: []edit{
-		{"internal/syncrep/recover.go", "return s.best(entries, ColdStart)", "return none"},
+		{"internal/rules/syncrep/recover.go", "return s.best(entries, ColdStart)", "return none"},
 	}},
 	{name: "sync: a cold start does not wait for a member", transcript: "sync-cold-start-missing.txt", shows: `BROKEN .* SY-11: `, edits: []edit{
-		{"internal/syncrep/recover.go", "if !waited {", "if !waited && !intact {"},
+		{"internal/rules/syncrep/recover.go", "if !waited {", "if !waited && !intact {"},
 	}},
 	{name: "sync: an old snapshot is trusted", ci: true, transcript: "sync-old-snapshot.txt", shows: `BROKEN .* SY-5: `, edits: []edit{
-		{"internal/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
+		{"internal/rules/syncrep/choose.go", "case s.Info.RunID != m.RunID:", "case false:"},
 	}},
 	{name: "sync: a replica that was left behind waits", transcript: "sync-left-behind.txt", shows: `10\.0\.0\.5:6379 slave of 10\.0\.0\.1:`, edits: []edit{
 		{"sentinel/failover_stray.go", "if m.synchronous() && c.syncing(m) <", "if false && c.syncing(m) <"},

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // Command is a command or a subcommand. Callers must not change one that a Catalog returns.

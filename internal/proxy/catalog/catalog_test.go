@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 func array(elems ...any) resp.Value {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // description is what a server says about a command.

@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // keySpec locates some of a command's keys, as a key specification in the reply to COMMAND does.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/base/rng"
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/rng"
 	"gosentinel/internal/testkit/testbed"
 )
 

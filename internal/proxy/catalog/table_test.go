@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 var rewrite = flag.Bool("rewrite", false, "regenerate commands.txt from the server on PATH and those in GOSENTINEL_TEST_SERVERS")

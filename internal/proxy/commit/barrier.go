@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 )
 

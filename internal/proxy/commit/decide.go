@@ -3,7 +3,7 @@ package commit
 import (
 	"time"
 
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 )
 
 // Admission is the decision about a command that has not been sent.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // denialTime is how long a server's demand for a password is remembered.

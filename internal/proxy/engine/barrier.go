@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/commit"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 )
 
 // This file carries out the decisions of package commit for synchronous mode. One barrier covers

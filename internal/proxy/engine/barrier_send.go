@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/commit"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 )
 
 // This file sends the barriers, probes and polls of synchronous mode.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/proxy/catalog"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // blocking says how a command waits at the server.

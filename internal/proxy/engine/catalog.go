@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/catalog"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // catalogRefresh is the shortest time between two requests for one node's commands.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

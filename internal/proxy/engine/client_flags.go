@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // modeFlags are the flags that a client's modes set.

@@ -8,7 +8,7 @@ import (
 
 	"gosentinel/internal/proxy/catalog"
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // dispatch sends queued requests in order, until one has to wait.

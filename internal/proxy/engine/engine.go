@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gosentinel/guard"
-	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/sys/platform"
 )
 
 // Endpoint is a kind of listener. Each has its own Topology.

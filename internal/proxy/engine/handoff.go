@@ -10,7 +10,7 @@ import (
 
 	"gosentinel/guard"
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // Client is a client on its way to another process. It is encoded with gob, so the field names are

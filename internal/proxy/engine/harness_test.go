@@ -19,11 +19,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/guard"
-	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/sys/platform"
+	"gosentinel/internal/wire/resp"
 )
 
 // The clients and servers of a test are non-blocking socket pairs that the test's own goroutine

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

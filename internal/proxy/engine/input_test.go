@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: P-92.

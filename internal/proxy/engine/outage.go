@@ -3,7 +3,7 @@ package engine
 import (
 	"time"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 )
 
 // After a network outage, TCP's exponential backoff can keep a connection stalled for as long again.

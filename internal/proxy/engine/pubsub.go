@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // subscriptionOverhead is the memory of a subscription apart from its name.

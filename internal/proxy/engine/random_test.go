@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/base/rng"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/wire/resp"
 )
 
 var (

@@ -3,7 +3,7 @@ package engine
 import (
 	"slices"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // requestState is how far a request has come. Only the methods in this file assign it.

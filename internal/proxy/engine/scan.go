@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // cursorPosition returns the position of a command's scan cursor, or 0.

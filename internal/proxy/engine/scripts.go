@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // A session starts with a small window of requests in flight, which grows while replies are

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/slots"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 )
 
 const (

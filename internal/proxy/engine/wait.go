@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // A server's WAIT covers the writes of the connection on which it is sent, and no others. So a

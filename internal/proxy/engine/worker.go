@@ -9,7 +9,7 @@ import (
 	"gosentinel/guard"
 	"gosentinel/internal/proxy/catalog"
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

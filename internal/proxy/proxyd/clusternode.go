@@ -12,8 +12,8 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

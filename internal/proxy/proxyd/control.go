@@ -12,7 +12,7 @@ import (
 
 	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // holdByHandMost is how long writes are held by hand at most.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/sys/platform"
 )
 
 // door is where clients come in: who comes while it rests waits.

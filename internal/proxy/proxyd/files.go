@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 )
 
 // errNobody is that nobody listens at a socket.

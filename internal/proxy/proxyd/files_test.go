@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/sys/platform"
 )
 
 // A client of a large cluster can have more connections than one message can carry.

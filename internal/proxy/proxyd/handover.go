@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

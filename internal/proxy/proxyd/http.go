@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gosentinel/internal/httpserve"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/sys/httpserve"
+	"gosentinel/internal/wire/reply"
 )
 
 const (

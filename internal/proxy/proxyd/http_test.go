@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/platform"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/sys/platform"
 )
 
 // idleMonitor returns a monitor whose tracker is not running.

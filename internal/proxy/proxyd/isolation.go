@@ -12,7 +12,7 @@ import (
 
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/isolation"
-	"gosentinel/internal/redial"
+	"gosentinel/internal/sys/redial"
 )
 
 // pathTestTime is both the period and the timeout of path tests, so a repair is noticed within it.

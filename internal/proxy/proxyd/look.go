@@ -2,7 +2,7 @@ package proxyd
 
 import (
 	"gosentinel/guard"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // look asks for a lease, or what an original has to show instead.

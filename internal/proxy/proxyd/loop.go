@@ -11,9 +11,9 @@ import (
 
 	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gosentinel/guard"
-	"gosentinel/internal/filewatch"
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/sys/filewatch"
 )
 
 // firstHold is how long requests wait before it is known how long a failover takes.

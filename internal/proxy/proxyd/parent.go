@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"gosentinel/internal/platform"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/sys/platform"
+	"gosentinel/internal/wire/resp"
 )
 
 // answerMost is how long who has started a proxy waits for an answer.

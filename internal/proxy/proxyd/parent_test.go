@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/platform"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/sys/platform"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: P-5: a socket that the process was started with.

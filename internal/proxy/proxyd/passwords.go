@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"gosentinel/conf"
-	"gosentinel/internal/filewatch"
-	"gosentinel/internal/secretfile"
+	"gosentinel/internal/sys/filewatch"
+	"gosentinel/internal/sys/secretfile"
 )
 
 // passwordFields are the options that have a counterpart `<option>-file`.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/tlsdiag"
+	"gosentinel/internal/sys/tlsdiag"
+	"gosentinel/internal/wire/resp"
 )
 
 // problemKey identifies what fails at a Sentinel. The zero value is the connection.

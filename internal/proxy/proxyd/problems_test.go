@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/tlsdiag"
+	"gosentinel/internal/sys/tlsdiag"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: P-9.

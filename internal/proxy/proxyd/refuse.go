@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 )
 
 // applyVerdict suspends or resumes the listeners for Redis clients, and disconnects the remote clients

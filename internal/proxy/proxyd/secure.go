@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/sockets"
-	"gosentinel/internal/redial"
-	"gosentinel/internal/tlsconf"
+	"gosentinel/internal/sys/redial"
+	"gosentinel/internal/sys/tlsconf"
 )
 
 const secureTimeout = time.Second // for a TCP connection, including a Sentinel's TLS handshake

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

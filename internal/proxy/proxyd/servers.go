@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: P-14, P-49.

@@ -14,9 +14,9 @@ import (
 	"unicode"
 
 	"gosentinel/conf"
-	"gosentinel/internal/readlimit"
-	"gosentinel/internal/syntax"
-	"gosentinel/internal/tlsconf"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/sys/tlsconf"
+	"gosentinel/internal/wire/syntax"
 )
 
 // maxFileSize limits the settings file, which has a few lines.

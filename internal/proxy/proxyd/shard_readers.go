@@ -6,7 +6,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/reply"
+	"gosentinel/internal/wire/reply"
 )
 
 // pollLink reports whether a replica is connected to its master. CLUSTER NODES also lists a replica

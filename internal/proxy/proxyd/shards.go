@@ -12,7 +12,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 // slowServer replies to every command with text, and delays the commands that contain slow.

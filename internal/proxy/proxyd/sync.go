@@ -3,7 +3,7 @@ package proxyd
 import (
 	"gosentinel/guard"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 )
 
 // syncMode translates what the Sentinels say about synchronous mode for the engine. A record that

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/commit"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/plural"
+	"gosentinel/internal/base/plural"
 	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // syncCheckWait is how long the readiness check gives the replicas, within serverCheckTimeout.

@@ -12,7 +12,7 @@ import (
 
 	"gosentinel/internal/proxy/commit"
 	"gosentinel/internal/proxy/engine"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // witnessPeriod is how often a witness redials, and how often it sends PING while that is needed.

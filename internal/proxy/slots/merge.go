@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // Merge is how the replies to the parts of a request become one reply. An error in any part is the

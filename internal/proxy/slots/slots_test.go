@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 // server is a plain redis-server.

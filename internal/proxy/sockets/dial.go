@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 )
 
 // Keepalives detect a dead peer within 30 s. Unacknowledged data times out after 60 s for a

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/epoll"
+	"gosentinel/internal/sys/epoll"
 )
 
 // Handler serves one Socket.

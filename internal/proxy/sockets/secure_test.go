@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"gosentinel/internal/platform"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/testkit/testbed"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"gosentinel/internal/epoll"
+	"gosentinel/internal/sys/epoll"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // infoText is what a redis-server 7.0 without data answers to INFO; the fields

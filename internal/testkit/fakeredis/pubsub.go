@@ -3,7 +3,7 @@ package fakeredis
 import (
 	"slices"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // maxChannels bounds the channels of one connection.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/sim"
+	"gosentinel/internal/wire/resp"
 )
 
 // process is a Sentinel or an instance, whichever who names, or nil.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/sim"
+	"gosentinel/internal/wire/resp"
 )
 
 func (r *runner) cluster(c *command) {

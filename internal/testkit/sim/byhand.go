@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // byHand switches masters behind the Sentinels' backs, as operators do: a

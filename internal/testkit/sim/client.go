@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // Client writes to one master: to the address that a Sentinel told it, which it

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 // ClusterOptions say what a Redis Cluster is. Name must be given.

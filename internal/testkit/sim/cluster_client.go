@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // ClusterClient writes to all shards of a cluster, to each on a connection of its own:

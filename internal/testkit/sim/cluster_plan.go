@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // ClusterWorlds is the first seed of the worlds whose Sentinels watch a Redis Cluster.

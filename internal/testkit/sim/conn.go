@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

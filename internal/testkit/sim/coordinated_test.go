@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // A coordinated failover loses no write that was acknowledged before the new

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 	"gosentinel/quorum"
 )
 

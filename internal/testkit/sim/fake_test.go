@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // forger publishes hellos that are not true, as whoever may publish on a

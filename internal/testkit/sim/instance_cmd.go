@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 )
 
 const helloChannel = "__sentinel__:hello"

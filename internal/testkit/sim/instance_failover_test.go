@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/resp"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 

@@ -1,6 +1,6 @@
 package sim
 
-import "gosentinel/internal/rng"
+import "gosentinel/internal/base/rng"
 
 // The mix of writes with Options.DeletesKeys, in percent. The remaining writes update a key.
 const (

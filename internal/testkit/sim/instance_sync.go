@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // The parts of a server that only runs with Options.ExactReplication use.

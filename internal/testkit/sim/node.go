@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
 )

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"gosentinel/guard"
+	"gosentinel/internal/base/rng"
 	"gosentinel/internal/proxy/commit"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/rng"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

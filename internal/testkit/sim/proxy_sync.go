@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/commit"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

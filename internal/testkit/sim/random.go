@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // Plan is a random world: what it is made of and how long it is hurt. All of

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // Ready is a promise: if a Sentinel said so at the moment when the master died,

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // RestartSeeds is the first seed of the runs in which servers restart with their own files.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
 )
 
 // Two Sentinels are apart for ever when neither knows the other and they know

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/invariant"
+	"gosentinel/internal/base/invariant"
 )
 
 var slowMasters = flag.Int("slow-masters", 60, "how many masters fail over together on slow disks")

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // syncFaults are the faults of a synchronous run. They leave out what the mode's assumptions

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gosentinel/conf"
-	"gosentinel/internal/rng"
-	"gosentinel/internal/syncrep"
+	"gosentinel/internal/base/rng"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/sentinel"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"gosentinel/internal/command"
-	"gosentinel/internal/invariant"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/base/rng"
+	"gosentinel/internal/wire/command"
 	"gosentinel/replication"
 	"gosentinel/sentinel"
 )

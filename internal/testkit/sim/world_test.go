@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
-	"gosentinel/internal/resp"
-	"gosentinel/internal/rng"
+	"gosentinel/internal/base/rng"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 

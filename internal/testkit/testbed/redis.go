@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // startPatience is how long a started program may take to answer: processes on

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // Scripted are nodes that answer what a test has written down, at addresses that

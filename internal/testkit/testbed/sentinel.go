@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/reply"
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
 )
 
 // Sentinel is one Sentinel, of either kind. Kind may be changed while it is

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 // WriterOptions configure a Writer.

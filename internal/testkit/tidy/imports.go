@@ -8,17 +8,51 @@ import (
 
 const module = "gosentinel/"
 
-// purePackages are deterministic (S2.1). Their subpackages are not included.
+// pureFolders have only deterministic packages (S2.1).
+var pureFolders = []string{"internal/base", "internal/wire", "internal/rules"}
+
+// purePackages are the deterministic packages elsewhere. Their subpackages are not included.
 var purePackages = []string{
 	"cluster", "conf", "guard", "quorum", "replication", "sentinel",
-	"internal/acl", "internal/bestcopy", "internal/command", "internal/doctor", "internal/drain", "internal/escape", "internal/health", "internal/promotion",
-	"internal/hostplan", "internal/membership", "internal/ordered", "internal/plural", "internal/reply", "internal/resp", "internal/retention", "internal/revision", "internal/rng",
-	"internal/syncrep", "internal/syntax", "internal/timeline",
+	"internal/ops/doctor", "internal/ops/drain", "internal/ops/hostplan", "internal/ops/retention", "internal/ops/revision",
 	"internal/proxy/catalog", "internal/proxy/commit", "internal/proxy/isolation", "internal/proxy/slots", "internal/testkit/sim",
 }
 
 func isPure(dir string) bool {
-	return slices.Contains(purePackages, dir)
+	return within(dir, pureFolders...) || slices.Contains(purePackages, dir)
+}
+
+// folderImports has the other folders of internal that each may import. Each names only earlier ones, which rules out cycles.
+var folderImports = map[string]string{
+	"base":    "",
+	"wire":    "base",
+	"rules":   "base wire",
+	"sys":     "base wire",
+	"survey":  "base wire rules sys",
+	"proxy":   "base wire rules sys",
+	"data":    "base wire rules sys proxy",
+	"daemon":  "base wire rules sys survey proxy",
+	"serverd": "base wire rules sys survey data",
+	"ops":     "base wire rules sys survey proxy data daemon serverd",
+	"cli":     "base wire rules sys survey proxy data daemon serverd ops",
+}
+
+// folderOf returns the folder of internal that has dir, or "".
+func folderOf(dir string) string {
+	rest, isInternal := strings.CutPrefix(dir, "internal/")
+	if !isInternal {
+		return ""
+	}
+	folder, _, _ := strings.Cut(rest, "/")
+	return folder
+}
+
+func keepsFolderOrder(dir, name string) bool {
+	from, to := folderOf(dir), folderOf(strings.TrimPrefix(name, module))
+	if from == "" || to == "" || from == to {
+		return true
+	}
+	return slices.Contains(strings.Fields(folderImports[from]), to)
 }
 
 // Imports reports imports in a forbidden direction. Test files may import anything.
@@ -41,14 +75,16 @@ func (t *Tree) Imports() (found []string) {
 // forbiddenImport returns why the package in dir must not import name, or "" if it may.
 func forbiddenImport(dir, name string) string {
 	isProduct := !within(dir, "internal/testkit", "integration", "tools", "packaging")
-	isTransport := within(dir, "internal/link", "internal/listener", "internal/proxy")
+	isTransport := within(dir, "internal/daemon/link", "internal/daemon/listener", "internal/proxy")
 	switch {
 	case isProduct && within(name, module+"internal/testkit", "github.com/stretchr/testify"):
 		return "product code must not depend on test support"
 	case isPure(dir) && !keepsPurity(name):
 		return "a pure package must import only pure packages"
-	case isTransport && within(name, module+"sentinel", module+"internal/daemon"):
+	case isTransport && (name == module+"sentinel" || name == module+"internal/daemon"):
 		return "the links, the listener and the proxy must not import the core or the daemon"
+	case isProduct && !keepsFolderOrder(dir, name):
+		return "folderImports does not allow that direction"
 	}
 	return ""
 }
@@ -57,7 +93,7 @@ func forbiddenImport(dir, name string) string {
 func keepsPurity(name string) bool {
 	dir, isLocal := strings.CutPrefix(name, module)
 	if isLocal {
-		return isPure(dir) || dir == "internal/invariant"
+		return isPure(dir)
 	}
 	host, _, _ := strings.Cut(name, "/")
 	if strings.Contains(host, ".") {

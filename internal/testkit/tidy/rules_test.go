@@ -23,16 +23,18 @@ func TestRules(t *testing.T) {
 		want []string // line numbers and words of the findings
 	}{
 		{"a new package", "internal/new/a.go", "package a\nimport _ \"gosentinel/conf\"\n", (*Tree).Imports, nil},
-		{"the shell in a pure package", "quorum/a.go", "package a\nimport _ \"gosentinel/internal/link\"\n", (*Tree).Imports,
-			[]string{":2: quorum may not import gosentinel/internal/link"}},
+		{"the shell in a pure package", "quorum/a.go", "package a\nimport _ \"gosentinel/internal/daemon/link\"\n", (*Tree).Imports,
+			[]string{":2: quorum may not import gosentinel/internal/daemon/link"}},
 		{"the core in the proxy", "internal/proxy/engine/a.go", "package a\nimport _ \"gosentinel/sentinel\"\n", (*Tree).Imports,
 			[]string{":2: internal/proxy/engine may not import gosentinel/sentinel"}},
+		{"a folder cycle", "internal/serverd/a.go", "package a\nimport _ \"gosentinel/internal/ops/hostplan\"\n", (*Tree).Imports,
+			[]string{":2: internal/serverd may not import gosentinel/internal/ops/hostplan"}},
 		{"test support in the product", "internal/cli/a.go", "package a\nimport _ \"gosentinel/internal/testkit/sim\"\n", (*Tree).Imports,
 			[]string{":2: internal/cli may not import gosentinel/internal/testkit/sim"}},
 		{"a net in a pure package", "conf/a.go", "package conf\nimport _ \"net\"\n", (*Tree).Imports,
 			[]string{":2: conf may not import net"}},
-		{"a pure import", "conf/a.go", "package conf\nimport (\n_ \"net/netip\"\n_ \"gosentinel/internal/acl\"\n)\n", (*Tree).Imports, nil},
-		{"msgpack in recordings", "internal/trace/a.go", "package trace\nimport _ \"github.com/hashicorp/go-msgpack/v2/codec\"\n", (*Tree).Imports, nil},
+		{"a pure import", "conf/a.go", "package conf\nimport (\n_ \"net/netip\"\n_ \"gosentinel/internal/wire/acl\"\n)\n", (*Tree).Imports, nil},
+		{"msgpack in recordings", "internal/daemon/trace/a.go", "package trace\nimport _ \"github.com/hashicorp/go-msgpack/v2/codec\"\n", (*Tree).Imports, nil},
 		{"a library in a pure package", "conf/a.go", "package conf\nimport _ \"github.com/hashicorp/go-msgpack/v2\"\n", (*Tree).Imports,
 			[]string{":2: conf may not import github.com/hashicorp/go-msgpack/v2"}},
 		{"testify in a test", "conf/a_test.go", "package conf\nimport _ \"github.com/stretchr/testify/require\"\n", (*Tree).Imports, nil},
@@ -48,7 +50,7 @@ func TestRules(t *testing.T) {
 			[]string{":4: a pure package must not use mutable", ":5: a pure package must not use mutable"}},
 		{"map", "sentinel/a.go", "package a\nfunc f(m map[int]int, s []int) (n int) {\n\tfor range m {\n\t}\n\tfor range s {\n\t}\n\tfor _, x := range m { // order does not matter\n\t\tn += x\n\t}\n\treturn n\n}\n",
 			(*Tree).Purity, []string{":3: a pure package must not use map iteration"}},
-		{"elsewhere all is free", "internal/link/a.go", "package a\nfunc f() {\n\tgo f()\n}\n", (*Tree).Purity, nil},
+		{"elsewhere all is free", "internal/daemon/link/a.go", "package a\nfunc f() {\n\tgo f()\n}\n", (*Tree).Purity, nil},
 
 		{"fields of a link", "sentinel/a.go", "package a\ntype link struct {\n\tn int\n\tm []int\n\tc conn\n\tother\n}\ntype conn struct{ up bool }\ntype other struct{ k int }\n" +
 			"func f(l *link) {\n\tl.n++\n\tl.m[l.n] = 1\n\tl.c.up = l.n > 0\n\tp := &l.n\n\tq := &l.c\n\tl.k = *p\n\tq.up, l.k = true, 2\n}\n", (*Tree).LinkFields,

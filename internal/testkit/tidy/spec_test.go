@@ -101,9 +101,9 @@ func TestDecisionsHaveTheirForm(t *testing.T) {
 // What a page that leads through the code names is there.
 func TestPagesNameWhatIsThere(t *testing.T) {
 	tree := write(t, map[string]string{
-		"sentinel/elect.go":       "package sentinel\n\ntype Core struct{ epoch int }\n\nfunc (c *Core) stand() {}\n\ntype peer interface{ dead() bool }\n\nconst tickEvery = 1\n",
-		"internal/link/a.go":      "package link\n\ntype link struct{}\n\nfunc (l *link) read() {}\n\nfunc New() {}\n",
-		"sentinel/testdata/a.txt": "",
+		"sentinel/elect.go":         "package sentinel\n\ntype Core struct{ epoch int }\n\nfunc (c *Core) stand() {}\n\ntype peer interface{ dead() bool }\n\nconst tickEvery = 1\n",
+		"internal/daemon/link/a.go": "package link\n\ntype link struct{}\n\nfunc (l *link) read() {}\n\nfunc New() {}\n",
+		"sentinel/testdata/a.txt":   "",
 		"CONTRIBUTING.md": "`Core.stand` `sentinel.Core.epoch` `peer.dead` `tickEvery` `link.read` `link.New` `time.Now` `stand` `testdata/*.txt`\n" +
 			"`Core.sit` `sentinel.Core.sit` `tockEvery` `link.write` `sit_*.go`\n```\n`Core.fenced`\n```\n",
 		"docs/adr/1.md": "`elect.go` `internal/elect.go` `Core.sit`\n",

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"sync"
 
-	"gosentinel/internal/resp"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gosentinel/internal/resp"
+	"gosentinel/internal/wire/resp"
 )
 
 const (

@@ -1,0 +1,86 @@
+package listener
+
+import (
+	"errors"
+	"time"
+
+	"gosentinel/internal/wire/acl"
+)
+
+// Caller is somebody who asks on another way than a connection of ours, HTTP say.
+type Caller struct {
+	User, Password string
+	Named          bool // he has given a user and a password
+	Local          bool // he is on this machine
+	From           string
+}
+
+// Why somebody may not ask.
+var (
+	// ErrNoAuth: there is no such user, or the password is wrong, or one is needed.
+	ErrNoAuth = errors.New("a username and password are required")
+	// ErrProtected: nobody needs a password here, and strangers are refused.
+	ErrProtected = errors.New("DENIED Redis is running in protected mode")
+)
+
+// Permit tells whether a caller may run some commands, each given in its words, by
+// the users and rules of this moment. The error is ErrNoAuth, ErrProtected, or says
+// NOPERM as a connection would hear it. Refusals are entries of ACL LOG. Any
+// goroutine may call it.
+//
+// Rule: O-16, O-17.
+func (s *Server) Permit(who Caller, commands ...[]string) error {
+	if s.o.ProtectedMode && s.nopass.Load() && !who.Local {
+		return ErrProtected
+	}
+	s.usersMu.Lock()
+	defer s.usersMu.Unlock()
+	deny := func(why acl.Reason, object string) {
+		s.aclLog.Add(time.Now().UnixMilli(), why, object, who.User, "addr="+who.From+" name=http")
+	}
+	if who.User == "" {
+		who.User = acl.DefaultUser
+	}
+	var user *acl.User
+	switch {
+	case who.Named:
+		user = s.o.Users.Authenticate([]byte(who.User), []byte(who.Password))
+	case s.open.Load():
+		user = s.o.Users.User(acl.DefaultUser)
+	}
+	if user == nil {
+		if who.Named {
+			s.stats.deniedAuth.Add(1)
+			deny(acl.ReasonAuth, "HTTP")
+		}
+		return ErrNoAuth
+	}
+	for _, words := range commands {
+		args := make([][]byte, len(words))
+		for i, w := range words {
+			args[i] = []byte(w)
+		}
+		cmd, err := s.o.Table.Lookup(args)
+		if err != nil {
+			return err
+		}
+		if why, _ := user.Check(cmd, args); why != acl.ReasonNone {
+			s.stats.deniedCmd.Add(1)
+			deny(why, cmd.FullName)
+			return errors.New(acl.DeniedText(user, cmd, why))
+		}
+	}
+	return nil
+}
+
+// Open tells whether nobody needs a password now.
+func (s *Server) Open() bool { return s.open.Load() }
+
+// Info is the text of INFO without the section of the loop. Any goroutine may call
+// it.
+func (s *Server) Info() string {
+	return string(s.infoText(nil, allSections&^sentinelSection, ""))
+}
+
+// Age is how long ago the loop has turned.
+func (s *Server) Age() time.Duration { return s.uptime() - time.Duration(s.beat.Load()) }

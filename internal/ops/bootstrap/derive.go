@@ -1,0 +1,162 @@
+package bootstrap
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/wire/acl"
+	"gosentinel/internal/wire/syntax"
+)
+
+// derive returns a host's directory. Its certificate and key, and files that an operator has added, stay.
+//
+// Rule: M-51.
+func (d *deployment) derive(host string, serverConfig []byte, now time.Time) (directory, error) {
+	wanted := directory{}
+	for name, text := range d.shared {
+		wanted[name] = d.expand(text, host)
+	}
+	wanted["server.conf"] = d.expand(serverConfig, host)
+	if slices.Contains(d.Witnesses, host) {
+		removeServer(wanted)
+	}
+	for name, text := range d.folders[scriptsDir] {
+		wanted[hostplan.ScriptsDir+name] = text
+	}
+	for name, text := range d.private {
+		if path.Ext(name) == ".pass" || name == "ca.crt" {
+			wanted[name] = text
+		}
+	}
+	dir := filepath.Join(d.root, hostDir(host))
+	manifest, err := d.stored[host].Manifest()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	if manifest.Version == 0 {
+		manifest.Converted = d.converted[host]
+	}
+	wanted.Seal(manifest.Converted)
+	files, edited, err := d.folders[hostDir(host)].Merge(wanted)
+	if len(edited) > 0 {
+		return nil, fmt.Errorf("%s is derived, but has been edited; make that edit in %s, and delete the derived file",
+			filepath.Join(dir, edited[0]), filepath.Join(d.root, d.sourceOf(edited[0])))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return files, d.addCertificate(files, host, now)
+}
+
+// removeServer turns a host's files into those of a witness.
+//
+// Rule: M-66.
+func removeServer(files directory) {
+	serverProbe := regexp.MustCompile(`(?m)^(probe.*?) +` + regexp.QuoteMeta(files.Option("supervisor.conf", "http ")) + `\b`)
+	files["profile"] = serverProbe.ReplaceAll(files["profile"], []byte("$1"))
+	for _, name := range []string{"backup.env", "server.conf", "server.env", "supervisor.conf"} {
+		delete(files, name)
+	}
+}
+
+func (d *deployment) sourceOf(name string) string {
+	if d.private[name] != nil {
+		return filepath.Join(privateDir, name)
+	}
+	return name
+}
+
+// renewals returns what --renew has written for a host, oldest first.
+func (d *deployment) renewals(host string) (all []directory) {
+	dirs, _ := fs.Glob(d.disk.FS(), path.Join(renewedDir, "*", hostDir(host))) // a host has no wildcards
+	for _, dir := range dirs {
+		files, _ := ReadFiles(d.disk.FS(), dir) // an unusable certificate is never selected
+		all = append(all, files)
+	}
+	return all
+}
+
+// addCertificate gives a host its newest certificate, or its first.
+func (d *deployment) addCertificate(files directory, host string, now time.Time) error {
+	if d.NoTLS {
+		return nil
+	}
+	if files["tls.crt"] == nil {
+		issued, err := d.certificates(host, now)
+		if errors.Is(err, errNoCAKey) {
+			return nil // only a delivery to this host needs it
+		}
+		if err != nil {
+			return err
+		}
+		maps.Copy(files, issued)
+		d.record.noteGenerated(files["tls.crt"])
+	}
+	current, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
+	for _, renewal := range d.renewals(host) {
+		renewed, renewedErr := tls.X509KeyPair(renewal["tls.crt"], renewal["tls.key"])
+		if renewedErr != nil {
+			continue
+		}
+		if err != nil || !renewed.Leaf.NotBefore.Before(current.Leaf.NotBefore) {
+			files["tls.crt"], files["tls.key"] = renewal["tls.crt"], renewal["tls.key"]
+			current, err = renewed, nil
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("cannot use tls.crt and tls.key of %s; issue new ones with --renew: %w", host, err)
+	}
+	return nil
+}
+
+var (
+	passwordRule = regexp.MustCompile(`(?i)^([>#]|nopass$|off$)`)
+	fileName     = regexp.MustCompile(`^\w[\w.@-]{0,63}$`)
+)
+
+// withPasswords appends hashes to each user that has no password, and generates its file if necessary.
+// Naming that file in supervisor.conf instead would need a restart.
+func (d *deployment) withPasswords(config []byte) ([]byte, error) {
+	var lines []string
+	for number, line := range syntax.Lines(string(config)) {
+		words, _ := syntax.Words(line)
+		if !d.lacksPassword(words) {
+			lines = append(lines, line)
+			continue
+		}
+		file := words[1] + ".pass"
+		if !fileName.MatchString(words[1]) || slices.Contains(hostplan.InternalPasswords, file) {
+			return nil, fmt.Errorf("%s:%d: cannot keep a password file for the user %q; choose another name", filepath.Join(d.root, "server.conf"), number, words[1])
+		}
+		if d.private[file] == nil {
+			d.private[file] = newPassword()
+			d.record.noteGenerated(d.private[file])
+			d.generated = append(d.generated, filepath.Join(d.root, privateDir, file))
+		}
+		line = strings.TrimSpace(line)
+		for _, password := range hostplan.Passwords(d.private[file]) {
+			line += " " + acl.HashRule(password.Reveal())
+		}
+		lines = append(lines, line)
+	}
+	return []byte(strings.Join(lines, "\n")), nil
+}
+
+func (d *deployment) lacksPassword(words []string) bool {
+	if len(words) < 3 || !strings.EqualFold(words[0], "user") {
+		return false
+	}
+	isSupervised := bytes.Contains(d.shared["supervisor.conf"], []byte("\nuser-pass-file "+words[1]+"="))
+	return !isSupervised && !slices.ContainsFunc(words[2:], passwordRule.MatchString)
+}

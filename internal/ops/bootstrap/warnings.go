@@ -1,0 +1,63 @@
+package bootstrap
+
+import (
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gosentinel/internal/ops/hostplan"
+)
+
+// Warnings describes secrets that are exposed or probably mistyped.
+//
+// Rule: M-62.
+func (d *Directory) Warnings() (warnings []string) {
+	for _, name := range d.private.Names() {
+		if path.Ext(name) == ".pass" && hasOuterSpace(d.private[name]) {
+			warnings = append(warnings, filepath.Join(d.root, privateDir, name)+" has a leading or trailing space, which is part of the password")
+		}
+	}
+	var readable, tracked []string
+	inGit := strings.Split(string(d.git("ls-files", "-z")), "\x00")
+	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/url", "renewed/*/*/tls.key"} {
+		names, _ := fs.Glob(d.disk.FS(), pattern) // the patterns are valid
+		for _, name := range names {
+			info, err := d.disk.Stat(name)
+			if err == nil && info.Mode()&0o044 != 0 {
+				readable = append(readable, filepath.Join(d.root, name))
+			}
+			if slices.Contains(inGit, name) {
+				tracked = append(tracked, filepath.Join(d.root, name))
+			}
+		}
+	}
+	if readable != nil {
+		warnings = append(warnings, fmt.Sprintf("secrets such as %s are readable by other users; run chmod -R go= %s", readable[0], localPath(d.root)))
+	}
+	if tracked != nil {
+		warnings = append(warnings, fmt.Sprintf("git tracks secrets such as %s; back up the directory, and run git rm -r --cached %s && git add %[2]s", tracked[0], localPath(d.root)))
+	}
+	return warnings
+}
+
+func hasOuterSpace(file []byte) bool {
+	for _, password := range hostplan.Passwords(file) {
+		if strings.TrimSpace(password.Reveal()) != password.Reveal() {
+			return true
+		}
+	}
+	return false
+}
+
+// RemovalWarning returns "" unless the URL of g, the group before the removal, names a removed host.
+//
+// Rule: M-21.
+func (g Group) RemovalWarning(removed []string) string {
+	if len(g.Hosts) == 0 || !slices.Contains(removed, g.urlHost()) {
+		return ""
+	}
+	return "the applications' URL names " + g.urlHost() + ", which apply stops. Give them the new clients/url first, or use an --endpoint"
+}

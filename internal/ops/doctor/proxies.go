@@ -1,0 +1,104 @@
+package doctor
+
+import (
+	"slices"
+
+	"gosentinel/internal/wire/syntax"
+)
+
+// knownProxy is an embedded or standalone proxy.
+type knownProxy struct {
+	Fields
+	at      *Sentinel // that reports it
+	subject string    // of its findings
+	source  string    // the command whose reply has the fields
+}
+
+// knownProxies returns the embedded proxies, and each standalone proxy once.
+func (l *look) knownProxies() (all []knownProxy) {
+	seen := map[string]bool{}
+	for i := range l.Sentinels {
+		s := &l.Sentinels[i]
+		for _, p := range s.Proxies {
+			all = append(all, knownProxy{Fields: p, at: s, subject: s.Address, source: "SENTINEL PROXY " + syntax.RedisWord(p["id"])})
+		}
+		for _, p := range s.Standalone {
+			if seen[p["id"]] {
+				continue
+			}
+			seen[p["id"]] = true
+			all = append(all, knownProxy{Fields: p, at: s, subject: p["listen"], source: "CLIENT LIST"})
+		}
+	}
+	return all
+}
+
+func (p *knownProxy) name() string { return proxyName(p.Fields, p.at) }
+
+// proxyName uses the Sentinel's address for a proxy that has only TLS or read-only listeners.
+func proxyName(proxy Fields, at *Sentinel) string {
+	if proxy["listen"] == "" {
+		return "the proxy " + proxy["id"] + " of " + at.Address
+	}
+	return "the proxy on " + proxy["listen"]
+}
+
+func (p *knownProxy) evidence(field string) string {
+	return quote(p.at.Address, p.source, field+" "+p.Fields[field])
+}
+
+// refusal says why the proxy cannot reach its master, or is "".
+func (p *knownProxy) refusal() string {
+	problem := p.Fields["master-error"]
+	if problem == "" {
+		return ""
+	}
+	return p.name() + " refuses commands for " + p.Fields["name"] + ": " + problem
+}
+
+// masterFails reports whether the proxy's Sentinel cannot use the master either.
+func (p *knownProxy) masterFails() bool {
+	return slices.ContainsFunc(p.at.Masters, func(m Master) bool {
+		_, hasError := m.ConnectionErrors[m.Fields.Address()]
+		fails := hasError || m.Fields.Down() || m.Loading
+		return m.Name == p.Fields["name"] && fails
+	})
+}
+
+// proxiesWithoutMaster reports the proxies that cannot reach a master that the Sentinels can use.
+//
+// Rule: O-132.
+func (l *look) proxiesWithoutMaster() {
+	fix := note("check the route from the proxy's host to the master, the proxy's TLS settings and map lines, and the master's bind and protected-mode settings")
+	for _, p := range l.knownProxies() {
+		if p.refusal() != "" && !p.masterFails() {
+			l.find(Error, p.subject, p.refusal(), fix, p.evidence("master-error"))
+		}
+	}
+}
+
+// proxyConsequences names the proxies that refuse commands because the master of g fails.
+func (l *look) proxyConsequences(g group) (effects []string) {
+	for _, p := range l.knownProxies() {
+		affected := p.Fields["name"] == g.name && p.refusal() != "" && p.masterFails()
+		if affected {
+			effects = append(effects, p.name()+" refuses commands")
+		}
+	}
+	return effects
+}
+
+// proxyExposure reports the proxies that have found a server without a password behind them.
+//
+// Rule: O-133.
+func (l *look) proxyExposure() {
+	fix := note("require a password on the servers, and give it to their replicas (masterauth) and to the Sentinels (auth-pass); or make the proxy listen on a loopback address or a Unix socket")
+	for _, p := range l.knownProxies() {
+		server := p.Fields["exposed-server"]
+		if server == "" {
+			continue
+		}
+		sentence := p.name() + " exposes server " + server + ", which has no password, to the network; it connects over loopback, so protected mode does not apply to its clients"
+		l.find(Warning, p.subject, sentence, fix, p.evidence("exposed-server"))
+	}
+}

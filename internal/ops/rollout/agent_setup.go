@@ -1,0 +1,152 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"gosentinel/conf"
+	"gosentinel/internal/daemon"
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/serverd"
+	"gosentinel/internal/survey"
+	"gosentinel/internal/sys/tlsconf"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/syntax"
+	"gosentinel/replication"
+)
+
+// setup is a host's directory as its services read it.
+type setup struct {
+	group, dir string
+	files      hostplan.Files
+	sentinel   *conf.Config
+	server     *serverd.Settings // nil if server.conf is missing or unusable
+}
+
+// readSetup reads files that are on disk in dir. The error is that of server.conf.
+func readSetup(group, dir string, files hostplan.Files) (setup, error) {
+	s := setup{group: group, dir: dir, files: files, sentinel: daemon.ReadConfig(filepath.Join(dir, "sentinel.conf"), nil).Config}
+	if files.IsWitness() {
+		return s, nil
+	}
+	server, err := serverd.ReadSettings([]string{files.Option("server.env", "SERVER="), filepath.Join(dir, "server.conf")})
+	if err != nil {
+		return s, err
+	}
+	s.server = server
+	return s, nil
+}
+
+// installed tolerates unusable files, because the run may be their repair.
+func (h *agent) installed() setup {
+	s, _ := readSetup(h.Group, h.dir, h.current)
+	return s
+}
+
+func (s setup) storage() hostplan.Storage {
+	if s.server == nil {
+		return hostplan.Storage{}
+	}
+	value := func(name, serverDefault string) string { return cmp.Or(s.server.Value(name), serverDefault) }
+	// The trial server has validated these values.
+	maxMemory, _ := syntax.Size(value("maxmemory", "0"), 0, math.MaxInt64)
+	databases, _ := strconv.Atoi(value("databases", "16"))
+	return hostplan.Storage{
+		MaxMemory: maxMemory, Databases: databases, Dir: filepath.Clean(value("dir", ".")),
+		FileNames: strings.Join([]string{value("dbfilename", "dump.rdb"), value("appenddirname", "appendonlydir"), value("appendfilename", "appendonly.aof")}, " "),
+	}
+}
+
+// dataAccess returns the unit settings for a data directory other than the one that systemd provides.
+// The server must not start before that disk is mounted, because it would be empty.
+func (s setup) dataAccess() string {
+	dir := s.storage().Dir
+	if !filepath.IsAbs(dir) || dir == filepath.Join(bootstrap.DataRoot, s.group) {
+		return ""
+	}
+	quoted := strconv.Quote(strings.ReplaceAll(dir, "%", "%%"))
+	return fmt.Sprintf("# Written by gosentinel apply for dir in server.conf.\n[Unit]\nRequiresMountsFor=%s\n[Service]\nReadWritePaths=%[1]s\n", quoted)
+}
+
+// usage returns nil if the server does not respond or has not loaded its data.
+func (s setup) usage(ctx context.Context) *hostplan.Usage {
+	answer, err := s.ask(ctx, s.serverEndpoint(), s.sentinelLogin(), "INFO")
+	info := reply.InfoFields(fmt.Sprint(answer))
+	if err != nil || info["loading"] != "0" {
+		return nil
+	}
+	u := &hostplan.Usage{MaxMemory: info.Number("maxmemory"), UsedBytes: info.Number("used_memory") - info.Number("mem_not_counted_for_evict")}
+	u.Version = replication.VersionOf(info)
+	for field := range info {
+		var index int
+		_, err = fmt.Sscanf(field, "db%d", &index)
+		if err == nil {
+			u.Databases = max(u.Databases, index+1)
+		}
+	}
+	return u
+}
+
+// programVersion returns the zero value if the program in server.env reports none.
+func (h *agent) programVersion(ctx context.Context, files hostplan.Files) replication.Version {
+	cmd := exec.CommandContext(ctx, files.Option("server.env", "SERVER="), "--version")
+	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Credential: &h.owner}
+	out, _ := cmd.Output() // the trial server reports a program that does not run
+	product, number, _ := strings.Cut(strings.ToLower(string(out)), " server v=")
+	return replication.VersionOf(map[string]string{product + "_version": number})
+}
+
+// endpoint is an address of one of the host's services.
+type endpoint struct {
+	address string
+	hasTLS  bool
+}
+
+func (s setup) serverEndpoint() endpoint {
+	return endpoint{s.server.Address(), s.sentinel.Settings.TLS.Replication}
+}
+
+func (s setup) sentinelLogin() conf.Login {
+	state := &s.sentinel.State
+	k := slices.IndexFunc(state.Masters, func(m *conf.Master) bool { return m.Name == s.group })
+	if k < 0 {
+		return conf.Login{}
+	}
+	return state.ServerLogin(s.group, &state.Masters[k].Options)
+}
+
+// client presents the host's own certificate.
+func (s setup) client(to endpoint, login conf.Login) (*survey.Asker, error) {
+	options := survey.Options{User: login.User, Password: login.Password.Reveal()}
+	if to.hasTLS {
+		material, err := tlsconf.Load(daemon.TLSSettings(s.sentinel.Settings.TLS.WithPassphrases(s.sentinel.State.SecretFiles)))
+		if err != nil {
+			return nil, err
+		}
+		options.TLS = material.Client("")
+		// A proxy can have its own certificate, from a CA that only the applications trust.
+		if strings.HasPrefix(to.address, loopback+":") {
+			options.TLS = material.UnverifiedClient("")
+		}
+	}
+	return survey.New(options), nil
+}
+
+// ask sends one command on a new connection.
+func (s setup) ask(ctx context.Context, to endpoint, login conf.Login, command ...string) (any, error) {
+	client, err := s.client(to, login)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return client.Ask(ctx, to.address, command...)
+}

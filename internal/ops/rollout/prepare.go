@@ -1,0 +1,298 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/ops/revision"
+)
+
+// connect takes the hosts one at a time, because ssh may prompt. Of two runs, the one that locks the first host continues.
+func (r *run) connect(ctx context.Context) error {
+	for _, name := range r.dir.Hosts {
+		if slices.Contains(r.Skip, name) {
+			continue
+		}
+		h, err := r.open(ctx, name)
+		if errors.Is(err, ErrUnreachable) {
+			return fmt.Errorf("%w. To continue without this host, add --skip %s; if a colleague has removed it, pull that change", err, name)
+		}
+		if err != nil {
+			return err
+		}
+		r.members = append(r.members, &member{Host: h, name: name})
+	}
+	if len(r.members) == 0 {
+		return errors.New("every host is skipped")
+	}
+	for _, name := range r.dir.Removed() {
+		if slices.Contains(r.Skip, name) {
+			continue
+		}
+		if r.hasLeft(name) {
+			r.findReturned(ctx, name)
+			continue
+		}
+		h, err := r.open(ctx, name)
+		switch {
+		case errors.Is(err, ErrUnreachable):
+			r.unreachable[name] = err
+		case err != nil:
+			return fmt.Errorf("%w. If its services are not running, add --skip %s", err, name)
+		default:
+			r.leaving[name] = h
+		}
+	}
+	return nil
+}
+
+// open connects to a host, and collects its source.
+func (r *run) open(ctx context.Context, name string) (Host, error) {
+	h, err := r.Dial(ctx, r.dir.Name, name)
+	if err != nil {
+		return nil, err
+	}
+	files, reported := h.Files()
+	if !reported {
+		r.warn(name + " has gosentinel 0.4.0, so apply cannot check revisions, memory, ports or logins there; upgrade its package")
+	}
+	source, err := bootstrap.ReadSource(files, r.dir.Name)
+	if err != nil {
+		h.Close()
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if source != nil {
+		r.sources = append(r.sources, source)
+	}
+	return h, nil
+}
+
+// hasLeft reports whether a run from another copy of the directory has completed a host's removal.
+func (r *run) hasLeft(name string) bool {
+	return slices.Contains(bootstrap.Newest(r.sources).Left, name)
+}
+
+// findReturned repeats the removal of a host that was down at the time, and has rejoined. Errors are
+// normal here: the host may be gone, or may belong to another group of the same name by now.
+func (r *run) findReturned(ctx context.Context, name string) {
+	h, err := r.Dial(ctx, r.dir.Name, name)
+	if err != nil {
+		return
+	}
+	files, _ := h.Files()
+	members, _ := r.members[0].Files()
+	state, _ := h.State()
+	isAccepted := len(files) > 0 && members.Incompatibility(files) == ""
+	if isAccepted && (state.ServerRuns || state.SentinelRuns) {
+		r.leaving[name] = h
+		return
+	}
+	h.Close()
+}
+
+func (r *run) derive(context.Context) error {
+	fetched := r.dir.Fetch(r.sources, r.Revert)
+	err := Derive(r.dir, r.names(), r.Print)
+	if err != nil {
+		return err
+	}
+	if len(fetched) > 0 {
+		r.Print("Fetched from the hosts: " + strings.Join(fetched, ", "))
+	}
+	for _, name := range r.dir.Removed() {
+		if r.hasLeft(name) && r.leaving[name] == nil {
+			err = errors.Join(err, r.dir.Retire(name))
+		}
+	}
+	return err
+}
+
+// Derive writes the hosts' directories, and prints new passwords' paths and any warnings.
+func Derive(dir *bootstrap.Directory, hosts []string, print func(line string)) error {
+	err := dir.Derive(hosts)
+	if err != nil {
+		return err
+	}
+	for _, path := range dir.Generated() {
+		print("Generated a password in " + path)
+	}
+	for _, warning := range dir.Warnings() {
+		print("Warning: " + warning)
+	}
+	return nil
+}
+
+// Rule: M-61.
+func (r *run) compareRevisions(context.Context) error {
+	var undone []string
+	for _, c := range r.dir.Revise(r.names(), r.sources, time.Now()) {
+		if c.Verdict == revision.Unverified {
+			r.warn(fmt.Sprintf("this checkout has no git history that shows whether %s includes %s", c.Name, c.Revision))
+			continue
+		}
+		undone = append(undone, c.Name)
+		r.Print(fmt.Sprintf("%s is older than the hosts' copy (%s)", c.Name, c.Revision))
+		for _, line := range c.Lines {
+			r.Print("  " + line)
+		}
+	}
+	if len(undone) == 0 || r.Revert {
+		return nil
+	}
+	return fmt.Errorf("this run would undo changes to %s that this directory has not seen. Pull them, or make your edit in a copy from "+
+		"gosentinel init %s --from %s --dir NEW. To undo them, add --revert", strings.Join(undone, ", "), r.dir.Name, bootstrap.Newest(r.sources).Host)
+}
+
+func (r *run) update(m *member) Update {
+	_, keepsRevisions := m.Files()
+	return Update{Files: r.dir.Delivery(m.name, keepsRevisions), Overwrite: r.Overwrite, RestartAll: r.Restart, Restarts: m.plan.Restarts}
+}
+
+// checkHosts has each host validate its files, and shows the plan.
+func (r *run) checkHosts(context.Context) error {
+	for _, m := range r.members {
+		var err error
+		m.before, err = m.State()
+		if err != nil {
+			return err
+		}
+		u := r.update(m)
+		u.Resolve = r.newPeers(m)
+		m.plan, err = m.Check(u)
+		if err != nil {
+			return err
+		}
+		steps := m.steps()
+		m.isDue = len(steps) > 0
+		if !m.isDue {
+			r.Print(m.name + ": no change")
+			continue
+		}
+		r.Print(m.name + ":")
+		for _, step := range steps {
+			r.Print("  " + step)
+		}
+	}
+	for _, name := range r.dir.Removed() {
+		r.Print(name + ": stop and disable its services, and remove it from the group")
+	}
+	warning := bootstrap.Newest(r.sources).Group.RemovalWarning(r.dir.Removed())
+	if warning != "" {
+		r.warn(warning)
+	}
+	return nil
+}
+
+// newPeers returns the hosts that m has never had to resolve. A DNS outage must not block other changes.
+func (r *run) newPeers(m *member) (names []string) {
+	own, _ := m.Files()
+	for _, peer := range r.members {
+		theirs, _ := peer.Files()
+		if len(own) == 0 || len(theirs) == 0 {
+			names = append(names, peer.name)
+		}
+	}
+	return names
+}
+
+func (m *member) steps() (steps []string) {
+	switch {
+	case m.plan.IsNew:
+		steps = []string{"install the files"}
+	case m.plan.Writes && len(m.plan.Changes) == 0:
+		steps = []string{"record the revision"}
+	default:
+		steps = m.plan.Changes
+	}
+	for _, name := range m.plan.Edited {
+		steps = append(steps, "discard the edit of "+name+" that was made on the host")
+	}
+	if m.plan.Restarts.Server {
+		steps = append(steps, strings.TrimSuffix("restart the server for "+strings.Join(m.plan.Settings, ", "), " for "))
+	}
+	if m.plan.Restarts.Sentinel {
+		steps = append(steps, "restart the Sentinel and the proxy, whose clients must reconnect")
+	}
+	if !m.before.Runs() {
+		steps = append(steps, "start the services")
+	}
+	return steps
+}
+
+func (r *run) refusal(m *member) error {
+	interrupts := m.plan.Restarts.Any() && m.before.Serves()
+	switch {
+	case len(m.plan.Edited) > 0 && !r.Overwrite:
+		return fmt.Errorf("%s: edited on the host: %s. Copy the edit into the group's directory, or add --overwrite to discard it", m.name, strings.Join(m.plan.Edited, ", "))
+	case interrupts && r.skipsHosts():
+		return fmt.Errorf("%s: a restart is not safe while a host is skipped", m.name)
+	case interrupts && len(r.members) < bootstrap.ToleratesLoss && !r.Restart:
+		return fmt.Errorf("%s: a restart interrupts a group with fewer than three hosts; add --restart to accept that", m.name)
+	}
+	return nil
+}
+
+// checkChange compares the plans with the running group.
+//
+// Rule: M-63.
+func (r *run) checkChange(context.Context) error {
+	for _, m := range r.members {
+		err := r.refusal(m)
+		if err != nil {
+			return err
+		}
+		for _, risk := range r.risks(m) {
+			if !r.Force {
+				return fmt.Errorf("%s: %s. To apply the change anyway, add --force", m.name, risk)
+			}
+			r.warn(m.name + ": " + risk)
+		}
+	}
+	return nil
+}
+
+func (r *run) risks(m *member) (risks []string) {
+	var servers []hostplan.DataChange
+	var peers []hostplan.Files
+	for _, other := range r.members {
+		if other.plan.Data != nil {
+			servers = append(servers, *other.plan.Data)
+		}
+		if other != m && other.before.Ready {
+			files, _ := other.Files()
+			peers = append(peers, files)
+		}
+	}
+	if m.plan.Data != nil {
+		risks = m.plan.Data.Risks(servers)
+	}
+	installed, _ := m.Files()
+	if len(r.sources) > 0 && bootstrap.Newest(r.sources).Group.Endpoint != r.dir.Endpoint {
+		installed = nil // an unchanged certificate must name the new endpoint too
+	}
+	err := installed.CheckCertificate(r.dir.Files[m.name], r.dir.VerifiedName(m.name), peers, time.Now())
+	if err != nil {
+		risks = append(risks, err.Error())
+	}
+	return risks
+}
+
+func (r *run) confirm(context.Context) error {
+	if r.DryRun {
+		return nil
+	}
+	changesGroup := slices.ContainsFunc(r.members, func(m *member) bool { return m.isDue && !m.plan.IsNew })
+	if changesGroup || len(r.dir.Removed()) > 0 {
+		err := r.Confirm()
+		if err != nil {
+			return err
+		}
+	}
+	return r.dir.Record(r.names())
+}

@@ -1,0 +1,61 @@
+package rollout
+
+import (
+	"time"
+
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+)
+
+// Requests and responses are lines of JSON. 0.4.0 uses the same version, but has one request per
+// connection and ignores the fields that it does not know.
+//
+// Rule: M-52.
+const protocolVersion = 1
+
+// maxMessageBytes has room for a directory in base64, with its plan.
+const maxMessageBytes = 4 * bootstrap.MaxDirectorySize
+
+// A run sends empty lines while it waits. An agent that misses six of them releases its lock,
+// because the operator's machine has gone without closing the connection.
+const (
+	heartbeatPeriod = 10 * time.Second
+	idleTimeout     = 6 * heartbeatPeriod
+)
+
+type action string
+
+const (
+	actionState     action = "state"
+	actionCheck     action = "check"
+	actionInstall   action = "install"
+	actionVerify    action = "verify"
+	actionUninstall action = "uninstall"
+	actionStop      action = "stop"
+	actionForget    action = "forget"
+)
+
+type request struct {
+	Version int
+	Action  action
+	Group   string
+	Host    string
+	Timeout time.Duration
+	Author  string // 0.4.0 sends none
+
+	Update
+	Removal
+	KeepState bool
+}
+
+type response struct {
+	Version int
+	// Persistent says that the agent accepts further requests.
+	Persistent bool
+	Error      string
+	Rejected   bool // as ErrRejected
+	Warnings   []string
+	Files      hostplan.Files `json:",omitempty"` // in the first response
+	State      hostplan.State
+	Plan       Plan
+}

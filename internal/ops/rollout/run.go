@@ -1,0 +1,176 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+)
+
+// Options configure Run.
+type Options struct {
+	Dial                       Dialer
+	Skip                       []string // hosts
+	DryRun, Overwrite, Restart bool
+	// Revert allows undoing changes that the directory has not seen, and Force a risk to data or to TLS.
+	Revert, Force bool
+	Timeout       time.Duration // of each wait
+	Print         func(line string)
+	// Confirm returns an error if a running group must not be changed.
+	Confirm func() error
+}
+
+// member is a host of the group that is not skipped.
+type member struct {
+	Host
+	name   string
+	before hostplan.State // at the check
+	state  hostplan.State // at the last poll
+	plan   Plan
+	isDue  bool // it still needs its update
+}
+
+type run struct {
+	Options
+	dir     *bootstrap.Directory
+	members []*member
+	// leaving has the removed hosts that respond, and unreachable the errors of the others.
+	leaving     map[string]Host
+	unreachable map[string]error
+	sources     []*bootstrap.Source
+	// updated are the members whose update has begun, in that order.
+	updated   []*member
+	hasServed bool // a server has been ready during this run
+}
+
+type phase struct {
+	name string
+	run  func(*run, context.Context) error
+}
+
+// preparation changes no host.
+var preparation = []phase{
+	{"connect", (*run).connect},
+	{"derive the files", (*run).derive},
+	{"compare revisions", (*run).compareRevisions},
+	{"check the hosts", (*run).checkHosts},
+	{"check the change", (*run).checkChange},
+	{"confirm", (*run).confirm},
+}
+
+// delivery starts the new hosts before it removes any, and removes a dead host before it restarts any.
+var delivery = []phase{
+	{"start hosts", (*run).startHosts},
+	{"remove hosts", (*run).removeHosts},
+	{"update hosts", (*run).updateHosts},
+	{"verify", (*run).verify},
+}
+
+// Run brings the hosts of a group to the files in its directory.
+//
+// Rule: M-52.
+func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
+	r := &run{Options: o, dir: dir, leaving: map[string]Host{}, unreachable: map[string]error{}}
+	defer r.close()
+	err := r.execute(ctx, preparation)
+	if err != nil {
+		return fmt.Errorf("%w. No host was changed", err)
+	}
+	if o.DryRun {
+		return nil
+	}
+	err = r.execute(ctx, delivery)
+	if ctx.Err() != nil {
+		return errors.New("interrupted. A host finishes the update that it has begun; repeat the command to continue")
+	}
+	if err != nil {
+		return fmt.Errorf("%w. %sCorrect the cause, and repeat the command", err, r.undo(ctx, err))
+	}
+	if r.skipsHosts() {
+		r.warn("skipped hosts keep their previous users and settings, and can become the master; run apply without --skip when they are back")
+	}
+	r.Print("Up to date and ready: " + strings.Join(r.names(), ", "))
+	return nil
+}
+
+func (r *run) execute(ctx context.Context, phases []phase) error {
+	for _, p := range phases {
+		err := p.run(r, ctx)
+		if err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+	}
+	return nil
+}
+
+func (r *run) close() {
+	for _, m := range r.members {
+		m.Close()
+	}
+	for _, h := range r.leaving {
+		h.Close()
+	}
+}
+
+func (r *run) warn(text string) { r.Print("Warning: " + text + ".") }
+
+func (r *run) skipsHosts() bool { return len(r.members) < len(r.dir.Hosts) }
+
+func (r *run) names() (names []string) {
+	for _, m := range r.members {
+		names = append(names, m.name)
+	}
+	return names
+}
+
+// await polls all members until obstacle returns "", or a service exits.
+func (r *run) await(ctx context.Context, obstacle func([]hostplan.State) string) error {
+	const reportPeriod = 10 * time.Second
+	reportedAt := time.Now()
+	return poll(ctx, r.Timeout, func() (string, error) {
+		var group []hostplan.State
+		for _, m := range r.members {
+			state, err := m.State()
+			if err != nil {
+				return "", err
+			}
+			m.state = state
+			r.hasServed = r.hasServed || state.ServerReady
+			// An update that is still due may be the repair.
+			if state.Exit != "" && !m.isDue {
+				return "", errors.New(m.name + ": " + state.Exit)
+			}
+			group = append(group, state)
+		}
+		reason := obstacle(group)
+		if reason != "" && time.Since(reportedAt) > reportPeriod {
+			reportedAt = time.Now()
+			r.Print("Waiting, because " + reason)
+		}
+		return reason, nil
+	})
+}
+
+// poll repeats check until it fails or returns no reason to wait.
+func poll(ctx context.Context, timeout time.Duration, check func() (string, error)) error {
+	const period = 500 * time.Millisecond
+	deadline := time.Now().Add(timeout)
+	for {
+		reason, err := check()
+		switch {
+		case err != nil || reason == "":
+			return err
+		case time.Now().After(deadline):
+			return fmt.Errorf("timed out after %s: %s", timeout, reason)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(period):
+		}
+	}
+}

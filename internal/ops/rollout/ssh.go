@@ -1,0 +1,198 @@
+package rollout
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/ops/hostplan"
+)
+
+// remoteCommand has no variable part. sudo gets a full path, because its own PATH may lack /usr/local/bin.
+const remoteCommand = `sh -c 'program=$(command -v gosentinel) || exit 127; ` +
+	`[ "$(id -u)" = 0 ] && exec "$program" apply --on-host; exec sudo -n "$program" apply --on-host'`
+
+// SSH returns a Dialer that runs this command once per host. timeout bounds each wait on the host.
+func SSH(command []string, timeout time.Duration) Dialer {
+	return func(ctx context.Context, group, host string) (Host, error) {
+		// ssh uses the first value of an option, so the operator's override these.
+		args := slices.Concat(command[1:], strings.Fields("-T -o ConnectTimeout=10 -o ServerAliveInterval=10"), []string{host, remoteCommand})
+		h := &sshHost{group: group, name: host, timeout: timeout}
+		h.command = func() *exec.Cmd { return exec.CommandContext(ctx, command[0], args...) }
+		var err error
+		h.first, err = h.send(request{Action: actionState})
+		if err != nil {
+			h.Close()
+			return nil, err
+		}
+		return h, nil
+	}
+}
+
+type sshHost struct {
+	group, name string
+	timeout     time.Duration
+	command     func() *exec.Cmd
+	first       response
+
+	process *exec.Cmd // nil while there is no connection
+	input   io.WriteCloser
+	output  *bufio.Scanner
+	stderr  strings.Builder
+}
+
+func (h *sshHost) Files() (hostplan.Files, bool) { return h.first.Files, h.first.Persistent }
+
+func (h *sshHost) State() (hostplan.State, error) {
+	answer, err := h.send(request{Action: actionState})
+	return answer.State, err
+}
+
+func (h *sshHost) Check(u Update) (Plan, error) {
+	answer, err := h.send(request{Action: actionCheck, Update: u})
+	return answer.Plan, err
+}
+
+func (h *sshHost) Install(u Update) error { return h.do(request{Action: actionInstall, Update: u}) }
+
+func (h *sshHost) Verify() ([]string, error) {
+	if !h.first.Persistent {
+		return nil, nil // the run has warned about this release
+	}
+	answer, err := h.send(request{Action: actionVerify})
+	return answer.Warnings, err
+}
+
+func (h *sshHost) Uninstall(keepState bool) error {
+	if !h.first.Persistent {
+		return h.Stop()
+	}
+	return h.do(request{Action: actionUninstall, KeepState: keepState})
+}
+
+func (h *sshHost) Stop() error { return h.do(request{Action: actionStop}) }
+
+func (h *sshHost) Forget(r Removal) error { return h.do(request{Action: actionForget, Removal: r}) }
+
+// Close waits for the agent to exit, so that the next run finds the host unlocked.
+func (h *sshHost) Close() {
+	if h.process == nil {
+		return
+	}
+	h.input.Close()
+	_ = h.process.Wait() // send reports the status if a response is missing
+	h.process = nil
+}
+
+func (h *sshHost) do(q request) error {
+	_, err := h.send(q)
+	return err
+}
+
+func (h *sshHost) send(q request) (response, error) {
+	q.Version, q.Author = protocolVersion, bootstrap.Author()
+	q.Group, q.Host, q.Timeout = h.group, h.name, h.timeout
+	answer, err := h.exchange(q)
+	switch {
+	case err != nil:
+		return answer, fmt.Errorf("%s: %w", h.name, err)
+	case answer.Rejected:
+		return answer, fmt.Errorf("%s: %s; %w", h.name, strings.TrimSuffix(answer.Error, "."), ErrRejected)
+	case answer.Error != "":
+		return answer, fmt.Errorf("%s: %s", h.name, answer.Error)
+	}
+	return answer, nil
+}
+
+// exchange passes a request on standard input, so no secret appears in a command line.
+func (h *sshHost) exchange(q request) (response, error) {
+	err := h.connect()
+	if err != nil {
+		return response{}, err
+	}
+	_ = json.NewEncoder(h.input).Encode(q) // if ssh has exited, its status has the cause
+	for h.output.Scan() {
+		var answer response
+		err = json.Unmarshal(h.output.Bytes(), &answer)
+		if err != nil || answer.Version == 0 {
+			continue // a login script may print first
+		}
+		if !answer.Persistent {
+			h.Close()
+		}
+		return answer, nil
+	}
+	process := h.process
+	if h.output.Err() != nil {
+		_ = process.Process.Kill() // it would block on its remaining output
+	}
+	h.Close()
+	stderr := strings.Join(strings.Fields(h.stderr.String()), " ")
+	if h.first.Persistent {
+		return response{}, fmt.Errorf("%w (%s) %.300s", errConnectionLost, process.ProcessState, stderr)
+	}
+	return response{}, remoteFailure(errors.New(process.ProcessState.String()), process.ProcessState.ExitCode(), stderr)
+}
+
+var errConnectionLost = fmt.Errorf("%w: the connection was lost", ErrUnreachable)
+
+func (h *sshHost) connect() error {
+	if h.process != nil {
+		return nil
+	}
+	if h.first.Persistent {
+		return errConnectionLost // another run may have changed the host since then
+	}
+	cmd := h.command()
+	h.stderr.Reset()
+	cmd.Stderr, cmd.WaitDelay = &h.stderr, time.Second
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	err = cmd.Start()
+	if err != nil {
+		return fmt.Errorf("cannot run ssh: %w", err)
+	}
+	h.process, h.input, h.output = cmd, input, bufio.NewScanner(output)
+	h.output.Buffer(nil, maxMessageBytes)
+	go sendHeartbeats(input)
+	return nil
+}
+
+// sendHeartbeats runs until the pipe is closed. A file serializes its writes, so none splits a request.
+func sendHeartbeats(pipe io.Writer) {
+	for range time.Tick(heartbeatPeriod) {
+		_, err := fmt.Fprintln(pipe)
+		if err != nil {
+			return
+		}
+	}
+}
+
+func remoteFailure(err error, status int, stderr string) error {
+	const sshFailed, notFound = 255, 127
+	switch {
+	case status < 0:
+		return fmt.Errorf("cannot run ssh: %w", err)
+	case status == sshFailed:
+		return fmt.Errorf("%w: %.300s", ErrUnreachable, stderr)
+	case status == notFound:
+		return errors.New("gosentinel is not installed")
+	case strings.Contains(stderr, "sudo"):
+		return fmt.Errorf("the ssh user must be root, or have sudo without a password; choose one with --ssh-user: %.300s", stderr)
+	}
+	return fmt.Errorf("apply needs gosentinel 0.4.0 or later on the host: %.300s", stderr)
+}

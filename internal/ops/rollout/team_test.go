@@ -1,0 +1,131 @@
+package rollout
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/ops/bootstrap"
+)
+
+const addUser = "echo 'user billing on ~*' >>own/server.conf"
+
+// Rule: M-61, M-62.
+func TestOutdatedCopy(t *testing.T) {
+	s := runningSite(t)
+	s.sh("cp -a own other", "cp -a own old", addUser, "echo second >>own/private/app.pass")
+	s.must(bootstrap.Renew(s.path("own"), "m", time.Now()))
+	s.applies("own")
+	s.sh("echo 'hz 20' >>other/server.conf")
+	require.ErrorContains(t, s.apply("other", Options{Skip: []string{"c"}, Overwrite: true, Force: true}), "would undo changes to server.conf that")
+	require.Contains(t, s.output, "  - user billing on ~*")
+
+	before := s.hosts["c"].files
+	s.sh("tail -1 own/server.conf >>other/server.conf")
+	s.applies("other", "c")
+	require.NotEqual(t, s.file("a", "revision"), s.file("c", "revision"))
+	s.applies("other")
+	s.did("install c")
+	require.Equal(t, []string{"manifest.json", "revision", "server.conf", "source.json"}, before.Changed(s.hosts["c"].files))
+
+	require.NoError(t, s.apply("old", Options{Revert: true}))
+	require.NotContains(t, s.file("a", "server.conf"), "billing")
+}
+
+// Rule: M-61.
+func TestRunsOnDifferentHostsConflict(t *testing.T) {
+	s := runningSite(t)
+	s.sh("cp -a own other", liveEdit, "echo 'timeout 5' >>other/server.conf")
+	s.applies("own", "c")
+	s.applies("other", "a", "b")
+	s.refuses("own", "would undo")
+	s.refuses("other", "would undo")
+}
+
+// Rule: M-61, M-62.
+func TestPipeline(t *testing.T) {
+	for _, options := range []string{"-c core.autocrlf=true", "--depth 1"} {
+		t.Run(options, func(t *testing.T) {
+			s := runningSite(t)
+			pipeline := func(edits ...string) {
+				s.sh(append(edits, "git -C own add -A", "git -C own commit --allow-empty -m edit", "rm -rf job", "git clone "+options+" file://$PWD/own job")...)
+				s.applies("job")
+			}
+			pipeline("git init own")
+			s.did("")
+			require.Empty(t, s.sh("cat own/private/*.pass >secrets", "! git -C own grep -e 'PRIVATE KEY' -f ../secrets"))
+			pipeline(addUser, liveEdit)
+			password := s.file("a", "billing.pass")
+			pipeline("sed -i 's/hz 20/hz 30/' own/server.conf")
+			pipeline("git -C own revert -n HEAD")
+			require.Contains(t, s.file("a", "server.conf"), "hz 20\n")
+
+			// The operator's copy generates its own password for the user before it connects again.
+			s.replaceCWithD()
+			s.sh("git -C own add -A", "git -C own commit -m hosts")
+			s.applies("own")
+			pipeline("git -C own checkout removed")
+			s.did("")
+			require.Equal(t, password, s.file("d", "billing.pass"))
+		})
+	}
+}
+
+// Rule: M-62, M-63.
+func TestRebuildAndReplaceTheCA(t *testing.T) {
+	s := newSite(t)
+	s.sh("mkdir own/scripts", "echo true >own/scripts/notify", "echo 'hz 5' >own/b/local.conf")
+	s.applies("own")
+	s.sh(addUser)
+	s.applies("own", "c")
+	require.NotContains(t, fmt.Sprintf("%s", s.hosts["a"].files), s.sh("cat own/private/ca.key"))
+
+	s.hosts["b"].isDown = true
+	sources, err := Fetch(t.Context(), s.dial, "m", "c", s.print)
+	require.NoError(t, err)
+	s.must(bootstrap.Rebuild(s.path("new"), sources, time.Now()))
+	s.applies("new", "b")
+	s.hosts["b"].isDown = false
+	s.applies("new")
+	s.did("")
+	require.Equal(t, "Only in own/private: ca.key\n", s.sh("! diff -r -x .applied own new"))
+
+	s.must(bootstrap.NewCA(s.path("new"), "m", time.Now()))
+	s.sh("cp -a new shortcut")
+	s.must(bootstrap.Renew(s.path("shortcut"), "m", time.Now()))
+	s.refuses("shortcut", "would reject each other")
+	s.applies("new")
+	s.applies("shortcut")
+}
+
+// Rule: M-52, M-63.
+func TestReplaceADeadHostWithoutTheCAKey(t *testing.T) {
+	s := runningSite(t)
+	s.hosts["c"].isDown = true
+	s.sh("rm own/private/ca.key")
+	s.must(bootstrap.NewCA(s.path("own"), "m", time.Now()))
+	s.replaceCWithD()
+	s.refuses("own", "apply once with --skip")
+	require.ErrorContains(t, s.apply("own", Options{Skip: []string{"d"}}), "a removal is not safe")
+	s.applies("own")
+}
+
+// Rule: M-52, M-63.
+func TestCloneCompletesARemovalButCannotChangeTheEndpoint(t *testing.T) {
+	s := runningSite(t)
+	s.replaceCWithD()
+	s.sh("cp -a own other")
+	s.hosts["c"].isDown = true
+	s.applies("own")
+	s.hosts["c"].isDown = false
+	s.applies("other")
+	require.False(t, s.hosts["c"].runs)
+
+	s.must(bootstrap.SetEndpoint(s.path("own"), "m", "redis.test", time.Now()))
+	s.sh("cp own/private/group.json other/private")
+	s.refuses("other", "not redis.test")
+	s.applies("own")
+	s.applies("other")
+}

@@ -1,0 +1,157 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+
+	"gosentinel/cluster"
+	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/replication"
+)
+
+// shard is a master of a Redis Cluster with its replicas that have not failed.
+//
+// Rule: M-88.
+type shard struct {
+	node     cluster.Node
+	master   *server
+	replicas []*server
+}
+
+// IsCluster reports whether g is a Redis Cluster.
+func (g *Group) IsCluster() bool { return len(g.ClusterSeeds) > 0 }
+
+func (s *server) clusterNodes(ctx context.Context) ([]cluster.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	answer, err := s.ask(ctx, "CLUSTER", "NODES")
+	if err != nil {
+		return nil, explainLogin(err)
+	}
+	text, _ := answer.(string)
+	return cluster.ParseNodes(text)
+}
+
+func (g *Group) discoverCluster(ctx context.Context) error {
+	var failures []error
+	for _, address := range g.ClusterSeeds {
+		seed := newServer(address, g.ServerLogin)
+		nodes, err := seed.clusterNodes(ctx)
+		seed.client.Close()
+		if err == nil {
+			g.arrange(nodes, address)
+			return g.checkTopology(ctx)
+		}
+		if survey.Code(err) != "" {
+			return err
+		}
+		failures = append(failures, err)
+	}
+	return errors.New("cannot reach the cluster: " + oneLine(failures))
+}
+
+func (g *Group) arrange(nodes []cluster.Node, seed string) {
+	seedHost, _, _ := net.SplitHostPort(seed)
+	add := func(n cluster.Node) *server {
+		address := replication.Join(n.Addr.Host, n.Addr.Port)
+		switch {
+		case n.Myself:
+			address = seed // a node that has met no other does not know its IP
+		case n.Name != "" && net.ParseIP(seedHost) == nil:
+			address = net.JoinHostPort(n.Name, strconv.Itoa(n.Addr.Port)) // as the Sentinels do
+		}
+		s := newServer(address, g.ServerLogin)
+		g.servers = append(g.servers, s)
+		return s
+	}
+	for _, n := range nodes {
+		if !n.Owns() {
+			continue
+		}
+		s := &shard{node: n, master: add(n)}
+		for _, other := range nodes {
+			if other.Of == n.ID && other.IsUp() {
+				s.replicas = append(s.replicas, add(other))
+			}
+		}
+		g.shards = append(g.shards, s)
+	}
+	slices.SortFunc(g.shards, func(a, b *shard) int { return a.node.Slots[0].First - b.node.Slots[0].First })
+}
+
+// concurrently runs a step for each item, and returns the first error once all have ended.
+func concurrently[T any](items []T, step func(T) error) (first error) {
+	var steps sync.WaitGroup
+	var once sync.Once
+	for _, item := range items {
+		steps.Go(func() {
+			err := step(item)
+			if err != nil {
+				once.Do(func() { first = err })
+			}
+		})
+	}
+	steps.Wait()
+	return first
+}
+
+// checkTopology verifies that every slot is still served by the master that was discovered.
+func (g *Group) checkTopology(ctx context.Context) error {
+	_, bySlot := g.clusterOwners()
+	unowned := slices.Index(bySlot, nil)
+	if unowned >= 0 {
+		return fmt.Errorf("slot %d has no master; run 'gosentinel status'", unowned)
+	}
+	return concurrently(g.shards, func(s *shard) error { return s.checkUnchanged(ctx) })
+}
+
+func (s *shard) checkUnchanged(ctx context.Context) error {
+	m, runID := s.master, s.master.info["run_id"]
+	nodes, err := m.clusterNodes(ctx)
+	if err != nil {
+		return fmt.Errorf("every shard needs a running master: %w", err)
+	}
+	answers := m.client.AskAll(ctx, m.address, [][]string{{"INFO"}, {"CLUSTER", "INFO"}, {"CLUSTER", "GETSLOTMIGRATIONS"}})
+	if survey.Code(answers[2].Err) == "ERR" {
+		answers[2].Err = nil // only Valkey 9 has it
+	}
+	m.info = reply.InfoFields(answers[0].Text())
+	self, state := cluster.Self(nodes), reply.InfoFields(answers[1].Text())
+	isActive := func(job reply.Fields) bool {
+		return !slices.Contains([]string{"success", "failed", "cancelled"}, job["state"])
+	}
+	err = errors.Join(answers[0].Err, answers[1].Err, answers[2].Err)
+	switch {
+	case err != nil:
+		return err
+	case self == nil, self.ID != s.node.ID, !slices.Equal(self.Slots, s.node.Slots):
+		return fmt.Errorf("the topology has changed: %s has other slots now", m.address)
+	case runID != "" && runID != m.info["run_id"]:
+		return fmt.Errorf("the topology has changed: %s has restarted", m.address)
+	case self.Open > 0, state.Number("cluster_slot_migration_active_tasks") > 0, slices.ContainsFunc(survey.ListOf(answers[2].Value), isActive):
+		return fmt.Errorf("a slot migration is in progress on %s; wait for it, or finish it with 'redis-cli --cluster fix'", m.address)
+	case state["cluster_state"] != "ok":
+		return fmt.Errorf("%s reports that the cluster is down; run 'gosentinel status'", m.address)
+	}
+	return nil
+}
+
+func (g *Group) clusterOwners() (owners, bySlot []*owner) {
+	bySlot = make([]*owner, cluster.Slots)
+	for _, s := range g.shards {
+		o := &owner{server: s.master, minReplicas: min(int64(len(s.replicas)), 1)}
+		owners = append(owners, o)
+		for _, r := range s.node.Slots {
+			for slot := r.First; slot <= r.Last; slot++ {
+				bySlot[slot] = o
+			}
+		}
+	}
+	return owners, bySlot
+}

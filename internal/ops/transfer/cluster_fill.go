@@ -1,0 +1,129 @@
+package transfer
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/survey"
+)
+
+// fillMarker is a key that exists while a cluster is being filled. Its value identifies the input, so
+// that any host can continue the restore, and only with the same data.
+//
+// Rule: M-89.
+const fillMarker = "__gosentinel__:restore"
+
+// clusterFill is what the restore of a whole cluster adds to a copy of keys.
+type clusterFill struct {
+	*keyCopy
+	digests   []string
+	libraries map[string]string // the code of functions by name
+}
+
+func (f *clusterFill) markerValue() string {
+	slices.Sort(f.digests)
+	return fmt.Sprintf("version 1 sha256 %x", sha256.Sum256([]byte(strings.Join(f.digests, " "))))
+}
+
+// checkEmpty also accepts an interrupted restore, and returns its marker.
+func (f *clusterFill) checkEmpty(ctx context.Context) (marker any, err error) {
+	marker, err = f.ownerOf(fillMarker).ask(ctx, "GET", fillMarker)
+	if err != nil || marker != nil {
+		return marker, err
+	}
+	for _, o := range f.owners {
+		err = o.refresh(ctx)
+		if err != nil {
+			return nil, err
+		}
+		keys, _ := o.keys()
+		if keys > 0 {
+			return nil, fmt.Errorf("the cluster is not empty: %s has %s. To add the missing keys, give --keys '*'", o.address, plural.Count(int(keys), "key"))
+		}
+	}
+	return nil, nil
+}
+
+func (s *server) libraries(ctx context.Context) (map[string]string, error) {
+	if strings.HasPrefix(s.info["redis_version"], "6.") {
+		return nil, nil
+	}
+	answer, err := s.ask(ctx, "FUNCTION", "LIST", "WITHCODE")
+	code := map[string]string{}
+	for _, library := range survey.ListOf(answer) {
+		code[library["library_name"]] = library["library_code"]
+	}
+	return code, err
+}
+
+func (f *clusterFill) addInput(ctx context.Context, temporary *server, in *Input, notice func(string)) error {
+	f.digests = append(f.digests, in.digest)
+	libraries, err := temporary.libraries(ctx)
+	for name, code := range libraries {
+		switch f.libraries[name] {
+		case "", code:
+			f.libraries[name] = code
+		default:
+			notice(fmt.Sprintf("Warning: %s has another version of the function library %s. The first file's is restored.", in.Path, name))
+		}
+	}
+	return err
+}
+
+// check needs all inputs.
+func (f *clusterFill) check(ctx context.Context) error {
+	marker, err := f.checkEmpty(ctx)
+	if err != nil {
+		return err
+	}
+	if marker != nil && marker != f.markerValue() {
+		return errors.New("the cluster is not empty: a restore of other files was interrupted. Repeat that one, or empty the cluster")
+	}
+	for _, o := range f.owners {
+		present, err := o.libraries(ctx)
+		if err != nil {
+			return err
+		}
+		for name, code := range f.libraries {
+			if present[name] != "" && present[name] != code {
+				return fmt.Errorf("%s has another version of the function library %s; remove it with FUNCTION DELETE", o.address, name)
+			}
+		}
+	}
+	return nil
+}
+
+func (f *clusterFill) begin(ctx context.Context) error {
+	err := inOrder(
+		func() error { return f.check(ctx) }, // the operator may have taken a long time
+		func() error { return f.writeMarker(ctx, "SET", fillMarker, f.markerValue()) },
+	)
+	if err != nil {
+		return err
+	}
+	for _, o := range f.owners {
+		for name, code := range f.libraries {
+			err = o.do(ctx, "FUNCTION", "LOAD", "REPLACE", code)
+			if err != nil {
+				return fmt.Errorf("cannot load the function library %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (f *clusterFill) end(ctx context.Context) error { return f.writeMarker(ctx, "DEL", fillMarker) }
+
+func (f *clusterFill) writeMarker(ctx context.Context, command ...string) error {
+	o := f.ownerOf(fillMarker)
+	err := o.do(ctx, command...)
+	if err != nil {
+		return err
+	}
+	return o.awaitReplication(ctx)
+}

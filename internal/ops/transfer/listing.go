@@ -1,0 +1,137 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gosentinel/internal/data/journal"
+	"gosentinel/internal/rules/timeline"
+	"gosentinel/internal/wire/syntax"
+)
+
+// Listing describes the local server's journal, and the exact times of the others.
+//
+// Rule: M-86.
+type Listing struct {
+	Master    string         `json:"master"`
+	Server    string         `json:"server"`
+	Bytes     int64          `json:"bytes"`
+	LimitedBy timeline.Cause `json:"limited_by,omitempty"`
+	Periods   []ListedPeriod `json:"periods"`
+	Events    []ListedEvent  `json:"events"`
+	// Omitted counts the older events beyond the limit.
+	Omitted  int      `json:"omitted_events,omitempty"`
+	Problems []string `json:"problems,omitempty"`
+}
+
+// ListedPeriod includes both of its ends.
+type ListedPeriod struct {
+	From    time.Time        `json:"from"`
+	To      time.Time        `json:"to"`
+	Server  string           `json:"server"`
+	Quality timeline.Quality `json:"quality"`
+}
+
+// ListedEvent is a journal.Event.
+type ListedEvent struct {
+	At       time.Time `json:"at"`
+	Database int       `json:"db"`
+	Command  string    `json:"command"`
+	Key      string    `json:"key,omitempty"`
+	Count    int64     `json:"count"`
+	// Undo is the command that returns to the second before. If this host cannot, Advice says what to do.
+	Undo   string `json:"undo,omitempty"`
+	Advice string `json:"advice,omitempty"`
+	// IsFlush says that it has changed a whole database.
+	IsFlush bool `json:"flush"`
+}
+
+// List reads the whole journal, and keeps the newest limit events of each command. Frequent writes then hide no deletion.
+func (g *Group) List(ctx context.Context, pattern string, limit int) (Listing, error) {
+	local, err := g.reachLocal(ctx)
+	if err != nil {
+		return Listing{}, err
+	}
+	reader, err := g.openJournal(local)
+	if err != nil {
+		return Listing{}, err
+	}
+	defer reader.Close()
+	own, periods := g.journals[local.address], reader.Periods()
+	l := Listing{Master: g.Name, Server: local.address, Bytes: own.Bytes, LimitedBy: own.LimitedBy, Events: []ListedEvent{}}
+	l.Periods = g.listPeriods(local.address, periods)
+	g.Progress("reading the journal")
+	byCommand := map[string][]journal.Event{}
+	err = reader.Events(ctx, pattern, func(e journal.Event) {
+		events := append(byCommand[e.Command], e)
+		if len(events) > limit {
+			events = events[1:]
+			l.Omitted++
+		}
+		byCommand[e.Command] = events
+	})
+	for _, events := range byCommand {
+		for _, e := range events {
+			listed := ListedEvent{At: e.At.Time(), Database: e.Database, Command: e.Command, Key: e.Key, Count: e.Count, IsFlush: e.IsFlush()}
+			listed.Undo, listed.Advice = g.undoOf(local.address, periods, e, pattern)
+			l.Events = append(l.Events, listed)
+		}
+	}
+	slices.SortStableFunc(l.Events, func(a, b ListedEvent) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Command, b.Command)) })
+	for _, problem := range reader.Unreadable {
+		l.Problems = append(l.Problems, problem.Error())
+	}
+	for _, s := range g.servers {
+		if g.journals[s.address].Problem != "" {
+			l.Problems = append(l.Problems, "the journal of "+s.address+" is not recording: "+g.journals[s.address].Problem)
+		}
+	}
+	return l, err
+}
+
+func (g *Group) listPeriods(local string, periods []timeline.Period) []ListedPeriod {
+	listed := []ListedPeriod{}
+	for _, span := range timeline.Spans(periods) {
+		listed = append(listed, ListedPeriod{span.First.Time(), span.Last.Time(), local, span.Quality})
+	}
+	for _, s := range g.servers {
+		if s.address == local {
+			continue
+		}
+		for _, span := range g.journals[s.address].Exact {
+			listed = append(listed, ListedPeriod{span[0].Time(), span[1].Time(), s.address, timeline.Exact})
+		}
+	}
+	slices.SortStableFunc(listed, func(a, b ListedPeriod) int { return a.From.Compare(b.From) })
+	return listed
+}
+
+func (g *Group) undoOf(local string, periods []timeline.Period, e journal.Event, pattern string) (undo, advice string) {
+	before := e.At - 1
+	_, doubt, err := g.judge(local, periods, Moment{At: before, Approximate: true})
+	if err != nil {
+		return "", err.Error()
+	}
+	undo = fmt.Sprintf("gosentinel restore %s --at %s", syntax.ShellWord(g.Name), before)
+	if pattern != "" {
+		undo += " --keys " + syntax.ShellWord(pattern)
+		hasDeleted := slices.Contains([]string{"DEL", "UNLINK", "FLUSHDB", "FLUSHALL"}, e.Command)
+		if !hasDeleted {
+			undo += " --replace"
+		}
+	}
+	if doubt == "" {
+		return undo, ""
+	}
+	// A replica's timestamp can be later than the master's, so this time could include the event there.
+	advice = doubt
+	for _, address := range g.exactServers(before) {
+		if address != local {
+			advice += ". For the exact command, run 'gosentinel journal' on the host of " + address
+		}
+	}
+	return undo + " --approximate", advice
+}

@@ -1,0 +1,216 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"gosentinel/internal/data/journal"
+	"gosentinel/internal/rules/timeline"
+	"gosentinel/internal/wire/syntax"
+)
+
+// This file reads one second from the local server's journal.
+//
+// Rule: M-83.
+
+// Moment selects a second of the journal.
+type Moment struct {
+	At timeline.Second
+	// Approximate accepts files that are not known to be those of the group's master.
+	Approximate bool
+}
+
+// Provenance is the part of a result that describes its Moment.
+type Provenance struct {
+	At time.Time `json:"at,omitzero"`
+	// Approximate says why the data may differ from that of the group, or is "".
+	Approximate string `json:"approximate,omitempty"`
+}
+
+// recordingDelay covers a second, its confirmation, and a server that postpones its writes for two more.
+const recordingDelay = 6 * time.Second
+
+// repetition completes "repeat the command". An age would mean a later second by then. m may be nil.
+func (m *Moment) repetition() string {
+	if m == nil {
+		return ""
+	}
+	return " with --at " + m.At.String()
+}
+
+// awaitRecording pauses and returns true if the second is so recent that another attempt may succeed.
+func (m Moment) awaitRecording(ctx context.Context) bool {
+	return time.Since(m.At.Time()) < recordingDelay && sleep(ctx, slowPoll) == nil
+}
+
+func (l *localServer) manifestPath() string {
+	return filepath.Join(pathOf(l.config, "appenddirname"), l.config["appendfilename"]+".manifest")
+}
+
+// reachLocal finds the local server even if others are down.
+func (g *Group) reachLocal(ctx context.Context) (*localServer, error) {
+	candidates := slices.DeleteFunc(slices.Clone(g.servers), func(s *server) bool { return !s.hasLocalIP() })
+	if len(candidates) == 0 {
+		candidates = slices.Clone(g.servers)
+	}
+	failures := make([]error, len(candidates))
+	var probes sync.WaitGroup
+	for k, s := range candidates {
+		probes.Go(func() { failures[k] = explainLogin(s.probe(ctx)) })
+	}
+	probes.Wait()
+	running := slices.DeleteFunc(candidates, func(s *server) bool { return s.info["run_id"] == "" })
+	if len(running) == 0 {
+		return nil, errors.New("this host's server must be running: " + oneLine(failures))
+	}
+	return findLocal(ctx, running)
+}
+
+func (g *Group) openJournal(l *localServer) (*journal.Reader, error) {
+	reader, err := journal.Open(journal.Dir(l.manifestPath()))
+	switch {
+	case !errors.Is(err, fs.ErrNotExist):
+		return reader, err
+	case g.journals[l.address].Problem != "":
+		return nil, fmt.Errorf("%s has no journal: %s", l.address, g.journals[l.address].Problem)
+	}
+	return nil, fmt.Errorf(`%s has no journal; see "Turn the journal on" in the guide "Undo a mistake"`, l.address)
+}
+
+// exactServers returns the servers that have reported themselves as the confirmed master at a second.
+func (g *Group) exactServers(at timeline.Second) []string {
+	all := slices.Sorted(maps.Keys(g.journals))
+	return slices.DeleteFunc(all, func(address string) bool { return !g.journals[address].IsExactAt(at) })
+}
+
+// preferJournalOf waits for a recent second to be reported, and returns the local server that has it, if a host runs several.
+func (g *Group) preferJournalOf(ctx context.Context, m *Moment, local *localServer) *localServer {
+	if m == nil {
+		return local
+	}
+	for len(g.journals) > 0 && len(g.exactServers(m.At)) == 0 && m.awaitRecording(ctx) {
+		_, _ = g.readServers(ctx) // the earlier summaries stay
+	}
+	for _, s := range g.servers {
+		if !g.journals[s.address].IsExactAt(m.At) || !s.hasLocalIP() {
+			continue
+		}
+		exact, err := findLocal(ctx, []*server{s})
+		if err == nil {
+			return exact
+		}
+	}
+	return local
+}
+
+// judge returns the period of a second, and why its data may not be the group's.
+func (g *Group) judge(local string, periods []timeline.Period, m Moment) (index int, doubt string, err error) {
+	index, quality := timeline.Locate(periods, m.At)
+	others := strings.Join(slices.DeleteFunc(g.exactServers(m.At), func(address string) bool { return address == local }), " or ")
+	advice := "No other server reports that second as exact, but a replica may have it for --approximate; 'gosentinel journal " + syntax.ShellWord(g.Name) + "' lists the times that can be restored"
+	if others != "" {
+		advice = "For the exact data, run the command on the host of " + others
+	}
+	switch {
+	case quality == timeline.Missing:
+		return 0, "", fmt.Errorf("the journal of %s does not have %s%s. %s", local, m.At, nearest(periods, m.At), advice)
+	case quality == timeline.Ambiguous:
+		return 0, "", fmt.Errorf("%s is ambiguous, because the clock of %s was set back%s. %s", m.At, local, nearest(periods, m.At), advice)
+	case quality == timeline.Replica:
+		doubt = fmt.Sprintf("%s was a replica at %s, so its copy may lack the last writes or follow another clock", local, m.At)
+	case quality == timeline.Unconfirmed:
+		doubt = fmt.Sprintf("the Sentinels did not confirm %s as the master at %s, so its copy may have writes that a failover has discarded", local, m.At)
+	case others != "":
+		doubt = fmt.Sprintf("%s is ambiguous, because both %s and %s were the master then by their own clocks", m.At, local, others)
+		advice = "Choose a time further from that failover"
+	}
+	if doubt != "" && !m.Approximate {
+		return 0, "", fmt.Errorf("%s. %s. To use this host's copy anyway, add --approximate", doubt, advice)
+	}
+	return index, doubt, nil
+}
+
+// nearest names the seconds around a gap.
+func nearest(periods []timeline.Period, at timeline.Second) string {
+	var before, after string
+	for _, span := range timeline.Spans(periods) {
+		switch {
+		case span.Quality == timeline.Ambiguous:
+		case span.Last < at:
+			before = "; its last second before that is " + span.Last.String() + " (" + string(span.Quality) + ")"
+		case after == "":
+			after = "; its first second after that is " + span.First.String() + " (" + string(span.Quality) + ")"
+		}
+	}
+	return before + after
+}
+
+func (g *Group) cut(local *localServer, m Moment) (*journal.Moment, string, error) {
+	reader, err := g.openJournal(local)
+	if err != nil {
+		return nil, "", err
+	}
+	defer reader.Close()
+	for _, problem := range reader.Unreadable {
+		g.Notice("Warning: " + problem.Error())
+	}
+	index, doubt, err := g.judge(local.address, reader.Periods(), m)
+	if err != nil {
+		return nil, "", err
+	}
+	moment, err := reader.Cut(index, m.At)
+	return moment, doubt, err
+}
+
+// spoolMoment writes a second to the spool as an append-only file.
+func (g *Group) spoolMoment(ctx context.Context, local *localServer, s *spool, m Moment) error {
+	g.Progress("reading the journal")
+	moment, doubt, err := g.cut(local, m)
+	for err != nil && m.awaitRecording(ctx) {
+		moment, doubt, err = g.cut(local, m)
+	}
+	if err != nil {
+		return err
+	}
+	defer moment.Close()
+	if doubt != "" {
+		g.Notice("Warning: the data is approximate: " + doubt + ".")
+	}
+	s.contents = contents{hasChecksum: true, hasCommands: true, provenance: Provenance{m.At.Time(), doubt}}
+	// Valkey loads HPERSIST correctly, and Redis has it from 7.4 on.
+	repairPersist := local.info["valkey_version"] == "" && local.info["expired_subkeys"] != ""
+	return s.fill(local, &meter{show: g.Progress, what: "read"}, func(out io.Writer) error { return moment.Write(out, repairPersist) })
+}
+
+// backUpMoment converts a second into a snapshot. It needs no master.
+func (g *Group) backUpMoment(ctx context.Context, out io.Writer, b *Backup) error {
+	local, err := g.reachLocal(ctx)
+	if err != nil {
+		return err
+	}
+	local = g.preferJournalOf(ctx, g.Moment, local)
+	s, err := g.stage(ctx, local, &Input{})
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	b.Server, b.Provenance = local.address, s.provenance
+	err = g.withLoaded(ctx, local, s, func(ctx context.Context, temporary *server) error {
+		b.Keys, _ = temporary.keys()
+		return s.convert(ctx, temporary)
+	})
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyBuffer(out, s.from(0), make([]byte, copyBuffer))
+	return err
+}

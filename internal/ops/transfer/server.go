@@ -1,0 +1,163 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/reply"
+)
+
+const (
+	// replyTimeout allows for a server that is freeing a large data set or forking.
+	replyTimeout = time.Minute
+	// poll is the period of waits during which clients may be waiting too.
+	poll = 20 * time.Millisecond
+	// slowPoll is the period of waits for a copy or a load.
+	slowPoll = 200 * time.Millisecond
+)
+
+// server is a Redis or Valkey server, with its latest INFO.
+type server struct {
+	address string
+	login   survey.Options
+	client  *survey.Asker
+	info    reply.Fields
+}
+
+func newServer(address string, login survey.Options) *server {
+	return &server{address: address, login: login, client: survey.New(login).Patient(replyTimeout)}
+}
+
+// ask sends a command that is safe to repeat. It repeats it once, because a role change closes connections.
+func (s *server) ask(ctx context.Context, command ...string) (any, error) {
+	answer, err := s.client.Ask(ctx, s.address, command...)
+	if err != nil && survey.Code(err) == "" {
+		return s.client.Ask(ctx, s.address, command...)
+	}
+	return answer, err
+}
+
+// askLoaded waits while the server is loading, as it may be after an interrupted command.
+func (s *server) askLoaded(ctx context.Context, command ...string) (any, error) {
+	for {
+		answer, err := s.ask(ctx, command...)
+		if survey.Code(err) != "LOADING" {
+			return answer, err
+		}
+		_ = sleep(ctx, slowPoll) // the next request fails if ctx has ended
+	}
+}
+
+func (s *server) do(ctx context.Context, command ...string) error {
+	_, err := s.ask(ctx, command...)
+	return err
+}
+
+func (s *server) refresh(ctx context.Context) error {
+	answer, err := s.ask(ctx, "INFO")
+	text, _ := answer.(string)
+	s.info = reply.InfoFields(text)
+	return err
+}
+
+// probe is refresh for a server whose host may be down.
+func (s *server) probe(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return s.refresh(ctx)
+}
+
+// rejectedCommands counts the commands of a master or of an append-only file that have failed.
+func (s *server) rejectedCommands() int64 { return s.info.Number("unexpected_error_replies") }
+
+func (s *server) settings(ctx context.Context) (reply.Fields, error) {
+	answer, err := s.ask(ctx, "CONFIG", "GET", "*")
+	return survey.FieldsOf(answer), err
+}
+
+func (s *server) modules(ctx context.Context) ([]reply.Fields, error) {
+	answer, err := s.askLoaded(ctx, "MODULE", "LIST")
+	return survey.ListOf(answer), err
+}
+
+func (s *server) isMaster() bool { return s.info["role"] == "master" }
+
+func (s *server) isLinked() bool { return s.info["master_link_status"] == "up" }
+
+// position is a point in a replication stream.
+type position struct {
+	replID string
+	offset int64
+}
+
+func (s *server) position() position {
+	return position{s.info["master_replid"], s.info.Number("master_repl_offset")}
+}
+
+func (p position) covers(other position) bool {
+	return p.replID == other.replID && p.offset >= other.offset
+}
+
+// keys returns the number of keys, and the number of databases that they need.
+func (s *server) keys() (keys, databases int64) {
+	for name, value := range s.info {
+		var database, n int64
+		_, err := fmt.Sscanf(name+":"+value, "db%d:keys=%d", &database, &n)
+		if err == nil {
+			keys, databases = keys+n, max(databases, database+1)
+		}
+	}
+	return keys, databases
+}
+
+// dataMemory is the memory that another server needs for the same data.
+func (s *server) dataMemory() int64 {
+	buffers := s.info.Number("mem_replication_backlog") + s.info.Number("mem_clients_slaves") + s.info.Number("mem_clients_normal")
+	return s.info.Number("used_memory") - buffers - s.info.Number("mem_aof_buffer")
+}
+
+// pathOf returns the file that a setting names.
+func pathOf(settings reply.Fields, name string) string {
+	if settings[name] == "" || filepath.IsAbs(settings[name]) {
+		return settings[name]
+	}
+	return filepath.Join(settings["dir"], settings[name])
+}
+
+// sleep returns an error if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// Megabytes formats a size for messages.
+func Megabytes(bytes int64) string {
+	return strconv.FormatFloat(float64(bytes)/1e6, 'f', 1, 64) + " MB"
+}
+
+// awaitPosition waits until a replica has reached a position.
+func (s *server) awaitPosition(ctx context.Context, required position, patience time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		err := s.refresh(ctx)
+		switch {
+		case err != nil:
+			return err
+		case !s.isLinked(), s.position().replID != required.replID:
+			return errors.New("it is not in sync")
+		case s.position().covers(required):
+			return nil
+		}
+		_ = sleep(ctx, time.Millisecond) // writes may be paused meanwhile; the next poll fails if the time is up
+	}
+}

@@ -1,0 +1,184 @@
+package bestcopy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/membership"
+)
+
+// namesShown bounds the servers that one sentence names.
+const namesShown = 4
+
+// TextEstimate explains a choice for which Best has reported an estimate.
+const TextEstimate = "the choice is an estimate, because the copies have no replication position in common"
+
+// waitOrPromote decides when no replica is current and best has the best available copy.
+//
+// Rule: D-8.
+func (t *table) waitOrPromote(best int, estimate bool) Decision {
+	s := &t.Servers[best]
+	rivals := t.where(func(k int) bool { return t.isRival(k, best) })
+	awaited := slices.DeleteFunc(slices.Clone(rivals), func(k int) bool { return !t.isWorthAwaiting(k, best) })
+	d := Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: t.deadline(best, awaited)}
+	d.Reason = t.names(awaited) + " may have a better copy than " + s.Name
+	if t.Now >= d.Deadline && membership.Preparing(s.Info) {
+		d.Deadline = after(s.Since, t.Policy.Wait)
+		d.Reason = "the append-only file is still being written on " + s.Name
+	}
+	if t.Now < d.Deadline {
+		return d
+	}
+	return Decision{Action: Promote, Server: best, Basis: BestAvailable, Risk: t.risk(best, rivals, estimate)}
+}
+
+// isRival reports whether a server cannot be promoted now but may have a better copy than best.
+func (t *table) isRival(k, best int) bool {
+	switch {
+	case k == best, t.Servers[k].Disowned:
+		return false
+	case !t.available(k):
+		return true
+	case t.isPromotable(k), t.isForeign(k):
+		return false
+	case t.copiedServingMaster(k):
+		return false // it is the master that has lost data, or a copy of it
+	}
+	pair := []Entry{t.entry(best), t.entry(k)}
+	winner, _ := Best(pair, func(server, _ int) bool { return server == best })
+	return winner == k
+}
+
+func (t *table) isWorthAwaiting(k, best int) bool {
+	s, wait := &t.Servers[k], t.Policy.Wait
+	if !t.hasKeys(best) && t.mayHaveKeys(k) {
+		wait = t.EmptyWait
+	}
+	switch {
+	case s.Presence <= Unreported, wait == Forever:
+		return true
+	case k != Master && t.Progress.At-s.Since > wait:
+		return false // it had already been missing for a whole wait while the master was serving
+	case s.Presence == Stopped && t.isVolatile(k):
+		// Its data has ended with its process, unless a firewall is what refuses the connections.
+		return !t.hasKeys(best)
+	}
+	return true
+}
+
+func (t *table) isVolatile(k int) bool { return slices.Contains(t.History.Volatile, t.Servers[k].Name) }
+
+// deadline is when the wait for the awaited servers ends.
+func (t *table) deadline(best int, awaited []int) time.Duration {
+	start := t.Now
+	if t.Down {
+		start = t.DownSince
+	}
+	switch {
+	case len(awaited) == 0:
+		return t.Now
+	case best == Master && t.masterIsWhole():
+		return t.Now
+	case t.serves(Master) && t.Mode == Cluster:
+		return t.Now // a cluster node cannot be detached, so a full sync would replace the best copy meanwhile
+	case t.serves(Master):
+		// It accepts writes meanwhile, and the failover discards them.
+		return start + min(t.Policy.Wait, restartWindow)
+	}
+	// After a power cut the servers return one by one, so the wait begins with the first of them.
+	start = max(start, t.firstReturn(best))
+	if t.hasKeys(best) || !slices.ContainsFunc(awaited, t.mayHaveKeys) {
+		return after(start, t.Policy.Wait)
+	}
+	// An empty master would erase everything. Loading ends without an operator, so it does not use up the wait.
+	for _, k := range awaited {
+		if t.Servers[k].Info.Loading {
+			start = max(start, t.Servers[k].Since)
+		}
+	}
+	return after(start, t.EmptyWait)
+}
+
+func after(start, wait time.Duration) time.Duration {
+	if wait == Forever {
+		return Forever
+	}
+	return start + wait
+}
+
+func (t *table) firstReturn(best int) time.Duration {
+	first := t.Servers[best].Since
+	for _, k := range t.where(t.isPromotable) {
+		if t.hasKeys(k) {
+			first = min(first, t.Servers[k].Since)
+		}
+	}
+	return first
+}
+
+func (t *table) mayHaveKeys(k int) bool {
+	if t.Servers[k].Presence == Present {
+		return true // it is loading, or it is awaited because it has the better copy
+	}
+	return !t.groupWasEmpty() && !t.isVolatile(k)
+}
+
+// masterIsWhole reports whether no replica can have more than the master, which is now a replica itself.
+func (t *table) masterIsWhole() bool {
+	in, e := t.Servers[Master].Info, t.entry(Master)
+	switch {
+	case e.Source == Running:
+		return true
+	case e.Source != Continuous, !keepsAOF(in), hasHadLink(in):
+		return false
+	case e.Copy.Placed():
+		return e.Copy.Offset >= t.Last.Offset
+	case t.Last.AOFSize > 0:
+		// A rewrite also shortens the file, but removes no key.
+		return in.AOFSize >= t.Last.AOFSize || in.Keys >= t.Last.Keys
+	}
+	// The saved key count is accurate within a factor of two. A lower one is only a reason to wait.
+	return in.Keys >= t.lastKeys()/2
+}
+
+// risk says what a promotion of best may lose, or returns "" if nothing suggests a loss.
+func (t *table) risk(best int, rivals []int, estimate bool) string {
+	own := t.reports[best].Copy
+	var facts []string
+	if len(rivals) > 0 && t.entry(best).Source != Running {
+		facts = append(facts, t.names(rivals)+" may have a better copy, which a full sync will replace")
+	}
+	if t.Manual && t.reports[best].Candidate.Unsynced {
+		facts = append(facts, t.reports[best].Candidate.Evidence.String())
+	}
+	inLatestEra := t.inLatestEra(own)
+	switch {
+	case inLatestEra && own.Offset < t.Last.Offset:
+		facts = append(facts, fmt.Sprintf("it lacks at least %s of the replication stream, and has %s where the master had %d",
+			plural.Count(int(t.Last.Offset-own.Offset), "byte"), plural.Count(int(own.Keys), "key"), t.Last.Keys))
+	case !inLatestEra && own.Keys < t.Last.Keys:
+		facts = append(facts, fmt.Sprintf("it has %s where the master had %d", plural.Count(int(own.Keys), "key"), t.Last.Keys))
+	}
+	if estimate {
+		facts = append(facts, TextEstimate)
+	}
+	return strings.Join(facts, "; ")
+}
+
+func (t *table) names(servers []int) string {
+	var names []string
+	for _, k := range servers[:min(len(servers), namesShown)] {
+		name := t.Servers[k].Name
+		if k == Master {
+			name = "master " + name
+		}
+		names = append(names, name)
+	}
+	if len(servers) > namesShown {
+		names = append(names, plural.Count(len(servers)-namesShown, "other server"))
+	}
+	return strings.Join(names, " or ")
+}

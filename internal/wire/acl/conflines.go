@@ -1,0 +1,24 @@
+package acl
+
+import "gosentinel/internal/wire/command"
+
+// ConfLines returns the `user` lines of all users that exist once requirepass and the
+// declarations are applied, or nil if Users.Apply would fail. fromFile are the users whose
+// passwords come from a file.
+func (d *Declarations) ConfLines(requirePass string, allChannels bool, fromFile []string) []string {
+	users := New(command.NewTable(), allChannels)
+	if requirePass != "" {
+		users.SetRequirePass(requirePass)
+	}
+	if _, err := users.Apply(d); err != nil {
+		return nil
+	}
+	for _, name := range fromFile {
+		users.SetFilePasswords(name, nil)
+	}
+	lines := users.ConfLines()
+	for i, line := range lines {
+		lines[i] = "user " + line
+	}
+	return lines
+}
