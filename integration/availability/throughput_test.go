@@ -2,8 +2,10 @@ package availability
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os/exec"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,22 +22,23 @@ const haproxyConfig = `global
 defaults
     mode tcp
     timeout connect 1s
-    timeout client 1m
-    timeout server 1m
+    timeout client 1h
+    timeout server 1h
 listen redis
     bind %[1]s ssl crt %[2]s
     server master %[3]s ssl crt %[2]s ca-file %[4]s
 `
 
 // BenchmarkTLS compares two synchronous proxies with two HAProxy processes, which wait for no replica.
-// Both have TLS on both sides and use the same servers. A second group runs release 0.4.0.
+// Both have TLS on both sides and use the same servers. A second group runs release 0.4.0, which has
+// no journal, and a third this release without its journal.
 func BenchmarkTLS(b *testing.B) {
-	const rounds = 25
+	const rounds, turns = 15, 4
 	haproxy, err := exec.LookPath("haproxy")
 	fixture.Needs(b, err == nil, "haproxy")
 	s := site.Start(b, fixture.Bed(b), site.Options{})
 	master, replicas := s.Roles()
-	var ours, theirs []string
+	var theirs []string
 	for _, h := range replicas {
 		address := fmt.Sprint(h.IP, ":", s.Bed.Port())
 		h.Write("both.pem", h.Read("tls.crt")+h.Read("tls.key"))
@@ -46,13 +49,21 @@ func BenchmarkTLS(b *testing.B) {
 			_, err := h.Do(address, "app", "PING")
 			return err
 		})
-		ours, theirs = append(ours, h.ProxyAddr), append(theirs, address)
+		theirs = append(theirs, address)
 	}
 	oldBed := fixture.Bed(b)
 	oldBed.Programs.Ours = fixture.Released(b, "b5fb9af5")
-	_, oldReplicas := site.Start(b, oldBed, site.Options{}).Roles()
-	released := []string{oldReplicas[0].ProxyAddr, oldReplicas[1].ProxyAddr}
-	own, peer, old := connectAll(b, replicas, ours), connectAll(b, replicas, theirs), connectAll(b, oldReplicas, released)
+	plain := site.Generate(b, fixture.Bed(b), site.Options{})
+	for _, h := range plain.Hosts {
+		h.Write("supervisor.conf", strings.Replace(h.Read("supervisor.conf"), "journal 24h", "journal no", 1))
+	}
+	plain.Launch()
+	plain.AwaitHealthy()
+	const own, peer, old, withoutJournal = 0, 1, 2, 3
+	subjects := [][]*testbed.Client{
+		own: connectToProxies(b, s), peer: connectAll(b, replicas, theirs),
+		old: connectToProxies(b, site.Start(b, oldBed, site.Options{})), withoutJournal: connectToProxies(b, plain),
+	}
 	set, get := []string{"SET", "key", "value"}, []string{"GET", "key"}
 	for _, load := range []struct {
 		commands          [][]string
@@ -61,22 +72,26 @@ func BenchmarkTLS(b *testing.B) {
 		{[][]string{set}, 1, 150}, {[][]string{get}, 1, 150}, {[][]string{set}, manyClients, 50}, {[][]string{get}, manyClients, 50},
 		{slices.Repeat([][]string{set}, 16), manyClients, 15},
 	} {
-		latency := func(clients []*testbed.Client) float64 {
-			return float64(writers{clients, load.commands}.meanLatency(b, load.clients, load.requests, 0, 0))
-		}
-		var toHAProxy, toReleased []float64
+		var toHAProxy, toReleased, sameSettings []float64
 		for range rounds {
-			// Each release runs once after HAProxy and once after the other, so the order favours neither.
-			peerTime := latency(peer)
-			ownTime, oldTime := latency(own), latency(old)
-			peerTime += latency(peer)
-			oldTime += latency(old)
-			ownTime += latency(own)
-			toReleased = append(toReleased, oldTime/ownTime)
-			toHAProxy = append(toHAProxy, peerTime/ownTime)
+			took := make([]float64, len(subjects))
+			// Short turns in random order expose all subjects to the same drift.
+			for _, turn := range rand.Perm(turns * len(subjects)) {
+				k := turn % len(subjects)
+				took[k] += float64(writers{subjects[k], load.commands}.meanLatency(b, load.clients, load.requests, 0, 0))
+			}
+			toHAProxy = append(toHAProxy, took[peer]/took[own])
+			toReleased = append(toReleased, took[old]/took[own])
+			sameSettings = append(sameSettings, took[old]/took[withoutJournal])
 		}
-		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s |\n", load.commands[0][0], load.clients, len(load.commands), spread("%.2f", toHAProxy), spread("%.2f", toReleased))
+		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s | %s |\n", load.commands[0][0], load.clients, len(load.commands),
+			spread("%.2f", toHAProxy), spread("%.2f", toReleased), spread("%.2f", sameSettings))
 	}
+}
+
+func connectToProxies(b *testing.B, s *site.Site) []*testbed.Client {
+	_, replicas := s.Roles()
+	return connectAll(b, replicas, []string{replicas[0].ProxyAddr, replicas[1].ProxyAddr})
 }
 
 const manyClients = 50

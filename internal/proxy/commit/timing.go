@@ -53,3 +53,13 @@ func (t *timing) nextOverlap() time.Duration {
 
 // LeavesEarly reports whether a barrier should leave with its commands instead of after their replies.
 func (b *Barrier) LeavesEarly() bool { return b.timing.floor >= nearby || b.timing.batch < crowd }
+
+// Collects reports whether new commands should wait for the barrier in flight. It cannot confirm them, and
+// one batch afterwards costs each server a single read and append instead of one for every few commands.
+func (b *Barrier) Collects(now time.Duration) bool {
+	if b.LeavesEarly() {
+		return false
+	}
+	// A late barrier holds nothing back, nor does one that overlaps it.
+	return b.flights == 1 && now < b.timing.nextOverlap()
+}

@@ -31,7 +31,7 @@ type barrier struct {
 	held   []*session    // their first reply waits for a barrier
 	dueAt  time.Duration // since when the next one could have been sent
 	sentAt time.Duration // when the one in flight was sent, or last followed by wakeMaster
-	paced  bool          // a session waits for room in the window
+	paced  bool          // a session waits for the end of one before it sends
 	raw    []byte        // a buffer for its commands
 }
 
@@ -50,6 +50,11 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 	}
 	switch b.Admit(w.now, u.leased()) {
 	case commit.Send:
+		// A pipeline that has begun is already a batch.
+		if s.inflight == 0 && b.Collects(w.now) {
+			s.awaitBarrier(b)
+			return false
+		}
 		return s.pace(r, b)
 	case commit.Refuse:
 		r.complete(errorReply(b.Health(w.now).Problem.Text + suffixNotExecuted))
@@ -80,10 +85,14 @@ func (s *session) pace(r *request, b *barrier) bool {
 	}
 	r.paced = b.Pace(s.share, size)
 	if !r.paced {
-		s.deadline, b.paced = 0, true
-		s.park()
+		s.awaitBarrier(b)
 	}
 	return r.paced
+}
+
+func (s *session) awaitBarrier(b *barrier) {
+	s.deadline, b.paced = 0, true
+	s.park()
 }
 
 // keepsReply reports whether a reply from u waits for its confirmation beyond the hold time. The
