@@ -36,3 +36,35 @@ func backupJobs(t *testing.T) {
 		r.run("kubectl diff -f backup.yaml")
 	}
 }
+
+// Each of the two releases also restores a backup of the other.
+//
+// Rule: M-33.
+func upgradeAndRollBack(t *testing.T) {
+	r := newRelease(t, "redis-cli")
+	r.run(unpackChart(firstReleaseWithBackups))
+	r.installChart("./previous", "--set image.tag=0.4.0,server.image.tag=test-8")
+	save := func(state string) {
+		r.until(throughService("cache", "SET state "+state), "^OK$")
+		r.run(r.guideIn("backup.md", "Back up on Kubernetes") + "mv backup.rdb " + state)
+	}
+	restore := func(state string) {
+		r.until(throughService("cache", "SET state changed"), "^OK$")
+		r.run("cp " + state + " backup.rdb; " + r.guideIn("backup.md", "Restore on Kubernetes"))
+		r.settle(3)
+		require.Equal(t, state, r.run(throughService("cache", "GET state")))
+	}
+	const version = "kubectl exec cache-server-0 -c server -- /opt/gosentinel/gosentinel version"
+	save("old")
+	r.scenario("upgrade from 0.4.0", func() { r.upgrade("image.tag=test,server.journal=24h") })
+	require.NotContains(t, r.run(version), "gosentinel 0.4.0")
+	save("new")
+	r.scenario("rollback to 0.4.0", func() { r.run("helm rollback cache") })
+	require.Contains(t, r.run(version), "gosentinel 0.4.0")
+
+	r.run("kubectl delete pod writer")
+	restore("new")
+	r.upgrade("image.tag=test")
+	r.settle(3)
+	restore("old")
+}

@@ -14,6 +14,7 @@ import (
 func TestChartOnACluster(t *testing.T) {
 	prepareCluster(t)
 	t.Run("backup-jobs", backupJobs)
+	t.Run("rollback", upgradeAndRollBack)
 	t.Run("no-restart", changesWithoutRestart)
 	t.Run("redis", func(t *testing.T) {
 		r := newRelease(t, "redis-cli")

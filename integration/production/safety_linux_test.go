@@ -95,6 +95,17 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 	install(previous)
 	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", previous, 1), previousApply, "cp -a mymaster colleague")
 	s.startApplication()
+	first := s.hosts[0]
+	save := func(state string) {
+		s.run(first.admin("6380", "SET state "+state))
+		first.script("gosentinel backup mymaster " + state + ".rdb")
+	}
+	restore := func(state string) {
+		s.run(first.admin("6380", "SET state changed"))
+		first.script("gosentinel restore mymaster " + state + ".rdb --yes")
+		s.requireEverywhere("GET state", state)
+	}
+	save("old")
 	processes := s.onAll(showProcesses)
 	require.Contains(t, s.follow("Change a setting"), "has gosentinel 0.4.0")
 	install(s.programs.Ours)
@@ -104,8 +115,19 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 	s.fails("would undo changes to server.conf", "gosentinel apply colleague")
 	s.fails("upgrade gosentinel on your machine", previousApply)
 	s.follow("Upgrade")
-	install(previous)
-	s.task("rollback", func() { s.run(previousApply + " --restart") })
+	s.task("journal", func() { s.run("echo 'journal 24h' >>mymaster/supervisor.conf", apply) })
+	save("new")
+	s.task("rollback", func() {
+		s.run("sed -i /^journal/d mymaster/supervisor.conf", apply)
+		install(previous)
+		s.run(previousApply + " --restart")
+	})
+
+	s.writer.Stop()
+	restore("new")
+	install(s.programs.Ours)
+	s.run(apply + " --restart")
+	restore("old")
 }
 
 // Rule: M-63, M-65.
