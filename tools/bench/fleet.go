@@ -16,11 +16,8 @@ const (
 	// ourPatience is how long ours may take to discover a fleet.
 	ourPatience = 60 * time.Second
 	// ourMassPatience is how long ours may take to replace masters that die
-	// together; they die again only before massTime is over.
+	// together.
 	ourMassPatience = 60 * time.Second
-	massTime        = 45 * time.Second
-	// discoverTime is after what time no discovery is repeated.
-	discoverTime = 15 * time.Second
 	// lookPeriod is how often a Sentinel is asked how far it has come.
 	lookPeriod = 50 * time.Millisecond
 )
@@ -59,7 +56,7 @@ func (b *bench) fleetRuns() (all []fleetRun) {
 			all = append(all, f)
 		}
 	}
-	return all
+	return slices.Repeat(all, b.repeats)
 }
 
 // mass measures how long it takes when many masters die together under three
@@ -72,7 +69,7 @@ func (b *bench) massRuns() (all []fleetRun) {
 	for _, kind := range b.kinds {
 		all = append(all, fleetRun{id: "crowd.", masters: b.crowd, sentinels: 3, die: b.crowdDie, kind: kind})
 	}
-	return all
+	return slices.Repeat(all, b.repeats)
 }
 
 func (b *bench) expectAll(runs []fleetRun) (sum time.Duration) {
@@ -90,10 +87,9 @@ func (b *bench) expectFleet(f fleetRun) time.Duration {
 		discovery = min(b.patience, 3*time.Second+25*masters*time.Millisecond)
 		failover += dead * 1200 * time.Millisecond / time.Duration(f.sentinels*f.sentinels)
 	}
-	again := time.Duration(b.repeats - 1)
-	sum := discovery + min(again*discovery, discoverTime) + b.toldAll() + b.idle
+	sum := discovery + b.toldAll() + b.idle
 	if f.die > 0 {
-		sum += failover + min(again*failover, massTime)
+		sum += failover
 	}
 	return sum
 }
@@ -151,35 +147,29 @@ func (b *bench) fleet(bed *testbed.Bed, f fleetRun) error {
 	return b.massFailover(h, f)
 }
 
-// discover starts Sentinels and waits until they know all, some times; the last
-// ones are returned. They are nil if the original did not get there.
+// discover starts Sentinels and waits until they know the fleet. It returns nil if the peer takes too long.
 func (b *bench) discover(bed *testbed.Bed, h *herd, f fleetRun) ([]*testbed.Sentinel, error) {
 	patience := ourPatience
 	if f.kind == testbed.Original {
 		patience = b.patience
 	}
-	for first, n := time.Now(), 1; ; n++ {
-		began := time.Now()
-		nodes, err := b.watch(bed, h, f.kind, f.sentinels)
-		if err != nil {
-			return nil, err
-		}
-		err = discovered(nodes, f, began.Add(patience))
-		switch {
-		case err != nil && f.kind == testbed.Ours:
-			return nil, err
-		case err != nil:
-			for _, what := range f.measures() {
-				b.report.note(f.id+what, f.kind, fmt.Sprintf("not within %.0f s", patience.Seconds()))
-			}
-			return nil, nil
-		}
-		b.report.add(f.id+"discover", f.kind, time.Since(began).Seconds())
-		if n == b.repeats || time.Since(first) > discoverTime {
-			return nodes, nil
-		}
-		b.end(nodes)
+	began := time.Now()
+	nodes, err := b.watch(bed, h, f.kind, f.sentinels)
+	if err != nil {
+		return nil, err
 	}
+	err = discovered(nodes, f, began.Add(patience))
+	switch {
+	case err != nil && f.kind == testbed.Ours:
+		return nil, err
+	case err != nil:
+		for _, what := range f.measures() {
+			b.report.note(f.id+what, f.kind, fmt.Sprintf("not within %.0f s", patience.Seconds()))
+		}
+		return nil, nil
+	}
+	b.report.add(f.id+"discover", f.kind, time.Since(began).Seconds())
+	return nodes, nil
 }
 
 // end ends Sentinels and lets the instances see it.
@@ -256,10 +246,10 @@ func idleCost(nodes []*testbed.Sentinel, h *herd, idle time.Duration) (cpu, own 
 	return cpu, own
 }
 
-// massFailover kills masters together, some times others.
+// massFailover kills masters together.
 func (b *bench) massFailover(h *herd, f fleetRun) error {
 	var groups []int
-	for g := range f.masters {
+	for g := range min(f.die, f.masters) {
 		groups = append(groups, g)
 	}
 	pause(time.Until(b.last.Add(warmUp)))
@@ -267,27 +257,20 @@ func (b *bench) massFailover(h *herd, f fleetRun) error {
 	if f.kind == testbed.Original {
 		patience = b.massPatience
 	}
-	began := time.Now()
-	for part := range slices.Chunk(groups, f.die) {
-		if len(part) < f.die || part[0] >= b.repeats*f.die || part[0] > 0 && time.Since(began) > massTime {
-			break
-		}
-		took, err := h.kill(part, patience)
-		if err != nil {
-			return err
-		}
-		if len(took) < f.die {
-			text := fmt.Sprintf("%d of %d within %.0f s", len(took), f.die, patience.Seconds())
-			if f.kind == testbed.Ours {
-				return fmt.Errorf("mass failover: %s", text)
-			}
-			b.report.note(f.id+"last", f.kind, text)
-			b.report.note(f.id+"median", f.kind, text)
-			return nil
-		}
-		b.report.add(f.id+"last", f.kind, inMS(took[f.die-1]-b.downAfter))
-		b.report.add(f.id+"median", f.kind, inMS(took[(f.die-1)/2]-b.downAfter))
-		pause(b.settle)
+	took, err := h.kill(groups, patience)
+	if err != nil {
+		return err
 	}
+	if len(took) < f.die {
+		text := fmt.Sprintf("%d of %d within %.0f s", len(took), f.die, patience.Seconds())
+		if f.kind == testbed.Ours {
+			return fmt.Errorf("mass failover: %s", text)
+		}
+		b.report.note(f.id+"last", f.kind, text)
+		b.report.note(f.id+"median", f.kind, text)
+		return nil
+	}
+	b.report.add(f.id+"last", f.kind, inMS(took[f.die-1]-b.downAfter))
+	b.report.add(f.id+"median", f.kind, inMS(took[(f.die-1)/2]-b.downAfter))
 	return nil
 }

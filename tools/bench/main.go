@@ -34,7 +34,7 @@ type options struct {
 	idle    time.Duration // how long the cost of doing nothing is measured
 
 	crowd, crowdDie int           // masters under 3 Sentinels, and how many die
-	repeats         int           // of a discovery, and of masters that die together
+	repeats         int           // of each fleet and cluster fault, with new processes
 	downAfter       time.Duration // of fleets
 	settle          time.Duration // for files to be written and connections to be warm, once all is discovered
 	patience        time.Duration // for the original to discover a fleet
@@ -74,7 +74,7 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.harder, "harder", o.harder, "failovers on a busy host")
 	f.IntVar(&o.kills, "kills", o.kills, "gosentinel failovers after kill -9 with 3 Sentinels")
 	f.IntVar(&o.rounds, "rounds", o.rounds, "rounds of queries and of starts")
-	f.IntVar(&o.repeats, "repeats", o.repeats, "repetitions of fleet discovery, mass failure and cluster faults")
+	f.IntVar(&o.repeats, "repeats", o.repeats, "repetitions of each fleet and cluster fault")
 	sizes := f.String("masters", join(o.masters), "comma-separated fleet `sizes`, in ascending order")
 	f.IntVar(&o.die, "die", o.die, "number of masters of a fleet that crash together")
 	f.DurationVar(&o.idle, "idle", o.idle, "duration of the idle measurement")

@@ -118,10 +118,10 @@ func (t pageTable) markdown(all []result) (string, error) {
 			if !hasPeer || !hasOurs {
 				return "", fmt.Errorf("%s lacks %q for %s or %s", dataName, row.id, p.variant, t.ours)
 			}
-			values += " " + peer.value() + " |"
+			values += " " + peer.withRange() + " |"
 			ratios += " " + ratio(ours, peer) + " |"
 		}
-		text += "| " + ours.unit.after(row.label) + " |" + values + " " + ours.value() + " |" + ratios + "\n"
+		text += "| " + ours.unit.after(row.label) + " |" + values + " " + ours.withRange() + " |" + ratios + "\n"
 	}
 	return text, nil
 }

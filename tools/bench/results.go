@@ -25,11 +25,12 @@ type result struct {
 	variant          string
 	samples          int
 	median, p95, max float64 // 0 without samples; p95 and max are 0 if they were not recorded
+	min              float64 // 0 if it was not recorded
 	note             string  // why samples are missing
 	setup            string  // versions, machine and arguments of the run
 }
 
-var resultColumns = []string{"subject", "id", "measure", "unit", "variant", "samples", "median", "p95", "max", "note", "setup"}
+var resultColumns = []string{"subject", "id", "measure", "unit", "variant", "samples", "median", "p95", "max", "min", "note", "setup"}
 
 // results returns the rows of the subjects that this run was asked to measure.
 func (r *report) results() (all []result) {
@@ -39,6 +40,7 @@ func (r *report) results() (all []result) {
 		}
 		if row.samples, row.note, row.setup = len(s.samples), s.note, r.setup; s.measured() {
 			row.median, row.p95, row.max = s.median(), s.p95(), quantile(s.samples, 100)
+			row.min = slices.Min(s.samples)
 		}
 		all = append(all, row)
 	}
@@ -91,7 +93,7 @@ func writeResults(w io.Writer, all []result) error {
 			return strconv.FormatFloat(rounded, 'f', -1, 64)
 		}
 		records = append(records, []string{r.subject, r.id, r.measure, string(r.unit), r.variant, strconv.Itoa(r.samples),
-			number(r.median), number(r.p95), number(r.max), r.note, r.setup})
+			number(r.median), number(r.p95), number(r.max), number(r.min), r.note, r.setup})
 	}
 	return csv.NewWriter(w).WriteAll(records)
 }
@@ -105,8 +107,8 @@ func readResults(from io.Reader) (all []result, err error) {
 		return nil, fmt.Errorf("the first line must name the columns %v", resultColumns)
 	}
 	for i, f := range records[1:] {
-		var numbers [4]float64
-		for k, text := range f[5:9] {
+		var numbers [5]float64
+		for k, text := range f[5:10] {
 			if text == "" {
 				continue
 			}
@@ -115,7 +117,7 @@ func readResults(from io.Reader) (all []result, err error) {
 			}
 		}
 		all = append(all, result{subject: f[0], id: f[1], measure: f[2], unit: unit(f[3]), variant: f[4],
-			samples: int(numbers[0]), median: numbers[1], p95: numbers[2], max: numbers[3], note: f[9], setup: f[10]})
+			samples: int(numbers[0]), median: numbers[1], p95: numbers[2], max: numbers[3], min: numbers[4], note: f[10], setup: f[11]})
 	}
 	return all, nil
 }
@@ -134,6 +136,14 @@ func (r result) value() string {
 		return r.note
 	}
 	return r.unit.format(r.median)
+}
+
+// withRange adds the lowest and the highest sample, if both are known and differ.
+func (r result) withRange() string {
+	if r.min == 0 || r.min == r.max {
+		return r.value()
+	}
+	return fmt.Sprintf("%s (%s–%s)", r.value(), r.unit.format(r.min), r.unit.format(r.max))
 }
 
 // ratio is how many times better ours is than peer, by the medians, or "" if they cannot be compared.

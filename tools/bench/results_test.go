@@ -25,7 +25,7 @@ func TestRatio(t *testing.T) {
 
 func TestResultsRoundTrip(t *testing.T) {
 	want := []result{
-		{subject: "fleet", id: "a", measure: "idle, in all", unit: percent, variant: variantOurs, samples: 3, median: 1.5, p95: 2, max: 120000, setup: "x"},
+		{subject: "fleet", id: "a", measure: "idle, in all", unit: percent, variant: variantOurs, samples: 3, median: 1.5, p95: 2, max: 120000, min: 1, setup: "x"},
 		{subject: "fleet", id: "a", unit: percent, variant: variantPeer, note: "not within 60 s"},
 	}
 	var file bytes.Buffer
@@ -55,7 +55,7 @@ func TestPublishKeepsOtherSubjects(t *testing.T) {
 	pong, _ := find(after, "start.pong", variantOurs)
 	page, err := os.ReadFile(filepath.Join(dir, pageName))
 	require.NoError(t, err)
-	require.Contains(t, string(page), "first PONG, ms | "+pong.value()+" | "+pong.value()+" | 1.00× |")
+	require.Contains(t, string(page), "first PONG, ms | "+pong.withRange()+" | "+pong.withRange()+" | 1.00× |")
 }
 
 func TestPageMatchesDataFile(t *testing.T) {
@@ -80,11 +80,12 @@ func TestTableWithTwoPeers(t *testing.T) {
 		return result{id: "set", unit: perSecond, variant: variant, samples: 1, median: median}
 	}
 	all := []result{of("a", 100), of("b", 400), of(variantOurs, 200)}
+	all[2].min, all[2].max = 150, 300
 	table := pageTable{peers: []pagePeer{{"A", "a"}, {"B", "b"}}, ours: variantOurs, rows: []pageRow{{"SET", "set"}}}
 	text, err := table.markdown(all)
 	require.NoError(t, err)
 	require.Equal(t, "| Measure | A | B | gosentinel | Ratio to A | Ratio to B |\n|---|--:|--:|--:|--:|--:|\n"+
-		"| SET, /s | 100 | 400 | 200 | 2.00× | 0.50× |\n", text)
+		"| SET, /s | 100 | 400 | 200 (150–300) | 2.00× | 0.50× |\n", text)
 	_, err = table.markdown(all[1:])
 	require.ErrorContains(t, err, `lacks "set" for a`)
 }
