@@ -428,7 +428,7 @@ PARALLEL := 4
 .PHONY: chaos
 chaos: servers ## check synchronous mode under FAULTS=900 faults, restarts and upgrades on Redis 7.0, Redis 8 and Valkey 9; DELAY=20ms adds a round trip; SEED=42 repeats a run
 	servers=$${GOSENTINEL_TEST_SERVERS:-$$(.ci/matrix-servers)} && GOSENTINEL_TEST_SERVERS=$$servers \
-		go test -C integration -count=1 -timeout 0 -parallel $(PARALLEL) -v ./chaos -args -faults $(FAULTS) -delay $(DELAY) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos"
+		go test -C integration -count=1 -timeout 0 -parallel $(PARALLEL) -v ./chaos -args -faults $(FAULTS) -delay $(DELAY) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos/delay-$(DELAY)"
 
 .PHONY: chaos-delay
 chaos-delay: ## the same with DELAY=20ms, at which barriers overlap
