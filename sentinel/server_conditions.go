@@ -112,3 +112,14 @@ func (c *Core) findConditions(m *master, add addFinding) {
 		add(condition.code, i, "server %s %s", c.replicaName(condition.addr), condition.text)
 	}
 }
+
+// startFailure returns why the supervisor cannot start the server with that address, or "".
+func (c *Core) startFailure(m *master, address string) string {
+	for _, condition := range m.conditions {
+		isFailure := condition.code == findingStartFailed && c.replicaName(condition.addr) == address
+		if isFailure && c.conditionHolds(m, condition) {
+			return condition.text
+		}
+	}
+	return ""
+}

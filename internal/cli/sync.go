@@ -67,6 +67,9 @@ func (m *standing) syncNotes(program string) []string {
 	if !m.Problems.Has("sync-blocked") && !m.Problems.Has("sync-activating") {
 		notes = append(notes, syncSentence(m.Name, m.Sync))
 	}
+	if m.Problems.Has("start-failed") {
+		return append(notes, "First repair the servers that cannot start, as described above. The group may then recover without a forced failover.")
+	}
 	if m.Verdict == sentinel.VerdictNoReplica {
 		notes = append(notes, fmt.Sprintf("To see which server would be promoted, and then confirm or cancel, run: %s failover %s --force", program, syntax.ShellWord(m.Name)))
 	}

@@ -135,7 +135,7 @@ func (h *sshHost) exchange(q request) (response, error) {
 		_ = process.Process.Kill() // it would block on its remaining output
 	}
 	h.Close()
-	stderr := strings.Join(strings.Fields(h.stderr.String()), " ")
+	stderr := strings.TrimSuffix(strings.Join(strings.Fields(h.stderr.String()), " "), ".")
 	if h.first.Persistent {
 		return response{}, fmt.Errorf("%w (%s) %.300s", errConnectionLost, process.ProcessState, stderr)
 	}
