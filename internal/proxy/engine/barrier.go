@@ -52,7 +52,9 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 	case commit.Send:
 		// A pipeline that has begun is already a batch.
 		if s.inflight == 0 && b.Collects(w.now) {
-			s.awaitBarrier(b)
+			// The hold time keeps running, because r may be waiting for a connection too.
+			b.paced = true
+			s.park()
 			return false
 		}
 		return s.pace(r, b)
@@ -85,14 +87,10 @@ func (s *session) pace(r *request, b *barrier) bool {
 	}
 	r.paced = b.Pace(s.share, size)
 	if !r.paced {
-		s.awaitBarrier(b)
+		s.deadline, b.paced = 0, true
+		s.park()
 	}
 	return r.paced
-}
-
-func (s *session) awaitBarrier(b *barrier) {
-	s.deadline, b.paced = 0, true
-	s.park()
 }
 
 // keepsReply reports whether a reply from u waits for its confirmation beyond the hold time. The
