@@ -128,3 +128,40 @@ func (h *harness) beQuiet() {
 		h.advance(commit.PollPeriod)
 	}
 }
+
+// The master accepts no new connection, while busy clients keep using the shared one.
+//
+// Rule: SY-27.
+func TestBatchingDoesNotExtendTheHoldTime(t *testing.T) {
+	const busyClients = 8 // enough for the engine to batch their commands
+	h, s, _ := startSync(t)
+	busy := make([]*client, busyClients)
+	for i := range busy {
+		busy[i] = h.connect()
+		busy[i].roundTrip(s, "SET a 0")
+	}
+	s.down.Store(true)
+	blocked := h.connect().send("BLPOP a 0")
+	for range 2 * holdTime / sweepTime {
+		var writes []*call
+		for _, c := range busy {
+			writes = append(writes, s.expectAfter(c, "SET a 1"))
+		}
+		s.stream.waitBlocks = true
+		for _, write := range writes {
+			s.stream.write()
+			write.reply(ok)
+		}
+		h.settle()
+		h.route(s) // wakes the blocked client while the barrier is in flight
+		s.stream.waitBlocks = false
+		s.finishBarrier()
+		h.advance(sweepTime)
+		for _, c := range busy {
+			c.expect(ok)
+		}
+	}
+	reply, found := blocked.poll()
+	require.True(t, found, "no reply after twice the hold time")
+	require.Contains(t, reply, "not executed")
+}
