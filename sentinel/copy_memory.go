@@ -314,7 +314,8 @@ func (c *Core) checkPersistence(i *instance) {
 	case !i.connected() || i.link.full():
 	// A failover needs the reply only from a server that has restarted.
 	case (m.sdown || m.failover.state != stateNone) && !p.unchecked:
-	case i.replica != nil && c.leavesAlone(i.replica):
+	// An unknown master is queried too: it may be a former master that holds the only copy.
+	case i.replica != nil && c.disowns(i.replica):
 	default:
 		p.persistenceAt, p.persistenceAskedOn = max(c.now.Mono, 1), i.link.cmd.id
 		c.sendNow(&i.link.cmd, pending{is: sendPersistence, inst: i}, []string{m.rename("CONFIG"), "GET", "save"})

@@ -139,7 +139,7 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		s.Waited = r.waitedForMaster()
 		s.Owner, s.Followed = c.ownsPlace(m, r), r.wasOurs
 		s.Promoted = mayBePromoted && m.turnedMaster(r)
-		s.Disowned = c.leavesAlone(r) && (m.isForgotten(r.addr) || c.now.Mono < r.identity.claimedUntil)
+		s.Disowned = c.disowns(r)
 		s.OtherShard = m.shard != nil && m.shard.mayHoldOtherShard(r)
 		g.Servers = append(g.Servers, s)
 	}

@@ -130,7 +130,7 @@ func (c *Core) judgeClaims(r *replica) {
 	c.touch(&r.instance)
 }
 
-// aloneUntil is till when nothing but PING and INFO is sent to r.
+// aloneUntil is the time until which r receives only read-only queries.
 //
 // Rule: G-64, G-65, SY-8.
 func (r *replica) aloneUntil() time.Duration {
@@ -143,8 +143,16 @@ func (r *replica) aloneUntil() time.Duration {
 	return r.identity.aloneUntil
 }
 
-// leavesAlone reports whether nothing but PING and INFO is to be sent to r.
+// leavesAlone reports whether r may receive only read-only queries.
 func (c *Core) leavesAlone(r *replica) bool { return c.now.Mono < r.aloneUntil() }
+
+// disowns reports whether r is known to be outside the group, so that its data does not count.
+func (c *Core) disowns(r *replica) bool {
+	if r.of.isForgotten(r.addr) {
+		return true
+	}
+	return c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil
+}
 
 // isStranger reports whether the hello of a Sentinel that is no peer of m is to be
 // dropped: it names another master, and nothing shows that it is of our group. Our

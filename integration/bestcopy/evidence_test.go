@@ -3,6 +3,7 @@ package bestcopy
 import (
 	"os"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -105,4 +106,34 @@ func TestDrainedQueueIsNoLoss(t *testing.T) {
 	}))
 	require.NoError(t, late.Up())
 	requireNoFailover(t, g)
+}
+
+// Sentinels that have restarted do not recognize the master from before the last failover.
+//
+// Rule: D-9, G-64.
+func TestFormerMasterHasTheOnlySnapshot(t *testing.T) {
+	t.Parallel()
+	g := newGroup(fixture.BedOf(t, fixture.Server(t, "valkey-9.1")), groupOptions{
+		persistence: []persistence{snapshots, snapshots}, failoverTimeout: shortTimeout,
+	})
+	require.NoError(t, g.start())
+	former, successor := g.Redis[0], g.Redis[1]
+	require.NoError(t, g.load(former, nil))
+	require.NoError(t, stop(syscall.SIGTERM, former.Process))
+	require.NoError(t, poll(patience, func() error { return g.allName(successor) }))
+	fields, err := info(successor, "replication")
+	require.NoError(t, err)
+	for _, s := range g.Sentinels {
+		require.Eventually(t, func() bool {
+			saved, _ := os.ReadFile(s.Conf)
+			return strings.Contains(string(saved), fields["master_replid"])
+		}, patience, 100*time.Millisecond, "%s has not saved the new history", s.Name)
+	}
+
+	require.NoError(t, stop(syscall.SIGKILL, append(g.sentinelProcesses(), successor.Process)...))
+	require.NoError(t, wipe(successor.Process, successor.Conf))
+	require.NoError(t, former.Up())
+	require.NoError(t, successor.Up())
+	require.NoError(t, g.startSentinels())
+	require.Equal(t, former.Name, requireFinal(t, g, allWrites).Name)
 }

@@ -86,6 +86,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"an empty former master replaces its restarted successor":     3001798691076,
 		"the master is in a cycle with an undiscovered server":        2612605796,
 		"a replica's INFO arrives too late for the dry run":           3002612605521,
+		"a former master has the only snapshot after a long outage":   4001798780790,
 	} {
 		played := playAll(t, []uint64{seed})[0]
 		require.Empty(t, played.violations, fault)
