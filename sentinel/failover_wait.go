@@ -211,6 +211,7 @@ func (c *Core) lockExtension(m *master) time.Duration {
 		case r.link.refusals > 0:
 		case r.link.silence(c) > selectAny+r.link.rtt, !r.reportedOnThisConnection():
 			return m.failoverTimeout // the promotion blocks it, and then closes its connections
+		case r.startedUnchecked(): // its role comes from its configuration file, not from a promotion
 		case r.role == replication.Master:
 			extension = max(extension, r.roleSince-votedAt) // the announcement is due
 		}

@@ -87,6 +87,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"the master is in a cycle with an undiscovered server":        2612605796,
 		"a replica's INFO arrives too late for the dry run":           3002612605521,
 		"a former master has the only snapshot after a long outage":   4001798780790,
+		"a replica restarts as a master during a stalled election":    1798783609,
 	} {
 		played := playAll(t, []uint64{seed})[0]
 		require.Empty(t, played.violations, fault)
