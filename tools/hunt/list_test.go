@@ -180,11 +180,11 @@ var defects = []defect{
 	{name: "nothing is learnt of the data set in an outage", test: "TestTheDataSetIsLearntInTheOutage", in: "sentinel", edits: []edit{
 		{"internal/rules/bestcopy/table.go", "ids = g.followerIDs()", "ids = nil"},
 	}},
-	{name: "a forced failover goes on after a vote for another", transcript: "forced-voted-since.txt", shows: `\+switch-master`, edits: []edit{
+	{name: "a forced failover goes on after a vote for another", transcript: "forced-voted-since.txt", shows: `s1 \S+ \+selected-slave slave 10.0.0.3`, edits: []edit{
 		{"sentinel/failover.go", "m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self()", "!f.forced && (m.ballot.Epoch != f.epoch || m.ballot.Vote != c.self())"},
 		{"sentinel/failover_order.go", "invariant.That(m.ballot.Epoch == f.epoch", "invariant.That(f.forced || m.ballot.Epoch == f.epoch"},
 	}},
-	{name: "a vote without a name holds nothing back", transcript: "voter-restarts.txt", shows: `< s2: SLAVEOF 10.0.0.1 6379`, edits: []edit{
+	{name: "a vote without a name holds nothing back", transcript: "voter-restarts-isolated.txt", shows: `< s2: SLAVEOF 10.0.0.1 6379`, edits: []edit{
 		{"sentinel/info.go", "if m.ballot.Unfinished(m.configEpoch) || !c.confirmed(m)", `if m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != "" || !c.confirmed(m)`},
 	}},
 	{name: "forced for having waited in TILT", transcript: "manual-in-tilt.txt", shows: `BROKEN .* I-5: .*`, edits: []edit{
