@@ -336,7 +336,7 @@ var defects = []defect{
 	{name: "the own vote does not wait for leases", test: "TestTheOwnVoteWaitsForLeases", edits: []edit{
 		{"sentinel/elect.go", "return m.failover.voteSeq <= c.durableSeq && c.now.Mono >= c.leasedUntil(m)", "return m.failover.voteSeq <= c.durableSeq"},
 	}},
-	{name: "a lease counts from its answer", rule: "I-40", proxies: true, first: 2700, edits: []edit{
+	{name: "a lease counts from its answer", test: "TestNothingIsGivenBackThatIsCountedOn", shows: "keep their votes", edits: []edit{
 		{"guard/guard.go", "s.grant = grant{in.Route, ask.at + ", "s.grant = grant{in.Route, g.now + "},
 	}},
 	{name: "replies are passed on without a lease", rule: "I-40", proxies: true, edits: []edit{
