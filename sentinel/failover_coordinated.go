@@ -27,6 +27,10 @@ type handingOver struct {
 	pausedAt time.Duration        // when that was last sent
 	leadEnd  time.Duration        // when the pause has lasted for pauseLead
 	target   replication.Position // the master's, as reported after the command of this step (G-36)
+
+	// roundTrip is the longest estimate for either server during this failover. The estimates can
+	// also shrink, which would move the deadline ahead of its timer.
+	roundTrip time.Duration
 }
 
 // handoverStep is the last command that a coordinated failover has sent.
@@ -203,8 +207,7 @@ func (f *failover) handoverEnd() time.Duration {
 	if f.handing.step == stepPausing && f.handing.accepted {
 		return max(f.catchUpLimit(), f.handing.leadEnd+1)
 	}
-	roundTrip := max(f.promoted.link.rtt, f.promoted.of.link.rtt)
-	return max(f.catchUpLimit(), f.sentAt) + handoverMargin + handoverRoundTrips*roundTrip
+	return max(f.catchUpLimit(), f.sentAt) + handoverMargin + handoverRoundTrips*f.handing.roundTrip
 }
 
 // watchHandover takes the next step of a coordinated failover, or aborts one that does not end.
@@ -213,6 +216,7 @@ func (f *failover) handoverEnd() time.Duration {
 func (c *Core) watchHandover(m *master) {
 	f := &m.failover
 	r := f.promoted
+	f.handing.roundTrip = max(f.handing.roundTrip, r.link.rtt, m.link.rtt)
 	gone := r.sdown || !r.connected() && r.link.refusedAt > f.sentAt
 	switch {
 	// The master has followed it and is nobody's master any more: the next best is promoted as ever.
