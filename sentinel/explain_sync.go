@@ -98,10 +98,6 @@ func (e explainer) sync(s *SyncStatus) []Reason {
 		if member.Valid() {
 			text += fmt.Sprintf(" up to offset %d", member.Offset)
 		}
-		failure := e.c.startFailure(e.m, member.Address)
-		if failure != "" {
-			text += ". Repair it before you use FORCE; its supervisor reports: " + failure
-		}
 		r.Sub = append(r.Sub, Reason{Code: "sync_member", OK: bearing(member.Valid()), Rule: "SY-4", Text: text,
 			Data: facts("address", member.Address, "state", member.State, "offset", member.Offset)})
 	}

@@ -96,15 +96,17 @@ func (c *Core) conditionHolds(m *master, condition serverCondition) bool {
 	return !hasStarted
 }
 
-func (c *Core) findConditions(m *master, add addFinding) {
+// currentConditions returns the conditions that still hold, sorted by address.
+func (c *Core) currentConditions(m *master) []serverCondition {
 	// Each registration reorders the list, and readers need a stable order.
 	sorted := slices.SortedStableFunc(slices.Values(m.conditions), func(a, b serverCondition) int {
 		return strings.Compare(c.replicaName(a.addr), c.replicaName(b.addr))
 	})
-	for _, condition := range sorted {
-		if !c.conditionHolds(m, condition) {
-			continue
-		}
+	return slices.DeleteFunc(sorted, func(condition serverCondition) bool { return !c.conditionHolds(m, condition) })
+}
+
+func (c *Core) findConditions(m *master, add addFinding) {
+	for _, condition := range c.currentConditions(m) {
 		i := m.instanceAt(condition.addr)
 		if i == nil {
 			i = &m.instance
@@ -113,13 +115,15 @@ func (c *Core) findConditions(m *master, add addFinding) {
 	}
 }
 
-// startFailure returns why the supervisor cannot start the server with that address, or "".
-func (c *Core) startFailure(m *master, address string) string {
-	for _, condition := range m.conditions {
-		isFailure := condition.code == findingStartFailed && c.replicaName(condition.addr) == address
-		if isFailure && c.conditionHolds(m, condition) {
-			return condition.text
+// startFailures lists the servers that their supervisors cannot start.
+func (e explainer) startFailures() (reasons []Reason) {
+	for _, condition := range e.c.currentConditions(e.m) {
+		if condition.code != findingStartFailed {
+			continue
 		}
+		address := e.c.replicaName(condition.addr)
+		reasons = append(reasons, Reason{Code: "start_failed", OK: Bad, Rule: "M-26", Data: facts("address", address),
+			Text: "repair this before you force a failover: server " + address + " " + condition.text})
 	}
-	return ""
+	return reasons
 }
