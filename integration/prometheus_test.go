@@ -327,7 +327,8 @@ func scrapeCluster(t *testing.T, verified *sync.Map) {
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	p.expectPanels(map[string]panelValues{"Masters up and needed": {"drx up": 1, "drx needed": 2}})
-	p.expectAlerts(append(active, "ClusterMajorityLost", "MasterDown")...)
+	// The Sentinel attempts a takeover, which fails because no shard has a replica.
+	p.expectAlerts(append(active, "ClusterMajorityLost", "MasterDown", "FailoverFailed")...)
 }
 
 // Rule: M-53, SY-22.
