@@ -172,14 +172,16 @@ func (c *contender) load(megabytes int) {
 // bulkImport overwrites a quarter of the data set.
 func (c *contender) bulkImport() { c.load(c.megabytes / 4) }
 
+func checkPromoted(replicas []*site.Host) error {
+	if replicas[0].Info()["role"] != "master" && replicas[1].Info()["role"] != "master" {
+		return errors.New("no replica has been promoted")
+	}
+	return nil
+}
+
 // awaitReplacement waits until one of the replicas is the master and the application writes again.
 func (c *contender) awaitReplacement(replicas []*site.Host) {
-	c.Await(func() error {
-		if replicas[0].Info()["role"] != "master" && replicas[1].Info()["role"] != "master" {
-			return errors.New("no replica has been promoted")
-		}
-		return nil
-	})
+	c.Await(func() error { return checkPromoted(replicas) })
 	c.awaitService()
 }
 
@@ -231,9 +233,13 @@ func (c *contender) rollingRestart() {
 func (c *contender) fullDisk() {
 	master, replicas := c.Roles()
 	filler := filepath.Join(master.Data, "filler")
-	out, _ := exec.Command("fallocate", "--length", "1T", filler).CombinedOutput() // ext4 keeps what it could allocate
-	require.Contains(c.t, string(out), "No space left")
-	c.awaitReplacement(replicas)
+	// The supervisor deletes its journal to make room, so the filler has to keep growing.
+	c.Await(func() error {
+		out, _ := exec.Command("fallocate", "--length", "1T", filler).CombinedOutput() // ext4 keeps what it could allocate
+		require.Contains(c.t, string(out), "No space left")
+		return checkPromoted(replicas)
+	})
+	c.awaitService()
 	require.NoError(c.t, os.Remove(filler))
 	// A replica exits if it cannot write its append-only file.
 	c.Await(func() error {
