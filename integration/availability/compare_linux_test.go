@@ -24,7 +24,7 @@ import (
 )
 
 var sizes = flag.String("megabytes", "100,1000", "the sizes of the data set in BenchmarkFaults")
-var powerCutOnly = flag.Bool("power-cut-only", false, "skip the other events of BenchmarkFaults")
+var restartsOnly = flag.Bool("restarts-only", false, "measure only the clean restart of all hosts and the power cut in BenchmarkFaults")
 
 // contender is a group under gosentinel or under Valkey's Sentinel.
 type contender struct {
@@ -44,7 +44,8 @@ func BenchmarkFaults(b *testing.B) {
 		for _, name := range []string{"gosentinel", "valkey"} {
 			b.Run(size+"MB/"+name, func(b *testing.B) {
 				c := newContender(b, name == "valkey", megabytes)
-				if *powerCutOnly {
+				if *restartsOnly {
+					c.measure("clean restart of all hosts", c.restartAll)
 					c.measurePowerCut()
 					return
 				}
