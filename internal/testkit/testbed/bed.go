@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -102,6 +103,11 @@ func (b *Bed) Close() error {
 	defer b.mu.Unlock()
 	b.closed = true
 	for _, p := range b.procs {
+		// Each process leads its own process group. A child, such as a notification script,
+		// would otherwise still write files while their directory is removed.
+		if pid := p.PID(); pid != 0 {
+			_ = syscall.Kill(-pid, syscall.SIGKILL) // the group may have just exited
+		}
 		p.Kill()
 	}
 	return errors.Join(b.claim.release(), os.RemoveAll(b.Dir))
