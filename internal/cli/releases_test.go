@@ -5,8 +5,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/rules/timeline"
 )
 
 func releasedGroupFiles(t *testing.T, pattern string) []string {
@@ -49,5 +52,21 @@ func TestSupervisorOptionsOfReleasesOpen(t *testing.T) {
 			require.True(t, c.Flags().Changed(flag), flag)
 			require.Equal(t, strings.ReplaceAll(want, "DIR", filepath.Dir(path)), c.Flag(flag).Value.String())
 		}
+	}
+}
+
+// Rule: M-84.
+func TestJournalOptionsOfReleasesOpen(t *testing.T) {
+	paths, err := filepath.Glob("../../testdata/releases/*/applied/host/supervisor.conf")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		c := serverCommand()
+		acceptCommonForms(c)
+		require.NoError(t, c.ParseFlags([]string{"--profile", path}))
+		require.NoError(t, applyProfile(c))
+		o := serverOptions{journalAge: c.Flag("journal").Value.String(), journalSize: c.Flag("journal-size").Value.String()}
+		require.NoError(t, o.completeJournal())
+		require.Equal(t, timeline.Limits{Age: 24 * time.Hour, Bytes: 4 << 30}, o.Journal, path)
 	}
 }

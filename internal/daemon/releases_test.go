@@ -265,3 +265,18 @@ func TestGeneratedSentinelsOfReleasesOpen(t *testing.T) {
 		}
 	})
 }
+
+// Rule: C-92.
+func TestIsolationAndShardSettingsOfReleasesOpen(t *testing.T) {
+	eachRelease(t, func(t *testing.T, dir string) {
+		_, err := os.Stat(releaseFixtures + filepath.Base(t.Name()) + "/journal")
+		if err != nil {
+			return // these settings came with the journal, in 0.5.0
+		}
+		cfg, state := loadThroughCore(t, filepath.Join(dir, "sentinel.conf"))
+		require.Equal(t, conf.LostMasterReport, state.Clusters[0].LostMaster)
+		require.True(t, slices.ContainsFunc(cfg.Proxies, func(line conf.ProxyLine) bool {
+			return slices.Equal(line.Words, []string{"app", "refuse-when-isolated", "yes"})
+		}))
+	})
+}

@@ -64,3 +64,14 @@ func copyData(t *testing.T, fixture string) (dir string) {
 	}
 	return dir
 }
+
+// Rule: M-55.
+func TestRevisionsOfReleasesOpen(t *testing.T) {
+	paths, err := filepath.Glob("../../testdata/releases/*/applied/host/server.conf")
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		s := &supervisor{Options: Options{Argv: []string{"redis-server", path}}}
+		require.Equal(t, "2", s.revision(), path)
+	}
+}

@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/ops/revision"
 )
 
 // Rule: M-21.
@@ -108,4 +111,78 @@ func TestDerivedFilesOfReleasesAreRecognized(t *testing.T) {
 		appendLine(t, root, "b.test/server.conf", "maxmemory 1gb")
 		requireAddRefused(t, root, "is derived, but has been edited")
 	}
+}
+
+// eachAppliedHost runs test on the files that each release's second apply has delivered to b.test.
+func eachAppliedHost(t *testing.T, test func(t *testing.T, fixture string, files hostplan.Files, source *Source)) {
+	fixtures, err := filepath.Glob("../../../testdata/releases/*/applied")
+	require.NoError(t, err)
+	require.NotEmpty(t, fixtures)
+	for _, fixture := range fixtures {
+		t.Run(filepath.Base(filepath.Dir(fixture)), func(t *testing.T) {
+			files, err := ReadFiles(os.DirFS(fixture), "host")
+			require.NoError(t, err)
+			source, err := ReadSource(files, "main")
+			require.NoError(t, err)
+			require.NotNil(t, source)
+			test(t, fixture, files, source)
+		})
+	}
+}
+
+// rebuilt returns a directory from one host's source. The time is the revision's, so that the test outlives the certificates.
+func rebuilt(t *testing.T, source *Source) (root string) {
+	root = filepath.Join(t.TempDir(), "main")
+	_, err := Rebuild(root, []*Source{source}, source.History.Latest().Time)
+	require.NoError(t, err)
+	return root
+}
+
+// revise returns the conflicts that an apply of the directory finds on the source's host, and what it would deliver there.
+func revise(t *testing.T, root string, source *Source) ([]Conflict, hostplan.Files) {
+	d, err := Open(root)
+	require.NoError(t, err)
+	defer d.Close()
+	hosts := []string{source.Host}
+	require.NoError(t, d.Derive(hosts))
+	conflicts := d.Revise(hosts, []*Source{source}, source.History.Latest().Time)
+	return conflicts, d.Delivery(source.Host, true)
+}
+
+// Rule: M-60, M-62.
+func TestSourcesOfReleasesRebuildTheDirectory(t *testing.T) {
+	eachAppliedHost(t, func(t *testing.T, _ string, files hostplan.Files, source *Source) {
+		require.Equal(t, "b.test", source.Host)
+		require.Equal(t, []string{"192.0.2.1", "b.test", "w.test"}, source.Group.Hosts)
+		require.Equal(t, []string{"w.test"}, source.Group.Witnesses)
+		require.Len(t, source.History, 2)
+		latest := source.History.Latest()
+		require.Equal(t, 2, latest.Number)
+		require.Equal(t, "root@operator.test", latest.Author)
+		require.Len(t, latest.Changes, 1)
+		require.Equal(t, revision.Digest(source.Files["server.conf"]), latest.Changes["server.conf"].Digest)
+
+		root := rebuilt(t, source)
+		require.Contains(t, readTree(t, root)["server.conf"], "\nmaxmemory 1gb\n")
+		conflicts, delivery := revise(t, root, source)
+		require.Empty(t, conflicts)
+		require.Empty(t, files.Changed(delivery), "an upgrade alone changes no file and makes no revision")
+	})
+}
+
+// Rule: M-60, M-61.
+func TestAppliedRecordsOfReleasesOpen(t *testing.T) {
+	eachAppliedHost(t, func(t *testing.T, fixture string, _ hostplan.Files, source *Source) {
+		root := rebuilt(t, source)
+		edited := strings.Replace(readTree(t, root)["server.conf"], "maxmemory 1gb", "maxmemory 2gb", 1)
+		require.NoError(t, os.WriteFile(filepath.Join(root, "server.conf"), []byte(edited), 0o600))
+		require.NoError(t, os.Remove(filepath.Join(root, recordFile)))
+		conflicts, _ := revise(t, root, source)
+		require.Len(t, conflicts, 1, "without a record, the directory has not seen the line that it replaces")
+
+		require.NoError(t, os.WriteFile(filepath.Join(root, recordFile), []byte(readTree(t, fixture)[".applied"]), 0o600))
+		conflicts, delivery := revise(t, root, source)
+		require.Empty(t, conflicts)
+		require.Equal(t, "version 1\nnumber 3\n", string(delivery[hostplan.RevisionName]))
+	})
 }

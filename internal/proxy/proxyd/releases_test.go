@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -35,6 +36,9 @@ func TestProxyFilesOfReleasesOpen(t *testing.T) {
 		require.Equal(t, "/srv/gosentinel/proxy/control", s.Control)
 		require.Equal(t, []time.Duration{500 * time.Millisecond, 7 * time.Second, 3 * time.Second}, []time.Duration{s.Lease, s.Hold, s.Drain})
 		require.Equal(t, []int{100, 1}, []int{s.Clients, s.Threads})
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Equal(t, strings.Contains(string(text), "refuse-when-isolated yes"), s.RefuseWhenIsolated)
 	}
 }
 
