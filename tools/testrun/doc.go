@@ -1,0 +1,13 @@
+// Command testrun runs the tests of some tiers, and ends with the command that repeats each failed test.
+//
+//	testrun [-tiers quick,slow] [-C MODULE] [-flags 'GO TEST FLAGS'] PACKAGE... [-args TEST FLAGS...]
+//
+// It reads each test's tier from the test's source; see internal/testkit/tier. Without -tiers, it
+// runs whatever `go test` selects. Run it from the root of the repository.
+//
+// These environment variables apply:
+//
+//	GOSENTINEL_TEST_STRICT    all: a skipped test fails the run; dependencies: only if it lacks a program or privilege
+//	GOSENTINEL_TEST_FAILURES  a file to which the list of failures is also appended
+//	GOSENTINEL_TEST_RESULTS   a file to which the result, name and duration of each test are appended
+package main
