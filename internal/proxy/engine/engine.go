@@ -56,6 +56,7 @@ type Engine struct {
 	options Options
 	workers []*worker
 	running sync.WaitGroup
+	started bool // false only in tests that run the workers' rounds on their own goroutine
 
 	limits    atomic.Pointer[Limits]
 	hold      atomic.Int64 // a time.Duration
@@ -86,6 +87,15 @@ func Now() time.Duration {
 
 // New starts the workers. Requests wait for at most hold until Update supplies a topology.
 func New(o Options, limits Limits, hold time.Duration) (*Engine, error) {
+	e, err := newEngine(o, limits, hold)
+	if err != nil {
+		return nil, err
+	}
+	e.start()
+	return e, nil
+}
+
+func newEngine(o Options, limits Limits, hold time.Duration) (*Engine, error) {
 	if o.Now == nil {
 		o.Now = Now
 	}
@@ -106,10 +116,14 @@ func New(o Options, limits Limits, hold time.Duration) (*Engine, error) {
 		}
 		e.workers = append(e.workers, w)
 	}
+	return e, nil
+}
+
+func (e *Engine) start() {
+	e.started = true
 	for _, w := range e.workers {
 		e.running.Go(w.run)
 	}
-	return e, nil
 }
 
 // Update replaces the topology of the Main endpoint. Options.Applied reports round once all
@@ -201,6 +215,9 @@ func (e *Engine) broadcastAndWait(task func(*worker)) {
 			task(w)
 			close(done)
 		})
+		if !e.started {
+			w.runRound(time.Time{})
+		}
 		select {
 		case <-done:
 		case <-w.stopped:

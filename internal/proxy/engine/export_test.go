@@ -1,5 +1,10 @@
 package engine
 
+import (
+	"slices"
+	"time"
+)
+
 // Counters returns the internal counts that must be zero when no client and no server is connected.
 func (e *Engine) Counters() map[string]int {
 	counts := map[string]int{}
@@ -29,4 +34,22 @@ func (e *Engine) QueueCapacity() (largest int) {
 		}
 	})
 	return largest
+}
+
+// NewStepped returns an engine without worker goroutines. Each call that waits for the workers, such
+// as Stats, runs one round of each, so the order of events depends only on the caller.
+var NewStepped = newEngine
+
+// Start gives the workers of a stepped engine their goroutines. It does nothing for other engines.
+func (e *Engine) Start() {
+	if !e.started {
+		e.start()
+	}
+}
+
+// Spins reports whether a worker of a stepped engine would begin its next round without waiting.
+func (e *Engine) Spins() bool {
+	return slices.ContainsFunc(e.workers, func(w *worker) bool {
+		return w.maxSleep() == 0 || len(w.inbox) > 0 || len(w.loop.Wait(time.Time{})) > 0
+	})
 }

@@ -144,13 +144,13 @@ func throughTLS(fd int, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.
 
 // network has the clock, the clients, the servers and the engines of a test.
 type network struct {
-	t          *testing.T
-	clock      atomic.Int64
-	clockReads atomic.Int64
-	engines    []*engine.Engine
-	clients    []*client
-	conns      []*serverConn
-	scratch    []byte
+	t       *testing.T
+	clock   atomic.Int64
+	engines []*engine.Engine
+	clients []*client
+	conns   []*serverConn
+	scratch []byte
+	stepped bool // the engines run only during step; see engine.NewStepped
 
 	mu                   sync.Mutex
 	servers              []*server
@@ -253,6 +253,7 @@ func (n *network) transcript() string {
 func (n *network) finish() {
 	defer func() {
 		for _, e := range n.engines {
+			e.Start()
 			e.Close()
 		}
 		for _, c := range append(n.conns, n.dialed...) {
@@ -311,11 +312,15 @@ type harness struct {
 	refreshes atomic.Int64
 }
 
-func newHarness(t *testing.T, kind topology, changes ...func(*engine.Options)) *harness {
+func newNetwork(t *testing.T) *network {
 	n := &network{t: t, scratch: make([]byte, 256<<10)}
 	n.clock.Store(int64(time.Hour))
 	t.Cleanup(n.finish)
-	return n.newEngine(kind, changes...)
+	return n
+}
+
+func newHarness(t *testing.T, kind topology, changes ...func(*engine.Options)) *harness {
+	return newNetwork(t).newEngine(kind, changes...)
 }
 
 func twoWorkers(o *engine.Options) { o.Workers = 2 }
@@ -326,15 +331,16 @@ func (n *network) newEngine(kind topology, changes ...func(*engine.Options)) *ha
 	o := engine.Options{Name: "m", Sharded: kind == cluster, Log: slog.New(slog.NewTextHandler(n, nil)), Dial: n.dial,
 		Applied: func(p guard.Passed) { h.applied.Store(&p) }, Refresh: func() { h.refreshes.Add(1) },
 		Confirm: func(done func()) { done() }}
-	o.Now = func() time.Duration {
-		n.clockReads.Add(1)
-		return n.now()
-	}
+	o.Now = n.now
 	for _, change := range changes {
 		change(&o)
 	}
+	create := engine.New
+	if n.stepped {
+		create = engine.NewStepped
+	}
 	var err error
-	h.Engine, err = engine.New(o, roomy, holdTime)
+	h.Engine, err = create(o, roomy, holdTime)
 	require.NoError(n.t, err)
 	n.engines = append(n.engines, h.Engine)
 	return h

@@ -49,7 +49,8 @@ func (l *memoryLedger) evict(limit int64) (largest *session, size int) {
 		return nil, 0
 	}
 	for s, n := range l.sessions {
-		if n > size {
+		// Of equally large sessions, the newer one goes, so that the choice does not depend on the map's order.
+		if n > size || (n == size && s.id > largest.id) {
 			largest, size = s, n
 		}
 	}

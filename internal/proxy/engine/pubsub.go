@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +39,13 @@ func kindOf(command string) subscriptionKind {
 type subscription struct {
 	kind subscriptionKind
 	name string
+}
+
+// sortedSubscriptions keeps the random order of a map out of the commands that the engine sends.
+func sortedSubscriptions(subs map[subscription]struct{}) []subscription {
+	return slices.SortedFunc(maps.Keys(subs), func(a, b subscription) int {
+		return cmp.Or(cmp.Compare(a.kind, b.kind), strings.Compare(a.name, b.name))
+	})
 }
 
 // notificationPrefixes begin the channels of keyspace notifications, which a node does not
@@ -102,12 +111,7 @@ func (s *session) subscribe(c *command) {
 		named = append(named, subscription{kind, string(name)})
 	}
 	if len(named) == 0 {
-		for sub := range st.subs {
-			if sub.kind == kind {
-				named = append(named, sub)
-			}
-		}
-		slices.SortFunc(named, func(a, b subscription) int { return strings.Compare(a.name, b.name) })
+		named = slices.DeleteFunc(sortedSubscriptions(st.subs), func(sub subscription) bool { return sub.kind != kind })
 	}
 	if len(named) == 0 {
 		change.addConfirmation(s, c.Name, resp.Value{}, kind)
@@ -277,7 +281,7 @@ func (s *session) leaveFormerHome() bool {
 			return false
 		}
 		var batches subscriptionBatches
-		for sub := range c.subs {
+		for _, sub := range sortedSubscriptions(c.subs) {
 			batches.set(c, sub, false)
 		}
 		for _, b := range batches {

@@ -14,12 +14,13 @@ import (
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 )
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "first seed of TestRandomSessions")
-	seeds     = flag.Uint64("seeds", 3, "number of seeds that TestRandomSessions runs for each topology")
+	seeds     = flag.Uint64("seeds", 3, "number of seeds that TestRandomSessions runs for each variant")
 )
 
 // pipelines are what random clients send. Each @ becomes a key that no other request has, and each
@@ -68,18 +69,66 @@ type randomRun struct {
 
 func pick[T any](r *randomRun, from []T) T { return from[r.IntN(len(from))] }
 
-// Rule: P-42, P-43, P-46, I-48, SY-3.
-func TestRandomSessions(t *testing.T) {
+// variant is a topology and a mode for random sessions.
+type variant struct {
+	name        string
+	kind        topology
+	synchronous bool
+}
+
+var variants = []variant{{"master", master, false}, {"cluster", cluster, false}, {"replica", replica, false}, {"synchronous", master, true}}
+
+func eachVariant(t *testing.T, test func(t *testing.T, v variant, seed uint64)) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		for _, kind := range allTopologies {
-			t.Run(fmt.Sprint(kind, "-", seed), func(t *testing.T) { runRandomSessions(t, kind, seed, false) })
+		for _, v := range variants {
+			t.Run(fmt.Sprint(v.name, "-", seed), func(t *testing.T) { test(t, v, seed) })
 		}
-		t.Run(fmt.Sprint("synchronous-", seed), func(t *testing.T) { runRandomSessions(t, master, seed, true) })
 	}
 }
 
-func runRandomSessions(t *testing.T, kind topology, seed uint64, synchronous bool) {
-	r := &randomRun{harness: newHarness(t, kind, func(o *engine.Options) { o.Workers = 1 + int(seed%2) }), Rand: rng.New(seed),
+// The workers run on the test's goroutine, so a seed determines the whole run.
+//
+// Rule: P-42, P-43, P-46, I-48, SY-3.
+func TestRandomSessions(t *testing.T) {
+	eachVariant(t, func(t *testing.T, v variant, seed uint64) { runSteppedSessions(t, v, seed) })
+}
+
+func TestRandomSessionsRepeatExactly(t *testing.T) {
+	tier.Slow(t)
+	eachVariant(t, func(t *testing.T, v variant, seed uint64) {
+		require.Equal(t, runSteppedSessions(t, v, seed), runSteppedSessions(t, v, seed))
+	})
+}
+
+// This variant gives the race detector concurrent workers to check. Its runs do not repeat exactly.
+func TestRandomSessionsWithConcurrentWorkers(t *testing.T) {
+	tier.Slow(t)
+	eachVariant(t, func(t *testing.T, v variant, seed uint64) { runRandomSessions(newNetwork(t), v, seed) })
+}
+
+// In these runs, the last barrier before the recovery remains unconfirmed until a replica
+// acknowledges it without being requested to.
+func TestRandomSessionsEndingWithAnUnconfirmedBarrier(t *testing.T) {
+	for _, seed := range []uint64{149, 261} {
+		runSteppedSessions(t, variant{kind: master, synchronous: true}, seed)
+	}
+}
+
+// runSteppedSessions returns the commands that the servers have received.
+func runSteppedSessions(t *testing.T, v variant, seed uint64) (received []string) {
+	n := newNetwork(t)
+	n.stepped = true
+	r := runRandomSessions(n, v, seed)
+	require.False(t, r.Spins(), "a worker spins")
+	for _, s := range n.servers {
+		received = append(append(received, s.addr), s.history...)
+	}
+	return received
+}
+
+func runRandomSessions(n *network, v variant, seed uint64) *randomRun {
+	t, synchronous := n.t, v.synchronous
+	r := &randomRun{harness: n.newEngine(v.kind, func(o *engine.Options) { o.Workers = 1 + int(seed%2) }), Rand: rng.New(seed),
 		executed: map[string]int{}, notExecuted: map[string]string{}, synchronous: synchronous}
 	r.nodes = []*server{r.addServer(), r.addServer()}
 	if seed%3 == 0 {
@@ -101,6 +150,7 @@ func runRandomSessions(t *testing.T, kind topology, seed uint64, synchronous boo
 	}
 	require.Positive(t, r.verified)
 	t.Logf("verified %d values", r.verified)
+	return r
 }
 
 func (r *randomRun) act() {
@@ -386,11 +436,12 @@ func (r *randomRun) recover() {
 				quiet = 0
 			}
 		}
+		if r.synchronous {
+			// A real replica also acknowledges once a second. Without that, a barrier that a fault
+			// interrupted stays unconfirmed, and the health poll correctly reports a stall.
+			r.nodes[0].stream.acknowledge()
+		}
 		r.advance(sweepTime)
 		r.checkReplies()
 	}
-	// A worker reads the clock once per round, and an idle one runs a round every 10 ms at most.
-	rounds, began := r.clockReads.Load(), time.Now()
-	<-time.After(3 * time.Millisecond)
-	require.Less(r.t, r.clockReads.Load()-rounds, 20+time.Since(began).Milliseconds(), "a worker spins")
 }

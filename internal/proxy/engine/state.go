@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -80,7 +79,7 @@ func (s *session) markAllStale() {
 		_, wanted := st.subs[sub]
 		return wanted
 	})
-	s.markStale(slices.Collect(maps.Keys(s.state.subs)))
+	s.markStale(sortedSubscriptions(s.state.subs))
 }
 
 // layoutChanged is called when slots or the master have moved.

@@ -98,16 +98,21 @@ func (st *stream) execute(command string) string {
 		st.offset += int64(len(encode(command)))
 		return integer(0)
 	}
-	responding := 0
+	responding := st.acknowledge()
+	// An acknowledgement excludes the command that requested it.
+	st.offset += int64(len(encode("REPLCONF GETACK *")))
+	return integer(responding)
+}
+
+// acknowledge lets each replica that is not stalled report the current offset, and returns their number.
+func (st *stream) acknowledge() (responding int) {
 	for _, r := range st.replicas {
 		if !r.stalled {
 			r.acknowledged = st.offset
 			responding++
 		}
 	}
-	// An acknowledgement excludes the command that requested it.
-	st.offset += int64(len(encode("REPLCONF GETACK *")))
-	return integer(responding)
+	return responding
 }
 
 func (st *stream) info() string {

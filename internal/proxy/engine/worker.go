@@ -105,27 +105,32 @@ func (w *worker) run() {
 	defer close(w.stopped)
 	defer w.loop.Close()
 	for !w.stopping {
-		ready := w.loop.Wait(w.nextTimer())
-		w.now = w.engine.options.Now()
-		w.runInbox()
-		for _, h := range ready {
-			if h.Socket().Open() {
-				h.Work()
-			}
-		}
-		if w.now-w.sweptAt >= sweepPeriod {
-			w.sweep()
-		}
-		w.runSessions()
-		w.runBarriers()
-		w.loop.Flush()
-		if w.outdated {
-			w.outdated = false
-			w.engine.options.Refresh()
-		}
-		w.handOff()
-		w.report()
+		w.runRound(w.nextTimer())
 	}
+}
+
+// runRound waits for an event, at most until the deadline, and then does all work that is due.
+func (w *worker) runRound(deadline time.Time) {
+	ready := w.loop.Wait(deadline)
+	w.now = w.engine.options.Now()
+	w.runInbox()
+	for _, h := range ready {
+		if h.Socket().Open() {
+			h.Work()
+		}
+	}
+	if w.now-w.sweptAt >= sweepPeriod {
+		w.sweep()
+	}
+	w.runSessions()
+	w.runBarriers()
+	w.loop.Flush()
+	if w.outdated {
+		w.outdated = false
+		w.engine.options.Refresh()
+	}
+	w.handOff()
+	w.report()
 }
 
 func (w *worker) runInbox() {
@@ -189,6 +194,15 @@ func (w *worker) movingSubscriptions() bool { return w.restoring > 0 && w.now < 
 // nextTimer returns when the loop must run without an event. It keeps a timer that is early
 // enough, which saves a system call in most rounds.
 func (w *worker) nextTimer() time.Time {
+	period := w.maxSleep()
+	if now := time.Now(); !w.timer.After(now) || w.timer.Sub(now) > period {
+		w.timer = now.Add(period)
+	}
+	return w.timer
+}
+
+// maxSleep returns how long the loop may wait for an event.
+func (w *worker) maxSleep() time.Duration {
 	period := idlePeriod
 	switch {
 	case len(w.runnable) > 0 || w.changed:
@@ -200,11 +214,7 @@ func (w *worker) nextTimer() time.Time {
 	case w.engine.limits.Load().IdleTimeout > 0:
 		period = idleCheckPeriod
 	}
-	period = min(period, w.barrierDelay)
-	if now := time.Now(); !w.timer.After(now) || w.timer.Sub(now) > period {
-		w.timer = now.Add(period)
-	}
-	return w.timer
+	return min(period, w.barrierDelay)
 }
 
 func (w *worker) sweep() {
