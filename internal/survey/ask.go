@@ -57,7 +57,8 @@ type Asker struct {
 
 // line is the connection to one node.
 type line struct {
-	*redis.Client
+	// Embedding the client would make each importing package compile wrappers for its 780 methods.
+	client *redis.Client
 	users  int
 	usedAt time.Time
 }
@@ -73,7 +74,7 @@ func (a *Asker) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for address, l := range a.lines {
-		_ = l.Close()
+		_ = l.client.Close()
 		delete(a.lines, address)
 	}
 }
@@ -113,7 +114,7 @@ func (a *Asker) askAll(ctx context.Context, address string, commands [][]string,
 	defer func() { <-a.turns }()
 	l := a.take(address)
 	defer a.release(l)
-	client := l.Client
+	client := l.client
 	if timeout > 0 {
 		client = client.WithTimeout(timeout) // it shares the connection
 		// A canceled context does not end a read.
@@ -132,7 +133,7 @@ func (a *Asker) take(address string) *line {
 		if len(a.lines) >= MaxConnections {
 			a.dropIdle()
 		}
-		l = &line{Client: a.connect(address)}
+		l = &line{client: a.connect(address)}
 		a.lines[address] = l
 	}
 	l.users++
@@ -155,7 +156,7 @@ func (a *Asker) dropIdle() {
 		}
 	}
 	if oldest != "" {
-		_ = a.lines[oldest].Close()
+		_ = a.lines[oldest].client.Close()
 		delete(a.lines, oldest)
 	}
 }
