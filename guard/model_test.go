@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 var full = flag.Bool("full", false, "search the whole model, with two crashes and leases of two ticks, and walk fifty times as far: some minutes")
@@ -32,6 +34,7 @@ func (p path[S, A]) String() string {
 //
 // Rule: P-141, I-40.
 func TestNoOrderOfEventsLosesAWrite(t *testing.T) {
+	tier.Slow(t)
 	m := &model{epochs: 2, crashes: 1, lease: 1}
 	if *full {
 		m.crashes, m.lease = 2, 2
@@ -54,6 +57,7 @@ func TestNoOrderOfEventsLosesAWrite(t *testing.T) {
 //
 // Rule: P-141, P-20 to P-26, P-35, I-40.
 func TestTheModelFindsDefects(t *testing.T) {
+	tier.Slow(t)
 	for _, tc := range []struct {
 		name    string
 		without defect
@@ -88,6 +92,7 @@ func TestTheModelFindsDefects(t *testing.T) {
 
 // A search that takes every state for a kind of its own finds the same.
 func TestStatesOfAKindDoTheSame(t *testing.T) {
+	tier.Slow(t)
 	for _, without := range []defect{nothing, anyConfiguration, votesForgotten, votesToldUnwritten} {
 		m := &model{epochs: 1, crashes: 1, lease: 1, without: without}
 		all := machine[state, step]{m.next, func(s state) state { return s }}.explore(state{}, isLate)

@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/guard"
 	"gosentinel/internal/base/rng"
+	"gosentinel/internal/testkit/tier"
 )
 
 // walk is a random walk of a Guard among Sentinels that keep to the rules, and somebody who
@@ -244,9 +245,12 @@ func (w *walk) check() {
 //
 // Rule: P-22, P-26, P-35, P-141, I-40.
 func TestNothingIsGivenBackThatIsCountedOn(t *testing.T) {
-	walks, acked, promoted := uint64(10_000), 0, uint64(0)
-	if *full {
-		walks *= 50
+	walks, acked, promoted := uint64(1000), 0, uint64(0)
+	switch {
+	case *full:
+		walks = 500_000
+	case tier.Includes(t, tier.SlowTier):
+		walks = 10_000
 	}
 	for seed := range walks {
 		w := randomWalk(seed, false)

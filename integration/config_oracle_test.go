@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 var record = flag.Bool("record", false, "rewrite what the original says in conf/testdata/oracle.json")
@@ -54,6 +56,7 @@ const oracleHead = "port 0\nunixsocket s.sock\n"
 // Rule: C-22, C-26, C-27, C-31, C-36, C-52, C-92 to C-105, and the tables 1.5,
 // 1.8, 3.2 and 4.3: the recorded results are those of the original.
 func TestConfigOfTheOriginal(t *testing.T) {
+	tier.Nightly(t)
 	original, err := exec.LookPath("redis-sentinel")
 	if err != nil {
 		t.Skip("redis-sentinel is not installed")

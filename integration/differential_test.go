@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // With -alone the original is compared with itself: what then differs is the
@@ -47,6 +48,7 @@ func live(t *testing.T) map[string]string {
 // K-2.13, K-2.15, K-2.16, K-3, K-4, K-5, K-6, K-6.1, K-6.2, K-6.3, K-6.4,
 // K-6.5, K-7, K-8, K-8.1, K-8.2, K-8.3, K-9, K-10, R-1, R-2, R-3, R-7, R-19.
 func TestRequestsAgainstTheOriginal(t *testing.T) {
+	tier.Quick(t)
 	t.Parallel()
 	fixture.NeedsOriginal(t)
 	rows := readDifferences(t, "testdata/differences.txt")

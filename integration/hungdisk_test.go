@@ -77,11 +77,6 @@ func (f hungDiskFile) Sync() error {
 	return with
 }
 
-// `make compile-rest` runs this test, so that TestHungDisk finds its variant in the build cache.
-func TestBuildHungDisk(t *testing.T) {
-	require.FileExists(t, withHungDisk(t, testbed.Ours).Ours)
-}
-
 // The disk of the Sentinel that is placed best hangs when the master dies: the
 // others fail over without waiting for the end of its vote, it looks stuck to
 // clients and peers as the original does, and is well as soon as its write

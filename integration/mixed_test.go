@@ -19,15 +19,19 @@ import (
 // Rule: B-1201, B-1202, B-1203, B-1205, B-411, B-432, B-610.
 func TestMixedQuorum(t *testing.T) {
 	t.Parallel()
+	fixture.EachServer(t, failOverMixedQuorums)
+}
+
+func failOverMixedQuorums(t *testing.T, server testbed.Programs) {
+	fixture.Needs(t, server.Original != "", "redis-sentinel")
 	const o, x = testbed.Ours, testbed.Original
 	for _, kinds := range [][]testbed.Kind{{o, x, x}, {o, o, x}} {
 		for _, leader := range []testbed.Kind{o, x} {
 			t.Run(fmt.Sprintf("%v %v %v led by %v", kinds[0], kinds[1], kinds[2], leader), func(t *testing.T) {
 				t.Parallel()
-				fixture.NeedsOriginal(t)
 				// Originals take up to 1 s to link to a new master (B-733),
 				// so with 1 s they would find it down.
-				c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: kinds, DownAfter: 2 * time.Second})
+				c := fixture.Cluster(t, fixture.BedOf(t, server), testbed.ClusterOptions{Kinds: kinds, DownAfter: 2 * time.Second})
 				mixedCrash(t, c, leader)
 				mixedManual(t, c, leader)
 			})

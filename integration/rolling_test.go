@@ -17,8 +17,12 @@ import (
 // Rule: B-1205, B-1102, B-601, S-5.
 func TestRollingReplacementAndReturn(t *testing.T) {
 	t.Parallel()
-	fixture.NeedsOriginal(t)
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{
+	fixture.EachServer(t, replaceAndReturn)
+}
+
+func replaceAndReturn(t *testing.T, server testbed.Programs) {
+	fixture.Needs(t, server.Original != "", "redis-sentinel")
+	c := fixture.Cluster(t, fixture.BedOf(t, server), testbed.ClusterOptions{
 		Kinds:     []testbed.Kind{testbed.Original, testbed.Original, testbed.Original},
 		DownAfter: 2 * time.Second, // see TestMixedQuorum
 	})

@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // rounds is how often each fault is repeated.
@@ -22,7 +23,12 @@ const rounds = 10
 //
 // Rule: B-711, B-712, B-720, B-730 to B-732.
 func TestThreeSentinelsFailOver(t *testing.T) {
+	tier.Quick(t)
 	t.Parallel()
+	failovers := 1
+	if tier.Includes(t, tier.SlowTier) {
+		failovers = rounds
+	}
 	for _, tc := range []struct {
 		name string
 		hit  func(t *testing.T, c *testbed.Cluster, m *testbed.Redis)
@@ -35,7 +41,7 @@ func TestThreeSentinelsFailOver(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{})
-			for i := range rounds {
+			for i := range failovers {
 				begin := time.Now()
 				old, err := c.Master()
 				require.NoError(t, err)

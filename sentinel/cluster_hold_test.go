@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
@@ -17,9 +18,7 @@ import (
 //
 // Rule: CL-44.
 func TestOutageCostIsLinear(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	tier.Slow(t)
 	const seconds = 10
 	visits := map[int]uint64{}
 	for _, shards := range []int{200, maxShards} {

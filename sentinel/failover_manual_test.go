@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/testkit/scenario"
+	"gosentinel/internal/testkit/tier"
 )
 
 // failoverDuringRecordChange raises sync-replicas, which takes an election that keeps the master,
@@ -29,6 +30,7 @@ dump instances
 
 // Rule: E-62.
 func TestAcceptedFailoverSurvivesRecordChange(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, option := range []string{"", "COORDINATED"} {
 		overlapped := 0
@@ -52,6 +54,7 @@ func TestAcceptedFailoverSurvivesRecordChange(t *testing.T) {
 
 // Rule: E-62.
 func TestSupersededForcedFailoverPublishesAbort(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	aborted := 0
 	for seed := 1; seed <= 30; seed++ {

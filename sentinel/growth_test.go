@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -24,14 +25,12 @@ import (
 //
 // Rule: W-34, docs/development/architecture.md, the core.
 func TestNoStepGrowsWithTheNumberOfInstances(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	if invariant.Enabled {
 		t.Skip("it counts, and is run without -race")
 	}
 	for _, n := range []int{10, 100, 1000, 10_000, 100_000} {
-		if n > 10_000 && testing.Short() {
-			continue
-		}
 		t.Run(fmt.Sprintf("instances=%d", n), func(t *testing.T) {
 			f := newCrowd(t, n/3, 0, true)
 			f.brief = true

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -46,6 +47,7 @@ func (r *rig) attempts(d time.Duration, word string) (tried, lines int) {
 //
 // Rule: E-16, E-58.
 func TestAttemptsHaveAFloor(t *testing.T) {
+	tier.Slow(t)
 	r := downed(t, func(st *conf.State) { st.Masters[0].FailoverTimeout = time.Millisecond })
 	tried, _ := r.attempts(time.Minute, "-")
 	require.Greater(t, tried, 3)
@@ -60,6 +62,7 @@ func TestAttemptsHaveAFloor(t *testing.T) {
 //
 // Rule: E-15, S-5.
 func TestEpochsDoNotWrap(t *testing.T) {
+	tier.Slow(t)
 	for _, epoch := range []uint64{math.MaxUint64, math.MaxInt64} {
 		r := downed(t, func(st *conf.State) {
 			st.CurrentEpoch, st.Masters[0].LeaderEpoch, st.Masters[0].ConfigEpoch = epoch, epoch, epoch
@@ -87,6 +90,7 @@ func TestEpochsDoNotWrap(t *testing.T) {
 //
 // Rule: C-55, B-311, B-711.
 func TestTimesAtTheirMaximum(t *testing.T) {
+	tier.Slow(t)
 	most := time.Duration(math.MaxInt64 / int64(time.Millisecond) * int64(time.Millisecond))
 	r := downed(t, func(st *conf.State) {
 		m := st.Masters[0]

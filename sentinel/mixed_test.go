@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/testkit/scenario"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Where the votes of all are needed, one attempt of an original beside ours is
@@ -17,6 +18,7 @@ import (
 //
 // Rule: E-11, E-13, E-23, B-611, B-1205.
 func TestMixedQuorumsOfAllFindALeader(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	const text = `cluster sentinels=%d quorum=%d originals=%s down-after=1s failover-timeout=20s %s known seed=%d
 master m1 10.0.0.1:6379

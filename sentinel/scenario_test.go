@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/testkit/scenario"
 	"gosentinel/internal/testkit/sim"
+	"gosentinel/internal/testkit/tier"
 )
 
 var (
@@ -54,6 +55,7 @@ const somePoints = 6
 //
 // Rule: S-2, S-5, E-41, E-44, I-2, I-4, I-11.
 func TestCrashPoints(t *testing.T) {
+	tier.Nightly(t)
 	scenarios(t, func(t *testing.T, _, text string) {
 		points, err := scenario.CrashPoints(text)
 		require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -199,6 +200,7 @@ var oddValues = []string{
 //
 // Rule: R-3, C-18, C-58, C-102.
 func TestSettableValuesLoad(t *testing.T) {
+	tier.Nightly(t)
 	for _, s := range allSettable() {
 		t.Run(s.name, func(t *testing.T) {
 			accepted := 0

@@ -17,6 +17,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
+	"gosentinel/internal/testkit/tier"
 )
 
 var (
@@ -118,6 +119,7 @@ func TestAsynchronousModeFailsTheChecks(t *testing.T) {
 
 // Rule: SY-3, SY-4, SY-5, SY-6, SY-7, SY-8, SY-10, SY-13, SY-15, SY-16.
 func TestRandomSchedules(t *testing.T) {
+	tier.OnRequest(t)
 	if *totalFaults == 0 {
 		t.Skip("make chaos runs this test")
 	}

@@ -16,6 +16,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // framework is one configuration of a program in testdata/frameworks.
@@ -128,6 +129,7 @@ func switchOverAndCrash(t *testing.T, r *report, all []*workload, switchOver fun
 //
 // Rule: P-44, P-46, P-48, P-61.
 func TestFrameworksInMasterMode(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	bed, r := reportingBed(t)
 	frameworks := append(socketIOAdapters(t, bed, false), bullMQ(t, ""), celery(t, "", "task", "result", "requeue", "chord"), sidekiq(t, ""))
@@ -153,6 +155,7 @@ func TestFrameworksInMasterMode(t *testing.T) {
 //
 // Rule: P-44, P-48, P-61, P-73, P-74.
 func TestFrameworksInClusterMode(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	bed, r := reportingBed(t)
 	fixture.Needs(t, bed.HasNetwork(), "127.0.0.0/8")
@@ -193,6 +196,7 @@ func TestFrameworksInClusterMode(t *testing.T) {
 //
 // Rule: SY-3, SY-23.
 func TestFrameworksWhileReplicasStall(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	bed, r := reportingBed(t)
 	c := fixture.Cluster(r.on(t), bed, testbed.ClusterOptions{DownAfter: fixture.LongDownAfter, Lines: []string{"#gosentinel sync-replicas mm 1"}})
@@ -231,6 +235,7 @@ func TestFrameworksWhileReplicasStall(t *testing.T) {
 //
 // Rule: M-20.
 func TestFrameworksWithTheURLFromInit(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	bed, r := reportingBed(t)
 	h := site.Start(r.on(t), bed, site.Options{}).Hosts[0]

@@ -58,7 +58,6 @@ func (t reported) Errorf(format string, args ...any) {
 	if _, message, fromTestify := strings.Cut(text, "\tError: "); fromTestify {
 		text, _, _ = strings.Cut(message, "\tTest: ")
 	}
-	// With this prefix, .ci/summary repeats the line at the end of the whole run.
 	line := fmt.Sprintf("--- FAIL: %s: %.*s", t.Name(), shownFailureBytes, strings.Join(strings.Fields(text), " "))
 	t.report.failures = append(t.report.failures, line)
 	t.TB.Errorf(format, args...)

@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // three are Sentinels of ours, one on each host.
@@ -26,6 +27,7 @@ const inFlight = 20
 //
 // Rule: CL-1, CL-3, CL-31, CL-33, CL-35, CL-37, CL-92, P-70.
 func TestClusterIsRescued(t *testing.T) {
+	tier.Quick(t)
 	t.Parallel()
 	bed, c := start(t, testbed.RedisClusterOptions{Apart: true, Kinds: three})
 	require.NoError(t, c.Create(bed))

@@ -8,10 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Rule: M-4, M-6, M-12, M-30, M-31, M-32.
 func TestChartOnACluster(t *testing.T) {
+	tier.OnRequest(t)
 	prepareCluster(t)
 	t.Run("backup-jobs", backupJobs)
 	t.Run("rollback", upgradeAndRollBack)

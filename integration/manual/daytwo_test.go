@@ -30,9 +30,6 @@ type dayTwo struct {
 // Rule: O-60, G-61.
 func TestDayTwoOperations(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("a Sentinel can be forgotten only after 30 s")
-	}
 	older, newer := fixture.Server(t, "redis-7.0"), fixture.Server(t, "redis-8")
 	embedded := readGuide(t, "security.md").section("Connect the proxy", "conf", 2)[0]
 	require.Equal(t, 2, strings.Count(embedded, "\n"))

@@ -18,6 +18,7 @@ import (
 	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/testkit/workload"
 )
 
@@ -128,6 +129,7 @@ func (j *journaled) inject(fault string, random *rand.Rand) {
 
 // Rule: M-80, M-81, M-83.
 func TestSeededMoments(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		if server.Release.Before(7, 0) {

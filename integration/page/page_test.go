@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
@@ -29,6 +30,7 @@ var (
 
 // TestLook serves the page for people, if asked to.
 func TestLook(t *testing.T) {
+	tier.OnRequest(t)
 	if *lookAt == "" {
 		t.Skip("only with -look")
 	}
@@ -39,6 +41,7 @@ func TestLook(t *testing.T) {
 
 // TestShots makes the pictures by which people judge how it looks.
 func TestShots(t *testing.T) {
+	tier.OnRequest(t)
 	if *shots == "" {
 		t.Skip("only with -shots")
 	}
@@ -204,6 +207,7 @@ const watch = `window.painted = {}; new MutationObserver(() => {
 //
 // Rule: O-53, O-54.
 func TestFleet(t *testing.T) {
+	tier.Nightly(t)
 	a := newAPI(fleet(), nil)
 	b := open(t, a, "", call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: watch}))
 	b.until(`painted.all > 0`)

@@ -14,6 +14,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // clusterCut is a part of a Redis Cluster that is cut off alive.
@@ -315,6 +316,7 @@ func TestClusterCutOff(t *testing.T) {
 
 // Every cut of a Redis Cluster.
 func TestClusterTable(t *testing.T) {
+	tier.OnRequest(t)
 	needs(t)
 	if !*all {
 		return // it takes some minutes: make partitions

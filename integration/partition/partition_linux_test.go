@@ -15,6 +15,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // mixes are the quorums that are compared.
@@ -211,6 +212,7 @@ const atOnce = 4
 // Every schedule, with ours, mixed and originals: the table of
 // docs/guarantees.md.
 func TestTable(t *testing.T) {
+	tier.OnRequest(t)
 	needs(t)
 	if !*all {
 		return // it takes ten minutes: make partitions

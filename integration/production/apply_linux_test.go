@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 )
 
 const apply = "gosentinel apply mymaster"
@@ -134,6 +135,7 @@ func TestApplyMistakesAndRestarts(t *testing.T) {
 
 // Rule: M-21, M-52.
 func TestReplaceADeadHost(t *testing.T) {
+	tier.Nightly(t)
 	s := newGroup(t)
 	dead, added := s.hosts[0], s.hosts[3]
 	s.hosts = s.hosts[1:]
@@ -146,6 +148,7 @@ func TestReplaceADeadHost(t *testing.T) {
 
 // Rule: M-51.
 func TestUpgradeAndRollBackAGroup(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	fixture.NeedsRedis(t)
 	s := newSite(t, fixture.Programs)
@@ -176,6 +179,7 @@ func TestUpgradeAndRollBackAGroup(t *testing.T) {
 //
 // Rule: M-20.
 func TestDualChannelReplication(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	s := newSite(t, fixture.Server(t, "valkey"))
 	s.create()
@@ -186,6 +190,7 @@ func TestDualChannelReplication(t *testing.T) {
 
 // Rule: M-52.
 func TestApplyWaitsForSlowLoads(t *testing.T) {
+	tier.Nightly(t)
 	s := newGroup(t)
 	// Each start then takes at least 20 s, which is four times down-after.
 	s.run(s.master().admin("6379", `EVAL "for k = 1, 2000 do redis.call('SET', 'slow:' .. k, k) end" 0`))

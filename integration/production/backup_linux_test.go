@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 // script runs commands as root in a writable directory.
@@ -16,6 +18,7 @@ func (h *host) script(commands ...string) string {
 
 // Rule: M-42, M-48.
 func TestBackupGuideOnABadDay(t *testing.T) {
+	tier.Nightly(t)
 	s := newGroup(t)
 	h, dead := s.hosts[0], s.hosts[2]
 	s.writer.Stop()
@@ -48,6 +51,7 @@ func TestBackupGuideOnABadDay(t *testing.T) {
 
 // Rule: M-43.
 func TestImportFromLoopbackOnAReplica(t *testing.T) {
+	tier.Nightly(t)
 	s := newGroup(t)
 	s.writer.Stop()
 	h := s.hosts[1]

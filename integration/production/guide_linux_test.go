@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/testkit/workload"
 )
 
@@ -23,10 +24,12 @@ func TestProductionGuide(t *testing.T) {
 		fixture.NeedsRedis(t)
 		followGuide(newSite(t, fixture.Programs))
 	})
-	t.Run("valkey", func(t *testing.T) {
-		t.Parallel()
-		followGuide(newSite(t, fixture.Server(t, "valkey")))
-	})
+	if tier.Includes(t, tier.NightlyTier) {
+		t.Run("valkey", func(t *testing.T) {
+			t.Parallel()
+			followGuide(newSite(t, fixture.Server(t, "valkey")))
+		})
+	}
 }
 
 // Rule: M-20.

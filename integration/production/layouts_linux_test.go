@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 )
 
 // awaitReply repeats a command until it prints one line.
@@ -61,6 +62,7 @@ func (h *host) startRedisSentinel(master string) {
 
 // Rule: M-52, M-63.
 func TestConvertAndRemoveAGroup(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	fixture.NeedsRedis(t)
 	s := newSite(t, fixture.Programs)

@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 func (s *site) fails(reason string, commands ...string) {
@@ -66,6 +67,7 @@ func TestFirstInstallationAndTheOnlyCopy(t *testing.T) {
 
 // Rule: M-21, M-62.
 func TestLostDirectoryAndCA(t *testing.T) {
+	tier.Nightly(t)
 	s := newGroup(t)
 	s.follow("Add a user")
 	s.follow("Use a separate data disk")
@@ -86,6 +88,7 @@ func TestLostDirectoryAndCA(t *testing.T) {
 
 // Rule: M-52, M-60.
 func TestGroupOfThePreviousRelease(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	fixture.NeedsRedis(t)
 	s := newSite(t, fixture.Programs)
@@ -132,6 +135,7 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 
 // Rule: M-63, M-65.
 func TestRollbackKeepsANewerServer(t *testing.T) {
+	tier.Nightly(t)
 	newer := filepath.Dir(fixture.Server(t, "valkey").Redis)
 	s := newGroup(t)
 	for _, h := range s.hosts[:3] {

@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // writers are clients of one proxy. They may lose a connection, but must never be refused.
@@ -35,6 +36,7 @@ func (ws writers) goOn(t *testing.T, more int) {
 //
 // Rule: P-12, P-14, P-44, P-46, P-51, P-54.
 func TestCrashThroughTheProxy(t *testing.T) {
+	tier.Quick(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name string

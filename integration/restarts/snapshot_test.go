@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // stalledSave is an rdb-key-save-delay, in microseconds, that outlasts a test.
@@ -256,6 +257,7 @@ func TestCleanRestartsKeepThePosition(t *testing.T) {
 
 // Rule: M-15.
 func TestDataDirectoriesOfReleasesLoad(t *testing.T) {
+	tier.Quick(t)
 	t.Parallel()
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		if server.Release.Before(7, 0) {

@@ -15,6 +15,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // door is one proxy.
@@ -117,6 +118,7 @@ const downAfter = 2 * time.Second
 //
 // Rule: P-35, P-42, P-44, P-46, P-53, I-40.
 func TestSoakOfProxies(t *testing.T) {
+	tier.OnRequest(t)
 	fixture.NeedsRedis(t)
 	t.Logf("seed %d", *seed)
 	bed, err := testbed.New(fixture.Programs)

@@ -14,6 +14,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // settlePatience is how long a cluster may take after a fault: a Sentinel that
@@ -63,6 +64,7 @@ var faults = []struct {
 //
 // Rule: B-720, B-732, S-5, S-7, L-3, L-5, I-11.
 func TestSoak(t *testing.T) {
+	tier.OnRequest(t)
 	fixture.NeedsRedis(t)
 	t.Logf("seed %d", *seed)
 	bed, err := testbed.New(fixture.Programs)

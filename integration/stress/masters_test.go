@@ -10,6 +10,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/fakeredis"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // A hundred connections that pipeline MASTERS delay a mass failover by at most a fifth. The clients
@@ -17,6 +18,7 @@ import (
 //
 // Rule: K-2.1.
 func TestPipelinedMasters(t *testing.T) {
+	tier.OnRequest(t)
 	// With a shorter down-after, the discovery alone overloads two cores and starts failovers.
 	const downAfter = 2 * time.Second
 	// Only 300 ms of it count in the comparison, so that it hides little of the delay.

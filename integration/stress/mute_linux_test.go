@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/reply"
 )
 
@@ -20,6 +21,7 @@ import (
 //
 // Rule: W-26, R-24.
 func TestMuteInstances(t *testing.T) {
+	tier.OnRequest(t)
 	const instances, downAfter = 1000, 5 * time.Second
 	period := time.Duration(short(8, 60)) * time.Second
 	mayOpen(t, 4*instances+1000)

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // slowFsync is what each fsync of a slow disk takes. A write of the
@@ -73,6 +74,7 @@ func (f slowFile) Sync() error {
 //
 // Rule: L-6, E-41.
 func TestSlowDisk(t *testing.T) {
+	tier.OnRequest(t)
 	fixture.NeedsRedis(t)
 	fail := func(with testbed.Programs) testbed.Takeover {
 		bed := fixture.BedOf(t, with)
@@ -102,6 +104,7 @@ func TestSlowDisk(t *testing.T) {
 //
 // Rule: L-6, E-40.
 func TestSlowDiskMass(t *testing.T) {
+	tier.OnRequest(t)
 	const downAfter = 5 * time.Second
 	masters := short(100, 1000)
 	// A subtest stops its fleet before the next starts. Two full fleets need 21,000 file descriptors,

@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // A tenth of ten thousand subscribers never reads: nobody else gets his
@@ -19,6 +20,7 @@ import (
 //
 // Rule: K-5, K-8.3.
 func TestStuckSubscribers(t *testing.T) {
+	tier.OnRequest(t)
 	fixture.NeedsRedis(t)
 	const total, stuck = 10000, 1000
 	rounds := short(3, 20)

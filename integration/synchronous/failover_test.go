@@ -12,10 +12,12 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Rule: SY-3, SY-5, SY-6.
 func TestCrashWhileReplicationStalls(t *testing.T) {
+	tier.Quick(t)
 	t.Parallel()
 	g := newGroup(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 2 * time.Second, Lines: []string{modeOn}})
 	master, p := g.Redis[0], g.proxy(t)

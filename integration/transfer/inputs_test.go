@@ -16,6 +16,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -57,6 +58,7 @@ func commands(lines ...string) (file []byte) {
 
 // Rule: M-40, M-49.
 func TestEveryDataTypeSurvivesABackup(t *testing.T) {
+	tier.Quick(t)
 	eachSingleHost(t, nil, func(t *testing.T, g group, h *site.Host) {
 		long := strings.Repeat("x", 9000) // too long for the compact encodings
 		run := func(lines ...string) (replies []string) {

@@ -16,6 +16,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
+	"gosentinel/internal/testkit/tier"
 )
 
 // endSecond waits for the end of the present second, and returns it.
@@ -38,6 +39,7 @@ func eachJournal(t *testing.T, test func(t *testing.T, g group, h *site.Host)) {
 
 // Rule: M-83, M-85, M-86.
 func TestPrintedCommandUndoesAFlush(t *testing.T) {
+	tier.Quick(t)
 	eachJournal(t, func(t *testing.T, g group, h *site.Host) {
 		// These expiry times have passed when the files are loaded. Redis 7.0 has none for fields.
 		h.Admin("EVAL", `redis.call('SET', 'extended', 'v', 'PX', 500) redis.call('EXPIRE', 'extended', 9999) redis.call('HSET', 'hash', 'f', 'v')

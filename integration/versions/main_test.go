@@ -18,6 +18,7 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	fixture.UseAllServers()
 	os.Exit(fixture.Main(m))
 }
 

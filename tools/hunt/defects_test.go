@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 var (
@@ -99,6 +101,7 @@ func TestEditsFit(t *testing.T) {
 //
 // Rule: I-1, I-2, I-3, I-4, I-5, I-6, I-7, I-8, I-9, I-10, I-11, I-12, I-13, I-14, I-15, I-16.
 func TestDefectsAreFound(t *testing.T) {
+	tier.OnRequest(t)
 	selected, err := selectMutants(*mutants)
 	require.NoError(t, err)
 	for _, d := range selected {
@@ -160,7 +163,9 @@ func (d defect) inTest(t *testing.T) {
 	} else {
 		args = append(args, "-overlay", overlay(t, d, dir))
 	}
-	text, err := exec.CommandContext(ctx, "go", args...).CombinedOutput()
+	test := exec.CommandContext(ctx, "go", args...)
+	test.Env = append(os.Environ(), tier.Variable+"="+tier.NightlyTier.String()) // the test may be in any tier
+	text, err := test.CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(text), "--- FAIL: "+d.test)
 	require.Regexp(t, d.shows, string(text), "the test failed for another reason")

@@ -16,6 +16,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/testkit/scenario"
 	"gosentinel/internal/testkit/sim"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
@@ -398,6 +399,7 @@ func (w *twin) Step(now sentinel.Stamp, in sentinel.Input) []sentinel.Effect {
 //
 // Rule: S2.8.
 func TestStateIsWhole(t *testing.T) {
+	tier.Nightly(t)
 	paths, err := filepath.Glob("../../../sentinel/testdata/*.txt")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/testkit/memdisk"
+	"gosentinel/internal/testkit/tier"
 )
 
 // configAt is a rewritten file with ten masters, each failed over epoch times.
@@ -82,9 +83,9 @@ func TestUnsealedCopy(t *testing.T) {
 // Rule: R-5.
 func TestUnsealedCopyAtEveryCrashPoint(t *testing.T) {
 	old, data, later := configAt(10), configAt(11), configAt(12)
-	step := 1
-	if testing.Short() {
-		step = 7
+	step := 7
+	if tier.Includes(t, tier.SlowTier) {
+		step = 1
 	}
 	for at := 0; at < len(data); at += step {
 		require.NoError(t, checkSupersedes(data, data[:at]+old[at:]), "torn at %d", at)

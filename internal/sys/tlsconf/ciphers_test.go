@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/base/rng"
+	"gosentinel/internal/testkit/tier"
 )
 
 const mozillaIntermediate = "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES256-GCM-SHA384:ECDHE-RSA-AES256-GCM-SHA384:" +
@@ -27,9 +28,7 @@ var commonLists = []string{
 
 // Rule: C-74, R-6: a list selects those of Go's suites that openssl(1) selects.
 func TestCipherListsMatchOpenSSL(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	tier.Slow(t)
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("openssl is not installed")
 	}

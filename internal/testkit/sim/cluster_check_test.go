@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
@@ -40,9 +41,7 @@ func TestWrongOrdersAreSeen(t *testing.T) {
 //
 // Rule: CL-44, I-54.
 func TestRescueOfManyShards(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow")
-	}
+	tier.Slow(t)
 	p := NewPlan(ClusterWorlds)
 	p.Sentinels, p.Quorum, p.DownAfter = 3, 2, time.Second
 	*p.Cluster = ClusterPlan{Shards: 12, Replicas: 1, Hosts: 3, NodeTimeout: 2 * time.Second, Level: "rescue", Takeover: "always", Outage: true}

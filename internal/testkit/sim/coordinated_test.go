@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/base/rng"
+	"gosentinel/internal/testkit/tier"
 )
 
 // A coordinated failover loses no write that was acknowledged before the new
@@ -15,6 +16,7 @@ import (
 //
 // Rule: I-20, I-21, I-23, G-17, G-20, G-23, G-35, G-36.
 func TestCoordinatedLosesNothing(t *testing.T) {
+	tier.Slow(t)
 	t.Run("with FAILOVER", func(t *testing.T) { interruptCoordinated(t, false) })
 	t.Run("Redis 6.2", func(t *testing.T) { interruptCoordinated(t, true) })
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 // requireExemptions checks that the runs pass, and how many of them use each exemption. An exemption
@@ -23,9 +25,7 @@ func requireExemptions(t *testing.T, seeds []uint64, results []result, want map[
 
 // Rule: I-40, I-60.
 func TestExemptionCounts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("plays 420 simulations")
-	}
+	tier.Slow(t)
 	var seeds []uint64
 	for _, batch := range []struct{ base, runs uint64 }{{0, 100}, {SyncSeeds, 20}, {RestartSeeds, 300}} {
 		for k := range batch.runs {

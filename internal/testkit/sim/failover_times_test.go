@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/base/rng"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/quorum"
 )
 
@@ -82,6 +83,7 @@ func promotionTakes(t *testing.T, seed uint64, s switchover, proxies bool) (took
 //
 // Rule: I-43, P-21, P-23.
 func TestFailoversWithAndWithoutProxies(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	t.Logf("%-50s | %23s | %23s | %23s", "median, 95 %, most, in ms", "without proxies", "with them", "later by")
 	for k, s := range switchovers {

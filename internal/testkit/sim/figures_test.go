@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/testkit/tier"
 )
 
 // trial is one failover of the model's figures: three Sentinels, r = 1 ms,
@@ -85,6 +86,7 @@ func spread(ds []time.Duration) (median, most time.Duration) {
 //
 // Rule: L-1, L-3, L-4, L-5.
 func TestModelFigures(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	const runs = 60
 	ms := time.Millisecond
@@ -157,6 +159,7 @@ func leaderDies(t *testing.T, seed uint64, at string, silent bool) time.Duration
 //
 // Rule: E-21.
 func TestMassFigure(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	if invariant.Enabled {
 		t.Skip("it counts, and is run without -race")

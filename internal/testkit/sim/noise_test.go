@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/testkit/tier"
 )
 
 // noReplica is a world of Sentinels, of which so many are originals, whose master
@@ -50,6 +51,7 @@ const noiseTimeout = 20 * time.Second
 //
 // Rule: E-58.
 func TestNoMoreAttemptsThanOriginalsWithoutAReplica(t *testing.T) {
+	tier.Nightly(t)
 	t.Parallel()
 	for _, n := range []int{3, 5, 7} {
 		original, theirTries, theirEvents := noReplica(n, n)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/base/rng"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Ready is a promise: if a Sentinel said so at the moment when the master died,
@@ -15,6 +16,7 @@ import (
 //
 // Rule: O-32.
 func TestReadyIsAPromise(t *testing.T) {
+	tier.Slow(t)
 	ready, not := 0, 0
 	for seed := range uint64(300) {
 		r := rng.New(seed)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 var restartSeedCount = flag.Int("restart-seeds", 0, "how many random runs TestRestartSeeds plays; 0 = a fifth of -seeds, and at least 10")
@@ -21,7 +23,8 @@ func TestRestartSeeds(t *testing.T) {
 		return
 	}
 	var seeds []uint64
-	for k := range cmp.Or(*restartSeedCount, max(10, *seedCount/5)) {
+	count := countSeeds(tier.Includes(t, tier.SlowTier))
+	for k := range cmp.Or(*restartSeedCount, max(10, count/5)) {
 		seeds = append(seeds, RestartSeeds+*seedFirst%ClusterWorlds+uint64(k))
 	}
 	var sum figures
@@ -43,6 +46,7 @@ func TestRestartSeeds(t *testing.T) {
 
 // Rule: I-60, SY-2.
 func TestSeedsThatFoundFaults(t *testing.T) {
+	tier.Slow(t)
 	var seeds []uint64
 	var results []result
 	for fault, seed := range map[string]uint64{

@@ -13,14 +13,27 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 var (
-	seedCount = flag.Int("seeds", 20, "how many random worlds TestSeeds plays")
+	seedCount = flag.Int("seeds", -1, "the number of random runs of TestSeeds; -1 = 10 in the quick tier, and otherwise 100")
 	seedFirst = flag.Uint64("first", 1, "the seed of the first of them")
 	seedStep  = flag.Uint64("step", 1, "play every so many seeds: 8 from 5 on are the worlds with faults of machines")
 	seedOne   = flag.Uint64("seed", 0, "play this world only, and tell all of it")
 )
+
+// countSeeds returns -seeds, or the default of a tier. The first ten seeds include each feature that NewPlan selects by seed.
+func countSeeds(isSlowTier bool) int {
+	switch {
+	case *seedCount >= 0:
+		return *seedCount
+	case isSlowTier:
+		return 100
+	}
+	return 10
+}
 
 // Random worlds: faults, then peace.
 //
@@ -33,11 +46,12 @@ func TestSeeds(t *testing.T) {
 		return
 	}
 	var seeds []uint64
-	for k := range *seedCount {
+	count := countSeeds(tier.Includes(t, tier.SlowTier))
+	for k := range count {
 		seeds = append(seeds, *seedFirst+uint64(k)**seedStep)
 	}
 	if *seedFirst == 1 {
-		for k := range *seedCount / 4 { // one costs as much as several others
+		for k := range count / 4 { // one costs as much as several others
 			seeds = append(seeds, []uint64{ClusterWorlds, HazardWorlds}[k%2]+uint64(k/2))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/testkit/tier"
 )
 
 var slowMasters = flag.Int("slow-masters", 60, "how many masters fail over together on slow disks")
@@ -70,6 +71,7 @@ const deathsWithin = 300 * time.Millisecond
 //
 // Rule: L-6, E-21, E-40.
 func TestSlowDiskMassFigure(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	if invariant.Enabled {
 		t.Skip("it counts, and is run without -race")

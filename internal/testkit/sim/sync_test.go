@@ -9,9 +9,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
-var syncSeedCount = flag.Int("sync-seeds", 0, "how many random runs TestSyncSeeds plays; 0 = a tenth of -seeds, and at least 10")
+var syncSeedCount = flag.Int("sync-seeds", 0, "how many random runs TestSyncSeeds plays; 0 = a tenth of -seeds, and at least 3")
 
 // Random runs in synchronous mode lose no write that a client was shown, and recover when the
 // faults end. TestSeeds plays a single one with -seed.
@@ -22,7 +24,8 @@ func TestSyncSeeds(t *testing.T) {
 		return
 	}
 	var seeds []uint64
-	for k := range cmp.Or(*syncSeedCount, max(10, *seedCount/10)) {
+	count := countSeeds(tier.Includes(t, tier.SlowTier))
+	for k := range cmp.Or(*syncSeedCount, max(3, count/10)) {
 		seeds = append(seeds, SyncSeeds+*seedFirst%ClusterWorlds+uint64(k))
 	}
 	var sum figures

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/command"
 )
 
@@ -82,6 +83,7 @@ func withoutCommands(line string) string {
 // Rule: K-6.4, R-1: the same rules give the same error, the same user and the
 // same permissions as in the original.
 func TestAgainstOriginal(t *testing.T) {
+	tier.Slow(t)
 	programs := testbed.Find("")
 	if programs.Original == "" {
 		t.Skip("skipped for want of redis-sentinel (the original)")
