@@ -106,6 +106,15 @@ func TestShortSchedules(t *testing.T) {
 	}
 }
 
+// Rule: P-44, P-46.
+func TestPopWhoseReplyIsLostRunsOnce(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	g := newGroup(t, setup{programs: fixture.Programs, k: 1})
+	g.losePopReply()
+	g.finish().assertSafe(t)
+}
+
 // The control shows that the faults lose writes without the mode, and that both checks notice.
 func TestAsynchronousModeFailsTheChecks(t *testing.T) {
 	t.Parallel()
@@ -190,6 +199,7 @@ func runRandomSchedule(t *testing.T, s setup, faultCount int) *result {
 	g := newGroup(t, s)
 	procedures := []func(){
 		g.restartAll,
+		g.losePopReply,
 		func() { g.replaceMember(true) },
 		func() { g.replaceMember(false) },
 	}

@@ -251,7 +251,7 @@ func serverAtMaxClients(t *testing.T, d *deployment) {
 }
 
 // CLIENT UNBLOCK crashes Redis 6.2 and 7.0 if a write pause has postponed the command, so the
-// proxy must end the pop in another way.
+// proxy must not send it. Without a reply to the pop, it then closes the client.
 //
 // Rule: P-44.
 func TestSwitchoverWithAPausedPop(t *testing.T) {
@@ -267,7 +267,8 @@ func TestSwitchoverWithAPausedPop(t *testing.T) {
 	must(t)(d.sentinel.Do("SENTINEL", "FAILOVER", "mm"))
 	fixture.Until(t, patience, d.shards[0][1].IsMaster)
 	d.connect(t).expect("1", "RPUSH jobs a")
-	c.expectNext("[jobs a]")
+	c.expectClosed()
+	d.connect(t).expect("[a]", "LRANGE jobs 0 -1")
 	// The Sentinel closes all connections when it demotes the old master, so one attempt is not enough.
 	fixture.Until(t, patience, func() error { return old.Follows(d.shards[0][1].Addr()) })
 }

@@ -26,8 +26,8 @@ var stateCases = map[string]stateCase{
 	"ZSCAN":                       cursorSurvives("ZSCAN {b}zset", "ZADD {b}zset"),
 	"tracking prefixes":           trackingPrefixesSurvive,
 	"tracked key":                 trackedKeyIsInvalidated,
-	"BLPOP":                       blockedPopSurvives(""),
-	"BLPOP without CLIENT":        blockedPopSurvives("-@dangerous"),
+	"BLPOP":                       blockedPopRunsOnce("", false),
+	"BLPOP without CLIENT":        blockedPopRunsOnce("-@dangerous", true),
 	"XREAD":                       blockedStreamReadSurvives,
 	"large SUBSCRIBE":             largeSubscriptionSurvives,
 	"keyspace notifications":      notificationsSurvive,
@@ -174,7 +174,9 @@ func trackedKeyIsInvalidated(t *testing.T, d *deployment, switchover func()) {
 	require.Contains(t, []string{"[invalidate nil]", "[invalidate [{b}tracked]]"}, c.read())
 }
 
-func blockedPopSurvives(rules string) stateCase {
+// Without CLIENT UNBLOCK, the old master may close the connection without a reply. The proxy then
+// cannot know that nothing was popped.
+func blockedPopRunsOnce(rules string, mayClose bool) stateCase {
 	return func(t *testing.T, d *deployment, switchover func()) {
 		user := d.addUser(t, rules)
 		c, list := d.login(t, user), "{b}list:"+user
@@ -182,7 +184,12 @@ func blockedPopSurvives(rules string) stateCase {
 		d.awaitBlocked(t, user, 1)
 		switchover()
 		d.connect(t).expect("2", "RPUSH", list, "first", "second")
-		c.expectNext("[" + list + " first]")
+		reply := c.readOrClosed()
+		if mayClose && reply == connectionClosed {
+			d.connect(t).expect("[first second]", "LRANGE", list, "0", "-1")
+			return
+		}
+		require.Equal(t, "["+list+" first]", reply)
 		c.expect("[second]", "LRANGE", list, "0", "-1")
 	}
 }

@@ -162,10 +162,15 @@ func (s *session) repeatUnconfirmed() {
 		return
 	}
 	for _, r := range slices.Clone(pending) {
-		if s.sock.Open() && r.state == done && r.conn != nil && !r.local && r.conn.upstream.retired && r.exposesData(r.conn.upstream) {
-			r.reply = r.reply[:0]
-			s.resend(r, true)
+		isUnconfirmed := r.state == done && r.conn != nil && !r.local && r.conn.upstream.retired && r.exposesData(r.conn.upstream)
+		if !s.sock.Open() || !isUnconfirmed {
+			continue
 		}
+		if r.writes && !r.poppedNothing() {
+			s.abort()
+			return
+		}
+		s.resend(r, true)
 	}
 }
 

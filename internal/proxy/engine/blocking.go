@@ -127,12 +127,19 @@ func (c *conn) unblock() {
 }
 
 // retire closes a connection to a node that has left the topology. A blocked pop can move to the
-// new master only if the old one has popped nothing. The proxy shuts down its side and reads on:
-// an end of stream without a reply proves that for the time before the promotion.
+// new master only if the old one replies that it has popped nothing, as it does when it is demoted.
+// The proxy waits briefly for that reply.
 func (c *conn) retire() {
-	if r := c.blocked(); r != nil && r.writes && r.blocks != blocksOpaquely && c.head == len(c.pending)-1 && c.upstream.leaving() {
-		c.closeWrite()
+	r := c.blocked()
+	isBlockedPop := r != nil && r.writes && r.blocks != blocksOpaquely && c.head == len(c.pending)-1
+	if isBlockedPop && c.upstream.leaving() {
+		c.closeSoon()
 		return
 	}
 	c.lose()
+}
+
+// poppedNothing reports whether the reply to r proves that a blocking command had no effect.
+func (r *request) poppedNothing() bool {
+	return r.blocks != notBlocking && r.blocks != blocksOpaquely && isNull(r.reply) && !r.streamed
 }

@@ -68,8 +68,8 @@ type conn struct {
 	unconfirmed int
 
 	unblockSent, unblocking bool
-	closeBy                 time.Duration // set once the proxy has shut down its side
-	hungUp                  bool          // it has done so because the owner has
+	closeBy                 time.Duration // when the proxy stops waiting for a last reply; 0 = it is not closing
+	hungUp                  bool          // the proxy has shut down its side, because the owner has
 
 	writer  *session // the last client that wrote on it, while that client has a mark for it
 	wroteAt time.Duration
@@ -258,11 +258,10 @@ func (c *conn) broken() {
 	})
 }
 
-// closeWrite shuts down the proxy's side, and gives the server connectTimeout to reply or close.
-func (c *conn) closeWrite() {
+// closeSoon gives the server connectTimeout to reply or close.
+func (c *conn) closeSoon() {
 	c.closeBy = c.worker.now + connectTimeout
 	c.worker.active = true
-	c.worker.loop.CloseWrite(&c.sock)
 }
 
 // lose closes c and lets its requests and its owner recover.
@@ -271,7 +270,7 @@ func (c *conn) lose() {
 		return
 	}
 	c.rememberLoss()
-	owner, planned := c.owner, c.upstream.leaving() && (c.closeBy == 0 || c.sock.Ended)
+	owner, planned := c.owner, c.upstream.leaving()
 	pending := c.pending[c.head:]
 	c.pending, c.head = nil, 0
 	if owner != nil {

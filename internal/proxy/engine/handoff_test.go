@@ -147,7 +147,10 @@ func TestHotRestartKeepsBlockedClients(t *testing.T) {
 		}
 		other := h.newServer()
 		next.route(other)
-		other.expect("BLPOP a 0").reply(ok)
+		if h.topology == cluster {
+			pop.reply(unblocked)
+		}
+		other.expectRetry("BLPOP a 0").reply(ok)
 		c.expect(ok)
 	})
 }

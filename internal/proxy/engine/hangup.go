@@ -40,7 +40,8 @@ func (s *session) forwardHangUp() {
 		r := c.blocked()
 		if r != nil && r.wait == nil && c.pending[c.head] == r && c.closeBy == 0 {
 			c.hungUp = true
-			c.closeWrite()
+			c.closeSoon()
+			c.worker.loop.CloseWrite(&c.sock)
 		}
 	}
 }

@@ -270,10 +270,10 @@ func (r *randomRun) serveOne(s *server, faults bool) {
 	s.calls = s.calls[1:]
 	fault := r.IntN(40)
 	switch keys := keysOf(strings.Fields(strings.ReplaceAll(c.text, ";", ""))); {
-	case c.conn.fd < 0 && (c.args[0] == "BLPOP" || fault < 20): // lost with its connection
+	case c.conn.fd < 0 && fault < 20: // lost with its connection
 	case !faults || fault > 4:
 		c.reply(r.execute(c, c.text))
-	case fault == 0 && c.args[0] != "BLPOP":
+	case fault == 0:
 		reply := r.execute(c, c.text)
 		c.replyPart(reply[:r.IntN(len(reply))]).conn.close()
 	case fault == 1 && r.topology == cluster && len(keys) > 0 && c.args[0] != "COMMAND":

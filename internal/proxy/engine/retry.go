@@ -123,7 +123,7 @@ func (s *session) replied(r *request) {
 	if r.upload && s.upload != nil {
 		defer c.lose() // the server has replied early, and will not get the rest
 	}
-	if c.hungUp {
+	if c.closeBy > 0 {
 		defer c.lose() // it can carry no further request
 	}
 	if r.replies > 1 && hasPrefix(r.reply, replyOK) && hasPrefix(r.reply[r.lastReply:], "-ERR unknown command") {
@@ -146,8 +146,8 @@ func (s *session) replied(r *request) {
 	}
 	s.window = min(s.window+1, maxWindow)
 	switch {
-	case r.blocks != notBlocking && r.blocks != blocksOpaquely && isNull(r.reply) && !r.streamed:
-		if s.worker.uncount(r); c.unblockSent { // nothing was popped
+	case r.poppedNothing():
+		if s.worker.uncount(r); c.unblockSent {
 			s.interrupted(r)
 		}
 	case r.writes:
@@ -223,13 +223,20 @@ func (s *session) lost(r *request, planned bool) {
 		s.endBlocked(r)
 		return
 	}
+	// No way in which a connection ends proves that a write was not executed. After a crash or
+	// CLIENT KILL, even an orderly close can lack a reply that the server had produced.
+	if r.writes {
+		s.abort()
+		return
+	}
 	s.resend(r, planned)
 }
 
-// resend arranges to send r again without its reply, or closes the client if that is unsafe.
+// resend arranges to send a request again that has changed nothing, or closes the client if it cannot be repeated.
 func (s *session) resend(r *request, planned bool) {
-	interruptible := r.blocks != notBlocking && r.blocks != blocksOpaquely && (!r.writes || planned && len(r.reply) == 0)
-	if r.losses++; r.streamed || r.upload || r.writes && !interruptible || r.losses > maxLosses && !planned {
+	r.losses++
+	keepsFailing := r.losses > maxLosses && !planned
+	if r.streamed || r.upload || keepsFailing {
 		s.abort()
 		return
 	}
@@ -245,7 +252,7 @@ func (s *session) resend(r *request, planned bool) {
 	r.dedicated = r.dedicated || r.losses > 1 && r.identity == nil && !r.shared
 	if r.via != nil {
 		r.detach(r)
-	} else if interruptible {
+	} else if r.blocks != notBlocking && r.blocks != blocksOpaquely {
 		s.interrupted(r)
 	}
 	s.worker.wake(s)

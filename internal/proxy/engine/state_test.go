@@ -269,26 +269,43 @@ func TestBlockedPopMovesOnlyIfNothingWasPopped(t *testing.T) {
 		oldMaster func(*harness, *call)
 		moves     bool
 	}{
-		"closes":  {func(_ *harness, pop *call) { pop.conn.close() }, true},
-		"replies": {func(_ *harness, pop *call) { pop.reply(ok).conn.close() }, false},
-		"hangs":   {func(h *harness, _ *call) { h.advance(2 * holdTime) }, false},
+		"is demoted": {func(_ *harness, pop *call) { pop.reply(unblocked) }, true},
+		"closes":     {func(_ *harness, pop *call) { pop.conn.close() }, false},
+		"replies":    {func(_ *harness, pop *call) { pop.reply(ok).conn.close() }, false},
+		"hangs":      {func(h *harness, _ *call) { h.advance(2 * holdTime) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			each(t, writable, func(t *testing.T, h *harness, s *server) {
-				s.keepHalfClosed, s.scripted["CLIENT"] = true, noPerm
+				s.scripted["CLIENT"] = noPerm
 				c := h.connect().send("BLPOP a 0")
 				pop, next := s.expect("BLPOP a 0"), h.newServer()
 				h.route(next)
-				pop.conn.awaitClose()
 				next.expectNothing()
 				if test.oldMaster(h, pop); !test.moves {
 					c.expect(closed)
 					return
 				}
-				next.expect("BLPOP a 0").reply(ok)
+				next.expectRetry("BLPOP a 0").reply(ok)
 				c.expect(ok)
 			})
 		})
+	}
+}
+
+// Writes are also held when a partition keeps the proxy from renewing its lease.
+//
+// Rule: P-44, P-46.
+func TestPopIsNotRepeatedIfItsConnectionEndsWhileWritesAreHeld(t *testing.T) {
+	for _, command := range []string{"BLPOP a 0", "BLPOP a 60", "XREADGROUP GROUP g c BLOCK 0 STREAMS a >"} {
+		h, s := start(t, master)
+		s.scripted["CLIENT"] = noPerm
+		c := h.connect().send(command)
+		pop := s.expect(command)
+		h.holdWrites(s)
+		pop.conn.close()
+		h.route(s)
+		s.expectNothing()
+		c.expect(closed)
 	}
 }
 

@@ -300,7 +300,12 @@ func TestInterruptedPopIsRepeatedInSynchronousMode(t *testing.T) {
 			s.role = "slave"
 			pop.reply(unblocked)
 		},
-		"the master is replaced": func(*harness, *server, *call) {},
+		"its null reply is not confirmed": func(h *harness, s *server, pop *call) {
+			s.stream.replicas[0].stalled = true
+			s.stream.write()
+			pop.reply(nullArray)
+			h.advance(barrierPause)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, s, _ := startSync(t)
