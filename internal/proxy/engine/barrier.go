@@ -59,7 +59,7 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 		}
 		return s.pace(r, b)
 	case commit.Refuse:
-		r.complete(errorReply(b.Health(w.now).Problem.Text + suffixNotExecuted))
+		r.decline(errorReply(b.Health(w.now).Problem.Text + suffixNotExecuted))
 		return false
 	case commit.NeedsLease:
 		w.outdated = true

@@ -401,3 +401,25 @@ func TestRefusedWriteWithoutAReplyClosesTheClient(t *testing.T) {
 	h.advance(holdTime)
 	c.expect(closed)
 }
+
+// Rule: P-46, P-61.
+func TestDeclinedWriteWithoutAReplyClosesTheClient(t *testing.T) {
+	t.Run("too few replicas", func(t *testing.T) {
+		h, s, _ := startSync(t)
+		c := h.connect().send("CLIENT REPLY OFF")
+		s.stream.replicas = nil
+		c.send("SET a 1")
+		h.advance(2 * holdTime)
+		h.advance(2 * holdTime)
+		c.expect(closed)
+	})
+	t.Run("the server is full", func(t *testing.T) {
+		h, s := start(t, master)
+		c := h.connect().send("CLIENT REPLY OFF")
+		s.scripted["ROLE"] = "-ERR max number of clients reached\r\n"
+		s.disconnect()
+		c.send("SET a 1")
+		h.advance(2 * holdTime)
+		c.expect(closed)
+	})
+}

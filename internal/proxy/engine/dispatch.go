@@ -210,7 +210,7 @@ func (s *session) transmit(c *conn, r *request) {
 func (s *session) unconnected(u *upstream, r *request) bool {
 	switch {
 	case s.worker.now < u.retryAt && u.rejection != "":
-		r.complete(u.rejection)
+		r.decline(u.rejection)
 		return true
 	case s.worker.now < u.retryAt || !u.Addr.IsValid():
 		return s.wait(r, u)
@@ -224,7 +224,7 @@ func (s *session) unconnected(u *upstream, r *request) bool {
 // rejected handles a request whose connection the server has turned down.
 func (s *session) rejected(r *request, why *rejection) bool {
 	r.awaiting = nil
-	r.complete(why.reply)
+	r.decline(why.reply)
 	if why.fatal && r.identity == nil {
 		// The server no longer accepts the client's user, database or modes.
 		s.ending = true
@@ -254,7 +254,7 @@ func (s *session) expired() bool {
 // wait parks the session, or completes r with an error if the hold time is over.
 func (s *session) wait(r *request, u *upstream) bool {
 	if s.expired() && !s.followsKeptReply(r) {
-		r.complete(s.unavailable(r, u))
+		r.decline(s.unavailable(r, u))
 		return true
 	}
 	s.park()

@@ -70,7 +70,7 @@ func (s *session) release() (finished bool) {
 			s.writePart(r)
 		} else if !r.silent && len(reply) > 0 {
 			s.worker.loop.WriteShared(&s.sock, reply)
-		} else if r.writes && !r.streamed && s.hidesRefusal(reply[min(r.lastReply, len(reply)):]) {
+		} else if r.writes && !r.streamed && s.hidesRefusal(r, reply[min(r.lastReply, len(reply)):]) {
 			s.abort()
 			break
 		}
@@ -106,11 +106,13 @@ func (r *request) streamable() bool {
 	return large && r.received+1 >= r.replies && r.group == nil && (r.finish == nil || r.beforePart != nil)
 }
 
-// hidesRefusal reports whether a reply that CLIENT REPLY suppresses says that a failover kept a
-// write from being executed. Only a closed connection can then show the client that it was lost.
+// hidesRefusal reports whether a reply that CLIENT REPLY suppresses says that the proxy or a failover
+// kept a write from being executed. Only a closed connection can then show the client that it was lost.
 //
 // Rule: P-46, P-61.
-func (s *session) hidesRefusal(reply []byte) bool { return s.temporary(reply) || isRedirection(reply) }
+func (s *session) hidesRefusal(r *request, reply []byte) bool {
+	return r.declined || s.temporary(reply) || isRedirection(reply)
+}
 
 // leaseCovers reports whether a reply may be released. The reply to a write needs a lease that
 // is valid now, after the reply was read: no other master can then have been promoted before

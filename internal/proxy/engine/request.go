@@ -88,6 +88,7 @@ type request struct {
 	counted   bool          // in worker.inflightWrites
 	streamed  bool          // the client has part of the reply
 	local     bool          // the proxy produced the reply
+	declined  bool          // that reply says that no server could take the request
 	sharesRaw bool          // raw belongs to a later request of its group
 	charged   int           // bytes counted in session.buffered
 }
@@ -154,6 +155,12 @@ func (r *request) complete(reply string) {
 	r.markAnswered()
 	r.local = true
 	r.session.worker.uncount(r)
+}
+
+// decline completes a valid request that the proxy could not pass to a server.
+func (r *request) decline(reply string) {
+	r.complete(reply)
+	r.declined = true
 }
 
 func (r *request) discardReply() {
