@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -418,6 +419,9 @@ func (c *conn) has(sub subscription) bool {
 func (s *session) wantsMessage(c *conn, words [][]byte) bool {
 	name := words[len(words)-1]
 	switch {
+	case string(words[0]) == "pmessage" && string(name) == syncrep.Channel:
+		// A client that sends a command for each message would cause the next barrier, forever.
+		return false
 	case !s.sharded() || s.state == nil || c.upstream == s.state.home || c == s.state.formerHome:
 		return true
 	case string(words[0]) == "message" && len(words) > 1:

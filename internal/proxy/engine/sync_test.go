@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/rules/syncrep"
 )
 
 // barrierPause is long enough for the engine to repeat a barrier that confirmed nothing.
@@ -319,4 +320,14 @@ func TestInterruptedPopIsRepeatedInSynchronousMode(t *testing.T) {
 			c.expect(popped)
 		})
 	}
+}
+
+// Rule: SY-3.
+func TestPatternSubscriberGetsNoBarrierMessages(t *testing.T) {
+	h, s, _ := startSync(t)
+	c := h.connect().send("PSUBSCRIBE *")
+	c.expect(confirmation("psubscribe", "*", 1))
+	conn := s.subscriber("psubscribe *")
+	conn.push("pmessage", "*", syncrep.Channel, "")
+	c.expect(conn.push("pmessage", "*", "news", "hi"))
 }
