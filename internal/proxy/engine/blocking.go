@@ -91,8 +91,13 @@ func (s *session) interrupted(r *request) {
 	r.discardReply()
 	r.markForRetry()
 	r.refusal, s.retrying = nil, true
-	if c := r.conn; c.owner == s {
-		c.lose() // a late CLIENT UNBLOCK must not end another command
+}
+
+// forgetUnblock makes an idle connection ordinary again once its CLIENT UNBLOCK has been executed.
+// Until then, that command could end the next pop, whose null reply is therefore no timeout.
+func (c *conn) forgetUnblock() {
+	if c.idle() && !c.unblocking {
+		c.unblockSent = false
 	}
 }
 

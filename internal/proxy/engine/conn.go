@@ -324,6 +324,7 @@ func (c *conn) unregister() {
 //
 // Rule: P-43.
 func (c *conn) recycle() {
+	c.forgetUnblock()
 	if c.upstream.retired || c.tainted && c.marks == 0 || c.modes > 0 || c.unblockSent {
 		c.close()
 		return

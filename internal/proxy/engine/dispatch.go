@@ -158,6 +158,7 @@ func (s *session) private() bool {
 
 func (s *session) transmit(c *conn, r *request) {
 	w := s.worker
+	c.forgetUnblock()
 	if len(r.scripts) > 0 && r.via == nil {
 		c.loadScripts(r.scripts)
 	}

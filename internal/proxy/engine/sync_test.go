@@ -331,3 +331,23 @@ func TestPatternSubscriberGetsNoBarrierMessages(t *testing.T) {
 	conn.push("pmessage", "*", syncrep.Channel, "")
 	c.expect(conn.push("pmessage", "*", "news", "hi"))
 }
+
+// Each change of the members holds writes briefly.
+//
+// Rule: P-44.
+func TestBlockedPopKeepsItsConnectionIfTheMasterStays(t *testing.T) {
+	const command = "BLPOP a 60"
+	h, s, _ := startSync(t)
+	c := h.connect().send(command)
+	pop := s.expect(command)
+	h.holdWrites(s)
+	pop.reply(nullArray)
+	s.expect("CLIENT UNBLOCK " + strconv.Itoa(pop.conn.id)).reply(integer(1))
+	h.route(s)
+	again := s.expectRetry(command)
+	require.Same(t, pop.conn, again.conn)
+
+	again.reply(nullArray) // its timeout
+	h.advance(barrierPause)
+	c.expect(nullArray)
+}
