@@ -41,6 +41,8 @@ type conn struct {
 	inFrame bool
 	// progressAt is when it last received data, or was given a request while idle.
 	progressAt time.Duration
+	// usedAt is when it was opened or last completed a client's request. The proxy's own checks do not count.
+	usedAt time.Duration
 	// partlyAnswered says that requests were still pending after the latest reply; see nudge.
 	partlyAnswered bool
 	// needsProbe says that a command which needs a barrier has been sent since the last probe.
@@ -191,6 +193,7 @@ func (c *conn) finish(r *request) {
 	c.pending[c.head] = nil
 	c.head++
 	if r.session != nil {
+		c.usedAt = c.worker.now
 		r.session.replied(r)
 		return
 	}
@@ -329,7 +332,6 @@ func (c *conn) recycle() {
 		c.close()
 		return
 	}
-	c.progressAt = c.worker.now
 	c.pool.idle = append(c.pool.idle, c)
 	c.worker.changed = c.worker.changed || len(c.worker.waiting) > 0 && c.upstream.rejection != ""
 }
@@ -359,7 +361,7 @@ func (c *conn) sweep() {
 	case c.owner != nil || c.marks > 0 && c.lane != dedicated || c.lane == barrierLane:
 	case c.marks > 0 && c.uncounted && now >= c.wroteAt+idleTime/2:
 		c.countReplicas(countSlices)
-	case c.tainted && c.marks == 0 || now >= c.progressAt+idleTime && c.surplus():
+	case c.tainted && c.marks == 0, now >= c.usedAt+idleTime && c.surplus():
 		c.close()
 	}
 }

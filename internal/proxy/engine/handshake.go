@@ -90,7 +90,7 @@ func (u *upstream) isConnecting() bool {
 func (p *pool) register(sock sockets.Socket, l lane) *conn {
 	u := p.upstream
 	w := u.worker
-	c := &conn{sock: sock, worker: w, upstream: u, addr: u.Addr, lane: l, openedAt: w.tick(), progressAt: w.now, index: len(w.conns)}
+	c := &conn{sock: sock, worker: w, upstream: u, addr: u.Addr, lane: l, openedAt: w.tick(), progressAt: w.now, usedAt: w.now, index: len(w.conns)}
 	var err error
 	if c.place, err = w.loop.Add(c); err != nil {
 		sock.Close()

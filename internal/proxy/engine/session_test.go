@@ -453,3 +453,23 @@ func TestUploadBehindUnreadRepliesIsBuffered(t *testing.T) {
 	}
 	c.expect(ok)
 }
+
+// The proxy checks its other connections whenever the server closes one, as it does after `timeout`.
+//
+// Rule: P-45.
+func TestHealthChecksDoNotKeepSurplusConnections(t *testing.T) {
+	h, s := start(t, master)
+	for range 12 {
+		h.connect().send("BLPOP a 0")
+	}
+	var last *call
+	for range 12 {
+		last = s.expect("BLPOP a 0").reply(nullArray)
+	}
+	h.advance(25 * time.Second)
+	checks := s.count("ROLE")
+	last.conn.close()
+	require.Greater(t, s.count("ROLE"), checks)
+	h.advance(6 * time.Second)
+	require.Len(t, s.open(), 8+1) // and the one that asked for the catalogue
+}
