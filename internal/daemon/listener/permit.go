@@ -66,6 +66,7 @@ func (s *Server) Permit(who Caller, commands ...[]string) error {
 		}
 		if why, _ := user.Check(cmd, args); why != acl.ReasonNone {
 			s.stats.deniedCmd.Add(1)
+			cmd = user.Missing(cmd, args)
 			deny(why, cmd.FullName)
 			return errors.New(acl.DeniedText(user, cmd, why))
 		}

@@ -95,6 +95,7 @@ func (c *client) denied(cmd *command.Command, args [][]byte) string {
 	if why == acl.ReasonNone {
 		why = acl.ReasonCommand // the session has ended, or was given the right in this moment
 	}
+	cmd = user.Missing(cmd, args)
 	object := cmd.FullName
 	switch why {
 	case acl.ReasonChannel:

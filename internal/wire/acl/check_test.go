@@ -215,3 +215,33 @@ func BenchmarkCheck(b *testing.B) {
 		change.User.Check(c, args)
 	}
 }
+
+// Rule: K-2.25.
+func TestNestedWritesNeedASecondPermission(t *testing.T) {
+	for _, tc := range []struct{ rules, request, missing string }{
+		{"+sentinel|cluster", "sentinel cluster c", ""},
+		{"+sentinel|cluster", "sentinel cluster monitor", ""},
+		{"+sentinel|cluster", "sentinel cluster c Monitor 192.0.2.1 1 1", "sentinel|monitor"},
+		{"+sentinel|cluster", "sentinel cluster c mon\u0131tor 192.0.2.1 1 1", "sentinel|monitor"},
+		{"+sentinel|cluster +sentinel|monitor", "sentinel cluster c MONITOR 192.0.2.1 1 1", ""},
+		{"+sentinel|cluster +sentinel|monitor", "sentinel cluster c FORGET id", "sentinel|forget"},
+		{"+sentinel|forget", "sentinel cluster c FORGET id", "sentinel|cluster"},
+		{"+@all -sentinel|forget", "sentinel cluster c FORGET id", "sentinel|forget"},
+		{"+sentinel|sync", "sentinel sync m", ""},
+		{"+sentinel|sync", "sentinel sync m NOTICE", "sentinel|is-master-down-by-addr"},
+	} {
+		table := command.NewTable()
+		users := New(table, true)
+		_, err := users.SetUser("u", strings.Fields(tc.rules))
+		require.NoError(t, err)
+		denied, err := users.DryRun("u", bytes.Fields([]byte(tc.request)))
+		require.NoError(t, err)
+		if tc.missing == "" {
+			require.Empty(t, denied, "%+v", tc)
+			continue
+		}
+		require.Equal(t, "User u has no permissions to run the '"+tc.missing+"' command", denied)
+		cmd := table.Must("sentinel|" + strings.Fields(tc.request)[1])
+		require.False(t, users.User("u").ByCommandAlone(cmd), "a connection must not remember the result of a read")
+	}
+}

@@ -286,6 +286,9 @@ func (s *selector) check(c *command.Command, args [][]byte) (why Reason, arg int
 	if !s.allows(c) && !s.allowsFirstArg(c, args) {
 		return ReasonCommand, 0
 	}
+	if second := c.AlsoNeeds(args); second != nil && !s.allows(second) {
+		return ReasonCommand, 0
+	}
 	if s.allChannels || c.Flags&command.PubSub == 0 {
 		return ReasonNone, 0
 	}
@@ -321,7 +324,7 @@ func (s *selector) allows(c *command.Command) bool {
 
 // byCommandAlone tells whether check does not look at the arguments of c.
 func (s *selector) byCommandAlone(c *command.Command) bool {
-	return c.Flags&command.PubSub == 0 && len(s.firstArgs[c.ID]) == 0
+	return c.Flags&command.PubSub == 0 && len(s.firstArgs[c.ID]) == 0 && len(c.Actions) == 0
 }
 
 func (s *selector) allowsFirstArg(c *command.Command, args [][]byte) bool {

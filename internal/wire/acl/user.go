@@ -144,6 +144,19 @@ func (u *User) Check(c *command.Command, args [][]byte) (why Reason, arg int) {
 	return why, arg
 }
 
+// Missing returns the command whose permission u lacks, for a request that Check has refused.
+func (u *User) Missing(c *command.Command, args [][]byte) *command.Command {
+	second := c.AlsoNeeds(args)
+	if second == nil {
+		return c
+	}
+	// Without its arguments, the request needs only the permission of c.
+	if why, _ := u.Check(c, nil); why != ReasonNone {
+		return c
+	}
+	return second
+}
+
 // ByCommandAlone tells whether Check says the same of every request for c,
 // whatever its arguments. Only then may what it said be remembered.
 //

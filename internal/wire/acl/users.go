@@ -202,7 +202,7 @@ func (us *Users) DryRun(name string, args [][]byte) (denied string, err error) {
 	case ReasonChannel:
 		return fmt.Sprintf("User %s has no permissions to access the '%s' channel", name, args[arg]), nil
 	}
-	return fmt.Sprintf("User %s has no permissions to run the '%s' command", name, c.FullName), nil
+	return fmt.Sprintf("User %s has no permissions to run the '%s' command", name, u.Missing(c, args).FullName), nil
 }
 
 // replace makes users all there are; a fresh `default` is added if it is

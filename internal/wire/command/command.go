@@ -45,6 +45,34 @@ type Command struct {
 	Docs        Docs
 	Subcommands []*Command // by name; empty for a plain command
 	help        string     // what Help says of the subcommands
+	// Actions are the nested subcommands that write, of a command that otherwise reads.
+	Actions []Action
+}
+
+// Action is a nested subcommand that needs the permission of a second command. ACL rules cannot name
+// it, so allowing its command for reading would otherwise allow it too.
+//
+// Rule: K-2.25.
+type Action struct {
+	Word  string // lower case; it follows the name of the master or cluster
+	Needs *Command
+}
+
+// actionPosition is the index of an Action's word in a request: SENTINEL <subcommand> <name> <action>.
+const actionPosition = 3
+
+// AlsoNeeds returns the second command whose permission a request for c needs, or nil.
+func (c *Command) AlsoNeeds(args [][]byte) *Command {
+	if len(args) <= actionPosition {
+		return nil
+	}
+	for _, action := range c.Actions {
+		// The handlers compare with strings.ToUpper or EqualFold, which also accept some non-ASCII letters.
+		if strings.EqualFold(strings.ToUpper(string(args[actionPosition])), action.Word) {
+			return action.Needs
+		}
+	}
+	return nil
 }
 
 // Canonical is the command whose permission this one has: that of which it is

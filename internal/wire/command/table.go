@@ -48,6 +48,9 @@ func NewTable() *Table {
 	for alias, of := range aliases() { // the order does not matter
 		t.Must(alias).AliasOf = t.Must(of)
 	}
+	t.Must("sentinel|cluster").Actions = []Action{{"monitor", t.Must("sentinel|monitor")}, {"forget", t.Must("sentinel|forget")}}
+	// A notice can replace the synchronous record, so only a user that may request votes can send one.
+	t.Must("sentinel|sync").Actions = []Action{{"notice", t.Must("sentinel|is-master-down-by-addr")}}
 	return t
 }
 
