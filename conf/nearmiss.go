@@ -96,40 +96,64 @@ func looksLikeValues(name string, values []string) bool {
 var proxyOptionStems = strings.Fields(`listen read-only-listen master sentinel cluster cross-slot map hold lease drain max-clients
 	client-buffer total-buffer threads control http tls idle-timeout unixsocketperm refuse-when-isolated`)
 
-// warnUnknownSetting reports a #gosentinel line whose name a later version may know.
-func (l *loader) warnUnknownSetting(typed string) {
-	invisible := syntax.InvisibleHint(typed)
-	end := strings.IndexFunc(typed, func(r rune) bool { return r == '=' || isGap(r) })
-	hasValue := end >= 0
-	if hasValue {
-		typed = typed[:end] // the value may be secret
+// unknownSetting is the name of a #gosentinel line that this version does not know.
+type unknownSetting struct {
+	typed     string // up to a value that is attached to it, which may be secret
+	name      string // typed, with its usual mistakes corrected
+	hasValue  bool
+	invisible string // the hint about an invisible character in the word
+}
+
+func newUnknownSetting(word string) unknownSetting {
+	u := unknownSetting{typed: word, invisible: syntax.InvisibleHint(word)}
+	if end := strings.IndexFunc(word, func(r rune) bool { return r == '=' || isGap(r) }); end >= 0 {
+		u.typed, u.hasValue = word[:end], true
 	}
-	name := strings.TrimPrefix(strings.ReplaceAll(strings.TrimSuffix(lower(typed), ":"), "_", "-"), ownOption)
-	hint := ""
-	switch meant := syntax.Nearest(name, ownNames()); {
-	case invisible != "":
-		hint = invisible
-	case meant != "" && hasValue:
-		hint = "write '" + ownPrefix + " " + meant + " <value>', without '='"
+	u.name = strings.TrimPrefix(strings.ReplaceAll(strings.TrimSuffix(lower(u.typed), ":"), "_", "-"), ownOption)
+	return u
+}
+
+func (u unknownSetting) hint() string {
+	switch meant := syntax.Nearest(u.name, ownNames()); {
+	case u.invisible != "":
+		return u.invisible
+	case meant != "" && u.hasValue:
+		return "write '" + ownPrefix + " " + meant + " <value>', without '='"
 	case meant != "":
-		hint = "did you mean '" + meant + "'?"
-	case slices.Contains(subNames(), name):
-		hint = "did you mean 'sentinel " + name + "'?"
-	case isKnownDirective(name):
-		hint = "write '" + name + "' without the prefix"
+		return "did you mean '" + meant + "'?"
+	case slices.Contains(subNames(), u.name):
+		return "did you mean 'sentinel " + u.name + "'?"
+	case isKnownDirective(u.name):
+		return "write '" + u.name + "' without the prefix"
+	case nearSecurityDirective(u.name) != "":
+		return "did you mean '" + intendedDirective(u.name) + "'?"
 	}
-	shown := ownPrefix + " " + typed
+	return ""
+}
+
+// unknownOwn handles a #gosentinel line whose name a later version may know. It returns the error
+// message, or "" if the line is kept with a warning.
+//
+// Rule: C-131.
+func (l *loader) unknownOwn(word string) string {
+	u := newUnknownSetting(word)
+	// An invisible character can cut the name short, so the whole word is compared too.
+	if nearSecurityDirective(u.name) != "" || (u.invisible != "" && nearSecurityDirective(lower(word)) != "") {
+		return msgBadDirective
+	}
+	shown := ownPrefix + " " + u.typed
 	if !strings.HasPrefix(Redact(l.here.text()), shown) {
 		shown = Redact(shown) // the name may have a secret attached
 	}
-	if hasValue {
+	if u.hasValue {
 		shown += "..."
 	}
-	text := "Unknown setting '" + shown + "' is ignored"
+	text, hint := "Unknown setting '"+shown+"' is ignored", u.hint()
 	l.all.warn(l.here, codeNewer, text)
 	l.all.suggest(hint)
 	if hint != "" {
 		text += " (" + hint + ")"
 	}
 	l.cfg.Log = append(l.cfg.Log, LogLine{Level: '#', Text: text, Ours: true})
+	return ""
 }

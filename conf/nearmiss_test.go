@@ -67,12 +67,12 @@ func TestOrdinaryCommentsAreNotReported(t *testing.T) {
 // Rule: O-75.
 func TestUnknownSettingsGetAHint(t *testing.T) {
 	for line, want := range map[string]string{
-		"#gosentinel hello-secret\u00a0hunter2":           "U+00A0",
+		"#gosentinel trace\u00a0x":                        "U+00A0",
 		"#gosentinel htpp yes":                            "did you mean 'http'?",
 		"#gosentinel gosentinel-max-lag mymaster 1":       "did you mean 'max-lag'?",
 		"#gosentinel down-after-milliseconds mymaster 10": "did you mean 'sentinel down-after-milliseconds'?",
-		"#gosentinel requirepass hunter2":                 "without the prefix",
-		"#gosentinel hello-secret=hunter2":                "without '='",
+		"#gosentinel logfile x":                           "without the prefix",
+		"#gosentinel trace=x":                             "without '='",
 	} {
 		log, r := warnings(t, line)
 		assert.Contains(t, log, want)

@@ -253,8 +253,8 @@ func ownWords(line string) []string {
 	return words
 }
 
-// own applies such a line, or queues one about a master or a cluster. A name that we do
-// not know is left to a later version, with a warning.
+// own applies such a line, or queues one about a master or a cluster. An unknown name
+// is left to a later version with a warning, unless it resembles a security directive.
 func (l *loader) own(line string) string {
 	words, ok := syntax.Words(line[len(ownPrefix):])
 	if !ok {
@@ -293,8 +293,7 @@ func (l *loader) own(line string) string {
 	switch {
 	case o == nil && !known:
 		l.about = word(wordSub)
-		l.warnUnknownSetting(words[0])
-		return ""
+		return l.unknownOwn(words[0])
 	case known && len(words) > 1 && len(words) <= 1+own.most:
 		return own.set(&l.cfg.State, words[1:])
 	case o != nil && len(words) == 2+o.Values:

@@ -100,6 +100,9 @@ func (l *loader) reject(p place, message string) error {
 			e.Hint = "did you mean '" + meant + "'?"
 		}
 	}
+	if message == msgBadDirective && isOwn(e.Text) {
+		e.Hint = newUnknownSetting(ownWords(e.Text)[0]).hint()
+	}
 	if name, _, hasValue := strings.Cut(e.Text, "="); message == msgBadDirective && hasValue && isKnownDirective(lower(name)) {
 		e.Hint = "separate '" + name + "' from its value with a space, not '='"
 	}

@@ -22,8 +22,11 @@ var securityDirectives = func() []string {
 			names = append(names, d.name)
 		}
 	}
-	return names
+	return append(names, ownSecuritySettings...)
 }()
+
+// ownSecuritySettings are the security directives that follow the #gosentinel prefix.
+var ownSecuritySettings = append([]string{"hello-secret", "hello-auth", "http-tls"}, secretFileSettings...)
 
 // securityTerms map a part of an unknown name to the directive that its author
 // probably wanted. They catch names that are remembered wrongly, not mistyped.
@@ -95,7 +98,11 @@ func intendedDirective(name string) string {
 	if strings.HasPrefix(name, ownPrefix[1:]) {
 		return ownPrefix
 	}
-	return nearSecurityDirective(name)
+	near := nearSecurityDirective(name)
+	if slices.Contains(ownSecuritySettings, near) {
+		return ownPrefix + " " + near
+	}
+	return near
 }
 
 func nearSecurityDirective(name string) string {

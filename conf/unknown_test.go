@@ -91,3 +91,37 @@ func TestCarriageReturnLineEndingsAreReported(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, cfg.Log)
 }
+
+// Rule: C-131.
+func TestNearMissOfAnOwnSecuritySettingIsFatal(t *testing.T) {
+	for line, hint := range map[string]string{
+		"#gosentinel requirepas-file /file":      "did you mean 'requirepass-file'?",
+		"#gosentinel requirepass_file /file":     "did you mean 'requirepass-file'?",
+		"#gosentinel password-file /file":        "did you mean 'requirepass'?",
+		"#gosentinel requirepass hunter2":        "write 'requirepass' without the prefix",
+		"#gosentinel auth-pass m hunter2":        "did you mean 'sentinel auth-pass'?",
+		"#gosentinel hello-secret=hunter2":       "write '#gosentinel hello-secret <value>', without '='",
+		"#gosentinel hello-secret\u00a0hunter2":  "U+00A0",
+		"#gosentinel hello-secrt hunter2":        "did you mean 'hello-secret'?",
+		"#gosentinel \u200bhello-secret hunter2": "invisible",
+		"#gosentinel tls-from-the-future yes":    "did you mean 'tls-",
+		"hello-secret-file /file":                "did you mean '#gosentinel hello-secret-file'?",
+	} {
+		_, err := load(line + "\n")
+		var fatal *FatalError
+		require.ErrorAs(t, err, &fatal, line)
+		require.Contains(t, fatal.Hint, hint, line)
+		require.NotContains(t, fatal.Block(), "hunter2", line)
+		require.True(t, check(line).Failed(), line)
+	}
+	for _, name := range ownSecuritySettings {
+		for i := range name {
+			_, err := load(ownPrefix + " " + name[:i] + name[i+1:] + " x\n")
+			require.Error(t, err, "%s without letter %d", name, i)
+		}
+	}
+	for _, name := range []string{"later", "histroy", "max-lga", "failback-after", "expected-sentinels"} {
+		_, err := load(ownPrefix + " " + name + " x\n")
+		require.NoError(t, err, name)
+	}
+}
