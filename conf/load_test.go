@@ -486,3 +486,13 @@ func TestUserChannels(t *testing.T) {
 	_, err = load("user bob on >a ~x* &y* +ping\nacl-pubsub-default allchannels\n")
 	require.NoError(t, err)
 }
+
+// Rule: B-1110.
+func TestUnspecifiedAnnounceIPIsKeptWithAWarning(t *testing.T) {
+	for host, warns := range map[string]bool{"0.0.0.0": true, "::": true, "0:0::0": true, "::1": false, "0.example.com": false} {
+		cfg, err := load("sentinel announce-ip " + host + "\n")
+		require.NoError(t, err)
+		require.Equal(t, host, cfg.State.AnnounceIP)
+		require.Equal(t, warns, len(cfg.Log) == 1 && strings.Contains(cfg.Log[0].Text, "is ignored"), host)
+	}
+}

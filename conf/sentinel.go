@@ -190,6 +190,9 @@ func (l *loader) setAnnounceIP(_ *masterReader, args []string) string {
 	if args[0] != "" && !ValidHost(args[0]) {
 		l.warn(codeUnreadable, "WARNING: other Sentinels cannot parse hello messages with the announce-ip '"+args[0]+"'")
 	}
+	if syntax.IsUnspecified(args[0]) {
+		l.warn(codeNoEffect, syntax.UnspecifiedAnnounceIP(args[0]))
+	}
 	if args[0] != "" || l.inState {
 		l.cfg.State.AnnounceIP = args[0]
 	}

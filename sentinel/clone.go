@@ -49,8 +49,8 @@ func (c *Core) isOurs(ip, port []byte) bool {
 	if !bytes.Equal(port, strconv.AppendInt(b[:0], int64(c.helloPort()), 10)) {
 		return false
 	}
-	if c.announceIP != "" {
-		return string(ip) == c.announceIP
+	if host := c.announcedHost(); host != "" {
+		return string(ip) == host
 	}
 	return len(c.ownIPs) == 0 || c.ownIPs[string(ip)]
 }

@@ -257,7 +257,7 @@ func (c *Core) clusterHosts(rc *redisCluster, o *cluster.Outlook) []ClusterHost 
 		} else {
 			x.Replicas++
 		}
-		if x.voters == 0 && (c.announceIP == i.addr.IP || c.ownIPs[i.addr.IP]) {
+		if x.voters == 0 && (c.announcedHost() == i.addr.IP || c.ownIPs[i.addr.IP]) {
 			x.Sentinels, x.voters = 1, 1 // we are at the address by which we reach nodes of our own host
 		}
 		if c.sight(i) == cluster.Up {

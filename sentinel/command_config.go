@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 )
 
 const textOnlyConfig = "ERR Only SENTINEL CONFIG GET <param> [<param> <param> ...]/ SET <param> <value> [<param> <value> ...] are supported."
@@ -29,7 +30,7 @@ var settings = [...]setting{
 	{"announce-hostnames", func(c *Core) string { return yesNo(c.announceHostnames) }, isYesNo, false,
 		func(c *Core, v string) { c.announceNames(equalFold(v, "yes")) }},
 	{"announce-ip", func(c *Core) string { return c.announceIP }, isAnnounceIP, true,
-		func(c *Core, v string) { c.announceIP = v }},
+		(*Core).setAnnounceIP},
 	{"announce-port", func(c *Core) string { return itoa(c.announcePort) }, isPort, false,
 		func(c *Core, v string) {
 			n, _ := resp.ParseInt(v)
@@ -184,9 +185,27 @@ func (c *Core) unloadable(args [][]byte) (key, value string) {
 	return key, value
 }
 
+func (c *Core) setAnnounceIP(host string) {
+	c.announceIP = host
+	if syntax.IsUnspecified(host) {
+		c.logLine(LevelWarning, syntax.UnspecifiedAnnounceIP(host))
+	}
+}
+
+// announcedHost returns announce-ip, or "" if hellos carry the local address of their connection.
+// An unspecified address counts as unset, because each peer would connect to itself.
+//
+// Rule: B-1110.
+func (c *Core) announcedHost() string {
+	if syntax.IsUnspecified(c.announceIP) {
+		return ""
+	}
+	return c.announceIP
+}
+
 // announced is what hellos depend on.
 func (c *Core) announced() [3]string {
-	return [...]string{c.announceIP, itoa(c.announcePort), yesNo(c.announceHostnames)}
+	return [...]string{c.announcedHost(), itoa(c.announcePort), yesNo(c.announceHostnames)}
 }
 
 // announceNames changes the form of all addresses that are shown and saved.

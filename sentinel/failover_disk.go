@@ -84,7 +84,7 @@ func (c *Core) votersWithoutStalledDisks(m *master) int {
 
 // diskSwitchoverRank orders the Sentinels by ID, except that those on the master's host come last.
 func (c *Core) diskSwitchoverRank(m *master) (rank int) {
-	if m.addr.hasIP(c.announceIP) || c.ownIPs[m.addr.IP] {
+	if m.addr.hasIP(c.announcedHost()) || c.ownIPs[m.addr.IP] {
 		rank = m.voters()
 	}
 	for _, p := range m.peers {

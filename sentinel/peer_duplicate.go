@@ -60,10 +60,10 @@ func (p *peer) sameProcess(o *peer) bool {
 
 // announces reports whether a is the address that announce-ip gives this Sentinel.
 func (c *Core) announces(a hostAddr) bool {
-	if c.announceIP == "" || a.Port != c.helloPort() {
+	if c.announcedHost() == "" || a.Port != c.helloPort() {
 		return false
 	}
-	own, ok := c.addressAsKnown(c.announceIP, a.Port)
+	own, ok := c.addressAsKnown(c.announcedHost(), a.Port)
 	return ok && own.Same(a)
 }
 

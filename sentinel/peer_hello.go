@@ -456,7 +456,7 @@ func (c *Core) helloPort() int {
 
 // helloPayload is our hello about m; local is our IP on the link it leaves by.
 func (c *Core) helloPayload(m *master, local string) string {
-	ip, port := c.announceIP, c.helloPort()
+	ip, port := c.announcedHost(), c.helloPort()
 	if ip == "" {
 		ip = local
 	}

@@ -264,3 +264,19 @@ func Redact(s string) string {
 	}
 	return s[:from] + "***" + s[at:]
 }
+
+// IsUnspecified reports whether host is 0.0.0.0 or ::, which a client cannot use to reach another host.
+func IsUnspecified(host string) bool {
+	// This spares a host name the allocation of a parse error.
+	if !strings.HasPrefix(host, "0") && !strings.HasPrefix(host, ":") {
+		return false
+	}
+	ip, err := netip.ParseAddr(host)
+	return err == nil && ip.Unmap().IsUnspecified()
+}
+
+// UnspecifiedAnnounceIP is the warning for an announce-ip that IsUnspecified.
+func UnspecifiedAnnounceIP(host string) string {
+	return "WARNING: announce-ip " + host + " is ignored, because other Sentinels cannot connect to it; " +
+		"this Sentinel announces the local address of each connection"
+}
