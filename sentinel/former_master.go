@@ -3,6 +3,7 @@ package sentinel
 import (
 	"time"
 
+	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
 )
 
@@ -111,9 +112,10 @@ func (c *Core) considerStaleClients(m *master, r *replica) {
 // Rule: B-735.
 func (c *Core) considerStrandedWriters(m *master, r *replica) {
 	if r.isNode() {
+		r.stranded = health.StrandedWriters{} // cluster nodes redirect their clients
 		return
 	}
-	if r.role == replication.Master {
+	if r.role == replication.Master || r.stale.pending {
 		r.stranded.WasMaster()
 		return
 	}
@@ -121,8 +123,8 @@ func (c *Core) considerStrandedWriters(m *master, r *replica) {
 	disconnectedAt := max(r.clientsKilledAt, r.link.interruptedAt)
 	stranded := r.stranded.Observe(r.infoText, c.now.Mono, disconnectedAt)
 	if stranded && c.mayDisconnectClients(m, r) {
-		c.disconnectClients(r, "because it is still rejecting writes with READONLY")
-		c.askAnew(&r.instance) // for the count that later rejections are compared with
+		c.disconnectClients(r, "because writers may still be connected to it")
+		c.askAnew(&r.instance) // for the count that later errors are compared with
 	}
 }
 

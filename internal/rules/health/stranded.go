@@ -1,22 +1,23 @@
 package health
 
-import (
-	"strconv"
-	"strings"
-	"time"
-)
+import "time"
 
 const (
-	// strandedWindow is how long after a demotion rejected writes are attributed to outdated routing.
+	// strandedWindow is how long after a demotion clients may still be routed to the former master.
 	// It is twice a common DNS TTL; load balancer checks and pod labels follow sooner.
 	strandedWindow = 2 * time.Minute
-	// backoffDivisor sets the pause between disconnections as a fraction of the time since the demotion.
-	// That prolongs an outage by at most an eighth, and spares the readers if a writer never moves.
-	backoffDivisor = 8
+	// sameDisconnection is how far apart the signs of one CLIENT KILL can be: a Sentinel sends it, and
+	// then sees its own Pub/Sub connection close. It is below the shortest pause.
+	sameDisconnection = time.Second
 )
 
-// StrandedWriters detects clients that keep writing to a demoted master, because a load balancer or
-// DNS sent them back to it. The zero value describes a server that has not been a master.
+// strandedPauses precede the further disconnections. They end after HAProxy's checks at intervals of
+// 1 s and of 2 s, a pod label's update, and a DNS TTL of 60 s. There are few, because each also
+// disconnects the server's readers.
+var strandedPauses = [...]time.Duration{3 * time.Second, 6 * time.Second, 20 * time.Second, time.Minute}
+
+// StrandedWriters decides when to disconnect the clients of a demoted master again, because a load
+// balancer or DNS may have sent them back to it. The zero value describes a server that has not been a master.
 //
 // Rule: B-735.
 type StrandedWriters struct {
@@ -24,41 +25,45 @@ type StrandedWriters struct {
 	watching  bool
 	demotedAt time.Duration
 
-	// baseline is the number of rejected writes at baselineAt, the first INFO after a disconnection.
-	baseline   int64
-	baselineAt time.Duration
+	// disconnections counts those of all Sentinels since the watch began.
+	disconnections int
+	disconnectedAt time.Duration
+	// errors is the server's number of error replies in the first INFO after disconnectedAt.
+	errors int64
 }
 
-// WasMaster records that the server has the master role, or was announced with it until now.
+// WasMaster records that the server has the master role, or that the first disconnection is still to come.
 func (s *StrandedWriters) WasMaster() { *s = StrandedWriters{wasMaster: true} }
 
-// Watching reports whether the server was demoted recently, as of its last INFO.
-func (s *StrandedWriters) Watching() bool { return s.watching }
+// Watching reports whether another disconnection may follow, as of the server's last INFO.
+func (s *StrandedWriters) Watching() bool { return s.wasMaster || s.watching }
 
 // Observe takes an INFO reply in which the server is a replica, and reports whether to disconnect its
-// clients. disconnectedAt is when it may last have lost them; earlier rejections say nothing about
-// the present clients.
+// clients. disconnectedAt is when it last lost them, through any Sentinel.
 func (s *StrandedWriters) Observe(info string, now, disconnectedAt time.Duration) bool {
+	errors := number(info, "total_error_replies")
 	if s.wasMaster {
-		*s = StrandedWriters{watching: true, demotedAt: now, baseline: rejectedWrites(info), baselineAt: now}
+		*s = StrandedWriters{watching: true, demotedAt: now, disconnectedAt: now, errors: errors}
 		return false
 	}
-	age := now - s.demotedAt
-	if !s.watching || age > strandedWindow {
+	if !s.watching {
+		return false
+	}
+	if disconnectedAt > s.disconnectedAt+sameDisconnection {
+		s.disconnections++
+		s.disconnectedAt, s.errors = disconnectedAt, errors
+	}
+	if s.disconnections == len(strandedPauses) || now-s.demotedAt > strandedWindow {
 		s.watching = false
 		return false
 	}
-	rejected := rejectedWrites(info)
-	statsWereReset := rejected < s.baseline
-	if disconnectedAt >= s.baselineAt || statsWereReset {
-		s.baseline, s.baselineAt = rejected, now
+	if now < s.disconnectedAt+strandedPauses[s.disconnections] {
 		return false
 	}
-	return rejected > s.baseline && now-s.baselineAt >= age/backoffDivisor
-}
-
-// rejectedWrites is the number of READONLY errors that a server has returned. INFO omits a count of 0.
-func rejectedWrites(info string) int64 {
-	count, _ := strconv.ParseInt(strings.TrimPrefix(field(info, "errorstat_READONLY"), "count="), 10, 64)
-	return count
+	// A writable replica accepts a stranded client's writes, so it shows no sign of one.
+	if field(info, "slave_read_only") == "0" {
+		return true
+	}
+	// Any error counts, because Redis 6.2 counts a script's rejected write as ERR.
+	return errors != s.errors
 }
