@@ -54,7 +54,7 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 	}
 	sample := health.LinkSample{
 		Master: &m.info, Replica: &r.info, MasterText: m.infoText, Listed: m.listed(r),
-		QueriedAt: min(m.infoSentAt, r.infoSentAt),
+		QueriedAt: min(m.infoSentAt, r.infoSentAt), Synchronous: m.synchronous(),
 	}
 	repair := r.linkWatch.Observe(sample, c.now.Mono)
 	if r.linkWatch.Active() && !m.infoError {

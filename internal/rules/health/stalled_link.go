@@ -45,6 +45,8 @@ type LinkSample struct {
 	Listed *replication.Reported
 	// QueriedAt is when the older of the two replies was requested.
 	QueriedAt time.Duration
+	// Synchronous says that writes wait for the replica's acknowledgements.
+	Synchronous bool
 }
 
 // LinkWatch finds a replication link that TCP's exponential backoff keeps stalled after a network
@@ -123,7 +125,9 @@ func (s LinkSample) stall() linkStall {
 		return linkStall{} // the old link can still deliver what a new one would need a full sync for
 	}
 	// Each direction has its own retransmission timer, so either can recover without the other.
-	if entry.listed && !entry.acknowledging {
+	// Missing acknowledgements alone are weak evidence: a busy replica sends them seconds apart. In
+	// synchronous mode they matter, and the proxies' WAIT makes a working replica send them promptly.
+	if s.Synchronous && entry.listed && !entry.acknowledging {
 		return linkStall{CloseLink, entry.offset}
 	}
 	if replica.Offset < master.MasterOffset && replica.LastIO >= LinkSilence {

@@ -17,7 +17,7 @@ func sampleOf(masterLines, replicaLines string) LinkSample {
 	text := lines("role:master master_replid:x master_repl_offset:1000 repl_backlog_size:400 " + masterLines)
 	master := replication.ParseInfo([]byte(text))
 	replica := replication.ParseInfo([]byte(lines("role:slave master_replid:x master_link_status:up slave_repl_offset:900 " + replicaLines)))
-	return LinkSample{Master: &master, Replica: &replica, MasterText: text, Listed: &replication.Reported{Host: "a", Port: 1}}
+	return LinkSample{Master: &master, Replica: &replica, MasterText: text, Listed: &replication.Reported{Host: "a", Port: 1}, Synchronous: true}
 }
 
 func entryOf(host, state string, offset, lag int) string {
@@ -99,5 +99,18 @@ func TestMasterClosesItsLinksOnlyForBlockedWrites(t *testing.T) {
 		{"another is beyond the backlog", entryOf("b", "online", 1, 9), 1, false},
 	} {
 		require.Equal(t, c.want, sampleOf(entryOf("a", "online", 900, 9)+c.others, "").BlocksWrites(c.needed), c.name)
+	}
+}
+
+// Rule: B-736.
+func TestAsynchronousLinkIsClosedOnlyIfTheReplicaReceivesNothing(t *testing.T) {
+	for replica, want := range map[string]LinkRepair{
+		"master_last_io_seconds_ago:0":                        LeaveLink, // it is busy
+		"master_last_io_seconds_ago:9 slave_repl_offset:1000": LeaveLink, // it is busy, and the master is idle
+		"master_last_io_seconds_ago:9":                        CloseLink,
+	} {
+		sample := sampleOf(entryOf("a", "online", 900, 3), replica)
+		sample.Synchronous = false
+		require.Equal(t, want, firstRepair(0, func(int) LinkSample { return sample }), replica)
 	}
 }
