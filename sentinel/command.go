@@ -143,6 +143,7 @@ func (c *Core) publish(in Request) {
 	}
 	c.receiveHello(in.Args[2], nil)
 	c.noteDirectHello(in.Args[2])
+	c.listAfterOperatorsHello(in)
 	c.emitNow(Respond{ID: in.ID, Value: c.helloReply(in)}) // it shows nothing that must be on disk (E-40)
 }
 

@@ -70,7 +70,7 @@ func (l look) replicas() []byte {
 	if m == nil {
 		return l.text
 	}
-	if !l.list(m.announced()) {
+	if !l.list(m.announced(l.at)) {
 		return nil
 	}
 	l.printer().replicas(m)
@@ -82,7 +82,7 @@ func (l look) peers() []byte {
 	if m == nil {
 		return l.text
 	}
-	if !l.list(len(m.peers)) {
+	if !l.list(len(m.listedPeers(l.at))) {
 		return nil
 	}
 	l.printer().peers(m)
@@ -134,8 +134,8 @@ func (l *look) list(n int) bool {
 }
 
 // announced is how many replicas want to be known.
-func (m *master) announced() (n int) {
-	for _, r := range m.replicas {
+func (m *master) announced(at time.Duration) (n int) {
+	for _, r := range m.listedReplicas(at) {
 		if r.info.Announced {
 			n++
 		}

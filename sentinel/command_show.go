@@ -48,7 +48,7 @@ func (c *Core) showMaster(in Request) {
 func (c *Core) showReplicas(in Request) { c.showThose(in, printer.replicas) }
 
 func (l printer) replicas(m *master) {
-	for _, r := range m.replicas {
+	for _, r := range m.listedReplicas(l.at) {
 		if r.info.Announced {
 			l.replica(r)
 		}
@@ -59,7 +59,7 @@ func (l printer) replicas(m *master) {
 func (c *Core) showPeers(in Request) { c.showThose(in, printer.peers) }
 
 func (l printer) peers(m *master) {
-	for _, p := range m.peers {
+	for _, p := range m.listedPeers(l.at) {
 		l.peer(p)
 	}
 }
@@ -123,8 +123,8 @@ func (t printer) master(m *master) {
 	t.common(&m.instance)
 	t.info(&m.instance)
 	t.epoch("config-epoch", m.configEpoch)
-	t.num("num-slaves", int64(len(m.replicas)))
-	t.num("num-other-sentinels", int64(len(m.peers)))
+	t.num("num-slaves", int64(len(m.listedReplicas(t.at))))
+	t.num("num-other-sentinels", int64(len(m.listedPeers(t.at))))
 	all := conf.AllOptions()
 	for i := range all {
 		if o := &all[i]; o.Shown {
@@ -281,7 +281,7 @@ func (c *Core) infoCache(in Request) {
 		seen[m] = true
 		entries := make([]resp.Value, 0, 1+len(m.replicas))
 		entries = append(entries, c.cacheEntry(&m.instance))
-		for _, r := range m.replicas {
+		for _, r := range m.listedReplicas(c.now.Mono) {
 			entries = append(entries, c.cacheEntry(&r.instance))
 		}
 		out = append(out, resp.Str(m.name), resp.List(entries...))
@@ -366,8 +366,12 @@ func (c *Core) infoSection(b []byte, now time.Duration) []byte {
 		b = append(append(b, ":name="...), m.name...)
 		b = append(append(b, ",status="...), status...)
 		b = appendAddress(append(b, ",address="...), m.addr, c.announceHostnames)
-		b = strconv.AppendInt(append(b, ",slaves="...), int64(len(m.replicas)), 10)
-		b = strconv.AppendInt(append(b, ",sentinels="...), int64(m.voters()), 10)
+		b = strconv.AppendInt(append(b, ",slaves="...), int64(len(m.listedReplicas(now))), 10)
+		sentinels := m.voters()
+		if now < m.unlistedUntil {
+			sentinels = 1
+		}
+		b = strconv.AppendInt(append(b, ",sentinels="...), int64(sentinels), 10)
 		b = append(b, '\r', '\n')
 	}
 	return b

@@ -211,6 +211,7 @@ func (c *Core) resetMaster(m *master) {
 		c.retire(&p.instance)
 	}
 	m.replicas, m.peers = nil, nil
+	m.unlistedUntil = c.now.Mono + unlistedAfterReset
 	m.link.markDown(&m.instance, false)
 	m.odown, m.rebooted, m.killSent = false, false, false
 	m.restUntil = never
@@ -231,6 +232,41 @@ func (c *Core) resetMaster(m *master) {
 	c.show(m)
 	c.event(eventResetMaster, &m.instance, "")
 	c.touchMaster(m)
+}
+
+// unlistedAfterReset is the timer tick of Redis Sentinel, before which it rediscovers nothing. Scripts
+// check that the lists are empty with their next command.
+const unlistedAfterReset = 100 * time.Millisecond
+
+// listedReplicas returns the replicas that replies show at a time. Only the replies wait after a
+// RESET. Discovery does not, because a master that crashed meanwhile would take its list with it.
+//
+// Rule: B-104.
+func (m *master) listedReplicas(at time.Duration) []*replica {
+	if at < m.unlistedUntil {
+		return nil
+	}
+	return m.replicas
+}
+
+// listedPeers is listedReplicas for the other Sentinels.
+func (m *master) listedPeers(at time.Duration) []*peer {
+	if at < m.unlistedUntil {
+		return nil
+	}
+	return m.peers
+}
+
+// listAfterOperatorsHello ends the wait of listedReplicas if a client other than a Sentinel has published
+// a hello. That is no discovery, and Redis Sentinel shows its effect immediately.
+func (c *Core) listAfterOperatorsHello(in Request) {
+	if strings.HasPrefix(in.Client, "sentinel-") {
+		return
+	}
+	_, name := helloNames(in.Args[2])
+	if m := c.byName[string(name)]; m != nil {
+		m.unlistedUntil = 0
+	}
 }
 
 // touchMaster lets all of m act in this step, after a change of its options.
