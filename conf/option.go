@@ -54,6 +54,8 @@ type Options struct {
 
 	Servers AddressList // the declared servers, including the master (M-4)
 	Peers   AddressList // the declared Sentinels, including this one (M-5)
+
+	WaitForMaster bool // without a time limit, rather than promote a replica that may have been away for long (D-8)
 }
 
 // SyncReplicasOption is the name of the option that turns on synchronous mode.
@@ -167,6 +169,7 @@ var options = []Option{
 	{Name: syncRecordOption, Values: 1, Of: OfMasters, form: setLine,
 		field: syncRecord{oneWord[string]{func(o *Options) *string { return &o.SyncRecord }, same, same}}},
 	{Name: "gosentinel-wait-for-best-copy", Values: 1, field: waitField{func(o *Options) *Wait { return &o.WaitForBestCopy }}},
+	{Name: "gosentinel-wait-for-master", Values: 1, Of: OfMasters, field: toggle{func(o *Options) *bool { return &o.WaitForMaster }}},
 	{Name: dataHistoryOption, Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.DataHistory }, same, same}}},
 	{Name: "gosentinel-servers", Values: 1, Of: OfMasters, form: setLine,

@@ -96,6 +96,11 @@ func (r Record) Switched(now time.Duration) Record {
 	return r
 }
 
+// LinkedSince reports whether the server is known to have replicated from the master at or after a time.
+func (r *Record) LinkedSince(at time.Duration) bool {
+	return r.runID != "" && (r.linked || r.until >= at)
+}
+
 // masterPingPeriod is the default repl-ping-replica-period: even an idle master sends something this often.
 const masterPingPeriod = 10 * time.Second
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -175,6 +176,8 @@ func (c *Core) waitText(d *decision) string {
 	switch {
 	case d.Action != bestcopy.Wait:
 		return ""
+	case d.AwaitsMaster:
+		return d.Reason + ". Start the master, or accept the loss of its newer writes with `gosentinel failover " + syntax.ShellWord(d.m.name) + "`"
 	case d.waitsUntilDeadline():
 		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono)
 	}

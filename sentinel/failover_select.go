@@ -305,6 +305,8 @@ func (c *Core) explainRejections(m *master, d *decision) {
 		c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' refused: %s, min-good-replicas is %d", m.name, plural.Count(c.goodReplicas(m), "good replica"), m.options.MinGoodReplicas))
 	case d.Guarded:
 		c.logLine(LevelWarning, "Failover of '"+m.name+"' aborted: "+textNotInSync)
+	case d.AwaitsMaster:
+		c.logLine(LevelWarning, "Failover of '"+m.name+"' refused: "+c.waitText(d))
 	case d.Reason != "" && !m.failover.kind.isManual():
 		c.logLine(LevelWarning, fmt.Sprintf("No server of '%s' can be promoted without risking data: %s. Bring the missing server back, or run SENTINEL FAILOVER to accept the loss", m.name, c.waitText(d)))
 	}

@@ -315,3 +315,15 @@ func TestCheckoutOfAnEarlierReleaseWithCRLF(t *testing.T) {
 	require.Equal(t, before["b.test/server.conf"], string(d.Files["b.test"]["server.conf"]))
 	require.Regexp(t, "app.pass has a leading or trailing space.*ca.key are readable", fmt.Sprint(d.Warnings()))
 }
+
+// Rule: M-66.
+func TestOnlyTwoServersWaitForTheMaster(t *testing.T) {
+	const setting = "\n#gosentinel wait-for-master main yes\n"
+	require.NotContains(t, readTree(t, create(t, testGroup))["sentinel.conf"], setting)
+
+	root, witnessed := filepath.Join(t.TempDir(), "main"), testGroup
+	witnessed.Witnesses = testHosts[2:]
+	_, err := Create(root, witnessed, testHosts[:2], createdAt)
+	require.NoError(t, err)
+	require.Contains(t, readTree(t, root)["sentinel.conf"], setting)
+}

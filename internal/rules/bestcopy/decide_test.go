@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/replication"
 )
 
 // Rule: D-1, D-6.
@@ -506,4 +508,46 @@ func TestManualFailover(t *testing.T) {
 	require.True(t, g.decide(t).Guarded)
 	g.info(r1).Priority = 0
 	require.False(t, g.decide(t).Guarded, "FORCE would not help")
+}
+
+// Rule: D-8.
+func TestWaitForMaster(t *testing.T) {
+	// The replica stops some time before the master fails, and then restarts from its file.
+	replicaWasAway := func(g *testGroup, away time.Duration) {
+		g.only(r1)
+		g.usesAOF()
+		g.WaitForMaster = true
+		g.stops(r1)
+		g.Servers[r1].Record.Observe(replication.Observation{Info: &replication.Info{Loading: true}, At: g.Now, Interrupted: g.Now})
+		g.after(away)
+		g.holds(2000, 200, Master)
+		g.masterFails()
+		g.startsAsReplica(r1, Master, aof(5000, 100))
+		g.after(testWait)
+	}
+	runDecisions(t, []decisionCase{
+		{"the replica was away for long", "wait", func(g *testGroup) { replicaWasAway(g, 2*testMaxLinkDown) }},
+		{"it was away briefly", "promote best r1", func(g *testGroup) { replicaWasAway(g, testMaxLinkDown/2) }},
+		{"the Sentinel cannot know for how long", "wait", func(g *testGroup) {
+			replicaWasAway(g, testMaxLinkDown/2)
+			g.sentinelRestarts()
+		}},
+		{"the setting is off", "promote best r1", func(g *testGroup) {
+			replicaWasAway(g, 2*testMaxLinkDown)
+			g.WaitForMaster = false
+		}},
+		{"an operator accepts the loss", "promote best r1", func(g *testGroup) {
+			replicaWasAway(g, 2*testMaxLinkDown)
+			g.request.Manual = true
+		}},
+		{"the master returns", "promote best m", func(g *testGroup) {
+			replicaWasAway(g, 2*testMaxLinkDown)
+			g.startsAsReplica(Master, Outside, aof(9000, 200))
+		}},
+		{"the replica kept running", "promote current r1", func(g *testGroup) {
+			g.only(r1)
+			g.WaitForMaster = true
+			g.masterFails()
+		}},
+	})
 }

@@ -95,6 +95,8 @@ type Policy struct {
 	DownAfter     time.Duration
 	AdoptHandover bool
 	RefuseForeign bool // never promote a replica whose replication ID is not the master's
+	// WaitForMaster removes the deadline for a missing master, unless the best copy is known to be recent.
+	WaitForMaster bool
 	// Limits are those of Redis Sentinel, and max-lag. Decide fills in Newest and ByHand.
 	Limits replication.Limits
 }
@@ -190,6 +192,8 @@ type Decision struct {
 	// Reason says why the decision is Wait. It is "" if the reports' rejections say it all.
 	Reason   string
 	Deadline time.Duration // when Wait ends, or Forever
+	// AwaitsMaster says that Policy.WaitForMaster has removed the deadline.
+	AwaitsMaster bool
 	// Guarded says that a manual failover was refused only to protect a healthy master.
 	Guarded bool
 	// Risk says what a promotion of the best available copy may lose.

@@ -21,6 +21,10 @@ const TextEstimate = "the choice is an estimate, because the copies have no repl
 // Rule: D-8.
 func (t *table) waitOrPromote(best int, estimate bool) Decision {
 	s := &t.Servers[best]
+	if t.mustAwaitMaster(best) {
+		reason := s.Name + " may have stopped replicating long before the master failed"
+		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: reason, AwaitsMaster: true}
+	}
 	rivals := t.where(func(k int) bool { return t.isRival(k, best) })
 	awaited := slices.DeleteFunc(slices.Clone(rivals), func(k int) bool { return !t.isWorthAwaiting(k, best) })
 	d := Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: t.deadline(best, awaited)}
@@ -33,6 +37,19 @@ func (t *table) waitOrPromote(best int, estimate bool) Decision {
 		return d
 	}
 	return Decision{Action: Promote, Server: best, Basis: BestAvailable, Risk: t.risk(best, rivals, estimate)}
+}
+
+// mustAwaitMaster applies the rule of allLinksTooOld to a replica whose restart has erased the age of
+// its link. Only this Sentinel's own record can then show that the link was recent.
+func (t *table) mustAwaitMaster(best int) bool {
+	if !t.WaitForMaster || t.available(Master) || t.groupWasEmpty() {
+		return false
+	}
+	// A Sentinel that has not reached the master does not know when it failed.
+	if t.LastServed == 0 {
+		return true
+	}
+	return !t.Servers[best].Record.LinkedSince(t.LinkDeadline)
 }
 
 // isRival reports whether a server cannot be promoted now but may have a better copy than best.

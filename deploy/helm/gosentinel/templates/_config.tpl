@@ -69,6 +69,9 @@ sentinel failover-timeout {{ $group }} 60000
 sentinel parallel-syncs {{ $group }} {{ .Values.server.replicaCount }}
 #gosentinel refused-after {{ $group }} 200ms
 #gosentinel sync-replicas {{ $group }} {{ .Values.syncReplicas }}
+{{- if and (eq (int .Values.server.replicaCount) 2) (eq (int .Values.syncReplicas) 0) .Values.persistence.enabled }}
+#gosentinel wait-for-master {{ $group }} yes
+{{- end }}
 #gosentinel servers {{ $group }} {{ include "gosentinel.hosts" (list . "server" .Values.server.replicaCount) }}
 #gosentinel sentinels {{ $group }} {{ include "gosentinel.hosts" (list . "sentinel" .Values.sentinel.replicaCount) }}
 
