@@ -1,10 +1,13 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -139,6 +142,49 @@ func TestReplicaRestartedFromOldSnapshotWaitsForTheOperator(t *testing.T) {
 			return err
 		})
 		fixture.Until(t, time.Minute, func() error { return s.Names("mm", replica.Addr()) })
+	})
+}
+
+// Rule: D-8.
+func TestLongAbsentReplicaWaitsForTheMaster(t *testing.T) {
+	t.Parallel()
+	const downAfter = 500 * time.Millisecond
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		bed := fixture.BedOf(t, server)
+		master, replica := filledPair(t, bed, nil, nil)
+		s := watchPair(t, bed, master, downAfter, "#gosentinel wait-for-master mm yes", "#gosentinel wait-for-best-copy mm 0")
+		gosentinel := func(args ...string) string {
+			out, _ := exec.Command(server.Ours, append(args, "--sentinel", s.Addr())...).CombinedOutput() // the output shows a failure
+			return string(out)
+		}
+		awaitOutput := func(want string, args ...string) {
+			fixture.Until(t, time.Minute, func() error {
+				if out := gosentinel(args...); !strings.Contains(out, want) {
+					return fmt.Errorf("%q is not in:\n%s", want, out)
+				}
+				return nil
+			})
+		}
+		replica.Kill()
+		fixture.Until(t, time.Minute, func() error {
+			v, err := s.Do("SENTINEL", "REPLICAS", "mm")
+			require.NoError(t, err)
+			fields := testbed.Texts(v.Elems[0])
+			awayMS, err := strconv.Atoi(fields[slices.Index(fields, "last-ok-ping-reply")+1])
+			if err == nil && time.Duration(awayMS)*time.Millisecond < 20*downAfter {
+				return errors.New("the replica has not been away for twice the limit")
+			}
+			return err
+		})
+		master.Kill()
+		require.NoError(t, replica.Up())
+
+		awaitOutput("`gosentinel failover mm`", "status")
+		fixture.Logged(t, s.Process, "may have stopped replicating long before the master failed")
+		require.NoError(t, s.Names("mm", master.Addr()))
+
+		awaitOutput(replica.Addr()+" replaced", "failover", "mm", "--yes")
+		awaitOutput("the former master "+master.Addr()+" before it starts, because a full sync replaces them [lost-writes]", "status")
 	})
 }
 

@@ -56,6 +56,7 @@ type review struct {
 	waitLogged       bool
 	loggedDeadline   time.Duration
 	loggedReason     string
+	risks            []promotionRisk
 }
 
 // process is what is known about the server process at an address. It outlasts a change of master.

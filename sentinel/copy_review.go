@@ -33,6 +33,7 @@ func (c *Core) reviewCopies(m *master) {
 	}
 	d := c.automaticDecision(m)
 	c.recordLoss(m, d)
+	m.noteOutdatedReplicas(d)
 	if d.Accept {
 		c.acceptRestart(m)
 	}

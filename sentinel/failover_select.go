@@ -214,6 +214,7 @@ func (c *Core) logChoice(m *master, d *decision) {
 	if d.Risk == "" {
 		return
 	}
+	m.noteRisk(d.chosen().addr, d.Risk)
 	subject := "Failover of '" + m.name + "'"
 	if m.failover.kind.isManual() {
 		subject = "SENTINEL FAILOVER"

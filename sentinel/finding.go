@@ -79,6 +79,7 @@ const (
 	findingStalledDisk
 	findingConfigOutdated
 	findingMasterNotPreferred
+	findingLostWrites
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -152,6 +153,7 @@ var findingKinds = [...]struct {
 	findingSyncOldProxy:      {"sync-old-proxy", LevelWarning},
 
 	findingMasterNotPreferred: {"master-not-preferred", LevelNotice},
+	findingLostWrites:         {"lost-writes", LevelWarning},
 }
 
 const (
@@ -264,6 +266,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findSync(m, add)
 	c.findServerProblems(m, add)
 	c.findStalledDisks(m, add)
+	c.findLostWrites(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}

@@ -71,9 +71,10 @@ type master struct {
 	journals   []serverJournal
 	final      finalOffset
 
-	copies        copyMemory    // what is known about the group's data (D-2)
-	former        []hostAddr    // that it had before, the oldest first
-	forgotten     []hostAddr    // replicas that a RESET has removed, until it replies to INFO (G-62)
+	copies        copyMemory // what is known about the group's data (D-2)
+	former        []hostAddr // that it had before, the oldest first
+	forgotten     []hostAddr // replicas that a RESET has removed, until it replies to INFO (G-62)
+	lostWrites    lostWrites
 	unlistedUntil time.Duration // replies show no replicas or peers before this; see listedReplicas
 
 	restUntil    time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)

@@ -294,6 +294,7 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 		if m.failover.forced {
 			why = "the other Sentinels have not voted, so proxies may still be writing to the master"
 		}
+		m.noteRisk(d.chosen().addr, why)
 		cause := "with FORCE"
 		if !m.failover.want.force && c.syncWaitIsOver(m) {
 			cause = "after wait-for-best-copy"
@@ -310,6 +311,7 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 		if len(missing) > 0 {
 			claim += " of those that respond"
 			caveat += ". " + missingMembersLoss(missing)
+			m.noteRisk(d.chosen().addr, "all members had restarted. "+missingMembersLoss(missing))
 		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
 			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which %s; writes that it lacks are lost%s", which, m.name, name, claim, caveat))
