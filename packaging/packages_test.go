@@ -36,7 +36,7 @@ the original upgraded: redis-sentinel is gosentinel; redis-sentinel.redis is the
 gosentinel upgraded: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.16;
 # changed
 line 7: sentinel state-config-file
-redis-sentinel 7.0 would not start with /etc/redis/sentinel.conf: fix the lines above, then remove this package again
+redis-sentinel 7.0 would not work with /etc/redis/sentinel.conf: fix the lines above, then remove this package again
 not removed: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.16;
 taken out of its place: redis-sentinel is the original 5:7.0.16;
 purged: redis-sentinel is the original 5:7.0.16;

@@ -187,7 +187,7 @@ redis-cli -p 26379 SENTINEL MASTER mymaster | grep -A1 -xE 'port|config-epoch|do
 		h.run(strings.Replace(guide.block("3. Merge the state file", "sh"), "redis-7.0", target, 1))
 	}
 	if isSecured {
-		h.run(guide.block("4. Replace password files", "sh"))
+		h.run(guide.section("4. Replace password files", "sh", 2)[0])
 	}
 	h.run(strings.Replace(guide.block("5. Check the file", "sh"), "redis-7.0", target, 1))
 	h.startSentinel(h.bed.Programs.Original)

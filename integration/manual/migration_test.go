@@ -55,3 +55,25 @@ func TestMigrationAndRollback(t *testing.T) {
 		first.until(steps[1], allUsable)
 	})
 }
+
+// Rule: O-76.
+func TestRollbackOfAPasswordFileKeepsTheLogin(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsOriginal(t)
+	guide := readGuide(t, "migration.md")
+	h := newDeployment(t, fixture.Programs).hosts[0]
+	h.sh.run("export REDISCLI_AUTH='two words'")
+	h.write("/etc/redis/pass", "two words")
+	h.write(sentinelConf, "bind 127.0.0.1", "port 26379", "#gosentinel requirepass-file /etc/redis/pass")
+	h.startSentinel(fixture.Programs.Ours)
+	h.run("redis-cli -p 26379 SENTINEL FLUSHCONFIG")
+	h.stopSentinel()
+
+	check := guide.block("5. Check the file", "sh")
+	require.Contains(t, h.run("! "+check), "ignores '#gosentinel requirepass-file'")
+	h.run(guide.section("4. Replace password files", "sh", 2)[1])
+	h.run(check)
+	h.startSentinel(fixture.Programs.Original)
+	require.Contains(t, h.run("(unset REDISCLI_AUTH; redis-cli -p 26379 PING) | sed 's/^/reply: /'"), "reply: NOAUTH")
+	require.Contains(t, h.run("redis-cli -p 26379 PING"), "PONG")
+}

@@ -115,6 +115,7 @@ func (c *configCheck) run(in io.Reader, out io.Writer) error {
 	}
 	if known {
 		report.For(original)
+		report.IgnoredBy(original)
 	}
 	problems := inOrder(report.Problems, name)
 	if err := writeProblems(out, problems, c.output); err != nil {
