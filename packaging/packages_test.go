@@ -26,13 +26,18 @@ func TestLintian(t *testing.T) {
 //
 // Rule: O-91, O-92, O-93.
 func TestInstall(t *testing.T) {
-	needs(t, "dpkg-deb")
-	got := alone(t, "install.sh", t.TempDir(), packageFile(t, debMain), packageFile(t, debReplace))
+	needs(t, "dpkg-deb", "apt")
+	installMain, installBoth := codeBlock(t, installGuide, "sudo apt install"), codeBlock(t, installGuide, "_all.deb")
+	got := alone(t, "install.sh", t.TempDir(), packageFile(t, debMain), packageFile(t, debReplace), installMain, installBoth)
 	require.Equal(t, `the original alone: redis-sentinel is the original 5:7.0.15;
 with gosentinel beside: redis-sentinel is the original 5:7.0.15;
 /etc/gosentinel/sentinel.conf 640 root:gosentinel
+try-restart redis-sentinel.service
 in its place: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.15;
 the original upgraded: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.16;
+try-restart gosentinel.service
+try-restart redis-sentinel.service
+only gosentinel upgraded: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.16;
 gosentinel upgraded: redis-sentinel is gosentinel; redis-sentinel.redis is the original 5:7.0.16;
 # changed
 line 7: sentinel state-config-file

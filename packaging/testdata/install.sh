@@ -1,17 +1,19 @@
 # Installs, upgrades and removes packages in a copy of this system that is thrown
-# away: install.sh FOLDER GOSENTINEL.deb GOSENTINEL-REDIS-SENTINEL.deb. What is
-# written goes to memory, and dpkg knows of no other package.
+# away: install.sh FOLDER GOSENTINEL.deb GOSENTINEL-REDIS-SENTINEL.deb INSTALL-MAIN INSTALL-BOTH.
+# The last two are the install guide's commands. What is written goes to memory, and dpkg knows of no other package.
 root=$1/root
 mkdir -p "$1"
 mount -t tmpfs none "$1"
 mkdir "$1/upper" "$1/work" "$root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$root"
 mount --bind /dev "$root/dev"
-rm -rf "$root/var/lib/dpkg" "$root/packages"
+rm -rf "$root/var/lib/dpkg" "$root/packages" "$root"/var/lib/apt/lists/*
 mkdir -p "$root/var/lib/dpkg/info" "$root/var/lib/dpkg/updates" "$root/packages"
 : >"$root/var/lib/dpkg/status"
 cp "$2" "$root/packages/gosentinel.deb"
 cp "$3" "$root/packages/replace.deb"
+mkdir "$root/packages/first" "$root/packages/later"
+cp "$2" "$3" "$root/packages/first"
 
 # package NAME VERSION makes a package of what is in /tmp/new.
 package() {
@@ -31,12 +33,20 @@ original() {
 # later NAME makes version 99 of one of ours.
 later() {
 	dpkg-deb -R "$root/packages/$1.deb" "$root/tmp/new"
-	sed -i -E 's/^Version: .*/Version: 99/; s/\(= [^)]*\)/(= 99)/' "$root/tmp/new/DEBIAN/control"
+	sed -i -E 's/^Version: .*/Version: 99/; s/\(>= [^)]*\)/(>= 99)/' "$root/tmp/new/DEBIAN/control"
 	dpkg-deb --root-owner-group -Znone -b "$root/tmp/new" "$root/packages/$1-99.deb" >/dev/null
 	rm -r "$root/tmp/new"
 }
 in_root() { chroot "$root" env DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"; }
 quietly() { in_root "$@" >"$1.log" 2>&1 || { cat "$1.log"; exit 1; }; }
+# as_in_guide FOLDER COMMAND runs a command as if systemd were running, and prints the services that it restarts.
+as_in_guide() {
+	mkdir -p "$root/run/systemd/system"
+	: >"$root/restarts"
+	echo y | quietly sh -c "cd $1; sudo() { \"\$@\"; }; $2"
+	rm -r "$root/run/systemd/system"
+	cat "$root/restarts"
+}
 # tell WHEN says what runs by either name.
 tell() {
 	printf '%s:' "$1"
@@ -55,6 +65,11 @@ original 5:7.0.15
 original 5:7.0.16
 later gosentinel
 later replace
+cp "$root/packages/gosentinel-99.deb" "$root/packages/later/gosentinel_99_$(dpkg --print-architecture).deb"
+rm -f "$root/usr/bin/systemctl" "$root/usr/bin/deb-systemd-invoke"
+printf '#!/bin/sh\n' >"$root/usr/bin/systemctl"
+printf '#!/bin/sh\necho "$*" >>/restarts\n' >"$root/usr/bin/deb-systemd-invoke"
+chmod 755 "$root/usr/bin/systemctl" "$root/usr/bin/deb-systemd-invoke"
 cd "$1" || exit
 packages=/packages
 
@@ -64,10 +79,12 @@ quietly dpkg -i $packages/gosentinel.deb
 tell 'with gosentinel beside'
 in_root stat -c '%n %a %U:%G' /etc/gosentinel/sentinel.conf
 echo '# changed' >>"$root/etc/gosentinel/sentinel.conf"
-quietly dpkg -i $packages/replace.deb
+as_in_guide $packages/first "$5"
 tell 'in its place'
 quietly dpkg -i $packages/redis-sentinel-5:7.0.16.deb
 tell 'the original upgraded'
+as_in_guide $packages/later "$4"
+tell 'only gosentinel upgraded'
 quietly dpkg -i $packages/gosentinel-99.deb $packages/replace-99.deb
 tell 'gosentinel upgraded'
 grep -x '# changed' "$root/etc/gosentinel/sentinel.conf"
