@@ -3,6 +3,7 @@ package cli
 import (
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,6 +19,14 @@ func publicDir(t *testing.T) string {
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
 	require.NoError(t, os.Chmod(dir, 0o755))
 	return dir
+}
+
+// otherUser returns an unprivileged user that does not own the test's files.
+func otherUser() string {
+	if current, err := user.Current(); err == nil && current.Username == "nobody" {
+		return "daemon"
+	}
+	return "nobody"
 }
 
 // Rule: O-75.
@@ -52,7 +61,7 @@ func TestCheckConfigChecksTheAccessOfTheUser(t *testing.T) {
 		proxy + "sentinel-pass-file DIR/public":                     "",
 		proxy + "sentinel-pass-file DIR/private":                    "cannot read DIR/private",
 	} {
-		out, err := checkConfig(strings.ReplaceAll(text, "DIR", dir), "-", "--user", "nobody")
+		out, err := checkConfig(strings.ReplaceAll(text, "DIR", dir), "-", "--user", otherUser())
 		assert.Equal(t, want != "", err != nil, "%s\n%s", text, out)
 		assert.Contains(t, strings.ReplaceAll(out, dir, "DIR"), want, text)
 	}
