@@ -227,10 +227,20 @@ func converse(ctx context.Context, c *redis.Client, address string, commands [][
 		}
 		commands = commands[len(now):]
 		if last := answers[len(answers)-1].Err; last != nil && Code(last) == "" {
+			awaitExpiry(ctx)
 			return append(answers, failed(commands, address, errors.Unwrap(last))...)
 		}
 	}
 	return answers
+}
+
+// awaitExpiry waits until ctx has ended, if its deadline has passed. A socket can notice that
+// deadline before the context does, and the caller would then blame the node for its own timeout.
+func awaitExpiry(ctx context.Context) {
+	deadline, hasDeadline := ctx.Deadline()
+	if hasDeadline && !time.Now().Before(deadline) {
+		<-ctx.Done()
+	}
 }
 
 func failed(commands [][]string, address string, why error) []Answer {
