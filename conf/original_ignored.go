@@ -19,7 +19,7 @@ func (r *Report) IgnoredBy(o Original) {
 	v := &reviewer{Report: r, state: &r.Config.State}
 	for _, p := range slices.Concat(r.lines, r.aclLines) {
 		if isDefaultUserWithoutPassword(strings.Fields(p.text())) {
-			v.warn(p, word(1), codeIgnored, "add the password's hash to this line; it overrides requirepass", "%s would reject every password of the default user", o)
+			v.warn(p, word(1), codeIgnored, "append # and the password's SHA-256 hash to this line, which overrides requirepass", "%s would reject every password of the default user", o)
 			r.Problems[len(r.Problems)-1].Severity = IsError
 		}
 		words := ownWords(p.text())

@@ -62,9 +62,9 @@ func TestRollbackOfAPasswordFileKeepsTheLogin(t *testing.T) {
 	fixture.NeedsOriginal(t)
 	guide := readGuide(t, "migration.md")
 	h := newDeployment(t, fixture.Programs).hosts[0]
-	h.sh.run("export REDISCLI_AUTH='two words'")
-	h.write("/etc/redis/pass", "two words")
-	h.write(sentinelConf, "bind 127.0.0.1", "port 26379", "#gosentinel requirepass-file /etc/redis/pass")
+	h.sh.run(`export REDISCLI_AUTH='two "words\'`)
+	h.write("/etc/redis/pass", `two "words\`)
+	h.write(sentinelConf, "bind 127.0.0.1", "port 26379", "#gosentinel requirepass-file /etc/redis/pass # rotated")
 	h.startSentinel(fixture.Programs.Ours)
 	h.run("redis-cli -p 26379 SENTINEL FLUSHCONFIG")
 	h.stopSentinel()
