@@ -184,6 +184,8 @@ func TestCheckConfigFindsOpenDefaultUser(t *testing.T) {
 		{"user default on nopass +@all", "bind 127.0.0.1", ""},
 		{"user default off", "", ""},
 		{"", "#gosentinel requirepass-file pass", ""},
+		{"user default off\nuser admin on", "#gosentinel user-pass-file admin pass", ""},
+		{"user default off\nuser admin on", "#gosentinel user-pass-file admn pass", "'user-pass-file admn' has no effect"},
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "users.acl"), []byte(tc.acl), 0o600))
 		out, err := checkConfig("dir "+dir+"\naclfile users.acl\n"+tc.lines, "-", "--strict")

@@ -106,6 +106,7 @@ func checkUsers(r *conf.Report, host *lookHost) {
 		r.Reject(&conf.FatalError{Message: err.Error()})
 	} else {
 		applyPasswordFiles(users, r.Config.State.SecretFiles, quiet)
+		reviewFileUsers(r, users)
 		if warning := openWarning(r.Config, users); warning != "" {
 			r.Problems = append(r.Problems, conf.Problem{Severity: conf.IsWarning, Code: "open-default-user", Message: warning})
 		} else if u := users.User(acl.DefaultUser); aclFile != "" && u.Enabled() && u.NoPass() {
@@ -114,6 +115,15 @@ func checkUsers(r *conf.Report, host *lookHost) {
 	}
 	if text, err := readlimit.File(aclFile, acl.MaxFileSize); err == nil {
 		r.SetACLFile(aclFile, string(text))
+	}
+}
+
+// reviewFileUsers warns about password files for users that do not exist, as after a typo in the name.
+func reviewFileUsers(r *conf.Report, users *acl.Users) {
+	for _, f := range r.Config.State.SecretFiles {
+		if name, _ := fileUser(f); name != "" && users.User(name) == nil {
+			r.Problems = append(r.Problems, conf.Problem{Severity: conf.IsWarning, Code: "unknown-user", Message: unknownFileUser(f)})
+		}
 	}
 }
 

@@ -28,6 +28,10 @@ func fileUser(f conf.SecretFile) (user string, passwords []string) {
 	return user, passwords
 }
 
+func unknownFileUser(f conf.SecretFile) string {
+	return "'" + f.String() + "' has no effect until an ACL user with that name exists"
+}
+
 // applyPasswordFiles gives the users the passwords of their files.
 //
 // Rule: C-160.
@@ -38,7 +42,7 @@ func applyPasswordFiles(users *acl.Users, files conf.SecretFiles, log *slog.Logg
 			continue
 		}
 		if u := users.User(name); u == nil {
-			log.Warn("WARNING: '" + f.String() + "' has no effect until an ACL user with that name exists")
+			log.Warn("WARNING: " + unknownFileUser(f))
 		} else if len(u.Info().Passwords) > 0 {
 			log.Warn("WARNING: '" + f.String() + "' replaces the other passwords of the ACL user '" + name + "'")
 		}
