@@ -16,6 +16,9 @@ import (
 // lostWritesShownFor is the default reach of the journal, after which it no longer has the writes.
 const lostWritesShownFor = 24 * time.Hour
 
+// linkAgeMargin covers the error in the age of a replication link, which servers report in seconds.
+const linkAgeMargin = 2 * time.Second
+
 // promotionRisk is what a promotion of a server would lose.
 type promotionRisk struct {
 	addr hostAddr
@@ -26,6 +29,8 @@ type promotionRisk struct {
 type lostWrites struct {
 	text  string
 	until time.Duration
+	// copyFrom is the former master, if it has no journal.
+	copyFrom hostAddr
 }
 
 // noteOutdatedReplicas remembers the replicas that are not known to have the data of a missing master.
@@ -37,9 +42,17 @@ func (m *master) noteOutdatedReplicas(d *decision) {
 		if r.role != replication.Replica || !r.reportedOnThisConnection() {
 			continue
 		}
+		// Detaching a replica resets the age of its link.
+		if isMissing && r.info.Detached() && !isOutdated(&d.replicas()[k], d.Limits) {
+			continue
+		}
 		m.forgetRisk(r.addr)
-		if isMissing && isOutdated(&d.replicas()[k], d.Limits) {
+		switch missed := m.lastResponse() - (r.infoAt - r.info.LinkDown); {
+		case !isMissing:
+		case isOutdated(&d.replicas()[k], d.Limits):
 			m.noteRisk(r.addr, "the master was missing, and this server was not known to have its data")
+		case r.info.LinkDown > 0 && missed > linkAgeMargin:
+			m.noteRisk(r.addr, fmt.Sprintf("its replication link had failed about %d s before the master", missed/time.Second))
 		}
 	}
 }
@@ -64,18 +77,27 @@ func (c *Core) recordLostWrites(m *master, addr hostAddr) {
 		return
 	}
 	text := fmt.Sprintf("the promotion of %s may have lost writes: %s", c.replicaName(addr), m.copies.risks[k].text)
+	m.lostWrites = lostWrites{text: text, until: c.now.Mono + lostWritesShownFor}
 	switch {
 	case m.addr.Same(addr):
 	case m.hasSupervisedServer():
-		text += ". The journal on " + m.addr.Shown(c.announceHostnames) + " has the former master's writes, unless it is turned off"
+		m.lostWrites.text += ". The journal on " + m.addr.Shown(c.announceHostnames) + " has the former master's writes, unless it is turned off"
 	default:
-		text += ". Copy the data files of the former master " + c.replicaName(m.addr) + " before it starts, because a full sync replaces them"
+		m.lostWrites.copyFrom = m.addr
 	}
-	m.lostWrites = lostWrites{text, c.now.Mono + lostWritesShownFor}
 }
 
 func (c *Core) findLostWrites(m *master, add addFinding) {
-	if c.now.Mono < m.lostWrites.until {
-		add(findingLostWrites, &m.instance, "%s", m.lostWrites.text)
+	lost := m.lostWrites
+	if c.now.Mono >= lost.until {
+		return
 	}
+	stillHasWrites := slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		hasSynchronized := r.info.LinkUp || r.info.LinkDown > 0
+		return r.addr.Same(lost.copyFrom) && !hasSynchronized
+	})
+	if stillHasWrites {
+		lost.text += ". Copy the data files of the former master " + c.replicaName(lost.copyFrom) + " before it starts, because a full sync replaces them"
+	}
+	add(findingLostWrites, &m.instance, "%s", lost.text)
 }
