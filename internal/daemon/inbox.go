@@ -13,9 +13,9 @@ const inboxLimit = 1024
 // What other Sentinels ask and tell goes before clients' commands, but anybody may
 // send it: no connection gets more than its turn (K-2.18).
 const (
-	peerWaiting = 256 // requests of one connection that wait before it has to
-	peerShare   = 32  // of one connection until the next has its turn
-	peerTurn    = 256 // of all in one turn of the loop
+	peerWaiting = 2048 // requests of one connection that wait before it has to
+	peerShare   = 32   // of one connection until the next has its turn
+	peerTurn    = 256  // of all in one turn of the loop, at least
 )
 
 // item is one thing that waits for the loop: the result of a write or, if that
@@ -112,11 +112,12 @@ func (in *inbox) putPeers(conn uint64, batch []sentinel.Request) bool {
 }
 
 // takePeers appends the requests of peers for one turn of the loop, some of each
-// connection in turn.
-func (in *inbox) takePeers(to []sentinel.Request) []sentinel.Request {
+// connection in turn. A turn can handle an event on each of the core's connections,
+// so it takes as many requests. Otherwise the peers would fall behind when many masters fail.
+func (in *inbox) takePeers(to []sentinel.Request, connections int) []sentinel.Request {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for left := peerTurn; left > 0 && len(in.turns) > 0; {
+	for left := max(peerTurn, connections); left > 0 && len(in.turns) > 0; {
 		b := in.turns[0]
 		n := min(left, peerShare, len(b.requests))
 		to = append(to, b.requests[:n]...)

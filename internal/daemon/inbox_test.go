@@ -57,16 +57,18 @@ func TestPeersHaveTheirTurns(t *testing.T) {
 		for conn := range 3 {
 			go func() {
 				for range 3 {
-					in.putPeers(uint64(conn), requests(1000*conn, peerWaiting))
+					in.putPeers(uint64(conn), requests(10000*conn, peerWaiting))
 				}
 			}()
 		}
 		synctest.Wait()
-		require.True(t, in.putPeers(7, requests(7000, 2)), "it does not wait for others")
+		require.True(t, in.putPeers(7, requests(70000, 2)), "it does not wait for others")
 		require.Len(t, in.turns, 4)
-		taken := in.takePeers(nil)
+		taken := in.takePeers(nil, 6)
 		require.Len(t, taken, peerTurn)
-		at := slices.IndexFunc(taken, func(r sentinel.Request) bool { return r.ID == 7001 })
+		taken = in.takePeers(taken, 1000)
+		require.Len(t, taken, peerTurn+1000, "the turn grows with the number of connections")
+		at := slices.IndexFunc(taken, func(r sentinel.Request) bool { return r.ID == 70001 })
 		require.Equal(t, 3*peerShare+1, at)
 		last := map[sentinel.ReqID]sentinel.ReqID{}
 		for n := len(taken); n > 0 && in.hasPeers(); {
@@ -74,13 +76,13 @@ func TestPeersHaveTheirTurns(t *testing.T) {
 			for _, b := range in.turns {
 				require.Less(t, len(b.requests), 2*peerWaiting)
 			}
-			more := in.takePeers(nil)
+			more := in.takePeers(nil, 6)
 			n, taken = len(more), append(taken, more...)
 		}
 		require.Len(t, taken, 9*peerWaiting+2, "all come in the end")
 		for _, r := range taken {
-			conn := r.ID / 1000
-			if before, ok := last[conn]; ok && r.ID%1000 != 0 {
+			conn := r.ID / 10000
+			if before, ok := last[conn]; ok && r.ID%10000 != 0 {
 				require.Equal(t, before+1, r.ID, "in order")
 			}
 			last[conn] = r.ID

@@ -150,7 +150,7 @@ func (n *node) turn() {
 // servePeers handles what other Sentinels ask and tell, as much as one turn has
 // room for.
 func (n *node) servePeers() {
-	n.fromPeers = n.inbox.takePeers(n.fromPeers[:0])
+	n.fromPeers = n.inbox.takePeers(n.fromPeers[:0], n.kept)
 	for i := range n.fromPeers {
 		if r := n.fromPeers[i]; !n.exited && n.wanted(r.ID) {
 			n.step(r)
