@@ -113,6 +113,9 @@ type Candidacy struct {
 	// PeersAudible is since when requests from all the peers that go first can arrive. It is
 	// DistantFuture while one of them may be queued behind a reply that waits for the disk.
 	PeersAudible time.Duration
+	// PeersBusy says that the election needs the vote of a peer that has yet to reply to
+	// MaxUnansweredElections others (E-19).
+	PeersBusy bool
 }
 
 // HoldName identifies a Hold. The names are stable, because explanations use them as codes.
@@ -136,6 +139,7 @@ const (
 	HoldDiscovery     HoldName = "discovery"
 	HoldLeases        HoldName = "leases"
 	HoldPeerRequest   HoldName = "peer_request"
+	HoldPeersBusy     HoldName = "peers_busy"
 )
 
 // Hold is a reason not to start, or not to win, before a time.
@@ -190,6 +194,7 @@ func (c *Candidacy) Schedule() Schedule {
 	// Keeping the master needs no replica, so a failure to promote one does not delay it.
 	s.hold(HoldPause, replaces || !c.PauseAfterFailure, c.PauseUntil)
 	s.hold(HoldDiscovery, true, c.DiscoveryUntil)
+	s.hold(HoldPeersBusy, c.PeersBusy, DistantFuture)
 	s.Holds = append(s.Holds, Hold{HoldLeases, c.LeasedUntil})
 	// A request that may be on its way delays the start for no longer than its lock could.
 	s.hold(HoldPeerRequest, replaces && c.PeersAudible > s.Start, min(c.PeersAudible, s.Start+c.Timing.Limit()))

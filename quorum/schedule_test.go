@@ -21,6 +21,7 @@ func TestSchedule(t *testing.T) {
 		"first rank":       {func(facts) {}, "", now, now + slot},
 		"rank and disk":    {func(c facts) { c.Rank, c.SlowDisk = 2, true }, "", now + 3*slot, now + 3*slot},
 		"TILT":             {func(c facts) { c.Tilt = true }, quorum.HoldTilt, blocked, blocked},
+		"busy peers":       {func(c facts) { c.PeersBusy = true }, quorum.HoldPeersBusy, blocked, blocked},
 		"missing members":  {func(c facts) { c.Prospect = quorum.AwaitsMembers }, quorum.HoldMembers, blocked, blocked},
 		"maintenance":      {func(c facts) { c.PolicyUntil = later }, quorum.HoldPolicy, later, now + slot},
 		"vote lock":        {func(c facts) { c.LockedUntil = later }, quorum.HoldLock, later, later + slot},
@@ -48,5 +49,14 @@ func TestSchedule(t *testing.T) {
 		require.Equal(t, tc.replace, s.Start, name)
 		c.Purpose = quorum.KeepMaster
 		require.Equal(t, tc.keep, c.Schedule().Start, name)
+	}
+}
+
+// Rule: E-19.
+func TestExpiredPauseIsLongOnlyForRedisSentinel(t *testing.T) {
+	timing := quorum.Timing{FailoverTimeout: 3 * time.Minute}
+	for earlier, want := range map[int]time.Duration{0: 2 * time.Second, 3: 16 * time.Second, 8: 6 * time.Minute, 1000: 6 * time.Minute} {
+		require.Equal(t, want, timing.ExpiredPause(earlier, false))
+		require.Equal(t, 6*time.Minute, timing.ExpiredPause(earlier, true))
 	}
 }

@@ -32,6 +32,22 @@ const (
 	WithheldMax = time.Second
 )
 
+// These limits keep the backlog of vote requests on one connection short enough for the replies to
+// arrive within a lease (E-19).
+const (
+	// MaxUnansweredElections is how many elections may wait for one peer's reply before further ones
+	// queue. They share one disk write, so a smaller limit slows down a mass failover. With an eighth
+	// of a core per Sentinel, 64 already made every third election fail.
+	MaxUnansweredElections = 32
+	// MaxUnansweredRenewals is how many requests of one election may wait for one peer's reply. Four
+	// renewals cover a lease.
+	MaxUnansweredRenewals = 4
+)
+
+// expiredPauseBase is the pause after the first expired election. It exceeds a voter's lock, so
+// that a peer gets its turn.
+const expiredPauseBase = 2 * time.Second
+
 // Timing derives the spans of an election from the options of one master; r is
 // always a smoothed round trip.
 type Timing struct {
@@ -88,6 +104,19 @@ func (t Timing) AttemptPause() time.Duration { return t.AttemptGap() + attemptMa
 //
 // Rule: B-701.
 func (t Timing) AttemptGap() time.Duration { return 2 * t.FailoverTimeout }
+
+// ExpiredPause is the pause after an election that has timed out, given how many did so earlier in
+// this outage. A Redis Sentinel postpones its own attempt by AttemptGap at every vote that it
+// grants, so it must be left that long.
+//
+// Rule: E-19.
+func (t Timing) ExpiredPause(earlier int, redisSentinel bool) time.Duration {
+	if redisSentinel {
+		return t.AttemptGap()
+	}
+	// Twenty doublings are 24 days, and cannot overflow.
+	return min(t.AttemptGap(), expiredPauseBase<<min(earlier, 20))
+}
 
 // LeastGap is the least time from the start of one own attempt to that of the
 // next. hurried is how many in a row were Hurried. What an outage needs, three

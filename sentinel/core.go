@@ -85,6 +85,7 @@ type Core struct {
 	slowDisk             bool // the last write failed or took long (E-14)
 	disk                 disk
 	waiting              []waiting
+	admission            admission
 	voteReplyGates       []*link   // peers whose answers wait for a write
 	awaitingVoteRequests []*master // those that wait for what such a peer has asked
 
@@ -272,7 +273,8 @@ func (c *Core) runDueNodes() {
 	}
 	c.acting = true
 	// The list grows while it is walked: what a node does may concern others.
-	for i := 0; i < len(c.work); i++ {
+	// A queued election comes last, when the previous one has sent its requests and taken its room.
+	for i := 0; i < len(c.work) || c.admitElection(); i++ {
 		invariant.That(i < 1<<24, "S2.10", "the step does not terminate (node %d)", i)
 		n := c.work[i]
 		// Before it acts, so that whoever touches it meanwhile has it act once more.

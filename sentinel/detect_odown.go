@@ -107,6 +107,10 @@ func (c *Core) askTime(m *master, p *peer) time.Duration {
 	if !p.connected() || p.mute() || p.link.full() {
 		return farAway
 	}
+	// Further renewals would only lengthen the peer's backlog. Its next reply schedules the master.
+	if p.asks >= quorum.MaxUnansweredRenewals && p.askedAt != never {
+		return farAway
+	}
 	// A candidate or leader renews its voters, whatever they think of the master.
 	// One whose write does not return could not use the votes: it lets them go.
 	if m.failover.wantsVotes() && !c.disk.stuck {
@@ -140,6 +144,7 @@ func (c *Core) askTime(m *master, p *peer) time.Duration {
 // Rule: behaviour.md 3.3, E-15, E-41.
 func (c *Core) ask(m *master, p *peer) {
 	epoch, candidate, vote := c.epoch, "*", m.failover.wantsVotes() && !c.disk.stuck
+	first := false
 	switch {
 	case c.promotionUnpublished(m) && !c.disk.stuck:
 		// No attempt of ours can be on then: it would have moved our vote to a newer epoch.
@@ -148,7 +153,7 @@ func (c *Core) ask(m *master, p *peer) {
 		// Never the current epoch, which others move: a vote there is none for what we act under (S-9).
 		epoch, candidate = m.failover.epoch, c.myID
 		if p.voteReply.asked == never {
-			p.voteReply.asked = c.now.Mono
+			p.voteReply.asked, first = c.now.Mono, true
 		}
 		if p.voteReply.kind == quorum.VoteWithheld && p.voteReply.retryAt <= c.now.Mono {
 			p.voteReply.retries++
@@ -162,7 +167,7 @@ func (c *Core) ask(m *master, p *peer) {
 	p.asks++
 	p.askedAt = c.now.Mono
 	at, foreign := c.knowsMasterAs(p)
-	c.sendNow(&p.link.cmd, pending{is: sendAsk, inst: &p.instance, vote: vote, epoch: epoch, foreign: foreign, turn: m.switched.count},
+	c.sendNow(&p.link.cmd, pending{is: sendAsk, inst: &p.instance, vote: vote, first: first, epoch: epoch, foreign: foreign, turn: m.switched.count},
 		[]string{"SENTINEL", "is-master-down-by-addr", at.Shown(c.announceHostnames), itoa(at.Port),
 			strconv.FormatInt(epoch.Wire(), 10), candidate})
 }

@@ -19,6 +19,7 @@ type election struct {
 	changedAt          time.Duration // when that last changed; never
 	hurried            int           // attempts in a row that came soon after the one before (E-16)
 	lost               int           // in a row
+	expired            int           // elections that timed out in this outage
 	pauseUntil         time.Duration // no start before; never
 	votedForOther      bool          // another was voted for in this outage, here or elsewhere (E-54)
 	long               bool          // that pause is the one after a failed attempt
@@ -39,7 +40,9 @@ func (e *election) reset() {
 
 // outageOver forgets the attempts of an outage that is over: the next one begins as if there
 // had been none.
-func (e *election) outageOver() { e.attempts, e.lost, e.pauseUntil, e.long = 0, 0, never, false }
+func (e *election) outageOver() {
+	e.attempts, e.lost, e.expired, e.pauseUntil, e.long = 0, 0, 0, never, false
+}
 
 // markFailed remembers that an attempt of id came to nothing. Who is no peer has
 // no rank to lose.
@@ -358,7 +361,8 @@ func (c *Core) countVotes(m *master) {
 	case over:
 		c.counts.ElectionsExpired++
 		c.event(eventFailoverAbortNotElected, &m.instance, "")
-		c.attemptFailed(m, 2*m.failoverTimeout)
+		c.attemptFailed(m, m.timing(c).ExpiredPause(m.election.expired, m.hasOriginal()))
+		m.election.expired++
 	}
 }
 

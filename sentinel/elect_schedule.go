@@ -33,6 +33,9 @@ func (c *Core) startTime(m *master) time.Duration {
 			c.awaitVoteRequests(m)
 		}
 	}
+	if facts.PeersBusy {
+		c.queueElection(m)
+	}
 	return facts.Schedule().Start
 }
 
@@ -141,7 +144,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		InMinority: c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
 
 		Prospect: need.prospect, ProspectSince: e.changedAt, BestCopyDeadline: need.bestCopyDeadline,
-		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never,
+		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never, PeersBusy: m.peersBusy(),
 	}
 	if m.hasOriginal() {
 		facts.RedisSentinelLead = 2 * c.params.askPeriod

@@ -88,6 +88,8 @@ func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
 		return "proxies hold leases on the master", "P-23"
 	case quorum.HoldPeerRequest:
 		return "a vote request of a higher-ranked peer may be waiting for this Sentinel's disk", "E-10"
+	case quorum.HoldPeersBusy:
+		return fmt.Sprintf("this election is queued until the peers have replied to earlier ones (%d queued)", len(c.admission.queue)), "E-19"
 	}
 	return string(name), "E-10"
 }

@@ -236,6 +236,10 @@ func (c *Core) dialDue(cn *conn) time.Duration {
 	if cn.state != connClosed || cn.pubsub && !l.dual || l.users[0].addr.Port == 0 {
 		return farAway
 	}
+	// The command connection is enough to notice that a server is back. This halves the dials.
+	if cn.pubsub && l.refusals >= refusalsMin {
+		return farAway
+	}
 	return cn.triedAt + c.redialGap(cn)
 }
 
@@ -553,6 +557,9 @@ func (c *Core) forget(cn *conn) {
 			// A voter's silence counts from the request that the next connection carries (E-33).
 			p.inst.peer.voteReply.asked = never
 		}
+	}
+	if cn.pending.elections > 0 {
+		c.admission.roomFreed = true
 	}
 	cn.pending.clear()
 	cn.id, cn.state, cn.local, cn.ping = 0, connClosed, "", nil

@@ -17,6 +17,7 @@ type pending struct {
 	epoch   quorum.Epoch  // of the vote asked for
 	is      sendKind
 	vote    bool   // an ask that requests a vote
+	first   bool   // a vote request sent while no other of its election was awaited
 	foreign bool   // an ask for the address that the peer knows, not ours (E-4)
 	turn    uint32 // of an ask: how many addresses the master had had before (S-4)
 	order   *order // what was told, of an order
@@ -71,6 +72,8 @@ const (
 type pendings struct {
 	list []pending
 	head int // those before it are answered
+	// elections counts the vote requests with first set, which is about one per election (E-19).
+	elections int
 }
 
 func (q *pendings) len() int { return len(q.list) - q.head }
@@ -90,7 +93,7 @@ func (q *pendings) age(d time.Duration) {
 
 func (q *pendings) clear() {
 	clear(q.list)
-	q.list, q.head = q.list[:0], 0
+	q.list, q.head, q.elections = q.list[:0], 0, 0
 }
 
 func (q *pendings) push(p pending) {
@@ -100,6 +103,9 @@ func (q *pendings) push(p pending) {
 		q.list, q.head = q.list[:n], 0
 	}
 	q.list = append(q.list, p)
+	if p.first {
+		q.elections++
+	}
 }
 
 // take takes out the first with this tag.
@@ -109,6 +115,9 @@ func (q *pendings) take(tag Tag) (p pending, ok bool) {
 			continue
 		}
 		p = q.list[k]
+		if p.first {
+			q.elections--
+		}
 		// The few before it move up, not the many behind it down.
 		copy(q.list[q.head+1:k+1], q.list[q.head:k])
 		q.list[q.head] = pending{}
@@ -182,6 +191,9 @@ func (c *Core) answer(in *Answer) {
 	p, ok := cn.pending.take(in.Tag)
 	if !ok {
 		return
+	}
+	if p.first && cn.pending.elections == quorum.MaxUnansweredElections-1 {
+		c.admission.roomFreed = true
 	}
 	if p.is.blockedByPause() && cn.link.dual {
 		c.touch(cn.link) // cancels the deadline of the pause check

@@ -47,6 +47,8 @@ type master struct {
 	discoverySince time.Duration // since when its peers are being discovered (E-18); never = loaded with peers
 	closedAt       time.Duration // since when that discovery is closed; never = it is not
 
+	queuedForElection bool // it is in Core.admission
+
 	election      election
 	failover      failover
 	switched      switched

@@ -62,8 +62,8 @@ func TestSlowDisk(t *testing.T) {
 // some while a write is under way.
 const deathsWithin = 300 * time.Millisecond
 
-// Many failovers take slow disks little longer than one, and no longer the more
-// they are: what comes up during a write waits for its end, then all goes into
+// As many failovers as the Sentinels admit together (E-19) take slow disks little
+// longer than one: what comes up during a write waits for its end, then all goes into
 // one write, so that each write can take two. What a peer is asked while others
 // on the same connection wait for their write is read after that: once for its
 // opinion, and once for its vote. That is six until the promotion, and ten until

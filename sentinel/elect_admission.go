@@ -1,0 +1,67 @@
+package sentinel
+
+import (
+	"slices"
+
+	"gosentinel/quorum"
+)
+
+// admission holds the elections that wait until the peers have replied to earlier ones.
+//
+// Rule: E-19.
+type admission struct {
+	queue []*master
+	// roomFreed says that a peer has stopped being busy since the queue was last searched in vain.
+	roomFreed bool
+}
+
+// peersBusy reports whether an election for m needs the vote of a busy peer.
+func (m *master) peersBusy() bool {
+	busy, ready := 0, 1
+	for _, p := range m.peers {
+		switch {
+		case !p.connected() || p.mute():
+		case p.link.cmd.pending.elections >= quorum.MaxUnansweredElections:
+			busy++
+		default:
+			ready++
+		}
+	}
+	return busy > 0 && ready < quorum.Need(m.voters(), m.options.Quorum)
+}
+
+func (c *Core) queueElection(m *master) {
+	if !m.queuedForElection {
+		m.queuedForElection = true
+		c.admission.queue = append(c.admission.queue, m)
+	}
+}
+
+// admitElection schedules one queued master whose peers have room, and reports whether there was one.
+func (c *Core) admitElection() bool {
+	a := &c.admission
+	if !a.roomFreed {
+		return false
+	}
+	a.queue = slices.DeleteFunc(a.queue, func(m *master) bool { return m.node.entry().gone })
+	if len(a.queue) == 0 {
+		a.roomFreed = false
+		return false
+	}
+	// All Sentinels queue the masters in about the same order. They would split their votes if they
+	// also started them in that order.
+	first := c.rng.IntN(len(a.queue))
+	for offset := range a.queue {
+		k := (first + offset) % len(a.queue)
+		m := a.queue[k]
+		if m.peersBusy() {
+			continue
+		}
+		a.queue = slices.Delete(a.queue, k, k+1)
+		m.queuedForElection = false
+		c.touch(&m.node)
+		return true
+	}
+	a.roomFreed = false
+	return false
+}
