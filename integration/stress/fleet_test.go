@@ -95,9 +95,14 @@ func (f *fleet) massFailover(of []*group) time.Duration {
 		require.NoError(f.t, g.master.Kill())
 	}
 	left := slices.Clone(of)
-	for len(left) > 0 {
+	for progressAt := begin; len(left) > 0; {
+		before := len(left)
 		left = slices.DeleteFunc(left, func(g *group) bool { return g.promoted() != nil })
-		require.Less(f.t, time.Since(begin), 2*time.Minute, "%d masters have no successor", len(left))
+		if len(left) < before {
+			progressAt = time.Now()
+		}
+		// An overloaded machine may be slow, but the failovers must not stop.
+		require.Less(f.t, time.Since(progressAt), time.Minute, "%d masters have not been replaced", len(left))
 		<-time.After(promotionPoll)
 	}
 	took := time.Since(begin)
