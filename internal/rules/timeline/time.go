@@ -3,6 +3,7 @@ package timeline
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -29,7 +30,8 @@ func (s Second) Time() time.Time { return time.Unix(int64(s), 0) }
 // String has the zone, and is valid input for ParseTime.
 func (s Second) String() string { return s.Time().Format(time.RFC3339) }
 
-// ParseTime accepts RFC 3339, a date and time or a time of today in now's zone, and an age.
+// ParseTime accepts RFC 3339, a date and time or a time of today in now's zone, and an age. A time with a
+// fraction selects the previous second, because its own has later writes.
 //
 // Rule: M-83.
 func ParseTime(text string, now time.Time) (Second, error) {
@@ -40,8 +42,14 @@ func ParseTime(text string, now time.Time) (Second, error) {
 	if at.Unix() > now.Unix() {
 		return 0, fmt.Errorf("%s is in the future; it is now %s", at.Format(time.RFC3339), now.Format(time.RFC3339))
 	}
+	if hasFraction.MatchString(text) {
+		return Second(at.Unix()) - 1, nil
+	}
 	return Second(at.Unix()), nil
 }
+
+// hasFraction also matches an age such as 1.5s or 1500ms.
+var hasFraction = regexp.MustCompile(`(?i)\d[.,]\d|\dms`)
 
 var errTimeFormat = errors.New("expected a time such as 2026-03-01T15:00:00Z, '2026-03-01 15:00:00' or 15:00:00, or an age such as 10m")
 

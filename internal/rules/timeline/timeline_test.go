@@ -18,7 +18,7 @@ func TestParseTime(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	require.NoError(t, err)
 	now := time.Date(2026, 12, 1, 15, 10, 0, 9e8, berlin)
-	for _, text := range []string{"10m", "15:00", " 15:00:00 ", "2026-12-01 15:00:00", "2026-12-01t14:00:00.999z", "2026-12-01 09:00:00 -0500", "14:00 UTC"} {
+	for _, text := range []string{"10m", "15:00", " 15:00:00 ", "2026-12-01 15:00:00", "2026-12-01t14:00:01.999z", "15:00:01,000", "599500ms", "2026-12-01 09:00:00 -0500", "14:00 UTC"} {
 		at, err := ParseTime(text, now)
 		require.NoError(t, err, text)
 		require.EqualValues(t, now.Unix()-600, at, text)
