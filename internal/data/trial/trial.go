@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -15,12 +16,17 @@ import (
 // Server describes a temporary server.
 type Server struct {
 	Program string
+	// Name is the program's first argument, by which it chooses its mode. The default is Program.
+	Name    string
+	Env     []string // nil for this process's own
 	Options []string // override Config
 	Config  string
 	Dir     string
 	User    *syscall.Credential // nil for this process's own
 	// Failure begins the error if the server exits.
 	Failure string
+	// Log, if set, receives the output of Start.
+	Log *Log
 }
 
 // ExitError says why a temporary server has exited or has not started.
@@ -41,14 +47,15 @@ func (e *ExitError) Error() string {
 // Start runs the server until stop is called. If it exits before that, running ends with an *ExitError.
 func (s Server) Start(ctx context.Context) (running context.Context, stop func()) {
 	running, end := context.WithCancelCause(ctx)
-	cmd := exec.CommandContext(running, s.Program, append([]string{"-"}, s.Options...)...)
-	cmd.Dir, cmd.Stdin, cmd.SysProcAttr = s.Dir, strings.NewReader(s.Config), &syscall.SysProcAttr{Credential: s.User}
+	log := cmp.Or(s.Log, &Log{})
+	cmd := s.command(running, log, append([]string{"-"}, s.Options...)...)
+	cmd.Stdin = strings.NewReader(s.Config)
 	platform.SignalOnParentDeath(cmd.SysProcAttr, syscall.SIGKILL)
 	exited := make(chan struct{})
 	go func() {
 		runtime.LockOSThread() // the kernel kills the server when this thread ends
-		output, err := cmd.CombinedOutput()
-		directive, reason := cause(string(output), err)
+		err := cmd.Run()
+		directive, reason := cause(log.String(), err)
 		end(&ExitError{Failure: s.Failure, Directive: directive, Reason: reason})
 		close(exited)
 	}()
@@ -60,11 +67,18 @@ func (s Server) Start(ctx context.Context) (running context.Context, stop func()
 
 // Check runs the program under a name such as redis-check-rdb, which makes it that checker.
 func (s Server) Check(ctx context.Context, checker, path string) (output string, err error) {
-	cmd := exec.CommandContext(ctx, s.Program, path)
-	cmd.Args[0] = checker
-	cmd.Dir, cmd.SysProcAttr = s.Dir, &syscall.SysProcAttr{Credential: s.User}
-	text, err := cmd.CombinedOutput()
-	return string(text), err
+	var log Log
+	s.Name = checker
+	err = s.command(ctx, &log, path).Run()
+	return log.String(), err
+}
+
+func (s Server) command(ctx context.Context, log *Log, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, s.Program, args...)
+	cmd.Args[0] = cmp.Or(s.Name, s.Program)
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = s.Dir, s.Env, &syscall.SysProcAttr{Credential: s.User}
+	cmd.Stdout, cmd.Stderr = log, log
+	return cmd
 }
 
 var (
