@@ -98,15 +98,19 @@ func backupReport(b transfer.Backup) []string {
 }
 
 func clusterBackupReport(b transfer.ClusterBackup) []string {
-	return append([]string{
+	text := []string{
 		fmt.Sprintf("Saved %s (%s) from %s to %s", transfer.Megabytes(b.Bytes), plural.Count(int(b.Keys), "key"), plural.Count(len(b.Shards), "shard"), b.Directory),
 		fmt.Sprintf("Writes were paused for %d ms.", b.PauseMS),
-	}, pruningReport(b.Protected, b.Pruned)...)
+	}
+	if b.MayLack != "" {
+		text = append(text, "Warning: "+b.MayLack)
+	}
+	return append(text, pruningReport(b.Protected, b.Pruned)...)
 }
 
 func pruningReport(protected, pruned []string) (text []string) {
 	for _, path := range protected {
-		text = append(text, "Warning: keeping "+path+", because the next backup has at most half of its data. Delete it if that fall was intended.")
+		text = append(text, "Warning: keeping "+path+", because the next backup has at most half of its data, or of one shard's. Delete it if that fall was intended.")
 	}
 	for _, path := range pruned {
 		text = append(text, "Deleted "+path)

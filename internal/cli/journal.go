@@ -31,6 +31,7 @@ func (o *transferCommand) registerMoment(c *cobra.Command) cobra.PositionalArgs 
 			}
 			return nil
 		}
+		applyUTC(c)
 		second, err := parseMoment(*at)
 		if err != nil {
 			return fmt.Errorf("--at %q: %w", *at, err)
@@ -40,11 +41,19 @@ func (o *transferCommand) registerMoment(c *cobra.Command) cobra.PositionalArgs 
 	}
 }
 
+// applyUTC must precede any goroutine.
+func applyUTC(c *cobra.Command) {
+	utc, _ := c.Flags().GetBool("utc") // every command has it
+	if utc {
+		time.Local = time.UTC
+	}
+}
+
 // parseMoment refuses a local time if Go has fallen back on UTC, as it does for a TZ such as CET-1 or a typo.
 func parseMoment(text string) (timeline.Second, error) {
 	now, zone := time.Now(), strings.TrimPrefix(os.Getenv("TZ"), ":")
 	second, err := timeline.ParseTime(text, now)
-	isZoneKnown := zone == "" || zone == "UTC" || time.Local.String() != "UTC"
+	isZoneKnown := zone == "" || zone == "UTC" || time.Local == time.UTC || time.Local.String() != "UTC"
 	if err != nil || isZoneKnown {
 		return second, err
 	}
@@ -72,8 +81,8 @@ func (w *world) journal() *cobra.Command {
 		Use:   "journal MASTER",
 		Short: "Show the times that can be restored, and past flushes",
 		Long: "Lists the seconds that 'restore --at' and 'backup --at' accept, and their hosts.\n" +
-			"It also lists the flushes in this host's journal, with the command that returns\n" +
-			"to the second before. Run it on the host of one of the servers.",
+			"It also lists the flushes in this host's journal, with the command that brings\n" +
+			"their keys back. Run it on the host of one of the servers.",
 		Example: "  gosentinel journal mymaster\n  gosentinel journal mymaster --keys 'cart:*'",
 	}
 	pattern := c.Flags().String("keys", "", "also list the commands on keys that match this `pattern`, as in SCAN")
@@ -143,19 +152,35 @@ func eventLines(l transfer.Listing, pattern string) []string {
 	if l.Omitted > 0 {
 		notes = append(notes, "Not shown: "+plural.Count(l.Omitted, "older row")+". Raise --limit or narrow --keys.")
 	}
-	for k, e := range l.Events {
+	for _, e := range l.Events {
 		at := e.At.Format(time.RFC3339)
 		t.add(unmarked, at, strconv.Itoa(e.Database), e.Command, strconv.FormatInt(e.Count, 10), e.Key)
-		if !e.IsFlush && k < len(l.Events)-1 {
+		if !e.IsFlush {
 			continue
 		}
-		notes = append(notes, "To return to the second before the "+e.Command+" at "+at+":")
-		if e.Undo != "" {
-			notes = append(notes, "  "+e.Undo)
+		if e.Undo == "" {
+			notes = append(notes, "About the "+e.Command+" at "+at+": "+e.Advice+".")
+			continue
 		}
+		notes = append(notes, "To bring back the keys of the "+e.Command+" at "+at+", and keep all later writes:", "  "+e.Undo)
 		if e.Advice != "" {
 			notes = append(notes, "  Note: "+e.Advice+".")
 		}
 	}
+	if pattern != "" {
+		notes = append(notes, deletionLines(l.Deletions)...)
+	}
 	return append(plainLines(t), notes...)
+}
+
+func deletionLines(runs []transfer.DeletionRun) []string {
+	const advice = "Find the first second of the mistake, and give restore the second before it as --at, with the same --keys."
+	if len(runs) == 0 {
+		return []string{advice}
+	}
+	t := &table{names: []string{"DELETIONS BEGAN", "ENDED", ">KEYS", "SECOND BEFORE"}}
+	for _, r := range runs {
+		t.add(unmarked, r.From.Format(time.RFC3339), r.To.Format(time.RFC3339), strconv.FormatInt(r.Keys, 10), r.From.Add(-time.Second).Format(time.RFC3339))
+	}
+	return append(plainLines(t), advice, "A slow deletion can span several of these rows. Expiries and evictions appear as deletions too.")
 }

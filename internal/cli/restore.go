@@ -39,7 +39,7 @@ func (w *world) restore() *cobra.Command {
 	f.IntVar(&o.selection.Database, "db", 0, "with --keys, copy only from database `N` (default: all)")
 	f.BoolVar(&o.selection.Replace, "replace", false, "with --keys, also overwrite existing keys")
 	o.registerConfirmation(c)
-	f.BoolVar(&o.input.Partial, "partial", false, "accept an append-only file up to its first damage, or one file of an appendonlydir")
+	f.BoolVar(&o.input.Partial, "partial", false, "accept an append-only file up to its first damage, one file of an appendonlydir, or a set that lacks shards")
 	f.BoolVar(&o.input.LowMemory, "low-memory", false, "check a snapshot without loading a second copy (automatic if that does not fit)")
 	c.Args = cobra.MatchAll(checkMoment, o.checkInputs, o.checkSelection)
 	return o.command(w, c, o.run)
@@ -91,35 +91,36 @@ func (o *restoreCommand) run(ctx context.Context, g *transfer.Group, paths []str
 	if o.moment != nil {
 		inputs = append(inputs, &o.input)
 	}
-	if g.IsCluster() || o.selection.Pattern != "" {
-		return o.copyKeys(ctx, g, inputs)
-	}
-	if len(paths) > 1 {
+	copiesKeys := g.IsCluster() || o.selection.Pattern != ""
+	switch {
+	case copiesKeys && o.input.LowMemory:
+		return nil, nil, &failure{statusUsage, errors.New("--low-memory cannot be used with --keys or a cluster, because the keys are copied from a temporary server")}
+	case !copiesKeys && len(paths) > 1:
 		return nil, nil, &failure{statusUsage, fmt.Errorf("unexpected argument %q: a single master takes one file", paths[1])}
 	}
-	r, err := g.Restore(ctx, inputs[0])
-	text := restoreReport(r.Keys, r.Master, r.Provenance)
-	if r.AppendOnly != "" {
-		text = append(text, "The replaced append-only files are in "+r.AppendOnly)
-	}
-	return r, append(text, "To undo it: "+r.Undo), err
+	r, err := g.Restore(ctx, inputs, o.selection)
+	return r, restoreReport(r), err
 }
 
-func (o *restoreCommand) copyKeys(ctx context.Context, g *transfer.Group, inputs []*transfer.Input) (any, []string, error) {
-	if o.input.LowMemory {
-		return nil, nil, &failure{statusUsage, errors.New("--low-memory cannot be used with --keys or a cluster, because the keys are copied from a temporary server")}
+func restoreReport(r transfer.Restore) []string {
+	text := []string{fmt.Sprintf("Restored %s to %s.", plural.Count(int(r.Keys), "key"), r.Master)}
+	add := func(count int64, format, noun string) {
+		if count > 0 {
+			text = append(text, fmt.Sprintf(format, plural.Count(int(count), noun)))
+		}
 	}
-	r, err := g.RestoreKeys(ctx, inputs, o.selection)
-	text := restoreReport(r.Keys, r.Master, r.Provenance)
-	if r.KeptKeys > 0 {
-		text = append(text, "Kept "+plural.Count(int(r.KeptKeys), "existing key")+" of the same name. To overwrite such keys, give --keys and --replace.")
-	}
+	add(r.EvictedKeys, "Warning: %s no longer existed at the end. A server at maxmemory evicts keys; raise that limit, and repeat the command.", "other restored key")
+	add(r.KeptKeys, "Kept %s of the same name.", "existing key")
+	add(r.ExpiredKeys, "Left out %s of the input.", "expired key")
+	text = append(text, momentText(r.Provenance)...)
 	if r.Libraries > 0 {
 		text = append(text, fmt.Sprintf("Loaded %d function %s on every shard.", r.Libraries, plural.Form(r.Libraries, "library", "libraries")))
 	}
-	return r, text, err
-}
-
-func restoreReport(keys int64, group string, p transfer.Provenance) []string {
-	return append([]string{fmt.Sprintf("Restored %s to %s.", plural.Count(int(keys), "key"), group)}, momentText(p)...)
+	if r.AppendOnly != "" {
+		text = append(text, "The replaced append-only files are in "+r.AppendOnly)
+	}
+	if r.Undo != "" {
+		text = append(text, "To undo it: "+r.Undo)
+	}
+	return text
 }

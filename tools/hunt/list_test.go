@@ -395,13 +395,13 @@ var defects = []defect{
 		{"internal/ops/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
 	}},
 	{name: "transfer: a failed backup prunes and succeeds", test: "TestRetentionKeepsAUsefulBackup", in: "integration/transfer", shows: "An error is expected", edits: []edit{
-		{"internal/ops/transfer/backup.go", "keep > 0)\n\tif err != nil {", "keep > 0)\n\tif err != nil && keep == 0 {"},
+		{"internal/ops/transfer/prune.go", "case failure == nil:", "case true:"},
 	}},
 	{name: "transfer: the write pause ends before the backup", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
-		{"internal/ops/transfer/restore.go", "err = g.saveUndo(", "_ = master.do(ctx, `CLIENT`, `UNPAUSE`)\nerr = g.saveUndo("},
+		{"internal/ops/transfer/restore_group.go", "err = r.saveUndo(", "_ = master.do(ctx, `CLIENT`, `UNPAUSE`)\nerr = r.saveUndo("},
 	}},
 	{name: "transfer: the write pause is not renewed", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
-		{"internal/ops/transfer/restore.go", "err = g.saveUndo(", "endPause()\nerr = g.saveUndo("},
+		{"internal/ops/transfer/restore_group.go", "err = r.saveUndo(", "endPause()\nerr = r.saveUndo("},
 	}},
 	{name: "journal: a cut includes the next second", test: "TestTruncationNeverGivesAnotherMoment", edits: []edit{
 		{"internal/data/journal/reader.go", "return stamp <= at", "return stamp <= at+1"},
@@ -410,7 +410,7 @@ var defects = []defect{
 		{"internal/serverd/journal.go", "store.Prune()", ""},
 	}},
 	{name: "journal: HPERSIST is not repaired", test: "TestPrintedCommandUndoesAFlush", in: "integration/transfer", shows: "Not equal", edits: []edit{
-		{"internal/data/journal/reader.go", "for repairPersist &&", "for false &&"},
+		{"internal/data/datafile/replay.go", "if r.RepairPersist &&", "if false &&"},
 	}},
 	{name: "journal: a cluster backup does not pause", test: "TestOneMasterIntoThreeShardsIntoFour", in: "integration/transfer", shows: "is not greater than or equal", edits: []edit{
 		{"internal/ops/transfer/cluster_backup.go", "\tc.paused, err =", "\t_ = c.resume(ctx)\n\tc.paused, err ="},

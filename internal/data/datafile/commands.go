@@ -28,6 +28,9 @@ func (e Entry) Timestamp() (seconds int64, found bool) {
 
 // Reader reads the entries of an append-only file, after any preamble.
 type Reader struct {
+	// Rename, if set, returns the standard name of a command that a server has renamed, or "".
+	Rename func(name []byte) string
+
 	in    *input
 	names []string
 	visit func(offset int64, args [][]byte)
@@ -100,6 +103,11 @@ func (r *Reader) record(entry *Entry) (name []byte) {
 	}
 	r.args, r.arena = r.args[:0], r.arena[:0]
 	r.word(true)
+	if r.Rename != nil && in.err == nil {
+		if standard := r.Rename(r.args[0]); standard != "" {
+			r.args[0] = []byte(standard)
+		}
+	}
 	isVisited := r.isVisited(r.args[0])
 	for k := uint64(1); k < words && in.err == nil; k++ {
 		r.word(isVisited && k < maxVisitedWords && len(r.arena) < maxVisitedBytes)

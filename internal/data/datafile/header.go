@@ -11,8 +11,10 @@ type Header struct {
 	Numbers map[string]int64
 	// Bytes is the size of the header, with any functions.
 	Bytes int64
-	// FirstKeys is the number of keys in the first database that has any.
-	FirstKeys int64
+	// FirstKeys is the number of keys in FirstDatabase, which is the first that has any.
+	FirstKeys, FirstDatabase int64
+	// IsEmpty says that the snapshot ends after the header.
+	IsEmpty bool
 }
 
 var numericFields = []string{"ctime", "used-mem", "aof-base", "repl-offset"}
@@ -33,7 +35,10 @@ func ReadHeader(r io.Reader) Header {
 		case opModuleData:
 			in.skipModuleData()
 		case opDatabase:
-			in.skipNumbers(1)
+			h.FirstDatabase = int64(in.number())
+		case opEnd:
+			h.IsEmpty = true
+			return h
 		case opTableSizes:
 			h.FirstKeys = int64(in.number())
 			return h

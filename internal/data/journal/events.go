@@ -32,11 +32,11 @@ var flushes = []string{"FLUSHDB", "FLUSHALL", "SWAPDB"}
 func (e Event) IsFlush() bool { return slices.Contains(flushes, e.Command) }
 
 // Events calls visit with each flush and, unless pattern is "", with the commands that name a matching key.
-// It adds damaged files to Unreadable.
+// It adds damaged files to Unreadable. rename is as in datafile.Reader.
 //
 // Rule: M-86.
-func (r *Reader) Events(ctx context.Context, pattern string, visit func(Event)) error {
-	scan := eventScan{pattern: pattern, visit: visit, commands: catalog.Builtin()}
+func (r *Reader) Events(ctx context.Context, pattern string, rename func([]byte) string, visit func(Event)) error {
+	scan := eventScan{pattern: pattern, rename: rename, visit: visit, commands: catalog.Builtin()}
 	seen := map[uint64]bool{}
 	for _, p := range r.periods {
 		for k := 1; k < p.Parts; k++ {
@@ -66,6 +66,7 @@ func (r *Reader) Events(ctx context.Context, pattern string, visit func(Event)) 
 
 type eventScan struct {
 	pattern  string
+	rename   func([]byte) string
 	visit    func(Event)
 	commands *catalog.Catalog
 	// at carries over to the next file, because a server repeats no timestamp after a rewrite.
@@ -76,6 +77,7 @@ type eventScan struct {
 
 func (s *eventScan) read(ctx context.Context, file io.Reader) error {
 	entries := datafile.NewReader(file)
+	entries.Rename = s.rename
 	var names []string
 	if s.pattern == "" {
 		names = append([]string{"SELECT"}, flushes...)

@@ -46,7 +46,7 @@ func dataAt(t *testing.T, manifest string, at timeline.Second) (string, error) {
 	r, err := Open(Dir(manifest))
 	require.NoError(t, err)
 	defer r.Close()
-	require.NoError(t, r.Events(t.Context(), "*", func(Event) {}))
+	require.NoError(t, r.Events(t.Context(), "*", nil, func(Event) {}))
 	index, quality := timeline.Locate(r.Periods(), at)
 	if quality != timeline.Exact {
 		return "", fmt.Errorf("it is %s", quality)
@@ -56,10 +56,8 @@ func dataAt(t *testing.T, manifest string, at timeline.Second) (string, error) {
 		return "", err
 	}
 	defer m.Close()
-	require.NoError(t, m.Write(io.Discard, true))
-	var data strings.Builder
-	err = m.Write(&data, false)
-	return data.String(), err
+	data, err := io.ReadAll(io.MultiReader(m.Open()))
+	return string(data), err
 }
 
 var (

@@ -6,13 +6,10 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
-	"strings"
 	"syscall"
 
 	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/rules/timeline"
-	"gosentinel/internal/wire/resp"
 )
 
 // Reader reads a journal. Until it is closed, the supervisor lets it use the disk space that is reserved for a restore.
@@ -149,39 +146,7 @@ func (p *period) endOf(all parts, at timeline.Second) (int64, error) {
 // Close closes the files.
 func (m *Moment) Close() { m.close() }
 
-// Write writes the moment as a single append-only file.
-//
-// While Redis 8.8 loads such a file, HPERSIST ignores a field whose former expiry time has passed since,
-// and the field is lost. With repairPersist, an HPEXPIREAT first moves that time into the future.
-func (m *Moment) Write(out io.Writer, repairPersist bool) error {
-	const yearThreeThousand = "32503680000000"
-	buffer := make([]byte, 1<<20)
-	_, err := io.CopyBuffer(out, io.NewSectionReader(m.files[0], 0, m.sizes[0]), buffer)
-	var copied int64
-	copyUpTo := func(offset int64, inserted []byte) {
-		if err != nil {
-			return
-		}
-		// LimitReader hides a WriteTo method that would ignore the buffer.
-		source := io.MultiReader(m.commands(copied, offset), strings.NewReader(string(inserted)))
-		_, err = io.CopyBuffer(out, io.LimitReader(source, offset-copied+int64(len(inserted))), buffer)
-		copied = offset
-	}
-	entries := datafile.NewReader(m.commands(0, m.end))
-	entries.Visit([]string{"hpersist"}, func(offset int64, args [][]byte) {
-		words := []string{"HPEXPIREAT"}
-		for _, arg := range args[1:] {
-			words = append(words, string(arg))
-		}
-		copyUpTo(offset, resp.AppendCommand(nil, slices.Insert(words, min(2, len(words)), yearThreeThousand)...))
-	})
-	for repairPersist && err == nil {
-		_, readErr := entries.Next()
-		if errors.Is(readErr, io.EOF) {
-			break
-		}
-		err = errors.Join(err, readErr)
-	}
-	copyUpTo(m.end, nil)
-	return err
+// Open returns the base file and the later commands. Together they are a valid append-only file.
+func (m *Moment) Open() (base, commands io.Reader) {
+	return io.NewSectionReader(m.files[0], 0, m.sizes[0]), m.commands(0, m.end)
 }

@@ -1,7 +1,7 @@
 package journal
 
 import (
-	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -58,7 +58,7 @@ func TestJournalsOfReleasesOpen(t *testing.T) {
 			}
 
 			var flushes []Event
-			require.NoError(t, r.Events(t.Context(), "", func(e Event) { flushes = append(flushes, e) }))
+			require.NoError(t, r.Events(t.Context(), "", nil, func(e Event) { flushes = append(flushes, e) }))
 			require.Empty(t, r.Unreadable)
 			require.Len(t, flushes, 1)
 			require.Equal(t, "FLUSHALL", flushes[0].Command)
@@ -70,9 +70,9 @@ func TestJournalsOfReleasesOpen(t *testing.T) {
 				moment, err := r.Cut(index, at)
 				require.NoError(t, err)
 				defer moment.Close()
-				var file bytes.Buffer
-				require.NoError(t, moment.Write(&file, false))
-				return file.String()
+				file, err := io.ReadAll(io.MultiReader(moment.Open()))
+				require.NoError(t, err)
+				return string(file)
 			}
 			before := fileAt(written)
 			require.True(t, strings.HasPrefix(before, "REDIS"), "the base file comes first")

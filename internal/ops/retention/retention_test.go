@@ -34,3 +34,15 @@ func TestDailyBackupsWithKeepTwo(t *testing.T) {
 		}
 	}
 }
+
+// Rule: M-47.
+func TestFlushOfOneShardProtectsItsLastSet(t *testing.T) {
+	set := func(path string, boundary int, first, second int64) Backup {
+		shards := []Shard{{Slots: [][2]int{{0, boundary - 1}}, Keys: first}, {Slots: [][2]int{{boundary, 16383}}, Keys: second}}
+		return Backup{Path: path, Keys: first + second, Shards: shards}
+	}
+	// Slots move between the last complete set and the flush.
+	expired, protected := Decide([]Backup{set("old", 9000, 200, 100), set("complete", 9000, 200, 100), set("flushed", 8000, 180, 0), set("new", 8000, 180, 1)}, 1)
+	require.Equal(t, []string{"old", "flushed"}, expired)
+	require.Equal(t, []string{"complete"}, protected)
+}

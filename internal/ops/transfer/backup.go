@@ -13,20 +13,19 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/health"
+	"gosentinel/internal/wire/reply"
 )
 
 // Backup describes a snapshot that has been written.
 type Backup struct {
-	Master   string   `json:"master"`
-	Server   string   `json:"server"`
-	File     string   `json:"file,omitempty"`
-	Bytes    int64    `json:"bytes"`
-	Verified bool     `json:"checksum_verified"` // false if the server has rdbchecksum no
-	Pruned   []string `json:"pruned,omitempty"`
-	// Keys is the server's count just before the snapshot.
+	Master   string `json:"master"`
+	Server   string `json:"server"`
+	File     string `json:"file,omitempty"`
+	Bytes    int64  `json:"bytes"`
+	Verified bool   `json:"checksum_verified"` // false if the server has rdbchecksum no
+	// Keys are those in the file, including expired ones that the server had not deleted yet.
 	Keys int64 `json:"keys"`
-	// Protected are the backups that precede a sharp fall, and are not pruned.
-	Protected []string `json:"protected,omitempty"`
+	Pruning
 	// MayLack is set if no master has confirmed that the file has every acknowledged write.
 	MayLack string `json:"may_lack,omitempty"`
 	Provenance
@@ -56,6 +55,8 @@ func (g *Group) BackUp(ctx context.Context, out io.Writer) (Backup, error) {
 type snapshotWriter struct {
 	io.Writer
 	check checker
+	// source is the INFO of the server at the time of the snapshot.
+	source reply.Fields
 }
 
 // verified returns the bytes that were received even if it fails.
@@ -72,7 +73,7 @@ func (g *Group) verified(out io.Writer, write func(*snapshotWriter, *Backup) err
 	if err != nil {
 		return b, fmt.Errorf("the snapshot from %s %w", b.Server, err)
 	}
-	b.Verified = w.check.hasChecksum()
+	b.Verified, b.Keys = w.check.hasChecksum(), w.check.keys(w.source)
 	return b, nil
 }
 
@@ -91,7 +92,6 @@ func (g *Group) backUpCurrent(ctx context.Context, out *snapshotWriter, b *Backu
 		err = s.download(ctx, required, out)
 		if err == nil {
 			b.Server = s.address
-			b.Keys, _ = s.keys()
 			return nil
 		}
 		err = fmt.Errorf("cannot take a snapshot from %s: %w", s.address, cmp.Or(context.Cause(ctx), err))
@@ -140,37 +140,14 @@ func (g *Group) BackUpTo(ctx context.Context, path string, keep int) (Backup, er
 	case err == nil && !info.Mode().IsRegular():
 		return Backup{}, errors.New(path + " is not a regular file; use - to write to standard output")
 	}
-	b, err := g.publishBackup(ctx, path, keep > 0)
-	if err != nil {
-		return b, err
-	}
-	// A copy that may be outdated replaces no other backup.
-	if keep > 0 && b.MayLack == "" {
-		err = b.prune(keep)
-	}
-	return b, err
-}
-
-// publishBackup deletes an older backup only after the disk has proved too full.
-//
-// Rule: M-47.
-func (g *Group) publishBackup(ctx context.Context, path string, mayPrune bool) (Backup, error) {
-	var pruned []string
-	for {
-		var b Backup
-		failure := publish(path, func(out io.Writer) (err error) {
+	var b Backup
+	pruning, err := g.store(fileShelf(filepath.Dir(path), g.Name), keep, func() (written, error) {
+		err := publish(path, func(out io.Writer) (err error) {
 			b, err = g.BackUp(ctx, out)
 			return err
 		})
-		b.File, b.Pruned = path, pruned
-		if !mayPrune || !isDiskFull(failure) {
-			return b, failure
-		}
-		deleted, err := makeRoom(path, g.Name, b.Bytes)
-		if err != nil || deleted == "" {
-			return b, errors.Join(failure, err)
-		}
-		g.Notice("Warning: the disk is too small for --keep, so " + deleted + " was deleted early.")
-		pruned = append(pruned, deleted)
-	}
+		return written{path, b.Bytes, b.MayLack == ""}, err
+	})
+	b.File, b.Pruning = path, pruning
+	return b, err
 }

@@ -12,6 +12,7 @@ import (
 	"gosentinel/cluster"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 
@@ -46,7 +47,7 @@ func (g *Group) discoverCluster(ctx context.Context) error {
 		seed.client.Close()
 		if err == nil {
 			g.arrange(nodes, address)
-			return g.checkTopology(ctx)
+			return nil
 		}
 		if survey.Code(err) != "" {
 			return err
@@ -101,17 +102,62 @@ func concurrently[T any](items []T, step func(T) error) (first error) {
 	return first
 }
 
-// checkTopology verifies that every slot is still served by the master that was discovered.
+// checkTopology verifies that every slot, except the lost ones, is still served by the master that was discovered.
 func (g *Group) checkTopology(ctx context.Context) error {
-	_, bySlot := g.clusterOwners()
-	unowned := slices.Index(bySlot, nil)
-	if unowned >= 0 {
-		return fmt.Errorf("slot %d has no master; run 'gosentinel status'", unowned)
+	unowned := g.unownedSlots()
+	if len(unowned) > 0 && !g.acceptsLostShards {
+		return fmt.Errorf("slot %d has no master; run 'gosentinel status'", unowned[0][0])
 	}
-	return concurrently(g.shards, func(s *shard) error { return s.checkUnchanged(ctx) })
+	// Without some slots, a cluster reports itself as down by default.
+	return concurrently(g.shards, func(s *shard) error { return s.checkUnchanged(ctx, len(unowned) > 0) })
 }
 
-func (s *shard) checkUnchanged(ctx context.Context) error {
+func (g *Group) unownedSlots() (ranges [][2]int) {
+	_, bySlot := g.clusterOwners()
+	for slot, o := range bySlot {
+		switch last := len(ranges) - 1; {
+		case o != nil:
+		case last >= 0 && ranges[last][1] == slot-1:
+			ranges[last][1] = slot
+		default:
+			ranges = append(ranges, [2]int{slot, slot})
+		}
+	}
+	return ranges
+}
+
+// dropLostShards leaves out the shards whose master does not respond, and returns what is missing, or "".
+func (g *Group) dropLostShards(ctx context.Context) (lack string, err error) {
+	err = concurrently(g.shards, func(s *shard) error {
+		err := s.master.probe(ctx)
+		if survey.Code(err) != "" {
+			return explainLogin(err)
+		}
+		return nil
+	})
+	if err != nil {
+		return "", err
+	}
+	var advice string
+	g.shards = slices.DeleteFunc(g.shards, func(s *shard) bool {
+		isLost := s.master.info["loading"] != "0"
+		if isLost && len(s.replicas) > 0 {
+			advice += fmt.Sprintf(". To save the copy of the replica %s, run on its host: gosentinel backup %s shard.rdb --server %[1]s", s.replicas[0].address, syntax.ShellWord(g.Name))
+		}
+		return isLost
+	})
+	g.acceptsLostShards = true
+	unowned := g.unownedSlots()
+	switch {
+	case len(g.shards) == 0:
+		return "", errors.New("no master of the cluster is running" + advice)
+	case len(unowned) == 0:
+		return "", nil
+	}
+	return "the set lacks the slots " + rangesText(unowned) + ", which have no running master" + advice, nil
+}
+
+func (s *shard) checkUnchanged(ctx context.Context, mayBeDown bool) error {
 	m, runID := s.master, s.master.info["run_id"]
 	nodes, err := m.clusterNodes(ctx)
 	if err != nil {
@@ -136,7 +182,7 @@ func (s *shard) checkUnchanged(ctx context.Context) error {
 		return fmt.Errorf("the topology has changed: %s has restarted", m.address)
 	case self.Open > 0, state.Number("cluster_slot_migration_active_tasks") > 0, slices.ContainsFunc(survey.ListOf(answers[2].Value), isActive):
 		return fmt.Errorf("a slot migration is in progress on %s; wait for it, or finish it with 'redis-cli --cluster fix'", m.address)
-	case state["cluster_state"] != "ok":
+	case state["cluster_state"] != "ok" && !mayBeDown:
 		return fmt.Errorf("%s reports that the cluster is down; run 'gosentinel status'", m.address)
 	}
 	return nil

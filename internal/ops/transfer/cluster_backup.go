@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/wire/reply"
 )
 
 // This file takes the snapshots of all shards at one moment.
@@ -34,10 +35,9 @@ type ClusterBackup struct {
 	Bytes     int64  `json:"bytes"`
 	Keys      int64  `json:"keys"`
 	// PauseMS is the longest time for which a master has paused its writes.
-	PauseMS   int64    `json:"pause_ms"`
-	Pruned    []string `json:"pruned,omitempty"`
-	Protected []string `json:"protected,omitempty"`
-	// MayLack is set if a restore of the cluster has not finished.
+	PauseMS int64 `json:"pause_ms"`
+	Pruning
+	// MayLack is set if a shard is missing, or if a restore of the cluster has not finished.
 	MayLack string `json:"may_lack,omitempty"`
 }
 
@@ -50,9 +50,10 @@ type capture struct {
 	// onDisk says why the source must write the snapshot to its disk first, or is nil.
 	onDisk error
 	// paused is the master's position once all masters have paused. It is zero if the master has no backlog.
-	paused  position
-	resumed bool
-	file    shardFile
+	paused     position
+	pausedInfo reply.Fields
+	resumed    bool
+	file       shardFile
 }
 
 var errPauseMissed = errors.New("the snapshots did not all begin within the pause")
@@ -63,38 +64,55 @@ func (g *Group) BackUpCluster(ctx context.Context, parent string, keep int, maxP
 	if err != nil || !info.IsDir() {
 		return b, fmt.Errorf("%s is not a directory; the backup of a Redis Cluster has a file for each shard, so create one first", parent)
 	}
-	dir, err := makePartialDir(parent)
+	lack, err := g.dropLostShards(ctx)
 	if err != nil {
 		return b, err
 	}
+	b.MayLack = cmp.Or(lack, g.unfinishedRestore(ctx))
+	b.Pruning, err = g.store(setShelf(parent, g.Name), keep, func() (written, error) {
+		err := g.publishSet(ctx, parent, maxPause, &b)
+		return written{b.Directory, b.Bytes, b.MayLack == ""}, err
+	})
+	return b, err
+}
+
+// unfinishedRestore returns what a set would lack because of one, or "".
+func (g *Group) unfinishedRestore(ctx context.Context) string {
+	_, bySlot := g.clusterOwners()
+	o := bySlot[slots.Of([]byte(fillMarker))]
+	if o == nil {
+		return ""
+	}
+	markers, _ := o.ask(ctx, "EXISTS", fillMarker) // the login may lack that permission
+	if markers != int64(1) {
+		return ""
+	}
+	return "a restore of this cluster has not finished, so the set lacks keys. Repeat that restore, or delete the key " + fillMarker
+}
+
+// publishSet gives a set its name only when it is complete and on disk.
+func (g *Group) publishSet(ctx context.Context, parent string, maxPause time.Duration, b *ClusterBackup) error {
+	dir, err := makePartialDir(parent)
+	if err != nil {
+		return err
+	}
 	defer dir.Close()
 	defer os.RemoveAll(dir.Name())
-	_, bySlot := g.clusterOwners()
-	markers, _ := bySlot[slots.Of([]byte(fillMarker))].ask(ctx, "EXISTS", fillMarker) // the login may lack that permission
-	if markers == int64(1) {
-		b.MayLack = "a restore of this cluster has not finished, so the set lacks keys. Repeat that restore, or delete the key " + fillMarker
-		g.Notice("Warning: " + b.MayLack)
-		keep = 0
-	}
 	for range pauseAttempts {
-		err = g.captureAll(ctx, dir.Name(), maxPause, &b)
+		err = g.captureAll(ctx, dir.Name(), maxPause, b)
 		if !errors.Is(err, errPauseMissed) {
 			break
 		}
 	}
 	if err != nil {
-		return b, cmp.Or(context.Cause(ctx), err)
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	b.Directory = filepath.Join(parent, setName(g.Name, b.TakenAt))
-	err = inOrder(
+	return inOrder(
 		func() error { return b.setManifest.write(dir.Name()) },
 		func() error { return os.Rename(dir.Name(), b.Directory) },
 		func() error { return syncPath(parent) },
 	)
-	if err != nil || keep == 0 {
-		return b, err
-	}
-	return b, b.prune(keep)
 }
 
 func (g *Group) captureAll(ctx context.Context, dir string, maxPause time.Duration, b *ClusterBackup) error {
@@ -132,7 +150,11 @@ func (g *Group) captureAll(ctx context.Context, dir string, maxPause time.Durati
 		}
 		return context.Cause(ctx)
 	})
-	b.setManifest = setManifest{Version: setVersion, Cluster: g.Name, TakenAt: began}
+	b.setManifest = setManifest{Version: completeSetVersion, Cluster: g.Name, TakenAt: began, MissingSlots: g.unownedSlots()}
+	if len(b.MissingSlots) > 0 {
+		b.Version = partialSetVersion
+	}
+	b.Bytes, b.Keys = 0, 0
 	for _, c := range captures {
 		b.Shards = append(b.Shards, c.file)
 		b.Bytes += c.file.Bytes
@@ -239,7 +261,7 @@ func (c *capture) begin(ctx context.Context) error {
 	if c.paused.replID != "" && after.offset > c.paused.offset+pingBytes {
 		return fmt.Errorf("%w, because another client has ended it on %s", errPauseMissed, c.master.address)
 	}
-	c.file.Keys, _ = c.master.keys()
+	c.pausedInfo = c.master.info
 	return nil
 }
 
@@ -252,11 +274,12 @@ func (c *capture) receive(path string) error {
 	var check checker
 	digest := sha256.New()
 	err = c.conn.receiveSnapshot(io.MultiWriter(&check, digest, &sparingWriter{file: file}))
+	c.file.Bytes = check.size // also after a failure, to make room for the next attempt
 	if err != nil {
 		return err
 	}
 	c.conn.Close()
-	c.file.Server, c.file.Bytes, c.file.SHA256 = c.source.address, check.size, hex.EncodeToString(digest.Sum(nil))
+	c.file.Server, c.file.Keys, c.file.SHA256 = c.source.address, check.keys(c.pausedInfo), hex.EncodeToString(digest.Sum(nil))
 	for _, r := range c.node.Slots {
 		c.file.Slots = append(c.file.Slots, [2]int{r.First, r.Last})
 	}

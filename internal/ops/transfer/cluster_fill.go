@@ -99,10 +99,7 @@ func (f *clusterFill) check(ctx context.Context) error {
 }
 
 func (f *clusterFill) begin(ctx context.Context) error {
-	err := inOrder(
-		func() error { return f.check(ctx) }, // the operator may have taken a long time
-		func() error { return f.writeMarker(ctx, "SET", fillMarker, f.markerValue()) },
-	)
+	err := f.writeMarker(ctx, "SET", fillMarker, f.markerValue())
 	if err != nil {
 		return err
 	}

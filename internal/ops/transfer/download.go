@@ -117,7 +117,7 @@ func (c *replicaConn) line() (string, error) {
 var errOlderSnapshot = errors.New("its snapshot began before this backup")
 
 // download copies a snapshot that covers a position, unless that is zero.
-func (s *server) download(ctx context.Context, required position, out io.Writer) error {
+func (s *server) download(ctx context.Context, required position, out *snapshotWriter) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c, err := s.dialForSnapshot(ctx, "capa", "eof")
@@ -128,6 +128,8 @@ func (s *server) download(ctx context.Context, required position, out io.Writer)
 	if err != nil {
 		return err
 	}
+	_ = s.refresh(ctx) // the snapshot is worth saving without it
+	out.source = s.info
 	return c.receiveSnapshot(out)
 }
 

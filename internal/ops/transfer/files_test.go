@@ -31,7 +31,7 @@ func TestPruneRemovesOnlyOlderBackupsOfTheGroup(t *testing.T) {
 	for _, name := range append([]string{on(2), on(3)}, kept...) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
-	require.NoError(t, (&Backup{Master: "a/b", File: filepath.Join(dir, on(1))}).prune(2))
+	require.NoError(t, fileShelf(dir, "a/b").prune(filepath.Join(dir, on(1)), 2, &Pruning{}))
 	require.ElementsMatch(t, kept, namesIn(t, dir))
 }
 

@@ -37,9 +37,11 @@ type Options struct {
 type Group struct {
 	Options
 	sentinels *survey.Asker
-	servers   []*server                   // the configured master first
-	shards    []*shard                    // of a cluster
-	journals  map[string]timeline.Summary // by address
+	servers   []*server // the configured master first
+	shards    []*shard  // of a cluster
+	// acceptsLostShards is set once a backup has removed those from shards.
+	acceptsLostShards bool
+	journals          map[string]timeline.Summary // by address
 }
 
 // Open finds the servers of a group.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"gosentinel/internal/data/datafile"
@@ -24,7 +25,7 @@ type Input struct {
 	// Path is a file, an append-only directory, its manifest or its parent, or "-" for Stdin.
 	Path  string
 	Stdin io.Reader
-	// Partial accepts one file of an append-only directory, and commands up to the first damage.
+	// Partial accepts one file of an append-only directory, commands up to the first damage, and a set that lacks shards.
 	Partial bool
 	// LowMemory checks a snapshot without loading it.
 	LowMemory bool
@@ -43,9 +44,9 @@ var partName = regexp.MustCompile(`\.\d+\.(base|incr)\.(rdb|aof)(\.gz)?$`)
 var errOnePart = errors.New("the file is only one part of an append-only directory, and lacks the writes in the others; " +
 	"give that directory, or add --partial to restore only this part")
 
-// explain names the file, for a command that has several.
+// explain names the file, because a command can have several.
 func (in *Input) explain(err error) error {
-	if in.Path == "" || errors.Is(err, fs.ErrNotExist) {
+	if in.Path == "" || in.Path == "-" || strings.Contains(err.Error(), in.Path) {
 		return err
 	}
 	return fmt.Errorf("%s: %w", in.Path, err)

@@ -24,6 +24,7 @@ type contents struct {
 	header        datafile.Header
 	hasChecksum   bool
 	hasCommands   bool
+	commandsAt    int64     // the size of the snapshot that precedes the commands
 	madeAt        time.Time // zero if the file does not say
 	keys, expired int64     // keys leaves the expired ones out
 	provenance    Provenance
@@ -91,7 +92,7 @@ func (s *spool) snapshotEnd(ctx context.Context, local *localServer) (int64, err
 }
 
 func (g *Group) inspectCommands(s *spool, start int64, in *Input) error {
-	s.hasCommands = true
+	s.hasCommands, s.commandsAt = true, start
 	s.madeAt = time.Time{} // the commands are later than their preamble
 	complete := start
 	entries := datafile.NewReader(s.from(start))

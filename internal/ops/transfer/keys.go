@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,9 +17,6 @@ import (
 // which would shift expiry times, and would need the owners' passwords and certificates in that server.
 //
 // Rule: M-87.
-
-// scanBatch is how many keys share a round trip. An owner serves its clients between the batches.
-const scanBatch = "256"
 
 // AllDatabases is a value of Selection.Database.
 const AllDatabases = -1
@@ -42,7 +38,10 @@ type keyCopy struct {
 	bySlot []*owner
 	// slotInputs has the input that has keys in each slot.
 	slotInputs [cluster.Slots]*Input
-	progress   func(string)
+	group      *Group
+	// stalls has the time that a server needs to load each large key.
+	stalls  map[keyID]time.Duration
+	written *ledger // nil before the first write
 	keyCounts
 }
 
@@ -53,65 +52,52 @@ func (c *keyCopy) ownerOf(key string) *owner {
 	return c.bySlot[slots.Of([]byte(key))]
 }
 
-// batchStep handles keys whose owners are connected to their database.
-type batchStep func(ctx context.Context, source *pipeline, keys []string) error
+// batch is some keys of one database, whose owners are connected to it.
+type batch struct {
+	temporary *server
+	source    *pipeline // to the temporary server
+	database  int
+	keys      []string
+}
 
-func (c *keyCopy) eachBatch(ctx context.Context, temporary *server, in *Input, step batchStep) error {
-	_, databases := temporary.keys()
-	for database := range int(databases) {
-		isSelected := c.Database == AllDatabases || c.Database == database
-		if !isSelected || temporary.info["db"+strconv.Itoa(database)] == "" {
+func (c *keyCopy) eachBatch(ctx context.Context, temporary *server, in *Input, step func(context.Context, batch) error) error {
+	defer func() {
+		for _, o := range c.owners {
+			o.disconnect() // the connections end with ctx
+		}
+	}()
+	for _, database := range temporary.databases() {
+		if c.Database != AllDatabases && c.Database != database {
 			continue
 		}
-		err := c.scanDatabase(ctx, temporary, in, database, step)
+		source, err := temporary.openPipeline(ctx, database)
 		if err != nil {
-			return cmp.Or(context.Cause(ctx), err)
+			return err
+		}
+		err = temporary.scanKeys(ctx, database, cmp.Or(c.Pattern, "*"), func(found []string) error {
+			keys, err := c.admit(ctx, in, database, found)
+			if err != nil {
+				return err
+			}
+			return step(ctx, batch{temporary, source, database, keys})
+		})
+		source.Close()
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (c *keyCopy) scanDatabase(ctx context.Context, temporary *server, in *Input, database int, step batchStep) error {
-	ctx, disconnect := context.WithCancel(ctx)
-	defer disconnect()
-	source, err := temporary.openPipeline(ctx, database)
-	if err != nil {
-		return err
-	}
-	for _, o := range c.owners {
-		o.conn = nil
-	}
-	for cursor := "0"; ; {
-		answers := temporary.client.AskAll(ctx, temporary.address, [][]string{
-			{"SELECT", strconv.Itoa(database)}, {"SCAN", cursor, "MATCH", cmp.Or(c.Pattern, "*"), "COUNT", scanBatch},
-		})
-		page, _ := answers[1].Value.([]any)
-		if len(page) != 2 {
-			return fmt.Errorf("cannot list the keys of the temporary server: %w", answers[1].Err)
-		}
-		cursor, _ = page[0].(string)
-		found, _ := page[1].([]any)
-		keys, err := c.admit(ctx, in, database, found)
-		if err != nil {
-			return err
-		}
-		err = step(ctx, source, keys)
-		if err != nil || cursor == "0" {
-			return err
-		}
-	}
-}
-
 // admit returns the keys that belong to the input, and connects to their owners.
-func (c *keyCopy) admit(ctx context.Context, in *Input, database int, found []any) (keys []string, err error) {
-	for _, item := range found {
-		key, _ := item.(string)
+func (c *keyCopy) admit(ctx context.Context, in *Input, database int, found []string) (keys []string, err error) {
+	for _, key := range found {
 		slot := int(slots.Of([]byte(key)))
-		// After a migration, a node deletes the keys of its former slots in the background.
-		isStale := in.shard != nil && !slices.ContainsFunc(in.shard.Slots, func(r [2]int) bool { return r[0] <= slot && slot <= r[1] })
 		if key == fillMarker && c.Pattern == "" {
 			return nil, errors.New("the backup was taken during an unfinished restore, and lacks keys; to restore it anyway, add --keys '*'")
 		}
+		// After a migration, a node deletes the keys of its former slots in the background.
+		isStale := in.shard != nil && !in.shard.hasSlot(slot)
 		if isStale || key == fillMarker {
 			continue
 		}
@@ -119,10 +105,7 @@ func (c *keyCopy) admit(ctx context.Context, in *Input, database int, found []an
 			return nil, fmt.Errorf("%s and %s both have keys of slot %d, so they are not shards of one backup; to merge them, restore each with --keys '*'", c.slotInputs[slot].Path, in.Path, slot)
 		}
 		c.slotInputs[slot] = in
-		o := c.ownerOf(key)
-		if o.conn == nil {
-			o.conn, err = o.openPipeline(ctx, database)
-		}
+		err = c.ownerOf(key).use(ctx, database)
 		if err != nil {
 			return nil, err
 		}
@@ -131,17 +114,20 @@ func (c *keyCopy) admit(ctx context.Context, in *Input, database int, found []an
 	return keys, nil
 }
 
-// measure counts keys and the memory that they will add. It writes nothing.
-func (c *keyCopy) measure(_ context.Context, source *pipeline, keys []string) error {
-	for _, key := range keys {
-		source.send("MEMORY", "USAGE", key, "SAMPLES", "0")
+// measure counts keys, the memory that they will add and the time that the large ones take. It writes nothing.
+func (c *keyCopy) measure(ctx context.Context, b batch) error {
+	for _, key := range b.keys {
+		b.source.send("MEMORY", "USAGE", key, "SAMPLES", "0")
+		b.source.send("PTTL", key)
 		c.ownerOf(key).conn.send("MEMORY", "USAGE", key)
 	}
-	for _, key := range keys {
+	var large []string
+	for _, key := range b.keys {
 		o := c.ownerOf(key)
-		size, sourceErr := source.number()
+		size, sizeErr := b.source.number()
+		ttl, ttlErr := b.source.number()
 		present, err := o.conn.number()
-		err = errors.Join(sourceErr, err)
+		err = errors.Join(sizeErr, ttlErr, err)
 		if err != nil {
 			return fmt.Errorf("cannot look up the key %.100q on %s: %w", key, o.address, err)
 		}
@@ -151,96 +137,119 @@ func (c *keyCopy) measure(_ context.Context, source *pipeline, keys []string) er
 		c.matching++
 		// MEMORY USAGE leaves out the hash tables' buckets, and a key's entry among the expiry times.
 		const tableBytes = 24
-		if present < 0 {
-			o.growth += size + tableBytes
+		growth := size + tableBytes
+		if present >= 0 {
+			c.existing++
+			growth = size - present
+		}
+		if present >= 0 && !c.Replace {
 			continue
 		}
-		c.existing++
-		if c.Replace {
-			o.growth += size - present
+		o.growth += growth
+		if ttl < 0 {
+			o.persistentGrowth += growth
+		}
+		// Freeing a large value blocks the server too.
+		if max(size, present) >= largeKeyBytes {
+			large = append(large, key)
 		}
 	}
-	c.progress(fmt.Sprintf("checked %d keys", c.matching))
+	c.group.Progress(fmt.Sprintf("checked %d keys", c.matching))
+	return c.measureStalls(ctx, b, large)
+}
+
+// copyBatch writes keys. Redis 6.2 reports only relative expiry times.
+func (c *keyCopy) copyBatch(ctx context.Context, b batch) error {
+	expiryCommand, origin := "PEXPIRETIME", int64(0)
+	if strings.HasPrefix(b.temporary.info["redis_version"], "6.") {
+		expiryCommand, origin = "PTTL", time.Now().UnixMilli()
+	}
+	for _, key := range b.keys {
+		b.source.send(expiryCommand, key)
+		b.source.send("DUMP", key)
+	}
+	for _, key := range b.keys {
+		err := c.forward(ctx, b, key, origin)
+		if err != nil {
+			return err
+		}
+	}
+	for _, o := range c.owners {
+		err := c.collect(o)
+		if err != nil {
+			return err
+		}
+	}
+	c.group.Progress(fmt.Sprintf("copied %d keys", c.matching))
 	return nil
 }
 
-// writer returns the step that copies keys. Redis 6.2 reports only relative expiry times.
-func (c *keyCopy) writer(temporary *server) batchStep {
-	isRelative := strings.HasPrefix(temporary.info["redis_version"], "6.")
-	return func(ctx context.Context, source *pipeline, keys []string) error {
-		expiryCommand, origin := "PEXPIRETIME", int64(0)
-		if isRelative {
-			expiryCommand, origin = "PTTL", time.Now().UnixMilli()
-		}
-		for _, key := range keys {
-			source.send(expiryCommand, key)
-			source.send("DUMP", key)
-		}
-		for _, key := range keys {
-			err := c.forward(ctx, source, key, origin)
-			if err != nil {
-				return err
-			}
-		}
-		for _, o := range c.owners {
-			err := c.collect(o)
-			if err != nil {
-				return err
-			}
-		}
-		c.progress(fmt.Sprintf("copied %d keys", c.matching))
-		return nil
-	}
-}
-
 // forward passes the replies for one key on to its owner.
-func (c *keyCopy) forward(ctx context.Context, source *pipeline, key string, origin int64) error {
-	o := c.ownerOf(key)
-	expiry, expiryErr := source.number()
-	size, err := source.number()
+func (c *keyCopy) forward(ctx context.Context, b batch, name string, origin int64) error {
+	o, key := c.ownerOf(name), writtenKey{Name: name}
+	expiry, expiryErr := b.source.number()
+	size, err := b.source.number()
 	err = errors.Join(expiryErr, err)
 	if err != nil || size < 0 {
 		return err
 	}
-	if size > o.maxValueBytes {
-		return fmt.Errorf("the key %.100q has %s; raise proto-max-bulk-len and client-query-buffer-limit on %s and its replicas", key, Megabytes(size), o.address)
-	}
-	expiresAt := "0"
 	if expiry >= 0 {
-		expiresAt = strconv.FormatInt(origin+expiry, 10)
+		key.ExpiresAt = origin + expiry
 	}
 	options := []string{"ABSTTL"}
 	if c.Replace {
 		options = append(options, "REPLACE")
 	}
-	err = o.conn.sendWith([]string{"RESTORE", key, expiresAt}, source, size, options)
-	if err != nil {
-		return fmt.Errorf("cannot send the key %.100q to %s: %w", key, o.address, err)
+	send := func() error {
+		o.pending = append(o.pending, key)
+		o.unreplicated += size + int64(len(name))
+		return o.sendValue(o.conn, name, key.ExpiresAt, b.source, size, options)
 	}
-	o.pending = append(o.pending, key)
-	o.unreplicated += size + int64(len(key))
-	if o.unreplicated < replicationWindow {
-		return nil
+	confirm := func() error {
+		return inOrder(func() error { return c.collect(o) }, func() error { return o.awaitReplication(ctx) })
 	}
-	err = c.collect(o)
-	if err != nil {
+	stall, isLarge := c.stalls[keyID{b.database, name}]
+	if isLarge {
+		return c.group.withoutFailover(ctx, o, stall, func() error { return inOrder(send, confirm) })
+	}
+	err = send()
+	if err != nil || o.unreplicated < replicationWindow {
 		return err
 	}
-	return o.awaitReplication(ctx)
+	return confirm()
 }
 
+// sendValue buffers a RESTORE of the pending reply of DUMP, if the owner would accept its size.
+func (o *owner) sendValue(target *pipeline, key string, expiresAt int64, source *pipeline, size int64, options []string) error {
+	if size > o.maxValueBytes {
+		return fmt.Errorf("the key %.100q has %s; raise proto-max-bulk-len and client-query-buffer-limit on %s and its replicas", key, Megabytes(size), o.address)
+	}
+	err := target.sendWith([]string{"RESTORE", key, strconv.FormatInt(expiresAt, 10)}, source, size, options)
+	if err != nil {
+		return fmt.Errorf("cannot send the key %.100q to %s: %w", key, target.RemoteAddr(), err)
+	}
+	return nil
+}
+
+// collect reads an owner's outstanding replies.
 func (c *keyCopy) collect(o *owner) error {
+	written := writtenBatch{Database: o.database}
 	for _, key := range o.pending {
 		_, err := o.conn.reply()
 		var refusal errorReply
-		exists := errors.As(err, &refusal) && refusal.code() == "BUSYKEY"
-		if exists {
+		switch {
+		case errors.As(err, &refusal) && refusal.code() == "BUSYKEY":
 			c.existing++
-		} else if err != nil {
-			return fmt.Errorf("cannot write the key %.100q to %s: %w", key, o.address, err)
+		case err != nil:
+			return fmt.Errorf("cannot write the key %.100q to %s: %w", key.Name, o.address, err)
+		default:
+			written.Keys = append(written.Keys, key)
 		}
 		c.matching++
 	}
 	o.pending = o.pending[:0]
-	return nil
+	if len(written.Keys) == 0 {
+		return nil
+	}
+	return c.written.add(written)
 }

@@ -10,14 +10,16 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/data/datafile"
 )
 
 // backUpLastCopy saves a server that no master has confirmed as current.
 //
 // Rule: M-48.
-func (g *Group) backUpLastCopy(ctx context.Context, out io.Writer, b *Backup, cause error) error {
+func (g *Group) backUpLastCopy(ctx context.Context, out *snapshotWriter, b *Backup, cause error) error {
 	var copies []*server
 	var failures []error
 	for _, s := range g.servers {
@@ -58,8 +60,6 @@ func (s *server) checkHasData(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case s.info["cluster_enabled"] == "1":
-		return errors.New(s.address + " is a node of a Redis Cluster; omit --server to save all shards")
 	case s.info["loading"] == "1":
 		return errors.New(s.address + " is still loading its data")
 	case keys == 0:
@@ -70,7 +70,6 @@ func (s *server) checkHasData(ctx context.Context) error {
 
 func (b *Backup) describeCopy(s *server, copies []*server, cause error) {
 	b.Server = s.address
-	b.Keys, _ = s.keys()
 	downSeconds := s.info.Number("master_link_down_since_seconds")
 	lack := "it has not reached a master since it started, so the file may lack any later write"
 	switch {
@@ -82,6 +81,9 @@ func (b *Backup) describeCopy(s *server, copies []*server, cause error) {
 		lack = fmt.Sprintf("it lost its master %d s ago, so the file may lack the writes from shortly before that onward", downSeconds)
 	}
 	b.MayLack = fmt.Sprintf("%v. This is the copy of %s: %s", cause, s.address, lack)
+	if s.info["cluster_enabled"] == "1" {
+		b.MayLack += ". It is a node of a Redis Cluster, so the file has only one shard"
+	}
 	for _, other := range copies {
 		if !s.position().covers(other.position()) {
 			keys, _ := other.keys()
@@ -91,8 +93,8 @@ func (b *Backup) describeCopy(s *server, copies []*server, cause error) {
 }
 
 // copySnapshot has the server write its own snapshot file, and copies that.
-func (l *localServer) copySnapshot(ctx context.Context, out io.Writer) error {
-	runID := l.info["run_id"]
+func (l *localServer) copySnapshot(ctx context.Context, out *snapshotWriter) error {
+	runID, began := l.info["run_id"], time.Now().Unix()
 	err := inOrder(
 		func() error { return l.awaitNoChild(ctx) },
 		func() error { return l.do(ctx, "BGSAVE") },
@@ -111,6 +113,11 @@ func (l *localServer) copySnapshot(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer file.Close()
+	// A tunnel or a container can make another host's server look local, and this file is then unrelated.
+	if datafile.ReadHeader(io.NewSectionReader(file, 0, keptHeadBytes)).Numbers["ctime"] < began {
+		return fmt.Errorf("%s is older than the snapshot that %s has just saved; run the command on that server's host, or in its container", file.Name(), l.address)
+	}
+	out.source = l.info
 	_, err = io.Copy(out, file)
 	return err
 }

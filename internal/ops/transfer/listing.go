@@ -22,6 +22,8 @@ type Listing struct {
 	LimitedBy timeline.Cause `json:"limited_by,omitempty"`
 	Periods   []ListedPeriod `json:"periods"`
 	Events    []ListedEvent  `json:"events"`
+	// Deletions are the newest runs of deletions of matching keys.
+	Deletions []DeletionRun `json:"deletions,omitempty"`
 	// Omitted counts the older events beyond the limit.
 	Omitted  int      `json:"omitted_events,omitempty"`
 	Problems []string `json:"problems,omitempty"`
@@ -42,11 +44,32 @@ type ListedEvent struct {
 	Command  string    `json:"command"`
 	Key      string    `json:"key,omitempty"`
 	Count    int64     `json:"count"`
-	// Undo is the command that returns to the second before. If this host cannot, Advice says what to do.
+	// Undo is the command that brings back the keys of a flush. If this host cannot, Advice says what to do.
 	Undo   string `json:"undo,omitempty"`
 	Advice string `json:"advice,omitempty"`
 	// IsFlush says that it has changed a whole database.
 	IsFlush bool `json:"flush"`
+}
+
+// DeletionRun is deletions in consecutive seconds, including both ends.
+type DeletionRun struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+	Keys int64     `json:"keys"`
+}
+
+// addDeletion sees every event, because a run can begin before the rows that are listed.
+func (l *Listing) addDeletion(e journal.Event, limit int) {
+	if e.Command != "DEL" && e.Command != "UNLINK" {
+		return
+	}
+	at, last := e.At.Time(), len(l.Deletions)-1
+	if last >= 0 && at.Sub(l.Deletions[last].To).Abs() <= time.Second {
+		l.Deletions[last].To = at
+		l.Deletions[last].Keys += e.Count
+		return
+	}
+	l.Deletions = append(l.Deletions[max(0, len(l.Deletions)+1-limit):], DeletionRun{at, at, e.Count})
 }
 
 // List reads the whole journal, and keeps the newest limit events of each command. Frequent writes then hide no deletion.
@@ -65,7 +88,8 @@ func (g *Group) List(ctx context.Context, pattern string, limit int) (Listing, e
 	l.Periods = g.listPeriods(local.address, periods)
 	g.Progress("reading the journal")
 	byCommand := map[string][]journal.Event{}
-	err = reader.Events(ctx, pattern, func(e journal.Event) {
+	err = reader.Events(ctx, pattern, local.standardNames(ctx), func(e journal.Event) {
+		l.addDeletion(e, limit)
 		events := append(byCommand[e.Command], e)
 		if len(events) > limit {
 			events = events[1:]
@@ -109,19 +133,23 @@ func (g *Group) listPeriods(local string, periods []timeline.Period) []ListedPer
 	return listed
 }
 
+// undoOf returns a command only for a flush, and one that overwrites nothing. For other rows, only the
+// operator knows which second preceded the mistake.
 func (g *Group) undoOf(local string, periods []timeline.Period, e journal.Event, pattern string) (undo, advice string) {
+	if e.Command == "SWAPDB" {
+		return "", "it has deleted nothing. The same SWAPDB swaps the databases back, together with the writes since"
+	}
+	if !e.IsFlush() {
+		return "", ""
+	}
 	before := e.At - 1
 	_, doubt, err := g.judge(local, periods, Moment{At: before, Approximate: true})
 	if err != nil {
 		return "", err.Error()
 	}
-	undo = fmt.Sprintf("gosentinel restore %s --at %s", syntax.ShellWord(g.Name), before)
-	if pattern != "" {
-		undo += " --keys " + syntax.ShellWord(pattern)
-		hasDeleted := slices.Contains([]string{"DEL", "UNLINK", "FLUSHDB", "FLUSHALL"}, e.Command)
-		if !hasDeleted {
-			undo += " --replace"
-		}
+	undo = fmt.Sprintf("gosentinel restore %s --at %s --keys %s", syntax.ShellWord(g.Name), before, syntax.ShellWord(cmp.Or(pattern, "*")))
+	if e.Command == "FLUSHDB" {
+		undo += fmt.Sprint(" --db ", e.Database)
 	}
 	if doubt == "" {
 		return undo, ""

@@ -46,13 +46,17 @@ func findLocal(ctx context.Context, servers []*server) (*localServer, error) {
 	return nil, errors.New("run this command on the host, or in the container, of one of the group's servers")
 }
 
+// hasLocalIP reads the interfaces. With ip_nonlocal_bind, a host can bind any address.
 func (s *server) hasLocalIP() bool {
 	host, _, _ := net.SplitHostPort(s.address)
-	probe, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
-	if err == nil {
-		probe.Close()
-	}
-	return err == nil
+	addresses, _ := net.LookupIP(host) // a name that does not resolve is not this host's
+	own, _ := net.InterfaceAddrs()
+	return slices.ContainsFunc(addresses, func(ip net.IP) bool {
+		return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
+			network, isIP := a.(*net.IPNet)
+			return isIP && network.IP.Equal(ip)
+		})
+	})
 }
 
 // ownsSocket finds the server in a pod, which announces the address of a Service.

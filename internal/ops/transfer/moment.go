@@ -186,13 +186,26 @@ func (g *Group) spoolMoment(ctx context.Context, local *localServer, s *spool, m
 		g.Notice("Warning: the data is approximate: " + doubt + ".")
 	}
 	s.contents = contents{hasChecksum: true, hasCommands: true, provenance: Provenance{m.At.Time(), doubt}}
-	// Valkey loads HPERSIST correctly, and Redis has it from 7.4 on.
-	repairPersist := local.info["valkey_version"] == "" && local.info["expired_subkeys"] != ""
-	return s.fill(local, &meter{show: g.Progress, what: "read"}, func(out io.Writer) error { return moment.Write(out, repairPersist) })
+	return s.fill(local, &meter{show: g.Progress, what: "read"}, func(out io.Writer) error {
+		base, commands := moment.Open()
+		buffer := make([]byte, copyBuffer)
+		size, err := io.CopyBuffer(out, base, buffer)
+		if err != nil {
+			return err
+		}
+		// With aof-use-rdb-preamble no, the base file has commands too.
+		head := make([]byte, headerBytes)
+		_, _ = s.file.ReadAt(head, 0) // that file can be empty
+		if isSnapshot(head) {
+			s.commandsAt = size
+		}
+		_, err = io.CopyBuffer(out, struct{ io.Reader }{commands}, buffer) // its WriteTo would ignore the buffer
+		return err
+	})
 }
 
 // backUpMoment converts a second into a snapshot. It needs no master.
-func (g *Group) backUpMoment(ctx context.Context, out io.Writer, b *Backup) error {
+func (g *Group) backUpMoment(ctx context.Context, out *snapshotWriter, b *Backup) error {
 	local, err := g.reachLocal(ctx)
 	if err != nil {
 		return err
@@ -204,13 +217,12 @@ func (g *Group) backUpMoment(ctx context.Context, out io.Writer, b *Backup) erro
 	}
 	defer s.close()
 	b.Server, b.Provenance = local.address, s.provenance
-	err = g.withLoaded(ctx, local, s, func(ctx context.Context, temporary *server) error {
-		b.Keys, _ = temporary.keys()
-		return s.convert(ctx, temporary)
-	})
+	err = s.withLoaded(ctx, s.convert)
 	if err != nil {
 		return err
 	}
+	out.source = s.temporary.info
+	s.unload()
 	_, err = io.CopyBuffer(out, s.from(0), make([]byte, copyBuffer))
 	return err
 }

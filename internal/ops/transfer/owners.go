@@ -23,12 +23,17 @@ type owner struct {
 	// minReplicas must confirm the writes even if fewer are in sync.
 	minReplicas   int64
 	maxValueBytes int64
-	// growth is the memory that the keys will add, and evictedBefore the server's count before them.
-	growth, evictedBefore int64
+	nodeTimeout   time.Duration // 0 outside a cluster
+	// growth is the memory that the keys will add, of which persistentGrowth has no expiry time.
+	growth, persistentGrowth int64
+	evictedBefore            int64
+	longestStall             time.Duration // to load slowestKey; 0 if no key is large
+	slowestKey               string
 
-	conn         *pipeline // for the database that is being copied, or nil
-	pending      []string  // the keys whose replies are outstanding
-	unreplicated int64     // bytes
+	conn         *pipeline    // or nil
+	database     int          // of conn
+	pending      []writtenKey // the keys whose replies are outstanding
+	unreplicated int64        // bytes
 }
 
 // replicationWindow keeps the copy far below any limit on a replica's output buffer, and keeps the
@@ -43,6 +48,9 @@ func (o *owner) prepare(ctx context.Context, source replication.Version) error {
 	}
 	o.maxValueBytes = min(settings.Number("proto-max-bulk-len"), settings.Number("client-query-buffer-limit"))
 	o.evictedBefore = o.info.Number("evicted_keys")
+	if o.info["cluster_enabled"] == "1" {
+		o.nodeTimeout = time.Duration(settings.Number("cluster-node-timeout")) * time.Millisecond
+	}
 	connected := o.info.Number("connected_slaves")
 	switch {
 	case !replication.VersionOf(o.info).CanFollow(source):
@@ -53,19 +61,82 @@ func (o *owner) prepare(ctx context.Context, source replication.Version) error {
 	return o.awaitReplication(ctx)
 }
 
-// checkMemory returns a warning if mayEvict is set and the server is a full cache.
-func (o *owner) checkMemory(mayEvict bool) (warning string, err error) {
+// use connects to a database.
+func (o *owner) use(ctx context.Context, database int) (err error) {
+	if o.conn != nil && o.database == database {
+		return nil
+	}
+	o.disconnect()
+	o.database = database
+	o.conn, err = o.openPipeline(ctx, database)
+	return err
+}
+
+func (o *owner) disconnect() {
+	if o.conn != nil {
+		o.conn.Close()
+		o.conn = nil
+	}
+}
+
+// checkMemory returns a warning if the server must evict keys, and an error if that cannot make enough room.
+func checkMemory(ctx context.Context, o *owner) (warning string, err error) {
 	limit := cmp.Or(o.info.Number("maxmemory"), o.info.Number("total_system_memory"))
 	free := max(0, limit-o.info.Number("used_memory")+o.info.Number("mem_not_counted_for_evict"))
 	if limit == 0 || o.growth <= free {
 		return "", nil
 	}
 	shortage := fmt.Sprintf("the keys need %s on %s, which has %s left", Megabytes(o.growth), o.address, Megabytes(free))
-	isCache := o.info.Number("maxmemory") > 0 && strings.HasPrefix(o.info["maxmemory_policy"], "allkeys")
-	if mayEvict && isCache && o.growth < limit {
-		return "Warning: " + shortage + ", so it will evict other keys.", nil
+	policy := o.info["maxmemory_policy"]
+	fits := o.info.Number("maxmemory") > 0 && policy != "noeviction" && float64(o.growth) <= float64(limit)*(1+memoryTolerance)
+	// Otherwise the server would run out of keys to evict, and reject all writes.
+	if fits && strings.HasPrefix(policy, "volatile") {
+		fits, err = o.canEvict(ctx, o.persistentGrowth-free)
 	}
-	return "", errors.New("too little memory: " + shortage + "; raise maxmemory")
+	if !fits {
+		return "", cmp.Or(err, errors.New("too little memory: "+shortage+"; raise maxmemory"))
+	}
+	return shortage + ", so it will evict keys", nil
+}
+
+// canEvict reports whether the keys with an expiry time take that much memory. It reads only as many as it needs.
+func (o *owner) canEvict(ctx context.Context, bytes int64) (bool, error) {
+	errEnough := errors.New("enough")
+	defer o.disconnect()
+	for _, database := range o.databases() {
+		err := o.use(ctx, database)
+		if err != nil {
+			return false, err
+		}
+		err = o.scanKeys(ctx, database, "*", func(keys []string) error {
+			volatile, err := o.volatileBytes(keys)
+			bytes -= volatile
+			if err == nil && bytes <= 0 {
+				return errEnough
+			}
+			return err
+		})
+		if err != nil && !errors.Is(err, errEnough) {
+			return false, err
+		}
+	}
+	return bytes <= 0, nil
+}
+
+func (o *owner) volatileBytes(keys []string) (bytes int64, err error) {
+	for _, key := range keys {
+		o.conn.send("PTTL", key)
+		o.conn.send("MEMORY", "USAGE", key)
+	}
+	for range keys {
+		ttl, ttlErr := o.conn.number()
+		size, sizeErr := o.conn.number()
+		err = cmp.Or(err, ttlErr, sizeErr)
+		if ttl >= 0 {
+			bytes += max(size, 0)
+		}
+	}
+	return bytes, err
 }
 
 // countReplicas returns the replicas that are in sync, and those of them that have acknowledged an offset.

@@ -2,175 +2,126 @@ package transfer
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"strconv"
 	"time"
-
-	"gosentinel/internal/base/plural"
 )
 
-const (
-	spoolName = "snapshot.rdb"
-	// restoreLease is how long maintenance mode and the pause of writes outlast a restore that was killed.
-	restoreLease = 30 * time.Second
-)
+// This file has the sequence of every restore: open the input, load it into a temporary server, check,
+// write, verify and report. A spool hides the kind of input, and a target the kind of destination.
+//
+// Rule: M-41, M-87.
 
-// Restore describes a restore. A dry run fills in only the key counts and the time.
+// Restore describes a restore. The counts are measured afterwards, except in a dry run.
 type Restore struct {
-	Master       string `json:"master"`
-	Keys         int64  `json:"keys"`
-	ReplacedKeys int64  `json:"replaced_keys"`
-	Backup       string `json:"backup,omitempty"` // of the replaced data
-	Undo         string `json:"undo,omitempty"`   // a command
+	Master string `json:"master"`
+	// Keys came from the input and exist now. ReplacedKeys were overwritten or discarded.
+	Keys         int64 `json:"keys"`
+	ReplacedKeys int64 `json:"replaced_keys"`
+	// These keys of the input are not in Keys. KeptKeys already existed. ExpiredKeys also counts those
+	// that a pattern would not have selected. EvictedKeys were written, and are gone.
+	KeptKeys    int64 `json:"kept_keys"`
+	ExpiredKeys int64 `json:"expired_keys"`
+	EvictedKeys int64 `json:"evicted_keys"`
+	Libraries   int   `json:"function_libraries,omitempty"`
+
+	Backup string `json:"backup,omitempty"` // of the replaced data
+	Undo   string `json:"undo,omitempty"`   // a command
 	// AppendOnly has the replaced append-only files of this host.
-	AppendOnly  string    `json:"append_only,omitempty"`
-	ExpiredKeys int64     `json:"expired_keys"` // in the file, and not in Keys
-	MadeAt      time.Time `json:"made_at,omitzero"`
+	AppendOnly string    `json:"append_only,omitempty"`
+	MadeAt     time.Time `json:"made_at,omitzero"`
 	Provenance
 }
 
-// Restore replaces the group's data with all of the input.
-//
-// Rule: M-41, M-42.
-func (g *Group) Restore(ctx context.Context, in *Input) (Restore, error) {
-	r := Restore{Master: g.Name}
-	local, spool, err := g.prepareRestore(ctx, in)
-	if err != nil {
-		return r, unchanged(err)
+// target is where a restore writes. Its methods are called in this order.
+type target interface {
+	// prepare checks the destination, and returns the server on whose host the inputs are loaded.
+	prepare(context.Context) (*localServer, error)
+	// check is called for each input, and changes nothing.
+	check(context.Context, *spool) error
+	// plan runs the checks that need all inputs, and describes the change.
+	plan(context.Context) (string, error)
+	// write is called for each input.
+	write(context.Context, *spool) error
+	// verify waits for the replicas, and counts what has arrived.
+	verify(context.Context) error
+	close()
+}
+
+// restoration is the state that all targets share.
+type restoration struct {
+	*Group
+	local  *localServer
+	result Restore
+	// hasBegun is set before the first change of the data.
+	hasBegun bool
+}
+
+// Restore replaces a group's data with its only input. With a pattern, or for a cluster, it copies keys instead.
+func (g *Group) Restore(ctx context.Context, inputs []*Input, selection Selection) (Restore, error) {
+	r := &restoration{Group: g, result: Restore{Master: g.Name}}
+	err := r.run(ctx, inputs, selection)
+	switch {
+	case err == nil:
+		return r.result, nil
+	case !r.hasBegun:
+		return r.result, unchanged(err)
+	case r.result.Undo != "":
+		return r.result, fmt.Errorf("%w. The restore is incomplete, and the group may not serve: repeat the command%s on this host to continue, or undo it with %s",
+			err, g.Moment.repetition(), r.result.Undo)
 	}
-	defer spool.close()
-	err = inOrder(
-		func() error { return g.checkLoadable(ctx, local, spool, in.LowMemory) },
-		spool.checkRoom,
-	)
-	if err != nil {
-		return r, unchanged(err)
-	}
-	r.Keys, r.ExpiredKeys, r.MadeAt = spool.keys, spool.expired, spool.madeAt
-	r.Provenance = spool.provenance
-	source := "in the file"
-	if g.Moment != nil {
-		source = "of " + g.Moment.At.String()
-	}
-	g.Notice(spool.describe(in.modified))
-	r.ReplacedKeys, _ = g.master().keys()
-	err = g.Confirm(fmt.Sprintf("This replaces the %s of %s on %s with the %s %s, after a backup to %s. Clients wait or get errors until it ends.",
-		plural.Count(int(r.ReplacedKeys), "key"), g.Name, plural.Count(len(g.servers), "server"), plural.Count(int(r.Keys), "key"), source, local.config["dir"]))
-	if err != nil {
-		return r, err
-	}
-	err = g.discover(ctx) // the operator may have taken a long time
-	if err == nil {
-		err = g.moveMasterTo(ctx, local.address)
-	}
-	if err != nil {
-		return r, unchanged(err)
-	}
-	local.server = g.master() // discover has closed its connection
-	err = g.replace(ctx, local, spool, &r)
-	return r, err
+	return r.result, fmt.Errorf("%w. The restore is incomplete; repeat the command%s to continue", err, g.Moment.repetition())
 }
 
 func unchanged(err error) error { return fmt.Errorf("%w. The data is unchanged", err) }
 
-func (g *Group) prepareRestore(ctx context.Context, in *Input) (*localServer, *spool, error) {
-	err := g.requireAll(ctx)
+func (r *restoration) run(ctx context.Context, inputs []*Input, selection Selection) (err error) {
+	var t target = &replacement{restoration: r}
+	if r.IsCluster() || selection.Pattern != "" {
+		t = &keyRestore{restoration: r, keyCopy: keyCopy{Selection: selection, group: r.Group}}
+		inputs, err = r.expandSets(inputs, selection.Pattern == "")
+	}
+	defer t.close()
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	marks, err := g.readMarks(ctx)
+	r.local, err = t.prepare(ctx)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	if len(marks) > 0 {
-		return nil, nil, errors.New("an import is in progress; end it with 'gosentinel import' and --finish or --abort")
-	}
-	local, err := findLocal(ctx, g.servers)
-	if err != nil {
-		return nil, nil, err
-	}
-	local = g.preferJournalOf(ctx, g.Moment, local)
-	s, err := g.stage(ctx, local, in)
-	return local, s, err
-}
-
-func (g *Group) replace(ctx context.Context, local *localServer, spool *spool, r *Restore) error {
-	password, resetPassword, err := local.requirePassword(ctx)
-	defer resetPassword()
-	if err != nil {
-		return unchanged(err)
-	}
-	listener, err := spool.serve(local, password)
-	if err != nil {
-		return unchanged(err)
-	}
-	defer listener.Close()
-	// The renewals use their own list of Sentinels, which askSentinel reorders.
-	renewer := *g
-	endMaintenance, err := keepRenewing(ctx, func() error { return renewer.suspendFailover(ctx, restoreLease) })
-	if err == nil {
-		err = g.backUpAndFollow(ctx, local, spool, listener.Addr().String(), r)
-	}
-	if err != nil && r.Backup == "" {
-		endMaintenance()
-		return unchanged(errors.Join(err, g.resumeFailover(context.WithoutCancel(ctx))))
-	}
-	if err == nil {
-		err = g.awaitServers(ctx, g.servers, func() (position, error) { return position{replID: spool.replID}, nil })
-	}
-	if err == nil {
-		err = g.promote(ctx)
-	}
-	endMaintenance()
-	if err == nil {
-		err = g.reopen(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("%w. The restore is incomplete, and the group may not serve: repeat the command%s on this host to continue, or undo it with %s", err, g.Moment.repetition(), r.Undo)
-	}
-	return os.RemoveAll(local.attemptPath())
-}
-
-// keepRenewing calls renew now, and then often enough for restoreLease until end is called.
-func keepRenewing(ctx context.Context, renew func() error) (end func(), err error) {
-	err = renew()
-	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		for sleep(ctx, restoreLease/6) == nil {
-			_ = renew() // several more attempts fit into the lease
+	r.local = r.preferJournalOf(ctx, r.Moment, r.local)
+	confirm := func(ctx context.Context, _ *spool) error {
+		plan, err := t.plan(ctx)
+		if err != nil {
+			return err
 		}
-	}()
-	return func() {
-		cancel()
-		<-ended
-	}, err
+		return r.Confirm(plan)
+	}
+	// Every check precedes the first write, but only one input is in memory at a time. The last one
+	// to be checked is written first, which saves a load.
+	last := len(inputs) - 1
+	return inOrder(
+		func() error { return r.each(ctx, inputs[:last], t.check) },
+		func() error { return r.each(ctx, inputs[last:], t.check, confirm, t.write) },
+		func() error { return r.each(ctx, inputs[:last], t.write) },
+		func() error { return t.verify(ctx) },
+	)
 }
 
-// backUpAndFollow pauses writes between the two steps, so that the backup has all that is replaced.
-func (g *Group) backUpAndFollow(ctx context.Context, local *localServer, spool *spool, source string, r *Restore) error {
-	master := g.master()
-	endPause, err := keepRenewing(ctx, func() error {
-		return master.do(ctx, "CLIENT", "PAUSE", strconv.FormatInt(restoreLease.Milliseconds(), 10), "WRITE")
-	})
-	defer func() {
-		endPause()
-		_ = master.do(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // it expires anyway
-	}()
-	if err != nil {
-		return err
+// each opens the inputs in turn, and runs the steps on each.
+func (r *restoration) each(ctx context.Context, inputs []*Input, steps ...func(context.Context, *spool) error) error {
+	for _, in := range inputs {
+		s, err := r.stage(ctx, r.local, in)
+		if err != nil {
+			return in.explain(err)
+		}
+		r.result.MadeAt, r.result.Provenance = s.madeAt, s.provenance
+		for k := 0; k < len(steps) && err == nil; k++ {
+			err = steps[k](ctx, s)
+		}
+		s.close()
+		if err != nil {
+			return err
+		}
 	}
-	err = g.saveUndo(ctx, local, spool, r)
-	if err != nil {
-		return err
-	}
-	g.Notice("Saved the present data. To undo the restore, run on this host: " + r.Undo)
-	err = master.follow(ctx, source)
-	if err != nil {
-		return err
-	}
-	return g.announce(ctx)
+	return nil
 }

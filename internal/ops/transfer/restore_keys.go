@@ -11,134 +11,67 @@ import (
 	"gosentinel/replication"
 )
 
-// KeyRestore describes a copy of keys. A dry run has the predicted counts.
-type KeyRestore struct {
-	Master string `json:"master"`
-	// Keys were written, and ReplacedKeys of them existed at the check. KeptKeys existed and were not written.
-	Keys         int64 `json:"keys"`
-	ReplacedKeys int64 `json:"replaced_keys"`
-	KeptKeys     int64 `json:"kept_keys"`
-	Libraries    int   `json:"function_libraries,omitempty"`
-	Provenance
-}
-
-// keyRestore makes two passes over the inputs, so that every check precedes the first write.
+// keyRestore is the target that copies keys into a group or a cluster, which keeps serving.
 //
 // Rule: M-87.
 type keyRestore struct {
-	*Group
+	*restoration
 	keyCopy
-	local  *localServer
-	fill   *clusterFill // nil with a pattern
-	result KeyRestore
-	// hasBegun is set before the first write.
-	hasBegun bool
+	fill *clusterFill // nil with a pattern
 }
 
-// RestoreKeys copies keys into a group or a cluster that keeps serving.
-func (g *Group) RestoreKeys(ctx context.Context, inputs []*Input, selection Selection) (KeyRestore, error) {
-	r := &keyRestore{Group: g, keyCopy: keyCopy{Selection: selection, progress: g.Progress}, result: KeyRestore{Master: g.Name}}
-	err := r.run(ctx, inputs)
-	switch {
-	case err == nil:
-		return r.result, nil
-	case r.hasBegun:
-		return r.result, fmt.Errorf("%w. The restore is incomplete; repeat the command%s to continue", err, g.Moment.repetition())
-	}
-	return r.result, unchanged(err)
-}
+func (r *keyRestore) close() { r.written.close() }
 
-func (r *keyRestore) run(ctx context.Context, inputs []*Input) error {
-	inputs, err := r.expandSets(inputs, r.Pattern == "")
+func (r *keyRestore) prepare(ctx context.Context) (*localServer, error) {
+	err := r.findOwners(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	err = r.findOwners(ctx)
+	local, err := r.reachLocal(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	// Only one input is in memory at a time. The last one to be checked is written first, which saves a load.
-	last := len(inputs) - 1
-	return inOrder(
-		func() error { return r.load(ctx, inputs[:last], r.check) },
-		func() error { return r.load(ctx, inputs[last:], r.check, r.begin, r.write) },
-		func() error { return r.load(ctx, inputs[:last], r.write) },
-		func() error { return r.finish(ctx) },
-	)
+	for _, o := range r.owners {
+		err = o.prepare(ctx, replication.VersionOf(local.info))
+		if err != nil {
+			return nil, err
+		}
+	}
+	if r.Pattern == "" {
+		r.fill = &clusterFill{keyCopy: &r.keyCopy, libraries: map[string]string{}}
+		_, err = r.fill.checkEmpty(ctx)
+	}
+	return local, err
 }
 
-func (r *keyRestore) findOwners(ctx context.Context) (err error) {
+func (r *keyRestore) findOwners(ctx context.Context) error {
 	if r.IsCluster() {
 		r.owners, r.bySlot = r.clusterOwners()
-	} else {
-		master, err := r.groupOwner(ctx)
-		if err != nil {
-			return err
-		}
-		r.owners = []*owner{master}
+		return r.checkTopology(ctx)
 	}
-	r.local, err = r.reachLocal(ctx)
-	if err != nil {
-		return err
-	}
-	r.local = r.preferJournalOf(ctx, r.Moment, r.local)
-	// The input may have databases that the selection leaves out.
-	const manyDatabases = 256
-	r.local.config["databases"] = strconv.FormatInt(max(r.local.config.Number("databases"), manyDatabases), 10)
-	for _, o := range r.owners {
-		err = o.prepare(ctx, replication.VersionOf(r.local.info))
-		if err != nil {
-			return err
-		}
-	}
-	if r.Pattern != "" {
-		return nil
-	}
-	r.fill = &clusterFill{keyCopy: &r.keyCopy, libraries: map[string]string{}}
-	_, err = r.fill.checkEmpty(ctx)
+	master, err := r.groupOwner(ctx)
+	r.owners = []*owner{master}
 	return err
 }
 
-type inputStep func(ctx context.Context, temporary *server, in *Input) error
-
-func (r *keyRestore) load(ctx context.Context, inputs []*Input, steps ...inputStep) error {
-	for _, in := range inputs {
-		s, err := r.stage(ctx, r.local, in)
-		if err != nil {
-			return in.explain(err)
-		}
-		r.result.Provenance = s.provenance
-		err = r.withLoaded(ctx, r.local, s, func(ctx context.Context, temporary *server) error {
-			for _, step := range steps {
-				err := step(ctx, temporary, in)
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		s.close()
-		if err != nil {
+func (r *keyRestore) check(ctx context.Context, s *spool) error {
+	// The input may have databases that the selection leaves out.
+	const manyDatabases = 256
+	r.local.config["databases"] = strconv.FormatInt(max(r.local.config.Number("databases"), manyDatabases), 10)
+	return s.withLoaded(ctx, func(ctx context.Context, temporary *server) error {
+		err := inOrder(
+			func() error { return s.countKeys(ctx, temporary) },
+			func() error { return r.eachBatch(ctx, temporary, s.input, r.measure) },
+		)
+		r.result.ExpiredKeys += s.expired
+		if err != nil || r.fill == nil {
 			return err
 		}
-	}
-	return nil
+		return r.fill.addInput(ctx, temporary, s.input, r.Notice)
+	})
 }
 
-func (r *keyRestore) check(ctx context.Context, temporary *server, in *Input) error {
-	err := r.eachBatch(ctx, temporary, in, r.measure)
-	if err != nil || r.fill == nil {
-		return err
-	}
-	return r.fill.addInput(ctx, temporary, in, r.Notice)
-}
-
-func (r *keyRestore) write(ctx context.Context, temporary *server, in *Input) error {
-	return r.eachBatch(ctx, temporary, in, r.writer(temporary))
-}
-
-// begin runs the checks that need all inputs, and prompts.
-func (r *keyRestore) begin(ctx context.Context, _ *server, _ *Input) error {
+func (r *keyRestore) plan(ctx context.Context) (string, error) {
 	source := "the input"
 	if r.Moment != nil {
 		source = "the data of " + r.Moment.At.String()
@@ -147,11 +80,11 @@ func (r *keyRestore) begin(ctx context.Context, _ *server, _ *Input) error {
 		source = fmt.Sprintf("database %d of %s", r.Database, source)
 	}
 	if r.matching == 0 && r.fill == nil {
-		return fmt.Errorf("no unexpired key in %s matches %q", source, r.Pattern)
+		return "", fmt.Errorf("no unexpired key in %s matches %q", source, r.Pattern)
 	}
-	err := r.checkOwners(ctx)
+	warnings, err := r.checkOwners(ctx)
 	if err != nil {
-		return err
+		return "", err
 	}
 	r.result.Keys, r.result.KeptKeys = r.matching-r.existing, r.existing
 	existing := "It keeps " + plural.Count(int(r.existing), "existing key") + " of the same name."
@@ -159,7 +92,51 @@ func (r *keyRestore) begin(ctx context.Context, _ *server, _ *Input) error {
 		r.result.Keys, r.result.KeptKeys, r.result.ReplacedKeys = r.matching, 0, r.existing
 		existing = "It overwrites " + plural.Count(int(r.existing), "existing key") + ", without a backup."
 	}
-	err = r.Confirm(fmt.Sprintf("This copies %s from %s to %s, which keeps serving. %s", plural.Count(int(r.result.Keys), "key"), source, r.Name, existing))
+	for _, warning := range warnings {
+		r.Notice("Warning: " + warning + ".")
+	}
+	return fmt.Sprintf("This copies %s from %s to %s, which keeps serving. %s", plural.Count(int(r.result.Keys), "key"), source, r.Name, existing), nil
+}
+
+func (r *keyRestore) checkOwners(ctx context.Context) (warnings []string, err error) {
+	for _, o := range r.owners {
+		for _, check := range []func(context.Context, *owner) (string, error){checkMemory, r.checkStall} {
+			warning, err := check(ctx, o)
+			if err != nil {
+				return nil, err
+			}
+			if warning != "" {
+				warnings = append(warnings, warning)
+			}
+		}
+	}
+	if r.fill == nil {
+		return warnings, nil
+	}
+	r.result.Libraries = len(r.fill.libraries)
+	return warnings, r.fill.check(ctx)
+}
+
+func (r *keyRestore) write(ctx context.Context, s *spool) error {
+	if !r.hasBegun {
+		err := r.begin(ctx, s)
+		if err != nil {
+			return err
+		}
+	}
+	return s.withLoaded(ctx, func(ctx context.Context, temporary *server) error {
+		return r.eachBatch(ctx, temporary, s.input, r.copyBatch)
+	})
+}
+
+func (r *keyRestore) begin(ctx context.Context, s *spool) (err error) {
+	r.written, err = newLedger(s.data.Name())
+	if err != nil {
+		return err
+	}
+	if r.fill != nil {
+		err = r.fill.check(ctx) // the operator may have taken a long time
+	}
 	if err != nil {
 		return err
 	}
@@ -170,41 +147,23 @@ func (r *keyRestore) begin(ctx context.Context, _ *server, _ *Input) error {
 	return r.fill.begin(ctx)
 }
 
-func (r *keyRestore) checkOwners(ctx context.Context) error {
-	for _, o := range r.owners {
-		warning, err := o.checkMemory(r.fill == nil)
-		if err != nil {
-			return err
-		}
-		if warning != "" {
-			r.Notice(warning)
-		}
+func (r *keyRestore) verify(ctx context.Context) error {
+	r.result.KeptKeys, r.result.Keys = r.existing, 0
+	err := r.written.each(func(b writtenBatch) error { return r.count(ctx, b) })
+	if err != nil {
+		return err
 	}
-	if r.fill == nil {
-		return nil
-	}
-	r.result.Libraries = len(r.fill.libraries)
-	return r.fill.check(ctx)
-}
-
-// finish verifies that the servers which have confirmed the writes are still the group's.
-func (r *keyRestore) finish(ctx context.Context) error {
-	r.result.Keys, r.result.KeptKeys = r.matching-r.existing, r.existing
 	for _, o := range r.owners {
 		err := o.awaitReplication(ctx)
 		if err != nil {
 			return err
 		}
 		evicted := o.info.Number("evicted_keys") - o.evictedBefore
-		if evicted <= 0 {
-			continue
+		if evicted > 0 {
+			r.Notice(fmt.Sprintf("Warning: %s has evicted %s meanwhile.", o.address, plural.Count(int(evicted), "key")))
 		}
-		text := fmt.Sprintf("%s has evicted %s meanwhile", o.address, plural.Count(int(evicted), "key"))
-		if r.fill != nil {
-			return errors.New(text + "; raise maxmemory")
-		}
-		r.Notice("Warning: " + text + ".")
 	}
+	// The servers that have confirmed the writes must still be the masters.
 	if !r.IsCluster() {
 		named, err := r.sentinelFields(ctx, "MASTER")
 		if named.Address() != r.master().address || named.Down() || named.Has("failover_in_progress") {
@@ -212,9 +171,36 @@ func (r *keyRestore) finish(ctx context.Context) error {
 		}
 		return nil
 	}
-	err := r.checkTopology(ctx)
+	err = r.checkTopology(ctx)
 	if err != nil || r.fill == nil {
 		return err
 	}
 	return r.fill.end(ctx)
+}
+
+// count looks up the keys that were written. A full cache can evict them immediately.
+func (r *keyRestore) count(ctx context.Context, b writtenBatch) error {
+	for _, key := range b.Keys {
+		o := r.ownerOf(key.Name)
+		err := o.use(ctx, b.Database)
+		if err != nil {
+			return err
+		}
+		o.conn.send("EXISTS", key.Name)
+	}
+	for _, key := range b.Keys {
+		exists, err := r.ownerOf(key.Name).conn.number()
+		switch {
+		case err != nil:
+			return fmt.Errorf("cannot look up the key %.100q: %w", key.Name, err)
+		case exists > 0:
+			r.result.Keys++
+		case key.hasExpired():
+			r.result.ExpiredKeys++
+		default:
+			r.result.EvictedKeys++
+		}
+	}
+	r.Progress(fmt.Sprintf("verified %d keys", r.result.Keys))
+	return nil
 }

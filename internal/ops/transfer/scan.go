@@ -28,7 +28,7 @@ var (
 func (l *localServer) scan(ctx context.Context, path string) (scanReport, error) {
 	ctx, end := guardMemory(ctx)
 	defer end()
-	output, err := l.trialServer("/", "").Check(ctx, "redis-check-rdb", path)
+	output, err := l.trialServer("/").Check(ctx, "redis-check-rdb", path)
 	failure := scanFailure.FindStringSubmatch(output)
 	version := replication.VersionOf(l.info)
 	switch {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -27,6 +29,7 @@ type server struct {
 	login   survey.Options
 	client  *survey.Asker
 	info    reply.Fields
+	renamed map[string]string // the names under which ask sends some commands
 }
 
 func newServer(address string, login survey.Options) *server {
@@ -35,6 +38,9 @@ func newServer(address string, login survey.Options) *server {
 
 // ask sends a command that is safe to repeat. It repeats it once, because a role change closes connections.
 func (s *server) ask(ctx context.Context, command ...string) (any, error) {
+	if s.renamed[command[0]] != "" {
+		command = append([]string{s.renamed[command[0]]}, command[1:]...)
+	}
 	answer, err := s.client.Ask(ctx, s.address, command...)
 	if err != nil && survey.Code(err) == "" {
 		return s.client.Ask(ctx, s.address, command...)
@@ -103,16 +109,55 @@ func (p position) covers(other position) bool {
 	return p.replID == other.replID && p.offset >= other.offset
 }
 
-// keys returns the number of keys, and the number of databases that they need.
-func (s *server) keys() (keys, databases int64) {
-	for name, value := range s.info {
-		var database, n int64
+// keysByDatabase reads INFO.
+func keysByDatabase(info reply.Fields) map[int]int64 {
+	keys := map[int]int64{}
+	for name, value := range info {
+		var database int
+		var n int64
 		_, err := fmt.Sscanf(name+":"+value, "db%d:keys=%d", &database, &n)
 		if err == nil {
-			keys, databases = keys+n, max(databases, database+1)
+			keys[database] = n
 		}
 	}
+	return keys
+}
+
+// databases returns those that have keys, in order.
+func (s *server) databases() []int { return slices.Sorted(maps.Keys(keysByDatabase(s.info))) }
+
+// keys returns the number of keys, and the number of databases that they need.
+func (s *server) keys() (keys, databases int64) {
+	for database, n := range keysByDatabase(s.info) {
+		keys, databases = keys+n, max(databases, int64(database)+1)
+	}
 	return keys, databases
+}
+
+// scanBatch is how many keys share a round trip. A server serves its clients between the batches.
+const scanBatch = "256"
+
+// scanKeys calls visit with batches of the matching keys, until it fails.
+func (s *server) scanKeys(ctx context.Context, database int, pattern string, visit func(keys []string) error) error {
+	for cursor := "0"; ; {
+		answers := s.client.AskAll(ctx, s.address, [][]string{
+			{"SELECT", strconv.Itoa(database)}, {"SCAN", cursor, "MATCH", pattern, "COUNT", scanBatch}, {"SELECT", "0"},
+		})
+		page, _ := answers[1].Value.([]any)
+		if len(page) != 2 {
+			return fmt.Errorf("cannot list the keys: %w", answers[1].Err)
+		}
+		cursor, _ = page[0].(string)
+		found, _ := page[1].([]any)
+		keys := make([]string, len(found))
+		for k := range found {
+			keys[k], _ = found[k].(string)
+		}
+		err := visit(keys)
+		if err != nil || cursor == "0" {
+			return err
+		}
+	}
 }
 
 // dataMemory is the memory that another server needs for the same data.

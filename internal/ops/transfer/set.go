@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/ops/retention"
 	"gosentinel/internal/sys/readlimit"
 )
 
@@ -22,10 +21,15 @@ import (
 // Rule: M-88.
 
 const (
-	setVersion      = 1
-	setManifestName = "manifest.json"
+	// A complete set has version 1, which earlier releases read. One with MissingSlots has version 2.
+	completeSetVersion = 1
+	partialSetVersion  = 2
+	setManifestName    = "manifest.json"
 	// maxSetManifestBytes has room for a separate range for every slot.
 	maxSetManifestBytes = 4 << 20
+	// maxSetManifestCommas bounds the memory for parsing. Each range has two, and each shard six.
+	maxSetManifestCommas = 2*cluster.Slots + 6*maxShards
+	maxShards            = 2000 // twice the size that Redis recommends at most
 )
 
 type setManifest struct {
@@ -33,6 +37,8 @@ type setManifest struct {
 	Cluster string      `json:"cluster"`
 	TakenAt time.Time   `json:"taken_at"`
 	Shards  []shardFile `json:"shards"`
+	// MissingSlots had no running master.
+	MissingSlots [][2]int `json:"missing_slots,omitempty"`
 }
 
 type shardFile struct {
@@ -42,6 +48,18 @@ type shardFile struct {
 	Keys   int64    `json:"keys"`
 	Bytes  int64    `json:"bytes"`
 	SHA256 string   `json:"sha256"`
+}
+
+func (s *shardFile) hasSlot(slot int) bool {
+	return slices.ContainsFunc(s.Slots, func(r [2]int) bool { return r[0] <= slot && slot <= r[1] })
+}
+
+func rangesText(ranges [][2]int) string {
+	var texts []string
+	for _, r := range ranges {
+		texts = append(texts, fmt.Sprintf("%d-%d", r[0], r[1]))
+	}
+	return fmt.Sprintf("%.200s", strings.Join(texts, ", "))
 }
 
 func setName(group string, at time.Time) string {
@@ -62,16 +80,19 @@ func readSet(dir string) (m setManifest, err error) {
 	if err != nil {
 		return m, err
 	}
+	if bytes.Count(text, []byte(",")) > maxSetManifestCommas {
+		return m, fmt.Errorf("%s is damaged: it has more entries than a cluster of %d shards needs", path, maxShards)
+	}
 	err = json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &m)
 	switch {
-	case m.Version > setVersion:
-		return m, fmt.Errorf("%s has version %d, and this gosentinel reads version %d", path, m.Version, setVersion)
+	case m.Version > partialSetVersion:
+		return m, fmt.Errorf("%s has version %d, and this gosentinel reads up to version %d", path, m.Version, partialSetVersion)
 	case err != nil:
 		return m, fmt.Errorf("%s is damaged: %w", path, err)
-	case m.Version != setVersion:
+	case m.Version < completeSetVersion, len(m.Shards) == 0:
 		return m, fmt.Errorf("%s is not the manifest of a backup", path)
 	}
-	var ranges [][2]int
+	ranges := slices.Clone(m.MissingSlots)
 	for _, s := range m.Shards {
 		if !filepath.IsLocal(s.File) || s.SHA256 == "" {
 			return m, fmt.Errorf("%s is damaged: the entry for %.100q is invalid", path, s.File)
@@ -117,6 +138,13 @@ func (g *Group) expandSets(given []*Input, needsAll bool) (inputs []*Input, err 
 		if err != nil {
 			return nil, err
 		}
+		if len(m.MissingSlots) > 0 {
+			lack := "the set lacks the slots " + rangesText(m.MissingSlots) + ", which had no running master"
+			if needsAll && !in.Partial {
+				return nil, errors.New(lack + "; to restore the other shards, add --partial")
+			}
+			g.Notice("Warning: " + lack + ".")
+		}
 		for _, s := range m.Shards {
 			path := filepath.Join(dir, s.File)
 			_, err = os.Stat(path)
@@ -139,6 +167,9 @@ func (in *Input) findShard(given []*Input, needsAll bool) error {
 		return nil
 	}
 	in.shard, in.digest = &m.Shards[k], m.Shards[k].SHA256
+	if needsAll && len(m.MissingSlots) > 0 && !in.Partial {
+		return fmt.Errorf("%s belongs to a set that lacks shards; to restore it anyway, add --partial", in.Path)
+	}
 	for _, s := range m.Shards {
 		path := filepath.Join(dir, s.File)
 		if needsAll && !slices.ContainsFunc(given, func(other *Input) bool { return filepath.Clean(other.Path) == path }) {
@@ -146,35 +177,4 @@ func (in *Input) findShard(given []*Input, needsAll bool) error {
 		}
 	}
 	return nil
-}
-
-// prune runs after b has been written. It leaves directories without a valid manifest alone.
-func (b *ClusterBackup) prune(keep int) error {
-	parent := filepath.Dir(b.Directory)
-	entries, err := os.ReadDir(parent)
-	var sets []retention.Backup
-	for _, entry := range entries {
-		path := filepath.Join(parent, entry.Name())
-		m, invalid := readSet(path)
-		if invalid == nil && entry.Name() == setName(b.Cluster, m.TakenAt) && path != b.Directory {
-			sets = append(sets, m.measure(path))
-		}
-	}
-	b.Pruned, b.Protected = retention.Decide(append(sets, b.measure(b.Directory)), keep)
-	for _, path := range b.Pruned {
-		err = errors.Join(err, os.RemoveAll(path))
-	}
-	if err != nil {
-		return fmt.Errorf("wrote %s, but cannot prune: %w", b.Directory, err)
-	}
-	return nil
-}
-
-func (m setManifest) measure(path string) retention.Backup {
-	b := retention.Backup{Path: path}
-	for _, s := range m.Shards {
-		b.Keys += s.Keys
-		b.DataBytes += s.Bytes
-	}
-	return b
 }

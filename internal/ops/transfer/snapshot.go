@@ -1,16 +1,22 @@
 package transfer
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"hash/crc64"
 	"io"
+
+	"gosentinel/internal/data/datafile"
+	"gosentinel/internal/wire/reply"
 )
 
 const (
 	headerBytes  = 9 // "REDIS0011" or "VALKEY080"
 	trailerBytes = 9 // the end marker and the checksum
 	endMarker    = 0xff
+	// keptHeadBytes reaches the first database, unless the snapshot has unusually large functions.
+	keptHeadBytes = 1 << 20
 )
 
 // jones is the CRC-64 variant of snapshots, with the polynomial in reflected form.
@@ -26,7 +32,7 @@ type checker struct {
 func (c *checker) Write(p []byte) (int, error) {
 	c.size += int64(len(p))
 	c.crc = ^crc64.Update(^c.crc, jones, p) // this variant inverts nothing
-	c.head = append(c.head, p[:min(len(p), headerBytes-len(c.head))]...)
+	c.head = append(c.head, p[:min(len(p), keptHeadBytes-len(c.head))]...)
 	c.tail = append(c.tail, p[max(0, len(p)-trailerBytes):]...)
 	c.tail = c.tail[max(0, len(c.tail)-trailerBytes):]
 	return len(p), nil
@@ -34,6 +40,20 @@ func (c *checker) Write(p []byte) (int, error) {
 
 // hasChecksum is false for a snapshot of a server with rdbchecksum no.
 func (c *checker) hasChecksum() bool { return binary.LittleEndian.Uint64(c.tail[1:]) != 0 }
+
+// keys takes the size of the first database from the snapshot. Those of the others lie behind values in
+// formats that only the server can read, so they come from its INFO.
+func (c *checker) keys(source reply.Fields) int64 {
+	header := datafile.ReadHeader(bytes.NewReader(c.head))
+	keys := header.FirstKeys
+	for database, n := range keysByDatabase(source) {
+		isCounted := header.IsEmpty || (header.FirstKeys > 0 && int64(database) <= header.FirstDatabase)
+		if !isCounted {
+			keys += n
+		}
+	}
+	return keys
+}
 
 // verify completes a sentence about the snapshot.
 func (c *checker) verify() error {

@@ -21,9 +21,15 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
+const spoolName = "snapshot.rdb"
+
 // spool is a private copy of a restore's input, so that the group gets the bytes that were checked.
 type spool struct {
-	data, dir  *os.File // the server's directory and the spool's own, both locked
+	input      *Input
+	local      *localServer
+	progress   func(string)
+	temporary  *temporaryServer // nil unless the data is loaded
+	data, dir  *os.File         // the server's directory and the spool's own, both locked
 	file       *os.File
 	size       int64
 	inputBytes int64 // the size before any conversion
@@ -32,7 +38,7 @@ type spool struct {
 	replID  string          // new, so that no server can continue from the replaced data
 }
 
-func newSpool(local *localServer) (*spool, error) {
+func (g *Group) newSpool(local *localServer, in *Input) (*spool, error) {
 	data, err := os.Open(local.config["dir"])
 	if err != nil {
 		return nil, err
@@ -44,7 +50,7 @@ func newSpool(local *localServer) (*spool, error) {
 	}
 	var id [20]byte
 	rand.Read(id[:])
-	s := &spool{data: data, replID: hex.EncodeToString(id[:])}
+	s := &spool{input: in, local: local, progress: g.Progress, data: data, replID: hex.EncodeToString(id[:])}
 	s.dir, err = makePartialDir(data.Name())
 	if err != nil {
 		data.Close()
@@ -55,6 +61,7 @@ func newSpool(local *localServer) (*spool, error) {
 }
 
 func (s *spool) close() {
+	s.unload()
 	_ = os.RemoveAll(s.dir.Name())
 	s.file.Close()
 	s.dir.Close()
@@ -68,7 +75,7 @@ func (s *spool) path(name string) string { return filepath.Join(s.dir.Name(), na
 
 // stage returns a spool with the group's Moment, or else with the input.
 func (g *Group) stage(ctx context.Context, local *localServer, in *Input) (*spool, error) {
-	s, err := newSpool(local)
+	s, err := g.newSpool(local, in)
 	if err != nil {
 		return nil, err
 	}
@@ -167,13 +174,20 @@ func (s *spool) serve(local *localServer, password string) (net.Listener, error)
 func (s *spool) send(conn net.Conn, _ string) {
 	defer conn.Close()
 	go func() { _, _ = io.Copy(io.Discard, conn) }() // acknowledgements
-	_, err := fmt.Fprintf(conn, "+FULLRESYNC %s 0\r\n$%d\r\n", s.replID, s.size)
-	if err == nil {
-		_, err = io.Copy(conn, io.NewSectionReader(s.file, 0, s.size))
-	}
+	err := sendSnapshot(conn, s.replID, io.NewSectionReader(s.file, 0, s.size))
 	// The server passes the data on only while its own link is up.
 	for err == nil {
 		time.Sleep(time.Second)
 		_, err = conn.Write(resp.AppendCommand(nil, "PING"))
 	}
+}
+
+// sendSnapshot replies to PSYNC with a full sync at offset 0.
+func sendSnapshot(conn net.Conn, replID string, snapshot *io.SectionReader) error {
+	_, err := fmt.Fprintf(conn, "+FULLRESYNC %s 0\r\n$%d\r\n", replID, snapshot.Size())
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(conn, snapshot)
+	return err
 }

@@ -9,19 +9,17 @@ import (
 	"maps"
 	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/data/trial"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/syntax"
-	"gosentinel/replication"
 )
 
 // Only a server can tell whether it can load a snapshot, so a restore first starts a temporary one
@@ -35,30 +33,39 @@ const memoryReserve = 48 << 20
 // loadingSetting matches the settings that decide whether data loads, and how much memory it takes.
 var loadingSetting = regexp.MustCompile(`^((hash|set|zset)-max-.*|(list|stream|array|hll)-.*|databases|proto-max-bulk-len|rdb-version-check)$`)
 
-// commandsName is the spool's name while the temporary server loads it as an append-only file.
-const commandsName = "appendonly.aof"
+// sharedSettings are the others that the temporary server takes from the real one.
+var sharedSettings = strings.Fields("client-query-buffer-limit locale-collate rdbcompression sanitize-dump-payload")
+
+// blockedCommands get secret names, because the server executes whatever the input has. No server
+// writes them to an append-only file.
+var blockedCommands = strings.Fields("ACL CONFIG DEBUG MIGRATE MODULE REPLICAOF SLAVEOF")
+
+// temporaryServer has the data of a spool.
+type temporaryServer struct {
+	*server
+	running context.Context // its cause says why the server has ended
+	stop    func()
+	log     trial.Log
+}
 
 // trialConfig returns the temporary server's configuration.
-func (l *localServer) trialConfig(ctx context.Context, port, password string, c contents) (string, error) {
-	lines := []string{"bind 127.0.0.1", "port " + port, "requirepass " + password, `save ""`, "loglevel warning", "dbfilename " + spoolName}
-	for _, name := range slices.Sorted(maps.Keys(l.config)) {
+func (s *spool) trialConfig(ctx context.Context, temporary *server) ([]string, error) {
+	host, port, _ := net.SplitHostPort(temporary.address)
+	lines := []string{"bind " + host, "port " + port, "requirepass " + temporary.login.Password, `save ""`, "loglevel warning", "dbfilename " + spoolName}
+	for _, name := range slices.Sorted(maps.Keys(s.local.config)) {
 		isOfModule := strings.Contains(name, ".")
-		if isOfModule || loadingSetting.MatchString(name) || name == "sanitize-dump-payload" || name == "rdbcompression" {
-			lines = append(lines, name+" "+syntax.RedisWord(l.config[name]))
+		if isOfModule || loadingSetting.MatchString(name) || slices.Contains(sharedSettings, name) {
+			lines = append(lines, name+" "+syntax.RedisWord(s.local.config[name]))
 		}
 	}
-	if !c.hasChecksum {
+	if !s.hasChecksum {
 		lines = append(lines, "sanitize-dump-payload yes") // nothing else would find a damaged value
 	}
-	if c.hasCommands {
-		lines = append(lines, "appendonly yes", "appendfilename "+commandsName, "aof-load-truncated no", "auto-aof-rewrite-percentage 0")
-		// The server executes whatever the file has. No server writes these commands to one.
-		for _, command := range strings.Fields("acl config debug migrate replicaof slaveof") {
-			lines = append(lines, "rename-command "+command+` ""`)
-		}
+	for _, command := range blockedCommands {
+		lines = append(lines, "rename-command "+command+" "+temporary.renamed[command])
 	}
-	modules, err := l.moduleLines(ctx)
-	return strings.Join(append(lines, modules...), "\n") + "\n", err
+	modules, err := s.local.moduleLines(ctx)
+	return append(lines, modules...), err
 }
 
 func (l *localServer) moduleLines(ctx context.Context) (lines []string, err error) {
@@ -80,19 +87,6 @@ func (l *localServer) moduleLines(ctx context.Context) (lines []string, err erro
 	return lines, err
 }
 
-// trialServer runs as the server's user, because the server has named the program.
-func (l *localServer) trialServer(dir, config string) trial.Server {
-	s := trial.Server{Program: l.info["executable"], Config: config, Dir: dir, Failure: fmt.Sprint(replication.VersionOf(l.info), " cannot load the file")}
-	_, err := os.Stat(s.Program)
-	if err != nil {
-		s.Program = filepath.Base(s.Program) // a server that was found on the PATH reports a wrong directory
-	}
-	if os.Geteuid() == 0 && l.uid != 0 {
-		s.User = &syscall.Credential{Uid: uint32(l.uid), Gid: uint32(l.gid)}
-	}
-	return s
-}
-
 func unusedPort() (string, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -105,76 +99,84 @@ func unusedPort() (string, error) {
 
 var errNoMemory = errors.New("too little memory to load a second copy of the data alongside the running server")
 
-// checkLoadable verifies that every server can load the spool, which is a snapshot afterwards.
-//
-// Rule: M-41, M-49.
-func (g *Group) checkLoadable(ctx context.Context, l *localServer, s *spool, lowMemory bool) error {
-	cannotFit := !s.hasCommands && s.header.Numbers["used-mem"] > spareMemory()-memoryReserve
-	if lowMemory || cannotFit {
-		return g.checkWithoutLoading(ctx, l, s)
+// withLoaded calls use while a temporary server has the spool's data. That server runs until unload.
+func (s *spool) withLoaded(ctx context.Context, use func(context.Context, *server) error) (err error) {
+	if s.temporary == nil {
+		err = s.load(ctx)
 	}
-	err := g.withLoaded(ctx, l, s, func(ctx context.Context, temporary *server) error {
-		return inOrder(
-			func() error { return g.checkReplaceable(ctx, temporary.needs(ctx)) },
-			func() error { return s.convert(ctx, temporary) },
-			func() error { return s.countKeys(ctx, l, temporary) },
-		)
-	})
-	if errors.Is(err, errNoMemory) && g.Moment == nil {
-		return g.checkWithoutLoading(ctx, l, s)
-	}
-	return err
-}
-
-// withLoaded calls use while a temporary server has the spool's data.
-func (g *Group) withLoaded(ctx context.Context, l *localServer, s *spool, use func(context.Context, *server) error) error {
-	if s.hasCommands {
-		err := os.Rename(s.path(spoolName), s.path(commandsName))
-		if err != nil {
-			return err
-		}
-	}
-	port, err := unusedPort()
-	if err != nil {
+	if s.temporary == nil {
 		return err
 	}
-	password := rand.Text()
-	config, err := l.trialConfig(ctx, port, password, s.contents)
+	if err == nil {
+		err = use(s.temporary.running, s.temporary.server)
+	}
 	if err != nil {
-		return err
-	}
-	ctx, end := guardMemory(ctx)
-	defer end()
-	ctx, stop := l.trialServer(s.dir.Name(), config).Start(ctx)
-	defer stop()
-
-	temporary := newServer("127.0.0.1:"+port, survey.Options{Password: password})
-	defer temporary.client.Close()
-	for temporary.info["loading"] != "0" {
-		g.Progress("loading the file into a temporary server (" + cmp.Or(temporary.info["loading_loaded_perc"], "0") + "%)")
-		err = sleep(ctx, poll)
-		if err != nil {
-			return err
-		}
-		_ = temporary.refresh(ctx) // it may not be listening yet
-	}
-	if temporary.rejectedCommands() > 0 {
-		return fmt.Errorf("the server rejects %s of the append-only file, such as a SELECT beyond its %s databases or an option of a later version",
-			plural.Count(int(temporary.rejectedCommands()), "command"), l.config["databases"])
-	}
-	err = use(ctx, temporary)
-	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
+		return cmp.Or(context.Cause(s.temporary.running), err)
 	}
 	return nil
 }
 
-// convert replaces an append-only file with a snapshot of its data.
+func (s *spool) unload() {
+	if s.temporary != nil {
+		s.temporary.stop()
+		s.temporary = nil
+	}
+}
+
+// load starts the temporary server, and waits until it is a master with all data.
+func (s *spool) load(ctx context.Context) error {
+	port, err := unusedPort()
+	if err != nil {
+		return err
+	}
+	t := &temporaryServer{server: newServer("127.0.0.1:"+port, survey.Options{Password: rand.Text()})}
+	t.renamed = map[string]string{}
+	for _, command := range blockedCommands {
+		t.renamed[command] = rand.Text()
+	}
+	config, err := s.trialConfig(ctx, t.server)
+	if err != nil {
+		return err
+	}
+	var f *feed
+	if s.hasCommands {
+		f, err = s.startFeed(ctx)
+		if err != nil {
+			return err
+		}
+		defer f.close()
+		config = append(config, f.config...)
+	}
+	program := s.local.trialServer(s.dir.Name())
+	program.Config, program.Log = strings.Join(config, "\n")+"\n", &t.log
+	guarded, endGuard := guardMemory(ctx)
+	running, kill := program.Start(guarded)
+	t.running, s.temporary = running, t
+	t.stop = func() {
+		t.client.Close()
+		kill()
+		endGuard()
+	}
+	for t.info["loading"] != "0" {
+		s.progress("loading the file into a temporary server (" + cmp.Or(t.info["loading_loaded_perc"], "0") + "%)")
+		err = sleep(running, poll)
+		if err != nil {
+			return err
+		}
+		_ = t.refresh(running) // it may not be listening yet
+	}
+	if f == nil {
+		return nil
+	}
+	return f.await(t)
+}
+
+// convert replaces an append-only file with a snapshot of its data. temporary.info then describes that snapshot.
 func (s *spool) convert(ctx context.Context, temporary *server) error {
 	if !s.hasCommands {
 		return nil
 	}
-	// The snapshot takes the place of the commands on the disk. The server only appends expiries from now on.
+	// The snapshot takes the place of the commands on the disk.
 	err := s.truncate(0)
 	if err != nil {
 		return err
@@ -187,24 +189,36 @@ func (s *spool) convert(ctx context.Context, temporary *server) error {
 	if answers[1].Err != nil {
 		return fmt.Errorf("the temporary server cannot save a snapshot in %s: %w", s.data.Name(), answers[1].Err)
 	}
-	s.expired = reply.InfoFields(answers[0].Text()).Number("expired_keys")
+	temporary.info = reply.InfoFields(answers[0].Text())
 	s.file.Close()
 	s.size = sizeOf(s.path(spoolName))
 	s.file, err = os.OpenFile(s.path(spoolName), os.O_RDONLY|syscall.O_NOFOLLOW, 0)
 	return err
 }
 
-// countKeys needs the checker on Redis 6.2, and after an append-only file, whose expired keys a server loads.
-func (s *spool) countKeys(ctx context.Context, l *localServer, temporary *server) error {
+// countKeys sets the numbers of live and of expired keys.
+func (s *spool) countKeys(ctx context.Context, temporary *server) error {
 	skipped, isReported := temporary.info.Int("rdb_last_load_keys_expired")
-	if isReported && !s.hasCommands {
-		s.keys, _ = temporary.keys()
-		s.expired = skipped + temporary.info.Number("expired_keys")
-		return nil
+	switch {
+	case s.hasCommands:
+		// As a replica, the server has loaded the expired keys. SCAN deletes them.
+		for _, database := range temporary.databases() {
+			if strings.Contains(temporary.info["db"+strconv.Itoa(database)], "expires=0") {
+				continue
+			}
+			err := temporary.scanKeys(ctx, database, "*", func([]string) error { return nil })
+			if err != nil {
+				return err
+			}
+		}
+	case !isReported: // Redis 6.2
+		report, err := s.local.scan(ctx, s.path(spoolName))
+		s.keys, s.expired = report.keys, report.expired
+		return err
 	}
-	report, err := l.scan(ctx, s.path(spoolName))
-	s.keys = report.keys
-	s.expired += report.expired
+	err := temporary.refresh(ctx)
+	s.keys, _ = temporary.keys()
+	s.expired = skipped + temporary.info.Number("expired_keys")
 	return err
 }
 
