@@ -11,10 +11,10 @@ const (
 	sameDisconnection = time.Second
 )
 
-// strandedPauses precede the further disconnections. They end after HAProxy's checks at intervals of
-// 1 s and of 2 s, a pod label's update, and a DNS TTL of 60 s. There are few, because each also
-// disconnects the server's readers.
-var strandedPauses = [...]time.Duration{3 * time.Second, 6 * time.Second, 20 * time.Second, time.Minute}
+// strandedPauses precede the further disconnections. The second follows three HAProxy checks at
+// intervals of 1 s, even if each times out. The third follows checks at intervals of 2 s or a pod label's
+// update, and the last a DNS TTL of 60 s. There are few, because each also disconnects the server's readers.
+var strandedPauses = [...]time.Duration{2 * time.Second, 3 * time.Second, 10 * time.Second, time.Minute}
 
 // StrandedWriters decides when to disconnect the clients of a demoted master again, because a load
 // balancer or DNS may have sent them back to it. The zero value describes a server that has not been a master.

@@ -51,13 +51,13 @@ func TestStrandedWriters(t *testing.T) {
 		want   []int
 	}{
 		"only readers":                {formerMaster{errorsAt: never}, nil},
-		"a writable replica":          {formerMaster{errorsAt: never, isWritable: true}, []int{3, 9, 29, 89}},
-		"a client that never moves":   {formerMaster{errorsAt: always}, []int{3, 9, 29, 89}},
-		"the writers move":            {formerMaster{errorsAt: func(second int) int { return min(second, 4) }}, []int{3, 9}},
+		"a writable replica":          {formerMaster{errorsAt: never, isWritable: true}, []int{2, 5, 15, 75}},
+		"a client that never moves":   {formerMaster{errorsAt: always}, []int{2, 5, 15, 75}},
+		"the writers move":            {formerMaster{errorsAt: func(second int) int { return min(second, 4) }}, []int{2, 5}},
 		"a rare writer":               {formerMaster{errorsAt: func(second int) int { return second / 90 }}, []int{90}},
 		"a writer after the window":   {formerMaster{errorsAt: func(second int) int { return second / 130 }}, nil},
-		"peers' disconnections count": {formerMaster{errorsAt: always, byPeers: []int{2, 7}}, []int{27, 87}},
-		"peers are always first":      {formerMaster{errorsAt: always, byPeers: []int{2, 7, 26, 85}}, nil},
+		"peers' disconnections count": {formerMaster{errorsAt: always, byPeers: []int{2, 4}}, []int{14, 74}},
+		"peers are always first":      {formerMaster{errorsAt: always, byPeers: []int{2, 4, 13, 72}}, nil},
 	} {
 		require.Equal(t, tc.want, tc.server.disconnections(s), name)
 	}
