@@ -65,14 +65,14 @@ func (j *journaled) mark(after string) moment {
 	master, _ := j.Roles()
 	postponeExpiries(master)
 	now := time.Now()
-	m := moment{at: now.Format(time.RFC3339), digest: master.Admin("DEBUG", "DIGEST").Str, after: after, master: master}
+	m := moment{at: now.UTC().Format(time.RFC3339), digest: master.Admin("DEBUG", "DIGEST").Str, after: after, master: master}
 	time.Sleep(time.Until(now.Truncate(time.Second).Add(time.Second)))
 	j.write(workload.Round)
 	return m
 }
 
 func (j *journaled) backUp(h *site.Host, at string, options ...string) (string, error) {
-	out, err := h.Command(append([]string{"backup", site.Name, filepath.Join(j.Bed.Dir, "moment.rdb"), "--at", at}, options...)...).CombinedOutput()
+	out, err := h.Command(append([]string{"backup", site.Name, filepath.Join(j.Bed.Dir, "moment.rdb"), "--at", at, "--utc"}, options...)...).CombinedOutput()
 	return string(out), err
 }
 
@@ -175,13 +175,17 @@ func TestOnlyTheGroupsMasterIsExact(t *testing.T) {
 	postponeExpiries(old)
 	quiet := moment{digest: old.Admin("DEBUG", "DIGEST").Str}
 	j.Await(func() error {
-		quiet.at = time.Now().Add(time.Second).Format(time.RFC3339)
+		quiet.at = time.Now().Add(time.Second).UTC().Format(time.RFC3339)
 		time.Sleep(time.Second)
 		_, err := j.backUp(replicas[0], quiet.at, "--approximate")
 		return err
 	})
 	refuses(replicas[0], quiet.at, "was a replica", "on the host of "+old.ServerAddr)
 	j.requireDigest(j.newReader(), replicas[0], quiet, "--approximate")
+	// The hosts can bind each other's addresses, and must not take those for their own.
+	for _, h := range replicas {
+		require.Contains(t, h.AwaitOutput("keeps", "journal", site.Name), "The journal of "+h.ServerAddr)
+	}
 	refuses(old, "1h", "does not have", "its first second after that")
 
 	require.NoError(t, j.Network.Split(j.Stacks(old), j.Stacks(replicas...)))

@@ -161,11 +161,13 @@ func (h *Host) FullSyncs() int {
 // Argv returns the command line that runs a program on the host.
 func (h *Host) Argv(argv ...string) []string { return slices.Concat(h.wrapper, argv) }
 
-// Command returns a gosentinel command with the host's profile.
+// Command returns a gosentinel command with the host's profile. Its environment is as awkward as that of
+// a real login: no server on the PATH, a missing locale, an unusable TMPDIR and another time zone.
 func (h *Host) Command(args ...string) *exec.Cmd {
 	argv := append(h.Argv(h.site.Bed.Programs.Ours), args...)
 	cmd := exec.Command(argv[0], argv[1:]...)
-	cmd.Env = append(os.Environ(), "GOSENTINEL_PROFILE="+h.Path("profile"))
+	cmd.Env = append(os.Environ(), "GOSENTINEL_PROFILE="+h.Path("profile"),
+		"PATH="+h.Dir, "LC_ALL=fo_FO.UTF-8", "TMPDIR="+h.Path("missing"), "TZ=Asia/Kathmandu")
 	return cmd
 }
 

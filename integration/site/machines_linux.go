@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -65,6 +66,9 @@ func GenerateMachines(t testing.TB, bed *testbed.Bed, o Options, hardware Hardwa
 	m := &Machines{Site: Generate(t, bed, o), Network: network, Disks: map[*Host]*disk.Disk{}, stacks: map[*Host]*netns.Host{}}
 	for k, h := range m.Hosts {
 		h.wrapper = network.Hosts[k].Wrapper()
+		// Hosts with keepalived have this setting.
+		bindAny := h.Argv("sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind")
+		require.NoError(t, exec.Command(bindAny[0], bindAny[1:]...).Run())
 		m.stacks[h] = network.Hosts[k]
 		m.Disks[h] = disks[k]
 		disks[k].Sync()
