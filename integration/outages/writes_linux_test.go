@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -155,7 +156,11 @@ func (s session) value(key string) string {
 			members = append(members, element+describe(s.do("VEMB", key, element))+describe(s.do("VGETATTR", key, element)))
 		}
 	case "stream":
-		return digest + describe(s.do("XINFO", "STREAM", key, "FULL", "COUNT", "0"))
+		stream := describe(s.do("XINFO", "STREAM", key, "FULL", "COUNT", "0"))
+		if strings.Contains(s.do("INFO", "server").Str, "redis_version:7.0.") {
+			stream = unreplicatedFields.ReplaceAllString(stream, "")
+		}
+		return digest + stream
 	case "array":
 		return digest + " next " + describe(s.do("ARNEXT", key))
 	default:
@@ -167,6 +172,9 @@ func (s session) value(key string) string {
 
 // localFields of XINFO STREAM describe one process: its memory layout, and when it last saw a consumer.
 var localFields = []string{"radix-tree-keys", "radix-tree-nodes", "seen-time", "active-time"}
+
+// unreplicatedFields of a consumer group reach neither the append-only file nor a replica on Redis 7.0.
+var unreplicatedFields = regexp.MustCompile(`entries-read \d* lag \d*`)
 
 // describe formats a reply without the values of localFields.
 func describe(v resp.Value) string {
