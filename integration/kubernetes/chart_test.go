@@ -89,10 +89,12 @@ func (r *release) undoFlush() {
 	r.settle(3)
 	inMaster := "kubectl exec " + r.master() + " -c server -- /opt/gosentinel/"
 	r.until(inMaster+"gosentinel journal mymaster", r.master()+`\S+ +exact`)
-	for _, options := range []string{" --keys state", ""} {
+	for _, options := range []string{" --keys '*' --db 0", ""} {
 		r.run("sleep 2; " + query(r.master(), "FLUSHDB") + "; sleep 2") // a flush needs a second of its own
 		undo := r.run(inMaster + "gosentinel journal mymaster | grep -o 'gosentinel restore.*' | tail -1")
-		r.run(inMaster + undo + " --yes" + options)
+		whole, hasKeys := strings.CutSuffix(undo, " --keys '*' --db 0")
+		require.True(r.t, hasKeys, undo)
+		r.run(inMaster + whole + " --yes" + options)
 		require.Equal(r.t, "saved", r.run(query(r.master(), "GET state")))
 	}
 	r.settle(3)

@@ -140,7 +140,22 @@ func TestOneMasterIntoThreeShardsIntoFour(t *testing.T) {
 		three.expect(0, "its own disk first", "backup", three.bed.Dir, "--max-pause", "20s")
 		do(t, three.master(0), "CLUSTER", "SETSLOT", "0", "MIGRATING", three.Shard(1)[0].ID)
 		three.expect(1, "migration is in progress", "backup", three.bed.Dir)
+		do(t, three.master(0), "CLUSTER", "SETSLOT", "0", "STABLE")
+		do(t, single, "EVAL", "redis.call('FLUSHALL') redis.call('SETRANGE', 'large', 9e6, 'x')", "0")
+		three.expect(0, "failover is suspended", "restore", snapshotOf(t, single), "--keys", "*", "--yes")
+		three.savesALostShard()
 	})
+}
+
+// savesALostShard follows the advice of a backup that finds a master dead.
+func (c sharded) savesALostShard() {
+	c.master(2).Kill()
+	_, advice, _ := strings.Cut(string(c.expect(0, "from 2 shards(?s).*lacks the slots", "backup", c.bed.Dir, "--max-pause", "20s")), "run on its host: gosentinel ")
+	save := exec.Command(c.bed.Programs.Ours, append(strings.Fields(advice), "--sentinel", c.Sentinels[0].Addr())...)
+	save.Dir = c.bed.Dir
+	out, err := save.CombinedOutput()
+	require.NoError(c.t, err, "%s", out)
+	require.Contains(c.t, string(read(c.t, filepath.Join(c.bed.Dir, "shard.rdb"))), c.Tag(2))
 }
 
 func (c sharded) refusesBeforeWriting(set string) {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -46,15 +45,23 @@ func TestPrintedCommandUndoesAFlush(t *testing.T) {
 			redis.pcall('HPEXPIRE', 'hash', 500, 'FIELDS', 1, 'f') redis.pcall('HPERSIST', 'hash', 'FIELDS', 1, 'f')`, "0")
 		h.Admin("MSET", "text", "\r\n#TS:9999999999\r\n*1\r\n$8\r\nFLUSHALL\r\n", "cart:\x1b", "v")
 		digest := h.Admin("DEBUG", "DIGEST").Str
-		endSecond()
-		h.Admin("FLUSHDB")
+		before := endSecond()
+		beforeFlush := time.Now().UTC().Format("2006-01-02 15:04:05.000")
+		h.Admin("wipe")
 		h.Admin("BGREWRITEAOF")
 		h.Admin("SET", "later", "v")
 		endSecond()
-		listing := h.AwaitOutput("gosentinel restore", "journal", site.Name)
+		h.AwaitOutput("gosentinel restore", "journal", site.Name)
+		listing := g.run("journal", site.Name)
 		require.NotContains(t, listing, "FLUSHALL")
 		require.Regexp(t, `MSET +1 +cart:\?`, g.run("journal", site.Name, "--keys", "cart:*"))
-		g.run(strings.Fields(regexp.MustCompile(`restore \S+ --at \S+`).FindString(listing) + " --yes")...)
+		require.Contains(t, g.run("backup", site.Name, g.path("before.rdb"), "--utc", "--at", beforeFlush), "(4 keys)")
+		require.Contains(t, g.paste(regexp.MustCompile(`gosentinel restore .*`).FindString(listing)), "Restored 4 keys")
+		require.EqualValues(t, 5, h.Admin("DBSIZE").Int, "the later write stays")
+		h.Admin("DEL", "text")
+		endSecond()
+		require.Contains(t, h.AwaitOutput("DELETIONS BEGAN", "journal", site.Name, "--keys", "text"), "the second before it")
+		g.run("restore", site.Name, "--at", before, "--yes")
 		require.Equal(t, digest, h.Admin("DEBUG", "DIGEST").Str)
 
 		require.Contains(t, g.run("doctor", "--check", "journal"), "reaches back to 20")

@@ -1,6 +1,9 @@
 package transfer
 
 import (
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -8,7 +11,9 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
+	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
+	"gosentinel/internal/wire/resp"
 )
 
 // Rule: M-87.
@@ -67,4 +72,52 @@ func TestKeysAreReplicatedWhileTheGroupServes(t *testing.T) {
 	master.AwaitOutput("Kept 5000", restore...)
 	replicas[1].Crash()
 	g.fails("synchronous mode is|0 replicas connected|only 0 of 1", restore...)
+}
+
+// Rule: M-87.
+func TestLargeKeyCausesNoFailover(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	g := group{site.Start(t, fixture.Bed(t), site.Options{NoTLS: true}), t}
+	source := g.server("source")
+	const members, perScript = 400_000, 10_000
+	for first := 0; first < members; first += perScript {
+		do(t, source, "EVAL", fmt.Sprintf("for i = %d, %d do redis.call('ZADD', 'board', i * 7919 %% 1000003, i) end", first+1, first+perScript), "0")
+	}
+	master, _ := g.Roles()
+	watch := func(h *site.Host, args ...string) resp.Value {
+		v, err := h.Do(h.SentinelAddr, "admin", append([]string{"SENTINEL"}, args...)...)
+		require.NoError(t, err)
+		return v
+	}
+	restore := g.Hosts[0].Command(g.restoreOf(read(t, snapshotOf(t, source)), "--keys", "board")...)
+	var output strings.Builder
+	restore.Stdout, restore.Stderr = &output, &output
+	require.NoError(t, restore.Start())
+	defer restore.Process.Kill()
+	// Outside maintenance mode, so short a limit would let any busy machine cause a failover.
+	fixture.Until(t, site.Patience, func() error {
+		if !strings.Contains(fmt.Sprint(testbed.Texts(watch(master, "MAINTENANCE", site.Name))), "effective yes") {
+			return errors.New("the command has not suspended failovers")
+		}
+		return nil
+	})
+	setDownAfter := func(milliseconds string) {
+		for _, h := range g.Hosts {
+			watch(h, "SET", site.Name, "down-after-milliseconds", milliseconds)
+		}
+	}
+	setDownAfter("100")
+	fixture.Until(t, site.Patience, func() error {
+		if master.Admin("EXISTS", "board").Int == 0 {
+			return errors.New("the key has not arrived")
+		}
+		return nil
+	})
+	setDownAfter("30000")
+	require.NoError(t, restore.Wait(), output.String())
+	require.Contains(t, output.String(), "will serve no client")
+	require.Equal(t, "master", master.Info()["role"])
+	require.EqualValues(t, members, master.Admin("ZCARD", "board").Int)
+	require.Contains(t, fmt.Sprint(testbed.Texts(watch(master, "MAINTENANCE", site.Name))), "maintenance no")
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -20,7 +21,7 @@ func TestMain(m *testing.M) {
 	os.Exit(fixture.Main(m))
 }
 
-var debugLines = []string{"enable-debug-command yes", "loading-process-events-interval-bytes 1024", "repl-diskless-sync-delay 0"}
+var debugLines = []string{"enable-debug-command yes", "loading-process-events-interval-bytes 1024", "repl-diskless-sync-delay 0", "rename-command FLUSHDB wipe"}
 
 func debugLinesOf(server testbed.Programs) []string {
 	if server.Release.Before(7, 0) {
@@ -65,6 +66,17 @@ func (g group) fails(reason string, args ...string) {
 	out, err := g.Hosts[0].Command(args...).CombinedOutput()
 	require.Error(g.t, err, "%q: %s", args, out)
 	require.Regexp(g.t, reason, string(out))
+}
+
+// paste runs a printed command in a shell on the first host.
+func (g group) paste(line string) string {
+	g.t.Helper()
+	host := g.Hosts[0].Command()
+	shell := exec.Command("sh", "-c", `gosentinel() { "$0" "$@" --yes; }; `+line, host.Path)
+	shell.Env = host.Env
+	out, err := shell.CombinedOutput()
+	require.NoError(g.t, err, "%s: %s", line, out)
+	return string(out)
 }
 
 // write runs operations of the workload, and returns the state after them.

@@ -21,9 +21,9 @@ const fillScript = "for i = 1, 1000 do redis.call('SET', ARGV[1] .. i, i) end"
 
 // undo runs the command that a restore has printed last.
 func (g group) undo(output string) {
-	_, command, found := strings.Cut(output, "To undo it: gosentinel")
+	_, command, found := strings.Cut(output, "To undo it: ")
 	require.True(g.t, found, output)
-	g.run(append(strings.Fields(command), "--yes")...)
+	g.paste(command)
 }
 
 // Rule: M-42.
