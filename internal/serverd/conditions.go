@@ -61,7 +61,7 @@ func (s *supervisor) reloadFailure() string {
 // withoutPasswords masks the server's passwords in an error. The errors of a configuration repeat no
 // values, but a password that was pasted on a line of its own appears as the name of a directive.
 func (s *supervisor) withoutPasswords(err error) string {
-	passwords := s.config.passwords()
+	passwords := slices.Concat(s.config.passwords(), s.reloader.editedPasswords)
 	for _, w := range s.watchers {
 		for _, password := range w.File.Values {
 			passwords = append(passwords, password.Reveal())

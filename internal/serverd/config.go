@@ -71,7 +71,8 @@ func (c *serverConfig) address() (syntax.Address, error) {
 	}
 	number, err := syntax.Int(port, 1, 65535)
 	if err != nil {
-		return syntax.Address{}, fmt.Errorf("the server has no port for replication (found %q); set port, or tls-port with tls-replication yes", port)
+		// publicRejection masks a value only between single quotes.
+		return syntax.Address{}, fmt.Errorf("the server has no port for replication (found '%s'); set port, or tls-port with tls-replication yes", port)
 	}
 	return syntax.Address{Host: host, Port: int(number)}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/data/trial"
+	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/syntax"
 )
@@ -16,13 +17,31 @@ import (
 // quotation matches from a server's first quote to its last, because a password can contain quotes.
 var quotation = regexp.MustCompile(` '(.*'|.*)`)
 
-// publicRejection describes a failed reload for readers that have not logged in. Any word of a rejected
-// line can be part of a misplaced password, so it repeats only the name of a directive, or a typo of one.
+// runningSettings returns the reply of the supervised server to CONFIG GET *, or nothing.
+func (s *supervisor) runningSettings(ctx context.Context) reply.Fields {
+	answer, _ := s.command(ctx, "CONFIG", "GET", "*") // without a reply, more is masked
+	return reply.FieldsOf(answer)
+}
+
+// defaultSettings replaces runningSettings after a failed start. Its temporary server gets none of the
+// configuration, because any line may be the one that the server rejects.
+func (s *supervisor) defaultSettings(ctx context.Context) (settings reply.Fields) {
+	// makeTrialDir needs the socket's directory on a host without a writable TMPDIR.
+	empty := serverConfig{program: s.config.program, values: map[string][]string{"unixsocket": s.config.values["unixsocket"]}}
+	_ = empty.withTrialServer(ctx, nil, func(ask trialClient) {
+		answer, _ := ask("CONFIG", "GET", "*") // without a reply, more is masked
+		settings = survey.FieldsOf(answer)
+	})
+	return settings
+}
+
+// publicRejection describes a rejected configuration for readers that have not logged in. Any word of a
+// rejected line can be part of a misplaced password, so it repeats only the name of a directive, or a
+// typo of one. The keys of settings are the directives that the server knows.
 //
 // Rule: M-70.
-func (s *supervisor) publicRejection(ctx context.Context, err error) string {
-	settings, _ := s.command(ctx, "CONFIG", "GET", "*") // without a reply, more is masked
-	known := slices.AppendSeq([]string{"user", "include", "loadmodule", "rename-command"}, maps.Keys(reply.FieldsOf(settings)))
+func (s *supervisor) publicRejection(err error, settings reply.Fields) string {
+	known := slices.AppendSeq([]string{"user", "include", "loadmodule", "rename-command"}, maps.Keys(settings))
 	var exit *trial.ExitError
 	if errors.As(err, &exit) {
 		masked := *exit

@@ -44,6 +44,8 @@ type reloader struct {
 	failure         string         // the last error that was logged
 	failedAt        time.Time      // when the reload of processed failed, or zero if a retry cannot help
 	status          ConfigStatus
+	// editedPasswords are those in the file at the last reload, which the server may not have.
+	editedPasswords []string
 }
 
 // followFiles passes changed settings, users, passwords and certificates to the running server.
@@ -95,7 +97,7 @@ func (s *supervisor) followConfig(ctx context.Context) {
 	if err == nil {
 		return
 	}
-	r.status.Rejected = s.publicRejection(ctx, err)
+	r.status.Rejected = s.publicRejection(err, s.runningSettings(ctx))
 	s.logReloadFailure(err)
 	if !needsEdit(err) {
 		r.failedAt = time.Now()
@@ -128,6 +130,7 @@ func needsEdit(err error) bool {
 
 func (s *supervisor) reloadConfig(ctx context.Context, config *serverConfig) error {
 	r := &s.reloader
+	r.editedPasswords = config.passwords()
 	_, err := config.address()
 	if err == nil {
 		err = s.addPasswords(config)

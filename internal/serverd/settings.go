@@ -73,34 +73,47 @@ type Change struct {
 }
 
 // ChangeFrom checks s, and compares it with the settings of a running server. user may be nil.
-func (s *Settings) ChangeFrom(ctx context.Context, running *Settings, user *syscall.Credential) (Change, error) {
-	dir, err := s.config.makeTrialDir()
+func (s *Settings) ChangeFrom(ctx context.Context, running *Settings, user *syscall.Credential) (change Change, err error) {
+	err = s.config.withTrialServer(ctx, user, func(ask trialClient) { change = s.compare(running, ask) })
+	return change, err
+}
+
+// trialClient runs a command on a temporary server.
+type trialClient func(words ...string) (any, error)
+
+// withTrialServer calls use once a temporary server has accepted the configuration.
+func (c *serverConfig) withTrialServer(ctx context.Context, user *syscall.Credential, use func(trialClient)) error {
+	dir, err := c.makeTrialDir()
 	if err != nil {
-		return Change{}, err
+		return err
 	}
 	defer os.RemoveAll(dir)
 	if user != nil {
 		err = os.Chown(dir, int(user.Uid), int(user.Gid))
 		if err != nil {
-			return Change{}, err
+			return err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	socket := filepath.Join(dir, "trial.sock")
-	ctx, stop := s.config.trialServer(socket, user).Start(ctx)
+	ctx, stop := c.trialServer(socket, user).Start(ctx)
 	defer stop()
 	client := survey.New(survey.Options{User: localUser, Password: "unused"}).Patient(trialTimeout)
 	defer client.Close()
 	ask := func(words ...string) (any, error) { return client.Ask(ctx, socket, words...) }
 	for pause(ctx, fastPoll/5) {
+		// After a failed attempt, the client does not connect again for a second.
+		if modifiedAt(socket).IsZero() {
+			continue
+		}
 		_, err = ask("PING")
 		if err == nil {
-			change := s.compare(running, ask)
-			return change, context.Cause(ctx)
+			use(ask)
+			break
 		}
 	}
-	return Change{}, context.Cause(ctx)
+	return context.Cause(ctx)
 }
 
 // makeTrialDir falls back on the directory of the server's socket, which must be writable even in a
@@ -152,7 +165,7 @@ func joinWords(words []string) string {
 	return line
 }
 
-func (s *Settings) compare(running *Settings, ask func(...string) (any, error)) (change Change) {
+func (s *Settings) compare(running *Settings, ask trialClient) (change Change) {
 	change.Restart = s.removedAuthentication(running)
 	all := maps.Clone(running.lines)
 	maps.Copy(all, s.lines)
@@ -171,7 +184,7 @@ func (s *Settings) compare(running *Settings, ask func(...string) (any, error)) 
 }
 
 // addCommand adds what gives a running server the directive's new value, and reports whether anything can.
-func (s *Settings) addCommand(change *Change, name string, ask func(...string) (any, error)) bool {
+func (s *Settings) addCommand(change *Change, name string, ask trialClient) bool {
 	user, isUser := strings.CutPrefix(name, "user ")
 	switch {
 	case isUser && s.lines[name] != nil:

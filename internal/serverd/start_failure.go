@@ -77,7 +77,8 @@ func (s *supervisor) explainEarlyExit(ctx context.Context) string {
 	settings := s.config.settings()
 	_, err := settings.ChangeFrom(ctx, settings, nil)
 	if err != nil {
-		return "cannot start until its configuration is corrected: " + s.withoutPasswords(err)
+		s.Log.Error("the server cannot start until its configuration is corrected", "error", s.withoutPasswords(err))
+		return "cannot start until its configuration is corrected: " + s.publicRejection(err, s.defaultSettings(ctx))
 	}
 	return "exited before it opened its sockets. Read its log, and check that its address is free and that it can write its directory and log file"
 }
