@@ -48,3 +48,23 @@ func TestModulesOfTheImageAreLoadedOnce(t *testing.T) {
 	_, err = o.readConfig()
 	require.NoError(t, err)
 }
+
+// Rule: M-10.
+func TestIncludedFiles(t *testing.T) {
+	h := newHost(t)
+	h.write("conf.d/a", "timeout 1")
+	h.write("conf.d/.a.swp", "hz 1")
+	h.write("cycle", "include cycle")
+	h.write("half", strings.Repeat("#", maxConfigBytes/2))
+	h.write("utf16", "\xff\xfeh\x00z\x00")
+	h.start("include conf.d/*")
+	require.Equal(t, "1", h.config.value("timeout"))
+	require.Empty(t, h.config.value("hz"))
+	for config, want := range map[string]string{
+		"include absent": "no such file", "include cycle": "includes itself", "include half\ninclude half": "limit of 2 MiB", "include utf16": "UTF-16",
+	} {
+		h.configure(config)
+		_, err := ReadSettings(h.options.Argv)
+		require.ErrorContains(t, err, want)
+	}
+}

@@ -2,8 +2,11 @@ package serverd
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -33,5 +36,38 @@ func TestOnlyTheServersOwnFilesAreSetAside(t *testing.T) {
 			}
 			require.FileExists(t, filepath.Join(want, name))
 		}
+	}
+}
+
+// Rule: M-19.
+func TestOnlyTemporaryFilesOfEndedProcessesAreRemoved(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux shows the directory of a process")
+	}
+	h := newHost(t)
+	runIn := func(dir string) string {
+		process := exec.CommandContext(t.Context(), "sleep", "60")
+		process.Dir = dir
+		require.NoError(t, process.Start())
+		t.Cleanup(func() { _ = process.Wait() })
+		return strconv.Itoa(process.Process.Pid)
+	}
+	t.Chdir(h.dir)
+	const ended = "99999999" // above the kernel's highest process ID
+	isKept := map[string]bool{
+		"temp-" + ended + ".rdb":                     false,
+		"temp-rewriteaof-bg-" + ended + ".aof":       false,
+		"temp-" + runIn(t.TempDir()) + ".rdb":        false,
+		"temp-" + strconv.Itoa(os.Getpid()) + ".rdb": false,
+		"temp-" + runIn(h.dir) + ".rdb":              true,
+		"temp-1." + ended + ".rdb":                   true, // it is dbfilename
+		"temp-backup.rdb":                            true,
+	}
+	for name := range isKept {
+		h.write(name, emptySnapshot)
+	}
+	h.start("dbfilename temp-1." + ended + ".rdb")
+	for name, want := range isKept {
+		require.Equal(t, want, stampOf(h.path(name)).exists(), name)
 	}
 }

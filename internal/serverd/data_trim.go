@@ -23,7 +23,7 @@ func (s *supervisor) trimZeroTail() {
 	}
 	paths, _ := s.data.files.appendedFiles() // the server rejects an unusable manifest
 	for _, path := range slices.Backward(paths) {
-		size, err := s.trimFile(path)
+		size, err := s.trimFile(path, stampOf(path))
 		if errors.Is(err, fs.ErrNotExist) {
 			return
 		}
@@ -38,14 +38,13 @@ func (s *supervisor) trimZeroTail() {
 	}
 }
 
-// trimFile returns the size that the file has afterwards.
-func (s *supervisor) trimFile(path string) (int64, error) {
+// trimFile returns the size that the file has afterwards. It truncates only a file that still matches before.
+func (s *supervisor) trimFile(path string, before stamp) (int64, error) {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return 0, err
 	}
 	defer file.Close()
-	before := stampOf(path)
 	tail, err := datafile.FindTail(file, before.Size)
 	if err != nil || tail.Zeros == before.Size {
 		return before.Size, err

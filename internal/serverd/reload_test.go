@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/wire/resp"
 )
 
 func readText(t *testing.T, text string) (*Settings, error) {
@@ -62,4 +64,64 @@ func TestConfigurationSizeLimit(t *testing.T) {
 	require.NoError(t, err)
 	_, err = readText(t, strings.Repeat("\n", maxConfigLines))
 	require.ErrorContains(t, err, "limit of 100000 lines")
+}
+
+// Rule: M-50.
+func TestReloadSendsOnlyWhatHasChanged(t *testing.T) {
+	needServer(t)
+	const same = "\ntimeout 9\n"
+	h := newHost(t)
+	h.start(same + "user old on >a")
+	h.poll("")
+	h.edit(same + "maxmemory-samples 7\ndatabases 4\nuser new on >b")
+	require.Empty(t, h.reloadFailure())
+	require.Equal(t, []string{"CONFIG SET maxmemory-samples 7"}, h.server.distinct("CONFIG"))
+	require.Equal(t, []string{"ACL SETUSER new reset on >b", "ACL DELUSER old"}, h.server.distinct("ACL"))
+	require.Equal(t, []string{"databases"}, h.reloader.status.Restart)
+}
+
+// Rule: M-50, M-70.
+func TestIncompleteOrInvalidFileChangesNothing(t *testing.T) {
+	needServer(t)
+	h := newHost(t)
+	const common = "include users.conf\nrequirepass a\n"
+	h.write("users.conf", "user app on >b")
+	h.start(common)
+	h.poll("")
+	h.edit("include users.conf\ntimeout 9")
+	require.Contains(t, h.reloadFailure(), "never turns authentication off")
+	h.edit(common + "timeout 9\nhunter2")
+	require.Contains(t, h.reloadFailure(), "rejects its configuration")
+	require.Zero(t, h.reloader.failedAt, "only an edit can help, so no retry is due")
+	h.write("users.conf", "")
+	h.edit(common)
+	require.NotEqual(t, h.reloader.seen, h.reloader.processed, "the reload must stay pending")
+	require.Empty(t, h.server.commands("CONFIG SET"))
+	require.Empty(t, h.server.commands("ACL"))
+}
+
+// Rule: M-13, M-26.
+func TestChangedPasswordsAreSentOnceReloadsAreAllowed(t *testing.T) {
+	h := newHost(t)
+	h.write("master.pass", "old")
+	h.options.Passwords = []PasswordFile{{Path: h.path("master.pass")}}
+	h.options.OverdueBackup = func() string { return "is overdue" }
+	h.start("")
+	h.write("master.pass", "hunter2")
+	h.server.set("CONFIG SET", resp.Err("ERR unknown command 'CONFIG', with args beginning with: 'hunter2'"))
+	follow := func() {
+		for range 2 {
+			h.reloader.polledAt = time.Time{}
+			h.followFiles(t.Context())
+		}
+	}
+	follow()
+	require.Empty(t, h.server.commands("CONFIG"))
+	h.mayReload.Store(true)
+	follow()
+	require.Equal(t, []string{"CONFIG SET masterauth hunter2"}, h.server.distinct("CONFIG"))
+	h.register(t.Context())
+	require.Contains(t, h.sentinels[0].condition("reload-rejected"), "the server rejects the new")
+	require.Equal(t, "is overdue", h.sentinels[0].condition("backup-overdue"))
+	require.NotContains(t, h.reloadFailure()+h.log.String(), "hunter2")
 }

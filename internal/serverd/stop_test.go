@@ -15,6 +15,7 @@ import (
 
 // Rule: M-12.
 func TestSlowMasterIsMovedBeforeItStops(t *testing.T) {
+	t.Parallel()
 	const fsync, planning = 1200 * time.Millisecond, 7 * time.Second
 	nodes, err := testbed.NewScripted()
 	require.NoError(t, err)
@@ -51,4 +52,31 @@ func TestSlowMasterIsMovedBeforeItStops(t *testing.T) {
 	s.runID = "running"
 	s.leave(ctx)
 	require.Error(t, ctx.Err(), "the master was not moved")
+}
+
+// Rule: M-12.
+func TestReplicaStopsOnlyWhenTheGroupCanSpareIt(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.options.StopTimeout = patience
+	h.start("")
+	h.leave(t.Context())
+	require.Empty(t, h.server.commands(""), "a server that has never replied has no role")
+
+	h.server.set("INFO", resp.Str("role:slave\r\nmaster_link_status:up\r\n"))
+	h.report("reliance needed", h.sentinels[0])
+	h.report("reliance spare", h.sentinels[1:]...)
+	h.runID = "this"
+	left := make(chan struct{})
+	go func() {
+		defer close(left)
+		h.leave(t.Context())
+	}()
+	// A spare replica would stop within these rounds.
+	const rounds = 8
+	require.Eventually(t, func() bool { return len(h.sentinels[0].commands("SENTINEL REGISTER")) >= rounds }, patience, time.Millisecond)
+	require.Equal(t, []string{"CONFIG SET replica-priority 0"}, h.server.distinct("CONFIG"))
+	h.report("reliance spare", h.sentinels[0])
+	<-left
+	require.NotContains(t, h.log.String(), "without waiting any longer")
 }
