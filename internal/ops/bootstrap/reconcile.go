@@ -1,7 +1,9 @@
 package bootstrap
 
 import (
+	"cmp"
 	"crypto/rand"
+	"fmt"
 	"os"
 	"os/user"
 	"path"
@@ -89,9 +91,10 @@ type Conflict struct {
 }
 
 // Revise makes the revision that Delivery returns for these hosts, and compares it with their sources.
+// An error means that git has failed, so conflicts may be missing. The revision is made anyway.
 //
 // Rule: M-61.
-func (d *Directory) Revise(hosts []string, sources []*Source, now time.Time) []Conflict {
+func (d *Directory) Revise(hosts []string, sources []*Source, now time.Time) ([]Conflict, error) {
 	wanted := hostplan.Files{}
 	for _, host := range hosts {
 		for name, content := range d.source(host).Files {
@@ -99,11 +102,12 @@ func (d *Directory) Revise(hosts []string, sources []*Source, now time.Time) []C
 		}
 	}
 	newest := Newest(sources)
-	conflicts := d.conflicts(newest, sources, wanted)
+	conflicts, err := d.conflicts(newest, sources, wanted)
 	for _, s := range sources {
 		// A run that skipped the other hosts has made a revision that they lack.
 		if !newest.History.Has(s.History.Latest().ID) {
-			conflicts = append(conflicts, d.conflicts(s, []*Source{s}, wanted)...)
+			more, moreErr := d.conflicts(s, []*Source{s}, wanted)
+			conflicts, err = append(conflicts, more...), cmp.Or(err, moreErr)
 		}
 	}
 	next := revision.Revision{
@@ -111,10 +115,13 @@ func (d *Directory) Revise(hosts []string, sources []*Source, now time.Time) []C
 		ID:     rand.Text(), Author: Author(), Time: d.changedAt(now),
 	}
 	d.history = newest.History.Append(next, combine(newest, sources), wanted)
-	return conflicts
+	return conflicts, err
 }
 
-func (d *Directory) conflicts(latest *Source, sources []*Source, wanted hostplan.Files) (conflicts []Conflict) {
+func (d *Directory) conflicts(latest *Source, sources []*Source, wanted hostplan.Files) (conflicts []Conflict, err error) {
+	if len(latest.History) == 0 {
+		return nil, nil // no host has a change to undo, so git is not needed
+	}
 	var members []string
 	for _, s := range sources {
 		if slices.Contains(d.Hosts, s.Host) {
@@ -129,11 +136,11 @@ func (d *Directory) conflicts(latest *Source, sources []*Source, wanted hostplan
 		if isSecret(name) && delivered[name] == nil {
 			continue // it has no effect unless another file names it
 		}
-		c := d.copyOf(name, wanted[name])
-		verdict, last := latest.History.Compare(c, delivered[name])
-		if verdict != revision.Keeps {
-			verdict, last = latest.History.Compare(d.withGitHistory(c), delivered[name])
+		c, err := d.withGitHistory(d.copyOf(name, wanted[name]))
+		if err != nil {
+			return conflicts, fmt.Errorf("git cannot show whether %s includes the hosts' changes (%w)", name, err)
 		}
+		verdict, last := latest.History.Compare(c, delivered[name])
 		isNewSecret := verdict == revision.Unverified && isSecret(name)
 		if verdict == revision.Keeps || isNewSecret {
 			continue
@@ -144,7 +151,7 @@ func (d *Directory) conflicts(latest *Source, sources []*Source, wanted hostplan
 		}
 		conflicts = append(conflicts, conflict)
 	}
-	return conflicts
+	return conflicts, nil
 }
 
 // Record notes that this copy has seen the hosts' revisions and made its own. It must precede the

@@ -145,7 +145,8 @@ func revise(t *testing.T, root string, source *Source) ([]Conflict, hostplan.Fil
 	defer d.Close()
 	hosts := []string{source.Host}
 	require.NoError(t, d.Derive(hosts))
-	conflicts := d.Revise(hosts, []*Source{source}, source.History.Latest().Time)
+	conflicts, err := d.Revise(hosts, []*Source{source}, source.History.Latest().Time)
+	require.NoError(t, err)
 	return conflicts, d.Delivery(source.Host, true)
 }
 

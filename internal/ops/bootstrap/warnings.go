@@ -21,7 +21,8 @@ func (d *Directory) Warnings() (warnings []string) {
 		}
 	}
 	var readable, tracked []string
-	inGit := strings.Split(string(d.git("ls-files", "-z")), "\x00")
+	listed, _ := d.git("", "ls-files", "-z") // Revise reports a git that fails
+	inGit := strings.Split(string(listed), "\x00")
 	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/url", "renewed/*/*/tls.key"} {
 		names, _ := fs.Glob(d.disk.FS(), pattern) // the patterns are valid
 		for _, name := range names {

@@ -15,6 +15,8 @@ type Copy struct {
 	IsFresh bool
 	// Committed are the file's digests in git, oldest first.
 	Committed []string
+	// Elsewhere are its digests in the commits that are not ancestors of the checked-out one.
+	Elsewhere []string
 	// ShallowAt is the time of the checked-out commit if git lacks the older ones.
 	ShallowAt time.Time
 }
@@ -40,8 +42,9 @@ func (h History) Compare(c Copy, delivered []byte) (Verdict, Revision) {
 	if len(h) == 0 || Digest(c.Content) == Digest(delivered) {
 		return Keeps, last
 	}
-	base := max(h.lastSeen(c), h.lastPulled(c))
-	if base != notFound && !h.undoesAfter(base, c, delivered) {
+	pulled := h.lastPulled(c)
+	base := max(h.lastSeen(c), pulled)
+	if base != notFound && !h.undoesAfter(base, c, delivered) && !h.undoesOtherBranch(pulled, c, delivered) {
 		return Keeps, last
 	}
 	// A shallow clone cannot show its ancestors, but an outdated one is older than the change.
@@ -89,17 +92,42 @@ func (h History) undoesAfter(base int, c Copy, delivered []byte) bool {
 	if versions[base] == versions[len(h)-1] {
 		return false
 	}
-	var lines []string
-	for _, r := range h[base+1:] {
-		change, isChanged := r.Changes[c.Name]
+	unseen, isWhole := h[base+1:].netChange(c.Name)
+	return isWhole || c.changesAny(unseen, delivered)
+}
+
+// undoesOtherBranch reports whether the copy lacks a change that is committed only outside its own
+// history. Seen does not cover that change, because it survives a checkout that replaces the content.
+func (h History) undoesOtherBranch(pulled int, c Copy, delivered []byte) bool {
+	end := pulled + 1
+	for k := end; k < len(h); k++ {
+		change, isChanged := h[k].Changes[c.Name]
+		if isChanged && slices.Contains(c.Elsewhere, change.Digest) {
+			end = k + 1
+		}
+	}
+	unseen, isWhole := h[pulled+1 : end].netChange(c.Name)
+	// A line that a later revision has changed again belongs to that revision.
+	for _, r := range h[end:] {
+		unseen = slices.DeleteFunc(unseen, func(line string) bool { return slices.Contains(r.Changes[c.Name].Lines, line) })
+	}
+	return isWhole || c.changesAny(unseen, delivered)
+}
+
+// netChange returns the lines of a file that these revisions have changed, unless one has changed it as a whole.
+func (h History) netChange(name string) (lines []string, isWhole bool) {
+	for _, r := range h {
+		change, isChanged := r.Changes[name]
 		if isChanged && len(change.Lines) == 0 {
-			return true
+			return nil, true
 		}
 		lines = append(lines, change.Lines...)
 	}
-	// A line that was added and removed again is no change.
-	unseen := unpaired(lines)
-	return slices.ContainsFunc(changedLines(delivered, c.Content), func(line string) bool { return slices.Contains(unseen, line) })
+	return unpaired(lines), false // a line that was added and removed again is no change
+}
+
+func (c Copy) changesAny(lines []string, delivered []byte) bool {
+	return slices.ContainsFunc(changedLines(delivered, c.Content), func(line string) bool { return slices.Contains(lines, line) })
 }
 
 // IsBehind reports whether the hosts have a later version of a file that the directory has not edited.

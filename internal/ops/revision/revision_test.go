@@ -45,14 +45,28 @@ func TestCompare(t *testing.T) {
 		{"clone after git revert", "a b", "a", "", "a b a", 0, Keeps},
 		{"clone of an old commit", "a b", "a", "", "a", 0, Undoes},
 		{"clone without an uncommitted change", "a ab", "ac", "", "a ac", 0, Undoes},
+		{"older branch", "a ab", "ac", "1 2", "a ac | ab", 0, Undoes},
+		{"older branch without an edit", "a ab", "a", "1 2", "a | ab", 0, Undoes},
+		{"older branch and a later uncommitted change", "a ab abd", "acd", "1 2 3", "a | ab", 0, Undoes},
+		{"branch from before a deletion", "a ab a", "abc", "1 2 3", "a ab abc | a", 0, Undoes},
+		{"branch from before a new order", "ab ba", "abc", "1 2", "ab abc | ba", 0, Undoes},
+		{"branch with a cherry-pick", "a ab", "acb", "1 2", "a ac acb | ab", 0, Keeps},
+		{"branch whose conflict was reverted", "a ab ac", "acb", "1 2 3", "a | ab", 0, Keeps},
+		{"squashed branch", "a ab", "ac", "1 2", "a ab ac | ab", 0, Keeps},
+		{"unapplied branch", "a ab", "a", "1 2", "a | ac", 0, Keeps},
+		{"shallow clone after another fetch", "a ab", "ac", "1 2", "ac | ab", 3, Unverified},
 		{"later shallow clone", "a b", "a", "", "a", 3, Unverified},
 		{"earlier shallow clone", "a b", "c", "", "c", 1, Undoes},
 		{"export of a new version", "a b", "c", "", "", 0, Unverified},
 		{"export of an old version", "a b", "a", "", "", 0, Undoes},
 	} {
 		c := Copy{Name: "f", Content: content(tc.local), Seen: strings.Fields(tc.seen), IsFresh: tc.seen == ""}
-		for version := range strings.FieldsSeq(tc.git) {
+		ancestors, others, _ := strings.Cut(tc.git, "|")
+		for version := range strings.FieldsSeq(ancestors) {
 			c.Committed = append(c.Committed, Digest(content(version)))
+		}
+		for version := range strings.FieldsSeq(others) {
+			c.Elsewhere = append(c.Elsewhere, Digest(content(version)))
 		}
 		if tc.shallowAt != 0 {
 			c.ShallowAt = time.Unix(tc.shallowAt, 0)

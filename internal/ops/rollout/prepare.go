@@ -130,8 +130,15 @@ func Derive(dir *bootstrap.Directory, hosts []string, print func(line string)) e
 
 // Rule: M-61.
 func (r *run) compareRevisions(context.Context) error {
+	conflicts, err := r.dir.Revise(r.names(), r.sources, time.Now())
+	if err != nil && !r.Revert {
+		return fmt.Errorf("%w. Make git status work in this directory, or add --revert to deliver it even if that undoes changes", err)
+	}
+	if err != nil {
+		r.warn(err.Error())
+	}
 	var undone []string
-	for _, c := range r.dir.Revise(r.names(), r.sources, time.Now()) {
+	for _, c := range conflicts {
 		if c.Verdict == revision.Unverified {
 			r.warn(fmt.Sprintf("this checkout has no git history that shows whether %s includes %s", c.Name, c.Revision))
 			continue
@@ -145,7 +152,7 @@ func (r *run) compareRevisions(context.Context) error {
 	if len(undone) == 0 || r.Revert {
 		return nil
 	}
-	return fmt.Errorf("this run would undo changes to %s that this directory has not seen. Pull them, or make your edit in a copy from "+
+	return fmt.Errorf("this run would undo changes to %s that this directory has not seen. Pull or merge them, or make your edit in a copy from "+
 		"gosentinel init %s --from %s --dir NEW. To undo them, add --revert", strings.Join(undone, ", "), r.dir.Name, bootstrap.Newest(r.sources).Host)
 }
 
