@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -46,7 +47,7 @@ type sshHost struct {
 	process *exec.Cmd // nil while there is no connection
 	input   io.WriteCloser
 	output  *bufio.Scanner
-	stderr  strings.Builder
+	stderr  tail
 }
 
 func (h *sshHost) Files() (hostplan.Files, bool) { return h.first.Files, h.first.Persistent }
@@ -135,11 +136,10 @@ func (h *sshHost) exchange(q request) (response, error) {
 		_ = process.Process.Kill() // it would block on its remaining output
 	}
 	h.Close()
-	stderr := strings.TrimSuffix(strings.Join(strings.Fields(h.stderr.String()), " "), ".")
 	if h.first.Persistent {
-		return response{}, fmt.Errorf("%w (%s) %.300s", errConnectionLost, process.ProcessState, stderr)
+		return response{}, fmt.Errorf("%w (%s) %s", errConnectionLost, process.ProcessState, h.stderr)
 	}
-	return response{}, remoteFailure(errors.New(process.ProcessState.String()), process.ProcessState.ExitCode(), stderr)
+	return response{}, remoteFailure(errors.New(process.ProcessState.String()), process.ProcessState.ExitCode(), h.stderr)
 }
 
 var errConnectionLost = fmt.Errorf("%w: the connection was lost", ErrUnreachable)
@@ -152,7 +152,7 @@ func (h *sshHost) connect() error {
 		return errConnectionLost // another run may have changed the host since then
 	}
 	cmd := h.command()
-	h.stderr.Reset()
+	h.stderr = nil
 	cmd.Stderr, cmd.WaitDelay = &h.stderr, time.Second
 	input, err := cmd.StdinPipe()
 	if err != nil {
@@ -182,17 +182,40 @@ func sendHeartbeats(pipe io.Writer) {
 	}
 }
 
-func remoteFailure(err error, status int, stderr string) error {
+// tail keeps the end of ssh's standard error. A login banner of any length comes before the cause of a failure.
+type tail []byte
+
+func (t *tail) Write(text []byte) (int, error) {
+	const maxBytes = 400 // the longest errors of ssh and sudo have about 300
+	*t = append(*t, text[max(0, len(text)-maxBytes):]...)
+	*t = (*t)[max(0, len(*t)-maxBytes):]
+	return len(text), nil
+}
+
+// last returns the last lines that are not empty, as one line.
+func (t tail) last(count int) string {
+	lines := strings.FieldsFunc(strings.TrimSpace(string(t)), func(r rune) bool { return r == '\r' || r == '\n' })
+	text := strings.Join(lines[max(0, len(lines)-count):], " ")
+	return strings.TrimSuffix(strings.Join(strings.Fields(text), " "), ".")
+}
+
+// String has two lines, because ssh, sudo and gosentinel can each follow the cause with a general remark.
+func (t tail) String() string { return t.last(2) }
+
+// sudoRefusal matches the last line that sudo prints, but not a banner that only mentions it.
+var sudoRefusal = regexp.MustCompile(`sudo(-rs)?: |is not in the sudoers file|^Sorry, user |^This incident `)
+
+func remoteFailure(err error, status int, stderr tail) error {
 	const sshFailed, notFound = 255, 127
 	switch {
 	case status < 0:
 		return fmt.Errorf("cannot run ssh: %w", err)
 	case status == sshFailed:
-		return fmt.Errorf("%w: %.300s", ErrUnreachable, stderr)
-	case status == notFound:
+		return fmt.Errorf("%w: %s", ErrUnreachable, stderr)
+	case status == notFound && !strings.HasSuffix(stderr.last(1), "sudo: not found"):
 		return errors.New("gosentinel is not installed")
-	case strings.Contains(stderr, "sudo"):
-		return fmt.Errorf("the ssh user must be root, or have sudo without a password; choose one with --ssh-user: %.300s", stderr)
+	case sudoRefusal.MatchString(stderr.last(1)):
+		return fmt.Errorf("the ssh user must be root, or have sudo without a password; choose one with --ssh-user: %s", stderr)
 	}
-	return fmt.Errorf("apply needs gosentinel 0.4.0 or later on the host: %.300s", stderr)
+	return fmt.Errorf("apply needs gosentinel 0.4.0 or later on the host: %s", stderr)
 }
