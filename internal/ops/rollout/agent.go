@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
 	"os/user"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/sys/filewatch"
 )
 
 const serviceUser = "gosentinel"
@@ -26,8 +28,31 @@ const serviceUser = "gosentinel"
 // SentinelCommands returns the commands that a Sentinel with this configuration sends to a server.
 type SentinelCommands func(config *conf.Config, master, server string) [][]string
 
+// machine is what the agent uses of the operating system. Tests replace it.
+type machine struct {
+	prefix     string // of the system's directories
+	findOwner  func() (syscall.Credential, error)
+	output     func(*exec.Cmd) ([]byte, error) // runs systemctl, journalctl and gosentinel
+	reloadTime time.Duration                   // after which a changed file has taken effect
+}
+
+func (m machine) path(elements ...string) string {
+	return filepath.Join(m.prefix, filepath.Join(elements...))
+}
+
+func findServiceUser() (syscall.Credential, error) {
+	account, err := user.Lookup(serviceUser)
+	if err != nil {
+		return syscall.Credential{}, fmt.Errorf("install the gosentinel package first: %w", err)
+	}
+	uid, _ := strconv.Atoi(account.Uid)
+	gid, _ := strconv.Atoi(account.Gid)
+	return syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
+}
+
 // agent executes the requests of one run on one host.
 type agent struct {
+	machine
 	request
 	sentinelCommands SentinelCommands
 	root             *os.Root // confines root's writes, because the services own the files below it
@@ -44,7 +69,8 @@ type agent struct {
 // Serve responds to requests until its input ends. It finishes a request even if the connection is lost.
 func Serve(in io.Reader, out io.Writer, commands SentinelCommands) error {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
-	h := &agent{sentinelCommands: commands}
+	// A program reads a changed file after two polls, and the third is for its effect.
+	h := &agent{machine: machine{findOwner: findServiceUser, output: output, reloadTime: 3 * filewatch.Interval}, sentinelCommands: commands}
 	return serveLines(in, out, h.serve)
 }
 
@@ -104,7 +130,8 @@ func (h *agent) serve(line []byte, answer *response) error {
 	}
 	if isFirst {
 		h.initial, answer.Files = h.current, h.current
-		h.hadState = bootstrap.HasRun(h.Group)
+		_, err = os.Stat(h.path(bootstrap.StateRoot, h.Group))
+		h.hadState = err == nil
 		h.watchExits(time.Now())
 	}
 	answer.Plan.IsNew = len(h.current) == 0
@@ -156,21 +183,18 @@ func (h *agent) decode(line []byte) error {
 	return nil
 }
 
-func (h *agent) open() error {
-	account, err := user.Lookup(serviceUser)
-	if err != nil {
-		return fmt.Errorf("install the gosentinel package first: %w", err)
-	}
-	uid, _ := strconv.Atoi(account.Uid)
-	gid, _ := strconv.Atoi(account.Gid)
-	h.owner = syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
-	h.dir, h.work = filepath.Join(bootstrap.ConfigRoot, h.Group), filepath.Join(".apply", h.Group+".d")
-	syscall.Umask(0o022) // the services must be able to enter these directories
-	err = os.MkdirAll(bootstrap.ConfigRoot, 0o755)
+func (h *agent) open() (err error) {
+	h.owner, err = h.findOwner()
 	if err != nil {
 		return err
 	}
-	h.root, err = os.OpenRoot(bootstrap.ConfigRoot)
+	h.dir, h.work = h.path(bootstrap.ConfigRoot, h.Group), filepath.Join(".apply", h.Group+".d")
+	syscall.Umask(0o022) // the services must be able to enter these directories
+	err = os.MkdirAll(h.path(bootstrap.ConfigRoot), 0o755)
+	if err != nil {
+		return err
+	}
+	h.root, err = os.OpenRoot(h.path(bootstrap.ConfigRoot))
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 		return p, err
 	}
 	before := h.installed()
-	err = cmp.Or(checkNames(ctx, h.Resolve), checkPorts(before, after, state), h.checkDataDir(before, after))
+	err = cmp.Or(checkNames(ctx, h.Resolve), checkPorts(before, after, state), h.checkPaths(before, after), h.checkDataDir(before, after))
 	if err != nil {
 		return p, err
 	}
@@ -69,8 +69,8 @@ func hasJournal(files hostplan.Files) bool {
 func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setup, change serverd.Change, err error) {
 	copied := filepath.Join(h.work, "check")
 	defer h.root.RemoveAll(copied)
-	dir := filepath.Join(bootstrap.ConfigRoot, copied)
-	relocate := strings.NewReplacer(h.dir+"/", dir+"/", path.Join(bootstrap.StateRoot, h.Group), dir)
+	dir := h.path(bootstrap.ConfigRoot, copied)
+	relocate := strings.NewReplacer(h.dir+"/", dir+"/", h.path(bootstrap.StateRoot, h.Group), dir)
 	read := func(files hostplan.Files) (setup, error) {
 		relocated := hostplan.Files{}
 		for name, text := range files {
@@ -83,7 +83,7 @@ func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setu
 		if err != nil {
 			return setup{}, err
 		}
-		return readSetup(h.Group, dir, files)
+		return h.readSetup(dir, files)
 	}
 	rejection := func(err error) error {
 		return errors.New("server.conf: " + strings.ReplaceAll(err.Error(), dir, h.dir))
@@ -94,10 +94,16 @@ func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setu
 		return after, change, rejection(err)
 	}
 	if after.server != nil {
-		// If the present files are unusable, the supervisor reports what needs a restart.
-		change, err = after.server.ChangeFrom(ctx, cmp.Or(running.server, after.server), &h.owner)
+		err = h.asService(next, func(string) (err error) {
+			// If the present files are unusable, the supervisor reports what needs a restart.
+			change, err = after.server.ChangeFrom(ctx, cmp.Or(running.server, after.server), &h.owner)
+			if err != nil {
+				return rejection(err)
+			}
+			return nil
+		})
 		if err != nil {
-			return after, change, rejection(err)
+			return after, change, err
 		}
 		_, err = h.gosentinel("server", "--check", "--profile", filepath.Join(dir, "supervisor.conf"), "--", "server")
 		if err != nil {

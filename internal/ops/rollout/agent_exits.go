@@ -19,8 +19,8 @@ type exitWatch struct {
 
 func (h *agent) units() []string { return []string{h.sentinelUnit(), h.serverUnit()} }
 
-func restarts(unit string) int {
-	text, _ := systemctl("show --value -p NRestarts " + unit) // state reports a systemctl that fails
+func (h *agent) restarts(unit string) int {
+	text, _ := h.systemctl("show --value -p NRestarts " + unit) // state reports a systemctl that fails
 	count, _ := strconv.Atoi(text)
 	return count
 }
@@ -28,7 +28,7 @@ func restarts(unit string) int {
 func (h *agent) watchExits(since time.Time) {
 	h.watch = exitWatch{since: since, restarts: map[string]int{}}
 	for _, unit := range h.units() {
-		h.watch.restarts[unit] = restarts(unit)
+		h.watch.restarts[unit] = h.restarts(unit)
 	}
 }
 
@@ -37,17 +37,17 @@ func (h *agent) watchExits(since time.Time) {
 // Rule: M-65.
 func (h *agent) exit() string {
 	for _, unit := range h.units() {
-		if restarts(unit) > h.watch.restarts[unit] {
-			return fmt.Sprintf("%s has exited: %s", unit, cmp.Or(journal(unit, h.watch.since), "read journalctl -u "+unit))
+		if h.restarts(unit) > h.watch.restarts[unit] {
+			return fmt.Sprintf("%s has exited: %s", unit, cmp.Or(h.journal(unit, h.watch.since), "read journalctl -u "+unit))
 		}
 	}
 	return ""
 }
 
 // journal returns the line that explains a unit's exit, or "".
-func journal(unit string, since time.Time) string {
+func (h *agent) journal(unit string, since time.Time) string {
 	// A crash report of the server has a few hundred lines.
-	out, _ := exec.Command("journalctl", "--quiet", "--output=cat", "--lines=1000", "--unit="+unit, fmt.Sprintf("--since=@%d", since.Unix())).Output()
+	out, _ := h.output(exec.Command("journalctl", "--quiet", "--output=cat", "--lines=1000", "--unit="+unit, fmt.Sprintf("--since=@%d", since.Unix())))
 	return exitCause(unit, string(out))
 }
 

@@ -17,12 +17,8 @@ import (
 	"gosentinel/internal/sys/platform"
 )
 
-const (
-	// spareDir has the new files before the exchange, and the previous ones after it.
-	spareDir = "spare"
-	// reloadTime covers the two polls after which a program reads a changed file, and one for its effect.
-	reloadTime = 3 * filewatch.Interval
-)
+// spareDir has the new files before the exchange, and the previous ones after it.
+const spareDir = "spare"
 
 // install replaces the host's files atomically. If they do not work, it puts the previous ones back.
 //
@@ -110,7 +106,7 @@ func (h *agent) uninstall() error {
 		return err
 	}
 	// The Sentinel would keep waiting for the hosts and ports of this attempt.
-	return os.RemoveAll(filepath.Join(bootstrap.StateRoot, h.Group))
+	return os.RemoveAll(h.path(bootstrap.StateRoot, h.Group))
 }
 
 // stage writes a complete directory. Unchanged files are hard links, so they keep their modes and times.
@@ -188,7 +184,7 @@ func (h *agent) setUnfinished(due hostplan.Restarts) error {
 // activate makes the services use the current files. It does not wait for a host that was not ready,
 // because that may need the other hosts first.
 func (h *agent) activate(ctx context.Context, before hostplan.State, working []probe) error {
-	reloadedAt := time.Now().Add(reloadTime)
+	reloadedAt := time.Now().Add(h.reloadTime)
 	err := h.restart()
 	if err != nil || !before.Serves() {
 		return err

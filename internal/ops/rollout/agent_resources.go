@@ -6,20 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
-	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/wire/syntax"
 )
 
-// This file checks what the services need from the host: names, ports and the data directory.
+// This file checks what the services need from the host: names, addresses and ports.
 //
 // Rule: M-63.
 
@@ -36,12 +32,37 @@ func checkNames(ctx context.Context, names []string) error {
 }
 
 func checkPorts(before, after setup, state hostplan.State) error {
+	err := cmp.Or(checkBind("the server", before.serverBind(), after.serverBind()), checkBind("the Sentinel", before.sentinel.Settings.Bind, after.sentinel.Settings.Bind))
+	if err != nil {
+		return err
+	}
 	if len(before.files) == 0 {
 		before = after // services that run without their files probably have these ports
 	}
 	return cmp.Or(
 		checkListeners("the server", after.serverListeners(), before.serverListeners(), state.ServerRuns),
 		checkListeners("the Sentinel or its proxy", after.sentinelListeners(), before.sentinelListeners(), state.SentinelRuns))
+}
+
+// checkBind requires one address that the host has. With ip_nonlocal_bind, any address can be bound,
+// which is right for a virtual IP, but the other hosts cannot rely on such an address alone.
+func checkBind(service string, present, wanted []string) error {
+	own, err := net.InterfaceAddrs()
+	if err != nil || len(wanted) == 0 || slices.Equal(present, wanted) {
+		return nil
+	}
+	for _, word := range wanted {
+		ip := net.ParseIP(strings.TrimPrefix(word, "-")) // nil for a wildcard or a name
+		isOwn := slices.ContainsFunc(own, func(address net.Addr) bool { return strings.HasPrefix(address.String(), ip.String()+"/") })
+		if isOwn || ip == nil || ip.IsUnspecified() || ip.IsLoopback() {
+			return nil
+		}
+	}
+	return foreignAddress(service, wanted[0])
+}
+
+func foreignAddress(service, ip string) error {
+	return fmt.Errorf("%s cannot listen on %s, because no interface of the host has that address", service, ip)
 }
 
 func checkListeners(service string, wanted, present []syntax.Address, runs bool) error {
@@ -55,7 +76,7 @@ func checkListeners(service string, wanted, present []syntax.Address, runs bool)
 		case errors.Is(err, syscall.EADDRINUSE):
 			return fmt.Errorf("%s needs port %d, which another service uses; stop and disable that service, or choose other ports with init", service, address.Port)
 		case errors.Is(err, syscall.EADDRNOTAVAIL):
-			return fmt.Errorf("%s cannot listen on %s, because no interface of the host has that address", service, address.Host)
+			return foreignAddress(service, address.Host)
 		case err != nil:
 			return fmt.Errorf("%s cannot listen on %s: %w", service, address, err)
 		}
@@ -87,14 +108,20 @@ func tcpAddresses(words ...string) (addresses []syntax.Address) {
 	return addresses
 }
 
+func (s setup) serverBind() []string {
+	if s.server == nil {
+		return nil
+	}
+	return strings.Fields(cmp.Or(strings.Join(s.server.Values("bind"), " "), "*"))
+}
+
 func (s setup) serverListeners() []syntax.Address {
 	if s.server == nil {
 		return nil
 	}
 	port, _ := strconv.Atoi(cmp.Or(s.server.Value("port"), "6379")) // the trial server has validated both
 	tlsPort, _ := strconv.Atoi(s.server.Value("tls-port"))
-	bind := strings.Fields(cmp.Or(strings.Join(s.server.Values("bind"), " "), "*"))
-	return append(bound(bind, port, tlsPort), tcpAddresses(s.files.Option("supervisor.conf", "http "))...)
+	return append(bound(s.serverBind(), port, tlsPort), tcpAddresses(s.files.Option("supervisor.conf", "http "))...)
 }
 
 func (s setup) sentinelListeners() []syntax.Address {
@@ -111,39 +138,4 @@ func (s setup) sentinelListeners() []syntax.Address {
 		}
 	}
 	return addresses
-}
-
-// checkDataDir creates no directory, because a missing one is often a typo or a disk that is not mounted.
-func (h *agent) checkDataDir(before, after setup) error {
-	dir := after.storage().Dir
-	own := filepath.Join(bootstrap.DataRoot, h.Group)
-	if after.server == nil || dir == before.storage().Dir || dir == own {
-		return nil
-	}
-	isBelow := func(parent string) bool { return strings.HasPrefix(dir+"/", parent+"/") }
-	switch {
-	case !filepath.IsAbs(dir):
-		return errors.New("server.conf: dir must be an absolute path")
-	case isBelow("/tmp") || isBelow("/var/tmp"):
-		return fmt.Errorf("server.conf: dir %s is a temporary directory, which systemd erases when the service stops", dir)
-	case (isBelow(bootstrap.DataRoot) && !isBelow(own)) || h.isGrantedElsewhere(after.dataAccess()):
-		return fmt.Errorf("server.conf: dir %s belongs to another group", dir)
-	}
-	access := exec.Command("test", "-d", dir, "-a", "-w", dir)
-	access.SysProcAttr = &syscall.SysProcAttr{Credential: &h.owner}
-	err := access.Run()
-	if err != nil {
-		return fmt.Errorf("server.conf: the user %s cannot write to dir %s; mount its disk, and run on the host: sudo install -d -m 700 -o %[1]s -g %[1]s %[3]s",
-			serviceUser, dir, syntax.ShellWord(dir))
-	}
-	return nil
-}
-
-// isGrantedElsewhere reports whether the server of another group has the same drop-in.
-func (h *agent) isGrantedElsewhere(access string) bool {
-	paths, _ := filepath.Glob(filepath.Join(unitDir, "*", dataDropIn)) // the pattern is valid
-	return slices.ContainsFunc(paths, func(path string) bool {
-		text, _ := os.ReadFile(path)
-		return string(text) == access && !strings.Contains(path, h.serverUnit())
-	})
 }

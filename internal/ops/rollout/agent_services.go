@@ -47,9 +47,9 @@ func isPartial(err error) bool {
 }
 
 // systemctl runs commands in order, until one fails.
-func systemctl(commands ...string) (text string, err error) {
+func (h *agent) systemctl(commands ...string) (text string, err error) {
 	for _, command := range commands {
-		out, err := output(exec.Command("systemctl", strings.Fields(command)...))
+		out, err := h.output(exec.Command("systemctl", strings.Fields(command)...))
 		if err != nil {
 			return "", fmt.Errorf("systemctl %s: %w", command, err)
 		}
@@ -67,14 +67,14 @@ func (h *agent) gosentinel(args ...string) ([]byte, error) {
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Credential: &h.owner}
 	cmd.Env = []string{"GOSENTINEL_PROFILE=" + filepath.Join(h.dir, "profile")}
-	return output(cmd)
+	return h.output(cmd)
 }
 
 func (h *agent) serverProbe() string { return h.current.Option("supervisor.conf", "http ") }
 
 func (h *agent) state() (hostplan.State, error) {
-	server, serverErr := systemctl("show --value -p ActiveState " + h.serverUnit())
-	sentinel, sentinelErr := systemctl("show --value -p ActiveState " + h.sentinelUnit())
+	server, serverErr := h.systemctl("show --value -p ActiveState " + h.serverUnit())
+	sentinel, sentinelErr := h.systemctl("show --value -p ActiveState " + h.sentinelUnit())
 	stopped := []string{"", "inactive", "failed"}
 	s := hostplan.State{Host: h.Host, ServerRuns: !slices.Contains(stopped, server), SentinelRuns: !slices.Contains(stopped, sentinel)}
 	s.IsWitness, s.Exit = h.current.IsWitness(), h.exit()
@@ -129,9 +129,6 @@ func (h *agent) masterAddress() string {
 }
 
 func (h *agent) configStatus() (status serverd.ConfigStatus, err error) {
-	if h.serverProbe() == "" {
-		return status, errors.New("supervisor.conf has no http option")
-	}
 	client := http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Get("http://" + h.serverProbe() + "/config")
 	if err != nil {
@@ -156,11 +153,11 @@ func (h *agent) restart() error {
 	if h.Restarts.Sentinel {
 		commands = append(commands, "stop "+h.sentinelUnit())
 	}
-	_, err = systemctl(commands...)
+	_, err = h.systemctl(commands...)
 	if err != nil {
 		return err
 	}
-	_, _ = systemctl("reset-failed " + h.serverUnit() + " " + h.sentinelUnit()) // zeroes NRestarts of a unit that is loaded
+	_, _ = h.systemctl("reset-failed " + h.serverUnit() + " " + h.sentinelUnit()) // zeroes NRestarts of a unit that is loaded
 	return h.start()
 }
 
@@ -169,17 +166,17 @@ func (h *agent) start() error {
 	if h.current.IsWitness() {
 		enabled = h.sentinelUnit()
 	}
-	_, err := systemctl("enable " + enabled) // this also reloads the drop-ins
+	_, err := h.systemctl("enable " + enabled) // this also reloads the drop-ins
 	if err != nil {
 		return err
 	}
 	startedAt := time.Now()
 	defer h.watchExits(startedAt)
-	_, err = systemctl("start " + h.sentinelUnit())
+	_, err = h.systemctl("start " + h.sentinelUnit())
 	if err != nil {
-		return fmt.Errorf("%s does not start: %s", h.sentinelUnit(), cmp.Or(journal(h.sentinelUnit(), startedAt), err.Error()))
+		return fmt.Errorf("%s does not start: %s", h.sentinelUnit(), cmp.Or(h.journal(h.sentinelUnit(), startedAt), err.Error()))
 	}
-	_, err = systemctl("start --no-block " + enabled)
+	_, err = h.systemctl("start --no-block " + enabled)
 	return err
 }
 
@@ -194,12 +191,12 @@ func (h *agent) writeDropIns() error {
 	if h.current.HasScripts() {
 		scripts = "# Written by gosentinel apply, because the group has scripts.\n[Service]\nNoExecPaths=\n"
 	}
-	return errors.Join(writeDropIn(h.sentinelUnit(), "apply-scripts.conf", scripts), writeDropIn(h.serverUnit(), dataDropIn, h.installed().dataAccess()))
+	return errors.Join(h.writeDropIn(h.sentinelUnit(), "apply-scripts.conf", scripts), h.writeDropIn(h.serverUnit(), dataDropIn, h.installed().dataAccess()))
 }
 
 // writeDropIn deletes the file if text is "".
-func writeDropIn(unit, name, text string) error {
-	dir := filepath.Join(unitDir, unit+".d")
+func (h *agent) writeDropIn(unit, name, text string) error {
+	dir := h.path(unitDir, unit+".d")
 	if text == "" {
 		return os.RemoveAll(filepath.Join(dir, name))
 	}
@@ -221,7 +218,7 @@ func writeDropIn(unit, name, text string) error {
 
 // retire keeps the host's files and data.
 func (h *agent) retire() error {
-	_, err := systemctl("disable --now "+h.serverUnit(), "disable --now "+h.sentinelUnit(), "stop gosentinel-backup@"+h.Group+".timer")
+	_, err := h.systemctl("disable --now "+h.serverUnit(), "disable --now "+h.sentinelUnit(), "stop gosentinel-backup@"+h.Group+".timer")
 	return err
 }
 

@@ -5,12 +5,10 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"gosentinel/conf"
 	"gosentinel/internal/daemon"
@@ -27,14 +25,16 @@ import (
 // setup is a host's directory as its services read it.
 type setup struct {
 	group, dir string
+	ownData    string // the data directory that systemd provides
 	files      hostplan.Files
 	sentinel   *conf.Config
 	server     *serverd.Settings // nil if server.conf is missing or unusable
 }
 
 // readSetup reads files that are on disk in dir. The error is that of server.conf.
-func readSetup(group, dir string, files hostplan.Files) (setup, error) {
-	s := setup{group: group, dir: dir, files: files, sentinel: daemon.ReadConfig(filepath.Join(dir, "sentinel.conf"), nil).Config}
+func (h *agent) readSetup(dir string, files hostplan.Files) (setup, error) {
+	s := setup{group: h.Group, dir: dir, ownData: h.path(bootstrap.DataRoot, h.Group), files: files}
+	s.sentinel = daemon.ReadConfig(filepath.Join(dir, "sentinel.conf"), nil).Config
 	if files.IsWitness() {
 		return s, nil
 	}
@@ -48,7 +48,7 @@ func readSetup(group, dir string, files hostplan.Files) (setup, error) {
 
 // installed tolerates unusable files, because the run may be their repair.
 func (h *agent) installed() setup {
-	s, _ := readSetup(h.Group, h.dir, h.current)
+	s, _ := h.readSetup(h.dir, h.current)
 	return s
 }
 
@@ -70,7 +70,7 @@ func (s setup) storage() hostplan.Storage {
 // The server must not start before that disk is mounted, because it would be empty.
 func (s setup) dataAccess() string {
 	dir := s.storage().Dir
-	if !filepath.IsAbs(dir) || dir == filepath.Join(bootstrap.DataRoot, s.group) {
+	if !filepath.IsAbs(dir) || dir == s.ownData {
 		return ""
 	}
 	quoted := strconv.Quote(strings.ReplaceAll(dir, "%", "%%"))
@@ -94,15 +94,6 @@ func (s setup) usage(ctx context.Context) *hostplan.Usage {
 		}
 	}
 	return u
-}
-
-// programVersion returns the zero value if the program in server.env reports none.
-func (h *agent) programVersion(ctx context.Context, files hostplan.Files) replication.Version {
-	cmd := exec.CommandContext(ctx, files.Option("server.env", "SERVER="), "--version")
-	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Credential: &h.owner}
-	out, _ := cmd.Output() // the trial server reports a program that does not run
-	product, number, _ := strings.Cut(strings.ToLower(string(out)), " server v=")
-	return replication.VersionOf(map[string]string{product + "_version": number})
 }
 
 // endpoint is an address of one of the host's services.
