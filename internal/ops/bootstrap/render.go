@@ -66,9 +66,6 @@ func localPath(elements ...string) string {
 var errNoCAKey = errors.New("private/ca.key is missing, so this directory cannot issue certificates; restore that file, or replace the CA with init --new-ca")
 
 func (d *deployment) certificates(host string, now time.Time) (directory, error) {
-	if d.NoTLS {
-		return directory{}, nil
-	}
 	if d.private["ca.key"] == nil {
 		return nil, errNoCAKey
 	}

@@ -34,6 +34,7 @@ type fakeHost struct {
 	runs, isLocked, isDown bool
 	problem, exit          string
 	rejects                string // a line of server.conf
+	adjust                 func(*Plan)
 }
 
 // newSite writes the directory "own" for a, b and c.
@@ -145,6 +146,9 @@ func (h *fakeHost) Check(u Update) (Plan, error) {
 	p := Plan{IsNew: len(h.files) == 0, Writes: len(h.files.Changed(u.Files)) > 0, Changes: h.files.Describe(u.Files)}
 	if h.runs {
 		p.Restarts = h.files.Restarts(u.Files)
+	}
+	if h.adjust != nil {
+		h.adjust(&p)
 	}
 	return p, h.respond("check")
 }

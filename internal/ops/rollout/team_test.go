@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,47 @@ func TestRunsOnDifferentHostsConflict(t *testing.T) {
 	s.applies("other", "a", "b")
 	s.refuses("own", "would undo")
 	s.refuses("other", "would undo")
+}
+
+// Rule: M-61.
+func TestOlderBranch(t *testing.T) {
+	s := runningSite(t)
+	git := func(commands ...string) { s.sh("cd own", "git "+strings.Join(commands, "\ngit ")) }
+	git("init -b main")
+	s.sh(liveEdit)
+	s.applies("own") // without commits
+	git("add -A", "commit -m start", "branch old")
+	s.sh(addUser, "mkdir own/scripts", "echo true >own/scripts/notify")
+	s.applies("own")
+	git("add -A", "commit -m user", "checkout old")
+	s.sh("echo 'timeout 5' >>own/server.conf")
+	s.refuses("own", "would undo changes to scripts/notify, server.conf")
+	git("branch -D main")
+	s.refuses("own", "would undo")
+
+	// The recommended copy has the change.
+	sources, err := Fetch(t.Context(), s.dial, "m", "a", s.print)
+	require.NoError(t, err)
+	s.must(bootstrap.Rebuild(s.path("new"), sources, time.Now()))
+	s.applies("new")
+	s.did("")
+
+	git("checkout .", "merge HEAD@{1}", "rm -r scripts", "commit -m script")
+	s.applies("own")
+	require.Contains(t, s.file("a", "server.conf"), "billing")
+	require.Empty(t, s.file("a", "scripts/notify"))
+}
+
+// Rule: M-61.
+func TestUnreadableRepository(t *testing.T) {
+	s := newSite(t)
+	s.sh("echo damaged >.git")
+	s.applies("own")
+	s.applies("own")
+	s.sh(liveEdit)
+	s.refuses("own", "invalid gitfile format")
+	s.follow("own", "--revert")
+	require.Contains(t, fmt.Sprint(s.output), "Warning: git cannot show whether server.conf")
 }
 
 // Rule: M-61, M-62.
