@@ -11,7 +11,10 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-const apply = "gosentinel apply mymaster"
+const (
+	apply          = "gosentinel apply mymaster"
+	unusableSocket = "echo 'unixsocket /var/lib/gosentinel-server/mymaster/missing/socket' >>mymaster/server.conf"
+)
 
 func newGroup(t *testing.T) *site {
 	t.Parallel()
@@ -108,7 +111,7 @@ func TestApplyMistakesAndRestarts(t *testing.T) {
 		s.refuses("lacks the extended key usage clientAuth", fmt.Sprintf("openssl req -x509 -key mymaster/%[1]s/tls.key -out mymaster/%[1]s/tls.crt -subj /CN=own "+
 			"-CA mymaster/private/ca.crt -CAkey mymaster/private/ca.key -addext subjectAltName=IP:%[1]s -addext extendedKeyUsage=serverAuth", last.IP))
 		// Only a start shows that the server cannot create this socket.
-		s.refuses("has exited: .*back on its previous files", "echo 'unixsocket /var/missing/socket' >>mymaster/server.conf")
+		s.refuses("has exited: .*back on its previous files", unusableSocket)
 		last.run("echo hz 20 >>/etc/gosentinel/mymaster/server.conf")
 		s.refuses("edited on the host: server.conf", "true")
 		s.run(apply + " --overwrite")

@@ -24,7 +24,7 @@ func TestBackupGuideOnABadDay(t *testing.T) {
 	s.writer.Stop()
 	h.script("gosentinel backup mymaster backup.rdb")
 	s.run(h.admin("6380", "SET today 1"))
-	s.run(h.admin("6380", "FLUSHDB"))
+	require.Equal(t, "OK\n", s.run(h.admin("6380", "WIPEDB")))
 	requireAllData := func() {
 		require.NoError(t, s.writer.Verify(patience))
 		require.Equal(t, "1\n", s.run(h.admin("6380", "GET today")))

@@ -116,6 +116,9 @@ func each(hosts []*host, steps ...func(*host)) {
 	}
 }
 
+// renameCommands makes an edit that many hardening guides recommend.
+const renameCommands = `printf '%s\n' 'rename-command KEYS ""' 'rename-command FLUSHDB WIPEDB' >>mymaster/server.conf`
+
 func (s *site) create() {
 	commands := s.commands("Create the group")
 	require.Len(s.t, commands, 2)
@@ -124,6 +127,7 @@ func (s *site) create() {
 	}
 	begin := time.Now()
 	require.Equal(s.t, commands[1:], printedCommands(s.run(commands[0])))
+	s.run(renameCommands)
 	s.run(commands[1:]...)
 	s.startApplication()
 	s.t.Logf("%d commands; first write after %d ms", len(commands), time.Since(begin).Milliseconds())

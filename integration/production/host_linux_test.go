@@ -60,14 +60,33 @@ func (h *host) install() {
 	}
 	h.write("usr/lib/sysusers.d/gosentinel.conf", read(t, "../../packaging/files/sysusers.conf"), 0o644)
 	h.write("usr/bin/gosentinel", read(t, h.site.programs.Ours), 0o755)
-	h.write("var/ssh/config", "HostKey /var/ssh/key\nAuthorizedKeysFile /var/ssh/key.pub\nStrictModes no\nAllowUsers deployer\nPasswordAuthentication no\n", 0o644)
+	h.write("var/ssh/config", "HostKey /var/ssh/key\nAuthorizedKeysFile /var/ssh/key.pub\nStrictModes no\nAllowUsers deployer\nPasswordAuthentication no\n"+
+		"Banner /var/ssh/banner\nSetEnv LANG=fo_FO.UTF-8\n", 0o644)
 	h.write("var/ssh/key", read(t, h.site.bed.Dir+"/key"), 0o600)
 	h.write("var/ssh/key.pub", read(t, h.site.bed.Dir+"/key.pub"), 0o644)
-	h.write("etc/sudoers", "Defaults !fqdn, !pam_session, env_reset, secure_path=/usr/local/bin:/usr/bin:/bin\ndeployer ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+	h.write("etc/sudoers", "Defaults !fqdn, !pam_session, env_reset, env_file=/etc/sudo.env, secure_path=/usr/bin:/bin\ndeployer ALL=(ALL) NOPASSWD: ALL\n", 0o440)
 	// The hosts have no journald.
-	h.write("usr/local/bin/journalctl", "#!/bin/sh\nunit=${4#--unit=}\ntail -n 20 /var/log/${unit%@*}.log\n", 0o755)
+	h.write("usr/bin/journalctl", "#!/bin/sh\nunit=${4#--unit=}\ntail -n 20 /var/log/${unit%@*}.log\n", 0o755)
 	server := string(h.site.programs.Release.Product) + "-server"
 	require.NoError(t, os.Symlink("/opt/bin/"+server, filepath.Join(h.disk, "usr/local/bin", server)))
+	h.complicate(server)
+}
+
+// complicate adds what real hosts have, and what has broken the tools before. The host also allows
+// non-local binding, a login has a locale that is not installed, and create renames commands.
+func (h *host) complicate(server string) {
+	h.write("var/ssh/banner", strings.Repeat("This system is for authorized use only. Every use of sudo is logged.\n", 20), 0o644)
+	h.write("etc/sudo.env", "TMPDIR=/tmp/root\n", 0o644)
+	// This file needs no tzdata. It has one zone without transitions, 5 h 45 min ahead of UTC.
+	h.write("etc/localtime", "TZif"+strings.Repeat("\x00", 32)+"\x00\x00\x00\x01\x00\x00\x00\x04\x00\x00\x50\xdc\x00\x00NPT\x00", 0o644)
+	// An overlay's whiteout hides this machine's own server, so that none is on sudo's path.
+	require.NoError(h.site.t, unix.Mknod(filepath.Join(h.disk, "usr/bin", server), unix.S_IFCHR, 0))
+}
+
+// simplify undoes the complications with which the tools of 0.5.0 and earlier fail.
+func (h *host) simplify() {
+	h.run("ln -s /usr/local/bin/*-server /usr/bin && echo LC_ALL=C >/etc/sudo.env")
+	h.site.run(strings.Join(h.Wrapper(), " ") + " sh -c 'echo 0 >/proc/sys/net/ipv4/ip_nonlocal_bind'")
 }
 
 func (h *host) write(name, text string, mode fs.FileMode) {

@@ -2,6 +2,7 @@ package production
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
+	"gosentinel/internal/wire/syntax"
 )
 
 func (s *site) fails(reason string, commands ...string) {
@@ -41,7 +43,7 @@ func TestFirstInstallationAndTheOnlyCopy(t *testing.T) {
 	fixture.NeedsRedis(t)
 	s := newSite(t, fixture.Programs)
 	h := s.hosts[0]
-	s.run("gosentinel init mymaster "+h.IP, "echo 'unixsocket /var/missing/socket' >>mymaster/server.conf")
+	s.run("gosentinel init mymaster "+h.IP, renameCommands, unusableSocket)
 	s.fails("(?i)has exited: .*socket.*was undone", apply)
 	require.Empty(t, h.run(`find /etc/systemd/system /var/lib/gosentinel /etc/gosentinel/ -name "*mymaster" -o -name "*mymaster.service"`))
 	h.run("! systemctl is-active gosentinel@mymaster gosentinel-server@mymaster")
@@ -49,8 +51,10 @@ func TestFirstInstallationAndTheOnlyCopy(t *testing.T) {
 	s.fails("needs port 6379.*No host was changed", "gosentinel init other "+h.IP, "gosentinel apply other")
 
 	s.run(h.admin("6379", "SET kept yes"))
-	h.run("install -d -o gosentinel /var/data")
-	s.fails("no other server is ready", "echo 'dir /var/data' >>mymaster/server.conf", apply+" --restart")
+	s.refusesWhatTheServiceCannotUse(h)
+	advice, _ := s.try("echo 'dir /var/data' >>mymaster/server.conf", apply)
+	s.run("ssh " + h.IP + " " + regexp.MustCompile(`sudo install .*/var/data`).FindString(advice))
+	s.fails("no other server is ready", apply+" --restart")
 	h.run("systemctl stop gosentinel-server@mymaster && mv /var/lib/gosentinel-server/mymaster/* /var/data")
 	s.run(apply + " --force")
 	require.Equal(t, "yes\n", s.run(h.admin("6379", "GET kept")))
@@ -63,6 +67,22 @@ func TestFirstInstallationAndTheOnlyCopy(t *testing.T) {
 		return err
 	})
 	s.fails("would undo changes to server.conf", "gosentinel apply second")
+}
+
+// refusesWhatTheServiceCannotUse makes edits that would work in the login.
+func (s *site) refusesWhatTheServiceCannotUse(h *host) {
+	const showLogin = `sh -c 'date +%z; echo $LANG $TMPDIR; cat /proc/sys/net/ipv4/ip_nonlocal_bind; command -v redis-server || echo none'`
+	require.Regexp(s.t, `is logged.\s+\+0545\nfo_FO.UTF-8 /tmp/root\n1\nnone\n$`, s.run("ssh "+h.IP+" sudo "+syntax.ShellWord(showLogin)))
+	s.fails("ssh failed: .*Permission denied", apply+" --ssh 'ssh -o PubkeyAuthentication=no'")
+	h.run("ln -s /home /var/link")
+	for line, reason := range map[string]string{
+		"dir /home/redis":            "ProtectHome",
+		"dir /var/link":              "resolves to /home",
+		"logfile /var/log/redis.log": "ProtectSystem",
+		"bind 192.0.2.99":            "no interface of the host has that address",
+	} {
+		s.fails(reason+".*No host was changed", "rm -rf edited; cp -a mymaster edited", "echo "+line+" >>edited/server.conf", "gosentinel apply edited --force --restart")
+	}
 }
 
 // Rule: M-21, M-62.
@@ -95,6 +115,7 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 	previous := fixture.Released(t, "b5fb9af5")
 	previousApply := previous + " apply mymaster"
 	install := func(program string) { each(s.hosts[:3], func(h *host) { h.installPackage(program) }) }
+	each(s.hosts[:3], (*host).simplify)
 	install(previous)
 	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", previous, 1), previousApply, "cp -a mymaster colleague")
 	s.startApplication()
