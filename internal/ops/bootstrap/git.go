@@ -36,8 +36,11 @@ func (d *deployment) writeIgnoreRules() error {
 	return replaceFile(d.disk, ignoreFile, append(rules, text...), 0o600) // in git, the last match wins
 }
 
-// git runs a command in the directory. Its error has git's own message, if there is one.
+// git runs a command in the directory, and returns nothing outside a repository. Its error has git's own message.
 func (d *deployment) git(input string, args ...string) ([]byte, error) {
+	if !d.isInRepository() {
+		return nil, nil
+	}
 	cmd := exec.Command("git", slices.Concat([]string{"--no-optional-locks", "--literal-pathspecs"}, args)...)
 	cmd.Dir, cmd.Stdin = d.root, strings.NewReader(input)
 	out, err := cmd.Output()
@@ -55,7 +58,7 @@ func (d *deployment) isInRepository() bool {
 	for ; ; dir = filepath.Dir(dir) {
 		_, err := os.Lstat(filepath.Join(dir, ".git"))
 		if err == nil || dir == filepath.Dir(dir) {
-			return err == nil
+			return err == nil || os.Getenv("GIT_DIR") != ""
 		}
 	}
 }
@@ -65,9 +68,6 @@ func (d *deployment) isInRepository() bool {
 // Rule: M-61.
 func (d *deployment) withGitHistory(c revision.Copy) (revision.Copy, error) {
 	isShallow, err := d.git("", "rev-parse", "--is-shallow-repository")
-	if err != nil && !d.isInRepository() {
-		return c, nil
-	}
 	if err != nil {
 		return c, err
 	}
