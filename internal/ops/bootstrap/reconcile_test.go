@@ -78,6 +78,8 @@ func TestFetchReplacesOnlyOutdatedSecrets(t *testing.T) {
 	second := applyTo(t, root, first.sources, false)
 	require.Empty(t, second.fetched)
 	require.Empty(t, second.conflicts)
+	shell(t, root, "rm .applied")
+	require.Empty(t, applyTo(t, root, second.sources, false).fetched, "current secrets are not outdated without a record")
 
 	old := filepath.Join(root, "../old")
 	require.Equal(t, []string{"private/billing.pass"}, applyTo(t, old, second.sources, true).fetched)

@@ -78,13 +78,14 @@ func TestMembershipChangesThatCannotWork(t *testing.T) {
 	require.NoError(t, errorOf(SetEndpoint(root, "main", "new.test", createdAt)))
 
 	// A merge in git can bring back the mark of a host that is a member again.
-	for _, name := range []string{"removed/a", "removed/.gitkeep", "a/notes~"} {
+	for _, name := range []string{"removed/a", "removed/.gitkeep", "a/notes~", "private/ca.key"} {
 		appendLine(t, root, name, "")
 	}
 	d := derive(t, root)
 	defer d.Close()
 	require.Equal(t, []string{"c"}, d.Removed())
 	require.NotContains(t, d.Files["a"], "notes~")
+	require.NotContains(t, d.Files["a"], "tls.crt", "a stray key does not turn TLS on")
 	d.Witnesses = []string{"x"}
 	require.ErrorContains(t, d.checkWitnesses(), "must also be listed in hosts")
 }

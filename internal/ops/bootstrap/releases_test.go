@@ -80,8 +80,10 @@ func TestConversionKeepsEditsOrNamesTheConflict(t *testing.T) {
 		}
 		appendLine(t, root, hostDir(host)+"/server.conf", "user billing on >secret\nsyslog-ident "+host)
 	}
+	appendLine(t, root, "private/notes", "text\n")
 	before := readTree(t, root)
 	derive(t, root).Close()
+	require.Equal(t, "text\n\n", readTree(t, root)["private/notes"], "only secrets get one line ending")
 	for name, text := range before {
 		require.Equal(t, strings.TrimSpace(text), strings.TrimSpace(readTree(t, root)[name]), name)
 	}

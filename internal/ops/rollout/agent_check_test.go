@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -83,6 +84,17 @@ func TestCheckRefusesPathsThatTheServicesCannotUse(t *testing.T) {
 	require.NoError(t, os.Symlink(m.bed.Programs.Redis, m.path("home/server")))
 	m.write(unitDir+"/gosentinel-server@other.service.d/"+dataDropIn, fmt.Sprintf("ReadWritePaths=%q\n", m.path("other")))
 	m.replies["show gosentinel"] = "ProtectHome=yes\nPrivateTmp=yes\nProtectSystem=strict\nStateDirectory=gosentinel-server/m\nReadWritePaths=/a -/logs"
+	m.fails(checkOf(m.with("server.conf: dir $ROOT/home/redis")), "ProtectHome")
+	// The other cases leave out the temporary server, which takes a second.
+	check := func(edit string) error {
+		files := m.with(edit)
+		for _, name := range []string{"server.conf", "sentinel.conf"} {
+			m.write("next/"+name, string(files[name]))
+		}
+		after, err := m.readSetup(m.path("next"), files)
+		require.NoError(t, err)
+		return cmp.Or(m.checkPaths(m.installed(), after), m.checkDataDir(m.installed(), after))
+	}
 	for edit, reason := range map[string]string{
 		"server.conf: dir $ROOT/home/redis":                      "server.conf: dir $ROOT/home/redis is in a home directory",
 		"server.conf: dir $ROOT/to-home/redis":                   "resolves to $ROOT/home/redis",
@@ -99,7 +111,7 @@ func TestCheckRefusesPathsThatTheServicesCannotUse(t *testing.T) {
 		"server.conf: dir $ROOT/disk\nlogfile $ROOT/disk/log":    "",
 		"server.conf: logfile $ROOT/logs/a\npidfile $ROOT/tmp/p": "",
 	} {
-		_, err := m.send(checkOf(m.with(edit)))
+		err := check(edit)
 		if reason == "" {
 			require.NoError(t, err, edit)
 			continue
@@ -107,5 +119,5 @@ func TestCheckRefusesPathsThatTheServicesCannotUse(t *testing.T) {
 		require.ErrorContains(t, err, strings.ReplaceAll(reason, "$ROOT", m.prefix), edit)
 	}
 	m.replies["show gosentinel"] = "ProtectHome=no"
-	m.does(checkOf(m.with("server.conf: dir $ROOT/home/redis")))
+	require.NoError(t, check("server.conf: dir $ROOT/home/redis"))
 }
