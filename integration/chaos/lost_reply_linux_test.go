@@ -38,6 +38,7 @@ func (g *group) losePopReply() {
 	})
 
 	heal := g.drop([]*node{master}, []*node{proxy})
+	g.await("the partition", func() error { return master.host.CheckCut(proxy.host) })
 	for _, o := range []*operation{first, second} {
 		g.await("a write through the other proxy", func() error { return g.clients.runUnlessRefused(o) })
 	}

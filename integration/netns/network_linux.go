@@ -180,6 +180,15 @@ func (n *Network) connect(h *Host) error {
 // no error.
 func (n *Network) Cut(from, to []*Host) error { return n.set(from, to, true) }
 
+// CheckCut returns an error until a Cut from h to another host has taken effect, which can take long on a busy machine.
+func (h *Host) CheckCut(to *Host) error {
+	out, err := exec.Command("ip", "-n", h.name, "neigh", "show", to.IP).Output()
+	if err != nil || strings.Contains(string(out), nowhere) {
+		return err
+	}
+	return fmt.Errorf("%s still reaches %s", h.IP, to.IP)
+}
+
 // Split cuts both ways.
 func (n *Network) Split(a, b []*Host) error {
 	if err := n.Cut(a, b); err != nil {
