@@ -26,6 +26,7 @@ func TestKeySelection(t *testing.T) {
 		h.Admin("MSET", "cart:1", "new", "cart:later", "new")
 		g.fails("no unexpired key.*unchanged", g.restoreOf(file, "--keys", "crat:*")...)
 		g.fails("--keys is empty", g.restoreOf(file, "--keys", "")...)
+		g.fails("write --keys", g.restoreOf(file, "--key", "cart:*")...)
 		g.fails("only once", g.restoreOf(file, "--keys", "other", "--keys", "large")...)
 		g.fails("need --keys", g.restoreOf(file, "--db", "2")...)
 		h.Admin("CONFIG", "SET", "maxmemory", "8mb")
