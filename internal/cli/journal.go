@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -167,8 +168,12 @@ func eventLines(l transfer.Listing, pattern string) []string {
 			notes = append(notes, "  Note: "+e.Advice+".")
 		}
 	}
-	if pattern != "" {
+	hasKeyRow := slices.ContainsFunc(l.Events, func(e transfer.ListedEvent) bool { return !e.IsFlush })
+	switch {
+	case hasKeyRow:
 		notes = append(notes, deletionLines(l.Deletions)...)
+	case pattern != "":
+		notes = append(notes, "No command in this host's journal names a matching key. Check the pattern.")
 	}
 	return append(plainLines(t), notes...)
 }

@@ -111,7 +111,7 @@ func restoreReport(r transfer.Restore) []string {
 	}
 	add(r.EvictedKeys, "Warning: %s no longer existed at the end. A server at maxmemory evicts keys; raise that limit, and repeat the command.", "other restored key")
 	add(r.KeptKeys, "Kept %s of the same name.", "existing key")
-	add(r.ExpiredKeys, "Left out %s of the input.", "expired key")
+	add(r.ExpiredKeys, "The whole input also had %s, which no restore brings back.", "expired key")
 	text = append(text, momentText(r.Provenance)...)
 	if r.Libraries > 0 {
 		text = append(text, fmt.Sprintf("Loaded %d function %s on every shard.", r.Libraries, plural.Form(r.Libraries, "library", "libraries")))

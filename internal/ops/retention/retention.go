@@ -50,7 +50,7 @@ func Decide(backups []Backup, keep int) (expired, protected []string) {
 			}
 		}
 	}
-	for slot := range slots {
+	for slot := range slots { // the order does not matter
 		var shards []Backup
 		for _, b := range backups {
 			shards = append(shards, b.ofSlot(slot))

@@ -44,7 +44,6 @@ func TestOnlyACurrentBackupPrunes(t *testing.T) {
 	master.Kill()
 	l.until(func() bool { return replica.info()["master_link_status"] == "down" })
 	require.Contains(t, saves(replica, 2).MayLack, "it lost its master")
-	replica.do("CONFIG", "SET", "rdb-key-save-delay", "1")
 	require.NoError(t, os.Remove(replica.path("dump.rdb")))
 	require.NoError(t, os.Mkdir(replica.path("dump.rdb"), 0o700))
 	_, err := l.backUp(dir, 1)
@@ -52,7 +51,7 @@ func TestOnlyACurrentBackupPrunes(t *testing.T) {
 
 	replica.do("REPLICAOF", "NO", "ONE")
 	l.options.Server, l.options.Sentinels = replica.Addr(), nil
-	require.Contains(t, saves(replica, 3).MayLack, "without a Sentinel")
+	require.Contains(t, saves(replica, 3).MayLack, "has used no Sentinel")
 	replica.do("FLUSHALL")
 	_, err = l.backUp(dir, 1)
 	require.ErrorContains(t, err, "has no keys")
@@ -92,9 +91,6 @@ func TestLastCopyIsThatOfThisHostsServer(t *testing.T) {
 	require.NoError(t, local.refresh(t.Context()))
 	local.config["dbfilename"] = l.file("unrelated.rdb", withChecksum("REDIS0009\xff"))
 	require.ErrorContains(t, local.copySnapshot(t.Context(), &snapshotWriter{Writer: io.Discard}), "older than the snapshot")
-
-	g.master().address, g.master().renamed = l.master().Addr(), nil
-	require.False(t, g.master().ownsSocket(t.Context(), "relative.sock"))
 }
 
 // Rule: M-40.

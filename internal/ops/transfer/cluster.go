@@ -141,10 +141,14 @@ func (g *Group) dropLostShards(ctx context.Context) (lack string, err error) {
 	var advice string
 	g.shards = slices.DeleteFunc(g.shards, func(s *shard) bool {
 		isLost := s.master.info["loading"] != "0"
-		if isLost && len(s.replicas) > 0 {
-			advice += fmt.Sprintf(". To save the copy of the replica %s, run on its host: gosentinel backup %s shard.rdb --server %[1]s", s.replicas[0].address, syntax.ShellWord(g.Name))
+		if !isLost {
+			return false
 		}
-		return isLost
+		k := slices.IndexFunc(s.replicas, func(r *server) bool { return r.checkHasData(ctx) == nil })
+		if k >= 0 {
+			advice += fmt.Sprintf(". To save the copy of the replica %s, run on its host: gosentinel backup %s shard.rdb --server %[1]s", s.replicas[k].address, syntax.ShellWord(g.Name))
+		}
+		return true
 	})
 	g.acceptsLostShards = true
 	unowned := g.unownedSlots()

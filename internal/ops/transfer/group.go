@@ -153,7 +153,7 @@ func (g *Group) reachMaster(ctx context.Context) error {
 	case isLoginError(err):
 		return explainLogin(err)
 	case len(g.Sentinels) == 0:
-		return fmt.Errorf("%w without a Sentinel", errNoMaster)
+		return fmt.Errorf("%w, because the command has used no Sentinel", errNoMaster)
 	case err != nil:
 		return fmt.Errorf("%w (%w)", errNoMaster, err)
 	case g.master().info["cluster_enabled"] == "1":

@@ -240,6 +240,8 @@ func (c *keyCopy) collect(o *owner) error {
 		switch {
 		case errors.As(err, &refusal) && refusal.code() == "BUSYKEY":
 			c.existing++
+		case refusal.code() == "OOM":
+			return fmt.Errorf("cannot write the key %.100q, because %s has reached maxmemory; raise that limit", key.Name, o.address)
 		case err != nil:
 			return fmt.Errorf("cannot write the key %.100q to %s: %w", key.Name, o.address, err)
 		default:

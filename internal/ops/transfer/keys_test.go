@@ -69,7 +69,12 @@ func TestKeysFitOnlyIfEnoughCanBeEvicted(t *testing.T) {
 	l.refuses("too little memory", matching("*"), in)
 	limit("volatile-lru")
 	require.EqualValues(t, 1, l.restores(in.Path, matching("*")).Keys)
-	require.Regexp(t, "(?s)it will evict keys.*has evicted", l.output())
+	require.Regexp(t, "(?s)it may evict keys.*has evicted", l.output())
+	limit("noeviction")
+	l.refuses("too little memory", matching("*"), l.aof("SETRANGE barely 300000 x"))
+	l.at("This copies", func() { master.do("CONFIG", "SET", "maxmemory", "1") })
+	_, err := l.restoreWith(t.Context(), matching("*"), l.aof("SET small 1"))
+	require.ErrorContains(t, err, "has reached maxmemory")
 	limit("allkeys-lru")
 	l.refuses("too little memory", matching("*"), l.aof("SETRANGE b 50000000 x"))
 }

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -25,6 +26,15 @@ import (
 )
 
 const patience = time.Minute
+
+// TestMain runs more tests together than there are cores, because they mostly wait for the servers' timers.
+func TestMain(m *testing.M) {
+	err := flag.Set("test.parallel", "8") // the command line overrides it
+	if err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 // lab is a group or a cluster of real servers, with a scripted Sentinel.
 type lab struct {

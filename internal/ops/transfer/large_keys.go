@@ -85,7 +85,7 @@ func (g *Group) checkStall(ctx context.Context, o *owner) (warning string, err e
 	if survey.Code(err) != "" {
 		return warning, g.checkDownAfter(ctx, o, o.longestStall) // Redis Sentinel has no maintenance mode
 	}
-	return warning + ". Automatic failover is suspended for that time", err
+	return fmt.Sprintf("%s. Automatic failover is suspended meanwhile, for at most %v", warning, leaseFor(o.longestStall)), err
 }
 
 // checkStallWithin accepts any stall if timeout is 0.
@@ -106,10 +106,15 @@ func (g *Group) checkDownAfter(ctx context.Context, o *owner, stall time.Duratio
 	return o.checkStallWithin(stall, downAfter, "down-after-milliseconds on every Sentinel")
 }
 
-// withoutFailover runs a write in maintenance mode. It never renews that mode, so a master that dies
-// together with this command is replaced soon after the expected stall.
+// leaseFor returns whole seconds, as the Sentinels require.
+func leaseFor(stall time.Duration) time.Duration {
+	return (stallLeaseBase + stallMargin*stall).Round(time.Second)
+}
+
+// withoutFailover runs a write in maintenance mode. It never renews that mode, so a master that freezes,
+// or dies together with this command, is replaced soon after the expected stall.
 func (g *Group) withoutFailover(ctx context.Context, o *owner, stall time.Duration, write func() error) error {
-	lease := stallLeaseBase + stallMargin*stall
+	lease := leaseFor(stall)
 	status, err := g.sentinelFields(ctx, "MAINTENANCE")
 	wasOn := status["maintenance"] == "yes"
 	if err == nil && status.Number("remaining-ms") < lease.Milliseconds() {

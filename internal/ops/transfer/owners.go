@@ -83,10 +83,13 @@ func (o *owner) disconnect() {
 func checkMemory(ctx context.Context, o *owner) (warning string, err error) {
 	limit := cmp.Or(o.info.Number("maxmemory"), o.info.Number("total_system_memory"))
 	free := max(0, limit-o.info.Number("used_memory")+o.info.Number("mem_not_counted_for_evict"))
-	if limit == 0 || o.growth <= free {
+	// The server's tables grow in steps, and the copy's own connections need buffers.
+	const tableShare, bufferBytes = 20, 128 << 10
+	needed := o.growth + o.growth/tableShare + bufferBytes
+	if limit == 0 || o.growth <= 0 || needed <= free {
 		return "", nil
 	}
-	shortage := fmt.Sprintf("the keys need %s on %s, which has %s left", Megabytes(o.growth), o.address, Megabytes(free))
+	shortage := fmt.Sprintf("the keys need %s on %s, which has %s left", Megabytes(needed), o.address, Megabytes(free))
 	policy := o.info["maxmemory_policy"]
 	fits := o.info.Number("maxmemory") > 0 && policy != "noeviction" && float64(o.growth) <= float64(limit)*(1+memoryTolerance)
 	// Otherwise the server would run out of keys to evict, and reject all writes.
@@ -96,7 +99,7 @@ func checkMemory(ctx context.Context, o *owner) (warning string, err error) {
 	if !fits {
 		return "", cmp.Or(err, errors.New("too little memory: "+shortage+"; raise maxmemory"))
 	}
-	return shortage + ", so it will evict keys", nil
+	return shortage + ", so it may evict keys", nil
 }
 
 // canEvict reports whether the keys with an expiry time take that much memory. It reads only as many as it needs.
