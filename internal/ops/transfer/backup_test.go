@@ -2,9 +2,11 @@ package transfer
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/retention"
+	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
 )
 
@@ -186,4 +189,46 @@ func TestCopyEndsOnlyWhenItIsStored(t *testing.T) {
 		require.Contains(t, got, want)
 		require.Equal(t, want == "", got == "", got)
 	}
+}
+
+// Rule: M-40, M-48.
+func TestBackupAvoidsAnOutdatedReplica(t *testing.T) {
+	l := newGroup(t, 2)
+	master, detached := l.master(), l.servers[1]
+	master.do("SET", "a", "1")
+	master.do("WAIT", "2", "0")
+	detached.do("REPLICAOF", "NO", "ONE")
+	master.do("SET", "b", "1")
+	g := l.open()
+	require.NoError(t, g.master().refresh(t.Context()))
+	err := g.servers[1].download(t.Context(), g.master().position(), &snapshotWriter{Writer: io.Discard})
+	require.ErrorIs(t, err, errOlderSnapshot)
+	syncs := detached.info()["sync_full"]
+	b, err := g.BackUp(t.Context(), io.Discard)
+	require.NoError(t, err)
+	require.Equal(t, l.servers[2].Addr(), b.Server)
+	require.Equal(t, syncs, detached.info()["sync_full"], "it has not been made to fork")
+
+	master.Kill()
+	b, err = l.open().BackUp(t.Context(), io.Discard)
+	require.NoError(t, err)
+	require.Contains(t, b.MayLack, "may be newer")
+}
+
+// Rule: M-42.
+func TestOnlyThisHostsServerIsLocal(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	l := newGroup(t, 0, "unixsocket "+socket)
+	// A pod's server announces the address of a Service.
+	login := survey.Options{Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, l.master().Addr())
+	}}
+	pod := newServer("192.0.2.1:6379", login)
+	defer pod.client.Close()
+	require.NoError(t, pod.refresh(t.Context()))
+	_, err := findLocal(t.Context(), []*server{pod})
+	require.NoError(t, err)
+	pod.info["run_id"] = "another"
+	_, err = findLocal(t.Context(), []*server{pod})
+	require.ErrorContains(t, err, "run this command on the host")
 }

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -145,4 +146,25 @@ func TestDamagedManifestIsRefused(t *testing.T) {
 		_, err := readSet(dir)
 		require.ErrorContains(t, err, reason)
 	}
+}
+
+// Rule: M-88.
+func TestSetIsRefusedIfAShardHasWrittenDuringThePause(t *testing.T) {
+	l := newGroup(t, 1)
+	master := l.open().master()
+	begin := func(ctx context.Context, write func()) error {
+		c := &capture{shard: &shard{master: master}}
+		require.NoError(t, master.refresh(t.Context()))
+		require.NoError(t, c.connect(t.Context()))
+		defer c.conn.Close()
+		require.NoError(t, c.pause(t.Context(), patience))
+		write()
+		return c.begin(ctx)
+	}
+	require.ErrorIs(t, begin(t.Context(), func() {
+		l.master().do("CLIENT", "UNPAUSE")
+		l.master().do("SET", "late", "1")
+	}), errPauseMissed)
+	expired, expire := context.WithCancel(t.Context())
+	require.ErrorContains(t, begin(expired, expire), "has not forked in time")
 }

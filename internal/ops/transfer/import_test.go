@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"strings"
 	"testing"
@@ -102,4 +103,28 @@ func TestImportDoesNotFinishWithOtherData(t *testing.T) {
 	l.refusesImport("the copy is wrong", source, finish)
 	old.do("DEBUG", "CHANGE-REPL-ID")
 	l.refusesImport("another history", source, finish)
+}
+
+// Rule: M-43, M-44.
+func TestImportKeepsAGroupThatHasBeenOpened(t *testing.T) {
+	l := newGroup(t, 0)
+	old := l.start("old")
+	source := Source{Address: old.Addr()}
+	l.imports(source, start)
+	l.at("Stopping writes", func() { old.do("REPLICAOF", "127.0.0.1", "1") })
+	l.refusesImport("the source has failed over", source, finish)
+	old.do("REPLICAOF", "NO", "ONE")
+	l.imports(source, start)
+
+	// The command fails at its last step, when the group already accepts writes.
+	l.at("Stopping writes", func() { l.master().do("ACL", "SETUSER", "default", "-acl|deluser") })
+	l.refusesImport("The import is incomplete", source, finish)
+	l.master().do("ACL", "SETUSER", "default", "+acl|deluser")
+	l.master().do("SET", "accepted", "1")
+	l.refusesImport("already been opened", source, abort)
+	l.imports(source, finish)
+	require.Equal(t, []string{"accepted"}, l.master().keys())
+
+	l.master().do("ACL", "SETUSER", markUser, "~"+base64.RawURLEncoding.EncodeToString([]byte(`{"version":99}`)))
+	l.refusesImport("this release cannot read", source, abort)
 }

@@ -17,6 +17,7 @@ import (
 
 	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/reply"
+	"gosentinel/replication"
 )
 
 // The table's data has more keys than one batch, so that an interruption leaves some out.
@@ -279,4 +280,15 @@ func TestTemporaryServerHasNothingFromTheLogin(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, program, own.program())
 	require.NotContains(t, own.environment(), "LC_ALL=missing", "%v", own.environment())
+}
+
+// Rule: M-42.
+func TestWaitEndsIfTheMasterRestartsOrLacksAModule(t *testing.T) {
+	g := newGroup(t, 0).open()
+	require.NoError(t, g.master().refresh(t.Context()))
+	err := g.checkReplaceable(t.Context(), dataNeeds{version: replication.VersionOf(g.master().info), modules: []reply.Fields{{"name": "absent"}}})
+	require.ErrorContains(t, err, "lacks the module absent")
+	g.master().info["run_id"] = "before"
+	err = g.awaitServers(t.Context(), g.servers, func() (position, error) { return position{}, errors.New("the wait continues") })
+	require.ErrorContains(t, err, "has stopped or restarted")
 }
