@@ -64,9 +64,13 @@ func sentinelMaster(t *testing.T, bed *testbed.Bed) *deployment {
 	c := &testbed.Cluster{Name: "mm", Redis: []*testbed.Redis{master, replica}, Sentinels: []*testbed.Sentinel{sentinel}}
 	require.NoError(t, c.Settle(*patience))
 	d := &deployment{profile: profile{tags: allTags}, servers: c.Redis, options: []string{"--master", "mm", "--sentinel", sentinel.Addr()}}
+	renameClient := func(name string) error {
+		_, err := sentinel.Do("SENTINEL", "SET", "mm", "rename-command", "CLIENT", name)
+		return err
+	}
 	d.change = func(uint64) error {
 		old, err := c.Master()
-		if err != nil {
+		if err = errors.Join(err, renameClient("CLIENT")); err != nil {
 			return err
 		}
 		disconnection := "Disconnecting the clients of " + old.Addr()
@@ -82,6 +86,9 @@ func sentinelMaster(t *testing.T, bed *testbed.Bed) *deployment {
 		err = errors.Join(err, c.Settle(*patience))
 		if d.readOnly {
 			awaitSecondDisconnection(sentinel, disconnection, earlier)
+			// The sessions' errors would cause further ones (B-735), during the next round.
+			err = errors.Join(err, renameClient("DISABLED"))
+			<-time.After(resubscribeTime) // a client cannot observe when the proxy has restored its subscriptions
 		}
 		return err
 	}
@@ -98,8 +105,6 @@ func awaitSecondDisconnection(sentinel *testbed.Sentinel, line string, earlier i
 		}
 		return nil
 	})
-	// A client cannot observe when the proxy has restored its subscriptions.
-	<-time.After(resubscribeTime)
 }
 
 func readOnlyEndpoint(t *testing.T, bed *testbed.Bed) *deployment {
