@@ -59,7 +59,8 @@ func restoreUnder(l *lab, input, target, condition string) {
 	case "full cache":
 		for _, n := range masters {
 			room := tableKeys * tableValueBytes * 98 / 100 / int64(len(masters))
-			n.do("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu", "maxmemory", fmt.Sprint(n.info().Number("used_memory")+room))
+			// The startup memory leaves out buffers, whose size depends on the input and on timing.
+			n.do("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu", "maxmemory", fmt.Sprint(n.info().Number("used_memory_startup")+room))
 		}
 	case "dead server":
 		l.servers[1].Kill()
