@@ -196,7 +196,7 @@ func TestBackupAvoidsAnOutdatedReplica(t *testing.T) {
 	l := newGroup(t, 2)
 	master, detached := l.master(), l.servers[1]
 	master.do("SET", "a", "1")
-	master.do("WAIT", "2", "0")
+	l.until(func() bool { return len(detached.keys()) == 1 })
 	detached.do("REPLICAOF", "NO", "ONE")
 	master.do("SET", "b", "1")
 	g := l.open()
@@ -210,6 +210,7 @@ func TestBackupAvoidsAnOutdatedReplica(t *testing.T) {
 	require.Equal(t, syncs, detached.info()["sync_full"], "it has not been made to fork")
 
 	master.Kill()
+	l.until(func() bool { return l.servers[2].info()["master_link_status"] == "down" })
 	b, err = l.open().BackUp(t.Context(), io.Discard)
 	require.NoError(t, err)
 	require.Contains(t, b.MayLack, "may be newer")
