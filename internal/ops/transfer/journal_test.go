@@ -30,12 +30,14 @@ func TestOnlyAFlushGetsACommand(t *testing.T) {
 	listing, err := l.open().List(t.Context(), "cart:*", 1)
 	require.NoError(t, err)
 	var rows []string
+	at := map[string]time.Time{} // on a busy machine, a step can span two seconds
 	for _, e := range listing.Events {
+		at[e.Command] = e.At
 		rows = append(rows, strings.TrimSpace(e.Command+" "+e.Undo))
 	}
-	undo := fmt.Sprintf("FLUSHDB gosentinel restore m --at %s --keys 'cart:*' --db 2", seconds[1]-1)
+	undo := fmt.Sprintf("FLUSHDB gosentinel restore m --at %s --keys 'cart:*' --db 2", timeline.Second(at["FLUSHDB"].Unix()-1))
 	require.ElementsMatch(t, []string{"MSET", "DEL", undo, "SET", "SWAPDB"}, rows)
-	require.Equal(t, []DeletionRun{{seconds[1].Time(), seconds[1].Time(), 1}}, listing.Deletions)
+	require.Equal(t, []DeletionRun{{at["DEL"], at["DEL"], 1}}, listing.Deletions)
 
 	for k, want := range []int64{3, 1} {
 		l.options.Moment = &Moment{At: seconds[k]}

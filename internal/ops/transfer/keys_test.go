@@ -38,12 +38,10 @@ func TestKeysOverwriteOnlyWithReplace(t *testing.T) {
 // Rule: M-87.
 func TestKeysAreCountedAfterwards(t *testing.T) {
 	l := newGroup(t, 0)
-	const lifetime = 2 * time.Second
-	expiry := time.Now().Add(lifetime)
-	in := l.aof("MSET kept 1 deleted 1", fmt.Sprint("SET brief 1 PXAT ", expiry.UnixMilli()))
+	in := l.aof("MSET kept 1 deleted 1", "SET brief 1 PX 3000") // from the load, so that it outlasts the copy
 	l.at("copied", func() {
 		l.master().do("DEL", "deleted")
-		time.Sleep(time.Until(expiry.Add(poll)))
+		l.until(func() bool { return l.master().do("EXISTS", "brief").Int == 0 })
 	})
 	require.Equal(t, Restore{Master: "m", Keys: 1, ExpiredKeys: 1, EvictedKeys: 1}, l.restores(in.Path, matching("*")))
 }
