@@ -134,7 +134,7 @@ test: servers build testrun ## the quick tier: unit tests, a short simulation an
 # Real-server tests mostly wait, so the stages that only compute use the idle time. The client libraries
 # saturate the CPU and the packaging tests run builds, so these do not overlap with the other real servers.
 test-rest: servers build testrun ## the slow tier: lint, longer simulations, packaging and the other real-server tests
-	+@NICE=19 .ci/stages integration-slow integration-clients test-packaging --beside lint unit-slow test-tools
+	+@NICE=19 .ci/stages integration-slow unit-servers integration-clients test-packaging --beside lint unit-slow test-tools
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross vulncheck packages-equal bench-quick \
@@ -149,8 +149,15 @@ nightly-parts: ## list the parts of make nightly
 unit: $(filter testrun,$(PREPARED)) ## the quick tests of the root module; needs only Go
 	@$(FEWER_GCS) $(TEST) -flags -p=$$(( $$(getconf _NPROCESSORS_ONLN) + 2 )) -tiers quick ./sentinel ./...
 
-unit-slow: $(filter testrun,$(PREPARED)) ## the slow tests of the root module
-	@$(FEWER_GCS) $(TEST) -tiers slow ./...
+# The slow tests of these packages start real servers. At the low priority of unit-slow, a server can get
+# no CPU for longer than its clients wait.
+WITH_SERVERS := gosentinel/internal/ops/transfer gosentinel/internal/wire/acl
+
+unit-slow: $(filter testrun,$(PREPARED)) ## the slow tests of the root module that start no server
+	@$(FEWER_GCS) $(TEST) -tiers slow $$(go list ./... | grep -vxF "$$(printf '%s\n' $(WITH_SERVERS))")
+
+unit-servers: $(PREPARED) ## the other slow tests of the root module
+	@$(FEWER_GCS) $(TEST) -tiers slow $(WITH_SERVERS)
 
 integration-quick: $(PREPARED) ## the quick real-server tests, on the server on PATH
 	@$(ON_ONE_SERVER) $(INTEGRATION) -flags -p=8 -tiers quick ./...
