@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -41,4 +42,17 @@ func TestLoginWithoutUsers(t *testing.T) {
 	c := replicaConn{&conn, bufio.NewReader(strings.NewReader("-ERR wrong number of arguments for 'auth' command\r\n+OK\r\n"))}
 	require.NoError(t, c.logIn("", "pw"))
 	require.Contains(t, conn.sent.String(), "*2\r\n$4\r\nAUTH\r\n$2\r\npw\r\n")
+}
+
+// Rule: M-41.
+func TestReservedPortIsLeftToAServer(t *testing.T) {
+	port, err := reservePort()
+	require.NoError(t, err)
+	address, err := net.ResolveTCPAddr("tcp", "127.0.0.1:"+port)
+	require.NoError(t, err)
+	_, err = net.DialTCP("tcp", address, &net.TCPAddr{IP: address.IP, Port: 1})
+	require.ErrorIs(t, err, syscall.EADDRINUSE)
+	listener, err := net.ListenTCP("tcp", address)
+	require.NoError(t, err)
+	listener.Close()
 }

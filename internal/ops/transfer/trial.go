@@ -87,12 +87,24 @@ func (l *localServer) moduleLines(ctx context.Context) (lines []string, err erro
 	return lines, err
 }
 
-func unusedPort() (string, error) {
+// reservePort returns a port with a connection in TIME_WAIT. For that minute, the kernel assigns it to no
+// other socket, but a server can still listen on it.
+func reservePort() (string, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}
 	defer listener.Close()
+	client, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		return "", err
+	}
+	defer client.Close()
+	accepted, err := listener.Accept()
+	if err != nil {
+		return "", err
+	}
+	accepted.Close() // the side that closes first enters TIME_WAIT
 	_, port, err := net.SplitHostPort(listener.Addr().String())
 	return port, err
 }
@@ -125,7 +137,7 @@ func (s *spool) unload() {
 
 // load starts the temporary server, and waits until it is a master with all data.
 func (s *spool) load(ctx context.Context) error {
-	port, err := unusedPort()
+	port, err := reservePort()
 	if err != nil {
 		return err
 	}
