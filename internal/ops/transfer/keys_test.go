@@ -47,6 +47,15 @@ func TestKeysAreCountedAfterwards(t *testing.T) {
 }
 
 // Rule: M-87.
+func TestKeyThatExpiresDuringThePromptIsCounted(t *testing.T) {
+	l := newGroup(t, 0)
+	const lifetime = 3 * time.Second // the load takes up to a second more, and the check follows it
+	in := l.aof("SET kept 1", fmt.Sprint("SET brief 1 PX ", lifetime.Milliseconds()))
+	l.at("This copies", func() { time.Sleep(lifetime) })
+	require.Equal(t, Restore{Master: "m", Keys: 1, ExpiredKeys: 1}, l.restores(in.Path, matching("*")))
+}
+
+// Rule: M-87.
 func TestKeysFitOnlyIfEnoughCanBeEvicted(t *testing.T) {
 	l := newGroup(t, 0)
 	master := l.master()

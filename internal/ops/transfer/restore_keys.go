@@ -18,6 +18,8 @@ type keyRestore struct {
 	*restoration
 	keyCopy
 	fill *clusterFill // nil with a pattern
+	// checked is how many keys matched before the first write.
+	checked int64
 }
 
 func (r *keyRestore) close() { r.written.close() }
@@ -140,7 +142,7 @@ func (r *keyRestore) begin(ctx context.Context, s *spool) (err error) {
 	if err != nil {
 		return err
 	}
-	r.keyCounts, r.hasBegun = keyCounts{}, true
+	r.checked, r.keyCounts, r.hasBegun = r.matching, keyCounts{}, true
 	if r.fill == nil {
 		return nil
 	}
@@ -149,6 +151,8 @@ func (r *keyRestore) begin(ctx context.Context, s *spool) (err error) {
 
 func (r *keyRestore) verify(ctx context.Context) error {
 	r.result.KeptKeys, r.result.Keys = r.existing, 0
+	// No client writes to the temporary server, so a key that the copy has not found there has expired.
+	r.result.ExpiredKeys += max(0, r.checked-r.matching)
 	err := r.written.each(func(b writtenBatch) error { return r.count(ctx, b) })
 	if err != nil {
 		return err
