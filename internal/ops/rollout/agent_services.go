@@ -17,6 +17,7 @@ import (
 
 	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/serverd"
+	"gosentinel/internal/sys/platform"
 )
 
 func (h *agent) serverUnit() string   { return "gosentinel-server@" + h.Group + ".service" }
@@ -105,9 +106,8 @@ func (h *agent) state() (hostplan.State, error) {
 func (h *agent) fullDisk() string {
 	const minFreeBytes = 1 << 20 // a failed write can leave a few blocks
 	dir := h.current.Option("server.conf", "dir ")
-	var disk syscall.Statfs_t
-	err := syscall.Statfs(dir, &disk)
-	if err != nil || disk.Blocks == 0 || int64(disk.Bavail)*int64(disk.Bsize) >= minFreeBytes {
+	free, total, err := platform.DiskSpace(dir)
+	if err != nil || total == 0 || free >= minFreeBytes {
 		return ""
 	}
 	return "the disk of " + dir + " is full; "

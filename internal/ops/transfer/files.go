@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"gosentinel/internal/sys/platform"
 )
 
 const (
@@ -103,13 +105,6 @@ func removeAbandoned(dir string) {
 	}
 }
 
-// diskSpace returns the bytes that an ordinary user may still write, and the size of the file system.
-func diskSpace(path string) (free, total int64, err error) {
-	var fs syscall.Statfs_t
-	err = syscall.Statfs(path, &fs)
-	return int64(fs.Bavail) * int64(fs.Bsize), int64(fs.Blocks) * int64(fs.Bsize), err
-}
-
 // sparingWriter fails before it fills a disk that a server may be using.
 type sparingWriter struct {
 	file    *os.File
@@ -126,7 +121,7 @@ func diskReserve(snapshotBytes, diskBytes int64) int64 {
 
 func (w *sparingWriter) Write(p []byte) (int, error) {
 	w.written += int64(len(p))
-	free, total, err := diskSpace(w.file.Name())
+	free, total, err := platform.DiskSpace(w.file.Name())
 	reserve := diskReserve(w.written, total)
 	if err == nil && total > 0 && free-int64(len(p)) < reserve {
 		return 0, fmt.Errorf("%w in %s: the file needs at least %s, and %s must stay free for a server that may use this disk",

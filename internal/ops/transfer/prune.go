@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/ops/retention"
+	"gosentinel/internal/sys/platform"
 )
 
 // This file applies --keep, to the files of a group and to the sets of a cluster alike.
@@ -92,7 +93,7 @@ func (s shelf) makeRoom(size int64) (string, error) {
 		return "", err
 	}
 	expired, _ := retention.Decide(backups, minBackups)
-	free, total, err := diskSpace(s.dir)
+	free, total, err := platform.DiskSpace(s.dir)
 	for _, b := range backups {
 		if slices.Contains(expired, b.Path) {
 			free += b.DataBytes

@@ -18,6 +18,7 @@ import (
 
 	"gosentinel/internal/data/journal"
 	"gosentinel/internal/data/standin"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -136,7 +137,7 @@ func (s *spool) fill(local *localServer, progress io.Writer, write func(io.Write
 
 // checkRoom verifies that the local server can store the snapshot, and a new append-only file beside it.
 func (s *spool) checkRoom() error {
-	free, total, err := diskSpace(s.data.Name())
+	free, total, err := platform.DiskSpace(s.data.Name())
 	if err == nil && total > 0 && free < 2*s.size {
 		return fmt.Errorf("%w in %s: the server needs %s, and %s is free", errDiskSpace, s.data.Name(), Megabytes(2*s.size), Megabytes(free))
 	}
