@@ -91,3 +91,26 @@ func FuzzFindTail(f *testing.F) {
 		require.EqualValues(t, len(continued), tail.Complete)
 	})
 }
+
+// Rule: M-29.
+func TestGapIsFoundOnlyBetweenEntries(t *testing.T) {
+	const entry, zeros = "*2\r\n$3\r\nDEL\r\n$2\r\n\x00\x00\r\n", "\x00\x00\x00"
+	n := int64(len(entry))
+	for _, tc := range []struct {
+		name, file string
+		from, end  int64
+		found      bool
+	}{
+		{"zeros in a value", entry + entry, 0, 2 * n, false},
+		{"unfinished write", entry + entry[:5], 0, n, false},
+		{"gap", entry + entry + zeros + entry, n, 2 * n, true},
+		{"gap at the start", zeros + entry, 0, 0, true},
+		{"other damage", entry + "junk", 0, n, false},
+		{"shorter file", entry, 2 * n, 2 * n, false},
+		{"offset of another file", entry + entry, n - 3, n - 3, false},
+	} {
+		end, found := FindGap(strings.NewReader(tc.file), tc.from, int64(len(tc.file)))
+		require.Equal(t, tc.end, end, tc.name)
+		require.Equal(t, tc.found, found, tc.name)
+	}
+}

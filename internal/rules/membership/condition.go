@@ -19,6 +19,7 @@ const (
 	StartFailed    = "start-failed"
 	ReloadRejected = "reload-rejected"
 	BackupOverdue  = "backup-overdue"
+	RewriteNeeded  = "rewrite-needed"
 )
 
 // FinalOffset is the code of a server that is saving before it exits. The text is its replication offset.
