@@ -93,7 +93,7 @@ func (r *Recorder) Sample(info func() reply.Fields) error {
 		r.Interrupt()
 	}
 	switch {
-	case s.Info["aof_enabled"] != "1", s.Info["loading"] != "0":
+	case s.Info["aof_enabled"] != "1", s.Info["loading"] != "0", s.Info["aof_last_write_status"] == "err":
 		r.Interrupt()
 		return nil
 	case !slices.Equal(before.names, after.names), s.Info["aof_rewrite_scheduled"] == "1":

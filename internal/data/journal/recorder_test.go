@@ -377,3 +377,17 @@ func TestIncrementOfARestoredManifestCanHaveAnyName(t *testing.T) {
 		s.requireAt(s.tick(), "unconfirmed 0a")
 	})
 }
+
+// Rule: M-81.
+func TestSecondsOfAFailingWriteAreNotOffered(t *testing.T) {
+	withRecordedServer(t, func(t *testing.T, s *recordedServer) {
+		s.sample()
+		s.write("a")
+		before := s.tick()
+		s.confirm()
+		s.info["aof_last_write_status"], s.info["aof_buffer_length"] = "err", "100"
+		failing := s.tick()
+		s.requireAt(before, "exact 0a")
+		s.requireAt(failing, "missing")
+	})
+}
