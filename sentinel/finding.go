@@ -80,6 +80,7 @@ const (
 	findingConfigOutdated
 	findingMasterNotPreferred
 	findingLostWrites
+	findingRewriteNeeded
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -101,6 +102,7 @@ var findingKinds = [...]struct {
 	findingStartFailed:     {"start-failed", LevelWarning},
 	findingReloadRejected:  {"reload-rejected", LevelWarning},
 	findingBackupOverdue:   {"backup-overdue", LevelWarning},
+	findingRewriteNeeded:   {"rewrite-needed", LevelWarning},
 	findingConfigOutdated:  {"config-outdated", LevelWarning},
 	findingNoCandidate:     {"no-candidate", LevelWarning},
 	findingForeignData:     {"foreign-data", LevelWarning},

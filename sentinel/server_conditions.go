@@ -66,7 +66,7 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return
 	}
-	for _, code := range []findingCode{findingStartFailed, findingReloadRejected, findingBackupOverdue} {
+	for _, code := range []findingCode{findingStartFailed, findingReloadRejected, findingBackupOverdue, findingRewriteNeeded} {
 		text := texts[findingKinds[code].name]
 		if text == "" {
 			continue

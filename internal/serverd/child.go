@@ -1,14 +1,17 @@
 package serverd
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"gosentinel/internal/sys/platform"
 )
@@ -20,12 +23,26 @@ type child struct {
 	exited chan int
 }
 
-// startChild starts the server with config on its standard input.
+// outputGrace bounds the wait for the last output of a server that has exited. A process that it has
+// started outside its process group can keep the pipe open.
+const outputGrace = time.Second
+
+// startChild starts the server with config on its standard input. log receives a copy of its output.
 //
 // Rule: M-10.
-func startChild(program string, args []string, config string) (*child, error) {
+func startChild(program string, args []string, config string, log io.Writer) (*child, error) {
+	output, stdout, err := os.Pipe()
+	if err != nil {
+		return nil, fmt.Errorf("cannot start the server: %w", err)
+	}
+	defer stdout.Close()
+	copied, endCopy := context.WithCancel(context.Background())
+	go func() {
+		defer endCopy()
+		forwardOutput(output, log)
+	}()
 	cmd := exec.Command(program, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(config), os.Stdout, os.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(config), stdout, os.Stderr
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
 	// In its own process group, the server does not get a terminal's Ctrl-C before the master has moved.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -38,14 +55,27 @@ func startChild(program string, args []string, config string) (*child, error) {
 		err := cmd.Start()
 		started <- err
 		if err == nil {
-			exited <- reap(cmd.Process.Pid)
+			status := reap(cmd.Process.Pid)
+			pause(copied, outputGrace)
+			exited <- status
 		}
 	}()
-	err := <-started
+	err = <-started
 	if err != nil {
 		return nil, fmt.Errorf("cannot start the server: %w", err)
 	}
 	return &child{cmd.Process, exited}, nil
+}
+
+// forwardOutput keeps reading after a failed write, as on a full disk, because the server would otherwise block.
+func forwardOutput(output *os.File, log io.Writer) {
+	defer output.Close()
+	for {
+		_, err := io.Copy(io.MultiWriter(log, os.Stdout), output)
+		if err == nil {
+			return
+		}
+	}
 }
 
 // reap collects every child that ends, as PID 1 must, and returns the server's status.

@@ -16,6 +16,7 @@ func (s *supervisor) conditionArguments() (args []string) {
 	for _, condition := range []membership.Condition{
 		{Code: membership.StartFailed, Text: s.startFailure},
 		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
+		{Code: membership.RewriteNeeded, Text: s.neededRewrite()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		{Code: membership.BackupOverdue, Text: s.backupFailure()},
 		{Code: membership.Revision, Text: s.revision()},

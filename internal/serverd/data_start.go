@@ -27,6 +27,14 @@ type dataState struct {
 	inUse      bool         // this process has had data or an append-only file
 	// leftBehind has the append-only files at the first poll that showed appendonly off, and is nil while it is on.
 	leftBehind *[]stamp
+	// isDamaged says that the stop has found append-only files that may not load.
+	isDamaged bool
+
+	reports []membership.Report // of the latest registration before the final snapshot
+	// replacedSettings has the operator's values of the settings that the supervisor has changed temporarily.
+	replacedSettings map[string]string
+	// hasSkippedCompression is set once the start has turned compression off, and isStarted once it must be on again.
+	hasSkippedCompression, isStarted bool
 }
 
 // chooseData decides which file the server loads.
@@ -34,13 +42,14 @@ type dataState struct {
 // Rule: M-15.
 func (s *supervisor) chooseData() error {
 	files := s.config.dataFiles()
-	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot)}
+	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot), replacedSettings: map[string]string{}}
 	s.removeTemporaryFiles()
 	err := s.setAbandonedAside()
 	if err != nil {
 		return err
 	}
 	s.trimZeroTail()
+	s.rewriter.listFiles(files, true)
 	appendOnly, err := files.appendOnly()
 	if err != nil {
 		return fmt.Errorf("cannot read the server's data directory: %w", err)
@@ -130,6 +139,7 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 	}
 	s.data.seen, s.data.lastInfo, s.data.wasWriting = snapshot, info, writing
 	s.data.loaded = s.data.loaded || info["loading"] == "0"
+	s.followStart(ctx, info)
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
 	}

@@ -73,8 +73,7 @@ func (s *supervisor) tryFinalSnapshot(running context.Context) error {
 	s.Log.Info("saving a final snapshot")
 	s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot})
 	s.data.final = true
-	_, err = s.control.do(running, "SHUTDOWN", "SAVE") // limiting a stop is left to the service manager
-	return err
+	return s.shutDownSaving(running, info)
 }
 
 // awaitDurable waits for a rewrite of the append-only file, and returns the latest INFO. A server
@@ -97,7 +96,7 @@ func (s *supervisor) awaitDurable(running context.Context) (reply.Fields, error)
 	}
 }
 
-// checkAppendOnly returns nil if the append-only files on disk hold the data in the server's memory.
+// checkAppendOnly returns nil if the append-only files on disk are those of the data in the server's memory.
 func (s *supervisor) checkAppendOnly(ctx context.Context, before reply.Fields) error {
 	switch {
 	case s.config.renamesConfig:
@@ -108,6 +107,11 @@ func (s *supervisor) checkAppendOnly(ctx context.Context, before reply.Fields) e
 		return errors.New("the server is loading")
 	case before["aof_enabled"] != "1":
 		return errors.New("the append-only file has been turned off")
+	}
+	// A failed write also changes the size. The snapshot may then be the only file that loads.
+	s.data.isDamaged = s.rewriter.findDamage(s.data.files, before)
+	if s.data.isDamaged {
+		return nil
 	}
 	// A restore may replace the files of a running server, and a snapshot would undo it.
 	replaced := errors.New("the append-only files on disk are not those that the server writes")
@@ -172,4 +176,25 @@ func (s *supervisor) recordExit(status int) {
 		record.SyncMaster = s.synchronous && s.data.lastInfo["role"] == "master"
 	}
 	s.setRecord(record)
+	if s.data.final && s.data.isDamaged {
+		s.removeDamagedFiles()
+	}
+}
+
+// removeDamagedFiles follows a final snapshot, which has all their data. The next start would otherwise
+// delete that snapshot to make room, and rely on these files until its rewrite has ended.
+//
+// Rule: M-29.
+func (s *supervisor) removeDamagedFiles() {
+	err := syncFile(s.data.files.snapshot)
+	for _, path := range s.data.files.appendOnlyPaths() {
+		if err == nil {
+			err = os.Remove(path)
+		}
+	}
+	if err != nil {
+		s.Log.Warn("cannot remove the append-only files to which a write had failed", "error", err)
+		return
+	}
+	s.Log.Info("removed the append-only files to which a write had failed; the final snapshot has their data")
 }

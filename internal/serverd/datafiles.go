@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/sys/readlimit"
 	"gosentinel/internal/sys/safefile"
 )
@@ -134,6 +135,12 @@ func (f dataFiles) appendOnlySize() (int64, error) {
 		}
 	}
 	return size, err
+}
+
+// freeSpace returns the bytes that the server can still write, or 0 if that is unknown.
+func (f dataFiles) freeSpace() int64 {
+	free, _, _ := platform.DiskSpace(filepath.Dir(f.snapshot))
+	return free
 }
 
 func (f dataFiles) recordPath() string { return f.snapshot + ".gosentinel" }

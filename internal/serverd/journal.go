@@ -92,6 +92,9 @@ func (s *supervisor) journalSummary() string {
 		summary.Problem = fmt.Sprintf("%.250v", *problem)
 		summary.Unsupported = errors.Is(*problem, errNoTimestamps)
 	}
+	if s.neededRewrite() != "" {
+		summary.Problem = "the append-only file needs a rewrite after a failed write; free disk space"
+	}
 	return summary.String()
 }
 

@@ -66,6 +66,7 @@ func (s *supervisor) checkReadiness(ctx context.Context) string {
 	if *s.notReady.Load() == "" && membership.NotReady(reports) != "" && pause(ctx, slowPoll) {
 		reports = s.register(ctx)
 	}
+	s.data.reports = reports
 	return cmp.Or(s.keepSocket(), s.data.notDurable, membership.NotReady(reports))
 }
 

@@ -29,7 +29,7 @@ func TestFailedStartAndRejectedReloadMaskTheSameWords(t *testing.T) {
 	} {
 		failed := newHost(t)
 		failed.start(tc.line)
-		failed.handleFailedStart(t.Context(), 1, false)
+		failed.handleFailedStart(t.Context(), 1, false, "")
 
 		running := newHost(t)
 		running.server.set("CONFIG GET", listReply("maxmemory 0 maxclients 1"))

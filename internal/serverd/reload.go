@@ -158,6 +158,7 @@ func (s *supervisor) reloadConfig(ctx context.Context, config *serverConfig) err
 	}
 	for _, name := range change.Live {
 		r.applied.lines[name] = edited.lines[name]
+		delete(s.data.replacedSettings, name) // the server now has the operator's new value
 		delete(s.config.values, name)
 		if config.values[name] != nil {
 			s.config.values[name] = config.values[name]

@@ -60,6 +60,7 @@ type supervisor struct {
 	notReady     atomic.Pointer[string]
 	configStatus atomic.Pointer[ConfigStatus]
 	journal      journaling
+	rewriter     rewriter
 	// mayReload is set once nothing would undo a reload of the user "default".
 	mayReload atomic.Bool
 	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
@@ -87,6 +88,8 @@ func Run(o Options) (status int, err error) {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	defer signal.Stop(signals)
+	// The server survives a closed standard output, and so must the process that forwards its log.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	s, err := newSupervisor(o)
 	defer func() {
 		if err != nil && s != nil {
@@ -116,10 +119,12 @@ func Run(o Options) (status int, err error) {
 		return 0, err
 	}
 	s.openJournal()
+	s.permitVectorReplay(context.Background())
 	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.control.socket),
-		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof\n")
+		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof +bgrewriteaof\n")
 	staleSocket := modifiedAt(s.control.socket)
-	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"))
+	log := s.config.newLog()
+	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"), &log.output)
 	if err != nil {
 		return 0, err
 	}
@@ -133,7 +138,7 @@ func Run(o Options) (status int, err error) {
 	status = s.supervise(running, server, signals)
 	if status != 0 && !s.data.loaded && !s.stopping {
 		listened := modifiedAt(s.control.socket).After(staleSocket)
-		s.handleFailedStart(running, status, listened)
+		s.handleFailedStart(running, status, listened, log.crashCause())
 	}
 	return status, nil
 }
@@ -173,6 +178,7 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	serving, beginStop := context.WithCancel(running)
 	defer beginStop()
 	go s.keepJournal(running)
+	go s.repairAppendOnly(serving)
 	var workers sync.WaitGroup
 	workers.Go(func() {
 		s.trackReadiness(serving)

@@ -129,3 +129,25 @@ func TestRepeatedFullSyncsAreDelayed(t *testing.T) {
 		require.Equal(t, want, h.server.distinct("CONFIG"), config)
 	}
 }
+
+// Rule: M-19.
+func TestCrashIsReportedWithItsLogLine(t *testing.T) {
+	const assertion = "aof.c:1692 '(fakeClient->flags & CLIENT_BLOCKED) == 0' is not true"
+	for _, tc := range []struct{ logfile, line, finding string }{
+		{"", "==> " + assertion, "crashed while loading its data, and logged: " + assertion + ". If a server"},
+		{"server.log", "Redis 8.8.0 crashed by signal: 11, si_code: 1", "logged: Redis 8.8.0 crashed by signal: 11. If a server"},
+		{"server.log", "argv[1]: 'secret'", "exited with status 134 during its start. Read its log"},
+	} {
+		h := newHost(t)
+		h.socket += ".real"
+		h.write("dump.rdb", emptySnapshot)
+		h.write("server.log", "1:M # Guru Meditation: of an earlier process\n")
+		h.write("line", "2:M # "+tc.line+"\n")
+		redirect := map[bool]string{true: " >>" + tc.logfile}[tc.logfile != ""]
+		h.useScript("cd " + h.dir + "; touch " + h.socket + "; cat line" + redirect + "; exit 134")
+		h.configure("logfile '" + tc.logfile + "'")
+		_, err := Run(h.options)
+		require.NoError(t, err)
+		require.Contains(t, h.sentinels[0].condition(membership.StartFailed), tc.finding)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/rules/membership"
@@ -30,9 +31,10 @@ func (s *supervisor) reportStartFailure(ctx context.Context, text string) []memb
 
 // handleFailedStart follows a server that has exited before it had loaded its data. A server checks
 // its configuration and opens its sockets before it loads, and exits with status 1 if it rejects anything.
-func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened bool) {
-	if status != 1 {
-		s.reportStartFailure(ctx, fmt.Sprintf("exited with status %d during its start. Read its log, and check that its data fits in memory", status))
+// crash is the cause in its log, or "".
+func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened bool, crash string) {
+	if status != 1 || crash != "" {
+		s.reportStartFailure(ctx, s.explainCrash(status, listened, crash))
 		return
 	}
 	_, err := s.data.files.appendedFiles()
@@ -70,6 +72,19 @@ func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened
 	}
 	s.Log.Warn("set the server's damaged data aside, so that its next start copies the master; delete it once the server has rejoined", "file", damaged, "moved-to", aside)
 	s.reportStartFailure(ctx, "had damaged data, which is now in "+aside+". Its next start copies the master")
+}
+
+func (s *supervisor) explainCrash(status int, listened bool, crash string) string {
+	const killed = 128 + int(syscall.SIGKILL) // as by the kernel when memory runs out
+	switch {
+	case status == killed && crash == "":
+		return fmt.Sprintf("exited with status %d during its start, because it was killed. Check that its data fits in memory", status)
+	case crash == "":
+		return fmt.Sprintf("exited with status %d during its start. Read its log", status)
+	case !listened || len(s.ownDataFiles()) == 0:
+		return fmt.Sprintf("crashed during its start, and logged: %.200s. Read its log", crash)
+	}
+	return fmt.Sprintf("crashed while loading its data, and logged: %.200s. %s Otherwise try another server version, or restore a backup", crash, s.moveAdvice())
 }
 
 // explainEarlyExit uses a temporary server, because the real one's output can contain passwords.

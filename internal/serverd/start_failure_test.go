@@ -34,7 +34,7 @@ func TestDataIsSetAsideOnlyIfDamagedAndSpare(t *testing.T) {
 		h.writeAppendOnly()
 		h.write(tc.file, tc.text)
 		h.start(tc.config)
-		h.handleFailedStart(t.Context(), tc.status, tc.listened)
+		h.handleFailedStart(t.Context(), tc.status, tc.listened, "")
 		require.Regexp(t, tc.finding, h.sentinels[0].condition(membership.StartFailed), tc.name)
 		require.Equal(t, tc.layout, h.layout(), tc.name)
 	}
@@ -50,6 +50,6 @@ func TestWrapperScriptDoesNotMakeDataLookDamaged(t *testing.T) {
 	h.report("reliance spare", h.sentinels...)
 	h.write("dump.rdb", emptySnapshot)
 	h.start(withSnapshots)
-	h.handleFailedStart(t.Context(), 1, true)
+	h.handleFailedStart(t.Context(), 1, true, "")
 	require.Equal(t, "dump.rdb", h.layout())
 }

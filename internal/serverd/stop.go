@@ -38,6 +38,7 @@ func (s *supervisor) leave(ctx context.Context) {
 		// Without CONFIG, the remaining steps still work for one server at a time.
 		_, _ = s.command(ctx, "CONFIG", "SET", "replica-priority", "0")
 		reports := s.register(ctx)
+		s.data.reports = reports
 		info, err := s.info(ctx)
 		if err != nil {
 			pause(ctx, fastPoll)

@@ -1,0 +1,94 @@
+package serverd
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
+)
+
+const (
+	writeFails = "aof_last_write_status:err"
+	withGap    = setCommand + lostBlock + setCommand
+)
+
+// checkFile takes one step of repairAppendOnly, and returns the rewrites so far and the finding.
+func (h *host) checkFile(info string) (rewrites int, finding string) {
+	h.rewriteIfNeeded(h.t.Context(), reply.InfoFields(infoReply(info).Str))
+	h.register(h.t.Context())
+	return h.rewriter.attempts, h.sentinels[0].condition(membership.RewriteNeeded)
+}
+
+// replaceIncrement gives the file a new identity, as a rewrite or an operator does.
+func (h *host) replaceIncrement(text string) {
+	h.write("new", text)
+	require.NoError(h.t, os.Rename(h.path("new"), h.path(incrementFile)))
+}
+
+// Rule: M-29.
+func TestFailedWriteIsAFindingUntilTheFileIsRewritten(t *testing.T) {
+	h := newHost(t)
+	h.writeAppendOnly()
+	h.start(withAOF)
+	h.server.set("BGREWRITEAOF", resp.Err("ERR Can't execute an AOF background rewriting"))
+	for _, step := range []struct {
+		info     string
+		rewrites int
+		finding  string
+	}{
+		{"", 0, "^$"},
+		{writeFails + " aof_enabled:0", 0, "^$"},
+		{writeFails, 0, "may not be able to restart.* has 2 MB free$"},
+		{"aof_rewrite_in_progress:1", 0, "may not be able to restart"},
+		{"", 1, "last attempt failed: ERR Can't"},
+		{"", 1, "last attempt failed"},
+	} {
+		rewrites, finding := h.checkFile(step.info)
+		require.Equal(t, step.rewrites, rewrites, step.info)
+		require.Regexp(t, step.finding, finding, step.info)
+	}
+	require.Len(t, h.server.distinct("BGREWRITEAOF"), 1)
+	h.replaceIncrement(setCommand)
+	rewrites, finding := h.checkFile("")
+	require.Zero(t, rewrites)
+	require.Empty(t, finding)
+}
+
+// Rule: M-29.
+func TestGapShowsAFailureThatNoPollHasSeen(t *testing.T) {
+	h := newHost(t)
+	h.writeAppendOnly()
+	h.start(withAOF)
+	h.write(incrementFile, withGap)
+	rewrites, _ := h.checkFile("")
+	require.Zero(t, rewrites, "only an operator can have changed the file that the server has loaded")
+
+	h.replaceIncrement(setCommand)
+	rewrites, _ = h.checkFile("")
+	require.Zero(t, rewrites)
+	h.write(incrementFile, withGap)
+	rewrites, _ = h.checkFile("")
+	require.Equal(t, 1, rewrites)
+}
+
+// Rule: M-16, M-29.
+func TestStopAfterAFailedWriteLeavesOnlyTheSnapshot(t *testing.T) {
+	for status, layout := range map[int]string{0: "dump.rdb", 137: "aof dump.rdb.kept"} {
+		h := newHost(t)
+		h.start(withAOF)
+		h.writeAppendOnly()
+		h.write(incrementFile, withGap)
+		require.NoError(t, h.tryFinalSnapshot(t.Context()))
+		h.write("dump.rdb", emptySnapshot)
+		h.recordExit(status)
+		h.start(withAOF)
+		h.poll("aof_enabled:0")
+		require.Equal(t, layout, h.layout())
+		require.Equal(t, !strings.Contains(layout, "aof"), h.loadsSnapshot())
+	}
+}
