@@ -130,6 +130,7 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 	for _, match := range moduleLine.FindAllStringSubmatch(answers[0].Text(), -1) {
 		i.Modules = append(i.Modules, match[1])
 	}
+	i.Commands = reply.InfoFields(a.AskAll(ctx, p.address, [][]string{{"INFO", "commandstats"}})[0].Text())
 	users, err := a.Ask(ctx, p.address, "ACL", "LIST")
 	i.Users, i.Accounts, i.UsersDenied = doctor.ReadServerUsers(textsOf(users)), doctor.ReadAccounts(textsOf(users), e.digest), err != nil
 	closed := as.password != "" && slices.Contains([]string{"NOAUTH", "NOPERM"}, survey.Code(anonymous(ctx, a, p.address)))

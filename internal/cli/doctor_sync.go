@@ -10,7 +10,6 @@ import (
 	"gosentinel/internal/ops/doctor"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/survey"
-	"gosentinel/internal/wire/reply"
 	"gosentinel/sentinel"
 )
 
@@ -61,9 +60,8 @@ func (e *examiner) examineSync(ctx context.Context, i *doctor.Instance) {
 	}
 	a := e.as(own.user, own.password)
 	defer a.Close()
-	answers := a.AskAll(ctx, i.Address, [][]string{{"INFO", "commandstats"}, {"ACL", "LOG"}})
-	i.Commands = reply.InfoFields(answers[0].Text())
-	i.Barrier = doctor.Barrier{Rules: []string{"+info", "+publish", "+wait", "&" + syncrep.Channel}, Refused: refusedBarriers(survey.ListOf(answers[1].Value))}
+	answers := a.AskAll(ctx, i.Address, [][]string{{"ACL", "LOG"}})
+	i.Barrier = doctor.Barrier{Rules: []string{"+info", "+publish", "+wait", "&" + syncrep.Channel}, Refused: refusedBarriers(survey.ListOf(answers[0].Value))}
 	if proxy == nil {
 		return
 	}

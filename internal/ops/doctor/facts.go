@@ -127,10 +127,9 @@ type Instance struct {
 	Needs    []string // the ACL rules for all commands that Sentinel sends to it
 	Clock    Clock
 	// Rate is how many bytes of replication stream it makes in a second; negative = unknown.
-	Rate int64
-	// Commands is INFO commandstats. It and Barrier are gathered only in synchronous mode.
-	Commands Fields
-	Barrier  Barrier
+	Rate     int64
+	Commands Fields  // INFO commandstats
+	Barrier  Barrier // gathered only in synchronous mode
 	// Users and Accounts are ACL LIST, unless UsersDenied.
 	Users       ServerUsers
 	Accounts    map[string]Account

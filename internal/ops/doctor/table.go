@@ -45,6 +45,7 @@ var Checks = []Check{
 	{"writes-refused", "`min-replicas-to-write` makes the master reject writes, now or after a failover.", "Restore or add a replica, or lower the limit.", (*look).writesRefused},
 	{"empty-restart", "A master without persistence can restart empty and wipe its replicas.", "Enable persistence, or keep `lost-master auto` and the default sync delay.", (*look).emptyRestart},
 	{"aof-replay-acl", "The user `default` is restricted, so a restart drops transactions and script writes from the append-only file.", "Disable that user, but give it `~* &* +@all`.", (*look).aofReplayACL},
+	{"field-ttl-replay", "A group uses hash field TTLs on Redis 7.4 or later, which can replay them wrongly after a crash of all servers.", "Avoid the commands that it names on such fields, or use Valkey 9.1.", (*look).fieldTTLReplay},
 	{"journal", "A server's journal is not recording, or was shortened for lack of disk space.", "Correct the cause that it names.", (*look).journal},
 	{"backup-overdue", "A host's daily backup has not succeeded for 30 hours.", "Read the journal of `gosentinel-backup@`.", (*look).backupOverdue},
 	{"memory", "The master is at or near `maxmemory` and cannot evict keys.", "Delete keys, or raise `maxmemory`.", (*look).memory},
