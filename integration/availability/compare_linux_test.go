@@ -5,9 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
+	mathrand "math/rand/v2"
 	"strconv"
 	"strings"
 	"syscall"
@@ -17,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
@@ -25,6 +24,8 @@ import (
 
 var sizes = flag.String("megabytes", "100,1000", "the sizes of the data set in BenchmarkFaults")
 var restartsOnly = flag.Bool("restarts-only", false, "measure only the clean restart of all hosts and the power cut in BenchmarkFaults")
+var jsonValues = flag.Bool("json", false, "load JSON documents instead of random bytes in BenchmarkFaults")
+var diskSpeed = flag.Int("slow-disks", 0, "limit the disks to that many MB/s and the links to 1 Gbit/s in BenchmarkFaults")
 
 // contender is a group under gosentinel or under Valkey's Sentinel.
 type contender struct {
@@ -78,6 +79,13 @@ func newContender(t testing.TB, peer bool, megabytes int) *contender {
 	c.app = workload.Start(c.connect, pace)
 	t.Cleanup(c.app.Stop)
 	c.settle()
+	if *diskSpeed > 0 {
+		c.Network.SetQuality(c.Network.Hosts, c.Network.Hosts, netns.Quality{BitsPerSecond: 1e9})
+		for _, d := range c.Disks {
+			d.Sync()
+			d.Limit(*diskSpeed)
+		}
+	}
 	return c
 }
 
@@ -144,7 +152,18 @@ func (c *contender) awaitService() {
 	require.NoError(c.t, c.app.AwaitProgress(workload.Round, 3*site.Patience))
 }
 
-// load pipelines random values of 1 kB without waiting for replies, as redis-cli --pipe does.
+// fillWithJSON writes orders, which the server compresses to about half their size.
+func fillWithJSON(values []byte) {
+	words := strings.Fields("red green blue shipped pending paid refund north south widget gadget cable adapter express standard")
+	word := func() string { return words[mathrand.IntN(len(words))] }
+	for len(values) > 0 {
+		item := fmt.Sprintf(`{"sku":"%08x","name":"%s %s","quantity":%d,"price":%.2f,"status":"%s"},`,
+			mathrand.Uint32(), word(), word(), mathrand.IntN(9), 99*mathrand.Float64(), word())
+		values = values[copy(values, item):]
+	}
+}
+
+// load pipelines values of 1 kB without waiting for replies, as redis-cli --pipe does.
 func (c *contender) load(megabytes int) {
 	const keysPerMegabyte, valueBytes = 1000, 1000
 	client, err := c.connect()
@@ -154,7 +173,11 @@ func (c *contender) load(megabytes int) {
 	go func() {
 		values := make([]byte, keysPerMegabyte*valueBytes)
 		for batch := range megabytes {
-			rand.Read(values)
+			if *jsonValues {
+				fillWithJSON(values)
+			} else {
+				rand.Read(values)
+			}
 			commands := make([][]string, keysPerMegabyte)
 			for k := range commands {
 				commands[k] = []string{"SET", fmt.Sprint("bulk:", batch, ":", k), string(values[k*valueBytes:][:valueBytes])}
@@ -233,15 +256,12 @@ func (c *contender) rollingRestart() {
 
 func (c *contender) fullDisk() {
 	master, replicas := c.Roles()
-	filler := filepath.Join(master.Data, "filler")
-	// The supervisor deletes its journal to make room, so the filler has to keep growing.
 	c.Await(func() error {
-		out, _ := exec.Command("fallocate", "--length", "1T", filler).CombinedOutput() // ext4 keeps what it could allocate
-		require.Contains(c.t, string(out), "No space left")
+		c.Disks[master].Fill()
 		return checkPromoted(replicas)
 	})
 	c.awaitService()
-	require.NoError(c.t, os.Remove(filler))
+	c.Disks[master].Free()
 	// A replica exits if it cannot write its append-only file.
 	c.Await(func() error {
 		c.StartMissing()

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,6 +41,7 @@ type Disk struct {
 	image   string
 	device  *Disk // holds the image of a disk that can stall
 	stalled bool
+	limit   int // in MB/s, or 0
 }
 
 // New creates the directory dir, and mounts a new file system on it until the test ends.
@@ -80,10 +82,36 @@ func (d *Disk) run(program string, args ...string) {
 func (d *Disk) mount() {
 	require.NoError(d.t, os.Mkdir(d.Dir, 0o755))
 	d.run("mount", "-o", "loop", d.image, d.Dir)
+	d.throttle(d.limit)
+}
+
+// Limit slows reads and writes down to that many megabytes a second each. It needs cgroup v1, whose
+// root group also covers the kernel's own writeback.
+func (d *Disk) Limit(megabytes int) {
+	fixture.Needs(d.t, unix.Access(throttleFiles+"write_bps_device", unix.W_OK) == nil, "the blkio controller of cgroup v1")
+	d.limit = megabytes
+	d.throttle(megabytes)
+}
+
+const throttleFiles = "/sys/fs/cgroup/blkio/blkio.throttle."
+
+// throttle sets the rate of the image's loop device, and of no other. 0 removes the limit.
+func (d *Disk) throttle(megabytes int) {
+	if d.limit == 0 {
+		return
+	}
+	var stat unix.Stat_t
+	require.NoError(d.t, unix.Stat(d.Dir, &stat))
+	device := fmt.Sprintf("%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev))
+	require.True(d.t, d.backs("/sys/dev/block/"+device), "%s is not mounted from %s", d.Dir, d.image)
+	for _, name := range []string{"read_bps_device", "write_bps_device"} {
+		require.NoError(d.t, os.WriteFile(throttleFiles+name, fmt.Appendf(nil, "%s %d", device, megabytes*1e6), 0))
+	}
 }
 
 // unmount removes the mount point too, which detaches the copies of the mount in other hosts' namespaces.
 func (d *Disk) unmount() {
+	d.throttle(0) // the next user of the loop device would inherit the limit
 	require.NoError(d.t, unix.Unmount(d.Dir, unix.MNT_DETACH))
 	require.NoError(d.t, os.Remove(d.Dir))
 }
@@ -113,6 +141,27 @@ func (d *Disk) control(request uint, argument int) error {
 	}
 	return unix.IoctlSetPointerInt(int(dir.Fd()), request, argument)
 }
+
+// Fill takes all free space, until the test calls Free. A supervisor deletes its journal to make room,
+// so the test may have to repeat it.
+func (d *Disk) Fill() {
+	const block = 4096
+	file, err := os.OpenFile(d.filler(), os.O_CREATE|os.O_WRONLY, 0o600)
+	require.NoError(d.t, err)
+	defer file.Close()
+	size, err := file.Seek(0, io.SeekEnd)
+	require.NoError(d.t, err)
+	for step := int64(1 << 30); step >= block; step /= 2 {
+		for unix.Fallocate(int(file.Fd()), 0, size, step) == nil {
+			size += step
+		}
+	}
+}
+
+// Free undoes Fill.
+func (d *Disk) Free() { require.NoError(d.t, os.Remove(d.filler())) }
+
+func (d *Disk) filler() string { return filepath.Join(d.Dir, "filler") }
 
 // Sync flushes the file system.
 func (d *Disk) Sync() { d.run("sync", "--file-system", d.Dir) }

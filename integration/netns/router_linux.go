@@ -22,6 +22,8 @@ const (
 type Quality struct {
 	RoundTrip time.Duration
 	Loss      float64 // the share of packets that is dropped in each direction, from 0 to 1
+	// BitsPerSecond limits what each host sends on all such paths together, or is 0.
+	BitsPerSecond float64
 }
 
 // NewRouted is New for hosts whose packets to each other pass through a router in the test program,
@@ -120,6 +122,7 @@ func (n *Network) forward(from *Host, tunnel *os.File) {
 		go to.deliver(queues[k])
 	}
 	buffer := make([]byte, routedMTU)
+	var busyUntil time.Time // the host's link is sending earlier packets
 	for {
 		size, err := tunnel.Read(buffer)
 		if err != nil {
@@ -131,8 +134,13 @@ func (n *Network) forward(from *Host, tunnel *os.File) {
 			continue
 		}
 		q := n.qualityOf([2]*Host{from, n.Hosts[k]})
+		sent := time.Now()
+		if q.BitsPerSecond > 0 {
+			sent = sent.Add(max(0, busyUntil.Sub(sent)) + time.Duration(float64(8*size)/q.BitsPerSecond*float64(time.Second)))
+			busyUntil = sent
+		}
 		if rand.Float64() >= q.Loss {
-			queues[k] <- packet{bytes.Clone(buffer[:size]), time.Now().Add(q.RoundTrip / 2)}
+			queues[k] <- packet{bytes.Clone(buffer[:size]), sent.Add(q.RoundTrip / 2)}
 		}
 	}
 }

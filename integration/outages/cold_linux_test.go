@@ -88,7 +88,6 @@ func TestColdStartContinuesWithoutAReplica(t *testing.T) {
 	ledger.Stop()
 	m.PowerOn(master, present)
 	requireEverysecLoss(t, m, master, ledger, cut)
-	const wholeLog = 1 << 30
 	require.Contains(t, master.Sentinel.Tail(wholeLog)+present.Sentinel.Tail(wholeLog), missing.ServerAddr+" did not return")
 
 	master.Admin("SET", "meanwhile", "kept")

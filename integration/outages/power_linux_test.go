@@ -1,6 +1,7 @@
 package outages
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -68,9 +69,8 @@ func TestSeededPowerCuts(t *testing.T) {
 }
 
 func trimmedFiles(m *site.Machines) (n int) {
-	const wholeLog = 1 << 30
 	for _, h := range m.Hosts {
-		n += strings.Count(h.Server.Tail(wholeLog), "zero bytes")
+		n += logged(h, "zero bytes")
 	}
 	return n
 }
@@ -99,7 +99,7 @@ func cutPower(t *testing.T, m *site.Machines, random *rand.Rand, allowed time.Du
 
 	// The files and the roles are most fragile while they change, which takes about this long.
 	const changeTime = 150 * time.Millisecond
-	switch random.IntN(3) {
+	switch random.IntN(4) {
 	case 0:
 		t.Log("during a rewrite")
 		for _, h := range m.Hosts {
@@ -111,6 +111,11 @@ func cutPower(t *testing.T, m *site.Machines, random *rand.Rand, allowed time.Du
 			_, err := master.Do(master.SentinelAddr, "admin", "SENTINEL", "FAILOVER", site.Name)
 			return err
 		})
+	case 2:
+		t.Log("after a full disk")
+		stopSyncing() // it would fail too
+		fillBriefly(m, master)
+		time.Sleep(allowed) // the writes that failed are older than that
 	}
 	time.Sleep(upTo(changeTime))
 	stopSyncing()
@@ -141,6 +146,31 @@ func cutPower(t *testing.T, m *site.Machines, random *rand.Rand, allowed time.Du
 		require.LessOrEqual(t, lost, allowed)
 	}
 	return returned, lost
+}
+
+// fillBriefly fills a master's disk until a write to its append-only file fails, frees it, and waits for the repair.
+func fillBriefly(m *site.Machines, master *site.Host) {
+	const failed, repaired = "has failed to write its append-only file", "no longer uses the append-only file"
+	failures, repairs := logged(master, failed), logged(master, repaired)
+	awaitRewrite(master) // only a file that a rewrite has begun gets a gap
+	m.Await(func() error {
+		m.Disks[master].Fill()
+		_, _ = master.Do(master.ServerAddr, "admin", "SET", "large", strings.Repeat("x", 6000)) // the server rejects it after the failure
+		if master.Server.Running() && logged(master, failed) == failures {
+			return errors.New("the supervisor has seen no failed write")
+		}
+		return nil
+	})
+	m.Disks[master].Free()
+	m.Await(func() error {
+		// A server exits on a failed write with appendfsync always, and so does a replica.
+		if master.Server.Running() && logged(master, repaired) == repairs {
+			return errors.New("the file has not been rewritten")
+		}
+		return nil
+	})
+	m.StartMissing()
+	m.AwaitHealthy()
 }
 
 // syncOtherFiles acts as a program that flushes its log on each disk once a second, after a delay. On
