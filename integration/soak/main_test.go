@@ -16,9 +16,8 @@ var (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	// With a fixed percentage what a daemon holds is seen, rather than how far it
-	// lets its heap grow between collections: under the race detector the
-	// difference is 100 MB.
+	// The daemons log their live heap at each collection, and a fixed percentage makes those frequent.
+	os.Setenv("GODEBUG", "gctrace=1")
 	os.Setenv("GOGC", "100")
 	os.Exit(fixture.Main(m, "-race"))
 }

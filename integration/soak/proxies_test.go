@@ -360,7 +360,7 @@ func (s *street) races() {
 // measure takes down what every proxy holds.
 func (s *street) measure() {
 	for _, d := range s.doors {
-		u, err := usageOf(d.PID())
+		u, err := usageOf(d.Process)
 		require.NoError(s.t, err)
 		s.samples[d.PID()] = append(s.samples[d.PID()], u)
 		s.names[d.PID()] = d.Name
@@ -368,7 +368,7 @@ func (s *street) measure() {
 }
 
 func (s *street) descriptors(d *door) int {
-	u, err := usageOf(d.PID())
+	u, err := usageOf(d.Process)
 	require.NoError(s.t, err)
 	return u.descriptors
 }
@@ -432,7 +432,7 @@ func swollen(samples []usage) string {
 	}
 	half := len(samples) / 2
 	first, last := median(samples[:half]), median(samples[half:])
-	if last.residentKB > first.residentKB*5/4+16<<10 {
+	if hasLeaked(first, last) {
 		return fmt.Sprintf("%v in the first half, %v in the second", first, last)
 	}
 	return ""

@@ -107,6 +107,7 @@ func TestSoak(t *testing.T) {
 	for pid, all := range s.samples {
 		require.Empty(t, grown(all), s.names[pid])
 	}
+	require.Positive(t, slices.MaxFunc(s.samples[s.c.Sentinels[0].PID()], func(a, b usage) int { return a.liveHeapMB - b.liveHeapMB }).liveHeapMB, "the log has no collections")
 	s.races()
 	old, fresh := s.goroutines()
 	s.report(begin, clients, tried, longest, old, fresh)
@@ -149,7 +150,7 @@ func (s *soak) agree() {
 // sample takes down what every Sentinel holds.
 func (s *soak) sample() {
 	for _, x := range s.c.Sentinels {
-		u, err := usageOf(x.PID())
+		u, err := usageOf(x.Process)
 		require.NoError(s.t, err)
 		s.samples[x.PID()] = append(s.samples[x.PID()], u)
 		s.names[x.PID()] = x.Name

@@ -1,8 +1,10 @@
 package soak
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,16 +18,19 @@ import (
 type usage struct {
 	threads     int
 	descriptors int
-	residentKB  int
+	liveHeapMB  int // after the latest garbage collection
 }
 
 func (u usage) String() string {
-	return fmt.Sprintf("%d threads, %d descriptors, %d KB resident", u.threads, u.descriptors, u.residentKB)
+	return fmt.Sprintf("%d threads, %d descriptors, %d MB of live heap", u.threads, u.descriptors, u.liveHeapMB)
 }
 
-func usageOf(pid int) (usage, error) {
+// collection matches the heap sizes that GODEBUG=gctrace=1 logs. The last one is the live heap.
+var collection = regexp.MustCompile(`\d+->\d+->(\d+) MB`)
+
+func usageOf(p *testbed.Process) (usage, error) {
 	var u usage
-	dir := "/proc/" + strconv.Itoa(pid)
+	dir := "/proc/" + strconv.Itoa(p.PID())
 	tasks, err := os.ReadDir(dir + "/task")
 	if err != nil {
 		return u, err
@@ -34,18 +39,23 @@ func usageOf(pid int) (usage, error) {
 	if err != nil {
 		return u, err
 	}
-	text, err := os.ReadFile(dir + "/status")
+	text, err := os.ReadFile(p.Log)
 	if err != nil {
 		return u, err
 	}
 	u.threads, u.descriptors = len(tasks), len(files)
-	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-			u.residentKB, err = strconv.Atoi(strings.Fields(rest)[0])
-		}
+	latest := text[max(0, bytes.LastIndex(text, []byte("ms cpu, "))):]
+	match := collection.FindSubmatch(latest)
+	if match == nil {
+		return u, nil // a new process has not collected yet
 	}
+	u.liveHeapMB, err = strconv.Atoi(string(match[1]))
 	return u, err
 }
+
+// hasLeaked allows for rounding to whole megabytes, and for the buffers of clients that come and go.
+// Resident memory would also count garbage and the race detector's own memory.
+func hasLeaked(first, last usage) bool { return last.liveHeapMB > first.liveHeapMB*5/4+4 }
 
 // settledBy is how many samples of a process are its youth, in which it may
 // grow.
@@ -64,7 +74,7 @@ func grown(samples []usage) string {
 		return fmt.Sprintf("threads: %v at first, %v in the end", first, last)
 	case last.descriptors > first.descriptors+2*queriers:
 		return fmt.Sprintf("descriptors: %v at first, %v in the end", first, last)
-	case last.residentKB > first.residentKB*3/2+32<<10: // the race detector's shadow is in it
+	case hasLeaked(first, last):
 		return fmt.Sprintf("memory: %v at first, %v in the end", first, last)
 	}
 	return ""
@@ -82,7 +92,7 @@ func median(samples []usage) usage {
 	return usage{
 		threads:     pick(func(u usage) int { return u.threads }),
 		descriptors: pick(func(u usage) int { return u.descriptors }),
-		residentKB:  pick(func(u usage) int { return u.residentKB }),
+		liveHeapMB:  pick(func(u usage) int { return u.liveHeapMB }),
 	}
 }
 
