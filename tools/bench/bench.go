@@ -24,6 +24,7 @@ func subjects() []subject {
 		{"busy", (*bench).expectBusy, (*bench).busy},
 		{"mass", (*bench).expectMass, (*bench).mass},
 		{"fleet", (*bench).expectFleets, (*bench).fleets},
+		{"defaults", (*bench).expectDefaults, (*bench).defaults},
 		{"queries", (*bench).expectQueries, (*bench).queries},
 		{"startup", (*bench).expectStarts, (*bench).starts},
 		{throughputName, (*bench).expectAddressLoad, (*bench).throughput},

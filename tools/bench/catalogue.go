@@ -24,6 +24,9 @@ func catalogue(o options) (all []*measure) {
 		}
 		all = append(all, fleetMeasures(fleetID(n, ""), fmt.Sprintf("%d masters under one Sentinel", n), die)...)
 	}
+	for _, n := range o.masters {
+		all = append(all, fleetMeasures(defaultsID(n), fmt.Sprintf("%d masters at the default down-after", n), 0)...)
+	}
 	const asked, used = "Queries, 50 connections", "CPU per query, 50 connections"
 	for _, q := range queries() {
 		m := &measure{id: q.id, subject: asked, name: q.String(), unit: perSecond}
@@ -69,6 +72,7 @@ func fleetMeasures(id, subject string, die int) (all []*measure) {
 		{id: id + "discover", subject: subject, name: "all discovered", unit: seconds},
 		{id: id + "cpu", subject: subject, name: "idle CPU", unit: percent},
 		{id: id + "rss", subject: subject, name: "memory", unit: megabytes},
+		{id: id + "private", subject: subject, name: "private memory", unit: megabytes},
 		{id: id + "herd", subject: subject, name: "idle CPU of the simulated servers", unit: percent},
 	}
 	if die > 0 {
@@ -83,7 +87,7 @@ func fleetMeasures(id, subject string, die int) (all []*measure) {
 func (m *measure) filledBy() string {
 	first, _, _ := strings.Cut(m.id, ".")
 	return map[string]string{
-		"failover": "failover", "busy": "busy", "crowd": "mass", "fleet": "fleet",
+		"failover": "failover", "busy": "busy", "crowd": "mass", "fleet": "fleet", "defaults": "defaults",
 		"query": "queries", "start": "startup",
 	}[first]
 }

@@ -59,6 +59,21 @@ func (b *bench) fleetRuns() (all []fleetRun) {
 	return slices.Repeat(all, b.repeats)
 }
 
+// defaults measures idle fleets at the default down-after-milliseconds.
+func (b *bench) defaults() error { return b.measureFleets(b.defaultRuns()) }
+
+func (b *bench) expectDefaults() time.Duration { return b.expectAll(b.defaultRuns()) }
+
+func (b *bench) defaultRuns() []fleetRun {
+	all := b.fleetRuns()
+	for k := range all {
+		all[k].id, all[k].die, all[k].usesDefaults = defaultsID(all[k].masters), 0, true
+	}
+	return all
+}
+
+func defaultsID(masters int) string { return fmt.Sprintf("defaults.%d.", masters) }
+
 // mass measures how long it takes when many masters die together under three
 // Sentinels.
 func (b *bench) mass() error { return b.measureFleets(b.massRuns()) }
@@ -113,15 +128,17 @@ type fleetRun struct {
 	sentinels int
 	die       int
 	kind      testbed.Kind
+	// usesDefaults leaves down-after-milliseconds unset.
+	usesDefaults bool
 }
 
-// measures are those that it fills: discover, cpu, rss, herd, and with masters
+// measures are those that it fills: discover, cpu, rss, private, herd, and with masters
 // that die last and median.
 func (f fleetRun) measures() []string {
 	if f.die == 0 {
-		return []string{"discover", "cpu", "rss", "herd"}
+		return []string{"discover", "cpu", "rss", "private", "herd"}
 	}
-	return []string{"discover", "cpu", "rss", "herd", "last", "median"}
+	return []string{"discover", "cpu", "rss", "private", "herd", "last", "median"}
 }
 
 // fleet measures discovery, the cost of doing nothing, and mass failover.
@@ -140,6 +157,7 @@ func (b *bench) fleet(bed *testbed.Bed, f fleetRun) error {
 	b.report.add(f.id+"herd", f.kind, own...)
 	for _, s := range nodes {
 		b.report.add(f.id+"rss", f.kind, residentMB(s.PID()))
+		b.report.add(f.id+"private", f.kind, statusMB(s.PID(), "RssAnon:"))
 	}
 	if f.die == 0 {
 		return nil
@@ -154,7 +172,7 @@ func (b *bench) discover(bed *testbed.Bed, h *herd, f fleetRun) ([]*testbed.Sent
 		patience = b.patience
 	}
 	began := time.Now()
-	nodes, err := b.watch(bed, h, f.kind, f.sentinels)
+	nodes, err := b.watch(bed, h, f)
 	if err != nil {
 		return nil, err
 	}
@@ -181,11 +199,14 @@ func (b *bench) end(nodes []*testbed.Sentinel) {
 }
 
 // watch starts Sentinels that watch all masters of h.
-func (b *bench) watch(bed *testbed.Bed, h *herd, kind testbed.Kind, sentinels int) (nodes []*testbed.Sentinel, err error) {
-	for range sentinels {
-		lines := b.monitorLines(h, sentinels/2+1)
+func (b *bench) watch(bed *testbed.Bed, h *herd, f fleetRun) (nodes []*testbed.Sentinel, err error) {
+	for range f.sentinels {
+		lines := b.monitorLines(h, f.sentinels/2+1)
+		if f.usesDefaults {
+			lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "down-after-milliseconds") })
+		}
 		b.started++
-		s, err := bed.Sentinel(fmt.Sprintf("%v%d", kind, b.started), testbed.SentinelOptions{Kind: kind, Lines: lines})
+		s, err := bed.Sentinel(fmt.Sprintf("%v%d", f.kind, b.started), testbed.SentinelOptions{Kind: f.kind, Lines: lines})
 		if err != nil {
 			return nil, err
 		}

@@ -44,9 +44,13 @@ var pageTables = []pageTable{
 	}},
 	{"cost", []pagePeer{{"Valkey Sentinel", variantPeer}}, variantOurs, []pageRow{
 		{"100 masters: idle CPU", "fleet.100.cpu"},
+		{"100 masters: idle CPU at the default down-after", "defaults.100.cpu"},
 		{"100 masters: memory", "fleet.100.rss"},
+		{"100 masters: private memory", "defaults.100.private"},
 		{"1000 masters: idle CPU", "fleet.1000.cpu"},
+		{"1000 masters: idle CPU at the default down-after", "defaults.1000.cpu"},
 		{"1000 masters: memory", "fleet.1000.rss"},
+		{"1000 masters: private memory", "defaults.1000.private"},
 		{"1000 masters: discovery", "fleet.1000.discover"},
 		{"1000 masters: startup to first PONG", "start.pong"},
 		{"`GET-MASTER-ADDR-BY-NAME`: rate", "query.addr"},

@@ -95,7 +95,7 @@ func (b *bench) queries() error {
 			if err != nil {
 				return err
 			}
-			s, err := b.watch(bed, h, kind, watchers)
+			s, err := b.watch(bed, h, fleetRun{kind: kind, sentinels: watchers})
 			if err != nil {
 				return err
 			}
