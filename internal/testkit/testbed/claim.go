@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"syscall"
 )
 
 // Every Bed has a block of ports of its own, and a loopback network of its own.
@@ -84,9 +85,20 @@ func (c *claim) unused() bool {
 		if err != nil {
 			return false
 		}
-		ln.Close()
+		stopListening(ln.(*net.TCPListener))
 	}
 	return true
+}
+
+// stopListening frees a port immediately. After Close alone, a child that another test has just forked
+// would keep the socket listening until its exec.
+func stopListening(ln *net.TCPListener) {
+	defer ln.Close()
+	raw, err := ln.SyscallConn()
+	if err != nil {
+		return
+	}
+	_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) }) // only Linux supports it
 }
 
 // port hands out the next port of the block.
