@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -272,7 +273,7 @@ func (l *loader) setOwnOption(words []string) string {
 	l.about = wordsFrom(wordHost)
 	switch {
 	case m != nil && o.IsOf(OfMasters):
-		return o.load(l, &m.options, words[2:])
+		return cmp.Or(o.load(l, &m.options, words[2:]), m.options.Conflict())
 	case c != nil && o.IsOf(OfClusters):
 		return o.load(l, &c.options, words[2:])
 	case m != nil:

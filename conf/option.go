@@ -56,6 +56,12 @@ type Options struct {
 	Peers   AddressList // the declared Sentinels, including this one (M-5)
 
 	WaitForMaster bool // without a time limit, rather than promote a replica that may have been away for long (D-8)
+
+	ExpectedSentinels int           // including this one (E-71); 0 = off
+	ExpectedReplicas  int           // 0 = off
+	ForgetAfter       time.Duration // for a member that has been replaced (E-72); 0 = the default
+	FailbackAfter     time.Duration // 0 = off (G-99)
+	FailbackHold      string        // the epoch of the planned switchover to this master, which the Sentinel maintains; "" = none
 }
 
 // SyncReplicasOption is the name of the option that turns on synchronous mode.
@@ -176,6 +182,12 @@ var options = []Option{
 		field: addressListField{func(o *Options) *AddressList { return &o.Servers }, 6379}},
 	{Name: "gosentinel-sentinels", Values: 1, Of: OfMasters, form: setLine,
 		field: addressListField{func(o *Options) *AddressList { return &o.Peers }, 26379}},
+	{Name: "gosentinel-expected-sentinels", Values: 1, Of: OfMasters, field: count(func(o *Options) *int { return &o.ExpectedSentinels }, maxDeclared)},
+	{Name: "gosentinel-expected-replicas", Values: 1, Of: OfMasters, field: count(func(o *Options) *int { return &o.ExpectedReplicas }, maxDeclared)},
+	{Name: "gosentinel-forget-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.ForgetAfter })},
+	{Name: "gosentinel-failback-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.FailbackAfter })},
+	{Name: failbackHoldOption, Values: 1, Of: OfMasters, form: setLine,
+		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.FailbackHold }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

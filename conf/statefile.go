@@ -262,7 +262,7 @@ func mainSays(s *State) []MainMaster {
 // line can unset.
 func (o *Options) unsettable() (names []string) {
 	for i := range options {
-		if x := &options[i]; x.form == setLine && x.isSet(o) && x.Name != dataHistoryOption {
+		if x := &options[i]; x.form == setLine && x.isSet(o) && x.Name != dataHistoryOption && x.Name != failbackHoldOption {
 			names = append(names, x.Name)
 		}
 	}

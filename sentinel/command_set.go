@@ -123,12 +123,16 @@ func (c *Core) setOption(m *master, o typedOption, in Request) string {
 			return "ERR " + o.Script
 		}
 	}
-	before := m.options.SyncReplicas
+	before := m.options.Clone()
 	if bad, ok := o.Set(&m.options, o.values); !ok {
 		return "ERR Invalid argument '" + echo(bad) + "' for SENTINEL SET '" + echo(o.name) + "'"
 	}
+	if conflict := m.options.Conflict(); conflict != "" && before.Conflict() == "" {
+		m.options = before
+		return "ERR " + conflict
+	}
 	if o.Name == conf.SyncReplicasOption {
-		return c.applySyncSetting(m, before)
+		return c.applySyncSetting(m, before.SyncReplicas)
 	}
 	return ""
 }

@@ -132,6 +132,7 @@ func (t printer) master(m *master) {
 		}
 	}
 	t.journal(&m.instance)
+	t.failback(m)
 	t.endRow()
 }
 
@@ -367,7 +368,7 @@ func (c *Core) infoSection(b []byte, now time.Duration) []byte {
 		b = append(append(b, ",status="...), status...)
 		b = appendAddress(append(b, ",address="...), m.addr, c.announceHostnames)
 		b = strconv.AppendInt(append(b, ",slaves="...), int64(len(m.listedReplicas(now))), 10)
-		sentinels := m.voters()
+		sentinels := m.knownVoters()
 		if now < m.unlistedUntil {
 			sentinels = 1
 		}

@@ -8,12 +8,14 @@ import (
 	"gosentinel/replication"
 )
 
-// applyDeclared makes the known servers and Sentinels follow the declared lists. It removes only
-// what has stopped, so a wrong or outdated list cannot take a working process out of the group.
+// applyDeclared makes the known servers and Sentinels follow the declared lists and counts. It removes
+// only what has stopped, so a wrong or outdated setting cannot take a working process out of the group.
 //
-// Rule: M-4, M-5.
+// Rule: M-4, M-5, E-72.
 func (c *Core) applyDeclared(m *master) {
-	if m.options.Servers == "" && m.options.Peers == "" || m.failover.state != stateNone {
+	o := &m.options
+	isDeclared := o.Servers != "" || o.Peers != "" || o.ExpectedSentinels > 0 || o.ExpectedReplicas > 0
+	if !isDeclared || m.failover.state != stateNone {
 		return
 	}
 	for _, e := range m.options.Servers.Endpoints() {
@@ -27,10 +29,13 @@ func (c *Core) applyDeclared(m *master) {
 	for _, e := range m.options.Peers.Endpoints() {
 		c.declaredAddress(m, e)
 	}
-	if c.looksSane(m) && m.reportedOnThisConnection() && c.confirmed(m) {
-		c.removeUndeclaredServer(m)
-		c.removeUndeclaredPeer(m)
+	if !c.looksSane(m) || !m.reportedOnThisConnection() {
+		return
 	}
+	if c.confirmed(m) {
+		c.removeUndeclaredServer(m)
+	}
+	c.removeUndeclaredPeer(m)
 }
 
 // declaredAddress starts the lookup of a declared name, and logs one that cannot be used.
@@ -55,21 +60,37 @@ func (c *Core) removeUndeclaredServer(m *master) {
 	for _, r := range m.replicas {
 		// While the master is healthy and was seen after the replica failed, the replica has no data of its own.
 		hasLeft := r.sdown && m.infoAt > r.sdownSince && m.listed(r) == nil && !m.sync.isMember(r.addr)
-		if hasLeft && c.isUndeclared(m.options.Servers, r.addr) {
-			c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed: it is down and not in the declared list of servers")
-			c.removeReplica(m, r)
-			return
+		var reason string
+		switch {
+		case hasLeft && c.isUndeclared(m.options.Servers, r.addr):
+			reason = "not in the declared list of servers"
+		case hasLeft && c.isReplacedReplica(r):
+			reason = "the expected number of other replicas is in sync"
+		default:
+			continue
 		}
+		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed: it is down and "+reason)
+		c.removeReplica(m, r)
+		return
 	}
 }
 
 func (c *Core) removeUndeclaredPeer(m *master) {
 	for _, p := range m.peers {
-		if p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.refuseForget(p, false) == "" {
-			c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+m.name+"' removed: it is down and not in the declared list of Sentinels")
-			c.removePeer(p)
-			return
+		var reason string
+		// With a count, only its rule removes a peer. The list does not check what the other Sentinels know.
+		hasCount := m.expectedSentinels() > 0
+		switch {
+		case hasCount && c.isReplacedPeer(p):
+			reason = "the expected number of other Sentinels is healthy"
+		case !hasCount && p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.confirmed(m) && c.refuseForget(p, false) == "":
+			reason = "not in the declared list of Sentinels"
+		default:
+			continue
 		}
+		c.logLine(LevelNotice, "Sentinel "+p.runID+" of '"+m.name+"' removed: it is down and "+reason)
+		c.removePeer(p)
+		return
 	}
 }
 

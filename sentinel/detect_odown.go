@@ -261,9 +261,11 @@ func (c *Core) hearVoteReply(m *master, p *peer, sent pending, leader quorum.Run
 	if v.kind == quorum.VoteGranted && leader != quorum.RunID(c.myID) && epoch <= m.failover.epoch {
 		return // a vote once counted does not expire
 	}
-	was := v.kind
-	v.kind = quorum.JudgeReply(quorum.RunID(c.myID), m.failover.epoch, m.configEpoch, leader, epoch)
-	v.sentAt = sent.at
+	was, kind := v.kind, quorum.JudgeReply(quorum.RunID(c.myID), m.failover.epoch, m.configEpoch, leader, epoch)
+	if kind == quorum.VoteGranted && was != kind && c.awaitsPeerList(p) {
+		return
+	}
+	v.kind, v.sentAt = kind, sent.at
 	if v.kind != was {
 		c.reportVoice(m, p, v.kind, epoch)
 	}

@@ -43,6 +43,7 @@ type LogCode string
 const (
 	LogManualFailover       LogCode = "manual-failover"        // SENTINEL FAILOVER was accepted
 	LogRoleRestore          LogCode = "role-restore"           // cluster-roles restore starts a switchover to Instance
+	LogFailback             LogCode = "failback"               // a coordinated failover to the preferred server starts
 	LogDiskSwitchover       LogCode = "disk-switchover"        // a coordinated failover starts because the master's disk has stalled
 	LogSyncLossAccepted     LogCode = "sync-loss-accepted"     // FORCE promotes a server in Epoch that may lack acknowledged writes
 	LogSyncColdStart        LogCode = "sync-cold-start"        // more than k members have restarted, and one is promoted in Epoch

@@ -27,6 +27,7 @@ var codedLines = []struct {
 }{
 	{sentinel.LogManualFailover, regexp.MustCompile(`^Executing user requested FAILOVER of '(.*)'$`)},
 	{sentinel.LogRoleRestore, regexp.MustCompile(`^Moving the master of '(.*)' from \S+ to (\S+) `)},
+	{sentinel.LogFailback, regexp.MustCompile(`^Starting a failback of '(.*)' to `)},
 	{sentinel.LogDiskSwitchover, regexp.MustCompile(`^Starting a coordinated failover of '(.*)', because the disk `)},
 	{sentinel.LogFailoverForced, regexp.MustCompile(`^Failover of '(.*)' is forced in epoch (\d+) `)},
 	{sentinel.LogMasterRecovered, regexp.MustCompile(`^Failover of '(.*)' aborted: the master is responding again$`)},

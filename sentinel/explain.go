@@ -48,7 +48,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 		x.WouldPromote = c.replicaName(best.addr)
 	}
 	x.NeverReplied = m.currentInstance().link.neverReplied()
-	for _, some := range [][]Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.save()} {
+	for _, some := range [][]Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.failback(), e.save()} {
 		x.Reasons = append(x.Reasons, some...)
 	}
 	return x, true

@@ -44,7 +44,7 @@ func (c *Core) stepDiskSwitchover(m *master) {
 		return
 	}
 	if s.nextAt == 0 {
-		s.nextAt = c.now.Mono + time.Duration(c.diskSwitchoverRank(m))*diskSwitchoverTurn
+		s.nextAt = c.now.Mono + time.Duration(c.switchoverRank(m))*diskSwitchoverTurn
 	}
 	if c.now.Mono < s.nextAt || len(c.preparations) >= preparationMost {
 		return
@@ -82,8 +82,8 @@ func (c *Core) votersWithoutStalledDisks(m *master) int {
 	return voters
 }
 
-// diskSwitchoverRank orders the Sentinels by ID, except that those on the master's host come last.
-func (c *Core) diskSwitchoverRank(m *master) (rank int) {
+// switchoverRank orders the Sentinels by ID, except that those on the master's host come last.
+func (c *Core) switchoverRank(m *master) (rank int) {
 	if m.addr.hasIP(c.announcedHost()) || c.ownIPs[m.addr.IP] {
 		rank = m.voters()
 	}
@@ -98,7 +98,7 @@ func (c *Core) diskSwitchoverRank(m *master) (rank int) {
 // givesWayToRival reports whether this Sentinel's switchover has split the vote with a peer that has a
 // lower ID. Only that peer tries another epoch. If both did, they would split each one.
 func (c *Core) givesWayToRival(m *master) bool {
-	return m.failover.want.stalledDisk && slices.ContainsFunc(m.peers, func(p *peer) bool {
+	return m.failover.want.isOwn() && slices.ContainsFunc(m.peers, func(p *peer) bool {
 		isRival := p.leader == quorum.RunID(p.runID) && p.leaderEpoch >= m.failover.epoch
 		return isRival && p.runID < c.myID
 	})

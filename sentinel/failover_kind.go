@@ -23,6 +23,11 @@ func (k failoverKind) String() string {
 // Rule: B-740, E-62.
 func (k failoverKind) isManual() bool { return k == byHand || k == coordinated }
 
+// isPlanned reports whether it replaces a master for another reason than a failure.
+//
+// Rule: G-99.
+func (k failoverKind) isPlanned() bool { return k.isManual() || k == ofHandover }
+
 // coordinates reports whether the master itself is asked to hand over.
 //
 // Rule: G-17.

@@ -134,7 +134,7 @@ func (p *preparation) act(c *Core) {
 	c.drop(p)
 	m := p.of
 	if m.gone {
-		if !p.want.stalledDisk {
+		if !p.want.isOwn() {
 			c.refuse(p.id, textNoMaster)
 		}
 		return
@@ -145,6 +145,8 @@ func (p *preparation) act(c *Core) {
 	switch {
 	case p.want.stalledDisk:
 		c.startDiskSwitchover(m, p.want, cmp.Or(bad, why))
+	case p.want.failback:
+		c.startFailback(p, cmp.Or(bad, why))
 	case p.want.dryRun:
 		c.reply(p.id, resp.List(c.rehearsal(p, target, bad, why)...))
 	case bad != "":

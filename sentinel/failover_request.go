@@ -18,10 +18,14 @@ type failoverRequest struct {
 	lossless    bool // COORDINATED for a cluster shard: never take over from a master that is down
 	dryRun      bool
 	stalledDisk bool          // this Sentinel made the request, so no client awaits a reply (SY-25)
+	failback    bool          // likewise (G-99)
 	force       bool          // FORCE: accept a loss of data, and promote without votes even where proxies use leases
 	to          hostAddr      // the zero Addr: whichever is best
 	timeout     time.Duration // how long writers may wait; 0 = as is usual
 }
+
+// isOwn reports whether this Sentinel has made the request itself.
+func (w *failoverRequest) isOwn() bool { return w.stalledDisk || w.failback }
 
 const textInProgress = "INPROG Failover already in progress"
 

@@ -80,6 +80,7 @@ func (c *Core) switchMaster(m *master, addr hostAddr, by string) {
 		}
 	}
 	if !old.Same(addr) {
+		m.endOlderHold()
 		r := c.rebuildReplica(m, old, oldLink)
 		c.expectStaleClients(r)
 		r.identity, r.record, r.process = identity{member: oldID, masterAt: max(c.now.Mono, 1)}, former, oldProcess

@@ -81,6 +81,7 @@ const (
 	findingMasterNotPreferred
 	findingLostWrites
 	findingRewriteNeeded
+	findingMemberCount
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -99,6 +100,7 @@ var findingKinds = [...]struct {
 	findingEvenSentinels:   {"even-sentinels", LevelNotice},
 	findingStalePeer:       {"stale-peer", LevelWarning},
 	findingStaleReplica:    {"stale-replica", LevelWarning},
+	findingMemberCount:     {"member-count", LevelWarning},
 	findingStartFailed:     {"start-failed", LevelWarning},
 	findingReloadRejected:  {"reload-rejected", LevelWarning},
 	findingBackupOverdue:   {"backup-overdue", LevelWarning},
@@ -241,6 +243,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	}
 	c.findGroup(m, add)
 	c.findLostRedundancy(m, add)
+	c.findUnexpectedCounts(m, add)
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
 			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). If it was removed permanently, run SENTINEL FORGET %s SENTINEL %s",

@@ -65,7 +65,7 @@ func (c *Core) infoPeriod(i *instance) time.Duration {
 	if i.awaitsRewriteToJoin() {
 		return min(period, joinPoll)
 	}
-	if i.infoError || i.infoAt == never || i.of.wantsSync() || i.process.fsyncs.Delayed() {
+	if i.infoError || i.infoAt == never || i.of.wantsSync() || i.process.fsyncs.Delayed() || i.mayFailBack() {
 		return min(period, fastInfo)
 	}
 	return period

@@ -75,6 +75,8 @@ type instance struct {
 // replica is a replica of a monitored master.
 type replica struct {
 	instance
+	readiness readiness // for a failback
+
 	resyncs              health.Resyncs
 	promoted             bool
 	promotionSent        sentPromotion
@@ -150,6 +152,9 @@ type peer struct {
 	voteReply voteReply
 
 	sync peerSync
+
+	roster             peerRoster
+	failbackReportedAt time.Duration // its latest reply with the fields of failback-after
 }
 
 // configuration is an address and the config epoch it was announced with.

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -105,7 +106,7 @@ func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duratio
 	granted, why := c.grantLease(m, holder, serial, ask)
 	at := m.current()
 	row := resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
-		resp.Int(ms(granted)), resp.Int(int64(m.voters())), resp.Str(why))
+		resp.Int(ms(granted)), resp.Int(int64(cmp.Or(c.leaseVoters(m), m.voters()))), resp.Str(why))
 	if m.wantsSync() && !m.refusesHolder(holder) {
 		row.Elems = append(row.Elems, c.syncLeaseFields(m, why)...)
 	}
@@ -161,7 +162,7 @@ func (c *Core) whyNoLease(m *master, l *leases) string {
 	case c.now.Mono < c.discoveryEnd(m), l.of != m && c.now.Mono < l.until:
 		return "young"
 	// Nor who knows fewer than an election takes: it has forgotten them, or they it.
-	case m.voters() < m.options.Quorum:
+	case m.voters() < m.options.Quorum, c.leaseVoters(m) == 0:
 		return "young"
 	case c.mayBeVotedOut(m):
 		return "vote"

@@ -51,8 +51,11 @@ const (
 	sendResync // SY-15
 	sendRelink // B-736
 	sendBarrierTest
-	sendReattach // SLAVEOF to a detached replica at shutdown (D-15)
-	sendDelivery // MAINTENANCE, FORGET or ACK to a peer (B-440)
+	sendReattach      // SLAVEOF to a detached replica at shutdown (D-15)
+	sendPeerList      // SENTINEL SENTINELS to a peer (E-71)
+	sendFailbackQuery // SENTINEL MASTER to a peer (G-99)
+	sendPriorityQuery // CONFIG GET to the master (G-99)
+	sendDelivery      // MAINTENANCE, FORGET or ACK to a peer (B-440)
 
 	// To nodes of a cluster that is watched.
 	sendClusterInfo
@@ -258,6 +261,12 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.kindReply(l, v)
 	case sendListQuestion:
 		c.listReply(p.inst.peer, v)
+	case sendPeerList:
+		c.peerListReply(p.inst.peer, v, p.at)
+	case sendFailbackQuery:
+		c.failbackReply(p.inst.peer, v)
+	case sendPriorityQuery:
+		c.priorityReply(l, p.inst.of, v)
 	case sendServerQuery:
 		c.serversReply(p.inst.peer, v, p)
 	case sendIdentity:

@@ -91,6 +91,9 @@ type master struct {
 	saved *conf.Master // as last given to Durable; nil = changed since
 
 	diskSwitchover diskSwitchover
+	failback       failbackState
+	priorities     []serverPriority
+	listedVoters   int // with expected-sentinels, the least number of voters (E-71); otherwise 0
 }
 
 // switched remembers the last change of address.
@@ -103,8 +106,11 @@ type switched struct {
 
 // voters is how many Sentinels vote on this master, ourselves included.
 //
-// Rule: B-620, E-6.
-func (m *master) voters() int {
+// Rule: B-620, E-6, E-71.
+func (m *master) voters() int { return max(m.knownVoters(), m.listedVoters, m.expectedSentinels()) }
+
+// knownVoters leaves out the Sentinels that are only expected, or that only peers know.
+func (m *master) knownVoters() int {
 	n := 1
 	for _, p := range m.peers {
 		if p.counts() {
@@ -204,6 +210,7 @@ func (w *masterNode) act(c *Core) {
 	if m.leases != nil {
 		c.touch(m.leases) // whether they are renewed may change below
 	}
+	c.countListedVoters(m)
 	if !c.tilt {
 		c.reviewCopies(m)
 	}
@@ -219,6 +226,7 @@ func (w *masterNode) act(c *Core) {
 	c.discover(m)
 	c.applyDeclared(m)
 	c.stepDiskSwitchover(m)
+	c.stepFailback(m)
 	c.stepSync(m)
 	c.stepElection(m)
 	c.stepFailover(m)

@@ -485,6 +485,8 @@ func (c *Core) helloAcknowledged(i *instance, v resp.Value) {
 		if i.kind == kindPeer {
 			// Only now does it know us: a list without us is no answer (E-18).
 			c.askList(i.peer)
+			c.askPeerList(i.peer)
+			c.askPeerAboutFailback(i.peer)
 		}
 	}
 	c.touch(i)

@@ -42,7 +42,6 @@ type syncState struct {
 
 	attendance syncrep.Attendance
 	spansHosts bool
-	priorities []serverPriority
 
 	changeNeeded bool
 	changeSince  time.Duration // when that was first seen

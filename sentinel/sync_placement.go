@@ -3,17 +3,18 @@ package sentinel
 import (
 	"slices"
 
+	"gosentinel/internal/rules/failback"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 
-// In synchronous mode, a failover promotes the member with the most data, which can be a distant one.
-// This file reports that. It moves nothing.
+// A failover can promote a server that the operator does not prefer. In synchronous mode it promotes
+// the member with the most data, which can be a distant one. This file ranks the servers and reports that.
 //
-// Rule: SY-28.
+// Rule: SY-28, G-99.
 
-// serverPriority is what a server last reported as a replica. A master's INFO has no priority.
+// serverPriority is a server's last known replica-priority. A master's INFO has none.
 type serverPriority struct {
 	addr     hostAddr
 	priority int
@@ -28,55 +29,84 @@ func (m *master) rememberPriorities() {
 	}
 }
 
-// hasConfiguredPriority excludes the values that a supervisor sets while its server starts or stops.
+// isConfiguredPriority excludes the values that a supervisor sets while its server starts or stops.
+func isConfiguredPriority(priority int) bool {
+	return priority != 0 && priority != membership.PreparingPriority
+}
+
 func (r *replica) hasConfiguredPriority() bool {
-	return r.info.Role == replication.Replica && r.info.Priority != 0 && !membership.Preparing(&r.info)
+	return r.info.Role == replication.Replica && isConfiguredPriority(r.info.Priority)
 }
 
 func (m *master) setPriority(addr hostAddr, priority int) {
-	for k, known := range m.sync.priorities {
+	for k, known := range m.priorities {
 		if known.addr.Same(addr) {
-			m.sync.priorities[k].priority = priority
+			m.priorities[k].priority = priority
 			return
 		}
 	}
 	isGone := func(p serverPriority) bool { return m.instanceAt(p.addr) == nil }
-	m.sync.priorities = append(slices.DeleteFunc(m.sync.priorities, isGone), serverPriority{addr, priority})
+	m.priorities = append(slices.DeleteFunc(m.priorities, isGone), serverPriority{addr, priority})
 }
 
-// placement has only what an operator configures.
-func (c *Core) placement(i *instance, priority int) replication.Candidate {
-	return replication.Candidate{Preference: preferenceRanks[c.candidacyOf(i)], Priority: priority, Zone: c.zoneRank(i)}
-}
-
-func (c *Core) findMisplacedMaster(m *master, add addFinding) {
-	if !m.synchronous() || m.sdown || m.failover.state != stateNone {
-		return
+func (c *Core) placement(i *instance) failback.Placement {
+	p := failback.Placement{Preference: preferenceRanks[c.candidacyOf(i)], Zone: c.zoneRank(i), IsPriorityUnknown: true}
+	if c.candidacyOf(i) == notPreferred {
+		p.Preference = preferenceRanks["avoid"] + 1
 	}
-	var best *replica
+	for _, known := range i.of.priorities {
+		if known.addr.Same(i.addr) {
+			p.Priority, p.IsPriorityUnknown = known.priority, false
+		}
+	}
+	return p
+}
+
+func (c *Core) outranksMaster(r *replica) (by string, isCertain bool) {
+	own := c.placement(&r.instance)
+	if own.IsPriorityUnknown {
+		return "", true // it has never been promotable
+	}
+	return own.Outranks(c.placement(&r.of.instance))
+}
+
+// mayTakeOver reports whether a planned switchover may promote r.
+func (c *Core) mayTakeOver(r *replica) bool {
+	m := r.of
+	isMember := !m.synchronous() || m.sync.record.HasProcess(r.runID)
+	return !r.sdown && r.info.LinkUp && isMember && r.hasConfiguredPriority() && c.mayJoin(&r.instance)
+}
+
+// bestPlaced returns the highest-ranked replica that a condition admits, or nil.
+func (c *Core) bestPlaced(m *master, admits func(*replica) bool) (best *replica) {
 	for _, r := range m.replicas {
-		isCurrent := !r.sdown && r.info.LinkUp && m.sync.record.HasProcess(r.runID)
-		if !isCurrent || !r.hasConfiguredPriority() || !c.mayJoin(&r.instance) {
+		if !admits(r) {
 			continue
 		}
-		if best == nil || replication.Better(c.placement(&r.instance, r.info.Priority), c.placement(&best.instance, best.info.Priority)) {
+		if best == nil {
+			best = r
+		}
+		by, _ := c.placement(&r.instance).Outranks(c.placement(&best.instance))
+		if by != "" {
 			best = r
 		}
 	}
+	return best
+}
+
+func (c *Core) findMisplacedMaster(m *master, add addFinding) {
+	hasPreference := m.synchronous() || m.options.FailbackAfter > 0
+	if !hasPreference || m.sdown || m.failover.state != stateNone {
+		return
+	}
+	best := c.bestPlaced(m, c.mayTakeOver)
 	if best == nil {
 		return
 	}
-	priority := best.info.Priority // an unknown priority decides nothing
-	for _, known := range m.sync.priorities {
-		if known.addr.Same(m.addr) {
-			priority = known.priority
-		}
-	}
-	preferred, present := c.placement(&best.instance, best.info.Priority), c.placement(&m.instance, priority)
-	if !replication.Better(preferred, present) {
+	by, _ := c.outranksMaster(best)
+	if by == "" {
 		return
 	}
-	by, _ := replication.Advantage(preferred, present)
 	target := c.replicaName(best.addr)
 	add(findingMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s. To move it, run `gosentinel failover %s --to %s`",
 		c.replicaName(m.addr), target, by, syntax.ShellWord(m.name), syntax.ShellWord(target))

@@ -1,0 +1,20 @@
+package conf
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: E-71, G-99.
+func TestCountsAndPeriods(t *testing.T) {
+	for value, isValid := range map[string]bool{"10m": true, "0": true, "1000": true, "10": false, "25h": false, "soon": false} {
+		for _, name := range []string{"gosentinel-forget-after", "gosentinel-failback-after"} {
+			require.Equal(t, isValid, FindOption(name).Check([]string{value}) == nil, "%s %s", name, value)
+		}
+	}
+	require.Error(t, FindOption(failbackHoldOption).Check([]string{"1"}))
+	require.Empty(t, (&Options{SyncReplicas: 1, FailbackAfter: 1}).Conflict())
+	require.Empty(t, (&Options{ExpectedSentinels: 3}).Conflict())
+	require.NotEmpty(t, (&Options{SyncReplicas: 1, ExpectedReplicas: 2}).Conflict())
+}

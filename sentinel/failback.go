@@ -1,0 +1,276 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"gosentinel/internal/rules/failback"
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/quorum"
+)
+
+// This file moves the master back to a preferred server, with the coordinated failover that an operator
+// would request. Only its leader knows that a switchover was planned, so while a better server is known,
+// the Sentinels read that and the number of attempts from each other's SENTINEL MASTER.
+//
+// Rule: G-99.
+
+const (
+	// The fields of SENTINEL MASTER, which it has only with failback-after.
+	failbackHoldField     = "gosentinel-failback-hold"
+	failbackAttemptsField = "gosentinel-failback-attempts"
+
+	// failbackTurn separates the Sentinels' attempts. They see a replica in sync up to one poll apart.
+	failbackTurn = 2 * fastInfo
+	// failbackRetry spaces the preparations that the servers reject. Those pause no client.
+	failbackRetry = 5 * time.Second
+)
+
+// failbackState is this Sentinel's progress toward a failback.
+type failbackState struct {
+	attempts int
+	busyAt   time.Duration // the latest maintenance or failover
+	turnAt   time.Duration // when this Sentinel next tries; 0 = no failback is due
+	refusal  string        // of the latest preparation
+
+	priorityAt time.Duration // of the latest CONFIG GET
+	priorityOn LinkID
+}
+
+// readiness is since when a replica process has been in sync and above the master.
+type readiness struct {
+	runID string
+	since time.Duration // 0 = it is not
+}
+
+// stepFailback needs no deadline, because each INFO reply leads here, and a ready replica is polled every second.
+func (c *Core) stepFailback(m *master) {
+	s, now := &m.failback, c.now.Mono
+	if m.options.FailbackAfter == 0 {
+		return
+	}
+	m.rememberPriorities()
+	c.askMasterPriority(m)
+	if c.inMaintenance(m) || m.failover.state != stateNone {
+		s.busyAt = now
+	}
+	for _, r := range m.replicas {
+		c.trackReadiness(r)
+	}
+	if !c.hasBetterServer(m) && failback.HasProvenStable(m.options.FailbackAfter, now-max(m.switched.at, m.monitoredSince)) {
+		s.attempts = 0
+	}
+	target := c.dueFailback(m)
+	if target == nil {
+		s.turnAt, s.refusal = 0, ""
+		return
+	}
+	if s.turnAt == 0 {
+		s.turnAt = now + time.Duration(c.switchoverRank(m))*failbackTurn
+	}
+	if now < s.turnAt || len(c.preparations) >= preparationMost {
+		return
+	}
+	s.turnAt = now + failbackRetry
+	c.prepare(m, 0, failoverRequest{coordinated: true, failback: true, to: target.addr})
+}
+
+func (c *Core) trackReadiness(r *replica) {
+	by, isCertain := c.outranksMaster(r)
+	isReady := by != "" && isCertain && c.mayTakeOver(r) && r.isInSync() && !r.process.fsyncs.Delayed()
+	switch {
+	case !isReady:
+		r.readiness = readiness{}
+	case r.readiness.since == 0 || r.readiness.runID != r.runID:
+		r.readiness = readiness{r.runID, c.now.Mono}
+		c.touch(&r.instance)
+	}
+}
+
+// hasBetterServer includes servers that are down.
+func (c *Core) hasBetterServer(m *master) bool {
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		by, _ := c.outranksMaster(r)
+		return by != ""
+	})
+}
+
+func (c *Core) failbackTarget(m *master) *replica {
+	return c.bestPlaced(m, func(r *replica) bool { return r.readiness.since != 0 })
+}
+
+func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, time.Duration) {
+	now := c.now.Mono
+	return failback.State{
+		After: m.options.FailbackAfter, Attempts: m.failback.attempts,
+		ReadyFor: now - target.readiness.since, QuietFor: now - max(m.failback.busyAt, m.ballot.CastAt()),
+		WasPlanned: m.failbackHold() != 0, IsInMaintenance: c.inMaintenance(m),
+		IsMasterUnsettled: !c.looksSane(m) || m.failover.state != stateNone,
+		IsLimited:         now < c.heldUntil(m) || !c.enoughGood(m),
+		LacksMajority:     c.disk.stuck || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
+		HasSilentPeer: slices.ContainsFunc(m.peers, func(p *peer) bool {
+			return !p.sdown && !p.mute() && p.failbackReportedAt < max(target.readiness.since, now-3*c.params.publishPeriod)
+		}),
+	}.Decide()
+}
+
+// dueFailback returns the replica to which the master should move now, or nil.
+func (c *Core) dueFailback(m *master) *replica {
+	target := c.failbackTarget(m)
+	if target == nil || m.options.FailbackAfter == 0 {
+		return nil
+	}
+	obstacle, wait := c.decideFailback(m, target)
+	if obstacle != failback.None || wait > 0 {
+		return nil
+	}
+	return target
+}
+
+// startFailback ends the preparation. refusal is why a coordinated failover is not possible, or "".
+func (c *Core) startFailback(p *preparation, refusal string) {
+	m, target := p.of, c.dueFailback(p.of)
+	if target == nil || !target.addr.Same(p.want.to) {
+		return // something has changed, or a peer was first
+	}
+	m.failback.refusal = refusal
+	if refusal != "" {
+		c.note(&m.instance, "is not the preferred server, but a coordinated failover is not possible", refusal)
+		return
+	}
+	m.failback.attempts = min(m.failback.attempts+1, failback.MaxAttempts)
+	by, _ := c.outranksMaster(target)
+	c.logCoded(LevelNotice, Event{Code: LogFailback, Master: m.name},
+		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
+	p.want.timeout = p.usualTimeout(target)
+	c.startRequested(m, p.want)
+}
+
+// failbackHold returns the epoch of the planned switchover to the present master, or 0.
+func (m *master) failbackHold() quorum.Epoch {
+	epoch, _ := cleanEpoch(m.options.FailbackHold)
+	return epoch
+}
+
+func (m *master) setFailbackHold(epoch quorum.Epoch) {
+	m.options.FailbackHold = strconv.FormatUint(uint64(epoch), 10)
+}
+
+// holdIfPlanned runs on the leader, when it announces the new master.
+func (m *master) holdIfPlanned(isPlanned bool) {
+	f := &m.failover
+	m.options.FailbackHold = ""
+	if m.options.FailbackAfter > 0 && isPlanned && !f.want.failback {
+		m.setFailbackHold(f.epoch)
+	}
+}
+
+// endOlderHold runs when the master's address changes.
+func (m *master) endOlderHold() {
+	if m.failbackHold() < m.configEpoch {
+		m.options.FailbackHold = ""
+	}
+}
+
+// askPeerAboutFailback follows each hello. After a switch it does so briefly even without a better
+// server, because the former master's priority may not be known yet, and the leader may stop next.
+func (c *Core) askPeerAboutFailback(p *peer) {
+	m := p.of
+	if m.options.FailbackAfter == 0 || !p.connected() || p.link.full() {
+		return
+	}
+	hasJustSwitched := c.now.Mono < m.switched.at+3*c.params.publishPeriod
+	if hasJustSwitched || c.hasBetterServer(m) {
+		c.sendNow(&p.link.cmd, pending{is: sendFailbackQuery, inst: &p.instance}, []string{"SENTINEL", "MASTER", m.name})
+	}
+}
+
+func (c *Core) failbackReply(p *peer, v resp.Value) {
+	m, fields := p.of, reply.FieldsOf(v.Unfold())
+	hold, hasField := cleanEpoch(fields[failbackHoldField])
+	epoch, _ := cleanEpoch(fields["config-epoch"])
+	if !hasField || p.mute() || epoch != m.configEpoch || hold > epoch || m.failover.state != stateNone {
+		return
+	}
+	p.failbackReportedAt = c.now.Mono
+	m.failback.attempts = max(m.failback.attempts, int(min(fields.Number(failbackAttemptsField), failback.MaxAttempts)))
+	if hold > m.failbackHold() {
+		m.setFailbackHold(hold)
+		c.changeMaster(m)
+	}
+}
+
+func (t printer) failback(m *master) {
+	if m.options.FailbackAfter > 0 {
+		t.epoch(failbackHoldField, m.failbackHold())
+		t.num(failbackAttemptsField, int64(m.failback.attempts))
+	}
+}
+
+// askMasterPriority repeats its query as often as INFO, which has no priority for a master.
+func (c *Core) askMasterPriority(m *master) {
+	s, cn := &m.failback, &m.link.cmd
+	isCurrent := s.priorityOn == cn.id && c.now.Mono < s.priorityAt+c.params.infoPeriod
+	if isCurrent || !m.reportedOnThisConnection() || m.link.full() {
+		return
+	}
+	s.priorityAt, s.priorityOn = c.now.Mono, cn.id
+	c.sendNow(cn, pending{is: sendPriorityQuery, inst: &m.instance}, []string{m.rename("CONFIG"), "GET", "replica-priority"})
+}
+
+func (c *Core) priorityReply(l *link, m *master, v resp.Value) {
+	priority, err := strconv.Atoi(reply.FieldsOf(v.Unfold())["replica-priority"])
+	// After a switch, the link belongs to the former master.
+	if err == nil && l == m.link && isConfiguredPriority(priority) {
+		m.setPriority(m.addr, priority)
+	}
+}
+
+// failback says when the master will move back, or why it will not.
+func (e explainer) failback() []Reason {
+	c, m := e.c, e.m
+	if m.options.FailbackAfter == 0 {
+		return nil
+	}
+	r := Reason{Code: "failback", OK: Neutral, Rule: "G-99"}
+	target := c.failbackTarget(m)
+	if target == nil {
+		r.Text = "no failback, because " + c.whyNoFailbackTarget(m)
+		return []Reason{r}
+	}
+	obstacle, wait := c.decideFailback(m, target)
+	r.Data = facts("target", target.name, "wait_ms", max(wait, 0), "attempts", m.failback.attempts)
+	switch {
+	case obstacle != failback.None:
+		r.Text = fmt.Sprintf("no failback to %s, because %s", target.name, obstacle)
+	case m.failback.refusal != "":
+		r.Text = fmt.Sprintf("no failback to %s, because a coordinated failover is not possible: %s", target.name, m.failback.refusal)
+	default:
+		r.Text = fmt.Sprintf("failback to %s in %s, if it stays in sync", target.name, Lasting(max(wait, 0)))
+	}
+	if m.failback.attempts > 0 {
+		r.Text += "; earlier failbacks have extended the wait"
+	}
+	return []Reason{r}
+}
+
+func (c *Core) whyNoFailbackTarget(m *master) string {
+	for _, r := range m.replicas {
+		by, isCertain := c.outranksMaster(r)
+		if !isCertain {
+			return "the master's replica-priority is unknown; give the Sentinels' user +config|get on the servers"
+		}
+		if by != "" {
+			return r.name + " ranks above the master by " + by + ", but is not in sync or cannot be promoted"
+		}
+	}
+	return "no server ranks above the master"
+}
+
+// mayFailBack reports whether an interruption of i's replication would postpone a failback.
+func (i *instance) mayFailBack() bool {
+	return i.of.options.FailbackAfter > 0 && i.replica != nil && i.replica.readiness.since != 0
+}
