@@ -234,7 +234,7 @@ timing: $(PREPARED) ## check the durations that fixture.Measured otherwise only 
 	$(INTEGRATION) -flags '-p=1 -parallel=6' . ./cluster ./partition -args -timing
 
 sim: ## run SEEDS=200 random simulations starting at FIRST=1, or only SEED=42
-	$(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(FLAGS) ./internal/testkit/sim -run '^Test(Sync|Restart)?Seeds$$' \
+	$(FEWER_GCS) go test -count=1 -vet=off -timeout 120m $(FLAGS) ./internal/testkit/sim -run '^Test(Sync|Restart|Member|Failback)?Seeds$$' \
 		-args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS) -first $(FIRST)) $(SIM_FLAGS)
 
 sim-long: ## 500 random simulations, plus 100 in synchronous mode and 100 restart runs

@@ -322,7 +322,7 @@ func parseAddr(text string) Addr {
 // Rule: CL-54.
 func (k *checker) line(n *Node, e sentinel.Event) {
 	switch e.Code {
-	case sentinel.LogManualFailover, sentinel.LogDiskSwitchover, sentinel.LogRoleRestore:
+	case sentinel.LogManualFailover, sentinel.LogDiskSwitchover, sentinel.LogFailback, sentinel.LogRoleRestore:
 		k.of(n, e.Master).asked = k.w.now
 	case sentinel.LogFailoverForced: // possibly in a later epoch than that of its +try-failover (E-62)
 		m := k.of(n, e.Master)

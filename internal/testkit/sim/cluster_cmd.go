@@ -272,6 +272,9 @@ func (b *member) reset(args []string) resp.Value {
 // some with a star behind it.
 func (i *Instance) configGet(names []string) resp.Value {
 	var out []resp.Value
+	if names[0] == "replica-priority" {
+		return resp.List(resp.Str(names[0]), resp.Str(strconv.Itoa(i.opt.Priority)))
+	}
 	if i.store != nil {
 		return i.storageSettings(names)
 	}

@@ -67,7 +67,7 @@ func (k *checker) noteLostVotes(n *Node) {
 
 // countVoters notes when no Sentinel has recently told p enough of the voters that exist.
 func (p *Proxy) countVoters() {
-	told, all := 1, len(p.sources)
+	told, all := 1, len(p.w.nodes)
 	for _, s := range p.sources {
 		if p.w.now-s.votersAt < votersKept {
 			told = max(told, s.voters)

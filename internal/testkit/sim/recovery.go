@@ -12,7 +12,7 @@ const sparedMost = 3
 func (k *checker) intends(n *Node, e sentinel.Event) {
 	if e.Name == "" {
 		switch e.Code {
-		case sentinel.LogManualFailover, sentinel.LogDiskSwitchover:
+		case sentinel.LogManualFailover, sentinel.LogDiskSwitchover, sentinel.LogFailback:
 			k.node(n).byHand = e.Master
 			k.of(n, e.Master).forDisk = e.Code == sentinel.LogDiskSwitchover
 		case sentinel.LogRoleRestore:

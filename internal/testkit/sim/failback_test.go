@@ -1,0 +1,153 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/conf"
+	"gosentinel/internal/base/rng"
+	"gosentinel/internal/testkit/tier"
+)
+
+const testFailbackAfter = 10 * time.Second
+
+// newFailbackGroup prefers the first master, which has the lowest priority.
+func newFailbackGroup(p *Plan) (*World, *Instance) {
+	w := p.Make()
+	w.check.handover = true
+	for k, i := range w.insts {
+		i.SetPriority(10 + 10*min(k, 1))
+	}
+	w.Run(discovery)
+	return w, w.insts[0]
+}
+
+func failbackPlan(seed uint64) *Plan {
+	return smallPlan(seed, func(o *conf.Options) { o.FailbackAfter = testFailbackAfter })
+}
+
+// failAndReturn returns how long a master needs to get its role back once it is in sync again, or limit.
+func failAndReturn(w *World, preferred *Instance, limit time.Duration) time.Duration {
+	preferred.Crash()
+	w.Run(10 * time.Second)
+	preferred.Start(false)
+	w.RunUntil(time.Minute, preferred.Synced)
+	since := w.now
+	w.RunUntil(limit, preferred.IsMaster)
+	took := w.now - since
+	w.Run(5 * time.Second)
+	return took
+}
+
+func explanation(n *Node) string {
+	x, _ := n.Explanation("m1")
+	return x.Text()
+}
+
+// Rule: G-99.
+func TestFailbackWaitsLongerAfterEachFailure(t *testing.T) {
+	w, preferred := newFailbackGroup(failbackPlan(1))
+	require.Contains(t, explanation(w.nodes[0]), "no server ranks above the master")
+	const slack = 15 * time.Second // for one INFO period and the Sentinels' turns
+	for _, wait := range []time.Duration{1, 2, 4, 1} {
+		if wait == 1 {
+			w.Run(10 * testFailbackAfter)
+		}
+		took := failAndReturn(w, preferred, time.Hour)
+		require.GreaterOrEqual(t, took, wait*testFailbackAfter)
+		require.Less(t, took, wait*testFailbackAfter+slack)
+	}
+	require.Equal(t, 8, w.Promotions())
+	require.Empty(t, w.Violations())
+}
+
+// Rule: G-99.
+func TestFailbackNeverUndoesAPlannedSwitchover(t *testing.T) {
+	w, preferred := newFailbackGroup(failbackPlan(1))
+	leader := w.nodes[0]
+	leader.Command(nil, "SENTINEL", "FAILOVER", "m1", "COORDINATED")
+	w.Run(5 * time.Second)
+	for _, n := range w.nodes {
+		n.Crash()
+	}
+	w.nodes[1].Start()
+	w.nodes[2].Start()
+	w.Run(20 * testFailbackAfter)
+	require.False(t, preferred.IsMaster())
+	require.Contains(t, explanation(w.nodes[1]), "moved on purpose")
+
+	// The preferred server misses the next failover, which ends the hold also on the Sentinel that was down.
+	preferred.Crash()
+	w.Run(5 * time.Second)
+	w.Instance(w.namedMost("m1")).Crash()
+	w.Run(10 * time.Second)
+	leader.Start()
+	preferred.Start(false)
+	require.True(t, w.RunUntil(time.Minute, preferred.IsMaster))
+	require.Empty(t, w.Violations())
+}
+
+// Rule: G-99.
+func TestOperatorsLimitsHoldAFailback(t *testing.T) {
+	for reason, tc := range map[string]struct{ hold, release []string }{
+		"maintenance mode is on": {[]string{"MAINTENANCE", "m1", "ON", "3600"}, []string{"MAINTENANCE", "m1", "OFF"}},
+		"failover-limit":         {[]string{"SET", "m1", "gosentinel-failover-limit", "1", "1h"}, []string{"ACK", "m1"}},
+		"has not reported":       {[]string{"SET", "m1", "gosentinel-failback-after", "0"}, []string{"SET", "m1", "gosentinel-failback-after", "10s"}},
+	} {
+		w, preferred := newFailbackGroup(failbackPlan(1))
+		preferred.Crash()
+		w.Run(10 * time.Second)
+		preferred.Start(false)
+		w.RunUntil(time.Minute, preferred.Synced)
+		nodes := w.nodes
+		if reason == "has not reported" {
+			nodes = nodes[1:]
+		}
+		for _, n := range nodes {
+			n.Command(nil, append([]string{"SENTINEL"}, tc.hold...)...)
+		}
+		w.Run(10 * testFailbackAfter)
+		require.Equal(t, 1, w.Promotions(), reason)
+		require.Contains(t, explanation(w.nodes[0]), reason)
+		for _, n := range nodes {
+			n.Command(nil, append([]string{"SENTINEL"}, tc.release...)...)
+		}
+		require.True(t, w.RunUntil(time.Minute, preferred.IsMaster), reason)
+	}
+}
+
+// Rule: G-99.
+func TestUnknownPriorityIsReportedAndMovesNothing(t *testing.T) {
+	w, master := newFailbackGroup(failbackPlan(1))
+	master.Denied = []string{"CONFIG"}
+	w.insts[1].SetPriority(1)
+	for _, n := range w.nodes {
+		n.Crash()
+		n.Start()
+	}
+	w.Run(10 * testFailbackAfter)
+	require.Zero(t, w.Promotions())
+	require.Contains(t, explanation(w.nodes[0]), "replica-priority is unknown")
+	master.Denied = nil
+	require.True(t, w.RunUntil(time.Minute, w.insts[1].IsMaster))
+}
+
+// Rule: G-99.
+func TestFailbackSeeds(t *testing.T) {
+	for _, seed := range memberSeedList(tier.Includes(t, tier.SlowTier)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			p := smallPlan(seed, func(o *conf.Options) { o.FailbackAfter = 2 * time.Second })
+			p.Proxies, p.Strict = int(seed%2), true
+			w, preferred := newFailbackGroup(p)
+			(&faults{p: p, w: w, r: rng.New(seed)}).hurt(time.Minute)
+			requireSettled(t, p, w)
+			// The longest wait is 64 times failback-after.
+			require.True(t, w.RunUntil(3*time.Minute, preferred.IsMaster), explanation(w.nodes[0]))
+			requireSettled(t, p, w)
+		})
+	}
+}

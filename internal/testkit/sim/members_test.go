@@ -1,0 +1,243 @@
+package sim
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/conf"
+	"gosentinel/internal/base/rng"
+	"gosentinel/internal/testkit/tier"
+	"gosentinel/sentinel"
+)
+
+var memberSeeds = flag.Int("member-seeds", -1, "the number of runs of TestMemberSeeds and TestFailbackSeeds; -1 = a twentieth of -seeds, and at least 2")
+
+func memberSeedList(isSlowTier bool) (seeds []uint64) {
+	count := *memberSeeds
+	if count < 0 {
+		count = max(2, countSeeds(isSlowTier)/20)
+	}
+	for k := range count {
+		seeds = append(seeds, *seedFirst+uint64(k))
+	}
+	return seeds
+}
+
+// withOptions makes Sentinels whose configuration file sets further options.
+func withOptions(set func(*conf.Options)) MakeCore {
+	return func(now sentinel.Stamp, boot conf.State, seed uint64) (Core, error) {
+		for _, m := range boot.Masters {
+			set(&m.Options)
+		}
+		return realCore(now, boot, seed)
+	}
+}
+
+func smallPlan(seed uint64, set func(*conf.Options)) *Plan {
+	return &Plan{
+		Seed: seed, Sentinels: 3, Masters: 1, Replicas: 2, Quorum: 2, DownAfter: time.Second, Timeout: 6 * time.Second, Parallel: 1,
+		Options: Options{Seed: seed}, Core: withOptions(set),
+	}
+}
+
+const testForgetAfter = 10 * time.Second
+
+func expectThree(o *conf.Options) {
+	o.ExpectedSentinels, o.ExpectedReplicas, o.ForgetAfter = 3, 2, testForgetAfter
+}
+
+// addNewcomer starts a Sentinel with a new address and ID, which the proxies discover.
+func addNewcomer(p *Plan, w *World, number int) *Node {
+	at, options := w.namedMost("m1"), conf.DefaultOptions(p.Quorum)
+	options.DownAfter, options.FailoverTimeout = p.DownAfter, p.Timeout
+	master := &conf.Master{Name: "m1", Addr: conf.Endpoint{Host: at.IP, Port: at.Port}, Options: options}
+	n := w.AddSentinel(SentinelOptions{
+		Name: fmt.Sprint("new", number), Addr: Addr{fmt.Sprint("10.0.10.", number+1), conf.DefaultPort}, Make: p.Core,
+		Boot: conf.State{Port: conf.DefaultPort, MyID: w.hex40(), Masters: []*conf.Master{master}},
+	})
+	for _, proxy := range w.proxies {
+		proxy.sources = append(proxy.sources, &source{of: n})
+		proxy.dialSentinel(proxy.sources[len(proxy.sources)-1])
+	}
+	return n
+}
+
+// retire ends a Sentinel permanently.
+func retire(w *World, n *Node) {
+	w.HostDown(n.host.ip)
+	w.nodes = slices.DeleteFunc(w.nodes, func(other *Node) bool { return other == n })
+}
+
+func knowsExactly(w *World, nodes []*Node, replicas int) bool {
+	return !slices.ContainsFunc(nodes, func(n *Node) bool {
+		m := masterIn(n.Disk.saved, "m1")
+		return len(m.Sentinels) != len(nodes)-1 || len(m.Replicas) != replicas
+	})
+}
+
+func partition(w *World, left, right []string) {
+	for _, a := range left {
+		for _, b := range right {
+			w.Cut(a, b)
+			w.Cut(b, a)
+		}
+	}
+}
+
+// forgetPartitioned replaces the third Sentinel, which keeps running, and returns all four once the others have forgotten it.
+func forgetPartitioned(t *testing.T, p *Plan, w *World, forget func(a, c *Node)) (a, b, c, d *Node) {
+	w.Run(discovery)
+	a, b, c = w.nodes[0], w.nodes[1], w.nodes[2]
+	d = addNewcomer(p, w, 0)
+	partition(w, []string{c.host.ip}, (&faults{w: w}).hosts())
+	w.Heal(c.host.ip, c.host.ip)
+	w.Run(35 * time.Second)
+	forget(a, c)
+	require.True(t, w.RunUntil(time.Minute, func() bool { return knowsExactly(w, []*Node{a, b, d}, 2) }))
+	return a, b, c, d
+}
+
+// Only the count protects a group from a forgotten Sentinel that still runs.
+//
+// Rule: E-71, E-72.
+func TestForgottenSentinelFormsNoSecondMajority(t *testing.T) {
+	nothing := func(_, _ *Node) {}
+	for name, tc := range map[string]struct {
+		set     func(*conf.Options)
+		forget  func(a, c *Node)
+		masters int
+	}{
+		"count":  {expectThree, nothing, 1},
+		"list":   {func(o *conf.Options) { o.Peers = "10.0.9.1:26379,10.0.9.2:26379,10.0.10.1:26379" }, nothing, 2},
+		"forget": {func(*conf.Options) {}, func(a, c *Node) { a.Command(nil, "SENTINEL", "FORGET", "m1", "SENTINEL", c.ID()) }, 2},
+	} {
+		mostMasters := 0
+		for seed := range uint64(4) {
+			p := smallPlan(seed, tc.set)
+			w := p.Make()
+			a, b, c, d := forgetPartitioned(t, p, w, tc.forget)
+			first, second := w.insts[1], w.insts[2]
+			// The forgotten Sentinel reaches the first one only once the second side is gone, and so never meets its replacement.
+			partition(w, []string{a.host.ip, first.host.ip}, []string{b.host.ip, d.host.ip, second.host.ip})
+			w.insts[0].Crash()
+			for _, ip := range []string{a.host.ip, first.host.ip} {
+				w.Heal(c.host.ip, ip)
+				w.Heal(ip, c.host.ip)
+			}
+			w.Run(40 * time.Second)
+			require.True(t, second.IsMaster(), name)
+			mostMasters = max(mostMasters, 1+b2i(first.IsMaster()))
+			if tc.masters == 1 {
+				require.Empty(t, w.Violations())
+			}
+		}
+		require.Equal(t, tc.masters, mostMasters, name)
+	}
+}
+
+// Rule: E-73.
+func TestForgottenSentinelKeepsNoProxyWriting(t *testing.T) {
+	p := smallPlan(1, expectThree)
+	p.Proxies = 1
+	w := p.Make()
+	a, b, c, d := forgetPartitioned(t, p, w, func(_, _ *Node) {})
+	proxy, master := w.proxies[0], w.insts[0]
+	require.Less(t, w.now-proxy.ackedAt, time.Second)
+	side := []string{a.host.ip, proxy.host.ip, master.host.ip}
+	for _, ip := range side {
+		w.Heal(c.host.ip, ip)
+		w.Heal(ip, c.host.ip)
+	}
+	partition(w, side, []string{b.host.ip, d.host.ip, w.insts[1].host.ip, w.insts[2].host.ip})
+	w.Run(40 * time.Second)
+	require.True(t, w.insts[1].IsMaster() || w.insts[2].IsMaster())
+	require.Greater(t, w.now-proxy.ackedAt, 30*time.Second)
+	require.Empty(t, w.Violations())
+}
+
+// Rule: E-71, E-72.
+func TestNothingIsForgottenWithoutAReplacementOrInMaintenance(t *testing.T) {
+	p := smallPlan(1, expectThree)
+	w := p.Make()
+	w.Run(discovery)
+	a, b := w.nodes[0], w.nodes[1]
+	retire(w, w.nodes[2])
+	w.insts[2].Crash()
+	known := func(n *Node) string {
+		m := masterIn(n.Disk.saved, "m1")
+		return fmt.Sprint(len(m.Sentinels), len(m.Replicas))
+	}
+	w.Run(time.Minute)
+	require.Equal(t, "2 2", known(a))
+
+	a.Command(nil, "SENTINEL", "MAINTENANCE", "m1", "ON", "90")
+	addNewcomer(p, w, 0)
+	w.AddInstance(InstanceOptions{Addr: memberAddr(0, 3), Group: "m1", Master: memberAddr(0, 0)})
+	w.Run(time.Minute)
+	require.Equal(t, "3 3", known(b))
+	w.Run(time.Minute)
+	require.True(t, knowsExactly(w, w.nodes, 2))
+	require.Empty(t, w.Violations())
+}
+
+// commonFaults leave out the documented exceptions to the election guarantees: RESET, FORCE and lost votes.
+var commonFaults = []func(*faults) string{
+	(*faults).crashInstance, (*faults).crashMaster, (*faults).pauseMaster, (*faults).crashSentinel, (*faults).pauseSentinel,
+	(*faults).cutPair, (*faults).isolate, (*faults).split, (*faults).split, (*faults).breakLinks, (*faults).slowDisk,
+}
+
+// hurt injects faults for a while, and waits until each has been undone.
+func (f *faults) hurt(period time.Duration) {
+	for f.end = f.w.now + period; f.w.now < f.end; f.w.Run(f.r.Duration(4 * time.Second)) {
+		f.p.Faults = append(f.p.Faults, stampText(f.w.now)+" "+pick(f.r, commonFaults...)(f))
+	}
+	f.w.Run(30 * time.Second)
+}
+
+func requireSettled(t *testing.T, p *Plan, w *World) {
+	_, why := w.Settle(p.settleWithin())
+	report := Outcome{Plan: p, Violations: w.Violations()}.Report()
+	require.Empty(t, why, report)
+	require.Empty(t, w.Violations(), report)
+	require.Zero(t, w.LeaseExemptions(), report)
+}
+
+// Each round replaces a Sentinel that is partitioned for a while, and that runs until the round ends.
+//
+// Rule: E-71, E-72, E-73.
+func TestMemberSeeds(t *testing.T) {
+	for _, seed := range memberSeedList(tier.Includes(t, tier.SlowTier)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			p := smallPlan(seed, expectThree)
+			p.Proxies, p.Strict = int(seed%2), true
+			w := p.Make()
+			f := &faults{p: p, w: w, r: rng.New(seed)}
+			w.Run(discovery)
+			for round := range 2 {
+				old := f.node()
+				addNewcomer(p, w, round)
+				hosts := slices.DeleteFunc(f.hosts(), func(ip string) bool { return ip == old.host.ip })
+				partition(w, []string{old.host.ip}, hosts)
+				w.Run(f.r.Duration(4 * testForgetAfter))
+				for _, ip := range hosts {
+					if f.r.Chance(0.5) {
+						w.Heal(ip, old.host.ip)
+						w.Heal(old.host.ip, ip)
+					}
+				}
+				f.hurt(20 * time.Second)
+				requireSettled(t, p, w)
+				retire(w, old)
+				require.True(t, w.RunUntil(2*time.Minute, func() bool { return knowsExactly(w, w.nodes, 2) }), "round %d", round)
+			}
+			w.keepPassing()
+			requireSettled(t, p, w)
+		})
+	}
+}
