@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"gosentinel/internal/wire/syntax"
 )
 
 const (
@@ -63,14 +65,8 @@ func newResolver(rules map[string]string, log *slog.Logger) *resolver {
 
 // mapped applies the `map` rules to an announced address.
 func (r *resolver) mapped(addr string) string {
-	if to, ok := r.rules[addr]; ok {
-		return to
-	}
-	host, port, err := net.SplitHostPort(addr)
-	if to, ok := r.rules[host]; ok && err == nil {
-		return net.JoinHostPort(to, port)
-	}
-	return addr
+	to, _ := syntax.Mapped(r.rules, addr)
+	return to
 }
 
 // indirect reports whether an announced address could reach another server from the proxy than from

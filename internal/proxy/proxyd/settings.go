@@ -558,25 +558,13 @@ func setControl(s *Settings, words []string) string {
 
 // setMap takes two addresses, or two hosts to translate every port.
 func setMap(s *Settings, words []string) string {
-	const noPort = -1
-	var sides [2]string
-	var hasPort [2]bool
-	for i, word := range words {
-		a, err := syntax.ParseAddress(word, noPort)
-		switch {
-		case err != nil:
-			return err.Error()
-		case a.TLS || a.User+a.Password != "":
-			return "a mapped address cannot set TLS or credentials"
-		case a.Port == noPort:
-			sides[i] = a.Host
-		default:
-			sides[i], hasPort[i] = a.String(), true
-		}
-	}
-	if hasPort[0] != hasPort[1] {
+	if len(words) != 2 {
 		return "expected two <host>:<port> addresses, or two hosts"
 	}
-	s.Map[sides[0]] = sides[1]
+	from, to, err := syntax.ParseMapping(words[0], words[1])
+	if err != nil {
+		return err.Error()
+	}
+	s.Map[from] = to
 	return ""
 }
