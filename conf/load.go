@@ -156,6 +156,9 @@ func (l *loader) load(in Input) error {
 	if err := l.stateFile(); err != nil {
 		return err
 	}
+	if err := l.checkExternal(); err != nil {
+		return err
+	}
 	l.warnUnmatched(l.ownLines)
 	return l.readSecretFiles(l.cfg.State.SecretFiles)
 }

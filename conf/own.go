@@ -88,6 +88,8 @@ var ownSettings = map[string]ownSetting{
 		s.Drain = d
 		return ""
 	}),
+	ownExternalAddress:  {2, setExternalAddress},
+	ownExternalPort:     one(setExternalPort),
 	"hello-secret":      one(setHelloSecret),
 	"hello-auth":        oneOf(func(s *State) *string { return &s.HelloAuth }, AuthOff, AuthWatch, AuthRequire),
 	"history":           optionalFile(func(s *State) *string { return &s.History }, "yes", "no"),

@@ -72,6 +72,12 @@ type State struct {
 	Clusters []*Cluster // #gosentinel cluster: those that are watched
 
 	SecretFiles SecretFiles // they override the inline passwords and are never written
+
+	// ExternalPort serves discovery with translated addresses (K-2.29); 0 = none.
+	ExternalPort int
+	// ExternalAddresses maps an internal host:port, or host, to the external one. The keys are
+	// in lower case, with IP addresses in their canonical form.
+	ExternalAddresses map[string]string
 }
 
 // AllMasters are the masters, and those that stand for the shards of clusters.

@@ -76,6 +76,10 @@ func (s *startup) assemble() (*service, error) {
 	if p.endpoints, err = openEndpoints(s.set, s.tls, s.log); err != nil {
 		return nil, err
 	}
+	if err := p.openExternal(); err != nil {
+		closeEndpoints(p.endpoints)
+		return nil, err
+	}
 	return p, s.connect(p, table, users, maxClients)
 }
 
@@ -156,6 +160,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 	options.History = func(args [][]byte) resp.Value { return p.reports.command(args, server.Shows) }
 	options.Settings = func(args [][]byte) resp.Value { return p.node.settings(core, args) }
 	options.SaveUsers = s.conf.State.StateFile != "" && s.set.ACLFile == ""
+	options.External = s.conf.State.ExternalAddresses
 	options.MaxClients = maxClients
 	options.FileLimit = process.OpenFileLimit
 	options.ACLFile = s.absolute(s.set.ACLFile)

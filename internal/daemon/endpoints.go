@@ -64,6 +64,28 @@ func openEndpoints(set *conf.Settings, keys *tlsKeys, log *slog.Logger) (endpoin
 	return endpoints, abort{"Configured to not listen anywhere, exiting."}
 }
 
+// externalIndex marks the endpoint of external-port. INFO does not list it, so that the main port's replies stay the same.
+const externalIndex = -1
+
+// openExternal adds the endpoint of external-port, if that is set. It uses TLS whenever the
+// Sentinel has a TLS port, because clients outside the network need encryption most.
+//
+// Rule: K-2.29.
+func (p *service) openExternal() error {
+	port := p.conf.State.ExternalPort
+	if port == 0 {
+		return nil
+	}
+	d, err := openTCP(p.set, externalIndex, "external-port", port, p.log)
+	if p.set.TLS.Port != 0 {
+		for i, ln := range d.sockets {
+			d.sockets[i] = tls.NewListener(ln, p.tls.forClients())
+		}
+	}
+	p.endpoints = append(p.endpoints, d)
+	return err
+}
+
 // openTCP listens on a port at every address of `bind`. With an error the
 // sockets opened so far are in the endpoint.
 func openTCP(set *conf.Settings, index int, name string, port int, log *slog.Logger) (endpoint, error) {

@@ -91,8 +91,12 @@ func (p *service) open() {
 	process.BindToCPUs(p.set.CPUList, p.log)
 	process.SetOOMScore(p.set.OOMScoreAdj, p.set.OOMScoreAdjValues[0], p.log)
 	for _, d := range p.endpoints {
+		accept := p.server.Serve
+		if d.index == externalIndex {
+			accept = p.server.ServeExternal
+		}
 		for _, ln := range d.sockets {
-			go p.serve(ln)
+			go p.serve(ln, accept)
 		}
 	}
 	if p.doors != nil {
@@ -102,8 +106,8 @@ func (p *service) open() {
 }
 
 // serve lets clients in through one socket until the end.
-func (p *service) serve(ln net.Listener) {
-	if err := p.server.Serve(ln); err != nil {
+func (p *service) serve(ln net.Listener, accept func(net.Listener) error) {
+	if err := accept(ln); err != nil {
 		p.log.Warn("Stopped accepting clients on " + ln.Addr().String() + ": " + strerror.Text(err))
 	}
 }

@@ -45,7 +45,7 @@ func acceptReason(err error) string {
 // admit makes a client of conn, or refuses it and returns nil.
 //
 // Rule: K-6.1, C-75, C-77.
-func (s *Server) admit(conn net.Conn) *client {
+func (s *Server) admit(conn net.Conn, external bool) *client {
 	sock := conn
 	if t, ok := conn.(*tls.Conn); ok {
 		sock = t.NetConn()
@@ -56,6 +56,7 @@ func (s *Server) admit(conn net.Conn) *client {
 		return nil
 	}
 	c := newClient(s, conn, sock)
+	c.external = external
 	c.logAccepted()
 	s.usersMu.RLock() // until it is listed: whoever changes users sees it, or it sees the change
 	c.user.Store(loginOf(s.o.Users.User(acl.DefaultUser)))

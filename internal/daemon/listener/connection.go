@@ -32,6 +32,7 @@ type connection struct {
 	fd          int             // of sock
 	plain       bool            // without TLS: reads and writes need not wait
 	unix        bool
+	external    bool // it came through the external port
 	addr, laddr string
 	born        time.Duration // Server.uptime at accept
 

@@ -171,7 +171,7 @@ func (c *client) dispatch(args [][]byte) {
 	// Messages that arrive while a subscriber's command runs come after its reply.
 	holds := c.subs.count() > 0 || cmd.Flags&command.PubSub != 0 && cmd != c.s.cmds.publish
 	// A handler replies at once: what the loop owes comes before that, so it is waited for.
-	if h := c.s.handlers[cmd.ID]; h != nil {
+	if h := c.handlerOf(cmd); h != nil {
 		c.submitAndWait()
 		c.setLast(cmd)
 		if holds {

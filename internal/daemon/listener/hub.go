@@ -58,6 +58,9 @@ type event struct{ channel, payload string }
 type message struct {
 	value resp.Value
 	forms [2][]byte
+
+	translated   *message // see forExternal
+	isTranslated bool
 }
 
 // form gives the message as protocol proto has it.
@@ -215,7 +218,11 @@ func (h *hub) hear(channel string) map[string]*topic {
 
 func (h *hub) push(subs map[*client]struct{}, m *message) {
 	for c := range subs {
-		if c.push(m) {
+		shown := m
+		if c.external {
+			shown = m.forExternal(h.s.o.External)
+		}
+		if shown != nil && c.push(shown) {
 			h.dirty = append(h.dirty, c)
 		}
 	}

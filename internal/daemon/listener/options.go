@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"gosentinel/internal/rules/external"
 	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
@@ -73,6 +74,8 @@ type Options struct {
 	// CertificateUsers returns the user names in a verified client certificate, for tls-auth-clients-user.
 	// nil disables login by certificate. Any goroutine calls it.
 	CertificateUsers func(*x509.Certificate) []string
+	// External translates addresses for the clients of ServeExternal.
+	External external.Map
 
 	MaxClients       int           // 0: 10000
 	FileLimit        func() int    // how many descriptors there may be, 0 for not known; nil: not known

@@ -3,6 +3,7 @@ package listener
 import (
 	"time"
 
+	"gosentinel/internal/rules/external"
 	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/command"
 )
@@ -21,6 +22,9 @@ func (c *client) forbidden(cmd *command.Command, args [][]byte) string {
 	}
 	if !c.allowed(cmd, args) {
 		return c.denied(cmd, args)
+	}
+	if c.external && external.AccessTo(cmd.Canonical().FullName) == external.Refused {
+		return external.RefusedText(cmd.FullName)
 	}
 	if c.info.proto == 2 && c.subs.count() > 0 && !c.s.cmds.whileSubscribed(cmd) {
 		return command.SubscribedText(cmd)

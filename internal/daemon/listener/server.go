@@ -116,7 +116,9 @@ func (s *Server) uptime() time.Duration { return time.Since(s.born) }
 
 // Serve accepts clients from ln until Close. ln may be a TLS listener
 // (crypto/tls), or of a Unix socket. Serve returns nil after Close.
-func (s *Server) Serve(ln net.Listener) error {
+func (s *Server) Serve(ln net.Listener) error { return s.accept(ln, false) }
+
+func (s *Server) accept(ln net.Listener, external bool) error {
 	s.mu.Lock()
 	if s.closing.Load() {
 		s.mu.Unlock()
@@ -128,7 +130,7 @@ func (s *Server) Serve(ln net.Listener) error {
 		conn, err := ln.Accept()
 		switch {
 		case err == nil:
-			if c := s.admit(conn); c != nil {
+			if c := s.admit(conn, external); c != nil {
 				go c.run()
 			}
 		case s.closing.Load() || errors.Is(err, net.ErrClosed):

@@ -1,0 +1,216 @@
+package external
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/resp"
+)
+
+// Access is how the external port treats a command.
+type Access uint8
+
+// The zero Access refuses the command.
+const (
+	Refused    Access = iota
+	Unchanged         // its reply cannot contain an address
+	Translated        // its reply must pass through Map.Reply
+)
+
+// AccessTo returns the treatment of a command, given its canonical full name.
+//
+// Rule: K-2.29.
+func AccessTo(command string) Access {
+	switch command {
+	case "auth", "hello", "ping", "role", "subscribe", "psubscribe", "unsubscribe", "punsubscribe",
+		"client|setname", "client|getname", "client|setinfo", "client|id":
+		return Unchanged
+	case "info", "sentinel|get-master-addr-by-name", "sentinel|master", "sentinel|masters",
+		"sentinel|replicas", "sentinel|slaves", "sentinel|sentinels":
+		return Translated
+	}
+	return Refused
+}
+
+// RefusedText is the error for a command that is Refused.
+func RefusedText(command string) string {
+	return "ERR '" + command + "' is not available on the external port, which serves only discovery; use the Sentinel's main port"
+}
+
+const unmappedText = "ERR the master has no external address; SENTINEL FINDINGS on the main port names the external-address line to add"
+
+// Reply translates the main port's reply to a command that is Translated.
+//
+// Rule: K-2.29.
+func (m Map) Reply(command string, v resp.Value) resp.Value {
+	// The errors of these commands are fixed texts, such as that for an unknown master.
+	if v.Kind == resp.Error || v.Kind == resp.NullArray {
+		return v
+	}
+	switch command {
+	case "info":
+		return resp.Str(m.info(v.Str))
+	case "sentinel|get-master-addr-by-name":
+		return m.masterAddress(v)
+	case "sentinel|master":
+		row, ok := m.row(v, m.Server)
+		if !ok {
+			return resp.Err(unmappedText)
+		}
+		return row
+	case "sentinel|masters", "sentinel|replicas", "sentinel|slaves":
+		// An error for one unmapped master would hide the others from redis-py, which discovers with MASTERS.
+		return m.rows(v, m.Server)
+	case "sentinel|sentinels":
+		return m.rows(v, m.sentinel)
+	}
+	return resp.Err(RefusedText(command))
+}
+
+func (m Map) masterAddress(v resp.Value) resp.Value {
+	if len(v.Elems) != 2 {
+		return resp.Err(unmappedText)
+	}
+	host, port, ok := m.Server(v.Elems[0].Str, v.Elems[1].Str)
+	if !ok {
+		return resp.Err(unmappedText)
+	}
+	return resp.List(resp.Str(host), resp.Str(port))
+}
+
+type lookup func(host, port string) (externalHost, externalPort string, ok bool)
+
+func (m Map) rows(list resp.Value, find lookup) resp.Value {
+	var rows []resp.Value
+	for _, v := range list.Elems {
+		row, ok := m.row(v, find)
+		if ok {
+			rows = append(rows, row)
+		}
+	}
+	return resp.List(rows...)
+}
+
+// row translates the description of one instance, or returns false if the instance is unmapped.
+func (m Map) row(v resp.Value, find lookup) (resp.Value, bool) {
+	v = v.Unfold()
+	fields := reply.FieldsOf(v)
+	host, port, ok := find(fields["ip"], fields["port"])
+	if !ok {
+		return resp.Value{}, false
+	}
+	translated := reply.Fields{"ip": host, "port": port}
+	translated["master-host"], translated["master-port"], _ = m.Server(fields["master-host"], fields["master-port"])
+	switch {
+	case fields.Has("master"):
+		translated["name"] = fields["name"] // the operator chose it, and clients search for it
+	case fields.Has("sentinel") && fields["name"] == fields["runid"]:
+		translated["name"] = fields["runid"]
+	default:
+		translated["name"] = reply.Join(host, port)
+	}
+	var pairs []resp.Value
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		name := v.Elems[i]
+		text, isTranslated := translated[name.Str]
+		switch {
+		case isTranslated:
+			pairs = append(pairs, name, resp.Str(text))
+		case isPublicField(name.Str):
+			pairs = append(pairs, name, v.Elems[i+1])
+		}
+	}
+	return resp.Pairs(pairs...), true
+}
+
+// isPublicField lists the fields of Redis Sentinel that hold a number, an ID or a keyword.
+func isPublicField(name string) bool {
+	switch name {
+	case "runid", "flags", "link-pending-commands", "link-refcount", "failover-state", "last-ping-sent", "last-ok-ping-reply",
+		"last-ping-reply", "s-down-time", "o-down-time", "down-after-milliseconds", "info-refresh", "role-reported",
+		"role-reported-time", "config-epoch", "num-slaves", "num-other-sentinels", "quorum", "failover-timeout", "parallel-syncs",
+		"master-link-down-time", "master-link-status", "slave-priority", "slave-repl-offset", "replica-announced",
+		"last-hello-message", "voted-leader", "voted-leader-epoch":
+		return true
+	}
+	return false
+}
+
+// info keeps the lines by which clients recognize a Sentinel, and the mapped masters, which it renumbers.
+func (m Map) info(text string) string {
+	var lines, masters []string
+	for line := range strings.SplitSeq(text, "\r\n") {
+		name, value, _ := strings.Cut(line, ":")
+		switch name {
+		case "# Server", "redis_version", "redis_mode", "server_name", "server_mode", "valkey_version", "gosentinel_version",
+			"run_id", "uptime_in_seconds", "sentinel_tilt":
+			lines = append(lines, line)
+		case "# Sentinel":
+			if len(lines) > 0 {
+				lines = append(lines, "")
+			}
+			lines = append(lines, line)
+		default:
+			value, ok := m.infoMaster(value)
+			if ok && strings.HasPrefix(name, "master") {
+				masters = append(masters, "master"+strconv.Itoa(len(masters))+":"+value)
+			}
+		}
+	}
+	header := slices.Index(lines, "# Sentinel")
+	if header >= 0 {
+		lines = slices.Insert(lines, header+1, "sentinel_masters:"+strconv.Itoa(len(masters)))
+	}
+	return strings.Join(slices.Concat(lines, masters, []string{""}), "\r\n")
+}
+
+// infoMaster translates name=…,status=…,address=host:port,slaves=…,sentinels=…. It searches from
+// the end, because a master's name can contain the separators.
+func (m Map) infoMaster(value string) (string, bool) {
+	const key = ",address="
+	head, rest := cutLast(value, key)
+	address, counts, _ := strings.Cut(rest, ",")
+	host, port, ok := m.Server(cutLast(address, ":"))
+	if !ok {
+		return "", false
+	}
+	out := head + key + host + ":" + port // INFO writes IPv6 addresses without brackets
+	for field := range strings.SplitSeq(counts, ",") {
+		if strings.HasPrefix(field, "slaves=") || strings.HasPrefix(field, "sentinels=") {
+			out += "," + field
+		}
+	}
+	return out, true
+}
+
+// cutLast splits s around the last separator. Both results are empty if there is none.
+func cutLast(s, separator string) (before, after string) {
+	at := strings.LastIndex(s, separator)
+	if at < 0 {
+		return "", ""
+	}
+	return s[:at], s[at+len(separator):]
+}
+
+// Event translates a published message, or returns false if external clients must not receive it.
+// Only +switch-master is published, and only if the new master is mapped: clients connect to
+// whatever it names. They do not connect to the old address, so that may be unmapped.
+//
+// Rule: K-2.29.
+func (m Map) Event(channel, payload string) (string, bool) {
+	const addressWords = 4 // old host and port, new host and port
+	words := strings.Split(payload, " ")
+	if channel != "+switch-master" || len(words) <= addressWords {
+		return "", false
+	}
+	a := words[len(words)-addressWords:]
+	var ok bool
+	a[0], a[1], _ = m.Server(a[0], a[1])
+	a[2], a[3], ok = m.Server(a[2], a[3])
+	if !ok {
+		return "", false
+	}
+	return strings.Join(words, " "), true
+}
