@@ -82,6 +82,7 @@ const (
 	findingLostWrites
 	findingRewriteNeeded
 	findingMemberCount
+	findingUnmappedMaster
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -147,6 +148,7 @@ var findingKinds = [...]struct {
 	findingLoading:            {"master-loading", LevelWarning},
 	findingNeverReached:       {"never-reached", LevelWarning},
 	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
+	findingUnmappedMaster:     {"unmapped-master", LevelWarning},
 	findingStalledDisk:        {"stalled-disk", LevelWarning},
 
 	findingSyncBlocked:       {"sync-blocked", LevelWarning},
@@ -268,6 +270,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findOutdatedServers(m, add)
 	c.findMisplacedMaster(m, add)
 	c.findUnmatched(m, add)
+	c.findUnmappedMaster(m, add)
 	c.findSync(m, add)
 	c.findServerProblems(m, add)
 	c.findStalledDisks(m, add)
