@@ -4,6 +4,9 @@
 #   export REDISCLI_AUTH=$(openssl rand -hex 16)
 #   docker compose up --wait
 #   redis-cli -p 6380 SET greeting hello
+#
+# A Sentinel client on this machine uses 127.0.0.1:26381 to 26383 and the master name mymaster.
+# It then writes directly to the master, without the guarantees of synchronous mode.
 name: gosentinel
 
 x-common: &common
@@ -29,12 +32,12 @@ x-server: &server
     "--", redis-server, --appendonly, "yes", --repl-diskless-sync-delay, "1"]
 
 services:
-  server-1: {<<: *server, command: [--replica-announce-ip, server-1], volumes: ["server-1:/data"]}
-  server-2: {<<: *server, command: [--replica-announce-ip, server-2], volumes: ["server-2:/data"]}
-  server-3: {<<: *server, command: [--replica-announce-ip, server-3], volumes: ["server-3:/data"]}
-  sentinel-1: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-1], volumes: ["sentinel-1:/data"]}
-  sentinel-2: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-2], volumes: ["sentinel-2:/data"]}
-  sentinel-3: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-3], volumes: ["sentinel-3:/data"]}
+  server-1: {<<: *server, command: [--replica-announce-ip, server-1], volumes: ["server-1:/data"], ports: ["127.0.0.1:6381:6379"]}
+  server-2: {<<: *server, command: [--replica-announce-ip, server-2], volumes: ["server-2:/data"], ports: ["127.0.0.1:6382:6379"]}
+  server-3: {<<: *server, command: [--replica-announce-ip, server-3], volumes: ["server-3:/data"], ports: ["127.0.0.1:6383:6379"]}
+  sentinel-1: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-1], volumes: ["sentinel-1:/data"], ports: ["127.0.0.1:26381:26380"]}
+  sentinel-2: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-2], volumes: ["sentinel-2:/data"], ports: ["127.0.0.1:26382:26380"]}
+  sentinel-3: {<<: *sentinel, command: [--sentinel, announce-ip, sentinel-3], volumes: ["sentinel-3:/data"], ports: ["127.0.0.1:26383:26380"]}
   proxy:
     <<: *common
     ports: ["127.0.0.1:6380:6379"]
@@ -57,6 +60,13 @@ configs:
       #gosentinel sentinel-pass-file /run/secrets/password
       #gosentinel auth-pass-file mymaster /run/secrets/password
       #gosentinel http 16379
+      #gosentinel external-port 26380
+      #gosentinel external-address server-1:6379 127.0.0.1:6381
+      #gosentinel external-address server-2:6379 127.0.0.1:6382
+      #gosentinel external-address server-3:6379 127.0.0.1:6383
+      #gosentinel external-address sentinel-1:26379 127.0.0.1:26381
+      #gosentinel external-address sentinel-2:26379 127.0.0.1:26382
+      #gosentinel external-address sentinel-3:26379 127.0.0.1:26383
 
 secrets:
   password: {environment: REDISCLI_AUTH}

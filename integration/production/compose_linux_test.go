@@ -1,6 +1,7 @@
 package production
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // Each service's command runs as PID 1 on its own host. Docker itself is not involved.
@@ -24,8 +26,8 @@ func TestComposeCommands(t *testing.T) {
 	fixture.NeedsRedis(t)
 	var compose struct {
 		Services map[string]struct {
-			Entrypoint, Command []string
-			Healthcheck         struct{ Test []string }
+			Entrypoint, Command, Ports []string
+			Healthcheck                struct{ Test []string }
 		}
 		Configs map[string]struct{ Content string }
 	}
@@ -57,10 +59,43 @@ func TestComposeCommands(t *testing.T) {
 		argv := append(hosts[name].Wrapper(), service.Healthcheck.Test[1:]...)
 		fixture.Until(t, patience, func() error { return exec.Command(argv[0], argv[1:]...).Run() })
 	}
+	published := map[string]string{}
+	for name, service := range compose.Services {
+		for _, ports := range service.Ports {
+			at := strings.LastIndex(ports, ":")
+			published[ports[:at]] = hosts[name].IP + ports[at:]
+		}
+	}
+	discoverFromHost(t, published)
 	check := []string{"check-write", "-u", "redis://" + hosts["proxy"].IP}
 	out, err := exec.Command(bed.Programs.Ours, check...).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "NOAUTH")
 	processes["server-1"].Kill()
 	fixture.Until(t, patience, func() error { return exec.Command(bed.Programs.Ours, append(check, "-a", "secret")...).Run() })
+}
+
+// discoverFromHost checks that a client on the developer's machine discovers only published ports,
+// and the right ones. published maps each of them to the container's address.
+func discoverFromHost(t *testing.T, published map[string]string) {
+	fixture.Until(t, patience, func() error {
+		for list, role := range map[string]string{"REPLICAS": "slave", "SENTINELS": "sentinel"} {
+			v, err := testbed.Do(published["127.0.0.1:26381"], "secret", "SENTINEL", list, "mymaster")
+			if err != nil || len(v.Elems) != 2 {
+				return fmt.Errorf("SENTINEL %s lists %d: %v", list, len(v.Elems), err)
+			}
+			for _, row := range v.Elems {
+				got, err := testbed.Do(published[reply.FieldsOf(row).Address()], "secret", "ROLE")
+				if err != nil || got.Elems[0].Str != role {
+					return fmt.Errorf("the role of %v is %v: %v", row, got, err)
+				}
+			}
+		}
+		v, err := testbed.Do(published["127.0.0.1:26381"], "secret", "SENTINEL", "MASTER", "mymaster")
+		if err != nil {
+			return err
+		}
+		_, err = testbed.Do(published[reply.FieldsOf(v).Address()], "secret", "SET", "greeting", "hello")
+		return err
+	})
 }
