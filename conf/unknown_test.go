@@ -120,7 +120,7 @@ func TestNearMissOfAnOwnSecuritySettingIsFatal(t *testing.T) {
 			require.Error(t, err, "%s without letter %d", name, i)
 		}
 	}
-	for _, name := range []string{"later", "histroy", "max-lga", "failback-after", "expected-sentinels"} {
+	for _, name := range []string{"later", "histroy", "max-lga", "failback-before", "expected-proxies"} {
 		_, err := load(ownPrefix + " " + name + " x\n")
 		require.NoError(t, err, name)
 	}

@@ -2,7 +2,9 @@ package manual
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -129,5 +131,36 @@ func TestMasterFailsBackAfterAFailureOnly(t *testing.T) {
 			})
 			awaitMaster(true)
 		})
+	}
+}
+
+// Rule: E-72, G-99.
+func TestRedisSentinelAndThePreviousReleaseKeepTheNewSettings(t *testing.T) {
+	t.Parallel()
+	lines := slices.Concat(recipeLines(t, "Forget replaced members automatically", "", ""), recipeLines(t, "Fail back to the preferred server", "", ""))
+	bed := fixture.Bed(t)
+	c, err := bed.Cluster(testbed.ClusterOptions{Name: recipeMaster, Kinds: []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Original}, Lines: lines})
+	t.Cleanup(c.Events.Close)
+	require.NoError(t, err)
+	first := c.Sentinels[0]
+	awaitReply(t, first, "Redis Sentinel forgets nothing", "SENTINEL", "FINDINGS", recipeMaster)
+	fixture.Until(t, recipePatience, func() error {
+		_, err := first.Do("SENTINEL", "FAILOVER", recipeMaster, "COORDINATED")
+		return err
+	})
+	_, err = c.Agree(c.Redis[0], recipePatience)
+	require.NoError(t, err)
+
+	for _, program := range []string{fixture.Released(t, "09980386"), bed.Programs.Original} {
+		require.True(t, first.Stop(recipePatience))
+		first.Program = program
+		require.NoError(t, first.Up())
+		_, err = first.Do("SENTINEL", "FLUSHCONFIG")
+		require.NoError(t, err)
+		text, err := os.ReadFile(first.Conf)
+		require.NoError(t, err)
+		for _, name := range []string{"expected-sentinels", "expected-replicas", "forget-after", "failback-after", "failback-hold"} {
+			require.Contains(t, string(text), "#gosentinel "+name+" "+recipeMaster, program)
+		}
 	}
 }
