@@ -306,7 +306,7 @@ loglevel NOTHING
 				Quorum: 2, DownAfter: 5_000_000 * time.Second, FailoverTimeout: DefaultFailoverTimeout,
 				ParallelSyncs: -1, NotificationScript: "/bin/true", AuthUser: &empty,
 				RebootDownAfter: 10 * time.Millisecond, Renames: []Rename{{"CONFIG", ""}}, AdoptHandover: true, GuardForeign: true,
-				LostMaster: "auto", ForeignReplica: "last", ClusterFailover: "rescue", ClusterTakeover: "safe", ClusterRoles: "keep",
+				LostMaster: "auto", ForeignReplica: "last", ClusterFailover: "rescue", ClusterTakeover: "safe", ClusterRoles: "keep", ForgetAfter: 5 * time.Minute,
 			},
 			ConfigEpoch: 9, LeaderEpoch: 8, HasLeaderEpoch: true,
 			Replicas:  []Endpoint{{"10.0.0.2", 6379}},

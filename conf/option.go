@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gosentinel/internal/rules/roster"
 	"gosentinel/internal/rules/syncrep"
 )
 
@@ -59,7 +60,7 @@ type Options struct {
 
 	ExpectedSentinels int           // including this one (E-71); 0 = off
 	ExpectedReplicas  int           // 0 = off
-	ForgetAfter       time.Duration // for a member that has been replaced (E-72); 0 = the default
+	ForgetAfter       time.Duration // for a member that has been replaced (E-72); default 5 min
 	FailbackAfter     time.Duration // 0 = off (G-99)
 	FailbackHold      string        // the epoch of the planned switchover to this master, which the Sentinel maintains; "" = none
 }
@@ -69,7 +70,7 @@ const SyncReplicasOption = "gosentinel-sync-replicas"
 
 // defaults are those of C-52 and behaviour.md section 2.
 var defaults = Options{DownAfter: DefaultDownAfter, FailoverTimeout: DefaultFailoverTimeout, ParallelSyncs: DefaultParallelSyncs, AdoptHandover: true, GuardForeign: true,
-	LostMaster: LostMasterAuto, ForeignReplica: "last", ClusterFailover: "rescue", ClusterTakeover: "safe", ClusterRoles: "keep"}
+	ForgetAfter: roster.DefaultForgetAfter, LostMaster: LostMasterAuto, ForeignReplica: "last", ClusterFailover: "rescue", ClusterTakeover: "safe", ClusterRoles: "keep"}
 
 // DefaultOptions are those of a master of which only the quorum is known.
 func DefaultOptions(quorum int) Options {
@@ -184,8 +185,8 @@ var options = []Option{
 		field: addressListField{func(o *Options) *AddressList { return &o.Peers }, 26379}},
 	{Name: "gosentinel-expected-sentinels", Values: 1, Of: OfMasters, field: count(func(o *Options) *int { return &o.ExpectedSentinels }, maxDeclared)},
 	{Name: "gosentinel-expected-replicas", Values: 1, Of: OfMasters, field: count(func(o *Options) *int { return &o.ExpectedReplicas }, maxDeclared)},
-	{Name: "gosentinel-forget-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.ForgetAfter })},
-	{Name: "gosentinel-failback-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.FailbackAfter })},
+	{Name: "gosentinel-forget-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.ForgetAfter }, roster.DefaultForgetAfter)},
+	{Name: "gosentinel-failback-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.FailbackAfter }, 0)},
 	{Name: failbackHoldOption, Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.FailbackHold }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,

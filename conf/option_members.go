@@ -8,12 +8,12 @@ import (
 
 const failbackHoldOption = ownOption + "failback-hold"
 
-// period is 0 for the default, or a time from a second to maxWait.
-func period(a at[time.Duration]) field {
+// period is a time from a second to maxWait, or 0 for the default.
+func period(a at[time.Duration], byDefault time.Duration) field {
 	return quantity[time.Duration]{number[time.Duration]{at: a, unit: time.Millisecond}, func(s string) (time.Duration, error) {
 		d, err := syntax.Duration(s, time.Millisecond)
 		if err == nil && d == 0 {
-			return 0, nil
+			return byDefault, nil
 		}
 		return syntax.Millis(s, time.Second, maxWait)
 	}}
@@ -31,7 +31,7 @@ func (o *Options) Conflict() string {
 
 func (r *reviewer) forgetAfter() {
 	for _, s := range r.subjects() {
-		if s.ForgetAfter > 0 && s.ExpectedSentinels == 0 && s.ExpectedReplicas == 0 {
+		if s.ForgetAfter != defaults.ForgetAfter && s.ExpectedSentinels == 0 && s.ExpectedReplicas == 0 {
 			at, value := r.option(s, ownOption+"forget-after")
 			r.warn(at, value, codeNoEffect, "set expected-sentinels or expected-replicas", "forget-after has no effect without a count")
 		}

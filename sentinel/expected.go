@@ -36,6 +36,7 @@ func (m *master) expectedSentinels() int {
 	return m.options.ExpectedSentinels
 }
 
+// forgetAfter allows for options that an embedding program has not derived from conf.DefaultOptions.
 func (m *master) forgetAfter() time.Duration {
 	return cmp.Or(m.options.ForgetAfter, roster.DefaultForgetAfter)
 }

@@ -185,6 +185,32 @@ func TestNothingIsForgottenWithoutAReplacementOrInMaintenance(t *testing.T) {
 	require.Empty(t, w.Violations())
 }
 
+// Rule: E-71.
+func TestCountOutlastsAResetAndReportsAnExtraSentinel(t *testing.T) {
+	p := smallPlan(1, expectThree)
+	p.Quorum = 1
+	w := p.Make()
+	w.Run(discovery)
+	lone := w.nodes[0]
+	partition(w, []string{lone.host.ip}, []string{w.nodes[1].host.ip, w.nodes[2].host.ip})
+	for _, i := range w.insts {
+		partition(w, []string{i.host.ip}, []string{w.nodes[1].host.ip, w.nodes[2].host.ip})
+	}
+	var findings string
+	w.OnEvent = func(r Record) { findings += r.Event.Line() + "\n" }
+	lone.Command(nil, "SENTINEL", "RESET", "m1")
+	w.Run(30 * time.Second)
+	w.insts[0].Crash()
+	w.Run(30 * time.Second)
+	require.Zero(t, w.Promotions())
+	require.Contains(t, findings, "expected-sentinels is 3, but this Sentinel knows only 1")
+
+	w.HealFaults()
+	addNewcomer(p, w, 0)
+	w.Run(time.Minute)
+	require.Contains(t, findings, "expected-sentinels is 3, but 4 Sentinels are running")
+}
+
 // commonFaults leave out the documented exceptions to the election guarantees: RESET, FORCE and lost votes.
 var commonFaults = []func(*faults) string{
 	(*faults).crashInstance, (*faults).crashMaster, (*faults).pauseMaster, (*faults).crashSentinel, (*faults).pauseSentinel,
