@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
 )
 
@@ -111,7 +112,9 @@ func (s *supervisor) repairAppendOnly(ctx context.Context) {
 
 func (s *supervisor) rewriteIfNeeded(ctx context.Context, info reply.Fields) {
 	r, files := &s.rewriter, s.data.files
-	if info["aof_enabled"] != "1" || !r.findDamage(files, info) {
+	// A server whose rewrite after a full sync has failed appends to no file, and retries only after minutes.
+	hasFailedRewrite := info["aof_last_bgrewrite_status"] == "err"
+	if info["aof_enabled"] != "1" || (!r.findDamage(files, info) && !hasFailedRewrite) {
 		r.attempts, r.refusal = 0, nil
 		if r.problem.Swap(nil) != nil {
 			s.Log.Info("the server no longer uses the append-only file to which a write had failed")
@@ -119,6 +122,9 @@ func (s *supervisor) rewriteIfNeeded(ctx context.Context, info reply.Fields) {
 		return
 	}
 	size, _ := files.appendOnlySize() // findDamage has just listed the files
+	if hasFailedRewrite {
+		size = dataMemory(info) // the files may be those of other data
+	}
 	f := membership.FailedWrite{
 		IsFailing: isWriteFailing(info), Free: files.freeSpace(), Memory: dataMemory(info), FileSize: size,
 		Attempts: r.attempts, Idle: time.Since(r.busyAt),
@@ -133,11 +139,11 @@ func (s *supervisor) rewriteIfNeeded(ctx context.Context, info reply.Fields) {
 	}
 	dir, _ := filepath.Abs(filepath.Dir(files.snapshot))
 	const megabyte = 1_000_000
-	text := fmt.Sprintf("has failed to write its append-only file, and may not be able to restart from it. "+
-		"Keep it running and free disk space: its supervisor rewrites the file once %s has %d MB free", dir, f.Room()/megabyte+1)
-	if r.refusal != nil {
-		text += ". The last attempt failed: " + withoutArguments(r.refusal)
+	advice := fmt.Sprintf("Keep it running and free disk space: its supervisor rewrites the file once %s has %d MB free", dir, f.Room()/megabyte+1)
+	if survey.Code(r.refusal) == "ERR" {
+		advice = "It rejects BGREWRITEAOF (" + withoutArguments(r.refusal) + "). Restart its service, which replaces the file with a snapshot"
 	}
+	text := "has failed to write its append-only file, and may not be able to restart from it. " + advice
 	if r.problem.Swap(&text) == nil {
 		s.Log.Error("the server " + text)
 	}

@@ -45,8 +45,8 @@ func TestFailedWriteIsAFindingUntilTheFileIsRewritten(t *testing.T) {
 		{writeFails + " aof_enabled:0", 0, "^$"},
 		{writeFails, 0, "may not be able to restart.* has 2 MB free$"},
 		{"aof_rewrite_in_progress:1", 0, "may not be able to restart"},
-		{"", 1, "last attempt failed: ERR Can't"},
-		{"", 1, "last attempt failed"},
+		{"", 1, "rejects BGREWRITEAOF .ERR Can't.*Restart its service"},
+		{"", 1, "rejects BGREWRITEAOF"},
 	} {
 		rewrites, finding := h.checkFile(step.info)
 		require.Equal(t, step.rewrites, rewrites, step.info)
@@ -74,6 +74,21 @@ func TestGapShowsAFailureThatNoPollHasSeen(t *testing.T) {
 	h.write(incrementFile, withGap)
 	rewrites, _ = h.checkFile("")
 	require.Equal(t, 1, rewrites)
+}
+
+// Rule: M-29.
+func TestFailedRewriteIsRepeatedOnceTheDataFits(t *testing.T) {
+	const failed = "aof_last_bgrewrite_status:err"
+	h := newHost(t)
+	h.writeAppendOnly()
+	h.start(withAOF)
+	rewrites, finding := h.checkFile(failed + " used_memory:1000000000000000000")
+	require.Zero(t, rewrites)
+	require.NotEmpty(t, finding)
+	rewrites, _ = h.checkFile(failed)
+	require.Equal(t, 1, rewrites)
+	_, finding = h.checkFile("")
+	require.Empty(t, finding)
 }
 
 // Rule: M-16, M-29.
