@@ -100,8 +100,8 @@ func (c *Core) selfLocked(m *master) bool {
 	switch f := &m.failover; {
 	case f.state == stateNone || f.state >= stateReconfSlaves || m.ballot.Epoch != f.epoch:
 		return false
-	case f.state == stateWaitStart && f.want.stalledDisk:
-		return false // its rival wants the same, and may need this vote because the third disk has stalled (SY-25)
+	case f.state == stateWaitStart && f.want.isOwn():
+		return false // its rival wants the same, and may need this vote (SY-25, G-99)
 	case f.state == stateWaitStart:
 		return !c.disk.sick && !c.tilt // else it begins nothing by its vote, and keeps it from nobody
 	default:

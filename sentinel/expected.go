@@ -194,7 +194,8 @@ func (c *Core) sentinelCountProblems(m *master) (problems []string) {
 	case c.usable(m) > m.options.ExpectedSentinels:
 		problems = append(problems, setting+", but "+itoa(c.usable(m))+" Sentinels are running. Stop the replaced ones, or raise the setting")
 	case m.knownVoters() < m.options.ExpectedSentinels:
-		problems = append(problems, setting+", but this Sentinel knows only "+itoa(m.knownVoters())+". Start the others, or lower the setting")
+		problems = append(problems, setting+", but this Sentinel knows only "+itoa(m.knownVoters())+
+			". Failovers and writes through a proxy need a majority of the expected ones. Start the others, or lower the setting")
 	}
 	if slices.ContainsFunc(m.peers, func(p *peer) bool { return !p.sdown && p.roster.IsDenied }) {
 		problems = append(problems, "No Sentinel is forgotten, because a peer denies SENTINEL SENTINELS. Give the peers' user +sentinel|sentinels")

@@ -69,13 +69,23 @@ func (c *Core) stepFailback(m *master) {
 		return
 	}
 	if s.turnAt == 0 {
-		s.turnAt = now + time.Duration(c.switchoverRank(m))*failbackTurn
+		s.turnAt = now + time.Duration(c.failbackRank(m))*failbackTurn
 	}
 	if now < s.turnAt || len(c.preparations) >= preparationMost {
 		return
 	}
 	s.turnAt = now + failbackRetry
 	c.prepare(m, 0, failoverRequest{coordinated: true, failback: true, to: target.addr})
+}
+
+// failbackRank orders the Sentinels by ID.
+func (c *Core) failbackRank(m *master) (rank int) {
+	for _, p := range m.peers {
+		if p.runID < c.myID && !p.sdown && !p.mute() {
+			rank++
+		}
+	}
+	return rank
 }
 
 func (c *Core) trackReadiness(r *replica) {
@@ -248,8 +258,10 @@ func (e explainer) failback() []Reason {
 		r.Text = fmt.Sprintf("no failback to %s, because %s", target.name, obstacle)
 	case m.failback.refusal != "":
 		r.Text = fmt.Sprintf("no failback to %s, because a coordinated failover is not possible: %s", target.name, m.failback.refusal)
+	case wait <= 0:
+		r.Text = "failback to " + target.name + " is due now"
 	default:
-		r.Text = fmt.Sprintf("failback to %s in %s, if it stays in sync", target.name, Lasting(max(wait, 0)))
+		r.Text = fmt.Sprintf("failback to %s in %s, if it stays in sync", target.name, Lasting(wait))
 	}
 	if m.failback.attempts > 0 {
 		r.Text += "; earlier failbacks have extended the wait"

@@ -44,7 +44,7 @@ func (c *Core) stepDiskSwitchover(m *master) {
 		return
 	}
 	if s.nextAt == 0 {
-		s.nextAt = c.now.Mono + time.Duration(c.switchoverRank(m))*diskSwitchoverTurn
+		s.nextAt = c.now.Mono + time.Duration(c.diskSwitchoverRank(m))*diskSwitchoverTurn
 	}
 	if c.now.Mono < s.nextAt || len(c.preparations) >= preparationMost {
 		return
@@ -82,8 +82,8 @@ func (c *Core) votersWithoutStalledDisks(m *master) int {
 	return voters
 }
 
-// switchoverRank orders the Sentinels by ID, except that those on the master's host come last.
-func (c *Core) switchoverRank(m *master) (rank int) {
+// diskSwitchoverRank orders the Sentinels by ID, except that those on the master's host come last.
+func (c *Core) diskSwitchoverRank(m *master) (rank int) {
 	if m.addr.hasIP(c.announcedHost()) || c.ownIPs[m.addr.IP] {
 		rank = m.voters()
 	}

@@ -105,8 +105,10 @@ func (c *Core) leaseCommand(in Request) {
 func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duration) resp.Value {
 	granted, why := c.grantLease(m, holder, serial, ask)
 	at := m.current()
+	// A Sentinel that grants nothing must not raise the proxy's requirement, in case its count is a typo.
+	voters := cmp.Or(c.leaseVoters(m), m.knownVoters())
 	row := resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
-		resp.Int(ms(granted)), resp.Int(int64(cmp.Or(c.leaseVoters(m), m.voters()))), resp.Str(why))
+		resp.Int(ms(granted)), resp.Int(int64(voters)), resp.Str(why))
 	if m.wantsSync() && !m.refusesHolder(holder) {
 		row.Elems = append(row.Elems, c.syncLeaseFields(m, why)...)
 	}
@@ -158,8 +160,8 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 // Rule: P-21, P-27.
 func (c *Core) whyNoLease(m *master, l *leases) string {
 	switch {
-	// Who has not met the others does not know how many leases it takes.
-	case c.now.Mono < c.discoveryEnd(m), l.of != m && c.now.Mono < l.until:
+	// Without a count, a Sentinel that has not met the others does not know how many leases a proxy needs.
+	case c.now.Mono < c.discoveryEnd(m) && m.expectedSentinels() == 0, l.of != m && c.now.Mono < l.until:
 		return "young"
 	// Nor who knows fewer than an election takes: it has forgotten them, or they it.
 	case m.voters() < m.options.Quorum, c.leaseVoters(m) == 0:

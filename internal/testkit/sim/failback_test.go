@@ -119,6 +119,26 @@ func TestOperatorsLimitsHoldAFailback(t *testing.T) {
 	}
 }
 
+// Sentinels that have restarted together see the preferred server in sync at the same moment.
+//
+// Rule: G-99.
+func TestSentinelsOnOneHostTakeTurns(t *testing.T) {
+	p := failbackPlan(1)
+	p.Sentinels = 0
+	w, preferred := newFailbackGroup(p)
+	for k := range 3 {
+		options := conf.DefaultOptions(2)
+		master := &conf.Master{Name: "m1", Addr: conf.Endpoint{Host: preferred.addr.IP, Port: preferred.addr.Port}, Options: options}
+		boot := conf.State{Port: conf.DefaultPort + k, MyID: w.hex40(), Masters: []*conf.Master{master}}
+		w.AddSentinel(SentinelOptions{Name: fmt.Sprint("s", k), Addr: Addr{preferred.addr.IP, boot.Port}, Boot: boot, Make: p.Core})
+	}
+	w.insts[1].SetPriority(1)
+	attempts := 0
+	w.OnEvent = func(r Record) { attempts += b2i(r.Event.Name == "+try-failover") }
+	require.True(t, w.RunUntil(time.Minute, w.insts[1].IsMaster))
+	require.Equal(t, 1, attempts)
+}
+
 // Rule: G-99.
 func TestUnknownPriorityIsReportedAndMovesNothing(t *testing.T) {
 	w, master := newFailbackGroup(failbackPlan(1))

@@ -211,6 +211,26 @@ func TestCountOutlastsAResetAndReportsAnExtraSentinel(t *testing.T) {
 	require.Contains(t, findings, "expected-sentinels is 3, but 4 Sentinels are running")
 }
 
+// Rule: E-73.
+func TestProxyKeepsWritingThroughAReplacementAndATypo(t *testing.T) {
+	p := smallPlan(1, expectThree)
+	p.Proxies, p.DownAfter = 1, 30*time.Second
+	w := p.Make()
+	w.Run(discovery)
+	longestPause := func() (longest time.Duration) {
+		w.RunUntil(time.Minute, func() bool {
+			longest = max(longest, w.now-w.proxies[0].ackedAt)
+			return false
+		})
+		return longest
+	}
+	retire(w, w.nodes[2])
+	newcomer := addNewcomer(p, w, 0)
+	require.Less(t, longestPause(), time.Second)
+	newcomer.Command(nil, "SENTINEL", "SET", "m1", "gosentinel-expected-sentinels", "7")
+	require.Less(t, longestPause(), time.Second)
+}
+
 // commonFaults leave out the documented exceptions to the election guarantees: RESET, FORCE and lost votes.
 var commonFaults = []func(*faults) string{
 	(*faults).crashInstance, (*faults).crashMaster, (*faults).pauseMaster, (*faults).crashSentinel, (*faults).pauseSentinel,
