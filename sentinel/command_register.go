@@ -109,7 +109,7 @@ func (c *Core) register(m *master, addr hostAddr, runID string) (membership.Role
 		i.process.supervised = true
 	}
 	// A supervisor polls quickly while its server starts or stops, which is when INFO changes.
-	if i.connected() && !i.infoBusy && c.now.Mono-i.infoAsked >= registerPoll {
+	if i.connected() && !i.infoPoll.isAwaited && c.now.Mono-i.infoAsked >= registerPoll {
 		c.askAnew(i)
 	}
 	reason := c.whyPending(i, runID)

@@ -40,8 +40,8 @@ func (c *Core) protect(m *master, d *decision) {
 func (c *Core) detach(i *instance, level Level, purpose string) {
 	c.logLine(level, fmt.Sprintf("Detaching %s from replication until the failover is decided, so that %s", i.describe(c), purpose))
 	c.sendNow(&i.link.cmd, pending{is: sendRest, inst: i}, replication.Detach(i.of.rename))
-	i.detachedAt, i.infoBusy = max(c.now.Mono, 1), false
-	c.askAnew(i)
+	i.detachedAt = max(c.now.Mono, 1)
+	c.askAfterCommand(i)
 }
 
 // mayBePromoting reports whether this Sentinel, or a leader that has its vote, may be promoting a server.

@@ -83,7 +83,7 @@ func (c *Core) masterWentDown(m *master) {
 	c.snapshotFollowers(m)
 	c.recallReplicas(m)
 	for _, r := range m.replicas {
-		r.infoNow = true
+		r.infoPoll.request()
 		c.touch(&r.instance)
 	}
 }

@@ -72,7 +72,9 @@ func (c *Core) age(d time.Duration) {
 		m.eachInstance(func(i *instance) {
 			c.watchPublish(i.link)
 			back(&i.infoAt)
-			i.infoNow = i.infoNow || i.kind != kindPeer && (m.sdown || m.failover.state != stateNone)
+			if i.kind != kindPeer && (m.sdown || m.failover.state != stateNone) {
+				i.infoPoll.request()
+			}
 			c.touch(i)
 		})
 		for _, p := range m.peers {

@@ -65,7 +65,7 @@ func (c *Core) postponed(m *master) {
 	}
 	f.startedAt = c.now.Mono
 	for _, r := range m.replicas {
-		r.infoNow = true
+		r.infoPoll.request()
 	}
 }
 

@@ -179,10 +179,14 @@ func (c *Core) elected(m *master) {
 	for _, r := range m.replicas {
 		// INFO since our SDOWN is fresh enough for an ordinary choice (E-50). In these cases a role
 		// decides, and that has to be newer than the election (E-54, E-80 to E-82).
-		r.infoNow = r.infoNow || !f.kind.promotes() || f.kind.adopts() || r.isNode() || c.mayHaveBeenPromoted(m) || m.role == replication.Replica || m.synchronous()
+		if !f.kind.promotes() || f.kind.adopts() || r.isNode() || c.mayHaveBeenPromoted(m) || m.role == replication.Replica || m.synchronous() {
+			r.infoPoll.request()
+		}
 		c.touch(&r.instance)
 	}
-	m.infoNow = m.infoNow || !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || c.needsCatchUp(m) || m.synchronous()
+	if !f.kind.promotes() || f.kind.adopts() || m.role == replication.Replica || c.needsCatchUp(m) || m.synchronous() {
+		m.infoPoll.request()
+	}
 	c.touch(&m.instance)
 	c.touch(&m.node)
 }
@@ -370,7 +374,8 @@ func (c *Core) sendNoOne(m *master) {
 	r.promotionSent = sentPromotion{at: c.now.Mono, on: r.link.cmd.id, runID: r.runID}
 	// An INFO that is under way was asked for before the order, and proves nothing: one behind it
 	// does.
-	r.infoBusy, r.infoNow = false, true
+	r.infoPoll.stopWaiting()
+	r.infoPoll.request()
 	c.touch(&r.instance)
 	c.enter(m, stateWaitPromotion)
 	c.event(eventFailoverStateWaitPromotion, &r.instance, "")

@@ -70,8 +70,7 @@ func (c *Core) askToHandOver(m *master) {
 	f.handing.since = c.now.Mono
 	c.pauseWriters(m, pending{is: sendFailover, inst: &m.instance})
 	f.handing.ackLink = c.callAside(&r.instance, r.addr, "-ack", Dial{Timeout: f.want.timeout + handoverMargin, Mute: true})
-	m.infoBusy = false
-	c.askAnew(&m.instance)
+	c.askAfterCommand(&m.instance)
 }
 
 // sendFailover has m hand over to the chosen replica in the time that is left.
@@ -98,8 +97,7 @@ func (c *Core) askMaster(m *master, step handoverStep, cmd ...string) {
 	f.handing.step, f.handing.accepted, f.handing.target = step, false, replication.Position{}
 	f.sentAt = c.now.Mono
 	c.sendNow(&m.link.cmd, pending{is: sendFailover, inst: &m.instance}, cmd)
-	m.infoBusy = false
-	c.askAnew(&m.instance)
+	c.askAfterCommand(&m.instance)
 	c.askAnew(&f.promoted.instance)
 }
 
@@ -298,7 +296,6 @@ func (c *Core) abortFailover(m *master) {
 	m.abortedAt = c.now.Mono
 	if m.link.cmd.state != connClosed {
 		c.sendNow(&m.link.cmd, pending{}, []string{m.rename("FAILOVER"), "ABORT"})
-		m.infoBusy = false
-		c.askAnew(&m.instance)
+		c.askAfterCommand(&m.instance)
 	}
 }

@@ -35,14 +35,14 @@ func (c *Core) startRequested(m *master, want failoverRequest) {
 	kind := byHand
 	if want.coordinated {
 		kind = coordinated
-		m.infoNow = true
+		m.infoPoll.request()
 		c.touch(&m.instance)
 	}
 	c.start(m, kind)
 	m.failover.want = want
 	// They have been touched by the start, and are asked in this step.
 	for _, r := range m.replicas {
-		r.infoNow = true
+		r.infoPoll.request()
 	}
 }
 

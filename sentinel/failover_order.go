@@ -98,8 +98,7 @@ func (c *Core) resendAlone(i *instance, o order) {
 	}
 	c.sendNow(&i.link.cmd, pending{is: sendOrder, inst: i, order: &o}, replication.Alone(c.commands(i, &o))[0])
 	// Nothing but INFO tells what has come of it, so it follows at once.
-	i.infoBusy = false
-	c.askAnew(i)
+	c.askAfterCommand(i)
 }
 
 // sendFollowUps sends the commands that follow a successful role change, each on

@@ -104,8 +104,7 @@ func (c *Core) undoDemotion(m *master) {
 	c.logLine(LevelWarning, fmt.Sprintf("Restoring %s as the master after an incomplete coordinated failover", m.describe(c)))
 	m.reinstated = true
 	c.sendNow(&m.link.cmd, pending{is: sendRest, inst: &m.instance}, []string{m.rename("SLAVEOF"), "NO", "ONE"})
-	m.infoBusy = false
-	c.askAnew(&m.instance)
+	c.askAfterCommand(&m.instance)
 }
 
 // stranded reports whether a leader demoted m and did not promote its replica, so

@@ -181,7 +181,7 @@ func (c *Core) coordinateIfPossible(p *preparation) {
 // hasHeard reports whether i has answered all that p has asked.
 func (p *preparation) hasHeard(i *instance) bool {
 	_, probed := p.said[i]
-	return i.infoAsked >= p.asked && !i.infoBusy && (probed || !p.probes)
+	return i.infoAsked >= p.asked && !i.infoPoll.isAwaited && (probed || !p.probes)
 }
 
 // usualTimeout is how long writers may wait where nobody has said it: less than

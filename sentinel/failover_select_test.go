@@ -87,11 +87,11 @@ func TestInfoRequestedBeforeASwitchIsUsed(t *testing.T) {
 func TestDemotionNeedsNewerInfoFromTheMaster(t *testing.T) {
 	c, m := masterWithOneReplica(t)
 	markResponding(c, &m.instance)
-	m.infoBusy = false
-	m.infoNow = false
+	m.infoPoll.isAwaited = false
+	m.infoPoll.isRequested = false
 	require.True(t, c.sure(m, m.infoAt-time.Millisecond))
 	require.False(t, c.sure(m, m.infoAt))
-	require.True(t, m.infoNow)
+	require.True(t, m.infoPoll.isRequested)
 }
 
 // Rule: E-81.

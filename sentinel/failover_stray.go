@@ -147,8 +147,8 @@ func (c *Core) sure(m *master, since time.Duration) bool {
 	if m.infoAt > since {
 		return true
 	}
-	if !m.infoBusy {
-		m.infoNow = true
+	if !m.infoPoll.isAwaited {
+		m.infoPoll.request()
 		c.touch(&m.instance)
 	}
 	return false

@@ -130,7 +130,8 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 	i.info.ReplID, i.info.ReplID2 = promoted.ReplID, promoted.ReplID2
 	c.switchCopies(m, promoted)
 	m.head, m.lagging = replication.Head{}, false
-	i.infoBusy, i.helloBusy, i.helloNext = false, false, never
+	i.infoPoll.stopWaiting()
+	i.helloBusy, i.helloNext = false, never
 	i.role, i.roleSince, i.confSince = replication.Master, c.now.Mono, c.now.Mono
 	if taken == nil {
 		i.link = c.newLink(i, m.shard == nil)

@@ -284,10 +284,10 @@ func TestInfoAnsweredAfterTheSwitch(t *testing.T) {
 		}
 	}
 	require.Equal(t, never, r.infoAt)
-	require.True(t, r.infoBusy)
+	require.True(t, r.infoPoll.isAwaited)
 	w.put(Answer{Tag: asked, Value: resp.Str(replicaOf1)})
 	require.Equal(t, w.now.Mono, r.infoAt)
-	require.True(t, r.infoBusy, "its own question is open")
+	require.True(t, r.infoPoll.isAwaited, "its own question is open")
 }
 
 // Dead replicas and peers stay, and CKQUORUM tells. Rule: W-28, B-101.

@@ -186,7 +186,7 @@ func (c *Core) selectAgain(m *master) {
 	for _, o := range m.replicas {
 		// The first selection did not wait for every replica (E-50).
 		if !c.fresh(m, o) {
-			o.infoNow = true
+			o.infoPoll.request()
 			c.touch(&o.instance)
 		}
 	}

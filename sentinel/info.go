@@ -9,6 +9,31 @@ import (
 	"gosentinel/replication"
 )
 
+// infoPoll says whether an instance is queried for INFO outside its period. Only this file writes its
+// fields, which tidy.LinkFields checks. A caller of its methods must also touch the instance.
+type infoPoll struct {
+	isRequested bool // the next INFO is due immediately
+	isAwaited   bool // an INFO has no reply yet, and no other is sent meanwhile
+}
+
+func (p *infoPoll) request() { p.isRequested = true }
+
+// stopWaiting allows another INFO, because the pending reply is lost or will be outdated.
+func (p *infoPoll) stopWaiting() { p.isAwaited = false }
+
+// askAfterCommand queries the effect of a command that has just been sent. A pending INFO precedes that command.
+func (c *Core) askAfterCommand(i *instance) {
+	i.infoPoll.stopWaiting()
+	c.askAnew(i)
+}
+
+// inheritedInfoReply takes the reply to a query from before a switch. The instance's own query stays pending.
+func (c *Core) inheritedInfoReply(i *instance, v resp.Value, sentAt time.Duration) {
+	isAwaited := i.infoPoll.isAwaited
+	c.infoReply(i, v, sentAt)
+	i.infoPoll.isAwaited = isAwaited
+}
+
 // askInfo sends INFO to a master or replica when it is due, or when the
 // periodic one is due by until; never a second one while one is unanswered.
 //
@@ -20,10 +45,10 @@ func (c *Core) askInfo(i *instance, until time.Duration) {
 			return
 		}
 	}
-	if !i.infoNow {
+	if !i.infoPoll.isRequested {
 		i.infoEarly = 0
 	}
-	i.infoBusy, i.infoNow, i.infoAsked = true, false, c.now.Mono
+	i.infoPoll, i.infoAsked = infoPoll{isAwaited: true}, c.now.Mono
 	c.sendNow(&i.link.cmd, pending{is: sendInfo, inst: i}, []string{i.link.word("INFO")})
 	if i.replica != nil {
 		i.replica.lag.Query(i.of.head)
@@ -36,10 +61,10 @@ func (c *Core) askInfo(i *instance, until time.Duration) {
 }
 
 func (c *Core) infoDue(i *instance) time.Duration {
-	if i.kind == kindPeer || i.infoBusy || i.link.cmd.state == connClosed {
+	if i.kind == kindPeer || i.infoPoll.isAwaited || i.link.cmd.state == connClosed {
 		return farAway
 	}
-	if i.infoNow || i.infoAsked == never {
+	if i.infoPoll.isRequested || i.infoAsked == never {
 		return max(c.now.Mono, i.infoNext)
 	}
 	due := i.infoAsked + c.infoPeriod(i)
@@ -117,7 +142,7 @@ const (
 //
 // Rule: B-501, B-503, behaviour.md 5.2.
 func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
-	i.infoBusy = false
+	i.infoPoll.isAwaited = false
 	c.touch(i)
 	c.heardInfo(i)
 	i.infoError = v.Kind != resp.Bulk && v.Kind != resp.Verbatim
@@ -182,7 +207,7 @@ func (c *Core) askAnew(i *instance) {
 	if i.kind == kindPeer {
 		return
 	}
-	i.infoNow, i.infoNext = true, never
+	i.infoPoll.isRequested, i.infoNext = true, never
 	c.touch(i)
 }
 
@@ -476,7 +501,7 @@ func (c *Core) convertTime(m *master, r *replica) time.Duration {
 // Rule: B-713, E-40.
 func (c *Core) follow(r *replica, a hostAddr) {
 	c.sendOrder(&r.instance, a)
-	r.infoNow = true
+	r.infoPoll.request()
 	c.touch(&r.instance)
 }
 

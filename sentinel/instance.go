@@ -52,11 +52,10 @@ type instance struct {
 	infoText   string
 	infoAnew   bool          // the next text is read even if it is the same: this was cut, or not all that it said is kept
 	infoAt     time.Duration // last INFO reply; never = none
-	infoBusy   bool
+	infoPoll   infoPoll
 	infoNext   time.Duration // no INFO before, after an error
 	node       bool          // the log knows that it is a node of a cluster
 	infoError  bool          // the last INFO was answered by an error
-	infoNow    bool          // ask at once
 	infoAsked  time.Duration // when the last INFO was asked for
 	infoEarly  time.Duration // by how much the next comes before its period
 	infoSentAt time.Duration // when the last INFO that was answered was requested

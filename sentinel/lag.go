@@ -62,7 +62,7 @@ func (c *Core) lagOf(r *replica) (bytes int64, known bool) {
 // lagBytes is r's replication lag, provided that it holds the master's data set.
 func (c *Core) lagBytes(r *replica) int64 {
 	// A frozen replica cannot be measured, and must not keep its last good figure.
-	if r.sdown || !r.connected() || r.infoError || r.infoBusy && c.now.Mono-r.infoAsked > lagReplyTime {
+	if r.sdown || !r.connected() || r.infoError || r.infoPoll.isAwaited && c.now.Mono-r.infoAsked > lagReplyTime {
 		return r.of.head.Ahead(r.info.Offset)
 	}
 	return r.lag.Bytes()

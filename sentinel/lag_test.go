@@ -45,7 +45,7 @@ func (r *lagRig) run(d time.Duration, each func(d Detail)) {
 			if i.replica != nil {
 				text = fmt.Sprintf("role:slave\nmaster_replid:a\nmaster_host:10.0.0.1\nmaster_port:6379\nmaster_link_status:up\nslave_repl_offset:%d\n", r.applied(r.written()))
 			}
-			if i.infoBusy && (i.replica == nil || !r.frozen) {
+			if i.infoPoll.isAwaited && (i.replica == nil || !r.frozen) {
 				r.c.infoReply(i, resp.Str(text), i.infoAsked)
 			}
 		}

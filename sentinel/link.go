@@ -280,7 +280,9 @@ func (c *Core) reopen(l *link, cn *conn) {
 	// Not first when it is up: the commands wait in its queue, which saves a round trip (B-110).
 	c.greet(l, cn)
 	for _, i := range l.users {
-		i.infoNow = i.infoNow || i.kind != kindPeer && !cn.pubsub // who is it now? (R-14, redis #2087)
+		if i.kind != kindPeer && !cn.pubsub {
+			i.infoPoll.request() // another process may have the address now (R-14, redis #2087)
+		}
 		c.touch(i)
 	}
 }
@@ -548,7 +550,8 @@ func (c *Core) forget(cn *conn) {
 		}
 		switch p.is {
 		case sendInfo:
-			p.inst.infoBusy, p.inst.infoAsked = false, never
+			p.inst.infoPoll.stopWaiting()
+			p.inst.infoAsked = never
 		case sendHello:
 			// Whether it was heard is not known, and a second one harms nobody.
 			p.inst.helloBusy, p.inst.helloNow = false, true

@@ -234,10 +234,7 @@ func (c *Core) inherit(l *link, p pending, v resp.Value) {
 	case p.is == sendDelivery:
 		c.deliveryReply(l, p.delivery, v)
 	case p.is == sendInfo && i.kind == kindReplica:
-		busy := i.infoBusy
-		c.infoReply(i, v, p.at)
-		// The question of the new object is still out: this was the answer to an older one.
-		i.infoBusy = busy
+		c.inheritedInfoReply(i, v, p.at)
 	case p.is == sendOrder:
 		c.orderReply(i, &p, v)
 	case p.is == sendRest:

@@ -228,7 +228,7 @@ func (c *Core) resetMaster(m *master) {
 	m.saved = nil
 	c.closeLink(m.link)
 	c.restartClocks(m.link)
-	m.infoNow = true
+	m.infoPoll.request()
 	c.show(m)
 	c.event(eventResetMaster, &m.instance, "")
 	c.touchMaster(m)

@@ -422,7 +422,7 @@ func (c *Core) helloDue(i *instance) time.Duration {
 		return farAway
 	}
 	// Who it is comes first: another group may be listening there (G-64).
-	if r := i.replica; r != nil && (i.infoBusy || i.infoNow) && i.infoAt < i.link.cmd.triedAt && r.of.options.GuardForeign {
+	if r := i.replica; r != nil && (i.infoPoll.isAwaited || i.infoPoll.isRequested) && i.infoAt < i.link.cmd.triedAt && r.of.options.GuardForeign {
 		return farAway
 	}
 	if i.kind != kindPeer && i.of.shard != nil && !c.speaks(i) {

@@ -159,6 +159,5 @@ func (c *Core) resyncReply(i *instance, v resp.Value) {
 		return
 	}
 	i.process.doubt.resyncedAt = c.now.Mono
-	i.infoBusy = false
-	c.askAnew(i)
+	c.askAfterCommand(i)
 }

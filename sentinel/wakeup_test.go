@@ -61,8 +61,8 @@ func TestChangeOfFitnessWakesTheMaster(t *testing.T) {
 func TestEndOfFastPollingDoesNotAdvanceTheDeadline(t *testing.T) {
 	c, m := settledMaster(t)
 	markResponding(c, &m.instance)
-	m.infoBusy = false
-	m.infoNow = false
+	m.infoPoll.isAwaited = false
+	m.infoPoll.isRequested = false
 	m.infoAsked = c.now.Mono
 	m.infoEarly = c.params.infoPeriod - fastInfo/2
 	usual := c.infoDue(&m.instance)

@@ -17,7 +17,12 @@ var linkTypes = []string{"link", "conn"}
 // LinkFields reports where another file of the core than link*.go writes a field
 // of these types, or takes the address of one to write it by. That of a field
 // with methods of its own, or with fields that are guarded like these, is free.
-func (t *Tree) LinkFields() (found []string) {
+// It confines the state of INFO polling to info*.go in the same way.
+func (t *Tree) LinkFields() []string {
+	return slices.Concat(t.fieldsOwnedBy("link", linkTypes), t.fieldsOwnedBy("info", []string{"infoPoll"}))
+}
+
+func (t *Tree) fieldsOwnedBy(owner string, typeNames []string) (found []string) {
 	var files []*File
 	var guarded []ast.Node
 	for _, f := range t.Go {
@@ -26,7 +31,7 @@ func (t *Tree) LinkFields() (found []string) {
 		}
 		files = append(files, f)
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {
-			if s, ok := n.(*ast.TypeSpec); ok && slices.Contains(linkTypes, s.Name.Name) {
+			if s, ok := n.(*ast.TypeSpec); ok && slices.Contains(typeNames, s.Name.Name) {
 				guarded = append(guarded, s)
 			}
 			return true
@@ -34,12 +39,12 @@ func (t *Tree) LinkFields() (found []string) {
 	}
 	info := t.resolve("sentinel", files)
 	for _, f := range files {
-		if strings.HasPrefix(path.Base(f.Path), "link") {
+		if strings.HasPrefix(path.Base(f.Path), owner) {
 			continue
 		}
 		check := func(x ast.Expr) {
 			if name := field(x, info, guarded); name != "" {
-				found = append(found, t.at(x, "link field %s may be written only in link*.go", name))
+				found = append(found, t.at(x, "%s field %s may be written only in %s*.go", owner, name, owner))
 			}
 		}
 		ast.Inspect(f.Syntax, func(n ast.Node) bool {
