@@ -9,6 +9,9 @@ import (
 // firstReleaseWithBackups is 0.4.0, whose Job for binding the volume expires.
 const firstReleaseWithBackups = "b5fb9af5"
 
+// lastRelease is 0.5.0.
+const lastRelease = "09980386"
+
 // Rule: M-34.
 func backupJobs(t *testing.T) {
 	r := newRelease(t, "redis-cli")
@@ -40,10 +43,10 @@ func backupJobs(t *testing.T) {
 // Each of the two releases also restores a backup of the other.
 //
 // Rule: M-33.
-func upgradeAndRollBack(t *testing.T) {
+func upgradeAndRollBack(t *testing.T, commit, number string) {
 	r := newRelease(t, "redis-cli")
-	r.run(unpackChart(firstReleaseWithBackups))
-	r.installChart("./previous", "--set image.tag=0.4.0,server.image.tag=test-8")
+	r.run(unpackChart(commit))
+	r.installChart("./previous", "--set image.tag="+number+",server.image.tag=test-8")
 	save := func(state string) {
 		r.until(throughService("cache", "SET state "+state), "^OK$")
 		r.run(r.guideIn("backup.md", "Back up on Kubernetes") + "mv backup.rdb " + state)
@@ -56,11 +59,11 @@ func upgradeAndRollBack(t *testing.T) {
 	}
 	const version = "kubectl exec cache-server-0 -c server -- /opt/gosentinel/gosentinel version"
 	save("old")
-	r.scenario("upgrade from 0.4.0", func() { r.upgrade("image.tag=test,server.journal=24h") })
-	require.NotContains(t, r.run(version), "gosentinel 0.4.0")
+	r.scenario("upgrade from "+number, func() { r.upgrade("image.tag=test,server.journal=24h") })
+	require.NotContains(t, r.run(version), "gosentinel "+number)
 	save("new")
-	r.scenario("rollback to 0.4.0", func() { r.run("helm rollback cache") })
-	require.Contains(t, r.run(version), "gosentinel 0.4.0")
+	r.scenario("rollback to "+number, func() { r.run("helm rollback cache") })
+	require.Contains(t, r.run(version), "gosentinel "+number)
 
 	r.run("kubectl delete pod writer")
 	restore("new")

@@ -154,6 +154,40 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 	restore("old")
 }
 
+// A group of 0.5.0 keeps its data and its journal through an upgrade and a rollback.
+//
+// Rule: M-60, M-80.
+func TestUpgradeFromTheLastReleaseAndRollback(t *testing.T) {
+	tier.Nightly(t)
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	s := newSite(t, fixture.Programs)
+	last := fixture.Released(t, "09980386")
+	install := func(program string) { each(s.hosts[:3], func(h *host) { h.installPackage(program) }) }
+	each(s.hosts[:3], (*host).simplify)
+	install(last)
+	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", last, 1), last+" apply mymaster")
+	s.startApplication()
+	// mark returns a command that saves the present second from the present master's journal.
+	mark := func(file string) func() {
+		require.NoError(t, s.writer.AwaitProgress(50, patience))
+		master := s.master()
+		at := strings.TrimSpace(master.run("sleep 2; date -u +%FT%TZ; sleep 2"))
+		return func() { master.script("gosentinel backup mymaster " + file + " --at " + at) }
+	}
+	saveOld := mark("old.rdb")
+	install(s.programs.Ours)
+	s.follow("Upgrade")
+	saveOld()
+	saveNew := mark("new.rdb")
+	s.task("rollback", func() {
+		install(last)
+		s.run(last + " apply mymaster --restart")
+	})
+	require.Equal(t, 3, strings.Count(s.onAll("gosentinel version"), "gosentinel 0.5.0"))
+	saveNew()
+}
+
 // Rule: M-63, M-65.
 func TestRollbackKeepsANewerServer(t *testing.T) {
 	tier.Nightly(t)
