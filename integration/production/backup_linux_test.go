@@ -33,7 +33,9 @@ func TestBackupGuideOnABadDay(t *testing.T) {
 	dead.cutPower()
 	require.Contains(t, h.script("! gosentinel restore mymaster backup.rdb --yes"), "A host is dead")
 	h.script(s.commands("A host is dead")...)
-	h.script(strings.Join(s.commands("Recover from a mistaken flush"), "\n") + " --yes")
+	// The guide names both changes: for a restore since the flush, and for a renamed command.
+	adapt := strings.NewReplacer("appendonlydir", "$(cd /var/lib/gosentinel-server/mymaster && ls -d before-restore-*/)", "flushdb", "wipedb")
+	h.script(adapt.Replace(strings.Join(s.commands("Recover from a mistaken flush"), "\n")) + " --yes")
 	requireAllData()
 	dead.boot()
 	s.awaitReady(s.hosts[:3]...)

@@ -22,7 +22,7 @@ import (
 )
 
 // exceptions are the incompatible changes that were released before this check
-// existed and cannot be undone without breaking 6768c3b. docs/guides/upgrading.md has
+// existed and cannot be undone without breaking 6768c3b. CHANGELOG.md has
 // the steps for each. Do not add to this list: keep a deprecated name instead.
 var exceptions = map[string][]string{
 	"e0ea0c9": {
