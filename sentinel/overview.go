@@ -90,6 +90,8 @@ type Detail struct {
 	ReplicaList   []ReplicaDetail   `json:"replica_list"`
 	SentinelList  []PeerDetail      `json:"sentinel_list"`
 	Findings      []string          `json:"findings,omitempty"`
+	// FindingList has the same findings as Findings, with their levels and addresses.
+	FindingList []Finding `json:"finding_list,omitempty"`
 }
 
 // ReplicaDetail is one replica.
@@ -267,6 +269,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 	}
 	for _, f := range c.findings(m) {
 		d.Findings = append(d.Findings, findingKinds[f.code].name+": "+f.text)
+		d.FindingList = append(d.FindingList, c.publicFinding(f))
 	}
 	return d, true
 }
