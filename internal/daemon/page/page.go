@@ -69,6 +69,9 @@ func build() *site {
 			if err != nil {
 				panic(err)
 			}
+			if folder == "assets" && path.Ext(e.Name()) == ".mjs" {
+				text = commentLine.ReplaceAll(text, nil)
+			}
 			if e.Name() == documentFile {
 				s.document = text
 			} else if types[path.Ext(e.Name())] != "" {
@@ -82,6 +85,10 @@ func build() *site {
 	s.policy = policy(s.document)
 	return s
 }
+
+// commentLine matches a line of a module that has only a comment, which browsers need not load.
+// The line break stays, so that stack traces have the line numbers of the source.
+var commentLine = regexp.MustCompile(`(?m)^ *(//.*|/\*\*.*\*/)$`)
 
 func pack(text []byte) []byte {
 	var b bytes.Buffer

@@ -110,6 +110,12 @@ func TestSizes(t *testing.T) {
 	require.LessOrEqual(t, sent, 36_000)
 }
 
+// Rule: O-50.
+func TestOnlyCommentLinesAreRemoved(t *testing.T) {
+	const code = "html`\n  <//>`; // why\n/** doc */ f();\n"
+	require.Equal(t, "\n\n"+code, commentLine.ReplaceAllString("// file\n  /** doc */\n"+code, ""))
+}
+
 // Rule: O-50: libraries are as their checksums say.
 func TestLibraries(t *testing.T) {
 	sums, err := embedded.Open("libraries/SHA256SUMS")
