@@ -45,7 +45,7 @@ function scaleOf(phases, marks) {
   const core = phases.filter(p => p[0] !== 'reconfigure').at(-1)?.[2] || last;
   const until = last > core * 1.5 ? core * 1.06 : last * 1.03;
   const from = names + (first < 0 ? 96 : 20), to = right - (last > until ? 176 : 10);
-  const x = t => t < 0 ? from - 96 * t / first : t <= until ? from + (to - from) * t / until : to + 176 * (.16 + .78 * (t - until) / (last - until));
+  const x = t => t < 0 ? from - 96 * t / first : t <= until ? from + (to - from) * t / until : to + 176 * (.22 + .68 * (t - until) / (last - until));
   const rough = until / 7, power = 10 ** Math.floor(Math.log10(rough)), step = power * [1, 2, 5, 10].find(f => f * power >= rough);
   const ticks = Array.from({ length: Math.floor(until / step) + 1 }, (_, i) => i * step);
   return { x, first, last, from, to, ticks: last > until ? [...ticks, last] : ticks };
@@ -78,18 +78,19 @@ function placed(r, asked) {
   return marks.sort((a, b) => a.at - b.at);
 }
 
-/** Labels the marks that have room. */
+const ruler = document.createElement('canvas').getContext('2d');
+ruler.font = '11px ' + getComputedStyle(document.body).fontFamily;
+
+/** Puts each label in a free corner of its mark, if there is one. The switch chooses first. */
 function label(marks, laneOf, x) {
-  const taken = {};
-  return marks.flatMap(k => {
-    const text = words[k.code]?.[0], lane = laneOf(k.who), at = x(k.at), long = text?.length * 6.1 + 8;
-    if (!text) return [];
-    const end = at + long > right, from = end ? at - long : at + 4;
-    const side = [-10, 18].find(dy => (taken[lane + ':' + dy] || names) <= from);
-    if (!side) return [];
-    taken[lane + ':' + side] = from + long;
-    return [{ text, lane, x: end ? at + 4 : from, dy: side, anchor: end ? 'end' : 'start', tone: k.code === 'role_seen' ? 'ok tone' : '' }];
-  });
+  const all = [], gap = 6;
+  for (const k of marks.toSorted((a, b) => (b.code === 'switched') - (a.code === 'switched'))) {
+    const text = words[k.code]?.[0], lane = laneOf(k.who), long = ruler.measureText(text).width + gap;
+    const spot = [x(k.at) + 4, x(k.at) + gap - long].flatMap(x => [{ x, dy: -10 }, { x, dy: 18 }])
+      .find(s => s.x >= names && s.x + long <= width && !all.some(o => o.lane === lane && o.dy === s.dy && o.x < s.x + long && s.x < o.x + o.long));
+    if (text && spot) all.push({ ...spot, text, lane, long, tone: k.code === 'role_seen' ? 'ok tone' : '' });
+  }
+  return all;
 }
 
 function Drawing({ report: r, us }) {
@@ -106,7 +107,7 @@ function Drawing({ report: r, us }) {
     })}
     ${ticks.map(t => html`<line class="hair" x1=${x(t)} x2=${x(t)} y1="34" y2=${end} /><text class="mono mute mid" x=${x(t)} y=${end + 15}>${number(t === last ? +t.toFixed(t < 10 ? 1 : 0) : t)}</text>`)}
     ${first < 0 && html`<text class="mono mute mid" x=${x(first)} y=${end + 15}>−${duration(-first)}</text>`}
-    ${[first < 0 && from - 15, last > ticks.at(-2) && ticks.at(-1) === last && to + 14].map(b => b && html`<path class="edge mute" d=${`M${b - 3} ${end + 11}l3 -6 3 10 3 -6`} />`)}
+    ${[first < 0 && from - 15, last > ticks.at(-2) && ticks.at(-1) === last && to + 28].map(b => b && html`<path class="edge mute" d=${`M${b - 3} ${end + 11}l3 -6 3 10 3 -6`} />`)}
     <text class="mute" x="14" y=${end + 15}>elapsed ms</text>
     ${lanes.map((l, i) => html`${i > 0 && html`<line class="hair" x1="14" x2=${right} y1=${top + high * i} y2=${top + high * i} />`}<text class="name mono" x="14" y=${y(i) - 3}>${cut(l.name || l.who, 18)}</text><text class="mute" x="14" y=${y(i) + 11.5}>${l.role}</text>`)}
     ${bar(0, first, last, 'bad', .2, 6)}
@@ -116,7 +117,7 @@ function Drawing({ report: r, us }) {
     ${marks.map(k => k.who !== 'us' && (k.code === 'announced' || k.code === 'reconf_sent') && arrow(proven || 0, 'us', k.at, k.who, 'ok'))}
     ${[[0, 'bad'], [proven, 'ok']].map(([t, tone]) => t != null && html`<line class=${'edge limit ' + tone} x1=${x(t)} x2=${x(t)} y1="30" y2=${end} />`)}
     ${marks.map(k => html`<circle class=${'dot ' + toneOfMark(k)} cx=${x(k.at)} cy=${y(laneOf(k.who))} r="4.4"><title>${k.text}</title></circle>`)}
-    ${label(marks, laneOf, x).map(l => html`<text class=${l.tone} x=${l.x} y=${y(l.lane) + l.dy} text-anchor=${l.anchor}>${l.text}</text>`)}
+    ${label(marks, laneOf, x).map(l => html`<text class=${l.tone} x=${l.x} y=${y(l.lane) + l.dy}>${l.text}</text>`)}
   </svg>`;
 }
 
