@@ -45,7 +45,8 @@ func few(now time.Time) ([]*sentinel.Detail, []sentinel.Report) {
 	p := healthy("payments-eu-1", "10.0.3.1")
 	p.Address, p.Epoch, p.Replicas, p.Promotable, p.LagBytes = "10.0.3.12:6379", 41, 3, 1, pointer(0)
 	p.Why, p.SwitchedAt = "up, ready to fail over to 10.0.3.13:6379", moment(now.Add(-4*time.Minute))
-	p.Findings = []string{"10.0.3.11:6379 has been down for 4 min: only one replica can be promoted"}
+	p.FindingList = []sentinel.Finding{{Code: "replica-down", Level: sentinel.FindingWarning, Address: "10.0.3.11:6379",
+		Text: "replica 10.0.3.11:6379 is down: only one replica can be promoted"}}
 	row := func(address, state, verdict, because string, priority int, lag *int64) sentinel.ReplicaDetail {
 		return sentinel.ReplicaDetail{State: state, Follows: map[bool]string{true: p.Address}[state == "up"], LinkUp: state == "up", LagBytes: lag, Announced: true,
 			Standing: sentinel.Standing{Replica: address, Verdict: verdict, Because: because, Priority: priority, Offset: 88_412_672, PingAgeMS: 61}}

@@ -25,7 +25,7 @@ type api struct {
 }
 
 func newAPI(masters []*sentinel.Detail, reports []sentinel.Report) *api {
-	return &api{masters: masters, reports: reports, streams: map[chan string]bool{}, denied: map[string]string{}, started: time.Now().Add(-19 * 24 * time.Hour)}
+	return &api{masters: masters, clusters: []sentinel.ClusterOverview{}, reports: reports, streams: map[chan string]bool{}, denied: map[string]string{}, started: time.Now().Add(-19 * 24 * time.Hour)}
 }
 
 func (a *api) handler() http.Handler {

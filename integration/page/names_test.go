@@ -60,5 +60,5 @@ func (b *tab) commandsPass(nameArguments string) {
 		require.NoError(b.t, err, "%s: %s", command, out)
 		got = append(got, string(out))
 	}
-	require.Equal(b.t, []string{"[explain]" + nameArguments, "[failover][--coordinated]" + nameArguments, "[failover]" + nameArguments}, got)
+	require.Equal(b.t, []string{"[explain]" + nameArguments}, got, "a master without replicas has no failover commands")
 }

@@ -54,7 +54,7 @@ func TestNarrowWindow(t *testing.T) {
 	masters, reports := few(time.Now())
 	shards, clusters := sharded()
 	long := healthy(strings.Repeat("payments", 12), strings.Repeat("subdomain.", 8)+"redis")
-	long.Findings = []string{long.Address + " has a finding"}
+	long.FindingList = []sentinel.Finding{{Code: "lost-writes", Level: sentinel.FindingWarning, Text: long.Address + " has a finding"}}
 	a := newAPI(append(append(masters, shards...), long), reports)
 	a.clusters = clusters
 	b := open(t, a, "")
@@ -95,6 +95,7 @@ func TestBlockedGroupGivesItsReasonOnce(t *testing.T) {
 	b.until(`window.found || void fetch('api/v1/masters/mm').then(r => r.text()).then(text => { window.found = text.includes('sync-blocked'); })`)
 	b.says(".say", "and a write needs 1")
 	b.says("#sync", "No writes are accepted")
+	b.offers("explain")
 	b.saysOnce("and a write needs 1")
 
 	c.Redis[0].Kill()

@@ -5,7 +5,7 @@ import { Cluster } from './cluster.mjs';
 import { bytes, date, duration, number, plural, pongAge } from './format.mjs';
 import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
 import { Chip, Glyph, Panel, Refused, Time, Wide, html, masterLink } from './parts.mjs';
-import { isHeld, isSilent, states } from './states.mjs';
+import { isHeld, isSilent, masterOf, replicasOf, states, wordOf } from './states.mjs';
 import { ask, useAnswer, useSilence } from './store.mjs';
 import { Sync } from './sync.mjs';
 import { Topology, Views } from './topology.mjs';
@@ -15,7 +15,13 @@ const listed = 30; // reports
 /** A name as one shell word. The shell turns the API's escapes back into bytes. */
 const shellWord = name => /^[\w./:@-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''").replace(/\\x([89a-f][\da-f]|5c)/g, "'$$'$&''")}'`;
 
-const commands = ['explain', 'failover --coordinated', 'failover'];
+/** Omits failovers that would be refused. A shard or a synchronous group needs votes even for a manual one. */
+function commandsFor(m) {
+  const hasVotes = m.sentinels_usable >= m.needed;
+  const isRefused = m.sync ? !hasVotes || m.is === 'blocked' : !hasVotes && m.name.includes('/');
+  if (!m.replicas_promotable || m.is === 'failing' || isRefused) return ['explain'];
+  return ['explain', ...hasVotes && !isSilent(m) ? ['failover --coordinated'] : [], 'failover'];
+}
 
 /** A command to copy. */
 function Command({ text }) {
@@ -32,21 +38,27 @@ const Fact = ({ name, children, more }) => html`<div><dt>${name}</dt><dd class="
 
 const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${pongAge(m, useSilence(m))}<//>`;
 
+const isLoss = f => f.code === 'lost-writes';
+const rank = f => isLoss(f) ? 0 : f.level === 'info' ? 2 : 1;
+
+const Finding = ({ code, level, address = '', text }) => html`<p class="finding ${level} ${code}"><${Glyph} shape=${level === 'info' ? level : 'triangle'} />
+  <span><span class="vh">${level} </span><b>${code}</b>: ${!text.includes(address) && address + ': '}${text}</span></p>`;
+
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
 function Verdict({ m, detail, sentence, last, part, count, program }) {
-  const { shape, tone, word } = states[m.is], up = m.state === 'up';
+  const { shape, tone, word } = states[m.is], up = m.state === 'up', commands = commandsFor(m);
   const switched = last?.result === 'switched' && last.to === m.address;
   const reason = detail?.sync?.reason;
-  const findings = detail?.findings?.filter(f => !reason || !f.includes(reason));
+  const findings = detail?.finding_list?.filter(f => !reason || !f.text.includes(reason)).sort((a, b) => rank(a) - rank(b));
   return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
       <p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>
-      <h1>${m.name} ${up && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`}</h1>
+      <h1>${m.name} ${up && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${findings?.some(isLoss) && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
       <p class="say"><b class="mono">${m.address}</b>: ${sentence}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
-      ${findings?.map(f => html`<p class="finding"><${Glyph} shape="triangle" tone="warn" />${f}</p>`)}
+      ${findings?.map(f => html`<${Finding} ...${f} />`)}
       </div>
-      <div class="cmd">${commands.map(c => html`<${Command} text=${`${program} ${c} ${m.name[0] === '-' ? '-- ' : ''}${shellWord(m.name)}`} />`)}<span class="mute">--coordinated loses no writes; the master must be up</span></div>
+      <div class="cmd">${commands.map(c => html`<${Command} text=${`${program} ${c} ${m.name[0] === '-' ? '-- ' : ''}${shellWord(m.name)}`} />`)}${commands.length > 2 && html`<span class="mute">--coordinated loses no writes</span>`}</div>
       <dl class="facts">
         <${Fact} name="config epoch">${m.epoch}<//>
         <${Fact} name="Sentinels usable / known" more=${`${m.needed} needed, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
@@ -135,15 +147,22 @@ function History({ reports, shown, answer }) {
 const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="on this Sentinel">
   <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name.replace('gosentinel-', '')}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
 
-/** What each server reports about its memory, its files and its sync. */
-function Servers({ detail }) {
-  const all = [detail, ...detail?.replica_list || []].filter(s => s?.resources);
-  return all.length > 0 && html`<${Panel} id="servers" title="Servers" right="from their latest INFO"><${Wide} label="Memory and files"><table>
-    <thead><tr><th>Server</th><th class="n">Memory</th><th class="n">maxmemory</th><th class="n">Evicted keys</th><th>Condition</th></tr></thead>
-    <tbody>${all.map(({ address, replica = address, resources: r }) => {
-      const problems = detail.health?.problems.filter(p => p.address === replica).map(p => p.text).join('; ');
-      return html`<tr><th scope="row" class="mono">${replica}</th><td class="n">${bytes(r.memory_bytes)}</td><td class="n">${r.maxmemory_bytes ? bytes(r.maxmemory_bytes) : 'none'}</td>
-        <td class="n">${number(r.evicted_keys)}</td><td class=${problems ? 'bad' : ''}>${problems || r.progress || 'OK'}</td></tr>`;
+/** What is wrong with a server, if anything. */
+function faultOf(d, s, address) {
+  if (s.state !== 'up') return wordOf(s);
+  const texts = d.health?.problems.filter(p => p.address === address).map(p => p.text).join('; ');
+  // The master's findings have no address, and most of them concern the group.
+  const codes = d.problems?.filter(p => p.address ? p.address === address : address === d.address && p.text.includes(address)).map(p => p.code).join(', ');
+  return texts || s.resources?.progress || (s.link_up === false && 'not replicating') || codes;
+}
+
+function Servers({ detail: d }) {
+  return d && html`<${Panel} id="servers" title="Servers" right="from their latest INFO"><${Wide} label="Memory and files"><table>
+    <thead><tr><th>Server</th><th>Condition</th><th class="n">Memory</th><th class="n">maxmemory</th><th class="n">Evicted keys</th></tr></thead>
+    <tbody>${[masterOf(d), ...replicasOf(d)].map(s => {
+      const address = s.replica || s.address, r = s.resources, fault = faultOf(d, s, address);
+      return html`<tr><th scope="row" class="mono">${address}</th><td class=${fault ? 'bad' : ''}>${fault || 'OK'}</td><td class="n">${bytes(r?.memory_bytes)}</td>
+        <td class="n">${r && !r.maxmemory_bytes ? 'none' : bytes(r?.maxmemory_bytes)}</td><td class="n">${number(r?.evicted_keys)}</td></tr>`;
     })}</tbody></table><//><//>`;
 }
 
@@ -175,7 +194,7 @@ export function Master({ store, name, part, id }) {
     <${Cluster} store=${store} name=${name} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
     <div class="two">
-      <${Topology} m=${m} detail=${detail.value} us=${store.vitals.address} error=${detail.error} />
+      <${Topology} detail=${detail.value} us=${store.vitals.address} error=${detail.error} />
       <${Explain} m=${m} answer=${explained} />
     </div>
     <div class="two"><${Views} name=${name} us=${store.vitals.run_id} news=${news} /><${Feed} store=${store} name=${name} report=${shown} /></div>

@@ -47,6 +47,15 @@ export const isProblem = state => state !== 'ready' && state !== 'held';
 /** Whether the master does not answer: then it matters for how long. */
 export const isSilent = m => m.state === 'suspected' || m.state === 'down' || m.state === 'failing_over';
 
+/** Only a master has a quorum and ODOWN. For the others SDOWN is "down", as in the findings. */
+export const wordOf = s => s.state === 'suspected' && !s.quorum ? 'down' : s.state;
+
+/** A failover or TILT hides the master's own state, but a dead server has no INFO. */
+export const masterOf = d => ['failing_over', 'tilt'].includes(d.state) ? { ...d, state: d.resources ? 'up' : 'down' } : d;
+
+/** Until the switch, the API also lists the promoted server as a replica. */
+export const replicasOf = d => d.replica_list?.filter(r => r.replica !== d.address) || [];
+
 const byName = new Intl.Collator('en', { numeric: true }).compare;
 
 export const sortNames = names => names.sort(byName);

@@ -3,6 +3,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { bytes, cut, plural, pongAge, shorten } from './format.mjs';
 import { Glyph, Panel, Refused, Wide, html } from './parts.mjs';
+import { masterOf, replicasOf, wordOf } from './states.mjs';
 import { useAnswer } from './store.mjs';
 
 const firstColumn = 96, masterColumn = 330, step = 250; // px: the middles of the columns
@@ -40,8 +41,8 @@ function Node({ at: { x, y }, shape, tone, name, text, kind = 'edge' }) {
     <text class="name mono flat" x=${x - 57} y=${y - 5}>${cut(name, 19)}</text><text class=${kind === 'line' ? 'flat mute' : 'flat tone'} x=${x - 57} y=${y + 12}>${cut(text, 23)}</text></g>`;
 }
 
-function Drawing({ m, detail, us }) {
-  const columns = levels(m, detail.replica_list || []), peers = [{ address: us || 'this Sentinel', us: true, state: 'up' }, ...detail.sentinel_list || []];
+function Drawing({ m, us }) {
+  const columns = levels(m, replicasOf(m)), peers = [{ address: us || 'this Sentinel', us: true, state: 'up' }, ...m.sentinel_list || []];
   const height = Math.max(2, peers.length, ...columns.map(c => c.length)) * 72, wide = masterColumn + step * Math.max(1, columns.length) + 92;
   const master = { x: masterColumn, y: height / 2 }, sentinels = spread(peers, firstColumn, height);
   const replicas = columns.flatMap((list, i) => spread(list, masterColumn + step * (i + 1), height)), up = m.state === 'up';
@@ -54,14 +55,14 @@ function Drawing({ m, detail, us }) {
       return html`<path class=${'edge ' + (ok ? 'strong ok' : 'bad')} d=${curve(p, r, 84, 86)} />${ok && html`<path class="edge strong ok" d=${`M${r.x - 91} ${r.y - 4.5}l6 4.5-6 4.5`} />`}
         <rect class="box line" x=${x - 25} y=${y - 8} width="50" height="16" rx="8" /><text class="flat mono mid" x=${x} y=${y + 4}>${text}</text>`;
     })}
-    ${sentinels.map(s => html`<${Node} at=${s} ...${s.state === 'up' ? { shape: 'watcher', tone: 'accent', kind: 'line' } : lost} name=${name(s.address)} text=${s.us ? 'this Sentinel' : s.state !== 'up' ? s.state : s.says_down ? 'reports master down' : product(s)} />`)}
-    <${Node} at=${master} kind="edge strong" ...${up ? { shape: 'disc', tone: 'ok' } : lost} name=${name(m.address)} text=${`master, epoch ${m.epoch}`} />
-    ${replicas.map(r => html`<${Node} at=${r} ...${r.state === 'up' ? { shape: 'disc', tone: r.verdict === 'rejected' ? 'mute' : 'ok' } : lost} name=${name(r.replica)} text=${r.state !== 'up' ? r.state : r.verdict === 'rejected' && r.because || r.verdict} />`)}
+    ${sentinels.map(s => html`<${Node} at=${s} ...${s.state === 'up' ? { shape: 'watcher', tone: 'accent', kind: 'line' } : lost} name=${name(s.address)} text=${s.us ? 'this Sentinel' : s.state !== 'up' ? wordOf(s) : s.says_down ? 'reports master down' : product(s)} />`)}
+    <${Node} at=${master} kind="edge strong" ...${up ? { shape: 'disc', tone: 'ok' } : lost} name=${name(m.address)} text=${`master, ${up ? 'epoch ' + m.epoch : m.state}`} />
+    ${replicas.map(r => html`<${Node} at=${r} ...${r.state === 'up' ? { shape: 'disc', tone: r.verdict === 'rejected' ? 'mute' : 'ok' } : lost} name=${name(r.replica)} text=${r.state !== 'up' ? wordOf(r) : r.verdict === 'rejected' && r.because || r.verdict} />`)}
   </svg>`;
 }
 
-export const Topology = ({ m, detail, us, error }) => html`<${Panel} title="Topology" right="lag as of the last INFO">
-  ${detail && html`<${Wide} kind="topology" label="Diagram"><${Drawing} m=${m} detail=${detail} us=${us} /><//>`}<${Refused} error=${error} /><//>`;
+export const Topology = ({ detail, us, error }) => html`<${Panel} title="Topology" right="lag as of the last INFO">
+  ${detail && html`<${Wide} kind="topology" label="Diagram"><${Drawing} m=${masterOf(detail)} us=${us} /><//>`}<${Refused} error=${error} /><//>`;
 
 const sights = { up: ['disc', 'ok', 'up'], suspected: ['half', 'bad', 'SDOWN'], disconnected: ['cross', 'bad', 'disconnected'] };
 
@@ -94,6 +95,6 @@ export function Views({ name, us, news }) {
           const i = s.instances?.find(o => o.address === a), [shape, tone, word] = sights[i?.state] || ['dash', 'mute', a === s.address ? 'self' : 'unknown'];
           return html`<td class="sees" title=${word}><${Glyph} shape=${shape} tone=${tone} /><span class="vh">${word} </span>${i ? pongAge(i) : a === s.address ? 'self' : '–'}</td>`;
         })}<td class="n">${s.config_epoch}</td><td>${s.vote ? `${nameOf(s.vote)}, ${s.vote_epoch}` : '–'}</td>`}</tr>`)}</tbody>
-    </table><//><p class="note">${odd.length ? html`<span class="bad">${odd.map(s => s.address).join(', ')} ${odd.length > 1 ? 'disagree' : 'disagrees'} with the majority about the master or its epoch.</span>` : `All responding Sentinels report master ${all.find(s => s.master)?.master}.`} Cells show the time since the last PONG; a half disc means SDOWN.</p>`}
+    </table><//><p class="note">${odd.length ? html`<span class="bad">${odd.map(s => s.address).join(', ')} ${odd.length > 1 ? 'disagree' : 'disagrees'} with the majority about the master or its epoch.</span>` : `All responding Sentinels report master ${all.find(s => s.master)?.master}.`} Cells show the time since the last PONG; a half disc means down (SDOWN).</p>`}
   </div>`;
 }

@@ -1,0 +1,146 @@
+package page
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/sentinel"
+)
+
+// smallWindow saves the time to paint each master, in tests that open many.
+var smallWindow = chromedp.EmulateViewport(800, 200)
+
+// show opens another master, and waits for its details.
+func (b *tab) show(name string) {
+	b.t.Helper()
+	b.until(`location.hash = '#/m/' + encodeURIComponent(` + quote(name) + `)`)
+	b.until(`document.querySelector('h1')?.textContent.startsWith(` + quote(name+" ") + `) && document.querySelector('#settings')`)
+}
+
+// lists waits until the elements that a selector finds have exactly these texts.
+func (b *tab) lists(selector string, texts ...string) {
+	b.t.Helper()
+	b.until(`[...document.querySelectorAll(` + quote(selector) + `)].map(e => e.textContent.trim()).join('|') === ` + quote(strings.Join(texts, "|")))
+}
+
+// offers waits until the commands to copy are exactly these subcommands.
+func (b *tab) offers(subcommands ...string) {
+	b.t.Helper()
+	b.until(`[...document.querySelectorAll('.cmd code')].map(e => e.textContent.split(' ').slice(1, -1).join(' ')).join() === ` + quote(strings.Join(subcommands, ",")))
+}
+
+// The Servers table and the diagram show every server, and use the same word for a dead one.
+//
+// Rule: O-51, O-54.
+func TestDeadServers(t *testing.T) {
+	t.Parallel()
+	fixture.Admit(t)
+	shards, clusters := sharded()
+	shard := shards[0]
+	shard.ReplicaList[0].State, shard.ReplicaList[0].Resources = "suspected", nil
+	shard.ReplicaList[1].State, shard.ReplicaList[1].Resources = "disconnected", nil
+	shard.SentinelList[0].State = "suspected"
+
+	// A frozen server keeps its connection for a while, and so its last INFO.
+	frozen := healthy("frozen", "10.0.5.1")
+	frozen.State, frozen.ReplicaList[0].State, frozen.ReplicaList[1].LinkUp = "down", "suspected", false
+
+	electing := healthy("electing", "10.0.5.1")
+	electing.State, electing.Resources = "failing_over", nil
+
+	// Until the switch, the promoted server is both the master and one of the replicas.
+	promoted := healthy("promoted", "10.0.5.1")
+	promoted.State, promoted.Address, promoted.ReplicaList[0].LinkUp = "failing_over", promoted.ReplicaList[0].Replica, false
+
+	// The heading of a master without ODOWN says "Suspected" too.
+	suspected := healthy("suspected", "10.0.5.1")
+	suspected.State = "suspected"
+
+	a := newAPI(append(shards, suspected, frozen, electing, promoted), nil)
+	a.clusters = clusters
+	b := open(t, a, "")
+	b.do(smallWindow)
+	for _, tc := range []struct {
+		name               string
+		conditions, dashed []string
+	}{
+		{"electing", []string{"down", "OK", "OK"}, []string{"master, down"}},
+		{"frozen", []string{"down", "down", "not replicating"}, []string{"master, down", "down"}},
+		{"suspected", []string{"suspected", "OK", "OK"}, []string{"master, suspected"}},
+		{"promoted", []string{"OK", "OK"}, nil},
+		{"drx/m1", []string{"OK", "down", "disconnected"}, []string{"down", "down", "disconnected"}},
+	} {
+		b.show(tc.name)
+		b.lists("#servers th + td", tc.conditions...)
+		b.lists(".topology g.bad text.tone", tc.dashed...)
+	}
+	b.fits(320)
+	b.until(`[...document.querySelectorAll('#servers th + td')].every(e => e.getBoundingClientRect().right <= innerWidth)`)
+	b.calm()
+}
+
+// Rule: O-51, O-54.
+func TestFindingLevels(t *testing.T) {
+	t.Parallel()
+	fixture.Admit(t)
+	d := healthy("orders", "10.0.5.1")
+	rewrite := sentinel.Finding{Code: "rewrite-needed", Level: sentinel.FindingWarning, Text: "server 10.0.5.11:6379 has failed to write its append-only file"}
+	d.FindingList = []sentinel.Finding{
+		{Code: "no-min-replicas", Level: sentinel.FindingInfo, Text: "min-replicas-to-write is off"},
+		rewrite,
+		{Code: "claimed", Level: sentinel.FindingWarning, Address: "10.0.5.13:6379", Text: "monitored as a master"},
+		{Code: "lost-writes", Level: sentinel.FindingWarning, Text: "the promotion of 10.0.5.11:6379 may have lost writes. The journal on 10.0.5.12 has them"},
+	}
+	d.Problems = sentinel.ProblemsOf(d.FindingList)
+	b := open(t, newAPI([]*sentinel.Detail{d}, nil), "#/m/orders")
+	b.lists(".finding b", "lost-writes", "rewrite-needed", "claimed", "no-min-replicas")
+	b.lists(`.finding:has([href="#triangle"]) b`, "lost-writes", "rewrite-needed", "claimed")
+	b.lists(`.finding:has([href="#info"]) b`, "no-min-replicas")
+	b.says(".finding", "claimed: 10.0.5.13:6379: monitored as a master")
+	b.says(".finding", "The journal on 10.0.5.12")
+	b.says("h1", "Writes may be lost")
+	b.lists("#servers th + td", "rewrite-needed", "OK", "claimed")
+	for _, name := range []string{"light", "dark"} {
+		b.do(theme(name))
+		b.accessible(name)
+	}
+	b.calm()
+}
+
+// Rule: O-50.
+func TestOffersOnlyPossibleFailovers(t *testing.T) {
+	t.Parallel()
+	fixture.Admit(t)
+	none, forced := []string{"explain"}, []string{"explain", "failover"}
+	synchronous := &sentinel.SyncStatus{State: sentinel.SyncActive}
+	cases := []struct {
+		name  string
+		alter func(*sentinel.Detail)
+		want  []string
+	}{
+		{"ready", func(*sentinel.Detail) {}, []string{"explain", "failover --coordinated", "failover"}},
+		{"no-replica", func(d *sentinel.Detail) { d.Promotable = 0 }, none},
+		{"in-progress", func(d *sentinel.Detail) { d.State = "failing_over" }, none},
+		{"master-down", func(d *sentinel.Detail) { d.State = "down" }, forced},
+		{"minority", func(d *sentinel.Detail) { d.Usable = 1 }, forced},
+		{"minority/shard", func(d *sentinel.Detail) { d.Usable = 1 }, none},
+		{"sync-minority", func(d *sentinel.Detail) { d.Usable, d.Sync = 1, synchronous }, none},
+		{"sync-blocked", func(d *sentinel.Detail) { d.State, d.Verdict, d.Sync = "down", sentinel.VerdictNoReplica, synchronous }, none},
+	}
+	var masters []*sentinel.Detail
+	for _, tc := range cases {
+		d := healthy(tc.name, "10.0.5.1")
+		tc.alter(d)
+		masters = append(masters, d)
+	}
+	b := open(t, newAPI(masters, nil), "")
+	b.do(smallWindow)
+	for _, tc := range cases {
+		b.show(tc.name)
+		b.offers(tc.want...)
+	}
+	b.calm()
+}
