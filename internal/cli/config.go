@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/survey"
 )
 
@@ -64,7 +65,7 @@ func (w *world) configGet() *cobra.Command {
 		if err := s.print(r, r.table(), r.Notes); err != nil {
 			return err
 		}
-		return incompleteRead(r.Unread, r.total)
+		return admin.IncompleteRead(r.Unread, r.total)
 	})
 	completeOptions(c, &global)
 	return c
@@ -102,7 +103,7 @@ func (w *world) configDiff() *cobra.Command {
 		if err := s.print(r, r.table(), append(slices.Clone(r.Notes), summary)); err != nil {
 			return err
 		}
-		incomplete := incompleteRead(r.Unread, r.total)
+		incomplete := admin.IncompleteRead(r.Unread, r.total)
 		if len(r.Settings) > 0 {
 			return &failure{statusNotSo, incomplete}
 		}
@@ -143,7 +144,7 @@ type settingValue struct {
 
 // memberSettings is what one Sentinel reports of its configuration.
 type memberSettings struct {
-	*groupMember
+	*admin.Member
 	values map[settingKey]settingValue
 	order  []settingKey
 	// limited explains why only the few settings of Redis Sentinel's replies are known.
@@ -160,8 +161,8 @@ func (m *memberSettings) put(key settingKey, v settingValue) {
 // readSettings reads the options of m's masters, or its global settings, or both.
 //
 // Rule: O-111.
-func (s *session) readSettings(ctx context.Context, m *groupMember, masters, global bool) (*memberSettings, error) {
-	all := &memberSettings{groupMember: m, values: map[settingKey]settingValue{}, limited: "Redis Sentinel"}
+func (s *session) readSettings(ctx context.Context, m *admin.Member, masters, global bool) (*memberSettings, error) {
+	all := &memberSettings{Member: m, values: map[settingKey]settingValue{}, limited: "Redis Sentinel"}
 	if m.Kind() == survey.Ours {
 		reply, err := s.Ask(ctx, m.Address, "SENTINEL", "SETTINGS")
 		switch survey.Code(err) {
@@ -171,7 +172,7 @@ func (s *session) readSettings(ctx context.Context, m *groupMember, masters, glo
 			all.limited = "this user lacks +sentinel|settings"
 		default:
 			all.limited = ""
-			owners := m.owners()
+			owners := m.Owners()
 			for _, f := range survey.ListOf(reply) {
 				if _, wanted := slices.BinarySearch(owners, f["master"]); wanted && masters || f["master"] == "" && global {
 					all.put(settingKey{f["master"], f["name"]},
@@ -204,7 +205,7 @@ func (s *session) readSettings(ctx context.Context, m *groupMember, masters, glo
 func (m *memberSettings) putMasterFields() {
 	for _, x := range m.Masters {
 		for _, o := range conf.AllOptions() {
-			owner := m.owner(x.Name)
+			owner := m.Owner(x.Name)
 			if value, shown := x.Fields[o.Name]; (shown || o.Script != "") && (owner == x.Name || o.IsOf(conf.OfClusters)) {
 				m.put(settingKey{owner, o.Name}, settingValue{value: value, source: sourceUnknown, settable: true})
 			}
@@ -223,7 +224,7 @@ func comparableValue(value string, secret bool) string {
 // configReport is the output of config get and config diff.
 type configReport struct {
 	Settings []comparedSetting `json:"settings"`
-	Unread   []unread          `json:"not_queried,omitempty"`
+	Unread   []admin.Unread    `json:"not_queried,omitempty"`
 	Notes    []string          `json:"notes,omitempty"`
 	total    int               // Sentinels in the group
 }
@@ -245,7 +246,7 @@ type sharedValue struct {
 
 // readConfig compares the options of the named masters, or the global settings, or everything.
 func (s *session) readConfig(ctx context.Context, names []string, globalOnly bool) (*configReport, error) {
-	g, err := s.openGroup(ctx, groupQuery{names: names})
+	g, err := s.groupClient().OpenGroup(ctx, admin.Query{Names: names})
 	if err != nil {
 		return nil, err
 	}
@@ -253,13 +254,13 @@ func (s *session) readConfig(ctx context.Context, names []string, globalOnly boo
 	var read []*memberSettings
 	limited := map[string][]string{}
 	for _, m := range g {
-		if why := m.unusable(); why != "" {
-			r.Unread = append(r.Unread, unread{m.Address, why})
+		if why := m.Unusable(); why != "" {
+			r.Unread = append(r.Unread, admin.Unread{Address: m.Address, Error: why})
 			continue
 		}
 		all, err := s.readSettings(ctx, m, !globalOnly, len(names) == 0)
 		if err != nil {
-			r.Unread = append(r.Unread, unread{m.Address, survey.Reason(err)})
+			r.Unread = append(r.Unread, admin.Unread{Address: m.Address, Error: survey.Reason(err)})
 			continue
 		}
 		read = append(read, all)
@@ -301,7 +302,7 @@ func compareMonitoring(master string, read []*memberSettings) comparedSetting {
 	x := comparedSetting{Master: master, Option: "monitor"}
 	for _, m := range read {
 		value := "no"
-		if m.monitors(master) {
+		if m.Monitors(master) {
 			value = "yes"
 		}
 		x.add(value, sourceUnknown, m.Address)
@@ -322,7 +323,7 @@ func compareSetting(key settingKey, read []*memberSettings) comparedSetting {
 		switch v, reported := m.values[key]; {
 		case reported:
 			x.add(v.value, v.source, m.Address)
-		case key.master != "" && !m.monitors(key.master):
+		case key.master != "" && !m.Monitors(key.master):
 		case m.limited == "":
 			x.add("", "default", m.Address)
 		case m.Kind() != survey.Ours && customized && key.master != "" && strings.HasPrefix(key.option, ownOptionPrefix):

@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
 )
@@ -87,14 +88,14 @@ func (o *configChange) key(option string) settingKey {
 }
 
 func (o *configChange) run(ctx context.Context) error {
-	g, err := o.openGroup(ctx, groupQuery{names: o.names})
+	g, err := o.groupClient().OpenGroup(ctx, admin.Query{Names: o.names})
 	if err != nil {
 		return err
 	}
-	results := make([]sentinelResult, len(g))
+	results := make([]admin.Result, len(g))
 	before := make([]*memberSettings, len(g))
 	for i, m := range g {
-		results[i] = sentinelResult{Address: m.Address, Result: resultFailed, Detail: m.unusable(o.names...)}
+		results[i] = admin.Result{Address: m.Address, Result: admin.NotApplied, Detail: m.Unusable(o.names...)}
 		if results[i].Detail != "" {
 			continue
 		}
@@ -123,13 +124,13 @@ func (o *configChange) run(ctx context.Context) error {
 		if rejected && !accepted {
 			rejectedBy = m.Address
 		}
-		accepted = accepted || results[i].Result == resultChanged || results[i].Result == resultUnchanged
+		accepted = accepted || results[i].Result == admin.Changed || results[i].Result == admin.Unchanged
 	}
 	if o.dryRun {
 		return o.report(results, note, "Dry run: nothing was changed.")
 	}
 	if k, ok := o.syncReplicas(); ok && accepted {
-		return o.report(results, note, o.awaitSync(ctx, g, o.names[0], func(s *sentinel.SyncStatus) bool { return s.Replicas == k && s.State != sentinel.SyncActivating }))
+		return o.report(results, note, o.client().AwaitSync(ctx, g, o.names[0], func(s *sentinel.SyncStatus) bool { return s.Replicas == k && s.State != sentinel.SyncActivating }))
 	}
 	return o.report(results, note)
 }
@@ -138,10 +139,10 @@ func (o *configChange) run(ctx context.Context) error {
 func (o *configChange) validate(m *memberSettings) error {
 	kind, scope := "master", conf.OfMasters
 	if !o.global {
-		switch owner := m.owner(o.names[0]); {
+		switch owner := m.Owner(o.names[0]); {
 		case owner != o.names[0]:
-			return refuse("%s is a shard, and all shards share their cluster's options: give the name %s", o.names[0], owner)
-		case slices.Contains(m.clusters, owner):
+			return admin.Refuse("%s is a shard, and all shards share their cluster's options: give the name %s", o.names[0], owner)
+		case slices.Contains(m.Clusters, owner):
 			kind, scope = "cluster", conf.OfClusters
 		}
 	}
@@ -153,15 +154,15 @@ func (o *configChange) validate(m *memberSettings) error {
 		quorum, _ := strconv.Atoi(a.values[0])
 		switch now, reported := m.values[o.key(a.name)]; {
 		case a.option != nil && !a.option.IsOf(scope):
-			return refuse("%s does not apply to a %s", a.name, kind)
+			return admin.Refuse("%s does not apply to a %s", a.name, kind)
 		case a.global != nil && a.global.local && a.values[0] != "" && a.values[0] != "0" && !o.reach.only:
-			return refuse("%s identifies one Sentinel, so it must not be set on all: add --only", a.name)
+			return admin.Refuse("%s identifies one Sentinel, so it must not be set on all: add --only", a.name)
 		case reported && !now.settable:
-			return refuse("%s cannot be changed at run time on %s; edit the file that it comes from", a.name, m.Address)
+			return admin.Refuse("%s cannot be changed at run time on %s; edit the file that it comes from", a.name, m.Address)
 		case a.name == conf.SyncReplicasOption && o.dryRun && quorum > replicas: // otherwise the Sentinel refuses it
-			return refuse("sync-replicas %d would block all writes, because %s knows only %s", quorum, m.Address, plural.Count(replicas, "replica"))
+			return admin.Refuse("sync-replicas %d would block all writes, because %s knows only %s", quorum, m.Address, plural.Count(replicas, "replica"))
 		case a.name == "quorum" && sentinels > 0 && quorum > sentinels && !o.force:
-			return refuse("quorum %d would prevent every failover, because %s knows only %s. Add --force to set it anyway",
+			return admin.Refuse("quorum %d would prevent every failover, because %s knows only %s. Add --force to set it anyway",
 				quorum, m.Address, plural.Count(sentinels, "Sentinel"))
 		}
 	}
@@ -187,7 +188,7 @@ func (o *configChange) confirmDurations(before []*memberSettings) error {
 	}
 	confirmed := askYes(o.cmd, "Apply this change anyway?")
 	if !confirmed {
-		return refuse("canceled")
+		return admin.Refuse("canceled")
 	}
 	return nil
 }
@@ -203,7 +204,7 @@ func (o *configChange) assigned(name string) (value string, ok bool) {
 
 // tryPassword logs in with a new password where the Sentinels would use it. With a wrong
 // one, they would all lose their connections to the servers or to each other at once.
-func (o *configChange) tryPassword(ctx context.Context, g group, before []*memberSettings) (note string, err error) {
+func (o *configChange) tryPassword(ctx context.Context, g admin.Group, before []*memberSettings) (note string, err error) {
 	passOption, userOption := "auth-pass", "auth-user"
 	if o.global {
 		passOption, userOption = "sentinel-pass", "sentinel-user"
@@ -236,10 +237,10 @@ func (o *configChange) tryPassword(ctx context.Context, g group, before []*membe
 	}
 	asker := o.As(user, password)
 	defer asker.Close()
-	for i, err := range concurrently(addresses, func(at string) error { _, err := asker.Ask(ctx, at, "PING"); return err }) {
+	for i, err := range admin.Concurrently(addresses, func(at string) error { _, err := asker.Ask(ctx, at, "PING"); return err }) {
 		switch {
 		case survey.Code(err) == "WRONGPASS":
-			return "", refuse("%s rejects the new %s for user %s. Add the password there first, or add --force", addresses[i], passOption, cmp.Or(user, "default"))
+			return "", admin.Refuse("%s rejects the new %s for user %s. Add the password there first, or add --force", addresses[i], passOption, cmp.Or(user, "default"))
 		case err != nil && survey.Code(err) == "":
 			note = "The password was not tested on " + err.Error() + "."
 		}
@@ -257,7 +258,7 @@ func (o *configChange) satisfies(m *memberSettings, a assignment) bool {
 }
 
 // apply changes one Sentinel. rejected means that it replied with an error and is as before.
-func (o *configChange) apply(ctx context.Context, m *memberSettings, rejectedBy string) (r sentinelResult, rejected bool) {
+func (o *configChange) apply(ctx context.Context, m *memberSettings, rejectedBy string) (r admin.Result, rejected bool) {
 	var pending []assignment
 	var unsupported []string
 	for _, a := range o.assignments {
@@ -269,31 +270,31 @@ func (o *configChange) apply(ctx context.Context, m *memberSettings, rejectedBy 
 			pending = append(pending, a)
 		}
 	}
-	r = sentinelResult{Address: m.Address, Result: resultUnchanged, Detail: "already set"}
+	r = admin.Result{Address: m.Address, Result: admin.Unchanged, Detail: "already set"}
 	switch {
 	case len(pending) == 0:
 	case o.dryRun:
-		r.Result, r.Detail = resultPlanned, o.describe(pending, m, nil)
+		r.Result, r.Detail = admin.Planned, o.describe(pending, m, nil)
 	case rejectedBy != "":
-		r.Result, r.Detail = resultSkipped, "not attempted, because "+rejectedBy+" rejected the change"
+		r.Result, r.Detail = admin.Skipped, "not attempted, because "+rejectedBy+" rejected the change"
 		return r, false
 	default:
-		if r, rejected = o.send(ctx, m, pending); r.Result == resultFailed {
+		if r, rejected = o.send(ctx, m, pending); r.Result == admin.NotApplied {
 			return r, rejected
 		}
 	}
 	if len(unsupported) > 0 {
 		why := "Redis Sentinel does not support " + strings.Join(unsupported, ", ")
-		if r.partly = r.Result != resultUnchanged; r.partly {
+		if r.Partly = r.Result != admin.Unchanged; r.Partly {
 			why = r.Detail + "; " + why
 		}
-		r.Result, r.Detail = resultSkipped, why
+		r.Result, r.Detail = admin.Skipped, why
 	}
 	return r, false
 }
 
 // send sets the options and reads them back, so that the result states what happened.
-func (o *configChange) send(ctx context.Context, m *memberSettings, pending []assignment) (r sentinelResult, rejected bool) {
+func (o *configChange) send(ctx context.Context, m *memberSettings, pending []assignment) (r admin.Result, rejected bool) {
 	var refused error
 	for _, command := range o.commands(m, pending) {
 		if _, refused = o.Ask(ctx, m.Address, command...); refused != nil {
@@ -301,7 +302,7 @@ func (o *configChange) send(ctx context.Context, m *memberSettings, pending []as
 		}
 	}
 	var after *memberSettings
-	if fresh := o.queryMember(ctx, m.Address, groupQuery{names: o.names}); fresh.Err == nil {
+	if fresh := o.client().QueryMember(ctx, m.Address, admin.Query{Names: o.names}); fresh.Err == nil {
 		if read, err := o.readSettings(ctx, fresh, !o.global, o.global); err == nil {
 			after = read
 		}
@@ -313,15 +314,15 @@ func (o *configChange) send(ctx context.Context, m *memberSettings, pending []as
 		}
 		return after.values[o.key(a.name)].value == was.value
 	})
-	r = sentinelResult{Address: m.Address, Result: resultChanged, Detail: o.describe(changed, m, after)}
+	r = admin.Result{Address: m.Address, Result: admin.Changed, Detail: o.describe(changed, m, after)}
 	switch {
 	case refused != nil && len(changed) > 0:
-		r.Result, r.Detail, r.partly = resultFailed, r.Detail+"; "+sendFailure(refused), true
+		r.Result, r.Detail, r.Partly = admin.NotApplied, r.Detail+"; "+admin.SendFailure(refused), true
 	case refused != nil:
-		r.Result, r.Detail = resultFailed, sendFailure(refused)
+		r.Result, r.Detail = admin.NotApplied, admin.SendFailure(refused)
 		return r, survey.Code(refused) == "ERR" && m.limited == "" && m.Info["gosentinel_save_error"] == ""
 	case len(changed) == 0:
-		r.Result, r.Detail = resultUnchanged, "already set"
+		r.Result, r.Detail = admin.Unchanged, "already set"
 	}
 	return r, false
 }

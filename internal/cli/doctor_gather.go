@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/doctor"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/tlsdiag"
@@ -72,21 +73,9 @@ func (e *examiner) survey(ctx context.Context, patience time.Duration, say func(
 			told = true
 			say("Waiting for the failover of " + busy + " to finish.")
 		}
-		if err := sleepFor(ctx, time.Second); err != nil {
+		if err := admin.Sleep(ctx, time.Second); err != nil {
 			return nil, err
 		}
-	}
-}
-
-// sleepFor waits, or until ctx ends.
-func sleepFor(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
 	}
 }
 

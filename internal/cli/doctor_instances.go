@@ -132,7 +132,7 @@ func (e *examiner) instance(ctx context.Context, p place) doctor.Instance {
 	}
 	i.Commands = reply.InfoFields(a.AskAll(ctx, p.address, [][]string{{"INFO", "commandstats"}})[0].Text())
 	users, err := a.Ask(ctx, p.address, "ACL", "LIST")
-	i.Users, i.Accounts, i.UsersDenied = doctor.ReadServerUsers(textsOf(users)), doctor.ReadAccounts(textsOf(users), e.digest), err != nil
+	i.Users, i.Accounts, i.UsersDenied = doctor.ReadServerUsers(survey.TextsOf(users)), doctor.ReadAccounts(survey.TextsOf(users), e.digest), err != nil
 	closed := as.password != "" && slices.Contains([]string{"NOAUTH", "NOPERM"}, survey.Code(anonymous(ctx, a, p.address)))
 	i.NeedsPassword = closed || e.access.InstanceUser != ""
 	if i.Config != nil && i.Config["requirepass"] == "" && closed {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/drain"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
@@ -147,7 +148,7 @@ func (d *drainer) attempt(ctx context.Context, m *masterMove, orders *int) *obst
 // await follows a switchover until it ends.
 func (d *drainer) await(ctx context.Context, m *masterMove) *obstacle {
 	promoted := ""
-	for sleepFor(ctx, drainPoll) == nil {
+	for admin.Sleep(ctx, drainPoll) == nil {
 		at, blocked := d.placement(ctx, m)
 		switch {
 		case ctx.Err() != nil:
@@ -163,7 +164,7 @@ func (d *drainer) await(ctx context.Context, m *masterMove) *obstacle {
 		}
 	}
 	if promoted == "" {
-		return &obstacle{"the switchover to " + m.To + " continues; " + d.checkLater(), drain.Long}
+		return &obstacle{"the switchover to " + m.To + " continues; " + d.client().CheckLater(), drain.Long}
 	}
 	m.arrivedAt(promoted)
 	m.Warnings = append(m.Warnings, "some replicas do not replicate from the new master yet")
@@ -295,7 +296,7 @@ func refusedBy(why string) *obstacle {
 // group collects the input of the plan from one Sentinel.
 func (d *drainer) group(ctx context.Context, via contact, m *survey.Master) drain.Group {
 	cache, _ := d.Ask(ctx, via.address, "SENTINEL", "INFO-CACHE", via.name) // without it, the plan warns
-	infos := cachedInfos(cache)
+	infos := survey.CachedInfos(cache)
 	server := func(f survey.Fields) drain.Server {
 		return drain.Server{Endpoint: d.endpoint(ctx, f.Address()), Address: f.Address(), Version: replication.VersionOf(reply.InfoFields(infos[f["runid"]]))}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/rollout"
 )
 
@@ -39,6 +40,18 @@ func (f *failure) Error() string {
 }
 
 func (f *failure) Unwrap() error { return f.why }
+
+var statusOfKind = map[admin.Kind]int{admin.Failed: statusNotSo, admin.Unreachable: statusNobody, admin.TimedOut: statusTimeout, admin.Partial: statusPartial}
+
+// withStatus gives the typed error of an operation its exit status, and escapes its text.
+func withStatus(err error) error {
+	var f *failure
+	var typed *admin.Error
+	if errors.As(err, &f) || !errors.As(err, &typed) {
+		return err
+	}
+	return &failure{statusOfKind[typed.Kind], err}
+}
 
 // Status is the exit status for what a command has returned.
 //

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/survey"
 )
 
@@ -27,29 +28,29 @@ func (w *world) forgetReplica() *cobra.Command {
 		Example:     "  gosentinel forget replica mymaster 10.0.0.3:6379",
 		Annotations: map[string]string{completesFrom: "REPLICAS"},
 		Args: cobra.MatchAll(arguments(0, "MASTER", "HOST:PORT"), func(_ *cobra.Command, args []string) (err error) {
-			target.endpoint, err = parseEndpoint(args[1], 6379)
+			target.Endpoint, err = admin.ParseEndpoint(args[1], 6379)
 			return err
 		}),
 	}
 	o.register(c, "continue even if the master, or another cluster node, is down")
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
 		o.session, o.names = s, args[:1]
-		g, err := s.openGroup(ctx, o.query())
+		g, err := s.groupClient().OpenGroup(ctx, o.query())
 		if err != nil {
 			return err
 		}
 		for _, m := range g {
-			if cluster := m.owner(args[0]); m.Err == nil && slices.Contains(m.clusters, cluster) {
+			if cluster := m.Owner(args[0]); m.Err == nil && slices.Contains(m.Clusters, cluster) {
 				return target.forgetNode(ctx, g, cluster, args[1])
 			}
 		}
-		known := knownReplicasOf(g)
-		_ = g.eachMaster(func(_ *groupMember, x *survey.Master) error {
+		known := g.KnownReplicas()
+		_ = g.EachMaster(func(_ *admin.Member, x *survey.Master) error {
 			known = append(known, x.Fields.Address())
 			return nil
 		})
-		target.resolve(ctx, known)
-		target.settle = func() string { return s.awaitSync(ctx, g, args[0], target.hasLeft) }
+		target.Resolve(ctx, known)
+		target.settle = func() string { return s.client().AwaitSync(ctx, g, args[0], target.hasLeft) }
 		target.started = time.Now()
 		return o.run(ctx, g, &target)
 	})
@@ -57,7 +58,7 @@ func (w *world) forgetReplica() *cobra.Command {
 
 type replicaTarget struct {
 	*removal
-	endpoint
+	admin.Endpoint
 	settle func() string // waits until a synchronous group has dropped the replica, and describes the group
 	// started precedes the first check. waited runs from then to the previous check, and so to
 	// before the Sentinels were last queried.
@@ -65,19 +66,9 @@ type replicaTarget struct {
 	waited  time.Duration
 }
 
-func knownReplicasOf(g group) (all []string) {
-	for _, m := range g {
-		for i := range m.Masters {
-			all = append(all, knownReplicas(&m.Masters[i])...)
-		}
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
-}
+func (t *replicaTarget) is(*admin.Member) bool { return false }
 
-func (t *replicaTarget) is(*groupMember) bool { return false }
-
-func (t *replicaTarget) departure() string { return "the master to stop listing " + t.typed }
+func (t *replicaTarget) departure() string { return "the master to stop listing " + t.Typed }
 
 // isRunning decides about a replica that a Sentinel shows as connected. A stopped one looks the same
 // during each reconnection attempt, so only a reply during this command or the timeout settles it.
@@ -85,31 +76,26 @@ func (t *replicaTarget) isRunning(f survey.Fields) bool {
 	return f.Millis("last-ok-ping-reply") < t.waited || time.Since(t.started) >= t.timeout
 }
 
-// seemsResponsive reports whether a Sentinel has noticed no failure of a server, even before SDOWN.
-func seemsResponsive(f survey.Fields) bool {
-	return f != nil && !f.Down() && f.Millis("last-ping-sent") < 2*time.Second
-}
-
-func (t *replicaTarget) check(g group) (waitFor string, err error) {
-	err = g.eachMaster(func(m *groupMember, x *survey.Master) error {
-		if t.matches(x.Fields.Address()) {
-			return refuse("%s is the master of %s. Move the master with '%s failover', and stop the server", t.typed, x.Name, t.cmd.Root().Name())
+func (t *replicaTarget) check(g admin.Group) (waitFor string, err error) {
+	err = g.EachMaster(func(m *admin.Member, x *survey.Master) error {
+		if t.Matches(x.Fields.Address()) {
+			return admin.Refuse("%s is the master of %s. Move the master with '%s failover', and stop the server", t.Typed, x.Name, t.cmd.Root().Name())
 		}
-		for _, at := range knownReplicas(x) {
-			f := replicaFields(x, at)
-			replicating := seemsResponsive(f) && f["role-reported"] == "slave" && followsMaster(f, x)
+		for _, at := range survey.KnownReplicas(x) {
+			f := survey.ReplicaFields(x, at)
+			replicating := survey.SeemsResponsive(f) && f["role-reported"] == "slave" && survey.FollowsMaster(f, x)
 			switch {
-			case !t.matches(at):
+			case !t.Matches(at):
 			case x.State() == "failing_over":
-				return refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
+				return admin.Refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
 			case replicating && t.isRunning(f):
-				return refuse("%s is still a running replica of %s, so the Sentinels would discover it again. Stop it first", t.typed, x.Name)
+				return admin.Refuse("%s is still a running replica of %s, so the Sentinels would discover it again. Stop it first", t.Typed, x.Name)
 			case replicating:
 				waitFor = t.departure()
 			case t.refuseMember(x) != nil:
 				return t.refuseMember(x)
 			case x.Fields.Down() && !t.force:
-				return refuse("%s cannot reach the master of %s, and a failover may need %s. Try again when the master is up, or add --force", m.Address, x.Name, t.typed)
+				return admin.Refuse("%s cannot reach the master of %s, and a failover may need %s. Try again when the master is up, or add --force", m.Address, x.Name, t.Typed)
 			}
 		}
 		return nil
@@ -118,10 +104,10 @@ func (t *replicaTarget) check(g group) (waitFor string, err error) {
 	return waitFor, err
 }
 
-func (t *replicaTarget) commands(m *groupMember) (all [][]string) {
+func (t *replicaTarget) commands(m *admin.Member) (all [][]string) {
 	for i := range m.Masters {
-		for _, at := range knownReplicas(&m.Masters[i]) {
-			if host, port, err := net.SplitHostPort(at); err == nil && t.matches(at) {
+		for _, at := range survey.KnownReplicas(&m.Masters[i]) {
+			if host, port, err := net.SplitHostPort(at); err == nil && t.Matches(at) {
 				all = append(all, []string{"SENTINEL", "FORGET", m.Masters[i].Name, "REPLICA", host, port})
 			}
 		}
@@ -129,14 +115,14 @@ func (t *replicaTarget) commands(m *groupMember) (all [][]string) {
 	return all
 }
 
-func (t *replicaTarget) notes(g group) []string {
-	known := knownReplicasOf(g)
-	switch others := slices.DeleteFunc(slices.Clone(known), t.matches); {
+func (t *replicaTarget) notes(g admin.Group) []string {
+	known := g.KnownReplicas()
+	switch others := slices.DeleteFunc(slices.Clone(known), t.Matches); {
 	case len(others) == len(known):
-		return []string{notKnown(t.typed, "replica", known)}
+		return []string{admin.NotKnown(t.Typed, "replica", known)}
 	case len(others) == 0:
 		return []string{"Warning: " + t.names[0] + " has no other replica, so it cannot fail over."}
-	case g.synchronous(t.names[0]):
+	case g.Synchronous(t.names[0]):
 		return []string{t.settle()}
 	}
 	return nil
@@ -156,11 +142,11 @@ func (s *session) clusterNodes(ctx context.Context, address, cluster string) ([]
 
 // forgetNode removes a node from a Redis Cluster. The first Sentinel sends CLUSTER FORGET to
 // all nodes. The others need the command too, because each keeps the dead node's last report.
-func (t *replicaTarget) forgetNode(ctx context.Context, g group, cluster, typed string) error {
-	results, nodes := make([]sentinelResult, len(g)), make([][]survey.Fields, len(g))
+func (t *replicaTarget) forgetNode(ctx context.Context, g admin.Group, cluster, typed string) error {
+	results, nodes := make([]admin.Result, len(g)), make([][]survey.Fields, len(g))
 	var known []string
 	for i, m := range g {
-		results[i] = sentinelResult{Address: m.Address, Result: resultFailed, Detail: m.unusable()}
+		results[i] = admin.Result{Address: m.Address, Result: admin.NotApplied, Detail: m.Unusable()}
 		if results[i].Detail != "" {
 			continue
 		}
@@ -169,18 +155,18 @@ func (t *replicaTarget) forgetNode(ctx context.Context, g group, cluster, typed 
 			results[i].Detail = survey.Reason(err)
 			continue
 		}
-		results[i].Result, results[i].Detail = resultUnchanged, "does not know it"
+		results[i].Result, results[i].Detail = admin.Unchanged, "does not know it"
 		for _, n := range nodes[i] {
 			known = append(known, n["address"])
 		}
 	}
-	t.resolve(ctx, known)
-	note := notKnown(typed, "node", known)
+	t.Resolve(ctx, known)
+	note := admin.NotKnown(typed, "node", known)
 	for i, m := range g {
 		id := ""
-		if j := slices.IndexFunc(nodes[i], func(n survey.Fields) bool { return t.matches(n["address"]) }); j >= 0 {
+		if j := slices.IndexFunc(nodes[i], func(n survey.Fields) bool { return t.Matches(n["address"]) }); j >= 0 {
 			id = nodes[i][j]["id"]
-		} else if results[i].Result == resultUnchanged && isRunID(typed) {
+		} else if results[i].Result == admin.Unchanged && isRunID(typed) {
 			id = strings.ToLower(typed) // a node without an address is not listed
 		}
 		if id == "" {
@@ -188,12 +174,12 @@ func (t *replicaTarget) forgetNode(ctx context.Context, g group, cluster, typed 
 		}
 		switch err := t.send(ctx, m, [][]string{{"SENTINEL", "CLUSTER", cluster, "FORGET", id}}); {
 		case err == nil, errorContains(err, "Unknown node") && note == "":
-			results[i].Result, results[i].Detail, note = resultChanged, "removed", ""
+			results[i].Result, results[i].Detail, note = admin.Changed, "removed", ""
 		case errorContains(err, "Unknown node"):
 		case note != "": // nothing has been changed yet
-			return &failure{statusNotSo, errors.New(m.Address + ": " + sendFailure(err))}
+			return &failure{statusNotSo, errors.New(m.Address + ": " + admin.SendFailure(err))}
 		default:
-			results[i].Result, results[i].Detail = resultFailed, sendFailure(err)
+			results[i].Result, results[i].Detail = admin.NotApplied, admin.SendFailure(err)
 		}
 	}
 	return t.report(results, note)

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/survey"
 )
 
@@ -42,16 +43,16 @@ func (w *world) forgetSentinel() *cobra.Command {
 	}
 	c.Args = cobra.MatchAll(nameOrAll(c, "HOST:PORT or ID"), func(_ *cobra.Command, args []string) (err error) {
 		if typed := args[len(args)-1]; isRunID(typed) {
-			target.typed, target.idPrefix = typed, strings.ToLower(typed)
+			target.Typed, target.idPrefix = typed, strings.ToLower(typed)
 		} else {
-			target.endpoint, err = parseEndpoint(typed, 26379)
+			target.Endpoint, err = admin.ParseEndpoint(typed, 26379)
 		}
 		return err
 	})
 	o.register(c, "continue without a majority, or below the quorum; during a network partition this can cause split-brain")
 	return w.command(c, func(ctx context.Context, s *session, args []string) error {
 		o.session, o.names = s, args[:len(args)-1]
-		g, err := s.openGroup(ctx, o.query())
+		g, err := s.groupClient().OpenGroup(ctx, o.query())
 		if err != nil {
 			return err
 		}
@@ -64,7 +65,7 @@ func (w *world) forgetSentinel() *cobra.Command {
 
 type sentinelTarget struct {
 	*removal
-	endpoint
+	admin.Endpoint
 	idPrefix  string
 	ids       []string // its run IDs; peers can know several for one address
 	addresses []string // where peers know those IDs
@@ -72,16 +73,16 @@ type sentinelTarget struct {
 }
 
 // identify finds the run IDs that the operator means.
-func (t *sentinelTarget) identify(ctx context.Context, g group) error {
+func (t *sentinelTarget) identify(ctx context.Context, g admin.Group) error {
 	t.since = time.Now()
 	var entries []survey.Fields
 	var known []string
 	for _, m := range g {
-		entries = append(entries, m.peers()...)
+		entries = append(entries, m.Peers()...)
 		known = append(known, m.Address)
 	}
 	if t.idPrefix == "" {
-		t.resolve(ctx, known)
+		t.Resolve(ctx, known)
 	}
 	for _, f := range entries {
 		if t.selects(f.Address(), f["runid"]) && !slices.Contains(t.ids, f["runid"]) {
@@ -94,16 +95,16 @@ func (t *sentinelTarget) identify(ctx context.Context, g group) error {
 		}
 	}
 	if t.idPrefix != "" && len(t.ids) > 1 {
-		return refuse("%s matches several Sentinels: %s. Give the full run ID", t.typed, strings.Join(t.ids, ", "))
+		return admin.Refuse("%s matches several Sentinels: %s. Give the full run ID", t.Typed, strings.Join(t.ids, ", "))
 	}
 	return nil
 }
 
 func (t *sentinelTarget) selects(address, runID string) bool {
-	return t.matches(address) || t.idPrefix != "" && strings.HasPrefix(runID, t.idPrefix)
+	return t.Matches(address) || t.idPrefix != "" && strings.HasPrefix(runID, t.idPrefix)
 }
 
-func (t *sentinelTarget) is(m *groupMember) bool {
+func (t *sentinelTarget) is(m *admin.Member) bool {
 	if m.RunID != "" { // a new Sentinel may be running at the address of the old one
 		return slices.Contains(t.ids, m.RunID) || t.selects(m.Address, m.RunID)
 	}
@@ -111,21 +112,21 @@ func (t *sentinelTarget) is(m *groupMember) bool {
 }
 
 func (t *sentinelTarget) departure() string {
-	return t.typed + " to be unresponsive for 30 s and marked as down"
+	return t.Typed + " to be unresponsive for 30 s and marked as down"
 }
 
-func (t *sentinelTarget) check(g group) (waitFor string, err error) {
-	running := refuse("Sentinel %s is still running, so its peers would discover it again. Stop it first", t.typed)
-	if slices.ContainsFunc(g, func(m *groupMember) bool { return t.is(m) && (m.Err == nil || survey.Code(m.Err) != "") }) {
+func (t *sentinelTarget) check(g admin.Group) (waitFor string, err error) {
+	running := admin.Refuse("Sentinel %s is still running, so its peers would discover it again. Stop it first", t.Typed)
+	if slices.ContainsFunc(g, func(m *admin.Member) bool { return t.is(m) && (m.Err == nil || survey.Code(m.Err) != "") }) {
 		return "", running
 	}
-	err = g.eachMaster(func(m *groupMember, x *survey.Master) error {
+	err = g.EachMaster(func(m *admin.Member, x *survey.Master) error {
 		remaining := 1
 		for _, f := range x.Sentinels {
 			switch silence := f.Millis("last-hello-message"); {
 			case !slices.Contains(t.ids, f["runid"]):
 				remaining++
-			case silence < time.Since(t.since)-groupReplyTimeout: // a hello arrived during this command
+			case silence < time.Since(t.since)-admin.ReplyTimeout: // a hello arrived during this command
 				return running
 			case m.Kind() == survey.Ours && (silence < forgetSilence || !f.Has("s_down")):
 				waitFor = t.departure()
@@ -134,17 +135,17 @@ func (t *sentinelTarget) check(g group) (waitFor string, err error) {
 		switch quorum := int(x.Fields.Number("quorum")); {
 		case remaining > len(x.Sentinels):
 		case x.State() == "failing_over":
-			return refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
+			return admin.Refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
 		case remaining < quorum && !t.force:
-			return refuse("%s would be left with %s but needs a quorum of %d, so it could not fail over. Add a Sentinel or lower the quorum with '%s config set' first, or add --force",
-				m.owner(x.Name), plural.Count(remaining, "Sentinel"), quorum, t.cmd.Root().Name())
+			return admin.Refuse("%s would be left with %s but needs a quorum of %d, so it could not fail over. Add a Sentinel or lower the quorum with '%s config set' first, or add --force",
+				m.Owner(x.Name), plural.Count(remaining, "Sentinel"), quorum, t.cmd.Root().Name())
 		}
 		return nil
 	})
 	return waitFor, err
 }
 
-func (t *sentinelTarget) commands(m *groupMember) (all [][]string) {
+func (t *sentinelTarget) commands(m *admin.Member) (all [][]string) {
 	for _, id := range t.ids {
 		for _, x := range m.Masters {
 			if !slices.ContainsFunc(x.Sentinels, func(f survey.Fields) bool { return f["runid"] == id }) {
@@ -160,7 +161,7 @@ func (t *sentinelTarget) commands(m *groupMember) (all [][]string) {
 	return all
 }
 
-func (t *sentinelTarget) notes(g group) (notes []string) {
+func (t *sentinelTarget) notes(g admin.Group) (notes []string) {
 	var others []string
 	for _, m := range g {
 		if !t.is(m) {
@@ -168,7 +169,7 @@ func (t *sentinelTarget) notes(g group) (notes []string) {
 		}
 	}
 	if len(t.ids) == 0 {
-		return []string{notKnown(t.typed, "Sentinel", others)}
+		return []string{admin.NotKnown(t.Typed, "Sentinel", others)}
 	}
 	if g[0].Info.Number("sentinel_masters") > int64(len(g[0].Masters)) {
 		notes = append(notes, "Other masters may still list this Sentinel; --all removes it from every master.")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/resp"
@@ -254,15 +255,17 @@ func TestForgetReplicaRefusesOnlyOneThatReplies(t *testing.T) {
 
 	// The Sentinel is reconnecting to a replica that stopped before the command began.
 	reconnecting := survey.Fields{"ip": "10.1.0.2", "port": "6379", "role-reported": "slave", "last-ok-ping-reply": "900"}
-	view := &groupMember{}
+	view := &admin.Member{}
 	view.Masters = []survey.Master{{Name: "m", Replicas: []survey.Fields{reconnecting}}}
+	typed := admin.Endpoint{Typed: "10.1.0.2:6379"}
+	typed.Resolve(t.Context(), nil)
 	target := replicaTarget{
 		removal:  &removal{timeout: time.Hour},
-		endpoint: endpoint{forms: []string{"10.1.0.2:6379"}},
+		Endpoint: typed,
 		started:  time.Now(),
 		waited:   forgetPoll,
 	}
-	waitFor, err := target.check(group{view})
+	waitFor, err := target.check(admin.Group{view})
 	require.NoError(t, err)
 	require.Equal(t, target.departure(), waitFor)
 }

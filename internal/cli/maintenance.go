@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/survey"
 	"gosentinel/quorum"
 )
@@ -45,7 +46,7 @@ func (w *world) maintenanceOn() *cobra.Command {
 	c.Flags().BoolVar(&o.force, "force", false, "continue even if Redis Sentinels could still fail over")
 	c.Args = cobra.MatchAll(nameOrAll(c), func(*cobra.Command, []string) error {
 		if o.period < time.Second || o.period > maxMaintenance {
-			return fmt.Errorf("--for must be between 1s and 24h, not %s", shortDuration(o.period))
+			return fmt.Errorf("--for must be between 1s and 24h, not %s", admin.ShortDuration(o.period))
 		}
 		return nil
 	})
@@ -90,10 +91,10 @@ type maintenanceState struct {
 	Effective   bool   `json:"effective"` // the Sentinels outside maintenance are too few to fail over
 }
 
-func (s *session) readMaintenance(ctx context.Context, m *groupMember) ([]maintenanceState, error) {
+func (s *session) readMaintenance(ctx context.Context, m *admin.Member) ([]maintenanceState, error) {
 	var states []maintenanceState
 	var commands [][]string
-	for _, name := range m.owners() {
+	for _, name := range m.Owners() {
 		states = append(states, maintenanceState{Name: name, Sentinel: m.Address, Supported: m.Kind() == survey.Ours})
 		commands = append(commands, []string{"SENTINEL", "MAINTENANCE", name})
 	}
@@ -123,19 +124,19 @@ type maintenanceChange struct {
 
 func (o *maintenanceChange) run(ctx context.Context, s *session, names []string) error {
 	o.session, o.names = s, names
-	g, err := s.openGroup(ctx, groupQuery{names: names})
+	g, err := s.groupClient().OpenGroup(ctx, admin.Query{Names: names})
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(g, func(m *groupMember) bool { return len(m.Masters) > 0 }) {
-		return refuse("%s has no master or shard to put in or out of maintenance", s.first)
+	if !slices.ContainsFunc(g, func(m *admin.Member) bool { return len(m.Masters) > 0 }) {
+		return admin.Refuse("%s has no master or shard to put in or out of maintenance", s.first)
 	}
 	// The Sentinels forward the change, so all are read before the first one is changed.
-	wasOn := concurrently(g, func(m *groupMember) bool {
+	wasOn := admin.Concurrently(g, func(m *admin.Member) bool {
 		states, _ := s.readMaintenance(ctx, m)
 		return slices.ContainsFunc(states, func(x maintenanceState) bool { return x.On })
 	})
-	results := make([]sentinelResult, len(g))
+	results := make([]admin.Result, len(g))
 	for i, m := range g {
 		if results[i], err = o.apply(ctx, m, wasOn[i]); err != nil {
 			return err
@@ -145,16 +146,16 @@ func (o *maintenanceChange) run(ctx context.Context, s *session, names []string)
 }
 
 // apply brings one Sentinel to the requested state. An error ends the whole command.
-func (o *maintenanceChange) apply(ctx context.Context, m *groupMember, wasOn bool) (sentinelResult, error) {
-	r := sentinelResult{Address: m.Address, Result: resultFailed, Detail: m.unusable(o.names...)}
+func (o *maintenanceChange) apply(ctx context.Context, m *admin.Member, wasOn bool) (admin.Result, error) {
+	r := admin.Result{Address: m.Address, Result: admin.NotApplied, Detail: m.Unusable(o.names...)}
 	switch {
 	case r.Detail != "":
 		return r, nil
 	case m.Kind() != survey.Ours && o.period == 0:
-		r.Result, r.Detail = resultUnchanged, noMaintenanceSupport
+		r.Result, r.Detail = admin.Unchanged, noMaintenanceSupport
 		return r, nil
 	case m.Kind() != survey.Ours:
-		r.Result, r.Detail = resultSkipped, noMaintenanceSupport
+		r.Result, r.Detail = admin.Skipped, noMaintenanceSupport
 		return r, nil
 	}
 	// The first Sentinel always gets the command: it keeps resending the new state to
@@ -164,11 +165,11 @@ func (o *maintenanceChange) apply(ctx context.Context, m *groupMember, wasOn boo
 		at := time.Now()
 		_, err := o.Ask(ctx, m.Address, o.command()...)
 		if first && err != nil && strings.Contains(err.Error(), "would not be effective") {
-			return r, refuse("%s", withForceFlag(survey.Reason(err)))
+			return r, admin.Refuse("%s", admin.WithForceFlag(survey.Reason(err)))
 		}
 		// An error that names unacknowledged peers means that this Sentinel did change.
 		if err != nil && !strings.Contains(err.Error(), "not acknowledged by") {
-			r.Detail = sendFailure(err)
+			r.Detail = admin.SendFailure(err)
 			return r, nil
 		}
 		if first {
@@ -177,13 +178,13 @@ func (o *maintenanceChange) apply(ctx context.Context, m *groupMember, wasOn boo
 	}
 	switch {
 	case o.period > 0 && wasOn:
-		r.Result, r.Detail = resultChanged, "maintenance was already on; it now ends in "+shortDuration(o.period)
+		r.Result, r.Detail = admin.Changed, "maintenance was already on; it now ends in "+admin.ShortDuration(o.period)
 	case o.period > 0:
-		r.Result, r.Detail = resultChanged, "maintenance is on for "+shortDuration(o.period)
+		r.Result, r.Detail = admin.Changed, "maintenance is on for "+admin.ShortDuration(o.period)
 	case wasOn:
-		r.Result, r.Detail = resultChanged, "maintenance is off"
+		r.Result, r.Detail = admin.Changed, "maintenance is off"
 	default:
-		r.Result, r.Detail = resultUnchanged, "maintenance was already off"
+		r.Result, r.Detail = admin.Unchanged, "maintenance was already off"
 	}
 	return r, nil
 }
@@ -205,7 +206,7 @@ func (o *maintenanceChange) command() []string {
 
 // reached reports whether a peer has already forwarded the new state to m. An earlier
 // maintenance period with another end does not count.
-func (o *maintenanceChange) reached(ctx context.Context, m *groupMember) bool {
+func (o *maintenanceChange) reached(ctx context.Context, m *admin.Member) bool {
 	states, err := o.readMaintenance(ctx, m)
 	return err == nil && !slices.ContainsFunc(states, func(x maintenanceState) bool {
 		left := time.Duration(x.RemainingMS) * time.Millisecond
@@ -214,7 +215,7 @@ func (o *maintenanceChange) reached(ctx context.Context, m *groupMember) bool {
 }
 
 // effect says whether the Sentinels outside maintenance could still fail over.
-func (o *maintenanceChange) effect(ctx context.Context, g group) string {
+func (o *maintenanceChange) effect(ctx context.Context, g admin.Group) string {
 	if o.period == 0 || o.started.IsZero() {
 		return ""
 	}
@@ -224,7 +225,7 @@ func (o *maintenanceChange) effect(ctx context.Context, g group) string {
 			continue
 		}
 		for _, x := range m.Masters {
-			name, voters := m.owner(x.Name), len(x.Sentinels)+1
+			name, voters := m.Owner(x.Name), len(x.Sentinels)+1
 			outside[name], needed[name] = max(outside[name], voters), max(needed[name], quorum.Need(voters, int(x.Fields.Number("quorum"))))
 		}
 	}
@@ -260,19 +261,19 @@ func (w *world) maintenanceStatus() *cobra.Command {
 }
 
 func showMaintenance(ctx context.Context, s *session, names []string) error {
-	g, err := s.openGroup(ctx, groupQuery{names: names})
+	g, err := s.groupClient().OpenGroup(ctx, admin.Query{Names: names})
 	if err != nil {
 		return err
 	}
 	document := struct {
 		States []maintenanceState `json:"maintenance"`
-		Unread []unread           `json:"not_queried,omitempty"`
+		Unread []admin.Unread     `json:"not_queried,omitempty"`
 	}{States: []maintenanceState{}}
 	for _, m := range g {
-		if why := m.unusable(names...); why != "" {
-			document.Unread = append(document.Unread, unread{m.Address, why})
+		if why := m.Unusable(names...); why != "" {
+			document.Unread = append(document.Unread, admin.Unread{Address: m.Address, Error: why})
 		} else if states, err := s.readMaintenance(ctx, m); err != nil {
-			document.Unread = append(document.Unread, unread{m.Address, survey.Reason(err)})
+			document.Unread = append(document.Unread, admin.Unread{Address: m.Address, Error: survey.Reason(err)})
 		} else {
 			document.States = append(document.States, states...)
 		}
@@ -280,7 +281,7 @@ func showMaintenance(ctx context.Context, s *session, names []string) error {
 	slices.SortStableFunc(document.States, func(a, b maintenanceState) int { return strings.Compare(a.Name, b.Name) })
 	t := &table{names: []string{"NAME", "SENTINEL", "MAINTENANCE", "REMAINING", "EFFECTIVE"}}
 	for _, x := range document.States {
-		left := shortDuration((time.Duration(x.RemainingMS) * time.Millisecond).Round(time.Second))
+		left := admin.ShortDuration((time.Duration(x.RemainingMS) * time.Millisecond).Round(time.Second))
 		switch {
 		case !x.Supported:
 			t.add(fine, x.Name, x.Sentinel, "unsupported", "-", "-")
@@ -295,17 +296,5 @@ func showMaintenance(ctx context.Context, s *session, names []string) error {
 	if err := s.print(document, t, nil); err != nil {
 		return err
 	}
-	return incompleteRead(document.Unread, len(g))
-}
-
-// shortDuration formats d without zero components: 30m instead of 30m0s.
-func shortDuration(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
+	return admin.IncompleteRead(document.Unread, len(g))
 }

@@ -1,0 +1,57 @@
+package admin
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gosentinel/internal/survey"
+	"gosentinel/sentinel"
+)
+
+const (
+	// syncSettleTime is how long a command waits for the election that applies its change.
+	syncSettleTime = 5 * time.Second
+	syncPoll       = 100 * time.Millisecond
+)
+
+// AwaitSync polls the group's first gosentinel until a change has taken effect or time is up,
+// and describes the mode.
+func (c *Client) AwaitSync(ctx context.Context, g Group, name string, applied func(*sentinel.SyncStatus) bool) string {
+	i := slices.IndexFunc(g, func(m *Member) bool { return m.Kind() == survey.Ours && m.Unusable(name) == "" })
+	if i < 0 {
+		return ""
+	}
+	for deadline := time.Now().Add(syncSettleTime); ; {
+		one := c.Sentinel(ctx, g[i].Address, survey.Query{Masters: []string{name}, Explain: true})
+		if one.Err != nil || one.Master(name) == nil {
+			return ""
+		}
+		status := survey.SyncOf(one.Master(name))
+		if status == nil {
+			status = &sentinel.SyncStatus{State: sentinel.SyncOff}
+		}
+		if applied(status) {
+			return SyncSentence(name, status)
+		}
+		if time.Now().After(deadline) || Sleep(ctx, syncPoll) != nil {
+			return "The change has not taken effect yet. " + SyncSentence(name, status)
+		}
+	}
+}
+
+// SyncSentence describes the state of synchronous mode, and its consequence.
+func SyncSentence(name string, s *sentinel.SyncStatus) string {
+	text := "Synchronous mode of " + name + " is " + s.Summary()
+	switch {
+	case s.State == sentinel.SyncOff:
+		text += ": a failover can lose acknowledged writes"
+	case s.Refusal != "":
+		text += ", but a proxy refuses all commands: " + s.Refusal
+	case s.Risk != "":
+		text += "; " + s.Risk
+	case s.State == sentinel.SyncActive && len(s.Members) == s.Replicas+1:
+		text += "; writes stop while any member is down"
+	}
+	return text + "."
+}
