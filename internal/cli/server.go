@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gosentinel/conf"
+	"gosentinel/internal/ops/admin"
+	"gosentinel/internal/ops/evacuate"
 	"gosentinel/internal/serverd"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/redial"
@@ -91,16 +94,20 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 		login.Redial = dialer
 		return login, err
 	}
+	program := c.Root().Name()
+	printer := movePrinter{out: c.OutOrStdout(), errOut: c.ErrOrStderr(), painter: (&session{cmd: c, world: &world{width: widthOf}}).painter()}
 	o.Move = func(ctx context.Context, from string, sentinels []string, timeout time.Duration) error {
-		s := &session{cmd: c, reach: o.reach, world: &world{width: widthOf, redial: dialer}}
-		s.reach.sentinels = sentinels
-		err := s.open(ctx)
+		// Passwords and certificates are read again, into a copy, because Login can run concurrently.
+		r := o.reach
+		r.sentinels = sentinels
+		login, err := r.options(c)
 		if err != nil {
 			return err
 		}
-		defer s.Close()
-		move := switchover{session: s, yes: true, timeout: timeout, drain: drainOptions{from: from, timeoutPerPhase: true}}
-		return move.drainHost(ctx, []string{o.Master})
+		login.Redial = dialer
+		client := &admin.Client{Asker: survey.New(login), Program: program, Progress: progressPrinter(printer.errOut)}
+		defer client.Close()
+		return withStatus(handOver(ctx, client, &r, printer, evacuate.Options{From: from, Names: []string{o.Master}, Timeout: timeout, Started: time.Now()}))
 	}
 	if profile := c.Flag("profile").Value.String(); filepath.Base(profile) == "supervisor.conf" {
 		o.OverdueBackup = watchBackups(c.Context(), filepath.Join(filepath.Dir(profile), "backup.env"), o.Master)
@@ -113,6 +120,19 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 	}
 	c.SilenceErrors = true
 	return &failure{status: status}
+}
+
+// handOver moves the master off a stopping server. It tries each Sentinel once, because the supervisor retries.
+func handOver(ctx context.Context, client *admin.Client, r *reach, printer movePrinter, options evacuate.Options) error {
+	err := client.Connect(ctx, r.addresses(), options.Started, r.withAdvice)
+	if err != nil {
+		return err
+	}
+	moves, err := evacuate.Handover(ctx, client, options)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(printer.print(options, moves), options.Outcome(moves))
 }
 
 // complete checks the flags and converts them to serverd.Options.
