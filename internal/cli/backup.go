@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -131,35 +130,4 @@ func installedServer(c *cobra.Command, group string) string {
 		return ""
 	}
 	return settings.Address()
-}
-
-// scheduledBackups is where gosentinel-backup@.service writes.
-const scheduledBackups = "/var/lib/gosentinel-backup"
-
-// backupAges covers the groups that are installed on this host.
-func backupAges() map[string]time.Duration {
-	ages := map[string]time.Duration{}
-	schedules, _ := filepath.Glob(filepath.Join(bootstrap.ConfigRoot, "*", "backup.env"))
-	for _, path := range schedules {
-		group := filepath.Base(filepath.Dir(path))
-		ages[group] = backupAge(path, group)
-	}
-	return ages
-}
-
-// backupAge counts from the creation of the schedule until the first backup. It is 0 if there
-// is no schedule, or if the user may not list the backups.
-func backupAge(schedulePath, group string) time.Duration {
-	schedule, err := os.Stat(schedulePath)
-	if err != nil {
-		return 0
-	}
-	times, err := transfer.Dated(filepath.Join(scheduledBackups, group), group)
-	switch {
-	case len(times) > 0:
-		return time.Since(times[len(times)-1])
-	case errors.Is(err, os.ErrPermission):
-		return 0
-	}
-	return time.Since(schedule.ModTime())
 }

@@ -179,3 +179,20 @@ func dirOf(path string) access {
 	}
 	return dir
 }
+
+// unwritableByOwner returns why a file's owner cannot rewrite it safely, or "" if it can or that is unknown.
+func unwritableByOwner(path string) string {
+	file, err := accessOf(path)
+	if err != nil {
+		return ""
+	}
+	owner, err := identityOfID(file.owner)
+	if err != nil {
+		return ""
+	}
+	problems := judgeWriter(file, dirOf(path), owner)
+	if len(problems) == 0 {
+		return ""
+	}
+	return problems[0].Message
+}

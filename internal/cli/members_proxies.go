@@ -10,14 +10,11 @@ import (
 	"strings"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/survey"
 	"gosentinel/quorum"
 )
-
-// proxyIdleLimit is the idle time, in seconds, above which a proxy's connection is a leftover.
-// A running proxy queries every Sentinel at least once a second.
-const proxyIdleLimit = 5
 
 // proxyEndpoint is one listening address of a proxy.
 //
@@ -41,13 +38,6 @@ type proxyEndpoint struct {
 	Host      string `json:"host,omitempty"` // that its connections come from
 	Connected int    `json:"connected_sentinels,omitempty"`
 	Queried   int    `json:"queried_sentinels,omitempty"`
-}
-
-// connectedProxy is a proxy that Sentinels have as a client.
-type connectedProxy struct {
-	proxyd.Announcement
-	host      string
-	sentinels []string // that it has queried recently
 }
 
 // addProxies completes p with the endpoints that route to its masters.
@@ -82,57 +72,27 @@ func (s *session) addProxies(ctx context.Context, p *picture, reachable []watche
 	}
 }
 
-// connectedProxies returns the proxies among the clients of some Sentinels, how many of those listed
-// their clients, and the first error.
-func connectedProxies(ctx context.Context, asker *survey.Asker, sentinels []watcher) (connected []*connectedProxy, queried int, firstErr error) {
-	for _, w := range sentinels {
-		// Proxies subscribe to a channel, so the filter omits most other clients.
-		clients, err := asker.Ask(ctx, w.Address, "CLIENT", "LIST", "TYPE", "pubsub")
-		if err != nil {
-			firstErr = cmp.Or(firstErr, err)
-			continue
-		}
-		connected = addConnected(connected, fmt.Sprint(clients), w.Address)
-		queried++
-	}
-	slices.SortFunc(connected, func(a, b *connectedProxy) int { return cmp.Or(cmp.Compare(a.host, b.host), cmp.Compare(a.ID, b.ID)) })
-	return connected, queried, firstErr
-}
+// connectedProxy is a proxy that Sentinels have as a client.
+type connectedProxy struct{ *admin.Proxy }
 
-// addConnected adds the proxies in one Sentinel's CLIENT LIST.
-func addConnected(all []*connectedProxy, clients, sentinel string) []*connectedProxy {
-	for line := range strings.Lines(clients) {
-		f := survey.Fields{}
-		for field := range strings.FieldsSeq(line) {
-			name, value, _ := strings.Cut(field, "=")
-			f[name] = value
-		}
-		a, ok := proxyd.ParseAnnouncement(f["name"])
-		if !ok {
-			continue
-		}
-		i := slices.IndexFunc(all, func(c *connectedProxy) bool { return c.ID == a.ID })
-		if i < 0 {
-			i, all = len(all), append(all, &connectedProxy{Announcement: a})
-		}
-		c := all[i]
-		// Only a Sentinel on another host sees a routable address.
-		if host, _, _ := net.SplitHostPort(f["addr"]); c.host == "" || net.ParseIP(c.host).IsLoopback() && net.ParseIP(host) != nil {
-			c.host = host
-		}
-		if f.Number("idle") <= proxyIdleLimit && !slices.Contains(c.sentinels, sentinel) {
-			c.sentinels = append(c.sentinels, sentinel)
-			c.Announcement = a // a connection that is in use has the current one
-		}
+// connectedProxies is admin.ConnectedProxies for the Sentinels that status shows.
+func connectedProxies(ctx context.Context, asker *survey.Asker, sentinels []watcher) (connected []*connectedProxy, queried int, firstErr error) {
+	var addresses []string
+	for _, w := range sentinels {
+		addresses = append(addresses, w.Address)
 	}
-	return all
+	proxies, queried, firstErr := admin.ConnectedProxies(ctx, asker, addresses)
+	for _, proxy := range proxies {
+		connected = append(connected, &connectedProxy{proxy})
+	}
+	return connected, queried, firstErr
 }
 
 func (c *connectedProxy) endpoints(queried int) (all []proxyEndpoint) {
 	for _, option := range proxyd.ListenOptions {
 		for _, address := range c.Listeners[option.Name] {
-			e := newEndpoint(option, dialable(address, net.JoinHostPort(c.host, "0")), c.Master, c.ID)
-			e.Standalone, e.Host, e.Connected, e.Queried, e.State = !c.Embedded, c.host, len(c.sentinels), queried, "connected"
+			e := newEndpoint(option, admin.Dialable(address, net.JoinHostPort(c.Host, "0")), c.Master, c.ID)
+			e.Standalone, e.Host, e.Connected, e.Queried, e.State = !c.Embedded, c.Host, len(c.Sentinels), queried, "connected"
 			e.MasterError = c.MasterError
 			if e.Connected == 0 {
 				e.State = "unresponsive"
@@ -172,7 +132,7 @@ func (p *picture) routedBy(proxy survey.Fields) string {
 func endpointsOf(proxy survey.Fields, name, sentinel string) (all []proxyEndpoint) {
 	for _, field := range proxyd.ListenOptions {
 		for address := range strings.FieldsSeq(proxy[field.Name]) {
-			e, clients := newEndpoint(field, dialable(address, sentinel), name, proxy["id"]), proxy.Number("clients")
+			e, clients := newEndpoint(field, admin.Dialable(address, sentinel), name, proxy["id"]), proxy.Number("clients")
 			if field.ReadOnly {
 				clients = proxy.Number("read-only-clients")
 			}
@@ -182,16 +142,6 @@ func endpointsOf(proxy survey.Fields, name, sentinel string) (all []proxyEndpoin
 		}
 	}
 	return all
-}
-
-// dialable replaces the wildcard host of a listening address with the host of another address.
-func dialable(listen, other string) string {
-	host, port, err := net.SplitHostPort(listen)
-	own, _, noHost := net.SplitHostPort(other)
-	if err != nil || noHost != nil || host != "" && host != "*" && !net.ParseIP(host).IsUnspecified() {
-		return listen
-	}
-	return net.JoinHostPort(own, port)
 }
 
 // condition returns the mark and the text of the endpoint's state.

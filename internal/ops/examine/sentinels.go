@@ -1,4 +1,4 @@
-package cli
+package examine
 
 import (
 	"cmp"
@@ -12,37 +12,16 @@ import (
 	"sync"
 	"time"
 
-	"gosentinel/conf"
 	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/doctor"
+	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/tlsdiag"
 	"gosentinel/sentinel"
 )
 
-// examiner gathers facts for doctor. It reads only, but for the refusals that a rehearsal
-// leaves in the ACL LOG of instances.
-//
-// Rule: O-71.
-type examiner struct {
-	journals []string // from the last pass
-
-	first     string // the Sentinel that leads to the others
-	sentinels *survey.Asker
-	instances *survey.Asker // nil: they are reached like the Sentinels
-	access    doctor.Access
-	file      *conf.Config // nil: none was given
-	path      string
-	program   string // the installed name, for suggested commands
-	login     *login // who asks instances; nil = whom the file names for Sentinel, else nobody
-	salt      []byte // of digests of passwords
-}
-
-// login is a user with his password; the zero login is nobody.
-type login struct{ user, password string }
-
-// each calls do for 0 to n-1, as many at a time as connections may be open.
-func each(n int, do func(i int)) {
+// forEach calls do for 0 to n-1, with as many concurrent calls as connections may be open.
+func forEach(n int, do func(i int)) {
 	turns := make(chan struct{}, survey.MaxConnections)
 	var wg sync.WaitGroup
 	for i := range n {
@@ -55,13 +34,13 @@ func each(n int, do func(i int)) {
 	wg.Wait()
 }
 
-// survey asks the Sentinels, and waits for a failover to end for as long as patience lasts.
+// survey queries the Sentinels. It waits up to limit for a failover to end.
 //
 // Rule: O-73.
-func (e *examiner) survey(ctx context.Context, patience time.Duration, say func(string)) (*survey.Survey, error) {
-	end := time.Now().Add(patience)
-	for told := false; ; {
-		s, err := e.sentinels.Survey(ctx, e.first, survey.Query{Deep: true, Explain: true})
+func (e *Examiner) survey(ctx context.Context, limit time.Duration, progress func(string)) (*survey.Survey, error) {
+	end := time.Now().Add(limit)
+	for reported := false; ; {
+		s, err := e.Sentinels.Survey(ctx, e.First, survey.Query{Deep: true, Explain: true})
 		if err != nil {
 			return nil, err
 		}
@@ -69,9 +48,9 @@ func (e *examiner) survey(ctx context.Context, patience time.Duration, say func(
 		if busy == "" || time.Now().After(end) {
 			return s, nil
 		}
-		if !told {
-			told = true
-			say("Waiting for the failover of " + busy + " to finish.")
+		if !reported {
+			reported = true
+			progress("Waiting for the failover of " + busy + " to finish.")
 		}
 		if err := admin.Sleep(ctx, time.Second); err != nil {
 			return nil, err
@@ -90,18 +69,18 @@ func failingOver(s *survey.Survey) string {
 	return ""
 }
 
-// facts are those of the Sentinels, and of the instances that they name.
-func (e *examiner) facts(ctx context.Context, s *survey.Survey) *doctor.Facts {
-	f := &doctor.Facts{Sentinels: make([]doctor.Sentinel, len(s.Sentinels)), File: e.fileFacts(), Program: e.program, Access: e.access}
-	each(len(s.Sentinels), func(i int) { f.Sentinels[i] = e.sentinelFacts(ctx, &s.Sentinels[i]) })
+// facts collects from the Sentinels and from the instances that they monitor.
+func (e *Examiner) facts(ctx context.Context, s *survey.Survey) *doctor.Facts {
+	f := &doctor.Facts{Sentinels: make([]doctor.Sentinel, len(s.Sentinels)), File: e.fileFacts(), Program: e.Program, Access: e.Access}
+	forEach(len(s.Sentinels), func(i int) { f.Sentinels[i] = e.sentinelFacts(ctx, &s.Sentinels[i]) })
 	f.BackupAges = backupAges()
-	where := places(s)
+	where := serverRefs(s)
 	f.Instances = make([]doctor.Instance, len(where))
-	each(len(where), func(i int) { f.Instances[i] = e.instance(ctx, where[i]) })
+	forEach(len(where), func(i int) { f.Instances[i] = e.instance(ctx, where[i]) })
 	return f
 }
 
-func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor.Sentinel {
+func (e *Examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor.Sentinel {
 	d := doctor.Sentinel{Address: s.Address, RunID: s.RunID, Ours: s.Kind() == survey.Ours, Info: s.Info}
 	if s.Err != nil {
 		d.Refusal, d.Code = survey.Reason(s.Err), survey.Code(s.Err)
@@ -109,7 +88,7 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 		return d
 	}
 	d.Version = s.Program()
-	if d.Open = anonymous(ctx, e.sentinels, s.Address) == nil; d.Open {
+	if d.Open = pingWithoutLogin(ctx, e.Sentinels, s.Address) == nil; d.Open {
 		d.Exposed, d.BindUnknown = e.exposure(ctx, s)
 	}
 	local := isLocal(s.Address)
@@ -121,7 +100,7 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 	}
 	d.Clock = doctor.Clock{Known: s.ClockError != 0, Ahead: s.Clock, Error: s.ClockError}
 	list := func(command ...string) []doctor.Fields {
-		answer, _ := e.sentinels.Ask(ctx, s.Address, command...) // who does not tell has none to show
+		answer, _ := e.Sentinels.Ask(ctx, s.Address, command...) // an error counts as an empty list
 		return survey.ListOf(answer)
 	}
 	d.Scripts = list("SENTINEL", "PENDING-SCRIPTS")
@@ -130,7 +109,7 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 		d.Settings, d.SettingsRefusal = e.settings(ctx, s.Address)
 		d.Proxies = list("SENTINEL", "PROXY")
 		e.addProblems(ctx, &d, s)
-		clusters, denied, _ := e.sentinels.Clusters(ctx, s.Address)
+		clusters, denied, _ := e.Sentinels.Clusters(ctx, s.Address)
 		for _, c := range denied {
 			d.NotChecked = append(d.NotChecked, c.String())
 		}
@@ -141,8 +120,8 @@ func (e *examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 	return d
 }
 
-func (e *examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *survey.Sentinel) {
-	findings, err := e.sentinels.Findings(ctx, s)
+func (e *Examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *survey.Sentinel) {
+	findings, err := e.Sentinels.Findings(ctx, s)
 	if err != nil {
 		d.NotChecked = append(d.NotChecked, err.Error())
 	}
@@ -153,15 +132,17 @@ func (e *examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *surve
 }
 
 // standaloneProxies returns those that are connected to a Sentinel. A user who may not list clients sees none.
-func (e *examiner) standaloneProxies(ctx context.Context, address string) (all []doctor.Fields) {
-	connected, _, _ := connectedProxies(ctx, e.sentinels, []watcher{{Address: address}})
+func (e *Examiner) standaloneProxies(ctx context.Context, address string) (all []doctor.Fields) {
+	connected, _, _ := admin.ConnectedProxies(ctx, e.Sentinels, []string{address})
 	for _, c := range connected {
-		if c.Embedded || len(c.sentinels) == 0 {
+		if c.Embedded || len(c.Sentinels) == 0 {
 			continue
 		}
 		var listen []string
-		for _, endpoint := range c.endpoints(1) {
-			listen = append(listen, endpoint.Address)
+		for _, option := range proxyd.ListenOptions {
+			for _, listener := range c.Listeners[option.Name] {
+				listen = append(listen, admin.Dialable(listener, net.JoinHostPort(c.Host, "0")))
+			}
 		}
 		all = append(all, doctor.Fields{
 			"id": c.ID, "name": c.Master, "listen": strings.Join(listen, " "),
@@ -239,7 +220,7 @@ func standings(e *sentinel.Explanation) (all []doctor.Standing) {
 	return all
 }
 
-// isLocal tells whether an address is one of this host.
+// isLocal reports whether an address belongs to this host.
 func isLocal(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -271,7 +252,7 @@ func badScripts(m survey.Fields) (paths []string) {
 }
 
 // certificates are those of all nodes, if they are reached by TLS.
-func (e *examiner) certificates(ctx context.Context, f *doctor.Facts) (all []doctor.Certificate) {
+func (e *Examiner) certificates(ctx context.Context, f *doctor.Facts) (all []doctor.Certificate) {
 	var addresses []string
 	for i := range f.Sentinels {
 		addresses = append(addresses, f.Sentinels[i].Address)
@@ -280,10 +261,10 @@ func (e *examiner) certificates(ctx context.Context, f *doctor.Facts) (all []doc
 		addresses = append(addresses, f.Instances[i].Address)
 	}
 	all = make([]doctor.Certificate, len(addresses))
-	each(len(addresses), func(i int) {
-		asker := e.sentinels
+	forEach(len(addresses), func(i int) {
+		asker := e.Sentinels
 		if i >= len(f.Sentinels) {
-			asker = cmp.Or(e.instances, asker)
+			asker = cmp.Or(e.Instances, asker)
 		}
 		switch c, err := asker.Certificate(ctx, addresses[i]); {
 		case tlsdiag.Classify(err, true) == tlsdiag.ServerCertificate: // other checks report the other failures
@@ -295,8 +276,8 @@ func (e *examiner) certificates(ctx context.Context, f *doctor.Facts) (all []doc
 	return slices.DeleteFunc(all, func(c doctor.Certificate) bool { return c.Address == "" })
 }
 
-// lookUp resolves each host name among the addresses, three times.
-func lookUp(ctx context.Context, s *survey.Survey) []doctor.Name {
+// resolveNames resolves each host name among the addresses, three times.
+func resolveNames(ctx context.Context, s *survey.Survey) []doctor.Name {
 	var hosts []string
 	note := func(f survey.Fields) {
 		if host := f["ip"]; host != "" && net.ParseIP(host) == nil && !slices.Contains(hosts, host) {
@@ -313,7 +294,7 @@ func lookUp(ctx context.Context, s *survey.Survey) []doctor.Name {
 	}
 	slices.Sort(hosts)
 	names := make([]doctor.Name, len(hosts))
-	each(len(hosts), func(i int) {
+	forEach(len(hosts), func(i int) {
 		n := doctor.Name{Host: hosts[i]}
 		for range 3 {
 			began := time.Now()
@@ -331,36 +312,44 @@ func lookUp(ctx context.Context, s *survey.Survey) []doctor.Name {
 	return names
 }
 
-// fileFacts are what sentinel.conf and its place say; nil without one.
-func (e *examiner) fileFacts() *doctor.File {
-	if e.file == nil {
+// fileFacts describes sentinel.conf, or returns nil without one.
+func (e *Examiner) fileFacts() *doctor.File {
+	if e.Config == nil {
 		return nil
 	}
-	f := &doctor.File{Path: e.path, DenyScripts: e.file.State.DenyScriptsReconfig, RebootPeriod: map[string]time.Duration{}}
-	for _, m := range e.file.State.Masters {
+	f := &doctor.File{Path: e.ConfigPath, DenyScripts: e.Config.State.DenyScriptsReconfig, RebootPeriod: map[string]time.Duration{}}
+	for _, m := range e.Config.State.Masters {
 		f.RebootPeriod[m.Name] = m.RebootDownAfter
 	}
-	written := cmp.Or(e.file.State.StateFile, e.path)
-	file, err := accessOf(written)
-	if err != nil {
-		return f
-	}
-	who, err := identityOfID(file.owner)
-	if err != nil {
-		return f
-	}
-	for _, p := range judgeWriter(file, dirOf(written), who) {
-		f.Unwritable = p.Message
-	}
+	f.Unwritable = e.Unwritable(cmp.Or(e.Config.State.StateFile, e.ConfigPath))
 	return f
 }
 
-// rate is how many bytes of replication stream were made in a second between two looks.
-func rate(before, after *doctor.Instance, took time.Duration) int64 {
+// replicationRate returns the bytes of replication stream per second between two passes, or -1.
+func replicationRate(before, after *doctor.Instance, took time.Duration) int64 {
 	a, errA := strconv.ParseInt(before.Info["master_repl_offset"], 10, 64)
 	b, errB := strconv.ParseInt(after.Info["master_repl_offset"], 10, 64)
 	if errA != nil || errB != nil || took <= 0 || b < a {
 		return -1
 	}
 	return int64(float64(b-a) / took.Seconds())
+}
+
+// settings are the rows of SENTINEL SETTINGS by master and name, or why there are none.
+func (e *Examiner) settings(ctx context.Context, address string) (rows map[string]map[string]doctor.Fields, refusal string) {
+	answer, err := e.Sentinels.Ask(ctx, address, "SENTINEL", "SETTINGS")
+	switch {
+	case err != nil && strings.Contains(strings.ToLower(err.Error()), "unknown"):
+		return nil, "this version has no SENTINEL SETTINGS"
+	case err != nil:
+		return nil, survey.Reason(err)
+	}
+	rows = map[string]map[string]doctor.Fields{}
+	for _, row := range survey.ListOf(answer) {
+		if rows[row["master"]] == nil {
+			rows[row["master"]] = map[string]doctor.Fields{}
+		}
+		rows[row["master"]][row["name"]] = row
+	}
+	return rows, ""
 }
