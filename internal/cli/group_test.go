@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/admin"
+	"gosentinel/internal/ops/settings"
 	"gosentinel/internal/proxy/proxyd"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/resp"
@@ -153,7 +154,7 @@ func TestConfigComparesSentinels(t *testing.T) {
 	golden(t, "config.txt", get+"\n"+diff)
 	out, _ := g.run(t, 0, "config get m auth-* --json")
 	require.NotContains(t, out, "sha256")
-	var r configReport
+	var r settings.Report
 	require.NoError(t, json.Unmarshal([]byte(out), &r))
 	require.Len(t, r.Settings, 1)
 	require.True(t, r.Settings[0].Differs)

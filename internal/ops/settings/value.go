@@ -1,18 +1,13 @@
-package cli
+package settings
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
@@ -75,8 +70,8 @@ var redisDurations = map[string]time.Duration{
 // listOptions hold several entries, and SENTINEL SET changes one entry at a time.
 var listOptions = []string{"rename-command", "gosentinel-candidate", "gosentinel-cluster-shard"}
 
-// assignment is one validated change, in the form that every Sentinel version accepts.
-type assignment struct {
+// Assignment is one validated change, in the form that every Sentinel version accepts.
+type Assignment struct {
 	name   string
 	values []string
 	secret bool
@@ -86,12 +81,12 @@ type assignment struct {
 	warning string // about a value that is valid but implausible; "" = none
 }
 
-func (a *assignment) isList() bool { return slices.Contains(listOptions, a.name) }
+func (a *Assignment) isList() bool { return slices.Contains(listOptions, a.name) }
 
-func (a *assignment) text() string { return strings.Join(a.values, " ") }
+func (a *Assignment) text() string { return strings.Join(a.values, " ") }
 
 // display formats a value of a's option for output.
-func (a *assignment) display(value string) string {
+func (a *Assignment) display(value string) string {
 	switch {
 	case value == "":
 		return "(unset)"
@@ -101,8 +96,9 @@ func (a *assignment) display(value string) string {
 	return value
 }
 
-// parseAssignments reads OPTION VALUE... and OPTION=VALUE arguments.
-func parseAssignments(c *cobra.Command, args []string, global bool) (all []assignment, err error) {
+// ParseAssignments reads OPTION VALUE... and OPTION=VALUE arguments. readSecret returns the
+// password that a typed value stands for.
+func ParseAssignments(args []string, global bool, readSecret func(name, typed string) (string, error)) (all []Assignment, err error) {
 	if len(args) == 0 {
 		return nil, errors.New("missing argument OPTION")
 	}
@@ -112,7 +108,7 @@ func parseAssignments(c *cobra.Command, args []string, global bool) (all []assig
 		a, count, err := findAssignable(name, global)
 		followsPassword := len(all) > 0 && all[len(all)-1].secret
 		switch {
-		case err != nil && followsPassword && !isOptionName(name):
+		case err != nil && followsPassword && !IsOptionName(name):
 			return nil, fmt.Errorf("the argument after the value of %s is not an option; quote a password that contains spaces", all[len(all)-1].name)
 		case err != nil:
 			return nil, err
@@ -127,11 +123,11 @@ func parseAssignments(c *cobra.Command, args []string, global bool) (all []assig
 		if len(a.values) != count {
 			return nil, fmt.Errorf("%s takes %s", a.name, plural.Count(count, "value"))
 		}
-		if !a.isList() && slices.ContainsFunc(all, func(other assignment) bool { return other.name == a.name }) {
+		if !a.isList() && slices.ContainsFunc(all, func(other Assignment) bool { return other.name == a.name }) {
 			return nil, fmt.Errorf("%s is given twice", a.name)
 		}
 		if a.secret {
-			if a.values[0], err = secretValue(c, a.name, a.values[0]); err != nil {
+			if a.values[0], err = readSecret(a.name, a.values[0]); err != nil {
 				return nil, err
 			}
 		}
@@ -146,7 +142,7 @@ func parseAssignments(c *cobra.Command, args []string, global bool) (all []assig
 }
 
 // findAssignable returns an assignment without values, and how many it needs.
-func findAssignable(typed string, global bool) (a assignment, values int, err error) {
+func findAssignable(typed string, global bool) (a Assignment, values int, err error) {
 	a.global = findGlobalOption(typed)
 	for _, name := range optionSpellings(typed) {
 		if a.option == nil {
@@ -160,11 +156,7 @@ func findAssignable(typed string, global bool) (a assignment, values int, err er
 	case global && a.option != nil:
 		return a, 0, fmt.Errorf("%s is an option of a master: give the master's name instead of --global", a.option.Name)
 	case global:
-		var names []string
-		for _, o := range globalOptions {
-			names = append(names, o.name)
-		}
-		return a, 0, fmt.Errorf("%q is not a setting that can be changed at run time%s; those are %s", typed, suggestOption(typed, true), strings.Join(names, ", "))
+		return a, 0, fmt.Errorf("%q is not a setting that can be changed at run time%s; those are %s", typed, suggestOption(typed, true), strings.Join(Names(true), ", "))
 	case a.global != nil:
 		return a, 0, fmt.Errorf("%s is a global setting: give --global instead of a master's name", a.global.name)
 	case a.option == nil:
@@ -178,8 +170,8 @@ func findAssignable(typed string, global bool) (a assignment, values int, err er
 	return a, a.option.Values, nil
 }
 
-// isOptionName reports whether typed names a global setting or an option of a master.
-func isOptionName(typed string) bool {
+// IsOptionName reports whether typed names a global setting or an option of a master.
+func IsOptionName(typed string) bool {
 	name, _, _ := strings.Cut(typed, "=")
 	isOption := slices.ContainsFunc(optionSpellings(name), func(spelling string) bool { return conf.FindOption(spelling) != nil })
 	return isOption || findGlobalOption(name) != nil
@@ -229,7 +221,7 @@ func durationWarning(name, typed string) string {
 }
 
 // normalize validates a's values with the code that the Sentinels use, and converts units.
-func (a *assignment) normalize() (err error) {
+func (a *Assignment) normalize() (err error) {
 	if slices.ContainsFunc(a.values, func(v string) bool { return !conf.ValidText(v) }) {
 		return errors.New("it contains a control character")
 	}
@@ -262,35 +254,18 @@ func (a *assignment) normalize() (err error) {
 	return nil
 }
 
-// secretValue returns a password, which is read from standard input if typed is "-".
-func secretValue(c *cobra.Command, name, typed string) (string, error) {
-	if typed != "-" {
-		if typed != "" {
-			c.PrintErrln("Warning: a password on the command line is visible to other users; give - to read it from standard input.")
+// Names lists the global settings that can be changed, or the options of a master.
+func Names(global bool) (names []string) {
+	if global {
+		for _, o := range globalOptions {
+			names = append(names, o.name)
 		}
-		return typed, nil
+		return names
 	}
-	var input []byte
-	var err error
-	if file, ok := c.InOrStdin().(*os.File); ok && term.IsTerminal(int(file.Fd())) {
-		c.PrintErr("New " + name + ": ")
-		input, err = term.ReadPassword(int(file.Fd()))
-		c.PrintErrln()
-	} else {
-		input, err = io.ReadAll(io.LimitReader(c.InOrStdin(), conf.MaxSize))
+	for _, o := range conf.AllOptions() {
+		if o.IsSetting() {
+			names = append(names, o.Name)
+		}
 	}
-	password := strings.TrimRight(strings.TrimPrefix(string(input), "\ufeff"), "\r\n")
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("cannot read %s from standard input: %w", name, err)
-	case password == "":
-		return "", fmt.Errorf("standard input has no value for %s; to remove the password, give ''", name)
-	case strings.Contains(password, "\n"):
-		return "", fmt.Errorf("standard input has several lines, but %s is one password", name)
-	}
-	flaw := conf.NewSecret(password).Flaw()
-	if flaw != "" {
-		c.PrintErrln("Warning: the new " + name + " " + flaw + ".")
-	}
-	return password, nil
+	return names
 }
