@@ -7,14 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/settings"
 	"gosentinel/internal/proxy/proxyd"
-	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
@@ -28,7 +25,7 @@ type scriptedGroup struct {
 	changes []string
 }
 
-func runIDOf(i int) string { return strings.Repeat(string(rune('a'+i)), runIDLength) }
+func runIDOf(i int) string { return strings.Repeat(string(rune('a'+i)), 40) }
 
 func peerEntry(i int, more string) resp.Value {
 	return pairs(fmt.Sprintf("ip=10.0.0.%d port=26379 runid=%s flags=sentinel %s", 11+i, runIDOf(i), more))
@@ -253,22 +250,6 @@ func TestForgetReplicaRefusesOnlyOneThatReplies(t *testing.T) {
 	g.reply("sentinel replicas m", resp.List(pairs(connectedReplica+"last-ok-ping-reply=100")))
 	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2", "is still a running replica")
 	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2 --timeout 0", "is still a running replica")
-
-	// The Sentinel is reconnecting to a replica that stopped before the command began.
-	reconnecting := survey.Fields{"ip": "10.1.0.2", "port": "6379", "role-reported": "slave", "last-ok-ping-reply": "900"}
-	view := &admin.Member{}
-	view.Masters = []survey.Master{{Name: "m", Replicas: []survey.Fields{reconnecting}}}
-	typed := admin.Endpoint{Typed: "10.1.0.2:6379"}
-	typed.Resolve(t.Context(), nil)
-	target := replicaTarget{
-		removal:  &removal{timeout: time.Hour},
-		Endpoint: typed,
-		started:  time.Now(),
-		waited:   forgetPoll,
-	}
-	waitFor, err := target.check(admin.Group{view})
-	require.NoError(t, err)
-	require.Equal(t, target.departure(), waitFor)
 }
 
 // Rule: O-125.

@@ -1,12 +1,10 @@
-package cli
+package forget
 
 import (
 	"context"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/ops/admin"
@@ -15,8 +13,8 @@ import (
 
 const (
 	runIDLength = 40
-	// forgetSilence is how long a peer must have sent no hello before SENTINEL FORGET accepts it.
-	forgetSilence = 30 * time.Second
+	// minSilence is how long a peer must have sent no hello before SENTINEL FORGET accepts it.
+	minSilence = 30 * time.Second
 )
 
 // isRunID reports whether text is a run ID, or at least the 8 digits that status shows.
@@ -24,49 +22,39 @@ func isRunID(text string) bool {
 	return len(text) >= 8 && len(text) <= runIDLength && strings.Trim(text, "0123456789abcdefABCDEF") == ""
 }
 
-func (w *world) forgetSentinel() *cobra.Command {
-	var o removal
-	target := sentinelTarget{removal: &o}
-	c := &cobra.Command{
-		Use:   "sentinel MASTER|--all HOST:PORT|ID",
-		Short: "Remove a stopped Sentinel",
-		Long: "Removes a Sentinel from all the others, so that it no longer counts toward the\n" +
-			"majority. Stop it first; the command waits until it has been unresponsive for\n" +
-			"30 seconds and is marked as down. It refuses a running Sentinel, and a removal\n" +
-			"that lacks a majority or would leave fewer Sentinels than the quorum.",
-		Example: `  # By address, for one master or cluster
-  gosentinel forget sentinel mymaster 10.0.0.13:26379
+// Peer selects a Sentinel by its address, or by a prefix of its run ID.
+type Peer struct {
+	admin.Endpoint
+	idPrefix string
+}
 
-  # By run ID, for every master
-  gosentinel forget sentinel --all 9b521d49`,
-		Annotations: map[string]string{completesFrom: "SENTINELS"},
+// ParsePeer reads a run ID, host or host:port.
+func ParsePeer(typed string) (Peer, error) {
+	if isRunID(typed) {
+		return Peer{admin.Endpoint{Typed: typed}, strings.ToLower(typed)}, nil
 	}
-	c.Args = cobra.MatchAll(nameOrAll(c, "HOST:PORT or ID"), func(_ *cobra.Command, args []string) (err error) {
-		if typed := args[len(args)-1]; isRunID(typed) {
-			target.Typed, target.idPrefix = typed, strings.ToLower(typed)
-		} else {
-			target.Endpoint, err = admin.ParseEndpoint(typed, 26379)
-		}
-		return err
-	})
-	o.register(c, "continue without a majority, or below the quorum; during a network partition this can cause split-brain")
-	return w.command(c, func(ctx context.Context, s *session, args []string) error {
-		o.session, o.names = s, args[:len(args)-1]
-		g, err := s.groupClient().OpenGroup(ctx, o.query())
-		if err != nil {
-			return err
-		}
-		if err := target.identify(ctx, g); err != nil {
-			return err
-		}
-		return o.run(ctx, g, &target)
-	})
+	address, err := admin.ParseEndpoint(typed, 26379)
+	return Peer{Endpoint: address}, err
+}
+
+// Sentinel removes a stopped Sentinel from all the others.
+func Sentinel(ctx context.Context, client *admin.Client, options Options, peer Peer) (*admin.Report, error) {
+	o := &removal{client, options}
+	t := &sentinelTarget{removal: o, Peer: peer}
+	g, err := o.OpenGroup(ctx, o.query())
+	if err != nil {
+		return nil, err
+	}
+	err = t.identify(ctx, g)
+	if err != nil {
+		return nil, err
+	}
+	return o.run(ctx, g, t)
 }
 
 type sentinelTarget struct {
 	*removal
-	admin.Endpoint
-	idPrefix  string
+	Peer
 	ids       []string // its run IDs; peers can know several for one address
 	addresses []string // where peers know those IDs
 	since     time.Time
@@ -128,7 +116,7 @@ func (t *sentinelTarget) check(g admin.Group) (waitFor string, err error) {
 				remaining++
 			case silence < time.Since(t.since)-admin.ReplyTimeout: // a hello arrived during this command
 				return running
-			case m.Kind() == survey.Ours && (silence < forgetSilence || !f.Has("s_down")):
+			case m.Kind() == survey.Ours && (silence < minSilence || !f.Has("s_down")):
 				waitFor = t.departure()
 			}
 		}
@@ -136,9 +124,9 @@ func (t *sentinelTarget) check(g admin.Group) (waitFor string, err error) {
 		case remaining > len(x.Sentinels):
 		case x.State() == "failing_over":
 			return admin.Refuse("a failover of %s is in progress. Try again when it has ended", x.Name)
-		case remaining < quorum && !t.force:
+		case remaining < quorum && !t.Force:
 			return admin.Refuse("%s would be left with %s but needs a quorum of %d, so it could not fail over. Add a Sentinel or lower the quorum with '%s config set' first, or add --force",
-				m.Owner(x.Name), plural.Count(remaining, "Sentinel"), quorum, t.cmd.Root().Name())
+				m.Owner(x.Name), plural.Count(remaining, "Sentinel"), quorum, t.Program)
 		}
 		return nil
 	})
@@ -151,7 +139,7 @@ func (t *sentinelTarget) commands(m *admin.Member) (all [][]string) {
 			if !slices.ContainsFunc(x.Sentinels, func(f survey.Fields) bool { return f["runid"] == id }) {
 				continue
 			}
-			if len(t.names) == 0 {
+			if len(t.Names) == 0 {
 				all = append(all, []string{"SENTINEL", "FORGET", "*", "SENTINEL", id})
 				break
 			}
@@ -174,7 +162,7 @@ func (t *sentinelTarget) notes(g admin.Group) (notes []string) {
 	if g[0].Info.Number("sentinel_masters") > int64(len(g[0].Masters)) {
 		notes = append(notes, "Other masters may still list this Sentinel; --all removes it from every master.")
 	}
-	if len(others) < 3 && !t.reach.only {
+	if len(others) < 3 && !t.Only {
 		notes = append(notes, "Warning: with "+plural.Count(len(others), "Sentinel")+", losing one prevents failover. Run at least three.")
 	}
 	return notes

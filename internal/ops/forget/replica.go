@@ -1,59 +1,42 @@
-package cli
+package forget
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"gosentinel/internal/base/plural"
 	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/syntax"
+	"gosentinel/sentinel"
 )
 
-func (w *world) forgetReplica() *cobra.Command {
-	var o removal
-	target := replicaTarget{removal: &o}
-	c := &cobra.Command{
-		Use:   "replica MASTER|CLUSTER HOST:PORT",
-		Short: "Remove a stopped replica",
-		Long: "Removes a replica from every Sentinel. Stop it first; the command waits until\n" +
-			"the master no longer lists it. It refuses the master itself, a replica that is\n" +
-			"still replicating, and any replica during a failover or while the master is\n" +
-			"down. For a Redis Cluster, it sends CLUSTER FORGET to all nodes, and also\n" +
-			"accepts a node ID.",
-		Example:     "  gosentinel forget replica mymaster 10.0.0.3:6379",
-		Annotations: map[string]string{completesFrom: "REPLICAS"},
-		Args: cobra.MatchAll(arguments(0, "MASTER", "HOST:PORT"), func(_ *cobra.Command, args []string) (err error) {
-			target.Endpoint, err = admin.ParseEndpoint(args[1], 6379)
-			return err
-		}),
+// Replica removes a stopped replica, or a node of a Redis Cluster, from every Sentinel. typed is
+// the text that address was parsed from, which can also be a node ID.
+func Replica(ctx context.Context, client *admin.Client, options Options, address admin.Endpoint, typed string) (*admin.Report, error) {
+	o := &removal{client, options}
+	t := replicaTarget{removal: o, Endpoint: address}
+	g, err := o.OpenGroup(ctx, o.query())
+	if err != nil {
+		return nil, err
 	}
-	o.register(c, "continue even if the master, or another cluster node, is down")
-	return w.command(c, func(ctx context.Context, s *session, args []string) error {
-		o.session, o.names = s, args[:1]
-		g, err := s.groupClient().OpenGroup(ctx, o.query())
-		if err != nil {
-			return err
+	for _, m := range g {
+		if cluster := m.Owner(o.Names[0]); m.Err == nil && slices.Contains(m.Clusters, cluster) {
+			return t.forgetNode(ctx, g, cluster, typed)
 		}
-		for _, m := range g {
-			if cluster := m.Owner(args[0]); m.Err == nil && slices.Contains(m.Clusters, cluster) {
-				return target.forgetNode(ctx, g, cluster, args[1])
-			}
-		}
-		known := g.KnownReplicas()
-		_ = g.EachMaster(func(_ *admin.Member, x *survey.Master) error {
-			known = append(known, x.Fields.Address())
-			return nil
-		})
-		target.Resolve(ctx, known)
-		target.settle = func() string { return s.client().AwaitSync(ctx, g, args[0], target.hasLeft) }
-		target.started = time.Now()
-		return o.run(ctx, g, &target)
+	}
+	known := g.KnownReplicas()
+	_ = g.EachMaster(func(_ *admin.Member, x *survey.Master) error {
+		known = append(known, x.Fields.Address())
+		return nil
 	})
+	t.Resolve(ctx, known)
+	t.settle = func() string { return o.AwaitSync(ctx, g, o.Names[0], t.hasLeft) }
+	t.started = time.Now()
+	return o.run(ctx, g, &t)
 }
 
 type replicaTarget struct {
@@ -73,13 +56,13 @@ func (t *replicaTarget) departure() string { return "the master to stop listing 
 // isRunning decides about a replica that a Sentinel shows as connected. A stopped one looks the same
 // during each reconnection attempt, so only a reply during this command or the timeout settles it.
 func (t *replicaTarget) isRunning(f survey.Fields) bool {
-	return f.Millis("last-ok-ping-reply") < t.waited || time.Since(t.started) >= t.timeout
+	return f.Millis("last-ok-ping-reply") < t.waited || time.Since(t.started) >= t.Timeout
 }
 
 func (t *replicaTarget) check(g admin.Group) (waitFor string, err error) {
 	err = g.EachMaster(func(m *admin.Member, x *survey.Master) error {
 		if t.Matches(x.Fields.Address()) {
-			return admin.Refuse("%s is the master of %s. Move the master with '%s failover', and stop the server", t.Typed, x.Name, t.cmd.Root().Name())
+			return admin.Refuse("%s is the master of %s. Move the master with '%s failover', and stop the server", t.Typed, x.Name, t.Program)
 		}
 		for _, at := range survey.KnownReplicas(x) {
 			f := survey.ReplicaFields(x, at)
@@ -94,7 +77,7 @@ func (t *replicaTarget) check(g admin.Group) (waitFor string, err error) {
 				waitFor = t.departure()
 			case t.refuseMember(x) != nil:
 				return t.refuseMember(x)
-			case x.Fields.Down() && !t.force:
+			case x.Fields.Down() && !t.Force:
 				return admin.Refuse("%s cannot reach the master of %s, and a failover may need %s. Try again when the master is up, or add --force", m.Address, x.Name, t.Typed)
 			}
 		}
@@ -102,6 +85,24 @@ func (t *replicaTarget) check(g admin.Group) (waitFor string, err error) {
 	})
 	t.waited = time.Since(t.started)
 	return waitFor, err
+}
+
+func (t *replicaTarget) hasLeft(s *sentinel.SyncStatus) bool {
+	return !slices.ContainsFunc(s.Members, func(m sentinel.SyncMember) bool { return t.Matches(m.Address) })
+}
+
+// refuseMember anticipates the Sentinels' refusals, which --force does not override.
+func (t *replicaTarget) refuseMember(x *survey.Master) error {
+	switch s := survey.SyncOf(x); {
+	case s == nil || t.hasLeft(s):
+	case x.Fields.Down():
+		return admin.Refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with `%s failover %s --force`",
+			t.Typed, x.Name, t.Program, syntax.ShellWord(x.Name))
+	case len(s.Members) <= s.Replicas+1:
+		return admin.Refuse("synchronous mode of %s needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
+			x.Name, plural.Count(s.Replicas, "member replica"), t.Typed)
+	}
+	return nil
 }
 
 func (t *replicaTarget) commands(m *admin.Member) (all [][]string) {
@@ -121,16 +122,16 @@ func (t *replicaTarget) notes(g admin.Group) []string {
 	case len(others) == len(known):
 		return []string{admin.NotKnown(t.Typed, "replica", known)}
 	case len(others) == 0:
-		return []string{"Warning: " + t.names[0] + " has no other replica, so it cannot fail over."}
-	case g.Synchronous(t.names[0]):
+		return []string{"Warning: " + t.Names[0] + " has no other replica, so it cannot fail over."}
+	case g.Synchronous(t.Names[0]):
 		return []string{t.settle()}
 	}
 	return nil
 }
 
 // clusterNodes returns the nodes of a cluster as one Sentinel sees them.
-func (s *session) clusterNodes(ctx context.Context, address, cluster string) ([]survey.Fields, error) {
-	reply, err := s.Ask(ctx, address, "SENTINEL", "CLUSTER", cluster)
+func (t *replicaTarget) clusterNodes(ctx context.Context, address, cluster string) ([]survey.Fields, error) {
+	reply, err := t.Ask(ctx, address, "SENTINEL", "CLUSTER", cluster)
 	list, _ := reply.([]any)
 	for i := 0; i+1 < len(list); i += 2 {
 		if list[i] == "nodes" {
@@ -142,7 +143,7 @@ func (s *session) clusterNodes(ctx context.Context, address, cluster string) ([]
 
 // forgetNode removes a node from a Redis Cluster. The first Sentinel sends CLUSTER FORGET to
 // all nodes. The others need the command too, because each keeps the dead node's last report.
-func (t *replicaTarget) forgetNode(ctx context.Context, g admin.Group, cluster, typed string) error {
+func (t *replicaTarget) forgetNode(ctx context.Context, g admin.Group, cluster, typed string) (*admin.Report, error) {
 	results, nodes := make([]admin.Result, len(g)), make([][]survey.Fields, len(g))
 	var known []string
 	for i, m := range g {
@@ -177,10 +178,10 @@ func (t *replicaTarget) forgetNode(ctx context.Context, g admin.Group, cluster, 
 			results[i].Result, results[i].Detail, note = admin.Changed, "removed", ""
 		case errorContains(err, "Unknown node"):
 		case note != "": // nothing has been changed yet
-			return &failure{statusNotSo, errors.New(m.Address + ": " + admin.SendFailure(err))}
+			return nil, admin.Errorf(admin.Failed, "%s: %s", m.Address, admin.SendFailure(err))
 		default:
 			results[i].Result, results[i].Detail = admin.NotApplied, admin.SendFailure(err)
 		}
 	}
-	return t.report(results, note)
+	return admin.NewReport(results, note), nil
 }
