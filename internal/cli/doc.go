@@ -6,8 +6,9 @@
 // its arguments unparsed, because they follow Redis Sentinel's syntax.
 //
 // This package parses flags and formats output. The work is done elsewhere:
-// survey queries Sentinels, doctor evaluates the collected facts, daemon checks
-// configuration files, proxyd runs the proxy, and trace replays recordings.
+// the packages in ops carry out commands and return typed errors, survey queries
+// Sentinels, daemon checks configuration files, proxyd runs the proxy, and trace
+// replays recordings.
 //
 // Text that comes from a server or a file is untrusted and is escaped before it
 // reaches the terminal.
