@@ -61,7 +61,7 @@ func (w *world) configSet() *cobra.Command {
 	f.BoolVar(&o.Force, "force", false, "accept a quorum above the number of Sentinels, or a password that is rejected now")
 	f.BoolVarP(&yes, "yes", "y", false, "do not prompt before setting an implausible time")
 	w.command(c, func(ctx context.Context, s *session, _ []string) error {
-		o.Warn = func(text string) { c.PrintErrln("Warning: " + text) }
+		o.Warn = func(text string) { c.PrintErrln("Warning: " + printable(text)) }
 		o.Confirm = func() bool {
 			skipsPrompt := yes || s.form.output == "json" || !isInteractive(c)
 			return skipsPrompt || askYes(c, "Apply this change anyway?")

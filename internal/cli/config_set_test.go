@@ -70,3 +70,20 @@ func TestConfigSuggestsTheNearestOption(t *testing.T) {
 		require.NotContains(t, out, "hunter2")
 	}
 }
+
+// Rule: O-111.
+func TestConfigSetWarnsInAGroupThatApplyManages(t *testing.T) {
+	g := newScriptedGroup(t, 3)
+	for stateFile, warnings := range map[string]int{
+		"/var/lib/gosentinel/m/state.conf":     1, // from init
+		"/var/lib/gosentinel/state.conf":       0, // from the package
+		"/var/lib/gosentinel/26379/state.conf": 0,
+		"/srv/m/state.conf":                    0,
+		"":                                     0,
+	} {
+		g.reply("sentinel settings", settingRows("name=state-config-file value="+stateFile))
+		out, changes := g.run(t, 0, "config set m down-after 5s")
+		require.Equal(t, warnings, strings.Count(out, "edit sentinel.conf in the group's directory and run 'redis-sentinel apply DIRECTORY'"), stateFile)
+		require.Len(t, changes, 3, "the warning does not stop the change")
+	}
+}

@@ -35,6 +35,8 @@ type memberSettings struct {
 	order  []settingKey
 	// limited explains why only the few settings of Redis Sentinel's replies are known.
 	limited string
+	// stateFile is the value of state-config-file, or "".
+	stateFile string
 }
 
 func (m *memberSettings) put(key settingKey, v settingValue) {
@@ -60,6 +62,9 @@ func readSettings(ctx context.Context, client *admin.Client, m *admin.Member, ma
 			all.limited = ""
 			owners := m.Owners()
 			for _, f := range survey.ListOf(reply) {
+				if f["name"] == "state-config-file" {
+					all.stateFile = f["value"]
+				}
 				if _, wanted := slices.BinarySearch(owners, f["master"]); wanted && masters || f["master"] == "" && global {
 					all.put(settingKey{f["master"], f["name"]},
 						settingValue{f["value"], f["source"], f["secret"] == "yes", f["local"] == "yes", f["settable"] == "yes"})

@@ -3,6 +3,8 @@ package settings
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/ops/admin"
+	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
 )
@@ -61,6 +64,7 @@ func (o *change) run(ctx context.Context) (*admin.Report, error) {
 			return nil, err
 		}
 	}
+	o.warnIfManaged(before)
 	err = o.confirmDurations(before)
 	if err != nil {
 		return nil, err
@@ -130,6 +134,25 @@ func (o *change) validate(m *memberSettings) error {
 		}
 	}
 	return nil
+}
+
+// warnIfManaged warns if a Sentinel belongs to a group from init, which it shows by where it keeps its
+// state. That works from any machine and with any profile.
+//
+// Rule: O-111.
+func (o *change) warnIfManaged(before []*memberSettings) {
+	for _, m := range before {
+		if m == nil {
+			continue
+		}
+		name := path.Base(path.Dir(m.stateFile))
+		if m.stateFile == path.Join(bootstrap.StateRoot, name, "state.conf") && m.Monitors(name) {
+			o.Warn(fmt.Sprintf("'%[1]s apply' manages the group %[2]s. A value from 'config set' overrides sentinel.conf on the current hosts, "+
+				"even after 'apply', until that setting's line changes, and a new or rebuilt host does not get it. "+
+				"Instead, edit sentinel.conf in the group's directory and run '%[1]s apply DIRECTORY'.", o.Program, name))
+			return
+		}
+	}
 }
 
 // confirmDurations passes the warnings about implausible durations to Warn. It also calls Confirm if
