@@ -30,6 +30,7 @@ const (
 type Options struct {
 	IPs          []string // by default, three of the Bed's
 	NoTLS, Async bool
+	Witness      bool     // the last host runs no server
 	ServerLines  []string // appended to server.conf
 
 	disks []string // the mount points of Machines
@@ -37,8 +38,9 @@ type Options struct {
 
 // Site is a group.
 type Site struct {
-	Hosts []*Host
-	Bed   *testbed.Bed
+	Hosts   []*Host // those with a server
+	Witness *Host   // nil if there is none
+	Bed     *testbed.Bed
 
 	t testing.TB
 }
@@ -69,7 +71,11 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 	// init refuses a group of loopback addresses.
 	placeholder := func(k int) string { return fmt.Sprint("192.0.2.", k+1) }
 	var addresses []string
+	isWitness := func(k int) bool { return o.Witness && k == len(o.IPs)-1 }
 	for k, ip := range o.IPs {
+		if isWitness(k) {
+			args = append(args, "--witness")
+		}
 		args = append(args, placeholder(k))
 		addresses = append(addresses, placeholder(k), ip)
 	}
@@ -94,21 +100,35 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 			"/etc/gosentinel/" + Name, h.Dir, "/var/lib/gosentinel/" + Name, state, "/var/lib/gosentinel-server/" + Name, h.Data,
 			":60000", fmt.Sprint(":", h.SupervisorHTTPPort), ":60001", fmt.Sprint(":", h.ProxyHTTPPort), ":60002", fmt.Sprint(":", h.SentinelHTTPPort),
 		}, listeners, addresses)...)
-		for _, file := range []string{"server.conf", "sentinel.conf", "supervisor.conf", "profile"} {
-			h.Write(file, relocate.Replace(h.Read(file)))
-		}
-		h.Append("server.conf", o.ServerLines...)
+		h.relocate(relocate, "sentinel.conf", "profile")
 		if !o.NoTLS {
 			h.reissueCertificate(root)
 		}
+		if isWitness(k) {
+			s.Witness = h
+			continue
+		}
+		h.relocate(relocate, "server.conf", "supervisor.conf")
+		h.Append("server.conf", o.ServerLines...)
 		s.Hosts = append(s.Hosts, h)
 	}
 	return s
 }
 
+func (h *Host) relocate(replacer *strings.Replacer, files ...string) {
+	for _, file := range files {
+		h.Write(file, replacer.Replace(h.Read(file)))
+	}
+}
+
 // Launch starts the Sentinels and the supervised servers.
 func (s *Site) Launch() {
 	programs := s.Bed.Programs
+	if s.Witness != nil {
+		var err error
+		s.Witness.Sentinel, err = s.Bed.Program("witness", programs.Ours, s.Witness.Path("sentinel.conf"))
+		require.NoError(s.t, err)
+	}
 	for k, h := range s.Hosts {
 		var err error
 		h.Sentinel, err = s.Bed.Program(fmt.Sprint("sentinel", k), h.Argv(programs.Ours, h.Path("sentinel.conf"))...)
