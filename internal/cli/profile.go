@@ -21,6 +21,8 @@ const (
 	profileVariable = "GOSENTINEL_PROFILE"
 	profileVersion  = "1"
 	maxProfileSize  = 64 << 10
+	// profilePort is the port of an address that has none.
+	profilePort = 26379
 )
 
 var (
@@ -30,6 +32,7 @@ var (
 	profileOptions = append([]string{"sentinel", "user", "tls", "sni", "instance-user", "probe", "master", "http", "stop-timeout", "journal", "journal-size", "user-pass-file"}, profilePaths...)
 	addressFlags   = []string{"host", "port", "socket", "sentinel", "uri", "config", "probe"}
 	passwordFlags  = []string{"pass", "pass-file", "askpass"}
+	lineEnds       = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 )
 
 func registerProfile(c *cobra.Command) {
@@ -53,7 +56,7 @@ func applyProfile(c *cobra.Command) error {
 	}
 	// This is decided first, because setting a flag marks it as given.
 	wanted := slices.DeleteFunc(slices.Clone(profileOptions), func(name string) bool { return !takesFromProfile(c, name) })
-	for number, line := range syntax.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
+	for number, line := range syntax.Lines(lineEnds.Replace(string(text))) {
 		name, value, err := parseProfileLine(line, filepath.Dir(path))
 		if err == nil && slices.Contains(wanted, name) {
 			err = c.Flags().Set(name, value)
@@ -118,7 +121,7 @@ func parseProfileLine(line, dir string) (name, value string, err error) {
 }
 
 // findProfile returns the profile's path, or "". A profile that the user has not named is ignored
-// when the command line has an address, so that its password is not sent to another group.
+// when the command line has an address of another group, so that its password is not sent there.
 func findProfile(c *cobra.Command, systemDir string) (string, error) {
 	named := cmp.Or(c.Flag("profile").Value.String(), os.Getenv(profileVariable))
 	switch {
@@ -127,17 +130,43 @@ func findProfile(c *cobra.Command, systemDir string) (string, error) {
 	case named != "":
 		return named, nil
 	case slices.ContainsFunc(addressFlags, c.Flags().Changed):
-		return profileOfConfig(c, systemDir), nil
+		return cmp.Or(profileOfConfig(c, systemDir), profileOfSentinels(c, systemDir)), nil
 	}
-	home, err := os.UserConfigDir()
-	personal := filepath.Join(home, "gosentinel", "profile")
-	if err == nil {
-		_, err = os.Stat(personal)
-	}
-	if err == nil {
+	personal := personalProfile()
+	if personal != "" {
 		return personal, nil
 	}
-	var found []string
+	found, denied := hostProfiles(systemDir)
+	for _, path := range found {
+		if filepath.Base(filepath.Dir(path)) == c.Flags().Arg(0) {
+			return path, nil
+		}
+	}
+	for _, path := range denied {
+		c.PrintErrln(printable("Warning: cannot read the profile " + path + "; run the command with sudo."))
+	}
+	if len(found) > 1 {
+		return "", fmt.Errorf("this host has several profiles; choose one with --profile or %s: %s", profileVariable, strings.Join(found, ", "))
+	}
+	return cmp.Or(found...), nil
+}
+
+// personalProfile returns the profile in the user's configuration directory, or "".
+func personalProfile() string {
+	home, err := os.UserConfigDir()
+	if err != nil {
+		return ""
+	}
+	path := filepath.Join(home, "gosentinel", "profile")
+	_, err = os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	return path
+}
+
+// hostProfiles returns the profiles of this host's groups, and those that the user may not read.
+func hostProfiles(systemDir string) (found, denied []string) {
 	groups, _ := os.ReadDir(systemDir) // most hosts have no such directory
 	for _, group := range groups {
 		path := filepath.Join(systemDir, group.Name(), "profile")
@@ -146,20 +175,54 @@ func findProfile(c *cobra.Command, systemDir string) (string, error) {
 			found = append(found, path)
 		}
 		if errors.Is(err, fs.ErrPermission) && bootstrap.HasRun(group.Name()) {
-			c.PrintErrln(printable("Warning: cannot read the profile " + path + "; run the command with sudo."))
+			denied = append(denied, path)
 		}
 	}
-	if len(found) > 1 {
-		return "", fmt.Errorf("this host has several profiles; choose one with --profile or %s: %s", profileVariable, strings.Join(found, ", "))
+	return found, denied
+}
+
+// profileOfSentinels returns the profile that lists every address of --sentinel, or "". A URL or
+// another address option shows that the user describes the connection without a profile.
+func profileOfSentinels(c *cobra.Command, systemDir string) string {
+	words, _ := c.Flags().GetStringArray("sentinel") // nil if the command has no such list
+	wanted, err := syntax.Addresses(words, profilePort)
+	if err != nil || !slices.Equal(givenAddressFlags(c), []string{"sentinel"}) {
+		return ""
 	}
-	return cmp.Or(found...), nil
+	found, _ := hostProfiles(systemDir)
+	for _, path := range append([]string{personalProfile()}, found...) {
+		listed := listedSentinels(path)
+		if !slices.ContainsFunc(wanted, func(a syntax.Address) bool { return a.URL || !slices.Contains(listed, a.String()) }) {
+			return path
+		}
+	}
+	return ""
+}
+
+// listedSentinels returns a profile's addresses. It ignores errors, because the user has not asked for this profile.
+func listedSentinels(path string) (listed []string) {
+	text, _ := readlimit.File(path, maxProfileSize)
+	for _, line := range syntax.Lines(lineEnds.Replace(string(text))) {
+		name, value, _ := parseProfileLine(line, "")
+		if name != "sentinel" {
+			continue
+		}
+		addresses, _ := syntax.Addresses([]string{value}, profilePort)
+		for _, a := range addresses {
+			listed = append(listed, a.String())
+		}
+	}
+	return listed
+}
+
+func givenAddressFlags(c *cobra.Command) []string {
+	return slices.DeleteFunc(slices.Clone(addressFlags), func(name string) bool { return !c.Flags().Changed(name) })
 }
 
 // profileOfConfig returns the profile of the group whose installed sentinel.conf is the command
 // line's only address, or "". That file has several users, so it does not determine a login.
 func profileOfConfig(c *cobra.Command, systemDir string) string {
-	given := slices.DeleteFunc(slices.Clone(addressFlags), func(name string) bool { return !c.Flags().Changed(name) })
-	if !slices.Equal(given, []string{"config"}) {
+	if !slices.Equal(givenAddressFlags(c), []string{"config"}) {
 		return ""
 	}
 	config, err := filepath.Abs(c.Flag("config").Value.String())

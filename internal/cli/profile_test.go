@@ -56,12 +56,17 @@ func TestHostProfileIsOnlyForItsGroup(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", dir)
 	install := func(group string) {
 		require.NoError(t, os.Mkdir(filepath.Join(dir, group), 0o700))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, group, "profile"), nil, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, group, "profile"), []byte("sentinel "+group+"1 "+group+"2:26379\n"), 0o600))
 	}
 	install("a")
 	profile, config := filepath.Join(dir, "a", "profile"), "--config "+filepath.Join(dir, "a", "sentinel.conf")
 	for args, want := range map[string]string{
 		"":                         profile,
+		"--sentinel a2":            profile,
+		"--sentinel a2,other":      "",
+		"--sentinel a2:26380":      "",
+		"--sentinel a2 -p 26380":   "",
+		"--sentinel redis://a2":    "",
 		"-p 26380":                 "",
 		config:                     profile,
 		config + " -p 26380":       "",
@@ -76,4 +81,10 @@ func TestHostProfileIsOnlyForItsGroup(t *testing.T) {
 	_, c := parsedReach(t, "")
 	_, err := findProfile(c, dir)
 	require.ErrorContains(t, err, "several profiles")
+	for _, args := range []string{"b", "--sentinel b1:26379"} {
+		_, c = parsedReach(t, args)
+		path, err := findProfile(c, dir)
+		require.NoError(t, err)
+		require.Equal(t, filepath.Join(dir, "b", "profile"), path)
+	}
 }
