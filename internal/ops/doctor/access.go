@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 
 	"gosentinel/internal/base/plural"
 )
@@ -182,6 +183,8 @@ func (l *look) tlsMismatch() {
 				note("with `tls-replication yes`, Sentinels use TLS for every server and peer; with `no`, for none. This node must announce the matching port (tls-port or port)"),
 				note("each side's tls-ca-cert-file must accept the other's certificate. Edit the configuration file of the side that differs, and restart it")), evidence...)
 			l.addConsequences(address)
+		} else if strings.Contains(mismatch, "expired") {
+			l.skip(address, "doctor's own connection failed ("+mismatch+")")
 		} else if mismatch != "" {
 			l.skip(address, "doctor's own connection failed ("+mismatch+"); check --tls, --cacert, --cert and --key")
 		}

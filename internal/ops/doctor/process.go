@@ -146,6 +146,8 @@ func (l *look) tlsExpiry() {
 		}
 		left := plural.Count(int(c.Expires/(24*time.Hour)), "day")
 		switch {
+		case strings.Contains(c.Failure, "certificate has expired"):
+			l.find(Error, c.Address, "the TLS certificate was rejected: "+c.Failure, fix, quote(c.Address, "TLS handshake", c.Failure))
 		case c.Failure != "":
 			l.find(Error, c.Address, "the TLS certificate was rejected: "+c.Failure, note("install a certificate for this host name or address, signed by a CA in tls-ca-cert-file"), quote(c.Address, "TLS handshake", c.Failure))
 		case c.Expires < expiresNow:

@@ -279,6 +279,13 @@ func (l *look) noCandidate() {
 		if g.ofNodes() {
 			more = "add another replica: redis-cli --cluster add-node <host>:<port> " + syntax.ShellWord(v.Fields.Address()) + " --cluster-slave"
 		}
+		spare := Warning
+		if l.isSupervised(g.name) {
+			more = "to add a server, " + addHost
+			if len(v.Replicas) == 1 {
+				spare = Info // the group was created with two servers, as one with a witness is
+			}
+		}
 		if fixes != nil {
 			more = "fix the ineligible replicas: " + strings.Join(fixes, "; ")
 		}
@@ -286,7 +293,7 @@ func (l *look) noCandidate() {
 		case len(fit) == 0:
 			l.find(Error, g.name, "no replica can be promoted, so failover is impossible", note(more), evidence...)
 		case len(fit) == 1 && !g.ofNodes(): // in a cluster that is usual: see host-loss
-			l.find(Warning, g.name, "only "+fit[0]+" can be promoted; no eligible replica remains after one failover", note(more), append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, "eligible: "+fit[0]))...)
+			l.find(spare, g.name, "only "+fit[0]+" can be promoted; no eligible replica remains after one failover", note(more), append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, "eligible: "+fit[0]))...)
 		}
 	}
 }

@@ -19,6 +19,7 @@ const (
 	changeEither   = "edit server.conf or sentinel.conf in the group's directory and run `gosentinel apply`; with the Helm chart, edit its values"
 	changeLogin    = "edit the users, or their passwords under private/, in the group's directory and run `gosentinel apply`; with the Helm chart, edit its Secret"
 	changeHosts    = "run `gosentinel init` with --add or --remove, then `gosentinel apply`; with the Helm chart, edit its values (replicaCount)"
+	addHost        = "run `gosentinel init` with --add, then `gosentinel apply`; with the Helm chart, edit its values (replicaCount)"
 	changeTLS      = "run `gosentinel init` with --renew, then `gosentinel apply`; with the Helm chart, renew its TLS Secret"
 )
 
