@@ -133,6 +133,7 @@ func (l *link) reason(err error) string {
 }
 
 func named(mismatch tlsdiag.Mismatch, err error) string {
+	mismatch = tlsdiag.Of(mismatch.Wrap(err)) // only the original error shows an expiry
 	return mismatch.Wrap(failure(Reason(err))).Error()
 }
 

@@ -28,6 +28,9 @@ const (
 	ServerCertificate
 	ClientCertificate
 	Parameters
+	// Wrap gives these two in place of ServerCertificate and ClientCertificate, because no setting repairs them.
+	ServerExpired
+	ClientExpired
 )
 
 // String describes the mismatch in a clause that can stand alone. It is "" for None.
@@ -40,6 +43,8 @@ func (m Mismatch) String() string {
 		ServerCertificate:    "TLS mismatch: the server's certificate is not trusted",
 		ClientCertificate:    "TLS mismatch: the server requires a client certificate from a CA that it trusts",
 		Parameters:           "TLS mismatch: client and server share no protocol version or cipher",
+		ServerExpired:        "the server's TLS certificate has expired",
+		ClientExpired:        "the server rejects the client's TLS certificate as expired",
 	}[m]
 }
 
@@ -141,13 +146,26 @@ type Error struct {
 	Err      error
 }
 
-func (e *Error) Error() string { return e.Mismatch.String() + " (" + e.Err.Error() + ")" }
+func (e *Error) Error() string {
+	text := e.Mismatch.String() + " (" + e.Err.Error() + ")"
+	if e.Mismatch == ServerExpired || e.Mismatch == ClientExpired {
+		text += "; renew it, in a group from init with `gosentinel init NAME --renew` and `gosentinel apply NAME`"
+	}
+	return text
+}
+
 func (e *Error) Unwrap() error { return e.Err }
 
 // Wrap returns err with the mismatch named, or err itself for None.
 func (m Mismatch) Wrap(err error) error {
-	if m == None {
+	var invalid x509.CertificateInvalidError
+	switch {
+	case m == None:
 		return err
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter):
+		m = ServerExpired // x509 gives the same reason for a certificate that is not valid yet
+	case isAlert(err) && strings.Contains(err.Error(), "expired certificate"):
+		m = ClientExpired
 	}
 	return &Error{m, err}
 }
