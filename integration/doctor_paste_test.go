@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -140,4 +141,28 @@ func TestDoctorFixesServers(t *testing.T) {
 	o.finds("", "sentinel-acl,sentinel-auth,sync-acl,sync-state")
 	w.redis[0].Kill()
 	acceptsWrites(t, w.redis[1:]...)
+}
+
+// The commands that status prints for a dead host of a group without supervisors.
+//
+// Rule: O-142.
+func TestStatusAdviceRemovesADeadHost(t *testing.T) {
+	t.Parallel()
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: 3 * time.Second})
+	c.Redis[2].Kill()
+	c.Sentinels[2].Kill()
+	o := operatorOf(t, c.Sentinels[0])
+	for _, kind := range []string{"replica", "sentinel"} {
+		out := o.sees("`gosentinel forget "+kind, "status")
+		command := regexp.MustCompile("`gosentinel (forget " + kind + " [^`]*)`").FindStringSubmatch(out)[1]
+		// forget refuses while a loaded machine makes the other Sentinel or the master look down.
+		fixture.Until(t, 2*time.Minute, func() error {
+			result, err := o.command(strings.Fields(command)...).CombinedOutput()
+			if err != nil {
+				return fmt.Errorf("%s: %w: %s", command, err, result)
+			}
+			return nil
+		})
+	}
+	o.sees("masters ready: 1 of 1", "status")
 }

@@ -65,7 +65,8 @@ type Core struct {
 	visits    uint64 // nodes that acted, for tests of how cost grows
 
 	access      Access
-	accessKnown bool // an Access input has arrived
+	accessKnown bool        // an Access input has arrived
+	certificate Certificate // zero without TLS
 
 	lastTick time.Duration
 	lateTick time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
@@ -227,6 +228,8 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.stop()
 	case Access:
 		c.access, c.accessKnown = in, true
+	case Certificate:
+		c.certificate = in
 	case SecretReloaded:
 		c.secretReloaded(in)
 	}

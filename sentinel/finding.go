@@ -83,6 +83,7 @@ const (
 	findingRewriteNeeded
 	findingMemberCount
 	findingUnmappedMaster
+	findingTLSExpiry
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -148,6 +149,7 @@ var findingKinds = [...]struct {
 	findingLoading:            {"master-loading", LevelWarning},
 	findingNeverReached:       {"never-reached", LevelWarning},
 	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
+	findingTLSExpiry:          {"tls-expiry", LevelWarning},
 	findingUnmappedMaster:     {"unmapped-master", LevelWarning},
 	findingStalledDisk:        {"stalled-disk", LevelWarning},
 
@@ -248,8 +250,8 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findUnexpectedCounts(m, add)
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
-			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). If it was removed permanently, run SENTINEL FORGET %s SENTINEL %s",
-				plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum), syntax.RedisWord(m.name), syntax.RedisWord(p.runID))
+			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). %s",
+				plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum), c.stepForDown(&p.instance))
 		}
 	}
 	for _, p := range m.peers {
@@ -259,7 +261,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	}
 	for _, r := range m.replicas {
 		if r.sdown && c.now.Mono-r.sdownSince >= staleAfter {
-			add(findingStaleReplica, &r.instance, "down for %s. If it was removed permanently, run SENTINEL FORGET %s REPLICA %s %d", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute"), syntax.RedisWord(m.name), syntax.RedisWord(r.addr.Shown(c.announceHostnames)), r.addr.Port)
+			add(findingStaleReplica, &r.instance, "down for %s. %s", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute"), c.stepForDown(&r.instance))
 		}
 		if c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil {
 			add(findingClaimed, &r.instance, "monitored as a master by %s, so this Sentinel does not reconfigure it", plural.Count(len(r.identity.claims), "other Sentinel"))

@@ -102,6 +102,7 @@ func (c *Core) processFindings() (found []finding) {
 	if c.signsHellos() && c.acceptsAnonymous() {
 		add(findingOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication")
 	}
+	c.findExpiringCertificate(add)
 	for _, rc := range c.clusters {
 		c.findUnknown(rc, add)
 	}

@@ -3,7 +3,7 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/internal/wire/syntax"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/replication"
 )
 
@@ -13,23 +13,38 @@ import (
 // Rule: O-141.
 
 func (c *Core) findLostRedundancy(m *master, add addFinding) {
-	name := syntax.RedisWord(m.name)
 	for _, r := range m.replicas {
 		switch {
 		case r.sdown && m.ofCluster():
 			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run CLUSTER FORGET on the other nodes", r.name)
 		case r.sdown:
-			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run SENTINEL FORGET %s REPLICA %s %d",
-				r.name, name, syntax.RedisWord(r.addr.Shown(c.announceHostnames)), r.addr.Port)
+			add(findingReplicaDown, &r.instance, "replica %s is down. %s", r.name, c.stepForDown(&r.instance))
 		case c.hasBrokenLink(r):
 			add(findingReplicaLinkDown, &r.instance, "replica %s is not replicating. Read its log, and check masterauth and its network path to the master", r.name)
 		}
 	}
 	for _, p := range m.peers {
 		if p.sdown && p.counts() {
-			add(findingPeerDown, &p.instance, "Sentinel %s is down and cannot vote. Start it or, if it was removed permanently, run 'gosentinel forget sentinel'", c.replicaName(p.addr))
+			add(findingPeerDown, &p.instance, "Sentinel %s is down and cannot vote. %s", c.replicaName(p.addr), c.stepForDown(&p.instance))
 		}
 	}
+}
+
+// stepForDown says what to do about a replica or peer that is down.
+//
+// Rule: O-142.
+func (c *Core) stepForDown(i *instance) string {
+	absence := membership.Absence{Group: i.of.name, Host: i.addr.Shown(c.announceHostnames), Supervised: i.of.hasSupervisedServer()}
+	switch {
+	case i.kind != kindPeer:
+		absence.Replicas = []string{c.replicaName(i.addr)}
+	case i.addr.Port == 0:
+		// Another Sentinel has taken its address, so its host must stay and only its ID names it.
+		absence.Sentinels, absence.Supervised = []string{i.name}, false
+	default:
+		absence.Sentinels = []string{c.replicaName(i.addr)}
+	}
+	return absence.NextStep()
 }
 
 // hasBrokenLink reports whether r responds, but does not replicate from a working master.

@@ -82,3 +82,28 @@ func TestAdviceNamesApplyOnlyInASupervisedGroup(t *testing.T) {
 	require.Contains(t, m.howToChange(findingMemoryNearlyFull), "gosentinel apply")
 	require.Empty(t, m.howToChange(findingReplicaDown))
 }
+
+// Rule: O-143.
+func TestCertificateIsAProblemShortlyBeforeItExpires(t *testing.T) {
+	const day = 24 * time.Hour
+	r := newRig(t, watched("mm", "10.0.0.1", 6379, 2))
+	require.Empty(t, r.c.processFindings())
+	for _, tc := range []struct {
+		age, left time.Duration
+		want      string
+	}{
+		{700 * day, 15 * day, ""},
+		{700 * day, 13 * day, "certificate expires on"},
+		{16 * time.Hour, 8 * time.Hour, ""},
+		{23 * time.Hour, time.Hour, "certificate expires on"},
+		{700 * day, -time.Minute, "certificate expired on"},
+	} {
+		r.step(Certificate{NotBefore: r.c.now.Wall - ms(tc.age), NotAfter: r.c.now.Wall + ms(tc.left)})
+		problems := r.c.problems(r.c.processFindings())
+		require.Equal(t, tc.want != "", problems.Has("tls-expiry"), tc)
+		for _, f := range problems.List() {
+			require.Contains(t, f.Text, tc.want)
+			require.NotContains(t, f.Text, "gosentinel init")
+		}
+	}
+}

@@ -36,6 +36,8 @@ type Report struct {
 	Synchronous bool `json:"synchronous,omitempty"`
 	// Loss is one of the Loss constants if the promoted server may lack data. Only the leader knows it.
 	Loss string `json:"loss,omitempty"`
+	// Startup says that it began before this Sentinel had ever known a master of a supervised group.
+	Startup bool `json:"startup,omitempty"`
 }
 
 // The values of Report.Loss.

@@ -124,6 +124,7 @@ func (c *Core) openReport(m *master, cause string) *openReport {
 	x.Report = Report{
 		ID: strconv.FormatInt(c.now.Wall, 10) + "-" + shortID(c.myID), Master: m.name, Cause: cause, Role: "observer", Result: "unfinished",
 		From: c.replicaName(m.addr), Began: Moment(c.now.Wall), Phases: map[string]int64{}, Synchronous: m.synchronous(),
+		Startup: c.isJoining(m),
 	}
 	x.routine = (m.wantsSync() || m.peerWantsSync()) && m.disputed == never
 	m.openReport = x

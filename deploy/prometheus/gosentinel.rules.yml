@@ -29,7 +29,7 @@ groups:
           max by (job, master_name, code, address) (gosentinel_problem{
           code!~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved",
           code!~"out-of-memory|memory-nearly-full|persistence|sync-loop|sync-blocked|sync-activating|sync-at-risk|sync-no-spare",
-          code!~"cluster-down|cluster-stuck|host-loss|no-replica|config-outdated"})
+          code!~"cluster-down|cluster-stuck|host-loss|no-replica|config-outdated|tls-expiry"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -300,7 +300,7 @@ groups:
         labels: {severity: warning}
         annotations: &expires
           summary: "The {{ $labels.use }} certificate of Sentinel {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Replace the certificate and key files. The Sentinel reloads them automatically."
+          description: "In a group from init, run gosentinel init NAME --renew and gosentinel apply NAME. Otherwise, replace the certificate and key files, which the Sentinel reloads automatically."
           command: "gosentinel status"
           runbook: "docs/guides/troubleshooting.md#certificateexpires"
       - alert: CertificateExpires

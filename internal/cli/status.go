@@ -53,6 +53,7 @@ type standing struct {
 	// ConnectionErrors are those of the master, its replicas and the peers.
 	ConnectionErrors []sentinel.ConnectionError `json:"connection_errors,omitempty"`
 	causes           []sentinel.Reason
+	supervised       bool
 }
 
 func (w *world) status() *cobra.Command {
@@ -148,6 +149,7 @@ func (s *session) look(ctx context.Context, masters []string) (*picture, error) 
 	p.queried = map[string]findingsByMaster{}
 	first := &found.Sentinels[0]
 	p.Findings = s.findingsOf(ctx, p, first).withoutMaster(first, masters)
+	s.addPeerCertificates(ctx, p, found.Sentinels[1:])
 	for _, t := range found.Tables() {
 		if masters != nil && !slices.Contains(masters, t.Master) {
 			continue
@@ -306,7 +308,7 @@ func (s *session) show(p *picture, all bool) error {
 			return err
 		}
 	}
-	for _, note := range slices.Concat(p.findingNotes(p.Masters[len(shown):]), causeNotes(shown, p.Proxies)) {
+	for _, note := range slices.Concat(p.findingNotes(shown), causeNotes(shown, p.Proxies)) {
 		fmt.Fprintln(out, printable(note))
 	}
 	for i := range shown {

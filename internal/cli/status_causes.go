@@ -23,7 +23,7 @@ func (m *standing) addCauses(e *sentinel.Explanation) {
 	if e == nil {
 		return
 	}
-	m.ConnectionErrors = e.ConnectionErrors
+	m.ConnectionErrors, m.supervised = e.ConnectionErrors, e.Supervised
 	for _, r := range e.Reasons {
 		if slices.Contains(causeCodes, r.Code) {
 			m.causes = append(m.causes, r)

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -35,6 +36,42 @@ func (s *session) findingsOf(ctx context.Context, p *picture, one *survey.Sentin
 	return byMaster
 }
 
+const certificateFinding = "tls-expiry"
+
+// addPeerCertificates adds the one finding that no other Sentinel could report for a peer.
+//
+// Rule: O-143.
+func (s *session) addPeerCertificates(ctx context.Context, p *picture, peers []survey.Sentinel) {
+	if s.connection.TLS == nil {
+		return
+	}
+	for i := range peers {
+		if peers[i].Err != nil {
+			continue
+		}
+		for _, f := range s.findingsOf(ctx, p, &peers[i])[""] {
+			if f.Code == certificateFinding {
+				f.Address = peers[i].Address
+				p.Findings = append(p.Findings, f)
+			}
+		}
+	}
+}
+
+// certificateNotes has one line for the certificates that expire together, as those of init do.
+func (p *picture) certificateNotes() (notes []string) {
+	holders := map[string][]string{}
+	for _, f := range p.Findings {
+		if f.Code == certificateFinding {
+			holders[f.Text] = append(holders[f.Text], cmp.Or(f.Address, p.Sentinels[0].Address))
+		}
+	}
+	for _, text := range slices.Sorted(maps.Keys(holders)) {
+		notes = append(notes, string(warning)+" "+strings.Join(holders[text], ", ")+": "+text+" ["+certificateFinding+"]")
+	}
+	return notes
+}
+
 // withoutMaster returns the findings about the Sentinel itself, and about its clusters that have no known
 // shard. Of those clusters it includes only the named ones, unless names is nil.
 func (all findingsByMaster) withoutMaster(one *survey.Sentinel, names []string) (findings []sentinel.Finding) {
@@ -48,9 +85,12 @@ func (all findingsByMaster) withoutMaster(one *survey.Sentinel, names []string) 
 	return findings
 }
 
-// findingNotes has a line for each finding, except those of the hidden masters. A line that several
-// masters share, such as one about a peer, appears once.
-func (p *picture) findingNotes(hidden []standing) (notes []string) {
+// findingNotes has a line for each finding, except those of the masters after shown. Down hosts come
+// first. A line that several masters share, such as one about a peer, appears once.
+func (p *picture) findingNotes(shown []standing) []string {
+	notes, replaced := downHostNotes(shown)
+	notes = append(notes, p.certificateNotes()...)
+	hidden := p.Masters[len(shown):]
 	isHidden := map[string]bool{}
 	for i := range hidden {
 		isHidden[hidden[i].Name] = true
@@ -59,7 +99,7 @@ func (p *picture) findingNotes(hidden []standing) (notes []string) {
 	for _, f := range p.Findings {
 		// Advice on settings would repeat on every run. The placement of masters changes with each failover.
 		isAdvice := f.Level == sentinel.FindingInfo && f.Code != "roles" && f.Code != "master-not-preferred"
-		if isAdvice || isHidden[f.Master] || seen[f.Address+f.Text] {
+		if isAdvice || replaced[f] || f.Code == certificateFinding || isHidden[f.Master] || seen[f.Address+f.Text] {
 			continue
 		}
 		seen[f.Address+f.Text] = f.Address != ""
@@ -94,6 +134,10 @@ func (m *standing) problemCodes() string {
 func (m *standing) hasFindingFor(r sentinel.Reason) bool {
 	if r.Code == "replica_link" {
 		return m.Problems.Has("replica-link-down")
+	}
+	if r.Code == "connection" {
+		address, _ := r.Data["address"].(string)
+		return m.isOnDownHost(address)
 	}
 	code, _ := r.Data["problem"].(string)
 	return m.Problems.Has(code)

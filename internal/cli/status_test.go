@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/survey"
+	"gosentinel/sentinel"
 )
 
 // The tables fit the terminal; what is piped is whole, and JSON has the API's names.
@@ -104,4 +105,55 @@ func TestShardOfTwoNames(t *testing.T) {
 	at := standingOf(survey.Table{Master: "drx/m1", Rows: []survey.Row{{Sentinel: &survey.Sentinel{Address: "a:1"}, Master: &m}, {Sentinel: &survey.Sentinel{Address: "b:1"}, Master: &other}}})
 	require.Empty(t, at.Disagree)
 	require.Contains(t, at.Why, "; b:1 calls it drx/0")
+}
+
+// Rule: O-142.
+func TestDownHostIsOneMessage(t *testing.T) {
+	findings := []sentinel.Finding{
+		{Code: "replica-down", Address: "h:1", Text: "replica h:1 is down"},
+		{Code: "peer-down", Address: "h:2", Text: "Sentinel h:2 is down"},
+		{Code: "no-candidate", Text: "no replica can be promoted: h:1: down"},
+		{Code: "peer-down", Address: "other:2", Text: "Sentinel other:2 is down"},
+	}
+	for i := range findings {
+		findings[i].Master, findings[i].Level = "mm", sentinel.FindingWarning
+	}
+	m := standing{Overview: sentinel.Overview{Name: "mm", Problems: sentinel.ProblemsOf(findings)}, ConnectionErrors: []sentinel.ConnectionError{
+		{Address: "h:1", Fault: sentinel.FaultRefused, Text: "Connection refused"},
+		{Address: "other:2", Fault: sentinel.FaultAuth},
+	}}
+	p := picture{Sentinels: []watcher{{}}, Masters: []standing{m}, Findings: findings}
+	require.Equal(t, []string{
+		"! mm: replica h:1 and Sentinel h:2 are down: Connection refused [replica-down] [peer-down]",
+		"    Effect: no replica can be promoted: h:1: down [no-candidate]",
+		"    Start them. If they were removed permanently, run `gosentinel forget replica mm h:1` and `gosentinel forget sentinel --all h:2`.",
+		"! mm: Sentinel other:2 is down [peer-down]",
+	}, p.findingNotes(p.Masters))
+	require.False(t, m.isOnDownHost("other:2"), "a wrong password must stay visible")
+}
+
+// Rule: O-144.
+func TestHistoryHidesOnlyRoutineEntries(t *testing.T) {
+	down := map[string]int64{"detect_us": 1}
+	starting := sentinel.Report{Startup: true, Result: "recovered", Phases: down}
+	recovered := sentinel.Report{Result: "recovered", Phases: down}
+	for _, tc := range []struct {
+		reports   []sentinel.Report
+		isRoutine bool
+	}{
+		{[]sentinel.Report{starting, starting}, true},
+		{[]sentinel.Report{{Startup: true, Role: "leader", Result: "recovered"}, recovered}, true},
+		{[]sentinel.Report{{Result: "confirmed"}}, true},
+		{[]sentinel.Report{starting, recovered}, false},
+		{[]sentinel.Report{{Result: "confirmed", Phases: down}}, false},
+		{[]sentinel.Report{{Result: "switched"}}, false},
+		{[]sentinel.Report{{Startup: true, Result: "unfinished"}}, false},
+		{[]sentinel.Report{{Startup: true, Result: "switched", Loss: sentinel.LossBestCopy}}, false},
+	} {
+		var all []outage
+		for _, r := range tc.reports {
+			all = file(all, account{Report: r})
+		}
+		require.Equal(t, tc.isRoutine, all[0].isRoutine(), tc.reports)
+	}
 }

@@ -51,6 +51,7 @@ func (p *service) run() int {
 
 	if p.tls != nil {
 		go p.tls.watch(p.ctx, p.log)
+		go p.reportCertificates()
 	}
 	go p.watchSecrets()
 	if os.Getenv("GOGC") == "" {

@@ -118,16 +118,22 @@ func (k *tlsKeys) expiry() map[string]time.Time {
 	if k == nil {
 		return ends
 	}
-	pair := k.current.Load()
-	for use, config := range map[string]*tls.Config{"server": pair.server, "client": pair.client} {
-		if len(config.Certificates) == 0 {
-			continue
-		}
-		if leaf, err := x509.ParseCertificate(config.Certificates[0].Certificate[0]); err == nil {
-			ends[use] = leaf.NotAfter
-		}
+	for use, leaf := range k.leaves() {
+		ends[use] = leaf.NotAfter
 	}
 	return ends
+}
+
+// leaves returns the certificates in use, by their use.
+func (k *tlsKeys) leaves() map[string]*x509.Certificate {
+	leaves := map[string]*x509.Certificate{}
+	pair := k.current.Load()
+	for use, config := range map[string]*tls.Config{"server": pair.server, "client": pair.client} {
+		if len(config.Certificates) > 0 && config.Certificates[0].Leaf != nil {
+			leaves[use] = config.Certificates[0].Leaf
+		}
+	}
+	return leaves
 }
 
 // reload reads the files again. On an error what there is stays in use.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/sys/filewatch"
+	"gosentinel/sentinel"
 )
 
 // watch reloads the TLS files when they have changed, until ctx is done. It
@@ -16,6 +17,29 @@ func (k *tlsKeys) watch(ctx context.Context, log *slog.Logger) {
 	for wait(ctx, k.nextCheck()) {
 		if k.files.Changed() {
 			k.reload(log)
+		}
+	}
+}
+
+// reportCertificates gives the core the validity of the certificates in use, at startup and whenever a
+// reload changes it.
+//
+// Rule: O-143.
+func (p *service) reportCertificates() {
+	var reported sentinel.Certificate
+	for {
+		var first sentinel.Certificate
+		for _, leaf := range p.tls.leaves() {
+			if first.NotAfter == 0 || leaf.NotAfter.UnixMilli() < first.NotAfter {
+				first = sentinel.Certificate{NotBefore: leaf.NotBefore.UnixMilli(), NotAfter: leaf.NotAfter.UnixMilli()}
+			}
+		}
+		if first != reported {
+			reported = first
+			p.node.inbox.put(item{input: first})
+		}
+		if !wait(p.ctx, filewatch.Interval) {
+			return
 		}
 	}
 }

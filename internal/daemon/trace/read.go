@@ -142,6 +142,8 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 		return read[sentinel.Slept](d)
 	case kindAccess:
 		return read[sentinel.Access](d)
+	case kindCertificate:
+		return read[sentinel.Certificate](d)
 	case kindSecretReloaded:
 		return read[reloadedSecret](d).input()
 	}

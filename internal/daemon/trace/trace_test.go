@@ -41,6 +41,7 @@ var everyInput = []sentinel.Input{
 	sentinel.LinkDown{Link: 2, Refused: true, Reason: "connection refused"},
 	sentinel.Slept{For: time.Hour},
 	sentinel.Access{LoginRequired: true},
+	sentinel.Certificate{NotBefore: 1, NotAfter: 2},
 	sentinel.LinkDown{Link: 2, Reason: "Too many open files", Ours: true},
 	sentinel.Answer{Tag: 1<<63 + 5, Value: resp.Str("PONG\x00\xff")},
 	sentinel.Answer{Tag: 7},

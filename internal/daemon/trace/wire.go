@@ -46,6 +46,7 @@ const (
 	kindSecretReloaded
 	kindStopping
 	kindAccess
+	kindCertificate
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -207,6 +208,8 @@ func (e *encoder) rare(in sentinel.Input) {
 		e.put(&in)
 	case sentinel.Access:
 		e.put(&in)
+	case sentinel.Certificate:
+		e.put(&in)
 	default:
 		panic(fmt.Sprintf("unknown input type %T", in))
 	}
@@ -254,6 +257,8 @@ func kindOf(in sentinel.Input) inputKind {
 		return kindStopping
 	case sentinel.Access:
 		return kindAccess
+	case sentinel.Certificate:
+		return kindCertificate
 	}
 	return kindStart
 }

@@ -68,6 +68,7 @@ func (m *messages) strip(effects []sentinel.Effect) []sentinel.Effect {
 			effects[i].Action = a
 		case sentinel.KeepReport:
 			r := *a.Report
+			r.Startup = false // releases up to 0.5.0 do not record it
 			r.Marks, r.Candidates = slices.Clone(r.Marks), slices.Clone(r.Candidates)
 			for k := range r.Marks {
 				r.Marks[k].Text = m.take(r.Marks[k].Text)

@@ -1,0 +1,43 @@
+package membership
+
+import (
+	"strings"
+
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
+)
+
+// Absence lists the replicas and Sentinels of one group that are down on one host.
+type Absence struct {
+	Group, Host         string
+	Replicas, Sentinels []string // host:port
+	Supervised          bool     // a server of the group runs under `gosentinel server`
+}
+
+// NextStep says what the operator should do, in sentences without a final period.
+//
+// Rule: O-142.
+func (a Absence) NextStep() string {
+	count := len(a.Replicas) + len(a.Sentinels)
+	start := "Start " + plural.Form(count, "it", "them")
+	group := syntax.ShellWord(a.Group)
+	// The chart names its pods <pod>.<service>.<namespace>.svc.<domain>.
+	labels := strings.Split(a.Host, ".")
+	if a.Supervised && len(labels) > 4 && labels[3] == "svc" {
+		return "If Kubernetes does not restart " + plural.Form(count, "it", "them") + ", run `kubectl describe pod " +
+			syntax.ShellWord(labels[0]) + " -n " + syntax.ShellWord(labels[2]) + "`"
+	}
+	if a.Supervised {
+		// forget would leave the host in the group's files, so the next apply would fail on it.
+		return start + ". If the host is gone permanently and the group is from init, add another host, then run `gosentinel init " +
+			group + " --remove " + syntax.ShellWord(a.Host) + "` and `gosentinel apply " + group + "`"
+	}
+	var commands []string
+	for _, address := range a.Replicas {
+		commands = append(commands, "`gosentinel forget replica "+group+" "+syntax.ShellWord(address)+"`")
+	}
+	for _, address := range a.Sentinels {
+		commands = append(commands, "`gosentinel forget sentinel --all "+syntax.ShellWord(address)+"`")
+	}
+	return start + ". If " + plural.Form(count, "it was", "they were") + " removed permanently, run " + strings.Join(commands, " and ")
+}

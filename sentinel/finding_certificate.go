@@ -1,0 +1,48 @@
+package sentinel
+
+import (
+	"time"
+
+	"gosentinel/internal/wire/syntax"
+)
+
+// Certificate is the input that gives the validity of the Sentinel's TLS certificate, in Unix
+// milliseconds. Of a server and a client certificate, it is the one that expires first.
+type Certificate struct{ NotBefore, NotAfter int64 }
+
+func (Certificate) isInput() {}
+
+const (
+	// certificateNotice is the threshold of the alert CertificateExpires.
+	certificateNotice = 14 * 24 * time.Hour
+	// Tools that renew short-lived certificates do so with a third of the lifetime left. Waiting for
+	// the last fifth keeps such a certificate from being a permanent problem.
+	certificateNoticeDivisor = 5
+)
+
+// findExpiringCertificate reports this Sentinel's certificate if it expires soon or has expired.
+//
+// Rule: O-143.
+func (c *Core) findExpiringCertificate(add addFinding) {
+	valid := c.certificate
+	notice := min(ms(certificateNotice), (valid.NotAfter-valid.NotBefore)/certificateNoticeDivisor)
+	left := valid.NotAfter - c.now.Wall
+	if valid == (Certificate{}) || left > notice {
+		return
+	}
+	verb := "expires"
+	if left < 0 {
+		verb = "expired"
+	}
+	add(findingTLSExpiry, nil, "the TLS certificate %s on %s, and new connections fail from then on. %s",
+		verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC"), c.howToRenew())
+}
+
+func (c *Core) howToRenew() string {
+	// init and the chart give each group its own Sentinels.
+	if len(c.masters) != 1 || !c.expectsSupervisors(c.masters[0]) {
+		return "Replace the certificate and key files; the Sentinel reloads them automatically"
+	}
+	group := syntax.ShellWord(c.masters[0].name)
+	return "Run `gosentinel init " + group + " --renew` and `gosentinel apply " + group + "`; with the Helm chart, renew its TLS Secret"
+}
