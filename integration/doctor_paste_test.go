@@ -152,7 +152,7 @@ func TestStatusAdviceRemovesADeadHost(t *testing.T) {
 	c.Redis[2].Kill()
 	c.Sentinels[2].Kill()
 	o := operatorOf(t, c.Sentinels[0])
-	for _, kind := range []string{"replica", "sentinel"} {
+	for _, kind := range []string{"sentinel", "replica"} {
 		out := o.sees("`gosentinel forget "+kind, "status")
 		command := regexp.MustCompile("`gosentinel (forget " + kind + " [^`]*)`").FindStringSubmatch(out)[1]
 		// forget refuses while a loaded machine makes the other Sentinel or the master look down.

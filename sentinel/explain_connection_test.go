@@ -176,6 +176,6 @@ func TestSuggestedCommandsQuoteNames(t *testing.T) {
 	r.wait(staleAfter + time.Minute)
 	d, _ := r.c.Detail("a;$b")
 	findings := strings.Join(d.Findings, "\n")
-	require.Contains(t, findings, "SENTINEL FORGET 'a;$b' SENTINEL ")
-	require.Contains(t, findings, "SENTINEL FORGET 'a;$b' REPLICA 10.0.0.2 7000")
+	require.Contains(t, findings, "gosentinel forget sentinel --all 10.0.0.3:26379")
+	require.Contains(t, findings, "gosentinel forget replica 'a;$b' 10.0.0.2:7000")
 }

@@ -66,7 +66,7 @@ func TestReplicaRestartDisturbsNoClient(t *testing.T) {
 	do(t, p, "XADD", "events", "1-1", "k", "v")
 	reader.expect("*1\r\n*2\r\n$6\r\nevents\r\n")
 	require.Empty(t, l.finish(t))
-	_, history := g.cli(t, "history")
+	_, history := g.cli(t, "history", "-o", "wide")
 	require.NotContains(t, history, g.Name+" ", "a change of members is not an outage")
 }
 

@@ -126,7 +126,7 @@ func TestDownHostIsOneMessage(t *testing.T) {
 	require.Equal(t, []string{
 		"! mm: replica h:1 and Sentinel h:2 are down: Connection refused [replica-down] [peer-down]",
 		"    Effect: no replica can be promoted: h:1: down [no-candidate]",
-		"    Start them. If they were removed permanently, run `gosentinel forget replica mm h:1` and `gosentinel forget sentinel --all h:2`.",
+		"    Start them. If they were removed permanently, run `gosentinel forget sentinel --all h:2` and `gosentinel forget replica mm h:1`.",
 		"! mm: Sentinel other:2 is down [peer-down]",
 	}, p.findingNotes(p.Masters))
 	require.False(t, m.isOnDownHost("other:2"), "a wrong password must stay visible")

@@ -33,11 +33,12 @@ func (a Absence) NextStep() string {
 			group + " --remove " + syntax.ShellWord(a.Host) + "` and `gosentinel apply " + group + "`"
 	}
 	var commands []string
-	for _, address := range a.Replicas {
-		commands = append(commands, "`gosentinel forget replica "+group+" "+syntax.ShellWord(address)+"`")
-	}
+	// Sentinels come first, because every known Sentinel must acknowledge the removal of a replica.
 	for _, address := range a.Sentinels {
 		commands = append(commands, "`gosentinel forget sentinel --all "+syntax.ShellWord(address)+"`")
+	}
+	for _, address := range a.Replicas {
+		commands = append(commands, "`gosentinel forget replica "+group+" "+syntax.ShellWord(address)+"`")
 	}
 	return start + ". If " + plural.Form(count, "it was", "they were") + " removed permanently, run " + strings.Join(commands, " and ")
 }

@@ -9,7 +9,7 @@ import (
 // Rule: O-142.
 func TestNextStepFitsTheSetUp(t *testing.T) {
 	a := Absence{Group: "my group", Host: "10.0.0.2", Replicas: []string{"10.0.0.2:6379"}, Sentinels: []string{"10.0.0.2:26379"}}
-	require.Contains(t, a.NextStep(), "`gosentinel forget replica 'my group' 10.0.0.2:6379` and `gosentinel forget sentinel --all 10.0.0.2:26379`")
+	require.Contains(t, a.NextStep(), "`gosentinel forget sentinel --all 10.0.0.2:26379` and `gosentinel forget replica 'my group' 10.0.0.2:6379`")
 	a.Group, a.Supervised = "mm", true
 	require.Contains(t, a.NextStep(), "`gosentinel init mm --remove 10.0.0.2` and `gosentinel apply mm`")
 	a.Host = "redis-1.redis-headless.shop.svc.cluster.local"
