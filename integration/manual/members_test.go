@@ -138,6 +138,7 @@ func TestMasterFailsBackAfterAFailureOnly(t *testing.T) {
 func TestRedisSentinelAndThePreviousReleaseKeepTheNewSettings(t *testing.T) {
 	t.Parallel()
 	lines := slices.Concat(recipeLines(t, "Forget replaced members automatically", "", ""), recipeLines(t, "Fail back to the preferred server", "", ""))
+	lines = append(lines, "#gosentinel forget-after "+recipeMaster+" 60000") // the recipe uses the default
 	bed := fixture.Bed(t)
 	c, err := bed.Cluster(testbed.ClusterOptions{Name: recipeMaster, Kinds: []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Original}, Lines: lines})
 	t.Cleanup(c.Events.Close)
