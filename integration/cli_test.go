@@ -36,8 +36,12 @@ func invoke(t *testing.T, s *testbed.Sentinel, args ...string) (status int, stdo
 func TestCommandLine(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsOriginal(t)
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Original, testbed.Ours}, DownAfter: fixture.LongDownAfter})
-	for _, s := range c.Sentinels[:2] {
+	options := testbed.ClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Original, testbed.Ours}, DownAfter: fixture.LongDownAfter}
+	// Each failover has its own group. Disconnecting a former master's clients also closes the
+	// Sentinels' links, and Redis Sentinel skips that server until it has reconnected.
+	groups := []*testbed.Cluster{fixture.Cluster(t, fixture.Bed(t), options), fixture.Cluster(t, fixture.Bed(t), options)}
+	for k, c := range groups {
+		s := c.Sentinels[k]
 		t.Run(s.Kind.String(), func(t *testing.T) {
 			old, err := c.Master()
 			require.NoError(t, err)
@@ -68,6 +72,7 @@ func TestCommandLine(t *testing.T) {
 			require.NoError(t, err)
 		})
 	}
+	c := groups[0]
 	s := c.Sentinels[0]
 	status, _, errs := invoke(t, s, "failover", "mm")
 	require.Equal(t, 2, status, "no terminal for the prompt: %s", errs)
