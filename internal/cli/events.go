@@ -40,7 +40,7 @@ func (w *world) events() *cobra.Command {
 	return w.command(c, func(ctx context.Context, s *session, _ []string) error {
 		found, err := s.Survey(ctx, s.first, survey.Query{Only: s.reach.only})
 		if err != nil {
-			return nobody(err)
+			return noSentinelError(err)
 		}
 		p := &eventPrinter{s: s, master: master}
 		var wg sync.WaitGroup
@@ -50,7 +50,7 @@ func (w *world) events() *cobra.Command {
 		}
 		wg.Wait()
 		if ctx.Err() == nil {
-			return nobody(fmt.Errorf("all subscriptions were lost; use --follow to reconnect"))
+			return noSentinelError(fmt.Errorf("all subscriptions were lost; use --follow to reconnect"))
 		}
 		return nil
 	})

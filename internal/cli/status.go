@@ -96,7 +96,7 @@ func (w *world) status() *cobra.Command {
 		masters = chosen.masters
 		switch {
 		case err != nil:
-			return nobody(err)
+			return noSentinelError(err)
 		case watch:
 			return s.watch(ctx, masters)
 		}
@@ -122,7 +122,7 @@ func (w *world) status() *cobra.Command {
 func (s *session) self(ctx context.Context) error {
 	one := s.Sentinel(ctx, s.first, survey.Query{})
 	if one.Err != nil {
-		return nobody(one.Err)
+		return noSentinelError(one.Err)
 	}
 	return s.show(&picture{At: now(), Sentinels: []watcher{watcherOf(&one)}, Masters: []standing{}}, true)
 }
@@ -140,7 +140,7 @@ func (s *session) look(ctx context.Context, masters []string) (*picture, error) 
 	}
 	found, err := s.Survey(ctx, s.first, q)
 	if err != nil {
-		return nil, nobody(err)
+		return nil, noSentinelError(err)
 	}
 	p := &picture{At: sentinel.Moment(found.At.UnixMilli()), Sentinels: make([]watcher, len(found.Sentinels)), Masters: []standing{}}
 	for i := range found.Sentinels {
