@@ -10,6 +10,7 @@ import (
 
 	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/rules/timeline"
+	"gosentinel/internal/sys/platform"
 )
 
 // Reader reads a journal. Until it is closed, the supervisor lets it use the disk space that is reserved for a restore.
@@ -37,7 +38,7 @@ func Open(dir string) (*Reader, error) {
 }
 
 // Close releases the journal.
-func (r *Reader) Close() { r.dir.Close() }
+func (r *Reader) Close() { platform.UnlockAndClose(r.dir) }
 
 // Refresh reads the list of periods again.
 func (r *Reader) Refresh() error {

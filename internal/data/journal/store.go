@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/timeline"
+	"gosentinel/internal/sys/platform"
 )
 
 // Store is the supervisor's list of periods. Any goroutine may use it. No disk operation holds its
@@ -164,9 +165,9 @@ func (s *Store) disk() (timeline.Disk, error) {
 	if err != nil {
 		return timeline.Disk{}, err
 	}
-	defer dir.Close()
+	defer platform.UnlockAndClose(dir)
 	// In this order, the files of a command that has just ended do not count.
-	lockErr := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	lockErr := platform.TryLock(dir)
 	var stat syscall.Statfs_t
 	err = syscall.Fstatfs(int(dir.Fd()), &stat)
 	return timeline.Disk{

@@ -10,12 +10,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"gosentinel/conf"
 	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/ops/revision"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/sys/readlimit"
 	"gosentinel/internal/wire/syntax"
 )
@@ -92,8 +92,7 @@ func (d *deployment) acquire() (err error) {
 
 // Close releases the directory.
 func (d *deployment) Close() {
-	_ = syscall.Flock(int(d.lock.Fd()), syscall.LOCK_UN) // a child that is being started shares the descriptor
-	d.lock.Close()
+	platform.UnlockAndClose(d.lock)
 	d.disk.Close()
 }
 

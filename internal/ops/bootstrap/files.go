@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/sys/platform"
 )
 
 // directory maps file names to their contents.
@@ -92,13 +93,13 @@ func replaceFile(root *os.Root, path string, content []byte, mode fs.FileMode) e
 	return root.Rename(draft, path)
 }
 
-// Lock excludes other commands from a directory until the returned file is closed.
+// Lock excludes other commands from a directory until platform.UnlockAndClose is called on the returned file.
 func Lock(root *os.Root, dir string) (*os.File, error) {
 	f, err := root.Open(dir)
 	if err != nil {
 		return nil, err
 	}
-	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	err = platform.TryLock(f)
 	if errors.Is(err, syscall.EWOULDBLOCK) { // some network file systems cannot lock at all
 		f.Close()
 		return nil, fmt.Errorf("another init or apply is using %s", root.Name())

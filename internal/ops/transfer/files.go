@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"gosentinel/internal/sys/platform"
@@ -52,7 +51,7 @@ func publish(path string, write func(io.Writer) error) error {
 	}
 	defer os.Remove(file.Name())
 	defer file.Close()
-	_ = tryLock(file) // without locks, removeAbandoned removes nothing
+	_ = platform.TryLock(file) // without locks, removeAbandoned removes nothing
 	err = write(&sparingWriter{file: file})
 	if err == nil {
 		err = file.Sync()
@@ -77,12 +76,8 @@ func makePartialDir(parent string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = tryLock(dir) // without locks, removeAbandoned removes nothing
+	_ = platform.TryLock(dir) // without locks, removeAbandoned removes nothing
 	return dir, nil
-}
-
-func tryLock(file *os.File) error {
-	return syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 }
 
 // removeAbandoned removes what killed commands have left. A running one holds a lock.
@@ -97,7 +92,7 @@ func removeAbandoned(dir string) {
 		if err != nil {
 			continue
 		}
-		err = tryLock(file)
+		err = platform.TryLock(file)
 		if err == nil {
 			_ = os.RemoveAll(file.Name())
 		}

@@ -44,7 +44,7 @@ func (g *Group) newSpool(local *localServer, in *Input) (*spool, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = tryLock(data)
+	err = platform.TryLock(data)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		data.Close()
 		return nil, errors.New("another restore is running on this host, or a backup with --at")
@@ -54,7 +54,7 @@ func (g *Group) newSpool(local *localServer, in *Input) (*spool, error) {
 	s := &spool{input: in, local: local, progress: g.Progress, data: data, replID: hex.EncodeToString(id[:])}
 	s.dir, err = makePartialDir(data.Name())
 	if err != nil {
-		data.Close()
+		platform.UnlockAndClose(data)
 		return nil, err
 	}
 	s.journal, _ = journal.Open(journal.Dir(local.manifestPath())) // the server may have none
@@ -66,7 +66,7 @@ func (s *spool) close() {
 	_ = os.RemoveAll(s.dir.Name())
 	s.file.Close()
 	s.dir.Close()
-	s.data.Close()
+	platform.UnlockAndClose(s.data)
 	if s.journal != nil {
 		s.journal.Close()
 	}
