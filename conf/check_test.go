@@ -169,6 +169,8 @@ func TestCheckWarns(t *testing.T) {
 		require.Equal(t, tc.want, strings.Join(codes, " "), tc.file)
 	}
 	require.Equal(t, "did you mean 'trace'?", check(safe + "#gosentinel trase x").Problems[0].Hint)
+	require.Equal(t, "this option has its own line; use `#gosentinel cluster-failover app ...`",
+		check(safe + "#gosentinel cluster app 10.0.0.9 7000 2\n#gosentinel cluster-set app cluster-failover watch").Problems[0].Hint)
 }
 
 // Where the original that was asked loads a file, going back to it is no problem.

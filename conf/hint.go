@@ -45,6 +45,10 @@ func (l *loader) hint(e *FatalError) string {
 	case e.Message == msgBadDirective:
 		best = nearest(words[0], directiveNames())
 	case e.Message == msgUnrecognized && lower(words[0]) == ownPrefix && len(words) > 3:
+		own := strings.TrimPrefix(lower(words[3]), ownOption)
+		if lower(words[1]) == "cluster-set" && FindOption(ownOption+own) != nil {
+			return "this option has its own line; use `#gosentinel " + own + " " + syntax.RedisWord(words[2]) + " ...`"
+		}
 		best = nearest(words[3], subNames()) // of cluster-set
 	case e.Message == msgUnrecognized && len(words) > 1:
 		best = nearest(words[1], subNames())
