@@ -91,6 +91,9 @@ func TestReplicaWithoutLinkIsDiagnosed(t *testing.T) {
 	require.Equal(t, replica.Addr(), found[0].Subject)
 	require.Contains(t, found[0].Fix, "CONFIG SET masterauth ''")
 	awaitOutput(t, c.Sentinels[0], "mm: replica "+replica.Addr()+" is not replicating", "status")
+	o := operatorOf(t, c.Sentinels[0])
+	o.repair("replica-link-down")
+	o.finds("", "replica-link-down")
 }
 
 // Rule: O-132.

@@ -345,3 +345,29 @@ func TestDoctorFixesSynchronousPeers(t *testing.T) {
 	c.Redis[0].Kill()
 	acceptsWrites(t, c.Redis[1:]...)
 }
+
+// The fixes for two settings that lose data on Valkey: in a full sync, and in the replay of a transaction.
+//
+// Rule: O-74, O-124, M-14.
+func TestDoctorFixesSettingsThatLoseData(t *testing.T) {
+	t.Parallel()
+	bed := fixture.BedOf(t, fixture.Server(t, "valkey"))
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: 3 * time.Second, Lines: []string{"#gosentinel sync-replicas mm 1"}})
+	o := operatorOf(t, c.Sentinels[0])
+	o.finds("", "sync-state")
+	send(t, c.Redis[1], "CONFIG SET repl-diskless-load flush-before-load")
+	o.repair("sync-diskless-load")
+	o.finds("", "sync-diskless-load")
+
+	for _, s := range c.Sentinels {
+		must(s.Do("SENTINEL", "SET", "mm", "gosentinel-sync-replicas", "0"))
+	}
+	for _, r := range c.Redis {
+		send(t, r, "ACL SETUSER admin on >admin ~* &* +@all")
+	}
+	send(t, c.Redis[2], "CONFIG SET appendonly yes")
+	send(t, c.Redis[2], "ACL SETUSER default -set")
+	o.env = []string{"REDISCLI_INSTANCE_AUTH=admin"}
+	o.decide("aof-replay-acl", "--instance-user", "admin")
+	o.finds("", "aof-replay-acl", "--instance-user", "admin")
+}

@@ -19,16 +19,16 @@ import (
 func (c *Core) findShard(m *master, add addFinding) {
 	rc, i := m.shard.of, &m.instance
 	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.decider(rc).Timeout()+15*time.Second {
-		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run SENTINEL FAILOVER %s", lasts/time.Second, c.decide(m).Because, syntax.RedisWord(m.name))
+		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run `SENTINEL FAILOVER %s`", lasts/time.Second, c.decide(m).Because, syntax.RedisWord(m.name))
 	}
 	if at := m.currentInstance(); !at.sdown && rc.member(at.addr).refusingSince != never {
 		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN. Restore the missing masters or slots, and check the cluster bus", c.replicaName(at.addr))
 	}
 	if len(m.replicas) == 0 {
-		add(findingNoReplica, i, "the shard has no replica, so its slots are unavailable if the master fails. Add one with redis-cli --cluster add-node ... --cluster-slave")
+		add(findingNoReplica, i, "the shard has no replica, so its slots are unavailable if the master fails. Add one with %s", c.addReplicaCommand(m))
 	}
 	if slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown }) && !slices.ContainsFunc(m.replicas, func(r *replica) bool { return c.hostOf(&r.instance) != c.hostOf(i) }) {
-		add(findingNoReplica, i, "the master and all its replicas are on %s. Add a replica on another host", c.hostOf(i))
+		add(findingNoReplica, i, "the master and all its replicas are on %s. Add a replica on another host with %s", c.hostOf(i), c.addReplicaCommand(m))
 	}
 	if m == rc.shards[0] {
 		c.findClusterWide(rc, add)
@@ -40,13 +40,15 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	i := &rc.shards[0].instance
 	if v := rc.view; v != nil {
 		if lost := cluster.Slots - v.Covered; lost > 0 {
-			add(findingSlotsLost, i, "%s not assigned to any node. Run redis-cli --cluster fix", plural.Count(lost, "slot"))
+			add(findingSlotsLost, i, "%s not assigned to any node. Run %s", plural.Count(lost, "slot"), c.clusterTool("fix", rc.respondingNode()))
 		}
 		if len(v.Disputed) > 0 {
-			add(findingSlotsLost, i, "%s claimed by two nodes in the same epoch, starting at slot %d. Run redis-cli --cluster check for details", plural.Count(len(v.Disputed), "slot"), v.Disputed[0])
+			add(findingSlotsLost, i, "%s claimed by two nodes in the same epoch, starting at slot %d. Run %s for details",
+				plural.Count(len(v.Disputed), "slot"), v.Disputed[0], c.clusterTool("check", rc.respondingNode()))
 		}
 		if open := rc.openSlots(); open > 0 && c.now.Mono-rc.openChangedAt > staleAfter {
-			add(findingSlotsLost, i, "%s in migration for more than %s. Run redis-cli --cluster fix to finish the migration", plural.Count(open, "slot"), plural.Count(int(staleAfter/time.Minute), "minute"))
+			add(findingSlotsLost, i, "%s in migration for more than %s. Run %s to finish the migration",
+				plural.Count(open, "slot"), plural.Count(int(staleAfter/time.Minute), "minute"), c.clusterTool("fix", rc.respondingNode()))
 		}
 	}
 	if rc.proto.options.ClusterTakeover == "always" {
@@ -59,7 +61,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	})
 	rc.eachNode(func(at *instance) {
 		if n := rc.nodeAt(at.addr); n != nil && n.Missing && !at.sdown {
-			add(findingClusterAddress, at, "no other cluster node knows this node. Run CLUSTER MEET %s %d on one of them to add it again", at.addr.IP, at.addr.Port)
+			add(findingClusterAddress, at, "no other cluster node knows this node. To add it again, run %s", c.meetCommand(rc, at))
 		}
 	})
 	if rc.troubled() {
@@ -67,7 +69,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	}
 	for _, at := range rc.refusingMasters() {
 		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor {
-			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run redis-cli --cluster check %s to compare its view with the others", (c.now.Mono-since)/time.Second, syntax.ShellWord(c.replicaName(at.addr)))
+			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run %s to compare its view with the others", (c.now.Mono-since)/time.Second, c.clusterTool("check", at))
 		}
 	}
 	c.findLosses(rc, add)
@@ -84,10 +86,10 @@ func (c *Core) findPlacement(rc *redisCluster, add addFinding) {
 	i := &rc.shards[0].instance
 	what := make([]string, len(moves))
 	for k, move := range moves {
-		what[k] = rc.shards[move.Shard].name + " to " + move.To
+		what[k] = failoverCommand(rc.shards[move.Shard], move.To)
 	}
 	if rc.proto.options.ClusterRoles != "restore" {
-		add(findingClusterRoles, i, "masters are unevenly placed; suggested moves: %s. Set cluster-roles restore, or run SENTINEL FAILOVER manually", strings.Join(what, ", "))
+		add(findingClusterRoles, i, "masters are unevenly placed. Set cluster-roles restore, or run %s", strings.Join(what, " and "))
 	}
 	mastersOn := map[string]int{}
 	for _, m := range rc.shards {
@@ -97,8 +99,8 @@ func (c *Core) findPlacement(rc *redisCluster, add addFinding) {
 		host := c.hostOf(rc.shards[move.Shard].currentInstance())
 		remaining := len(rc.shards) - mastersOn[host]
 		if mastersOn[host] > 1 && remaining < quorum.Majority(len(rc.shards)) {
-			add(findingMastersPiledUp, i, "%s runs %d of %d masters, so the cluster could not hold an election without that host. To spread them, fail over %s",
-				host, mastersOn[host], len(rc.shards), strings.Join(what, ", "))
+			add(findingMastersPiledUp, i, "%s runs %d of %d masters, so the cluster could not hold an election without that host. To spread them, run %s",
+				host, mastersOn[host], len(rc.shards), strings.Join(what, " and "))
 			return
 		}
 	}

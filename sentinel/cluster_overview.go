@@ -93,11 +93,11 @@ func (c *Core) mayInherit(r *replica) bool {
 // Rule: CL-81.
 func (c *Core) idleWithout(rc *redisCluster, x *ClusterHost) (cause, fix string) {
 	if rc.proto.options.ClusterFailover == "watch" {
-		return "cluster-failover is watch", "run SENTINEL SET " + syntax.RedisWord(rc.name) + " gosentinel-cluster-failover rescue on each Sentinel"
+		return "cluster-failover is watch", "run `SENTINEL SET " + syntax.RedisWord(rc.name) + " gosentinel-cluster-failover rescue` on each Sentinel"
 	}
 	for _, m := range rc.shards {
 		if c.inMaintenance(m) && c.hostOf(m.currentInstance()) == x.Host {
-			return m.name + " is in maintenance", "run SENTINEL MAINTENANCE " + syntax.RedisWord(rc.name) + " OFF"
+			return m.name + " is in maintenance", "run `SENTINEL MAINTENANCE " + syntax.RedisWord(rc.name) + " OFF`"
 		}
 	}
 	m := rc.shards[0] // all have the same Sentinels
@@ -136,7 +136,7 @@ func (c *Core) shardWithout(m *master, host string) (cause, fix string) {
 	for k, report := range c.decision(m).replicas() {
 		look(&m.replicas[k].instance, report.Rejection)
 	}
-	why, helps := "all nodes of "+m.name+" are on that host", "add a replica on another host with redis-cli --cluster add-node ... --cluster-slave"
+	why, helps := "all nodes of "+m.name+" are on that host", "add a replica on another host with "+c.addReplicaCommand(m)
 	if others != nil {
 		why = "no other node of " + m.name + " could be promoted (" + strings.Join(others[:min(len(others), reasonsTold)], "; ") + ")"
 	} else if down != nil {

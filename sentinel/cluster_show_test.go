@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -186,13 +187,13 @@ func TestWhatTheLossOfAHostMeans(t *testing.T) {
 	}{
 		{"10.0.0.52", "the cluster would elect a replica for each master on the host", func(*rig, *redisCluster) {}},
 		{"10.0.0.53", "the cluster could not hold an election, so Sentinels would take over", func(*rig, *redisCluster) {}},
-		{"10.0.0.53", "drx/m1 is in maintenance: run SENTINEL MAINTENANCE drx OFF", func(r *rig, _ *redisCluster) {
+		{"10.0.0.53", "drx/m1 is in maintenance: run `SENTINEL MAINTENANCE drx OFF`", func(r *rig, _ *redisCluster) {
 			require.Equal(t, "+OK", r.line("SENTINEL", "MAINTENANCE", "drx", "ON", "60", "FORCE"))
 		}},
 		{"10.0.0.52", "the cluster would elect a replica for each master on the host", func(r *rig, _ *redisCluster) {
 			require.Equal(t, "+OK", r.line("SENTINEL", "MAINTENANCE", "drx", "ON", "60", "FORCE"))
 		}},
-		{"10.0.0.53", "cluster-failover is watch: run SENTINEL SET drx gosentinel-cluster-failover rescue on each Sentinel", func(_ *rig, rc *redisCluster) { rc.proto.options.ClusterFailover = "watch" }},
+		{"10.0.0.53", "cluster-failover is watch: run `SENTINEL SET drx gosentinel-cluster-failover rescue` on each Sentinel", func(_ *rig, rc *redisCluster) { rc.proto.options.ClusterFailover = "watch" }},
 		{"10.0.0.53", "1 of 3 Sentinels would remain, 2 needed: start the Sentinel at 10.0.0.52:26379", func(r *rig, _ *redisCluster) { r.loseSentinel() }},
 		{"10.0.0.53", "1 of 2 Sentinels would remain, 2 needed: add a Sentinel on another host", func(_ *rig, rc *redisCluster) {
 			for _, m := range rc.shards {
@@ -200,8 +201,8 @@ func TestWhatTheLossOfAHostMeans(t *testing.T) {
 			}
 		}},
 		{"10.0.0.53", "all other nodes of drx/m1 are down: start 10.0.0.51:6381", func(r *rig, rc *redisCluster) { r.fell(&rc.shards[0].replicas[0].instance) }},
-		{"10.0.0.53", "all nodes of drx/m1 are on that host: add a replica on another host with redis-cli --cluster add-node ... --cluster-slave", func(_ *rig, rc *redisCluster) { rc.shards[0].replicas = nil }},
-		{"10.0.0.52", "no other node of drx/m2 could be promoted (10.0.0.51:6382: it is a master, but not of this shard): add a replica on another host with redis-cli --cluster add-node ... --cluster-slave", func(r *rig, rc *redisCluster) {
+		{"10.0.0.53", "all nodes of drx/m1 are on that host: add a replica on another host with `redis-cli --cluster add-node NEW_HOST:PORT 10.0.0.53:6381 --cluster-slave --cluster-master-id ", func(_ *rig, rc *redisCluster) { rc.shards[0].replicas = nil }},
+		{"10.0.0.52", "no other node of drx/m2 could be promoted (10.0.0.51:6382: it is a master, but not of this shard): add a replica on another host with `redis-cli --cluster add-node NEW_HOST:PORT 10.0.0.52:6382 --cluster-slave --cluster-master-id ", func(r *rig, rc *redisCluster) {
 			was := rc.shards[1].replicas[0] // CLUSTER RESET HARD
 			was.role, was.infoAt = replication.Master, r.c.now.Mono+1
 		}},
@@ -209,7 +210,7 @@ func TestWhatTheLossOfAHostMeans(t *testing.T) {
 		r := newShards(t, nil)
 		r.knowSettings()
 		tc.change(r, r.c.clusters[0])
-		require.Contains(t, r.ask("SENTINEL", "EXPLAIN", "drx").Str, "\nwithout "+tc.host+": "+tc.want+"\n")
+		require.Regexp(t, regexp.QuoteMeta("\nwithout "+tc.host+": "+tc.want)+"(\\w+`)?\n", r.ask("SENTINEL", "EXPLAIN", "drx").Str)
 	}
 }
 

@@ -31,7 +31,7 @@ func (c *Core) heldBy(m *master) string {
 	case c.inMaintenance(m):
 		return c.maintenanceLeft(m)
 	case now < c.limitedUntil(m):
-		return fmt.Sprintf("failover-limit reached (%s within %d s); run SENTINEL ACK %s to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, syntax.RedisWord(m.name))
+		return fmt.Sprintf("failover-limit reached (%s within %d s); run `SENTINEL ACK %s` to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, syntax.RedisWord(m.name))
 	case now < c.streamingUntil(m):
 		return fmt.Sprintf("the master is still streaming to %s (waiting up to %d s more)", plural.Count(c.goodReplicas(m), "replica"), (c.streamingUntil(m)-now)/time.Second)
 	case now < c.clusterHold(m):

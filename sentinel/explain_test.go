@@ -62,7 +62,7 @@ func TestVerdicts(t *testing.T) {
 		{VerdictTilt, "TILT for 0.0 ms of 30 s: failure detection and failover are suspended", func(c *Core, _ *master) { c.tilt, c.tiltAt = true, c.now.Mono }},
 		{VerdictSuspected, "SDOWN for 3.00 s; reported down by 1 of 3 Sentinels, quorum is 2", seenDown},
 		{VerdictMaintenance, "ODOWN for 2.00 s; in maintenance for another 60 s (not effective: 2 of 3 Sentinels have not acknowledged it and can fail over)", func(c *Core, m *master) { odown(c, m); m.maintained = c.now.Mono + time.Minute }},
-		{VerdictHeld, "ODOWN for 2.00 s; failover blocked: failover-limit reached (1 failover within 60 s); run SENTINEL ACK mm to resume", func(c *Core, m *master) {
+		{VerdictHeld, "ODOWN for 2.00 s; failover blocked: failover-limit reached (1 failover within 60 s); run `SENTINEL ACK mm` to resume", func(c *Core, m *master) {
 			odown(c, m)
 			m.options.FailoverLimit, m.switches = conf.FailoverLimit{Most: 1, Within: time.Minute}, []time.Duration{c.now.Mono}
 		}},

@@ -3,6 +3,8 @@ package sentinel
 import (
 	"fmt"
 	"slices"
+
+	"gosentinel/internal/wire/syntax"
 )
 
 // Finding is a row of SENTINEL FINDINGS. The command line, the dashboard and the metrics all show these.
@@ -128,5 +130,5 @@ func (m *master) howToChange(code findingCode) string {
 	if !advisesSetting || !m.hasSupervisedServer() {
 		return ""
 	}
-	return ". Change settings with `gosentinel apply`, or in the Helm chart's values"
+	return ". Change settings with `gosentinel apply " + syntax.ShellWord(m.name) + "`, or in the Helm chart's values"
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 
@@ -16,7 +17,8 @@ func (c *Core) findLostRedundancy(m *master, add addFinding) {
 	for _, r := range m.replicas {
 		switch {
 		case r.sdown && m.ofCluster():
-			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run CLUSTER FORGET on the other nodes", r.name)
+			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run `gosentinel forget replica %s %s`",
+				r.name, syntax.ShellWord(m.shard.of.name), syntax.ShellWord(r.name))
 		case r.sdown:
 			add(findingReplicaDown, &r.instance, "replica %s is down. %s", r.name, c.stepForDown(&r.instance))
 		case c.hasBrokenLink(r):

@@ -47,5 +47,5 @@ func (c *Core) importText(m *master) string {
 		progress = fmt.Sprintf("it is in sync, with a lag of %d s since it last received data", int(in.LastIO.Seconds()))
 	}
 	return "is importing data from " + replication.Join(in.MasterHost, in.MasterPort) + ": " + progress +
-		". End an import with 'gosentinel import' and --finish or --abort. Repeat an interrupted 'gosentinel restore'"
+		". To end an import, repeat its command with --finish or --abort. After an interrupted restore, repeat that command"
 }

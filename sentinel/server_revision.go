@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/wire/syntax"
 )
 
 // This file finds the servers that `apply` has left out. No decision depends on it, because a
@@ -58,8 +59,8 @@ func (c *Core) findOutdatedServers(m *master, add addFinding) {
 			current = max(current, report.relayed)
 		}
 		if c.hasRevision(i) && report.own < current {
-			add(findingConfigOutdated, i, "server %s has revision %d of the configuration while another has %d, so its users and settings may be outdated. Run `gosentinel apply` without --skip",
-				c.replicaName(i.addr), report.own, current)
+			add(findingConfigOutdated, i, "server %s has revision %d of the configuration while another has %d, so its users and settings may be outdated. Run `gosentinel apply %s` without --skip",
+				c.replicaName(i.addr), report.own, current, syntax.ShellWord(m.name))
 		}
 	})
 }

@@ -5,7 +5,6 @@ import (
 
 	"gosentinel/internal/rules/failback"
 	"gosentinel/internal/rules/membership"
-	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 
@@ -108,6 +107,6 @@ func (c *Core) findMisplacedMaster(m *master, add addFinding) {
 		return
 	}
 	target := c.replicaName(best.addr)
-	add(findingMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s. To move it, run `gosentinel failover %s --to %s`",
-		c.replicaName(m.addr), target, by, syntax.ShellWord(m.name), syntax.ShellWord(target))
+	add(findingMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s. To move it, run %s",
+		c.replicaName(m.addr), target, by, failoverCommand(m, target))
 }

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -101,10 +100,10 @@ func expireAndRenew(t *testing.T, s *site.Site) {
 	require.Contains(t, expired, "--renew")
 	require.NotContains(t, expired, "--cacert")
 
-	renew := regexp.MustCompile("`gosentinel (init [^`]*)`").FindStringSubmatch(out)
-	require.NotNil(t, renew, out)
-	awaitSuccess(s, append(strings.Fields(renew[1]), "--dir", root)...)
-	// This stands in for apply, which needs ssh and systemd. Package manual runs that.
+	renew := fixture.PrintedCommands(out)
+	require.Equal(t, []string{"gosentinel init mymaster --renew", "gosentinel apply mymaster"}, renew, out)
+	awaitSuccess(s, append(strings.Fields(renew[0])[1:], "--dir", root)...)
+	// This stands in for apply, which needs ssh and systemd. Package production runs both commands.
 	for _, file := range []string{"tls.key", "tls.crt"} {
 		paths, err := filepath.Glob(filepath.Join(root, "renewed", "*", filepath.Base(peer.Dir), file))
 		require.NoError(t, err)

@@ -1,7 +1,9 @@
 package production
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -52,6 +54,23 @@ func (s *site) onAll(command string) (output string) {
 		output += h.run(command)
 	}
 	return output
+}
+
+// advice waits until the host's Sentinel has a finding, and returns the commands that it prints.
+func (h *host) advice(code string) (commands []string) {
+	h.site.t.Helper()
+	finding := regexp.MustCompile(`(?m)^` + code + `\n(?:.*\n)*?text\n(.*)`)
+	fixture.Until(h.site.t, patience, func() error {
+		out, err := h.site.try(h.admin("26379", "SENTINEL FINDINGS"))
+		match := finding.FindStringSubmatch(out)
+		if match == nil {
+			return errors.Join(fmt.Errorf("no finding %s:\n%s", code, out), err)
+		}
+		commands = fixture.PrintedCommands(match[1])
+		return nil
+	})
+	require.NotEmpty(h.site.t, commands, code)
+	return commands
 }
 
 const showProcesses = "systemctl show -p MainPID gosentinel@mymaster gosentinel-server@mymaster"
@@ -123,9 +142,9 @@ func TestApplyMistakesAndRestarts(t *testing.T) {
 		s.run("echo 'hz 30' >>mymaster/server.conf", apply+" --skip "+last.IP)
 		_, err := s.try(apply + " --restart --skip " + last.IP)
 		require.ErrorContains(t, err, "a restart is not safe")
-		require.Contains(t, last.run("! gosentinel status"), "--skip")
+		advice := last.advice("config-outdated")
 		last.run("systemctl start sshd")
-		s.run(apply)
+		s.run(advice...)
 		s.requireEverywhere("CONFIG GET hz", "30")
 	})
 	s.follow("Notify on a failover")
@@ -144,7 +163,9 @@ func TestReplaceADeadHost(t *testing.T) {
 	s.hosts = s.hosts[1:]
 	s.task("replaced host", func() {
 		dead.cutPower()
-		s.run("gosentinel init mymaster --add "+added.IP, "gosentinel init mymaster --remove "+dead.IP, apply)
+		advice := s.hosts[0].advice("peer-down")
+		s.run("gosentinel init mymaster --add " + added.IP)
+		s.run(advice...)
 	})
 	s.task("restart with the new seeds", func() { s.run(apply + " --restart") })
 }

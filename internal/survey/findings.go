@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gosentinel/internal/wire/reply"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel"
 )
 
@@ -72,7 +73,8 @@ func (s *Sentinel) downInstances() (findings []sentinel.Finding) {
 	add := func(m *Master, code, role string, instances []Fields) {
 		for _, f := range instances {
 			if f.Has("s_down") {
-				text := role + " " + f.Address() + " is down. Start it or, if it was removed permanently, run SENTINEL RESET on one Sentinel at a time"
+				text := role + " " + f.Address() + " is down. Start it or, if it was removed permanently, run `SENTINEL RESET " +
+					syntax.RedisWord(syntax.LiteralPattern(m.Name)) + "` on each Sentinel, one at a time"
 				findings = append(findings, sentinel.Finding{Code: code, Level: sentinel.FindingWarning, Master: m.Name, Address: f.Address(), Text: text})
 			}
 		}

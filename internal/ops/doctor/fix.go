@@ -190,8 +190,7 @@ func (l *look) forget(g group, v view, entry ...string) script {
 //
 // Rule: O-74.
 func (l *look) reset(v view) script {
-	pattern := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(v.Name)
-	fix := steps(l.onSentinel(v.at, "RESET", pattern), command("sleep", "30"))
+	fix := steps(l.onSentinel(v.at, "RESET", syntax.LiteralPattern(v.Name)), command("sleep", "30"))
 	if v.Fields.Down() {
 		return steps(note("run this when the master is up again; without it, RESET loses the replicas permanently:"), fix.disabled())
 	}

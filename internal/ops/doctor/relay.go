@@ -73,7 +73,7 @@ func (l *look) sentinelFindings() {
 		case "master-not-preferred":
 			severity, fix = Info, "run that command; it loses no write"
 		case "config-outdated":
-			fix = "unless a rollout is in progress, run `gosentinel apply` without --skip"
+			fix = "unless a rollout is in progress, run that command"
 		case "start-failed":
 			severity = Error // so that it precedes its consequences
 			fix = "correct this first, because it causes the other findings about this server; its supervisor's log has the details"

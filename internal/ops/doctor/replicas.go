@@ -281,7 +281,7 @@ func (l *look) noCandidate() {
 		}
 		spare := Warning
 		if l.isSupervised(g.name) {
-			more = "to add a server, " + addHost
+			more = "to add a server, " + l.withGroupName(addHost)
 			if len(v.Replicas) == 1 {
 				spare = Info // the group was created with two servers, as one with a witness is
 			}

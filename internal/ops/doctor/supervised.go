@@ -14,13 +14,13 @@ import (
 // Rule: M-58.
 
 const (
-	changeServer   = "edit server.conf in the group's directory and run `gosentinel apply`; with the Helm chart, edit its values (server.extraConfig) or the users' Secret"
-	changeSentinel = "edit sentinel.conf in the group's directory and run `gosentinel apply`; with the Helm chart, edit its values"
-	changeEither   = "edit server.conf or sentinel.conf in the group's directory and run `gosentinel apply`; with the Helm chart, edit its values"
-	changeLogin    = "edit the users, or their passwords under private/, in the group's directory and run `gosentinel apply`; with the Helm chart, edit its Secret"
-	changeHosts    = "run `gosentinel init` with --add or --remove, then `gosentinel apply`; with the Helm chart, edit its values (replicaCount)"
-	addHost        = "run `gosentinel init` with --add, then `gosentinel apply`; with the Helm chart, edit its values (replicaCount)"
-	changeTLS      = "run `gosentinel init` with --renew, then `gosentinel apply`; with the Helm chart, renew its TLS Secret"
+	changeServer   = "edit server.conf in the group's directory and run `gosentinel apply NAME`; with the Helm chart, edit its values (server.extraConfig) or the users' Secret"
+	changeSentinel = "edit sentinel.conf in the group's directory and run `gosentinel apply NAME`; with the Helm chart, edit its values"
+	changeEither   = "edit server.conf or sentinel.conf in the group's directory and run `gosentinel apply NAME`; with the Helm chart, edit its values"
+	changeLogin    = "edit the users, or their passwords under private/, in the group's directory and run `gosentinel apply NAME`; with the Helm chart, edit its Secret"
+	changeHosts    = "run `gosentinel init NAME` with --add or --remove, then `gosentinel apply NAME`; with the Helm chart, edit its values (replicaCount)"
+	addHost        = "run `gosentinel init NAME --add HOST`, then `gosentinel apply NAME`; with the Helm chart, edit its values (replicaCount)"
+	changeTLS      = "run `gosentinel init NAME --renew`, then `gosentinel apply NAME`; with the Helm chart, renew its TLS Secret"
 )
 
 // lastingChange says how a supervised group makes the change that a check asks for, or returns "".
@@ -93,7 +93,15 @@ func (l *look) withLastingChange(subject string, fix script) script {
 			distinct = append(distinct, line)
 		}
 	}
-	return steps(distinct, note("for a change that lasts, "+how))
+	return steps(distinct, note("for a change that lasts, "+l.withGroupName(how)))
+}
+
+// withGroupName completes the commands of a supervised group. init and the chart give each group its own Sentinels.
+func (l *look) withGroupName(advice string) string {
+	if len(l.groups) != 1 {
+		return advice
+	}
+	return strings.ReplaceAll(advice, "NAME", syntax.ShellWord(l.groups[0].name))
 }
 
 // setOption changes a setting of a server. An unsupervised one also needs persist.

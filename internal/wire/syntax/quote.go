@@ -61,3 +61,8 @@ func RedisWord(text string) string {
 	// A shell expands these characters between double quotes.
 	return strings.NewReplacer("$", `\x24`, "`", `\x60`, "!", `\x21`).Replace(resp.Quote(text))
 }
+
+// LiteralPattern returns the glob pattern that matches only text.
+func LiteralPattern(text string) string {
+	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(text)
+}
