@@ -101,6 +101,23 @@ func TestCertificatesAreValidOnlyForTheirHostAndTime(t *testing.T) {
 	require.ErrorContains(t, err, "the CA expires on 2050-01-01")
 }
 
+// Rule: M-21.
+func TestRenewalReplacesOnlyAnEarlierCertificate(t *testing.T) {
+	dir := hostDir(testHosts[0])
+	renewedAt := createdAt.AddDate(1, 0, 0)
+	for ownStart, isReplaced := range map[time.Duration]bool{-time.Hour: true, time.Hour: false} {
+		root := create(t, testGroup)
+		// The operator's certificate is a renewal whose directory is gone.
+		_, err := Renew(root, "main", renewedAt.Add(ownStart+clockSkew))
+		require.NoError(t, err)
+		require.NoError(t, os.RemoveAll(filepath.Join(root, renewedDir)))
+		own := readTree(t, root)[dir+"/tls.crt"]
+		_, err = Renew(root, "main", renewedAt)
+		require.NoError(t, err)
+		require.Equal(t, isReplaced, readTree(t, root)[dir+"/tls.crt"] != own, ownStart)
+	}
+}
+
 // Rule: M-20, M-21.
 func TestSecretsAreOnlyWhereTheyAreNeeded(t *testing.T) {
 	root := create(t, testGroup)

@@ -109,7 +109,9 @@ func (d *deployment) addCertificate(files directory, host string, now time.Time)
 		if renewedErr != nil {
 			continue
 		}
-		if err != nil || !renewed.Leaf.NotBefore.Before(current.Leaf.NotBefore) {
+		// A renewal is backdated, and the operator's own certificate may not be.
+		renewedAt := renewed.Leaf.NotBefore.Add(clockSkew)
+		if err != nil || !renewedAt.Before(current.Leaf.NotBefore) {
 			files["tls.crt"], files["tls.key"] = renewal["tls.crt"], renewal["tls.key"]
 			current, err = renewed, nil
 		}
