@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -61,10 +62,11 @@ func (e *Endpoint) Matches(address string) bool {
 // NotKnown is the note for a target that no Sentinel knows. That is not an error, so that
 // the command can be repeated, but it may be a typing mistake.
 func NotKnown(target, kind string, known []string) string {
+	return fmt.Sprintf("No Sentinel that responded knows %s, so there was nothing to remove. %s", target, ListKnown(kind, known))
+}
+
+// ListKnown is a sentence with the addresses that the operator may have meant.
+func ListKnown(kind string, known []string) string {
 	slices.Sort(known)
-	list := strings.Join(slices.Compact(known), ", ")
-	if list == "" {
-		list = "none"
-	}
-	return fmt.Sprintf("No Sentinel that responded knows %s, so there was nothing to remove. Known %ss: %s.", target, kind, list)
+	return fmt.Sprintf("Known %ss: %s.", kind, cmp.Or(strings.Join(slices.Compact(known), ", "), "none"))
 }

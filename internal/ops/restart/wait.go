@@ -78,7 +78,7 @@ func (o *waiter) find(ctx context.Context, g admin.Group) error {
 	}
 	o.Resolve(ctx, known)
 	if !slices.ContainsFunc(known, o.Matches) {
-		return admin.Errorf(admin.Failed, "%s", admin.NotKnown(o.Typed, "server", known))
+		return admin.Errorf(admin.Failed, "No Sentinel that responded knows %s. %s", o.Typed, admin.ListKnown("server", known))
 	}
 	return nil
 }
