@@ -83,7 +83,9 @@ func (g *group) sees(l *look, i *Instance) (down []view) {
 // shut tells whether an instance answers us, or refuses us, and some Sentinel has it as down.
 func (l *look) shut(g group, address string) bool {
 	return slices.ContainsFunc(g.instances, func(i *Instance) bool {
-		return l.same(i.Address, address) && (i.Refusal == "" || i.Code != "") && i.Info["loading"] != "1" && g.sees(l, i) != nil
+		// A server that is loading, or cannot write its files, replies to every client's PING with an error.
+		failsPing := i.Info["loading"] == "1" || (i.Resources != nil && i.Resources.PersistenceError != "")
+		return l.same(i.Address, address) && (i.Refusal == "" || i.Code != "") && !failsPing && g.sees(l, i) != nil
 	})
 }
 

@@ -2,6 +2,8 @@ package doctor
 
 import (
 	"time"
+
+	"gosentinel/internal/rules/health"
 )
 
 // planted is a change of sound facts, and what is then told, with commas between; "" = nothing.
@@ -91,6 +93,12 @@ var ofInstances = []planted{
 	{func(f *Facts) {
 		replicas(f, func(_ Fields, s *Standing) { s.Fit, s.Because = false, "its link is down" })
 	}, "error no-candidate mm"},
+	{func(f *Facts) { // the replicas respond, but reply to PING with MISCONF
+		replicas(f, func(r Fields, s *Standing) { r["flags"], s.Fit, s.Because = "s_down,slave", false, "it is down" })
+		for i := range f.Instances[1:] {
+			f.Instances[i+1].Resources = &health.Resources{PersistenceError: "append-only file"}
+		}
+	}, "error no-candidate mm, error persistence 10.0.0.2:6379, error persistence 10.0.0.3:6379"},
 	{func(f *Facts) {
 		replicas(f, func(_ Fields, s *Standing) { s.Fit = s.Replica == "10.0.0.2:6379" })
 	}, "warning no-candidate mm"},

@@ -266,10 +266,15 @@ func (l *look) noCandidate() {
 			continue
 		}
 		var fit, fixes []string
+		isLockedOut := false
 		evidence := []string{quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-slaves "+v.Fields["num-slaves"])}
 		for _, s := range v.Standings {
-			if s.Fit || l.shut(g, s.Replica) || l.tlsBlocked(s.Replica) != nil {
-				fit = append(fit, s.Replica) // otherwise sentinel-auth or tls-mismatch has the cause
+			if s.Fit {
+				fit = append(fit, s.Replica)
+				continue
+			}
+			if l.shut(g, s.Replica) || l.tlsBlocked(s.Replica) != nil {
+				isLockedOut = true
 				continue
 			}
 			fixes = append(fixes, s.Replica+": "+s.Because)
@@ -277,7 +282,7 @@ func (l *look) noCandidate() {
 		}
 		more := "start another server with `replicaof " + syntax.RedisWord(v.Fields["ip"]) + " " + v.Fields["port"] + "` and the same passwords and TLS settings"
 		if g.ofNodes() {
-			more = "add another replica: redis-cli --cluster add-node <host>:<port> " + syntax.ShellWord(v.Fields.Address()) + " --cluster-slave"
+			more = "add another replica: redis-cli --cluster add-node NEW_HOST:PORT " + syntax.ShellWord(v.Fields.Address()) + " --cluster-slave"
 		}
 		spare := Warning
 		if l.isSupervised(g.name) {
@@ -290,6 +295,7 @@ func (l *look) noCandidate() {
 			more = "fix the ineligible replicas: " + strings.Join(fixes, "; ")
 		}
 		switch {
+		case isLockedOut: // sentinel-auth or tls-mismatch has the cause
 		case len(fit) == 0:
 			l.find(Error, g.name, "no replica can be promoted, so failover is impossible", note(more), evidence...)
 		case len(fit) == 1 && !g.ofNodes(): // in a cluster that is usual: see host-loss
