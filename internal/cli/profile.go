@@ -36,7 +36,7 @@ var (
 )
 
 func registerProfile(c *cobra.Command) {
-	c.Flags().String("profile", "", "read default options from this `file`, or none (default: "+profileVariable+", or the one that 'init' wrote for this host)")
+	c.Flags().String("profile", "", "read default options from this `file` or group, or none (default: "+profileVariable+", or the one that 'init' wrote for this host)")
 }
 
 // applyProfile sets the flags of c that the command line has left out.
@@ -128,7 +128,7 @@ func findProfile(c *cobra.Command, systemDir string) (string, error) {
 	case strings.EqualFold(named, "none"):
 		return "", nil
 	case named != "":
-		return named, nil
+		return namedProfile(named, systemDir), nil
 	case slices.ContainsFunc(addressFlags, c.Flags().Changed):
 		return cmp.Or(profileOfConfig(c, systemDir), profileOfSentinels(c, systemDir)), nil
 	}
@@ -146,9 +146,27 @@ func findProfile(c *cobra.Command, systemDir string) (string, error) {
 		c.PrintErrln(printable("Warning: cannot read the profile " + path + "; run the command with sudo."))
 	}
 	if len(found) > 1 {
-		return "", fmt.Errorf("this host has several profiles; choose one with --profile or %s: %s", profileVariable, strings.Join(found, ", "))
+		groups := make([]string, len(found))
+		for k, path := range found {
+			groups[k] = filepath.Base(filepath.Dir(path))
+		}
+		return "", fmt.Errorf("this host has the groups %s, and the command names none of them; choose one with --profile NAME", strings.Join(groups, ", "))
 	}
 	return cmp.Or(found...), nil
+}
+
+// namedProfile accepts the name of one of this host's groups, unless a file has that name.
+func namedProfile(named, systemDir string) string {
+	file, err := os.Stat(named)
+	if (err == nil && !file.IsDir()) || filepath.Base(named) != named {
+		return named
+	}
+	ofGroup := filepath.Join(systemDir, named, "profile")
+	_, err = os.Stat(ofGroup)
+	if errors.Is(err, fs.ErrNotExist) {
+		return named
+	}
+	return ofGroup
 }
 
 // personalProfile returns the profile in the user's configuration directory, or "".

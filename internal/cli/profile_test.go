@@ -80,8 +80,8 @@ func TestHostProfileIsOnlyForItsGroup(t *testing.T) {
 	install("b")
 	_, c := parsedReach(t, "")
 	_, err := findProfile(c, dir)
-	require.ErrorContains(t, err, "several profiles")
-	for _, args := range []string{"b", "--sentinel b1:26379"} {
+	require.ErrorContains(t, err, "this host has the groups a, b,")
+	for _, args := range []string{"b", "--profile b", "--sentinel b1:26379"} {
 		_, c = parsedReach(t, args)
 		path, err := findProfile(c, dir)
 		require.NoError(t, err)
