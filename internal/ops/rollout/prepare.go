@@ -187,7 +187,7 @@ func (r *run) checkHosts(context.Context) error {
 		}
 	}
 	for _, name := range r.dir.Removed() {
-		r.Print(name + ": stop and disable its services, and remove it from the group")
+		r.Print(name + ": stop and disable its services, and remove it from the group. The files name it as a seed until then")
 	}
 	warning := bootstrap.Newest(r.sources).Group.RemovalWarning(r.dir.Removed())
 	if warning != "" {
