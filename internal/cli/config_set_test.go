@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
+
+	fake "gosentinel/internal/testkit/fakesentinel"
 )
 
 // Rule: O-111, C-163.
@@ -47,10 +49,7 @@ func TestConfigSetPromptsInATerminal(t *testing.T) {
 		root.SetOut(terminal)
 		root.SetErr(terminal)
 		require.Equal(t, tc.status, Status(root.ExecuteContext(t.Context())), tc)
-		g.mu.Lock()
-		changes := len(g.changes)
-		g.mu.Unlock()
-		require.Equal(t, tc.changes, changes, tc)
+		require.Len(t, g.Changes(), tc.changes, tc)
 	}
 }
 
@@ -81,7 +80,7 @@ func TestConfigSetWarnsInAGroupThatApplyManages(t *testing.T) {
 		"/srv/m/state.conf":                    0,
 		"":                                     0,
 	} {
-		g.reply("sentinel settings", settingRows("name=state-config-file value="+stateFile))
+		g.Reply("sentinel settings", fake.Settings("name=state-config-file value="+stateFile))
 		out, changes := g.run(t, 0, "config set m down-after 5s")
 		require.Equal(t, warnings, strings.Count(out, "edit sentinel.conf in the group's directory and run 'redis-sentinel apply DIRECTORY'"), stateFile)
 		require.Len(t, changes, 3, "the warning does not stop the change")

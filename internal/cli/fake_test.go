@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
+	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
@@ -100,21 +100,7 @@ func golden(t *testing.T, name, got string) {
 	require.Equal(t, string(want), got)
 }
 
-func pairs(text string) resp.Value {
-	var all []resp.Value
-	for word := range strings.FieldsSeq(text) {
-		name, value, _ := strings.Cut(word, "=")
-		all = append(all, resp.Str(name), resp.Str(value))
-	}
-	return resp.List(all...)
-}
-
-func asJSON(t *testing.T, v any) resp.Value {
-	t.Helper()
-	text, err := json.Marshal(v)
-	require.NoError(t, err)
-	return resp.Str(string(text))
-}
+var pairs, asJSON = fake.Pairs, fake.JSON
 
 // explained is what one of ours says of a master.
 func explained(name, address string, verdict sentinel.Verdict, sentence string, replicas ...string) sentinel.Explanation {

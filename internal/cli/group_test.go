@@ -3,83 +3,32 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/settings"
 	"gosentinel/internal/proxy/proxyd"
+	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 
-// scriptedGroup is Sentinels at 10.0.0.11 to 13 that monitor master m. They reply from
-// tables that a test can edit, and record every command that would change something.
-type scriptedGroup struct {
-	*fakes
-	mu      sync.Mutex
-	replies [3]map[string]resp.Value
-	changes []string
-}
+// scriptedGroup runs command lines against fake Sentinels.
+type scriptedGroup struct{ *fake.Group }
 
-func runIDOf(i int) string { return strings.Repeat(string(rune('a'+i)), 40) }
-
-func peerEntry(i int, more string) resp.Value {
-	return pairs(fmt.Sprintf("ip=10.0.0.%d port=26379 runid=%s flags=sentinel %s", 11+i, runIDOf(i), more))
-}
-
-const masterEntry = "name=m ip=10.1.0.1 port=6379 runid=r1 flags=master role-reported=master quorum=2 down-after-milliseconds=3000 num-other-sentinels=2"
-
-// newScriptedGroup starts the first running Sentinels of three.
 func newScriptedGroup(t *testing.T, running int) *scriptedGroup {
 	t.Helper()
-	g := &scriptedGroup{fakes: newFakes(t)}
-	for i := range running {
-		g.replies[i] = map[string]resp.Value{
-			"ping": resp.Status("PONG"), "info": resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n"), "sentinel myid": resp.Str(runIDOf(i)),
-			"sentinel masters": resp.List(pairs(masterEntry)), "sentinel master m": pairs(masterEntry),
-			"sentinel sentinels m": resp.List(peerEntry((i+1)%3, ""), peerEntry((i+2)%3, "")),
-			"sentinel set":         resp.OK, "sentinel forget": resp.OK, "sentinel config get *": resp.List(), "sentinel findings": resp.List(),
-		}
-		require.NoError(t, g.Serve(fmt.Sprintf("10.0.0.%d:26379", 11+i), func(args []string) []resp.Value {
-			g.mu.Lock()
-			defer g.mu.Unlock()
-			key := strings.ToLower(strings.Join(args, " "))
-			if len(args) > 3 && slices.Contains([]string{"SET", "FORGET", "MAINTENANCE"}, args[1]) {
-				g.changes, key = append(g.changes, fmt.Sprintf("%d: %s", i, strings.Join(args[1:], " "))), "sentinel "+strings.ToLower(args[1])
-			}
-			if v, ok := g.replies[i][key]; ok {
-				return []resp.Value{v}
-			}
-			return []resp.Value{resp.Err("ERR unknown subcommand")}
-		}))
-	}
-	return g
-}
-
-// reply sets the reply to a command on the given Sentinels, or on all that are running.
-func (g *scriptedGroup) reply(command string, v resp.Value, only ...int) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for i, table := range g.replies {
-		if table != nil && (len(only) == 0 || slices.Contains(only, i)) {
-			table[command] = v
-		}
-	}
+	return &scriptedGroup{fake.Start(t, running)}
 }
 
 // run returns the output of a command line, stderr last, and the changes that it sent.
 func (g *scriptedGroup) run(t *testing.T, want int, line string) (output string, changes []string) {
 	t.Helper()
-	status, out, errs := g.call(t, append(strings.Fields(line), "-h", "10.0.0.11")...)
+	status, out, errs := (&fakes{Scripted: g.Scripted}).call(t, append(strings.Fields(line), "-h", "10.0.0.11")...)
 	require.Equal(t, want, status, "%s\n%s%s", line, out, errs)
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	changes, g.changes = g.changes, nil
-	return out + errs, changes
+	return out + errs, g.Changes()
 }
 
 func (g *scriptedGroup) refuses(t *testing.T, status int, line, reason string) {
@@ -127,25 +76,17 @@ func TestGroupCommandsValidateFirst(t *testing.T) {
 	}
 }
 
-func settingRows(rows ...string) resp.Value {
-	var all []resp.Value
-	for _, row := range rows {
-		all = append(all, pairs("source=config-file settable=yes "+row))
-	}
-	return resp.List(all...)
-}
-
 // Rule: O-110, O-111.
 func TestConfigComparesSentinels(t *testing.T) {
 	g := newScriptedGroup(t, 3)
 	rows := func(downAfter, fingerprint, port string) resp.Value {
-		return settingRows("master=m name=quorum value=2", "master=m name=down-after-milliseconds "+downAfter,
+		return fake.Settings("master=m name=quorum value=2", "master=m name=down-after-milliseconds "+downAfter,
 			"master=m name=auth-pass secret=yes value=sha256:"+fingerprint, "master=m name=gosentinel-max-lag value=1000",
 			"master=m name=gosentinel-refused-after value=0 source=default", "name=port local=yes value="+port)
 	}
-	g.reply("sentinel settings", rows("value=3000", "11111111", "1"), 0)
-	g.reply("sentinel settings", rows("value=5000 source=runtime", "22222222", "2"), 1)
-	g.reply("info", resp.Str("redis_version:7.0.15\r\n"), 2)
+	g.Reply("sentinel settings", rows("value=3000", "11111111", "1"), 0)
+	g.Reply("sentinel settings", rows("value=5000 source=runtime", "22222222", "2"), 1)
+	g.Reply("info", resp.Str("redis_version:7.0.15\r\n"), 2)
 	get, _ := g.run(t, 0, "config get m")
 	diff, _ := g.run(t, statusNotSo, "config diff")
 	golden(t, "config.txt", get+"\n"+diff)
@@ -159,7 +100,7 @@ func TestConfigComparesSentinels(t *testing.T) {
 	g = newScriptedGroup(t, 2)
 	out, _ = g.run(t, statusPartial, "config diff m")
 	require.Contains(t, out, "could not query 1 of 3 Sentinels: 10.0.0.13:26379")
-	g.reply("sentinel masters", resp.List(), 1)
+	g.Reply("sentinel masters", resp.List(), 1)
 	out, _ = g.run(t, statusNotSo, "config diff m")
 	require.Regexp(t, `monitor +no +\S+ +10.0.0.12:26379`, out)
 }
@@ -167,7 +108,7 @@ func TestConfigComparesSentinels(t *testing.T) {
 // Rule: O-110, O-111.
 func TestConfigSetReportsEachSentinel(t *testing.T) {
 	g := newScriptedGroup(t, 2)
-	g.reply("info", resp.Str("redis_version:7.0.15\r\n"), 1)
+	g.Reply("info", resp.Str("redis_version:7.0.15\r\n"), 1)
 	out, changes := g.run(t, statusPartial, "config set m down-after=1.5s failover-limit 2 60000 quorum 2")
 	require.Equal(t, []string{"0: SET m down-after-milliseconds 1500 gosentinel-failover-limit 2 60000", "1: SET m down-after-milliseconds 1500"}, changes)
 	require.Regexp(t, `10.0.0.12:26379 +skipped .*does not support gosentinel-failover-limit`, out)
@@ -175,9 +116,9 @@ func TestConfigSetReportsEachSentinel(t *testing.T) {
 	g.refuses(t, statusPartial, "config set m down-after 5s --dry-run", "3000 -> 5000")
 
 	g = newScriptedGroup(t, 3)
-	g.reply("sentinel settings", settingRows("master=m name=notification-script value=", "master=m name=auth-pass secret=yes settable=no"))
+	g.Reply("sentinel settings", fake.Settings("master=m name=notification-script value=", "master=m name=auth-pass secret=yes settable=no"))
 	g.refuses(t, statusNotSo, "config set m quorum 3 auth-pass x", "auth-pass cannot be changed at run time")
-	g.reply("sentinel set", resp.Err("ERR Notification script seems non existing or non executable"), 0)
+	g.Reply("sentinel set", resp.Err("ERR Notification script seems non existing or non executable"), 0)
 	out, changes = g.run(t, statusNotSo, "config set m quorum 3 notification-script /x")
 	require.Equal(t, []string{"0: SET m notification-script /x quorum 3"}, changes, "the others are left alone")
 	require.Contains(t, out, "not attempted")
@@ -186,18 +127,18 @@ func TestConfigSetReportsEachSentinel(t *testing.T) {
 // Rule: O-112.
 func TestMaintenanceReachesEverySentinel(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	g.reply("sentinel maintenance", resp.OK)
-	g.reply("sentinel maintenance m", pairs("maintenance=yes remaining-ms=600000"), 0, 1)
-	g.reply("sentinel maintenance m", pairs("maintenance=no remaining-ms=0"), 2)
+	g.Reply("sentinel maintenance", resp.OK)
+	g.Reply("sentinel maintenance m", pairs("maintenance=yes remaining-ms=600000"), 0, 1)
+	g.Reply("sentinel maintenance m", pairs("maintenance=no remaining-ms=0"), 2)
 	_, changes := g.run(t, 0, "maintenance on m --for 10m")
 	require.Equal(t, []string{"0: MAINTENANCE m ON 600", "2: MAINTENANCE m ON 600"}, changes, "the change was forwarded only to the second")
 
-	g.reply("sentinel maintenance m", pairs("maintenance=no remaining-ms=0"), 1)
-	g.reply("sentinel maintenance", resp.Err("NOPERM denied"), 1, 2)
+	g.Reply("sentinel maintenance m", pairs("maintenance=no remaining-ms=0"), 1)
+	g.Reply("sentinel maintenance", resp.Err("NOPERM denied"), 1, 2)
 	out, _ := g.run(t, statusPartial, "maintenance on --all")
 	require.Contains(t, out, "can still fail over m")
 
-	g.reply("sentinel maintenance", resp.Err("ERR Maintenance would not be effective: 2 of 3. Add FORCE to continue anyway"), 0)
+	g.Reply("sentinel maintenance", resp.Err("ERR Maintenance would not be effective: 2 of 3. Add FORCE to continue anyway"), 0)
 	out, changes = g.run(t, statusNotSo, "maintenance on m")
 	require.Len(t, changes, 1)
 	require.Contains(t, out, "Add --force")
@@ -211,43 +152,41 @@ func TestForgetSentinelCommand(t *testing.T) {
 	g.refuses(t, statusTimeout, "forget sentinel m 10.0.0.13 --timeout 1ms", "to be unresponsive for 30 s")
 
 	for i := range 2 {
-		g.reply("sentinel sentinels m", resp.List(peerEntry(1-i, ""), peerEntry(2, "flags=sentinel,s_down last-hello-message=31000")), i)
+		g.Reply("sentinel sentinels m", resp.List(fake.Peer(1-i, ""), fake.Peer(2, "flags=sentinel,s_down last-hello-message=31000")), i)
 	}
-	g.reply("sentinel master m", pairs(masterEntry+" quorum=3"), 1)
+	g.Reply("sentinel master m", fake.Master("quorum=3"), 1)
 	g.refuses(t, statusNotSo, "forget sentinel m cccccccc", "left with 2 Sentinels but needs a quorum of 3")
-	g.reply("sentinel master m", pairs(masterEntry+" flags=master,failover_in_progress"), 1)
+	g.Reply("sentinel master m", fake.Master("flags=master,failover_in_progress"), 1)
 	g.refuses(t, statusNotSo, "forget sentinel m cccccccc --force", "is in progress")
-	g.reply("sentinel master m", pairs(masterEntry))
+	g.Reply("sentinel master m", fake.Master(""))
 
-	g.reply("sentinel forget", resp.Err("NOQUORUM 1 of 3 Sentinels usable. Add FORCE to continue anyway"), 0)
+	g.Reply("sentinel forget", resp.Err("NOQUORUM 1 of 3 Sentinels usable. Add FORCE to continue anyway"), 0)
 	out, changes := g.run(t, statusNotSo, "forget sentinel m cccccccc")
 	require.Len(t, changes, 1)
 	require.Contains(t, out, "Add --force")
 
-	g.reply("sentinel forget", resp.OK, 0)
-	g.reply("sentinel forget", resp.Err("ERR No such Sentinel"), 1) // already forwarded
+	g.Reply("sentinel forget", resp.OK, 0)
+	g.Reply("sentinel forget", resp.Err("ERR No such Sentinel"), 1) // already forwarded
 	out, changes = g.run(t, 0, "forget sentinel --all 10.0.0.13:26379")
-	require.Equal(t, []string{"0: FORGET * SENTINEL " + runIDOf(2), "1: FORGET * SENTINEL " + runIDOf(2)}, changes)
+	require.Equal(t, []string{"0: FORGET * SENTINEL " + fake.RunID(2), "1: FORGET * SENTINEL " + fake.RunID(2)}, changes)
 	require.Contains(t, out, "losing one prevents failover")
 }
 
 // Rule: O-113.
 func TestForgetReplicaNeedsAMaster(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	g.reply("sentinel replicas m", resp.List(pairs("ip=10.1.0.2 port=6379 flags=slave,s_down")))
-	g.reply("sentinel master m", pairs(masterEntry+" flags=master,s_down"), 2)
+	g.Reply("sentinel replicas m", resp.List(pairs("ip=10.1.0.2 port=6379 flags=slave,s_down")))
+	g.Reply("sentinel master m", fake.Master("flags=master,s_down"), 2)
 	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2", "a failover may need 10.1.0.2:6379")
 	out, changes := g.run(t, 0, "forget replica m 10.1.0.2 --force")
 	require.Len(t, changes, 3)
 	require.Contains(t, out, "has no other replica")
 }
 
-const connectedReplica = "ip=10.1.0.2 port=6379 flags=slave role-reported=slave master-host=10.1.0.1 master-port=6379 master-link-status=ok "
-
 // Rule: O-113.
 func TestForgetReplicaRefusesOnlyOneThatReplies(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	g.reply("sentinel replicas m", resp.List(pairs(connectedReplica+"last-ok-ping-reply=100")))
+	g.Reply("sentinel replicas m", fake.Replicas("last-ok-ping-reply=100"))
 	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2", "is still a running replica")
 	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2 --timeout 0", "is still a running replica")
 }
@@ -255,10 +194,9 @@ func TestForgetReplicaRefusesOnlyOneThatReplies(t *testing.T) {
 // Rule: O-125.
 func TestWaitDoesNotCountAnUnresponsiveReplica(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	restarted := pairs(connectedReplica + "ip=10.1.0.3")
-	g.reply("sentinel replicas m", resp.List(restarted, pairs(connectedReplica)))
+	g.Reply("sentinel replicas m", fake.Replicas("ip=10.1.0.3", ""))
 	g.run(t, 0, "wait m 10.1.0.3:6379 --timeout 0")
-	g.reply("sentinel replicas m", resp.List(restarted, pairs(connectedReplica+"last-ping-sent=2500")))
+	g.Reply("sentinel replicas m", fake.Replicas("ip=10.1.0.3", "last-ping-sent=2500"))
 	g.run(t, statusTimeout, "wait m 10.1.0.3:6379 --timeout 0")
 }
 
@@ -268,14 +206,14 @@ func TestStatusListsMembers(t *testing.T) {
 	e := explained("m", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted", "10.1.0.3:6379 rejected", "10.1.0.4:6379 eligible")
 	replicas := e.Reasons[1].Sub
 	replicas[0].Data["lag_bytes"], replicas[1].Data["lag_bytes"], replicas[1].Data["because"] = 1536, 7, "it is down"
-	g.reply("sentinel explain m json", asJSON(t, e))
+	g.Reply("sentinel explain m json", asJSON(t, e))
 	const follows = " port=6379 role-reported=slave master-host=10.1.0.1 master-port=6379 master-link-status=ok"
-	g.reply("sentinel replicas m", resp.List(pairs("ip=10.1.0.3 runid=r3 flags=slave,s_down"+follows), pairs("ip=10.1.0.2 runid=r2 flags=slave"+follows),
+	g.Reply("sentinel replicas m", resp.List(pairs("ip=10.1.0.3 runid=r3 flags=slave,s_down"+follows), pairs("ip=10.1.0.2 runid=r2 flags=slave"+follows),
 		pairs("ip=10.1.0.5 runid=r5 flags=slave"+follows+" master-host=10.9.9.9")))
 	cached := func(text string) resp.Value { return resp.List(resp.Int(5), resp.Str(text)) }
-	g.reply("sentinel info-cache m", resp.List(resp.Str("m"), resp.List(cached("run_id:r1\r\nredis_version:7.0.15\r\n"),
+	g.Reply("sentinel info-cache m", resp.List(resp.Str("m"), resp.List(cached("run_id:r1\r\nredis_version:7.0.15\r\n"),
 		cached("run_id:r2\r\nredis_version:7.2.4\r\nvalkey_version:9.1.0\r\n"))))
-	g.reply("sentinel proxy", resp.List(pairs("id=app name=m listen=0.0.0.0:6390 read-only-listen=10.0.0.12:6391 state=writes clients=4 read-only-clients=1"),
+	g.Reply("sentinel proxy", resp.List(pairs("id=app name=m listen=0.0.0.0:6390 read-only-listen=10.0.0.12:6391 state=writes clients=4 read-only-clients=1"),
 		pairs("id=other name=n listen=:6392 state=writes")), 1)
 	out, _ := g.run(t, 0, "status m")
 	golden(t, "members.txt", out)
@@ -284,16 +222,16 @@ func TestStatusListsMembers(t *testing.T) {
 // Rule: O-114, P-116.
 func TestStatusListsConnectedProxies(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	g.reply("sentinel explain m json", asJSON(t, explained("m", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted")))
-	g.reply("sentinel replicas m", resp.List())
+	g.Reply("sentinel explain m json", asJSON(t, explained("m", "10.1.0.1:6379", sentinel.VerdictReady, "up, ready", "10.1.0.2:6379 would be promoted")))
+	g.Reply("sentinel replicas m", resp.List())
 	client := func(from string, idle int, id, master, listen string) string {
 		a := proxyd.Announcement{ID: id, Master: master, Embedded: id == "embedded", Listeners: map[string][]string{"listen": {listen}}}
 		return fmt.Sprintf("id=1 addr=%s:40000 name=%s idle=%d\n", from, a.ClientName(), idle)
 	}
-	g.reply("client list type pubsub", resp.Str(client("10.0.0.11", 0, "wildcard", "m", ":6401")+client("10.5.0.1", 0, "sidecar", "m", "unix:/run/a b,c=d")+
+	g.Reply("client list type pubsub", resp.Str(client("10.0.0.11", 0, "wildcard", "m", ":6401")+client("10.5.0.1", 0, "sidecar", "m", "unix:/run/a b,c=d")+
 		client("10.5.0.2", 40, "frozen", "m", ":6403")+client("10.5.0.3", 0, "other", "n", ":6404")+client("10.0.0.12", 0, "embedded", "m", ":6405")+"id=2 addr=10.5.0.4:1 name=gosentinel-proxy\n"))
-	g.reply("client list type pubsub", resp.Str(client("127.0.0.1", 0, "wildcard", "m", ":6401")+client("10.5.0.5", 0, "isolated", "m", ":6406")), 0)
-	g.reply("sentinel proxy", resp.List())
+	g.Reply("client list type pubsub", resp.Str(client("127.0.0.1", 0, "wildcard", "m", ":6401")+client("10.5.0.5", 0, "isolated", "m", ":6406")), 0)
+	g.Reply("sentinel proxy", resp.List())
 	out, _ := g.run(t, 0, "status m")
 	require.Regexp(t, `\. 10.0.0.11:6401 .* standalone +connected to 3 of 3 Sentinels\n`, out)
 	require.Regexp(t, `\. unix:/run/a b,c=d .* connected to 2 of 3 Sentinels, from 10.5.0.1\n`, out)
@@ -301,11 +239,11 @@ func TestStatusListsConnectedProxies(t *testing.T) {
 	require.Regexp(t, `! 10.5.0.5:6406 .* connected to 1 of 3 Sentinels\n`, out)
 	require.Equal(t, 4, strings.Count(out, "read-write"), out)
 
-	g.reply("sentinel proxy", resp.Err("NOPERM denied"))
+	g.Reply("sentinel proxy", resp.Err("NOPERM denied"))
 	out, _ = g.run(t, 0, "status m")
 	require.Contains(t, out, "10.0.0.12:6405")
 	require.NotContains(t, out, "Warning")
-	g.reply("client list type pubsub", resp.Err("NOPERM denied"))
+	g.Reply("client list type pubsub", resp.Err("NOPERM denied"))
 	out, _ = g.run(t, 0, "status m")
 	require.Contains(t, out, "lacks +client|list")
 }
@@ -313,7 +251,7 @@ func TestStatusListsConnectedProxies(t *testing.T) {
 // Rule: O-140.
 func TestStatusShowsFindings(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	g.reply("sentinel explain m json", resp.Str(`{"master":"m","ready":true}`))
+	g.Reply("sentinel explain m json", resp.Str(`{"master":"m","ready":true}`))
 	for _, tc := range []struct {
 		reply resp.Value
 		exit  int
@@ -324,7 +262,7 @@ func TestStatusShowsFindings(t *testing.T) {
 		{resp.List(pairs("code=two-sentinels level=warning master=m text=small")), 0, ". m: small [two-sentinels]"},
 		{resp.Err("NOPERM denied"), 0, "? not checked: 10.0.0.11:26379: SENTINEL FINDINGS failed: NOPERM"},
 	} {
-		g.reply("sentinel findings", tc.reply)
+		g.Reply("sentinel findings", tc.reply)
 		out, _ := g.run(t, tc.exit, "status")
 		require.Contains(t, out, tc.shown)
 	}
