@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestReportClassifiesResults(t *testing.T) {
 	require.Equal(t, Partial, kindOf(t, NewReport([]Result{changed, skipped}).Err))
 	require.Equal(t, Partial, kindOf(t, NewReport([]Result{{Result: NotApplied, Partly: true}}).Err))
 	require.Equal(t, Failed, kindOf(t, NewReport([]Result{skipped, {Result: NotApplied}}).Err))
+	require.Contains(t, SendFailure(os.ErrDeadlineExceeded), "the outcome is unknown")
 	require.NoError(t, IncompleteRead(nil, 2))
 	require.Equal(t, Partial, kindOf(t, IncompleteRead(make([]Unread, 1), 2)))
 	require.Equal(t, Unreachable, kindOf(t, IncompleteRead(make([]Unread, 2), 2)))

@@ -1,37 +1,72 @@
 package restart
 
 import (
-	"net"
+	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/admin"
-	"gosentinel/internal/survey"
+	fake "gosentinel/internal/testkit/fakesentinel"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel"
 )
 
 // Rule: O-125.
-func TestObstacle(t *testing.T) {
-	view := func(epoch string) *admin.Member {
-		master := survey.Master{Name: "m", Fields: survey.Fields{"ip": "10.1.0.1", "port": "6379", "flags": "master", "config-epoch": epoch}}
-		master.Replicas = []survey.Fields{{"ip": "10.1.0.3", "port": "6379", "master-port": "6379", "master-link-status": "ok"}}
-		return &admin.Member{Sentinel: survey.Sentinel{Masters: []survey.Master{master}}}
+func TestWait(t *testing.T) {
+	const restarted, explain, replicas = "ip=10.1.0.3 runid=r3", "sentinel explain m json", "sentinel replicas m"
+	synchronous := func(state sentinel.SyncState, k int, other string) resp.Value {
+		return fake.JSON(t, sentinel.Explanation{Sync: &sentinel.SyncStatus{State: state, Replicas: k, Members: []sentinel.SyncMember{{RunID: "r2", State: other}}}})
 	}
-	unreachable := &admin.Member{Sentinel: survey.Sentinel{Err: net.ErrClosed}}
-	obstacle := func(address string, g ...*admin.Member) (string, error) {
-		w := waiter{Client: &admin.Client{}, Endpoint: admin.Endpoint{Typed: address}, name: "m"}
-		w.Resolve(t.Context(), nil)
-		return w.obstacle(g)
-	}
-	for want, g := range map[string]admin.Group{
-		"":                              {view("1"), view("1"), unreachable},
-		"only 1 of 3 Sentinels respond": {view("1"), unreachable, unreachable},
-		"a failover or a change of members is in progress": {view("1"), view("2")},
+	lagging := fake.JSON(t, sentinel.Explanation{ServerProblems: []sentinel.ServerProblem{{Address: "10.1.0.2:6379", Code: sentinel.ProblemLagging}}})
+	denied := resp.Err("NOPERM denied")
+	for name, tc := range map[string]struct {
+		replies fake.Replies
+		kind    admin.Kind
+		want    string // "" = safe
+	}{
+		"healthy":            {},
+		"majority":           {replies: fake.Replies{"2: info": denied}},
+		"only replica":       {replies: fake.Replies{replicas: fake.Replicas(restarted)}},
+		"other not needed":   {replies: fake.Replies{replicas: fake.Replicas(restarted, "slave-priority=0 flags=s_down")}},
+		"synchronous":        {replies: fake.Replies{explain: synchronous(sentinel.SyncActive, 1, "valid")}},
+		"minority":           {fake.Replies{"1: info": denied, "2: info": denied}, admin.TimedOut, "only 1 of 3 Sentinels respond"},
+		"epochs differ":      {fake.Replies{"2: sentinel master m": fake.Master("config-epoch=2")}, admin.TimedOut, "is in progress"},
+		"failover":           {fake.Replies{"2: sentinel master m": fake.Master("flags=failover_in_progress")}, admin.TimedOut, "is in progress"},
+		"master down":        {fake.Replies{"2: sentinel master m": fake.Master("flags=s_down")}, admin.TimedOut, "the master is down"},
+		"other unresponsive": {fake.Replies{"2: " + replicas: fake.Replicas(restarted, "last-ping-sent=2500")}, admin.TimedOut, "the only copy"},
+		"other not linked":   {fake.Replies{replicas: fake.Replicas(restarted, "master-link-status=err")}, admin.TimedOut, "the only copy"},
+		"other misdirected":  {fake.Replies{replicas: fake.Replicas(restarted, "master-host=10.9.9.9")}, admin.TimedOut, "the only copy"},
+		"other lagging":      {fake.Replies{explain: lagging}, admin.TimedOut, "the only copy"},
+		"blocked":            {fake.Replies{explain: synchronous(sentinel.SyncBlocked, 1, "valid")}, admin.TimedOut, "synchronous mode is blocked"},
+		"member loading":     {fake.Replies{explain: synchronous(sentinel.SyncActive, 1, "loading")}, admin.TimedOut, "10.1.0.2:6379 is not in sync"},
+		"too few members":    {fake.Replies{explain: synchronous(sentinel.SyncActive, 2, "valid")}, admin.TimedOut, "1 would remain"},
+		"master":             {fake.Replies{"sentinel master m": fake.Master("ip=10.1.0.3")}, admin.Failed, "is the master of m"},
+		"unknown server":     {fake.Replies{replicas: fake.Replicas("")}, admin.Failed, "Known servers: 10.1.0.1:6379, 10.1.0.2:6379"},
+		"cluster":            {fake.Replies{"sentinel clusters": resp.List(resp.Str("m"))}, admin.Failed, "belongs to a Redis Cluster"},
 	} {
-		got, err := obstacle("10.1.0.2:6379", g...)
-		require.NoError(t, err)
-		require.Equal(t, want, got)
+		t.Run(name, func(t *testing.T) {
+			g := fake.Start(t, 3, fake.Replies{replicas: fake.Replicas(restarted, "")}, tc.replies)
+			err := Wait(t.Context(), g.Client(t), "m", admin.Endpoint{Typed: "10.1.0.3:6379"}, 0)
+			if tc.want == "" {
+				require.NoError(t, err)
+				return
+			}
+			fake.RequireError(t, err, tc.kind, tc.want)
+		})
 	}
-	_, err := obstacle("10.1.0.1:6379", view("1"))
-	require.ErrorContains(t, err, "is the master of m")
+}
+
+// Rule: O-125.
+func TestWaitPollsUntilSafeOrInterrupted(t *testing.T) {
+	g := fake.Start(t, 3, fake.Replies{"sentinel replicas m": fake.Replicas(""), "sentinel master m": fake.Master("flags=s_down")})
+	client, replica := g.Client(t), admin.Endpoint{Typed: "10.1.0.2:6379"}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	client.Progress = func(string) { cancel() }
+	fake.RequireError(t, Wait(ctx, client, "m", replica, time.Minute), admin.Failed, "interrupted while the master is down")
+
+	client.Progress = func(string) { g.Reply("sentinel master m", fake.Master("")) }
+	require.NoError(t, Wait(t.Context(), client, "m", replica, time.Minute))
 }
