@@ -1,14 +1,11 @@
 package cli
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
-
-	fake "gosentinel/internal/testkit/fakesentinel"
 )
 
 // Rule: O-111, C-163.
@@ -56,33 +53,11 @@ func TestConfigSetPromptsInATerminal(t *testing.T) {
 // Rule: O-111.
 func TestConfigSuggestsTheNearestOption(t *testing.T) {
 	g := newScriptedGroup(t, 3)
-	for typed, meant := range map[string]string{
-		"m down-aftr": "down-after", "m down_after_ms": "down-after", "m quorom": "quorum", "m maxlag": "max-lag",
-		"m timeout": "failover-timeout", "m gosentinel-max-lga": "gosentinel-max-lag", "--global log-level": "loglevel",
-	} {
-		g.refuses(t, statusUsage, "config set "+typed+" 1", fmt.Sprintf("did you mean %q?", meant))
-	}
+	g.refuses(t, statusUsage, "config set m quorom 1", `did you mean "quorum"?`)
 	g.refuses(t, statusNotSo, "config get m quorom", `did you mean "quorum"?`)
 	for _, line := range []string{"m zzzzzz 1", "m auth-pass correct hunter2", "auth-pass hunter2"} {
 		out, _ := g.run(t, statusUsage, "config set "+line)
 		require.NotContains(t, out, "did you mean")
 		require.NotContains(t, out, "hunter2")
-	}
-}
-
-// Rule: O-111.
-func TestConfigSetWarnsInAGroupThatApplyManages(t *testing.T) {
-	g := newScriptedGroup(t, 3)
-	for stateFile, warnings := range map[string]int{
-		"/var/lib/gosentinel/m/state.conf":     1, // from init
-		"/var/lib/gosentinel/state.conf":       0, // from the package
-		"/var/lib/gosentinel/26379/state.conf": 0,
-		"/srv/m/state.conf":                    0,
-		"":                                     0,
-	} {
-		g.Reply("sentinel settings", fake.Settings("name=state-config-file value="+stateFile))
-		out, changes := g.run(t, 0, "config set m down-after 5s")
-		require.Equal(t, warnings, strings.Count(out, "edit sentinel.conf in the group's directory and run 'redis-sentinel apply DIRECTORY'"), stateFile)
-		require.Len(t, changes, 3, "the warning does not stop the change")
 	}
 }

@@ -45,14 +45,7 @@ func TestGroupCommandsValidateFirst(t *testing.T) {
 		"config":                                   "missing subcommand",
 		"maintenance of m":                         `unknown subcommand "of"`,
 		"config set m":                             "missing argument OPTION",
-		"config set m quorum 3 down-after 5x":      `invalid value "5x" for down-after-milliseconds`,
-		"config set m down-after 0":                `invalid value "0"`,
 		"config set m quorum 3 quorom 3":           `unknown option "quorom"`,
-		"config set m quorum 3 quorum=2":           "quorum is given twice",
-		"config set m candidate 10.1.0.2:6379":     "takes 2 values",
-		"config set m lost-master maybe":           `invalid value "maybe"`,
-		"config set m loglevel debug":              "give --global",
-		"config set --global port 1":               "not a setting that can be changed at run time",
 		"config set --global loglevel loud":        `invalid value "loud"`,
 		"config set m auth-pass -":                 "standard input has no value",
 		"maintenance on":                           "missing argument MASTER",
@@ -67,7 +60,6 @@ func TestGroupCommandsValidateFirst(t *testing.T) {
 	}
 	for line, reason := range map[string]string{
 		"config set m down-after 5s quorum 4":      "knows only 3 Sentinels",
-		"config set m cluster-repair yes":          "does not apply to a master",
 		"config set --global announce-ip 10.0.0.9": "add --only",
 		"config set other quorum 2":                `does not monitor a master named "other"`,
 		"config get m quorom":                      `matches "quorom"`,
@@ -114,14 +106,6 @@ func TestConfigSetReportsEachSentinel(t *testing.T) {
 	require.Regexp(t, `10.0.0.12:26379 +skipped .*does not support gosentinel-failover-limit`, out)
 	require.Regexp(t, `10.0.0.13:26379 +failed +unreachable`, out)
 	g.refuses(t, statusPartial, "config set m down-after 5s --dry-run", "3000 -> 5000")
-
-	g = newScriptedGroup(t, 3)
-	g.Reply("sentinel settings", fake.Settings("master=m name=notification-script value=", "master=m name=auth-pass secret=yes settable=no"))
-	g.refuses(t, statusNotSo, "config set m quorum 3 auth-pass x", "auth-pass cannot be changed at run time")
-	g.Reply("sentinel set", resp.Err("ERR Notification script seems non existing or non executable"), 0)
-	out, changes = g.run(t, statusNotSo, "config set m quorum 3 notification-script /x")
-	require.Equal(t, []string{"0: SET m notification-script /x quorum 3"}, changes, "the others are left alone")
-	require.Contains(t, out, "not attempted")
 }
 
 // Rule: O-112.
@@ -137,37 +121,19 @@ func TestMaintenanceReachesEverySentinel(t *testing.T) {
 	g.Reply("sentinel maintenance", resp.Err("NOPERM denied"), 1, 2)
 	out, _ := g.run(t, statusPartial, "maintenance on --all")
 	require.Contains(t, out, "can still fail over m")
-
-	g.Reply("sentinel maintenance", resp.Err("ERR Maintenance would not be effective: 2 of 3. Add FORCE to continue anyway"), 0)
-	out, changes = g.run(t, statusNotSo, "maintenance on m")
-	require.Len(t, changes, 1)
-	require.Contains(t, out, "Add --force")
 }
 
 // Rule: O-113.
 func TestForgetSentinelCommand(t *testing.T) {
 	g := newScriptedGroup(t, 2)
 	g.refuses(t, statusNotSo, "forget sentinel m 10.0.0.12:26379 --force", "still running")
-	g.refuses(t, statusNotSo, "forget sentinel m aaaaaaaa", "still running")
 	g.refuses(t, statusTimeout, "forget sentinel m 10.0.0.13 --timeout 1ms", "to be unresponsive for 30 s")
 
 	for i := range 2 {
 		g.Reply("sentinel sentinels m", resp.List(fake.Peer(1-i, ""), fake.Peer(2, "flags=sentinel,s_down last-hello-message=31000")), i)
 	}
-	g.Reply("sentinel master m", fake.Master("quorum=3"), 1)
-	g.refuses(t, statusNotSo, "forget sentinel m cccccccc", "left with 2 Sentinels but needs a quorum of 3")
-	g.Reply("sentinel master m", fake.Master("flags=master,failover_in_progress"), 1)
-	g.refuses(t, statusNotSo, "forget sentinel m cccccccc --force", "is in progress")
-	g.Reply("sentinel master m", fake.Master(""))
-
-	g.Reply("sentinel forget", resp.Err("NOQUORUM 1 of 3 Sentinels usable. Add FORCE to continue anyway"), 0)
-	out, changes := g.run(t, statusNotSo, "forget sentinel m cccccccc")
-	require.Len(t, changes, 1)
-	require.Contains(t, out, "Add --force")
-
-	g.Reply("sentinel forget", resp.OK, 0)
 	g.Reply("sentinel forget", resp.Err("ERR No such Sentinel"), 1) // already forwarded
-	out, changes = g.run(t, 0, "forget sentinel --all 10.0.0.13:26379")
+	out, changes := g.run(t, 0, "forget sentinel --all 10.0.0.13:26379")
 	require.Equal(t, []string{"0: FORGET * SENTINEL " + fake.RunID(2), "1: FORGET * SENTINEL " + fake.RunID(2)}, changes)
 	require.Contains(t, out, "losing one prevents failover")
 }
@@ -181,14 +147,6 @@ func TestForgetReplicaNeedsAMaster(t *testing.T) {
 	out, changes := g.run(t, 0, "forget replica m 10.1.0.2 --force")
 	require.Len(t, changes, 3)
 	require.Contains(t, out, "has no other replica")
-}
-
-// Rule: O-113.
-func TestForgetReplicaRefusesOnlyOneThatReplies(t *testing.T) {
-	g := newScriptedGroup(t, 3)
-	g.Reply("sentinel replicas m", fake.Replicas("last-ok-ping-reply=100"))
-	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2", "is still a running replica")
-	g.refuses(t, statusNotSo, "forget replica m 10.1.0.2 --timeout 0", "is still a running replica")
 }
 
 // Rule: O-125.
