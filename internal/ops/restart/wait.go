@@ -116,6 +116,8 @@ func (o *waiter) describe(x, first *survey.Master) drain.Restart {
 		restart.Trouble = "a failover or a change of members is in progress"
 	case x.State() != "up" || x.Fields.Has("disconnected"):
 		restart.Trouble = "the master is down"
+	case o.Matches(x.Fields.Address()): // Sentinels that were configured differently can disagree within one epoch
+		restart.Trouble = "the Sentinels disagree on whether it is the master"
 	case mode != nil && mode.State != sentinel.SyncActive:
 		restart.Trouble = "synchronous mode is " + mode.Summary()
 	case mode != nil:

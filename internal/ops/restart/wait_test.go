@@ -43,6 +43,7 @@ func TestWait(t *testing.T) {
 		"member loading":     {fake.Replies{explain: synchronous(sentinel.SyncActive, 1, "loading")}, admin.TimedOut, "10.1.0.2:6379 is not in sync"},
 		"too few members":    {fake.Replies{explain: synchronous(sentinel.SyncActive, 2, "valid")}, admin.TimedOut, "1 would remain"},
 		"master":             {fake.Replies{"sentinel master m": fake.Master("ip=10.1.0.3")}, admin.Failed, "is the master of m"},
+		"master for one":     {fake.Replies{"2: sentinel master m": fake.Master("ip=10.1.0.3"), "2: " + replicas: fake.Replicas("master-host=10.1.0.3")}, admin.TimedOut, "disagree"},
 		"unknown server":     {fake.Replies{replicas: fake.Replicas("")}, admin.Failed, "Known servers: 10.1.0.1:6379, 10.1.0.2:6379"},
 		"cluster":            {fake.Replies{"sentinel clusters": resp.List(resp.Str("m"))}, admin.Failed, "belongs to a Redis Cluster"},
 	} {
