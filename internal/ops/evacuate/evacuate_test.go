@@ -10,8 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/admin"
+	"gosentinel/internal/ops/drain"
 	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel"
 )
 
 // Rule: G-88.
@@ -71,8 +73,10 @@ func TestRunMovesOnlyToASuitableReplica(t *testing.T) {
 		before, after fake.Replies // the order
 		order, want   string
 	}{
-		"moved":             {nil, promoted, order, "^moved 10.1.0.2:6379 $"},
-		"second choice":     {fake.Replies{replicas: fake.Replicas("ip=10.1.0.3 slave-priority=1", ""), strings.Replace(dryRun, "0.2", "0.3", 1): resp.List()}, promoted, order, "^moved"},
+		"moved":         {nil, promoted, order, "^moved 10.1.0.2:6379 $"},
+		"second choice": {fake.Replies{replicas: fake.Replicas("ip=10.1.0.3 slave-priority=1", ""), strings.Replace(dryRun, "0.2", "0.3", 1): resp.List()}, promoted, order, "^moved"},
+		"Sentinel's choice": {fake.Replies{replicas: fake.Replicas("ip=10.1.0.3", ""), strings.Replace(dryRun, "0.2", "0.3", 1): at("yes", ""),
+			"sentinel explain m json": fake.JSON(t, sentinel.Explanation{WouldPromote: "10.1.0.2:6379"})}, promoted, order, "^moved"},
 		"Valkey":            {fake.Replies{"info": valkey}, promoted, "0: FAILOVER m COORDINATED", "^moved"},
 		"already moved":     {promoted, nil, "", "^moved 10.1.0.2:6379 $"},
 		"aborted":           {nil, nil, order, "^failed .* interrupted: .* was aborted"},
@@ -137,8 +141,38 @@ func TestRunStopsBeforeAnyMove(t *testing.T) {
 	moves, err := run(Options{DryRun: true})
 	require.NoError(t, err)
 	require.Equal(t, Planned, moves[0].Result)
-	moves, err = run(Options{From: "10.1.0.2"})
-	require.NoError(t, err)
-	require.Empty(t, moves, "the host has only a replica")
+	g.Reply("sentinel masters", resp.List(fake.Master(""), fake.Master("name=n ip=10.1.0.5")))
+	for _, o := range []Options{{From: "10.1.0.2"}, {From: "10.1.0.1:6380"}, {Names: []string{"n"}}} {
+		moves, err = run(o)
+		require.NoError(t, err)
+		require.Empty(t, moves, o)
+	}
 	require.Empty(t, g.Changes())
+}
+
+// Rule: G-88.
+func TestInterruptedSwitchoverKeepsItsTarget(t *testing.T) {
+	client := movable(t, nil).Client(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	client.Progress = func(string) { cancel() } // just before the order, which then gets no reply
+	moves, err := Run(ctx, client, Options{From: "10.1.0.1", Timeout: time.Minute, Started: time.Now()})
+	require.NoError(t, err)
+	require.Equal(t, Failed, moves[0].Result)
+	require.Equal(t, "10.1.0.2:6379", moves[0].To, "the Sentinel may have started the switchover")
+
+	e := &evacuation{Client: client}
+	require.Contains(t, e.await(ctx, moves[0]).reason, "the switchover to 10.1.0.2:6379 continues")
+	require.Equal(t, &obstacle{"it was waiting for other masters", drain.Long}, e.attempt(ctx, moves[0], new(int)))
+}
+
+// Rule: G-88, O-63.
+func TestOnlyAPassingObstacleIsATimeout(t *testing.T) {
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	for refusal, want := range map[string]string{"INPROG busy": TimedOut, "it is 5 MB behind": TimedOut, "NOGOODSLAVE none": Failed} {
+		m := &Move{Result: Failed}
+		new(evacuation).giveUp(expired, m, refusedBy(refusal).delay)
+		require.Equal(t, want, m.Result, refusal)
+	}
 }

@@ -131,6 +131,7 @@ func TestRemovalReportsEachSentinel(t *testing.T) {
 		{"10.1.0.9", nil, "", "unchanged unchanged failed", "Known replicas: 10.1.0.2:6379"},
 		{"10.0.0.13", fake.Replies{"1: " + forget: resp.Err("ERR No such Sentinel")}, peer, "changed changed", "losing one prevents failover"},
 		{"cccccccc", fake.Replies{master: fake.Master("quorum=3"), "1: sentinel sentinels m": resp.List()}, peer, "changed unchanged", ""},
+		{"cccccccc", stoppedPeer("ip=10.0.0.12"), peer, "changed changed", ""}, // a new Sentinel has its address
 		{"dddddddd", nil, "", "unchanged unchanged failed", "nothing to remove"},
 	} {
 		g := fake.Start(t, 2, stoppedReplica, stoppedPeer(""), tc.replies)

@@ -76,9 +76,9 @@ func TestSetRefuses(t *testing.T) {
 
 // Rule: O-112.
 func TestReadListsUnreadSentinels(t *testing.T) {
-	g := fake.Start(t, 2, fake.Replies{state: on, "1: " + state: resp.Err("NOPERM denied")})
+	g := fake.Start(t, 3, fake.Replies{state: on, "1: " + state: resp.Err("NOPERM denied"), "2: info": resp.Str("redis_version:7.0.15\r\n")})
 	status, err := Read(t.Context(), g.Client(t), nil)
 	require.NoError(t, err)
-	require.Equal(t, []State{{Name: "m", Sentinel: "10.0.0.11:26379", Supported: true, On: true, RemainingMS: 600000}}, status.States)
-	require.Len(t, status.Unread, 2)
+	require.Equal(t, []State{{Name: "m", Sentinel: "10.0.0.11:26379", Supported: true, On: true, RemainingMS: 600000}, {Name: "m", Sentinel: "10.0.0.13:26379"}}, status.States)
+	require.Len(t, status.Unread, 1)
 }

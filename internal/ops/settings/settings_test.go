@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/conf"
 	"gosentinel/internal/ops/admin"
 	fake "gosentinel/internal/testkit/fakesentinel"
 	"gosentinel/internal/wire/resp"
@@ -36,9 +37,10 @@ func TestComparisonMasksFingerprints(t *testing.T) {
 const settings, set = "sentinel settings", "sentinel set"
 
 func parse(line string) (Change, error) {
+	line, dryRun := strings.CutSuffix(line, " --dry-run")
 	args, global := strings.CutPrefix(line, "--global ")
 	assignments, err := ParseAssignments(strings.Fields(args), global, func(_, typed string) (string, error) { return typed, nil })
-	c := Change{Assignments: assignments, Global: global, Warn: func(string) {}, Confirm: func() bool { return false }}
+	c := Change{Assignments: assignments, Global: global, DryRun: dryRun, Warn: func(string) {}, Confirm: func() bool { return false }}
 	if !global {
 		c.Names = []string{"m"}
 	}
@@ -82,6 +84,7 @@ func TestSetValidatesOnEverySentinelFirst(t *testing.T) {
 	require.NoError(t, g.Serve("10.1.0.1:6379", func([]string) []resp.Value { return []resp.Value{resp.Err("WRONGPASS invalid")} }))
 	for line, want := range map[string]string{
 		"down-after 5s quorum 4":        "knows only 3 Sentinels",
+		"sync-replicas 1 --dry-run":     "would block all writes",
 		"cluster-repair yes":            "does not apply to a master",
 		"quorum 3 failover-timeout 1m":  "cannot be changed at run time on 10.0.0.13:26379",
 		"down-after 5":                  "canceled",
@@ -111,6 +114,9 @@ func TestSetReportsWhatWasApplied(t *testing.T) {
 	}{
 		"applied":         {"quorum 3", nil, applied, 3, "ok: changed changed changed: quorum: 2 -> 3"},
 		"already set":     {"quorum 2", nil, nil, 0, "ok: unchanged unchanged unchanged"},
+		"same password":   {"auth-pass x", fake.Replies{settings: fake.Settings("master=m name=auth-pass value=" + conf.Fingerprint("x"))}, nil, 0, "ok: unchanged.*no Sentinel reports auth-user"},
+		"dry run":         {"quorum 3 --dry-run", nil, nil, 0, "ok: planned planned planned: quorum: 2 -> 3.*Dry run"},
+		"synchronous":     {"sync-replicas 0", nil, nil, 3, "ok: changed.*Synchronous mode of m is off"},
 		"not saved":       {"quorum 2", fake.Replies{"1: info": resp.Str("gosentinel_version:1\r\ngosentinel_save_error:ENOSPC\r\n")}, nil, 1, "ok"},
 		"first rejects":   {"quorum 3", fake.Replies{"0: " + set: rejected}, nil, 1, "failed: failed skipped skipped: invalid"},
 		"first denies":    {"quorum 3", fake.Replies{"0: " + set: denied, "0: " + settings: quorum("2")}, applied, 3, "partial: failed changed changed"},
@@ -127,7 +133,7 @@ func TestSetReportsWhatWasApplied(t *testing.T) {
 			require.NoError(t, err)
 			report, err := Set(t.Context(), g.Client(t), c)
 			require.NoError(t, err)
-			require.Regexp(t, "^"+tc.want, report.Result+": "+fake.Results(report)+": "+report.Sentinels[0].Detail)
+			require.Regexp(t, "^"+tc.want, report.Result+": "+fake.Results(report)+": "+report.Sentinels[0].Detail+strings.Join(report.Notes, ""))
 			require.Len(t, g.Changes(), tc.commands)
 		})
 	}
@@ -150,5 +156,26 @@ func TestSetWarnsInAGroupThatApplyManages(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, strings.Count(warnings, "edit sentinel.conf in the group's directory and run 'gosentinel apply DIRECTORY'"), stateFile)
 		require.Len(t, g.Changes(), 3, "the warning does not stop the change")
+	}
+}
+
+// Rule: O-111, C-163.
+func TestDurationWarningSuggestsSecondsOnlyIfPlausible(t *testing.T) {
+	require.Empty(t, durationWarning("down-after-milliseconds", "5s"))
+	require.Contains(t, durationWarning("down-after-milliseconds", "5"), "write 5s")
+	require.NotContains(t, durationWarning("down-after-milliseconds", "5ms"), "without a unit")
+}
+
+// Rule: O-111.
+func TestReadFallsBackToWhatRedisSentinelReports(t *testing.T) {
+	g := fake.Start(t, 2, fake.Replies{"0: sentinel config get *": fake.Pairs("loglevel=debug"), "1: sentinel config get *": resp.Err("NOPERM denied")})
+	for options, names := range map[string][]string{"loglevel quorum": nil, "quorum": {"m"}} {
+		report, err := Read(t.Context(), g.Client(t), names, false)
+		require.NoError(t, err)
+		require.Equal(t, []admin.Unread{{Address: "10.0.0.13:26379", Error: "unreachable: connection refused"}}, report.Unread)
+		fake.RequireError(t, report.Filter([]string{"quorom"}, false), admin.Failed, `did you mean "quorum"?`)
+		require.Equal(t, names == nil, report.Settings[0].Master == "", "global settings are read only without a name")
+		require.NoError(t, report.Filter(strings.Fields(options), false))
+		require.Equal(t, strings.Fields(options), admin.Concurrently(report.Settings, func(x Setting) string { return x.Option }))
 	}
 }
