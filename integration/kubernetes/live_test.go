@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"gosentinel/integration/fixture"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -18,6 +20,7 @@ func changesWithoutRestart(t *testing.T) {
 	before := r.processIDs()
 	if *kubeconfig == "" {
 		r.scenario("partition a proxy", r.partitionProxy)
+		r.scenario("follow the advice", r.followAdvice)
 	}
 	r.scenario("edit the users", r.replaceUser)
 	require.Equal(t, before, r.processIDs())
@@ -46,6 +49,24 @@ func (r *release) replaceUser() {
 		r.until(throughService(service, "AUTH billing secret"), "WRONGPASS")
 	}
 	require.Equal(r.t, "OK", r.run(throughService("cache", "--user shipping --pass secret SET parcel sent")))
+}
+
+// followAdvice runs the command that status prints for an unreachable replica.
+//
+// Rule: O-111, O-142.
+func (r *release) followAdvice() {
+	const gosentinel = "kubectl exec cache-sentinel-0 -- gosentinel "
+	require.Contains(r.t, r.run(gosentinel+"config set mymaster parallel-syncs 1 --dry-run 2>&1"), "change the Helm chart's values")
+	r.moveMasterTo("cache-server-0")
+	const replica = "cache-server-1"
+	number := strings.TrimPrefix(r.nodeOf(replica), "node")
+	mustRun(r.t, clusterScript, "isolate", number, r.run("kubectl get pod "+replica+" -o jsonpath={.status.podIP}"))
+	// One Sentinel may share the replica's node, where the isolation does not apply.
+	anyStatus := "for n in 0 1 2; do kubectl exec cache-sentinel-$n -- gosentinel status || true; done | tr -s '[:space:]' ' '"
+	advice := fixture.PrintedCommands(r.until(anyStatus, "`kubectl describe pod "+replica))
+	require.Regexp(r.t, "^Name: +"+replica, r.run(advice[0]))
+	mustRun(r.t, clusterScript, "rejoin", number)
+	r.until(gosentinel+"status", "masters ready: 1 of 1")
 }
 
 // partitionProxy isolates one pod, not its node: Kubernetes removes the pods of an unreachable node

@@ -13,6 +13,7 @@ import (
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
 )
@@ -136,8 +137,8 @@ func (o *change) validate(m *memberSettings) error {
 	return nil
 }
 
-// warnIfManaged warns if a Sentinel belongs to a group from init, which it shows by where it keeps its
-// state. That works from any machine and with any profile.
+// warnIfManaged warns if a Sentinel belongs to a group from init or the chart, which it shows by where it
+// keeps its state. That works from any machine and with any profile.
 //
 // Rule: O-111.
 func (o *change) warnIfManaged(before []*memberSettings) {
@@ -152,7 +153,20 @@ func (o *change) warnIfManaged(before []*memberSettings) {
 				"Instead, edit sentinel.conf in the group's directory and run '%[1]s apply DIRECTORY'.", o.Program, name))
 			return
 		}
+		if m.stateFile == podStateFile && slices.ContainsFunc(m.Masters, runsInPod) {
+			o.Warn("This group runs on Kubernetes. A value from 'config set' overrides the configuration in the current pods, " +
+				"and a pod with a new volume does not get it. Instead, change the Helm chart's values, or the manifest.")
+			return
+		}
 	}
+}
+
+// podStateFile is where the chart and the plain manifest keep a Sentinel's state.
+const podStateFile = "/data/state.conf"
+
+func runsInPod(m survey.Master) bool {
+	_, _, isPod := membership.ParsePodName(m.Fields["ip"])
+	return isPod
 }
 
 // confirmDurations passes the warnings about implausible durations to Warn. It also calls Confirm if

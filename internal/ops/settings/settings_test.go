@@ -159,6 +159,20 @@ func TestSetWarnsInAGroupThatApplyManages(t *testing.T) {
 	}
 }
 
+// Rule: O-111.
+func TestSetWarnsOnKubernetes(t *testing.T) {
+	for host, warns := range map[string]bool{"cache-server-0.cache.shop.svc.cluster.local": true, "10.1.0.1": false} {
+		replies := fake.Replies{settings: fake.Settings("name=state-config-file value=/data/state.conf"), "sentinel master m": fake.Master("ip=" + host)}
+		c, err := parse("down-after 5s")
+		require.NoError(t, err)
+		warnings := ""
+		c.Warn = func(text string) { warnings += text }
+		_, err = Set(t.Context(), fake.Start(t, 3, replies).Client(t), c)
+		require.NoError(t, err)
+		require.Equal(t, warns, strings.Contains(warnings, "Helm chart's values"), host)
+	}
+}
+
 // Rule: O-111, C-163.
 func TestDurationWarningSuggestsSecondsOnlyIfPlausible(t *testing.T) {
 	require.Empty(t, durationWarning("down-after-milliseconds", "5s"))

@@ -21,11 +21,10 @@ func (a Absence) NextStep() string {
 	count := len(a.Replicas) + len(a.Sentinels)
 	start := "Start " + plural.Form(count, "it", "them")
 	group := syntax.ShellWord(a.Group)
-	// The chart names its pods <pod>.<service>.<namespace>.svc.<domain>.
-	labels := strings.Split(a.Host, ".")
-	if a.Supervised && len(labels) > 4 && labels[3] == "svc" {
+	pod, namespace, isPod := ParsePodName(a.Host)
+	if a.Supervised && isPod {
 		return "If Kubernetes does not restart " + plural.Form(count, "it", "them") + ", run `kubectl describe pod " +
-			syntax.ShellWord(labels[0]) + " -n " + syntax.ShellWord(labels[2]) + "`"
+			syntax.ShellWord(pod) + " -n " + syntax.ShellWord(namespace) + "`"
 	}
 	if a.Supervised {
 		// forget would leave the host in the group's files, so the next apply would fail on it.
@@ -41,4 +40,13 @@ func (a Absence) NextStep() string {
 		commands = append(commands, "`gosentinel forget replica "+group+" "+syntax.ShellWord(address)+"`")
 	}
 	return start + ". If " + plural.Form(count, "it was", "they were") + " removed permanently, run " + strings.Join(commands, " and ")
+}
+
+// ParsePodName reads the host name of a StatefulSet's pod, which is <pod>.<service>.<namespace>.svc.<domain>.
+func ParsePodName(host string) (pod, namespace string, ok bool) {
+	labels := strings.Split(host, ".")
+	if len(labels) <= 4 || labels[3] != "svc" {
+		return "", "", false
+	}
+	return labels[0], labels[2], true
 }
