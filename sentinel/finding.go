@@ -388,7 +388,7 @@ func (c *Core) findData(m *master, add addFinding) {
 		add(findingNoMinReplicas, &m.instance, "min-replicas-to-write is off: an isolated master accepts writes for the whole network partition, and a failover loses them")
 	}
 	for _, r := range m.replicas {
-		if in := &r.info; r.role == replication.Replica && in.LinkUp && in.ReplID != "" && m.info.ReplID != "" && in.ReplID != m.info.ReplID && in.ReplID != m.info.ReplID2 && in.ReplID2 != m.info.ReplID {
+		if r.holdsOtherDataSet() {
 			add(findingForeignData, &r.instance, "the replica holds a different data set from the master")
 		}
 	}

@@ -82,3 +82,16 @@ func (c *Core) lostSpare(m *master, members []SyncMember) *replica {
 	}
 	return absent
 }
+
+// holdsOtherDataSet reports whether r replicates a history that is unrelated to its master's.
+func (r *replica) holdsOtherDataSet() bool {
+	// A stopped replica's last INFO still shows a working link, while failovers give the master new IDs.
+	if !r.reportedOnThisConnection() || r.role != replication.Replica || !r.info.LinkUp {
+		return false
+	}
+	own, master := &r.info, &r.of.info
+	if own.ReplID == "" || master.ReplID == "" {
+		return false
+	}
+	return own.ReplID != master.ReplID && own.ReplID != master.ReplID2 && own.ReplID2 != master.ReplID
+}

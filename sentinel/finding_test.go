@@ -47,6 +47,8 @@ func TestFindings(t *testing.T) {
 		}},
 		{"foreign-data", func() {
 			m.info.ReplID, replica.info.ReplID, replica.role, replica.info.LinkUp = "a", "b", replication.Replica, true
+			require.NotContains(t, codes(), "foreign-data", "the INFO of a stopped replica is outdated")
+			replica.link.cmd.state = connUp
 		}},
 	} {
 		options, info, peers := m.options, m.info, m.peers
