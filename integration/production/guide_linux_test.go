@@ -87,7 +87,9 @@ func (s *site) backUpAndRestore() {
 	s.writer.Stop()
 	h.run("systemctl is-active gosentinel-backup@mymaster.timer && touch -d 2020-01-01 /etc/gosentinel/mymaster/backup.env")
 	require.Contains(s.t, h.run("gosentinel doctor --check backup-overdue"), "no scheduled backup")
-	h.script(h.advice("backup-overdue")...)
+	advice := h.advice("backup-overdue")
+	require.Len(s.t, advice, 2)
+	h.run(advice[1]) // the first command is journalctl, and the test hosts have no journald
 	// The supervisor withdraws its report within seconds.
 	h.run(`timeout 90 sh -c "until gosentinel doctor --check backup-overdue --fail-on warning; do sleep 1; done"`)
 	require.Contains(s.t, s.run(s.master().admin("6379", "FLUSHALL")), "OK")
