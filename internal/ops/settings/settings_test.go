@@ -161,7 +161,7 @@ func TestSetWarnsInAGroupThatApplyManages(t *testing.T) {
 
 // Rule: O-111.
 func TestSetWarnsOnKubernetes(t *testing.T) {
-	for host, warns := range map[string]bool{"cache-server-0.cache.shop.svc.cluster.local": true, "10.1.0.1": false} {
+	for host, warns := range map[string]bool{"cache-server-0.shop.svc.cluster.local": true, "10.1.0.1": false} {
 		replies := fake.Replies{settings: fake.Settings("name=state-config-file value=/data/state.conf"), "sentinel master m": fake.Master("ip=" + host)}
 		c, err := parse("down-after 5s")
 		require.NoError(t, err)

@@ -42,11 +42,13 @@ func (a Absence) NextStep() string {
 	return start + ". If " + plural.Form(count, "it was", "they were") + " removed permanently, run " + strings.Join(commands, " and ")
 }
 
-// ParsePodName reads the host name of a StatefulSet's pod, which is <pod>.<service>.<namespace>.svc.<domain>.
+// ParsePodName reads a pod's host name. The chart gives each pod a Service, whose name is
+// <pod>.<namespace>.svc.<domain>. A headless Service adds its own name after the pod's.
 func ParsePodName(host string) (pod, namespace string, ok bool) {
-	labels := strings.Split(host, ".")
-	if len(labels) <= 4 || labels[3] != "svc" {
+	prefix, _, found := strings.Cut(host, ".svc.")
+	labels := strings.Split(prefix, ".")
+	if !found || len(labels) < 2 || len(labels) > 3 {
 		return "", "", false
 	}
-	return labels[0], labels[2], true
+	return labels[0], labels[len(labels)-1], true
 }

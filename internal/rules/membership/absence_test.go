@@ -12,6 +12,7 @@ func TestNextStepFitsTheSetUp(t *testing.T) {
 	require.Contains(t, a.NextStep(), "`gosentinel forget sentinel --all 10.0.0.2:26379` and `gosentinel forget replica 'my group' 10.0.0.2:6379`")
 	a.Group, a.Supervised = "mm", true
 	require.Contains(t, a.NextStep(), "`gosentinel init mm --remove 10.0.0.2` and `gosentinel apply mm`")
-	a.Host = "redis-1.redis-headless.shop.svc.cluster.local"
-	require.Contains(t, a.NextStep(), "`kubectl describe pod redis-1 -n shop`")
+	for _, a.Host = range []string{"redis-1.shop.svc.cluster.local", "redis-1.redis-headless.shop.svc.cluster.local"} {
+		require.Contains(t, a.NextStep(), "`kubectl describe pod redis-1 -n shop`")
+	}
 }
