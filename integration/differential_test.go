@@ -51,6 +51,9 @@ func TestRequestsAgainstTheOriginal(t *testing.T) {
 	tier.Quick(t)
 	t.Parallel()
 	fixture.NeedsOriginal(t)
+	if !fixture.Programs.Release.Is("redis-7.0") {
+		t.Skip("testdata/differences.txt lists the differences from the Sentinel of Redis 7.0")
+	}
 	rows := readDifferences(t, "testdata/differences.txt")
 	other := live(t)
 	shared := make(map[string]*pair)
