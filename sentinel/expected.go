@@ -202,7 +202,8 @@ func (c *Core) sentinelCountProblems(m *master) (problems []string) {
 		problems = append(problems, "No Sentinel is forgotten, because a peer denies SENTINEL SENTINELS. Give the peers' user +sentinel|sentinels")
 	}
 	if slices.ContainsFunc(m.peers, func(p *peer) bool { return p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel }) {
-		problems = append(problems, "Redis Sentinel forgets nothing, and keeps counting replaced members. Run `SENTINEL RESET "+syntax.RedisWord(syntax.LiteralPattern(m.name))+"` on it, or replace it")
+		problems = append(problems, "Redis Sentinel forgets nothing, and keeps counting replaced members. Replace it with gosentinel. "+
+			"Until then, run `SENTINEL RESET "+syntax.RedisWord(syntax.LiteralPattern(m.name))+"` on it after each replacement of a member")
 	}
 	return problems
 }
