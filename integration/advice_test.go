@@ -1,9 +1,11 @@
 package integration
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +46,7 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 		"shard on one host":      {"no-replica", "all its replicas", func(f *faulty) { f.prepareNode([][]int{{0, 2}, {1, 0}, {2, 2}}) }},
 		"cluster without quorum": {"cluster-stuck", "no master", (*faulty).killMostMasters},
 		"watched cluster":        {"host-loss", "cluster-failover is watch", (*faulty).watchOnly},
+		"cluster in maintenance": {"host-loss", "is in maintenance", (*faulty).pauseRescues},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -72,6 +75,28 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Redis Sentinel has no findings, so status derives them from its replies.
+//
+// Rule: O-142.
+func TestPrintedResetEndsTheFindingsOfRedisSentinel(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsOriginal(t)
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: slices.Repeat([]testbed.Kind{testbed.Original}, 4), DownAfter: 3 * time.Second})
+	f := &faulty{t: t, sentinels: c.Sentinels[:3]}
+	c.Redis[2].Kill()
+	c.Sentinels[3].Kill()
+	o := operatorOf(t, c.Sentinels[0])
+	o.sees("replica-down", "status", "-o", "json")
+	var status struct{ Findings []struct{ Code, Text string } }
+	require.NoError(t, json.Unmarshal([]byte(o.sees("peer-down", "status", "-o", "json")), &status))
+	require.NotEmpty(t, status.Findings)
+	f.follow(status.Findings[0].Text)
+	for _, s := range f.sentinels {
+		fixture.Until(t, time.Minute, func() error { return s.Sees(c.Name, 1, 2) })
+	}
+	require.NotRegexp(t, "(replica|peer)-down", o.sees(c.Name, "status", "-o", "json"))
 }
 
 // findingText joins the texts of a Sentinel's findings that have a code and contain part.
@@ -214,4 +239,9 @@ func (f *faulty) killMostMasters() {
 
 func (f *faulty) watchOnly() {
 	f.cluster([][]int{{0, 1}, {0, 2}, {1, 2}}, "#gosentinel cluster-failover drx watch")
+}
+
+func (f *faulty) pauseRescues() {
+	f.cluster([][]int{{0, 1}, {0, 2}, {1, 2}})
+	must(f.sentinels[0].Do("SENTINEL", "MAINTENANCE", "drx", "ON", "3600"))
 }
