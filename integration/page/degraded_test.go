@@ -110,6 +110,22 @@ func TestFindingLevels(t *testing.T) {
 	b.calm()
 }
 
+// Rule: O-143.
+func TestWarningsAboutTheSentinel(t *testing.T) {
+	t.Parallel()
+	fixture.Admit(t)
+	a := newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil)
+	a.problems = sentinel.Problems{
+		{Code: "tls-expiry", Level: sentinel.FindingWarning, Text: "the TLS certificate expires soon"},
+		{Code: "never-reached", Level: sentinel.FindingWarning, Master: "drx", Text: "no seed has replied"},
+	}
+	b := open(t, a, "")
+	b.lists(`.fleet .finding.warning:has([href="#triangle"]) b`, "tls-expiry", "never-reached")
+	b.says(".fleet .finding", "drx: no seed has replied")
+	b.screenshots("sentinel-warnings")
+	b.calm()
+}
+
 // Rule: O-50.
 func TestOffersOnlyPossibleFailovers(t *testing.T) {
 	t.Parallel()

@@ -18,6 +18,7 @@ type api struct {
 	masters  []*sentinel.Detail
 	clusters []sentinel.ClusterOverview
 	reports  []sentinel.Report
+	problems sentinel.Problems    // those of the Sentinel itself
 	streams  map[chan string]bool // messages for each open stream; closed to end it
 	down     bool                 // nobody is answered
 	denied   map[string]string    // errors by the end of a path: who asks is not permitted
@@ -116,7 +117,7 @@ func (a *api) vitals() map[string]any {
 		}
 	}
 	return map[string]any{"address": sentinels[0], "run_id": runIDs[0], "version": "0.4.0", "epoch": 41, "started_at": moment(a.started), "masters": len(a.masters),
-		"not_ready": unready, "tilt": false, "save_error": "", "scripts_running": 0, "scripts_queued": 0}
+		"not_ready": unready, "tilt": false, "save_error": "", "scripts_running": 0, "scripts_queued": 0, "problems": a.problems}
 }
 
 func (a *api) stream(w http.ResponseWriter, r *http.Request) {

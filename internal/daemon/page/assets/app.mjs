@@ -4,7 +4,7 @@ import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Band, List, Summary } from './fleet.mjs';
 import { duration, number } from './format.mjs';
-import { Feed, Master } from './master.mjs';
+import { Feed, Finding, Master } from './master.mjs';
 import { Glyph, Refused, html, masterLink } from './parts.mjs';
 import { isProblem } from './states.mjs';
 import { ask, follow, keepFresh, useNow, useStore } from './store.mjs';
@@ -110,7 +110,7 @@ function App() {
     <section class="fleet" aria-label="All masters">
       <div class="head"><h2><span class="num">${number(masters.length)}</span> ${masters.length === 1 ? 'master' : 'masters'}</h2><${Summary} masters=${masters} /><span class="hint mute">one cell per master, grouped by name</span></div>
       <${Band} store=${store} selected=${name} theme=${theme} />
-      ${v.problems?.map(p => html`<p class="finding warn">${p.master} ${p.code}: ${p.text}</p>`)}
+      ${v.problems?.map(p => html`<${Finding} ...${p} address=${p.master} />`)}
       <${Refused} error=${store.refused.sentinel} />
     </section>
     <main>

@@ -41,7 +41,7 @@ const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `l
 const isLoss = f => f.code === 'lost-writes';
 const rank = f => isLoss(f) ? 0 : f.level === 'info' ? 2 : 1;
 
-const Finding = ({ code, level, address = '', text }) => html`<p class="finding ${level} ${code}"><${Glyph} shape=${level === 'info' ? level : 'triangle'} />
+export const Finding = ({ code, level, address = '', text }) => html`<p class="finding ${level} ${code}"><${Glyph} shape=${level === 'info' ? level : 'triangle'} />
   <span><span class="vh">${level} </span><b>${code}</b>: ${!text.includes(address) && address + ': '}${text}</span></p>`;
 
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
