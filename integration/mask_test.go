@@ -1,11 +1,17 @@
 package integration
 
 import (
+	"debug/buildinfo"
 	"fmt"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
 )
 
 // What must differ between two processes is masked in both before they are
@@ -39,6 +45,20 @@ var infoMasks = regexp.MustCompile(`(?m)^(redis_git_sha1|redis_git_dirty|redis_b
 	`total_connections_received|total_commands_processed|instantaneous_\w+|total_net_\w+|total_error_replies|total_reads_processed|total_writes_processed|` +
 	`reply_buffer_shrinks|reply_buffer_expands|used_cpu_\w+|tracking_total_prefixes|total_eviction_exceeded_time|unexpected_error_replies|eventloop_\w+|acl_access_denied_(?:auth|cmd|channel)|` +
 	`expire_cycle_cpu_milliseconds|gosentinel_version):(.*?)(\r?)$`)
+
+// asOurBuild changes Redis Sentinel's INFO to what the builds of make portable must report about themselves.
+var asOurBuild = sync.OnceValue(func() *strings.Replacer {
+	var replacements []string
+	for _, setting := range must(buildinfo.ReadFile(fixture.Programs.Ours)).Settings {
+		switch setting {
+		case debug.BuildSetting{Key: "-tags", Value: "poll"}:
+			replacements = append(replacements, "multiplexing_api:epoll", "multiplexing_api:poll")
+		case debug.BuildSetting{Key: "GOARCH", Value: "386"}:
+			replacements = append(replacements, "arch_bits:64", "arch_bits:32")
+		}
+	}
+	return strings.NewReplacer(replacements...)
+})
 
 // clientMasks are the fields of a line of CLIENT LIST that count for the
 // process, or tell of its buffers (R-11).
@@ -95,6 +115,9 @@ func (s *side) mask(req []string, all []node) {
 		}
 		if strings.Contains(t, "# ") && (n.kind == '$' || n.kind == '=') {
 			t = sortMasters(infoMasks.ReplaceAllString(t, "$1:<v>$3"))
+			if s.Kind == testbed.Original {
+				t = asOurBuild().Replace(t)
+			}
 		}
 		n.text = t
 	})
