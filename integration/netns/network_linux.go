@@ -182,6 +182,9 @@ func (n *Network) Cut(from, to []*Host) error { return n.set(from, to, true) }
 
 // CheckCut returns an error until a Cut from h to another host has taken effect, which can take long on a busy machine.
 func (h *Host) CheckCut(to *Host) error {
+	if h.tunnel.Load() != nil {
+		return nil // the router applies a cut before Cut returns, and uses no neighbor entries
+	}
 	out, err := exec.Command("ip", "-n", h.name, "neigh", "show", to.IP).Output()
 	if err != nil || strings.Contains(string(out), nowhere) {
 		return err
