@@ -16,7 +16,7 @@ import (
 func (c *Core) findLostRedundancy(m *master, add addFinding) {
 	for _, r := range m.replicas {
 		switch {
-		case r.sdown && m.ofCluster():
+		case r.sdown && m.shard != nil:
 			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run `gosentinel forget replica %s %s`",
 				r.name, syntax.ShellWord(m.shard.of.name), syntax.ShellWord(r.name))
 		case r.sdown:
