@@ -394,7 +394,7 @@ var defects = []defect{
 	{name: "deployment: a Sentinel needs no password", test: "TestGeneratedGroup", in: "integration/restarts", shows: "the Sentinel serves an anonymous client", edits: []edit{
 		{"internal/ops/bootstrap/templates/sentinel.conf", "user default off resetpass", "user default on nopass +@all"},
 	}},
-	{name: "transfer: a failed backup prunes and succeeds", test: "TestRetentionKeepsAUsefulBackup", in: "integration/transfer", shows: "An error is expected", edits: []edit{
+	{name: "transfer: a failed backup prunes and succeeds", test: "TestRetentionKeepsAUsefulBackup", in: "integration/transfer", shows: `Saved .* \(0 keys\)`, edits: []edit{
 		{"internal/ops/transfer/prune.go", "case failure == nil:", "case true:"},
 	}},
 	{name: "transfer: the write pause ends before the backup", test: "TestUndoHasEveryAcknowledgedWrite", in: "integration/transfer", shows: "Not equal", edits: []edit{
