@@ -160,12 +160,12 @@ func (e explainer) agreement() []Reason {
 		switch {
 		case p.saysDown(c):
 			says = "reports it down"
+		case !m.sdown:
+			continue // this Sentinel asks only during SDOWN, so an expired report describes an earlier outage
 		case p.opinionDown:
 			says = "reported it down, but the report has expired"
-		case !p.answered && m.sdown:
+		case !p.answered:
 			says = "has not replied since SDOWN"
-		case !m.sdown:
-			continue // nobody has asked it
 		}
 		if p.hasAnswered {
 			says += ", last reply: " + e.ago(p.answeredAt)
