@@ -46,6 +46,10 @@ func TestReplacingARunningMasterKeepsAReplicaInSync(t *testing.T) {
 	s, app := start(t, "hz 500")
 	replace := func(cause func(master *site.Host)) {
 		master, replicas := s.Roles()
+		// The previous master may still need a full sync, and its readiness probe lags by two polls.
+		for _, h := range replicas {
+			s.Await(func() error { return master.Command("wait", site.Name, h.ServerAddr).Run() })
+		}
 		before := replicas[0].FullSyncs() + replicas[1].FullSyncs()
 		master.Admin("EVAL", "for i = 1, 20000 do redis.call('SET', 'session' .. i, 1, 'PX', i) end", "0")
 		cause(master)
@@ -53,8 +57,13 @@ func TestReplacingARunningMasterKeepsAReplicaInSync(t *testing.T) {
 		requireServing(t, app)
 		require.Equal(t, before, replicas[0].FullSyncs()+replicas[1].FullSyncs())
 	}
-	replace(func(master *site.Host) { master.AwaitOutput("replaced", "failover", site.Name, "--yes") })
-	s.AwaitHealthy()
+	failover := func(master *site.Host) { master.AwaitOutput("replaced", "failover", site.Name, "--yes") }
+	replace(failover)
+	// Like a lagging replica, this prevents a coordinated failover.
+	replace(func(master *site.Host) {
+		master.Admin("ACL", "SETUSER", "sentinel", "-failover")
+		failover(master)
+	})
 	// Like a full disk, this makes PING fail while the master keeps sending expiries.
 	replace(func(master *site.Host) { master.Admin("ACL", "SETUSER", "sentinel", "-ping") })
 }
