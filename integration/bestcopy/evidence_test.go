@@ -1,6 +1,7 @@
 package bestcopy
 
 import (
+	"errors"
 	"os"
 	"strconv"
 	"strings"
@@ -106,6 +107,39 @@ func TestDrainedQueueIsNoLoss(t *testing.T) {
 	}))
 	require.NoError(t, late.Up())
 	requireNoFailover(t, g)
+}
+
+// The snapshot of a server without persistence can be of any age, but its position shows that it is the newest copy.
+//
+// Rule: D-10.
+func TestRestartedReplicaThatIsAheadReplacesAnEmptyMaster(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	g := patientGroup(t, fixture.Programs, memoryOnly)
+	master, lagging, ahead := g.Redis[0], g.Redis[1], g.Redis[2]
+	do := func(server *testbed.Redis, command ...string) string {
+		v, err := server.Do(command...)
+		require.NoError(t, err)
+		return v.Str
+	}
+	do(lagging, "CONFIG", "SET", "masterauth", "wrong")
+	do(lagging, "CLIENT", "KILL", "TYPE", "master")
+	do(master, "SET", "late", "kept")
+	fixture.Until(t, patience, func() error {
+		if do(ahead, "GET", "late") == "" {
+			return errors.New("the write has not been replicated")
+		}
+		return nil
+	})
+	require.NoError(t, save(ahead))
+	require.NoError(t, stop(syscall.SIGKILL, ahead.Process, master.Process))
+	require.NoError(t, ahead.Up())
+	restarted := time.Now()
+	require.NoError(t, poll(patience, func() error { return g.polledSince(restarted) }))
+
+	require.NoError(t, master.Up())
+	require.NoError(t, poll(patience, func() error { return g.keepsMaster(ahead) }))
+	require.Equal(t, "kept", do(ahead, "GET", "late"))
 }
 
 // Sentinels that have restarted do not recognize the master from before the last failover.

@@ -168,14 +168,11 @@ func (t *table) outranksCurrent(k int) bool {
 }
 
 func (t *table) outranks(k, current int) bool {
-	theirs := t.reports[current].Copy
-	// A replica that was a master in between has writes that no offset accounts for.
-	if theirs.Extra != 0 {
+	// A replica that was a master in between has writes that only its own replication ID accounts for.
+	if t.reports[current].Copy.Extra != 0 && !t.shareID(k, current) {
 		return false
 	}
-	own := t.reports[k].Copy
-	own.Extra = 0
-	order, known := Compare(own, theirs)
+	order, known := t.compareWithTrusted(k, current)
 	switch {
 	case !known, order < 0:
 		return false
@@ -184,6 +181,20 @@ func (t *table) outranks(k, current int) bool {
 		return order > 0 || t.inCycle()
 	}
 	return order > 0 && !t.isPreferred(current, k)
+}
+
+// compareWithTrusted is Compare for server k and one whose copy is known to be the group's data. What k
+// has received outside the group's history counts only if the trusted server has the same stream.
+func (t *table) compareWithTrusted(k, trusted int) (order int, known bool) {
+	own := t.reports[k].Copy
+	if !t.shareID(k, trusted) {
+		own.Extra = 0
+	}
+	return Compare(own, t.reports[trusted].Copy)
+}
+
+func (t *table) shareID(k, other int) bool {
+	return t.Servers[k].Info.ReplID == t.Servers[other].Info.ReplID
 }
 
 // isPreferred reports whether the configuration ranks current replica k before another replica,

@@ -54,28 +54,26 @@ func (t *table) checkRestart() restart {
 			absent = true
 		}
 	}
-	r.ahead = append(r.ahead, t.drainedAfter(r.ahead)...)
+	r.ahead = append(r.ahead, t.laterThan(r.ahead)...)
 	mayTurnUp := r.comparing || (absent && inTime)
 	r.accept = r.loss == "" && !mayTurnUp
 	return r
 }
 
-// drainedAfter returns the other replicas that have no keys, at a later position than one of the
-// given servers. They prove no loss themselves, but promoting the older copy would restore deleted keys.
+// laterThan returns the other replicas at a later position than one of the given servers. They prove no
+// loss themselves, because they have no keys or a doubtful file, but promoting the older copy would undo writes.
 //
 // Rule: D-10.
-func (t *table) drainedAfter(ahead []int) []int {
+func (t *table) laterThan(ahead []int) []int {
 	return t.where(func(k int) bool {
 		switch {
-		case k == Master, t.hasKeys(k), slices.Contains(ahead, k):
+		case k == Master, slices.Contains(ahead, k):
 			return false
 		case t.Servers[k].Disowned, !t.isComparable(k):
 			return false
 		}
 		return slices.ContainsFunc(ahead, func(other int) bool {
-			own, theirs := t.reports[k].Copy, t.reports[other].Copy
-			own.Extra = 0 // what it has received since a restart is not the group's data
-			order, _ := Compare(own, theirs)
+			order, _ := t.compareWithTrusted(k, other)
 			return order > 0
 		})
 	})

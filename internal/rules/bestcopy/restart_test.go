@@ -373,6 +373,31 @@ func TestDrainedReplicaReplacesEmptyMasterOnlyIfItIsNewer(t *testing.T) {
 	}
 }
 
+// r2 is not known to save snapshots, so only its position can show that its file is recent.
+//
+// Rule: D-6, D-10.
+func TestRestartedReplicaReplacesEmptyMasterOnlyIfItIsNewer(t *testing.T) {
+	for _, missedFailover := range []bool{false, true} {
+		for offset, want := range map[int64]int{1100: r2, 1000: r1, 950: r1} {
+			g := newGroup()
+			g.only(r2)
+			g.stops(Master)
+			g.startsAsReplica(r2, Master, snapshot(offset, 100))
+			g.Servers[r2].Persistent = false
+			if missedFailover {
+				for _, k := range []int{r1, r2} {
+					in := g.info(k)
+					in.ReplID, in.ReplID2, in.SecondOffset = "b", "a", 901
+				}
+			}
+			g.startsAsMaster(Master, noFile)
+			d := g.decide(t)
+			require.Equal(t, Promote, d.Action, "offset %d, missed failover: %t", offset, missedFailover)
+			require.Equal(t, want, d.Server, "offset %d, missed failover: %t", offset, missedFailover)
+		}
+	}
+}
+
 // Rule: D-9.
 func TestLateReplicaIsComparedBeforeItIsReattached(t *testing.T) {
 	g := newGroup()
