@@ -2,9 +2,12 @@ package integration
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +17,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/reply"
 )
 
@@ -23,6 +27,8 @@ type faulty struct {
 	sentinels []*testbed.Sentinel
 	newNode   string       // replaces the placeholder for a node that the operator adds
 	recovered func() error // what must hold after the fix, or nil
+	// repair is set if the commands only diagnose. It checks that their output shows the cause, and removes that.
+	repair func(output string)
 }
 
 // The commands that a Sentinel's finding prints end that finding. The TestDoctorFixes tests run doctor's
@@ -38,6 +44,10 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 		"failover limit":         {"held", "failover-limit", (*faulty).exceedFailoverLimit},
 		"misplaced master":       {"master-not-preferred", "", (*faulty).preferAReplica},
 		"unassigned slot":        {"slots-lost", "", (*faulty).unassignSlot},
+		"disputed slot":          {"slots-lost", "claimed by two", (*faulty).disputeSlot},
+		"stuck migration":        {"slots-lost", "in migration", (*faulty).abandonMigration},
+		"broken cluster bus":     {"cluster-stuck", "CLUSTERDOWN", (*faulty).isolateMasters},
+		"dead replica of a node": {"replica-down", "", (*faulty).killReplicaOfMonitoredNode},
 		"piled-up masters":       {"masters-piled-up", "", (*faulty).pileUpMasters},
 		"uneven masters":         {"roles", "", (*faulty).pileUpMasters},
 		"dead node":              {"replica-down", "", func(f *faulty) { f.cluster([][]int{{0, 1, 2}, {1, 0}, {2, 1}}).Shard(0)[2].Kill() }},
@@ -60,7 +70,10 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 				}
 				return err
 			})
-			f.follow(advice)
+			output := f.follow(advice)
+			if f.repair != nil {
+				f.repair(output)
+			}
 			for _, s := range f.sentinels {
 				fixture.Until(t, 2*time.Minute, func() error {
 					text, err := findingText(s, tc.code, tc.text)
@@ -99,6 +112,36 @@ func TestPrintedResetEndsTheFindingsOfRedisSentinel(t *testing.T) {
 	require.NotRegexp(t, "(replica|peer)-down", o.sees(c.Name, "status", "-o", "json"))
 }
 
+// The printed command only corrects the count of Redis Sentinel. The finding ends when that is replaced.
+//
+// Rule: O-142.
+func TestPrintedResetRemovesAReplacedMemberFromRedisSentinel(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsOriginal(t)
+	kinds := []testbed.Kind{testbed.Ours, testbed.Original, testbed.Ours, testbed.Ours}
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: kinds, DownAfter: 3 * time.Second, Lines: []string{"#gosentinel expected-sentinels mm 3"}})
+	first, upstream := c.Sentinels[0], c.Sentinels[1]
+	c.Sentinels[3].Kill()
+	awaitFinding := func(want bool) (advice string) {
+		fixture.Until(t, time.Minute, func() (err error) {
+			advice, err = findingText(first, "member-count", "Redis Sentinel forgets nothing")
+			if err == nil && (advice != "") != want {
+				return fmt.Errorf("the finding is %q", advice)
+			}
+			return err
+		})
+		return advice
+	}
+	f := &faulty{t: t, sentinels: []*testbed.Sentinel{upstream}}
+	f.follow(awaitFinding(true))
+	fixture.Until(t, time.Minute, func() error { return upstream.Sees(c.Name, 2, 2) })
+
+	require.True(t, upstream.Stop(time.Minute))
+	upstream.Program = fixture.Programs.Ours
+	require.NoError(t, upstream.Up())
+	awaitFinding(false)
+}
+
 // findingText joins the texts of a Sentinel's findings that have a code and contain part.
 func findingText(s *testbed.Sentinel, code, part string) (text string, err error) {
 	findings, err := s.Do("SENTINEL", "FINDINGS")
@@ -111,8 +154,8 @@ func findingText(s *testbed.Sentinel, code, part string) (text string, err error
 	return text, err
 }
 
-// follow runs each command of the advice, and confirms every prompt.
-func (f *faulty) follow(advice string) {
+// follow runs each command of the advice, confirms every prompt, and returns the output of other programs.
+func (f *faulty) follow(advice string) (output string) {
 	commands := fixture.PrintedCommands(advice)
 	require.NotEmpty(f.t, commands, advice)
 	first := f.sentinels[0]
@@ -133,23 +176,26 @@ func (f *faulty) follow(advice string) {
 			}
 			f.shell(fmt.Sprintf(`"$GOSENTINEL" %s --sentinel %s`, args, first.Addr()))
 		default:
-			f.shell("echo yes | " + line)
+			output += f.shell("echo yes | " + line)
 		}
 	}
+	return output
 }
 
 // shell repeats a command that fails, because a loaded machine can make a server look down for a moment.
-func (f *faulty) shell(line string) {
+func (f *faulty) shell(line string) (output string) {
 	fixture.Until(f.t, time.Minute, func() error {
 		cmd := exec.CommandContext(f.t.Context(), "sh", "-c", line)
 		cmd.Env = append(os.Environ(), "GOSENTINEL="+fixture.Programs.Ours)
 		out, err := cmd.CombinedOutput()
-		if err != nil {
+		output = string(out)
+		if err != nil && f.repair == nil { // a diagnosis may report its result as a failure
 			time.Sleep(time.Second) // each attempt starts processes
 			return fmt.Errorf("%s: %w\n%s", line, err, out)
 		}
 		return nil
 	})
+	return output
 }
 
 func (f *faulty) group(lines ...string) *testbed.Cluster {
@@ -206,6 +252,95 @@ func (f *faulty) unassignSlot() {
 		}
 		return err
 	})
+}
+
+// breakBus restarts the two masters of a cluster with a wrong bus port for each other, and with further edits to the
+// first one's node table. No third node can tell them the right port. The returned function corrects that port.
+func (f *faulty) breakBus(nodes []*testbed.Node, edits ...string) (restore func()) {
+	unusedPort := fixture.Bed(f.t).Port()
+	table := func(k int) string { return filepath.Join(filepath.Dir(nodes[k].Conf), "nodes.conf") }
+	start := func(k int, text string) {
+		require.NoError(f.t, os.WriteFile(table(k), []byte(text), 0o600))
+		require.NoError(f.t, nodes[k].Up())
+	}
+	withWrongPort := func(text string, peer *testbed.Node) string {
+		return regexp.MustCompile(regexp.QuoteMeta(peer.Addr())+`@\d+`).ReplaceAllString(text, fmt.Sprint(peer.Addr(), "@", unusedPort))
+	}
+	nodes[0].Kill()
+	nodes[1].Kill()
+	first := strings.NewReplacer(edits...).Replace(string(must(os.ReadFile(table(0)))))
+	start(0, withWrongPort(first, nodes[1]))
+	start(1, withWrongPort(string(must(os.ReadFile(table(1)))), nodes[0]))
+	return func() {
+		nodes[0].Kill()
+		start(0, first)
+	}
+}
+
+func (f *faulty) isolateMasters() {
+	nodes := f.cluster([][]int{{0}, {1}}).Nodes
+	restore := f.breakBus(nodes)
+	f.repair = func(output string) {
+		require.Regexp(f.t, `@\S+ master,fail`, output)
+		restore()
+	}
+}
+
+// disputeSlot gives the first master a slot of the second one, and the same config epoch.
+func (f *faulty) disputeSlot() {
+	nodes := f.cluster([][]int{{0}, {1}}).Nodes
+	must(nodes[1].Do("SET", "a", "in slot 15495"))
+	must(nodes[1].Do("SAVE"))
+	restore := f.breakBus(nodes, " 8192-16383", " 8192-15494 15496-16383", " 1 connected ", " 2 connected 15495 ")
+	f.repair = func(output string) {
+		require.Contains(f.t, output, "slots:[0-8191],[15495]")
+		require.Contains(f.t, output, "slots:[8192-16383]")
+		require.EqualValues(f.t, 1, must(nodes[1].Do("DBSIZE")).Int)
+		restore()
+	}
+	f.recovered = func() error {
+		if must(nodes[1].Do("DBSIZE")).Int != 0 {
+			return errors.New("the finding warns that a node deletes its keys, but it has kept them")
+		}
+		return nil
+	}
+}
+
+// abandonMigration leaves a slot with one key on each side.
+func (f *faulty) abandonMigration() {
+	tier.Nightly(f.t)
+	c := f.cluster(testbed.ThreeHosts)
+	from, to := c.Shard(0)[0], c.Shard(1)[0]
+	keys := []string{"{" + c.Tag(0) + "}moved", "{" + c.Tag(0) + "}left"}
+	must(from.Do("MSET", keys[0], "1", keys[1], "2"))
+	slot := fmt.Sprint(must(from.Do("CLUSTER", "KEYSLOT", keys[0])).Int)
+	must(to.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", from.ID))
+	must(from.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", to.ID))
+	must(from.Do("MIGRATE", to.Host.IP, fmt.Sprint(to.Port), keys[0], "0", "60000"))
+	time.Sleep(10 * time.Minute) // until then, the migration counts as running
+	f.recovered = func() error {
+		for _, node := range []*testbed.Node{from, to} {
+			v, err := node.Do("EXISTS", keys[0], keys[1])
+			if err == nil && v.Int == 2 {
+				return nil
+			}
+		}
+		return errors.New("neither node serves both keys")
+	}
+}
+
+// killReplicaOfMonitoredNode uses `sentinel monitor`, so the Sentinel knows no cluster.
+func (f *faulty) killReplicaOfMonitoredNode() {
+	bed := fixture.Bed(f.t)
+	fixture.Needs(f.t, bed.HasNetwork(), "a loopback network")
+	shard := must(bed.RedisCluster(testbed.RedisClusterOptions{Layout: [][]int{{0, 1, 2}}, NodeTimeout: 3 * time.Second})).Nodes
+	s := must(bed.Sentinel("sentinel", testbed.SentinelOptions{Kind: testbed.Ours, Lines: []string{
+		fmt.Sprintf("sentinel monitor mm %s %d 1", shard[0].Host.IP, shard[0].Port), "sentinel down-after-milliseconds mm 3000",
+	}}))
+	f.sentinels = []*testbed.Sentinel{s}
+	fixture.Until(f.t, time.Minute, func() error { return s.Sees("mm", 2, 0) })
+	shard[2].Kill()
+	f.recovered = func() error { return s.Sees("mm", 1, 0) }
 }
 
 func (f *faulty) pileUpMasters() {

@@ -43,11 +43,12 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 			add(findingSlotsLost, i, "%s not assigned to any node. Run %s", plural.Count(lost, "slot"), c.clusterTool("fix", rc.respondingNode()))
 		}
 		if len(v.Disputed) > 0 {
-			add(findingSlotsLost, i, "%s claimed by two nodes in the same epoch, starting at slot %d. Run %s for details",
+			add(findingSlotsLost, i, "%s claimed by two nodes in the same epoch, starting at slot %d. Run %s to find them. "+
+				"Back up both, then restore the cluster bus between them: one of them then deletes its keys in these slots",
 				plural.Count(len(v.Disputed), "slot"), v.Disputed[0], c.clusterTool("check", rc.respondingNode()))
 		}
 		if open := rc.openSlots(); open > 0 && c.now.Mono-rc.openChangedAt > staleAfter {
-			add(findingSlotsLost, i, "%s in migration for more than %s. Run %s to finish the migration",
+			add(findingSlotsLost, i, "%s in migration for more than %s. Run %s to finish or undo the migration",
 				plural.Count(open, "slot"), plural.Count(int(staleAfter/time.Minute), "minute"), c.clusterTool("fix", rc.respondingNode()))
 		}
 	}
@@ -69,7 +70,8 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	}
 	for _, at := range rc.refusingMasters() {
 		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor {
-			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run %s to compare its view with the others", (c.now.Mono-since)/time.Second, c.clusterTool("check", at))
+			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run %s. If it marks nodes as failed, restore the cluster bus to them",
+				(c.now.Mono-since)/time.Second, c.nodeCommand(at, "CLUSTER NODES"))
 		}
 	}
 	c.findLosses(rc, add)

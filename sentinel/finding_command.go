@@ -34,9 +34,12 @@ func (c *Core) addReplicaCommand(m *master) string {
 
 // meetCommand introduces a node to the cluster. It includes the bus port, which cluster-port can change.
 func (c *Core) meetCommand(rc *redisCluster, node *instance) string {
-	member := rc.respondingNode().addr
-	return fmt.Sprintf("`redis-cli -h %s -p %d CLUSTER MEET %s %d %d`",
-		syntax.ShellWord(member.Shown(c.announceHostnames)), member.Port, syntax.ShellWord(node.addr.IP), node.addr.Port, rc.busPort(node))
+	return c.nodeCommand(rc.respondingNode(), fmt.Sprintf("CLUSTER MEET %s %d %d", syntax.ShellWord(node.addr.IP), node.addr.Port, rc.busPort(node)))
+}
+
+// nodeCommand sends a command, whose arguments are quoted for a shell, to one node.
+func (c *Core) nodeCommand(node *instance, command string) string {
+	return fmt.Sprintf("`redis-cli -h %s -p %d %s`", syntax.ShellWord(node.addr.Shown(c.announceHostnames)), node.addr.Port, command)
 }
 
 // respondingNode returns a master that is up and that the other nodes know, or else the first master.
