@@ -532,6 +532,11 @@ func TestWaitForMaster(t *testing.T) {
 			replicaWasAway(g, testMaxLinkDown/2)
 			g.sentinelRestarts()
 		}},
+		{"the Sentinel has seen the replica's link, but never the master", "wait", func(g *testGroup) {
+			g.Servers[Master].Presence = Unreachable
+			g.sentinelRestarts()
+			replicaWasAway(g, 2*testMaxLinkDown)
+		}},
 		{"the setting is off", "promote best r1", func(g *testGroup) {
 			replicaWasAway(g, 2*testMaxLinkDown)
 			g.WaitForMaster = false
