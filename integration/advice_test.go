@@ -45,7 +45,6 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 		"misplaced master":       {"master-not-preferred", "", (*faulty).preferAReplica},
 		"unassigned slot":        {"slots-lost", "", (*faulty).unassignSlot},
 		"disputed slot":          {"slots-lost", "claimed by two", (*faulty).disputeSlot},
-		"stuck migration":        {"slots-lost", "in migration", (*faulty).abandonMigration},
 		"broken cluster bus":     {"cluster-stuck", "CLUSTERDOWN", (*faulty).isolateMasters},
 		"dead replica of a node": {"replica-down", "", (*faulty).killReplicaOfMonitoredNode},
 		"piled-up masters":       {"masters-piled-up", "", (*faulty).pileUpMasters},
@@ -62,32 +61,19 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 			t.Parallel()
 			f := &faulty{t: t}
 			tc.cause(f)
-			var advice string
-			fixture.Until(t, 2*time.Minute, func() (err error) {
-				advice, err = findingText(f.sentinels[0], tc.code, tc.text)
-				if err == nil && advice == "" {
-					return fmt.Errorf("no finding %s", tc.code)
-				}
-				return err
-			})
-			output := f.follow(advice)
-			if f.repair != nil {
-				f.repair(output)
-			}
-			for _, s := range f.sentinels {
-				fixture.Until(t, 2*time.Minute, func() error {
-					text, err := findingText(s, tc.code, tc.text)
-					if text != "" {
-						return fmt.Errorf("%s still reports: %s", s.Name, text)
-					}
-					return err
-				})
-			}
-			if f.recovered != nil {
-				fixture.Until(t, 2*time.Minute, f.recovered)
-			}
+			f.endFinding(tc.code, tc.text)
 		})
 	}
+}
+
+// Rule: O-142.
+func TestPrintedFixEndsAStuckMigration(t *testing.T) {
+	tier.Nightly(t)
+	t.Parallel()
+	f := &faulty{t: t}
+	f.abandonMigration()
+	time.Sleep(10 * time.Minute) // until then, the migration counts as running
+	f.endFinding("slots-lost", "in migration")
 }
 
 // Redis Sentinel has no findings, so status derives them from its replies.
@@ -152,6 +138,34 @@ func findingText(s *testbed.Sentinel, code, part string) (text string, err error
 		}
 	}
 	return text, err
+}
+
+// endFinding waits for a finding, follows its advice, and waits until no Sentinel reports it.
+func (f *faulty) endFinding(code, part string) {
+	var advice string
+	fixture.Until(f.t, 2*time.Minute, func() (err error) {
+		advice, err = findingText(f.sentinels[0], code, part)
+		if err == nil && advice == "" {
+			return fmt.Errorf("no finding %s", code)
+		}
+		return err
+	})
+	output := f.follow(advice)
+	if f.repair != nil {
+		f.repair(output)
+	}
+	for _, s := range f.sentinels {
+		fixture.Until(f.t, 2*time.Minute, func() error {
+			text, err := findingText(s, code, part)
+			if text != "" {
+				return fmt.Errorf("%s still reports: %s", s.Name, text)
+			}
+			return err
+		})
+	}
+	if f.recovered != nil {
+		fixture.Until(f.t, 2*time.Minute, f.recovered)
+	}
 }
 
 // follow runs each command of the advice, confirms every prompt, and returns the output of other programs.
@@ -308,7 +322,6 @@ func (f *faulty) disputeSlot() {
 
 // abandonMigration leaves a slot with one key on each side.
 func (f *faulty) abandonMigration() {
-	tier.Nightly(f.t)
 	c := f.cluster(testbed.ThreeHosts)
 	from, to := c.Shard(0)[0], c.Shard(1)[0]
 	keys := []string{"{" + c.Tag(0) + "}moved", "{" + c.Tag(0) + "}left"}
@@ -317,7 +330,6 @@ func (f *faulty) abandonMigration() {
 	must(to.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", from.ID))
 	must(from.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", to.ID))
 	must(from.Do("MIGRATE", to.Host.IP, fmt.Sprint(to.Port), keys[0], "0", "60000"))
-	time.Sleep(10 * time.Minute) // until then, the migration counts as running
 	f.recovered = func() error {
 		for _, node := range []*testbed.Node{from, to} {
 			v, err := node.Do("EXISTS", keys[0], keys[1])
