@@ -51,8 +51,8 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 		"uneven masters":         {"roles", "", (*faulty).pileUpMasters},
 		"dead node":              {"replica-down", "", func(f *faulty) { f.cluster([][]int{{0, 1, 2}, {1, 0}, {2, 1}}).Shard(0)[2].Kill() }},
 		"forgotten node":         {"dead-address", "no other cluster node knows", (*faulty).forgetNode},
-		"shard without replica":  {"no-replica", "has no replica", func(f *faulty) { f.prepareNode([][]int{{0, 2}, {1, 0}, {2}}) }},
-		"shard on one host":      {"no-replica", "all its replicas", func(f *faulty) { f.prepareNode([][]int{{0, 2}, {1, 0}, {2, 2}}) }},
+		"shard without replica":  {"no-replica", "has no replica", func(f *faulty) { f.prepareNode([][]int{{0, 2}, {1, 0}, {2}}, 2) }},
+		"shard on one host":      {"no-replica", "all its replicas", func(f *faulty) { f.prepareNode([][]int{{0, 2}, {1, 0}, {2, 2}}, 2) }},
 		"cluster without quorum": {"cluster-stuck", "no master", (*faulty).killMostMasters},
 		"watched cluster":        {"host-loss", "cluster-failover is watch", (*faulty).watchOnly},
 		"cluster in maintenance": {"host-loss", "is in maintenance", (*faulty).pauseRescues},
@@ -74,6 +74,21 @@ func TestPrintedFixEndsAStuckMigration(t *testing.T) {
 	f.abandonMigration()
 	time.Sleep(10 * time.Minute) // until then, the migration counts as running
 	f.endFinding("slots-lost", "in migration")
+}
+
+// The command names no master ID. Among shards without a replica, redis-cli must choose the one that it connects to.
+//
+// Rule: O-142.
+func TestDoctorAddsAReplicaToTheNamedShard(t *testing.T) {
+	t.Parallel()
+	f := &faulty{t: t}
+	master := f.prepareNode([][]int{{0}, {1}, {2}}, 0) // doctor merges equal findings, and shows the first shard's fix
+	const advice = "add another replica: "
+	command := "redis-cli --cluster add-node NEW_HOST:PORT " + master.Addr()
+	_, rest, _ := strings.Cut(operatorOf(t, f.sentinels[0]).sees(advice+command, "doctor", "-o", "json"), advice+command)
+	options, _, _ := strings.Cut(rest, `"`)
+	f.follow("`" + command + options + "`")
+	fixture.Until(t, time.Minute, f.recovered)
 }
 
 // Redis Sentinel has no findings, so status derives them from its replies.
@@ -368,13 +383,14 @@ func (f *faulty) forgetNode() {
 	}
 }
 
-// prepareNode starts a cluster, and an empty node on its first host.
-func (f *faulty) prepareNode(layout [][]int) {
+// prepareNode starts a cluster, and an empty node on its first host. It returns the shard's master, which the node must follow.
+func (f *faulty) prepareNode(layout [][]int, shard int) *testbed.Node {
 	c := f.cluster(layout)
 	places := []testbed.Place{{IP: c.Hosts[0].IP}}
 	added := must(fixture.Bed(f.t).RedisCluster(testbed.RedisClusterOptions{Layout: [][]int{{0}}, Places: places, Apart: true})).Nodes[0]
 	f.newNode = added.Addr()
-	f.recovered = func() error { return added.Follows(c.Shard(2)[0].Addr()) }
+	f.recovered = func() error { return added.Follows(c.Shard(shard)[0].Addr()) }
+	return c.Shard(shard)[0]
 }
 
 func (f *faulty) killMostMasters() {
