@@ -317,8 +317,8 @@ transfers: $(PREPARED) ## backup, restore and import on every server, with each 
 	$(WITH_ALL_SERVERS) $(INTEGRATION) ./transfer -args -every-fault
 
 MOMENTS := 50
-moments: $(PREPARED) ## restore MOMENTS=50 seconds of the journal across faults, and every write command, on every server; SEED=42 repeats a run; needs root
-	$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-v -run=^Test(SeededMoments|EveryWriteCommandIsRestored)$$' ./outages -args -moments $(MOMENTS) -seed $(NEW_SEED)
+moments: $(PREPARED) ## restore MOMENTS=50 seconds of the journal across faults, and restore and replicate every write command, on every server; SEED=42 repeats a run; needs root
+	$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-v -run=^Test(SeededMoments|EveryWriteCommand.*)$$' ./outages -args -moments $(MOMENTS) -seed $(NEW_SEED)
 
 RESTARTS :=
 restarts: $(PREPARED) ## compare with Valkey's Sentinel which copy of the data survives restarts; RESTARTS='-sets base' selects
