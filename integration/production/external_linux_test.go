@@ -88,9 +88,19 @@ func TestExternalClientsAcrossNAT(t *testing.T) {
 	servers[0].Kill()
 	allWriteTo(servers[1])
 	fixture.Until(t, patience, func() error { return sentinels[0].Names("mymaster", servers[1].Addr()) })
-	first, err := events.Receive() // +sdown and the other events came earlier, and must have been withheld
-	require.NoError(t, err)
-	require.Equal(t, []string{"pmessage", "*", "+switch-master", fmt.Sprintf("mymaster %[1]s 7001 %[1]s 7002", gateway.IP)}, testbed.Texts(first))
+	// node-redis does not subscribe to +switch-master; it learns of the new master from the +slave that follows.
+	for _, want := range []string{
+		"+sdown master mymaster GATEWAY 7001",
+		"+switch-master mymaster GATEWAY 7001 GATEWAY 7002",
+		"+slave slave GATEWAY:7001 GATEWAY 7001 @ mymaster GATEWAY 7002",
+	} {
+		for got := ""; got != want; {
+			event, err := events.Receive()
+			require.NoError(t, err, "waiting for %s", want)
+			got = strings.ReplaceAll(strings.Join(testbed.Texts(event)[2:], " "), gateway.IP, "GATEWAY")
+			require.NotRegexp(t, `\d+\.\d+\.\d+\.\d+`, got)
+		}
+	}
 	findings, err := sentinels[0].Do("SENTINEL", "FINDINGS")
 	require.NoError(t, err)
 	require.NotContains(t, wireText(findings), "unmapped-master")
@@ -182,7 +192,11 @@ func TestExternalPortLoginsAndUnmappedMaster(t *testing.T) {
 		{"SENTINEL MASTER unknown", "No such master"},
 		{"SENTINEL SLAVES mapped", "*0"},
 		{"INFO", "sentinel_masters:1\r\n"},
-		{"CLIENT INFO", "not available on the external port"},
+		{"CLIENT INFO", " addr=?:0 laddr=?:0 "},
+		{"CLIENT TRACKING ON OPTIN", "OK"},
+		{"CLIENT NO-EVICT ON", "OK"},
+		{"ACL WHOAMI", "default"},
+		{"CLIENT LIST", "not available on the external port"},
 		{"SENTINEL INFO-CACHE mapped", "not available on the external port"},
 		{"SENTINEL REMOVE mapped", "not available on the external port"},
 		{"PUBLISH __sentinel__:hello x", "not available on the external port"},

@@ -140,9 +140,9 @@ func (c *client) is(kind clientKind) bool {
 	return kind == normalKind && c.subs.count() == 0 || kind == pubsubKind && c.subs.count() > 0
 }
 
-func clientInfo(c *client, _ *command.Command, _ [][]byte) {
-	c.say(resp.Value{Kind: resp.Verbatim, Str: c.line() + "\n"})
-}
+func clientInfo(c *client, _ *command.Command, _ [][]byte) { c.say(c.infoValue()) }
+
+func (c *client) infoValue() resp.Value { return resp.Value{Kind: resp.Verbatim, Str: c.line() + "\n"} }
 
 // Rule: K-6.5.
 func clientList(c *client, _ *command.Command, args [][]byte) {

@@ -10,14 +10,14 @@ import (
 )
 
 // ServeExternal is Serve for the external port. Its clients share the users and limits of the
-// main port, but may run only discovery commands and see only the addresses of Options.External.
+// main port, but may run no administrative command and see only the addresses of Options.External.
 //
 // Rule: K-2.29.
 func (s *Server) ServeExternal(ln net.Listener) error { return s.accept(ln, true) }
 
 // handlerOf returns the handler of a command for this client, or nil if the loop replies directly.
 func (c *client) handlerOf(cmd *command.Command) handler {
-	if c.external && external.AccessTo(cmd.Canonical().FullName) != external.Unchanged {
+	if c.external && external.AccessTo(cmd) != external.Unchanged {
 		return translatedCommand
 	}
 	return c.s.handlers[cmd.ID]
@@ -36,6 +36,8 @@ func translatedCommand(c *client, cmd *command.Command, args [][]byte) {
 			}
 			return translate(c, v)
 		})
+	case cmd.Parent == c.s.cmds.client:
+		c.say(translate(c, c.infoValue()))
 	case cmd == c.s.cmds.view && !c.stale():
 		// As on the main port, the view replies even while the loop's replies wait for a stalled disk.
 		c.say(translate(c, c.s.view.value(args[2])))

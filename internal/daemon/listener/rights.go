@@ -23,7 +23,7 @@ func (c *client) forbidden(cmd *command.Command, args [][]byte) string {
 	if !c.allowed(cmd, args) {
 		return c.denied(cmd, args)
 	}
-	if c.external && external.AccessTo(cmd.Canonical().FullName) == external.Refused {
+	if c.external && external.AccessTo(cmd) == external.Refused {
 		return external.RefusedText(cmd.FullName)
 	}
 	if c.info.proto == 2 && c.subs.count() > 0 && !c.s.cmds.whileSubscribed(cmd) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -116,24 +117,59 @@ func TestInfo(t *testing.T) {
 
 // Rule: K-2.29.
 func TestEvents(t *testing.T) {
-	for payload, want := range map[string]string{
-		"mm 10.0.0.1 6379 10.0.0.2 6379":  "mm db.example.com 7001 db.example.com 7002",
-		"a b 10.0.0.9 6379 10.0.0.2 6379": "a b ? 0 db.example.com 7002",
-		"mm 10.0.0.1 6379 10.0.0.9 6379":  "",
-		"10.0.0.1 6379 10.0.0.2 6379":     "",
+	for event, want := range map[string]string{
+		"+switch-master mm 10.0.0.1 6379 10.0.0.2 6379":  "mm db.example.com 7001 db.example.com 7002",
+		"+switch-master a b 10.0.0.9 6379 10.0.0.2 6379": "a b ? 0 db.example.com 7002",
+		"+switch-master mm 10.0.0.1 6379 10.0.0.9 6379":  "",
+		"+switch-master 10.0.0.1 6379 10.0.0.2 6379":     "",
+
+		"+sdown master mm 10.0.0.1 6379":                "master mm db.example.com 7001",
+		"+odown master a @ b 10.0.0.1 6379 #quorum 2/2": "master a @ b db.example.com 7001 #quorum 2/2",
+		"+monitor master mm fd00::1 6379 quorum 2":      "master mm 2001:db8::1 7003 quorum 2",
+		"+reboot master mm 10.0.0.9 6379":               "",
+		"+sdown master 10.0.0.1 6379":                   "",
+		"+odown master":                                 "",
+
+		"+slave slave [fd00::1]:6379 fd00::1 6379 @ a b 10.0.0.1 6379":  "slave [2001:db8::1]:7003 2001:db8::1 7003 @ a b db.example.com 7001",
+		"-sdown slave 10.0.0.2:6379 10.0.0.2 6379 @ mm 10.0.0.9 6379":   "slave db.example.com:7002 db.example.com 7002 @ mm ? 0",
+		"+slave slave 10.0.0.9:6379 10.0.0.9 6379 @ mm 10.0.0.1 6379":   "",
+		"+slave slave 10.0.0.2:6379 10.0.0.2 6379 x @ mm 10.0.0.1 6379": "",
+		"+slave slave 10.0.0.2:6379 10.0.0.2 6379 @ 10.0.0.1 6379":      "",
+
+		"-role-change slave redis-4:1 redis-4 1 @ mm 10.0.0.1 6379 new reported role is master": "slave four.example.com:1 four.example.com 1 @ mm db.example.com 7001 new reported role is master",
+
+		"+sentinel sentinel abc 10.0.0.2 26379 @ mm 10.0.0.1 6379":         "sentinel abc db.example.com 27002 @ mm db.example.com 7001",
+		"+sdown sentinel 10.0.0.2:26379 10.0.0.2 26379 @ mm 10.0.0.1 6379": "sentinel db.example.com:27002 db.example.com 27002 @ mm db.example.com 7001",
+		"+sentinel sentinel abc redis-4 26379 @ mm 10.0.0.1 6379":          "",
+
+		"+set master mm 10.0.0.1 6379 notification-script /10.0.0.1":                 "",
+		"+sentinel-address-switch master mm 10.0.0.1 6379 ip 10.0.0.2 port 1 for id": "",
+		"+later master mm 10.0.0.1 6379":                                             "",
 	} {
-		got, ok := example(t).Event("+switch-master", payload)
-		require.Equal(t, want, got)
-		require.Equal(t, want != "", ok)
+		channel, payload, _ := strings.Cut(event, " ")
+		got, ok := example(t).Event(channel, payload)
+		require.Equal(t, want, got, event)
+		require.Equal(t, want != "", ok, event)
 	}
-	_, ok := example(t).Event("+sdown", "mm 10.0.0.1 6379 10.0.0.2 6379")
-	require.False(t, ok)
 }
 
+// A new command outside @admin fails this test, so that its author checks its replies for addresses.
+//
 // Rule: K-2.29.
 func TestAccess(t *testing.T) {
-	require.Equal(t, Unchanged, AccessTo("auth"))
-	require.Equal(t, Translated, AccessTo("sentinel|slaves"))
-	require.Equal(t, Refused, AccessTo("client|info"))
-	require.Equal(t, resp.Err(RefusedText("client|info")), example(t).Reply("client|info", resp.Str("laddr=10.0.0.1:26380")))
+	var unchanged []string
+	for _, cmd := range command.NewTable().All() {
+		if AccessTo(cmd) == Unchanged {
+			unchanged = append(unchanged, cmd.FullName)
+		}
+	}
+	require.ElementsMatch(t, strings.Fields(`auth hello ping role subscribe psubscribe unsubscribe punsubscribe sentinel|help
+		acl acl|cat acl|genpass acl|help acl|whoami
+		client client|caching client|getname client|getredir client|help client|id client|no-evict client|reply
+		client|setinfo client|setname client|tracking client|trackinginfo
+		command command|count command|docs command|getkeys command|getkeysandflags command|help command|info command|list`), unchanged)
+	require.Equal(t, Translated, AccessTo(command.NewTable().Must("sentinel|slaves")))
+	require.Equal(t, resp.Err(RefusedText("client|list")), example(t).Reply("client|list", resp.Str("laddr=10.0.0.1:26380")))
+	require.Equal(t, resp.Str("id=3 addr=?:0 laddr=?:0 fd=8 name=addr=x\n"),
+		example(t).Reply("client|info", resp.Str("id=3 addr=10.0.0.254:4000 laddr=[fd00::1]:26380 fd=8 name=addr=x\n")))
 }

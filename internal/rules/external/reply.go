@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/resp"
 )
@@ -19,24 +20,31 @@ const (
 	Translated        // its reply must pass through Map.Reply
 )
 
-// AccessTo returns the treatment of a command, given its canonical full name.
+// AccessTo returns the treatment of a command. Besides discovery, the external port serves every
+// command that affects only its own connection, because libraries send those when they connect.
 //
 // Rule: K-2.29.
-func AccessTo(command string) Access {
-	switch command {
-	case "auth", "hello", "ping", "role", "subscribe", "psubscribe", "unsubscribe", "punsubscribe",
-		"client|setname", "client|getname", "client|setinfo", "client|id":
-		return Unchanged
-	case "info", "sentinel|get-master-addr-by-name", "sentinel|master", "sentinel|masters",
+func AccessTo(cmd *command.Command) Access {
+	cmd = cmd.Canonical()
+	switch cmd.FullName {
+	case "info", "client|info", "sentinel|get-master-addr-by-name", "sentinel|master", "sentinel|masters",
 		"sentinel|replicas", "sentinel|slaves", "sentinel|sentinels":
 		return Translated
+	case "role", "client|no-evict":
+		return Unchanged // Redis puts these in @admin, but they change nothing outside the connection
+	case "publish":
+		return Refused // a hello can change the master
 	}
-	return Refused
+	// Every other command that reads or changes shared state is in @admin.
+	if cmd.Categories&command.CatAdmin != 0 {
+		return Refused
+	}
+	return Unchanged
 }
 
 // RefusedText is the error for a command that is Refused.
-func RefusedText(command string) string {
-	return "ERR '" + command + "' is not available on the external port, which serves only discovery; use the Sentinel's main port"
+func RefusedText(name string) string {
+	return "ERR '" + name + "' is not available on the external port, which serves only discovery; use the Sentinel's main port"
 }
 
 const unmappedText = "ERR the master has no external address; SENTINEL FINDINGS on the main port names the external-address line to add"
@@ -44,14 +52,16 @@ const unmappedText = "ERR the master has no external address; SENTINEL FINDINGS 
 // Reply translates the main port's reply to a command that is Translated.
 //
 // Rule: K-2.29.
-func (m Map) Reply(command string, v resp.Value) resp.Value {
+func (m Map) Reply(name string, v resp.Value) resp.Value {
 	// The errors of these commands are fixed texts, such as that for an unknown master.
 	if v.Kind == resp.Error || v.Kind == resp.NullArray {
 		return v
 	}
-	switch command {
+	switch name {
 	case "info":
 		return resp.Str(m.info(v.Str))
+	case "client|info":
+		return resp.Value{Kind: v.Kind, Str: hideEndpoints(v.Str)}
 	case "sentinel|get-master-addr-by-name":
 		return m.masterAddress(v)
 	case "sentinel|master":
@@ -66,7 +76,20 @@ func (m Map) Reply(command string, v resp.Value) resp.Value {
 	case "sentinel|sentinels":
 		return m.rows(v, m.sentinel)
 	}
-	return resp.Err(RefusedText(command))
+	return resp.Err(RefusedText(name))
+}
+
+// hideEndpoints removes both ends of the connection from CLIENT INFO. Behind NAT, the client's
+// address is also an internal one: that of the gateway.
+func hideEndpoints(line string) string {
+	fields := strings.Split(line, " ")
+	for i, field := range fields {
+		name, _, _ := strings.Cut(field, "=")
+		if name == "addr" || name == "laddr" {
+			fields[i] = name + "=" + unknownHost + ":" + unknownPort
+		}
+	}
+	return strings.Join(fields, " ")
 }
 
 func (m Map) masterAddress(v resp.Value) resp.Value {
@@ -192,25 +215,4 @@ func cutLast(s, separator string) (before, after string) {
 		return "", ""
 	}
 	return s[:at], s[at+len(separator):]
-}
-
-// Event translates a published message, or returns false if external clients must not receive it.
-// Only +switch-master is published, and only if the new master is mapped: clients connect to
-// whatever it names. They do not connect to the old address, so that may be unmapped.
-//
-// Rule: K-2.29.
-func (m Map) Event(channel, payload string) (string, bool) {
-	const addressWords = 4 // old host and port, new host and port
-	words := strings.Split(payload, " ")
-	if channel != "+switch-master" || len(words) <= addressWords {
-		return "", false
-	}
-	a := words[len(words)-addressWords:]
-	var ok bool
-	a[0], a[1], _ = m.Server(a[0], a[1])
-	a[2], a[3], ok = m.Server(a[2], a[3])
-	if !ok {
-		return "", false
-	}
-	return strings.Join(words, " "), true
 }
