@@ -72,6 +72,7 @@ func TestChartIsValid(t *testing.T) {
 	all := rendered(t, allFeatures)
 	require.NotContains(t, all, "Secret/cache")
 	require.Contains(t, at(all["ConfigMap/cache"], "data", "server.conf"), "\nmaxmemory 805306368\n")
+	require.Contains(t, at(all["ConfigMap/cache"], "data", "sentinel.conf"), "\nclient-query-buffer-limit 1mb\n")
 	version := regexp.MustCompile(`const number = "([\d.]+)`).FindStringSubmatch(read(t, "internal/daemon/version.go"))[1]
 	require.Contains(t, read(t, chart+"/Chart.yaml"), "\nversion: "+version+"\nappVersion: "+version+"\n")
 }

@@ -24,6 +24,9 @@ data:
     sentinel state-config-file /data/state.conf
     #gosentinel http 0.0.0.0:36379
 
+    # The default of 1gb is above the container's memory limit.
+    client-query-buffer-limit 1mb
+
     protected-mode yes
     #gosentinel requirepass-file /etc/gosentinel/secret/requirepass
     #gosentinel sentinel-pass-file /etc/gosentinel/secret/requirepass

@@ -57,6 +57,9 @@ func (s *Server) admit(conn net.Conn, external bool) *client {
 	}
 	c := newClient(s, conn, sock)
 	c.external = external
+	if external {
+		c.in.limit = min(c.in.limit, maxExternalRequest)
+	}
 	c.logAccepted()
 	s.usersMu.RLock() // until it is listed: whoever changes users sees it, or it sees the change
 	c.user.Store(loginOf(s.o.Users.User(acl.DefaultUser)))

@@ -46,6 +46,7 @@ func newClient(s *Server, conn, sock net.Conn) *client {
 	c.raw, _ = sock.(syscall.Conn).SyscallConn() // fails for no socket that was accepted
 	_ = c.raw.Control(func(fd uintptr) { c.fd = int(fd) })
 	c.in.framer.MaxBulk = s.o.ProtoMaxBulkLen
+	c.in.limit = s.o.QueryBufferLimit
 	c.active.Store(int64(c.born))
 	c.output.init()
 	return c

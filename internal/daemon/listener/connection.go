@@ -141,12 +141,23 @@ func (c *client) received(n int) bool {
 	c.inCap.Store(int64(cap(c.in.buf)))
 	c.s.stats.netIn.Add(uint64(n))
 	c.s.stats.reads.Add(1)
-	if int64(c.in.cost()) > c.s.o.QueryBufferLimit {
-		c.s.stats.overInput.Add(1)
-		c.s.log.Warn("Closing client that reached max query buffer length: " + c.line() + " (qbuf initial bytes: " + resp.Quote(string(c.in.buf[:min(len(c.in.buf), 64)])) + ")")
-		c.dropping = true
-	}
+	c.checkInputLimit()
 	return !c.dropping
+}
+
+// checkInputLimit drops a client whose request is too large.
+//
+// Rule: K-8.3.
+func (c *client) checkInputLimit() {
+	if !c.in.isOverLimit() {
+		return
+	}
+	c.submitAndWait() // the requests before it are valid
+	c.flush()
+	c.s.stats.overInput.Add(1)
+	unread := c.in.unread()
+	c.s.log.Warn("Closing client that reached max query buffer length: " + c.line() + " (qbuf initial bytes: " + resp.Quote(string(unread[:min(len(unread), 64)])) + ")")
+	c.dropping = true
 }
 
 // depart ends the connection in good order: what is queued is sent, then the

@@ -59,6 +59,7 @@ func (c *client) serve() bool {
 	for len(c.in.unread()) > 0 && !c.leaving && !c.dropping {
 		args, err := c.in.next(c.mayTalk())
 		if err == resp.ErrShort {
+			c.checkInputLimit() // a header may have announced too much
 			break
 		}
 		switch {
@@ -293,7 +294,7 @@ func (c *client) pong(args [][]byte) {
 func (c *client) pongValue(args [][]byte) resp.Value {
 	var message string
 	if len(args) > 1 {
-		message = string(args[1])
+		message = argString(args[1])
 	}
 	switch {
 	case c.info.proto == 2 && c.subs.count() > 0:

@@ -9,6 +9,10 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
+// maxExternalRequest is the smallest client-query-buffer-limit that Redis accepts. No command of
+// the external port needs more than a few kilobytes.
+const maxExternalRequest = 1 << 20
+
 // ServeExternal is Serve for the external port. Its clients share the users and limits of the
 // main port, but may run no administrative command and see only the addresses of Options.External.
 //

@@ -405,12 +405,13 @@ func (c *client) wakeWaiter() {
 }
 
 // awaitRoom waits, where no limit is set, until a client has read what it was
-// sent before its next requests are answered; false if it is gone.
+// sent before its next requests are answered; false if it is gone. An external client
+// always waits, so that it cannot fill the much larger limit of subscribers with replies.
 //
 // Departs: the original queues without end.
 func (c *client) awaitRoom() bool {
 	return c.awaitPending(func() bool {
-		return c.limit().Hard > 0 || c.output.pending-c.output.keeping <= roomWanted
+		return (c.limit().Hard > 0 && !c.external) || c.output.pending-c.output.keeping <= roomWanted
 	}, nil)
 }
 

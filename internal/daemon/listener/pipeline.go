@@ -1,6 +1,8 @@
 package listener
 
 import (
+	"slices"
+
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 )
@@ -59,6 +61,9 @@ func kept(args [][]byte) [][]byte {
 	size := 0
 	for _, a := range args {
 		size += len(a)
+	}
+	if size > bigRequest {
+		return slices.Clone(args) // input.next has given up their buffer
 	}
 	text, list := make([]byte, 0, size), make([][]byte, len(args))
 	for i, a := range args {

@@ -7,7 +7,8 @@ import (
 )
 
 // What one client may subscribe to, in bytes of names and what a name costs
-// beside them; beyond it the client is dropped.
+// beside them; beyond it the client is dropped. A lower limit on its requests also
+// applies, or it could pass that limit with many small ones.
 const (
 	maxSubscribed    = 64 << 20
 	subscriptionCost = 128
@@ -45,7 +46,7 @@ func subscribeCommand(c *client, cmd *command.Command, args [][]byte) {
 			}
 			(*mine)[name] = struct{}{}
 			c.subs.bytes += len(name) + subscriptionCost
-			over := c.subs.bytes > maxSubscribed
+			over := int64(c.subs.bytes) > min(maxSubscribed, c.in.limit)
 			if pattern {
 				c.subs.globs += len(name)
 				over = over || c.subs.globs > maxPatternBytes || len(c.subs.patterns) > maxPatterns

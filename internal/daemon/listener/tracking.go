@@ -8,8 +8,11 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// maxPrefixes bounds what one client may name in CLIENT TRACKING.
-const maxPrefixes = 1024
+// These bound what one client may name in CLIENT TRACKING, to 1 MiB in all.
+const (
+	maxPrefixes    = 1024
+	maxPrefixBytes = 1 << 10
+)
 
 // tracking is what CLIENT TRACKING asked for. It has no effect, since there are
 // no keys. Guarded by client.mu; the connection's goroutine alone writes.
@@ -48,6 +51,10 @@ func clientTracking(c *client, _ *command.Command, args [][]byte) {
 			next.noloop = true
 		case is(args[i], "prefix") && more && len(next.prefixes) < maxPrefixes:
 			i++
+			if len(args[i]) > maxPrefixBytes {
+				c.say(resp.Err("ERR A tracking prefix cannot be longer than 1024 bytes."))
+				return
+			}
 			next.prefixes = append(next.prefixes, string(args[i]))
 		default:
 			c.say(syntaxError())

@@ -344,3 +344,8 @@ func TestOnlyTwoServersWaitForTheMaster(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, readTree(t, root)["sentinel.conf"], setting)
 }
+
+// Rule: K-8.3.
+func TestNewGroupLimitsRequests(t *testing.T) {
+	require.Contains(t, readTree(t, create(t, testGroup))["sentinel.conf"], "\nclient-query-buffer-limit 1mb\n")
+}

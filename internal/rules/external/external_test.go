@@ -45,6 +45,10 @@ func TestInvalidRules(t *testing.T) {
 		internal, external, _ := strings.Cut(rule, " ")
 		require.ErrorContains(t, example(t).Add(internal, external), want, rule)
 	}
+	longest := strings.Repeat("a", 253) + ":65535"
+	require.NoError(t, Map{}.Add(longest, longest))
+	require.ErrorContains(t, Map{}.Add("a"+longest, "b:1"), "has 260 bytes; at most 259")
+	require.ErrorContains(t, Map{}.Add("b:1", "a"+longest), "has 260 bytes; at most 259")
 	full := Map{}
 	for i := range MaxRules - 1 {
 		full[fmt.Sprint("host", i)] = "other"

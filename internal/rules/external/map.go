@@ -13,12 +13,19 @@ import (
 // MaxRules bounds the memory of a Map. It allows 10,000 masters with two replicas each, twice over.
 const MaxRules = 1 << 16
 
+// maxAddressBytes allows the longest DNS name with a port. Replies and events repeat an address
+// for each instance, so its length multiplies their size.
+const maxAddressBytes = 253 + len(":65535")
+
 // Map translates internal addresses to external ones. Its keys and values are both host:port, or
 // both hosts. The nil Map translates nothing. It is safe for concurrent use once it is complete.
 type Map map[string]string
 
 // Add adds a rule in the syntax of the proxy's map option. m must not be nil.
 func (m Map) Add(internal, external string) error {
+	if length := max(len(internal), len(external)); length > maxAddressBytes {
+		return fmt.Errorf("an address in external-address has %d bytes; at most %d are allowed", length, maxAddressBytes)
+	}
 	key, value, err := syntax.ParseMapping(internal, external)
 	if err != nil {
 		return err

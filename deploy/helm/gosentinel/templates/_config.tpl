@@ -60,6 +60,7 @@ dir /data
 sentinel state-config-file /data/state.conf
 sentinel resolve-hostnames yes
 sentinel announce-hostnames yes
+client-query-buffer-limit 1mb
 #gosentinel http :8080
 #gosentinel http-tls no
 
