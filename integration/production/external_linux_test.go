@@ -88,6 +88,14 @@ func TestExternalClientsAcrossNAT(t *testing.T) {
 	servers[0].Kill()
 	allWriteTo(servers[1])
 	fixture.Until(t, patience, func() error { return sentinels[0].Names("mymaster", servers[1].Addr()) })
+	requireTranslatedFailover(t, events, gateway.IP)
+	findings, err := sentinels[0].Do("SENTINEL", "FINDINGS")
+	require.NoError(t, err)
+	require.NotContains(t, wireText(findings), "unmapped-master")
+}
+
+// requireTranslatedFailover reads the events of the failover, and fails if one has an internal address.
+func requireTranslatedFailover(t *testing.T, events *testbed.Client, gatewayIP string) {
 	// node-redis does not subscribe to +switch-master; it learns of the new master from the +slave that follows.
 	for _, want := range []string{
 		"+sdown master mymaster GATEWAY 7001",
@@ -97,13 +105,10 @@ func TestExternalClientsAcrossNAT(t *testing.T) {
 		for got := ""; got != want; {
 			event, err := events.Receive()
 			require.NoError(t, err, "waiting for %s", want)
-			got = strings.ReplaceAll(strings.Join(testbed.Texts(event)[2:], " "), gateway.IP, "GATEWAY")
+			got = strings.ReplaceAll(strings.Join(testbed.Texts(event)[2:], " "), gatewayIP, "GATEWAY")
 			require.NotRegexp(t, `\d+\.\d+\.\d+\.\d+`, got)
 		}
 	}
-	findings, err := sentinels[0].Do("SENTINEL", "FINDINGS")
-	require.NoError(t, err)
-	require.NotContains(t, wireText(findings), "unmapped-master")
 }
 
 // forwardPorts publishes the hosts' ports on the gateway, as the guide describes.
