@@ -9,8 +9,8 @@ import (
 // firstReleaseWithBackups is 0.4.0, whose Job for binding the volume expires.
 const firstReleaseWithBackups = "b5fb9af5"
 
-// lastRelease is 0.5.0.
-const lastRelease = "09980386"
+// lastRelease is 0.6.0.
+const lastRelease = "4e5416a0"
 
 // Rule: M-34.
 func backupJobs(t *testing.T) {

@@ -17,7 +17,7 @@ func TestChartOnACluster(t *testing.T) {
 	prepareCluster(t)
 	t.Run("backup-jobs", backupJobs)
 	t.Run("rollback-0.4.0", func(t *testing.T) { upgradeAndRollBack(t, firstReleaseWithBackups, "0.4.0") })
-	t.Run("rollback-0.5.0", func(t *testing.T) { upgradeAndRollBack(t, lastRelease, "0.5.0") })
+	t.Run("rollback-0.6.0", func(t *testing.T) { upgradeAndRollBack(t, lastRelease, "0.6.0") })
 	t.Run("no-restart", changesWithoutRestart)
 	t.Run("redis", func(t *testing.T) {
 		r := newRelease(t, "redis-cli")

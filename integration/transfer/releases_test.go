@@ -82,5 +82,11 @@ func TestBackupSetsOfReleasesRestore(t *testing.T) {
 				do(t, c.master(shard), "FLUSHALL")
 			}
 		}
+		for _, set := range fixture.Recorded(t, "partial-sets/*") {
+			c.expect(0, "Restored 2 keys", "restore", set, "--partial", "--yes")
+			text, _ := onOwner("GET", "{b}string")
+			require.Equal(t, "value", text)
+			onOwner("DEL", "{b}string", "{b}expiring")
+		}
 	})
 }

@@ -124,7 +124,7 @@ func eachReleasedDir(t *testing.T, pattern string, test func(t *testing.T, dir s
 			require.NoError(t, err)
 			for _, entry := range entries {
 				text := readFile(t, filepath.Join(fixture, entry.Name()))
-				text = strings.NewReplacer("/srv/gosentinel/sync", dir, "/etc/gosentinel/main", dir, "/var/lib/gosentinel/main", dir).Replace(text)
+				text = strings.NewReplacer("/srv/gosentinel/sync", dir, "/srv/gosentinel/failback", dir, "/etc/gosentinel/main", dir, "/var/lib/gosentinel/main", dir).Replace(text)
 				require.NoError(t, os.WriteFile(filepath.Join(dir, entry.Name()), []byte(text), 0o600))
 			}
 			test(t, dir)
@@ -278,5 +278,40 @@ func TestIsolationAndShardSettingsOfReleasesOpen(t *testing.T) {
 		require.True(t, slices.ContainsFunc(cfg.Proxies, func(line conf.ProxyLine) bool {
 			return slices.Equal(line.Words, []string{"app", "refuse-when-isolated", "yes"})
 		}))
+	})
+}
+
+// Rule: C-92.
+func TestMembershipAndExternalSettingsOfReleasesOpen(t *testing.T) {
+	eachRelease(t, func(t *testing.T, dir string) {
+		_, err := os.Stat(releaseFixtures + filepath.Base(t.Name()) + "/failback")
+		if err != nil {
+			return // these settings came with the failback, in 0.6.0
+		}
+		cfg, state := loadThroughCore(t, filepath.Join(dir, "sentinel.conf"))
+		require.Equal(t, 26479, cfg.State.ExternalPort)
+		require.Equal(t, map[string]string{"127.0.0.1:6379": "redis.test:16379", "192.0.2.1": "198.51.100.1"}, cfg.State.ExternalAddresses)
+		m := state.Masters[0]
+		require.True(t, m.WaitForMaster)
+		require.Equal(t, []int{2, 1}, []int{m.ExpectedSentinels, m.ExpectedReplicas})
+		require.Equal(t, 10*time.Minute, m.ForgetAfter)
+	})
+}
+
+// Without the hold, an upgraded Sentinel would undo the operator's switchover.
+//
+// Rule: G-99.
+func TestFailbackHoldsOfReleasesOpen(t *testing.T) {
+	eachReleasedDir(t, "failback", func(t *testing.T, dir string) {
+		for _, config := range []string{"sentinel.conf", "with-state.conf"} {
+			_, state := loadThroughCore(t, filepath.Join(dir, config))
+			m := state.Masters[0]
+			require.Equal(t, 6394, m.Addr.Port, config)
+			require.Equal(t, time.Hour, m.FailbackAfter, config)
+			require.EqualValues(t, 1, m.ConfigEpoch, config)
+			require.Equal(t, "1", m.FailbackHold, config)
+		}
+		cfg, state := loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
+		requireStateFileKept(t, cfg, state, nil)
 	})
 }

@@ -82,11 +82,14 @@ func TestBootOfReleasesIsDecoded(t *testing.T) {
 		return st
 	}
 	boot("e0ea0c9")
-	for _, release := range []string{"6768c3b", "8f7d26f5", "f2ff3428", "b5fb9af5", "09980386"} {
+	for _, release := range []string{"6768c3b", "8f7d26f5", "f2ff3428", "b5fb9af5", "09980386", "4e5416a0"} {
 		st := boot(release)
 		require.Equal(t, conf.FailoverLimit{Most: 5, Within: 60e9}, st.Masters[0].FailoverLimit)
 		require.Equal(t, "watch", st.Clusters[0].ClusterFailover)
 	}
+	st := boot("4e5416a0")
+	m := st.Masters[0]
+	require.Equal(t, "true 2 1 10m0s 1h0m0s\n", fmt.Sprintln(m.WaitForMaster, m.ExpectedSentinels, m.ExpectedReplicas, m.ForgetAfter, m.FailbackAfter))
 }
 
 // These structs are stored by field position. Appending a field keeps released

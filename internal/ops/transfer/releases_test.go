@@ -51,6 +51,21 @@ func TestBackupSetsOfReleasesOpen(t *testing.T) {
 	})
 }
 
+// Rule: M-88.
+func TestPartialBackupSetsOfReleasesOpen(t *testing.T) {
+	eachRecorded(t, "partial-sets/*", func(t *testing.T, dir string) {
+		g := &Group{Options: Options{Notice: func(string) {}}}
+		_, err := g.expandSets([]*Input{{Path: dir}}, true)
+		require.ErrorContains(t, err, "lacks the slots 8192-16383")
+
+		inputs, err := g.expandSets([]*Input{{Path: dir, Partial: true}}, true)
+		require.NoError(t, err)
+		require.Len(t, inputs, 1)
+		require.Equal(t, "[[0 8191]] 2", fmt.Sprint(inputs[0].shard.Slots, inputs[0].shard.Keys))
+		require.Equal(t, fmt.Sprintf("%x", sha256.Sum256([]byte(readRecorded(t, inputs[0].Path)))), inputs[0].digest)
+	})
+}
+
 // A restore continues only if it computes the marker that the interrupted one has left.
 //
 // Rule: M-89.
