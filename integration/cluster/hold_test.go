@@ -55,6 +55,24 @@ func (c durable) eventually(want, node string, args ...string) {
 	})
 }
 
+// serves waits until the master that owns a key's slot replies want to GET. That can be any of the shard's nodes:
+// a restarted master is still flagged as failed, so a replica that has copied its data can win an election.
+func (c durable) serves(want, key string) {
+	c.t.Helper()
+	fixture.Until(c.t, patience, func() error {
+		var errs []error
+		for _, n := range c.Nodes {
+			v, err := n.Do("GET", key) // any other node replies MOVED
+			if err == nil {
+				require.Equal(c.t, want, v.Str, "%s serves other data", n.Name)
+				return nil
+			}
+			errs = append(errs, fmt.Errorf("%s: %w", n.Name, err))
+		}
+		return errors.Join(errs...)
+	})
+}
+
 // reports waits until the reply of every Sentinel contains text.
 func (c durable) reports(text string, args ...string) {
 	c.t.Helper()
@@ -110,7 +128,7 @@ func (c durable) failFirstTwo() {
 	c.Node("m2").Kill()
 }
 
-// restartFirstTwo starts the first master before the second, so that the cluster never has the votes to replace it.
+// restartFirstTwo starts the first master before the second, so that the cluster lacks the votes to replace it while it is down.
 func (c durable) restartFirstTwo() {
 	c.t.Helper()
 	require.NoError(c.t, c.Node("m1").Up())
@@ -204,7 +222,26 @@ func TestRescueWaitsForReplicaWithData(t *testing.T) {
 		failWithOutdatedReplica(c)
 		c.holds(why)
 		c.restartFirstTwo()
-		c.eventually("new", "m1", "GET", firstKey)
+		c.serves("new", firstKey)
+	})
+	t.Run("elected after its full sync", func(t *testing.T) {
+		t.Parallel()
+		c := outdate(t)
+		c.Node("m1").Kill()
+		require.NoError(t, c.Node("s1").Up())
+		for _, name := range []string{"m2", "m3", "s1"} {
+			fixture.Until(t, patience, func() error {
+				if !strings.Contains(c.do(name, "CLUSTER", "NODES").Str, "master,fail ") {
+					return errors.New(name + " has not flagged m1 as failed")
+				}
+				return nil
+			})
+			// A node keeps that flag for twice this time.
+			c.do(name, "CONFIG", "SET", "cluster-node-timeout", "60000")
+		}
+		require.NoError(t, c.Node("m1").Up())
+		fixture.Until(t, patience, c.Node("s1").IsMaster)
+		c.serves("new", firstKey)
 	})
 	t.Run("moved", func(t *testing.T) {
 		t.Parallel()
@@ -216,7 +253,7 @@ func TestRescueWaitsForReplicaWithData(t *testing.T) {
 		c.failFirstTwo()
 		c.holds(why)
 		c.restartFirstTwo()
-		c.eventually("new", "m1", "GET", firstKey)
+		c.serves("new", firstKey)
 	})
 	t.Run("operator accepts the loss", func(t *testing.T) {
 		t.Parallel()
