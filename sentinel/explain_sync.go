@@ -161,7 +161,7 @@ func (c *Core) findSync(m *master, add addFinding) {
 	}
 	for _, r := range m.replicas {
 		if r.isRejecting() {
-			add(findingSyncMemberMissing, &r.instance, "it %s, so it cannot be a member. %s", syncrep.Rejecting.Describe(), textRejecting)
+			add(findingSyncMemberMissing, &r.instance, "it %s, so it cannot be a member. %s", syncrep.Rejecting.Describe(), r.rejectionAdvice())
 		}
 	}
 	for _, p := range m.peers {

@@ -42,6 +42,7 @@ type syncState struct {
 
 	attendance syncrep.Attendance
 	spansHosts bool
+	repair     repairPlan
 
 	changeNeeded bool
 	changeSince  time.Duration // when that was first seen
@@ -101,6 +102,7 @@ func (c *Core) stepSync(m *master) {
 	c.askDurability(m)
 	c.testServers(m)
 	c.resyncUpgraded(m)
+	c.repairRejecting(m)
 	if m.synchronous() {
 		s.attendance.Observe(&s.record, c.syncServers(m, s.recordAt), c.now.Mono, m.absenceGrace())
 	}
@@ -189,7 +191,8 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Incomplete = c.isIncomplete(&r.instance)
 		s.StaleFile = (r.process.doubt.staleFile && r.info.RewritingAOF) || membership.Preparing(&r.info)
 		s.Unwanted = c.candidacy(r) == notPreferred && !r.process.doubt.stayedOut
-		s.Rejecting = r.isRejecting()
+		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.stoppedGroup
+		s.FlushesEarly = r.process.fitness.earlyFlush != ""
 		s.Stalled = slices.ContainsFunc(stalled, s.Addr.Same)
 		s.Excluded = c.candidacy(r) == notPreferred || c.leavesAlone(r) || r.isNode()
 		s.Excluded = s.Excluded || r.process.fitness.killDenied

@@ -53,7 +53,7 @@ func (c *Core) syncCommand(in Request) {
 
 func (c *Core) answerNotice(in Request, m *master) {
 	var words []string
-	for _, arg := range in.Args[4:min(len(in.Args), 4+syncrep.NoticeWords)] {
+	for _, arg := range in.Args[4:min(len(in.Args), 4+syncrep.MaxNoticeWords)] {
 		words = append(words, string(arg))
 	}
 	n, err := syncrep.ParseNotice(words)
@@ -79,6 +79,7 @@ func (c *Core) notice(m *master) syncrep.Notice {
 	return syncrep.Notice{
 		RunID: c.myID, Setting: m.syncSetting(), Record: s.record, Voted: uint64(m.ballot.Epoch),
 		Candidate: m.ballot.Vote == c.self(), Enforcing: c.enforcesSync(m),
+		Repair: s.repair.runID, Repaired: m.repairedReplicas(),
 	}
 }
 
@@ -99,6 +100,7 @@ func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
 		record.Members = slices.Clone(record.Members) // a recording cannot hold slices that share memory
 		c.adoptRecord(m, record)
 	}
+	c.acceptRepaired(m, n.Repaired)
 	c.touch(&m.node)
 }
 
@@ -137,7 +139,7 @@ func (c *Core) noticeReply(p *peer, v resp.Value, sent pending) {
 		return
 	}
 	var words []string
-	for _, e := range v.Elems[:min(len(v.Elems), syncrep.NoticeWords)] {
+	for _, e := range v.Elems[:min(len(v.Elems), syncrep.MaxNoticeWords)] {
 		words = append(words, strings.Clone(e.Str))
 	}
 	n, err := syncrep.ParseNotice(words)

@@ -2,8 +2,10 @@ package sentinel
 
 import (
 	"slices"
+	"time"
 
 	"gosentinel/internal/rules/syncrep"
+	"gosentinel/quorum"
 	"gosentinel/replication"
 )
 
@@ -11,9 +13,23 @@ import (
 // fewer databases than its master, lacks a module or has renamed the command. Only the counter
 // unexpected_error_replies shows that.
 //
-// Rule: SY-19.
+// Rule: SY-19, SY-29.
 
-const textRejecting = "Give it the master's databases, modules and renamed commands, then restart it; its log names the commands"
+const (
+	textRejecting = "Its log names the commands. Give it the master's databases, modules and renamed commands, then restart it"
+	textRepair    = "If too few other replicas are in sync, the Sentinels force a full sync, except in maintenance mode. " +
+		"If this repeats, they wait up to 5 minutes each time: the replica's log names the commands, so stop the client that causes them, or correct the replica's configuration"
+
+	// repairDelay is how long a Sentinel must have led a repair before it starts it. A peer with a lower
+	// run ID needs one INFO period to select the same replica, and one noticePeriod to report that.
+	repairDelay = 3 * time.Second
+)
+
+// repairPlan is this Sentinel's part in the next repair.
+type repairPlan struct {
+	runID   string        // of the replica that it selects; "" = none
+	startAt time.Duration // 0 = it does not lead that repair
+}
 
 // rejections is what a Sentinel remembers about that counter on one process.
 type rejections struct {
@@ -21,6 +37,10 @@ type rejections struct {
 	count   int64
 	undated bool // it had errors when it was first seen
 	found   bool // it has rejected a command since its last full sync
+	// repaired says that it has taken a full sync since the counter reached count.
+	repaired     bool
+	stoppedGroup bool // see syncrep.Server
+	backoff      syncrep.RepairBackoff
 }
 
 // observeRejections takes a replica's latest INFO.
@@ -28,6 +48,7 @@ func (c *Core) observeRejections(r *replica) {
 	in, memory := &r.info, &r.process.doubt.rejections
 	previous := *memory
 	memory.known, memory.count = true, in.RejectedCommands
+	memory.repaired = previous.repaired && memory.count == previous.count
 	switch {
 	case in.Role != replication.Replica, in.LinkDown < 0:
 		// The counter also includes errors in its append-only file, and those sent to its own replicas.
@@ -47,9 +68,10 @@ func (c *Core) observeRejections(r *replica) {
 
 func (c *Core) markRejecting(r *replica) {
 	if !r.isRejecting() {
-		c.logLine(LevelWarning, r.describe(c)+" "+syncrep.Rejecting.Describe()+", so it is not a valid copy. "+textRejecting)
+		c.logLine(LevelWarning, r.describe(c)+" "+syncrep.Rejecting.Describe()+", so it is not a valid copy until it has taken a full sync. Its log names the commands")
 	}
 	r.process.doubt.rejections.found = true
+	r.process.doubt.rejections.stoppedGroup = false
 	r.process.doubt.resyncedAt = 0
 	c.setIncomplete(&r.instance, true)
 }
@@ -63,4 +85,89 @@ func (m *master) rejectingMember() *replica {
 		return nil
 	}
 	return m.replicas[k]
+}
+
+// rejectionAdvice says what ends r's exclusion from the group.
+func (r *replica) rejectionAdvice() string {
+	if r.process.doubt.rejections.stoppedGroup || r.of.sync.isMember(r.addr) {
+		return textRepair
+	}
+	return textRejecting
+}
+
+// repairRejecting selects the next repair, and starts it if this Sentinel leads it. It needs no
+// deadline, because stepSync runs every noticePeriod.
+func (c *Core) repairRejecting(m *master) {
+	plan, now := &m.sync.repair, c.now.Mono
+	r := c.nextRepair(m)
+	if r == nil {
+		*plan = repairPlan{}
+		return
+	}
+	if plan.runID != r.info.RunID {
+		*plan = repairPlan{runID: r.info.RunID}
+	}
+	if !c.leadsRepair(m) {
+		plan.startAt = 0
+		return
+	}
+	if plan.startAt == 0 {
+		plan.startAt = now + repairDelay
+	}
+	backoff := &r.process.doubt.rejections.backoff
+	if now < plan.startAt || !backoff.Permits(now) || !c.mayRepoint(m, r) {
+		return
+	}
+	c.forceFullSync(r, syncrep.Rejecting.Describe()+". If it rejects more, the next one waits at least "+Lasting(backoff.Start(now)))
+}
+
+// nextRepair returns the replica that should take a full sync, or nil. It also notes which replicas have stopped the group.
+func (c *Core) nextRepair(m *master) *replica {
+	if !slices.ContainsFunc(m.replicas, (*replica).isRejecting) || !c.mayForceFullSync(m) {
+		return nil
+	}
+	record, servers := &m.sync.record, c.syncServers(m, c.now.Mono-confirmationAge)
+	if record.IsStoppedByRejections(servers) {
+		for _, r := range m.replicas {
+			r.process.doubt.rejections.stoppedGroup = r.isRejecting()
+		}
+	}
+	k := record.NextRepair(servers)
+	if k < 0 {
+		return nil
+	}
+	return m.replicas[k-1]
+}
+
+func (c *Core) leadsRepair(m *master) bool {
+	var recent []syncrep.Notice
+	for _, p := range m.peers {
+		if p.counts() && p.sync.askedAt >= c.now.Mono-confirmationAge {
+			recent = append(recent, p.sync.reply)
+		}
+	}
+	own := c.notice(m)
+	return own.LeadsRepair(recent, quorum.Need(m.voters(), m.options.Quorum))
+}
+
+// repairedReplicas lists the repairs for the peers. A short full sync falls between their polls,
+// and it does not reset the counter.
+func (m *master) repairedReplicas() (list []syncrep.Repaired) {
+	for _, r := range m.replicas {
+		memory := &r.process.doubt.rejections
+		if memory.repaired {
+			list = append(list, syncrep.Repaired{RunID: r.info.RunID, Rejected: memory.count})
+		}
+	}
+	return list
+}
+
+// acceptRepaired takes a peer's list. An entry is outdated if the counter has changed since.
+func (c *Core) acceptRepaired(m *master, list []syncrep.Repaired) {
+	for _, r := range m.replicas {
+		current := syncrep.Repaired{RunID: r.info.RunID, Rejected: r.process.doubt.rejections.count}
+		if r.isRejecting() && slices.Contains(list, current) {
+			c.acceptFullSync(r)
+		}
+	}
 }

@@ -93,9 +93,20 @@ func (c *Core) observeDoubts(r *replica) {
 	case in.Syncing && r.followsAddr(m.addr): // a full sync that no Sentinel had to force
 		doubt.resyncedAt = c.now.Mono
 	case doubt.resyncedAt != 0 && r.infoSentAt >= doubt.resyncedAt && in.LinkUp:
-		doubt.resyncAt, doubt.resyncedAt = 0, 0
-		c.setIncomplete(&r.instance, false)
+		c.acceptFullSync(r)
 	}
+}
+
+// acceptFullSync ends the doubt about a replica that has finished a full sync.
+func (c *Core) acceptFullSync(r *replica) {
+	doubt := &r.process.doubt
+	if r.isRejecting() {
+		doubt.rejections.repaired = true
+		c.logLine(LevelNotice, r.describe(c)+" has taken a full sync, so it is a valid copy again")
+		c.syncChanged(r.of)
+	}
+	doubt.resyncAt, doubt.resyncedAt = 0, 0
+	c.setIncomplete(&r.instance, false)
 }
 
 // acceptJoined ends the doubt about each process that joins with the next record. The Sentinel that
@@ -123,9 +134,20 @@ func (c *Core) resyncUpgraded(m *master) {
 			continue
 		}
 		doubt.resyncAt = c.now.Mono + resyncRetry
-		c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which may have skipped commands of its master")
-		c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, m.addr.Shown(c.announceHostnames), m.addr.Port)...)
+		c.forceFullSync(r, "may have skipped commands of its master")
 	}
+}
+
+// forceFullSync needs mayRepoint. why completes a sentence about r.
+func (c *Core) forceFullSync(r *replica, why string) {
+	m := r.of
+	c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which "+why)
+	c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, m.addr.Shown(c.announceHostnames), m.addr.Port)...)
+}
+
+// mayForceFullSync reports whether neither a failover nor an operator is changing m's servers.
+func (c *Core) mayForceFullSync(m *master) bool {
+	return m.failover.state == stateNone && !m.sdown && !c.tilt && !c.inMaintenance(m)
 }
 
 func (c *Core) needsResync(r *replica) bool {
@@ -134,12 +156,11 @@ func (c *Core) needsResync(r *replica) bool {
 		return false
 	}
 	if r.isRejecting() {
-		return false // it would reject the same commands again
+		return false // it may reject the same commands again, so repairRejecting decides
 	}
 	inSync := in.LinkUp && in.ReplID == m.sync.record.ReplID && !in.RewritingAOF
 	wouldJoin := in.Version.CanFollow(m.process.version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)
-	stable := m.failover.state == stateNone && !m.sdown && !c.tilt && !c.inMaintenance(m) && !c.leavesAlone(r)
-	return inSync && wouldJoin && stable
+	return inSync && wouldJoin && c.mayForceFullSync(m) && !c.leavesAlone(r)
 }
 
 // lowerRunIDs counts the responding peers that act before this Sentinel.

@@ -144,7 +144,7 @@ func (c *Core) syncWithheld(m *master) string {
 	}
 	rejecting := m.rejectingMember()
 	if rejecting != nil {
-		return "member " + rejecting.name + " " + syncrep.Rejecting.Describe() + ", and leaves once enough other replicas are in sync. " + textRejecting
+		return "member " + rejecting.name + " " + syncrep.Rejecting.Describe() + ", so it confirms no writes. " + textRepair
 	}
 	older := c.olderMember(m)
 	if older != nil {

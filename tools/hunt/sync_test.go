@@ -31,6 +31,15 @@ var syncDefects = []defect{
 	{name: "sync: a stale connection keeps a restarted replica out", transcript: "sync-rejoin.txt", shows: `10\.0\.0\.3:6379 slave of 127\.0\.0\.1:1`, edits: []edit{
 		{"sentinel/failover_stray.go", " && !m.awaitsRole(&r.info)", ""},
 	}},
+	{name: "sync: all rejecting replicas take a full sync together", test: "TestNextRepair", edits: []edit{
+		{"internal/rules/syncrep/repair.go", "return s.mayBeReplacingData(master) })", "return false })"},
+	}},
+	{name: "sync: a repair copies a restarted master", test: "TestNextRepair", edits: []edit{
+		{"internal/rules/syncrep/repair.go", "return r.Intact(master) && ", "return master.Info != nil && "},
+	}},
+	{name: "sync: only one Sentinel knows of a repair", transcript: "sync-repair.txt", shows: `s\d \+20\.000s > \n  state=blocked`, edits: []edit{
+		{"sentinel/sync_peers.go", "c.acceptRepaired(m, n.Repaired)", ""},
+	}},
 	{name: "sync: an interrupted pop returns null", test: "TestInterruptedPopIsRepeatedInSynchronousMode", edits: []edit{
 		{"internal/proxy/engine/blocking.go", " || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil", ""},
 	}},

@@ -35,6 +35,10 @@ type Server struct {
 	Excluded bool
 	// Rejecting says that this process has rejected a replicated command since its last full sync.
 	Rejecting bool
+	// StoppedGroup says that rejections have stopped the group since its own latest one.
+	StoppedGroup bool
+	// FlushesEarly says that it is known to delete its data before a snapshot has arrived.
+	FlushesEarly bool
 	// Waited says that it has waited long enough for missing members since it loaded its data.
 	Waited bool
 	// Promotable says that nothing but its data can prevent its promotion, and Candidate is its

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Notice is what two Sentinels exchange about a master, in the request and in its reply.
@@ -19,17 +20,39 @@ type Notice struct {
 	Candidate bool
 	// Enforcing says that the sender has a record that is on, and that its asynchronous leases have ended.
 	Enforcing bool
+	// Repair is the run ID of the replica that the sender selects for a full sync, or "" (SY-29).
+	Repair string
+	// Repaired are the processes that the sender knows to have taken one since their last rejection.
+	Repaired []Repaired
 }
 
-// NoticeWords is the number of words in a Notice.
-const NoticeWords = 7
+// Repaired says that a process took a full sync after it had rejected this many commands.
+type Repaired struct {
+	RunID    string
+	Rejected int64
+}
+
+const (
+	// NoticeWords is the number of words in a Notice that says nothing about repairs.
+	NoticeWords = 7
+	// MaxNoticeWords adds Repair and Repaired, which releases up to 0.6.0 ignore.
+	MaxNoticeWords = NoticeWords + 2
+)
 
 // Words encodes the notice.
 func (n *Notice) Words() []string {
-	return []string{
+	words := []string{
 		n.RunID, strconv.Itoa(n.Setting.Replicas), flag(n.Setting.Lowered), n.Record.String(),
 		strconv.FormatUint(n.Voted, 10), flag(n.Candidate), flag(n.Enforcing),
 	}
+	if n.Repair == "" && len(n.Repaired) == 0 {
+		return words
+	}
+	var repaired []string
+	for _, r := range n.Repaired[:min(len(n.Repaired), MaxMembers)] {
+		repaired = append(repaired, r.RunID+":"+strconv.FormatInt(r.Rejected, 10))
+	}
+	return append(words, n.Repair, strings.Join(repaired, " "))
 }
 
 func flag(on bool) string {
@@ -51,7 +74,25 @@ func ParseNotice(words []string) (Notice, error) {
 		return Notice{}, errors.New("a field of the notice is malformed")
 	}
 	record, err := Parse(words[3])
-	return Notice{words[0], Setting{k, words[2] == "1"}, record, voted, words[5] == "1", words[6] == "1"}, err
+	n := Notice{RunID: words[0], Setting: Setting{k, words[2] == "1"}, Record: record, Voted: voted, Candidate: words[5] == "1", Enforcing: words[6] == "1"}
+	if err != nil || len(words) < MaxNoticeWords {
+		return n, err
+	}
+	n.Repair = words[7]
+	n.Repaired, err = parseRepaired(words[8])
+	return n, err
+}
+
+func parseRepaired(word string) (list []Repaired, err error) {
+	for entry := range strings.FieldsSeq(word) {
+		runID, count, _ := strings.Cut(entry, ":")
+		rejected, err := strconv.ParseInt(count, 10, 64)
+		if err != nil || !isWord(runID) || len(list) == MaxMembers {
+			return nil, errors.New("the list of repaired replicas is malformed or too long")
+		}
+		list = append(list, Repaired{runID, rejected})
+	}
+	return list, nil
 }
 
 // Earns reports whether a Sentinel with the record own may vote for the notice's sender in an

@@ -117,10 +117,16 @@ func TestNoticeEncoding(t *testing.T) {
 		{RunID: "a", Setting: Setting{2, true}, Record: record(3, 2), Voted: 7},
 		{RunID: "a", Candidate: true},
 		{RunID: "a", Enforcing: true},
+		{RunID: "a", Repair: "b"},
+		{RunID: "a", Repaired: []Repaired{{"b", 1}, {"c", 20}}},
 	} {
 		parsed, err := ParseNotice(append(n.Words(), "a later field"))
 		require.NoError(t, err)
 		require.Equal(t, n, parsed)
+	}
+	for repaired, isValid := range map[string]bool{"b": false, ":1": false, strings.Repeat("b:1 ", MaxMembers): true, strings.Repeat("b:1 ", MaxMembers+1): false} {
+		_, err := ParseNotice(append((&Notice{RunID: "a"}).Words(), "", repaired))
+		require.Equal(t, isValid, err == nil, repaired)
 	}
 	valid := Notice{RunID: "a"}
 	_, err := ParseNotice(valid.Words()[:NoticeWords-1])

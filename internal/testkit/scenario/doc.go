@@ -54,7 +54,8 @@
 //	disk NAME ok|fail|stall|lie|torn [latency=200ms]
 //	cmd NAME|ADDR WORD...          sends a client command and shows the reply when it arrives
 //	instance ADDR key=value...     priority, offset, info-delay, load, password, run-id, busy, unkillable, fail-rewrite,
-//	        deny-info, ignore-role, full, flushes-early, fsync-hangs, deny=COMMAND,..., rewrite (how long CONFIG REWRITE blocks)
+//	        deny-info, ignore-role, full, flushes-early, fsync-hangs, deny=COMMAND,..., rewrite (how long CONFIG REWRITE blocks),
+//	        rejects (one replicated command)
 //	write ADDR N                   N client writes
 //	writers MASTER N [every=10ms]  starts N clients that write to a master or to all shards and wait for each reply;
 //	        without Sentinels they try all instances

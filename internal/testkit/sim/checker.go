@@ -441,7 +441,7 @@ func (k *checker) sent(n *Node, to Addr, cmds [][]string) {
 		switch {
 		case c[1] == helloChannel:
 			k.hello(n, c[2])
-		case c[1] == "NO" && c[2] == "ONE":
+		case c[1] == "NO" && c[2] == "ONE" && !forcesFullSync(cmds):
 			name := n.masterOf(to)
 			if name == "" {
 				continue

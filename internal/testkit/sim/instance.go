@@ -78,6 +78,7 @@ type Instance struct {
 	saved      snapshot      // what a restart can find
 	appendOnly bool          // it has loaded an append-only file
 	hasStalled bool          // its INFO has shown FsyncHangs
+	rejected   int64         // unexpected_error_replies
 	store      *storage      // nil if its Persistence is Scripted
 	hand       handOver
 	node       *member       // nil if it is no node of a cluster
@@ -180,7 +181,7 @@ func (i *Instance) boot() {
 	i.up, i.startedAt = true, i.w.now
 	i.life++
 	i.runID = i.w.hex40()
-	i.bootedAt = i.w.now
+	i.bootedAt, i.rejected = i.w.now, 0
 	i.masterHost, i.masterPort = i.config.masterHost, i.config.masterPort
 	i.link = masterLink{downSince: -1, round: i.link.round + 1}
 	i.loadUntil = i.w.now + i.LoadTakes

@@ -57,6 +57,9 @@ func (i *Instance) info() string {
 		b.number("aof_current_size", int64(aofHeaderBytes+len(i.writes)*aofCommandBytes))
 		b.number("aof_base_size", aofHeaderBytes)
 	}
+	if i.rejected > 0 {
+		b.number("unexpected_error_replies", i.rejected)
+	}
 	b = append(b, "\r\n# Replication\r\n"...)
 	if i.masterHost == "" {
 		b.line("role", "master")

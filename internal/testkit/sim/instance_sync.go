@@ -50,6 +50,12 @@ func (i *Instance) applyExactly(m *msg) {
 	i.stream(*m)
 }
 
+// RejectCommand counts a replicated command that failed. The data stays the same, as after a lone EXEC.
+func (i *Instance) RejectCommand() {
+	i.rejected++
+	i.changed()
+}
+
 // loadExactly takes the data that the master had when it replied to PSYNC on c.
 func (i *Instance) loadExactly(c *conn) {
 	s, buffered := c.ends[1].user.(*client).snapshot, i.link.buffered

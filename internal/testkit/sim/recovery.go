@@ -67,13 +67,18 @@ func (k *checker) intends(n *Node, e sentinel.Event) {
 	}
 }
 
+// forcesFullSync reports whether cmds are a transaction that undoes its SLAVEOF NO ONE, and so promotes no server.
+func forcesFullSync(cmds [][]string) bool {
+	return len(cmds) > 3 && cmds[0][0] == "MULTI" && cmds[2][0] == "SLAVEOF" && cmds[2][1] != "NO"
+}
+
 // spares: nobody promotes a replica whose master is up in its own sight, unless
 // by hand, or that master has been spared often. What has begun goes on.
 //
 // Rule: E-34.
 func (k *checker) spares(n *Node, s *sentinel.Send) {
 	for _, c := range s.Cmds {
-		if len(c) != 3 || c[1] != "NO" || c[2] != "ONE" || n.links[s.Link] == nil {
+		if len(c) != 3 || c[1] != "NO" || c[2] != "ONE" || forcesFullSync(s.Cmds) || n.links[s.Link] == nil {
 			continue
 		}
 		l := n.links[s.Link]
