@@ -127,7 +127,7 @@ func (s *session) tracking(c *client) {
 
 func (s *session) clientCommands(c *client) {
 	name := strings.ReplaceAll(s.prefix, ":", "-") + s.unique()
-	s.send(c, s.chance(50), cmd("CLIENT", "GETNAME"), cmd("CLIENT", "SETNAME", pick(s, name, name, "", "two words")), cmd("CLIENT", "GETNAME"),
+	s.send(c, s.chance(50), cmd("CLIENT", "GETNAME"), cmd("CLIENT", "SETNAME", pick(s, name, name, "", "two words", name+`'"`, "é")), cmd("CLIENT", "GETNAME"),
 		cmd("CLIENT", "ID").but(clientID), cmd("CLIENT", "INFO").but(clientLines), s.hello(c, "3", "SETNAME", name+"b"), cmd("CLIENT", "GETNAME"))
 	if s.switchover != nil || !s.restart(c, "2", "admin") {
 		return

@@ -1,7 +1,6 @@
 package listener
 
 import (
-	"bytes"
 	"time"
 
 	"gosentinel/internal/wire/acl"
@@ -150,15 +149,10 @@ const longNameText = "ERR Client names cannot be longer than 1024 bytes."
 // badName is the error of a name that a connection may not have, "" of others.
 func badName(name []byte) string {
 	switch {
-	case !printable(name):
+	case !resp.IsClientName(name):
 		return badNameText
 	case len(name) > maxName:
 		return longNameText
 	}
 	return ""
-}
-
-// printable tells whether all bytes are `!` to `~`, as names must be.
-func printable(b []byte) bool {
-	return bytes.IndexFunc(b, func(r rune) bool { return r < '!' || r > '~' }) < 0
 }

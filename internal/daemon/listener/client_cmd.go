@@ -65,7 +65,7 @@ func clientSetInfo(c *client, _ *command.Command, args [][]byte) {
 		c.say(resp.Err("ERR " + string(args[2]) + " cannot be longer than 1024 bytes."))
 		return
 	}
-	if !printable(args[3]) {
+	if !resp.IsClientName(args[3]) {
 		c.say(resp.Err("ERR " + string(args[2]) + " cannot contain spaces, newlines or special characters."))
 		return
 	}

@@ -64,7 +64,7 @@ func (s *session) permitted(then func(*request), args ...string) *request {
 	return r
 }
 
-func validName(name []byte) bool { return len(name) <= maxNameSize && resp.IsPlain(string(name)) }
+func validName(name []byte) bool { return len(name) <= maxNameSize && resp.IsClientName(name) }
 
 func (s *session) aboutSelf(c *command) {
 	args := []string{"CLIENT", strings.TrimPrefix(c.Name, "client|")}

@@ -243,6 +243,8 @@ func TestClientCommandsDescribeTheProxysClients(t *testing.T) {
 		c, other := h.connect(), h.connect()
 		c.send("CLIENT SETNAME me", "CLIENT GETNAME", "CLIENT ID", "CLIENT SETINFO LIB-NAME lib").expect(ok, bulk("me"), integer(1), ok)
 		c.send("CLIENT SETNAME a\tb").expectContains("cannot contain")
+		c.send("CLIENT SETNAME é").expectContains("cannot contain")
+		c.send("CLIENT SETNAME bob's", "CLIENT SETNAME me").expect(ok, ok)
 		other.send("AUTH app pw", "CLIENT GETNAME").expect(ok, null)
 		other.subscribe("x")
 		lines := strings.Split(decode(c.send("CLIENT LIST").next()).Str, "\n")

@@ -1,5 +1,7 @@
 package resp
 
+import "slices"
+
 // AppendWords appends the words of a line, be it an inline request or one of
 // sentinel.conf, with quotes and escapes resolved; false means unbalanced quotes, and no words.
 // A line of white space alone has no words. What was not quoted is a part of the
@@ -117,6 +119,11 @@ func IsPlain(s string) bool {
 		}
 	}
 	return true
+}
+
+// IsClientName reports whether a server accepts name for a client or its library: every byte is from ! to ~.
+func IsClientName(name []byte) bool {
+	return !slices.ContainsFunc(name, func(c byte) bool { return c < '!' || c > '~' })
 }
 
 // AppendWord appends s as it is if that is read back as the same word, else in
