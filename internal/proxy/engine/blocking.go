@@ -75,8 +75,7 @@ func (c *conn) blocked() *request {
 }
 
 // interrupted continues a blocking command that ended without a result because of a failover.
-// One with a timeout returns early, since sending it again could double its duration. In
-// synchronous mode it is sent again anyway: a null reply would claim that the key was empty.
+// A command that cannot be repeated returns null early.
 //
 // Rule: P-44, SY-3.
 func (s *session) interrupted(r *request) {
@@ -84,7 +83,7 @@ func (s *session) interrupted(r *request) {
 		s.endBlocked(r)
 		return
 	}
-	if again := r.blocks == blocksForever || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil; !again {
+	if r.blocks != blocksForever && r.blocks != blocksWithTimeout {
 		r.complete(s.nullArray())
 		return
 	}
@@ -96,7 +95,7 @@ func (s *session) interrupted(r *request) {
 // forgetUnblock makes an idle connection ordinary again once its CLIENT UNBLOCK has been executed.
 // Until then, that command could end the next pop, whose null reply is therefore no timeout.
 func (c *conn) forgetUnblock() {
-	if c.idle() && !c.unblocking {
+	if c.idle() && c.unblockVia == nil {
 		c.unblockSent = false
 	}
 }
@@ -106,8 +105,11 @@ func (c *conn) forgetUnblock() {
 // connection instead could lose an element that is pushed at the same moment.
 func (c *conn) unblock() {
 	r := c.blocked()
-	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.unblocking || c.hungUp || c.upstream.Writes != WritesHeld {
+	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.hungUp || c.upstream.Writes != WritesHeld {
 		return
+	}
+	if c.unblockVia != nil && c.unblockVia.sock.Open() {
+		return // its reply can still arrive
 	}
 	through := c.pool.sharedConn(writeLane, false)
 	if through == nil {
@@ -117,7 +119,7 @@ func (c *conn) unblock() {
 		through.ask(resp.AppendCommand(nil, "PING"), func([]byte) { c.unblock() })
 		return
 	}
-	c.unblockSent, c.unblocking = true, true
+	c.unblockSent, c.unblockVia = true, through
 	// CLIENT UNBLOCK crashes Redis 6.2 and 7.0 if a write pause has postponed the pop. The pause
 	// postpones this harmless copy too, and with it the CLIENT UNBLOCK behind it.
 	through.ask(withNegativeTimeout(r.raw), nil)
@@ -125,7 +127,7 @@ func (c *conn) unblock() {
 		if isError(reply) {
 			c.unblockSent, c.serverID = false, ""
 		}
-		if c.unblocking = false; hasPrefix(reply, ":0") {
+		if c.unblockVia = nil; hasPrefix(reply, ":0") {
 			c.unblock() // the server had not read the command yet
 		}
 	})

@@ -69,9 +69,10 @@ type conn struct {
 	// unconfirmed is its share of serverState.unconfirmed.
 	unconfirmed int
 
-	unblockSent, unblocking bool
-	closeBy                 time.Duration // when the proxy stops waiting for a last reply; 0 = it is not closing
-	hungUp                  bool          // the proxy has shut down its side, because the owner has
+	unblockSent bool
+	unblockVia  *conn         // carries a CLIENT UNBLOCK for this connection that has no reply yet
+	closeBy     time.Duration // when the proxy stops waiting for a last reply; 0 = it is not closing
+	hungUp      bool          // the proxy has shut down its side, because the owner has
 
 	writer  *session // the last client that wrote on it, while that client has a mark for it
 	wroteAt time.Duration

@@ -186,6 +186,7 @@ func (s *session) transmit(c *conn, r *request) {
 		s.busy = append(s.busy, c)
 	}
 	r.markSent()
+	r.raw = r.remaining(w.now)
 	r.conn, r.sentAt, r.asking = c, w.now, false
 	r.probe = nil
 	if r.exposesData(c.upstream) && c.takesProbes() {

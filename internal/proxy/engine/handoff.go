@@ -37,7 +37,7 @@ type Client struct {
 	Called  []byte // its CLIENT ID
 	Proven  bool
 	Heard   []byte // input that was not parsed
-	Blocked []byte // the blocking command in flight
+	Blocked []byte // the blocking command in flight, with what is left of its timeout
 	Forever bool
 
 	// Details is nil if the sender has only the fields above.
@@ -187,7 +187,7 @@ func (r *request) returnable() bool {
 func (s *session) unreadInput() (in []byte) {
 	for _, r := range s.queue[s.head:] {
 		if r.returnable() {
-			in = append(in, r.raw...)
+			in = append(in, r.remaining(s.worker.now)...)
 		}
 	}
 	return append(in, s.sock.Unused()...)
@@ -246,7 +246,7 @@ func (s *session) exportConn(c *conn, to *Client) {
 		Multi: s.transaction != nil && s.transaction.conn == c, Watch: s.watch != nil && s.watch.conn == c,
 		Wrote: slices.ContainsFunc(s.writeMarks, func(m writeMark) bool { return m.conn == c })}
 	if r := c.blocked(); r != nil {
-		d.Blocked, to.Blocked, to.Forever = true, bytes.Clone(r.raw), r.blocks == blocksForever
+		d.Blocked, to.Blocked, to.Forever = true, bytes.Clone(r.remaining(s.worker.now)), r.blocks == blocksForever
 		s.worker.uncount(r)
 	}
 	if len(to.Files) == 1 {

@@ -147,7 +147,7 @@ func (s *session) replied(r *request) {
 	s.window = min(s.window+1, maxWindow)
 	switch {
 	case r.poppedNothing():
-		if s.worker.uncount(r); c.unblockSent {
+		if s.worker.uncount(r); c.unblockSent && !r.timedOut(s.worker.now) {
 			s.interrupted(r)
 		}
 	case r.writes:

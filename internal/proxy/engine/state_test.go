@@ -199,12 +199,13 @@ func TestBlockedClientsAtASwitchover(t *testing.T) {
 		s.expect("CLIENT UNBLOCK " + strconv.Itoa(pop.conn.id)).reply(integer(1))
 	}
 	lucky.expect(ok)
-	timed.expect(nullArray)
 	require.True(t, h.drained())
 	next := h.newServer()
 	h.route(next)
 	next.expect("BLPOP a 0").reply(ok)
 	forever.expect(ok)
+	next.expect("BLPOP c 60").reply(ok)
+	timed.expect(ok)
 }
 
 // CLIENT UNBLOCK crashes a paused Redis 6.2 or 7.0, so it must follow a command that the pause postpones.

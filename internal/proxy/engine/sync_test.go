@@ -311,12 +311,14 @@ func TestInterruptedPopIsRepeatedInSynchronousMode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h, s, _ := startSync(t)
 			next := h.newServer().synchronize()
-			c := h.connect().send(command)
-			interrupt(h, s, s.expect(command))
+			c, end := h.connect().send(command), h.now()+time.Minute
+			pop := s.expect(command)
+			h.advance(2 * time.Second)
+			interrupt(h, s, pop)
 			h.route(next)
 			c.expectNothing()
 			popped := array(bulk("a"), bulk("element"))
-			next.expectRetry(command).reply(popped)
+			next.expectRemaining("BLPOP a %s", end).reply(popped)
 			c.expect(popped)
 		})
 	}
@@ -338,13 +340,14 @@ func TestPatternSubscriberGetsNoBarrierMessages(t *testing.T) {
 func TestBlockedPopKeepsItsConnectionIfTheMasterStays(t *testing.T) {
 	const command = "BLPOP a 60"
 	h, s, _ := startSync(t)
-	c := h.connect().send(command)
+	c, end := h.connect().send(command), h.now()+time.Minute
 	pop := s.expect(command)
+	h.advance(time.Second)
 	h.holdWrites(s)
 	pop.reply(nullArray)
 	s.expect("CLIENT UNBLOCK " + strconv.Itoa(pop.conn.id)).reply(integer(1))
 	h.route(s)
-	again := s.expectRetry(command)
+	again := s.expectRemaining("BLPOP a %s", end)
 	require.Same(t, pop.conn, again.conn)
 
 	again.reply(nullArray) // its timeout

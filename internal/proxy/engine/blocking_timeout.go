@@ -1,0 +1,62 @@
+package engine
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"gosentinel/internal/wire/resp"
+)
+
+// minTimeoutMillis is the timeout of a command that is repeated after its own has passed. The server
+// must still be queried, because only it knows whether the key is empty. Redis 6.2 can round 1 ms
+// down to 0, which means no timeout.
+const minTimeoutMillis = 10
+
+// countsMillis reports whether the timeout of a blocking command is in milliseconds instead of seconds.
+func countsMillis(name []byte) bool {
+	return strings.HasPrefix(strings.ToLower(excerpt(name)), "xread")
+}
+
+// timeoutMillis returns the timeout of a blocking command, or 0 if a server would reject it.
+func timeoutMillis(args [][]byte) float64 {
+	text := args[timeoutPosition(args)]
+	if countsMillis(args[0]) {
+		millis, _ := resp.ParseInt(text)
+		return float64(millis)
+	}
+	seconds, _ := strconv.ParseFloat(string(text), 64)
+	return seconds * 1000
+}
+
+// waitedMillis returns the time since r was last sent.
+func (r *request) waitedMillis(now time.Duration) float64 {
+	return float64((now - r.sentAt).Milliseconds())
+}
+
+// timedOut reports whether r has so little of its timeout left that a null reply is its result.
+func (r *request) timedOut(now time.Duration) bool {
+	return r.blocks == blocksWithTimeout && timeoutMillis(resp.FirstWords(r.raw, len(r.raw)))-r.waitedMillis(now) <= minTimeoutMillis
+}
+
+// remaining returns the bytes with which r is sent now. A blocking command that has been sent before
+// gets what is left of its timeout, because clients set their read timeout just above the whole.
+//
+// Rule: P-44.
+func (r *request) remaining(now time.Duration) []byte {
+	if r.blocks != blocksWithTimeout || r.conn == nil {
+		return r.raw
+	}
+	args := resp.FirstWords(r.raw, len(r.raw))
+	timeout := timeoutMillis(args)
+	left := max(timeout-r.waitedMillis(now), minTimeoutMillis)
+	if left >= timeout {
+		return r.raw
+	}
+	if countsMillis(args[0]) {
+		args[timeoutPosition(args)] = strconv.AppendFloat(nil, left, 'f', 0, 64)
+	} else {
+		args[timeoutPosition(args)] = strconv.AppendFloat(nil, left/1000, 'f', 3, 64)
+	}
+	return encode(args...)
+}
