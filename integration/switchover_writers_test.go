@@ -234,6 +234,31 @@ func TestPlannedFailoverWaitsForLaggingReplica(t *testing.T) {
 	})
 }
 
+// A coordinated failover that is aborted because the replica lags has disconnected no waiting worker.
+//
+// Rule: G-38.
+func TestAbortedSwitchoverKeepsBlockedClients(t *testing.T) {
+	t.Parallel()
+	bed := fixture.Bed(t)
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{Replicas: 1, DownAfter: 10 * time.Second})
+	link := relayReplication(t, bed, c)
+	link.Lock()
+	defer link.Unlock()
+	must(c.Redis[0].Do("SET", "key", "value"))
+	worker := must(c.Redis[0].Dial())
+	defer worker.Close()
+	worker.Timeout = switchoverPatience
+	require.NoError(t, worker.Send("BLMOVE", "jobs", "taken", "LEFT", "LEFT", "0"))
+	begin := time.Now()
+	fixture.Until(t, switchoverPatience, func() error {
+		_, err := c.Sentinels[0].Do("SENTINEL", "FAILOVER", "mm", "COORDINATED")
+		return err
+	})
+	awaitEvent(t, c, begin, "-failover-abort-slave-timeout")
+	must(c.Redis[0].Do("RPUSH", "jobs", "job"))
+	require.Equal(t, "job", must(worker.Receive()).Str)
+}
+
 // A Valkey Sentinel leads a coordinated failover that outlasts the lock of our
 // votes. It completes in its own epoch, with no second election.
 //

@@ -102,6 +102,9 @@ type Info struct {
 	// when a replica connects.
 	NoBacklog bool
 	Version   Version
+	// Clients is connected_clients. BlockedClients is blocked_clients, which includes the clients
+	// whose writes a pause has postponed.
+	Clients, BlockedClients int64
 
 	// Own is gosentinel_version, which only gosentinel reports.
 	//
@@ -153,6 +156,10 @@ func (in *Info) Read(text string) {
 				keys, _, _ = strings.Cut(keys, ",")
 				in.Empty, in.Keys = false, in.Keys+clamp(number(keys), 0, math.MaxInt64-in.Keys)
 			}
+		case 'b':
+			readNumber(&in.BlockedClients, line, "blocked_clients:")
+		case 'c':
+			readNumber(&in.Clients, line, "connected_clients:")
 		case 'l':
 			in.Loading = in.Loading || strings.HasPrefix(line, "loading:1")
 		case 'u':

@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"gosentinel/internal/base/invariant"
@@ -27,6 +28,7 @@ type handingOver struct {
 	pausedAt time.Duration        // when that was last sent
 	leadEnd  time.Duration        // when the pause has lasted for pauseLead
 	target   replication.Position // the master's, as reported after the command of this step (G-36)
+	blocked  blockedClients
 
 	// roundTrip is the longest estimate for either server during this failover. The estimates can
 	// also shrink, which would move the deadline ahead of its timer.
@@ -90,13 +92,14 @@ func (c *Core) sendFailover(m *master) {
 	}
 }
 
-// askMaster sends the command that ends the role of m, and polls both servers for the result.
+// askMaster disconnects the blocked clients of m, sends the command that ends its role, and polls
+// both servers for the result.
 func (c *Core) askMaster(m *master, step handoverStep, cmd ...string) {
 	f := &m.failover
 	c.mustLead(&f.promoted.instance)
 	f.handing.step, f.handing.accepted, f.handing.target = step, false, replication.Position{}
 	f.sentAt = c.now.Mono
-	c.sendNow(&m.link.cmd, pending{is: sendFailover, inst: &m.instance}, cmd)
+	c.sendNow(&m.link.cmd, pending{is: sendFailover, inst: &m.instance}, append(slices.Clip(f.handing.blocked.disconnect), cmd)...)
 	c.askAfterCommand(&m.instance)
 	c.askAnew(&f.promoted.instance)
 }
@@ -141,7 +144,7 @@ func (c *Core) failoverReply(m *master, v resp.Value) {
 	case v.Kind != resp.Error:
 		f.handing.accepted = true
 	case h.step == stepPausing:
-		c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY. "+
+		c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s': the master refused CLIENT PAUSE, so its writers may get -READONLY and its blocked clients -UNBLOCKED. "+
 			"Allow +client|pause and +client|unpause. It replied %s", m.name, c.words(m.link, v.Str)))
 		h.accepted, h.paused = true, false
 	default:
@@ -164,6 +167,9 @@ func (c *Core) considerHandover(m *master, askedAt time.Duration) {
 		case h.step == stepFailover && over && m.role == replication.Master:
 			c.giveUpHandover(m, textNotCaughtUp, false)
 		case h.step == stepPausing, h.step == stepDemoting && m.role == replication.Replica:
+			if !h.target.Known() {
+				h.blocked.atPause = m.info.BlockedClients
+			}
 			h.target = replication.PositionOf(&m.info)
 		}
 		return
@@ -202,7 +208,7 @@ func (f *failover) catchUpLimit() time.Duration { return f.handing.since + f.wan
 
 // handoverEnd is when the current step must be over.
 func (f *failover) handoverEnd() time.Duration {
-	if f.handing.step == stepPausing && f.handing.accepted {
+	if f.handing.step == stepPausing && f.handing.accepted && f.handing.blocked.listedOn == 0 {
 		return max(f.catchUpLimit(), f.handing.leadEnd+1)
 	}
 	return max(f.catchUpLimit(), f.sentAt) + handoverMargin + handoverRoundTrips*f.handing.roundTrip
@@ -229,7 +235,7 @@ func (c *Core) watchHandover(m *master) {
 		c.continueHandover(m)
 	case !m.connected():
 		c.giveUpHandover(m, "the master is unreachable", true)
-	case f.handing.accepted && (f.handing.step == stepPausing || f.handing.step == stepDemoting):
+	case f.handing.accepted && f.handing.blocked.listedOn == 0 && (f.handing.step == stepPausing || f.handing.step == stepDemoting):
 		c.giveUpHandover(m, textNotCaughtUp, false)
 	default:
 		c.giveUpHandover(m, fmt.Sprintf("timed out after %d ms", ms(c.now.Mono-f.handing.since)), true)
@@ -238,7 +244,7 @@ func (c *Core) watchHandover(m *master) {
 
 // continueHandover sends what is due in a coordinated failover that is still in time.
 //
-// Rule: G-17, G-24, G-36.
+// Rule: G-17, G-24, G-36, G-38.
 func (c *Core) continueHandover(m *master) {
 	f := &m.failover
 	h := &f.handing
@@ -249,6 +255,7 @@ func (c *Core) continueHandover(m *master) {
 	case f.again:
 		c.promoteAlone(m)
 	case !h.accepted || c.now.Mono < h.leadEnd:
+	case h.step == stepPausing && c.awaitsBlockedClients(m):
 	case h.step == stepDemoting, h.step == stepPausing && h.paused && m.failoverEndsPause():
 		c.switchRoles(m)
 	case h.step == stepPausing:

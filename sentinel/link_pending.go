@@ -43,6 +43,7 @@ const (
 	sendName        // CLIENT SETNAME
 	sendProbe       // what fails on its arguments where it is permitted (G-12)
 	sendFailover    // FAILOVER to a master (G-17)
+	sendClientList  // CLIENT LIST to a master (G-38)
 	sendNotice      // SENTINEL SYNC NOTICE to a peer (SY-9)
 	sendDurability  // CONFIG GET to a restarted master (SY-10)
 	sendPersistence // CONFIG GET save (D-8)
@@ -290,6 +291,8 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.hearProbe(p.inst, v)
 	case sendFailover:
 		c.failoverReply(p.inst.of, v)
+	case sendClientList:
+		c.clientListReply(p.inst.of, v)
 	default:
 		if p.is >= sendClusterInfo {
 			c.nodeReply(p.inst, p.is, v)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/internal/proxy/sockets"
+	"gosentinel/internal/rules/blocked"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -140,15 +141,18 @@ func (c *conn) changeIdentity(from, to identity, duringBusy bool) {
 		c.require([]byte(to.login), duringBusy)
 	}
 	if to.resp3 != from.resp3 {
-		version := "2"
-		if to.resp3 {
-			version = "3"
-		}
-		c.require(resp.AppendCommand(nil, "HELLO", version), duringBusy)
+		c.require(resp.AppendCommand(nil, "HELLO", to.protocolVersion()), duringBusy)
 	}
 	if to.db != from.db {
 		c.require(resp.AppendCommand(nil, "SELECT", strconv.Itoa(to.db)), duringBusy)
 	}
+}
+
+func (id identity) protocolVersion() string {
+	if id.resp3 {
+		return "3"
+	}
+	return "2"
 }
 
 // verify checks that the server is the one that the topology means. A check that the user's ACL
@@ -188,6 +192,8 @@ func (c *conn) verify(duringBusy bool) {
 	}
 	if c.lane == dedicated && c.connecting {
 		check(c.noteServerID, "CLIENT", "ID")
+		// The name keeps a switchover from closing the connection (G-38). Unlike CLIENT SETNAME, HELLO needs no permission.
+		check(func(resp.Value) string { return "" }, "HELLO", c.pool.identity.protocolVersion(), "SETNAME", blocked.ProxyName)
 	} else if !u.RequireMaster && u.ClusterID == "" {
 		check(func(resp.Value) string { return "" }, "PING")
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/rules/blocked"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -246,7 +247,7 @@ func (c *serverConn) receive(received *call) {
 	}
 	reply, scripted := "", false
 	for prefix, text := range s.scripted {
-		if strings.HasPrefix(received.text, prefix) {
+		if strings.HasPrefix(received.text, prefix) && !strings.HasSuffix(received.text, blocked.ProxyName) {
 			reply, scripted = text, true
 			c.dirty = c.dirty || c.multi && strings.HasPrefix(text, "-")
 		}

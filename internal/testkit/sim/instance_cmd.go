@@ -385,6 +385,9 @@ func (i *Instance) client(cl *client, cmd []string) resp.Value {
 	if len(cmd) > 2 && strings.EqualFold(cmd[1], "PAUSE") || len(cmd) == 2 && strings.EqualFold(cmd[1], "UNPAUSE") {
 		return i.pauseClients(cmd)
 	}
+	if len(cmd) > 1 && strings.EqualFold(cmd[1], "LIST") { // only blocked clients matter, and none is simulated
+		return resp.Str("")
+	}
 	if len(cmd) != 4 || !strings.EqualFold(cmd[1], "KILL") {
 		return resp.Err("ERR syntax error")
 	}

@@ -1,0 +1,80 @@
+package sentinel
+
+import (
+	"fmt"
+
+	"gosentinel/internal/rules/blocked"
+	"gosentinel/internal/wire/resp"
+)
+
+// A coordinated failover disconnects the clients that wait in a blocking command, because the role
+// change would send them -UNBLOCKED. It does so in the same packet as the role change: a stream
+// reader that reconnected in between would block again, and an abort would have disconnected
+// clients for nothing.
+//
+// Rule: G-38.
+
+// blockedClients is what a coordinated failover knows about the blocked clients of the master.
+type blockedClients struct {
+	// atPause is their number in the first INFO after the pause. Later replies also count the
+	// writers that the pause has postponed.
+	atPause    int64
+	listedOn   LinkID     // the connection that carries CLIENT LIST, until its reply arrives
+	decided    bool       // disconnect is final
+	disconnect [][]string // the commands that precede the role change
+}
+
+// awaitsBlockedClients reports whether the role change of m must wait, and sends CLIENT LIST when it is due.
+func (c *Core) awaitsBlockedClients(m *master) bool {
+	h := &m.failover.handing
+	b := &h.blocked
+	switch {
+	case !h.paused:
+		// Without the pause, a client could be disconnected just as it is sent a popped element.
+		return false
+	case b.decided:
+		// The master keeps its role until the replica has caught up.
+		return len(b.disconnect) > 0 && h.target.Missing(&m.failover.promoted.info) > 0
+	case !m.connected(), b.listedOn == m.link.cmd.id:
+		return true
+	case b.listedOn != 0:
+		c.disconnectUnlisted(m, "the connection closed during CLIENT LIST")
+	case m.info.Clients > blocked.MaxListed:
+		c.disconnectUnlisted(m, fmt.Sprintf("the master has more than %d clients, which is too many to list", blocked.MaxListed))
+	default:
+		b.listedOn = m.link.cmd.id
+		c.sendNow(&m.link.cmd, pending{is: sendClientList, inst: &m.instance}, []string{m.rename("CLIENT"), "LIST", "TYPE", "normal"})
+		return true
+	}
+	return c.awaitsBlockedClients(m)
+}
+
+// clientListReply takes the reply of m to CLIENT LIST.
+func (c *Core) clientListReply(m *master, v resp.Value) {
+	h := &m.failover.handing
+	if !m.failover.awaitsHandover() || h.blocked.listedOn == 0 {
+		return
+	}
+	c.touch(&m.node)
+	h.leadEnd = c.now.Mono // this round trip must not abort a failover whose replica has caught up
+	if v.Kind == resp.Error {
+		c.disconnectUnlisted(m, "the master refused CLIENT LIST. Allow +client|list. It replied "+c.words(m.link, v.Str))
+		return
+	}
+	h.blocked = blockedClients{decided: true}
+	for _, id := range blocked.Select(v.Str) {
+		h.blocked.disconnect = append(h.blocked.disconnect, []string{m.rename("CLIENT"), "KILL", "ID", id})
+	}
+}
+
+// disconnectUnlisted decides without the list of clients: if any client was blocked, all are disconnected.
+func (c *Core) disconnectUnlisted(m *master, reason string) {
+	b := &m.failover.handing.blocked
+	b.listedOn, b.decided = 0, true
+	if b.atPause == 0 {
+		return
+	}
+	b.disconnect = [][]string{{m.rename("CLIENT"), "KILL", "TYPE", "normal"}}
+	c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s' disconnects all clients before the role change, not only the blocked ones, "+
+		"so writers may get -READONLY: %s", m.name, reason))
+}
