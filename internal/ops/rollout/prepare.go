@@ -11,6 +11,7 @@ import (
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/ops/revision"
+	"gosentinel/replication"
 )
 
 // connect takes the hosts one at a time, because ssh may prompt. Of two runs, the one that locks the first host continues.
@@ -98,7 +99,7 @@ func (r *run) findReturned(ctx context.Context, name string) {
 
 func (r *run) derive(context.Context) error {
 	fetched := r.dir.Fetch(r.sources, r.Revert)
-	err := Derive(r.dir, r.names(), r.Print)
+	err := deriveFiles(r.dir, r.names(), r.Print)
 	if err != nil {
 		return err
 	}
@@ -113,8 +114,28 @@ func (r *run) derive(context.Context) error {
 	return err
 }
 
-// Derive writes the hosts' directories, and prints new passwords' paths and any warnings.
+// Derive writes the hosts' directories without contacting the hosts, and prints new passwords' paths and any warnings.
 func Derive(dir *bootstrap.Directory, hosts []string, print func(line string)) error {
+	err := deriveFiles(dir, hosts, print)
+	if err != nil {
+		return err
+	}
+	for _, warning := range userWarnings(dir, hosts, nil) {
+		print("Warning: " + warning)
+	}
+	return nil
+}
+
+// userWarnings returns each warning once. versions has the hosts whose server is known.
+func userWarnings(dir *bootstrap.Directory, hosts []string, versions map[string]replication.Version) (warnings []string) {
+	for _, host := range hosts {
+		warnings = append(warnings, dir.Files[host].UserWarnings(versions[host])...)
+	}
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
+}
+
+func deriveFiles(dir *bootstrap.Directory, hosts []string, print func(line string)) error {
 	err := dir.Derive(hosts)
 	if err != nil {
 		return err
@@ -163,6 +184,7 @@ func (r *run) update(m *member) Update {
 
 // checkHosts has each host validate its files, and shows the plan.
 func (r *run) checkHosts(context.Context) error {
+	versions := map[string]replication.Version{}
 	for _, m := range r.members {
 		var err error
 		m.before, err = m.State()
@@ -174,6 +196,9 @@ func (r *run) checkHosts(context.Context) error {
 		m.plan, err = m.Check(u)
 		if err != nil {
 			return err
+		}
+		if m.plan.Data != nil {
+			versions[m.name] = m.plan.Data.Program
 		}
 		steps := m.steps()
 		m.isDue = len(steps) > 0
@@ -191,6 +216,9 @@ func (r *run) checkHosts(context.Context) error {
 	}
 	warning := bootstrap.Newest(r.sources).Group.RemovalWarning(r.dir.Removed())
 	if warning != "" {
+		r.warn(warning)
+	}
+	for _, warning := range userWarnings(r.dir, r.names(), versions) {
 		r.warn(warning)
 	}
 	return nil

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/replication"
 )
 
 // follow repeats a refused run with the flag that its error recommends.
@@ -107,4 +109,34 @@ func TestFetchNamesAHostWithoutSources(t *testing.T) {
 	s := newSite(t)
 	_, err := Fetch(t.Context(), s.dial, "m", "a", s.print)
 	require.EqualError(t, err, "a has no group named m")
+}
+
+// Rule: M-39.
+func TestUsersThatCannotUnblockAreNamed(t *testing.T) {
+	s := runningSite(t)
+	warnings := func() []string {
+		s.applies("own")
+		return regexp.MustCompile(`Warning: the user .*`).FindAllString(strings.Join(s.output, "\n"), -1)
+	}
+	s.sh("sed -i.old 's/^user replica on .*/& +@write ~*/' own/server.conf")
+	require.Empty(t, warnings())
+
+	s.sh("echo 'user billing on ~billing:* +@all -@dangerous' >> own/server.conf")
+	require.Len(t, warnings(), 1)
+	require.Regexp(t, `billing .* append \+client\|unblock to`, warnings()[0])
+
+	dir, err := bootstrap.Open(s.path("own"))
+	require.NoError(t, err)
+	s.output = nil
+	require.NoError(t, Derive(dir, dir.Hosts, s.print))
+	dir.Close()
+	require.Contains(t, strings.Join(s.output, "\n"), "the user billing")
+
+	s.sh("sed -i.old 's/^user billing .*/& +client|unblock/' own/server.conf")
+	require.Empty(t, warnings())
+	s.hosts["b"].adjust = func(p *Plan) { p.Data = &hostplan.DataChange{Program: replication.Version{Major: 6, Minor: 2}} }
+	require.Regexp(t, `billing .* append \+client\|id to`, warnings()[0])
+
+	s.sh("sed -i.old '/^#gosentinel proxy/d' own/sentinel.conf")
+	require.Empty(t, warnings())
 }
