@@ -1,10 +1,12 @@
 package outages
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/integration/site"
 )
 
@@ -31,4 +33,13 @@ func TestDoctorNamesABlockedColdStart(t *testing.T) {
 	require.Contains(t, report, "has restarted and has not rejoined")
 	require.NotContains(t, report, "-auth]")
 	require.NotContains(t, report, "[other-data-set]")
+}
+
+// Rule: M-39.
+func TestDoctorNamesAUserThatCannotUnblock(t *testing.T) {
+	t.Parallel()
+	lines := []string{"user billing on >secret ~billing:* +@all -@dangerous"}
+	h := site.Start(t, fixture.Bed(t), site.Options{IPs: []string{"127.0.0.1"}, NoTLS: true, ServerLines: lines}).Hosts[0]
+	report := h.AwaitOutput("+client|unblock` to the line `user billing`", "doctor", "--check", "blocking-acl")
+	require.Equal(t, 1, strings.Count(report, "may run blocking pops"), "the users from init need no change: %s", report)
 }

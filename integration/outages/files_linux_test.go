@@ -106,20 +106,23 @@ func undoFlush(t *testing.T, h *site.Host) {
 	require.NoError(t, err, "%s", out)
 }
 
-// Rule: M-36, M-37.
+// Rule: M-36, M-37, M-38.
 func TestRedis8StartsAfterVADDWithCAS(t *testing.T) {
 	t.Parallel()
 	s, h := startAlone(t, fixture.Server(t, "redis-8.8"), func(*site.Host) {})
 	doctor := func() string {
-		out, _ := h.Command("doctor", "--check", "field-ttl-replay").CombinedOutput() // the text has the result
+		out, _ := h.Command("doctor", "--check", "field-ttl-replay,replica-divergence").CombinedOutput() // the text has the result
 		return string(out)
 	}
+	require.NotContains(t, doctor(), "VADD")
 	for _, command := range []string{"VADD v VALUES 2 1 2 a", "VADD v VALUES 2 3 2 b CAS", "HINCRBY usage alice 1"} {
 		h.Admin(strings.Fields(command)...)
 	}
-	require.NotContains(t, doctor(), "can reset or delete hash fields")
+	report := doctor()
+	require.Contains(t, report, "VADD calls=2")
+	require.NotContains(t, report, "the counter has restarted")
 	h.Admin(strings.Fields("HEXPIRE usage 9999 FIELDS 1 alice")...)
-	require.Contains(t, doctor(), "can reset or delete hash fields")
+	require.Contains(t, doctor(), "the counter has restarted")
 
 	h.Crash()
 	s.StartMissing()

@@ -137,7 +137,7 @@ func with(f Fields, name, value string) Fields {
 //
 // Rule: O-70.
 func TestTable(t *testing.T) {
-	require.Len(t, Checks, 66)
+	require.Len(t, Checks, 68)
 	for i, c := range Checks {
 		require.NotEmpty(t, c.Means)
 		require.NotEmpty(t, c.Mend)

@@ -1,9 +1,13 @@
 package doctor
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
+	"gosentinel/internal/wire/acl"
 	"gosentinel/internal/wire/syntax"
+	"gosentinel/replication"
 )
 
 // knownProxy is an embedded or standalone proxy.
@@ -100,5 +104,42 @@ func (l *look) proxyExposure() {
 		}
 		sentence := p.name() + " exposes server " + server + ", which has no password, to the network; it connects over loopback, so protected mode does not apply to its clients"
 		l.find(Warning, p.subject, sentence, fix, p.evidence("exposed-server"))
+	}
+}
+
+// blockingACL reports the users whose blocking pops a proxy cannot move to a new master.
+//
+// Rule: M-39.
+func (l *look) blockingACL() {
+	proxies := l.knownProxies()
+	for _, g := range l.groups {
+		isProxied := slices.ContainsFunc(proxies, func(p knownProxy) bool {
+			return g.name == p.Fields["name"] || strings.HasPrefix(g.name, p.Fields["name"]+"/")
+		})
+		if isProxied {
+			l.checkBlockingUsers(g)
+		}
+	}
+}
+
+func (l *look) checkBlockingUsers(g group) {
+	fixes, evidence := map[string]script{}, map[string][]string{} // by user
+	for _, i := range l.answering(g) {
+		if i.UsersDenied {
+			l.skip(i.Address, "ACL LIST is not permitted")
+		}
+		for name, user := range i.Users { // in any order: into maps
+			missing := acl.MissingForBlockingPops(user.Rules, replication.VersionOf(i.Info).Major == 6)
+			// The replicas' user needs write commands for Valkey's slot migration, but never uses the proxy.
+			if len(missing) == 0 || name == i.Config["masteruser"] {
+				continue
+			}
+			fixes[name] = steps(fixes[name], l.grant(i, name, missing...), l.aclSave(i))
+			evidence[name] = append(evidence[name], quote(i.Address, "ACL LIST", name+" lacks "+strings.Join(missing, " ")))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(fixes)) {
+		l.find(Warning, g.name+" user "+name, "the user "+name+" may run blocking pops such as BLPOP, but a switchover can close those connections to the proxy, "+
+			"which needs CLIENT ID and CLIENT UNBLOCK to move them", fixes[name], evidence[name]...)
 	}
 }

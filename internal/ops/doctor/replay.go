@@ -9,7 +9,13 @@ import (
 )
 
 // ServerUsers are the users of a server, by name. They contain no password hashes.
-type ServerUsers map[string]acl.ServerUser
+type ServerUsers map[string]ServerUser
+
+// ServerUser is one line of ACL LIST.
+type ServerUser struct {
+	acl.ServerUser
+	Rules []string
+}
 
 // ReadServerUsers reads the reply to ACL LIST.
 func ReadServerUsers(lines []string) ServerUsers {
@@ -17,7 +23,9 @@ func ReadServerUsers(lines []string) ServerUsers {
 	for _, line := range lines {
 		words := strings.Fields(line)
 		if len(words) >= 2 {
-			users[words[1]] = acl.ReadServerUser(words[2:])
+			user := ServerUser{ServerUser: acl.ReadServerUser(words[2:])}
+			user.Rules = slices.DeleteFunc(words[2:], func(rule string) bool { return strings.HasPrefix(rule, "#") })
+			users[words[1]] = user
 		}
 	}
 	return users
@@ -88,55 +96,4 @@ func (l *look) checkDefaultUser(i *Instance) {
 	}
 	l.find(severity, i.Address, "a restart can lose writes made in transactions and scripts: this server replays them from its append-only file as the user default, and skips each command that this user may not run",
 		fix, quote(i.Address, "ACL LIST", "default lacks permissions for keys or commands"), quote(i.Address, "INFO persistence", "aof_enabled 1"))
-}
-
-// Rule: M-37.
-func (l *look) fieldTTLReplay() {
-	for _, g := range l.groups {
-		var example *Instance
-		var misreplayed []string
-		for _, i := range l.answering(g) {
-			if i.misreplaysFieldTTLs() && i.usesFieldTTLs() {
-				example = i
-				misreplayed = append(misreplayed, i.hasRun("HINCRBY", "HPERSIST", "HGETEX", "HSETEX")...)
-			}
-		}
-		if example == nil {
-			continue
-		}
-		severity, evidence := Info, "it has hash fields with a TTL"
-		if len(misreplayed) > 0 {
-			slices.Sort(misreplayed)
-			severity, evidence = Warning, "the group uses hash field TTLs and "+strings.Join(slices.Compact(misreplayed), ", ")
-		}
-		l.find(severity, g.name, "a crash of all servers can reset or delete hash fields, even with appendfsync always: "+replication.VersionOf(example.Info).String()+
-			" replays HINCRBY, HPERSIST, HGETEX PERSIST and HSETEX FXX wrongly from its append-only file once the field's earlier TTL has passed",
-			note("avoid those commands on fields with a TTL, or use Valkey 9.1; failovers, clean restarts of supervised servers and restores are not affected"),
-			quote(example.Address, "INFO", evidence))
-	}
-}
-
-// misreplaysFieldTTLs was observed on Redis 7.4.0, 7.4.7, 8.6.2 and 8.8.0, and not on Valkey 9.1. Earlier
-// versions have no field TTLs, and later ones count as affected until they are tested.
-func (i *Instance) misreplaysFieldTTLs() bool {
-	return i.Info["aof_enabled"] == "1" && !replication.VersionOf(i.Info).Valkey
-}
-
-func (i *Instance) usesFieldTTLs() bool {
-	for _, value := range i.Info { // in any order: any match gives the same result
-		_, count, isKeyspace := strings.Cut(value, ",subexpiry=")
-		if isKeyspace && !strings.HasPrefix(count, "0") {
-			return true
-		}
-	}
-	// HPERSIST may have removed every TTL since.
-	return len(i.hasRun("HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT", "HGETEX", "HSETEX")) > 0
-}
-
-// hasRun returns those of the commands that the server has executed since its start.
-func (i *Instance) hasRun(commands ...string) []string {
-	return slices.DeleteFunc(commands, func(name string) bool {
-		stats := i.Commands["cmdstat_"+strings.ToLower(name)]
-		return stats == "" || strings.HasPrefix(stats, "calls=0,")
-	})
 }

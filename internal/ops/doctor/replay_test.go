@@ -35,29 +35,3 @@ func TestAOFReplayACL(t *testing.T) {
 		require.Equal(t, tc.severity, strings.TrimSuffix(found, " aof-replay-acl 10.0.0.2:6379"), "%+v", tc)
 	}
 }
-
-// Rule: M-37.
-func TestFieldTTLReplay(t *testing.T) {
-	for _, tc := range []struct{ valkey, aof, subexpiry, commands, severity string }{
-		{"", "1", "3", "hincrby", "warning"},
-		{"", "1", "0", "hexpire hpersist", "warning"},
-		{"", "1", "0", "hsetex", "warning"},
-		{"", "1", "3", "hexpire", "info"},
-		{"", "1", "0", "hincrby", ""},
-		{"", "0", "3", "hincrby", ""},
-		{"9.1.0", "1", "3", "hincrby", ""},
-	} {
-		f := sound()
-		for k := range f.Instances {
-			i := &f.Instances[k]
-			i.Info["redis_version"], i.Info["valkey_version"], i.Info["aof_enabled"] = "8.8.0", tc.valkey, tc.aof
-			i.Info["db0"], i.Commands = "keys=5,expires=0,avg_ttl=0,subexpiry="+tc.subexpiry, Fields{"cmdstat_hgetex": "calls=0,rejected_calls=1"}
-			i.Users = ReadServerUsers([]string{"user default on nopass ~* &* +@all"})
-			for name := range strings.FieldsSeq(tc.commands) {
-				i.Commands["cmdstat_"+name] = "calls=1,usec=1"
-			}
-		}
-		found := strings.Join(told(Run(f, Checks)), ", ")
-		require.Equal(t, tc.severity, strings.TrimSuffix(found, " field-ttl-replay mm"), "%+v", tc)
-	}
-}

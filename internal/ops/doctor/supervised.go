@@ -27,7 +27,7 @@ const (
 func lastingChange(check string) string {
 	switch check {
 	case "announced-replica", "sync-loop", "priority-zero", "writable-replica", "sentinel-acl", "unfenced", "writes-refused",
-		"empty-restart", "aof-replay-acl", "memory", "server-drift", "sync-diskless-load", "sync-eviction", "sync-acl", "backlog":
+		"empty-restart", "aof-replay-acl", "memory", "server-drift", "sync-diskless-load", "sync-eviction", "sync-acl", "blocking-acl", "backlog":
 		return changeServer
 	case "quorum-setting", "disagree-settings", "open-sentinel", "sync-replicas", "sync-peers", "down-after", "full-parallel", "scripts":
 		return changeSentinel
