@@ -191,6 +191,8 @@ func (s session) value(key string) string {
 	digest := describe(s.do("DEBUG", "DIGEST-VALUE", key))
 	var members []string
 	switch s.do("TYPE", key).Str {
+	case "none": // the server has deleted it since KEYS, with its last expired field
+		return ""
 	case "hash": // its digest includes expired fields until the server deletes them
 		for pair := range slices.Chunk(testbed.Texts(s.do("HGETALL", key)), 2) {
 			expiry, _ := s.doIfKnown("HPEXPIRETIME", key, "FIELDS", "1", pair[0])
