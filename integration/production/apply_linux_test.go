@@ -162,7 +162,7 @@ func TestReplaceADeadHost(t *testing.T) {
 	dead, added := s.hosts[0], s.hosts[3]
 	s.hosts = s.hosts[1:]
 	s.task("replaced host", func() {
-		dead.cutPower()
+		dead.CutPower()
 		advice := s.hosts[0].advice("peer-down")
 		s.run("gosentinel init mymaster --add " + added.IP)
 		s.run(advice...)
@@ -224,6 +224,6 @@ func TestApplyWaitsForSlowLoads(t *testing.T) {
 }
 
 func (h *host) installPackage(program string) {
-	h.write("var/tmp/gosentinel", read(h.site.t, program), 0o755)
+	h.Write("var/tmp/gosentinel", read(h.site.t, program), 0o755)
 	h.run("install /var/tmp/gosentinel /usr/bin")
 }

@@ -12,7 +12,7 @@ import (
 // script runs commands as root in a writable directory.
 func (h *host) script(commands ...string) string {
 	h.site.t.Helper()
-	h.write("var/tmp/script", strings.Join(commands, "\n"), 0o600)
+	h.Write("var/tmp/script", strings.Join(commands, "\n"), 0o600)
 	return h.run("cd /var/tmp && bash -e script")
 }
 
@@ -30,21 +30,21 @@ func TestBackupGuideOnABadDay(t *testing.T) {
 		require.Equal(t, "1\n", s.run(h.admin("6380", "GET today")))
 	}
 
-	dead.cutPower()
+	dead.CutPower()
 	require.Contains(t, h.script("! gosentinel restore mymaster backup.rdb --yes"), "A host is dead")
 	h.script(s.commands("A host is dead")...)
 	// The guide names both changes: for a restore since the flush, and for a renamed command.
 	adapt := strings.NewReplacer("appendonlydir", "$(cd /var/lib/gosentinel-server/mymaster && ls -d before-restore-*/)", "flushdb", "wipedb")
 	h.script(adapt.Replace(strings.Join(s.commands("Recover from a mistaken flush"), "\n")) + " --yes")
 	requireAllData()
-	dead.boot()
+	dead.Boot()
 	s.awaitReady(s.hosts[:3]...)
 	s.requireEverywhere("GET today", "1")
 
 	survivor := s.hosts[1]
-	each([]*host{dead, h}, (*host).cutPower)
+	each([]*host{dead, h}, (*host).CutPower)
 	require.Contains(t, survivor.script(s.block("The group is down", 1)...), "may lack")
-	each([]*host{dead, h}, (*host).install, (*host).boot)
+	each([]*host{dead, h}, (*host).Install, (*host).Boot)
 	survivor.script(s.block("The group is down", 2)...)
 	s.run(apply)
 	survivor.script(s.block("The group is down", 3)...)

@@ -50,15 +50,15 @@ func followGuide(s *site) {
 	s.survive("crashed server", func() { s.master().run(`pkill -KILL -x "redis-server|valkey-server"`) })
 	s.survive("rolling restart", func() {
 		for _, h := range group {
-			h.beginShutdown()
-			h.awaitShutdown()
-			h.boot()
+			h.BeginShutdown()
+			h.AwaitShutdown()
+			h.Boot()
 			s.awaitReady(h)
 		}
 	})
 	s.checkPermissions()
 	s.cutAllPower(group)
-	s.survive("shutdown of all hosts", func() { each(group, (*host).beginShutdown, (*host).awaitShutdown, (*host).boot) })
+	s.survive("shutdown of all hosts", func() { each(group, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
 	s.survive("power cut of the master's host, and a new disk", func() { s.replaceDisk(s.master()) })
 	s.backUpAndRestore()
 }
@@ -67,9 +67,9 @@ func followGuide(s *site) {
 func (s *site) cutAllPower(group []*host) {
 	durable := s.writer.Checkpoint()
 	time.Sleep(workload.EverysecLoss)
-	each(group, (*host).freeze, (*host).cutPower)
+	each(group, (*host).Freeze, (*host).CutPower)
 	s.writer.Stop()
-	each(group, (*host).boot)
+	each(group, (*host).Boot)
 	s.awaitReady(group...)
 	require.NoError(s.t, s.writer.VerifyUpTo(durable, patience))
 	require.Contains(s.t, s.run(s.master().admin("6379", "FLUSHALL")), "OK")
@@ -156,10 +156,10 @@ func (s *site) checkPermissions() {
 }
 
 func (s *site) replaceDisk(h *host) {
-	h.cutPower()
+	h.CutPower()
 	require.NoError(s.t, s.writer.AwaitProgress(50, patience))
-	h.install()
-	h.boot()
+	h.Install()
+	h.Boot()
 	s.run(apply)
 }
 

@@ -34,12 +34,12 @@ func TestWitnessGroupSurvivesTheLossOfEachHost(t *testing.T) {
 		// Replication is asynchronous, so only a write that both servers have must survive.
 		s.awaitReply(lost.admin("6380", "SET before "+lost.IP), "OK")
 		each(group[:2], func(h *host) { s.awaitReply(h.admin("6379", "GET before"), lost.IP) })
-		lost.cutPower()
+		lost.CutPower()
 		for _, other := range []*host{group[(k+1)%3], group[(k+2)%3]} {
 			s.awaitReply(other.admin("6380", "SET during "+lost.IP), "OK")
 			s.awaitReply(other.admin("6380", "GET before"), lost.IP)
 		}
-		lost.boot()
+		lost.Boot()
 		s.awaitReady(group...)
 	}
 	s.run(apply + " --restart")
@@ -52,11 +52,11 @@ func (h *host) startRedisSentinel(master string) {
 	if h.IP != master {
 		server += "replicaof " + master + " 6379\n"
 	}
-	h.write("var/old/server.conf", server, 0o600)
-	h.write("var/old/sentinel.conf", "sentinel monitor mymaster "+master+" 6379 2\nsentinel auth-pass mymaster old-secret\n", 0o600)
+	h.Write("var/old/server.conf", server, 0o600)
+	h.Write("var/old/sentinel.conf", "sentinel monitor mymaster "+master+" 6379 2\nsentinel auth-pass mymaster old-secret\n", 0o600)
 	const unit = "[Service]\nWorkingDirectory=/var/old\nExecStart=/opt/bin/redis-server /var/old/%s\n[Install]\nWantedBy=multi-user.target\n"
-	h.write("var/units/redis-server.service", fmt.Sprintf(unit, "server.conf"), 0o644)
-	h.write("var/units/redis-sentinel.service", fmt.Sprintf(unit, "sentinel.conf --sentinel"), 0o644)
+	h.Write("var/units/redis-server.service", fmt.Sprintf(unit, "server.conf"), 0o644)
+	h.Write("var/units/redis-sentinel.service", fmt.Sprintf(unit, "sentinel.conf --sentinel"), 0o644)
 	h.run("systemctl enable --now redis-server redis-sentinel")
 }
 

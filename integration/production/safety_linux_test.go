@@ -115,7 +115,7 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 	previous := fixture.Released(t, "b5fb9af5")
 	previousApply := previous + " apply mymaster"
 	install := func(program string) { each(s.hosts[:3], func(h *host) { h.installPackage(program) }) }
-	each(s.hosts[:3], (*host).simplify)
+	each(s.hosts[:3], (*host).Simplify)
 	install(previous)
 	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", previous, 1), previousApply, "cp -a mymaster colleague")
 	s.startApplication()

@@ -1,16 +1,12 @@
 package production
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"flag"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,72 +14,59 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/integration/disk"
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
+	"gosentinel/integration/systemd"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/workload"
 )
 
 const patience = 2 * time.Minute
 
-// diskMegabytes holds a few copies of the binary, and the append-only files up to their first rewrite.
-const diskMegabytes = 1000
-
-var showLogs = flag.Bool("logs", false, "print the hosts' logs even if the test passes")
-
-func TestMain(m *testing.M) {
-	// The units allow no shared libraries. These settings also reuse what make build has compiled.
-	os.Setenv("CGO_ENABLED", "0")
-	os.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath -buildvcs=false")
-	os.Exit(netns.Main(m))
-}
+func TestMain(m *testing.M) { os.Exit(systemd.Main(m)) }
 
 // site is four installed hosts and the administrator's machine.
 type site struct {
+	*systemd.Site
 	t        *testing.T
 	bed      *testbed.Bed
 	programs testbed.Programs
-	network  *netns.Network
 	hosts    []*host
 	writer   *workload.Application
 }
 
+type host struct {
+	*systemd.Host
+	site *site
+}
+
 func newSite(t *testing.T, programs testbed.Programs) *site {
 	netns.Needs(t)
-	_, err := os.Stat("/lib/systemd/systemd")
-	fixture.Needs(t, err == nil, "systemd")
-	fixture.Admit(t)
-	cgroup := ownCgroup(t)
-	network, err := netns.NewRouted(4)
-	t.Cleanup(network.Close)
-	require.NoError(t, err)
-	s := &site{t: t, bed: fixture.BedOf(t, programs), programs: programs, network: network}
-	require.NoError(t, os.Symlink(programs.Ours, filepath.Join(s.bed.Dir, "gosentinel")))
-	s.configureSSH()
-	for _, plugged := range network.Hosts {
-		h := &host{
-			Host: plugged, site: s, disk: filepath.Join(s.bed.Dir, plugged.IP),
-			cgroup: filepath.Join(cgroup, fmt.Sprintf("gosentinel-%d-%s", os.Getpid(), plugged.IP)),
-		}
-		h.device = disk.New(t, h.disk, disk.Ext4, diskMegabytes)
-		t.Cleanup(h.close)
-		h.install()
-		h.boot()
-		s.hosts = append(s.hosts, h)
+	s := &site{t: t, bed: fixture.BedOf(t, programs), programs: programs}
+	s.Site = systemd.New(t, s.bed, 4)
+	for _, h := range s.Hosts {
+		s.hosts = append(s.hosts, &host{h, s})
 	}
 	return s
 }
 
-// configureSSH makes one key for the user and the hosts, and an ssh that reads none of this machine's files.
-func (s *site) configureSSH() {
-	for _, program := range []string{"/usr/sbin/sshd", "/usr/bin/ssh", "/usr/bin/sudo"} {
-		_, err := os.Stat(program)
-		fixture.Needs(s.t, err == nil, program)
-	}
-	s.run(`ssh-keygen -q -t ed25519 -N '' -f key`, `echo "* $(cat key.pub)" >known_hosts`)
-	const ssh = "#!/bin/sh\necho >>$HOSTS/connections\nexec /usr/bin/ssh -F none -l deployer -i $HOSTS/key -o UserKnownHostsFile=$HOSTS/known_hosts -o KexAlgorithms=curve25519-sha256 -o BatchMode=yes \"$@\"\n"
-	require.NoError(s.t, os.WriteFile(filepath.Join(s.bed.Dir, "ssh"), []byte(ssh), 0o700))
+func (s *site) try(commands ...string) (string, error) { return s.Try(commands...) }
+
+func (s *site) run(commands ...string) string {
+	s.t.Helper()
+	return s.Run(commands...)
+}
+
+func (h *host) run(command string) string {
+	h.site.t.Helper()
+	return h.Run(command)
+}
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
 }
 
 // commands returns the first shell block under a heading of the guides, with this site's addresses.
@@ -95,27 +78,6 @@ func (s *site) block(heading string, number int) []string {
 	require.True(s.t, found, "the guides have no section %q", heading)
 	block, _, _ := strings.Cut(strings.Split(section, "```sh\n")[number], "\n```")
 	return strings.Split(strings.ReplaceAll(block, "10.0.0.", strings.TrimRight(s.hosts[0].IP, "0123456789")), "\n")
-}
-
-// try runs commands on the administrator's machine.
-func (s *site) try(commands ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), 2*patience)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-ec", read(s.t, "testdata/remote.sh")+strings.Join(commands, "\n"))
-	cmd.Dir, cmd.WaitDelay = s.bed.Dir, time.Second
-	cmd.Env = []string{"HOSTS=" + s.bed.Dir, "PATH=" + s.bed.Dir + ":" + os.Getenv("PATH")}
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("%q: %w\n%s", commands, err, out)
-	}
-	return string(out), err
-}
-
-func (s *site) run(commands ...string) string {
-	s.t.Helper()
-	out, err := s.try(commands...)
-	require.NoError(s.t, err)
-	return out
 }
 
 // dialer connects with only the files for clients, and verifies the host's name.

@@ -1,4 +1,4 @@
-package production
+package systemd
 
 import (
 	"fmt"
@@ -20,10 +20,10 @@ import (
 	"gosentinel/internal/testkit/testbed"
 )
 
-// host is a machine with systemd.
-type host struct {
+// Host is a machine with systemd.
+type Host struct {
 	*netns.Host
-	site      *site
+	site      *Site
 	disk      string // where its device is mounted
 	device    *disk.Disk
 	cgroup    string
@@ -44,8 +44,8 @@ var baseUnits = map[string]string{
 	"service.d/log.conf": "[Service]\nStandardOutput=append:/var/log/%p.log\n",
 }
 
-// install gives the host a new disk with what the packages install.
-func (h *host) install() {
+// Install gives the host a new disk with what the packages install.
+func (h *Host) Install() {
 	t := h.site.t
 	require.NoError(t, exec.Command("find", h.disk, "-xdev", "-mindepth", "1", "-delete").Run())
 	defer h.device.Sync()
@@ -53,83 +53,85 @@ func (h *host) install() {
 		require.NoError(t, os.MkdirAll(filepath.Join(h.disk, dir), 0o755))
 	}
 	for name, text := range baseUnits {
-		h.write("var/units/"+name, text, 0o644)
+		h.Write("var/units/"+name, text, 0o644)
 	}
 	for _, unit := range []string{"gosentinel@.service", "gosentinel-server@.service", "gosentinel-backup@.service", "gosentinel-backup@.timer"} {
-		h.write("var/units/"+unit, read(t, "../../deploy/systemd/"+unit), 0o644)
+		h.Write("var/units/"+unit, read(t, "../../deploy/systemd/"+unit), 0o644)
 	}
-	h.write("usr/lib/sysusers.d/gosentinel.conf", read(t, "../../packaging/files/sysusers.conf"), 0o644)
-	h.write("usr/bin/gosentinel", read(t, h.site.programs.Ours), 0o755)
-	h.write("var/ssh/config", "HostKey /var/ssh/key\nAuthorizedKeysFile /var/ssh/key.pub\nStrictModes no\nAllowUsers deployer\nPasswordAuthentication no\n"+
+	h.Write("usr/lib/sysusers.d/gosentinel.conf", read(t, "../../packaging/files/sysusers.conf"), 0o644)
+	h.Write("usr/bin/gosentinel", read(t, h.site.bed.Programs.Ours), 0o755)
+	h.Write("var/ssh/config", "HostKey /var/ssh/key\nAuthorizedKeysFile /var/ssh/key.pub\nStrictModes no\nAllowUsers deployer\nPasswordAuthentication no\n"+
 		"Banner /var/ssh/banner\nSetEnv LANG=fo_FO.UTF-8\n", 0o644)
-	h.write("var/ssh/key", read(t, h.site.bed.Dir+"/key"), 0o600)
-	h.write("var/ssh/key.pub", read(t, h.site.bed.Dir+"/key.pub"), 0o644)
-	h.write("etc/sudoers", "Defaults !fqdn, !pam_session, env_reset, env_file=/etc/sudo.env, secure_path=/usr/bin:/bin\ndeployer ALL=(ALL) NOPASSWD: ALL\n", 0o440)
+	h.Write("var/ssh/key", read(t, h.site.bed.Dir+"/key"), 0o600)
+	h.Write("var/ssh/key.pub", read(t, h.site.bed.Dir+"/key.pub"), 0o644)
+	h.Write("etc/sudoers", "Defaults !fqdn, !pam_session, env_reset, env_file=/etc/sudo.env, secure_path=/usr/bin:/bin\ndeployer ALL=(ALL) NOPASSWD: ALL\n", 0o440)
 	// The hosts have no journald.
-	h.write("usr/bin/journalctl", "#!/bin/sh\nunit=${4#--unit=}\ntail -n 20 /var/log/${unit%@*}.log\n", 0o755)
-	server := string(h.site.programs.Release.Product) + "-server"
+	h.Write("usr/bin/journalctl", "#!/bin/sh\nunit=${4#--unit=}\ntail -n 20 /var/log/${unit%@*}.log\n", 0o755)
+	server := string(h.site.bed.Programs.Release.Product) + "-server"
 	require.NoError(t, os.Symlink("/opt/bin/"+server, filepath.Join(h.disk, "usr/local/bin", server)))
 	h.complicate(server)
 }
 
 // complicate adds what real hosts have, and what has broken the tools before. The host also allows
 // non-local binding, a login has a locale that is not installed, and create renames commands.
-func (h *host) complicate(server string) {
-	h.write("var/ssh/banner", strings.Repeat("This system is for authorized use only. Every use of sudo is logged.\n", 20), 0o644)
-	h.write("etc/sudo.env", "TMPDIR=/tmp/root\n", 0o644)
+func (h *Host) complicate(server string) {
+	h.Write("var/ssh/banner", strings.Repeat("This system is for authorized use only. Every use of sudo is logged.\n", 20), 0o644)
+	h.Write("etc/sudo.env", "TMPDIR=/tmp/root\n", 0o644)
 	// This file needs no tzdata. It has one zone without transitions, 5 h 45 min ahead of UTC.
-	h.write("etc/localtime", "TZif"+strings.Repeat("\x00", 32)+"\x00\x00\x00\x01\x00\x00\x00\x04\x00\x00\x50\xdc\x00\x00NPT\x00", 0o644)
+	h.Write("etc/localtime", "TZif"+strings.Repeat("\x00", 32)+"\x00\x00\x00\x01\x00\x00\x00\x04\x00\x00\x50\xdc\x00\x00NPT\x00", 0o644)
 	// An overlay's whiteout hides this machine's own server, so that none is on sudo's path.
 	require.NoError(h.site.t, unix.Mknod(filepath.Join(h.disk, "usr/bin", server), unix.S_IFCHR, 0))
 }
 
-// simplify undoes the complications with which the tools of 0.5.0 and earlier fail.
-func (h *host) simplify() {
-	h.run("ln -s /usr/local/bin/*-server /usr/bin && echo LC_ALL=C >/etc/sudo.env")
-	h.site.run(strings.Join(h.Wrapper(), " ") + " sh -c 'echo 0 >/proc/sys/net/ipv4/ip_nonlocal_bind'")
+// Simplify undoes the complications with which the tools of 0.5.0 and earlier fail.
+func (h *Host) Simplify() {
+	h.Run("ln -s /usr/local/bin/*-server /usr/bin && echo LC_ALL=C >/etc/sudo.env")
+	h.site.Run(strings.Join(h.Wrapper(), " ") + " sh -c 'echo 0 >/proc/sys/net/ipv4/ip_nonlocal_bind'")
 }
 
-func (h *host) write(name, text string, mode fs.FileMode) {
+// Write creates a file on the host's disk.
+func (h *Host) Write(name, text string, mode fs.FileMode) {
 	path := filepath.Join(h.disk, name)
 	require.NoError(h.site.t, os.MkdirAll(filepath.Dir(path), 0o755))
 	require.NoError(h.site.t, os.WriteFile(path, []byte(text), mode))
 }
 
-func (h *host) boot() {
+// Boot starts the host and waits for its services.
+func (h *Host) Boot() {
 	t := h.site.t
 	require.NoError(t, os.Mkdir(h.cgroup, 0o755))
 	if h.unplugged {
 		require.NoError(t, h.site.network.Replug(h.Host))
 		h.unplugged = false
 	}
-	script, err := filepath.Abs("testdata/boot")
+	script, err := filepath.Abs("../systemd/testdata/boot")
 	require.NoError(t, err)
 	argv := slices.Concat([]string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, h.cgroup}, h.Wrapper(),
 		strings.Fields("unshare --mount --pid --ipc --uts --cgroup --fork --kill-child --mount-proc"),
-		[]string{script, h.disk, filepath.Dir(filepath.Dir(h.site.programs.Redis))})
+		[]string{script, h.disk, filepath.Dir(filepath.Dir(h.site.bed.Programs.Redis))})
 	if h.init == nil {
 		h.init, err = h.site.bed.Program("init-"+h.IP, argv...)
 	} else {
 		err = h.init.Start()
 	}
 	require.NoError(t, err)
-	h.write("pid", strconv.Itoa(h.init.PID()), 0o644)
+	h.Write("pid", strconv.Itoa(h.init.PID()), 0o644)
 	fixture.Until(t, patience, func() error {
 		require.True(t, h.init.Running(), "systemd has exited")
-		_, err := h.site.try("console " + h.IP + " systemctl is-active multi-user.target")
+		_, err := h.site.Try("console " + h.IP + " systemctl is-active multi-user.target")
 		return err
 	})
 	h.device.Sync() // the first boot has added users, which a real host got long before
 }
 
-// freeze stops all of the host's processes, so that several hosts can lose power at one moment.
-func (h *host) freeze() {
-	require.NoError(h.site.t, os.WriteFile(filepath.Join(h.cgroup, "cgroup.freeze"), []byte("1"), 0o600))
+// Freeze stops all of the host's processes, so that several hosts can lose power at one moment.
+func (h *Host) Freeze() {
+	require.NoError(h.site.t, os.WriteFile(filepath.Join(h.cgroup, "cgroup.Freeze"), []byte("1"), 0o600))
 }
 
-// cutPower ends all processes without a packet leaving the host, and loses what is not on its disk.
-func (h *host) cutPower() {
-	h.freeze()
+// CutPower ends all processes without a packet leaving the host, and loses what is not on its disk.
+func (h *Host) CutPower() {
+	h.Freeze()
 	h.device.CutPower()
 	require.NoError(h.site.t, h.site.network.Unplug(h.Host))
 	h.unplugged = true
@@ -138,15 +140,17 @@ func (h *host) cutPower() {
 	h.device.Remount()
 }
 
-func (h *host) beginShutdown() { h.run("systemctl start --no-block off.service") }
+// BeginShutdown starts a clean shutdown.
+func (h *Host) BeginShutdown() { h.Run("systemctl start --no-block off.service") }
 
-func (h *host) awaitShutdown() {
+// AwaitShutdown waits for the end of a shutdown.
+func (h *Host) AwaitShutdown() {
 	require.True(h.site.t, h.init.Wait(patience), "the shutdown of %s hangs", h.IP)
 	h.removeCgroup()
 }
 
 // removeCgroup succeeds once all of the host's processes have ended.
-func (h *host) removeCgroup() {
+func (h *Host) removeCgroup() {
 	fixture.Until(h.site.t, patience, func() error {
 		_, err := os.Stat(h.cgroup)
 		if os.IsNotExist(err) {
@@ -156,12 +160,13 @@ func (h *host) removeCgroup() {
 	})
 }
 
-func (h *host) run(command string) string {
+// Run runs a command without single quotes on the host's console, and returns its output.
+func (h *Host) Run(command string) string {
 	h.site.t.Helper()
-	return h.site.run("console " + h.IP + " '" + command + "'")
+	return h.site.Run("console " + h.IP + " '" + command + "'")
 }
 
-func (h *host) close() {
+func (h *Host) close() {
 	if h.init != nil {
 		h.init.Kill()
 	}

@@ -1,5 +1,5 @@
 # Runs a command on a host's console. $HOSTS/<ip>/pid has the process whose child is the host's systemd.
-# The command has the same environment as under sudo; see complicate in host_linux_test.go.
+# The command has the same environment as under sudo; see complicate in host_linux.go.
 console() {
 	local init
 	init=$(pgrep -P "$(cat "$HOSTS/$1/pid")") || return
