@@ -6,7 +6,6 @@ import (
 	"crypto/sha1"
 	"errors"
 	"fmt"
-	"net"
 	"strconv"
 	"strings"
 
@@ -21,12 +20,12 @@ type cli struct {
 
 // begun is the next redis-cli for w.
 func (w atWork) begun(number *int) (*cli, error) {
-	host, port, err := net.SplitHostPort(w.addr)
-	if err != nil {
-		return nil, err
-	}
 	*number++
-	p, err := w.bed.Worker(fmt.Sprint("redis-cli", *number), "sh", "-c", `exec redis-cli --csv -h "$0" -p "$1" 2>&1`, host, port)
+	argv := []string{"sh", "-c", `exec redis-cli --csv --no-auth-warning "$@" 2>&1`, "sh", "-u", w.url()}
+	if w.caFile != "" {
+		argv = append(argv, "--cacert", w.caFile)
+	}
+	p, err := w.bed.Worker(fmt.Sprint(w.name, "-", *number), argv...)
 	if err != nil {
 		return nil, err
 	}
@@ -149,8 +148,12 @@ func shellJobs(w atWork) {
 			}
 			return n, first
 		},
-		"push":    following("RPUSH" + key("jobs")),
-		"pop":     func(c *cli, _ int) (int, error) { return c.number("BLPOP" + key("jobs") + "0") },
+		"push": following("RPUSH" + key("jobs")),
+		"pop":  func(c *cli, _ int) (int, error) { return c.number("BLPOP" + key("jobs") + "0") },
+		"wait": func(c *cli, _ int) (int, error) {
+			_, err := c.ask(fmt.Sprint("BLPOP", key("idle"), popTimeout.Seconds()))
+			return 0, err
+		},
 		"publish": following("PUBLISH" + key("news")),
 		"listen": func(*cli, int) (int, error) {
 			c, err := connect()

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -22,10 +23,16 @@ func TestApplicationsBeforeACluster(t *testing.T) {
 	fixture.Needs(t, bed.HasNetwork(), "127.0.0.0/8")
 	c, err := bed.RedisCluster(testbed.RedisClusterOptions{Layout: [][]int{{0, 1}, {1, 2}, {2, 0}}, NodeTimeout: 3 * time.Second})
 	require.NoError(r.on(t), err)
-	all := startAll(t, bed, func(a *application) {
-		a.prefix, a.alone = "{"+a.name+"}:", true // all keys are in one slot
-		fixture.ProxyWith(r.on(t), bed, a.name+"-proxy", a.addr, "--cluster", c.Nodes[0].Addr(), "--hold", "60000")
-	})
+	var all []*application
+	for _, l := range libraries {
+		e := endpoint{proxy: fmt.Sprint("127.0.0.1:", bed.Port()), ownProxy: true, alone: true}
+		fixture.ProxyWith(r.on(t), bed, l.name+"-proxy", e.proxy, "--cluster", c.Nodes[0].Addr(), "--hold", "60000")
+		all = append(all, l.start(t, bed, l.name, e))
+	}
+	for _, a := range all {
+		a.wake(r.on(t))
+		requireHealthy(r.on(t), a, afterFault)
+	}
 	var masters, replicas []*testbed.Redis
 	for shard := range 3 {
 		masters, replicas = append(masters, c.Shard(shard)[0].Redis), append(replicas, c.Shard(shard)[1].Redis)
@@ -52,10 +59,20 @@ func TestApplicationsBeforeACluster(t *testing.T) {
 		{"kill -9", func(t testing.TB) {
 			masters[0].Kill()
 			fixture.Until(t, patience, replicas[0].IsMaster)
-		}, allowed{lost: true, closed: true}},
+		}, allowed{lost: true, reconnects: true, oneError: true}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			workThrough(t, r, all, tc.change, tc.allowed)
+			for _, a := range all {
+				a.beginEvent(r.on(t))
+			}
+			tc.change(r.on(t))
+			for _, a := range all {
+				a.endEvent(r.on(t))
+				a.wake(r.on(t))
+			}
+			for _, a := range all {
+				r.run(t, a.name, func(t testing.TB) { requireHealthy(t, a, tc.allowed) })
+			}
 		})
 	}
 }

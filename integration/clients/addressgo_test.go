@@ -36,9 +36,9 @@ func repeat[Client any](w atWork, connect func() (Client, error), end func(Clien
 		}
 		context.AfterFunc(w, func() { end(c) }) // though it waits for an answer
 		wg.Go(func() {
-			pace := time.NewTicker(20 * time.Millisecond)
-			defer pace.Stop()
-			for last := 0; w.Err() == nil; <-pace.C {
+			ticker := time.NewTicker(pace)
+			defer ticker.Stop()
+			for last := 0; w.Err() == nil; {
 				switch n, err := do(c, last); {
 				case errors.Is(err, errAgain):
 					w.say(job + " again")
@@ -47,7 +47,11 @@ func repeat[Client any](w atWork, connect func() (Client, error), end func(Clien
 				default:
 					last = n
 					w.say(fmt.Sprint(job, " ok ", n))
+					if job == "pop" {
+						continue
+					}
 				}
+				<-ticker.C
 			}
 		})
 	}
@@ -63,7 +67,12 @@ func agreed(one, other int64, err error) (int, error) {
 
 func goRedisJobs(w atWork) {
 	key := func(name string) string { return w.prefix + name }
-	connect := func() (*redis.Client, error) { return redis.NewClient(&redis.Options{Addr: w.addr}), nil }
+	connect := func() (*redis.Client, error) {
+		if w.proxy == "" {
+			return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: w.sentinels}), nil
+		}
+		return redis.NewClient(&redis.Options{Addr: w.proxy, Username: w.user, Password: w.password, TLSConfig: w.tls()}), nil
+	}
 	script := redis.NewScript(increase)
 	repeat(w, connect, func(c *redis.Client) { c.Close() }, map[string]turn[*redis.Client]{
 		"write": func(c *redis.Client, _ int) (int, error) {
@@ -114,6 +123,13 @@ func goRedisJobs(w atWork) {
 			}
 			return strconv.Atoi(popped[1])
 		},
+		"wait": func(c *redis.Client, _ int) (int, error) {
+			err := c.BLPop(w, popTimeout, key("idle")).Err()
+			if err == redis.Nil {
+				return 0, nil
+			}
+			return 0, err
+		},
 		"publish": func(c *redis.Client, last int) (int, error) { return last + 1, c.Publish(w, key("news"), last+1).Err() },
 		"listen": func(c *redis.Client, _ int) (int, error) {
 			subscription := c.Subscribe(w, key("news"))
@@ -129,7 +145,12 @@ func goRedisJobs(w atWork) {
 func rueidisJobs(w atWork) {
 	key := func(name string) string { return w.prefix + name }
 	connect := func() (rueidis.Client, error) {
-		return rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{w.addr}, DisableCache: w.alone})
+		if w.proxy == "" {
+			return rueidis.NewClient(rueidis.ClientOption{InitAddress: w.sentinels, Sentinel: rueidis.SentinelOption{MasterSet: masterName}})
+		}
+		return rueidis.NewClient(rueidis.ClientOption{
+			InitAddress: []string{w.proxy}, Username: w.user, Password: w.password, TLSConfig: w.tls(), DisableCache: w.alone,
+		})
 	}
 	script := rueidis.NewLuaScript(increase)
 	number := func(r rueidis.RedisResult) (int, error) {
@@ -173,6 +194,13 @@ func rueidisJobs(w atWork) {
 				return 0, err
 			}
 			return strconv.Atoi(popped[1])
+		},
+		"wait": func(c rueidis.Client, _ int) (int, error) {
+			err := c.Do(w, c.B().Blpop().Key(key("idle")).Timeout(popTimeout.Seconds()).Build()).Error()
+			if rueidis.IsRedisNil(err) {
+				return 0, nil
+			}
+			return 0, err
 		},
 		"publish": func(c rueidis.Client, last int) (int, error) {
 			return last + 1, c.Do(w, c.B().Publish().Channel(key("news")).Message(strconv.Itoa(last+1)).Build()).Error()

@@ -1,20 +1,26 @@
 package clients
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"io"
-	"net"
-	"os"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+)
+
+// These durations are also in the programs in testdata/address.
+const (
+	popTimeout = 6 * time.Second
+	// pace is the time between two turns of a job. At 100 ms, the table saturates two cores.
+	pace = 400 * time.Millisecond
 )
 
 // jobs are what an application does, again and again, each with the number by which its
@@ -27,82 +33,91 @@ var jobs = map[string]int{
 	"pipeline": 16,
 	"push":     1, // RPUSH …
 	"pop":      1, // … for who waits by BLPOP
+	"wait":     0, // BLPOP with popTimeout, on a list that stays empty during an event
 	"publish":  1,
 	"listen":   0,
 }
 
-// application is a library at work, behind an address that stands for the master.
+// application is a running library. It prints "JOB ok NUMBER" after each turn of a job, "JOB error TEXT"
+// if the library gives up, "JOB again" for a transaction that was not executed, and "JOB closed"
+// if the library reports a closed connection.
 type application struct {
-	name, addr string
-	prefix     string // of its keys
-	pairs      bool
-	steps      bool
-	alone      bool // as atWork has it
-	logs       []*journal
-	did        map[string]*tally // by job
-	client     int64             // number of the last one that the proxy has let in
+	library
+	runner
+	endpoint
+	prefix string // of its keys
+	client int64  // the proxy's latest client ID, unless the library has reconnected
+
+	mu      sync.Mutex // guards the fields below, which follow updates
+	did     map[string]*tally
+	readErr error
 }
 
-// journal is the log of a process, read as it grows.
-type journal struct {
-	path string
-	at   int64
-}
-
-// tally is what has come of a job since the phase began.
+// tally is what has come of a job since the event began.
 type tally struct {
 	turns, last, again int
-	lost, twice        []string // results that do not follow from those before
+	turnsAtEnd         int  // when the event ended
+	inDoubt            bool // the latest turn failed, and may have been executed
+	returned           time.Time
+	longest            time.Duration // of its calls
+	lost, twice        []string      // results that do not follow from those before
 	errors, closed     []string
-}
-
-// allowed is what may happen at a change of the master.
-type allowed struct {
-	lost   bool // what was acknowledged and had reached no replica
-	closed bool // connections on which something was on its way
-	more   int  // changes but one: each may have a transaction begin anew
-	moving bool // keys are on their way for a while: each WATCH of them comes to nothing till they are there
 }
 
 // atWork is what an application within this process is given.
 type atWork struct {
 	context.Context
+	endpoint
 	bed          *testbed.Bed
-	addr, prefix string
-	alone        bool // nothing is to be kept at the client
+	name, prefix string
 	say          func(line string)
 }
 
-// start runs a program that does the jobs, or all of them if there are none.
-func (a *application) start(t *testing.T, bed *testbed.Bed, name string, argv, jobs []string) {
-	t.Helper()
-	host, port, err := net.SplitHostPort(a.addr)
-	require.NoError(t, err)
-	argv = append(append(argv[:len(argv):len(argv)], host, port, a.prefix), jobs...)
-	a.logs = append(a.logs, &journal{path: start(t, bed, name, argv...).Log})
-}
-
-func (a *application) within(t *testing.T, bed *testbed.Bed, run func(atWork)) {
-	t.Helper()
-	a.logs = append(a.logs, &journal{path: within(t, bed, a.name, func(ctx context.Context, say func(string)) {
-		run(atWork{Context: ctx, bed: bed, addr: a.addr, prefix: a.prefix, alone: a.alone, say: say})
-	})})
-}
-
-// begin forgets what happened before.
-func (a *application) begin(t testing.TB) {
-	t.Helper()
-	require.NoError(t, a.read())
-	for job, did := range a.did {
-		a.did[job] = &tally{last: did.last}
+// follow reads the output as it appears, and so measures the duration of each call.
+func (a *application) follow(ctx context.Context) {
+	for ctx.Err() == nil {
+		a.mu.Lock()
+		a.readErr = errors.Join(a.readErr, a.eachNewLine(a.record))
+		a.mu.Unlock()
+		time.Sleep(pace / 2)
 	}
-	a.client = a.clients(t)
 }
 
-// clients is how many the proxy has let in so far, this one included.
-func (a *application) clients(t testing.TB) int64 {
+// wake ends the pop of the job "wait", so that its next one begins now.
+func (a *application) wake(t testing.TB) {
 	t.Helper()
-	c, err := testbed.DialTimeout(a.addr, "", patience)
+	c, err := a.dial()
+	require.NoError(t, err)
+	defer c.Close()
+	_, err = c.Do("RPUSH", a.prefix+"idle", "0")
+	require.NoError(t, err)
+	a.client++
+}
+
+func (a *application) beginEvent(t testing.TB) {
+	t.Helper()
+	a.mu.Lock()
+	for job, did := range a.did {
+		a.did[job] = &tally{last: did.last, inDoubt: did.inDoubt, returned: time.Now()}
+	}
+	a.mu.Unlock()
+	a.wake(t)
+	a.client = a.lastClientID(t)
+}
+
+func (a *application) endEvent(t testing.TB) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	require.NoError(t, a.eachNewLine(a.record))
+	for _, did := range a.did {
+		did.turnsAtEnd = did.turns
+	}
+}
+
+// lastClientID counts the connections that the proxy has accepted, including the one for this query.
+func (a *application) lastClientID(t testing.TB) int64 {
+	t.Helper()
+	c, err := a.dial()
 	require.NoError(t, err)
 	defer c.Close()
 	v, err := c.Do("CLIENT", "ID")
@@ -110,131 +125,103 @@ func (a *application) clients(t testing.TB) int64 {
 	return v.Int
 }
 
-// goesOn waits until each job has had some more turns.
-func (a *application) goesOn(t testing.TB, turns int) {
-	t.Helper()
-	require.NoError(t, a.read())
-	from := map[string]int{}
+func (a *application) symptoms(t testing.TB, may allowed) symptoms {
+	s := a.exits()
+	a.mu.Lock()
+	require.NoError(t, a.readErr)
 	for job := range jobs {
-		from[job] = a.job(job).turns
-	}
-	fixture.Until(t, patience, func() error {
-		if err := a.read(); err != nil {
-			return err
-		}
-		for job := range jobs {
-			if did := a.job(job); did.turns < from[job]+turns {
-				return fmt.Errorf("%s: %s has had %d more turns, want %d; errors: %s", a.name, job, did.turns-from[job], turns, briefly(did.errors))
-			}
-		}
-		return nil
-	})
-}
-
-// check looks at all that has happened since begin.
-func (a *application) check(t testing.TB, may allowed) {
-	t.Helper()
-	connected := a.clients(t) - 1 - a.client
-	require.NoError(t, a.read())
-	t.Logf("%d new connections", connected)
-	var wrong []string
-	connections := 1
-	if a.pairs {
-		connections = 2
+		a.checkJob(s, job, may)
 	}
 	for job, did := range a.did {
-		if may.closed {
-			if len(did.errors) > connections {
-				wrong = append(wrong, did.errors...)
-			}
-			continue
+		problems := slices.Concat(did.errors, did.closed)
+		if !may.reconnects && len(problems) > 0 {
+			s.add(disturbed, "%s", briefly(problems))
 		}
-		wrong = append(append(wrong, did.errors...), did.closed...)
-		for _, twice := range did.twice {
-			wrong = append(wrong, job+" was executed twice: "+twice)
-		}
-		if !may.lost {
-			for _, lost := range did.lost {
-				wrong = append(wrong, job+" was lost: "+lost)
-			}
-		}
-		if a.steps && !may.moving && did.again > 1+may.more {
-			wrong = append(wrong, fmt.Sprintf("%s began anew %d times", job, did.again))
+		if may.oneError && len(did.errors) > a.connections() {
+			s.add(disturbed, "%s: %s", job, briefly(did.errors))
 		}
 	}
-	if !may.closed && connected > 0 {
-		wrong = append(wrong, fmt.Sprintf("new connections to the proxy: %d", connected))
+	a.mu.Unlock()
+
+	// Some libraries reconnect without a report.
+	if a.ownProxy && !may.reconnects && len(s) == 0 {
+		a.client++
+		if extra := a.lastClientID(t) - a.client; extra > 0 {
+			s.add(disturbed, "%d new connections to the proxy", extra)
+		}
 	}
-	if len(wrong) > 0 {
-		t.Errorf("%s", briefly(wrong))
+	return s
+}
+
+func (a *application) checkJob(s symptoms, job string, may allowed) {
+	did, want := a.job(job), batch
+	if job == "wait" {
+		want = 1
+	}
+	if did.turns < did.turnsAtEnd+want {
+		s.add(stuck, "%s has had %d more turns, want %d; errors: %s", job, did.turns-did.turnsAtEnd, want, briefly(did.errors))
+	}
+	if may.lost {
+		return
+	}
+	for _, text := range did.lost {
+		s.add(lost, "%s: %s", job, text)
+	}
+	for _, text := range did.twice {
+		s.add(repeated, "%s: %s", job, text)
+	}
+	if may.call > 0 && did.longest > may.call {
+		s.add(late, "%s took %.1f s, limit %.1f s", job, did.longest.Seconds(), may.call.Seconds())
+	}
+	if a.steps && !may.reconnects && !may.moving && did.again > 1+may.more {
+		s.add(disturbed, "%s began again %d times", job, did.again)
 	}
 }
 
 func (a *application) job(name string) *tally {
 	if a.did[name] == nil {
-		if a.did == nil {
-			a.did = map[string]*tally{}
-		}
-		a.did[name] = &tally{}
+		a.did[name] = &tally{returned: time.Now()}
 	}
 	return a.did[name]
 }
 
-// read takes what the logs have had since.
-func (a *application) read() error {
-	for _, log := range a.logs {
-		lines, err := log.newLines()
-		if err != nil {
-			return err
-		}
-		for _, line := range lines {
-			a.hear(line)
-		}
-	}
-	return nil
-}
-
-// newLines returns the complete lines that were added since the previous call.
-func (j *journal) newLines() (lines []string, err error) {
-	f, err := os.Open(j.path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.NewSectionReader(f, j.at, 1<<62))
-	if err != nil {
-		return nil, err
-	}
-	text = text[:bytes.LastIndexByte(text, '\n')+1]
-	j.at += int64(len(text))
-	for line := range strings.Lines(string(text)) {
-		lines = append(lines, strings.TrimSpace(line))
-	}
-	return lines, nil
-}
-
-// hear takes a line of a log: the job, what has come of a turn, and more about it.
-func (a *application) hear(line string) {
+// record counts a line of output.
+func (a *application) record(line string) {
 	job, rest, _ := strings.Cut(line, " ")
 	what, more, _ := strings.Cut(rest, " ")
-	step, known := jobs[job]
+	_, known := jobs[job]
 	did := a.job(job)
 	n, err := strconv.Atoi(more)
 	switch {
-	case !known || what == "error" || what == "ok" && err != nil:
-		did.errors = append(did.errors, line)
+	case !known || what == "error" || (what == "ok" && err != nil):
+		did.errors, did.inDoubt = append(did.errors, line), true
 	case what == "ok":
-		follows := fmt.Sprintf("%d follows %d", n, did.last)
-		if step > 0 && n > did.last+step {
-			did.twice = append(did.twice, follows)
-		} else if step > 0 && n < did.last+step {
-			did.lost = append(did.lost, follows)
-		}
-		did.last = n
-		did.turns++
+		did.recordResult(job, n)
 	case what == "again":
 		did.again++
 	default:
 		did.closed = append(did.closed, line)
+		return // the call continues
 	}
+	did.longest, did.returned = max(did.longest, time.Since(did.returned)), time.Now()
+}
+
+func (did *tally) recordResult(job string, n int) {
+	step := jobs[job]
+	tooLow, tooHigh := n < did.last+step, n > did.last+step
+	if job == "pop" {
+		// Its results are the numbers of jobs, not a counter, so a gap is a loss.
+		tooLow, tooHigh = tooHigh, tooLow
+	} else if did.inDoubt {
+		tooHigh = false
+	}
+	text := fmt.Sprintf("%d follows %d", n, did.last)
+	if step > 0 && tooLow {
+		did.lost = append(did.lost, text)
+	}
+	if step > 0 && tooHigh {
+		did.twice = append(did.twice, text)
+	}
+	did.last, did.inDoubt = n, false
+	did.turns++
 }

@@ -1,10 +1,11 @@
 package clients
 
 import (
+	"context"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"syscall"
@@ -14,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
 )
@@ -23,16 +23,17 @@ import (
 type framework struct {
 	name     string
 	commands [][]string
+	run      func(e endpoint, idleFile string) func(context.Context, func(string)) // replaces commands for a Go framework
 	env      []string
 	streams  []string // the kinds of operation that must complete
-	// lossy says that Redis itself drops its messages at a switchover, so it only has to resume.
+	// lossy says that Redis itself drops its messages if a subscription ends, so it then only has to resume.
 	lossy bool
 }
 
 func bullMQ(t *testing.T, prefix string) framework {
 	return framework{
 		name: "BullMQ", commands: [][]string{{nodeWith(t, "bullmq"), testdata("frameworks/bullmq.js")}},
-		env: []string{"PREFIX=" + prefix}, streams: []string{"job", "event", "delayed", "flow", "getWorkers"},
+		env: []string{"PREFIX=" + prefix}, streams: []string{"job", "event", "delayed", "flow", "getWorkers", "idle"},
 	}
 }
 
@@ -57,20 +58,26 @@ func socketIOAdapters(t *testing.T, bed *testbed.Bed, cluster bool) []framework 
 }
 
 func celery(t *testing.T, prefix string, streams ...string) framework {
-	_, err := os.Stat("/usr/lib/python3/dist-packages/celery")
-	fixture.Needs(t, err == nil, "python3-celery")
-	app := []string{"/usr/bin/python3", testdata("frameworks/celeryapp.py")}
+	app := []string{pythonWith(t, "celery"), testdata("frameworks/celeryapp.py")}
 	return framework{
-		name: "Celery", commands: [][]string{slices.Concat(app, []string{"worker"}), slices.Concat(app, streams)},
+		name: "Celery", commands: [][]string{append(app, "worker", "celery"), append(app, "worker", "idle"), append(app, streams...)},
 		env: []string{"PREFIX=" + prefix}, streams: streams,
+	}
+}
+
+func rq(t *testing.T) framework {
+	app := []string{pythonWith(t, "rq"), testdata("frameworks/rqapp.py")}
+	return framework{
+		name: "RQ", commands: [][]string{append(app, "worker", "job"), append(app, "worker", "idle"), append(app, "producer")},
+		streams: []string{"job", "idle"},
 	}
 }
 
 func sidekiq(t *testing.T, namespace string) framework {
 	app := testdata("frameworks/sidekiqapp.rb")
 	return framework{
-		name: "Sidekiq", commands: [][]string{{program(t, "sidekiq"), "-r", app, "-q", "default", "-q", "low"}, {program(t, "ruby"), app}},
-		env: []string{"PREFIX=" + namespace}, streams: []string{"job", "second-queue", "ProcessSet"},
+		name: "Sidekiq", commands: [][]string{{program(t, "sidekiq"), "-r", app, "-q", "default", "-q", "low"}, {program(t, "sidekiq"), "-r", app, "-q", "idle"}, {program(t, "ruby"), app}},
+		env: []string{"PREFIX=" + namespace}, streams: []string{"job", "second-queue", "ProcessSet", "idle"},
 	}
 }
 
@@ -86,17 +93,25 @@ func (f framework) named(name string) framework {
 	return f
 }
 
-func startFrameworks(t testing.TB, bed *testbed.Bed, proxy string, frameworks ...framework) (all []*workload) {
+func startFrameworks(t *testing.T, bed *testbed.Bed, proxy string, frameworks ...framework) (all []*workload) {
 	t.Helper()
 	for _, f := range frameworks {
-		w := &workload{framework: f, started: position{}, done: map[operation]bool{}}
-		for i, command := range f.commands {
-			p := start(t, bed, fmt.Sprint(f.name, "-", i+1), slices.Concat([]string{"env", "PROXY=" + proxy}, f.env, command)...)
-			w.processes, w.logs = append(w.processes, p), append(w.logs, &journal{path: p.Log})
-		}
-		all = append(all, w)
+		all = append(all, f.start(t, bed, f.name, endpoint{proxy: proxy}))
 	}
 	return all
+}
+
+// start runs the framework under a name that is unique in the bed.
+func (f framework) start(t *testing.T, bed *testbed.Bed, name string, e endpoint) *workload {
+	t.Helper()
+	w := &workload{framework: f, idleFile: filepath.Join(bed.Dir, name+".idle"), started: position{}, done: map[operation]int{}, failed: map[operation]bool{}}
+	if f.run != nil {
+		w.runWithin(t, bed, name, f.run(e, w.idleFile))
+	}
+	for i, command := range f.commands {
+		w.runProgram(t, bed, fmt.Sprint(name, "-", i+1), slices.Concat(e.env(), []string{"IDLE=" + w.idleFile}, f.env, command))
+	}
+	return w
 }
 
 // switchOverAndCrash checks that the frameworks do not notice a switchover and resume after each crash.
@@ -124,32 +139,6 @@ func switchOverAndCrash(t *testing.T, r *report, all []*workload, switchOver fun
 	}
 }
 
-// With their default settings, the frameworks share one proxy. A coordinated switchover loses and
-// repeats nothing and causes no error. After a crash, all work resumes without a restart.
-//
-// Rule: P-44, P-46, P-48, P-61.
-func TestFrameworksInMasterMode(t *testing.T) {
-	tier.Nightly(t)
-	t.Parallel()
-	bed, r := reportingBed(t)
-	frameworks := append(socketIOAdapters(t, bed, false), bullMQ(t, ""), celery(t, "", "task", "result", "requeue", "chord"), sidekiq(t, ""))
-	// A busy machine must not cause a failover, but a refused connection does so immediately.
-	c := fixture.Cluster(r.on(t), bed, testbed.ClusterOptions{DownAfter: 10 * time.Second, FailoverTimeout: 30 * time.Second,
-		Lines: []string{"#gosentinel refused-after mm 100"}})
-	proxy := net.JoinHostPort("127.0.0.1", strconv.Itoa(bed.Port()))
-	fixture.Proxy(r.on(t), bed, "proxy", proxy, c.Name, c.Sentinels, "--hold", "60000")
-
-	switchOverAndCrash(t, r, startFrameworks(r.on(t), bed, proxy, frameworks...), func(t testing.TB) {
-		byHand(t, c, must(c.Master()), "COORDINATED", "TIMEOUT", "20000")
-		require.NoError(t, c.Settle(patience))
-	}, func(t testing.TB) {
-		old := must(c.Master())
-		old.Kill()
-		_, err := c.Agree(old, patience)
-		require.NoError(t, err)
-	})
-}
-
 // In cluster mode the job queues need a hash tag, and report CROSSSLOT without one. With it they
 // behave as in master mode while each shard in turn has a switchover, and then a crash.
 //
@@ -173,7 +162,7 @@ func TestFrameworksInClusterMode(t *testing.T) {
 	proxy := net.JoinHostPort("127.0.0.1", strconv.Itoa(bed.Port()))
 	fixture.ProxyWith(r.on(t), bed, "proxy", proxy, "--cluster", c.Nodes[0].Addr(), "--hold", "60000")
 
-	for _, w := range startFrameworks(r.on(t), bed, proxy, unsupported...) {
+	for _, w := range startFrameworks(t, bed, proxy, unsupported...) {
 		r.run(t, "CROSSSLOT/"+w.name, func(t testing.TB) { w.failsWith(t, "hash to the same slot") })
 	}
 	var crashes []func(testing.TB)
@@ -183,7 +172,7 @@ func TestFrameworksInClusterMode(t *testing.T) {
 			fixture.Until(t, patience, c.Shard(shard)[0].IsMaster)
 		})
 	}
-	switchOverAndCrash(t, r, startFrameworks(r.on(t), bed, proxy, frameworks...), func(t testing.TB) {
+	switchOverAndCrash(t, r, startFrameworks(t, bed, proxy, frameworks...), func(t testing.TB) {
 		for shard := range c.Shards() {
 			require.NoError(t, testbed.TakeOver(c.Shard(shard)[1].Redis, c.Shard(shard)[0].Redis, patience))
 		}
@@ -205,7 +194,7 @@ func TestFrameworksWhileReplicasStall(t *testing.T) {
 	fixture.Proxy(r.on(t), bed, "proxy", proxy, c.Name, c.Sentinels, "--hold", hold.String())
 	patientSidekiq := sidekiq(t, "")
 	patientSidekiq.env = append(patientSidekiq.env, "NETWORK_TIMEOUT=60")
-	all := startFrameworks(r.on(t), bed, proxy, bullMQ(t, ""), patientSidekiq, celery(t, "", "task", "result"))
+	all := startFrameworks(t, bed, proxy, bullMQ(t, ""), patientSidekiq, celery(t, "", "task", "result"))
 	stall := func(length time.Duration) {
 		for _, replica := range c.Redis[1:] {
 			replica.Signal(syscall.SIGSTOP)
@@ -222,32 +211,12 @@ func TestFrameworksWhileReplicasStall(t *testing.T) {
 	stall(5 * time.Second)
 	check("short stall", (*workload).completesAll)
 	stall(3 * hold)
-	worker := all[2].processes[0]
 	time.Sleep(hold) // a worker that has got an error shuts down slowly
-	if !worker.Running() {
-		t.Log("the Celery worker has exited")
-		require.NoError(t, worker.Start())
+	for _, worker := range all[2].processes[:2] {
+		if !worker.Running() {
+			t.Log("a Celery worker has exited")
+			require.NoError(t, worker.Start())
+		}
 	}
 	check("long stall", (*workload).resumes)
-}
-
-// The frameworks have only the options that the client guide lists.
-//
-// Rule: M-20.
-func TestFrameworksWithTheURLFromInit(t *testing.T) {
-	tier.Nightly(t)
-	t.Parallel()
-	bed, r := reportingBed(t)
-	h := site.Start(r.on(t), bed, site.Options{}).Hosts[0]
-	frameworks := append(socketIOAdapters(t, bed, false), bullMQ(t, ""), celery(t, "", "task", "result", "requeue", "chord"), sidekiq(t, ""))
-	for k, f := range frameworks {
-		url := "rediss://app:" + h.Password("app") + "@" + h.ProxyAddr
-		if f.name == "Celery" {
-			url += "/0?ssl_cert_reqs=required"
-		}
-		frameworks[k].env = append(f.env, "URL="+url, "SSL_CERT_FILE="+h.Path("ca.crt"), "NODE_EXTRA_CA_CERTS="+h.Path("ca.crt"))
-	}
-	for _, w := range startFrameworks(r.on(t), bed, h.ProxyAddr, frameworks...) {
-		r.run(t, w.name, w.completesAll)
-	}
 }

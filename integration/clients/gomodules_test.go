@@ -9,24 +9,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/testkit/testbed"
 )
 
-// target is what a client is told.
-type target struct {
-	name      string   // of the master
-	sentinels []string // addresses
-}
-
 // within runs a client in this process until the test ends, with a log like
-// that of a program, whose path it returns.
-func within(t *testing.T, bed *testbed.Bed, name string, run func(ctx context.Context, say func(string))) string {
+// that of a program, whose path it returns. stop ends it earlier.
+func within(t *testing.T, bed *testbed.Bed, name string, run func(ctx context.Context, say func(string))) (path string, stop func()) {
 	t.Helper()
-	path := filepath.Join(bed.Dir, name+".log")
+	path = filepath.Join(bed.Dir, name+".log")
 	log, err := os.Create(path)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -36,12 +28,8 @@ func within(t *testing.T, bed *testbed.Bed, name string, run func(ctx context.Co
 		cancel()
 		wg.Wait()
 		require.NoError(t, log.Close())
-		if t.Failed() {
-			text, _ := os.ReadFile(path)
-			t.Logf("\n%s", text[max(0, len(text)-3000):])
-		}
 	})
-	return path
+	return path, cancel
 }
 
 // write calls add with 1, 2, 3..., each as often as it takes, and says what
@@ -65,28 +53,4 @@ func write(ctx context.Context, add func(ctx context.Context, n int) error, say 
 		case <-pace.C:
 		}
 	}
-}
-
-func goRedis(ctx context.Context, to target, say func(string)) {
-	c := redis.NewFailoverClient(&redis.FailoverOptions{
-		MasterName:    to.name,
-		SentinelAddrs: to.sentinels,
-	})
-	defer c.Close()
-	write(ctx, func(ctx context.Context, n int) error { return c.SAdd(ctx, key, n).Err() }, say)
-}
-
-func rueidisLoad(ctx context.Context, to target, say func(string)) {
-	c, err := rueidis.NewClient(rueidis.ClientOption{
-		InitAddress: to.sentinels,
-		Sentinel:    rueidis.SentinelOption{MasterSet: to.name},
-	})
-	if err != nil {
-		say(fmt.Sprint("error: ", err))
-		return
-	}
-	defer c.Close()
-	write(ctx, func(ctx context.Context, n int) error {
-		return c.Do(ctx, c.B().Sadd().Key(key).Member(fmt.Sprint(n)).Build()).Error()
-	}, say)
 }

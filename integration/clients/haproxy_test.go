@@ -36,11 +36,12 @@ func TestHAProxy(t *testing.T) {
 		env = append(env, fmt.Sprintf("REDIS%d=%s", i+1, r.Addr()))
 	}
 	proxy := start(t, bed, "haproxy", append(env, haproxy, "-db", "-f", testdata("haproxy.cfg"))...)
-	l := &load{log: within(t, bed, "client", func(ctx context.Context, say func(string)) {
+	log, _ := within(t, bed, "client", func(ctx context.Context, say func(string)) {
 		client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:" + port, Password: password, PoolSize: 1})
 		defer client.Close()
 		write(ctx, func(ctx context.Context, n int) error { return client.SAdd(ctx, key, n).Err() }, say)
-	})}
+	})
+	l := &load{log: log}
 
 	// A check every 3 s: two that succeed make a node good, three that fail
 	// make it bad.

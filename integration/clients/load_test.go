@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -137,26 +136,4 @@ func (l *load) kept(t *testing.T, master *testbed.Redis) {
 			"%d was acknowledged and is lost; at risk were %v", n, l.atRisk)
 	}
 	t.Logf("%d writes acknowledged, %d of those at risk %v were lost", len(all), len(lost), l.atRisk)
-}
-
-// errNoListener says that no client listens to a Sentinel.
-var errNoListener = errors.New("no client has subscribed to a Sentinel")
-
-// ownSubscription is that of the test, which records all events.
-const ownSubscription = " sub=0 psub=1 "
-
-// listens reports by nil that a client has subscribed to a Sentinel.
-func listens(c *testbed.Cluster) error {
-	for _, s := range c.Sentinels {
-		v, err := s.Do("CLIENT", "LIST", "TYPE", "pubsub")
-		if err != nil {
-			return err
-		}
-		for line := range strings.Lines(v.Str) {
-			if !strings.Contains(line, ownSubscription) {
-				return nil
-			}
-		}
-	}
-	return errNoListener
 }

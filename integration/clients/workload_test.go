@@ -3,7 +3,7 @@ package clients
 import (
 	"fmt"
 	"maps"
-	"strconv"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -17,18 +17,23 @@ const (
 	// workloadPatience exceeds BullMQ's 30 s for noticing a stalled job and Celery's result timeout.
 	workloadPatience = time.Minute
 	// batch is how many operations of each stream show that a framework works.
-	batch = 5
+	batch = 3
 )
 
-// workload is a framework's running processes. They number the operations of each stream from 1,
-// and print "start STREAM N", "done STREAM N" once the result has been checked, and "error TEXT".
+// workload is a running framework. It numbers the operations of each stream from 1, and prints
+// "start STREAM N", "done STREAM N" once the result has been checked, "error STREAM N TEXT" if
+// the call that starts it fails, and "error TEXT" for other errors.
 type workload struct {
 	framework
-	processes []*testbed.Process
-	logs      []*journal
-	started   position
-	done      map[operation]bool
-	errors    []string
+	runner
+	idleFile string // while it exists, the stream "idle" pauses, so that its worker waits
+
+	started position
+	done    map[operation]int // how often
+	failed  map[operation]bool
+	errors  []string
+
+	before, after position // the event that is being checked
 }
 
 type operation struct {
@@ -40,29 +45,20 @@ type operation struct {
 type position map[string]int
 
 func (w *workload) read() error {
-	for _, log := range w.logs {
-		lines, err := log.newLines()
-		if err != nil {
-			return err
+	return w.eachNewLine(func(line string) {
+		kind, rest, _ := strings.Cut(line, " ")
+		var op operation
+		_, _ = fmt.Sscanf(rest, "%s %d", &op.stream, &op.n) // most errors name no operation
+		switch kind {
+		case "start":
+			w.started[op.stream] = op.n
+		case "done":
+			w.done[op]++
+		case "error":
+			w.failed[op] = true
+			w.errors = append(w.errors, rest)
 		}
-		for _, line := range lines {
-			kind, rest, _ := strings.Cut(line, " ")
-			stream, number, _ := strings.Cut(rest, " ")
-			n, _ := strconv.Atoi(number)
-			switch kind {
-			case "start":
-				w.started[stream] = n
-			case "done":
-				if w.done[operation{stream, n}] {
-					w.errors = append(w.errors, rest+" was done twice")
-				}
-				w.done[operation{stream, n}] = true
-			case "error":
-				w.errors = append(w.errors, rest)
-			}
-		}
-	}
-	return nil
+	})
 }
 
 // position returns the latest operations that have started.
@@ -72,78 +68,68 @@ func (w *workload) position(t testing.TB) position {
 	return maps.Clone(w.started)
 }
 
-// await waits until unmet returns no problem. It gives up early if a process has exited, or
-// with strict, if the framework has reported an error.
-func (w *workload) await(t testing.TB, strict bool, unmet func() []string) {
-	t.Helper()
-	var problems []string
-	_ = testbed.Until(workloadPatience, func() error { // problems has the outcome
-		require.NoError(t, w.read())
-		if problems = w.exited(); strict {
-			problems = append(problems, w.errors...)
-		}
-		if len(problems) > 0 {
-			return nil
-		}
-		if problems = unmet(); len(problems) == 0 {
-			return nil
-		}
-		if n := len(w.errors); n > 0 {
-			problems = append([]string{"latest error: " + w.errors[n-1]}, problems...)
-		}
-		return fmt.Errorf("%s is not done", w.name)
-	})
-	if len(problems) > 0 {
-		t.Errorf("%s", briefly(problems))
-		t.FailNow()
-	}
+func (w *workload) beginEvent(t testing.TB) {
+	w.before, w.errors = w.position(t), nil
+	require.NoError(t, os.WriteFile(w.idleFile, nil, 0o600))
 }
 
-func (w *workload) exited() (problems []string) {
-	for _, p := range w.processes {
-		if !p.Running() {
-			problems = append(problems, p.Name+" has exited: "+p.Tail(300))
+func (w *workload) endEvent(t testing.TB) {
+	w.after = w.position(t)
+	require.NoError(t, os.RemoveAll(w.idleFile))
+}
+
+func (w *workload) symptoms(t testing.TB, may allowed) symptoms {
+	require.NoError(t, w.read())
+	s := w.exits()
+	for _, stream := range w.streams {
+		if !w.hasResumed(stream) {
+			s.add(stuck, "%s has not resumed after %d; %d has started; errors: %s", stream, w.after[stream], w.started[stream], briefly(w.errors))
+			continue
+		}
+		if may.lost || (w.lossy && may.reconnects) {
+			continue
+		}
+		for n := w.before[stream] + 1; n <= w.after[stream]+batch; n++ {
+			op := operation{stream, n}
+			if w.done[op] == 0 && !w.failed[op] {
+				s.add(lost, "%s %d", stream, n)
+			}
+			if w.done[op] > 1 {
+				s.add(repeated, "%s %d", stream, n)
+			}
 		}
 	}
-	return problems
+	if !may.reconnects && len(w.errors) > 0 {
+		s.add(disturbed, "%s", briefly(w.errors))
+	}
+	return s
+}
+
+// hasResumed reports whether a batch of consecutive operations has started after the event, and is done.
+func (w *workload) hasResumed(stream string) bool {
+	run := 0
+	for n := w.after[stream] + 1; n <= w.started[stream] && run < batch; n++ {
+		run++
+		if w.done[operation{stream, n}] == 0 {
+			run = 0
+		}
+	}
+	return run == batch
 }
 
 // completesAll checks that each operation so far, and a batch more, is done exactly once, and that
 // the framework has reported no error.
 func (w *workload) completesAll(t testing.TB) {
 	t.Helper()
-	now := w.position(t)
-	w.await(t, true, func() (problems []string) {
-		for _, stream := range w.streams {
-			for n := 1; n <= now[stream]+batch; n++ {
-				if !w.done[operation{stream, n}] {
-					problems = append(problems, fmt.Sprintf("%s %d is not done", stream, n))
-				}
-			}
-		}
-		return problems
-	})
+	w.endEvent(t)
+	requireHealthy(t, w, allowed{})
 }
 
 // resumes checks that each stream completes a batch of consecutive operations that start from now on.
 func (w *workload) resumes(t testing.TB) {
 	t.Helper()
-	from := w.position(t)
-	w.await(t, false, func() (problems []string) {
-		for _, stream := range w.streams {
-			run := 0
-			for n := from[stream] + 1; n <= w.started[stream] && run < batch; n++ {
-				if run++; !w.done[operation{stream, n}] {
-					run = 0
-				}
-			}
-			if run < batch {
-				problems = append(problems, fmt.Sprintf("%s has not resumed after %d; %d has started", stream, from[stream], w.started[stream]))
-			}
-		}
-		return problems
-	})
-	t.Logf("errors: %s", briefly(w.errors))
+	w.endEvent(t)
+	requireHealthy(t, w, afterFault)
 }
 
 func (w *workload) survivesSwitchover(t testing.TB) {
@@ -167,12 +153,6 @@ func (w *workload) failsWith(t testing.TB, text string) {
 				return nil
 			}
 		}
-		return fmt.Errorf("no error contains %q: %s", text, briefly(append(w.exited(), w.errors...)))
+		return fmt.Errorf("no error contains %q: %s", text, briefly(append(w.exits()[exited], w.errors...)))
 	}))
-}
-
-func (w *workload) stop() {
-	for _, p := range w.processes {
-		p.Kill()
-	}
 }

@@ -1,10 +1,8 @@
-// Does what applications do through one address, with a client for each job.
-// Usage: ioredis.js HOST PORT PREFIX, which all keys begin with. It says `JOB ok NUMBER`
-// for each turn of a job, `JOB error TEXT` for each that ioredis gives up, and
-// `JOB closed` for a connection that has ended.
+// Runs the jobs of application_test.go with ioredis, with a client for each.
 const { Redis } = require("ioredis");
+const { url, sentinels, name } = require("../endpoint");
 
-const [host, port, prefix] = process.argv.slice(2);
+const prefix = process.env.PREFIX;
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
 // results are the replies of a pipeline or transaction without an error.
@@ -42,6 +40,7 @@ const jobs = {
   },
   push: async (redis, last) => (await redis.rpush(prefix + "jobs", last + 1)) && last + 1,
   pop: async (redis) => (await redis.blpop(prefix + "jobs", 0))[1],
+  wait: (redis) => redis.blpop(prefix + "idle", 6).then(() => 0),
   publish: async (redis, last) => {
     await redis.publish(prefix + "news", last + 1);
     return last + 1;
@@ -49,7 +48,7 @@ const jobs = {
 };
 
 function connect(job) {
-  const redis = new Redis(Number(port), host);
+  const redis = new Redis(url || { sentinels, name });
   redis.on("close", () => console.log(`${job} closed`));
   redis.on("error", (e) => console.log(`${job} closed ${e.message}`));
   return redis;
@@ -58,7 +57,7 @@ function connect(job) {
 async function repeat(job, turn) {
   const redis = connect(job);
   redis.defineCommand("bump", { numberOfKeys: 1, lua: "return redis.call('INCR', KEYS[1])" });
-  for (let last = 0; ; await pause(20)) {
+  for (let last = 0; ; await pause(job === "pop" ? 0 : 400)) {
     try {
       last = Number(await turn(redis, last));
       console.log(`${job} ok ${last}`);

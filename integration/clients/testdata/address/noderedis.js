@@ -1,10 +1,8 @@
-// Does what applications do through one address, with a client for each job.
-// Usage: noderedis.js HOST PORT PREFIX, which all keys begin with. It says `JOB ok NUMBER`
-// for each turn of a job, `JOB error TEXT` for each that node-redis gives up, and
-// `JOB closed` for a connection that has ended.
-const { createClient, defineScript, WatchError } = require("redis");
+// Runs the jobs of application_test.go with node-redis, with a client for each.
+const { createClient, createSentinel, defineScript, WatchError } = require("redis");
+const { url, sentinels, name } = require("../endpoint");
 
-const [host, port, prefix] = process.argv.slice(2);
+const prefix = process.env.PREFIX;
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
 const bump = defineScript({
@@ -44,6 +42,7 @@ const jobs = {
   },
   push: async (redis, last) => (await redis.rPush(prefix + "jobs", String(last + 1))) && last + 1,
   pop: async (redis) => (await redis.blPop(prefix + "jobs", 0)).element,
+  wait: (redis) => redis.blPop(prefix + "idle", 6).then(() => 0),
   publish: async (redis, last) => {
     await redis.publish(prefix + "news", String(last + 1));
     return last + 1;
@@ -51,7 +50,7 @@ const jobs = {
 };
 
 async function connect(job) {
-  const redis = createClient({ socket: { host, port: Number(port) }, scripts: { bump } });
+  const redis = url ? createClient({ url, scripts: { bump } }) : createSentinel({ name, sentinelRootNodes: sentinels, scripts: { bump } });
   redis.on("error", (e) => console.log(`${job} closed ${e.message}`));
   await redis.connect();
   return redis;
@@ -59,9 +58,10 @@ async function connect(job) {
 
 async function repeat(job, turn) {
   const redis = await connect(job);
-  for (let last = 0; ; await pause(20)) {
+  for (let last = 0; ; await pause(job === "pop" ? 0 : 400)) {
     try {
-      last = Number(await turn(redis, last));
+      // A Sentinel client has WATCH only on a reserved connection.
+      last = Number(await (job === "watch" && !url ? redis.use(turn) : turn(redis, last)));
       console.log(`${job} ok ${last}`);
     } catch (e) {
       console.log(`${job} error ${e.message || e.constructor.name}`);

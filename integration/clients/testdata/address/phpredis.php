@@ -1,10 +1,7 @@
 <?php
-// Does what applications do through one address, one JOB after the other and again.
-// Usage: phpredis.php HOST PORT PREFIX JOB..., where all keys begin with PREFIX. It says
-// `JOB ok NUMBER` for each turn of a job, `JOB error TEXT` for each that phpredis gives up,
-// and `JOB again` for a transaction of which nothing was executed.
+// Runs the job of application_test.go that its argument names, with phpredis.
 
-[, $host, $port, $prefix] = $argv;
+$prefix = getenv('PREFIX');
 
 // phpredis 5.3 connects again when its connection ends between a request and the answer,
 // and waits there for the answer, at a server too: by itself for a minute.
@@ -72,6 +69,7 @@ $jobs = [
         return $last + 1;
     },
     'pop' => fn (Redis $redis) => replied($redis, $redis->blPop("{$prefix}jobs", 0))[1],
+    'wait' => fn (Redis $redis) => (bool) replied($redis, $redis->blPop("{$prefix}idle", 6)),
     'publish' => function (Redis $redis, int $last) use ($prefix) {
         replied($redis, $redis->publish("{$prefix}news", $last + 1));
         return $last + 1;
@@ -81,21 +79,44 @@ $jobs = [
     }),
 ];
 
-$clients = $last = [];
-for (;; usleep(20000)) {
-    foreach (array_slice($argv, 4) as $job) {
-        try {
-            if (!isset($clients[$job])) {
-                $clients[$job] = new Redis();
-                $clients[$job]->connect($host, (int) $port);
-            }
-            $last[$job] = (int) $jobs[$job]($clients[$job], $last[$job] ?? 0);
-            echo "$job ok $last[$job]\n";
-        } catch (Again) {
-            echo "$job again\n";
-        } catch (RedisException $e) {
-            echo "$job error {$e->getMessage()}\n";
-            unset($clients[$job]); // one that was closed within MULTI never connects again
+// connect connects to the proxy, or to the master that the first available Sentinel names.
+function connect(): Redis
+{
+    $redis = new Redis();
+    if (getenv('URL')) {
+        $url = parse_url(getenv('URL'));
+        $redis->connect(($url['scheme'] === 'rediss' ? 'tls://' : '') . $url['host'], $url['port']);
+        if (isset($url['user'])) {
+            $redis->auth([$url['user'], $url['pass']]);
         }
+        return $redis;
+    }
+    foreach (explode(',', getenv('SENTINELS')) as $address) {
+        [$host, $port] = explode(':', $address);
+        try {
+            $sentinel = version_compare(phpversion('redis'), '6', '<')
+                ? new RedisSentinel($host, (int) $port)
+                : new RedisSentinel(['host' => $host, 'port' => (int) $port]);
+            [$host, $port] = $sentinel->getMasterAddrByName('mymaster');
+        } catch (RedisException) {
+            continue;
+        }
+        $redis->connect($host, (int) $port);
+        return $redis;
+    }
+    throw new RedisException('no Sentinel is available');
+}
+
+$job = $argv[1];
+for ($redis = null, $last = 0;; usleep($job === 'pop' && $redis ? 0 : 400000)) {
+    try {
+        $redis ??= connect();
+        $last = (int) $jobs[$job]($redis, $last);
+        echo "$job ok $last\n";
+    } catch (Again) {
+        echo "$job again\n";
+    } catch (RedisException $e) {
+        echo "$job error {$e->getMessage()}\n";
+        $redis = null; // one that was closed within MULTI never connects again
     }
 }

@@ -1,16 +1,13 @@
-"""Does what applications do through one address, each job in a thread of its own.
+"""Runs the jobs of application_test.go with redis-py, each in its own thread."""
 
-Usage: redispy.py HOST PORT PREFIX, which all keys begin with. It says `JOB ok NUMBER`
-for each turn of a job, and `JOB error TEXT` for each that redis-py gives up.
-"""
-
+import os
 import sys
 import threading
 import time
 
-import redis
+import redis.sentinel
 
-host, port, prefix = sys.argv[1:]
+prefix = os.environ["PREFIX"]
 
 
 def say(line):
@@ -18,7 +15,10 @@ def say(line):
 
 
 def client():
-    return redis.Redis(host=host, port=int(port))
+    if os.environ["URL"]:
+        return redis.from_url(os.environ["URL"])
+    sentinels = [address.split(":") for address in os.environ["SENTINELS"].split(",")]
+    return redis.sentinel.Sentinel(sentinels).master_for("mymaster")
 
 
 def repeat(job, turn):
@@ -27,9 +27,11 @@ def repeat(job, turn):
         try:
             last = int(turn(last))
             say(f"{job} ok {last}")
+            if job == "pop":
+                continue
         except redis.RedisError as e:
             say(f"{job} error {e!r}")
-        time.sleep(0.02)
+        time.sleep(0.4)
 
 
 def key(name):
@@ -102,6 +104,11 @@ def pop():
     return lambda _: r.blpop(key("jobs"), 0)[1]
 
 
+def wait():
+    r = client()
+    return lambda _: bool(r.blpop(key("idle"), 6))
+
+
 def publish():
     r = client()
 
@@ -126,5 +133,5 @@ def listen():
 
 
 sys.stdout.reconfigure(line_buffering=True)
-for job in write, multi, watch, script, pipeline, push, pop, publish, listen:
+for job in write, multi, watch, script, pipeline, push, pop, wait, publish, listen:
     threading.Thread(target=repeat, args=(job.__name__, job())).start()

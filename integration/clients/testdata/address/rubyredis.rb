@@ -1,12 +1,11 @@
-# Does what applications do through one address, each job in a thread of its own.
-# Usage: rubyredis.rb HOST PORT PREFIX, which all keys begin with. It says `JOB ok NUMBER`
-# for each turn of a job, and `JOB error TEXT` for each that redis-rb gives up.
+# Runs the jobs of application_test.go with redis-rb, each in its own thread.
 
 require "digest"
 require "redis"
+require_relative "../endpoint"
 
 $stdout.sync = true
-HOST, PORT, PREFIX = ARGV
+PREFIX = ENV.fetch("PREFIX")
 
 def key(name)
   PREFIX + name
@@ -49,6 +48,7 @@ JOBS = {
   pipeline: ->(redis, _) { redis.pipelined { |p| 16.times { p.incr(key("hurried")) } }.last },
   push: ->(redis, last) { redis.rpush(key("jobs"), last + 1) && last + 1 },
   pop: ->(redis, _) { redis.blpop(key("jobs"), timeout: 0)[1] },
+  wait: ->(redis, _) { redis.blpop(key("idle"), timeout: 6) ? 1 : 0 },
   publish: ->(redis, last) { redis.publish(key("news"), last + 1) && last + 1 },
   listen: lambda do |redis, _|
     redis.subscribe(key("news")) { |on| on.message { |_, n| say("listen ok #{n}") } }
@@ -57,15 +57,15 @@ JOBS = {
 
 JOBS.map do |job, turn|
   Thread.new do
-    redis = Redis.new(host: HOST, port: Integer(PORT))
+    redis = Redis.new(endpoint)
     last = 0
     loop do
       last = Integer(turn.call(redis, last))
       say("#{job} ok #{last}")
-      sleep 0.02
+      sleep 0.4 unless job == :pop
     rescue Redis::BaseError, SystemCallError => e
       say("#{job} error #{e.class}: #{e.message}")
-      sleep 0.02
+      sleep 0.4
     end
   end
 end.each(&:join)

@@ -1,7 +1,7 @@
-"""Runs a Celery worker or producer with the proxy at $PROXY as broker and result backend.
+"""Runs a Celery worker or producer with Redis as broker and result backend.
 
-Usage: celeryapp.py worker | celeryapp.py STREAM...
-$PREFIX, if set, is the broker's global_keyprefix. frameworks_test.go reads the output.
+Usage: celeryapp.py worker QUEUE | celeryapp.py STREAM...
+$PREFIX, if set, is the broker's global_keyprefix. workload_test.go reads the output.
 """
 import gc
 import itertools
@@ -16,8 +16,13 @@ from celery.exceptions import Reject
 # redis-py 4.3 deadlocks if it finalizes a lost subscription while it holds its pool's lock.
 gc.disable()
 
-url = os.environ.get("URL") or "redis://" + os.environ["PROXY"]
+url = os.environ["URL"]
+if url.startswith("rediss:"):
+    url += "?ssl_cert_reqs=required"
+url = url or ";".join(f"sentinel://{address}/{os.environ['DB']}" for address in os.environ["SENTINELS"].split(","))
 app = Celery("celeryapp", broker=url, backend=url)
+if not os.environ["URL"]:
+    app.conf.broker_transport_options = app.conf.result_backend_transport_options = {"master_name": "mymaster"}
 if os.environ.get("PREFIX"):
     app.conf.broker_transport_options = {"global_keyprefix": os.environ["PREFIX"]}
 
@@ -76,6 +81,7 @@ def result(n):
 
 streams = {
     "task": lambda n: finish.apply_async(("task", n), ignore_result=True),
+    "idle": lambda n: finish.apply_async(("idle", n), queue="idle", ignore_result=True),
     "result": result,
     "requeue": lambda n: requeue_once.apply_async((n,), ignore_result=True),
     "chord": lambda n: chord([double.s(n), double.s(2 * n)])(finish_chord.s(n)),
@@ -84,19 +90,23 @@ streams = {
 
 def produce(names):
     """Runs the streams in turn, so that waiting for each result keeps the worker's backlog short."""
-    for n in itertools.count(1):
+    numbers = {stream: itertools.count(1) for stream in names}
+    while True:
         for stream in names:
+            if stream == "idle" and os.path.exists(os.environ["IDLE"]):
+                continue
+            n = next(numbers[stream])
             say("start", stream, n)
             try:
                 streams[stream](n)
             except Exception as e:
                 say("error", stream, n, repr(e))
-        time.sleep(0.1)
+        time.sleep(0.8)
 
 
 if sys.argv[1] == "worker":
     # After a reconnection, the default prefork pool can stop reading its child's results.
-    app.worker_main(["--quiet", "worker", "--pool=solo"])
+    app.worker_main(["--quiet", "worker", "--pool=solo", "--queues", sys.argv[2], "--hostname", sys.argv[2] + "@test"])
 else:
     log_errors()
     produce(sys.argv[1:])

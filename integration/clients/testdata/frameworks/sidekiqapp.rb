@@ -1,7 +1,8 @@
-# A Sidekiq application on the proxy at $PROXY. `sidekiq -r` runs it as a worker, and `ruby` as
-# a producer. $PREFIX, if set, is the namespace. frameworks_test.go reads the output.
+# A Sidekiq application. `sidekiq -r` runs it as a worker, and `ruby` as
+# a producer. $PREFIX, if set, is the namespace. workload_test.go reads the output.
 require "sidekiq"
 require "sidekiq/api"
+require_relative "../endpoint"
 
 $stdout.sync = true
 def say(line) = $stdout.write("#{line.tr("\n", " ")}\n")
@@ -10,7 +11,7 @@ Redis.silence_deprecations = true
 Sidekiq.logger.level = Logger::WARN
 Sidekiq.logger.formatter = proc { |_, _, _, text| "error #{text.to_s.tr("\n", " ")}\n" }
 
-options = {url: ENV["URL"] || "redis://#{ENV.fetch("PROXY")}"}
+options = endpoint
 options[:namespace] = ENV["PREFIX"] unless ENV["PREFIX"].to_s.empty?
 options[:network_timeout] = ENV["NETWORK_TIMEOUT"].to_i if ENV["NETWORK_TIMEOUT"]
 Sidekiq.redis = options
@@ -24,6 +25,7 @@ end
 def repeat(stream, interval)
   Thread.new do
     1.step do |n|
+      sleep interval while stream == "idle" && File.exist?(ENV["IDLE"])
       say "start #{stream} #{n}"
       begin
         yield n
@@ -36,14 +38,15 @@ def repeat(stream, interval)
 end
 
 unless Sidekiq.server?
-  # The worker's heartbeat registers it. The test has the deadline.
-  sleep 0.1 while Sidekiq::ProcessSet.new(false).size.zero?
+  # A worker's heartbeat registers it. The test has the deadline.
+  sleep 0.1 while Sidekiq::ProcessSet.new(false).size < 2
   [
-    repeat("job", 0.05) { |n| Finish.perform_async("job", n) },
-    repeat("second-queue", 0.1) { |n| Finish.set(queue: "low").perform_async("second-queue", n) },
-    repeat("ProcessSet", 0.2) do |n|
+    repeat("job", 0.4) { |n| Finish.perform_async("job", n) },
+    repeat("second-queue", 0.4) { |n| Finish.set(queue: "low").perform_async("second-queue", n) },
+    repeat("idle", 0.4) { |n| Finish.set(queue: "idle").perform_async("idle", n) },
+    repeat("ProcessSet", 0.8) do |n|
       queues = Sidekiq::ProcessSet.new(false).map { |process| process["queues"] }
-      raise "the workers' queues are #{queues}" unless queues == [%w[default low]]
+      raise "the workers' queues are #{queues}" unless queues.sort == [%w[default low], %w[idle]]
       say "done ProcessSet #{n}"
     end
   ].each(&:join)

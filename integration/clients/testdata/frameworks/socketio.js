@@ -1,5 +1,5 @@
 // Runs two socket.io servers on the ports in $PORTS, joined by the Redis adapter through the
-// proxy at $PROXY, with one client each. ADAPTER=sharded selects the sharded adapter on
+// proxy at $URL, with one client each. ADAPTER=sharded selects the sharded adapter on
 // node-redis instead of the default one on ioredis.
 const assert = require("node:assert");
 const { createServer } = require("node:http");
@@ -14,7 +14,7 @@ const sharded = process.env.ADAPTER === "sharded";
 process.on("unhandledRejection", error);
 
 async function connect() {
-  const url = process.env.URL || `redis://${process.env.PROXY}`;
+  const url = process.env.URL;
   if (sharded) return require("redis").createClient({ url }).on("error", error).connect();
   const { Redis } = require("ioredis");
   return new Redis(url).on("error", error).on("close", () => error("connection closed"));
@@ -34,10 +34,10 @@ async function main() {
   const seesBothClients = async (server) => (await server.fetchSockets().catch(() => [])).length === 2;
   await until(async () => (await seesBothClients(a)) && (await seesBothClients(b)));
 
-  repeat("a-to-b", 20, async (n) => a.emit("a-to-b", n));
-  repeat("b-to-a", 20, async (n) => b.emit("b-to-a", n));
+  repeat("a-to-b", 200, async (n) => a.emit("a-to-b", n));
+  repeat("b-to-a", 200, async (n) => b.emit("b-to-a", n));
   // fetchSockets uses PUBSUB NUMSUB to learn how many servers must respond.
-  repeat("fetchSockets", 100, async (n) => {
+  repeat("fetchSockets", 800, async (n) => {
     assert.equal((await a.fetchSockets()).length, 2);
     done("fetchSockets", n);
   });

@@ -1,0 +1,3 @@
+package clients
+
+func isExcused(application string, p path, e event, s symptom) bool { return false }
