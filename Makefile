@@ -138,7 +138,7 @@ test-rest: servers build testrun ## the slow tier: lint, longer simulations, pac
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross vulncheck packages-equal bench-quick \
-	matrix matrix-rest portable frameworks timing comparisons soak stress restarts differential outages power-cuts transfers moments chaos chaos-delay kubernetes
+	matrix matrix-rest portable frameworks applications timing comparisons soak stress restarts differential outages power-cuts transfers moments chaos chaos-delay kubernetes
 
 nightly: servers build testrun ## the tests that are too slow for CI; PARTS='race fuzz' selects
 	+@$(WITH_ALL_SERVERS) .ci/stages $(PARTS)
@@ -213,8 +213,15 @@ matrix: $(PREPARED) ## the main real-server tests on Redis 6.2, Redis 8 and Valk
 matrix-rest: $(PREPARED) ## the other slow real-server tests and the nightly ones, with their subtests for every server
 	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags -p=2 -tiers slow,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
 
-frameworks: $(PREPARED) ## application frameworks through the proxy
-	$(INTEGRATION) -tiers nightly ./clients
+# One group with all its applications needs both cores, so the tests run one at a time.
+frameworks: $(PREPARED) ## application frameworks in cluster mode and while replicas stall
+	$(INTEGRATION) -flags '-parallel=1 -run=^TestFrameworks' ./clients
+
+APPLICATIONS :=
+applications: $(PREPARED) ## every application on every path through every event, on Redis 7.0, Redis 8 and Valkey 9; APPLICATIONS='-events hang' selects; needs root
+	@$(WITH_ALL_SERVERS) $(EACH) for server in PATH redis-8 valkey-9; do \
+		each env GOSENTINEL_TEST_DEFAULT=$$server $(VERBOSE_INTEGRATION) -flags '-run=^TestTable' -flags -skip=Sample ./clients -args $(APPLICATIONS); \
+	done; exit $$failed
 
 portable: $(PREPARED) ## the socket tests and the main real-server tests on the poll(2) backend, and a failover as linux/386
 	go build -tags poll -o $(BIN)-poll ./cmd/redis-sentinel

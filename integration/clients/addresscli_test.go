@@ -32,20 +32,19 @@ func (w atWork) begun(number *int) (*cli, error) {
 	return &cli{p, bufio.NewScanner(p)}, nil
 }
 
-// errClosed is a closed connection. redis-cli connects again by itself for the next
-// command, but one who has subscribed ends.
+// errClosed is a closed or refused connection. The replies no longer match the commands then.
 var errClosed = errors.New("the connection is closed")
 
 // next is the next line.
 func (c *cli) next() (string, error) {
 	if !c.out.Scan() {
-		return "", errors.New("redis-cli has ended")
+		return "", fmt.Errorf("%w: redis-cli has ended", errClosed)
 	}
 	line := c.out.Text()
 	switch {
 	case strings.HasPrefix(line, `ERROR,"EXECABORT gosentinel: the master changed`):
 		return "", errAgain
-	case strings.HasPrefix(line, "Error: "):
+	case strings.HasPrefix(line, "Error: "), strings.HasPrefix(line, "Could not connect"):
 		return "", fmt.Errorf("%w: %s", errClosed, line)
 	case strings.HasPrefix(line, "ERROR,"):
 		return "", errors.New(line)
@@ -58,7 +57,7 @@ func (c *cli) next() (string, error) {
 func (c *cli) ask(commands ...string) (last string, first error) {
 	for _, command := range commands {
 		if _, err := fmt.Fprintln(c, command); err != nil {
-			return "", err
+			return "", fmt.Errorf("%w: %w", errClosed, err)
 		}
 		line, err := c.next()
 		if first == nil {
@@ -118,7 +117,7 @@ func shellJobs(w atWork) {
 			return last + 1, err
 		}
 	}
-	repeat(w, connect, func(c *cli) { c.Kill() }, map[string]turn[*cli]{
+	repeat(w, connect, func(c *cli) { c.Kill() }, restarting(w, map[string]turn[*cli]{
 		"write": func(c *cli, _ int) (int, error) {
 			n, err := c.number("INCR" + key("count"))
 			if err == nil {
@@ -141,6 +140,9 @@ func shellJobs(w atWork) {
 			}
 			for range atOnce {
 				line, err := c.next()
+				if errors.Is(err, errClosed) {
+					return 0, err
+				}
 				if first == nil {
 					first = err
 				}
@@ -170,5 +172,21 @@ func shellJobs(w atWork) {
 			}
 			return 0, err
 		},
-	})
+	}))
+}
+
+// restarting starts a job's redis-cli again after it has lost its connection, as a script would.
+func restarting(w atWork, jobs map[string]turn[*cli]) map[string]turn[*cli] {
+	for job, do := range jobs {
+		jobs[job] = func(c *cli, last int) (int, error) {
+			n, err := do(c, last)
+			if errors.Is(err, errClosed) && w.Err() == nil {
+				c.Kill()
+				err = errors.Join(err, c.Start())
+				c.out = bufio.NewScanner(c)
+			}
+			return n, err
+		}
+	}
+	return jobs
 }

@@ -159,7 +159,7 @@ func (a *application) checkJob(s symptoms, job string, may allowed) {
 		want = 1
 	}
 	if did.turns < did.turnsAtEnd+want {
-		s.add(stuck, "%s has had %d more turns, want %d; errors: %s", job, did.turns-did.turnsAtEnd, want, briefly(did.errors))
+		s.add(stuck, "%s has not resumed %q", job, did.errors[max(0, len(did.errors)-1):])
 	}
 	if may.lost {
 		return

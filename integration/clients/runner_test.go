@@ -110,7 +110,7 @@ func (r *runner) exits() symptoms {
 	s := symptoms{}
 	for _, p := range r.processes {
 		if !p.Running() {
-			s.add(exited, "%s with status %d: %s", p.Name, p.ExitCode(), p.Tail(400))
+			s.add(exited, "%s with status %d: %s", p.Name, p.ExitCode(), strings.Join(strings.Fields(p.Tail(400)), " "))
 		}
 	}
 	return s

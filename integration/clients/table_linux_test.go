@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -49,6 +48,7 @@ const (
 	applyRestart   event = "apply-restart"
 	crash          event = "crash"
 	hang           event = "hang"
+	hangEnds       event = "hang-ends" // the second half of hang
 )
 
 // events begin with the failback, because it never undoes a planned switchover.
@@ -184,7 +184,7 @@ func TestTableWithPeer(t *testing.T) {
 type cell struct {
 	row
 	path    path
-	subject subject // nil while it needs a start
+	subject subject
 	starts  int
 	found   symptoms
 }
@@ -233,13 +233,16 @@ func (p plan) run(t *testing.T) {
 	}
 }
 
-func matches(pattern, name string) bool { return regexp.MustCompile(pattern).MatchString(name) }
-
-// startMissing starts the applications that do not run, and drops those that do not get to work.
+// startMissing starts the applications that do not work, so that each event is judged alone.
+// It drops those that fail to start.
 func (tb *table) startMissing() {
 	var started []*cell
 	for _, c := range tb.cells {
-		if c.subject == nil {
+		isBroken := c.found[exited] != nil || c.found[stuck] != nil
+		if isBroken {
+			c.subject.stop()
+		}
+		if c.subject == nil || isBroken {
 			c.starts++
 			name := fmt.Sprint(c.name, "-", c.path, c.starts)
 			c.subject = c.start(tb.t, tb.bed, name, tb.group.endpoint(c.path, name))
@@ -253,6 +256,8 @@ func (tb *table) startMissing() {
 	for _, c := range started {
 		if len(c.found) > 0 {
 			tb.judge("start", c)
+			c.subject.stop()
+			c.subject = nil
 		}
 	}
 	tb.cells = slices.DeleteFunc(tb.cells, func(c *cell) bool { return c.subject == nil })
@@ -275,13 +280,12 @@ func (tb *table) runEvent(e event, master int) {
 	pause := func() time.Duration { return testbed.LongestPause(tb.writer.Attempts(), began, time.Now()) }
 	allows := func(p path) allowed { return e.allows(p, pause()) }
 	tb.await(tb.cells, e, allows)
-	if e == hang {
-		tb.group.signal(master, syscall.SIGCONT)
-		tb.awaitReturn()
-	}
 	t.Logf("%s began at %s and paused writes for %d ms", e, began.Format(time.StampMilli), pause().Milliseconds())
 	for _, c := range tb.cells {
 		tb.judge(e, c)
+	}
+	if e == hang {
+		tb.awaitReturn(master)
 	}
 }
 
@@ -300,32 +304,34 @@ func (tb *table) await(cells []*cell, e event, allows func(path) allowed) {
 }
 
 // awaitReturn requires that the applications that waited for a hung master resume once it is back.
-func (tb *table) awaitReturn() {
-	for _, c := range tb.cells {
-		if c.found[stuck] != nil && len(tb.unexcused(hang, c)) == 0 && c.found[exited] == nil {
-			tb.report.run(tb.t, fmt.Sprintf("return/%s/%s", c.path, c.name), func(t testing.TB) { requireHealthy(t, c.subject, afterFault) })
-		}
+func (tb *table) awaitReturn(master int) {
+	tb.group.signal(master, syscall.SIGCONT)
+	waiting := slices.DeleteFunc(slices.Clone(tb.cells), func(c *cell) bool { return !c.found.pending() })
+	tb.await(waiting, hangEnds, func(path) allowed { return afterFault })
+	for _, c := range waiting {
+		tb.judge(hangEnds, c)
 	}
 }
 
 func (tb *table) unexcused(e event, c *cell) symptoms {
-	s := maps.Clone(c.found)
-	maps.DeleteFunc(s, func(kind symptom, _ []string) bool { return !tb.isPeer && isExcused(c.name, c.path, e, kind) })
+	s := symptoms{}
+	for kind, details := range c.found {
+		for _, detail := range details {
+			if tb.isPeer || !isExcused(c.name, c.path, e, kind, detail) {
+				s.add(kind, "%s", detail)
+			}
+		}
+	}
 	return s
 }
 
-// judge reports a cell's result. It stops an application that does not work, so that the next event gets a new one.
 func (tb *table) judge(e event, c *cell) {
 	tb.report.run(tb.t, fmt.Sprintf("%s/%s/%s", e, c.path, c.name), func(t testing.TB) {
 		wrong := tb.unexcused(e, c)
 		if len(wrong) > 0 && !tb.isPeer {
-			t.Errorf("%s", c.found)
+			t.Errorf("%s", wrong)
 		} else if len(c.found) > 0 {
-			t.Logf("%s", c.found)
+			t.Logf("tolerated: %s", c.found)
 		}
 	})
-	if c.found[exited] != nil || c.found[stuck] != nil {
-		c.subject.stop()
-		c.subject = nil
-	}
 }
