@@ -1,15 +1,13 @@
-// Package clients tests, on real processes, that what people connect to a
-// Sentinel with works with ours: client libraries through a failover under
-// write load, HAProxy in front of the Redis nodes, the Prometheus exporter, and
-// the bytes that clients parse which cannot be run here. The same libraries also
-// work through `redis-sentinel proxy`, and know nothing of Sentinels then.
+// Package clients tests real applications on real processes.
 //
-// The programs of testdata are the clients, those of testdata/address for the latter. They and what they need are
-// installed by the script install.
+// TestTable crosses client libraries and job frameworks with the paths to a master and with planned
+// events and faults; docs/development/testing.md describes it. The other tests cover the proxy in
+// cluster mode, stalled replicas, HAProxy, the Prometheus exporter, and the bytes that clients parse
+// which cannot be run here.
 //
-// The programs in testdata/frameworks run BullMQ, socket.io, Celery and Sidekiq
-// through the proxy.
+// The libraries' programs are in testdata/address, and the frameworks' in testdata/frameworks.
+// integration/production runs testdata/ioredis.js and testdata/redispy.py across NAT. The script
+// install installs what they all need.
 //
-// The daemon is built afresh for each run. The flag -sentinel runs the same
-// tests on another binary instead, such as the original.
+// The flag -sentinel tests another binary instead of a new build.
 package clients

@@ -15,7 +15,15 @@ type exception struct {
 	peer         string // the server, event and output of that run
 }
 
-var exceptions = []exception{}
+var direct = []path{sentinelPort, externalPort}
+
+var exceptions = []exception{
+	// Without a read timeout, a call waits for the hung master.
+	{"Celery|RQ|BullMQ|ioredis|redis-py", direct, []event{hang}, stuck, "", "Redis 7.0, hang: no job resumes"},
+	{"rueidis|valkey-go", direct, []event{hang}, stuck, "^(pop|wait) ", "Redis 7.0, hang: pop and wait do not resume"},
+	{"go-redis", direct, []event{hang}, stuck, "^listen ", "Redis 7.0, hang: listen does not resume"},
+	{"redis-rb", direct, []event{hang}, stuck, "^(pop|listen) ", "Redis 7.0, hang: pop and listen do not resume"},
+}
 
 func isExcused(application string, p path, e event, s symptom, detail string) bool {
 	return slices.ContainsFunc(exceptions, func(x exception) bool {

@@ -208,7 +208,17 @@ type managed struct {
 
 func startManaged(t *testing.T, bed *testbed.Bed) *managed {
 	g := &managed{Site: systemd.New(t, bed, 3), t: t, dir: filepath.Join(bed.Dir, masterName)}
-	g.Run(fmt.Sprintf("gosentinel init mymaster %s %s %s --valkey=%t", g.Hosts[0].IP, g.Hosts[1].IP, g.Hosts[2].IP, bed.Programs.Release.Is("valkey")),
+	// As the production guide recommends, one name resolves to all hosts. The test has its own mount namespace.
+	const name = "redis.test"
+	hosts := string(must(os.ReadFile("/etc/hosts")))
+	for _, h := range g.Hosts {
+		hosts += "\n" + h.IP + " " + name + "\n"
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(bed.Dir, "hosts"), []byte(hosts), 0o644))
+	require.NoError(t, syscall.Mount(filepath.Join(bed.Dir, "hosts"), "/etc/hosts", "", syscall.MS_BIND, ""))
+	t.Cleanup(func() { require.NoError(t, syscall.Unmount("/etc/hosts", syscall.MNT_DETACH)) })
+
+	g.Run(fmt.Sprintf("gosentinel init mymaster %s %s %s --endpoint %s --valkey=%t", g.Hosts[0].IP, g.Hosts[1].IP, g.Hosts[2].IP, name, bed.Programs.Release.Is("valkey")),
 		"echo "+databases+" >>mymaster/server.conf", "gosentinel apply mymaster")
 	return g
 }
