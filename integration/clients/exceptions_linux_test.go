@@ -15,9 +15,21 @@ type exception struct {
 	peer         string // the server, event and output of that run
 }
 
-var direct = []path{sentinelPort, externalPort}
+var (
+	direct = []path{sentinelPort, externalPort}
+	// On initProxy, an exception applies only to the events that close connections.
+	closing = []path{sentinelPort, externalPort, initProxy}
+	planned = []event{failback, switchover, failoverFrom, applyRestart}
+)
 
 var exceptions = []exception{
+	// These libraries send a pop again with its whole timeout after a closed connection.
+	{"go-redis|ioredis|redis-rb", closing, planned, late, "^wait ", "Redis 7.0, switchover or rolling restart: wait took 11.3 to 11.7 s, limit 8.8 s"},
+	{"node-redis", closing, planned, late, "", "Redis 7.0, switchover: all 10 jobs were late"},
+	// Celery and RQ do not retry all of a worker's own commands.
+	{"Celery", closing, planned, lost, "^(requeue|chord) ", "Valkey 9.1, switchover: the worker exits"},
+	{"RQ", closing, planned, exited, "^RQ-[a-z0-9]+-1 ", "Valkey 9.1, switchover and rolling restart: the busy worker exits"},
+	{"RQ", append(closing, asyncProxy), []event{crash, hang, hangEnds}, exited, "^RQ-[a-z0-9]+-1 ", "Redis 7.0, crash: the busy worker exits"},
 	// Without a read timeout, a call waits for the hung master.
 	{"Celery|RQ|BullMQ|ioredis|redis-py", direct, []event{hang}, stuck, "", "Redis 7.0, hang: no job resumes"},
 	{"rueidis|valkey-go", direct, []event{hang}, stuck, "^(pop|wait) ", "Redis 7.0, hang: pop and wait do not resume"},
@@ -26,6 +38,9 @@ var exceptions = []exception{
 }
 
 func isExcused(application string, p path, e event, s symptom, detail string) bool {
+	if p == initProxy && !e.allows(p, 0).reconnects {
+		return false
+	}
 	return slices.ContainsFunc(exceptions, func(x exception) bool {
 		isCell := matches("^("+x.applications+")$", application) && slices.Contains(x.paths, p) && slices.Contains(x.events, e)
 		return isCell && x.symptom == s && matches(x.detail, detail)

@@ -316,6 +316,9 @@ func (tb *table) awaitReturn(master int) {
 func (tb *table) unexcused(e event, c *cell) symptoms {
 	s := symptoms{}
 	for kind, details := range c.found {
+		if c.found[exited] != nil && kind != exited {
+			continue // it follows from the exit
+		}
 		for _, detail := range details {
 			if tb.isPeer || !isExcused(c.name, c.path, e, kind, detail) {
 				s.add(kind, "%s", detail)

@@ -117,6 +117,9 @@ for ($redis = null, $last = 0;; usleep($job === 'pop' && $redis ? 0 : 400000)) {
         echo "$job again\n";
     } catch (RedisException $e) {
         echo "$job error {$e->getMessage()}\n";
-        $redis = null; // one that was closed within MULTI never connects again
+        try {
+            $redis = null; // one that was closed within MULTI never connects again
+        } catch (RedisException) { // from the DISCARD that its destructor sends
+        }
     }
 }

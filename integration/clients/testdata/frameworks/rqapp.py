@@ -40,7 +40,7 @@ def produce():
                     continue
                 operation = f"{queue.name} {next(numbers)}"
                 say(f"start {operation}")
-                queue.enqueue(os.write, 1, f"done {operation}\n".encode())
+                queue.enqueue("os.system", f"sleep 0.5; echo done {operation}")
             except redis.RedisError as e:
                 say(f"error {operation} {e!r}")
         time.sleep(0.8)
