@@ -29,6 +29,7 @@ var exceptions = []exception{
 	// Celery and RQ do not retry all of a worker's own commands.
 	{"Celery", closing, planned, lost, "^(requeue|chord) ", "Valkey 9.1, switchover: the worker exits"},
 	{"RQ", closing, planned, exited, "^RQ-[a-z0-9]+-1 ", "Valkey 9.1, switchover and rolling restart: the busy worker exits"},
+	{"RQ", closing, planned, lost, "^job ", "the same runs"},
 	{"RQ", append(closing, asyncProxy), []event{crash, hang, hangEnds}, exited, "^RQ-[a-z0-9]+-1 ", "Redis 7.0, crash: the busy worker exits"},
 	// Without a read timeout, a call waits for the hung master.
 	{"Celery|RQ|BullMQ|ioredis|redis-py", direct, []event{hang}, stuck, "", "Redis 7.0, hang: no job resumes"},
