@@ -65,16 +65,17 @@ func agreed(one, other int64, err error) (int, error) {
 	return int(one), err
 }
 
+func (e endpoint) goRedis() (*redis.Client, error) {
+	if e.proxy == "" {
+		return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: e.sentinels}), nil
+	}
+	return redis.NewClient(&redis.Options{Addr: e.proxy, Username: e.user, Password: e.password, TLSConfig: e.tls()}), nil
+}
+
 func goRedisJobs(w atWork) {
 	key := func(name string) string { return w.prefix + name }
-	connect := func() (*redis.Client, error) {
-		if w.proxy == "" {
-			return redis.NewFailoverClient(&redis.FailoverOptions{MasterName: masterName, SentinelAddrs: w.sentinels}), nil
-		}
-		return redis.NewClient(&redis.Options{Addr: w.proxy, Username: w.user, Password: w.password, TLSConfig: w.tls()}), nil
-	}
 	script := redis.NewScript(increase)
-	repeat(w, connect, func(c *redis.Client) { c.Close() }, map[string]turn[*redis.Client]{
+	repeat(w, w.goRedis, func(c *redis.Client) { c.Close() }, map[string]turn[*redis.Client]{
 		"write": func(c *redis.Client, _ int) (int, error) {
 			n, err := c.Incr(w, key("count")).Result()
 			if err == nil {
@@ -124,11 +125,10 @@ func goRedisJobs(w atWork) {
 			return strconv.Atoi(popped[1])
 		},
 		"wait": func(c *redis.Client, _ int) (int, error) {
-			err := c.BLPop(w, popTimeout, key("idle")).Err()
-			if err == redis.Nil {
-				return 0, nil
+			if err := c.BLPop(w, popTimeout, key("idle")).Err(); err != redis.Nil {
+				return 0, err
 			}
-			return 0, err
+			return 0, nil
 		},
 		"publish": func(c *redis.Client, last int) (int, error) { return last + 1, c.Publish(w, key("news"), last+1).Err() },
 		"listen": func(c *redis.Client, _ int) (int, error) {

@@ -26,6 +26,9 @@ var exceptions = []exception{
 	// These libraries send a pop again with its whole timeout after a closed connection.
 	{"go-redis|ioredis|redis-rb", closing, planned, late, "^wait ", "Redis 7.0, switchover or rolling restart: wait took 11.3 to 11.7 s, limit 8.8 s"},
 	{"node-redis", closing, planned, late, "", "Redis 7.0, switchover: all 10 jobs were late"},
+	// phpredis reconnects to the same server, and a replica accepts PUBLISH.
+	{"phpredis", direct, planned, stuck, "^listen ", "Redis 7.0, switchover: listen does not resume"},
+	{"phpredis", direct, planned, late, "^listen ", "the same run: listen took 20.6 s"},
 	// Celery and RQ do not retry all of a worker's own commands.
 	{"Celery", closing, planned, lost, "^(requeue|chord) ", "Valkey 9.1, switchover: the worker exits"},
 	{"RQ", closing, planned, exited, "^RQ-[a-z0-9]+-1 ", "Valkey 9.1, switchover and rolling restart: the busy worker exits"},

@@ -104,7 +104,7 @@ func (h *Host) Boot() {
 		require.NoError(t, h.site.network.Replug(h.Host))
 		h.unplugged = false
 	}
-	script, err := filepath.Abs("../systemd/testdata/boot")
+	script, err := filepath.Abs("../systemd/boot")
 	require.NoError(t, err)
 	argv := slices.Concat([]string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, h.cgroup}, h.Wrapper(),
 		strings.Fields("unshare --mount --pid --ipc --uts --cgroup --fork --kill-child --mount-proc"),

@@ -84,7 +84,7 @@ func (s *Site) configureSSH() {
 func (s *Site) Try(commands ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 2*patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "bash", "-ec", read(s.t, "../systemd/testdata/remote.sh")+strings.Join(commands, "\n"))
+	cmd := exec.CommandContext(ctx, "bash", "-ec", read(s.t, "../systemd/remote.sh")+strings.Join(commands, "\n"))
 	cmd.Dir, cmd.WaitDelay = s.bed.Dir, time.Second
 	cmd.Env = []string{"HOSTS=" + s.bed.Dir, "PATH=" + s.bed.Dir + ":" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
