@@ -156,10 +156,8 @@ func (in *Info) Read(text string) {
 				keys, _, _ = strings.Cut(keys, ",")
 				in.Empty, in.Keys = false, in.Keys+clamp(number(keys), 0, math.MaxInt64-in.Keys)
 			}
-		case 'b':
-			readNumber(&in.BlockedClients, line, "blocked_clients:")
-		case 'c':
-			readNumber(&in.Clients, line, "connected_clients:")
+		case 'b', 'c':
+			in.readClients(line)
 		case 'l':
 			in.Loading = in.Loading || strings.HasPrefix(line, "loading:1")
 		case 'u':
@@ -200,6 +198,11 @@ func (in *Info) Read(text string) {
 	// A snapshot resets the count of changes.
 	in.Unwritten = unchanged && savesKnown && !in.Persists
 	in.LoadedNoKeys = in.LoadedNoKeys && !loadedExpired && !in.AppendOnly && !in.Loading
+}
+
+func (in *Info) readClients(line string) {
+	readNumber(&in.Clients, line, "connected_clients:")
+	readNumber(&in.BlockedClients, line, "blocked_clients:")
 }
 
 // readAppendOnly reads a line that may describe the append-only file.

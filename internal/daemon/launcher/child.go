@@ -35,7 +35,7 @@ const (
 	// own clients at shutdown, and is short because the proxy accepts no clients meanwhile.
 	proxyDrain = 500 * time.Millisecond
 	// proxyKill is how much later than that a child is killed.
-	proxyKill = time.Second
+	proxyKill = proxyd.FinishTimeout + time.Second
 
 	parentFile = 3 // the child's descriptor that ends with the parent
 

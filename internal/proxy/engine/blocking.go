@@ -100,12 +100,15 @@ func (c *conn) forgetUnblock() {
 	}
 }
 
-// unblock ends a blocking pop while writes are held, so that the lease can be returned early. If
+// unblock ends a blocking pop at shutdown, and while writes are held so that the lease can be returned early. If
 // the user may not send CLIENT UNBLOCK, the switchover waits until the lease expires. Closing the
 // connection instead could lose an element that is pushed at the same moment.
 func (c *conn) unblock() {
 	r := c.blocked()
-	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.hungUp || c.upstream.Writes != WritesHeld {
+	if r == nil || !r.writes || r.blocks == blocksOpaquely || len(r.raw) > maxSharedRequest || c.serverID == "" || c.hungUp {
+		return
+	}
+	if c.upstream.Writes != WritesHeld && !c.worker.finishing {
 		return
 	}
 	if c.unblockVia != nil && c.unblockVia.sock.Open() {

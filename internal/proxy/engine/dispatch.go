@@ -53,6 +53,8 @@ func (s *session) send(r *request) bool {
 	case u == nil || r.writes && !u.writable() || r.showsData && !u.readable():
 		w.outdated = true
 		return s.wait(r, u)
+	case r.writes && w.finishing:
+		return s.wait(r, u)
 	case r.exposesData(u) && !s.admitSync(r, u):
 		return r.state == done
 	case r.writes && w.engine.unsettled.Load() > 0, r.pubsub && w.movingSubscriptions():

@@ -3,6 +3,7 @@ package engine
 import (
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -191,6 +192,22 @@ func (e *Engine) Drain() {
 			w.wake(s)
 		})
 	})
+}
+
+// FinishWrites sends no further write, and ends the blocking pops. It returns the number of writes
+// whose clients have no reply yet. To close those clients could lose an element that was just popped.
+//
+// Rule: P-7.
+func (e *Engine) FinishWrites() int {
+	var inflight atomic.Int64
+	e.broadcastAndWait(func(w *worker) {
+		w.finishing = true
+		for _, c := range slices.Clone(w.conns) {
+			c.unblock()
+		}
+		inflight.Add(int64(w.inflightWrites))
+	})
+	return int(inflight.Load())
 }
 
 // Close closes all connections and waits for the workers to stop.

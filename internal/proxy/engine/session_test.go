@@ -140,6 +140,26 @@ func TestDrain(t *testing.T) {
 	})
 }
 
+// Rule: P-7.
+func TestFinishWrites(t *testing.T) {
+	each(t, writable, func(t *testing.T, h *harness, s *server) {
+		idle, lucky, late := h.connect().send("BLPOP a 0"), h.connect().send("BLPOP b 0"), h.connect().send("MULTI")
+		pops := []*call{s.expect("BLPOP a 0"), s.expect("BLPOP b 0")}
+		h.Drain()
+		require.Equal(t, 2, h.FinishWrites())
+		for k, reply := range []string{nullArray, ok} {
+			s.expect("CLIENT UNBLOCK " + strconv.Itoa(pops[k].conn.id)).reply(integer(1))
+			pops[k].reply(reply)
+		}
+		lucky.expect(ok, closed)
+		late.send("SET a 1", "EXEC")
+		h.advance(sweepTime)
+		s.expectNothing()
+		idle.expectNothing()
+		require.Zero(t, h.FinishWrites())
+	})
+}
+
 // Rule: P-93.
 func TestMaxClientsCoversBothEndpoints(t *testing.T) {
 	h := newHarness(t, master)

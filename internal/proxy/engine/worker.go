@@ -60,7 +60,8 @@ type worker struct {
 	connecting        int
 	restoring         int // sessions whose subscriptions or tracking are not in place
 
-	inflightWrites int // sent, and not yet released or discarded
+	inflightWrites int  // sent, and not yet released or discarded
+	finishing      bool // see Engine.FinishWrites
 	round          uint64
 	reported       guard.Passed
 	unsettled      int64 // this worker's share of Engine.unsettled

@@ -75,6 +75,7 @@ func Run(ctx context.Context, set Settings, reload <-chan Settings, log *slog.Lo
 	if !s.serve(ctx, asking, reload, arrived) {
 		s.drain()
 	}
+	s.finishWrites()
 	s.doors.close()
 	s.monitor.server.Close(httpGrace) // while the tracker still responds
 	return nil
@@ -151,6 +152,26 @@ func (s *server) drain() {
 	s.engine.Drain()
 	for end := time.Now().Add(s.set.Drain); s.clients() > 0 && time.Now().Before(end); {
 		<-time.After(10 * time.Millisecond)
+	}
+}
+
+// FinishTimeout is how long a stopping proxy waits for the writes that are in flight after `drain`.
+// It covers an election, which the restart of the server on the same host causes in synchronous mode.
+const FinishTimeout = 2 * time.Second
+
+// finishWrites lets the remaining clients receive the replies to their writes.
+//
+// Rule: P-7.
+func (s *server) finishWrites() {
+	for end := time.Now().Add(FinishTimeout); s.clients() > 0; time.Sleep(10 * time.Millisecond) {
+		inflight := s.engine.FinishWrites()
+		if inflight == 0 {
+			return
+		}
+		if time.Now().After(end) {
+			s.log.Warn("stopping with writes or blocking pops that have no reply; their outcome is unknown", "requests", inflight)
+			return
+		}
 	}
 }
 
