@@ -11,7 +11,7 @@ import (
 
 // countsCaveat states the limits of the evidence.
 const countsCaveat = "doctor sees only command counts: they show no options or keys, start at 0 after a restart or CONFIG RESETSTAT, " +
-	"and after a failover include what this server applied as a replica"
+	"and after a failover include what this server applied as a replica. The finding can therefore remain with the workaround; --skip omits its check"
 
 // Rule: M-38.
 func (l *look) replicaDivergence() {

@@ -122,6 +122,8 @@ func (l *look) blockingACL() {
 	}
 }
 
+const unblockCaveat = "CLIENT UNBLOCK also lets a user interrupt the blocking commands of other users; if it runs none itself, give it -@blocking instead"
+
 func (l *look) checkBlockingUsers(g group) {
 	fixes, evidence := map[string]script{}, map[string][]string{} // by user
 	for _, i := range l.answering(g) {
@@ -140,6 +142,6 @@ func (l *look) checkBlockingUsers(g group) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(fixes)) {
 		l.find(Warning, g.name+" user "+name, "the user "+name+" may run blocking pops such as BLPOP, but a switchover can close those connections to the proxy, "+
-			"which needs CLIENT ID and CLIENT UNBLOCK to move them", fixes[name], evidence[name]...)
+			"which needs CLIENT ID and CLIENT UNBLOCK to move them", steps(note(unblockCaveat), fixes[name]), evidence[name]...)
 	}
 }

@@ -22,7 +22,7 @@ var Bugs = []Bug{
 		Commands: []string{"VADD"}, LosesValues: true,
 		Trigger:    "`VADD` for an existing element",
 		Effect:     "the element has its old vector and attributes",
-		Workaround: "Send `VREM` and `VADD` in one transaction, or `VSETATTR` for attributes alone.",
+		Workaround: "In one transaction, send `VREM`, then `VADD` with the original options and `SETATTR` for all attributes, and set the key's TTL again if it has one. Change attributes alone with `VSETATTR`.",
 	},
 	{
 		ID: "field-persist", Versions: []replication.Version{redis88}, Copies: []Copy{LateReplica, Replay},
@@ -57,7 +57,7 @@ var Bugs = []Bug{
 		Commands:   []string{"XREADGROUP"},
 		Trigger:    "`XREADGROUP` with an ID instead of `>`",
 		Effect:     "delivery counts and idle times omit that read",
-		Workaround: "Read pending entries with `XAUTOCLAIM` or `XCLAIM`.",
+		Workaround: "List the consumer's own entries with `XPENDING`, and read them with `XCLAIM`.",
 	},
 	{
 		ID: "empty-consumer", Versions: Tested, Copies: everyCopy,
@@ -78,7 +78,7 @@ var Bugs = []Bug{
 		Commands:   []string{"BITFIELD"},
 		Trigger:    "`BITFIELD … OVERFLOW FAIL` that fails beyond the end of the string",
 		Effect:     "the zero bytes that it added are missing, as is a key that it created",
-		Workaround: "Extend the string first, with `SETRANGE`.",
+		Workaround: "Create the string at its full length, with `SETRANGE` on the new key.",
 	},
 	{
 		ID: "relative-ttl", Versions: []replication.Version{redis62}, Copies: []Copy{LateReplica, Replay},

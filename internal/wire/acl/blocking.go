@@ -92,7 +92,7 @@ func (rules serverRules) permits(command, categories string) bool {
 	return false
 }
 
-// permitsAnyOnKeys reports whether the rules permit one of the commands, and writing to some key.
+// permitsAnyOnKeys reports whether the rules permit one of the commands, and reading and writing some key.
 func (rules serverRules) permitsAnyOnKeys(commands map[string]string) bool {
 	writesKeys := false
 	for _, rule := range rules {
@@ -100,7 +100,7 @@ func (rules serverRules) permitsAnyOnKeys(commands map[string]string) bool {
 		switch {
 		case rule == "resetkeys", rule == "reset":
 			writesKeys = false
-		case rule == "allkeys", isPattern && slices.Contains([]string{"", "%w", "%rw", "%wr"}, access):
+		case rule == "allkeys", isPattern && slices.Contains([]string{"", "%rw", "%wr"}, access):
 			writesKeys = true
 		}
 	}
