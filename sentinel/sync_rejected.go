@@ -17,8 +17,8 @@ import (
 
 const (
 	textRejecting = "Its log names the commands. Give it the master's databases, modules and renamed commands, then restart it"
-	textRepair    = "If too few other replicas are in sync, the Sentinels force a full sync, except in maintenance mode. " +
-		"If this repeats, they wait up to 5 minutes each time: the replica's log names the commands, so stop the client that causes them, or correct the replica's configuration"
+	textRepair    = "If too few other replicas are in sync, the Sentinels force a full sync, except in maintenance mode or while a member is down. " +
+		"If this repeats, they wait up to 5 minutes each time. The replica's log names the commands: stop the client that causes them, or give the replica the master's databases, modules and renamed commands and restart it"
 
 	// repairDelay is how long a Sentinel must have led a repair before it starts it. A peer with a lower
 	// run ID needs one INFO period to select the same replica, and one noticePeriod to report that.

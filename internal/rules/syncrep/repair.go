@@ -41,6 +41,11 @@ func (r *Record) NextRepair(servers []Server) int {
 	if slices.ContainsFunc(servers[1:], func(s Server) bool { return s.mayBeReplacingData(master) }) {
 		return -1
 	}
+	// A misconfigured replica exits when it cannot load the snapshot, and the next one would too.
+	isLostMember := func(s Server) bool { return r.MemberAt(s.Addr) > 0 && (s.Info == nil || !s.Info.LinkUp) }
+	if slices.ContainsFunc(servers[1:], isLostMember) {
+		return -1
+	}
 	isUrgent := r.lacksCleanReplicas(servers)
 	next := -1
 	for k := 1; k < len(servers); k++ {
@@ -49,9 +54,12 @@ func (r *Record) NextRepair(servers []Server) int {
 		if !s.Rejecting || !s.canBeMember(master) || s.FlushesEarly {
 			continue
 		}
+		// A replica that has rejected commands alone is misconfigured, which a full sync does not correct.
+		if !s.StoppedGroup {
+			continue
+		}
 		// A group that serves again gets its spare replicas back, once they have left it.
-		isSpare := s.StoppedGroup && !r.HasProcess(s.Info.RunID)
-		if !isUrgent && !isSpare {
+		if !isUrgent && r.HasProcess(s.Info.RunID) {
 			continue
 		}
 		if next < 0 || repairsBefore(s.Info, servers[next].Info) {

@@ -13,7 +13,7 @@ import (
 func stoppedGroup() []Server {
 	servers := group(20, 20, 20)
 	for k := 1; k < len(servers); k++ {
-		servers[k].Rejecting, servers[k].Info.RejectedCommands = true, 1
+		servers[k].Rejecting, servers[k].StoppedGroup, servers[k].Info.RejectedCommands = true, true, 1
 	}
 	return servers
 }
@@ -24,12 +24,16 @@ func TestNextRepair(t *testing.T) {
 		change func(r *Record, s []Server)
 		want   int
 	}{
-		"all reject":              {func(*Record, []Server) {}, 1},
-		"the first rejects more":  {func(_ *Record, s []Server) { s[1].Info.RejectedCommands++ }, 2},
-		"none rejects":            {func(_ *Record, s []Server) { s[1].Rejecting, s[2].Rejecting = false, false }, -1},
-		"enough are clean":        {func(_ *Record, s []Server) { s[1].Rejecting = false }, -1},
-		"too few clean for k = 2": {func(r *Record, s []Server) { r.Replicas, s[1].Rejecting = 2, false }, 2},
-		"the clean one is down":   {func(_ *Record, s []Server) { s[1].Rejecting, s[1].Info = false, nil }, 2},
+		"all reject":                     {func(*Record, []Server) {}, 1},
+		"the first rejects more":         {func(_ *Record, s []Server) { s[1].Info.RejectedCommands++ }, 2},
+		"none rejects":                   {func(_ *Record, s []Server) { s[1].Rejecting, s[2].Rejecting = false, false }, -1},
+		"enough are clean":               {func(_ *Record, s []Server) { s[1].Rejecting = false }, -1},
+		"too few clean for k = 2":        {func(r *Record, s []Server) { r.Replicas, s[1].Rejecting = 2, false }, 2},
+		"the clean one is down":          {func(_ *Record, s []Server) { s[1].Rejecting, s[1].Info = false, nil }, -1},
+		"the other has left and is down": {func(r *Record, s []Server) { r.Members, s[2].Rejecting, s[2].Info = r.Members[:2], false, nil }, 1},
+		"it had left before the member failed": {func(r *Record, s []Server) {
+			r.Members, s[1].Rejecting, s[1].Excluded, s[2].StoppedGroup = r.Members[:2], false, true, false
+		}, -1},
 		"the clean one is barred": {func(_ *Record, s []Server) { s[1].Rejecting, s[1].Excluded = false, true }, 2},
 
 		"the master is down":         {func(_ *Record, s []Server) { s[0].Info = nil }, -1},
@@ -37,11 +41,11 @@ func TestNextRepair(t *testing.T) {
 		"the master was demoted":     {func(_ *Record, s []Server) { s[0].Info.Role = replication.Replica }, -1},
 		"the master was emptied":     {func(_ *Record, s []Server) { s[0].Discarded = true }, -1},
 		"the master has another ID":  {func(r *Record, _ []Server) { r.ReplID = "former" }, -1},
-		"the first has no link":      {func(_ *Record, s []Server) { s[1].Info.LinkUp = false }, 2},
+		"the first has no link":      {func(_ *Record, s []Server) { s[1].Info.LinkUp = false }, -1},
 		"the first flushes early":    {func(_ *Record, s []Server) { s[1].FlushesEarly = true }, 2},
 		"the first has priority 0":   {func(_ *Record, s []Server) { s[1].Info.Priority, s[1].Info.Syncing = 0, true }, 2},
 		"the first is barred":        {func(_ *Record, s []Server) { s[1].Excluded, s[1].Info.Syncing = true, true }, 2},
-		"the first is gone":          {func(_ *Record, s []Server) { s[1].Info, s[0].Info.Replicas = nil, s[0].Info.Replicas[1:] }, 2},
+		"the first has exited":       {func(_ *Record, s []Server) { s[1].Info, s[0].Info.Replicas = nil, s[0].Info.Replicas[1:] }, -1},
 		"only the master sees it":    {func(_ *Record, s []Server) { s[1].Info = nil }, -1},
 		"a repair has just begun":    {func(_ *Record, s []Server) { s[2].Info.ReplID = "own" }, -1},
 		"a snapshot is on its way":   {func(_ *Record, s []Server) { s[2].Info.Syncing = true }, -1},
@@ -50,7 +54,9 @@ func TestNextRepair(t *testing.T) {
 
 		"a spare that stopped the group": {func(r *Record, s []Server) { r.Members, s[1].Rejecting, s[2].StoppedGroup = r.Members[:2], false, true }, 2},
 		"it has not left yet":            {func(_ *Record, s []Server) { s[1].Rejecting, s[2].StoppedGroup = false, true }, -1},
-		"a spare that rejected alone":    {func(r *Record, s []Server) { r.Members, s[1].Rejecting = r.Members[:2], false }, -1},
+		"a spare that rejected alone": {func(r *Record, s []Server) {
+			r.Members, s[1].Rejecting, s[2].StoppedGroup = r.Members[:2], false, false
+		}, -1},
 	} {
 		r, servers := record(3, 1), stoppedGroup()
 		c.change(&r, servers)
