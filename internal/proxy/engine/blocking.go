@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -34,7 +33,7 @@ func (c *command) blocking() blocking {
 		return blocksOpaquely
 	case stream && slices.ContainsFunc(c.args, func(arg []byte) bool { return string(arg) == "$" || string(arg) == "+" }):
 		return blocksForNewEntries
-	case len(c.args[at]) > 0 && len(bytes.Trim(c.args[at], "0.")) == 0:
+	case timeoutMillis(c.args) == 0:
 		return blocksForever
 	}
 	return blocksWithTimeout

@@ -43,6 +43,18 @@ func TestRepeatedCommandGetsItsRemainingTime(t *testing.T) {
 	}
 }
 
+// Rule: P-44.
+func TestAnySpellingOfZeroMeansNoTimeout(t *testing.T) {
+	h, s := start(t, master)
+	h.connect().send("BLPOP a 0e0")
+	pop := s.expect("BLPOP a 0e0")
+	h.holdWrites(s)
+	s.expect("CLIENT UNBLOCK " + strconv.Itoa(pop.conn.id)).reply(integer(1))
+	pop.reply(nullArray)
+	h.route(s)
+	s.expectRetry("BLPOP a 0e0")
+}
+
 // Rule: P-44, P-112.
 func TestHotRestartKeepsTheRemainingTime(t *testing.T) {
 	eachRestart(t, func(t *testing.T, h *harness, s *server, restart func() *harness) {

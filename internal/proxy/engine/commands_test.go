@@ -311,7 +311,7 @@ func TestClientReply(t *testing.T) {
 func TestResultsInsideATransactionAreTranslated(t *testing.T) {
 	each(t, writable, func(t *testing.T, h *harness, s *server) {
 		c := h.connect().send("MULTI", "CLIENT SETNAME me", "CLIENT ID", "HSCAN a 0", "EXEC")
-		s.expect("EXEC CLIENT SETNAME me; CLIENT ID; HSCAN a 0").reply(array(ok, integer(99), array(bulk("77"), array())))
+		s.expect("EXEC CLIENT SETNAME gosentinel-proxy; CLIENT ID; HSCAN a 0").reply(array(ok, integer(99), array(bulk("77"), array())))
 		c.expect(ok, queued, queued, queued)
 		results := decode(c.next()).Elems
 		require.EqualValues(t, 1, results[1].Int)

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/proxy/catalog"
 	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/rules/blocked"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -113,7 +114,11 @@ func (s *session) resultEditor(c *command) (edit func(*request), supported bool)
 	case c.Name == "select" && !s.sharded():
 		db, _ := strconv.Atoi(string(c.args[1]))
 		return func(r *request) { s.db = db }, true
-	case c.Name == "client|setname", c.Name == "client|getname", c.Name == "client|id":
+	case c.Name == "client|setname":
+		edit = s.clientEditor(c)
+		c.raw = resp.AppendCommand(nil, "CLIENT", "SETNAME", blocked.ProxyName) // the server connection keeps its name (G-38)
+		return edit, true
+	case c.Name == "client|getname", c.Name == "client|id":
 		return s.clientEditor(c), true
 	case c.Name == "wait" || c.Name == "waitaof":
 		return nil, false
