@@ -100,7 +100,7 @@ func (c *Core) hearNotice(p *peer, n *syncrep.Notice) {
 		record.Members = slices.Clone(record.Members) // a recording cannot hold slices that share memory
 		c.adoptRecord(m, record)
 	}
-	c.acceptRepaired(m, n.Repaired)
+	c.acceptRepairs(m, n)
 	c.touch(&m.node)
 }
 

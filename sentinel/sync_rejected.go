@@ -162,11 +162,15 @@ func (m *master) repairedReplicas() (list []syncrep.Repaired) {
 	return list
 }
 
-// acceptRepaired takes a peer's list. An entry is outdated if the counter has changed since.
-func (c *Core) acceptRepaired(m *master, list []syncrep.Repaired) {
+// acceptRepairs takes what a peer knows about repairs. An entry of its list is outdated if the counter has changed since.
+func (c *Core) acceptRepairs(m *master, n *syncrep.Notice) {
 	for _, r := range m.replicas {
+		// After a restart, this Sentinel no longer knows which replicas had stopped the group.
+		if r.isRejecting() && n.Repair == r.info.RunID {
+			r.process.doubt.rejections.stoppedGroup = true
+		}
 		current := syncrep.Repaired{RunID: r.info.RunID, Rejected: r.process.doubt.rejections.count}
-		if r.isRejecting() && slices.Contains(list, current) {
+		if r.isRejecting() && slices.Contains(n.Repaired, current) {
 			c.acceptFullSync(r)
 		}
 	}

@@ -52,6 +52,11 @@ func TestBlockingPopPermissions(t *testing.T) {
 			_, err := server.Do(append([]string{"ACL", "SETUSER", "u"}, rules...)...)
 			return err
 		}
+		// The advice for a user without blocking pops ends the warning, and keeps the other commands of that category.
+		withoutPops := strings.Fields("reset on >p ~k +@all -@dangerous -@blocking +xread +wait")
+		require.NoError(t, setUser(withoutPops...))
+		require.Empty(t, deniedForBlockingPops(t, server))
+		require.Empty(t, acl.MissingForBlockingPops(withoutPops, programs.Release.Before(7, 0)))
 		random, isRedis6, named := rand.New(rand.NewPCG(1, 1)), programs.Release.Before(7, 0), 0
 		for range 300 {
 			rules := []string{"reset", "on", ">p", "~k"}

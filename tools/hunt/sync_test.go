@@ -38,7 +38,7 @@ var syncDefects = []defect{
 		{"internal/rules/syncrep/repair.go", "return r.Intact(master) && ", "return master.Info != nil && "},
 	}},
 	{name: "sync: only one Sentinel knows of a repair", transcript: "sync-repair.txt", shows: `s\d \+20\.000s > \n  state=blocked`, edits: []edit{
-		{"sentinel/sync_peers.go", "c.acceptRepaired(m, n.Repaired)", ""},
+		{"sentinel/sync_peers.go", "c.acceptRepairs(m, n)", ""},
 	}},
 	{name: "sync: an interrupted pop returns null", test: "TestInterruptedPopIsRepeatedInSynchronousMode", edits: []edit{
 		{"internal/proxy/engine/blocking.go", " || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil", ""},

@@ -122,7 +122,7 @@ func (l *look) blockingACL() {
 	}
 }
 
-const unblockCaveat = "CLIENT UNBLOCK also lets a user interrupt the blocking commands of other users; if it runs none itself, give it -@blocking instead"
+const unblockCaveat = "CLIENT UNBLOCK also lets a user interrupt the blocking commands of other users; if it uses no blocking pop, XREADGROUP or WAITAOF, give it -@blocking +xread +wait instead"
 
 func (l *look) checkBlockingUsers(g group) {
 	fixes, evidence := map[string]script{}, map[string][]string{} // by user

@@ -71,7 +71,7 @@ var Bugs = []Bug{
 		Commands:   []string{"XREADGROUP"},
 		Trigger:    "`XREADGROUP`",
 		Effect:     "`XINFO` has wrong `entries-read` and `lag` values",
-		Workaround: "Set the counter with `XGROUP SETID … ENTRIESREAD`.",
+		Workaround: "Ignore them, or stop the consumers and run `XGROUP SETID` with the group's `last-delivered-id` and `ENTRIESREAD`.",
 	},
 	{
 		ID: "bitfield-overflow", Versions: []replication.Version{redis70, redis88, valkey91}, Copies: everyCopy,
