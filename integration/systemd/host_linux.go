@@ -126,7 +126,7 @@ func (h *Host) Boot() {
 
 // Freeze stops all of the host's processes, so that several hosts can lose power at one moment.
 func (h *Host) Freeze() {
-	require.NoError(h.site.t, os.WriteFile(filepath.Join(h.cgroup, "cgroup.Freeze"), []byte("1"), 0o600))
+	require.NoError(h.site.t, os.WriteFile(filepath.Join(h.cgroup, "cgroup.freeze"), []byte("1"), 0o600))
 }
 
 // CutPower ends all processes without a packet leaving the host, and loses what is not on its disk.
