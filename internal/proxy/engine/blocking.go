@@ -31,7 +31,7 @@ func (c *command) blocking() blocking {
 		return notBlocking
 	case at == 0:
 		return blocksOpaquely
-	case stream && slices.ContainsFunc(c.args, func(arg []byte) bool { return string(arg) == "$" || string(arg) == "+" }):
+	case c.Name == "xread" && slices.ContainsFunc(c.args, func(arg []byte) bool { return string(arg) == "$" || string(arg) == "+" }):
 		return blocksForNewEntries
 	case timeoutMillis(c.args) == 0:
 		return blocksForever

@@ -194,8 +194,8 @@ func (e *Engine) Drain() {
 	})
 }
 
-// FinishWrites sends no further write, and ends the blocking pops. It returns the number of writes
-// whose clients have no reply yet. To close those clients could lose an element that was just popped.
+// FinishWrites sends no further write, and ends the blocking pops. It returns the number of replies
+// that are pending or partly sent. To close those clients could lose an element that was just popped.
 //
 // Rule: P-7.
 func (e *Engine) FinishWrites() int {
@@ -206,6 +206,11 @@ func (e *Engine) FinishWrites() int {
 			c.unblock()
 		}
 		inflight.Add(int64(w.inflightWrites))
+		w.eachSession(func(s *session) {
+			if s.sock.Unsent() > 0 && !s.subscribed() {
+				inflight.Add(1)
+			}
+		})
 	})
 	return int(inflight.Load())
 }

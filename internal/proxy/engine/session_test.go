@@ -160,6 +160,20 @@ func TestFinishWrites(t *testing.T) {
 	})
 }
 
+// Rule: P-7.
+func TestFinishWritesCountsAPartlySentReply(t *testing.T) {
+	h, s := start(t, master)
+	slow := h.connect()
+	slow.paused = true
+	slow.send("LPOP a")
+	s.expect("LPOP a").reply(largeValue(1 << 20))
+	h.settle()
+	require.Equal(t, 1, h.FinishWrites())
+	slow.paused = false
+	slow.expect(largeValue(1 << 20))
+	require.Zero(t, h.FinishWrites())
+}
+
 // Rule: P-93.
 func TestMaxClientsCoversBothEndpoints(t *testing.T) {
 	h := newHarness(t, master)

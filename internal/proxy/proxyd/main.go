@@ -169,7 +169,7 @@ func (s *server) finishWrites() {
 			return
 		}
 		if time.Now().After(end) {
-			s.log.Warn("stopping with writes or blocking pops that have no reply; their outcome is unknown", "requests", inflight)
+			s.log.Warn("stopping before all replies were sent; their clients cannot know the outcome", "replies", inflight)
 			return
 		}
 	}
