@@ -76,7 +76,7 @@ func TestParseInfoOfServers(t *testing.T) {
 		"waiting": {
 			RunID: "30c70287ee26532bd75d4a3ea1c105392140c439", Role: Master, Priority: 100, Announced: true, ReplID: id, ReplID2: NoReplID,
 			MasterOffset: 50, SecondOffset: -1, Keys: 1002, Failover: WaitingForSync, MinReplicas: true, GoodReplicas: 1, Uptime: 6 * time.Second,
-			Replicas: []Reported{{here, 17401, true}, {here, 17402, false}}, LoadedNoKeys: true,
+			Replicas: []Reported{{here, 17401, true}, {here, 17402, false}}, LoadedNoKeys: true, Clients: 1,
 		},
 		"in-progress": {
 			RunID: "30c70287ee26532bd75d4a3ea1c105392140c439", Role: Replica, Priority: 100, Announced: true, ReplID: id, ReplID2: NoReplID,

@@ -33,20 +33,21 @@ func (c *Core) awaitsBlockedClients(m *master) bool {
 		// Without the pause, a client could be disconnected just as it is sent a popped element.
 		return false
 	case b.decided:
-		// The master keeps its role until the replica has caught up.
-		return len(b.disconnect) > 0 && h.target.Missing(&m.failover.promoted.info) > 0
+		return false
 	case !m.connected(), b.listedOn == m.link.cmd.id:
 		return true
 	case b.listedOn != 0:
 		c.disconnectUnlisted(m, "the connection closed during CLIENT LIST")
+	case h.target.Missing(&m.failover.promoted.info) > 0:
+		// The pause does not postpone XREAD, so clients can still block while the replica catches up.
+		return true
 	case m.info.Clients > blocked.MaxListed:
 		c.disconnectUnlisted(m, fmt.Sprintf("the master has more than %d clients, which is too many to list", blocked.MaxListed))
 	default:
 		b.listedOn = m.link.cmd.id
 		c.sendNow(&m.link.cmd, pending{is: sendClientList, inst: &m.instance}, []string{m.rename("CLIENT"), "LIST", "TYPE", "normal"})
-		return true
 	}
-	return c.awaitsBlockedClients(m)
+	return !b.decided
 }
 
 // clientListReply takes the reply of m to CLIENT LIST.
