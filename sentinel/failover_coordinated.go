@@ -53,6 +53,9 @@ const (
 	// handoverRoundTrips covers the master's connection to the replica after the catch-up: TCP, TLS, the
 	// replication handshake, and the INFO that shows the result. That takes about eight.
 	handoverRoundTrips = 10
+	// catchUpRoundTrips is how late the leader can learn that the replica has caught up: one to read
+	// the master's offset, one for an INFO that was already in flight, and one for the next.
+	catchUpRoundTrips = 3
 )
 
 // awaitsHandover reports whether a master has been asked to hand over, and it is not
@@ -209,7 +212,7 @@ func (f *failover) catchUpLimit() time.Duration { return f.handing.since + f.wan
 // handoverEnd is when the current step must be over.
 func (f *failover) handoverEnd() time.Duration {
 	if f.handing.step == stepPausing && f.handing.accepted && f.handing.blocked.listedOn == 0 {
-		return max(f.catchUpLimit(), f.handing.leadEnd+1)
+		return max(f.catchUpLimit()+catchUpRoundTrips*f.handing.roundTrip, f.handing.leadEnd+1)
 	}
 	return max(f.catchUpLimit(), f.sentAt) + handoverMargin + handoverRoundTrips*f.handing.roundTrip
 }
