@@ -50,13 +50,14 @@ func (c *Core) observeRejections(r *replica) {
 	memory.known, memory.count = true, in.RejectedCommands
 	memory.repaired = previous.repaired && memory.count == previous.count
 	switch {
+	case in.Role == replication.Replica && !previous.known && in.RejectedCommands > 0 && c.isIncomplete(&r.instance):
+		// This Sentinel had found that before its restart. During a repair, the replica reports that it never had a link.
+		c.markRejecting(r)
 	case in.Role != replication.Replica, in.LinkDown < 0:
 		// The counter also includes errors in its append-only file, and those sent to its own replicas.
 	case previous.known && in.RejectedCommands > previous.count:
 		c.markRejecting(r)
 	case previous.known, in.RejectedCommands == 0:
-	case c.isIncomplete(&r.instance):
-		c.markRejecting(r) // this Sentinel had found that before its restart
 	default:
 		memory.undated = true
 	}
