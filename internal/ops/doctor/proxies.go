@@ -122,7 +122,8 @@ func (l *look) blockingACL() {
 	}
 }
 
-const unblockCaveat = "CLIENT UNBLOCK also lets a user interrupt the blocking commands of other users; if it uses no blocking pop, XREADGROUP or WAITAOF, give it -@blocking +xread +wait instead"
+const unblockCaveat = "CLIENT UNBLOCK also lets a user interrupt the blocking commands of other users; if it runs no blocking pop, give it -@blocking instead, " +
+	"which also removes XREAD, XREADGROUP, WAIT and WAITAOF unless you allow them again"
 
 func (l *look) checkBlockingUsers(g group) {
 	fixes, evidence := map[string]script{}, map[string][]string{} // by user

@@ -30,7 +30,7 @@ func (f Files) UserWarnings(server replication.Version) (warnings []string) {
 		missing := acl.MissingForBlockingPops(words[2:], server.Major == 6)
 		if len(missing) > 0 {
 			warnings = append(warnings, fmt.Sprintf("the user %s may run blocking pops such as BLPOP, but a switchover can close those connections to the proxy; "+
-				"append -@blocking +xread +wait to its line in server.conf if it uses no such pop, XREADGROUP or WAITAOF, or else %s, with which it can also interrupt the blocking commands of other users", words[1], strings.Join(missing, " ")))
+				"if it runs none, append -@blocking to its line in server.conf, which also removes XREAD, XREADGROUP, WAIT and WAITAOF unless you allow them again, or else append %s, with which it can also interrupt the blocking commands of other users", words[1], strings.Join(missing, " ")))
 		}
 	}
 	return warnings

@@ -123,7 +123,7 @@ func TestUsersThatCannotUnblockAreNamed(t *testing.T) {
 
 	s.sh("echo 'user billing on ~billing:* +@all -@dangerous' >> own/server.conf")
 	require.Len(t, warnings(), 1)
-	require.Regexp(t, `billing .* or else \+client\|unblock,`, warnings()[0])
+	require.Regexp(t, `billing .* or else append \+client\|unblock,`, warnings()[0])
 
 	dir, err := bootstrap.Open(s.path("own"))
 	require.NoError(t, err)
@@ -135,7 +135,7 @@ func TestUsersThatCannotUnblockAreNamed(t *testing.T) {
 	s.sh("sed -i.old 's/^user billing .*/& +client|unblock/' own/server.conf")
 	require.Empty(t, warnings())
 	s.hosts["b"].adjust = func(p *Plan) { p.Data = &hostplan.DataChange{Program: replication.Version{Major: 6, Minor: 2}} }
-	require.Regexp(t, `billing .* or else \+client\|id,`, warnings()[0])
+	require.Regexp(t, `billing .* or else append \+client\|id,`, warnings()[0])
 
 	s.sh("sed -i.old '/^#gosentinel proxy/d' own/sentinel.conf")
 	require.Empty(t, warnings())
