@@ -37,7 +37,7 @@ func start(t testing.TB, bed *testbed.Bed, name string, argv ...string) *testbed
 // master when the old one follows it.
 func byHand(t testing.TB, c *testbed.Cluster, old *testbed.Redis, words ...string) *testbed.Redis {
 	t.Helper()
-	fixture.Until(t, 30*time.Second, func() error { // the last failover may still be under way
+	fixture.Until(t, 30*time.Second, func() error { // the last failover may still be in progress
 		_, err := c.Sentinels[0].Do(append([]string{"SENTINEL", "FAILOVER", c.Name}, words...)...)
 		return err
 	})
