@@ -17,7 +17,7 @@ import (
 
 const (
 	textRejecting = "Its log names the commands. Give it the master's databases, modules and renamed commands, then restart it"
-	textRepair    = "If too few other replicas are in sync, the Sentinels force a full sync, except in maintenance mode or while a member is down. " +
+	textRepair    = "If too few other replicas are in sync, the Sentinels force a full sync, except in maintenance mode or while such a member is down. " +
 		"If this repeats, they wait up to 5 minutes each time. The replica's log names the commands: stop the client that causes them, or give the replica the master's databases, modules and renamed commands and restart it"
 
 	// repairDelay is how long a Sentinel must have led a repair before it starts it. A peer with a lower

@@ -42,7 +42,9 @@ func (r *Record) NextRepair(servers []Server) int {
 		return -1
 	}
 	// A misconfigured replica exits when it cannot load the snapshot, and the next one would too.
-	isLostMember := func(s Server) bool { return r.MemberAt(s.Addr) > 0 && (s.Info == nil || !s.Info.LinkUp) }
+	isLostMember := func(s Server) bool {
+		return s.Incomplete && r.MemberAt(s.Addr) > 0 && (s.Info == nil || !s.Info.LinkUp)
+	}
 	if slices.ContainsFunc(servers[1:], isLostMember) {
 		return -1
 	}

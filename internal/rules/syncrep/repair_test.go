@@ -13,7 +13,7 @@ import (
 func stoppedGroup() []Server {
 	servers := group(20, 20, 20)
 	for k := 1; k < len(servers); k++ {
-		servers[k].Rejecting, servers[k].StoppedGroup, servers[k].Info.RejectedCommands = true, true, 1
+		servers[k].Rejecting, servers[k].StoppedGroup, servers[k].Incomplete, servers[k].Info.RejectedCommands = true, true, true, 1
 	}
 	return servers
 }
@@ -29,7 +29,7 @@ func TestNextRepair(t *testing.T) {
 		"none rejects":                   {func(_ *Record, s []Server) { s[1].Rejecting, s[2].Rejecting = false, false }, -1},
 		"enough are clean":               {func(_ *Record, s []Server) { s[1].Rejecting = false }, -1},
 		"too few clean for k = 2":        {func(r *Record, s []Server) { r.Replicas, s[1].Rejecting = 2, false }, 2},
-		"the clean one is down":          {func(_ *Record, s []Server) { s[1].Rejecting, s[1].Info = false, nil }, -1},
+		"the clean one is down":          {func(_ *Record, s []Server) { s[1].Rejecting, s[1].Incomplete, s[1].Info = false, false, nil }, 2},
 		"the other has left and is down": {func(r *Record, s []Server) { r.Members, s[2].Rejecting, s[2].Info = r.Members[:2], false, nil }, 1},
 		"it had left before the member failed": {func(r *Record, s []Server) {
 			r.Members, s[1].Rejecting, s[1].Excluded, s[2].StoppedGroup = r.Members[:2], false, true, false
