@@ -76,7 +76,10 @@ func TestMasterCrashDuringARepairKeepsTheData(t *testing.T) {
 	for _, replica := range g.Redis[1:] {
 		require.Equal(t, "1", do(t, replica, "GET", "kept").Str)
 	}
-	do(t, g.Sentinels[0], "SENTINEL", "FAILOVER", g.Name, "FORCE")
+	fixture.Until(t, time.Minute, func() error { // an automatic attempt may be in progress
+		_, err := g.Sentinels[0].Do("SENTINEL", "FAILOVER", g.Name, "FORCE")
+		return err
+	})
 	p.awaitWritable(t)
 	require.Equal(t, "1", do(t, p, "GET", "kept").Str)
 }

@@ -72,10 +72,12 @@ func (r *Record) NextRepair(servers []Server) int {
 }
 
 // hasRepairSource reports whether servers[0] has every acknowledged write. The record's master
-// has them for as long as it is the same process, in the same role and with the same history.
+// has them for as long as it is the same process in the same role. Its replication ID may differ from
+// the record's, because a promoted server without a backlog takes a new one. Only replicas that already
+// have its current ID are repaired.
 func (r *Record) hasRepairSource(servers []Server) bool {
 	master := &servers[0]
-	return r.Intact(master) && master.Info.ReplID == r.ReplID && !master.Discarded
+	return r.Intact(master) && !master.Discarded
 }
 
 func (r *Record) lacksCleanReplicas(servers []Server) bool {

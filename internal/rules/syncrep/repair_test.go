@@ -40,7 +40,7 @@ func TestNextRepair(t *testing.T) {
 		"the master has restarted":   {func(_ *Record, s []Server) { s[0].Info.RunID = "new" }, -1},
 		"the master was demoted":     {func(_ *Record, s []Server) { s[0].Info.Role = replication.Replica }, -1},
 		"the master was emptied":     {func(_ *Record, s []Server) { s[0].Discarded = true }, -1},
-		"the master has another ID":  {func(r *Record, _ []Server) { r.ReplID = "former" }, -1},
+		"the master has another ID":  {func(r *Record, _ []Server) { r.ReplID = "former" }, 1},
 		"the first has no link":      {func(_ *Record, s []Server) { s[1].Info.LinkUp = false }, -1},
 		"the first flushes early":    {func(_ *Record, s []Server) { s[1].FlushesEarly = true }, 2},
 		"the first has priority 0":   {func(_ *Record, s []Server) { s[1].Info.Priority, s[1].Info.Syncing = 0, true }, 2},
