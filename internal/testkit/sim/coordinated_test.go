@@ -42,8 +42,8 @@ func interruptCoordinated(t *testing.T, redis6 bool) {
 		announced := false
 		w.OnEvent = func(e Record) { announced = announced || e.Event.Name == "+promoted-slave" }
 		leader.Command(nil, "SENTINEL", "FAILOVER", "m1", "COORDINATED", "TO", target.addr.IP, "6379")
-		if seed%4 != 0 { // the roles change after the writers have been paused for 30 ms
-			w.Run(30 * time.Millisecond)
+		if seed%4 != 0 { // the roles change after the writers have been paused for 30 ms, and the clients listed
+			w.Run(30*time.Millisecond + 2*p.Options.Latency)
 		}
 		w.Run(r.Duration(10 * time.Millisecond))
 		before := !announced
