@@ -41,7 +41,7 @@ var syncDefects = []defect{
 		{"sentinel/sync_peers.go", "c.acceptRepairs(m, n)", ""},
 	}},
 	{name: "sync: an interrupted pop returns null", test: "TestInterruptedPopIsRepeatedInSynchronousMode", edits: []edit{
-		{"internal/proxy/engine/blocking.go", " || r.blocks == blocksWithTimeout && r.conn.upstream.Sync != nil", ""},
+		{"internal/proxy/engine/blocking.go", " && r.blocks != blocksWithTimeout {", " {"},
 	}},
 	{name: "sync: the engine releases replies without a barrier", ci: true, test: "TestReplyWaitsForAMember", edits: []edit{
 		{"internal/proxy/engine/barrier.go", "barrierCovers(r *request) bool {\n\tif ", "barrierCovers(r *request) bool {\n\tif true || "},
