@@ -62,7 +62,8 @@ $jobs = [
         for ($i = 0; $i < 16; $i++) {
             $all->incr("{$prefix}hurried");
         }
-        return array_slice(replied($redis, $all->exec()), -1)[0];
+        // After a closed connection, phpredis can return false instead of throwing.
+        return array_slice(replied($redis, $all->exec()) ?: throw new RedisException('the pipeline got no replies'), -1)[0];
     },
     'push' => function (Redis $redis, int $last) use ($prefix) {
         replied($redis, $redis->rPush("{$prefix}jobs", $last + 1));
