@@ -62,8 +62,11 @@ $jobs = [
         for ($i = 0; $i < 16; $i++) {
             $all->incr("{$prefix}hurried");
         }
-        // After a closed connection, phpredis can return false instead of throwing.
-        return array_slice(replied($redis, $all->exec()) ?: throw new RedisException('the pipeline got no replies'), -1)[0];
+        $replies = replied($redis, $all->exec());
+        if (!is_array($replies)) { // after a closed connection, phpredis does not always throw
+            throw new RedisException('the pipeline got no replies');
+        }
+        return end($replies);
     },
     'push' => function (Redis $redis, int $last) use ($prefix) {
         replied($redis, $redis->rPush("{$prefix}jobs", $last + 1));
