@@ -37,7 +37,7 @@ var syncDefects = []defect{
 	{name: "sync: a repair copies a restarted master", test: "TestNextRepair", edits: []edit{
 		{"internal/rules/syncrep/repair.go", "return r.Intact(master) && ", "return master.Info != nil && "},
 	}},
-	{name: "sync: only one Sentinel knows of a repair", transcript: "sync-repair.txt", shows: `s\d \+20\.000s > \n  state=blocked`, edits: []edit{
+	{name: "sync: only one Sentinel knows of a repair", transcript: "sync-repair.txt", shows: `\+20\.000s > \n(?:  .*\n){6}  epoch=[4-9]`, edits: []edit{
 		{"sentinel/sync_peers.go", "c.acceptRepairs(m, n)", ""},
 	}},
 	{name: "sync: an interrupted pop returns null", test: "TestInterruptedPopIsRepeatedInSynchronousMode", edits: []edit{
