@@ -79,6 +79,8 @@ type Candidacy struct {
 	LockedUntil time.Duration
 	// VotedForRedisSentinel says that the candidate is not a gosentinel. Invariant: it implies VoteOpen.
 	VotedForRedisSentinel bool
+	// WithheldAt is when this Sentinel last refused a peer's request that it would have granted without its lock.
+	WithheldAt time.Duration
 
 	// Attempts counts this Sentinel's attempts in this outage. The first is always made, because
 	// peers that look down may only be slow.
@@ -140,6 +142,7 @@ const (
 	HoldLeases        HoldName = "leases"
 	HoldPeerRequest   HoldName = "peer_request"
 	HoldPeersBusy     HoldName = "peers_busy"
+	HoldWithheld      HoldName = "withheld"
 )
 
 // Hold is a reason not to start, or not to win, before a time.
@@ -184,6 +187,9 @@ func (c *Candidacy) Schedule() Schedule {
 	s.hold(HoldBestCopy, c.Prospect == AwaitsBestCopy, c.BestCopyDeadline)
 	s.hold(HoldMembers, c.Prospect == AwaitsMembers, DistantFuture)
 	s.hold(HoldLock, true, c.lockEnd())
+	// That peer repeats its request, and one repetition may be late. Starting first would end its election,
+	// and three Sentinels that need all their votes could do that to each other indefinitely.
+	s.hold(HoldWithheld, c.WithheldAt > c.VotedAt, c.WithheldAt+2*c.Timing.Renew())
 	if c.Prospect == NoReplica {
 		s.hold(HoldNoReplica, c.VoteOpen, c.VotedAt+c.Timing.AttemptPause())
 		s.hold(HoldRedisSentinel, c.RedisSentinelLead > 0, c.permitted()+c.RedisSentinelLead)

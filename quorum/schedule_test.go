@@ -25,6 +25,7 @@ func TestSchedule(t *testing.T) {
 		"missing members":  {func(c facts) { c.Prospect = quorum.AwaitsMembers }, quorum.HoldMembers, blocked, blocked},
 		"maintenance":      {func(c facts) { c.PolicyUntil = later }, quorum.HoldPolicy, later, now + slot},
 		"vote lock":        {func(c facts) { c.LockedUntil = later }, quorum.HoldLock, later, later + slot},
+		"withheld vote":    {func(c facts) { c.WithheldAt = now }, quorum.HoldWithheld, now + 250*time.Millisecond, now + 250*time.Millisecond + slot},
 		"lost election":    {func(c facts) { c.PauseUntil = later }, quorum.HoldPause, later, later + slot},
 		"failed attempt":   {func(c facts) { c.PauseUntil, c.PauseAfterFailure = later, true }, quorum.HoldPause, later, now + slot},
 		"minority, first":  {func(c facts) { c.InMinority, c.LastAttempt = true, now }, "", now, now + slot},

@@ -29,6 +29,7 @@ type election struct {
 	restorable         bool          // the master itself was the server to promote, when last looked at
 	spared             int           // attempts given up since sparedAt, for the master had recovered (E-34)
 	sparedAt           time.Duration // never
+	withheldAt         time.Duration // when the vote lock last refused a gosentinel peer; 0 = never
 	failed             map[quorum.RunID]bool
 	startAt            time.Duration // as last computed, for due
 	awaitsVoteRequests bool          // that waits for the answers to a better placed peer to leave

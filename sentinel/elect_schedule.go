@@ -137,7 +137,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		Tilt: c.tilt, DiskStalled: c.disk.stuck, EpochsExhausted: c.lastEpoch(m) >= quorum.MaxEpoch,
 		PolicyUntil: need.policyUntil, SuspendedUntil: c.votingSuspended.until, DiscoveryUntil: c.discoveryEnd(m),
 		LeasedUntil: c.leasedUntil(m), VotesQueued: m.leases != nil && len(m.leases.votes) > 0,
-		VotedAt: m.ballot.CastAt(), VoteOpen: voteOpen, LockedUntil: c.voteLockEnd(m),
+		VotedAt: m.ballot.CastAt(), VoteOpen: voteOpen, LockedUntil: c.voteLockEnd(m), WithheldAt: e.withheldAt,
 		VotedForRedisSentinel: voteOpen && candidate != nil && !candidate.link.isGosentinel,
 
 		Attempts: e.attempts, LastAttempt: e.lastAttempt, Hurried: e.hurried, PauseUntil: e.pauseUntil, PauseAfterFailure: e.long,

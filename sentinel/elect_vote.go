@@ -34,6 +34,10 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	c.touch(&m.instance) // whether it is looked at more often depends on it (G-31)
 	c.counts.Votes[verdict]++
 	switch verdict {
+	case quorum.Refused:
+		if epoch > m.ballot.Epoch && !ask.Original {
+			m.election.withheldAt = c.now.Mono
+		}
 	case quorum.Stale:
 		if p != nil {
 			p.helloNow = true

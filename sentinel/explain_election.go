@@ -86,6 +86,8 @@ func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
 		return "peer discovery is in progress" + c.stillOpen(m), "E-18"
 	case quorum.HoldLeases:
 		return "proxies hold leases on the master", "P-23"
+	case quorum.HoldWithheld:
+		return "a peer is waiting for this Sentinel's vote", "E-10"
 	case quorum.HoldPeerRequest:
 		return "a vote request of a higher-ranked peer may be waiting for this Sentinel's disk", "E-10"
 	case quorum.HoldPeersBusy:
