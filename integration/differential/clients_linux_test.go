@@ -29,6 +29,9 @@ func (g *group) addClients() {
 	for k := range g.haproxyClients {
 		g.clients = append(g.clients, &client{name: fmt.Sprintf("plain%d", k), route: viaHAProxy})
 	}
+	for k := range g.proxyClients {
+		g.clients = append(g.clients, &client{name: fmt.Sprintf("proxied%d", k), route: viaProxy})
+	}
 }
 
 func (c *client) preload(master *testbed.Redis) error {
@@ -146,10 +149,14 @@ func (c *client) startPlain(addr string) {
 func (g *group) startClients() error {
 	g.clients[0].startSticky(g)
 	g.clients[1].startFollower(g)
-	if g.haproxyClients == 0 {
+	if g.haproxyClients+g.proxyClients == 0 {
 		return nil
 	}
-	addr, err := g.startHAProxy()
+	startEndpoint := g.startHAProxy
+	if g.proxyClients > 0 {
+		startEndpoint = g.startProxy
+	}
+	addr, err := startEndpoint()
 	if err != nil {
 		return err
 	}
@@ -157,6 +164,16 @@ func (g *group) startClients() error {
 		c.startPlain(addr)
 	}
 	return nil
+}
+
+func (g *group) startProxy() (string, error) {
+	addr := fmt.Sprintf("%s:%d", g.bed.IP(200), g.bed.Port())
+	args := []string{g.bed.Programs.Ours, "proxy", "--listen", addr, "--master", masterName, "--sentinel"}
+	for _, s := range g.Sentinels {
+		args = append(args, s.Addr())
+	}
+	_, err := g.bed.Program("proxy", args...)
+	return addr, err
 }
 
 // haproxyConfig keeps HAProxy's defaults: two checks mark a server up, and three mark it down.
@@ -232,13 +249,13 @@ func (c *client) history() string {
 	return text.String()
 }
 
-// measure stops the clients, and compares their keys with those of the announced master.
-func (g *group) measure(begin time.Time) (outcome, error) {
-	observed := span{begin, time.Now()}
-	g.stopClients()
-	result := outcome{converged: g.converged() == nil}
+// finalKeys returns nil if the Sentinels still announce a master that a rollout has removed.
+func (g *group) finalKeys() (map[string]bool, error) {
+	if _, err := g.announced(); err != nil && g.platform == pods {
+		return nil, nil
+	}
 	exists := map[string]bool{}
-	err := poll(patience, func() error {
+	return exists, poll(patience, func() error {
 		master, err := g.announced()
 		if err != nil {
 			return err
@@ -249,11 +266,24 @@ func (g *group) measure(begin time.Time) (outcome, error) {
 		}
 		return err
 	})
+}
+
+// measure stops the clients, and compares their keys with those of the announced master.
+func (g *group) measure(begin time.Time) (outcome, error) {
+	observed := span{begin, time.Now()}
+	g.stopClients()
+	result := outcome{converged: g.converged() == nil}
+	exists, err := g.finalKeys()
 	if err != nil {
 		return result, fmt.Errorf("read the master's keys: %w", err)
 	}
 	for _, c := range g.clients {
-		result.routes[c.route].add(append(c.skipped, c.stored...), c.deleted, exists, pausesOf(c.AcknowledgedSince(begin), observed))
+		stored := append(c.skipped, c.stored...)
+		if exists == nil {
+			stored = nil // the group has no master, which its outage shows
+		}
+		result.routes[c.route].add(stored, c.deleted, exists, pausesOf(c.AcknowledgedSince(begin), observed))
+		result.hasClients[c.route] = true
 	}
 	// D-8 extends the wait if the best copy is empty, which here needs a group without persistence.
 	limit := g.failoverTimeout

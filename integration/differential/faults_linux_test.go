@@ -82,15 +82,19 @@ func (g *group) processes(which target) (all []*testbed.Process) {
 
 // stop signals the processes and waits until they have exited.
 func (g *group) stop(which target, signal syscall.Signal) {
+	g.stopProcesses(signal, g.processes(which)...)
+}
+
+func (g *group) stopProcesses(signal syscall.Signal, processes ...*testbed.Process) {
 	// A master waits up to 10 s for its replicas, and then saves. After this limit it is killed.
 	const shutdownLimit = 15 * time.Second
-	for _, p := range g.processes(which) {
+	for _, p := range processes {
 		if p.Running() {
 			g.stopped[p] = time.Now()
 			p.Signal(signal)
 		}
 	}
-	for _, p := range g.processes(which) {
+	for _, p := range processes {
 		p.Wait(shutdownLimit)
 	}
 }
@@ -192,7 +196,7 @@ func payloadBegins(prefix string) string {
 }
 
 func (g *group) table() string {
-	return fmt.Sprintf("ip group%d", g.Redis[0].Port)
+	return fmt.Sprintf("ip group%d", g.sentinelPort)
 }
 
 func (g *group) filter(rules ...string) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"gosentinel/internal/testkit/testbed"
@@ -52,14 +53,27 @@ type options struct {
 	diskLibrary     string // from fixture.SlowDiskLibrary; slowDisks needs it
 	haproxyClients  int
 	haproxyOptions  string // added to each server line
+
+	sentinelLines []string
+	proxyClients  int
+	// platform is set if the group goes through routine events.
+	platform platform
 }
 
 // group is a master, its replicas, three Sentinels and their clients. Each process has its own IP address.
 type group struct {
 	options
 	testbed.Cluster
+	label   string
 	bed     *testbed.Bed
 	clients []*client
+
+	// membership protects the lists of Cluster, which clients read while a rollout changes them.
+	membership                   sync.RWMutex
+	addedServers, addedSentinels int
+	sentinelPort                 int
+	disks                        map[*testbed.Redis]string // mount points
+	withoutCurrentCopy           spans                     // when no running server had the master's data
 
 	roles    []*testbed.Redis               // the master, then the replicas; see assignRoles
 	stopped  map[*testbed.Process]time.Time // the processes that the test has stopped, and when
@@ -73,7 +87,7 @@ func newGroup(bed *testbed.Bed, o options) *group {
 	o.replicas = cmp.Or(o.replicas, 2)
 	o.downAfter = cmp.Or(o.downAfter, 5*time.Second)
 	o.failoverTimeout = cmp.Or(o.failoverTimeout, time.Minute)
-	g := &group{options: o, bed: bed, stopped: map[*testbed.Process]time.Time{}}
+	g := &group{options: o, bed: bed, stopped: map[*testbed.Process]time.Time{}, disks: map[*testbed.Redis]string{}, sentinelPort: bed.Port()}
 	g.Name = masterName
 	g.addClients()
 	return g
@@ -81,10 +95,11 @@ func newGroup(bed *testbed.Bed, o options) *group {
 
 // setUp returns when the group is healthy and the clients have changed keys since the last snapshot.
 func (g *group) setUp() error {
-	if err := g.startServers(); err != nil {
-		return err
+	start := g.startPlain
+	if g.platform == supervisedHosts {
+		start = g.startSupervised
 	}
-	if err := g.startSentinels(); err != nil {
+	if err := start(); err != nil {
 		return err
 	}
 	warm := time.After(warmUp)
@@ -114,7 +129,23 @@ func (g *group) setUp() error {
 // close releases what closing the test bed does not.
 func (g *group) close() error {
 	g.stopClients()
-	return g.clearFilters()
+	return errors.Join(g.clearFilters(), g.unmountDisks())
+}
+
+func (g *group) startPlain() error {
+	if err := g.startServers(); err != nil {
+		return err
+	}
+	return g.startSentinels()
+}
+
+func (g *group) preload() error {
+	for _, c := range g.clients {
+		if err := c.preload(g.Redis[0]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (g *group) startServers() error {
@@ -123,10 +154,8 @@ func (g *group) startServers() error {
 	}
 	master := g.Redis[0]
 	// The keys come first, so that they are in the file that a full sync leaves on each replica.
-	for _, c := range g.clients {
-		if err := c.preload(master); err != nil {
-			return err
-		}
+	if err := g.preload(); err != nil {
+		return err
 	}
 	if _, err := master.Do("CONFIG", "SET", "repl-diskless-sync-delay", "0"); err != nil {
 		return err
@@ -144,7 +173,8 @@ func (g *group) startServers() error {
 }
 
 func (g *group) addServer(master *testbed.Redis) error {
-	number := len(g.Redis) + 1
+	g.addedServers++
+	number := g.addedServers
 	o := testbed.RedisOptions{Host: g.bed.IP(number), Master: master}
 	o.Lines = []string{"protected-mode no", "replica-announce-ip " + o.Host, "repl-diskless-sync-delay " + defaultSyncDelay}
 	if g.persistence != noPersistence {
@@ -163,38 +193,67 @@ func (g *group) addServer(master *testbed.Redis) error {
 	if g.diskLibrary != "" {
 		o.Wrapper = []string{"env", "LD_PRELOAD=" + g.diskLibrary}
 	}
+	disk, err := g.adaptToPlatform(&o, number)
+	if err != nil {
+		return err
+	}
 	server, err := g.bed.Redis(fmt.Sprintf("redis%d", number), o)
+	if disk != "" {
+		g.disks[server] = disk
+	}
+	g.membership.Lock()
+	defer g.membership.Unlock()
 	g.Redis = append(g.Redis, server)
 	return err
 }
 
+const sentinelCount = 3
+
 func (g *group) startSentinels() error {
-	for number := 1; number <= 3; number++ {
-		host := g.bed.IP(100 + number)
-		lines := []string{
-			"protected-mode no",
-			"sentinel announce-ip " + host,
-			fmt.Sprintf("sentinel monitor %s %s %d 2", masterName, g.Redis[0].Host, g.Redis[0].Port),
-			fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, g.downAfter.Milliseconds()),
-			fmt.Sprintf("sentinel failover-timeout %s %d", masterName, g.failoverTimeout.Milliseconds()),
-		}
-		if g.kind == testbed.Ours {
-			lines = append(lines, "bind-source-addr "+host) // for withholdHellos
-		}
-		if g.login != defaultUser {
-			lines = append(lines, "sentinel auth-user "+masterName+" sentinel", "sentinel auth-pass "+masterName+" secret")
-		}
-		sentinel, err := g.bed.Sentinel(fmt.Sprintf("sentinel%d", number), testbed.SentinelOptions{Kind: g.kind, Host: host, Lines: lines})
-		if err != nil {
+	for range sentinelCount {
+		if err := g.addSentinel(g.Redis[0]); err != nil {
 			return err
 		}
-		g.Sentinels = append(g.Sentinels, sentinel)
 	}
+	return nil
+}
+
+func (g *group) sentinelHost(number int) string { return g.bed.IP(100 + number) }
+
+func (g *group) addSentinel(master *testbed.Redis) error {
+	g.addedSentinels++
+	host := g.sentinelHost(g.addedSentinels)
+	lines := append([]string{
+		"protected-mode no",
+		"sentinel announce-ip " + host,
+		fmt.Sprintf("sentinel monitor %s %s %d 2", masterName, master.Host, master.Port),
+		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, g.downAfter.Milliseconds()),
+		fmt.Sprintf("sentinel failover-timeout %s %d", masterName, g.failoverTimeout.Milliseconds()),
+	}, g.sentinelLines...)
+	if g.kind == testbed.Ours {
+		lines = append(lines, "bind-source-addr "+host) // for withholdHellos and isolate
+	}
+	if g.login != defaultUser {
+		lines = append(lines, "sentinel auth-user "+masterName+" sentinel", "sentinel auth-pass "+masterName+" secret")
+	}
+	o := testbed.SentinelOptions{Kind: g.kind, Host: host, Lines: lines}
+	if g.platform == supervisedHosts {
+		o.Port = g.sentinelPort // the supervisors start first
+	}
+	sentinel, err := g.bed.Sentinel(fmt.Sprintf("sentinel%d", g.addedSentinels), o)
+	if err != nil {
+		return err
+	}
+	g.membership.Lock()
+	defer g.membership.Unlock()
+	g.Sentinels = append(g.Sentinels, sentinel)
 	return nil
 }
 
 // announced returns the master according to the first Sentinel that responds.
 func (g *group) announced() (*testbed.Redis, error) {
+	g.membership.RLock()
+	defer g.membership.RUnlock()
 	for _, sentinel := range g.Sentinels {
 		addr, err := sentinel.Master(masterName)
 		if err == nil {
@@ -206,6 +265,8 @@ func (g *group) announced() (*testbed.Redis, error) {
 
 // announcedUp is like announced, but skips Sentinels that flag the master as down.
 func (g *group) announcedUp() (*testbed.Redis, error) {
+	g.membership.RLock()
+	defer g.membership.RUnlock()
 	for _, sentinel := range g.Sentinels {
 		state, err := sentinel.State(masterName)
 		if err == nil && !strings.Contains(state["flags"], "_down") {

@@ -27,16 +27,18 @@ type route int
 const (
 	viaSentinel route = iota
 	viaHAProxy
+	viaProxy
 )
 
-var routeNames = [...]string{"Sentinel clients", "HAProxy clients"}
+var routeNames = [...]string{"Sentinel clients", "HAProxy clients", "proxy clients"}
 
 // outcome is the result of one run for one group.
 type outcome struct {
-	routes    [len(routeNames)]damage
-	converged bool
-	waits     spans // see bestCopyWaits
-	rerouting spans // see haproxyDelays
+	routes     [len(routeNames)]damage
+	hasClients [len(routeNames)]bool
+	converged  bool
+	waits      spans // see bestCopyWaits
+	rerouting  spans // see haproxyDelays
 }
 
 // damage is what the clients of one route have experienced.

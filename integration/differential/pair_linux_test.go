@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,8 +20,6 @@ const (
 	recoveryLimit = 2*failoverTimeout + 5*time.Second
 )
 
-var groupNames = map[testbed.Kind]string{testbed.Ours: "gosentinel", testbed.Original: "peer"}
-
 // pair runs a plan on two groups. Both begin each step together, so they have the same load and the same timeline.
 type pair struct {
 	groups  []*group
@@ -33,7 +32,7 @@ func (p *pair) both(work func(*group) error) error {
 	for k, g := range p.groups {
 		running.Go(func() {
 			if err := work(g); err != nil {
-				errs[k] = fmt.Errorf("%s: %w", groupNames[g.kind], err)
+				errs[k] = fmt.Errorf("%s: %w", g.label, err)
 			}
 		})
 	}
@@ -46,15 +45,24 @@ func (p *pair) note(event any) {
 }
 
 func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string) (result comparison, err error) {
-	for _, kind := range []testbed.Kind{testbed.Ours, testbed.Original} {
+	own := options{persistence: plan.persistence, login: plan.login, downAfter: downAfter, failoverTimeout: failoverTimeout}
+	peer := own
+	if plan.option == nil {
+		own.diskLibrary, own.haproxyClients = diskLibrary, clientsPerRoute
+		peer = own
+		peer.kind = testbed.Original
+	} else {
+		peer.platform, peer.proxyClients, peer.sentinelLines = plan.platform, clientsPerRoute, plan.option.with
+		own = peer
+		own.sentinelLines = slices.Concat(plan.option.with, plan.option.lines)
+	}
+	for k, o := range []options{own, peer} {
 		bed, err := testbed.New(server)
 		if err != nil {
 			return result, err
 		}
-		p.groups = append(p.groups, newGroup(bed, options{
-			kind: kind, persistence: plan.persistence, login: plan.login, downAfter: downAfter,
-			failoverTimeout: failoverTimeout, diskLibrary: diskLibrary, haproxyClients: clientsPerRoute,
-		}))
+		p.groups = append(p.groups, newGroup(bed, o))
+		p.groups[k].label = []string{"gosentinel", "peer"}[k]
 	}
 	if err := p.both((*group).setUp); err != nil {
 		return result, fmt.Errorf("set-up: %w", err)
@@ -69,11 +77,14 @@ func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string) (resu
 		p.note(err) // the outcome shows it
 	}
 	p.note("measure")
-	outcomes := map[testbed.Kind]*outcome{testbed.Ours: &result.gosentinel, testbed.Original: &result.peer}
+	outcomes := map[*group]*outcome{p.groups[0]: &result.gosentinel, p.groups[1]: &result.peer}
 	err = p.both(func(g *group) (err error) {
-		*outcomes[g.kind], err = g.measure(begin)
+		*outcomes[g], err = g.measure(begin)
 		return err
 	})
+	if plan.option != nil {
+		result.gosentinel.waits = plan.option.statedCost(p.groups[0])
+	}
 	return result, err
 }
 
@@ -96,12 +107,27 @@ func (p *pair) updateRoles() {
 	for _, g := range p.groups {
 		master, err := g.announced()
 		if err != nil || !master.Running() {
+			p.dropRemovedRoles()
 			return
 		}
 		masters = append(masters, master)
 	}
 	for k, g := range p.groups {
 		g.assignRoles(masters[k])
+	}
+}
+
+// dropRemovedRoles gives the roles of servers that a rollout has removed to the remaining ones.
+func (p *pair) dropRemovedRoles() {
+	for _, g := range p.groups {
+		if slices.Contains(g.Redis, g.roles[0]) {
+			continue
+		}
+		master, err := g.announced()
+		if err != nil {
+			master = g.Redis[0]
+		}
+		g.assignRoles(master)
 	}
 }
 
@@ -122,6 +148,6 @@ func (p *pair) saveLogs(dir, heading string) error {
 			}
 		}
 		parts = append(parts, g.bed.Logs(wholeLog))
-		return os.WriteFile(filepath.Join(dir, groupNames[g.kind]+".log"), []byte(strings.Join(parts, "")), 0o644)
+		return os.WriteFile(filepath.Join(dir, g.label+".log"), []byte(strings.Join(parts, "")), 0o644)
 	})
 }

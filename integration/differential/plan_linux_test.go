@@ -14,6 +14,10 @@ type plan struct {
 	persistence persistence
 	login       login
 	steps       []step
+
+	// option is set if the peer is gosentinel without it.
+	option   *comparedOption
+	platform platform
 }
 
 const defaultServer = "default"
@@ -52,6 +56,9 @@ func (p plan) String() string {
 	var steps []string
 	for _, s := range p.steps {
 		steps = append(steps, s.String())
+	}
+	if p.option != nil {
+		return fmt.Sprintf("option=%s server=%s platform=%s: %s", p.option.name, p.server, p.platform, strings.Join(steps, "; "))
 	}
 	return fmt.Sprintf("server=%s persistence=%s acl=%s: %s", p.server, p.persistence, p.login, strings.Join(steps, "; "))
 }
@@ -123,6 +130,8 @@ func (g *group) apply(s step) error {
 		return g.dropRoleChange()
 	case wait:
 		time.Sleep(s.duration)
+	default:
+		return g.applyRoutine(s)
 	}
 	return nil
 }

@@ -25,6 +25,9 @@ func table(runs ...comparison) string {
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "  gosentinel / peer\tLost writes\tReturned keys\tSeconds without a write\tOf those, documented waits")
 	for r, name := range routeNames {
+		if len(runs) == 0 || !runs[0].gosentinel.hasClients[r] {
+			continue
+		}
 		var got, peer sums
 		var excused time.Duration
 		for _, run := range runs {

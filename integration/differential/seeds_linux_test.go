@@ -67,13 +67,22 @@ func TestNoWorseThanPeer(t *testing.T) {
 	t.Parallel()
 	needsTools(t)
 	fixture.NeedsOriginal(t)
+	fixture.Admit(t)
+	compareSeeds(t, planOf, *logDir, newSlots(t))
+}
+
+func newSlots(t *testing.T) chan struct{} {
 	require.Positive(t, *concurrency, "-pairs")
+	return make(chan struct{}, *concurrency)
+}
+
+// compareSeeds runs the plans of the selected seeds, and writes the report and logs to dir unless that is "".
+func compareSeeds(t *testing.T, planOf func(seed int) plan, dir string, slots chan struct{}) {
 	seeds := selectedSeeds(t)
-	r := &runner{t: t, diskLibrary: fixture.SlowDiskLibrary(t), servers: map[int]testbed.Programs{}, slots: make(chan struct{}, *concurrency)}
+	r := &runner{t: t, planOf: planOf, dir: dir, diskLibrary: fixture.SlowDiskLibrary(t), servers: map[int]testbed.Programs{}, slots: slots}
 	for _, seed := range seeds {
 		r.servers[seed] = serverNamed(t, planOf(seed).server)
 	}
-	fixture.Admit(t)
 
 	results := make([]series, len(seeds))
 	var running sync.WaitGroup
@@ -90,21 +99,23 @@ func TestNoWorseThanPeer(t *testing.T) {
 	for k, runs := range results {
 		assert.False(t, runs.fails(), "seed %d: gosentinel was clearly worse in %d of %d runs", seeds[k], runs.recurrences(), len(runs))
 		for number, run := range runs {
-			report += "\n" + describe(seeds[k], number+1, run)
+			report += "\n" + r.describe(seeds[k], number+1, run)
 		}
 	}
-	if *logDir != "" {
-		require.NoError(t, os.MkdirAll(*logDir, 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(*logDir, "report.txt"), []byte(report), 0o644))
+	if dir != "" {
+		require.NoError(t, os.MkdirAll(dir, 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "report.txt"), []byte(report), 0o644))
 	}
 }
 
-func describe(seed, number int, run comparison) string {
-	return fmt.Sprintf("Seed %d, run %d: %v\n%s", seed, number, planOf(seed), table(run))
+func (r *runner) describe(seed, number int, run comparison) string {
+	return fmt.Sprintf("Seed %d, run %d: %v\n%s", seed, number, r.planOf(seed), table(run))
 }
 
 type runner struct {
 	t           *testing.T
+	planOf      func(seed int) plan
+	dir         string
 	diskLibrary string
 	servers     map[int]testbed.Programs // by seed
 	slots       chan struct{}            // holds one element per running pair
@@ -139,15 +150,15 @@ func (r *runner) decide(seed int) (runs series) {
 func (r *runner) compare(seed, number int) (comparison, error) {
 	var p pair
 	defer func() { assert.NoError(r.t, p.close()) }()
-	result, err := p.run(planOf(seed), r.servers[seed], r.diskLibrary)
-	heading := describe(seed, number, result)
+	result, err := p.run(r.planOf(seed), r.servers[seed], r.diskLibrary)
+	heading := r.describe(seed, number, result)
 	if err != nil {
 		heading = fmt.Sprintf("Seed %d, run %d failed: %v\n", seed, number, err)
 	}
 	r.t.Log(heading)
 	wanted := *keepAll || err != nil || len(result.symptoms()) > 0
-	if wanted && *logDir != "" {
-		result.logs = filepath.Join(*logDir, fmt.Sprintf("seed%d-run%d", seed, number))
+	if wanted && r.dir != "" {
+		result.logs = filepath.Join(r.dir, fmt.Sprintf("seed%d-run%d", seed, number))
 		assert.NoError(r.t, p.saveLogs(result.logs, heading))
 	}
 	return result, err

@@ -324,6 +324,8 @@ func (r *runner) instance(c *command) {
 			i.FlushesEarly = on
 		case "full":
 			i.Full = on
+		case "disk-full":
+			i.DiskFull = on
 		case "rejects":
 			i.RejectCommand()
 		case "run-id":

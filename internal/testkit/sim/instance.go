@@ -52,6 +52,7 @@ type Instance struct {
 	DenyInfo     bool          // INFO is answered with an error
 	IgnoreRole   bool          // SLAVEOF says +OK and does nothing
 	Full         bool          // it is at its memory limit: nothing is queued in a transaction
+	DiskFull     bool          // its last snapshot has failed, so it replies MISCONF to writes and to PING
 	FlushesEarly bool          // it discards its data when a full sync starts, as a diskless load does
 	Denied       []string      // commands that its users may not call, upper case
 

@@ -12,6 +12,8 @@ import (
 
 const helloChannel = "__sentinel__:hello"
 
+const textMisconf = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk."
+
 // handle takes what comes on a connection.
 func (i *Instance) handle(c *conn, end int, m msg) {
 	if end == 0 {
@@ -277,6 +279,9 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		cl.c.send(1, msg{kind: msgPush, num: 1})
 		return resp.Value{Kind: resp.None}
 	case "PING":
+		if i.DiskFull && (i.masterHost == "" || !i.opt.Redis6) {
+			return resp.Err(textMisconf)
+		}
 		return resp.Status("PONG")
 	case "PUBLISH":
 		return i.publishCommand(cmd[1], cmd[2])
@@ -311,6 +316,9 @@ func (i *Instance) setCommand(cmd []string) resp.Value {
 	id, _ := strconv.ParseUint(cmd[2], 10, 64)
 	if i.masterHost == "" && i.lacksReplicas() {
 		return resp.Err("NOREPLICAS Not enough good replicas to write.")
+	}
+	if i.DiskFull {
+		return resp.Err(textMisconf)
 	}
 	if i.node != nil && i.node.refuses(id) != "" {
 		return resp.Err(i.node.refuses(id))

@@ -119,7 +119,7 @@ func (i *Instance) copyFrom(master *Instance, offset int64, writes int) {
 // Write is a write by a client on the instance itself: it reports whether it
 // was taken.
 func (i *Instance) Write(id uint64) bool {
-	if !i.up || i.paused || i.masterHost != "" || i.holdsWrites() || i.w.now < i.loadUntil || i.lacksReplicas() {
+	if !i.up || i.paused || i.masterHost != "" || i.holdsWrites() || i.w.now < i.loadUntil || i.lacksReplicas() || i.DiskFull {
 		return false
 	}
 	if i.node != nil && i.node.refuses(id) != "" {

@@ -45,6 +45,7 @@ type Proxy struct {
 	Acked   int           // writes
 	ackedAt time.Duration // when the last was
 	longest time.Duration // between two of them
+	onAck   func(ack)     // may be nil
 }
 
 // source is a connection to a Sentinel.
@@ -265,6 +266,9 @@ func (p *Proxy) pass(k kept) {
 		p.longest = max(p.longest, p.w.now-p.ackedAt)
 		p.ackedAt = p.w.now
 		p.w.check.passedOn(p, k)
+		if p.onAck != nil {
+			p.onAck(ack{id: k.id, at: p.w.now})
+		}
 	default:
 		p.kept = append(p.kept, k)
 	}
