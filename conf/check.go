@@ -56,6 +56,7 @@ const (
 	codeUnknownDirective = "unknown-directive"
 	codeUserTwice        = "user-twice"
 	codeLineEndings      = "line-endings"
+	codeFraction         = "fraction"
 	codeSuspicious       = "suspicious-password"
 )
 

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -59,6 +60,28 @@ func atoi(s string) int64 {
 	}
 	n, _ := strconv.ParseInt(s[:end], 10, 64)
 	return n
+}
+
+// numberArguments says which arguments of a `sentinel` line a template may compute.
+var numberArguments = map[string][]int{
+	"monitor": {2, 3}, "announce-port": {0}, "down-after-milliseconds": {1}, "failover-timeout": {1}, "parallel-syncs": {1},
+	"master-reboot-down-after-period": {1}, "primary-reboot-down-after-period": {1},
+}
+
+// withoutFractions drops the fraction of numbers such as 2.0 and 2.5, as Redis Sentinel does.
+//
+// Rule: R-3.
+func (l *loader) withoutFractions(name string, args []string) []string {
+	for _, k := range numberArguments[name] {
+		whole, fraction, _ := strings.Cut(args[k], ".")
+		if !wellFormed(whole) || fraction == "" || strings.Trim(fraction, "0123456789") != "" {
+			continue
+		}
+		l.warn(codeFraction, "WARNING: '"+name+"' needs a whole number, so "+args[k]+" is read as "+whole)
+		args = slices.Clone(args)
+		args[k] = whole
+	}
+	return args
 }
 
 // parseEpoch reads an epoch: 0 to 2^64-1.

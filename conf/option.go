@@ -62,7 +62,7 @@ type Options struct {
 	ExpectedReplicas  int           // 0 = off
 	ForgetAfter       time.Duration // for a member that has been replaced (E-72); default 5 min
 	FailbackAfter     time.Duration // 0 = off (G-99)
-	FailbackHold      string        // the epoch of the planned switchover to this master, which the Sentinel maintains; "" = none
+	FailbackHold      string        // the planned switchover to this master, which the Sentinel maintains; "" = none
 }
 
 // SyncReplicasOption is the name of the option that turns on synchronous mode.

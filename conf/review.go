@@ -44,7 +44,7 @@ type reviewer struct {
 // Rule: O-75.
 var reviews = []func(r *reviewer){
 	(*reviewer).twice, (*reviewer).inert, (*reviewer).quorums, (*reviewer).times, (*reviewer).durations, (*reviewer).logins,
-	(*reviewer).door, (*reviewer).names, (*reviewer).sameAddress, (*reviewer).sameCluster, (*reviewer).known, (*reviewer).forgetAfter,
+	(*reviewer).door, (*reviewer).names, (*reviewer).unsavedNames, (*reviewer).sameAddress, (*reviewer).sameCluster, (*reviewer).known, (*reviewer).forgetAfter,
 }
 
 // review adds the warnings.

@@ -115,6 +115,22 @@ func (r *reviewer) names() {
 	}
 }
 
+// unsavedNames warns of host names that the first rewrite replaces with IP addresses. A file that has
+// been rewritten no longer shows whether it had any.
+func (r *reviewer) unsavedNames() {
+	if !r.state.ResolveHostnames || r.state.AnnounceHostnames {
+		return
+	}
+	hasName := slices.ContainsFunc(r.state.Masters, func(m *Master) bool {
+		_, isIP := CanonicalIP(m.Addr.Host)
+		return !isIP
+	})
+	if hasName || r.state.MyID != "" {
+		r.warn(r.find("sentinel", "resolve-hostnames"), aim{}, "names-not-saved", "add `sentinel announce-hostnames yes`, and set `replica-announce-ip <name>` on every Redis instance",
+			"without announce-hostnames, host names are saved as IP addresses, so a restarted Sentinel does not find a server that has a new address")
+	}
+}
+
 // sameAddress tells of masters that are one instance.
 func (r *reviewer) sameAddress() {
 	first := map[Endpoint]string{}

@@ -167,6 +167,7 @@ func (l *loader) applySub(words []string) string {
 	if !areValidTexts(args) {
 		return msgCharacter
 	}
+	args = l.withoutFractions(name, args)
 	var m *masterReader
 	if d.perMaster {
 		if m = l.masters[args[0]]; m == nil && l.all.hasFailed(args[0]) {

@@ -37,7 +37,7 @@ func (oneFile) TryLog(string) error              { return errors.New("no") }
 func loadText(text []byte) (st conf.State, warned bool, err error) {
 	cfg, err := conf.Load(oneFile{text}, conf.Checks{}, conf.Input{File: "/s.conf"})
 	for _, line := range cfg.Log {
-		warned = warned || strings.HasPrefix(line.Text, "WARNING: other Sentinels cannot parse hello messages")
+		warned = warned || strings.HasPrefix(line.Text, "WARNING: other Sentinels cannot parse hello messages") || strings.Contains(line.Text, "needs a whole number")
 	}
 	return cfg.State, warned, err
 }
