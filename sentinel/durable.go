@@ -40,6 +40,12 @@ func (c *Core) Durable() (conf.State, Seq) {
 	return st, c.seq
 }
 
+// RequiredSeq is the latest change that must be saved. Later ones change only data histories, on which
+// no vote or lease depends.
+//
+// Rule: C-93, R-8.
+func (c *Core) RequiredSeq() Seq { return c.requiredSeq }
+
 // record is what the file holds of m: of the peers those that count. While its failover is announced and not
 // finished, the promoted replica already stands as the master, and the old
 // master in that replica's place.

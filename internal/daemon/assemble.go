@@ -143,6 +143,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 		Umask:         s.umask,
 		Trusted:       s.trusted,
 		KeepOwner:     s.needsConfigOwner(),
+		Reserves:      needsReserve(&s.conf.State),
 		Watcher:       p,
 		Metrics:       counters,
 

@@ -26,6 +26,7 @@ type machine interface {
 	Reattaching() bool
 	StrictDurability() bool
 	Durable() (conf.State, sentinel.Seq)
+	RequiredSeq() sentinel.Seq
 	// Look is called by many at once, while nothing else is.
 	Look(dst []byte, now sentinel.Stamp, cmd *command.Command, args [][]byte, proto int) ([]byte, bool)
 }
@@ -96,6 +97,8 @@ type nodeOptions struct {
 	Trusted safefile.Owners
 	// KeepOwner is set if the next start needs the config file to have the same owner.
 	KeepOwner bool
+	// Reserves is set if the loaded state needs disk space in reserve.
+	Reserves bool
 
 	// Watcher hears of events and reports; nil for nobody. Metrics may be nil.
 	Watcher watcher
@@ -185,14 +188,15 @@ func newNode(o nodeOptions) (*node, error) {
 		o.disk = safefile.OSDisk{Trusted: o.Trusted}
 	}
 	n.persister = &persister{
-		writer: safefile.NewWriter(o.disk, o.Umask, o.Log),
-		log:    o.Log,
-		path:   o.ConfigFile,
-		values: o.Values,
-		users:  o.Users,
-		hears:  o.Hears,
-		jobs:   make(chan saveJob, 1),
-		report: func(r saveResult) { n.inbox.put(item{saved: &r}) },
+		writer:   safefile.NewWriter(o.disk, o.Umask, o.Log),
+		log:      o.Log,
+		path:     o.ConfigFile,
+		values:   o.Values,
+		users:    o.Users,
+		hears:    o.Hears,
+		reserves: o.Reserves,
+		jobs:     make(chan saveJob, 1),
+		report:   func(r saveResult) { n.inbox.put(item{saved: &r}) },
 	}
 	if o.KeepOwner {
 		n.persister.writer.KeepOwner()

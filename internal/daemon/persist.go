@@ -1,8 +1,10 @@
 package daemon
 
 import (
+	"bytes"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"gosentinel/conf"
@@ -17,6 +19,8 @@ type saveJob struct {
 	state conf.State
 	seq   sentinel.Seq
 	begun time.Time
+	// required is the latest change that is more than a new data history, which Redis Sentinel would not write.
+	required sentinel.Seq
 }
 
 // saveResult is how a saveJob ended.
@@ -38,6 +42,11 @@ type persister struct {
 	hears  func(*conf.State) // is told what is written; nil = nobody is
 	jobs   chan saveJob      // the loop never has more than one under way
 	report func(saveResult)  // called from the persister's goroutine
+
+	known      []byte       // the file at startup, or as last written
+	written    sentinel.Seq // covered by the last write
+	hasSkipped bool         // since the last write
+	reserves   bool         // see needsReserve
 }
 
 // probeTime is how long a start waits to know whether its file can be written: as
@@ -55,9 +64,13 @@ func (p *persister) start() saveResult {
 	probe := saveJob{begun: time.Now()}
 	first := make(chan saveResult, 1)
 	go func() {
+		p.known, _ = p.writer.Read(p.path) // the probe reports an error
 		first <- p.do(probe)
+		p.reserve()
 		for job := range p.jobs {
 			p.report(p.do(job))
+			p.reserves = p.reserves || needsReserve(&job.state)
+			p.reserve()
 		}
 	}()
 	select {
@@ -66,6 +79,21 @@ func (p *persister) start() saveResult {
 	case <-time.After(probeTime):
 		p.told(probe, errNoAnswer)
 		return saveResult{took: probeTime, err: errNoAnswer}
+	}
+}
+
+// needsReserve reports whether a failed save would stop writes or failovers. Other Sentinels continue
+// without saving, as Redis Sentinel does, and get no second file.
+//
+// Rule: R-8.
+func needsReserve(state *conf.State) bool {
+	isSynchronous := slices.ContainsFunc(state.Masters, func(m *conf.Master) bool { return m.SyncReplicas > 0 })
+	return state.Leases || state.StrictDurability || isSynchronous
+}
+
+func (p *persister) reserve() {
+	if p.reserves {
+		p.writer.Reserve(p.path, len(p.known))
 	}
 }
 
@@ -78,7 +106,10 @@ func (p *persister) do(job saveJob) saveResult {
 		if p.hears != nil {
 			p.hears(&job.state)
 		}
-		err = p.write(job.state)
+		err = p.write(job)
+	}
+	if errors.Is(err, errSkipped) {
+		return saveResult{seq: job.seq}
 	}
 	p.told(job, err)
 	return saveResult{job.seq, time.Since(job.begun), err}
@@ -87,21 +118,63 @@ func (p *persister) do(job saveJob) saveResult {
 // write rewrites the file on disk now.
 //
 // Rule: C-92, R-23.
-func (p *persister) write(state conf.State) error {
+func (p *persister) write(job saveJob) error {
 	// From the disk each time, as in the original: what somebody has edited meanwhile is kept (C-93).
 	old, err := p.writer.Read(p.path)
 	if err != nil {
 		return err
 	}
+	isEdited := old != nil && !bytes.Equal(old, p.known)
+	if isEdited && job.required <= p.written {
+		return p.skip()
+	}
 	if p.backup != nil {
 		p.saveBackup()
 		p.backup = nil
 	}
-	next := p.render(old, state)
+	next := p.render(old, job.state)
 	if err := conf.CheckSize(next); err != nil {
 		return err // the next start would refuse the file
 	}
-	return p.writer.Save(p.path, next)
+	if err := p.writer.Save(p.path, next); err != nil {
+		return err
+	}
+	if isEdited && undoesEdit(p.known, old, next) {
+		p.log.Warn("This save has replaced an edit of " + p.path + " with the running configuration. To apply the edit, stop the Sentinel, repeat the edit and start it")
+	}
+	p.known, p.written, p.hasSkipped = next, job.seq, false
+	return nil
+}
+
+var errSkipped = errors.New("the save was skipped")
+
+// skip leaves an edited file alone, because a configuration tool may be about to restart this Sentinel.
+//
+// Rule: C-93.
+func (p *persister) skip() error {
+	if !p.hasSkipped {
+		p.log.Info(p.path + " has been edited, so the data history is not saved until this Sentinel restarts or has another change to save")
+	}
+	p.hasSkipped = true
+	return errSkipped
+}
+
+// undoesEdit reports whether saved lacks a line that the edit has added, or has one that it has removed.
+func undoesEdit(original, edited, saved []byte) bool {
+	const inOriginal, inEdited, inSaved = 1, 2, 4
+	places := map[string]int{}
+	for place, text := range map[int][]byte{inOriginal: original, inEdited: edited, inSaved: saved} {
+		for line := range bytes.Lines(text) {
+			places[string(bytes.TrimSpace(line))] |= place
+		}
+	}
+	delete(places, "")
+	for _, place := range places {
+		if place == inEdited || place == inOriginal|inSaved {
+			return true
+		}
+	}
+	return false
 }
 
 // render returns the content that replaces old.

@@ -45,6 +45,11 @@ func (c *testCore) NextDeadline() time.Duration { return c.deadline }
 
 func (c *testCore) StrictDurability() bool { return c.strict }
 
+func (c *testCore) RequiredSeq() sentinel.Seq {
+	_, seq := c.Durable()
+	return seq
+}
+
 func (c *testCore) Durable() (conf.State, sentinel.Seq) {
 	return conf.State{MyID: strings.Repeat("a", 40), CurrentEpoch: uint64(c.seq)}, c.seq
 }

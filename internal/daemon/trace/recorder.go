@@ -144,6 +144,9 @@ func (r *Recorder) Durable() (conf.State, sentinel.Seq) { return r.core.Durable(
 // StrictDurability is that of the core.
 func (r *Recorder) StrictDurability() bool { return r.core.StrictDurability() }
 
+// RequiredSeq is that of the core.
+func (r *Recorder) RequiredSeq() sentinel.Seq { return r.core.RequiredSeq() }
+
 // Dump is the core's.
 func (r *Recorder) Dump(w io.Writer) error { return r.core.Dump(w) }
 

@@ -30,6 +30,8 @@ type Disk interface {
 	Mode(name string) (fs.FileMode, error)
 	Open(name string, flag int, perm fs.FileMode) (File, error)
 	Rename(from, to string) error
+	// Exchange is Rename, but keeps the former file under the name from if it can.
+	Exchange(from, to string) error
 	Remove(name string) error
 	SyncDir(name string) error
 }

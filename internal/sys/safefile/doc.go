@@ -5,7 +5,7 @@
 // If the target cannot be replaced, as with a bind mount, it first stores a checksummed
 // recovery copy next to the target and then overwrites it in place. [Recover] restores
 // from that copy at startup. In a read-only directory no copy can be stored, so a crash
-// during the write can damage the file.
+// during the write can damage the file. [Writer.Reserve] keeps space for saves on a full disk.
 //
 // [Open] guards against links, pipes and other users' files in sticky, world-writable
 // directories. The log, PID, state and history files are opened through it.

@@ -32,6 +32,7 @@ type Writer struct {
 	umask fs.FileMode
 
 	keepOwner bool // see KeepOwner
+	reserved  int  // the size of the reserve, or 0 if it is unknown
 
 	inPlace string // the last reason for writing in place, so that each is told once
 	ignored string // the last reason for not using a copy, likewise
@@ -89,12 +90,16 @@ func (s *Writer) Save(path string, data []byte) error {
 		}
 		s.log.Warn("Could not create tmp config file (" + strerror.Text(err) + ")")
 	}
+	rename := s.disk.Rename
+	if isDiskFull(err) && s.stageInReserve(path, data) {
+		tmp, rename, err = path+reserveSuffix, s.disk.Exchange, nil
+	}
 	if err != nil {
 		return err
 	}
 	err = errKeepOwner
 	if !s.keepOwner {
-		err = s.disk.Rename(tmp, path)
+		err = rename(tmp, path)
 	}
 	switch {
 	case s.needsInPlace(path, err):
@@ -283,6 +288,9 @@ func (s *Writer) Probe(path string) error {
 			return f.Close()
 		}
 		s.log.Warn("Could not create tmp config file (" + strerror.Text(err) + ")")
+	}
+	if isDiskFull(err) && s.fillReserve(path, 0, len(data)) == nil {
+		return nil
 	}
 	if err != nil {
 		return err

@@ -227,6 +227,17 @@ func (d *Disk) Rename(from, to string) error {
 	return nil
 }
 
+// Exchange implements safefile.Disk.
+func (d *Disk) Exchange(from, to string) error {
+	if err := d.call("rename", to); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.names[to], d.names[from] = d.names[from], d.names[to]
+	return nil
+}
+
 // Remove implements safefile.Disk.
 func (d *Disk) Remove(name string) error {
 	if err := d.call("remove", name); err != nil {
