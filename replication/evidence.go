@@ -60,6 +60,8 @@ type Observation struct {
 	// Interrupted is when the server stopped responding, if that happened since
 	// its previous reply, and otherwise At.
 	Interrupted time.Duration
+	// Behind says that it lacks part of the stream that the master has reported.
+	Behind bool
 }
 
 // Record keeps what earlier INFO replies showed about a server and its current
@@ -74,6 +76,7 @@ type Record struct {
 	aofSize int64         // the size of its append-only file then
 	until   time.Duration // that process received nothing from the master after this
 	linked  bool          // it was still receiving at the last reply
+	frozen  time.Duration // how long it has been unresponsive since it last had the master's offset
 
 	followedID string // the replication ID in the last reply, if the server followed the master then
 	discarded  bool
@@ -110,6 +113,11 @@ func (r *Record) Observe(o Observation) {
 	if wasLinked {
 		r.until, r.linked = o.Interrupted, false
 	}
+	// A process that resumes reads old data from its socket, which makes its link look fresh.
+	r.frozen += o.At - o.Interrupted
+	if !o.Behind || in.RunID != r.runID {
+		r.frozen = 0
+	}
 	if in.Loading {
 		return
 	}
@@ -119,7 +127,7 @@ func (r *Record) Observe(o Observation) {
 	resynced := r.followedID != "" && r.followedID != in.ReplID && o.Interrupted == o.At
 	if follows && in.timesLink() && (in.LinkUp || resynced || in.ReplID == r.SyncedID) {
 		// A stalled link stays up until repl-timeout, and the link timer starts only then.
-		stalled := max(0, in.LastIO-masterPingPeriod)
+		stalled := max(r.frozen, in.LastIO-masterPingPeriod)
 		if in.LinkUp || in.ReplID != r.SyncedID || in.position() != r.offset || wasLinked {
 			r.until = o.At - in.LinkDown - stalled
 		}

@@ -161,3 +161,27 @@ func TestCompareRestarted(t *testing.T) {
 		})
 	}
 }
+
+// Rule: D-6.
+func TestFrozenReplicaIsOutdatedUntilItCatchesUp(t *testing.T) {
+	for name, tc := range map[string]struct {
+		frozenAt time.Duration
+		offset   int64
+		want     Evidence
+	}{
+		"long and behind":  {50 * time.Second, 950, Outdated},
+		"brief and behind": {95 * time.Second, 950, HasData},
+		"caught up":        {50 * time.Second, 1000, HasData},
+	} {
+		var r Record
+		in := Info{RunID: "a", Role: Replica, LinkUp: true, ReplID: "m", Offset: 900, MasterOffset: 900}
+		r.Observe(Observation{Info: &in, At: tc.frozenAt, Interrupted: tc.frozenAt, Follows: true})
+		// It resumes, reads what its socket holds, and only then finds the link closed.
+		in.Offset, in.MasterOffset = tc.offset, tc.offset
+		r.Observe(Observation{Info: &in, At: 101 * time.Second, Interrupted: tc.frozenAt, Follows: true, Behind: tc.offset < 1000})
+		in.LinkUp = false
+		r.Observe(Observation{Info: &in, At: 102 * time.Second, Interrupted: 102 * time.Second, Follows: true, Behind: tc.offset < 1000})
+		require.Equal(t, tc.want, Assess(&in, &r, knownHistory{}), name)
+		require.Equal(t, tc.want == HasData, r.LinkedSince(knownHistory{}.LinkDeadline()), name)
+	}
+}

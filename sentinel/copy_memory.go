@@ -77,9 +77,10 @@ type process struct {
 	savesSnapshots     bool   // its save setting is not empty
 	persistenceAskedOn LinkID // the connection on which the reply is outstanding; 0 = none
 
-	fitness fitness
-	doubt   copyDoubt
-	fsyncs  health.Fsyncs
+	fitness    fitness
+	doubt      copyDoubt
+	fsyncs     health.Fsyncs
+	cannotSave bool
 
 	supervised bool // its supervisor has registered it
 	revision   revisionReport
@@ -123,6 +124,7 @@ func (c *Core) observeProcess(i *instance) {
 		p.servingSince = now
 	}
 	p.fsyncs.Observe(i.infoText, now)
+	p.cannotSave = health.CannotSave(i.infoText)
 	p.sawOutage = p.sawOutage || (m.odown && !m.copies.unfit)
 	// Only a promotion turns a process's replication ID into its second one. That shows a time as a
 	// replica which was too short for this Sentinel to see.
@@ -273,6 +275,7 @@ func (c *Core) observeReplica(r *replica) {
 	r.record.Observe(replication.Observation{
 		Info: &r.info, At: c.now.Mono, Follows: r.followsAddr(m.addr) || r.info.LinkUp && m.serves(r),
 		Interrupted: min(c.now.Mono, r.interruptedAt),
+		Behind:      r.info.ReplID == m.copies.last.ReplID && bestcopy.OffsetIn(r.info.ReplID, &r.info) < m.copies.last.Offset,
 	})
 	r.interruptedAt = farAway
 	// A master takes a new replication ID when its first replica connects.

@@ -158,18 +158,22 @@ func (c *Core) acceptRestart(m *master) {
 //
 // Rule: D-8.
 func (c *Core) logWait(m *master, d *decision) {
-	if !m.odown || !d.waitsUntilDeadline() || c.awaitsInfo(m, d) || c.awaitsLeader(m) {
+	if !m.odown || !d.isPostponed() || c.awaitsInfo(m, d) || c.awaitsLeader(m) {
 		return
 	}
 	memory := &m.copies
 	// A loading server moves the deadline at each INFO, so a later deadline alone is not logged.
-	extended := d.Deadline > memory.loggedDeadline && d.Reason != memory.loggedReason
-	if memory.waitLogged && !extended && c.now.Mono < memory.loggedDeadline {
+	hasMoved := d.Deadline > memory.loggedDeadline || memory.loggedDeadline == bestcopy.Forever
+	if memory.waitLogged && !(hasMoved && d.Reason != memory.loggedReason) && c.now.Mono < memory.loggedDeadline {
 		return
 	}
 	memory.waitLogged, memory.loggedDeadline, memory.loggedReason = true, d.Deadline, d.Reason
 	c.logRejections(m, d)
-	c.logLine(LevelWarning, fmt.Sprintf("Failover of '%s' is postponed: %s. Run SENTINEL FAILOVER to promote it now", m.name, c.waitText(d)))
+	text := fmt.Sprintf("Failover of '%s' is postponed: %s", m.name, c.waitText(d))
+	if !d.AwaitsMaster {
+		text += ". Run SENTINEL FAILOVER to promote it now"
+	}
+	c.logLine(LevelWarning, text)
 }
 
 // waitText says why d is Wait and for how long, or returns "" if no server could be promoted anyway.
@@ -178,11 +182,21 @@ func (c *Core) waitText(d *decision) string {
 	case d.Action != bestcopy.Wait:
 		return ""
 	case d.AwaitsMaster:
-		return d.Reason + ". Start the master, or accept the loss of its newer writes with `gosentinel failover " + syntax.ShellWord(d.m.name) + "`"
+		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with `gosentinel failover " + syntax.ShellWord(d.m.name) + "`"
 	case d.waitsUntilDeadline():
 		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono)
 	}
 	return d.Reason
+}
+
+func stepForAwaitedMaster(d *decision) string {
+	switch {
+	case !d.MasterReplies:
+		return "Start the master"
+	case d.m.link.failure.text == "":
+		return "Wait until it has loaded its data"
+	}
+	return "Correct its error (" + d.m.link.failure.text + ")"
 }
 
 // unfitTime is when m counts as down although it responds, or farAway.

@@ -113,6 +113,9 @@ func (d *decision) waitsUntilDeadline() bool {
 	return d.Action == bestcopy.Wait && d.Deadline != bestcopy.Forever
 }
 
+// isPostponed reports whether an election could achieve nothing yet, whatever a peer sees.
+func (d *decision) isPostponed() bool { return d.waitsUntilDeadline() || d.MasterReplies }
+
 // group is the table of m and its replicas.
 func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 	g := &bestcopy.Group{
@@ -122,7 +125,7 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		Memory: bestcopy.Memory{
 			History: &m.copies.history, Last: m.copies.last, First: m.copies.first, RestartSeen: m.process.seenAt,
 			LossFound: m.copies.lossAt, LossAgreed: m.copies.lossAgreed,
-			Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
+			ErrorReplyAt: m.link.errorReplyAt, Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
 		},
 	}
 	own := c.row(&m.instance, c.replicaName(m.addr))
@@ -336,7 +339,7 @@ func (c *Core) candidate(r *replica, want *failoverRequest) replication.Candidat
 		// Unlike the flag, Disconnected ignores Pub/Sub and counts a connection that is being opened (W-25).
 		Down: r.sdown, Disconnected: !r.connected(), SinceOK: now - r.link.lastOK,
 		Priority: r.info.Priority, InfoAge: now - r.infoAt, NoInfo: r.infoAt == never, LinkDown: r.info.LinkDown,
-		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Empty: r.info.Empty,
+		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Empty: r.info.Empty, CannotSave: r.process.cannotSave,
 		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
 		Preference: preferenceRanks[c.candidacy(r)], Zone: c.zoneRank(&r.instance), Lag: c.lagBytes(r),
 	}

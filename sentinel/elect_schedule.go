@@ -104,8 +104,8 @@ func (c *Core) prospect(m *master, purpose quorum.Purpose) (quorum.Prospect, tim
 		return quorum.AwaitsMembers, never
 	}
 	d := c.decision(m)
-	if d.waitsUntilDeadline() {
-		return quorum.AwaitsBestCopy, d.Deadline
+	if d.isPostponed() {
+		return quorum.AwaitsBestCopy, min(d.Deadline, farAway)
 	}
 	return quorum.NoReplica, never
 }

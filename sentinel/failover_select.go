@@ -45,8 +45,8 @@ func (c *Core) anyEligible(m *master) bool {
 		return c.syncMaySucceed(m)
 	}
 	d := c.decision(m)
-	if d.Action == bestcopy.Adopt || d.chosen() != nil || d.waitsUntilDeadline() {
-		return !d.waitsUntilDeadline()
+	if d.Action == bestcopy.Adopt || d.chosen() != nil || d.isPostponed() {
+		return !d.isPostponed()
 	}
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.connected() && !c.fresh(m, r) })
 }

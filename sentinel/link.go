@@ -80,6 +80,7 @@ type link struct {
 	formerMaster string        // run id of the master that its host name has moved away from
 	complaints   complaints    // what is wrong with the instance
 	failure      linkFailure
+	errorReplyAt time.Duration // the latest error reply that kept it from counting as up; 0 = none
 
 	interruptedAt time.Duration // when the server last closed a connection on which it was responding; never
 

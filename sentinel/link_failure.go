@@ -58,6 +58,9 @@ func (c *Core) recordFailure(l *link, fault ConnectionFault, text string) {
 		f.first = c.now.Mono
 	}
 	f.fault, f.text, f.last = fault, text, c.now.Mono
+	if fault == FaultProtected || fault == FaultAuth || fault == FaultReply {
+		l.errorReplyAt = c.now.Mono
+	}
 }
 
 // recordConnectionEnd records why a command connection failed. The end of one that has had a reply

@@ -273,3 +273,29 @@ func requireNoReturnedKeys(t *testing.T, g *group) {
 	require.NotEmpty(t, g.clients[0].deleted)
 	require.Zero(t, result.routes[viaSentinel].returned, "deleted keys that have returned")
 }
+
+// The replica resumes after the master's crash, and reads old data from its socket.
+//
+// Rule: D-6, D-8.
+func TestFrozenReplicaDoesNotReplaceAnAwaitedMaster(t *testing.T) {
+	admit(t)
+	o := options{replicas: 1, persistence: appendOnly, downAfter: time.Second, failoverTimeout: 3 * time.Second, sentinelLines: []string{setting("wait-for-master", "yes")}}
+	variant(t, "frozen", defaultServer, o, func(t *testing.T, g *group) {
+		master, replica := g.Redis[0], g.Redis[1]
+		replica.Signal(syscall.SIGSTOP)
+		for range 24 { // more megabytes than the sockets hold
+			do(t, master, "SET", "bulk", strings.Repeat("x", 1<<20))
+		}
+		time.Sleep(13 * o.downAfter) // an INFO period, and more than the 10 times down-after that a link may be down
+		g.stop(theMaster, syscall.SIGKILL)
+		replica.Signal(syscall.SIGCONT)
+		require.NoError(t, poll(patience, func() error {
+			explanation, err := g.Sentinels[0].Do("SENTINEL", "EXPLAIN", masterName)
+			require.NotContains(t, replica.Tail(wholeLog), promotedLine)
+			if !strings.Contains(fmt.Sprint(explanation), "may have stopped replicating long before") {
+				return fmt.Errorf("the Sentinel does not wait: %v %v", explanation, err)
+			}
+			return nil
+		}))
+	})
+}

@@ -298,10 +298,20 @@ func TestEmptyServers(t *testing.T) {
 			g.allReturn(noFile, noFile)
 			g.after(testEmptyWait)
 		}},
-		{"it is still loading", "wait 5m0s for r1", func(g *testGroup) {
+		{"it is still loading", "wait", func(g *testGroup) {
 			g.allReturn(noFile)
 			g.after(time.Hour)
 			g.start(Master, noFile).Loading = true
+		}},
+		{"it replies with an error", "wait", func(g *testGroup) {
+			g.allReturn(noFile)
+			g.after(time.Hour)
+			g.ErrorReplyAt = g.Now
+		}},
+		{"it has stopped replying with an error", "wait 4m0s for r1", func(g *testGroup) {
+			g.allReturn(noFile)
+			g.after(time.Hour)
+			g.ErrorReplyAt = g.Now - time.Minute
 		}},
 		{"the history is unknown", "wait 5m0s for r1", func(g *testGroup) {
 			g.allReturn(noFile)

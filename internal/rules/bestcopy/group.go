@@ -117,6 +117,8 @@ type Memory struct {
 	Progress Progress
 	// LastServed and LinkDeadline are those of replication.History.
 	LastServed, LinkDeadline time.Duration
+	// ErrorReplyAt is when the master last replied with an error, such as MISCONF, BUSY or NOAUTH, or 0.
+	ErrorReplyAt time.Duration
 	// RestartSeen is when the master's pending restart was noticed, and LossFound when a Loss of
 	// that restart was, or 0.
 	RestartSeen, LossFound time.Duration
@@ -192,8 +194,9 @@ type Decision struct {
 	// Reason says why the decision is Wait. It is "" if the reports' rejections say it all.
 	Reason   string
 	Deadline time.Duration // when Wait ends, or Forever
-	// AwaitsMaster says that Policy.WaitForMaster has removed the deadline.
-	AwaitsMaster bool
+	// AwaitsMaster says that only the master or an operator ends the wait. The cause is Policy.WaitForMaster,
+	// unless MasterReplies.
+	AwaitsMaster, MasterReplies bool
 	// Guarded says that a manual failover was refused only to protect a healthy master.
 	Guarded bool
 	// Risk says what a promotion of the best available copy may lose.

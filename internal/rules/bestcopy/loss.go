@@ -112,7 +112,10 @@ func (t *table) mayLack(other int, own, theirs Copy) loss {
 // show that, because they may have expired or been deleted.
 func (t *table) startedEmpty(k int, own, theirs Copy) bool {
 	in := t.Servers[k].Info
+	master := t.Servers[Master].Info
 	switch {
+	case k != Master && in.ReplID == master.ReplID && t.First.RunID == master.RunID && master.RunID != "":
+		return own.Keys == 0 && t.startedEmpty(Master, Copy{Keys: t.First.Keys}, theirs)
 	case k != Master:
 		return own.Keys == 0 // a replica reports nothing else about the start of its source
 	case in.RewritingAOF && own.Keys > 0:

@@ -180,7 +180,7 @@ func (t *table) evidence(k int, own Copy) replication.Evidence {
 		return replication.Outdated
 	case evidence != replication.HasData:
 		return evidence
-	case s.Info.Empty && !own.Placed() && t.History.Keys > 0:
+	case s.Info.Empty && !own.Placed() && t.History.Keys > 0 && t.startedEmpty(k, own, Copy{Keys: t.lastKeys()}):
 		return replication.OtherHistory // it may have copied a master that restarted empty
 	case t.missedFailover(k), t.copiedRestartedServer(k):
 		return replication.Outdated

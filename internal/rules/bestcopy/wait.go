@@ -21,6 +21,10 @@ const TextEstimate = "the choice is an estimate, because the copies have no repl
 // Rule: D-8.
 func (t *table) waitOrPromote(best int, estimate bool) Decision {
 	s := &t.Servers[best]
+	if t.masterOnlyReplies() {
+		reason := "master " + t.Servers[Master].Name + " is running, and no replica is known to have its data"
+		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: reason, AwaitsMaster: true, MasterReplies: true}
+	}
 	if t.mustAwaitMaster(best) {
 		reason := s.Name + " may have stopped replicating long before the master failed"
 		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: reason, AwaitsMaster: true}
@@ -37,6 +41,20 @@ func (t *table) waitOrPromote(best int, estimate bool) Decision {
 		return d
 	}
 	return Decision{Action: Promote, Server: best, Basis: BestAvailable, Risk: t.risk(best, rivals, estimate)}
+}
+
+// errorReplyGap is the longest time between the error replies of a running server. It gets a PING
+// every second, and a connection that it has closed is opened again within reconnectTime.
+const errorReplyGap = time.Second + reconnectTime
+
+// masterOnlyReplies reports whether the master is running but cannot serve. It is not missing, and
+// it has the data, so the wait for a missing server does not limit the wait for it.
+func (t *table) masterOnlyReplies() bool {
+	if t.Mode != Asynchronous || t.Policy.Wait == 0 || t.available(Master) {
+		return false
+	}
+	isLoading := t.Servers[Master].Presence == Present
+	return isLoading || (t.ErrorReplyAt != 0 && t.Now-t.ErrorReplyAt <= errorReplyGap)
 }
 
 // mustAwaitMaster applies the rule of allLinksTooOld to a replica whose restart has erased the age of
@@ -107,6 +125,8 @@ func (t *table) deadline(best int, awaited []int) time.Duration {
 	}
 	// After a power cut the servers return one by one, so the wait begins with the first of them.
 	start = max(start, t.firstReturn(best))
+	// An operator who repairs the master may have to restart it.
+	start = max(start, t.ErrorReplyAt)
 	if t.hasKeys(best) || !slices.ContainsFunc(awaited, t.mayHaveKeys) {
 		return after(start, t.Policy.Wait)
 	}

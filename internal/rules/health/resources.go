@@ -60,6 +60,9 @@ func evicts(info string) bool {
 	return strings.HasPrefix(policy, "allkeys-")
 }
 
+// CannotSave reports whether a server's INFO shows that its last write of a data file has failed.
+func CannotSave(info string) bool { return failedFile(info) != "" }
+
 func failedFile(info string) string {
 	if field(info, "rdb_last_bgsave_status") == "err" {
 		return "snapshot"

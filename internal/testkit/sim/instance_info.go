@@ -47,9 +47,6 @@ func (i *Instance) info() string {
 	b = append(b, "\r\n# Persistence\r\n"...)
 	b.flag("loading", loading)
 	i.infoStorage(&b)
-	if i.DiskFull {
-		b.line("rdb_last_bgsave_status", "err")
-	}
 	if i.FsyncHangs {
 		i.hasStalled = true
 		b.number("aof_pending_bio_fsync", 1)

@@ -266,8 +266,11 @@ func (i *Instance) noteFlush() {
 	i.w.check.copies.overwrites(i, i.link.c)
 }
 
-// infoStorage writes the fields of INFO about the append-only file.
+// infoStorage writes the fields of INFO about the data files.
 func (i *Instance) infoStorage(b *infoWriter) {
+	if i.DiskFull {
+		b.line("rdb_last_bgsave_status", "err")
+	}
 	if i.store == nil {
 		return
 	}

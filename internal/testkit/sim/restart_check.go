@@ -353,6 +353,12 @@ func (k *copyWatch) overwrites(victim *Instance, c *conn) {
 		return
 	}
 	k.counts.Violations++
+	// The victim's keys have all expired or been deleted, so the damage is what returns, and not what is lost.
+	if hasNoKeys(victim) {
+		k.w.check.fail(victim.name, "I-60", "a full sync from %s, %s, brings back %d keys that had expired or been deleted",
+			source.name, k.server(k.upstreamOf(source)).term, c.ends[1].user.(*client).snapshot.keys)
+		return
+	}
 	k.w.check.fail(victim.name, "I-60", "a full sync from %s, %s, replaces %d writes with %d and destroys %d, the first from %s",
 		source.name, k.server(k.upstreamOf(source)).term, len(victim.writes), len(sent), len(protected), stampText(k.writes[protected[0]].at))
 }

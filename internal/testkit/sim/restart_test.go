@@ -93,6 +93,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a former master has the only snapshot after a long outage":   4001798780790,
 		"a replica restarts as a master during a stalled election":    1798783609,
 		"three Sentinels that need all votes interrupt each other":    3001798926054,
+		"a replica copies a master whose keys have all expired":       4001798889428,
 		"a round trip shrinks during a coordinated failover":          3001798790013,
 	} {
 		played := playAll(t, []uint64{seed})[0]
