@@ -128,13 +128,14 @@ func (c *Core) forgetSentinel(in Request, id string, force bool) {
 func (c *Core) refuseForget(p *peer, force bool) string {
 	m := p.of
 	usable, voters := c.usable(m), m.voters()
+	hasExpected := m.expectedSentinels() > 0 && usable >= m.expectedSentinels()
 	switch {
 	case !p.sdown || c.now.Mono-p.heardAt < forgetQuiet:
 		return "ERR Sentinel " + p.runID + " is still running. Stop it first"
 	case m.failover.state != stateNone:
 		return textInProgress
 	// Else each side of a cut could make itself a majority.
-	case usable < quorum.Majority(voters) && !force:
+	case usable < quorum.Majority(voters) && !force && !hasExpected:
 		return "NOQUORUM " + itoa(usable) + " of " + itoa(voters) + " Sentinels usable, but SENTINEL FORGET needs a majority. Add FORCE to continue anyway"
 	}
 	return ""

@@ -29,13 +29,11 @@ func (c *Core) applyDeclared(m *master) {
 	for _, e := range m.options.Peers.Endpoints() {
 		c.declaredAddress(m, e)
 	}
-	if !c.looksSane(m) || !m.reportedOnThisConnection() {
-		return
-	}
-	if c.confirmed(m) {
+	isSettled := c.looksSane(m) && m.reportedOnThisConnection() && c.confirmed(m)
+	if isSettled {
 		c.removeUndeclaredServer(m)
 	}
-	c.removeUndeclaredPeer(m)
+	c.removeUndeclaredPeer(m, isSettled)
 }
 
 // declaredAddress starts the lookup of a declared name, and logs one that cannot be used.
@@ -63,19 +61,23 @@ func (c *Core) removeUndeclaredServer(m *master) {
 		var reason string
 		switch {
 		case hasLeft && c.isUndeclared(m.options.Servers, r.addr):
-			reason = "not in the declared list of servers"
-		case hasLeft && c.isReplacedReplica(r):
-			reason = "the expected number of other replicas is in sync"
+			reason = "it is down and not in the declared list of servers"
+		case !c.mayForgetReplicas(m):
+			continue
+		case hasLeft && c.now.Mono-r.sdownSince >= m.forgetAfter() && c.isSurplus(r):
+			reason = "it is down and the expected number of other replicas is in sync"
+		case c.isReusedAddress(r):
+			reason = "an unrelated server has its address, and the expected number of other replicas is in sync"
 		default:
 			continue
 		}
-		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed: it is down and "+reason)
+		c.logLine(LevelNotice, "Replica "+r.name+" of '"+m.name+"' removed: "+reason)
 		c.removeReplica(m, r)
 		return
 	}
 }
 
-func (c *Core) removeUndeclaredPeer(m *master) {
+func (c *Core) removeUndeclaredPeer(m *master, isSettled bool) {
 	for _, p := range m.peers {
 		var reason string
 		// With a count, only its rule removes a peer. The list does not check what the other Sentinels know.
@@ -83,7 +85,7 @@ func (c *Core) removeUndeclaredPeer(m *master) {
 		switch {
 		case hasCount && c.isReplacedPeer(p):
 			reason = "the expected number of other Sentinels is healthy"
-		case !hasCount && p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.confirmed(m) && c.refuseForget(p, false) == "":
+		case !hasCount && isSettled && p.sdown && c.isUndeclared(m.options.Peers, p.addr) && c.refuseForget(p, false) == "":
 			reason = "not in the declared list of Sentinels"
 		default:
 			continue

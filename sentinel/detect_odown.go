@@ -262,9 +262,6 @@ func (c *Core) hearVoteReply(m *master, p *peer, sent pending, leader quorum.Run
 		return // a vote once counted does not expire
 	}
 	was, kind := v.kind, quorum.JudgeReply(quorum.RunID(c.myID), m.failover.epoch, m.configEpoch, leader, epoch)
-	if kind == quorum.VoteGranted && was != kind && c.awaitsPeerList(p) {
-		return
-	}
 	v.kind, v.sentAt = kind, sent.at
 	if v.kind != was {
 		c.reportVoice(m, p, v.kind, epoch)

@@ -253,7 +253,6 @@ func (c *Core) standForVotes(m *master) {
 	for _, p := range m.peers {
 		p.voteReply = voteReply{asked: never, sentAt: never, withheldSince: never, retryAt: never}
 		p.askedAt = never
-		c.askPeerList(p)
 	}
 	for _, r := range m.replicas {
 		c.touch(&r.instance)

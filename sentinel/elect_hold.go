@@ -51,8 +51,11 @@ func (c *Core) limitedUntil(m *master) time.Duration {
 	return m.switches[len(m.switches)-limit.Most] + span(limit.Within)
 }
 
-// noteSwitch remembers that m has another address.
+// noteSwitch counts a change of m's address toward failover-limit, unless this Sentinel has led it as a failback.
 func (c *Core) noteSwitch(m *master) {
+	if m.failback.epoch == m.configEpoch {
+		return
+	}
 	if len(m.switches) == switchesKept {
 		m.switches = append(m.switches[:0], m.switches[1:]...)
 	}

@@ -1,9 +1,11 @@
 package sentinel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"gosentinel/internal/rules/failback"
@@ -13,8 +15,8 @@ import (
 )
 
 // This file moves the master back to a preferred server, with the coordinated failover that an operator
-// would request. Only its leader knows that a switchover was planned, so while a better server is known,
-// the Sentinels read that and the number of attempts from each other's SENTINEL MASTER.
+// would request. Only its leader knows the cause of a switchover, so the Sentinels read that, the number
+// of attempts and their targets from each other's SENTINEL MASTER.
 //
 // Rule: G-99.
 
@@ -22,6 +24,9 @@ const (
 	// The fields of SENTINEL MASTER, which it has only with failback-after.
 	failbackHoldField     = "gosentinel-failback-hold"
 	failbackAttemptsField = "gosentinel-failback-attempts"
+	failbackHoldWordField = "gosentinel-failback-hold-state"
+	failbackEpochField    = "gosentinel-failback-epoch"
+	failbackTargetField   = "gosentinel-failback-target"
 
 	// failbackTurn separates the Sentinels' attempts. They see a replica in sync up to one poll apart.
 	failbackTurn = 2 * fastInfo
@@ -32,6 +37,7 @@ const (
 // failbackState is this Sentinel's progress toward a failback.
 type failbackState struct {
 	attempts int
+	epoch    quorum.Epoch  // of the latest failback, which does not count toward failover-limit
 	busyAt   time.Duration // the latest maintenance or failover
 	turnAt   time.Duration // when this Sentinel next tries; 0 = no failback is due
 	refusal  string        // of the latest preparation
@@ -90,7 +96,7 @@ func (c *Core) failbackRank(m *master) (rank int) {
 
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
-	isReady := by != "" && isCertain && c.mayTakeOver(r) && r.isInSync() && !r.process.fsyncs.Delayed()
+	isReady := by != "" && isCertain && c.mayTakeOver(r) && r.isInSync() && !r.process.fsyncs.Delayed() && !r.process.cannotSave
 	switch {
 	case !isReady:
 		r.readiness = readiness{}
@@ -113,16 +119,18 @@ func (c *Core) failbackTarget(m *master) *replica {
 }
 
 func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, time.Duration) {
-	now := c.now.Mono
+	now, isNewer := c.now.Mono, false
+	m.eachServer(func(i *instance) { isNewer = isNewer || !i.process.version.CanFollow(target.process.version) })
 	return failback.State{
 		After: m.options.FailbackAfter, Attempts: m.failback.attempts,
 		ReadyFor: now - target.readiness.since, QuietFor: now - max(m.failback.busyAt, m.ballot.CastAt()),
-		WasPlanned: m.failbackHold() != 0, IsInMaintenance: c.inMaintenance(m),
+		WasPlanned: m.failbackHold().Covers(target.runID), IsInMaintenance: c.inMaintenance(m), IsNewer: isNewer,
 		IsMasterUnsettled: !c.looksSane(m) || m.failover.state != stateNone,
 		IsLimited:         now < c.heldUntil(m) || !c.enoughGood(m),
 		LacksMajority:     c.disk.stuck || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
-		HasSilentPeer: slices.ContainsFunc(m.peers, func(p *peer) bool {
-			return !p.sdown && !p.mute() && p.failbackReportedAt < max(target.readiness.since, now-3*c.params.publishPeriod)
+		HasOtherOpinion: slices.ContainsFunc(m.peers, func(p *peer) bool {
+			agrees := p.failbackTarget == target.runID && p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.publishPeriod)
+			return !p.sdown && !p.mute() && !agrees
 		}),
 	}.Decide()
 }
@@ -157,30 +165,26 @@ func (c *Core) startFailback(p *preparation, refusal string) {
 		fmt.Sprintf("Starting a failback of '%s' to %s, which ranks above the master by %s", m.name, target.name, by))
 	p.want.timeout = p.usualTimeout(target)
 	c.startRequested(m, p.want)
+	m.openReport.Cause = "failback"
 }
 
-// failbackHold returns the epoch of the planned switchover to the present master, or 0.
-func (m *master) failbackHold() quorum.Epoch {
-	epoch, _ := cleanEpoch(m.options.FailbackHold)
-	return epoch
-}
-
-func (m *master) setFailbackHold(epoch quorum.Epoch) {
-	m.options.FailbackHold = strconv.FormatUint(uint64(epoch), 10)
-}
+func (m *master) failbackHold() failback.Hold { return failback.ParseHold(m.options.FailbackHold) }
 
 // holdIfPlanned runs on the leader, when it announces the new master.
 func (m *master) holdIfPlanned(isPlanned bool) {
-	f := &m.failover
 	m.options.FailbackHold = ""
-	if m.options.FailbackAfter > 0 && isPlanned && !f.want.failback {
-		m.setFailbackHold(f.epoch)
+	if m.failover.want.failback {
+		m.failback.epoch = m.failover.epoch
+	} else if m.options.FailbackAfter > 0 && isPlanned {
+		hold := failback.Hold{Epoch: uint64(m.failover.epoch)}
+		m.eachServer(func(i *instance) { hold.Add(i.process.runID) })
+		m.options.FailbackHold = hold.String()
 	}
 }
 
 // endOlderHold runs when the master's address changes.
 func (m *master) endOlderHold() {
-	if m.failbackHold() < m.configEpoch {
+	if m.failbackHold().Epoch < uint64(m.configEpoch) {
 		m.options.FailbackHold = ""
 	}
 }
@@ -200,23 +204,33 @@ func (c *Core) askPeerAboutFailback(p *peer) {
 
 func (c *Core) failbackReply(p *peer, v resp.Value) {
 	m, fields := p.of, reply.FieldsOf(v.Unfold())
-	hold, hasField := cleanEpoch(fields[failbackHoldField])
+	hold := failback.ParseHold(cmp.Or(fields[failbackHoldWordField], fields[failbackHoldField]))
 	epoch, _ := cleanEpoch(fields["config-epoch"])
-	if !hasField || p.mute() || epoch != m.configEpoch || hold > epoch || m.failover.state != stateNone {
+	if p.mute() || epoch != m.configEpoch || hold.Epoch > uint64(epoch) || m.failover.state != stateNone {
 		return
 	}
-	p.failbackReportedAt = c.now.Mono
+	p.failbackReportedAt, p.failbackTarget = c.now.Mono, strings.Clone(fields[failbackTargetField])
 	m.failback.attempts = max(m.failback.attempts, int(min(fields.Number(failbackAttemptsField), failback.MaxAttempts)))
-	if hold > m.failbackHold() {
-		m.setFailbackHold(hold)
+	if led, _ := cleanEpoch(fields[failbackEpochField]); led == epoch && m.failback.epoch != epoch {
+		m.failback.epoch = epoch
+		m.switches = slices.DeleteFunc(m.switches, func(at time.Duration) bool { return at == m.switched.at })
+	}
+	if hold.Epoch > m.failbackHold().Epoch {
+		m.options.FailbackHold = hold.String()
 		c.changeMaster(m)
 	}
 }
 
 func (t printer) failback(m *master) {
-	if m.options.FailbackAfter > 0 {
-		t.epoch(failbackHoldField, m.failbackHold())
-		t.num(failbackAttemptsField, int64(m.failback.attempts))
+	if m.options.FailbackAfter == 0 {
+		return
+	}
+	t.epoch(failbackHoldField, quorum.Epoch(m.failbackHold().Epoch))
+	t.num(failbackAttemptsField, int64(m.failback.attempts))
+	t.epoch(failbackEpochField, m.failback.epoch)
+	t.str(failbackHoldWordField, m.options.FailbackHold)
+	if target := t.c.failbackTarget(m); target != nil {
+		t.str(failbackTargetField, target.runID)
 	}
 }
 
@@ -276,7 +290,7 @@ func (c *Core) whyNoFailbackTarget(m *master) string {
 			return "the master's replica-priority is unknown; give the Sentinels' user +config|get on the servers"
 		}
 		if by != "" {
-			return r.name + " ranks above the master by " + by + ", but is not in sync or cannot be promoted"
+			return r.name + " ranks above the master by " + by + ", but is not in sync, cannot write to its disk or cannot be promoted"
 		}
 	}
 	return "no server ranks above the master"

@@ -153,7 +153,8 @@ type peer struct {
 	sync peerSync
 
 	roster             peerRoster
-	failbackReportedAt time.Duration // its latest reply with the fields of failback-after
+	failbackReportedAt time.Duration // its latest reply to SENTINEL MASTER
+	failbackTarget     string        // the run ID in that reply
 }
 
 // configuration is an address and the config epoch it was announced with.

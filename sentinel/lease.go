@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -105,8 +104,10 @@ func (c *Core) leaseCommand(in Request) {
 func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duration) resp.Value {
 	granted, why := c.grantLease(m, holder, serial, ask)
 	at := m.current()
-	// A Sentinel that grants nothing must not raise the proxy's requirement, in case its count is a typo.
-	voters := cmp.Or(c.leaseVoters(m), m.knownVoters())
+	voters := m.voters()
+	if c.doubtsCount(m) {
+		voters = m.knownVoters()
+	}
 	row := resp.List(resp.Str(m.name), resp.Str(at.Shown(c.announceHostnames)), resp.Int(int64(at.Port)), resp.Int(m.configEpoch.Wire()),
 		resp.Int(ms(granted)), resp.Int(int64(voters)), resp.Str(why))
 	if m.wantsSync() && !m.refusesHolder(holder) {
@@ -164,7 +165,7 @@ func (c *Core) whyNoLease(m *master, l *leases) string {
 	case c.now.Mono < c.discoveryEnd(m) && m.expectedSentinels() == 0, l.of != m && c.now.Mono < l.until:
 		return "young"
 	// Nor who knows fewer than an election takes: it has forgotten them, or they it.
-	case m.voters() < m.options.Quorum, c.leaseVoters(m) == 0:
+	case m.voters() < m.options.Quorum, c.doubtsCount(m):
 		return "young"
 	case c.mayBeVotedOut(m):
 		return "vote"

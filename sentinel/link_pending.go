@@ -53,7 +53,7 @@ const (
 	sendRelink // B-736
 	sendBarrierTest
 	sendReattach      // SLAVEOF to a detached replica at shutdown (D-15)
-	sendPeerList      // SENTINEL SENTINELS to a peer (E-71)
+	sendPeerList      // SENTINEL SENTINELS to a peer (E-72)
 	sendFailbackQuery // SENTINEL MASTER to a peer (G-99)
 	sendPriorityQuery // CONFIG GET to the master (G-99)
 	sendDelivery      // MAINTENANCE, FORGET or ACK to a peer (B-440)

@@ -93,7 +93,6 @@ type master struct {
 	diskSwitchover diskSwitchover
 	failback       failbackState
 	priorities     []serverPriority
-	listedVoters   int // with expected-sentinels, the least number of voters (E-71); otherwise 0
 }
 
 // switched remembers the last change of address.
@@ -107,9 +106,9 @@ type switched struct {
 // voters is how many Sentinels vote on this master, ourselves included.
 //
 // Rule: B-620, E-6, E-71.
-func (m *master) voters() int { return max(m.knownVoters(), m.listedVoters, m.expectedSentinels()) }
+func (m *master) voters() int { return max(m.knownVoters(), m.expectedSentinels()) }
 
-// knownVoters leaves out the Sentinels that are only expected, or that only peers know.
+// knownVoters leaves out the Sentinels that are only expected.
 func (m *master) knownVoters() int {
 	n := 1
 	for _, p := range m.peers {
@@ -210,7 +209,6 @@ func (w *masterNode) act(c *Core) {
 	if m.leases != nil {
 		c.touch(m.leases) // whether they are renewed may change below
 	}
-	c.countListedVoters(m)
 	if !c.tilt {
 		c.reviewCopies(m)
 	}

@@ -64,8 +64,14 @@ func (c *Core) recognise(r *replica) {
 //
 // Rule: G-64.
 func (c *Core) isMember(r *replica) bool {
-	m, in, id := r.of, &r.info, &r.identity
-	if id.member != "" && id.member == r.runID || id.masterAt > 0 && c.now.Mono-id.masterAt < masterLately {
+	wasMaster := r.identity.masterAt > 0 && c.now.Mono-r.identity.masterAt < masterLately
+	return wasMaster || r.sharesGroupData()
+}
+
+// sharesGroupData reports whether r's run ID or replication IDs show that it belongs to the group.
+func (r *replica) sharesGroupData() bool {
+	m, in := r.of, &r.info
+	if r.identity.member != "" && r.identity.member == r.runID {
 		return true
 	}
 	for _, data := range []string{in.ReplID, in.ReplID2} {

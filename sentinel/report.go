@@ -17,7 +17,7 @@ import (
 type Report struct {
 	ID     string `json:"id"`     // <began in ms>-<8 digits of our run id>
 	Master string `json:"master"` // its name
-	Cause  string `json:"cause"`  // down, manual, coordinated, repair, learnt or cluster
+	Cause  string `json:"cause"`  // down, manual, coordinated, failback, repair, learnt or cluster
 	Role   string `json:"role"`   // ours: leader, voter or observer
 	// Result is unfinished until the end, then switched, recovered, confirmed, not_elected,
 	// no_good_replica, promotion_timeout, superseded, abandoned or removed.

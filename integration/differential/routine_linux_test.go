@@ -174,11 +174,17 @@ func (g *group) fillDisk(server *testbed.Redis, lasts time.Duration) error {
 	if err := os.Remove(filler); err != nil {
 		return err
 	}
-	// Since Redis 7.0, a replica that cannot write to its disk exits. A service manager restarts it.
-	if !server.Running() && slices.Contains(g.Redis, server) {
-		g.stopped[server.Process] = time.Now()
+	if !slices.Contains(g.Redis, server) {
+		return nil
 	}
-	return g.start(theMaster)
+	// Since Redis 7.0, a replica that cannot write to its disk exits. A service manager restarts it.
+	return poll(patience, func() error {
+		if !server.Running() {
+			return errors.Join(errors.New(server.Name+" has exited"), server.Start())
+		}
+		_, err := server.Do("PING")
+		return err
+	})
 }
 
 // isolate partitions some addresses from the other servers and Sentinels. Clients still reach them.

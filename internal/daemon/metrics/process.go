@@ -89,7 +89,7 @@ func (p *Process) createSeries() {
 		}
 	}
 	for _, role := range []string{"leader", "voter", "observer"} {
-		for _, cause := range []string{"down", "manual", "coordinated", "repair", "learnt", "cluster"} {
+		for _, cause := range []string{"down", "manual", "coordinated", "failback", "repair", "learnt", "cluster"} {
 			create(p.failovers.MustCurryWith(prometheus.Labels{"role": role, "cause": cause}),
 				"switched", "recovered", "confirmed", "not_elected", "no_good_replica", "promotion_timeout", "superseded", "abandoned", "removed")
 		}

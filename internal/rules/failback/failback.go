@@ -47,12 +47,13 @@ type Obstacle string
 // The obstacles, in the order in which they are reported.
 const (
 	None            Obstacle = ""
-	Planned         Obstacle = "the master was moved on purpose; only the next automatic failover or your own switchover changes that"
+	Planned         Obstacle = "the master was moved on purpose; a restart of that server, or the next failover, allows it again"
 	InMaintenance   Obstacle = "maintenance mode is on"
 	MasterUnsettled Obstacle = "the master is down or being replaced"
 	Limited         Obstacle = "failover-limit or min-good-replicas holds automatic failovers"
 	NoMajority      Obstacle = "too few Sentinels can vote"
-	PeerLacksIt     Obstacle = "a Sentinel has not reported that it has failback-after, and so may have moved the master on purpose"
+	NewerServer     Obstacle = "it runs a newer version than another server, which could not replicate from it"
+	PeerDisagrees   Obstacle = "a Sentinel has not reported the same target; give them all the same failback-after, candidate and prefer-zone"
 )
 
 // State describes a group with a replica that is in sync and ranks above its master.
@@ -64,7 +65,7 @@ type State struct {
 	// there has been no election and no maintenance.
 	ReadyFor, QuietFor time.Duration
 
-	WasPlanned, IsInMaintenance, IsMasterUnsettled, IsLimited, LacksMajority, HasSilentPeer bool
+	WasPlanned, IsInMaintenance, IsMasterUnsettled, IsLimited, LacksMajority, IsNewer, HasOtherOpinion bool
 }
 
 // Decide returns the obstacle to a failback, and how long it still has to wait without one.
@@ -83,8 +84,10 @@ func (s State) Decide() (Obstacle, time.Duration) {
 		return Limited, wait
 	case s.LacksMajority:
 		return NoMajority, wait
-	case s.HasSilentPeer:
-		return PeerLacksIt, wait
+	case s.IsNewer:
+		return NewerServer, wait
+	case s.HasOtherOpinion:
+		return PeerDisagrees, wait
 	}
 	return None, wait
 }

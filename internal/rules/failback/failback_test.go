@@ -31,7 +31,7 @@ func TestOnlyAHigherRankMovesTheMaster(t *testing.T) {
 func TestObstaclesAndWait(t *testing.T) {
 	for want, s := range map[Obstacle]State{
 		None: {}, Planned: {WasPlanned: true, IsInMaintenance: true}, InMaintenance: {IsInMaintenance: true}, MasterUnsettled: {IsMasterUnsettled: true},
-		Limited: {IsLimited: true}, NoMajority: {LacksMajority: true}, PeerLacksIt: {HasSilentPeer: true},
+		Limited: {IsLimited: true}, NoMajority: {LacksMajority: true}, NewerServer: {IsNewer: true}, PeerDisagrees: {HasOtherOpinion: true},
 	} {
 		obstacle, _ := s.Decide()
 		require.Equal(t, want, obstacle)
@@ -44,4 +44,19 @@ func TestObstaclesAndWait(t *testing.T) {
 	}
 	require.False(t, HasProvenStable(time.Minute, 9*time.Minute))
 	require.True(t, HasProvenStable(time.Minute, 10*time.Minute))
+}
+
+// Rule: G-99.
+func TestHoldCoversAServerUntilItRestarts(t *testing.T) {
+	const before, after = "0123456789abcdef", "fedcba9876543210"
+	hold := Hold{Epoch: 7}
+	hold.Add(before)
+	hold.Add("")
+	require.Equal(t, "2;7;01234567", hold.String())
+	for word, want := range map[string][2]bool{
+		"2;7;01234567": {true, false}, "2;7;a b,01234567": {true, false}, "7": {true, true}, "2": {true, true},
+		"": {}, "0": {}, "3;7;01234567": {}, "2;x;01234567": {},
+	} {
+		require.Equal(t, want, [2]bool{ParseHold(word).Covers(before), ParseHold(word).Covers(after)}, word)
+	}
 }

@@ -1,6 +1,6 @@
-// Package roster decides which Sentinels and replicas count in a group that has an expected number of each.
+// Package roster decides when a group with an expected number of Sentinels or replicas forgets a member.
 //
-// Sentinels join by discovery, so each can know another set of peers. A replaced Sentinel that is only
-// partitioned must not form a majority with one that the others no longer need. Every Sentinel therefore
-// also counts those that its peers list. model/members.pml checks these rules.
+// A count must never make a Sentinel need more votes or leases than it would without one, except that it
+// counts at least the expected number. It therefore cannot protect a group from a forgotten Sentinel that
+// still runs. model/members.pml shows what holds, and what such a Sentinel can do.
 package roster

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/testkit/tier"
+	"gosentinel/sentinel"
 )
 
 const testFailbackAfter = 10 * time.Second
@@ -88,6 +90,72 @@ func TestFailbackNeverUndoesAPlannedSwitchover(t *testing.T) {
 	preferred.Start(false)
 	require.True(t, w.RunUntil(time.Minute, preferred.IsMaster))
 	require.Empty(t, w.Violations())
+}
+
+// Rule: G-99.
+func TestRebootOfThePreferredHostEndsTheHold(t *testing.T) {
+	p := failbackPlan(1)
+	w, preferred := newFailbackGroup(p)
+	(&routineGroup{p: p, w: w}).reboot(preferred, 20*time.Second)
+	require.False(t, preferred.IsMaster())
+	require.True(t, w.RunUntil(time.Minute, preferred.IsMaster), explanation(w.nodes[1]))
+	w.Run(5 * time.Second)
+	isFailback := func(r *sentinel.Report) bool { return r.Cause == "failback" && r.Result == "switched" }
+	require.True(t, slices.ContainsFunc(w.nodes, func(n *Node) bool { return slices.ContainsFunc(n.reports, isFailback) }))
+	require.Empty(t, w.Violations())
+}
+
+// Rule: G-99.
+func TestSentinelsWithDifferentPreferencesMoveNothing(t *testing.T) {
+	w, _ := newFailbackGroup(failbackPlan(1))
+	prefer := func(n *Node) {
+		n.Command(nil, "SENTINEL", "SET", "m1", "gosentinel-candidate", w.insts[1].name, "prefer")
+	}
+	prefer(w.nodes[0])
+	prefer(w.nodes[1])
+	w.Run(20 * testFailbackAfter)
+	require.Zero(t, w.Promotions())
+	require.Contains(t, explanation(w.nodes[0]), "has not reported the same target")
+	prefer(w.nodes[2])
+	require.True(t, w.RunUntil(time.Minute, w.insts[1].IsMaster))
+}
+
+// Rule: G-83, G-99.
+func TestFailbackDoesNotCountTowardTheFailoverLimit(t *testing.T) {
+	w, preferred := newFailbackGroup(smallPlan(1, func(o *conf.Options) {
+		o.FailbackAfter, o.FailoverLimit = testFailbackAfter, conf.FailoverLimit{Most: 2, Within: time.Hour}
+	}))
+	failAndReturn(w, preferred, time.Minute)
+	for _, n := range w.nodes {
+		require.NotContains(t, explanation(n), "failover-limit reached")
+	}
+	preferred.Crash()
+	w.Run(10 * time.Second)
+	require.Equal(t, 3, w.Promotions())
+}
+
+// Rule: G-99.
+func TestNoFailbackToAServerThatIsNewerOrCannotSave(t *testing.T) {
+	for reason, set := range map[string]func(w *World, isOn bool){
+		"cannot write to its disk": func(w *World, isOn bool) { w.insts[0].DiskFull = isOn },
+		"newer version": func(w *World, isOn bool) {
+			w.insts[0].opt.Redis6, w.insts[1].opt.Redis6, w.insts[2].opt.Redis6 = false, isOn, isOn
+			w.insts[1].ChangeRunID()
+			w.insts[2].ChangeRunID()
+		},
+	} {
+		w, preferred := newFailbackGroup(failbackPlan(1))
+		preferred.Crash()
+		w.Run(10 * time.Second)
+		preferred.opt.Redis6 = true // which replies to PING although it cannot save
+		set(w, true)
+		preferred.Start(false)
+		w.Run(10 * testFailbackAfter)
+		require.Equal(t, 1, w.Promotions(), reason)
+		require.Contains(t, explanation(w.nodes[0]), reason)
+		set(w, false)
+		require.True(t, w.RunUntil(time.Minute, preferred.IsMaster), reason)
+	}
 }
 
 // Rule: G-99.

@@ -12,6 +12,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/testkit/tier"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 
@@ -89,75 +90,75 @@ func partition(w *World, left, right []string) {
 	}
 }
 
-// forgetPartitioned replaces the third Sentinel, which keeps running, and returns all four once the others have forgotten it.
-func forgetPartitioned(t *testing.T, p *Plan, w *World, forget func(a, c *Node)) (a, b, c, d *Node) {
-	w.Run(discovery)
-	a, b, c = w.nodes[0], w.nodes[1], w.nodes[2]
-	d = addNewcomer(p, w, 0)
-	partition(w, []string{c.host.ip}, (&faults{w: w}).hosts())
-	w.Heal(c.host.ip, c.host.ip)
-	w.Run(35 * time.Second)
-	forget(a, c)
-	require.True(t, w.RunUntil(time.Minute, func() bool { return knowsExactly(w, []*Node{a, b, d}, 2) }))
-	return a, b, c, d
-}
-
-// Only the count protects a group from a forgotten Sentinel that still runs.
+// A surge of one leaves the newest Sentinel able to lead. After a surge of three, all must first forget the old ones.
 //
 // Rule: E-71, E-72.
-func TestForgottenSentinelFormsNoSecondMajority(t *testing.T) {
-	nothing := func(_, _ *Node) {}
-	for name, tc := range map[string]struct {
-		set     func(*conf.Options)
-		forget  func(a, c *Node)
-		masters int
-	}{
-		"count":  {expectThree, nothing, 1},
-		"list":   {func(o *conf.Options) { o.Peers = "10.0.9.1:26379,10.0.9.2:26379,10.0.10.1:26379" }, nothing, 2},
-		"forget": {func(*conf.Options) {}, func(a, c *Node) { a.Command(nil, "SENTINEL", "FORGET", "m1", "SENTINEL", c.ID()) }, 2},
-	} {
-		mostMasters := 0
-		for seed := range uint64(4) {
-			p := smallPlan(seed, tc.set)
-			w := p.Make()
-			a, b, c, d := forgetPartitioned(t, p, w, tc.forget)
-			first, second := w.insts[1], w.insts[2]
-			// The forgotten Sentinel reaches the first one only once the second side is gone, and so never meets its replacement.
-			partition(w, []string{a.host.ip, first.host.ip}, []string{b.host.ip, d.host.ip, second.host.ip})
-			w.insts[0].Crash()
-			for _, ip := range []string{a.host.ip, first.host.ip} {
-				w.Heal(c.host.ip, ip)
-				w.Heal(ip, c.host.ip)
-			}
-			w.Run(40 * time.Second)
-			require.True(t, second.IsMaster(), name)
-			mostMasters = max(mostMasters, 1+b2i(first.IsMaster()))
-			if tc.masters == 1 {
-				require.Empty(t, w.Violations())
-			}
-		}
-		require.Equal(t, tc.masters, mostMasters, name)
+func TestFailoverFollowsARollout(t *testing.T) {
+	for surge, limit := range map[int]time.Duration{1: 5 * routineDownAfter, 3: time.Minute} {
+		g := newRoutineGroup(1, []func(*conf.Options){expectThree, func(o *conf.Options) { o.ForgetAfter = 40 * time.Second }})
+		g.w.Run(discovery)
+		g.replaceSentinels(3, surge, 3*time.Second)
+		g.master().Crash()
+		crashed := g.w.now + time.Second
+		require.True(t, g.w.RunUntil(limit, func() bool { return g.w.proxies[0].ackedAt > crashed }), "surge %d", surge)
+		require.Empty(t, g.w.Violations())
 	}
+}
+
+// Rule: G-61, E-72.
+func TestExpectedSentinelsMayForgetWithoutAMajority(t *testing.T) {
+	g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedSentinels = 3 }})
+	g.w.Run(discovery)
+	old := g.w.nodes[0].ID()
+	g.replaceSentinels(3, 3, 3*time.Second)
+	g.w.Run(40 * time.Second)
+	var reply resp.Value
+	g.w.nodes[0].Command(func(v resp.Value) { reply = v }, "SENTINEL", "FORGET", "m1", "SENTINEL", old, "LOCAL")
+	g.w.Run(time.Second)
+	require.Equal(t, resp.OK, reply)
 }
 
 // Rule: E-73.
-func TestForgottenSentinelKeepsNoProxyWriting(t *testing.T) {
-	p := smallPlan(1, expectThree)
-	p.Proxies = 1
-	w := p.Make()
-	a, b, c, d := forgetPartitioned(t, p, w, func(_, _ *Node) {})
-	proxy, master := w.proxies[0], w.insts[0]
-	require.Less(t, w.now-proxy.ackedAt, time.Second)
-	side := []string{a.host.ip, proxy.host.ip, master.host.ip}
-	for _, ip := range side {
-		w.Heal(c.host.ip, ip)
-		w.Heal(ip, c.host.ip)
+func TestProxyKeepsWritingWithOneSentinelReplacedAndAnotherLost(t *testing.T) {
+	g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedSentinels = 3 }})
+	g.w.Run(discovery)
+	g.w.proxies[0].TakePause()
+	g.replaceSentinels(1, 1, 4*time.Second)
+	retire(g.w, g.w.nodes[0])
+	g.w.Run(time.Minute)
+	require.Less(t, g.w.proxies[0].TakePause(), time.Second)
+}
+
+// Rule: E-72.
+func TestUnrelatedServerAtAReplacedAddressKeepsItsData(t *testing.T) {
+	for name, tc := range map[string]struct{ wasMaster, isReplaced, isReplica bool }{
+		"replica's address":            {isReplaced: true},
+		"master's address":             {isReplaced: true, wasMaster: true},
+		"another group's replica":      {isReplaced: true, isReplica: true},
+		"a member without a successor": {},
+	} {
+		g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedReplicas = 2 }})
+		w := g.w
+		w.Run(discovery)
+		old := g.replicas()[0]
+		if tc.wasMaster {
+			old = g.master()
+		}
+		old.Crash()
+		w.Run(discovery)
+		if tc.isReplaced {
+			g.addServer(100)
+		}
+		w.Run(discovery)
+		o := InstanceOptions{Addr: old.addr}
+		if tc.isReplica {
+			o.Master = w.AddInstance(InstanceOptions{Addr: memberAddr(5, 0)}).addr
+		}
+		returned := w.AddInstance(o)
+		w.Run(time.Minute)
+		require.Equal(t, tc.isReplaced, returned.Master() == o.Master, name)
+		require.True(t, knowsExactly(w, w.nodes, 2), name)
 	}
-	partition(w, side, []string{b.host.ip, d.host.ip, w.insts[1].host.ip, w.insts[2].host.ip})
-	w.Run(40 * time.Second)
-	require.True(t, w.insts[1].IsMaster() || w.insts[2].IsMaster())
-	require.Greater(t, w.now-proxy.ackedAt, 30*time.Second)
-	require.Empty(t, w.Violations())
 }
 
 // Rule: E-71, E-72.
@@ -253,7 +254,7 @@ func requireSettled(t *testing.T, p *Plan, w *World) {
 	require.Zero(t, w.LeaseExemptions(), report)
 }
 
-// Each round replaces a Sentinel that is partitioned for a while, and that runs until the round ends.
+// Each round replaces a Sentinel, with or without a surge, and injects faults before or after it is forgotten.
 //
 // Rule: E-71, E-72, E-73.
 func TestMemberSeeds(t *testing.T) {
@@ -268,18 +269,11 @@ func TestMemberSeeds(t *testing.T) {
 			for round := range 2 {
 				old := f.node()
 				addNewcomer(p, w, round)
-				hosts := slices.DeleteFunc(f.hosts(), func(ip string) bool { return ip == old.host.ip })
-				partition(w, []string{old.host.ip}, hosts)
-				w.Run(f.r.Duration(4 * testForgetAfter))
-				for _, ip := range hosts {
-					if f.r.Chance(0.5) {
-						w.Heal(ip, old.host.ip)
-						w.Heal(old.host.ip, ip)
-					}
-				}
+				w.Run(pick(f.r, 0, discovery))
+				retire(w, old)
+				w.Run(f.r.Duration(2 * testForgetAfter))
 				f.hurt(20 * time.Second)
 				requireSettled(t, p, w)
-				retire(w, old)
 				require.True(t, w.RunUntil(2*time.Minute, func() bool { return knowsExactly(w, w.nodes, 2) }), "round %d", round)
 			}
 			w.keepPassing()

@@ -29,8 +29,9 @@ func newRoutineGroup(seed uint64, options []func(*conf.Options)) *routineGroup {
 			}
 		}
 	})
-	p.DownAfter, p.Timeout, p.Clients, p.Proxies = routineDownAfter, 20*time.Second, true, 1
+	p.DownAfter, p.Timeout, p.Proxies = routineDownAfter, 20*time.Second, 1
 	w := p.Make()
+	w.AddClient("m1", "10.0.8.1", clientPeriod, ^seed) // with the proxy's seed, their writes would share IDs
 	for k, i := range w.insts {
 		i.SetPriority(10 + 10*min(k, 1))
 	}
@@ -119,6 +120,7 @@ func (g *routineGroup) reboot(server *Instance, downtime time.Duration) {
 	if server.IsMaster() {
 		sentinel.Command(nil, "SENTINEL", "FAILOVER", "m1", "COORDINATED")
 		w.RunUntil(g.p.Timeout, func() bool { return !server.IsMaster() && server.Synced() })
+		w.Run(time.Second) // a supervisor waits until the Sentinels have announced the new master
 	}
 	server.Crash()
 	sentinel.Crash()
