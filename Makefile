@@ -138,7 +138,7 @@ test-rest: servers build testrun ## the slow tier: lint, longer simulations, pac
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross vulncheck packages-equal bench-quick \
-	matrix matrix-rest portable frameworks applications timing comparisons soak stress restarts differential outages power-cuts transfers moments chaos chaos-delay kubernetes
+	matrix matrix-rest portable frameworks applications timing comparisons soak stress restarts differential differential-options outages power-cuts transfers moments chaos chaos-delay kubernetes
 
 nightly: servers build testrun ## the tests that are too slow for CI; PARTS='race fuzz' selects
 	+@$(WITH_ALL_SERVERS) .ci/stages $(PARTS)
@@ -333,13 +333,27 @@ restarts: $(PREPARED) ## compare with Valkey's Sentinel which copy of the data s
 	$(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) -flags '-run=^TestBestCopyServes$$' ./bestcopy -args -sets all -peer -logs "$(CURDIR)/bin/restarts" $(RESTARTS)
 
 DIFFERENTIAL :=
-differential: SEEDS := 100
-differential: $(PREPARED) ## compare with each server's own Sentinel under SEEDS=100 random fault sequences; SEED=17,49 selects
+PEER := sentinel
+SIM_SEEDS := 100
+differential: ## compare with each server's own Sentinel under SEEDS=100 random fault sequences, or with PEER=options each option with its absence; SEED=17,49 selects
+	+@$(MAKE) --no-print-directory differential-$(PEER)
+
+SEED_RANGE = $(or $(SEED),$(FIRST)-$$(( $(FIRST) + $(SEEDS) - 1 )))
+differential-options: SEEDS := 20
+differential-options: $(PREPARED) ## the second mode of make differential
+	rm -rf bin/differential-options
+	$(WITH_ALL_SERVERS) $(EACH) \
+	[ -n "$(SEED)" ] || each env $(FEWER_GCS) $(UNCACHED) -flags '-run=^TestOptionIsNoWorse' ./internal/testkit/sim -args -option-seeds $(SIM_SEEDS) -first $(FIRST); \
+	each env $(VERBOSE_INTEGRATION) -flags '-parallel=10 -run=^TestNoWorseThanWithoutOption$$' ./differential \
+		-args -pairs 12 -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential-options" $(DIFFERENTIAL); exit $$failed
+
+differential-sentinel: SEEDS := 100
+differential-sentinel: $(PREPARED) ## the first mode of make differential
 	rm -rf bin/differential
 	$(WITH_ALL_SERVERS) $(EACH) \
-	[ -n "$(SEED)" ] || each env $(INTEGRATION) -flags '-parallel=24 -skip=^TestNoWorseThanPeer$$' ./differential -args -long $(DIFFERENTIAL); \
+	[ -n "$(SEED)" ] || each env $(INTEGRATION) -flags '-parallel=24 -skip=^TestNoWorseThan' ./differential -args -long $(DIFFERENTIAL); \
 	each env $(VERBOSE_INTEGRATION) -flags '-run=^TestNoWorseThanPeer$$' ./differential \
-		-args -seeds $(or $(SEED),$(FIRST)-$$(( $(FIRST) + $(SEEDS) - 1 ))) -logs "$(CURDIR)/bin/differential" $(DIFFERENTIAL); exit $$failed
+		-args -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential" $(DIFFERENTIAL); exit $$failed
 
 KUBERNETES :=
 kubernetes: $(PREPARED) ## run the Helm chart through operations and faults on a cluster that this target creates
