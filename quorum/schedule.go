@@ -82,8 +82,8 @@ type Candidacy struct {
 	// WithheldAt is when this Sentinel last refused a peer's request that it would have granted without its lock.
 	WithheldAt time.Duration
 
-	// Attempts counts this Sentinel's attempts in this outage. The first is always made, because
-	// peers that look down may only be slow.
+	// Attempts counts this Sentinel's attempts in this outage. Without proxies the first is always made,
+	// because peers that look down may only be slow.
 	Attempts int
 	// LastAttempt is the start of the latest attempt, even one of an earlier outage.
 	LastAttempt time.Duration
@@ -91,6 +91,8 @@ type Candidacy struct {
 	Hurried int
 	// InMinority says that too few Sentinels are up to win.
 	InMinority bool
+	// HasProxies says that an unfinished vote would stop writes, because it ends this Sentinel's leases.
+	HasProxies bool
 	// PauseUntil is the end of the backoff after the latest attempt.
 	PauseUntil time.Duration
 	// PauseAfterFailure says that the attempt failed or timed out, rather than losing to a rival.
@@ -195,7 +197,9 @@ func (c *Candidacy) Schedule() Schedule {
 		s.hold(HoldRedisSentinel, c.RedisSentinelLead > 0, c.permitted()+c.RedisSentinelLead)
 	}
 	s.hold(HoldGap, true, c.LastAttempt+LeastGap(c.Hurried))
-	s.hold(HoldMinority, replaces && c.InMinority && c.Attempts > 0, c.LastAttempt+c.Timing.AttemptGap())
+	// Half of an even number can grant enough leases, but could never finish a vote and grant them again.
+	s.hold(HoldMinority, replaces && c.InMinority && c.HasProxies, DistantFuture)
+	s.hold(HoldMinority, replaces && c.InMinority && !c.HasProxies && c.Attempts > 0, c.LastAttempt+c.Timing.AttemptGap())
 	s.hold(HoldSuspended, true, c.SuspendedUntil)
 	// Keeping the master needs no replica, so a failure to promote one does not delay it.
 	s.hold(HoldPause, replaces || !c.PauseAfterFailure, c.PauseUntil)

@@ -30,6 +30,7 @@ func TestSchedule(t *testing.T) {
 		"failed attempt":   {func(c facts) { c.PauseUntil, c.PauseAfterFailure = later, true }, quorum.HoldPause, later, now + slot},
 		"minority, first":  {func(c facts) { c.InMinority, c.LastAttempt = true, now }, "", now, now + slot},
 		"minority, second": {func(c facts) { c.InMinority, c.LastAttempt, c.Attempts = true, now, 1 }, quorum.HoldMinority, later, now + slot},
+		"minority, proxy":  {func(c facts) { c.InMinority, c.HasProxies = true, true }, quorum.HoldMinority, blocked, now + slot},
 		"lease":            {func(c facts) { c.LeasedUntil = later }, quorum.HoldLeases, now, now + slot},
 		"queued request":   {func(c facts) { c.LeasedUntil, c.VotesQueued = later, true }, quorum.HoldLeases, later, now + slot},
 		"inaudible peer":   {func(c facts) { c.PeersAudible = blocked }, quorum.HoldPeerRequest, now + 5*time.Second, now + slot},

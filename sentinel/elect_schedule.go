@@ -141,7 +141,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		VotedForRedisSentinel: voteOpen && candidate != nil && !candidate.link.isGosentinel,
 
 		Attempts: e.attempts, LastAttempt: e.lastAttempt, Hurried: e.hurried, PauseUntil: e.pauseUntil, PauseAfterFailure: e.long,
-		InMinority: c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
+		InMinority: c.usable(m) < quorum.Need(m.voters(), m.options.Quorum), HasProxies: !m.wantsSync() && m.usesLeases(),
 
 		Prospect: need.prospect, ProspectSince: e.changedAt, BestCopyDeadline: need.bestCopyDeadline,
 		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never, PeersBusy: m.peersBusy(),

@@ -77,7 +77,7 @@ func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
 	case quorum.HoldGap:
 		return "minimum interval between attempts", "E-16"
 	case quorum.HoldMinority:
-		return "too few Sentinels are up for another attempt", "E-16"
+		return "too few Sentinels are up to win an election", "E-16"
 	case quorum.HoldSuspended:
 		return "the configuration file could not be written at startup", "E-45"
 	case quorum.HoldPause:

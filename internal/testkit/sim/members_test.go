@@ -105,6 +105,18 @@ func TestFailoverFollowsARollout(t *testing.T) {
 	}
 }
 
+// Three of six Sentinels can grant the leases, but cannot finish an election.
+//
+// Rule: E-16.
+func TestMinorityStartsNoElectionThatWouldStopTheProxies(t *testing.T) {
+	g := newRoutineGroup(1, nil)
+	g.w.Run(discovery)
+	g.replaceSentinels(3, 3, 3*time.Second)
+	g.crashMaster(3 * routineDownAfter)
+	restarted := g.w.now
+	require.True(t, g.w.RunUntil(g.p.Timeout, func() bool { return g.w.proxies[0].ackedAt > restarted }))
+}
+
 // Rule: G-61, E-72.
 func TestExpectedSentinelsMayForgetWithoutAMajority(t *testing.T) {
 	g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedSentinels = 3 }})

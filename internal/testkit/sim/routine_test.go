@@ -137,8 +137,11 @@ func (g *routineGroup) fillDisk(lasts time.Duration) {
 	master.DiskFull, disk.Failing = false, false
 }
 
+// isolate leaves the writers with the rest of the group. What a direct client loses on an isolated master
+// depends on which Sentinel it happens to query.
 func (g *routineGroup) isolate(lasts time.Duration, ips ...string) {
-	rest := slices.DeleteFunc((&faults{w: g.w}).hosts(), func(ip string) bool { return slices.Contains(ips, ip) })
+	all := append((&faults{w: g.w}).hosts(), g.w.clients[0].host.ip)
+	rest := slices.DeleteFunc(all, func(ip string) bool { return slices.Contains(ips, ip) })
 	partition(g.w, ips, rest)
 	g.w.Run(lasts)
 	g.w.HealAll()
