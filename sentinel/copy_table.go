@@ -353,6 +353,8 @@ func (c *Core) bars(r *replica, want *failoverRequest) string {
 	switch {
 	case m.isForgotten(r.addr):
 		return "SENTINEL FORGET has removed it"
+	case r.identity.isReused:
+		return "it may be an unrelated server"
 	case c.leavesAlone(r):
 		return "other Sentinels monitor it as their master"
 	case r.is(&m.instance):

@@ -40,8 +40,8 @@ func (c *Core) Durable() (conf.State, Seq) {
 	return st, c.seq
 }
 
-// RequiredSeq is the latest change that must be saved. Later ones change only data histories, on which
-// no vote or lease depends.
+// RequiredSeq is the latest change that must be saved. Later ones, such as a new data history,
+// are advisory: no vote or lease depends on them.
 //
 // Rule: C-93, R-8.
 func (c *Core) RequiredSeq() Seq { return c.requiredSeq }

@@ -109,14 +109,12 @@ func (c *Core) isSurplus(r *replica) bool {
 	return m.options.ExpectedReplicas > 0 && !isDeclared && !m.wantsSync() && m.replicasInSync() >= m.options.ExpectedReplicas
 }
 
-// isReusedAddress reports whether an unrelated server runs at the address of a replaced one. Making it
-// a replica would erase its data.
-func (c *Core) isReusedAddress(r *replica) bool {
-	if r.of.options.ExpectedReplicas == 0 || !r.reportedOnThisConnection() || !r.stray() || r.sharesGroupData() {
-		return false
-	}
-	followsGroup := r.role != replication.Master && c.sourceOf(&r.instance) != bestcopy.Outside
-	return !followsGroup && c.isSurplus(r)
+// noteReusedAddress checks whether an unrelated server runs at the address of a replaced one. Making it
+// a replica would erase its data, so the result outlasts a later shortage of replicas.
+func (c *Core) noteReusedAddress(r *replica) {
+	isUnrelated := r.of.options.ExpectedReplicas > 0 && r.stray() && !r.sharesGroupData() &&
+		(r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
+	r.identity.isReused = isUnrelated && (r.identity.isReused || c.isSurplus(r))
 }
 
 func (c *Core) mayForgetReplicas(m *master) bool {
@@ -124,10 +122,10 @@ func (c *Core) mayForgetReplicas(m *master) bool {
 	return !peerMayLead && !c.inMaintenance(m)
 }
 
-// isInSync reports whether both the replica and its master say that it replicates, and it keeps up.
+// isInSync reports whether r replicates from the master and keeps up.
 func (r *replica) isInSync() bool {
 	m := r.of
-	return !r.sdown && r.reportedOnThisConnection() && r.role == replication.Replica && r.info.LinkUp && !r.stray() && m.listed(r) != nil && !m.lags(r)
+	return !r.sdown && r.reportedOnThisConnection() && r.role == replication.Replica && r.info.LinkUp && !r.stray() && !m.lags(r)
 }
 
 func (m *master) replicasInSync() (n int) {
@@ -148,6 +146,13 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 	if m.wantsSync() {
 		add(findingMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode. Remove them")
 		return
+	}
+	for _, r := range m.replicas {
+		if r.identity.isReused && !r.sdown && c.wasMasterLately(r) {
+			add(findingMemberCount, &r.instance, "it may be the former master or an unrelated server, so it is left alone and accepts writes. "+
+				"If it is the former master, run `REPLICAOF %s %d` on it. Otherwise run `gosentinel forget replica %s %s`",
+				syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, syntax.ShellWord(m.name), syntax.ShellWord(r.name))
+		}
 	}
 	var problems []string
 	if o.ExpectedSentinels > 0 {

@@ -28,6 +28,9 @@ const (
 	failbackEpochField    = "gosentinel-failback-epoch"
 	failbackTargetField   = "gosentinel-failback-target"
 
+	// targetUnknown is the target of a Sentinel that cannot rank the master. It starts no failback, and blocks none.
+	targetUnknown = "unknown"
+
 	// failbackTurn separates the Sentinels' attempts. They see a replica in sync up to one poll apart.
 	failbackTurn = 2 * fastInfo
 	// failbackRetry spaces the preparations that the servers reject. Those pause no client.
@@ -68,6 +71,12 @@ func (c *Core) stepFailback(m *master) {
 	}
 	if !c.hasBetterServer(m) && failback.HasProvenStable(m.options.FailbackAfter, now-max(m.switched.at, m.monitoredSince)) {
 		s.attempts = 0
+	}
+	// A hold from 0.6.0 names no process, so it lasts until the next restart from now.
+	if hold := m.failbackHold(); hold.Epoch != 0 && len(hold.RunIDs) == 0 && c.failbackTarget(m) != nil {
+		m.holdPresentServers(hold.Epoch)
+		m.saved = nil
+		c.changeAdvisory()
 	}
 	target := c.dueFailback(m)
 	if target == nil {
@@ -129,8 +138,9 @@ func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, ti
 		IsLimited:         now < c.heldUntil(m) || !c.enoughGood(m),
 		LacksMajority:     c.disk.stuck || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),
 		HasOtherOpinion: slices.ContainsFunc(m.peers, func(p *peer) bool {
-			agrees := p.failbackTarget == target.runID && p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.publishPeriod)
-			return !p.sdown && !p.mute() && !agrees
+			isCurrent := p.failbackReportedAt >= max(target.readiness.since, now-3*c.params.publishPeriod)
+			agrees := p.failbackTarget == target.runID || p.failbackTarget == targetUnknown
+			return !p.sdown && !p.mute() && !(isCurrent && agrees)
 		}),
 	}.Decide()
 }
@@ -176,10 +186,14 @@ func (m *master) holdIfPlanned(isPlanned bool) {
 	if m.failover.want.failback {
 		m.failback.epoch = m.failover.epoch
 	} else if m.options.FailbackAfter > 0 && isPlanned {
-		hold := failback.Hold{Epoch: uint64(m.failover.epoch)}
-		m.eachServer(func(i *instance) { hold.Add(i.process.runID) })
-		m.options.FailbackHold = hold.String()
+		m.holdPresentServers(uint64(m.failover.epoch))
 	}
+}
+
+func (m *master) holdPresentServers(epoch uint64) {
+	hold := failback.Hold{Epoch: epoch}
+	m.eachServer(func(i *instance) { hold.Add(i.process.runID) })
+	m.options.FailbackHold = hold.String()
 }
 
 // endOlderHold runs when the master's address changes.
@@ -231,7 +245,16 @@ func (t printer) failback(m *master) {
 	t.str(failbackHoldWordField, m.options.FailbackHold)
 	if target := t.c.failbackTarget(m); target != nil {
 		t.str(failbackTargetField, target.runID)
+	} else if t.c.cannotRank(m) {
+		t.str(failbackTargetField, targetUnknown)
 	}
+}
+
+func (c *Core) cannotRank(m *master) bool {
+	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
+		_, isCertain := c.outranksMaster(r)
+		return !isCertain
+	})
 }
 
 // askMasterPriority repeats its query as often as INFO, which has no priority for a master.

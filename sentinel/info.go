@@ -444,7 +444,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 	if c.now.Mono-r.demotedAt < demoteAgain || c.outvoted(m) || r.isNode() || r.left || r.nameUnchecked() {
 		return
 	}
-	if !c.mayRepoint(m, r) || c.isReusedAddress(r) {
+	if !c.mayRepoint(m, r) {
 		return
 	}
 	if r.role == replication.Master {

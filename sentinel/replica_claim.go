@@ -33,6 +33,7 @@ type identity struct {
 	masterAt  time.Duration // when it was our master last; 0 = it was not
 	strangeAt time.Duration // since when it is a master that we do not know; 0 = it is not
 	claims    []strangerClaim
+	isReused  bool // see noteReusedAddress
 
 	claimedUntil, aloneUntil time.Duration // as last judged
 }
@@ -57,6 +58,7 @@ func (c *Core) recognise(r *replica) {
 		r.identity.strangeAt = max(c.now.Mono, 1)
 		c.logLine(LevelNotice, fmt.Sprintf("%s is an unknown master, so this Sentinel does not reconfigure it yet (run ID %s)", r.describe(c), in.RunID))
 	}
+	c.noteReusedAddress(r)
 	c.judgeClaims(r)
 }
 
@@ -64,8 +66,11 @@ func (c *Core) recognise(r *replica) {
 //
 // Rule: G-64.
 func (c *Core) isMember(r *replica) bool {
-	wasMaster := r.identity.masterAt > 0 && c.now.Mono-r.identity.masterAt < masterLately
-	return wasMaster || r.sharesGroupData()
+	return c.wasMasterLately(r) || r.sharesGroupData()
+}
+
+func (c *Core) wasMasterLately(r *replica) bool {
+	return r.identity.masterAt > 0 && c.now.Mono-r.identity.masterAt < masterLately
 }
 
 // sharesGroupData reports whether r's run ID or replication IDs show that it belongs to the group.
@@ -140,7 +145,7 @@ func (c *Core) judgeClaims(r *replica) {
 //
 // Rule: G-64, G-65, SY-8.
 func (r *replica) aloneUntil() time.Duration {
-	if r.of.isForgotten(r.addr) {
+	if r.of.isForgotten(r.addr) || r.identity.isReused {
 		return farAway
 	}
 	if !r.of.options.GuardForeign {

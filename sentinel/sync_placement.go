@@ -86,7 +86,9 @@ func (c *Core) bestPlaced(m *master, admits func(*replica) bool) (best *replica)
 			best = r
 		}
 		by, _ := c.placement(&r.instance).Outranks(c.placement(&best.instance))
-		if by != "" {
+		worseBy, _ := c.placement(&best.instance).Outranks(c.placement(&r.instance))
+		// Sentinels discover the replicas in different orders, and must name the same one.
+		if by != "" || (worseBy == "" && r.runID < best.runID) {
 			best = r
 		}
 	}

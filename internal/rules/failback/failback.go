@@ -52,7 +52,7 @@ const (
 	MasterUnsettled Obstacle = "the master is down or being replaced"
 	Limited         Obstacle = "failover-limit or min-good-replicas holds automatic failovers"
 	NoMajority      Obstacle = "too few Sentinels can vote"
-	NewerServer     Obstacle = "it runs a newer version than another server, which could not replicate from it"
+	NewerServer     Obstacle = "it runs a newer version than another server, which could not replicate from it; upgrade or forget that one"
 	PeerDisagrees   Obstacle = "a Sentinel has not reported the same target; give them all the same failback-after, candidate and prefer-zone"
 )
 

@@ -20,6 +20,9 @@ type Hold struct {
 
 // ParseHold reads "2;<epoch>;<run ID>,...", or the bare epoch of version 1. Anything else is no hold.
 func ParseHold(word string) Hold {
+	if word == "" {
+		return Hold{}
+	}
 	rest, _ := strings.CutPrefix(word, "2;")
 	number, ids, _ := strings.Cut(rest, ";")
 	epoch, err := strconv.ParseUint(number, 10, 64)

@@ -120,6 +120,48 @@ func TestSentinelsWithDifferentPreferencesMoveNothing(t *testing.T) {
 	require.True(t, w.RunUntil(time.Minute, w.insts[1].IsMaster))
 }
 
+// Rule: G-99.
+func TestSentinelsAgreeOnOneOfTwoEqualTargets(t *testing.T) {
+	w, master := newFailbackGroup(failbackPlan(1))
+	w.nodes[0].Crash()
+	slices.Reverse(masterIn(w.nodes[0].Disk.saved, "m1").Replicas)
+	w.nodes[0].Start()
+	w.insts[1].SetPriority(1)
+	w.insts[2].SetPriority(1)
+	require.True(t, w.RunUntil(time.Minute, func() bool { return !master.IsMaster() }), explanation(w.nodes[1]))
+}
+
+// Rule: G-99.
+func TestSentinelThatCannotRankBlocksNoFailback(t *testing.T) {
+	w, preferred := newFailbackGroup(failbackPlan(1))
+	preferred.Crash()
+	w.nodes[0].Crash()
+	w.Run(10 * time.Second)
+	w.Instance(w.namedMost("m1")).Denied = []string{"CONFIG"}
+	w.nodes[0].Start()
+	preferred.Start(false)
+	w.Run(5 * time.Second)
+	require.Contains(t, explanation(w.nodes[0]), "replica-priority is unknown")
+	require.True(t, w.RunUntil(time.Minute, preferred.IsMaster), explanation(w.nodes[1]))
+}
+
+// Rule: G-99.
+func TestHoldOfThePreviousReleaseEndsWithTheNextRestart(t *testing.T) {
+	w, preferred := newFailbackGroup(failbackPlan(1))
+	w.nodes[0].Command(nil, "SENTINEL", "FAILOVER", "m1", "COORDINATED")
+	w.Run(5 * time.Second)
+	for _, n := range w.nodes {
+		n.Crash()
+		masterIn(n.Disk.saved, "m1").FailbackHold = "1"
+	}
+	w.HealFaults()
+	w.Run(10 * testFailbackAfter)
+	require.False(t, preferred.IsMaster())
+	preferred.Crash()
+	preferred.Start(false)
+	require.True(t, w.RunUntil(time.Minute, preferred.IsMaster), explanation(w.nodes[1]))
+}
+
 // Rule: G-83, G-99.
 func TestFailbackDoesNotCountTowardTheFailoverLimit(t *testing.T) {
 	w, preferred := newFailbackGroup(smallPlan(1, func(o *conf.Options) {
