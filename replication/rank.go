@@ -131,7 +131,7 @@ func decide(a, b Candidate) (first bool, by criterion) {
 	case a.Foreign != b.Foreign:
 		return b.Foreign, byDataSet
 	case a.CannotSave != b.CannotSave:
-		return b.CannotSave, byDisk // as a master, it would reject writes
+		return b.CannotSave, byDisk // as a master, it may reject writes
 	case a.Preference != b.Preference:
 		return a.Preference < b.Preference, byPreference
 	case a.Priority != b.Priority:

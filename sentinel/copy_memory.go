@@ -45,6 +45,8 @@ type copyMemory struct {
 	doubtText  string        // signs of a loss in that restart that did not justify a failover
 	doubtAt    time.Duration
 
+	peerErrorReplyAt time.Duration // when the master last replied to a peer with an error, as far as is known
+
 	review
 }
 

@@ -182,7 +182,11 @@ func (c *Core) waitText(d *decision) string {
 	case d.Action != bestcopy.Wait:
 		return ""
 	case d.AwaitsMaster:
-		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with `gosentinel failover " + syntax.ShellWord(d.m.name) + "`"
+		command := "gosentinel failover " + syntax.ShellWord(d.m.name)
+		if d.NeedsForce {
+			command += " --force"
+		}
+		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with `" + command + "`"
 	case d.waitsUntilDeadline():
 		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono)
 	}

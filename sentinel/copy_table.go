@@ -125,7 +125,7 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		Memory: bestcopy.Memory{
 			History: &m.copies.history, Last: m.copies.last, First: m.copies.first, RestartSeen: m.process.seenAt,
 			LossFound: m.copies.lossAt, LossAgreed: m.copies.lossAgreed,
-			ErrorReplyAt: m.link.errorReplyAt, Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
+			ErrorReplyAt: max(m.link.errorReplyAt, m.copies.peerErrorReplyAt), Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
 		},
 	}
 	own := c.row(&m.instance, c.replicaName(m.addr))

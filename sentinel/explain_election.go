@@ -62,7 +62,7 @@ func (e explainer) describeHold(name quorum.HoldName) (why, rule string) {
 	case quorum.HoldPolicy:
 		return c.heldBy(m), "G-81"
 	case quorum.HoldBestCopy:
-		return "a missing server may have a better copy", "D-8"
+		return "another server may have a better copy", "D-8"
 	case quorum.HoldMembers:
 		return "no member of the synchronous group can be promoted", "SY-5"
 	case quorum.HoldLock:

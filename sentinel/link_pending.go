@@ -55,6 +55,7 @@ const (
 	sendReattach      // SLAVEOF to a detached replica at shutdown (D-15)
 	sendPeerList      // SENTINEL SENTINELS to a peer (E-72)
 	sendFailbackQuery // SENTINEL MASTER to a peer (G-99)
+	sendMasterQuery   // the same before a best copy is promoted (D-16)
 	sendPriorityQuery // CONFIG GET to the master (G-99)
 	sendDelivery      // MAINTENANCE, FORGET or ACK to a peer (B-440)
 
@@ -263,6 +264,8 @@ func (c *Core) dispatch(l *link, p pending, v resp.Value) {
 		c.peerListReply(p.inst.peer, v, p.at)
 	case sendFailbackQuery:
 		c.failbackReply(p.inst.peer, v)
+	case sendMasterQuery:
+		c.masterQueryReply(p.inst.peer, v)
 	case sendPriorityQuery:
 		c.priorityReply(l, p.inst.of, v)
 	case sendServerQuery:

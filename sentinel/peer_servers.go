@@ -3,6 +3,7 @@ package sentinel
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/wire/reply"
@@ -11,7 +12,8 @@ import (
 )
 
 // Each Sentinel discovers replicas on its own, so a leader may not know the server that has the
-// best copy. Before it promotes a server that is not current, it asks its peers for their replicas.
+// best copy. Before it promotes a server that is not current, it asks its peers for their replicas,
+// and whether the master still replies to them.
 //
 // Rule: D-16.
 
@@ -55,8 +57,25 @@ func (c *Core) queryServers(p *peer) {
 		return
 	}
 	query.sentOn = cn.id
+	// This reply arrives first, so the leader has it when the list completes the query.
+	c.sendNow(cn, pending{is: sendMasterQuery, inst: &p.instance}, []string{"SENTINEL", "MASTER", p.of.name})
 	sent := pending{is: sendServerQuery, inst: &p.instance, epoch: p.of.failover.epoch}
 	c.sendNow(cn, sent, []string{"SENTINEL", "REPLICAS", p.of.name})
+}
+
+// masterQueryReply notes that the master has replied to a peer's PING with an error. A Sentinel that
+// is partitioned from it would otherwise take it for missing.
+//
+// Rule: D-8.
+func (c *Core) masterQueryReply(p *peer, v resp.Value) {
+	fields := reply.FieldsOf(v.Unfold())
+	sinceReply, sinceValidReply := fields.Number("last-ping-reply"), fields.Number("last-ok-ping-reply")
+	_, hasOtherMaster := c.knowsMasterAs(p)
+	if hasOtherMaster || p.mute() || !fields.Has("s_down") || sinceReply < 0 || sinceReply >= min(sinceValidReply, ms(c.now.Mono)) {
+		return
+	}
+	memory := &p.of.copies
+	memory.peerErrorReplyAt = max(memory.peerErrorReplyAt, c.now.Mono-time.Duration(sinceReply)*time.Millisecond)
 }
 
 // serversReply starts monitoring the replicas that p knows. An error counts as an empty list: an

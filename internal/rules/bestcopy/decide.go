@@ -61,6 +61,8 @@ func (t *table) choose(unfit bool) Decision {
 		return Decision{Action: Promote, Server: current, Basis: Current}
 	case current != None:
 		return Decision{Action: Promote, Server: best, Basis: BestAvailable}
+	case best != None && !t.Manual && t.masterOnlyReplies():
+		return t.awaitRunningMaster(best, unfit)
 	case best == None, t.allLinksTooOld(unfit):
 		return Decision{Action: Wait, Server: None, Guarded: t.anyGuarded()}
 	case t.Manual:

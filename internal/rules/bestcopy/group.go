@@ -197,6 +197,8 @@ type Decision struct {
 	// AwaitsMaster says that only the master or an operator ends the wait. The cause is Policy.WaitForMaster,
 	// unless MasterReplies.
 	AwaitsMaster, MasterReplies bool
+	// NeedsForce says that the operator can end that wait only with FORCE.
+	NeedsForce bool
 	// Guarded says that a manual failover was refused only to protect a healthy master.
 	Guarded bool
 	// Risk says what a promotion of the best available copy may lose.

@@ -21,10 +21,6 @@ const TextEstimate = "the choice is an estimate, because the copies have no repl
 // Rule: D-8.
 func (t *table) waitOrPromote(best int, estimate bool) Decision {
 	s := &t.Servers[best]
-	if t.masterOnlyReplies() {
-		reason := "master " + t.Servers[Master].Name + " is running, and no replica is known to have its data"
-		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: reason, AwaitsMaster: true, MasterReplies: true}
-	}
 	if t.mustAwaitMaster(best) {
 		reason := s.Name + " may have stopped replicating long before the master failed"
 		return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: Forever, Reason: reason, AwaitsMaster: true}
@@ -55,6 +51,15 @@ func (t *table) masterOnlyReplies() bool {
 	}
 	isLoading := t.Servers[Master].Presence == Present
 	return isLoading || (t.ErrorReplyAt != 0 && t.Now-t.ErrorReplyAt <= errorReplyGap)
+}
+
+func (t *table) awaitRunningMaster(best int, unfit bool) Decision {
+	master := &t.Servers[Master]
+	return Decision{
+		Action: Wait, Server: best, Basis: BestAvailable, AwaitsMaster: true, MasterReplies: true,
+		Reason:     "master " + master.Name + " is running, and no replica is known to have its data",
+		NeedsForce: !t.Down || t.allLinksTooOld(unfit),
+	}
 }
 
 // mustAwaitMaster applies the rule of allLinksTooOld to a replica whose restart has erased the age of

@@ -83,13 +83,45 @@ func TestOutdatedReplicaDoesNotReplaceALoadingMaster(t *testing.T) {
 	require.Greater(t, len(master.writes), writes)
 }
 
-// Rule: B-711.
-func TestReplicaThatCanSaveIsPreferred(t *testing.T) {
+// Rule: D-8, D-16.
+func TestSentinelThatCannotReachAReplyingMasterAsksItsPeers(t *testing.T) {
+	g, master := withOutdatedReplicas()
+	partition(g.w, []string{g.w.nodes[0].host.ip}, []string{master.host.ip})
+	master.DiskFull = true
+	g.w.Run(10 * g.p.Timeout)
+	require.Zero(t, g.w.Promotions())
+}
+
+// Rule: D-8.
+func TestWaitNamesForceWhereItIsNeeded(t *testing.T) {
 	g := newRoutineGroup(1, nil)
-	full, healthy := g.w.insts[1], g.w.insts[2]
-	full.opt.Redis6, full.DiskFull = true, true
-	full.SetPriority(1)
 	g.w.Run(discovery)
-	g.crashMaster(10 * time.Second)
-	require.Equal(t, healthy, g.master())
+	master := g.master()
+	for _, i := range g.replicas() {
+		partition(g.w, []string{i.host.ip}, []string{master.host.ip})
+		g.w.Break(i.host.ip, master.host.ip)
+	}
+	g.w.Run(20 * routineDownAfter)
+	master.DiskFull = true
+	g.w.Run(g.p.Timeout)
+	require.Contains(t, explanation(g.w.nodes[0]), "`gosentinel failover m1 --force`")
+	g.w.nodes[0].Command(nil, "SENTINEL", "FAILOVER", "m1", "FORCE")
+	require.True(t, g.w.RunUntil(g.p.Timeout, func() bool { return g.master() != master }))
+}
+
+// Rule: B-711.
+func TestReplicaThatCanSaveIsPreferredUnlessItIsBehind(t *testing.T) {
+	for _, isBehind := range []bool{false, true} {
+		g := newRoutineGroup(1, nil)
+		full, healthy := g.w.insts[1], g.w.insts[2]
+		full.opt.Redis6, full.DiskFull = true, true
+		full.SetPriority(1)
+		g.w.Run(discovery)
+		if isBehind {
+			partition(g.w, []string{healthy.host.ip}, []string{g.master().host.ip})
+			g.w.Run(5 * time.Second)
+		}
+		g.crashMaster(10 * time.Second)
+		require.Equal(t, isBehind, full.Promotions > 0)
+	}
 }
