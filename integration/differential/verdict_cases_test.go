@@ -21,6 +21,7 @@ func between(from, to int) spans {
 func behindHAProxy(got, peer damage) (c comparison) {
 	c.gosentinel.routes[viaHAProxy] = got
 	c.peer.routes[viaHAProxy] = peer
+	c.gosentinel.hasClients[viaHAProxy] = true
 	return c
 }
 
