@@ -57,6 +57,8 @@ func (t *table) choose(unfit bool) Decision {
 	current := t.bestCurrent()
 	best, estimate := Best(t.contenders(current, unfit), t.winsTie)
 	switch {
+	case current != None && !t.Manual && t.masterOnlyReplies() && t.allReplicasMissWrites():
+		return t.awaitRunningMaster(current, unfit)
 	case current != None && best == None:
 		return Decision{Action: Promote, Server: current, Basis: Current}
 	case current != None:

@@ -291,6 +291,25 @@ func TestServersThatAreAwaited(t *testing.T) {
 }
 
 // Rule: D-8.
+func TestMasterThatRepliesWithAnError(t *testing.T) {
+	fails := func(masterLead int64, linked ...int) func(*testGroup) {
+		return func(g *testGroup) {
+			g.masterFails()
+			g.ErrorReplyAt = g.Now
+			g.info(Master).Offset = g.info(r1).Offset + masterLead
+			for _, k := range linked {
+				g.info(k).LinkUp = true
+			}
+		}
+	}
+	runDecisions(t, []decisionCase{
+		{"it has continued without its replicas", "wait", fails(300)},
+		{"it has accepted nothing since the links broke", "promote current r1", fails(0)},
+		{"a linked replica lags", "promote current r1", fails(300, r1)},
+	})
+}
+
+// Rule: D-8.
 func TestEmptyServers(t *testing.T) {
 	runDecisions(t, []decisionCase{
 		{"the master may have the data", "wait 5m0s for r1", func(g *testGroup) { g.allReturn(noFile, noFile) }},

@@ -53,6 +53,19 @@ func (t *table) masterOnlyReplies() bool {
 	return isLoading || (t.ErrorReplyAt != 0 && t.Now-t.ErrorReplyAt <= errorReplyGap)
 }
 
+// allReplicasMissWrites reports whether the master's offset shows that it has continued without any
+// replica. A replica still counts as current for a while after its link has broken.
+func (t *table) allReplicasMissWrites() bool {
+	master := t.Servers[Master].Info
+	for _, k := range t.where(t.isPromotable) {
+		replica := t.Servers[k].Info
+		if isLinked(replica) || !t.shareID(k, Master) || replica.Offset >= master.Offset {
+			return false
+		}
+	}
+	return true
+}
+
 func (t *table) awaitRunningMaster(best int, unfit bool) Decision {
 	master := &t.Servers[Master]
 	return Decision{

@@ -53,6 +53,21 @@ func TestReserveServesRepeatedSavesOnAFullDisk(t *testing.T) {
 	}
 }
 
+// Rule.
+func TestReserveOutlastsWritesInPlace(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "s.conf")
+	require.NoError(t, os.WriteFile(path, []byte("old"), 0o600))
+	s, _ := newTestWriter(OSDisk{})
+	s.KeepOwner()
+	s.Reserve(path, 3)
+	s.disk = fullDisk{}
+	for _, content := range []string{"first", "second", "third"} {
+		require.NoError(t, s.Save(path, []byte(content)))
+		require.Equal(t, content, contentOf(t, path))
+		require.NoFileExists(t, path+copySuffix)
+	}
+}
+
 // Rule: R-8, C-108.
 func TestLinkedFileDoesNotBecomeTheReserve(t *testing.T) {
 	for _, link := range []func(target, name string) error{os.Symlink, os.Link} {

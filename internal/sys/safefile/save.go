@@ -227,6 +227,10 @@ func (s *Writer) replaceContent(path, tmp string, data []byte) error {
 	if err := s.overwrite(f, data); err != nil || !kept {
 		return err
 	}
+	// The disk is full, so the next save needs the same blocks again.
+	if tmp == path+reserveSuffix && s.disk.Rename(path+copySuffix, tmp) == nil {
+		return s.syncDir(path)
+	}
 	_, err = s.dropCopy(path)
 	return err
 }
