@@ -149,9 +149,9 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 	}
 	for _, r := range m.replicas {
 		if r.identity.isReused && !r.sdown && c.wasMasterLately(r) {
-			add(findingMemberCount, &r.instance, "it may be the former master or an unrelated server, so it is left alone and accepts writes. "+
+			add(findingMemberCount, &r.instance, "%s may be the former master or an unrelated server, so it is left alone and accepts writes. "+
 				"If it is the former master, run `REPLICAOF %s %d` on it. Otherwise run `gosentinel forget replica %s %s`",
-				syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, syntax.ShellWord(m.name), syntax.ShellWord(r.name))
+				r.name, syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, syntax.ShellWord(m.name), syntax.ShellWord(r.name))
 		}
 	}
 	var problems []string

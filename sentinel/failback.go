@@ -124,16 +124,31 @@ func (c *Core) hasBetterServer(m *master) bool {
 }
 
 func (c *Core) failbackTarget(m *master) *replica {
-	return c.bestPlaced(m, func(r *replica) bool { return r.readiness.since != 0 })
+	best := c.bestPlaced(m, func(r *replica) bool { return r.readiness.since != 0 })
+	if best == nil {
+		return nil
+	}
+	// An obstacle on one server must not hide another of the same rank.
+	hold := m.failbackHold()
+	unhindered := c.bestPlaced(m, func(r *replica) bool {
+		worseBy, _ := c.placement(&best.instance).Outranks(c.placement(&r.instance))
+		return r.readiness.since != 0 && worseBy == "" && !hold.Covers(r.runID) && !r.isNewerThanAnother()
+	})
+	return cmp.Or(unhindered, best)
+}
+
+// isNewerThanAnother reports whether a server of the group could not replicate from r.
+func (r *replica) isNewerThanAnother() (isNewer bool) {
+	r.of.eachServer(func(i *instance) { isNewer = isNewer || !i.process.version.CanFollow(r.process.version) })
+	return isNewer
 }
 
 func (c *Core) decideFailback(m *master, target *replica) (failback.Obstacle, time.Duration) {
-	now, isNewer := c.now.Mono, false
-	m.eachServer(func(i *instance) { isNewer = isNewer || !i.process.version.CanFollow(target.process.version) })
+	now := c.now.Mono
 	return failback.State{
 		After: m.options.FailbackAfter, Attempts: m.failback.attempts,
 		ReadyFor: now - target.readiness.since, QuietFor: now - max(m.failback.busyAt, m.ballot.CastAt()),
-		WasPlanned: m.failbackHold().Covers(target.runID), IsInMaintenance: c.inMaintenance(m), IsNewer: isNewer,
+		WasPlanned: m.failbackHold().Covers(target.runID), IsInMaintenance: c.inMaintenance(m), IsNewer: target.isNewerThanAnother(),
 		IsMasterUnsettled: !c.looksSane(m) || m.failover.state != stateNone,
 		IsLimited:         now < c.heldUntil(m) || !c.enoughGood(m),
 		LacksMajority:     c.disk.stuck || c.usable(m) < quorum.Need(m.voters(), m.options.Quorum),

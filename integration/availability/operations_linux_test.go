@@ -109,6 +109,8 @@ func TestSentinelWithAFullDiskRepliesToDiagnostics(t *testing.T) {
 	fixture.Needs(t, err == nil, "permission to mount a small file system")
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
 	full.Write("sentinel.conf", strings.Replace(full.Read("sentinel.conf"), full.Path("state.conf"), disk+"/state.conf", 1))
+	// A directory in its place leaves the Sentinel without the reserve that lets it save on a full disk.
+	require.NoError(t, os.Mkdir(disk+"/state.conf.gosentinel-reserve", 0o700))
 	s.Launch()
 	s.AwaitHealthy()
 	master, _ := s.Roles()

@@ -296,7 +296,7 @@ func TestMasterThatRepliesWithAnError(t *testing.T) {
 		return func(g *testGroup) {
 			g.masterFails()
 			g.ErrorReplyAt = g.Now
-			g.info(Master).Offset = g.info(r1).Offset + masterLead
+			g.info(Master).MasterOffset = g.info(r1).Offset + masterLead
 			for _, k := range linked {
 				g.info(k).LinkUp = true
 			}

@@ -59,7 +59,7 @@ func (t *table) allReplicasMissWrites() bool {
 	master := t.Servers[Master].Info
 	for _, k := range t.where(t.isPromotable) {
 		replica := t.Servers[k].Info
-		if isLinked(replica) || !t.shareID(k, Master) || replica.Offset >= master.Offset {
+		if isLinked(replica) || !t.shareID(k, Master) || replica.Offset >= master.MasterOffset {
 			return false
 		}
 	}

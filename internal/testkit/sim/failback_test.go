@@ -93,6 +93,23 @@ func TestFailbackNeverUndoesAPlannedSwitchover(t *testing.T) {
 }
 
 // Rule: G-99.
+func TestHeldServerDoesNotHideAnotherOfTheSameRank(t *testing.T) {
+	for restarted := range 2 {
+		for seed := uint64(1); seed <= 3; seed++ { // the run IDs break the tie
+			w, _ := newFailbackGroup(failbackPlan(seed))
+			w.insts[1].SetPriority(0)
+			w.Run(15 * time.Second)
+			w.nodes[0].Command(nil, "SENTINEL", "FAILOVER", "m1", "COORDINATED")
+			w.Run(5 * time.Second)
+			w.insts[1].SetPriority(10)
+			w.Run(5 * testFailbackAfter)
+			require.True(t, w.insts[2].IsMaster())
+			require.Less(t, failAndReturn(w, w.insts[restarted], time.Minute), time.Minute, explanation(w.nodes[0]))
+		}
+	}
+}
+
+// Rule: G-99.
 func TestRebootOfThePreferredHostEndsTheHold(t *testing.T) {
 	p := failbackPlan(1)
 	w, preferred := newFailbackGroup(p)

@@ -193,7 +193,7 @@ func TestUnrelatedServerAtAReplacedAddressKeepsItsData(t *testing.T) {
 		returned := w.AddInstance(o)
 		w.Run(time.Minute)
 		if tc.wasMaster {
-			require.Contains(t, log, "it may be the former master or an unrelated server")
+			require.Contains(t, log, " may be the former master or an unrelated server")
 			// Neither a failover nor the resulting shortage of replicas reconfigures it.
 			g.crashMaster(discovery)
 			w.Run(10 * time.Minute)
