@@ -60,6 +60,9 @@ func (c *Core) recordFailure(l *link, fault ConnectionFault, text string) {
 	f.fault, f.text, f.last = fault, text, c.now.Mono
 	if fault == FaultProtected || fault == FaultAuth || fault == FaultReply {
 		l.errorReplyAt = c.now.Mono
+		for _, i := range l.users {
+			c.touch(i) // a master's INFO is now due sooner
+		}
 	}
 }
 
