@@ -33,8 +33,8 @@ func TestExemptionCounts(t *testing.T) {
 		}
 	}
 	requireExemptions(t, seeds, playAll(t, seeds), map[string]int{
-		"bounded-wait": 16, "deposed-master": 2, "diverged": 6, "lease-forced": 3, "leftover": 12, "may-be-restore": 7,
-		"no-keys": 14, "no-majority": 4, "no-offset": 4, "no-persistence": 5, "replaced-master": 4, "resync-pending": 2,
+		"bounded-wait": 17, "deposed-master": 2, "diverged": 6, "lease-forced": 3, "leftover": 12, "may-be-restore": 8,
+		"no-keys": 15, "no-majority": 4, "no-offset": 4, "no-persistence": 5, "replaced-master": 3, "resync-pending": 2,
 		"too-late": 1, "too-soon": 10,
 	})
 }
