@@ -52,6 +52,9 @@ func (f *linkFailure) beforeConnecting() bool {
 // monitoring began, and must not be presented as that of a reply.
 func (l *link) neverReplied() bool { return l.wellAt == 0 }
 
+// rejectsWrites reports whether the error is MISCONF. Unlike BUSY and NOAUTH, it does not apply to INFO.
+func (l *link) rejectsWrites() bool { return strings.HasPrefix(l.failure.text, "MISCONF") }
+
 func (c *Core) recordFailure(l *link, fault ConnectionFault, text string) {
 	f := &l.failure
 	if f.fault == "" {
@@ -60,9 +63,7 @@ func (c *Core) recordFailure(l *link, fault ConnectionFault, text string) {
 	f.fault, f.text, f.last = fault, text, c.now.Mono
 	if fault == FaultProtected || fault == FaultAuth || fault == FaultReply {
 		l.errorReplyAt = c.now.Mono
-		for _, i := range l.users {
-			c.touch(i) // a master's INFO is now due sooner
-		}
+		c.touch(l.users[0]) // a master, which shares no link, may need INFO sooner
 	}
 }
 
