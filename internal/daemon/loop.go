@@ -298,7 +298,7 @@ func (n *node) write(now time.Duration) {
 	// As late as possible: what has changed while the last write was under way goes out with this one.
 	state, seq := n.core.Durable()
 	n.dirt.begun(seq)
-	n.persister.jobs <- saveJob{state, seq, time.Now(), n.core.RequiredSeq()} // there is room: no other is under way
+	n.persister.jobs <- saveJob{state, seq, time.Now(), n.core.RequiredSeq()} // does not block, because no other save is in progress
 }
 
 // saved takes the result of a write: what waited for it is released, then the

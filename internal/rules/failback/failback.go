@@ -53,7 +53,7 @@ const (
 	Limited         Obstacle = "failover-limit or min-good-replicas holds automatic failovers"
 	NoMajority      Obstacle = "too few Sentinels can vote"
 	NewerServer     Obstacle = "it runs a newer version than another server, which could not replicate from it; upgrade or forget that one"
-	PeerDisagrees   Obstacle = "a Sentinel has not reported the same target; give them all the same failback-after, candidate and prefer-zone"
+	PeerDisagrees   Obstacle = "a Sentinel has not reported the same target; check that all Sentinels reach it, run this version, and have the same failback-after, candidate and prefer-zone"
 )
 
 // State describes a group with a replica that is in sync and ranks above its master.
