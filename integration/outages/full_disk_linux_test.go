@@ -3,6 +3,9 @@ package outages
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -10,7 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/disk"
+	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
+	"gosentinel/internal/sys/safefile"
 	"gosentinel/internal/testkit/tier"
 )
 
@@ -53,6 +58,28 @@ func TestProxiesWriteWhileTwoDisksAreFull(t *testing.T) {
 				return nil
 			})
 			require.Contains(t, full.Sentinel.Tail(1<<20), "this save uses the reserved space")
+		})
+	}
+}
+
+// Rule: R-8.
+func TestReserveLetsTheFileGrowOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	netns.Needs(t)
+	for _, fileSystem := range []disk.FileSystem{disk.Ext4, disk.XFS} {
+		t.Run(string(fileSystem), func(t *testing.T) {
+			d := disk.New(t, filepath.Join(t.TempDir(), "disk"), fileSystem, 320)
+			path := filepath.Join(d.Dir, "sentinel.conf")
+			writer := safefile.NewWriter(safefile.OSDisk{}, 0o022, slog.New(slog.DiscardHandler))
+			for k, size := range []int{4000, 4001, 3990, 4200, 4100, 9000, 9001, 4000, 13000} {
+				content := strings.Repeat(fmt.Sprint(k), size-1) + "\n"
+				require.NoError(t, writer.Save(path, []byte(content)), "save %d", k)
+				writer.Reserve(path, size)
+				saved, err := os.ReadFile(path)
+				require.NoError(t, err)
+				require.Equal(t, content, string(saved))
+				d.Fill()
+			}
 		})
 	}
 }

@@ -3,21 +3,23 @@ package safefile
 import (
 	"errors"
 	"os"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
 // On a full disk, Save overwrites a reserve file and exchanges the two names. That needs no free block
-// or inode. The former file is the next reserve, so it works for as long as the content does not grow.
+// or inode. The former file is the next reserve, and takes over the blocks that the save has left unused.
 // Deleting a reserve would not do, because whatever has filled the disk takes the space first.
 //
 // Rule: R-8.
 
 const (
 	reserveSuffix = ".gosentinel-reserve"
-	// reserveMargin lets the content grow by a few hundred lines.
-	reserveMargin = 32 << 10
+	// reserveMargin lets the content grow by many lines, even if XFS keeps some freed blocks for itself.
+	reserveMargin = 128 << 10
+	blockSize     = 4 << 10
 )
 
 func isDiskFull(err error) bool {
@@ -47,7 +49,12 @@ func (s *Writer) fillReserve(path string, flag, size int) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(make([]byte, size))
+	// XFS rejects a whole write if only a part of it fits.
+	for block := range slices.Chunk(make([]byte, size), blockSize) {
+		if _, err = f.Write(block); err != nil {
+			break
+		}
+	}
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
