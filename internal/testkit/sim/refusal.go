@@ -46,7 +46,8 @@ func (k *checker) refused(n *Node, name string, args []string, at time.Duration,
 	key := voteOf{n.ID(), name, 0}
 	s := k.standing[key]
 	if s == nil || s.leader != leader || s.epoch != epoch {
-		s = &standing{leader, epoch, at, map[string]time.Duration{}, map[string]time.Duration{}}
+		// A Sentinel with a stalled disk casts the vote only when it can reply, so the lock starts now.
+		s = &standing{leader, epoch, k.w.now, map[string]time.Duration{}, map[string]time.Duration{}}
 		k.standing[key] = s
 	}
 	e := asked(args)
