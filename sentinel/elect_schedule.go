@@ -132,6 +132,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 	e := &m.election
 	voteOpen := m.ballot.Unfinished(m.configEpoch) && m.ballot.Vote != ""
 	candidate := m.findPeer(string(m.ballot.Vote))
+	hasProxies := !m.wantsSync() && m.usesLeases()
 	facts := quorum.Candidacy{
 		Purpose: need.purpose, Since: need.since, Timing: m.timing(c),
 		Tilt: c.tilt, DiskStalled: c.disk.stuck, EpochsExhausted: c.lastEpoch(m) >= quorum.MaxEpoch,
@@ -141,7 +142,7 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		VotedForRedisSentinel: voteOpen && candidate != nil && !candidate.link.isGosentinel,
 
 		Attempts: e.attempts, LastAttempt: e.lastAttempt, Hurried: e.hurried, PauseUntil: e.pauseUntil, PauseAfterFailure: e.long,
-		InMinority: c.usable(m) < quorum.Need(m.voters(), m.options.Quorum), HasProxies: !m.wantsSync() && m.usesLeases(),
+		InMinority: c.possibleVotes(m, hasProxies) < quorum.Need(m.voters(), m.options.Quorum), HasProxies: hasProxies,
 
 		Prospect: need.prospect, ProspectSince: e.changedAt, BestCopyDeadline: need.bestCopyDeadline,
 		Voters: m.voters(), SlowDisk: c.slowDisk, Slot: c.slot(m), PeersAudible: never, PeersBusy: m.peersBusy(),
@@ -157,4 +158,21 @@ func (c *Core) electionFacts(m *master, need electionNeed) quorum.Candidacy {
 		}
 	}
 	return facts
+}
+
+// possibleVotes counts the Sentinels that could vote now. A peer that has stopped after the master is not
+// SDOWN yet. With proxies an unfinished vote stops writes, so a peer must have replied during this outage.
+//
+// Rule: E-16.
+func (c *Core) possibleVotes(m *master, hasProxies bool) int {
+	if !hasProxies || !m.sdown {
+		return c.usable(m)
+	}
+	votes := 1
+	for _, p := range m.peers {
+		if !p.sdown && !p.mute() && (p.answered || p.saysDown(c)) {
+			votes++
+		}
+	}
+	return votes
 }

@@ -117,6 +117,25 @@ func TestMinorityStartsNoElectionThatWouldStopTheProxies(t *testing.T) {
 	require.True(t, g.w.RunUntil(g.p.Timeout, func() bool { return g.w.proxies[0].ackedAt > restarted }))
 }
 
+// The two Sentinels that have just stopped are not SDOWN yet when the master is.
+//
+// Rule: E-16.
+func TestPeersThatStopDuringAHangDoNotCountForAnElection(t *testing.T) {
+	g := newRoutineGroup(1, nil)
+	g.addSentinel()
+	g.w.Run(discovery)
+	master := g.master()
+	master.Pause()
+	g.w.Run(routineDownAfter - time.Second)
+	for _, n := range g.w.nodes[2:] {
+		g.w.HostDown(n.host.ip)
+	}
+	g.w.Run(2 * routineDownAfter)
+	master.Resume()
+	resumed := g.w.now
+	require.True(t, g.w.RunUntil(g.p.Timeout, func() bool { return g.w.proxies[0].ackedAt > resumed+time.Second }))
+}
+
 // Rule: G-61, E-72.
 func TestExpectedSentinelsMayForgetWithoutAMajority(t *testing.T) {
 	g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedSentinels = 3 }})
