@@ -126,7 +126,7 @@ func (r *reviewer) unsavedNames() {
 		return !isIP
 	})
 	if hasName || r.state.MyID != "" {
-		r.warn(r.find("sentinel", "resolve-hostnames"), aim{}, "names-not-saved", "add `sentinel announce-hostnames yes`, and set `replica-announce-ip <name>` on every Redis instance",
+		r.warn(r.find("sentinel", "resolve-hostnames"), aim{}, "names-not-saved", "add `sentinel announce-hostnames yes`, name the master by its host name in `sentinel monitor`, and set `replica-announce-ip <name>` on every Redis instance",
 			"without announce-hostnames, host names are saved as IP addresses, so a restarted Sentinel does not find a server that has a new address")
 	}
 }

@@ -126,7 +126,7 @@ func (p *persister) write(job saveJob) error {
 	}
 	isEdited := old != nil && !bytes.Equal(old, p.known)
 	if isEdited && job.required <= p.written {
-		return p.skip()
+		return p.updateEditedFile(old, job.state)
 	}
 	if p.backup != nil {
 		p.saveBackup()
@@ -144,37 +144,6 @@ func (p *persister) write(job saveJob) error {
 	}
 	p.known, p.written, p.hasSkipped = next, job.seq, false
 	return nil
-}
-
-var errSkipped = errors.New("the save was skipped")
-
-// skip leaves an edited file alone, because a configuration tool may be about to restart this Sentinel.
-//
-// Rule: C-93.
-func (p *persister) skip() error {
-	if !p.hasSkipped {
-		p.log.Info(p.path + " has been edited, so the data history is not saved until this Sentinel restarts or has another change to save")
-	}
-	p.hasSkipped = true
-	return errSkipped
-}
-
-// undoesEdit reports whether saved lacks a line that the edit has added, or has one that it has removed.
-func undoesEdit(original, edited, saved []byte) bool {
-	const inOriginal, inEdited, inSaved = 1, 2, 4
-	places := map[string]int{}
-	for place, text := range map[int][]byte{inOriginal: original, inEdited: edited, inSaved: saved} {
-		for line := range bytes.Lines(text) {
-			places[string(bytes.TrimSpace(line))] |= place
-		}
-	}
-	delete(places, "")
-	for _, place := range places {
-		if place == inEdited || place == inOriginal|inSaved {
-			return true
-		}
-	}
-	return false
 }
 
 // render returns the content that replaces old.

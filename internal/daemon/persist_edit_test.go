@@ -26,7 +26,8 @@ func TestEditSurvivesASaveOfTheDataHistory(t *testing.T) {
 		"removed line": {func(text string) string {
 			return strings.Replace(text, "sentinel down-after-milliseconds m 10000\n", "", 1)
 		}, true},
-		"comment": {func(text string) string { return "# managed by a tool\n" + text }, false},
+		"template": {func(string) string { return strings.Replace(original, "m 10000", "m 20000", 1) }, true},
+		"comment":  {func(text string) string { return "# managed by a tool\n" + text }, false},
 	} {
 		path, log := filepath.Join(t.TempDir(), "sentinel.conf"), &logtest.Recorder{}
 		require.NoError(t, os.WriteFile(path, []byte(original), 0o600))
@@ -44,6 +45,7 @@ func TestEditSurvivesASaveOfTheDataHistory(t *testing.T) {
 
 		edited := tc.edit(saved)
 		require.NoError(t, os.WriteFile(path, []byte(edited), 0o600))
+		edited = strings.Replace(edited, "data-history m x\n", "data-history m xx\n", 1)
 		require.Equal(t, edited, save(2, 0), name)
 
 		log.Take()
