@@ -125,10 +125,12 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		Memory: bestcopy.Memory{
 			History: &m.copies.history, Last: m.copies.last, First: m.copies.first, RestartSeen: m.process.seenAt,
 			LossFound: m.copies.lossAt, LossAgreed: m.copies.lossAgreed,
-			ErrorReplyAt: max(m.link.errorReplyAt, m.copies.peerErrorReplyAt), Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
+			ErrorReplyAt: max(m.link.errorReplyAt, m.copies.peerErrorReplyAt), RejectingFrom: m.link.failure.offset,
+			Progress: m.copies.progress, LastServed: m.lastServed(), LinkDeadline: m.lastResponse() - linkDownFactor*m.downAfter,
 		},
 	}
 	own := c.row(&m.instance, c.replicaName(m.addr))
+	own.RepliesToInfo = m.reportedOnThisConnection()
 	own.Restarted = own.Restarted || m.copies.history.Pending > 0
 	if want.coordinated {
 		own.Candidate.Barred = "a coordinated failover needs a replica"

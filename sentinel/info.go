@@ -112,7 +112,7 @@ func (c *Core) usualInfoPeriod(i *instance) time.Duration {
 		case m.lagging || m.copies.lossAt != 0 || m.copies.history.Pending > 0:
 			return min(p.infoPeriod, fastInfo)
 		// Only its offset shows whether it has accepted writes since its replicas lost their links (D-8).
-		case m.link.rejectsWrites() && m.link.errorReplyAt > m.infoAt:
+		case m.link.rejectsWrites() && m.link.failure.offset == 0:
 			return min(p.infoPeriod, fastInfo)
 		}
 		return p.infoPeriod

@@ -39,6 +39,7 @@ type linkFailure struct {
 	text        string
 	first, last time.Duration // the first and the last error since the last valid reply
 	logged      bool
+	offset      int64 // in a master's first INFO after MISCONF; 0 = none
 }
 
 func (f *linkFailure) persists() bool { return f.last-f.first >= failurePersistsAfter }

@@ -306,6 +306,10 @@ func TestMasterThatRepliesWithAnError(t *testing.T) {
 		{"it has continued without its replicas", "wait", fails(300)},
 		{"it has accepted nothing since the links broke", "promote current r1", fails(0)},
 		{"a linked replica lags", "promote current r1", fails(300, r1)},
+		{"only hellos have advanced its offset", "promote current r1", func(g *testGroup) {
+			fails(300)(g)
+			g.RejectingFrom = g.info(r1).Offset
+		}},
 	})
 }
 

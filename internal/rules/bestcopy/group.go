@@ -39,6 +39,8 @@ type Server struct {
 	// Restarted says that this process started recently, and has neither replicated from the
 	// master nor been promoted or accepted since.
 	Restarted bool
+	// RepliesToInfo says that Info describes the connected process, even if that is not Present.
+	RepliesToInfo bool
 	// Waited says that this process was already running while the master was ODOWN, before its restart.
 	Waited bool
 	// Persistent says that this process is known to keep an append-only file or snapshots.
@@ -119,6 +121,9 @@ type Memory struct {
 	LastServed, LinkDeadline time.Duration
 	// ErrorReplyAt is when the master last replied with an error, such as MISCONF, BUSY or NOAUTH, or 0.
 	ErrorReplyAt time.Duration
+	// RejectingFrom is the master's offset when it was first seen to reject writes, or 0. Hellos and
+	// pings continue to advance its offset.
+	RejectingFrom int64
 	// RestartSeen is when the master's pending restart was noticed, and LossFound when a Loss of
 	// that restart was, or 0.
 	RestartSeen, LossFound time.Duration

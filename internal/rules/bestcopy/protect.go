@@ -17,7 +17,7 @@ func (t *table) endangered(action Action) []int {
 		return nil
 	case t.serves(Master) && !t.isUnfit():
 		return nil
-	case action == Wait && t.masterOnlyReplies() && !t.Servers[Master].Restarted:
+	case action == Wait && t.masterOnlyReplies() && t.Servers[Master].RepliesToInfo && !t.Servers[Master].Restarted:
 		return nil // a replica that syncs with it becomes current, which ends the wait
 	}
 	return t.where(func(k int) bool {

@@ -1,6 +1,7 @@
 package bestcopy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,16 +51,25 @@ func (t *table) masterOnlyReplies() bool {
 		return false
 	}
 	isLoading := t.Servers[Master].Presence == Present
-	return isLoading || (t.ErrorReplyAt != 0 && t.Now-t.ErrorReplyAt <= errorReplyGap)
+	return isLoading || (t.lastErrorReply() != 0 && t.Now-t.lastErrorReply() <= errorReplyGap)
+}
+
+// lastErrorReply is ErrorReplyAt, or 0 if the error says nothing about the data. After a power cut, a
+// master without persistence may be empty, and may refuse the INFO that would show it.
+func (t *table) lastErrorReply() time.Duration {
+	if t.isVolatile(Master) && t.Servers[Master].Info.RunID == "" {
+		return 0
+	}
+	return t.ErrorReplyAt
 }
 
 // allReplicasMissWrites reports whether the master's offset shows that it has continued without any
 // replica. A replica still counts as current for a while after its link has broken.
 func (t *table) allReplicasMissWrites() bool {
-	master := t.Servers[Master].Info
+	lastWrite := cmp.Or(t.RejectingFrom, t.Servers[Master].Info.MasterOffset)
 	for _, k := range t.where(t.isPromotable) {
 		replica := t.Servers[k].Info
-		if isLinked(replica) || !t.shareID(k, Master) || replica.Offset >= master.MasterOffset {
+		if isLinked(replica) || !t.shareID(k, Master) || replica.Offset >= lastWrite {
 			return false
 		}
 	}
@@ -144,7 +154,7 @@ func (t *table) deadline(best int, awaited []int) time.Duration {
 	// After a power cut the servers return one by one, so the wait begins with the first of them.
 	start = max(start, t.firstReturn(best))
 	// An operator who repairs the master may have to restart it.
-	start = max(start, t.ErrorReplyAt)
+	start = max(start, t.lastErrorReply())
 	if t.hasKeys(best) || !slices.ContainsFunc(awaited, t.mayHaveKeys) {
 		return after(start, t.Policy.Wait)
 	}

@@ -125,3 +125,18 @@ func TestReplicaThatCanSaveIsPreferredUnlessItIsBehind(t *testing.T) {
 		require.Equal(t, isBehind, full.Promotions > 0)
 	}
 }
+
+// Rule: D-8.
+func TestHellosToAMasterThatRejectsWritesAreNoMissedWrites(t *testing.T) {
+	g := newRoutineGroup(1, nil)
+	g.w.Run(discovery)
+	master := g.master()
+	master.DiskFull = true
+	g.w.Run(routineDownAfter - 500*time.Millisecond)
+	for _, i := range g.replicas() {
+		partition(g.w, []string{i.host.ip}, []string{master.host.ip})
+		g.w.Break(i.host.ip, master.host.ip)
+	}
+	master.SetOffset(master.Offset() + 500)
+	require.True(t, g.w.RunUntil(g.p.Timeout, func() bool { return g.master() != master }))
+}
