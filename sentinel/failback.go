@@ -258,7 +258,8 @@ func (t printer) failback(m *master) {
 	t.num(failbackAttemptsField, int64(m.failback.attempts))
 	t.epoch(failbackEpochField, m.failback.epoch)
 	t.str(failbackHoldWordField, m.options.FailbackHold)
-	if target := t.c.failbackTarget(m); target != nil {
+	// A peer that has restarted does not know the version of a server that is down.
+	if target := t.c.failbackTarget(m); target != nil && !target.isNewerThanAnother() {
 		t.str(failbackTargetField, target.runID)
 	} else if t.c.cannotRank(m) {
 		t.str(failbackTargetField, targetUnknown)

@@ -100,7 +100,9 @@ func (c *Core) findMisplacedMaster(m *master, add addFinding) {
 	if !hasPreference || m.sdown || m.failover.state != stateNone {
 		return
 	}
-	best := c.bestPlaced(m, c.mayTakeOver)
+	best := c.bestPlaced(m, func(r *replica) bool {
+		return c.mayTakeOver(r) && !r.process.cannotSave && !r.isNewerThanAnother()
+	})
 	if best == nil {
 		return
 	}

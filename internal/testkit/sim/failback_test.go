@@ -11,6 +11,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/base/rng"
 	"gosentinel/internal/testkit/tier"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
 
@@ -212,6 +213,7 @@ func TestNoFailbackToAServerThatIsNewerOrCannotSave(t *testing.T) {
 		w.Run(10 * testFailbackAfter)
 		require.Equal(t, 1, w.Promotions(), reason)
 		require.Contains(t, explanation(w.nodes[0]), reason)
+		require.NotContains(t, findingCodes(t, w.nodes[0]), "master-not-preferred", reason)
 		set(w, false)
 		require.True(t, w.RunUntil(time.Minute, preferred.IsMaster), reason)
 	}
@@ -297,4 +299,11 @@ func TestFailbackSeeds(t *testing.T) {
 			requireSettled(t, p, w)
 		})
 	}
+}
+
+func findingCodes(t *testing.T, n *Node) (codes string) {
+	n.Command(func(v resp.Value) { codes = fmt.Sprint(v) }, "SENTINEL", "FINDINGS")
+	n.w.Run(time.Second)
+	require.NotContains(t, codes, "ERR")
+	return codes
 }
