@@ -66,8 +66,8 @@ func (c *Core) removeUndeclaredServer(m *master) {
 			continue
 		case hasLeft && c.now.Mono-r.sdownSince >= m.forgetAfter() && c.isSurplus(r):
 			reason = "it is down and the expected number of other replicas is in sync"
-		// A former master that has restarted shares no ID with the group either, so an operator gets time to decide.
-		case r.identity.isReused && !c.wasMasterLately(r):
+		case r.identity.isReused:
+			c.warnOfFormerMaster(r)
 			reason = "an unrelated server has its address, and the expected number of other replicas is in sync"
 		default:
 			continue

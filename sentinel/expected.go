@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -117,6 +118,18 @@ func (c *Core) noteReusedAddress(r *replica) {
 	r.identity.isReused = isUnrelated && (r.identity.isReused || c.isSurplus(r))
 }
 
+// warnOfFormerMaster covers a former master that has restarted, and so shares no ID with the group either.
+// Only an operator can tell it from an unrelated server. The address is forgotten anyway, because a
+// Sentinel that restarted during a shortage of replicas would otherwise erase that server.
+func (c *Core) warnOfFormerMaster(r *replica) {
+	if !c.wasMasterLately(r) {
+		return
+	}
+	m := r.of
+	c.logLine(LevelWarning, fmt.Sprintf("%s may be the former master of '%s' or an unrelated server, so it is left alone and accepts writes. "+
+		"If it is the former master, run `REPLICAOF %s %d` on it", r.name, m.name, syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port))
+}
+
 func (c *Core) mayForgetReplicas(m *master) bool {
 	peerMayLead := m.ballot.Unfinished(m.configEpoch) && c.now.Mono < m.ballot.CastAt()+m.failoverTimeout
 	return !peerMayLead && !c.inMaintenance(m)
@@ -146,13 +159,6 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 	if m.wantsSync() {
 		add(findingMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode. Remove them")
 		return
-	}
-	for _, r := range m.replicas {
-		if r.identity.isReused && !r.sdown && c.wasMasterLately(r) {
-			add(findingMemberCount, &r.instance, "%s may be the former master or an unrelated server, so it is left alone and accepts writes. "+
-				"If it is the former master, run `REPLICAOF %s %d` on it. Otherwise run `gosentinel forget replica %s %s`",
-				r.name, syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, syntax.ShellWord(m.name), syntax.ShellWord(r.name))
-		}
 	}
 	var problems []string
 	if o.ExpectedSentinels > 0 {

@@ -162,24 +162,20 @@ func TestProxyKeepsWritingWithOneSentinelReplacedAndAnotherLost(t *testing.T) {
 
 // Rule: E-72.
 func TestAdviceForAServerAtAReplacedMastersAddress(t *testing.T) {
-	for replicas, follow := range map[int]func(g *routineGroup, old *Instance){
-		3: func(g *routineGroup, old *Instance) { old.Command("REPLICAOF", g.master().addr.IP, "6379") },
-		2: func(g *routineGroup, old *Instance) {
-			g.w.nodes[0].Command(nil, "SENTINEL", "FORGET", "m1", "REPLICA", old.addr.IP, "6379")
-		},
-	} {
-		g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedReplicas = 2 }})
-		g.addServer(100)
-		g.w.Run(discovery)
-		old := g.master()
-		g.crashMaster(discovery)
-		g.w.Run(discovery)
-		require.True(t, old.IsMaster())
-		follow(g, old)
-		g.w.Run(discovery)
-		require.True(t, knowsExactly(g.w, g.w.nodes, replicas))
-		require.NotContains(t, explanation(g.w.nodes[1]), "unrelated")
-	}
+	g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedReplicas = 2 }})
+	var log string
+	g.w.OnEvent = func(r Record) { log += r.Event.Line() + "\n" }
+	g.addServer(100)
+	g.w.Run(discovery)
+	old := g.master()
+	g.crashMaster(discovery)
+	g.w.Run(discovery)
+	require.True(t, old.IsMaster())
+	require.True(t, knowsExactly(g.w, g.w.nodes, 2))
+	require.Contains(t, log, "run `REPLICAOF "+g.master().addr.IP+" 6379` on it")
+	old.Command("REPLICAOF", g.master().addr.IP, "6379")
+	g.w.Run(discovery)
+	require.True(t, knowsExactly(g.w, g.w.nodes, 3))
 }
 
 // Rule: E-72.
@@ -212,7 +208,7 @@ func TestUnrelatedServerAtAReplacedAddressKeepsItsData(t *testing.T) {
 		returned := w.AddInstance(o)
 		w.Run(time.Minute)
 		if tc.wasMaster {
-			require.Contains(t, log, " may be the former master or an unrelated server")
+			require.Contains(t, log, " may be the former master of 'm1' or an unrelated server")
 			// Neither a failover nor the resulting shortage of replicas reconfigures it.
 			g.crashMaster(discovery)
 			w.Run(10 * time.Minute)
