@@ -109,7 +109,9 @@ func restoreReport(r transfer.Restore) []string {
 			text = append(text, fmt.Sprintf(format, plural.Count(int(count), noun)))
 		}
 	}
-	add(r.EvictedKeys, "Warning: %s no longer existed at the end. A server at maxmemory evicts keys; raise that limit, and repeat the command.", "other restored key")
+	// Neither line advises a repeat, which would also bring back the jobs that workers have taken since.
+	add(r.EvictedKeys, "Warning: %s no longer existed at the end, and the servers have evicted at least as many at maxmemory. Raise that limit.", "other restored key")
+	add(r.RemovedKeys, "%s no longer existed at the end. No eviction explains that; clients may have consumed or deleted them.", "other restored key")
 	add(r.KeptKeys, "Kept %s of the same name.", "existing key")
 	add(r.ExpiredKeys, "The whole input also had %s, which no restore brings back.", "expired key")
 	text = append(text, momentText(r.Provenance)...)
@@ -118,6 +120,9 @@ func restoreReport(r transfer.Restore) []string {
 	}
 	if r.AppendOnly != "" {
 		text = append(text, "The replaced append-only files are in "+r.AppendOnly)
+	}
+	if r.EarlierBackup != "" {
+		text = append(text, "The data from before the interrupted restore is in "+r.EarlierBackup)
 	}
 	if r.Undo != "" {
 		text = append(text, "To undo it: "+r.Undo)

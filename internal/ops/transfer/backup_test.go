@@ -184,7 +184,7 @@ func TestCopyEndsOnlyWhenItIsStored(t *testing.T) {
 			name, value, _ := strings.Cut(field, ":")
 			s.info[name] = value
 		}
-		doing, err := c.step(s, target, now)
+		doing, err := c.step(s, nil, target, now)
 		got := strings.TrimSuffix(fmt.Sprint(doing, errors.Join(err)), "<nil>")
 		require.Contains(t, got, want)
 		require.Equal(t, want == "", got == "", got)

@@ -43,7 +43,7 @@ func (g *Group) announce(ctx context.Context) error {
 // These errors follow a server's address.
 var (
 	errSyncLoop       = errors.New("repeats its full sync; check its log, its disk space and its source's client-output-buffer-limit")
-	errNotReplicating = errors.New("does not replicate the new data; check its disk space and its log")
+	errNotReplicating = errors.New("does not replicate the new data; its log has the cause")
 )
 
 // copying is what awaitServers remembers about a server.
@@ -51,10 +51,25 @@ type copying struct {
 	activeAt time.Time
 	syncing  bool
 	attempts int
+	// sourceSaves counts the snapshots and rewrites that its source has begun while it was connecting.
+	sourceSaves    int
+	isSourceSaving bool
+}
+
+// awaitsSource reports whether a full sync is postponed, which a source does until its running snapshot or
+// rewrite has ended. A replica that has missed several of those is not waiting for one.
+func (c *copying) awaitsSource(source *server) bool {
+	isSaving := source != nil && (source.info["rdb_bgsave_in_progress"] == "1" || source.info["aof_rewrite_in_progress"] == "1")
+	if isSaving && !c.isSourceSaving {
+		c.sourceSaves++
+	}
+	c.isSourceSaving = isSaving
+	return isSaving && c.sourceSaves <= maxAttempts
 }
 
 // step describes what a server is doing to reach a position, or returns "" if it has stored it.
-func (c *copying) step(s *server, target position, now time.Time) (string, error) {
+// source is the server that it copies, or nil if that is this command.
+func (c *copying) step(s, source *server, target position, now time.Time) (string, error) {
 	syncing := s.info["master_sync_in_progress"] == "1"
 	if syncing && !c.syncing {
 		c.attempts++
@@ -69,6 +84,10 @@ func (c *copying) step(s *server, target position, now time.Time) (string, error
 	case syncing:
 		doing = "has received " + Megabytes(s.info.Number("master_sync_read_bytes"))
 	case !s.isLinked() || s.position().replID != target.replID:
+		if c.awaitsSource(source) {
+			doing = "is waiting until " + source.address + " has saved its data"
+			break
+		}
 		if now.Sub(c.activeAt) > stallLimit {
 			return "", errNotReplicating
 		}
@@ -102,7 +121,11 @@ func (g *Group) awaitServers(ctx context.Context, servers []*server, target func
 			if err != nil {
 				return err
 			}
-			doing, err := progress.step(s, goal, time.Now())
+			source := g.master()
+			if s == g.master() {
+				source = g.upstream
+			}
+			doing, err := progress.step(s, source, goal, time.Now())
 			if err != nil {
 				return fmt.Errorf("%s %w", s.address, err)
 			}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"gosentinel/internal/rules/timeline"
@@ -27,6 +26,8 @@ type Options struct {
 	Moment *Moment
 	// SentinelLogin and ServerLogin have the credentials and TLS settings.
 	SentinelLogin, ServerLogin survey.Options
+	// CommandOptions end each suggested command, so that it reaches the same group. Each has a space before it.
+	CommandOptions string
 	// Progress shows a line that the next one replaces, and Notice one that stays.
 	Progress, Notice func(text string)
 	// Confirm shows what will be changed. It returns an error if the command must not continue.
@@ -39,6 +40,7 @@ type Group struct {
 	sentinels *survey.Asker
 	servers   []*server // the configured master first
 	shards    []*shard  // of a cluster
+	upstream  *server   // the source of an import, or nil
 	// acceptsLostShards is set once a backup has removed those from shards.
 	acceptsLostShards bool
 	journals          map[string]timeline.Summary // by address
@@ -246,30 +248,6 @@ func (g *Group) requireAll(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("every server must be running; start this one, or remove it with 'gosentinel forget replica' (%s): %w", seeDeadHost, err)
 		}
-	}
-	return nil
-}
-
-// suspendFailover turns maintenance mode on. It need not reach every Sentinel.
-func (g *Group) suspendFailover(ctx context.Context, period time.Duration) error {
-	_, refusal := g.askSentinel(ctx, "MAINTENANCE", "ON", strconv.Itoa(int(period.Seconds())))
-	status, err := g.sentinelFields(ctx, "MAINTENANCE")
-	if status["effective"] != "yes" {
-		return errors.New(oneLine([]error{errors.New("cannot turn maintenance mode on"), refusal, err, errors.New(seeGroupDown)}))
-	}
-	return nil
-}
-
-// resumeFailover checks the Sentinel's state after an error, because one that has changed it also replies
-// with an error while peers are unreachable. It keeps sending them the change.
-func (g *Group) resumeFailover(ctx context.Context) error {
-	_, refusal := g.askSentinel(ctx, "MAINTENANCE", "OFF")
-	if refusal == nil {
-		return nil
-	}
-	status, err := g.sentinelFields(ctx, "MAINTENANCE")
-	if err != nil || status["maintenance"] != "no" {
-		return fmt.Errorf("cannot turn maintenance mode off: %w", refusal)
 	}
 	return nil
 }

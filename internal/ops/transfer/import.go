@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 )
 
 // importLease is the longest maintenance that the Sentinels allow.
@@ -53,6 +54,7 @@ type Importer struct {
 func (g *Group) Import(ctx context.Context, o Source, step func(*Importer, context.Context) error) (Import, error) {
 	i := &Importer{Group: g, options: o, source: newServer(o.Address, o.Login), Result: Import{Master: g.Name, Source: o.Address, State: Planned}}
 	defer i.source.client.Close()
+	g.upstream = i.source
 	err := g.requireAll(ctx)
 	if err == nil {
 		i.marks, err = g.readMarks(ctx)
@@ -161,7 +163,12 @@ func (i *Importer) checkStart(ctx context.Context) (ca *x509.Certificate, local 
 
 func (i *Importer) followSource(ctx context.Context, ca *x509.Certificate, local *localServer) error {
 	master := i.master()
-	err := i.writeMarks(ctx, i.marks, mark{Source: i.marks.shared().Source, Origin: origin{RunID: i.source.info["run_id"]}})
+	shared := mark{Source: i.marks.shared().Source, Origin: origin{RunID: i.source.info["run_id"]}, MaintenanceEnd: i.marks.shared().MaintenanceEnd}
+	// After a restart of all servers there are no marks, and the maintenance of a group that is down is the import's.
+	if len(i.marks) == 0 && master.isMaster() {
+		shared.MaintenanceEnd = i.operatorMaintenance(ctx)
+	}
+	err := i.writeMarks(ctx, i.marks, shared)
 	if err == nil {
 		err = i.suspendFailover(ctx, importLease)
 	}
@@ -363,7 +370,7 @@ func (i *Importer) Abort(ctx context.Context) error {
 	shared := i.marks.shared()
 	switch {
 	case len(i.marks) == 0:
-		return errors.New("no import is in progress")
+		return i.abortWithoutMarks(ctx)
 	case i.wasOpened():
 		return errors.New("the group has already been opened, and may have accepted writes; use --finish")
 	}
@@ -387,6 +394,37 @@ func (i *Importer) Abort(ctx context.Context) error {
 	return nil
 }
 
+// abortWithoutMarks handles a restart of all servers, which erases the marks but not the Sentinels' maintenance mode.
+func (i *Importer) abortWithoutMarks(ctx context.Context) error {
+	status, err := i.sentinelFields(ctx, "MAINTENANCE")
+	switch {
+	case err != nil:
+		return err
+	case status["maintenance"] != "yes":
+		return errors.New("no import is in progress")
+	case i.checkServing(ctx) == nil:
+		// The maintenance may be the operator's, and it keeps no client waiting.
+		return errors.New("no import is in progress, and the group serves. If an interrupted import has left maintenance mode on, run: gosentinel maintenance off " +
+			syntax.ShellWord(i.Name) + i.CommandOptions)
+	}
+	err = i.Confirm("No server has a record of an import, as after a restart of all servers. This ends maintenance mode, so that " + i.Name +
+		" serves the data that it has loaded, which may lack the source's latest writes.")
+	if err != nil {
+		return err
+	}
+	err = inOrder(func() error { return i.resumeFailover(ctx) }, func() error { return i.awaitServing(ctx) })
+	if err != nil {
+		return fmt.Errorf("%w. Run 'gosentinel status' to see what the group is waiting for", err)
+	}
+	i.removeLoginFiles(ctx)
+	before, _ := i.source.present(ctx, fence) // a source that has been shut down needs nothing
+	if slices.Equal(before, fence) {
+		i.Notice("Warning: the source still refuses writes, and its earlier settings are unknown. To let it accept writes, run there: " + strings.Join(undoCommands(before), "; "))
+	}
+	i.Result.State = Aborted
+	return nil
+}
+
 // end opens the group. It calls opened before it removes the marks, so that a repeated command does too.
 func (i *Importer) end(ctx context.Context, opened func(context.Context)) error {
 	promote, reopen := i.promote, i.reopen
@@ -403,6 +441,7 @@ func (i *Importer) end(ctx context.Context, opened func(context.Context)) error 
 	if err != nil {
 		return err
 	}
+	i.continueMaintenance(ctx, i.marks.shared().MaintenanceEnd)
 	opened(ctx)
 	i.removeLoginFiles(ctx)
 	for _, s := range i.servers {

@@ -43,7 +43,7 @@ func TestKeysAreCountedAfterwards(t *testing.T) {
 		l.master().do("DEL", "deleted")
 		l.until(func() bool { return l.master().do("EXISTS", "brief").Int == 0 })
 	})
-	require.Equal(t, Restore{Master: "m", Keys: 1, ExpiredKeys: 1, EvictedKeys: 1}, l.restores(in.Path, matching("*")))
+	require.Equal(t, Restore{Master: "m", Keys: 1, ExpiredKeys: 1, RemovedKeys: 1}, l.restores(in.Path, matching("*")))
 }
 
 // Rule: M-87.

@@ -49,6 +49,8 @@ type lab struct {
 	replies map[string]reply.Fields // by subcommand of SENTINEL; one without an entry is unknown
 	calls   []string                // the subcommands that have changed something
 	texts   []string
+	// maintenanceSeconds is the period of the latest MAINTENANCE ON.
+	maintenanceSeconds int
 }
 
 type node struct {
@@ -156,6 +158,9 @@ func (l *lab) serve(c redcon.Conn, command redcon.Command) {
 		if fields["refuses"] == "" {
 			state := map[string]string{"ON": "yes", "OFF": "no"}[words[3]]
 			fields["maintenance"], fields["effective"] = state, state
+		}
+		if words[3] == "ON" {
+			l.maintenanceSeconds, _ = strconv.Atoi(words[4])
 		}
 		c.WriteString("OK")
 	default:

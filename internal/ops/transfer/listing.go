@@ -151,6 +151,7 @@ func (g *Group) undoOf(local string, periods []timeline.Period, e journal.Event,
 	if e.Command == "FLUSHDB" {
 		undo += fmt.Sprint(" --db ", e.Database)
 	}
+	undo += g.CommandOptions
 	if doubt == "" {
 		return undo, ""
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"gosentinel/replication"
 )
@@ -42,6 +43,8 @@ type mark struct {
 	// Complete says that every server has the source's last write, under the replication ID ReplID.
 	Complete bool   `json:"complete,omitempty"`
 	ReplID   string `json:"repl_id,omitempty"`
+	// MaintenanceEnd is that of the operator's own maintenance mode before the import.
+	MaintenanceEnd time.Time `json:"maintenance_end,omitzero"`
 }
 
 // marks are those of the servers that have one.
@@ -54,6 +57,9 @@ func (all marks) shared() (m mark) {
 		m.ReplID = cmp.Or(m.ReplID, each.ReplID)
 		if each.Origin.ReplID != "" || m.Origin == (origin{}) {
 			m.Origin = each.Origin
+		}
+		if !each.MaintenanceEnd.IsZero() {
+			m.MaintenanceEnd = each.MaintenanceEnd
 		}
 		if each.Source != nil {
 			m.Source = each.Source

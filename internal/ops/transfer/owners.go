@@ -27,6 +27,7 @@ type owner struct {
 	// growth is the memory that the keys will add, of which persistentGrowth has no expiry time.
 	growth, persistentGrowth int64
 	evictedBefore            int64
+	missing                  int64         // the written keys that it no longer has, although they have not expired
 	longestStall             time.Duration // to load slowestKey; 0 if no key is large
 	slowestKey               string
 

@@ -49,7 +49,11 @@ func (l *localServer) program() string {
 	candidates := []string{reported}
 	if dir := l.processDir(); dir != "" {
 		running, _ := os.Readlink(dir + "/exe")
-		candidates = []string{strings.TrimSuffix(running, " (deleted)"), reported} // an upgrade has replaced the file
+		// After a package upgrade the path has a newer server, whose files and payloads the running one rejects.
+		if strings.HasSuffix(running, " (deleted)") {
+			return dir + "/exe"
+		}
+		candidates = []string{running, reported}
 	}
 	for _, path := range candidates {
 		if sizeOf(path) > 0 {

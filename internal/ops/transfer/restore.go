@@ -18,14 +18,18 @@ type Restore struct {
 	Keys         int64 `json:"keys"`
 	ReplacedKeys int64 `json:"replaced_keys"`
 	// These keys of the input are not in Keys. KeptKeys already existed. ExpiredKeys also counts those
-	// that a pattern would not have selected. EvictedKeys were written, and are gone.
+	// that a pattern would not have selected. EvictedKeys and RemovedKeys were written, and are gone.
+	// A key counts as evicted only as far as its server's eviction counter has risen.
 	KeptKeys    int64 `json:"kept_keys"`
 	ExpiredKeys int64 `json:"expired_keys"`
 	EvictedKeys int64 `json:"evicted_keys"`
+	RemovedKeys int64 `json:"removed_keys"`
 	Libraries   int   `json:"function_libraries,omitempty"`
 
 	Backup string `json:"backup,omitempty"` // of the replaced data
 	Undo   string `json:"undo,omitempty"`   // a command
+	// EarlierBackup has the data from before an interrupted restore, if Backup does not.
+	EarlierBackup string `json:"earlier_backup,omitempty"`
 	// AppendOnly has the replaced append-only files of this host.
 	AppendOnly string    `json:"append_only,omitempty"`
 	MadeAt     time.Time `json:"made_at,omitzero"`

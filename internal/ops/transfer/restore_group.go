@@ -21,6 +21,8 @@ type replacement struct {
 	*restoration
 	// loadedKeys and evictedBefore are the master's counts just before its promotion.
 	loadedKeys, evictedBefore int64
+	// maintenanceEnd is that of the operator's own maintenance mode, or the zero value.
+	maintenanceEnd time.Time
 }
 
 func (r *replacement) close() {}
@@ -97,6 +99,7 @@ func (r *replacement) write(ctx context.Context, s *spool) error {
 		return err
 	}
 	defer listener.Close()
+	r.maintenanceEnd = r.operatorMaintenance(ctx)
 	// The renewals use their own list of Sentinels, which askSentinel reorders.
 	renewer := *r.Group
 	endMaintenance, err := keepRenewing(ctx, func() error { return renewer.suspendFailover(ctx, restoreLease) })
@@ -104,9 +107,16 @@ func (r *replacement) write(ctx context.Context, s *spool) error {
 		err = r.replace(ctx, s, listener.Addr().String())
 	}
 	endMaintenance()
-	if err != nil && !r.hasBegun {
-		return errors.Join(err, r.resumeFailover(context.WithoutCancel(ctx)))
+	switch {
+	case err == nil:
+		return nil
+	case r.hasBegun:
+		r.warnOfEndedMaintenance(r.maintenanceEnd)
+		return err
 	}
+	ctx = context.WithoutCancel(ctx)
+	err = errors.Join(err, r.resumeFailover(ctx))
+	r.continueMaintenance(ctx, r.maintenanceEnd)
 	return err
 }
 
@@ -159,8 +169,10 @@ func (r *replacement) verify(ctx context.Context) error {
 		func() error { return r.master().refresh(ctx) },
 	)
 	if err != nil {
+		r.warnOfEndedMaintenance(r.maintenanceEnd)
 		return err
 	}
+	r.continueMaintenance(ctx, r.maintenanceEnd)
 	// Clients may have written since the promotion, so the present number of keys would not do.
 	loaded := min(r.result.Keys, r.loadedKeys)
 	r.result.ExpiredKeys += r.result.Keys - loaded // the server skips a hash whose fields have all expired

@@ -163,6 +163,8 @@ func (r *keyRestore) verify(ctx context.Context) error {
 			return err
 		}
 		evicted := o.info.Number("evicted_keys") - o.evictedBefore
+		r.result.EvictedKeys += min(o.missing, max(evicted, 0))
+		r.result.RemovedKeys += o.missing - min(o.missing, max(evicted, 0))
 		if evicted > 0 {
 			r.Notice(fmt.Sprintf("Warning: %s has evicted %s meanwhile.", o.address, plural.Count(int(evicted), "key")))
 		}
@@ -182,7 +184,7 @@ func (r *keyRestore) verify(ctx context.Context) error {
 	return r.fill.end(ctx)
 }
 
-// count looks up the keys that were written. A full cache can evict them immediately.
+// count looks up the keys that were written. Clients can consume them, and a full cache can evict them, immediately.
 func (r *keyRestore) count(ctx context.Context, b writtenBatch) error {
 	for _, key := range b.Keys {
 		o := r.ownerOf(key.Name)
@@ -202,7 +204,7 @@ func (r *keyRestore) count(ctx context.Context, b writtenBatch) error {
 		case key.hasExpired():
 			r.result.ExpiredKeys++
 		default:
-			r.result.EvictedKeys++
+			r.ownerOf(key.Name).missing++
 		}
 	}
 	r.Progress(fmt.Sprintf("verified %d keys", r.result.Keys))

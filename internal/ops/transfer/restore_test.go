@@ -243,25 +243,6 @@ func TestUndoReturnsToTheDataBeforeTheFirstAttempt(t *testing.T) {
 	}
 }
 
-// Rule: M-42.
-func TestAttemptIsContinuedOnlyByTheSameRestore(t *testing.T) {
-	earlier := attempt{ReplID: "old", InputBytes: 5}
-	for _, tc := range []struct {
-		role, replID, parent string
-		inputBytes           int64
-		want                 bool
-	}{
-		{"slave", "old", "", 6, true},
-		{"master", "old", "", 5, false},
-		{"master", "new", "old", 5, false},
-		{"master", "new", "", 5, true},
-		{"master", "new", "", 6, false},
-	} {
-		master := &server{info: reply.Fields{"role": tc.role, "master_replid2": tc.parent}}
-		require.Equal(t, tc.want, earlier.isContinuedBy(attempt{ReplID: tc.replID, InputBytes: tc.inputBytes}, master), "%+v", tc)
-	}
-}
-
 // Rule: M-41.
 func TestTemporaryServerHasNothingFromTheLogin(t *testing.T) {
 	t.Setenv("TMPDIR", os.TempDir())

@@ -26,14 +26,13 @@ const spoolName = "snapshot.rdb"
 
 // spool is a private copy of a restore's input, so that the group gets the bytes that were checked.
 type spool struct {
-	input      *Input
-	local      *localServer
-	progress   func(string)
-	temporary  *temporaryServer // nil unless the data is loaded
-	data, dir  *os.File         // the server's directory and the spool's own, both locked
-	file       *os.File
-	size       int64
-	inputBytes int64 // the size before any conversion
+	input     *Input
+	local     *localServer
+	progress  func(string)
+	temporary *temporaryServer // nil unless the data is loaded
+	data, dir *os.File         // the server's directory and the spool's own, both locked
+	file      *os.File
+	size      int64
 	contents
 	journal *journal.Reader // or nil; it stays open so that the spool does not displace the journal
 	replID  string          // new, so that no server can continue from the replaced data
@@ -131,7 +130,7 @@ func (s *spool) fill(local *localServer, progress io.Writer, write func(io.Write
 	if err != nil {
 		return err
 	}
-	s.size, s.inputBytes = out.written, out.written
+	s.size = out.written
 	return errors.Join(local.hand(s.file.Name()), local.hand(s.dir.Name()))
 }
 

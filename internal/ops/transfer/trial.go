@@ -20,6 +20,7 @@ import (
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/syntax"
+	"gosentinel/replication"
 )
 
 // Only a server can tell whether it can load a snapshot, so a restore first starts a temporary one
@@ -176,6 +177,10 @@ func (s *spool) load(ctx context.Context) error {
 			return err
 		}
 		_ = t.refresh(running) // it may not be listening yet
+	}
+	installed, serving := replication.VersionOf(t.info), replication.VersionOf(s.local.info)
+	if !serving.CanFollow(installed) {
+		return fmt.Errorf("%s is installed on this host, but the server still runs %s. Run this command as root, or first restart the servers", installed, serving)
 	}
 	if f == nil {
 		return nil

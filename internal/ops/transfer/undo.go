@@ -29,11 +29,9 @@ const (
 // attempt is a restore that has not finished. It is stored in the local server's directory.
 type attempt struct {
 	Version int `json:"version"`
-	// Backup and AppendOnly are as in Restore, and ReplID is the history of that data.
+	// Backup and AppendOnly are as in Restore.
 	Backup     string `json:"backup"`
 	AppendOnly string `json:"append_only,omitempty"`
-	ReplID     string `json:"repl_id"`
-	InputBytes int64  `json:"input_bytes"`
 }
 
 func (l *localServer) attemptPath() string { return filepath.Join(l.config["dir"], attemptFile) }
@@ -45,22 +43,9 @@ func (l *localServer) readAttempt() (a attempt, found bool) {
 	return a, err == nil && a.Version == attemptVersion && sizeOf(a.Backup) > 0
 }
 
-// isContinuedBy reports whether undoing the next restore means returning to the data before this one.
-func (a attempt) isContinuedBy(next attempt, master *server) bool {
-	// The group has not recovered, so it holds the file's data or none.
-	if !master.isMaster() {
-		return true
-	}
-	// The group has resumed with its previous data, so the new backup has more of that.
-	if next.ReplID == a.ReplID || master.info["master_replid2"] == a.ReplID {
-		return false
-	}
-	return next.InputBytes == a.InputBytes
-}
-
 // saveUndo runs while writes are paused.
 func (g *Group) saveUndo(ctx context.Context, local *localServer, spool *spool, r *Restore) error {
-	this := attempt{Version: attemptVersion, InputBytes: spool.inputBytes}
+	this := attempt{Version: attemptVersion}
 	this.Backup = filepath.Join(local.config["dir"], "before-restore-"+datedName(g.Name, time.Now()))
 	err := publish(this.Backup, func(out io.Writer) error { return g.backUpReplaced(ctx, local, out) })
 	if err != nil {
@@ -69,7 +54,6 @@ func (g *Group) saveUndo(ctx context.Context, local *localServer, spool *spool, 
 	discard := func(cause error) error {
 		return errors.Join(cause, os.Remove(this.Backup), os.RemoveAll(this.AppendOnly))
 	}
-	this.ReplID = g.master().position().replID
 	this.AppendOnly, err = local.keepAppendOnly(ctx, strings.TrimSuffix(this.Backup, ".rdb"))
 	if err != nil {
 		return discard(fmt.Errorf("cannot keep the append-only files: %w", err))
@@ -80,19 +64,23 @@ func (g *Group) saveUndo(ctx context.Context, local *localServer, spool *spool, 
 	}
 	undo := this
 	earlier, found := local.readAttempt()
-	if found && earlier.isContinuedBy(this, g.master()) {
+	switch {
+	case !found:
+	case g.master().isMaster():
+		// The group may have accepted writes since, and only the new backup has those.
+		r.EarlierBackup = earlier.Backup
+		g.Notice("An earlier restore was interrupted. The data from before it is in " + earlier.Backup)
+	default:
 		undo = earlier
 		g.Notice("This continues an interrupted restore. The data that it has left is in " + this.Backup)
-	} else if found {
-		g.Notice("An earlier restore was interrupted. The data from before it is in " + earlier.Backup)
 	}
-	text, _ := json.Marshal(undo) // it has only strings and numbers
+	text, _ := json.Marshal(undo) // it has only strings and a number
 	_, err = local.writeFile(attemptFile, text)
 	if err != nil {
 		return discard(err)
 	}
 	r.Backup, r.AppendOnly = undo.Backup, undo.AppendOnly
-	r.Undo = "gosentinel restore " + syntax.ShellWord(g.Name) + " " + syntax.ShellWord(undo.Backup)
+	r.Undo = "gosentinel restore " + syntax.ShellWord(g.Name) + " " + syntax.ShellWord(undo.Backup) + g.CommandOptions
 	return nil
 }
 
