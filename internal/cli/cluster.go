@@ -98,7 +98,7 @@ func (s *session) explainCluster(ctx context.Context, name string) (shards []*se
 
 func (s *session) printCluster(shards []*sentinel.Explanation, text string) error {
 	out := s.cmd.OutOrStdout()
-	print := func() error { return s.painter().reasons(out, text) }
+	print := func() error { return s.painter().reasons(out, s.withOptions(text)) }
 	if s.form.output == "json" {
 		print = func() error { return writeJSON(out, shards) }
 	}

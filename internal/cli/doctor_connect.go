@@ -57,6 +57,9 @@ func (r *reach) tlsArguments() (args []string) {
 // reached like the Sentinel's own port: with --config, tls-replication says how.
 func (s *session) connectExaminer(e *examine.Examiner) error {
 	e.Access = doctor.Access{SentinelTLS: s.reach.tlsArguments(), InstanceTLS: s.reach.tlsArguments(), SentinelUser: s.reach.user}
+	if s.reach.user == readOnlyUser {
+		e.Access.SentinelUser = adminUser
+	}
 	if e.Login != nil {
 		e.Access.InstanceUser = e.Login.User
 	}

@@ -123,3 +123,12 @@ func TestHistoryKeepsAddressesAt80Columns(t *testing.T) {
 	require.Regexp(t, `(?s)FROM +TO.*switched.* [\d.]+:6379 +[\d.]+:6379`, out)
 	require.NotRegexp(t, `.{81}`, out)
 }
+
+// Rule: O-44.
+func TestVotesAreThoseOfTheFailoversEpoch(t *testing.T) {
+	votes := []sentinel.CountedVote{{Peer: "voter", Voice: "granted", Epoch: 4}, {Peer: "earlier", Voice: "granted", Epoch: 3}, {Peer: "rival", Voice: "denied", Epoch: 4}}
+	o := file(nil, account{Sentinel: "leader", Report: sentinel.Report{Role: "leader", Epoch: 4, Votes: votes}})[0]
+	for address, want := range map[string]string{"leader": "leader", "voter": "leader", "earlier": "", "rival": ""} {
+		require.Equal(t, want, o.voteOf(address), address)
+	}
+}

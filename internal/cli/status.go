@@ -309,10 +309,10 @@ func (s *session) show(p *picture, all bool) error {
 		}
 	}
 	for _, note := range slices.Concat(p.findingNotes(shown), causeNotes(shown, p.Proxies)) {
-		fmt.Fprintln(out, printable(note))
+		fmt.Fprintln(out, printable(s.withOptions(note)))
 	}
 	for i := range shown {
-		for _, note := range shown[i].syncNotes(s.cmd.Root().Name()) {
+		for _, note := range shown[i].syncNotes(s.cmd.Root().Name(), s.changeOptions()) {
 			fmt.Fprintln(out, printable(note))
 		}
 	}
