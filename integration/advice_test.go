@@ -82,11 +82,11 @@ func TestPrintedFixEndsAStuckMigration(t *testing.T) {
 func TestDoctorAddsAReplicaToTheNamedShard(t *testing.T) {
 	t.Parallel()
 	f := &faulty{t: t}
-	master := f.prepareNode([][]int{{0}, {1}, {2}}, 0) // doctor merges equal findings, and shows the first shard's fix
+	master := f.prepareNode([][]int{{0}, {1}, {2}}, 0)
 	const advice = "add another replica: "
 	command := "redis-cli --cluster add-node NEW_HOST:PORT " + master.Addr()
 	_, rest, _ := strings.Cut(operatorOf(t, f.sentinels[0]).sees(advice+command, "doctor", "-o", "json"), advice+command)
-	options, _, _ := strings.Cut(rest, `"`)
+	options := rest[:strings.IndexAny(rest, `"\`)] // the fixes of the other shards follow a newline
 	f.follow("`" + command + options + "`")
 	fixture.Until(t, time.Minute, f.recovered)
 }

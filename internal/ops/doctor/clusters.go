@@ -65,7 +65,7 @@ func merge(findings []Finding, clusters []Cluster) []Finding {
 			for _, f := range alike {
 				one.Evidence = append(one.Evidence, f.Evidence...)
 				for line := range strings.SplitSeq(f.Fix, "\n") {
-					if !strings.HasPrefix(line, "#") && !slices.Contains(strings.Split(one.Fix, "\n"), line) {
+					if !slices.Contains(strings.Split(one.Fix, "\n"), line) {
 						one.Fix += "\n" + line
 					}
 				}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/rules/health"
 )
 
 // neverReached are the facts of a Sentinel that has never reached its master.
@@ -163,4 +165,24 @@ func TestBackupOverdue(t *testing.T) {
 	require.Empty(t, told(Run(f, Checks)))
 	f.BackupAges["mm"]++
 	require.Equal(t, []string{"warning backup-overdue mm"}, told(Run(f, Checks)))
+}
+
+// Rule: M-53.
+func TestMemoryAdvice(t *testing.T) {
+	f := sound()
+	f.Instances[0].Resources = &health.Resources{MemoryBytes: 1 << 30}
+	require.Equal(t, []string{"info memory mm"}, told(Run(f, Checks)))
+
+	f.Instances[0].Resources.MaxMemoryBytes = 1 << 30
+	fix := func() string { return newLook(f).preview([]func(*look){(*look).memory})[0].Fix }
+	require.Contains(t, fix(), "allkeys-lru")
+	all(f, func(m *Master) { m.Sync = &Sync{State: "active", Replicas: 1} })
+	require.NotContains(t, fix(), "allkeys-lru")
+}
+
+// Rule: O-74.
+func TestMergedShardsKeepEveryFix(t *testing.T) {
+	findings := []Finding{{Subject: "c/1", Fix: "# same\n# add to a:1"}, {Subject: "c/2", Fix: "# same\n# add to b:1"}}
+	merged := merge(findings, []Cluster{{Name: "c", Shards: []string{"c/1", "c/2"}}})
+	require.Equal(t, []Finding{{Subject: "c", Fix: "# same\n# add to a:1\n# add to b:1"}}, merged)
 }

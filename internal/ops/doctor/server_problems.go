@@ -10,18 +10,34 @@ func (l *look) syncLoop() {
 func (l *look) memory() {
 	for _, g := range l.groups {
 		for _, i := range l.answering(g) {
-			r := i.Resources
-			if r == nil || i.Info["role"] != "master" || !r.IsNearlyFull() {
-				continue
+			if i.Resources != nil && i.Info["role"] == "master" {
+				l.masterMemory(g, i)
 			}
-			severity, text := Warning, "uses over 90% of maxmemory, and will reject writes at the limit"
-			if r.IsFull() {
-				severity, text = Error, "has reached maxmemory and rejects writes with OOM"
-			}
-			l.find(severity, i.Address, "the master of "+g.name+" "+text, note("delete keys, or raise maxmemory on every server; for a cache, set maxmemory-policy allkeys-lru"),
-				quote(i.Address, "INFO memory", fmt.Sprintf("%d of %d bytes", r.MemoryBytes, r.MaxMemoryBytes)))
 		}
 	}
+}
+
+func (l *look) masterMemory(g group, i *Instance) {
+	r := i.Resources
+	evidence := quote(i.Address, "INFO memory", fmt.Sprintf("%d of %d bytes", r.MemoryBytes, r.MaxMemoryBytes))
+	if r.MaxMemoryBytes == 0 {
+		l.find(Info, g.name, "the master has no maxmemory, so its data can grow until the kernel kills the server",
+			note("set maxmemory on every server, and leave memory free for forks and replication buffers"), quote(i.Address, "INFO memory", "maxmemory 0"))
+		return
+	}
+	if !r.IsNearlyFull() {
+		return
+	}
+	severity, text := Warning, "uses over 90% of maxmemory, and will reject writes at the limit"
+	if r.IsFull() {
+		severity, text = Error, "has reached maxmemory and rejects writes with OOM"
+	}
+	fix := "delete keys, or raise maxmemory on every server"
+	// In synchronous mode, sync-eviction would advise the opposite.
+	if !g.isSynchronous() {
+		fix += "; for a cache, set maxmemory-policy allkeys-lru"
+	}
+	l.find(severity, i.Address, "the master of "+g.name+" "+text, note(fix), evidence)
 }
 
 func (l *look) persistence() {

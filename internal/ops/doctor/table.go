@@ -49,7 +49,7 @@ var Checks = []Check{
 	{"replica-divergence", "The master has run a command that its server can replicate wrongly, so a failover may change the data.", "Check whether clients use the option that it names, and use the printed workaround.", (*look).replicaDivergence},
 	{"journal", "A server's journal is not recording, or was shortened for lack of disk space.", "Correct the cause that it names.", (*look).journal},
 	{"backup-overdue", "A host's daily backup has not succeeded for 30 hours.", "Read the journal of `gosentinel-backup@`.", (*look).backupOverdue},
-	{"memory", "The master is at or near `maxmemory` and cannot evict keys.", "Delete keys, or raise `maxmemory`.", (*look).memory},
+	{"memory", "The master has no `maxmemory`, or is at or near it and cannot evict keys.", "Set or raise `maxmemory`, or delete keys.", (*look).memory},
 	{"persistence", "A server cannot write its snapshot or append-only file.", "Free its disk.", (*look).persistence},
 	{"server-drift", "A promotable replica has other users, modules or settings than its master.", "Make the change on every server.", (*look).serverDrift},
 	{"sync-state", "Synchronous mode is blocked or activating, or a member is missing.", "Restore the reported server or Sentinel.", (*look).syncState},
