@@ -34,11 +34,15 @@ func (p problems) unreachable(log *slog.Logger, addr string, err error) {
 		return // the server's reset can overtake its TLS alert
 	}
 	message := "cannot reach Sentinel: " + cause
-	if p[problemKey{}] != message {
+	// Attempts to reach a dead host alternate between these two, as its ARP entry expires and fails.
+	if cause == noRouteCause {
+		cause = timeoutCause
+	}
+	if p[problemKey{}] != cause {
 		log.Warn(message, "address", addr, "error", err)
 	}
 	clear(p)
-	p[problemKey{}] = message
+	p[problemKey{}] = cause
 }
 
 // replied logs a new kind of error reply, or that the last problem is over.
@@ -61,7 +65,11 @@ func (p problems) replied(log *slog.Logger, addr, master string, key problemKey,
 	}
 }
 
-const unspecificCause = "the connection failed before the first reply"
+const (
+	unspecificCause = "the connection failed before the first reply"
+	timeoutCause    = "timeout"
+	noRouteCause    = "no route to its host"
+)
 
 // connectionCause names the class of a connection error, without details such as the local port
 // that differ between attempts.
@@ -75,9 +83,9 @@ func connectionCause(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
-		return "timeout"
+		return timeoutCause
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return "no route to its host"
+		return noRouteCause
 	}
 	return unspecificCause
 }

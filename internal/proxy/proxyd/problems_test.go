@@ -33,6 +33,8 @@ func TestEachProblemIsLoggedOncePerChange(t *testing.T) {
 		{reply(resp.OK, askHello), ""},
 		{down(syscall.ECONNREFUSED), "connection refused"},
 		{down(os.ErrDeadlineExceeded), "timeout"},
+		{down(syscall.EHOSTUNREACH), ""},
+		{down(os.ErrDeadlineExceeded), ""},
 		{down(tlsdiag.ServerTLS.Wrap(io.EOF)), "TLS mismatch"},
 		{down(io.EOF), ""},
 		{reply(resp.Err("WRONGPASS invalid"), askHello), "authentication"},
