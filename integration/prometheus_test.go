@@ -30,7 +30,7 @@ func TestPrometheus(t *testing.T) {
 	scenarios := map[string]func(*testing.T, *sync.Map){
 		"one failover": scrapeOneFailover, "failed promotion": scrapeFailedPromotion, "flapping": scrapeFlapping,
 		"process faults": scrapeProcessFaults, "synchronous mode": scrapeSynchronousMode, "cluster": scrapeCluster,
-		"server faults": scrapeServerFaults, "outdated host": scrapeOutdatedHost,
+		"server faults": scrapeServerFaults, "outdated host": scrapeOutdatedHost, "switchovers": scrapeSwitchovers,
 	}
 	var verified sync.Map
 	var completed atomic.Int32
@@ -191,6 +191,22 @@ func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
 
 func scrapeFlapping(t *testing.T, verified *sync.Map) {
 	bed := fixture.Bed(t)
+	g := startScrapedGroup(t, bed, 1, 1)
+	p := startPrometheus(t, bed, verified, g.targets...)
+	p.tolerated = append(p.tolerated, "FailoverSlow", "FailoverFailed")
+	for range 4 {
+		old := must(g.Master())
+		old.Kill()
+		promoted := must(g.Agree(old, prometheusPatience))
+		require.NoError(t, old.Up())
+		fixture.Until(t, prometheusPatience, func() error { return old.Follows(promoted.Addr()) })
+		require.NoError(t, g.Settle(prometheusPatience))
+	}
+	require.Regexp(t, `^Master mm failed over \d times in an hour$`, p.expectAlerts("FailedOver", "Flapping")["Flapping"]["summary"])
+}
+
+func scrapeSwitchovers(t *testing.T, verified *sync.Map) {
+	bed := fixture.Bed(t)
 	g := startScrapedGroup(t, bed, 1, 1, "sentinel down-after-milliseconds mm 60000")
 	p := startPrometheus(t, bed, verified, g.targets...)
 	p.tolerated = append(p.tolerated, "FailoverSlow")
@@ -207,9 +223,8 @@ func scrapeFlapping(t *testing.T, verified *sync.Map) {
 	switchOver(1)
 	switchOver(2)
 	switchOver(3)
-	p.expectAlerts("FailedOver")
 	switchOver(4)
-	require.Equal(t, "Master mm failed over 4 times in an hour", p.expectAlerts("FailedOver", "Flapping")["Flapping"]["summary"])
+	p.expectAlerts("FailedOver")
 
 	// The replica applies no writes. It rejects hellos, because a paused PUBLISH would delay the PINGs behind it.
 	master := must(g.Master())

@@ -84,6 +84,7 @@ const (
 	findingMemberCount
 	findingUnmappedMaster
 	findingTLSExpiry
+	findingUnmappedReplica
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -151,6 +152,7 @@ var findingKinds = [...]struct {
 	findingTLSMismatch:        {"tls-mismatch", LevelWarning},
 	findingTLSExpiry:          {"tls-expiry", LevelWarning},
 	findingUnmappedMaster:     {"unmapped-master", LevelWarning},
+	findingUnmappedReplica:    {"unmapped-replica", LevelWarning},
 	findingStalledDisk:        {"stalled-disk", LevelWarning},
 
 	findingSyncBlocked:       {"sync-blocked", LevelWarning},
@@ -272,7 +274,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findOutdatedServers(m, add)
 	c.findMisplacedMaster(m, add)
 	c.findUnmatched(m, add)
-	c.findUnmappedMaster(m, add)
+	c.findUnmappedServers(m, add)
 	c.findSync(m, add)
 	c.findServerProblems(m, add)
 	c.findStalledDisks(m, add)

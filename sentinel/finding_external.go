@@ -5,18 +5,33 @@ import (
 	"gosentinel/replication"
 )
 
-// findUnmappedMaster reports a master that clients of the external port cannot discover.
+// findUnmappedServers reports a master that clients of the external port cannot discover, and each
+// replica whose promotion would have that result.
 //
 // Rule: K-2.29.
-func (c *Core) findUnmappedMaster(m *master, add addFinding) {
+func (c *Core) findUnmappedServers(m *master, add addFinding) {
 	if c.general.ExternalPort == 0 {
 		return
 	}
-	at := m.current()
-	_, _, mapped := external.Map(c.general.ExternalAddresses).Server(at.Shown(c.announceHostnames), itoa(at.Port))
-	if !mapped {
+	// missingLine returns "" for a server that has an external address.
+	missingLine := func(at hostAddr) string {
+		host := at.Shown(c.announceHostnames)
+		_, _, isMapped := external.Map(c.general.ExternalAddresses).Server(host, itoa(at.Port))
+		if isMapped {
+			return ""
+		}
+		return "'#gosentinel external-address " + replication.Join(host, at.Port) + " <host>:<port>'"
+	}
+	if line := missingLine(m.current()); line != "" {
 		add(findingUnmappedMaster, &m.instance, "the master has no external address, so clients of external-port %d cannot discover it. "+
-			"Add '#gosentinel external-address %s <host>:<port>' and restart this Sentinel",
-			c.general.ExternalPort, replication.Join(at.Shown(c.announceHostnames), at.Port))
+			"Add %s and restart this Sentinel", c.general.ExternalPort, line)
+		return // the group may be meant for internal clients only
+	}
+	for _, r := range m.replicas {
+		mayBePromoted := !r.sdown && r.infoAt != never && c.mayJoin(&r.instance)
+		if line := missingLine(r.addr); line != "" && mayBePromoted {
+			add(findingUnmappedReplica, &r.instance, "replica %s has no external address, so clients of external-port %d would find no master after its promotion. "+
+				"Add %s to each Sentinel's configuration, and restart them one at a time", r.name, c.general.ExternalPort, line)
+		}
 	}
 }

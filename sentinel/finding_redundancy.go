@@ -22,7 +22,7 @@ func (c *Core) findLostRedundancy(m *master, add addFinding) {
 		case r.sdown:
 			add(findingReplicaDown, &r.instance, "replica %s is down. %s", r.name, c.stepForDown(&r.instance))
 		case c.hasBrokenLink(r):
-			add(findingReplicaLinkDown, &r.instance, "replica %s is not replicating. Read its log, and check masterauth and its network path to the master", r.name)
+			add(findingReplicaLinkDown, &r.instance, "replica %s is not replicating. Its log has the cause, such as a full disk, a rejected login or a network error", r.name)
 		}
 	}
 	for _, p := range m.peers {

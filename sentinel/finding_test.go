@@ -109,3 +109,17 @@ func TestCertificateIsAProblemShortlyBeforeItExpires(t *testing.T) {
 		}
 	}
 }
+
+// Rule: K-2.29.
+func TestPromotableReplicaNeedsAnExternalAddress(t *testing.T) {
+	r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 2, 2))
+	m := r.c.byName["mm"]
+	r.c.general.ExternalPort = 26380
+	r.c.general.ExternalAddresses = map[string]string{"10.0.0.1": "db.example.com"}
+	for k, replica := range m.replicas {
+		replica.infoAt, replica.info.Priority = r.c.now.Mono, 100*k
+	}
+	var unmapped []*instance
+	r.c.findUnmappedServers(m, func(_ findingCode, i *instance, _ string, _ ...any) { unmapped = append(unmapped, i) })
+	require.Equal(t, []*instance{&m.replicas[1].instance}, unmapped)
+}

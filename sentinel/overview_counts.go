@@ -7,8 +7,10 @@ import "time"
 // Rule: O-24b.
 type FailoverCounts struct {
 	Switched uint64 // changes of the master's address, whichever Sentinel led them
-	Failed   uint64 // failed attempts of this Sentinel
-	LedLast  bool   // this Sentinel led the last switch
+	// Unplanned are the switches that followed an SDOWN of the master on this Sentinel.
+	Unplanned uint64
+	Failed    uint64 // failed attempts of this Sentinel
+	LedLast   bool   // this Sentinel led the last switch
 	// Duration is the time from SDOWN to a writable master in the last failover that this
 	// Sentinel led. It is valid only if Measured is set.
 	Duration time.Duration
@@ -18,6 +20,9 @@ type FailoverCounts struct {
 // countSwitch counts the switch that ends a report.
 func (n *FailoverCounts) countSwitch(r *Report) {
 	n.Switched++
+	if _, wasDown := r.Phases["detect_us"]; wasDown {
+		n.Unplanned++
+	}
 	n.LedLast = r.Role == "leader"
 	if n.LedLast {
 		writableMicros, measured := r.Phases["writable_us"]
@@ -32,7 +37,9 @@ func (m *master) countAbort() {
 	// They routinely lose an election, and one of them then leads.
 	competes := m.sdown || !m.failover.kind.isManual()
 	lostToPeer := competes && m.openReport.Result == "not_elected"
-	if !lostToPeer && !m.openReport.onlyMembers() {
+	// The Sentinels of a new group can hold their first election before its servers have started.
+	isStartup := m.openReport.Startup && !m.failover.kind.isManual()
+	if !lostToPeer && !isStartup && !m.openReport.onlyMembers() {
 		m.failovers.Failed++
 	}
 }

@@ -52,6 +52,15 @@ func TestFailedPromotionCountsWhileTheMasterIsDown(t *testing.T) {
 }
 
 // Rule: O-24b.
+func TestFirstElectionOfANewGroupIsNoFailedFailover(t *testing.T) {
+	w := alone(t, 1)
+	m := w.c.masters[0]
+	m.openReport.Startup = true
+	w.c.noGoodReplica(m)
+	require.Zero(t, w.c.overview(m).Failovers)
+}
+
+// Rule: O-24b.
 func TestSplitVoteIsNoFailedFailover(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]
@@ -71,7 +80,7 @@ func TestSwitchByAPeerOutdatesTheOwnDuration(t *testing.T) {
 	require.GreaterOrEqual(t, led.Duration, 40*time.Millisecond)
 
 	w.c.saySwitchHeard(m, endpointText{"10.0.0.1", 6379})
-	require.Equal(t, FailoverCounts{Switched: 2, Measured: true, Duration: led.Duration}, w.c.overview(m).Failovers)
+	require.Equal(t, FailoverCounts{Switched: 2, Unplanned: 1, Measured: true, Duration: led.Duration}, w.c.overview(m).Failovers)
 }
 
 // The Sentinels also hold an election without an outage, to record a switch that a cluster has made.

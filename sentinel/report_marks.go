@@ -315,7 +315,8 @@ func (c *Core) reportPromotion(m *master, promoted string) {
 
 // reportFirstReplica records when a new master that needed a replica began to accept writes.
 func (c *Core) reportFirstReplica(m *master) {
-	if done, _ := m.followers(); m.synchronous() && done < m.sync.record.Replicas {
+	// The replica of this event is not counted yet.
+	if done, _ := m.followers(); m.synchronous() && done+1 < m.sync.record.Replicas {
 		return
 	}
 	if x := m.openReport; x != nil && x.proven != never {

@@ -126,6 +126,15 @@ tests:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="Flapping",severity="warning"}', value: 1}]}
 
+  - name: Flapping counts no planned switchover
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_failovers_total{job="gosentinel",instance="a",master_name="planned",result="switched"}', values: '0+1x30'}
+      - {series: 'gosentinel_master_unplanned_failovers_total{job="gosentinel",instance="a",master_name="planned"}', values: '0x30'}
+      - {series: 'gosentinel_master_unplanned_failovers_total{job="gosentinel",instance="a",master_name="m"}', values: '0+1x30'}
+    promql_expr_test:
+      - {expr: 'count by (master_name) (ALERTS{alertname="Flapping"})', eval_time: 10m, exp_samples: [{labels: '{master_name="m"}', value: 1}]}
+
   - name: FailoverSlow
     interval: 30s
     input_series:

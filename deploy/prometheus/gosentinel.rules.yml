@@ -180,8 +180,10 @@ groups:
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#failoverfailed"
       - alert: Flapping
-        # floor removes the fraction that increase adds by extrapolating.
-        expr: max by (job, master_name) (floor(increase(gosentinel_master_failovers_total{result="switched"}[1h]))) > 3
+        # floor removes the fraction that increase adds by extrapolating. Sentinels up to 0.6.0 count only all switches.
+        expr: >-
+          max by (job, master_name) (floor(increase(gosentinel_master_unplanned_failovers_total[1h])
+          or on (job, master_name) increase(gosentinel_master_failovers_total{result="switched"}[1h]))) > 3
         for: 0m
         labels: {severity: warning}
         annotations:

@@ -85,6 +85,7 @@ type masters struct {
 	columns          []*family
 	status, ckquorum *family
 	failovers        *family
+	unplanned        *family
 	sync             syncFamilies
 	memory           resourceFamilies
 }
@@ -96,6 +97,7 @@ func newMasters() *masters {
 		status:    newFamily("redis_sentinel_master_status", "1 if master_status is ok, 0 if it is sdown or odown.", dto.MetricType_GAUGE, "master_name", "master_address", "master_status"),
 		ckquorum:  newFamily("redis_sentinel_master_ckquorum_status", "1 if SENTINEL CKQUORUM succeeds; the message label holds its reply.", dto.MetricType_GAUGE, "master_name", "message"),
 		failovers: newFamily("gosentinel_master_failovers_total", "Finished failover attempts for the master.", dto.MetricType_COUNTER, "master_name", "result"),
+		unplanned: newFamily("gosentinel_master_unplanned_failovers_total", "Changes of the master that followed its SDOWN on this Sentinel.", dto.MetricType_COUNTER, "master_name"),
 	}
 	for _, c := range columns {
 		labels := []string{"master_name"}
@@ -128,10 +130,11 @@ func (m *masters) fill(all []sentinel.Overview) (out []*dto.MetricFamily) {
 		m.ckquorum.add(is(o.QuorateOK), o.Name, o.Quorate)
 		m.failovers.add(float64(o.Failovers.Failed), o.Name, "failed")
 		m.failovers.add(float64(o.Failovers.Switched), o.Name, "switched")
+		m.unplanned.add(float64(o.Failovers.Unplanned), o.Name)
 		m.sync.add(o.Name, o.Sync)
 		m.memory.add(o.Resources, o.Name)
 	}
-	for _, f := range slices.Concat([]*family{m.status, m.ckquorum, m.failovers}, m.columns, m.sync.all(), m.memory) {
+	for _, f := range slices.Concat([]*family{m.status, m.ckquorum, m.failovers, m.unplanned}, m.columns, m.sync.all(), m.memory) {
 		if x := f.take(); x != nil {
 			out = append(out, x)
 		}
