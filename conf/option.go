@@ -63,7 +63,10 @@ type Options struct {
 	ForgetAfter       time.Duration // for a member that has been replaced (E-72); default 5 min
 	FailbackAfter     time.Duration // 0 = off (G-99)
 	FailbackHold      string        // the planned switchover to this master, which the Sentinel maintains; "" = none
+	LostWrites        string        // the latest possible loss of writes, which the Sentinel maintains; "" = none
 }
+
+const lostWritesOption = "gosentinel-lost-writes"
 
 // SyncReplicasOption is the name of the option that turns on synchronous mode.
 const SyncReplicasOption = "gosentinel-sync-replicas"
@@ -189,6 +192,8 @@ var options = []Option{
 	{Name: "gosentinel-failback-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.FailbackAfter }, 0)},
 	{Name: failbackHoldOption, Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.FailbackHold }, same, same}}},
+	{Name: lostWritesOption, Values: 1, Of: OfMasters, form: setLine,
+		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.LostWrites }, same, same}}},
 	{Name: "gosentinel-cluster-failover", Values: 1, Of: OfClusters,
 		field: choice{func(o *Options) *string { return &o.ClusterFailover }, []string{"watch", "rescue", "crash", "fast"}}},
 	{Name: "gosentinel-cluster-takeover", Values: 1, Of: OfClusters,

@@ -144,7 +144,7 @@ func asWord(s string) string { return string(resp.AppendWord(nil, s)) }
 // IsSetting is false for what Sentinels learn: maintenance, the record of synchronous mode, the
 // data history and the hold on a failback. SENTINEL SET cannot change those.
 func (o *Option) IsSetting() bool {
-	return o.Name != ownOption+"maintenance" && o.Name != syncRecordOption && o.Name != dataHistoryOption && o.Name != failbackHoldOption
+	return !slices.Contains([]string{ownOption + "maintenance", syncRecordOption, dataHistoryOption, failbackHoldOption, lostWritesOption}, o.Name)
 }
 
 // lineValues returns the values of each line of the option, none at its default.

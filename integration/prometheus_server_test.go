@@ -85,7 +85,7 @@ type prometheusServer struct {
 // startPrometheus scrapes the targets as job "gosentinel", and returns after their first scrape.
 // An unrelated job has a target that is down.
 func startPrometheus(t *testing.T, bed *testbed.Bed, verified *sync.Map, targets ...string) *prometheusServer {
-	server := fixture.StartPrometheus(t, bed, alertRulesPath, fmt.Sprintf(`
+	server := fixture.StartPrometheus(t, bed, fixture.WithoutDelays(t, alertRulesPath), fmt.Sprintf(`
   - {job_name: gosentinel, static_configs: [{targets: %s}]}
   - {job_name: unrelated, static_configs: [{targets: ["127.0.0.1:%d"]}]}`, must(json.Marshal(targets)), bed.Port()))
 	p := &prometheusServer{t: t, Prometheus: server, dashboard: readGrafanaDashboard(t), tolerated: []string{"LoopLate", "Tilt"}, verified: verified}
@@ -118,7 +118,7 @@ func (p *prometheusServer) expectValue(expr string, want float64) {
 	})
 }
 
-// expectAlerts waits until exactly the named alerts are pending or firing, and returns their
+// expectAlerts waits until exactly the named alerts are firing, and returns their
 // annotations by name. promtool's tests cover how long an alert stays pending.
 func (p *prometheusServer) expectAlerts(want ...string) map[string]map[string]string {
 	p.t.Helper()

@@ -19,6 +19,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/wire/reply"
 )
 
 // A real Prometheus scrapes real Sentinels. Each shipped alert is active when its fault is present
@@ -31,6 +32,7 @@ func TestPrometheus(t *testing.T) {
 		"one failover": scrapeOneFailover, "failed promotion": scrapeFailedPromotion, "flapping": scrapeFlapping,
 		"process faults": scrapeProcessFaults, "synchronous mode": scrapeSynchronousMode, "cluster": scrapeCluster,
 		"server faults": scrapeServerFaults, "outdated host": scrapeOutdatedHost, "switchovers": scrapeSwitchovers,
+		"stopped writes": scrapeStoppedWrites,
 	}
 	var verified sync.Map
 	var completed atomic.Int32
@@ -155,16 +157,16 @@ func scrapeOneFailover(t *testing.T, verified *sync.Map) {
 	if seconds > 1 {
 		p.tolerated = append(p.tolerated, "FailoverSlow")
 	}
-	p.expectAlerts("FailedOver", "Degraded")
+	p.expectAlerts("Degraded")
 	p.expectValue(`count(count_over_time(gosentinel_master_last_switch_timestamp_seconds[1h]) >= 20)`, 3)
 	p.expectStableSeries()
 	require.Empty(t, must(p.query(`count_over_time(ALERTS{alertname=~"Flapping|FailoverFailed|NoQuorum"}[1h])`)))
 
 	g.Sentinels[0].Kill()
 	p.expectPanels(map[string]panelValues{"Sentinels down": {"": 1}, "Sentinels usable and needed": {"usable mm": 2, "needed mm": 2}})
-	p.expectAlerts("FailedOver", "Degraded", "SentinelDown", "SentinelMissing")
+	p.expectAlerts("FailedOver", "SentinelDown") // all processes are on one host, which is one cause
 	g.Sentinels[1].Kill()
-	p.expectAlerts("FailedOver", "Degraded", "SentinelDown", "SentinelMissing", "NoQuorum", "NotReady")
+	p.expectAlerts("SentinelDown", "NoQuorum")
 }
 
 func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
@@ -175,8 +177,7 @@ func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
 	old, replica := g.Redis[0], g.Redis[1]
 	mustDo(t, replica, "ACL", "SETUSER", "default", "-slaveof", "-replicaof")
 	old.Kill()
-	p.tolerated = append(p.tolerated, "NoPromotableReplica") // only during an attempt that has tried the replica
-	alerts := p.expectAlerts("MasterDown", "NotReady", "FailoverFailed")
+	alerts := p.expectAlerts("MasterDown", "Degraded", "FailoverFailed")
 	require.Equal(t, "gosentinel explain mm", alerts["FailoverFailed"]["command"])
 	p.expectPanels(map[string]panelValues{
 		"Masters down": {"": 1}, "Masters not ready": {"": 1}, "Masters not ready (table)": {"mm": 1}, "Failovers per master": nil,
@@ -186,7 +187,7 @@ func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
 
 	mustDo(t, replica, "ACL", "SETUSER", "default", "+@all")
 	must(g.Agree(old, prometheusPatience))
-	p.expectAlerts("FailedOver", "FailoverFailed", "FailoverSlow", "Degraded", "NoPromotableReplica", "NotReady")
+	p.expectAlerts("FailoverFailed", "FailoverSlow", "Degraded", "NoPromotableReplica")
 }
 
 func scrapeFlapping(t *testing.T, verified *sync.Map) {
@@ -202,7 +203,7 @@ func scrapeFlapping(t *testing.T, verified *sync.Map) {
 		fixture.Until(t, prometheusPatience, func() error { return old.Follows(promoted.Addr()) })
 		require.NoError(t, g.Settle(prometheusPatience))
 	}
-	require.Regexp(t, `^Master mm failed over \d times in an hour$`, p.expectAlerts("FailedOver", "Flapping")["Flapping"]["summary"])
+	require.Regexp(t, `^Master mm failed over \d times in an hour$`, p.expectAlerts("Flapping")["Flapping"]["summary"])
 }
 
 func scrapeSwitchovers(t *testing.T, verified *sync.Map) {
@@ -297,12 +298,12 @@ func scrapeSynchronousMode(t *testing.T, verified *sync.Map) {
 
 	g.Redis[1].Kill()
 	expect("blocked", 1)
-	p.expectAlerts("SyncBlocked", "Degraded", "NotReady", "NoPromotableReplica")
+	p.expectAlerts("SyncBlocked", "Degraded")
 	require.NoError(t, g.Redis[1].Up())
 	p.expectAlerts()
 
 	mustDo(t, g.Redis[1], "ACL", "SETUSER", "default", "-client") // a member must allow CLIENT KILL (SY-18)
-	p.expectAlerts("SyncAtRisk", "NotReady")
+	p.expectAlerts("SyncAtRisk")
 	p.expectPanels(map[string]panelValues{"Failovers per master": nil, "Failover attempts": nil}) // a change of members is no failover
 }
 
@@ -354,7 +355,15 @@ func scrapeServerFaults(t *testing.T, verified *sync.Map) {
 	p := startPrometheus(t, bed, verified, g.targets...)
 	master, failing := g.Redis[0], g.Redis[1]
 	mustDo(t, master, "CONFIG", "SET", "maxmemory", "1")
-	p.expectAlerts("OutOfMemory", "MemoryNearlyFull")
+	p.expectAlerts("OutOfMemory")
+	// Nine tenths of this limit are in use, and the rest exceeds the margin at which a server counts as full.
+	mustDo(t, master, "CONFIG", "SET", "maxmemory", "0")
+	mustDo(t, master, "SETRANGE", "large", "20000000", "x")
+	used := reply.InfoFields(must(master.Do("INFO", "memory")).Str).Number("used_memory")
+	mustDo(t, master, "CONFIG", "SET", "maxmemory", fmt.Sprint(used*104/100))
+	p.expectAlerts("MemoryNearlyFull")
+	mustDo(t, master, "DEL", "large")
+	mustDo(t, master, "CONFIG", "SET", "maxmemory", "1")
 	mustDo(t, master, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
 	p.expectAlerts()
 
@@ -368,6 +377,18 @@ func scrapeServerFaults(t *testing.T, verified *sync.Map) {
 	mustDo(t, failing, "REPLICAOF", "NO", "ONE")
 	p.tolerated = append(p.tolerated, "Degraded") // its link is down between the syncs
 	p.expectAlerts("PersistenceFailing", "FullSyncLoop")
+}
+
+// Rule: O-142.
+func scrapeStoppedWrites(t *testing.T, verified *sync.Map) {
+	bed := fixture.Bed(t)
+	g := startScrapedGroup(t, bed, 1, 2)
+	must(g.Sentinels[0].Do("SENTINEL", "DEBUG", "info-period", "1000"))
+	p := startPrometheus(t, bed, verified, g.targets[0])
+	p.expectAlerts("SentinelMissing")
+	mustDo(t, g.Redis[0], "CONFIG", "SET", "min-replicas-to-write", "1")
+	g.Redis[1].Kill()
+	p.expectAlerts("SentinelMissing", "WritesStopped", "Degraded")
 }
 
 // Rule: M-55.

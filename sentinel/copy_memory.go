@@ -86,6 +86,7 @@ type process struct {
 
 	supervised bool // its supervisor has registered it
 	revision   revisionReport
+	lastBackup int64 // Unix seconds, according to its supervisor; 0 = none
 }
 
 // startedUnchecked reports whether i's role and data may come from its start options and files
@@ -211,6 +212,7 @@ func (c *Core) observeCopy(i *instance) {
 	c.checkPersistence(i)
 	if i.replica != nil {
 		c.observeDoubts(i.replica)
+		c.observeFormerMaster(i.replica)
 	}
 }
 
@@ -232,9 +234,11 @@ func (c *Core) observeMaster(m *master) {
 	}
 	// From here on, History.Pending says whether the restart is unchecked.
 	p.unchecked, p.wasReplica = false, false
+	c.recordRisk(m, m.addr) // a master that is promoted again causes no switch
 	switch {
 	case memory.history.Pending == 0:
 		memory.last = replication.ProcessOf(in)
+		c.observeWrites(m)
 	case memory.first.RunID != in.RunID:
 		memory.first = replication.ProcessOf(in)
 	}

@@ -33,7 +33,7 @@ func (c *Core) reviewCopies(m *master) {
 	}
 	d := c.automaticDecision(m)
 	c.recordLoss(m, d)
-	m.noteOutdatedReplicas(d)
+	m.noteOutdatedReplicas(d, c.params.publishPeriod)
 	if d.Accept {
 		c.acceptRestart(m)
 	}
@@ -151,6 +151,7 @@ func (c *Core) acceptRestart(m *master) {
 	}
 	memory.history.Accept()
 	memory.last, memory.lossAt = replication.ProcessOf(&m.info), 0
+	c.observeWrites(m)
 	c.historyChanged(m)
 }
 

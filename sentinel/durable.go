@@ -66,6 +66,7 @@ func (c *Core) record(m *master) *conf.Master {
 		f.Nodes = slices.Clone(m.shard.known)
 	} else {
 		f.DataHistory = m.copies.history.Format(c.replicaName(m.current()))
+		f.LostWrites = c.savedLostWrites(m)
 	}
 	for _, r := range m.replicas {
 		addr := r.addr

@@ -99,12 +99,17 @@ func (c *Core) acknowledge(in Request) {
 	if m == nil {
 		return
 	}
+	if len(in.Args) == 5 && equalFold(string(in.Args[3]), lossWord) {
+		c.receiveLostWrites(in.ID, m, string(in.Args[4]))
+		return
+	}
 	local := isLocal(in)
 	if len(in.Args) > 3 && !local {
 		c.refuse(in.ID, "ERR syntax error")
 		return
 	}
 	m.switches = nil
+	c.acknowledgeLostWrites(m)
 	c.touch(&m.node)
 	w := &ackWaiter{id: in.ID}
 	c.forward(w, m, in, forwarded{kind: deliverAck})

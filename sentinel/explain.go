@@ -44,6 +44,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == VerdictReady
+	x.Service = c.service(m, x.Ready)
 	if best := c.decision(m).chosen(); best != nil && m.failover.state == stateNone {
 		x.WouldPromote = c.replicaName(best.addr)
 	}

@@ -128,15 +128,13 @@ func (c *Core) withRootCause(m *master, sentence string) string {
 	return cause + "; " + sentence
 }
 
-// undiscovered lists what this Sentinel lacks because it has never reached the master.
-func (m *master) undiscovered() (effects []string) {
-	if !m.link.neverReplied() {
+// undiscovered lists what a Sentinel lacks if it has never reached the master.
+func undiscovered(neverReplied bool, replicas, peers int) (effects []string) {
+	if !neverReplied || replicas > 0 {
 		return nil
 	}
-	if len(m.replicas) == 0 {
-		effects = append(effects, "no replica is known, because the master lists them")
-	}
-	if len(m.replicas) == 0 && len(m.peers) == 0 {
+	effects = append(effects, "no replica is known, because the master lists them")
+	if peers == 0 {
 		effects = append(effects, "no other Sentinel is known, because Sentinels discover each other through the servers")
 	}
 	return effects
@@ -148,7 +146,7 @@ func (e explainer) connections(all []ConnectionError) (reasons []Reason) {
 		x := &all[k]
 		r := Reason{Code: "connection", OK: Bad, Text: x.Summary(), Rule: "O-31a", Data: facts("address", x.Address, "fault", string(x.Fault))}
 		if x.Role == "master" {
-			for _, effect := range e.m.undiscovered() {
+			for _, effect := range undiscovered(e.m.link.neverReplied(), len(e.m.replicas), len(e.m.peers)) {
 				r.Sub = append(r.Sub, Reason{Code: "consequence", OK: Bad, Text: "as a result, " + effect})
 			}
 		}

@@ -43,6 +43,9 @@ func (c *Core) stateVerdict(m *master) (Verdict, string) {
 	if why := cmp.Or(m.impairment(), c.unreachable(m), c.syncImpairment(m)); why != "" {
 		return VerdictNotReady, why
 	}
+	if m.usesLeases() && c.usable(m) < quorum.Majority(m.voters()) {
+		return VerdictNotReady, "the proxies cannot write, and no failover is possible: " + c.notReady(m)
+	}
 	if why := c.notReady(m); why != "" {
 		return VerdictNotReady, "up; not ready to fail over: " + why
 	}

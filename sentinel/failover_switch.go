@@ -37,7 +37,7 @@ func (c *Core) saySwitchHeard(m *master, to endpointText) {
 func (c *Core) switchMaster(m *master, addr hostAddr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	c.changeMaster(m)
-	c.recordLostWrites(m, addr)
+	c.noteReplacement(m, addr)
 	old, oldLink, oldID := m.addr, m.link, m.runID
 	m.noteFormer(old)
 	c.noteSwitch(m)

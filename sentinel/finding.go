@@ -85,6 +85,7 @@ const (
 	findingUnmappedMaster
 	findingTLSExpiry
 	findingUnmappedReplica
+	findingDiskFull
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -108,6 +109,7 @@ var findingKinds = [...]struct {
 	findingReloadRejected:  {"reload-rejected", LevelWarning},
 	findingBackupOverdue:   {"backup-overdue", LevelWarning},
 	findingRewriteNeeded:   {"rewrite-needed", LevelWarning},
+	findingDiskFull:        {"disk-full", LevelWarning},
 	findingConfigOutdated:  {"config-outdated", LevelWarning},
 	findingNoCandidate:     {"no-candidate", LevelWarning},
 	findingForeignData:     {"foreign-data", LevelWarning},

@@ -33,8 +33,6 @@ func (f Finding) IsProblem() bool {
 		return false // the operator has chosen this
 	case findingKinds[findingLostMaster].name:
 		return false // a past event, which an intended restore also causes and no repair clears
-	case findingKinds[findingLostWrites].name:
-		return false // a past event too
 	}
 	return f.Level == FindingWarning
 }

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/lostwrites"
+	"gosentinel/internal/wire/resp"
+	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 
-// This file reports a promotion that may have lost more than the usual replication lag.
+// This file reports a promotion or a restart that may have lost more than the usual replication lag.
 //
-// Rule: D-8.
-
-// lostWritesShownFor is the default reach of the journal, after which it no longer has the writes.
-const lostWritesShownFor = 24 * time.Hour
+// Rule: D-8, D-17.
 
 // linkAgeMargin covers the error in the age of a replication link, which servers report in seconds.
 const linkAgeMargin = 2 * time.Second
@@ -25,17 +25,29 @@ type promotionRisk struct {
 	text string
 }
 
-// lostWrites is the finding about the latest promotion that had a risk. The zero value is none.
+// lostWrites outlasts a change of master.
 type lostWrites struct {
-	text  string
-	until time.Duration
-	// copyFrom is the former master, if it has no journal.
-	copyFrom hostAddr
+	record lostwrites.Record
+	// stream is that of the latest accepted master process, and server its address.
+	stream lostwrites.Stream
+	server hostAddr
+	// takeover compares the present master with the one before, which may still return with more.
+	takeover     lostwrites.Takeover
+	formerServer hostAddr
+	isReported   bool
+	// switched is what was known when another server was announced, until that has replied to INFO.
+	switched replacedMaster
+}
+
+// replacedMaster has the fields of a Takeover that a switch erases.
+type replacedMaster struct {
+	divergedAt, servedUntil time.Duration
+	wasUnreachable          bool // for a quorum, from divergedAt on
 }
 
 // noteOutdatedReplicas remembers the replicas that are not known to have the data of a missing master.
 // Every Sentinel does so, because only the leader learns the risk of its own decision.
-func (m *master) noteOutdatedReplicas(d *decision) {
+func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) {
 	isMissing := m.sdown && (!m.connected() || m.infoAt < m.sdownSince)
 	for k, r := range m.replicas {
 		// A replica that reports the master role may just have been promoted. Its last assessment stays.
@@ -47,14 +59,23 @@ func (m *master) noteOutdatedReplicas(d *decision) {
 			continue
 		}
 		m.forgetRisk(r.addr)
-		switch missed := m.lastResponse() - (r.infoAt - r.info.LinkDown); {
+		switch missed := r.missedBeforeFailure(); {
 		case !isMissing:
 		case isOutdated(&d.replicas()[k], d.Limits):
 			m.noteRisk(r.addr, "the master was missing, and this server was not known to have its data")
 		case r.info.LinkDown > 0 && missed > linkAgeMargin:
 			m.noteRisk(r.addr, fmt.Sprintf("its replication link had failed about %d s before the master", missed/time.Second))
+		case missed > publishPeriod+linkAgeMargin: // even an idle master passes hellos on
+			m.noteRisk(r.addr, fmt.Sprintf("it had received nothing for about %d s before the master failed", missed/time.Second))
 		}
 	}
+}
+
+// missedBeforeFailure is for how long r is known to have received nothing while its master still replied.
+// A link that a network partition has silenced counts as up until repl-timeout.
+func (r *replica) missedBeforeFailure() time.Duration {
+	silence := max(r.info.LinkDown, r.info.LastIO, 0)
+	return max(0, min(r.infoAt, r.of.lastResponse())-(r.infoAt-silence))
 }
 
 func isOutdated(r *bestcopy.Report, limits replication.Limits) bool {
@@ -70,34 +91,165 @@ func (m *master) noteRisk(addr hostAddr, text string) {
 	m.copies.risks = append(m.copies.risks, promotionRisk{addr, text})
 }
 
-// recordLostWrites runs when the server at addr is about to replace m.
-func (c *Core) recordLostWrites(m *master, addr hostAddr) {
+// noteReplacement runs when the server at addr is about to replace m.
+func (c *Core) noteReplacement(m *master, addr hostAddr) {
+	c.recordRisk(m, addr)
+	var missed time.Duration
+	if r := m.findReplica(addr); r != nil && r.role == replication.Replica {
+		missed = r.missedBeforeFailure()
+	}
+	served := m.lastResponse()
+	m.lostWrites.switched = replacedMaster{divergedAt: served - missed, servedUntil: served, wasUnreachable: m.odown && missed <= linkAgeMargin}
+}
+
+// recordRisk reports what was known against the server at addr, which is becoming the master.
+func (c *Core) recordRisk(m *master, addr hostAddr) {
 	k := slices.IndexFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
 	if k < 0 {
 		return
 	}
-	text := fmt.Sprintf("the promotion of %s may have lost writes: %s", c.replicaName(addr), m.copies.risks[k].text)
-	m.lostWrites = lostWrites{text: text, until: c.now.Mono + lostWritesShownFor}
-	switch {
-	case m.addr.Same(addr):
-	case m.hasSupervisedServer():
-		m.lostWrites.text += ". The journal on " + m.addr.Shown(c.announceHostnames) + " has the former master's writes, unless it is turned off"
-	default:
-		m.lostWrites.copyFrom = m.addr
+	c.recordLostWrites(m, m.addr, addr, "promotion", m.copies.risks[k].text)
+	m.forgetRisk(addr)
+}
+
+// observeWrites takes the INFO of an accepted master.
+func (c *Core) observeWrites(m *master) {
+	w, in := &m.lostWrites, &m.info
+	if w.stream.RunID != "" && w.stream.RunID != in.RunID {
+		w.takeover, w.formerServer, w.isReported = c.newTakeover(m), w.server, false
+		c.reportTakeover(m)
+	}
+	w.stream.Observe(in, m.infoText, c.now.Mono)
+	w.server, w.switched = m.addr, replacedMaster{}
+}
+
+func (c *Core) newTakeover(m *master) lostwrites.Takeover {
+	w, first := &m.lostWrites, replication.ProcessOf(&m.info)
+	if m.copies.first.RunID == first.RunID {
+		first = m.copies.first // clients may have written since it restarted
+	}
+	hellos := lostwrites.Hellos{Period: c.params.publishPeriod, Sentinels: m.voters(), Reaching: m.voters()}
+	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.local)) {
+		hellos.Bytes += int64(len(resp.AppendCommand(nil, command...)))
+	}
+	hellos.Bytes += hellos.Bytes / 4 // a peer's address may be longer, and the master adds its own pings
+	if w.switched.wasUnreachable {
+		hellos.Reaching = max(0, m.voters()-m.options.Quorum)
+	}
+	isSameServer := w.server.Same(m.addr)
+	return lostwrites.Takeover{
+		Former: w.stream, Kept: bestcopy.OffsetIn(w.stream.ReplID, &m.info), Keys: first.Keys, AOFSize: first.AOFSize,
+		IsRestart: isSameServer || m.process.startedAt > w.switched.servedUntil, IsSameServer: isSameServer, IsSynchronous: m.synchronous(),
+		DivergedAt: w.switched.divergedAt, ServedUntil: w.switched.servedUntil, Hellos: hellos,
 	}
 }
 
-func (c *Core) findLostWrites(m *master, add addFinding) {
-	lost := m.lostWrites
-	if c.now.Mono >= lost.until {
+// observeFormerMaster takes a replica's INFO. Only the return of an isolated master shows what it has accepted.
+func (c *Core) observeFormerMaster(r *replica) {
+	former := &r.of.lostWrites.takeover.Former
+	if former.RunID != "" && former.RunID == r.info.RunID && former.ReplID == r.info.ReplID {
+		former.Observe(&r.info, r.infoText, c.now.Mono)
+		c.reportTakeover(r.of)
+	}
+}
+
+func (c *Core) reportTakeover(m *master) {
+	w := &m.lostWrites
+	evidence := w.takeover.Evidence()
+	if evidence == "" || w.isReported {
 		return
 	}
+	w.isReported = true
+	event := "promotion"
+	if w.takeover.IsSameServer {
+		event = "restart"
+	}
+	c.recordLostWrites(m, w.formerServer, m.addr, event, evidence)
+}
+
+func (c *Core) recordLostWrites(m *master, former, successor hostAddr, event, evidence string) {
+	// It must replace a record from a peer whose clock is ahead.
+	r := lostwrites.Record{At: max(c.now.Wall, m.lostWrites.record.At+1)}
+	r.Text = fmt.Sprintf("the %s of %s may have lost writes: %s", event, c.replicaName(successor), evidence)
+	switch {
+	case former.Same(successor):
+	case m.hasSupervisedServer():
+		r.Text += ". The journal on " + former.Shown(c.announceHostnames) + " has the former master's writes, unless it is turned off"
+	default:
+		r.CopyFrom = c.replicaName(former)
+	}
+	c.keepLostWrites(m, r)
+	for _, p := range m.peers {
+		c.shareLostWrites(p)
+	}
+}
+
+func (c *Core) keepLostWrites(m *master, r lostwrites.Record) {
+	m.lostWrites.record = r
+	c.historyChanged(m)
+}
+
+// acknowledgeLostWrites keeps an empty record, which a peer that has missed the command cannot undo.
+func (c *Core) acknowledgeLostWrites(m *master) {
+	if record := m.lostWrites.record; record.IsShown(c.now.Wall) {
+		c.keepLostWrites(m, lostwrites.Record{At: max(c.now.Wall, record.At+1)})
+	}
+}
+
+// lossWord marks a SENTINEL ACK that carries a record. The peers' ACL users may already run that command.
+const lossWord = "LOSS"
+
+// shareLostWrites is needed because only the leader, or the Sentinel that demotes the former master, may have the evidence.
+func (c *Core) shareLostWrites(p *peer) {
+	record := p.of.lostWrites.record
+	if record.IsCurrent(c.now.Wall) && p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full() {
+		c.sendNow(&p.link.cmd, pending{is: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, lossWord, record.String()})
+	}
+}
+
+func (c *Core) receiveLostWrites(id ReqID, m *master, word string) {
+	record, isValid := lostwrites.ParseRecord(word)
+	if !isValid {
+		c.refuse(id, "ERR Invalid record of lost writes")
+		return
+	}
+	// The Sentinels notice one promotion within a hello period, and each keeps its own account of it.
+	if record.IsCurrent(c.now.Wall) && record.Replaces(m.lostWrites.record, c.params.publishPeriod) {
+		c.keepLostWrites(m, record)
+	}
+	c.reply(id, resp.OK)
+}
+
+// loadLostWrites ignores an unusable record, which must not prevent startup.
+func (c *Core) loadLostWrites(m *master) {
+	word := m.options.LostWrites
+	m.options.LostWrites = ""
+	record, isValid := lostwrites.ParseRecord(word)
+	if word != "" && !isValid {
+		c.logLine(LevelWarning, "Ignoring the saved lost-writes of '"+m.name+"': it is invalid or has another version")
+	}
+	m.lostWrites.record = record
+}
+
+// savedLostWrites returns "" once the record has expired.
+func (c *Core) savedLostWrites(m *master) string {
+	if !m.lostWrites.record.IsCurrent(c.now.Wall) {
+		return ""
+	}
+	return m.lostWrites.record.String()
+}
+
+func (c *Core) findLostWrites(m *master, add addFinding) {
+	record := m.lostWrites.record
+	if !record.IsShown(c.now.Wall) {
+		return
+	}
+	// The advice ends when that server has started, because its full sync follows within seconds.
 	stillHasWrites := slices.ContainsFunc(m.replicas, func(r *replica) bool {
-		hasSynchronized := r.info.LinkUp || r.info.LinkDown > 0
-		return r.addr.Same(lost.copyFrom) && !hasSynchronized
+		return c.replicaName(r.addr) == record.CopyFrom && r.infoAt == never
 	})
 	if stillHasWrites {
-		lost.text += ". Copy the data files of the former master " + c.replicaName(lost.copyFrom) + " before it starts, because a full sync replaces them"
+		record.Text += ". Copy the data files of the former master " + record.CopyFrom + " before it starts, because a full sync replaces them"
 	}
-	add(findingLostWrites, &m.instance, "%s", lost.text)
+	add(findingLostWrites, &m.instance, "%s. When you have checked the data, run `gosentinel ack %s`", record.Text, syntax.ShellWord(m.name))
 }

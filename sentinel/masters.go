@@ -79,6 +79,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 	m.addrIsSeed = f.ConfigEpoch == 0 && len(f.Sentinels) == 0
 	c.resumeMaintenance(m)
 	c.loadHistory(m)
+	c.loadLostWrites(m)
 	// Without the line the ballot stays at the current epoch: votes of a former life may be missing
 	// (E-21).
 	if f.HasLeaderEpoch {

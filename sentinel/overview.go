@@ -42,6 +42,10 @@ type Overview struct {
 	Health    *ServerHealth    `json:"health,omitempty"`
 	// Problems is nil if no finding of the master is a problem. It does not affect Ready.
 	Problems *Problems `json:"problems,omitempty"`
+	// Diagnosis groups the problems by cause. It is nil for a healthy group.
+	Diagnosis *Diagnosis `json:"diagnosis,omitempty"`
+	// SpareHosts is how many more hosts can fail while the group still recovers automatically.
+	SpareHosts int `json:"spare_hosts"`
 
 	SDown         bool   `json:"-"`
 	ODown         bool   `json:"-"`
@@ -193,6 +197,9 @@ func (c *Core) overview(m *master) Overview {
 	}
 	reply := c.quorumReply(m)
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
+	service := c.service(m, o.Ready)
+	o.SpareHosts = service.SpareHosts
+	o.Diagnosis = o.Diagnose(&Explanation{Service: service, Supervised: m.hasSupervisedServer(), ConnectionErrors: c.connectionErrors(m)})
 	return o
 }
 

@@ -231,6 +231,7 @@ func (c *Core) retryCommands(p *peer) {
 func (c *Core) syncPeer(p *peer) {
 	c.tellMaintenance(p)
 	c.retryCommands(p)
+	c.shareLostWrites(p)
 	// A waiter may now know that the peer does not support its command.
 	for _, d := range p.deliveries() {
 		if d.waiter != nil {

@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -62,11 +63,12 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 	if monitored {
 		c.recordRevision(server, texts)
 		m.recordJournal(addr, texts[membership.Journal])
+		server.process.lastBackup, _ = strconv.ParseInt(texts[membership.LastBackup], 10, 64) // 0 if there is none
 	}
 	if !monitored && c.isUndeclared(m.options.Servers, addr) {
 		return
 	}
-	for _, code := range []findingCode{findingStartFailed, findingReloadRejected, findingBackupOverdue, findingRewriteNeeded} {
+	for _, code := range []findingCode{findingDiskFull, findingStartFailed, findingReloadRejected, findingBackupOverdue, findingRewriteNeeded} {
 		text := texts[findingKinds[code].name]
 		if text == "" {
 			continue

@@ -33,7 +33,11 @@ func (i *instance) resources() *ServerResources {
 	if !i.reportedOnThisConnection() {
 		return nil
 	}
-	return health.ReadResources(i.infoText)
+	r := health.ReadResources(i.infoText)
+	if r != nil {
+		r.LastBackup = i.process.lastBackup
+	}
+	return r
 }
 
 // Rule: M-53.

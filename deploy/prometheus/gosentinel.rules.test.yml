@@ -162,8 +162,8 @@ tests:
     input_series:
       - {series: 'up{job="gosentinel",instance="a"}', values: '1 0x40'}
     promql_expr_test:
-      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
-      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 1m30s, exp_samples: [{labels: '{alertname="SentinelDown",severity="warning"}', value: 1}]}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
+      - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="SentinelDown",severity="warning"}', value: 1}]}
 
   - name: SaveFailing
     interval: 30s
@@ -401,3 +401,27 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname, cluster_name) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
       - {expr: 'count by (alertname, cluster_name) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [{labels: '{alertname="ClusterDown",cluster_name="c"}', value: 1}]}
+
+  - name: WritesStopped
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_master_writes_stopped{job="gosentinel",instance="a",master_name="m"}', values: '1x40'}
+      - {series: 'gosentinel_master_failover_ready{job="gosentinel",instance="a",master_name="m"}', values: '0x40'}
+      - {series: 'gosentinel_master_writes_stopped{job="gosentinel",instance="a",master_name="isolated"}', values: '1x40'}
+      - {series: 'gosentinel_master_writes_stopped{job="gosentinel",instance="b",master_name="isolated"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[20m]))', eval_time: 20m, exp_samples: [{labels: '{alertname="WritesStopped"}', value: 1}]}
+
+  - name: a dead host of a synchronous group raises two alerts
+    interval: 30s
+    input_series:
+      - {series: 'up{job="gosentinel",instance="c"}', values: '0x40'}
+      - {series: 'gosentinel_master_spare_hosts{job="gosentinel",instance="a",master_name="m"}', values: '0x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="peer-down",address="c:26379",host="c"}', values: '1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="peer-down",address="c:26379"}', values: '1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="replica-down",address="c:6379"}', values: '1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="sync-no-spare",address="c:6379"}', values: '1x40'}
+      - {series: 'gosentinel_master_failover_ready{job="gosentinel",instance="a",master_name="m"}', values: '0x40'}
+      - {series: 'redis_sentinel_master_sentinels{job="gosentinel",instance="a",master_name="m"}', values: '3x40'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[20m]))', eval_time: 20m, exp_samples: [{labels: '{alertname="SentinelDown"}', value: 1}, {labels: '{alertname="SyncAtRisk"}', value: 1}]}

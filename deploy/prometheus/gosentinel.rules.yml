@@ -5,7 +5,9 @@
 #       static_configs: [{targets: ["s1:36379", "s2:36379", "s3:36379"]}]
 #   rule_files: [gosentinel.rules.yml]
 #
-# An alert about a master fires once, not once per Sentinel. The runbook annotation
+# An alert about a master fires once, not once per Sentinel. One fault raises at most two:
+# one for its cause, and one for its worst effect. An alert therefore yields to those that
+# it names in ALERTS, which come before it and never wait longer. The runbook annotation
 # names the alert's entry in the gosentinel manual. The command annotation quotes
 # the name for a shell, and turns a label's \xNN escapes back into bytes.
 groups:
@@ -22,20 +24,109 @@ groups:
             gosentinel explain {{ with $labels.master_name }}{{ if match "^-" . }}-- {{ end }}{{ if match `^[\w./:@-]+$` . }}{{ . }}{{ else
             }}'{{ . | reReplaceAll `'` `'\''` | reReplaceAll `\\x([89a-f][0-9a-f]|5c)` `'$$'$0''` }}'{{ end }}{{ end }}
           runbook: "docs/guides/troubleshooting.md#masterdown"
-      - alert: Degraded
-        # Every problem in SENTINEL FINDINGS, except those that another alert reports. The address
-        # label gives each replica of a rolling restart its own five minutes.
+      - alert: SyncBlocked
         expr: >-
-          max by (job, master_name, code, address) (gosentinel_problem{
-          code!~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved",
-          code!~"out-of-memory|memory-nearly-full|persistence|sync-loop|sync-blocked|sync-activating|sync-at-risk|sync-no-spare",
-          code!~"cluster-down|cluster-stuck|host-loss|no-replica|config-outdated|tls-expiry"})
+          max by (job, master_name) (gosentinel_master_sync_state{state="active"}) == 0
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname=~"MasterDown"}
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} accepts no writes in synchronous mode"
+          description: "No Sentinel has reported the mode as active for 30 seconds. Find out what the group is waiting for, and bring back the missing members or Sentinels."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#syncblocked"
+      - alert: OutOfMemory
+        expr: max by (job, master_name) (gosentinel_master_out_of_memory) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} has reached maxmemory and rejects writes"
+          description: "Delete keys, or raise maxmemory on every server."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#outofmemory"
+      - alert: NoQuorum
+        expr: >-
+          max by (job, master_name) (gosentinel_master_sentinels_usable - gosentinel_master_sentinels_needed) < 0
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname=~"MasterDown|SyncBlocked"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Too few usable Sentinels to fail over master {{ $labels.master_name }}"
+          description: "Proxies cannot write without a majority. Start or reconnect the missing Sentinels."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#noquorum"
+      - alert: WritesStopped
+        # An isolated Sentinel also reports 1. A cluster that is down has an alert of its own.
+        expr: >-
+          min by (job, master_name) (gosentinel_master_writes_stopped) == 1
+          unless on (job, master_name) gosentinel_problem{code="cluster-down"}
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname=~"MasterDown|SyncBlocked|OutOfMemory|NoQuorum"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} accepts no writes"
+          description: "Every Sentinel has reported this for a minute. The command shows the cause and the next step."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#writesstopped"
+      - alert: NoPromotableReplica
+        expr: >-
+          max by (job, master_name) (gosentinel_master_replicas_promotable) == 0
+          unless max by (job, master_name) (redis_sentinel_master_slaves + redis_sentinel_master_sentinels) == 1
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname=~"MasterDown|SyncBlocked|NoQuorum|WritesStopped"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Master {{ $labels.master_name }} has no replica that can be promoted"
+          description: "Check why each replica is rejected, for example because it is disconnected, lags too much or has priority 0."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#nopromotablereplica"
+      - alert: SyncAtRisk
+        # A rolling restart lacks a spare from its first server to its last, so that risk is timed per server.
+        expr: >-
+          (min by (job, master_name) (gosentinel_master_sync_at_risk
+          and ignoring (state) gosentinel_master_sync_state{state="active"} == 1) == 1
+          unless on (job, master_name) gosentinel_problem{code="sync-no-spare"}
+          or max by (job, master_name, address) (gosentinel_problem{code="sync-no-spare"}))
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname=~"MasterDown|SyncBlocked|NoQuorum|WritesStopped|NoPromotableReplica"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failure of master {{ $labels.master_name }} would stop the group or could lose writes in synchronous mode"
+          description: "Too few members have their data, or a member is misconfigured. Repair or replace the member that the command names before the master fails."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#syncatrisk"
+      - alert: NotReady
+        # A single server with a single Sentinel is not meant to fail over.
+        expr: >-
+          max by (job, master_name) (gosentinel_master_failover_ready) == 0
+          unless max by (job, master_name) (redis_sentinel_master_slaves + redis_sentinel_master_sentinels) == 1
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname=~"MasterDown|SyncBlocked|NoQuorum|WritesStopped|NoPromotableReplica|SyncAtRisk"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Master {{ $labels.master_name }} is not ready to fail over"
+          description: "A failover would not succeed now. Fix the reported cause before the master fails."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#notready"
+      - alert: Degraded
+        # Every cause that no other alert reports; Sentinels up to 0.6.0 have only the findings. The address
+        # label gives each replica of a rolling restart its own five minutes. A Sentinel without a majority
+        # sees everything else as down, and one that cannot be scraped raises SentinelDown.
+        expr: >-
+          max by (job, master_name, code, address) (
+          (gosentinel_diagnosis or (gosentinel_problem unless on (job, instance) gosentinel_master_spare_hosts))
+          unless on (job, instance, master_name) (gosentinel_master_sentinels_usable < gosentinel_master_sentinels_needed)
+          unless (gosentinel_diagnosis{code="peer-down"} and on (job) up == 0)
+          unless on (code) gosentinel_problem{code=~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved|tls-expiry"}
+          unless on (code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
+          unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed"}
+          unless on (code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.master_name "A Sentinel" }} has the problem {{ $labels.code }}{{ with $labels.address }} on {{ . }}{{ end }}'
           description: "A Sentinel has reported this finding for five minutes. The command shows its cause and its fix."
-          command: "gosentinel doctor"
+          command: "gosentinel status"
           runbook: "docs/guides/troubleshooting.md#degraded"
       - alert: ConfigOutdated
         # The last host of a rollout is outdated until all others have restarted and loaded their data.
@@ -47,49 +138,10 @@ groups:
           description: "A host has missed a change, and a failover to it would bring back old users and settings. Run gosentinel apply without --skip."
           command: "gosentinel doctor"
           runbook: "docs/guides/troubleshooting.md#configoutdated"
-      - alert: NotReady
-        # A single server with a single Sentinel is not meant to fail over.
-        expr: >-
-          max by (job, master_name) (gosentinel_master_failover_ready) == 0
-          unless max by (job, master_name) (redis_sentinel_master_slaves + redis_sentinel_master_sentinels) == 1
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Master {{ $labels.master_name }} is not ready to fail over"
-          description: "A failover would not succeed now. Fix the reported cause before the master fails."
-          command: *explainMaster
-          runbook: "docs/guides/troubleshooting.md#notready"
-      - alert: NoQuorum
-        expr: max by (job, master_name) (gosentinel_master_sentinels_usable - gosentinel_master_sentinels_needed) < 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "Too few usable Sentinels to fail over master {{ $labels.master_name }}"
-          description: "Start or reconnect the missing Sentinels. Remove decommissioned ones with SENTINEL FORGET."
-          command: *explainMaster
-          runbook: "docs/guides/troubleshooting.md#noquorum"
-      - alert: NoPromotableReplica
-        expr: >-
-          max by (job, master_name) (gosentinel_master_replicas_promotable) == 0
-          unless max by (job, master_name) (redis_sentinel_master_slaves + redis_sentinel_master_sentinels) == 1
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: "Master {{ $labels.master_name }} has no replica that can be promoted"
-          description: "Check why each replica is rejected, for example because it is disconnected, lags too much or has priority 0."
-          command: *explainMaster
-          runbook: "docs/guides/troubleshooting.md#nopromotablereplica"
-      - alert: OutOfMemory
-        expr: max by (job, master_name) (gosentinel_master_out_of_memory) == 1
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: "Master {{ $labels.master_name }} has reached maxmemory and rejects writes"
-          description: "Delete keys, or raise maxmemory on every server."
-          command: *explainMaster
-          runbook: "docs/guides/troubleshooting.md#outofmemory"
       - alert: MemoryNearlyFull
-        expr: max by (job, master_name) (gosentinel_master_memory_nearly_full) == 1
+        expr: >-
+          max by (job, master_name) (gosentinel_master_memory_nearly_full) == 1
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname=~"OutOfMemory"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -98,16 +150,22 @@ groups:
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#memorynearlyfull"
       - alert: PersistenceFailing
-        expr: max by (job, master_name) (gosentinel_master_persistence_error) == 1
+        # Sentinels up to 0.6.0 have no diagnosis.
+        expr: >-
+          max by (job, master_name, code, host) (gosentinel_diagnosis{code=~"disk-full|rewrite-needed|persistence"})
+          or on (job, master_name) (max by (job, master_name) (gosentinel_master_persistence_error
+          unless on (job, instance) gosentinel_master_spare_hosts) == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A server of {{ $labels.master_name }} cannot write its data files"
+          summary: "A server of {{ $labels.master_name }} cannot write its data files{{ with $labels.host }} on host {{ . }}{{ end }}"
           description: "Check the disk space and the log of that server."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#persistencefailing"
       - alert: FullSyncLoop
-        expr: max by (job, master_name) (gosentinel_master_full_sync_loop) == 1
+        expr: >-
+          max by (job, master_name) (gosentinel_master_full_sync_loop) == 1
+          unless on (job, master_name) gosentinel_diagnosis{code="disk-full"}
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -115,38 +173,6 @@ groups:
           description: "Raise client-output-buffer-limit for replicas, or free the disk of that replica."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#fullsyncloop"
-      - alert: FailedOver
-        expr: time() - max by (job, master_name) (gosentinel_master_last_switch_timestamp_seconds) < 900
-        for: 0m
-        labels: {severity: info}
-        annotations:
-          summary: "Master {{ $labels.master_name }} has moved to another server"
-          description: "If this was not planned, check the failover history and the previous master."
-          command: *explainMaster
-          runbook: "docs/guides/troubleshooting.md#failedover"
-      - alert: SyncBlocked
-        expr: max by (job, master_name) (gosentinel_master_sync_state{state="active"}) == 0
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: "Master {{ $labels.master_name }} accepts no writes in synchronous mode"
-          description: "No Sentinel has reported the mode as active for 30 seconds. Find out what the group is waiting for, and bring back the missing members or Sentinels."
-          command: *explainMaster
-          runbook: "docs/guides/troubleshooting.md#syncblocked"
-      - alert: SyncAtRisk
-        # A rolling restart lacks a spare from its first server to its last, so that risk is timed per server.
-        expr: >-
-          min by (job, master_name) (gosentinel_master_sync_at_risk
-          and ignoring (state) gosentinel_master_sync_state{state="active"} == 1) == 1
-          unless on (job, master_name) gosentinel_problem{code="sync-no-spare"}
-          or max by (job, master_name, address) (gosentinel_problem{code="sync-no-spare"})
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "A failure of master {{ $labels.master_name }} would stop the group or could lose writes in synchronous mode"
-          description: "Too few members have their data, or a member is misconfigured. Repair or replace the member that the command names before the master fails."
-          command: *explainMaster
-          runbook: "docs/guides/troubleshooting.md#syncatrisk"
       - alert: SentinelsDisagree
         expr: count by (job, master_name) (count by (job, master_name, master_address) (redis_sentinel_master_status)) > 1
         for: 1m
@@ -160,11 +186,13 @@ groups:
         expr: >-
           count by (job, master_name) (redis_sentinel_master_sentinels)
           < max by (job, master_name) (redis_sentinel_master_sentinels)
+          unless on (job) up == 0
+          unless on (job, master_name) gosentinel_problem{code="peer-down"}
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Master {{ $labels.master_name }} has more known Sentinels than Prometheus scrapes"
-          description: "A Sentinel is down, missing from the scrape configuration, or decommissioned but still counted toward the majority."
+          description: "A Sentinel is missing from the scrape configuration, or was decommissioned but still counts toward the majority."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#sentinelmissing"
       - alert: FailoverFailed
@@ -203,6 +231,17 @@ groups:
           description: "Check which phase was slow. Common causes are a slow disk on a voting Sentinel and a slow replica."
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#failoverslow"
+      - alert: FailedOver
+        expr: >-
+          time() - max by (job, master_name) (gosentinel_master_last_switch_timestamp_seconds) < 900
+          unless on (job, master_name) ALERTS{alertstate="firing", severity!="info"}
+        for: 0m
+        labels: {severity: info}
+        annotations:
+          summary: "Master {{ $labels.master_name }} has moved to another server"
+          description: "If this was not planned, check the failover history and the previous master."
+          command: *explainMaster
+          runbook: "docs/guides/troubleshooting.md#failedover"
 
   - name: gosentinel clusters
     rules:
@@ -248,16 +287,17 @@ groups:
   - name: gosentinel processes
     rules:
       - alert: SentinelDown
+        # A reboot can take minutes.
         expr: up{job="gosentinel"} == 0
-        for: 1m
+        for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Sentinel {{ $labels.instance }} cannot be scraped"
-          description: "If the Sentinel is down, it cannot vote: start it. If it is running, check its HTTP listener and the scrape job's credentials."
+          description: "If it or its host is down, the command shows the next step. If it is running, check its HTTP listener and the scrape job's credentials."
           command: "gosentinel status"
           runbook: "docs/guides/troubleshooting.md#sentineldown"
       - alert: SaveFailing
-        expr: gosentinel_save_failing == 1
+        expr: gosentinel_save_failing == 1 unless on (job) gosentinel_diagnosis{code="disk-full"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -311,7 +351,7 @@ groups:
         labels: {severity: critical}
         annotations: *expires
       - alert: HistoryFailing
-        expr: gosentinel_history_failing == 1
+        expr: gosentinel_history_failing == 1 unless on (job) gosentinel_diagnosis{code="disk-full"}
         for: 5m
         labels: {severity: info}
         annotations:

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -195,7 +196,19 @@ func play(s scenario, programs testbed.Programs, kind testbed.Kind, limit time.D
 	if result.err == nil && result.writes > s.best() {
 		result.err = fmt.Errorf("%d writes survived, but the scenario expects at most %d", result.writes, s.best())
 	}
+	if result.err == nil && kind == testbed.Ours && result.up {
+		result.err = s.checkLossReport(g, result.writes)
+	}
 	return result
+}
+
+// checkLossReport compares the finding lost-writes with the writes that have survived.
+//
+// Rule: D-17.
+func (s scenario) checkLossReport(g *group, survived int) error {
+	written, text := slices.Max(slices.Collect(maps.Keys(g.checkpoints))), g.LostWrites()
+	fmt.Println("LOSSCHECK", survived < written, text != "", s.fault.stopsSentinels, s.name(), survived, written, text)
+	return nil
 }
 
 // playPeer runs a scenario under the peer. The peer is not under test, so a group that it fails

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -297,6 +298,9 @@ func (g *group) measure(begin time.Time) (outcome, error) {
 		}
 		logs = append(logs, sentinel.Tail(wholeLog))
 	}
+	result.lostWrites = g.LostWrites()
+	// Each start logs this line. A rollout starts Sentinels late, so none of them has seen the whole run.
+	result.isWitnessed = g.platform != pods && slices.ContainsFunc(logs, func(log string) bool { return strings.Count(log, "Sentinel ID is") == 1 })
 	result.waits = bestCopyWaits(logs, limit, g.absences)
 	result.rerouting = haproxyDelays(logs)
 	return result, nil

@@ -37,23 +37,50 @@ type outcome struct {
 	routes     [len(routeNames)]damage
 	hasClients [len(routeNames)]bool
 	converged  bool
-	waits      spans // see bestCopyWaits
-	rerouting  spans // see haproxyDelays
+	// lostWrites is the text of that finding, or "". isWitnessed says that a Sentinel has run throughout.
+	lostWrites  string
+	isWitnessed bool
+	waits       spans // see bestCopyWaits
+	rerouting   spans // see haproxyDelays
+}
+
+// misreport says how the finding lost-writes contradicts what the clients have lost, or returns "".
+//
+// Rule: D-17.
+func (o outcome) misreport() string {
+	// One more second allows for the error of the clients' pace.
+	const reportedKeys = 3 * writesPerSecond * (deleteEvery - 1) / deleteEvery
+	lost, longest := 0, 0
+	for _, d := range o.routes {
+		lost, longest = lost+d.lost+d.returned, max(longest, d.longestLoss)
+	}
+	switch {
+	case o.lostWrites == "" && longest > reportedKeys && o.isWitnessed:
+		return "unreported loss"
+	case o.lostWrites != "" && lost == 0 && !strings.Contains(o.lostWrites, "may have lost"):
+		return "claim of a loss"
+	}
+	return ""
 }
 
 // damage is what the clients of one route have experienced.
 type damage struct {
-	lost     int   // acknowledged keys that the final master lacks
-	returned int   // deleted keys that it has
-	pauses   spans // of the worst client, because one that keeps writing to a replaced master sees no outage
+	lost        int   // acknowledged keys that the final master lacks
+	longestLoss int   // the most consecutive keys of one client among them
+	returned    int   // deleted keys that it has
+	pauses      spans // of the worst client, because one that keeps writing to a replaced master sees no outage
 }
 
 // add accounts for one client, given the keys that exist at the end.
 func (d *damage) add(stored, deleted []string, exists map[string]bool, pauses spans) {
+	consecutive := 0
 	for _, key := range stored {
-		if !exists[key] {
-			d.lost++
+		if exists[key] {
+			consecutive = 0
+			continue
 		}
+		d.lost, consecutive = d.lost+1, consecutive+1
+		d.longestLoss = max(d.longestLoss, consecutive)
 	}
 	for _, key := range deleted {
 		if exists[key] {

@@ -2,6 +2,7 @@ package differential
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -48,6 +49,7 @@ func table(runs ...comparison) string {
 			peer++
 		}
 	}
+	text.WriteString(lossReports(runs))
 	if got+peer > 0 {
 		fmt.Fprintf(&text, "  Groups that did not converge: %d / %d\n", got, peer)
 	}
@@ -71,4 +73,22 @@ func summary(seeds []int, results []series) string {
 		}
 	}
 	return text.String()
+}
+
+// lossReports counts the runs with the finding lost-writes, or returns "" if there is none.
+func lossReports(runs []comparison) string {
+	reported, harmless := 0, 0
+	for _, run := range runs {
+		if run.gosentinel.lostWrites == "" {
+			continue
+		}
+		reported++
+		if !slices.ContainsFunc(run.gosentinel.routes[:], func(d damage) bool { return d.lost+d.returned > 0 }) {
+			harmless++
+		}
+	}
+	if reported == 0 {
+		return ""
+	}
+	return fmt.Sprintf("  Runs with lost-writes: %d, of which %d lost nothing\n", reported, harmless)
 }

@@ -51,6 +51,9 @@ func (c comparison) symptoms() (found []string) {
 			found = append(found, "outage of "+name)
 		}
 	}
+	if misreport := c.gosentinel.misreport(); misreport != "" {
+		found = append(found, misreport)
+	}
 	if c.peer.converged && !c.gosentinel.converged {
 		found = append(found, "no convergence")
 	}

@@ -140,6 +140,9 @@ func cutPower(t *testing.T, m *site.Machines, random *rand.Rand, allowed time.Du
 	defer c.Close()
 	missing, err := ledger.Lost(c)
 	require.NoError(t, err)
+	// No loss here exceeds two seconds, and the Sentinels have restarted too, so they cannot be certain of one.
+	status, _ := master.Command("status").CombinedOutput()
+	require.Equal(t, strings.Count(string(status), "[lost-writes]"), strings.Count(string(status), "may have lost writes"), "%s", status)
 	if len(missing) > 0 {
 		lost = cut.Sub(missing[0].End)
 		require.NotZero(t, allowed, "%d acknowledged writes are lost", len(missing))

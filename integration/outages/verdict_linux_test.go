@@ -49,8 +49,9 @@ func TestEveryViewGivesTheSameVerdict(t *testing.T) {
 		conditions []condition
 	}{
 		"synchronous": {observeGroup(3, site.Options{}, false), []condition{
+			{"changed configuration", (*observed).changeConfiguration, healthy},
 			{"rolling restart", (*observed).restartEachHost, healthy},
-			{"dead server", (*observed).crashMember, verdict{"sync-no-spare", "sync-no-spare", []string{"Degraded replica-down", "SyncAtRisk"}}},
+			{"dead server", (*observed).crashMember, verdict{"sync-no-spare", "one more server would stop the group", []string{"Degraded replica-down", "SyncAtRisk"}}},
 			{"shrunk on purpose", (*observed).forgetReplica, healthy},
 		}},
 		"cache": {observeGroup(3, site.Options{Async: true, ServerLines: cache}, false), []condition{
@@ -108,7 +109,7 @@ func observeGroup(hosts int, options site.Options, canStall bool) func(*testing.
 		for _, h := range s.Hosts {
 			targets = append(targets, fmt.Sprint("127.0.0.1:", h.SentinelHTTPPort))
 		}
-		o.views = openViews(t, bed, s.Hosts[0].SentinelAddr, s.Hosts[0].Password("viewer"), targets)
+		o.views = openViews(t, bed, alertRules, s.Hosts[0].SentinelAddr, s.Hosts[0].Password("viewer"), targets)
 		return o
 	}
 }
@@ -131,7 +132,7 @@ func observeCluster(t *testing.T) *observed {
 	for _, h := range c.Hosts {
 		targets = append(targets, fmt.Sprint(h.IP, ":", port))
 	}
-	return &observed{cluster: c, views: openViews(t, bed, c.Sentinels[0].Addr(), "secret", targets)}
+	return &observed{cluster: c, views: openViews(t, bed, alertRules, c.Sentinels[0].Addr(), "secret", targets)}
 }
 
 func (o *observed) expectServingHostsReady() {
@@ -143,6 +144,14 @@ func (o *observed) expectServingHostsReady() {
 		if h.Server.Running() && !isStalled {
 			o.site.Await(func() error { return h.Command("ready").Run() })
 		}
+	}
+}
+
+// changeConfiguration changes one host after another, as apply does.
+func (o *observed) changeConfiguration() {
+	for _, h := range o.site.Hosts {
+		h.Append("server.conf", "maxmemory 100mb")
+		h.AwaitInfo("maxmemory", fmt.Sprint(100<<20))
 	}
 }
 

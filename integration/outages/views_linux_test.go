@@ -30,6 +30,8 @@ import (
 
 var screenshots = flag.String("screenshots", "", "save the dashboard of each condition in this `directory`")
 
+const alertRules = "../../deploy/prometheus/gosentinel.rules.yml"
+
 // views are the four views of one deployment, as the user viewer has them.
 type views struct {
 	t                  *testing.T
@@ -46,11 +48,11 @@ type verdict struct {
 }
 
 // openViews takes the HTTP addresses of all Sentinels. The first is that of sentinel.
-func openViews(t *testing.T, bed *testbed.Bed, sentinel, password string, targets []string) *views {
+func openViews(t *testing.T, bed *testbed.Bed, rules, sentinel, password string, targets []string) *views {
 	list, err := json.Marshal(targets)
 	require.NoError(t, err)
 	job := fmt.Sprintf("[{job_name: gosentinel, basic_auth: {username: viewer, password: %q}, static_configs: [{targets: %s}]}]", password, list)
-	prometheus := fixture.StartPrometheus(t, bed, "../../deploy/prometheus/gosentinel.rules.yml", job)
+	prometheus := fixture.StartPrometheus(t, bed, rules, job)
 
 	ip, _, _ := net.SplitHostPort(targets[0])
 	browser, stop, err := page.StartChromium(ip)
@@ -101,12 +103,17 @@ func (v *views) await(want verdict, checks ...func(verdict) error) {
 func (v *views) expect(want verdict) {
 	v.t.Helper()
 	v.await(want, v.checkStatus, v.checkDoctor, v.checkDashboard, v.checkAlerts)
-	if *screenshots == "" || want.finding == "" {
+	v.saveScreenshot(want.finding)
+}
+
+func (v *views) saveScreenshot(name string) {
+	if *screenshots == "" || name == "" {
 		return
 	}
+	require.NoError(v.t, chromedp.Do(v.browser, chromedp.EmulateViewport(1280, 900)))
 	picture, err := chromedp.Run(v.browser, chromedp.CaptureScreenshot())
 	require.NoError(v.t, err)
-	require.NoError(v.t, os.WriteFile(filepath.Join(*screenshots, want.finding+".png"), picture, 0o600))
+	require.NoError(v.t, os.WriteFile(filepath.Join(*screenshots, name+".png"), picture, 0o600))
 }
 
 func (v *views) checkStatus(want verdict) error {
@@ -142,11 +149,11 @@ func (v *views) checkDashboard(want verdict) error {
 	if err != nil {
 		return err
 	}
-	isGreen := strings.Contains(text, "Problems 0")
+	isGreen := !strings.Contains(text, "Next step:")
 	if want.finding == "" && isGreen && strings.Contains(text, "Ready to fail over") {
 		return nil
 	}
-	if want.finding != "" && !isGreen && strings.Contains(text, want.finding+": ") {
+	if want.finding != "" && !isGreen && strings.Contains(text, want.finding) {
 		return nil
 	}
 	return fmt.Errorf("the dashboard does not show %+v: %s", want, text)
@@ -169,13 +176,20 @@ func (v *views) checkAlerts(want verdict) error {
 }
 
 // query returns the distinct alert names of a result, each with its code.
-func (v *views) query(expr string) (names []string, err error) {
+func (v *views) query(expr string) ([]string, error) { return v.labels(expr, "alertname", "code") }
+
+// labels returns the distinct values of some labels in a result, joined by spaces.
+func (v *views) labels(expr string, keys ...string) (names []string, err error) {
 	var data struct {
 		Result []struct{ Metric map[string]string }
 	}
 	err = v.prometheus.Get("query?query="+url.QueryEscape(expr), &data)
 	for _, sample := range data.Result {
-		names = append(names, strings.TrimSpace(sample.Metric["alertname"]+" "+sample.Metric["code"]))
+		var values []string
+		for _, key := range keys {
+			values = append(values, sample.Metric[key])
+		}
+		names = append(names, strings.TrimSpace(strings.Join(values, " ")))
 	}
 	slices.Sort(names)
 	return slices.Compact(names), err

@@ -32,7 +32,7 @@ func (b *tab) offers(subcommands ...string) {
 	b.until(`[...document.querySelectorAll('.cmd code')].map(e => e.textContent.split(' ').slice(1, -1).join(' ')).join() === ` + quote(strings.Join(subcommands, ",")))
 }
 
-// The Servers table and the diagram show every server, and use the same word for a dead one.
+// The Servers table shows every server.
 //
 // Rule: O-51, O-54.
 func TestDeadServers(t *testing.T) {
@@ -64,21 +64,20 @@ func TestDeadServers(t *testing.T) {
 	b := open(t, a, "")
 	b.do(smallWindow)
 	for _, tc := range []struct {
-		name               string
-		conditions, dashed []string
+		name       string
+		conditions []string
 	}{
-		{"electing", []string{"down", "OK", "OK"}, []string{"master, down"}},
-		{"frozen", []string{"down", "down", "not replicating"}, []string{"master, down", "down"}},
-		{"suspected", []string{"suspected", "OK", "OK"}, []string{"master, suspected"}},
-		{"promoted", []string{"OK", "OK"}, nil},
-		{"drx/m1", []string{"OK", "down", "disconnected"}, []string{"down", "down", "disconnected"}},
+		{"electing", []string{"down", "OK", "OK"}},
+		{"frozen", []string{"down", "down", "not replicating"}},
+		{"suspected", []string{"suspected", "OK", "OK"}},
+		{"promoted", []string{"OK", "OK"}},
+		{"drx/m1", []string{"OK", "down", "disconnected"}},
 	} {
 		b.show(tc.name)
-		b.lists("#servers th + td", tc.conditions...)
-		b.lists(".topology g.bad text.tone", tc.dashed...)
+		b.lists("#servers [data-label=Condition]", tc.conditions...)
 	}
 	b.fits(320)
-	b.until(`[...document.querySelectorAll('#servers th + td')].every(e => e.getBoundingClientRect().right <= innerWidth)`)
+	b.until(`[...document.querySelectorAll('#servers td')].every(e => e.getBoundingClientRect().right <= innerWidth)`)
 	b.calm()
 }
 
@@ -92,17 +91,20 @@ func TestFindingLevels(t *testing.T) {
 		{Code: "no-min-replicas", Level: sentinel.FindingInfo, Text: "min-replicas-to-write is off"},
 		rewrite,
 		{Code: "claimed", Level: sentinel.FindingWarning, Address: "10.0.5.13:6379", Text: "monitored as a master"},
-		{Code: "lost-writes", Level: sentinel.FindingWarning, Text: "the promotion of 10.0.5.11:6379 may have lost writes. The journal on 10.0.5.12 has them"},
+		{Code: "lost-writes", Level: sentinel.FindingWarning, Text: "the promotion of 10.0.5.11:6379 may have lost writes. The journal on 10.0.5.12 has them. Run `gosentinel ack orders`"},
 	}
 	d.Problems = sentinel.ProblemsOf(d.FindingList)
+	d.Diagnosis = d.Diagnose(nil)
 	b := open(t, newAPI([]*sentinel.Detail{d}, nil), "#/m/orders")
-	b.lists(".finding b", "lost-writes", "rewrite-needed", "claimed", "no-min-replicas")
-	b.lists(`.finding:has([href="#triangle"]) b`, "lost-writes", "rewrite-needed", "claimed")
+	b.lists(".finding b:not(.step b)", "lost-writes", "rewrite-needed", "claimed", "no-min-replicas")
+	b.lists(`.finding:has([href="#triangle"]) b:not(.step b)`, "lost-writes", "rewrite-needed", "claimed")
 	b.lists(`.finding:has([href="#info"]) b`, "no-min-replicas")
 	b.says(".finding", "claimed: 10.0.5.13:6379: monitored as a master")
 	b.says(".finding", "The journal on 10.0.5.12")
+	b.lists(".step code", "gosentinel ack orders")
+	b.until(`!document.querySelector('#list, canvas')`)
 	b.says("h1", "Writes may be lost")
-	b.lists("#servers th + td", "rewrite-needed", "OK", "claimed")
+	b.lists("#servers [data-label=Condition]", "rewrite-needed", "OK", "claimed")
 	for _, name := range []string{"light", "dark"} {
 		b.do(theme(name))
 		b.accessible(name)

@@ -94,7 +94,7 @@ func TestParts(t *testing.T) {
 		{".say", "10.0.3.12:6379: up, ready to fail over to 10.0.3.13:6379."}, {".say", "It replaced 10.0.3.11:6379 at"}, {".say", "and was writable after 8.9 ms."},
 		{".finding", "only one replica can be promoted"}, {".facts", "3 / 3 2 needed, quorum 2"}, {".cmd", "gosentinel failover payments-eu-1"},
 		{".lanes time", "5 Mar 08:30:00.005"}, {".lanes", "writable after 8.9 ms"}, {".lanes svg text", "promotion sent"},
-		{"h2", "Why 10.0.3.12:6379 was chosen"}, {"tr.won mark", "88,412,672"}, {".topology", "priority 0"},
+		{"h2", "Why 10.0.3.12:6379 was chosen"}, {"tr.won mark", "88,412,672"},
 		{"#explain", "3 of 3 Sentinels usable, 2 needed"}, {"table.cells", "Redis Sentinel"}, {"table.cells", "10.0.0.13:26379"},
 		{"#events", "vote reply from"}, {"#failovers", "not elected"}, {"#settings", "failover-timeout"},
 	} {

@@ -26,8 +26,8 @@ func (b *tab) saysOnce(text string) {
 func (b *tab) fits(widthPixels int64) {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(widthPixels, 2300))
-	b.until(fmt.Sprintf(`innerWidth === %d && document.querySelector('canvas').width < innerWidth`, widthPixels))
-	outside, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('html, header, .fleet, .panel, .cmd button, .tabs')]
+	b.until(fmt.Sprintf(`innerWidth === %d && (document.querySelector('canvas')?.width ?? 0) < innerWidth`, widthPixels))
+	outside, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('html, header, .fleet, .panel, .wide, .history, .cmd button, .tabs')]
 		.filter(e => e.scrollWidth > e.clientWidth || e.getBoundingClientRect().right > innerWidth)
 		.map(e => e.tagName + '.' + e.className + ' is ' + e.scrollWidth + ' px wide')`))
 	require.NoError(b.t, err)
@@ -84,7 +84,7 @@ func TestBlockedGroupGivesItsReasonOnce(t *testing.T) {
 	bed := fixture.Bed(t)
 	c := fixture.Cluster(t, bed, testbed.ClusterOptions{HTTP: true, DownAfter: 2 * time.Second, Lines: []string{"#gosentinel sync-replicas mm 1"}})
 	b := visit(t, fmt.Sprintf("http://127.0.0.1:%d", c.HTTP), "")
-	b.says("#sync .hd", "active")
+	b.says("#sync .chip", "active")
 	b.says("#sync", "Valid members: 3 of 3")
 	b.says("#settings div", "sync-replicas1")
 	b.screenshots("healthy")
@@ -93,13 +93,13 @@ func TestBlockedGroupGivesItsReasonOnce(t *testing.T) {
 	c.Redis[2].Kill()
 	b.says("#explain", "synchronous mode is blocked")
 	b.until(`window.found || void fetch('api/v1/masters/mm').then(r => r.text()).then(text => { window.found = text.includes('sync-blocked'); })`)
-	b.says(".say", "and a write needs 1")
-	b.says("#sync", "No writes are accepted")
+	b.says(".verdict", "and a write needs 1")
+	b.says(".outage", "Writes have stopped")
 	b.offers("explain")
 	b.saysOnce("and a write needs 1")
 
 	c.Redis[0].Kill()
-	b.says(".say", "must report their data")
+	b.says(".verdict", "must report their data")
 	b.says("#explain", "ODOWN for")
 	b.saysOnce("must report their data")
 	b.fits(390)
@@ -125,7 +125,7 @@ func TestFullMasterIsNotShownAsReady(t *testing.T) {
 	t.Parallel()
 	fixture.Admit(t)
 	m := healthy("orders", "10.0.5.1")
-	m.Resources = &sentinel.ServerResources{MemoryBytes: 4e9, MaxMemoryBytes: 4e9}
+	m.Resources = &sentinel.ServerResources{MemoryBytes: 4 << 30, MaxMemoryBytes: 4 << 30, CommandsPerSecond: 12345, LastBackup: 1e9}
 	m.Health = sentinel.HealthOf([]sentinel.ServerProblem{{Address: m.Address, Code: sentinel.ProblemOutOfMemory, Text: "has reached maxmemory"}})
 	m.Problems = &sentinel.Problems{{Code: "out-of-memory", Text: "has reached maxmemory"}}
 	m.ReplicaList[0].Resources = &sentinel.ServerResources{MemoryBytes: 1e9, Progress: "has loaded 25%"}
@@ -133,5 +133,7 @@ func TestFullMasterIsNotShownAsReady(t *testing.T) {
 	b.says("h1", "Out of memory")
 	b.says("#servers", "has reached maxmemory")
 	b.says("#servers", "has loaded 25%")
+	b.says(`#servers [data-label="Last backup"]`, " Sep")
+	b.says("#servers tr", "12,3454 GiB of 4 GiB")
 	b.screenshots("full")
 }

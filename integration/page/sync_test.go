@@ -39,7 +39,7 @@ func TestSynchronousMode(t *testing.T) {
 	for _, part := range []struct{ selector, text string }{
 		{".filters", "Problems 4"}, {".fleet", "2 blocked"}, {"h1", "Blocked"},
 		{".row", "Blocked: the master has 0 member replicas online"}, {".row", "Activating: the Sentinels are agreeing"}, {".row", "Not ready: a failover would be blocked"},
-		{"#sync", "No writes are accepted: " + waiting}, {"#sync", "Valid members: 1 of 3; a failover needs 2"}, {"#sync tr", "10.0.3.13:6379replicarestartedunknown"},
+		{"#sync", "Valid members: 1 of 3; a failover needs 2"}, {"#servers [data-label=Member]", "restarted"},
 	} {
 		b.says(part.selector, part.text)
 	}
@@ -50,10 +50,10 @@ func TestSynchronousMode(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(*shots, "sync.png"), picture, 0o600))
 	}
 	b.until(`location.hash = '#/m/protected'`)
-	b.says("#sync .hd", "active")
+	b.says("#sync .chip", "active")
 	b.says("#sync", "Each write waits for 1 replica. Valid members: 3 of 3")
 	b.until(`location.hash = '#/m/starting'`)
-	b.says("#sync .hd", "activating")
+	b.says("#sync .chip", "activating")
 	b.until(`location.hash = '#/m/plain'`)
 	b.until(`document.querySelector('h1').textContent.startsWith('plain') && !document.querySelector('#sync')`)
 	b.calm()

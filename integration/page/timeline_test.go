@@ -54,7 +54,7 @@ func TestTimelineLabelsDoNotOverlap(t *testing.T) {
 	require.NoError(t, err)
 	b := open(t, newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil), "")
 	b.says("h1", "orders")
-	for _, widthPixels := range []int64{1440, 390} {
+	for _, widthPixels := range []int64{1440, 720} { // a phone shows a list instead
 		b.do(chromedp.EmulateViewport(widthPixels, 900))
 		faults, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](timelineFaults+"("+string(arguments)+")", chromedp.EvalAwaitPromise))
 		require.NoError(t, err)

@@ -110,7 +110,7 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 		return withStatus(handOver(ctx, client, &r, printer, evacuate.Options{From: from, Names: []string{o.Master}, Timeout: timeout, Started: time.Now()}))
 	}
 	if profile := c.Flag("profile").Value.String(); filepath.Base(profile) == "supervisor.conf" {
-		o.OverdueBackup = watchBackups(c.Context(), filepath.Join(filepath.Dir(profile), "backup.env"), o.Master)
+		o.OverdueBackup, o.LastBackup = watchBackups(c.Context(), filepath.Join(filepath.Dir(profile), "backup.env"), o.Master)
 	}
 	o.Argv, o.Sentinels = args, o.reach.addresses()
 	o.Log = slog.New(slog.NewTextHandler(c.OutOrStdout(), nil))

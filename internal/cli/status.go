@@ -52,8 +52,7 @@ type standing struct {
 	Members  []server `json:"members,omitempty"`  // only for named masters
 	// ConnectionErrors are those of the master, its replicas and the peers.
 	ConnectionErrors []sentinel.ConnectionError `json:"connection_errors,omitempty"`
-	causes           []sentinel.Reason
-	supervised       bool
+	witness          witness
 }
 
 func (w *world) status() *cobra.Command {
@@ -63,8 +62,8 @@ func (w *world) status() *cobra.Command {
 		Short: "Show the state of all Sentinels and masters",
 		Long: "Lists the Sentinels, the Redis Clusters and up to " + strconv.Itoa(oneScreen) + " masters, unhealthy ones\n" +
 			"first. For a named master or cluster, it also lists each server with its role,\n" +
-			"state, lag, memory and version, and the proxies. Findings, connection errors and\n" +
-			"proxies that refuse commands follow the tables.\n\n" +
+			"state, lag, memory and version, and the proxies. If writes have stopped, the\n" +
+			"first line says so. Each problem follows the tables, with its next step.\n\n" +
 			"A master is ready if a failover would succeed now and the Sentinel reports no\n" +
 			"problem, such as a replica that is down. Each row starts with\n" +
 			". (healthy), * (in progress), ! (warning) or x (error).",
@@ -111,6 +110,7 @@ func (w *world) status() *cobra.Command {
 		} else {
 			s.addFailingProxies(ctx, p)
 		}
+		p.diagnose()
 		if err := s.show(p, all || len(masters) > 0); err != nil {
 			return err
 		}
@@ -157,10 +157,11 @@ func (s *session) look(ctx context.Context, masters []string) (*picture, error) 
 		source := s.ensureExplained(ctx, t)
 		findings := s.findingsOf(ctx, p, source)[t.Master]
 		m := standingOf(t)
-		m.Problems = sentinel.ProblemsOf(findings)
+		m.Problems, m.witness = sentinel.ProblemsOf(findings), s.bestWitness(ctx, p, t, source)
 		p.Masters = append(p.Masters, m)
 		p.Findings = append(p.Findings, findings...)
 	}
+	p.diagnose()
 	slices.SortStableFunc(p.Masters, func(a, b standing) int { return cmp.Compare(rank(a.mark()), rank(b.mark())) })
 	return p, nil
 }
@@ -200,7 +201,9 @@ func standingOf(t survey.Table) standing {
 		}
 		if at.Name == "" {
 			at.Overview = r.Sentinel.Overview(r.Master)
-			at.addCauses(r.Master.Explanation)
+			if e := r.Master.Explanation; e != nil {
+				at.ConnectionErrors = e.ConnectionErrors
+			}
 		}
 		if r.Master.Called != "" { // which keeps nobody from failing it over
 			at.Why += "; " + r.Sentinel.Address + " calls it " + r.Master.Called
@@ -214,7 +217,7 @@ func (m *standing) mark() mark {
 	switch {
 	case m.State == "failing_over":
 		return busy
-	case m.State == "down", m.syncState() == sentinel.SyncBlocked, m.unreachable(), m.has(sentinel.ProblemOutOfMemory), m.Problems.Has("cluster-down"):
+	case m.State == "down", m.syncState() == sentinel.SyncBlocked, m.unreachable(), m.State == "up" && m.hasOutage():
 		return trouble
 	case !m.Ready || len(m.Disagree) > 0, m.Problems != nil:
 		return warning
@@ -252,6 +255,8 @@ func (m *standing) word() string {
 		return "disk error"
 	case m.State == "up" && m.Problems.Has("cluster-down"):
 		return "cluster down"
+	case m.State == "up" && m.hasOutage():
+		return "no writes"
 	case m.State == "up" && !m.Ready:
 		return "not ready"
 	case m.State == "up" && m.Problems != nil:
@@ -284,6 +289,13 @@ func (s *session) show(p *picture, all bool) error {
 	if s.form.output == "json" {
 		return writeJSON(out, p)
 	}
+	shown := p.Masters
+	if !all {
+		shown = shown[:min(oneScreen, len(shown))]
+	}
+	if err := s.printNotes(out, outageNotes(shown)); err != nil {
+		return err
+	}
 	paint := s.painter()
 	if err := paint.write(out, p.sentinels()); err != nil {
 		return err
@@ -292,10 +304,6 @@ func (s *session) show(p *picture, all bool) error {
 		if err := paint.write(out, clustersTable(p.Clusters)); err != nil {
 			return err
 		}
-	}
-	shown := p.Masters
-	if !all {
-		shown = shown[:min(oneScreen, len(shown))]
 	}
 	for i, t := range []*table{mastersTable(shown), membersTable(shown), proxiesTable(p.Proxies)} {
 		if len(t.lines) == 0 {
@@ -308,13 +316,8 @@ func (s *session) show(p *picture, all bool) error {
 			return err
 		}
 	}
-	for _, note := range slices.Concat(p.findingNotes(shown), causeNotes(shown, p.Proxies)) {
-		fmt.Fprintln(out, printable(s.withOptions(note)))
-	}
-	for i := range shown {
-		for _, note := range shown[i].syncNotes(s.cmd.Root().Name(), s.changeOptions()) {
-			fmt.Fprintln(out, printable(note))
-		}
+	if err := s.printNotes(out, p.findingNotes(shown)); err != nil {
+		return err
 	}
 	if len(p.Masters) == 0 {
 		return nil

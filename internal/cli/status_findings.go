@@ -85,11 +85,13 @@ func (all findingsByMaster) withoutMaster(one *survey.Sentinel, names []string) 
 	return findings
 }
 
-// findingNotes has a line for each finding, except those of the masters after shown. Down hosts come
-// first. A line that several masters share, such as one about a peer, appears once.
+// findingNotes has the problems of the shown masters, and then a line for each finding that no diagnosis covers.
 func (p *picture) findingNotes(shown []standing) []string {
-	notes, replaced := downHostNotes(shown)
-	notes = append(notes, p.certificateNotes()...)
+	notes := slices.Concat(problemNotes(shown), lagNotes(shown), p.certificateNotes())
+	isDiagnosed := map[string]bool{}
+	for i := range shown {
+		isDiagnosed[shown[i].Name] = true
+	}
 	hidden := p.Masters[len(shown):]
 	isHidden := map[string]bool{}
 	for i := range hidden {
@@ -99,7 +101,7 @@ func (p *picture) findingNotes(shown []standing) []string {
 	for _, f := range p.Findings {
 		// Advice on settings would repeat on every run. The placement of masters changes with each failover.
 		isAdvice := f.Level == sentinel.FindingInfo && f.Code != "roles" && f.Code != "master-not-preferred"
-		if isAdvice || replaced[f] || f.Code == certificateFinding || isHidden[f.Master] || seen[f.Address+f.Text] {
+		if isAdvice || (f.IsProblem() && isDiagnosed[f.Master]) || f.Code == certificateFinding || isHidden[f.Master] || seen[f.Address+f.Text] {
 			continue
 		}
 		seen[f.Address+f.Text] = f.Address != ""
@@ -128,17 +130,4 @@ func (m *standing) problemCodes() string {
 		}
 	}
 	return strings.Join(codes, ", ")
-}
-
-// hasFindingFor reports whether a finding already says what a reason of the explanation says.
-func (m *standing) hasFindingFor(r sentinel.Reason) bool {
-	if r.Code == "replica_link" {
-		return m.Problems.Has("replica-link-down")
-	}
-	if r.Code == "connection" {
-		address, _ := r.Data["address"].(string)
-		return m.isOnDownHost(address)
-	}
-	code, _ := r.Data["problem"].(string)
-	return m.Problems.Has(code)
 }

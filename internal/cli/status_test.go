@@ -108,28 +108,30 @@ func TestShardOfTwoNames(t *testing.T) {
 }
 
 // Rule: O-142.
-func TestDownHostIsOneMessage(t *testing.T) {
+func TestStatusPrintsTheDiagnosis(t *testing.T) {
 	findings := []sentinel.Finding{
 		{Code: "replica-down", Address: "h:1", Text: "replica h:1 is down"},
 		{Code: "peer-down", Address: "h:2", Text: "Sentinel h:2 is down"},
 		{Code: "no-candidate", Text: "no replica can be promoted: h:1: down"},
-		{Code: "peer-down", Address: "other:2", Text: "Sentinel other:2 is down"},
 	}
 	for i := range findings {
 		findings[i].Master, findings[i].Level = "mm", sentinel.FindingWarning
 	}
-	m := standing{Overview: sentinel.Overview{Name: "mm", Problems: sentinel.ProblemsOf(findings)}, ConnectionErrors: []sentinel.ConnectionError{
-		{Address: "h:1", Fault: sentinel.FaultRefused, Text: "Connection refused"},
-		{Address: "other:2", Fault: sentinel.FaultAuth},
-	}}
-	p := picture{Sentinels: []watcher{{}}, Masters: []standing{m}, Findings: findings}
+	o := sentinel.Overview{Name: "mm", State: "up", Problems: sentinel.ProblemsOf(findings)}
+	e := &sentinel.Explanation{ConnectionErrors: []sentinel.ConnectionError{{Address: "h:1", Fault: sentinel.FaultRefused, Text: "Connection refused"}}}
+	p := picture{Sentinels: []watcher{{}}, Masters: []standing{{Overview: o, witness: witness{o, e}}}, Findings: findings}
+	p.diagnose()
 	require.Equal(t, []string{
 		"! mm: replica h:1 and Sentinel h:2 are down: Connection refused [replica-down] [peer-down]",
 		"    Effect: no replica can be promoted: h:1: down [no-candidate]",
-		"    Start them. If they were removed permanently, run `gosentinel forget sentinel --all h:2` and `gosentinel forget replica mm h:1`.",
-		"! mm: Sentinel other:2 is down [peer-down]",
+		"    Start them on host h. If they were removed permanently, run `gosentinel forget sentinel --all h:2` and `gosentinel forget replica mm h:1`.",
 	}, p.findingNotes(p.Masters))
-	require.False(t, m.isOnDownHost("other:2"), "a wrong password must stay visible")
+	require.Empty(t, outageNotes(p.Masters))
+
+	e.Service = &sentinel.Service{Proxied: true, InMinority: true}
+	p.diagnose()
+	require.Contains(t, outageNotes(p.Masters)[0], "the proxies cannot write")
+	require.Equal(t, "no writes", p.Masters[0].word())
 }
 
 // Rule: O-144.

@@ -3,6 +3,7 @@ package serverd
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"gosentinel/internal/rules/membership"
@@ -15,10 +16,12 @@ import (
 func (s *supervisor) conditionArguments() (args []string) {
 	for _, condition := range []membership.Condition{
 		{Code: membership.StartFailed, Text: s.startFailure},
+		{Code: membership.DiskFull, Text: s.fullDisk()},
 		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
 		{Code: membership.RewriteNeeded, Text: s.neededRewrite()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		{Code: membership.BackupOverdue, Text: s.backupFailure()},
+		{Code: membership.LastBackup, Text: s.lastBackup()},
 		{Code: membership.Revision, Text: s.revision()},
 		{Code: membership.NewestRevision, Text: s.newerRevision},
 		{Code: membership.Journal, Text: s.journalSummary()},
@@ -28,6 +31,13 @@ func (s *supervisor) conditionArguments() (args []string) {
 		}
 	}
 	return args
+}
+
+func (s *supervisor) lastBackup() string {
+	if s.LastBackup == nil || s.LastBackup() == 0 {
+		return ""
+	}
+	return strconv.FormatInt(s.LastBackup(), 10)
 }
 
 func (s *supervisor) backupFailure() string {

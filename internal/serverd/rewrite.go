@@ -97,7 +97,9 @@ func isWriteFailing(info reply.Fields) bool {
 
 // repairAppendOnly runs until ctx ends.
 func (s *supervisor) repairAppendOnly(ctx context.Context) {
+	s.checkDisk()
 	for period := slowPoll; pause(ctx, period); {
+		s.checkDisk()
 		info, err := s.infoFields(ctx)
 		if err == nil {
 			s.rewriteIfNeeded(ctx, info)

@@ -45,6 +45,8 @@ type Options struct {
 	Log         *slog.Logger
 	// Login returns the current credentials and certificates for the Sentinels.
 	Login func() (survey.Options, error)
+	// LastBackup returns the Unix time of this host's newest scheduled backup, or 0. It may be nil, and must not block.
+	LastBackup func() int64
 	// OverdueBackup returns the text of the condition backup-overdue, or "". It may be nil, and must not block.
 	OverdueBackup func() string
 	// Move makes a coordinated switchover away from the server at an address.
@@ -61,6 +63,8 @@ type supervisor struct {
 	configStatus atomic.Pointer[ConfigStatus]
 	journal      journaling
 	rewriter     rewriter
+	// fullDirectory is the data directory while its disk is full, or nil.
+	fullDirectory atomic.Pointer[string]
 	// mayReload is set once nothing would undo a reload of the user "default".
 	mayReload atomic.Bool
 	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
@@ -139,6 +143,11 @@ func Run(o Options) (status int, err error) {
 	if status != 0 && !s.data.loaded && !s.stopping {
 		listened := modifiedAt(s.control.socket).After(staleSocket)
 		s.handleFailedStart(running, status, listened, log.crashCause())
+		return status, nil
+	}
+	// A replica exits when it cannot write its append-only file. The Sentinels see only a refused connection.
+	if status != 0 && !s.stopping && s.checkDisk() {
+		s.reportStartFailure(running, fmt.Sprintf("exited with status %d. Read its log, and start it again", status))
 	}
 	return status, nil
 }

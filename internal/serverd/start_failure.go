@@ -22,6 +22,7 @@ func (s *supervisor) reportStartFailure(ctx context.Context, text string) []memb
 	const runIDLength = 40
 	s.runID = strings.Repeat("0", runIDLength)
 	s.startFailure = text
+	s.checkDisk()
 	reports := s.register(ctx)
 	if len(reports) < len(s.known) {
 		reports = s.register(ctx) // the first round has discovered more Sentinels

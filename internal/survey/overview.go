@@ -23,6 +23,9 @@ func (s *Sentinel) Overview(m *Master) sentinel.Overview {
 	o.Ready, o.Verdict, o.Why, o.Address = e.Ready, e.Verdict, e.Sentence, e.Address
 	o.Sync, o.Health = e.Sync, sentinel.HealthOf(e.ServerProblems)
 	o.NeverReplied = e.NeverReplied
+	if e.Service != nil {
+		o.SpareHosts = e.Service.SpareHosts
+	}
 	if len(e.ConnectionErrors) > 0 && e.ConnectionErrors[0].Role == "master" {
 		o.ConnectionError = &e.ConnectionErrors[0]
 	}

@@ -93,6 +93,9 @@ func (e *Exporter) Gather() (out []*dto.MetricFamily, done func(), err error) {
 	if problems := problemFamily(&v, all); problems != nil {
 		out = append(out, problems)
 	}
+	if causes := diagnosisFamily(&v, all); causes != nil {
+		out = append(out, causes)
+	}
 	if e.level != "process" {
 		clusters, err := e.source.Clusters()
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/sentinel"
 )
 
@@ -21,6 +22,7 @@ func masterNamed(name string) sentinel.Overview {
 		LastPongMS: 1500, LagBytes: &lag, SwitchedAt: 2000, Ready: true, DownAfterMS: 1000, Resources: &sentinel.ServerResources{},
 		Failovers: sentinel.FailoverCounts{Switched: 1, LedLast: true, Duration: time.Second, Measured: true},
 		Journal:   sentinel.JournalReach{Oldest: 1, Newest: 2},
+		Diagnosis: &sentinel.Diagnosis{Problems: []diagnosis.Problem{{Code: "host-loss"}, {Code: "host-loss"}}},
 		Problems:  &sentinel.Problems{{Master: name, Code: "host-loss", Text: "one host"}, {Master: name, Code: "host-loss", Text: "another"}},
 	}
 }

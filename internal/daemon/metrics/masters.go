@@ -48,6 +48,8 @@ var columns = []column{
 	{"gosentinel_master_odown", "1 if the master is objectively down (ODOWN).", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.ODown) })},
 	{"gosentinel_master_failover_in_progress", "1 while this Sentinel is attempting a failover.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Failing) })},
 	{"gosentinel_master_failover_ready", "1 if a failover could succeed now.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Ready) })},
+	{"gosentinel_master_writes_stopped", "1 if clients cannot write, as far as this Sentinel can tell.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Diagnosis != nil && o.Diagnosis.Outage != "") })},
+	{"gosentinel_master_spare_hosts", "How many more hosts can fail while the group still recovers automatically.", false, false, gauge(func(o *sentinel.Overview) float64 { return float64(o.SpareHosts) })},
 	{"gosentinel_master_maintenance", "1 while the master is in maintenance mode.", false, false, gauge(func(o *sentinel.Overview) float64 { return is(o.Maintenance) })},
 	{"gosentinel_master_out_of_memory", "1 if the master rejects writes at maxmemory.", false, false, hasProblem(sentinel.ProblemOutOfMemory)},
 	{"gosentinel_master_persistence_error", "1 if the master or a replica cannot write a data file.", false, false, hasProblem(sentinel.ProblemPersistence)},

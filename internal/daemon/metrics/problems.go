@@ -27,3 +27,33 @@ func problemFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.MetricF
 	}
 	return family.take()
 }
+
+// diagnosisFamily has a series for each cause, or is nil.
+//
+// Rule: O-142.
+func diagnosisFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.MetricFamily {
+	family := newFamily("gosentinel_diagnosis", "1 for each cause of problems.", dto.MetricType_GAUGE, "master_name", "code", "address", "host")
+	seen := map[[4]string]bool{} // problems can differ only in their text
+	add := func(labels [4]string) {
+		if !seen[labels] {
+			seen[labels] = true
+			family.add(1, labels[:]...)
+		}
+	}
+	for _, f := range v.Problems.List() {
+		add([4]string{f.Master, f.Code, f.Address, ""})
+	}
+	for i := range masters {
+		if masters[i].Diagnosis == nil {
+			continue
+		}
+		for _, p := range masters[i].Diagnosis.Problems {
+			address := ""
+			if p.Addresses != nil {
+				address = p.Addresses[0]
+			}
+			add([4]string{masters[i].Name, p.Code, address, p.Host})
+		}
+	}
+	return family.take()
+}

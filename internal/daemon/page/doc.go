@@ -13,7 +13,9 @@
 //	fleet.mjs     the list of masters, the search, and the map with a cell for each
 //	master.mjs    one master: verdict, reasons, settings, events, history
 //	lanes.mjs     a failover drawn over time
-//	topology.mjs  who follows and watches whom, drawn and as a table
+//	diagnosis.mjs     the problems of one master
+//	servers.mjs       the table of its servers
+//	connectivity.mjs  what each Sentinel sees
 //
 // Rule: O-50.
 package page

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/rules/health"
 	"gosentinel/internal/wire/reply"
 
@@ -94,9 +95,11 @@ type Master struct {
 	TLSFailures map[string]string // why this Sentinel cannot connect, by address
 	// ConnectionErrors are by address. Redis Sentinel reports none.
 	ConnectionErrors map[string]ConnectionError
-	NeverReplied     bool  // the master has not replied to this Sentinel since monitoring began
-	Supervised       bool  // a supervisor has registered one of its servers
-	Sync             *Sync // nil: synchronous mode is off, or this Sentinel does not have it
+	NeverReplied     bool // the master has not replied to this Sentinel since monitoring began
+	Supervised       bool // a supervisor has registered one of its servers
+	// Diagnosis is nil for a healthy master, and on Redis Sentinel.
+	Diagnosis *diagnosis.Diagnosis
+	Sync      *Sync // nil: synchronous mode is off, or this Sentinel does not have it
 }
 
 // Standing is what a replica's prospects are.

@@ -34,7 +34,7 @@ func (l *look) journal() {
 			case summary.Problem != "":
 				l.find(Warning, address, "the journal is not recording: "+summary.Problem, note("correct that"+turnOff))
 			case summary.LimitedBy == timeline.BySpace:
-				l.find(Warning, address, "the journal has lost its oldest files early, because disk space was low", note("free disk space, or lower journal-size"))
+				l.find(Warning, address, "the journal has lost its oldest files early, because disk space was low", note("free disk space, or lower journal-size; this finding then ends when the journal has regained its reach"))
 			}
 		})
 	}
@@ -55,7 +55,7 @@ func JournalReach(f *Facts) (lines []string) {
 			hosts = append(hosts, text)
 		})
 		if len(hosts) > 0 {
-			lines = append(lines, fmt.Sprintf("The journal of %s reaches back to %s. For details, run: gosentinel journal %s", g.name, strings.Join(hosts, ", "), syntax.ShellWord(g.name)))
+			lines = append(lines, fmt.Sprintf("The journal of %s reaches back to %s. For details, run as root on one of these hosts: gosentinel journal %s", g.name, strings.Join(hosts, ", "), syntax.ShellWord(g.name)))
 		}
 	}
 	return lines

@@ -188,7 +188,7 @@ func (l *look) replicaLinkDown() {
 
 // relink fixes the link of a replica. Only a wrong masterauth can be seen from outside.
 func (l *look) relink(replica, master *Instance) script {
-	general := note("the log of " + replica.Address + " has the cause; check its masterauth, masteruser and tls-replication, and its route to the master")
+	general := note("the log of " + replica.Address + " has the cause; check its free disk space, its masterauth, masteruser and tls-replication, and its route to the master")
 	if replica.Config == nil || master.Config == nil || replica.Config["masteruser"] != "" {
 		return general
 	}

@@ -66,18 +66,13 @@ func (l *look) sentinelFindings() {
 			return
 		}
 		severity := Warning
-		fix := "see `" + p.Code + "` in the manual's list of findings"
 		switch p.Code {
-		case "cluster-down":
-			severity = Error // clients are failing now
+		case "cluster-down", "start-failed", "disk-full":
+			severity = Error
 		case "master-not-preferred":
-			severity, fix = Info, "run that command; it loses no write"
-		case "config-outdated":
-			fix = "unless a rollout is in progress, run that command"
-		case "start-failed":
-			severity = Error // so that it precedes its consequences
-			fix = "correct this first, because it causes the other findings about this server; its supervisor's log has the details"
+			severity = Info
 		}
+		fix := "follow the advice in its text, or see `" + p.Code + "` in the manual's list of findings"
 		l.relay(severity, s, p, fix)
 	})
 }
@@ -99,6 +94,7 @@ func (l *look) eachProblem(visit func(*Sentinel, Problem)) {
 
 func (l *look) relay(severity Severity, s *Sentinel, p Problem, fix string) {
 	l.find(severity, cmp.Or(p.Address, p.Master, s.Address), p.Text, note(fix), quote(s.Address, strings.TrimSpace("SENTINEL FINDINGS "+p.Master), p.Code))
+	l.findings[len(l.findings)-1].relayed = p.Code
 }
 
 // relayCode reports the problems that have a check of their own name.

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/syncrep"
+	"gosentinel/internal/wire/syntax"
 )
 
 // The checks of synchronous mode. They pass for a group that does not use it.
@@ -82,7 +83,7 @@ func (l *look) syncState() {
 		case s.State == "active" && s.Missing == nil:
 		case s.State == "active":
 			l.find(Warning, g.name, "the synchronous group lacks "+plural.Count(len(s.Missing), "member")+": "+cmp.Or(s.Risk, "it tolerates fewer failures"),
-				steps(fix, note("remove a server that is gone permanently with `"+program+" forget replica`")), evidence...)
+				steps(fix, note("remove a server that is gone permanently with `"+program+" forget replica "+syntax.ShellWord(g.name)+" HOST:PORT`")), evidence...)
 		default:
 			if s.Missing == nil {
 				fix = note("resolve the cause above; the Sentinels then resume automatically")

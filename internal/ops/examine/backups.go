@@ -40,3 +40,12 @@ func BackupAge(schedulePath, group string) time.Duration {
 	}
 	return time.Since(schedule.ModTime())
 }
+
+// LastBackup returns the Unix time of this host's newest scheduled backup, or 0 if none is known.
+func LastBackup(group string) int64 {
+	times, _ := transfer.Dated(filepath.Join(scheduledBackups, group), group) // an unreadable directory shows none
+	if len(times) == 0 {
+		return 0
+	}
+	return times[len(times)-1].Unix()
+}

@@ -36,6 +36,8 @@ type Examiner struct {
 
 	// Journals is set by Run. It says how far back the journal of each group reaches.
 	Journals []string
+	// Outages are set by Run, with a line for each group that accepts no writes.
+	Outages []string
 
 	salt []byte // for digests of passwords
 }
@@ -68,8 +70,8 @@ func (e *Examiner) Run(ctx context.Context, checks []doctor.Check, between time.
 	after.Names, after.TLS = resolveNames(ctx, second), e.certificates(ctx, after)
 	before.Names, before.TLS = after.Names, after.TLS
 	e.addOneTimeFacts(ctx, before, after, took)
-	e.Journals = doctor.JournalReach(after)
-	return doctor.Lasting(doctor.Run(before, checks), doctor.Run(after, checks)), ctx.Err()
+	e.Journals, e.Outages = doctor.JournalReach(after), doctor.Outages(after)
+	return doctor.ByCause(after, doctor.Lasting(doctor.Run(before, checks), doctor.Run(after, checks))), ctx.Err()
 }
 
 // addOneTimeFacts adds to both passes what is collected only once.

@@ -104,10 +104,8 @@ func (h *agent) state() (hostplan.State, error) {
 
 // fullDisk returns the start of a sentence if the server's disk is full, which its probe does not say.
 func (h *agent) fullDisk() string {
-	const minFreeBytes = 1 << 20 // a failed write can leave a few blocks
 	dir := h.current.Option("server.conf", "dir ")
-	free, total, err := platform.DiskSpace(dir)
-	if err != nil || total == 0 || free >= minFreeBytes {
+	if !platform.IsDiskFull(dir) {
 		return ""
 	}
 	return "the disk of " + dir + " is full; "

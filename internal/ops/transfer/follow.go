@@ -113,6 +113,9 @@ func (g *Group) awaitServers(ctx context.Context, servers []*server, target func
 		progress := copying{activeAt: time.Now()}
 		for {
 			err := g.master().refresh(ctx)
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
 			if err != nil || g.master().info["run_id"] != runID {
 				return errors.Join(errors.New("the master has stopped or restarted"), err)
 			}

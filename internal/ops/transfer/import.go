@@ -164,8 +164,7 @@ func (i *Importer) checkStart(ctx context.Context) (ca *x509.Certificate, local 
 func (i *Importer) followSource(ctx context.Context, ca *x509.Certificate, local *localServer) error {
 	master := i.master()
 	shared := mark{Source: i.marks.shared().Source, Origin: origin{RunID: i.source.info["run_id"]}, MaintenanceEnd: i.marks.shared().MaintenanceEnd}
-	// After a restart of all servers there are no marks, and the maintenance of a group that is down is the import's.
-	if len(i.marks) == 0 && master.isMaster() {
+	if len(i.marks) == 0 {
 		shared.MaintenanceEnd = i.operatorMaintenance(ctx)
 	}
 	err := i.writeMarks(ctx, i.marks, shared)
@@ -402,9 +401,9 @@ func (i *Importer) abortWithoutMarks(ctx context.Context) error {
 		return err
 	case status["maintenance"] != "yes":
 		return errors.New("no import is in progress")
-	case i.checkServing(ctx) == nil:
-		// The maintenance may be the operator's, and it keeps no client waiting.
-		return errors.New("no import is in progress, and the group serves. If an interrupted import has left maintenance mode on, run: gosentinel maintenance off " +
+	case slices.ContainsFunc(i.servers, (*server).isMaster):
+		// The maintenance may be the operator's, and an earlier import may have finished.
+		return errors.New("no import is in progress, and the group has a master. If an interrupted import has left maintenance mode on, run: gosentinel maintenance off " +
 			syntax.ShellWord(i.Name) + i.CommandOptions)
 	}
 	err = i.Confirm("No server has a record of an import, as after a restart of all servers. This ends maintenance mode, so that " + i.Name +
@@ -419,7 +418,7 @@ func (i *Importer) abortWithoutMarks(ctx context.Context) error {
 	i.removeLoginFiles(ctx)
 	before, _ := i.source.present(ctx, fence) // a source that has been shut down needs nothing
 	if slices.Equal(before, fence) {
-		i.Notice("Warning: the source still refuses writes, and its earlier settings are unknown. To let it accept writes, run there: " + strings.Join(undoCommands(before), "; "))
+		i.Notice("Warning: the source still refuses writes, and its earlier settings are unknown. Unless the applications have moved to the group, run there: " + strings.Join(undoCommands(before), "; "))
 	}
 	i.Result.State = Aborted
 	return nil

@@ -38,11 +38,15 @@ func (g *Group) resumeFailover(ctx context.Context) error {
 }
 
 // operatorMaintenance returns when the present maintenance mode ends. It returns the zero value if there
-// is none, or if an interrupted restore may have left it.
+// is none, or if an interrupted restore or import may have left it.
 func (g *Group) operatorMaintenance(ctx context.Context) time.Time {
 	status, _ := g.sentinelFields(ctx, "MAINTENANCE") // the next command reports an unreachable Sentinel
 	remaining := status.Millis("remaining-ms")
 	if status["maintenance"] != "yes" || remaining <= restoreLease {
+		return time.Time{}
+	}
+	if !g.master().isMaster() {
+		g.Notice("The group is down, so its present maintenance mode ends with this command.")
 		return time.Time{}
 	}
 	return time.Now().Add(remaining)

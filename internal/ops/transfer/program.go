@@ -27,6 +27,10 @@ func (l *localServer) trialServer(dir string) trial.Server {
 	}
 	if os.Geteuid() == 0 && l.uid != 0 {
 		s.User = &syscall.Credential{Uid: uint32(l.uid), Gid: uint32(l.gid)}
+		// The kernel lets only a process with the server's own group run its program from /proc.
+		if process, err := os.Stat(l.processDir()); err == nil {
+			s.User.Gid = process.Sys().(*syscall.Stat_t).Gid
+		}
 	}
 	return s
 }

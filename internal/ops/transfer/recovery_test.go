@@ -28,15 +28,20 @@ func (l *lab) interruptRestore() (Input, Restore) {
 // Rule: M-42.
 func TestUndoOfARepeatHasTheWritesInBetween(t *testing.T) {
 	l := newGroup(t, 0)
-	in, interrupted := l.interruptRestore()
-	l.master().do("REPLICAOF", "NO", "ONE")
-	l.master().do("SET", "between", "1")
 	l.options.CommandOptions = " --profile prod"
-	repeated := l.restores(in.Path, matching(""))
-	require.Equal(t, interrupted.Backup, repeated.EarlierBackup)
-	require.Equal(t, "gosentinel restore m "+repeated.Backup+" --profile prod", repeated.Undo)
-	l.restores(repeated.Backup, matching("*"))
-	require.Contains(t, l.master().keys(), "between")
+	for _, isDownAgain := range []bool{false, true} {
+		in, interrupted := l.interruptRestore()
+		l.master().do("REPLICAOF", "NO", "ONE")
+		l.master().do("SET", "between", "1")
+		if isDownAgain {
+			l.master().do("REPLICAOF", "127.0.0.1", "1")
+		}
+		repeated := l.restores(in.Path, matching(""))
+		require.Equal(t, interrupted.Backup, repeated.EarlierBackup)
+		require.Equal(t, "gosentinel restore m "+repeated.Backup+" --profile prod", repeated.Undo)
+		l.restores(repeated.Backup, matching("*"))
+		require.Contains(t, l.master().keys(), "between")
+	}
 }
 
 // Rule: M-42, M-43.
@@ -63,9 +68,12 @@ func TestOperatorsMaintenanceContinues(t *testing.T) {
 
 	in, _ := l.interruptRestore()
 	require.Contains(t, l.output(), "your maintenance mode ends early")
-	begin(restoreLease) // as the interrupted restore leaves it
-	l.restores(in.Path, matching(""))
-	require.True(t, strings.HasSuffix(l.takeCalls(), "MAINTENANCE OFF"))
+	// The first is what an import leaves on a group that is down, and the second what a restore leaves.
+	for _, remaining := range []time.Duration{importLease, restoreLease} {
+		begin(remaining)
+		l.restores(in.Path, matching(""))
+		require.True(t, strings.HasSuffix(l.takeCalls(), "MAINTENANCE OFF"))
+	}
 }
 
 // Rule: M-43.
@@ -77,6 +85,7 @@ func TestAbortAfterAllServersHaveRestarted(t *testing.T) {
 	l.refusesImport("run: gosentinel maintenance off m", source, abort)
 	require.Empty(t, l.takeCalls())
 
+	l.master().do("REPLICAOF", "127.0.0.1", "1")
 	l.script("MASTER", reply.Fields{"flags": "s_down,o_down,master"})
 	l.at("waiting for the Sentinels", func() { l.script("MASTER", l.master().entry()) })
 	require.Equal(t, Aborted, l.imports(source, abort).State)

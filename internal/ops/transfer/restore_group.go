@@ -150,7 +150,7 @@ func (r *replacement) backUpAndFollow(ctx context.Context, s *spool, source stri
 	if err != nil {
 		return err
 	}
-	err = r.saveUndo(ctx, r.local, s, &r.result)
+	err = r.saveUndo(ctx, r.local, s, source, &r.result)
 	if err != nil {
 		return err
 	}

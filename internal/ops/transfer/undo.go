@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/syntax"
 )
 
@@ -32,6 +33,8 @@ type attempt struct {
 	// Backup and AppendOnly are as in Restore.
 	Backup     string `json:"backup"`
 	AppendOnly string `json:"append_only,omitempty"`
+	// Source is the address on which the command has served the new data. Releases up to 0.6.0 omit it.
+	Source string `json:"source,omitempty"`
 }
 
 func (l *localServer) attemptPath() string { return filepath.Join(l.config["dir"], attemptFile) }
@@ -44,7 +47,7 @@ func (l *localServer) readAttempt() (a attempt, found bool) {
 }
 
 // saveUndo runs while writes are paused.
-func (g *Group) saveUndo(ctx context.Context, local *localServer, spool *spool, r *Restore) error {
+func (g *Group) saveUndo(ctx context.Context, local *localServer, spool *spool, source string, r *Restore) error {
 	this := attempt{Version: attemptVersion}
 	this.Backup = filepath.Join(local.config["dir"], "before-restore-"+datedName(g.Name, time.Now()))
 	err := publish(this.Backup, func(out io.Writer) error { return g.backUpReplaced(ctx, local, out) })
@@ -66,14 +69,15 @@ func (g *Group) saveUndo(ctx context.Context, local *localServer, spool *spool, 
 	earlier, found := local.readAttempt()
 	switch {
 	case !found:
-	case g.master().isMaster():
+	case g.master().isMaster(), earlier.Source != reply.Join(g.master().info["master_host"], g.master().info["master_port"]):
 		// The group may have accepted writes since, and only the new backup has those.
 		r.EarlierBackup = earlier.Backup
 		g.Notice("An earlier restore was interrupted. The data from before it is in " + earlier.Backup)
-	default:
+	default: // the master has been following that attempt ever since
 		undo = earlier
 		g.Notice("This continues an interrupted restore. The data that it has left is in " + this.Backup)
 	}
+	undo.Source = source
 	text, _ := json.Marshal(undo) // it has only strings and a number
 	_, err = local.writeFile(attemptFile, text)
 	if err != nil {

@@ -135,7 +135,8 @@ func (u *upstream) suspect(refusal []byte) {
 func (u *upstream) failed(reason, rejection string) {
 	w := u.worker
 	w.stats.ConnectFailures++
-	if reason != u.lastError || w.now-u.loggedAt >= logInterval {
+	// A new reason does not count, because a dead host alternates between two.
+	if u.lastError == "" || rejection != u.rejection || w.now-u.loggedAt >= logInterval {
 		u.loggedAt = w.now
 		w.engine.options.Log.Warn("cannot connect to server "+u.Name+"; retrying", "address", u.Addr, "error", reason)
 	}

@@ -34,8 +34,7 @@ func (p problems) unreachable(log *slog.Logger, addr string, err error) {
 		return // the server's reset can overtake its TLS alert
 	}
 	message := "cannot reach Sentinel: " + cause
-	// Attempts to reach a dead host alternate between these two, as its ARP entry expires and fails.
-	if cause == noRouteCause {
+	if isDeadHost(err) {
 		cause = timeoutCause
 	}
 	if p[problemKey{}] != cause {
@@ -63,6 +62,12 @@ func (p problems) replied(log *slog.Logger, addr, master string, key problemKey,
 	if failed && len(p) == 0 {
 		log.Info("Sentinel is usable again", "address", addr)
 	}
+}
+
+// isDeadHost reports the two errors between which attempts to reach a dead host alternate, as its ARP lookups fail.
+func isDeadHost(err error) bool {
+	cause := connectionCause(err)
+	return cause == timeoutCause || cause == noRouteCause
 }
 
 const (

@@ -129,7 +129,8 @@ func (l *shards) hear(ctx context.Context, o *opinion) {
 		o.err = errElsewhere
 	}
 	if o.err != nil {
-		if n.err == nil || n.err.Error() != o.err.Error() {
+		isKnown := n.err != nil && (n.err.Error() == o.err.Error() || (isDeadHost(n.err) && isDeadHost(o.err)))
+		if !isKnown {
 			l.log.Warn("cannot read the cluster topology from node", "address", n.addr, "error", o.err)
 		}
 		n.err, n.migrations = o.err, migrations{}

@@ -23,6 +23,10 @@ type Resources struct {
 	// Evicts says that the policy frees memory at the limit.
 	Evicts      bool  `json:"evicts"`
 	EvictedKeys int64 `json:"evicted_keys"`
+	// CommandsPerSecond is the server's own average over the last few seconds.
+	CommandsPerSecond int64 `json:"commands_per_second"`
+	// LastBackup is the Unix time of its host's newest scheduled backup. A supervisor reports it, not INFO.
+	LastBackup int64 `json:"last_backup,omitempty"`
 	// PersistenceError names the file that the server has failed to write.
 	PersistenceError string `json:"persistence_error,omitempty"`
 	// Progress describes a full sync or a load that is running.
@@ -40,6 +44,7 @@ func ReadResources(info string) *Resources {
 	r := &Resources{
 		MemoryBytes: max(used-number(info, "mem_not_counted_for_evict"), 0), MaxMemoryBytes: number(info, "maxmemory"),
 		Evicts: evicts(info), EvictedKeys: number(info, "evicted_keys"), PersistenceError: failedFile(info),
+		CommandsPerSecond: number(info, "instantaneous_ops_per_sec"),
 	}
 	switch {
 	case field(info, "loading") == "1":

@@ -12,6 +12,20 @@ type Absence struct {
 	Group, Host         string
 	Replicas, Sentinels []string // host:port
 	Supervised          bool     // a server of the group runs under `gosentinel server`
+	HasNoRoute          bool     // connections time out, so the processes may be running
+}
+
+// StartStep says where to start some processes, in a sentence without a final period.
+func (a Absence) StartStep(processes int) string {
+	them := plural.Form(processes, "it", "them")
+	pod, namespace, isPod := ParsePodName(a.Host)
+	switch {
+	case a.Supervised && isPod:
+		return "If Kubernetes does not restart " + them + ", run `kubectl describe pod " + syntax.ShellWord(pod) + " -n " + syntax.ShellWord(namespace) + "`"
+	case a.HasNoRoute:
+		return "Start " + them + " on host " + a.Host + ", or repair the network to that host"
+	}
+	return "Start " + them + " on host " + a.Host
 }
 
 // NextStep says what the operator should do, in sentences without a final period.
@@ -19,17 +33,16 @@ type Absence struct {
 // Rule: O-142.
 func (a Absence) NextStep() string {
 	count := len(a.Replicas) + len(a.Sentinels)
-	start := "Start " + plural.Form(count, "it", "them")
+	start := a.StartStep(count)
 	group := syntax.ShellWord(a.Group)
-	pod, namespace, isPod := ParsePodName(a.Host)
+	_, _, isPod := ParsePodName(a.Host)
 	if a.Supervised && isPod {
-		return "If Kubernetes does not restart " + plural.Form(count, "it", "them") + ", run `kubectl describe pod " +
-			syntax.ShellWord(pod) + " -n " + syntax.ShellWord(namespace) + "`"
+		return start
 	}
 	if a.Supervised {
 		// forget would leave the host in the group's files, so the next apply would fail on it.
-		return start + ". If the host is gone permanently and the group is from init, add another host, then run `gosentinel init " +
-			group + " --remove " + syntax.ShellWord(a.Host) + "` and `gosentinel apply " + group + "`"
+		return start + ". If the host is gone permanently and the group is from init, replace it where the group's directory is: run `gosentinel init " + group +
+			" --add NEW_HOST` and `gosentinel init " + group + " --remove " + syntax.ShellWord(a.Host) + "`, each followed by `gosentinel apply " + group + "`"
 	}
 	var commands []string
 	// Sentinels come first, because every known Sentinel must acknowledge the removal of a replica.

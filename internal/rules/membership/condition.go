@@ -20,7 +20,11 @@ const (
 	ReloadRejected = "reload-rejected"
 	BackupOverdue  = "backup-overdue"
 	RewriteNeeded  = "rewrite-needed"
+	DiskFull       = "disk-full"
 )
+
+// LastBackup is the code of a host that has a scheduled backup. The text is the newest one's Unix time.
+const LastBackup = "last-backup"
 
 // FinalOffset is the code of a server that is saving before it exits. The text is its replication offset.
 const FinalOffset = "final-offset"

@@ -2,9 +2,10 @@
 
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { Finding } from './diagnosis.mjs';
 import { Band, List, Summary } from './fleet.mjs';
 import { duration, number } from './format.mjs';
-import { Feed, Finding, Master } from './master.mjs';
+import { Feed, Master } from './master.mjs';
 import { Glyph, Refused, html, masterLink } from './parts.mjs';
 import { isProblem } from './states.mjs';
 import { ask, follow, keepFresh, useNow, useStore } from './store.mjs';
@@ -65,7 +66,7 @@ function Head({ store, query, setQuery, setTheme }) {
       ${v.version && html`<span class="minor">v${v.version}</span>`}
     </div>
     <${Live} store=${store} />
-    <label class="search"><${Glyph} shape="glass" /><span class="vh">Find a master</span><input id="search" type="search" autocomplete="off" placeholder="Name, address, run ID" value=${query} onInput=${e => setQuery(e.target.value)} /><kbd>/</kbd></label>
+    ${setQuery && html`<label class="search"><${Glyph} shape="glass" /><span class="vh">Find a master</span><input id="search" type="search" autocomplete="off" placeholder="Name, address, run ID" value=${query} onInput=${e => setQuery(e.target.value)} /><kbd>/</kbd></label>`}
     <button class="icon" onClick=${turn} title="Theme: light, dark or system" aria-label="Change theme"><${Glyph} shape="half" /></button>
   </header>`;
 }
@@ -73,6 +74,7 @@ function Head({ store, query, setQuery, setTheme }) {
 /** Moves the focus among the rows of the list, from the master that is shown on if nothing has it. */
 function step(way) {
   const list = document.getElementById('list'), has = document.activeElement;
+  if (!list) return;
   const now = has === document.body ? list.querySelector('[aria-current]') : has.closest('.row');
   (now ? now[way] : list.querySelector('.row'))?.focus();
 }
@@ -87,7 +89,7 @@ function useKeys(help, setQuery) {
       const act = {
         Escape: () => { setQuery(''); document.activeElement.blur(); },
         ...((typing || e.target.closest('.row')) && { ArrowDown: down, ArrowUp: up }),
-        ...(typing ? { Enter: () => document.querySelector('#list .row')?.click() } : { '/': () => search.focus(), '?': () => help.current.showModal(), j: down, k: up }),
+        ...(typing ? { Enter: () => document.querySelector('#list .row')?.click() } : { '/': () => search?.focus(), '?': () => help.current.showModal(), j: down, k: up }),
       }[e.key];
       if (!act) return;
       e.preventDefault();
@@ -102,19 +104,20 @@ function App() {
   const store = useStore(), { name, part, id, events } = useRoute(store), help = useRef();
   const [query, setQuery] = useState(''), [theme, setTheme] = useState();
   const masters = store.sorted, problems = masters.filter(m => isProblem(m.is)).length, v = store.vitals;
+  const isOnly = masters.length === 1; // a list and a map of one master would show nothing
   useKeys(help, setQuery);
   useEffect(() => { document.title = `${problems ? `(${problems}) ` : ''}${events ? 'Events' : name || 'Masters'} · gosentinel ${v.address || ''}`; }, [problems, name, events, v.address]);
   return html`
     <a class="skip" href="#detail" onClick=${e => { e.preventDefault(); document.getElementById('detail').focus(); }}>Skip to the selected master</a>
-    <${Head} store=${store} query=${query} setQuery=${setQuery} setTheme=${setTheme} />
-    <section class="fleet" aria-label="All masters">
-      <div class="head"><h2><span class="num">${number(masters.length)}</span> ${masters.length === 1 ? 'master' : 'masters'}</h2><${Summary} masters=${masters} /><span class="hint mute">one cell per master, grouped by name</span></div>
-      <${Band} store=${store} selected=${name} theme=${theme} />
+    <${Head} store=${store} query=${query} setQuery=${!isOnly && setQuery} setTheme=${setTheme} />
+    <section class="fleet" aria-label="All masters" hidden=${isOnly && !v.problems && !store.refused.sentinel}>
+      ${!isOnly && html`<div class="head"><h2><span class="num">${number(masters.length)}</span> ${masters.length === 1 ? 'master' : 'masters'}</h2><${Summary} masters=${masters} /><span class="hint mute">one cell per master, grouped by name</span></div>
+      <${Band} store=${store} selected=${name} theme=${theme} />`}
       ${v.problems?.map(p => html`<${Finding} ...${p} address=${p.master} />`)}
       <${Refused} error=${store.refused.sentinel} />
     </section>
-    <main>
-      <${List} store=${store} query=${query} selected=${name} />
+    <main class=${isOnly ? 'only' : ''}>
+      ${!isOnly && html`<${List} store=${store} query=${query} selected=${name} />`}
       <div class="stack" id="detail" tabindex="-1">${events ? html`<h1 class="vh">All masters</h1><${Feed} store=${store} />` : name != null && html`<${Master} key=${name} store=${store} name=${name} part=${part} id=${id} />`}
         ${id && name === '' && html`<p class="panel note">Failover report not found</p>`}</div>
     </main>

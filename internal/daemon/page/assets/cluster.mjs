@@ -17,7 +17,7 @@ export function Cluster({ store, name }) {
       const { shape, tone, word } = states[store.masters.get(s)?.is || 'tilt'];
       return html`<a href=${masterLink(s)} aria-current=${s === name ? 'true' : undefined} title=${word}><${Glyph} shape=${shape} tone=${tone} /> ${s}</a>`;
     })}</nav>
-    <${Wide} label="Hosts"><table><thead><tr><th>Host</th><th colspan="2">Impact if lost</th><th class="n">Masters</th><th class="n">Sentinels</th></tr></thead>
-      <tbody>${c.hosts.map(h => html`<tr><th scope="row" class="mono">${h.host}</th><td>${word(h.if_lost)}</td><td class="why">${h.means}</td><td class="n">${h.masters}</td><td class="n">${h.sentinels}</td></tr>`)}</tbody></table><//>
+    <${Wide} label="Hosts"><table class="cards"><thead><tr><th>Host</th><th colspan="2">Impact if lost</th><th class="n">Masters</th><th class="n">Sentinels</th></tr></thead>
+      <tbody>${c.hosts.map(h => html`<tr><th scope="row" class="mono">${h.host}</th><td>${word(h.if_lost)}</td><td class="why">${h.means}</td><td class="n" data-label="Masters">${h.masters}</td><td class="n" data-label="Sentinels">${h.sentinels}</td></tr>`)}</tbody></table><//>
   <//>` : html`<${Refused} error=${error} />`;
 }

@@ -123,7 +123,7 @@ class Row extends Component {
         <span class="w"><span class="num mute">${m.address}</span>${` · ${m.replicas_promotable}/${plural(m.replicas, 'replica')}${m.sync ? ' · synchronous' : ''}${m.switched_at ? ' · since ' + when(m.switched_at) : ''}`}</span></a>`;
     }
     return html`<a class="row" href=${link} aria-current=${current}><${Glyph} shape=${shape} tone=${tone + (m.is === 'failing' ? ' pulse' : '')} /><b>${m.name}</b>${isSilent(m) && !m.never_replied && html`<${Silence} m=${m} />`}
-      <span class="w"><span class=${tone}>${word}:</span> ${selected && m.sync?.reason ? m.address : m.sync?.reason || m.not_ready_reason || m.ready && m.problems?.[0].text || m.why}</span></a>`;
+      <span class="w"><span class=${tone}>${word}:</span> ${selected && m.diagnosis ? m.address : m.diagnosis?.problems[0]?.cause || m.sync?.reason || m.not_ready_reason || m.why}</span></a>`;
   }
 }
 

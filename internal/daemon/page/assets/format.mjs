@@ -23,15 +23,15 @@ export function duration(ms) {
 /** Without any PONG, the API's age counts from the start of monitoring. */
 export const pongAge = (server, ms = server.last_pong_ms) => server.never_replied ? 'never' : duration(ms);
 
-/** 1234 is 1.2 kB */
+/** 1234 is 1.2 KiB, as in the CLI. */
 export function bytes(n) {
   if (n == null) return '–';
   let unit = 0;
-  while (n >= 1000 && unit < 4) {
-    n /= 1000;
+  while (n >= 1024 && unit < 3) {
+    n /= 1024;
     unit++;
   }
-  return `${unit && n < 100 ? n.toFixed(1) : Math.round(n)} ${['B', 'kB', 'MB', 'GB', 'TB'][unit]}`;
+  return `${+n.toFixed(1)} ${['B', 'KiB', 'MiB', 'GiB'][unit]}`;
 }
 
 /** The time of day, in the reader's zone, with milliseconds if they matter. */

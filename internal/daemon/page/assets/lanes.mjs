@@ -130,5 +130,6 @@ export function Lanes({ report, us, title }) {
   return html`<${Panel} title=${title} kind="lanes" right=${html`<span class="chip soft">${outcome(r)}</span>${r.epoch > 0 && html`<span class="chip soft">epoch ${r.epoch}</span>`}<${Time} at=${r.began} exact />
       ${times.map(([text, us]) => us > 0 && html`<span>${text} <b class="num">${duration(us / 1000)}</b></span>`)}`}>
     <${Wide} label="Timeline"><${Drawing} report=${r} us=${us} /><//>
+    <dl class="facts phases">${phasesOf(r).map(([name, a, b]) => html`<div><dt>${name}</dt><dd class="num">${duration(b - a)}</dd></div>`)}</dl>
   <//>`;
 }

@@ -2,13 +2,14 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import { Cluster } from './cluster.mjs';
+import { Outage, Problems } from './diagnosis.mjs';
 import { bytes, date, duration, number, plural, pongAge } from './format.mjs';
 import { Lanes, nameOfMark, outcome, toneOfMark } from './lanes.mjs';
-import { Chip, Glyph, Panel, Refused, Time, Wide, html, masterLink } from './parts.mjs';
-import { isHeld, isSilent, masterOf, replicasOf, states, wordOf } from './states.mjs';
+import { Chip, Glyph, Panel, Refused, Text, Time, Wide, html, masterLink } from './parts.mjs';
+import { Servers } from './servers.mjs';
+import { isHeld, isSilent, stateOf, states } from './states.mjs';
 import { ask, useAnswer, useSilence } from './store.mjs';
-import { Sync } from './sync.mjs';
-import { Topology, Views } from './topology.mjs';
+import { Views } from './connectivity.mjs';
 
 const listed = 30; // reports
 
@@ -38,28 +39,22 @@ const Fact = ({ name, children, more }) => html`<div><dt>${name}</dt><dd class="
 
 const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `limit ${duration(+limit)}`}>${pongAge(m, useSilence(m))}<//>`;
 
-const isLoss = f => f.code === 'lost-writes';
-const rank = f => isLoss(f) ? 0 : f.level === 'info' ? 2 : 1;
-
-export const Finding = ({ code, level, address = '', text }) => html`<p class="finding ${level} ${code}"><${Glyph} shape=${level === 'info' ? level : 'triangle'} />
-  <span><span class="vh">${level} </span><b>${code}</b>: ${!text.includes(address) && address + ': '}${text}</span></p>`;
-
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
-function Verdict({ m, detail, sentence, last, part, count, program }) {
+function Verdict({ m, detail, sentence, last, part, count, program, isOnly }) {
   const { shape, tone, word } = states[m.is], up = m.state === 'up', commands = commandsFor(m);
   const switched = last?.result === 'switched' && last.to === m.address;
-  const reason = detail?.sync?.reason;
-  const findings = detail?.finding_list?.filter(f => !reason || !f.text.includes(reason)).sort((a, b) => rank(a) - rank(b));
+  const now = detail || m, outage = now.diagnosis?.outage;
   return html`<section class="panel" aria-label="Status">
     <div class="verdict"><div>
-      <p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>
-      <h1>${m.name} ${up && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${findings?.some(isLoss) && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
-      <p class="say"><b class="mono">${m.address}</b>: ${sentence}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
-      ${findings?.map(f => html`<${Finding} ...${f} />`)}
+      ${!isOnly && html`<p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>`}
+      <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
+      <${Outage} text=${outage} /><${Problems} m=${now} />
+      <p class="say"><b class="mono">${m.address}</b>${!outage && html`: <${Text} text=${sentence} />`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
       <div class="cmd">${commands.map(c => html`<${Command} text=${`${program} ${c} ${m.name[0] === '-' ? '-- ' : ''}${shellWord(m.name)}`} />`)}${commands.length > 2 && html`<span class="mute">--coordinated loses no writes</span>`}</div>
       <dl class="facts">
+        <${Fact} name="more hosts that can fail"><span class=${now.spare_hosts ? 'ok' : 'warn'}>${now.spare_hosts}</span><//>
         <${Fact} name="config epoch">${m.epoch}<//>
         <${Fact} name="Sentinels usable / known" more=${`${m.needed} needed, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
         <${Fact} name="replicas promotable / known">${m.replicas_promotable} / ${m.replicas}<//>
@@ -77,15 +72,15 @@ const verdicts = { chosen: ['tick', 'ok'], rejected: ['cross', 'bad'] };
 function Choice({ report }) {
   const all = report.candidates || [], chosen = all.find(c => c.verdict === 'chosen') || all[0];
   if (!all.length) return null;
-  const cell = (c, key, text) => html`<td class="n">${c === chosen && c.by === key || key === 'priority' && c.priority === 0 ? html`<mark>${text}</mark>` : text}</td>`;
+  const cell = (c, key, text) => html`<td class="n" data-label=${key[0].toUpperCase() + key.slice(1)}>${c === chosen && c.by === key || key === 'priority' && c.priority === 0 ? html`<mark>${text}</mark>` : text}</td>`;
   return html`<${Panel} title=${chosen.verdict === 'chosen' ? `Why ${chosen.replica} was chosen` : 'Why no replica was chosen'} right="values at selection · ranked by data set, priority, offset, run ID">
-    <${Wide} label="Replicas"><table>
+    <${Wide} label="Replicas"><table class="cards">
       <thead><tr><th>Replica</th><th>Result</th><th>Reason</th><th class="n">Priority</th><th class="n">Offset</th><th class="n">Master link</th><th class="n">INFO age</th><th class="n">PING age</th><th>Data set</th></tr></thead>
       <tbody>${all.map(c => {
         const [shape, tone] = verdicts[c.verdict] || ['', 'soft'];
         return html`<tr class=${c === chosen ? 'won' : c.verdict === 'rejected' ? 'out' : ''}><th scope="row" class="mono">${c.replica}</th><td><${Chip} shape=${shape} tone=${tone}>${c.verdict}<//></td><td class="why">${c.because}</td>
-          ${cell(c, 'priority', c.priority)}${cell(c, 'offset', number(c.offset))}<td class="n">${c.link_down_ms > 0 ? 'down ' + duration(c.link_down_ms) : 'up'}</td><td class="n">${duration(c.info_age_ms)}</td><td class="n">${duration(c.ping_age_ms)}</td>
-          <td>${c.foreign ? html`<mark>different</mark>` : 'same'}</td></tr>`;
+          ${cell(c, 'priority', c.priority)}${cell(c, 'offset', number(c.offset))}<td class="n" data-label="Master link">${c.link_down_ms > 0 ? 'down ' + duration(c.link_down_ms) : 'up'}</td><td class="n" data-label="INFO age">${duration(c.info_age_ms)}</td><td class="n" data-label="PING age">${duration(c.ping_age_ms)}</td>
+          <td data-label="Data set">${c.foreign ? html`<mark>different</mark>` : 'same'}</td></tr>`;
       })}</tbody>
     </table><//>
   <//>`;
@@ -95,16 +90,17 @@ const bearings = { yes: ['tick', 'ok'], no: ['cross', 'bad'], neutral: ['dash', 
 
 const Reasons = ({ list }) => html`<ul>${list?.map(r => {
   const [shape, tone] = bearings[r.ok];
-  return html`<li><${Glyph} shape=${shape} tone=${tone} /><span><span class="vh">${r.ok}: </span>${r.text}</span>${r.sub?.length > 0 && html`<${Reasons} list=${r.sub} />`}</li>`;
+  return html`<li><${Glyph} shape=${shape} tone=${tone} /><span><span class="vh">${r.ok}: </span><${Text} text=${r.text} /></span>${r.sub?.length > 0 && html`<${Reasons} list=${r.sub} />`}</li>`;
 })}</ul>`;
 
 /** A panel above gives the cause. */
 const withoutCause = r => r.code === 'sync' && r.ok === 'no' ? { ...r, text: r.text.replace(/: .*/s, ' (see above)') } : r;
 
 function Explain({ m, answer }) {
+  const isNew = r => !m.diagnosis?.problems.some(p => p.addresses?.includes(r.data?.address));
   const title = m.state === 'failing_over' ? 'Failover progress' : isSilent(m) ? 'Why there is no failover yet' : 'Failover readiness';
   return html`<${Panel} id="explain" title=${title} right=${html`<span class="mono">SENTINEL EXPLAIN</span>`}>
-    <div class="reasons">${answer.value && html`<${Reasons} list=${answer.value.reasons?.map(withoutCause)} />`}</div><${Refused} error=${answer.error} />
+    <div class="reasons">${answer.value && html`<${Reasons} list=${answer.value.reasons?.filter(isNew).map(withoutCause)} />`}</div><${Refused} error=${answer.error} />
   <//>`;
 }
 
@@ -147,25 +143,6 @@ function History({ reports, shown, answer }) {
 const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="on this Sentinel">
   <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name.replace('gosentinel-', '')}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
 
-/** What is wrong with a server, if anything. */
-function faultOf(d, s, address) {
-  if (s.state !== 'up') return wordOf(s);
-  const texts = d.health?.problems.filter(p => p.address === address).map(p => p.text).join('; ');
-  // The master's findings have no address, and most of them concern the group.
-  const codes = d.problems?.filter(p => p.address ? p.address === address : address === d.address && p.text.includes(address)).map(p => p.code).join(', ');
-  return texts || s.resources?.progress || (s.link_up === false && 'not replicating') || codes;
-}
-
-function Servers({ detail: d }) {
-  return d && html`<${Panel} id="servers" title="Servers" right="from their latest INFO"><${Wide} label="Memory and files"><table>
-    <thead><tr><th>Server</th><th>Condition</th><th class="n">Memory</th><th class="n">maxmemory</th><th class="n">Evicted keys</th></tr></thead>
-    <tbody>${[masterOf(d), ...replicasOf(d)].map(s => {
-      const address = s.replica || s.address, r = s.resources, fault = faultOf(d, s, address);
-      return html`<tr><th scope="row" class="mono">${address}</th><td class=${fault ? 'bad' : ''}>${fault || 'OK'}</td><td class="n">${bytes(r?.memory_bytes)}</td>
-        <td class="n">${r && !r.maxmemory_bytes ? 'none' : bytes(r?.maxmemory_bytes)}</td><td class="n">${number(r?.evicted_keys)}</td></tr>`;
-    })}</tbody></table><//><//>`;
-}
-
 /** This Sentinel's embedded proxies for the master. */
 const Proxies = ({ name }) => {
   const all = (useAnswer('proxies', 5000).value?.proxies || []).filter(p => p.name === name);
@@ -185,19 +162,14 @@ export function Master({ store, name, part, id }) {
   if (!m) return html`<section class="panel"><p class="note">${store.loaded ? `This Sentinel does not monitor ${name}` : store.refused.masters ? '' : 'Loading…'}</p></section>`;
   const drawn = reports.find(r => r.to || r.candidates?.length) || reports[0];
   const shown = id ? reports.find(r => r.id === id) || (asked?.id === id ? asked : undefined) : drawn;
-  const { why, sync } = detail.value || m; // from one reply, for comparison
-  const fresh = detail.value ? { ...m, last_pong_ms: detail.value.last_pong_ms, never_replied: detail.value.never_replied, lag_bytes: detail.value.lag_bytes, heard: detail.at } : m;
+  const fresh = detail.value ? { ...detail.value, is: stateOf(detail.value), heard: detail.at } : m; // from one reply, so that its parts agree
   return html`
-    <${Verdict} m=${fresh} detail=${detail.value} sentence=${why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} />
-    <${Sync} sync=${sync} sentence=${why} />
-    <${Servers} detail=${detail.value} />
+    <${Verdict} m=${fresh} detail=${detail.value} sentence=${fresh.why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} isOnly=${store.masters.size === 1} />
+    <${Servers} detail=${detail.value} error=${detail.error} />
     <${Cluster} store=${store} name=${name} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
-    <div class="two">
-      <${Topology} detail=${detail.value} us=${store.vitals.address} error=${detail.error} />
-      <${Explain} m=${m} answer=${explained} />
-    </div>
-    <div class="two"><${Views} name=${name} us=${store.vitals.run_id} news=${news} /><${Feed} store=${store} name=${name} report=${shown} /></div>
+    <div class="two"><${Views} name=${name} us=${store.vitals.run_id} news=${news} /><${Explain} m=${fresh} answer=${explained} /></div>
+    <${Feed} store=${store} name=${name} report=${shown} />
     <${History} reports=${reports} shown=${shown} answer=${history} />
     <${Proxies} name=${name} />
     <${Settings} detail=${detail.value} />`;

@@ -6,6 +6,7 @@ export const states = {
   down: { shape: 'square', tone: 'bad', word: 'Down', many: 'down (ODOWN)' },
   full: { shape: 'square', tone: 'bad', word: 'Out of memory' },
   refusing: { shape: 'square', tone: 'bad', word: 'Cluster down' },
+  stopped: { shape: 'square', tone: 'bad', word: 'No writes', many: 'accepting no writes' },
   failing: { shape: 'diamond', tone: 'prog', word: 'Failing over' },
   suspected: { shape: 'half', tone: 'warn', word: 'Suspected', many: 'suspected (SDOWN)' },
   activating: { shape: 'half', tone: 'warn', word: 'Activating', many: 'activating synchronous mode' },
@@ -35,8 +36,9 @@ export function stateOf(m) {
   if (m.state !== 'up') return m.state;
   if (m.sync && m.sync.state !== 'active') return m.sync.state;
   if (hasProblem(m, 'out-of-memory')) return 'full';
-  if (hasProblem(m, 'persistence')) return 'disk';
+  if (hasProblem(m, 'persistence') || hasProblem(m, 'disk-full')) return 'disk';
   if (hasProblem(m, 'cluster-down')) return 'refusing';
+  if (m.diagnosis?.outage) return 'stopped';
   if (!m.ready && !isHeld(m)) return 'unready';
   if (m.problems) return 'degraded';
   return isHeld(m) ? 'held' : 'ready';

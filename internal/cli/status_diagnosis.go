@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"gosentinel/internal/rules/diagnosis"
+	"gosentinel/internal/survey"
+	"gosentinel/sentinel"
+)
+
+// How status and explain present the diagnosis.
+//
+// Rule: O-114, O-132, O-142.
+
+// witness is the view of a master from which its diagnosis is made.
+type witness struct {
+	overview    sentinel.Overview
+	explanation *sentinel.Explanation
+}
+
+func (s *session) witnessOf(ctx context.Context, p *picture, one *survey.Sentinel, m *survey.Master) witness {
+	w := witness{one.Overview(m), m.Explanation}
+	w.overview.Problems = sentinel.ProblemsOf(s.findingsOf(ctx, p, one)[m.Name])
+	return w
+}
+
+// bestWitness prefers a Sentinel that reaches a majority, because an isolated one sees everything else as down.
+func (s *session) bestWitness(ctx context.Context, p *picture, t survey.Table, first *survey.Sentinel) witness {
+	w := s.witnessOf(ctx, p, first, first.Master(t.Master))
+	if w.overview.Usable >= w.overview.Needed {
+		return w
+	}
+	for _, row := range t.Rows {
+		if row.Master == nil || row.Sentinel == first {
+			continue
+		}
+		peer := s.Sentinel(ctx, row.Sentinel.Address, survey.Query{Masters: []string{t.Master}, Explain: true})
+		m := peer.Master(t.Master)
+		if m == nil || m.Explanation == nil {
+			continue
+		}
+		if o := peer.Overview(m); o.Usable >= o.Needed {
+			return s.witnessOf(ctx, p, &peer, m)
+		}
+	}
+	return w
+}
+
+// diagnose must run again after the proxies have been added.
+func (p *picture) diagnose() {
+	for i := range p.Masters {
+		m := &p.Masters[i]
+		var proxyErrors []sentinel.Finding
+		for _, e := range p.Proxies {
+			if e.Name == m.Name && e.failsCommands() {
+				proxyErrors = append(proxyErrors, sentinel.Finding{Code: diagnosis.ProxyError, Address: e.Address, Text: e.failure()})
+			}
+		}
+		m.Diagnosis = m.witness.overview.Diagnose(m.witness.explanation, proxyErrors...)
+	}
+}
+
+// outageNotes come before everything else.
+func outageNotes(masters []standing) (notes []string) {
+	for i := range masters {
+		if m := &masters[i]; m.hasOutage() {
+			notes = append(notes, string(trouble)+" "+m.Name+": "+m.Diagnosis.Outage)
+		}
+	}
+	return notes
+}
+
+func (m *standing) hasOutage() bool { return m.Diagnosis != nil && m.Diagnosis.Outage != "" }
+
+// problemNotes follow the tables, because a terminal truncates their last column. A problem of a
+// process that several masters share, such as a peer, appears once.
+func problemNotes(masters []standing) (notes []string) {
+	seen := map[string]bool{}
+	for i := range masters {
+		m := &masters[i]
+		if m.Diagnosis == nil {
+			continue
+		}
+		for _, problem := range m.Diagnosis.Problems {
+			if seen[problem.Cause] {
+				continue
+			}
+			seen[problem.Cause] = problem.Host != ""
+			notes = append(notes, string(warning)+" "+m.Name+": "+problem.Tagged())
+			for _, effect := range problem.Consequences {
+				notes = append(notes, "    Effect: "+effect.Tagged())
+			}
+			notes = append(notes, "    "+problem.Step+".")
+		}
+	}
+	return notes
+}
+
+// lagNotes name the replicas that are behind, which is no problem in itself.
+func lagNotes(masters []standing) (notes []string) {
+	for i := range masters {
+		if masters[i].Health == nil {
+			continue
+		}
+		for _, p := range masters[i].Health.Problems {
+			if p.Code == sentinel.ProblemLagging {
+				notes = append(notes, masters[i].Name+": "+p.Address+" "+p.Text)
+			}
+		}
+	}
+	return notes
+}
+
+// failsCommands reports whether the endpoint needs the master and cannot reach it.
+func (e *proxyEndpoint) failsCommands() bool {
+	return e.MasterError != "" && e.Kind == "read-write"
+}
+
+func (e *proxyEndpoint) failure() string {
+	return "the proxy on " + e.Address + " refuses commands: " + e.MasterError
+}
+
+// addFailingProxies completes a picture without members with the endpoints that are not healthy. It does
+// not send SENTINEL PROXY, which would leave a denial in the ACL LOG each time a read-only user runs status.
+func (s *session) addFailingProxies(ctx context.Context, p *picture) {
+	connected, queried, _ := connectedProxies(ctx, s.Asker, p.reachable()) // status with names reports the error
+	for _, c := range connected {
+		if !slices.ContainsFunc(p.Masters, func(m standing) bool { return m.Name == c.Master }) {
+			continue
+		}
+		for _, e := range c.endpoints(queried) {
+			condition, _ := e.condition()
+			if condition != fine {
+				p.Proxies = append(p.Proxies, e)
+			}
+		}
+	}
+}
+
+// reachable returns the Sentinels that have replied.
+func (p *picture) reachable() []watcher {
+	return slices.DeleteFunc(slices.Clone(p.Sentinels), func(w watcher) bool { return w.Error != "" })
+}
+
+// diagnoseOne is the picture of one Sentinel's masters, which all have their explanations.
+func (s *session) diagnoseOne(ctx context.Context, one *survey.Sentinel) *picture {
+	p := &picture{Sentinels: []watcher{watcherOf(one)}, queried: map[string]findingsByMaster{}}
+	for i := range one.Masters {
+		w := s.witnessOf(ctx, p, one, &one.Masters[i])
+		p.Masters = append(p.Masters, standing{Overview: w.overview, witness: w})
+	}
+	s.addFailingProxies(ctx, p)
+	p.diagnose()
+	return p
+}
+
+func (s *session) printNotes(out io.Writer, notes []string) error {
+	var lines strings.Builder
+	for _, note := range notes {
+		fmt.Fprintln(&lines, printable(s.withOptions(note)))
+	}
+	_, err := io.WriteString(out, lines.String())
+	return err
+}

@@ -1,0 +1,137 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"gosentinel/internal/rules/diagnosis"
+)
+
+// This file presents the Sentinels' diagnosis. Each of its problems replaces the findings that are its symptoms.
+//
+// Rule: O-142.
+
+// processChecks report a symptom of one server or Sentinel.
+var processChecks = []string{"server-unreachable", "sentinel-unreachable", "replica-link-down", "sync-loop", "persistence", "journal"}
+
+// groupChecks report what a group lacks while one of its members has failed.
+var groupChecks = []string{"quorum-now", "few-sentinels", "even-sentinels", "one-host", "no-candidate", "writes-refused", "sync-state", "sync-replicas", "stale-sentinels", "stale-replicas"}
+
+// witness prefers a Sentinel that reaches a majority, because an isolated one sees everything else as down.
+func (g *group) witness() *view {
+	var first *view
+	for k := range g.views {
+		v := &g.views[k]
+		switch {
+		case !v.at.Ours:
+		case v.QuorumOK:
+			return v
+		case first == nil:
+			first = v
+		}
+	}
+	return first
+}
+
+// Outages has a line for each group that accepts no writes.
+func Outages(f *Facts) (lines []string) {
+	for _, g := range newLook(f).groups {
+		if v := g.witness(); v != nil && v.Diagnosis != nil && v.Diagnosis.Outage != "" {
+			lines = append(lines, g.name+": "+v.Diagnosis.Outage)
+		}
+	}
+	return lines
+}
+
+// ByCause turns the symptoms of each diagnosed problem into one finding. That keeps the check of the
+// first symptom and the worst severity, so neither --check nor the exit status changes.
+func ByCause(f *Facts, results []Result) []Result {
+	l := newLook(f)
+	for _, g := range l.groups {
+		v := g.witness()
+		if v == nil || v.Diagnosis == nil {
+			continue
+		}
+		for k := range v.Diagnosis.Problems {
+			l.replaceSymptoms(g, &v.Diagnosis.Problems[k], results)
+		}
+	}
+	return results
+}
+
+func (l *look) replaceSymptoms(g group, p *diagnosis.Problem, results []Result) {
+	var symptoms []Finding
+	var first *Result
+	knowsMore := l.knowsMoreThan(g, p)
+	for k := range results {
+		r := &results[k]
+		r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
+			if !l.isSymptom(g, p, &f, knowsMore) {
+				return false
+			}
+			if first == nil {
+				first = r
+			}
+			symptoms, r.foundSymptom = append(symptoms, f), true
+			return true
+		})
+	}
+	if first == nil {
+		return
+	}
+	one := Finding{Check: first.Check, Severity: Info, Subject: symptoms[0].Subject, Sentence: p.Cause, Fix: note(p.Step)[0], relayed: diagnosed}
+	for _, f := range symptoms {
+		if f.Severity.AtLeast(one.Severity) {
+			one.Severity = f.Severity
+		}
+		one.Evidence = append(one.Evidence, f.Evidence...)
+		one.Consequences = append(one.Consequences, f.Consequences...)
+	}
+	for _, effect := range p.Consequences {
+		one.Consequences = append(one.Consequences, effect.Text)
+	}
+	first.Findings = append(first.Findings, one)
+}
+
+// diagnosed marks a finding that already is a problem, and so is no symptom of another.
+const diagnosed = "diagnosed"
+
+// knowsMoreThan reports whether doctor's own checks have a better cause and fix than the Sentinels. They
+// can read the servers' settings, and can tell a network partition from a dead host.
+func (l *look) knowsMoreThan(g group, p *diagnosis.Problem) bool {
+	switch p.Code {
+	case "disk-full", "start-failed", "rewrite-needed", "persistence":
+		return false
+	case "replica-down", "peer-down", diagnosis.MasterDown:
+		return slices.ContainsFunc(p.Addresses, func(address string) bool { return l.replies(g, address) })
+	}
+	return true
+}
+
+// replies reports whether doctor has had any reply from a server or a Sentinel.
+func (l *look) replies(g group, address string) bool {
+	i := l.instance(g, address)
+	return len(i.Info) > 0 || i.Code != "" || i.Mismatch != "" || slices.ContainsFunc(l.Sentinels, func(s Sentinel) bool {
+		return l.same(s.Address, address) && (s.Refusal == "" || s.Code != "" || s.Mismatch != "")
+	})
+}
+
+func (l *look) isSymptom(g group, p *diagnosis.Problem, f *Finding, knowsMore bool) bool {
+	subject, _, _ := strings.Cut(f.Subject, " at ")
+	isAboutGroup := subject == g.name
+	isAboutProcess := slices.ContainsFunc(p.Addresses, func(address string) bool { return l.same(subject, address) })
+	switch {
+	case f.relayed == diagnosed:
+		return false
+	case f.Check == "sentinel-findings":
+		isCause := slices.Contains(p.Codes, f.relayed) && (isAboutProcess || strings.Contains(f.Sentence, p.Cause))
+		isEffect := !knowsMore && p.Explains(f.relayed) && (isAboutProcess || isAboutGroup)
+		return isCause || isEffect
+	case knowsMore:
+		return false
+	case isAboutProcess:
+		return slices.Contains(processChecks, f.Check)
+	}
+	isMissing := p.Explains("replica-down") || p.Explains("peer-down") || p.Explains(diagnosis.MasterDown)
+	return isAboutGroup && isMissing && slices.Contains(groupChecks, f.Check)
+}

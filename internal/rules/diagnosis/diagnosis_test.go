@@ -1,0 +1,80 @@
+package diagnosis
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// outline has a line for each problem: its host, its codes and those of its consequences.
+func outline(d *Diagnosis) (lines []string) {
+	for _, p := range d.Problems {
+		line := p.Code + "@" + p.Host + " " + strings.Join(p.Codes, ",")
+		for _, c := range p.Consequences {
+			line += " >" + c.Code
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// Rule: O-142.
+func TestDiagnose(t *testing.T) {
+	replicaDown := Finding{"replica-down", "b:1", "replica b:1 is down. Start it"}
+	peerDown := Finding{"peer-down", "b:2", "Sentinel b:2 is down. Start it"}
+	noSpare := Finding{"sync-no-spare", "b:1", "no spare, because b:1 is missing"}
+	noMajority := Finding{"no-majority", "", "1 of 3 Sentinels usable"}
+	down := Service{DownCause: "no reply"}
+	for name, tc := range map[string]struct {
+		facts        Facts
+		want         []string
+		outage, step string // parts of the outage and of the first step
+	}{
+		"dead host": {Facts{Supervised: true, Findings: []Finding{replicaDown, peerDown, {"stale-peer", "b:2", "for 10 minutes"}, noSpare}},
+			[]string{"peer-down@b replica-down,peer-down,stale-peer >sync-no-spare"}, "", "--remove b`"},
+		"full disk": {Facts{Findings: []Finding{replicaDown, {"rewrite-needed", "b:1", "x. Keep it running"}, {"disk-full", "b:1", "x. Free space"}, noSpare}, Failures: []Failure{{Address: "b:1"}}},
+			[]string{"disk-full@b disk-full,replica-down,rewrite-needed >sync-no-spare"}, "", "Free space"},
+		"full disk of the master": {Facts{Service: down, Findings: []Finding{{"persistence", "", "a:1 cannot write"}}, Failures: []Failure{{Address: "a:1", Kind: Misconfigured}}},
+			[]string{"persistence@a persistence"}, "the master cannot serve", "On host a, free space"},
+		"wrong password": {Facts{Findings: []Finding{replicaDown}, Failures: []Failure{{Address: "b:1", Kind: Misconfigured, Advice: "set auth-pass"}}},
+			[]string{"replica-down@b replica-down"}, "", "set auth-pass"},
+		"no majority": {Facts{Service: Service{InMinority: true}, Findings: []Finding{noMajority, {"replica-down", "c:1", "down"}, peerDown}},
+			[]string{"replica-down@c replica-down", "peer-down@b peer-down >no-majority"}, "", "Start it on host c"},
+		"no majority for proxies": {Facts{Service: Service{InMinority: true, Proxied: true}, Findings: []Finding{noMajority, peerDown}},
+			[]string{"peer-down@b peer-down >no-majority"}, "the proxies cannot write", "Start it on host b"},
+		"maintenance": {Facts{Service: down, InMaintenance: true, Findings: []Finding{{"held", "", "failover blocked"}}},
+			[]string{"master-down@a master-down >held"}, "the master cannot serve", "`gosentinel maintenance off mm`"},
+		"partial partition": {Facts{Service: Service{DownCause: "no reply", PeerReachesMaster: true}, Failures: []Failure{{Address: "a:1", Kind: NoRoute, Advice: "check the route"}}},
+			[]string{"connection@a "}, "", "check the route"},
+		"lost writes come first": {Facts{Findings: []Finding{replicaDown, {"lost-writes", "", "the promotion of a:1 may have lost writes. Copy the files"}}},
+			[]string{"lost-writes@a lost-writes", "replica-down@b replica-down"}, "", "Copy the files"},
+		"unrelated faults": {Facts{Findings: []Finding{peerDown, {"no-candidate", "", "none: c:1: priority 0"}, {"of-a-later-release", "", "text"}}},
+			[]string{"peer-down@b peer-down", "of-a-later-release@ of-a-later-release", "no-candidate@ no-candidate"}, "", "forget sentinel"},
+	} {
+		tc.facts.Name, tc.facts.Master = "mm", "a:1"
+		d := Diagnose(tc.facts)
+		require.Equal(t, tc.want, outline(d), name)
+		require.Equal(t, tc.outage == "", d.Outage == "", name)
+		require.Contains(t, d.Outage, tc.outage, name)
+		require.Contains(t, d.Problems[0].Step, tc.step, name)
+		if d.Outage != "" || tc.facts.InMinority {
+			require.NotContains(t, d.Problems[0].Step, "permanently", "%s: a removal would be refused", name)
+		}
+	}
+	require.Nil(t, Diagnose(Facts{Name: "mm", Master: "a:1"}))
+}
+
+// Rule: O-145.
+func TestSpareHosts(t *testing.T) {
+	for _, tc := range []struct {
+		voters, servers                   string // a letter for each member's host
+		neededVoters, neededServers, want int
+	}{
+		{"abc", "abc", 2, 1, 1}, {"abcde", "abc", 3, 1, 2}, {"abcde", "abc", 3, 2, 1},
+		{"aab", "abc", 2, 1, 0}, {"abc", "aa", 2, 1, 0}, {"ab", "ab", 2, 1, 0},
+	} {
+		r := Redundancy{strings.Split(tc.voters, ""), strings.Split(tc.servers, ""), tc.neededVoters, tc.neededServers}
+		require.Equal(t, tc.want, r.SpareHosts(), tc)
+	}
+}

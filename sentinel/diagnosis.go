@@ -1,0 +1,115 @@
+package sentinel
+
+import (
+	"cmp"
+	"fmt"
+
+	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/diagnosis"
+	"gosentinel/quorum"
+)
+
+// This file gives the package diagnosis its facts, both in a Sentinel and in the CLI.
+//
+// Rule: O-142.
+
+// Diagnosis has a group's problems, each with its cause, its consequences and the next step.
+type Diagnosis = diagnosis.Diagnosis
+
+// Service is what a Sentinel knows about whether a group accepts writes.
+type Service = diagnosis.Service
+
+// Diagnose returns nil for a healthy group. It uses o.Problems, and of e, which may be nil, only the
+// fields Service, Supervised and ConnectionErrors. others are findings that no Sentinel has.
+func (o *Overview) Diagnose(e *Explanation, others ...Finding) *Diagnosis {
+	if e == nil {
+		e = &Explanation{}
+	}
+	f := diagnosis.Facts{
+		Service: o.service(e), Name: o.Name, Master: o.Address, Supervised: e.Supervised, Failover: o.Why,
+		Undiscovered:  undiscovered(o.NeverReplied, o.Replicas, o.Sentinels-1),
+		InMaintenance: o.Verdict == VerdictMaintenance, NeedsForce: o.Sync != nil && o.Verdict == VerdictNoReplica,
+	}
+	for _, list := range [][]Finding{o.Problems.List(), others} {
+		for _, x := range list {
+			f.Findings = append(f.Findings, diagnosis.Finding{Code: x.Code, Address: x.Address, Text: x.Text})
+		}
+	}
+	if p := o.Health.Problem(ProblemImporting); p != nil {
+		f.Findings = append(f.Findings, diagnosis.Finding{Code: diagnosis.Importing, Text: p.sentence()})
+	}
+	for k := range e.ConnectionErrors {
+		f.Failures = append(f.Failures, e.ConnectionErrors[k].failure())
+	}
+	if o.Ready && f.Findings != nil {
+		f.Readiness = fmt.Sprintf("a failover is still possible, with %d of %s and %d of %s (%d needed)",
+			o.Promotable, plural.Count(o.Replicas, "replica"), o.Usable, plural.Count(o.Sentinels, "Sentinel"), o.Needed)
+	}
+	return diagnosis.Diagnose(f)
+}
+
+// service derives what it can for Redis Sentinel and for releases up to 0.6.0, which report no Service.
+func (o *Overview) service(e *Explanation) Service {
+	if e.Service != nil {
+		return *e.Service
+	}
+	s := Service{InMinority: o.Usable < o.Needed, Proxied: o.Sync != nil}
+	if o.State == "suspected" || o.State == "down" {
+		s.DownCause = "no valid PING reply"
+	}
+	if o.Sync != nil && o.Sync.State != SyncActive {
+		s.Refusal = "synchronous mode is " + o.Sync.Summary()
+	}
+	return s
+}
+
+func (e *ConnectionError) failure() diagnosis.Failure {
+	f := diagnosis.Failure{Address: e.Address, Error: e.Text, Summary: e.Summary(), Advice: e.Advice, Kind: diagnosis.Misconfigured}
+	switch e.Fault {
+	case FaultRefused:
+		f.Kind = diagnosis.Refused
+	case FaultNetwork:
+		f.Kind = diagnosis.NoRoute
+	}
+	return f
+}
+
+func (c *Core) service(m *master, isReady bool) *Service {
+	s := &Service{
+		Refusal:    cmp.Or(m.impairment(), c.syncImpairment(m)),
+		InMinority: c.usable(m) < quorum.Majority(m.voters()), Proxied: m.usesLeases(),
+	}
+	if m.currentInstance().sdown {
+		s.DownCause, s.MasterResponds, s.PeerReachesMaster = c.downCause(m), c.responds(m), c.isPartitionedFromMaster(m)
+	}
+	if isReady {
+		s.SpareHosts = c.redundancy(m).SpareHosts()
+	}
+	return s
+}
+
+func (c *Core) redundancy(m *master) diagnosis.Redundancy {
+	own := cmp.Or(c.announceIP, m.link.cmd.local)
+	r := diagnosis.Redundancy{
+		Voters: []string{own}, NeededVoters: quorum.Need(m.voters(), m.options.Quorum),
+		Servers: []string{m.addr.IP}, NeededServers: 1,
+	}
+	for _, p := range m.peers {
+		if !p.sdown && !p.mute() {
+			r.Voters = append(r.Voters, p.addr.IP)
+		}
+	}
+	d := c.decision(m)
+	for k, replica := range m.replicas {
+		if d.eligible(k) {
+			r.Servers = append(r.Servers, replica.addr.IP)
+		}
+	}
+	switch {
+	case m.synchronous():
+		r.NeededServers += m.sync.record.Replicas
+	case m.info.MinReplicas:
+		r.NeededServers++ // INFO does not give the value of min-replicas-to-write
+	}
+	return r
+}
