@@ -86,7 +86,8 @@ type process struct {
 
 	supervised bool // its supervisor has registered it
 	revision   revisionReport
-	lastBackup int64 // Unix seconds, according to its supervisor; 0 = none
+	rejections health.Rejections // while it is the master
+	lastBackup int64             // Unix seconds, according to its supervisor; 0 = none
 }
 
 // startedUnchecked reports whether i's role and data may come from its start options and files

@@ -54,7 +54,8 @@ func (o *Overview) service(e *Explanation) Service {
 		return *e.Service
 	}
 	s := Service{InMinority: o.Usable < o.Needed, Proxied: o.Sync != nil}
-	if o.State == "suspected" || o.State == "down" {
+	// SDOWN alone may be a partial network partition, unless there are too few Sentinels for ODOWN.
+	if o.State == "down" || (o.State == "suspected" && s.InMinority) {
 		s.DownCause = "no valid PING reply"
 	}
 	if o.Sync != nil && o.Sync.State != SyncActive {
@@ -64,12 +65,14 @@ func (o *Overview) service(e *Explanation) Service {
 }
 
 func (e *ConnectionError) failure() diagnosis.Failure {
-	f := diagnosis.Failure{Address: e.Address, Error: e.Text, Summary: e.Summary(), Advice: e.Advice, Kind: diagnosis.Misconfigured}
+	f := diagnosis.Failure{Address: e.Address, Error: e.Text, Summary: e.Summary(), Advice: e.Advice, Kind: diagnosis.Erring}
 	switch e.Fault {
 	case FaultRefused:
 		f.Kind = diagnosis.Refused
 	case FaultNetwork:
 		f.Kind = diagnosis.NoRoute
+	case FaultAuth, FaultProtected, FaultTLS, FaultDNS, FaultLocal:
+		f.Kind = diagnosis.LockedOut
 	}
 	return f
 }
@@ -78,6 +81,9 @@ func (c *Core) service(m *master, isReady bool) *Service {
 	s := &Service{
 		Refusal:    cmp.Or(m.impairment(), c.syncImpairment(m)),
 		InMinority: c.usable(m) < quorum.Majority(m.voters()), Proxied: m.usesLeases(),
+	}
+	if s.Refusal == "" && m.hasRejectedWrites() {
+		s.Refusal = tooFewGoodReplicas
 	}
 	if m.currentInstance().sdown {
 		s.DownCause, s.MasterResponds, s.PeerReachesMaster = c.downCause(m), c.responds(m), c.isPartitionedFromMaster(m)

@@ -385,6 +385,9 @@ func (c *Core) findData(m *master, add addFinding) {
 	if m.rejectsWrites() {
 		add(findingFewGoodReplicas, &m.instance, "the master has no good replica for min-replicas-to-write and rejects writes")
 	}
+	if m.hasRejectedWrites() {
+		add(findingFewGoodReplicas, &m.instance, "%s", tooFewGoodReplicas)
+	}
 	if len(m.replicas) == 0 || m.role != replication.Master || m.isNode() {
 		return
 	}

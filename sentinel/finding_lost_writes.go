@@ -35,6 +35,7 @@ type lostWrites struct {
 	takeover     lostwrites.Takeover
 	formerServer hostAddr
 	isReported   bool
+	hasReturned  bool // the former server has replicated since, so its files are no evidence
 	// switched is what was known when another server was announced, until that has replied to INFO.
 	switched replacedMaster
 }
@@ -116,7 +117,7 @@ func (c *Core) recordRisk(m *master, addr hostAddr) {
 func (c *Core) observeWrites(m *master) {
 	w, in := &m.lostWrites, &m.info
 	if w.stream.RunID != "" && w.stream.RunID != in.RunID {
-		w.takeover, w.formerServer, w.isReported = c.newTakeover(m), w.server, false
+		w.takeover, w.formerServer, w.isReported, w.hasReturned = c.newTakeover(m), w.server, false, false
 		c.reportTakeover(m)
 	}
 	w.stream.Observe(in, m.infoText, c.now.Mono)
@@ -138,7 +139,7 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 	}
 	isSameServer := w.server.Same(m.addr)
 	return lostwrites.Takeover{
-		Former: w.stream, Kept: bestcopy.OffsetIn(w.stream.ReplID, &m.info), Keys: first.Keys, AOFSize: first.AOFSize,
+		Former: w.stream, Kept: bestcopy.OffsetIn(w.stream.ReplID, &m.info), Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, At: c.now.Mono,
 		IsRestart: isSameServer || m.process.startedAt > w.switched.servedUntil, IsSameServer: isSameServer, IsSynchronous: m.synchronous(),
 		DivergedAt: w.switched.divergedAt, ServedUntil: w.switched.servedUntil, Hellos: hellos,
 	}
@@ -146,11 +147,20 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 
 // observeFormerMaster takes a replica's INFO. Only the return of an isolated master shows what it has accepted.
 func (c *Core) observeFormerMaster(r *replica) {
-	former := &r.of.lostWrites.takeover.Former
-	if former.RunID != "" && former.RunID == r.info.RunID && former.ReplID == r.info.ReplID {
+	w := &r.of.lostWrites
+	former := &w.takeover.Former
+	switch {
+	case former.RunID == "":
+		return
+	case former.RunID == r.info.RunID && former.ReplID == r.info.ReplID:
 		former.Observe(&r.info, r.infoText, c.now.Mono)
-		c.reportTakeover(r.of)
+	case r.addr.Same(w.formerServer) && r.info.Role == replication.Master && r.info.RunID != former.RunID && !w.hasReturned:
+		w.takeover.ReturnedAOFSize = r.info.AOFSize
+	default:
+		w.hasReturned = w.hasReturned || (r.addr.Same(w.formerServer) && r.info.LinkUp)
+		return
 	}
+	c.reportTakeover(r.of)
 }
 
 func (c *Core) reportTakeover(m *master) {

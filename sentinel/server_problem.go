@@ -102,6 +102,7 @@ type ServerProblem struct {
 //
 // Rule: SY-21, SY-22.
 func (c *Core) observeStreams(m *master) {
+	m.process.rejections.Observe(m.infoText)
 	m.checkpoints.Observe(m.info.ReplID, m.info.MasterOffset, c.now.Mono)
 	for _, r := range m.replicas {
 		// A stopped replica did not cause another one's full syncs.

@@ -312,6 +312,9 @@ func (c *Core) logSyncChoice(m *master, d *decision) {
 			claim += " of those that respond"
 			caveat += ". " + missingMembersLoss(missing)
 			m.noteRisk(d.chosen().addr, "all members had restarted. "+missingMembersLoss(missing))
+		} else if d.chosen().info.AOFSize == 0 {
+			// An append-only file lacks at most two seconds of writes.
+			m.noteRisk(d.chosen().addr, "all members had restarted, and it has no append-only file, so it lacks the writes after its last snapshot")
 		}
 		c.logCoded(LevelWarning, Event{Code: LogSyncColdStart, Master: m.name, Epoch: uint64(m.failover.epoch)},
 			fmt.Sprintf("%s of '%s' have restarted. Promoting %s, which %s; writes that it lacks are lost%s", which, m.name, name, claim, caveat))

@@ -207,7 +207,15 @@ func play(s scenario, programs testbed.Programs, kind testbed.Kind, limit time.D
 // Rule: D-17.
 func (s scenario) checkLossReport(g *group, survived int) error {
 	written, text := slices.Max(slices.Collect(maps.Keys(g.checkpoints))), g.LostWrites()
-	fmt.Println("LOSSCHECK", survived < written, text != "", s.fault.stopsSentinels, s.name(), survived, written, text)
+	// Sentinels that restart with the servers have no position to compare. A synchronous group knows its cold starts.
+	isWitnessed := !s.fault.stopsSentinels && s.sentinels == ""
+	canKnow := s.older.count == 0 && (isWitnessed || g.options.synchronous)
+	switch {
+	case survived < written && text == "" && canKnow:
+		return fmt.Errorf("%d of %d writes survived, but no Sentinel reports lost-writes", survived, written)
+	case survived == written && text != "" && !strings.Contains(text, "may have lost"):
+		return fmt.Errorf("no write was lost, but a Sentinel reports: %s", text)
+	}
 	return nil
 }
 

@@ -65,10 +65,11 @@ func (o outcome) misreport() string {
 
 // damage is what the clients of one route have experienced.
 type damage struct {
-	lost        int   // acknowledged keys that the final master lacks
-	longestLoss int   // the most consecutive keys of one client among them
-	returned    int   // deleted keys that it has
-	pauses      spans // of the worst client, because one that keeps writing to a replaced master sees no outage
+	lost     int   // acknowledged keys that the final master lacks
+	returned int   // deleted keys that it has
+	pauses   spans // of the worst client, because one that keeps writing to a replaced master sees no outage
+	// longestLoss is the most consecutive keys of one client that are lost.
+	longestLoss int
 }
 
 // add accounts for one client, given the keys that exist at the end.

@@ -2,8 +2,11 @@ package differential
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/stretchr/testify/assert"
 
@@ -36,8 +39,8 @@ func TestSymptoms(t *testing.T) {
 		run  comparison
 		want []string
 	}{
-		"at the margins":           {behindHAProxy(damage{130, 20, between(0, 9)}, damage{100, 10, between(0, 4)}), nil},
-		"better":                   {behindHAProxy(damage{}, damage{900, 90, between(0, 40)}), nil},
+		"at the margins":           {behindHAProxy(damage{lost: 130, returned: 20, pauses: between(0, 9)}, damage{lost: 100, returned: 10, pauses: between(0, 4)}), nil},
+		"better":                   {behindHAProxy(damage{}, damage{lost: 900, returned: 90, pauses: between(0, 40)}), nil},
 		"lost":                     {behindHAProxy(damage{lost: 131}, damage{lost: 100}), []string{"lost writes of HAProxy clients"}},
 		"returned, but fewer lost": {behindHAProxy(damage{returned: 11}, damage{lost: 900}), []string{"returned keys of HAProxy clients"}},
 		"outage":                   {outage(between(0, 10), between(0, 4), nil), longer},
@@ -121,4 +124,15 @@ func TestDamage(t *testing.T) {
 	assert.Equal(t, 2, d.lost)
 	assert.Equal(t, 1, d.returned)
 	assert.Equal(t, 9900*time.Millisecond, d.pauses.total())
+}
+
+// Rule: D-17.
+func TestMisreportedLoss(t *testing.T) {
+	o := outcome{isWitnessed: true}
+	o.routes[viaSentinel].add(slices.Repeat([]string{"lost"}, 4*writesPerSecond), nil, nil, nil)
+	require.Equal(t, "unreported loss", o.misreport())
+	o.lostWrites = "the promotion has lost writes"
+	require.Empty(t, o.misreport())
+	o.routes[viaSentinel] = damage{}
+	require.Equal(t, "claim of a loss", o.misreport())
 }

@@ -26,7 +26,7 @@ type faultyGroup struct {
 	hosts         []*faultyHost
 	machines      *site.Machines      // nil if it is self-managed
 	sentinels     []*testbed.Sentinel // only if it is self-managed
-	afterRepair   string              // the arguments of a command that undoes the set-up of a fault, or ""
+	afterRepair   func()              // undoes the set-up of a fault; nil if there is none
 	adminPassword string
 	designChecks  string // further checks of doctor to skip, each after a comma
 	write         func() error
@@ -78,6 +78,13 @@ func startSelfManaged(t *testing.T) *faultyGroup {
 		}
 		return err
 	}
+	// A Sentinel learns of some rejections only while clients write.
+	go func() {
+		for t.Context().Err() == nil {
+			_ = g.write()
+			time.Sleep(200 * time.Millisecond)
+		}
+	}()
 	g.views = openViews(t, bed, fixture.WithoutDelays(t, alertRules), g.sentinels[0].Addr(), selfManagedPassword, targets)
 	return g
 }
@@ -207,7 +214,7 @@ func (g *faultyGroup) killMasterInMaintenance() []*faultyHost {
 	master[0].admin("SAVE")
 	require.NoError(g.t, g.runAsAdmin("maintenance on "+site.Name))
 	master[0].killServer()
-	g.afterRepair = "maintenance off " + site.Name
+	g.afterRepair = func() { require.NoError(g.t, g.runAsAdmin("maintenance off "+site.Name)) }
 	return master
 }
 
@@ -243,5 +250,13 @@ func infoIsNewer(sentinel *testbed.Sentinel, than time.Time) error {
 func (g *faultyGroup) isolateReplica() []*faultyHost {
 	replica, m := g.oneReplica(), g.machines
 	require.NoError(g.t, m.Network.Split(m.Stacks(m.Hosts[2]), m.Stacks(m.Hosts[:2]...)))
+	return replica
+}
+
+func (g *faultyGroup) loseNeededReplica() []*faultyHost {
+	replica := g.oneReplica()
+	g.hosts[0].admin("CONFIG", "SET", "min-replicas-to-write", "2")
+	replica[0].killServer()
+	g.afterRepair = func() { g.hosts[0].admin("CONFIG", "SET", "min-replicas-to-write", "0") }
 	return replica
 }

@@ -58,6 +58,7 @@ func faults() []fault {
 		{name: "out of memory", inject: on(master, func(h *faultyHost) { h.admin("CONFIG", "SET", "maxmemory", "1") }),
 			code: "out-of-memory", says: "maxmemory", step: "raise maxmemory",
 			repair: func(_ *faultyGroup, h *faultyHost) { h.admin("CONFIG", "SET", "maxmemory", "1gb") }},
+		{name: "too few replicas for min-replicas-to-write", only: selfManaged, inject: (*faultyGroup).loseNeededReplica, code: "replica-down", says: "is down", step: "Start it"},
 		{name: "wrong password", only: selfManaged, inject: on(replica, (*faultyHost).changePassword), code: "replica-down", says: "auth", step: "auth-pass",
 			repair: func(_ *faultyGroup, h *faultyHost) { h.resetPassword() }},
 		{name: "unwritable snapshot", only: selfManaged, inject: on(replica, (*faultyHost).blockSnapshot), code: "persistence", says: "snapshot", step: "read the server's log",
@@ -92,10 +93,10 @@ func TestViewsTellTheTruth(t *testing.T) {
 				hosts := f.inject(g)
 				status := g.awaitTruth(f, hosts)
 				g.follow(f, hosts, status)
-				if g.afterRepair != "" {
+				if g.afterRepair != nil {
 					fixture.Until(t, site.Patience, g.write)
-					require.NoError(t, g.runAsAdmin(g.afterRepair))
-					g.afterRepair = ""
+					g.afterRepair()
+					g.afterRepair = nil
 				}
 				g.awaitTruth(fault{}, nil)
 			}

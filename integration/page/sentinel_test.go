@@ -23,6 +23,7 @@ func TestRealSentinel(t *testing.T) { // alone: one that is stopped for long jud
 	b.says("h1", c.Name)
 	b.says("h1", "Ready to fail over")
 	b.says("#stream", "live")
+	b.says(".spare", "No more hosts can fail") // all processes share one
 
 	old, err := c.Master()
 	require.NoError(t, err)

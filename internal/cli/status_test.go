@@ -85,9 +85,9 @@ func TestExitStatus(t *testing.T) {
 		{[]string{"explain", "a", "b"}, 2, "Error: unexpected argument \"b\"\n"},
 		{[]string{"explain", "-h", "10.0.0.11", "carts"}, 0, ""},
 		{[]string{"explain", "-h", "10.0.0.11", "feed"}, 1, ""},
-		{[]string{"explain", "-h", "10.0.0.11", "none"}, 1, "Error: 10.0.0.11:26379 does not monitor a master named \"none\"; list masters with 'redis-sentinel status --all'\n"},
+		{[]string{"explain", "-h", "10.0.0.11", "none"}, 1, "Error: 10.0.0.11:26379 does not monitor a master named \"none\"; list masters with 'redis-sentinel status --all --host 10.0.0.11'\n"},
 		{[]string{"explain", "-h", "10.0.0.12", "--last", "1"}, 1, "Error: 10.0.0.12:26379 runs Redis Sentinel, which keeps no history: select another Sentinel with --sentinel\n"},
-		{[]string{"failover", "-h", "10.0.0.11", "none", "--yes"}, 1, "Error: 10.0.0.11:26379 does not monitor a master named \"none\"; list masters with 'redis-sentinel status --all'\n"},
+		{[]string{"failover", "-h", "10.0.0.11", "none", "--yes"}, 1, "Error: 10.0.0.11:26379 does not monitor a master named \"none\"; list masters with 'redis-sentinel status --all --host 10.0.0.11'\n"},
 	} {
 		status, _, errs := f.call(t, tc.args...)
 		require.Equal(t, tc.status, status, tc.args)

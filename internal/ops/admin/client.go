@@ -20,6 +20,7 @@ type Client struct {
 	First    string            // the Sentinel from which the others are discovered
 	Only     bool              // do not query its peers
 	Program  string            // the installed name, for suggested commands
+	Options  string            // the connection options that a suggested command needs, each after a space
 	Progress func(line string) // receives messages about waits, unescaped
 }
 

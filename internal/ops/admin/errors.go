@@ -43,10 +43,10 @@ func NoSentinel(cause error) error {
 
 // UnknownMaster reports a name that the first Sentinel does not monitor.
 func (c *Client) UnknownMaster(name string) error {
-	return Errorf(Failed, "%s does not monitor a master named %q; list masters with '%s status --all'", c.First, name, c.Program)
+	return Errorf(Failed, "%s does not monitor a master named %q; list masters with '%s status --all%s'", c.First, name, c.Program, c.Options)
 }
 
 // CheckLater says how to learn the result of a failover that is no longer followed.
 func (c *Client) CheckLater() string {
-	return fmt.Sprintf("check the result with '%s status'", c.Program)
+	return fmt.Sprintf("check the result with '%s status%s'", c.Program, c.Options)
 }

@@ -14,8 +14,11 @@ import (
 // processChecks report a symptom of one server or Sentinel.
 var processChecks = []string{"server-unreachable", "sentinel-unreachable", "replica-link-down", "sync-loop", "persistence", "journal"}
 
-// groupChecks report what a group lacks while one of its members has failed.
-var groupChecks = []string{"quorum-now", "few-sentinels", "even-sentinels", "one-host", "no-candidate", "writes-refused", "sync-state", "sync-replicas", "stale-sentinels", "stale-replicas"}
+// peerLossChecks and serverLossChecks report what a group lacks while such a member has failed.
+var (
+	peerLossChecks   = []string{"quorum-now", "few-sentinels", "even-sentinels", "one-host", "stale-sentinels", "sync-state"}
+	serverLossChecks = []string{"no-candidate", "sync-state", "sync-replicas", "stale-replicas"}
+)
 
 // witness prefers a Sentinel that reaches a majority, because an isolated one sees everything else as down.
 func (g *group) witness() *view {
@@ -129,9 +132,12 @@ func (l *look) isSymptom(g group, p *diagnosis.Problem, f *Finding, knowsMore bo
 		return isCause || isEffect
 	case knowsMore:
 		return false
+	case f.Check == "writes-refused":
+		return isAboutGroup && p.Explains("replica-down") && p.Explains("few-good-replicas")
 	case isAboutProcess:
 		return slices.Contains(processChecks, f.Check)
 	}
-	isMissing := p.Explains("replica-down") || p.Explains("peer-down") || p.Explains(diagnosis.MasterDown)
-	return isAboutGroup && isMissing && slices.Contains(groupChecks, f.Check)
+	lacksPeer := p.Explains("peer-down")
+	lacksServer := p.Explains("replica-down") || p.Explains(diagnosis.MasterDown)
+	return isAboutGroup && ((lacksPeer && slices.Contains(peerLossChecks, f.Check)) || (lacksServer && slices.Contains(serverLossChecks, f.Check)))
 }

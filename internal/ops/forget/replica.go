@@ -96,8 +96,8 @@ func (t *replicaTarget) refuseMember(x *survey.Master) error {
 	switch s := survey.SyncOf(x); {
 	case s == nil || t.hasLeft(s):
 	case x.Fields.Down():
-		return admin.Refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with `%s failover %s --force`",
-			t.Typed, x.Name, t.Program, syntax.ShellWord(x.Name))
+		return admin.Refuse("%s is a member of the synchronous group of %s, which cannot change while the master is down. Bring a missing member back, or accept the loss of writes with `%s failover %s --force%s`",
+			t.Typed, x.Name, t.Program, syntax.ShellWord(x.Name), t.Options)
 	case len(s.Members) <= s.Replicas+1:
 		return admin.Refuse("synchronous mode of %s needs %s, and %s is one of the last. Add a replica or lower sync-replicas first",
 			x.Name, plural.Count(s.Replicas, "member replica"), t.Typed)

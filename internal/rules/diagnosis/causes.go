@@ -56,7 +56,7 @@ func (d *diagnoser) addMisconfigured() {
 	for _, x := range d.Failures {
 		// Without any contact, a wrong address is as likely as a stopped server.
 		isUnknown := x.Address == d.Master && d.Undiscovered != nil
-		if x.Kind != Misconfigured && !isUnknown {
+		if (x.Kind == Refused || x.Kind == NoRoute) && !isUnknown {
 			dead = append(dead, x)
 			continue
 		}
@@ -143,6 +143,12 @@ func (d *diagnoser) deadHostProblem(h *deadHost) Problem {
 	}
 	d.Failures = slices.DeleteFunc(d.Failures, isOnHost)
 	p.Step = d.stepForDeadHost(h, len(processes))
+	hasLostWrites := func(loss Problem) bool {
+		return loss.Code == "lost-writes" && slices.ContainsFunc(h.Replicas, func(address string) bool { return mentions(loss.Step, address) })
+	}
+	if slices.ContainsFunc(d.problems, hasLostWrites) {
+		p.Step = "First copy the server's data files, which may have the lost writes. " + p.Step
+	}
 	return p
 }
 
@@ -223,7 +229,7 @@ func (d *diagnoser) causeOf(symptom Finding) *Problem {
 	for k := range d.problems {
 		p := &d.problems[k]
 		isCause := p.Code == MasterDown || p.Code == Connection || slices.Contains(serverSymptoms, p.Code) || slices.Contains(groupSymptoms, p.Code)
-		if !isCause || (symptom.Code == "no-majority" && !p.Explains("peer-down")) {
+		if !isCause || (symptom.Code == "no-majority" && !p.Explains("peer-down")) || (symptom.Code == "few-good-replicas" && isOnlyPeers(p)) {
 			continue
 		}
 		if slices.ContainsFunc(p.Addresses, func(a string) bool { return a == symptom.Address || mentions(symptom.Text, a) }) {
@@ -237,4 +243,9 @@ func (d *diagnoser) causeOf(symptom Finding) *Problem {
 		return nil
 	}
 	return first
+}
+
+// isOnlyPeers reports whether a problem affects no server.
+func isOnlyPeers(p *Problem) bool {
+	return p.Code == "peer-down" && !p.Explains("replica-down") && !p.Explains(MasterDown)
 }

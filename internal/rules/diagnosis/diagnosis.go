@@ -23,9 +23,10 @@ type FailureKind uint8
 
 // The kinds of failure.
 const (
-	Refused       FailureKind = iota // nothing listens
-	NoRoute                          // the host is off, or the network to it has failed
-	Misconfigured                    // the process runs, or the address is wrong
+	Refused   FailureKind = iota // nothing listens
+	NoRoute                      // the host is off, or the network to it has failed
+	Erring                       // the process runs, but replies with an error or closes the connection
+	LockedOut                    // the fault may affect only the Sentinel, such as its password
 )
 
 // Service is what a Sentinel knows about whether the group accepts writes.
@@ -130,8 +131,9 @@ func (f *Facts) outage() string {
 	if f.InMinority {
 		unlessIsolated = ", unless only this Sentinel is isolated"
 	}
+	isLockedOut := slices.ContainsFunc(f.Failures, func(x Failure) bool { return x.Address == f.Master && x.Kind == LockedOut })
 	switch {
-	case f.PeerReachesMaster:
+	case f.PeerReachesMaster, isLockedOut && !f.Proxied: // only proxies depend on this Sentinel's view
 		return ""
 	case f.has(Importing):
 		return stopped + ": the master is importing data"

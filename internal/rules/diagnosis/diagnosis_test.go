@@ -35,10 +35,14 @@ func TestDiagnose(t *testing.T) {
 			[]string{"peer-down@b replica-down,peer-down,stale-peer >sync-no-spare"}, "", "--remove b`"},
 		"full disk": {Facts{Findings: []Finding{replicaDown, {"rewrite-needed", "b:1", "x. Keep it running"}, {"disk-full", "b:1", "x. Free space"}, noSpare}, Failures: []Failure{{Address: "b:1"}}},
 			[]string{"disk-full@b disk-full,replica-down,rewrite-needed >sync-no-spare"}, "", "Free space"},
-		"full disk of the master": {Facts{Service: down, Findings: []Finding{{"persistence", "", "a:1 cannot write"}}, Failures: []Failure{{Address: "a:1", Kind: Misconfigured}}},
+		"full disk of the master": {Facts{Service: down, Findings: []Finding{{"persistence", "", "a:1 cannot write"}}, Failures: []Failure{{Address: "a:1", Kind: Erring}}},
 			[]string{"persistence@a persistence"}, "the master cannot serve", "On host a, free space"},
-		"wrong password": {Facts{Findings: []Finding{replicaDown}, Failures: []Failure{{Address: "b:1", Kind: Misconfigured, Advice: "set auth-pass"}}},
+		"wrong password": {Facts{Findings: []Finding{replicaDown}, Failures: []Failure{{Address: "b:1", Kind: LockedOut, Advice: "set auth-pass"}}},
 			[]string{"replica-down@b replica-down"}, "", "set auth-pass"},
+		"only the Sentinel's password is wrong": {Facts{Service: down, Failures: []Failure{{Address: "a:1", Kind: LockedOut, Advice: "set auth-pass"}}},
+			[]string{"connection@a "}, "", "set auth-pass"},
+		"a Sentinel does not explain too few replicas": {Facts{Findings: []Finding{peerDown, {"few-good-replicas", "", "text"}}},
+			[]string{"peer-down@b peer-down", "few-good-replicas@ few-good-replicas"}, "", "Start it"},
 		"no majority": {Facts{Service: Service{InMinority: true}, Findings: []Finding{noMajority, {"replica-down", "c:1", "down"}, peerDown}},
 			[]string{"replica-down@c replica-down", "peer-down@b peer-down >no-majority"}, "", "Start it on host c"},
 		"no majority for proxies": {Facts{Service: Service{InMinority: true, Proxied: true}, Findings: []Finding{noMajority, peerDown}},
@@ -77,4 +81,10 @@ func TestSpareHosts(t *testing.T) {
 		r := Redundancy{strings.Split(tc.voters, ""), strings.Split(tc.servers, ""), tc.neededVoters, tc.neededServers}
 		require.Equal(t, tc.want, r.SpareHosts(), tc)
 	}
+}
+
+// Rule: O-142.
+func TestFormerMasterIsCopiedBeforeItStarts(t *testing.T) {
+	d := Diagnose(Facts{Findings: []Finding{{"replica-down", "b:1", "down"}, {"lost-writes", "", "lost. Copy the files of b:1 before it starts"}}})
+	require.True(t, strings.HasPrefix(d.Problems[1].Step, "First copy"), d.Problems[1].Step)
 }

@@ -40,7 +40,7 @@ func (d *diagnoser) defaultStep(code, host string) string {
 	case "stuck-failover":
 		return "Wait, or send FAILOVER ABORT to the master on host " + host
 	case "few-good-replicas":
-		return "Start a replica, or lower min-replicas-to-write on the master on host " + host
+		return "Start or add a replica, or lower min-replicas-to-write on the master on host " + host
 	case "no-candidate":
 		return "Correct that on at least one replica, or add a replica"
 	case "no-majority":

@@ -3,6 +3,7 @@ package health
 import (
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Changes differs between two INFO replies of a server if a command has changed its data in between.
@@ -25,4 +26,32 @@ func ExpiringKeys(info string) (sum int64) {
 		count, _ := strconv.ParseInt(digits, 10, 64) // 0 if the reply is malformed
 		sum, info = sum+count, rest
 	}
+}
+
+// AverageTTL returns the largest avg_ttl of the databases.
+func AverageTTL(info string) (longest time.Duration) {
+	for _, rest := range strings.Split(info, ",avg_ttl=")[1:] {
+		digits := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789"))]
+		ms, _ := strconv.ParseInt(digits, 10, 64) // 0 if the reply is malformed
+		// Any outage is shorter than this, and a longer time could overflow.
+		const year = 365 * 24 * time.Hour
+		longest = max(longest, time.Duration(min(ms, year.Milliseconds()))*time.Millisecond)
+	}
+	return longest
+}
+
+// Rejections follows a master's NOREPLICAS replies, because INFO lacks the value of min-replicas-to-write.
+type Rejections struct {
+	count, goodReplicas int64
+	// AreCurrent says that it has rejected writes between two INFO replies with the same number of good replicas.
+	AreCurrent bool
+}
+
+// Observe takes the next INFO reply of the same process.
+func (r *Rejections) Observe(info string) {
+	digits, _, _ := strings.Cut(strings.TrimPrefix(field(info, "errorstat_NOREPLICAS"), "count="), ",")
+	count, _ := strconv.ParseInt(digits, 10, 64) // 0 before the first rejection
+	good := number(info, "min_slaves_good_slaves")
+	// Without any good replica, that count alone proves the rejections.
+	*r = Rejections{count, good, count > r.count && good > 0 && good == r.goodReplicas}
 }

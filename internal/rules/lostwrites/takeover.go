@@ -28,7 +28,9 @@ type Stream struct {
 	// isWriteCertain is false if the count of changes has restarted, as it does after a snapshot.
 	isWriteCertain bool
 
-	lastingKeys, aofSize int64
+	lastingKeys, aofSize, aofBase int64
+	// averageTTL is the largest of the databases' averages, so at least one key lives that long.
+	averageTTL time.Duration
 }
 
 // Observe takes an INFO reply, both parsed and as text.
@@ -42,7 +44,8 @@ func (s *Stream) Observe(in *replication.Info, text string, now time.Duration) {
 	}
 	s.latest, s.changes = current, changes
 	s.checkpoints.Observe(in.ReplID, in.MasterOffset, now)
-	s.lastingKeys, s.aofSize = in.Keys-health.ExpiringKeys(text), in.AOFSize
+	s.lastingKeys, s.aofSize, s.aofBase = in.Keys-health.ExpiringKeys(text), in.AOFSize, in.AOFBaseSize
+	s.averageTTL = health.AverageTTL(text)
 }
 
 // Hellos bounds what Sentinels add to the replication stream of an idle master.
@@ -66,8 +69,11 @@ type Takeover struct {
 	Former Stream
 	// Kept is how much of the former stream the new master has, or -1 if it has no position in it.
 	Kept int64
-	// Keys and AOFSize are the new master's before it accepted writes.
-	Keys, AOFSize int64
+	// Keys, AOFSize and AOFBase are the new master's before it accepted writes, at the time At.
+	Keys, AOFSize, AOFBase int64
+	At                     time.Duration
+	// ReturnedAOFSize is the former master's if it has restarted and returned as a master, and otherwise 0.
+	ReturnedAOFSize int64
 	// IsRestart says that the new master has started since the former one was last seen, and
 	// IsSameServer that it has the same address.
 	IsRestart, IsSameServer bool
@@ -88,12 +94,30 @@ func (t *Takeover) Evidence() string {
 		return "" // what only the former master has executed was never acknowledged
 	case t.Kept < 0:
 		return t.missingKeys()
+	case t.unreplicatedBytes() > 0:
+		return "the former master has returned with " + plural.Count(int(t.unreplicatedBytes()), "more byte") + " in its append-only file than it had replicated"
 	case !t.lacksWrites():
 		return ""
 	case !t.IsRestart && !t.exceedsUsualLag():
 		return ""
 	}
 	return "the former master had " + plural.Count(int(t.Former.afterWrite.offset-t.Kept), "more byte") + " of the replication stream"
+}
+
+// unreplicatedBytes judges a former master that has restarted, and so has lost its position. Its file has
+// the commands of its stream except the hellos, so it cannot have grown by more than the stream has.
+func (t *Takeover) unreplicatedBytes() int64 {
+	f := &t.Former
+	if f.aofSize == 0 || t.ReturnedAOFSize == 0 {
+		return 0
+	}
+	excess := (t.ReturnedAOFSize - f.aofSize) - (t.Kept - f.latest.offset)
+	period := max(f.afterWrite.at-f.beforeWrite.at, time.Second)
+	usualLag := int64(float64(f.afterWrite.offset-f.beforeWrite.offset) * health.MaxLag.Seconds() / period.Seconds())
+	if excess <= usualLag {
+		return 0
+	}
+	return excess
 }
 
 func (t *Takeover) lacksWrites() bool {
@@ -118,18 +142,24 @@ func (t *Takeover) exceedsUsualLag() bool {
 	return max(wroteAt, t.ServedUntil)-min(wroteAt, t.DivergedAt) > health.MaxLag
 }
 
-// missingKeys judges a server that has loaded a file without a position, or no file. It ignores the
-// keys that may have expired.
+// missingKeys judges a server that has loaded a file without a position, or no file.
 func (t *Takeover) missingKeys() string {
-	had := t.Former.lastingKeys
-	// Clients may have deleted keys since the last INFO, so a small difference alone shows nothing.
-	isShort := t.Keys < had/2 || (t.Keys == 0 && had > 0)
-	// Deletions lengthen an append-only file, so its size is the better evidence.
-	if t.IsSameServer && t.Former.aofSize > 0 {
-		isShort = t.Keys < had && t.AOFSize < t.Former.aofSize
-	}
-	if !t.IsRestart || !isShort {
+	f := &t.Former
+	// A rewrite changes the base. That of a new file counts as 0 until a restart, and has only a header.
+	const emptyBaseBytes = 256
+	isSameFile := t.IsSameServer && f.aofSize > 0 && (t.AOFBase == f.aofBase || (f.aofBase == 0 && t.AOFBase < emptyBaseBytes))
+	switch {
+	case !t.IsRestart:
 		return ""
+	case isSameFile && t.AOFSize < f.aofSize:
+		return "its append-only file is " + plural.Count(int(f.aofSize-t.AOFSize), "byte") + " shorter than before"
+	case isSameFile:
+		return "" // clients have deleted what is missing
+	case t.Keys < f.lastingKeys/2, t.Keys == 0 && f.lastingKeys > 0:
+		// Clients may have deleted keys since the last INFO, so a small difference alone shows nothing.
+		return fmt.Sprintf("it has started with %s, and the former master had %d without an expiry time", plural.Count(int(t.Keys), "key"), f.lastingKeys)
+	case t.Keys == 0 && f.averageTTL > 2*(t.At-f.latest.at): // twice, because the server only estimates the average
+		return "it has started without keys, although those of the former master had not expired"
 	}
-	return fmt.Sprintf("it has started with %s, and the former master had %d without an expiry time", plural.Count(int(t.Keys), "key"), had)
+	return ""
 }

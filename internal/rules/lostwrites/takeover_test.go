@@ -25,6 +25,12 @@ func TestEvidence(t *testing.T) {
 			x.IsRestart, x.IsSameServer, x.Kept, x.Keys, x.AOFSize = true, isSameServer, -1, keys, aofSize
 		}
 	}
+	sessions := func(x *Takeover, ttl time.Duration) {
+		restart(false, 0, 0)(x)
+		in := &replication.Info{RunID: "run", ReplID: "id", Keys: 9}
+		x.Former.Observe(in, fmt.Sprintf("db0:keys=9,expires=9,avg_ttl=%d\r\n", ttl.Milliseconds()), 100*time.Second)
+		x.At = 110 * time.Second
+	}
 	// The former master is seen at 90 s and 100 s. It fails at 105 s, and the new one has up to offset 25,000.
 	for name, tc := range map[string]struct {
 		change func(*Takeover)
@@ -36,21 +42,25 @@ func TestEvidence(t *testing.T) {
 			x.observe(102, 90_000, 99)
 			x.DivergedAt, x.ServedUntil = 102*time.Second, 102*time.Second
 		}, ""},
-		"replica seconds behind":      {func(x *Takeover) { x.Kept = 9000 }, "11000 more bytes"},
-		"isolated master with writes": {func(x *Takeover) { x.observe(115, 60_000, 900) }, "35000 more bytes"},
-		"idle isolated master":        {func(x *Takeover) { x.observe(9000, 900_000, 20) }, ""},
-		"writes before the isolation": {func(x *Takeover) { x.observe(115, 27_000, 25) }, ""},
-		"one write during it":         {func(x *Takeover) { x.observe(110, 25_200, 20); x.observe(120, 25_500, 21) }, "500 more bytes"},
-		"synchronous mode":            {func(x *Takeover) { x.observe(115, 60_000, 900); x.IsSynchronous = true }, ""},
-		"old snapshot":                {func(x *Takeover) { x.IsRestart, x.Kept = true, 15_000 }, "5000 more bytes"},
-		"snapshot before hellos":      {func(x *Takeover) { x.IsRestart, x.Kept = true, 19_000 }, ""},
-		"empty start":                 {restart(true, 0, 0), "0 keys, and the former master had 80"},
-		"shorter file":                {restart(true, 70, 4000), "70 keys"},
-		"rewritten file":              {restart(true, 80, 4000), ""},
-		"flush before the restart":    {restart(true, 0, 5100), ""},
-		"another server's old file":   {restart(false, 30, 9000), "30 keys"},
-		"another server's file":       {restart(false, 70, 4000), ""},
-		"several failovers ago":       {func(x *Takeover) { x.Kept = -1 }, ""},
+		"replica seconds behind":        {func(x *Takeover) { x.Kept = 9000 }, "11000 more bytes"},
+		"isolated master with writes":   {func(x *Takeover) { x.observe(115, 60_000, 900) }, "35000 more bytes"},
+		"idle isolated master":          {func(x *Takeover) { x.observe(9000, 900_000, 20) }, ""},
+		"writes before the isolation":   {func(x *Takeover) { x.observe(115, 27_000, 25) }, ""},
+		"one write during it":           {func(x *Takeover) { x.observe(110, 25_200, 20); x.observe(120, 25_500, 21) }, "500 more bytes"},
+		"synchronous mode":              {func(x *Takeover) { x.observe(115, 60_000, 900); x.IsSynchronous = true }, ""},
+		"old snapshot":                  {func(x *Takeover) { x.IsRestart, x.Kept = true, 15_000 }, "5000 more bytes"},
+		"snapshot before hellos":        {func(x *Takeover) { x.IsRestart, x.Kept = true, 19_000 }, ""},
+		"empty start":                   {restart(true, 0, 0), "0 keys, and the former master had 80"},
+		"shorter file":                  {restart(true, 100, 4000), "1000 bytes shorter"},
+		"rewritten file":                {func(x *Takeover) { restart(true, 70, 4000)(x); x.AOFBase = 4000 }, ""},
+		"sessions":                      {func(x *Takeover) { sessions(x, time.Hour) }, "had not expired"},
+		"expired sessions":              {func(x *Takeover) { sessions(x, time.Second) }, ""},
+		"restarted after its isolation": {func(x *Takeover) { x.ReturnedAOFSize = 30_000 }, "20000 more bytes in its append-only file"},
+		"restarted after a crash":       {func(x *Takeover) { x.ReturnedAOFSize = 11_000 }, ""},
+		"flush before the restart":      {restart(true, 0, 5100), ""},
+		"another server's old file":     {restart(false, 30, 9000), "30 keys"},
+		"another server's file":         {restart(false, 70, 4000), ""},
+		"several failovers ago":         {func(x *Takeover) { x.Kept = -1 }, ""},
 	} {
 		x := Takeover{Kept: 25_000, DivergedAt: 105 * time.Second, ServedUntil: 105 * time.Second}
 		x.Hellos = Hellos{Bytes: 200, Period: 2 * time.Second, Sentinels: 3, Reaching: 1}

@@ -5,7 +5,7 @@ import { pongAge, shorten } from './format.mjs';
 import { Glyph, Refused, Wide, html } from './parts.mjs';
 import { useAnswer } from './store.mjs';
 
-const product = s => s.valkey ? 'Valkey Sentinel' : s.kind === 'original' ? 'Redis Sentinel' : s.kind;
+const product = s => s.valkey ? 'Valkey Sentinel' : s.kind === 'original' ? 'Redis Sentinel' : s.kind || '';
 
 const sights = { up: ['disc', 'ok', 'up'], suspected: ['half', 'bad', 'SDOWN'], disconnected: ['cross', 'bad', 'disconnected'] };
 

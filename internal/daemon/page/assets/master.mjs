@@ -49,12 +49,12 @@ function Verdict({ m, detail, sentence, last, part, count, program, isOnly }) {
     <div class="verdict"><div>
       ${!isOnly && html`<p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>`}
       <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
+      <p class="spare ${now.spare_hosts ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
       <${Outage} text=${outage} /><${Problems} m=${now} />
       <p class="say"><b class="mono">${m.address}</b>${!outage && html`: <${Text} text=${sentence} />`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
       <div class="cmd">${commands.map(c => html`<${Command} text=${`${program} ${c} ${m.name[0] === '-' ? '-- ' : ''}${shellWord(m.name)}`} />`)}${commands.length > 2 && html`<span class="mute">--coordinated loses no writes</span>`}</div>
       <dl class="facts">
-        <${Fact} name="more hosts that can fail"><span class=${now.spare_hosts ? 'ok' : 'warn'}>${now.spare_hosts}</span><//>
         <${Fact} name="config epoch">${m.epoch}<//>
         <${Fact} name="Sentinels usable / known" more=${`${m.needed} needed, quorum ${m.quorum}`}>${m.sentinels_usable} / ${m.sentinels}<//>
         <${Fact} name="replicas promotable / known">${m.replicas_promotable} / ${m.replicas}<//>
