@@ -3,6 +3,7 @@ package sentinel
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/diagnosis"
@@ -26,13 +27,13 @@ func (o *Overview) Diagnose(e *Explanation, others ...Finding) *Diagnosis {
 		e = &Explanation{}
 	}
 	f := diagnosis.Facts{
-		Service: o.service(e), Name: o.Name, Master: o.Address, Supervised: e.Supervised, Failover: o.Why,
+		Service: o.service(e), Name: o.Name, Master: o.Address, Supervised: e.Supervised, Failover: withoutForce(o.Why),
 		Undiscovered:  undiscovered(o.NeverReplied, o.Replicas, o.Sentinels-1),
 		InMaintenance: o.Verdict == VerdictMaintenance, NeedsForce: o.Sync != nil && o.Verdict == VerdictNoReplica,
 	}
 	for _, list := range [][]Finding{o.Problems.List(), others} {
 		for _, x := range list {
-			f.Findings = append(f.Findings, diagnosis.Finding{Code: x.Code, Address: x.Address, Text: x.Text})
+			f.Findings = append(f.Findings, diagnosis.Finding{Code: x.Code, Address: x.Address, Text: withoutForce(x.Text)})
 		}
 	}
 	if p := o.Health.Problem(ProblemImporting); p != nil {
@@ -46,6 +47,27 @@ func (o *Overview) Diagnose(e *Explanation, others ...Finding) *Diagnosis {
 			o.Promotable, plural.Count(o.Replicas, "replica"), o.Usable, plural.Count(o.Sentinels, "Sentinel"), o.Needed)
 	}
 	return diagnosis.Diagnose(f)
+}
+
+// forceAdvice begins the advice to force a blocked failover, which the diagnosis gives only where it is safe.
+const forceAdvice = ", or run SENTINEL FAILOVER "
+
+func withoutForce(text string) string {
+	text, _, _ = strings.Cut(text, forceAdvice)
+	return text
+}
+
+// MergeShards reports a dead host once for each cluster. It changes the diagnoses, which are by the names of their masters.
+func MergeShards(names []string, diagnoses []*Diagnosis) {
+	clusters := map[string][]*Diagnosis{}
+	for k, name := range names {
+		if cluster, isShard := diagnosis.ClusterOf(name); isShard {
+			clusters[cluster] = append(clusters[cluster], diagnoses[k])
+		}
+	}
+	for _, shards := range clusters { // in any order: they are independent
+		diagnosis.MergeShards(shards)
+	}
 }
 
 // service derives what it can for Redis Sentinel and for releases up to 0.6.0, which report no Service.

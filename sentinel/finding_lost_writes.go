@@ -66,7 +66,7 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 			m.noteRisk(r.addr, "the master was missing, and this server was not known to have its data")
 		case r.info.LinkDown > 0 && missed > linkAgeMargin:
 			m.noteRisk(r.addr, fmt.Sprintf("its replication link had failed about %d s before the master", missed/time.Second))
-		case missed > publishPeriod+linkAgeMargin: // even an idle master passes hellos on
+		case m.shard == nil && missed > publishPeriod+linkAgeMargin: // outside a cluster, even an idle master passes hellos on
 			m.noteRisk(r.addr, fmt.Sprintf("it had received nothing for about %d s before the master failed", missed/time.Second))
 		}
 	}
@@ -139,7 +139,7 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 	}
 	isSameServer := w.server.Same(m.addr)
 	return lostwrites.Takeover{
-		Former: w.stream, Kept: bestcopy.OffsetIn(w.stream.ReplID, &m.info), Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, At: c.now.Mono,
+		Former: w.stream, Kept: bestcopy.OffsetIn(w.stream.ReplID, &m.info), Keys: first.Keys, AOFSize: first.AOFSize, AOFBase: m.info.AOFBaseSize, KeepsBase: m.process.version.Major > 6, At: c.now.Mono,
 		IsRestart: isSameServer || m.process.startedAt > w.switched.servedUntil, IsSameServer: isSameServer, IsSynchronous: m.synchronous(),
 		DivergedAt: w.switched.divergedAt, ServedUntil: w.switched.servedUntil, Hellos: hellos,
 	}

@@ -209,7 +209,7 @@ func (c *Core) syncFailoverBlocked(m *master) string {
 	if !m.synchronous() || c.syncCanPromote(d) {
 		return ""
 	}
-	force := ", or run SENTINEL FAILOVER " + syntax.RedisWord(m.name) + " FORCE to accept the loss of acknowledged writes"
+	force := forceAdvice + syntax.RedisWord(m.name) + " FORCE to accept the loss of acknowledged writes"
 	a, awaited := d.sync.Assessment, d.server(d.sync.Awaited)
 	switch {
 	case awaited == nil:

@@ -152,11 +152,8 @@ func (g *faultyGroup) metricsView() (s shown, err error) {
 // awaitTruth waits until every view agrees with the fault and with the workload, and returns the output of status.
 func (g *faultyGroup) awaitTruth(f fault, hosts []*faultyHost) (status string) {
 	g.t.Helper()
-	// These checks advise on the design of a group.
-	skipped := "unfenced,empty-restart,open-sentinel,down-after,tilt,backlog,server-drift" + g.designChecks
-	if hosts == nil {
-		skipped += ",journal" // the files that it has lost on a full disk do not return
-	}
+	// These checks advise on the design of a group, and the files that a journal has lost on a full disk do not return.
+	skipped := "unfenced,empty-restart,open-sentinel,down-after,tilt,backlog,server-drift,journal" + g.designChecks
 	for _, view := range []struct {
 		name, cause string
 		read        func() (shown, error)

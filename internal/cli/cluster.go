@@ -96,9 +96,21 @@ func (s *session) explainCluster(ctx context.Context, name string) (shards []*se
 	return shards, answers[1].Text()
 }
 
-func (s *session) printCluster(shards []*sentinel.Explanation, text string) error {
+func (s *session) printCluster(ctx context.Context, shards []*sentinel.Explanation, text string) error {
 	out := s.cmd.OutOrStdout()
-	print := func() error { return s.painter().reasons(out, s.withOptions(text)) }
+	print := func() error {
+		names := []string{}
+		for _, e := range shards {
+			names = append(names, e.Master)
+		}
+		one := s.Sentinel(ctx, s.first, survey.Query{Only: true, Explain: true, Masters: names})
+		p := s.diagnoseOne(ctx, &one)
+		err := s.printNotes(out, slices.Concat(outageNotes(p.Masters), problemNotes(p.Masters)))
+		if err != nil {
+			return err
+		}
+		return s.painter().reasons(out, s.withOptions(text))
+	}
 	if s.form.output == "json" {
 		print = func() error { return writeJSON(out, shards) }
 	}

@@ -50,7 +50,7 @@ func TestFailoverUnfinished(t *testing.T) {
 
 	status, _, errs = f.call(t, "failover", "mm", "-h", "10.0.0.11", "--yes", "--timeout", "50ms")
 	require.Equal(t, 4, status)
-	require.Contains(t, errs, "Error: timed out after 50ms, but the failover of mm continues; check the result with 'redis-sentinel status'")
+	require.Contains(t, errs, "Error: timed out after 50ms, but the failover of mm continues; check the result with 'redis-sentinel status --")
 	require.Equal(t, 1, orders)
 
 	status, _, errs = f.call(t, "failover", "mm", "-h", "10.0.0.11", "--yes", "--wait=false")

@@ -52,6 +52,8 @@ func (s *session) bestWitness(ctx context.Context, p *picture, t survey.Table, f
 
 // diagnose must run again after the proxies have been added.
 func (p *picture) diagnose() {
+	var names []string
+	var diagnoses []*sentinel.Diagnosis
 	for i := range p.Masters {
 		m := &p.Masters[i]
 		var proxyErrors []sentinel.Finding
@@ -61,7 +63,9 @@ func (p *picture) diagnose() {
 			}
 		}
 		m.Diagnosis = m.witness.overview.Diagnose(m.witness.explanation, proxyErrors...)
+		names, diagnoses = append(names, m.Name), append(diagnoses, m.Diagnosis)
 	}
+	sentinel.MergeShards(names, diagnoses)
 }
 
 // outageNotes come before everything else.

@@ -65,11 +65,14 @@ func ByCause(f *Facts, results []Result) []Result {
 func (l *look) replaceSymptoms(g group, p *diagnosis.Problem, results []Result) {
 	var symptoms []Finding
 	var first *Result
-	knowsMore := l.knowsMoreThan(g, p)
+	knowsMore, isolated, cause := l.knowsMoreThan(g, p), l.isolatedSentinel(g, p), p.Cause
+	if isolated != "" {
+		cause = "a network partition isolates host " + p.Host + ", which replies to doctor but not to the other hosts"
+	}
 	for k := range results {
 		r := &results[k]
 		r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
-			if !l.isSymptom(g, p, &f, knowsMore) {
+			if !l.isSymptom(g, p, &f, knowsMore && isolated == "") && !isSeenBy(isolated, &f) {
 				return false
 			}
 			if first == nil {
@@ -82,7 +85,7 @@ func (l *look) replaceSymptoms(g group, p *diagnosis.Problem, results []Result) 
 	if first == nil {
 		return
 	}
-	one := Finding{Check: first.Check, Severity: Info, Subject: symptoms[0].Subject, Sentence: p.Cause, Fix: note(p.Step)[0], relayed: diagnosed}
+	one := Finding{Check: first.Check, Severity: Info, Subject: symptoms[0].Subject, Sentence: cause, Fix: note(p.Step)[0], relayed: diagnosed}
 	for _, f := range symptoms {
 		if f.Severity.AtLeast(one.Severity) {
 			one.Severity = f.Severity
@@ -111,6 +114,26 @@ func (l *look) knowsMoreThan(g group, p *diagnosis.Problem) bool {
 	return true
 }
 
+// isolatedSentinel returns the address of a Sentinel of p's host that replies to doctor and has no majority, or "".
+func (l *look) isolatedSentinel(g group, p *diagnosis.Problem) string {
+	for _, v := range g.views {
+		isOnHost := slices.ContainsFunc(p.Addresses, func(address string) bool { return l.same(address, v.at.Address) })
+		if isOnHost && !v.QuorumOK && p.IsUnreachableHost() {
+			return v.at.Address
+		}
+	}
+	return ""
+}
+
+// partitionChecks report what an isolated Sentinel sees: that everything else is down.
+var partitionChecks = []string{"server-unreachable", "sentinel-unreachable", "quorum-now", "disagree-master", "sync-state", "proxies", "sentinel-findings"}
+
+// isSeenBy reports whether f rests on the view of a Sentinel.
+func isSeenBy(sentinel string, f *Finding) bool {
+	isQuoted := slices.ContainsFunc(f.Evidence, func(line string) bool { return strings.HasPrefix(line, sentinel+": ") })
+	return sentinel != "" && isQuoted && f.relayed != diagnosed && slices.Contains(partitionChecks, f.Check)
+}
+
 // replies reports whether doctor has had any reply from a server or a Sentinel.
 func (l *look) replies(g group, address string) bool {
 	i := l.instance(g, address)
@@ -128,10 +151,14 @@ func (l *look) isSymptom(g group, p *diagnosis.Problem, f *Finding, knowsMore bo
 		return false
 	case f.Check == "sentinel-findings":
 		isCause := slices.Contains(p.Codes, f.relayed) && (isAboutProcess || strings.Contains(f.Sentence, p.Cause))
-		isEffect := !knowsMore && p.Explains(f.relayed) && (isAboutProcess || isAboutGroup)
+		isListed := slices.ContainsFunc(p.Consequences, func(c diagnosis.Consequence) bool { return strings.Contains(f.Sentence, c.Text) })
+		isEffect := !knowsMore && p.Explains(f.relayed) && (isAboutProcess || isAboutGroup || isListed)
 		return isCause || isEffect
 	case knowsMore:
 		return false
+	case f.Check == "host-loss":
+		cluster, _ := diagnosis.ClusterOf(g.name)
+		return subject == cluster && p.Explains("host-loss")
 	case f.Check == "writes-refused":
 		return isAboutGroup && p.Explains("replica-down") && p.Explains("few-good-replicas")
 	case isAboutProcess:

@@ -45,6 +45,11 @@ func (g *Group) operatorMaintenance(ctx context.Context) time.Time {
 	if status["maintenance"] != "yes" || remaining <= restoreLease {
 		return time.Time{}
 	}
+	// A restart of all servers erases an import's marks, and then only the period tells its maintenance mode.
+	if (status.Millis("since-ms") + remaining - importLease).Abs() < time.Minute {
+		g.Notice("An earlier import may have left the present maintenance mode, so it ends with this command.")
+		return time.Time{}
+	}
 	if !g.master().isMaster() {
 		g.Notice("The group is down, so its present maintenance mode ends with this command.")
 		return time.Time{}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/syntax"
 )
@@ -80,93 +79,9 @@ func (d *diagnoser) isExplained(address string) bool {
 	return slices.ContainsFunc(d.problems, func(p Problem) bool { return p.Code != "lost-writes" && slices.Contains(p.Addresses, address) })
 }
 
-// deadHost lists the processes of one host that are down.
-type deadHost struct {
-	membership.Absence
-	hasMaster bool
-}
-
-func (d *diagnoser) addDeadHosts() {
-	var hosts []*deadHost
-	host := func(address string) *deadHost {
-		k := slices.IndexFunc(hosts, func(h *deadHost) bool { return h.Host == hostOf(address) })
-		if k >= 0 {
-			return hosts[k]
-		}
-		// The members of a shard are removed under the name of their cluster.
-		group, _, _ := strings.Cut(d.Name, "/")
-		hosts = append(hosts, &deadHost{Absence: membership.Absence{Group: group, Host: hostOf(address), Supervised: d.Supervised}})
-		return hosts[len(hosts)-1]
-	}
-	if d.DownCause != "" && !d.MasterResponds && !d.PeerReachesMaster && !d.isExplained(d.Master) {
-		host(d.Master).hasMaster = true
-	}
-	for _, f := range d.Findings {
-		switch {
-		case f.Address == "", strings.HasSuffix(f.Address, ":0"): // another Sentinel has taken its address, so its host runs
-		case f.Code == "replica-down":
-			host(f.Address).Replicas = append(host(f.Address).Replicas, f.Address)
-		case f.Code == "peer-down":
-			host(f.Address).Sentinels = append(host(f.Address).Sentinels, f.Address)
-		}
-	}
-	for _, h := range hosts {
-		d.problems = append(d.problems, d.deadHostProblem(h))
-	}
-}
-
-func (d *diagnoser) deadHostProblem(h *deadHost) Problem {
-	p := Problem{Code: "replica-down", Host: h.Host}
-	var processes []string
-	add := func(role string, addresses ...string) {
-		for _, address := range addresses {
-			processes, p.Addresses = append(processes, role+" "+address), append(p.Addresses, address)
-			p.cover(d.takeAbsence(address)...)
-		}
-	}
-	if h.hasMaster {
-		p.Code, p.Codes = MasterDown, []string{MasterDown}
-		add("master", d.Master)
-	}
-	add("replica", h.Replicas...)
-	add("Sentinel", h.Sentinels...)
-	// Prometheus sees a dead Sentinel itself. Under this code, its rules raise one alert for the host.
-	if h.Sentinels != nil {
-		last := len(p.Addresses) - 1
-		p.Code, p.Addresses = "peer-down", append([]string{p.Addresses[last]}, p.Addresses[:last]...)
-	}
-	p.Cause = strings.Join(processes, " and ") + plural.Form(len(processes), " is down", " are down")
-	isOnHost := func(x Failure) bool { return slices.Contains(p.Addresses, x.Address) }
-	if k := slices.IndexFunc(d.Failures, isOnHost); k >= 0 {
-		p.Cause += ": " + d.Failures[k].Error
-		h.HasNoRoute = d.Failures[k].Kind == NoRoute
-	}
-	d.Failures = slices.DeleteFunc(d.Failures, isOnHost)
-	p.Step = d.stepForDeadHost(h, len(processes))
-	hasLostWrites := func(loss Problem) bool {
-		return loss.Code == "lost-writes" && slices.ContainsFunc(h.Replicas, func(address string) bool { return mentions(loss.Step, address) })
-	}
-	if slices.ContainsFunc(d.problems, hasLostWrites) {
-		p.Step = "First copy the server's data files, which may have the lost writes. " + p.Step
-	}
-	return p
-}
-
-func (d *diagnoser) stepForDeadHost(h *deadHost, processes int) string {
-	// A removal needs a master and a majority. Until then, the missing host may also have the only copy of a write.
-	if d.outage == "" && !d.InMinority && !h.hasMaster {
-		return h.NextStep()
-	}
-	step := h.StartStep(processes)
-	if h.hasMaster {
-		step += d.alternativeToMaster()
-	}
-	return step
-}
-
 // alternativeToMaster is a further sentence if the operator can replace a master that is down, or "".
 func (d *diagnoser) alternativeToMaster() string {
-	cluster, _, _ := strings.Cut(d.Name, "/")
+	cluster, _ := ClusterOf(d.Name)
 	switch {
 	case d.InMaintenance:
 		return ". To allow a failover instead, run `gosentinel maintenance off " + syntax.ShellWord(cluster) + "`"
@@ -195,12 +110,12 @@ func (d *diagnoser) addRemaining() {
 			continue
 		}
 		effect, _, _ := strings.Cut(f.Text, ". ")
-		p.Consequences = append(p.Consequences, Consequence{f.Code, effect})
+		p.addConsequence(Consequence{f.Code, effect})
 	}
 	for k := range d.problems {
 		p := &d.problems[k]
 		if p.Consequences == nil && d.Readiness != "" && (p.Explains("replica-down") || p.Explains("peer-down")) {
-			p.Consequences = []Consequence{{Text: d.Readiness}}
+			p.addConsequence(Consequence{Text: d.Readiness})
 		}
 	}
 	d.addWaitingMaster()
@@ -211,9 +126,16 @@ func (d *diagnoser) addWaitingMaster() {
 	if d.DownCause == "" || !d.MasterResponds || d.isExplained(d.Master) {
 		return
 	}
-	k := slices.IndexFunc(d.problems, func(p Problem) bool { return p.Explains("replica-down") || p.Explains("sync-blocked") })
+	// In synchronous mode, only the servers that the blockage names can end it.
+	k := slices.IndexFunc(d.problems, func(p Problem) bool { return p.Explains("sync-blocked") })
+	if k < 0 {
+		k = slices.IndexFunc(d.problems, func(p Problem) bool { return p.Explains("replica-down") })
+	}
 	if k >= 0 {
-		d.problems[k].Step += d.alternativeToMaster()
+		p := d.problems[k]
+		p.Step += d.alternativeToMaster()
+		first := slices.IndexFunc(d.problems, func(p Problem) bool { return p.Code != "lost-writes" })
+		d.problems = slices.Insert(slices.Delete(d.problems, k, k+1), first, p)
 		return
 	}
 	d.problems = append(d.problems, Problem{

@@ -74,6 +74,8 @@ type Problem struct {
 	Cause        string        `json:"cause"`
 	Consequences []Consequence `json:"consequences,omitempty"`
 	Step         string        `json:"step"`
+
+	dead *deadHost // nil for any other cause
 }
 
 // Consequence is an effect of a Problem. Code is "" if it is no finding.
@@ -137,6 +139,8 @@ func (f *Facts) outage() string {
 		return ""
 	case f.has(Importing):
 		return stopped + ": the master is importing data"
+	case f.DownCause != "" && f.NeedsForce && f.has("sync-blocked"):
+		return stopped + unlessIsolated + ": the master cannot serve, and synchronous mode blocks the failover"
 	case f.DownCause != "":
 		return stopped + unlessIsolated + ": the master cannot serve; " + f.Failover
 	case f.Proxied && f.InMinority:

@@ -88,3 +88,28 @@ func TestFormerMasterIsCopiedBeforeItStarts(t *testing.T) {
 	d := Diagnose(Facts{Findings: []Finding{{"replica-down", "b:1", "down"}, {"lost-writes", "", "lost. Copy the files of b:1 before it starts"}}})
 	require.True(t, strings.HasPrefix(d.Problems[1].Step, "First copy"), d.Problems[1].Step)
 }
+
+// Rule: O-142.
+func TestDeadHostOfAClusterIsOneProblem(t *testing.T) {
+	peer := Finding{"peer-down", "b:2", "down"}
+	shards := []*Diagnosis{
+		Diagnose(Facts{Name: "c/1", Master: "a:1", Findings: []Finding{peer, {"replica-down", "b:1", "down"}, {"host-loss", "", "without a: start b:1"}}}),
+		Diagnose(Facts{Name: "c/2", Master: "b:3", Service: Service{DownCause: "no reply"}, Findings: []Finding{peer}}),
+		Diagnose(Facts{Name: "c/3", Master: "d:1", Findings: []Finding{peer, {"cluster-down", "", "CLUSTERDOWN"}}}),
+		nil,
+	}
+	MergeShards(shards)
+	require.Equal(t, []string{"peer-down@b replica-down,peer-down,master-down >cluster-down >host-loss"}, outline(shards[0]))
+	require.Equal(t, "master b:3 and replica b:1 and Sentinel b:2 are down", shards[0].Problems[0].Cause)
+	require.Equal(t, "Start them on host b", shards[0].Problems[0].Step)
+	require.Empty(t, append(shards[1].Problems, shards[2].Problems...))
+	require.NotEmpty(t, shards[1].Outage)
+}
+
+// Rule: O-142.
+func TestMissingMemberComesFirst(t *testing.T) {
+	d := Diagnose(Facts{Service: Service{DownCause: "restarted", MasterResponds: true}, Name: "mm", Master: "a:1", NeedsForce: true,
+		Findings: []Finding{{"replica-down", "b:1", "down"}, {"replica-down", "c:1", "down"}, {"sync-blocked", "", "c:1 is not responding"}}})
+	require.Equal(t, "c", d.Problems[0].Host)
+	require.Contains(t, d.Problems[0].Step, "--force")
+}

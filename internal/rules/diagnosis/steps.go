@@ -35,6 +35,10 @@ func (d *diagnoser) defaultStep(code, host string) string {
 			return "Delete keys, or raise maxmemory in server.conf in the group's directory and run `gosentinel apply " + syntax.ShellWord(d.Name) + "`; with the Helm chart, raise it in the values"
 		}
 		return "Delete keys, or raise maxmemory on every server"
+	case "start-failed":
+		return "On host " + host + ", read the supervisor's log, correct what it names, and start the server"
+	case "host-loss":
+		return "Start the nodes that are down, or move a node or a Sentinel to another host"
 	case "master-loading":
 		return "Wait until it has loaded"
 	case "stuck-failover":

@@ -30,7 +30,8 @@ type Stream struct {
 
 	lastingKeys, aofSize, aofBase int64
 	// averageTTL is the largest of the databases' averages, so at least one key lives that long.
-	averageTTL time.Duration
+	averageTTL   time.Duration
+	wasRewriting bool
 }
 
 // Observe takes an INFO reply, both parsed and as text.
@@ -45,7 +46,7 @@ func (s *Stream) Observe(in *replication.Info, text string, now time.Duration) {
 	s.latest, s.changes = current, changes
 	s.checkpoints.Observe(in.ReplID, in.MasterOffset, now)
 	s.lastingKeys, s.aofSize, s.aofBase = in.Keys-health.ExpiringKeys(text), in.AOFSize, in.AOFBaseSize
-	s.averageTTL = health.AverageTTL(text)
+	s.averageTTL, s.wasRewriting = health.AverageTTL(text), in.RewritingAOF
 }
 
 // Hellos bounds what Sentinels add to the replication stream of an idle master.
@@ -72,6 +73,8 @@ type Takeover struct {
 	// Keys, AOFSize and AOFBase are the new master's before it accepted writes, at the time At.
 	Keys, AOFSize, AOFBase int64
 	At                     time.Duration
+	// KeepsBase is false on Redis 6.2, whose base is the whole file after a restart.
+	KeepsBase bool
 	// ReturnedAOFSize is the former master's if it has restarted and returned as a master, and otherwise 0.
 	ReturnedAOFSize int64
 	// IsRestart says that the new master has started since the former one was last seen, and
@@ -145,16 +148,14 @@ func (t *Takeover) exceedsUsualLag() bool {
 // missingKeys judges a server that has loaded a file without a position, or no file.
 func (t *Takeover) missingKeys() string {
 	f := &t.Former
-	// A rewrite changes the base. That of a new file counts as 0 until a restart, and has only a header.
-	const emptyBaseBytes = 256
-	isSameFile := t.IsSameServer && f.aofSize > 0 && (t.AOFBase == f.aofBase || (f.aofBase == 0 && t.AOFBase < emptyBaseBytes))
+	hasOwnFile := t.IsSameServer && f.aofSize > 0
 	switch {
 	case !t.IsRestart:
 		return ""
-	case isSameFile && t.AOFSize < f.aofSize:
-		return "its append-only file is " + plural.Count(int(f.aofSize-t.AOFSize), "byte") + " shorter than before"
-	case isSameFile:
+	case hasOwnFile && t.AOFSize >= f.aofSize:
 		return "" // clients have deleted what is missing
+	case hasOwnFile && !t.showsRewrite():
+		return "its append-only file is " + plural.Count(int(f.aofSize-t.AOFSize), "byte") + " shorter than before, which only a rewrite just before the restart would explain"
 	case t.Keys < f.lastingKeys/2, t.Keys == 0 && f.lastingKeys > 0:
 		// Clients may have deleted keys since the last INFO, so a small difference alone shows nothing.
 		return fmt.Sprintf("it has started with %s, and the former master had %d without an expiry time", plural.Count(int(t.Keys), "key"), f.lastingKeys)
@@ -162,4 +163,12 @@ func (t *Takeover) missingKeys() string {
 		return "it has started without keys, although those of the former master had not expired"
 	}
 	return ""
+}
+
+// showsRewrite reports whether the append-only file is known to have been rewritten since the last INFO.
+func (t *Takeover) showsRewrite() bool {
+	// The base of a new file counts as 0 until a restart. It is a snapshot without keys, of 88 or 89 bytes.
+	const emptyBaseBytes = 96
+	// A restart lowers the base by the writes made during the last rewrite, but never raises it.
+	return t.Former.wasRewriting || (t.KeepsBase && t.AOFBase > max(t.Former.aofBase, emptyBaseBytes))
 }

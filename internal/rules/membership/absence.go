@@ -41,8 +41,12 @@ func (a Absence) NextStep() string {
 	}
 	if a.Supervised {
 		// forget would leave the host in the group's files, so the next apply would fail on it.
-		return start + ". If the host is gone permanently and the group is from init, replace it where the group's directory is: run `gosentinel init " + group +
+		step := start + ". If the host is gone permanently and the group is from init, replace it where the group's directory is: run `gosentinel init " + group +
 			" --add NEW_HOST` and `gosentinel init " + group + " --remove " + syntax.ShellWord(a.Host) + "`, each followed by `gosentinel apply " + group + "`"
+		if a.Replicas == nil {
+			step += ". For a witness, use --add --witness NEW_HOST"
+		}
+		return step
 	}
 	var commands []string
 	// Sentinels come first, because every known Sentinel must acknowledge the removal of a replica.

@@ -1,0 +1,74 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+)
+
+// MergeShards reports each dead host once for all shards of one cluster, in the first shard that it
+// affects. It also gives that problem the symptoms that the other shards show. An entry may be nil.
+//
+// Rule: O-142.
+func MergeShards(shards []*Diagnosis) {
+	shards = slices.DeleteFunc(slices.Clone(shards), func(d *Diagnosis) bool { return d == nil })
+	var hosts []*deadHost
+	for _, d := range shards {
+		d.Problems = slices.DeleteFunc(d.Problems, func(p Problem) bool {
+			if p.dead == nil {
+				return false
+			}
+			k := slices.IndexFunc(hosts, func(h *deadHost) bool { return h.Host == p.Host })
+			if k < 0 {
+				hosts = append(hosts, p.dead)
+				return false
+			}
+			hosts[k].add(p.dead)
+			return true
+		})
+	}
+	for _, d := range shards {
+		d.Problems = slices.DeleteFunc(d.Problems, func(p Problem) bool { return absorb(hosts, p) })
+	}
+	for _, d := range shards {
+		for k := range d.Problems {
+			if h := d.Problems[k].dead; h != nil {
+				d.Problems[k] = h.problem()
+			}
+		}
+	}
+}
+
+// absorb makes p a consequence of one of the hosts, and reports whether it has.
+func absorb(hosts []*deadHost, p Problem) bool {
+	for _, h := range hosts {
+		isNamed := slices.ContainsFunc(h.Replicas, func(address string) bool { return mentions(p.Cause, address) })
+		if (p.Code == "cluster-down" && h.masters != nil) || (p.Code == "host-loss" && isNamed) {
+			h.consequences = append(h.consequences, Consequence{p.Code, p.Cause})
+			return true
+		}
+	}
+	return false
+}
+
+func (h *deadHost) add(other *deadHost) {
+	h.masters, h.Replicas, h.Sentinels = union(h.masters, other.masters), union(h.Replicas, other.Replicas), union(h.Sentinels, other.Sentinels)
+	h.codes, h.consequences = union(h.codes, other.codes), union(h.consequences, other.consequences)
+	h.mayRemove, h.hasLostWrites = h.mayRemove && other.mayRemove, h.hasLostWrites || other.hasLostWrites
+	// What one shard can still do says nothing about the cluster.
+	h.consequences = slices.DeleteFunc(h.consequences, func(c Consequence) bool { return c.Code == "" })
+}
+
+func union[T comparable](list, more []T) []T {
+	for _, x := range more {
+		if !slices.Contains(list, x) {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// ClusterOf returns the name of a shard's cluster, and whether name is that of a shard.
+func ClusterOf(name string) (cluster string, isShard bool) {
+	cluster, _, isShard = strings.Cut(name, "/")
+	return cluster, isShard
+}
