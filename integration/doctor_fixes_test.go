@@ -106,7 +106,7 @@ func misconfigured(t *testing.T, bed *testbed.Bed) (servers []*testbed.Redis, se
 		} else {
 			lines = append(lines, fmt.Sprintf("replicaof 127.0.0.1 %d", masterPort), "replica-priority 0", "replica-read-only no")
 		}
-		r, err := bed.Redis(fmt.Sprintf("redis%d", i+1), testbed.RedisOptions{Pass: wardPass, Lines: lines})
+		r, err := bed.Redis(fmt.Sprintf("redis%d", i+1), testbed.RedisOptions{Pass: wardPass, Lines: append(lines, "maxmemory 1gb")})
 		require.NoError(t, err)
 		servers = append(servers, r)
 	}
@@ -207,7 +207,7 @@ func TestLoadingMasterIsNamed(t *testing.T) {
 	master.Argv = append(master.Argv, "--key-load-delay", "10000", "--loading-process-events-interval-bytes", "1024")
 	require.NoError(t, master.Start())
 
-	require.Contains(t, o.sees("the master is loading its data set", "status"), "not ready")
+	require.Contains(t, o.sees("the master is loading its data set", "status"), "writes have stopped")
 	checks, fixes := o.doctor("--check", "master-loading,other-data-set,no-candidate,sentinel-auth")
 	require.Equal(t, []string{"master-loading"}, checks, fixes)
 }

@@ -42,6 +42,7 @@ func newWard(t *testing.T, bed *testbed.Bed) *ward {
 	for i := 1; i <= 3; i++ {
 		host := fmt.Sprintf("127.77.1.%d", i)
 		o := testbed.RedisOptions{Host: host, Pass: wardPass, Lines: []string{
+			"maxmemory 1gb",
 			"replica-announce-ip " + host, "min-replicas-to-write 1", "busy-reply-threshold 500",
 			"user sentinel on >" + guardPass + " " + guardRules, "user default on >" + wardPass + " ~* &* +@all",
 		}}
@@ -286,6 +287,7 @@ func down(s *testbed.Sentinel, kind, address string) error {
 func (w *ward) plantPeople(bed *testbed.Bed) {
 	t, r, s := w.t, w.redis, w.sentinels
 	lone, err := bed.Redis("redis4", testbed.RedisOptions{Host: "127.77.1.4", Pass: wardPass, Lines: []string{
+		"maxmemory 1gb",
 		"rename-command SLAVEOF hidden", "min-replicas-to-write 1", "busy-reply-threshold 500",
 		"user sentinel on >" + guardPass + " " + guardRules, "user default on >" + wardPass + " ~* &* +@all",
 	}})

@@ -184,7 +184,7 @@ func TestLongAbsentReplicaWaitsForTheMaster(t *testing.T) {
 		require.NoError(t, s.Names("mm", master.Addr()))
 
 		awaitOutput(replica.Addr()+" replaced", "failover", "mm", "--yes")
-		awaitOutput("the former master "+master.Addr()+" before it starts, because a full sync replaces them [lost-writes]", "status")
+		awaitOutput("the former master "+master.Addr()+" before it starts, because a full sync replaces them", "status")
 	})
 }
 

@@ -30,7 +30,7 @@ func newGroup(t *testing.T) *site {
 func (s *site) task(name string, change func()) {
 	s.t.Helper()
 	s.survive(name, change)
-	require.Contains(s.t, "\n"+s.hosts[0].run("gosentinel doctor"), "\n0 findings", name)
+	require.NotRegexp(s.t, `(?m)^[x!] `, s.hosts[0].run("gosentinel doctor"), name) // it may advise a maxmemory
 }
 
 // follow performs a section of the guide.

@@ -96,7 +96,7 @@ func TestPrintedRepairsWork(t *testing.T) {
 			appendTo(t, lastAppendOnly(t, h.Data), lostBlock+setCommand)
 			commands := strings.Split(failToStart(h, "cannot load its damaged file"), "`")
 			h.AwaitOutput("cannot load its damaged file", "explain", site.Name)
-			require.NotContains(t, h.AwaitOutput("First repair the servers", "status", site.Name), "--force")
+			require.NotContains(t, h.AwaitOutput("[start-failed]", "status", site.Name), "--force")
 			repair := exec.Command("sh", "-c", commands[1+2*k])
 			repair.Env = append(os.Environ(), "PATH="+filepath.Dir(server.Redis)+":"+os.Getenv("PATH"))
 			repair.Stdin = strings.NewReader("y\n")

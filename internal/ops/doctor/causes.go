@@ -16,8 +16,8 @@ var processChecks = []string{"server-unreachable", "sentinel-unreachable", "repl
 
 // peerLossChecks and serverLossChecks report what a group lacks while such a member has failed.
 var (
-	peerLossChecks   = []string{"quorum-now", "few-sentinels", "even-sentinels", "one-host", "stale-sentinels", "sync-state"}
-	serverLossChecks = []string{"no-candidate", "sync-state", "sync-replicas", "stale-replicas"}
+	peerLossChecks   = []string{"quorum-now", "few-sentinels", "even-sentinels", "one-host", "sync-state"}
+	serverLossChecks = []string{"no-candidate", "sync-state", "sync-replicas"}
 )
 
 // witness prefers a Sentinel that reaches a majority, because an isolated one sees everything else as down.
@@ -90,6 +90,10 @@ func (l *look) replaceSymptoms(g group, p *diagnosis.Problem, results []Result) 
 		if f.Severity.AtLeast(one.Severity) {
 			one.Severity = f.Severity
 		}
+		// Where the step allows a forced failover, this check has it as a command for a script.
+		if f.Check == "sync-state" && strings.Contains(p.Step, "--force") {
+			one.Fix += "\n" + f.Fix
+		}
 		one.Evidence = append(one.Evidence, f.Evidence...)
 		one.Consequences = append(one.Consequences, f.Consequences...)
 	}
@@ -108,10 +112,8 @@ func (l *look) knowsMoreThan(g group, p *diagnosis.Problem) bool {
 	switch p.Code {
 	case "disk-full", "start-failed", "rewrite-needed", "persistence":
 		return false
-	case "replica-down", "peer-down", diagnosis.MasterDown:
-		return slices.ContainsFunc(p.Addresses, func(address string) bool { return l.replies(g, address) })
 	}
-	return true
+	return !p.IsDeadHost() || slices.ContainsFunc(p.Addresses, func(address string) bool { return l.replies(g, address) })
 }
 
 // isolatedSentinel returns the address of a Sentinel of p's host that replies to doctor and has no majority, or "".
@@ -130,8 +132,12 @@ var partitionChecks = []string{"server-unreachable", "sentinel-unreachable", "qu
 
 // isSeenBy reports whether f rests on the view of a Sentinel.
 func isSeenBy(sentinel string, f *Finding) bool {
-	isQuoted := slices.ContainsFunc(f.Evidence, func(line string) bool { return strings.HasPrefix(line, sentinel+": ") })
-	return sentinel != "" && isQuoted && f.relayed != diagnosed && slices.Contains(partitionChecks, f.Check)
+	isSource := slices.ContainsFunc(f.Evidence, func(line string) bool { return strings.HasPrefix(line, sentinel+": ") })
+	return sentinel != "" && isSource && f.relayed != diagnosed && slices.Contains(partitionChecks, f.Check)
+}
+
+func isQuoted(f *Finding, address string) bool {
+	return slices.ContainsFunc(f.Evidence, func(line string) bool { return strings.Contains(line, address) })
 }
 
 // replies reports whether doctor has had any reply from a server or a Sentinel.
@@ -156,6 +162,9 @@ func (l *look) isSymptom(g group, p *diagnosis.Problem, f *Finding, knowsMore bo
 		return isCause || isEffect
 	case knowsMore:
 		return false
+	case f.Check == "stale-sentinels", f.Check == "stale-replicas":
+		// Their fixes also work without a majority, but would leave the host in the files of a supervised group.
+		return isAboutGroup && p.IsDeadHost() && l.isSupervised(g.name) && slices.ContainsFunc(p.Addresses, func(address string) bool { return isQuoted(f, address) })
 	case f.Check == "host-loss":
 		cluster, _ := diagnosis.ClusterOf(g.name)
 		return subject == cluster && p.Explains("host-loss")

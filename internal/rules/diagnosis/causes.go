@@ -34,6 +34,11 @@ func (d *diagnoser) addServerCauses() {
 		for _, f := range d.take(func(f Finding) bool { return f.Code == code }) {
 			p, address := d.problemOf(f), d.server(f)
 			if address != "" {
+				// This one is no mere symptom: it is why the server must keep running.
+				for _, s := range d.take(func(s Finding) bool { return d.server(s) == address && s.Code == membership.RewriteNeeded }) {
+					effect, _, _ := strings.Cut(s.Text, ". ")
+					p.addConsequence(Consequence{s.Code, effect})
+				}
 				p.cover(d.take(func(s Finding) bool { return d.server(s) == address && slices.Contains(serverSymptoms, s.Code) })...)
 				d.Failures = slices.DeleteFunc(d.Failures, func(x Failure) bool { return x.Address == address })
 			}

@@ -97,6 +97,9 @@ func (h *deadHost) problem() Problem {
 	return p
 }
 
+// IsDeadHost reports whether the problem is that processes of one host are down.
+func (p *Problem) IsDeadHost() bool { return p.dead != nil }
+
 // IsUnreachableHost reports whether the problem is a host to which connections time out.
 func (p *Problem) IsUnreachableHost() bool { return p.dead != nil && p.dead.HasNoRoute }
 

@@ -34,7 +34,7 @@ func TestDiagnose(t *testing.T) {
 		"dead host": {Facts{Supervised: true, Findings: []Finding{replicaDown, peerDown, {"stale-peer", "b:2", "for 10 minutes"}, noSpare}},
 			[]string{"peer-down@b replica-down,peer-down,stale-peer >sync-no-spare"}, "", "--remove b`"},
 		"full disk": {Facts{Findings: []Finding{replicaDown, {"rewrite-needed", "b:1", "x. Keep it running"}, {"disk-full", "b:1", "x. Free space"}, noSpare}, Failures: []Failure{{Address: "b:1"}}},
-			[]string{"disk-full@b disk-full,replica-down,rewrite-needed >sync-no-spare"}, "", "Free space"},
+			[]string{"disk-full@b disk-full,replica-down >rewrite-needed >sync-no-spare"}, "", "Free space"},
 		"full disk of the master": {Facts{Service: down, Findings: []Finding{{"persistence", "", "a:1 cannot write"}}, Failures: []Failure{{Address: "a:1", Kind: Erring}}},
 			[]string{"persistence@a persistence"}, "the master cannot serve", "On host a, free space"},
 		"wrong password": {Facts{Findings: []Finding{replicaDown}, Failures: []Failure{{Address: "b:1", Kind: LockedOut, Advice: "set auth-pass"}}},
