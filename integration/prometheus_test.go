@@ -177,7 +177,7 @@ func scrapeFailedPromotion(t *testing.T, verified *sync.Map) {
 	old, replica := g.Redis[0], g.Redis[1]
 	mustDo(t, replica, "ACL", "SETUSER", "default", "-slaveof", "-replicaof")
 	old.Kill()
-	alerts := p.expectAlerts("MasterDown", "Degraded", "FailoverFailed")
+	alerts := p.expectAlerts("MasterDown", "FailoverFailed")
 	require.Equal(t, "gosentinel explain mm", alerts["FailoverFailed"]["command"])
 	p.expectPanels(map[string]panelValues{
 		"Masters down": {"": 1}, "Masters not ready": {"": 1}, "Masters not ready (table)": {"mm": 1}, "Failovers per master": nil,

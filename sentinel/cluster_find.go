@@ -19,7 +19,7 @@ import (
 func (c *Core) findShard(m *master, add addFinding) {
 	rc, i := m.shard.of, &m.instance
 	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.decider(rc).Timeout()+15*time.Second {
-		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run `SENTINEL FAILOVER %s`", lasts/time.Second, c.decide(m).Because, syntax.RedisWord(m.name))
+		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run `SENTINEL FAILOVER %s`", lasts/time.Second, c.whyShardWaits(m), syntax.RedisWord(m.name))
 	}
 	if at := m.currentInstance(); !at.sdown && rc.member(at.addr).refusingSince != never {
 		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN. Restore the missing masters or slots, and check the cluster bus", c.replicaName(at.addr))

@@ -37,7 +37,12 @@ func (o *Overview) Diagnose(e *Explanation, others ...Finding) *Diagnosis {
 		}
 	}
 	if p := o.Health.Problem(ProblemImporting); p != nil {
-		f.Findings = append(f.Findings, diagnosis.Finding{Code: diagnosis.Importing, Text: p.sentence()})
+		// No other server has the import's data, so a failover is no alternative.
+		f.InMaintenance, f.NeedsForce = false, false
+		// The last INFO of a master that is down still shows the import.
+		if f.DownCause == "" || f.MasterResponds {
+			f.Findings = append(f.Findings, diagnosis.Finding{Code: diagnosis.Importing, Text: p.sentence()})
+		}
 	}
 	for k := range e.ConnectionErrors {
 		f.Failures = append(f.Failures, e.ConnectionErrors[k].failure())

@@ -35,12 +35,18 @@ func (c *Core) heldBy(m *master) string {
 		return fmt.Sprintf("failover-limit reached (%s within %d s); run `SENTINEL ACK %s` to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, syntax.RedisWord(m.name))
 	case now < c.streamingUntil(m):
 		return fmt.Sprintf("the master is still streaming to %s (waiting up to %d s more)", plural.Count(c.goodReplicas(m), "replica"), (c.streamingUntil(m)-now)/time.Second)
-	case now < c.clusterHold(m) && !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown }):
-		return "no replica of this shard is up"
 	case now < c.clusterHold(m):
-		return c.decide(m).Because
+		return c.whyShardWaits(m)
 	}
 	return ""
+}
+
+// whyShardWaits does not promise an election that has no candidate.
+func (c *Core) whyShardWaits(m *master) string {
+	if !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown }) {
+		return "no replica of this shard is up"
+	}
+	return c.decide(m).Because
 }
 
 // limitedUntil is till when m has had as many switches as failover-limit allows.

@@ -58,7 +58,7 @@ func TestClusterIsShown(t *testing.T) {
 	}
 	require.Equal(t, 3, strings.Count(out, ": the cluster would elect a replica for each master on the host\n"), out)
 
-	_, out = ask(t, s, "doctor", "--config", s.Conf, "-o", "json")
+	_, out = ask(t, s, "doctor", "--config", s.Conf, "--skip", "memory", "-o", "json") // the nodes have no maxmemory
 	var told struct {
 		Findings   []any
 		NotChecked []any `json:"not_checked"`

@@ -30,6 +30,8 @@ type picture struct {
 	NotChecked []string           `json:"not_checked,omitempty"` // the queries that were denied or failed
 
 	queried map[string]findingsByMaster // by the Sentinel's address
+	// isolation says that the diagnosis is from another Sentinel than the tables, or is "".
+	isolation string
 }
 
 // watcher is one Sentinel; what is not known is absent.
@@ -293,7 +295,11 @@ func (s *session) show(p *picture, all bool) error {
 	if !all {
 		shown = shown[:min(oneScreen, len(shown))]
 	}
-	if err := s.printNotes(out, outageNotes(shown)); err != nil {
+	notes := outageNotes(shown)
+	if p.isolation != "" {
+		notes = append(notes, string(warning)+" "+p.isolation)
+	}
+	if err := s.printNotes(out, notes); err != nil {
 		return err
 	}
 	paint := s.painter()

@@ -44,6 +44,7 @@ func (s *session) bestWitness(ctx context.Context, p *picture, t survey.Table, f
 			continue
 		}
 		if o := peer.Overview(m); o.Usable >= o.Needed {
+			p.isolation = "Sentinel " + first.Address + " is isolated from the majority. The tables show its view, and the problems that of " + peer.Address
 			return s.witnessOf(ctx, p, &peer, m)
 		}
 	}

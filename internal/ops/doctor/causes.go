@@ -110,7 +110,7 @@ const diagnosed = "diagnosed"
 // can read the servers' settings, and can tell a network partition from a dead host.
 func (l *look) knowsMoreThan(g group, p *diagnosis.Problem) bool {
 	switch p.Code {
-	case "disk-full", "start-failed", "rewrite-needed", "persistence":
+	case "disk-full", "start-failed", "rewrite-needed", "persistence", diagnosis.Importing:
 		return false
 	}
 	return !p.IsDeadHost() || slices.ContainsFunc(p.Addresses, func(address string) bool { return l.replies(g, address) })
@@ -150,7 +150,10 @@ func (l *look) replies(g group, address string) bool {
 
 func (l *look) isSymptom(g group, p *diagnosis.Problem, f *Finding, knowsMore bool) bool {
 	subject, _, _ := strings.Cut(f.Subject, " at ")
-	isAboutGroup := subject == g.name
+	cluster, isShard := diagnosis.ClusterOf(g.name)
+	// A dead host is one problem for all shards.
+	isAboutItsNode := isShard && strings.HasPrefix(subject, cluster+"/") && slices.ContainsFunc(p.Addresses, func(address string) bool { return isQuoted(f, address) })
+	isAboutGroup := subject == g.name || isAboutItsNode
 	isAboutProcess := slices.ContainsFunc(p.Addresses, func(address string) bool { return l.same(subject, address) })
 	switch {
 	case f.relayed == diagnosed:
@@ -162,11 +165,13 @@ func (l *look) isSymptom(g group, p *diagnosis.Problem, f *Finding, knowsMore bo
 		return isCause || isEffect
 	case knowsMore:
 		return false
+	case p.Code == diagnosis.Importing:
+		// The master has the source's login, and its replicas have no data yet.
+		return (isAboutGroup || isAboutProcess) && slices.Contains([]string{"no-candidate", "rejoin-auth", "sync-state", "sync-replicas"}, f.Check)
 	case f.Check == "stale-sentinels", f.Check == "stale-replicas":
 		// Their fixes also work without a majority, but would leave the host in the files of a supervised group.
 		return isAboutGroup && p.IsDeadHost() && l.isSupervised(g.name) && slices.ContainsFunc(p.Addresses, func(address string) bool { return isQuoted(f, address) })
 	case f.Check == "host-loss":
-		cluster, _ := diagnosis.ClusterOf(g.name)
 		return subject == cluster && p.Explains("host-loss")
 	case f.Check == "writes-refused":
 		return isAboutGroup && p.Explains("replica-down") && p.Explains("few-good-replicas")

@@ -13,7 +13,7 @@ import (
 var serverCauses = []string{membership.DiskFull, membership.StartFailed, membership.RewriteNeeded, "persistence", Importing, "master-loading", "sync-loop"}
 
 // absenceFindings say only that a process cannot be used.
-var absenceFindings = []string{"replica-down", "peer-down", "stale-replica", "stale-peer", "never-reached", "tls-mismatch"}
+var absenceFindings = []string{"replica-down", "peer-down", "stale-replica", "stale-peer", "never-reached", "tls-mismatch", "unacknowledged"}
 
 var serverSymptoms = slices.Concat(serverCauses, absenceFindings, []string{"replica-link-down", "stalled-disk"})
 
@@ -156,7 +156,7 @@ func (d *diagnoser) causeOf(symptom Finding) *Problem {
 	for k := range d.problems {
 		p := &d.problems[k]
 		isCause := p.Code == MasterDown || p.Code == Connection || slices.Contains(serverSymptoms, p.Code) || slices.Contains(groupSymptoms, p.Code)
-		if !isCause || (symptom.Code == "no-majority" && !p.Explains("peer-down")) || (symptom.Code == "few-good-replicas" && isOnlyPeers(p)) {
+		if !isCause || !canCause(p, symptom.Code) {
 			continue
 		}
 		if slices.ContainsFunc(p.Addresses, func(a string) bool { return a == symptom.Address || mentions(symptom.Text, a) }) {
@@ -172,7 +172,16 @@ func (d *diagnoser) causeOf(symptom Finding) *Problem {
 	return first
 }
 
-// isOnlyPeers reports whether a problem affects no server.
-func isOnlyPeers(p *Problem) bool {
-	return p.Code == "peer-down" && !p.Explains("replica-down") && !p.Explains(MasterDown)
+// canCause excludes the symptoms that need another kind of member to have failed.
+func canCause(p *Problem, symptom string) bool {
+	isOnlyPeers := p.Code == "peer-down" && !p.Explains("replica-down") && !p.Explains(MasterDown)
+	switch symptom {
+	case "no-majority":
+		return p.Explains("peer-down")
+	case "few-good-replicas":
+		return !isOnlyPeers
+	case "cluster-down":
+		return false // the master of another shard causes it, which MergeShards finds
+	}
+	return true
 }

@@ -44,7 +44,7 @@ func (a Absence) NextStep() string {
 		step := start + ". If the host is gone permanently and the group is from init, replace it where the group's directory is: run `gosentinel init " + group +
 			" --add NEW_HOST` and `gosentinel init " + group + " --remove " + syntax.ShellWord(a.Host) + "`, each followed by `gosentinel apply " + group + "`"
 		if a.Replicas == nil {
-			step += ". For a witness, use --add --witness NEW_HOST"
+			step += ". If that host is a witness, use --add --witness NEW_HOST"
 		}
 		return step
 	}

@@ -116,11 +116,12 @@ groups:
           max by (job, master_name, code, address) (
           (gosentinel_diagnosis or (gosentinel_problem unless on (job, instance) gosentinel_master_spare_hosts))
           unless on (job, instance, master_name) (gosentinel_master_sentinels_usable < gosentinel_master_sentinels_needed)
-          unless (gosentinel_diagnosis{code="peer-down"} and on (job) up == 0 and on (job, master_name)
+          unless ((gosentinel_diagnosis{code="peer-down"} or gosentinel_problem{code="peer-down"}) and on (job) up == 0 and on (job, master_name)
           count by (job, master_name) (redis_sentinel_master_sentinels) < max by (job, master_name) (redis_sentinel_master_sentinels))
           unless on (code) gosentinel_problem{code=~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved|tls-expiry"}
           unless on (code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
           unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed"}
+          unless (gosentinel_diagnosis{code="master-down"} and on (job, master_name) ALERTS{alertstate="firing", alertname="MasterDown"})
           unless on (code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
         for: 5m
         labels: {severity: warning}

@@ -1,0 +1,25 @@
+package sentinel
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: O-142.
+func TestImportDoesNotHideADeadMaster(t *testing.T) {
+	o := Overview{Name: "mm", Address: "a:1", Replicas: 2, Verdict: VerdictMaintenance,
+		Health: HealthOf([]ServerProblem{{Address: "a:1", Code: ProblemImporting, Text: "is importing. Finish it"}})}
+	e := &Explanation{Service: &Service{DownCause: "it is a replica", MasterResponds: true}}
+	require.Equal(t, "Finish it", o.Diagnose(e).Problems[0].Step)
+	e.Service.MasterResponds = false
+	require.Equal(t, "Start it on host a", o.Diagnose(e).Problems[0].Step)
+}
+
+// Rule: O-142.
+func TestSuspicionOfRedisSentinelIsNoOutage(t *testing.T) {
+	o := Overview{Name: "mm", Address: "a:1", State: "suspected", Usable: 2, Needed: 2}
+	require.Nil(t, o.Diagnose(nil))
+	o.State = "down"
+	require.Contains(t, o.Diagnose(nil).Outage, "writes have stopped")
+}
