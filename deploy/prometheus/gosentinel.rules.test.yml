@@ -410,6 +410,7 @@ tests:
       - {series: 'gosentinel_master_writes_stopped{job="gosentinel",instance="a",master_name="isolated"}', values: '1x40'}
       - {series: 'gosentinel_master_writes_stopped{job="gosentinel",instance="b",master_name="isolated"}', values: '0x40'}
     promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30s, exp_samples: []}
       - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[20m]))', eval_time: 20m, exp_samples: [{labels: '{alertname="WritesStopped"}', value: 1}]}
 
   - name: a dead host of a synchronous group raises two alerts

@@ -196,13 +196,15 @@ func (h *faultyHost) blockSnapshot() {
 	h.admin("BGSAVE")
 }
 
-// fillDisk writes until the server has failed to append to its file.
+// fillDisk writes until a master has failed to append to its file, or until a replica has exited for that reason.
 func (h *faultyHost) fillDisk() {
+	isMaster := h.isMaster()
 	fixture.Until(h.t, site.Patience, func() error {
 		h.disk.Fill()
 		_ = h.group.write() // the master's disk may be the full one
-		info, err := h.do("INFO", "persistence")
-		if err == nil && !strings.Contains(info.Str, "aof_last_write_status:err") {
+		info, _ := h.do("INFO", "persistence")
+		hasFailed := isMaster && strings.Contains(info.Str, "aof_last_write_status:err")
+		if h.server.Running() && !hasFailed {
 			return errors.New("the server can still write")
 		}
 		return nil
