@@ -13,7 +13,7 @@ func TestImportDoesNotHideADeadMaster(t *testing.T) {
 	e := &Explanation{Service: &Service{DownCause: "it is a replica", MasterResponds: true}}
 	require.Equal(t, "Finish it", o.Diagnose(e).Problems[0].Step)
 	e.Service.MasterResponds = false
-	require.Equal(t, "Start it on host a", o.Diagnose(e).Problems[0].Step)
+	require.Equal(t, "Start it on host a, or repair the network to that host", o.Diagnose(e).Problems[0].Step)
 }
 
 // Rule: O-142.

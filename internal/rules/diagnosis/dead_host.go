@@ -58,6 +58,7 @@ func (d *diagnoser) complete(h *deadHost) {
 		}
 	}
 	isOnHost := func(x Failure) bool { return slices.Contains(addresses, x.Address) }
+	h.HasNoRoute = true // until a connection attempt has failed, the processes are only silent
 	if k := slices.IndexFunc(d.Failures, isOnHost); k >= 0 {
 		h.lastError, h.HasNoRoute = d.Failures[k].Error, d.Failures[k].Kind == NoRoute
 	}

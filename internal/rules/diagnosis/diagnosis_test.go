@@ -101,7 +101,7 @@ func TestDeadHostOfAClusterIsOneProblem(t *testing.T) {
 	MergeShards(shards)
 	require.Equal(t, []string{"peer-down@b replica-down,peer-down,master-down >host-loss >cluster-down"}, outline(shards[0]))
 	require.Equal(t, "master b:3 and replica b:1 and Sentinel b:2 are down", shards[0].Problems[0].Cause)
-	require.Equal(t, "Start them on host b", shards[0].Problems[0].Step)
+	require.Equal(t, "Start them on host b, or repair the network to that host", shards[0].Problems[0].Step)
 	require.Empty(t, append(shards[1].Problems, shards[2].Problems...))
 	require.NotEmpty(t, shards[1].Outage)
 }
