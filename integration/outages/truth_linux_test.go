@@ -221,4 +221,12 @@ func (g *faultyGroup) follow(f fault, hosts []*faultyHost, status string) {
 			h.start()
 		}
 	}
+	if f.step != "free space" {
+		return
+	}
+	// A server whose file was damaged sets it aside and exits, and its service manager starts it again.
+	g.await(verdict{}, func(healthy verdict) error {
+		hosts[0].start()
+		return g.checkStatus(healthy)
+	})
 }
