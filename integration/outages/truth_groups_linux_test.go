@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -30,6 +31,7 @@ type faultyGroup struct {
 	adminPassword string
 	designChecks  string // further checks of doctor to skip, each after a comma
 	write         func() error
+	writing       sync.Mutex // held during each write of a self-managed group's background client
 }
 
 type faultyHost struct {
@@ -81,7 +83,9 @@ func startSelfManaged(t *testing.T) *faultyGroup {
 	// A Sentinel learns of some rejections only while clients write.
 	go func() {
 		for t.Context().Err() == nil {
+			g.writing.Lock()
 			_ = g.write()
+			g.writing.Unlock()
 			time.Sleep(200 * time.Millisecond)
 		}
 	}()
@@ -213,6 +217,9 @@ func (h *faultyHost) fillDisk() {
 
 func (g *faultyGroup) killMasterInMaintenance() []*faultyHost {
 	master := g.masterHost()
+	// The restart would lose a write after the snapshot, which is a second fault.
+	g.writing.Lock()
+	defer g.writing.Unlock()
 	master[0].admin("SAVE")
 	require.NoError(g.t, g.runAsAdmin("maintenance on "+site.Name))
 	master[0].killServer()

@@ -189,7 +189,10 @@ func (o *observed) forgetReplica() {
 
 func (o *observed) evict() {
 	master, _ := o.site.Roles()
-	master.Admin("EVAL", "for i = 1, 9000 do redis.call('SET', i, string.rep('x', 1000)) end", "0")
+	// On a busy machine, one script for all keys can block the master for longer than down-after.
+	for batch := range 45 {
+		master.Admin("EVAL", "for i = 1, 200 do redis.call('SET', ARGV[1] .. ':' .. i, string.rep('x', 1000)) end", "0", fmt.Sprint(batch))
+	}
 	master.AwaitOutput("has evicted", "status", site.Name)
 }
 

@@ -20,7 +20,7 @@ func StartChromium(ip string) (browser context.Context, stop func(), err error) 
 		chromedp.Flag("disable-gpu", true), chromedp.Flag("disable-software-rasterizer", true),
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE "+ip))
 	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
+		options = append(options, chromedp.NoSandbox, chromedp.ModifyCmdFunc(keepPriority))
 	}
 	allocator, release := chromedp.NewExecAllocator(context.Background(), options...)
 	browser, closeBrowser := chromedp.NewContext(allocator)
@@ -34,4 +34,14 @@ func StartChromium(ip string) (browser context.Context, stop func(), err error) 
 		return nil, nil, err
 	}
 	return browser, stop, nil
+}
+
+// keepPriority stops Chromium from raising its priority, as root can. It would starve the servers of other tests.
+func keepPriority(cmd *exec.Cmd) {
+	setpriv, err := exec.LookPath("setpriv")
+	if err != nil {
+		return // only Linux has it
+	}
+	cmd.Args = append([]string{setpriv, "--bounding-set=-sys_nice", "--pdeathsig=KILL", cmd.Path}, cmd.Args[1:]...)
+	cmd.Path = setpriv
 }
