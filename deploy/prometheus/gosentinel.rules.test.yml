@@ -173,6 +173,17 @@ tests:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 1m30s, exp_samples: [{labels: '{alertname="SaveFailing",severity="critical"}', value: 1}]}
 
+  - name: a full disk absorbs SaveFailing only on its own host
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_save_failing{job="gosentinel",instance="[fd00::1]:16381"}', values: '1x40'}
+      - {series: 'gosentinel_save_failing{job="gosentinel",instance="[fd00::2]:16381"}', values: '1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="[fd00::3]:16381",master_name="m",code="disk-full",host="fd00::1"}', values: '1x40'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="PersistenceFailing"}', value: 1}, {labels: '{alertname="SaveFailing",instance="[fd00::2]:16381"}', value: 1}]
+
   - name: LoopLate
     interval: 30s
     input_series:

@@ -299,7 +299,10 @@ groups:
           command: "gosentinel status"
           runbook: "docs/guides/troubleshooting.md#sentineldown"
       - alert: SaveFailing
-        expr: gosentinel_save_failing == 1
+        # PersistenceFailing reports a full disk on the same host.
+        expr: >-
+          gosentinel_save_failing == 1 unless on (job, instance)
+          (label_replace(gosentinel_save_failing, "host", "$1", "instance", `\[?(.*?)\]?:\d+`) and on (job, host) gosentinel_diagnosis{code="disk-full"})
         for: 1m
         labels: {severity: critical}
         annotations:
