@@ -73,6 +73,22 @@ func (h *host) advice(code string) (commands []string) {
 	return commands
 }
 
+// step waits until status shows a cause on the host, and returns the step below it.
+func (h *host) step(cause string) (step string) {
+	h.site.t.Helper()
+	problem := regexp.MustCompile(cause + `.*\n(?:  .*\n)*?(  .*gosentinel .*)`)
+	fixture.Until(h.site.t, patience, func() error {
+		out := h.run("gosentinel status || true")
+		match := problem.FindStringSubmatch(out)
+		if match == nil {
+			return fmt.Errorf("status does not show %q:\n%s", cause, out)
+		}
+		step = match[1]
+		return nil
+	})
+	return step
+}
+
 const showProcesses = "systemctl show -p MainPID gosentinel@mymaster gosentinel-server@mymaster"
 
 // Rule: M-50, M-51, M-52, M-54.
@@ -163,9 +179,9 @@ func TestReplaceADeadHost(t *testing.T) {
 	s.hosts = s.hosts[1:]
 	s.task("replaced host", func() {
 		dead.CutPower()
-		advice := s.hosts[0].advice("peer-down")
-		s.run("gosentinel init mymaster --add " + added.IP)
-		s.run(advice...)
+		// The step has the commands for the group's directory, in their order.
+		step := s.hosts[0].step(`replica \S+ and Sentinel \S+ are down`)
+		s.run(strings.ReplaceAll(strings.Join(fixture.PrintedCommands(step), "\n"), "NEW_HOST", added.IP))
 	})
 	s.task("restart with the new seeds", func() { s.run(apply + " --restart") })
 }

@@ -42,7 +42,7 @@ func (a Absence) NextStep() string {
 	if a.Supervised {
 		// forget would leave the host in the group's files, so the next apply would fail on it.
 		step := start + ". If the host is gone permanently and the group is from init, replace it where the group's directory is: run `gosentinel init " + group +
-			" --add NEW_HOST` and `gosentinel init " + group + " --remove " + syntax.ShellWord(a.Host) + "`, each followed by `gosentinel apply " + group + "`"
+			" --add NEW_HOST`, `gosentinel init " + group + " --remove " + syntax.ShellWord(a.Host) + "` and then `gosentinel apply " + group + "`"
 		if a.Replicas == nil {
 			step += ". If that host is a witness, use --add --witness NEW_HOST"
 		}

@@ -11,7 +11,7 @@ func TestNextStepFitsTheSetUp(t *testing.T) {
 	a := Absence{Group: "my group", Host: "10.0.0.2", Replicas: []string{"10.0.0.2:6379"}, Sentinels: []string{"10.0.0.2:26379"}}
 	require.Contains(t, a.NextStep(), "`gosentinel forget sentinel --all 10.0.0.2:26379` and `gosentinel forget replica 'my group' 10.0.0.2:6379`")
 	a.Group, a.Supervised = "mm", true
-	require.Contains(t, a.NextStep(), "`gosentinel init mm --remove 10.0.0.2`, each followed by `gosentinel apply mm`")
+	require.Contains(t, a.NextStep(), "`gosentinel init mm --remove 10.0.0.2` and then `gosentinel apply mm`")
 	for _, a.Host = range []string{"redis-1.shop.svc.cluster.local", "redis-1.redis-headless.shop.svc.cluster.local"} {
 		require.Contains(t, a.NextStep(), "`kubectl describe pod redis-1 -n shop`")
 	}
