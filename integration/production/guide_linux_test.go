@@ -48,19 +48,21 @@ func followGuide(s *site) {
 	s.create()
 	group := s.hosts[:3]
 	s.survive("crashed server", func() { s.master().run(`pkill -KILL -x "redis-server|valkey-server"`) })
-	s.survive("rolling restart", func() {
-		for _, h := range group {
-			h.BeginShutdown()
-			h.AwaitShutdown()
-			h.Boot()
-			s.awaitReady(h)
-		}
-	})
+	s.survive("rolling restart", s.rebootEachHost)
 	s.checkPermissions()
 	s.cutAllPower(group)
 	s.survive("shutdown of all hosts", func() { each(group, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
 	s.survive("power cut of the master's host, and a new disk", func() { s.replaceDisk(s.master()) })
 	s.backUpAndRestore()
+}
+
+func (s *site) rebootEachHost() {
+	for _, h := range s.hosts[:3] {
+		h.BeginShutdown()
+		h.AwaitShutdown()
+		h.Boot()
+		s.awaitReady(h)
+	}
 }
 
 // cutAllPower verifies the writes that must survive, and then starts a new application.
