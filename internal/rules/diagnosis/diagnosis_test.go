@@ -113,3 +113,11 @@ func TestMissingMemberComesFirst(t *testing.T) {
 	require.Equal(t, "c", d.Problems[0].Host)
 	require.Contains(t, d.Problems[0].Step, "--force")
 }
+
+// Rule: O-142.
+func TestOutageOmitsDetailsThatAProblemHas(t *testing.T) {
+	f := Facts{Service: Service{Refusal: "synchronous mode is blocked: no member responds"}}
+	require.Equal(t, "writes have stopped: synchronous mode is blocked: no member responds", Diagnose(f).Outage)
+	f.Findings = []Finding{{"sync-blocked", "", "no member responds"}}
+	require.Equal(t, "writes have stopped: synchronous mode is blocked", Diagnose(f).Outage)
+}

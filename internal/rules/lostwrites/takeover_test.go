@@ -42,6 +42,10 @@ func TestEvidence(t *testing.T) {
 			x.observe(102, 90_000, 99)
 			x.DivergedAt, x.ServedUntil = 102*time.Second, 102*time.Second
 		}, ""},
+		"connected replica far behind": {func(x *Takeover) {
+			x.observe(104, 90_000, 99)
+			x.Kept, x.DivergedAt, x.ServedUntil = 9000, 104*time.Second, 104*time.Second
+		}, "81000 more bytes"},
 		"replica seconds behind":        {func(x *Takeover) { x.Kept = 9000 }, "11000 more bytes"},
 		"isolated master with writes":   {func(x *Takeover) { x.observe(115, 60_000, 900) }, "35000 more bytes"},
 		"idle isolated master":          {func(x *Takeover) { x.observe(9000, 900_000, 20) }, ""},
@@ -87,4 +91,14 @@ func TestRecordFormat(t *testing.T) {
 		_, isValid := ParseRecord(bad)
 		require.False(t, isValid, bad)
 	}
+}
+
+// Rule: D-17.
+func TestWhichRecordCounts(t *testing.T) {
+	const margin = 2 * time.Second
+	loss := Record{At: 5000, Text: "lost"}
+	require.True(t, Record{At: 5001}.Replaces(loss, margin), "an immediate acknowledgement")
+	require.False(t, Record{At: 4999}.Replaces(loss, margin), "an earlier acknowledgement")
+	require.False(t, Record{At: 7000, Text: "also lost"}.Replaces(loss, margin), "the same event")
+	require.True(t, Record{At: 7001, Text: "lost again"}.Replaces(loss, margin))
 }
