@@ -77,6 +77,8 @@ func TestHistory(t *testing.T) {
 	status, out, errs = f.call(t, "explain", "mm", "-h", "10.0.0.11", "--last", "1")
 	require.Zero(t, status, errs)
 	require.Equal(t, "the whole of 1796072995584-3e620621\n", out)
+	_, out, errs = f.call(t, "explain", "-h", "10.0.0.12", "--id", "1796072995584-3e620621")
+	require.Equal(t, "the whole of 1796072995584-3e620621\n", out, errs)
 	status, _, errs = f.call(t, "explain", "-h", "10.0.0.11", "--id", "1-2")
 	require.Equal(t, 1, status, errs)
 }
