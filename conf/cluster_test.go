@@ -289,7 +289,7 @@ func TestClusterOptions(t *testing.T) {
 		"gosentinel-candidate": "10.0.0.1:1 never", "gosentinel-prefer-zone": "z", "gosentinel-maintenance": "", "gosentinel-failover-limit": "3 4000",
 		"gosentinel-refused-after": "100", "gosentinel-cluster-failover": "fast", "gosentinel-cluster-takeover": "always", "gosentinel-cluster-roles": "restore",
 		"gosentinel-cluster-repair": "yes", "gosentinel-cluster-shard": "10.0.0.1:1 m1", "gosentinel-wait-for-best-copy": "30s",
-		"gosentinel-lost-master": "report",
+		"gosentinel-lost-master": "report", "gosentinel-unreachable-after": "1000",
 	}
 	c := &Cluster{Name: "c", Seeds: []Endpoint{{"10.0.0.1", 1}}, Options: DefaultOptions(1)}
 	c.Maintenance = Maintenance{End: 5, Stamp: 4, By: peerID} // has a command of its own

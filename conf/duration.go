@@ -28,6 +28,7 @@ var plausibleDurations = map[string]plausibleDuration{
 		tooShort: "the period is too short to limit repeated failovers", tooLong: "automatic failover can stay blocked for that long"},
 	"hold-while-streaming": {least: time.Second, tooShort: "it hardly delays a failover"},
 	"refused-after":        {least: 200 * time.Millisecond, tooShort: "even a quick restart of the master causes a failover"},
+	"unreachable-after":    {least: time.Second, tooShort: "a brief network outage causes a failover"},
 	"wait-for-best-copy":   {least: time.Second, tooShort: "a server that has newer data has almost no time to return"},
 	"drain":                {least: 100 * time.Millisecond, tooShort: "clients have almost no time to finish before a shutdown"},
 	"hold":                 {least: 100 * time.Millisecond, tooShort: "requests fail before a new master can be promoted"},

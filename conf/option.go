@@ -64,6 +64,8 @@ type Options struct {
 	FailbackAfter     time.Duration // 0 = off (G-99)
 	FailbackHold      string        // the planned switchover to this master, which the Sentinel maintains; "" = none
 	LostWrites        string        // the latest possible loss of writes, which the Sentinel maintains; "" = none
+
+	UnreachableAfter time.Duration // a master whose host answers nothing for so long is down (G-54); 0 = off
 }
 
 const lostWritesOption = "gosentinel-lost-writes"
@@ -174,6 +176,9 @@ var options = []Option{
 		field: delay(func(o *Options) *time.Duration { return &o.HoldWhileStreaming }, 0)},
 	{Name: "gosentinel-refused-after", Values: 1,
 		field: delay(func(o *Options) *time.Duration { return &o.RefusedAfter }, 50*time.Millisecond)},
+	// TCP may delay an acknowledgement by 200 ms.
+	{Name: "gosentinel-unreachable-after", Values: 1,
+		field: delay(func(o *Options) *time.Duration { return &o.UnreachableAfter }, 200*time.Millisecond)},
 	{Name: SyncReplicasOption, Values: 1, Of: OfMasters,
 		field: number[int]{at: func(o *Options) *int { return &o.SyncReplicas }, unit: 1, high: syncrep.MaxReplicas}},
 	{Name: syncRecordOption, Values: 1, Of: OfMasters, form: setLine,

@@ -182,5 +182,9 @@ func (r *reviewer) times() {
 			at, value := r.option(s, "down-after-milliseconds")
 			r.warn(at, value, "down-after-short", "use 1000 or more, unless you have measured the master's worst-case latency", "a master that is busy for only %s will be failed over", s.DownAfter)
 		}
+		if s.UnreachableAfter > 0 && s.UnreachableAfter >= s.DownAfter {
+			at, value := r.option(s, "gosentinel-unreachable-after")
+			r.warn(at, value, "ineffective-setting", "shorten or remove it", "unreachable-after has no effect, because it is not shorter than down-after-milliseconds")
+		}
 	}
 }

@@ -135,7 +135,8 @@ type (
 	// that the link is for SUBSCRIBE: what arrives on it becomes Hello inputs. Mute
 	// says that nothing that arrives becomes an input: what is sent on it may have no
 	// reply at all. Abortive says that what has not reached the far end when the link
-	// is hung up, or the process ends, never does.
+	// is hung up, or the process ends, never does. NoTLS says that LinkUp follows the TCP
+	// handshake, which the kernel completes even for a busy server.
 	Dial struct {
 		Link     LinkID
 		Addr     replication.Addr
@@ -143,6 +144,7 @@ type (
 		PubSub   bool
 		Mute     bool
 		Abortive bool
+		NoTLS    bool
 	}
 	// Hangup closes a connection, after delivering what was sent on it
 	// already, unless it is abortive; nothing is heard of that link any more. While the disk is sick

@@ -87,7 +87,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 			}
 		}
 		s := cluster.Lookout{
-			Name: m.name, Master: c.sight(at), SilentAt: m.sdownSince - m.downAfter, HeardAt: min(m.link.lastReply, rc.replacedAt(m.addr)), Lost: lost, Stranded: m.shard.stranded,
+			Name: m.name, Master: c.sight(at), SilentAt: m.sdownSince - m.shortestSilence(), HeardAt: min(m.link.lastReply, rc.replacedAt(m.addr)), Lost: lost, Stranded: m.shard.stranded,
 			Promising: lost && c.someEligible(m) && !(m.election.long && m.election.pauseUntil > c.now.Mono),
 			// Nodes are asked at once, and one that says that all is well goes before others. For a second at most: it may not answer that.
 			Answered: answered > m.sdownSince && (owed > m.sdownSince || c.now.Mono >= m.sdownSince+time.Second),
@@ -105,7 +105,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 			s.HeardAt = max(s.HeardAt, owner.link.lastReply)
 		}
 		if lost {
-			s.HeardAt = max(s.HeardAt, m.odownSince-m.downAfter) // by others, if we were cut off ourselves
+			s.HeardAt = max(s.HeardAt, m.odownSince-m.shortestSilence()) // by others, if we were cut off ourselves
 		}
 		if r := m.findReplica(m.shard.told); r != nil && c.sight(&r.instance) == cluster.Silent {
 			s.OrderedAt = m.shard.toldAt

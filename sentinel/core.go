@@ -65,15 +65,18 @@ type Core struct {
 	visits    uint64 // nodes that acted, for tests of how cost grows
 
 	access      Access
-	accessKnown bool        // an Access input has arrived
-	certificate Certificate // zero without TLS
+	accessKnown bool             // an Access input has arrived
+	certificate Certificate      // zero without TLS
+	lacksAcks   bool             // the system has no evidence for unreachable-after
+	hostProbes  map[LinkID]*link // each with the link whose host it tests
 
-	lastTick time.Duration
-	lateTick time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
-	stalled  time.Duration // the sum of our own stalls, in which ping clocks stood still
-	tilt     bool
-	tiltAt   time.Duration
-	tilts    int // that began since the start, or began anew
+	lastTick  time.Duration
+	lateTick  time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
+	stalled   time.Duration // the sum of our own stalls, in which ping clocks stood still
+	stalledAt time.Duration // when the last of them ended
+	tilt      bool
+	tiltAt    time.Duration
+	tilts     int // that began since the start, or began anew
 
 	seq         Seq // of the last change of durable state
 	durableSeq  Seq // all writes up to here have returned well, or are carried on without
@@ -126,6 +129,7 @@ func New(now Stamp, boot conf.State, seed uint64) (*Core, error) {
 		conns:             map[LinkID]*conn{},
 		guides:            map[LinkID]*guide{},
 		calls:             map[LinkID]*redisCluster{},
+		hostProbes:        map[LinkID]*link{},
 		leases:            map[string]*leases{},
 		bootLeases:        never,
 		peerLink:          map[string]*link{},
@@ -230,6 +234,8 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.access, c.accessKnown = in, true
 	case Certificate:
 		c.certificate = in
+	case Acks:
+		c.acksChecked(in)
 	case SecretReloaded:
 		c.secretReloaded(in)
 	}

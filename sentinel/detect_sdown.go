@@ -8,7 +8,7 @@ import (
 
 // downTime is when i is subjectively down as things stand, farAway if it is well.
 //
-// Rule: B-311, D-10, G-52, CL-3.
+// Rule: B-311, D-10, G-52, G-54, CL-3.
 func (c *Core) downTime(i *instance) time.Duration {
 	m := i.of
 	at := i.link.silentSince(c) + m.downAfter + 1
@@ -24,6 +24,9 @@ func (c *Core) downTime(i *instance) time.Duration {
 	}
 	if m.rebooted && m.rebootDownAfter > 0 {
 		at = min(at, m.rebootedAt+m.rebootDownAfter+1)
+	}
+	if m.isUnreachable() {
+		at = min(at, m.link.reach.Since+m.unreachableAfter)
 	}
 	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime())
 }
@@ -77,8 +80,14 @@ func (c *Core) judgeDown(i *instance) {
 //
 // Rule: E-1, W-6, G-62.
 func (c *Core) masterWentDown(m *master) {
+	_, evidence := c.hostEvidence(m)
+	if evidence != "" {
+		c.logLine(LevelNotice, m.describe(c)+" is SDOWN: "+evidence)
+	}
 	for _, p := range m.peers {
 		p.answered, p.askStep, p.askedAt = false, 0, never
+		// Such evidence can arise again before an opinion on the previous outage has expired.
+		p.opinionDown = p.opinionDown && evidence == ""
 	}
 	c.snapshotFollowers(m)
 	c.recallReplicas(m)

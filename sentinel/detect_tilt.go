@@ -21,7 +21,7 @@ func (c *Core) checkStall() {
 	gap := c.now.Mono - c.lastTick
 	late := gap - tickEvery
 	if late > stallMin {
-		c.stalled += late
+		c.stalled, c.stalledAt = c.stalled+late, c.now.Mono
 	}
 	if gap > c.params.tiltTrigger {
 		c.enterTilt(fmt.Sprintf("the event loop was late by %d ms", late.Milliseconds()))

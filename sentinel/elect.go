@@ -176,7 +176,7 @@ func (c *Core) better(m *master) iter.Seq[*peer] {
 	return func(yield func(*peer) bool) {
 		for _, p := range m.peers {
 			// Not waited for: originals have no ranks, and the others would not stand.
-			if !p.link.isGosentinel || p.mute() || !c.attentive(p) || p.saysUp(c) {
+			if !p.link.isGosentinel || p.mute() || !c.attentive(p) || p.saysUp(c) || p.wentSilentWithMaster() {
 				continue
 			}
 			first := p.runID < c.myID

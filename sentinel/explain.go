@@ -48,6 +48,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 	if best := c.decision(m).chosen(); best != nil && m.failover.state == stateNone {
 		x.WouldPromote = c.replicaName(best.addr)
 	}
+	x.UnreachableAfterMS = ms(m.unreachableAfter)
 	x.NeverReplied = m.currentInstance().link.neverReplied()
 	for _, some := range [][]Reason{e.connections(x.ConnectionErrors), e.config(), e.ping(), e.health(), e.replicationLinks(), problemReasons(x.ServerProblems), e.startFailures(), e.sync(x.Sync), e.cluster(), e.agreement(), e.usable(), e.ballot(), e.start(), e.attempt(), e.replicas(), e.failback(), e.save()} {
 		x.Reasons = append(x.Reasons, some...)

@@ -67,11 +67,14 @@ func (m *master) changesMembers() bool {
 
 // downCause says why m is SDOWN.
 func (c *Core) downCause(m *master) string {
+	_, evidence := c.hostEvidence(m)
 	switch silence := m.link.silence(c); {
 	case m.copies.unfit && silence <= m.downAfter:
 		return m.unfitCause()
 	case m.shard != nil && m.hasOtherNode():
 		return "another node has the master's address"
+	case evidence != "":
+		return evidence
 	case m.link.neverReplied():
 		return "no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
 	case m.syncDownTime() == farAway || silence > m.downAfter:

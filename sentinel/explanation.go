@@ -55,6 +55,8 @@ type Explanation struct {
 	ServerProblems []ServerProblem `json:"server_problems,omitempty"`
 	// Supervised says that a server of the group runs under `gosentinel server`.
 	Supervised bool `json:"supervised,omitempty"`
+	// UnreachableAfterMS is the setting unreachable-after.
+	UnreachableAfterMS int64 `json:"unreachable_after_ms,omitempty"`
 	// Service is nil in the explanations of releases up to 0.6.0.
 	Service *Service `json:"service,omitempty"`
 	// Sync is nil while synchronous mode is off.

@@ -86,6 +86,7 @@ const (
 	findingTLSExpiry
 	findingUnmappedReplica
 	findingDiskFull
+	findingIneffectiveSetting
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -165,6 +166,7 @@ var findingKinds = [...]struct {
 	findingSyncOldProxy:      {"sync-old-proxy", LevelWarning},
 
 	findingMasterNotPreferred: {"master-not-preferred", LevelNotice},
+	findingIneffectiveSetting: {"ineffective-setting", LevelNotice},
 	findingLostWrites:         {"lost-writes", LevelWarning},
 }
 
@@ -252,6 +254,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findGroup(m, add)
 	c.findLostRedundancy(m, add)
 	c.findUnexpectedCounts(m, add)
+	c.findIneffectiveUnreachableAfter(m, add)
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
 			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). %s",

@@ -34,6 +34,8 @@ func TestFindings(t *testing.T) {
 		{"quorum-one", func() { m.options.Quorum = 1 }},
 		{"few-good-replicas", func() { m.info.GoodReplicas = 0 }},
 		{"no-min-replicas", func() { m.info.MinReplicas = false }},
+		{"ineffective-setting", func() { m.unreachableAfter = m.downAfter }},
+		{"ineffective-setting", func() { m.unreachableAfter = time.Second; r.step(Acks{Unavailable: true}) }},
 		{"two-sentinels", func() { m.peers = m.peers[:1] }},
 		{"one-sentinel", func() { m.peers = nil }},
 		{"no-majority", func() { m.peers[0].sdown, m.peers[1].sdown = true, true }},
@@ -56,6 +58,7 @@ func TestFindings(t *testing.T) {
 		tc.change()
 		require.Contains(t, codes(), tc.code)
 		m.options, m.info, m.peers, m.role = options, info, peers, replication.Master
+		m.derive()
 		for _, p := range m.peers {
 			p.sdown = false
 		}

@@ -119,7 +119,7 @@ func (c *Core) leaseRow(m *master, holder string, serial int64, ask time.Duratio
 // grantLease promises holder not to vote for a successor of m for as long as it asks,
 // or less; why says why not at all. Who asks for nothing hears only that.
 //
-// Rule: P-21, P-25.
+// Rule: P-21, P-25, G-54.
 func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Duration) (granted time.Duration, why string) {
 	l := c.leasesOf(m)
 	l.wanted, m.proxiedUntil = c.now.Mono, c.now.Mono+leaseMemory
@@ -137,7 +137,13 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	}
 	// Ended before anybody can see the master down: a failover is no later for it.
 	granted = min(ask, m.currentInstance().link.lastOK+m.downAfter/2-c.now.Mono)
-	if granted < ask/leaseFew || granted < time.Millisecond {
+	if granted < ask/leaseFew {
+		return 0, "down"
+	}
+	// A proxy with writes in flight to a lost host releases nothing. A short lease is granted anyway,
+	// because the host may only have lost a packet.
+	granted = min(granted, c.earliestUnreachable(m)-c.now.Mono)
+	if granted < time.Millisecond {
 		return 0, "down"
 	}
 	if old, ok := l.holders[holder]; ok && serial <= old.serial || !ok && len(l.holders) >= maxHolders {

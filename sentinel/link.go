@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/invariant"
+	"gosentinel/internal/rules/reach"
 )
 
 type connState uint8
@@ -85,6 +86,9 @@ type link struct {
 	interruptedAt time.Duration // when the server last closed a connection on which it was responding; never
 
 	search addressSearch
+
+	reach         reach.Watch
+	acksCheckedOn LinkID // the last command connection that has had a CheckAcks
 
 	pause          pauseCheck
 	hellosResumeAt time.Duration // no hello is sent before, because the server was paused (B-412)
@@ -216,6 +220,7 @@ func (l *link) act(c *Core) {
 	c.watchName(l)
 	c.closeStale(l)
 	c.checkPause(l)
+	c.checkHost(l)
 	c.reopen(l, &l.cmd)
 	c.reopen(l, &l.pub)
 	if l.pingDue(c) <= c.now.Mono {
@@ -225,7 +230,7 @@ func (l *link) act(c *Core) {
 }
 
 func (l *link) due(c *Core) time.Duration {
-	return min(l.pingDue(c), c.dialDue(&l.cmd), c.dialDue(&l.pub), l.cmdStaleDue(c), l.pubStaleDue(c), l.pauseCheckDue())
+	return min(l.pingDue(c), c.dialDue(&l.cmd), c.dialDue(&l.pub), l.cmdStaleDue(c), l.pubStaleDue(c), l.pauseCheckDue(), c.hostCheckDue(l))
 }
 
 // dialDue is when cn is to be opened, if it is missing: a while after the last
@@ -351,6 +356,10 @@ func (c *Core) credentials(i *instance) []string {
 
 // linkUp marks a connection as established.
 func (c *Core) linkUp(in LinkUp) {
+	if c.hostProbes[in.Link] != nil {
+		c.hostProbeAccepted(in.Link)
+		return
+	}
 	cn := c.conns[in.Link]
 	if cn == nil || cn.state != connOpening {
 		return
@@ -369,6 +378,7 @@ func (c *Core) linkUp(in LinkUp) {
 		return
 	}
 	l.refusedAt, l.refusals = never, 0
+	l.reach.Reset(c.now.Mono)
 	l.recordConnected()
 	c.resolveAgain(l.users[0]) // another server may have taken over the IP that was dialled
 	c.staggerTurns(l)
@@ -396,6 +406,10 @@ func (c *Core) linkUp(in LinkUp) {
 //
 // Rule: B-110, B-118.
 func (c *Core) linkDown(in LinkDown) {
+	if c.hostProbes[in.Link] != nil {
+		c.hostProbeFailed(in)
+		return
+	}
 	cn := c.conns[in.Link]
 	if cn == nil {
 		if rc := c.calls[in.Link]; rc != nil {

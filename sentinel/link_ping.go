@@ -18,6 +18,7 @@ func (c *Core) restartClocks(l *link) {
 	l.pendingSince, l.lastOK, l.lastReply = now, now, now
 	l.pendingStall, l.okStall = c.stalled, c.stalled
 	l.lastPing = never
+	l.reach.Reset(now)
 	c.touch(l)
 }
 
@@ -31,11 +32,15 @@ func (c *Core) silentBefore(l *link, d time.Duration) {
 
 // pingPeriod is P of behaviour.md section 2: the smallest of the sharers.
 //
-// Rule: R-24, W-2.
+// Rule: R-24, W-2, G-54.
 func (l *link) pingPeriod(c *Core) time.Duration {
 	after := l.downAfter()
 	if l.users[0].kind == kindMaster {
 		after = max(100*time.Millisecond, min(after, after/10))
+	}
+	// The time to the next PING adds to unreachable-after.
+	if m := l.watchedMaster(); m != nil {
+		after = min(after, m.unreachableAfter/2)
 	}
 	return min(c.params.pingPeriod, after)
 }

@@ -16,12 +16,13 @@ type master struct {
 	node  masterNode
 	shard *shard // nil = it is none of a cluster that is watched
 
-	options         conf.Options  // as set; derive makes the rest of these
-	downAfter       time.Duration // at most longest, as the next two
-	failoverTimeout time.Duration
-	rebootDownAfter time.Duration     // 0 = off
-	refusedAfter    time.Duration     // 0 = off
-	words           map[string]string // renames by command in upper case
+	options          conf.Options  // as set; derive makes the rest of these
+	downAfter        time.Duration // at most longest, as the next two
+	failoverTimeout  time.Duration
+	rebootDownAfter  time.Duration     // 0 = off
+	refusedAfter     time.Duration     // 0 = off
+	unreachableAfter time.Duration     // 0 = off
+	words            map[string]string // renames by command in upper case
 
 	replicas   []*replica
 	peers      []*peer
@@ -155,6 +156,7 @@ func (m *master) derive() {
 	if m.refusedAfter = span(o.RefusedAfter); m.refusedAfter > 0 {
 		m.refusedAfter = max(m.refusedAfter, refusedLeast)
 	}
+	m.unreachableAfter = span(o.UnreachableAfter)
 	m.words = nil
 	for _, r := range o.Renames {
 		command := strings.ToUpper(r.Old)

@@ -38,6 +38,8 @@ type Report struct {
 	Loss string `json:"loss,omitempty"`
 	// Startup says that it began before this Sentinel had ever known a master of a supervised group.
 	Startup bool `json:"startup,omitempty"`
+	// Evidence is "refused" or "unreachable" if refused-after or unreachable-after marked the master as down.
+	Evidence string `json:"evidence,omitempty"`
 }
 
 // The values of Report.Loss.

@@ -160,6 +160,7 @@ func (c *Core) reportDown(m *master) {
 	x := c.openReport(m, "down")
 	if x.sdown == never && x.proven == never {
 		x.sdown = c.now.Mono
+		x.Evidence, _ = c.hostEvidence(m)
 		x.Phases["detect_us"] = micros(l.silence(c))
 		delete(x.Phases, "elect_us") // of a leader before the outage
 	}

@@ -50,12 +50,14 @@ func (m *master) usesSyncRules() bool {
 // selectSynchronously keeps the master under a new record, or promotes a server that has every
 // acknowledged write.
 //
-// Rule: SY-5, SY-8.
+// Rule: SY-5, SY-8, G-54.
 func (c *Core) selectSynchronously(m *master) {
 	f := &m.failover
 	servers := c.syncServers(m, f.electedAt)
 	late := c.now.Mono >= c.selectEnd(m)
-	unasked := !f.kind.isManual() && !m.sdown && !f.sentOne
+	// This leader was not elected to replace the master, and its own path can fail within the selection.
+	lacksQuorum := f.kind == ofDispute && m.isUnreachable() && !m.odown
+	unasked := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.sentOne
 	switch {
 	case f.sync.restoring:
 		c.finishRestore(m)

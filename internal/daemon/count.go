@@ -32,7 +32,7 @@ func (n *node) countInput(in sentinel.Input) {
 	case sentinel.Persisted:
 		kind = "persisted"
 		n.metrics.Saved(in.Took, in.Reason == "")
-	case sentinel.ScriptUp, sentinel.Slept, sentinel.SecretReloaded, sentinel.Stopping, sentinel.Access, sentinel.Certificate:
+	case sentinel.ScriptUp, sentinel.Slept, sentinel.SecretReloaded, sentinel.Stopping, sentinel.Access, sentinel.Certificate, sentinel.Acks:
 		kind = "other"
 	case sentinel.ScriptDone:
 		kind = "script"

@@ -34,10 +34,12 @@ func (n *node) act(a sentinel.Action) {
 			ip = a.Addr.Host
 		}
 		n.links.Dial(link.DialOptions{
-			Link: uint64(a.Link), IP: ip, Port: a.Addr.Port, Timeout: a.Timeout, PubSub: a.PubSub, Mute: a.Mute, Abortive: a.Abortive,
+			Link: uint64(a.Link), IP: ip, Port: a.Addr.Port, Timeout: a.Timeout, PubSub: a.PubSub, Mute: a.Mute, Abortive: a.Abortive, NoTLS: a.NoTLS,
 		})
 	case sentinel.Hangup:
 		n.links.Hangup(uint64(a.Link))
+	case sentinel.CheckAcks:
+		n.links.CheckAcks(uint64(a.Link))
 	case sentinel.Respond:
 		n.respond(a.ID, a.Value)
 	case sentinel.Emit:

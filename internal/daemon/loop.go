@@ -284,6 +284,8 @@ func inputOf(ev *link.Event) sentinel.Input {
 		return sentinel.Hello{Link: id}
 	case link.NotSubscribed:
 		return sentinel.Hello{Link: id, Payload: ev.Payload, Failed: true}
+	case link.Checked:
+		return sentinel.Acks{Link: id, Unacknowledged: ev.Acks.Unacknowledged, Silence: ev.Acks.Silence, Unavailable: ev.Acks.Unavailable}
 	default:
 		return sentinel.LinkDown{Link: id, Refused: ev.Refused, Reason: ev.Text, Ours: ev.Ours}
 	}

@@ -52,6 +52,7 @@ type links interface {
 	Dial(o link.DialOptions)
 	Send(id, tag uint64, cmds [][]string)
 	Hangup(id uint64)
+	CheckAcks(id uint64)
 	Flush()
 	// Wait waits for events, for a moment, or for Wake.
 	Wait(until time.Time)

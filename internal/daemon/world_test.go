@@ -172,6 +172,7 @@ func (f *testFront) Beat()                             { f.beats++ }
 func (f *testFront) Dial(o link.DialOptions)           { f.say("dial %+v", o) }
 func (f *testFront) Send(id, tag uint64, c [][]string) { f.say("send %d %d %v", id, tag, c) }
 func (f *testFront) Hangup(id uint64)                  { f.say("hangup %d", id) }
+func (f *testFront) CheckAcks(id uint64)               { f.say("check %d", id) }
 func (f *testFront) Flush()                            {}
 func (f *testFront) Close()                            {}
 func (f *testFront) Show(m, h string, p int, gone bool) {

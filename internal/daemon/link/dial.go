@@ -30,7 +30,7 @@ func (l *link) dial(o DialOptions) {
 	switch {
 	case err != nil:
 		l.end(err)
-	case l.set.tls != nil:
+	case l.set.tls != nil && !o.NoTLS:
 		l.dialTLS(netip.AddrPortFrom(ip, uint16(o.Port)), o.Timeout)
 	default:
 		if err := l.connect(netip.AddrPortFrom(ip.Unmap(), uint16(o.Port))); err != nil {

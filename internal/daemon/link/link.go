@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/sys/epoll"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -35,6 +36,8 @@ type transport interface {
 	closeWrite()
 	// close ends the connection, however far it is.
 	close()
+	// acks reads the kernel's state of an open connection.
+	acks() platform.Acks
 }
 
 // link is one connection.

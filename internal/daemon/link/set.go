@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gosentinel/internal/sys/epoll"
+	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 )
@@ -51,6 +52,8 @@ const (
 	// NotSubscribed: the far end answered SUBSCRIBE with an error, the words of
 	// which are Payload.
 	NotSubscribed
+	// Checked: Acks answers CheckAcks.
+	Checked
 )
 
 // Event is something that happened on a link. What is valid depends on Kind.
@@ -63,6 +66,7 @@ type Event struct {
 	Text    string
 	Payload []byte // valid until the Sink returns
 	Value   resp.Value
+	Acks    platform.Acks
 }
 
 // Sink takes the events of all links, for one link in order. It is called by
@@ -105,6 +109,7 @@ type DialOptions struct {
 	Mute    bool          // nothing that arrives is told: some of what is sent has no reply
 	// Abortive: Hangup, and the end of the process, reset it at once, and the kernel drops what it has not delivered.
 	Abortive bool
+	NoTLS    bool // plain TCP even if the Set uses TLS
 }
 
 // Set is all outgoing connections. Its methods must be called from one
@@ -124,6 +129,7 @@ type Set struct {
 	dirty      []*link          // those that Flush has to look at
 	unread     []*link          // those whose socket has more to read
 	ended      []ending         // those whose Down is to be told
+	checks     []uint64         // those whose state is to be told
 	timed      timed            // those that end by themselves
 	buffers    buffers
 	in         [readSize]byte
@@ -162,7 +168,7 @@ func (s *Set) Wait(until time.Time) {
 		until = s.timed[0].endsAt
 	}
 	// Edge-triggered: nobody will tell again of what was left unread.
-	busy := len(s.unread)+len(s.ended) > 0
+	busy := len(s.unread)+len(s.ended)+len(s.checks) > 0
 	s.found = s.waiter.Wait(until, busy)
 }
 
@@ -179,6 +185,7 @@ func (s *Set) Tell() {
 	}
 	s.found = nil
 	s.readMail()
+	s.tellAcks()
 	// Behind the reads: what came in time must not be found overdue.
 	s.expire()
 	// Last, since Down is the last event of a link.

@@ -144,6 +144,8 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 		return read[sentinel.Access](d)
 	case kindCertificate:
 		return read[sentinel.Certificate](d)
+	case kindAcks:
+		return read[sentinel.Acks](d)
 	case kindSecretReloaded:
 		return read[reloadedSecret](d).input()
 	}
@@ -231,6 +233,8 @@ func (d *decoder) action(kind actionKind) sentinel.Action {
 		return read[sentinel.Resolve](d)
 	case kindExit:
 		return read[sentinel.Exit](d)
+	case kindCheckAcks:
+		return read[sentinel.CheckAcks](d)
 	case kindDiskSick:
 		return read[sentinel.DiskSick](d)
 	}

@@ -47,6 +47,7 @@ const (
 	kindStopping
 	kindAccess
 	kindCertificate
+	kindAcks
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -68,6 +69,7 @@ const (
 	kindDiskSick
 	kindTell
 	kindKeepReport
+	kindCheckAcks
 )
 
 // kept is what is kept of a sentinel.KeepReport: its one form, as maps have none.
@@ -210,6 +212,8 @@ func (e *encoder) rare(in sentinel.Input) {
 		e.put(&in)
 	case sentinel.Certificate:
 		e.put(&in)
+	case sentinel.Acks:
+		e.put(&in)
 	default:
 		panic(fmt.Sprintf("unknown input type %T", in))
 	}
@@ -259,6 +263,8 @@ func kindOf(in sentinel.Input) inputKind {
 		return kindAccess
 	case sentinel.Certificate:
 		return kindCertificate
+	case sentinel.Acks:
+		return kindAcks
 	}
 	return kindStart
 }
@@ -314,6 +320,8 @@ func (e *encoder) action(a sentinel.Action, mask *masker) {
 		e.body(kindExit, &a)
 	case sentinel.DiskSick:
 		e.body(kindDiskSick, &a)
+	case sentinel.CheckAcks:
+		e.body(kindCheckAcks, &a)
 	default:
 		panic(fmt.Sprintf("unknown action type %T", a))
 	}

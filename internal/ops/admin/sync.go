@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -32,12 +33,20 @@ func (c *Client) AwaitSync(ctx context.Context, g Group, name string, applied fu
 			status = &sentinel.SyncStatus{State: sentinel.SyncOff}
 		}
 		if applied(status) {
-			return SyncSentence(name, status)
+			return SyncSentence(name, status) + unreachableAfterWarning(one.Master(name).Explanation)
 		}
 		if time.Now().After(deadline) || Sleep(ctx, syncPoll) != nil {
 			return "The change has not taken effect yet. " + SyncSentence(name, status)
 		}
 	}
+}
+
+// unreachableAfterWarning is needed because init chooses that setting for synchronous mode, where it loses no write.
+func unreachableAfterWarning(e *sentinel.Explanation) string {
+	if e == nil || e.Sync != nil || e.UnreachableAfterMS == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" A network outage of over %d ms causes one, unless you also set gosentinel-unreachable-after to 0.", e.UnreachableAfterMS)
 }
 
 // SyncSentence describes the state of synchronous mode, and its consequence.

@@ -40,3 +40,6 @@ func ListenUnix(path string, mode fs.FileMode) (net.Listener, error) {
 
 // LimitBackoff does nothing on this system, which has no such limit for one socket.
 func LimitBackoff(int) {}
+
+// ReadAcks has no result on this system, which does not report the time of the last acknowledgement.
+func ReadAcks(int) Acks { return Acks{Unavailable: true} }

@@ -55,3 +55,13 @@ const tcpRTOMaxMS = 44
 func LimitBackoff(fd int) {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpRTOMaxMS, int(MaxRetransmitGap.Milliseconds()))
 }
+
+// ReadAcks reads the state of an established TCP connection.
+func ReadAcks(fd int) Acks {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	// Every connection has a segment size. A system that only emulates Linux can leave such fields empty.
+	if err != nil || info.Snd_mss == 0 {
+		return Acks{Unavailable: true}
+	}
+	return Acks{Unacknowledged: info.Unacked > 0, Silence: time.Duration(min(info.Last_ack_recv, info.Last_data_recv)) * time.Millisecond}
+}

@@ -43,6 +43,9 @@ type conn struct {
 	tries    int
 	ends     [2]endpoint
 	flows    [2]flow // flows[e] carries what end e sends
+
+	answeredAt time.Duration // when end 0 last received a segment
+	isAckLost  bool          // what end 0 sent has arrived, but the way back was blocked
 }
 
 type endpoint struct {
@@ -151,7 +154,7 @@ func (c *conn) establish() {
 	if !c.ends[0].open || c.open {
 		return
 	}
-	c.open = true
+	c.open, c.answeredAt = true, c.w.now
 	c.ends[0].p.base().hand(c, 0, &msg{kind: msgUp})
 	for end := range c.flows {
 		for f := &c.flows[end]; f.held > 0 && !c.w.blocked(c.ends[end].host, c.ends[1-end].host); f.held-- {
@@ -218,6 +221,10 @@ func (c *conn) deliver(end int) {
 	m := f.queue[f.head]
 	f.queue[f.head] = msg{}
 	f.head++
+	c.isAckLost = end == 0 && c.w.blocked(c.ends[1].host, c.ends[0].host)
+	if !c.isAckLost {
+		c.answeredAt = c.w.now
+	}
 	to := &c.ends[1-end]
 	switch {
 	case !to.open:
@@ -229,6 +236,12 @@ func (c *conn) deliver(end int) {
 	default:
 		to.p.base().hand(c, 1-end, &m)
 	}
+}
+
+// acks is what the kernel of end 0 knows. That of a paused process still acknowledges.
+func (c *conn) acks(id sentinel.LinkID) sentinel.Acks {
+	f := &c.flows[0]
+	return sentinel.Acks{Link: id, Unacknowledged: f.head < len(f.queue) || c.isAckLost, Silence: c.w.now - c.answeredAt}
 }
 
 // hangup closes one end; what it sent before still arrives, nothing is heard.

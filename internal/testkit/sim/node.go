@@ -275,6 +275,10 @@ func (n *Node) act(a sentinel.Action) {
 				l.c.hangup(0)
 			}
 		}
+	case sentinel.CheckAcks:
+		if l := n.links[a.Link]; l != nil {
+			n.later(0, l.c.acks(a.Link))
+		}
 	case *sentinel.Send:
 		n.send(a)
 	case sentinel.Respond:

@@ -38,6 +38,8 @@ type comparedOption struct {
 
 func setFailback(o *conf.Options) { o.FailbackAfter = testFailbackAfter }
 
+func setUnreachableAfter(o *conf.Options) { o.UnreachableAfter = time.Second }
+
 // switchoverCost is the longest pause of one coordinated switchover.
 func switchoverCost(routineEvent) time.Duration { return time.Second }
 
@@ -49,6 +51,8 @@ var comparedOptions = []comparedOption{
 	{name: "wait-for-master", set: func(o *conf.Options) { o.WaitForMaster = true },
 		cost: func(e routineEvent) time.Duration { return e.withoutCurrentCopy }},
 	{name: "refused-after", set: func(o *conf.Options) { o.RefusedAfter = 500 * time.Millisecond }},
+	{name: "unreachable-after", set: setUnreachableAfter},
+	{name: "unreachable-after with failback-after", set: setUnreachableAfter, with: setFailback},
 }
 
 // damage is what one writer has experienced during one event.
@@ -143,7 +147,7 @@ func (o comparedOption) recurringSymptoms(story []routineEvent, seed uint64) (re
 	return recurring
 }
 
-// Rule: E-71, E-72, E-73, G-52, G-83, G-99, D-8.
+// Rule: E-71, E-72, E-73, G-52, G-54, G-83, G-99, D-8.
 func TestOptionIsNoWorseThanItsAbsence(t *testing.T) {
 	tier.Slow(t)
 	for _, option := range comparedOptions {

@@ -191,9 +191,14 @@ func (p *Plan) guard(masters []conf.Master) (auth string) {
 		o.RefusedAfter = pick(r, 0, 200*time.Millisecond, time.Second)
 		o.LostMaster = pick(r, "report", "failover")
 		o.HoldWhileStreaming = pick(r, 0, 0, 3*time.Second)
+		if p.Seed%3 == 0 {
+			o.UnreachableAfter = p.unreachableAfter()
+		}
 	}
 	return pick(r, "", conf.AuthWatch, conf.AuthRequire)
 }
+
+func (p *Plan) unreachableAfter() time.Duration { return max(200*time.Millisecond, p.DownAfter/4) }
 
 // restricted are the commands around SLAVEOF that instances of some worlds do
 // not permit; without CONFIG a restart forgets the role, see failRewrite.

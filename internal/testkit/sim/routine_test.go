@@ -147,6 +147,15 @@ func (g *routineGroup) isolate(lasts time.Duration, ips ...string) {
 	g.w.HealAll()
 }
 
+// flap isolates the master's host repeatedly, each time for longer than unreachable-after but not down-after.
+func (g *routineGroup) flap(connected time.Duration) {
+	ips := []string{g.master().host.ip, g.w.nodes[0].host.ip}
+	for range 5 {
+		g.isolate(routineDownAfter*2/3, ips...)
+		g.w.Run(connected)
+	}
+}
+
 // outlastReplicas crashes the master after the replicas have been off for over 10 times down-after.
 func (g *routineGroup) outlastReplicas(downtime time.Duration) {
 	replicas := g.replicas()
@@ -202,6 +211,7 @@ func drawRoutineEvent(r *rng.Rand) routineEvent {
 		event("reboot a replica's host"+period, func(g *routineGroup) { g.reboot(g.replicas()[0], lasts) }),
 		event("fill the master's disk"+period, func(g *routineGroup) { g.fillDisk(lasts) }),
 		event("isolate the master's host"+period, func(g *routineGroup) { g.isolate(lasts, g.master().host.ip, g.w.nodes[0].host.ip) }),
+		event(fmt.Sprint("flap the master's host, ", lasts/4, " apart"), func(g *routineGroup) { g.flap(lasts / 4) }),
 		routineEvent{name: "stop the replicas, and crash the master" + period, do: func(g *routineGroup) { g.outlastReplicas(lasts) }, withoutCurrentCopy: lasts},
 	)
 }

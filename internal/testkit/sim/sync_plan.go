@@ -29,6 +29,7 @@ type SyncPlan struct {
 	Reckless    bool // more than K servers may restart before the group is repaired
 	Membership  bool // servers are added and forgotten
 	Toggles     bool // operators change sync-replicas, also to 0
+	Unreachable bool // unreachable-after is set
 }
 
 func newSyncPlan(seed uint64) *Plan {
@@ -68,6 +69,7 @@ func newSyncPlan(seed uint64) *Plan {
 		p.Sync.K = 2
 	}
 	p.Sync.HasData = p.Sync.FirstStart && r.Chance(0.4)
+	p.Sync.Unreachable = r.Chance(0.3)
 	return p
 }
 
@@ -84,6 +86,9 @@ func (p *Plan) makeSync(w *World) {
 	first := memberAddr(0, 0)
 	m := conf.Master{Name: syncGroup, Addr: conf.Endpoint{Host: first.IP, Port: first.Port}, Options: conf.DefaultOptions(p.Quorum)}
 	m.DownAfter, m.FailoverTimeout, m.ParallelSyncs, m.SyncReplicas = p.DownAfter, p.Timeout, p.Parallel, p.Sync.K
+	if p.Sync.Unreachable {
+		m.UnreachableAfter = p.unreachableAfter()
+	}
 	for k := range p.Replicas + 1 {
 		o := InstanceOptions{Priority: pick(w.rng, 100, 100, 10)}
 		if p.Sync.FirstStart && !p.Sync.HasData {

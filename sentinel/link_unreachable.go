@@ -1,0 +1,207 @@
+package sentinel
+
+import (
+	"fmt"
+	"time"
+
+	"gosentinel/internal/rules/reach"
+)
+
+// This file collects the evidence for unreachable-after, from which package reach decides.
+//
+// Rule: G-54.
+
+type (
+	// CheckAcks is the action that reads the kernel's state of an established connection. Acks follows,
+	// unless the connection ends first.
+	CheckAcks struct{ Link LinkID }
+	// Acks is the input that answers CheckAcks.
+	Acks struct {
+		Link LinkID
+		// Unacknowledged says that data has been sent and not acknowledged. Data that waits for the
+		// receive window has not been sent.
+		Unacknowledged bool
+		// Silence is the time since the last TCP segment from the other host.
+		Silence time.Duration
+		// Unavailable says that the system does not report the other fields.
+		Unavailable bool
+	}
+)
+
+func (CheckAcks) isAction() {}
+func (Acks) isInput()       {}
+
+// watchedMaster returns the master behind l if it has unreachable-after, and otherwise nil.
+func (l *link) watchedMaster() *master {
+	i := l.users[0]
+	if i.kind != kindMaster || i.of.unreachableAfter == 0 {
+		return nil
+	}
+	return i.of
+}
+
+func (c *Core) reachTiming(m *master) reach.Timing {
+	return reach.Timing{Limit: m.unreachableAfter, MinGap: time.Duration(len(c.masters)) * watchGapPerMaster}
+}
+
+// isUnreachable reports whether m is down by unreachable-after.
+func (m *master) isUnreachable() bool { return m.unreachableAfter > 0 && m.link.reach.IsLost }
+
+// shortestSilence is the least time for which a Sentinel with these settings has not heard from a silent
+// master when it marks it as down.
+func (m *master) shortestSilence() time.Duration {
+	if m.unreachableAfter == 0 {
+		return m.downAfter
+	}
+	return min(m.downAfter, m.unreachableAfter)
+}
+
+// hostCheckDue is when checkHost has work to do. A master that replies in time costs no check.
+func (c *Core) hostCheckDue(l *link) time.Duration {
+	m := l.watchedMaster()
+	switch {
+	case m == nil:
+		return farAway
+	case l.reach.IsLost && l.reach.Next < l.reach.Since+m.downAfter:
+		return l.reach.Next // after that, it is down without this setting too
+	case l.cmd.state != connUp:
+		return farAway
+	case l.acksCheckedOn != l.cmd.id:
+		return c.now.Mono // so that a system without the evidence is reported before an outage
+	case !l.waits || m.sdown:
+		return farAway
+	}
+	return max(l.reach.Next, l.pendingSince+c.reachTiming(m).Grace())
+}
+
+func (c *Core) checkHost(l *link) {
+	if c.now.Mono < c.hostCheckDue(l) {
+		return
+	}
+	m := l.watchedMaster()
+	l.reach.Next = c.now.Mono + c.reachTiming(m).Gap()
+	// After an outage of the whole network, a probe may find the master before the peers agree that it is down.
+	if l.reach.IsLost {
+		c.probeHost(m)
+		return
+	}
+	l.acksCheckedOn = l.cmd.id
+	c.emitNow(CheckAcks{Link: l.cmd.id})
+}
+
+func (c *Core) acksChecked(in Acks) {
+	c.lacksAcks = in.Unavailable
+	cn := c.conns[in.Link]
+	if cn == nil {
+		return
+	}
+	l, m := cn.link, cn.link.watchedMaster()
+	if m == nil || !in.Unacknowledged {
+		l.reach.Reset(c.now.Mono)
+		return
+	}
+	l.reach.AnsweredAt = max(l.reach.AnsweredAt, c.now.Mono-in.Silence)
+	since := c.unansweredSince(l)
+	if since == farAway {
+		return
+	}
+	c.touch(l)
+	if l.reach.Observe(since, c.now.Mono, c.reachTiming(m)) {
+		c.probeHost(m)
+	}
+	if l.reach.IsLost {
+		// Without a connection, a failover waits for no reply from this master.
+		c.renewLink(l)
+		c.touch(&m.instance)
+	}
+}
+
+// unansweredSince returns the time of the first PING after the host's last known answer, or farAway.
+// Other commands can wait for the disk, so their time does not show when they were sent.
+func (c *Core) unansweredSince(l *link) time.Duration {
+	// A stalled Sentinel may have sent late or missed an answer, so the evidence starts after its stall.
+	answeredAt := max(l.reach.AnsweredAt, c.stalledAt, c.lateTick)
+	if l.pub.state == connUp {
+		answeredAt = max(answeredAt, l.pub.heardAt)
+	}
+	for _, p := range l.cmd.pending.all() {
+		if p.is == sendPing && p.at > answeredAt {
+			return p.at
+		}
+	}
+	return farAway
+}
+
+// earliestUnreachable is when m can be found unreachable at the earliest, or farAway if nothing is unanswered.
+func (c *Core) earliestUnreachable(m *master) time.Duration {
+	isWatched := m.unreachableAfter > 0 && m.link.cmd.state == connUp
+	if !isWatched || m.currentInstance() != &m.instance {
+		return farAway
+	}
+	return c.unansweredSince(m.link) + m.unreachableAfter
+}
+
+func (c *Core) probeHost(m *master) {
+	c.lastLink++
+	c.hostProbes[c.lastLink] = m.link
+	addr := m.addr.public()
+	addr.IP = m.link.cmd.ip
+	c.emitNow(Dial{Link: c.lastLink, Addr: addr, Timeout: c.reachTiming(m).Grace(), Mute: true, Abortive: true, NoTLS: true})
+}
+
+// hostProbeAccepted ends the verdict, because the server may only be busy.
+func (c *Core) hostProbeAccepted(id LinkID) {
+	l := c.hostProbes[id]
+	delete(c.hostProbes, id)
+	c.emitNow(Hangup{Link: id})
+	if l.gone {
+		return
+	}
+	if l.reach.IsLost {
+		c.renewLink(l) // TCP repeats a connection attempt only after a second
+	}
+	l.reach.Reset(c.now.Mono)
+	c.touch(l)
+	c.touch(l.users[0])
+}
+
+func (c *Core) hostProbeFailed(in LinkDown) {
+	l := c.hostProbes[in.Link]
+	delete(c.hostProbes, in.Link)
+	// A refusal is an answer, and a local error is no evidence. Neither shows that a lost master is back.
+	if (in.Refused || in.Ours) && !l.gone && !l.reach.IsLost {
+		l.reach.Reset(c.now.Mono)
+	}
+}
+
+// wentSilentWithMaster reports whether p may have been on the lost host of its master.
+func (p *peer) wentSilentWithMaster() bool {
+	return p.of.isUnreachable() && !p.answered && p.link.lastReply < p.of.link.reach.Since
+}
+
+// hostEvidence says what the master's host has shown that makes m down before down-after, as a value of
+// Report.Evidence and as text. Both are "" if there is no such evidence.
+//
+// Rule: G-52, G-54.
+func (c *Core) hostEvidence(m *master) (code, text string) {
+	l := m.link
+	switch {
+	case m.refusedEnd() <= c.now.Mono:
+		return "refused", fmt.Sprintf("its host has refused connections for %s, refused-after is %s", Lasting(c.now.Mono-l.refusedSince), Lasting(m.refusedAfter))
+	case m.isUnreachable():
+		return "unreachable", fmt.Sprintf("its host has not acknowledged TCP data for %s and has answered no new connection, unreachable-after is %s",
+			Lasting(c.now.Mono-l.reach.Since), Lasting(m.unreachableAfter))
+	}
+	return "", ""
+}
+
+func (c *Core) findIneffectiveUnreachableAfter(m *master, add addFinding) {
+	const noEffect = "unreachable-after has no effect, because "
+	switch {
+	case m.unreachableAfter == 0:
+	case c.lacksAcks:
+		add(findingIneffectiveSetting, &m.instance, noEffect+"this system does not report TCP acknowledgements as Linux does")
+	case m.unreachableAfter >= m.downAfter:
+		add(findingIneffectiveSetting, &m.instance, noEffect+"it is not shorter than down-after-milliseconds")
+	}
+}
