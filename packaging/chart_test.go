@@ -110,6 +110,20 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 	}
 }
 
+// Rule: G-54.
+func TestChartSetsUnreachableAfter(t *testing.T) {
+	setting := regexp.MustCompile(`#gosentinel unreachable-after mymaster (\w+)|$`)
+	for values, want := range map[string]string{
+		"":                                    "1s",
+		"syncReplicas=0":                      "",
+		"sentinel.downAfterMilliseconds=1000": "",
+		"sentinel.unreachableAfterMilliseconds=0":                   "0ms",
+		"sentinel.unreachableAfterMilliseconds=2000,syncReplicas=0": "2000ms",
+	} {
+		require.Equal(t, want, setting.FindStringSubmatch(fmt.Sprint(rendered(t, values)))[1], values)
+	}
+}
+
 func TestChartAlertsSelectTheirRelease(t *testing.T) {
 	require.Equal(t, read(t, "deploy/prometheus/gosentinel.rules.yml"), read(t, chart+"/files/gosentinel.rules.yml"), "copy the rules into the chart")
 	spec := rendered(t, allFeatures)["PrometheusRule/cache"]["spec"]

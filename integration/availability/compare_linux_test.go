@@ -68,12 +68,7 @@ func newContender(t testing.TB, peer bool, megabytes int) *contender {
 	// A disk can hold a snapshot, two generations of append-only files and a full sync's file together.
 	hardware := site.Hardware{Megabytes: 500 + 4*megabytes}
 	c.Machines = site.GenerateMachines(t, fixture.BedOf(t, fixture.Server(t, "valkey-9.1")), site.Options{}, hardware)
-	if peer {
-		launchPeer(t, c.Site)
-	} else {
-		c.Launch()
-	}
-	c.settle()
+	c.launch()
 	c.load(megabytes)
 	require.Zero(t, c.rejected)
 	c.app = workload.Start(c.connect, pace)
@@ -89,9 +84,18 @@ func newContender(t testing.TB, peer bool, megabytes int) *contender {
 	return c
 }
 
+func (c *contender) launch() {
+	if c.peer {
+		launchPeer(c.t, c.Site)
+	} else {
+		c.Launch()
+	}
+	c.settle()
+}
+
 func (c *contender) connect() (*testbed.Client, error) {
 	if c.peer {
-		return connectToPeer(c.Site)
+		return connectToPeer(c.Site, c.Hosts[0])
 	}
 	return c.Hosts[0].Connect()
 }
@@ -236,7 +240,7 @@ func (c *contender) failOver(options ...string) {
 		_, err := master.Do(master.SentinelAddr, user, append([]string{"SENTINEL", "FAILOVER", site.Name}, options...)...)
 		return err
 	})
-	c.awaitReplacement(replicas)
+	c.Await(func() error { return checkPromoted(replicas) })
 	master.AwaitInfo("role", "slave")
 }
 

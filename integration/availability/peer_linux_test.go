@@ -52,9 +52,8 @@ func launchPeer(t testing.TB, s *site.Site) {
 // peerTimeout is how long a direct client waits for a reply before it looks the master up again.
 const peerTimeout = 2 * time.Second
 
-// connectToPeer does what a Sentinel client library does.
-func connectToPeer(s *site.Site) (*testbed.Client, error) {
-	first := s.Hosts[0]
+// connectToPeer does what a Sentinel client library does that queries the Sentinel of one host first.
+func connectToPeer(s *site.Site, first *site.Host) (*testbed.Client, error) {
 	v, err := first.Do(first.SentinelAddr, "", "SENTINEL", "GET-MASTER-ADDR-BY-NAME", site.Name)
 	for _, h := range s.Hosts {
 		if err == nil && h.ServerAddr == strings.Join(testbed.Texts(v), ":") {

@@ -33,6 +33,7 @@ var faults = []fault{
 	{"restart Sentinels", func(g *group) func() { return g.kill(g.some(g.sentinels)...) }, false},
 	{"restart proxy", func(g *group) func() { return g.kill(g.any(g.proxies)) }, false},
 	{"isolate server", func(g *group) func() { return g.isolate(g.anyServer()) }, true},
+	{"flapping master", (*group).flapMaster, true},
 	{"isolate Sentinel", func(g *group) func() { return g.isolate(g.any(g.sentinels)) }, true},
 	{"isolate proxy", func(g *group) func() { return g.isolate(g.any(g.proxies)) }, false},
 	{"minority with master", (*group).isolateMinority, false},
@@ -182,6 +183,18 @@ func (g *group) split(a, b []*node) func() {
 
 // isolate separates nodes from all others. The clients still reach both proxies.
 func (g *group) isolate(nodes ...*node) func() { return g.split(nodes, without(g.nodes(), nodes...)) }
+
+// flapMaster isolates one server repeatedly, for times on both sides of unreachable-after.
+func (g *group) flapMaster() func() {
+	server := g.master()
+	for range 3 {
+		heal := g.isolate(server)
+		g.linger(3 * unreachableAfter)
+		heal()
+		g.linger(unreachableAfter)
+	}
+	return func() {}
+}
 
 // isolateMinority leaves the master with a proxy, a Sentinel and up to k replicas, so that it may
 // still be able to confirm writes.

@@ -24,6 +24,8 @@ import (
 const (
 	masterName = "mymaster"
 	downAfter  = time.Second
+	// unreachableAfter is so short that brief network faults cause failovers too.
+	unreachableAfter = 400 * time.Millisecond
 	// patience is how long service may take to resume, and the group to repair itself.
 	patience = time.Minute
 )
@@ -136,6 +138,7 @@ func (g *group) startSentinels(hosts []*netns.Host) {
 	lines := []string{
 		fmt.Sprintf("sentinel monitor %s %s 6379 2", masterName, g.servers[0].host.IP),
 		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, downAfter.Milliseconds()),
+		fmt.Sprintf("#gosentinel unreachable-after %s %v", masterName, unreachableAfter),
 		fmt.Sprintf("#gosentinel sync-replicas %s %d", masterName, g.k),
 	}
 	for _, replica := range g.servers[1:] {

@@ -199,8 +199,10 @@ func (g *group) table() string {
 	return fmt.Sprintf("ip group%d", g.sentinelPort)
 }
 
-func (g *group) filter(rules ...string) error {
-	_, err := nft(fmt.Sprintf("table %s {\nchain faults {\ntype filter hook output priority 0\n%s\n}\n}", g.table(), strings.Join(rules, "\n")))
+func (g *group) filter(rules ...string) error { return g.filterAt("output", rules...) }
+
+func (g *group) filterAt(hook string, rules ...string) error {
+	_, err := nft(fmt.Sprintf("table %s {\nchain faults {\ntype filter hook %s priority 0\n%s\n}\n}", g.table(), hook, strings.Join(rules, "\n")))
 	if err != nil {
 		return err
 	}

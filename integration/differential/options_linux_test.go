@@ -39,6 +39,7 @@ var comparedOptions = []comparedOption{
 	{name: "failback-and-limit", with: []string{setting("failover-limit", "2 1h")}, lines: []string{setting("failback-after", "3s")}},
 	{name: "wait-for-master", lines: []string{setting("wait-for-master", "yes")}, awaitsMaster: true},
 	{name: "refused-after", lines: []string{setting("refused-after", "500")}},
+	{name: "unreachable-after", lines: []string{setting("unreachable-after", "1s")}},
 }
 
 // planOf selects two routine events. A crash follows, which shows whether they have left the group able to fail over.
@@ -59,7 +60,7 @@ func (o *comparedOption) planOf(seed int) plan {
 func routineEvent(r *rand.Rand, on platform) step {
 	lasts := oneOf(r, downAfter-time.Second, 3*downAfter, 3*downAfter)
 	gap := oneOf(r, time.Second, time.Second, forgetAfter+2*downAfter)
-	events := []step{{crash, theMaster, lasts}, {fillDisk, theMaster, lasts}, {isolate, theMaster, lasts}, {outlastReplicas, theMaster, lasts}}
+	events := []step{{crash, theMaster, lasts}, {fillDisk, theMaster, lasts}, {isolate, theMaster, lasts}, {outlastReplicas, theMaster, lasts}, {flap, theMaster, lasts / 4}}
 	if on == supervisedHosts {
 		return oneOf(r, append(events, step{reboot, masterHost, lasts}, step{reboot, masterHost, lasts}, step{reboot, firstReplica, lasts})...)
 	}
@@ -67,7 +68,7 @@ func routineEvent(r *rand.Rand, on platform) step {
 		step{replace, allServers, gap}, step{replaceWithSurge, allServers, gap})...)
 }
 
-// Rule: E-71, E-72, E-73, G-52, G-83, G-99, D-8.
+// Rule: E-71, E-72, E-73, G-52, G-54, G-83, G-99, D-8.
 func TestNoWorseThanWithoutOption(t *testing.T) {
 	tier.Nightly(t)
 	t.Parallel()

@@ -30,6 +30,7 @@ const (
 	reboot           verb = "reboot"
 	fillDisk         verb = "fill-disk"
 	isolate          verb = "isolate"          // together with one Sentinel
+	flap             verb = "flap"             // isolate repeatedly; the duration is the time in between
 	outlastReplicas  verb = "outlast-replicas" // crash after the replicas have been off for long
 )
 
@@ -99,6 +100,8 @@ func (g *group) applyRoutine(s step) error {
 		return g.fillDisk(g.roles[0], s.duration)
 	case isolate:
 		return g.isolate(s.duration, g.roles[0].Host, g.Sentinels[sentinelCount-1].Host)
+	case flap:
+		return g.flap(s.duration, g.roles[0].Host, g.Sentinels[sentinelCount-1].Host)
 	case outlastReplicas:
 		return g.outlastReplicas(s.duration)
 	}
@@ -191,11 +194,23 @@ func (g *group) fillDisk(server *testbed.Redis, lasts time.Duration) error {
 func (g *group) isolate(lasts time.Duration, ips ...string) error {
 	inside, all := "{"+strings.Join(ips, ",")+"}", g.bed.IP(1)+"-"+g.bed.IP(199)
 	rule := func(from, to, verdict string) string { return "ip saddr " + from + " ip daddr " + to + " " + verdict }
-	if err := g.filter(rule(inside, inside, "accept"), rule(inside, all, "drop"), rule(all, inside, "drop")); err != nil {
+	// A packet that is dropped on output does not count as sent, unlike one that a network loses.
+	if err := g.filterAt("input", rule(inside, inside, "accept"), rule(inside, all, "drop"), rule(all, inside, "drop")); err != nil {
 		return err
 	}
 	time.Sleep(lasts)
 	return g.clearFilters()
+}
+
+// flap isolates addresses five times, each for longer than unreachable-after but not down-after.
+func (g *group) flap(connected time.Duration, ips ...string) error {
+	for range 5 {
+		if err := g.isolate(downAfter*2/3, ips...); err != nil {
+			return err
+		}
+		time.Sleep(connected)
+	}
+	return nil
 }
 
 func (g *group) outlastReplicas(downtime time.Duration) error {

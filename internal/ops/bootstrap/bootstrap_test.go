@@ -345,6 +345,15 @@ func TestOnlyTwoServersWaitForTheMaster(t *testing.T) {
 	require.Contains(t, readTree(t, root)["sentinel.conf"], setting)
 }
 
+// Rule: G-54.
+func TestOnlyASynchronousGroupReplacesALostHostEarly(t *testing.T) {
+	const setting = "\n#gosentinel unreachable-after main 1s\n"
+	require.Contains(t, readTree(t, create(t, testGroup))["sentinel.conf"], setting)
+	async := testGroup
+	async.Async = true
+	require.NotContains(t, readTree(t, create(t, async))["sentinel.conf"], "unreachable-after")
+}
+
 // Rule: K-8.3.
 func TestNewGroupLimitsRequests(t *testing.T) {
 	require.Contains(t, readTree(t, create(t, testGroup))["sentinel.conf"], "\nclient-query-buffer-limit 1mb\n")

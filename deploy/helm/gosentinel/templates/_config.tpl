@@ -70,6 +70,11 @@ sentinel failover-timeout {{ $group }} 60000
 sentinel parallel-syncs {{ $group }} {{ .Values.server.replicaCount }}
 #gosentinel refused-after {{ $group }} 200ms
 #gosentinel sync-replicas {{ $group }} {{ .Values.syncReplicas }}
+{{- if not (kindIs "invalid" .Values.sentinel.unreachableAfterMilliseconds) }}
+#gosentinel unreachable-after {{ $group }} {{ int .Values.sentinel.unreachableAfterMilliseconds }}ms
+{{- else if and (gt (int .Values.syncReplicas) 0) (gt (int .Values.sentinel.downAfterMilliseconds) 1000) }}
+#gosentinel unreachable-after {{ $group }} 1s
+{{- end }}
 {{- if and (eq (int .Values.server.replicaCount) 2) (eq (int .Values.syncReplicas) 0) .Values.persistence.enabled }}
 #gosentinel wait-for-master {{ $group }} yes
 {{- end }}
