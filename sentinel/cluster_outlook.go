@@ -119,8 +119,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		s.Silent = s.Master == cluster.Silent || s.Doubtful
 		for _, r := range m.replicas {
 			s.Silent = s.Silent || c.sight(&r.instance) == cluster.Silent || c.doubtful(&r.instance)
-			// It says that its link is up until repl-timeout is over, and tells whole seconds.
-			s.Linked = s.Linked || !r.sdown && r.info.LinkUp && r.infoAt-r.info.LastIO-time.Second > m.link.silentSince(c)
+			s.Linked = s.Linked || (!r.sdown && c.mayBeStreaming(r))
 		}
 		o.Shards = append(o.Shards, s)
 	}

@@ -71,6 +71,20 @@ func (c *Core) noteSwitch(m *master) {
 	m.switches = append(m.switches, c.now.Mono)
 }
 
+// mayBeStreaming reports whether r has received from its master since that stopped replying to this Sentinel.
+// Its link counts as up until repl-timeout, so only the time since its last data shows that.
+//
+// Rule: G-47, G-54.
+func (c *Core) mayBeStreaming(r *replica) bool {
+	if !r.info.LinkUp {
+		return false
+	}
+	// That time is in whole seconds, so a stream can be hidden for two. unreachable-after decides sooner.
+	silence := r.infoAt - r.of.link.silentSince(c)
+	isTooEarly := r.of.isUnreachable() && silence > 0 && silence <= 2*time.Second
+	return isTooEarly || r.info.LastIO+time.Second < silence
+}
+
 // streamingUntil is till when hold-while-streaming holds a failover back: every replica
 // that could be promoted says that it has received something from m since that has
 // stopped answering us. A master that has crashed or hangs sends nothing.
@@ -80,7 +94,7 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 	if m.options.HoldWhileStreaming == 0 || !m.odown {
 		return never
 	}
-	silent, d, some := m.link.silentSince(c), c.decision(m), false
+	d, some := c.decision(m), false
 	for k, r := range m.replicas {
 		if !r.sdown && r.connected() && !c.fresh(m, r) && c.now.Mono < m.odownSince+selectSome {
 			return m.odownSince + selectSome // it has just been asked
@@ -88,8 +102,7 @@ func (c *Core) streamingUntil(m *master) time.Duration {
 		if !d.eligible(k) {
 			continue
 		}
-		// It tells whole seconds.
-		if !r.info.LinkUp || r.infoAt-r.info.LastIO-time.Second <= silent {
+		if !c.mayBeStreaming(r) {
 			return never
 		}
 		some = true

@@ -295,6 +295,10 @@ func (c *Core) recovered(m *master) bool {
 	if f.state != stateSelectSlave || m.sdown || !f.kind.sparesTheMaster() || f.sentOne || c.onlyFollows(m) {
 		return false
 	}
+	// Brief outages often end here. Proxies would wait for a second election, so this one confirms the master (SY-8).
+	if m.synchronous() && m.unreachableAfter > 0 {
+		return false
+	}
 	return e.spared < sparedMost || c.now.Mono > e.sparedAt+m.timing(c).AttemptGap()
 }
 

@@ -121,7 +121,7 @@ func (w *catchUp) noteProgress(r *replica, now time.Duration) {
 func (m *master) sourceGone(r *replica) string {
 	w := &m.failover.catchUp
 	switch {
-	case m.sdown || !m.connected() && m.link.refusedAt != never:
+	case m.sdown && !m.isUnreachableOnlyHere(), !m.connected() && m.link.refusedAt != never:
 		return "the master is down"
 	// Catching up with a master that lost its data would erase the replica's.
 	case w.target.Known() && w.runID != m.runID, m.copies.lossText != "" && r.info.ReplID != m.info.ReplID:

@@ -34,8 +34,6 @@ func TestFindings(t *testing.T) {
 		{"quorum-one", func() { m.options.Quorum = 1 }},
 		{"few-good-replicas", func() { m.info.GoodReplicas = 0 }},
 		{"no-min-replicas", func() { m.info.MinReplicas = false }},
-		{"ineffective-setting", func() { m.unreachableAfter = m.downAfter }},
-		{"ineffective-setting", func() { m.unreachableAfter = time.Second; r.step(Acks{Unavailable: true}) }},
 		{"two-sentinels", func() { m.peers = m.peers[:1] }},
 		{"one-sentinel", func() { m.peers = nil }},
 		{"no-majority", func() { m.peers[0].sdown, m.peers[1].sdown = true, true }},
@@ -58,12 +56,25 @@ func TestFindings(t *testing.T) {
 		tc.change()
 		require.Contains(t, codes(), tc.code)
 		m.options, m.info, m.peers, m.role = options, info, peers, replication.Master
-		m.derive()
 		for _, p := range m.peers {
 			p.sdown = false
 		}
 		replica.sdown, replica.role, replica.link.cmd.state = false, replication.Unknown, connClosed
 	}
+}
+
+// Rule: G-54.
+func TestIneffectiveUnreachableAfter(t *testing.T) {
+	r := newRig(t, watched("mm", "10.0.0.1", 6379, 1))
+	findingsWith := func(value string) string {
+		r.line("SENTINEL", "SET", "mm", "gosentinel-unreachable-after", value)
+		return r.line("SENTINEL", "FINDINGS", "mm")
+	}
+	require.Contains(t, findingsWith("10m"), "not shorter than down-after")
+	require.NotContains(t, findingsWith("200"), "ineffective-setting")
+	r.step(Acks{Unavailable: true})
+	require.Contains(t, findingsWith("200"), "does not report TCP acknowledgements")
+	require.NotContains(t, findingsWith("0"), "ineffective-setting")
 }
 
 // Rule: G-8, K-2.20.

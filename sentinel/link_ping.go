@@ -129,6 +129,10 @@ func (c *Core) ping(l *link) {
 func (c *Core) pong(l *link, v resp.Value) {
 	now := c.now.Mono
 	l.lastReply = now
+	if l.reach.HasEvidence() {
+		l.reach.Reset(now)
+		c.touch(l)
+	}
 	if v.Kind != resp.Simple && v.Kind != resp.Error {
 		return
 	}

@@ -16,7 +16,7 @@ func (c *Core) closeStale(l *link) {
 }
 
 func (l *link) cmdStaleDue(c *Core) time.Duration {
-	if l.cmd.state != connUp || !l.waits {
+	if l.cmd.state != connUp || !l.waits || l.awaitsVerdict() {
 		return farAway
 	}
 	// Half, so that a second connection can be tried before it is found down.

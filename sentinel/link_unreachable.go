@@ -47,6 +47,16 @@ func (c *Core) reachTiming(m *master) reach.Timing {
 // isUnreachable reports whether m is down by unreachable-after.
 func (m *master) isUnreachable() bool { return m.unreachableAfter > 0 && m.link.reach.IsLost }
 
+// isUnreachableOnlyHere reports whether no quorum shares that verdict. A second without this Sentinel's own
+// path to the master must not change a decision that is in progress.
+func (m *master) isUnreachableOnlyHere() bool { return m.isUnreachable() && !m.odown }
+
+// awaitsVerdict reports whether the command connection of l holds evidence, which closing it would discard.
+func (l *link) awaitsVerdict() bool {
+	m := l.watchedMaster()
+	return m != nil && !m.sdown && l.reach.HasEvidence()
+}
+
 // shortestSilence is the least time for which a Sentinel with these settings has not heard from a silent
 // master when it marks it as down.
 func (m *master) shortestSilence() time.Duration {
@@ -96,16 +106,13 @@ func (c *Core) acksChecked(in Acks) {
 		return
 	}
 	l, m := cn.link, cn.link.watchedMaster()
-	if m == nil || !in.Unacknowledged {
+	c.touch(l)
+	l.reach.AnsweredAt = max(l.reach.AnsweredAt, c.now.Mono-in.Silence)
+	since := c.unansweredSince(l)
+	if m == nil || !in.Unacknowledged || since == farAway {
 		l.reach.Reset(c.now.Mono)
 		return
 	}
-	l.reach.AnsweredAt = max(l.reach.AnsweredAt, c.now.Mono-in.Silence)
-	since := c.unansweredSince(l)
-	if since == farAway {
-		return
-	}
-	c.touch(l)
 	if l.reach.Observe(since, c.now.Mono, c.reachTiming(m)) {
 		c.probeHost(m)
 	}
@@ -171,6 +178,7 @@ func (c *Core) hostProbeFailed(in LinkDown) {
 	// A refusal is an answer, and a local error is no evidence. Neither shows that a lost master is back.
 	if (in.Refused || in.Ours) && !l.gone && !l.reach.IsLost {
 		l.reach.Reset(c.now.Mono)
+		c.touch(l)
 	}
 }
 

@@ -56,7 +56,7 @@ func (c *Core) selectSynchronously(m *master) {
 	servers := c.syncServers(m, f.electedAt)
 	late := c.now.Mono >= c.selectEnd(m)
 	// This leader was not elected to replace the master, and its own path can fail within the selection.
-	lacksQuorum := f.kind == ofDispute && m.isUnreachable() && !m.odown
+	lacksQuorum := f.kind == ofDispute && m.isUnreachableOnlyHere()
 	unasked := !f.kind.isManual() && (!m.sdown || lacksQuorum) && !f.sentOne
 	switch {
 	case f.sync.restoring:

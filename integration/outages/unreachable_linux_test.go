@@ -112,7 +112,7 @@ func TestOnlyALostHostIsUnreachable(t *testing.T) {
 	t.Logf("SDOWN by unreachable-after so far: %d", g.countInLogs("is SDOWN: its host "+unreachableEvidence))
 	g.inject("one Sentinel cut off", 0, func() {
 		require.NoError(t, g.Network.Split(g.Stacks(g.master), g.Stacks(g.replicas[1])))
-		g.replicas[1].AwaitOutput(unreachableEvidence, "explain", site.Name)
+		g.replicas[1].AwaitOutput(unreachableEvidence, "explain", site.Name, "--sentinel", g.replicas[1].SentinelAddr)
 	}, func() { require.NoError(t, g.Network.Heal()) })
 	g.AwaitHealthy()
 

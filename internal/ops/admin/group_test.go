@@ -49,7 +49,7 @@ func TestAwaitSync(t *testing.T) {
 	}
 	require.Equal(t, "Synchronous mode of m is off: a failover can lose acknowledged writes.", client.AwaitSync(t.Context(), g, "m", isOff))
 	sentinels.Reply("sentinel explain m json", resp.Str(`{"unreachable_after_ms":1000}`))
-	require.Contains(t, client.AwaitSync(t.Context(), g, "m", isOff), "outage of over 1000 ms causes one")
+	require.Contains(t, client.AwaitSync(t.Context(), g, "m", isOff), "outage of over 1000 ms causes a failover")
 	require.Empty(t, client.AwaitSync(t.Context(), g, "other", isOff))
 	sentinels.Reply("sentinel master m", resp.Err("ERR No such master"))
 	require.Empty(t, client.AwaitSync(t.Context(), g, "m", isOff))

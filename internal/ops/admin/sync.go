@@ -46,7 +46,7 @@ func unreachableAfterWarning(e *sentinel.Explanation) string {
 	if e == nil || e.Sync != nil || e.UnreachableAfterMS == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" A network outage of over %d ms causes one, unless you also set gosentinel-unreachable-after to 0.", e.UnreachableAfterMS)
+	return fmt.Sprintf(" A network outage of over %d ms causes a failover, unless you also set gosentinel-unreachable-after to 0.", e.UnreachableAfterMS)
 }
 
 // SyncSentence describes the state of synchronous mode, and its consequence.

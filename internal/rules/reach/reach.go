@@ -41,13 +41,18 @@ type Watch struct {
 // Reset discards the evidence, because the host has answered.
 func (w *Watch) Reset(now time.Duration) { *w = Watch{Next: w.Next, AnsweredAt: now} }
 
+// HasEvidence reports whether the latest check has found unacknowledged data. A verdict or a Reset follows.
+func (w *Watch) HasEvidence() bool { return w.Since != 0 }
+
 // Observe takes a check that has found data unacknowledged since a time, and no answer of any kind after it.
 // It reports whether to start a probe.
 func (w *Watch) Observe(since, now time.Duration, t Timing) (probe bool) {
 	// Another start means that the host has answered in between.
-	if since != w.Since {
-		w.Since, w.isProbing = since, false
+	if w.HasEvidence() && since != w.Since {
+		w.Reset(now)
+		return false
 	}
+	w.Since = since
 	if now < since+t.Grace() {
 		w.Next = since + t.Grace()
 		return false

@@ -43,9 +43,11 @@ func TestAnAnswerRestartsTheTime(t *testing.T) {
 	timing := Timing{Limit: time.Second}
 	var w Watch
 	require.True(t, w.Observe(5000*ms, 5500*ms, timing))
-	at, _ := runToVerdict(&w, 5600*ms, 6000*ms, timing)
-	require.Equal(t, 6600*ms, at)
-	w.Reset(7000 * ms)
+	require.False(t, w.Observe(5600*ms, 6000*ms, timing))
+	require.False(t, w.HasEvidence())
+	at, _ := runToVerdict(&w, 6100*ms, 6200*ms, timing)
+	require.Equal(t, 7100*ms, at)
+	w.Reset(8000 * ms)
 	require.False(t, w.IsLost)
-	require.Equal(t, 7000*ms, w.AnsweredAt)
+	require.Equal(t, 8000*ms, w.AnsweredAt)
 }
