@@ -321,7 +321,11 @@ const agreementDelay = 2 * time.Second
 // that peers reached it for longer than this Sentinel did.
 func (m *master) lastServed() time.Duration {
 	if m.link.wellAt > 0 && m.sdown && m.odownSince >= m.sdownSince && m.role != replication.Replica {
-		return max(m.lastResponse(), m.odownSince-m.shortestSilence()-agreementDelay)
+		detection := m.downAfter
+		if m.isUnreachable() { // the peers have probably had the same evidence
+			detection = m.shortestSilence()
+		}
+		return max(m.lastResponse(), m.odownSince-detection-agreementDelay)
 	}
 	return m.lastResponse()
 }
