@@ -79,6 +79,8 @@ func (c *Core) downCause(m *master) string {
 		return "no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
 	case m.syncDownTime() == farAway || silence > m.downAfter:
 		return fmt.Sprintf("no valid PING reply for %s, down-after is %s", Lasting(silence), Lasting(m.downAfter))
+	case m.synchronous() && !m.reportedOnThisConnection():
+		return "the master has not replied to INFO since its connection was lost, so a restart is not ruled out"
 	case m.synchronous():
 		return "the master has restarted, so it may lack acknowledged writes"
 	}

@@ -156,7 +156,8 @@ func (c *Core) probeHost(m *master) {
 	c.emitNow(Dial{Link: c.lastLink, Addr: addr, Timeout: c.reachTiming(m).Grace(), Mute: true, Abortive: true, NoTLS: true})
 }
 
-// hostProbeAccepted ends the verdict, because the server may only be busy.
+// hostProbeAccepted ends the verdict, because the server may only be busy. In synchronous mode, SDOWN
+// still lasts until INFO shows that the master has not restarted.
 func (c *Core) hostProbeAccepted(id LinkID) {
 	l := c.hostProbes[id]
 	delete(c.hostProbes, id)
