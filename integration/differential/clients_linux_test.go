@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"gosentinel/internal/testkit/testbed"
@@ -23,6 +24,9 @@ type client struct {
 	stored  []string // acknowledged and not deleted, oldest first
 	skipped []string // the same, but missing when their deletion was due
 	deleted []string
+	// partitionedKeys are those that it set or deleted while isPartitioned was true.
+	partitionedKeys map[string]bool
+	isPartitioned   *atomic.Bool
 }
 
 func (g *group) addClients() {
@@ -32,6 +36,9 @@ func (g *group) addClients() {
 	}
 	for k := range g.proxyClients {
 		g.clients = append(g.clients, &client{name: fmt.Sprintf("proxied%d", k), route: viaProxy})
+	}
+	for _, c := range g.clients {
+		c.partitionedKeys, c.isPartitioned = map[string]bool{}, &g.isPartitioned
 	}
 }
 
@@ -55,6 +62,7 @@ func (c *client) write(conn *testbed.Client, number int) (int, error) {
 		return 0, err
 	}
 	c.stored = append(c.stored, key)
+	c.partitionedKeys[key] = c.isPartitioned.Load()
 	return 1, nil
 }
 
@@ -69,6 +77,7 @@ func (c *client) deleteOldest(conn *testbed.Client) (int, error) {
 		return 0, err // the outcome is unknown, so the key may or may not exist
 	}
 	c.deleted = append(c.deleted, key)
+	c.partitionedKeys[key] = c.isPartitioned.Load()
 	if removed.Int == 0 {
 		return 1, c.skipMissing(conn)
 	}
@@ -226,8 +235,7 @@ func (g *group) stopClients() {
 func (g *group) clientsWrite() error {
 	for _, c := range g.clients {
 		if len(c.AcknowledgedSince(time.Now().Add(-shortestPause))) == 0 {
-			attempts := c.Attempts()
-			return fmt.Errorf("client %s does not write; its last error is %v", c.name, attempts[len(attempts)-1].Err)
+			return fmt.Errorf("client %s does not write at %s; its history is:\n%s", c.name, time.Now().Format(logTime), c.history())
 		}
 	}
 	return nil
@@ -248,6 +256,10 @@ func (c *client) history() string {
 		previous = state
 	}
 	return text.String()
+}
+
+func (c *client) withoutPartitioned(keys []string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return c.partitionedKeys[key] })
 }
 
 // finalKeys returns nil if the Sentinels still announce a master that a rollout has removed.
@@ -284,6 +296,7 @@ func (g *group) measure(begin time.Time) (outcome, error) {
 			stored = nil // the group has no master, which its outage shows
 		}
 		result.routes[c.route].add(stored, c.deleted, exists, pausesOf(c.AcknowledgedSince(begin), observed))
+		result.outsidePartitions[c.route].add(c.withoutPartitioned(stored), c.withoutPartitioned(c.deleted), exists, nil)
 		result.hasClients[c.route] = true
 	}
 	// D-8 extends the wait if the best copy is empty, which here needs a group without persistence.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gosentinel/internal/testkit/testbed"
@@ -74,6 +75,7 @@ type group struct {
 	sentinelPort                 int
 	disks                        map[*testbed.Redis]string // mount points
 	withoutCurrentCopy           spans                     // when no running server had the master's data
+	isPartitioned                atomic.Bool
 
 	roles    []*testbed.Redis               // the master, then the replicas; see assignRoles
 	stopped  map[*testbed.Process]time.Time // the processes that the test has stopped, and when

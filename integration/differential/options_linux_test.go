@@ -16,6 +16,9 @@ type comparedOption struct {
 	with, lines []string
 	// awaitsMaster says that its description allows an outage while no running server has the master's data.
 	awaitsMaster bool
+	// mayLosePartitionedWrites says that a short partition causes a failover, which in these asynchronous
+	// groups discards the writes that the partitioned master has acknowledged.
+	mayLosePartitionedWrites bool
 }
 
 // statedCost returns when the option's description allows an outage. The pause of a failback is within the margin.
@@ -39,7 +42,7 @@ var comparedOptions = []comparedOption{
 	{name: "failback-and-limit", with: []string{setting("failover-limit", "2 1h")}, lines: []string{setting("failback-after", "3s")}},
 	{name: "wait-for-master", lines: []string{setting("wait-for-master", "yes")}, awaitsMaster: true},
 	{name: "refused-after", lines: []string{setting("refused-after", "500")}},
-	{name: "unreachable-after", lines: []string{setting("unreachable-after", "1s")}},
+	{name: "unreachable-after", lines: []string{setting("unreachable-after", "1s")}, mayLosePartitionedWrites: true},
 }
 
 // planOf selects two routine events. A crash follows, which shows whether they have left the group able to fail over.

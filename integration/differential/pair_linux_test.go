@@ -84,6 +84,7 @@ func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string) (resu
 	})
 	if plan.option != nil {
 		result.gosentinel.waits = plan.option.statedCost(p.groups[0])
+		result.mayLosePartitionedWrites = plan.option.mayLosePartitionedWrites
 	}
 	return result, err
 }

@@ -152,7 +152,22 @@ func (g *group) addPod(hasServer bool) error {
 	if err := g.addServer(master); err != nil || !hasMaster {
 		return err
 	}
-	return poll(patience, func() error { return g.Redis[len(g.Redis)-1].Follows(master.Addr()) })
+	added := g.Redis[len(g.Redis)-1]
+	if err := poll(patience, func() error { return added.Follows(master.Addr()) }); err != nil {
+		return err
+	}
+	// Sentinels find a replica in the master's INFO, every 10 s. If the master stopped before that,
+	// the phase of that poll would decide which group strands the replica.
+	return poll(patience, func() error { return g.knowsServer(added) })
+}
+
+func (g *group) knowsServer(server *testbed.Redis) error {
+	for _, sentinel := range g.Sentinels {
+		if strings.Contains(sentinel.Tail(wholeLog), " "+server.Addr()+" ") {
+			return nil
+		}
+	}
+	return errors.New("no Sentinel knows " + server.Name)
 }
 
 func (g *group) removePod(sentinel *testbed.Sentinel, servers []*testbed.Redis) {
@@ -198,6 +213,8 @@ func (g *group) isolate(lasts time.Duration, ips ...string) error {
 	if err := g.filterAt("input", rule(inside, inside, "accept"), rule(inside, all, "drop"), rule(all, inside, "drop")); err != nil {
 		return err
 	}
+	g.isPartitioned.Store(true)
+	defer g.isPartitioned.Store(false)
 	time.Sleep(lasts)
 	return g.clearFilters()
 }

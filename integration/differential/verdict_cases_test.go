@@ -54,6 +54,14 @@ func TestSymptoms(t *testing.T) {
 	}
 }
 
+func TestOnlyPartitionedWritesAreAStatedCost(t *testing.T) {
+	run := behindHAProxy(damage{lost: 100}, damage{})
+	run.mayLosePartitionedWrites = true
+	assert.Empty(t, run.symptoms())
+	run.gosentinel.outsidePartitions[viaHAProxy].lost = lostMargin + 1
+	assert.Equal(t, []string{"lost writes of HAProxy clients"}, run.symptoms())
+}
+
 func TestRepeats(t *testing.T) {
 	kinds := map[byte]comparison{
 		'.': {},

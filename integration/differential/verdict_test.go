@@ -23,6 +23,8 @@ const (
 type comparison struct {
 	gosentinel, peer outcome
 	logs             string // the directory, if the logs were kept
+	// mayLosePartitionedWrites is that field of the compared option.
+	mayLosePartitionedWrites bool
 }
 
 // excused is the outage that documented waits have added. Time in which the peer's clients could not
@@ -41,10 +43,14 @@ func (c comparison) symptoms() (found []string) {
 	for r, name := range routeNames {
 		got := c.gosentinel.routes[r]
 		peer := c.peer.routes[r]
-		if got.lost > peer.lost+lostMargin {
+		gotKeys, peerKeys := got, peer
+		if c.mayLosePartitionedWrites {
+			gotKeys, peerKeys = c.gosentinel.outsidePartitions[r], c.peer.outsidePartitions[r]
+		}
+		if gotKeys.lost > peerKeys.lost+lostMargin {
 			found = append(found, "lost writes of "+name)
 		}
-		if got.returned > peer.returned+returnedMargin {
+		if gotKeys.returned > peerKeys.returned+returnedMargin {
 			found = append(found, "returned keys of "+name)
 		}
 		if got.pauses.total()-c.excused(route(r)) > peer.pauses.total()+outageMargin {
