@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,7 +65,9 @@ func (r *release) followAdvice() {
 	// One Sentinel may share the replica's node, where the isolation does not apply.
 	anyStatus := "for n in 0 1 2; do kubectl exec cache-sentinel-$n -- gosentinel status || true; done | tr -s '[:space:]' ' '"
 	advice := fixture.PrintedCommands(r.until(anyStatus, "`kubectl describe pod "+replica))
-	require.Regexp(r.t, "^Name: +"+replica, r.run(advice[0]))
+	// A Sentinel that has not noticed the fault yet can print other steps first.
+	describe := slices.IndexFunc(advice, func(command string) bool { return strings.HasPrefix(command, "kubectl describe pod "+replica) })
+	require.Regexp(r.t, "^Name: +"+replica, r.run(advice[describe]))
 	mustRun(r.t, clusterScript, "rejoin", number)
 	r.until(gosentinel+"status", "masters ready: 1 of 1")
 }
