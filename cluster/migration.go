@@ -100,3 +100,18 @@ func (v *View) Ends(reporter string, m Migration) (owners []string) {
 	}
 	return owners
 }
+
+// HasAtomicMigration reports whether a reply to INFO or CLUSTER INFO shows an atomic slot migration, which
+// opens no slot. Redis counts them in CLUSTER INFO. Valkey shows the memory of their connections in INFO,
+// so its users need no permission for CLUSTER GETSLOTMIGRATIONS.
+//
+// Rule: CL-82.
+func HasAtomicMigration(reply string) bool {
+	for _, field := range []string{"\ncluster_slot_migration_active_tasks:", "\nmem_cluster_slot_import:", "\nmem_cluster_slot_export:"} {
+		_, value, found := strings.Cut(reply, field)
+		if found && !strings.HasPrefix(value, "0") {
+			return true
+		}
+	}
+	return false
+}

@@ -24,6 +24,7 @@ import (
 // faulty is a deployment in which a test has caused a finding.
 type faulty struct {
 	t         *testing.T
+	bed       *testbed.Bed // of a cluster, or nil for the default server
 	sentinels []*testbed.Sentinel
 	newNode   string       // replaces the placeholder for a node that the operator adds
 	recovered func() error // what must hold after the fix, or nil
@@ -44,6 +45,7 @@ func TestPrintedCommandsEndTheirFindings(t *testing.T) {
 		"failover limit":         {"held", "failover-limit", (*faulty).exceedFailoverLimit},
 		"misplaced master":       {"master-not-preferred", "", (*faulty).preferAReplica},
 		"unassigned slot":        {"slots-lost", "", (*faulty).unassignSlot},
+		"open slot":              {"slots-moving", "in migration", (*faulty).abandonMigration},
 		"disputed slot":          {"slots-lost", "claimed by two", (*faulty).disputeSlot},
 		"broken cluster bus":     {"cluster-stuck", "CLUSTERDOWN", (*faulty).isolateMasters},
 		"dead replica of a node": {"replica-down", "", (*faulty).killReplicaOfMonitoredNode},
@@ -148,7 +150,7 @@ func findingText(s *testbed.Sentinel, code, part string) (text string, err error
 	findings, err := s.Do("SENTINEL", "FINDINGS")
 	for _, e := range findings.Elems {
 		fields := reply.FieldsOf(e)
-		if fields["code"] == code && strings.Contains(fields["text"], part) {
+		if (code == "" || fields["code"] == code) && strings.Contains(fields["text"], part) {
 			text += fields["text"] + "\n"
 		}
 	}
@@ -255,7 +257,10 @@ func (f *faulty) preferAReplica() {
 }
 
 func (f *faulty) cluster(layout [][]int, lines ...string) *testbed.RedisCluster {
-	bed := fixture.Bed(f.t)
+	bed := f.bed
+	if bed == nil {
+		bed = fixture.Bed(f.t)
+	}
 	fixture.Needs(f.t, bed.HasNetwork(), "a loopback network")
 	c, err := bed.RedisCluster(testbed.RedisClusterOptions{
 		Layout: layout, Kinds: []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours},
@@ -336,7 +341,10 @@ func (f *faulty) disputeSlot() {
 }
 
 // abandonMigration leaves a slot with one key on each side.
-func (f *faulty) abandonMigration() {
+func (f *faulty) abandonMigration() { f.openSlot() }
+
+// openSlot moves one of two keys from the first shard to the second.
+func (f *faulty) openSlot() *testbed.RedisCluster {
 	c := f.cluster(testbed.ThreeHosts)
 	from, to := c.Shard(0)[0], c.Shard(1)[0]
 	keys := []string{"{" + c.Tag(0) + "}moved", "{" + c.Tag(0) + "}left"}
@@ -346,14 +354,15 @@ func (f *faulty) abandonMigration() {
 	must(from.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", to.ID))
 	must(from.Do("MIGRATE", to.Host.IP, fmt.Sprint(to.Port), keys[0], "0", "60000"))
 	f.recovered = func() error {
-		for _, node := range []*testbed.Node{from, to} {
+		for _, node := range c.Nodes {
 			v, err := node.Do("EXISTS", keys[0], keys[1])
 			if err == nil && v.Int == 2 {
 				return nil
 			}
 		}
-		return errors.New("neither node serves both keys")
+		return errors.New("no node serves both keys")
 	}
+	return c
 }
 
 // killReplicaOfMonitoredNode uses `sentinel monitor`, so the Sentinel knows no cluster.

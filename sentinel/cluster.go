@@ -86,6 +86,8 @@ type member struct {
 	importsAt     time.Duration       // when it last replied to that query; never
 	refusingSince time.Duration       // since when it has reported that it refuses queries; never = it does not
 	foreignReplID string              // its replication ID when it was found to have copied another node than the owner
+
+	migratesAtomically bool // according to its last CLUSTER INFO
 }
 
 // unheard is a member that has said nothing. Nobody knows how that one behaves: the more
@@ -387,6 +389,7 @@ func (c *Core) hearState(rc *redisCluster, x *member, v resp.Value) {
 	// What is decided by it: whether all is well there, and whether it has told since a master is down.
 	news := state.OK != x.state.OK || rc.troubled() && x.stateAt <= rc.lastDownAt
 	x.state, x.stateAt = state, c.now.Mono
+	x.migratesAtomically = cluster.HasAtomicMigration(v.Str)
 	// Without full coverage a node reports ok, and still answers CLUSTERDOWN for slots that have no owner.
 	if state.OK && state.Covered == cluster.Slots {
 		x.refusingSince = never

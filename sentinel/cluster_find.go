@@ -21,8 +21,15 @@ func (c *Core) findShard(m *master, add addFinding) {
 	if lasts := c.now.Mono - m.odownSince; m.odown && m.failover.state == stateNone && lasts > 3*c.decider(rc).Timeout()+15*time.Second {
 		add(findingClusterStuck, i, "no master for %d s: %s. To force a takeover, run `SENTINEL FAILOVER %s`", lasts/time.Second, c.whyShardWaits(m), syntax.RedisWord(m.name))
 	}
-	if at := m.currentInstance(); !at.sdown && rc.member(at.addr).refusingSince != never {
+	at := m.currentInstance()
+	isRefusing, interruption := !at.sdown && rc.member(at.addr).refusingSince != never, c.interruptionAt(at)
+	switch {
+	case isRefusing && interruption != "":
+		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN, because %s", c.replicaName(at.addr), interruption)
+	case isRefusing:
 		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN. Restore the missing masters or slots, and check the cluster bus", c.replicaName(at.addr))
+	case interruption != "":
+		add(findingSlotsLost, i, "%s", interruption)
 	}
 	if len(m.replicas) == 0 {
 		add(findingNoReplica, i, "the shard has no replica, so its slots are unavailable if the master fails. Add one with %s", c.addReplicaCommand(m))
@@ -47,10 +54,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 				"Back up both, then restore the cluster bus between them: one of them then deletes its keys in these slots",
 				plural.Count(len(v.Disputed), "slot"), v.Disputed[0], c.clusterTool("check", rc.respondingNode()))
 		}
-		if open := rc.openSlots(); open > 0 && c.now.Mono-rc.openChangedAt > staleAfter {
-			add(findingSlotsLost, i, "%s in migration for more than %s. Run %s to finish or undo the migration",
-				plural.Count(open, "slot"), plural.Count(int(staleAfter/time.Minute), "minute"), c.clusterTool("fix", rc.respondingNode()))
-		}
+		c.findMigrations(rc, add)
 	}
 	if rc.proto.options.ClusterTakeover == "always" {
 		add(findingTakeoverAlways, i, "cluster-takeover is always: a network partition can cause split-brain, and one side then loses the writes it accepted")
@@ -69,7 +73,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 		return // there is more to do than to look ahead
 	}
 	for _, at := range rc.refusingMasters() {
-		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor {
+		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor && c.interruptionAt(at) == "" {
 			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up. Run %s. If it marks nodes as failed, restore the cluster bus to them",
 				(c.now.Mono-since)/time.Second, c.nodeCommand(at, "CLUSTER NODES"))
 		}

@@ -31,6 +31,12 @@ func (c *Core) orderNode(m *master, r *replica) bool {
 	cmd := []string{m.rename("CLUSTER"), "FAILOVER"}
 	switch {
 	case f.kind.isManual() && (!m.sdown || f.want.lossless):
+		// The migration may have begun since the poll by which the request was accepted.
+		why := c.refuseDuringMigration(m)
+		if why != "" {
+			c.abortUnelected(m, LogShardFailoverAborted, "Failover of '"+m.name+"' aborted: "+why)
+			return false
+		}
 		d.Because = "manual switchover"
 		f.switchesNode = true
 	case f.kind.isManual():
@@ -86,6 +92,10 @@ func (f *failover) awaitsNode() bool { return f.switchesNode && f.state == state
 func (c *Core) refuseHandover(m *master, r *replica) string {
 	if r == nil {
 		return ""
+	}
+	why := c.refuseDuringMigration(m)
+	if why != "" {
+		return "ERR " + why
 	}
 	rc := m.shard.of
 	x, timeout := rc.member(r.addr), c.outlook(rc).Timeout()

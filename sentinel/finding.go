@@ -87,6 +87,7 @@ const (
 	findingUnmappedReplica
 	findingDiskFull
 	findingIneffectiveSetting
+	findingSlotsMoving
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -167,6 +168,7 @@ var findingKinds = [...]struct {
 
 	findingMasterNotPreferred: {"master-not-preferred", LevelNotice},
 	findingIneffectiveSetting: {"ineffective-setting", LevelNotice},
+	findingSlotsMoving:        {"slots-moving", LevelNotice},
 	findingLostWrites:         {"lost-writes", LevelWarning},
 }
 

@@ -114,7 +114,7 @@ func (c *Core) processFindings() (found []finding) {
 // Rule: G-7.
 func (c *Core) logFinding(code findingCode, level Level, text string) {
 	switch code {
-	case findingReplicaDown, findingReplicaLinkDown, findingPeerDown, findingSyncAtRisk, findingSyncNoSpare, findingClusterDown:
+	case findingReplicaDown, findingReplicaLinkDown, findingPeerDown, findingSyncAtRisk, findingSyncNoSpare, findingClusterDown, findingSlotsMoving:
 		return
 	}
 	c.logLine(level, "Finding "+findingKinds[code].name+" "+text)

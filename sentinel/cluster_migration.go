@@ -1,0 +1,97 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gosentinel/cluster"
+	"gosentinel/internal/base/plural"
+)
+
+// This file reports slot migrations, and keeps planned switchovers away from them.
+
+// refuseDuringMigration returns why the master m must not be switched over now, or "". A Redis replica does
+// not know its master's open slots. After its promotion, the keys that have moved are unreachable.
+//
+// Rule: CL-40.
+func (c *Core) refuseDuringMigration(m *master) (why string) {
+	m.shard.of.eachOpenSlot(func(at *instance, open cluster.Migration, owners []string) {
+		if why == "" && slices.Contains(owners, m.shard.owner) {
+			why = fmt.Sprintf("slot %d is being migrated (reported by %s), and a switchover could lose its keys. Try again when the migration has ended; "+
+				"`gosentinel status` shows how to finish one that was interrupted", open.Slot, c.replicaName(at.addr))
+		}
+	})
+	return why
+}
+
+// interruption describes a migration whose other end a failover has replaced, with its repair. It returns ""
+// for any other migration. at is the master that has reported it.
+//
+// Rule: CL-82.
+func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) string {
+	if rc.view.Owns(open.Peer) {
+		return ""
+	}
+	fix := c.clusterTool("fix", at)
+	if open.Importing {
+		return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its source. Once all nodes are up, run %s", open.Slot, fix)
+	}
+	var target *instance
+	peer := rc.view.Node(open.Peer)
+	if peer != nil {
+		target = rc.instanceAt(hostAddrOf(peer.Addr))
+	}
+	if target == nil {
+		return "" // a new master belongs to no shard until it has a slot
+	}
+	// Without this step, Redis 8 hides the keys that have moved, and fix leaves them behind.
+	reopen := c.nodeCommand(target.of.currentInstance(), fmt.Sprintf("CLUSTER SETSLOT %d IMPORTING %s", open.Slot, at.of.shard.owner))
+	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its target. Once all nodes are up, run %s and only then %s", open.Slot, reopen, fix)
+}
+
+// interruptionAt returns the first interruption that a master reports, or "".
+func (c *Core) interruptionAt(master *instance) (text string) {
+	rc := master.of.shard.of
+	if len(rc.member(master.addr).open) == 0 {
+		return ""
+	}
+	rc.eachOpenSlot(func(at *instance, open cluster.Migration, _ []string) {
+		if at == master && text == "" {
+			text = c.interruption(rc, at, open)
+		}
+	})
+	return text
+}
+
+// findMigrations reports the migrations that no failover has interrupted.
+//
+// Rule: CL-82.
+func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
+	var open []int
+	var atomic []string
+	for _, m := range rc.shards {
+		at := m.currentInstance()
+		if c.interruptionAt(at) != "" {
+			return // findShard reports it, and a plain fix could lose keys
+		}
+		if !at.sdown && (rc.member(at.addr).migratesAtomically || cluster.HasAtomicMigration(at.infoText)) {
+			atomic = append(atomic, c.replicaName(at.addr))
+		}
+	}
+	first := &rc.shards[0].instance
+	if atomic != nil {
+		add(findingSlotsMoving, first, "an atomic slot migration is running on %s. Wait for it before you restart a node", strings.Join(atomic, ", "))
+	}
+	rc.eachOpenSlot(func(_ *instance, m cluster.Migration, _ []string) { open = append(open, m.Slot) })
+	if open == nil {
+		return
+	}
+	count, fix := plural.Count(rc.openSlots(), "slot"), c.clusterTool("fix", rc.respondingNode())
+	if c.now.Mono-rc.openChangedAt > staleAfter {
+		add(findingSlotsLost, first, "%s in migration for more than %s. Run %s to finish or undo the migration", count, plural.Count(int(staleAfter/time.Minute), "minute"), fix)
+		return
+	}
+	add(findingSlotsMoving, first, "%s in migration, starting at slot %d. Wait for it before you restart a node or, if its tool has stopped, run %s", count, slices.Min(open), fix)
+}
