@@ -49,18 +49,32 @@ func (r Replay) convert(in *input, e *editor) {
 	size := in.decimal()
 	name := in.take(int(min(size, bufferBytes)))
 	isPersist, standard := isNamed(name, "hpersist"), ""
+	isAboutSlots := words <= maxSlotWords && (isNamed(name, "trimslots") || isNamed(name, "cluster"))
 	if r.Rename != nil && in.err == nil {
 		standard = r.Rename(name)
 	}
 	in.skip(size - uint64(len(name)))
 	in.expect("\r\n")
 	nameEnd, keyEnd := in.offset, in.offset
+	var args []string
 	for k := uint64(1); k < words && in.err == nil; k++ {
 		in.expect("$")
-		in.skip(in.decimal())
+		size := in.decimal()
+		if isAboutSlots {
+			args = append(args, string(in.take(int(min(size, maxSlotWordBytes)))))
+			size -= min(size, maxSlotWordBytes)
+		}
+		in.skip(size)
 		in.expect("\r\n")
 		if k == 1 {
 			keyEnd = in.offset
+		}
+	}
+	if args != nil {
+		command, isKnown := standaloneForm(args)
+		if isKnown {
+			e.replace(start, in.offset, command)
+			return
 		}
 	}
 	if r.RepairPersist && (isPersist || isNamed([]byte(standard), "hpersist")) {

@@ -38,6 +38,12 @@ func TestReplay(t *testing.T) {
 	require.Equal(t, encode("SET a #TS:2", "MULTI", "flushdb", "HPEXPIREAT "+large+" 32503680000000 FIELDS 1 f", "hpersist "+large+" FIELDS 1 f", "EXEC",
 		"HPEXPIREAT h 32503680000000 FIELDS 1 g", "hpersist h FIELDS 1 g"), stream)
 
+	unknown := encode("CLUSTER RESET", "TRIMSLOTS RANGES 1 5", "TRIMSLOTS RANGES 1 5 16384", "CLUSTER FLUSHSLOT x", "CLUSTER")
+	stream, err = convert(Replay{}, encode("CLUSTER SYNCSLOTS FINISH "+large, "cluster flushslot 7 ASYNC", "TRIMSLOTS RANGES 2 1 2 8 9")+unknown)
+	require.NoError(t, err)
+	script := bulk("EVAL") + bulk(deleteSlots) + bulk("0")
+	require.Equal(t, "*5\r\n"+script+bulk("7")+bulk("7")+"*7\r\n"+script+bulk("1")+bulk("2")+bulk("8")+bulk("9")+unknown, stream)
+
 	plain := encode("hpersist h FIELDS 1 f")
 	stream, err = convert(Replay{}, plain)
 	require.NoError(t, err)
