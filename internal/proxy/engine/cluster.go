@@ -266,8 +266,11 @@ func (s *session) askAll(c *command, raw []byte, finish func(*request)) {
 		merge = slots.Keyspace
 	}
 	nodes := slices.Clone(masters)
+	changesCode := slices.Contains([]string{"function|load", "function|restore", "function|delete", "function|flush", "script|load", "script|flush"}, c.Name)
 	for _, u := range s.view().upstreams {
-		if u.Standby && u.Importing { // it has keys before it has a slot
+		// An importing master has keys before it has a slot. An atomic migration does not show, so every
+		// master needs the functions that such keys will use.
+		if u.Standby && (u.Importing || (changesCode && u.AwaitsSlots)) {
 			nodes = append(nodes, u)
 		}
 	}

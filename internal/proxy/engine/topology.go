@@ -57,6 +57,8 @@ type Node struct {
 	FirstSlot int
 	// Importing and Migrating say that the node is the target or the source of a slot migration.
 	Importing, Migrating bool
+	// AwaitsSlots says that the node responds, and calls itself a master without slots.
+	AwaitsSlots bool
 
 	// A new connection checks the following, if the client's user is allowed to.
 	RequireMaster bool

@@ -45,12 +45,12 @@ type clusterNode struct {
 	migrations migrations
 }
 
-// migrations says whether a node is the target or the source of a slot migration.
-type migrations struct{ importing, migrating bool }
+// migrations says whether a node is the target or the source of a slot migration, or a master without slots.
+type migrations struct{ importing, migrating, awaitsSlots bool }
 
 func parseMigrations(clusterNodes string) (migrations, error) {
-	_, open, err := cluster.ParseSelf(clusterNodes)
-	var m migrations
+	self, open, err := cluster.ParseSelf(clusterNodes)
+	m := migrations{awaitsSlots: self.Master && !self.Owns()}
 	for _, slot := range open {
 		m.importing, m.migrating = m.importing || slot.Importing, m.migrating || !slot.Importing
 	}

@@ -246,7 +246,7 @@ func (l *shards) topology(ctx context.Context) ([]engine.Node, *[cluster.Slots]i
 			ID: n.ID, Name: n.Addr.IP + port, Addr: l.resolver.resolve(ctx, addressOf(n), n.ID+strconv.FormatBool(owner)),
 			Writes: engine.WritesAllowed, LeaseEnd: engine.Forever, Standby: !owner, FirstSlot: -1, ClusterID: n.ID, Incarnation: runIDs[n.ID],
 			Liveness:  liveness[l.resolver.mapped(addressOf(n))],
-			Importing: n.Master && open[n.ID].importing, Migrating: open[n.ID].migrating,
+			Importing: n.Master && open[n.ID].importing, Migrating: open[n.ID].migrating, AwaitsSlots: open[n.ID].awaitsSlots,
 		}
 		if n.Name != "" {
 			nodes[k].Alias = n.Name + port
