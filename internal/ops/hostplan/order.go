@@ -5,9 +5,10 @@ import "slices"
 // State is how a host is at one time. The zero value is a host that is down.
 type State struct {
 	Host string
-	// ServerRuns and SentinelRuns say that the service is not stopped.
+	// ServerRuns and SentinelRuns say that such a service is not stopped.
 	ServerRuns, SentinelRuns bool
-	// ServerReady says that the group counts on its server, and Ready that its Sentinel and proxy work too.
+	// ServerReady says that the group counts on one of its servers. Ready says so of all, and that its
+	// Sentinel and proxy work too.
 	ServerReady, Ready bool
 	IsMaster           bool
 	Problem            string // why it is not ready
@@ -15,20 +16,52 @@ type State struct {
 	IsWitness bool
 	// Exit describes a service that has exited since apply connected, or since it updated the host.
 	Exit string
+	// Servers has the details. Agents up to 0.6.0 report none.
+	Servers []ServerState `json:",omitempty"`
+}
+
+// ServerState is how one server is at one time.
+type ServerState struct {
+	Server
+	Runs, Ready bool
+}
+
+// Of returns the zero value for a server that the host does not have.
+func (s State) Of(server Server) ServerState {
+	for _, each := range s.Servers {
+		if each.Config == server.Config {
+			return each
+		}
+	}
+	return ServerState{}
+}
+
+// HasRecovered reports whether everything that worked before an update works again.
+func (s State) HasRecovered(before State) bool {
+	for _, server := range s.Servers {
+		if before.Of(server.Server).Ready && !server.Ready {
+			return false
+		}
+	}
+	return s.Ready || !before.Ready
 }
 
 // Serves reports whether the group counts on this host.
 func (s State) Serves() bool { return s.ServerReady || s.Ready }
 
 // Runs reports whether none of the host's services is stopped.
-func (s State) Runs() bool { return s.SentinelRuns && (s.ServerRuns || s.IsWitness) }
+func (s State) Runs() bool {
+	hasStopped := slices.ContainsFunc(s.Servers, func(server ServerState) bool { return !server.Runs })
+	return s.SentinelRuns && (s.ServerRuns || s.IsWitness) && !hasStopped
+}
 
 // Rank orders the hosts, lowest first.
 //
 // Rule: M-52.
 func (s State) Rank() int {
+	hasUnready := slices.ContainsFunc(s.Servers, func(server ServerState) bool { return !server.Ready })
 	switch {
-	case s.IsMaster && s.ServerReady:
+	case s.IsMaster && s.ServerReady && !hasUnready:
 		return 2 // a bad change has failed on a replica by then, and the master moves only once
 	case s.Ready:
 		return 1

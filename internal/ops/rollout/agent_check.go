@@ -46,15 +46,19 @@ func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	status, err := h.configStatus()
-	cannotReload := err != nil && len(change.Live) > 0 // a supervisor of 0.3.0, or one that keeps exiting
-	p.Settings = slices.Compact(slices.Sorted(slices.Values(append(change.Restart, status.Restart...))))
+	cannotReload := false
+	for _, server := range h.current.Servers() {
+		status, err := configStatus(server)
+		cannotReload = cannotReload || (err != nil && len(change.Live) > 0) // a supervisor of 0.3.0, or one that keeps exiting
+		change.Restart = append(change.Restart, status.Restart...)
+	}
+	p.Settings = slices.Compact(slices.Sorted(slices.Values(change.Restart)))
 	needed, unfinished := h.current.Restarts(next), h.unfinished()
 	needed.Server = needed.Server || len(p.Settings) > 0 || cannotReload
 	p.Restarts.Server = state.ServerRuns && (needed.Server || unfinished.Server || h.RestartAll)
 	p.Restarts.Sentinel = state.SentinelRuns && (needed.Sentinel || unfinished.Sentinel || h.RestartAll)
 	if before.server != nil && after.server != nil {
-		p.Data = &hostplan.DataChange{State: state, Before: before.storage(), After: after.storage(), Usage: before.usage(ctx), Restarts: p.Restarts.Server}
+		p.Data = &hostplan.DataChange{State: state, Before: before.storage(), After: after.storage(), Usage: before.usage(ctx, before.servers[0]), Restarts: p.Restarts.Server}
 		p.Data.Program = h.programVersion(ctx, next)
 	}
 	return p, nil

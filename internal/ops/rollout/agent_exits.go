@@ -17,7 +17,7 @@ type exitWatch struct {
 	restarts map[string]int
 }
 
-func (h *agent) units() []string { return []string{h.sentinelUnit(), h.serverUnit()} }
+func (h *agent) units() []string { return append([]string{h.sentinelUnit()}, h.serverUnits()...) }
 
 func (h *agent) restarts(unit string) int {
 	text, _ := h.systemctl("show --value -p NRestarts " + unit) // state reports a systemctl that fails

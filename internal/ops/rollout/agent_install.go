@@ -198,11 +198,13 @@ func (h *agent) activate(ctx context.Context, before hostplan.State, working []p
 		if state.Exit != "" {
 			return "", errors.New(state.Exit)
 		}
-		reason, err := h.awaitedReload(reloadedAt)
-		if err != nil || reason != "" {
-			return reason, err
+		for _, server := range h.current.Servers() {
+			reason, err := awaitedReload(server, reloadedAt)
+			if err != nil || reason != "" {
+				return reason, err
+			}
 		}
-		if state.Ready || (state.ServerReady && !before.Ready) {
+		if state.HasRecovered(before) {
 			return "", nil
 		}
 		// A host whose logins are denied would never become ready.
@@ -216,10 +218,10 @@ func (h *agent) activate(ctx context.Context, before hostplan.State, working []p
 }
 
 // awaitedReload returns why the server does not use the current files yet, or an error if it never will.
-func (h *agent) awaitedReload(reloadedAt time.Time) (string, error) {
-	status, err := h.configStatus()
+func awaitedReload(server hostplan.Server, reloadedAt time.Time) (string, error) {
+	status, err := configStatus(server)
 	switch {
-	case err != nil: // the supervisor is starting or is from 0.3.0, or the host is a witness
+	case err != nil: // the supervisor is starting or is from 0.3.0
 	case status.CheckedAt.Before(reloadedAt.Add(-filewatch.Interval)):
 		return "the server has not accepted the files; read its journal", nil
 	case status.Rejected != "":

@@ -35,7 +35,12 @@ func TestAgentRefusesInvalidRequests(t *testing.T) {
 // Rule: M-52, M-66.
 func TestStateOfAHost(t *testing.T) {
 	m := newMachine(t)
-	state := func() hostplan.State { return m.does(request{Action: actionState}).State }
+	state := func() hostplan.State {
+		s := m.does(request{Action: actionState}).State
+		require.Equal(t, []hostplan.ServerState{{Server: m.current.Servers()[0], Runs: s.ServerRuns, Ready: s.ServerReady}}, s.Servers)
+		s.Servers = nil
+		return s
+	}
 	require.Equal(t, hostplan.State{Host: loopback, Problem: serverUnit + " is stopped"}, state())
 	m.installs("server.conf: dir $ROOT")
 	m.replies["status"] = `{"Masters":[{"Name":"other","Address":"b:1"},{"Name":"m","Address":"127.0.0.1:1"}]}`

@@ -115,13 +115,13 @@ func (s setup) serverBind() []string {
 	return strings.Fields(cmp.Or(strings.Join(s.server.Values("bind"), " "), "*"))
 }
 
-func (s setup) serverListeners() []syntax.Address {
-	if s.server == nil {
-		return nil
+func (s setup) serverListeners() (addresses []syntax.Address) {
+	for _, server := range s.servers {
+		port, _ := strconv.Atoi(cmp.Or(server.Value("port"), "6379")) // the trial server has validated both
+		tlsPort, _ := strconv.Atoi(server.Value("tls-port"))
+		addresses = slices.Concat(addresses, bound(s.serverBind(), port, tlsPort), tcpAddresses(server.Probe))
 	}
-	port, _ := strconv.Atoi(cmp.Or(s.server.Value("port"), "6379")) // the trial server has validated both
-	tlsPort, _ := strconv.Atoi(s.server.Value("tls-port"))
-	return append(bound(s.serverBind(), port, tlsPort), tcpAddresses(s.files.Option("supervisor.conf", "http "))...)
+	return addresses
 }
 
 func (s setup) sentinelListeners() []syntax.Address {

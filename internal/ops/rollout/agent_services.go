@@ -23,6 +23,15 @@ import (
 func (h *agent) serverUnit() string   { return "gosentinel-server@" + h.Group + ".service" }
 func (h *agent) sentinelUnit() string { return "gosentinel@" + h.Group + ".service" }
 
+func (h *agent) unitOf(hostplan.Server) string { return h.serverUnit() }
+
+func (h *agent) serverUnits() (units []string) {
+	for _, server := range h.current.Servers() {
+		units = append(units, h.unitOf(server))
+	}
+	return units
+}
+
 func output(cmd *exec.Cmd) ([]byte, error) {
 	out, err := cmd.Output()
 	var exit *exec.ExitError
@@ -71,35 +80,41 @@ func (h *agent) gosentinel(args ...string) ([]byte, error) {
 	return h.output(cmd)
 }
 
-func (h *agent) serverProbe() string { return h.current.Option("supervisor.conf", "http ") }
+func (h *agent) runs(unit string) (bool, error) {
+	state, err := h.systemctl("show --value -p ActiveState " + unit)
+	return !slices.Contains([]string{"", "inactive", "failed"}, state), err
+}
 
-func (h *agent) state() (hostplan.State, error) {
-	server, serverErr := h.systemctl("show --value -p ActiveState " + h.serverUnit())
-	sentinel, sentinelErr := h.systemctl("show --value -p ActiveState " + h.sentinelUnit())
-	stopped := []string{"", "inactive", "failed"}
-	s := hostplan.State{Host: h.Host, ServerRuns: !slices.Contains(stopped, server), SentinelRuns: !slices.Contains(stopped, sentinel)}
-	s.IsWitness, s.Exit = h.current.IsWitness(), h.exit()
+func (h *agent) state() (s hostplan.State, err error) {
+	s = hostplan.State{Host: h.Host, IsWitness: h.current.IsWitness(), Exit: h.exit()}
+	s.SentinelRuns, err = h.runs(h.sentinelUnit())
+	for _, server := range h.current.Servers() {
+		runs, unitErr := h.runs(h.unitOf(server))
+		s.Servers = append(s.Servers, hostplan.ServerState{Server: server, Runs: runs})
+		s.ServerRuns, err = s.ServerRuns || runs, cmp.Or(err, unitErr)
+		if !runs {
+			s.Problem = h.unitOf(server) + " is stopped"
+		}
+	}
 	if !s.ServerRuns && !s.IsWitness {
-		s.Problem = h.serverUnit() + " is stopped"
-		return s, errors.Join(serverErr, sentinelErr)
+		return s, err
 	}
-	_, err := h.gosentinel("ready")
-	s.Ready = err == nil
-	if err != nil {
-		s.Problem = h.fullDisk() + err.Error()
-	}
-	if s.IsWitness {
-		return s, sentinelErr
-	}
+	_, notReady := h.gosentinel("ready")
+	s.Ready = notReady == nil
 	if !s.Ready {
-		_, err = h.gosentinel("ready", "--profile", "none", "--probe", h.serverProbe())
+		s.Problem = cmp.Or(s.Problem, h.fullDisk()+notReady.Error())
 	}
-	s.ServerReady = err == nil
-	if s.ServerReady {
-		master, _, _ := net.SplitHostPort(h.masterAddress())
-		s.IsMaster = master == h.Host
+	for k, server := range s.Servers {
+		s.Servers[k].Ready = server.Runs && (s.Ready || h.isReady(server.Server))
+		s.ServerReady = s.ServerReady || s.Servers[k].Ready
 	}
-	return s, sentinelErr
+	s.IsMaster = s.ServerReady && h.hasMaster()
+	return s, err
+}
+
+func (h *agent) isReady(server hostplan.Server) bool {
+	_, err := h.gosentinel("ready", "--profile", "none", "--probe", server.Probe)
+	return err == nil
 }
 
 // fullDisk returns the start of a sentence if the server's disk is full, which its probe does not say.
@@ -111,24 +126,25 @@ func (h *agent) fullDisk() string {
 	return "the disk of " + dir + " is full; "
 }
 
-// masterAddress returns "" if no Sentinel responds.
-func (h *agent) masterAddress() string {
+// hasMaster returns false if no Sentinel responds.
+func (h *agent) hasMaster() bool {
 	var status struct {
 		Masters []struct{ Name, Address string }
 	}
 	out, _ := h.gosentinel("status", "--only", "--json") // it also fails for a group that is merely unhealthy
 	_ = json.Unmarshal(out, &status)
 	for _, m := range status.Masters {
-		if m.Name == h.Group {
-			return m.Address
+		host, _, _ := net.SplitHostPort(m.Address)
+		if m.Name == h.Group && host == h.Host {
+			return true
 		}
 	}
-	return ""
+	return false
 }
 
-func (h *agent) configStatus() (status serverd.ConfigStatus, err error) {
+func configStatus(server hostplan.Server) (status serverd.ConfigStatus, err error) {
 	client := http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	response, err := client.Get("http://" + h.serverProbe() + "/config")
+	response, err := client.Get("http://" + server.Probe + "/config")
 	if err != nil {
 		return status, err
 	}
@@ -145,8 +161,9 @@ func (h *agent) restart() error {
 		return err
 	}
 	var commands []string
-	if h.Restarts.Server {
-		commands = append(commands, "stop "+h.serverUnit())
+	servers := strings.Join(h.serverUnits(), " ")
+	if h.Restarts.Server && servers != "" {
+		commands = append(commands, "stop "+servers)
 	}
 	if h.Restarts.Sentinel {
 		commands = append(commands, "stop "+h.sentinelUnit())
@@ -155,16 +172,13 @@ func (h *agent) restart() error {
 	if err != nil {
 		return err
 	}
-	_, _ = h.systemctl("reset-failed " + h.serverUnit() + " " + h.sentinelUnit()) // zeroes NRestarts of a unit that is loaded
+	_, _ = h.systemctl("reset-failed " + servers + " " + h.sentinelUnit()) // zeroes NRestarts of a unit that is loaded
 	return h.start()
 }
 
 func (h *agent) start() error {
-	enabled := h.serverUnit() // it starts the Sentinel too
-	if h.current.IsWitness() {
-		enabled = h.sentinelUnit()
-	}
-	_, err := h.systemctl("enable " + enabled) // this also reloads the drop-ins
+	enabled := cmp.Or(strings.Join(h.serverUnits(), " "), h.sentinelUnit()) // a server starts the Sentinel too
+	_, err := h.systemctl("enable " + enabled)                              // this also reloads the drop-ins
 	if err != nil {
 		return err
 	}
@@ -189,7 +203,12 @@ func (h *agent) writeDropIns() error {
 	if h.current.HasScripts() {
 		scripts = "# Written by gosentinel apply, because the group has scripts.\n[Service]\nNoExecPaths=\n"
 	}
-	return errors.Join(h.writeDropIn(h.sentinelUnit(), "apply-scripts.conf", scripts), h.writeDropIn(h.serverUnit(), dataDropIn, h.installed().dataAccess()))
+	err := h.writeDropIn(h.sentinelUnit(), "apply-scripts.conf", scripts)
+	dataAccess := h.installed().dataAccess()
+	for _, unit := range h.serverUnits() {
+		err = errors.Join(err, h.writeDropIn(unit, dataDropIn, dataAccess))
+	}
+	return err
 }
 
 // writeDropIn deletes the file if text is "".
@@ -216,7 +235,8 @@ func (h *agent) writeDropIn(unit, name, text string) error {
 
 // retire keeps the host's files and data.
 func (h *agent) retire() error {
-	_, err := h.systemctl("disable --now "+h.serverUnit(), "disable --now "+h.sentinelUnit(), "stop gosentinel-backup@"+h.Group+".timer")
+	servers := cmp.Or(strings.Join(h.serverUnits(), " "), h.serverUnit())
+	_, err := h.systemctl("disable --now "+servers, "disable --now "+h.sentinelUnit(), "stop gosentinel-backup@"+h.Group+".timer")
 	return err
 }
 

@@ -29,6 +29,13 @@ type setup struct {
 	files      hostplan.Files
 	sentinel   *conf.Config
 	server     *serverd.Settings // nil if server.conf is missing or unusable
+	servers    []server
+}
+
+// server is one of a host's servers with its settings.
+type server struct {
+	hostplan.Server
+	*serverd.Settings
 }
 
 // readSetup reads files that are on disk in dir. The error is that of server.conf.
@@ -38,11 +45,22 @@ func (h *agent) readSetup(dir string, files hostplan.Files) (setup, error) {
 	if files.IsWitness() {
 		return s, nil
 	}
-	server, err := serverd.ReadSettings([]string{files.Option("server.env", "SERVER="), filepath.Join(dir, "server.conf")})
+	read := func(name string) (*serverd.Settings, error) {
+		return serverd.ReadSettings([]string{files.Option("server.env", "SERVER="), filepath.Join(dir, name)})
+	}
+	shared, err := read("server.conf")
 	if err != nil {
 		return s, err
 	}
-	s.server = server
+	var servers []server
+	for _, each := range files.Servers() {
+		settings, err := read(each.Config)
+		if err != nil {
+			return s, err
+		}
+		servers = append(servers, server{each, settings})
+	}
+	s.server, s.servers = shared, servers
 	return s, nil
 }
 
@@ -78,8 +96,8 @@ func (s setup) dataAccess() string {
 }
 
 // usage returns nil if the server does not respond or has not loaded its data.
-func (s setup) usage(ctx context.Context) *hostplan.Usage {
-	answer, err := s.ask(ctx, s.serverEndpoint(), s.sentinelLogin(), "INFO")
+func (s setup) usage(ctx context.Context, of server) *hostplan.Usage {
+	answer, err := s.ask(ctx, s.endpointOf(of), s.sentinelLogin(), "INFO")
 	info := reply.InfoFields(fmt.Sprint(answer))
 	if err != nil || info["loading"] != "0" {
 		return nil
@@ -102,9 +120,12 @@ type endpoint struct {
 	hasTLS  bool
 }
 
-func (s setup) serverEndpoint() endpoint {
-	return endpoint{s.server.Address(), s.sentinel.Settings.TLS.Replication}
+func (s setup) endpointOf(server server) endpoint {
+	return endpoint{server.Address(), s.sentinel.Settings.TLS.Replication}
 }
+
+// serverEndpoint returns that of the first server. All have the same users.
+func (s setup) serverEndpoint() endpoint { return s.endpointOf(s.servers[0]) }
 
 func (s setup) sentinelLogin() conf.Login {
 	state := &s.sentinel.State
