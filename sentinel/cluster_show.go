@@ -329,7 +329,9 @@ func (c *Core) moves(rc *redisCluster) []cluster.Move {
 		seats := []cluster.Seat{{Node: c.replicaName(at.addr), Host: c.hostOf(at), Master: true, Wanted: isWanted(at)}}
 		d := c.decision(m)
 		for k, r := range m.replicas {
-			if &r.instance != at && d.eligible(k) {
+			// During an upgrade, the master must stay where both nodes can replicate.
+			areCompatible := at.info.Version.CanFollow(r.info.Version) && r.info.Version.CanFollow(at.info.Version)
+			if &r.instance != at && d.eligible(k) && areCompatible {
 				seats = append(seats, cluster.Seat{Node: r.name, Host: c.hostOf(&r.instance), Wanted: isWanted(&r.instance)})
 			}
 		}

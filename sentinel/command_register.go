@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"gosentinel/cluster"
 	"gosentinel/conf"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
@@ -33,8 +34,8 @@ func (c *Core) registerCommand(in Request) {
 	runID := string(in.Args[5])
 	conditions, validConditions := parseConditions(in.Args[6:])
 	switch {
-	case m.ofCluster():
-		c.refuse(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster")
+	case m.ofCluster() && m.shard == nil:
+		c.refuse(in.ID, "ERR SENTINEL REGISTER is not supported for a Redis Cluster node that is monitored as a master")
 	case !validPort || !conf.ValidRunID(runID):
 		c.refuse(in.ID, "ERR Invalid port or run ID for SENTINEL REGISTER")
 	case !validHost:
@@ -44,7 +45,11 @@ func (c *Core) registerCommand(in Request) {
 	default:
 		c.recordConditions(m, addr, runID, conditions)
 		role, reason := c.register(m, addr, runID)
-		c.reply(in.ID, c.registration(m, role, reason, c.reliance(m, addr, runID)))
+		reply := c.registration(m, role, reason, c.reliance(m, addr, runID))
+		if m.shard != nil {
+			reply.Elems = append(reply.Elems, resp.Str("standing"), resp.Str(string(c.nodeStanding(m, addr))))
+		}
+		c.reply(in.ID, reply)
 	}
 }
 
@@ -75,6 +80,31 @@ func (c *Core) registration(m *master, role membership.Role, reason string, reli
 	return resp.Pairs(fields...)
 }
 
+// nodeStanding says what the start of the node at an address would mean for its shard.
+//
+// Rule: M-102.
+func (c *Core) nodeStanding(m *master, addr hostAddr) membership.Standing {
+	current := m.currentInstance()
+	if m.instanceAt(addr) != current {
+		if current.reportedOnThisConnection() && !current.sdown && current.info.Role == replication.Master {
+			return membership.Replaced
+		}
+		return membership.Secondary
+	}
+	if m.odown && c.decideShard(m).Row == cluster.RowUnsafe {
+		return membership.Named // the promotion is on hold until the master returns
+	}
+	for _, r := range m.replicas {
+		isRunning := !r.sdown && r.link.refusals == 0
+		// A replica that has had no link since its start has only what it had saved.
+		hasRestarted := r.reportedOnThisConnection() && !r.info.LinkUp && r.info.LinkDown < 0
+		if isRunning && !hasRestarted {
+			return membership.Overtaken
+		}
+	}
+	return membership.Named
+}
+
 // reliance says whether the group can do without a server.
 //
 // Rule: M-17.
@@ -102,6 +132,9 @@ func (c *Core) reliance(m *master, addr hostAddr, runID string) membership.Relia
 // register returns what the server counts as, and the reason if it is pending.
 func (c *Core) register(m *master, addr hostAddr, runID string) (membership.Role, string) {
 	i := m.instanceAt(addr)
+	if i == nil && m.shard != nil {
+		return membership.Pending, "it has not joined its shard; if that lasts, run 'gosentinel apply'"
+	}
 	if i == nil {
 		return membership.Pending, c.considerApplicant(m, addr, runID)
 	}

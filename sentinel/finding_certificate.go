@@ -40,9 +40,10 @@ func (c *Core) findExpiringCertificate(add addFinding) {
 
 func (c *Core) howToRenew() string {
 	// init and the chart give each group its own Sentinels.
-	if len(c.masters) != 1 || !c.expectsSupervisors(c.masters[0]) {
+	isOneCluster := len(c.clusters) == 1 && len(c.masters) > 0 && len(c.masters) == len(c.clusters[0].shards)
+	if (len(c.masters) != 1 && !isOneCluster) || !c.expectsSupervisors(c.masters[0]) {
 		return "Replace the certificate and key files; the Sentinel reloads them automatically"
 	}
-	group := syntax.ShellWord(c.masters[0].name)
+	group := syntax.ShellWord(c.masters[0].familyName())
 	return "Run `gosentinel init " + group + " --renew` and `gosentinel apply " + group + "`; with the Helm chart, renew its TLS Secret"
 }

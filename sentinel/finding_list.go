@@ -128,5 +128,5 @@ func (m *master) howToChange(code findingCode) string {
 	if !advisesSetting || !m.hasSupervisedServer() {
 		return ""
 	}
-	return ". Change settings with `gosentinel apply " + syntax.ShellWord(m.name) + "`, or in the Helm chart's values"
+	return ". Change settings with `gosentinel apply " + syntax.ShellWord(m.familyName()) + "`, or in the Helm chart's values"
 }

@@ -61,7 +61,7 @@ func (c *Core) findOutdatedServers(m *master, add addFinding) {
 		if c.hasRevision(i) && report.own < current {
 			add(findingConfigOutdated, i, "server %s has revision %d of the configuration while another has %d, so its users and settings may be outdated. "+
 				"Run `gosentinel apply %s` without --skip. If that host was removed from the group, first run init with --add and then --remove for it",
-				c.replicaName(i.addr), report.own, current, syntax.ShellWord(m.name))
+				c.replicaName(i.addr), report.own, current, syntax.ShellWord(m.familyName()))
 		}
 	})
 }

@@ -176,7 +176,8 @@ func (c *Core) isElsewhere(m *master, n *cluster.Node) bool {
 func (rc *redisCluster) label(s *cluster.Shard) string {
 	for _, p := range rc.proto.options.ClusterShards {
 		for _, id := range append([]string{s.Owner}, s.Replicas...) {
-			if isCalled(rc.view.Node(id), p.Key) {
+			n := rc.view.Node(id)
+			if isCalled(n, p.Key) || p.Key == "*:"+itoa(n.Addr.Port) {
 				return p.Value
 			}
 		}

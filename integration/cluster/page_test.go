@@ -39,7 +39,8 @@ func TestCommandsOfThePage(t *testing.T) {
 	for i := range c.Shards() {
 		words = append(words, strconv.Itoa(6381+i), strconv.Itoa(c.Shard(i)[0].Port))
 	}
-	here := strings.NewReplacer(words...).Replace(string(text))
+	_, existing, _ := strings.Cut(string(text), "## Monitor an existing cluster")
+	here := strings.NewReplacer(words...).Replace(existing)
 
 	var nodes []*testbed.Node
 	for i := range c.Shards() {

@@ -73,7 +73,8 @@ func read(t *testing.T, path string) string {
 func (s *site) commands(heading string) []string { return s.block(heading, 1) }
 
 func (s *site) block(heading string, number int) []string {
-	guides := read(s.t, "../../docs/guides/production.md") + read(s.t, "../../docs/guides/team.md") + read(s.t, "../../docs/guides/backup.md") + read(s.t, "../../docs/guides/undo.md")
+	guides := read(s.t, "../../docs/guides/production.md") + read(s.t, "../../docs/guides/team.md") + read(s.t, "../../docs/guides/backup.md") + read(s.t, "../../docs/guides/undo.md") +
+		read(s.t, "../../docs/guides/cluster.md")
 	_, section, found := strings.Cut(guides, "\n## "+heading+"\n")
 	require.True(s.t, found, "the guides have no section %q", heading)
 	block, _, _ := strings.Cut(strings.Split(section, "```sh\n")[number], "\n```")
@@ -81,9 +82,11 @@ func (s *site) block(heading string, number int) []string {
 }
 
 // dialer connects with only the files for clients, and verifies the host's name.
-func (s *site) dialer() func(address string) (*tls.Conn, error) {
+func (s *site) dialer() func(address string) (*tls.Conn, error) { return s.dialerOf("mymaster") }
+
+func (s *site) dialerOf(group string) func(address string) (*tls.Conn, error) {
 	roots := x509.NewCertPool()
-	require.True(s.t, roots.AppendCertsFromPEM([]byte(read(s.t, s.bed.Dir+"/mymaster/clients/ca.crt"))))
+	require.True(s.t, roots.AppendCertsFromPEM([]byte(read(s.t, s.bed.Dir+"/"+group+"/clients/ca.crt"))))
 	return func(address string) (*tls.Conn, error) {
 		return tls.DialWithDialer(&net.Dialer{Timeout: time.Second}, "tcp", address, &tls.Config{RootCAs: roots})
 	}

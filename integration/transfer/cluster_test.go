@@ -208,3 +208,17 @@ func (c sharded) requireOneMoment(reader *testbed.Redis) {
 	}
 	require.Positive(c.t, counters[0])
 }
+
+// Rule: M-88.
+func TestBackupUserOfTheClusterGuide(t *testing.T) {
+	t.Parallel()
+	guide, err := os.ReadFile("../../docs/guides/cluster.md")
+	require.NoError(t, err)
+	_, rules, _ := strings.Cut(string(guide), "A user for backups needs:\n\n")
+	rules, _, _ = strings.Cut(rules, "\n")
+	c := startCluster(t, fixture.Server(t, "redis-8"), nil, "user backup on >secret "+rules)
+	password := filepath.Join(t.TempDir(), "backup.pass")
+	require.NoError(t, os.WriteFile(password, []byte("secret"), 0o600))
+	out := c.expect(0, "3 shards", "backup", c.bed.Dir, "--max-pause", "20s", "--instance-user", "backup", "--instance-pass-file", password)
+	require.NotContains(t, string(out), "Warning")
+}

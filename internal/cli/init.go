@@ -19,6 +19,7 @@ type initOptions struct {
 	sshOptions
 	dir, from                 string
 	add, remove, renew, newCA bool
+	shards                    int
 }
 
 // Rule: M-20, M-21.
@@ -30,12 +31,16 @@ func initCommand() *cobra.Command {
 		Long: "Writes one editable configuration for the servers and one for the Sentinels,\n" +
 			"with passwords and certificates, and derives a directory for each host and one\n" +
 			"for clients. It changes no host: 'apply' delivers the files.\n\n" +
-			"With three or more servers, the group uses synchronous mode.",
+			"With three or more servers, the group uses synchronous mode. With --shards, it\n" +
+			"is an asynchronous Redis Cluster.",
 		Example: `  # A new group
   gosentinel init mymaster 10.0.0.1 10.0.0.2 10.0.0.3
 
   # Two servers, and a third host that only votes
   gosentinel init mymaster 10.0.0.1 10.0.0.2 --witness 10.0.0.3
+
+  # A Redis Cluster
+  gosentinel init shop 10.0.0.1 10.0.0.2 10.0.0.3 --shards 6
 
   # Later, in the same directory
   gosentinel init mymaster --add 10.0.0.4
@@ -54,7 +59,8 @@ func initCommand() *cobra.Command {
 	f.BoolVar(&g.Valkey, "valkey", false, "run valkey-server instead of redis-server")
 	f.BoolVar(&g.NoTLS, "no-tls", false, "send passwords and data unencrypted")
 	f.BoolVar(&g.Async, "async", false, "replicate asynchronously; a failover can lose acknowledged writes")
-	f.IntVar(&g.ServerPort, "server-port", 6379, "`port` of the servers")
+	f.IntVar(&o.shards, "shards", 0, "create a Redis Cluster with this fixed `number` of shards, from 3 to 64")
+	f.IntVar(&g.ServerPort, "server-port", 6379, "`port` of the servers; shard N has this port plus N, by default 7000+N")
 	f.IntVar(&g.ProxyPort, "proxy-port", 6380, "`port` of the proxies, to which applications connect")
 	f.IntVar(&g.SentinelPort, "sentinel-port", 26379, "`port` of the Sentinels")
 	f.IntVar(&g.ProbePort, "probe-port", 16379, "first of three HTTP `port`s: server, proxy and Sentinel")
@@ -93,6 +99,10 @@ func (o *initOptions) checkUsage(c *cobra.Command, args []string) error {
 	switch {
 	case (given("ssh") || given("ssh-user")) && !given("from"):
 		return errors.New("--ssh and --ssh-user apply only to --from")
+	case given("shards") && (len(modes) > 0 || len(args) == 1):
+		return errors.New("--shards applies only to a new cluster; to convert a group or change the number of shards, create another cluster and restore a backup")
+	case given("shards") && given("async") && !o.group.Async:
+		return errors.New("a cluster has no synchronous mode")
 	case len(modes) == 0 && given("witness") && len(args) == 1:
 		return errors.New("missing argument HOST; to add a witness to an existing group, use --add --witness")
 	case len(modes) == 0:
@@ -136,6 +146,12 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 		steps, err = bootstrap.Remove(dir, name, hosts, time.Now())
 	case o.add:
 		steps, err = bootstrap.Add(dir, name, hosts, time.Now(), o.group.Witnesses...)
+	case c.Flags().Changed("shards"):
+		o.group.Name = name
+		if !c.Flags().Changed("server-port") {
+			o.group.ServerPort = bootstrap.ClusterPort
+		}
+		steps, err = bootstrap.CreateCluster(dir, o.group, hosts, o.shards, time.Now())
 	default:
 		o.group.Name = name
 		steps, err = bootstrap.Create(dir, o.group, hosts, time.Now())

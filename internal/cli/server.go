@@ -18,6 +18,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/ops/admin"
 	"gosentinel/internal/ops/evacuate"
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/serverd"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/redial"
@@ -67,6 +68,7 @@ func serverCommand() *cobra.Command {
 	f.DurationVar(&o.StopTimeout, "stop-timeout", 20*time.Second, "after SIGTERM, try to move the master, or wait for another replica, for this `duration`")
 	f.StringVar(&o.journalAge, "journal", "no", "keep replaced append-only files for this `duration`, for restore --at")
 	f.StringVar(&o.journalSize, "journal-size", "", "limit those files to this `size`, such as 20gb (default: a quarter of the disk)")
+	f.StringVar(&o.FormingFile, "forming-file", "", "while this `file` exists, start an empty cluster node whose shard has no master")
 	f.BoolVar(&o.checkOnly, "check", false, "check these options and exit")
 	o.reach.register(c)
 	wrongUsage(c)
@@ -110,7 +112,8 @@ func (o *serverOptions) run(c *cobra.Command, args []string) error {
 		return withStatus(handOver(ctx, client, &r, printer, evacuate.Options{From: from, Names: []string{o.Master}, Timeout: timeout, Started: time.Now()}))
 	}
 	if profile := c.Flag("profile").Value.String(); filepath.Base(profile) == "supervisor.conf" {
-		o.OverdueBackup, o.LastBackup = watchBackups(c.Context(), filepath.Join(filepath.Dir(profile), "backup.env"), o.Master)
+		group, _ := diagnosis.ClusterOf(o.Master)
+		o.OverdueBackup, o.LastBackup = watchBackups(c.Context(), filepath.Join(filepath.Dir(profile), "backup.env"), group)
 	}
 	o.Argv, o.Sentinels = args, o.reach.addresses()
 	o.Log = slog.New(slog.NewTextHandler(c.OutOrStdout(), nil))

@@ -33,8 +33,8 @@ func (c *serverConfig) check() error {
 	_, isSentinel := c.values["sentinel"]
 	socket := c.value("unixsocket")
 	switch {
-	case isSentinel || c.isOn("cluster-enabled"):
-		return errors.New("only a standalone server can be supervised, not a Sentinel or a Redis Cluster node")
+	case isSentinel:
+		return errors.New("only a server can be supervised, not a Sentinel")
 	case c.value("aclfile") != "":
 		return errors.New("aclfile is not supported, because the supervisor adds a user of its own; replace the word aclfile with include")
 	case socket != "" && !filepath.IsAbs(socket):
@@ -121,10 +121,11 @@ func (c *serverConfig) addRules(user string, rules []string) error {
 // arguments returns the server's command line. The "-" makes it read its configuration from standard
 // input. It then has no file in which CONFIG REWRITE could save a role or a password.
 func (c *serverConfig) arguments(host string) []string {
-	return slices.Concat([]string{"-"}, c.options, []string{
-		"--daemonize", "no", "--supervised", "no", "--replica-announce-ip", host,
-		"--replicaof", membership.PlaceholderHost, strconv.Itoa(membership.PlaceholderPort),
-	})
+	args := slices.Concat([]string{"-"}, c.options, []string{"--daemonize", "no", "--supervised", "no", "--replica-announce-ip", host})
+	if c.isNode() {
+		return args // its role is in nodes.conf
+	}
+	return append(args, "--replicaof", membership.PlaceholderHost, strconv.Itoa(membership.PlaceholderPort))
 }
 
 func (c *serverConfig) text() string { return strings.Join(c.lines, "\n") }

@@ -20,7 +20,7 @@ func TestServerAddress(t *testing.T) {
 		{"bind 10.0.0.1\nport 0\ntls-port 7000", "", "tls-replication yes"},
 		{"aclfile users.acl", "", "replace the word aclfile with include"},
 		{"", "--requirepass secret", "--requirepass-file"},
-		{"", "--cluster-enabled yes", "only a standalone server"},
+		{"", "--sentinel", "not a Sentinel"},
 		{"unixsocket s", "", "absolute path"},
 	} {
 		path := filepath.Join(t.TempDir(), "redis.conf")

@@ -1,6 +1,7 @@
 package serverd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -40,6 +41,7 @@ type Options struct {
 	Passwords   []PasswordFile
 	ModuleDir   string // or ""
 	HTTP        string // the address of the probes, or ""
+	FormingFile string // lets an empty cluster node start while it exists; or ""
 	StopTimeout time.Duration
 	Journal     timeline.Limits // an Age of 0 turns it off
 	Log         *slog.Logger
@@ -118,6 +120,15 @@ func Run(o Options) (status int, err error) {
 		}
 		defer httpserve.ServeMinimal(listener, s.routes(), o.Log).Close(0)
 	}
+	mayStart, err := s.awaitSafeStart(signals)
+	if err != nil || !mayStart {
+		return 0, err
+	}
+	return s.runServer(signals)
+}
+
+// runServer is Run once the server may start.
+func (s *supervisor) runServer(signals <-chan os.Signal) (status int, err error) {
 	err = s.chooseData()
 	if err != nil {
 		return 0, err
@@ -132,7 +143,11 @@ func Run(o Options) (status int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	o.Log.Info("started the server as a replica", "pid", server.Pid, "group", o.Master, "address", s.address.String())
+	started := "started the server as a replica"
+	if s.config.isNode() {
+		started = "started the node"
+	}
+	s.Log.Info(started, "pid", server.Pid, "group", s.Master, "address", s.address.String())
 	running, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
@@ -172,7 +187,7 @@ func newSupervisor(o Options) (*supervisor, error) {
 	s.configStatus.Store(&ConfigStatus{})
 	starting := "the server is starting"
 	s.notReady.Store(&starting)
-	err = s.loadPasswords()
+	err = cmp.Or(s.checkNode(), s.loadPasswords())
 	if err != nil {
 		return s, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"gosentinel/internal/rules/membership"
@@ -60,6 +61,9 @@ func (s *supervisor) client(address string) (*survey.Asker, error) {
 }
 
 func parseReport(reply any, err error) (membership.Report, []string) {
+	if survey.Code(err) == "ERR" && strings.Contains(err.Error(), "No such master") {
+		return membership.Report{Reason: err.Error(), Standing: membership.Unmonitored}, nil
+	}
 	if err != nil {
 		return membership.Report{Reason: err.Error()}, nil
 	}
@@ -79,7 +83,7 @@ func parseReport(reply any, err error) (membership.Report, []string) {
 		SentinelID: f["id"], Role: membership.Role(f["role"]), Reason: f["reason"],
 		Voters: int(f.Number("voters")), Failover: f["failover"] == "yes", Reliance: membership.Reliance(f["reliance"]),
 		Quorum: int(f.Number("quorum")), Synchronous: f.Number("sync-replicas") > 0, FinalOffset: f.Number(membership.FinalOffset),
-		NewestRevision: f.Number(membership.NewestRevision),
+		NewestRevision: f.Number(membership.NewestRevision), Standing: membership.Standing(f["standing"]),
 	}, peers
 }
 

@@ -151,7 +151,7 @@ func (c *serverConfig) trialServer(socket string, user *syscall.Credential) tria
 		lines = append(lines, line)
 	}
 	dir := filepath.Dir(socket)
-	options := slices.Concat(c.options, strings.Fields("--port 0 --tls-port 0 --daemonize no --supervised no --syslog-enabled no --replicaof no one"),
+	options := slices.Concat(c.options, strings.Fields("--port 0 --tls-port 0 --cluster-enabled no --daemonize no --supervised no --syslog-enabled no --replicaof no one"),
 		[]string{"--dir", dir, "--unixsocket", socket, "--pidfile", "trial.pid", "--logfile", ""})
 	lines = append(lines, "user "+localUser+" on nopass +ping +config|get +config|set\n")
 	return trial.Server{Program: c.program, Options: options, Config: strings.Join(lines, "\n"), Dir: dir, User: user, Failure: "the server rejects its configuration"}

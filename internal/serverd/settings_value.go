@@ -11,3 +11,9 @@ func (s *Settings) Address() string {
 	address, _ := s.config.address() // ReadSettings has checked it
 	return address.String()
 }
+
+// HasTable reports whether a cluster node has a usable nodes.conf.
+func (s *Settings) HasTable() bool {
+	hasTable, _ := s.config.hasTable() // its supervisor reports a file that cannot be read
+	return hasTable
+}

@@ -17,10 +17,12 @@ import (
 //
 // Rule: M-19, M-26.
 
+// noRunID is the run ID of a server that is not running.
+const noRunID = "0000000000000000000000000000000000000000"
+
 // reportStartFailure registers without a process, so the server cannot count as running.
 func (s *supervisor) reportStartFailure(ctx context.Context, text string) []membership.Report {
-	const runIDLength = 40
-	s.runID = strings.Repeat("0", runIDLength)
+	s.runID = noRunID
 	s.startFailure = text
 	s.checkDisk()
 	reports := s.register(ctx)

@@ -85,11 +85,12 @@ func (s *supervisor) startMove(ctx context.Context, round int, moving chan struc
 	first := round % len(s.known)
 	sentinels := slices.Concat(s.known[first:], s.known[:first])
 	deadline, _ := ctx.Deadline()
-	timeout := min(moveAttempt<<min(round, moveDoublings), time.Until(deadline))
 	moving <- struct{}{}
 	go func() {
 		defer func() { <-moving }()
-		err := s.Move(ctx, s.address.String(), sentinels, timeout)
+		done := s.awaitTurn(ctx)
+		err := s.Move(ctx, s.address.String(), sentinels, min(moveAttempt<<min(round, moveDoublings), time.Until(deadline)))
+		done()
 		if err != nil && ctx.Err() == nil {
 			s.Log.Warn("the master has not moved yet", "error", err)
 			pause(ctx, 4*fastPoll)

@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -64,6 +65,17 @@ func newDeployment(root string, g Group) *deployment {
 //
 // Rule: M-20.
 func Create(root string, g Group, hosts []string, now time.Time) (string, error) {
+	return createWith(root, g, hosts, now, func(*Group) error { return nil })
+}
+
+// CreateCluster is Create for a Redis Cluster.
+//
+// Rule: M-100.
+func CreateCluster(root string, g Group, hosts []string, shards int, now time.Time) (string, error) {
+	return createWith(root, g, hosts, now, func(g *Group) error { return g.placeShards(shards) })
+}
+
+func createWith(root string, g Group, hosts []string, now time.Time, complete func(*Group) error) (string, error) {
 	d := newDeployment(root, g)
 	err := d.check()
 	if err != nil {
@@ -75,6 +87,10 @@ func Create(root string, g Group, hosts []string, now time.Time) (string, error)
 		return "", err
 	}
 	d.setDefaults()
+	err = complete(&d.Group)
+	if err != nil {
+		return "", err
+	}
 	for _, name := range passwordFiles {
 		d.private[name] = newPassword()
 	}
@@ -164,7 +180,7 @@ func Add(root, name string, hosts []string, now time.Time, witnesses ...string) 
 		}
 		added = slices.DeleteFunc(slices.Clone(added), func(host string) bool { return slices.Contains(d.removed, host) })
 		d.removed = slices.DeleteFunc(d.removed, func(host string) bool { return slices.Contains(d.Hosts, host) })
-		return d.requireAbsent(added)
+		return cmp.Or(d.rebalance(), d.requireAbsent(added))
 	})
 }
 
@@ -196,7 +212,7 @@ func Remove(root, name string, hosts []string, now time.Time) (string, error) {
 		d.warning = before.RemovalWarning(d.removed)
 		slices.Sort(d.removed)
 		d.Quorum = min(d.Quorum, quorum.Majority(len(d.Hosts)))
-		return nil
+		return d.rebalance()
 	})
 }
 
@@ -231,8 +247,8 @@ func (d *deployment) decode(text []byte, name string) error {
 	switch {
 	case syntax.IsUTF16(string(text)):
 		return errors.New(syntax.UTF16Hint)
-	case d.Version > groupVersion || err == nil && d.Version != groupVersion:
-		return fmt.Errorf("it has version %d, and this gosentinel reads version %d", d.Version, groupVersion)
+	case d.Version > clusterVersion || (err == nil && d.Version < groupVersion):
+		return fmt.Errorf("it has version %d, and this gosentinel reads versions %d and %d", d.Version, groupVersion, clusterVersion)
 	case err != nil:
 		return err
 	case name != "" && d.Name != name:
@@ -243,5 +259,5 @@ func (d *deployment) decode(text []byte, name string) error {
 	hosts := d.Hosts
 	d.Hosts = nil
 	_, err = d.addHosts(hosts)
-	return errors.Join(err, d.check(), d.checkWitnesses())
+	return errors.Join(err, d.check(), d.checkWitnesses(), d.checkPlacement())
 }

@@ -157,7 +157,7 @@ func TestFilesArePrivateWithAnyUmask(t *testing.T) {
 // Rule: M-21.
 func TestDamagedGroupIsRefusedAndUnchanged(t *testing.T) {
 	for _, tc := range []struct{ file, from, to, want string }{
-		{"group.json", `"version": 1`, `"version": 2, "later": 1`, "it has version 2"},
+		{"group.json", `"version": 1`, `"version": 3, "later": 1`, "it has version 3"},
 		{"group.json", `"version": 1,`, "", "it has version 0"},
 		{"group.json", `"async"`, `"asink"`, `unknown field "asink"`},
 		{"group.json", `"quorum": 2`, `"quorum": 0`, "quorum must be at least 1"},

@@ -31,6 +31,7 @@ func (d *deployment) derive(host string, serverConfig []byte, now time.Time) (di
 	if slices.Contains(d.Witnesses, host) {
 		removeServer(wanted)
 	}
+	d.addNodes(wanted, host)
 	for name, text := range d.folders[scriptsDir] {
 		wanted[hostplan.ScriptsDir+name] = text
 	}
@@ -71,6 +72,9 @@ func removeServer(files directory) {
 }
 
 func (d *deployment) sourceOf(name string) string {
+	if slices.Contains(d.ShardNames(), strings.TrimSuffix(name, ".conf")) {
+		return "server.conf"
+	}
 	if d.private[name] != nil {
 		return filepath.Join(privateDir, name)
 	}

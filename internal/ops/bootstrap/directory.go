@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -199,7 +200,7 @@ func (d *deployment) readShared() error {
 
 // save derives every host's files, and writes nothing unless that succeeds.
 func (d *deployment) save(now time.Time) (map[string]hostplan.Files, error) {
-	err := d.checkPasswords(passwordFiles)
+	err := cmp.Or(d.checkPasswords(passwordFiles), d.checkTopology())
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/rules/placement"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/quorum"
@@ -44,6 +45,8 @@ type Group struct {
 	ProxyPort    int      `json:"proxy_port"`
 	SentinelPort int      `json:"sentinel_port"`
 	ProbePort    int      `json:"probe_port"`
+	// Shards is nil unless the group is a Redis Cluster.
+	Shards placement.Shards `json:"shards,omitempty"`
 }
 
 // InputError is a mistake in the arguments.
@@ -73,7 +76,7 @@ func (g *Group) check() error {
 	if !groupName.MatchString(g.Name) {
 		return invalid("invalid group name %q: the first argument names the group, with up to 64 letters, digits, - and _", g.Name)
 	}
-	ports := []int{g.ServerPort, g.ProxyPort, g.SentinelPort, g.ProbePort, g.ProbePort + 1, g.ProbePort + 2}
+	ports := append(g.serverPorts(), g.ProxyPort, g.SentinelPort, g.ProbePort+1, g.ProbePort+2)
 	for k, port := range ports {
 		if port < 1024 || port > 65535 {
 			return invalid("invalid port %d: the services are unprivileged, so use 1024 to 65535", port)

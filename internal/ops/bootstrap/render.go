@@ -33,6 +33,7 @@ type view struct {
 	Source   string // where renewed certificates are
 	Password string // of the application
 	Warning  string
+	Node     nodeView
 }
 
 func (d *deployment) view() view {
@@ -85,7 +86,9 @@ func (d *deployment) expand(text []byte, host string) []byte {
 	if isName(host) {
 		bind = "* -::*" // on the host itself, its name often resolves to a loopback address
 	}
-	single := strings.NewReplacer("@HOST@", host, "@BIND@", bind, "@FIRST_HOST@", servers[0], "@QUORUM@", strconv.Itoa(d.Quorum))
+	nodes := d.seedNodes()
+	single := strings.NewReplacer("@HOST@", host, "@BIND@", bind, "@FIRST_HOST@", servers[0], "@QUORUM@", strconv.Itoa(d.Quorum),
+		"@FIRST_NODE@", nodes[0], "@NODE_PROBES@", d.nodeProbes(host))
 	expanded := []byte{}
 	for line := range strings.Lines(single.Replace(string(text))) {
 		line = strings.TrimSuffix(line, "\n") + "\n"
@@ -95,9 +98,11 @@ func (d *deployment) expand(text []byte, host string) []byte {
 			values = servers[1:]
 		case strings.Contains(line, "@EACH_SENTINEL@"):
 			values = seeds
+		case strings.Contains(line, "@EACH_NODE@"):
+			values = nodes[1:]
 		}
 		for _, seed := range values {
-			expanded = append(expanded, strings.NewReplacer("@EACH_REPLICA@", seed, "@EACH_SENTINEL@", joinPort(seed, d.SentinelPort)).Replace(line)...)
+			expanded = append(expanded, strings.NewReplacer("@EACH_REPLICA@", seed, "@EACH_NODE@", seed, "@EACH_SENTINEL@", joinPort(seed, d.SentinelPort)).Replace(line)...)
 		}
 	}
 	return expanded

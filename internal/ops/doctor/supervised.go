@@ -98,10 +98,16 @@ func (l *look) withLastingChange(subject string, fix script) script {
 
 // withGroupName completes the commands of a supervised group. init and the chart give each group its own Sentinels.
 func (l *look) withGroupName(advice string) string {
-	if len(l.groups) != 1 {
+	var names []string
+	for _, g := range l.groups {
+		name, _, _ := strings.Cut(g.name, "/") // the shards of a cluster share its files
+		names = append(names, name)
+	}
+	names = slices.Compact(names)
+	if len(names) != 1 {
 		return advice
 	}
-	return strings.ReplaceAll(advice, "NAME", syntax.ShellWord(l.groups[0].name))
+	return strings.ReplaceAll(advice, "NAME", syntax.ShellWord(names[0]))
 }
 
 // setOption changes a setting of a server. An unsupervised one also needs persist.

@@ -31,7 +31,7 @@ func BackupAge(schedulePath, group string) time.Duration {
 	if err != nil {
 		return 0
 	}
-	times, err := transfer.Dated(filepath.Join(scheduledBackups, group), group)
+	times, err := transfer.BackupTimes(filepath.Join(scheduledBackups, group), group)
 	switch {
 	case len(times) > 0:
 		return time.Since(times[len(times)-1])
@@ -43,7 +43,7 @@ func BackupAge(schedulePath, group string) time.Duration {
 
 // LastBackup returns the Unix time of this host's newest scheduled backup, or 0 if none is known.
 func LastBackup(group string) int64 {
-	times, _ := transfer.Dated(filepath.Join(scheduledBackups, group), group) // an unreadable directory shows none
+	times, _ := transfer.BackupTimes(filepath.Join(scheduledBackups, group), group) // an unreadable directory shows none
 	if len(times) == 0 {
 		return 0
 	}

@@ -169,14 +169,14 @@ func (r Restarts) Any() bool { return r.Server || r.Sentinel }
 
 // Running programs have discovered these addresses, so a changed list of hosts needs no restart.
 var (
-	seedLine       = regexp.MustCompile(`^sentinel (known-replica .*|\S+:\d+)$`)
-	monitorAddress = regexp.MustCompile(`^(sentinel monitor \S+) \S+`)
+	seedLine       = regexp.MustCompile(`^(sentinel (known-replica .*|\S+:\d+)|#gosentinel cluster-seed .*)$`)
+	monitorAddress = regexp.MustCompile(`^(sentinel monitor \S+) \S+|^(#gosentinel cluster \S+) \S+ \S+`)
 )
 
 // startupLines returns what a program reads from a file only when it starts.
 func (f Files) startupLines(name string) (lines []string) {
 	for _, line := range slices.DeleteFunc(Directives(f[name]), seedLine.MatchString) {
-		lines = append(lines, monitorAddress.ReplaceAllString(line, "$1"))
+		lines = append(lines, monitorAddress.ReplaceAllString(line, "$1$2"))
 		words, _ := syntax.Words(line)
 		if len(words) != 2 || !slices.Contains([]string{"include", "aclfile"}, strings.ToLower(words[0])) {
 			continue

@@ -98,6 +98,17 @@ func (c DataChange) hasOtherCopy(group []DataChange) bool {
 	return false
 }
 
+// MemoryRisk compares the sum of maxmemory over a host's nodes with its memory, which is 0 if unknown.
+// It returns "" if the sum fits or does not grow.
+//
+// Rule: M-104.
+func MemoryRisk(before, after, total int64) string {
+	if total == 0 || after <= total || after <= before {
+		return ""
+	}
+	return fmt.Sprintf("maxmemory applies to each node, so this host's nodes could use %s, but it has %s", mebibytes(after), mebibytes(total))
+}
+
 func mebibytes(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
 
 // ForRollback returns the previous files f, with the server's new program if the previous one cannot

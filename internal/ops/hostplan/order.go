@@ -38,12 +38,15 @@ func (s State) Of(server Server) ServerState {
 
 // HasRecovered reports whether everything that worked before an update works again.
 func (s State) HasRecovered(before State) bool {
+	hasNewNode := false // it is ready only when it has joined
 	for _, server := range s.Servers {
-		if before.Of(server.Server).Ready && !server.Ready {
+		was := before.Of(server.Server)
+		if was.Ready && !server.Ready {
 			return false
 		}
+		hasNewNode = hasNewNode || was.Config == ""
 	}
-	return s.Ready || !before.Ready
+	return s.Ready || !before.Ready || hasNewNode
 }
 
 // Serves reports whether the group counts on this host.

@@ -3,6 +3,7 @@ package rollout
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -134,6 +135,10 @@ func (h *agent) serve(line []byte, answer *response) error {
 		h.hadState = err == nil
 		h.watchExits(time.Now())
 	}
+	if h.Action == actionAsk {
+		answer.Replies = h.askAsAdmin(context.Background()) // without the state, which takes far longer
+		return nil
+	}
 	answer.Plan.IsNew = len(h.current) == 0
 	answer.State, err = h.state()
 	if err != nil {
@@ -154,9 +159,11 @@ func (h *agent) dispatch(ctx context.Context, answer *response) (err error) {
 	case actionUninstall:
 		err = h.uninstall()
 	case actionStop:
-		err = h.retire()
+		err = cmp.Or(h.retire(), h.dropNodes(nil))
 	case actionForget:
 		err = h.forget()
+	case actionFormed:
+		err = h.endFormation()
 	default:
 		err = fmt.Errorf("unknown action %q", h.Action)
 	}

@@ -49,7 +49,7 @@ func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 	cannotReload := false
 	for _, server := range h.current.Servers() {
 		status, err := configStatus(server)
-		cannotReload = cannotReload || (err != nil && len(change.Live) > 0) // a supervisor of 0.3.0, or one that keeps exiting
+		cannotReload = cannotReload || (err != nil && len(change.Live) > 0 && state.Of(server).Runs) // a supervisor of 0.3.0, or one that keeps exiting
 		change.Restart = append(change.Restart, status.Restart...)
 	}
 	p.Settings = slices.Compact(slices.Sorted(slices.Values(change.Restart)))
@@ -61,7 +61,8 @@ func (h *agent) check(ctx context.Context, state hostplan.State) (Plan, error) {
 		p.Data = &hostplan.DataChange{State: state, Before: before.storage(), After: after.storage(), Usage: before.usage(ctx, before.servers[0]), Restarts: p.Restarts.Server}
 		p.Data.Program = h.programVersion(ctx, next)
 	}
-	return p, nil
+	err = h.checkNodes(ctx, &p, before, after, state)
+	return p, err
 }
 
 func hasJournal(files hostplan.Files) bool {
@@ -109,7 +110,11 @@ func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setu
 		if err != nil {
 			return after, change, err
 		}
-		_, err = h.gosentinel("server", "--check", "--profile", filepath.Join(dir, "supervisor.conf"), "--", "server")
+		args := []string{"server", "--check", "--profile", filepath.Join(dir, "supervisor.conf")}
+		if next.Nodes() != nil {
+			args = append(args, "--master", after.masterName())
+		}
+		_, err = h.gosentinel(append(args, "--", "server")...)
 		if err != nil {
 			cause, _, _ := strings.Cut(err.Error(), " Run '") // the hint about --help
 			return after, change, errors.New("supervisor.conf: " + strings.ReplaceAll(cause, dir, h.dir))

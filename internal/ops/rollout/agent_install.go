@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,11 @@ func (h *agent) replaceFiles() error {
 	if err != nil {
 		return err
 	}
-	err = h.setUnfinished(h.Restarts)
+	err = cmp.Or(h.setUnfinished(h.Restarts), h.beginFormation())
+	if err != nil {
+		return err
+	}
+	err = h.dropNodes(next)
 	if err != nil {
 		return err
 	}
@@ -81,7 +86,11 @@ func (h *agent) rollBack(ctx context.Context, previous hostplan.Files, before ho
 			return err
 		}
 	}
-	err := h.exchange()
+	err := h.dropNodes(restored)
+	if err != nil {
+		return err
+	}
+	err = h.exchange()
 	if err != nil {
 		return err
 	}
@@ -100,8 +109,9 @@ func (h *agent) uninstall() error {
 	if err != nil {
 		return err
 	}
+	err = h.removeUnits(h.current.Nodes())
 	h.current = nil
-	err = errors.Join(h.root.RemoveAll(h.Group), h.writeDropIns())
+	err = errors.Join(err, h.root.RemoveAll(h.Group), h.writeDropIns())
 	if err != nil || h.KeepState || h.hadState {
 		return err
 	}
@@ -199,6 +209,9 @@ func (h *agent) activate(ctx context.Context, before hostplan.State, working []p
 			return "", errors.New(state.Exit)
 		}
 		for _, server := range h.current.Servers() {
+			if !before.Of(server).Ready {
+				continue // it reads the files when it starts
+			}
 			reason, err := awaitedReload(server, reloadedAt)
 			if err != nil || reason != "" {
 				return reason, err

@@ -172,6 +172,6 @@ func (h *agent) isGrantedElsewhere(dir string) bool {
 		text, _ := os.ReadFile(path)
 		_, quoted, _ := strings.Cut(string(text), "ReadWritePaths=")
 		granted, err := strconv.Unquote(strings.TrimSpace(strings.ReplaceAll(quoted, "%%", "%")))
-		return err == nil && realPath(granted) == realPath(dir) && !strings.Contains(path, h.serverUnit())
+		return err == nil && realPath(granted) == realPath(dir) && !strings.Contains(path, "@"+h.Group+".")
 	})
 }

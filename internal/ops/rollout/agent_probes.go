@@ -13,6 +13,8 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/proxy/slots"
+	"gosentinel/internal/rules/placement"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/sys/readlimit"
 )
@@ -134,7 +136,7 @@ func (h *agent) probeSentinel(ctx context.Context, s setup) error {
 		return err
 	}
 	defer client.Close()
-	answers, err := client.Rehearse(ctx, server.address, h.sentinelCommands(s.sentinel, h.Group, server.address))
+	answers, err := client.Rehearse(ctx, server.address, h.sentinelCommands(s.sentinel, s.masterName(), server.address))
 	if err != nil {
 		return err
 	}
@@ -159,7 +161,7 @@ func (h *agent) probeWrite(ctx context.Context, s setup) error {
 		// The master is updated last, so it may still expect the previous password.
 		for _, files := range []hostplan.Files{h.current, h.initial} {
 			for _, password := range hostplan.Passwords(files[user+".pass"]) {
-				_, err = s.ask(ctx, proxy, conf.Login{User: user, Password: password}, "DEL", "gosentinel-apply:"+rand.Text())
+				_, err = s.ask(ctx, proxy, conf.Login{User: user, Password: password}, append([]string{"DEL"}, s.unusedKeys()...)...)
 				if survey.Code(err) != "WRONGPASS" {
 					return err
 				}
@@ -175,6 +177,24 @@ func (h *agent) probeWrite(ctx context.Context, s setup) error {
 	return cmp.Or(write("admin"), fmt.Errorf("%w as app, but only as admin: %s", errUntested, survey.Reason(denial)))
 }
 
+// unusedKeys returns one key for each shard. A group counts as one shard.
+func (s setup) unusedKeys() (keys []string) {
+	shards := 1
+	for _, c := range s.sentinel.State.Clusters {
+		if c.Name == s.group {
+			shards = max(1, len(c.ClusterShards))
+		}
+	}
+	for len(keys) < shards {
+		key, wanted := "gosentinel-apply:"+rand.Text(), placement.Slots(len(keys), shards)
+		slot := int(slots.Of([]byte(key)))
+		if slot >= wanted.First && slot <= wanted.Last {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // proxyEndpoint returns the last listener for writes, because a later line can replace an earlier one.
 func (s setup) proxyEndpoint() (endpoint, bool) {
 	for _, line := range slices.Backward(s.sentinel.Proxies) {
@@ -182,7 +202,8 @@ func (s setup) proxyEndpoint() (endpoint, bool) {
 			continue
 		}
 		servesGroup := slices.ContainsFunc(s.sentinel.Proxies, func(other conf.ProxyLine) bool {
-			return slices.Equal(other.Words, []string{line.Words[0], "master", s.group})
+			isTarget := func(kind string) bool { return slices.Equal(other.Words, []string{line.Words[0], kind, s.group}) }
+			return isTarget("master") || isTarget("cluster")
 		})
 		addresses := tcpAddresses(line.Words[2:]...)
 		if servesGroup && len(addresses) > 0 {

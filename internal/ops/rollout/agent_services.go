@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/serverd"
 	"gosentinel/internal/sys/platform"
 )
@@ -23,7 +24,10 @@ import (
 func (h *agent) serverUnit() string   { return "gosentinel-server@" + h.Group + ".service" }
 func (h *agent) sentinelUnit() string { return "gosentinel@" + h.Group + ".service" }
 
-func (h *agent) unitOf(hostplan.Server) string { return h.serverUnit() }
+// unitOf cannot return the unit of another group, because the name of a group has no dot.
+func (h *agent) unitOf(server hostplan.Server) string {
+	return "gosentinel-server@" + strings.TrimSuffix(h.Group+"."+server.Shard, ".") + ".service"
+}
 
 func (h *agent) serverUnits() (units []string) {
 	for _, server := range h.current.Servers() {
@@ -135,7 +139,8 @@ func (h *agent) hasMaster() bool {
 	_ = json.Unmarshal(out, &status)
 	for _, m := range status.Masters {
 		host, _, _ := net.SplitHostPort(m.Address)
-		if m.Name == h.Group && host == h.Host {
+		group, _ := diagnosis.ClusterOf(m.Name)
+		if group == h.Group && host == h.Host {
 			return true
 		}
 	}
@@ -204,9 +209,12 @@ func (h *agent) writeDropIns() error {
 		scripts = "# Written by gosentinel apply, because the group has scripts.\n[Service]\nNoExecPaths=\n"
 	}
 	err := h.writeDropIn(h.sentinelUnit(), "apply-scripts.conf", scripts)
-	dataAccess := h.installed().dataAccess()
+	s := h.installed()
 	for _, unit := range h.serverUnits() {
-		err = errors.Join(err, h.writeDropIn(unit, dataDropIn, dataAccess))
+		err = errors.Join(err, h.writeDropIn(unit, dataDropIn, s.dataAccess()))
+	}
+	for _, server := range s.servers {
+		err = errors.Join(err, h.writeDropIn(h.unitOf(server.Server), nodeDropIn, h.nodeUnit(server)))
 	}
 	return err
 }
@@ -242,6 +250,9 @@ func (h *agent) retire() error {
 
 func (h *agent) forget() error {
 	for _, member := range [][2]string{{"sentinel", h.Sentinel}, {"replica", h.Server}} {
+		if member[1] == "" {
+			continue
+		}
 		_, err := h.gosentinel("forget", member[0], h.Group, member[1])
 		// All remaining hosts are ready, so a Sentinel that was not reached is being removed too.
 		if h.MoreRemovals && isPartial(err) {

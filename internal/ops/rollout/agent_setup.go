@@ -127,8 +127,16 @@ func (s setup) endpointOf(server server) endpoint {
 // serverEndpoint returns that of the first server. All have the same users.
 func (s setup) serverEndpoint() endpoint { return s.endpointOf(s.servers[0]) }
 
+// masterName is the name under which the Sentinels monitor the first server.
+func (s setup) masterName() string { return strings.TrimSuffix(s.group+"/"+s.servers[0].Shard, "/") }
+
 func (s setup) sentinelLogin() conf.Login {
 	state := &s.sentinel.State
+	for _, c := range state.Clusters {
+		if c.Name == s.group {
+			return state.ServerLogin(s.group, &c.Options)
+		}
+	}
 	k := slices.IndexFunc(state.Masters, func(m *conf.Master) bool { return m.Name == s.group })
 	if k < 0 {
 		return conf.Login{}

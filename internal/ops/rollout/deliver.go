@@ -99,7 +99,11 @@ func (r *run) remove(name string) error {
 		}
 	}
 	address := func(port int) string { return net.JoinHostPort(name, strconv.Itoa(port)) }
-	err := r.members[0].Forget(Removal{Server: address(r.dir.ServerPort), Sentinel: address(r.dir.SentinelPort), MoreRemovals: len(r.dir.Removed()) > 1})
+	removal := Removal{Sentinel: address(r.dir.SentinelPort), MoreRemovals: len(r.dir.Removed()) > 1}
+	if r.dir.Shards == nil {
+		removal.Server = address(r.dir.ServerPort) // releaseNodes forgets the nodes of a cluster
+	}
+	err := r.members[0].Forget(removal)
 	if err != nil {
 		return err
 	}
@@ -196,6 +200,10 @@ func (r *run) rollBack(ctx context.Context, m *member, previous hostplan.Files) 
 		previous = previous.ForRollback(r.dir.Files[m.name], data.Usage.Version, data.Program)
 	}
 	// The way back can need another restart than the change did, as when the change set a password.
+	// A node that has moved must not move back, because it may have its shard's only copy.
+	if r.gainedNodes(m) != nil || r.leavingNodes(m) != nil {
+		return errors.New(m.name + " keeps the new files, because its nodes have changed")
+	}
 	u := Update{Files: previous, Overwrite: true}
 	plan, err := m.Check(u)
 	if err != nil {

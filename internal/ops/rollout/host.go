@@ -24,6 +24,10 @@ type Host interface {
 	Stop() error
 	// Forget makes all Sentinels forget a stopped host.
 	Forget(Removal) error
+	// Ask sends commands to the host's cluster nodes or its Sentinel, and returns one reply for each.
+	Ask([]Command) ([]Reply, error)
+	// EndFormation records that the cluster has been formed.
+	EndFormation() error
 	Close()
 }
 
@@ -44,11 +48,30 @@ type Update struct {
 	RestartAll bool
 	Restarts   hostplan.Restarts // those that Install makes
 	Resolve    []string          // the names that Check must be able to resolve
+	// Forming lets the host's empty nodes start.
+	Forming bool `json:",omitempty"`
+}
+
+// Command is for the node of a shard or, without one, for the Sentinel.
+type Command struct {
+	Shard string
+	Words []string
+}
+
+// Reply is the result of a Command.
+type Reply struct {
+	Value any
+	Error string
+}
+
+func (r Reply) text() string {
+	text, _ := r.Value.(string)
+	return text
 }
 
 // Removal has the addresses of a removed host.
 type Removal struct {
-	Server, Sentinel string
+	Server, Sentinel string // Server is "" in a cluster
 	MoreRemovals     bool
 }
 
@@ -60,4 +83,20 @@ type Plan struct {
 	Restarts      hostplan.Restarts
 	Settings      []string             // those for which the server restarts
 	Data          *hostplan.DataChange // nil if no server is installed
+
+	// Nodes has a Data for each installed cluster node, by shard.
+	Nodes map[string]*hostplan.DataChange `json:",omitempty"`
+	// Tables are the shards whose node has a nodes.conf on the host's disk.
+	Tables []string `json:",omitempty"`
+	// MayForm says that the host has never had the formed cluster.
+	MayForm bool   `json:",omitempty"`
+	Risk    string `json:",omitempty"` // to the host as a whole
+}
+
+// dataByShard has the server of a group under "".
+func (p Plan) dataByShard() map[string]*hostplan.DataChange {
+	if p.Nodes != nil || p.Data == nil {
+		return p.Nodes
+	}
+	return map[string]*hostplan.DataChange{"": p.Data}
 }

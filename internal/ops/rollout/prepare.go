@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,7 +28,7 @@ func (r *run) connect(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.members = append(r.members, &member{Host: h, name: name})
+		r.members = append(r.members, &member{Host: h, name: name, keepsNodes: true})
 	}
 	if len(r.members) == 0 {
 		return errors.New("every host is skipped")
@@ -178,8 +179,12 @@ func (r *run) compareRevisions(context.Context) error {
 }
 
 func (r *run) update(m *member) Update {
-	_, keepsRevisions := m.Files()
-	return Update{Files: r.dir.Delivery(m.name, keepsRevisions), Overwrite: r.Overwrite, RestartAll: r.Restart, Restarts: m.plan.Restarts}
+	present, keepsRevisions := m.Files()
+	files := r.dir.Delivery(m.name, keepsRevisions)
+	if m.keepsNodes {
+		files = files.KeepingNodesOf(present)
+	}
+	return Update{Files: files, Overwrite: r.Overwrite, RestartAll: r.Restart, Restarts: m.plan.Restarts, Forming: r.isForming()}
 }
 
 // checkHosts has each host validate its files, and shows the plan.
@@ -200,7 +205,7 @@ func (r *run) checkHosts(context.Context) error {
 		if m.plan.Data != nil {
 			versions[m.name] = m.plan.Data.Program
 		}
-		steps := m.steps()
+		steps := append(m.steps(), r.nodeSteps(m)...)
 		m.isDue = len(steps) > 0
 		if !m.isDue {
 			r.Print(m.name + ": no change")
@@ -293,19 +298,23 @@ func (r *run) checkChange(context.Context) error {
 }
 
 func (r *run) risks(m *member) (risks []string) {
-	var servers []hostplan.DataChange
+	servers := map[string][]hostplan.DataChange{}
 	var peers []hostplan.Files
 	for _, other := range r.members {
-		if other.plan.Data != nil {
-			servers = append(servers, *other.plan.Data)
+		for shard, change := range other.plan.dataByShard() {
+			servers[shard] = append(servers[shard], *change)
 		}
 		if other != m && other.before.Ready {
 			files, _ := other.Files()
 			peers = append(peers, files)
 		}
 	}
-	if m.plan.Data != nil {
-		risks = m.plan.Data.Risks(servers)
+	own := m.plan.dataByShard()
+	for _, shard := range slices.Sorted(maps.Keys(own)) {
+		risks = append(risks, own[shard].Risks(servers[shard])...)
+	}
+	if m.plan.Risk != "" {
+		risks = append(risks, m.plan.Risk)
 	}
 	installed, _ := m.Files()
 	if len(r.sources) > 0 && bootstrap.Newest(r.sources).Group.Endpoint != r.dir.Endpoint {

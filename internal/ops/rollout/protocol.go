@@ -33,6 +33,8 @@ const (
 	actionUninstall action = "uninstall"
 	actionStop      action = "stop"
 	actionForget    action = "forget"
+	actionAsk       action = "ask"
+	actionFormed    action = "formed"
 )
 
 type request struct {
@@ -46,6 +48,7 @@ type request struct {
 	Update
 	Removal
 	KeepState bool
+	Commands  []Command `json:",omitempty"`
 }
 
 type response struct {
@@ -58,4 +61,5 @@ type response struct {
 	Files      hostplan.Files `json:",omitempty"` // in the first response
 	State      hostplan.State
 	Plan       Plan
+	Replies    []Reply `json:",omitempty"`
 }

@@ -32,6 +32,8 @@ type member struct {
 	state  hostplan.State // at the last poll
 	plan   Plan
 	isDue  bool // it still needs its update
+	// keepsNodes says that its updates keep the nodes that move to other hosts.
+	keepsNodes bool
 }
 
 type run struct {
@@ -59,14 +61,18 @@ var preparation = []phase{
 	{"compare revisions", (*run).compareRevisions},
 	{"check the hosts", (*run).checkHosts},
 	{"check the change", (*run).checkChange},
+	{"check the shards", (*run).checkShards},
 	{"confirm", (*run).confirm},
 }
 
 // delivery starts the new hosts before it removes any, and removes a dead host before it restarts any.
 var delivery = []phase{
 	{"start hosts", (*run).startHosts},
+	{"join nodes", (*run).joinNodes},
 	{"remove hosts", (*run).removeHosts},
+	{"release nodes", (*run).releaseNodes},
 	{"update hosts", (*run).updateHosts},
+	{"spread masters", (*run).spreadMasters},
 	{"verify", (*run).verify},
 }
 

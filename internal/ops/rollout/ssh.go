@@ -83,6 +83,16 @@ func (h *sshHost) Stop() error { return h.do(request{Action: actionStop}) }
 
 func (h *sshHost) Forget(r Removal) error { return h.do(request{Action: actionForget, Removal: r}) }
 
+func (h *sshHost) Ask(commands []Command) ([]Reply, error) {
+	answer, err := h.send(request{Action: actionAsk, Commands: commands})
+	if err == nil && len(answer.Replies) != len(commands) {
+		return nil, fmt.Errorf("%s: got %d replies to %d commands", h.name, len(answer.Replies), len(commands))
+	}
+	return answer.Replies, err
+}
+
+func (h *sshHost) EndFormation() error { return h.do(request{Action: actionFormed}) }
+
 // Close waits for the agent to exit, so that the next run finds the host unlocked.
 func (h *sshHost) Close() {
 	if h.process == nil {

@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
+	"time"
 
 	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/ops/retention"
@@ -133,6 +135,18 @@ func measure(path string) (retention.Backup, error) {
 	defer file.Close()
 	header := datafile.ReadHeader(file)
 	return retention.Backup{Path: path, Keys: header.FirstKeys, DataBytes: max(0, sizeOf(path)-header.Bytes-trailerBytes)}, nil
+}
+
+// BackupTimes returns when the complete backups of a group or a cluster were made, oldest first.
+func BackupTimes(dir, name string) ([]time.Time, error) {
+	times, err := Dated(dir, name)
+	sets, _ := setShelf(dir, name).list() // it reads the same directory
+	for _, set := range sets {
+		at, _ := time.Parse(dateLayout, strings.TrimPrefix(filepath.Base(set.Path), namePrefix(name))) // the list has checked the name
+		times = append(times, at)
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times, err
 }
 
 // setShelf leaves out directories without a valid manifest, and sets that lack shards.

@@ -40,10 +40,12 @@ func (a Absence) NextStep() string {
 		return start
 	}
 	if a.Supervised {
+		name, _, isShard := strings.Cut(a.Group, "/")
+		group = syntax.ShellWord(name)
 		// forget would leave the host in the group's files, so the next apply would fail on it.
 		step := start + ". If the host is gone permanently and the group is from init, replace it where the group's directory is: run `gosentinel init " + group +
 			" --add NEW_HOST`, `gosentinel init " + group + " --remove " + syntax.ShellWord(a.Host) + "` and then `gosentinel apply " + group + "`"
-		if a.Replicas == nil {
+		if a.Replicas == nil && !isShard {
 			step += ". If that host is a witness, use --add --witness NEW_HOST"
 		}
 		return step

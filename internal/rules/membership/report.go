@@ -35,6 +35,7 @@ type Report struct {
 	FinalOffset int64 // where the stream of a stopping master ends, or 0
 	// NewestRevision is the highest revision of a live server, or 0.
 	NewestRevision int64
+	Standing       Standing // only for a cluster node
 }
 
 // groupSize is the least number of Sentinels that the group has. A Sentinel that has just started may

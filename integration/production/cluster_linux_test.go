@@ -1,0 +1,182 @@
+package production
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
+)
+
+var clusterCuts = flag.Int("cluster-cuts", 2, "number of power cuts of all hosts of a cluster")
+
+// onClusterServers runs a nightly test on each server that a cluster supports. The hosts need both cores.
+func onClusterServers(t *testing.T, test func(*testing.T, testbed.Programs)) {
+	tier.Nightly(t)
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		if server.Release.Before(7, 0) {
+			t.Skip("a cluster from init needs Redis 7.0")
+		}
+		test(t, server)
+	})
+}
+
+// Rule: M-100, M-101, M-103.
+func TestClusterInTwoCommands(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	s := newShop(t, fixture.Programs)
+	s.requireLayout()
+	require.NotContains(t, s.run(applyShop), "Updating")
+	s.step("restart a master", func() { s.masterOf(1).run("systemctl restart gosentinel-server@shop.s1") })
+}
+
+// Rule: M-101, M-103, M-104.
+func TestClusterTasks(t *testing.T) {
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := newShop(t, server)
+		first := s.members[0]
+		const showPIDs = "systemctl show -p MainPID gosentinel@shop gosentinel-server@shop.*"
+		processes := s.onMembers(showPIDs)
+		s.run("echo 'maxmemory 1000gb' >>shop/server.conf")
+		s.fails("could use.*No host was changed", applyShop)
+		s.step("a setting, a user, a password and certificates", func() {
+			s.run("sed -i 's/^maxmemory .*/maxmemory 200mb/' shop/server.conf", "echo 'user billing on ~* +get' >>shop/server.conf",
+				"echo another >>shop/private/replica.pass", "gosentinel init shop --renew", applyShop)
+		})
+		require.Contains(t, s.cli(s.members[1], 7002, "CONFIG GET maxmemory"), "209715200")
+		require.Contains(t, s.cli(first, 7003, "AUTH billing $(cat ../private/billing.pass)"), "OK")
+		require.Equal(t, processes, s.onMembers(showPIDs))
+		require.NotRegexp(t, `(?m)^[x!] `, first.run("gosentinel doctor"))
+		s.run("gosentinel init shop --from "+first.IP+" --dir rebuilt", "! gosentinel apply rebuilt | grep Updating")
+
+		syncs := s.fullSyncs()
+		pause := s.step("rolling restart", func() { s.run(applyShop + " --restart") })
+		fixture.Measured(t, "the longest pause of a rolling restart", pause, 0, time.Second)
+		s.requireLayout()
+		s.step("reboot", func() {
+			first.BeginShutdown()
+			first.AwaitShutdown()
+			first.Boot()
+			first.run("gosentinel ready --wait 2m")
+		})
+		require.Equal(t, syncs, s.fullSyncs())
+
+		first.run("systemctl start gosentinel-backup@shop")
+		require.Contains(t, first.run("ls /var/lib/gosentinel-backup/shop/*"), "manifest.json")
+		s.cli(s.masterOf(2), 7002, "CLUSTER SETSLOT 0 IMPORTING $(echo "+s.cli(s.masterOf(1), 7001, "CLUSTER MYID")+")")
+		s.fails("migrating slots.*No host was changed", applyShop+" --restart")
+		for _, port := range []int{7001, 7003, 26379} {
+			require.NotContains(t, s.cli(first, port, "ACL LOG"), "username")
+		}
+	})
+}
+
+// Rule: M-103.
+func TestClusterChangesItsHosts(t *testing.T) {
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := newShop(t, server)
+		added := s.hosts[3]
+		s.step("add a host", func() { s.run(s.commands("Add and remove hosts")...) })
+		s.members = s.hosts
+		s.requireLayout()
+		s.step("remove a host", func() { s.run("gosentinel init shop --remove "+added.IP, applyShop) })
+		s.members = s.hosts[:3]
+		s.requireLayout()
+
+		wiped := s.masterOf(1)
+		s.afterReplication("replace a disk", func() {
+			wiped.CutPower()
+			wiped.Install()
+			wiped.Boot()
+			s.run(applyShop)
+		})
+		require.Equal(t, "OK\n", s.cli(wiped, 6380, "SET own proxy"))
+		s.requireLayout()
+
+		dead := s.hosts[2]
+		s.members = []*host{s.hosts[0], s.hosts[1], added}
+		s.afterReplication("lose a host", dead.CutPower)
+		fixture.Until(t, patience, func() error {
+			status := s.members[0].run("gosentinel status || true")
+			if strings.Count(status, "--add NEW_HOST") != 1 || !strings.Contains(status, "init shop --add") {
+				return fmt.Errorf("status does not have one diagnosis:\n%s", status)
+			}
+			return nil
+		})
+		s.run("echo 'maxmemory 200mb' >>shop/server.conf", applyShop+" --skip "+dead.IP)
+		s.fails("skipped", applyShop+" --restart --skip "+dead.IP)
+		s.step("replace that host", func() {
+			s.run("gosentinel init shop --add "+added.IP, "gosentinel init shop --remove "+dead.IP, applyShop)
+		})
+		s.requireLayout()
+	})
+}
+
+// Rule: M-102, M-103.
+func TestClusterKeepsItsBestCopy(t *testing.T) {
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := newShop(t, server)
+		for k, damage := range []string{"truncate -s 0 appendonlydir/*.incr.aof", "rm -r appendonlydir", "truncate -s 100 nodes.conf"} {
+			shard := 1 + k
+			s.afterReplication(damage, func() {
+				s.masterOf(shard).run(fmt.Sprintf("cd /var/lib/gosentinel-server/shop/s%d && systemctl kill -s KILL gosentinel-server@shop.s%[1]d && %s", shard, damage))
+			})
+			s.run("sleep 2", applyShop) // it would take the pending restart for a new exit
+		}
+		for cut := range *clusterCuts {
+			s.afterReplication(fmt.Sprint("power cut ", cut+1), func() { each(s.members, (*host).Freeze, (*host).CutPower, (*host).Boot) })
+			s.onMembers("gosentinel ready --wait 2m")
+		}
+
+		lost := s.masterOf(1)
+		s.afterReplication("power cut and a lost directory", func() {
+			each(s.members, (*host).Freeze, (*host).CutPower)
+			s.run("rm -r " + lost.IP + "/var/lib/gosentinel-server/shop/s1")
+			each(s.members, (*host).Boot)
+			require.Contains(t, lost.step("has lost its data"), "gosentinel failover shop/s1")
+			lost.run("gosentinel failover shop/s1 --yes")
+			s.run(applyShop)
+		})
+
+		s.writer.Stop()
+		s.members[0].run("systemctl start gosentinel-backup@shop")
+		s.onMembers("systemctl stop gosentinel-server@shop.* && rm -r /var/lib/gosentinel-server/shop/*")
+		s.fails("never forms an existing cluster again.*No host was changed", applyShop)
+		s.run(s.commands("Remove a cluster")...)
+		s.run(applyShop)
+		s.members[0].script(s.commands("Restore a cluster")...)
+		require.NoError(t, s.writer.Verify(patience))
+	})
+}
+
+// Rule: M-103.
+func TestInterruptedFormation(t *testing.T) {
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := initShop(t, server)
+		// Each run is killed a little later, until one has nothing left to do.
+		for _, delay := range []string{"0", "0.3", "0.8", "1.5", "3"} {
+			s.run(applyShop+" >apply.log 2>&1 & until grep -q 'Forming\\|Up to date\\|Error' apply.log; do sleep 0.05; done", "sleep "+delay, "kill -KILL $! || true", "sleep 1")
+		}
+		s.run(applyShop)
+		s.requireLayout()
+		require.Empty(t, s.onMembers("find /etc/gosentinel -name forming"))
+	})
+}
+
+// Rule: M-100.
+func TestGroupMovesIntoACluster(t *testing.T) {
+	tier.Nightly(t)
+	s := newGroup(t)
+	s.writer.Stop()
+	s.run(s.hosts[0].admin("6380", "MSET first 1 second 2 third 3"))
+	s.run(s.commands("Move a group into a cluster")...)
+	const get = `redis-cli -u "$(cat %s/clients/url)" --no-auth-warning --cacert %[1]s/clients/ca.crt MGET first second third`
+	require.Equal(t, "1\n2\n3\n", s.run(fmt.Sprintf(get, "shop")))
+}

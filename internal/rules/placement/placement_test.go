@@ -1,0 +1,137 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/cluster"
+)
+
+func hostsUpTo(n int) (hosts []string) {
+	for k := range n {
+		hosts = append(hosts, fmt.Sprint("h", k))
+	}
+	return hosts
+}
+
+func requireBalanced(t *testing.T, s Shards, hosts []string) {
+	t.Helper()
+	require.NoError(t, s.Check(hosts))
+	for _, host := range hosts {
+		require.InDelta(t, float64(Copies*len(s))/float64(len(hosts)), len(s.On(host)), 0.999, "%v", s)
+	}
+}
+
+// Rule: M-100.
+func TestPlacementIsBalanced(t *testing.T) {
+	require.Equal(t, Shards{{"h0", "h1"}, {"h1", "h2"}, {"h2", "h0"}}, New(3, hostsUpTo(3)))
+	for _, count := range []int{3, 4, 5, 6, 7, 16, MaxShards} {
+		s := New(count, hostsUpTo(3))
+		for n := 4; n <= min(Copies*count, 12); n++ {
+			hosts := hostsUpTo(n)
+			requireBalanced(t, New(count, hosts), hosts)
+			grown := s.Rebalance(hosts)
+			requireBalanced(t, grown, hosts)
+			for _, host := range hosts[:n-1] {
+				require.Subset(t, s.On(host), grown.On(host), "only the new host gains nodes")
+			}
+			requireBalanced(t, grown.Rebalance(hosts[1:]), hosts[1:])
+			s = grown
+		}
+	}
+}
+
+// Rule: M-100.
+func TestSlotsAreCoveredOnce(t *testing.T) {
+	for count := MinShards; count <= MaxShards; count++ {
+		next := 0
+		for shard := range count {
+			require.Equal(t, next, Slots(shard, count).First)
+			next = Slots(shard, count).Last + 1
+		}
+		require.Equal(t, cluster.Slots, next)
+	}
+}
+
+// Rule: M-100.
+func TestInvalidPlacements(t *testing.T) {
+	hosts := hostsUpTo(3)
+	for _, own := range [][]string{{"h0", "h0"}, {"h0"}, {"h0", "h1", "h2"}, {"h0", "other"}, {"other", "h0"}} {
+		require.ErrorContains(t, append(New(3, hosts), own).Check(hosts), "shard s4 must list two different hosts")
+	}
+	require.ErrorContains(t, New(3, hosts).Check(hostsUpTo(4)), "no shard lists the host h3")
+	require.ErrorContains(t, CheckSize(2, 3), "3 to 64")
+	require.ErrorContains(t, CheckSize(65, 3), "3 to 64")
+	require.ErrorContains(t, CheckSize(3, 2), "three hosts")
+	require.ErrorContains(t, CheckSize(3, 7), "only 6 nodes")
+}
+
+// node builds a table from lines such as "a 7001 master 0-5", of which the first is the node's own.
+func node(t *testing.T, shard int, lines ...string) Node {
+	var text string
+	for k, line := range lines {
+		f := strings.Fields(line + " ")
+		flags, link := f[2], "connected"
+		if k == 0 {
+			flags = "myself," + flags
+		}
+		if strings.Contains(flags, "unlinked") {
+			link = "disconnected"
+		}
+		text += fmt.Sprintf("%s ip:%s %s - 0 0 0 %s %s\n", strings.Repeat(f[0], 40), f[1], flags, link, strings.Join(f[3:], " "))
+	}
+	table, err := cluster.ParseNodes(text)
+	require.NoError(t, err)
+	return Node{Shard: shard, IP: "ip", Table: table}
+}
+
+// Rule: M-103.
+func TestFormGivesSlotsOnce(t *testing.T) {
+	nodes := []Node{
+		node(t, 0, "a 7001 master"), node(t, 0, "b 7001 master"),
+		node(t, 1, "c 7002 master", "a 7001 master"),
+		node(t, 2, "d 7003 slave"), node(t, 2, "e 7003 master 10922-16383"), // a failover has followed the first attempt
+	}
+	nodes[0].IsFirst, nodes[2].IsFirst, nodes[3].IsFirst = true, true, true
+	require.Equal(t, "[{0 [CLUSTER SET-CONFIG-EPOCH 1]} {0 [CLUSTER ADDSLOTSRANGE 0 5460]} {2 [CLUSTER ADDSLOTSRANGE 5461 10921]}]", fmt.Sprint(Form(nodes, 3)))
+}
+
+// Rule: M-103.
+func TestJoin(t *testing.T) {
+	const master, other, added = "a 7001 master 0-5", "b 7002 master 6-9", "c 7001 master"
+	stranger, acquainted := node(t, 0, master, other), node(t, 0, master, other, added)
+	for name, c := range map[string]struct {
+		contact, joining Node
+		isForming        bool
+		want             Progress
+		command          string
+	}{
+		"empty":           {stranger, node(t, 0, added), false, Meets, "CLUSTER MEET ip 7001 17001"},
+		"in handshake":    {acquainted, node(t, 0, added, "a 7001 handshake"), false, Meets, "CLUSTER MEET ip 7001 17001"},
+		"not yet known":   {stranger, node(t, 0, added, master), false, Meets, "CLUSTER MEET ip 7001 17001"},
+		"met":             {acquainted, node(t, 0, added, other, master), false, Replicates, "CLUSTER REPLICATE " + strings.Repeat("a", 40)},
+		"failed master":   {acquainted, node(t, 0, added, "a 7001 master,fail 0-5"), false, LacksMaster, ""},
+		"no master":       {node(t, 0, "a 7001 master"), node(t, 0, added), false, LacksMaster, ""},
+		"replica":         {acquainted, node(t, 0, "c 7001 slave", master), false, Joined, ""},
+		"forgotten":       {stranger, node(t, 0, "c 7001 slave", master), false, Foreign, ""},
+		"another cluster": {stranger, node(t, 0, "c 7001 master 0-5"), false, Foreign, ""},
+		"forming":         {stranger, node(t, 2, "c 7003 master 10-15"), true, Meets, "CLUSTER MEET ip 7001 17001"},
+	} {
+		progress, command := Join([]Node{c.contact, c.joining}, 1, c.isForming)
+		require.Equal(t, c.want, progress, name)
+		require.Equal(t, c.command, strings.Join(command, " "), name)
+	}
+	progress, _ := Join([]Node{stranger}, 0, false)
+	require.Equal(t, Joined, progress)
+}
+
+// Rule: M-103.
+func TestStale(t *testing.T) {
+	table := []string{"a 7001 master 0-5", "b 7001 slave,unlinked", "c 7001 slave,unlinked", "d 7002 master,fail", "e 7002 master,fail 6-9", "f 7002 slave", "0 7002 handshake,unlinked"}
+	nodes := []Node{node(t, 0, table...), node(t, 0, slices.Concat(table[1:], table[:1])...)}
+	require.Equal(t, []string{strings.Repeat("c", 40), strings.Repeat("d", 40)}, Stale(nodes))
+}

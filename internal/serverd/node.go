@@ -1,0 +1,142 @@
+package serverd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"gosentinel/cluster"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/sys/platform"
+	"gosentinel/internal/sys/readlimit"
+	"gosentinel/internal/wire/syntax"
+)
+
+// This file has what differs for a Redis Cluster node.
+
+// maxTableBytes has room for cluster.MaxNodes lines, and for every slot as a range of its own.
+const maxTableBytes = 4 << 20
+
+func (c *serverConfig) isNode() bool { return c.isOn("cluster-enabled") }
+
+func (c *serverConfig) tablePath() string {
+	return c.resolve(cmp.Or(c.value("cluster-config-file"), "nodes.conf"))
+}
+
+// hasTable reports whether nodes.conf is complete. Its last line has the epochs.
+func (c *serverConfig) hasTable() (bool, error) {
+	text, err := readlimit.File(c.tablePath(), maxTableBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	nodes, epochs, _ := strings.Cut(string(text), "\nvars currentEpoch ")
+	_, err = cluster.ParseNodes(nodes + "\n")
+	return err == nil && strings.HasSuffix(epochs, "\n") && !strings.Contains(epochs, "\x00"), nil
+}
+
+// checkNode rejects the options that a node cannot have.
+func (s *supervisor) checkNode() error {
+	switch {
+	case !s.config.isNode():
+		return nil
+	case !strings.Contains(s.Master, "/"):
+		return errors.New("a Redis Cluster node needs --master CLUSTER/SHARD; create a cluster with gosentinel init --shards, because a group and the Helm chart cannot run one")
+	case s.Journal.Age > 0:
+		return errors.New("a Redis Cluster has no journal; remove --journal")
+	}
+	return nil
+}
+
+// awaitSafeStart returns false if the supervisor is stopped first.
+//
+// Rule: M-102.
+func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, err error) {
+	if !s.config.isNode() {
+		return true, nil
+	}
+	s.data.files, s.runID = s.config.dataFiles(), noRunID
+	defer func() { s.runID, s.startFailure = "", "" }()
+	for began := time.Now(); ; {
+		node := membership.StartingNode{IsForming: stampOf(s.FormingFile).exists(), Reports: s.register(context.Background()), Waited: time.Since(began)}
+		node.HasData = s.config.persistence() != membership.AppendOnlyFile || len(s.ownDataFiles()) > 0
+		node.HasTable, err = s.config.hasTable()
+		if err != nil {
+			return false, err
+		}
+		step := node.Next()
+		switch step {
+		case membership.StartNode:
+			return true, nil
+		case membership.StartEmpty:
+			return true, s.setOrphanedAside()
+		}
+		s.explainWait(step, node)
+		period := 2 * fastPoll
+		if node.Waited > fastPollTime {
+			period = slowPoll
+		}
+		select {
+		case received := <-signals:
+			if received == syscall.SIGTERM || received == syscall.SIGINT {
+				return false, nil
+			}
+		case <-time.After(period):
+		}
+	}
+}
+
+func (s *supervisor) explainWait(step membership.NodeStep, node membership.StartingNode) {
+	s.startFailure = ""
+	switch step {
+	case membership.AwaitSentinels:
+		s.setReadiness("the node starts when most Sentinels reply: " + membership.NotReady(node.Reports))
+	case membership.AwaitTakeover:
+		s.setReadiness("the node starts when its replica has taken over, because that may have more data")
+	default:
+		s.startFailure = fmt.Sprintf("has lost its data or %s, and starts only when its shard has another master. "+
+			"Start the shard's other node and, if that stays a replica, run `gosentinel failover %s`", filepath.Base(s.config.tablePath()), syntax.ShellWord(s.Master))
+		s.setReadiness("the node " + s.startFailure)
+	}
+}
+
+// setOrphanedAside moves the table last, so that an interrupted move is repeated.
+func (s *supervisor) setOrphanedAside() error {
+	paths := s.ownDataFiles()
+	if stampOf(s.config.tablePath()).exists() {
+		paths = append(paths, s.config.tablePath())
+	}
+	if len(paths) == 0 {
+		return nil
+	}
+	dir, err := s.data.files.setAside("orphaned", paths)
+	if err != nil {
+		return fmt.Errorf("cannot set aside the files of a node without a usable %s: %w", s.config.tablePath(), err)
+	}
+	s.Log.Warn("starting empty, because the node's table is missing or damaged; run gosentinel apply to join it to its shard", "moved-to", dir)
+	return nil
+}
+
+// awaitTurn lets the nodes of one host move their masters one at a time. The other masters vote only once
+// in an epoch, so the loser of two concurrent switchovers would pause its writes for seconds.
+func (s *supervisor) awaitTurn(ctx context.Context) (done func()) {
+	if !s.config.isNode() {
+		return func() {}
+	}
+	shared, err := os.Open(filepath.Dir(filepath.Dir(s.data.files.snapshot)))
+	if err != nil {
+		return func() {} // a switchover without the lock is only slower
+	}
+	for errors.Is(platform.TryLock(shared), syscall.EWOULDBLOCK) && pause(ctx, fastPoll/2) {
+	}
+	return func() { platform.UnlockAndClose(shared) }
+}
