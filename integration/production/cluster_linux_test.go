@@ -3,6 +3,7 @@ package production
 import (
 	"flag"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -123,8 +124,8 @@ func TestClusterChangesItsHosts(t *testing.T) {
 func TestClusterKeepsItsBestCopy(t *testing.T) {
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
-		for k, damage := range []string{"truncate -s 0 appendonlydir/*.incr.aof", "rm -r appendonlydir", "truncate -s 100 nodes.conf"} {
-			shard := 1 + k
+		for k, damage := range []string{"truncate -s 0 appendonlydir/*.incr.aof", "rm -r appendonlydir", "truncate -s 100 nodes.conf", "rm nodes.conf"} {
+			shard := 1 + k%3
 			s.afterReplication(damage, func() {
 				s.masterOf(shard).run(fmt.Sprintf("cd /var/lib/gosentinel-server/shop/s%d && systemctl kill -s KILL gosentinel-server@shop.s%[1]d && %s", shard, damage))
 			})
@@ -134,6 +135,7 @@ func TestClusterKeepsItsBestCopy(t *testing.T) {
 			s.afterReplication(fmt.Sprint("power cut ", cut+1), func() { each(s.members, (*host).Freeze, (*host).CutPower, (*host).Boot) })
 			s.onMembers("gosentinel ready --wait 2m")
 		}
+		t.Log("torn tables:", strings.Count(s.onMembers("cat /var/log/gosentinel-server.log"), "its last good copy"))
 
 		lost := s.masterOf(1)
 		s.afterReplication("power cut and a lost directory", func() {
@@ -168,6 +170,20 @@ func TestInterruptedFormation(t *testing.T) {
 		s.requireLayout()
 		require.Empty(t, s.onMembers("find /etc/gosentinel -name forming"))
 	})
+}
+
+// Rule: M-103, CL-51.
+func TestClusterUpgradesItsServers(t *testing.T) {
+	tier.Nightly(t)
+	s := newShop(t, fixture.Server(t, "redis-7.0"))
+	newer := filepath.Dir(filepath.Dir(fixture.Server(t, "redis-8").Redis))
+	for _, h := range s.members {
+		s.run(fmt.Sprintf("mkdir -p %[1]s/var/newer/bin && cp -L %[2]s/bin/redis-server %[1]s/var/newer/bin && cp -a %[2]s/lib %[1]s/var/newer", h.IP, newer))
+	}
+	pause := s.step("upgrade", func() { s.run("echo SERVER=/var/newer/bin/redis-server >shop/server.env", applyShop) })
+	fixture.Measured(t, "the longest pause of an upgrade", pause, 0, time.Second)
+	require.Contains(t, s.cli(s.members[0], 7001, "INFO server"), "redis_version:8.")
+	s.requireLayout()
 }
 
 // Rule: M-100.

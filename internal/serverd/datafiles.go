@@ -181,9 +181,14 @@ func (f dataFiles) writeRecord(record snapshotRecord) error {
 			return err
 		}
 	}
+	return saveDurably(f.recordPath(), append(text, '\n'))
+}
+
+// saveDurably replaces a file atomically.
+func saveDurably(path string, content []byte) error {
 	const ownerOnly = 0o077 // a umask
 	writer := safefile.NewWriter(safefile.OSDisk{}, ownerOnly, slog.New(slog.DiscardHandler))
-	return writer.Save(f.recordPath(), append(text, '\n'))
+	return writer.Save(path, content)
 }
 
 func (r snapshotRecord) originOf(snapshot stamp, appendOnly []stamp) membership.Snapshot {

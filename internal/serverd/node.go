@@ -1,48 +1,23 @@
 package serverd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/sys/platform"
-	"gosentinel/internal/sys/readlimit"
 	"gosentinel/internal/wire/syntax"
 )
 
 // This file has what differs for a Redis Cluster node.
 
-// maxTableBytes has room for cluster.MaxNodes lines, and for every slot as a range of its own.
-const maxTableBytes = 4 << 20
-
 func (c *serverConfig) isNode() bool { return c.isOn("cluster-enabled") }
-
-func (c *serverConfig) tablePath() string {
-	return c.resolve(cmp.Or(c.value("cluster-config-file"), "nodes.conf"))
-}
-
-// hasTable reports whether nodes.conf is complete. Its last line has the epochs.
-func (c *serverConfig) hasTable() (bool, error) {
-	text, err := readlimit.File(c.tablePath(), maxTableBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	nodes, epochs, _ := strings.Cut(string(text), "\nvars currentEpoch ")
-	_, err = cluster.ParseNodes(nodes + "\n")
-	return err == nil && strings.HasSuffix(epochs, "\n") && !strings.Contains(epochs, "\x00"), nil
-}
 
 // checkNode rejects the options that a node cannot have.
 func (s *supervisor) checkNode() error {
@@ -63,6 +38,10 @@ func (s *supervisor) checkNode() error {
 func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, err error) {
 	if !s.config.isNode() {
 		return true, nil
+	}
+	err = s.restoreTable()
+	if err != nil {
+		return false, err
 	}
 	s.data.files, s.runID = s.config.dataFiles(), noRunID
 	defer func() { s.runID, s.startFailure = "", "" }()
@@ -112,8 +91,10 @@ func (s *supervisor) explainWait(step membership.NodeStep, node membership.Start
 // setOrphanedAside moves the table last, so that an interrupted move is repeated.
 func (s *supervisor) setOrphanedAside() error {
 	paths := s.ownDataFiles()
-	if stampOf(s.config.tablePath()).exists() {
-		paths = append(paths, s.config.tablePath())
+	for _, path := range []string{s.config.tablePath() + copySuffix, s.config.tablePath()} {
+		if stampOf(path).exists() {
+			paths = append(paths, path)
+		}
 	}
 	if len(paths) == 0 {
 		return nil

@@ -1,9 +1,12 @@
 package serverd
 
 import (
+	"context"
+	"log/slog"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -24,6 +27,19 @@ func TestOnlyACompleteTableCounts(t *testing.T) {
 			require.Equal(t, size == len(table), hasTable(), size)
 		}
 	}
+
+	s := &supervisor{Options: Options{Log: slog.New(slog.DiscardHandler)}, config: c}
+	copying, stop := context.WithCancel(t.Context())
+	go s.copyTable(copying, c.tablePath())
+	require.Eventually(t, func() bool { return stampOf(c.tablePath() + copySuffix).exists() }, time.Minute, fastPoll)
+	stop()
+	require.NoError(t, os.WriteFile(c.tablePath(), []byte(table+"rest of a longer table"), 0o600))
+	require.NoError(t, s.restoreTable())
+	restored, err := os.ReadFile(c.tablePath())
+	require.NoError(t, err)
+	require.Equal(t, table, string(restored))
+	require.NoError(t, os.Remove(c.tablePath()))
+	require.False(t, hasTable(), "an operator has reset the node")
 }
 
 // Rule: M-101.

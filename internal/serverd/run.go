@@ -203,6 +203,9 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	defer beginStop()
 	go s.keepJournal(running)
 	go s.repairAppendOnly(serving)
+	if s.config.isNode() {
+		go s.copyTable(running, s.config.tablePath())
+	}
 	var workers sync.WaitGroup
 	workers.Go(func() {
 		s.trackReadiness(serving)
