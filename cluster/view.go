@@ -33,6 +33,8 @@ type entry struct {
 	at, ownAt time.Duration // when it was listed last, and when by itself
 	listedAt  time.Duration // … and when by another one
 	own       bool
+	// isUnlisted says that the last reply of a master with slots did not list it.
+	isUnlisted bool
 }
 
 // Hear takes a reply that came at a moment. It reports whether anything has changed.
@@ -40,6 +42,10 @@ func (m *Map) Hear(nodes []Node, at time.Duration) (changed bool) {
 	if m.nodes == nil {
 		m.nodes, m.former = map[string]*entry{}, nil
 	}
+	// The forgotten nodes of a returned host still list each other, which says nothing about the cluster.
+	me := Self(nodes)
+	isMember := me == nil || me.Owns() || m.nodes[me.ID] == nil || !m.nodes[me.ID].isUnlisted
+	listed := make(map[string]bool, len(nodes))
 	for _, n := range nodes {
 		if n.Unknown {
 			continue
@@ -50,17 +56,20 @@ func (m *Map) Hear(nodes []Node, at time.Duration) (changed bool) {
 			m.nodes[n.ID] = e
 			changed = true
 		}
-		if e.at = at; !n.Myself {
+		listed[n.ID] = true
+		if e.at = at; !n.Myself && isMember {
 			e.listedAt = at
 		}
 		changed = e.hear(n, at) || changed
 	}
-	me := Self(nodes)
 	for id, e := range m.nodes { // order does not matter
+		if me != nil && me.Owns() {
+			e.isUnlisted = !listed[id]
+		}
 		if at-e.at > forgottenAfter {
 			delete(m.nodes, id)
 			changed = true
-		} else if missing := at-e.listedAt > unlisted; me != nil && id != me.ID && e.Missing != missing {
+		} else if missing := at-e.listedAt > unlisted; me != nil && isMember && id != me.ID && e.Missing != missing {
 			e.Missing, changed = missing, true
 		}
 	}

@@ -187,3 +187,21 @@ func TestViewAgreesWithEachSlot(t *testing.T) {
 		}
 	}
 }
+
+// Rule: CL-12.
+func TestForgottenNodesDoNotVouchForEachOther(t *testing.T) {
+	master, first, second := Node{ID: "m", Master: true, Slots: []Range{{0, 5}}}, Node{ID: "a", Of: "m"}, Node{ID: "b", Of: "m"}
+	reply := func(self Node, others ...Node) []Node {
+		self.Myself = true
+		return append(others, self)
+	}
+	var m Map
+	for at := time.Duration(0); at <= 2*unlisted; at += unlisted / 3 {
+		m.Hear(reply(master), at)
+		m.Hear(reply(first, master, second), at)
+		m.Hear(reply(second, master, first), at)
+	}
+	view := m.View()
+	require.True(t, view.Node("a").Missing && view.Node("b").Missing)
+	require.False(t, view.Node("m").Missing)
+}

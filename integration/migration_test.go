@@ -26,13 +26,7 @@ func TestFailoverDuringAMigration(t *testing.T) {
 			c := f.openSlot()
 			master, replica := c.Shard(shard)[0], c.Shard(shard)[1]
 			name := must(c.Names())[shard]
-			fixture.Until(t, time.Minute, func() error {
-				text, err := findingText(f.sentinels[0], "slots-moving", "1 slot in migration")
-				if text == "" {
-					return fmt.Errorf("the open slot is not reported: %v", err)
-				}
-				return err
-			})
+			operatorOf(t, f.sentinels[0]).sees("1 slot in migration", "status")
 			_, err := f.sentinels[0].Do("SENTINEL", "FAILOVER", name)
 			require.ErrorContains(t, err, "is being migrated")
 

@@ -131,6 +131,10 @@ func TestClusterKeepsItsBestCopy(t *testing.T) {
 			})
 			s.run("sleep 2", applyShop) // it would take the pending restart for a new exit
 		}
+		s.step("a stopped node without data", func() {
+			s.masterOf(2).run("systemctl stop gosentinel-server@shop.s2 && rm -r /var/lib/gosentinel-server/shop/s2")
+			s.run(applyShop)
+		})
 		for cut := range *clusterCuts {
 			s.afterReplication(fmt.Sprint("power cut ", cut+1), func() { each(s.members, (*host).Freeze, (*host).CutPower, (*host).Boot) })
 			s.onMembers("gosentinel ready --wait 2m")
@@ -143,7 +147,7 @@ func TestClusterKeepsItsBestCopy(t *testing.T) {
 			s.run("rm -r " + lost.IP + "/var/lib/gosentinel-server/shop/s1")
 			each(s.members, (*host).Boot)
 			require.Contains(t, lost.step("has lost its data"), "gosentinel failover shop/s1")
-			lost.run("gosentinel failover shop/s1 --yes")
+			lost.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") // until the replica has started
 			s.run(applyShop)
 		})
 

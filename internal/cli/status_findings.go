@@ -99,8 +99,8 @@ func (p *picture) findingNotes(shown []standing) []string {
 	}
 	seen := map[string]bool{}
 	for _, f := range p.Findings {
-		// Advice on settings would repeat on every run. The placement of masters changes with each failover.
-		isAdvice := f.Level == sentinel.FindingInfo && f.Code != "roles" && f.Code != "master-not-preferred"
+		// Advice on settings would repeat on every run. The placement of masters and of slots changes.
+		isAdvice := f.Level == sentinel.FindingInfo && !slices.Contains([]string{"roles", "master-not-preferred", "slots-moving"}, f.Code)
 		if isAdvice || (f.IsProblem() && isDiagnosed[f.Master]) || f.Code == certificateFinding || isHidden[f.Master] || seen[f.Address+f.Text] {
 			continue
 		}

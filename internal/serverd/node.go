@@ -47,7 +47,7 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 	defer func() { s.runID, s.startFailure = "", "" }()
 	for began := time.Now(); ; {
 		node := membership.StartingNode{IsForming: stampOf(s.FormingFile).exists(), Reports: s.register(context.Background()), Waited: time.Since(began)}
-		node.HasData = s.config.persistence() != membership.AppendOnlyFile || len(s.ownDataFiles()) > 0
+		node.HasData = s.hasNodeData()
 		node.HasTable, err = s.config.hasTable()
 		if err != nil {
 			return false, err
@@ -72,6 +72,15 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 		case <-time.After(period):
 		}
 	}
+}
+
+// hasNodeData counts empty files as lost, because even the base file of an empty server has a header.
+func (s *supervisor) hasNodeData() bool {
+	if s.config.persistence() != membership.AppendOnlyFile {
+		return true // it need not have a file
+	}
+	size, _ := s.data.files.appendOnlySize() // chooseData reports an unreadable directory
+	return size > 0 || stampOf(s.data.files.snapshot).Size > 0 || s.config.value("aof-use-rdb-preamble") == "no"
 }
 
 func (s *supervisor) explainWait(step membership.NodeStep, node membership.StartingNode) {

@@ -106,12 +106,23 @@ func (g Group) checkPlacement() error {
 	return g.Shards.Check(g.Hosts)
 }
 
+// lastValue reads a directive with one value as a server does.
+func lastValue(config []byte, name string) (value string) {
+	for _, line := range hostplan.Directives(config) {
+		words, _ := syntax.Words(line) // the host's check reports unbalanced quotes
+		if len(words) == 2 && strings.EqualFold(words[0], name) {
+			value = words[1]
+		}
+	}
+	return value
+}
+
 // checkTopology refuses the settings that contradict group.json.
 func (d *deployment) checkTopology() error {
-	last := func(file, prefix string) string { return strings.ToLower(d.shared.Option(file, prefix)) }
+	last := func(file, name string) string { return strings.ToLower(lastValue(d.shared[file], name)) }
 	refuse := func(file, text string) error { return fmt.Errorf("%s: %s", filepath.Join(d.root, file), text) }
-	isEnabled := last("server.conf", "cluster-enabled ") == "yes"
-	journal, _ := syntax.Duration(last("supervisor.conf", "journal "), 0) // "no" is 0 too
+	isEnabled := last("server.conf", "cluster-enabled") == "yes"
+	journal, _ := syntax.Duration(last("supervisor.conf", "journal"), 0) // "no" is 0 too
 	switch {
 	case d.Shards == nil && isEnabled:
 		return refuse("server.conf", "a group cannot become a cluster in place; create one with init --shards, and restore a backup")
@@ -119,9 +130,9 @@ func (d *deployment) checkTopology() error {
 		return nil
 	case !isEnabled:
 		return refuse("server.conf", "a cluster needs cluster-enabled yes")
-	case !slices.Contains([]string{"", "1"}, last("server.conf", "cluster-databases ")):
+	case !slices.Contains([]string{"", "1"}, last("server.conf", "cluster-databases")):
 		return refuse("server.conf", "cluster-databases must be 1, because the proxy and backups support only database 0 of a cluster")
-	case last("sentinel.conf", "#gosentinel sync-replicas ") != "":
+	case d.shared.Option("sentinel.conf", "#gosentinel sync-replicas ") != "":
 		return refuse("sentinel.conf", "a cluster has no synchronous mode; remove sync-replicas")
 	case journal > 0:
 		return refuse("supervisor.conf", "a cluster has no journal; remove that line")
@@ -134,7 +145,7 @@ func (d *deployment) addNodes(files directory, host string) {
 	for _, shard := range d.Shards.On(host) {
 		name := placement.Name(shard)
 		v := d.view()
-		v.Node = nodeView{Name: name, Port: d.NodePort(shard), Probe: d.nodeProbe(shard), Dir: syntax.RedisWord(path.Join(files.Option("server.conf", "dir "), name))}
+		v.Node = nodeView{Name: name, Port: d.NodePort(shard), Probe: d.nodeProbe(shard), Dir: syntax.RedisWord(path.Join(lastValue(files["server.conf"], "dir"), name))}
 		files[hostplan.NodeConfig(name)] = render("node", v)
 	}
 }

@@ -83,7 +83,7 @@ func TestRefusedClusters(t *testing.T) {
 func TestRefusedEditsOfACluster(t *testing.T) {
 	for _, edit := range [][4]string{
 		{"server.conf", "cluster-enabled yes", "", "needs cluster-enabled"},
-		{"server.conf", "appendonly yes", "cluster-databases 2", "must be 1"},
+		{"server.conf", "appendonly yes", "CLUSTER-DATABASES\t2", "must be 1"},
 		{"sentinel.conf", "port 0", "#gosentinel sync-replicas shop 1", "no synchronous mode"},
 		{"supervisor.conf", "stop-timeout 2m", "journal 24h", "no journal"},
 		{groupPath, `"version": 2`, `"version": 1`, "only version 2"},

@@ -132,6 +132,10 @@ func (r *run) updateHosts(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		err = r.joinNodes(ctx) // the update may have started an empty node
+		if err != nil {
+			return err
+		}
 	}
 }
 

@@ -79,7 +79,8 @@ func (r *run) checkShards(context.Context) error {
 	lost := r.lostShards()
 	if lost != nil && !r.skipsHosts() {
 		return fmt.Errorf("no reachable host has the data of %s, and apply never forms an existing cluster again. Start the hosts or mount their disks. "+
-			"If the data is gone, remove the cluster from all hosts as its guide shows, run apply, and restore a backup", strings.Join(lost, ", "))
+			"If the data is gone, remove the cluster from all hosts as its guide shows, rename the shards' directories on a separate data disk, "+
+			"run apply, and restore a backup", strings.Join(lost, ", "))
 	}
 	if moves || restarts {
 		return r.refuseMigrations()
@@ -107,6 +108,10 @@ func (r *run) refuseMigrations() error {
 		replies, err := node.host.Ask([]Command{node.command("CLUSTER", "NODES"), node.command("CLUSTER", "INFO"), node.command("INFO", "memory")})
 		if err != nil {
 			return err
+		}
+		denial := cmp.Or(replies[0].Error, replies[1].Error, replies[2].Error)
+		if strings.Contains(denial, "NOPERM") {
+			return fmt.Errorf("%s cannot be checked for slot migrations, because the user admin lacks a permission: %s", node, denial)
 		}
 		_, open, _ := cluster.ParseSelf(replies[0].text()) // a stopped node shows none, but the other end does
 		if len(open) > 0 || cluster.HasAtomicMigration(replies[1].text()+replies[2].text()) {
@@ -291,7 +296,7 @@ func (r *run) join(t topology, isForming bool) (copying *nodeSite, reason string
 		case node.IsLeaving || progress == placement.Joined:
 			continue
 		case progress == placement.Foreign:
-			return nil, "", fmt.Errorf("%s was removed earlier, or is of another cluster; on its host, stop gosentinel-server@%s.%s and rename its data directory",
+			return nil, "", fmt.Errorf("%s was removed earlier, or is of another cluster; on its host, stop gosentinel-server@%s.%s and rename its data directory, and then run apply",
 				node, r.dir.Name, placement.Name(node.Shard))
 		case progress == placement.LacksMaster:
 			reason = cmp.Or(reason, node.String()+" knows no running master of its shard")
@@ -326,7 +331,7 @@ func (r *run) endFormation() error {
 	return nil
 }
 
-// releaseNodes stops the nodes that have moved, and makes the cluster forget every node that is gone.
+// releaseNodes stops the nodes that have moved.
 func (r *run) releaseNodes(ctx context.Context) error {
 	for _, m := range r.members {
 		if r.leavingNodes(m) == nil {
@@ -342,6 +347,11 @@ func (r *run) releaseNodes(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// forgetNodes makes the cluster forget every node that is gone.
+func (r *run) forgetNodes(ctx context.Context) error {
 	if r.dir.Shards == nil || r.skipsHosts() {
 		return nil
 	}

@@ -72,6 +72,7 @@ var delivery = []phase{
 	{"remove hosts", (*run).removeHosts},
 	{"release nodes", (*run).releaseNodes},
 	{"update hosts", (*run).updateHosts},
+	{"forget nodes", (*run).forgetNodes},
 	{"spread masters", (*run).spreadMasters},
 	{"verify", (*run).verify},
 }
