@@ -23,6 +23,9 @@ func (c *Core) clusterTool(action string, node *instance) string {
 
 // addReplicaCommand names the shard's master, because redis-cli otherwise chooses the one with the fewest replicas.
 func (c *Core) addReplicaCommand(m *master) string {
+	if m.hasSupervisedServer() {
+		return "`gosentinel apply " + syntax.ShellWord(m.familyName()) + "`"
+	}
 	at := m.currentInstance().addr
 	command := "`redis-cli --cluster add-node NEW_HOST:PORT " + syntax.ShellWord(c.replicaName(at)) + " --cluster-slave"
 	node := m.shard.of.nodeAt(at)

@@ -183,7 +183,7 @@ func (c *Core) recordLostWrites(m *master, former, successor hostAddr, event, ev
 	r.Text = fmt.Sprintf("the %s of %s may have lost writes: %s", event, c.replicaName(successor), evidence)
 	switch {
 	case former.Same(successor):
-	case m.hasSupervisedServer():
+	case m.hasSupervisedServer() && m.shard == nil: // a cluster has no journal
 		r.Text += ". The journal on " + former.Shown(c.announceHostnames) + " has the former master's writes, unless it is turned off"
 	default:
 		r.CopyFrom = c.replicaName(former)

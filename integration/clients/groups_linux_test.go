@@ -206,7 +206,7 @@ type managed struct {
 	dir string
 }
 
-func startManaged(t *testing.T, bed *testbed.Bed) *managed {
+func startManaged(t *testing.T, bed *testbed.Bed, options, settings string) *managed {
 	g := &managed{Site: systemd.New(t, bed, 3), t: t, dir: filepath.Join(bed.Dir, masterName)}
 	// As the production guide recommends, one name resolves to all hosts. The test has its own mount namespace.
 	const name = "redis.test"
@@ -218,8 +218,8 @@ func startManaged(t *testing.T, bed *testbed.Bed) *managed {
 	require.NoError(t, syscall.Mount(filepath.Join(bed.Dir, "hosts"), "/etc/hosts", "", syscall.MS_BIND, ""))
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount("/etc/hosts", syscall.MNT_DETACH)) })
 
-	g.Run(fmt.Sprintf("gosentinel init mymaster %s %s %s --endpoint %s --valkey=%t", g.Hosts[0].IP, g.Hosts[1].IP, g.Hosts[2].IP, name, bed.Programs.Release.Is("valkey")),
-		"echo "+databases+" >>mymaster/server.conf", "gosentinel apply mymaster")
+	g.Run(fmt.Sprintf("gosentinel init mymaster %s %s %s --endpoint %s --valkey=%t %s", g.Hosts[0].IP, g.Hosts[1].IP, g.Hosts[2].IP, name, bed.Programs.Release.Is("valkey"), options),
+		"echo "+settings+" >>mymaster/server.conf", "gosentinel apply mymaster")
 	return g
 }
 
@@ -243,8 +243,10 @@ func (g *managed) settle() int {
 	return g.master()
 }
 
-func (g *managed) master() int {
-	ip, _, _ := strings.Cut(g.Run(g.sentinelCommand(g.Hosts[0], "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster")), "\n")
+func (g *managed) master() int { return g.masterOf(masterName) }
+
+func (g *managed) masterOf(name string) int {
+	ip, _, _ := strings.Cut(g.Run(g.sentinelCommand(g.Hosts[0], "SENTINEL GET-MASTER-ADDR-BY-NAME "+name)), "\n")
 	return slices.IndexFunc(g.Hosts, func(h *systemd.Host) bool { return h.IP == ip })
 }
 
@@ -268,7 +270,42 @@ func (g *managed) restartServer(host int) {
 
 func (g *managed) restartAll() { g.Run("gosentinel apply mymaster --restart") }
 
-// signal finds the server as the child of its supervisor.
 func (g *managed) signal(host int, s syscall.Signal) {
-	g.Hosts[host].Run(fmt.Sprintf("kill -%d $(pgrep -P $(systemctl show --value -p MainPID gosentinel-server@mymaster))", s))
+	g.signalUnit(host, "gosentinel-server@mymaster", s)
 }
+
+// signalUnit finds the server as the child of its supervisor.
+func (g *managed) signalUnit(host int, unit string, s syscall.Signal) {
+	g.Hosts[host].Run(fmt.Sprintf("kill -%d $(pgrep -P $(systemctl show --value -p MainPID %s))", s, unit))
+}
+
+// sharded is a cluster from init. Its first shard, on the first two hosts, stands for the group.
+type sharded struct{ *managed }
+
+const firstShardUnit = "gosentinel-server@mymaster.s1"
+
+func (g sharded) endpoint(p path, name string) endpoint {
+	e := g.managed.endpoint(p, name)
+	e.alone = true
+	return e
+}
+
+func (g sharded) settle() int {
+	for _, h := range g.Hosts {
+		h.Run("gosentinel ready --wait 2m")
+	}
+	return g.master()
+}
+
+func (g sharded) master() int { return g.masterOf("mymaster/s1") }
+
+// switchOver moves every master, because an application's keys can be on any shard.
+func (g sharded) switchOver() {
+	for _, shard := range []string{"s1", "s2", "s3"} {
+		g.Hosts[0].Run("until gosentinel failover --yes mymaster/" + shard + "; do sleep 1; done")
+	}
+}
+
+func (g sharded) restartServer(int) { g.Hosts[1-g.master()].Run("systemctl restart " + firstShardUnit) }
+
+func (g sharded) signal(host int, s syscall.Signal) { g.signalUnit(host, firstShardUnit, s) }

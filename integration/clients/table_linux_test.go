@@ -98,22 +98,36 @@ type row struct {
 	start     func(t *testing.T, bed *testbed.Bed, name string, e endpoint) subject
 }
 
-func rows() (all []row) {
+// rows gives the frameworks the hash tags of the manual if they use a cluster.
+func rows(isSharded bool) (all []row) {
+	tagged := func(tag, plain string) string {
+		if isSharded {
+			return tag
+		}
+		return plain
+	}
 	databasesUsed := 0
 	add := func(name string, build func(t *testing.T, bed *testbed.Bed, name string) framework) {
 		all = append(all, row{name, strings.HasPrefix(name, "socket.io"), func(t *testing.T, bed *testbed.Bed, name string, e endpoint) subject {
 			databasesUsed++
-			e.database = databasesUsed
+			if !e.alone {
+				e.database = databasesUsed
+			}
 			return build(t, bed, name).start(t, bed, name, e)
 		}})
 	}
 	add("Celery", func(t *testing.T, _ *testbed.Bed, _ string) framework {
+		if isSharded {
+			return celery(t, "{unacked}", "task", "result", "requeue", "idle")
+		}
 		return celery(t, "", "task", "result", "requeue", "chord", "idle")
 	})
 	add("RQ", func(t *testing.T, _ *testbed.Bed, _ string) framework { return rq(t) })
-	add("Sidekiq", func(t *testing.T, _ *testbed.Bed, _ string) framework { return sidekiq(t, "") })
+	add("Sidekiq", func(t *testing.T, _ *testbed.Bed, _ string) framework { return sidekiq(t, tagged("{sidekiq}", "")) })
 	// getWorkers lists the clients of all databases, and selects by the prefix.
-	add("BullMQ", func(t *testing.T, _ *testbed.Bed, name string) framework { return bullMQ(t, name) })
+	add("BullMQ", func(t *testing.T, _ *testbed.Bed, name string) framework {
+		return bullMQ(t, tagged("{"+name+"}", name))
+	})
 	add("asynq", func(*testing.T, *testbed.Bed, string) framework { return asynqFramework })
 	for _, adapter := range []string{"default", "sharded"} {
 		add("socket.io-"+adapter, func(t *testing.T, bed *testbed.Bed, _ string) framework {
@@ -135,6 +149,8 @@ type plan struct {
 	paths  map[path]string
 	events []event
 	isPeer bool
+	// isSharded makes the group from init a cluster.
+	isSharded bool
 	// ownProxies gives each application a proxy, whose client IDs show unreported reconnections.
 	ownProxies bool
 }
@@ -151,6 +167,9 @@ func TestTable(t *testing.T) {
 	tier.Nightly(t)
 	t.Run("self-managed", plan{paths: map[path]string{sentinelPort: "", externalPort: "", asyncProxy: ""}, events: without(applyRestart)}.run)
 	t.Run("init", plan{paths: map[path]string{initProxy: ""}, events: events}.run)
+	// A cluster fails back by the same switchover. RQ and asynq have no prefix for a hash tag.
+	const tagged = "Celery|Sidekiq|BullMQ|socket.io-default|redis|valkey|rueidis"
+	t.Run("cluster", plan{paths: map[path]string{initProxy: tagged}, events: without(failback), isSharded: true}.run)
 }
 
 // This part of TestTable has each event, each path and each library.
@@ -205,13 +224,16 @@ func (p plan) run(t *testing.T) {
 	tb := &table{plan: p, t: t}
 	tb.bed, tb.report = reportingBed(t)
 	paths := slices.Sorted(maps.Keys(p.paths))
-	if paths[0] == initProxy {
-		tb.group = startManaged(t, tb.bed)
-	} else {
+	switch {
+	case p.isSharded:
+		tb.group = sharded{startManaged(t, tb.bed, "--shards 3", "")}
+	case paths[0] == initProxy:
+		tb.group = startManaged(t, tb.bed, "", databases)
+	default:
 		tb.group = startSelfManaged(t, tb.bed, p)
 	}
 	tb.group.settle()
-	for _, r := range rows() {
+	for _, r := range rows(p.isSharded) {
 		for _, path := range paths {
 			exists := !r.proxyOnly || !path.isDirect()
 			if exists && matches(p.paths[path], r.name) && matches(*onlyApplications, r.name) {

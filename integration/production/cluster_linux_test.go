@@ -15,7 +15,10 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-var clusterCuts = flag.Int("cluster-cuts", 2, "number of power cuts of all hosts of a cluster")
+var (
+	clusterCuts   = flag.Int("cluster-cuts", 2, "number of power cuts of all hosts of a cluster")
+	clusterPauses = flag.Int("cluster-pauses", 0, "how often TestClusterPauses repeats each fault; 0 skips it")
+)
 
 // onClusterServers runs a nightly test on each server that a cluster supports. The hosts need both cores.
 func onClusterServers(t *testing.T, test func(*testing.T, testbed.Programs)) {
@@ -43,7 +46,7 @@ func TestClusterTasks(t *testing.T) {
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
 		first := s.members[0]
-		const showPIDs = "systemctl show -p MainPID gosentinel@shop gosentinel-server@shop.*"
+		const showPIDs = "systemctl show -p MainPID gosentinel@shop gosentinel-server@shop.* | sort"
 		processes := s.onMembers(showPIDs)
 		s.run("echo 'maxmemory 1000gb' >>shop/server.conf")
 		s.fails("could use.*No host was changed", applyShop)
@@ -84,7 +87,11 @@ func TestClusterChangesItsHosts(t *testing.T) {
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
 		added := s.hosts[3]
-		s.step("add a host", func() { s.run(s.commands("Add and remove hosts")...) })
+		s.step("add a host, after a rejected change", func() {
+			s.run(s.commands("Add and remove hosts")[0], "echo 'min-replicas-to-write 5' >>shop/server.conf")
+			s.fails("previous files", applyShop)
+			s.run("sed -i /min-replicas/d shop/server.conf", s.commands("Add and remove hosts")[1])
+		})
 		s.members = s.hosts
 		s.requireLayout()
 		s.step("remove a host", func() { s.run("gosentinel init shop --remove "+added.IP, applyShop) })
@@ -174,6 +181,45 @@ func TestInterruptedFormation(t *testing.T) {
 		s.requireLayout()
 		require.Empty(t, s.onMembers("find /etc/gosentinel -name forming"))
 	})
+}
+
+// At the level watch, the cluster has only its own failover.
+//
+// Rule: M-101.
+func TestClusterPauses(t *testing.T) {
+	tier.OnRequest(t)
+	if *clusterPauses == 0 {
+		t.Skip("pass -cluster-pauses to run this test")
+	}
+	for _, level := range []string{"crash", "watch"} {
+		t.Run(level, func(t *testing.T) {
+			t.Parallel()
+			s := initShop(t, fixture.Programs)
+			s.run("sed -i '/cluster-failover/s/crash/"+level+"/' shop/sentinel.conf", applyShop)
+			s.startWriter()
+			measure := func(name string, fault, repair func()) {
+				s.onMembers("gosentinel ready --wait 2m")
+				time.Sleep(21 * time.Second) // a node cannot be elected again before that
+				begin := time.Now()
+				fault()
+				require.NoError(t, s.writer.AwaitProgress(50, patience))
+				t.Logf("%s: %d ms", name, testbed.LongestPause(s.writer.Attempts(), begin, time.Now()).Milliseconds())
+				repair()
+			}
+			for range *clusterPauses {
+				// The host has only this master, so the others keep their majority.
+				victim := s.masterOf(1)
+				failBack := func() {
+					victim.run("gosentinel ready --wait 2m && until gosentinel failover shop/s1 --yes; do sleep 1; done")
+				}
+				measure("crashed node", func() { victim.run("systemctl kill -s KILL gosentinel-server@shop.s1") }, failBack)
+				measure("lost host", victim.CutPower, func() {
+					victim.Boot()
+					failBack()
+				})
+			}
+		})
+	}
 }
 
 // Rule: M-103, CL-51.

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"gosentinel/internal/wire/syntax"
@@ -25,9 +26,12 @@ func OverdueBackup(group string, age time.Duration) (problem, fix string) {
 
 // backupOverdue also judges this host's files, because its supervisor may be stopped or of an earlier release.
 func (l *look) backupOverdue() {
+	seen := map[string]bool{}
 	for _, g := range l.groups {
-		problem, fix := OverdueBackup(g.name, l.BackupAges[g.name])
-		if problem != "" {
+		name, _, _ := strings.Cut(g.name, "/") // the shards of a cluster share one backup
+		problem, fix := OverdueBackup(name, l.BackupAges[name])
+		if problem != "" && !seen[name] {
+			seen[name] = true
 			l.find(Warning, g.name, "this host "+problem, note(fix))
 		}
 	}

@@ -101,7 +101,7 @@ func (r *run) remove(name string) error {
 	address := func(port int) string { return net.JoinHostPort(name, strconv.Itoa(port)) }
 	removal := Removal{Sentinel: address(r.dir.SentinelPort), MoreRemovals: len(r.dir.Removed()) > 1}
 	if r.dir.Shards == nil {
-		removal.Server = address(r.dir.ServerPort) // releaseNodes forgets the nodes of a cluster
+		removal.Server = address(r.dir.ServerPort) // a cluster has forgetNodes
 	}
 	err := r.members[0].Forget(removal)
 	if err != nil {

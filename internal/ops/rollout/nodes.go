@@ -233,7 +233,9 @@ func (r *run) joinNodes(ctx context.Context) error {
 	}
 	isForming := r.isForming()
 	for _, m := range r.members {
-		if m.isDue && (r.gainedNodes(m) != nil || isForming) {
+		// The later phases wait for every node, so a repair that interrupts nothing comes first.
+		mayRepair := !m.before.Ready && !m.plan.Restarts.Any()
+		if m.isDue && (r.gainedNodes(m) != nil || isForming || mayRepair) {
 			err := r.install(m)
 			if err != nil {
 				return err
@@ -279,6 +281,10 @@ func (r *run) join(t topology, isForming bool) (copying *nodeSite, reason string
 		return nil, t.absent, nil
 	}
 	if isForming {
+		k := slices.IndexFunc(t.nodes, func(n placement.Node) bool { return n.HasOtherSlots(len(r.dir.Shards)) })
+		if k >= 0 {
+			return nil, "", fmt.Errorf("%s has the slots of an earlier attempt with another number of shards; rename the shards' directories on all hosts", t.sites[k])
+		}
 		for _, step := range placement.Form(t.nodes, len(r.dir.Shards)) {
 			refusal, err := t.sites[step.Node].send(step.Command)
 			if err != nil || refusal != "" {

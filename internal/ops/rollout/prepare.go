@@ -196,6 +196,9 @@ func (r *run) checkHosts(context.Context) error {
 		if err != nil {
 			return err
 		}
+		if r.dir.Shards != nil && m.before.Servers == nil {
+			return fmt.Errorf("%s: a cluster needs gosentinel 0.7.0 or later; upgrade its package", m.name)
+		}
 		u := r.update(m)
 		u.Resolve = r.newPeers(m)
 		m.plan, err = m.Check(u)

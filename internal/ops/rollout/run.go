@@ -66,12 +66,13 @@ var preparation = []phase{
 }
 
 // delivery starts the new hosts before it removes any, and removes a dead host before it restarts any.
+// It releases nodes after the updates, because the rollback of an update cannot bring a node back.
 var delivery = []phase{
 	{"start hosts", (*run).startHosts},
 	{"join nodes", (*run).joinNodes},
 	{"remove hosts", (*run).removeHosts},
-	{"release nodes", (*run).releaseNodes},
 	{"update hosts", (*run).updateHosts},
+	{"release nodes", (*run).releaseNodes},
 	{"forget nodes", (*run).forgetNodes},
 	{"spread masters", (*run).spreadMasters},
 	{"verify", (*run).verify},

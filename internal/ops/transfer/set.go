@@ -141,7 +141,7 @@ func (g *Group) expandSets(given []*Input, needsAll bool) (inputs []*Input, err 
 		if len(m.MissingSlots) > 0 {
 			lack := "the set lacks the slots " + rangesText(m.MissingSlots) + ", which had no running master"
 			if needsAll && !in.Partial {
-				return nil, errors.New(lack + "; to restore the other shards, add --partial")
+				return nil, errors.New(lack + "; choose an earlier set or, to restore the other shards, add --partial")
 			}
 			g.Notice("Warning: " + lack + ".")
 		}

@@ -25,6 +25,11 @@ func (n *Node) knows(id string) bool {
 	return slices.ContainsFunc(n.Table, func(other cluster.Node) bool { return other.ID == id && !other.Unknown })
 }
 
+// HasOtherSlots reports whether the node owns slots that are not its share among so many shards.
+func (n *Node) HasOtherSlots(shards int) bool {
+	return n.self().Owns() && !slices.Equal(n.self().Slots, []cluster.Range{Slots(n.Shard, shards)})
+}
+
 // Step is a command for the node at an index.
 type Step struct {
 	Node    int

@@ -98,6 +98,8 @@ func TestFormGivesSlotsOnce(t *testing.T) {
 	}
 	nodes[0].IsFirst, nodes[2].IsFirst, nodes[3].IsFirst = true, true, true
 	require.Equal(t, "[{0 [CLUSTER SET-CONFIG-EPOCH 1]} {0 [CLUSTER ADDSLOTSRANGE 0 5460]} {2 [CLUSTER ADDSLOTSRANGE 5461 10921]}]", fmt.Sprint(Form(nodes, 3)))
+	require.False(t, nodes[0].HasOtherSlots(3) || nodes[4].HasOtherSlots(3))
+	require.True(t, nodes[4].HasOtherSlots(6))
 }
 
 // Rule: M-103.
