@@ -242,6 +242,7 @@ func TestGroupMovesIntoACluster(t *testing.T) {
 	s := newGroup(t)
 	s.writer.Stop()
 	s.run(s.hosts[0].admin("6380", "MSET first 1 second 2 third 3"))
+	s.run(s.hosts[0].admin("6380", "-n 1 WIPEDB")) // the workload uses that database too
 	s.run(s.commands("Move a group into a cluster")...)
 	const get = `redis-cli -u "$(cat %s/clients/url)" --no-auth-warning --cacert %[1]s/clients/ca.crt MGET first second third`
 	require.Equal(t, "1\n2\n3\n", s.run(fmt.Sprintf(get, "shop")))
