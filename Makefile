@@ -138,7 +138,7 @@ test-rest: servers build testrun ## the slow tier: lint, longer simulations, pac
 
 # The nightly workflow runs each part as a job.
 PARTS := race invariants model fuzz planted sim-long sim-soak cross vulncheck packages-equal bench-quick \
-	matrix matrix-rest portable frameworks applications timing comparisons soak stress restarts differential differential-options outages power-cuts transfers moments chaos chaos-delay kubernetes
+	matrix matrix-rest portable frameworks applications timing comparisons soak stress restarts differential differential-options outages power-cuts shards transfers moments chaos chaos-delay kubernetes
 
 nightly: servers build testrun ## the tests that are too slow for CI; PARTS='race fuzz' selects
 	+@$(WITH_ALL_SERVERS) .ci/stages $(PARTS)
@@ -211,7 +211,7 @@ matrix: $(PREPARED) ## the main real-server tests on Redis 6.2, Redis 8 and Valk
 	for folder in "$${folders[@]}"; do echo "server: $$folder"; main "$$folder"; done; exit $$failed
 
 matrix-rest: $(PREPARED) ## the other slow real-server tests and the nightly ones, with their subtests for every server
-	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags -p=2 -tiers slow,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
+	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-p=2 -skip=^TestInitShards' -tiers slow,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
 
 # One group with all its applications needs both cores, so the tests run one at a time.
 frameworks: $(PREPARED) ## application frameworks in cluster mode and while replicas stall
@@ -319,6 +319,9 @@ outages: $(PREPARED) ## long network faults, stalled disks and cold starts on re
 CUTS := 50
 power-cuts: $(PREPARED) ## cut the power of a whole group CUTS=50 times on ext4 and XFS; SEED=42 repeats a run; needs root
 	$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-v -parallel=$(PARALLEL) -run=^TestSeededPowerCuts$$' ./outages -args -cuts $(CUTS) -seed $(NEW_SEED)
+
+shards: $(PREPARED) ## a cluster from init on hosts with systemd, on Redis 7.0, Redis 8 and Valkey 9; needs root
+	$(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) -flags '-parallel=3 -run=^TestInitShards' ./production -args -cluster-cuts 20
 
 transfers: $(PREPARED) ## backup, restore and import on every server, with each fault at each step
 	$(WITH_ALL_SERVERS) $(INTEGRATION) ./transfer -args -every-fault

@@ -20,9 +20,8 @@ var (
 	clusterPauses = flag.Int("cluster-pauses", 0, "how often TestClusterPauses repeats each fault; 0 skips it")
 )
 
-// onClusterServers runs a nightly test on each server that a cluster supports. The hosts need both cores.
+// onClusterServers runs a test on each server that a cluster supports.
 func onClusterServers(t *testing.T, test func(*testing.T, testbed.Programs)) {
-	tier.Nightly(t)
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		if server.Release.Before(7, 0) {
 			t.Skip("a cluster from init needs Redis 7.0")
@@ -42,7 +41,8 @@ func TestClusterInTwoCommands(t *testing.T) {
 }
 
 // Rule: M-101, M-103, M-104.
-func TestClusterTasks(t *testing.T) {
+func TestInitShardsTasks(t *testing.T) {
+	tier.Nightly(t)
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
 		first := s.members[0]
@@ -83,7 +83,8 @@ func TestClusterTasks(t *testing.T) {
 }
 
 // Rule: M-103.
-func TestClusterChangesItsHosts(t *testing.T) {
+func TestInitShardsChangeHosts(t *testing.T) {
+	tier.Nightly(t)
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
 		added := s.hosts[3]
@@ -128,7 +129,8 @@ func TestClusterChangesItsHosts(t *testing.T) {
 }
 
 // Rule: M-102, M-103.
-func TestClusterKeepsItsBestCopy(t *testing.T) {
+func TestInitShardsKeepTheBestCopy(t *testing.T) {
+	tier.Nightly(t)
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
 		for k, damage := range []string{"truncate -s 0 appendonlydir/*.incr.aof", "rm -r appendonlydir", "truncate -s 100 nodes.conf", "rm nodes.conf"} {
@@ -170,7 +172,8 @@ func TestClusterKeepsItsBestCopy(t *testing.T) {
 }
 
 // Rule: M-103.
-func TestInterruptedFormation(t *testing.T) {
+func TestInitShardsInterrupted(t *testing.T) {
+	tier.Nightly(t)
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := initShop(t, server)
 		// Each run is killed a little later, until one has nothing left to do.
@@ -223,7 +226,7 @@ func TestClusterPauses(t *testing.T) {
 }
 
 // Rule: M-103, CL-51.
-func TestClusterUpgradesItsServers(t *testing.T) {
+func TestInitShardsUpgrade(t *testing.T) {
 	tier.Nightly(t)
 	s := newShop(t, fixture.Server(t, "redis-7.0"))
 	newer := filepath.Dir(filepath.Dir(fixture.Server(t, "redis-8").Redis))
@@ -237,7 +240,7 @@ func TestClusterUpgradesItsServers(t *testing.T) {
 }
 
 // Rule: M-100.
-func TestGroupMovesIntoACluster(t *testing.T) {
+func TestInitShardsFromAGroup(t *testing.T) {
 	tier.Nightly(t)
 	s := newGroup(t)
 	s.writer.Stop()

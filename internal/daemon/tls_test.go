@@ -352,7 +352,7 @@ func TestTLSListener(t *testing.T) {
 	c := start(t, ourselves(dir, path, "--tls-port", fmt.Sprint(tlsPort), "--tls-cert-file", set.CertFile,
 		"--tls-key-file", set.KeyFile, "--tls-ca-cert-file", set.CACertFile, "--tls-ciphersuites", "TLS_AES_128_GCM_SHA256", "--tls-dh-params-file", "x"))
 	awaitListener(t, port)
-	require.Contains(t, logtest.Messages(c.stdout()), "* "+tlsDHIgnored)
+	c.awaitLine(tlsDHIgnored) // the log is written in the background
 	conn, err := tls.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", tlsPort), linksOf(t, set)())
 	require.NoError(t, err)
 	defer conn.Close()
