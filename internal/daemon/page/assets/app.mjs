@@ -25,12 +25,18 @@ function route() {
 
 function useRoute(store) {
   const [at, set] = useState(route), [owner, setOwner] = useState();
-  useEffect(() => { addEventListener('hashchange', () => set(route())); }, []);
+  useEffect(() => {
+    addEventListener('hashchange', () => set(route()));
+    set(route()); // the address may have changed since the first render
+  }, []);
   useEffect(() => { // the master of a report that was come to from elsewhere is known by the report only
     at.id ? ask('reports/' + encodeURIComponent(at.id)).then(r => setOwner(r.master), () => setOwner('')) : setOwner(at.name);
   }, [at]);
   const first = store.sorted[0]?.name;
-  useEffect(() => { if (!at.name && !at.id && !at.events && first) location.replace(masterLink(first)); }, [at, !first]);
+  useEffect(() => {
+    const now = route(); // a hashchange event may still be pending
+    if (!now.name && !now.id && !now.events && first) location.replace(masterLink(first));
+  }, [at, !first]);
   return { ...at, name: at.id ? owner : at.name };
 }
 
