@@ -343,12 +343,13 @@ func (f *faulty) disputeSlot() {
 // abandonMigration leaves a slot with one key on each side.
 func (f *faulty) abandonMigration() { f.openSlot() }
 
-// openSlot moves one of two keys from the first shard to the second.
+// openSlot moves one of three keys from the first shard to the second.
 func (f *faulty) openSlot() *testbed.RedisCluster {
 	c := f.cluster(testbed.ThreeHosts)
 	from, to := c.Shard(0)[0], c.Shard(1)[0]
 	keys := []string{"{" + c.Tag(0) + "}moved", "{" + c.Tag(0) + "}left"}
-	must(from.Do("MSET", keys[0], "1", keys[1], "2"))
+	// If the target has most keys, redis-cli makes it the owner first, and the source may then drop the rest.
+	must(from.Do("MSET", keys[0], "1", keys[1], "2", keys[1]+"too", "3"))
 	slot := fmt.Sprint(must(from.Do("CLUSTER", "KEYSLOT", keys[0])).Int)
 	must(to.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", from.ID))
 	must(from.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", to.ID))

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -30,12 +29,12 @@ func TestFailoverDuringAMigration(t *testing.T) {
 			_, err := f.sentinels[0].Do("SENTINEL", "FAILOVER", name)
 			require.ErrorContains(t, err, "is being migrated")
 
-			fixture.Until(t, time.Minute, func() error {
-				if must(replica.Do("DBSIZE")).Int != must(master.Do("DBSIZE")).Int {
-					return errors.New("the replica lacks the migration's writes")
-				}
-				return nil
-			})
+			// Redis 8 leaves imported keys out of DBSIZE, so a later write shows that the replica has them.
+			conn := must(master.Dial())
+			defer conn.Close()
+			conn.Timeout = 2 * time.Minute
+			must(conn.Do("FUNCTION", "FLUSH"))
+			require.EqualValues(t, 1, must(conn.Do("WAIT", "1", "60000")).Int)
 			master.Kill()
 			fixture.Until(t, time.Minute, replica.IsMaster)
 			require.NoError(t, master.Up())

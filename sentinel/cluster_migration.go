@@ -34,7 +34,7 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 	if rc.view.Owns(open.Peer) {
 		return ""
 	}
-	fix := c.clusterTool("fix", at)
+	fix := c.clusterTool("fix", at) + ". Copy both masters' data files first, because that tool can lose keys if the target has most of them"
 	if open.Importing {
 		return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its source. Once all nodes are up, run %s", open.Slot, fix)
 	}

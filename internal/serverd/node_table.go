@@ -12,8 +12,8 @@ import (
 	"gosentinel/internal/sys/readlimit"
 )
 
-// Redis 7.0 rewrites nodes.conf in place, and syncs it only after an election. A power cut can therefore
-// tear the file on every host at once, so the supervisor keeps a durable copy.
+// A power cut can leave a node of Redis 7.0 without a usable nodes.conf. If that hit both nodes of a shard,
+// only a restore would help, so the supervisor keeps a durable copy.
 //
 // Rule: M-102.
 
