@@ -26,6 +26,12 @@ func (c *Core) refuseDuringMigration(m *master) (why string) {
 	return why
 }
 
+// closeSlotsAdvice ends a sentence with the command that closes open slots. If the target has most keys,
+// that command makes it the owner before it moves the rest, which a Redis 8 source then sometimes drops.
+func (c *Core) closeSlotsAdvice(node *instance) string {
+	return c.clusterTool("fix", node) + ". Copy both masters' data files first, because that tool can lose keys if the target has most of them"
+}
+
 // interruption describes a migration whose other end a failover has replaced, with its repair. It returns ""
 // for any other migration. at is the master that has reported it.
 //
@@ -34,7 +40,7 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 	if rc.view.Owns(open.Peer) {
 		return ""
 	}
-	fix := c.clusterTool("fix", at) + ". Copy both masters' data files first, because that tool can lose keys if the target has most of them"
+	fix := c.closeSlotsAdvice(at)
 	if open.Importing {
 		return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its source. Once all nodes are up, run %s", open.Slot, fix)
 	}
@@ -88,9 +94,9 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	if open == nil {
 		return
 	}
-	count, fix := plural.Count(rc.openSlots(), "slot"), c.clusterTool("fix", rc.respondingNode())
+	count, fix := plural.Count(rc.openSlots(), "slot"), c.closeSlotsAdvice(rc.respondingNode())
 	if c.now.Mono-rc.openChangedAt > staleAfter {
-		add(findingSlotsLost, first, "%s in migration for more than %s. Run %s to finish or undo the migration", count, plural.Count(int(staleAfter/time.Minute), "minute"), fix)
+		add(findingSlotsLost, first, "%s in migration for more than %s. To finish or undo the migration, run %s", count, plural.Count(int(staleAfter/time.Minute), "minute"), fix)
 		return
 	}
 	add(findingSlotsMoving, first, "%s in migration, starting at slot %d. Wait for it before you restart a node or, if its tool has stopped, run %s", count, slices.Min(open), fix)

@@ -185,7 +185,7 @@ func (s *shard) checkUnchanged(ctx context.Context, mayBeDown bool) error {
 	case runID != "" && runID != m.info["run_id"]:
 		return fmt.Errorf("the topology has changed: %s has restarted", m.address)
 	case self.Open > 0, state.Number("cluster_slot_migration_active_tasks") > 0, slices.ContainsFunc(survey.ListOf(answers[2].Value), isActive):
-		return fmt.Errorf("a slot migration is in progress on %s; wait for it or, if it was interrupted, run: redis-cli --cluster fix %s", m.address, syntax.ShellWord(m.address))
+		return fmt.Errorf("a slot migration is in progress on %s; wait for it or, if it was interrupted, follow the advice of 'gosentinel status'", m.address)
 	case state["cluster_state"] != "ok" && !mayBeDown:
 		return fmt.Errorf("%s reports that the cluster is down; run 'gosentinel status'", m.address)
 	}
