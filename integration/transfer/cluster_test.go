@@ -139,8 +139,18 @@ func TestOneMasterIntoThreeShardsIntoFour(t *testing.T) {
 		do(t, source, "ACL", "SETUSER", "default", "-config")
 		three.expect(0, "its own disk first", "backup", three.bed.Dir, "--max-pause", "20s")
 		do(t, three.master(0), "CLUSTER", "SETSLOT", "0", "MIGRATING", three.Shard(1)[0].ID)
-		_, fix, _ := strings.Cut(string(three.expect(1, "migration is in progress", "backup", three.bed.Dir)), "run: ")
-		out, err := exec.Command("sh", "-c", strings.Join(strings.Fields(fix), " ")).CombinedOutput()
+		three.expect(1, `migration is in progress(?s:.*)gosentinel\s+status`, "backup", three.bed.Dir)
+		var fix string
+		fixture.Until(t, site.Patience, func() error {
+			status, _ := three.command("status").CombinedOutput() // only its text matters
+			_, advice, isShown := strings.Cut(strings.Join(strings.Fields(string(status)), " "), "in migration")
+			if !isShown {
+				return fmt.Errorf("status does not show the open slot:\n%s", status)
+			}
+			fix = fixture.PrintedCommands(advice)[0]
+			return nil
+		})
+		out, err := exec.Command("sh", "-c", fix).CombinedOutput()
 		require.NoError(t, err, "%s\n%s", fix, out)
 		require.NotContains(t, do(t, three.master(0), "CLUSTER", "NODES"), "->-", "the slot is still migrating")
 		do(t, single, "EVAL", "redis.call('FLUSHALL') redis.call('SETRANGE', 'large', 9e6, 'x')", "0")
