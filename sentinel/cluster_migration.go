@@ -29,7 +29,7 @@ func (c *Core) refuseDuringMigration(m *master) (why string) {
 // closeSlotsAdvice ends a sentence with the command that closes open slots. If the target has most keys,
 // that command makes it the owner before it moves the rest, which a Redis 8 source then sometimes drops.
 func (c *Core) closeSlotsAdvice(node *instance) string {
-	return c.clusterTool("fix", node) + ". Copy both masters' data files first, because that tool can lose keys if the target has most of them"
+	return c.clusterTool("fix", node) + ". That tool can lose keys if the target has most of them; the cluster guide has a safe procedure under Finish an interrupted migration"
 }
 
 // interruption describes a migration whose other end a failover has replaced, with its repair. It returns ""

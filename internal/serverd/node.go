@@ -1,6 +1,7 @@
 package serverd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,9 +56,9 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 		step := node.Next()
 		switch step {
 		case membership.StartNode:
-			return true, nil
+			return true, s.data.files.forgetSynced()
 		case membership.StartEmpty:
-			return true, s.setOrphanedAside()
+			return true, cmp.Or(s.setOrphanedAside(), s.data.files.forgetSynced())
 		}
 		s.explainWait(step, node)
 		period := 2 * fastPoll
@@ -79,6 +80,9 @@ func (s *supervisor) hasNodeData() bool {
 	if s.config.persistence() != membership.AppendOnlyFile {
 		return true // it need not have a file
 	}
+	if s.data.files.shortenedFile() != "" {
+		return false
+	}
 	size, _ := s.data.files.appendOnlySize() // chooseData reports an unreadable directory
 	return size > 0 || stampOf(s.data.files.snapshot).Size > 0 || s.config.value("aof-use-rdb-preamble") == "no"
 }
@@ -91,10 +95,20 @@ func (s *supervisor) explainWait(step membership.NodeStep, node membership.Start
 	case membership.AwaitTakeover:
 		s.setReadiness("the node starts when its replica has taken over, because that may have more data")
 	default:
-		s.startFailure = fmt.Sprintf("has lost its data or %s, and starts only when its shard has another master. "+
-			"Start the shard's other node and, if that stays a replica, run `gosentinel failover %s`", filepath.Base(s.config.tablePath()), syntax.ShellWord(s.Master))
+		s.startFailure = s.explainLoss(node)
 		s.setReadiness("the node " + s.startFailure)
 	}
+}
+
+func (s *supervisor) explainLoss(node membership.StartingNode) string {
+	advice := ", and starts only when its shard has another master. Start the shard's other node and, if that stays a replica, " +
+		"run `gosentinel failover " + syntax.ShellWord(s.Master) + "`"
+	shortened := s.data.files.shortenedFile()
+	if shortened == "" || !node.HasTable {
+		return "has lost its data or " + filepath.Base(s.config.tablePath()) + advice
+	}
+	record, _ := filepath.Abs(s.data.files.syncedPath())
+	return "has lost the end of " + shortened + advice + ". If that node has no better copy, run `rm " + syntax.ShellWord(record) + "` on this node's host"
 }
 
 // setOrphanedAside moves the table last, so that an interrupted move is repeated.

@@ -4,11 +4,14 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/rules/membership"
 )
 
 // Rule: M-102.
@@ -50,4 +53,39 @@ func TestNodeNeedsAShardAndNoJournal(t *testing.T) {
 	require.NoError(t, s.checkNode())
 	s.Journal.Age = 1
 	require.ErrorContains(t, s.checkNode(), "no journal")
+}
+
+// Rule: M-102.
+func TestShortenedFileCountsAsLost(t *testing.T) {
+	c := &serverConfig{values: map[string][]string{"dir": {t.TempDir()}, "appendonly": {"yes"}}}
+	files := c.dataFiles()
+	s := &supervisor{Options: Options{Master: "shop/s1", Log: slog.New(slog.DiscardHandler)}, config: c, data: dataState{files: files}}
+	const name = "appendonly.aof.2.incr.aof"
+	path := filepath.Join(filepath.Dir(files.manifest), name)
+	require.NoError(t, os.Mkdir(filepath.Dir(path), 0o700))
+	require.NoError(t, os.WriteFile(files.manifest, []byte("file appendonly.aof.1.incr.aof seq 1 type i\nfile "+name+" seq 2 type i\n"), 0o600))
+	require.NoError(t, os.WriteFile(path, make([]byte, 100), 0o600))
+	exited, exit := context.WithCancel(t.Context())
+	exit()
+	s.trackSynced(exited, files)
+	for size, isComplete := range map[int64]bool{99: false, 100: true, 101: true} {
+		require.NoError(t, os.Truncate(path, size))
+		require.Equal(t, isComplete, s.hasNodeData(), size)
+	}
+
+	require.NoError(t, os.Truncate(path, 50))
+	require.Regexp(t, "end of "+name+".*failover shop/s1.*`rm /.*aof.synced`", s.explainLoss(membership.StartingNode{HasTable: true}))
+	require.NotContains(t, s.explainLoss(membership.StartingNode{}), "rm ", "that would not start it")
+	for record, want := range map[string]string{
+		`{"version":1,"name":"` + name + `","size":51}`: name,
+		`{"version":2,"name":"` + name + `","size":51}`: "",
+		`{"version":1,"name":"rewritten","size":51}`:    "",
+		"\x00\x00": "",
+	} {
+		require.NoError(t, os.WriteFile(files.syncedPath(), []byte(record), 0o600))
+		require.Equal(t, want, files.shortenedFile(), record)
+	}
+	require.NoError(t, files.forgetSynced())
+	require.NoFileExists(t, files.syncedPath())
+	require.NoError(t, files.forgetSynced())
 }

@@ -203,10 +203,15 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	defer beginStop()
 	go s.keepJournal(running)
 	go s.repairAppendOnly(serving)
+	var workers sync.WaitGroup
 	if s.config.isNode() {
 		go s.copyTable(running, s.config.tablePath())
 	}
-	var workers sync.WaitGroup
+	// With appendfsync no, the operator has chosen to avoid the latency of syncs.
+	if s.config.isNode() && !strings.EqualFold(s.config.value("appendfsync"), "no") {
+		files := s.data.files
+		workers.Go(func() { s.trackSynced(running, files) })
+	}
 	workers.Go(func() {
 		s.trackReadiness(serving)
 		if running.Err() == nil {

@@ -31,7 +31,7 @@ const maxTakeoverWait = 30 * time.Second
 
 // StartingNode is a cluster node whose server has not been started yet.
 type StartingNode struct {
-	// HasTable says that its nodes.conf is usable. HasData is false only if a data file must exist and does not.
+	// HasTable says that its nodes.conf is usable. HasData is false only if a data file is known to be lost or shortened.
 	HasTable, HasData bool
 	// IsForming says that the cluster has never served.
 	IsForming bool

@@ -1,0 +1,113 @@
+package serverd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"gosentinel/internal/sys/readlimit"
+)
+
+// An append-only file has no replication offset, so after a cold start nothing can compare a master's copy
+// with its replica's. The supervisor therefore records how much of the file has reached the disk. A file
+// that is shorter at the next start has lost writes, for example to redis-check-aof --fix.
+//
+// Rule: M-102.
+
+const (
+	syncedVersion = 1
+	// syncedPeriod is what appendfsync everysec can lose anyway.
+	syncedPeriod = 2 * time.Second
+	// syncedBytes is one disk sector, so a power cut leaves either the previous record or the new one.
+	syncedBytes = 512
+)
+
+// syncedLength is a lower bound of the size of the newest append-only file.
+type syncedLength struct {
+	Version int    `json:"version"`
+	Name    string `json:"name"`
+	Size    int64  `json:"size"`
+}
+
+func (f dataFiles) syncedPath() string { return f.single + ".synced" }
+
+// shortenedFile returns the name of a file that has lost synced writes, or "". An unusable record proves
+// nothing, and neither does a file that a rewrite has deleted.
+func (f dataFiles) shortenedFile() string {
+	text, err := readlimit.File(f.syncedPath(), syncedBytes)
+	var synced syncedLength
+	if err != nil || json.Unmarshal(text, &synced) != nil || synced.Version != syncedVersion {
+		return ""
+	}
+	file := stampOf(filepath.Join(filepath.Dir(f.manifest), synced.Name))
+	if file.Size >= synced.Size {
+		return ""
+	}
+	return file.Name
+}
+
+// recordSynced syncs the newest file and records its size, unless that equals the previous record.
+func (f dataFiles) recordSynced(previous syncedLength) (syncedLength, error) {
+	paths, err := f.appendedFiles()
+	if err != nil || len(paths) == 0 {
+		return previous, err
+	}
+	newest := paths[len(paths)-1]
+	file := stampOf(newest)
+	synced := syncedLength{Version: syncedVersion, Name: file.Name, Size: file.Size}
+	if !file.exists() || synced == previous {
+		return previous, nil
+	}
+	err = syncFile(newest)
+	if err != nil {
+		return previous, err
+	}
+	text, err := json.Marshal(synced)
+	if err != nil {
+		return previous, err
+	}
+	// An overwrite needs no free space, and fewer syncs than a rename.
+	record, err := os.OpenFile(f.syncedPath(), os.O_WRONLY|os.O_CREATE|os.O_SYNC, 0o600)
+	if err != nil {
+		return previous, err
+	}
+	_, err = fmt.Fprintf(record, "%-*s\n", syncedBytes-1, text)
+	err = errors.Join(err, record.Close())
+	if err != nil {
+		return previous, err
+	}
+	return synced, nil
+}
+
+// forgetSynced precedes each start, because the server may then shorten or replace its files.
+func (f dataFiles) forgetSynced() error {
+	err := os.Remove(f.syncedPath())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return syncName(f.syncedPath())
+}
+
+// trackSynced follows the files until ctx ends, and then records their final size.
+func (s *supervisor) trackSynced(ctx context.Context, files dataFiles) {
+	var synced syncedLength
+	hasWarned := false
+	for isRunning := true; isRunning; {
+		isRunning = pause(ctx, syncedPeriod)
+		var err error
+		synced, err = files.recordSynced(synced)
+		// A rewrite can delete the file at any time.
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !hasWarned {
+			s.Log.Warn("cannot record the length of the append-only file, so a cold start may not notice that it was shortened", "error", err)
+			hasWarned = true
+		}
+	}
+}
