@@ -322,6 +322,7 @@ power-cuts: $(PREPARED) ## cut the power of a whole group CUTS=50 times on ext4 
 
 shards: $(PREPARED) ## a cluster from init on hosts with systemd, on Redis 7.0, Redis 8 and Valkey 9; needs root
 	$(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) -flags '-parallel=3 -run=^TestInitShards' ./production -args -cluster-cuts 20
+	$(VERBOSE_INTEGRATION) -flags -run=^TestInitShards ./outages
 
 transfers: $(PREPARED) ## backup, restore and import on every server, with each fault at each step
 	$(WITH_ALL_SERVERS) $(INTEGRATION) ./transfer -args -every-fault

@@ -124,8 +124,12 @@ func (e explainer) startFailures() (reasons []Reason) {
 			continue
 		}
 		address := e.c.replicaName(condition.addr)
-		reasons = append(reasons, Reason{Code: "start_failed", OK: Bad, Rule: "M-26", Data: facts("address", address),
-			Text: "repair this before you force a failover: server " + address + " " + condition.text})
+		text := "server " + address + " " + condition.text
+		// For a cluster node, the repair can be a failover.
+		if e.m.shard == nil {
+			text = "repair this before you force a failover: " + text
+		}
+		reasons = append(reasons, Reason{Code: "start_failed", OK: Bad, Rule: "M-26", Data: facts("address", address), Text: text})
 	}
 	return reasons
 }

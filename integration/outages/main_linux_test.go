@@ -11,12 +11,13 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
+	"gosentinel/integration/systemd"
 )
 
 // CI fails on a skipped test, so use this flag to add cases to a test, not to skip one.
 var long = flag.Bool("long", false, "add the slow cases; make outages sets it")
 
-func TestMain(m *testing.M) { os.Exit(netns.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(systemd.Main(m)) }
 
 // start starts a group of the default server.
 func start(t *testing.T, o site.Options, hardware site.Hardware) *site.Machines {

@@ -14,7 +14,9 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
+	"gosentinel/integration/systemd"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // observed is a group from init or a Redis Cluster, with its views.
@@ -88,6 +90,37 @@ func TestEveryViewGivesTheSameVerdict(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Rule: O-140, M-101.
+func TestInitShardsGiveOneVerdict(t *testing.T) {
+	tier.Nightly(t)
+	fixture.NeedsRedis(t)
+	bed := fixture.Bed(t)
+	s := systemd.New(t, bed, 3)
+	var ips, targets []string
+	for _, h := range s.Hosts {
+		ips, targets = append(ips, h.IP), append(targets, h.IP+":16381")
+	}
+	s.Run("gosentinel init shop --shards 3 --no-tls "+strings.Join(ips, " "), "gosentinel apply shop")
+	v := openViews(t, bed, alertRules, ips[0]+":26379", strings.TrimSpace(s.Run("cat shop/clients/viewer.pass")), targets)
+	v.expect(verdict{})
+
+	s.Run("gosentinel apply shop --restart")
+	v.expect(verdict{})
+	v.expectNoAlertHasFired()
+
+	// The last host has the replica of the second shard.
+	last := s.Hosts[2]
+	last.Run("systemctl stop gosentinel-server@shop.s2")
+	v.expect(verdict{"replica-down", "[server-unreachable]", []string{"ClusterHostLoss", "Degraded replica-down", "NoPromotableReplica", "NotReady"}})
+	_, advice := v.run("doctor")
+	require.NotRegexp(t, "priority-zero|no-candidate", advice)
+	last.Run("systemctl start gosentinel-server@shop.s2")
+	v.expect(verdict{})
+
+	last.CutPower()
+	v.expect(verdict{"peer-down", "Start them on host " + last.IP, []string{"ClusterHostLoss", "NoPromotableReplica", "NotReady", "SentinelDown"}})
 }
 
 func observeGroup(hosts int, options site.Options, canStall bool) func(*testing.T) *observed {

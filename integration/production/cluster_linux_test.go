@@ -150,15 +150,18 @@ func TestInitShardsKeepTheBestCopy(t *testing.T) {
 		}
 		t.Log("torn tables:", strings.Count(s.onMembers("cat /var/log/gosentinel-server.log"), "its last good copy"))
 
-		lost := s.masterOf(1)
-		s.afterReplication("power cut and a lost directory", func() {
-			each(s.members, (*host).Freeze, (*host).CutPower)
-			s.run("rm -r " + lost.IP + "/var/lib/gosentinel-server/shop/s1")
-			each(s.members, (*host).Boot)
-			require.Contains(t, lost.step("has lost its data"), "gosentinel failover shop/s1")
-			lost.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") // until the replica has started
-			s.run(applyShop)
-		})
+		const zeroTheEnd = "truncate -s -100 %[1]s/appendonlydir/*.incr.aof && truncate -s +100 %[1]s/appendonlydir/*.incr.aof"
+		for _, damage := range []string{"truncate -s -100 %s/appendonlydir/*.incr.aof", zeroTheEnd, "rm -r %s"} {
+			lost := s.masterOf(1)
+			s.afterReplication("power cut and "+damage, func() {
+				each(s.members, (*host).Freeze, (*host).CutPower)
+				s.run(fmt.Sprintf(damage, lost.IP+"/var/lib/gosentinel-server/shop/s1"))
+				each(s.members, (*host).Boot)
+				require.Contains(t, lost.step("has lost "), "gosentinel failover shop/s1")
+				lost.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") // until the replica has started
+				s.run(applyShop)
+			})
+		}
 
 		s.writer.Stop()
 		s.members[0].run("systemctl start gosentinel-backup@shop")
@@ -183,6 +186,65 @@ func TestInitShardsInterrupted(t *testing.T) {
 		s.run(applyShop)
 		s.requireLayout()
 		require.Empty(t, s.onMembers("find /etc/gosentinel -name forming"))
+	})
+}
+
+// Rule: M-100, M-103.
+func TestInitShardsShrink(t *testing.T) {
+	tier.Nightly(t)
+	fixture.NeedsRedis(t)
+	s := &shop{site: newSite(t, fixture.Programs)}
+	s.members = s.hosts[:3]
+	last := s.hosts[3].IP
+	s.run(strings.Replace(s.commands("Create a cluster")[0], "--shards 6", last+" --shards 3", 1), applyShop)
+	s.startWriter()
+	s.step("remove one of four hosts", func() { s.run("gosentinel init shop --remove "+last, applyShop) })
+	s.requireLayout()
+}
+
+// Fewer keys are no reason for a failover if the application has deleted them, or if they have expired.
+//
+// Rule: M-101, M-102.
+func TestInitShardsKeepDeletions(t *testing.T) {
+	tier.Nightly(t)
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := initShop(t, server)
+		s.run("echo '#gosentinel proxy app cross-slot-mset yes' >>shop/sentinel.conf", applyShop)
+		s.startWriter()
+		app := func(command string) string { return s.cli(s.members[0], 6380, command) }
+		require.Equal(t, "OK\n", app("MSET first 1 second 2 third 3"))
+		const fill = `EVAL "for i = 1, 20000 do redis.call('SET', '{b}' .. i, i, 'PX', ARGV[1]) end" 1 b `
+		const remove = `EVAL "for i = 1, 20000 do redis.call('DEL', '{b}' .. i) end" 1 b`
+
+		app(fill + "600000")
+		s.afterReplication("deletions and a power cut", func() {
+			app(remove)
+			time.Sleep(3 * time.Second) // as for the writer
+			each(s.members, (*host).Freeze, (*host).CutPower, (*host).Boot)
+		})
+		require.Equal(t, "0\n", app("EXISTS {b}1 {b}20000"))
+
+		s.awaitHealthy()
+		s.afterReplication("expiry during a power cut", func() {
+			app(fill + "3000")
+			each(s.members, (*host).Freeze, (*host).CutPower)
+			time.Sleep(3 * time.Second) // the keys expire
+			each(s.members, (*host).Boot)
+		})
+		s.awaitHealthy()
+		require.Equal(t, "0\n", app("EXISTS {b}1 {b}20000"))
+		require.NoError(t, s.writer.Verify(patience))
+
+		// The only better copy is gone, so the operator accepts a shortened file.
+		s.writer.Stop()
+		last := s.masterOf(1)
+		each(s.members, (*host).Freeze, (*host).CutPower)
+		s.run("truncate -s 0 */var/lib/gosentinel-server/shop/s1/appendonlydir/*.incr.aof")
+		each(s.members, (*host).Boot)
+		commands := fixture.PrintedCommands(last.step("has lost writes"))
+		last.run(commands[len(commands)-1])
+		s.startWriter()
+		s.awaitHealthy()
 	})
 }
 

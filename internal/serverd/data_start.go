@@ -139,6 +139,7 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 	}
 	s.data.seen, s.data.lastInfo, s.data.wasWriting = snapshot, info, writing
 	s.data.loaded = s.data.loaded || info["loading"] == "0"
+	s.hasLoaded.Store(s.data.loaded)
 	s.followStart(ctx, info)
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)

@@ -1,7 +1,6 @@
 package serverd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,9 @@ import (
 // This file has what differs for a Redis Cluster node.
 
 func (c *serverConfig) isNode() bool { return c.isOn("cluster-enabled") }
+
+// syncsFiles is false if the operator has chosen to avoid the latency of syncs.
+func (c *serverConfig) syncsFiles() bool { return !strings.EqualFold(c.value("appendfsync"), "no") }
 
 // checkNode rejects the options that a node cannot have.
 func (s *supervisor) checkNode() error {
@@ -45,6 +47,7 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 		return false, err
 	}
 	s.data.files, s.runID = s.config.dataFiles(), noRunID
+	s.trimZeroTail() // the zeros may have replaced synced writes
 	defer func() { s.runID, s.startFailure = "", "" }()
 	for began := time.Now(); ; {
 		node := membership.StartingNode{IsForming: stampOf(s.FormingFile).exists(), Reports: s.register(context.Background()), Waited: time.Since(began)}
@@ -56,9 +59,9 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 		step := node.Next()
 		switch step {
 		case membership.StartNode:
-			return true, s.data.files.forgetSynced()
+			return true, nil
 		case membership.StartEmpty:
-			return true, cmp.Or(s.setOrphanedAside(), s.data.files.forgetSynced())
+			return true, s.setOrphanedAside()
 		}
 		s.explainWait(step, node)
 		period := 2 * fastPoll
@@ -80,7 +83,7 @@ func (s *supervisor) hasNodeData() bool {
 	if s.config.persistence() != membership.AppendOnlyFile {
 		return true // it need not have a file
 	}
-	if s.data.files.shortenedFile() != "" {
+	if s.config.syncsFiles() && s.data.files.shortenedFile() != "" {
 		return false
 	}
 	size, _ := s.data.files.appendOnlySize() // chooseData reports an unreadable directory
@@ -108,13 +111,13 @@ func (s *supervisor) explainLoss(node membership.StartingNode) string {
 		return "has lost its data or " + filepath.Base(s.config.tablePath()) + advice
 	}
 	record, _ := filepath.Abs(s.data.files.syncedPath())
-	return "has lost the end of " + shortened + advice + ". If that node has no better copy, run `rm " + syntax.ShellWord(record) + "` on this node's host"
+	return "has lost writes from " + shortened + advice + ". If that node has no better copy, run `rm " + syntax.ShellWord(record) + "` on this node's host"
 }
 
 // setOrphanedAside moves the table last, so that an interrupted move is repeated.
 func (s *supervisor) setOrphanedAside() error {
 	paths := s.ownDataFiles()
-	for _, path := range []string{s.config.tablePath() + copySuffix, s.config.tablePath()} {
+	for _, path := range []string{s.data.files.syncedPath(), s.config.tablePath() + copySuffix, s.config.tablePath()} {
 		if stampOf(path).exists() {
 			paths = append(paths, path)
 		}

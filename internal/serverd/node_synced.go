@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"slices"
 	"time"
 
 	"gosentinel/internal/sys/readlimit"
@@ -36,19 +36,23 @@ type syncedLength struct {
 
 func (f dataFiles) syncedPath() string { return f.single + ".synced" }
 
-// shortenedFile returns the name of a file that has lost synced writes, or "". An unusable record proves
-// nothing, and neither does a file that a rewrite has deleted.
+// shortenedFile returns the name of a file that has lost synced writes, or "". An unusable record proves nothing.
 func (f dataFiles) shortenedFile() string {
 	text, err := readlimit.File(f.syncedPath(), syncedBytes)
 	var synced syncedLength
 	if err != nil || json.Unmarshal(text, &synced) != nil || synced.Version != syncedVersion {
 		return ""
 	}
-	file := stampOf(filepath.Join(filepath.Dir(f.manifest), synced.Name))
-	if file.Size >= synced.Size {
+	files, err := f.appendOnly()
+	if err == nil && len(files) == 0 {
+		return synced.Name // the server would load an old snapshot instead
+	}
+	// A rewrite can have replaced the recorded file.
+	k := slices.IndexFunc(files, func(file stamp) bool { return file.Name == synced.Name })
+	if k < 0 || files[k].Size >= synced.Size {
 		return ""
 	}
-	return file.Name
+	return synced.Name
 }
 
 // recordSynced syncs the newest file and records its size, unless that equals the previous record.
@@ -84,24 +88,18 @@ func (f dataFiles) recordSynced(previous syncedLength) (syncedLength, error) {
 	return synced, nil
 }
 
-// forgetSynced precedes each start, because the server may then shorten or replace its files.
-func (f dataFiles) forgetSynced() error {
-	err := os.Remove(f.syncedPath())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return syncName(f.syncedPath())
-}
-
-// trackSynced follows the files until ctx ends, and then records their final size.
+// trackSynced follows the files until ctx ends, and then records their final size. It keeps the previous
+// record until the server has loaded them, because an operator may shorten a file that does not load.
 func (s *supervisor) trackSynced(ctx context.Context, files dataFiles) {
+	for !s.hasLoaded.Load() {
+		if !pause(ctx, fastPoll) {
+			return
+		}
+	}
 	var synced syncedLength
 	hasWarned := false
-	for isRunning := true; isRunning; {
-		isRunning = pause(ctx, syncedPeriod)
+	for {
+		isLast := ctx.Err() != nil
 		var err error
 		synced, err = files.recordSynced(synced)
 		// A rewrite can delete the file at any time.
@@ -109,5 +107,9 @@ func (s *supervisor) trackSynced(ctx context.Context, files dataFiles) {
 			s.Log.Warn("cannot record the length of the append-only file, so a cold start may not notice that it was shortened", "error", err)
 			hasWarned = true
 		}
+		if isLast {
+			return
+		}
+		pause(ctx, syncedPeriod)
 	}
 }

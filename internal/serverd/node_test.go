@@ -68,13 +68,16 @@ func TestShortenedFileCountsAsLost(t *testing.T) {
 	exited, exit := context.WithCancel(t.Context())
 	exit()
 	s.trackSynced(exited, files)
+	require.NoFileExists(t, files.syncedPath(), "the server has not loaded the file")
+	s.hasLoaded.Store(true)
+	s.trackSynced(exited, files)
 	for size, isComplete := range map[int64]bool{99: false, 100: true, 101: true} {
 		require.NoError(t, os.Truncate(path, size))
 		require.Equal(t, isComplete, s.hasNodeData(), size)
 	}
 
 	require.NoError(t, os.Truncate(path, 50))
-	require.Regexp(t, "end of "+name+".*failover shop/s1.*`rm /.*aof.synced`", s.explainLoss(membership.StartingNode{HasTable: true}))
+	require.Regexp(t, "writes from "+name+".*failover shop/s1.*`rm /.*aof.synced`", s.explainLoss(membership.StartingNode{HasTable: true}))
 	require.NotContains(t, s.explainLoss(membership.StartingNode{}), "rm ", "that would not start it")
 	for record, want := range map[string]string{
 		`{"version":1,"name":"` + name + `","size":51}`: name,
@@ -85,7 +88,9 @@ func TestShortenedFileCountsAsLost(t *testing.T) {
 		require.NoError(t, os.WriteFile(files.syncedPath(), []byte(record), 0o600))
 		require.Equal(t, want, files.shortenedFile(), record)
 	}
-	require.NoError(t, files.forgetSynced())
-	require.NoFileExists(t, files.syncedPath())
-	require.NoError(t, files.forgetSynced())
+
+	require.NoError(t, os.WriteFile(files.snapshot, []byte("older"), 0o600))
+	s.trackSynced(exited, files)
+	require.NoError(t, os.Remove(files.manifest))
+	require.False(t, s.hasNodeData())
 }

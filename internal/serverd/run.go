@@ -67,6 +67,8 @@ type supervisor struct {
 	rewriter     rewriter
 	// fullDirectory is the data directory while its disk is full, or nil.
 	fullDirectory atomic.Pointer[string]
+	// hasLoaded is set once the server has loaded its data.
+	hasLoaded atomic.Bool
 	// mayReload is set once nothing would undo a reload of the user "default".
 	mayReload atomic.Bool
 	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
@@ -207,8 +209,7 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	if s.config.isNode() {
 		go s.copyTable(running, s.config.tablePath())
 	}
-	// With appendfsync no, the operator has chosen to avoid the latency of syncs.
-	if s.config.isNode() && !strings.EqualFold(s.config.value("appendfsync"), "no") {
+	if s.config.isNode() && s.config.syncsFiles() {
 		files := s.data.files
 		workers.Go(func() { s.trackSynced(running, files) })
 	}

@@ -79,10 +79,10 @@ func (g *Group) check() error {
 	ports := append(g.serverPorts(), g.ProxyPort, g.SentinelPort, g.ProbePort+1, g.ProbePort+2)
 	for k, port := range ports {
 		if port < 1024 || port > 65535 {
-			return invalid("invalid port %d: the services are unprivileged, so use 1024 to 65535", port)
+			return invalid("invalid port %d: the services are unprivileged, so use 1024 to 65535; %s", port, g.derivedPorts())
 		}
 		if slices.Contains(ports[:k], port) {
-			return invalid("port %d is used twice; the probes use %d to %d", port, g.ProbePort, g.ProbePort+2)
+			return invalid("port %d is used twice; %s", port, g.derivedPorts())
 		}
 	}
 	if g.Endpoint == "" {

@@ -23,6 +23,9 @@ const (
 	clusterVersion = 2
 	// ClusterPort is the default ServerPort of a cluster. With 6379, a bus would have the dashboard's port.
 	ClusterPort = 7000
+	// clusterQuorum fits the smallest cluster. A removal therefore never lowers it, which would restart the
+	// Sentinels while nodes move. An election still needs a majority.
+	clusterQuorum = 2
 	// probeAbove is how far a node's probe is above its port.
 	probeAbove = cluster.BusAbove + 1000
 )
@@ -54,6 +57,15 @@ func (g Group) serverPorts() (ports []int) {
 	return ports
 }
 
+// derivedPorts explains the ports that the user has not typed.
+func (g Group) derivedPorts() string {
+	text := fmt.Sprintf("the probes use %d to %d", g.ProbePort, g.ProbePort+2)
+	if g.Shards == nil {
+		return text
+	}
+	return fmt.Sprintf("%s, and shard N uses %d+N, %d+N and %d+N", text, g.ServerPort, g.ServerPort+cluster.BusAbove, g.ServerPort+probeAbove)
+}
+
 // checkCluster validates the hosts of a cluster with this many shards.
 func (g Group) checkCluster(shards int) error {
 	if len(g.Witnesses) > 0 {
@@ -75,7 +87,7 @@ func (g *Group) placeShards(shards int) error {
 	if err != nil {
 		return err
 	}
-	g.Shards, g.Version, g.Async = placement.New(shards, g.Hosts), clusterVersion, true
+	g.Shards, g.Version, g.Async, g.Quorum = placement.New(shards, g.Hosts), clusterVersion, true, clusterQuorum
 	return g.check()
 }
 

@@ -22,7 +22,9 @@ func (f *Facts) clusters() (all []Cluster) {
 }
 
 // ofNodes reports whether the instances of a group are nodes of a Redis Cluster.
-func (g *group) ofNodes() bool { return slices.ContainsFunc(g.instances, (*Instance).IsNode) }
+func (g *group) ofNodes() bool {
+	return g.isShard || slices.ContainsFunc(g.instances, (*Instance).IsNode)
+}
 
 // target is the name under which commands configure a master: for a shard, that of its cluster.
 //

@@ -121,3 +121,12 @@ func TestNodeWithoutMulti(t *testing.T) {
 	f.Instances[0].Rights = refused
 	require.Equal(t, []string{"error sentinel-acl 10.0.0.1:6379"}, told(Run(f, Checks)))
 }
+
+// Rule: CL-86.
+func TestShardsAreKnownWithoutALogin(t *testing.T) {
+	f := sharded()
+	for k := range f.Instances {
+		delete(f.Instances[k].Info, "cluster_enabled")
+	}
+	require.NotContains(t, strings.Join(told(Run(f, Checks)), ", "), "no-candidate", "one replica is usual in a cluster")
+}

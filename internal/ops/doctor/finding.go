@@ -96,6 +96,8 @@ type group struct {
 	name      string
 	views     []view
 	instances []*Instance
+	// isShard comes from the Sentinels, so it needs no login to the servers.
+	isShard bool
 }
 
 type view struct {
@@ -139,6 +141,7 @@ func newLook(f *Facts) *look {
 		for j := range s.Masters {
 			g := at(s.Masters[j].Name)
 			g.views = append(g.views, view{s, &s.Masters[j]})
+			g.isShard = g.isShard || slices.ContainsFunc(s.Clusters, func(c Cluster) bool { return slices.Contains(c.Shards, g.name) })
 			for _, p := range s.Masters[j].Sentinels {
 				l.peers[p["runid"]] = p["ip"]
 			}

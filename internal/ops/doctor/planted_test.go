@@ -105,6 +105,12 @@ var ofInstances = []planted{
 	{func(f *Facts) {
 		replicas(f, func(r Fields, s *Standing) { r["slave-priority"], s.Fit = "0", false })
 	}, "error priority-zero mm"},
+	{func(f *Facts) { // their supervisors have stopped them
+		replicas(f, func(r Fields, s *Standing) { r["slave-priority"], r["flags"], s.Fit = "0", "s_down,slave", false })
+		for i := range f.Instances[1:] {
+			f.Instances[i+1] = Instance{Master: "mm", Address: f.Instances[i+1].Address, Refusal: "connection refused"}
+		}
+	}, "warning server-unreachable 10.0.0.2:6379, warning server-unreachable 10.0.0.3:6379, error no-candidate mm"},
 	{func(f *Facts) {
 		all(f, func(m *Master) { m.Replicas[1]["master-host"] = "10.0.0.2" })
 	}, "warning cascade 10.0.0.3:6379"},

@@ -244,9 +244,11 @@ func (l *look) dns() {
 	}
 }
 
-// allZero tells whether a master has replicas, and none that priority lets in.
+// allZero reports whether priority 0 rules out every replica. It needs one that is running, because a
+// supervisor sets priority 0 just before it stops its server.
 func (v view) allZero() bool {
-	return len(v.Replicas) > 0 && !slices.ContainsFunc(v.Replicas, func(r Fields) bool { return r["slave-priority"] != "0" })
+	hasRunning := slices.ContainsFunc(v.Replicas, func(r Fields) bool { return !r.Down() })
+	return hasRunning && !slices.ContainsFunc(v.Replicas, func(r Fields) bool { return r["slave-priority"] != "0" })
 }
 
 func (l *look) noCandidate() {
@@ -287,6 +289,9 @@ func (l *look) noCandidate() {
 		spare := Warning
 		if l.isSupervised(g.name) {
 			more = "to add a server, " + l.withGroupName(addHost)
+			if g.isShard {
+				more = l.withGroupName("to join the shard's other node, run `gosentinel apply NAME`")
+			}
 			if len(v.Replicas) == 1 {
 				spare = Info // the group was created with two servers, as one with a witness is
 			}

@@ -140,7 +140,7 @@ func (f Files) Incompatibility(next Files) string {
 		before, after := f.internalPort(name), next.internalPort(name)
 		if before != after {
 			return fmt.Sprintf("%s changes %s to %s, so old and new hosts could not reach each other. "+
-				"Create another group and run gosentinel import", name, before, after)
+				"Create another group and run gosentinel import or, for a cluster, restore a backup", name, before, after)
 		}
 	}
 	return ""

@@ -85,6 +85,9 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 	r := &run{Options: o, dir: dir, leaving: map[string]Host{}, unreachable: map[string]error{}}
 	defer r.close()
 	err := r.execute(ctx, preparation)
+	if ctx.Err() != nil {
+		return errors.New("interrupted. No host was changed")
+	}
 	if err != nil {
 		return fmt.Errorf("%w. No host was changed", err)
 	}
