@@ -266,6 +266,7 @@ func TestClusterPauses(t *testing.T) {
 			t.Parallel()
 			s := initShop(t, fixture.Programs)
 			s.run("sed -i '/cluster-failover/s/crash/"+level+"/' shop/sentinel.conf", applyShop)
+			s.hashTag = "{b}" // of shard 1; a write to another would end the pause
 			s.startWriter()
 			measure := func(name string, fault, repair func()) {
 				s.onMembers("gosentinel ready --wait 2m")

@@ -25,6 +25,7 @@ type shop struct {
 	*site
 	members []*host
 	writer  *testbed.Writer
+	hashTag string // if it is set, the writer uses only that shard
 }
 
 func initShop(t *testing.T, programs testbed.Programs) *shop {
@@ -62,7 +63,7 @@ func (s *shop) startWriter() {
 		c.Timeout = 2 * time.Second
 		return c, c.Login(address.User.Username(), password)
 	}
-	s.writer = testbed.StartWriter(testbed.WriterOptions{Key: fmt.Sprint("k", time.Now().Unix(), ":"), KeyPerWrite: true, Connect: connect, Pace: 10 * time.Millisecond})
+	s.writer = testbed.StartWriter(testbed.WriterOptions{Key: fmt.Sprint(s.hashTag, "k", time.Now().Unix(), ":"), KeyPerWrite: true, Connect: connect, Pace: 10 * time.Millisecond})
 	s.t.Cleanup(s.writer.Abort)
 	require.NoError(s.t, s.writer.AwaitProgress(20, patience))
 }
