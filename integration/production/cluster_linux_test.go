@@ -204,7 +204,7 @@ func TestInitShardsShrink(t *testing.T) {
 	notify := strings.NewReplacer("sentinel client-reconfig-script mymaster", "#gosentinel cluster-set shop client-reconfig-script", "mymaster", "shop")
 	s.run(notify.Replace(strings.Join(s.commands("Notify on a failover"), "\n")))
 	s.members[0].run("until gosentinel failover shop/s1 --yes; do sleep 1; done")
-	s.members[0].run("until grep 'shop/s1 has moved' /var/lib/gosentinel/shop/failovers.log; do sleep 1; done")
+	s.members[0].run("until grep shop/s1.has.moved /var/lib/gosentinel/shop/failovers.log; do sleep 1; done")
 }
 
 // Fewer keys are no reason for a failover if the application has deleted them, or if they have expired.
