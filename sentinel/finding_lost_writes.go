@@ -76,7 +76,9 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 // A link that a network partition has silenced counts as up until repl-timeout.
 func (r *replica) missedBeforeFailure() time.Duration {
 	silence := max(r.info.LinkDown, r.info.LastIO, 0)
-	return max(0, min(r.infoAt, r.of.lastResponse())-(r.infoAt-silence))
+	// A master that has restarted was not running for all of that time.
+	silentSince := max(r.infoAt-silence, r.of.process.startedAt)
+	return max(0, min(r.infoAt, r.of.lastResponse())-silentSince)
 }
 
 func isOutdated(r *bestcopy.Report, limits replication.Limits) bool {
