@@ -13,9 +13,7 @@ FLAGS :=
 SEEDS := 200
 SEED :=
 FIRST := 1
-# An input count rather than a duration: with a duration, Go's fuzzer can see its
-# deadline before its workers do and fail a correct run.
-FUZZTIME := 3000x
+FUZZTIME := 1m
 DEMO :=
 
 # The Go modules. Tools, integration tests and packaging are separate so that their
@@ -81,8 +79,11 @@ uninstall: ## remove what make install installed; takes the same DESTDIR and PRE
 servers: ## install redis-server and redis-sentinel if they are missing
 	@.ci/servers
 
-packages: ## build .deb and .rpm packages for amd64 and arm64 in bin/packages
+packages: ## build .deb and .rpm packages and plain archives for amd64 and arm64 in bin/packages
 	packaging/build bin/packages amd64 arm64
+
+notices: ## regenerate THIRD_PARTY_NOTICES after a change of the program's dependencies
+	mkdir -p bin && packaging/notices >bin/notices && mv bin/notices THIRD_PARTY_NOTICES
 
 packages-equal: ## check that two independent builds of the last commit give identical packages
 	@set -e; dir=$$(mktemp -d); trap 'chmod -R u+w $$dir; rm -rf $$dir' EXIT; \
@@ -99,7 +100,7 @@ release: ## check that TAG=v1.2.3 is this tree's version, then build the package
 	rm -rf bin/packages
 	@$(MAKE) --no-print-directory packages
 	git archive --prefix=gosentinel-$(TAG:v%=%)/ -o bin/packages/gosentinel-$(TAG:v%=%).tar.gz HEAD
-	cd bin/packages && sha256sum -- *.tar.gz >>SHA256SUMS
+	cd bin/packages && sha256sum gosentinel-$(TAG:v%=%).tar.gz >>SHA256SUMS
 
 demo: build servers ## show one failover on real processes; DEMO=--keep leaves it running, DEMO=--sync counts lost writes
 	@go build -C tools -o ../bin/demo ./demo
@@ -136,14 +137,25 @@ test: servers build testrun ## the quick tier: unit tests, a short simulation an
 test-rest: servers build testrun ## the slow tier: lint, longer simulations, packaging and the other real-server tests
 	+@NICE=19 .ci/stages integration-slow unit-servers integration-clients test-packaging --beside lint unit-slow test-tools
 
-# The nightly workflow runs each part as a job.
-PARTS := race invariants model fuzz planted sim-long sim-soak cross vulncheck packages-equal bench-quick \
-	matrix matrix-rest portable frameworks applications timing comparisons soak stress restarts differential differential-options outages power-cuts shards transfers moments chaos chaos-delay kubernetes
+# The gate has fixed seeds and asserts no duration, so a failure is a regression. The exploration has new
+# seeds and timings, and the suites for which the gate has no time. The workflows run each part as a job.
+GATE := race invariants model sim-long cross packages-equal bench-quick matrix matrix-quick portable arm64 upgrades kubernetes
+EXPLORATION := fuzz vulncheck sim-soak planted matrix-rest frameworks applications timing comparisons soak stress restarts \
+	differential differential-options outages power-cuts shards transfers moments chaos chaos-delay
+PARTS :=
+RUN_PARTS = $(WITH_ALL_SERVERS) .ci/stages $(or $(PARTS),$(1))
 
-nightly: servers build testrun ## the tests that are too slow for CI; PARTS='race fuzz' selects
-	+@$(WITH_ALL_SERVERS) .ci/stages $(PARTS)
-nightly-parts: ## list the parts of make nightly
-	@echo $(PARTS)
+gate: servers build testrun ## the further tests that every release must pass; PARTS='race model' selects
+	+@$(call RUN_PARTS,$(GATE))
+explore: servers build testrun ## search for new faults, for many hours; PARTS='fuzz soak' selects
+	+@$(call RUN_PARTS,$(EXPLORATION))
+nightly: servers build testrun ## the gate, and then the exploration
+	+@$(call RUN_PARTS,$(GATE) $(EXPLORATION))
+gate-parts: ## list the parts of make gate
+	@echo $(GATE)
+explore-parts: ## list the parts of make explore
+	@echo $(EXPLORATION)
+nightly-parts: gate-parts explore-parts ## list both
 
 # The longest package starts first. Two further packages use the cores while others wait for timers.
 unit: $(filter testrun,$(PREPARED)) ## the quick tests of the root module; needs only Go
@@ -210,6 +222,15 @@ matrix: $(PREPARED) ## the main real-server tests on Redis 6.2, Redis 8 and Valk
 	@$(WITH_ALL_SERVERS) $(ON_EVERY_SERVER) IFS=: read -ra folders <<<"$$GOSENTINEL_TEST_SERVERS"; \
 	for folder in "$${folders[@]}"; do echo "server: $$folder"; main "$$folder"; done; exit $$failed
 
+matrix-quick: $(PREPARED) ## the quick real-server tests on Redis 7.2 and 7.4
+	@$(EACH) for server in redis-7.2 redis-7.4; do \
+		folder=$$(.ci/matrix-servers $$server) || exit; echo "server: $$folder"; \
+		each env GOSENTINEL_TEST_DEFAULT="$$folder" $(INTEGRATION) -flags -p=8 -tiers quick ./...; \
+	done; exit $$failed
+
+upgrades: $(PREPARED) ## upgrade groups of earlier releases on hosts with systemd, and roll them back; needs root
+	$(INTEGRATION) -flags '-run=^Test(UpgradeFromTheLastReleaseAndRollback|GroupOfThePreviousRelease)$$' ./production
+
 matrix-rest: $(PREPARED) ## the other slow real-server tests and the nightly ones, with their subtests for every server
 	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-p=2 -skip=^TestInitShards' -tiers slow,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
 
@@ -230,6 +251,11 @@ portable: $(PREPARED) ## the socket tests and the main real-server tests on the 
 	each $(UNCACHED) -flags -tags=poll ./internal/sys/epoll ./internal/daemon/link ./internal/daemon/listener ./internal/proxy/sockets ./internal/proxy/engine; \
 	main "$${GOSENTINEL_TEST_DEFAULT:-PATH}" -args -sentinel "$(CURDIR)/$(BIN)-poll"; \
 	each env $(INTEGRATION) -tiers quick . -args -sentinel "$(CURDIR)/$(BIN)-386"; exit $$failed
+
+arm64: $(PREPARED) ## a failover with the arm64 program, under qemu-user-static
+	GOARCH=arm64 go build -o $(BIN)-arm64 ./cmd/redis-sentinel
+	printf '#!/bin/sh\nexec qemu-aarch64-static "%s" "$$@"\n' "$(CURDIR)/$(BIN)-arm64" >$(BIN)-qemu && chmod +x $(BIN)-qemu
+	$(INTEGRATION) -flags '-run=^TestThreeSentinelsFailOver$$' . -args -sentinel "$(CURDIR)/$(BIN)-qemu"
 
 cross: ## compile the program for the other platforms, and the unit tests and the demo for macOS
 	set -e; export $(FEWER_GCS); for platform in darwin/arm64 freebsd/amd64 linux/386 linux/arm; do \
@@ -261,12 +287,8 @@ planted: ## check that a test or one of SEEDS=200 simulations detects each mutan
 rewrite: ## regenerate the scenario transcripts; review the diff as code
 	GOSENTINEL_TEST_TIER=slow go test -count=1 ./sentinel -rewrite
 
-fuzz: ## every fuzz test for FUZZTIME=3000x inputs, or a time such as 10m
-	@$(EACH) for dir in $$(grep -rlE '^func Fuzz' --include=*_test.go . | xargs -n1 dirname | sort -u); do \
-		for name in $$(grep -hoE '^func Fuzz[A-Za-z0-9]+' $$dir/*_test.go | sed 's/func //'); do \
-			each go test -C $$dir -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 20x; \
-		done; \
-	done; exit $$failed
+fuzz: ## every fuzz test for FUZZTIME=1m, or a number of inputs such as 3000x; the logs and failing inputs go to bin/fuzz
+	@.ci/fuzz $(FUZZTIME)
 
 vulncheck: ## check the program and its dependencies against the Go vulnerability database
 	go run golang.org/x/vuln/cmd/govulncheck@latest ./...
@@ -306,12 +328,13 @@ stress: $(PREPARED) ## run the stress tests at full size and print their measure
 FAULTS := 900
 DELAY := 0
 PARALLEL := 4
+CHAOS_LOGS := bin/chaos
 chaos: $(PREPARED) ## check synchronous mode under FAULTS=900 faults, restarts and upgrades on Redis 7.0, Redis 8 and Valkey 9; DELAY=20ms adds a round trip; SEED=42 repeats a run
 	$(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) -flags -parallel=$(PARALLEL) ./chaos \
-		-args -faults $(FAULTS) -delay $(DELAY) -seed $(or $(SEED),0) -logs "$(CURDIR)/bin/chaos/delay-$(DELAY)"
+		-args -faults $(FAULTS) -delay $(DELAY) -seed $(or $(SEED),0) -logs "$(CURDIR)/$(CHAOS_LOGS)/delay-$(DELAY)"
 
 chaos-delay: ## the same with DELAY=20ms, at which barriers overlap
-	@$(MAKE) --no-print-directory chaos DELAY=20ms
+	@$(MAKE) --no-print-directory chaos DELAY=20ms CHAOS_LOGS=bin/chaos-delay
 
 outages: $(PREPARED) ## long network faults, stalled disks and cold starts on real file systems; needs root
 	$(WITH_ALL_SERVERS) $(INTEGRATION) -flags -v ./outages -args -long

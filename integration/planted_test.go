@@ -20,7 +20,7 @@ import (
 func TestPlantedFiles(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
-		t.Skip("only root can give files away")
+		t.Skip("needs root, to give files away")
 	}
 	const nobody = 65534
 	for _, tc := range []struct {

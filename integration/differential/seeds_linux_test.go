@@ -95,6 +95,11 @@ func compareSeeds(t *testing.T, planOf func(seed int) plan, dir string, slots ch
 	running.Wait()
 
 	report := summary(seeds, results)
+	for k, runs := range results {
+		if len(runs) > 0 && runs[0].limit.extra > 0 {
+			report += fmt.Sprintf("Known limit in seed %d: %s, for at most %v longer than with the peer\n", seeds[k], runs[0].limit.cause, outageMargin+runs[0].limit.extra)
+		}
+	}
 	t.Log("\n" + report)
 	for k, runs := range results {
 		assert.False(t, runs.fails(), "seed %d: gosentinel was clearly worse in %d of %d runs", seeds[k], runs.recurrences(), len(runs))
@@ -151,6 +156,9 @@ func (r *runner) compare(seed, number int) (comparison, error) {
 	var p pair
 	defer func() { assert.NoError(r.t, p.close()) }()
 	result, err := p.run(r.planOf(seed), r.servers[seed], r.diskLibrary)
+	if r.planOf(seed).option == nil {
+		result.limit = knownLimits[seed]
+	}
 	heading := r.describe(seed, number, result)
 	if err != nil {
 		heading = fmt.Sprintf("Seed %d, run %d failed: %v\n", seed, number, err)

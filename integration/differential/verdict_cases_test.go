@@ -54,6 +54,15 @@ func TestSymptoms(t *testing.T) {
 	}
 }
 
+func TestKnownLimitHasABound(t *testing.T) {
+	run := comparison{limit: knownLimits[83]}
+	run.gosentinel.routes[viaSentinel].pauses = between(0, 10)
+	assert.Empty(t, run.symptoms())
+	run.gosentinel.routes[viaSentinel].pauses = between(0, 11)
+	run.gosentinel.routes[viaHAProxy].pauses = between(0, 6)
+	assert.Len(t, run.symptoms(), 2)
+}
+
 func TestOnlyPartitionedWritesAreAStatedCost(t *testing.T) {
 	run := behindHAProxy(damage{lost: 100}, damage{})
 	run.mayLosePartitionedWrites = true

@@ -19,12 +19,25 @@ const (
 	failingRuns = 4
 )
 
+// knownLimit is a published case in which Sentinel clients wait longer than with the peer.
+type knownLimit struct {
+	cause string
+	extra time.Duration // beyond outageMargin
+}
+
+// knownLimits has the seeds of planOf that show a row of "Where gosentinel is worse" in docs/guarantees.md.
+var knownLimits = map[int]knownLimit{
+	// The margin and the extra time together are the servers' shutdown-timeout.
+	83: {"a master that stops waits for the full sync of a former master", 5 * time.Second},
+}
+
 // comparison is one run of a seed.
 type comparison struct {
 	gosentinel, peer outcome
 	logs             string // the directory, if the logs were kept
 	// mayLosePartitionedWrites is that field of the compared option.
 	mayLosePartitionedWrites bool
+	limit                    knownLimit
 }
 
 // excused is the outage that documented waits have added. Time in which the peer's clients could not
@@ -53,7 +66,11 @@ func (c comparison) symptoms() (found []string) {
 		if gotKeys.returned > peerKeys.returned+returnedMargin {
 			found = append(found, "returned keys of "+name)
 		}
-		if got.pauses.total()-c.excused(route(r)) > peer.pauses.total()+outageMargin {
+		margin := outageMargin
+		if route(r) == viaSentinel {
+			margin += c.limit.extra
+		}
+		if got.pauses.total()-c.excused(route(r)) > peer.pauses.total()+margin {
 			found = append(found, "outage of "+name)
 		}
 	}

@@ -18,9 +18,7 @@ func TestFullDiskLeavesUsableFiles(t *testing.T) {
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		dir := t.TempDir()
 		err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m")
-		if err != nil {
-			t.Skip("cannot mount a small file system:", err)
-		}
+		fixture.Needs(t, err == nil, "the privilege to mount a small file system")
 		t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 		filler := filepath.Join(dir, "filler")
 		fill := func() { require.ErrorIs(t, os.WriteFile(filler, make([]byte, 2<<20), 0o600), syscall.ENOSPC) }

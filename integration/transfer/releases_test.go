@@ -1,9 +1,12 @@
 package transfer
 
 import (
+	"bytes"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,6 +18,32 @@ import (
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
 )
+
+// predatedSeconds moves the recordings to 2017, because restore refuses a time after this machine's clock.
+// The timestamps keep their length, and so the files keep their recorded sizes.
+const predatedSeconds = 300_000_000
+
+// timestamp matches the seconds of a time in an append-only file or in a period's record.
+var timestamp = regexp.MustCompile(`(#TS:|"(?:from|until|confirmed)":)(\d{10})`)
+
+func predate(t *testing.T, period string) {
+	files, err := os.ReadDir(period)
+	require.NoError(t, err)
+	for _, file := range files {
+		path := filepath.Join(period, file.Name())
+		content := timestamp.ReplaceAllFunc(read(t, path), func(match []byte) []byte {
+			parts := timestamp.FindSubmatch(match)
+			seconds, err := strconv.ParseInt(string(parts[2]), 10, 64)
+			require.NoError(t, err)
+			return fmt.Appendf(nil, "%s%d", parts[1], seconds-predatedSeconds)
+		})
+		if file.Name() == "period" {
+			record, _, _ := bytes.Cut(content, []byte("\n"))
+			copy(content[len(record)+1:], fmt.Sprintf("%08x", crc32.ChecksumIEEE(record)))
+		}
+		require.NoError(t, os.WriteFile(path, content, 0o600))
+	}
+}
 
 // Rule: M-80, M-83.
 func TestJournalsOfReleasesRestore(t *testing.T) {
@@ -33,11 +62,12 @@ func TestJournalsOfReleasesRestore(t *testing.T) {
 				number++
 				target := filepath.Join(h.Data, "journal.gosentinel", fmt.Sprintf("%010d", number))
 				require.NoError(t, os.CopyFS(target, os.DirFS(filepath.Join(recorded, period.Name()))))
+				predate(t, target)
 			}
 			second, err := strconv.ParseInt(strings.TrimSpace(string(read(t, recorded+"-second"))), 10, 64)
 			require.NoError(t, err)
 			h.Admin("SET", "string", "changed")
-			g.run("restore", site.Name, "--at", time.Unix(second, 0).UTC().Format(time.RFC3339), "--yes")
+			g.run("restore", site.Name, "--at", time.Unix(second-predatedSeconds, 0).UTC().Format(time.RFC3339), "--yes")
 			c, err := h.Connect()
 			require.NoError(t, err)
 			fixture.RequireRecordedData(t, c)

@@ -25,7 +25,7 @@ func TestAccessFollowsPOSIXACLs(t *testing.T) {
 	}
 	err := syscall.Setxattr(path, aclAttribute, data, 0)
 	if err == syscall.ENOTSUP {
-		t.Skip("the file system of the temporary directory has no POSIX ACLs")
+		t.Skip("skipped for want of POSIX ACLs in the temporary directory")
 	}
 	require.NoError(t, err)
 	file, err := accessOf(path)

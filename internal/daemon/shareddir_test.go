@@ -66,7 +66,7 @@ func TestPlantedFilesInASharedDirectory(t *testing.T) {
 		for _, use := range uses {
 			t.Run(kind.name+"/"+use.name, func(t *testing.T) {
 				if kind.root && os.Geteuid() != 0 {
-					t.Skip("only root can give files away")
+					t.Skip("needs root, to give files away")
 				}
 				dir := t.TempDir()
 				name, victim := filepath.Join(dir, "x"), filepath.Join(t.TempDir(), "victim")

@@ -72,7 +72,7 @@ func installedMachine(t *testing.T) *testMachine {
 func (m *testMachine) needsRedis() *testMachine {
 	program, err := exec.LookPath("redis-server")
 	if err != nil {
-		m.t.Skip("needs redis-server")
+		m.t.Skip("skipped for want of redis-server")
 	}
 	m.bed.Programs.Redis = program
 	return m

@@ -61,7 +61,7 @@ type node struct {
 func newLab(t *testing.T) *lab {
 	programs := testbed.Find("")
 	if programs.Redis == "" || programs.Release.Before(7, 0) {
-		t.Skip("this test needs redis-server 7.0 or later")
+		t.Skip("skipped for want of redis-server 7.0 or later")
 	}
 	t.Parallel()
 	bed, err := testbed.New(programs)

@@ -122,7 +122,7 @@ func TestPlantedCopyIsNotRestored(t *testing.T) {
 	for _, tc := range planted {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.root && os.Geteuid() != 0 {
-				t.Skip("only root can give files away")
+				t.Skip("needs root, to give files away")
 			}
 			path := filepath.Join(t.TempDir(), "s.conf")
 			require.NoError(t, os.WriteFile(path, []byte(twoEpochs), 0o600))
