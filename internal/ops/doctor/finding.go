@@ -171,6 +171,15 @@ func (l *look) skipInstance(i *Instance, who, why string) {
 	l.needsLogin = l.needsLogin || i != nil && i.RejectsLogin()
 }
 
+// skipWithout skips a server that lacks a setting, as Kvrocks does. Its value would otherwise read as 0.
+func (l *look) skipWithout(i *Instance, setting string) (isSkipped bool) {
+	_, has := i.Config[setting]
+	if !has {
+		l.skip(i.Address, "the server has no setting "+setting)
+	}
+	return !has
+}
+
 // gap is something that could not be looked at.
 type gap struct{ why, who string }
 

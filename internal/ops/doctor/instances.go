@@ -241,6 +241,9 @@ func (l *look) backlog() {
 			l.skipInstance(master, g.name, "could not read the master's settings and replication offset")
 			continue
 		}
+		if l.skipWithout(master, "repl-backlog-size") {
+			continue
+		}
 		gone := g.newest().Fields.Millis("down-after-milliseconds") + outage
 		need, have := int64(gone.Seconds()*float64(master.Rate)), master.Config.Number("repl-backlog-size")
 		if need <= have {

@@ -177,6 +177,11 @@ var ofInstances = []planted{
 	{func(f *Facts) { f.Instances[2].Info["latest_fork_usec"] = "3000001" }, "warning down-after mm"},
 	{func(f *Facts) { all(f, func(m *Master) { m.Fields["down-after-milliseconds"] = "4999" }) }, "warning down-after mm"},
 	{func(f *Facts) { all(f, func(m *Master) { m.Fields["down-after-milliseconds"] = "5000" }) }, ""},
+	{func(f *Facts) { // Kvrocks has neither setting
+		f.Instances[0].Rate = 15888
+		delete(f.Instances[0].Config, "repl-backlog-size")
+		delete(f.Instances[0].Config, "min-replicas-to-write")
+	}, ""},
 	{func(f *Facts) { f.Instances[0].Rate = 15888 }, "warning backlog 10.0.0.1:6379"},
 	{func(f *Facts) { f.Instances[0].Rate = 15887 }, ""},
 	{func(f *Facts) {

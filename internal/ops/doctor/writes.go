@@ -74,6 +74,9 @@ func (l *look) unfenced() {
 			if minReplicas(i) > 0 || i.IsNode() {
 				continue
 			}
+			if l.skipWithout(i, "min-replicas-to-write") {
+				continue
+			}
 			open = append(open, i.Address)
 			off := "min-replicas-to-write"
 			if i.Config["min-replicas-max-lag"] == "0" {
