@@ -92,6 +92,13 @@ func TestRPM(t *testing.T) {
 	require.Subset(t, requires, []string{"gosentinel", "redis"})
 }
 
+// Rule: O-91.
+func TestInstallRPM(t *testing.T) {
+	needs(t, "rpm")
+	got := alone(t, "rpm.sh", t.TempDir(), packageFile(t, rpmMain), packageFile(t, rpmReplace))
+	require.Equal(t, "gosentinel\n/etc/gosentinel/sentinel.conf 640 root:gosentinel\n50-gosentinel.conf\n# changed\nsentinel.conf.rpmsave\n", got)
+}
+
 // Each sub-command has its man page, and man has no complaint about any.
 //
 // Rule: O-95.

@@ -5,10 +5,24 @@ on:
     tags: ["v[0-9]*"]
 
 permissions:
-  contents: write
+  contents: read
 
+# A tag only creates a draft. publish.yml runs when that draft is published.
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  gate:
+    uses: ./.github/workflows/suite.yml
+    with:
+      suite: gate
+
   packages:
+    needs: [test, gate]
+    permissions:
+      contents: write
+      id-token: write
+      attestations: write
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
@@ -19,36 +33,9 @@ jobs:
       - run: make release TAG="$GITHUB_REF_NAME"
         env:
           MAINTAINER: ${{ vars.MAINTAINER }}
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: bin/packages/SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." bin/packages/*
         env:
           GH_TOKEN: ${{ github.token }}
-
-  image-and-chart:
-    needs: packages
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    permissions:
-      contents: read
-      packages: write
-    env:
-      REGISTRY: ${{ vars.REGISTRY }}
-    steps:
-      - uses: actions/checkout@v4
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
-      - uses: azure/setup-helm@v4
-      - name: Log in
-        env:
-          TOKEN: ${{ github.token }}
-        run: |
-          : "${REGISTRY:?set this repository variable to the host of the GitHub container registry}"
-          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          helm registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-      - name: Publish under the repository's name
-        run: |
-          image=$REGISTRY/${GITHUB_REPOSITORY,,}
-          version=${GITHUB_REF_NAME#v}
-          docker buildx build -f deploy/docker/Dockerfile --platform linux/amd64,linux/arm64 --tag "$image:$version" --push .
-          sed -i "s|^  repository: \"\"|  repository: $image|" deploy/helm/gosentinel/values.yaml
-          helm package deploy/helm/gosentinel --version "$version" --app-version "$version"
-          helm push "gosentinel-$version.tgz" "oci://$image/charts"

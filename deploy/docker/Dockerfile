@@ -26,6 +26,7 @@ RUN mkdir /out/bin && cp /out/gosentinel deploy/shim/redis-server /out/bin && ln
 
 FROM $BASE AS in-redis
 COPY --from=build /out/bin/ /opt/gosentinel/bin/
+COPY --from=build /out/root/usr/share/doc/gosentinel/ /usr/share/doc/gosentinel/
 ENV PATH=/opt/gosentinel/bin:$PATH
 
 FROM scratch

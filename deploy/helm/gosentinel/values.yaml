@@ -19,7 +19,7 @@ server:
   # A stock image. With "valkey" in its name, the program is valkey-server.
   image:
     repository: redis
-    tag: "8.2" # keep the quotes: an unquoted 8.0 becomes the floating tag 8
+    tag: "8.8" # keep the quotes: an unquoted 8.0 becomes the floating tag 8
     pullPolicy: IfNotPresent
   replicaCount: 3
   resources:
