@@ -50,7 +50,7 @@ DESCRIBE = grep -hE "^$(1):.*\#\# " $(MAKEFILE_LIST) | awk -F ':.*\#\# ' '{ prin
 help: ## list the main targets
 	@for target in demo all install unit test lint help-all; do $(call DESCRIBE,$$target); done
 help-all: ## list every target
-	@$(call DESCRIBE,[a-z-]+)
+	@$(call DESCRIBE,[a-z0-9-]+)
 
 all: build ## build everything that make install needs (the default target)
 	@rm -rf $(STAGED)

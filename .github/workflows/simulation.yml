@@ -1,4 +1,4 @@
-name: Nightly
+name: Gate
 
 on:
   schedule:
@@ -13,8 +13,3 @@ jobs:
     uses: ./.github/workflows/suite.yml
     with:
       suite: gate
-
-  explore:
-    uses: ./.github/workflows/suite.yml
-    with:
-      suite: explore

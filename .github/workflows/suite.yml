@@ -26,8 +26,6 @@ jobs:
 
   part:
     needs: list
-    # The exploration reports what it finds without failing the workflow.
-    continue-on-error: ${{ inputs.suite == 'explore' }}
     runs-on: ubuntu-latest
     # The same environment as in test.yml, which gives the reasons.
     container:
