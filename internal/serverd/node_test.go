@@ -77,6 +77,9 @@ func TestShortenedFileCountsAsLost(t *testing.T) {
 	}
 
 	require.NoError(t, os.Truncate(path, 50))
+	c.values["appendfsync"] = []string{"no"}
+	require.True(t, s.hasNodeData(), "nothing keeps the record current")
+	delete(c.values, "appendfsync")
 	require.Regexp(t, "writes from "+name+".*failover shop/s1.*`rm /.*aof.synced`", s.explainLoss(membership.StartingNode{HasTable: true}))
 	require.NotContains(t, s.explainLoss(membership.StartingNode{}), "rm ", "that would not start it")
 	for record, want := range map[string]string{
