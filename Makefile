@@ -139,14 +139,17 @@ test-rest: servers build testrun ## the slow tier: lint, longer simulations, pac
 
 # The gate has fixed seeds and asserts no duration, so a failure is a regression. The exploration has new
 # seeds and timings, and the suites for which the gate has no time. The workflows run each part as a job.
-GATE := race invariants model sim-long cross packages-equal bench-quick matrix matrix-quick portable arm64 upgrades kubernetes
+# As in test-rest, the parts that only compute use the CPU while the others wait.
+GATE_WAITING := race bench-quick kubernetes upgrades matrix matrix-quick portable arm64
+GATE_COMPUTING := model sim-long invariants cross packages-equal
+GATE := $(GATE_WAITING) $(GATE_COMPUTING)
 EXPLORATION := fuzz vulncheck sim-soak planted matrix-rest frameworks applications timing comparisons soak stress restarts \
 	differential differential-options outages power-cuts shards transfers moments chaos chaos-delay
 PARTS :=
-RUN_PARTS = $(WITH_ALL_SERVERS) .ci/stages $(or $(PARTS),$(1))
+RUN_PARTS = $(WITH_ALL_SERVERS) NICE=19 .ci/stages $(or $(PARTS),$(1))
 
 gate: servers build testrun ## the further tests that every release must pass; PARTS='race model' selects
-	+@$(call RUN_PARTS,$(GATE))
+	+@$(call RUN_PARTS,$(GATE_WAITING) --beside $(GATE_COMPUTING))
 explore: servers build testrun ## search for new faults, for many hours; PARTS='fuzz soak' selects
 	+@$(call RUN_PARTS,$(EXPLORATION))
 nightly: servers build testrun ## the gate, and then the exploration
@@ -383,8 +386,9 @@ differential-sentinel: $(PREPARED) ## the first mode of make differential
 		-args -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential" $(DIFFERENTIAL); exit $$failed
 
 KUBERNETES :=
+# The nodes keep their images and volumes on a disk, and .ci/run puts TMPDIR in memory.
 kubernetes: $(PREPARED) ## run the Helm chart through operations and faults on a cluster that this target creates
-	$(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) ./kubernetes -args -create -logs "$(CURDIR)/bin/kubernetes" $(KUBERNETES)
+	unset TMPDIR; $(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) ./kubernetes -args -create -logs "$(CURDIR)/bin/kubernetes" $(KUBERNETES)
 
 partitions: $(PREPARED) ## compare gosentinel with Redis Sentinel in every network partition and print a table
 	$(VERBOSE_INTEGRATION) -flags '-run=Table$$' ./partition -args -all
