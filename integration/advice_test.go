@@ -25,6 +25,7 @@ import (
 type faulty struct {
 	t         *testing.T
 	bed       *testbed.Bed // of a cluster, or nil for the default server
+	nodeLines []string     // of a cluster
 	sentinels []*testbed.Sentinel
 	newNode   string       // replaces the placeholder for a node that the operator adds
 	recovered func() error // what must hold after the fix, or nil
@@ -202,7 +203,7 @@ func (f *faulty) follow(advice string) (output string) {
 				f.shell(fmt.Sprintf("redis-cli -e -h %s -p %d %s", s.Host, s.Port, line))
 			}
 		case "gosentinel":
-			if strings.HasPrefix(args, "failover ") {
+			if strings.HasPrefix(args, "failover ") || strings.HasPrefix(args, "finish-migration ") {
 				args += " --yes" // it prompts only on a terminal
 			}
 			f.shell(fmt.Sprintf(`"$GOSENTINEL" %s --sentinel %s`, args, first.Addr()))
@@ -264,7 +265,7 @@ func (f *faulty) cluster(layout [][]int, lines ...string) *testbed.RedisCluster 
 	fixture.Needs(f.t, bed.HasNetwork(), "a loopback network")
 	c, err := bed.RedisCluster(testbed.RedisClusterOptions{
 		Layout: layout, Kinds: []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours},
-		NodeTimeout: 3 * time.Second, DownAfter: 3 * time.Second, SentinelLines: lines,
+		NodeTimeout: 3 * time.Second, DownAfter: 3 * time.Second, SentinelLines: lines, Lines: f.nodeLines,
 	})
 	f.t.Cleanup(c.Events.Close)
 	require.NoError(f.t, err)
@@ -343,13 +344,12 @@ func (f *faulty) disputeSlot() {
 // abandonMigration leaves a slot with one key on each side.
 func (f *faulty) abandonMigration() { f.openSlot() }
 
-// openSlot moves one of three keys from the first shard to the second.
+// openSlot moves one of two keys from the first shard to the second.
 func (f *faulty) openSlot() *testbed.RedisCluster {
 	c := f.cluster(testbed.ThreeHosts)
 	from, to := c.Shard(0)[0], c.Shard(1)[0]
 	keys := []string{"{" + c.Tag(0) + "}moved", "{" + c.Tag(0) + "}left"}
-	// If the target has most keys, redis-cli makes it the owner first, and the source may then drop the rest.
-	must(from.Do("MSET", keys[0], "1", keys[1], "2", keys[1]+"too", "3"))
+	must(from.Do("MSET", keys[0], "1", keys[1], "2"))
 	slot := fmt.Sprint(must(from.Do("CLUSTER", "KEYSLOT", keys[0])).Int)
 	must(to.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", from.ID))
 	must(from.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", to.ID))

@@ -3,9 +3,7 @@ package integration
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"slices"
-	"strings"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
+	"gosentinel/internal/wire/resp"
 )
 
 // Redis 8 hides the imported keys of a promoted replica, even from redis-cli --cluster fix.
@@ -50,49 +49,69 @@ func TestFailoverDuringAMigration(t *testing.T) {
 
 // With most keys on the target, redis-cli --cluster fix can lose the others.
 //
-// Rule: CL-82.
-func TestGuideFinishesAMigration(t *testing.T) {
+// Rule: CL-64.
+func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	f := &faulty{t: t, bed: fixture.BedOf(t, fixture.Server(t, "redis-8"))}
-	c := f.openSlot()
-	source, target := c.Shard(0)[0], c.Shard(1)[0]
-	tag := "{" + c.Tag(0) + "}"
-	slot := fmt.Sprint(must(source.Do("CLUSTER", "KEYSLOT", tag)).Int)
-	// A promoted replica is in this state, and accepts writes to a key that has moved.
-	must(source.Do("CLUSTER", "SETSLOT", slot, "STABLE"))
-	keys := []string{tag + "moved", tag + "a \"b\" 1) \\\n\x00\xff"}
-	must(source.Do("MSET", keys[0], "newer", keys[1], "binary"))
-	must(target.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", source.ID))
-	for k := range 20 {
-		key := fmt.Sprint(tag, k)
-		must(source.Do("SET", key, "1"))
-		must(source.Do("MIGRATE", target.Host.IP, fmt.Sprint(target.Port), key, "0", "60000"))
+	for server, lines := range map[string][]string{"redis-6.2": nil, "redis-8": nil, "valkey-9": {"cluster-databases 2"}} {
+		t.Run(server, func(t *testing.T) {
+			t.Parallel()
+			f := &faulty{t: t, bed: fixture.BedOf(t, fixture.Server(t, server)), nodeLines: lines}
+			c := f.openSlot()
+			source, target := c.Shard(0)[0], c.Shard(1)[0]
+			tag := "{" + c.Tag(0) + "}"
+			slot := fmt.Sprint(must(source.Do("CLUSTER", "KEYSLOT", tag)).Int)
+			// A promoted replica is in this state, and accepts writes to a key that has moved.
+			must(source.Do("CLUSTER", "SETSLOT", slot, "STABLE"))
+			binary := tag + "a \"b\" \\\n\x00\xff"
+			must(source.Do("MSET", tag+"moved", "newer", binary, "binary"))
+			for k := range 60 {
+				must(source.Do("SET", fmt.Sprint(tag, k), "1"))
+				if k < 40 {
+					must(source.Do("MIGRATE", target.Host.IP, fmt.Sprint(target.Port), fmt.Sprint(tag, k), "0", "60000"))
+				}
+			}
+			if lines != nil {
+				must(doInDatabase(source, "SET", tag, "second"))
+			}
+			// Only the command's own login may deliver keys.
+			for _, node := range c.Nodes {
+				must(node.Do("ACL", "SETUSER", "mover", "on", ">secret", "~*", "+@all"))
+			}
+			must(target.Do("ACL", "SETUSER", "default", "-restore-asking"))
+			password := filepath.Join(t.TempDir(), "password")
+			require.NoError(t, os.WriteFile(password, []byte("secret"), 0o600))
+			o := operatorOf(t, f.sentinels[0])
+			finish := []string{"finish-migration", "drx", "--yes", "--instance-user", "mover", "--instance-pass-file", password}
+
+			o.sees("slot "+slot+" to "+target.Addr(), "finish-migration", "drx", "--dry-run")
+			require.NotContains(t, must(source.Do("CLUSTER", "NODES")).Str, "->-")
+			o.sees("NOPERM", finish[:3]...)
+			o.sees("now belongs to "+target.Addr(), finish...)
+			require.EqualValues(t, 63, must(target.Do("CLUSTER", "COUNTKEYSINSLOT", slot)).Int)
+			require.Equal(t, "newer", must(target.Do("GET", tag+"moved")).Str)
+			require.Equal(t, "binary", must(target.Do("GET", binary)).Str)
+			if lines != nil {
+				require.Equal(t, "second", must(doInDatabase(target, "GET", tag)).Str)
+			}
+			o.sees("No slot is open", finish...)
+
+			// The slot moves back, and only the old owner has received the last step.
+			must(target.Do("FLUSHALL"))
+			must(source.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", target.ID))
+			must(target.Do("CLUSTER", "SETSLOT", slot, "NODE", source.ID))
+			o.sees("now belongs to "+source.Addr(), finish...)
+			must(source.Do("SET", tag, "returned"))
+			o.sees("No slot is open", finish...)
+		})
 	}
+}
 
-	_, section, _ := strings.Cut(string(must(os.ReadFile("../docs/guides/cluster.md"))), "\n## Finish an interrupted migration\n")
-	_, script, _ := strings.Cut(section, "```sh\n")
-	script, _, _ = strings.Cut(script, "```")
-	script = strings.NewReplacer("3300", slot, "10.0.0.51 6381", fmt.Sprint(source.Host.IP, " ", source.Port),
-		"10.0.0.52 6382", fmt.Sprint(target.Host.IP, " ", target.Port)).Replace(script)
-	out, err := exec.CommandContext(t.Context(), "bash", "-c", script).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	require.EqualValues(t, 24, must(target.Do("CLUSTER", "COUNTKEYSINSLOT", slot)).Int)
-	require.Equal(t, "newer", must(target.Do("GET", keys[0])).Str)
-	require.Equal(t, "binary", must(target.Do("GET", keys[1])).Str)
-	require.NotContains(t, must(source.Do("CLUSTER", "NODES")).Str+must(target.Do("CLUSTER", "NODES")).Str, "[")
-
-	// The slot moves back, and only one end has received the last step.
-	must(target.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", source.ID))
-	must(target.Do("FLUSHALL"))
-	must(source.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", target.ID))
-	must(target.Do("CLUSTER", "SETSLOT", slot, "NODE", source.ID))
-	lines := strings.Split(strings.TrimSpace(script), "\n")
-	script = strings.Join(slices.Concat(lines[:2], []string{"swap=$source source=$target target=$swap"}, lines[len(lines)-3:]), "\n")
-	out, err = exec.CommandContext(t.Context(), "bash", "-c", script).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	must(source.Do("SET", keys[0], "returned"))
-	require.NotContains(t, must(source.Do("CLUSTER", "NODES")).Str+must(target.Do("CLUSTER", "NODES")).Str, "[")
+func doInDatabase(node *testbed.Node, command ...string) (resp.Value, error) {
+	conn := must(node.Dial())
+	defer conn.Close()
+	must(conn.Do("SELECT", "1"))
+	return conn.Do(command...)
 }
 
 // Rule: P-73.

@@ -47,7 +47,12 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 	i := &rc.shards[0].instance
 	if v := rc.view; v != nil {
 		if lost := cluster.Slots - v.Covered; lost > 0 {
-			add(findingSlotsLost, i, "%s not assigned to any node. Run %s", plural.Count(lost, "slot"), c.clusterTool("fix", rc.respondingNode()))
+			// An unassigned slot can be an open one, and redis-cli would close all open slots too.
+			fix := rc.finishCommand()
+			if rc.openSlots() == 0 {
+				fix = c.clusterTool("fix", rc.respondingNode())
+			}
+			add(findingSlotsLost, i, "%s not assigned to any node. Run %s", plural.Count(lost, "slot"), fix)
 		}
 		if len(v.Disputed) > 0 {
 			add(findingSlotsLost, i, "%s claimed by two nodes in the same epoch, starting at slot %d. Run %s to find them. "+

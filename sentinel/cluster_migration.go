@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/wire/syntax"
 )
 
 // This file reports slot migrations, and keeps planned switchovers away from them.
@@ -26,35 +27,28 @@ func (c *Core) refuseDuringMigration(m *master) (why string) {
 	return why
 }
 
-// closeSlotsAdvice ends a sentence with the command that closes open slots. If the target has most keys,
-// that command makes it the owner before it moves the rest, which a Redis 8 source then sometimes drops.
-func (c *Core) closeSlotsAdvice(node *instance) string {
-	return c.clusterTool("fix", node) + ". That tool can lose keys if the target has most of them; the cluster guide has a safe procedure under Finish an interrupted migration"
+// finishCommand is never redis-cli --cluster fix, which can lose the source's keys on Redis 8.
+func (rc *redisCluster) finishCommand() string {
+	return "`gosentinel finish-migration " + syntax.ShellWord(rc.name) + "`"
 }
 
 // interruption describes a migration whose other end a failover has replaced, with its repair. It returns ""
-// for any other migration. at is the master that has reported it.
+// for any other migration.
 //
 // Rule: CL-82.
-func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) string {
+func (rc *redisCluster) interruption(open cluster.Migration) string {
 	if rc.view.Owns(open.Peer) {
 		return ""
 	}
-	fix := c.closeSlotsAdvice(at)
-	if open.Importing {
-		return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its source. Once all nodes are up, run %s", open.Slot, fix)
+	end := "source"
+	if !open.Importing {
+		end = "target"
+		peer := rc.view.Node(open.Peer)
+		if peer == nil || rc.instanceAt(hostAddrOf(peer.Addr)) == nil {
+			return "" // a new master belongs to no shard until it has a slot
+		}
 	}
-	var target *instance
-	peer := rc.view.Node(open.Peer)
-	if peer != nil {
-		target = rc.instanceAt(hostAddrOf(peer.Addr))
-	}
-	if target == nil {
-		return "" // a new master belongs to no shard until it has a slot
-	}
-	// Without this step, Redis 8 hides the keys that have moved, and fix leaves them behind.
-	reopen := c.nodeCommand(target.of.currentInstance(), fmt.Sprintf("CLUSTER SETSLOT %d IMPORTING %s", open.Slot, at.of.shard.owner))
-	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its target. Once all nodes are up, run %s and only then %s", open.Slot, reopen, fix)
+	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its %s. Once all nodes are up, run %s", open.Slot, end, rc.finishCommand())
 }
 
 // interruptionAt returns the first interruption that a master reports, or "".
@@ -65,7 +59,7 @@ func (c *Core) interruptionAt(master *instance) (text string) {
 	}
 	rc.eachOpenSlot(func(at *instance, open cluster.Migration, _ []string) {
 		if at == master && text == "" {
-			text = c.interruption(rc, at, open)
+			text = rc.interruption(open)
 		}
 	})
 	return text
@@ -80,7 +74,7 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	for _, m := range rc.shards {
 		at := m.currentInstance()
 		if c.interruptionAt(at) != "" {
-			return // findShard reports it, and a plain fix could lose keys
+			return // findShard reports it
 		}
 		if !at.sdown && (rc.member(at.addr).migratesAtomically || cluster.HasAtomicMigration(at.infoText)) {
 			atomic = append(atomic, c.replicaName(at.addr))
@@ -94,9 +88,9 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	if open == nil {
 		return
 	}
-	count, fix := plural.Count(rc.openSlots(), "slot"), c.closeSlotsAdvice(rc.respondingNode())
+	count, fix := plural.Count(rc.openSlots(), "slot"), rc.finishCommand()
 	if c.now.Mono-rc.openChangedAt > staleAfter {
-		add(findingSlotsLost, first, "%s in migration for more than %s. To finish or undo the migration, run %s", count, plural.Count(int(staleAfter/time.Minute), "minute"), fix)
+		add(findingSlotsLost, first, "%s in migration for more than %s. To finish the migration, run %s", count, plural.Count(int(staleAfter/time.Minute), "minute"), fix)
 		return
 	}
 	add(findingSlotsMoving, first, "%s in migration, starting at slot %d. Wait for it before you restart a node or, if its tool has stopped, run %s", count, slices.Min(open), fix)

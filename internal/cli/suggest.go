@@ -74,7 +74,7 @@ func (s *session) changeOptions() string {
 var (
 	suggestedCommand = regexp.MustCompile("`gosentinel [^`]*`")
 	// changingCommands are those that findings suggest and that connect to a Sentinel, unlike init and apply.
-	changingCommands = []string{"failover", "forget", "maintenance", "ack", "config"}
+	changingCommands = []string{"failover", "forget", "maintenance", "ack", "config", "finish-migration"}
 )
 
 // withOptions completes the commands in backticks in a Sentinel's text.

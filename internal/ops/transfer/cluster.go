@@ -28,14 +28,19 @@ type shard struct {
 // IsCluster reports whether g is a Redis Cluster.
 func (g *Group) IsCluster() bool { return len(g.ClusterSeeds) > 0 }
 
-func (s *server) clusterNodes(ctx context.Context) ([]cluster.Node, error) {
+func (s *server) clusterNodesText(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	answer, err := s.ask(ctx, "CLUSTER", "NODES")
-	if err != nil {
-		return nil, explainLogin(err)
-	}
 	text, _ := answer.(string)
+	return text, explainLogin(err)
+}
+
+func (s *server) clusterNodes(ctx context.Context) ([]cluster.Node, error) {
+	text, err := s.clusterNodesText(ctx)
+	if err != nil {
+		return nil, err
+	}
 	return cluster.ParseNodes(text)
 }
 
@@ -57,28 +62,31 @@ func (g *Group) discoverCluster(ctx context.Context) error {
 	return errors.New("cannot reach the cluster: " + oneLine(failures))
 }
 
-func (g *Group) arrange(nodes []cluster.Node, seed string) {
-	seedHost, _, _ := net.SplitHostPort(seed)
-	add := func(n cluster.Node) *server {
-		address := replication.Join(n.Addr.Host, n.Addr.Port)
-		switch {
-		case n.Myself:
-			address = seed // a node that has met no other does not know its IP
-		case n.Name != "" && net.ParseIP(seedHost) == nil:
-			address = net.JoinHostPort(n.Name, strconv.Itoa(n.Addr.Port)) // as the Sentinels do
-		}
-		s := newServer(address, g.ServerLogin)
-		g.servers = append(g.servers, s)
-		return s
+// addNode returns a server that Close will close.
+func (g *Group) addNode(n cluster.Node) *server {
+	seedHost, _, _ := net.SplitHostPort(g.seed)
+	address := replication.Join(n.Addr.Host, n.Addr.Port)
+	switch {
+	case n.Myself:
+		address = g.seed // a node that has met no other does not know its IP
+	case n.Name != "" && net.ParseIP(seedHost) == nil:
+		address = net.JoinHostPort(n.Name, strconv.Itoa(n.Addr.Port)) // as the Sentinels do
 	}
+	s := newServer(address, g.ServerLogin)
+	g.servers = append(g.servers, s)
+	return s
+}
+
+func (g *Group) arrange(nodes []cluster.Node, seed string) {
+	g.nodes, g.seed = nodes, seed
 	for _, n := range nodes {
 		if !n.Owns() {
 			continue
 		}
-		s := &shard{node: n, master: add(n)}
+		s := &shard{node: n, master: g.addNode(n)}
 		for _, other := range nodes {
 			if other.Of == n.ID && other.IsUp() {
-				s.replicas = append(s.replicas, add(other))
+				s.replicas = append(s.replicas, g.addNode(other))
 			}
 		}
 		g.shards = append(g.shards, s)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/cluster"
 	"gosentinel/internal/rules/timeline"
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
@@ -38,9 +39,11 @@ type Options struct {
 type Group struct {
 	Options
 	sentinels *survey.Asker
-	servers   []*server // the configured master first
-	shards    []*shard  // of a cluster
-	upstream  *server   // the source of an import, or nil
+	servers   []*server      // the configured master first
+	shards    []*shard       // of a cluster
+	nodes     []cluster.Node // of a cluster, as seed lists them
+	seed      string
+	upstream  *server // the source of an import, or nil
 	// acceptsLostShards is set once a backup has removed those from shards.
 	acceptsLostShards bool
 	journals          map[string]timeline.Summary // by address

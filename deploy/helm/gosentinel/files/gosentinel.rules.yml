@@ -273,7 +273,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Redis Cluster {{ $labels.cluster_name }} has unassigned slots"
-          description: "The cluster rejects all queries unless cluster-require-full-coverage is no. Start a node of the missing shard, or reassign the slots with redis-cli --cluster fix."
+          description: "The cluster rejects all queries unless cluster-require-full-coverage is no. Start a node of the missing shard, or follow the advice of gosentinel status."
           command: *explainCluster
           runbook: "docs/guides/troubleshooting.md#clusterslotslost"
       - alert: ClusterHostLoss

@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// MasterReport is a master's own line of CLUSTER NODES, as ParseSelf returns it.
+type MasterReport struct {
+	Node Node
+	Open []Migration
+}
+
+// Completion is what remains of the migration of one slot. Source and Target are node IDs.
+type Completion struct {
+	Slot           int
+	Source, Target string // Source is "" if only the target has not finished
+	// MovesKeys is set while the source is the only owner. Otherwise, only the final assignment remains.
+	MovesKeys bool
+}
+
+// Has reports whether the node claims the slot.
+func (n *Node) Has(slot int) bool {
+	return slices.ContainsFunc(n.Slots, func(r Range) bool { return r.First <= slot && slot <= r.Last })
+}
+
+// PlanCompletions finds the two ends of each open slot, from the reports of all running masters and from
+// one node's list of all nodes. It fails unless the reports show a single direction.
+//
+// Rule: CL-64.
+func PlanCompletions(masters []MasterReport, nodes []Node) (plan []Completion, err error) {
+	open := map[int]bool{}
+	for _, m := range masters {
+		for _, migration := range m.Open {
+			open[migration.Slot] = true
+		}
+	}
+	for _, slot := range slices.Sorted(maps.Keys(open)) {
+		c, err := planCompletion(slot, masters, nodes)
+		if err != nil {
+			return nil, fmt.Errorf("slot %d: %w", slot, err)
+		}
+		plan = append(plan, c)
+	}
+	return plan, nil
+}
+
+func planCompletion(slot int, masters []MasterReport, nodes []Node) (Completion, error) {
+	sources, targets, owners := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	var lostTarget string
+	for _, m := range masters {
+		if m.Node.Has(slot) {
+			owners[m.Node.ID] = true
+		}
+		k := slices.IndexFunc(m.Open, func(open Migration) bool { return open.Slot == slot })
+		if k < 0 {
+			continue
+		}
+		if m.Open[k].Importing {
+			// Its peer may have been replaced. The slot's owner is the source in any case.
+			targets[m.Node.ID] = true
+			continue
+		}
+		sources[m.Node.ID] = true
+		target := runningMasterOf(m.Open[k].Peer, masters, nodes)
+		if target == "" {
+			lostTarget = m.Open[k].Peer
+			continue
+		}
+		targets[target] = true
+	}
+	if len(targets) == 0 {
+		return Completion{}, fmt.Errorf("its target, node %s, is down. Start that node. If it is lost permanently, "+
+			"send CLUSTER SETSLOT %d MIGRATING to the source, with the ID of the master that has replaced it", lostTarget, slot)
+	}
+	c := Completion{Slot: slot, Target: slices.Min(slices.Collect(maps.Keys(targets)))}
+	for id := range owners {
+		if id != c.Target {
+			sources[id] = true
+		}
+	}
+	if len(targets) > 1 || len(sources) > 1 || sources[c.Target] {
+		return Completion{}, fmt.Errorf("the nodes disagree about its direction: from %v to %v. Compare their CLUSTER NODES",
+			slices.Sorted(maps.Keys(sources)), slices.Sorted(maps.Keys(targets)))
+	}
+	for id := range sources {
+		c.Source = id
+	}
+	c.MovesKeys = owners[c.Source] && !owners[c.Target]
+	return c, nil
+}
+
+// runningMasterOf returns the node itself or, after a failover, the master that it now follows. It returns "" for neither.
+func runningMasterOf(id string, masters []MasterReport, nodes []Node) string {
+	k := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == id })
+	for _, m := range masters {
+		if m.Node.ID == id || (k >= 0 && nodes[k].Of == m.Node.ID) {
+			return m.Node.ID
+		}
+	}
+	return ""
+}

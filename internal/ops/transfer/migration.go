@@ -1,0 +1,206 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gosentinel/cluster"
+	"gosentinel/internal/survey"
+)
+
+// This file finishes slot migrations. redis-cli --cluster fix is no substitute: if the target has most of
+// the keys, it changes the owner first, and a Redis 8 source can then drop the rest.
+//
+// Rule: CL-64.
+
+// FinishedSlot is a slot that FinishMigrations has assigned to its target.
+type FinishedSlot struct {
+	Slot   int    `json:"slot"`
+	Target string `json:"target"`
+	Keys   int    `json:"keys"` // how many it took from the source
+}
+
+const (
+	// migrateBatch is small, because the source serves no client during a MIGRATE.
+	migrateBatch = "10"
+	// migrateTimeout expires before replyTimeout, so that the source's error names the cause.
+	migrateTimeout = replyTimeout / 2
+	// recoveryTimeout allows for the 5 s for which a node can stay down after its slots are covered again.
+	recoveryTimeout = 15 * time.Second
+)
+
+// clusterMaster is a running master with the nodes that it knows.
+type clusterMaster struct {
+	*server
+	id    string
+	nodes []cluster.Node
+}
+
+// FinishMigrations moves the remaining keys of every open slot, and only then changes its owner.
+func (g *Group) FinishMigrations(ctx context.Context) (finished []FinishedSlot, err error) {
+	if !g.IsCluster() {
+		return nil, fmt.Errorf("%s is not a Redis Cluster", g.Name)
+	}
+	masters, plan, err := g.planCompletions(ctx)
+	if err != nil || len(plan) == 0 {
+		return []FinishedSlot{}, err
+	}
+	var lines []string
+	for _, c := range plan {
+		lines = append(lines, fmt.Sprintf("slot %d to %s", c.Slot, masters[c.Target].address))
+	}
+	err = g.Confirm("This moves " + strings.Join(lines, ", ") + ". Stop any tool that is still moving slots.")
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range plan {
+		keys, err := g.complete(ctx, c, masters[c.Source], masters[c.Target])
+		if err != nil {
+			return nil, fmt.Errorf("cannot finish the migration of slot %d: %w. It is safe to repeat the command", c.Slot, explainLogin(err))
+		}
+		finished = append(finished, FinishedSlot{c.Slot, masters[c.Target].address, keys})
+	}
+	return finished, nil
+}
+
+// planCompletions also queries the masters without slots, because a migration can be a new master's first.
+func (g *Group) planCompletions(ctx context.Context) (masters map[string]*clusterMaster, plan []cluster.Completion, err error) {
+	masters = map[string]*clusterMaster{}
+	var reports []cluster.MasterReport
+	for _, n := range g.nodes {
+		if !n.Master || n.Unknown || (!n.Owns() && !n.IsUp()) {
+			continue
+		}
+		m := &clusterMaster{server: g.addNode(n), id: n.ID}
+		text, err := m.clusterNodesText(ctx)
+		if err != nil {
+			return nil, nil, fmt.Errorf("every master must be running: %w", err)
+		}
+		self, open, selfErr := cluster.ParseSelf(text)
+		m.nodes, err = cluster.ParseNodes(text)
+		err = cmp.Or(selfErr, err)
+		if err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", m.address, err)
+		}
+		if self.ID != n.ID || !self.Master {
+			return nil, nil, fmt.Errorf("the topology is changing: %s is no longer the same master. Repeat the command", m.address)
+		}
+		masters[n.ID], reports = m, append(reports, cluster.MasterReport{Node: self, Open: open})
+	}
+	plan, err = cluster.PlanCompletions(reports, g.nodes)
+	return masters, plan, err
+}
+
+// complete assigns the slot on the target first. In the other order, the two would redirect clients to each other.
+func (g *Group) complete(ctx context.Context, c cluster.Completion, source, target *clusterMaster) (keys int, err error) {
+	slot := strconv.Itoa(c.Slot)
+	if c.MovesKeys {
+		err = reopen(ctx, c.Slot, source, target)
+		if err != nil {
+			return 0, err
+		}
+	}
+	if source != nil {
+		keys, err = g.emptySlot(ctx, c, source, target)
+		if err != nil {
+			return keys, err
+		}
+	}
+	err = target.do(ctx, "CLUSTER", "SETSLOT", slot, "NODE", target.id)
+	if err != nil || source == nil {
+		return keys, err
+	}
+	err = source.do(ctx, "CLUSTER", "SETSLOT", slot, "NODE", target.id)
+	// A source that loses its last slot can become a replica before it receives the command.
+	if err != nil && source.refresh(ctx) == nil && !source.isMaster() {
+		return keys, nil
+	}
+	return keys, err
+}
+
+// reopen restores both ends, because a promoted Redis replica does not know its master's open slots.
+// From then on, the source redirects each key that it lacks, and so gets no new one.
+func reopen(ctx context.Context, slot int, source, target *clusterMaster) error {
+	number := strconv.Itoa(slot)
+	err := target.do(ctx, "CLUSTER", "SETSLOT", number, "IMPORTING", source.id)
+	if err != nil {
+		return err
+	}
+	// An importing node ignores the slot's new owner after a failover, and rejects all queries.
+	knowsOwner := slices.ContainsFunc(target.nodes, func(n cluster.Node) bool { return n.ID == source.id && n.Has(slot) })
+	if !knowsOwner {
+		err = target.do(ctx, "CLUSTER", "SETSLOT", number, "NODE", source.id)
+		if err != nil {
+			return err
+		}
+	}
+	return source.do(ctx, "CLUSTER", "SETSLOT", number, "MIGRATING", target.id)
+}
+
+// emptySlot returns once the source has no key of the slot in any database. Valkey 9 can have several.
+func (g *Group) emptySlot(ctx context.Context, c cluster.Completion, source, target *clusterMaster) (moved int, err error) {
+	err = source.refresh(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, number := range source.databases() {
+		database := strconv.Itoa(number)
+		for {
+			answer, err := source.askIn(ctx, database, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(c.Slot), migrateBatch)
+			if err != nil {
+				return moved, err
+			}
+			keys, _ := answer.([]any)
+			if len(keys) == 0 {
+				break
+			}
+			if !c.MovesKeys {
+				return moved, fmt.Errorf("%s still has keys of it, but is no longer its only owner", source.address)
+			}
+			err = source.migrate(ctx, target, database, keys)
+			if err != nil {
+				return moved, err
+			}
+			moved += len(keys)
+			g.Progress(fmt.Sprintf("Slot %d: moved %d keys", c.Slot, moved))
+		}
+	}
+	return moved, nil
+}
+
+func (m *clusterMaster) askIn(ctx context.Context, database string, command ...string) (any, error) {
+	answers := m.client.AskAll(ctx, m.address, [][]string{{"SELECT", database}, command})
+	return answers[1].Value, cmp.Or(answers[0].Err, answers[1].Err)
+}
+
+// migrate replaces a key that both ends have, because clients have been using the source's.
+func (m *clusterMaster) migrate(ctx context.Context, target *clusterMaster, database string, keys []any) error {
+	k := slices.IndexFunc(m.nodes, func(n cluster.Node) bool { return n.ID == target.id })
+	if k < 0 {
+		return errors.New(m.address + " does not know the target")
+	}
+	at := m.nodes[k].Addr
+	command := []string{"MIGRATE", at.Host, strconv.Itoa(at.Port), "", database, strconv.FormatInt(migrateTimeout.Milliseconds(), 10), "REPLACE"}
+	if m.login.User != "" || m.login.Password != "" {
+		command = append(command, "AUTH2", cmp.Or(m.login.User, "default"), m.login.Password)
+	}
+	command = append(command, "KEYS")
+	for _, key := range keys {
+		name, _ := key.(string)
+		command = append(command, name)
+	}
+	for deadline := time.Now().Add(recoveryTimeout); ; {
+		_, err := m.askIn(ctx, database, command...)
+		isRecovering := survey.Code(err) != "" && strings.Contains(err.Error(), "CLUSTERDOWN")
+		if !isRecovering || time.Now().After(deadline) {
+			return err
+		}
+		_ = sleep(ctx, slowPoll) // the next request fails if ctx has ended
+	}
+}
