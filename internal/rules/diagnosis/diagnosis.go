@@ -147,6 +147,8 @@ func (f *Facts) outage() string {
 		return stopped + unlessIsolated + ": the proxies cannot write without a majority of the Sentinels"
 	case f.Refusal != "":
 		return stopped + ": " + f.Refusal
+	case f.has("master-loading"): // status reads the findings after Refusal, so they can be newer
+		return stopped + ": the master is loading its data set"
 	case f.has("out-of-memory"):
 		return stopped + ": the master is out of memory"
 	case f.has("cluster-down"):

@@ -53,6 +53,8 @@ func TestDiagnose(t *testing.T) {
 			[]string{"connection@a "}, "", "check the route"},
 		"lost writes come first": {Facts{Findings: []Finding{replicaDown, {"lost-writes", "", "the promotion of a:1 may have lost writes. Copy the files"}}},
 			[]string{"lost-writes@a lost-writes", "replica-down@b replica-down"}, "", "Copy the files"},
+		"loading has just begun": {Facts{Findings: []Finding{{"master-loading", "", "the master is loading"}}},
+			[]string{"master-loading@ master-loading"}, "writes have stopped", ""},
 		"unrelated faults": {Facts{Findings: []Finding{peerDown, {"no-candidate", "", "none: c:1: priority 0"}, {"of-a-later-release", "", "text"}}},
 			[]string{"peer-down@b peer-down", "of-a-later-release@ of-a-later-release", "no-candidate@ no-candidate"}, "", "forget sentinel"},
 	} {
