@@ -168,6 +168,8 @@ func TestFinishWritesCountsAPartlySentReply(t *testing.T) {
 	slow.send("LPOP a")
 	s.expect("LPOP a").reply(largeValue(1 << 20))
 	h.settle()
+	// While the end of the reply is still on its way from the server, the write counts too.
+	h.await("the end of the reply", func() bool { return h.FinishWrites() < 2 })
 	require.Equal(t, 1, h.FinishWrites())
 	slow.paused = false
 	slow.expect(largeValue(1 << 20))
