@@ -1,8 +1,8 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 )
 
@@ -30,13 +30,13 @@ func (n *Node) Has(slot int) bool {
 //
 // Rule: CL-64.
 func PlanCompletions(masters []MasterReport, nodes []Node) (plan []Completion, err error) {
-	open := map[int]bool{}
+	var open []int
 	for _, m := range masters {
 		for _, migration := range m.Open {
-			open[migration.Slot] = true
+			open = append(open, migration.Slot)
 		}
 	}
-	for _, slot := range slices.Sorted(maps.Keys(open)) {
+	for _, slot := range distinct(open) {
 		c, err := planCompletion(slot, masters, nodes)
 		if err != nil {
 			return nil, fmt.Errorf("slot %d: %w", slot, err)
@@ -47,11 +47,11 @@ func PlanCompletions(masters []MasterReport, nodes []Node) (plan []Completion, e
 }
 
 func planCompletion(slot int, masters []MasterReport, nodes []Node) (Completion, error) {
-	sources, targets, owners := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	var sources, targets, owners []string
 	var lostTarget string
 	for _, m := range masters {
 		if m.Node.Has(slot) {
-			owners[m.Node.ID] = true
+			owners = append(owners, m.Node.ID)
 		}
 		k := slices.IndexFunc(m.Open, func(open Migration) bool { return open.Slot == slot })
 		if k < 0 {
@@ -59,36 +59,41 @@ func planCompletion(slot int, masters []MasterReport, nodes []Node) (Completion,
 		}
 		if m.Open[k].Importing {
 			// Its peer may have been replaced. The slot's owner is the source in any case.
-			targets[m.Node.ID] = true
+			targets = append(targets, m.Node.ID)
 			continue
 		}
-		sources[m.Node.ID] = true
+		sources = append(sources, m.Node.ID)
 		target := runningMasterOf(m.Open[k].Peer, masters, nodes)
 		if target == "" {
 			lostTarget = m.Open[k].Peer
 			continue
 		}
-		targets[target] = true
+		targets = append(targets, target)
 	}
-	if len(targets) == 0 {
+	if targets == nil {
 		return Completion{}, fmt.Errorf("its target, node %s, is down. Start that node. If it is lost permanently, "+
 			"send CLUSTER SETSLOT %d MIGRATING to the source, with the ID of the master that has replaced it", lostTarget, slot)
 	}
-	c := Completion{Slot: slot, Target: slices.Min(slices.Collect(maps.Keys(targets)))}
-	for id := range owners {
-		if id != c.Target {
-			sources[id] = true
+	c := Completion{Slot: slot, Target: targets[0]}
+	for _, owner := range owners {
+		if owner != c.Target {
+			sources = append(sources, owner)
 		}
 	}
-	if len(targets) > 1 || len(sources) > 1 || sources[c.Target] {
-		return Completion{}, fmt.Errorf("the nodes disagree about its direction: from %v to %v. Compare their CLUSTER NODES",
-			slices.Sorted(maps.Keys(sources)), slices.Sorted(maps.Keys(targets)))
+	sources, targets = distinct(sources), distinct(targets)
+	if len(targets) > 1 || len(sources) > 1 || slices.Contains(sources, c.Target) {
+		return Completion{}, fmt.Errorf("the nodes disagree about its direction: from %v to %v. Compare their CLUSTER NODES", sources, targets)
 	}
-	for id := range sources {
-		c.Source = id
+	if sources != nil {
+		c.Source = sources[0]
 	}
-	c.MovesKeys = owners[c.Source] && !owners[c.Target]
+	c.MovesKeys = slices.Equal(owners, []string{c.Source})
 	return c, nil
+}
+
+func distinct[T cmp.Ordered](values []T) []T {
+	slices.Sort(values)
+	return slices.Compact(values)
 }
 
 // runningMasterOf returns the node itself or, after a failover, the master that it now follows. It returns "" for neither.
