@@ -31,6 +31,10 @@ var exceptions = []exception{
 	{"phpredis", direct, planned, late, "^listen ", "the same run: listen took 20.6 s"},
 	// Celery and RQ do not retry all of a worker's own commands.
 	{"Celery", closing, planned, lost, "^(requeue|chord) ", "Valkey 9.1, switchover: the worker exits"},
+	// A closed connection can also fall between a worker's pop and its acknowledgement. The table's rate
+	// rarely shows that, so these runs sent about 90 tasks a second through eight switchovers.
+	{"Celery", closing, planned, repeated, "", "Redis 7.0 and Valkey 9.1: 2 tasks ran twice on each"},
+	{"Celery", closing, planned, lost, "^task ", "the same runs: 1 and 26 tasks were lost"},
 	{"RQ", closing, planned, exited, "^RQ-[a-z0-9]+-1 ", "Valkey 9.1, switchover and rolling restart: the busy worker exits"},
 	{"RQ", closing, planned, lost, "^job ", "the same runs"},
 	{"RQ", append(closing, asyncProxy), []event{crash, hang, hangEnds}, exited, "^RQ-[a-z0-9]+-1 ", "Redis 7.0, crash: the busy worker exits"},
