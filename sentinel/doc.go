@@ -9,6 +9,22 @@
 // has the rules of synchronous mode, cluster decides on a rescue, and membership
 // admits the servers that their supervisor, package serverd, registers.
 //
+// When a master crashes under three Sentinels with a quorum of 2, a failover has these steps:
+//
+//  1. The master times out, and the Sentinel queries its peers and the replicas
+//     (detect_sdown.go).
+//  2. A second Sentinel agrees (detect_odown.go).
+//  3. The best-ranked Sentinel increments the epoch and requests votes while it saves its own.
+//     The others wait one slot per rank (elect.go).
+//  4. Each peer saves its vote, replies, and briefly refuses other candidates (elect_vote.go).
+//  5. The leader passes the INFO received during the outage to bestcopy.Decide, which picks
+//     the best current replica (copy_table.go, failover_select.go).
+//  6. It sends the SLAVEOF NO ONE transaction and INFO in one packet (failover_order.go).
+//  7. INFO reports role:master. The leader saves the configuration, updates the view,
+//     publishes hellos and repoints replicas (failover_repoint.go).
+//  8. Peers adopt the configuration from the hello. The leader publishes +switch-master when
+//     the replicas have followed, or after one second (peer_hello.go, failover_switch.go).
+//
 // The files are grouped by subject:
 //
 //	api.go, core.go, deadlines.go     inputs, effects, the step and deadlines

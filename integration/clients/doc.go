@@ -1,7 +1,7 @@
 // Package clients tests real applications on real processes.
 //
 // TestTable crosses client libraries and job frameworks with the paths to a master and with planned
-// events and faults; docs/development/testing.md describes it. The other tests cover the proxy in
+// events and faults. The other tests cover the proxy in
 // cluster mode, stalled replicas, HAProxy, the Prometheus exporter, and the bytes that clients parse
 // which cannot be run here.
 //
@@ -10,4 +10,31 @@
 // install installs what they all need.
 //
 // The flag -sentinel tests another binary instead of a new build.
+//
+// In TestTable, a self-managed group serves three paths together, and `apply` delivers a group and a cluster
+// from `init` to hosts with systemd. CI runs a sample with each event and each path.
+//
+//	make applications                                              # Redis 7.0, Redis 8 and Valkey 9
+//	make applications APPLICATIONS='-applications RQ -events crash'
+//	make applications APPLICATIONS=-peer                           # also with each server's own Sentinel
+//
+// Each library runs writes, transactions, scripts, pipelines, a queue, a subscription and a `BLPOP` of 6 s
+// that began 4 s before the event. A call is late after 6 s plus the longest write pause plus 2.5 s. Each
+// framework has a busy worker and an idle one, whose queue gets jobs only between events. After a fault, work
+// must resume within a minute, and while a hung master is still stopped.
+//
+// An entry in `exceptions_linux_test.go` excuses one symptom, and quotes the `-peer` run that showed it too.
+// There, `SENTINEL FAILOVER` stands for every planned master change, with `COORDINATED` on Valkey, and a
+// rolling restart stands for `apply --restart`. On an overloaded machine, a pause can exceed a library's read
+// timeout, which fails the test.
+//
+// # Celery
+//
+// Celery 5.2 can hang after a lost connection, with or without the proxy. The causes are:
+//
+//   - The default prefork pool stops reading the results of its child process.. `--pool=solo`.
+//   - redis-py 4.3 deadlocks when garbage collection finalizes a subscription during a reconnection..
+//     `gc.disable()`.
+//   - The worker loses a connection while it is reconnecting, as when two shards crash within seconds.. Work
+//     resumes before the next crash.
 package clients

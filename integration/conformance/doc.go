@@ -10,4 +10,7 @@
 // A failure prints the flags that repeat its round. For a longer run with new seeds:
 //
 //	go test ./conformance -seed 0 -rounds 20 -switchovers 10
+//
+// The sessions cover each proxy topology, RESP2, RESP3, restricted ACL users, switchovers, and clients that
+// close or half-close at a random byte.
 package conformance

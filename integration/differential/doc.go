@@ -4,5 +4,66 @@
 // regression tests for the faults that such comparisons have found.
 //
 // The tests run on loopback in a private network namespace, and need ip, nft, gcc and haproxy.
-// docs/development/testing.md describes the method.
+//
+// Each group has three servers and three Sentinels. These commands need root or user namespaces:
+//
+//	make differential                                 # the regression tests, then seeds 1 to 100
+//	make differential PEER=options                    # each option against its absence
+//	make differential SEED=17,49 DIFFERENTIAL=-keep   # only these seeds, keeping all logs; FIRST and SEEDS give a range
+//	make differential DIFFERENTIAL="-pairs 8 -sentinel $PWD/other"   # less concurrency, another binary
+//
+// A seed selects a server of the matrix, its persistence, the Sentinels' ACL permissions, and two to four
+// actions: stops, crashes, restarts, pauses, `SENTINEL FAILOVER`, and promotions with slow server disks or a
+// reset connection. It has no network partitions. `down-after-milliseconds` is 3 s and `failover-timeout` 20
+// s. Both groups begin each step together. Finally, all stopped processes start, and the groups have 45 s to
+// recover.
+//
+// Four clients start with 500 keys each and attempt about 20 writes a second, of which a quarter delete the
+// oldest key that still exists. Two use the Sentinels: one queries them after an error, and one also follows
+// their announcements. Two connect through HAProxy, which checks for `role:master` each second, and reconnect
+// only when their connection ends. The two kinds are compared separately:
+//
+//   - Lost writes. Definition: Acknowledged keys that the final master lacks. Clearly worse than the peer:
+//     Over 30 more, which is one second of traffic.
+//   - Returned keys. Definition: Deleted keys that the final master has. Clearly worse than the peer: Over 10
+//     more, likewise.
+//   - Seconds without a write. Definition: The worse client's pauses of at least 0.5 s. For a client that
+//     never recovers, they end with the run. Clearly worse than the peer: Over 5 s more.
+//   - Convergence. Definition: All Sentinels name one master, and all other servers replicate from it. Clearly
+//     worse than the peer: Only the peer converges.
+//
+// The verdict excuses two waits, and only while the peer's clients could write. The reported seconds include
+// both.
+//
+//   - For a better copy. Evidence: A Sentinel logged it, and a server was stopped or paused. Limit:
+//     `failover-timeout`, or 30 s without persistence, where the best copy can be empty.
+//   - For HAProxy to notice a demotion, for its clients only. The peer demotes later, and loses the writes in
+//     between. Evidence: A Sentinel logged a promotion. Limit: Three checks: 3 s.
+//
+// A seed that shows a published limit is listed in `knownLimits` with a bound, and the report names it. A seed
+// does not fix timing or tie-breaks. If its first run is clearly worse, it is repeated, and it fails if the
+// same measure is worse in four of up to five runs. The totals count only first runs. The report in
+// `bin/differential` lists every worse run with the directory of its logs. Read those of seeds that pass too,
+// because a race can appear only once.
+//
+// # An option against its absence
+//
+// With `PEER=options`, the peer is gosentinel without one option: the expected counts, `failback-after` with
+// and without `failover-limit`, `wait-for-master`, `refused-after` or `unreachable-after`. The clients use the
+// Sentinels or the proxy. Routine events hit both groups by role: rollouts of pods with new addresses and IDs,
+// with and without surge and fast or slowly; reboots of supervised hosts; crashes; full disks; network
+// partitions; a host that flaps; and replicas that are off for long. The groups are asynchronous, so the
+// comparison for `unreachable-after` leaves out the writes that were acknowledged during a partition: losing
+// them is that setting's stated cost.
+//
+//   - Simulated. Seeds per option: 100, or `SIM_SEEDS`. A seed has: Three events. It fails if: In one event,
+//     and with each of three timings, an outage is 3 s longer or a second's more writes are lost.
+//   - Real. Seeds per option: 20, or `SEEDS`. A seed has: Two events and a crash. It fails if: A measure above
+//     is clearly worse in four of up to five runs.
+//
+// Only the cost in an option's description is excused: the pause of a failback, and for `wait-for-master` the
+// time in which no running server has the data.
+//
+// A fault found in this way gets a test in `integration/differential/regressions_linux_test.go`. CI runs those
+// that take less than a minute, and one short seed.
 package differential

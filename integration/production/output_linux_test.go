@@ -146,7 +146,6 @@ func TestManualShowsRealOutput(t *testing.T) {
 	// After a power cut, the connection errors would depend on the neighbour cache.
 	s.hosts[2].BeginShutdown()
 	s.hosts[2].AwaitShutdown()
-	s.showState(example{"docs/guides/troubleshooting.md", "Troubleshooting"}, "degraded")
 	s.showState(example{"docs/guides/troubleshooting.md", "The master is down but no failover happened"}, "2 of 3 Sentinels usable")
 }
 

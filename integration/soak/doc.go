@@ -11,4 +11,7 @@
 // each of them was promoted.
 //
 // `make soak MINUTES=30` runs both with a new seed, and SEED=42 repeats a run.
+//
+// Through the proxies, no write may run twice or be acknowledged without running. A leak is growth of the live
+// heap, as GODEBUG=gctrace=1 logs it, by more than a quarter plus 4 MB.
 package soak

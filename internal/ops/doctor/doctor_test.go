@@ -140,7 +140,6 @@ func TestTable(t *testing.T) {
 	require.Len(t, Checks, 68)
 	for i, c := range Checks {
 		require.NotEmpty(t, c.Means)
-		require.NotEmpty(t, c.Mend)
 		require.Equal(t, i, slices.IndexFunc(Checks, func(o Check) bool { return o.ID == c.ID }))
 	}
 }
@@ -192,11 +191,11 @@ func TestPage(t *testing.T) {
 	require.NoError(t, err)
 	var want, got []string
 	for _, c := range Checks {
-		want = append(want, fmt.Sprintf("| `%s` | %s | %s |", c.ID, c.Means, c.Mend))
+		want = append(want, fmt.Sprintf("| `%s` | %s |", c.ID, c.Means))
 	}
-	checks, _, _ := strings.Cut(string(page), "\n## Sentinel findings\n")
+	checks, _, _ := strings.Cut(string(page), "\n## Applying a fix\n")
 	for line := range strings.Lines(checks) {
-		if strings.HasPrefix(line, "| `") && strings.Count(line, " | ") == 2 {
+		if strings.HasPrefix(line, "| `") {
 			got = append(got, strings.TrimSpace(line))
 		}
 	}

@@ -59,7 +59,6 @@ func (r *Result) OK() bool { return len(r.Findings) == 0 && r.NotChecked == "" &
 type Check struct {
 	ID    string
 	Means string // what is wrong when it finds something, and why that matters
-	Mend  string
 	run   func(l *look)
 }
 

@@ -12,7 +12,7 @@ import (
 
 const (
 	specFolder   = "docs/spec/"
-	untestedPage = "docs/development/rules-without-tests.md"
+	untestedPage = "docs/spec/rules-without-tests.md"
 )
 
 var (
@@ -46,7 +46,7 @@ func (t *Tree) definedRules() (defined map[string]bool, duplicates []string, err
 		first[rule] = position
 	}
 	for _, p := range t.Paths {
-		if !strings.HasPrefix(p, specFolder) || !strings.HasSuffix(p, ".md") {
+		if !strings.HasPrefix(p, specFolder) || !strings.HasSuffix(p, ".md") || p == untestedPage {
 			continue
 		}
 		text, err := t.read(p)

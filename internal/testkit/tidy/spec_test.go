@@ -33,12 +33,12 @@ func write(t *testing.T, files map[string]string) *Tree {
 // reason why not.
 func TestRulesAreDefinedAndTested(t *testing.T) {
 	tree := write(t, map[string]string{
-		"docs/spec/a.md":                          "* **B_1** a rule\n* **B_2** another\n| E_5 | in a row |\n**B_9** with parts: **B_9b**\n",
-		"docs/spec/commands.md":                   "### 2.3 A section\n",
-		"docs/development/rules-without-tests.md": "| B_2 | why |\n",
-		"a.go":           "package a\n\n// Rule: B_1, B_7, E_5.2. The key uses P-256.\n",
-		"a_test.go":      "package a\n\n// Rule: B_1, K_2.3, B_9b.\n",
-		"testdata/x.txt": "# Rules: E_4 to E_5\n",
+		"docs/spec/a.md":                   "* **B_1** a rule\n* **B_2** another\n| E_5 | in a row |\n**B_9** with parts: **B_9b**\n",
+		"docs/spec/commands.md":            "### 2.3 A section\n",
+		"docs/spec/rules-without-tests.md": "| B_2 | why |\n",
+		"a.go":                             "package a\n\n// Rule: B_1, B_7, E_5.2. The key uses P-256.\n",
+		"a_test.go":                        "package a\n\n// Rule: B_1, K_2.3, B_9b.\n",
+		"testdata/x.txt":                   "# Rules: E_4 to E_5\n",
 	})
 	found, err := tree.Rules()
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestRulesAreDefinedAndTested(t *testing.T) {
 
 	found, err = write(t, map[string]string{"docs/spec/a.md": "**B_1** and **B_2**", "a_test.go": "package a // B_1"}).Rules()
 	require.NoError(t, err)
-	require.Equal(t, []string{numbered("no test cites rule B_2; cite it in a test or list it in docs/development/rules-without-tests.md")}, found)
+	require.Equal(t, []string{numbered("no test cites rule B_2; cite it in a test or list it in docs/spec/rules-without-tests.md")}, found)
 }
 
 // A number with two definitions makes every citation of it ambiguous.

@@ -11,4 +11,6 @@
 // The declaration is the first statement of a top-level test. Includes may be called anywhere in
 // such a test, with a constant tier. tools/testrun finds the calls there, and so runs one tier
 // without repeating the earlier ones. It rejects calls in other places.
+//
+// A test that chooses more inputs with Includes also runs in the tier that it names.
 package tier

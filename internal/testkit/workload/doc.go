@@ -7,4 +7,10 @@
 // later, so its item is never written again and may have either version.
 //
 // [Start] runs the workload continuously. [Data.Step] runs one deterministic operation.
+//
+// Two blocking workers drain the job queue every 250 operations; [Data.Run] takes the jobs without blocking.
+// The large values are three of 128 KiB. Verify checks every value: deleted keys and finished jobs must stay
+// gone. VerifyUpTo does so after a power cut, which may lose the writes after a checkpoint. Data.Holds checks
+// that a server has exactly the data of an earlier checkpoint. LargeDataSet returns the server settings that
+// make a few keys save and load as slowly as gigabytes.
 package workload
