@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"gosentinel/replication"
 )
 
 // MasterReport is a master's own line of CLUSTER NODES, as ParseSelf returns it.
@@ -36,6 +38,18 @@ func PlanCompletions(masters []MasterReport, nodes []Node) (plan []Completion, e
 			open = append(open, migration.Slot)
 		}
 	}
+	if open == nil {
+		return nil, nil
+	}
+	for _, n := range nodes {
+		isRunning := slices.ContainsFunc(masters, func(m MasterReport) bool { return m.Node.ID == n.ID })
+		// A former Valkey target that returns after the slot was assigned takes a new epoch, and with it
+		// its whole shard. The nodes do not show which shard a replaced master had.
+		if n.Master && !n.Unknown && !isRunning && !isReplacedSource(n.ID, masters) {
+			return nil, fmt.Errorf("the master at %s is down, and could erase its shard if it returned afterwards. Start it first. "+
+				"If it has been replaced and will never return, remove it with 'gosentinel forget replica'", replication.Join(n.Addr.Host, n.Addr.Port))
+		}
+	}
 	for _, slot := range distinct(open) {
 		c, err := planCompletion(slot, masters, nodes)
 		if err != nil {
@@ -44,6 +58,18 @@ func PlanCompletions(masters []MasterReport, nodes []Node) (plan []Completion, e
 		plan = append(plan, c)
 	}
 	return plan, nil
+}
+
+// isReplacedSource reports whether a master imports a slot from the node, although a running one owns that slot.
+func isReplacedSource(id string, masters []MasterReport) bool {
+	for _, m := range masters {
+		for _, open := range m.Open {
+			if open.Importing && open.Peer == id {
+				return slices.ContainsFunc(masters, func(owner MasterReport) bool { return owner.Node.Has(open.Slot) })
+			}
+		}
+	}
+	return false
 }
 
 func planCompletion(slot int, masters []MasterReport, nodes []Node) (Completion, error) {
@@ -71,8 +97,8 @@ func planCompletion(slot int, masters []MasterReport, nodes []Node) (Completion,
 		targets = append(targets, target)
 	}
 	if targets == nil {
-		return Completion{}, fmt.Errorf("its target, node %s, is down. Start that node. If it is lost permanently, "+
-			"send CLUSTER SETSLOT %d MIGRATING to the source, with the ID of the master that has replaced it", lostTarget, slot)
+		return Completion{}, fmt.Errorf("its target, node %s, is gone. "+
+			"Send CLUSTER SETSLOT %d MIGRATING to the source, with the ID of the master that has replaced it", lostTarget, slot)
 	}
 	c := Completion{Slot: slot, Target: targets[0]}
 	for _, owner := range owners {

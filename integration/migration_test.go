@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -47,6 +48,29 @@ func TestFailoverDuringAMigration(t *testing.T) {
 	}
 }
 
+// Valkey's former target would return with a new epoch, and erase its shard.
+//
+// Rule: CL-64.
+func TestFinishMigrationWaitsForAFormerTarget(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	f := &faulty{t: t, bed: fixture.BedOf(t, fixture.Server(t, "valkey-9"))}
+	c := f.openSlot()
+	target, replica := c.Shard(1)[0], c.Shard(1)[1]
+	fixture.Until(t, time.Minute, func() error {
+		if must(replica.Do("DBSIZE")).Int == 0 {
+			return errors.New("the replica lacks the moved key")
+		}
+		return nil
+	})
+	target.Kill()
+	fixture.Until(t, time.Minute, replica.IsMaster)
+	operatorOf(t, f.sentinels[0]).sees(target.Addr()+" is down", "finish-migration", "drx", "--yes")
+	require.NoError(t, target.Up())
+	fixture.Until(t, time.Minute, func() error { return target.Follows(replica.Addr()) })
+	f.endFinding("", "finish-migration")
+}
+
 // With most keys on the target, redis-cli --cluster fix can lose the others.
 //
 // Rule: CL-64.
@@ -74,9 +98,9 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			if lines != nil {
 				must(doInDatabase(source, "SET", tag, "second"))
 			}
-			// Only the command's own login may deliver keys.
+			// Only the command's own login, with the permissions from the guide, may deliver keys.
 			for _, node := range c.Nodes {
-				must(node.Do("ACL", "SETUSER", "mover", "on", ">secret", "~*", "+@all"))
+				must(node.Do("ACL", "SETUSER", "mover", "on", ">secret", "~*", "+cluster", "+info", "+select", "+migrate", "+restore-asking"))
 			}
 			must(target.Do("ACL", "SETUSER", "default", "-restore-asking"))
 			password := filepath.Join(t.TempDir(), "password")
@@ -87,7 +111,8 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			o.sees("slot "+slot+" to "+target.Addr(), "finish-migration", "drx", "--dry-run")
 			require.NotContains(t, must(source.Do("CLUSTER", "NODES")).Str, "->-")
 			o.sees("NOPERM", finish[:3]...)
-			o.sees("now belongs to "+target.Addr(), finish...)
+			o.sees(fmt.Sprintf("have the key %q", tag+"moved"), finish...)
+			o.sees("now belongs to "+target.Addr(), append(finish, "--replace")...)
 			require.EqualValues(t, 63, must(target.Do("CLUSTER", "COUNTKEYSINSLOT", slot)).Int)
 			require.Equal(t, "newer", must(target.Do("GET", tag+"moved")).Str)
 			require.Equal(t, "binary", must(target.Do("GET", binary)).Str)

@@ -42,8 +42,16 @@ type clusterMaster struct {
 	nodes []cluster.Node
 }
 
+// completion is a planned step with its two ends. The source is nil if it has finished.
+type completion struct {
+	cluster.Completion
+	source, target *clusterMaster
+	replace        bool
+}
+
 // FinishMigrations moves the remaining keys of every open slot, and only then changes its owner.
-func (g *Group) FinishMigrations(ctx context.Context) (finished []FinishedSlot, err error) {
+// It stops at a key that both ends have, unless replace allows it to overwrite the target's.
+func (g *Group) FinishMigrations(ctx context.Context, replace bool) (finished []FinishedSlot, err error) {
 	if !g.IsCluster() {
 		return nil, fmt.Errorf("%s is not a Redis Cluster", g.Name)
 	}
@@ -60,7 +68,10 @@ func (g *Group) FinishMigrations(ctx context.Context) (finished []FinishedSlot, 
 		return nil, err
 	}
 	for _, c := range plan {
-		keys, err := g.complete(ctx, c, masters[c.Source], masters[c.Target])
+		keys, err := g.complete(ctx, completion{c, masters[c.Source], masters[c.Target], replace})
+		if err != nil && ctx.Err() != nil {
+			err = errors.New("interrupted")
+		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot finish the migration of slot %d: %w. It is safe to repeat the command", c.Slot, explainLogin(err))
 		}
@@ -74,7 +85,7 @@ func (g *Group) planCompletions(ctx context.Context) (masters map[string]*cluste
 	masters = map[string]*clusterMaster{}
 	var reports []cluster.MasterReport
 	for _, n := range g.nodes {
-		if !n.Master || n.Unknown || (!n.Owns() && !n.IsUp()) {
+		if !n.Master || n.Unknown || !n.IsUp() {
 			continue
 		}
 		m := &clusterMaster{server: g.addNode(n), id: n.ID}
@@ -98,8 +109,8 @@ func (g *Group) planCompletions(ctx context.Context) (masters map[string]*cluste
 }
 
 // complete assigns the slot on the target first. In the other order, the two would redirect clients to each other.
-func (g *Group) complete(ctx context.Context, c cluster.Completion, source, target *clusterMaster) (keys int, err error) {
-	slot := strconv.Itoa(c.Slot)
+func (g *Group) complete(ctx context.Context, c completion) (keys int, err error) {
+	slot, source, target := strconv.Itoa(c.Slot), c.source, c.target
 	if c.MovesKeys {
 		err = reopen(ctx, c.Slot, source, target)
 		if err != nil {
@@ -107,7 +118,7 @@ func (g *Group) complete(ctx context.Context, c cluster.Completion, source, targ
 		}
 	}
 	if source != nil {
-		keys, err = g.emptySlot(ctx, c, source, target)
+		keys, err = g.emptySlot(ctx, c)
 		if err != nil {
 			return keys, err
 		}
@@ -144,7 +155,8 @@ func reopen(ctx context.Context, slot int, source, target *clusterMaster) error 
 }
 
 // emptySlot returns once the source has no key of the slot in any database. Valkey 9 can have several.
-func (g *Group) emptySlot(ctx context.Context, c cluster.Completion, source, target *clusterMaster) (moved int, err error) {
+func (g *Group) emptySlot(ctx context.Context, c completion) (moved int, err error) {
+	source := c.source
 	err = source.refresh(ctx)
 	if err != nil {
 		return 0, err
@@ -163,7 +175,7 @@ func (g *Group) emptySlot(ctx context.Context, c cluster.Completion, source, tar
 			if !c.MovesKeys {
 				return moved, fmt.Errorf("%s still has keys of it, but is no longer its only owner", source.address)
 			}
-			err = source.migrate(ctx, target, database, keys)
+			err = c.moveBatch(ctx, database, keys)
 			if err != nil {
 				return moved, err
 			}
@@ -179,14 +191,42 @@ func (m *clusterMaster) askIn(ctx context.Context, database string, command ...s
 	return answers[1].Value, cmp.Or(answers[0].Err, answers[1].Err)
 }
 
-// migrate replaces a key that both ends have, because clients have been using the source's.
-func (m *clusterMaster) migrate(ctx context.Context, target *clusterMaster, database string, keys []any) error {
+// moveBatch names a key that both ends have. A promoted Redis source lets a client create a key that has already
+// moved, so each copy can have writes that the other lacks.
+func (c completion) moveBatch(ctx context.Context, database string, keys []any) error {
+	err := c.migrate(ctx, database, keys)
+	if !isTargetError(err, "BUSYKEY") {
+		return err
+	}
+	for _, key := range keys {
+		err = c.migrate(ctx, database, []any{key})
+		if isTargetError(err, "BUSYKEY") {
+			return fmt.Errorf("both %s and %s have the key %q. The target shows its copy after ASKING. "+
+				"Delete one of them, or add --replace to discard the target's copy of every such key", c.source.address, c.target.address, key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isTargetError looks for a code in the text, because MIGRATE quotes the target's error in its own.
+func isTargetError(err error, code string) bool {
+	return survey.Code(err) != "" && strings.Contains(err.Error(), code)
+}
+
+func (c completion) migrate(ctx context.Context, database string, keys []any) error {
+	m, target := c.source, c.target
 	k := slices.IndexFunc(m.nodes, func(n cluster.Node) bool { return n.ID == target.id })
 	if k < 0 {
 		return errors.New(m.address + " does not know the target")
 	}
 	at := m.nodes[k].Addr
-	command := []string{"MIGRATE", at.Host, strconv.Itoa(at.Port), "", database, strconv.FormatInt(migrateTimeout.Milliseconds(), 10), "REPLACE"}
+	command := []string{"MIGRATE", at.Host, strconv.Itoa(at.Port), "", database, strconv.FormatInt(migrateTimeout.Milliseconds(), 10)}
+	if c.replace {
+		command = append(command, "REPLACE")
+	}
 	if m.login.User != "" || m.login.Password != "" {
 		command = append(command, "AUTH2", cmp.Or(m.login.User, "default"), m.login.Password)
 	}
@@ -197,8 +237,7 @@ func (m *clusterMaster) migrate(ctx context.Context, target *clusterMaster, data
 	}
 	for deadline := time.Now().Add(recoveryTimeout); ; {
 		_, err := m.askIn(ctx, database, command...)
-		isRecovering := survey.Code(err) != "" && strings.Contains(err.Error(), "CLUSTERDOWN")
-		if !isRecovering || time.Now().After(deadline) {
+		if !isTargetError(err, "CLUSTERDOWN") || time.Now().After(deadline) {
 			return err
 		}
 		_ = sleep(ctx, slowPoll) // the next request fails if ctx has ended
