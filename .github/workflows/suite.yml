@@ -65,6 +65,9 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests build earlier releases
+      - run: sudo git config --system --add safe.directory '*' # the tests run as root
       - uses: actions/setup-go@v5
         with:
           go-version: "1.26"
@@ -73,7 +76,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: sudo apt-get update -q && sudo apt-get install -q -y nftables && sudo modprobe br_netfilter
-      - run: sudo systemd-run --scope -p Delegate=yes env PATH="$PATH" make gate PARTS=kubernetes
+      - run: sudo systemd-run --scope -p Delegate=yes env PATH="$PATH" GOSENTINEL_TEST_STRICT=dependencies make gate PARTS=kubernetes
       - uses: actions/upload-artifact@v4
         if: always()
         with:
