@@ -262,7 +262,7 @@ func (l *loader) warnOrphan(cluster string) {
 // setOwnOption takes an option of our own for the master or the cluster that it names. The
 // line of one that has no meaning there is kept, and has no effect.
 //
-// Rule: docs/development/architecture.md, settings of our own; CL-2.
+// Rule: docs/how-it-works.md, settings; CL-2.
 func (l *loader) setOwnOption(words []string) string {
 	l.about = wordsFrom(wordMaster)
 	if !areValidTexts(words) {

@@ -171,7 +171,7 @@ func TestClusterErrors(t *testing.T) {
 // A line that names what is not watched, or cannot be set of it, has no effect and stays; one
 // of a shard goes.
 //
-// Rule: CL-2, CL-10; docs/development/architecture.md, settings of our own.
+// Rule: CL-2, CL-10; docs/how-it-works.md, settings.
 func TestClusterLinesWithoutEffect(t *testing.T) {
 	file := lines("sentinel monitor m 10.0.0.1 6379 2", "#gosentinel cluster c 10.0.0.2 6379 2",
 		"#gosentinel cluster-seed gone 10.0.0.2 6379", "#gosentinel cluster-set gone auth-pass x", "#gosentinel cluster-roles gone keep", "#gosentinel cluster-set m auth-pass x",

@@ -62,7 +62,7 @@ func TestTextIsFileThenStdinThenOptions(t *testing.T) {
 	requireFatal(t, err, 2, "hz x", msgInt)
 }
 
-// Rule: C-34, C-36, R-12, docs/development/architecture.md, settings of our own.
+// Rule: C-34, C-36, R-12, docs/how-it-works.md, settings.
 func TestParseArgs(t *testing.T) {
 	for _, tc := range []struct {
 		name string
@@ -87,7 +87,7 @@ func TestParseArgs(t *testing.T) {
 	}
 }
 
-// Rule: docs/development/architecture.md, settings of our own.
+// Rule: docs/how-it-works.md, settings.
 func TestOwnSettings(t *testing.T) {
 	file := "#gosentinel STRICT-durability yes\n##gosentinel strict-durability maybe\n#gosentinels x\n#gosentinel later \"a b\" c\n"
 	files := map[string]string{mainFile: file}

@@ -19,7 +19,7 @@ func makeOwn(t *testing.T, name, ownName string) {
 // An option of our own stands in a line that is a comment to the original: in
 // its place, or behind the lines of its master. There is none at the default.
 //
-// Rule: docs/development/architecture.md, settings of our own.
+// Rule: docs/how-it-works.md, settings.
 func TestOwnOptions(t *testing.T) {
 	makeOwn(t, "master-reboot-down-after-period", "patience")
 	makeOwn(t, "rename-command", "word")
@@ -94,7 +94,7 @@ func ownLines(text string) (found []string) {
 	return found
 }
 
-// Rule: docs/development/architecture.md, settings of our own.
+// Rule: docs/how-it-works.md, settings.
 func TestOwnOptionsAreChecked(t *testing.T) {
 	makeOwn(t, "master-reboot-down-after-period", "patience")
 	for _, tc := range []struct{ line, message string }{

@@ -78,7 +78,7 @@ const defaultTraceFile = "sentinel.trace"
 
 // ownSettings are the settings of our own by name.
 //
-// Rule: docs/development/architecture.md, settings of our own; O-13.
+// Rule: docs/how-it-works.md, settings; O-13.
 var ownSettings = map[string]ownSetting{
 	"drain": one(func(s *State, value string) string {
 		d, err := syntax.Millis(value, 0, maxDrain)

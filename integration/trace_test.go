@@ -20,7 +20,7 @@ import (
 // Sentinel, whether it ended well or was killed; and the recording holds no
 // password.
 //
-// Rule: docs/development/architecture.md, recordings, S2.7, R-12.
+// Rule: ADR 0003, S2.7, R-12.
 func TestRecordedFailoverReplays(t *testing.T) {
 	t.Parallel()
 	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Lines: []string{

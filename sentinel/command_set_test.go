@@ -50,7 +50,7 @@ func TestSetOptions(t *testing.T) {
 // An option of our own is set by a name that says so, and needs no more than its
 // row.
 //
-// Rule: K-2.10; docs/development/architecture.md, settings of our own.
+// Rule: K-2.10; docs/how-it-works.md, settings.
 func TestSetOwnOption(t *testing.T) {
 	o := conf.FindOption("parallel-syncs")
 	was := *o

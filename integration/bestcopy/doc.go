@@ -7,21 +7,19 @@
 //
 // A scenario makes 1,000 writes of the workload, takes snapshots on the way, and stops several processes
 // together, in some cases after a failover. `down-after-milliseconds` is 3 s. `failover-timeout` is 6 s, or 30
-// s where a server must return within it.
+// s where a server must return within it. The sets are:
 //
-//   - `base`. Scenarios: 90. What varies: Three servers: persistence, start options and order of restarts.
-//   - `matrix`. Scenarios: 90. What varies: The same, each on Redis 6.2, Redis 8.8 or Valkey 9.1.
-//   - `pair`. Scenarios: 28. What varies: Two servers.
-//   - `unequal`. Scenarios: 40. What varies: Snapshots of different ages: which server has the newest, and
-//     when it returns.
-//   - `sentinels`. Scenarios: 36. What varies: Sentinels restart during the outage, or return with their
-//     original files.
-//   - `synchronous`. Scenarios: 30. What varies: Synchronous mode, without the faults in which a member never
-//     returns and the group waits by design.
-//   - `restores`. Scenarios: 12. What varies: All servers stop, and the master starts first with a backup,
-//     which must serve.
-//   - `retired`. Scenarios: 18. What varies: The Sentinels remember a replica that is gone.
-//   - `mixed`. Scenarios: 20. What varies: One or two Sentinels run 0.2.0 or 0.3.0.
+//   - base has 90 scenarios. Three servers: persistence, start options and order of restarts.
+//   - matrix has 90 scenarios. The same, each on Redis 6.2, Redis 8.8 or Valkey 9.1.
+//   - pair has 28 scenarios. Two servers.
+//   - unequal has 40 scenarios. Snapshots of different ages: which server has the newest, and when it returns.
+//   - sentinels has 36 scenarios. Sentinels restart during the outage, or return with their original files.
+//   - synchronous has 30 scenarios. Synchronous mode, without the faults in which a member never returns and
+//     the group waits by design.
+//   - restores has 12 scenarios. All servers stop, and the master starts first with a backup, which must
+//     serve.
+//   - retired has 18 scenarios. The Sentinels remember a replica that is gone.
+//   - mixed has 20 scenarios. One or two Sentinels run 0.2.0 or 0.3.0.
 //
 // `base` uses the default server, and each scenario of the later sets one of all four. Servers keep their
 // default replication settings, except that `unequal`, `sentinels` and `mixed` turn on diskless replication in
@@ -34,15 +32,15 @@
 // required number of writes. Where one applies, gosentinel must also keep as many writes as the peer. None
 // applies to a `base` scenario on Redis 7.0 or later.
 //
-//   - `bestCopyTooLate`. Condition: Every server with the best copy returns later than `failover-timeout`, and
-//     another server has data. Required copy: The best one that returns in time.
-//   - `bestCopyUnknown`. Condition: All Sentinels lose their files, and the master returns with less data.
-//     Their original files name it or one of its replicas. Required copy: That master's.
-//   - `mayBeRestore`. Condition: The master returns as a master with older data, and no better replica kept
-//     running or was waiting for it. Required copy: That master's.
-//   - `lacksPosition`. Condition: Redis 6.2 starts as a master from an older snapshot before a failover has
-//     replaced it. Required copy: That server's.
-//   - `lacksMajority`. Condition: Most Sentinels run 0.2.0, which does not compare copies. Required copy: The
+//   - bestCopyTooLate: every server with the best copy returns later than `failover-timeout`, and another
+//     server has data. The required copy is the best one that returns in time.
+//   - bestCopyUnknown: all Sentinels lose their files, and the master returns with less data. Their original
+//     files name it or one of its replicas. The required copy is that master's.
+//   - mayBeRestore: the master returns as a master with older data, and no better replica kept running or was
+//     waiting for it. The required copy is that master's.
+//   - lacksPosition: Redis 6.2 starts as a master from an older snapshot before a failover has replaced it.
+//     The required copy is that server's.
+//   - lacksMajority: most Sentinels run 0.2.0, which does not compare copies. The required copy is the
 //     master's.
 //
 // A late server returns after 45 s, when the peer has stopped waiting too. If it returns between the two

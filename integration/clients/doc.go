@@ -30,11 +30,11 @@
 //
 // # Celery
 //
-// Celery 5.2 can hang after a lost connection, with or without the proxy. The causes are:
+// Celery 5.2 can hang after a lost connection, with or without the proxy, for three reasons:
 //
-//   - The default prefork pool stops reading the results of its child process.. `--pool=solo`.
-//   - redis-py 4.3 deadlocks when garbage collection finalizes a subscription during a reconnection..
-//     `gc.disable()`.
-//   - The worker loses a connection while it is reconnecting, as when two shards crash within seconds.. Work
-//     resumes before the next crash.
+//   - The default prefork pool stops reading the results of its child process, so the tests use --pool=solo.
+//   - redis-py 4.3 deadlocks when garbage collection finalizes a subscription during a reconnection, so they
+//     call gc.disable().
+//   - The worker loses a connection while it is reconnecting, as when two shards crash within seconds. The
+//     tests therefore let work resume before the next crash.
 package clients

@@ -21,24 +21,22 @@
 // Four clients start with 500 keys each and attempt about 20 writes a second, of which a quarter delete the
 // oldest key that still exists. Two use the Sentinels: one queries them after an error, and one also follows
 // their announcements. Two connect through HAProxy, which checks for `role:master` each second, and reconnect
-// only when their connection ends. The two kinds are compared separately:
+// only when their connection ends. The two kinds are compared separately. gosentinel is clearly worse than the
+// peer in any of these cases:
 //
-//   - Lost writes. Definition: Acknowledged keys that the final master lacks. Clearly worse than the peer:
-//     Over 30 more, which is one second of traffic.
-//   - Returned keys. Definition: Deleted keys that the final master has. Clearly worse than the peer: Over 10
-//     more, likewise.
-//   - Seconds without a write. Definition: The worse client's pauses of at least 0.5 s. For a client that
-//     never recovers, they end with the run. Clearly worse than the peer: Over 5 s more.
-//   - Convergence. Definition: All Sentinels name one master, and all other servers replicate from it. Clearly
-//     worse than the peer: Only the peer converges.
+//   - Its final master lacks over 30 more acknowledged keys, or has over 10 more deleted keys. Each is one
+//     second of traffic.
+//   - The worse client's pauses of at least 0.5 s add up to over 5 s more. For a client that never recovers,
+//     the last pause ends with the run.
+//   - Only the peer converges: all Sentinels name one master, and all other servers replicate from it.
 //
 // The verdict excuses two waits, and only while the peer's clients could write. The reported seconds include
 // both.
 //
-//   - For a better copy. Evidence: A Sentinel logged it, and a server was stopped or paused. Limit:
-//     `failover-timeout`, or 30 s without persistence, where the best copy can be empty.
-//   - For HAProxy to notice a demotion, for its clients only. The peer demotes later, and loses the writes in
-//     between. Evidence: A Sentinel logged a promotion. Limit: Three checks: 3 s.
+//   - The wait for a better copy, if a Sentinel logged it and a server was stopped or paused. The limit is
+//     failover-timeout, or 30 s without persistence, where the best copy can be empty.
+//   - For HAProxy's clients, three checks (3 s) after a Sentinel logged a promotion. The peer demotes later,
+//     and loses the writes in between.
 //
 // A seed that shows a published limit is listed in `knownLimits` with a bound, and the report names it. A seed
 // does not fix timing or tie-breaks. If its first run is clearly worse, it is repeated, and it fails if the
@@ -56,10 +54,9 @@
 // comparison for `unreachable-after` leaves out the writes that were acknowledged during a partition: losing
 // them is that setting's stated cost.
 //
-//   - Simulated. Seeds per option: 100, or `SIM_SEEDS`. A seed has: Three events. It fails if: In one event,
-//     and with each of three timings, an outage is 3 s longer or a second's more writes are lost.
-//   - Real. Seeds per option: 20, or `SEEDS`. A seed has: Two events and a crash. It fails if: A measure above
-//     is clearly worse in four of up to five runs.
+// On simulated servers, each option has 100 seeds, or SIM_SEEDS, of three events. A seed fails if, in one event
+// and with each of three timings, an outage is 3 s longer or a second's more writes are lost. On real servers,
+// it has 20 seeds, or SEEDS, of two events and a crash, which fail by the rule above.
 //
 // Only the cost in an option's description is excused: the pause of a failback, and for `wait-for-master` the
 // time in which no running server has the data.

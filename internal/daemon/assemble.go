@@ -181,7 +181,7 @@ func (s *startup) connect(p *service, table *command.Table, users *acl.Users, ma
 
 // makeCore makes the core and, if that is wanted, a recorder around it.
 //
-// Rule: docs/development/architecture.md, recordings.
+// Rule: ADR 0003.
 func (s *startup) makeCore(p *service, now sentinel.Stamp, made **sentinel.Core) (machine, error) {
 	seed := randomSeed()
 	core, err := sentinel.New(now, s.conf.State, seed)

@@ -26,7 +26,7 @@ func signedHello(n int, secret string, now sentinel.Stamp) string {
 // A replay has only masks for the hello secrets. It must still send the recorded
 // hellos, and accept and reject the same ones.
 //
-// Rule: G-93, docs/development/architecture.md, recordings.
+// Rule: G-93, ADR 0003.
 func TestSignedHellosReplay(t *testing.T) {
 	secrets := []conf.Secret{conf.NewSecret("hush-first-secret"), conf.NewSecret("hush-second-secret")}
 	for name, boot := range map[string]conf.State{

@@ -50,7 +50,7 @@ type Options struct {
 // writes the blocks, and if it falls behind, what happens meanwhile is not
 // recorded, and a new file is begun with the state of the core as it is then.
 //
-// Rule: docs/development/architecture.md, recordings, S2.10.
+// Rule: ADR 0003, S2.10.
 type Recorder struct {
 	core *sentinel.Core
 	opt  Options

@@ -240,7 +240,7 @@ func dump(t testing.TB, c interface{ Dump(io.Writer) error }) string {
 // A failover replays exactly: the same effects at each step, and the same
 // state at the end.
 //
-// Rule: docs/development/architecture.md, recordings.
+// Rule: ADR 0003.
 func TestFailoverReplays(t *testing.T) {
 	d := &recorded{dir: t.TempDir()}
 	failover(t, d, 1)
@@ -306,7 +306,7 @@ func secretive(t testing.TB, path string, size int64) *Recorder {
 // No secret is in a file, whatever it was part of, nor in the state that a file
 // begins with.
 //
-// Rule: S2.7, docs/development/architecture.md, recordings.
+// Rule: S2.7, ADR 0003.
 func TestSecretsAreMasked(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x")
 	r := secretive(t, path, 0)
