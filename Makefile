@@ -204,8 +204,9 @@ lint: ## gofmt, go vet, staticcheck and go mod tidy on all modules, and actionli
 	done; \
 	actionlint=$$(.ci/tool actionlint actionlint=1.7) && "$$actionlint" .github/workflows/*.yml && exit $$failed
 
+# The gate runs this at a low priority, where a package can take longer than the default timeout.
 invariants: testrun ## all tests of the pure packages, with invariant checks after each step
-	$(FEWER_GCS) $(UNCACHED) -flags -tags=invariants $(PURE) ./internal/daemon/trace
+	$(FEWER_GCS) $(UNCACHED) -flags '-tags=invariants -timeout=120m' $(PURE) ./internal/daemon/trace
 
 race: testrun ## the quick and slow tests of the other packages, with the race detector
 	CGO_ENABLED=1 GOSENTINEL_TEST_TIER=slow $(UNCACHED) -flags -race $$(go list ./... | grep -vxF "$$(printf 'gosentinel%s\n' $(PURE:.%=%))")
