@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -295,7 +296,7 @@ func TestFailbackSeeds(t *testing.T) {
 			(&faults{p: p, w: w, r: rng.New(seed)}).hurt(time.Minute)
 			requireSettled(t, p, w)
 			// The longest wait is 64 times failback-after.
-			require.True(t, w.RunUntil(3*time.Minute, preferred.IsMaster), explanation(w.nodes[0]))
+			require.True(t, w.RunUntil(3*time.Minute, preferred.IsMaster), "%s\n%s", strings.Join(p.Faults, "\n"), explanation(w.nodes[0]))
 			requireSettled(t, p, w)
 		})
 	}
