@@ -13,12 +13,18 @@ jobs:
     timeout-minutes: 60
     permissions:
       contents: read
+      actions: read
       packages: write
       id-token: write
       attestations: write
     env:
       REGISTRY: ${{ vars.REGISTRY }}
     steps:
+      # A release can also be made in GitHub's web form, without the workflow that tests it.
+      - name: Require that this commit has passed the tests and the gate
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh run list --repo "$GITHUB_REPOSITORY" --workflow release.yml --commit "$GITHUB_SHA" --status success --json databaseId --jq '.[].databaseId' | grep .
       - uses: actions/checkout@v4
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
