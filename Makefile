@@ -140,7 +140,7 @@ test-rest: servers build testrun ## the slow tier: lint, longer simulations, pac
 # The gate has fixed seeds and asserts no duration, so a failure is a regression. The exploration has new
 # seeds and timings, and the suites for which the gate has no time. The workflows run each part as a job.
 # As in test-rest, the parts that only compute use the CPU while the others wait.
-GATE_WAITING := race bench-quick kubernetes upgrades matrix matrix-quick portable arm64
+GATE_WAITING := race upgrades shards-quick arm64 bench-quick matrix matrix-quick portable kubernetes
 GATE_COMPUTING := model sim-long invariants cross packages-equal
 GATE := $(GATE_WAITING) $(GATE_COMPUTING)
 EXPLORATION := fuzz vulncheck sim-soak planted matrix-rest frameworks applications timing comparisons soak stress restarts \
@@ -149,7 +149,7 @@ PARTS :=
 RUN_PARTS = $(WITH_ALL_SERVERS) NICE=19 .ci/stages $(or $(PARTS),$(1))
 
 gate: servers build testrun ## the further tests that every release must pass; PARTS='race model' selects
-	+@$(call RUN_PARTS,$(GATE_WAITING) --beside $(GATE_COMPUTING))
+	+@export GOSENTINEL_TEST_STRICT=dependencies; $(call RUN_PARTS,$(GATE_WAITING) --beside $(GATE_COMPUTING))
 explore: servers build testrun ## search for new faults, for many hours; PARTS='fuzz soak' selects
 	+@$(call RUN_PARTS,$(EXPLORATION))
 nightly: servers build testrun ## the gate, and then the exploration
@@ -234,6 +234,9 @@ matrix-quick: $(PREPARED) ## the quick real-server tests on Redis 7.2 and 7.4
 
 upgrades: $(PREPARED) ## upgrade groups of earlier releases on hosts with systemd, and roll them back; needs root
 	$(INTEGRATION) -flags '-run=^Test(UpgradeFromTheLastReleaseAndRollback|GroupOfThePreviousRelease)$$' ./production
+
+shards-quick: $(PREPARED) ## the shorter tests of make shards and the replacement of a host, on the server on PATH; needs root
+	@$(ON_ONE_SERVER) $(INTEGRATION) -flags '-parallel=3 -run=^Test(InitShards(Interrupted|KeepDeletions|Shrink|Upgrade)|ReplaceADeadHost)$$' ./production
 
 matrix-rest: $(PREPARED) ## the other slow real-server tests and the nightly ones, with their subtests for every server
 	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-p=2 -skip=^TestInitShards' -tiers slow,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))

@@ -9,9 +9,6 @@ import (
 // firstReleaseWithBackups is 0.4.0, whose Job for binding the volume expires.
 const firstReleaseWithBackups = "b5fb9af5"
 
-// lastRelease is 0.6.0.
-const lastRelease = "4e5416a0"
-
 // Rule: M-34.
 func backupJobs(t *testing.T) {
 	r := newRelease(t, "redis-cli")
@@ -59,7 +56,9 @@ func upgradeAndRollBack(t *testing.T, commit, number string) {
 	}
 	const version = "kubectl exec cache-server-0 -c server -- /opt/gosentinel/gosentinel version"
 	save("old")
-	r.scenario("upgrade from "+number, func() { r.upgrade("image.tag=test,server.journal=24h") })
+	r.scenario("upgrade from "+number, func() {
+		r.run("helm upgrade cache $chart --reset-then-reuse-values --set image.tag=test,server.journal=24h")
+	})
 	require.NotContains(t, r.run(version), "gosentinel "+number)
 	save("new")
 	r.scenario("rollback to "+number, func() { r.run("helm rollback cache") })

@@ -17,7 +17,8 @@ func TestChartOnACluster(t *testing.T) {
 	prepareCluster(t)
 	t.Run("backup-jobs", backupJobs)
 	t.Run("rollback-0.4.0", func(t *testing.T) { upgradeAndRollBack(t, firstReleaseWithBackups, "0.4.0") })
-	t.Run("rollback-0.6.0", func(t *testing.T) { upgradeAndRollBack(t, lastRelease, "0.6.0") })
+	last, version := fixture.LastRelease(t)
+	t.Run("rollback-"+version, func(t *testing.T) { upgradeAndRollBack(t, last, version) })
 	t.Run("no-restart", changesWithoutRestart)
 	t.Run("redis", func(t *testing.T) {
 		r := newRelease(t, "redis-cli")

@@ -154,7 +154,7 @@ func TestGroupOfThePreviousRelease(t *testing.T) {
 	restore("old")
 }
 
-// A group of 0.6.0 keeps its data and its journal through an upgrade and a rollback.
+// A group of the last release keeps its data and its journal through an upgrade and a rollback.
 //
 // Rule: M-60, M-80.
 func TestUpgradeFromTheLastReleaseAndRollback(t *testing.T) {
@@ -162,7 +162,8 @@ func TestUpgradeFromTheLastReleaseAndRollback(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
 	s := newSite(t, fixture.Programs)
-	last := fixture.Released(t, "4e5416a0")
+	commit, version := fixture.LastRelease(t)
+	last := fixture.Released(t, commit)
 	install := func(program string) { each(s.hosts[:3], func(h *host) { h.installPackage(program) }) }
 	install(last)
 	s.run(strings.Replace(s.commands("Create the group")[0], "gosentinel", last, 1), last+" apply mymaster")
@@ -183,7 +184,7 @@ func TestUpgradeFromTheLastReleaseAndRollback(t *testing.T) {
 		install(last)
 		s.run(last + " apply mymaster --restart")
 	})
-	require.Equal(t, 3, strings.Count(s.onAll("gosentinel version"), "gosentinel 0.6.0"))
+	require.Equal(t, 3, strings.Count(s.onAll("gosentinel version"), "gosentinel "+version))
 	saveNew()
 }
 
