@@ -10,8 +10,9 @@ import (
 
 // MasterReport is a master's own line of CLUSTER NODES, as ParseSelf returns it.
 type MasterReport struct {
-	Node Node
-	Open []Migration
+	Node     Node
+	Open     []Migration
+	IsValkey bool
 }
 
 // Completion is what remains of the migration of one slot. Source and Target are node IDs.
@@ -38,18 +39,6 @@ func PlanCompletions(masters []MasterReport, nodes []Node) (plan []Completion, e
 			open = append(open, migration.Slot)
 		}
 	}
-	if open == nil {
-		return nil, nil
-	}
-	for _, n := range nodes {
-		isRunning := slices.ContainsFunc(masters, func(m MasterReport) bool { return m.Node.ID == n.ID })
-		// A former Valkey target that returns after the slot was assigned takes a new epoch, and with it
-		// its whole shard. The nodes do not show which shard a replaced master had.
-		if n.Master && !n.Unknown && !isRunning && !isReplacedSource(n.ID, masters) {
-			return nil, fmt.Errorf("the master at %s is down, and could erase its shard if it returned afterwards. Start it first. "+
-				"If it has been replaced and will never return, remove it with 'gosentinel forget replica'", replication.Join(n.Addr.Host, n.Addr.Port))
-		}
-	}
 	for _, slot := range distinct(open) {
 		c, err := planCompletion(slot, masters, nodes)
 		if err != nil {
@@ -60,19 +49,32 @@ func PlanCompletions(masters []MasterReport, nodes []Node) (plan []Completion, e
 	return plan, nil
 }
 
-// isReplacedSource reports whether a master imports a slot from the node, although a running one owns that slot.
-func isReplacedSource(id string, masters []MasterReport) bool {
-	for _, m := range masters {
-		for _, open := range m.Open {
-			if open.Importing && open.Peer == id {
-				return slices.ContainsFunc(masters, func(owner MasterReport) bool { return owner.Node.Has(open.Slot) })
-			}
-		}
+// checkDownMasters fails if a master that is not running could have keys of the slot, or do harm when it returns.
+func checkDownMasters(slot int, masters []MasterReport, nodes []Node) error {
+	k := slices.IndexFunc(nodes, func(n Node) bool {
+		return n.Master && !n.Unknown && !slices.ContainsFunc(masters, func(m MasterReport) bool { return m.Node.ID == n.ID })
+	})
+	if k < 0 {
+		return nil
 	}
-	return false
+	address := replication.Join(nodes[k].Addr.Host, nodes[k].Addr.Port)
+	if !slices.ContainsFunc(masters, func(m MasterReport) bool { return m.Node.Has(slot) }) {
+		return fmt.Errorf("the master at %s is down, and may be its owner. Start it first, or fail it over", address)
+	}
+	// A former Valkey target that returns after the slot was assigned takes a new epoch, and with it its
+	// whole shard. CLUSTER NODES does not show which shard a replaced master had.
+	if slices.ContainsFunc(masters, func(m MasterReport) bool { return m.IsValkey }) {
+		return fmt.Errorf("the master at %s is down, and could erase its shard if it returned afterwards. Start it first. "+
+			"If it will never return, forget it as 'gosentinel status' advises", address)
+	}
+	return nil
 }
 
 func planCompletion(slot int, masters []MasterReport, nodes []Node) (Completion, error) {
+	err := checkDownMasters(slot, masters, nodes)
+	if err != nil {
+		return Completion{}, err
+	}
 	var sources, targets, owners []string
 	var lostTarget string
 	for _, m := range masters {
@@ -97,8 +99,8 @@ func planCompletion(slot int, masters []MasterReport, nodes []Node) (Completion,
 		targets = append(targets, target)
 	}
 	if targets == nil {
-		return Completion{}, fmt.Errorf("its target, node %s, is gone. "+
-			"Send CLUSTER SETSLOT %d MIGRATING to the source, with the ID of the master that has replaced it", lostTarget, slot)
+		return Completion{}, fmt.Errorf("its target, node %s, is down. "+
+			"Start it, or send CLUSTER SETSLOT %d IMPORTING %s to the master that has replaced it", lostTarget, slot, sources[0])
 	}
 	c := Completion{Slot: slot, Target: targets[0]}
 	for _, owner := range owners {

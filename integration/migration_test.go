@@ -18,7 +18,7 @@ import (
 
 // Redis 8 hides the imported keys of a promoted replica, even from redis-cli --cluster fix.
 //
-// Rule: CL-40, CL-82.
+// Rule: CL-40, CL-60, CL-82.
 func TestFailoverDuringAMigration(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -41,9 +41,14 @@ func TestFailoverDuringAMigration(t *testing.T) {
 			require.EqualValues(t, 1, must(conn.Do("WAIT", "1", "60000")).Int)
 			master.Kill()
 			fixture.Until(t, time.Minute, replica.IsMaster)
+			operatorOf(t, f.sentinels[0]).sees("interrupted by a failover", "status")
+			operatorOf(t, f.sentinels[0]).sees("would hide the keys", "forget", "replica", "drx", master.Addr())
+			f.endFinding("", "interrupted by a failover of its "+end)
+
+			// The former end must not take the slot or its shard back.
 			require.NoError(t, master.Up())
 			fixture.Until(t, time.Minute, func() error { return master.Follows(replica.Addr()) })
-			f.endFinding("", "interrupted by a failover of its "+end)
+			fixture.Until(t, time.Minute, f.recovered)
 		})
 	}
 }
@@ -119,7 +124,7 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			if lines != nil {
 				require.Equal(t, "second", must(doInDatabase(target, "GET", tag)).Str)
 			}
-			o.sees("No slot is open", finish...)
+			o.sees("No node reports an open slot", finish...)
 
 			// The slot moves back, and only the old owner has received the last step.
 			must(target.Do("FLUSHALL"))
@@ -127,7 +132,7 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			must(target.Do("CLUSTER", "SETSLOT", slot, "NODE", source.ID))
 			o.sees("now belongs to "+source.Addr(), finish...)
 			must(source.Do("SET", tag, "returned"))
-			o.sees("No slot is open", finish...)
+			o.sees("No node reports an open slot", finish...)
 		})
 	}
 }

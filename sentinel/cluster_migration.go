@@ -27,28 +27,53 @@ func (c *Core) refuseDuringMigration(m *master) (why string) {
 	return why
 }
 
+// slotOpenOnlyWith finds a migration whose only record names a node. CLUSTER FORGET of that node deletes the record.
+//
+// Rule: CL-60.
+func (rc *redisCluster) slotOpenOnlyWith(node string) (slot int, found bool) {
+	var named, others []int
+	rc.eachOpenSlot(func(_ *instance, open cluster.Migration, _ []string) {
+		if open.Peer == node {
+			named = append(named, open.Slot)
+		} else {
+			others = append(others, open.Slot)
+		}
+	})
+	for _, slot := range named {
+		if !slices.Contains(others, slot) {
+			return slot, true
+		}
+	}
+	return 0, false
+}
+
 // finishCommand is never redis-cli --cluster fix, which can lose the source's keys on Redis 8.
 func (rc *redisCluster) finishCommand() string {
 	return "`gosentinel finish-migration " + syntax.ShellWord(rc.name) + "`"
 }
 
 // interruption describes a migration whose other end a failover has replaced, with its repair. It returns ""
-// for any other migration.
+// for any other migration. at is the master that has reported it.
 //
 // Rule: CL-82.
-func (rc *redisCluster) interruption(open cluster.Migration) string {
+func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) string {
 	if rc.view.Owns(open.Peer) {
 		return ""
 	}
-	end := "source"
-	if !open.Importing {
-		end = "target"
-		peer := rc.view.Node(open.Peer)
-		if peer == nil || rc.instanceAt(hostAddrOf(peer.Addr)) == nil {
-			return "" // a new master belongs to no shard until it has a slot
-		}
+	if open.Importing {
+		return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its source. Run %s", open.Slot, rc.finishCommand())
 	}
-	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its %s. Once all nodes are up, run %s", open.Slot, end, rc.finishCommand())
+	var target *instance
+	peer := rc.view.Node(open.Peer)
+	if peer != nil {
+		target = rc.instanceAt(hostAddrOf(peer.Addr))
+	}
+	if target == nil {
+		return "" // a new master belongs to no shard until it has a slot
+	}
+	// While the former target is down, only the Sentinels know which node has replaced it.
+	reopen := c.nodeCommand(target.of.currentInstance(), fmt.Sprintf("CLUSTER SETSLOT %d IMPORTING %s", open.Slot, at.of.shard.owner))
+	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its target. Run %s and then %s", open.Slot, reopen, rc.finishCommand())
 }
 
 // interruptionAt returns the first interruption that a master reports, or "".
@@ -59,7 +84,7 @@ func (c *Core) interruptionAt(master *instance) (text string) {
 	}
 	rc.eachOpenSlot(func(at *instance, open cluster.Migration, _ []string) {
 		if at == master && text == "" {
-			text = rc.interruption(open)
+			text = c.interruption(rc, at, open)
 		}
 	})
 	return text

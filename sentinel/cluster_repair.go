@@ -242,6 +242,10 @@ func (c *Core) refuseForgetNode(rc *redisCluster, node string, force bool) strin
 	if s := rc.view.ShardOf(node); s != nil && s.Owner == node {
 		return "ERR Node " + node + " owns slots. Fail it over or reassign its slots first"
 	}
+	if slot, found := rc.slotOpenOnlyWith(node); found {
+		return fmt.Sprintf("ERR Slot %d was being migrated with that node, and forgetting it would hide the keys that have moved. "+
+			"Finish the migration first, as gosentinel status advises", slot)
+	}
 	for k := range rc.view.Nodes {
 		o := &rc.view.Nodes[k]
 		at := rc.instanceAt(hostAddrOf(o.Addr))

@@ -19,8 +19,8 @@ func (w *world) finishMigration() *cobra.Command {
 		Short: "Finish a slot migration that was interrupted",
 		Long: "Moves the remaining keys of each open slot to its target, and only then assigns\n" +
 			"the slot. Clients can stay connected. It stops at a key that both ends have.\n" +
-			"Start the nodes that are down first. The source connects to the target with\n" +
-			"this command's login. It is safe to interrupt and repeat the command.",
+			"The source connects to the target with this command's login.\n" +
+			"It is safe to interrupt and repeat the command.",
 		Example: "  gosentinel finish-migration shop",
 		Args:    arguments(0, "CLUSTER"),
 	}
@@ -34,7 +34,8 @@ func (w *world) finishMigration() *cobra.Command {
 			text = append(text, fmt.Sprintf("Slot %d now belongs to %s; moved %s.", f.Slot, f.Target, plural.Count(f.Keys, "key")))
 		}
 		if text == nil {
-			text = []string{"No slot is open. Nothing was changed."}
+			text = []string{"No node reports an open slot. Nothing was changed.",
+				`If both ends of a migration have failed over, see "Finish an interrupted migration" in the cluster guide.`}
 		}
 		return map[string]any{"slots": finished}, text, err
 	})

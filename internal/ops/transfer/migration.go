@@ -90,8 +90,11 @@ func (g *Group) planCompletions(ctx context.Context) (masters map[string]*cluste
 		}
 		m := &clusterMaster{server: g.addNode(n), id: n.ID}
 		text, err := m.clusterNodesText(ctx)
+		if err == nil {
+			err = m.probe(ctx)
+		}
 		if err != nil {
-			return nil, nil, fmt.Errorf("every master must be running: %w", err)
+			return nil, nil, fmt.Errorf("cannot query a master: %w", explainLogin(err))
 		}
 		self, open, selfErr := cluster.ParseSelf(text)
 		m.nodes, err = cluster.ParseNodes(text)
@@ -102,7 +105,7 @@ func (g *Group) planCompletions(ctx context.Context) (masters map[string]*cluste
 		if self.ID != n.ID || !self.Master {
 			return nil, nil, fmt.Errorf("the topology is changing: %s is no longer the same master. Repeat the command", m.address)
 		}
-		masters[n.ID], reports = m, append(reports, cluster.MasterReport{Node: self, Open: open})
+		masters[n.ID], reports = m, append(reports, cluster.MasterReport{Node: self, Open: open, IsValkey: m.info["valkey_version"] != ""})
 	}
 	plan, err = cluster.PlanCompletions(reports, g.nodes)
 	return masters, plan, err
@@ -201,8 +204,8 @@ func (c completion) moveBatch(ctx context.Context, database string, keys []any) 
 	for _, key := range keys {
 		err = c.migrate(ctx, database, []any{key})
 		if isTargetError(err, "BUSYKEY") {
-			return fmt.Errorf("both %s and %s have the key %q. The target shows its copy after ASKING. "+
-				"Delete one of them, or add --replace to discard the target's copy of every such key", c.source.address, c.target.address, key)
+			return fmt.Errorf("both %s and %s have the key %q. The target accepts a command for it after ASKING. "+
+				"Delete one copy, or add --replace to discard the target's copy of every such key", c.source.address, c.target.address, key)
 		}
 		if err != nil {
 			return err
