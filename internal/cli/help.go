@@ -71,7 +71,7 @@ var helpGroups = []struct{ title, names string }{
 	{"Other", "help version completion"},
 }
 
-func subcommandLine(c *cobra.Command) string { return fmt.Sprintf("  %-13s %s\n", c.Name(), c.Short) }
+func subcommandLine(c *cobra.Command) string { return fmt.Sprintf("  %-17s %s\n", c.Name(), c.Short) }
 
 // subcommandList describes each subcommand of c in one line.
 func subcommandList(c *cobra.Command) string {

@@ -21,7 +21,7 @@ func mergeConfigCommand() *cobra.Command {
 	var target string
 	c := &cobra.Command{
 		Use:   "merge-config FILE [-- OPTION...]",
-		Short: "Print sentinel.conf merged with its state file, for a rollback",
+		Short: "Merge sentinel.conf with its state file, for a rollback",
 		Long: "Prints one config file with the effective settings, the current masters, the\n" +
 			"epochs and the ACL users. Includes are expanded and the state file is merged\n" +
 			"in, so that Redis Sentinel or an earlier gosentinel can start with it. After\n" +
