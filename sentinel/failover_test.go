@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -323,6 +324,7 @@ func fleet(t *testing.T, n int) *wires {
 // An answer visits the instance it came from, an idle tick nobody: the cost of
 // a step does not grow with the number of instances. Rule: W-34, W-33.
 func TestAStepVisitsFew(t *testing.T) {
+	tier.Slow(t)
 	visits := map[int]uint64{}
 	for _, n := range []int{10, 1000} {
 		w := fleet(t, n)
@@ -342,6 +344,7 @@ func TestAStepVisitsFew(t *testing.T) {
 
 // A hello costs one look-up, and a repeated one changes nothing. Rule: W-33.
 func TestARepeatedHelloVisitsNobody(t *testing.T) {
+	tier.Slow(t)
 	w := fleet(t, 1000)
 	payload := "10.0.0.3,26379," + peerID(0) + ",0,m7,10.0.7.1,6379,0"
 	w.c.receiveHello([]byte(payload), nil)

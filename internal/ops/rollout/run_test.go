@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/bootstrap"
+	"gosentinel/internal/testkit/tier"
 )
 
 const (
@@ -65,6 +66,7 @@ func TestRunsCannotOverlap(t *testing.T) {
 
 // Rule: M-52, M-60.
 func TestRepeatCompletesARunThatLostAnyResponse(t *testing.T) {
+	tier.Slow(t)
 	const maxRequests = 40
 	for lost := 1; lost <= maxRequests; lost++ {
 		t.Run(fmt.Sprint(lost), func(t *testing.T) {

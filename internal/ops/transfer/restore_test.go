@@ -27,6 +27,7 @@ const tableKeys, tableValueBytes = 600, 8000
 //
 // Rule: M-41, M-42, M-87, M-89.
 func TestEveryInputIntoEveryTarget(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, input := range []string{"file", "directory", "journal", "set"} {
 		for _, target := range []string{"group", "keys", "cluster"} {

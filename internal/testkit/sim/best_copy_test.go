@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 // withOutdatedReplicas returns a group whose replicas have missed writes, and can start but not synchronize.
@@ -37,6 +39,7 @@ var errorReplies = map[string]func(master *Instance){
 
 // Rule: D-8.
 func TestOutdatedReplicaDoesNotReplaceAMasterThatReplies(t *testing.T) {
+	tier.Slow(t)
 	for reply, begin := range errorReplies {
 		g, master := withOutdatedReplicas()
 		w := g.w
@@ -70,6 +73,7 @@ func TestWaitForAMasterThatRepliesEnds(t *testing.T) {
 
 // Rule: D-8.
 func TestOutdatedReplicaDoesNotReplaceALoadingMaster(t *testing.T) {
+	tier.Slow(t)
 	g, master := withOutdatedReplicas()
 	writes := len(master.writes)
 	master.Crash()
@@ -85,6 +89,7 @@ func TestOutdatedReplicaDoesNotReplaceALoadingMaster(t *testing.T) {
 
 // Rule: D-8, D-16.
 func TestSentinelThatCannotReachAReplyingMasterAsksItsPeers(t *testing.T) {
+	tier.Slow(t)
 	g, master := withOutdatedReplicas()
 	partition(g.w, []string{g.w.nodes[0].host.ip}, []string{master.host.ip})
 	master.DiskFull = true

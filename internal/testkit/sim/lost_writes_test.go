@@ -6,10 +6,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/tier"
 )
 
 // Rule: D-17.
 func TestLostWritesAreShownByEverySentinel(t *testing.T) {
+	tier.Slow(t)
 	isolate := func(g *routineGroup, master *Instance, fromSentinels bool) {
 		var others []string
 		for _, i := range g.replicas() {

@@ -180,6 +180,7 @@ func TestAdviceForAServerAtAReplacedMastersAddress(t *testing.T) {
 
 // Rule: E-72.
 func TestUnrelatedServerAtAReplacedAddressKeepsItsData(t *testing.T) {
+	tier.Slow(t)
 	for name, tc := range map[string]struct{ wasMaster, isReplaced, isReplica bool }{
 		"replica's address":            {isReplaced: true},
 		"master's address":             {isReplaced: true, wasMaster: true},
