@@ -156,6 +156,12 @@ func (c *Core) informed(m *master, d *decision) bool {
 	if c.awaitsMaster(m, d) && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
 		return false
 	}
+	// After a master has lost data, only a replica that has been compared with it is a candidate. The first
+	// to prove the loss may lag. A cluster shard cannot wait, because a full sync would replace its best copy.
+	awaitsComparison := d.Unfit && d.Comparing && !m.ofCluster()
+	if awaitsComparison && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
+		return false
+	}
 	// A replica is not current until it has replied on its new connection, however fresh its last INFO is.
 	if slices.ContainsFunc(m.replicas, (*replica).awaitedAfterReset) && now < min(m.failover.someEnd(), c.selectEnd(m)) {
 		return false
