@@ -150,7 +150,7 @@ func TestOneMasterIntoThreeShardsIntoFour(t *testing.T) {
 			fix = fixture.PrintedCommands(advice)[0]
 			return nil
 		})
-		out, err := exec.Command("sh", "-c", fix).CombinedOutput()
+		out, err := exec.Command(three.bed.Programs.Ours, append(strings.Fields(fix)[1:], "--yes")...).CombinedOutput()
 		require.NoError(t, err, "%s\n%s", fix, out)
 		require.NotContains(t, do(t, three.master(0), "CLUSTER", "NODES"), "->-", "the slot is still migrating")
 		do(t, single, "EVAL", "redis.call('FLUSHALL') redis.call('SETRANGE', 'large', 9e6, 'x')", "0")
