@@ -130,8 +130,14 @@ func largeMGET(t *testing.T, d *deployment) {
 	progresses()
 }
 
+// idleClientsLock lets one mode at a time open its 9,000 sockets. Both together, beside the other
+// tests of this process, can exceed a limit of 20,000 open files.
+var idleClientsLock sync.Mutex
+
 func idleClients(t *testing.T, d *deployment) {
 	const warmUp, measured, batch = 1000, 8000, 50
+	idleClientsLock.Lock()
+	t.Cleanup(idleClientsLock.Unlock) // runs after the cleanups that close the clients
 	// Resident memory includes garbage, which polling a cluster produces continuously. By default it
 	// can equal the live heap, so the result would depend on how long the test takes.
 	frequentGC := *d
