@@ -130,7 +130,7 @@ func largeMGET(t *testing.T, d *deployment) {
 	progresses()
 }
 
-// idleClientsLock lets one mode at a time open its 9,000 sockets. Both together, beside the other
+// idleClientsLock lets one mode at a time open its 9,000 sockets. Both together, alongside the other
 // tests of this process, can exceed a limit of 20,000 open files.
 var idleClientsLock sync.Mutex
 
