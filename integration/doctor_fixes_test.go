@@ -42,7 +42,7 @@ func (o *operator) sees(text string, args ...string) (out string) {
 	fixture.Until(o.t, time.Minute, func() error {
 		raw, _ := o.command(args...).CombinedOutput() // the exit status reports the deployment's health
 		if out = string(raw); !strings.Contains(out, text) {
-			return fmt.Errorf("%v does not print %q:\n%s", args, text, out)
+			return fmt.Errorf("%q is not in the output of %v:\n%s", text, args, out)
 		}
 		return nil
 	})

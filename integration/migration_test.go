@@ -130,7 +130,12 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			must(target.Do("FLUSHALL"))
 			must(source.Do("CLUSTER", "SETSLOT", slot, "IMPORTING", target.ID))
 			must(target.Do("CLUSTER", "SETSLOT", slot, "NODE", source.ID))
-			o.sees("now belongs to "+source.Addr(), finish...)
+			out, err := o.command(finish...).CombinedOutput()
+			require.NoError(t, err, "%s", out)
+			// Valkey finishes this move by itself at the old owner's next gossip message, which can arrive first.
+			if server != "valkey-9" {
+				require.Contains(t, string(out), "now belongs to "+source.Addr())
+			}
 			must(source.Do("SET", tag, "returned"))
 			o.sees("No node reports an open slot", finish...)
 		})
