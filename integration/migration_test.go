@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -140,6 +141,42 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			o.sees("No node reports an open slot", finish...)
 		})
 	}
+}
+
+// A target can reject keys for some seconds after a failover.
+//
+// Rule: CL-64.
+func TestFinishMigrationWaitsUntilTheTargetAcceptsKeys(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	f := &faulty{t: t, bed: fixture.BedOf(t, fixture.Server(t, "redis-8"))}
+	c := f.openSlot()
+	target := c.Shard(1)[0]
+	o := operatorOf(t, f.sentinels[0])
+	o.sees("to "+target.Addr(), "finish-migration", "drx", "--dry-run")
+	awaitReply := func(text string, command ...string) {
+		fixture.Until(t, time.Minute, func() error {
+			if !strings.Contains(must(target.Do(command...)).Str, text) {
+				return fmt.Errorf("%q is not in the reply to %v", text, command)
+			}
+			return nil
+		})
+	}
+	ownSlot := fmt.Sprint(must(target.Do("CLUSTER", "KEYSLOT", c.Tag(1))).Int)
+	must(target.Do("CLUSTER", "DELSLOTS", ownSlot))
+	awaitReply("cluster_state:fail", "CLUSTER", "INFO")
+	must(target.Do("CONFIG", "RESETSTAT"))
+
+	var out strings.Builder
+	finish := o.command("finish-migration", "drx", "--yes")
+	finish.Stdout, finish.Stderr = &out, &out
+	require.NoError(t, finish.Start())
+	t.Cleanup(func() { _ = finish.Process.Kill() })
+	awaitReply("cmdstat_restore-asking:", "INFO", "commandstats")
+	must(target.Do("CLUSTER", "ADDSLOTS", ownSlot))
+	require.NoError(t, finish.Wait(), &out)
+	require.Contains(t, out.String(), "moved 1 key")
+	fixture.Until(t, time.Minute, f.recovered)
 }
 
 func doInDatabase(node *testbed.Node, command ...string) (resp.Value, error) {
