@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -22,6 +21,11 @@ const (
 // heapLook is how often the heap and the allocation rate are measured.
 const heapLook = time.Second
 
+// heapRecheck is how often the heap is measured while it may more than double. At 1 GB/s, a process allocates
+// less than spareHeap in this time. runtime.AddCleanup reports a collection too late: a cleanup needs the
+// sweep, which on a busy host can last until the heap has reached its next goal.
+const heapRecheck = 20 * time.Millisecond
+
 // heapGrowth returns the garbage collector's percentage. inUse is the live heap after the last
 // collection, or 0 if there was none, and allocated is the allocation during the last heapLook.
 func heapGrowth(inUse, allocated uint64) int {
@@ -30,13 +34,6 @@ func heapGrowth(inUse, allocated uint64) int {
 	}
 	spare := min(spareHeap, allocated*uint64(collectionGap/heapLook))
 	return int(max(lowestGrowth, min(mostGrowth, spare*100/inUse)))
-}
-
-// nextCollection returns a channel that is closed after the next garbage collection.
-func nextCollection() <-chan struct{} {
-	done := make(chan struct{})
-	runtime.AddCleanup(new(*byte), func(done chan struct{}) { close(done) }, done)
-	return done
 }
 
 // TuneGC adapts the garbage collector's target percentage to the live heap until ctx is done.
@@ -52,17 +49,21 @@ func tuneGC(ctx context.Context, ticks <-chan time.Time) {
 	total := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	var before, allocated uint64
 	percent := usualGrowth
-	collected := nextCollection()
 	for {
+		// An idle process must not wake up this often. Before the first tick, it is still loading its masters.
+		var recheck <-chan time.Time
+		if percent > usualGrowth || before == 0 {
+			recheck = time.After(heapRecheck)
+		}
 		limit := mostGrowth
 		select {
 		case <-ticks:
 			metrics.Read(total)
 			allocated = total[0].Value.Uint64() - before
 			before += allocated
-		case <-collected:
+		case <-recheck:
 			// A percentage that suits a small heap must not wait for the tick after the heap has grown.
-			collected, limit = nextCollection(), percent
+			limit = percent
 		case <-ctx.Done():
 			return
 		}

@@ -45,3 +45,23 @@ func TestGrowthFallsAfterACollectionWithoutATick(t *testing.T) {
 	}, 30*time.Second, 10*time.Millisecond)
 	runtime.KeepAlive(live)
 }
+
+func TestRaisedGrowthFallsBeforeTheNextTick(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(usualGrowth))
+	ticks := make(chan time.Time)
+	go tuneGC(t.Context(), ticks)
+	growth := func() uint64 {
+		runtime.GC()
+		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(percent)
+		return percent[0].Value.Uint64()
+	}
+	runtime.KeepAlive(make([]byte, spareHeap)) // a high allocation rate raises the percentage
+	runtime.GC()
+	ticks <- time.Now()
+	require.Eventually(t, func() bool { return growth() > usualGrowth }, 30*time.Second, 10*time.Millisecond)
+
+	live := make([]byte, 4*spareHeap)
+	require.Eventually(t, func() bool { return growth() == lowestGrowth }, 30*time.Second, 10*time.Millisecond)
+	runtime.KeepAlive(live)
+}
