@@ -140,8 +140,9 @@ func (d *deployment) requireNoDenials() {
 	for _, h := range d.hosts {
 		require.Empty(d.t, strings.TrimSpace(h.run("redis-cli -p 26379 ACL LOG")), "Sentinel on %s", h.name)
 		if h.redis.Running() {
-			// The Sentinels may be disconnecting the clients of a former master (B-734).
-			require.Empty(d.t, strings.TrimSpace(h.until("redis-cli -p 6379 ACL LOG", "")), "server on %s", h.name)
+			// The Sentinels may be disconnecting the clients of a former master (B-734), and redis-cli can then print
+			// an error but exit with 0. A denial stays in the log, so repeating the command cannot hide it.
+			h.until("redis-cli -p 6379 ACL LOG", `\A\s*\z`)
 		}
 	}
 }
