@@ -133,7 +133,7 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			must(target.Do("CLUSTER", "SETSLOT", slot, "NODE", source.ID))
 			out, err := o.command(finish...).CombinedOutput()
 			require.NoError(t, err, "%s", out)
-			// Valkey finishes this move by itself at the old owner's next gossip message, which can arrive first.
+			// Valkey finishes this move automatically at the old owner's next gossip message, which can arrive first.
 			if server != "valkey-9" {
 				require.Contains(t, string(out), "now belongs to "+source.Addr())
 			}
