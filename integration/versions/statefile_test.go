@@ -16,6 +16,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/reply"
 )
 
@@ -176,24 +177,35 @@ func TestEditAndUpgradeInOneRestart(t *testing.T) {
 //
 // Rule: R-23.
 func TestLayeredStateFileUpgradeAndRollback(t *testing.T) {
-	eachRelease(t, fixture.Releases[firstLayeredRelease:], func(t *testing.T, released string) {
-		s := startSplit(t, fixture.Bed(t), released)
-		id := must(t, s, "SENTINEL MYID").Str
-		must(t, s, "ACL SETUSER alice on >p +ping")
-		s.edit("sentinel auth-pass", "sentinel rename-command m CONFIG other\nsentinel auth-pass")
-		password := "first-secret"
-		for i, binary := range []string{fixture.Programs.Ours, released, fixture.Programs.Ours} {
-			next := fmt.Sprintf("secret-%d", i)
-			s.edit(password, next)
-			password = next
-			s.restart(binary)
-			s.has(id, "7000", password)
-			require.Contains(t, testbed.Texts(must(t, s, "ACL USERS")), "alice")
-			must(t, s, "SENTINEL FLUSHCONFIG")
-			require.NotContains(t, s.read(s.state), password)
-			require.NoFileExists(t, s.state+".before-upgrade")
-		}
-	})
+	first, last := fixture.Releases[firstLayeredRelease], fixture.Releases[len(fixture.Releases)-1]
+	eachRelease(t, []string{first, last}, upgradeAndRollBackLayered)
+}
+
+// Each release costs a build, so those between the first and the last run only at night.
+//
+// Rule: R-23.
+func TestLayeredStateFileOfIntermediateReleases(t *testing.T) {
+	tier.Nightly(t)
+	eachRelease(t, fixture.Releases[firstLayeredRelease+1:len(fixture.Releases)-1], upgradeAndRollBackLayered)
+}
+
+func upgradeAndRollBackLayered(t *testing.T, released string) {
+	s := startSplit(t, fixture.Bed(t), released)
+	id := must(t, s, "SENTINEL MYID").Str
+	must(t, s, "ACL SETUSER alice on >p +ping")
+	s.edit("sentinel auth-pass", "sentinel rename-command m CONFIG other\nsentinel auth-pass")
+	password := "first-secret"
+	for i, binary := range []string{fixture.Programs.Ours, released, fixture.Programs.Ours} {
+		next := fmt.Sprintf("secret-%d", i)
+		s.edit(password, next)
+		password = next
+		s.restart(binary)
+		s.has(id, "7000", password)
+		require.Contains(t, testbed.Texts(must(t, s, "ACL USERS")), "alice")
+		must(t, s, "SENTINEL FLUSHCONFIG")
+		require.NotContains(t, s.read(s.state), password)
+		require.NoFileExists(t, s.state+".before-upgrade")
+	}
 }
 
 // Rule: R-23.

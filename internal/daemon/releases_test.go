@@ -14,6 +14,8 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/daemon/launcher"
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/failback"
+	"gosentinel/internal/rules/lostwrites"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/acl"
 	"gosentinel/sentinel"
@@ -124,7 +126,8 @@ func eachReleasedDir(t *testing.T, pattern string, test func(t *testing.T, dir s
 			require.NoError(t, err)
 			for _, entry := range entries {
 				text := readFile(t, filepath.Join(fixture, entry.Name()))
-				text = strings.NewReplacer("/srv/gosentinel/sync", dir, "/srv/gosentinel/failback", dir, "/etc/gosentinel/main", dir, "/var/lib/gosentinel/main", dir).Replace(text)
+				text = strings.NewReplacer("/srv/gosentinel/sync", dir, "/srv/gosentinel/failback", dir, "/srv/gosentinel/lost-writes", dir,
+					"/etc/gosentinel/main", dir, "/var/lib/gosentinel/main", dir).Replace(text)
 				require.NoError(t, os.WriteFile(filepath.Join(dir, entry.Name()), []byte(text), 0o600))
 			}
 			test(t, dir)
@@ -298,6 +301,18 @@ func TestMembershipAndExternalSettingsOfReleasesOpen(t *testing.T) {
 	})
 }
 
+// Rule: C-92.
+func TestUnreachableAfterOfReleasesOpens(t *testing.T) {
+	eachRelease(t, func(t *testing.T, dir string) {
+		_, err := os.Stat(releaseFixtures + filepath.Base(t.Name()) + "/cluster")
+		if err != nil {
+			return // this setting came with init --shards, in 0.7.0
+		}
+		_, state := loadThroughCore(t, filepath.Join(dir, "sentinel.conf"))
+		require.Equal(t, 800*time.Millisecond, state.Masters[0].UnreachableAfter)
+	})
+}
+
 // Without the hold, an upgraded Sentinel would undo the operator's switchover.
 //
 // Rule: G-99.
@@ -309,9 +324,34 @@ func TestFailbackHoldsOfReleasesOpen(t *testing.T) {
 			require.Equal(t, 6394, m.Addr.Port, config)
 			require.Equal(t, time.Hour, m.FailbackAfter, config)
 			require.EqualValues(t, 1, m.ConfigEpoch, config)
-			require.Equal(t, "1", m.FailbackHold, config)
+			if strings.Contains(t.Name(), "4e5416a0") {
+				require.Equal(t, "1", m.FailbackHold, "format 1 is a bare epoch")
+				continue
+			}
+			hold := failback.ParseHold(m.FailbackHold)
+			require.EqualValues(t, 1, hold.Epoch, config)
+			require.Len(t, hold.RunIDs, 2, "format 2 names the process of each server")
 		}
 		cfg, state := loadThroughCore(t, filepath.Join(dir, "with-state.conf"))
 		requireStateFileKept(t, cfg, state, nil)
+	})
+}
+
+// Rule: D-17.
+func TestSavedFindingsOfReleasesOpen(t *testing.T) {
+	eachReleasedDir(t, "lost-writes", func(t *testing.T, dir string) {
+		for _, config := range []string{"sentinel.conf", "with-state.conf"} {
+			cfg, _ := loadThroughCore(t, filepath.Join(dir, config))
+			saved := cfg.State.Masters[0].LostWrites
+			record, isValid := lostwrites.ParseRecord(saved)
+			require.True(t, isValid, config)
+			require.Contains(t, record.Text, "the restart of 127.0.0.1:6395 may have lost writes", config)
+
+			// The time comes from the fixture, because the finding expires after a day.
+			core, err := sentinel.New(sentinel.Stamp{Wall: record.At}, cfg.State, 1)
+			require.NoError(t, err)
+			state, _ := core.Durable()
+			require.Equal(t, saved, state.Masters[0].LostWrites, config)
+		}
 	})
 }

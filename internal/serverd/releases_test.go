@@ -75,3 +75,39 @@ func TestRevisionsOfReleasesOpen(t *testing.T) {
 		require.Equal(t, "2", s.revision(), path)
 	}
 }
+
+// eachReleasedNode runs test on a private copy of the data directory of each release's cluster node.
+func eachReleasedNode(t *testing.T, test func(t *testing.T, s *supervisor)) {
+	fixtures, err := filepath.Glob("../../testdata/releases/*/node")
+	require.NoError(t, err)
+	require.NotEmpty(t, fixtures)
+	for _, fixture := range fixtures {
+		t.Run(filepath.Base(filepath.Dir(fixture)), func(t *testing.T) {
+			dir := t.TempDir()
+			require.NoError(t, os.CopyFS(dir, os.DirFS(fixture)))
+			c := &serverConfig{values: map[string][]string{"dir": {dir}, "appendonly": {"yes"}}}
+			test(t, &supervisor{Options: Options{Log: slog.New(slog.DiscardHandler)}, config: c, data: dataState{files: c.dataFiles()}})
+		})
+	}
+}
+
+// Rule: M-102.
+func TestTableCopiesOfReleasesOpen(t *testing.T) {
+	eachReleasedNode(t, func(t *testing.T, s *supervisor) {
+		require.NoError(t, os.Truncate(s.config.tablePath(), 0))
+		require.NoError(t, s.restoreTable())
+		table, err := os.ReadFile(s.config.tablePath())
+		require.NoError(t, err)
+		require.Regexp(t, `myself,master .* 0-16383\nvars currentEpoch `, string(table))
+	})
+}
+
+// Rule: M-102.
+func TestSyncedLengthsOfReleasesOpen(t *testing.T) {
+	eachReleasedNode(t, func(t *testing.T, s *supervisor) {
+		require.True(t, s.hasNodeData())
+		path := s.config.resolve("appendonlydir/appendonly.aof.1.incr.aof")
+		require.NoError(t, os.Truncate(path, stampOf(path).Size-1))
+		require.False(t, s.hasNodeData(), "the file has lost a synced byte")
+	})
+}

@@ -82,7 +82,7 @@ func TestBootOfReleasesIsDecoded(t *testing.T) {
 		return st
 	}
 	boot("e0ea0c9")
-	for _, release := range []string{"6768c3b", "8f7d26f5", "f2ff3428", "b5fb9af5", "09980386", "4e5416a0"} {
+	for _, release := range []string{"6768c3b", "8f7d26f5", "f2ff3428", "b5fb9af5", "09980386", "4e5416a0", "cbc51c09"} {
 		st := boot(release)
 		require.Equal(t, conf.FailoverLimit{Most: 5, Within: 60e9}, st.Masters[0].FailoverLimit)
 		require.Equal(t, "watch", st.Clusters[0].ClusterFailover)
@@ -90,6 +90,7 @@ func TestBootOfReleasesIsDecoded(t *testing.T) {
 	st := boot("4e5416a0")
 	m := st.Masters[0]
 	require.Equal(t, "true 2 1 10m0s 1h0m0s\n", fmt.Sprintln(m.WaitForMaster, m.ExpectedSentinels, m.ExpectedReplicas, m.ForgetAfter, m.FailbackAfter))
+	require.Equal(t, "800ms", boot("cbc51c09").Masters[0].UnreachableAfter.String())
 }
 
 // These structs are stored by field position. Appending a field keeps released

@@ -56,6 +56,29 @@ func TestGroupsOfReleasesGrowAndRenew(t *testing.T) {
 	}
 }
 
+// Rule: M-100, M-101.
+func TestClustersOfReleasesGrow(t *testing.T) {
+	fixtures, err := filepath.Glob("../../../testdata/releases/*/cluster")
+	require.NoError(t, err)
+	require.NotEmpty(t, fixtures)
+	for _, fixture := range fixtures {
+		root, recorded := copyGroup(t, fixture), readTree(t, fixture)
+		before, err := deriveShop(root)
+		require.NoError(t, err)
+		require.Len(t, before["192.0.2.1"].Nodes(), 2, "three hosts share the six nodes of three shards")
+		require.Equal(t, recorded, readTree(t, root), "an upgrade alone changes no file")
+
+		// The time comes from the fixture, so that the test outlives its certificates.
+		pair, err := tls.X509KeyPair([]byte(recorded["192.0.2.1/tls.crt"]), []byte(recorded["192.0.2.1/tls.key"]))
+		require.NoError(t, err)
+		_, err = Add(root, "shop", []string{"192.0.2.4"}, pair.Leaf.NotAfter)
+		require.NoError(t, err)
+		after, err := deriveShop(root)
+		require.NoError(t, err)
+		require.Len(t, after["192.0.2.4"].Nodes(), 1)
+	}
+}
+
 // copyGroup restores the modes of init, which git does not keep.
 func copyGroup(t *testing.T, fixture string) (root string) {
 	root = t.TempDir()
