@@ -69,13 +69,15 @@ type (
 	// found and allowed: Command is what the words in Args name, never an alias.
 	// Args[0] may be a new name of it (see Name). Client is the name that the
 	// connection gave itself. NotExecutable are those of ScriptPaths that
-	// access(2) does not let us execute.
+	// access(2) does not let us execute. MayVote is set for a PUBLISH whose client may
+	// also run SENTINEL IS-MASTER-DOWN-BY-ADDR, as a peer does.
 	Request struct {
 		ID            ReqID
 		Client        string
 		Command       *command.Command
 		Args          [][]byte
 		NotExecutable []string
+		MayVote       bool
 	}
 	// Resolved answers Resolve: the IPs, best first, or a Reason why not.
 	Resolved struct {

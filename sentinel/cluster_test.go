@@ -222,9 +222,9 @@ func TestHellosOfShards(t *testing.T) {
 	require.True(t, r.c.speaks(&m.replicas[0].instance))
 	m.link.markDown(&m.instance, false)
 
-	r.c.receiveHello(fmt.Appendf(nil, "10.0.1.1,26379,%s,0,drx/theirs,10.0.0.5,6379,0", peerID(1)), nil)
+	r.c.receiveHello(fmt.Appendf(nil, "10.0.1.1,26379,%s,0,drx/theirs,10.0.0.5,6379,0", peerID(1)), nil, false)
 	require.NotNil(t, m.findPeer(peerID(1)), "that of the shard whose replica it names")
-	r.c.receiveHello(fmt.Appendf(nil, "10.0.1.1,26379,%s,0,other/0,10.0.0.3,6379,0", peerID(1)), nil)
+	r.c.receiveHello(fmt.Appendf(nil, "10.0.1.1,26379,%s,0,other/0,10.0.0.3,6379,0", peerID(1)), nil, false)
 	require.Nil(t, r.c.byName["drx/10922"].findPeer(peerID(1)))
 }
 

@@ -141,7 +141,7 @@ func (c *Core) publish(in Request) {
 		c.refuse(in.ID, textOnlyHello)
 		return
 	}
-	c.receiveHello(in.Args[2], nil)
+	c.receiveHello(in.Args[2], nil, in.MayVote)
 	c.noteDirectHello(in.Args[2])
 	c.listAfterOperatorsHello(in)
 	c.emitNow(Respond{ID: in.ID, Value: c.helloReply(in)}) // it shows nothing that must be on disk (E-40)

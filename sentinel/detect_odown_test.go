@@ -169,7 +169,7 @@ func TestAskForTheAddressThatThePeerKnows(t *testing.T) {
 	w.c.masters[0].discoverySince = never
 	m := w.c.masters[0]
 	p := m.peers[0]
-	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.3,26379,%s,0,mm,10.0.0.77,6379,0", p.runID), nil)
+	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.3,26379,%s,0,mm,10.0.0.77,6379,0", p.runID), nil, false)
 	cmds := w.loseMaster()
 	require.Contains(t, cmds, "SENTINEL is-master-down-by-addr 10.0.0.77 6379 0 *")
 	require.Contains(t, cmds, "SENTINEL is-master-down-by-addr 10.0.0.1 6379 0 *")
@@ -198,14 +198,14 @@ func TestAnOpinionIsOfTheAddressAskedAbout(t *testing.T) {
 	in.Client = "sentinel-" + p.runID[:8] + "-cmd"
 	require.Equal(t, 1, asks(w.take(w.step(in))))
 	was := m.addr
-	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.4,26380,%s,1,mm,%s,7000,1", other.runID, m.replicas[0].addr.IP), nil)
+	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.4,26380,%s,1,mm,%s,7000,1", other.runID, m.replicas[0].addr.IP), nil, false)
 	require.NotEqual(t, was, m.addr)
 	require.Equal(t, p.askedAt, never)
 	require.Equal(t, w.c.now.Mono, m.switched.at)
 	w.reply(26379, "SENTINEL", answer(1, "*", 0))
 	require.False(t, p.saysDown(w.c), "it spoke of the old address")
 
-	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.3,26379,%s,1,mm,%s,7000,1", p.runID, m.addr.IP), nil)
+	w.c.receiveHello(fmt.Appendf(nil, "10.0.0.3,26379,%s,1,mm,%s,7000,1", p.runID, m.addr.IP), nil, false)
 	w.c.ask(m, p)
 	require.Equal(t, 1, asks(w.take(w.c.finish())))
 	w.reply(26379, "SENTINEL", answer(1, "*", 0))

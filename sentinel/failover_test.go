@@ -347,7 +347,7 @@ func TestARepeatedHelloVisitsNobody(t *testing.T) {
 	tier.Slow(t)
 	w := fleet(t, 1000)
 	payload := "10.0.0.3,26379," + peerID(0) + ",0,m7,10.0.7.1,6379,0"
-	w.c.receiveHello([]byte(payload), nil)
+	w.c.receiveHello([]byte(payload), nil, false)
 	w.put(Tick{})
 	before := w.c.visits
 	for range 100 {

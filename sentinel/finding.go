@@ -88,6 +88,7 @@ const (
 	findingDiskFull
 	findingIneffectiveSetting
 	findingSlotsMoving
+	findingClock
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -125,6 +126,7 @@ var findingKinds = [...]struct {
 	findingUnacknowledged:  {"unacknowledged", LevelWarning},
 	findingUnsigned:        {"unsigned", LevelWarning},
 	findingForged:          {"forged", LevelWarning},
+	findingClock:           {"clock", LevelWarning},
 	findingStranger:        {"stranger", LevelWarning},
 	findingStuckFailover:   {"stuck-failover", LevelWarning},
 	findingOpenPort:        {"open-port", LevelWarning},

@@ -132,7 +132,7 @@ func (c *Core) newTakeover(m *master) lostwrites.Takeover {
 		first = m.copies.first // clients may have written since it restarted
 	}
 	hellos := lostwrites.Hellos{Period: c.params.publishPeriod, Sentinels: m.voters(), Reaching: m.voters()}
-	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.local)) {
+	for _, command := range c.helloCommands("PUBLISH", c.helloPayload(m, m.link.cmd.local), clockReading{}) {
 		hellos.Bytes += int64(len(resp.AppendCommand(nil, command...)))
 	}
 	hellos.Bytes += hellos.Bytes / 4 // a peer's address may be longer, and the master adds its own pings

@@ -260,7 +260,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 			hello = strings.Replace(hello, "10.0.0.3", "s-"+name(i), 1)
 		}
 		r.c.now = r.now
-		r.c.receiveHello([]byte(hello), &m.instance)
+		r.c.receiveHello([]byte(hello), &m.instance, false)
 		looked += len(resolves(r.c.finish()))
 	}
 	requireNames(t, r.c)
@@ -269,7 +269,7 @@ func TestFloodOfForgedNames(t *testing.T) {
 	require.LessOrEqual(t, len(m.peers), 2+peerBurst)
 	r.wait(time.Second)
 	es := r.step(Hello{})
-	r.c.receiveHello([]byte(helloOf(0, 0, "real.example,6379", 5)), &m.instance)
+	r.c.receiveHello([]byte(helloOf(0, 0, "real.example,6379", 5)), &m.instance, false)
 	es = append(es, r.c.finish()...)
 	require.Equal(t, []string{"real.example"}, resolves(es))
 }
@@ -312,7 +312,7 @@ func TestFloodOfForgedSentinels(t *testing.T) {
 			n++
 			w.advance(time.Millisecond)
 			w.c.now = w.now
-			w.c.receiveHello(fmt.Appendf(nil, "10.1.%d.%d,26379,%040x,0,mm,10.0.0.1,6379,0", n/250%250, 1+n%250, n), &m.instance)
+			w.c.receiveHello(fmt.Appendf(nil, "10.1.%d.%d,26379,%040x,0,mm,10.0.0.1,6379,0", n/250%250, 1+n%250, n), &m.instance, false)
 			for _, e := range w.c.finish() {
 				if a, ok := e.Action.(Emit); ok && !a.Event.LogOnly {
 					events++
@@ -332,7 +332,7 @@ func TestFloodOfForgedSentinels(t *testing.T) {
 	require.Equal(t, known, m.peers[:3])
 	w.advance(10 * time.Second)
 	w.c.now = w.now
-	w.c.receiveHello([]byte("10.0.0.3,26390,"+peerID(4)+",0,mm,10.0.0.1,6379,0"), &m.instance)
+	w.c.receiveHello([]byte("10.0.0.3,26390,"+peerID(4)+",0,mm,10.0.0.1,6379,0"), &m.instance, false)
 	require.NotNil(t, m.findPeer(peerID(4)))
 	require.Equal(t, known, m.peers[:3])
 	w.c.finish()
@@ -365,7 +365,7 @@ func TestFloodOfMoves(t *testing.T) {
 	moves := 0
 	say := func(payload string) {
 		w.c.now = w.now
-		w.c.receiveHello([]byte(payload), &m.instance)
+		w.c.receiveHello([]byte(payload), &m.instance, false)
 		es := w.c.finish()
 		w.take(es)
 		for _, line := range told(es) {

@@ -25,7 +25,7 @@ const (
 	signedAs = "gosentinel-hello-1,"
 	// plainFields is how many fields a hello has, signedFields one that is signed.
 	plainFields, signedFields = 8, 10
-	// stampSpan is how far the clocks of two Sentinels may be apart.
+	// stampSpan bounds the age of a hello that a client can replay to a Sentinel that has just started.
 	stampSpan = 5 * time.Minute
 	// stampsKept bounds the senders whose last stamps are remembered.
 	stampsKept = 1 << 16
@@ -33,23 +33,14 @@ const (
 
 // helloAuth is what is known of signed hellos. The zero value has heard none.
 type helloAuth struct {
-	last   int64                // our own last stamp, Unix ms
-	stamps map[string]lastStamp // of each sender for each master
+	last   int64            // our own last stamp, Unix ms
+	stamps map[string]int64 // the last accepted of each sender for each master
 }
 
-// lastStamp is the last that counted.
-type lastStamp struct {
+// clockReading is a stamp from a clock that is over stampSpan from this Sentinel's. The zero value is none.
+type clockReading struct {
 	stamp int64         // Unix ms
-	at    time.Duration // when it came
-}
-
-// mayBeSetBack reports whether an older stamp may count as well: its sender's clock was
-// ahead of ours, was set back, and the sender has started anew since, as it has not been
-// heard for so long. Else nobody would hear it till it has caught up.
-//
-// Rule: G-97.
-func (l lastStamp) mayBeSetBack(c *Core) bool {
-	return l.stamp > c.now.Wall && c.now.Mono-l.at > 3*c.params.publishPeriod
+	at    time.Duration // when it arrived
 }
 
 // signHello is a hello with its stamp and its code.
@@ -62,7 +53,11 @@ func (c *Core) signHello(plain string) string {
 	} else {
 		c.auth.last++
 	}
-	text := strconv.AppendInt(append([]byte(plain), ','), c.auth.last, 10)
+	return c.signWithStamp(plain, c.auth.last)
+}
+
+func (c *Core) signWithStamp(plain string, stamp int64) string {
+	text := strconv.AppendInt(append([]byte(plain), ','), stamp, 10)
 	return string(append(append(text, ','), helloCode(&c.helloSecrets()[0], text)...))
 }
 
@@ -93,10 +88,14 @@ func (c *Core) ResignHello(channel, payload string, replace func(secret string) 
 
 // helloCommands are those that announce us with a hello.
 //
-// Rule: B-410, G-92.
-func (c *Core) helloCommands(word, plain string) (cmds [][]string) {
+// Rule: B-410, G-92, G-97.
+func (c *Core) helloCommands(word, plain string, reader clockReading) (cmds [][]string) {
 	if c.general.HelloAuth != conf.AuthRequire {
 		cmds = append(cmds, []string{word, helloChannel, plain})
+	}
+	// The copy goes first, so that a peer's last reading is of this Sentinel's real clock.
+	if age := c.now.Mono - reader.at; reader.stamp != 0 && age <= 3*c.params.publishPeriod {
+		cmds = append(cmds, []string{word, helloChannel, c.signWithStamp(plain, reader.stamp+ms(age))})
 	}
 	if c.signsHellos() {
 		cmds = append(cmds, []string{word, helloChannel, c.signHello(plain)})
@@ -113,7 +112,7 @@ func (c *Core) signsHellos() bool {
 // signatures are required only those do that are signed, else only the plain ones.
 //
 // Rule: G-93, G-94, G-96.
-func (c *Core) authentic(payload []byte, from *instance) []byte {
+func (c *Core) authentic(payload []byte, from *instance, mayVote bool) []byte {
 	commas := bytes.Count(payload[:min(len(payload), maxHello)], []byte{','})
 	signed, required := commas == signedFields-1, c.general.HelloAuth == conf.AuthRequire
 	if !signed {
@@ -132,24 +131,14 @@ func (c *Core) authentic(payload []byte, from *instance) []byte {
 	if !c.signsHellos() {
 		return said
 	}
-	plain, why := c.verify(payload)
-	if why != "" {
-		c.refuseHello(payload, from, findingForged, why)
-	}
-	if p := c.helloPeer(plain); p != nil {
-		p.signedAt = c.now.Mono
-	}
-	if required {
-		return plain
+	if accepted := c.verify(payload, said, from, mayVote); required && !accepted {
+		return nil
 	}
 	return said
 }
 
 // helloPeer is the peer that a hello is from; nil = we do not know it.
 func (c *Core) helloPeer(payload []byte) *peer {
-	if payload == nil {
-		return nil
-	}
 	id, name := helloNames(payload)
 	if m := c.byName[string(name)]; m != nil {
 		return m.findPeer(string(id))
@@ -157,39 +146,90 @@ func (c *Core) helloPeer(payload []byte) *peer {
 	return nil
 }
 
-// verify checks code and stamp of a signed hello. Without plain it does not count, for
-// the reason why, if that is to be told.
+// verify reports whether a signed hello, whose plain part is said, is neither forged nor replayed.
 //
 // Rule: G-93, G-97.
-func (c *Core) verify(payload []byte) (plain []byte, why string) {
+func (c *Core) verify(payload, said []byte, from *instance, mayVote bool) bool {
 	end := bytes.LastIndexByte(payload, ',')
 	good := false
 	for _, secret := range c.helloSecrets() {
 		good = good || hmac.Equal(payload[end+1:], helloCode(&secret, payload[:end]))
 	}
 	if !good {
-		return nil, "its signature is invalid"
+		c.refuseHello(payload, from, findingForged, "its signature is invalid")
+		return false
 	}
-	at := bytes.LastIndexByte(payload[:end], ',')
-	stamp, ok := resp.ParseInt(payload[at+1 : end])
-	plain = payload[:at]
-	off := time.Duration(stamp-c.now.Wall) * time.Millisecond
-	if !ok || off.Abs() > stampSpan {
-		return nil, "its clock is off by " + strconv.FormatInt(int64(off/time.Second), 10) + " s"
-	}
-	id, name := helloNames(plain)
+	stamp, _ := resp.ParseInt(payload[len(said)+1 : end]) // a Sentinel wrote it, as the signature shows
+	earliest, latest := c.now.Wall-ms(stampSpan), c.now.Wall+ms(stampSpan)
+	isOnTime := earliest <= stamp && stamp <= latest
+	id, name := helloNames(said)
 	if string(id) == c.myID {
-		return plain, "" // it comes back by each instance, in any order
+		return isOnTime // it comes back by each instance, in any order
 	}
+	if !isOnTime {
+		c.noteOtherClock(said, from, mayVote, stamp)
+	}
+	// Only the stamp shows that a hello is new, unless it comes from a client that may vote. Such
+	// a client is trusted as a peer, so its hello counts whatever the clocks say.
 	key := string(id) + "," + string(name)
-	if last := c.auth.stamps[key]; stamp <= last.stamp && !last.mayBeSetBack(c) {
-		return nil, "" // the same comes by many ways
+	last := c.auth.stamps[key]
+	if !mayVote && (!isOnTime || stamp <= last) {
+		return false
 	}
 	if c.auth.stamps == nil || len(c.auth.stamps) >= stampsKept {
-		c.auth.stamps = map[string]lastStamp{}
+		c.auth.stamps = map[string]int64{}
 	}
-	c.auth.stamps[key] = lastStamp{stamp, c.now.Mono}
-	return plain, ""
+	// A stamp beyond latest would block the sender's hellos on the servers after a clock is corrected.
+	if stamp > last || last > latest {
+		c.auth.stamps[key] = stamp
+	}
+	if p := c.helloPeer(said); p != nil {
+		p.signedAt = c.now.Mono
+		if mayVote && isOnTime {
+			p.otherClock = clockReading{}
+		}
+	}
+	return true
+}
+
+// noteOtherClock reports a correctly signed hello whose stamp is over stampSpan from this Sentinel's
+// clock, and has the next hellos stamped by that clock too, so that the sender accepts them.
+//
+// Rule: G-97.
+func (c *Core) noteOtherClock(said []byte, from *instance, mayVote bool, stamp int64) {
+	_, name := helloNames(said)
+	m, p := c.byName[string(name)], c.helloPeer(said)
+	switch {
+	case m == nil:
+		return
+	case mayVote && p != nil:
+		// Releases up to 0.7.0 check the stamp on a peer's connection too.
+		p.otherClock = clockReading{stamp, c.now.Mono}
+	case mayVote || c.signsLately(p):
+		return // the sender's direct hellos show its clock, and cannot be replays
+	case stamp < c.now.Wall:
+		// Neither Sentinel may know the other's address. Only the one that is ahead replies on the
+		// servers, because a client could keep a hello with a future stamp and replay it then.
+		m.otherClock = clockReading{stamp, c.now.Mono}
+	}
+	why := "its time differs from this Sentinel's clock by " + strconv.FormatInt((stamp-c.now.Wall)/1000, 10) + " s"
+	c.turnAway(m.name, findingClock, "hello from %s: %s. Synchronize the clocks of both hosts", helloSender(said), why)
+	if !mayVote {
+		c.dropHello(&helloMessage{}, from, why)
+	}
+}
+
+// signsLately reports whether one of the last three hellos of p, which may be nil, was signed and accepted.
+func (c *Core) signsLately(p *peer) bool {
+	return p != nil && p.signedAt > 0 && c.now.Mono-p.signedAt <= 3*c.params.publishPeriod
+}
+
+// helloSender names the Sentinel that a hello claims to be from.
+func helloSender(payload []byte) string {
+	id, _ := helloNames(payload)
+	ip, rest, _ := bytes.Cut(payload, []byte{','})
+	port, _, _ := bytes.Cut(rest, []byte{','})
+	return plain(shortID(string(id)) + " " + string(ip) + ":" + string(port))
 }
 
 // refuseHello drops a hello for how it is signed.
@@ -198,16 +238,10 @@ func (c *Core) refuseHello(payload []byte, from *instance, code findingCode, why
 	if string(id) == c.myID {
 		return // our own of before
 	}
-	ip, rest, _ := bytes.Cut(payload, []byte{','})
-	port, _, _ := bytes.Cut(rest, []byte{','})
-	who := plain(shortID(string(id)) + " " + string(ip) + ":" + string(port))
-	// A peer that is still on "watch" sends each hello in both forms, which needs no repair.
-	p := c.helloPeer(payload)
-	alsoSigns := p != nil && p.signedAt > 0 && c.now.Mono-p.signedAt <= 3*c.params.publishPeriod
 	if code != findingUnsigned {
-		c.turnAway(string(name), code, "hello with an invalid signature from %s: %s", who, why)
-	} else if !alsoSigns {
-		c.turnAway(string(name), code, "unsigned hello from %s", who)
+		c.turnAway(string(name), code, "hello with an invalid signature from %s: %s", helloSender(payload), why)
+	} else if !c.signsLately(c.helloPeer(payload)) { // a peer on "watch" sends both forms, which needs no repair
+		c.turnAway(string(name), code, "unsigned hello from %s", helloSender(payload))
 	}
 	h := helloMessage{runID: string(id[:min(len(id), maxCandidate)]), master: string(name)}
 	c.dropHello(&h, from, why)

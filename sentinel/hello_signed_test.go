@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -77,31 +78,112 @@ func TestStampsAfterAClockIsSetBack(t *testing.T) {
 	require.EqualValues(t, hour, stamp(hour))
 }
 
-// A Sentinel whose clock was ahead, is set back, and that starts anew is heard as soon as it has been
-// silent for a while. What it has said is not, where its clock is right.
-//
-// Rule: G-93, G-97.
-func TestASenderWhoseClockWasSetBack(t *testing.T) {
-	const plain = "10.0.0.3,26379,bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb,0,mm,10.0.0.1,6379,0"
-	for _, ahead := range []time.Duration{0, 4 * time.Minute} {
-		from, other := signing(t, "the secret"), signing(t, "the secret")
-		at := func(d time.Duration) string {
-			from.c.auth.last, from.c.now.Wall = 0, other.now.Wall+ms(d)
-			return from.c.signHello(plain)
-		}
-		old := at(ahead - time.Second)
-		require.Equal(t, 1, newPeers(other, at(ahead)))
-		p := other.c.byName["mm"].peers[0]
-		heard := func(payload string) bool {
-			p.heardAt = never
-			newPeers(other, payload)
-			return p.heardAt != never
-		}
-		require.False(t, heard(old), "it has just been heard")
-		other.advance(3*other.c.params.publishPeriod + time.Second)
-		require.Equal(t, ahead > 0, heard(old))
-		require.True(t, heard(at(ahead+10*time.Second)))
+const peerHello = "10.0.0.3,26379,bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb,0,mm,10.0.0.1,6379,0"
+
+// stamped is peerHello from a clock that is ahead of r's by offset.
+func stamped(r *rig, offset time.Duration) string {
+	return r.c.signWithStamp(peerHello, r.now.Wall+ms(offset))
+}
+
+// The ways by which a hello arrives.
+func onServer(r *rig, payload string) {
+	r.c.receiveHello([]byte(payload), &r.c.byName["mm"].instance, false)
+	r.c.finish()
+}
+
+func fromClient(r *rig, payload string) { r.do("publish", helloChannel, payload) }
+
+func fromVoter(r *rig, payload string) {
+	r.last++
+	in := request(r.last, "publish", helloChannel, payload)
+	in.MayVote = true
+	r.step(in)
+}
+
+// accepts reports whether payload counts as a hello of r's first peer.
+func accepts(r *rig, arrive func(*rig, string), payload string) bool {
+	p := r.c.byName["mm"].peers[0]
+	was := p.heardAt
+	p.heardAt = never
+	arrive(r, payload)
+	isAccepted := p.heardAt != never
+	p.heardAt = max(p.heardAt, was)
+	return isAccepted
+}
+
+// Rule: G-93, G-96, G-97.
+func TestOnlyAVoterMayDeliverAHelloWithAnyStamp(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, offset := range []time.Duration{-30 * day, -10 * time.Minute, -2 * time.Minute, 10 * time.Minute, 30 * day} {
+		t.Run(offset.String(), func(t *testing.T) {
+			r := signing(t, "the secret")
+			onServer(r, stamped(r, 0))
+			r.wait(time.Minute) // the peer is silent
+			hello := stamped(r, offset)
+			require.False(t, accepts(r, onServer, hello))
+			require.False(t, accepts(r, fromClient, hello))
+			require.True(t, accepts(r, fromVoter, hello))
+			require.False(t, accepts(r, onServer, hello), "a replay")
+			require.False(t, accepts(r, fromClient, hello), "a replay")
+
+			findings := r.line("SENTINEL", "FINDINGS")
+			require.Equal(t, offset.Abs() > stampSpan, strings.Contains(findings, "\r\nclock\r\n"), findings)
+			require.NotContains(t, findings, "forged")
+
+			require.False(t, accepts(r, fromVoter, peerHello), "unsigned")
+			require.False(t, accepts(r, fromVoter, stamped(signing(t, "another secret"), offset)), "forged")
+
+			// The peer's clock is corrected.
+			r.wait(3*r.c.params.publishPeriod + time.Second)
+			require.True(t, accepts(r, fromVoter, stamped(r, 0)))
+			require.True(t, accepts(r, onServer, stamped(r, time.Millisecond)))
+			require.NotContains(t, r.line("SENTINEL", "FINDINGS"), "clock")
+		})
 	}
+}
+
+// Old hellos of a peer are on time for a Sentinel whose own clock is slow.
+//
+// Rule: G-93.
+func TestASlowSentinelRejectsReplaysOfAConnectedPeer(t *testing.T) {
+	r := signing(t, "the secret")
+	fromVoter(r, stamped(r, time.Hour))
+	require.False(t, accepts(r, onServer, stamped(r, 0)))
+}
+
+// Rule: G-96, G-97.
+func TestHellosAreAlsoStampedByTheReadersClock(t *testing.T) {
+	offsets := func(r *rig, reader clockReading) (all []time.Duration) {
+		for _, command := range r.c.helloCommands("PUBLISH", "x", reader) {
+			stamp, err := strconv.ParseInt(strings.Split(command[2], ",")[1], 10, 64)
+			require.NoError(t, err)
+			all = append(all, (time.Duration(stamp-r.now.Wall) * time.Millisecond).Round(time.Second))
+		}
+		return all
+	}
+	ownOnly := []time.Duration{0}
+	r := signing(t, "the secret")
+	m := r.c.byName["mm"]
+
+	onServer(r, stamped(signing(t, "another secret"), -time.Hour))
+	require.Equal(t, ownOnly, offsets(r, m.otherClock), "forged")
+	onServer(r, stamped(r, time.Hour))
+	require.Equal(t, ownOnly, offsets(r, m.otherClock), "a future stamp is never published on a server")
+	onServer(r, stamped(r, -time.Hour))
+	r.wait(2 * time.Second)
+	require.Equal(t, []time.Duration{-time.Hour, 0}, offsets(r, m.otherClock))
+	require.Empty(t, m.peers, "it may be a replay")
+	r.wait(3 * r.c.params.publishPeriod)
+	require.Equal(t, ownOnly, offsets(r, m.otherClock), "the sender is gone")
+
+	fromVoter(r, stamped(r, time.Hour))
+	fromVoter(r, stamped(r, time.Hour))
+	p := m.peers[0]
+	fromClient(r, stamped(r, -time.Hour))
+	require.Equal(t, []time.Duration{time.Hour, 0}, offsets(r, p.otherClock), "0.7.0 needs the copy")
+	require.Equal(t, ownOnly, offsets(r, m.otherClock), "the peer is connected")
+	fromVoter(r, stamped(r, 0))
+	require.Equal(t, ownOnly, offsets(r, p.otherClock), "its clock is corrected")
 }
 
 // A Sentinel that nobody knows and that names another master is heard where our master
@@ -115,7 +197,7 @@ func TestStrangersAreNotHeard(t *testing.T) {
 	hear := func(r *rig, payload string, from *instance) int {
 		m := r.c.byName["mm"]
 		was := len(m.peers)
-		r.c.receiveHello([]byte(payload), from)
+		r.c.receiveHello([]byte(payload), from, false)
 		r.c.finish()
 		return len(m.peers) - was
 	}

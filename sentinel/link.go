@@ -475,7 +475,7 @@ func (c *Core) helloFromLink(in Hello) {
 	if in.Payload == nil {
 		c.hearSubscription(cn, &in)
 	} else {
-		c.receiveHello(in.Payload, cn.link.users[0])
+		c.receiveHello(in.Payload, cn.link.users[0], false)
 	}
 }
 

@@ -69,6 +69,7 @@ type master struct {
 	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
 	switches      []time.Duration // when it was last switched, the oldest first (G-83)
 	turnedAway    []turnedAway    // hellos that did not count
+	otherClock    clockReading    // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
 	conditions []serverCondition // reported by supervisors (M-26)
 	journals   []serverJournal

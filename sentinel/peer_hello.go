@@ -94,11 +94,11 @@ func cleanEpoch(s string) (quorum.Epoch, bool) {
 }
 
 // receiveHello takes a hello, from the channel of an instance or, from nil, by
-// PUBLISH.
+// PUBLISH. mayVote is Request.MayVote of that PUBLISH.
 //
 // Rule: B-420 to B-422, R-19, G-63.
-func (c *Core) receiveHello(raw []byte, from *instance) {
-	if raw = c.authentic(raw, from); raw == nil || c.heardBefore(raw, from) {
+func (c *Core) receiveHello(raw []byte, from *instance, mayVote bool) {
+	if raw = c.authentic(raw, from, mayVote); raw == nil || c.heardBefore(raw, from) {
 		return
 	}
 	payload := string(raw)
@@ -411,9 +411,12 @@ func (c *Core) sendHello(i *instance, until time.Duration) {
 	cn := &i.link.cmd
 	i.helloBusy, i.helloNow = true, false
 	i.echoes = min(i.echoes+1, mostEchoes)
-	word := i.link.word("PUBLISH")
+	word, reader := i.link.word("PUBLISH"), i.of.otherClock
+	if i.kind == kindPeer {
+		reader = i.peer.otherClock
+	}
 	// It shows epochs and an address, none of which may be lost once somebody has heard of it (S-5).
-	c.sendGated(cn, pending{is: sendHello, inst: i}, c.helloCommands(word, c.helloPayload(i.of, cn.local))...)
+	c.sendGated(cn, pending{is: sendHello, inst: i}, c.helloCommands(word, c.helloPayload(i.of, cn.local), reader)...)
 }
 
 func (c *Core) helloDue(i *instance) time.Duration {

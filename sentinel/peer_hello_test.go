@@ -194,7 +194,7 @@ func TestPeersAreBounded(t *testing.T) {
 	for i := range maxPeers + 10 {
 		r.advance(time.Second)
 		r.c.now = r.now
-		r.c.receiveHello(fmt.Appendf(nil, "10.0.%d.%d,26379,%040x,0,mm,10.0.0.1,6379,0", i/250, 1+i%250, i), nil)
+		r.c.receiveHello(fmt.Appendf(nil, "10.0.%d.%d,26379,%040x,0,mm,10.0.0.1,6379,0", i/250, 1+i%250, i), nil, false)
 	}
 	require.Len(t, r.c.masters[0].peers, maxPeers)
 }
@@ -207,7 +207,7 @@ func FuzzHello(f *testing.F) {
 		r := newRig(t, around(watched("mm", "10.0.0.1", 6379, 2), 2, 2))
 		before := r.c.epoch
 		r.step(Hello{Link: 1, Payload: []byte(payload)})
-		r.c.receiveHello([]byte(payload), nil)
+		r.c.receiveHello([]byte(payload), nil, false)
 		r.wait(time.Second)
 		require.GreaterOrEqual(t, r.c.epoch, before)
 		require.Equal(t, "mm", r.c.masters[0].name)

@@ -238,7 +238,7 @@ func (b backend) Submit(batch []listener.Request) bool {
 	requests, peer := make([]sentinel.Request, len(batch)), true
 	for i, r := range batch {
 		peer = peer && r.Peer
-		requests[i] = sentinel.Request{ID: sentinel.ReqID(r.ID), Client: r.Client, Command: r.Command, Args: r.Args}
+		requests[i] = sentinel.Request{ID: sentinel.ReqID(r.ID), Client: r.Client, Command: r.Command, Args: r.Args, MayVote: r.MayVote}
 		requests[i].NotExecutable = notExecutable(requests[i].ScriptPaths())
 	}
 	if peer && len(batch) > 0 {

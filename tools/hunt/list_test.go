@@ -66,8 +66,8 @@ var defects = []defect{
 	{name: "by hand the empty one goes before the data", transcript: "master-in-circle.txt", shows: `\+promoted-slave`, edits: []edit{
 		{"internal/rules/bestcopy/table.go", "case t.Target != 0, t.Promoting,", "case t.Manual, t.Promoting,"},
 	}},
-	{name: "a clock that was ahead is not forgotten", rule: "I-24", first: 3620049737, edits: []edit{
-		{"sentinel/hello_signed.go", "return l.stamp > c.now.Wall", "return false"},
+	{name: "a peer's direct hello needs a current stamp", transcript: "signed-clock-set-back.txt", shows: `s2 \+1\d\d\.\d+s \+switch-master`, edits: []edit{
+		{"sentinel/command.go", "nil, in.MayVote)", "nil, false)"},
 	}},
 	{name: "an instance that refuses the transaction is left as it is", rule: "I-11", first: 11, edits: []edit{
 		{"sentinel/failover_order.go", "case to.Same(m.current()) && !i.addr.Same(to) && i.link.cmd.state != connClosed:", "case false:"},

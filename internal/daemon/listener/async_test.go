@@ -269,6 +269,32 @@ func TestNamesMakeNoPeers(t *testing.T) {
 	}
 }
 
+// The name that a client gives itself does not make it a peer.
+//
+// Rule: G-93.
+func TestOnlyAUserThatMayVotePublishesAsAVoter(t *testing.T) {
+	w := start(t)
+	h := w.hold()
+	admin, hello := w.dial(), multibulk("PUBLISH", "__sentinel__:hello", "x")
+	admin.ask("ACL SETUSER bob on >pw &* +publish +client|setname", "+OK\r\n")
+	u := w.dial()
+	u.ask("AUTH bob pw", "+OK\r\n")
+	u.peer()
+	for i, rule := range []string{"+sentinel|ack", "+sentinel|is-master-down-by-addr", "-sentinel|is-master-down-by-addr"} {
+		admin.ask("ACL SETUSER bob "+rule, "+OK\r\n")
+		u.send(hello)
+		h.await(i + 1)
+		h.answer(i)
+		u.expect(fmt.Sprintf(":%d\r\n", i))
+		var mayVote bool
+		w.loop.do(func() { mayVote = h.list[i].MayVote })
+		require.Equal(t, i == 1, mayVote, rule)
+	}
+
+	admin.ask("ACL SETUSER default resetpass >secret", "+OK\r\n")
+	w.dial().ask("PUBLISH __sentinel__:hello x", "-"+noAuthText+"\r\n")
+}
+
 // Who wants no reply to some requests waits too: which one is left out depends
 // on those before.
 func TestMutedPeerWaits(t *testing.T) {

@@ -17,6 +17,7 @@ type Request struct {
 	ID      uint64           // never 0
 	Conn    uint64           // of the connection; never used again
 	Peer    bool             // what Sentinels ask and tell each other, and a failover waits for
+	MayVote bool             // a PUBLISH whose user may also request votes (G-93)
 	Client  string           // the name that the connection gave itself
 	Command *command.Command // of Table; never an alias
 	Args    [][]byte         // as the client wrote them; they do not change until answered

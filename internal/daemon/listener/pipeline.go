@@ -35,6 +35,7 @@ func (c *client) queueForLoop(cmd *command.Command, args [][]byte, size int) {
 	c.toLoop(cmd, args, nil)
 	last := len(c.requests) - 1
 	c.requests[last].Peer, c.notes[last].cmd = c.s.cmds.ofPeers(cmd), cmd
+	c.requests[last].MayVote = cmd == c.s.cmds.publish && c.allowed(c.s.cmds.down, args)
 	c.setLast(cmd)
 	if c.mayReplyLater(cmd, size) {
 		c.lagging++

@@ -126,8 +126,10 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 			in.Payload = []byte(d.text())
 		}
 		return in
-	case kindRequest:
-		return d.request()
+	case kindRequest, kindVoterRequest:
+		in := d.request()
+		in.MayVote = kind == kindVoterRequest
+		return in
 	case kindResolved:
 		return read[sentinel.Resolved](d)
 	case kindPersisted:

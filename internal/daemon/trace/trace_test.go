@@ -57,6 +57,7 @@ var everyInput = []sentinel.Input{
 		ID: 4, Client: "c", Command: commands.Must("sentinel|info-cache"), NotExecutable: []string{"/x"},
 		Args: [][]byte{[]byte("SENTINEL"), []byte("info-CACHE"), {0, 255}, {}},
 	},
+	sentinel.Request{ID: 5, Command: commands.Must("publish"), Args: [][]byte{[]byte("PUBLISH"), []byte("c"), []byte("x")}, MayVote: true},
 	sentinel.Resolved{Host: "h", IPs: []string{"10.0.0.1", "::1"}},
 	sentinel.Resolved{Host: "h", Reason: "no such host"},
 	sentinel.Persisted{Seq: 9, Took: time.Second, Reason: "No space left on device"},

@@ -48,6 +48,7 @@ const (
 	kindAccess
 	kindCertificate
 	kindAcks
+	kindVoterRequest // a Request with MayVote
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -232,7 +233,7 @@ func (e *encoder) answer(tag sentinel.Tag, v *resp.Value) {
 }
 
 func kindOf(in sentinel.Input) inputKind {
-	switch in.(type) {
+	switch in := in.(type) {
 	case sentinel.Tick:
 		return kindTick
 	case sentinel.LinkUp:
@@ -244,6 +245,9 @@ func kindOf(in sentinel.Input) inputKind {
 	case sentinel.Hello:
 		return kindHello
 	case sentinel.Request:
+		if in.MayVote {
+			return kindVoterRequest
+		}
 		return kindRequest
 	case sentinel.Resolved:
 		return kindResolved

@@ -172,6 +172,7 @@ func (n *Node) ask(client string, r *request) {
 		n.respond(sentinel.Respond{ID: id, Value: resp.Err("NOPERM this user has no permissions to run the '" + in.Command.FullName + "' command")})
 		return
 	}
+	in.MayVote = r.in != nil && in.Command.FullName == "publish"
 	n.stepAlone(in)
 }
 

@@ -40,9 +40,6 @@ func (w *World) HealFaults() {
 		n.Disk.Failing, n.Disk.Lying, n.Disk.Torn = false, false, false
 		n.Disk.Latency, n.Disk.Jitter = w.opt.Fsync, 0
 		n.Disk.Unstall()
-		if n.opt.Boot.HelloAuth != "" {
-			n.wallSkew = 0 // who is five minutes off is heard by nobody (G-97)
-		}
 		n.Wake()
 		n.Resume()
 		n.Start()
