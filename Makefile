@@ -369,11 +369,13 @@ restarts: $(PREPARED) ## compare with Valkey's Sentinel which copy of the data s
 DIFFERENTIAL :=
 PEER := sentinel
 SIM_SEEDS := 100
+COMMA := ,
 differential: ## compare with each server's own Sentinel under SEEDS=100 random fault sequences, or with PEER=options each option with its absence; SEED=17,49 selects
 	+@$(MAKE) --no-print-directory differential-$(PEER)
 
-SEED_RANGE = $(or $(SEED),$(FIRST)-$$(( $(FIRST) + $(SEEDS) - 1 )))
+SEED_RANGE = $(or $(SEED),$(FIRST)-$$(( $(FIRST) + $(SEEDS) - 1 ))$(addprefix $(COMMA),$(DISTURBANCES)))
 differential-options: SEEDS := 20
+differential-options: DISTURBANCES := 101-104
 differential-options: $(PREPARED) ## the second mode of make differential
 	rm -rf bin/differential-options
 	$(WITH_ALL_SERVERS) $(EACH) \
@@ -382,6 +384,7 @@ differential-options: $(PREPARED) ## the second mode of make differential
 		-args -pairs 12 -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential-options" $(DIFFERENTIAL); exit $$failed
 
 differential-sentinel: SEEDS := 100
+differential-sentinel: DISTURBANCES := 101-116
 differential-sentinel: $(PREPARED) ## the first mode of make differential
 	rm -rf bin/differential
 	$(WITH_ALL_SERVERS) $(EACH) \

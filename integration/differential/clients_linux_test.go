@@ -182,6 +182,9 @@ func (g *group) startProxy() (string, error) {
 	for _, s := range g.Sentinels {
 		args = append(args, s.Addr())
 	}
+	if g.sentinelPassword != "" {
+		args = append(args, "--sentinel-pass", g.sentinelPassword)
+	}
 	_, err := g.bed.Program("proxy", args...)
 	return addr, err
 }
@@ -311,6 +314,7 @@ func (g *group) measure(begin time.Time) (outcome, error) {
 		}
 		logs = append(logs, sentinel.Tail(wholeLog))
 	}
+	result.failovers = g.failovers()
 	result.lostWrites = g.LostWrites()
 	// Each start logs this line. A rollout starts Sentinels late, so none of them has seen the whole run.
 	result.isWitnessed = g.platform != pods && slices.ContainsFunc(logs, func(log string) bool { return strings.Count(log, "Sentinel ID is") == 1 })

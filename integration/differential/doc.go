@@ -7,15 +7,15 @@
 //
 // Each group has three servers and three Sentinels. These commands need root or user namespaces:
 //
-//	make differential                                 # the regression tests, then seeds 1 to 100
+//	make differential                                 # the regression tests, then seeds 1 to 116
 //	make differential PEER=options                    # each option against its absence
 //	make differential SEED=17,49 DIFFERENTIAL=-keep   # only these seeds, keeping all logs; FIRST and SEEDS give a range
 //	make differential DIFFERENTIAL="-pairs 8 -sentinel $PWD/other"   # less concurrency, another binary
 //
 // A seed selects a server of the matrix, its persistence, the Sentinels' ACL permissions, and two to four
 // actions: stops, crashes, restarts, pauses, `SENTINEL FAILOVER`, and promotions with slow server disks or a
-// reset connection. It has no network partitions. `down-after-milliseconds` is 3 s and `failover-timeout` 20
-// s. Both groups begin each step together. Finally, all stopped processes start, and the groups have 45 s to
+// reset connection. `down-after-milliseconds` is 3 s and `failover-timeout` 20 s.
+// Both groups begin each step together. Finally, all stopped processes start, and the groups have 45 s to
 // recover.
 //
 // Four clients start with 500 keys each and attempt about 20 writes a second, of which a quarter delete the
@@ -28,6 +28,8 @@
 //     second of traffic.
 //   - The worse client's pauses of at least 0.5 s add up to over 5 s more. For a client that never recovers,
 //     the last pause ends with the run.
+//   - It has more failovers before the first step that stops, pauses, slows or replaces the master. A master
+//     that served throughout must stay if it stays under the peer. The report also counts all failovers.
 //   - Only the peer converges: all Sentinels name one master, and all other servers replicate from it.
 //
 // The verdict excuses two waits, and only while the peer's clients could write. The reported seconds include
@@ -44,6 +46,25 @@
 // `bin/differential` lists every worse run with the directory of its logs. Read those of seeds that pass too,
 // because a race can appear only once.
 //
+// # Disturbances
+//
+// In both modes, seeds 101 to 200, 301 to 400 and so on have a disturbance instead of those actions. The
+// remainder of the seed divided by 4 selects it:
+//
+//   - 1: The Sentinels lose their route to all servers four times for about 15 s. Clients and replicas keep theirs.
+//   - 2: A full sync takes 45 s, and three outages of 2.5 s each hit the host that is the master at that time.
+//     In a third of these seeds, one replica is stopped first.
+//   - 3: A full sync takes 45 s. The master crashes and returns, and another server crashes 16 s later.
+//   - 0: The clock of one Sentinel steps by -10, -2 or +10 minutes, and that Sentinel may restart. Then the
+//     master's host crashes. In the first mode, gosentinel has `hello-auth require`.
+//
+// The Sentinels have a password, and `down-after-milliseconds` is 5 s except for the lost route. The first mode
+// adds seeds 101 to 116 to its range, and the second 101 to 104; DISTURBANCES sets another range.
+//
+// The machine's clock never changes. Redis Sentinel gets a library in LD_PRELOAD, and gosentinel is built from
+// this tree with an overlay. Tests with a wrong clock therefore ignore -sentinel: to test another release, run
+// them in its tree. See fixture.OffsetClockBinary.
+//
 // # An option against its absence
 //
 // With `PEER=options`, the peer is gosentinel without one option: the expected counts, `failback-after` with
@@ -52,15 +73,18 @@
 // with and without surge and fast or slowly; reboots of supervised hosts; crashes; full disks; network
 // partitions; a host that flaps; and replicas that are off for long. The groups are asynchronous, so the
 // comparison for `unreachable-after` leaves out the writes that were acknowledged during a partition: losing
-// them is that setting's stated cost.
+// them is that setting's stated cost, and so is a failover in a brief outage. Two more comparisons run only with
+// disturbances: `hello-auth require`, and `unreachable-after` in synchronous mode.
 //
 // On simulated servers, each option has 100 seeds, or SIM_SEEDS, of three events. A seed fails if, in one event
 // and with each of three timings, an outage is 3 s longer or a second's more writes are lost. On real servers,
-// it has 20 seeds, or SEEDS, of two events and a crash, which fail by the rule above.
+// it has 20 seeds, or SEEDS, of two events and a crash, which fail by the rule above. The simulator also gives
+// each option as many seeds with one disturbance.
 //
 // Only the cost in an option's description is excused: the pause of a failback, and for `wait-for-master` the
 // time in which no running server has the data.
 //
 // A fault found in this way gets a test in `integration/differential/regressions_linux_test.go`. CI runs those
-// that take less than a minute, and one short seed.
+// that take less than a minute, and one short seed. Those for disturbances are in
+// `integration/differential/disturbance_regressions_linux_test.go`, and belong to the nightly tier.
 package differential

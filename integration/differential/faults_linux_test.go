@@ -28,6 +28,8 @@ const (
 	sentinel2    target = "sentinel2"
 	sentinel3    target = "sentinel3"
 	allSentinels target = "sentinels"
+
+	replicaSentinel target = "sentinel-of-replica1"
 )
 
 // assignRoles lists stopped replicas last, so that a target means the same in two groups that have promoted different servers.
@@ -51,6 +53,9 @@ func (g *group) members(which target) ([]*testbed.Redis, []*testbed.Sentinel) {
 	case masterHost:
 		host := slices.Index(g.Redis, g.roles[0])
 		return g.roles[:1], g.Sentinels[host : host+1]
+	case replicaSentinel:
+		host := slices.Index(g.Redis, g.roles[1])
+		return nil, g.Sentinels[host : host+1]
 	case firstReplica:
 		return g.roles[1:2], nil
 	case lastReplica:
@@ -193,6 +198,10 @@ func (g *group) withholdHellos(s *testbed.Sentinel) error {
 func payloadBegins(prefix string) string {
 	const headerBits = 32 * 8 // with the timestamp option, which a new network namespace enables
 	return fmt.Sprintf("meta l4proto tcp @th,%d,%d 0x%x", headerBits, 8*len(prefix), prefix)
+}
+
+func addressRule(from, to, verdict string) string {
+	return "ip saddr " + from + " ip daddr " + to + " " + verdict
 }
 
 func (g *group) table() string {

@@ -55,11 +55,16 @@ type options struct {
 	haproxyClients  int
 	haproxyOptions  string // added to each server line
 
-	sentinelLines []string
-	proxyClients  int
+	sentinelLines    []string
+	sentinelPassword string
+	clocks           offsetClocks // stepClock needs them
+	proxyClients     int
 	// platform is set if the group goes through routine events.
 	platform platform
 }
+
+// offsetClocks are the paths from fixture.OffsetClockBinary and fixture.OffsetClockLibrary.
+type offsetClocks struct{ binary, library string }
 
 // group is a master, its replicas, three Sentinels and their clients. Each process has its own IP address.
 type group struct {
@@ -89,6 +94,7 @@ func newGroup(bed *testbed.Bed, o options) *group {
 	o.replicas = cmp.Or(o.replicas, 2)
 	o.downAfter = cmp.Or(o.downAfter, 5*time.Second)
 	o.failoverTimeout = cmp.Or(o.failoverTimeout, time.Minute)
+	bed.Programs.Ours = cmp.Or(o.clocks.binary, bed.Programs.Ours)
 	g := &group{options: o, bed: bed, stopped: map[*testbed.Process]time.Time{}, disks: map[*testbed.Redis]string{}, sentinelPort: bed.Port()}
 	g.Name = masterName
 	g.addClients()
@@ -178,7 +184,7 @@ func (g *group) addServer(master *testbed.Redis) error {
 	g.addedServers++
 	number := g.addedServers
 	o := testbed.RedisOptions{Host: g.bed.IP(number), Master: master}
-	o.Lines = []string{"protected-mode no", "replica-announce-ip " + o.Host, "repl-diskless-sync-delay " + defaultSyncDelay}
+	o.Lines = []string{"protected-mode no", "replica-announce-ip " + o.Host, "bind-source-addr " + o.Host, "repl-diskless-sync-delay " + defaultSyncDelay}
 	if g.persistence != noPersistence {
 		o.Lines = append(o.Lines, "save 3600 1")
 	}
@@ -232,13 +238,17 @@ func (g *group) addSentinel(master *testbed.Redis) error {
 		fmt.Sprintf("sentinel down-after-milliseconds %s %d", masterName, g.downAfter.Milliseconds()),
 		fmt.Sprintf("sentinel failover-timeout %s %d", masterName, g.failoverTimeout.Milliseconds()),
 	}, g.sentinelLines...)
-	if g.kind == testbed.Ours {
-		lines = append(lines, "bind-source-addr "+host) // for withholdHellos and isolate
+	// The filters match source addresses. Redis 6.2 lacks this setting, and connects from its bind address.
+	if g.kind == testbed.Ours || !g.bed.Programs.Release.Before(7, 0) {
+		lines = append(lines, "bind-source-addr "+host)
 	}
 	if g.login != defaultUser {
 		lines = append(lines, "sentinel auth-user "+masterName+" sentinel", "sentinel auth-pass "+masterName+" secret")
 	}
-	o := testbed.SentinelOptions{Kind: g.kind, Host: host, Lines: lines}
+	o := testbed.SentinelOptions{Kind: g.kind, Host: host, Pass: g.sentinelPassword, Lines: lines}
+	if g.kind == testbed.Original && g.clocks.library != "" {
+		o.Wrapper = []string{"env", "LD_PRELOAD=" + g.clocks.library}
+	}
 	if g.platform == supervisedHosts {
 		o.Port = g.sentinelPort // the supervisors start first
 	}

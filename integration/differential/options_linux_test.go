@@ -3,6 +3,7 @@ package differential
 import (
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,6 +20,8 @@ type comparedOption struct {
 	// mayLosePartitionedWrites says that a short partition causes a failover, which in these asynchronous
 	// groups discards the writes that the partitioned master has acknowledged.
 	mayLosePartitionedWrites bool
+	// onlyDisturbances leaves out the seeds with routine events.
+	onlyDisturbances bool
 }
 
 // statedCost returns when the option's description allows an outage. The pause of a failback is within the margin.
@@ -36,13 +39,20 @@ func setting(name, value string) string {
 // A slow rollout outlasts forgetAfter between its steps.
 const forgetAfter = 10 * time.Second
 
+var (
+	synchronousMode  = []string{setting("sync-replicas", "1")}
+	unreachableAfter = []string{setting("unreachable-after", "1s")}
+)
+
 var comparedOptions = []comparedOption{
 	{name: "counts", lines: []string{setting("expected-sentinels", "3"), setting("expected-replicas", "2"), setting("forget-after", forgetAfter.String())}},
 	{name: "failback-after", lines: []string{setting("failback-after", "3s")}},
 	{name: "failback-and-limit", with: []string{setting("failover-limit", "2 1h")}, lines: []string{setting("failback-after", "3s")}},
 	{name: "wait-for-master", lines: []string{setting("wait-for-master", "yes")}, awaitsMaster: true},
 	{name: "refused-after", lines: []string{setting("refused-after", "500")}},
-	{name: "unreachable-after", lines: []string{setting("unreachable-after", "1s")}, mayLosePartitionedWrites: true},
+	{name: "unreachable-after", lines: unreachableAfter, mayLosePartitionedWrites: true},
+	{name: "synchronous-unreachable-after", with: synchronousMode, lines: unreachableAfter, mayLosePartitionedWrites: true, onlyDisturbances: true},
+	{name: "hello-auth", lines: signedHellos, onlyDisturbances: true},
 }
 
 // planOf selects two routine events. A crash follows, which shows whether they have left the group able to fail over.
@@ -50,7 +60,11 @@ func (o *comparedOption) planOf(seed int) plan {
 	r := rand.New(rand.NewPCG(uint64(seed), 1))
 	p := plan{
 		option: o, platform: oneOf(r, pods, supervisedHosts), persistence: appendOnly, login: defaultUser,
-		server: oneOf(r, defaultServer, "redis-6.2", "redis-8.8", "valkey-9.1"),
+		server: oneOf(r, defaultServer, "redis-6.2", "redis-8.8", "valkey-9.1"), downAfter: downAfter,
+	}
+	if isDisturbanceSeed(seed) {
+		p.platform = pods // the supervisors have no password for the Sentinels
+		return p.withDisturbance(seed, r)
 	}
 	for range 2 {
 		// The longer wait includes a full sync and a failback.
@@ -78,13 +92,20 @@ func TestNoWorseThanWithoutOption(t *testing.T) {
 	needsTools(t)
 	slots := newSlots(t)
 	for _, option := range comparedOptions {
+		seeds := selectedSeeds(t)
+		if option.onlyDisturbances {
+			seeds = slices.DeleteFunc(seeds, func(seed int) bool { return !isDisturbanceSeed(seed) })
+		}
+		if len(seeds) == 0 {
+			continue
+		}
 		t.Run(option.name, func(t *testing.T) {
 			t.Parallel()
 			dir := ""
 			if *logDir != "" {
 				dir = filepath.Join(*logDir, option.name)
 			}
-			compareSeeds(t, option.planOf, dir, slots)
+			compareSeeds(t, seeds, option.planOf, dir, slots)
 		})
 	}
 }

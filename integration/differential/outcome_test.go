@@ -37,6 +37,8 @@ type outcome struct {
 	routes     [len(routeNames)]damage
 	hasClients [len(routeNames)]bool
 	converged  bool
+	// failovers counts all promotions, and needlessFailovers those before any step had disturbed the master.
+	failovers, needlessFailovers int
 	// outsidePartitions counts only the keys that clients changed while no host was partitioned.
 	outsidePartitions [len(routeNames)]damage
 	// lostWrites is the text of that finding, or "". isWitnessed says that a Sentinel has run throughout.

@@ -44,18 +44,29 @@ func (p *pair) note(event any) {
 	fmt.Fprintln(&p.journal, time.Now().Format(logTime), "TEST", event)
 }
 
-func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string) (result comparison, err error) {
-	own := options{persistence: plan.persistence, login: plan.login, downAfter: downAfter, failoverTimeout: failoverTimeout}
-	peer := own
-	if plan.option == nil {
-		own.diskLibrary, own.haproxyClients = diskLibrary, clientsPerRoute
-		peer = own
-		peer.kind = testbed.Original
-	} else {
-		peer.platform, peer.proxyClients, peer.sentinelLines = plan.platform, clientsPerRoute, plan.option.with
-		own = peer
-		own.sentinelLines = slices.Concat(plan.option.with, plan.option.lines)
+// groupOptions returns the options of gosentinel's group and the peer's.
+func (p plan) groupOptions(diskLibrary string, clocks offsetClocks) (own, peer options) {
+	own = options{persistence: p.persistence, login: p.login, downAfter: p.downAfter, failoverTimeout: failoverTimeout, sentinelPassword: p.sentinelPassword}
+	if p.has(stepClock) {
+		own.clocks = clocks
 	}
+	if p.option != nil {
+		own.platform, own.proxyClients, own.sentinelLines = p.platform, clientsPerRoute, p.option.with
+		peer = own
+		own.sentinelLines = slices.Concat(p.option.with, p.option.lines)
+		return own, peer
+	}
+	own.diskLibrary, own.haproxyClients = diskLibrary, clientsPerRoute
+	peer = own
+	peer.kind = testbed.Original
+	if p.has(stepClock) {
+		own.sentinelLines = signedHellos
+	}
+	return own, peer
+}
+
+func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string, clocks offsetClocks) (result comparison, err error) {
+	own, peer := plan.groupOptions(diskLibrary, clocks)
 	for k, o := range []options{own, peer} {
 		bed, err := testbed.New(server)
 		if err != nil {
@@ -68,12 +79,20 @@ func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string) (resu
 		return result, fmt.Errorf("set-up: %w", err)
 	}
 	begin := time.Now()
+	var needless []int // by group; nil until a step justifies a failover
 	for _, s := range plan.steps {
+		if needless == nil && plan.justifiesFailover(s) {
+			needless = p.failovers()
+		}
 		if err := p.apply(s); err != nil {
 			return result, fmt.Errorf("%v: %w", s, err)
 		}
 	}
-	if err := p.both(func(g *group) error { return g.awaitRecovery(recoveryLimit) }); err != nil {
+	limit := recoveryLimit
+	if plan.has(slowSync) {
+		limit += 3 * fullSyncTime // a snapshot that is in progress, and then one for each replica
+	}
+	if err := p.both(func(g *group) error { return g.awaitRecovery(limit) }); err != nil {
 		p.note(err) // the outcome shows it
 	}
 	p.note("measure")
@@ -82,12 +101,18 @@ func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string) (resu
 		*outcomes[g], err = g.measure(begin)
 		return err
 	})
+	if needless == nil {
+		needless = p.failovers()
+	}
+	result.gosentinel.needlessFailovers, result.peer.needlessFailovers = needless[0], needless[1]
 	if plan.option != nil {
 		result.gosentinel.waits = plan.option.statedCost(p.groups[0])
 		result.mayLosePartitionedWrites = plan.option.mayLosePartitionedWrites
 	}
 	return result, err
 }
+
+func (p *pair) failovers() []int { return []int{p.groups[0].failovers(), p.groups[1].failovers()} }
 
 func (p *pair) apply(s step) error {
 	p.updateRoles()

@@ -3,6 +3,7 @@ package differential
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -14,6 +15,9 @@ type plan struct {
 	persistence persistence
 	login       login
 	steps       []step
+
+	downAfter        time.Duration
+	sentinelPassword string
 
 	// option is set if the peer is gosentinel without it.
 	option   *comparedOption
@@ -63,6 +67,23 @@ func (p plan) String() string {
 	return fmt.Sprintf("server=%s persistence=%s acl=%s: %s", p.server, p.persistence, p.login, strings.Join(steps, "; "))
 }
 
+func (p plan) has(v verb) bool {
+	return slices.ContainsFunc(p.steps, func(s step) bool { return s.verb == v })
+}
+
+// justifiesFailover reports whether a step can keep the master from serving, or requests its replacement.
+func (p plan) justifiesFailover(s step) bool {
+	switch s.verb {
+	case start:
+		return false
+	case failover:
+		return true
+	case briefOutage:
+		return p.option != nil && p.option.mayLosePartitionedWrites
+	}
+	return s.target == theMaster || s.target == masterHost || s.target == allServers
+}
+
 // oneOf selects a choice. Repeating a choice makes it more likely.
 func oneOf[T any](r *rand.Rand, choices ...T) T {
 	return choices[r.IntN(len(choices))]
@@ -74,6 +95,10 @@ func planOf(seed int) plan {
 		server:      oneOf(r, defaultServer, "redis-6.2", "redis-8.8", "valkey-9.1"),
 		persistence: oneOf(r, snapshots, snapshots, appendOnly, appendOnly, noPersistence),
 		login:       oneOf(r, defaultUser, defaultUser, minimalUser, configGetUser),
+		downAfter:   downAfter,
+	}
+	if isDisturbanceSeed(seed) {
+		return p.withDisturbance(seed, r)
 	}
 	for range oneOf(r, 2, 3, 4) {
 		p.steps = append(p.steps, randomAction(r)...)
@@ -128,6 +153,14 @@ func (g *group) apply(s step) error {
 		return g.slowDisks(s.target, s.duration)
 	case drop:
 		return g.dropRoleChange()
+	case loseRoute:
+		return g.loseRoute(s.duration)
+	case briefOutage:
+		return g.briefOutage(s.duration)
+	case slowSync:
+		return g.slowSync(s.duration)
+	case stepClock:
+		return g.stepClock(s.target, s.duration)
 	case wait:
 		time.Sleep(s.duration)
 	default:

@@ -49,6 +49,7 @@ func table(runs ...comparison) string {
 			peer++
 		}
 	}
+	text.WriteString(failoverCounts(runs))
 	text.WriteString(lossReports(runs))
 	if got+peer > 0 {
 		fmt.Fprintf(&text, "  Groups that did not converge: %d / %d\n", got, peer)
@@ -73,6 +74,17 @@ func summary(seeds []int, results []series) string {
 		}
 	}
 	return text.String()
+}
+
+func failoverCounts(runs []comparison) string {
+	var got, peer, needless, peerNeedless int
+	for _, run := range runs {
+		got += run.gosentinel.failovers
+		peer += run.peer.failovers
+		needless += run.gosentinel.needlessFailovers
+		peerNeedless += run.peer.needlessFailovers
+	}
+	return fmt.Sprintf("  Failovers: %d / %d, of a master that served throughout: %d / %d\n", got, peer, needless, peerNeedless)
 }
 
 // lossReports counts the runs with the finding lost-writes, or returns "" if there is none.

@@ -43,7 +43,7 @@ func (g *group) adaptToPlatform(o *testbed.RedisOptions, number int) (disk strin
 		return "", nil
 	}
 	disk = filepath.Join(g.bed.Dir, fmt.Sprint("disk", number))
-	o.Lines = append(o.Lines, "bind-source-addr "+o.Host, "repl-diskless-sync-delay 0", "dir "+disk)
+	o.Lines = append(o.Lines, "repl-diskless-sync-delay 0", "dir "+disk)
 	// The first server is preferred, and so is the last one of each rollout.
 	if number == 1 || (number > 1+g.replicas && number%(1+g.replicas) == 0) {
 		o.Lines = append(o.Lines, "replica-priority 10")
@@ -208,9 +208,8 @@ func (g *group) fillDisk(server *testbed.Redis, lasts time.Duration) error {
 // isolate partitions some addresses from the other servers and Sentinels. Clients still reach them.
 func (g *group) isolate(lasts time.Duration, ips ...string) error {
 	inside, all := "{"+strings.Join(ips, ",")+"}", g.bed.IP(1)+"-"+g.bed.IP(199)
-	rule := func(from, to, verdict string) string { return "ip saddr " + from + " ip daddr " + to + " " + verdict }
 	// A packet that is dropped on output does not count as sent, unlike one that a network loses.
-	if err := g.filterAt("input", rule(inside, inside, "accept"), rule(inside, all, "drop"), rule(all, inside, "drop")); err != nil {
+	if err := g.filterAt("input", addressRule(inside, inside, "accept"), addressRule(inside, all, "drop"), addressRule(all, inside, "drop")); err != nil {
 		return err
 	}
 	g.isPartitioned.Store(true)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -57,7 +58,9 @@ func selectedSeeds(t *testing.T) (seeds []int) {
 		require.NoError(t, err, "-seeds")
 		require.LessOrEqual(t, first, last, "-seeds")
 		for seed := first; seed <= last; seed++ {
-			seeds = append(seeds, seed)
+			if !slices.Contains(seeds, seed) {
+				seeds = append(seeds, seed)
+			}
 		}
 	}
 	return seeds
@@ -68,7 +71,7 @@ func TestNoWorseThanPeer(t *testing.T) {
 	needsTools(t)
 	fixture.NeedsOriginal(t)
 	fixture.Admit(t)
-	compareSeeds(t, planOf, *logDir, newSlots(t))
+	compareSeeds(t, selectedSeeds(t), planOf, *logDir, newSlots(t))
 }
 
 func newSlots(t *testing.T) chan struct{} {
@@ -76,12 +79,14 @@ func newSlots(t *testing.T) chan struct{} {
 	return make(chan struct{}, *concurrency)
 }
 
-// compareSeeds runs the plans of the selected seeds, and writes the report and logs to dir unless that is "".
-func compareSeeds(t *testing.T, planOf func(seed int) plan, dir string, slots chan struct{}) {
-	seeds := selectedSeeds(t)
+// compareSeeds runs the plans of the seeds, and writes the report and logs to dir unless that is "".
+func compareSeeds(t *testing.T, seeds []int, planOf func(seed int) plan, dir string, slots chan struct{}) {
 	r := &runner{t: t, planOf: planOf, dir: dir, diskLibrary: fixture.SlowDiskLibrary(t), servers: map[int]testbed.Programs{}, slots: slots}
 	for _, seed := range seeds {
 		r.servers[seed] = serverNamed(t, planOf(seed).server)
+		if planOf(seed).has(stepClock) && r.clocks.binary == "" {
+			r.clocks = offsetClocks{fixture.OffsetClockBinary(t), fixture.OffsetClockLibrary(t)}
+		}
 	}
 
 	results := make([]series, len(seeds))
@@ -122,6 +127,7 @@ type runner struct {
 	planOf      func(seed int) plan
 	dir         string
 	diskLibrary string
+	clocks      offsetClocks
 	servers     map[int]testbed.Programs // by seed
 	slots       chan struct{}            // holds one element per running pair
 }
@@ -155,7 +161,7 @@ func (r *runner) decide(seed int) (runs series) {
 func (r *runner) compare(seed, number int) (comparison, error) {
 	var p pair
 	defer func() { assert.NoError(r.t, p.close()) }()
-	result, err := p.run(r.planOf(seed), r.servers[seed], r.diskLibrary)
+	result, err := p.run(r.planOf(seed), r.servers[seed], r.diskLibrary, r.clocks)
 	if r.planOf(seed).option == nil {
 		result.limit = knownLimits[seed]
 	}

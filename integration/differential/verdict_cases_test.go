@@ -48,6 +48,8 @@ func TestSymptoms(t *testing.T) {
 		"outage beyond the wait":   {outage(between(0, 30), between(0, 4), between(3, 23)), longer},
 		"wait at another time":     {outage(between(30, 40), nil, between(3, 23)), longer},
 		"the peer waited too":      {outage(between(0, 30), between(0, 23), between(3, 23)), longer},
+		"a needless failover":      {comparison{gosentinel: outcome{needlessFailovers: 1}}, []string{"failover of a serving master"}},
+		"the peer has one too":     {comparison{gosentinel: outcome{needlessFailovers: 1}, peer: outcome{needlessFailovers: 1}}, nil},
 		"only the peer converged":  {comparison{peer: outcome{converged: true}}, []string{"no convergence"}},
 	} {
 		assert.Equal(t, c.want, c.run.symptoms(), name)

@@ -74,6 +74,9 @@ func (c comparison) symptoms() (found []string) {
 			found = append(found, "outage of "+name)
 		}
 	}
+	if c.gosentinel.needlessFailovers > c.peer.needlessFailovers {
+		found = append(found, "failover of a serving master")
+	}
 	if misreport := c.gosentinel.misreport(); misreport != "" {
 		found = append(found, misreport)
 	}
