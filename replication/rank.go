@@ -28,7 +28,7 @@ type Candidate struct {
 	Unsynced     bool          // nothing shows that it has the master's data
 	Evidence     Evidence      // why, if it is Unsynced
 	Empty        bool          // it has no keys
-	CannotSave   bool          // its last write of a data file has failed
+	CannotSave   bool          // Deprecated: it has no effect on the ranking.
 	Node         bool          // a node of a Redis Cluster that the master is not of
 	Preference   int           // what an operator has said of it: the lower, the better
 	Zone         int           // the place of its zone among those preferred, from 0
@@ -107,7 +107,6 @@ type criterion int
 const (
 	bySync criterion = iota + 1
 	byDataSet
-	byDisk
 	byPreference
 	byPriority
 	byZone
@@ -130,8 +129,6 @@ func decide(a, b Candidate) (first bool, by criterion) {
 		return b.Empty, bySync
 	case a.Foreign != b.Foreign:
 		return b.Foreign, byDataSet
-	case a.CannotSave != b.CannotSave:
-		return b.CannotSave, byDisk // as a master, it may reject writes
 	case a.Preference != b.Preference:
 		return a.Preference < b.Preference, byPreference
 	case a.Priority != b.Priority:
@@ -151,7 +148,7 @@ func decide(a, b Candidate) (first bool, by criterion) {
 
 // String is the criterion as Standing.By has it.
 func (c criterion) String() string {
-	return [...]string{"", bySync: "synced", byDataSet: "data_set", byDisk: "disk", byPreference: "preference", byPriority: "priority", byZone: "zone",
+	return [...]string{"", bySync: "synced", byDataSet: "data_set", byPreference: "preference", byPriority: "priority", byZone: "zone",
 		byOffset: "offset", byKnownID: "run_id", byID: "run_id"}[c]
 }
 
@@ -170,8 +167,6 @@ func (c criterion) advantage(a, b Candidate) string {
 		return "has synchronised with the master"
 	case byDataSet:
 		return "holds the master's data set"
-	case byDisk:
-		return "can write to its disk"
 	case byPreference:
 		return "is preferred by configuration"
 	case byPriority:

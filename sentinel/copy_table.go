@@ -345,7 +345,7 @@ func (c *Core) candidate(r *replica, want *failoverRequest) replication.Candidat
 		// Unlike the flag, Disconnected ignores Pub/Sub and counts a connection that is being opened (W-25).
 		Down: r.sdown, Disconnected: !r.connected(), SinceOK: now - r.link.lastOK,
 		Priority: r.info.Priority, InfoAge: now - r.infoAt, NoInfo: r.infoAt == never, LinkDown: r.info.LinkDown,
-		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Empty: r.info.Empty, CannotSave: r.process.cannotSave,
+		Offset: r.info.Offset, RunID: r.runID, Tried: r.tried, Empty: r.info.Empty,
 		Node: r.isNode() && !r.of.ofCluster(), Barred: c.bars(r, want),
 		Preference: preferenceRanks[c.candidacy(r)], Zone: c.zoneRank(&r.instance), Lag: c.lagBytes(r),
 	}

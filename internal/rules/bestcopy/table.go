@@ -45,25 +45,7 @@ func newTable(g *Group, request Request) *table {
 		}
 		r.Rejection = replication.Reject(r.Candidate, t.limits)
 	}
-	t.weighFailedSaves()
 	return t
-}
-
-// weighFailedSaves lets a failed save count against a replica only if the alternative has as much data.
-// A server whose last save has failed may still accept writes, and the loss would be certain.
-//
-// Rule: B-711.
-func (t *table) weighFailedSaves() {
-	best := t.bestCurrent()
-	hasAlternative := best != None && !t.reports[best].Candidate.CannotSave
-	// The offsets of linked replicas differ only by when they were read.
-	isStreaming := hasAlternative && t.serves(Master) && isLinked(t.Servers[best].Info)
-	for k := range t.reports {
-		c := &t.reports[k].Candidate
-		if !hasAlternative || (!isStreaming && c.Offset > t.reports[best].Candidate.Offset) {
-			c.CannotSave = false
-		}
-	}
 }
 
 // where returns the servers that match.

@@ -115,19 +115,17 @@ func TestWaitNamesForceWhereItIsNeeded(t *testing.T) {
 }
 
 // Rule: B-711.
-func TestReplicaThatCanSaveIsPreferredUnlessItIsBehind(t *testing.T) {
-	for _, isBehind := range []bool{false, true} {
+func TestFailedSaveCountsOnlyIfTheReplicaRejectsCommands(t *testing.T) {
+	for _, repliesToPing := range []bool{false, true} {
 		g := newRoutineGroup(1, nil)
-		full, healthy := g.w.insts[1], g.w.insts[2]
-		full.opt.Redis6, full.DiskFull = true, true
-		full.SetPriority(1)
+		preferred := g.w.insts[1]
+		preferred.SetPriority(1)
 		g.w.Run(discovery)
-		if isBehind {
-			partition(g.w, []string{healthy.host.ip}, []string{g.master().host.ip})
-			g.w.Run(5 * time.Second)
-		}
+		preferred.opt.Redis6, preferred.DiskFull = repliesToPing, true
+		g.w.Run(discovery)
 		g.crashMaster(10 * time.Second)
-		require.Equal(t, isBehind, full.Promotions > 0)
+		require.Equal(t, repliesToPing, preferred.Promotions > 0)
+		require.NotEqual(t, g.w.insts[0], g.master())
 	}
 }
 
