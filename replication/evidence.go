@@ -129,7 +129,8 @@ func (r *Record) Observe(o Observation) {
 		// A stalled link stays up until repl-timeout, and the link timer starts only then.
 		stalled := max(r.frozen, in.LastIO-masterPingPeriod)
 		if in.LinkUp || in.ReplID != r.SyncedID || in.position() != r.offset || wasLinked {
-			r.until = o.At - in.LinkDown - stalled
+			// Both spans end now. A partition runs the link timer and makes the server unresponsive.
+			r.until = o.At - max(in.LinkDown, stalled)
 		}
 		r.SyncedID, r.runID, r.offset, r.aofSize = in.ReplID, in.RunID, in.position(), in.AOFSize
 		r.linked = in.LinkUp && stalled == 0

@@ -185,3 +185,15 @@ func TestFrozenReplicaIsOutdatedUntilItCatchesUp(t *testing.T) {
 		require.Equal(t, tc.want == HasData, r.LinkedSince(knownHistory{}.LinkDeadline()), name)
 	}
 }
+
+// Rule: D-6.
+func TestPartitionAgesAReplicaOnlyOnce(t *testing.T) {
+	const cutAt, healedAt = 100 * time.Second, 200 * time.Second
+	var r Record
+	in := Info{RunID: "a", Role: Replica, LinkUp: true, ReplID: "m", Offset: 900, MasterOffset: 900}
+	r.Observe(Observation{Info: &in, At: cutAt, Interrupted: cutAt, Follows: true})
+	in.LinkUp, in.LinkDown = false, 90*time.Second
+	r.Observe(Observation{Info: &in, At: healedAt, Interrupted: cutAt, Follows: true, Behind: true})
+	require.True(t, r.LinkedSince(cutAt))
+	require.False(t, r.LinkedSince(cutAt+time.Second))
+}
