@@ -58,13 +58,13 @@ func (t *table) choose(unfit bool) Decision {
 	best, estimate := Best(t.contenders(current, unfit), t.winsTie)
 	switch {
 	case current != None && !t.Manual && t.masterOnlyReplies() && t.allReplicasMissWrites():
-		return t.awaitRunningMaster(current, unfit)
+		return t.awaitRunningMaster(current, false, unfit)
 	case current != None && best == None:
 		return Decision{Action: Promote, Server: current, Basis: Current}
 	case current != None:
 		return Decision{Action: Promote, Server: best, Basis: BestAvailable}
 	case best != None && !t.Manual && t.masterOnlyReplies():
-		return t.awaitRunningMaster(best, unfit)
+		return t.awaitRunningMaster(best, estimate, unfit)
 	case best == None, t.allLinksTooOld(unfit):
 		return Decision{Action: Wait, Server: None, Guarded: t.anyGuarded()}
 	case t.Manual:

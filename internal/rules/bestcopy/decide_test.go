@@ -310,6 +310,19 @@ func TestMasterThatRepliesWithAnError(t *testing.T) {
 			fails(300)(g)
 			g.RejectingFrom = g.info(r1).Offset
 		}},
+		{"the default wait has passed", "wait", func(g *testGroup) {
+			fails(300)(g)
+			g.DownSince -= g.Wait
+		}},
+		{"an explicit wait has begun", "wait 1m0s for r1", func(g *testGroup) {
+			fails(300)(g)
+			g.Wait, g.WaitIsExplicit = time.Minute, true
+		}},
+		{"an explicit wait has passed", "promote best r1", func(g *testGroup) {
+			fails(300)(g)
+			g.Wait, g.WaitIsExplicit = time.Minute, true
+			g.DownSince -= g.Wait
+		}},
 	})
 }
 

@@ -45,7 +45,7 @@ func (t *table) waitOrPromote(best int, estimate bool) Decision {
 const errorReplyGap = time.Second + reconnectTime
 
 // masterOnlyReplies reports whether the master is running but cannot serve. It is not missing, and
-// it has the data, so the wait for a missing server does not limit the wait for it.
+// it has the data, so the default wait for a missing server does not limit the wait for it.
 func (t *table) masterOnlyReplies() bool {
 	if t.Mode != Asynchronous || t.Policy.Wait == 0 || t.available(Master) {
 		return false
@@ -76,8 +76,14 @@ func (t *table) allReplicasMissWrites() bool {
 	return true
 }
 
-func (t *table) awaitRunningMaster(best int, unfit bool) Decision {
+func (t *table) awaitRunningMaster(best int, estimate, unfit bool) Decision {
 	master := &t.Servers[Master]
+	isLoading := master.Presence == Present // which ends without an operator
+	// A deadline would be a false promise if another rule forbids the promotion anyway.
+	isForbidden := t.allLinksTooOld(unfit) || t.mustAwaitMaster(best)
+	if t.WaitIsExplicit && !isLoading && !isForbidden {
+		return t.waitOrPromote(best, estimate)
+	}
 	return Decision{
 		Action: Wait, Server: best, Basis: BestAvailable, AwaitsMaster: true, MasterReplies: true,
 		Reason:     "master " + master.Name + " is running, and no replica is known to have its data",
@@ -154,7 +160,9 @@ func (t *table) deadline(best int, awaited []int) time.Duration {
 	// After a power cut the servers return one by one, so the wait begins with the first of them.
 	start = max(start, t.firstReturn(best))
 	// An operator who repairs the master may have to restart it.
-	start = max(start, t.lastErrorReply())
+	if !t.WaitIsExplicit {
+		start = max(start, t.lastErrorReply())
+	}
 	if t.hasKeys(best) || !slices.ContainsFunc(awaited, t.mayHaveKeys) {
 		return after(start, t.Policy.Wait)
 	}

@@ -57,6 +57,23 @@ func TestOutdatedReplicaDoesNotReplaceAMasterThatReplies(t *testing.T) {
 	}
 }
 
+// Rule: D-8.
+func TestExplicitWaitEndsAlthoughTheMasterReplies(t *testing.T) {
+	for reply, begin := range errorReplies {
+		g, master := withOutdatedReplicas()
+		w := g.w
+		for _, n := range w.nodes {
+			n.Command(nil, "SENTINEL", "SET", "m1", "gosentinel-wait-for-best-copy", "30s")
+		}
+		begin(master)
+		w.Run(30 * time.Second)
+		require.Zero(t, w.Promotions(), reply)
+		require.Contains(t, explanation(w.nodes[0]), "which is promoted in", reply)
+		w.Run(10 * time.Second)
+		require.Equal(t, 1, w.Promotions(), reply)
+	}
+}
+
 // Rule: D-8, D-14.
 func TestWaitForAMasterThatRepliesEnds(t *testing.T) {
 	for name, end := range map[string]func(w *World){
