@@ -104,8 +104,8 @@ func (r *Record) LinkedSince(at time.Duration) bool {
 	return r.runID != "" && (r.linked || r.until >= at)
 }
 
-// masterPingPeriod is the default repl-ping-replica-period: even an idle master sends something this often.
-const masterPingPeriod = 10 * time.Second
+// MasterPingPeriod is the default repl-ping-replica-period: even an idle master sends something this often.
+const MasterPingPeriod = 10 * time.Second
 
 // Observe adds an INFO reply to the record.
 func (r *Record) Observe(o Observation) {
@@ -127,7 +127,7 @@ func (r *Record) Observe(o Observation) {
 	resynced := r.followedID != "" && r.followedID != in.ReplID && o.Interrupted == o.At
 	if follows && in.timesLink() && (in.LinkUp || resynced || in.ReplID == r.SyncedID) {
 		// A stalled link stays up until repl-timeout, and the link timer starts only then.
-		stalled := max(r.frozen, in.LastIO-masterPingPeriod)
+		stalled := max(r.frozen, in.LastIO-MasterPingPeriod)
 		if in.LinkUp || in.ReplID != r.SyncedID || in.position() != r.offset || wasLinked {
 			// Both spans end now. A partition runs the link timer and makes the server unresponsive.
 			r.until = o.At - max(in.LinkDown, stalled)

@@ -281,13 +281,19 @@ func (c *Core) observeKeys(m *master, i *instance) {
 
 // observeReplica adds the INFO that has just been read to r's record.
 func (c *Core) observeReplica(r *replica) {
-	m, synced := r.of, r.record.SyncedID
+	m, synced, wasLinked := r.of, r.record.SyncedID, r.record.LinkedSince(c.now.Mono)
 	r.record.Observe(replication.Observation{
 		Info: &r.info, At: c.now.Mono, Follows: r.followsAddr(m.addr) || r.info.LinkUp && m.serves(r),
 		Interrupted: min(c.now.Mono, r.interruptedAt),
 		Behind:      r.info.ReplID == m.copies.last.ReplID && bestcopy.OffsetIn(r.info.ReplID, &r.info) < m.copies.last.Offset,
 	})
 	r.interruptedAt = farAway
+	// The replica may have copied a master that is back without its data. In a restore, the master starts just before it.
+	hasRelinked := r.info.LinkUp && r.record.LinkedSince(c.now.Mono) && (!wasLinked || r.record.SyncedID != synced)
+	hasRestarted := r.process.unchecked && r.process.seenAt == c.now.Mono
+	if m.sdown && (hasRelinked || hasRestarted) {
+		c.retryMaster(m)
+	}
 	// A master takes a new replication ID when its first replica connects.
 	if r.record.SyncedID != synced && m.infoAt != never && m.role == replication.Master && !m.sdown && m.info.ReplID != r.record.SyncedID {
 		c.askAnew(&m.instance)

@@ -37,7 +37,7 @@ func (c *Core) reviewCopies(m *master) {
 	if d.Accept {
 		c.acceptRestart(m)
 	}
-	awaited := d.Action == bestcopy.Wait && d.Reason != "" || m.mayHaveRestartedUnseen()
+	awaited := (d.Action == bestcopy.Wait && d.Reason != "") || c.now.Mono < m.retry.until
 	if awaited && !memory.waiting {
 		memory.waiting = true
 		c.touch(m.link) // it is dialled more often
@@ -103,25 +103,6 @@ func (c *Core) lossFinding(m *master) string {
 		return memory.doubtText
 	}
 	return memory.lossText
-}
-
-// mayHaveRestartedUnseen reports whether a replica is linked to m under a replication ID that m has
-// not reported. That replica counts as current, but it may have copied a master that lost its data.
-// A replica that has restarted during the outage is a sign too: in a restore, m starts just before it.
-//
-// Rule: D-8.
-func (m *master) mayHaveRestartedUnseen() bool {
-	if !m.sdown || m.info.ReplID == "" {
-		return false
-	}
-	return slices.ContainsFunc(m.replicas, func(r *replica) bool {
-		hasRestarted := r.process.unchecked && r.process.seenAt > m.sdownSince
-		if hasRestarted && m.shard == nil {
-			return true
-		}
-		linked := r.reportedOnThisConnection() && r.info.LinkUp && r.info.ReplID == r.record.SyncedID
-		return linked && r.info.ReplID != m.info.ReplID
-	})
 }
 
 // inDoubt reports whether a review can have any result. It spares a healthy group the table.

@@ -22,7 +22,7 @@ const switchesKept = conf.MostFailovers
 // heldUntil is till when our own attempt is held back, as things stand; never = by
 // nothing.
 func (c *Core) heldUntil(m *master) time.Duration {
-	return max(m.maintained, c.limitedUntil(m), c.streamingUntil(m), c.clusterHold(m))
+	return max(m.maintained, c.limitedUntil(m), c.streamingUntil(m), c.clusterHold(m), c.retryEnd(m))
 }
 
 // heldBy says what holds it back, "" for nothing.
@@ -37,6 +37,8 @@ func (c *Core) heldBy(m *master) string {
 		return fmt.Sprintf("the master is still streaming to %s (waiting up to %d s more)", plural.Count(c.goodReplicas(m), "replica"), (c.streamingUntil(m)-now)/time.Second)
 	case now < c.clusterHold(m):
 		return c.whyShardWaits(m)
+	case now < c.retryEnd(m):
+		return "another member has just become reachable, so the master may be reachable too"
 	}
 	return ""
 }

@@ -106,6 +106,7 @@ func (c *Core) stepFailover(m *master) {
 			c.redialForSelection(r, f.electedAt)
 		}
 		switch {
+		case f.kind.sparesTheMaster() && !f.sentOne && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
 		case m.usesSyncRules():
 			if !c.awaitCatchUp(m) {
 				c.selectSynchronously(m)

@@ -148,11 +148,6 @@ func (c *Core) awaitsMaster(m *master, d *decision) bool {
 // Rule: E-50.
 func (c *Core) informed(m *master, d *decision) bool {
 	now := c.now.Mono
-	// A replica that has become current during a wait may have found the master before this Sentinel.
-	mayBeBack := (m.copies.waitLogged || m.mayHaveRestartedUnseen()) && d.Basis == bestcopy.Current
-	if mayBeBack && now < min(m.failover.electedAt+2*awaitedRedial, c.selectEnd(m)) {
-		return false
-	}
 	if c.awaitsMaster(m, d) && now < min(m.failover.electedAt+selectAny, c.selectEnd(m)) {
 		return false
 	}
@@ -298,7 +293,7 @@ func (c *Core) selectEnd(m *master) time.Duration {
 
 func (c *Core) selectDue(m *master) time.Duration {
 	f := &m.failover
-	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil), c.leadershipDue(m))
+	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil, c.retryEnd(m)), c.leadershipDue(m))
 }
 
 // explainRejections logs why no server was selected.

@@ -67,14 +67,6 @@ func TestSelectionWaitsForTheFirstReplyOnANewConnection(t *testing.T) {
 	require.True(t, c.informed(m, d))
 }
 
-func TestSelectionRedialsAnAwaitedMasterFirst(t *testing.T) {
-	c, m, d := selecting(t)
-	m.copies.waitLogged = true
-	require.False(t, c.informed(m, d))
-	c.now.Mono += awaitedRedial
-	require.True(t, c.informed(m, d))
-}
-
 // Rule: E-50.
 func TestInfoRequestedBeforeASwitchIsUsed(t *testing.T) {
 	c, m := masterWithOneReplica(t)

@@ -118,6 +118,7 @@ var walkers = map[string]string{
 	"removeDuplicates": "only for a silent run id at this Sentinel's address",
 	"identityReply":    "once for each connection to a peer",
 	"stop":             "once, when the process exits",
+	"noteReconnected":  "once for each connection that ends an outage",
 	"kindReply":        "once for each connection to a peer",
 }
 

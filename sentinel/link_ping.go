@@ -151,6 +151,7 @@ func (c *Core) pong(l *link, v resp.Value) {
 	switch {
 	case pong || strings.HasPrefix(v.Str, "LOADING") || strings.HasPrefix(v.Str, "MASTERDOWN"):
 		c.watchReplicationLinks(l)
+		c.noteReconnected(l)
 		l.smoothRTT(now - l.lastPing)
 		l.lastOK, l.okStall, l.waits, l.wellAt = now, c.stalled, false, now
 		l.failure = linkFailure{}

@@ -52,6 +52,7 @@ type master struct {
 
 	election      election
 	failover      failover
+	retry         masterRetry
 	switched      switched
 	failovers     FailoverCounts
 	findings      findings

@@ -1,0 +1,70 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/internal/rules/health"
+	"gosentinel/replication"
+)
+
+// When a network outage ends, each connection attempt succeeds only at its next SYN retransmission. A
+// replica or a peer can therefore become reachable seconds before a master that has served throughout.
+// This file gives that master a fresh attempt before it is replaced.
+//
+// Rule: E-49.
+
+// masterRetry records the latest signs that a silent master may be reachable again.
+type masterRetry struct {
+	until time.Duration // the end of the latest fresh attempt
+	// replicaBackAt is when a replica last ended its SDOWN during the master's ODOWN.
+	replicaBackAt time.Duration
+}
+
+// noteReconnected takes a valid reply to PING, before it resets the clocks of l.
+func (c *Core) noteReconnected(l *link) {
+	// Only a new connection counts, so that a slow member cannot postpone a failover repeatedly.
+	if l.wellAt >= l.cmd.upAt {
+		return
+	}
+	// A connection that was merely reset, as by CLIENT KILL, shows no outage.
+	if l.downs == 0 && l.silence(c) < health.LinkSilence {
+		return
+	}
+	for _, i := range l.users {
+		if i.kind != kindMaster && c.retryMaster(i.of) && i.kind == kindReplica && i.sdown && i.of.odown {
+			i.of.retry.replicaBackAt = c.now.Mono
+		}
+	}
+}
+
+// retryMaster connects to a silent master immediately, and reports whether its failover now waits for that.
+func (c *Core) retryMaster(m *master) bool {
+	isReplying := m.connected() && c.now.Mono-m.link.lastReply < health.LinkSilence
+	// After the selection, the master's connection may hold its demotion (G-51).
+	if isReplying || m.failover.state > stateSelectSlave {
+		return false
+	}
+	// As long as the selection waits for INFO. That covers TCP, TLS and PING at a round trip of 120 ms.
+	m.retry.until = c.now.Mono + selectAny
+	if !m.connected() {
+		c.renewLink(m.link)
+	}
+	c.touch(&m.node)
+	return true
+}
+
+// retryEnd is the time before which no automatic failover replaces m.
+func (c *Core) retryEnd(m *master) time.Duration {
+	if m.retry.replicaBackAt == 0 || !slices.ContainsFunc(m.replicas, c.showsMasterRunning) {
+		return m.retry.until
+	}
+	// Routes can return one by one. This Sentinel's outage says nothing about the master, so down-after starts again.
+	return max(m.retry.until, m.retry.replicaBackAt+m.downAfter)
+}
+
+// showsMasterRunning reports whether r still receives from a master that does not reply to this Sentinel.
+func (c *Core) showsMasterRunning(r *replica) bool {
+	isRecent := r.info.LastIO <= replication.MasterPingPeriod+time.Second // INFO rounds to seconds
+	return r.reportedOnThisConnection() && !r.stray() && isRecent && c.mayBeStreaming(r)
+}
