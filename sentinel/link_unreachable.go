@@ -109,7 +109,7 @@ func (c *Core) acksChecked(in Acks) {
 	c.touch(l)
 	l.reach.AnsweredAt = max(l.reach.AnsweredAt, c.now.Mono-in.Silence)
 	since := c.unansweredSince(l)
-	if m == nil || !in.Unacknowledged || since == farAway {
+	if m == nil || !in.Unacknowledged || since == farAway || !c.successorCouldServe(m) {
 		l.reach.Reset(c.now.Mono)
 		return
 	}
@@ -121,6 +121,19 @@ func (c *Core) acksChecked(in Acks) {
 		c.renewLink(l)
 		c.touch(&m.instance)
 	}
+}
+
+// successorCouldServe reports whether a promoted replica would have the replicas that writes need. The
+// former master cannot be one of them, because it needs a full sync. Without them, an early failover
+// would turn a brief outage into a long one.
+func (c *Core) successorCouldServe(m *master) bool {
+	linked := 0
+	for _, r := range m.replicas {
+		if r.reportedOnThisConnection() && r.info.LinkUp && !r.stray() && r.link.silence(c) < m.unreachableAfter {
+			linked++
+		}
+	}
+	return linked > m.sync.record.Replicas
 }
 
 // unansweredSince returns the time of the first PING after the host's last known answer, or farAway.
@@ -212,5 +225,7 @@ func (c *Core) findIneffectiveUnreachableAfter(m *master, add addFinding) {
 		add(findingIneffectiveSetting, &m.instance, noEffect+"this system does not report TCP acknowledgements as Linux does")
 	case m.unreachableAfter >= m.downAfter:
 		add(findingIneffectiveSetting, &m.instance, noEffect+"it is not shorter than down-after-milliseconds")
+	case m.synchronous() && len(m.replicas) <= m.sync.record.Replicas:
+		add(findingIneffectiveSetting, &m.instance, noEffect+"the group has no more replicas than sync-replicas")
 	}
 }
