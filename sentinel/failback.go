@@ -195,9 +195,14 @@ func (c *Core) startFailback(p *preparation, refusal string) {
 
 func (m *master) failbackHold() failback.Hold { return failback.ParseHold(m.options.FailbackHold) }
 
-// holdIfPlanned runs on the leader, when it announces the new master.
-func (m *master) holdIfPlanned(isPlanned bool) {
+// holdIfPlanned runs on the leader, when it announces the new master. successor is nil for an unknown server.
+func (c *Core) holdIfPlanned(m *master, successor *replica, isPlanned bool) {
 	m.options.FailbackHold = ""
+	// A Sentinel that has missed a failover can point the new master back to the former one. That looks
+	// like an operator's handover, except that the former master has never been a replica.
+	if successor != nil && c.wasMasterLately(successor) && successor.record.SyncedID == "" {
+		isPlanned = m.failover.kind.isManual()
+	}
 	if m.failover.want.failback {
 		m.failback.epoch = m.failover.epoch
 	} else if m.options.FailbackAfter > 0 && isPlanned {

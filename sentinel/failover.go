@@ -438,7 +438,7 @@ func (c *Core) considerPromotion(m *master, r *replica, askedAt time.Duration) {
 	}
 	c.tookOver(m, r)
 	m.copies.history.Observe(&r.info, bestcopy.Promotion)
-	m.holdIfPlanned(f.kind.isPlanned())
+	c.holdIfPlanned(m, r, f.kind.isPlanned())
 	c.newConfiguration(m, f.epoch)
 	c.enter(m, stateReconfSlaves)
 	if m.synchronous() {

@@ -76,7 +76,7 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	}
 	c.logLine(LevelWarning, fmt.Sprintf("%s has been a replica of the master %s for %d s: adopting that master without promoting a replica",
 		m.describe(c), c.replicaName(to), (c.now.Mono-m.roleSince)/time.Second))
-	m.holdIfPlanned(true) // no Sentinel has chosen this master
+	c.holdIfPlanned(m, member, true) // no Sentinel has chosen this master
 	c.newConfiguration(m, f.epoch)
 	c.runReconfigScript(m, "leader", c.text(m.addr), c.text(to))
 	c.event(eventFailoverEnd, &m.instance, "")

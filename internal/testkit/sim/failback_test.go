@@ -286,6 +286,25 @@ func TestUnknownPriorityIsReportedAndMovesNothing(t *testing.T) {
 }
 
 // Rule: G-99.
+func TestUndoneFailoverDoesNotHoldTheFailback(t *testing.T) {
+	w, preferred := newFailbackGroup(smallPlan(1, func(o *conf.Options) { o.FailbackAfter = 30 * time.Second }))
+	master := func() *Instance { return w.Instance(w.namedMost("m1")) }
+	preferred.Crash()
+	w.Run(10 * time.Second)
+	former := master()
+	partition(w, []string{former.host.ip}, slices.DeleteFunc((&faults{w: w}).hosts(), func(ip string) bool { return ip == former.host.ip }))
+	require.True(t, w.RunUntil(time.Minute, func() bool { return master() != former }))
+	preferred.Start(false)
+	require.True(t, w.RunUntil(time.Minute, preferred.Synced))
+	// A Sentinel that still has the previous configuration sends this.
+	master().Command("REPLICAOF", former.addr.IP, "6379")
+	w.Run(10 * time.Second) // one INFO period, in which the Sentinels notice it
+	w.HealAll()
+	require.True(t, w.RunUntil(10*time.Second, func() bool { return master() == former }))
+	require.True(t, w.RunUntil(time.Minute, func() bool { return master() == preferred }), explanation(w.nodes[0]))
+}
+
+// Rule: G-99.
 func TestFailbackSeeds(t *testing.T) {
 	for _, seed := range memberSeedList(tier.Includes(t, tier.SlowTier)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
