@@ -122,7 +122,7 @@ func (l *loader) mergeMaster(s *savedState, saved *Master) {
 		return
 	}
 	m.Addr, m.ConfigEpoch, m.Replicas = saved.Addr, saved.ConfigEpoch, saved.Replicas
-	m.DataHistory, m.FailbackHold, m.LostWrites = saved.DataHistory, saved.FailbackHold, saved.LostWrites
+	m.DataHistory, m.FailbackHold, m.LostWrites, m.FormerMasters = saved.DataHistory, saved.FailbackHold, saved.LostWrites, saved.FormerMasters
 }
 
 // movesMaster decides whether the configured address replaces the learned one. It does so

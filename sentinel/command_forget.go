@@ -161,10 +161,12 @@ func (c *Core) recallReplicas(m *master) {
 	}
 }
 
-// addresses are those of all replicas of m.
+// addresses are those of the replicas of m, without a server that may be unrelated.
 func (m *master) addresses() (all []hostAddr) {
 	for _, r := range m.replicas {
-		all = append(all, r.addr)
+		if !r.identity.isReused {
+			all = append(all, r.addr)
+		}
 	}
 	return all
 }

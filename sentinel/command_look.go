@@ -136,7 +136,7 @@ func (l *look) list(n int) bool {
 // announced is how many replicas want to be known.
 func (m *master) announced(at time.Duration) (n int) {
 	for _, r := range m.listedReplicas(at) {
-		if r.info.Announced {
+		if r.isAnnounced() {
 			n++
 		}
 	}

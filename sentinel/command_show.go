@@ -49,7 +49,7 @@ func (c *Core) showReplicas(in Request) { c.showThose(in, printer.replicas) }
 
 func (l printer) replicas(m *master) {
 	for _, r := range m.listedReplicas(l.at) {
-		if r.info.Announced {
+		if r.isAnnounced() {
 			l.replica(r)
 		}
 	}

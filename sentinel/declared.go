@@ -66,8 +66,7 @@ func (c *Core) removeUndeclaredServer(m *master) {
 			continue
 		case hasLeft && c.now.Mono-r.sdownSince >= m.forgetAfter() && c.isSurplus(r):
 			reason = "it is down and the expected number of other replicas is in sync"
-		case r.identity.isReused:
-			c.warnOfFormerMaster(r)
+		case r.identity.isReused && !r.mayBeFormerMaster():
 			reason = "an unrelated server has its address, and the expected number of other replicas is in sync"
 		default:
 			continue

@@ -66,10 +66,9 @@ func (c *Core) record(m *master) *conf.Master {
 		f.Nodes = slices.Clone(m.shard.known)
 	} else {
 		f.DataHistory = m.copies.history.Format(c.replicaName(m.current()))
-		f.LostWrites = c.savedLostWrites(m)
+		f.LostWrites, f.FormerMasters = c.savedLostWrites(m), m.savedFormerMasters()
 	}
-	for _, r := range m.replicas {
-		addr := r.addr
+	for _, addr := range m.addresses() {
 		if addr.Same(m.current()) {
 			addr = m.addr
 		}

@@ -2,11 +2,11 @@ package sentinel
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/roster"
@@ -113,21 +113,51 @@ func (c *Core) isSurplus(r *replica) bool {
 // noteReusedAddress checks whether an unrelated server runs at the address of a replaced one. Making it
 // a replica would erase its data, so the result outlasts a later shortage of replicas.
 func (c *Core) noteReusedAddress(r *replica) {
-	isUnrelated := r.of.options.ExpectedReplicas > 0 && r.stray() && !r.sharesGroupData() &&
-		(r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
-	r.identity.isReused = isUnrelated && (r.identity.isReused || c.isSurplus(r))
+	isUnrelated := r.stray() && !r.sharesGroupData() && (r.role == replication.Master || c.sourceOf(&r.instance) == bestcopy.Outside)
+	isReused := isUnrelated && (r.identity.isReused || c.isSurplus(r))
+	if isReused != r.identity.isReused {
+		r.identity.isReused = isReused
+		c.changeMaster(r.of)
+	}
 }
 
-// warnOfFormerMaster covers a former master that has restarted, and so shares no ID with the group either.
-// Only an operator can tell it from an unrelated server. The address is forgotten anyway, because a
-// Sentinel that restarted during a shortage of replicas would otherwise erase that server.
-func (c *Core) warnOfFormerMaster(r *replica) {
-	if !c.wasMasterLately(r) {
+// mayBeFormerMaster covers a former master that has restarted, and so shares no ID with the group either.
+// Only an operator can tell it from an unrelated server, and it accepts writes meanwhile.
+func (r *replica) mayBeFormerMaster() bool {
+	return r.identity.isReused && r.identity.masterAt > 0 && r.info.Role != replication.Replica
+}
+
+// isAnnounced reports whether clients may be sent to r.
+func (r *replica) isAnnounced() bool { return r.info.Announced && !r.identity.isReused }
+
+// formerMastersFormat begins the word that lists their addresses. As a known-replica line, such an address
+// would make Redis Sentinel, or this one after a restart during a shortage of replicas, erase the server.
+const formerMastersFormat = "1;"
+
+func (m *master) savedFormerMasters() string {
+	var names []string
+	for _, r := range m.replicas {
+		if r.mayBeFormerMaster() {
+			names = append(names, r.name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return formerMastersFormat + strings.Join(names, ",")
+}
+
+func (c *Core) loadFormerMasters(m *master) {
+	list, isKnownFormat := strings.CutPrefix(m.options.FormerMasters, formerMastersFormat)
+	if !isKnownFormat {
 		return
 	}
-	m := r.of
-	c.logLine(LevelWarning, fmt.Sprintf("%s may be the former master of '%s' or an unrelated server, so it is left alone and accepts writes. "+
-		"If it is the former master, run `REPLICAOF %s %d` on it", r.name, m.name, syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port))
+	for _, e := range conf.AddressList(list).Endpoints() {
+		addr, ok := c.address(e.Host, e.Port)
+		if ok && !addr.Same(m.addr) && m.findReplica(addr) == nil && len(m.replicas) < maxReplicas {
+			c.newReplica(m, addr).identity = identity{isReused: true, masterAt: 1}
+		}
+	}
 }
 
 func (c *Core) mayForgetReplicas(m *master) bool {
@@ -152,6 +182,13 @@ func (m *master) replicasInSync() (n int) {
 
 // findUnexpectedCounts reports what keeps the counts from working. A dead member has a finding of its own.
 func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
+	for _, r := range m.replicas {
+		if r.mayBeFormerMaster() && r.reportedOnThisConnection() {
+			add(findingMemberCount, &r.instance, "%s may be the former master or an unrelated server, so it is left alone and accepts writes. "+
+				"If it is the former master, run `REPLICAOF %s %d` on it, which discards its data. Otherwise run `gosentinel forget replica %s %s`",
+				r.name, syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, syntax.ShellWord(m.name), syntax.ShellWord(r.name))
+		}
+	}
 	o := &m.options
 	if (o.ExpectedSentinels == 0 && o.ExpectedReplicas == 0) || c.discovering(m) {
 		return

@@ -94,6 +94,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 			c.newReplica(m, addr)
 		}
 	}
+	c.loadFormerMasters(m)
 	for _, p := range f.Sentinels {
 		addr, ok := c.address(p.Addr.Host, p.Addr.Port)
 		if !ok {

@@ -180,7 +180,7 @@ func (c *Core) overview(m *master) Overview {
 	}
 	d := c.decision(m)
 	for k, r := range m.replicas {
-		if r.info.Announced && !r.sdown {
+		if r.isAnnounced() && !r.sdown {
 			o.OKReplicas++
 		}
 		if d.eligible(k) {
@@ -256,7 +256,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 	standings := c.standings(m)
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
-		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.info.Announced, Addr: r.addr.public()}
+		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.public()}
 		x.Reachability = c.reachability(&r.instance)
 		x.Resources = r.resources()
 		x.FollowsMaster = r.role == replication.Replica && (r.followsAddr(m.current()) || m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r)))

@@ -159,7 +159,7 @@ func (c *Core) leavesAlone(r *replica) bool { return c.now.Mono < r.aloneUntil()
 
 // disowns reports whether r is known to be outside the group, so that its data does not count.
 func (c *Core) disowns(r *replica) bool {
-	if r.of.isForgotten(r.addr) {
+	if r.of.isForgotten(r.addr) || r.identity.isReused {
 		return true
 	}
 	return c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil

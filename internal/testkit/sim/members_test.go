@@ -162,20 +162,25 @@ func TestProxyKeepsWritingWithOneSentinelReplacedAndAnotherLost(t *testing.T) {
 
 // Rule: E-72.
 func TestAdviceForAServerAtAReplacedMastersAddress(t *testing.T) {
-	g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedReplicas = 2 }})
-	var log string
-	g.w.OnEvent = func(r Record) { log += r.Event.Line() + "\n" }
-	g.addServer(100)
-	g.w.Run(discovery)
-	old := g.master()
-	g.crashMaster(discovery)
-	g.w.Run(discovery)
-	require.True(t, old.IsMaster())
-	require.True(t, knowsExactly(g.w, g.w.nodes, 2))
-	require.Contains(t, log, "run `REPLICAOF "+g.master().addr.IP+" 6379` on it")
-	old.Command("REPLICAOF", g.master().addr.IP, "6379")
-	g.w.Run(discovery)
-	require.True(t, knowsExactly(g.w, g.w.nodes, 3))
+	for replicas, follow := range map[int]func(g *routineGroup, old *Instance){
+		3: func(g *routineGroup, old *Instance) { old.Command("REPLICAOF", g.master().addr.IP, "6379") },
+		2: func(g *routineGroup, old *Instance) {
+			g.w.nodes[0].Command(nil, "SENTINEL", "FORGET", "m1", "REPLICA", old.addr.IP, "6379")
+		},
+	} {
+		g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedReplicas = 2 }})
+		g.addServer(100)
+		g.w.Run(discovery)
+		old := g.master()
+		g.crashMaster(discovery)
+		g.w.Run(discovery)
+		require.True(t, old.IsMaster())
+		require.Contains(t, findingCodes(t, g.w.nodes[1]), "run `REPLICAOF "+g.master().addr.IP+" 6379` on it")
+		follow(g, old)
+		g.w.Run(discovery)
+		require.True(t, knowsExactly(g.w, g.w.nodes, replicas))
+		require.NotContains(t, findingCodes(t, g.w.nodes[1]), "unrelated")
+	}
 }
 
 // Rule: E-72.
@@ -204,15 +209,25 @@ func TestUnrelatedServerAtAReplacedAddressKeepsItsData(t *testing.T) {
 		if tc.isReplica {
 			o.Master = w.AddInstance(InstanceOptions{Addr: memberAddr(5, 0)}).addr
 		}
-		var log string
-		w.OnEvent = func(r Record) { log += r.Event.Line() + "\n" }
 		returned := w.AddInstance(o)
 		w.Run(time.Minute)
 		if tc.wasMaster {
-			require.Contains(t, log, " may be the former master of 'm1' or an unrelated server")
-			// Neither a failover nor the resulting shortage of replicas reconfigures it.
-			g.crashMaster(discovery)
-			w.Run(10 * time.Minute)
+			// Neither a failover nor restarts during the resulting shortage of replicas reconfigure it.
+			g.master().Crash()
+			w.Run(discovery)
+			for _, n := range w.nodes {
+				n.Crash()
+				n.Start()
+			}
+			w.Run(15 * time.Minute)
+			for _, n := range w.nodes {
+				require.Contains(t, findingCodes(t, n), old.addr.IP+":6379 may be the former master or an unrelated server")
+				var replicas string
+				n.Command(func(v resp.Value) { replicas = fmt.Sprint(v) }, "SENTINEL", "REPLICAS", "m1")
+				w.Run(time.Second)
+				require.Contains(t, replicas, "master-link-status")
+				require.NotContains(t, replicas, old.addr.IP+":6379")
+			}
 		}
 		require.Equal(t, tc.isReplaced, returned.Master() == o.Master, name)
 		require.True(t, knowsExactly(w, w.nodes, 2), name)
