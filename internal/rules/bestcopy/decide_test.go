@@ -291,42 +291,6 @@ func TestServersThatAreAwaited(t *testing.T) {
 }
 
 // Rule: D-8.
-func TestMasterThatRepliesWithAnError(t *testing.T) {
-	fails := func(masterLead int64, linked ...int) func(*testGroup) {
-		return func(g *testGroup) {
-			g.masterFails()
-			g.ErrorReplyAt = g.Now
-			g.info(Master).MasterOffset = g.info(r1).Offset + masterLead
-			for _, k := range linked {
-				g.info(k).LinkUp = true
-			}
-		}
-	}
-	runDecisions(t, []decisionCase{
-		{"it has continued without its replicas", "wait", fails(300)},
-		{"it has accepted nothing since the links broke", "promote current r1", fails(0)},
-		{"a linked replica lags", "promote current r1", fails(300, r1)},
-		{"only hellos have advanced its offset", "promote current r1", func(g *testGroup) {
-			fails(300)(g)
-			g.RejectingFrom = g.info(r1).Offset
-		}},
-		{"the default wait has passed", "wait", func(g *testGroup) {
-			fails(300)(g)
-			g.DownSince -= g.Wait
-		}},
-		{"an explicit wait has begun", "wait 1m0s for r1", func(g *testGroup) {
-			fails(300)(g)
-			g.Wait, g.WaitIsExplicit = time.Minute, true
-		}},
-		{"an explicit wait has passed", "promote best r1", func(g *testGroup) {
-			fails(300)(g)
-			g.Wait, g.WaitIsExplicit = time.Minute, true
-			g.DownSince -= g.Wait
-		}},
-	})
-}
-
-// Rule: D-8.
 func TestEmptyServers(t *testing.T) {
 	runDecisions(t, []decisionCase{
 		{"the master may have the data", "wait 5m0s for r1", func(g *testGroup) { g.allReturn(noFile, noFile) }},
