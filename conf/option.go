@@ -69,8 +69,6 @@ type Options struct {
 	UnreachableAfter time.Duration // a master whose host answers nothing for so long is down (G-54); 0 = off
 }
 
-const lostWritesOption = "gosentinel-lost-writes"
-
 // SyncReplicasOption is the name of the option that turns on synchronous mode.
 const SyncReplicasOption = "gosentinel-sync-replicas"
 
@@ -198,7 +196,7 @@ var options = []Option{
 	{Name: "gosentinel-failback-after", Values: 1, Of: OfMasters, field: period(func(o *Options) *time.Duration { return &o.FailbackAfter }, 0)},
 	{Name: failbackHoldOption, Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.FailbackHold }, same, same}}},
-	{Name: lostWritesOption, Values: 1, Of: OfMasters, form: setLine,
+	{Name: "gosentinel-lost-writes", Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.LostWrites }, same, same}}},
 	{Name: "gosentinel-former-masters", Values: 1, Of: OfMasters, form: setLine,
 		field: learnedWord{oneWord[string]{func(o *Options) *string { return &o.FormerMasters }, same, same}}},

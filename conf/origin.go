@@ -141,10 +141,11 @@ func (g *runtimeGlobal) value(s *State) string {
 
 func asWord(s string) string { return string(resp.AppendWord(nil, s)) }
 
-// IsSetting is false for what Sentinels learn: maintenance, the record of synchronous mode, the
-// data history and the hold on a failback. SENTINEL SET cannot change those.
+// IsSetting is false for what Sentinels learn, such as maintenance, the record of synchronous mode and
+// the data history. SENTINEL SET cannot change those.
 func (o *Option) IsSetting() bool {
-	return !slices.Contains([]string{ownOption + "maintenance", syncRecordOption, dataHistoryOption, failbackHoldOption, lostWritesOption}, o.Name)
+	_, isLearned := o.field.(learnedWord)
+	return !isLearned && o.Name != ownOption+"maintenance" && o.Name != syncRecordOption
 }
 
 // lineValues returns the values of each line of the option, none at its default.
