@@ -34,6 +34,8 @@ type comparedOption struct {
 	// with is what both groups have, and set what only one has.
 	with, set func(*conf.Options)
 	cost      func(routineEvent) time.Duration
+	// signsHellos gives hello-auth require to the group with the option.
+	signsHellos bool
 }
 
 func setFailback(o *conf.Options) { o.FailbackAfter = testFailbackAfter }
@@ -63,19 +65,21 @@ type damage struct {
 
 var writerNames = [...]string{"the direct client", "the proxy"}
 
-// playStory returns the damage to each writer in each event.
-func playStory(story []routineEvent, timing uint64, options ...func(*conf.Options)) (damages [][len(writerNames)]damage) {
-	g := newRoutineGroup(timing, options)
+// playStory returns the damage to each writer, and the number of failovers, in each event.
+func playStory(story []routineEvent, p *Plan) (damages [][len(writerNames)]damage, failovers []int) {
+	g := startRoutineGroup(p)
 	w := g.w
 	var viaProxy []ack
 	w.proxies[0].onAck = func(a ack) { viaProxy = append(viaProxy, a) }
 	w.Run(discovery)
 	bounds := []time.Duration{w.now}
 	for _, event := range story {
+		before := w.Promotions()
 		event.do(g)
 		g.awaitWrites()
 		w.Run(event.calm)
 		bounds = append(bounds, w.now)
+		failovers = append(failovers, w.Promotions()-before)
 	}
 	kept := map[uint64]bool{}
 	for _, id := range g.master().writes {
@@ -85,7 +89,7 @@ func playStory(story []routineEvent, timing uint64, options ...func(*conf.Option
 		from, to := bounds[k], bounds[k+1]
 		damages = append(damages, [...]damage{damageOf(w.clients[0].acked, from, to, kept), damageOf(viaProxy, from, to, kept)})
 	}
-	return damages
+	return damages, failovers
 }
 
 func damageOf(acks []ack, from, to time.Duration, kept map[uint64]bool) (d damage) {
@@ -109,9 +113,17 @@ func damageOf(acks []ack, from, to time.Duration, kept map[uint64]bool) (d damag
 // symptoms returns the ways in which the option was clearly worse, with the figures. An advantage in one
 // event does not offset a disadvantage in another.
 func (o comparedOption) symptoms(story []routineEvent, timing uint64) map[string]string {
-	on, off := playStory(story, timing, o.with, o.set), playStory(story, timing, o.with)
+	withOption := routinePlan(timing, o.with, o.set)
+	if o.signsHellos {
+		withOption.Core = withSignedHellos(withOption.Core)
+	}
+	on, failoversOn := playStory(story, withOption)
+	off, failoversOff := playStory(story, routinePlan(timing, o.with))
 	found := map[string]string{}
 	for k, event := range story {
+		if event.sparesMaster && failoversOn[k] > failoversOff[k] {
+			found[fmt.Sprint("failover of a serving master in event ", k+1)] = fmt.Sprint(failoversOn[k], " against ", failoversOff[k])
+		}
 		allowed := outageMargin
 		if o.cost != nil {
 			allowed += o.cost(event)
@@ -150,12 +162,16 @@ func (o comparedOption) recurringSymptoms(story []routineEvent, seed uint64) (re
 // Rule: E-71, E-72, E-73, G-52, G-54, G-83, G-99, D-8.
 func TestOptionIsNoWorseThanItsAbsence(t *testing.T) {
 	tier.Slow(t)
-	for _, option := range comparedOptions {
+	compareOptions(t, comparedOptions, routineStory)
+}
+
+func compareOptions(t *testing.T, options []comparedOption, storyOf func(seed uint64) []routineEvent) {
+	for _, option := range options {
 		for k := range uint64(*optionSeeds) {
 			seed := *seedFirst + k
 			t.Run(fmt.Sprint(option.name, "/", seed), func(t *testing.T) {
 				t.Parallel()
-				story := routineStory(seed)
+				story := storyOf(seed)
 				require.Empty(t, option.recurringSymptoms(story, seed), "%v", story)
 			})
 		}

@@ -22,16 +22,30 @@ type routineGroup struct {
 const routineDownAfter = 3 * time.Second
 
 func newRoutineGroup(seed uint64, options []func(*conf.Options)) *routineGroup {
-	p := smallPlan(seed, func(o *conf.Options) {
+	return startRoutineGroup(routinePlan(seed, options...))
+}
+
+func routinePlan(seed uint64, options ...func(*conf.Options)) *Plan {
+	setAll := func(o *conf.Options) {
 		for _, set := range options {
 			if set != nil {
 				set(o)
 			}
 		}
-	})
+	}
+	p := smallPlan(seed, setAll)
 	p.DownAfter, p.Timeout, p.Proxies = routineDownAfter, 20*time.Second, 1
+	var o conf.Options
+	setAll(&o)
+	if o.SyncReplicas > 0 {
+		p.Sync, p.Options.ExactReplication = &SyncPlan{K: o.SyncReplicas}, true
+	}
+	return p
+}
+
+func startRoutineGroup(p *Plan) *routineGroup {
 	w := p.Make()
-	w.AddClient("m1", "10.0.8.1", clientPeriod, ^seed) // with the proxy's seed, their writes would share IDs
+	w.AddClient("m1", "10.0.8.1", clientPeriod, ^p.Seed) // with the proxy's seed, their writes would share IDs
 	for k, i := range w.insts {
 		i.SetPriority(10 + 10*min(k, 1))
 	}
@@ -176,6 +190,8 @@ type routineEvent struct {
 	calm time.Duration
 	// withoutCurrentCopy is how long no running server has the master's data.
 	withoutCurrentCopy time.Duration
+	// sparesMaster says that the master can serve throughout.
+	sparesMaster bool
 }
 
 func (e routineEvent) String() string { return fmt.Sprintf("%s, then wait %v;", e.name, e.calm) }
