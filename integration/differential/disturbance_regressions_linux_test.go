@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
-	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
 )
 
@@ -75,19 +74,21 @@ func TestSlowClockDoesNotBlockFailover(t *testing.T) {
 	admit(t)
 	o := initOptions()
 	o.clocks.binary = fixture.OffsetClockBinary(t)
-	loseMasterHost := func(offset time.Duration, leader int) func(*testing.T, *group) {
+	loseMasterHost := func(offset time.Duration, voter int) func(*testing.T, *group) {
 		return func(t *testing.T, g *group) {
 			play(t, g, wrongClock(offset, true))
-			fixture.OneCandidate(t, &g.Cluster, g.Sentinels[leader])
+			// A Sentinel that cannot reach its quorum only votes. It grants no lease either, so the quorum is restored below.
+			do(t, g.Sentinels[voter], "SENTINEL", "SET", masterName, "quorum", "4")
 			g.stop(masterHost, syscall.SIGKILL)
 			// Half of patience is six times down-after, and ends long before a clock has made up two minutes.
 			_, err := g.Agree(g.Redis[0], patience/2)
 			require.NoError(t, err)
-			require.NoError(t, testbed.Until(patience/2, g.clientsWrite))
+			do(t, g.Sentinels[voter], "SENTINEL", "SET", masterName, "quorum", "2")
+			require.NoError(t, poll(patience/2, g.clientsWrite))
 		}
 	}
 	const slow, correct = 1, 2 // indexes of Sentinels
-	variant(t, "ten minutes, and it leads", defaultServer, o, loseMasterHost(-10*time.Minute, slow))
-	variant(t, "ten minutes, and its peer leads", defaultServer, o, loseMasterHost(-10*time.Minute, correct))
-	variant(t, "set back by two minutes", defaultServer, o, loseMasterHost(-2*time.Minute, slow))
+	variant(t, "ten minutes, and it leads", defaultServer, o, loseMasterHost(-10*time.Minute, correct))
+	variant(t, "ten minutes, and its peer leads", defaultServer, o, loseMasterHost(-10*time.Minute, slow))
+	variant(t, "set back by two minutes", defaultServer, o, loseMasterHost(-2*time.Minute, correct))
 }
