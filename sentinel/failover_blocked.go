@@ -2,6 +2,7 @@ package sentinel
 
 import (
 	"fmt"
+	"time"
 
 	"gosentinel/internal/rules/blocked"
 	"gosentinel/internal/wire/resp"
@@ -22,6 +23,13 @@ type blockedClients struct {
 	listedOn   LinkID     // the connection that carries CLIENT LIST, until its reply arrives
 	decided    bool       // disconnect is final
 	disconnect [][]string // the commands that precede the role change
+	woken      int64      // how many clients the role change disconnects or unblocks
+}
+
+// extraTime is how much longer the role change may take because the woken clients reconnect. Each gets 2 ms,
+// or twice a TLS login. Beyond stuckInProgress, any Sentinel would consider the FAILOVER stuck.
+func (b *blockedClients) extraTime() time.Duration {
+	return max(0, min(time.Duration(b.woken)*2*time.Millisecond, stuckInProgress))
 }
 
 // awaitsBlockedClients reports whether the role change of m must wait, and sends CLIENT LIST when it is due.
@@ -62,19 +70,30 @@ func (c *Core) clientListReply(m *master, v resp.Value) {
 		c.disconnectUnlisted(m, "the master refused CLIENT LIST. Allow +client|list. It replied "+c.words(m.link, v.Str))
 		return
 	}
-	h.blocked = blockedClients{decided: true}
-	for _, id := range blocked.Select(v.Str) {
+	ids := blocked.Select(v.Str)
+	if len(ids) > blocked.MaxSelected {
+		c.disconnectUnlisted(m, fmt.Sprintf("more than %d clients are blocked", blocked.MaxSelected))
+		return
+	}
+	h.blocked = blockedClients{decided: true, woken: h.blocked.atPause}
+	for _, id := range ids {
 		h.blocked.disconnect = append(h.blocked.disconnect, []string{m.rename("CLIENT"), "KILL", "ID", id})
 	}
 }
 
-// disconnectUnlisted decides without the list of clients: if any client was blocked, all are disconnected.
+// disconnectUnlisted decides without the list of clients: if any client was blocked, all are
+// disconnected, unless so many others are connected that their reconnections would stall the master.
 func (c *Core) disconnectUnlisted(m *master, reason string) {
 	b := &m.failover.handing.blocked
-	b.listedOn, b.decided = 0, true
+	b.listedOn, b.decided, b.woken = 0, true, b.atPause
 	if b.atPause == 0 {
 		return
 	}
+	if m.info.Clients-b.atPause > blocked.MaxBystanders {
+		c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s' cannot select the blocked clients, so they get -UNBLOCKED: %s", m.name, reason))
+		return
+	}
+	b.woken = m.info.Clients
 	b.disconnect = [][]string{{m.rename("CLIENT"), "KILL", "TYPE", "normal"}}
 	c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s' disconnects all clients before the role change, not only the blocked ones, "+
 		"so writers may get -READONLY: %s", m.name, reason))

@@ -207,7 +207,9 @@ func (c *Core) saveHandover(m *master) {
 const textNotCaughtUp = "the replica did not catch up in time"
 
 // catchUpLimit is when the replica must have caught up with the paused master.
-func (f *failover) catchUpLimit() time.Duration { return f.handing.since + f.want.timeout }
+func (f *failover) catchUpLimit() time.Duration {
+	return f.handing.since + f.want.timeout + f.handing.blocked.extraTime()
+}
 
 // handoverEnd is when the current step must be over.
 func (f *failover) handoverEnd() time.Duration {

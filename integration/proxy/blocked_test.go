@@ -24,7 +24,7 @@ func TestSwitchoverDisconnectsBlockedClients(t *testing.T) {
 	}{
 		{"with CLIENT LIST", "+client|list", "-@dangerous", 0, false},
 		{"without CLIENT LIST", "", "", 0, true},
-		{"with too many clients", "+client|list", "", blocked.MaxListed, true},
+		{"with a list of 6 MB", "+client|list", "", 4000, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -45,7 +45,7 @@ func TestSwitchoverDisconnectsBlockedClients(t *testing.T) {
 			}
 			d.awaitBlocked(t, "default", len(direct))
 			for range test.idleClients {
-				dialWire(t, d.master().Addr()).expect("PONG", "PING")
+				dialWire(t, d.master().Addr()).expect("OK", "CLIENT SETNAME "+strings.Repeat("n", 1200))
 			}
 
 			d.switchover(t, "COORDINATED")
@@ -58,6 +58,26 @@ func TestSwitchoverDisconnectsBlockedClients(t *testing.T) {
 			require.Equal(t, test.disconnectsAll, strings.Contains(d.sentinel.Tail(1<<16), "disconnects all clients"))
 		})
 	}
+}
+
+// Without the list, a switchover leaves a large number of clients connected until the role has changed,
+// because their reconnections would stall the master.
+//
+// Rule: G-38.
+func TestSwitchoverKeepsManyUnlistedClients(t *testing.T) {
+	t.Parallel()
+	d := deployMaster(t, 1)
+	d.useSentinelUser(t, "")
+	worker := dialWire(t, d.master().Addr())
+	worker.send("BRPOP jobs 0")
+	d.awaitBlocked(t, "default", 1)
+	for range blocked.MaxBystanders {
+		dialWire(t, d.master().Addr()).expect("PONG", "PING")
+	}
+
+	d.switchover(t, "COORDINATED")
+	require.Contains(t, worker.readOrClosed(), "UNBLOCKED")
+	require.Contains(t, d.sentinel.Tail(1<<16), "so they get -UNBLOCKED")
 }
 
 // Without permission for CLIENT LIST, a switchover with no blocked client is no different.

@@ -257,7 +257,7 @@ func TestMalformedRepliesDropTheLink(t *testing.T) {
 		{"text", "HTTP/1.1 400 Bad Request\r\n\r\n", "malformed reply"},
 		{"bare line feed", "+OK\n", "malformed reply"},
 		{"length is no number", "$x\r\n", "malformed reply"},
-		{"bulk too large", "$4194305\r\n", "reply exceeds a limit"},
+		{"bulk too large", "$12582913\r\n", "reply exceeds a limit"},
 		{"array too large", "*8193\r\n", "reply exceeds a limit"},
 		{"too deep", strings.Repeat("*1\r\n", 9), "reply exceeds a limit"},
 		{"two for one", "+OK\r\n+OK\r\n", "unexpected reply"},

@@ -11,9 +11,9 @@ import (
 	"gosentinel/internal/wire/resp"
 )
 
-// limits bound a reply. INFO may be large; the longest collection is the list of
-// 128 Sentinels (E-18).
-var limits = resp.Limits{Depth: 4, Elems: 8192, Bulk: 4 << 20, Total: 4<<20 + 1<<10}
+// limits bound a reply. The longest string is CLIENT LIST (G-38), and the longest
+// collection is the list of 128 Sentinels (E-18).
+var limits = resp.Limits{Depth: 4, Elems: 8192, Bulk: 12 << 20, Total: 12<<20 + 1<<10}
 
 // messageHead is how every message on the hello channel begins, up to the
 // length of its payload.

@@ -83,7 +83,7 @@ func TestMessagesInPieces(t *testing.T) {
 
 // A message whose length lies is malformed, as any reply.
 func TestMessagesOfWrongLength(t *testing.T) {
-	for _, tail := range []string{"2\r\nabc\r\n", "x\r\n", "-2\r\n", "99999999999999999999\r\n", "4194305\r\n"} {
+	for _, tail := range []string{"2\r\nabc\r\n", "x\r\n", "-2\r\n", "99999999999999999999\r\n", "12582913\r\n"} {
 		l, events := told(t, true)
 		l.take([]byte(messageHead + tail))
 		require.Equal(t, over, l.phase, tail)

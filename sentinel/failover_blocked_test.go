@@ -1,0 +1,57 @@
+package sentinel
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/wire/resp"
+	"gosentinel/replication"
+)
+
+// Rule: G-38.
+func TestEarlyDisconnectionsAndTheirTime(t *testing.T) {
+	const all, byID, none = "TYPE", "ID", ""
+	for _, tc := range []struct {
+		name             string
+		clients, blocked int
+		refusesList      bool
+		kill             string
+		extra            time.Duration
+	}{
+		{"no blocked client", 10000, 0, false, none, 0},
+		{"most clients that are listed", 12000, 100, false, byID, 200 * time.Millisecond},
+		{"too many to list", 12001, 100, false, none, 200 * time.Millisecond},
+		{"most that are selected", 4001, 4000, false, byID, 5 * time.Second},
+		{"too many to select", 4001, 4001, false, all, 5 * time.Second},
+		{"most bystanders", 1100, 100, true, all, 2200 * time.Millisecond},
+		{"too many bystanders", 1101, 100, true, none, 200 * time.Millisecond},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			w := alone(t, 1)
+			m := w.c.masters[0]
+			m.link.cmd.state, m.link.cmd.id, m.replicas[0].info.ReplID = connUp, 1, "a"
+			m.info.Clients = int64(tc.clients)
+			m.failover = failover{state: stateWaitPromotion, kind: coordinated, promoted: m.replicas[0]}
+			h := &m.failover.handing
+			h.paused, h.target, h.blocked.atPause = true, replication.PositionOf(&m.replicas[0].info), int64(tc.blocked)
+			usualLimit := m.failover.catchUpLimit()
+
+			if w.c.awaitsBlockedClients(m) {
+				list := resp.Str(strings.Repeat("id=7 name= flags=b cmd=brpop\n", tc.blocked))
+				if tc.refusesList {
+					list = resp.Err("NOPERM")
+				}
+				w.c.clientListReply(m, list)
+			}
+			kill := none
+			if len(h.blocked.disconnect) > 0 {
+				kill = h.blocked.disconnect[0][2]
+			}
+			require.Equal(t, tc.kill, kill)
+			require.Equal(t, tc.extra, m.failover.catchUpLimit()-usualLimit)
+		})
+	}
+}
