@@ -109,12 +109,18 @@ func (c *Core) acksChecked(in Acks) {
 	c.touch(l)
 	l.reach.AnsweredAt = max(l.reach.AnsweredAt, c.now.Mono-in.Silence)
 	since := c.unansweredSince(l)
-	if m == nil || !in.Unacknowledged || since == farAway || !c.successorCouldServe(m) {
+	if m == nil || !in.Unacknowledged || since == farAway {
 		l.reach.Reset(c.now.Mono)
 		return
 	}
 	if l.reach.Observe(since, c.now.Mono, c.reachTiming(m)) {
 		c.probeHost(m)
+		for _, r := range m.replicas {
+			c.askAnew(&r.instance)
+		}
+	}
+	if l.reach.IsLost && !m.successorCouldServe(since) {
+		l.reach.Reset(c.now.Mono)
 	}
 	if l.reach.IsLost {
 		// Without a connection, a failover waits for no reply from this master.
@@ -126,10 +132,11 @@ func (c *Core) acksChecked(in Acks) {
 // successorCouldServe reports whether a promoted replica would have the replicas that writes need. The
 // former master cannot be one of them, because it needs a full sync. Without them, an early failover
 // would turn a brief outage into a long one.
-func (c *Core) successorCouldServe(m *master) bool {
+func (m *master) successorCouldServe(silentSince time.Duration) bool {
 	linked := 0
 	for _, r := range m.replicas {
-		if r.reportedOnThisConnection() && r.info.LinkUp && !r.stray() && r.link.silence(c) < m.unreachableAfter {
+		// A replica that became silent with the master suggests that this Sentinel has lost its own route.
+		if r.infoAt > silentSince && r.connected() && r.info.LinkUp && !r.stray() {
 			linked++
 		}
 	}
