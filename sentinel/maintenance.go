@@ -195,7 +195,6 @@ func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Durat
 		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' ended")
 	}
 	for _, p := range m.peers {
-		delete(p.link.deliveries.maintenance, m.familyName()) // it has the former end
 		// A peer that misses OFF stays in maintenance until the original end.
 		if lasts == 0 && (was || said.By == c.myID) {
 			c.trackMaintenance(p).expires = max(wouldEnd, c.now.Mono+deliveryLifetime)
@@ -261,16 +260,8 @@ func (c *Core) hearMaintenance(in Request, m *master, words [][]byte) {
 		return
 	}
 	old := m.options.Maintenance
-	lasts := time.Duration(min(left, ms(maxMaintenance))) * time.Millisecond
-	isNewer := stamp > old.Stamp || (stamp == old.Stamp && by > old.By)
-	// A clock that was set back before a restart prolongs maintenance, so the first peer to report the
-	// same setting may shorten it.
-	isSame := stamp == old.Stamp && by == old.By
-	isProlonged := isSame && m.maintenanceResumed && c.now.Mono+lasts+maintenanceSlack < m.maintained
-	if isSame {
-		m.maintenanceResumed = false
-	}
-	if isNewer || isProlonged {
+	if stamp > old.Stamp || stamp == old.Stamp && by > old.By {
+		lasts := min(time.Duration(min(left, ms(maxMaintenance)))*time.Millisecond, maxMaintenance)
 		said := conf.Maintenance{Stamp: stamp, By: by}
 		if lasts > 0 {
 			said.End = c.now.Wall + ms(lasts)
@@ -284,7 +275,7 @@ func (c *Core) hearMaintenance(in Request, m *master, words [][]byte) {
 func (c *Core) resumeMaintenance(m *master) {
 	left := time.Duration(m.options.Maintenance.End-c.now.Wall) * time.Millisecond
 	if m.options.Maintenance.End > 0 && left > 0 {
-		m.maintained, m.maintenanceResumed = c.now.Mono+min(left, maxMaintenance), true
+		m.maintained = c.now.Mono + min(left, maxMaintenance)
 	}
 }
 
@@ -307,7 +298,7 @@ func (c *Core) noteMaintenance(m *master, said conf.Maintenance, until time.Dura
 		m.shard.of.proto.options.Maintenance = said
 	}
 	for _, x := range all {
-		x.options.Maintenance, x.maintained, x.maintenanceResumed = said, until, false
+		x.options.Maintenance, x.maintained = said, until
 		c.changeMaster(x)
 		c.touch(&x.node)
 	}

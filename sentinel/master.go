@@ -72,8 +72,6 @@ type master struct {
 	turnedAway    []turnedAway    // hellos that did not count
 	otherClock    clockReading    // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
-	maintenanceResumed bool // maintained comes from the wall clock, and no peer has confirmed it (G-82)
-
 	conditions []serverCondition // reported by supervisors (M-26)
 	journals   []serverJournal
 	final      finalOffset
