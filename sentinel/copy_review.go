@@ -169,6 +169,8 @@ func (c *Core) waitText(d *decision) string {
 			command += " --force"
 		}
 		return d.Reason + ". " + stepForAwaitedMaster(d) + ", or accept the loss of its newer writes with `" + command + "`"
+	case d.waitsUntilDeadline() && d.m.link.failure.fault.isErrorReply():
+		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono) + " unless you correct the master's error (" + d.m.link.failure.text + ")"
 	case d.waitsUntilDeadline():
 		return d.Reason + ", which is promoted in " + Lasting(d.Deadline-c.now.Mono)
 	}

@@ -191,7 +191,7 @@ func (c *Core) policy(m *master) bestcopy.Policy {
 	p := bestcopy.Policy{
 		Wait: m.bestCopyWait(), EmptyWait: m.emptyWait(), AdoptHandover: m.options.AdoptHandover, RefuseForeign: m.options.ForeignReplica == "never",
 		DownAfter: m.downAfter, OnLoss: c.lossPolicy(m), Limits: c.limits(m), WaitForMaster: m.options.WaitForMaster,
-		WaitIsExplicit: m.options.WaitForBestCopy.Set,
+		WaitIsExplicit: m.options.WaitForBestCopy.Set && !m.options.WaitForBestCopy.Forever,
 	}
 	switch {
 	case m.ofCluster():

@@ -37,7 +37,7 @@ func (c *Core) findLostRedundancy(m *master, add addFinding) {
 // Rule: O-142.
 func (c *Core) stepForDown(i *instance) string {
 	failure := c.connectionError(i)
-	if failure != nil && (failure.Fault == FaultReply || failure.Fault == FaultAuth || failure.Fault == FaultProtected) {
+	if failure != nil && failure.Fault.isErrorReply() {
 		return "It is running, but replies with an error; " + failure.Advice
 	}
 	absence := membership.Absence{Group: i.of.name, Host: i.addr.Shown(c.announceHostnames), Supervised: i.of.hasSupervisedServer()}

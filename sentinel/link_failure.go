@@ -49,6 +49,11 @@ func (f *linkFailure) beforeConnecting() bool {
 	return f.fault == FaultRefused || f.fault == FaultNetwork || f.fault == FaultLocal
 }
 
+// isErrorReply reports whether the fault shows that the server is running.
+func (f ConnectionFault) isErrorReply() bool {
+	return f == FaultProtected || f == FaultAuth || f == FaultReply
+}
+
 // neverReplied reports whether l has had no valid PING reply. Its lastOK is then the time at which
 // monitoring began, and must not be presented as that of a reply.
 func (l *link) neverReplied() bool { return l.wellAt == 0 }
@@ -62,7 +67,7 @@ func (c *Core) recordFailure(l *link, fault ConnectionFault, text string) {
 		f.first = c.now.Mono
 	}
 	f.fault, f.text, f.last = fault, text, c.now.Mono
-	if fault == FaultProtected || fault == FaultAuth || fault == FaultReply {
+	if fault.isErrorReply() {
 		l.errorReplyAt = c.now.Mono
 		c.touch(l.users[0]) // a master, which shares no link, may need INFO sooner
 	}

@@ -97,7 +97,7 @@ type Policy struct {
 	DownAfter     time.Duration
 	AdoptHandover bool
 	RefuseForeign bool // never promote a replica whose replication ID is not the master's
-	// WaitIsExplicit says that an operator has set Wait. It then also limits the wait for a master that replies with an error.
+	// WaitIsExplicit says that an operator has set Wait to a duration. It then also limits the wait for a master that replies with an error.
 	WaitIsExplicit bool
 	// WaitForMaster removes the deadline for a missing master, unless the best copy is known to be recent.
 	WaitForMaster bool

@@ -78,7 +78,8 @@ func (t *table) allReplicasMissWrites() bool {
 
 func (t *table) awaitRunningMaster(best int, estimate, unfit bool) Decision {
 	master := &t.Servers[Master]
-	isLoading := master.Presence == Present // which ends without an operator
+	// Loading ends without an operator, so it needs no deadline.
+	isLoading := master.Presence == Present
 	// A deadline would be a false promise if another rule forbids the promotion anyway.
 	isForbidden := t.allLinksTooOld(unfit) || t.mustAwaitMaster(best)
 	if t.WaitIsExplicit && !isLoading && !isForbidden {

@@ -68,10 +68,21 @@ func TestExplicitWaitEndsAlthoughTheMasterReplies(t *testing.T) {
 		begin(master)
 		w.Run(30 * time.Second)
 		require.Zero(t, w.Promotions(), reply)
-		require.Contains(t, explanation(w.nodes[0]), "which is promoted in", reply)
+		require.Regexp(t, "which is promoted in .* unless you correct the master's error \\("+reply, explanation(w.nodes[0]))
 		w.Run(10 * time.Second)
 		require.Equal(t, 1, w.Promotions(), reply)
 	}
+}
+
+// Rule: D-8.
+func TestEndlessWaitNamesTheMastersError(t *testing.T) {
+	g, master := withOutdatedReplicas()
+	for _, n := range g.w.nodes {
+		n.Command(nil, "SENTINEL", "SET", "m1", "gosentinel-wait-for-best-copy", "forever")
+	}
+	master.DiskFull = true
+	g.w.Run(3 * g.p.Timeout)
+	require.Regexp(t, "current epoch 0(?s:.*)Correct its error \\(MISCONF.*`gosentinel failover m1`", explanation(g.w.nodes[0]))
 }
 
 // Rule: D-8, D-14.
