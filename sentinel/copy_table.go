@@ -181,7 +181,7 @@ func (c *Core) sourceOf(i *instance) int {
 	}
 	source, known := c.addressAsKnown(i.info.MasterHost, i.info.MasterPort)
 	k := slices.IndexFunc(m.replicas, func(r *replica) bool { return i.reportsToFollow(r.addr) || known && r.addr.Same(source) })
-	if k < 0 {
+	if k < 0 || m.replicas[k].identity.isReused {
 		return bestcopy.Outside
 	}
 	return k + 1

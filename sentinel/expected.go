@@ -122,9 +122,10 @@ func (c *Core) noteReusedAddress(r *replica) {
 }
 
 // mayBeFormerMaster covers a former master that has restarted, and so shares no ID with the group either.
-// Only an operator can tell it from an unrelated server, and it accepts writes meanwhile.
+// Only an operator can tell it from an unrelated server, and it accepts writes meanwhile. Any known
+// address counts, because a restarted Sentinel does not know which of them has been the master's.
 func (r *replica) mayBeFormerMaster() bool {
-	return r.identity.isReused && r.identity.masterAt > 0 && r.info.Role != replication.Replica
+	return r.identity.isReused && r.info.Role != replication.Replica
 }
 
 // isAnnounced reports whether clients may be sent to r.
@@ -155,7 +156,7 @@ func (c *Core) loadFormerMasters(m *master) {
 	for _, e := range conf.AddressList(list).Endpoints() {
 		addr, ok := c.address(e.Host, e.Port)
 		if ok && !addr.Same(m.addr) && m.findReplica(addr) == nil && len(m.replicas) < maxReplicas {
-			c.newReplica(m, addr).identity = identity{isReused: true, masterAt: 1}
+			c.newReplica(m, addr).identity.isReused = true
 		}
 	}
 }
@@ -184,8 +185,8 @@ func (m *master) replicasInSync() (n int) {
 func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 	for _, r := range m.replicas {
 		if r.mayBeFormerMaster() && r.reportedOnThisConnection() {
-			add(findingMemberCount, &r.instance, "%s may be the former master or an unrelated server, so it is left alone and accepts writes. "+
-				"If it is the former master, run `REPLICAOF %s %d` on it, which discards its data. Otherwise run `gosentinel forget replica %s %s`",
+			add(findingMemberCount, &r.instance, "%s may be a former master or an unrelated server, so it is left alone and accepts writes. "+
+				"If it belongs to this group, run `REPLICAOF %s %d` on it, which discards its data. Otherwise run `gosentinel forget replica %s %s`",
 				r.name, syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, syntax.ShellWord(m.name), syntax.ShellWord(r.name))
 		}
 	}
@@ -201,8 +202,8 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 	if o.ExpectedSentinels > 0 {
 		problems = c.sentinelCountProblems(m)
 	}
-	if m.infoAt != never && len(m.replicas) < o.ExpectedReplicas {
-		problems = append(problems, "expected-replicas is "+itoa(o.ExpectedReplicas)+", but the master has "+plural.Count(len(m.replicas), "known replica")+". Start the others, or lower the setting")
+	if known := len(m.addresses()); m.infoAt != never && known < o.ExpectedReplicas {
+		problems = append(problems, "expected-replicas is "+itoa(o.ExpectedReplicas)+", but the master has "+plural.Count(known, "known replica")+". Start the others, or lower the setting")
 	}
 	if len(problems) > 0 {
 		add(findingMemberCount, &m.instance, "%s", strings.Join(problems, ". "))

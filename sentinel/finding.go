@@ -480,14 +480,14 @@ func (t printer) finding(f finding, since time.Duration) {
 	t.endRow()
 }
 
-// turnedAway is a hello that did not count, the last of its kind.
+// turnedAway is the latest hello of its kind that was dropped or showed a wrong clock.
 type turnedAway struct {
 	code findingCode
 	text string
 	at   time.Duration
 }
 
-// turnAway remembers, for the findings of its master, a hello that did not count.
+// turnAway remembers, for the findings of its master, such a hello.
 func (c *Core) turnAway(name string, code findingCode, format string, args ...any) {
 	m := c.byName[name]
 	if m == nil {

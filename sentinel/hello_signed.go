@@ -146,7 +146,8 @@ func (c *Core) helloPeer(payload []byte) *peer {
 	return nil
 }
 
-// verify reports whether a signed hello, whose plain part is said, is neither forged nor replayed.
+// verify reports whether a signed hello, whose plain part is said, counts. Its signature must be
+// valid, and it must be new or come from a client that may vote.
 //
 // Rule: G-93, G-97.
 func (c *Core) verify(payload, said []byte, from *instance, mayVote bool) bool {
@@ -212,8 +213,8 @@ func (c *Core) noteOtherClock(said []byte, from *instance, mayVote bool, stamp i
 		// servers, because a client could keep a hello with a future stamp and replay it then.
 		m.otherClock = clockReading{stamp, c.now.Mono}
 	}
-	why := "its time differs from this Sentinel's clock by " + strconv.FormatInt((stamp-c.now.Wall)/1000, 10) + " s"
-	c.turnAway(m.name, findingClock, "hello from %s: %s. Synchronize the clocks of both hosts", helloSender(said), why)
+	why := "its time differs from this Sentinel's clock by " + strconv.FormatInt(max(stamp-c.now.Wall, c.now.Wall-stamp)/1000, 10) + " s"
+	c.turnAway(m.name, findingClock, "hello from %s: %s. Check that the clocks of both hosts are synchronized", helloSender(said), why)
 	if !mayVote {
 		c.dropHello(&helloMessage{}, from, why)
 	}

@@ -69,7 +69,7 @@ type master struct {
 	applicants    []*guide        // registered servers that are being checked (M-3)
 	maintained    time.Duration   // end of maintenance mode, which suspends automatic failover (G-80); 0 = off
 	switches      []time.Duration // when it was last switched, the oldest first (G-83)
-	turnedAway    []turnedAway    // hellos that did not count
+	turnedAway    []turnedAway    // hellos that cause findings
 	otherClock    clockReading    // of a Sentinel that is behind and whose hellos are dropped (G-97)
 
 	conditions []serverCondition // reported by supervisors (M-26)

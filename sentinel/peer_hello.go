@@ -98,6 +98,9 @@ func cleanEpoch(s string) (quorum.Epoch, bool) {
 //
 // Rule: B-420 to B-422, R-19, G-63.
 func (c *Core) receiveHello(raw []byte, from *instance, mayVote bool) {
+	if from != nil && from.replica != nil && from.replica.identity.isReused {
+		return // another group's Sentinels may publish there, under the same master name
+	}
 	if raw = c.authentic(raw, from, mayVote); raw == nil || c.heardBefore(raw, from) {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -172,7 +173,14 @@ func TestAdviceForAServerAtAReplacedMastersAddress(t *testing.T) {
 		g.addServer(100)
 		g.w.Run(discovery)
 		old := g.master()
-		g.crashMaster(discovery)
+		old.Crash()
+		g.w.Run(discovery)
+		for _, n := range g.w.nodes {
+			n.Crash()
+			n.Start()
+		}
+		g.w.Run(discovery)
+		old.StartWith(LoggedData)
 		g.w.Run(discovery)
 		require.True(t, old.IsMaster())
 		require.Contains(t, findingCodes(t, g.w.nodes[1]), "run `REPLICAOF "+g.master().addr.IP+" 6379` on it")
@@ -181,6 +189,37 @@ func TestAdviceForAServerAtAReplacedMastersAddress(t *testing.T) {
 		require.True(t, knowsExactly(g.w, g.w.nodes, replicas))
 		require.NotContains(t, findingCodes(t, g.w.nodes[1]), "unrelated")
 	}
+}
+
+// Rule: E-72.
+func TestUnrelatedGroupAtReplacedAddressesStaysSeparate(t *testing.T) {
+	g := newRoutineGroup(1, []func(*conf.Options){func(o *conf.Options) { o.ExpectedReplicas = 2 }})
+	w := g.w
+	w.Run(discovery)
+	dead := g.replicas()
+	for _, i := range dead {
+		i.Crash()
+		g.addServer(100)
+	}
+	w.Run(discovery)
+	master := g.master()
+	other := w.AddInstance(InstanceOptions{Addr: dead[0].addr})
+	follower := w.AddInstance(InstanceOptions{Addr: dead[1].addr, Master: other.addr})
+	w.Run(time.Minute)
+	require.Equal(t, other.addr, follower.Master())
+
+	// An isolated Sentinel accepts a hello from any Sentinel on its replicas.
+	isolated := w.nodes[0]
+	partition(w, []string{isolated.host.ip}, slices.DeleteFunc((&faults{w: w}).hosts(), func(ip string) bool {
+		return ip == isolated.host.ip || ip == other.addr.IP
+	}))
+	w.Run(3 * routineDownAfter)
+	hello := fmt.Sprintf("10.0.6.1,26379,%s,5,m1,%s,6379,5", strings.Repeat("f", 40), other.addr.IP)
+	other.Command("PUBLISH", "__sentinel__:hello", hello)
+	w.Run(time.Second)
+	w.HealAll()
+	w.Run(time.Minute)
+	require.Equal(t, master, g.master())
 }
 
 // Rule: E-72.
@@ -221,7 +260,7 @@ func TestUnrelatedServerAtAReplacedAddressKeepsItsData(t *testing.T) {
 			}
 			w.Run(15 * time.Minute)
 			for _, n := range w.nodes {
-				require.Contains(t, findingCodes(t, n), old.addr.IP+":6379 may be the former master or an unrelated server")
+				require.Contains(t, findingCodes(t, n), old.addr.IP+":6379 may be a former master or an unrelated server")
 				var replicas string
 				n.Command(func(v resp.Value) { replicas = fmt.Sprint(v) }, "SENTINEL", "REPLICAS", "m1")
 				w.Run(time.Second)
