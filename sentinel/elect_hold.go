@@ -38,7 +38,7 @@ func (c *Core) heldBy(m *master) string {
 	case now < c.clusterHold(m):
 		return c.whyShardWaits(m)
 	case now < c.retryEnd(m):
-		return "another member has just become reachable, so the master may be reachable too"
+		return fmt.Sprintf("a replica or Sentinel has reconnected, so this Sentinel retries the master (waiting up to %s more)", Lasting(c.retryEnd(m)-now))
 	}
 	return ""
 }

@@ -17,11 +17,12 @@ import (
 // masterRetry records the latest signs that a silent master may be reachable again.
 type masterRetry struct {
 	until time.Duration // the end of the latest fresh attempt
-	// replicaBackAt is when a replica last ended its SDOWN during the master's ODOWN.
+	// replicaBackAt is when a replica last ended its SDOWN while the master was SDOWN.
 	replicaBackAt time.Duration
 }
 
-// noteReconnected takes a valid reply to PING, before it resets the clocks of l.
+// noteReconnected retries the masters of a replica or peer whose valid reply to PING ends an outage.
+// It must run before that reply resets the clocks of l.
 func (c *Core) noteReconnected(l *link) {
 	// Only a new connection counts, so that a slow member cannot postpone a failover repeatedly.
 	if l.wellAt >= l.cmd.upAt {
@@ -32,20 +33,21 @@ func (c *Core) noteReconnected(l *link) {
 		return
 	}
 	for _, i := range l.users {
-		if i.kind != kindMaster && c.retryMaster(i.of) && i.kind == kindReplica && i.sdown && i.of.odown {
+		if i.kind != kindMaster && c.retryMaster(i.of) && i.kind == kindReplica && i.sdown && i.of.sdown {
 			i.of.retry.replicaBackAt = c.now.Mono
 		}
 	}
 }
 
-// retryMaster connects to a silent master immediately, and reports whether its failover now waits for that.
+// retryMaster postpones the failover of a silent master, and reports whether it did. If the master is
+// disconnected, it also connects immediately.
 func (c *Core) retryMaster(m *master) bool {
 	isReplying := m.connected() && c.now.Mono-m.link.lastReply < health.LinkSilence
 	// After the selection, the master's connection may hold its demotion (G-51).
 	if isReplying || m.failover.state > stateSelectSlave {
 		return false
 	}
-	// As long as the selection waits for INFO. That covers TCP, TLS and PING at a round trip of 120 ms.
+	// The attempt lasts as long as a selection waits for INFO, which covers TCP, TLS and PING at a round trip of 120 ms.
 	m.retry.until = c.now.Mono + selectAny
 	if !m.connected() {
 		c.renewLink(m.link)
@@ -59,7 +61,7 @@ func (c *Core) retryEnd(m *master) time.Duration {
 	if m.retry.replicaBackAt == 0 || !slices.ContainsFunc(m.replicas, c.showsMasterRunning) {
 		return m.retry.until
 	}
-	// Routes can return one by one. This Sentinel's outage says nothing about the master, so down-after starts again.
+	// Routes can return one by one. While the master is evidently running, it gets a whole down-after.
 	return max(m.retry.until, m.retry.replicaBackAt+m.downAfter)
 }
 
