@@ -140,7 +140,16 @@ func (m *master) successorCouldServe(silentSince time.Duration) bool {
 			linked++
 		}
 	}
-	return linked > m.sync.record.Replicas
+	return linked > m.replicasForWrites()
+}
+
+// replicasForWrites is how many replicas a master needs to accept writes. INFO shows only whether
+// min-replicas-to-write is on, so that counts as one.
+func (m *master) replicasForWrites() int {
+	if m.info.MinReplicas {
+		return max(m.sync.record.Replicas, 1)
+	}
+	return m.sync.record.Replicas
 }
 
 // unansweredSince returns the time of the first PING after the host's last known answer, or farAway.
@@ -232,7 +241,7 @@ func (c *Core) findIneffectiveUnreachableAfter(m *master, add addFinding) {
 		add(findingIneffectiveSetting, &m.instance, noEffect+"this system does not report TCP acknowledgements as Linux does")
 	case m.unreachableAfter >= m.downAfter:
 		add(findingIneffectiveSetting, &m.instance, noEffect+"it is not shorter than down-after-milliseconds")
-	case m.synchronous() && len(m.replicas) <= m.sync.record.Replicas:
-		add(findingIneffectiveSetting, &m.instance, noEffect+"the group has no more replicas than sync-replicas")
+	case len(m.replicas) > 0 && len(m.replicas) <= m.replicasForWrites():
+		add(findingIneffectiveSetting, &m.instance, noEffect+"a new master would lack a replica for sync-replicas or min-replicas-to-write")
 	}
 }

@@ -46,7 +46,7 @@ sentinel:
   replicaCount: 3
   masterSet: mymaster
   downAfterMilliseconds: 5000
-  # Replaces a master whose node answers no packet for this long. 0 disables it.
+  # Replaces a master whose node answers no packet for this long, while there is a spare replica. 0 disables it.
   # null means 1000 with syncReplicas, where a needless failover loses no write, and otherwise 0.
   unreachableAfterMilliseconds: null
   # No CPU limit: throttling delays failure detection and votes.

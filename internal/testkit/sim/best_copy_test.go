@@ -153,7 +153,7 @@ func TestFailedSaveCountsOnlyIfTheReplicaRejectsCommands(t *testing.T) {
 		g.w.Run(discovery)
 		g.crashMaster(10 * time.Second)
 		require.Equal(t, repliesToPing, preferred.Promotions > 0)
-		require.NotEqual(t, g.w.insts[0], g.master())
+		require.NotEqual(t, g.w.insts[0].addr, g.master().addr)
 	}
 }
 

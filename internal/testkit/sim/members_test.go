@@ -219,7 +219,7 @@ func TestUnrelatedGroupAtReplacedAddressesStaysSeparate(t *testing.T) {
 	w.Run(time.Second)
 	w.HealAll()
 	w.Run(time.Minute)
-	require.Equal(t, master, g.master())
+	require.Equal(t, master.addr, g.master().addr)
 }
 
 // Rule: E-72.
