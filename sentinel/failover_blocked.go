@@ -26,10 +26,13 @@ type blockedClients struct {
 	woken      int64      // how many clients the role change disconnects or unblocks
 }
 
+// maxExtraTime keeps the pause of a switchover that must abort below a proxy's hold and stuckInProgress.
+const maxExtraTime = time.Second
+
 // extraTime is how much longer the role change may take because the woken clients reconnect. Each gets 2 ms,
-// or twice a TLS login. Beyond stuckInProgress, any Sentinel would consider the FAILOVER stuck.
+// or twice a TLS login.
 func (b *blockedClients) extraTime() time.Duration {
-	return max(0, min(time.Duration(b.woken)*2*time.Millisecond, stuckInProgress))
+	return max(0, min(time.Duration(b.woken)*2*time.Millisecond, maxExtraTime))
 }
 
 // awaitsBlockedClients reports whether the role change of m must wait, and sends CLIENT LIST when it is due.
@@ -71,8 +74,8 @@ func (c *Core) clientListReply(m *master, v resp.Value) {
 		return
 	}
 	ids := blocked.Select(v.Str)
-	if len(ids) > blocked.MaxSelected {
-		c.disconnectUnlisted(m, fmt.Sprintf("more than %d clients are blocked", blocked.MaxSelected))
+	if int64(len(ids))*m.info.Clients > blocked.MaxSearched {
+		c.disconnectUnlisted(m, fmt.Sprintf("closing %d of %d clients one by one would take too long", len(ids), m.info.Clients))
 		return
 	}
 	h.blocked = blockedClients{decided: true, woken: h.blocked.atPause}
@@ -81,16 +84,11 @@ func (c *Core) clientListReply(m *master, v resp.Value) {
 	}
 }
 
-// disconnectUnlisted decides without the list of clients: if any client was blocked, all are
-// disconnected, unless so many others are connected that their reconnections would stall the master.
+// disconnectUnlisted decides without the list of clients: if any client was blocked, all are disconnected.
 func (c *Core) disconnectUnlisted(m *master, reason string) {
 	b := &m.failover.handing.blocked
-	b.listedOn, b.decided, b.woken = 0, true, b.atPause
+	b.listedOn, b.decided = 0, true
 	if b.atPause == 0 {
-		return
-	}
-	if m.info.Clients-b.atPause > blocked.MaxBystanders {
-		c.logLine(LevelWarning, fmt.Sprintf("Coordinated failover of '%s' cannot select the blocked clients, so they get -UNBLOCKED: %s", m.name, reason))
 		return
 	}
 	b.woken = m.info.Clients

@@ -23,11 +23,10 @@ func TestEarlyDisconnectionsAndTheirTime(t *testing.T) {
 	}{
 		{"no blocked client", 10000, 0, false, none, 0},
 		{"most clients that are listed", 12000, 100, false, byID, 200 * time.Millisecond},
-		{"too many to list", 12001, 100, false, none, 200 * time.Millisecond},
-		{"most that are selected", 4001, 4000, false, byID, 5 * time.Second},
-		{"too many to select", 4001, 4001, false, all, 5 * time.Second},
-		{"most bystanders", 1100, 100, true, all, 2200 * time.Millisecond},
-		{"too many bystanders", 1101, 100, true, none, 200 * time.Millisecond},
+		{"too many to list", 12001, 100, false, all, time.Second},
+		{"most that are selected", 10000, 1600, false, byID, time.Second},
+		{"too many to select", 10000, 1601, false, all, time.Second},
+		{"no list", 300, 100, true, all, 600 * time.Millisecond},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			w := alone(t, 1)

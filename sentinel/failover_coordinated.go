@@ -71,7 +71,7 @@ func (c *Core) askToHandOver(m *master) {
 	f := &m.failover
 	r := f.promoted
 	invariant.That(m.listed(r) != nil, "G-17", "switchover target %s is not listed by the master", r.name)
-	c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': switching to %s, writes pause for at most %d ms", m.name, r.name, ms(f.want.timeout)))
+	c.logLine(LevelNotice, fmt.Sprintf("Coordinated failover of '%s': pausing writes to switch to %s, with a timeout of %d ms", m.name, r.name, ms(f.want.timeout)))
 	f.handing.since = c.now.Mono
 	c.pauseWriters(m, pending{is: sendFailover, inst: &m.instance})
 	f.handing.ackLink = c.callAside(&r.instance, r.addr, "-ack", Dial{Timeout: f.want.timeout + handoverMargin, Mute: true})

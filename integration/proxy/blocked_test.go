@@ -60,26 +60,6 @@ func TestSwitchoverDisconnectsBlockedClients(t *testing.T) {
 	}
 }
 
-// Without the list, a switchover leaves a large number of clients connected until the role has changed,
-// because their reconnections would stall the master.
-//
-// Rule: G-38.
-func TestSwitchoverKeepsManyUnlistedClients(t *testing.T) {
-	t.Parallel()
-	d := deployMaster(t, 1)
-	d.useSentinelUser(t, "")
-	worker := dialWire(t, d.master().Addr())
-	worker.send("BRPOP jobs 0")
-	d.awaitBlocked(t, "default", 1)
-	for range blocked.MaxBystanders {
-		dialWire(t, d.master().Addr()).expect("PONG", "PING")
-	}
-
-	d.switchover(t, "COORDINATED")
-	require.Contains(t, worker.readOrClosed(), "UNBLOCKED")
-	require.Contains(t, d.sentinel.Tail(1<<16), "so they get -UNBLOCKED")
-}
-
 // Without permission for CLIENT LIST, a switchover with no blocked client is no different.
 //
 // Rule: G-38.

@@ -12,13 +12,9 @@ const ProxyName = "gosentinel-proxy"
 // has about 500 bytes, so the reply stays at half of the 12 MB that a Sentinel accepts.
 const MaxListed = 12000
 
-// MaxSelected is the largest number of clients that a Sentinel disconnects by ID. The master searches all
-// its clients for each ID, so more would outlast the pause of its writers.
-const MaxSelected = 4000
-
-// MaxBystanders is how many clients that are not blocked a Sentinel may disconnect with the blocked ones.
-// They can reconnect during the role change, and each TLS login occupies the master for about 1 ms.
-const MaxBystanders = 1000
+// MaxSearched bounds the product of the clients that a Sentinel disconnects by ID and of all clients, which
+// the master searches for each ID. Over twice as much has outlasted the 2 s pause of its writers.
+const MaxSearched = 4000 * 4000
 
 // Commands returns the commands that can wait at a server, as CLIENT LIST spells them.
 func Commands() []string {
