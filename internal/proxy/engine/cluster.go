@@ -133,6 +133,7 @@ func (s *session) discoverKeys(c *command) {
 			if of := int(slots.Of([]byte(key.Str))); slot == slots.NoKeys || slot == of {
 				slot = of
 			} else {
+				s.logCrossSlot(name)
 				r.complete(replyCrossSlot)
 				return
 			}
@@ -212,6 +213,7 @@ func (s *session) split(c *command) {
 	case !c.Fits(c.args) || c.Name == "mset" && len(c.args)%2 == 0:
 		s.wrongArity(c)
 	case !splittable || c.Name == "mset" && !s.worker.engine.options.SplitMSet:
+		s.logCrossSlot(c.displayName())
 		s.reply(replyCrossSlot)
 	case len(c.args) > maxSplitKeys:
 		s.reply("-ERR gosentinel: a command with keys in several slots is limited to 65536 arguments\r\n")

@@ -5,7 +5,11 @@ import (
 	"time"
 )
 
-// refusalLog limits the rate at which refused connections are logged.
+// crossSlotLogInterval is longer than logInterval because an application repeats such a command
+// until it is changed. Redisson, for example, renews its locks every 10 s.
+const crossSlotLogInterval = time.Minute
+
+// refusalLog limits the rate at which refused connections and commands are logged.
 type refusalLog struct {
 	mu       sync.Mutex
 	messages map[string]refusalCount
@@ -17,7 +21,7 @@ type refusalCount struct {
 }
 
 // admit reports whether a message may be logged, and how many like it were suppressed before it.
-func (l *refusalLog) admit(message string, now time.Duration) (suppressed int, due bool) {
+func (l *refusalLog) admit(message string, now, interval time.Duration) (suppressed int, due bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.messages == nil {
@@ -29,7 +33,7 @@ func (l *refusalLog) admit(message string, now time.Duration) (suppressed int, d
 		l.messages[message] = count
 		return 0, false
 	}
-	l.messages[message] = refusalCount{nextAt: now + logInterval}
+	l.messages[message] = refusalCount{nextAt: now + interval}
 	return count.suppressed, true
 }
 
@@ -38,7 +42,11 @@ func (l *refusalLog) admit(message string, now time.Duration) (suppressed int, d
 //
 // Rule: P-93.
 func (e *Engine) LogRefusal(message string, details ...any) {
-	suppressed, due := e.refusals.admit(message, e.options.Now())
+	e.warnAtMostEvery(logInterval, message, details...)
+}
+
+func (e *Engine) warnAtMostEvery(interval time.Duration, message string, details ...any) {
+	suppressed, due := e.refusals.admit(message, e.options.Now(), interval)
 	if !due {
 		return
 	}
@@ -53,4 +61,13 @@ func (s *session) logFailedHandshake() {
 	if err != nil {
 		s.worker.engine.LogRefusal("refused a client: the TLS handshake failed", "address", s.sock.PeerAddress(), "error", err)
 	}
+}
+
+// logCrossSlot logs a CROSSSLOT refusal, which some libraries hide from the application. It omits
+// the keys, because their names can contain personal data.
+//
+// Rule: P-73.
+func (s *session) logCrossSlot(commandName string) {
+	const message = "refused a command with CROSSSLOT: the keys of a command, script or transaction must share a hash tag"
+	s.worker.engine.warnAtMostEvery(crossSlotLogInterval, message, "command", commandName, "address", s.sock.PeerAddress())
 }

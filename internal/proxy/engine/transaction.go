@@ -243,6 +243,9 @@ func (s *session) queueCommand(c *command) {
 	}
 	before := len(t.text)
 	if problem := t.add(s, c); problem != "" {
+		if problem == replyCrossSlot {
+			s.logCrossSlot(c.displayName())
+		}
 		s.reject(problem)
 		return
 	}
@@ -458,6 +461,7 @@ func (s *session) watchKeys(c *command) {
 		s.nested("-ERR WATCH inside MULTI is not allowed\r\n", c)
 		return
 	case slot == slots.Several || s.watch != nil && slot != s.watch.slot:
+		s.logCrossSlot(c.displayName())
 		s.reply(replyCrossSlot)
 		return
 	case s.watch != nil && s.watch.conn == nil:
