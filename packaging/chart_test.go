@@ -58,7 +58,7 @@ func rendered(t *testing.T, values string) map[string]map[string]any {
 // Rule: M-30, M-31.
 func TestChartIsValid(t *testing.T) {
 	s := newSchema(t, "k8s.io/api", "k8s.io/apimachinery", "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring")
-	for _, values := range []string{"", allFeatures + "," + platformValues, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
+	for _, values := range []string{"", conventionalValues, allFeatures + "," + platformValues, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
 		out, err := helm(t, "lint --strict", values)
 		require.NoError(t, err, out)
 		for name, object := range rendered(t, values) {

@@ -15,6 +15,7 @@ import (
 
 // kinds are the packages that define what stands in a manifest, by apiVersion.
 var kinds = map[string]string{
+	"batch/v1":                 "k8s.io/api/batch/v1",
 	"v1":                       "k8s.io/api/core/v1",
 	"apps/v1":                  "k8s.io/api/apps/v1",
 	"policy/v1":                "k8s.io/api/policy/v1",

@@ -1,15 +1,21 @@
+# The chart rejects other global values, unless it is a subchart and shares them with other charts.
 global:
-  imageRegistry: "" # replaces the registry of each image
+  imageRegistry: "" # replaces the registry of image, server.image and metrics.image
+  imagePullSecrets: [] # added to imagePullSecrets
   storageClass: "" # at installation, unless persistence.storageClass is set
 
 # The gosentinel image. It is required; docs/guides/kubernetes.md says how to build it.
 image:
+  registry: "" # replaces a registry in the repository
   repository: ""
   tag: "" # the chart's appVersion by default
+  digest: "" # sha256:...; replaces the tag
   pullPolicy: IfNotPresent
-imagePullSecrets: []
+imagePullSecrets: [] # for every pod; each entry is a name or {name: ...}
 
-fullnameOverride: "" # the release name by default
+# Set these two at installation only.
+nameOverride: "" # the label app.kubernetes.io/name, and a suffix for the release name unless that contains it
+fullnameOverride: "" # the prefix of all names; the release name by default
 clusterDomain: cluster.local
 
 # The replicas that must have a write before it is acknowledged. With 0, a failover can lose writes.
@@ -18,8 +24,10 @@ syncReplicas: 1
 server:
   # A stock image. With "valkey" in its name, the program is valkey-server.
   image:
+    registry: ""
     repository: redis
     tag: "8.8" # keep the quotes: an unquoted 8.0 becomes the floating tag 8
+    digest: ""
     pullPolicy: IfNotPresent
   replicaCount: 3
   resources:
@@ -37,6 +45,7 @@ server:
   priorityClassName: ""
   affinity: {} # a podAntiAffinity here replaces the preset
   tolerations: [] # replace the top-level ones
+  topologySpreadConstraints: [] # replace the top-level ones
   extraEnvVars: []
   extraVolumes: []
   extraVolumeMounts: []
@@ -89,6 +98,12 @@ backup:
   overdueHours: 30
   # A container that runs after each backup, with the files at /backups.
   upload: {}
+  podAnnotations: {}
+  # For an upload with a cloud identity. The pods get no token for the Kubernetes API.
+  serviceAccount:
+    create: false
+    name: "" # an existing account, or with create, a name other than RELEASE-backup
+    annotations: {} # only with create
 
 auth:
   # Generated at installation if empty, and kept by upgrades.
@@ -113,8 +128,10 @@ metrics:
   # Adds redis_exporter to each server. The Sentinels and proxies always have metrics.
   enabled: false
   image:
+    registry: ""
     repository: oliver006/redis_exporter
     tag: v1.67.0
+    digest: ""
     pullPolicy: IfNotPresent
   resources:
     requests: {cpu: 10m, memory: 32Mi}
@@ -130,12 +147,16 @@ networkPolicy:
 
 # "hard" gives each server and each Sentinel its own node. With "soft", one node's failure can stop the group.
 podAntiAffinityPreset: hard
+# For the servers, Sentinels and proxies. They replace the default, which prefers different zones.
+# A constraint without a labelSelector counts the pods of its own component.
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 commonLabels: {} # on every object and pod
+commonAnnotations: {} # on every object and pod, so a change restarts the pods
 podLabels: {}
-podAnnotations: {}
+podAnnotations: {} # on the servers, Sentinels and proxies; see also backup.podAnnotations
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

@@ -1,7 +1,13 @@
 {{/* Templates that concern one component take (list $ "server"). */}}
 
 {{- define "gosentinel.name" -}}
-{{ .Values.fullnameOverride | default .Release.Name }}
+{{- $override := .Values.nameOverride | default "" }}
+{{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name $override) (contains $override .Release.Name) }}
+{{- .Values.fullnameOverride | default $name }}
+{{- end }}
+
+{{- define "gosentinel.appName" -}}
+{{ .Values.nameOverride | default "gosentinel" }}
 {{- end }}
 
 {{/*
@@ -9,13 +15,21 @@ The name of the main Service and of the other objects without a suffix. A parent
 own the release's name. The workloads keep that name as their prefix, because their volumes depend on it.
 */}}
 {{- define "gosentinel.mainName" -}}
-{{ include "gosentinel.name" . }}
-{{- if and (contains "/charts/" .Template.BasePath) (not .Values.fullnameOverride) }}-{{ kebabcase .Chart.Name }}{{ end }}
+{{- $name := include "gosentinel.name" . }}
+{{- $name }}
+{{- if and (contains "/charts/" .Template.BasePath) (not .Values.fullnameOverride) (eq $name .Release.Name) -}}
+-{{ .Values.nameOverride | default (kebabcase .Chart.Name) }}
+{{- end }}
 {{- end }}
 
 {{/* The installed Sentinels' StatefulSet as JSON, or {}. No procedure deletes it, and it always has volumes. */}}
 {{- define "gosentinel.installed" -}}
 {{ lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-sentinel" (include "gosentinel.name" .)) | toJson }}
+{{- end }}
+
+{{/* The namespace's StatefulSets as JSON, under "items". Only an upgrade needs them. */}}
+{{- define "gosentinel.statefulSets" -}}
+{{ if .Release.IsUpgrade }}{{ lookup "apps/v1" "StatefulSet" .Release.Namespace "" | toJson }}{{ else }}{}{{ end }}
 {{- end }}
 
 {{/* The name and key of the Secret from which the installed pods read their passwords, as YAML. */}}
@@ -66,7 +80,7 @@ redis{{ if .Values.tls.enabled }}s{{ end }}://{{ include "gosentinel.mainName" .
 {{- end }}
 
 {{- define "gosentinel.releaseSelector" -}}
-app.kubernetes.io/name: gosentinel
+app.kubernetes.io/name: {{ include "gosentinel.appName" . | quote }}
 app.kubernetes.io/instance: {{ include "gosentinel.name" . | quote }}
 {{- end }}
 
@@ -79,10 +93,10 @@ app.kubernetes.io/component: {{ last . }}
 {{ include "gosentinel.hosts" (list . "sentinel" (min 3 .Values.sentinel.replicaCount)) }}
 {{- end }}
 
-{{/* Takes (list $ suffix), and optionally further labels and a whole name. */}}
+{{/* Takes (list $ suffix), and optionally further labels, a whole name and annotations. */}}
 {{- define "gosentinel.metadata" -}}
 {{- $root := first . }}
-{{- $given := concat . (list nil nil) }}
+{{- $given := concat . (list nil nil nil) }}
 {{- $name := ternary (include "gosentinel.mainName" $root) (printf "%s-%s" (include "gosentinel.name" $root) (index . 1)) (empty (index . 1)) }}
 {{- $labels := set (include "gosentinel.releaseSelector" $root | fromYaml) "app.kubernetes.io/managed-by" $root.Release.Service -}}
 metadata:
@@ -90,14 +104,33 @@ metadata:
   namespace: {{ $root.Release.Namespace | quote }}
   labels:
     {{- merge (dict) (index $given 2 | default dict) $labels ($root.Values.commonLabels | default dict) | toYaml | nindent 4 }}
+  {{- with include "gosentinel.annotations" (list $root (index $given 4)) }}
+  {{ . }}
+  {{- end }}
 {{- end }}
 
-{{/* Takes (list $ image). global.imageRegistry replaces a registry in the repository. */}}
+{{/* The field "annotations", or nothing if there are none. Takes (list $ annotations), which override commonAnnotations. */}}
+{{- define "gosentinel.annotations" -}}
+{{- with mergeOverwrite (dict) ((first .).Values.commonAnnotations | default dict) (last . | default dict) -}}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* The global and the chart's own pull secrets as JSON. Each entry of the values is a name or {name: ...}. */}}
+{{- define "gosentinel.pullSecrets" -}}
+{{- $secrets := list }}
+{{- range concat ((.Values.global).imagePullSecrets | default list) .Values.imagePullSecrets }}
+{{- $secrets = append $secrets (ternary (dict "name" .) . (kindIs "string" .)) }}
+{{- end }}
+{{- uniq $secrets | toJson }}
+{{- end }}
+
+{{/* Takes (list $ image). global.imageRegistry, or else the image's registry, replaces a registry in the repository. */}}
 {{- define "gosentinel.imageOf" -}}
 {{- $root := first . }}
 {{- $image := last . }}
 {{- $repository := $image.repository }}
-{{- with ($root.Values.global).imageRegistry }}
+{{- with ($root.Values.global).imageRegistry | default $image.registry }}
 {{- $prefix := printf "%s/" (trimSuffix "/" .) }}
 {{- $repository = print $prefix (regexReplaceAll "^([^/]*[.:][^/]*|localhost)/" (trimPrefix $prefix $repository) "") }}
 {{- end }}
@@ -105,8 +138,9 @@ metadata:
 {{- /* Helm reads an unquoted 20260101 as a float, which would print as 2.0260101e+07. */}}
 {{- if kindIs "float64" $tag }}
 {{- $tag = int64 $tag }}
-{{- end -}}
-image: {{ printf "%s:%v" $repository $tag | quote }}
+{{- end }}
+{{- $version := ternary (printf ":%v" $tag) (print "@" $image.digest) (empty $image.digest) -}}
+image: {{ print $repository $version | quote }}
 imagePullPolicy: {{ $image.pullPolicy }}
 {{- end }}
 
@@ -163,7 +197,7 @@ enableServiceLinks: false
 dnsConfig:
   options: [{name: ndots, value: "2"}]
 securityContext: {{ toJson .Values.podSecurityContext }}
-imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
+imagePullSecrets: {{ include "gosentinel.pullSecrets" . }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ $own.tolerations | default .Values.tolerations | toJson }}
 {{- with $own.priorityClassName | default .Values.priorityClassName }}
@@ -197,6 +231,27 @@ volumes:
 {{- end }}
 {{- end }}
 
+{{/* A component's topology spread constraints. Takes (list $ component). */}}
+{{- define "gosentinel.spread" -}}
+{{- $values := (first .).Values }}
+{{- $zones := dict "topologyKey" "topology.kubernetes.io/zone" "maxSkew" 1 "whenUnsatisfiable" "ScheduleAnyway" }}
+{{- $constraints := (get $values (last .)).topologySpreadConstraints | default $values.topologySpreadConstraints | default (list $zones) | deepCopy }}
+{{- /* During a rollout, anti-affinity also avoids the old proxies, which can put all new ones on one node. */}}
+{{- $nodes := dict "topologyKey" "kubernetes.io/hostname" "maxSkew" 1 "whenUnsatisfiable" "DoNotSchedule" "nodeTaintsPolicy" "Honor" "matchLabelKeys" (list "pod-template-hash") }}
+{{- $addNodes := eq (last .) "proxy" }}
+{{- range $constraints }}
+{{- if eq .topologyKey $nodes.topologyKey }}{{ $addNodes = false }}{{ end }}
+{{- end }}
+{{- if $addNodes }}{{ $constraints = append $constraints $nodes }}{{ end }}
+{{- range $constraints }}
+{{- /* Without a selector, a constraint counts no pods and has no effect. */}}
+{{- if not (kindIs "map" .labelSelector) }}
+{{- $_ := set . "labelSelector" (dict "matchLabels" (include "gosentinel.selector" $ | fromYaml)) }}
+{{- end }}
+{{- end }}
+{{- toYaml $constraints }}
+{{- end }}
+
 {{/* The start of a workload's spec, up to the pod's volumes. */}}
 {{- define "gosentinel.workload" -}}
 {{- $root := first . }}
@@ -210,7 +265,7 @@ selector:
 template:
   metadata:
     labels: {{ include "gosentinel.podLabels" . }}
-    annotations: {{ merge (dict "gosentinel/config" $config) $root.Values.podAnnotations | toJson }}
+    {{ include "gosentinel.annotations" (list $root (merge (dict "gosentinel/config" $config) $root.Values.podAnnotations)) }}
   spec:
     affinity:
       {{- include "gosentinel.more" (list $affinity 6) }}
@@ -226,19 +281,7 @@ template:
         {{- end }}
       {{- end }}
     topologySpreadConstraints:
-      - topologyKey: topology.kubernetes.io/zone
-        maxSkew: 1
-        whenUnsatisfiable: ScheduleAnyway
-        labelSelector: {matchLabels: {{ $selector }}}
-      {{- if eq $component "proxy" }}
-      # During a rollout, anti-affinity also avoids the old pods, which can put all new ones on one node.
-      - topologyKey: kubernetes.io/hostname
-        maxSkew: 1
-        whenUnsatisfiable: DoNotSchedule
-        nodeTaintsPolicy: Honor
-        labelSelector: {matchLabels: {{ $selector }}}
-        matchLabelKeys: [pod-template-hash]
-      {{- end }}
+      {{- include "gosentinel.spread" . | nindent 6 }}
     {{- include "gosentinel.pod" . | nindent 4 }}
 {{- end }}
 

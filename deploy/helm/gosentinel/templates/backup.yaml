@@ -1,11 +1,16 @@
 {{- /* "helm upgrade --reuse-values" from 0.3.0 has no backup values. */}}
 {{- if (.Values.backup).enabled }}
 {{- $name := printf "%s-backup" (include "gosentinel.name" .) }}
+{{- if (.Values.backup.serviceAccount).create }}
+apiVersion: v1
+kind: ServiceAccount
+{{ include "gosentinel.metadata" (list . "backup" nil .Values.backup.serviceAccount.name .Values.backup.serviceAccount.annotations) }}
+automountServiceAccountToken: false
+---
+{{- end }}
 apiVersion: v1
 kind: PersistentVolumeClaim
-{{ include "gosentinel.metadata" (list . "backup") }}
-  annotations:
-    helm.sh/resource-policy: keep
+{{ include "gosentinel.metadata" (list . "backup" nil nil (dict "helm.sh/resource-policy" "keep")) }}
 spec:
   accessModes: [ReadWriteOnce]
   resources: {requests: {storage: {{ .Values.backup.size }}}}
@@ -20,14 +25,16 @@ spec:
   schedule: {{ quote .Values.backup.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
+    {{- with include "gosentinel.annotations" (list . nil) }}
+    metadata:
+      {{ . }}
+    {{- end }}
     spec:
       backoffLimit: 6
       {{- /* "helm upgrade --reuse-values" from 0.4.0 lacks this value. */}}
       activeDeadlineSeconds: {{ .Values.backup.activeDeadlineSeconds | default 21600 | int }}
       template:
-        metadata:
-          labels: {{ include "gosentinel.podLabels" (list . "backup") }}
-        spec:
+        {{- include "gosentinel.backupPod" . | nindent 8 }}
           # A failed upload must not repeat the backup, which would prune older ones.
           restartPolicy: OnFailure
           {{- include "gosentinel.pod" (list . "backup") | nindent 10 }}
@@ -59,10 +66,22 @@ spec:
     {{- toYaml $pod | nindent 4 }}
 {{- end }}
 
-{{- define "gosentinel.bindPod" -}}
+{{/* The start of the backup pods' template. It ends in the spec, so that the caller can add to it. */}}
+{{- define "gosentinel.backupPod" -}}
+{{- $account := .Values.backup.serviceAccount | default dict -}}
 metadata:
   labels: {{ include "gosentinel.podLabels" (list . "backup") }}
+  {{- with include "gosentinel.annotations" (list . .Values.backup.podAnnotations) }}
+  {{ . }}
+  {{- end }}
 spec:
+  {{- if or $account.create $account.name }}
+  serviceAccountName: {{ $account.name | default (printf "%s-backup" (include "gosentinel.name" .)) | quote }}
+  {{- end }}
+{{- end }}
+
+{{- define "gosentinel.bindPod" -}}
+{{ include "gosentinel.backupPod" . }}
   restartPolicy: Never
   {{- include "gosentinel.pod" (list . "backup") | nindent 2 }}
     - {name: backups, persistentVolumeClaim: {claimName: {{ include "gosentinel.name" . }}-backup}}

@@ -1,11 +1,11 @@
 # Pods read only the profile. The rest is for the next upgrade's checks, and for pods of 0.3.0.
+{{- $revisions := dict }}
+{{- range list "server" "sentinel" }}
+{{- $_ := set $revisions (printf "gosentinel/%s-revision" .) (include "gosentinel.revision" (list $ .)) }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
-{{ include "gosentinel.metadata" (list . "") }}
-  annotations:
-    {{- range list "server" "sentinel" }}
-    gosentinel/{{ . }}-revision: {{ include "gosentinel.revision" (list $ .) | quote }}
-    {{- end }}
+{{ include "gosentinel.metadata" (list . "" nil nil $revisions) }}
 data:
   {{- range list "server.conf" "sentinel.conf" "proxy.conf" "profile" }}
   {{ . }}: |

@@ -1,14 +1,11 @@
 {{- /* The Services for clients: suffix, component, port and target. */}}
 {{- range list (list "" "proxy" 6379 "redis") (list "read-only" "proxy" 6379 "read-only") (list "sentinel" "sentinel" 26379 "sentinel") }}
+{{- /* Only the main Service, because an annotation can name one IP or host name. */}}
+{{- $service := ternary ($.Values.service | default dict) dict (empty (first .)) }}
 ---
 apiVersion: v1
 kind: Service
-{{ include "gosentinel.metadata" (list $ (first .)) }}
-  {{- /* Only the main Service, because an annotation can name one IP or host name. */}}
-  {{- $service := ternary ($.Values.service | default dict) dict (empty (first .)) }}
-  {{- with $service.annotations }}
-  annotations: {{ toJson . }}
-  {{- end }}
+{{ include "gosentinel.metadata" (list $ (first .) nil nil $service.annotations) }}
 spec:
   {{- if ne ($service.type | default "ClusterIP") "ClusterIP" }}
   type: {{ $service.type }}

@@ -1,9 +1,7 @@
+{{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
 apiVersion: v1
 kind: Pod
-{{ include "gosentinel.metadata" (list . "test" .Values.podLabels) }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation
+{{ include "gosentinel.metadata" (list . "test" .Values.podLabels nil $hook) }}
 spec:
   restartPolicy: Never
   {{- include "gosentinel.pod" (list . "test") | nindent 2 }}

@@ -10,7 +10,30 @@
 {{- end }}
 {{- $_ := set .Release $claim .Template.BasePath }}
 
+{{- /* A subchart also receives the global values that are meant for other charts. Rancher adds the last two to every release. */}}
+{{- if not (contains "/charts/" .Template.BasePath) }}
+{{- range $key, $value := omit (.Values.global | default dict) "imageRegistry" "imagePullSecrets" "storageClass" "cattle" "systemDefaultRegistry" }}
+{{- if $value }}
+{{- fail (printf "global.%s has no effect in this chart, which reads only global.imageRegistry, global.imagePullSecrets and global.storageClass; remove it, or set it to null" $key) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Another nameOverride changes the immutable selectors, or replaces the group with an empty one under another name. */}}
+{{- $isRenamed := not (or .Values.fullnameOverride (include "gosentinel.installed" . | fromJson)) }}
+{{- range (include "gosentinel.statefulSets" . | fromJson).items }}
+{{- $isGroup := and (hasSuffix "-sentinel" .metadata.name) (dig "spec" "template" "metadata" "annotations" "gosentinel/config" "" .) }}
+{{- $isInRelease := eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}
+{{- $appName := dig "spec" "selector" "matchLabels" "app.kubernetes.io/name" "" . }}
+{{- if and $isGroup $isInRelease (ne $appName (include "gosentinel.appName" $)) (or $isRenamed (eq .metadata.name (print $name "-sentinel"))) }}
+{{- fail (printf "nameOverride cannot change in an upgrade: the StatefulSet %s has app.kubernetes.io/name=%s. Restore the value; to add another group to the release, give it a fullnameOverride" .metadata.name $appName) }}
+{{- end }}
+{{- end }}
+
 {{- with .Values }}
+{{- if and ((.backup).serviceAccount).annotations (not .backup.serviceAccount.create) }}
+{{- fail "backup.serviceAccount.annotations needs backup.serviceAccount.create=true; annotate an existing service account with kubectl" }}
+{{- end }}
 {{- if and (eq (int .sentinel.replicaCount) 1) (gt (int .server.replicaCount) 1) }}
 {{- fail "sentinel.replicaCount=1 is only for development with server.replicaCount=1" }}
 {{- end }}
