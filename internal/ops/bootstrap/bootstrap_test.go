@@ -131,14 +131,22 @@ func TestSecretsAreOnlyWhereTheyAreNeeded(t *testing.T) {
 				continue
 			}
 			require.NotEqual(t, ".key", path.Ext(name), "%s is also in %s", name, other)
-			isAppURL := other == "clients/url" && path.Base(name) == "app.pass"
+			isAppURL := (other == "clients/url" || other == "clients/local-url") && path.Base(name) == "app.pass"
 			if path.Ext(name) == ".pass" && !isAppURL {
 				require.Equal(t, path.Base(name), path.Base(other), "%s is also in %s", name, other)
 			}
 		}
 	}
 	forClients := slices.Sorted(maps.Keys(readTree(t, filepath.Join(root, "clients"))))
-	require.Equal(t, []string{"app.pass", "ca.crt", "profile", "prometheus.yml", "url", "viewer.pass"}, forClients)
+	require.Equal(t, []string{"app.pass", "ca.crt", "haproxy.cfg", "local-url", "profile", "prometheus.yml", "url", "viewer.pass"}, forClients)
+}
+
+// The ports are part of the applications' URLs, so they must never change.
+//
+// Rule: M-67.
+func TestEachGroupHasItsOwnLocalPort(t *testing.T) {
+	require.Equal(t, 23586, Group{Name: "shop"}.LocalPort())
+	require.NotEqual(t, 23586, Group{Name: "mymaster"}.LocalPort())
 }
 
 // Rule: M-20, M-21.

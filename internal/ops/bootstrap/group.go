@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"net"
 	"net/netip"
 	"os"
@@ -102,6 +103,10 @@ func without(hosts, excluded []string) []string {
 
 // VerifiedName is the name that applications expect in a host's certificate.
 func (g Group) VerifiedName(host string) string { return cmp.Or(g.Endpoint, host) }
+
+// LocalPort is the loopback port of HAProxy on an application's host. It depends on the name, because HAProxy
+// would silently share one port between two groups. The range is below the ephemeral ports, and has no default port.
+func (g Group) LocalPort() int { return 21000 + int(crc32.ChecksumIEEE([]byte(g.Name))%5000) }
 
 func (g Group) urlHost() string { return g.VerifiedName(g.Hosts[0]) }
 

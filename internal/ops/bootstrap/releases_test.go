@@ -66,7 +66,12 @@ func TestClustersOfReleasesGrow(t *testing.T) {
 		before, err := deriveShop(root)
 		require.NoError(t, err)
 		require.Len(t, before["192.0.2.1"].Nodes(), 2, "three hosts share the six nodes of three shards")
-		require.Equal(t, recorded, readTree(t, root), "an upgrade alone changes no file")
+		upgraded := readTree(t, root)
+		for _, name := range []string{"clients/haproxy.cfg", "clients/local-url"} {
+			require.Contains(t, upgraded[name], "127.0.0.1:23586")
+			recorded[name] = upgraded[name]
+		}
+		require.Equal(t, recorded, upgraded, "an upgrade alone changes no other file")
 
 		// The time comes from the fixture, so that the test outlives its certificates.
 		pair, err := tls.X509KeyPair([]byte(recorded["192.0.2.1/tls.crt"]), []byte(recorded["192.0.2.1/tls.key"]))

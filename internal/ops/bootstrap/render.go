@@ -116,11 +116,18 @@ func (d *deployment) clientDirectory() directory {
 	files := directory{
 		"app.pass": []byte(current("app.pass")), "viewer.pass": []byte(current("viewer.pass")),
 		"url": render("url", v), "profile": d.expand(render("client-profile", v), v.Host), "prometheus.yml": render("prometheus", v),
+		"haproxy.cfg": render("haproxy.cfg", v), "local-url": render("local-url", v),
 	}
 	if !d.NoTLS {
 		files["ca.crt"] = d.private["ca.crt"]
 	}
 	return files
 }
+
+// ConnectionSteps tells the user how to connect applications to a new group.
+func (d *Directory) ConnectionSteps() string { return d.instructions("connect") }
+
+// HostChangeSteps tells the user what the application hosts need after hosts were added or removed.
+func (d *Directory) HostChangeSteps() string { return d.instructions("hosts-changed") }
 
 func (d *deployment) instructions(name string) string { return string(render(name, d.view())) }

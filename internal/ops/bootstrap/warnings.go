@@ -23,7 +23,7 @@ func (d *Directory) Warnings() (warnings []string) {
 	var readable, tracked []string
 	listed, _ := d.git("", "ls-files", "-z") // Revise reports a git that fails
 	inGit := strings.Split(string(listed), "\x00")
-	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/url", "renewed/*/*/tls.key"} {
+	for _, pattern := range []string{"private/*.key", "*/*.pass", "*/tls.key", "clients/*url", "renewed/*/*/tls.key"} {
 		names, _ := fs.Glob(d.disk.FS(), pattern) // the patterns are valid
 		for _, name := range names {
 			info, err := d.disk.Stat(name)
@@ -60,5 +60,5 @@ func (g Group) RemovalWarning(removed []string) string {
 	if len(g.Hosts) == 0 || !slices.Contains(removed, g.urlHost()) {
 		return ""
 	}
-	return "the applications' URL names " + g.urlHost() + ", which apply stops. Give them the new clients/url first, or use an --endpoint"
+	return "the applications' URL names " + g.urlHost() + ", which apply stops. Unless they use local-url, give them the new clients/url first"
 }

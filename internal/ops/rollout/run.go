@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,6 +95,7 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 	if o.DryRun {
 		return nil
 	}
+	clientSteps := r.clientSteps() // the delivery changes what they depend on
 	err = r.execute(ctx, delivery)
 	if ctx.Err() != nil {
 		return errors.New("interrupted. A host finishes the update that it has begun; repeat the command to continue")
@@ -105,7 +107,22 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 		r.warn("skipped hosts keep their previous users and settings, and can become the master; run apply without --skip when they are back")
 	}
 	r.Print("Up to date and ready: " + strings.Join(r.names(), ", "))
+	for line := range strings.Lines(clientSteps) {
+		r.Print(strings.TrimSuffix(line, "\n"))
+	}
 	return nil
+}
+
+// clientSteps returns what the application hosts need after this run, or "".
+func (r *run) clientSteps() string {
+	if r.isFirstRun() {
+		return r.dir.ConnectionSteps()
+	}
+	addsHost := slices.ContainsFunc(r.members, func(m *member) bool { return m.plan.IsNew })
+	if addsHost || len(r.dir.Removed()) > 0 {
+		return r.dir.HostChangeSteps()
+	}
+	return ""
 }
 
 func (r *run) execute(ctx context.Context, phases []phase) error {

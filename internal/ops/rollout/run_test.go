@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,6 +23,18 @@ const (
 func (s *site) replaceCWithD() {
 	s.must(bootstrap.Add(s.path("own"), "m", []string{"d"}, time.Now()))
 	s.must(bootstrap.Remove(s.path("own"), "m", []string{"c"}, time.Now()))
+}
+
+// Rule: M-67.
+func TestApplyPrintsWhatApplicationHostsNeed(t *testing.T) {
+	s := runningSite(t)
+	require.Contains(t, s.output, "  sudo systemctl restart haproxy")
+	s.sh(liveEdit)
+	s.applies("own")
+	require.NotContains(t, strings.ToLower(strings.Join(s.output, "\n")), "haproxy")
+	s.replaceCWithD()
+	s.applies("own")
+	require.Regexp(t, `^The hosts have changed. Install \S+/clients/haproxy.cfg on each`, s.output[len(s.output)-1])
 }
 
 // Rule: M-52.

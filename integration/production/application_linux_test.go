@@ -1,0 +1,90 @@
+package production
+
+import (
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
+)
+
+// Debian's Python has the packaged redis-py, and need not be the first on PATH.
+const debianPython = "/usr/bin/python3"
+
+// The application follows the printed steps on the fourth host, and uses a library's default options.
+//
+// Rule: M-67.
+func TestApplicationSurvivesAnyHost(t *testing.T) {
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	fixture.Needs(t, exec.Command("/usr/sbin/haproxy", "-v").Run() == nil, "haproxy")
+	fixture.Needs(t, exec.Command(debianPython, "-c", "import redis").Run() == nil, "python3-redis")
+	t.Run("group", func(t *testing.T) {
+		t.Parallel()
+		s := newSite(t, fixture.Programs)
+		commands := s.commands("Create the group")
+		steps := s.commands("Connect an application")
+		for _, command := range commands {
+			require.Equal(t, steps, regexp.MustCompile(`(?:sudo|echo) .*`).FindAllString(s.run(command), -1), command)
+		}
+		s.installHAProxy("mymaster", steps)
+		victims := s.hosts[:1] // the first master
+		if tier.Includes(t, tier.NightlyTier) {
+			victims = s.hosts[:3]
+		}
+		for k, h := range victims {
+			if k > 0 {
+				victims[k-1].Boot()
+				s.awaitReady(s.hosts[:3]...)
+			}
+			require.Contains(t, s.loseHostUnderApplication("mymaster", h), "lost writes: 0")
+		}
+	})
+	if !tier.Includes(t, tier.NightlyTier) {
+		return
+	}
+	t.Run("cluster", func(t *testing.T) {
+		t.Parallel()
+		s := newSite(t, fixture.Programs)
+		output := s.run(s.commands("Create a cluster")...)
+		s.installHAProxy("shop", regexp.MustCompile(`(?:sudo|echo) .*`).FindAllString(output, 4))
+		require.Contains(t, s.loseHostUnderApplication("shop", s.hosts[0]), "lost writes:") // it is asynchronous
+	})
+}
+
+// installHAProxy runs the steps on the fourth host. That has the package's files, but no journald.
+func (s *site) installHAProxy(group string, steps []string) {
+	h := s.hosts[3]
+	for _, name := range []string{"haproxy.cfg", "ca.crt", "local-url"} {
+		h.Write("var/tmp/"+name, read(s.t, s.bed.Dir+"/"+group+"/clients/"+name), 0o600)
+	}
+	unit := read(s.t, "/lib/systemd/system/haproxy.service")
+	h.Write("var/units/haproxy.service", regexp.MustCompile(`BindReadOnlyPaths=.*`).ReplaceAllString(unit, ""), 0o644)
+	require.Equal(s.t, "sudo apt install -y haproxy", steps[0])
+	h.run("mkdir -p /var/lib/haproxy /run/haproxy && systemctl daemon-reload")
+	h.script(strings.ReplaceAll(strings.Join(steps[1:], "\n"), "sudo ", ""))
+	require.Contains(s.t, h.script(s.block("Connect an application", 2)...), "OK")
+	require.NotContains(s.t, h.run("cat /var/log/haproxy.log"), "WARNING")
+}
+
+// loseHostUnderApplication cuts a host's power, and returns the application's report once it has resumed.
+func (s *site) loseHostUnderApplication(group string, victim *host) string {
+	clients := s.bed.Dir + "/" + group + "/clients/"
+	application, err := s.bed.Program("application-"+victim.IP, slices.Concat(s.hosts[3].Wrapper(),
+		[]string{"env", "SSL_CERT_FILE=" + clients + "ca.crt", debianPython, "-c", read(s.t, "testdata/default_client.py"), read(s.t, clients+"local-url")})...)
+	require.NoError(s.t, err)
+	fixture.Logged(s.t, application, "ready")
+	victim.Freeze()
+	application.Signal(syscall.SIGUSR1)
+	victim.CutPower()
+	require.True(s.t, application.Wait(patience), "the application hangs after the loss of %s", victim.IP)
+	report := application.Tail(1 << 10)
+	s.t.Logf("without %s: %s", victim.IP, report)
+	return report
+}
