@@ -32,7 +32,7 @@ func helmOn(t *testing.T, dir, command, values string) (string, error) {
 		t.Skip("skipped for want of helm")
 	}
 	args := append(strings.Fields(command), dir, "--set", "image.repository=gosentinel,"+values)
-	if args[0] != "install" { // which lacks this flag
+	if args[0] != "install" && !strings.Contains(command, "--kube-version") { // install lacks this flag
 		args = append(args, "--kube-version", "1.34.0")
 	}
 	out, err := exec.Command(strings.TrimSpace(string(program)), args...).CombinedOutput()
@@ -58,7 +58,7 @@ func rendered(t *testing.T, values string) map[string]map[string]any {
 // Rule: M-30, M-31.
 func TestChartIsValid(t *testing.T) {
 	s := newSchema(t, "k8s.io/api", "k8s.io/apimachinery", "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring")
-	for _, values := range []string{"", conventionalValues, allFeatures + "," + platformValues, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
+	for _, values := range []string{"", conventionalValues, "proxy.perNode=true", allFeatures + "," + platformValues, "persistence.enabled=false,podAntiAffinityPreset=soft,syncReplicas=0,server.replicaCount=2"} {
 		out, err := helm(t, "lint --strict", values)
 		require.NoError(t, err, out)
 		for name, object := range rendered(t, values) {

@@ -180,3 +180,46 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 	})
 	require.Contains(t, rendered(t, "global.cattle.clusterId=a,global.defaultStorageClass=null"), "Service/cache")
 }
+
+// Rule: M-33.
+func TestProxyOnEachNode(t *testing.T) {
+	const perNode = "proxy.perNode=true"
+	plain, all := rendered(t, ""), rendered(t, perNode)
+	require.NotContains(t, fmt.Sprint(plain), "trafficDistribution")
+	require.Contains(t, plain, "PodDisruptionBudget/cache-proxy")
+	require.NotContains(t, all, "PodDisruptionBudget/cache-proxy")
+	require.NotContains(t, all, "Deployment/cache-proxy")
+	for name, object := range all {
+		var want any
+		if name == "Service/cache" || name == "Service/cache-read-only" {
+			want = "PreferSameNode"
+		}
+		require.Equal(t, want, at(object, "spec", "trafficDistribution"), name)
+	}
+	for _, name := range []string{"StatefulSet/cache-server", "StatefulSet/cache-sentinel"} {
+		require.Equal(t, plain[name], all[name])
+	}
+	daemon, deployed := podsOf(all)["DaemonSet/cache-proxy"], podsOf(plain)["Deployment/cache-proxy"]
+	require.Equal(t, at(deployed, "metadata"), at(daemon, "metadata"))
+	for _, field := range []string{"containers", "volumes"} {
+		require.Equal(t, at(deployed, "spec", field), at(daemon, "spec", field))
+	}
+	require.Nil(t, at(daemon, "spec", "topologySpreadConstraints"))
+
+	out, err := helm(t, "template cache --kube-version 1.33.5", perNode)
+	require.Error(t, err)
+	require.Contains(t, out, "proxy.perNode needs Kubernetes 1.34")
+	out, err = helm(t, "template cache --kube-version v1.34.0-vendor.1", perNode)
+	require.NoError(t, err, out)
+	requireRefused(t, map[string]string{perNode + ",proxy.replicaCount=3": "one proxy on each node"})
+}
+
+func TestProxiesCanLeaveTheServersNodes(t *testing.T) {
+	path := t.TempDir() + "/values.yaml"
+	require.NoError(t, os.WriteFile(path, []byte("proxy: {nodeSelector: {}}"), 0o600))
+	for flags, pods := range map[string]int{"": 4, "--values " + path: 3} {
+		out, err := helm(t, "template cache "+flags, "proxy.perNode=true,nodeSelector.pool=data")
+		require.NoError(t, err, out)
+		require.Equal(t, pods, strings.Count(out, `nodeSelector: {"pool":"data"}`), flags)
+	}
+}

@@ -64,7 +64,11 @@ sentinel:
     limits: {memory: 256Mi}
 
 proxy:
-  replicaCount: 2
+  # Recommended; needs Kubernetes 1.34. Runs a proxy on each node, and sets trafficDistribution: PreferSameNode
+  # on its Services. Otherwise the clients of a lost node's proxy can hang for 15 minutes.
+  perNode: false
+  replicaCount: 2 # without perNode
+  # nodeSelector: {} replaces the top-level one, here to allow all nodes.
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 512Mi}
@@ -147,7 +151,7 @@ networkPolicy:
 
 # "hard" gives each server and each Sentinel its own node. With "soft", one node's failure can stop the group.
 podAntiAffinityPreset: hard
-# For the servers, Sentinels and proxies. They replace the default, which prefers different zones.
+# For the servers, Sentinels and, without proxy.perNode, proxies. They replace the default, which prefers different zones.
 # A constraint without a labelSelector counts the pods of its own component.
 topologySpreadConstraints: []
 nodeSelector: {}

@@ -198,7 +198,7 @@ dnsConfig:
   options: [{name: ndots, value: "2"}]
 securityContext: {{ toJson .Values.podSecurityContext }}
 imagePullSecrets: {{ include "gosentinel.pullSecrets" . }}
-nodeSelector: {{ toJson .Values.nodeSelector }}
+nodeSelector: {{ ternary $own.nodeSelector .Values.nodeSelector (kindIs "map" $own.nodeSelector) | toJson }}
 tolerations: {{ $own.tolerations | default .Values.tolerations | toJson }}
 {{- with $own.priorityClassName | default .Values.priorityClassName }}
 priorityClassName: {{ quote . }}
@@ -258,8 +258,11 @@ volumes:
 {{- $component := last . }}
 {{- $selector := include "gosentinel.selector" . | fromYaml | toJson }}
 {{- $affinity := (get $root.Values $component).affinity | default dict }}
-{{- $config := print (include (printf "gosentinel.%s.conf" $component) $root) "\n" -}}
+{{- $perNode := (get $root.Values $component).perNode }}
+{{- $config := print (include (printf "gosentinel.%s.conf" $component) $root) "\n" }}
+{{- if not $perNode -}}
 replicas: {{ (get $root.Values $component).replicaCount }}
+{{ end -}}
 selector:
   matchLabels: {{ $selector }}
 template:
@@ -267,6 +270,9 @@ template:
     labels: {{ include "gosentinel.podLabels" . }}
     {{ include "gosentinel.annotations" (list $root (merge (dict "gosentinel/config" $config) $root.Values.podAnnotations)) }}
   spec:
+    {{- if $perNode }}
+    affinity: {{ toJson $affinity }}
+    {{- else }}
     affinity:
       {{- include "gosentinel.more" (list $affinity 6) }}
       {{- if not (hasKey $affinity "podAntiAffinity") }}
@@ -282,6 +288,7 @@ template:
       {{- end }}
     topologySpreadConstraints:
       {{- include "gosentinel.spread" . | nindent 6 }}
+    {{- end }}
     {{- include "gosentinel.pod" . | nindent 4 }}
 {{- end }}
 

@@ -1,5 +1,6 @@
 {{- if dig "create" true (.Values.pdb | default dict) }}
-{{- range list "server" "sentinel" "proxy" }}
+{{- /* A drain does not evict a DaemonSet's pods, and maxUnavailable cannot be computed for them. */}}
+{{- range list "server" "sentinel" (ternary "proxy" "" (not .Values.proxy.perNode)) | compact }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

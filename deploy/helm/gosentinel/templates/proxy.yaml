@@ -1,8 +1,8 @@
 apiVersion: apps/v1
-kind: Deployment
+kind: {{ if .Values.proxy.perNode }}DaemonSet{{ else }}Deployment{{ end }}
 {{ include "gosentinel.metadata" (list . "proxy") }}
 spec:
-  strategy:
+  {{ if .Values.proxy.perNode }}updateStrategy{{ else }}strategy{{ end }}:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   {{- include "gosentinel.workload" (list . "proxy") | nindent 2 }}
       containers:

@@ -10,6 +10,9 @@ spec:
   {{- if ne ($service.type | default "ClusterIP") "ClusterIP" }}
   type: {{ $service.type }}
   {{- end }}
+  {{- if and $.Values.proxy.perNode (eq (index . 1) "proxy") }}
+  trafficDistribution: PreferSameNode
+  {{- end }}
   selector:
     {{- include "gosentinel.selector" (list $ (index . 1)) | nindent 4 }}
   ports: [{name: tcp-{{ last . }}, port: {{ index . 2 }}, targetPort: {{ last . }}}]
