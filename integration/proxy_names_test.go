@@ -54,6 +54,8 @@ func TestProxyDoesNotUseStaleIPAddress(t *testing.T) {
 		t.Helper()
 		require.NoError(t, c.Send("INCR", "count"))
 		fixture.Logged(t, proxy, problem)
+		// Three lookups, of two queries each, outlast the delay before the proxy uses a last known address.
+		awaitQueries(t, dns, "first", dns.Asked("first")+3*2)
 		dns.Set("first", ip)
 		_, err := c.Receive()
 		require.NoError(t, err)
@@ -74,6 +76,56 @@ func TestProxyDoesNotUseStaleIPAddress(t *testing.T) {
 	v, err := first.Do("GET", "count")
 	require.NoError(t, err)
 	require.Equal(t, "2", v.Str)
+}
+
+// The name server stops responding, and then a replica that the proxy has never used is promoted.
+//
+// Rule: P-10.
+func TestProxyFollowsFailoverWithoutDNS(t *testing.T) {
+	t.Parallel()
+	const patience = 20 * time.Second
+	bed := fixture.Bed(t)
+	fixture.Needs(t, bed.HasNetwork(), "several loopback addresses")
+	port := bed.Port()
+	first, err := bed.Redis("first", testbed.RedisOptions{Host: bed.IP(1), Port: port})
+	require.NoError(t, err)
+	second, err := bed.Redis("second", testbed.RedisOptions{Host: bed.IP(2), Port: port, Master: first, Lines: []string{"replica-announce-ip " + bed.IP(2)}})
+	require.NoError(t, err)
+	fixture.Until(t, patience, func() error { return second.Follows(first.Addr()) })
+	s, err := bed.Sentinel("sentinel", testbed.SentinelOptions{Lines: []string{"sentinel monitor mm " + first.Host + " " + strconv.Itoa(port) + " 1"}})
+	require.NoError(t, err)
+	waitUntilReplicasSeenLinked(t, s, 1)
+	dns := newStubDNS(t, bed.IP(53))
+	dns.Set("second", second.Host)
+	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(bed.Port()))
+	proxy, err := bed.Program("proxy", append(ask(t, bed, dns.IP), bed.Programs.Ours, "proxy",
+		"--listen", addr, "--master", "mm", "--sentinel", s.Addr(), "--map", second.Host, "second", "--hold", "60000")...)
+	require.NoError(t, err)
+	awaitQueries(t, dns, "second", 2) // A and AAAA
+
+	dns.Silent(true)
+	failOverTo(t, s, second)
+	fixture.Logged(t, proxy, "routing to master "+second.Addr())
+	c, err := testbed.DialTimeout(addr, "", patience)
+	require.NoError(t, err)
+	defer c.Close()
+	c.Timeout = patience
+	_, err = c.Do("INCR", "count")
+	require.NoError(t, err)
+	v, err := second.Do("GET", "count")
+	require.NoError(t, err)
+	require.Equal(t, "1", v.Str)
+}
+
+// awaitQueries waits until the name server has received a total number of queries for a name.
+func awaitQueries(t *testing.T, dns *stubDNS, name string, total int) {
+	t.Helper()
+	fixture.Until(t, 20*time.Second, func() error {
+		if dns.Asked(name) < total {
+			return errors.New("too few DNS queries for " + name)
+		}
+		return nil
+	})
 }
 
 func commandStats(t *testing.T, r *testbed.Redis) string {

@@ -54,6 +54,8 @@ type loop struct {
 
 	isolation isolationWatch
 
+	masterChangedAt time.Time // when the master's announced address last changed
+
 	// What the engine has.
 	master           engine.Node
 	round            uint64

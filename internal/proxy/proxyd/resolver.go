@@ -17,11 +17,14 @@ const (
 	resolveHurry   = time.Second            // the same while requests are waiting or connections fail
 	resolveRetry   = 250 * time.Millisecond // the same while the name has no address
 	resolveTimeout = 5 * time.Second
+	// resolvePatience is how long requests wait for a new master's name before its last known address
+	// is used. A working name server responds sooner, and two polls (pollHurry) can report a restart.
+	resolvePatience = 2 * pollHurry
 )
 
 // resolver translates announced addresses through `map` and DNS. It caches an IP address only for
-// one use of a name, such as one master in one epoch: by the time the name is used again, its former
-// IP address may belong to an unrelated server.
+// one use of a name, such as one master in one epoch, or one server process: by the time the name is
+// used again, its former IP address may belong to an unrelated server.
 //
 // Only one goroutine may use it, and that goroutine must pass all results to record.
 //
@@ -46,6 +49,8 @@ type hostEntry struct {
 	pending   bool
 	failed    bool
 	used      bool // since the previous prune
+	prefetch  bool // no request waits for it
+	bypassed  bool // a last known address is available in its place
 }
 
 type lookupResult struct {
@@ -79,14 +84,40 @@ func (r *resolver) indirect(addr string) bool {
 // resolve returns where to connect for an announced address. For a host name, the result is invalid
 // until a lookup has succeeded that began after the first call with this use.
 func (r *resolver) resolve(ctx context.Context, addr, use string) netip.AddrPort {
+	to, _ := r.track(ctx, addr, use)
+	return to
+}
+
+// resolveOr is resolve with a last known address, which it returns until a lookup succeeds.
+func (r *resolver) resolveOr(ctx context.Context, addr, use string, lastKnown netip.AddrPort) netip.AddrPort {
+	to, e := r.track(ctx, addr, use)
+	if e == nil || to.IsValid() {
+		return to
+	}
+	e.bypassed = lastKnown.IsValid()
+	return lastKnown
+}
+
+// prefetch returns the last known address of the process with a run ID, and keeps it up to date. A
+// restarted server has a new run ID, so it never inherits the address of its former process.
+func (r *resolver) prefetch(ctx context.Context, addr, runID string) netip.AddrPort {
+	to, e := r.track(ctx, addr, "process "+runID)
+	if e != nil {
+		e.prefetch = true
+	}
+	return to
+}
+
+// track implements resolve. The entry is nil unless the address has a host name.
+func (r *resolver) track(ctx context.Context, addr, use string) (netip.AddrPort, *hostEntry) {
 	addr = r.mapped(addr)
 	if direct, err := netip.ParseAddrPort(addr); err == nil {
-		return direct
+		return direct, nil
 	}
 	host, port, _ := net.SplitHostPort(addr)
 	withPort, err := netip.ParseAddrPort("0.0.0.0:" + port)
 	if host == "" || err != nil {
-		return netip.AddrPort{}
+		return netip.AddrPort{}, nil
 	}
 	e := r.entries[hostUse{host, use}]
 	if e == nil {
@@ -95,9 +126,9 @@ func (r *resolver) resolve(ctx context.Context, addr, use string) netip.AddrPort
 	}
 	e.used, e.port = true, withPort.Port()
 	if r.refresh(ctx, e, resolvePeriod); !e.ip.IsValid() {
-		return netip.AddrPort{}
+		return netip.AddrPort{}, e
 	}
-	return netip.AddrPortFrom(e.ip, withPort.Port())
+	return netip.AddrPortFrom(e.ip, withPort.Port()), e
 }
 
 // prune forgets the uses that resolve has not seen since the previous call.
@@ -118,7 +149,7 @@ func (r *resolver) hurry(ctx context.Context) {
 }
 
 func (r *resolver) refresh(ctx context.Context, e *hostEntry, period time.Duration) {
-	if !e.ip.IsValid() {
+	if !e.ip.IsValid() && !e.prefetch {
 		period = resolveRetry
 	}
 	if e.pending || time.Since(e.startedAt) < period {
@@ -167,16 +198,22 @@ func (r *resolver) choose(ctx context.Context, ips []netip.Addr, current netip.A
 func (r *resolver) record(result lookupResult) {
 	e := result.entry
 	failedBefore := e.failed
+	log := r.log
+	if e.prefetch {
+		log = slog.New(slog.DiscardHandler) // a name is logged once requests depend on it
+	}
 	e.pending, e.failed = false, result.err != nil || len(result.ips) == 0
 	switch {
 	case e.failed && failedBefore:
 	case e.failed && e.ip.IsValid():
-		r.log.Warn("cannot resolve server name "+e.host+"; keeping its current IP address", "address", e.ip, "error", result.err)
+		log.Warn("cannot resolve server name "+e.host+"; keeping its current IP address", "address", e.ip, "error", result.err)
+	case e.failed && e.bypassed:
+		log.Warn("cannot resolve server name "+e.host+"; using its last known IP address", "error", result.err)
 	case e.failed:
-		r.log.Warn("cannot resolve server name "+e.host+"; requests for it wait until DNS responds", "error", result.err)
+		log.Warn("cannot resolve server name "+e.host+"; requests for it wait until DNS responds", "error", result.err)
 	case result.reachable.IsValid() && result.reachable != e.ip:
 		if e.ip.IsValid() || failedBefore {
-			r.log.Info("server name " + e.host + " is now reached at " + result.reachable.String())
+			log.Info("server name " + e.host + " is now reached at " + result.reachable.String())
 		}
 		e.ip = result.reachable
 	case slices.ContainsFunc(result.ips, func(ip netip.Addr) bool { return ip.Unmap() == e.ip }):
@@ -184,7 +221,7 @@ func (r *resolver) record(result lookupResult) {
 	default:
 		changed := e.ip.IsValid() || failedBefore
 		if e.ip = result.ips[0].Unmap(); changed {
-			r.log.Info("server name " + e.host + " now resolves to " + e.ip.String())
+			log.Info("server name " + e.host + " now resolves to " + e.ip.String())
 		}
 	}
 }

@@ -133,12 +133,44 @@ func (l *loop) identify(n engine.Node) engine.Node {
 	return n
 }
 
+// resolveMaster returns where to connect for the master. It prefers a lookup from this epoch, and
+// otherwise uses the last known address of the same process.
+//
+// Rule: P-10.
+func (l *loop) resolveMaster(ctx context.Context, master *engine.Node) netip.AddrPort {
+	if master.Name != l.master.Name {
+		l.masterChangedAt = time.Now()
+	}
+	lastKnown := l.prefetchServers(ctx)[master.Name]
+	if time.Since(l.masterChangedAt) < resolvePatience {
+		lastKnown = netip.AddrPort{}
+	}
+	return l.resolver.resolveOr(ctx, master.Name, master.ID, lastKnown)
+}
+
+// prefetchServers returns the last known addresses of the master and its replicas, by announced
+// address. It omits a server with several reported run IDs, which has restarted and may have moved.
+func (l *loop) prefetchServers(ctx context.Context) map[string]netip.AddrPort {
+	known := map[string]netip.AddrPort{}
+	for _, s := range l.sentinels {
+		for addr := range s.servers.runIDs {
+			if _, done := known[addr]; done || !l.resolver.indirect(addr) {
+				continue
+			}
+			if ids := l.runIDs(addr); len(ids) == 1 {
+				known[addr] = l.resolver.prefetch(ctx, addr, ids[0])
+			}
+		}
+	}
+	return known
+}
+
 // publish passes changes of the lease, the addresses and the run IDs to the engine.
 func (l *loop) publish(ctx context.Context) {
 	lease := l.byHand.limit(l.shown)
 	master := engine.MasterNode(lease, l.master.Addr)
 	master.Sync = l.syncMode(&lease)
-	master.Addr = l.resolver.resolve(ctx, master.Name, master.ID)
+	master.Addr = l.resolveMaster(ctx, &master)
 	master.ReadsEnd = l.readsEnd(ctx, &master)
 	if master = l.identify(master); lease.Round != l.round || !reflect.DeepEqual(master, l.master) {
 		l.master, l.round = master, lease.Round
