@@ -110,6 +110,17 @@ func TestChartRefusesUnsafeValues(t *testing.T) {
 	}
 }
 
+// A replica blocks while it resolves its master's name. Other pods keep the resolver's timeouts.
+func TestChartShortensTheServersLookups(t *testing.T) {
+	objects := rendered(t, "")
+	for name, want := range map[string]string{
+		"StatefulSet/cache-server":   "[map[name:ndots value:2] map[name:timeout value:1] map[name:attempts value:1]]",
+		"StatefulSet/cache-sentinel": "[map[name:ndots value:2]]",
+	} {
+		require.Equal(t, want, fmt.Sprint(at(objects[name], "spec", "template", "spec", "dnsConfig", "options")), name)
+	}
+}
+
 // Rule: G-54.
 func TestChartSetsUnreachableAfter(t *testing.T) {
 	setting := regexp.MustCompile(`#gosentinel unreachable-after mymaster (\w+)|$`)

@@ -195,7 +195,14 @@ readinessProbe:
 automountServiceAccountToken: false
 enableServiceLinks: false
 dnsConfig:
-  options: [{name: ndots, value: "2"}]
+  options:
+    - {name: ndots, value: "2"}
+    {{- if eq $component "server" }}
+    {{- /* A replica blocks while it resolves its master, and retries every second. 1 s is the shortest
+    timeout. glibc would send a second attempt from the same port, and thus to the same lost DNS pod. */}}
+    - {name: timeout, value: "1"}
+    - {name: attempts, value: "1"}
+    {{- end }}
 securityContext: {{ toJson .Values.podSecurityContext }}
 imagePullSecrets: {{ include "gosentinel.pullSecrets" . }}
 nodeSelector: {{ ternary $own.nodeSelector .Values.nodeSelector (kindIs "map" $own.nodeSelector) | toJson }}
