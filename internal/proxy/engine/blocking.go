@@ -137,7 +137,7 @@ func (c *conn) unblock() {
 
 // retire closes a connection to a node that has left the topology. A blocked pop can move to the
 // new master only if the old one replies that it has popped nothing, as it does when it is demoted.
-// The proxy waits briefly for that reply.
+// The proxy waits briefly for that reply, unless the old master is unresponsive; see checkResponse.
 func (c *conn) retire() {
 	r := c.blocked()
 	isBlockedPop := r != nil && r.writes && r.blocks != blocksOpaquely && c.head == len(c.pending)-1
@@ -146,6 +146,40 @@ func (c *conn) retire() {
 		return
 	}
 	c.lose()
+}
+
+// checkResponse sends a PING to a master whose writes have just been held, if a pop is blocked there.
+// The master of a planned switchover replies before it is replaced. One whose host is lost does not,
+// and its blocked clients can then reconnect without waiting for a reply to their pops.
+//
+// Rule: P-44.
+func (u *upstream) checkResponse() {
+	u.pingedAt = 0
+	k := slices.IndexFunc(u.worker.conns, func(c *conn) bool {
+		r := c.blocked()
+		return c.upstream == u && r != nil && r.writes
+	})
+	if k < 0 {
+		return
+	}
+	// On the write lane, the write pause of a switchover could postpone the PING.
+	through := u.worker.conns[k].pool.sharedConn(readLane, false)
+	if through == nil || through.lane != readLane {
+		return
+	}
+	u.pingedAt = u.worker.now
+	through.ask(resp.AppendCommand(nil, "PING"), nil)
+}
+
+// replacedWhileUnresponsive reports whether a former master has sent nothing since checkResponse.
+// stallTime allows for one retransmission, which Linux makes after 200 ms. A wrong verdict closes
+// a client whose pop could have moved, but neither repeats the pop nor loses an element: the
+// proxy releases no element from a former master anyway.
+func (u *upstream) replacedWhileUnresponsive() bool {
+	if !u.retired || u.Writes != WritesHeld || u.pingedAt == 0 {
+		return false
+	}
+	return u.worker.now >= u.pingedAt+stallTime
 }
 
 // poppedNothing reports whether the reply to r proves that a blocking command had no effect.

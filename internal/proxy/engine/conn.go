@@ -131,6 +131,7 @@ func (c *conn) Work() {
 			return
 		}
 		c.progressAt, c.stalled = c.worker.now, false
+		c.upstream.pingedAt = 0
 		c.read(c.sock.Unused())
 		c.partlyAnswered = !c.idle()
 	}
@@ -248,6 +249,7 @@ func (c *conn) broken() {
 	}
 	u := c.upstream
 	u.scripts, u.mayHaveRestarted = nil, true
+	u.pingedAt = 0 // a server that responds may have closed the connection of the PING
 	c.lose()
 	if u.retired {
 		return
@@ -349,7 +351,7 @@ func (c *conn) sweep() {
 	switch {
 	case c.overdue():
 		c.timeOutHandshake()
-	case c.closeBy > 0 && now >= c.closeBy:
+	case c.closeBy > 0 && (now >= c.closeBy || c.upstream.replacedWhileUnresponsive()):
 		c.lose()
 	case !c.idle() && c.lane != dedicated:
 		c.stalled = c.stalled || !c.connecting && now >= c.progressAt+stallTime

@@ -33,6 +33,8 @@ type upstream struct {
 	rejection        string // the server's own error for that, if it sent one
 	loggedAt         time.Duration
 	guesses          int
+	// pingedAt is when checkResponse sent its PING. It is 0 once the server has sent anything.
+	pingedAt time.Duration
 
 	// The default user needed no password at the sequence number openAt, and needed one at closedAt.
 	openAt, closedAt uint64

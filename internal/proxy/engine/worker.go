@@ -284,6 +284,7 @@ func (w *worker) adopt(at Endpoint, t Topology) {
 	}
 	for _, u := range paused {
 		u.eachConn((*conn).unblock)
+		u.checkResponse()
 	}
 	v.bypassUnresponsive()
 	if moved {
