@@ -206,6 +206,7 @@ func TestChartWarnsAboutUnquotedTags(t *testing.T) {
 	out := install("{server: {image: {tag: 8.0}}, image: {tag: 20260101}}")
 	require.Contains(t, out, "Warning: server.image.tag was read as the number 8.")
 	require.Contains(t, out, "Warning: image.tag was read as the number 20260101.")
+	require.Contains(t, install(`{global: {defaultStorageClass: fast}}`), "Warning: global.defaultStorageClass has no effect")
 	require.Contains(t, out, `"gosentinel:20260101"`)
 }
 

@@ -168,8 +168,6 @@ func TestSubchartSharesGlobalValues(t *testing.T) {
 // Rule: M-33.
 func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 	requireRefused(t, map[string]string{
-		"global.defaultStorageClass=fast":               "global.defaultStorageClass has no effect",
-		"global.redis.password=a":                       "global.redis has no effect",
 		"global.imagePullSecrets=a":                     "imagePullSecrets",
 		"global.imagePullSecrets[0].secret=a":           "imagePullSecrets",
 		"image.digest=abc":                              "digest",
@@ -178,7 +176,6 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 		"topologySpreadConstraints[0].maxSkew=1":        "topologyKey",
 		"backup.serviceAccount.annotations.role=upload": "needs backup.serviceAccount.create",
 	})
-	require.Contains(t, rendered(t, "global.cattle.clusterId=a,global.defaultStorageClass=null"), "Service/cache")
 }
 
 // Rule: M-33.

@@ -1,4 +1,4 @@
-# The chart rejects other global values, unless it is a subchart and shares them with other charts.
+# The chart warns of other global values, unless it is a subchart and shares them with other charts.
 global:
   imageRegistry: "" # replaces the registry of image, server.image and metrics.image
   imagePullSecrets: [] # added to imagePullSecrets

@@ -10,15 +10,6 @@
 {{- end }}
 {{- $_ := set .Release $claim .Template.BasePath }}
 
-{{- /* A subchart also receives the global values that are meant for other charts. Rancher adds the last two to every release. */}}
-{{- if not (contains "/charts/" .Template.BasePath) }}
-{{- range $key, $value := omit (.Values.global | default dict) "imageRegistry" "imagePullSecrets" "storageClass" "cattle" "systemDefaultRegistry" }}
-{{- if $value }}
-{{- fail (printf "global.%s has no effect in this chart, which reads only global.imageRegistry, global.imagePullSecrets and global.storageClass; remove it, or set it to null" $key) }}
-{{- end }}
-{{- end }}
-{{- end }}
-
 {{- /* Another nameOverride changes the immutable selectors, or replaces the group with an empty one under another name. */}}
 {{- $isRenamed := not (or .Values.fullnameOverride (include "gosentinel.installed" . | fromJson)) }}
 {{- range (include "gosentinel.statefulSets" . | fromJson).items }}
