@@ -22,6 +22,10 @@ func server(t *testing.T, lines ...string) *testbed.Redis {
 	bed, err := testbed.New(programs)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, bed.Close()) })
+	// The default bus port can belong to another test or to an outgoing connection. Before 7.0, the Bed reserves it.
+	if !programs.Release.Before(7, 0) {
+		lines = append(lines, fmt.Sprint("cluster-port ", bed.Port()))
+	}
 	r, err := bed.Redis("redis", testbed.RedisOptions{Lines: lines})
 	require.NoError(t, err)
 	return r
