@@ -71,6 +71,9 @@ func (c *Core) freshSince(m *master) time.Duration {
 	case m.failover.kind.asksAnew() || !m.sdown:
 		// A manual failover may have no SDOWN to count from.
 		return m.failover.startedAt
+	case m.maintained > m.sdownSince && !c.inMaintenance(m):
+		// An operator ends maintenance as soon as the servers are ready, so earlier INFO is outdated.
+		return m.maintained
 	}
 	return m.sdownSince
 }
