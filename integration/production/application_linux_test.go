@@ -24,6 +24,7 @@ func TestApplicationSurvivesAnyHost(t *testing.T) {
 	t.Parallel()
 	fixture.NeedsRedis(t)
 	fixture.Needs(t, exec.Command("/usr/sbin/haproxy", "-v").Run() == nil, "haproxy")
+	fixture.Needs(t, exec.Command("/usr/sbin/nft", "-v").Run() == nil, "nft")
 	fixture.Needs(t, exec.Command(debianPython, "-c", "import redis").Run() == nil, "python3-redis")
 	t.Run("group", func(t *testing.T) {
 		t.Parallel()
@@ -45,6 +46,7 @@ func TestApplicationSurvivesAnyHost(t *testing.T) {
 			}
 			require.Contains(t, s.loseHostUnderApplication("mymaster", h), "lost writes: 0")
 		}
+		s.checkThatConnectionsSurvive("mymaster")
 	})
 	if !tier.Includes(t, tier.NightlyTier) {
 		return
@@ -73,18 +75,36 @@ func (s *site) installHAProxy(group string, steps []string) {
 	require.NotContains(s.t, h.run("cat /var/log/haproxy.log"), "WARNING")
 }
 
+// checkThatConnectionsSurvive interrupts the application host's own network, and then reloads HAProxy.
+// A closed connection would lose the element of a blocking pop that is in flight.
+func (s *site) checkThatConnectionsSurvive(group string) {
+	h := s.hosts[3]
+	h.Write("var/tmp/outage.nft", "table ip outage {\nchain in { type filter hook input priority 0; iif != lo drop; }\n}\n", 0o600)
+	report := s.runApplication(group, "outage", func() {
+		// The outage is longer than the 1.9 s in which HAProxy gives up a single host.
+		h.run("/usr/sbin/nft -f /var/tmp/outage.nft && sleep 2.5 && /usr/sbin/nft delete table ip outage")
+		h.run("sleep 1 && systemctl reload haproxy") // the old process needs a second in which it could close them
+	}, func() {})
+	require.Contains(s.t, report, "errors: 0; lost writes: 0")
+}
+
 // loseHostUnderApplication cuts a host's power, and returns the application's report once it has resumed.
 func (s *site) loseHostUnderApplication(group string, victim *host) string {
+	return s.runApplication(group, "without-"+victim.IP, victim.Freeze, victim.CutPower)
+}
+
+// runApplication returns the application's report on a fault. The idle connections are used after its first step.
+func (s *site) runApplication(group, name string, beginFault, completeFault func()) string {
 	clients := s.bed.Dir + "/" + group + "/clients/"
-	application, err := s.bed.Program("application-"+victim.IP, slices.Concat(s.hosts[3].Wrapper(),
+	application, err := s.bed.Program("application-"+name, slices.Concat(s.hosts[3].Wrapper(),
 		[]string{"env", "SSL_CERT_FILE=" + clients + "ca.crt", debianPython, "-c", read(s.t, "testdata/default_client.py"), read(s.t, clients+"local-url")})...)
 	require.NoError(s.t, err)
 	fixture.Logged(s.t, application, "ready")
-	victim.Freeze()
+	beginFault()
 	application.Signal(syscall.SIGUSR1)
-	victim.CutPower()
-	require.True(s.t, application.Wait(patience), "the application hangs after the loss of %s", victim.IP)
+	completeFault()
+	require.True(s.t, application.Wait(patience), "%s: the application hangs", name)
 	report := application.Tail(1 << 10)
-	s.t.Logf("without %s: %s", victim.IP, report)
+	s.t.Logf("%s: %s", name, report)
 	return report
 }

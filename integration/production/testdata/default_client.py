@@ -4,7 +4,7 @@ Usage: default_client.py URL
 
 It has writers, idle connections, blocking pops and subscribers, and prints "ready" once all are connected.
 SIGUSR1 says that a fault has begun. Once all work has resumed, it prints the longest pause of each
-kind of work and the number of lost writes, and exits.
+kind of work, the number of errors and the number of lost writes, and exits.
 """
 
 import os
@@ -28,6 +28,7 @@ class Client(threading.Thread):
         super().__init__(daemon=True)
         self.kind, self.key = kind, kind + os.urandom(4).hex()
         self.successes, self.acknowledged, self.subscription = [], set(), None
+        self.errors = 0
         self.redis = redis.from_url(sys.argv[1])
         if kind == "subscriber":
             self.subscribe()
@@ -67,6 +68,7 @@ class Client(threading.Thread):
                 self.work()
                 self.successes.append(time.monotonic())
             except redis.RedisError:
+                self.errors += 1
                 self.subscription = None
                 time.sleep(0.1)
 
@@ -88,5 +90,6 @@ await_successes(clients, time.monotonic())
 for kind in kinds:
     times = [list(c.successes) for c in clients if c.kind == kind]
     print(f"{kind} {max(b - a for t in times for a, b in zip(t, t[1:])):.2f} s;", end=" ")
+print(f"errors: {sum(c.errors for c in clients)};", end=" ")
 checker = redis.from_url(sys.argv[1])
 print("lost writes:", sum(len(set(c.acknowledged) - checker.smembers(c.key)) for c in clients if c.acknowledged))

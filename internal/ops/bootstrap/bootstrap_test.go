@@ -145,8 +145,8 @@ func TestSecretsAreOnlyWhereTheyAreNeeded(t *testing.T) {
 //
 // Rule: M-67.
 func TestEachGroupHasItsOwnLocalPort(t *testing.T) {
-	require.Equal(t, 23586, Group{Name: "shop"}.LocalPort())
-	require.NotEqual(t, 23586, Group{Name: "mymaster"}.LocalPort())
+	require.Equal(t, 21172, Group{Name: "shop"}.LocalPort())
+	require.NotEqual(t, 21172, Group{Name: "mymaster"}.LocalPort())
 }
 
 // Rule: M-20, M-21.

@@ -106,7 +106,10 @@ func (g Group) VerifiedName(host string) string { return cmp.Or(g.Endpoint, host
 
 // LocalPort is the loopback port of HAProxy on an application's host. It depends on the name, because HAProxy
 // would silently share one port between two groups. The range is below the ephemeral ports, and has no default port.
-func (g Group) LocalPort() int { return 21000 + int(crc32.ChecksumIEEE([]byte(g.Name))%5000) }
+func (g Group) LocalPort() int { return 21000 + 2*int(crc32.ChecksumIEEE([]byte(g.Name))%2500) }
+
+// VerdictPort is the loopback port at which that HAProxy serves its own health checks.
+func (g Group) VerdictPort() int { return g.LocalPort() + 1 }
 
 func (g Group) urlHost() string { return g.VerifiedName(g.Hosts[0]) }
 

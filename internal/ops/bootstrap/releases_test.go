@@ -68,7 +68,7 @@ func TestClustersOfReleasesGrow(t *testing.T) {
 		require.Len(t, before["192.0.2.1"].Nodes(), 2, "three hosts share the six nodes of three shards")
 		upgraded := readTree(t, root)
 		for _, name := range []string{"clients/haproxy.cfg", "clients/local-url"} {
-			require.Contains(t, upgraded[name], "127.0.0.1:23586")
+			require.Contains(t, upgraded[name], "127.0.0.1:21172")
 			recorded[name] = upgraded[name]
 		}
 		require.Equal(t, recorded, upgraded, "an upgrade alone changes no other file")
