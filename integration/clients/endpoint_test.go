@@ -20,6 +20,7 @@ type endpoint struct {
 	proxy                  string
 	user, password, caFile string // of the proxy, if it has TLS
 	ownProxy               bool   // no other application uses the proxy
+	balanced               bool   // the address is that of HAProxy, which spreads connections over several proxies
 	alone                  bool   // the proxy is in cluster mode, which has no client-side caching
 	sentinels              []string
 	database               int // separates frameworks, whose key names are fixed
@@ -30,7 +31,10 @@ func (e endpoint) url() string {
 	if e.proxy == "" {
 		return ""
 	}
-	u := url.URL{Scheme: "redis", Host: e.proxy, Path: fmt.Sprint("/", e.database)}
+	u := url.URL{Scheme: "redis", Host: e.proxy}
+	if e.database != 0 {
+		u.Path = fmt.Sprint("/", e.database)
+	}
 	if e.caFile != "" {
 		u.Scheme, u.User = "rediss", url.UserPassword(e.user, e.password)
 	}

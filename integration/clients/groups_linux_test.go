@@ -199,7 +199,7 @@ func (g *selfManaged) restartAll() {
 
 func (g *selfManaged) signal(host int, s syscall.Signal) { g.Redis[host].Signal(s) }
 
-// managed is a group from init, which apply has delivered to hosts with systemd.
+// managed is a group from init, which apply has delivered to hosts with systemd, and HAProxy in front of it.
 type managed struct {
 	*systemd.Site
 	t   *testing.T
@@ -207,28 +207,29 @@ type managed struct {
 }
 
 func startManaged(t *testing.T, bed *testbed.Bed, options, settings string) *managed {
+	haproxy := program(t, "haproxy")
 	g := &managed{Site: systemd.New(t, bed, 3), t: t, dir: filepath.Join(bed.Dir, masterName)}
-	// As the production guide recommends, one name resolves to all hosts. The test has its own mount namespace.
-	const name = "redis.test"
-	hosts := string(must(os.ReadFile("/etc/hosts")))
-	for _, h := range g.Hosts {
-		hosts += "\n" + h.IP + " " + name + "\n"
-	}
-	require.NoError(t, os.WriteFile(filepath.Join(bed.Dir, "hosts"), []byte(hosts), 0o644))
-	require.NoError(t, syscall.Mount(filepath.Join(bed.Dir, "hosts"), "/etc/hosts", "", syscall.MS_BIND, ""))
-	t.Cleanup(func() { require.NoError(t, syscall.Unmount("/etc/hosts", syscall.MNT_DETACH)) })
-
-	g.Run(fmt.Sprintf("gosentinel init mymaster %s %s %s --endpoint %s --valkey=%t %s", g.Hosts[0].IP, g.Hosts[1].IP, g.Hosts[2].IP, name, bed.Programs.Release.Is("valkey"), options),
+	g.Run(fmt.Sprintf("gosentinel init mymaster %s %s %s --valkey=%t %s", g.Hosts[0].IP, g.Hosts[1].IP, g.Hosts[2].IP, bed.Programs.Release.Is("valkey"), options),
 		"echo "+settings+" >>mymaster/server.conf", "gosentinel apply mymaster")
+
+	// The applications run on the administrator's machine, so HAProxy does too.
+	start(t, bed, "haproxy", haproxy, "-db", "-f", filepath.Join(g.dir, "clients/haproxy.cfg"))
+	fixture.Until(t, patience, func() error {
+		c, err := g.endpoint(initProxy, "").dial()
+		if err != nil {
+			return err
+		}
+		return c.Close()
+	})
 	return g
 }
 
-// endpoint returns what init has written for clients.
+// endpoint returns what init has written for applications.
 func (g *managed) endpoint(path, string) endpoint {
-	text := must(os.ReadFile(filepath.Join(g.dir, "clients/url")))
+	text := must(os.ReadFile(filepath.Join(g.dir, "clients/local-url")))
 	u := must(url.Parse(strings.TrimSpace(string(text))))
 	password, _ := u.User.Password()
-	return endpoint{proxy: u.Host, user: u.User.Username(), password: password, caFile: filepath.Join(g.dir, "clients/ca.crt")}
+	return endpoint{proxy: u.Host, balanced: true, user: u.User.Username(), password: password, caFile: filepath.Join(g.dir, "clients/ca.crt")}
 }
 
 // sentinelCommand returns a command line for the administrator's machine.

@@ -18,7 +18,7 @@ gc.disable()
 
 url = os.environ["URL"]
 if url.startswith("rediss:"):
-    url += "?ssl_cert_reqs=required"
+    url += ("/0" if os.environ["DB"] == "0" else "") + "?ssl_cert_reqs=required"
 url = url or ";".join(f"sentinel://{address}/{os.environ['DB']}" for address in os.environ["SENTINELS"].split(","))
 app = Celery("celeryapp", broker=url, backend=url)
 if not os.environ["URL"]:
