@@ -39,6 +39,10 @@ func repeat[Client any](w atWork, connect func() (Client, error), end func(Clien
 			ticker := time.NewTicker(pace)
 			defer ticker.Stop()
 			for last := 0; w.Err() == nil; {
+				if job == idleJob && exists(w.idleFile) {
+					<-ticker.C
+					continue
+				}
 				switch n, err := do(c, last); {
 				case errors.Is(err, errAgain):
 					w.say(job + " again")

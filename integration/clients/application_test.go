@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,9 @@ var jobs = map[string]int{
 	"listen":   0,
 }
 
+// idleJob leaves its connection idle while the file in $IDLE exists.
+const idleJob = "write"
+
 // application is a running library. It prints "JOB ok NUMBER" after each turn of a job, "JOB error TEXT"
 // if the library gives up, "JOB again" for a transaction that was not executed, and "JOB closed"
 // if the library reports a closed connection.
@@ -45,8 +49,9 @@ type application struct {
 	library
 	runner
 	endpoint
-	prefix string // of its keys
-	client int64  // the proxy's latest client ID, unless the library has reconnected
+	prefix   string // of its keys
+	idleFile string
+	client   int64 // the proxy's latest client ID, unless the library has reconnected
 
 	mu      sync.Mutex // guards the fields below, which follow updates
 	did     map[string]*tally
@@ -60,6 +65,8 @@ type tally struct {
 	inDoubt            bool // the latest turn failed, and may have been executed
 	returned           time.Time
 	longest            time.Duration // of its calls
+	succeeded          time.Time
+	pause              time.Duration // the longest time between two results
 	lost, twice        []string      // results that do not follow from those before
 	errors, closed     []string
 }
@@ -70,6 +77,7 @@ type atWork struct {
 	endpoint
 	bed          *testbed.Bed
 	name, prefix string
+	idleFile     string
 	say          func(line string)
 }
 
@@ -98,7 +106,7 @@ func (a *application) beginEvent(t testing.TB) {
 	t.Helper()
 	a.mu.Lock()
 	for job, did := range a.did {
-		a.did[job] = &tally{last: did.last, inDoubt: did.inDoubt, returned: time.Now()}
+		a.did[job] = &tally{last: did.last, inDoubt: did.inDoubt, returned: time.Now(), succeeded: time.Now()}
 	}
 	a.mu.Unlock()
 	a.wake(t)
@@ -112,6 +120,31 @@ func (a *application) endEvent(t testing.TB) {
 	for _, did := range a.did {
 		did.turnsAtEnd = did.turns
 	}
+}
+
+// beginIdling stops idleJob, which keeps its connection.
+func (a *application) beginIdling(t testing.TB) {
+	require.NoError(t, os.WriteFile(a.idleFile, nil, 0o600))
+}
+
+func (a *application) endIdling(t testing.TB) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.job(idleJob).succeeded = time.Now()
+	require.NoError(t, os.Remove(a.idleFile))
+}
+
+// pauses describes the longest time between two results on each kind of connection, which includes the pace.
+func (a *application) pauses() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	pause := func(job string) time.Duration { return max(a.job(job).pause, time.Since(a.job(job).succeeded)) }
+	var request time.Duration
+	for _, job := range []string{"multi", "watch", "script", "pipeline", "push", "publish"} {
+		request = max(request, pause(job))
+	}
+	return fmt.Sprintf("request %.1f s, idle connection %.1f s, BLPOP %.1f s, subscription %.1f s",
+		request.Seconds(), pause(idleJob).Seconds(), pause("pop").Seconds(), pause("listen").Seconds())
 }
 
 // lastClientID counts the connections that the proxy has accepted, including the one for this query.
@@ -130,7 +163,9 @@ func (a *application) symptoms(t testing.TB, may allowed) symptoms {
 	a.mu.Lock()
 	require.NoError(t, a.readErr)
 	for job := range jobs {
-		a.checkJob(s, job, may)
+		if job != idleJob || !exists(a.idleFile) {
+			a.checkJob(s, job, may)
+		}
 	}
 	for job, did := range a.did {
 		problems := slices.Concat(did.errors, did.closed)
@@ -167,6 +202,9 @@ func (a *application) checkJob(s symptoms, job string, may allowed) {
 	for _, text := range did.lost {
 		s.add(lost, "%s: %s", job, text)
 	}
+	if may.repeated {
+		return
+	}
 	for _, text := range did.twice {
 		s.add(repeated, "%s: %s", job, text)
 	}
@@ -180,7 +218,7 @@ func (a *application) checkJob(s symptoms, job string, may allowed) {
 
 func (a *application) job(name string) *tally {
 	if a.did[name] == nil {
-		a.did[name] = &tally{returned: time.Now()}
+		a.did[name] = &tally{returned: time.Now(), succeeded: time.Now()}
 	}
 	return a.did[name]
 }
@@ -216,6 +254,9 @@ func (did *tally) recordResult(job string, n int) {
 		tooHigh = false
 	}
 	text := fmt.Sprintf("%d follows %d", n, did.last)
+	if job == "pop" && n == did.last+2 && len(did.lost) == 0 {
+		text = "one element, " + text
+	}
 	if step > 0 && tooLow {
 		did.lost = append(did.lost, text)
 	}
@@ -223,5 +264,6 @@ func (did *tally) recordResult(job string, n int) {
 		did.twice = append(did.twice, text)
 	}
 	did.last, did.inDoubt = n, false
+	did.pause, did.succeeded = max(did.pause, time.Since(did.succeeded)), time.Now()
 	did.turns++
 }

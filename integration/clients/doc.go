@@ -12,7 +12,9 @@
 // The flag -sentinel tests another binary instead of a new build.
 //
 // In TestTable, a self-managed group serves three paths together, and `apply` delivers a group and a cluster
-// from `init` to hosts with systemd. CI runs a sample with each event and each path.
+// from `init` to hosts with systemd. Applications reach those two as the production guide says: at
+// clients/local-url, through HAProxy with the generated clients/haproxy.cfg. CI runs a sample with each path,
+// and each event except the power cut.
 //
 //	make applications                                              # Redis 7.0, Redis 8 and Valkey 9
 //	make applications APPLICATIONS='-applications RQ -events crash'
@@ -23,10 +25,14 @@
 // framework has a busy worker and an idle one, whose queue gets jobs only between events. After a fault, work
 // must resume within a minute, and while a hung master is still stopped.
 //
-// An entry in `exceptions_linux_test.go` excuses one symptom, and quotes the `-peer` run that showed it too.
-// There, `SENTINEL FAILOVER` stands for every planned master change, with `COORDINATED` on Valkey, and a
-// rolling restart stands for `apply --restart`. On an overloaded machine, a pause can exceed a library's read
-// timeout, which fails the test.
+// The event power-cut stops each host in turn, without a packet or an ICMP error. One connection of each library
+// stays idle until its others work again. All work must resume while the host is off. Work may be repeated, but only
+// a cluster may lose any. The test prints each library's pauses, which include up to 0.6 s between its calls.
+//
+// An entry in `exceptions_linux_test.go` excuses one symptom, and quotes the run that showed it. Except for
+// the power cut, that is a `-peer` run. There, `SENTINEL FAILOVER` stands for every planned master change,
+// with `COORDINATED` on Valkey, and a rolling restart stands for `apply --restart`. On an overloaded machine,
+// a pause can exceed a library's read timeout, which fails the test.
 //
 // # Celery
 //

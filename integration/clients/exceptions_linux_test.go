@@ -6,20 +6,22 @@ import (
 )
 
 // exception excuses a symptom that TestTableWithPeer has shown with the server's own Sentinel too.
+// That test has no power cut, so those exceptions quote a run of TestTable.
 type exception struct {
 	applications string // a regular expression
 	paths        []path
 	events       []event
 	symptom      symptom
 	detail       string // a regular expression for the symptom's text, which begins with the job's name
-	peer         string // the server, event and output of that run
+	evidence     string // the server, event and output of that run
 }
 
 var (
 	direct = []path{sentinelPort, externalPort}
 	// On initProxy, an exception applies only to the events that close connections.
-	closing = []path{sentinelPort, externalPort, initProxy}
-	planned = []event{failback, switchover, failoverFrom, applyRestart}
+	closing       = []path{sentinelPort, externalPort, initProxy}
+	behindHAProxy = []path{initProxy}
+	planned       = []event{failback, switchover, failoverFrom, applyRestart}
 )
 
 var exceptions = []exception{
@@ -37,12 +39,18 @@ var exceptions = []exception{
 	{"Celery", closing, planned, lost, "^task ", "the same runs: 1 and 26 tasks were lost"},
 	{"RQ", closing, planned, exited, "^RQ-[a-z0-9]+-1 ", "Valkey 9.1, switchover and rolling restart: the busy worker exits"},
 	{"RQ", closing, planned, lost, "^job ", "the same runs"},
-	{"RQ", append(closing, asyncProxy), []event{crash, hang, hangEnds}, exited, "^RQ-[a-z0-9]+-1 ", "Redis 7.0, crash: the busy worker exits"},
+	{"RQ", append(closing, asyncProxy), []event{crash, hang, hangEnds, powerCut, powerReturns}, exited, "^RQ-[a-z0-9]+-1 ", "Redis 7.0, crash: the busy worker exits"},
 	// Without a read timeout, a call waits for the hung master.
 	{"Celery|RQ|BullMQ|ioredis|redis-py", direct, []event{hang}, stuck, "", "Redis 7.0, hang: no job resumes"},
 	{"rueidis|valkey-go", direct, []event{hang}, stuck, "^(pop|wait) ", "Redis 7.0, hang: pop and wait do not resume"},
 	{"go-redis", direct, []event{hang}, stuck, "^listen ", "Redis 7.0, hang: listen does not resume"},
 	{"redis-rb", direct, []event{hang}, stuck, "^(pop|listen) ", "Redis 7.0, hang: pop and listen do not resume"},
+	// A master that survives keeps the connections of the lost host's proxy. Each pop that is blocked on one
+	// takes an element, even one that is pushed later. With any host, a pop's reply can also be in flight.
+	{".*", behindHAProxy, []event{powerCut}, lost, "^pop: one element", "Redis 7.0, a replica's host: 7 of 9 libraries lost one"},
+	{"Celery|RQ|Sidekiq", behindHAProxy, []event{powerCut}, lost, "", "the same run: 1, 1 and 3 jobs were lost"},
+	// PUBSUB NUMSUB still counts the subscriptions on those connections, so socket.io expects too many responses.
+	{"socket.io-.*", behindHAProxy, []event{powerCut}, stuck, "^fetchSockets ", "the same run: only 1 responses received out of 2"},
 }
 
 func isExcused(application string, p path, e event, s symptom, detail string) bool {

@@ -27,7 +27,7 @@ type group interface {
 	endpoint(p path, name string) endpoint
 	// settle waits until all members run and agree on the master, and returns its host.
 	settle() (master int)
-	// master returns the host that the first Sentinel names.
+	// master returns the host that the first running Sentinel names.
 	master() int
 
 	failBackTo(host int)
@@ -37,6 +37,13 @@ type group interface {
 	restartAll()
 	// signal sends SIGKILL, SIGSTOP or SIGCONT to a server.
 	signal(host int, s syscall.Signal)
+}
+
+// poweredGroup is a group whose hosts are machines. Only one of them can be without power.
+type poweredGroup interface {
+	// cutPower stops a host without a packet.
+	cutPower(host int)
+	restorePower()
 }
 
 func awaitOtherMaster(t *testing.T, g group, old int) {
@@ -204,6 +211,7 @@ type managed struct {
 	*systemd.Site
 	t   *testing.T
 	dir string
+	off *systemd.Host // the host without power, or nil
 }
 
 func startManaged(t *testing.T, bed *testbed.Bed, options, settings string) *managed {
@@ -247,7 +255,11 @@ func (g *managed) settle() int {
 func (g *managed) master() int { return g.masterOf(masterName) }
 
 func (g *managed) masterOf(name string) int {
-	ip, _, _ := strings.Cut(g.Run(g.sentinelCommand(g.Hosts[0], "SENTINEL GET-MASTER-ADDR-BY-NAME "+name)), "\n")
+	running := g.Hosts[0]
+	if running == g.off {
+		running = g.Hosts[1]
+	}
+	ip, _, _ := strings.Cut(g.Run(g.sentinelCommand(running, "SENTINEL GET-MASTER-ADDR-BY-NAME "+name)), "\n")
 	return slices.IndexFunc(g.Hosts, func(h *systemd.Host) bool { return h.IP == ip })
 }
 
@@ -280,10 +292,25 @@ func (g *managed) signalUnit(host int, unit string, s syscall.Signal) {
 	g.Hosts[host].Run(fmt.Sprintf("kill -%d $(pgrep -P $(systemctl show --value -p MainPID %s))", s, unit))
 }
 
+func (g *managed) cutPower(host int) {
+	g.off = g.Hosts[host]
+	// If ARP failed, the applications' own kernel would report the host as unreachable. Behind a router, it does not.
+	g.Run("ip neigh replace $(ip neigh show " + g.off.IP + " | cut -d' ' -f1-5) nud permanent")
+	g.off.CutPower()
+}
+
+func (g *managed) restorePower() {
+	g.off.Boot()
+	g.off = nil
+}
+
 // sharded is a cluster from init. Its first shard, on the first two hosts, stands for the group.
 type sharded struct{ *managed }
 
 const firstShardUnit = "gosentinel-server@mymaster.s1"
+
+// shards are in the order of the hosts on which init puts their masters.
+var shards = []string{"mymaster/s1", "mymaster/s2", "mymaster/s3"}
 
 func (g sharded) endpoint(p path, name string) endpoint {
 	e := g.managed.endpoint(p, name)
@@ -298,12 +325,26 @@ func (g sharded) settle() int {
 	return g.master()
 }
 
-func (g sharded) master() int { return g.masterOf("mymaster/s1") }
+func (g sharded) master() int { return g.masterOf(shards[0]) }
 
 // switchOver moves every master, because an application's keys can be on any shard.
 func (g sharded) switchOver() {
-	for _, shard := range []string{"s1", "s2", "s3"} {
-		g.Hosts[0].Run("until gosentinel failover --yes mymaster/" + shard + "; do sleep 1; done")
+	for _, shard := range shards {
+		g.switchOverShard(shard)
+	}
+}
+
+func (g sharded) switchOverShard(shard string) {
+	g.Hosts[0].Run("until gosentinel failover --yes " + shard + "; do sleep 1; done")
+}
+
+// spreadMasters gives each host one master, as the Sentinels would after a minute.
+func (g sharded) spreadMasters() {
+	g.settle()
+	for host, shard := range shards {
+		if g.masterOf(shard) != host {
+			g.switchOverShard(shard)
+		}
 	}
 }
 

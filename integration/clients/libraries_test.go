@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -44,19 +45,20 @@ func (l library) connections() int {
 // start runs the library under a name that is unique in the bed. All its keys are in one slot.
 func (l library) start(t *testing.T, bed *testbed.Bed, name string, e endpoint) *application {
 	t.Helper()
-	a := &application{library: l, endpoint: e, prefix: "{" + name + "}:", did: map[string]*tally{}}
+	a := &application{library: l, endpoint: e, prefix: "{" + name + "}:", idleFile: filepath.Join(bed.Dir, name+".idle"), did: map[string]*tally{}}
+	env := append(e.env(), "PREFIX="+a.prefix, "IDLE="+a.idleFile)
 	switch {
 	case l.run != nil:
 		a.runWithin(t, bed, name, func(ctx context.Context, say func(string)) {
-			l.run(atWork{Context: ctx, endpoint: e, bed: bed, name: name, prefix: a.prefix, say: say})
+			l.run(atWork{Context: ctx, endpoint: e, bed: bed, name: name, prefix: a.prefix, idleFile: a.idleFile, say: say})
 		})
 	case l.apart:
-		argv := slices.Concat(e.env(), []string{"PREFIX=" + a.prefix}, l.argv(t))
+		argv := slices.Concat(env, l.argv(t))
 		for job := range jobs {
 			a.runProgram(t, bed, name+"-"+job, append(slices.Clip(argv), job))
 		}
 	default:
-		a.runProgram(t, bed, name, slices.Concat(e.env(), []string{"PREFIX=" + a.prefix}, l.argv(t)))
+		a.runProgram(t, bed, name, slices.Concat(env, l.argv(t)))
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	a.stops = append(a.stops, cancel)

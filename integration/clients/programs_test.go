@@ -87,6 +87,11 @@ func ruby(script string) func(*testing.T) []string {
 // testdata is the full path of a file there: programs run in other folders.
 func testdata(name string) string { return must(filepath.Abs(filepath.Join("testdata", name))) }
 
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)

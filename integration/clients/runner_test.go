@@ -29,6 +29,7 @@ type subject interface {
 // allowed is what may happen to a subject during an event.
 type allowed struct {
 	lost       bool          // work is lost or repeated, and calls take any time
+	repeated   bool          // work is repeated, and calls take any time
 	reconnects bool          // connections close and calls fail ...
 	oneError   bool          // ... but only once for each connection of a library
 	call       time.Duration // the longest call of a library, or 0 for any

@@ -49,10 +49,12 @@ const (
 	crash          event = "crash"
 	hang           event = "hang"
 	hangEnds       event = "hang-ends" // the second half of hang
+	powerCut       event = "power-cut"
+	powerReturns   event = "power-returns" // the second half of powerCut
 )
 
 // events begin with the failback, because it never undoes a planned switchover.
-var events = []event{failback, switchover, failoverFrom, replicaRestart, applyRestart, crash, hang}
+var events = []event{failback, switchover, failoverFrom, replicaRestart, applyRestart, crash, hang, powerCut}
 
 // cause returns when the group has a master again.
 func (e event) cause(t *testing.T, g group, master int) {
@@ -85,6 +87,10 @@ func (e event) allows(p path, pause time.Duration) allowed {
 		may := afterFault
 		may.oneError = e == crash && p == asyncProxy
 		return may
+	}
+	if e == powerCut {
+		// Some libraries send a request again when its connection closes before the reply.
+		return allowed{repeated: true, reconnects: true}
 	}
 	// Only a proxy keeps connections open, and apply restarts the proxies too.
 	closes := (p.isDirect() && e != replicaRestart) || e == applyRestart
@@ -160,19 +166,19 @@ func without(skipped ...event) []event {
 }
 
 // Planned events are invisible to every application on every path, and work resumes after a fault.
-// A self-managed group has no apply --restart.
+// A self-managed group has no apply --restart, and no hosts that could lose power.
 //
-// Rule: R-13, K-2.29, M-20, P-42, P-44, P-46, P-48, P-50, P-51, P-61.
+// Rule: R-13, K-2.29, M-20, M-67, P-42, P-44, P-46, P-48, P-50, P-51, P-61.
 func TestTable(t *testing.T) {
 	tier.Nightly(t)
-	t.Run("self-managed", plan{paths: map[path]string{sentinelPort: "", externalPort: "", asyncProxy: ""}, events: without(applyRestart)}.run)
+	t.Run("self-managed", plan{paths: map[path]string{sentinelPort: "", externalPort: "", asyncProxy: ""}, events: without(applyRestart, powerCut)}.run)
 	t.Run("init", plan{paths: map[path]string{initProxy: ""}, events: events}.run)
 	// A cluster fails back by the same switchover. RQ and asynq have no prefix for a hash tag.
 	const tagged = "Celery|Sidekiq|BullMQ|socket.io-default|redis|valkey|rueidis"
 	t.Run("cluster", plan{paths: map[path]string{initProxy: tagged}, events: without(failback), isSharded: true}.run)
 }
 
-// This part of TestTable has each event, each path and each library.
+// This part of TestTable has each path, each library, and each event except the power cut.
 func TestTableSample(t *testing.T) {
 	t.Parallel()
 	for name, p := range map[string]plan{
@@ -196,7 +202,7 @@ func TestTableWithPeer(t *testing.T) {
 	if !*runPeer {
 		t.Skip("needs -peer")
 	}
-	plan{paths: map[path]string{sentinelPort: ""}, events: without(failback, failoverFrom), isPeer: true}.run(t)
+	plan{paths: map[path]string{sentinelPort: ""}, events: without(failback, failoverFrom, powerCut), isPeer: true}.run(t)
 }
 
 // cell is an application on a path.
@@ -247,7 +253,11 @@ func (p plan) run(t *testing.T) {
 	t.Cleanup(tb.writer.Abort)
 
 	for _, e := range p.events {
-		if matches(*onlyEvents, string(e)) {
+		switch {
+		case !matches(*onlyEvents, string(e)):
+		case e == powerCut:
+			tb.cutEachHost()
+		default:
 			master := tb.group.settle()
 			tb.startMissing()
 			tb.runEvent(e, master)
@@ -277,7 +287,7 @@ func (tb *table) startMissing() {
 	tb.await(started, "", func(path) allowed { return afterFault })
 	for _, c := range started {
 		if len(c.found) > 0 {
-			tb.judge("start", c)
+			tb.judge("start", "start", c)
 			c.subject.stop()
 			c.subject = nil
 		}
@@ -304,10 +314,11 @@ func (tb *table) runEvent(e event, master int) {
 	tb.await(tb.cells, e, allows)
 	t.Logf("%s began at %s and paused writes for %d ms", e, began.Format(time.StampMilli), pause().Milliseconds())
 	for _, c := range tb.cells {
-		tb.judge(e, c)
+		tb.judge(string(e), e, c)
 	}
 	if e == hang {
-		tb.awaitReturn(master)
+		tb.group.signal(master, syscall.SIGCONT)
+		tb.awaitReturn(hangEnds)
 	}
 }
 
@@ -325,13 +336,12 @@ func (tb *table) await(cells []*cell, e event, allows func(path) allowed) {
 	}
 }
 
-// awaitReturn requires that the applications that waited for a hung master resume once it is back.
-func (tb *table) awaitReturn(master int) {
-	tb.group.signal(master, syscall.SIGCONT)
+// awaitReturn requires that the applications that waited for a hung master or a lost host resume once it is back.
+func (tb *table) awaitReturn(e event) {
 	waiting := slices.DeleteFunc(slices.Clone(tb.cells), func(c *cell) bool { return !c.found.pending() })
-	tb.await(waiting, hangEnds, func(path) allowed { return afterFault })
+	tb.await(waiting, e, func(path) allowed { return afterFault })
 	for _, c := range waiting {
-		tb.judge(hangEnds, c)
+		tb.judge(string(e), e, c)
 	}
 }
 
@@ -350,8 +360,8 @@ func (tb *table) unexcused(e event, c *cell) symptoms {
 	return s
 }
 
-func (tb *table) judge(e event, c *cell) {
-	tb.report.run(tb.t, fmt.Sprintf("%s/%s/%s", e, c.path, c.name), func(t testing.TB) {
+func (tb *table) judge(name string, e event, c *cell) {
+	tb.report.run(tb.t, fmt.Sprintf("%s/%s/%s", name, c.path, c.name), func(t testing.TB) {
 		wrong := tb.unexcused(e, c)
 		if len(wrong) > 0 && !tb.isPeer {
 			t.Errorf("%s", wrong)

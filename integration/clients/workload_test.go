@@ -94,7 +94,7 @@ func (w *workload) symptoms(t testing.TB, may allowed) symptoms {
 			if w.done[op] == 0 && !w.failed[op] {
 				s.add(lost, "%s %d", stream, n)
 			}
-			if w.done[op] > 1 {
+			if w.done[op] > 1 && !may.repeated {
 				s.add(repeated, "%s %d", stream, n)
 			}
 		}

@@ -1,4 +1,5 @@
 // Runs the jobs of application_test.go with ioredis, with a client for each.
+const { existsSync } = require("node:fs");
 const { Redis } = require("ioredis");
 const { url, sentinels, name } = require("../endpoint");
 
@@ -58,6 +59,7 @@ async function repeat(job, turn) {
   const redis = connect(job);
   redis.defineCommand("bump", { numberOfKeys: 1, lua: "return redis.call('INCR', KEYS[1])" });
   for (let last = 0; ; await pause(job === "pop" ? 0 : 400)) {
+    if (job === "write" && existsSync(process.env.IDLE)) continue;
     try {
       last = Number(await turn(redis, last));
       console.log(`${job} ok ${last}`);

@@ -1,4 +1,5 @@
 // Runs the jobs of application_test.go with node-redis, with a client for each.
+const { existsSync } = require("node:fs");
 const { createClient, createSentinel, defineScript, WatchError } = require("redis");
 const { url, sentinels, name } = require("../endpoint");
 
@@ -59,6 +60,7 @@ async function connect(job) {
 async function repeat(job, turn) {
   const redis = await connect(job);
   for (let last = 0; ; await pause(job === "pop" ? 0 : 400)) {
+    if (job === "write" && existsSync(process.env.IDLE)) continue;
     try {
       // A Sentinel client has WATCH only on a reserved connection.
       last = Number(await (job === "watch" && !url ? redis.use(turn) : turn(redis, last)));

@@ -113,6 +113,10 @@ function connect(): Redis
 
 $job = $argv[1];
 for ($redis = null, $last = 0;; usleep($job === 'pop' && $redis ? 0 : 400000)) {
+    if ($job === 'write' && file_exists(getenv('IDLE'))) {
+        clearstatcache();
+        continue;
+    }
     try {
         $redis ??= connect();
         $last = (int) $jobs[$job]($redis, $last);

@@ -24,6 +24,8 @@ def client():
 def repeat(job, turn):
     last = 0
     while True:
+        while job == "write" and os.path.exists(os.environ["IDLE"]):
+            time.sleep(0.4)
         try:
             last = int(turn(last))
             say(f"{job} ok {last}")

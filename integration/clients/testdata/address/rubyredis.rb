@@ -1,6 +1,7 @@
 # Runs the jobs of application_test.go with redis-rb, each in its own thread.
 
 require "digest"
+require "openssl"
 require "redis"
 require_relative "../endpoint"
 
@@ -60,10 +61,11 @@ JOBS.map do |job, turn|
     redis = Redis.new(endpoint)
     last = 0
     loop do
+      sleep 0.4 while job == :write && File.exist?(ENV.fetch("IDLE"))
       last = Integer(turn.call(redis, last))
       say("#{job} ok #{last}")
       sleep 0.4 unless job == :pop
-    rescue Redis::BaseError, SystemCallError => e
+    rescue Redis::BaseError, SystemCallError, OpenSSL::SSL::SSLError => e # redis-rb 4.8 does not wrap the last two
       say("#{job} error #{e.class}: #{e.message}")
       sleep 0.4
     end
