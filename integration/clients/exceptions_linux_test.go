@@ -45,8 +45,8 @@ var exceptions = []exception{
 	{"rueidis|valkey-go", direct, []event{hang}, stuck, "^(pop|wait) ", "Redis 7.0, hang: pop and wait do not resume"},
 	{"go-redis", direct, []event{hang}, stuck, "^listen ", "Redis 7.0, hang: listen does not resume"},
 	{"redis-rb", direct, []event{hang}, stuck, "^(pop|listen) ", "Redis 7.0, hang: pop and listen do not resume"},
-	// A master that survives keeps the connections of the lost host's proxy. Each pop that is blocked on one
-	// takes an element, even one that is pushed later. With any host, a pop's reply can also be in flight.
+	// A master that survives keeps the connections of the lost host's proxy for some seconds. Each pop that is
+	// blocked on one takes an element. With any host, a pop's reply can also be in flight.
 	{".*", behindHAProxy, []event{powerCut}, lost, "^pop: one element", "Redis 7.0, a replica's host: 7 of 9 libraries lost one"},
 	{"Celery|RQ|Sidekiq", behindHAProxy, []event{powerCut}, lost, "", "the same run: 1, 1 and 3 jobs were lost"},
 	// PUBSUB NUMSUB still counts the subscriptions on those connections, so socket.io expects too many responses.

@@ -26,6 +26,10 @@ func Dial(to netip.AddrPort) (Socket, error) {
 		return Socket{fd: -1}, err
 	}
 	tune(fd, serverTakes)
+	// A server may have closed an idle connection during a network outage, and a subscriber misses
+	// messages until the next probe. The send timeout still decides when the proxy gives up.
+	const probeSeconds = 5
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, platform.TCPKeepIdle, probeSeconds)
 	platform.LimitBackoff(fd)
 	if err := unix.Connect(fd, addr); err != nil && err != unix.EINPROGRESS {
 		unix.Close(fd)
