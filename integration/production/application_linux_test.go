@@ -47,6 +47,17 @@ func TestApplicationSurvivesAnyHost(t *testing.T) {
 			require.Contains(t, s.loseHostUnderApplication("mymaster", h), "lost writes: 0")
 		}
 		s.checkThatConnectionsSurvive("mymaster")
+		if !tier.Includes(t, tier.NightlyTier) {
+			return
+		}
+		// After a reload, only TCP can end the connections of the former process.
+		s.hosts[2].Boot()
+		s.awaitReady(s.hosts[:3]...)
+		reloadAndFreeze := func() {
+			s.hosts[3].run("systemctl reload haproxy")
+			s.hosts[0].Freeze()
+		}
+		require.Contains(t, s.runApplication("mymaster", "reloaded", reloadAndFreeze, s.hosts[0].CutPower), "lost writes: 0")
 	})
 	if !tier.Includes(t, tier.NightlyTier) {
 		return

@@ -111,6 +111,11 @@ func (g Group) LocalPort() int { return 21000 + 2*int(crc32.ChecksumIEEE([]byte(
 // VerdictPort is the loopback port at which that HAProxy serves its own health checks.
 func (g Group) VerdictPort() int { return g.LocalPort() + 1 }
 
+// HostNames returns the hosts that are not IP addresses.
+func (g Group) HostNames() []string {
+	return slices.DeleteFunc(slices.Clone(g.Hosts), func(host string) bool { return !isName(host) })
+}
+
 func (g Group) urlHost() string { return g.VerifiedName(g.Hosts[0]) }
 
 // witnessedServers is the least number with which a witness is useful: a master and a replica.

@@ -60,5 +60,6 @@ func (g Group) RemovalWarning(removed []string) string {
 	if len(g.Hosts) == 0 || !slices.Contains(removed, g.urlHost()) {
 		return ""
 	}
-	return "the applications' URL names " + g.urlHost() + ", which apply stops. Unless they use local-url, give them the new clients/url first"
+	return "the applications' URL names " + g.urlHost() + ", which apply stops. First give the new clients/url to the applications that use it, " +
+		"and check that the haproxy.cfg of the others lists a running host that stays"
 }
