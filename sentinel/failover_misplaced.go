@@ -59,7 +59,7 @@ func (c *Core) adoptUpstream(m *master, d *decision) bool {
 	case !valid || c.now.Mono >= c.selectEnd(m):
 		f.upstreamFailed = true
 		return false
-	case to.IP == "": // its name is being resolved
+	case to.IP == "", c.mayBeUnresolvedService(m, to): // its name is being resolved
 		return true
 	case !m.hasGuide():
 		c.callGuide(m, c.names.rotate(to, 0), 0)

@@ -33,7 +33,7 @@ func (c *Core) commands(i *instance, o *order) [][]string {
 	if o.promotes() {
 		return replication.Promote(m.rename)
 	}
-	return i.withoutStalledRewrite(replication.Follow(m.rename, o.to.Shown(c.announceHostnames), o.to.Port))
+	return i.withoutStalledRewrite(replication.Follow(m.rename, c.replicaofHost(i, o.to), o.to.Port))
 }
 
 // sendOrder makes i a replica of to, or a master if to is the zero Addr.

@@ -54,6 +54,9 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 //
 // Rule: R-24, W-14.
 func (m *master) leftBehind(r *replica) bool {
+	if r.followsOldServiceIP() {
+		return true
+	}
 	// Once it has followed the present master, only a start option can predate the failover.
 	if r.joinedAt != never && !r.restartedWithOtherSource() {
 		return false

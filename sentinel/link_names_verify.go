@@ -63,25 +63,25 @@ func (c *Core) recheckName(r *replica) {
 	}
 }
 
-// lookupPending reports whether a lookup is in flight and none that started at or after
-// since has returned.
-func (n *hostName) lookupPending(since time.Duration) bool {
-	return n != nil && n.asking && !n.unresponsive && n.checkedAt < since
+// awaitsLookup reports whether i's name may have moved, a lookup is in flight, and none that
+// started at or after since has returned.
+func (i *instance) awaitsLookup(since time.Duration) bool {
+	n := i.boundName
+	return n != nil && n.asking && !n.unresponsive && n.checkedAt < since && !i.of.hasServiceIP(i.addr)
 }
 
 // nameUnchecked reports whether i's name has not been resolved since the connection was
 // established, so that the server behind it must not be reconfigured yet.
 //
 // Rule: B-1126.
-func (i *instance) nameUnchecked() bool { return i.boundName.lookupPending(i.link.cmd.upAt) }
+func (i *instance) nameUnchecked() bool { return i.awaitsLookup(i.link.cmd.upAt) }
 
 // awaitsNames reports whether the promotion of best should wait: its name is being
 // resolved, or a replica's name has just moved and the new server has not answered INFO.
 //
 // Rule: B-1126.
 func (c *Core) awaitsNames(m *master, best *replica) bool {
-	n := best.boundName
-	if c.announceHostnames && n.lookupPending(max(c.freshSince(m), best.link.cmd.upAt)) && c.now.Mono-n.askedAt < lookupPatience {
+	if c.announceHostnames && best.awaitsLookup(max(c.freshSince(m), best.link.cmd.upAt)) && c.now.Mono-best.boundName.askedAt < lookupPatience {
 		return true
 	}
 	return slices.ContainsFunc(m.replicas, func(r *replica) bool {

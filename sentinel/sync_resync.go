@@ -142,7 +142,7 @@ func (c *Core) resyncUpgraded(m *master) {
 func (c *Core) forceFullSync(r *replica, why string) {
 	m := r.of
 	c.logLine(LevelNotice, "Forcing a full sync of "+r.describe(c)+", which "+why)
-	c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, m.addr.Shown(c.announceHostnames), m.addr.Port)...)
+	c.sendGated(&r.link.cmd, pending{is: sendResync, inst: &r.instance}, replication.Resync(m.rename, c.replicaofHost(&r.instance, m.addr), m.addr.Port)...)
 }
 
 // mayForceFullSync reports whether neither a failover nor an operator is changing m's servers.

@@ -61,6 +61,12 @@ func (a Absence) NextStep() string {
 	return start + ". If " + plural.Form(count, "it was", "they were") + " removed permanently, run " + strings.Join(commands, " and ")
 }
 
+// IsServiceName reports whether host has the form <service>.<namespace>.svc.<domain>.
+func IsServiceName(host string) bool {
+	prefix, _, found := strings.Cut(host, ".svc.")
+	return found && strings.Count(prefix, ".") == 1
+}
+
 // ParsePodName reads a pod's host name. The chart gives each pod a Service, whose name is
 // <pod>.<namespace>.svc.<domain>. A headless Service adds its own name after the pod's.
 func ParsePodName(host string) (pod, namespace string, ok bool) {

@@ -1,0 +1,43 @@
+package sentinel
+
+import (
+	"slices"
+
+	"gosentinel/conf"
+	"gosentinel/internal/rules/membership"
+)
+
+// The Helm chart gives each server a Kubernetes Service, whose IP outlives the pod. A failover there
+// needs no lookup, which matters because a lost node often takes a DNS pod with it.
+//
+// Rule: M-7.
+
+// hasServiceIP reports whether a is the address of such a Service.
+func (m *master) hasServiceIP(a hostAddr) bool {
+	return a.IP != "" && membership.IsServiceName(a.Host) && m.hasSupervisedServer()
+}
+
+// replicaofHost is the host with which i is pointed to a server. A server blocks while it resolves a name.
+// The old master gets the name, because FAILOVER may have connected it by that name already.
+func (c *Core) replicaofHost(i *instance, to hostAddr) string {
+	if i.kind == kindReplica && i.of.hasServiceIP(to) {
+		return to.IP
+	}
+	return to.Shown(c.announceHostnames)
+}
+
+// followsOldServiceIP reports whether r follows an IP that the master's Service had before it was
+// created again. Its connection may still work, but it could not reconnect.
+func (r *replica) followsOldServiceIP() bool {
+	m := r.of
+	return !r.followsAddr(m.addr) && slices.ContainsFunc(m.former, func(a hostAddr) bool {
+		return a.Host == m.addr.Host && r.followsAddr(a) && m.hasServiceIP(a)
+	})
+}
+
+// mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet.
+func (c *Core) mayBeUnresolvedService(m *master, a hostAddr) bool {
+	return isLiteral(a.Host) && slices.ContainsFunc(m.options.Servers.Endpoints(), func(e conf.Endpoint) bool {
+		return membership.IsServiceName(e.Host) && c.names.ip(e.Host) == ""
+	})
+}
