@@ -33,7 +33,8 @@ func TestChartOnACluster(t *testing.T) {
 	t.Run("valkey-tls", func(t *testing.T) {
 		r := newRelease(t, "valkey-cli")
 		r.run(fixture.Programs.Ours + " init pki cache; cd pki/cache; kubectl create secret generic tls --from-file=tls.crt --from-file=tls.key --from-file=ca.crt")
-		r.install("--set server.image.repository=valkey,server.image.tag=test-9,tls.enabled=true,tls.existingSecret=tls")
+		r.perNode = *kubeconfig == "" // another cluster may be older, or have more nodes
+		r.install(fmt.Sprint("--set server.image.repository=valkey,server.image.tag=test-9,tls.enabled=true,tls.existingSecret=tls,proxy.perNode=", r.perNode))
 		r.runScenarios()
 	})
 	t.Run("no-persistence", func(t *testing.T) {
@@ -57,11 +58,11 @@ func (r *release) runScenarios() {
 	r.scenario("drain its node", func() {
 		node := r.masterNode()
 		defer r.run("kubectl uncordon " + node)
-		r.run("kubectl drain " + node + " --delete-emptydir-data --timeout 3m --pod-selector app.kubernetes.io/instance=cache")
+		r.run("kubectl drain " + node + " --ignore-daemonsets --delete-emptydir-data --timeout 3m --pod-selector app.kubernetes.io/instance=cache")
 	})
 	r.scenario("restart the servers", func() { r.run("kubectl rollout restart statefulset/cache-server") })
 	r.scenario("restart the Sentinels", func() { r.run("kubectl rollout restart statefulset/cache-sentinel") })
-	r.scenario("restart the proxies", func() { r.run("kubectl rollout restart deployment/cache-proxy") })
+	r.scenario("restart the proxies", func() { r.run("kubectl rollout restart " + r.proxies()) })
 	r.scenario("scale 3 to 5 to 3", func() {
 		r.upgrade("server.replicaCount=5")
 		r.settle(5)
@@ -72,6 +73,7 @@ func (r *release) runScenarios() {
 	r.scenario("kill the master", func() { r.crashMaster(kill) })
 	r.scenario("kill the master and lose its volume", func() { r.crashMaster("rm -rf /data/*; " + kill) })
 	if *kubeconfig == "" {
+		r.scenario("kill the master during a DNS outage", r.crashMasterWithoutDNS)
 		r.scenario("node power cut", func() { r.failNode("crash", "boot") })
 		r.scenario("network partition", func() { r.failNode("cut", "heal") })
 	}
@@ -111,12 +113,32 @@ func (r *release) crash(pod, script string) {
 	r.until(`[ "$(`+restarts+`)" != `+before+" ]", "")
 }
 
-// failNode keeps the master's node down until the application writes again.
+// crashMasterWithoutDNS keeps both DNS pods isolated until the application writes again.
+//
+// Rule: M-7.
+func (r *release) crashMasterWithoutDNS() {
+	master := r.master()
+	for _, number := range []string{"1", "2"} {
+		mustRun(r.t, clusterScript, "isolate", number, r.run("kubectl get pod -n kube-system -l app=dns -o jsonpath={..podIP} --field-selector spec.nodeName=node"+number))
+		defer mustRun(r.t, clusterScript, "rejoin", number)
+	}
+	r.crash(master, kill)
+	r.t.Log("crash without DNS:", r.check())
+}
+
+// failNode keeps the master's node, and thus a DNS pod, down until the application writes again.
+// With a proxy on each node, a library with default options must resume too.
 func (r *release) failNode(fault, repair string) {
 	number := strings.TrimPrefix(r.masterNode(), "node")
+	if r.perNode {
+		r.askWriter("library/start")
+	}
 	mustRun(r.t, clusterScript, fault, number)
 	defer mustRun(r.t, clusterScript, repair, number)
 	r.t.Logf("%s of node %s: %s", fault, number, r.check())
+	if r.perNode {
+		r.t.Log("go-redis with default options:", r.askWriter("library/finish"))
+	}
 }
 
 func (r *release) rotatePassword() {
@@ -129,7 +151,7 @@ func (r *release) rotatePassword() {
 		// A change to a pod makes the kubelet refresh its volumes immediately.
 		r.run(fmt.Sprint("kubectl annotate pod --all --overwrite step=", step))
 		reloads := "kubectl logs --prefix --timestamps --tail 20" + ownPods + ` | awk '$2 > "` + since + `" && /[Rr]eloaded/ {print $1}' | sort -u | wc -l`
-		r.until(reloads, "^8$")
+		r.until(reloads, fmt.Sprintf("^%d$", r.pods(3)))
 	}
 	require.Contains(r.t, r.run(query("cache-server-0", "AUTH "+old)), "WRONGPASS")
 }

@@ -35,6 +35,8 @@ func TestMain(m *testing.M) {
 const (
 	clusterScript = "testdata/cluster"
 	moduleSource  = "testdata/module.c"
+	// nodeWithoutDNS is the only node on which the cluster script runs no DNS pod.
+	nodeWithoutDNS = "node3"
 )
 
 // output runs a program and returns its standard output.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +31,7 @@ type release struct {
 	dir        string
 	repository string
 	cli        string // redis-cli or valkey-cli
+	perNode    bool   // installed with proxy.perNode
 }
 
 func newRelease(t *testing.T, cli string) *release {
@@ -95,18 +97,40 @@ func (r *release) upgrade(values string) {
 	r.run("helm upgrade cache $chart --reuse-values --set " + values)
 }
 
+// proxies returns the kind and name of the proxies' workload.
+func (r *release) proxies() string {
+	if r.perNode {
+		return "daemonset/cache-proxy"
+	}
+	return "deployment/cache-proxy"
+}
+
+// pods returns the number of pods, with three Sentinels and the proxies.
+func (r *release) pods(servers int) int {
+	if r.perNode {
+		return servers + 3 + 3
+	}
+	return servers + 3 + 2
+}
+
 // settle waits until all pods are current and ready, and the Sentinels know exactly that many servers.
 func (r *release) settle(servers int) {
 	r.t.Helper()
-	r.run("for w in statefulset/cache-server statefulset/cache-sentinel deployment/cache-proxy; do kubectl rollout status $w --timeout 3m; done")
-	r.until("kubectl get pods --no-headers"+ownPods, fmt.Sprintf(`^(\S+ +1/1 +Running.*\n?){%d}$`, servers+5))
+	r.run("for w in statefulset/cache-server statefulset/cache-sentinel " + r.proxies() + "; do kubectl rollout status $w --timeout 3m; done")
+	r.until("kubectl get pods --no-headers"+ownPods, fmt.Sprintf(`^(\S+ +1/1 +Running.*\n?){%d}$`, r.pods(servers)))
 	r.until("kubectl exec cache-sentinel-0 -- gosentinel status", fmt.Sprintf(`ready .* %[1]d/%[1]d +3/3 .* active k=1 %[2]d/%[2]d`, servers-1, servers))
 }
 
 // check waits until the application can write, and verifies all its acknowledged writes.
 func (r *release) check() string {
 	r.t.Helper()
-	result := r.until("kubectl get --raw /api/v1/namespaces/$ns/pods/writer:8080/proxy/check", "^(ok|failed)")
+	return r.askWriter("check")
+}
+
+// askWriter repeats a request to the application until it has a result, which must be a success.
+func (r *release) askWriter(path string) string {
+	r.t.Helper()
+	result := r.until("kubectl get --raw /api/v1/namespaces/$ns/pods/writer:8080/proxy/"+path, "^(ok|failed)")
 	require.Regexp(r.t, "^ok", result)
 	return result
 }
@@ -150,9 +174,14 @@ func (r *release) nodeOf(pod string) string {
 	return r.run("kubectl get pod " + pod + " -o jsonpath={.spec.nodeName}")
 }
 
-// masterNode returns the master's node, after moving the master off the application's node.
+// masterNode returns the master's node, after moving the master off the application's node. On the
+// test's own cluster, that node also has a DNS pod.
 func (r *release) masterNode() string {
-	for n := 0; r.nodeOf(r.master()) == r.nodeOf("writer"); n++ {
+	avoid := []string{r.nodeOf("writer")}
+	if *kubeconfig == "" {
+		avoid = append(avoid, nodeWithoutDNS)
+	}
+	for n := 0; slices.Contains(avoid, r.nodeOf(r.master())); n++ {
 		r.moveMasterTo(fmt.Sprint("cache-server-", n))
 	}
 	r.check()

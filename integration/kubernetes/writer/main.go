@@ -42,7 +42,19 @@ func main() {
 		since = time.Now()
 		fmt.Fprint(w, "ok: ", report)
 	})
+	serveLibrary()
 	log.Fatal(http.ListenAndServe(":8080", nil))
+}
+
+// certificates returns the CA certificates, or nil if the release has no TLS.
+func certificates() *x509.CertPool {
+	ca, err := os.ReadFile("/secrets/ca.crt")
+	if err != nil {
+		return nil
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	return roots
 }
 
 func connect() (*testbed.Client, error) {
@@ -50,14 +62,12 @@ func connect() (*testbed.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := net.DialTimeout("tcp", "cache:6379", 250*time.Millisecond)
+	// The Service's IP keeps this client's own lookups out of the pauses.
+	conn, err := net.DialTimeout("tcp", net.JoinHostPort(os.Getenv("CACHE_SERVICE_HOST"), "6379"), 250*time.Millisecond)
 	if err != nil {
 		return nil, err
 	}
-	ca, err := os.ReadFile("/secrets/ca.crt")
-	if err == nil {
-		roots := x509.NewCertPool()
-		roots.AppendCertsFromPEM(ca)
+	if roots := certificates(); roots != nil {
 		conn = tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: "cache"})
 	}
 	c := testbed.NewClient(conn)
