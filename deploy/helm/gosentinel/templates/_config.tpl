@@ -44,7 +44,6 @@ appendonly {{ ternary "yes" "no" .Values.persistence.enabled }}
 save ""
 maxmemory {{ include "gosentinel.maxmemory" . }}
 repl-diskless-sync-delay 1
-tcp-keepalive 3
 masteruser {{ include "gosentinel.user" . }}
 user {{ include "gosentinel.user" . }} on ~* &* +@all
 {{- if (.Values.auth.acl).existingSecret }}
