@@ -163,13 +163,17 @@ func TestSubchartSharesGlobalValues(t *testing.T) {
 	require.NoError(t, err, out)
 	require.Contains(t, out, `imagePullSecrets: [{"name":"pull"}]`)
 	require.Contains(t, out, "redis://shop-kv.")
+	for value, want := range map[string]string{"pull": `[{"name":"pull"}]`, "": "[]"} {
+		out, err = helmOn(t, parentChart(t), "template shop", "gosentinel.image.repository=x,global.imagePullSecrets="+value)
+		require.NoError(t, err, out)
+		require.Contains(t, out, "imagePullSecrets: "+want)
+	}
 }
 
 // Rule: M-33.
 func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 	requireRefused(t, map[string]string{
-		"global.imagePullSecrets=a":                     "imagePullSecrets",
-		"global.imagePullSecrets[0].secret=a":           "imagePullSecrets",
+		"imagePullSecrets=a":                            "imagePullSecrets",
 		"image.digest=abc":                              "digest",
 		"image.registry=https://registry.example":       "registry",
 		"nameOverride=A_b":                              "nameOverride",

@@ -409,7 +409,7 @@ func (r *replica) stray() bool {
 	if r.infoAt == never {
 		return false
 	}
-	return r.role == replication.Master || r.role == replication.Replica && !r.followsAddr(r.of.addr) && (!r.of.serves(r) || r.followsOldServiceIP())
+	return r.role == replication.Master || r.role == replication.Replica && !r.followsAddr(r.of.addr) && !r.of.serves(r)
 }
 
 // unlinked reports whether r says that its link to its master is not up; right

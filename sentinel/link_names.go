@@ -288,9 +288,6 @@ func (c *Core) setIP(l *link, ip string) {
 			if i.role == replication.Master && i.runID != "" {
 				l.formerMaster = i.runID
 			}
-			if i.of.hasServiceIP(old) {
-				i.of.noteFormer(old)
-			}
 			c.reindex(i.of, old)
 			c.show(i.of)
 			c.touchMaster(i.of) // a replica that follows one of the two IPs is judged differently now

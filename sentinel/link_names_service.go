@@ -26,13 +26,12 @@ func (c *Core) replicaofHost(i *instance, to hostAddr) string {
 	return to.Shown(c.announceHostnames)
 }
 
-// followsOldServiceIP reports whether r follows an IP that the master's Service had before it was
-// created again. Its connection may still work, but it could not reconnect.
+// followsOldServiceIP reports whether r follows an IP that belongs to no server of the group, as after
+// the master's Service has been created again.
 func (r *replica) followsOldServiceIP() bool {
 	m := r.of
-	return !r.followsAddr(m.addr) && slices.ContainsFunc(m.former, func(a hostAddr) bool {
-		return a.Host == m.addr.Host && r.followsAddr(a) && m.hasServiceIP(a)
-	})
+	followsMember := r.followsAddr(m.addr) || m.followedBy(r) != nil
+	return m.hasServiceIP(m.addr) && isLiteral(r.info.MasterHost) && !r.info.Detached() && !followsMember
 }
 
 // mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet.

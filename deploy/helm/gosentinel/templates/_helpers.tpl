@@ -119,7 +119,9 @@ annotations: {{ toJson . }}
 {{/* The global and the chart's own pull secrets as JSON. Each entry of the values is a name or {name: ...}. */}}
 {{- define "gosentinel.pullSecrets" -}}
 {{- $secrets := list }}
-{{- range concat ((.Values.global).imagePullSecrets | default list) .Values.imagePullSecrets }}
+{{- /* A parent chart owns the global value, and may give a single name. */}}
+{{- $global := (.Values.global).imagePullSecrets | default list }}
+{{- range concat (ternary $global (list $global) (kindIs "slice" $global)) .Values.imagePullSecrets }}
 {{- $secrets = append $secrets (ternary (dict "name" .) . (kindIs "string" .)) }}
 {{- end }}
 {{- uniq $secrets | toJson }}
@@ -198,7 +200,7 @@ dnsConfig:
   options:
     - {name: ndots, value: "2"}
     {{- if eq $component "server" }}
-    {{- /* A replica blocks while it resolves its master, and retries every second. 1 s is the shortest
+    {{- /* A former master blocks while it resolves the new one, and retries every second. 1 s is the shortest
     timeout. glibc would send a second attempt from the same port, and thus to the same lost DNS pod. */}}
     - {name: timeout, value: "1"}
     - {name: attempts, value: "1"}
