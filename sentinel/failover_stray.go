@@ -54,7 +54,7 @@ func (c *Core) fixTime(m *master, r *replica) time.Duration {
 //
 // Rule: R-24, W-14.
 func (m *master) leftBehind(r *replica) bool {
-	if r.followsOldServiceIP() {
+	if r.followsDeadIP() {
 		return true
 	}
 	// Once it has followed the present master, only a start option can predate the failover.

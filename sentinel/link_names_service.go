@@ -26,12 +26,14 @@ func (c *Core) replicaofHost(i *instance, to hostAddr) string {
 	return to.Shown(c.announceHostnames)
 }
 
-// followsOldServiceIP reports whether r follows an IP that belongs to no server of the group, as after
-// the master's Service has been created again.
-func (r *replica) followsOldServiceIP() bool {
+// followsDeadIP reports whether r has no link to an IP that belongs to no known server, as after the
+// master's Service has been created again.
+func (r *replica) followsDeadIP() bool {
 	m := r.of
-	followsMember := r.followsAddr(m.addr) || m.followedBy(r) != nil
-	return m.hasServiceIP(m.addr) && isLiteral(r.info.MasterHost) && !r.info.Detached() && !followsMember
+	if !m.hasServiceIP(m.addr) || r.info.LinkUp || r.info.Detached() {
+		return false
+	}
+	return isLiteral(r.info.MasterHost) && !r.followsAddr(m.addr) && m.followedBy(r) == nil
 }
 
 // mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet.
