@@ -224,3 +224,11 @@ func TestProxiesCanLeaveTheServersNodes(t *testing.T) {
 		require.Equal(t, pods, strings.Count(out, `nodeSelector: {"pool":"data"}`), flags)
 	}
 }
+
+func TestNotesWarnOfClientsWithoutALocalProxy(t *testing.T) {
+	for values, warns := range map[string]bool{"": true, "proxy.perNode=true": false, "proxy.perNode=true,nodeSelector.pool=data": true} {
+		out, err := helm(t, "install cache --dry-run=client", values)
+		require.NoError(t, err, out)
+		require.Equal(t, warns, strings.Contains(out, "hang for 15 minutes"), values)
+	}
+}
