@@ -32,7 +32,7 @@ func TestApplicationSurvivesAnyHost(t *testing.T) {
 		commands := s.commands("Create the group")
 		steps := s.commands("Connect an application")
 		for _, command := range commands {
-			require.Equal(t, steps, regexp.MustCompile(`(?:sudo|echo) .*`).FindAllString(s.run(command), -1), command)
+			require.Equal(t, steps, printedSteps(s.run(command)), command)
 		}
 		s.installHAProxy("mymaster", steps)
 		victims := s.hosts[:1] // the first master
@@ -66,9 +66,17 @@ func TestApplicationSurvivesAnyHost(t *testing.T) {
 		t.Parallel()
 		s := newSite(t, fixture.Programs)
 		output := s.run(s.commands("Create a cluster")...)
-		s.installHAProxy("shop", regexp.MustCompile(`(?:sudo|echo) .*`).FindAllString(output, 4))
+		s.installHAProxy("shop", printedSteps(output)[:4])
 		require.Contains(t, s.loseHostUnderApplication("shop", s.hosts[0]), "lost writes:") // it is asynchronous
 	})
+}
+
+// printedSteps returns the indented commands that install HAProxy.
+func printedSteps(output string) (steps []string) {
+	for _, match := range regexp.MustCompile(`(?m)^  ((?:sudo|echo) .*)`).FindAllStringSubmatch(output, -1) {
+		steps = append(steps, match[1])
+	}
+	return steps
 }
 
 // installHAProxy runs the steps on the fourth host. That has the package's files, but no journald.

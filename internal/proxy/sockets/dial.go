@@ -27,9 +27,10 @@ func Dial(to netip.AddrPort) (Socket, error) {
 	}
 	tune(fd, serverTakes)
 	// A server may have closed an idle connection during a network outage, and a subscriber misses
-	// messages until the next probe. The send timeout still decides when the proxy gives up.
-	const probeSeconds = 5
+	// messages until the next probe. With five probes, the proxy still gives up after 30 s.
+	const probeSeconds, probes = 5, 5
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, platform.TCPKeepIdle, probeSeconds)
+	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, probes)
 	platform.LimitBackoff(fd)
 	if err := unix.Connect(fd, addr); err != nil && err != unix.EINPROGRESS {
 		unix.Close(fd)

@@ -33,6 +33,7 @@ func TestWhoVanishesIsFoundOut(t *testing.T) {
 	require.Equal(t, 1, has(unix.SOL_SOCKET, unix.SO_KEEPALIVE))
 	silent := has(unix.IPPROTO_TCP, platform.TCPKeepIdle) + has(unix.IPPROTO_TCP, unix.TCP_KEEPINTVL)*has(unix.IPPROTO_TCP, unix.TCP_KEEPCNT)
 	require.Equal(t, 30, silent)
+	require.Equal(t, 5, has(unix.IPPROTO_TCP, platform.TCPKeepIdle), "a server may have closed the connection during an outage")
 	require.Equal(t, 30000, has(unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT))
 	s.TuneClient()
 	require.Equal(t, 60000, has(unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT))
