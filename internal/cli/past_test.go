@@ -134,3 +134,41 @@ func TestVotesAreThoseOfTheFailoversEpoch(t *testing.T) {
 		require.Equal(t, want, o.voteOf(address), address)
 	}
 }
+
+// A Sentinel that was down during a failover reports it in the epoch that is current when it returns.
+// sentinel/testdata/sync-late-report.txt shows such reports.
+//
+// Rule: O-37.
+func TestLateReportIsNoSecondFailover(t *testing.T) {
+	switched := func(by, role string, epoch uint64, to string) account {
+		return account{Sentinel: by, Report: sentinel.Report{Master: "mm", Role: role, Result: "switched", Epoch: epoch, To: to}}
+	}
+	led, late := switched("s1", "leader", 2, "b"), switched("s3", "observer", 3, "b")
+	ofOther := late
+	ofOther.Master = "other"
+	confirmed := account{Sentinel: "s1", Report: sentinel.Report{Master: "mm", Role: "leader", Result: "confirmed", Epoch: 3}}
+	for name, tc := range map[string]struct {
+		accounts []account
+		want     []string // the epoch, result and number of reports of each entry
+	}{
+		"late":                       {[]account{late, led}, []string{"2 switched 2"}},
+		"two late":                   {[]account{switched("s4", "voter", 5, "b"), led, late}, []string{"2 switched 3"}},
+		"after a confirmation":       {[]account{late, led, confirmed}, []string{"2 switched 2", "3 confirmed 1"}},
+		"another new master":         {[]account{led, switched("s3", "observer", 3, "c")}, []string{"2 switched 1", "3 switched 1"}},
+		"another group":              {[]account{led, ofOther}, []string{"2 switched 1", "3 switched 1"}},
+		"it has a leader":            {[]account{led, late, switched("s2", "leader", 3, "b")}, []string{"2 switched 1", "3 switched 2"}},
+		"one Sentinel saw both":      {[]account{led, late, switched("s1", "observer", 3, "b")}, []string{"2 switched 1", "3 switched 2"}},
+		"away and back":              {[]account{led, switched("s1", "leader", 3, "c"), switched("s3", "observer", 4, "b")}, []string{"2 switched 1", "3 switched 1", "4 switched 1"}},
+		"the others are not queried": {[]account{late}, []string{"3 switched 1"}},
+	} {
+		var all []outage
+		for _, a := range tc.accounts {
+			all = file(all, a)
+		}
+		var got []string
+		for _, o := range mergeLateReports(all) {
+			got = append(got, fmt.Sprint(o.Epoch, " ", o.Result, " ", len(o.Told)))
+		}
+		require.Equal(t, tc.want, got, name)
+	}
+}
