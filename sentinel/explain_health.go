@@ -48,7 +48,7 @@ func (m *master) impairment() string {
 
 // tlsFailure is the TLS error that ends the connections to i, or "".
 func (i *instance) tlsFailure() string {
-	x := i.link.complaints.find(topicConnect, "")
+	x := i.link.complaints.find(topicConnect, tlsWord)
 	if x != nil && x.lasts && i.link.failure.fault == FaultTLS {
 		return i.link.failure.text
 	}

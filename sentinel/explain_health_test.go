@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -49,4 +50,10 @@ func TestTLSFailureIsNamedWhileItLasts(t *testing.T) {
 	}
 	require.Contains(t, fail("TLS handshake: bad"), "cannot connect to master 10.0.0.1:6379: TLS handshake: bad")
 	require.NotContains(t, fail("Connection refused"), "TLS")
+
+	long := "TLS handshake: " + strings.Repeat("x", maxWords) + "; renew it"
+	require.Contains(t, fail(long), long)
+	require.NotContains(t, fail(handshakeTimeout), "cannot connect", "a hung server has no connection error")
+	fail("Connection reset by peer" + inHandshake)
+	require.Equal(t, FaultClosed, w.c.byName["mm"].link.failure.fault)
 }

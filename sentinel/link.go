@@ -413,7 +413,7 @@ func (c *Core) linkDown(in LinkDown) {
 	cn := c.conns[in.Link]
 	if cn == nil {
 		if rc := c.calls[in.Link]; rc != nil {
-			c.callFailed(rc, plain(in.Reason))
+			c.callFailed(rc, plainReason(in.Reason))
 			return
 		}
 		c.guideDown(in.Link)

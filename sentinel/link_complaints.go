@@ -30,6 +30,7 @@ const (
 	complaintsKept = 16          // of one instance
 	manyCutOff     = 3           // connections in a row that end before anything is answered are no accident
 	maxWords       = 200         // bytes of what an instance said that are told
+	maxReason      = 600         // bytes of why a connection ended: a certificate error has its advice at the end
 )
 
 // complaint is one thing that is wrong, or was.
@@ -204,7 +205,13 @@ func (c *Core) hearNoWords(cn *conn, k sendKind, v *resp.Value) {
 
 // accepted tells that connections are accepted again.
 func (c *Core) accepted(cn *conn) {
-	c.appease(cn.link, cn.topic(), "", "accepts "+cn.called()+" again")
+	l, word := cn.link, ""
+	if x := l.complaints.find(cn.topic(), tlsWord); x != nil && x.lasts && x.spoke {
+		word = tlsWord
+	}
+	c.appease(l, cn.topic(), word, "accepts "+cn.called()+" again")
+	l.complaints.end(c.now.Mono, cn.topic(), "") // one line ends both
+	l.complaints.end(c.now.Mono, cn.topic(), tlsWord)
 }
 
 // hearSubscription takes what a SUBSCRIBE came to.
@@ -219,21 +226,38 @@ func (c *Core) hearSubscription(cn *conn, in *Hello) {
 	}
 }
 
-// handshake is how the reason of a connection begins that TLS has prevented.
-const handshake = "TLS"
+// What the reason of a LinkDown says about TLS.
+//
+// Rule: O-31a.
+const (
+	// tlsWord occurs only if there is evidence that TLS settings or certificates are the cause.
+	tlsWord = "TLS"
+	// inHandshake follows a timeout, reset or close during the handshake, which is no such evidence.
+	inHandshake = " during the handshake"
+	// handshakeTimeout is how a hung TLS server appears: its kernel still accepts the connection.
+	handshakeTimeout = "Connection timed out" + inHandshake
+)
 
 // hearEnd takes the reason why a connection has ended. One that nobody listens
 // to is no more than that. One that ends before anything is answered may have been
 // killed with the clients of an instance that is told its role, but not as often
 // as that.
 func (c *Core) hearEnd(cn *conn, reason string) {
-	l := cn.link
+	// A mismatch may be confirmed after the first line, and then gets a line of its own.
+	l, word := cn.link, ""
+	if strings.Contains(reason, tlsWord) {
+		word = tlsWord
+	}
 	switch {
-	case cn.state == connOpening && strings.Contains(reason, handshake):
-		c.complain(l, cn.topic(), "", "refuses %s: %s", cn.called(), plain(reason))
-	case cn.state == connUp && !cn.answered && reason != "":
+	case cn.state == connOpening && word == tlsWord:
+		c.complain(l, cn.topic(), word, "refuses %s: %s", cn.called(), plainReason(reason))
+	case cn.state == connUp && !cn.answered && reason != "", strings.HasSuffix(reason, inHandshake):
+		format := "closes %s without replying: %s"
+		if reason == handshakeTimeout {
+			format = "does not respond to new %s: %s"
+		}
 		if cn.cutOff = min(cn.cutOff+1, manyCutOff); cn.cutOff == manyCutOff {
-			c.complain(l, cn.topic(), "", "closes %s without replying: %s", cn.called(), plain(reason))
+			c.complain(l, cn.topic(), word, format, cn.called(), plainReason(reason))
 		}
 	}
 }
@@ -267,8 +291,13 @@ func (c *Core) words(l *link, text string) string {
 
 // plain is a text from outside as the log may have it: short, and of characters
 // that move no cursor.
-func plain(text string) string {
-	text = text[:min(len(text), maxWords)]
+func plain(text string) string { return plainUpTo(text, maxWords) }
+
+// plainReason is plain for the reason of a LinkDown.
+func plainReason(reason string) string { return plainUpTo(reason, maxReason) }
+
+func plainUpTo(text string, limit int) string {
+	text = text[:min(len(text), limit)]
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
 			return '?'

@@ -131,6 +131,9 @@ func TestConnectionsThatEndAreTold(t *testing.T) {
 	}{
 		{"closed at once", "Server closed the connection", true, "closes connections without replying: Server closed the connection", 3},
 		{"handshake", "TLS handshake: x509: bad\x1b", false, "refuses connections: TLS handshake: x509: bad?", 1},
+		{"hung", handshakeTimeout, false, "does not respond to new connections: Connection timed out during the handshake", 3},
+		{"reset", "Connection reset by peer" + inHandshake, false, "closes connections without replying: Connection reset by peer during the handshake", 3},
+		{"long", "TLS handshake: " + strings.Repeat("x", maxWords) + "; renew it", false, "refuses connections: TLS handshake: " + strings.Repeat("x", maxWords) + "; renew it", 1},
 		{"no TLS here", "Failed to initialize TLS", false, "refuses connections: Failed to initialize TLS", 1},
 		{"refused", "Connection refused", false, "", 5},
 	} {

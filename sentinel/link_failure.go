@@ -19,7 +19,7 @@ const (
 	FaultRefused   ConnectionFault = "refused"   // the port is closed
 	FaultNetwork   ConnectionFault = "network"   // connecting timed out, or there is no route
 	FaultLocal     ConnectionFault = "local"     // this process lacks descriptors, ports or memory
-	FaultTLS       ConnectionFault = "tls"       // the error points to a TLS mismatch
+	FaultTLS       ConnectionFault = "tls"       // TLS settings or certificates are known to be the cause
 	FaultClosed    ConnectionFault = "closed"    // the connection ended before the first reply
 	FaultProtected ConnectionFault = "protected" // the server is in protected mode
 	FaultAuth      ConnectionFault = "auth"      // the password is wrong or missing
@@ -80,7 +80,14 @@ func (c *Core) recordConnectionEnd(cn *conn, in LinkDown) {
 		return
 	}
 	l := cn.link
-	c.recordFailure(l, faultOf(cn, in), plain(in.Reason))
+	if in.Reason == handshakeTimeout {
+		// Without TLS, a hung server has an open connection and no error. It gets the same diagnosis with TLS.
+		if !l.failure.fault.isErrorReply() {
+			l.failure = linkFailure{}
+		}
+		return
+	}
+	c.recordFailure(l, faultOf(cn, in), plainReason(in.Reason))
 	// The other faults have complaints of their own, and +sdown reports the loss of a working instance.
 	f := &l.failure
 	unreachable := f.fault == FaultRefused || f.fault == FaultNetwork
@@ -97,9 +104,9 @@ func faultOf(cn *conn, in LinkDown) ConnectionFault {
 		return FaultLocal
 	case in.Refused:
 		return FaultRefused
-	case strings.Contains(in.Reason, handshake):
+	case strings.Contains(in.Reason, tlsWord):
 		return FaultTLS
-	case cn.state == connOpening:
+	case cn.state == connOpening && !strings.HasSuffix(in.Reason, inHandshake):
 		return FaultNetwork
 	}
 	return FaultClosed

@@ -27,11 +27,12 @@ func (l *link) dial(o DialOptions) {
 	if err == nil {
 		err = l.set.sourceErr
 	}
+	l.to = netip.AddrPortFrom(ip, uint16(o.Port))
 	switch {
 	case err != nil:
 		l.end(err)
 	case l.set.tls != nil && !o.NoTLS:
-		l.dialTLS(netip.AddrPortFrom(ip, uint16(o.Port)), o.Timeout)
+		l.dialTLS(l.to, o.Timeout)
 	default:
 		if err := l.connect(netip.AddrPortFrom(ip.Unmap(), uint16(o.Port))); err != nil {
 			l.end(err)

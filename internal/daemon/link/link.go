@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"syscall"
 	"time"
 
@@ -44,6 +45,7 @@ type transport interface {
 type link struct {
 	set        *Set
 	id         uint64
+	to         netip.AddrPort
 	transport  transport // nil: there is no connection, nor an attempt
 	generation uint32    // of the socket
 	phase      phase

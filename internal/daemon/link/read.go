@@ -53,7 +53,10 @@ func (l *link) read(toTheEnd bool) {
 // replies in them, and keeps the rest. No more than that is kept: thousands of
 // links that wait for the rest of a reply hold only its beginning.
 func (l *link) take(b []byte) {
-	l.heard = true
+	if !l.heard {
+		l.heard = true
+		delete(l.set.suspects, l.to)
+	}
 	if l.hungUp || l.mute {
 		return // read so that the far end gets what it was sent
 	}

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gosentinel/internal/sys/platform"
-	"gosentinel/internal/sys/tlsdiag"
 )
 
 // Sizes of what is moved through a TLS connection at a time, in bytes.
@@ -71,12 +70,9 @@ func (l *link) dialTLS(to netip.AddrPort, timeout time.Duration) {
 func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
-	var d net.Dialer // with TCP_NODELAY and keepalive
+	d := t.set.dialer()
 	d.Control = func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) { platform.LimitBackoff(int(fd)) })
-	}
-	if t.set.source.IsValid() {
-		d.LocalAddr = net.TCPAddrFromAddrPort(t.set.source)
 	}
 	tcp, err := d.DialContext(ctx, "tcp", to.String())
 	if err != nil {
@@ -99,7 +95,7 @@ func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, erro
 	t.mu.Unlock()
 	if err := conn.HandshakeContext(ctx); err != nil {
 		tcp.Close()
-		return nil, handshakeFailure(err)
+		return nil, handshakeError{err}
 	}
 	t.mu.Lock()
 	t.conn = conn
@@ -113,29 +109,8 @@ func (t *secure) make(to netip.AddrPort, timeout time.Duration) (*tls.Conn, erro
 	return conn, nil
 }
 
-// handshakeFailure says of an error that TLS is what it came of: whoever answers
-// there may be well.
-func handshakeFailure(err error) error {
-	return failure("TLS handshake: " + named(tlsdiag.Classify(err, true), err))
-}
-
-// reason is why the link ended. Before the first reply, a TLS mismatch may be the cause.
-func (l *link) reason(err error) string {
-	if l.phase != open || l.heard {
-		return Reason(err)
-	}
-	_, usedTLS := l.transport.(*secure)
-	mismatch := tlsdiag.Classify(err, usedTLS)
-	if mismatch == tlsdiag.MaybeServerPlaintext { // the handshake has succeeded
-		mismatch = tlsdiag.None
-	}
-	return named(mismatch, err)
-}
-
-func named(mismatch tlsdiag.Mismatch, err error) string {
-	mismatch = tlsdiag.Of(mismatch.Wrap(err)) // only the original error shows an expiry
-	return mismatch.Wrap(failure(Reason(err))).Error()
-}
+// handshakeError is an error that ended the TLS handshake, after the TCP connection was made.
+type handshakeError struct{ error }
 
 // overdue is why a link has had its time.
 func (l *link) overdue() error {
@@ -143,7 +118,7 @@ func (l *link) overdue() error {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if t.shaking {
-			return handshakeFailure(unix.ETIMEDOUT)
+			return handshakeError{unix.ETIMEDOUT}
 		}
 	}
 	return unix.ETIMEDOUT

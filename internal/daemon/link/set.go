@@ -135,6 +135,9 @@ type Set struct {
 	in         [readSize]byte
 	found      []epoll.Event // by Wait, for Tell
 
+	suspects map[netip.AddrPort]*suspect
+	prunedAt time.Time // when suspects was last pruned
+
 	mu   sync.Mutex
 	mail []notice // what happened to TLS connections
 }
@@ -149,7 +152,7 @@ type ending struct {
 
 // New makes an empty Set. An error says which system call failed. Close ends it.
 func New(o Options) (*Set, error) {
-	s := &Set{sink: o.Sink, tls: o.TLS, fileLimit: o.FileLimit, links: make(map[uint64]*link)}
+	s := &Set{sink: o.Sink, tls: o.TLS, fileLimit: o.FileLimit, links: make(map[uint64]*link), suspects: make(map[netip.AddrPort]*suspect)}
 	if o.Source != "" {
 		ip, err := netip.ParseAddr(o.Source)
 		s.source, s.sourceErr = netip.AddrPortFrom(ip, 0), err

@@ -33,18 +33,20 @@ const (
 	ClientExpired
 )
 
-// String describes the mismatch in a clause that can stand alone. It is "" for None.
+// IsGuess reports whether m rests only on a timeout or a closed connection.
+func (m Mismatch) IsGuess() bool { return m == MaybeServerTLS || m == MaybeServerPlaintext }
+
+// String describes the mismatch in a clause that can stand alone. It is "" for None
+// and for a guess.
 func (m Mismatch) String() string {
 	return [...]string{
-		MaybeServerTLS:       "possible TLS mismatch: the connection is plaintext, and the server may require TLS",
-		MaybeServerPlaintext: "possible TLS mismatch: the server may be stalled, or may not use TLS on this port",
-		ServerTLS:            "TLS mismatch: the server requires TLS, but the connection is plaintext",
-		ServerPlaintext:      "TLS mismatch: the server does not use TLS on this port",
-		ServerCertificate:    "TLS mismatch: the server's certificate is not trusted",
-		ClientCertificate:    "TLS mismatch: the server requires a client certificate from a CA that it trusts",
-		Parameters:           "TLS mismatch: client and server share no protocol version or cipher",
-		ServerExpired:        "the server's TLS certificate has expired",
-		ClientExpired:        "the server rejects the client's TLS certificate as expired",
+		ServerTLS:         "TLS mismatch: the server requires TLS, but the connection is plaintext",
+		ServerPlaintext:   "TLS mismatch: the server does not use TLS on this port",
+		ServerCertificate: "TLS mismatch: the server's certificate is not trusted",
+		ClientCertificate: "TLS mismatch: the server requires a client certificate from a CA that it trusts",
+		Parameters:        "TLS mismatch: client and server share no protocol version or cipher",
+		ServerExpired:     "the server's TLS certificate has expired",
+		ClientExpired:     "the server rejects the client's TLS certificate as expired",
 	}[m]
 }
 
@@ -104,13 +106,17 @@ const probeTimeout = time.Second
 // Confirm is Classify without the Maybe results: it decides those by connecting to
 // the TCP address once more in the other mode. It sends no credentials.
 func Confirm(ctx context.Context, address string, err error, usedTLS bool) Mismatch {
-	m := Classify(err, usedTLS)
-	if m != MaybeServerTLS && m != MaybeServerPlaintext {
+	return ConfirmFrom(ctx, new(net.Dialer), address, err, usedTLS)
+}
+
+// ConfirmFrom is Confirm with the caller's dialer.
+func ConfirmFrom(ctx context.Context, d *net.Dialer, address string, err error, usedTLS bool) Mismatch {
+	if m := Classify(err, usedTLS); !m.IsGuess() {
 		return m
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return None
 	}
@@ -156,11 +162,11 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Wrap returns err with the mismatch named, or err itself for None.
+// Wrap returns err with the mismatch named, or err itself for None and for a guess.
 func (m Mismatch) Wrap(err error) error {
 	var invalid x509.CertificateInvalidError
 	switch {
-	case m == None:
+	case m == None, m.IsGuess():
 		return err
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter):
 		m = ServerExpired // x509 gives the same reason for a certificate that is not valid yet

@@ -35,7 +35,11 @@ func TestClassify(t *testing.T) {
 		{alert("tls: protocol version not supported"), true, Parameters},
 	} {
 		require.Equal(t, tc.want, Classify(tc.err, tc.usedTLS), "%v", tc.err)
-		require.Equal(t, tc.want, Of(tc.want.Wrap(tc.err)))
+		if tc.want.IsGuess() {
+			require.Equal(t, tc.err, tc.want.Wrap(tc.err), "a guess is never reported")
+		} else {
+			require.Equal(t, tc.want, Of(tc.want.Wrap(tc.err)))
+		}
 	}
 }
 
