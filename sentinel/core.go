@@ -70,6 +70,8 @@ type Core struct {
 	lacksAcks   bool             // the system has no evidence for unreachable-after
 	hostProbes  map[LinkID]*link // each with the link whose host it tests
 
+	failingProxies []ProxyService
+
 	lastTick  time.Duration
 	lateTick  time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never
 	stalled   time.Duration // the sum of our own stalls, in which ping clocks stood still
@@ -234,6 +236,8 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.access, c.accessKnown = in, true
 	case Certificate:
 		c.certificate = in
+	case ProxyService:
+		c.noteProxyService(in)
 	case Acks:
 		c.acksChecked(in)
 	case SecretReloaded:

@@ -89,6 +89,7 @@ const (
 	findingIneffectiveSetting
 	findingSlotsMoving
 	findingClock
+	findingProxyError
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -160,6 +161,7 @@ var findingKinds = [...]struct {
 	findingUnmappedMaster:     {"unmapped-master", LevelWarning},
 	findingUnmappedReplica:    {"unmapped-replica", LevelWarning},
 	findingStalledDisk:        {"stalled-disk", LevelWarning},
+	findingProxyError:         {"proxy-error", LevelWarning},
 
 	findingSyncBlocked:       {"sync-blocked", LevelWarning},
 	findingSyncActivating:    {"sync-activating", LevelWarning},
@@ -186,6 +188,8 @@ type finding struct {
 	code findingCode
 	i    *instance
 	text string
+	// proxy is the address of the embedded proxy that the finding is about, if any.
+	proxy conf.Endpoint
 }
 
 // findings are what the log was told of a master: each once, and when it has been
@@ -253,7 +257,7 @@ func (l *findings) find(f finding) *toldFinding {
 // Rule: G-9.
 func (c *Core) findings(m *master) (found []finding) {
 	add := func(code findingCode, i *instance, format string, args ...any) {
-		found = append(found, finding{code, i, fmt.Sprintf(format, args...) + m.howToChange(code)})
+		found = append(found, finding{code: code, i: i, text: fmt.Sprintf(format, args...) + m.howToChange(code)})
 	}
 	c.findGroup(m, add)
 	c.findLostRedundancy(m, add)
@@ -288,6 +292,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findServerProblems(m, add)
 	c.findStalledDisks(m, add)
 	c.findLostWrites(m, add)
+	found = append(found, c.findFailingProxies(m)...)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}
@@ -467,7 +472,10 @@ func (c *Core) showFindings(in Request) {
 func (t printer) finding(f finding, since time.Duration) {
 	public := t.c.publicFinding(f)
 	instance := ""
-	if public.Address != "" {
+	switch {
+	case f.proxy.Port != 0:
+		instance = "proxy " + public.Address + " " + f.proxy.Host + " " + itoa(f.proxy.Port)
+	case public.Address != "":
 		instance = f.i.describe(t.c)
 	}
 	t.startRow()

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gosentinel/internal/wire/syntax"
+	"gosentinel/replication"
 )
 
 // Finding is a row of SENTINEL FINDINGS. The command line, the dashboard and the metrics all show these.
@@ -15,7 +16,7 @@ type Finding struct {
 	Level string `json:"level"` // FindingWarning or FindingInfo
 	// Master is the name of a master or cluster, or "" for a finding about the Sentinel itself.
 	Master string `json:"master,omitempty"`
-	// Address is the replica or peer that the finding is about, or "".
+	// Address is the replica, peer or embedded proxy that the finding is about, or "".
 	Address string `json:"address,omitempty"`
 	Text    string `json:"text"`
 }
@@ -77,7 +78,10 @@ func (c *Core) publicFinding(f finding) Finding {
 		return public
 	}
 	public.Master = f.i.of.name
-	if f.i.kind != kindMaster {
+	switch {
+	case f.proxy.Port != 0:
+		public.Address = replication.Join(f.proxy.Host, f.proxy.Port)
+	case f.i.kind != kindMaster:
 		public.Address = c.replicaName(f.i.addr)
 	}
 	return public
@@ -94,7 +98,7 @@ func (c *Core) problems(found []finding) *Problems {
 // processFindings are the findings that belong to no master.
 func (c *Core) processFindings() (found []finding) {
 	add := func(code findingCode, i *instance, format string, args ...any) {
-		found = append(found, finding{code, i, fmt.Sprintf(format, args...)})
+		found = append(found, finding{code: code, i: i, text: fmt.Sprintf(format, args...)})
 	}
 	if c.diskProblem() != "" {
 		add(findingNotSaved, nil, "%s", c.diskProblem())

@@ -17,6 +17,7 @@ import (
 	"gosentinel/internal/daemon/process"
 	"gosentinel/internal/daemon/trace"
 	"gosentinel/internal/sys/strerror"
+	"gosentinel/sentinel"
 )
 
 // closeTime bounds how long the end waits for clients that do not read.
@@ -104,6 +105,7 @@ func (p *service) open() {
 		p.doors.open()
 	}
 	p.kept.Go(func() { p.proxies.Run(p.ctx, p.log) })
+	p.proxies.WatchService(p.ctx, func(in sentinel.ProxyService) { p.node.inbox.put(item{input: in}) })
 }
 
 // serve lets clients in through one socket until the end.

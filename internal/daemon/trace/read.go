@@ -146,6 +146,8 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 		return read[sentinel.Access](d)
 	case kindCertificate:
 		return read[sentinel.Certificate](d)
+	case kindProxyService:
+		return read[sentinel.ProxyService](d)
 	case kindAcks:
 		return read[sentinel.Acks](d)
 	case kindSecretReloaded:

@@ -49,6 +49,7 @@ const (
 	kindCertificate
 	kindAcks
 	kindVoterRequest // a Request with MayVote
+	kindProxyService
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -213,6 +214,8 @@ func (e *encoder) rare(in sentinel.Input) {
 		e.put(&in)
 	case sentinel.Certificate:
 		e.put(&in)
+	case sentinel.ProxyService:
+		e.put(&in)
 	case sentinel.Acks:
 		e.put(&in)
 	default:
@@ -267,6 +270,8 @@ func kindOf(in sentinel.Input) inputKind {
 		return kindAccess
 	case sentinel.Certificate:
 		return kindCertificate
+	case sentinel.ProxyService:
+		return kindProxyService
 	case sentinel.Acks:
 		return kindAcks
 	}

@@ -59,7 +59,7 @@ func (s *session) admitSync(r *request, u *upstream) bool {
 		}
 		return s.pace(r, b)
 	case commit.Refuse:
-		r.decline(errorReply(b.Health(w.now).Problem.Text + suffixNotExecuted))
+		s.declineUnserved(r, errorReply(b.Health(w.now).Problem.Text+suffixNotExecuted))
 		return false
 	case commit.NeedsLease:
 		w.outdated = true

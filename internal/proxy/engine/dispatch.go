@@ -214,7 +214,7 @@ func (s *session) transmit(c *conn, r *request) {
 func (s *session) unconnected(u *upstream, r *request) bool {
 	switch {
 	case s.worker.now < u.retryAt && u.rejection != "":
-		r.decline(u.rejection)
+		s.declineUnserved(r, u.rejection)
 		return true
 	case s.worker.now < u.retryAt || !u.Addr.IsValid():
 		return s.wait(r, u)
@@ -258,7 +258,7 @@ func (s *session) expired() bool {
 // wait parks the session, or completes r with an error if the hold time is over.
 func (s *session) wait(r *request, u *upstream) bool {
 	if s.expired() && !s.followsKeptReply(r) {
-		r.decline(s.unavailable(r, u))
+		s.declineUnserved(r, s.unavailable(r, u))
 		return true
 	}
 	s.park()

@@ -75,6 +75,7 @@ type worker struct {
 
 	handoff      handoff
 	stats        Stats
+	unserved     unserved
 	commandStats commandTable
 
 	stopping bool

@@ -100,6 +100,8 @@ func (l *loop) control(ctx context.Context, q order) {
 		q.answer <- resp.Value{Kind: resp.Simple, Str: "PONG"}
 	case name == "STATUS" && len(q.words) == 1:
 		q.answer <- l.status()
+	case name == serviceOrder:
+		q.answer <- serviceReply(l.engine.Service(), l.probe.problem)
 	case name == "HOLD" && len(q.words) == 2:
 		ms, err := strconv.Atoi(q.words[1])
 		if d := time.Duration(ms) * time.Millisecond; err != nil || d <= 0 || d > holdByHandMost {

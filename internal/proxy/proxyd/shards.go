@@ -369,6 +369,8 @@ func (l *shards) control(q order) {
 		q.answer <- resp.Value{Kind: resp.Simple, Str: "PONG"}
 	case name == "STATUS" && len(q.words) == 1:
 		q.answer <- l.status()
+	case name == serviceOrder:
+		q.answer <- serviceReply(l.engine.Service(), "")
 	case name == "HOLD" || name == "RESUME":
 		q.answer <- resp.Err("ERR HOLD and RESUME are not supported in cluster mode; use CLUSTER FAILOVER for a planned switchover")
 	default:

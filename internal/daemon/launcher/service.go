@@ -1,0 +1,81 @@
+package launcher
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"gosentinel/internal/proxy/proxyd"
+	"gosentinel/internal/rules/service"
+	"gosentinel/sentinel"
+)
+
+const (
+	// servicePeriod is long, because each poll wakes an idle proxy's workers.
+	servicePeriod = 5 * time.Second
+	// failingPeriod lets a finding end soon after the repair.
+	failingPeriod = 2 * time.Second
+)
+
+// WatchService reports when a proxy begins or ceases to fail its clients, until ctx is done.
+//
+// Rule: O-146.
+func (s *Launcher) WatchService(ctx context.Context, report func(sentinel.ProxyService)) {
+	for _, k := range s.proxies {
+		go k.watchService(ctx, report)
+	}
+}
+
+func (k *proxy) watchService(ctx context.Context, report func(sentinel.ProxyService)) {
+	var monitor service.Monitor
+	started, reported := time.Now(), service.Failure{}
+	for period := servicePeriod; wait(ctx, period); {
+		sample := k.sample()
+		failure := monitor.Observe(time.Since(started), sample)
+		if failure != reported {
+			reported = failure
+			report(sentinel.ProxyService{ID: k.id, Name: k.routesTo(), Port: k.port(), Cause: failure.Cause, Step: failure.Step})
+		}
+		period = servicePeriod
+		if monitor.IsFailing() {
+			period = failingPeriod
+		}
+	}
+}
+
+func (k *proxy) sample() service.Sample {
+	child := k.child.Load()
+	if child != nil {
+		sample, hasReplied := proxyd.AskService(child)
+		if hasReplied {
+			return sample
+		}
+	}
+	// One text covers all of these, because a process that keeps failing at startup alternates between them.
+	return service.Sample{Failure: service.Failure{
+		Cause: "its process cannot listen, keeps exiting or does not respond",
+		Step:  "Read the proxy's messages in the log of its Sentinel, and restart that Sentinel if there are none",
+	}}
+}
+
+// routesTo is the name of the proxy's master or cluster.
+func (k *proxy) routesTo() string {
+	if name := k.clusterName(); name != "" {
+		return name
+	}
+	return k.set.Leads()
+}
+
+// port is that of the proxy's first TCP endpoint for writes, or 0.
+func (k *proxy) port() int {
+	for _, address := range slices.Concat(k.listen, k.set.TLS.Listen) {
+		_, text, _ := net.SplitHostPort(address) // "" for a Unix socket
+		port, err := strconv.Atoi(text)
+		if err == nil {
+			return port
+		}
+	}
+	return 0
+}

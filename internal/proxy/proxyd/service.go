@@ -1,0 +1,36 @@
+package proxyd
+
+import (
+	"net"
+	"strconv"
+
+	"gosentinel/internal/rules/service"
+	"gosentinel/internal/wire/resp"
+)
+
+// serviceOrder is the command with which a Sentinel polls an embedded proxy.
+//
+// Rule: O-146.
+const serviceOrder = "SERVICE"
+
+// serviceReply encodes a sample. masterError is that of the proxy's own probe, which needs no client.
+func serviceReply(s service.Sample, masterError string) resp.Value {
+	if masterError != "" {
+		s.Failure = service.Failure{Cause: masterError, Step: "Check whether the master has reached its maxclients, and then the route to it and the proxy's TLS settings"}
+	}
+	return resp.List(resp.Str(s.Failure.Cause), resp.Str(s.Failure.Step), resp.Str(s.LastError),
+		resp.Str(strconv.FormatUint(s.Served, 10)), resp.Str(strconv.FormatUint(s.Unserved, 10)))
+}
+
+// AskService returns an embedded proxy's sample, and whether the proxy has replied.
+func AskService(child *net.UnixConn) (service.Sample, bool) {
+	const cause, step, lastError, served, unserved, fields = 0, 1, 2, 3, 4, 5
+	v, err := Ask(child, serviceOrder)
+	if err != nil || len(v.Elems) != fields {
+		return service.Sample{}, false
+	}
+	s := service.Sample{Failure: service.Failure{Cause: v.Elems[cause].Str, Step: v.Elems[step].Str}, LastError: v.Elems[lastError].Str}
+	s.Served, _ = strconv.ParseUint(v.Elems[served].Str, 10, 64) // serviceReply has formatted both
+	s.Unserved, _ = strconv.ParseUint(v.Elems[unserved].Str, 10, 64)
+	return s, true
+}

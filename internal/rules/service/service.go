@@ -1,0 +1,70 @@
+// Package service decides from a proxy's own reports whether it has lastingly failed to serve its clients.
+package service
+
+import "time"
+
+const (
+	// lastsFor is twice the longest pause of a failover with the defaults of init, so that no
+	// failover, switchover or restart is reported.
+	lastsFor = 15 * time.Second
+	// errorsExpireAfter ends a failure that only errors have shown, once clients have stopped trying.
+	// It exceeds the default hold, after which a single client gets its next error.
+	errorsExpireAfter = 15 * time.Second
+)
+
+// Failure is why a proxy does not serve, and what the operator can do. The zero value is none.
+type Failure struct{ Cause, Step string }
+
+// Sample is one report of a proxy. The counters start again with each proxy process.
+type Sample struct {
+	// Failure is a condition that keeps the proxy from serving now.
+	Failure Failure
+	// Served counts the requests that a server has replied to.
+	Served uint64
+	// Unserved counts the requests that got an error because no server could take them.
+	Unserved uint64
+	// LastError is the latest such error.
+	LastError string
+}
+
+// Monitor follows the samples of one proxy. The zero value is ready to use.
+type Monitor struct {
+	previous Sample
+	failure  Failure
+	// firstAt and lastAt are the times of the first and the latest evidence for it.
+	firstAt, lastAt time.Duration
+}
+
+// Observe takes a sample, and returns the failure if it has lasted.
+//
+// Rule: O-146.
+func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
+	previous := m.previous
+	m.previous = s
+	switch {
+	case s.Failure.Cause != "":
+		m.note(now, s.Failure)
+	case s.Unserved > previous.Unserved:
+		m.note(now, Failure{"its clients get the error " + s.LastError, "Read the proxy's messages in the log of its Sentinel"})
+	case previous.Failure.Cause != "":
+		m.failure = Failure{} // the condition has ended
+	case s.Served != previous.Served:
+		m.failure = Failure{} // it has served clients without an error
+	case now-m.lastAt >= errorsExpireAfter:
+		m.failure = Failure{}
+	}
+	if m.lastAt-m.firstAt < lastsFor {
+		return Failure{}
+	}
+	return m.failure
+}
+
+// IsFailing reports whether there is evidence of a failure, even if that has not lasted yet.
+func (m *Monitor) IsFailing() bool { return m.failure.Cause != "" }
+
+func (m *Monitor) note(now time.Duration, failure Failure) {
+	if !m.IsFailing() {
+		m.firstAt = now
+	}
+	m.failure, m.lastAt = failure, now
+}

@@ -1,0 +1,43 @@
+package service
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Rule: O-146.
+func TestOnlyALastingFailureIsReported(t *testing.T) {
+	full := Sample{Failure: Failure{Cause: "full"}}
+	errors := func(served, unserved uint64) Sample {
+		return Sample{Served: served, Unserved: unserved, LastError: "LOADING"}
+	}
+	for name, test := range map[string]struct {
+		samples []Sample // five seconds apart
+		want    string   // x for each sample after which a failure is reported
+	}{
+		"idle":                     {[]Sample{{}, {}, {}, {}, {}}, "....."},
+		"a condition":              {[]Sample{full, full, full, full, {}}, "...x."},
+		"two short conditions":     {[]Sample{full, full, {}, full, full, full}, "......"},
+		"a failover":               {[]Sample{errors(1, 9), errors(1, 20), errors(5, 20), errors(9, 20), errors(12, 20)}, "....."},
+		"errors, then recovery":    {[]Sample{errors(1, 1), errors(2, 2), errors(3, 3), errors(4, 4), errors(5, 4)}, "...x."},
+		"one slow client":          {[]Sample{errors(0, 1), errors(0, 1), errors(0, 2), errors(0, 3), errors(0, 3)}, "...xx"},
+		"one error, then idle":     {[]Sample{errors(0, 1), errors(0, 1), errors(0, 1), errors(0, 1), errors(0, 2)}, "....."},
+		"errors, then idle":        {[]Sample{errors(0, 1), errors(0, 2), errors(0, 3), errors(0, 4), errors(0, 4), errors(0, 4), errors(0, 4)}, "...xxx."},
+		"the proxy has restarted":  {[]Sample{errors(9, 1), errors(9, 2), errors(9, 3), errors(9, 4), errors(0, 0)}, "...x."},
+		"a condition, then errors": {[]Sample{full, full, errors(0, 1), errors(0, 2)}, "...x"},
+	} {
+		var m Monitor
+		got := ""
+		for k, s := range test.samples {
+			mark := "."
+			if m.Observe(time.Hour+time.Duration(k)*5*time.Second, s).Cause != "" {
+				mark = "x"
+				require.True(t, m.IsFailing(), name)
+			}
+			got += mark
+		}
+		require.Equal(t, test.want, got, name)
+	}
+}
