@@ -4,6 +4,7 @@ import (
 	"net"
 	"strconv"
 
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/internal/rules/service"
 	"gosentinel/internal/wire/resp"
 )
@@ -13,12 +14,14 @@ import (
 // Rule: O-146.
 const serviceOrder = "SERVICE"
 
-// serviceReply encodes a sample. masterError is that of the proxy's own probe, which needs no client.
-func serviceReply(s service.Sample, masterError string) resp.Value {
+// answerService needs its own goroutine, because waiting for a busy worker must not delay the leases.
+// masterError is that of the proxy's own probe, which needs no client.
+func answerService(q order, e *engine.Engine, masterError string) {
+	s := e.Service()
 	if masterError != "" {
 		s.Failure = service.Failure{Cause: masterError, Step: "Check whether the master has reached its maxclients, and then the route to it and the proxy's TLS settings"}
 	}
-	return resp.List(resp.Str(s.Failure.Cause), resp.Str(s.Failure.Step), resp.Str(s.LastError),
+	q.answer <- resp.List(resp.Str(s.Failure.Cause), resp.Str(s.Failure.Step), resp.Str(s.LastError),
 		resp.Str(strconv.FormatUint(s.Served, 10)), resp.Str(strconv.FormatUint(s.Unserved, 10)))
 }
 
@@ -30,7 +33,7 @@ func AskService(child *net.UnixConn) (service.Sample, bool) {
 		return service.Sample{}, false
 	}
 	s := service.Sample{Failure: service.Failure{Cause: v.Elems[cause].Str, Step: v.Elems[step].Str}, LastError: v.Elems[lastError].Str}
-	s.Served, _ = strconv.ParseUint(v.Elems[served].Str, 10, 64) // serviceReply has formatted both
+	s.Served, _ = strconv.ParseUint(v.Elems[served].Str, 10, 64) // answerService has formatted both
 	s.Unserved, _ = strconv.ParseUint(v.Elems[unserved].Str, 10, 64)
 	return s, true
 }

@@ -370,7 +370,7 @@ func (l *shards) control(q order) {
 	case name == "STATUS" && len(q.words) == 1:
 		q.answer <- l.status()
 	case name == serviceOrder:
-		q.answer <- serviceReply(l.engine.Service(), "")
+		go answerService(q, l.engine, "")
 	case name == "HOLD" || name == "RESUME":
 		q.answer <- resp.Err("ERR HOLD and RESUME are not supported in cluster mode; use CLUSTER FAILOVER for a planned switchover")
 	default:
