@@ -216,7 +216,6 @@ func TestStatusShowsFindings(t *testing.T) {
 		shown string
 	}{
 		{resp.List(pairs("code=of-a-later-release level=warning master=m text=broken")), 1, "! m: broken [of-a-later-release]"},
-		{resp.List(pairs("code=not-saved level=warning text=full")), 1, "! 10.0.0.11:26379: full [not-saved]"},
 		{resp.List(pairs("code=two-sentinels level=warning master=m text=small")), 0, ". m: small [two-sentinels]"},
 		{resp.Err("NOPERM denied"), 0, "? not checked: 10.0.0.11:26379: SENTINEL FINDINGS failed: NOPERM"},
 	} {

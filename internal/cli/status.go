@@ -25,7 +25,8 @@ type picture struct {
 	Clusters  []sentinel.ClusterOverview `json:"clusters,omitempty"` // as the first Sentinel sees them
 	Masters   []standing                 `json:"masters"`
 	Proxies   []proxyEndpoint            `json:"proxies,omitempty"` // without named masters, only those that are not healthy
-	// Findings are those of the first Sentinel that monitors each master.
+	// Findings are those of the first Sentinel that monitors each master, and every Sentinel's
+	// about itself and its embedded proxies.
 	Findings   []sentinel.Finding `json:"findings,omitempty"`
 	NotChecked []string           `json:"not_checked,omitempty"` // the queries that were denied or failed
 
@@ -150,8 +151,7 @@ func (s *session) look(ctx context.Context, masters []string) (*picture, error) 
 	}
 	p.queried = map[string]findingsByMaster{}
 	first := &found.Sentinels[0]
-	p.Findings = s.findingsOf(ctx, p, first).withoutMaster(first, masters)
-	s.addPeerCertificates(ctx, p, found.Sentinels[1:])
+	p.Findings = s.findingsOf(ctx, p, first).ofUnknownClusters(first, masters)
 	for _, t := range found.Tables() {
 		if masters != nil && !slices.Contains(masters, t.Master) {
 			continue
@@ -163,6 +163,7 @@ func (s *session) look(ctx context.Context, masters []string) (*picture, error) 
 		p.Masters = append(p.Masters, m)
 		p.Findings = append(p.Findings, findings...)
 	}
+	s.addOwnFindings(ctx, p, found.Sentinels, masters == nil)
 	p.diagnose()
 	slices.SortStableFunc(p.Masters, func(a, b standing) int { return cmp.Compare(rank(a.mark()), rank(b.mark())) })
 	return p, nil

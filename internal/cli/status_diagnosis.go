@@ -59,7 +59,9 @@ func (p *picture) diagnose() {
 		m := &p.Masters[i]
 		var proxyErrors []sentinel.Finding
 		for _, e := range p.Proxies {
-			if e.Name == m.Name && e.failsCommands() {
+			// No Sentinel reports a standalone proxy, and releases up to 0.7.0 report no proxy.
+			isReported := func(f sentinel.Finding) bool { return f.Code == diagnosis.ProxyError && f.Address == e.Address }
+			if e.Name == m.Name && e.failsCommands() && !slices.ContainsFunc(m.witness.overview.Problems.List(), isReported) {
 				proxyErrors = append(proxyErrors, sentinel.Finding{Code: diagnosis.ProxyError, Address: e.Address, Text: e.failure()})
 			}
 		}

@@ -1,12 +1,13 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"strings"
 
+	"gosentinel/internal/ops/admin"
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/survey"
 	"gosentinel/sentinel"
 )
@@ -15,7 +16,7 @@ import (
 //
 // Rule: O-140.
 
-// findingsByMaster has one Sentinel's findings. Those about the Sentinel itself are under "".
+// findingsByMaster has one Sentinel's findings. Those about the Sentinel itself are under "", with its address.
 type findingsByMaster map[string][]sentinel.Finding
 
 // findingsOf queries each Sentinel at most once per picture.
@@ -27,67 +28,120 @@ func (s *session) findingsOf(ctx context.Context, p *picture, one *survey.Sentin
 	findings, err := s.Findings(ctx, one)
 	if err != nil {
 		p.NotChecked = append(p.NotChecked, one.Address+": "+err.Error())
+		if why := watcherOf(one).SaveError; why != "" {
+			findings = append(findings, sentinel.Finding{Code: diagnosis.NotSaved, Level: sentinel.FindingWarning, Text: why})
+		}
 	}
 	byMaster = findingsByMaster{}
 	for _, f := range findings {
+		switch {
+		case f.Master == "":
+			f.Address = one.Address
+		case f.Code == diagnosis.ProxyError:
+			f.Address = admin.Dialable(f.Address, one.Address) // as in the table of proxies
+		}
 		byMaster[f.Master] = append(byMaster[f.Master], f)
 	}
 	p.queried[one.Address] = byMaster
 	return byMaster
 }
 
-const certificateFinding = "tls-expiry"
-
-// addPeerCertificates adds the one finding that no other Sentinel could report for a peer.
+// addOwnFindings adds what each Sentinel reports about itself and its embedded proxies, which no other
+// Sentinel can see. It ignores their views of other processes, because an isolated one sees all as down.
 //
-// Rule: O-143.
-func (s *session) addPeerCertificates(ctx context.Context, p *picture, peers []survey.Sentinel) {
-	if s.connection.TLS == nil {
-		return
-	}
-	for i := range peers {
-		if peers[i].Err != nil {
+// Rule: O-140, O-143.
+func (s *session) addOwnFindings(ctx context.Context, p *picture, sentinels []survey.Sentinel, isEveryMaster bool) {
+	for i := range sentinels {
+		one := &sentinels[i]
+		monitors := func(m standing) bool { return one.Master(m.Name) != nil }
+		isWanted := i == 0 || isEveryMaster || slices.ContainsFunc(p.Masters, monitors)
+		if one.Err != nil || one.Kind() != survey.Ours || !isWanted {
 			continue
 		}
-		for _, f := range s.findingsOf(ctx, p, &peers[i])[""] {
-			if f.Code == certificateFinding {
-				f.Address = peers[i].Address
-				p.Findings = append(p.Findings, f)
+		findings := s.findingsOf(ctx, p, one)
+		p.Findings = append(p.Findings, findings[""]...)
+		for k := range p.Masters {
+			m := &p.Masters[k]
+			if !monitors(*m) {
+				continue
 			}
+			// A Sentinel that cannot save can neither vote nor lead.
+			m.Problems = withProblems(m.Problems, withCode(findings[""], diagnosis.NotSaved))
+			proxyErrors := withCode(findings[m.Name], diagnosis.ProxyError)
+			p.Findings = withFindings(p.Findings, proxyErrors)
+			m.Problems = withProblems(m.Problems, proxyErrors)
+			m.witness.overview.Problems = withProblems(m.witness.overview.Problems, proxyErrors)
 		}
 	}
 }
 
-// certificateNotes has one line for the certificates that expire together, as those of init do.
-func (p *picture) certificateNotes() (notes []string) {
-	holders := map[string][]string{}
-	for _, f := range p.Findings {
-		if f.Code == certificateFinding {
-			holders[f.Text] = append(holders[f.Text], cmp.Or(f.Address, p.Sentinels[0].Address))
+func withCode(findings []sentinel.Finding, code string) []sentinel.Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f sentinel.Finding) bool { return f.Code != code })
+}
+
+// withFindings appends those that the list lacks.
+func withFindings(list, more []sentinel.Finding) []sentinel.Finding {
+	for _, f := range more {
+		if !slices.Contains(list, f) {
+			list = append(list, f)
 		}
 	}
-	for _, text := range slices.Sorted(maps.Keys(holders)) {
-		notes = append(notes, string(warning)+" "+strings.Join(holders[text], ", ")+": "+text+" ["+certificateFinding+"]")
+	return list
+}
+
+func withProblems(problems *sentinel.Problems, more []sentinel.Finding) *sentinel.Problems {
+	return sentinel.ProblemsOf(withFindings(slices.Clone(problems.List()), more))
+}
+
+// ofUnknownClusters returns the findings about a Sentinel's clusters that have no known shard.
+// It includes only the named clusters, unless names is nil.
+func (all findingsByMaster) ofUnknownClusters(one *survey.Sentinel, names []string) (findings []sentinel.Finding) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		isWanted := names == nil || slices.Contains(names, name)
+		if name != "" && isWanted && one.Master(name) == nil {
+			findings = append(findings, all[name]...)
+		}
+	}
+	return findings
+}
+
+// sentinelNotes has the findings about the Sentinels themselves, with one line for identical ones.
+func (p *picture) sentinelNotes() (notes []string) {
+	var distinct []sentinel.Finding
+	reporters := map[sentinel.Finding][]string{}
+	for _, f := range p.Findings {
+		if f.Master == "" && !isAdvice(f) {
+			address := f.Address
+			f.Address = ""
+			distinct, reporters[f] = withFindings(distinct, []sentinel.Finding{f}), append(reporters[f], address)
+		}
+	}
+	for _, f := range distinct {
+		notes = append(notes, findingNote(strings.Join(reporters[f], ", "), f))
+		if f.Code == diagnosis.NotSaved { // its text is only the error
+			notes = append(notes, "    "+diagnosis.NotSavedStep+".")
+		}
 	}
 	return notes
 }
 
-// withoutMaster returns the findings about the Sentinel itself, and about its clusters that have no known
-// shard. Of those clusters it includes only the named ones, unless names is nil.
-func (all findingsByMaster) withoutMaster(one *survey.Sentinel, names []string) (findings []sentinel.Finding) {
-	for name, list := range all {
-		isWanted := name == "" || names == nil || slices.Contains(names, name)
-		if isWanted && one.Master(name) == nil {
-			findings = append(findings, list...)
-		}
+// isAdvice reports whether a finding is about settings, and so would repeat on every run. The
+// placement of masters and of slots changes.
+func isAdvice(f sentinel.Finding) bool {
+	return f.Level == sentinel.FindingInfo && !slices.Contains([]string{"roles", "master-not-preferred", "slots-moving"}, f.Code)
+}
+
+func findingNote(subject string, f sentinel.Finding) string {
+	sign := fine
+	if f.IsProblem() {
+		sign = warning
 	}
-	slices.SortStableFunc(findings, func(a, b sentinel.Finding) int { return cmp.Compare(a.Master, b.Master) })
-	return findings
+	return string(sign) + " " + subject + ": " + f.Text + " [" + f.Code + "]"
 }
 
 // findingNotes has the problems of the shown masters, and then a line for each finding that no diagnosis covers.
 func (p *picture) findingNotes(shown []standing) []string {
-	notes := slices.Concat(problemNotes(shown), lagNotes(shown), p.certificateNotes())
+	notes := slices.Concat(problemNotes(shown), lagNotes(shown), p.sentinelNotes())
 	isDiagnosed := map[string]bool{}
 	for i := range shown {
 		isDiagnosed[shown[i].Name] = true
@@ -99,21 +153,15 @@ func (p *picture) findingNotes(shown []standing) []string {
 	}
 	seen := map[string]bool{}
 	for _, f := range p.Findings {
-		// Advice on settings would repeat on every run. The placement of masters and of slots changes.
-		isAdvice := f.Level == sentinel.FindingInfo && !slices.Contains([]string{"roles", "master-not-preferred", "slots-moving"}, f.Code)
-		if isAdvice || (f.IsProblem() && isDiagnosed[f.Master]) || f.Code == certificateFinding || isHidden[f.Master] || seen[f.Address+f.Text] {
+		if f.Master == "" || isAdvice(f) || (f.IsProblem() && isDiagnosed[f.Master]) || isHidden[f.Master] || seen[f.Address+f.Text] {
 			continue
 		}
 		seen[f.Address+f.Text] = f.Address != ""
-		sign := fine
-		if f.IsProblem() {
-			sign = warning
-		}
-		subject := cmp.Or(f.Master, p.Sentinels[0].Address)
+		subject := f.Master
 		if !strings.Contains(f.Text, f.Address) {
 			subject += " " + f.Address
 		}
-		notes = append(notes, string(sign)+" "+subject+": "+f.Text+" ["+f.Code+"]")
+		notes = append(notes, findingNote(subject, f))
 	}
 	for _, why := range p.NotChecked {
 		notes = append(notes, "? not checked: "+why)

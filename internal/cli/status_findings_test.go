@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/wire/resp"
+	"gosentinel/sentinel"
+)
+
+func newReadyGroup(t *testing.T) *scriptedGroup {
+	t.Helper()
+	g := newScriptedGroup(t, 3)
+	g.Reply("sentinel explain m json", resp.Str(`{"master":"m","ready":true}`))
+	return g
+}
+
+func warningRow(code, master, instance, text string) resp.Value {
+	var row []resp.Value
+	for _, word := range []string{"code", code, "level", "warning", "master", master, "instance", instance, "text", text} {
+		row = append(row, resp.Str(word))
+	}
+	return resp.List(row...)
+}
+
+// Rule: O-140, O-143.
+func TestStatusUsesEachSentinelsOwnFindings(t *testing.T) {
+	for _, tc := range []struct {
+		code      string
+		sentinels []int
+		exit      int
+		line      string
+		state     string
+	}{
+		{"not-saved", []int{0}, 1, "! 10.0.0.11:26379: why [not-saved]\n    On that Sentinel's host", "degraded"},
+		{"not-saved", []int{1, 2}, 1, "! 10.0.0.12:26379, 10.0.0.13:26379: why [not-saved]\n", "degraded"},
+		{"tls-expiry", []int{0, 2}, 1, "! 10.0.0.11:26379, 10.0.0.13:26379: why [tls-expiry]\n", "ready"},
+		{"of-a-later-release", []int{2}, 1, "! 10.0.0.13:26379: why [of-a-later-release]\n", "ready"},
+		{"open-port", []int{1}, 0, ". 10.0.0.12:26379: why [open-port]\n", "ready"},
+	} {
+		g := newReadyGroup(t)
+		g.Reply("sentinel findings", resp.List(warningRow(tc.code, "", "", "why")), tc.sentinels...)
+		for _, command := range []string{"status", "status m"} {
+			out, _ := g.run(t, tc.exit, command)
+			require.Contains(t, out, tc.line)
+			require.Equal(t, 1, strings.Count(out, "["+tc.code+"]"), out)
+			require.Regexp(t, `\n. m +`+tc.state, out)
+		}
+	}
+}
+
+// Rule: O-140.
+func TestSaveErrorCountsIfFindingsAreDenied(t *testing.T) {
+	g := newReadyGroup(t)
+	g.Reply("sentinel findings", resp.Err("NOPERM denied"))
+	g.Reply("info", resp.Str("gosentinel_version:0.7.0\r\ngosentinel_save_error:disk full\r\n"), 1)
+	out, _ := g.run(t, 1, "status")
+	require.Contains(t, out, "! 10.0.0.12:26379: disk full [not-saved]")
+	require.Contains(t, out, "masters ready: 0 of 1")
+}
+
+// Rule: O-140.
+func TestIsolatedPeerAddsNoProblem(t *testing.T) {
+	g := newReadyGroup(t)
+	g.Reply("sentinel findings", resp.List(
+		warningRow("no-majority", "m", "", "1 of 3 Sentinels usable"),
+		warningRow("peer-down", "m", "sentinel a 10.0.0.11 26379", "down"),
+		warningRow("cluster-unknown", "c", "", "no node replies"),
+	), 2)
+	out, _ := g.run(t, 0, "status")
+	require.NotContains(t, out, "!")
+}
+
+// Rule: O-140, O-142.
+func TestStatusUsesEachSentinelsProxyErrors(t *testing.T) {
+	g := newReadyGroup(t)
+	g.Reply("sentinel findings", resp.List(warningRow("proxy-error", "m", "proxy p 10.0.0.11 6380", "the proxy is full")), 0)
+	g.Reply("sentinel findings", resp.List(warningRow("proxy-error", "m", "proxy p 0.0.0.0 6380", "the proxy is full")), 2)
+	out, _ := g.run(t, 1, "status")
+	require.Contains(t, out, "! m: 10.0.0.11:6380: the proxy is full [proxy-error]")
+	require.Contains(t, out, "! m: 10.0.0.13:6380: the proxy is full [proxy-error]")
+	out, _ = g.run(t, 1, "status -o json")
+	require.Equal(t, 4, strings.Count(out, `"text": "the proxy is full"`), "twice each in findings and problems: %s", out)
+
+	g.Reply("sentinel findings", resp.List(), 0)
+	out, _ = g.run(t, 1, "status")
+	require.Regexp(t, `\n! m +degraded .* proxy-error`, out)
+}
+
+// Rule: O-142.
+func TestStatusAddsOnlyUnreportedProxyErrors(t *testing.T) {
+	reported := sentinel.Finding{Code: "proxy-error", Level: sentinel.FindingWarning, Master: "m", Address: "a:1", Text: "the proxy on a:1 is full"}
+	o := sentinel.Overview{Name: "m", State: "up", Problems: sentinel.ProblemsOf([]sentinel.Finding{reported})}
+	p := picture{Masters: []standing{{Overview: o, witness: witness{overview: o}}}}
+	for _, address := range []string{"a:1", "b:1"} {
+		p.Proxies = append(p.Proxies, proxyEndpoint{Name: "m", Address: address, Kind: "read-write", MasterError: "timeout"})
+	}
+	p.diagnose()
+	var causes []string
+	for _, problem := range p.Masters[0].Diagnosis.Problems {
+		causes = append(causes, problem.Cause)
+	}
+	require.Equal(t, []string{reported.Text, "the proxy on b:1 refuses commands: timeout"}, causes)
+}
