@@ -23,3 +23,20 @@ func TestSuspicionOfRedisSentinelIsNoOutage(t *testing.T) {
 	o.State = "down"
 	require.Contains(t, o.Diagnose(nil).Outage, "writes have stopped")
 }
+
+// Rule: O-142.
+func TestOnlyShardsShareADeadHost(t *testing.T) {
+	names := []string{"prod/a", "prod/b"}
+	for _, tc := range []struct {
+		groups   []string
+		problems int // of the second master
+	}{{names, 1}, {[]string{"prod", "prod"}, 0}} {
+		var diagnoses []*Diagnosis
+		for k, name := range names {
+			o := Overview{Name: name, Problems: &Problems{{Code: "replica-down", Address: "b:1", Text: "down"}}}
+			diagnoses = append(diagnoses, o.Diagnose(&Explanation{Group: tc.groups[k]}))
+		}
+		MergeShards(names, diagnoses)
+		require.Len(t, diagnoses[1].Problems, tc.problems, tc.groups)
+	}
+}

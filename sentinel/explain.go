@@ -41,6 +41,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 		Sentinel: c.myID, At: Moment(c.now.Wall), Sync: c.syncReport(m), ConnectionErrors: c.connectionErrors(m),
 		ServerProblems: c.serverProblems(m),
 		Supervised:     m.hasSupervisedServer(),
+		Group:          m.familyName(),
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == VerdictReady

@@ -53,6 +53,9 @@ type Explanation struct {
 	ConnectionErrors []ConnectionError `json:"connection_errors,omitempty"`
 	// ServerProblems are those of the servers that respond.
 	ServerProblems []ServerProblem `json:"server_problems,omitempty"`
+	// Group is the name under which the master is configured: its cluster's for a shard, and otherwise
+	// its own, which may contain a slash too. Releases up to 0.7.0 omit it.
+	Group string `json:"group,omitempty"`
 	// Supervised says that a server of the group runs under `gosentinel server`.
 	Supervised bool `json:"supervised,omitempty"`
 	// UnreachableAfterMS is the setting unreachable-after.

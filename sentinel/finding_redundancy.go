@@ -41,6 +41,9 @@ func (c *Core) stepForDown(i *instance) string {
 		return "It is running, but replies with an error; " + failure.Advice
 	}
 	absence := membership.Absence{Group: i.of.name, Host: i.addr.Shown(c.announceHostnames), Supervised: i.of.hasSupervisedServer()}
+	if i.of.shard != nil {
+		absence.Cluster = i.of.familyName()
+	}
 	switch {
 	case i.kind != kindPeer:
 		absence.Replicas = []string{c.replicaName(i.addr)}

@@ -199,7 +199,7 @@ func (c *Core) overview(m *master) Overview {
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
 	service := c.service(m, o.Ready)
 	o.SpareHosts = service.SpareHosts
-	o.Diagnosis = o.Diagnose(&Explanation{Service: service, Supervised: m.hasSupervisedServer(), ConnectionErrors: c.connectionErrors(m)})
+	o.Diagnosis = o.Diagnose(&Explanation{Service: service, Group: m.familyName(), Supervised: m.hasSupervisedServer(), ConnectionErrors: c.connectionErrors(m)})
 	return o
 }
 

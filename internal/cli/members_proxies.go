@@ -116,14 +116,13 @@ func newEndpoint(option proxyd.ListenOption, address, name, id string) proxyEndp
 func (p *picture) routedBy(proxy survey.Fields) string {
 	targets := append(strings.Fields(proxy["name"]), proxy["master"])
 	for _, m := range p.Masters {
-		cluster, _, isShard := strings.Cut(m.Name, "/")
 		switch {
 		case m.Name == proxy["name"]:
 			return m.Name
-		case !isShard:
-		case cluster == proxy["cluster"], cluster == proxy["name"],
+		case m.group == "", m.group == m.Name: // no shard
+		case m.group == proxy["cluster"], m.group == proxy["name"],
 			slices.ContainsFunc(m.Members, func(x server) bool { return slices.Contains(targets, x.Address) }):
-			return cluster
+			return m.group
 		}
 	}
 	return ""

@@ -56,6 +56,7 @@ type standing struct {
 	// ConnectionErrors are those of the master, its replicas and the peers.
 	ConnectionErrors []sentinel.ConnectionError `json:"connection_errors,omitempty"`
 	witness          witness
+	group            string // as in sentinel.Explanation
 }
 
 func (w *world) status() *cobra.Command {
@@ -205,7 +206,7 @@ func standingOf(t survey.Table) standing {
 		if at.Name == "" {
 			at.Overview = r.Sentinel.Overview(r.Master)
 			if e := r.Master.Explanation; e != nil {
-				at.ConnectionErrors = e.ConnectionErrors
+				at.ConnectionErrors, at.group = e.ConnectionErrors, e.Group
 			}
 		}
 		if r.Master.Called != "" { // which keeps nobody from failing it over

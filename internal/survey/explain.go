@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -44,9 +46,20 @@ func (a *Asker) explained(ctx context.Context, s *Sentinel) bool {
 		if answer.Err != nil || escape.Unmarshal([]byte(answer.Text()), e) != nil {
 			return false
 		}
+		e.Group = cmp.Or(e.Group, s.guessGroup(s.Masters[i].Name))
 		s.Masters[i].Explanation = e
 	}
 	return true
+}
+
+// guessGroup substitutes for the Group of an explanation. Redis Sentinel has no shards, and for
+// releases up to 0.7.0 only the name shows one.
+func (s *Sentinel) guessGroup(master string) string {
+	if s.Kind() != Ours {
+		return master
+	}
+	cluster, _ := diagnosis.ClusterOf(master)
+	return cluster
 }
 
 // explanation says what can be told from the answers of an original. Codes and
@@ -56,7 +69,7 @@ func (a *Asker) explained(ctx context.Context, s *Sentinel) bool {
 func (s *Sentinel) explanation(m *Master) sentinel.Explanation {
 	e := sentinel.Explanation{
 		Master: m.Name, Address: m.Fields.Address(), ConfigEpoch: uint64(m.Fields.Number("config-epoch")),
-		Sentinel: s.RunID, At: sentinel.Moment(s.Info.Number("server_time_usec") / 1000),
+		Sentinel: s.RunID, At: sentinel.Moment(s.Info.Number("server_time_usec") / 1000), Group: s.guessGroup(m.Name),
 	}
 	e.NeverReplied = neverReplied(m.Fields)
 	usable := m.usable()

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"strings"
 
 	"gosentinel/internal/base/plural"
@@ -10,6 +11,7 @@ import (
 // Absence lists the replicas and Sentinels of one group that are down on one host.
 type Absence struct {
 	Group, Host         string
+	Cluster             string   // the name of a shard's cluster, and "" for any other master
 	Replicas, Sentinels []string // host:port
 	Supervised          bool     // a server of the group runs under `gosentinel server`
 	HasNoRoute          bool     // connections time out, so the processes may be running
@@ -40,12 +42,11 @@ func (a Absence) NextStep() string {
 		return start
 	}
 	if a.Supervised {
-		name, _, isShard := strings.Cut(a.Group, "/")
-		group = syntax.ShellWord(name)
+		group = syntax.ShellWord(cmp.Or(a.Cluster, a.Group))
 		// forget would leave the host in the group's files, so the next apply would fail on it.
 		step := start + ". If the host is gone permanently and the group is from init, replace it where the group's directory is: run `gosentinel init " + group +
 			" --add NEW_HOST`, `gosentinel init " + group + " --remove " + syntax.ShellWord(a.Host) + "` and then `gosentinel apply " + group + "`"
-		if a.Replicas == nil && !isShard {
+		if a.Replicas == nil && a.Cluster == "" {
 			step += ". If that host is a witness, use --add --witness NEW_HOST"
 		}
 		return step
