@@ -67,15 +67,17 @@ func (l *look) reportBug(g group, servers []*Instance, bug divergence.Bug, kind 
 }
 
 // uses reports whether the keyspace or the command counts show a feature. Every server uses "".
+// A command that is only useful with the feature is evidence enough: the keyspace shows no TTL
+// that has passed or been removed, and a promoted replica may not have applied the command that set it.
 func (i *Instance) uses(feature divergence.Feature) bool {
 	switch feature {
 	case divergence.KeyTTLs:
-		return i.hasKeysWith("expires")
+		return i.hasKeysWith("expires") || len(i.callCounts("EXPIRE", "PEXPIRE", "SETEX", "PSETEX", "GETEX")) > 0
 	case divergence.FieldTTLs:
-		// HPERSIST may have removed every TTL since. HSETEX is no evidence, because HINCRBYFLOAT is replicated as that.
-		return i.hasKeysWith("subexpiry") || len(i.callCounts("HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT", "HGETEX")) > 0
+		// HSETEX is no evidence, because HINCRBYFLOAT is replicated as that.
+		return i.hasKeysWith("subexpiry") || len(i.callCounts("HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT", "HGETEX", "HPERSIST")) > 0
 	case divergence.ConsumerGroups:
-		return len(i.callCounts("XGROUP|CREATE", "XREADGROUP", "XCLAIM")) > 0
+		return len(i.callCounts("XGROUP|CREATE", "XREADGROUP", "XCLAIM", "XAUTOCLAIM", "XACK", "XACKDEL")) > 0
 	}
 	return true
 }
