@@ -141,6 +141,7 @@ func TestChartAlertsSelectTheirRelease(t *testing.T) {
 	for _, group := range at(spec, "groups").([]any) {
 		for _, rule := range at(group, "rules").([]any) {
 			require.Contains(t, at(rule, "expr"), `job="shop/cache-sentinel"`)
+			require.NotContains(t, at(rule, "expr"), `job=~`)
 		}
 	}
 	text, err := yaml.Marshal(spec)

@@ -437,3 +437,24 @@ tests:
       - {series: 'redis_sentinel_master_sentinels{job="gosentinel",instance="a",master_name="m"}', values: '3x40'}
     promql_expr_test:
       - {expr: 'count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[20m]))', eval_time: 20m, exp_samples: [{labels: '{alertname="SentinelDown"}', value: 1}, {labels: '{alertname="SyncAtRisk"}', value: 1}]}
+
+  - name: a dead Sentinel raises an alert in a job of any name
+    interval: 30s
+    input_series:
+      - {series: 'up{job="renamed",instance="c"}', values: '0x40'}
+      - {series: 'gosentinel_problem{job="renamed",instance="a",master_name="m",code="peer-down",address="c:26379"}', values: '1x40'}
+      - {series: 'redis_sentinel_master_sentinels{job="renamed",instance="a",master_name="m"}', values: '3x40'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{alertname="Degraded"}', value: 1}]}
+
+  - name: a finding of one group hides no cause in another
+    interval: 30s
+    input_series:
+      - {series: 'gosentinel_problem{job="gosentinel-a",instance="a",master_name="a",code="held"}', values: '1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel-a",instance="a",master_name="a",code="persistence"}', values: '1x40'}
+      - {series: 'gosentinel_problem{job="gosentinel-a",instance="a",master_name="a",code="no-replica"}', values: '1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel-b",instance="b",master_name="b",code="held"}', values: '1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel-b",instance="b",master_name="b",code="persistence"}', values: '1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel-b",instance="b",master_name="b",code="no-replica"}', values: '1x40'}
+    promql_expr_test:
+      - {expr: 'count by (job) (ALERTS{alertstate="firing", alertname="Degraded"})', eval_time: 20m, exp_samples: [{labels: '{job="gosentinel-b"}', value: 3}]}

@@ -1,7 +1,8 @@
-# Prometheus alerts for gosentinel. They expect a scrape job named gosentinel:
+# Prometheus alerts for gosentinel. They expect one scrape job per set of Sentinels,
+# named gosentinel or gosentinel-NAME:
 #
 #   scrape_configs:
-#     - job_name: gosentinel
+#     - job_name: gosentinel-mymaster
 #       static_configs: [{targets: ["s1:36379", "s2:36379", "s3:36379"]}]
 #   rule_files: [gosentinel.rules.yml]
 #
@@ -116,13 +117,13 @@ groups:
           max by (job, master_name, code, address) (
           (gosentinel_diagnosis or (gosentinel_problem unless on (job, instance) gosentinel_master_spare_hosts))
           unless on (job, instance, master_name) (gosentinel_master_sentinels_usable < gosentinel_master_sentinels_needed)
-          unless ((gosentinel_diagnosis{code="peer-down"} or gosentinel_problem{code="peer-down"}) and on (job) up == 0 and on (job, master_name)
+          unless ((gosentinel_diagnosis{code="peer-down"} or gosentinel_problem{code="peer-down"}) and on (job) up{job=~"gosentinel(-[^/]+)?"} == 0 and on (job, master_name)
           count by (job, master_name) (redis_sentinel_master_sentinels) < max by (job, master_name) (redis_sentinel_master_sentinels))
-          unless on (code) gosentinel_problem{code=~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved|tls-expiry"}
-          unless on (code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
+          unless on (job, code) gosentinel_problem{code=~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved|tls-expiry"}
+          unless on (job, code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
           unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed"}
           unless (gosentinel_diagnosis{code="master-down"} and on (job, master_name) ALERTS{alertstate="firing", alertname="MasterDown"})
-          unless on (code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
+          unless on (job, code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -188,7 +189,7 @@ groups:
         expr: >-
           count by (job, master_name) (redis_sentinel_master_sentinels)
           < max by (job, master_name) (redis_sentinel_master_sentinels)
-          unless on (job) up == 0
+          unless on (job) up{job=~"gosentinel(-[^/]+)?"} == 0
           unless on (job, master_name) gosentinel_problem{code="peer-down"}
         for: 10m
         labels: {severity: warning}
@@ -289,8 +290,8 @@ groups:
   - name: gosentinel processes
     rules:
       - alert: SentinelDown
-        # A reboot can take minutes.
-        expr: up{job="gosentinel"} == 0
+        # A reboot can take minutes. The chart replaces this job matcher, here and in the alerts that yield to this one.
+        expr: up{job=~"gosentinel(-[^/]+)?"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -71,7 +71,7 @@ func TestClustersOfReleasesGrow(t *testing.T) {
 			require.Contains(t, upgraded[name], "127.0.0.1:21172")
 			recorded[name] = upgraded[name]
 		}
-		require.Equal(t, recorded, upgraded, "an upgrade alone changes no other file")
+		require.Equal(t, withJobOf("shop", recorded), upgraded, "an upgrade alone changes no other file")
 
 		// The time comes from the fixture, so that the test outlives its certificates.
 		pair, err := tls.X509KeyPair([]byte(recorded["192.0.2.1/tls.crt"]), []byte(recorded["192.0.2.1/tls.key"]))
@@ -82,6 +82,15 @@ func TestClustersOfReleasesGrow(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, after["192.0.2.4"].Nodes(), 1)
 	}
+}
+
+// withJobOf renames the scrape job of releases up to 0.7.0, which was the same for every group.
+func withJobOf(group string, files map[string]string) map[string]string {
+	const name = "clients/prometheus.yml"
+	if text, exists := files[name]; exists {
+		files[name] = strings.Replace(text, "job_name: gosentinel\n", "job_name: gosentinel-"+group+"\n", 1)
+	}
+	return files
 }
 
 // copyGroup restores the modes of init, which git does not keep.
@@ -128,7 +137,7 @@ func TestDerivedFilesOfReleasesAreRecognized(t *testing.T) {
 		fixture := filepath.Join(manifest, "../..")
 		root := copyGroup(t, fixture)
 		derive(t, root).Close()
-		require.Subset(t, readTree(t, root), readTree(t, fixture), "an upgrade alone changes no file")
+		require.Subset(t, readTree(t, root), withJobOf("main", readTree(t, fixture)), "an upgrade alone changes no other file")
 		require.Equal(t, readTree(t, fixture+"/b.test"), readTree(t, root+"/b.test"))
 
 		// Only the release's manifest distinguishes an outdated file from an edited one.

@@ -39,7 +39,7 @@ spec:
 {{- range $rules.groups }}
 {{- range .rules }}
 {{- $expr := regexReplaceAll "\\b((?:gosentinel|redis|process)_\\w+)" .expr (printf "${1}{%s}" $matcher) }}
-{{- $_ := set . "expr" ($expr | replace "}{" "," | replace "job=\"gosentinel\"" $matcher) }}
+{{- $_ := set . "expr" ($expr | replace "}{" "," | replace `job=~"gosentinel(-[^/]+)?"` $matcher) }}
 {{- end }}
 {{- end }}
 {{- if (.Values.backup).enabled }}
