@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
 )
 
@@ -130,4 +132,36 @@ func names(series []string) []string {
 		all = append(all, s[:strings.IndexAny(s, "{ ")])
 	}
 	return slices.Compact(all)
+}
+
+// After a NOPERM, the exporter still reports redis_up 1, and omits the series or sets it to 0.
+//
+// Rule: M-20.
+func TestExporterRunsAsTheUsersFromInit(t *testing.T) {
+	t.Parallel()
+	exporter := program(t, "prometheus-redis-exporter")
+	bed := fixture.Bed(t)
+	h := site.Start(t, bed, site.Options{NoTLS: true}).Hosts[0]
+	shows := func(t *testing.T, addr, user, metric, value string) {
+		at := "127.0.0.1:" + strconv.Itoa(bed.Port())
+		start(t, bed, "as-"+user, exporter, "-redis.addr", "redis://"+addr, "-web.listen-address", at,
+			"-redis.user", user, "-redis.password", h.Password(user), "-config-command=-")
+		fixture.Until(t, 10*time.Second, func() error {
+			got, err := scrape("http://"+at+"/metrics", metric)
+			if err == nil && !strings.HasSuffix(got[0], " "+value) {
+				err = errors.New("the exporter shows " + got[0])
+			}
+			return err
+		})
+	}
+	t.Run("Sentinel", func(t *testing.T) { shows(t, h.SentinelAddr, "viewer", "redis_sentinel_master_ok_slaves", "2") })
+	t.Run("cluster node", func(t *testing.T) {
+		if bed.Programs.Release.Before(7, 0) {
+			t.Skip("cluster-port needs Redis 7.0")
+		}
+		user := regexp.MustCompile(`(?m)^user exporter .*`).FindString(h.Read("server.conf"))
+		node, err := bed.Redis("node", testbed.RedisOptions{Lines: []string{"cluster-enabled yes", fmt.Sprint("cluster-port ", bed.Port()), user}})
+		require.NoError(t, err)
+		shows(t, node.Addr(), "exporter", "redis_cluster_known_nodes", "1")
+	})
 }
