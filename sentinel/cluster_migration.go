@@ -8,7 +8,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
-	"gosentinel/internal/wire/syntax"
+	"gosentinel/internal/rules/advice"
 )
 
 // This file reports slot migrations, and keeps planned switchovers away from them.
@@ -49,7 +49,7 @@ func (rc *redisCluster) slotOpenOnlyWith(node string) (slot int, found bool) {
 
 // finishCommand is never redis-cli --cluster fix, which can lose the source's keys on Redis 8.
 func (rc *redisCluster) finishCommand() string {
-	return "`gosentinel finish-migration " + syntax.ShellWord(rc.name) + "`"
+	return advice.Gosentinel("finish-migration", rc.name)
 }
 
 // interruption describes a migration whose other end a failover has replaced, with its repair. It returns ""
@@ -72,7 +72,7 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 		return "" // a new master belongs to no shard until it has a slot
 	}
 	// While the former target is down, only the Sentinels know which node has replaced it.
-	reopen := c.nodeCommand(target.of.currentInstance(), fmt.Sprintf("CLUSTER SETSLOT %d IMPORTING %s", open.Slot, at.of.shard.owner))
+	reopen := c.nodeCommand(target.of.currentInstance(), "CLUSTER", "SETSLOT", itoa(open.Slot), "IMPORTING", at.of.shard.owner)
 	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its target. Run %s and then %s", open.Slot, reopen, rc.finishCommand())
 }
 
@@ -107,7 +107,7 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	}
 	first := &rc.shards[0].instance
 	if atomic != nil {
-		add(findingSlotsMoving, first, "an atomic slot migration is running on %s. Wait for it before you restart a node", strings.Join(atomic, ", "))
+		add(findingSlotsMoving, first, "an atomic slot migration is running on %s", strings.Join(atomic, ", ")).advise("Wait for it before you restart a node")
 	}
 	rc.eachOpenSlot(func(_ *instance, m cluster.Migration, _ []string) { open = append(open, m.Slot) })
 	if open == nil {
@@ -115,8 +115,8 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	}
 	count, fix := plural.Count(rc.openSlots(), "slot"), rc.finishCommand()
 	if c.now.Mono-rc.openChangedAt > staleAfter {
-		add(findingSlotsLost, first, "%s in migration for more than %s. To finish the migration, run %s", count, plural.Count(int(staleAfter/time.Minute), "minute"), fix)
+		add(findingSlotsLost, first, "%s in migration for more than %s", count, plural.Count(int(staleAfter/time.Minute), "minute")).advise("To finish the migration, run %s", fix)
 		return
 	}
-	add(findingSlotsMoving, first, "%s in migration, starting at slot %d. Wait for it before you restart a node or, if its tool has stopped, run %s", count, slices.Min(open), fix)
+	add(findingSlotsMoving, first, "%s in migration, starting at slot %d", count, slices.Min(open)).advise("Wait for it before you restart a node or, if its tool has stopped, run %s", fix)
 }

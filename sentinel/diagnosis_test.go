@@ -11,7 +11,7 @@ func TestImportDoesNotHideADeadMaster(t *testing.T) {
 	o := Overview{Name: "mm", Address: "a:1", Replicas: 2, Verdict: VerdictMaintenance,
 		Health: HealthOf([]ServerProblem{{Address: "a:1", Code: ProblemImporting, Text: "is importing. Finish it"}})}
 	e := &Explanation{Service: &Service{DownCause: "it is a replica", MasterResponds: true}}
-	require.Equal(t, "Finish it", o.Diagnose(e).Problems[0].Step)
+	require.Contains(t, o.Diagnose(e).Problems[0].Step, "--finish")
 	e.Service.MasterResponds = false
 	require.Equal(t, "Start it on host a, or repair the network to that host", o.Diagnose(e).Problems[0].Step)
 }

@@ -8,6 +8,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/roster"
 	"gosentinel/internal/wire/resp"
@@ -185,9 +186,9 @@ func (m *master) replicasInSync() (n int) {
 func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 	for _, r := range m.replicas {
 		if r.mayBeFormerMaster() && r.reportedOnThisConnection() {
-			add(findingMemberCount, &r.instance, "%s may be a former master or an unrelated server, so it is left alone and accepts writes. "+
-				"If it belongs to this group, run `REPLICAOF %s %d` on it, which discards its data. Otherwise run `gosentinel forget replica %s %s`",
-				r.name, syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, syntax.ShellWord(m.name), syntax.ShellWord(r.name))
+			add(findingMemberCount, &r.instance, "%s may be a former master or an unrelated server, so it is left alone and accepts writes", r.name).
+				advise("If it belongs to this group, run `REPLICAOF %s %d` on it, which discards its data. "+
+					"Otherwise run %s", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, advice.Gosentinel("forget", "replica", m.name, r.name))
 		}
 	}
 	o := &m.options
@@ -195,7 +196,7 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 		return
 	}
 	if m.wantsSync() {
-		add(findingMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode. Remove them")
+		add(findingMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode").advise("Remove them")
 		return
 	}
 	var problems []string

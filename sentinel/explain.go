@@ -42,6 +42,7 @@ func (c *Core) Explanation(name string) (Explanation, bool) {
 		ServerProblems: c.serverProblems(m),
 		Supervised:     m.hasSupervisedServer(),
 		Group:          m.familyName(),
+		Deployment:     c.advised(m).Deployment,
 	}
 	x.Verdict, x.Sentence = c.verdict(m)
 	x.Ready = x.Verdict == VerdictReady

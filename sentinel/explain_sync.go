@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/syncrep"
 )
 
@@ -162,21 +163,21 @@ func (c *Core) findSync(m *master, add addFinding) {
 		if s.Risk != "" || s.State != SyncActive {
 			effect = "a failover may be blocked"
 		}
-		add(findingSyncMemberMissing, &m.instance, "%s, so %s. The member leaves automatically once enough other replicas are in sync", strings.Join(missing, ", "), effect)
+		add(findingSyncMemberMissing, &m.instance, "%s, so %s", strings.Join(missing, ", "), effect).advise("The member leaves automatically once enough other replicas are in sync")
 	}
 	for _, r := range m.replicas {
 		if r.isRejecting() {
-			add(findingSyncMemberMissing, &r.instance, "it %s, so it cannot be a member. %s", syncrep.Rejecting.Describe(), r.rejectionAdvice())
+			add(findingSyncMemberMissing, &r.instance, "it %s, so it cannot be a member", syncrep.Rejecting.Describe()).advise("%s", r.rejectionAdvice())
 		}
 	}
 	for _, p := range m.peers {
 		if k := p.sync.setting.Replicas; p.sync.heard && p.counts() && !p.sdown && k != s.Setting {
-			add(findingSyncSettings, &p.instance, "sync-replicas is %d on this peer and %d on this Sentinel, and %d is in force. Set the same value on all Sentinels", k, s.Setting, s.Replicas)
+			add(findingSyncSettings, &p.instance, "sync-replicas is %d on this peer and %d on this Sentinel, and %d is in force", k, s.Setting, s.Replicas).advise("%s", advice.Sentences("Set the same value on all Sentinels", c.advised(m).HowToChange()))
 		}
 	}
 	// The complaint is logged again every complaintEvery for as long as the proxy requests leases.
 	if x := m.link.complaints.find(topicOldProxy, m.name); x != nil && c.now.Mono < x.told+complaintEvery+findEvery {
-		add(findingSyncOldProxy, &m.instance, "a proxy of a version without synchronous mode was refused a write lease, so its clients cannot write. Upgrade the proxy")
+		add(findingSyncOldProxy, &m.instance, "a proxy of a version without synchronous mode was refused a write lease, so its clients cannot write").advise("Upgrade the proxy")
 	}
 }
 

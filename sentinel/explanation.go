@@ -56,6 +56,8 @@ type Explanation struct {
 	// Group is the name under which the master is configured: its cluster's for a shard, and otherwise
 	// its own, which may contain a slash too. Releases up to 0.7.0 omit it.
 	Group string `json:"group,omitempty"`
+	// Deployment selects the commands that steps suggest. Releases up to 0.7.0 omit it.
+	Deployment Deployment `json:"deployment,omitempty"`
 	// Supervised says that a server of the group runs under `gosentinel server`.
 	Supervised bool `json:"supervised,omitempty"`
 	// UnreachableAfterMS is the setting unreachable-after.

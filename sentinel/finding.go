@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/internal/wire/syntax"
@@ -187,10 +188,22 @@ const (
 type finding struct {
 	code findingCode
 	i    *instance
-	text string
+	// cause states the fault. step is the repair, or "" if the diagnosis knows it from the code.
+	cause, step string
+	// server is the process that a finding of the master's instance is about, or "" for the group.
+	server string
 	// proxy is the address of the embedded proxy that the finding is about, if any.
 	proxy conf.Endpoint
 }
+
+func (f *finding) advise(format string, args ...any) { f.step = fmt.Sprintf(format, args...) }
+
+func (f *finding) about(server string) *finding {
+	f.server = server
+	return f
+}
+
+func (f *finding) text() string { return advice.Sentences(f.cause, f.step) }
 
 // findings are what the log was told of a master: each once, and when it has been
 // over for a while, so that one that comes and goes is one.
@@ -224,8 +237,8 @@ func (c *Core) stepFindings(m *master) {
 	for _, f := range c.findings(m) {
 		old := m.findings.find(f)
 		if old == nil {
-			m.findings.list = append(m.findings.list, toldFinding{f.code, f.i.name, f.text, c.now.Mono, c.now.Mono})
-			c.logFinding(f.code, findingKinds[f.code].level, f.i.name+": "+f.text)
+			m.findings.list = append(m.findings.list, toldFinding{f.code, f.i.name, f.text(), c.now.Mono, c.now.Mono})
+			c.logFinding(f.code, findingKinds[f.code].level, f.i.name+": "+f.text())
 			continue
 		}
 		old.last = c.now.Mono
@@ -245,7 +258,7 @@ func (c *Core) stepFindings(m *master) {
 func (l *findings) find(f finding) *toldFinding {
 	perSetting := f.code == findingUnmatchedCandidate || f.code == findingUnmatchedZone // a master can have several
 	for k := range l.list {
-		if x := &l.list[k]; x.code == f.code && x.about == f.i.name && (!perSetting || x.text == f.text) {
+		if x := &l.list[k]; x.code == f.code && x.about == f.i.name && (!perSetting || x.text == f.text()) {
 			return x
 		}
 	}
@@ -256,17 +269,15 @@ func (l *findings) find(f finding) *toldFinding {
 //
 // Rule: G-9.
 func (c *Core) findings(m *master) (found []finding) {
-	add := func(code findingCode, i *instance, format string, args ...any) {
-		found = append(found, finding{code: code, i: i, text: fmt.Sprintf(format, args...) + m.howToChange(code)})
-	}
+	add := appendTo(&found)
 	c.findGroup(m, add)
 	c.findLostRedundancy(m, add)
 	c.findUnexpectedCounts(m, add)
 	c.findIneffectiveUnreachableAfter(m, add)
 	for _, p := range m.peers {
 		if silent := c.now.Mono - p.heardAt; p.sdown && silent >= staleAfter && p.counts() {
-			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed). %s",
-				plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum), c.stepForDown(&p.instance))
+			add(findingStalePeer, &p.instance, "unresponsive for %s but still counts toward the majority (%s, %d needed)", plural.Count(int(silent/time.Minute), "minute"), plural.Count(m.voters(), "voter"), quorum.Need(m.voters(), m.options.Quorum)).
+				advise("%s", c.stepForDown(&p.instance))
 		}
 	}
 	for _, p := range m.peers {
@@ -276,7 +287,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	}
 	for _, r := range m.replicas {
 		if r.sdown && c.now.Mono-r.sdownSince >= staleAfter {
-			add(findingStaleReplica, &r.instance, "down for %s. %s", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute"), c.stepForDown(&r.instance))
+			add(findingStaleReplica, &r.instance, "down for %s", plural.Count(int((c.now.Mono-r.sdownSince)/time.Minute), "minute")).advise("%s", c.stepForDown(&r.instance))
 		}
 		if c.leavesAlone(r) && c.now.Mono < r.identity.claimedUntil {
 			add(findingClaimed, &r.instance, "monitored as a master by %s, so this Sentinel does not reconfigure it", plural.Count(len(r.identity.claims), "other Sentinel"))
@@ -292,7 +303,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findServerProblems(m, add)
 	c.findStalledDisks(m, add)
 	c.findLostWrites(m, add)
-	found = append(found, c.findFailingProxies(m)...)
+	c.findFailingProxies(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}
@@ -308,7 +319,9 @@ func (c *Core) findings(m *master) (found []finding) {
 	if loss != "" {
 		add(findingLostMaster, &m.instance, "%s", loss)
 	}
-	m.eachTLSFailure(func(i *instance, cause string) { add(findingTLSMismatch, i, "cannot connect: %s", cause) })
+	m.eachTLSFailure(func(i *instance, cause string) {
+		add(findingTLSMismatch, i, "cannot connect: %s", cause).about(c.replicaName(i.addr))
+	})
 	if m.loading() { // its replicas cannot connect, which is not their fault
 		add(findingLoading, &m.instance, "%s", m.impairment())
 	} else if !m.sdown && m.infoAt != never {
@@ -318,12 +331,21 @@ func (c *Core) findings(m *master) (found []finding) {
 	case m.shard != nil:
 		c.findShard(m, add)
 	case m.isNode():
-		add(findingClusterNode, &m.instance, "this is a Redis Cluster node: Sentinel tracks its role but does not fail it over. To monitor the whole cluster, use #gosentinel cluster <name> %s %d %d", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, m.options.Quorum)
+		add(findingClusterNode, &m.instance, "this is a Redis Cluster node: Sentinel tracks its role but does not fail it over").
+			advise("To monitor the whole cluster, use #gosentinel cluster <name> %s %d %d", syntax.RedisWord(m.addr.Shown(c.announceHostnames)), m.addr.Port, m.options.Quorum)
 	}
 	return found
 }
 
-type addFinding func(code findingCode, i *instance, format string, args ...any)
+// addFinding takes the cause of a finding. Its result is valid until the next call.
+type addFinding func(code findingCode, i *instance, format string, args ...any) *finding
+
+func appendTo(found *[]finding) addFinding {
+	return func(code findingCode, i *instance, format string, args ...any) *finding {
+		*found = append(*found, finding{code: code, i: i, cause: fmt.Sprintf(format, args...)})
+		return &(*found)[len(*found)-1]
+	}
+}
 
 // findGroup reports a master that was never reached, and whether the Sentinels can agree on a failover.
 // The number of Sentinels is not judged if the former has prevented their discovery.
@@ -332,7 +354,7 @@ func (c *Core) findGroup(m *master, add addFinding) {
 	neverReached := e != nil && e.NeverReplied
 	reportedElsewhere := neverReached && (e.Fault == FaultLocal || e.Fault == FaultTLS)
 	if neverReached && !reportedElsewhere {
-		add(findingNeverReached, &m.instance, "%s. It has not replied since monitoring began: %s", e.Summary(), e.Advice)
+		add(findingNeverReached, &m.instance, "%s", e.Summary()).about(e.Address).advise("It has not replied since monitoring began: %s", e.Advice)
 	}
 	undiscovered := neverReached && len(m.peers) == 0
 	if !c.discovering(m) && !undiscovered {
@@ -356,7 +378,8 @@ func (c *Core) findVoters(m *master, add addFinding) {
 	need := quorum.Need(voters, m.options.Quorum)
 	switch {
 	case m.options.Quorum > voters:
-		add(findingQuorumTooLarge, &m.instance, "quorum is %d with only %s, so ODOWN cannot be reached. Lower the quorum or add Sentinels", m.options.Quorum, plural.Count(voters, "known Sentinel"))
+		add(findingQuorumTooLarge, &m.instance, "quorum is %d with only %s, so ODOWN cannot be reached", m.options.Quorum, plural.Count(voters, "known Sentinel")).
+			advise("Lower the quorum or add Sentinels")
 	case usable < need:
 		add(findingNoMajority, &m.instance, "%d of %s usable, %d needed: no failover is possible", usable, plural.Count(voters, "Sentinel"), need)
 	}
@@ -364,9 +387,9 @@ func (c *Core) findVoters(m *master, add addFinding) {
 	case voters == 1:
 		add(findingOneSentinel, &m.instance, "only 1 Sentinel monitors this master: no failover is possible while it is down")
 	case voters == 2:
-		add(findingTwoSentinels, &m.instance, "only 2 Sentinels monitor this master: if one fails, the other cannot fail over. Run 3")
+		add(findingTwoSentinels, &m.instance, "only 2 Sentinels monitor this master: if one fails, the other cannot fail over").advise("Run 3")
 	case voters%2 == 0:
-		add(findingEvenSentinels, &m.instance, "%d Sentinels tolerate no more failures than %d. Use an odd number", voters, voters-1)
+		add(findingEvenSentinels, &m.instance, "%d Sentinels tolerate no more failures than %d", voters, voters-1).advise("Use an odd number")
 	}
 	if m.options.Quorum == 1 && voters > 2 {
 		add(findingQuorumOne, &m.instance, "quorum is 1: a single Sentinel that loses contact with the master can start an election")
@@ -484,7 +507,9 @@ func (t printer) finding(f finding, since time.Duration) {
 	t.str("master", public.Master)
 	t.str("instance", instance)
 	t.num("since-ms", ms(since))
-	t.str("text", f.text)
+	t.str("text", public.Text)
+	t.str("server", public.Server)
+	t.str("step", public.Step)
 	t.endRow()
 }
 

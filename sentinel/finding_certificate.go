@@ -3,7 +3,7 @@ package sentinel
 import (
 	"time"
 
-	"gosentinel/internal/wire/syntax"
+	"gosentinel/internal/rules/advice"
 )
 
 // Certificate is the input that gives the validity of the Sentinel's TLS certificate, in Unix
@@ -34,16 +34,16 @@ func (c *Core) findExpiringCertificate(add addFinding) {
 	if left < 0 {
 		verb = "expired"
 	}
-	add(findingTLSExpiry, nil, "the TLS certificate %s on %s, and new connections fail from then on. %s",
-		verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC"), c.howToRenew())
+	add(findingTLSExpiry, nil, "the TLS certificate %s on %s, and new connections fail from then on", verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC")).
+		advise("%s", c.howToRenew())
 }
 
 func (c *Core) howToRenew() string {
 	// init and the chart give each group its own Sentinels.
 	isOneCluster := len(c.clusters) == 1 && len(c.masters) > 0 && len(c.masters) == len(c.clusters[0].shards)
 	if (len(c.masters) != 1 && !isOneCluster) || !c.expectsSupervisors(c.masters[0]) {
-		return "Replace the certificate and key files; the Sentinel reloads them automatically"
+		return advice.Group{Deployment: advice.SelfManaged}.Renew()
 	}
-	group := syntax.ShellWord(c.masters[0].familyName())
-	return "Run `gosentinel init " + group + " --renew` and `gosentinel apply " + group + "`; with the Helm chart, renew its TLS Secret"
+	m := c.masters[0]
+	return advice.Group{Name: m.familyName(), Deployment: c.supervisedDeployment(m)}.Renew()
 }

@@ -1,48 +1,64 @@
 package sentinel
 
 import (
-	"fmt"
-
-	"gosentinel/internal/wire/syntax"
+	"gosentinel/internal/rules/advice"
 )
 
-// This file writes the commands that findings suggest. Each is in backticks and has all its arguments,
-// so that the operator can paste it.
+// This file gives the package advice its facts, and has the commands that only findings suggest.
 //
 // Rule: O-142.
 
+// advised describes the group of m for the steps of its findings.
+func (c *Core) advised(m *master) advice.Group {
+	g := advice.Group{Name: m.familyName(), IsCluster: m.shard != nil, Deployment: advice.SelfManaged}
+	if m.hasSupervisedServer() {
+		g.Deployment = c.supervisedDeployment(m)
+	}
+	return g
+}
+
+// supervisedDeployment tells init from a set-up, such as the Compose file, that only uses its supervisor.
+func (c *Core) supervisedDeployment(m *master) advice.Deployment {
+	deployment := advice.SupervisedAt(m.addr.Shown(c.announceHostnames))
+	hasFilesOfInit := c.general.StateFile != "" && c.signsHellos()
+	if deployment == advice.Init && !hasFilesOfInit {
+		return advice.SelfManaged
+	}
+	return deployment
+}
+
 // failoverCommand moves a working master. It is coordinated, so that following the advice loses no write.
 func failoverCommand(m *master, target string) string {
-	return "`gosentinel failover " + syntax.ShellWord(m.name) + " --to " + syntax.ShellWord(target) + " --coordinated`"
+	return advice.Gosentinel("failover", m.name, "--to", target, "--coordinated")
 }
 
 // clusterTool is a command of redis-cli --cluster, which needs the address of any node.
 func (c *Core) clusterTool(action string, node *instance) string {
-	return "`redis-cli --cluster " + action + " " + syntax.ShellWord(c.replicaName(node.addr)) + "`"
+	return advice.Command("redis-cli", "--cluster", action, c.replicaName(node.addr))
 }
 
 // addReplicaCommand names the shard's master, because redis-cli otherwise chooses the one with the fewest replicas.
 func (c *Core) addReplicaCommand(m *master) string {
 	if m.hasSupervisedServer() {
-		return "`gosentinel apply " + syntax.ShellWord(m.familyName()) + "`"
+		return advice.Gosentinel("apply", m.familyName())
 	}
 	at := m.currentInstance().addr
-	command := "`redis-cli --cluster add-node NEW_HOST:PORT " + syntax.ShellWord(c.replicaName(at)) + " --cluster-slave"
+	words := []string{"redis-cli", "--cluster", "add-node", "NEW_HOST:PORT", c.replicaName(at), "--cluster-slave"}
 	node := m.shard.of.nodeAt(at)
 	if node != nil {
-		command += " --cluster-master-id " + syntax.ShellWord(node.ID)
+		words = append(words, "--cluster-master-id", node.ID)
 	}
-	return command + "`"
+	return advice.Command(words...)
 }
 
 // meetCommand introduces a node to the cluster. It includes the bus port, which cluster-port can change.
 func (c *Core) meetCommand(rc *redisCluster, node *instance) string {
-	return c.nodeCommand(rc.respondingNode(), fmt.Sprintf("CLUSTER MEET %s %d %d", syntax.ShellWord(node.addr.IP), node.addr.Port, rc.busPort(node)))
+	return c.nodeCommand(rc.respondingNode(), "CLUSTER", "MEET", node.addr.IP, itoa(node.addr.Port), itoa(rc.busPort(node)))
 }
 
-// nodeCommand sends a command, whose arguments are quoted for a shell, to one node.
-func (c *Core) nodeCommand(node *instance, command string) string {
-	return fmt.Sprintf("`redis-cli -h %s -p %d %s`", syntax.ShellWord(node.addr.Shown(c.announceHostnames)), node.addr.Port, command)
+// nodeCommand sends a command to one node.
+func (c *Core) nodeCommand(node *instance, command ...string) string {
+	return advice.Command(append([]string{"redis-cli", "-h", node.addr.Shown(c.announceHostnames), "-p", itoa(node.addr.Port)}, command...)...)
 }
 
 // respondingNode returns a master that is up and that the other nodes know, or else the first master.

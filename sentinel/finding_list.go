@@ -1,10 +1,11 @@
 package sentinel
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
+	"strings"
 
-	"gosentinel/internal/wire/syntax"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
 )
 
@@ -18,8 +19,16 @@ type Finding struct {
 	Master string `json:"master,omitempty"`
 	// Address is the replica, peer or embedded proxy that the finding is about, or "".
 	Address string `json:"address,omitempty"`
-	Text    string `json:"text"`
+	// Text has the cause and then Step.
+	Text string `json:"text"`
+	// Server is Address, or the master's address if the fault is on the master. It is "" for the whole group.
+	Server string `json:"server,omitempty"`
+	// Step is what the operator can do, or "".
+	Step string `json:"step,omitempty"`
 }
+
+// Cause is Text without Step.
+func (f Finding) Cause() string { return strings.TrimSuffix(f.Text, advice.Separator+f.Step) }
 
 // The levels of a Finding.
 const (
@@ -70,7 +79,7 @@ func (p *Problems) Has(code string) bool {
 
 func (c *Core) publicFinding(f finding) Finding {
 	kind := findingKinds[f.code]
-	public := Finding{Code: kind.name, Level: FindingInfo, Text: f.text}
+	public := Finding{Code: kind.name, Level: FindingInfo, Text: f.text(), Step: f.step}
 	if kind.level == LevelWarning {
 		public.Level = FindingWarning
 	}
@@ -84,6 +93,7 @@ func (c *Core) publicFinding(f finding) Finding {
 	case f.i.kind != kindMaster:
 		public.Address = c.replicaName(f.i.addr)
 	}
+	public.Server = cmp.Or(public.Address, f.server)
 	return public
 }
 
@@ -97,14 +107,12 @@ func (c *Core) problems(found []finding) *Problems {
 
 // processFindings are the findings that belong to no master.
 func (c *Core) processFindings() (found []finding) {
-	add := func(code findingCode, i *instance, format string, args ...any) {
-		found = append(found, finding{code: code, i: i, text: fmt.Sprintf(format, args...)})
-	}
+	add := appendTo(&found)
 	if c.diskProblem() != "" {
 		add(findingNotSaved, nil, "%s", c.diskProblem())
 	}
 	if c.signsHellos() && c.acceptsAnonymous() {
-		add(findingOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it. Require authentication")
+		add(findingOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it").advise("Require authentication")
 	}
 	c.findExpiringCertificate(add)
 	for _, rc := range c.clusters {
@@ -122,15 +130,4 @@ func (c *Core) logFinding(code findingCode, level Level, text string) {
 		return
 	}
 	c.logLine(level, "Finding "+findingKinds[code].name+" "+text)
-}
-
-// howToChange completes a finding that advises a setting, because a supervised group keeps its settings in shared files.
-//
-// Rule: M-58.
-func (m *master) howToChange(code findingCode) string {
-	advisesSetting := code == findingMemoryNearlyFull || code == findingSyncLoop || code == findingSyncSettings
-	if !advisesSetting || !m.hasSupervisedServer() {
-		return ""
-	}
-	return ". Change settings with `gosentinel apply " + syntax.ShellWord(m.familyName()) + "`, or in the Helm chart's values"
 }

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/rules/lostwrites"
 	"gosentinel/internal/wire/resp"
-	"gosentinel/internal/wire/syntax"
 	"gosentinel/replication"
 )
 
@@ -260,8 +260,9 @@ func (c *Core) findLostWrites(m *master, add addFinding) {
 	stillHasWrites := slices.ContainsFunc(m.replicas, func(r *replica) bool {
 		return c.replicaName(r.addr) == record.CopyFrom && r.infoAt == never
 	})
+	server, firstStep := c.replicaName(m.addr), ""
 	if stillHasWrites {
-		record.Text += ". Copy the data files of the former master " + record.CopyFrom + " before it starts, because a full sync replaces them"
+		server, firstStep = record.CopyFrom, "Copy the data files of the former master "+record.CopyFrom+" before it starts, because a full sync replaces them. "
 	}
-	add(findingLostWrites, &m.instance, "%s. When you have checked the data, run `gosentinel ack %s`", record.Text, syntax.ShellWord(m.name))
+	add(findingLostWrites, &m.instance, "%s", record.Text).about(server).advise("%sWhen you have checked the data, run %s", firstStep, advice.Gosentinel("ack", m.name))
 }

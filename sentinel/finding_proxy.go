@@ -29,23 +29,20 @@ func (c *Core) noteProxyService(in ProxyService) {
 	}
 }
 
-// findFailingProxies returns the findings about the embedded proxies of m. The first shard has those of its cluster.
+// findFailingProxies reports the embedded proxies of m. The first shard has those of its cluster.
 //
 // Rule: O-146.
-func (c *Core) findFailingProxies(m *master) (found []finding) {
+func (c *Core) findFailingProxies(m *master, add addFinding) {
 	for _, p := range c.failingProxies {
 		if p.Name != m.familyName() || !m.leadsFamily() {
 			continue
 		}
-		f := finding{code: findingProxyError, i: &m.instance}
-		subject := "the proxy " + p.ID
+		subject, endpoint := "the proxy "+p.ID, conf.Endpoint{}
 		host := cmp.Or(c.announceIP, m.link.cmd.local)
 		if host != "" && p.Port != 0 {
-			f.proxy = conf.Endpoint{Host: host, Port: p.Port}
-			subject = "the proxy on " + replication.Join(host, p.Port)
+			subject, endpoint = "the proxy on "+replication.Join(host, p.Port), conf.Endpoint{Host: host, Port: p.Port}
 		}
-		f.text = subject + " does not serve its clients: " + p.Cause + ". " + p.Step
-		found = append(found, f)
+		f := add(findingProxyError, &m.instance, "%s does not serve its clients: %s", subject, p.Cause)
+		f.proxy, f.step = endpoint, p.Step
 	}
-	return found
 }

@@ -3,8 +3,7 @@ package sentinel
 import (
 	"slices"
 
-	"gosentinel/internal/rules/membership"
-	"gosentinel/internal/wire/syntax"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
 )
 
@@ -16,18 +15,15 @@ import (
 func (c *Core) findLostRedundancy(m *master, add addFinding) {
 	for _, r := range m.replicas {
 		switch {
-		case r.sdown && m.shard != nil:
-			add(findingReplicaDown, &r.instance, "replica %s is down. Start it or, if it was removed permanently, run `gosentinel forget replica %s %s`",
-				r.name, syntax.ShellWord(m.shard.of.name), syntax.ShellWord(r.name))
 		case r.sdown:
-			add(findingReplicaDown, &r.instance, "replica %s is down. %s", r.name, c.stepForDown(&r.instance))
+			add(findingReplicaDown, &r.instance, "replica %s is down", r.name).advise("%s", c.stepForDown(&r.instance))
 		case c.hasBrokenLink(r):
-			add(findingReplicaLinkDown, &r.instance, "replica %s is not replicating. Its log has the cause, such as a full disk, a rejected login or a network error", r.name)
+			add(findingReplicaLinkDown, &r.instance, "replica %s is not replicating", r.name).advise("Its log has the cause, such as a full disk, a rejected login or a network error")
 		}
 	}
 	for _, p := range m.peers {
 		if p.sdown && p.counts() {
-			add(findingPeerDown, &p.instance, "Sentinel %s is down and cannot vote. %s", c.replicaName(p.addr), c.stepForDown(&p.instance))
+			add(findingPeerDown, &p.instance, "Sentinel %s is down and cannot vote", c.replicaName(p.addr)).advise("%s", c.stepForDown(&p.instance))
 		}
 	}
 }
@@ -40,16 +36,22 @@ func (c *Core) stepForDown(i *instance) string {
 	if failure != nil && failure.Fault.isErrorReply() {
 		return "It is running, but replies with an error; " + failure.Advice
 	}
-	absence := membership.Absence{Group: i.of.name, Host: i.addr.Shown(c.announceHostnames), Supervised: i.of.hasSupervisedServer()}
-	if i.of.shard != nil {
-		absence.Cluster = i.of.familyName()
+	absence := advice.Absence{Group: c.advised(i.of), Host: i.addr.Shown(c.announceHostnames)}
+	switch {
+	case failure == nil:
+	case failure.Fault == FaultRefused:
+		absence.Contact = advice.Refused
+	case failure.Fault == FaultNetwork:
+		absence.Contact = advice.NoRoute
+	default:
+		return "To repair it, " + failure.Advice
 	}
 	switch {
 	case i.kind != kindPeer:
-		absence.Replicas = []string{c.replicaName(i.addr)}
+		absence.Servers = []advice.Server{{Address: c.replicaName(i.addr), Master: i.of.name}}
 	case i.addr.Port == 0:
 		// Another Sentinel has taken its address, so its host must stay and only its ID names it.
-		absence.Sentinels, absence.Supervised = []string{i.name}, false
+		absence.Sentinels, absence.Deployment, absence.Contact = []string{i.name}, advice.SelfManaged, advice.Refused
 	default:
 		absence.Sentinels = []string{c.replicaName(i.addr)}
 	}

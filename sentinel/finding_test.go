@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/conf"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/replication"
 )
 
@@ -84,19 +86,25 @@ func TestFindingsCommand(t *testing.T) {
 	require.Equal(t, "-ERR No such master with that name", r.line("SENTINEL", "FINDINGS", "none"))
 	require.Contains(t, r.line("SENTINEL", "FINDINGS", "mm", "mm"), "-ERR wrong number of arguments")
 	r.step(Persisted{Seq: r.c.seq, Reason: "no space"})
-	require.Equal(t, "*2\r\n*12\r\n$4\r\ncode\r\n$9\r\nnot-saved\r\n$5\r\nlevel\r\n$7\r\nwarning\r\n$6\r\nmaster\r\n$0\r\n\r\n$8\r\ninstance\r\n$0\r\n\r\n"+
-		"$8\r\nsince-ms\r\n$1\r\n0\r\n$4\r\ntext\r\n$8\r\nno space\r\n"+
-		"*12\r\n$4\r\ncode\r\n$12\r\none-sentinel\r\n$5\r\nlevel\r\n$4\r\ninfo\r\n$6\r\nmaster\r\n$2\r\nmm\r\n$8\r\ninstance\r\n$0\r\n\r\n"+
-		"$8\r\nsince-ms\r\n$5\r\n50000\r\n$4\r\ntext\r\n$78\r\nonly 1 Sentinel monitors this master: no failover is possible while it is down", r.line("SENTINEL", "FINDINGS", "mm"))
+	require.Equal(t, "*2\r\n*16\r\n$4\r\ncode\r\n$9\r\nnot-saved\r\n$5\r\nlevel\r\n$7\r\nwarning\r\n$6\r\nmaster\r\n$0\r\n\r\n$8\r\ninstance\r\n$0\r\n\r\n"+
+		"$8\r\nsince-ms\r\n$1\r\n0\r\n$4\r\ntext\r\n$8\r\nno space\r\n$6\r\nserver\r\n$0\r\n\r\n$4\r\nstep\r\n$0\r\n\r\n"+
+		"*16\r\n$4\r\ncode\r\n$12\r\none-sentinel\r\n$5\r\nlevel\r\n$4\r\ninfo\r\n$6\r\nmaster\r\n$2\r\nmm\r\n$8\r\ninstance\r\n$0\r\n\r\n"+
+		"$8\r\nsince-ms\r\n$5\r\n50000\r\n$4\r\ntext\r\n$78\r\nonly 1 Sentinel monitors this master: no failover is possible while it is down\r\n"+
+		"$6\r\nserver\r\n$0\r\n\r\n$4\r\nstep\r\n$0\r\n", r.line("SENTINEL", "FINDINGS", "mm"))
 }
 
 // Rule: M-58.
-func TestAdviceNamesApplyOnlyInASupervisedGroup(t *testing.T) {
-	m := newRig(t, watched("mm", "10.0.0.1", 6379, 2)).c.byName["mm"]
-	require.Empty(t, m.howToChange(findingMemoryNearlyFull))
+func TestDeploymentNeedsEvidence(t *testing.T) {
+	c := newRig(t, watched("mm", "10.0.0.1", 6379, 2)).c
+	m := c.byName["mm"]
+	c.general.StateFile, c.general.HelloAuth = "state.conf", conf.AuthRequire
+	require.Equal(t, advice.SelfManaged, c.advised(m).Deployment, "no supervisor has registered")
 	m.process.supervised = true
-	require.Contains(t, m.howToChange(findingMemoryNearlyFull), "gosentinel apply")
-	require.Empty(t, m.howToChange(findingReplicaDown))
+	require.Equal(t, advice.Init, c.advised(m).Deployment)
+	c.general.HelloAuth = conf.AuthOff
+	require.Equal(t, advice.SelfManaged, c.advised(m).Deployment, "as with the Compose file")
+	m.addr.Host, c.announceHostnames = "cache-server-0.shop.svc.cluster.local", true
+	require.Equal(t, advice.Chart, c.advised(m).Deployment)
 }
 
 // Rule: O-143.
@@ -134,6 +142,9 @@ func TestPromotableReplicaNeedsAnExternalAddress(t *testing.T) {
 		replica.infoAt, replica.info.Priority = r.c.now.Mono, 100*k
 	}
 	var unmapped []*instance
-	r.c.findUnmappedServers(m, func(_ findingCode, i *instance, _ string, _ ...any) { unmapped = append(unmapped, i) })
+	r.c.findUnmappedServers(m, func(_ findingCode, i *instance, _ string, _ ...any) *finding {
+		unmapped = append(unmapped, i)
+		return &finding{}
+	})
 	require.Equal(t, []*instance{&m.replicas[1].instance}, unmapped)
 }

@@ -46,6 +46,5 @@ func (c *Core) importText(m *master) string {
 	case in.LinkUp:
 		progress = fmt.Sprintf("it is in sync, with a lag of %d s since it last received data", int(in.LastIO.Seconds()))
 	}
-	return "is importing data from " + replication.Join(in.MasterHost, in.MasterPort) + ": " + progress +
-		". To end an import, repeat its command with --finish or --abort. After an interrupted restore, repeat that command"
+	return "is importing data from " + replication.Join(in.MasterHost, in.MasterPort) + ": " + progress
 }

@@ -199,7 +199,7 @@ func (c *Core) overview(m *master) Overview {
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
 	service := c.service(m, o.Ready)
 	o.SpareHosts = service.SpareHosts
-	o.Diagnosis = o.Diagnose(&Explanation{Service: service, Group: m.familyName(), Supervised: m.hasSupervisedServer(), ConnectionErrors: c.connectionErrors(m)})
+	o.Diagnosis = o.Diagnose(&Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
 	return o
 }
 
@@ -275,7 +275,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 		d.SentinelList = append(d.SentinelList, c.peerDetail(p))
 	}
 	for _, f := range c.findings(m) {
-		d.Findings = append(d.Findings, findingKinds[f.code].name+": "+f.text)
+		d.Findings = append(d.Findings, findingKinds[f.code].name+": "+f.text())
 		d.FindingList = append(d.FindingList, c.publicFinding(f))
 	}
 	return d, true

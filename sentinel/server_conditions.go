@@ -25,7 +25,7 @@ const (
 type serverCondition struct {
 	addr       hostAddr
 	code       findingCode
-	text       string
+	text, step string // text ends with step
 	reportedAt time.Duration
 	monitored  bool // the server had an instance at that time
 }
@@ -73,7 +73,7 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 		if text == "" {
 			continue
 		}
-		condition := serverCondition{addr: addr, code: code, text: text, reportedAt: c.now.Mono, monitored: monitored}
+		condition := serverCondition{addr: addr, code: code, text: text, step: texts[findingKinds[code].name+membership.StepSuffix], reportedAt: c.now.Mono, monitored: monitored}
 		m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
 			return old.addr.Same(addr) && old.code == condition.code
 		})
@@ -113,7 +113,8 @@ func (c *Core) findConditions(m *master, add addFinding) {
 		if i == nil {
 			i = &m.instance
 		}
-		add(condition.code, i, "server %s %s", c.replicaName(condition.addr), condition.text)
+		address, cause := c.replicaName(condition.addr), Finding{Text: condition.text, Step: condition.step}.Cause()
+		add(condition.code, i, "server %s %s", address, cause).about(address).advise("%s", condition.step)
 	}
 }
 

@@ -162,7 +162,7 @@ func (p ServerProblem) findingCode() (findingCode, bool) {
 // Finding returns p as a finding of a master, and whether it counts as one.
 func (p ServerProblem) Finding(master string) (Finding, bool) {
 	_, isFinding := p.findingCode()
-	return Finding{Code: string(p.Code), Level: FindingWarning, Master: master, Address: p.Address, Text: p.sentence()}, isFinding
+	return Finding{Code: string(p.Code), Level: FindingWarning, Master: master, Address: p.Address, Server: p.Address, Text: p.sentence()}, isFinding
 }
 
 func (p ServerProblem) sentence() string { return p.Address + " " + p.Text }
@@ -177,11 +177,14 @@ func (c *Core) findServerProblems(m *master, add addFinding) {
 		if r := m.replicaNamed(problem.Address); r != nil {
 			about = &r.instance
 		}
-		add(code, about, "%s", problem.sentence())
+		f := add(code, about, "%s", problem.sentence()).about(problem.Address)
+		if code == findingSyncLoop {
+			f.step = c.advised(m).HowToChange()
+		}
 	}
 	memory := m.currentInstance().resources()
 	if memory != nil && memory.IsNearlyFull() && !memory.IsFull() {
-		add(findingMemoryNearlyFull, &m.instance, "the master uses over 90%% of maxmemory and cannot evict keys. Delete keys, or raise maxmemory on every server")
+		add(findingMemoryNearlyFull, &m.instance, "the master uses over 90%% of maxmemory and cannot evict keys").advise("%s", c.advised(m).RaiseMemory())
 	}
 }
 

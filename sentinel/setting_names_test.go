@@ -24,7 +24,7 @@ func TestSettingsMatchByNameOrIP(t *testing.T) {
 		m.eachInstance(func(i *instance) { i.infoAt = r.c.now.Mono })
 		for _, f := range r.c.findings(m) {
 			if f.code == findingUnmatchedCandidate || f.code == findingUnmatchedZone {
-				texts = append(texts, f.text)
+				texts = append(texts, f.text())
 			}
 		}
 		return texts

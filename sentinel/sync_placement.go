@@ -111,6 +111,6 @@ func (c *Core) findMisplacedMaster(m *master, add addFinding) {
 		return
 	}
 	target := c.replicaName(best.addr)
-	add(findingMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s. To move it, run %s",
-		c.replicaName(m.addr), target, by, failoverCommand(m, target))
+	add(findingMasterNotPreferred, &m.instance, "master %s is not on a preferred server: %s ranks higher by %s", c.replicaName(m.addr), target, by).
+		advise("To move it, run %s", failoverCommand(m, target))
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/syntax"
 )
@@ -16,9 +17,9 @@ import (
 func (s *supervisor) conditionArguments() (args []string) {
 	for _, condition := range []membership.Condition{
 		{Code: membership.StartFailed, Text: s.startFailure},
-		{Code: membership.DiskFull, Text: s.fullDisk()},
+		s.fullDisk(),
 		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
-		{Code: membership.RewriteNeeded, Text: s.neededRewrite()},
+		s.neededRewrite(),
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		{Code: membership.BackupOverdue, Text: s.backupFailure()},
 		{Code: membership.LastBackup, Text: s.lastBackup()},
@@ -27,7 +28,10 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.Journal, Text: s.journalSummary()},
 	} {
 		if condition.Text != "" {
-			args = append(args, "CONDITION", condition.Code, membership.ConditionText(condition.Text))
+			args = append(args, "CONDITION", condition.Code, membership.ConditionText(advice.Sentences(condition.Text, condition.Step)))
+		}
+		if condition.Step != "" {
+			args = append(args, "CONDITION", condition.Code+membership.StepSuffix, membership.ConditionText(condition.Step))
 		}
 	}
 	return args

@@ -3,6 +3,8 @@ package serverd
 import (
 	"path/filepath"
 
+	"gosentinel/internal/rules/advice"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/sys/platform"
 )
 
@@ -23,11 +25,11 @@ func (s *supervisor) checkDisk() (isFull bool) {
 }
 
 // fullDisk returns the text of the condition disk-full, or "".
-func (s *supervisor) fullDisk() string {
+func (s *supervisor) fullDisk() membership.Condition {
 	dir := s.fullDirectory.Load()
 	if dir == nil {
-		return ""
+		return membership.Condition{}
 	}
-	return "has a full disk. On host " + s.address.Host + ", free space on the file system of " + *dir +
-		". Do not stop the server; if it has stopped, start it afterward"
+	step := advice.Group{Deployment: advice.SupervisedAt(s.address.Host)}.FreeSpace(s.address.Host, *dir)
+	return membership.Condition{Code: membership.DiskFull, Text: "has a full disk", Step: step + ". Do not stop the server; if it has stopped, start it afterward"}
 }

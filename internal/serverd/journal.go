@@ -92,7 +92,7 @@ func (s *supervisor) journalSummary() string {
 		summary.Problem = fmt.Sprintf("%.250v", *problem)
 		summary.Unsupported = errors.Is(*problem, errNoTimestamps)
 	}
-	if s.neededRewrite() != "" {
+	if s.rewriter.problem.Load() != nil {
 		summary.Problem = "the append-only file needs a rewrite after a failed write; free disk space"
 	}
 	return summary.String()

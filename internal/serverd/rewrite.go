@@ -24,7 +24,7 @@ import (
 
 // rewriter is the state of repairAppendOnly.
 type rewriter struct {
-	// problem is the text of the condition rewrite-needed, or nil.
+	// problem is the step of the condition rewrite-needed, or nil.
 	problem atomic.Pointer[string]
 
 	mu    sync.Mutex
@@ -145,19 +145,19 @@ func (s *supervisor) rewriteIfNeeded(ctx context.Context, info reply.Fields) {
 	if survey.Code(r.refusal) == "ERR" {
 		advice = "It rejects BGREWRITEAOF (" + withoutArguments(r.refusal) + "). Restart its service, which replaces the file with a snapshot"
 	}
-	text := "has failed to write its append-only file, and may not be able to restart from it. " + advice
-	if r.problem.Swap(&text) == nil {
-		s.Log.Error("the server " + text)
+	if r.problem.Swap(&advice) == nil {
+		s.Log.Error("the server " + failedWrite + ". " + advice)
 	}
 }
 
-// neededRewrite returns the text of the condition rewrite-needed, or "".
-func (s *supervisor) neededRewrite() string {
-	text := s.rewriter.problem.Load()
-	if text == nil {
-		return ""
+const failedWrite = "has failed to write its append-only file, and may not be able to restart from it"
+
+func (s *supervisor) neededRewrite() membership.Condition {
+	step := s.rewriter.problem.Load()
+	if step == nil {
+		return membership.Condition{}
 	}
-	return *text
+	return membership.Condition{Code: membership.RewriteNeeded, Text: failedWrite, Step: *step}
 }
 
 // dataMemory is about the size of the server's data in an uncompressed file.

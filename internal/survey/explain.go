@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gosentinel/internal/base/plural"
-	"gosentinel/internal/rules/diagnosis"
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -47,6 +47,9 @@ func (a *Asker) explained(ctx context.Context, s *Sentinel) bool {
 			return false
 		}
 		e.Group = cmp.Or(e.Group, s.guessGroup(s.Masters[i].Name))
+		if e.Deployment == "" && e.Supervised { // a release up to 0.7.0
+			e.Deployment = advice.SupervisedAt(s.Masters[i].Fields["ip"])
+		}
 		s.Masters[i].Explanation = e
 	}
 	return true
@@ -58,7 +61,7 @@ func (s *Sentinel) guessGroup(master string) string {
 	if s.Kind() != Ours {
 		return master
 	}
-	cluster, _ := diagnosis.ClusterOf(master)
+	cluster, _, _ := strings.Cut(master, "/")
 	return cluster
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/wire/reply"
 	"gosentinel/internal/wire/syntax"
 	"gosentinel/sentinel"
@@ -31,13 +32,28 @@ func (a *Asker) Findings(ctx context.Context, s *Sentinel) ([]sentinel.Finding, 
 	}
 	var findings []sentinel.Finding
 	for _, row := range ListOf(answer) {
-		f := sentinel.Finding{Code: row["code"], Level: row["level"], Master: row["master"], Address: instanceAddress(row["instance"]), Text: row["text"]}
+		f := sentinel.Finding{Code: row["code"], Level: row["level"], Master: row["master"], Address: instanceAddress(row["instance"]), Text: row["text"],
+			Server: row["server"], Step: row["step"]}
+		if _, hasFields := row["step"]; !hasFields {
+			f = s.withFieldsFromText(f)
+		}
 		if name, renamed := aligned[f.Master]; renamed {
 			f.Master = name
 		}
 		findings = append(findings, f)
 	}
 	return s.withServerProblems(findings), nil
+}
+
+// withFieldsFromText completes a finding of a release up to 0.7.0, whose text has the cause in its first sentence.
+func (s *Sentinel) withFieldsFromText(f sentinel.Finding) sentinel.Finding {
+	_, f.Step, _ = strings.Cut(f.Text, advice.Separator)
+	f.Server = f.Address
+	m := s.Master(f.Master)
+	if f.Server == "" && m != nil && slices.Contains(strings.Fields(strings.ReplaceAll(f.Cause(), ": ", " ")), m.Fields.Address()) {
+		f.Server = m.Fields.Address()
+	}
+	return f
 }
 
 // instanceAddress extracts the address from "<role> <name> <host> <port> @ ...".
@@ -73,9 +89,10 @@ func (s *Sentinel) downInstances() (findings []sentinel.Finding) {
 	add := func(m *Master, code, role string, instances []Fields) {
 		for _, f := range instances {
 			if f.Has("s_down") {
-				text := role + " " + f.Address() + " is down. Start it or, if it was removed permanently, run `SENTINEL RESET " +
+				step := "Start it or, if it was removed permanently, run `SENTINEL RESET " +
 					syntax.RedisWord(syntax.LiteralPattern(m.Name)) + "` on each Sentinel, one at a time"
-				findings = append(findings, sentinel.Finding{Code: code, Level: sentinel.FindingWarning, Master: m.Name, Address: f.Address(), Text: text})
+				findings = append(findings, sentinel.Finding{Code: code, Level: sentinel.FindingWarning, Master: m.Name, Address: f.Address(),
+					Text: advice.Sentences(role+" "+f.Address()+" is down", step), Server: f.Address(), Step: step})
 			}
 		}
 	}

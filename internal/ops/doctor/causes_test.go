@@ -12,7 +12,7 @@ import (
 func TestByCauseReplacesOnlySymptoms(t *testing.T) {
 	const peer, replica, master = "10.0.1.3:26379", "10.0.0.3:6379", "10.0.0.1:6379"
 	seenByPeer := []string{peer + ": connection to " + master + ": timeout"}
-	peerDown := []diagnosis.Finding{{Code: "peer-down", Address: peer, Text: "down"}}
+	peerDown := []diagnosis.Finding{{Code: "peer-down", Server: peer, Cause: "down"}}
 	for name, tc := range map[string]struct {
 		facts   diagnosis.Facts
 		prepare func(*Facts)
@@ -29,10 +29,10 @@ func TestByCauseReplacesOnlySymptoms(t *testing.T) {
 			func(f *Facts) { f.Sentinels[2].Masters[0].QuorumOK = false },
 			[]Finding{{Check: "server-unreachable", Subject: master, Evidence: seenByPeer}, {Check: "sentinel-unreachable", Subject: peer}, {Check: "clock", Subject: peer, Evidence: seenByPeer}},
 			[]string{"server-unreachable", "clock"}},
-		"full disk": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: "disk-full", Address: replica, Text: "full"}}}, func(*Facts) {},
+		"full disk": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: "disk-full", Server: replica, Cause: "full"}}}, func(*Facts) {},
 			[]Finding{{Check: "replica-link-down", Subject: replica}, {Check: "persistence", Subject: replica}, {Check: "persistence", Subject: master}},
 			[]string{"replica-link-down", "persistence"}},
-		"import": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: diagnosis.Importing, Text: master + " is importing"}}}, func(*Facts) {},
+		"import": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: diagnosis.Importing, Server: master, Cause: master + " is importing"}}}, func(*Facts) {},
 			[]Finding{{Check: "no-candidate", Subject: "mm"}, {Check: "rejoin-auth", Subject: master}, {Check: "sync-state", Subject: "mm"}, {Check: "clock", Subject: master}},
 			[]string{"no-candidate", "clock"}},
 	} {
