@@ -103,9 +103,7 @@ func (s *session) printCluster(ctx context.Context, shards []*sentinel.Explanati
 		for _, e := range shards {
 			names = append(names, e.Master)
 		}
-		one := s.Sentinel(ctx, s.first, survey.Query{Only: true, Explain: true, Masters: names})
-		p := s.diagnoseOne(ctx, &one)
-		err := s.printNotes(out, slices.Concat(outageNotes(p.Masters), problemNotes(p.Masters)))
+		_, err := s.printDiagnosis(ctx, names)
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -145,14 +146,22 @@ func proxyOptions() string {
 
 // wrap breaks text into indented lines of at most helpWidth columns.
 func wrap(text, indent string) string {
-	var b strings.Builder
-	line := ""
-	for word := range strings.FieldsSeq(text) {
-		if line != "" && len(indent+line+word) > helpWidth {
-			b.WriteString(indent + strings.TrimSpace(line) + "\n")
-			line = ""
+	return strings.Join(wrapWords(strings.Fields(text), indent, indent, helpWidth), "\n") + "\n"
+}
+
+// wrapWords fills lines of at most width columns. A longer word gets a line of its own.
+func wrapWords(words []string, firstIndent, indent string, width int) []string {
+	lines := []string{firstIndent}
+	for k, word := range words {
+		last := &lines[len(lines)-1]
+		switch {
+		case k == 0:
+			*last += word
+		case utf8.RuneCountInString(*last+" "+word) > width:
+			lines = append(lines, indent+word)
+		default:
+			*last += " " + word
 		}
-		line += word + " "
 	}
-	return b.String() + indent + strings.TrimSpace(line) + "\n"
+	return lines
 }

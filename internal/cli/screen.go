@@ -57,6 +57,8 @@ type screen struct {
 	at     int    // the chosen line of those shown
 	rows   int    // how many masters had room in the last frame
 	text   string // an explanation that covers the tables; "" = none
+	// withOptions completes the commands that a step suggests.
+	withOptions func(string) string
 }
 
 // take shows something newer; the cursor stays with its master.
@@ -152,7 +154,8 @@ func (v *screen) frame(height int) string {
 	case v.now == nil && v.err == nil:
 		lines = []string{"Loading…"}
 	case v.now != nil:
-		lines = v.tables(height - 2)
+		lines = v.diagnosis(height / 2) // the tables keep the other half
+		lines = append(lines, v.tables(height-2-len(lines))...)
 	}
 	if v.typing || v.filter != "" {
 		foot = "/" + v.filter + "   Enter apply   Esc clear"
@@ -165,6 +168,18 @@ func (v *screen) frame(height int) string {
 		lines = append(lines, "")
 	}
 	return "\x1b[H" + strings.Join(append(lines, cut(foot, v.paint.width)), "\x1b[K\r\n") + "\x1b[K"
+}
+
+// diagnosis has the problems of the masters that the filter lets through, in at most height lines.
+func (v *screen) diagnosis(height int) (lines []string) {
+	notes := v.paint.wrapNotes(v.now.diagnosisNotes(v.shown()), v.withOptions)
+	if len(notes) > height {
+		notes = append(notes[:max(height-1, 0)], line{unmarked, []string{"… status without --watch shows the rest"}})
+	}
+	for _, l := range notes {
+		lines = append(lines, v.paint.paint(l.mark, cut(l.cells[0], v.paint.width)))
+	}
+	return lines
 }
 
 // tables are the Sentinels, and as many masters around the chosen one as have room.

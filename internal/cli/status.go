@@ -67,7 +67,7 @@ func (w *world) status() *cobra.Command {
 		Long: "Lists the Sentinels, the Redis Clusters and up to " + strconv.Itoa(oneScreen) + " masters, unhealthy ones\n" +
 			"first. For a named master or cluster, it also lists each server with its role,\n" +
 			"state, lag, memory and version, and the proxies. If writes have stopped, the\n" +
-			"first line says so. Each problem follows the tables, with its next step.\n\n" +
+			"first line says so. Each problem precedes the tables, with its next step.\n\n" +
 			"A master is ready if a failover would succeed now and the Sentinel reports no\n" +
 			"problem, such as a replica that is down. Each row starts with\n" +
 			". (healthy), * (in progress), ! (warning) or x (error).",
@@ -297,12 +297,12 @@ func (s *session) show(p *picture, all bool) error {
 	if !all {
 		shown = shown[:min(oneScreen, len(shown))]
 	}
-	notes := outageNotes(shown)
-	if p.isolation != "" {
-		notes = append(notes, string(warning)+" "+p.isolation)
-	}
+	notes := p.diagnosisNotes(shown)
 	if err := s.printNotes(out, notes); err != nil {
 		return err
+	}
+	if notes != nil {
+		fmt.Fprintln(out)
 	}
 	paint := s.painter()
 	if err := paint.write(out, p.sentinels()); err != nil {

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,7 +46,7 @@ func (s *session) bestWitness(ctx context.Context, p *picture, t survey.Table, f
 			continue
 		}
 		if o := peer.Overview(m); o.Usable >= o.Needed {
-			p.isolation = "Sentinel " + first.Address + " is isolated from the majority. The tables show its view, and the problems that of " + peer.Address
+			p.isolation = "Sentinel " + first.Address + " is isolated from the majority. The problems are those that " + peer.Address + " reports, and the rest is its own view"
 			return s.witnessOf(ctx, p, &peer, m)
 		}
 	}
@@ -59,9 +61,8 @@ func (p *picture) diagnose() {
 		m := &p.Masters[i]
 		var proxyErrors []sentinel.Finding
 		for _, e := range p.Proxies {
-			// No Sentinel reports a standalone proxy, and releases up to 0.7.0 report no proxy.
-			isReported := func(f sentinel.Finding) bool { return f.Code == diagnosis.ProxyError && f.Address == e.Address }
-			if e.Name == m.Name && e.failsCommands() && !slices.ContainsFunc(m.witness.overview.Problems.List(), isReported) {
+			// A Sentinel reports only its embedded proxies.
+			if e.Name == m.Name && e.Standalone && e.failsCommands() {
 				proxyErrors = append(proxyErrors, sentinel.Finding{Code: diagnosis.ProxyError, Address: e.Address, Text: e.failure()})
 			}
 		}
@@ -71,20 +72,22 @@ func (p *picture) diagnose() {
 	sentinel.MergeShards(names, diagnoses)
 }
 
-// outageNotes come before everything else.
-func outageNotes(masters []standing) (notes []string) {
+// diagnosisNotes come before everything else, and begin with the outages.
+func (p *picture) diagnosisNotes(masters []standing) (notes []string) {
 	for i := range masters {
 		if m := &masters[i]; m.hasOutage() {
 			notes = append(notes, string(trouble)+" "+m.Name+": "+m.Diagnosis.Outage)
 		}
 	}
-	return notes
+	if p.isolation != "" {
+		notes = append(notes, string(warning)+" "+p.isolation)
+	}
+	return append(notes, problemNotes(masters)...)
 }
 
 func (m *standing) hasOutage() bool { return m.Diagnosis != nil && m.Diagnosis.Outage != "" }
 
-// problemNotes follow the tables, because a terminal truncates their last column. A problem of a
-// process that several masters share, such as a peer, appears once.
+// problemNotes have a problem of a process that several masters share, such as a peer, only once.
 func problemNotes(masters []standing) (notes []string) {
 	seen := map[string]bool{}
 	for i := range masters {
@@ -96,7 +99,7 @@ func problemNotes(masters []standing) (notes []string) {
 			if seen[problem.Cause] {
 				continue
 			}
-			seen[problem.Cause] = problem.Host != ""
+			seen[problem.Cause] = problem.Addresses != nil
 			notes = append(notes, string(warning)+" "+m.Name+": "+problem.Tagged())
 			for _, effect := range problem.Consequences {
 				notes = append(notes, "    Effect: "+effect.Tagged())
@@ -153,23 +156,55 @@ func (p *picture) reachable() []watcher {
 	return slices.DeleteFunc(slices.Clone(p.Sentinels), func(w watcher) bool { return w.Error != "" })
 }
 
-// diagnoseOne is the picture of one Sentinel's masters, which all have their explanations.
-func (s *session) diagnoseOne(ctx context.Context, one *survey.Sentinel) *picture {
-	p := &picture{Sentinels: []watcher{watcherOf(one)}, queried: map[string]findingsByMaster{}}
-	for i := range one.Masters {
-		w := s.witnessOf(ctx, p, one, &one.Masters[i])
-		p.Masters = append(p.Masters, standing{Overview: w.overview, witness: w})
+// lookWithProxies is look with the proxies that are not healthy.
+func (s *session) lookWithProxies(ctx context.Context, masters []string) (*picture, error) {
+	p, err := s.look(ctx, masters)
+	if err != nil {
+		return nil, err
 	}
 	s.addFailingProxies(ctx, p)
 	p.diagnose()
-	return p
+	return p, nil
+}
+
+// printDiagnosis is the beginning of explain. It reports whether writes have stopped.
+func (s *session) printDiagnosis(ctx context.Context, masters []string) (hasOutage bool, err error) {
+	p, err := s.lookWithProxies(ctx, masters)
+	if err != nil {
+		return false, err
+	}
+	hasOutage = slices.ContainsFunc(p.Masters, func(m standing) bool { return m.hasOutage() })
+	if s.form.output == "json" {
+		return hasOutage, nil
+	}
+	return hasOutage, s.printNotes(s.cmd.OutOrStdout(), p.diagnosisNotes(p.Masters))
 }
 
 func (s *session) printNotes(out io.Writer, notes []string) error {
-	var lines strings.Builder
-	for _, note := range notes {
-		fmt.Fprintln(&lines, printable(s.withOptions(note)))
+	var text strings.Builder
+	paint := s.painter()
+	for _, l := range paint.wrapNotes(notes, s.withOptions) {
+		fmt.Fprintln(&text, paint.paint(l.mark, l.cells[0]))
 	}
-	_, err := io.WriteString(out, lines.String())
+	_, err := io.WriteString(out, text.String())
 	return err
+}
+
+// noteWord takes a command in backticks for one word, because a line break would keep it from being pasted.
+var noteWord = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+
+// wrapNotes returns lines with one cell each. A note starts with its mark, or with the indentation of a detail.
+func (p painter) wrapNotes(notes []string, withOptions func(string) string) (lines []line) {
+	for _, note := range notes {
+		note = printable(withOptions(note))
+		texts := []string{note}
+		if p.width > 0 {
+			indent := note[:len(note)-len(strings.TrimLeft(note, " "))]
+			texts = wrapWords(noteWord.FindAllString(note, -1), indent, cmp.Or(indent, "  "), p.width)
+		}
+		for _, text := range texts {
+			lines = append(lines, line{mark(note[0]), []string{text}})
+		}
+	}
+	return lines
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -36,9 +37,10 @@ func (s *session) findingsOf(ctx context.Context, p *picture, one *survey.Sentin
 	for _, f := range findings {
 		switch {
 		case f.Master == "":
-			f.Address = one.Address
+			f.Address, f.Server = one.Address, one.Address
 		case f.Code == diagnosis.ProxyError:
 			f.Address = admin.Dialable(f.Address, one.Address) // as in the table of proxies
+			f.Server = f.Address
 		}
 		byMaster[f.Master] = append(byMaster[f.Master], f)
 	}
@@ -65,12 +67,10 @@ func (s *session) addOwnFindings(ctx context.Context, p *picture, sentinels []su
 			if !monitors(*m) {
 				continue
 			}
-			// A Sentinel that cannot save can neither vote nor lead.
-			m.Problems = withProblems(m.Problems, withCode(findings[""], diagnosis.NotSaved))
 			proxyErrors := withCode(findings[m.Name], diagnosis.ProxyError)
 			p.Findings = withFindings(p.Findings, proxyErrors)
-			m.Problems = withProblems(m.Problems, proxyErrors)
-			m.witness.overview.Problems = withProblems(m.witness.overview.Problems, proxyErrors)
+			own := slices.Concat(findings[""], proxyErrors)
+			m.Problems, m.witness.overview.Problems = withProblems(m.Problems, own), withProblems(m.witness.overview.Problems, own)
 		}
 	}
 }
@@ -105,26 +105,6 @@ func (all findingsByMaster) ofUnknownClusters(one *survey.Sentinel, names []stri
 	return findings
 }
 
-// sentinelNotes has the findings about the Sentinels themselves, with one line for identical ones.
-func (p *picture) sentinelNotes() (notes []string) {
-	var distinct []sentinel.Finding
-	reporters := map[sentinel.Finding][]string{}
-	for _, f := range p.Findings {
-		if f.Master == "" && !isAdvice(f) {
-			address := f.Address
-			f.Address = ""
-			distinct, reporters[f] = withFindings(distinct, []sentinel.Finding{f}), append(reporters[f], address)
-		}
-	}
-	for _, f := range distinct {
-		notes = append(notes, findingNote(strings.Join(reporters[f], ", "), f))
-		if f.Code == diagnosis.NotSaved { // its text is only the error
-			notes = append(notes, "    "+diagnosis.NotSavedStep+".")
-		}
-	}
-	return notes
-}
-
 // isAdvice reports whether a finding is about settings, and so would repeat on every run. The
 // placement of masters and of slots changes.
 func isAdvice(f sentinel.Finding) bool {
@@ -139,29 +119,29 @@ func findingNote(subject string, f sentinel.Finding) string {
 	return string(sign) + " " + subject + ": " + f.Text + " [" + f.Code + "]"
 }
 
-// findingNotes has the problems of the shown masters, and then a line for each finding that no diagnosis covers.
+// findingNotes have a line for each finding that the diagnoses of the shown masters do not cover.
 func (p *picture) findingNotes(shown []standing) []string {
-	notes := slices.Concat(problemNotes(shown), lagNotes(shown), p.sentinelNotes())
-	isDiagnosed := map[string]bool{}
-	for i := range shown {
-		isDiagnosed[shown[i].Name] = true
+	notes := lagNotes(shown)
+	seen, isHidden := map[string]bool{}, map[string]bool{}
+	for i := len(shown); i < len(p.Masters); i++ {
+		isHidden[p.Masters[i].Name] = true
 	}
-	hidden := p.Masters[len(shown):]
-	isHidden := map[string]bool{}
-	for i := range hidden {
-		isHidden[hidden[i].Name] = true
-	}
-	seen := map[string]bool{}
 	for _, f := range p.Findings {
-		if f.Master == "" || isAdvice(f) || (f.IsProblem() && isDiagnosed[f.Master]) || isHidden[f.Master] || seen[f.Address+f.Text] {
+		if isAdvice(f) || isHidden[f.Master] || seen[f.Address+f.Text] {
+			continue
+		}
+		diagnoses := func(m standing) bool {
+			return m.Name == f.Master || (f.Master == "" && slices.Contains(m.Problems.List(), f))
+		}
+		if f.IsProblem() && slices.ContainsFunc(shown, diagnoses) {
 			continue
 		}
 		seen[f.Address+f.Text] = f.Address != ""
 		subject := f.Master
 		if !strings.Contains(f.Text, f.Address) {
-			subject += " " + f.Address
+			subject = strings.TrimSpace(subject + " " + f.Address)
 		}
-		notes = append(notes, findingNote(subject, f))
+		notes = append(notes, findingNote(cmp.Or(subject, f.Address), f))
 	}
 	for _, why := range p.NotChecked {
 		notes = append(notes, "? not checked: "+why)

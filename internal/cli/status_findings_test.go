@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/sentinel"
 )
@@ -34,10 +35,10 @@ func TestStatusUsesEachSentinelsOwnFindings(t *testing.T) {
 		line      string
 		state     string
 	}{
-		{"not-saved", []int{0}, 1, "! 10.0.0.11:26379: why [not-saved]\n    On that Sentinel's host", "degraded"},
-		{"not-saved", []int{1, 2}, 1, "! 10.0.0.12:26379, 10.0.0.13:26379: why [not-saved]\n", "degraded"},
-		{"tls-expiry", []int{0, 2}, 1, "! 10.0.0.11:26379, 10.0.0.13:26379: why [tls-expiry]\n", "ready"},
-		{"of-a-later-release", []int{2}, 1, "! 10.0.0.13:26379: why [of-a-later-release]\n", "ready"},
+		{"not-saved", []int{0}, 1, "! m: 10.0.0.11:26379: why [not-saved]\n    On that Sentinel's host", "degraded"},
+		{"not-saved", []int{1, 2}, 1, "! m: 10.0.0.12:26379, 10.0.0.13:26379: why [not-saved]\n", "degraded"},
+		{"tls-expiry", []int{0, 2}, 1, "! m: 10.0.0.11:26379, 10.0.0.13:26379: why [tls-expiry]\n", "degraded"},
+		{"of-a-later-release", []int{2}, 1, "! m: 10.0.0.13:26379: why [of-a-later-release]\n", "degraded"},
 		{"open-port", []int{1}, 0, ". 10.0.0.12:26379: why [open-port]\n", "ready"},
 	} {
 		g := newReadyGroup(t)
@@ -57,7 +58,7 @@ func TestSaveErrorCountsIfFindingsAreDenied(t *testing.T) {
 	g.Reply("sentinel findings", resp.Err("NOPERM denied"))
 	g.Reply("info", resp.Str("gosentinel_version:0.7.0\r\ngosentinel_save_error:disk full\r\n"), 1)
 	out, _ := g.run(t, 1, "status")
-	require.Contains(t, out, "! 10.0.0.12:26379: disk full [not-saved]")
+	require.Contains(t, out, "! m: 10.0.0.12:26379: disk full [not-saved]")
 	require.Contains(t, out, "masters ready: 0 of 1")
 }
 
@@ -79,8 +80,9 @@ func TestStatusUsesEachSentinelsProxyErrors(t *testing.T) {
 	g.Reply("sentinel findings", resp.List(warningRow("proxy-error", "m", "proxy p 10.0.0.11 6380", "the proxy is full")), 0)
 	g.Reply("sentinel findings", resp.List(warningRow("proxy-error", "m", "proxy p 0.0.0.0 6380", "the proxy is full")), 2)
 	out, _ := g.run(t, 1, "status")
-	require.Contains(t, out, "! m: 10.0.0.11:6380: the proxy is full [proxy-error]")
-	require.Contains(t, out, "! m: 10.0.0.13:6380: the proxy is full [proxy-error]")
+	require.Contains(t, out, "! m: 10.0.0.11:6380, 10.0.0.13:6380: the proxy is full [proxy-error]")
+	out, _ = g.run(t, 0, "explain m")
+	require.Contains(t, out, "! m: 10.0.0.11:6380, 10.0.0.13:6380: the proxy is full [proxy-error]")
 	out, _ = g.run(t, 1, "status -o json")
 	require.Equal(t, 4, strings.Count(out, `"text": "the proxy is full"`), "twice each in findings and problems: %s", out)
 
@@ -90,12 +92,12 @@ func TestStatusUsesEachSentinelsProxyErrors(t *testing.T) {
 }
 
 // Rule: O-142.
-func TestStatusAddsOnlyUnreportedProxyErrors(t *testing.T) {
+func TestStatusAddsTheErrorsOfStandaloneProxies(t *testing.T) {
 	reported := sentinel.Finding{Code: "proxy-error", Level: sentinel.FindingWarning, Master: "m", Address: "a:1", Text: "the proxy on a:1 is full"}
 	o := sentinel.Overview{Name: "m", State: "up", Problems: sentinel.ProblemsOf([]sentinel.Finding{reported})}
 	p := picture{Masters: []standing{{Overview: o, witness: witness{overview: o}}}}
 	for _, address := range []string{"a:1", "b:1"} {
-		p.Proxies = append(p.Proxies, proxyEndpoint{Name: "m", Address: address, Kind: "read-write", MasterError: "timeout"})
+		p.Proxies = append(p.Proxies, proxyEndpoint{Name: "m", Address: address, Kind: "read-write", MasterError: "timeout", Standalone: address == "b:1"})
 	}
 	p.diagnose()
 	var causes []string
@@ -103,4 +105,35 @@ func TestStatusAddsOnlyUnreportedProxyErrors(t *testing.T) {
 		causes = append(causes, problem.Cause)
 	}
 	require.Equal(t, []string{reported.Text, "the proxy on b:1 refuses commands: timeout"}, causes)
+}
+
+// Rule: O-142.
+func TestStatusLeadsWithTheDiagnosis(t *testing.T) {
+	g := newReadyGroup(t)
+	g.Reply("sentinel findings", resp.List(warningRow("replica-down", "m", "slave a 10.0.0.2 6379", "down")))
+	out, _ := g.run(t, 1, "status --color always")
+	require.Regexp(t, `^\x1b\[33m! m: replica 10.0.0.2:6379 is down.*\n    Effect: .*\n    Check that host 10.0.0.2 .*\n\n +SENTINEL`, out)
+}
+
+// Rule: O-142.
+func TestNotesWrapBetweenWordsAndOutsideCommands(t *testing.T) {
+	notes := []string{"! m: replica a:1 is down [replica-down]", "    On host a, run `sudo systemctl start gosentinel@m`, and wait."}
+	var texts []string
+	for _, l := range (painter{width: 30}).wrapNotes(notes, strings.Clone) {
+		texts = append(texts, string(l.mark)+"|"+l.cells[0])
+	}
+	require.Equal(t, []string{"!|! m: replica a:1 is down", "!|  [replica-down]",
+		" |    On host a, run", " |    `sudo systemctl start gosentinel@m`,", " |    and wait."}, texts)
+}
+
+// Rule: O-65, O-142.
+func TestWatchLeadsWithTheDiagnosis(t *testing.T) {
+	p := &picture{Masters: []standing{{Overview: sentinel.Overview{Name: "m", Diagnosis: &sentinel.Diagnosis{Outage: "writes have stopped"}}}}}
+	for range 30 {
+		p.Masters[0].Diagnosis.Problems = append(p.Masters[0].Diagnosis.Problems, diagnosis.Problem{Cause: "a cause", Step: "A step"})
+	}
+	v := screen{paint: painter{width: 80}, now: p, withOptions: strings.Clone, clock: func(*picture) string { return "12:00:00" }}
+	frame := v.frame(24)
+	require.Regexp(t, `(?s)^\x1b\[Hx m: writes have stopped.*! m: a cause.*A step.*shows the rest.*masters ready.*\n.{0,9}! m  `, frame)
+	require.Equal(t, 23, strings.Count(frame, "\n"))
 }

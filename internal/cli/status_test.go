@@ -118,19 +118,21 @@ func TestStatusPrintsTheDiagnosis(t *testing.T) {
 		findings[i].Master, findings[i].Level = "mm", sentinel.FindingWarning
 	}
 	o := sentinel.Overview{Name: "mm", State: "up", Problems: sentinel.ProblemsOf(findings)}
-	e := &sentinel.Explanation{ConnectionErrors: []sentinel.ConnectionError{{Address: "h:1", Fault: sentinel.FaultRefused, Text: "Connection refused"}}}
+	e := &sentinel.Explanation{ConnectionErrors: []sentinel.ConnectionError{
+		{Address: "h:1", Fault: sentinel.FaultRefused, Text: "Connection refused"}, {Address: "h:2", Fault: sentinel.FaultRefused, Text: "Connection refused"},
+	}}
 	p := picture{Sentinels: []watcher{{}}, Masters: []standing{{Overview: o, witness: witness{o, e}}}, Findings: findings}
 	p.diagnose()
 	require.Equal(t, []string{
 		"! mm: replica h:1 and Sentinel h:2 are down: Connection refused [replica-down] [peer-down]",
 		"    Effect: no replica can be promoted: h:1: down [no-candidate]",
 		"    Start them on host h. If they were removed permanently, run `gosentinel forget sentinel --all h:2` and `gosentinel forget replica mm h:1`.",
-	}, p.findingNotes(p.Masters))
-	require.Empty(t, outageNotes(p.Masters))
+	}, p.diagnosisNotes(p.Masters))
+	require.Empty(t, p.findingNotes(p.Masters))
 
 	e.Service = &sentinel.Service{Proxied: true, InMinority: true}
 	p.diagnose()
-	require.Contains(t, outageNotes(p.Masters)[0], "the proxies cannot write")
+	require.Contains(t, p.diagnosisNotes(p.Masters)[0], "the proxies cannot write")
 	require.Equal(t, "no writes", p.Masters[0].word())
 }
 

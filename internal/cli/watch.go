@@ -62,7 +62,7 @@ func (s *session) pictures(ctx context.Context, masters []string) <-chan seen {
 	go func() {
 		defer close(out)
 		for {
-			p, err := s.look(ctx, masters)
+			p, err := s.lookWithProxies(ctx, masters)
 			select {
 			case out <- seen{p, err}:
 			case <-ctx.Done():
@@ -109,7 +109,7 @@ func pause(ctx context.Context, stirred <-chan struct{}) bool {
 	return ctx.Err() == nil
 }
 
-// printChanges prints a line for each master that has changed, at first for all.
+// printChanges prints a line and the diagnosis for each master that has changed, at first for all.
 func (s *session) printChanges(pictures <-chan seen) error {
 	known := map[string]string{}
 	paint, failed := s.painter(), ""
@@ -136,6 +136,9 @@ func (s *session) printChanges(pictures <-chan seen) error {
 			if _, err := fmt.Fprintln(s.cmd.OutOrStdout(), at+"  "+row[0]); err != nil {
 				return err
 			}
+			if err := s.printNotes(s.cmd.OutOrStdout(), now.picture.diagnosisNotes([]standing{*m})); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -143,7 +146,7 @@ func (s *session) printChanges(pictures <-chan seen) error {
 
 // keepScreen draws until somebody leaves or ctx ends.
 func (s *session) keepScreen(ctx context.Context, out io.Writer, pictures <-chan seen, keys <-chan string) error {
-	view := screen{paint: s.painter(), clock: func(p *picture) string { return s.form.clock(time.UnixMilli(int64(p.At)), "15:04:05") }}
+	view := screen{paint: s.painter(), withOptions: s.withOptions, clock: func(p *picture) string { return s.form.clock(time.UnixMilli(int64(p.At)), "15:04:05") }}
 	resized := time.NewTicker(refresh / 4)
 	defer resized.Stop()
 	for {
