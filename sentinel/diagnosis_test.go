@@ -13,7 +13,7 @@ func TestImportDoesNotHideADeadMaster(t *testing.T) {
 	e := &Explanation{Service: &Service{DownCause: "it is a replica", MasterResponds: true}}
 	require.Contains(t, o.Diagnose(e).Problems[0].Step, "--finish")
 	e.Service.MasterResponds = false
-	require.Equal(t, "Start it on host a, or repair the network to that host", o.Diagnose(e).Problems[0].Step)
+	require.Equal(t, "Check that host a is up and reachable. If it is, and no slow command is running, restart it there", o.Diagnose(e).Problems[0].Step)
 }
 
 // Rule: O-142.
