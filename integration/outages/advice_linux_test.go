@@ -115,16 +115,20 @@ func expireAndRenew(t *testing.T, s *site.Site) {
 	awaitSuccess(s, "status", "--sentinel", peer.SentinelAddr)
 }
 
-// setExpiry reissues a host's certificate as one that was valid for a year.
 func setExpiry(t *testing.T, h *site.Host, end time.Time) {
-	ca, err := tls.LoadX509KeyPair(h.Path("ca.crt"), filepath.Join(filepath.Dir(h.Dir), "private", "ca.key"))
+	h.Write("tls.crt", certificateUntil(t, h.Dir, end))
+}
+
+// certificateUntil reissues the certificate in a host's directory from init as one that was valid for a year.
+func certificateUntil(t *testing.T, dir string, end time.Time) string {
+	ca, err := tls.LoadX509KeyPair(filepath.Join(dir, "ca.crt"), filepath.Join(filepath.Dir(dir), "private", "ca.key"))
 	require.NoError(t, err)
-	own, err := tls.LoadX509KeyPair(h.Path("tls.crt"), h.Path("tls.key"))
+	own, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
 	require.NoError(t, err)
 	own.Leaf.NotBefore, own.Leaf.NotAfter = end.AddDate(-1, 0, 0), end
 	der, err := x509.CreateCertificate(rand.Reader, own.Leaf, ca.Leaf, own.Leaf.PublicKey, ca.PrivateKey)
 	require.NoError(t, err)
-	h.Write("tls.crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }
 
 // scrape returns the metrics of a host's Sentinel.

@@ -1,232 +1,282 @@
 package outages
 
 import (
-	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
+	"gosentinel/internal/testkit/testbed"
+)
+
+// kind is a set of kinds of deployment.
+type kind uint8
+
+const (
+	selfManaged kind = 1 << iota
+	fromInit
+	cluster
+
+	groups    = selfManaged | fromInit
+	generated = fromInit | cluster
 )
 
 // fault is an injected fault and the truth about it.
 type fault struct {
 	name string
-	// only names the one kind of group that can have it, and inCI the kind on which it runs without -long.
-	only, inCI string
-	// inject returns the faulty hosts. None of them is the host whose views are open, unless the master is there.
-	inject func(g *faultyGroup) []*faultyHost
+	// only has the kinds that can have it, if not all can. inCI has those on which it runs without -long.
+	only, inCI kind
+	setup
+	// at returns the faulty hosts. The host whose views are open has the master.
+	at     func(*faultyGroup) []*faultyHost
+	inject func(*faultyHost)
 	code   string // of the cause
 	says   string // a part of the cause in doctor's words too
-	// step is a part of the printed step. The test follows "Start" and "free space" itself, and runs this if it is a command.
-	step   string
-	repair func(g *faultyGroup, h *faultyHost) // for a step that is neither
+	// step matches the printed step. The test carries out printed commands, and otherwise calls the host's undo.
+	step string
+	// breaksProxies says that clients of any host may fail, and not only those of the faulty hosts.
+	breaksProxies bool
+	// isLatent says that no process has met the fault yet. Views need not name it, but must not promise too much.
+	isLatent bool
 }
 
-const selfManaged, fromInit = "self-managed", "init"
+const startStep = `Start (it|them) on host|systemctl start`
 
 func faults() []fault {
-	on := func(choose func(*faultyGroup) []*faultyHost, do func(*faultyHost)) func(*faultyGroup) []*faultyHost {
-		return func(g *faultyGroup) []*faultyHost {
-			hosts := choose(g)
-			for _, h := range hosts {
-				do(h)
-			}
-			return hosts
-		}
-	}
-	master, replica, replicas := (*faultyGroup).masterHost, (*faultyGroup).oneReplica, (*faultyGroup).bothReplicas
-	killServer, killSentinel, killHost := func(h *faultyHost) { h.killServer() }, (*faultyHost).killSentinel, (*faultyHost).kill
+	type host = faultyHost
+	master, replica, replicas, all := (*faultyGroup).masterHost, (*faultyGroup).oneReplica, (*faultyGroup).bothReplicas, (*faultyGroup).allHosts
+	killServer, killSentinel := func(h *host) { h.killServer() }, func(h *host) { h.killSentinel() }
+	smallProxy := setup{smallProxy: true}
 	return []fault{
-		{name: "dead replica", inject: on(replica, killServer), code: "replica-down", says: "is down", step: "Start it"},
-		{name: "dead Sentinel", inject: on(replica, killSentinel), code: "peer-down", says: "is down", step: "Start it"},
-		{name: "dead host", inCI: fromInit, inject: on(replica, killHost), code: "peer-down", says: "are down", step: "Start them"},
-		{name: "dead master", inject: on(master, killServer), code: "replica-down", says: "is down", step: "Start it"},
-		{name: "no replica", inject: on(replicas, killServer), code: "replica-down", says: "is down", step: "Start it"},
-		{name: "no majority", inCI: fromInit, inject: on(replicas, killSentinel), code: "peer-down", says: "is down", step: "Start it"},
-		{name: "dead master in maintenance", only: selfManaged, inCI: selfManaged, inject: (*faultyGroup).killMasterInMaintenance, code: "master-down", says: "is down", step: "Start it"},
-		{name: "out of memory", inject: on(master, func(h *faultyHost) { h.admin("CONFIG", "SET", "maxmemory", "1") }),
-			code: "out-of-memory", says: "maxmemory", step: "raise maxmemory",
-			repair: func(_ *faultyGroup, h *faultyHost) { h.admin("CONFIG", "SET", "maxmemory", "1gb") }},
-		{name: "too few replicas for min-replicas-to-write", only: selfManaged, inject: (*faultyGroup).loseNeededReplica, code: "replica-down", says: "is down", step: "Start it"},
-		{name: "wrong password", only: selfManaged, inject: on(replica, (*faultyHost).changePassword), code: "replica-down", says: "auth", step: "auth-pass",
-			repair: func(_ *faultyGroup, h *faultyHost) { h.resetPassword() }},
-		{name: "unwritable snapshot", only: selfManaged, inject: on(replica, (*faultyHost).blockSnapshot), code: "persistence", says: "snapshot", step: "read the server's log",
-			repair: func(_ *faultyGroup, h *faultyHost) {
-				require.NoError(h.t, os.Remove(filepath.Join(h.dataDir, "dump.rdb")))
-				h.admin("SAVE")
-			}},
-		{name: "empty restart", only: selfManaged, inCI: selfManaged, inject: (*faultyGroup).restartEmpty, code: "lost-writes", says: "may have lost writes", step: "`gosentinel ack"},
-		{name: "full disk", only: fromInit, inCI: fromInit, inject: on(replica, (*faultyHost).fillDisk), code: "disk-full", says: "full disk", step: "free space"},
-		{name: "full disk of the master", only: fromInit, inject: on(master, (*faultyHost).fillDisk), code: "disk-full", says: "full disk", step: "free space"},
-		{name: "partition", only: fromInit, inject: (*faultyGroup).isolateReplica, code: "peer-down", says: "", step: "repair the network",
-			repair: func(g *faultyGroup, _ *faultyHost) { require.NoError(g.t, g.machines.Network.Heal()) }},
-		{name: "removed host", only: selfManaged, inCI: selfManaged, inject: on(replica, killHost), code: "peer-down", says: "are down", step: "`gosentinel forget"},
+		{name: "dead replica", at: replica, inject: killServer, code: "replica-down", says: "is down", step: startStep},
+		{name: "dead Sentinel", at: replica, inject: killSentinel, code: "peer-down", says: "is down", step: startStep},
+		{name: "dead host", inCI: fromInit, at: replica, inject: (*host).kill, code: "peer-down", says: "are down", step: startStep},
+		{name: "dead master", at: master, inject: killServer, code: "replica-down", says: "is down", step: startStep},
+		{name: "no replica", at: replicas, inject: killServer, code: "replica-down", says: "is down", step: startStep},
+		{name: "no majority", inCI: fromInit, at: replicas, inject: killSentinel, code: "peer-down", says: "is down", step: startStep},
+		{name: "dead master in maintenance", only: selfManaged, inCI: selfManaged, at: master, inject: (*host).killMasterInMaintenance, code: "master-down", says: "is down", step: startStep},
+		{name: "out of memory", at: master, inject: (*host).exhaustMemory, code: "out-of-memory", says: "maxmemory", step: "raise maxmemory"},
+		{name: "too few replicas for min-replicas-to-write", only: selfManaged, at: replica, inject: (*host).loseNeededReplica, code: "replica-down", says: "is down", step: startStep},
+		{name: "wrong password", only: selfManaged, at: replica, inject: (*host).changePassword, code: "replica-down", says: "auth", step: "auth-pass"},
+		{name: "unwritable snapshot", only: selfManaged, at: replica, inject: (*host).blockSnapshot, code: "persistence", says: "snapshot", step: "read the server's log"},
+		{name: "empty restart", only: selfManaged, inCI: selfManaged, at: master, inject: (*host).restartEmpty, code: "lost-writes", says: "may have lost writes", step: "`gosentinel ack"},
+		{name: "full disk", only: fromInit, inCI: fromInit, at: replica, inject: (*host).fillDisk, code: "disk-full", says: "full disk", step: "free space"},
+		{name: "full disk of the master", only: fromInit, at: master, inject: (*host).fillDisk, code: "disk-full", says: "full disk", step: "free space"},
+		{name: "partition", only: fromInit, at: replica, inject: (*host).isolate, code: "peer-down", step: "repair the network"},
+		{name: "removed host", only: selfManaged, inCI: selfManaged, at: replica, inject: (*host).kill, code: "peer-down", says: "are down", step: "`gosentinel forget"},
+
+		{name: "full proxy", only: generated, setup: smallProxy, at: replica, inject: (*host).fillProxy, code: "proxy-error", says: "max-clients", step: "max-clients"},
+		{name: "all proxies full", only: generated, setup: smallProxy, at: all, inject: (*host).fillProxy, code: "proxy-error", says: "max-clients", step: "max-clients"},
+		{name: "frozen proxy", only: generated, at: replica, inject: (*host).freezeProxy, code: "proxy-error", says: "does not respond", step: "(?i)restart"},
+		{name: "occupied proxy port", only: generated, at: replica, inject: (*host).occupyProxyPort, code: "start-failed", says: "in use", step: "in use"},
+		{name: "master at maxclients", only: generated, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
+		{name: "paused writes", only: generated, at: master, inject: (*host).pauseWrites, code: "proxy-error", says: "PAUSE", step: "CLIENT (UN)?PAUSE", breaksProxies: true},
+		{name: "hung replica", only: generated, at: replica, inject: (*host).hangServer, code: "replica-down", step: "systemctl restart"},
+		{name: "hung master", only: generated, at: master, inject: (*host).hangServer, code: "replica-down", step: "systemctl restart"},
+		{name: "expired certificate", only: generated, at: replica, inject: (*host).expireCertificate, code: "tls-expiry", says: "expired", step: "--renew"},
+		{name: "two expired certificates", only: generated, at: replicas, inject: (*host).expireCertificate, code: "tls-expiry", says: "expired", step: "--renew"},
+		{name: "wrong clock", only: generated, setup: setup{offsetClock: true}, at: replica, inject: (*host).advanceClock, code: "clock", says: "clock", step: "synchronized"},
+		{name: "read-only state", only: generated, at: replica, inject: (*host).failSave, code: "not-saved", says: "save", step: "writ|disk|director"},
+		{name: "read-only state before a save", only: generated, at: replica, inject: (*host).protectState, isLatent: true},
 	}
 }
 
-// Rule: O-142, D-17.
+// pairs is a sample of faults that occur one after the other, on the hosts of different replicas.
+var pairs = [][2]string{
+	{"read-only state", "dead replica"},
+	{"frozen proxy", "dead replica"},
+	{"full proxy", "dead host"},
+	{"expired certificate", "dead replica"},
+	{"wrong clock", "dead replica"},
+	{"hung replica", "dead Sentinel"},
+	{"full disk", "dead Sentinel"},
+}
+
+// row is the faults that a group has at the same time. The empty row is a healthy group.
+type row []fault
+
+func (r row) name() string {
+	var names []string
+	for _, f := range r {
+		names = append(names, f.name)
+	}
+	return cmp.Or(strings.Join(names, " and "), "healthy")
+}
+
+func (r row) setup() (s setup) {
+	for _, f := range r {
+		s = setup{s.offsetClock || f.offsetClock, s.smallProxy || f.smallProxy}
+	}
+	return s
+}
+
+func rows(k kind) []row {
+	all := []row{nil}
+	byName := map[string]fault{}
+	for _, f := range faults() {
+		byName[f.name] = f
+		all = append(all, row{f})
+	}
+	for _, pair := range pairs {
+		second := byName[pair[1]]
+		second.at = (*faultyGroup).otherReplica
+		all = append(all, row{byName[pair[0]], second})
+	}
+	return slices.DeleteFunc(all, func(r row) bool {
+		return slices.ContainsFunc(r, func(f fault) bool { return f.only != 0 && f.only&k == 0 })
+	})
+}
+
+// With -long, each row is a subtest with a group of its own, such as init/hung_replica.
+// Otherwise a few rows share one group.
+//
+// Rule: O-142, O-146, D-17.
 func TestViewsTellTheTruth(t *testing.T) {
 	t.Parallel()
-	for kind, start := range map[string]func(*testing.T) *faultyGroup{selfManaged: startSelfManaged, fromInit: startFromInit} {
-		t.Run(kind, func(t *testing.T) {
+	for _, deployment := range []struct {
+		name  string
+		kind  kind
+		start func(*testing.T, setup) *faultyGroup
+	}{{"self-managed", selfManaged, startSelfManaged}, {"init", fromInit, startFromInit}, {"cluster", cluster, startCluster}} {
+		if deployment.kind == cluster && !*long {
+			continue
+		}
+		start := func(t *testing.T, s setup) *faultyGroup {
+			g := deployment.start(t, s)
+			g.startWorkload()
+			require.True(t, g.awaitTruth("healthy", nil))
+			return g
+		}
+		t.Run(deployment.name, func(t *testing.T) {
 			t.Parallel()
 			netns.Needs(t)
 			fixture.NeedsRedis(t)
-			g := start(t)
-			g.awaitTruth(fault{}, nil)
+			if *long {
+				for _, r := range rows(deployment.kind) {
+					t.Run(r.name(), func(t *testing.T) { start(t, r.setup()).check(r) })
+				}
+				return
+			}
+			g := start(t, setup{})
 			for _, f := range faults() {
-				if (f.only != "" && f.only != kind) || (!*long && f.inCI != kind) {
-					continue
+				if f.inCI&deployment.kind != 0 && !t.Failed() {
+					g.check(row{f})
 				}
-				t.Log(f.name)
-				hosts := f.inject(g)
-				status := g.awaitTruth(f, hosts)
-				g.follow(f, hosts, status)
-				if g.afterRepair != nil {
-					fixture.Until(t, site.Patience, g.write)
-					g.afterRepair()
-					g.afterRepair = nil
-				}
-				g.awaitTruth(fault{}, nil)
+			}
+			if !t.Failed() {
+				g.check(nil)
 			}
 		})
 	}
 }
 
-// shown is what one view says: a text for each problem, and whether writes have stopped.
-type shown struct {
-	problems    []string
-	saysStopped bool
-	whole       string
+// injected is a fault on its hosts.
+type injected struct {
+	fault
+	hosts []*faultyHost
 }
 
-var problemLine = regexp.MustCompile(`(?m)^[x!] \S+: .*\]$`)
-
-func (g *faultyGroup) commandView(args ...string) func() (shown, error) {
-	return func() (shown, error) {
-		exit, out := g.run(args...)
-		s := shown{problemLine.FindAllString(out, -1), strings.Contains(out, "writes have stopped"), out}
-		if args[0] == "status" && (exit == 0) != (s.problems == nil) {
-			return s, fmt.Errorf("it exits with %d", exit)
+// check tests one row. It leaves the group healthy, unless the row fails or a view says that a host can fail.
+func (g *faultyGroup) check(r row) {
+	g.t.Log(r.name())
+	if len(r) == 0 {
+		fixture.Until(g.t, site.Patience, g.allPromiseSpareHost)
+		g.cutMasterHost("every view")
+		return
+	}
+	present := g.inject(r)
+	isTrue := !r[0].isLatent && g.awaitTruth(r.name(), present)
+	promising := g.lastingPromises()
+	if isTrue {
+		g.repair(present)
+		if !g.awaitTruth("healthy", nil) || promising == nil {
+			return
 		}
-		if s.saysStopped && !regexp.MustCompile(`^(Checking again.*\n)?x \S+: writes have stopped`).MatchString(out) {
-			return s, errors.New("it does not say first that writes have stopped")
+		// The cut would have ended some faults before their step was tested.
+		g.awaitTruth(r.name(), g.inject(r))
+		promising = g.lastingPromises()
+	}
+	if promising != nil {
+		g.cutMasterHost(strings.Join(promising, ", "))
+	}
+}
+
+// inject adds each fault once status has reported the previous one.
+func (g *faultyGroup) inject(r row) (present []injected) {
+	for _, f := range r {
+		present = append(present, injected{f, f.at(g)})
+	}
+	for k, f := range present {
+		if k > 0 {
+			g.await(verdict{finding: present[k-1].code}, g.checkStatus)
 		}
-		return s, nil
-	}
-}
-
-func (g *faultyGroup) dashboardView() (s shown, err error) {
-	const script = `[document.querySelector('.verdict')?.innerText ?? '', ...[...document.querySelectorAll('.problem')].map(p => p.querySelector('p').innerText)]`
-	texts, err := chromedp.Run(g.browser, chromedp.Evaluate[[]string](script))
-	if err != nil || texts[0] == "" {
-		return s, errors.Join(err, errors.New("it has not loaded"))
-	}
-	return shown{texts[1:], strings.Contains(texts[0], "Writes have stopped"), texts[0]}, nil
-}
-
-func (g *faultyGroup) metricsView() (s shown, err error) {
-	const withMajority = `gosentinel_master_sentinels_usable >= gosentinel_master_sentinels_needed`
-	causes, err1 := g.labels(`max by (code, host) (gosentinel_diagnosis and on (instance) (`+withMajority+`)
-		or gosentinel_diagnosis unless on (job) (`+withMajority+`))`, "code", "host")
-	stopped, err2 := g.labels(`min by (job) (gosentinel_master_writes_stopped) == 1`, "job")
-	alerts, err3 := g.labels(`ALERTS{`+relevantAlerts+`,alertname!~"FailoverFailed|Flapping"}`, "alertname")
-	s = shown{causes, stopped != nil, fmt.Sprint(causes, alerts)}
-	if len(alerts) > 2 || (alerts == nil) != (causes == nil) {
-		return s, errors.New("a fault must raise one or two alerts, and a healthy group none")
-	}
-	return s, errors.Join(err1, err2, err3)
-}
-
-// awaitTruth waits until every view agrees with the fault and with the workload, and returns the output of status.
-func (g *faultyGroup) awaitTruth(f fault, hosts []*faultyHost) (status string) {
-	g.t.Helper()
-	// These checks advise on the design of a group, and the files that a journal has lost on a full disk do not return.
-	skipped := "unfenced,empty-restart,open-sentinel,down-after,tilt,backlog,server-drift,journal" + g.designChecks
-	for _, view := range []struct {
-		name, cause string
-		read        func() (shown, error)
-	}{
-		{"status", f.code, g.commandView("status")}, {"explain", f.code, g.commandView("explain", site.Name)},
-		{"dashboard", f.code, g.dashboardView}, {"metrics", f.code, g.metricsView},
-		{"doctor", f.says, g.commandView("doctor", "--skip", skipped)},
-	} {
-		fixture.Until(g.t, site.Patience, func() error {
-			s, err := view.read()
-			err = errors.Join(err, judge(s, view.cause, hosts, g.write() == nil))
-			if err != nil {
-				time.Sleep(500 * time.Millisecond) // most views start a process
-				return fmt.Errorf("%s, %q: %w\n%s", view.name, f.name, err, s.whole)
-			}
-			if view.name == "status" {
-				status = s.whole
-			}
-			if hosts != nil {
-				g.t.Logf("%s:\n%s", view.name, s.whole)
-			}
-			return nil
-		})
-	}
-	g.saveScreenshot(f.name)
-	return status
-}
-
-func judge(s shown, cause string, hosts []*faultyHost, canWrite bool) error {
-	if s.saysStopped == canWrite {
-		return fmt.Errorf("it says that writes have stopped: %v; the workload can write: %v", s.saysStopped, canWrite)
-	}
-	if len(s.problems) != len(hosts) {
-		return fmt.Errorf("it shows %d problems for %d faulty hosts", len(s.problems), len(hosts))
-	}
-	for _, h := range hosts {
-		namesBoth := func(text string) bool { return strings.Contains(text, h.ip) && strings.Contains(text, cause) }
-		if !slices.ContainsFunc(s.problems, namesBoth) {
-			return fmt.Errorf("no problem names %q and %s", cause, h.ip)
+		for _, h := range f.hosts {
+			f.inject(h)
 		}
 	}
-	return nil
+	return present
 }
 
-// follow carries out the step that status has printed, on the hosts that the step names.
-func (g *faultyGroup) follow(f fault, hosts []*faultyHost, status string) {
-	require.Contains(g.t, status, f.step)
-	switch {
-	case f.repair != nil:
-		f.repair(g, hosts[0])
-	case strings.HasPrefix(f.step, "`"):
-		commands := regexp.MustCompile("`gosentinel ([^`]*)`").FindAllStringSubmatch(status, -1)
-		for _, command := range commands {
+// cutMasterHost cuts the power of the master's host, and requires that writes resume.
+func (g *faultyGroup) cutMasterHost(promising string) {
+	master := g.hosts[1+slices.IndexFunc(g.hosts[1:], (*faultyHost).isMaster)] // or else the first, which may refuse connections
+	master.powerOff()
+	cut := time.Now()
+	err := testbed.Until(viewPatience, g.write)
+	if assert.NoError(g.t, err, "according to %s a host can fail, but writes do not resume without %s", promising, master.ip) {
+		g.t.Logf("according to %s a host can fail, and writes resumed %v after the loss of %s", promising, time.Since(cut).Round(time.Second), master.ip)
+	}
+}
+
+var (
+	unitStep       = regexp.MustCompile("host ([\\d.]*\\d)[^`\n]*`sudo systemctl (start|restart) ([^`]+)`")
+	manualStep     = regexp.MustCompile(`Start (?:it|them) on host ([\d.]*\d)`)
+	gosentinelStep = regexp.MustCompile("`gosentinel ([^`]*)`")
+)
+
+// repair carries out the steps that status prints, on the hosts that they name.
+func (g *faultyGroup) repair(present []injected) {
+	_, status := g.run("status")
+	for _, f := range present {
+		require.Regexp(g.t, f.step, status)
+		for _, h := range f.hosts {
+			if h.undo != nil {
+				h.undo()
+				h.undo = nil
+			}
+		}
+	}
+	if strings.HasPrefix(present[0].step, "`gosentinel") {
+		for _, command := range gosentinelStep.FindAllStringSubmatch(status, -1) {
 			// The command asks for the administrator's password, which the test gives in the environment.
 			fixture.Until(g.t, site.Patience, func() error { return g.runPrinted(strings.Replace(command[1], " --askpass", "", 1)) })
 		}
 		g.await(verdict{}, g.checkStatus)
-		hosts[0].start() // Prometheus still scrapes a removed host, and the next fault needs it
-	default:
-		for _, named := range regexp.MustCompile(`(?:Start (?:it|them) on|On) host ([\d.]*\d)`).FindAllStringSubmatch(status, -1) {
-			h := g.hosts[slices.IndexFunc(g.hosts, func(h *faultyHost) bool { return h.ip == named[1] })]
-			if f.step == "free space" {
-				h.disk.Free()
-			}
-			h.start()
-		}
+		present[0].hosts[0].start() // Prometheus still scrapes a removed host, and the next fault needs it
 	}
-	if f.step != "free space" {
-		return
+	for _, step := range unitStep.FindAllStringSubmatch(status, -1) {
+		g.host(step[1]).systemctl(step[2], strings.Fields(step[3])...)
 	}
-	// A server whose file was damaged sets it aside and exits, and its service manager starts it again.
-	g.await(verdict{}, func(healthy verdict) error {
-		hosts[0].start()
-		return g.checkStatus(healthy)
-	})
+	for _, step := range manualStep.FindAllStringSubmatch(status, -1) {
+		g.host(step[1]).start()
+	}
+	if g.afterRepair != nil {
+		fixture.Until(g.t, site.Patience, g.write)
+		g.afterRepair()
+		g.afterRepair = nil
+	}
+}
+
+func (g *faultyGroup) host(ip string) *faultyHost {
+	k := slices.IndexFunc(g.hosts, func(h *faultyHost) bool { return h.ip == ip })
+	require.NotEqual(g.t, -1, k, "a step names the unknown host %s", ip)
+	return g.hosts[k]
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/security"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -36,6 +37,7 @@ const alertRules = "../../deploy/prometheus/gosentinel.rules.yml"
 type views struct {
 	t                  *testing.T
 	sentinel, password string
+	caFile             string // "" without TLS
 	browser            context.Context
 	prometheus         *fixture.Prometheus
 }
@@ -49,9 +51,19 @@ type verdict struct {
 
 // openViews takes the HTTP addresses of all Sentinels. The first is that of sentinel.
 func openViews(t *testing.T, bed *testbed.Bed, rules, sentinel, password string, targets []string) *views {
+	return openTLSViews(t, bed, rules, sentinel, password, "", targets)
+}
+
+// openTLSViews is openViews for a deployment that uses TLS if caFile is not "".
+func openTLSViews(t *testing.T, bed *testbed.Bed, rules, sentinel, password, caFile string, targets []string) *views {
+	scheme := "http"
+	if caFile != "" {
+		scheme = "https"
+	}
 	list, err := json.Marshal(targets)
 	require.NoError(t, err)
-	job := fmt.Sprintf("[{job_name: gosentinel, basic_auth: {username: viewer, password: %q}, static_configs: [{targets: %s}]}]", password, list)
+	job := fmt.Sprintf("[{job_name: gosentinel, scheme: %s, tls_config: {ca_file: %q}, basic_auth: {username: viewer, password: %q}, static_configs: [{targets: %s}]}]",
+		scheme, caFile, password, list)
 	prometheus := fixture.StartPrometheus(t, bed, rules, job)
 
 	ip, _, _ := net.SplitHostPort(targets[0])
@@ -62,11 +74,16 @@ func openViews(t *testing.T, bed *testbed.Bed, rules, sentinel, password string,
 	logIn := chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
 		headers := network.Headers{"Authorization": "Basic " + base64.StdEncoding.EncodeToString([]byte("viewer:"+password))}
 		_, err := cdp.Call(ctx, tab, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: headers})
+		if err != nil {
+			return err
+		}
+		// The browser does not know the group's CA. Prometheus and the commands verify the certificates.
+		_, err = cdp.Call(ctx, tab, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true})
 		return err
 	})
 	// Chromium aborts its pending requests when another test adds a network interface.
 	fixture.Until(t, site.Patience, func() error {
-		err := chromedp.Do(browser, logIn, chromedp.Navigate("http://"+targets[0]))
+		err := chromedp.Do(browser, logIn, chromedp.Navigate(scheme+"://"+targets[0]))
 		if err != nil {
 			return err
 		}
@@ -76,10 +93,13 @@ func openViews(t *testing.T, bed *testbed.Bed, rules, sentinel, password string,
 		}
 		return nil
 	})
-	return &views{t: t, sentinel: sentinel, password: password, browser: browser, prometheus: prometheus}
+	return &views{t: t, sentinel: sentinel, password: password, caFile: caFile, browser: browser, prometheus: prometheus}
 }
 
 func (v *views) run(args ...string) (exit int, output string) {
+	if v.caFile != "" {
+		args = append(args, "--tls", "--cacert", v.caFile)
+	}
 	cmd := exec.Command(fixture.Programs.Ours, append(args, "--profile", "none", "--sentinel", v.sentinel, "--user", "viewer")...)
 	cmd.Env = append(os.Environ(), "REDISCLI_AUTH="+v.password)
 	out, _ := cmd.CombinedOutput() // the exit status has the result
