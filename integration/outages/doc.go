@@ -23,9 +23,16 @@
 //
 // # Messages against the truth
 //
-// `TestViewsTellTheTruth` in `integration/outages` injects faults into a self-managed group and one from
-// `init`. `status`, `explain`, `doctor`, the dashboard and a real Prometheus must each name the cause once,
-// and the printed step must clear them. CI runs six faults, and `make outages` all 16. In the nightly tier,
+// `TestViewsTellTheTruth` injects faults, and a sample of pairs, into a self-managed group, the default group
+// from `init` and a cluster from `init`, while a workload writes through every host. `status`, `explain`,
+// `doctor`, the dashboard and a real Prometheus must each name every cause once, and the printed step must
+// clear them. Whenever a view says that a host can fail, the test cuts the power of the master's host and
+// requires that writes resume.
+//
+// CI runs six faults and the healthy state, without the cluster. With `-long`, as in `make outages`, each row
+// is a subtest with its own group: `-run TestViewsTellTheTruth/init/hung_replica` selects one. The wrong clock
+// is an offset in the wall time of one Sentinel's core, because time namespaces do not offset the wall clock
+// and libfaketime does not affect a static Go binary. In the nightly tier,
 // `integration/production` replaces a dead host with the printed commands, and checks that a healthy group's
 // routine tasks fire no warning.
 package outages

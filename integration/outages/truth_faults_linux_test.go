@@ -154,7 +154,7 @@ func (h *faultyHost) fillProxy() {
 	defer h.mu.Unlock()
 	fixture.Until(h.t, site.Patience, func() error {
 		for len(h.clients) < smallProxyClients {
-			c, err := h.dial(h.proxyAddress, "app", site.Patience)
+			c, err := h.dial(h.proxyAddress, "app", writeTimeout)
 			if err != nil {
 				return err
 			}

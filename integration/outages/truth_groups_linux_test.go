@@ -271,7 +271,16 @@ func (h *faultyHost) writeThroughProxy() error {
 	h.mu.Lock()
 	if len(h.clients) > 0 {
 		defer h.mu.Unlock()
-		return h.group.setKeys(h.clients[0])
+		err := h.group.setKeys(h.clients[0])
+		if err != nil {
+			// An application replaces a connection that has failed.
+			h.clients[0].Close()
+			c, dialErr := h.dial(h.proxyAddress, "app", writeTimeout)
+			if dialErr == nil {
+				h.clients[0] = c
+			}
+		}
+		return err
 	}
 	h.mu.Unlock()
 	c, err := h.dial(h.proxyAddress, "app", writeTimeout)
