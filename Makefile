@@ -344,7 +344,7 @@ chaos-delay: ## the same with DELAY=20ms, at which barriers overlap
 	@$(MAKE) --no-print-directory chaos DELAY=20ms CHAOS_LOGS=bin/chaos-delay
 
 outages: $(PREPARED) ## long network faults, stalled disks and cold starts on real file systems; needs root
-	$(WITH_ALL_SERVERS) $(INTEGRATION) -flags -v ./outages -args -long
+	$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-v -timeout=120m' ./outages -args -long
 
 CUTS := 50
 power-cuts: $(PREPARED) ## cut the power of a whole group CUTS=50 times on ext4 and XFS; SEED=42 repeats a run; needs root

@@ -29,10 +29,11 @@
 // clear them. Whenever a view says that a host can fail, the test cuts the power of the master's host and
 // requires that writes resume.
 //
-// CI runs six faults and the healthy state, without the cluster. With `-long`, as in `make outages`, each row
-// is a subtest with its own group: `-run TestViewsTellTheTruth/init/hung_replica` selects one. The wrong clock
-// is an offset in the wall time of one Sentinel's core, because time namespaces do not offset the wall clock
-// and libfaketime does not affect a static Go binary. In the nightly tier,
-// `integration/production` replaces a dead host with the printed commands, and checks that a healthy group's
-// routine tasks fire no warning.
+// CI runs six faults, omits the cluster, and cuts a host only in the healthy state. With `-long`, as in
+// `make outages`, each row is a subtest with its own group: `-run TestViewsTellTheTruth/init/hung_replica`
+// selects one. The wrong clock is an offset in the wall time of one Sentinel's core, because time namespaces
+// do not offset the wall clock and libfaketime does not affect a static Go binary.
+//
+// In the nightly tier, `integration/production` replaces a dead host with the printed commands, and checks
+// that a healthy group's routine tasks fire no warning.
 package outages

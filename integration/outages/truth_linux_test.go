@@ -136,7 +136,7 @@ func rows(k kind) []row {
 }
 
 // With -long, each row is a subtest with a group of its own, such as init/hung_replica.
-// Otherwise a few rows share one group.
+// Otherwise a few rows share one group, which loses a host only at the end.
 //
 // Rule: O-142, O-146, D-17.
 func TestViewsTellTheTruth(t *testing.T) {
@@ -168,7 +168,7 @@ func TestViewsTellTheTruth(t *testing.T) {
 			g := start(t, setup{})
 			for _, f := range faults() {
 				if f.inCI&deployment.kind != 0 && !t.Failed() {
-					g.check(row{f})
+					g.checkWithoutCut(row{f})
 				}
 			}
 			if !t.Failed() {
@@ -206,6 +206,16 @@ func (g *faultyGroup) check(r row) {
 	}
 	if promising != nil {
 		g.cutMasterHost(strings.Join(promising, ", "))
+	}
+}
+
+// checkWithoutCut tests a row's views and steps, and leaves the group healthy for the next row.
+func (g *faultyGroup) checkWithoutCut(r row) {
+	g.t.Log(r.name())
+	present := g.inject(r)
+	if g.awaitTruth(r.name(), present) {
+		g.repair(present)
+		g.awaitTruth("healthy", nil)
 	}
 }
 
