@@ -70,7 +70,7 @@ type Core struct {
 	lacksAcks   bool             // the system has no evidence for unreachable-after
 	hostProbes  map[LinkID]*link // each with the link whose host it tests
 
-	failingProxies []ProxyService
+	proxies []ProxyService
 
 	lastTick  time.Duration
 	lateTick  time.Duration // no ping clock counts from before: a stall that meant TILT, or sleep; never

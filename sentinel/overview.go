@@ -13,7 +13,8 @@ import (
 // Rule: O-26.
 type Overview struct {
 	Name           string  `json:"name"`
-	State          string  `json:"state"` // up, suspected, down, failing_over or tilt
+	Cluster        string  `json:"cluster,omitempty"` // only for a shard
+	State          string  `json:"state"`             // up, suspected, down, failing_over or tilt
 	Ready          bool    `json:"ready"`
 	Verdict        Verdict `json:"verdict"`
 	Why            string  `json:"why"`
@@ -166,6 +167,9 @@ func (c *Core) overview(m *master) Overview {
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
 		RTTMicros: micros(m.link.rtt), Addr: m.current().public(), Voters: m.voters(),
+	}
+	if m.shard != nil {
+		o.Cluster = m.familyName()
 	}
 	o.PeersRejecting, o.PeersAwaited = c.acceptance(m)
 	o.Recognition = m.recognition()

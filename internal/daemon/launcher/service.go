@@ -19,7 +19,7 @@ const (
 	failingPeriod = 2 * time.Second
 )
 
-// WatchService reports when a proxy begins or ceases to fail its clients, until ctx is done.
+// WatchService reports each proxy once, and then when it begins or ceases to fail its clients, until ctx is done.
 //
 // Rule: O-146.
 func (s *Launcher) WatchService(ctx context.Context, report func(sentinel.ProxyService)) {
@@ -31,6 +31,7 @@ func (s *Launcher) WatchService(ctx context.Context, report func(sentinel.ProxyS
 func (k *proxy) watchService(ctx context.Context, report func(sentinel.ProxyService)) {
 	var monitor service.Monitor
 	started, reported := time.Now(), service.Failure{}
+	report(sentinel.ProxyService{ID: k.id, Name: k.routesTo(), Port: k.port()})
 	for period := servicePeriod; wait(ctx, period); {
 		sample := k.sample()
 		failure := monitor.Observe(time.Since(started), sample)
