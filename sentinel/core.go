@@ -236,6 +236,8 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.access, c.accessKnown = in, true
 	case Certificate:
 		c.certificate = in
+	case StateUnwritable:
+		c.changeAdvisory()
 	case ProxyService:
 		c.noteProxyService(in)
 	case Acks:

@@ -127,6 +127,10 @@ func (c *Core) acknowledge(in Request) {
 		c.receiveLostWrites(in.ID, m, string(in.Args[4]))
 		return
 	}
+	if len(in.Args) == 6 && equalFold(string(in.Args[3]), hostWord) {
+		c.receiveHostStatus(in.ID, m, string(in.Args[4]), in.Args[5])
+		return
+	}
 	local := isLocal(in)
 	if len(in.Args) > 3 && !local {
 		c.refuse(in.ID, "ERR syntax error")

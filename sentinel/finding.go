@@ -234,6 +234,9 @@ func (c *Core) stepFindings(m *master) {
 	}
 	m.findings.next = c.now.Mono + findEvery
 	c.retryDeliveries(m)
+	for _, p := range m.peers {
+		c.shareHostStatus(p)
+	}
 	for _, f := range c.findings(m) {
 		old := m.findings.find(f)
 		if old == nil {
@@ -303,7 +306,7 @@ func (c *Core) findings(m *master) (found []finding) {
 	c.findServerProblems(m, add)
 	c.findStalledDisks(m, add)
 	c.findLostWrites(m, add)
-	c.findFailingProxies(m, add)
+	c.findHostProblems(m, add)
 	if why := c.heldBy(m); why != "" && m.odown {
 		add(findingHeld, &m.instance, "failover blocked: %s", why)
 	}

@@ -20,21 +20,22 @@ const (
 	certificateNoticeDivisor = 5
 )
 
-// findExpiringCertificate reports this Sentinel's certificate if it expires soon or has expired.
-//
 // Rule: O-143.
-func (c *Core) findExpiringCertificate(add addFinding) {
-	valid := c.certificate
+func (c *Core) expiresSoon(valid Certificate) bool {
 	notice := min(ms(certificateNotice), (valid.NotAfter-valid.NotBefore)/certificateNoticeDivisor)
-	left := valid.NotAfter - c.now.Wall
-	if valid == (Certificate{}) || left > notice {
+	return valid != (Certificate{}) && valid.NotAfter-c.now.Wall <= notice
+}
+
+// findExpiringCertificate reports the certificate of a peer, or of this Sentinel if i is nil.
+func (c *Core) findExpiringCertificate(i *instance, valid Certificate, add addFinding) {
+	if !c.expiresSoon(valid) {
 		return
 	}
 	verb := "expires"
-	if left < 0 {
+	if valid.NotAfter < c.now.Wall {
 		verb = "expired"
 	}
-	add(findingTLSExpiry, nil, "the TLS certificate %s on %s, and new connections fail from then on", verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC")).
+	add(findingTLSExpiry, i, "the TLS certificate %s on %s, and new connections fail from then on", verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC")).
 		advise("%s", c.howToRenew())
 }
 

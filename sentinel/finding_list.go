@@ -84,6 +84,9 @@ func (c *Core) publicFinding(f finding) Finding {
 		public.Level = FindingWarning
 	}
 	if f.i == nil {
+		if len(c.masters) > 0 {
+			public.Server = c.ownName(c.masters[0])
+		}
 		return public
 	}
 	public.Master = f.i.of.name
@@ -105,8 +108,8 @@ func (c *Core) problems(found []finding) *Problems {
 	return ProblemsOf(public)
 }
 
-// processFindings are the findings that belong to no master.
-func (c *Core) processFindings() (found []finding) {
+// ownFindings are about this Sentinel, and affect each of its masters.
+func (c *Core) ownFindings() (found []finding) {
 	add := appendTo(&found)
 	if c.diskProblem() != "" {
 		add(findingNotSaved, nil, "%s", c.diskProblem())
@@ -114,7 +117,14 @@ func (c *Core) processFindings() (found []finding) {
 	if c.signsHellos() && c.acceptsAnonymous() {
 		add(findingOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it").advise("Require authentication")
 	}
-	c.findExpiringCertificate(add)
+	c.findExpiringCertificate(nil, c.certificate, add)
+	return found
+}
+
+// processFindings are the findings that belong to no master.
+func (c *Core) processFindings() []finding {
+	found := c.ownFindings()
+	add := appendTo(&found)
 	for _, rc := range c.clusters {
 		c.findUnknown(rc, add)
 	}

@@ -1,48 +1,84 @@
 package sentinel
 
 import (
-	"cmp"
 	"slices"
 
 	"gosentinel/conf"
+	"gosentinel/quorum"
 	"gosentinel/replication"
 )
 
 // ProxyService is the input that says whether an embedded proxy serves its clients. It only causes a
 // finding, and never a failover.
 type ProxyService struct {
-	ID string
+	ID string `json:"id"`
 	// Name is that of the master or cluster to which the proxy routes.
-	Name string
+	Name string `json:"name"`
 	// Port is 0 if the proxy listens only on Unix sockets.
-	Port int
-	// Cause is "" once the proxy serves again. Step is what the operator can do.
-	Cause, Step string
+	Port int `json:"port,omitempty"`
+	// Cause is "" at startup and once the proxy serves again. Step is what the operator can do.
+	Cause string `json:"cause,omitempty"`
+	Step  string `json:"step,omitempty"`
 }
 
 func (ProxyService) isInput() {}
 
+// ProxyDetail is an embedded proxy on one of a group's hosts.
+type ProxyDetail struct {
+	ID string `json:"id"`
+	// Address is "" if it is unknown, or if the proxy listens only on Unix sockets.
+	Address string `json:"address,omitempty"`
+	// Sentinel is the address of the peer that runs it, and "" for this Sentinel.
+	Sentinel string `json:"sentinel,omitempty"`
+	// Error says why it does not serve, or is "".
+	Error string `json:"error,omitempty"`
+}
+
 func (c *Core) noteProxyService(in ProxyService) {
-	c.failingProxies = slices.DeleteFunc(c.failingProxies, func(p ProxyService) bool { return p.ID == in.ID })
-	if in.Cause != "" {
-		c.failingProxies = append(c.failingProxies, in)
+	c.proxies = slices.DeleteFunc(c.proxies, func(p ProxyService) bool { return p.ID == in.ID })
+	c.proxies = append(c.proxies, in)
+}
+
+// Rule: O-146.
+func findFailingProxies(i *instance, host string, proxies []ProxyService, add addFinding) {
+	for _, p := range proxies {
+		if !isFailing(p) {
+			continue
+		}
+		f := add(findingProxyError, i, "the proxy %s does not serve its clients: %s", p.ID, p.Cause)
+		f.step = p.Step
+		if host != "" {
+			f.proxy = conf.Endpoint{Host: host, Port: p.Port}
+		}
 	}
 }
 
-// findFailingProxies reports the embedded proxies of m. The first shard has those of its cluster.
-//
-// Rule: O-146.
-func (c *Core) findFailingProxies(m *master, add addFinding) {
-	for _, p := range c.failingProxies {
-		if p.Name != m.familyName() || !m.leadsFamily() {
-			continue
+func (c *Core) proxyDetails(m *master) (all []ProxyDetail) {
+	c.eachHost(m, func(i *instance, host string, status hostStatus) {
+		for _, p := range status.Proxies {
+			detail := ProxyDetail{ID: p.ID, Error: p.Cause}
+			if host != "" && p.Port != 0 {
+				detail.Address = replication.Join(host, p.Port)
+			}
+			if i.kind == kindPeer {
+				detail.Sentinel = c.replicaName(i.addr)
+			}
+			all = append(all, detail)
 		}
-		subject, endpoint := "the proxy "+p.ID, conf.Endpoint{}
-		host := cmp.Or(c.announceIP, m.link.cmd.local)
-		if host != "" && p.Port != 0 {
-			subject, endpoint = "the proxy on "+replication.Join(host, p.Port), conf.Endpoint{Host: host, Port: p.Port}
+	})
+	return all
+}
+
+// allProxiesFail needs failing proxies at a majority of the Sentinels. With fewer, the other peers may not
+// have reported yet, or most clients use other endpoints.
+func (c *Core) allProxiesFail(m *master) bool {
+	failing, isAnyServing := 0, false
+	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
+		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !isFailing(p) }) {
+			isAnyServing = true
+		} else if status.Proxies != nil {
+			failing++
 		}
-		f := add(findingProxyError, &m.instance, "%s does not serve its clients: %s", subject, p.Cause)
-		f.proxy, f.step = endpoint, p.Step
-	}
+	})
+	return !isAnyServing && failing >= quorum.Majority(m.voters())
 }

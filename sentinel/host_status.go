@@ -1,84 +1,139 @@
 package sentinel
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
+	"time"
 
 	"gosentinel/internal/wire/escape"
+	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
 
-// HostStatusField is the line of INFO that has a HostStatus as JSON.
-const HostStatusField = "gosentinel_host"
-
-// HostStatus is what only a Sentinel itself can see. Peers read it from INFO, because their
-// user may not run SENTINEL FINDINGS or SENTINEL PROXY.
+// This file shares with the peers what only a Sentinel itself can see, so that every Sentinel reports the
+// faults of every host. It uses the open connections, which still work after a certificate has expired.
 //
 // Rule: O-147.
-type HostStatus struct {
-	// NotSaved is the text of the finding not-saved, or "".
-	NotSaved string        `json:"not_saved,omitempty"`
-	Proxies  []ProxyStatus `json:"proxies,omitempty"`
+
+const (
+	// hostWord marks a SENTINEL ACK that carries a hostStatus. The peers' ACL users may already run that command.
+	hostWord = "HOST"
+	// hostStatusLasts allows for one lost report.
+	hostStatusLasts = 2*findEvery + findEvery/2
+	// maxHostStatusBytes has room for dozens of failing proxies of one group.
+	maxHostStatusBytes = 16 << 10
+)
+
+// hostStatus is the part of a Sentinel's own state that concerns one group. It only causes findings.
+type hostStatus struct {
+	NotSaved    string         `json:"not_saved,omitempty"`
+	Certificate Certificate    `json:"certificate,omitzero"` // only if it expires soon
+	Proxies     []ProxyService `json:"proxies,omitempty"`
 }
 
-// ProxyStatus describes an embedded proxy.
-type ProxyStatus struct {
-	ID string `json:"id"`
-	// Name is that of its master or cluster.
-	Name string `json:"name"`
-	// Address is "" if it is unknown, or if the proxy listens only on Unix sockets.
-	Address string `json:"address,omitempty"`
-	// Error is the text of the finding proxy-error, or "".
-	Error string `json:"error,omitempty"`
+func (h hostStatus) isEmpty() bool {
+	return h.NotSaved == "" && h.Certificate == (Certificate{}) && h.Proxies == nil
 }
 
-// IsImpaired reports whether the host cannot vote, or fails the clients of a master or cluster.
-func (h HostStatus) IsImpaired(name string) bool {
-	return h.NotSaved != "" || slices.ContainsFunc(h.Proxies, func(p ProxyStatus) bool { return p.Name == name && p.Error != "" })
+func isFailing(p ProxyService) bool { return p.Cause != "" }
+
+// peerHost is the exchange of hostStatus with one peer.
+type peerHost struct {
+	status    hostStatus
+	expiresAt time.Duration
+	isShared  bool // the last status that this Sentinel sent was not empty
 }
 
-// HostStatus changes nothing.
-func (c *Core) HostStatus() HostStatus {
-	h := HostStatus{NotSaved: c.diskProblem()}
+// StateUnwritable is the input that says that the permissions or the file system no longer seem to allow
+// a save. The Sentinel then tries one, so that it does not first meet the fault in an election.
+type StateUnwritable struct{}
+
+func (StateUnwritable) isInput() {}
+
+func (c *Core) ownStatus(m *master) hostStatus {
+	h := hostStatus{NotSaved: c.diskProblem()}
+	if c.expiresSoon(c.certificate) {
+		h.Certificate = c.certificate
+	}
 	for _, p := range c.proxies {
-		status := ProxyStatus{ID: p.ID, Name: p.Name}
-		host := c.announceIP
-		if k := slices.IndexFunc(c.masters, func(m *master) bool { return m.familyName() == p.Name }); k >= 0 {
-			host = cmp.Or(host, c.masters[k].link.cmd.local)
+		if p.Name == m.familyName() {
+			h.Proxies = append(h.Proxies, p)
 		}
-		if host != "" && p.Port != 0 {
-			status.Address = replication.Join(host, p.Port)
-		}
-		if p.Cause != "" {
-			status.Error = p.failure(status.Address)
-		}
-		h.Proxies = append(h.Proxies, status)
 	}
 	return h
 }
 
-// appendHostStatus appends the line of INFO, if there are embedded proxies.
-func (c *Core) appendHostStatus(info []byte) []byte {
-	h := c.HostStatus()
-	if h.Proxies == nil {
-		return info
+// ownName is the address under which the peers know this Sentinel, or "" if it is unknown.
+func (c *Core) ownName(m *master) string {
+	host := c.ownHost(m)
+	if host == "" {
+		return ""
 	}
-	text, _ := escape.Marshal(h) // strings cannot fail
-	// Client libraries split a value that contains "=" into pairs.
-	text = bytes.ReplaceAll(bytes.TrimSpace(text), []byte("="), []byte(`\u003d`))
-	return append(append(append(info, HostStatusField+":"...), text...), "\r\n"...)
+	return replication.Join(host, c.helloPort())
 }
 
-// PeerAddresses returns the addresses of the other gosentinel Sentinels, by master. It changes nothing.
-func (c *Core) PeerAddresses() map[string][]string {
-	byMaster := map[string][]string{}
-	for _, m := range c.masters {
-		for _, p := range m.peers {
-			if p.link.isGosentinel && !p.sdown {
-				byMaster[m.name] = append(byMaster[m.name], c.replicaName(p.addr))
-			}
+func (c *Core) ownHost(m *master) string { return cmp.Or(c.announcedHost(), m.link.cmd.local) }
+
+// shareHostStatus sends nothing for a healthy Sentinel without proxies.
+func (c *Core) shareHostStatus(p *peer) {
+	status := c.ownStatus(p.of)
+	canSend := p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full()
+	if !canSend || (status.isEmpty() && !p.host.isShared) {
+		return
+	}
+	p.host.isShared = !status.isEmpty()
+	text, _ := escape.Marshal(status) // strings and numbers cannot fail
+	c.sendNow(&p.link.cmd, pending{is: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, hostWord, c.myID, string(text)})
+}
+
+func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte) {
+	var status hostStatus
+	if len(text) > maxHostStatusBytes || escape.Unmarshal(text, &status) != nil {
+		c.refuse(id, "ERR Invalid status of a host")
+		return
+	}
+	for _, p := range m.peers {
+		if p.runID == runID {
+			p.host.status, p.host.expiresAt = status, c.now.Mono+hostStatusLasts
 		}
 	}
-	return byMaster
+	c.reply(id, resp.OK)
+}
+
+// eachHost visits this Sentinel, whose instance is m's, and each peer that is up and has reported.
+func (c *Core) eachHost(m *master, visit func(i *instance, host string, status hostStatus)) {
+	visit(&m.instance, c.ownHost(m), c.ownStatus(m))
+	for _, p := range m.peers {
+		if !p.sdown && c.now.Mono < p.host.expiresAt {
+			visit(&p.instance, p.addr.Shown(c.announceHostnames), p.host.status)
+		}
+	}
+}
+
+// findHostProblems reports the proxies of all hosts, and the peers' own problems. The first shard has those of its cluster.
+func (c *Core) findHostProblems(m *master, add addFinding) {
+	if !m.leadsFamily() {
+		return
+	}
+	c.eachHost(m, func(i *instance, host string, status hostStatus) {
+		findFailingProxies(i, host, status.Proxies, add)
+		if i.kind != kindPeer {
+			return // processFindings has this Sentinel's own
+		}
+		if status.NotSaved != "" {
+			add(findingNotSaved, i, "%s", status.NotSaved)
+		}
+		c.findExpiringCertificate(i, status.Certificate, add)
+	})
+}
+
+// impairedHosts counts the hosts that could not vote, make new connections or serve clients after another has failed.
+func (c *Core) impairedHosts(m *master) (count int) {
+	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
+		hasExpired := status.Certificate != (Certificate{}) && status.Certificate.NotAfter < c.now.Wall
+		if status.NotSaved != "" || hasExpired || slices.ContainsFunc(status.Proxies, isFailing) {
+			count++
+		}
+	})
+	return count
 }

@@ -1,29 +1,53 @@
 package sentinel
 
 import (
-	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"gosentinel/internal/wire/reply"
 )
 
 // Rule: O-147.
-func TestInfoListsEmbeddedProxies(t *testing.T) {
+func TestPeersReportTheirOwnProblems(t *testing.T) {
 	r := newShards(t, nil)
 	r.knowSettings()
-	line := func() string { return reply.InfoFields(string(r.c.infoSection(nil, r.c.now.Mono)))[HostStatusField] }
-	require.Empty(t, line())
-	r.step(ProxyService{ID: "app", Name: "drx", Port: 6380})
-	require.JSONEq(t, `{"proxies":[{"id":"app","name":"drx","address":"10.0.9.1:6380"}]}`, line())
-	require.Empty(t, r.c.findFailingProxies(r.c.byName["drx/m1"]))
+	m := r.c.clusters[0].shards[0]
+	p := m.peers[0]
+	report := func(p *peer, status string) string {
+		return r.line("SENTINEL", "ACK", m.name, hostWord, p.runID, status)
+	}
+	problems := func() (all []string) {
+		for _, f := range r.c.overview(m).Problems.List() {
+			if slices.Contains([]string{"not-saved", "tls-expiry", "proxy-error"}, f.Code) {
+				all = append(all, f.Code+" "+f.Server)
+			}
+		}
+		return all
+	}
+	const failing = `"proxies":[{"id":"app","name":"drx","port":6380,"cause":"it is full"}]`
 
-	r.step(ProxyService{ID: "app", Name: "drx", Port: 6380, Cause: "a=b,\r\nc", Step: "Wait"})
-	require.False(t, strings.Contains(line(), "="), "client libraries would split the line")
-	var h HostStatus
-	require.NoError(t, json.Unmarshal([]byte(line()), &h))
-	require.Len(t, h.Proxies, 1)
-	require.Equal(t, r.c.findFailingProxies(r.c.byName["drx/m1"])[0].text, h.Proxies[0].Error)
+	require.Equal(t, "+OK", report(p, `{"not_saved":"read-only file system","certificate":{"NotBefore":1,"NotAfter":2},`+failing+`}`))
+	name := r.c.replicaName(p.addr)
+	require.Equal(t, []string{"proxy-error " + p.addr.IP + ":6380", "not-saved " + name, "tls-expiry " + name}, problems())
+	require.Equal(t, 1, r.c.impairedHosts(m))
+	require.Equal(t, []ProxyDetail{{ID: "app", Address: p.addr.IP + ":6380", Sentinel: name, Error: "it is full"}}, r.c.proxyDetails(m))
+	require.False(t, r.c.allProxiesFail(m), "one host of three")
+
+	r.step(ProxyService{ID: "app", Name: "drx", Port: 6380, Cause: "it is full"})
+	require.True(t, r.c.allProxiesFail(m))
+	report(m.peers[1], `{"proxies":[{"id":"app","name":"drx","port":6380}]}`)
+	require.False(t, r.c.allProxiesFail(m), "one proxy serves")
+
+	r.step(ProxyService{ID: "app", Name: "drx", Port: 6380})
+	report(p, `{}`)
+	require.Empty(t, problems())
+
+	report(p, `{`+failing+`}`)
+	for _, invalid := range []string{`{`, `{"not_saved":"` + strings.Repeat("x", maxHostStatusBytes) + `"}`} {
+		require.Equal(t, "-ERR Invalid status of a host", report(p, invalid))
+	}
+	require.Len(t, problems(), 1)
+	r.c.now.Mono += hostStatusLasts
+	require.Empty(t, problems(), "a report expires")
 }

@@ -152,6 +152,7 @@ type peer struct {
 	voteReply voteReply
 
 	sync peerSync
+	host peerHost
 
 	roster             peerRoster
 	failbackReportedAt time.Duration // its latest reply to SENTINEL MASTER

@@ -97,6 +97,8 @@ type Detail struct {
 	Findings      []string          `json:"findings,omitempty"`
 	// FindingList has the same findings as Findings, with their levels and addresses.
 	FindingList []Finding `json:"finding_list,omitempty"`
+	// Proxies are the embedded ones of this Sentinel and of the peers that are up.
+	Proxies []ProxyDetail `json:"proxies,omitempty"`
 }
 
 // ReplicaDetail is one replica.
@@ -176,7 +178,7 @@ func (c *Core) overview(m *master) Overview {
 	o.Sync = c.syncReport(m)
 	o.Reachability = c.reachability(m.currentInstance())
 	o.Resources, o.Health = m.currentInstance().resources(), HealthOf(c.serverProblems(m))
-	o.Problems = c.problems(c.findings(m))
+	o.Problems = c.problems(append(c.findings(m), c.ownFindings()...))
 	o.Failovers = m.failovers
 	o.Journal = m.journalReach()
 	if verdict == VerdictNotReady {
@@ -243,7 +245,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 		return Detail{}, false
 	}
 	d := Detail{
-		Overview: c.overview(m), Options: map[string]string{},
+		Overview: c.overview(m), Options: map[string]string{}, Proxies: c.proxyDetails(m),
 		ReplicaList: make([]ReplicaDetail, 0, len(m.replicas)), SentinelList: make([]PeerDetail, 0, len(m.peers)),
 	}
 	if m.failover.state != stateNone {

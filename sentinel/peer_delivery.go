@@ -232,6 +232,7 @@ func (c *Core) syncPeer(p *peer) {
 	c.tellMaintenance(p)
 	c.retryCommands(p)
 	c.shareLostWrites(p)
+	c.shareHostStatus(p)
 	// A waiter may now know that the peer does not support its command.
 	for _, d := range p.deliveries() {
 		if d.waiter != nil {

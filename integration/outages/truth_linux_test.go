@@ -44,8 +44,8 @@ type fault struct {
 	step string
 	// breaksProxies says that clients of any host may fail, and not only those of the faulty hosts.
 	breaksProxies bool
-	// isLatent says that no process has met the fault yet. Views need not name it, but must not promise too much.
-	isLatent bool
+	// isMutual says that each side sees the fault in the other, so that a metric cannot name its host.
+	isMutual bool
 }
 
 const startStep = `Start (it|them) on host|systemctl start`
@@ -76,16 +76,16 @@ func faults() []fault {
 		{name: "full proxy", only: generated, setup: smallProxy, at: replica, inject: (*host).fillProxy, code: "proxy-error", says: "max-clients", step: "max-clients"},
 		{name: "all proxies full", only: generated, setup: smallProxy, at: all, inject: (*host).fillProxy, code: "proxy-error", says: "max-clients", step: "max-clients"},
 		{name: "frozen proxy", only: generated, at: replica, inject: (*host).freezeProxy, code: "proxy-error", says: "does not respond", step: "(?i)restart"},
-		{name: "occupied proxy port", only: generated, at: replica, inject: (*host).occupyProxyPort, code: "start-failed", says: "in use", step: "in use"},
+		{name: "occupied proxy port", only: generated, at: replica, inject: (*host).occupyProxyPort, code: "proxy-error", says: "in use", step: "in use"},
 		{name: "master at maxclients", only: generated, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
 		{name: "paused writes", only: generated, at: master, inject: (*host).pauseWrites, code: "proxy-error", says: "PAUSE", step: "CLIENT (UN)?PAUSE", breaksProxies: true},
 		{name: "hung replica", only: generated, at: replica, inject: (*host).hangServer, code: "replica-down", step: "systemctl restart"},
 		{name: "hung master", only: generated, at: master, inject: (*host).hangServer, code: "replica-down", step: "systemctl restart"},
 		{name: "expired certificate", only: generated, at: replica, inject: (*host).expireCertificate, code: "tls-expiry", says: "expired", step: "--renew"},
 		{name: "two expired certificates", only: generated, at: replicas, inject: (*host).expireCertificate, code: "tls-expiry", says: "expired", step: "--renew"},
-		{name: "wrong clock", only: generated, setup: setup{offsetClock: true}, at: replica, inject: (*host).advanceClock, code: "clock", says: "clock", step: "synchronized"},
+		{name: "wrong clock", only: generated, setup: setup{offsetClock: true}, at: replica, inject: (*host).advanceClock, code: "clock", says: "clock", step: "synchronized", isMutual: true},
 		{name: "read-only state", only: generated, at: replica, inject: (*host).failSave, code: "not-saved", says: "save", step: "writ|disk|director"},
-		{name: "read-only state before a save", only: generated, at: replica, inject: (*host).protectState, isLatent: true},
+		{name: "read-only state before a save", only: generated, at: replica, inject: (*host).protectState, code: "not-saved", says: "save", step: "writ|disk|director"},
 	}
 }
 
@@ -193,7 +193,7 @@ func (g *faultyGroup) check(r row) {
 		return
 	}
 	present := g.inject(r)
-	isTrue := !r[0].isLatent && g.awaitTruth(r.name(), present)
+	isTrue := g.awaitTruth(r.name(), present)
 	promising := g.lastingPromises()
 	if isTrue {
 		g.repair(present)

@@ -84,7 +84,7 @@ func (g *faultyGroup) awaitTruth(name string, present []injected) bool {
 		var s shown
 		err := testbed.Until(patience, func() (err error) {
 			s, err = view.read()
-			err = errors.Join(err, g.judgeWrites(s, present), judgeProblems(s, view.cause, present))
+			err = errors.Join(err, g.judgeWrites(s, present), g.judgeProblems(s, view.cause, present, view.name == "metrics"))
 			if err != nil {
 				time.Sleep(500 * time.Millisecond) // most views start a process
 			}
@@ -120,21 +120,31 @@ func (g *faultyGroup) judgeWrites(s shown, present []injected) error {
 	return nil
 }
 
-// judgeProblems requires one problem for each faulty host, with its cause, and no other.
-func judgeProblems(s shown, cause func(injected) string, present []injected) error {
+// judgeProblems requires a problem that names each faulty host with its cause, and no other problem.
+// Hosts with the same fault may share a problem.
+func (g *faultyGroup) judgeProblems(s shown, cause func(injected) string, present []injected, isMetric bool) error {
 	var errs []error
-	faultyHosts := 0
+	allowed, explained := 0, map[string]bool{}
 	for _, f := range present {
-		for _, h := range f.hosts {
-			faultyHosts++
-			namesBoth := func(text string) bool { return strings.Contains(text, h.ip) && strings.Contains(text, cause(f)) }
-			if !slices.ContainsFunc(s.problems, namesBoth) {
+		hosts := f.hosts
+		if f.breaksProxies && isMetric {
+			hosts = g.hosts // each proxy has its series
+		}
+		for _, h := range hosts {
+			allowed++
+			isNamed := false
+			for _, text := range s.problems {
+				if strings.Contains(text, cause(f)) && (strings.Contains(text, h.ip) || (f.isMutual && isMetric)) {
+					isNamed, explained[text] = true, true
+				}
+			}
+			if !isNamed {
 				errs = append(errs, fmt.Errorf("no problem names %q and %s", cause(f), h.ip))
 			}
 		}
 	}
-	if len(s.problems) != faultyHosts {
-		errs = append(errs, fmt.Errorf("it shows %d problems for %d faulty hosts", len(s.problems), faultyHosts))
+	if len(s.problems) > allowed || len(s.problems) != len(explained) {
+		errs = append(errs, fmt.Errorf("it shows %d problems for %d faulty hosts, and %d of them name a fault", len(s.problems), allowed, len(explained)))
 	}
 	return errors.Join(errs...)
 }

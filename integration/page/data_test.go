@@ -72,6 +72,7 @@ func sharded() ([]*sentinel.Detail, []sentinel.ClusterOverview) {
 	for k := range 3 {
 		c.Shards = append(c.Shards, fmt.Sprintf("drx/m%d", k+1))
 		shards = append(shards, healthy(c.Shards[k], fmt.Sprintf("10.0.6.%d", k+1)))
+		shards[k].Cluster = c.Name
 	}
 	return shards, []sentinel.ClusterOverview{c}
 }

@@ -144,7 +144,7 @@ func TestOffersOnlyPossibleFailovers(t *testing.T) {
 		{"in-progress", func(d *sentinel.Detail) { d.State = "failing_over" }, none},
 		{"master-down", func(d *sentinel.Detail) { d.State = "down" }, forced},
 		{"minority", func(d *sentinel.Detail) { d.Usable = 1 }, forced},
-		{"minority/shard", func(d *sentinel.Detail) { d.Usable = 1 }, none},
+		{"minority/shard", func(d *sentinel.Detail) { d.Usable, d.Cluster = 1, "minority" }, none},
 		{"sync-minority", func(d *sentinel.Detail) { d.Usable, d.Sync = 1, synchronous }, none},
 		{"sync-blocked", func(d *sentinel.Detail) { d.State, d.Verdict, d.Sync = "down", sentinel.VerdictNoReplica, synchronous }, none},
 	}

@@ -136,6 +136,7 @@ func TestCluster(t *testing.T) {
 	b.says("#cluster tr:last-child .chip", "no failover")
 	b.says("#cluster tr:last-child .why", "1 of 3 Sentinels would be left")
 	b.says(".groups", "drx 3")
+	b.until(`document.querySelector('#detail > :first-child').id === 'cluster'`)
 	for _, name := range []string{"light", "dark"} {
 		b.do(theme(name))
 		b.accessible(name)

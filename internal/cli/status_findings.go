@@ -82,7 +82,9 @@ func withCode(findings []sentinel.Finding, code string) []sentinel.Finding {
 // withFindings appends those that the list lacks.
 func withFindings(list, more []sentinel.Finding) []sentinel.Finding {
 	for _, f := range more {
-		if !slices.Contains(list, f) {
+		// A Sentinel's own finding can also have arrived through a peer.
+		isSame := func(x sentinel.Finding) bool { return x.Code == f.Code && x.Address == f.Address && x.Text == f.Text }
+		if !slices.ContainsFunc(list, isSame) {
 			list = append(list, f)
 		}
 	}
@@ -131,7 +133,7 @@ func (p *picture) findingNotes(shown []standing) []string {
 			continue
 		}
 		diagnoses := func(m standing) bool {
-			return m.Name == f.Master || (f.Master == "" && slices.Contains(m.Problems.List(), f))
+			return m.Name == f.Master || (f.Master == "" && m.Problems.Has(f.Code))
 		}
 		if f.IsProblem() && slices.ContainsFunc(shown, diagnoses) {
 			continue

@@ -50,6 +50,7 @@ func (p *service) run() int {
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGUSR1, syscall.SIGUSR2)
 	go p.heed(signals)
 
+	go p.watchWritable()
 	if p.tls != nil {
 		go p.tls.watch(p.ctx, p.log)
 		go p.reportCertificates()

@@ -75,6 +75,7 @@ type proxy struct {
 	change chan struct{} // has room for one: the child is to be told that text gives something else
 
 	child atomic.Pointer[net.UnixConn] // where the child is asked; nil = there is none
+	mute  atomic.Pointer[net.UnixConn] // the child that did not reply to the last poll, or nil
 }
 
 // run keeps the address until ctx ends, and returns when the child has ended.

@@ -68,6 +68,9 @@ func (k *proxy) status() []resp.Value {
 			fields = append(fields, resp.Str(field[0]), resp.Str(field[1]))
 		}
 	}
+	if mute := k.mute.Load(); mute != nil && mute == k.child.Load() { // waiting for it could make the scrape of a working Sentinel time out
+		return append(fields, resp.Str("state"), resp.Str(errProxyMute.Error()))
+	}
 	v, err := k.ask("STATUS")
 	if err != nil {
 		return append(fields, resp.Str("state"), resp.Str(err.Error()))

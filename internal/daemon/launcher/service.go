@@ -51,8 +51,10 @@ func (k *proxy) sample() service.Sample {
 	if child != nil {
 		sample, hasReplied := proxyd.AskService(child)
 		if hasReplied {
+			k.mute.Store(nil)
 			return sample
 		}
+		k.mute.Store(child)
 	}
 	// One text covers all of these, because a process that keeps failing at startup alternates between them.
 	return service.Sample{Failure: service.Failure{

@@ -5,6 +5,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/sentinel"
 )
 
@@ -41,13 +42,19 @@ func diagnosisFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.Metri
 		}
 	}
 	for _, f := range v.Problems.List() {
-		add([4]string{f.Master, f.Code, f.Address, ""})
+		add([4]string{f.Master, f.Code, f.Address, diagnosis.HostOf(f.Server)})
 	}
 	for i := range masters {
 		if masters[i].Diagnosis == nil {
 			continue
 		}
 		for _, p := range masters[i].Diagnosis.Problems {
+			if p.Host == "" && p.Addresses != nil { // the same fault on several hosts
+				for _, address := range p.Addresses {
+					add([4]string{masters[i].Name, p.Code, address, diagnosis.HostOf(address)})
+				}
+				continue
+			}
 			address := ""
 			if p.Addresses != nil {
 				address = p.Addresses[0]

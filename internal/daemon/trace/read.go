@@ -140,6 +140,8 @@ func (d *decoder) input(kind inputKind) sentinel.Input {
 		return read[sentinel.ScriptDone](d)
 	case kindStopping:
 		return sentinel.Stopping{}
+	case kindStateUnwritable:
+		return sentinel.StateUnwritable{}
 	case kindSlept:
 		return read[sentinel.Slept](d)
 	case kindAccess:

@@ -40,6 +40,7 @@ var everyInput = []sentinel.Input{
 	sentinel.LinkUp{Link: 1<<64 - 1, Local: "10.0.0.1"},
 	sentinel.LinkDown{Link: 2, Refused: true, Reason: "connection refused"},
 	sentinel.Slept{For: time.Hour},
+	sentinel.StateUnwritable{},
 	sentinel.Access{LoginRequired: true},
 	sentinel.Certificate{NotBefore: 1, NotAfter: 2},
 	sentinel.ProxyService{ID: "app", Name: "mm", Port: 6380, Cause: "full", Step: "wait"},

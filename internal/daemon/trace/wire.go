@@ -50,6 +50,7 @@ const (
 	kindAcks
 	kindVoterRequest // a Request with MayVote
 	kindProxyService
+	kindStateUnwritable
 )
 
 // actionKind is the type of an action. Numbers are part of the format.
@@ -207,7 +208,7 @@ func (e *encoder) rare(in sentinel.Input) {
 		e.put(&in)
 	case sentinel.ScriptDone:
 		e.put(&in)
-	case sentinel.Stopping:
+	case sentinel.Stopping, sentinel.StateUnwritable:
 	case sentinel.Slept:
 		e.put(&in)
 	case sentinel.Access:
@@ -272,6 +273,8 @@ func kindOf(in sentinel.Input) inputKind {
 		return kindCertificate
 	case sentinel.ProxyService:
 		return kindProxyService
+	case sentinel.StateUnwritable:
+		return kindStateUnwritable
 	case sentinel.Acks:
 		return kindAcks
 	}

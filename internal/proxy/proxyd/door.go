@@ -42,6 +42,7 @@ type doors map[string]*door
 func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.File) (doors, error) {
 	all, added := doors{}, doors{}
 	s.missing = false
+	var listenError error
 	var control, http []string
 	if set.HTTP != "" {
 		http = append(http, set.HTTP)
@@ -75,6 +76,9 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 			f, err := listener(addr, d.mode, former[name])
 			if err != nil && s.child && d.how != "" {
 				s.miss(name, err)
+				if d.how != httpSuffix && d.how != controls {
+					listenError = err
+				}
 				continue
 			}
 			if err != nil {
@@ -89,6 +93,7 @@ func (s *server) find(ctx context.Context, set *Settings, former map[string]*os.
 			s.log.Info("listening on " + name)
 		}
 	}
+	s.listenError.Store(&listenError)
 	return all, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"math"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -192,8 +193,10 @@ type server struct {
 	// The child of a Sentinel has been given the sockets of `listen`. Another door that cannot be opened keeps nobody
 	// from those, and is tried again.
 	child   bool
-	missing bool              // there is such a door
-	told    map[string]string // what was said of each
+	missing bool // there is such a door
+	// listenError says why a listener for clients is not open. It points to nil if all are.
+	listenError atomic.Pointer[error]
+	told        map[string]string // what was said of each
 }
 
 // newServer makes all that serves clients, and lets nobody in yet. After an error nothing is

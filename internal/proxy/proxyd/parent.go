@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/rules/service"
 	"gosentinel/internal/sys/platform"
 	"gosentinel/internal/wire/resp"
 )
@@ -101,6 +102,12 @@ func (s *server) sort(ctx context.Context, orders <-chan order, next chan<- Sett
 		case q = <-orders:
 		case <-ctx.Done():
 			return
+		}
+		if err := s.listenError.Load(); q.name() == serviceOrder && err != nil && *err != nil {
+			q.answer <- serviceReply(service.Sample{Failure: service.Failure{
+				Cause: (*err).Error(), Step: "Stop the program that has its address in use, or change the address. The proxy keeps retrying",
+			}})
+			continue
 		}
 		if q.name() != TakeSettings || len(q.words) != 2 {
 			select {

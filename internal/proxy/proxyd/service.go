@@ -21,7 +21,11 @@ func answerService(q order, e *engine.Engine, masterError string) {
 	if masterError != "" {
 		s.Failure = service.Failure{Cause: masterError, Step: "Check whether the master has reached its maxclients, and then the route to it and the proxy's TLS settings"}
 	}
-	q.answer <- resp.List(resp.Str(s.Failure.Cause), resp.Str(s.Failure.Step), resp.Str(s.LastError),
+	q.answer <- serviceReply(s)
+}
+
+func serviceReply(s service.Sample) resp.Value {
+	return resp.List(resp.Str(s.Failure.Cause), resp.Str(s.Failure.Step), resp.Str(s.LastError),
 		resp.Str(strconv.FormatUint(s.Served, 10)), resp.Str(strconv.FormatUint(s.Unserved, 10)))
 }
 

@@ -2,15 +2,18 @@
 
 import { number, plural } from './format.mjs';
 import { Chip, Glyph, Panel, Refused, Wide, html, masterLink } from './parts.mjs';
-import { states } from './states.mjs';
+import { isProblem, states } from './states.mjs';
 import { useAnswer } from './store.mjs';
 
 const tones = { up: 'ok', nothing: 'ok', self: 'ok', rescue: 'ok', degraded: 'warn', ask: 'warn', rescuing: 'prog' };
 const labels = { nothing: 'no impact', self: 'cluster failover', ask: 'manual failover', nobody: 'no failover', data: 'no replica' };
 
 export function Cluster({ store, name }) {
-  const { value, error } = useAnswer(name.includes('/') && 'clusters', 2000, store.news[name]), c = value?.clusters.find(c => c.shards.includes(name));
-  const word = text => html`<${Chip} tone=${tones[text] || 'bad'}>${labels[text] || text}<//>`;
+  const { value, error } = useAnswer('clusters', 2000, store.news[name]), c = value?.clusters.find(c => c.shards.includes(name));
+  const worst = store.sorted.find(m => m.cluster === c?.name && isProblem(m.is)), isUnsaved = worst?.problems?.some(p => p.code === 'not-saved');
+  // A rescue needs the votes of Sentinels that can save.
+  const isDoubtful = text => (text === 'up' && worst) || (text === 'rescue' && isUnsaved);
+  const word = text => html`<${Chip} tone=${isDoubtful(text) ? 'warn' : tones[text] || 'bad'}>${labels[text] || text}<//>`;
   return c ? html`<${Panel} id="cluster" title=${'Redis Cluster ' + c.name} right=${html`<span class="mono">SENTINEL CLUSTER</span>`}>
     <p class="note">${word(c.state)} ${c.masters_up} of ${plural(c.shards.length, 'master')} up, ${c.masters_needed} needed · ${number(c.slots_covered)} of 16,384 slots assigned · ${c.nodes_up} of ${plural(c.nodes, 'node')} up</p>
     <nav class="shards" aria-label="Shards">${c.shards.map(s => {

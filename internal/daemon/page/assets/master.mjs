@@ -19,7 +19,7 @@ const shellWord = name => /^[\w./:@-]+$/.test(name) ? name : `'${name.replaceAll
 /** Omits failovers that would be refused. A shard or a synchronous group needs votes even for a manual one. */
 function commandsFor(m) {
   const hasVotes = m.sentinels_usable >= m.needed;
-  const isRefused = m.sync ? !hasVotes || m.is === 'blocked' : !hasVotes && m.name.includes('/');
+  const isRefused = m.sync ? !hasVotes || m.is === 'blocked' : !hasVotes && m.cluster;
   if (!m.replicas_promotable || m.is === 'failing' || isRefused) return ['explain'];
   return ['explain', ...hasVotes && !isSilent(m) ? ['failover --coordinated'] : [], 'failover'];
 }
@@ -49,7 +49,7 @@ function Verdict({ m, detail, sentence, last, part, count, program, isOnly }) {
     <div class="verdict"><div>
       ${!isOnly && html`<p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>`}
       <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
-      <p class="spare ${now.spare_hosts ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
+      <p class="spare ${now.spare_hosts && !now.problems ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
       <${Outage} text=${outage} /><${Problems} m=${now} />
       <p class="say"><b class="mono">${m.address}</b>${!outage && html`: <${Text} text=${sentence} />`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
@@ -143,12 +143,18 @@ function History({ reports, shown, answer }) {
 const Settings = ({ detail }) => detail?.options && html`<${Panel} id="settings" title="Settings" right="on this Sentinel">
   <dl class="options">${Object.entries(detail.options).map(([name, value]) => html`<div><dt>${name.replace('gosentinel-', '')}</dt><dd class="num">${String(value)}</dd></div>`)}</dl><//>`;
 
-/** This Sentinel's embedded proxies for the master. */
-const Proxies = ({ name }) => {
-  const all = (useAnswer('proxies', 5000).value?.proxies || []).filter(p => p.name === name);
-  return all.length > 0 && html`<${Panel} id="addresses" title="Proxies" right=${html`<span class="mono">SENTINEL PROXY</span>`}>
-    <dl class="options">${all.map(p => html`<div><dt>${p.listen}</dt><dd>${p.state}, ${plural(p.clients ?? 0, 'client')}${p.sync === 'on' && ', synchronous'}</dd></div>`)}</dl><//>`;
-};
+/** The embedded proxies of all hosts. Only this Sentinel's have a state and a count of clients. */
+function Proxies({ all }) {
+  const own = useAnswer(all && 'proxies', 5000).value?.proxies;
+  return all && html`<${Panel} id="addresses" title="Proxies" right="on each host whose Sentinel is up">
+    <${Wide} label="Proxy table"><table class="cards"><thead><tr><th>Address</th><th>Condition</th><th>Sentinel</th></tr></thead>
+      <tbody>${all.toSorted((a, b) => (a.address || '').localeCompare(b.address, 'en', { numeric: true })).map(p => {
+        const local = !p.sentinel && own?.find(o => o.id === p.id);
+        return html`<tr><th scope="row" class="mono">${p.address || local?.listen || p.id}</th>
+          <td><${Chip} tone=${p.error ? 'bad' : 'ok'}>${p.error ? 'not serving' : 'OK'}<//>${local && !p.error && ` ${local.state}, ${plural(local.clients ?? 0, 'client')}${local.sync === 'on' ? ', synchronous' : ''}`}</td>
+          <td data-label="Sentinel" class=${p.sentinel && 'mono'}>${p.sentinel || 'this Sentinel'}</td></tr>`;
+      })}</tbody></table><//><//>`;
+}
 
 /** All of one master; `id` is the report that is asked for, else the last one is shown. */
 export function Master({ store, name, part, id }) {
@@ -164,13 +170,13 @@ export function Master({ store, name, part, id }) {
   const shown = id ? reports.find(r => r.id === id) || (asked?.id === id ? asked : undefined) : drawn;
   const fresh = detail.value ? { ...detail.value, is: stateOf(detail.value), heard: detail.at } : m; // from one reply, so that its parts agree
   return html`
+    ${m.cluster && html`<${Cluster} store=${store} name=${name} />`}
     <${Verdict} m=${fresh} detail=${detail.value} sentence=${fresh.why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} isOnly=${store.masters.size === 1} />
     <${Servers} detail=${detail.value} error=${detail.error} />
-    <${Cluster} store=${store} name=${name} />
+    <${Proxies} all=${detail.value?.proxies} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
     <div class="two"><${Views} name=${name} us=${store.vitals.run_id} news=${news} /><${Explain} m=${fresh} answer=${explained} /></div>
     <${Feed} store=${store} name=${name} report=${shown} />
     <${History} reports=${reports} shown=${shown} answer=${history} />
-    <${Proxies} name=${name} />
     <${Settings} detail=${detail.value} />`;
 }

@@ -69,13 +69,13 @@ export function troubledFirst(masters) {
   return buckets.flat();
 }
 
-const stem = name => name.replace(/(\/.*|[-_:.]?\d+)$/, '') || name;
+const stem = name => name.replace(/[-_:.]?\d+$/, '') || name;
 
 /** Groups by the name up to its number, or of a shard that of its cluster, as [name, masters]; small ones of a large fleet are put together. */
 export function groups(masters) {
   const found = new Map();
   for (const m of masters) {
-    const key = stem(m.name);
+    const key = m.cluster || stem(m.name);
     found.has(key) ? found.get(key).push(m) : found.set(key, [m]);
   }
   const few = Math.max(1, masters.length / 60), large = [], rest = [];
