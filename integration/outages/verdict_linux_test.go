@@ -120,7 +120,7 @@ func TestInitShardsGiveOneVerdict(t *testing.T) {
 	v.expect(verdict{})
 
 	last.CutPower()
-	v.expect(verdict{"peer-down", "host " + last.IP, []string{"ClusterHostLoss", "NoPromotableReplica", "NotReady", "SentinelDown"}})
+	v.expect(verdict{"peer-down", "Start host " + last.IP, []string{"ClusterHostLoss", "NoPromotableReplica", "NotReady", "SentinelDown"}})
 }
 
 func observeGroup(hosts int, options site.Options, canStall bool) func(*testing.T) *observed {
