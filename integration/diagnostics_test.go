@@ -132,8 +132,9 @@ func TestProxyThatCannotReachTheMasterIsDiagnosed(t *testing.T) {
 	denials, err := s.Do("ACL", "LOG")
 	require.NoError(t, err)
 	require.Empty(t, denials.Elems)
+	awaitOutput(t, s, "does not serve its clients", "status")
 	var subjects []string
-	for _, f := range doctorFindings(t, s, "--check", "proxies") {
+	for _, f := range doctorFindings(t, s, "--check", "proxies,sentinel-findings") {
 		subjects = append(subjects, f.Subject)
 	}
 	require.ElementsMatch(t, []string{listen, s.Addr()}, subjects)

@@ -51,13 +51,8 @@ func (p *knownProxy) evidence(field string) string {
 	return quote(p.at.Address, p.source, field+" "+p.Fields[field])
 }
 
-// refusal says why the proxy cannot reach its master, or is "".
-func (p *knownProxy) refusal() string {
-	problem := p.Fields["master-error"]
-	if problem == "" {
-		return ""
-	}
-	return p.name() + " refuses commands for " + p.Fields["name"] + ": " + problem
+func (p *knownProxy) isFailingStandalone() bool {
+	return p.subject != p.at.Address && p.Fields["master-error"] != ""
 }
 
 // masterFails reports whether the proxy's Sentinel cannot use the master either.
@@ -69,23 +64,23 @@ func (p *knownProxy) masterFails() bool {
 	})
 }
 
-// proxiesWithoutMaster reports the proxies that cannot reach a master that the Sentinels can use.
+// proxiesWithoutMaster reports the standalone proxies that cannot reach a master that the Sentinels can use.
+// A Sentinel reports its embedded ones itself.
 //
 // Rule: O-132.
 func (l *look) proxiesWithoutMaster() {
 	fix := note("check the route from the proxy's host to the master, the proxy's TLS settings and map lines, and the master's bind and protected-mode settings")
 	for _, p := range l.knownProxies() {
-		if p.refusal() != "" && !p.masterFails() {
-			l.find(Error, p.subject, p.refusal(), fix, p.evidence("master-error"))
+		if p.isFailingStandalone() && !p.masterFails() {
+			l.find(Error, p.subject, p.name()+" refuses commands for "+p.Fields["name"]+": "+p.Fields["master-error"], fix, p.evidence("master-error"))
 		}
 	}
 }
 
-// proxyConsequences names the proxies that refuse commands because the master of g fails.
+// proxyConsequences names the standalone proxies that refuse commands because the master of g fails.
 func (l *look) proxyConsequences(g group) (effects []string) {
 	for _, p := range l.knownProxies() {
-		affected := p.Fields["name"] == g.name && p.refusal() != "" && p.masterFails()
-		if affected {
+		if p.Fields["name"] == g.name && p.isFailingStandalone() && p.masterFails() {
 			effects = append(effects, p.name()+" refuses commands")
 		}
 	}

@@ -113,6 +113,8 @@ func TestProxyThatCannotReachItsMaster(t *testing.T) {
 		f.Sentinels[i].Standalone = []Fields{failing}
 	}
 	f.Sentinels[2].Proxies = []Fields{failing}
+	require.Equal(t, []string{"error proxies :6380"}, told(Run(f, Checks)))
+	f.Sentinels[2].Problems = []Problem{{Code: "proxy-error", Master: "mm", Address: "10.0.1.3:6380"}}
 	require.Equal(t, []string{"error proxies :6380", "error proxies 10.0.1.3:26379"}, told(Run(f, Checks)))
 
 	f = neverReached(&ConnectionError{Fault: "refused", Text: "Connection refused"}, Instance{Refusal: "connection refused"})
@@ -185,4 +187,23 @@ func TestMergedShardsKeepEveryFix(t *testing.T) {
 	findings := []Finding{{Subject: "c/1", Fix: "# same\n# add to a:1"}, {Subject: "c/2", Fix: "# same\n# add to b:1"}}
 	merged := merge(findings, []Cluster{{Name: "c", Shards: []string{"c/1", "c/2"}}})
 	require.Equal(t, []Finding{{Subject: "c", Fix: "# same\n# add to a:1\n# add to b:1"}}, merged)
+}
+
+// Rule: O-140, O-146.
+func TestEachSentinelsOwnProblemsAppearOnce(t *testing.T) {
+	f := sound()
+	var want []string
+	for _, check := range []string{"save-failing", "proxies"} {
+		for k := range f.Sentinels {
+			want = append(want, "error "+check+" "+f.Sentinels[k].Address)
+		}
+	}
+	for k := range f.Sentinels {
+		s := &f.Sentinels[k]
+		s.Info["gosentinel_save_error"] = "read-only file system"
+		// A proxy on a Unix socket has no address.
+		s.Problems = []Problem{{Code: "not-saved", Text: "not saved"}, {Code: "proxy-error", Master: "mm", Text: "the proxy app is full"}}
+	}
+	f.Sentinels[0].Proxies = []Fields{{"id": "app", "name": "mm", "state": "no master is known", "master-error": "connection refused"}}
+	require.ElementsMatch(t, want, told(Run(f, Checks)))
 }
