@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"gosentinel/internal/wire/syntax"
@@ -28,7 +27,7 @@ func OverdueBackup(group string, age time.Duration) (problem, fix string) {
 func (l *look) backupOverdue() {
 	seen := map[string]bool{}
 	for _, g := range l.groups {
-		name, _, _ := strings.Cut(g.name, "/") // the shards of a cluster share one backup
+		name := l.target(g.name) // the shards of a cluster share one backup
 		problem, fix := OverdueBackup(name, l.BackupAges[name])
 		if problem != "" && !seen[name] {
 			seen[name] = true

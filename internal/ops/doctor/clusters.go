@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,10 +31,19 @@ func (g *group) ofNodes() bool {
 //
 // Rule: CL-2, CL-6, O-74.
 func (l *look) target(name string) string {
-	if of, _, _ := strings.Cut(name, "/"); of != name && slices.ContainsFunc(l.clusters(), func(c Cluster) bool { return slices.Contains(c.Shards, name) }) {
-		return of
+	return cmp.Or(l.clusterOf(name), name)
+}
+
+// clusterOf returns the cluster of which a master is a shard, or "". A slash in its name proves nothing.
+func (f *Facts) clusterOf(master string) string {
+	for i := range f.Sentinels {
+		for _, c := range f.Sentinels[i].Clusters {
+			if slices.Contains(c.Shards, master) {
+				return c.Name
+			}
+		}
 	}
-	return name
+	return ""
 }
 
 // merge makes one finding of those that are the same for all shards of a cluster, with all
@@ -81,7 +91,7 @@ func merge(findings []Finding, clusters []Cluster) []Finding {
 
 func (l *look) clusterNode() {
 	for _, g := range l.groups {
-		if len(g.views) == 0 || slices.ContainsFunc(l.clusters(), func(c Cluster) bool { return slices.Contains(c.Shards, g.name) }) {
+		if len(g.views) == 0 || g.isShard {
 			continue
 		}
 		for _, i := range l.answering(g) {

@@ -3,6 +3,7 @@ package doctor
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -129,4 +130,22 @@ func TestShardsAreKnownWithoutALogin(t *testing.T) {
 		delete(f.Instances[k].Info, "cluster_enabled")
 	}
 	require.NotContains(t, strings.Join(told(Run(f, Checks)), ", "), "no-candidate", "one replica is usual in a cluster")
+}
+
+// Rule: O-74, O-142.
+func TestMasterWithASlashIsNoShard(t *testing.T) {
+	const name = "drx/cache"
+	f := sound()
+	all(f, func(m *Master) { m.Name, m.Replicas, m.Standings = name, nil, []Standing{} })
+	f.Instances = f.Instances[:1]
+	f.Instances[0].Master = name
+	f.Instances[0].Users = ReadServerUsers([]string{"user billing on #1a ~* +@all -@dangerous"})
+	f.Sentinels[0].Standalone = []Fields{{"id": "a", "name": "drx", "listen": ":6380"}}
+	f.BackupAges = map[string]time.Duration{"drx": 2 * backupPeriod}
+	for k := range f.Sentinels {
+		f.Sentinels[k].Clusters = []Cluster{{Name: "drx", Shards: []string{"drx/m1"}}}
+	}
+	require.NotRegexp(t, "blocking-acl|backup-overdue", strings.Join(told(Run(f, Checks)), ", "))
+	require.NotContains(t, fixes(t, f), "add-node")
+	require.Equal(t, "apply "+name, newLook(f).withGroupName("apply NAME"))
 }

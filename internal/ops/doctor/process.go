@@ -50,7 +50,9 @@ func (l *look) proxies() {
 			state := cmp.Or(proxyStates[p["state"]], p["state"]) // the others are error messages
 			said := quote(s.Address, "SENTINEL PROXY "+p["id"], state+", connected to "+plural.Count(int(connected), "Sentinel"))
 			switch {
-			case slices.ContainsFunc(s.Problems, func(x Problem) bool { return x.Code == diagnosis.ProxyError && l.target(x.Master) == l.target(p["name"]) }):
+			case slices.ContainsFunc(s.Problems, func(x Problem) bool {
+				return x.Code == diagnosis.ProxyError && l.target(x.Master) == l.target(p["name"])
+			}):
 			case !slices.Contains(working, p["state"]):
 				l.find(Error, s.Address, proxyName(p, s)+" has no writable master: "+state, note("check the `Proxy "+p["id"]+"` lines in this Sentinel's log; the proxy should route to "+p["name"]), said)
 			case known > 0 && 2*connected <= known: // one before a cluster asks none

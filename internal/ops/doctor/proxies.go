@@ -109,7 +109,7 @@ func (l *look) blockingACL() {
 	proxies := l.knownProxies()
 	for _, g := range l.groups {
 		isProxied := slices.ContainsFunc(proxies, func(p knownProxy) bool {
-			return g.name == p.Fields["name"] || strings.HasPrefix(g.name, p.Fields["name"]+"/")
+			return g.name == p.Fields["name"] || l.target(g.name) == p.Fields["name"]
 		})
 		if isProxied {
 			l.checkBlockingUsers(g)

@@ -283,7 +283,7 @@ func (l *look) noCandidate() {
 			evidence = append(evidence, quote(v.at.Address, "SENTINEL REPLICAS "+g.name, s.Replica+": "+s.Because))
 		}
 		more := "start another server with `replicaof " + syntax.RedisWord(v.Fields["ip"]) + " " + v.Fields["port"] + "` and the same passwords and TLS settings"
-		if g.ofNodes() || strings.Contains(g.name, "/") {
+		if g.ofNodes() {
 			more = "add another replica: redis-cli --cluster add-node NEW_HOST:PORT " + syntax.ShellWord(v.Fields.Address()) + " --cluster-slave"
 		}
 		spare := Warning

@@ -36,25 +36,15 @@ func (v view) known() (all, live int) {
 	return all, live
 }
 
-// ofCluster is the name of the Redis Cluster that the master of a view is a shard of, "" if it is none.
-func (v view) ofCluster() string {
-	of, _, _ := strings.Cut(v.Name, "/")
-	if !slices.ContainsFunc(v.at.Clusters, func(c Cluster) bool { return c.Name == of }) {
-		return ""
-	}
-	return of
-}
-
 // absent is how many Sentinels a view lacks that the same Sentinel knows at another shard of the cluster:
 // all watch all of it, and meet at the master of each shard.
 //
 // Rule: CL-4, CL-8.
-func (v view) absent() (n int) {
-	if of := v.ofCluster(); of != "" {
-		for i := range v.at.Masters {
-			if m := &v.at.Masters[i]; strings.HasPrefix(m.Name, of+"/") {
-				n = max(n, len(m.Sentinels)-len(v.Sentinels))
-			}
+func (l *look) absent(v view) (n int) {
+	cluster := l.clusterOf(v.Name)
+	for i := range v.at.Masters {
+		if m := &v.at.Masters[i]; cluster != "" && l.clusterOf(m.Name) == cluster {
+			n = max(n, len(m.Sentinels)-len(v.Sentinels))
 		}
 	}
 	return n
@@ -135,7 +125,7 @@ func (l *look) fewSentinels() {
 		if l.skipUndiscovered(g, v) {
 			continue
 		}
-		if _, live := v.known(); live < 3 && v.absent() == 0 {
+		if _, live := v.known(); live < 3 && l.absent(v) == 0 {
 			line := "sentinel monitor " + syntax.RedisWord(g.name)
 			if of := l.target(g.name); of != g.name {
 				line = "#gosentinel cluster " + syntax.RedisWord(of)
@@ -170,7 +160,7 @@ func (l *look) quorumSetting() {
 			want := int(v.Fields.Number("quorum"))
 			severity, sentence := Warning, ""
 			switch {
-			case v.absent() > 0:
+			case l.absent(v) > 0:
 				continue // unmet-sentinels says it
 			case want > all:
 				severity, sentence = Error, fmt.Sprintf("quorum is %d with only %s, so automatic failover is impossible", want, plural.Count(all, "Sentinel"))
@@ -208,13 +198,13 @@ func (l *look) setQuorum(g group, v view) script {
 func (l *look) unmetSentinels() {
 	for _, g := range l.groups {
 		for _, v := range g.views {
-			if v.absent() == 0 {
+			if l.absent(v) == 0 {
 				continue
 			}
 			all, _ := v.known()
 			at := v.Fields.Address()
-			l.find(Error, g.name+" at "+v.at.Address, fmt.Sprintf("this Sentinel knows only %d of the cluster's %d Sentinels for this shard; they discover each other through hello messages on %s", all, all+v.absent(), at),
-				steps(note("give that node the same user, password and ACL as the other nodes of "+v.ofCluster()+", so that Sentinels can authenticate and publish. To test it:"),
+			l.find(Error, g.name+" at "+v.at.Address, fmt.Sprintf("this Sentinel knows only %d of the cluster's %d Sentinels for this shard; they discover each other through hello messages on %s", all, all+l.absent(v), at),
+				steps(note("give that node the same user, password and ACL as the other nodes of "+l.target(v.Name)+", so that Sentinels can authenticate and publish. To test it:"),
 					command(cmp.Or(l.Program, "gosentinel"), "doctor", "--config", "FILE", "--check", "sentinel-auth,sentinel-acl").disabled()),
 				quote(v.at.Address, "SENTINEL MASTER "+g.name, "num-other-sentinels "+v.Fields["num-other-sentinels"]))
 		}
@@ -300,11 +290,12 @@ func (l *look) calledOtherwise(g group) {
 		return
 	}
 	name := func(v view) string { return cmp.Or(v.Called, g.name) }
+	of := l.target(g.name)
 	uses := map[string]int{}
 	var model view
 	most, weight := "", 0
 	for _, v := range g.views {
-		_, label, _ := strings.Cut(name(v), "/")
+		label := strings.TrimPrefix(name(v), of+"/")
 		uses[label]++
 		if strings.Trim(label, "0123456789") != "" {
 			uses[label] += len(g.views)
@@ -317,7 +308,7 @@ func (l *look) calledOtherwise(g group) {
 	fix := note("set the same name on every Sentinel; it takes effect within a minute")
 	for _, v := range g.views {
 		evidence = append(evidence, quote(v.at.Address, "SENTINEL MASTERS", name(v)+" is "+v.Fields.Address()))
-		if of, label, _ := strings.Cut(name(v), "/"); label != most {
+		if label := strings.TrimPrefix(name(v), of+"/"); label != most {
 			fix = steps(fix, l.change(v.at, of, shardOption, v.labelled(of, label), model.labelled(of, most)))
 		}
 	}
@@ -349,7 +340,7 @@ func (l *look) unwatched(g group) {
 		if s.Refusal != "" || len(g.views) == 0 || slices.ContainsFunc(g.views, func(v view) bool { return v.at == s }) {
 			continue
 		}
-		if of, _, _ := strings.Cut(g.name, "/"); slices.ContainsFunc(s.Clusters, func(c Cluster) bool { return c.Name == of }) {
+		if of := l.clusterOf(g.name); slices.ContainsFunc(s.Clusters, func(c Cluster) bool { return c.Name == of }) {
 			continue // it watches the cluster, and is about to find its shards, or cluster-unknown says why not
 		}
 		with := g.widest()

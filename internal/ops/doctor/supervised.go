@@ -100,8 +100,7 @@ func (l *look) withLastingChange(subject string, fix script) script {
 func (l *look) withGroupName(advice string) string {
 	var names []string
 	for _, g := range l.groups {
-		name, _, _ := strings.Cut(g.name, "/") // the shards of a cluster share its files
-		names = append(names, name)
+		names = append(names, l.target(g.name)) // the shards of a cluster share its files
 	}
 	names = slices.Compact(names)
 	if len(names) != 1 {

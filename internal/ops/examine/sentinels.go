@@ -112,12 +112,23 @@ func (e *Examiner) sentinelFacts(ctx context.Context, s *survey.Sentinel) doctor
 		clusters, denied, _ := e.Sentinels.Clusters(ctx, s.Address)
 		for _, c := range denied {
 			d.NotChecked = append(d.NotChecked, c.String())
+			d.Clusters = append(d.Clusters, doctor.Cluster{Name: c.Name, Shards: shardsOf(s, c.Name)})
 		}
 		for i := range clusters {
 			d.Clusters = append(d.Clusters, clusterFacts(&clusters[i]))
 		}
 	}
 	return d
+}
+
+// shardsOf lists the shards of a cluster without SENTINEL CLUSTER.
+func shardsOf(s *survey.Sentinel, cluster string) (names []string) {
+	for i := range s.Masters {
+		if m := &s.Masters[i]; m.Explanation != nil && m.Explanation.Group == cluster {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 func (e *Examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *survey.Sentinel) {
