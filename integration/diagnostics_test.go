@@ -137,7 +137,7 @@ func TestProxyThatCannotReachTheMasterIsDiagnosed(t *testing.T) {
 	for _, f := range doctorFindings(t, s, "--check", "proxies,sentinel-findings") {
 		subjects = append(subjects, f.Subject)
 	}
-	require.ElementsMatch(t, []string{listen, s.Addr()}, subjects)
+	require.ElementsMatch(t, []string{listen, embedded}, subjects)
 
 	configure("")
 	proxy.Signal(syscall.SIGHUP)

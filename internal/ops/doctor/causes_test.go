@@ -27,7 +27,7 @@ func diagnosed(f *Facts, facts diagnosis.Facts, found ...Finding) (all []Finding
 func TestByCauseLinksOnlySymptoms(t *testing.T) {
 	const peer, replica = "10.0.1.3:26379", "10.0.0.3:6379"
 	seenByPeer := []string{peer + ": connection to " + masterAt + ": timeout"}
-	peerDown := []diagnosis.Finding{{Code: "peer-down", Address: peer, Text: "down"}}
+	peerDown := []diagnosis.Finding{{Code: "peer-down", Server: peer, Cause: "down"}}
 	for name, tc := range map[string]struct {
 		facts     diagnosis.Facts
 		prepare   func(*Facts)
@@ -48,10 +48,10 @@ func TestByCauseLinksOnlySymptoms(t *testing.T) {
 			func(f *Facts) { f.Sentinels[2].Masters[0].QuorumOK = false },
 			[]Finding{{Check: "server-unreachable", Subject: masterAt, Evidence: seenByPeer}, {Check: "sentinel-unreachable", Subject: peer}, {Check: "clock", Subject: peer, Evidence: seenByPeer}},
 			"a network partition isolates host 10.0.1.3", []string{"clock"}},
-		"full disk": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: "disk-full", Address: replica, Text: "full"}}}, func(*Facts) {},
+		"full disk": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: "disk-full", Server: replica, Cause: "full"}}}, func(*Facts) {},
 			[]Finding{{Check: "replica-link-down", Subject: replica}, {Check: "journal", Subject: replica}, {Check: "persistence", Subject: masterAt}},
 			"full", []string{"persistence"}},
-		"import": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: diagnosis.Importing, Text: masterAt + " is importing"}}}, func(*Facts) {},
+		"import": {diagnosis.Facts{Findings: []diagnosis.Finding{{Code: diagnosis.Importing, Server: masterAt, Cause: masterAt + " is importing"}}}, func(*Facts) {},
 			[]Finding{{Check: "no-candidate", Subject: "mm"}, {Check: "rejoin-auth", Subject: masterAt}, {Check: "sync-state", Subject: "mm"}, {Check: "clock", Subject: masterAt}},
 			"is importing", []string{"clock"}},
 	} {
@@ -94,7 +94,7 @@ func TestFixOfASymptomDefersToItsCause(t *testing.T) {
 		f := sound()
 		f.Instances[2] = Instance{Master: "mm", Address: replica, Refusal: "connection refused"}
 		f.Sentinels[0].Masters[0].Supervised = tc.isSupervised
-		findings := []diagnosis.Finding{{Code: tc.code, Address: replica, Text: "down"}, {Code: "replica-down", Address: replica, Text: "down"}}
+		findings := []diagnosis.Finding{{Code: tc.code, Server: replica, Cause: "down"}, {Code: "replica-down", Server: replica, Cause: "down"}}
 		all := diagnosed(f, diagnosis.Facts{Findings: findings}, Finding{Check: tc.check, Severity: tc.severity, Subject: "mm", Fix: "run"})
 		require.Len(t, all, 2, "%+v", tc)
 		require.Equal(t, tc.severity, all[0].Severity, "%+v", tc)

@@ -115,7 +115,8 @@ func TestProxyThatCannotReachItsMaster(t *testing.T) {
 	f.Sentinels[2].Proxies = []Fields{failing}
 	require.Equal(t, []string{"error proxies :6380"}, told(Run(f, Checks)))
 	f.Sentinels[2].Problems = []Problem{{Code: "proxy-error", Master: "mm", Address: "10.0.1.3:6380"}}
-	require.Equal(t, []string{"error proxies :6380", "error proxies 10.0.1.3:26379"}, told(Run(f, Checks)))
+	f.Sentinels[0].Problems = f.Sentinels[2].Problems
+	require.ElementsMatch(t, []string{"error proxies :6380", "error proxies 10.0.1.3:6380"}, told(Run(f, Checks)))
 
 	f = neverReached(&ConnectionError{Fault: "refused", Text: "Connection refused"}, Instance{Refusal: "connection refused"})
 	f.Sentinels[0].Standalone = []Fields{failing}
@@ -152,9 +153,9 @@ func TestSyncLoopIsReportedOnce(t *testing.T) {
 	f := sound()
 	for i := range f.Sentinels {
 		f.Sentinels[i].Problems = []Problem{
-			{"sync-loop", "mm", "10.0.0.3:6379", "has a check of its own"},
-			{"persistence", "mm", "10.0.0.2:6379", "has a check that does not see it"},
-			{"of-a-later-release", "mm", "", "has no check"},
+			{"sync-loop", "mm", "10.0.0.3:6379", "has a check of its own", ""},
+			{"persistence", "mm", "10.0.0.2:6379", "has a check that does not see it", ""},
+			{"of-a-later-release", "mm", "", "has no check", ""},
 		}
 	}
 	require.Equal(t, []string{"error sync-loop 10.0.0.3:6379", "warning sentinel-findings 10.0.0.2:6379", "warning sentinel-findings mm"}, told(Run(f, Checks)))
@@ -202,8 +203,20 @@ func TestEachSentinelsOwnProblemsAppearOnce(t *testing.T) {
 		s := &f.Sentinels[k]
 		s.Info["gosentinel_save_error"] = "read-only file system"
 		// A proxy on a Unix socket has no address.
-		s.Problems = []Problem{{Code: "not-saved", Text: "not saved"}, {Code: "proxy-error", Master: "mm", Text: "the proxy app is full"}}
+		s.Problems = []Problem{{Code: "not-saved", Cause: "not saved"}, {Code: "proxy-error", Master: "mm", Cause: "the proxy app is full"}}
 	}
 	f.Sentinels[0].Proxies = []Fields{{"id": "app", "name": "mm", "state": "no master is known", "master-error": "connection refused"}}
 	require.ElementsMatch(t, want, told(Run(f, Checks)))
+}
+
+// Rule: O-140.
+func TestRelayedFindingHasItsStepAsTheFix(t *testing.T) {
+	f := sound()
+	f.Sentinels[0].Problems = []Problem{{Code: "new", Master: "mm", Cause: "a. b", Step: "Do this"}}
+	require.Equal(t, []string{"warning sentinel-findings mm"}, told(Run(f, Checks)))
+	for _, r := range Run(f, Checks) {
+		for _, found := range r.Findings {
+			require.Equal(t, []string{"a. b", "# Do this"}, []string{found.Sentence, found.Fix})
+		}
+	}
 }

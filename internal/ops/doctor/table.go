@@ -63,7 +63,7 @@ var Checks = []Check{
 	{"down-after", "`down-after-milliseconds` is shorter than a normal stall.", (*look).downAfter},
 	{"backlog", "The replication backlog is too small to cover a failover.", (*look).backlog},
 	{"full-parallel", "All replicas resynchronize concurrently and serve no reads.", (*look).fullParallel},
-	{"proxies", "A proxy has no writable master, cannot connect to it, or reaches too few Sentinels.", (*look).proxies},
+	{"proxies", "A proxy does not serve its clients, has no writable master, or reaches too few Sentinels.", (*look).proxies},
 	{"blocking-acl", "A user may run blocking pops through a proxy, but lacks the permissions that keep them connected in a switchover.", (*look).blockingACL},
 	{"proxy-exposure", "A proxy opens a server without a password to the network, which bypasses protected mode.", (*look).proxyExposure},
 	{"save-failing", "A Sentinel cannot save its state.", (*look).saveFailing},

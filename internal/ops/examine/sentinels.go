@@ -148,7 +148,7 @@ func (e *Examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *surve
 	sentinel.MergeShards(names, diagnoses)
 	misplaced := slices.DeleteFunc(slices.Clone(findings), func(f sentinel.Finding) bool { return f.Code != "master-not-preferred" })
 	for _, f := range append(sentinel.ProblemsOf(findings).List(), misplaced...) {
-		d.Problems = append(d.Problems, doctor.Problem{Code: f.Code, Master: f.Master, Address: f.Address, Text: f.Text})
+		d.Problems = append(d.Problems, doctor.Problem{Code: f.Code, Master: f.Master, Address: f.Address, Cause: f.Cause(), Step: f.Step})
 	}
 }
 
