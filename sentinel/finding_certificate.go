@@ -26,13 +26,17 @@ func (c *Core) expiresSoon(valid Certificate) bool {
 	return valid != (Certificate{}) && valid.NotAfter-c.now.Wall <= notice
 }
 
+func (c *Core) hasExpired(valid Certificate) bool {
+	return valid != (Certificate{}) && valid.NotAfter < c.now.Wall
+}
+
 // findExpiringCertificate reports the certificate of a peer, or of this Sentinel if i is nil.
 func (c *Core) findExpiringCertificate(i *instance, valid Certificate, add addFinding) {
 	if !c.expiresSoon(valid) {
 		return
 	}
 	verb := "expires"
-	if valid.NotAfter < c.now.Wall {
+	if c.hasExpired(valid) {
 		verb = "expired"
 	}
 	add(findingTLSExpiry, i, "the TLS certificate %s on %s, and new connections fail from then on", verb, time.UnixMilli(valid.NotAfter).UTC().Format("2006-01-02 at 15:04 UTC")).

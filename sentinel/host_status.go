@@ -116,7 +116,9 @@ func (c *Core) findHostProblems(m *master, add addFinding) {
 		return
 	}
 	c.eachHost(m, func(i *instance, host string, status hostStatus) {
-		findFailingProxies(i, host, status.Proxies, add)
+		if !c.hasExpired(status.Certificate) { // tls-expiry has the cause and the step
+			findFailingProxies(i, host, status.Proxies, add)
+		}
 		if i.kind != kindPeer {
 			return // processFindings has this Sentinel's own
 		}
@@ -130,8 +132,7 @@ func (c *Core) findHostProblems(m *master, add addFinding) {
 // impairedHosts counts the hosts that could not vote, make new connections or serve clients after another has failed.
 func (c *Core) impairedHosts(m *master) (count int) {
 	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
-		hasExpired := status.Certificate != (Certificate{}) && status.Certificate.NotAfter < c.now.Wall
-		if status.NotSaved != "" || hasExpired || slices.ContainsFunc(status.Proxies, isFailing) {
+		if status.NotSaved != "" || c.hasExpired(status.Certificate) || slices.ContainsFunc(status.Proxies, isFailing) {
 			count++
 		}
 	})

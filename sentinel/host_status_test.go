@@ -27,9 +27,9 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 	}
 	const failing = `"proxies":[{"id":"app","name":"drx","port":6380,"cause":"it is full"}]`
 
-	require.Equal(t, "+OK", report(p, `{"not_saved":"read-only file system","certificate":{"NotBefore":1,"NotAfter":2},`+failing+`}`))
+	require.Equal(t, "+OK", report(p, `{"not_saved":"read-only file system",`+failing+`}`))
 	name := r.c.replicaName(p.addr)
-	require.Equal(t, []string{"proxy-error " + p.addr.IP + ":6380", "not-saved " + name, "tls-expiry " + name}, problems())
+	require.Equal(t, []string{"proxy-error " + p.addr.IP + ":6380", "not-saved " + name}, problems())
 	require.Equal(t, 1, r.c.impairedHosts(m))
 	require.Equal(t, []ProxyDetail{{ID: "app", Address: p.addr.IP + ":6380", Sentinel: name, Error: "it is full"}}, r.c.proxyDetails(m))
 	require.False(t, r.c.allProxiesFail(m), "one host of three")
@@ -40,6 +40,10 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 	require.False(t, r.c.allProxiesFail(m), "one proxy serves")
 
 	r.step(ProxyService{ID: "app", Name: "drx", Port: 6380})
+	report(p, `{"certificate":{"NotBefore":1,"NotAfter":2}}`)
+	require.Equal(t, 1, r.c.impairedHosts(m))
+	report(p, `{"certificate":{"NotBefore":1,"NotAfter":2},`+failing+`}`)
+	require.Equal(t, []string{"tls-expiry " + name}, problems(), "the certificate explains the proxy")
 	report(p, `{}`)
 	require.Empty(t, problems())
 
