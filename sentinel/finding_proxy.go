@@ -19,6 +19,8 @@ type ProxyService struct {
 	// Cause is "" at startup and once the proxy serves again. Step is what the operator can do.
 	Cause string `json:"cause,omitempty"`
 	Step  string `json:"step,omitempty"`
+	// IsPartial says that the clients that are already connected may still be served.
+	IsPartial bool `json:"is_partial,omitempty"`
 }
 
 func (ProxyService) isInput() {}
@@ -74,7 +76,7 @@ func (c *Core) proxyDetails(m *master) (all []ProxyDetail) {
 func (c *Core) allProxiesFail(m *master) bool {
 	failing, isAnyServing := 0, false
 	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
-		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !isFailing(p) }) {
+		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !isFailing(p) || p.IsPartial }) {
 			isAnyServing = true
 		} else if status.Proxies != nil {
 			failing++

@@ -1,6 +1,8 @@
 package sentinel
 
 import (
+	"slices"
+
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
@@ -205,7 +207,12 @@ func (c *Core) overview(m *master) Overview {
 	o.Quorate, o.QuorateOK = reply.Str, reply.Kind != resp.Error
 	service := c.service(m, o.Ready)
 	o.SpareHosts = service.SpareHosts
-	o.Diagnosis = o.Diagnose(&Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
+	causes := o
+	if o.Problems.Has(findingKinds[findingHostLoss].name) && m.shard.of.hasDownReplica() {
+		// That replica's shard reports the cause. Only the CLI, which sees all shards, can attach host-loss to it.
+		causes.Problems = ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems.List()), func(f Finding) bool { return f.Code == findingKinds[findingHostLoss].name }))
+	}
+	o.Diagnosis = causes.Diagnose(&Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
 	return o
 }
 

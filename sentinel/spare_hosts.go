@@ -18,3 +18,9 @@ func (c *Core) spareHosts(m *master) int {
 	}
 	return 1 // a second loss depends on where the first one leaves the masters
 }
+
+func (rc *redisCluster) hasDownReplica() bool {
+	return slices.ContainsFunc(rc.shards, func(m *master) bool {
+		return slices.ContainsFunc(m.replicas, func(r *replica) bool { return r.sdown })
+	})
+}

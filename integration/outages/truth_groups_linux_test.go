@@ -173,7 +173,11 @@ func (h *faultyHost) controlProcesses(verb string, units ...string) {
 		p := map[string]*testbed.Process{sentinelUnit: h.sentinel, serverUnit: h.server}[unit]
 		require.NotNil(h.t, p, "host %s has no unit %s", h.ip, unit)
 		if verb != "start" && p.Running() {
-			p.Signal(syscall.SIGTERM)
+			if verb == "stop" {
+				p.Signal(syscall.SIGTERM)
+			} else {
+				p.Kill() // Restart=always then starts it
+			}
 			require.True(h.t, p.Wait(viewPatience), "systemctl %s %s still waits for the process after %v", verb, unit, viewPatience)
 		}
 		if verb != "stop" && !p.Running() {

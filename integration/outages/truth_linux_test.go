@@ -79,8 +79,8 @@ func faults() []fault {
 		{name: "occupied proxy port", only: generated, at: replica, inject: (*host).occupyProxyPort, code: "proxy-error", says: "in use", step: "in use"},
 		{name: "master at maxclients", only: generated, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
 		{name: "paused writes", only: generated, at: master, inject: (*host).pauseWrites, code: "proxy-error", says: "has not replied", step: "CLIENT (UN)?PAUSE", breaksProxies: true},
-		{name: "hung replica", only: generated, at: replica, inject: (*host).hangServer, code: "replica-down", step: "systemctl restart"},
-		{name: "hung master", only: generated, at: master, inject: (*host).hangServer, code: "replica-down", step: "systemctl restart"},
+		{name: "hung replica", only: generated, at: replica, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},
+		{name: "hung master", only: generated, at: master, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},
 		{name: "expired certificate", only: generated, at: replica, inject: (*host).expireCertificate, code: "tls-expiry", says: "expired", step: "--renew"},
 		{name: "two expired certificates", only: generated, at: replicas, inject: (*host).expireCertificate, code: "tls-expiry", says: "expired", step: "--renew"},
 		{name: "wrong clock", only: generated, setup: setup{offsetClock: true}, at: replica, inject: (*host).advanceClock, code: "clock", says: "clock", step: "synchronized", isMutual: true},
@@ -247,7 +247,7 @@ func (g *faultyGroup) cutMasterHost(promising string) {
 }
 
 var (
-	unitStep       = regexp.MustCompile("host ([\\d.]*\\d)[^`\n]*`sudo systemctl (start|restart) ([^`]+)`")
+	unitStep       = regexp.MustCompile("host ([\\d.]*\\d)[^`\n]*`sudo systemctl (start|kill -s KILL) ([^`]+)`")
 	manualStep     = regexp.MustCompile(`Start (?:it|them) on host ([\d.]*\d)`)
 	gosentinelStep = regexp.MustCompile("`gosentinel ([^`]*)`")
 )

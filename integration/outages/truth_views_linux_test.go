@@ -53,8 +53,12 @@ func (g *faultyGroup) metricsView(faults int) (s shown, err error) {
 	const withMajority = `gosentinel_master_sentinels_usable >= gosentinel_master_sentinels_needed`
 	causes, err1 := g.labels(`max by (code, host) (gosentinel_diagnosis and on (instance) (`+withMajority+`)
 		or gosentinel_diagnosis unless on (job) (`+withMajority+`))`, "code", "host")
-	stopped, err2 := g.labels(`min by (job) (gosentinel_master_writes_stopped) == 1`, "job")
+	stopped, err2 := g.labels(`min by (job, master_name) (gosentinel_master_writes_stopped) == 1`, "job")
 	alerts, err3 := g.labels(`ALERTS{`+relevantAlerts+`,alertname!~"FailoverFailed|Flapping"}`, "alertname")
+	if causes != nil {
+		// This alert states what a fault means for the whole cluster, besides those of its shard.
+		alerts = slices.DeleteFunc(alerts, func(name string) bool { return name == "ClusterHostLoss" })
+	}
 	s = shown{causes, stopped != nil, fmt.Sprint(causes, alerts)}
 	if len(alerts) > 2*faults || (alerts == nil) != (causes == nil) {
 		return s, errors.New("a fault must raise one or two alerts, and a healthy group none")
@@ -123,6 +127,12 @@ func (g *faultyGroup) judgeWrites(s shown, present []injected) error {
 // judgeProblems requires a problem that names each faulty host with its cause, and no other problem.
 // Hosts with the same fault may share a problem.
 func (g *faultyGroup) judgeProblems(s shown, cause func(injected) string, present []injected, isMetric bool) error {
+	if g.kind == cluster && slices.ContainsFunc(present, func(f injected) bool { return f.code == "replica-down" && f.hosts[0] == g.hosts[0] }) {
+		// The failover has left two masters on one host, which is a true problem with a step of its own.
+		s.problems = slices.DeleteFunc(slices.Clone(s.problems), func(text string) bool {
+			return strings.Contains(text, "masters-piled-up") || strings.Contains(text, "runs 2 of 3 masters")
+		})
+	}
 	var errs []error
 	allowed, explained := 0, map[string]bool{}
 	for _, f := range present {

@@ -37,7 +37,7 @@ func (k *proxy) watchService(ctx context.Context, report func(sentinel.ProxyServ
 		failure := monitor.Observe(time.Since(started), sample)
 		if failure != reported {
 			reported = failure
-			report(sentinel.ProxyService{ID: k.id, Name: k.routesTo(), Port: k.port(), Cause: failure.Cause, Step: failure.Step})
+			report(sentinel.ProxyService{ID: k.id, Name: k.routesTo(), Port: k.port(), Cause: failure.Cause, Step: failure.Step, IsPartial: failure.IsPartial})
 		}
 		period = servicePeriod
 		if monitor.IsFailing() {

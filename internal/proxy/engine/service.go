@@ -31,12 +31,13 @@ func (e *Engine) Service() (sample service.Sample) {
 	sample.LastError = strings.Trim(sample.LastError[:min(len(sample.LastError), maxReportedError)], "-\r\n")
 	limit, hold := e.limits.Load().MaxClients, time.Duration(e.hold.Load())
 	switch {
-	case e.Clients(Main)+e.Clients(ReadOnly) >= limit:
-		sample.Failure.Cause = fmt.Sprintf("it refuses new clients, because it has reached its max-clients of %d", limit)
-		sample.Failure.Step = "Close the applications' unused connections, or raise the proxy's max-clients"
 	case longestWait > hold:
 		sample.Failure.Cause = fmt.Sprintf("a server has not replied to its requests for more than %v", hold)
 		sample.Failure.Step = "Check the master for a slow command or script, and end a forgotten CLIENT PAUSE with CLIENT UNPAUSE"
+	case e.Clients(Main)+e.Clients(ReadOnly) >= limit:
+		sample.Failure.Cause = fmt.Sprintf("it refuses new clients, because it has reached its max-clients of %d", limit)
+		sample.Failure.Step = "Close the applications' unused connections, or raise the proxy's max-clients"
+		sample.Failure.IsPartial = true
 	}
 	return sample
 }

@@ -3,6 +3,7 @@ package proxyd
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"gosentinel/internal/proxy/engine"
@@ -216,6 +218,10 @@ func (m *monitor) ping(ctx context.Context, n *engine.Node) error {
 	}
 	if err == nil || strings.HasPrefix(err.Error(), "NOAUTH") || strings.HasPrefix(err.Error(), "NOPERM") {
 		return nil
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		// Which of the two a client gets is a matter of timing. With TLS, a server at maxclients sends no error.
+		return errors.New("master " + n.Name + " is unavailable: it closes new connections")
 	}
 	return errors.New("master " + n.Name + " is unavailable: " + err.Error())
 }

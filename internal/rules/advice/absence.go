@@ -9,7 +9,7 @@ import (
 // Contact is what a Sentinel's connections show about the processes that are down on a host.
 type Contact uint8
 
-// The kinds of contact.
+// The kinds of contact. Of a host's processes, the one with the greatest decides the first step.
 const (
 	Silent  Contact = iota // no connection has failed, so a process hangs or the host has just been lost
 	Refused                // the host is up, and the processes are not running
@@ -31,8 +31,8 @@ type Absence struct {
 func (a Absence) count() int { return len(a.Servers) + len(a.Sentinels) }
 
 // systemctl applies a verb to the units of the processes.
-func (a Absence) systemctl(verb string) string {
-	words := []string{"sudo", "systemctl", verb}
+func (a Absence) systemctl(verb ...string) string {
+	words := append([]string{"sudo", "systemctl"}, verb...)
 	if a.Sentinels != nil {
 		words = append(words, a.SentinelUnit())
 	}
@@ -57,11 +57,12 @@ func (a Absence) StartStep() string {
 	case a.Contact == Refused:
 		return "Start " + them + " on host " + a.Host
 	}
-	restart := "restart " + them
+	restart := "restart " + them + " there"
 	if a.Deployment == Init {
-		restart = "run " + a.systemctl("restart")
+		// systemctl restart would wait ten minutes for a server that hangs.
+		restart = "run " + a.systemctl("kill", "-s", "KILL") + " there; systemd then restarts " + them
 	}
-	return "Check that host " + a.Host + " is up and reachable. If it is, and no slow command is running, " + restart + " there"
+	return "Check that host " + a.Host + " is up and reachable. If it is, and no slow command is running, " + restart
 }
 
 // NextStep adds to StartStep how to remove processes that will not return.

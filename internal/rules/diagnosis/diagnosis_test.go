@@ -106,7 +106,7 @@ func TestDeadHostOfAClusterIsOneProblem(t *testing.T) {
 	MergeShards(shards)
 	require.Equal(t, []string{"peer-down@b replica-down,peer-down,master-down >host-loss >cluster-down"}, outline(shards[0]))
 	require.Equal(t, "master b:3 and replica b:1 and Sentinel b:2 are down: no reply", shards[0].Problems[0].Cause)
-	require.Contains(t, shards[0].Problems[0].Step, "`sudo systemctl restart gosentinel@c gosentinel-server@c.1 gosentinel-server@c.2`")
+	require.Contains(t, shards[0].Problems[0].Step, "`sudo systemctl kill -s KILL gosentinel@c gosentinel-server@c.1 gosentinel-server@c.2`")
 	require.Empty(t, append(shards[1].Problems, shards[2].Problems...))
 	require.NotEmpty(t, shards[1].Outage)
 }
@@ -131,9 +131,10 @@ func TestOutageOmitsDetailsThatAProblemHas(t *testing.T) {
 func TestStepFollowsTheConnectionErrors(t *testing.T) {
 	findings := []Finding{{Code: "replica-down", Server: "b:1"}, {Code: "peer-down", Server: "b:2"}}
 	for want, failures := range map[string][]Failure{
-		"systemctl start":    {{Address: "b:1", Kind: Refused}, {Address: "b:2", Kind: Refused}},
-		"systemctl restart":  {{Address: "b:2", Kind: Refused}},
-		"repair the network": {{Address: "b:1", Kind: NoRoute}},
+		"systemctl start":           {{Address: "b:1", Kind: Refused}, {Address: "b:2", Kind: Refused}},
+		"run `sudo systemctl start": {{Address: "b:2", Kind: Refused}},
+		"systemctl kill":            nil,
+		"repair the network":        {{Address: "b:1", Kind: NoRoute}},
 	} {
 		d := Diagnose(Facts{Group: advice.Group{Name: "mm", Deployment: advice.Init}, Name: "mm", Findings: findings, Failures: failures})
 		require.Contains(t, d.Problems[0].Step, want)

@@ -13,7 +13,11 @@ const (
 )
 
 // Failure is why a proxy does not serve, and what the operator can do. The zero value is none.
-type Failure struct{ Cause, Step string }
+type Failure struct {
+	Cause, Step string
+	// IsPartial says that only new connections are known to fail.
+	IsPartial bool
+}
 
 // Sample is one report of a proxy. The counters start again with each proxy process.
 type Sample struct {
@@ -33,6 +37,8 @@ type Monitor struct {
 	failure  Failure
 	// firstAt and lastAt are the times of the first and the latest evidence for it.
 	firstAt, lastAt time.Duration
+	// errorsUntil is when the clients' latest error expires.
+	errorsUntil time.Duration
 }
 
 // Observe takes a sample, and returns the failure if it has lasted.
@@ -41,11 +47,15 @@ type Monitor struct {
 func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
 	previous := m.previous
 	m.previous = s
+	if s.Unserved > previous.Unserved {
+		m.errorsUntil = now + errorsExpireAfter
+	}
 	switch {
 	case s.Failure.Cause != "":
+		s.Failure.IsPartial = s.Failure.IsPartial && now >= m.errorsUntil
 		m.note(now, s.Failure)
 	case s.Unserved > previous.Unserved:
-		m.note(now, Failure{"its clients get the error " + s.LastError, "Read the proxy's messages in the log of its Sentinel"})
+		m.note(now, Failure{Cause: "its clients get the error " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel"})
 	case previous.Failure.Cause != "":
 		m.failure = Failure{} // the condition has ended
 	case s.Served != previous.Served:

@@ -41,3 +41,14 @@ func TestOnlyALastingFailureIsReported(t *testing.T) {
 		require.Equal(t, test.want, got, name)
 	}
 }
+
+// Rule: O-146.
+func TestFailureIsPartialWhileConnectedClientsGetNoErrors(t *testing.T) {
+	var m Monitor
+	full := Failure{Cause: "full", IsPartial: true}
+	m.Observe(0, Sample{Failure: full})
+	require.Equal(t, full, m.Observe(lastsFor, Sample{Failure: full}))
+	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor, Sample{Failure: full, Unserved: 1}))
+	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor+time.Second, Sample{Failure: full, Unserved: 1}))
+	require.Equal(t, full, m.Observe(2*lastsFor+errorsExpireAfter, Sample{Failure: full, Unserved: 1}))
+}
