@@ -40,6 +40,7 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 	require.False(t, r.c.allProxiesFail(m), "one proxy serves")
 	report(m.peers[1], `{"proxies":[{"id":"app","name":"drx","port":6380,"cause":"it is full","is_partial":true}]}`)
 	require.False(t, r.c.allProxiesFail(m), "one proxy serves the clients that it has")
+	report(m.peers[1], `{}`)
 
 	r.step(ProxyService{ID: "app", Name: "drx", Port: 6380})
 	report(p, `{"certificate":{"NotBefore":1,"NotAfter":2}}`)
