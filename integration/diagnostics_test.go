@@ -121,8 +121,10 @@ func TestProxyThatCannotReachTheMasterIsDiagnosed(t *testing.T) {
 	proxy, err := bed.Program("proxy", bed.Programs.Ours, "proxy", file)
 	require.NoError(t, err)
 
-	// After 15 s, the Sentinel reports its embedded proxy itself, and the sentence continues differently.
-	refuses := func(address string) string { return "mm: the proxy on " + address + " " }
+	// The CLI checks the standalone proxy, and the Sentinel reports its embedded one after 15 s.
+	refuses := func(address string) string {
+		return map[string]string{listen: "mm: the proxy on " + listen + " refuses", embedded: "mm: " + embedded + ": the proxy "}[address]
+	}
 	for _, args := range []string{"status mm", "status --user viewer -a secret", "explain mm --user viewer -a secret"} {
 		for _, address := range []string{listen, embedded} {
 			_, out := awaitOutput(t, s, refuses(address), strings.Fields(args)...)
