@@ -111,9 +111,9 @@ func (g Group) RaiseMemory() string {
 func (g Group) HowToChange() string {
 	switch g.Deployment {
 	case Init:
-		return "Change settings in the group's directory, and run " + Gosentinel("apply", g.Name)
+		return "To change a setting, edit it in the group's directory and run " + Gosentinel("apply", g.Name)
 	case Chart:
-		return "Change settings in the chart's values; " + kubernetesGuide("Upgrade and scale")
+		return "To change a setting, edit the chart's values; " + kubernetesGuide("Upgrade and scale")
 	}
 	return ""
 }
