@@ -236,6 +236,7 @@ func (c *Core) Step(now Stamp, in Input) []Effect {
 		c.access, c.accessKnown = in, true
 	case Certificate:
 		c.certificate = in
+		c.shareChangedStatus()
 	case StateUnwritable:
 		c.changeAdvisory()
 	case ProxyService:

@@ -117,6 +117,8 @@ func (c *Core) notReady(m *master) string {
 		return "a configuration file write has stalled"
 	case c.diskProblem() != "" && c.StrictDurability():
 		return "the configuration file cannot be written: " + c.diskProblem()
+	case usable-c.unsavedPeers(m) < need && c.StrictDurability():
+		return fmt.Sprintf("%s cannot save a vote", plural.Count(c.unsavedPeers(m), "other Sentinel"))
 	case c.lastEpoch(m) >= quorum.MaxEpoch:
 		return "the current epoch is at its maximum"
 	case c.votingSuspended.until > now:

@@ -314,8 +314,12 @@ func (c *Core) findings(m *master) (found []finding) {
 		add(findingStuckFailover, &m.instance, "a FAILOVER command has been in progress on the master for %d s, and writes are paused", lasts/time.Second)
 	}
 	for _, x := range m.turnedAway {
-		if c.now.Mono-x.at < 3*c.params.publishPeriod {
+		switch {
+		case c.now.Mono-x.at >= 3*c.params.publishPeriod:
+		case x.code != findingClock:
 			add(x.code, &m.instance, "%s", x.text)
+		case m.leadsFamily(): // all shards have the same peers
+			add(x.code, &m.instance, "%s", x.text).advise("Check that the clocks of both hosts are synchronized")
 		}
 	}
 	loss := c.lossFinding(m)

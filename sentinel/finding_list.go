@@ -112,7 +112,7 @@ func (c *Core) problems(found []finding) *Problems {
 func (c *Core) ownFindings() (found []finding) {
 	add := appendTo(&found)
 	if c.diskProblem() != "" {
-		add(findingNotSaved, nil, "%s", c.diskProblem())
+		add(findingNotSaved, nil, notSavedFormat, c.diskProblem())
 	}
 	if c.signsHellos() && c.acceptsAnonymous() {
 		add(findingOpenPort, nil, "this Sentinel accepts commands without a password, so the hello secret does not protect it").advise("Require authentication")

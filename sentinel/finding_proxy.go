@@ -21,6 +21,10 @@ type ProxyService struct {
 	Step  string `json:"step,omitempty"`
 	// IsPartial says that the clients that are already connected may still be served.
 	IsPartial bool `json:"is_partial,omitempty"`
+	// IsLocal says that the fault is the proxy's own, so that no outage of the servers explains it.
+	IsLocal bool `json:"is_local,omitempty"`
+	// Server is the address of the server that does not reply to it, or "".
+	Server string `json:"server,omitempty"`
 }
 
 func (ProxyService) isInput() {}
@@ -39,12 +43,36 @@ type ProxyDetail struct {
 func (c *Core) noteProxyService(in ProxyService) {
 	c.proxies = slices.DeleteFunc(c.proxies, func(p ProxyService) bool { return p.ID == in.ID })
 	c.proxies = append(c.proxies, in)
+	c.shareChangedStatus()
+}
+
+// failsFor reports whether a proxy's failure is a finding of m.
+func (c *Core) failsFor(m *master, p ProxyService) bool {
+	if !isFailing(p) {
+		return false
+	}
+	// A proxy has nothing to add to an outage that this Sentinel sees itself.
+	if !p.IsLocal && slices.ContainsFunc(m.family(), c.cannotServe) {
+		return false
+	}
+	// In a cluster, it belongs to the shard whose master does not reply, or else to the first.
+	hasServer := func(x *master) bool { return replication.Join(x.addr.IP, x.addr.Port) == p.Server }
+	if slices.ContainsFunc(m.family(), hasServer) {
+		return hasServer(m)
+	}
+	return m.leadsFamily()
+}
+
+func (c *Core) cannotServe(m *master) bool {
+	lacksMajority := m.usesLeases() && c.usable(m) < quorum.Majority(m.voters())
+	isRefusing := m.shard != nil && m.shard.of.member(m.currentInstance().addr).refusingSince != never
+	return m.sdown || lacksMajority || isRefusing || m.impairment() != "" || c.syncImpairment(m) != ""
 }
 
 // Rule: O-146.
-func findFailingProxies(i *instance, host string, proxies []ProxyService, add addFinding) {
+func (c *Core) findFailingProxies(i *instance, host string, proxies []ProxyService, add addFinding) {
 	for _, p := range proxies {
-		if !isFailing(p) {
+		if !c.failsFor(i.of, p) {
 			continue
 		}
 		f := add(findingProxyError, i, "the proxy %s does not serve its clients: %s", p.ID, p.Cause)
@@ -76,7 +104,7 @@ func (c *Core) proxyDetails(m *master) (all []ProxyDetail) {
 func (c *Core) allProxiesFail(m *master) bool {
 	failing, isAnyServing := 0, false
 	c.eachHost(m, func(_ *instance, _ string, status hostStatus) {
-		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !isFailing(p) || p.IsPartial }) {
+		if slices.ContainsFunc(status.Proxies, func(p ProxyService) bool { return !c.failsFor(m, p) || p.IsPartial }) {
 			isAnyServing = true
 		} else if status.Proxies != nil {
 			failing++

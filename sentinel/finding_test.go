@@ -87,7 +87,7 @@ func TestFindingsCommand(t *testing.T) {
 	require.Contains(t, r.line("SENTINEL", "FINDINGS", "mm", "mm"), "-ERR wrong number of arguments")
 	r.step(Persisted{Seq: r.c.seq, Reason: "no space"})
 	require.Equal(t, "*2\r\n*16\r\n$4\r\ncode\r\n$9\r\nnot-saved\r\n$5\r\nlevel\r\n$7\r\nwarning\r\n$6\r\nmaster\r\n$0\r\n\r\n$8\r\ninstance\r\n$0\r\n\r\n"+
-		"$8\r\nsince-ms\r\n$1\r\n0\r\n$4\r\ntext\r\n$8\r\nno space\r\n$6\r\nserver\r\n$0\r\n\r\n$4\r\nstep\r\n$0\r\n\r\n"+
+		"$8\r\nsince-ms\r\n$1\r\n0\r\n$4\r\ntext\r\n$44\r\nthe Sentinel cannot save its state: no space\r\n$6\r\nserver\r\n$0\r\n\r\n$4\r\nstep\r\n$0\r\n\r\n"+
 		"*16\r\n$4\r\ncode\r\n$12\r\none-sentinel\r\n$5\r\nlevel\r\n$4\r\ninfo\r\n$6\r\nmaster\r\n$2\r\nmm\r\n$8\r\ninstance\r\n$0\r\n\r\n"+
 		"$8\r\nsince-ms\r\n$5\r\n50000\r\n$4\r\ntext\r\n$78\r\nonly 1 Sentinel monitors this master: no failover is possible while it is down\r\n"+
 		"$6\r\nserver\r\n$0\r\n\r\n$4\r\nstep\r\n$0\r\n", r.line("SENTINEL", "FINDINGS", "mm"))

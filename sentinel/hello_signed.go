@@ -214,7 +214,7 @@ func (c *Core) noteOtherClock(said []byte, from *instance, mayVote bool, stamp i
 		m.otherClock = clockReading{stamp, c.now.Mono}
 	}
 	why := "its time differs from this Sentinel's clock by " + strconv.FormatInt(max(stamp-c.now.Wall, c.now.Wall-stamp)/1000, 10) + " s"
-	c.turnAway(m.name, findingClock, "hello from %s: %s. Check that the clocks of both hosts are synchronized", helloSender(said), why)
+	c.turnAway(m.name, findingClock, "hello from %s: %s", helloSender(said), why)
 	if !mayVote {
 		c.dropHello(&helloMessage{}, from, why)
 	}

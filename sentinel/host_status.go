@@ -22,6 +22,8 @@ const (
 	hostStatusLasts = 2*findEvery + findEvery/2
 	// maxHostStatusBytes has room for dozens of failing proxies of one group.
 	maxHostStatusBytes = 16 << 10
+
+	notSavedFormat = "the Sentinel cannot save its state: %s"
 )
 
 // hostStatus is the part of a Sentinel's own state that concerns one group. It only causes findings.
@@ -86,6 +88,25 @@ func (c *Core) shareHostStatus(p *peer) {
 	c.sendNow(&p.link.cmd, pending{is: sendPlain, inst: &p.instance}, []string{"SENTINEL", "ACK", p.of.name, hostWord, c.myID, string(text)})
 }
 
+// shareChangedStatus keeps the peers from reporting a fault after its repair.
+func (c *Core) shareChangedStatus() {
+	for _, m := range c.masters {
+		for _, p := range m.peers {
+			c.shareHostStatus(p)
+		}
+	}
+}
+
+// unsavedPeers counts the peers that are up, but cannot vote if they need to save first.
+func (c *Core) unsavedPeers(m *master) (count int) {
+	c.eachHost(m, func(i *instance, _ string, status hostStatus) {
+		if i.kind == kindPeer && status.NotSaved != "" {
+			count++
+		}
+	})
+	return count
+}
+
 func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte) {
 	var status hostStatus
 	if len(text) > maxHostStatusBytes || escape.Unmarshal(text, &status) != nil {
@@ -110,20 +131,17 @@ func (c *Core) eachHost(m *master, visit func(i *instance, host string, status h
 	}
 }
 
-// findHostProblems reports the proxies of all hosts, and the peers' own problems. The first shard has those of its cluster.
+// findHostProblems reports the proxies of all hosts, and the peers' own problems. In a cluster, the first shard has the latter.
 func (c *Core) findHostProblems(m *master, add addFinding) {
-	if !m.leadsFamily() {
-		return
-	}
 	c.eachHost(m, func(i *instance, host string, status hostStatus) {
 		if !c.hasExpired(status.Certificate) { // tls-expiry has the cause and the step
-			findFailingProxies(i, host, status.Proxies, add)
+			c.findFailingProxies(i, host, status.Proxies, add)
 		}
-		if i.kind != kindPeer {
+		if i.kind != kindPeer || !m.leadsFamily() {
 			return // processFindings has this Sentinel's own
 		}
 		if status.NotSaved != "" {
-			add(findingNotSaved, i, "%s", status.NotSaved)
+			add(findingNotSaved, i, notSavedFormat, status.NotSaved)
 		}
 		c.findExpiringCertificate(i, status.Certificate, add)
 	})

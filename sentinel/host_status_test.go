@@ -58,3 +58,39 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 	r.c.now.Mono += hostStatusLasts
 	require.Empty(t, problems(), "a report expires")
 }
+
+// Rule: O-146.
+func TestProxyFailureBelongsToItsShard(t *testing.T) {
+	r := newShards(t, nil)
+	r.knowSettings()
+	shards := r.c.clusters[0].shards
+	reporters := func(p ProxyService) (names []string) {
+		p.Cause = "it fails"
+		for _, m := range shards {
+			if r.c.failsFor(m, p) {
+				names = append(names, m.name)
+			}
+		}
+		return names
+	}
+	require.Equal(t, []string{shards[0].name}, reporters(ProxyService{}))
+	require.Equal(t, []string{shards[2].name}, reporters(ProxyService{Server: r.c.replicaName(shards[2].addr)}))
+
+	r.fell(&shards[1].instance)
+	require.Empty(t, reporters(ProxyService{}), "the master that is down explains it")
+	require.Equal(t, []string{shards[0].name}, reporters(ProxyService{IsLocal: true}))
+}
+
+// Rule: O-147.
+func TestPeersThatCannotSaveDoNotCountAsReady(t *testing.T) {
+	r := newShards(t, nil)
+	r.knowSettings()
+	m := r.c.clusters[0].shards[0]
+	r.c.general.StrictDurability, m.link.wellAt = true, r.c.now.Mono+1
+	for k, p := range m.peers {
+		r.line("SENTINEL", "ACK", m.name, hostWord, p.runID, `{"not_saved":"read-only file system"}`)
+		require.Equal(t, k == 1, r.c.notReady(m) == "2 other Sentinels cannot save a vote", r.c.notReady(m))
+	}
+	r.c.general.StrictDurability = false
+	require.NotContains(t, r.c.notReady(m), "save", "they vote without saving")
+}

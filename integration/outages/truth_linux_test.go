@@ -60,7 +60,7 @@ func faults() []fault {
 		{name: "dead Sentinel", at: replica, inject: killSentinel, code: "peer-down", says: "is down", step: startStep},
 		{name: "dead host", inCI: fromInit, at: replica, inject: (*host).kill, code: "peer-down", says: "are down", step: startStep},
 		{name: "dead master", at: master, inject: killServer, code: "replica-down", says: "is down", step: startStep},
-		{name: "no replica", at: replicas, inject: killServer, code: "replica-down", says: "is down", step: startStep},
+		{name: "no replica", only: groups, at: replicas, inject: killServer, code: "replica-down", says: "is down", step: startStep},
 		{name: "no majority", inCI: fromInit, at: replicas, inject: killSentinel, code: "peer-down", says: "is down", step: startStep},
 		{name: "dead master in maintenance", only: selfManaged, inCI: selfManaged, at: master, inject: (*host).killMasterInMaintenance, code: "master-down", says: "is down", step: startStep},
 		{name: "out of memory", at: master, inject: (*host).exhaustMemory, code: "out-of-memory", says: "maxmemory", step: "raise maxmemory"},
@@ -126,9 +126,14 @@ func rows(k kind) []row {
 		all = append(all, row{f})
 	}
 	for _, pair := range pairs {
-		second := byName[pair[1]]
-		second.at = (*faultyGroup).otherReplica
-		all = append(all, row{byName[pair[0]], second})
+		// In a cluster, only oneReplica has a node of the shard whose page is open, so it gets the fault of a server.
+		first, second := byName[pair[0]], byName[pair[1]]
+		if second.name == "dead Sentinel" {
+			second.at = (*faultyGroup).otherReplica
+		} else {
+			first.at = (*faultyGroup).otherReplica
+		}
+		all = append(all, row{first, second})
 	}
 	return slices.DeleteFunc(all, func(r row) bool {
 		return slices.ContainsFunc(r, func(f fault) bool { return f.only != 0 && f.only&k == 0 })

@@ -61,7 +61,7 @@ func (s *session) addOwnFindings(ctx context.Context, p *picture, sentinels []su
 			continue
 		}
 		findings := s.findingsOf(ctx, p, one)
-		p.Findings = append(p.Findings, findings[""]...)
+		p.Findings = withFindings(p.Findings, findings[""])
 		for k := range p.Masters {
 			m := &p.Masters[k]
 			if !monitors(*m) {

@@ -37,7 +37,8 @@ func (k *proxy) watchService(ctx context.Context, report func(sentinel.ProxyServ
 		failure := monitor.Observe(time.Since(started), sample)
 		if failure != reported {
 			reported = failure
-			report(sentinel.ProxyService{ID: k.id, Name: k.routesTo(), Port: k.port(), Cause: failure.Cause, Step: failure.Step, IsPartial: failure.IsPartial})
+			report(sentinel.ProxyService{ID: k.id, Name: k.routesTo(), Port: k.port(),
+				Cause: failure.Cause, Step: failure.Step, IsPartial: failure.IsPartial, IsLocal: failure.IsLocal, Server: failure.Server})
 		}
 		period = servicePeriod
 		if monitor.IsFailing() {
@@ -58,8 +59,8 @@ func (k *proxy) sample() service.Sample {
 	}
 	// One text covers all of these, because a process that keeps failing at startup alternates between them.
 	return service.Sample{Failure: service.Failure{
-		Cause: "its process cannot listen, keeps exiting or does not respond",
-		Step:  "Read the proxy's messages in the log of its Sentinel, and restart that Sentinel if there are none",
+		Cause: "its process cannot listen, keeps exiting or does not respond", IsLocal: true,
+		Step: "Read the proxy's messages in the log of its Sentinel, and restart that Sentinel if there are none",
 	}}
 }
 

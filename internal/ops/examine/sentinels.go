@@ -141,7 +141,7 @@ func (e *Examiner) addProblems(ctx context.Context, d *doctor.Sentinel, s *surve
 	for i := range s.Masters {
 		m := &s.Masters[i]
 		o := s.Overview(m)
-		o.Problems = sentinel.ProblemsOf(slices.DeleteFunc(slices.Clone(findings), func(f sentinel.Finding) bool { return f.Master != m.Name }))
+		o.Problems = sentinel.ProblemsOf(slices.DeleteFunc(slices.Clone(findings), func(f sentinel.Finding) bool { return f.Master != m.Name && f.Master != "" }))
 		d.Masters[i].Diagnosis = o.Diagnose(m.Explanation)
 		names, diagnoses = append(names, m.Name), append(diagnoses, d.Masters[i].Diagnosis)
 	}

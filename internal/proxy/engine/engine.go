@@ -59,15 +59,16 @@ type Engine struct {
 	running sync.WaitGroup
 	started bool // false only in tests that run the workers' rounds on their own goroutine
 
-	limits    atomic.Pointer[Limits]
-	hold      atomic.Int64 // a time.Duration
-	lastID    atomic.Int64
-	clients   [endpoints]atomic.Int64
-	rejected  atomic.Uint64
-	turn      atomic.Uint32
-	wrote     atomic.Bool
-	received  atomic.Bool
-	unsettled atomic.Int64 // workers that may still be moving subscriptions after a layout change
+	limits             atomic.Pointer[Limits]
+	hold               atomic.Int64 // a time.Duration
+	lastID             atomic.Int64
+	clients            [endpoints]atomic.Int64
+	rejected           atomic.Uint64
+	reportedRejections atomic.Uint64 // rejected, at the last call of Service
+	turn               atomic.Uint32
+	wrote              atomic.Bool
+	received           atomic.Bool
+	unsettled          atomic.Int64 // workers that may still be moving subscriptions after a layout change
 
 	commands catalogSource
 	scripts  scriptCache

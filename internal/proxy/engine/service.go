@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,11 +12,15 @@ import (
 // maxReportedError keeps a server's error text from filling a finding.
 const maxReportedError = 200
 
+// minReportedWait keeps a short hold from making a busy server a failure. It is the down-after of init.
+const minReportedWait = 5 * time.Second
+
 // Service reports whether clients are being served.
 //
 // Rule: O-146.
 func (e *Engine) Service() (sample service.Sample) {
 	var longestWait, lastErrorAt time.Duration
+	slowest := ""
 	e.broadcastAndWait(func(w *worker) {
 		for _, n := range w.stats.Latency.Buckets {
 			sample.Served += n
@@ -25,19 +30,27 @@ func (e *Engine) Service() (sample service.Sample) {
 			lastErrorAt, sample.LastError = w.unserved.at, w.unserved.reply
 		}
 		for _, c := range w.conns {
-			longestWait = max(longestWait, c.waitForReply())
+			if wait := c.waitForReply(); wait > longestWait {
+				longestWait, slowest = wait, c.upstream.Name
+			}
 		}
+		sample.IsHolding = sample.IsHolding || slices.ContainsFunc(w.waiting, func(s *session) bool { return s.waiting && s.deadline != 0 })
 	})
 	sample.LastError = strings.Trim(sample.LastError[:min(len(sample.LastError), maxReportedError)], "-\r\n")
-	limit, hold := e.limits.Load().MaxClients, time.Duration(e.hold.Load())
+	limit, patience := e.limits.Load().MaxClients, max(time.Duration(e.hold.Load()), minReportedWait)
+	rejected := e.rejected.Load()
+	hasRejected := e.reportedRejections.Swap(rejected) != rejected
 	switch {
-	case longestWait > hold:
-		sample.Failure.Cause = fmt.Sprintf("a server has not replied to its requests for more than %v", hold)
-		sample.Failure.Step = "Check the master for a slow command or script, and end a forgotten CLIENT PAUSE with CLIENT UNPAUSE"
-	case e.Clients(Main)+e.Clients(ReadOnly) >= limit:
-		sample.Failure.Cause = fmt.Sprintf("it refuses new clients, because it has reached its max-clients of %d", limit)
-		sample.Failure.Step = "Close the applications' unused connections, or raise the proxy's max-clients"
-		sample.Failure.IsPartial = true
+	case longestWait > patience:
+		sample.Failure = service.Failure{
+			Cause: fmt.Sprintf("server %s has not replied to its requests for more than %v", slowest, patience), Server: slowest,
+			Step: "Check that server for a slow command or script, and end a forgotten CLIENT PAUSE with CLIENT UNPAUSE",
+		}
+	case hasRejected, e.Clients(Main)+e.Clients(ReadOnly) >= limit:
+		sample.Failure = service.Failure{
+			Cause: fmt.Sprintf("it refuses new clients, because it has reached its max-clients of %d", limit), IsPartial: true, IsLocal: true,
+			Step: "Close the applications' unused connections, or raise the proxy's max-clients",
+		}
 	}
 	return sample
 }
@@ -51,10 +64,11 @@ type unserved struct {
 
 // declineUnserved completes such a request with an error.
 func (s *session) declineUnserved(r *request, reply string) {
-	w := s.worker
-	w.unserved = unserved{w.unserved.count + 1, reply, w.now}
+	s.worker.countUnserved(reply)
 	r.decline(reply)
 }
+
+func (w *worker) countUnserved(why string) { w.unserved = unserved{w.unserved.count + 1, why, w.now} }
 
 // waitForReply is how long a shared connection has been waiting. A dedicated one may wait for a
 // blocking command, or for a client that is slow to read.

@@ -167,6 +167,7 @@ func (s *session) rest(starved bool) {
 func (s *session) finished(starved bool) bool {
 	switch {
 	case s.abandoned():
+		s.worker.countUnserved("clients time out while no server can take their requests")
 		return true
 	case !s.idle():
 		return s.sock.Ended && s.upload != nil && starved

@@ -105,7 +105,8 @@ func (s *server) sort(ctx context.Context, orders <-chan order, next chan<- Sett
 		}
 		if err := s.listenError.Load(); q.name() == serviceOrder && err != nil && *err != nil {
 			q.answer <- serviceReply(service.Sample{Failure: service.Failure{
-				Cause: (*err).Error(), Step: "Stop the program that has its address in use, or change the address. The proxy keeps retrying",
+				Cause: (*err).Error(), IsLocal: true,
+				Step: "Stop the program that has its address in use, or change the address. The proxy keeps retrying",
 			}})
 			continue
 		}

@@ -17,6 +17,10 @@ type Failure struct {
 	Cause, Step string
 	// IsPartial says that only new connections are known to fail.
 	IsPartial bool
+	// IsLocal says that the fault is the proxy's own, so that no outage of the servers explains it.
+	IsLocal bool
+	// Server is the address of the server that does not reply, or "".
+	Server string
 }
 
 // Sample is one report of a proxy. The counters start again with each proxy process.
@@ -25,7 +29,9 @@ type Sample struct {
 	Failure Failure
 	// Served counts the requests that a server has replied to.
 	Served uint64
-	// Unserved counts the requests that got an error because no server could take them.
+	// IsHolding says that requests are waiting for a server that can take them.
+	IsHolding bool
+	// Unserved counts the requests that got an error or were abandoned because no server could take them.
 	Unserved uint64
 	// LastError is the latest such error.
 	LastError string
@@ -55,11 +61,11 @@ func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
 		s.Failure.IsPartial = s.Failure.IsPartial && now >= m.errorsUntil
 		m.note(now, s.Failure)
 	case s.Unserved > previous.Unserved:
-		m.note(now, Failure{Cause: "its clients get the error " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel"})
+		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel"})
 	case previous.Failure.Cause != "":
 		m.failure = Failure{} // the condition has ended
-	case s.Served != previous.Served:
-		m.failure = Failure{} // it has served clients without an error
+	case s.Served != previous.Served && !s.IsHolding:
+		m.failure = Failure{} // it has served clients, and not only a PING while writes wait
 	case now-m.lastAt >= errorsExpireAfter:
 		m.failure = Failure{}
 	}

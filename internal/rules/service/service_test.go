@@ -26,6 +26,7 @@ func TestOnlyALastingFailureIsReported(t *testing.T) {
 		"one error, then idle":     {[]Sample{errors(0, 1), errors(0, 1), errors(0, 1), errors(0, 1), errors(0, 2)}, "....."},
 		"errors, then idle":        {[]Sample{errors(0, 1), errors(0, 2), errors(0, 3), errors(0, 4), errors(0, 4), errors(0, 4), errors(0, 4)}, "...xxx."},
 		"the proxy has restarted":  {[]Sample{errors(9, 1), errors(9, 2), errors(9, 3), errors(9, 4), errors(0, 0)}, "...x."},
+		"PINGs while writes wait":  {[]Sample{errors(1, 1), {Served: 2, Unserved: 1, IsHolding: true}, errors(3, 2), errors(4, 3), errors(5, 3)}, "...x."},
 		"a condition, then errors": {[]Sample{full, full, errors(0, 1), errors(0, 2)}, "...x"},
 	} {
 		var m Monitor

@@ -123,6 +123,7 @@ groups:
           unless on (job, code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
           unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed"}
           unless (gosentinel_diagnosis{code="master-down"} and on (job, master_name) ALERTS{alertstate="firing", alertname="MasterDown"})
+          unless (gosentinel_diagnosis{code="proxy-error"} and on (job, master_name) ALERTS{alertstate="firing", alertname="WritesStopped"})
           unless on (job, code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
         for: 5m
         labels: {severity: warning}
