@@ -187,7 +187,16 @@ func (h *faultyHost) occupyProxyPort() {
 }
 
 // reachMaxClients makes the server refuse every new connection.
-func (h *faultyHost) reachMaxClients() {
+func (h *faultyHost) reachMaxClients() { h.limitClients() }
+
+// loseConnectionsAtMaxClients also makes the proxies need new connections.
+func (h *faultyHost) loseConnectionsAtMaxClients() {
+	_, err := h.limitClients().Do("CLIENT", "KILL", "USER", "app")
+	require.NoError(h.t, err)
+}
+
+// limitClients returns the connection that has set the limit.
+func (h *faultyHost) limitClients() *testbed.Client {
 	c, err := h.dial(h.address, "admin", adminTimeout)
 	require.NoError(h.t, err)
 	h.t.Cleanup(func() { c.Close() })
@@ -197,6 +206,7 @@ func (h *faultyHost) reachMaxClients() {
 	}
 	limit("1")
 	h.undo = func() { limit("1000") }
+	return c
 }
 
 func (h *faultyHost) pauseWrites() {

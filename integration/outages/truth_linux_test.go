@@ -77,7 +77,9 @@ func faults() []fault {
 		{name: "all proxies full", only: generated, setup: smallProxy, at: all, inject: (*host).fillProxy, code: "proxy-error", says: "max-clients", step: "max-clients"},
 		{name: "frozen proxy", only: generated, at: replica, inject: (*host).freezeProxy, code: "proxy-error", says: "does not respond", step: "(?i)restart"},
 		{name: "occupied proxy port", only: generated, at: replica, inject: (*host).occupyProxyPort, code: "proxy-error", says: "in use", step: "in use"},
-		{name: "master at maxclients", only: generated, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
+		// Only a group's proxy tests new connections. A cluster's reports the limit when its clients meet it.
+		{name: "clients refused at maxclients", only: generated, at: master, inject: (*host).loseConnectionsAtMaxClients, code: "proxy-error", says: "clients", step: "maxclients|proxy's messages", breaksProxies: true},
+		{name: "master at maxclients", only: fromInit, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
 		{name: "paused writes", only: generated, at: master, inject: (*host).pauseWrites, code: "proxy-error", says: "has not replied", step: "CLIENT (UN)?PAUSE", breaksProxies: true},
 		{name: "hung replica", only: generated, at: replica, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},
 		{name: "hung master", only: generated, at: master, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},

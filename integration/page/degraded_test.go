@@ -91,7 +91,8 @@ func TestFindingLevels(t *testing.T) {
 		{Code: "no-min-replicas", Level: sentinel.FindingInfo, Text: "min-replicas-to-write is off"},
 		rewrite,
 		{Code: "claimed", Level: sentinel.FindingWarning, Address: "10.0.5.13:6379", Text: "monitored as a master"},
-		{Code: "lost-writes", Level: sentinel.FindingWarning, Text: "the promotion of 10.0.5.11:6379 may have lost writes. The journal on 10.0.5.12 has them. Run `gosentinel ack orders`"},
+		{Code: "lost-writes", Level: sentinel.FindingWarning, Text: "the promotion of 10.0.5.11:6379 may have lost writes. The journal on 10.0.5.12 has them. Run `gosentinel ack orders`",
+			Step: "Run `gosentinel ack orders`"},
 	}
 	d.Problems = sentinel.ProblemsOf(d.FindingList)
 	d.Diagnosis = d.Diagnose(nil)
