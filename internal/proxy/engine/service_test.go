@@ -19,10 +19,9 @@ func TestClientThatGivesUpIsUnserved(t *testing.T) {
 	require.True(t, h.Service().IsHolding)
 	require.Zero(t, h.Service().Unserved)
 
-	c.close()
-	h.settle()
-	h.advance(1100 * time.Millisecond) // the grace for a client that has only closed its sending side
-	h.settle()
+	h.advance(3 * time.Second)
+	c.closeWrite()
+	c.expect(closed)
 	require.False(t, h.Service().IsHolding)
 	require.EqualValues(t, 1, h.Service().Unserved)
 	require.Contains(t, h.Service().LastError, "clients time out")
