@@ -22,6 +22,7 @@ func TestClientThatGivesUpIsUnserved(t *testing.T) {
 	h.advance(3 * time.Second)
 	c.closeWrite()
 	c.expect(closed)
+	h.advance(100 * time.Millisecond) // the next retry drops the closed session
 	require.False(t, h.Service().IsHolding)
 	require.EqualValues(t, 1, h.Service().Unserved)
 	require.Contains(t, h.Service().LastError, "clients time out")
