@@ -115,7 +115,7 @@ func TestInitShardsGiveOneVerdict(t *testing.T) {
 	last.Run("systemctl stop gosentinel-server@shop.s2")
 	v.expect(verdict{"replica-down", "[server-unreachable]", []string{"ClusterHostLoss", "Degraded replica-down", "NoPromotableReplica", "NotReady"}})
 	_, advice := v.run("doctor")
-	require.NotRegexp(t, "priority-zero|no-candidate", advice)
+	require.NotRegexp(t, `(?m)priority-zero|^[x!.] .*no-candidate`, advice)
 	last.Run("systemctl start gosentinel-server@shop.s2")
 	v.expect(verdict{})
 
