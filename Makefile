@@ -34,7 +34,7 @@ FEWER_GCS := GOGC=400
 # finds nothing in them and is eight times slower, so they run with the build tag
 # "invariants", which enables the same per-step checks as a race build.
 PURE := ./cluster ./conf ./guard ./quorum ./replication ./sentinel ./internal/wire/acl ./internal/rules/bestcopy ./internal/wire/command ./internal/ops/doctor \
-	./internal/rules/health ./internal/rules/service ./internal/ops/hostplan ./internal/rules/membership ./internal/base/ordered ./internal/rules/promotion ./internal/proxy/commit ./internal/wire/resp ./internal/ops/retention ./internal/ops/revision ./internal/base/rng ./internal/rules/timeline ./internal/testkit/scenario ./internal/testkit/sim
+	./internal/rules/advice ./internal/rules/health ./internal/rules/service ./internal/ops/hostplan ./internal/rules/membership ./internal/base/ordered ./internal/rules/promotion ./internal/proxy/commit ./internal/wire/resp ./internal/ops/retention ./internal/ops/revision ./internal/base/rng ./internal/rules/timeline ./internal/testkit/scenario ./internal/testkit/sim
 
 # The default temporary directory of macOS is too long for Unix socket paths, and is behind a symbolic link.
 ifeq ($(shell uname),Darwin)
