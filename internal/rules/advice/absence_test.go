@@ -50,3 +50,8 @@ func TestStepsOfTheChartNameNoHost(t *testing.T) {
 		}
 	}
 }
+
+func TestTextWithoutAStepHasNoSeparator(t *testing.T) {
+	require.Equal(t, "it is down", Sentences("it is down", ""))
+	require.Equal(t, "it is down. Start it", Sentences("it is down", "Start it"))
+}
