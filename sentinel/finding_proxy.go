@@ -19,7 +19,7 @@ type ProxyService struct {
 	// Cause is "" at startup and once the proxy serves again. Step is what the operator can do.
 	Cause string `json:"cause,omitempty"`
 	Step  string `json:"step,omitempty"`
-	// IsPartial says that the clients that are already connected may still be served.
+	// IsPartial says that some clients may still be served.
 	IsPartial bool `json:"is_partial,omitempty"`
 	// IsLocal says that the fault is the proxy's own, so that no outage of the servers explains it.
 	IsLocal bool `json:"is_local,omitempty"`

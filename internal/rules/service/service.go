@@ -15,7 +15,7 @@ const (
 // Failure is why a proxy does not serve, and what the operator can do. The zero value is none.
 type Failure struct {
 	Cause, Step string
-	// IsPartial says that only new connections are known to fail.
+	// IsPartial says that some clients may still be served.
 	IsPartial bool
 	// IsLocal says that the fault is the proxy's own, so that no outage of the servers explains it.
 	IsLocal bool
@@ -43,8 +43,8 @@ type Monitor struct {
 	failure  Failure
 	// firstAt and lastAt are the times of the first and the latest evidence for it.
 	firstAt, lastAt time.Duration
-	// errorsUntil is when the clients' latest error expires.
-	errorsUntil time.Duration
+	// errorsUntil and servedUntil are when the clients' latest error and their latest reply expire.
+	errorsUntil, servedUntil time.Duration
 }
 
 // Observe takes a sample, and returns the failure if it has lasted.
@@ -56,12 +56,17 @@ func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
 	if s.Unserved > previous.Unserved {
 		m.errorsUntil = now + errorsExpireAfter
 	}
+	if s.Served != previous.Served {
+		m.servedUntil = now + errorsExpireAfter
+	}
+	// At maxclients, a blocking command can fail while the shared connections still carry writes.
+	getsOnlyErrors := now < m.errorsUntil && now >= m.servedUntil
 	switch {
 	case s.Failure.Cause != "":
-		s.Failure.IsPartial = s.Failure.IsPartial && now >= m.errorsUntil
+		s.Failure.IsPartial = s.Failure.IsPartial && !getsOnlyErrors
 		m.note(now, s.Failure)
 	case s.Unserved > previous.Unserved:
-		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel"})
+		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel", IsPartial: !getsOnlyErrors})
 	case previous.Failure.Cause != "":
 		m.failure = Failure{} // the condition has ended
 	case s.Served != previous.Served && !s.IsHolding:

@@ -44,7 +44,7 @@ func TestOnlyALastingFailureIsReported(t *testing.T) {
 }
 
 // Rule: O-146.
-func TestFailureIsPartialWhileConnectedClientsGetNoErrors(t *testing.T) {
+func TestFailureIsPartialUnlessClientsGetOnlyErrors(t *testing.T) {
 	var m Monitor
 	full := Failure{Cause: "full", IsPartial: true}
 	m.Observe(0, Sample{Failure: full})
@@ -52,4 +52,7 @@ func TestFailureIsPartialWhileConnectedClientsGetNoErrors(t *testing.T) {
 	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor, Sample{Failure: full, Unserved: 1}))
 	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor+time.Second, Sample{Failure: full, Unserved: 1}))
 	require.Equal(t, full, m.Observe(2*lastsFor+errorsExpireAfter, Sample{Failure: full, Unserved: 1}))
+	require.Equal(t, full, m.Observe(4*lastsFor, Sample{Failure: full, Served: 1, Unserved: 2}))
+	require.True(t, m.Observe(4*lastsFor+time.Second, Sample{Served: 1, Unserved: 3}).IsPartial)
+	require.False(t, m.Observe(4*lastsFor+errorsExpireAfter, Sample{Served: 1, Unserved: 4}).IsPartial)
 }
