@@ -23,7 +23,7 @@ type ProxyService struct {
 	IsPartial bool `json:"is_partial,omitempty"`
 	// IsLocal says that the fault is the proxy's own, so that no outage of the servers explains it.
 	IsLocal bool `json:"is_local,omitempty"`
-	// Server is the address of the server that does not reply to it, or "".
+	// Server is the address of the server that it cannot use, or "".
 	Server string `json:"server,omitempty"`
 }
 

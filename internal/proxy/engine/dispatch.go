@@ -214,6 +214,7 @@ func (s *session) transmit(c *conn, r *request) {
 func (s *session) unconnected(u *upstream, r *request) bool {
 	switch {
 	case s.worker.now < u.retryAt && u.rejection != "":
+		s.waitedFor = u
 		s.declineUnserved(r, u.rejection)
 		return true
 	case s.worker.now < u.retryAt || !u.Addr.IsValid():
@@ -257,6 +258,7 @@ func (s *session) expired() bool {
 
 // wait parks the session, or completes r with an error if the hold time is over.
 func (s *session) wait(r *request, u *upstream) bool {
+	s.waitedFor = u
 	if s.expired() && !s.followsKeptReply(r) {
 		s.declineUnserved(r, s.unavailable(r, u))
 		return true

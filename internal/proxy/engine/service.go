@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -20,22 +21,31 @@ const minReportedWait = 5 * time.Second
 // Rule: O-146.
 func (e *Engine) Service() (sample service.Sample) {
 	var longestWait, lastErrorAt time.Duration
-	slowest := ""
+	slowest, silences := "", map[string]time.Duration{}
 	e.broadcastAndWait(func(w *worker) {
 		for _, n := range w.stats.Latency.Buckets {
 			sample.Served += n
 		}
 		sample.Unserved += w.unserved.count
 		if w.unserved.at > lastErrorAt {
-			lastErrorAt, sample.LastError = w.unserved.at, w.unserved.reply
+			lastErrorAt, sample.LastError, sample.LastServer = w.unserved.at, w.unserved.reply, w.unserved.server
 		}
 		for _, c := range w.conns {
 			if wait := c.waitForReply(); wait > longestWait {
 				longestWait, slowest = wait, c.upstream.Name
 			}
+			if silence, isKnown := silences[c.upstream.Name]; !c.connecting && (!isKnown || w.now-c.usedAt < silence) {
+				silences[c.upstream.Name] = w.now - c.usedAt
+			}
 		}
 		sample.IsHolding = sample.IsHolding || slices.ContainsFunc(w.waiting, func(s *session) bool { return s.waiting && s.deadline != 0 })
 	})
+	sample.Silence = math.MaxInt64
+	for server, silence := range silences {
+		if server == sample.LastServer || sample.LastServer == "" {
+			sample.Silence = min(sample.Silence, silence)
+		}
+	}
 	sample.LastError = strings.Trim(sample.LastError[:min(len(sample.LastError), maxReportedError)], "-\r\n")
 	limit, patience := e.limits.Load().MaxClients, max(time.Duration(e.hold.Load()), minReportedWait)
 	rejected := e.rejected.Load()
@@ -57,18 +67,24 @@ func (e *Engine) Service() (sample service.Sample) {
 
 // unserved counts a worker's requests that no server could take.
 type unserved struct {
-	count uint64
-	reply string // of the latest one
-	at    time.Duration
+	count         uint64
+	reply, server string // of the latest one
+	at            time.Duration
 }
 
 // declineUnserved completes such a request with an error.
 func (s *session) declineUnserved(r *request, reply string) {
-	s.worker.countUnserved(reply)
+	s.countUnserved(reply)
 	r.decline(reply)
 }
 
-func (w *worker) countUnserved(why string) { w.unserved = unserved{w.unserved.count + 1, why, w.now} }
+func (s *session) countUnserved(why string) {
+	w, server := s.worker, ""
+	if s.waitedFor != nil {
+		server = s.waitedFor.Name
+	}
+	w.unserved = unserved{w.unserved.count + 1, why, server, w.now}
+}
 
 // waitForReply is how long a shared connection has been waiting. A dedicated one may wait for a
 // blocking command, or for a client that is slow to read.

@@ -63,6 +63,9 @@ type session struct {
 	retrying bool // the queue has refused requests
 	ending   bool // no request is read, and the client is closed after its replies
 	draining bool // the same once it has no state on a server
+	// waitedFor is the node that its latest held or refused request needed, or nil.
+	waitedFor *upstream
+
 	waiting  bool // it is in worker.waiting
 	runnable bool // it is in worker.runnable
 	heldBack bool // it is in barrier.held
@@ -167,7 +170,7 @@ func (s *session) rest(starved bool) {
 func (s *session) finished(starved bool) bool {
 	switch {
 	case s.abandoned():
-		s.worker.countUnserved("clients time out while no server can take their requests")
+		s.countUnserved("clients time out while no server can take their requests")
 		return true
 	case !s.idle():
 		return s.sock.Ended && s.upload != nil && starved

@@ -19,7 +19,7 @@ type Failure struct {
 	IsPartial bool
 	// IsLocal says that the fault is the proxy's own, so that no outage of the servers explains it.
 	IsLocal bool
-	// Server is the address of the server that does not reply, or "".
+	// Server is the address of the server that does not reply or cannot be used, or "".
 	Server string
 }
 
@@ -33,8 +33,10 @@ type Sample struct {
 	IsHolding bool
 	// Unserved counts the requests that got an error or were abandoned because no server could take them.
 	Unserved uint64
-	// LastError is the latest such error.
-	LastError string
+	// LastError is the latest such error, and LastServer the server that its request needed, or "".
+	LastError, LastServer string
+	// Silence is how long that server, or every server if it is unknown, has carried no request.
+	Silence time.Duration
 }
 
 // Monitor follows the samples of one proxy. The zero value is ready to use.
@@ -43,8 +45,8 @@ type Monitor struct {
 	failure  Failure
 	// firstAt and lastAt are the times of the first and the latest evidence for it.
 	firstAt, lastAt time.Duration
-	// errorsUntil and servedUntil are when the clients' latest error and their latest reply expire.
-	errorsUntil, servedUntil time.Duration
+	// errorsUntil is when the clients' latest error expires.
+	errorsUntil time.Duration
 }
 
 // Observe takes a sample, and returns the failure if it has lasted.
@@ -56,17 +58,14 @@ func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
 	if s.Unserved > previous.Unserved {
 		m.errorsUntil = now + errorsExpireAfter
 	}
-	if s.Served != previous.Served {
-		m.servedUntil = now + errorsExpireAfter
-	}
 	// At maxclients, a blocking command can fail while the shared connections still carry writes.
-	getsOnlyErrors := now < m.errorsUntil && now >= m.servedUntil
+	getsOnlyErrors := now < m.errorsUntil && s.Silence >= lastsFor
 	switch {
 	case s.Failure.Cause != "":
 		s.Failure.IsPartial = s.Failure.IsPartial && !getsOnlyErrors
 		m.note(now, s.Failure)
 	case s.Unserved > previous.Unserved:
-		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel", IsPartial: !getsOnlyErrors})
+		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel", IsPartial: !getsOnlyErrors, Server: s.LastServer})
 	case previous.Failure.Cause != "":
 		m.failure = Failure{} // the condition has ended
 	case s.Served != previous.Served && !s.IsHolding:

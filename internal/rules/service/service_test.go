@@ -49,10 +49,10 @@ func TestFailureIsPartialUnlessClientsGetOnlyErrors(t *testing.T) {
 	full := Failure{Cause: "full", IsPartial: true}
 	m.Observe(0, Sample{Failure: full})
 	require.Equal(t, full, m.Observe(lastsFor, Sample{Failure: full}))
-	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor, Sample{Failure: full, Unserved: 1}))
-	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor+time.Second, Sample{Failure: full, Unserved: 1}))
-	require.Equal(t, full, m.Observe(2*lastsFor+errorsExpireAfter, Sample{Failure: full, Unserved: 1}))
+	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor, Sample{Failure: full, Unserved: 1, Silence: lastsFor}))
+	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor+time.Second, Sample{Failure: full, Unserved: 1, Silence: lastsFor}))
+	require.Equal(t, full, m.Observe(2*lastsFor+errorsExpireAfter, Sample{Failure: full, Unserved: 1, Silence: lastsFor}))
 	require.Equal(t, full, m.Observe(4*lastsFor, Sample{Failure: full, Served: 1, Unserved: 2}))
 	require.True(t, m.Observe(4*lastsFor+time.Second, Sample{Served: 1, Unserved: 3}).IsPartial)
-	require.False(t, m.Observe(4*lastsFor+errorsExpireAfter, Sample{Served: 1, Unserved: 4}).IsPartial)
+	require.False(t, m.Observe(4*lastsFor+errorsExpireAfter, Sample{Served: 2, Unserved: 4, Silence: lastsFor}).IsPartial)
 }
