@@ -86,7 +86,7 @@ func TestFindingLevels(t *testing.T) {
 	t.Parallel()
 	fixture.Admit(t)
 	d := healthy("orders", "10.0.5.1")
-	rewrite := sentinel.Finding{Code: "rewrite-needed", Level: sentinel.FindingWarning, Text: "server 10.0.5.11:6379 has failed to write its append-only file"}
+	rewrite := sentinel.Finding{Code: "rewrite-needed", Level: sentinel.FindingWarning, Server: "10.0.5.11:6379", Text: "server 10.0.5.11:6379 has failed to write its append-only file"}
 	d.FindingList = []sentinel.Finding{
 		{Code: "no-min-replicas", Level: sentinel.FindingInfo, Text: "min-replicas-to-write is off"},
 		rewrite,
