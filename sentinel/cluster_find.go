@@ -22,14 +22,15 @@ func (c *Core) findShard(m *master, add addFinding) {
 		add(findingClusterStuck, i, "no master for %d s: %s", lasts/time.Second, c.whyShardWaits(m)).advise("To force a takeover, run `SENTINEL FAILOVER %s`", syntax.RedisWord(m.name))
 	}
 	at := m.currentInstance()
-	isRefusing, interruption := !at.sdown && rc.member(at.addr).refusingSince != never, c.interruptionAt(at)
+	isRefusing := !at.sdown && rc.member(at.addr).refusingSince != never
+	interruption, repair := c.interruptionAt(at)
 	switch {
 	case isRefusing && interruption != "":
-		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN, because %s", c.replicaName(at.addr), interruption)
+		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN, because %s", c.replicaName(at.addr), interruption).advise("%s", repair)
 	case isRefusing:
 		add(findingClusterDown, i, "master %s rejects queries with CLUSTERDOWN", c.replicaName(at.addr)).advise("Restore the missing masters or slots, and check the cluster bus")
 	case interruption != "":
-		add(findingSlotsLost, i, "%s", interruption)
+		add(findingSlotsLost, i, "%s", interruption).advise("%s", repair)
 	}
 	if len(m.replicas) == 0 {
 		add(findingNoReplica, i, "the shard has no replica, so its slots are unavailable if the master fails").advise("Add one with %s", c.addReplicaCommand(m))
@@ -78,7 +79,7 @@ func (c *Core) findClusterWide(rc *redisCluster, add addFinding) {
 		return // there is more to do than to look ahead
 	}
 	for _, at := range rc.refusingMasters() {
-		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor && c.interruptionAt(at) == "" {
+		if since := rc.member(at.addr).refusingSince; since != never && c.now.Mono-since >= strayFor && !c.hasInterruption(at) {
 			add(findingClusterStuck, at, "the node has replied CLUSTERDOWN for %d s although all masters are up", (c.now.Mono-since)/time.Second).
 				advise("Run %s. If it marks nodes as failed, restore the cluster bus to them", c.nodeCommand(at, "CLUSTER", "NODES"))
 		}

@@ -56,12 +56,12 @@ func (rc *redisCluster) finishCommand() string {
 // for any other migration. at is the master that has reported it.
 //
 // Rule: CL-82.
-func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) string {
+func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migration) (cause, step string) {
 	if rc.view.Owns(open.Peer) {
-		return ""
+		return "", ""
 	}
 	if open.Importing {
-		return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its source. Run %s", open.Slot, rc.finishCommand())
+		return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its source", open.Slot), "Run " + rc.finishCommand()
 	}
 	var target *instance
 	peer := rc.view.Node(open.Peer)
@@ -69,25 +69,30 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 		target = rc.instanceAt(hostAddrOf(peer.Addr))
 	}
 	if target == nil {
-		return "" // a new master belongs to no shard until it has a slot
+		return "", "" // a new master belongs to no shard until it has a slot
 	}
 	// While the former target is down, only the Sentinels know which node has replaced it.
 	reopen := c.nodeCommand(target.of.currentInstance(), "CLUSTER", "SETSLOT", itoa(open.Slot), "IMPORTING", at.of.shard.owner)
-	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its target. Run %s and then %s", open.Slot, reopen, rc.finishCommand())
+	return fmt.Sprintf("the migration of slot %d was interrupted by a failover of its target", open.Slot), "Run " + reopen + " and then " + rc.finishCommand()
 }
 
 // interruptionAt returns the first interruption that a master reports, or "".
-func (c *Core) interruptionAt(master *instance) (text string) {
+func (c *Core) interruptionAt(master *instance) (cause, step string) {
 	rc := master.of.shard.of
 	if len(rc.member(master.addr).open) == 0 {
-		return ""
+		return "", ""
 	}
 	rc.eachOpenSlot(func(at *instance, open cluster.Migration, _ []string) {
-		if at == master && text == "" {
-			text = c.interruption(rc, at, open)
+		if at == master && cause == "" {
+			cause, step = c.interruption(rc, at, open)
 		}
 	})
-	return text
+	return cause, step
+}
+
+func (c *Core) hasInterruption(master *instance) bool {
+	cause, _ := c.interruptionAt(master)
+	return cause != ""
 }
 
 // findMigrations reports the migrations that no failover has interrupted.
@@ -98,7 +103,7 @@ func (c *Core) findMigrations(rc *redisCluster, add addFinding) {
 	var atomic []string
 	for _, m := range rc.shards {
 		at := m.currentInstance()
-		if c.interruptionAt(at) != "" {
+		if c.hasInterruption(at) {
 			return // findShard reports it
 		}
 		if !at.sdown && (rc.member(at.addr).migratesAtomically || cluster.HasAtomicMigration(at.infoText)) {

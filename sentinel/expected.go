@@ -199,33 +199,33 @@ func (c *Core) findUnexpectedCounts(m *master, add addFinding) {
 		add(findingMemberCount, &m.instance, "expected-sentinels and expected-replicas have no effect in synchronous mode").advise("Remove them")
 		return
 	}
-	var problems []string
+	var causes, steps []string
+	note := func(cause, step string) { causes, steps = append(causes, cause), append(steps, step) }
 	if o.ExpectedSentinels > 0 {
-		problems = c.sentinelCountProblems(m)
+		c.checkSentinelCount(m, note)
 	}
 	if known := len(m.addresses()); m.infoAt != never && known < o.ExpectedReplicas {
-		problems = append(problems, "expected-replicas is "+itoa(o.ExpectedReplicas)+", but the master has "+plural.Count(known, "known replica")+". Start the others, or lower the setting")
+		note("expected-replicas is "+itoa(o.ExpectedReplicas)+", but the master has "+plural.Count(known, "known replica"), "Start the other replicas, or lower expected-replicas")
 	}
-	if len(problems) > 0 {
-		add(findingMemberCount, &m.instance, "%s", strings.Join(problems, ". "))
+	if causes != nil {
+		add(findingMemberCount, &m.instance, "%s", strings.Join(causes, "; ")).advise("%s", strings.Join(steps, advice.Separator))
 	}
 }
 
-func (c *Core) sentinelCountProblems(m *master) (problems []string) {
+func (c *Core) checkSentinelCount(m *master, note func(cause, step string)) {
 	setting := "expected-sentinels is " + itoa(m.options.ExpectedSentinels)
 	switch {
 	case c.usable(m) > m.options.ExpectedSentinels:
-		problems = append(problems, setting+", but "+itoa(c.usable(m))+" Sentinels are running. Stop the replaced ones, or raise the setting")
+		note(setting+", but "+itoa(c.usable(m))+" Sentinels are running", "Stop the replaced Sentinels, or raise expected-sentinels")
 	case m.knownVoters() < m.options.ExpectedSentinels:
-		problems = append(problems, setting+", but this Sentinel knows only "+itoa(m.knownVoters())+
-			". Failovers and writes through a proxy need a majority of the expected ones. Start the others, or lower the setting")
+		note(setting+", but this Sentinel knows only "+itoa(m.knownVoters())+". Failovers and writes through a proxy need a majority of the expected ones",
+			"Start the other Sentinels, or lower expected-sentinels")
 	}
 	if slices.ContainsFunc(m.peers, func(p *peer) bool { return !p.sdown && p.roster.isDenied }) {
-		problems = append(problems, "No Sentinel is forgotten, because a peer denies SENTINEL SENTINELS. Give the peers' user +sentinel|sentinels")
+		note("no Sentinel is forgotten, because a peer denies SENTINEL SENTINELS", "Give the peers' user +sentinel|sentinels")
 	}
 	if slices.ContainsFunc(m.peers, func(p *peer) bool { return p.proven() && p.link.kindOn != 0 && !p.link.isGosentinel }) {
-		problems = append(problems, "Redis Sentinel forgets nothing, and keeps counting replaced members. Replace it with gosentinel. "+
-			"Until then, run `SENTINEL RESET "+syntax.RedisWord(syntax.LiteralPattern(m.name))+"` on it after each replacement of a member")
+		note("Redis Sentinel forgets nothing, and keeps counting replaced members",
+			"Replace it with gosentinel. Until then, run `SENTINEL RESET "+syntax.RedisWord(syntax.LiteralPattern(m.name))+"` on it after each replacement of a member")
 	}
-	return problems
 }

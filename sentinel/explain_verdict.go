@@ -68,7 +68,7 @@ func (c *Core) verdictOfOutage(m *master) (Verdict, string) {
 	case b.Unfinished(m.configEpoch) && b.Vote != c.self() && b.LockEnd(c.standing(m)) > now:
 		return VerdictYielded, fmt.Sprintf("%svoted for %s in epoch %d, vote lock expires in %s", down, c.candidateName(m, b.Vote), b.Epoch, Lasting(b.LockEnd(c.standing(m))-now))
 	case m.synchronous() && !c.anyEligible(m):
-		return VerdictNoReplica, down + "synchronous mode blocks the failover: " + c.syncFailoverBlocked(m)
+		return VerdictNoReplica, down + "synchronous mode blocks the failover: " + c.syncFailoverBlocked(m).cause
 	case !c.anyEligible(m) && c.decision(m).Reason != "":
 		return VerdictNoReplica, down + "waiting: " + c.waitText(c.decision(m))
 	case !c.anyEligible(m):

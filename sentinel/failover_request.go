@@ -163,7 +163,7 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 	d := c.manualDecision(m, &failoverRequest{to: want.to, force: want.force})
 	switch {
 	case d.chosen() == nil && m.synchronous() && m.sdown && !want.force:
-		return "NOGOODSLAVE The failover is blocked in synchronous mode: " + c.syncFailoverBlocked(m)
+		return "NOGOODSLAVE The failover is blocked in synchronous mode: " + c.syncFailoverBlocked(m).String()
 	case d.Guarded:
 		return textNoGoodReplica + ": " + textNotInSync
 	case d.chosen() == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil:

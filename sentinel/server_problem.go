@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/health"
 	"gosentinel/replication"
 )
@@ -137,7 +138,7 @@ func (c *Core) replicationProblems(m *master) (problems []ServerProblem) {
 		return nil
 	}
 	for _, r := range m.replicas {
-		loop := r.resyncs.Problem(r.infoText)
+		loop := advice.Sentences(r.resyncs.Problem(r.infoText))
 		switch {
 		case r.sdown:
 		case loop != "":
@@ -173,14 +174,17 @@ func (c *Core) findServerProblems(m *master, add addFinding) {
 		if !isFinding {
 			continue
 		}
-		about := &m.instance
+		about, cause, step := &m.instance, problem.Text, ""
 		if r := m.replicaNamed(problem.Address); r != nil {
 			about = &r.instance
+			if code == findingSyncLoop {
+				cause, step = r.resyncs.Problem(r.infoText)
+			}
 		}
-		f := add(code, about, "%s", problem.sentence()).about(problem.Address)
-		if code == findingSyncLoop {
-			f.step = c.advised(m).HowToChange()
+		if step != "" {
+			step = advice.Sentences(step, c.advised(m).HowToChange())
 		}
+		add(code, about, "%s %s", problem.Address, cause).about(problem.Address).advise("%s", step)
 	}
 	memory := m.currentInstance().resources()
 	if memory != nil && memory.IsNearlyFull() && !memory.IsFull() {

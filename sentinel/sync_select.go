@@ -74,7 +74,7 @@ func (c *Core) selectSynchronously(m *master) {
 		c.pollMembers(m)
 		return
 	}
-	if why := c.syncFailoverBlocked(m); why != "" && m.synchronous() {
+	if why := c.syncFailoverBlocked(m).String(); why != "" && m.synchronous() {
 		c.logLine(LevelWarning, "Failover of '"+m.name+"' is blocked: "+why)
 	}
 	c.noGoodReplica(m)

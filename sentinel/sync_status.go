@@ -49,6 +49,27 @@ type SyncStatus struct {
 	Quorum   int          `json:"quorum"`   // members that must respond for a failover
 	Epoch    uint64       `json:"epoch"`
 	Members  []SyncMember `json:"members,omitempty"` // the master first
+
+	alternative string // of the blockage that Reason describes
+}
+
+// blockage says what a group is waiting for. The zero value means that it is not waiting.
+type blockage struct {
+	cause string
+	// alternative is the command that ends the wait by accepting a loss, or "". Replies and log lines have it.
+	// Findings and explanations do not, because the diagnosis suggests a forced failover only where that is safe.
+	alternative string
+}
+
+func (b blockage) String() string {
+	if b.alternative == "" {
+		return b.cause
+	}
+	return b.cause + ", or run " + b.alternative
+}
+
+func (s *SyncStatus) reasonWithAlternative() string {
+	return blockage{s.Reason, s.alternative}.String()
 }
 
 // SyncMember is a server of the synchronous group.
@@ -76,7 +97,8 @@ func (c *Core) syncStatus(m *master) SyncStatus {
 	for k, member := range record.Members {
 		status.Members = append(status.Members, SyncMember{member.Name(), member.RunID, a.Reports[k].Standing.String(), a.Reports[k].Offset})
 	}
-	if status.Reason = c.syncBlocked(m, servers); status.Reason != "" {
+	if blocked := c.syncBlocked(m, servers); blocked.cause != "" {
+		status.Reason, status.alternative = blocked.cause, blocked.alternative
 		return status
 	}
 	if status.State = SyncActive; c.enforcingSentinels(m) < quorum.Majority(m.voters()) {
@@ -169,78 +191,78 @@ func (c *Core) whyNotRaised(m *master, k int) string {
 	return "the Sentinels are agreeing on the members"
 }
 
-// syncBlocked says why a group in synchronous mode accepts no writes, or returns "".
-func (c *Core) syncBlocked(m *master, servers []syncrep.Server) string {
+// syncBlocked says why a group in synchronous mode accepts no writes.
+func (c *Core) syncBlocked(m *master, servers []syncrep.Server) blockage {
 	record := &m.sync.record
 	if need := quorum.Need(m.voters(), m.options.Quorum); c.usable(m) < need {
-		return fmt.Sprintf("only %d of %s respond, and %d are needed", c.usable(m), plural.Count(m.voters(), "Sentinel"), need)
+		return blockage{cause: fmt.Sprintf("only %d of %s respond, and %d are needed", c.usable(m), plural.Count(m.voters(), "Sentinel"), need)}
 	}
 	if c.isPartitionedFromMaster(m) {
-		return "this Sentinel cannot reach the master, but a peer can, so other hosts may be serving. Check the network"
+		return blockage{cause: "this Sentinel cannot reach the master, but a peer can, so other hosts may be serving. Check the network"}
 	}
 	if m.sdown {
 		// A server that is being promoted may not reply, which is no reason to suggest FORCE.
 		promoting := m.failover.state == stateWaitPromotion || (c.awaitsLeader(m) && c.lockExtension(m) > 0)
-		if why := c.syncFailoverBlocked(m); why != "" && !promoting {
-			return "the master is down, and the failover is blocked: " + why
+		if b := c.syncFailoverBlocked(m); b.cause != "" && !promoting {
+			return blockage{"the master is down, and the failover is blocked: " + b.cause, b.alternative}
 		}
 		if why := c.heldBy(m); why != "" {
-			return "the master is down, and the failover is on hold: " + why
+			return blockage{cause: "the master is down, and the failover is on hold: " + why}
 		}
-		return "the master is down"
+		return blockage{cause: "the master is down"}
 	}
 	if why := c.syncWithheld(m); why != "" || servers[0].Info == nil || m.failover.state != stateNone {
-		return why
+		return blockage{cause: why}
 	}
 	if !record.Serves(servers[0].Info) {
-		return "the master's role or replication ID has changed, and its replicas have not followed yet"
+		return blockage{cause: "the master's role or replication ID has changed, and its replicas have not followed yet"}
 	}
 	if n := record.Online(servers[0].Info); n < record.Replicas {
-		return fmt.Sprintf("the master has %s online, and a write needs %d", plural.Count(n, "member replica"), record.Replicas)
+		return blockage{cause: fmt.Sprintf("the master has %s online, and a write needs %d", plural.Count(n, "member replica"), record.Replicas)}
 	}
-	return ""
+	return blockage{}
 }
 
-// syncFailoverBlocked says what a failover is waiting for, or returns "".
+// syncFailoverBlocked says what a failover is waiting for.
 //
 // Rule: SY-5.
-func (c *Core) syncFailoverBlocked(m *master) string {
+func (c *Core) syncFailoverBlocked(m *master) blockage {
 	d := c.automaticDecision(m)
 	if !m.synchronous() || c.syncCanPromote(d) {
-		return ""
+		return blockage{}
 	}
-	force := forceAdvice + syntax.RedisWord(m.name) + " FORCE to accept the loss of acknowledged writes"
+	force := "SENTINEL FAILOVER " + syntax.RedisWord(m.name) + " FORCE to accept the loss of acknowledged writes"
 	a, awaited := d.sync.Assessment, d.server(d.sync.Awaited)
 	switch {
 	case awaited == nil:
 	case membership.Preparing(&awaited.info), awaited.info.RewritingAOF:
-		return c.replicaName(awaited.addr) + " has the best copy, and is promoted once it has written its append-only file"
+		return blockage{cause: c.replicaName(awaited.addr) + " has the best copy, and is promoted once it has written its append-only file"}
 	case awaited.replica != nil:
-		return awaited.name + " has the most recent data after the restart, but cannot be promoted: " + d.of(awaited.replica).Rejection + ". Correct that" + force
+		return blockage{awaited.name + " has the most recent data after the restart, but cannot be promoted: " + d.of(awaited.replica).Rejection + ". Correct that", force}
 	}
 	loading := c.loadingMembers(m, &a)
 	if len(loading) > 0 {
-		return strings.Join(loading, ", ") + ". The Sentinels compare the copies when loading ends"
+		return blockage{cause: strings.Join(loading, ", ") + ". The Sentinels compare the copies when loading ends"}
 	}
 	failing := m.memberWithError(&a)
 	if failing != nil {
-		return fmt.Sprintf("%s replies to PING with %s. Correct that first", c.replicaName(failing.addr), failing.link.pingError)
+		return blockage{cause: fmt.Sprintf("%s replies to PING with %s. Correct that first", c.replicaName(failing.addr), failing.link.pingError)}
 	}
 	if d.sync.IntactFiles && !m.options.WaitForBestCopy.Set {
-		return c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout (" +
-			Lasting(m.failoverTimeout) + "). Wait for that, or bring a missing member back"
+		return blockage{cause: c.syncShortfall(m, &a) + ". Enough members have loaded intact append-only files, so the cold start continues automatically after failover-timeout (" +
+			Lasting(m.failoverTimeout) + "). Wait for that, or bring a missing member back"}
 	}
 	if d.sync.AwaitsFormerMember {
-		return "all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back" + force
+		return blockage{"all members have restarted without data, and a former member that is down or loading may still have it. Bring that server back", force}
 	}
 	mayReturn := func(r syncrep.Report) bool { return r.Standing == syncrep.Unreachable || r.Standing == syncrep.Loading }
 	if slices.ContainsFunc(a.Reports, mayReturn) {
-		return c.syncShortfall(m, &a) + ". Bring a missing member back" + force
+		return blockage{c.syncShortfall(m, &a) + ". Bring a missing member back", force}
 	}
 	if c.isImporting(m) {
-		return "an import or a restore is replacing the data. Let it finish, or repeat its command"
+		return blockage{cause: "an import or a restore is replacing the data. Let it finish, or repeat its command"}
 	}
-	return c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m)
+	return blockage{cause: c.syncShortfall(m, &a) + ". All members respond, so waiting does not help. " + c.forceAdvice(m)}
 }
 
 // loadingMembers describes the progress of each member that is loading its data.
@@ -308,7 +330,7 @@ func (c *Core) logSyncStatus(m *master) {
 	if unchecked || settling && (status.State == SyncBlocked || status.State == SyncActivating) {
 		return
 	}
-	level, text := LevelWarning, string(status.State)+": "+status.Reason
+	level, text := LevelWarning, string(status.State)+": "+status.reasonWithAlternative()
 	switch {
 	case status.State == SyncOff:
 		text = ""
@@ -339,7 +361,7 @@ func (c *Core) syncLeaseFields(m *master, why string) []resp.Value {
 	case why == "sync":
 		reason = c.syncWithheld(m)
 	case why != "" && m.synchronous() && m.sdown: // also after a vote in an election that promoted no server
-		reason = c.syncBlocked(m, c.syncServers(m, never))
+		reason = c.syncBlocked(m, c.syncServers(m, never)).String()
 	}
 	return []resp.Value{resp.Str(record), resp.Str(reason)}
 }
@@ -355,7 +377,7 @@ func (c *Core) showSync(id ReqID, m *master) {
 			resp.Str("state"), resp.Str(member.State), resp.Str("offset"), resp.Str(fmt.Sprint(member.Offset)))
 	}
 	c.reply(id, resp.Pairs(
-		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(status.Reason), resp.Str("risk"), resp.Str(status.Risk),
+		resp.Str("state"), resp.Str(string(status.State)), resp.Str("reason"), resp.Str(status.reasonWithAlternative()), resp.Str("risk"), resp.Str(status.Risk),
 		resp.Str("setting"), resp.Str(itoa(status.Setting)), resp.Str("replicas"), resp.Str(itoa(status.Replicas)),
 		resp.Str("quorum"), resp.Str(itoa(status.Quorum)), resp.Str("epoch"), resp.Str(fmt.Sprint(status.Epoch)),
 		resp.Str("members"), resp.List(members...), resp.Str("refusal"), resp.Str(status.Refusal),

@@ -16,26 +16,29 @@ import (
 // Rule: M-26.
 func (s *supervisor) conditionArguments() (args []string) {
 	for _, condition := range []membership.Condition{
-		{Code: membership.StartFailed, Text: s.startFailure},
+		s.startFailure,
 		s.fullDisk(),
-		{Code: membership.ReloadRejected, Text: s.reloadFailure()},
+		{Code: membership.ReloadRejected, Text: s.reloadFailure(), Step: "Correct its files before the next restart"},
 		s.neededRewrite(),
 		{Code: membership.FinalOffset, Text: s.finalOffset},
-		{Code: membership.BackupOverdue, Text: s.backupFailure()},
+		s.overdueBackup(),
 		{Code: membership.LastBackup, Text: s.lastBackup()},
 		{Code: membership.Revision, Text: s.revision()},
 		{Code: membership.NewestRevision, Text: s.newerRevision},
 		{Code: membership.Journal, Text: s.journalSummary()},
 	} {
-		if condition.Text != "" {
-			args = append(args, "CONDITION", condition.Code, membership.ConditionText(advice.Sentences(condition.Text, condition.Step)))
+		if condition.Text == "" {
+			continue
 		}
+		args = append(args, "CONDITION", condition.Code, membership.ConditionText(withStep(condition)))
 		if condition.Step != "" {
 			args = append(args, "CONDITION", condition.Code+membership.StepSuffix, membership.ConditionText(condition.Step))
 		}
 	}
 	return args
 }
+
+func withStep(c membership.Condition) string { return advice.Sentences(c.Text, c.Step) }
 
 func (s *supervisor) lastBackup() string {
 	if s.LastBackup == nil || s.LastBackup() == 0 {
@@ -44,11 +47,12 @@ func (s *supervisor) lastBackup() string {
 	return strconv.FormatInt(s.LastBackup(), 10)
 }
 
-func (s *supervisor) backupFailure() string {
+func (s *supervisor) overdueBackup() membership.Condition {
 	if s.OverdueBackup == nil {
-		return ""
+		return membership.Condition{}
 	}
-	return s.OverdueBackup()
+	cause, step := s.OverdueBackup()
+	return membership.Condition{Code: membership.BackupOverdue, Text: cause, Step: step}
 }
 
 // reloadFailure describes the changed files that the server has rejected, or returns "".
@@ -70,7 +74,7 @@ func (s *supervisor) reloadFailure() string {
 	if len(causes) == 0 {
 		return ""
 	}
-	return "keeps its previous configuration, because a reload was rejected. Correct its files before the next restart: " + strings.Join(causes, "; ")
+	return "keeps its previous configuration, because a reload was rejected: " + strings.Join(causes, "; ")
 }
 
 // withoutPasswords masks the server's passwords in an error. The errors of a configuration repeat no

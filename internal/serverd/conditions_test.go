@@ -26,5 +26,5 @@ func TestConditionDoesNotPreventRegistrationWithAnOlderSentinel(t *testing.T) {
 		Login: func() (survey.Options, error) { return survey.Options{Dial: nodes.Dial}, nil },
 	})
 	require.NoError(t, err)
-	require.Equal(t, "a", s.reportStartFailure(t.Context(), "failed")[0].SentinelID)
+	require.Equal(t, "a", s.reportStartFailure(t.Context(), failedStart("failed", ""))[0].SentinelID)
 }

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/sys/platform"
-	"gosentinel/internal/wire/syntax"
 )
 
 // This file has what differs for a Redis Cluster node.
@@ -48,7 +48,7 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 	}
 	s.data.files, s.runID = s.config.dataFiles(), noRunID
 	s.trimZeroTail() // the zeros may have replaced synced writes
-	defer func() { s.runID, s.startFailure = "", "" }()
+	defer func() { s.runID, s.startFailure = "", membership.Condition{} }()
 	for began := time.Now(); ; {
 		node := membership.StartingNode{IsForming: stampOf(s.FormingFile).exists(), Reports: s.register(context.Background()), Waited: time.Since(began)}
 		node.HasData = s.hasNodeData()
@@ -91,7 +91,7 @@ func (s *supervisor) hasNodeData() bool {
 }
 
 func (s *supervisor) explainWait(step membership.NodeStep, node membership.StartingNode) {
-	s.startFailure = ""
+	s.startFailure = membership.Condition{}
 	switch step {
 	case membership.AwaitSentinels:
 		s.setReadiness("the node starts when most Sentinels reply: " + membership.NotReady(node.Reports))
@@ -99,19 +99,19 @@ func (s *supervisor) explainWait(step membership.NodeStep, node membership.Start
 		s.setReadiness("the node starts when its replica has taken over, because that may have more data")
 	default:
 		s.startFailure = s.explainLoss(node)
-		s.setReadiness("the node " + s.startFailure)
+		s.setReadiness("the node " + withStep(s.startFailure))
 	}
 }
 
-func (s *supervisor) explainLoss(node membership.StartingNode) string {
-	advice := ", and starts only when its shard has another master. Start the shard's other node and, if that stays a replica, " +
-		"run `gosentinel failover " + syntax.ShellWord(s.Master) + "`"
+func (s *supervisor) explainLoss(node membership.StartingNode) membership.Condition {
+	const waits = ", and starts only when its shard has another master"
+	step := "Start the shard's other node and, if that stays a replica, run " + advice.Gosentinel("failover", s.Master)
 	shortened := s.data.files.shortenedFile()
 	if shortened == "" || !node.HasTable {
-		return "has lost its data or " + filepath.Base(s.config.tablePath()) + advice
+		return failedStart("has lost its data or "+filepath.Base(s.config.tablePath())+waits, step)
 	}
 	record, _ := filepath.Abs(s.data.files.syncedPath())
-	return "has lost writes from " + shortened + advice + ". If that node has no better copy, run `rm " + syntax.ShellWord(record) + "` on this node's host"
+	return failedStart("has lost writes from "+shortened+waits, step+". If that node has no better copy, run "+advice.Command("rm", record)+" on this node's host")
 }
 
 // setOrphanedAside moves the table last, so that an interrupted move is repeated.

@@ -80,8 +80,8 @@ func TestShortenedFileCountsAsLost(t *testing.T) {
 	c.values["appendfsync"] = []string{"no"}
 	require.True(t, s.hasNodeData(), "nothing keeps the record current")
 	delete(c.values, "appendfsync")
-	require.Regexp(t, "writes from "+name+".*failover shop/s1.*`rm /.*aof.synced`", s.explainLoss(membership.StartingNode{HasTable: true}))
-	require.NotContains(t, s.explainLoss(membership.StartingNode{}), "rm ", "that would not start it")
+	require.Regexp(t, "writes from "+name+".*failover shop/s1.*`rm /.*aof.synced`", withStep(s.explainLoss(membership.StartingNode{HasTable: true})))
+	require.NotContains(t, withStep(s.explainLoss(membership.StartingNode{})), "rm ", "that would not start it")
 	for record, want := range map[string]string{
 		`{"version":1,"name":"` + name + `","size":51}`: name,
 		`{"version":2,"name":"` + name + `","size":51}`: "",

@@ -105,7 +105,7 @@ func TestChangedPasswordsAreSentOnceReloadsAreAllowed(t *testing.T) {
 	h := newHost(t)
 	h.write("master.pass", "old")
 	h.options.Passwords = []PasswordFile{{Path: h.path("master.pass")}}
-	h.options.OverdueBackup = func() string { return "is overdue" }
+	h.options.OverdueBackup = func() (string, string) { return "is overdue", "" }
 	h.start("")
 	h.write("master.pass", "hunter2")
 	h.server.set("CONFIG SET", resp.Err("ERR unknown command 'CONFIG', with args beginning with: 'hunter2'"))

@@ -49,8 +49,8 @@ type Options struct {
 	Login func() (survey.Options, error)
 	// LastBackup returns the Unix time of this host's newest scheduled backup, or 0. It may be nil, and must not block.
 	LastBackup func() int64
-	// OverdueBackup returns the text of the condition backup-overdue, or "". It may be nil, and must not block.
-	OverdueBackup func() string
+	// OverdueBackup returns the cause and the step of the condition backup-overdue, or "". It may be nil, and must not block.
+	OverdueBackup func() (cause, step string)
 	// Move makes a coordinated switchover away from the server at an address.
 	Move func(ctx context.Context, from string, sentinels []string, timeout time.Duration) error
 }
@@ -84,8 +84,10 @@ type supervisor struct {
 	stopping    bool     // the server's priority must stay 0
 	known       []string // the Sentinels' addresses
 	clients     map[string]*survey.Asker
-	// startFailure and finalOffset are the texts of those conditions, or "".
-	startFailure, finalOffset string
+	// startFailure is the zero value while the server has not failed to start.
+	startFailure membership.Condition
+	// finalOffset is the text of that condition, or "".
+	finalOffset string
 	// newerRevision is the text of the condition newest-revision, or "".
 	newerRevision string
 }
@@ -101,7 +103,7 @@ func Run(o Options) (status int, err error) {
 	s, err := newSupervisor(o)
 	defer func() {
 		if err != nil && s != nil {
-			s.reportStartFailure(context.Background(), "was not started: "+err.Error())
+			s.reportStartFailure(context.Background(), failedStart("was not started: "+err.Error(), ""))
 		}
 	}()
 	if err != nil {
@@ -164,7 +166,7 @@ func (s *supervisor) runServer(signals <-chan os.Signal) (status int, err error)
 	}
 	// A replica exits when it cannot write its append-only file. The Sentinels see only a refused connection.
 	if status != 0 && !s.stopping && s.checkDisk() {
-		s.reportStartFailure(running, fmt.Sprintf("exited with status %d. Read its log, and start it again", status))
+		s.reportStartFailure(running, failedStart(fmt.Sprintf("exited with status %d", status), "Read its log, and start it again"))
 	}
 	return status, nil
 }

@@ -20,10 +20,14 @@ import (
 // noRunID is the run ID of a server that is not running.
 const noRunID = "0000000000000000000000000000000000000000"
 
+func failedStart(cause, step string) membership.Condition {
+	return membership.Condition{Code: membership.StartFailed, Text: cause, Step: step}
+}
+
 // reportStartFailure registers without a process, so the server cannot count as running.
-func (s *supervisor) reportStartFailure(ctx context.Context, text string) []membership.Report {
+func (s *supervisor) reportStartFailure(ctx context.Context, failure membership.Condition) []membership.Report {
 	s.runID = noRunID
-	s.startFailure = text
+	s.startFailure = failure
 	s.checkDisk()
 	reports := s.register(ctx)
 	if len(reports) < len(s.known) {
@@ -42,7 +46,7 @@ func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened
 	}
 	_, err := s.data.files.appendedFiles()
 	if errors.Is(err, datafile.ErrFormat) {
-		s.reportStartFailure(ctx, "cannot load the damaged manifest of its append-only files. "+s.moveAdvice()+" Otherwise restore a backup")
+		s.reportStartFailure(ctx, failedStart("cannot load the damaged manifest of its append-only files", s.moveAdvice()+" Otherwise restore a backup"))
 		return
 	}
 	if !listened {
@@ -51,21 +55,21 @@ func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened
 	}
 	newer := s.newerFile(ctx)
 	if newer != "" {
-		text := "cannot load " + filepath.Base(newer) + ", which has the format of a newer version or another product. " +
-			"Install the server version that wrote it or, if the master runs this version, move this server's data files away"
-		s.Log.Error("the server "+text, "file", newer)
-		s.reportStartFailure(ctx, text)
+		failure := failedStart("cannot load "+filepath.Base(newer)+", which has the format of a newer version or another product",
+			"Install the server version that wrote it or, if the master runs this version, move this server's data files away")
+		s.Log.Error("the server "+withStep(failure), "file", newer)
+		s.reportStartFailure(ctx, failure)
 		return
 	}
 	damaged := s.damagedFile(ctx)
 	if damaged == "" {
-		s.reportStartFailure(ctx, "exited while loading its data. Read its log, and check for a missing file or module, or data of a newer server version")
+		s.reportStartFailure(ctx, failedStart("exited while loading its data", "Read its log, and check for a missing file or module, or data of a newer server version"))
 		return
 	}
-	text := fmt.Sprintf("cannot load its damaged file %s. %s %s", filepath.Base(damaged), s.moveAdvice(), s.salvageAdvice(damaged))
-	reports := s.reportStartFailure(ctx, text)
+	failure := failedStart("cannot load its damaged file "+filepath.Base(damaged), s.moveAdvice()+" "+s.salvageAdvice(damaged))
+	reports := s.reportStartFailure(ctx, failure)
 	if !membership.MostReport(reports, membership.Spare) {
-		s.Log.Error("the server's data may be the only copy, because the group is not serving; the server "+text, "file", damaged)
+		s.Log.Error("the server's data may be the only copy, because the group is not serving; the server "+withStep(failure), "file", damaged)
 		return
 	}
 	aside, err := s.data.files.setAside("damaged", s.ownDataFiles())
@@ -74,31 +78,31 @@ func (s *supervisor) handleFailedStart(ctx context.Context, status int, listened
 		return
 	}
 	s.Log.Warn("set the server's damaged data aside, so that its next start copies the master; delete it once the server has rejoined", "file", damaged, "moved-to", aside)
-	s.reportStartFailure(ctx, "had damaged data, which is now in "+aside+". Its next start copies the master")
+	s.reportStartFailure(ctx, failedStart("had damaged data, which is now in "+aside, "Its next start copies the master"))
 }
 
-func (s *supervisor) explainCrash(status int, listened bool, crash string) string {
+func (s *supervisor) explainCrash(status int, listened bool, crash string) membership.Condition {
 	const killed = 128 + int(syscall.SIGKILL) // as by the kernel when memory runs out
 	switch {
 	case status == killed && crash == "":
-		return fmt.Sprintf("exited with status %d during its start, because it was killed. Check that its data fits in memory", status)
+		return failedStart(fmt.Sprintf("exited with status %d during its start, because it was killed", status), "Check that its data fits in memory")
 	case crash == "":
-		return fmt.Sprintf("exited with status %d during its start. Read its log", status)
+		return failedStart(fmt.Sprintf("exited with status %d during its start", status), "Read its log")
 	case !listened || len(s.ownDataFiles()) == 0:
-		return fmt.Sprintf("crashed during its start, and logged: %.200s. Read its log", crash)
+		return failedStart(fmt.Sprintf("crashed during its start, and logged: %.200s", crash), "Read its log")
 	}
-	return fmt.Sprintf("crashed while loading its data, and logged: %.200s. %s Otherwise try another server version, or restore a backup", crash, s.moveAdvice())
+	return failedStart(fmt.Sprintf("crashed while loading its data, and logged: %.200s", crash), s.moveAdvice()+" Otherwise try another server version, or restore a backup")
 }
 
 // explainEarlyExit uses a temporary server, because the real one's output can contain passwords.
-func (s *supervisor) explainEarlyExit(ctx context.Context) string {
+func (s *supervisor) explainEarlyExit(ctx context.Context) membership.Condition {
 	settings := s.config.settings()
 	_, err := settings.ChangeFrom(ctx, settings, nil)
 	if err != nil {
 		s.Log.Error("the server cannot start until its configuration is corrected", "error", s.withoutPasswords(err))
-		return "cannot start until its configuration is corrected: " + s.publicRejection(err, s.defaultSettings(ctx))
+		return failedStart("cannot start until its configuration is corrected: "+s.publicRejection(err, s.defaultSettings(ctx)), "")
 	}
-	return "exited before it opened its sockets. Read its log, and check that its address is free and that it can write its directory and log file"
+	return failedStart("exited before it opened its sockets", "Read its log, and check that its address is free and that it can write its directory and log file")
 }
 
 // moveAdvice precedes any advice to repair a file. A repaired file lacks writes, and a cold start

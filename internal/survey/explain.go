@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"gosentinel/internal/base/plural"
-	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -46,23 +44,10 @@ func (a *Asker) explained(ctx context.Context, s *Sentinel) bool {
 		if answer.Err != nil || escape.Unmarshal([]byte(answer.Text()), e) != nil {
 			return false
 		}
-		e.Group = cmp.Or(e.Group, s.guessGroup(s.Masters[i].Name))
-		if e.Deployment == "" && e.Supervised { // a release up to 0.7.0
-			e.Deployment = advice.SupervisedAt(s.Masters[i].Fields["ip"])
-		}
+		s.completeExplanation(&s.Masters[i], e)
 		s.Masters[i].Explanation = e
 	}
 	return true
-}
-
-// guessGroup substitutes for the Group of an explanation. Redis Sentinel has no shards, and for
-// releases up to 0.7.0 only the name shows one.
-func (s *Sentinel) guessGroup(master string) string {
-	if s.Kind() != Ours {
-		return master
-	}
-	cluster, _, _ := strings.Cut(master, "/")
-	return cluster
 }
 
 // explanation says what can be told from the answers of an original. Codes and

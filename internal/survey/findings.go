@@ -45,17 +45,6 @@ func (a *Asker) Findings(ctx context.Context, s *Sentinel) ([]sentinel.Finding, 
 	return s.withServerProblems(findings), nil
 }
 
-// withFieldsFromText completes a finding of a release up to 0.7.0, whose text has the cause in its first sentence.
-func (s *Sentinel) withFieldsFromText(f sentinel.Finding) sentinel.Finding {
-	_, f.Step, _ = strings.Cut(f.Text, advice.Separator)
-	f.Server = f.Address
-	m := s.Master(f.Master)
-	if f.Server == "" && m != nil && slices.Contains(strings.Fields(strings.ReplaceAll(f.Cause(), ": ", " ")), m.Fields.Address()) {
-		f.Server = m.Fields.Address()
-	}
-	return f
-}
-
 // instanceAddress extracts the address from "<role> <name> <host> <port> @ ...".
 func instanceAddress(instance string) string {
 	words := strings.Fields(instance)

@@ -198,23 +198,10 @@ func clusterFacts(c *sentinel.ClusterOverview) doctor.Cluster {
 	f := doctor.Cluster{Name: c.Name, State: c.State, Failover: c.Failover, Shards: c.Shards}
 	for _, h := range c.Hosts {
 		if h.Fatal() {
-			f.Fatal = append(f.Fatal, lossOf(h))
+			f.Fatal = append(f.Fatal, doctor.Loss{Host: h.Host, Verdict: h.IfLost, Cause: h.Cause, Fix: h.Fix})
 		}
 	}
 	return f
-}
-
-// lossOf separates the cause from the fix. Older gosentinel releases send only Means,
-// in which the fix follows the last colon.
-func lossOf(h sentinel.ClusterHost) doctor.Loss {
-	loss := doctor.Loss{Host: h.Host, Verdict: h.IfLost, Cause: h.Cause, Fix: h.Fix}
-	if loss.Cause == "" {
-		loss.Cause = h.Means
-		if at := strings.LastIndex(h.Means, ": "); at >= 0 {
-			loss.Cause, loss.Fix = h.Means[:at], h.Means[at+2:]
-		}
-	}
-	return loss
 }
 
 // standings are those of the replicas in an explanation.
@@ -231,9 +218,6 @@ func standings(e *sentinel.Explanation) (all []doctor.Standing) {
 			s := doctor.Standing{Replica: replica, Fit: sub.Data["verdict"] != "rejected"}
 			if !s.Fit {
 				s.Because, _ = sub.Data["because"].(string)
-				if s.Because == "" { // older gosentinel releases give the reason only in the text
-					s.Because = strings.TrimPrefix(strings.TrimPrefix(sub.Text, replica+" rejected"), ": ")
-				}
 			}
 			all = append(all, s)
 		}

@@ -33,16 +33,20 @@ func TestResyncs(t *testing.T) {
 	for range 9 {
 		observe(10, 7, false)
 	}
-	require.Empty(t, r.Problem(""), "the syncs of other replicas, and one slow sync")
+	problem := func(info string) string {
+		cause, step := r.Problem(info)
+		return cause + step
+	}
+	require.Empty(t, problem(""), "the syncs of other replicas, and one slow sync")
 	for syncs := range loopSyncs {
 		observe(11+syncs, 7, false)
 	}
-	require.Contains(t, r.Problem(""), "If the master's log")
-	require.Contains(t, r.Problem("\naof_last_bgrewrite_status:err\r\n"), "cannot write its files")
+	require.Contains(t, problem(""), "If the master's log")
+	require.Contains(t, problem("\naof_last_bgrewrite_status:err\r\n"), "cannot write its files")
 	observe(20, 8, true)
-	require.Contains(t, r.Problem(""), "overflows")
+	require.Contains(t, problem(""), "overflows")
 	observe(20, 8, true)
-	require.Empty(t, r.Problem(""))
+	require.Empty(t, problem(""))
 }
 
 func TestLoadedPercent(t *testing.T) {

@@ -46,19 +46,19 @@ func (r *Resyncs) Observe(masterRunID, masterInfo string, linked bool, now time.
 	r.total, r.dropped = total, dropped
 }
 
-// Problem completes a sentence about a replica that keeps taking full syncs, or returns "".
-func (r *Resyncs) Problem(replicaInfo string) string {
+// Problem returns "" unless the replica keeps taking full syncs. cause completes a sentence about it.
+func (r *Resyncs) Problem(replicaInfo string) (cause, step string) {
 	if r.attempts < loopSyncs {
-		return ""
+		return "", ""
 	}
-	const raiseLimit = "raise client-output-buffer-limit for replicas on every server"
+	const limit = "client-output-buffer-limit for replicas on every server"
 	text := fmt.Sprintf("has begun at least %d full syncs without staying in sync", r.attempts)
 	switch {
 	case failedFile(replicaInfo) != "":
-		return text + ", and cannot write its files: check its disk space"
+		return text + ", and cannot write its files", "Check its disk space"
 	case r.overflowed:
-		return text + ", because its output buffer on the master overflows: " + raiseLimit
+		return text + ", because its output buffer on the master overflows", "Raise " + limit
 	}
 	// Redis 7.0 counts no overflows, and no server reports that it could not store a snapshot that it received.
-	return text + ". If the master's log mentions output buffer limits, " + raiseLimit + ". Otherwise check the replica's log and disk space"
+	return text, "If the master's log mentions output buffer limits, raise " + limit + ". Otherwise check the replica's log and disk space"
 }

@@ -11,15 +11,15 @@ import (
 type Condition struct {
 	Code string
 	Text string
-	Step string // the repair, unless Text includes it
+	Step string // the repair, or ""
 }
 
 // StepSuffix turns the code of a problem into that of its Step. The problem's own text ends with the
 // step too, because Sentinels up to 0.7.0 ignore this code.
 const StepSuffix = "-step"
 
-// The codes of problems, which are also the names of their findings. Their text states the cause and
-// the repair, and completes a sentence that starts with the server's address.
+// The codes of problems, which are also the names of their findings. Their text completes a sentence
+// that starts with the server's address.
 const (
 	StartFailed    = "start-failed"
 	ReloadRejected = "reload-rejected"
