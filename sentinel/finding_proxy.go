@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"slices"
 
 	"gosentinel/conf"
@@ -16,7 +17,8 @@ type ProxyService struct {
 	Name string `json:"name"`
 	// Port is 0 if the proxy listens only on Unix sockets.
 	Port int `json:"port,omitempty"`
-	// Cause is "" at startup and once the proxy serves again. Step is what the operator can do.
+	// Cause is "" at startup and once the proxy serves again. Step is what the operator can do,
+	// or "" if that is to read the log.
 	Cause string `json:"cause,omitempty"`
 	Step  string `json:"step,omitempty"`
 	// IsPartial says that some clients may still be served.
@@ -76,7 +78,10 @@ func (c *Core) findFailingProxies(i *instance, host string, proxies []ProxyServi
 			continue
 		}
 		f := add(findingProxyError, i, "the proxy %s does not serve its clients: %s", p.ID, p.Cause)
-		f.step = p.Step
+		f.step = cmp.Or(p.Step, c.advised(i.of).ProxyLog(host))
+		if p.Step == "" && p.IsLocal {
+			f.step = c.advised(i.of).RestartProxy(host)
+		}
 		if host != "" {
 			f.proxy = conf.Endpoint{Host: host, Port: p.Port}
 		}

@@ -58,10 +58,7 @@ func (k *proxy) sample() service.Sample {
 		k.mute.Store(child)
 	}
 	// One text covers all of these, because a process that keeps failing at startup alternates between them.
-	return service.Sample{Failure: service.Failure{
-		Cause: "its process cannot listen, keeps exiting or does not respond", IsLocal: true,
-		Step: "Read the proxy's messages in the log of its Sentinel, and restart that Sentinel if there are none",
-	}}
+	return service.Sample{Failure: service.Failure{Cause: "its process cannot listen, keeps exiting or does not respond", IsLocal: true}}
 }
 
 // routesTo is the name of the proxy's master or cluster.

@@ -51,7 +51,8 @@ func Sentences(text, step string) string {
 func Command(words ...string) string {
 	quoted := make([]string, len(words))
 	for k, word := range words {
-		quoted[k] = syntax.ShellWord(word)
+		// A backtick would end the command in the text. ShellWord has put such a word in single quotes.
+		quoted[k] = strings.ReplaceAll(syntax.ShellWord(word), "`", `'"$(printf '\140')"'`)
 	}
 	return "`" + strings.Join(quoted, " ") + "`"
 }
@@ -84,6 +85,22 @@ func (g Group) ReadLog(master, host string) string {
 		return "read the server's log with " + kubectl(host, "logs")
 	}
 	return "read the server's log on host " + host
+}
+
+// ProxyLog is the step for an embedded proxy that has no other. host is "" if it is unknown.
+func (g Group) ProxyLog(host string) string {
+	if g.Deployment != Init || host == "" {
+		return "Read the proxy's messages in the log of its Sentinel"
+	}
+	return "Read the proxy's messages with " + Command("sudo", "journalctl", "-eu", g.SentinelUnit()) + " on host " + host
+}
+
+// RestartProxy is the step for an embedded proxy whose process does not respond.
+func (g Group) RestartProxy(host string) string {
+	if g.Deployment != Init || host == "" {
+		return g.ProxyLog(host) + ", and restart that Sentinel if there are none"
+	}
+	return g.ProxyLog(host) + ". If there are none, restart the Sentinel on host " + host + " with " + Command("sudo", "systemctl", "restart", g.SentinelUnit())
 }
 
 // FreeSpace is the step for a full disk. dir describes the server's data directory.

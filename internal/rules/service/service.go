@@ -14,6 +14,7 @@ const (
 
 // Failure is why a proxy does not serve, and what the operator can do. The zero value is none.
 type Failure struct {
+	// Step is "" if it depends on the deployment, which only the Sentinel knows.
 	Cause, Step string
 	// IsPartial says that some clients may still be served.
 	IsPartial bool
@@ -65,7 +66,7 @@ func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
 		s.Failure.IsPartial = s.Failure.IsPartial && !getsOnlyErrors
 		m.note(now, s.Failure)
 	case s.Unserved > previous.Unserved:
-		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, Step: "Read the proxy's messages in the log of its Sentinel", IsPartial: !getsOnlyErrors, Server: s.LastServer})
+		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, IsPartial: !getsOnlyErrors, Server: s.LastServer})
 	case previous.Failure.Cause != "":
 		m.failure = Failure{} // the condition has ended
 	case s.Served != previous.Served && !s.IsHolding:
