@@ -13,8 +13,9 @@ import (
 // maxReportedError keeps a server's error text from filling a finding.
 const maxReportedError = 200
 
-// minReportedWait keeps a short hold from making a busy server a failure. It is the down-after of init.
-const minReportedWait = 5 * time.Second
+// maxServerWait is how long a server may leave a request without a reply. It is the down-after of init.
+// It does not follow hold, which is 24 s in front of a default cluster.
+const maxServerWait = 5 * time.Second
 
 // Service reports whether clients are being served.
 //
@@ -47,13 +48,13 @@ func (e *Engine) Service() (sample service.Sample) {
 		}
 	}
 	sample.LastError = strings.Trim(sample.LastError[:min(len(sample.LastError), maxReportedError)], "-\r\n")
-	limit, patience := e.limits.Load().MaxClients, max(time.Duration(e.hold.Load()), minReportedWait)
+	limit := e.limits.Load().MaxClients
 	rejected := e.rejected.Load()
 	hasRejected := e.reportedRejections.Swap(rejected) != rejected
 	switch {
-	case longestWait > patience:
+	case longestWait > maxServerWait:
 		sample.Failure = service.Failure{
-			Cause: fmt.Sprintf("server %s has not replied to its requests for more than %v", slowest, patience), Server: slowest,
+			Cause: fmt.Sprintf("server %s has not replied to its requests for more than %v", slowest, maxServerWait), Server: slowest,
 			Step: "Check that server for a slow command or script, and end a forgotten CLIENT PAUSE with CLIENT UNPAUSE",
 		}
 	case hasRejected, e.Clients(Main)+e.Clients(ReadOnly) >= limit:

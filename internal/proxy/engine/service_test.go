@@ -42,13 +42,14 @@ func TestRefusedClientCountsAfterAnotherHasLeft(t *testing.T) {
 }
 
 // Rule: O-146.
-func TestShortHoldDoesNotMakeASlowReplyAFailure(t *testing.T) {
+func TestWaitForAReplyIsAFailureRegardlessOfHold(t *testing.T) {
 	h, s := start(t, master)
 	c := h.connect().send("SET a 1")
 	pending := s.expect("SET a 1")
 	h.SetHold(0)
 	h.advance(time.Second)
 	require.Empty(t, h.Service().Failure.Cause)
+	h.SetHold(time.Minute)
 	h.advance(5 * time.Second)
 	require.Equal(t, h.node(s).Name, h.Service().Failure.Server)
 	pending.reply(ok)

@@ -101,7 +101,7 @@ func (l *loop) control(ctx context.Context, q order) {
 	case name == "STATUS" && len(q.words) == 1:
 		q.answer <- l.status()
 	case name == serviceOrder:
-		go answerService(q, l.engine, l.probe.problem)
+		go answerService(q, l.engine, l.probe)
 	case name == "HOLD" && len(q.words) == 2:
 		ms, err := strconv.Atoi(q.words[1])
 		if d := time.Duration(ms) * time.Millisecond; err != nil || d <= 0 || d > holdByHandMost {

@@ -83,6 +83,32 @@ func (l *loop) probeMaster(ctx context.Context) {
 	}
 }
 
+// probeMasters advances a probe for each master of a cluster. The connections that poll the nodes
+// stay open, so they do not show that a master refuses new ones.
+func (l *shards) probeMasters(ctx context.Context) {
+	readiness, now := monitor{tracking: &l.tracking}, time.Now()
+	for _, n := range l.published {
+		if n.Standby {
+			delete(l.probes, n.Name)
+			continue
+		}
+		if l.probes[n.Name] == nil {
+			l.probes[n.Name] = &masterProbe{}
+		}
+		l.probes[n.Name].advance(now, n.Name, func() error { return readiness.checkServers(ctx, []engine.Node{n}) })
+	}
+}
+
+// failedProbe returns the probe of the first master that has a problem, or the zero value.
+func (l *shards) failedProbe() masterProbe {
+	for _, n := range l.published {
+		if p := l.probes[n.Name]; p != nil && p.problem != "" {
+			return *p
+		}
+	}
+	return masterProbe{}
+}
+
 // announcedIn adds the problem, if there is one, to the proxy's announcement.
 func (p *masterProbe) announcedIn(clientName string) string {
 	if p.problem == "" {

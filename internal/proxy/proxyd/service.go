@@ -15,13 +15,14 @@ import (
 const serviceOrder = "SERVICE"
 
 // answerService needs its own goroutine, because waiting for a busy worker must not delay the leases.
-// masterError is that of the proxy's own probe, which needs no client.
-func answerService(q order, e *engine.Engine, masterError string) {
+// probe is a copy, because the loop continues to change its own.
+func answerService(q order, e *engine.Engine, probe masterProbe) {
 	s := e.Service()
-	if masterError != "" && !s.Failure.IsLocal {
+	if probe.problem != "" && !s.Failure.IsLocal {
 		s.Failure = service.Failure{
-			Cause: masterError, Step: "If the master closes new connections, check its maxclients. Otherwise check the route to it and the certificates",
+			Cause: probe.problem, Step: "If the master closes new connections, check its maxclients. Otherwise check the route to it and the certificates",
 			IsPartial: s.Failure.Cause == "", // the probe tests only a new connection
+			Server:    probe.master,
 		}
 	}
 	q.answer <- serviceReply(s)

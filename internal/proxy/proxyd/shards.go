@@ -35,6 +35,7 @@ type shards struct {
 	heard chan opinion
 
 	confirmations confirmations
+	probes        map[string]*masterProbe // by the master's name
 
 	timeout time.Duration // cluster-node-timeout, the longest that a node has told
 	hurryAt time.Time     // when all were last asked since somebody waits
@@ -53,7 +54,7 @@ type shards struct {
 }
 
 func newShards(set *Settings, keys *keys, log *slog.Logger) *shards {
-	return &shards{tracking: newTracking(set, keys, log), heard: make(chan opinion), timeout: defaultNode, slot: -1, readOnly: set.hasReadOnlyEndpoint()}
+	return &shards{tracking: newTracking(set, keys, log), heard: make(chan opinion), probes: map[string]*masterProbe{}, timeout: defaultNode, slot: -1, readOnly: set.hasReadOnlyEndpoint()}
 }
 
 // leave always allows a hot restart, because cluster mode has no HOLD.
@@ -95,6 +96,7 @@ func (l *shards) run(ctx context.Context) {
 			l.look(ctx)
 		case <-timer.C:
 			l.look(ctx)
+			l.probeMasters(ctx)
 		}
 	}
 }
@@ -370,7 +372,7 @@ func (l *shards) control(q order) {
 	case name == "STATUS" && len(q.words) == 1:
 		q.answer <- l.status()
 	case name == serviceOrder:
-		go answerService(q, l.engine, "")
+		go answerService(q, l.engine, l.failedProbe())
 	case name == "HOLD" || name == "RESUME":
 		q.answer <- resp.Err("ERR HOLD and RESUME are not supported in cluster mode; use CLUSTER FAILOVER for a planned switchover")
 	default:
