@@ -173,7 +173,7 @@ tests:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 1m30s, exp_samples: [{labels: '{alertname="SaveFailing",severity="critical"}', value: 1}]}
 
-  - name: a failing proxy and a Sentinel that cannot save raise one alert each
+  - name: failing proxies and a Sentinel that cannot save raise one alert each
     interval: 30s
     input_series:
       - {series: 'gosentinel_save_failing{job="gosentinel",instance="a"}', values: '1x40'}
@@ -182,6 +182,7 @@ tests:
       - {series: 'gosentinel_master_spare_hosts{job="gosentinel",instance="b",master_name="m"}', values: '0x40'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="b",master_name="m",code="proxy-error",address="b:6380"}', values: '1x40'}
       - {series: 'gosentinel_diagnosis{job="gosentinel",instance="b",master_name="m",code="proxy-error",address="b:6380",host="b"}', values: '1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="b",master_name="m",code="proxy-error",address="c:6380",host="c"}', values: '1x40'}
     promql_expr_test:
       - {expr: 'count by (alertname, code) (ALERTS{alertstate="firing"})', eval_time: 6m, exp_samples: [{labels: '{alertname="Degraded",code="proxy-error"}', value: 1}, {labels: '{alertname="SaveFailing"}', value: 1}]}
 

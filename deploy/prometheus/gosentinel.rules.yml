@@ -112,7 +112,8 @@ groups:
       - alert: Degraded
         # Every cause that no other alert reports; Sentinels up to 0.6.0 have only the findings. The address
         # label gives each replica of a rolling restart its own five minutes. A Sentinel without a majority
-        # sees everything else as down, and one that cannot be scraped raises SentinelDown.
+        # sees everything else as down, and one that cannot be scraped raises SentinelDown. Proxies share one
+        # alert, because a fault of the master affects them all.
         expr: >-
           max by (job, master_name, code, address) (
           (gosentinel_diagnosis or (gosentinel_problem unless on (job, instance) gosentinel_master_spare_hosts))
@@ -121,10 +122,12 @@ groups:
           count by (job, master_name) (redis_sentinel_master_sentinels) < max by (job, master_name) (redis_sentinel_master_sentinels))
           unless on (job, code) gosentinel_problem{code=~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved|tls-expiry"}
           unless on (job, code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
-          unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed"}
+          unless gosentinel_diagnosis{code=~"disk-full|rewrite-needed|proxy-error"}
           unless (gosentinel_diagnosis{code="master-down"} and on (job, master_name) ALERTS{alertstate="firing", alertname="MasterDown"})
-          unless (gosentinel_diagnosis{code="proxy-error"} and on (job, master_name) ALERTS{alertstate="firing", alertname="WritesStopped"})
           unless on (job, code) gosentinel_problem{code=~"sync-(loop|blocked|activating|at-risk|no-spare)|cluster-down|cluster-stuck|host-loss|no-replica"})
+          or max by (job, master_name, code) (gosentinel_diagnosis{code="proxy-error"}
+          unless on (job, instance, master_name) (gosentinel_master_sentinels_usable < gosentinel_master_sentinels_needed)
+          unless on (job, master_name) ALERTS{alertstate="firing", alertname="WritesStopped"})
         for: 5m
         labels: {severity: warning}
         annotations:
