@@ -47,6 +47,7 @@ func (a *api) handler() http.Handler {
 		return map[string]any{"proxies": []map[string]any{{"id": "app", "name": "payments-eu-1", "listen": "127.0.0.1:6379", "state": "writes", "clients": 3}}}
 	}))
 	mux.HandleFunc("GET /api/v1/clusters", a.answer(func(*http.Request) any { return map[string]any{"clusters": a.clusters} }))
+	mux.HandleFunc("GET /api/v1/clusters/{name}/problems", a.answer(func(*http.Request) any { return map[string]any{"problems": []any{}} }))
 	mux.HandleFunc("GET /api/v1/reports", a.answer(func(r *http.Request) any {
 		found := []sentinel.Report{}
 		for _, report := range a.reports {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gosentinel/internal/daemon/history"
+	"gosentinel/internal/rules/diagnosis"
 	"gosentinel/internal/sys/httpserve"
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/syntax"
@@ -41,6 +42,7 @@ func (s *Server) routes() http.Handler {
 		{"/api/v1/masters/{name}", words("sentinel master x", "sentinel replicas x", "sentinel sentinels x"), s.one, false},
 		{"/api/v1/masters/{name}/explain", words("sentinel explain x"), s.explain, false},
 		{"/api/v1/clusters", words("sentinel clusters"), s.listClusters, false},
+		{"/api/v1/clusters/{name}/problems", words("sentinel masters"), s.clusterProblems, false},
 		{"/api/v1/reports", words("sentinel history"), s.reports, false},
 		{"/api/v1/reports/{id}", words("sentinel history"), s.oneReport, false},
 		{"/api/v1/events", words("psubscribe *", "sentinel masters"), s.stream.serve, false},
@@ -168,6 +170,35 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 func (s *Server) listClusters(w http.ResponseWriter, r *http.Request) {
 	all, err := s.Clusters(r.Context())
 	give(w, map[string]any{"clusters": all}, err, true, "")
+}
+
+// clusterProblems lists the problems of all shards as status does, with each dead host once.
+//
+// Rule: O-142.
+func (s *Server) clusterProblems(w http.ResponseWriter, r *http.Request) {
+	type shardProblem struct {
+		Master string `json:"master"`
+		diagnosis.Problem
+	}
+	all, err := s.overviews(r.Context())
+	var names []string
+	var shards []*diagnosis.Diagnosis
+	cluster, isKnown := escape.Decode(r.PathValue("name")), false
+	for _, o := range all {
+		isKnown = isKnown || o.Cluster == cluster
+		if o.Cluster == cluster && o.Diagnosis != nil {
+			// The overviews are shared, and merging changes its arguments.
+			names, shards = append(names, o.Name), append(shards, &diagnosis.Diagnosis{Problems: slices.Clone(o.Diagnosis.Problems)})
+		}
+	}
+	diagnosis.MergeShards(shards)
+	problems := []shardProblem{}
+	for k, d := range shards {
+		for _, p := range d.Problems {
+			problems = append(problems, shardProblem{names[k], p})
+		}
+	}
+	give(w, map[string]any{"problems": problems}, err, isKnown, "No such cluster with that name")
 }
 
 // number reads one that is not negative.

@@ -388,4 +388,6 @@ func TestClusters(t *testing.T) {
 	require.Len(t, got.Clusters, 2)
 	require.Equal(t, []string{"drx/0"}, got.Clusters[0].Shards)
 	require.Equal(t, "data", got.Clusters[0].Hosts[0].IfLost)
+	require.Contains(t, text(t, b.get("/api/v1/clusters/drx/problems")), `{"problems":[{"master":"drx/0","code":"no-replica"`)
+	require.Contains(t, text(t, b.get("/api/v1/clusters/unknown/problems")), "No such cluster")
 }

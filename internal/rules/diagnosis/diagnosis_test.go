@@ -103,7 +103,9 @@ func TestDeadHostOfAClusterIsOneProblem(t *testing.T) {
 		Diagnose(Facts{Group: c, Name: "c/3", Master: "d:1", Findings: []Finding{peer, {"cluster-down", "", "CLUSTERDOWN", ""}}}),
 		nil,
 	}
+	shared := shards[0].Problems[0].dead
 	MergeShards(shards)
+	require.Len(t, shared.Servers, 1, "the dashboard's readers share the unmerged problem")
 	require.Equal(t, []string{"peer-down@b replica-down,peer-down,master-down >host-loss >cluster-down"}, outline(shards[0]))
 	require.Equal(t, "master b:3 and replica b:1 and Sentinel b:2 are down: no reply", shards[0].Problems[0].Cause)
 	require.Contains(t, shards[0].Problems[0].Step, "`sudo systemctl kill -s KILL gosentinel@c gosentinel-server@c.1 gosentinel-server@c.2`")
