@@ -145,7 +145,6 @@ func (h *faultyHost) freezeProxy() {
 	children := strings.Fields(h.shell(fmt.Sprintf("cat /proc/%d/task/*/children", h.processID(h.sentinelAddress))))
 	require.Len(h.t, children, 1)
 	h.shell("kill -STOP " + children[0])
-	h.undo = func() { h.shell("kill -CONT " + children[0]) }
 }
 
 // fillProxy connects as many clients as a small proxy accepts.

@@ -173,7 +173,7 @@ func (h *faultyHost) controlProcesses(verb string, units ...string) {
 		p := map[string]*testbed.Process{sentinelUnit: h.sentinel, serverUnit: h.server}[unit]
 		require.NotNil(h.t, p, "host %s has no unit %s", h.ip, unit)
 		if verb != "start" && p.Running() {
-			if verb == "stop" {
+			if verb == "stop" || verb == "restart" {
 				p.Signal(syscall.SIGTERM)
 			} else {
 				p.Kill() // Restart=always then starts it

@@ -25,7 +25,6 @@ const (
 	fromInit
 	cluster
 
-	groups    = selfManaged | fromInit
 	generated = fromInit | cluster
 )
 
@@ -60,7 +59,7 @@ func faults() []fault {
 		{name: "dead Sentinel", at: replica, inject: killSentinel, code: "peer-down", says: "is down", step: startStep},
 		{name: "dead host", inCI: fromInit, at: replica, inject: (*host).kill, code: "peer-down", says: "are down", step: startStep},
 		{name: "dead master", at: master, inject: killServer, code: "replica-down", says: "is down", step: startStep},
-		{name: "no replica", only: groups, at: replicas, inject: killServer, code: "replica-down", says: "is down", step: startStep},
+		{name: "no replica", at: replicas, inject: killServer, code: "replica-down", says: "is down", step: startStep},
 		{name: "no majority", inCI: fromInit, at: replicas, inject: killSentinel, code: "peer-down", says: "is down", step: startStep},
 		{name: "dead master in maintenance", only: selfManaged, inCI: selfManaged, at: master, inject: (*host).killMasterInMaintenance, code: "master-down", says: "is down", step: startStep},
 		{name: "out of memory", at: master, inject: (*host).exhaustMemory, code: "out-of-memory", says: "maxmemory", step: "raise maxmemory"},
@@ -75,11 +74,10 @@ func faults() []fault {
 
 		{name: "full proxy", only: generated, setup: smallProxy, at: replica, inject: (*host).fillProxy, code: "proxy-error", says: "max-clients", step: "max-clients"},
 		{name: "all proxies full", only: generated, setup: smallProxy, at: all, inject: (*host).fillProxy, code: "proxy-error", says: "max-clients", step: "max-clients"},
-		{name: "frozen proxy", only: generated, at: replica, inject: (*host).freezeProxy, code: "proxy-error", says: "does not respond", step: "(?i)restart"},
+		{name: "frozen proxy", only: generated, at: replica, inject: (*host).freezeProxy, code: "proxy-error", says: "does not respond", step: "systemctl restart"},
 		{name: "occupied proxy port", only: generated, at: replica, inject: (*host).occupyProxyPort, code: "proxy-error", says: "in use", step: "in use"},
-		// Only a group's proxy tests new connections. A cluster's reports the limit when its clients meet it.
 		{name: "clients refused at maxclients", only: generated, at: master, inject: (*host).loseConnectionsAtMaxClients, code: "proxy-error", says: "clients", step: "maxclients|proxy's messages", breaksProxies: true},
-		{name: "master at maxclients", only: fromInit, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
+		{name: "master at maxclients", only: generated, at: master, inject: (*host).reachMaxClients, code: "proxy-error", says: "clients", step: "maxclients", breaksProxies: true},
 		{name: "paused writes", only: generated, at: master, inject: (*host).pauseWrites, code: "proxy-error", says: "has not replied", step: "CLIENT (UN)?PAUSE", breaksProxies: true},
 		{name: "hung replica", only: generated, at: replica, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},
 		{name: "hung master", only: generated, at: master, inject: (*host).hangServer, code: "replica-down", step: "systemctl kill"},
@@ -128,13 +126,8 @@ func rows(k kind) []row {
 		all = append(all, row{f})
 	}
 	for _, pair := range pairs {
-		// In a cluster, only oneReplica has a node of the shard whose page is open, so it gets the fault of a server.
 		first, second := byName[pair[0]], byName[pair[1]]
-		if second.name == "dead Sentinel" {
-			second.at = (*faultyGroup).otherReplica
-		} else {
-			first.at = (*faultyGroup).otherReplica
-		}
+		second.at = (*faultyGroup).otherReplica
 		all = append(all, row{first, second})
 	}
 	return slices.DeleteFunc(all, func(r row) bool {
@@ -157,6 +150,8 @@ func TestViewsTellTheTruth(t *testing.T) {
 			continue
 		}
 		start := func(t *testing.T, s setup) *faultyGroup {
+			netns.Needs(t)
+			fixture.NeedsRedis(t)
 			g := deployment.start(t, s)
 			g.startWorkload()
 			require.True(t, g.awaitTruth("healthy", nil))
@@ -164,11 +159,12 @@ func TestViewsTellTheTruth(t *testing.T) {
 		}
 		t.Run(deployment.name, func(t *testing.T) {
 			t.Parallel()
-			netns.Needs(t)
-			fixture.NeedsRedis(t)
 			if *long {
 				for _, r := range rows(deployment.kind) {
-					t.Run(r.name(), func(t *testing.T) { start(t, r.setup()).check(r) })
+					t.Run(r.name(), func(t *testing.T) {
+						t.Parallel()
+						start(t, r.setup()).check(r)
+					})
 				}
 				return
 			}
@@ -254,7 +250,7 @@ func (g *faultyGroup) cutMasterHost(promising string) {
 }
 
 var (
-	unitStep       = regexp.MustCompile("host ([\\d.]*\\d)[^`\n]*`sudo systemctl (start|kill -s KILL) ([^`]+)`")
+	unitStep       = regexp.MustCompile("host ([\\d.]*\\d)[^`\n]*`sudo systemctl (start|restart|kill -s KILL) ([^`]+)`")
 	manualStep     = regexp.MustCompile(`Start (?:it|them) on host ([\d.]*\d)`)
 	gosentinelStep = regexp.MustCompile("`gosentinel ([^`]*)`")
 )
