@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// changesWithoutRestart runs the scenarios that all containers and servers must survive.
+// changesWithoutRestart runs the scenarios that all containers and servers must survive, and then the
+// advice that replaces a pod.
 //
 // Rule: M-33.
 func changesWithoutRestart(t *testing.T) {
@@ -25,6 +26,7 @@ func changesWithoutRestart(t *testing.T) {
 	}
 	r.scenario("edit the users", r.replaceUser)
 	require.Equal(t, before, r.processIDs())
+	r.scenario("follow the advice for a hung server", r.replaceHungReplica)
 }
 
 // processIDs returns the IDs of the containers and the run IDs of the servers in them.
@@ -52,7 +54,7 @@ func (r *release) replaceUser() {
 	require.Equal(r.t, "OK", r.run(throughService("cache", "--user shipping --pass secret SET parcel sent")))
 }
 
-// followAdvice runs the command that status prints for an unreachable replica.
+// followAdvice runs the commands that status prints for an unreachable replica and for a failed snapshot.
 //
 // Rule: O-111, O-142.
 func (r *release) followAdvice() {
@@ -62,14 +64,47 @@ func (r *release) followAdvice() {
 	const replica = "cache-server-1"
 	number := strings.TrimPrefix(r.nodeOf(replica), "node")
 	mustRun(r.t, clusterScript, "isolate", number, r.run("kubectl get pod "+replica+" -o jsonpath={.status.podIP}"))
-	// One Sentinel may share the replica's node, where the isolation does not apply.
-	anyStatus := "for n in 0 1 2; do kubectl exec cache-sentinel-$n -- gosentinel status || true; done | tr -s '[:space:]' ' '"
-	advice := fixture.PrintedCommands(r.until(anyStatus, "`kubectl describe pod "+replica))
-	// A Sentinel that has not noticed the fault yet can print other steps first.
-	describe := slices.IndexFunc(advice, func(command string) bool { return strings.HasPrefix(command, "kubectl describe pod "+replica) })
-	require.Regexp(r.t, "^Name: +"+replica, r.run(advice[describe]))
+	require.Regexp(r.t, "^Name: +"+replica, r.runAdvice("kubectl describe pod "+replica))
 	mustRun(r.t, clusterScript, "rejoin", number)
 	r.until(gosentinel+"status", "masters ready: 1 of 1")
+
+	// The server cannot rename its snapshot over a directory.
+	inReplica := "kubectl exec " + replica + " -c server -- "
+	r.run(inReplica + "sh -c 'rm -f /data/dump.rdb; busybox mkdir /data/dump.rdb'")
+	r.until(query(replica, "BGSAVE"), "started")
+	require.Contains(r.t, r.runAdvice("kubectl logs "+replica), "Is a directory")
+	r.run(inReplica + "rm -r /data/dump.rdb")
+	r.until(query(replica, "BGSAVE"), "started")
+	r.until(gosentinel+"status", "masters ready: 1 of 1")
+}
+
+// replaceHungReplica runs the command that status prints for a server that does not reply.
+//
+// Rule: O-142.
+func (r *release) replaceHungReplica() {
+	r.moveMasterTo("cache-server-0")
+	const replica = "cache-server-1"
+	const uid = "kubectl get pod " + replica + " -o jsonpath={.metadata.uid}"
+	before := r.run(uid)
+	const signal = "kubectl exec " + replica + " -c server -- killall "
+	r.run(signal + "-STOP redis-server")
+	// After a failure, a stopped server would delay the namespace's deletion for its whole grace period.
+	defer func() { _, _ = r.try(signal + "-CONT redis-server") }()
+	r.runAdvice("kubectl delete --grace-period 1 pod " + replica)
+	require.NotEqual(r.t, before, r.until(uid, "."))
+	r.until("kubectl exec cache-sentinel-0 -- gosentinel status", "masters ready: 1 of 1")
+}
+
+// runAdvice waits until status prints a command with a prefix, runs it, and returns its output.
+func (r *release) runAdvice(prefix string) string {
+	r.t.Helper()
+	// One Sentinel may share an isolated pod's node, where the isolation does not apply.
+	const anyStatus = "for n in 0 1 2; do kubectl exec cache-sentinel-$n -- gosentinel status || true; done | tr -s '[:space:]' ' '"
+	advice := fixture.PrintedCommands(r.until(anyStatus, "`"+prefix))
+	// A Sentinel that has not noticed the fault yet can print other steps first.
+	printed := advice[slices.IndexFunc(advice, func(command string) bool { return strings.HasPrefix(command, prefix) })]
+	r.t.Log("running", printed)
+	return r.run("unset -f kubectl; " + printed) // the function would supply a missing namespace
 }
 
 // partitionProxy isolates one pod, not its node: Kubernetes removes the pods of an unreachable node
