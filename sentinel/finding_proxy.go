@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gosentinel/conf"
+	"gosentinel/internal/rules/service"
 	"gosentinel/quorum"
 	"gosentinel/replication"
 )
@@ -53,8 +54,9 @@ func (c *Core) failsFor(m *master, p ProxyService) bool {
 	if !isFailing(p) {
 		return false
 	}
-	// A proxy has nothing to add to an outage that this Sentinel sees itself.
-	if !p.IsLocal && slices.ContainsFunc(m.family(), c.cannotServe) {
+	// A proxy has nothing to add to an outage that this Sentinel sees itself, and its evidence outlasts the outage.
+	hasOutage := func(x *master) bool { return c.now.Mono < x.findings.outageExplainsUntil || c.cannotServe(x) }
+	if !p.IsLocal && slices.ContainsFunc(m.family(), hasOutage) {
 		return false
 	}
 	// In a cluster, it belongs to the shard whose master does not reply, or else to the first.
@@ -63,6 +65,13 @@ func (c *Core) failsFor(m *master, p ProxyService) bool {
 		return hasServer(m)
 	}
 	return m.leadsFamily()
+}
+
+func (c *Core) noteOutage(m *master) {
+	// An ordinary switchover passes through the other states in which the master cannot serve.
+	if m.sdown {
+		m.findings.outageExplainsUntil = c.now.Mono + service.ErrorsExpireAfter
+	}
 }
 
 func (c *Core) cannotServe(m *master) bool {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"gosentinel/internal/rules/service"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -79,6 +81,12 @@ func TestProxyFailureBelongsToItsShard(t *testing.T) {
 	r.fell(&shards[1].instance)
 	require.Empty(t, reporters(ProxyService{}), "the master that is down explains it")
 	require.Equal(t, []string{shards[0].name}, reporters(ProxyService{IsLocal: true}))
+
+	r.c.stepFindings(shards[1])
+	shards[1].sdown = false
+	require.Empty(t, reporters(ProxyService{}), "the proxy's evidence is from that outage")
+	r.c.now.Mono += service.ErrorsExpireAfter
+	require.Equal(t, []string{shards[0].name}, reporters(ProxyService{}))
 }
 
 // Rule: O-147.

@@ -56,8 +56,8 @@ type SyncStatus struct {
 // blockage says what a group is waiting for. The zero value means that it is not waiting.
 type blockage struct {
 	cause string
-	// alternative is the command that ends the wait by accepting a loss, or "". Replies and log lines have it.
-	// Findings and explanations do not, because the diagnosis suggests a forced failover only where that is safe.
+	// alternative is the command that accepts a loss instead of waiting for a server, or "". Replies and log lines
+	// have it. Findings and explanations do not, because the diagnosis suggests it only where that is safe.
 	alternative string
 }
 

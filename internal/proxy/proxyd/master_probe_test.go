@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/rules/service"
 )
 
 // Rule: O-132.
@@ -56,4 +57,15 @@ func TestMasterErrorSurvivesTheAnnouncement(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, "mm", parsed.Master)
 	require.Equal(t, problem, parsed.MasterError)
+}
+
+// Rule: O-146.
+func TestProbeDoesNotHideAnotherServersFailure(t *testing.T) {
+	p := masterProbe{master: "a:1", problem: "it closes new connections"}
+	paused := service.Failure{Cause: "no reply", Server: "b:1"}
+	require.Equal(t, paused, p.explain(paused))
+	paused.Server = p.master
+	require.Equal(t, p.problem, p.explain(paused).Cause)
+	require.False(t, p.explain(paused).IsPartial)
+	require.True(t, p.explain(service.Failure{}).IsPartial)
 }

@@ -18,14 +18,20 @@ const serviceOrder = "SERVICE"
 // probe is a copy, because the loop continues to change its own.
 func answerService(q order, e *engine.Engine, probe masterProbe) {
 	s := e.Service()
-	if probe.problem != "" && !s.Failure.IsLocal {
-		s.Failure = service.Failure{
-			Cause: probe.problem, Step: "If the master closes new connections, check its maxclients. Otherwise check the route to it and the certificates",
-			IsPartial: s.Failure.Cause == "", // the probe tests only a new connection
-			Server:    probe.master,
-		}
-	}
+	s.Failure = probe.explain(s.Failure)
 	q.answer <- serviceReply(s)
+}
+
+// explain returns the probe's problem, unless the engine's failure is the proxy's own or that of another server.
+func (p *masterProbe) explain(f service.Failure) service.Failure {
+	if p.problem == "" || (f.Cause != "" && f.Server != p.master) {
+		return f
+	}
+	return service.Failure{
+		Cause: p.problem, Step: "If the master closes new connections, check its maxclients. Otherwise check the route to it and the certificates",
+		IsPartial: f.Cause == "", // the probe tests only a new connection
+		Server:    p.master,
+	}
 }
 
 func serviceReply(s service.Sample) resp.Value {

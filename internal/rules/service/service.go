@@ -7,9 +7,9 @@ const (
 	// lastsFor is twice the longest pause of a failover with the defaults of init, so that no
 	// failover, switchover or restart is reported.
 	lastsFor = 15 * time.Second
-	// errorsExpireAfter ends a failure that only errors have shown, once clients have stopped trying.
+	// ErrorsExpireAfter ends a failure that only errors have shown, once clients have stopped trying.
 	// It exceeds the default hold, after which a single client gets its next error.
-	errorsExpireAfter = 15 * time.Second
+	ErrorsExpireAfter = 15 * time.Second
 )
 
 // Failure is why a proxy does not serve, and what the operator can do. The zero value is none.
@@ -57,13 +57,14 @@ func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
 	previous := m.previous
 	m.previous = s
 	if s.Unserved > previous.Unserved {
-		m.errorsUntil = now + errorsExpireAfter
+		m.errorsUntil = now + ErrorsExpireAfter
 	}
 	// At maxclients, a blocking command can fail while the shared connections still carry writes.
 	getsOnlyErrors := now < m.errorsUntil && s.Silence >= lastsFor
 	switch {
 	case s.Failure.Cause != "":
-		s.Failure.IsPartial = s.Failure.IsPartial && !getsOnlyErrors
+		isSameServer := s.Failure.Server == "" || s.LastServer == "" || s.Failure.Server == s.LastServer
+		s.Failure.IsPartial = s.Failure.IsPartial && (!getsOnlyErrors || !isSameServer)
 		m.note(now, s.Failure)
 	case s.Unserved > previous.Unserved:
 		m.note(now, Failure{Cause: "its requests fail: " + s.LastError, IsPartial: !getsOnlyErrors, Server: s.LastServer})
@@ -71,7 +72,7 @@ func (m *Monitor) Observe(now time.Duration, s Sample) Failure {
 		m.failure = Failure{} // the condition has ended
 	case s.Served != previous.Served && !s.IsHolding:
 		m.failure = Failure{} // it has served clients, and not only a PING while writes wait
-	case now-m.lastAt >= errorsExpireAfter:
+	case now-m.lastAt >= ErrorsExpireAfter:
 		m.failure = Failure{}
 	}
 	if m.lastAt-m.firstAt < lastsFor {

@@ -51,8 +51,17 @@ func TestFailureIsPartialUnlessClientsGetOnlyErrors(t *testing.T) {
 	require.Equal(t, full, m.Observe(lastsFor, Sample{Failure: full}))
 	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor, Sample{Failure: full, Unserved: 1, Silence: lastsFor}))
 	require.Equal(t, Failure{Cause: "full"}, m.Observe(2*lastsFor+time.Second, Sample{Failure: full, Unserved: 1, Silence: lastsFor}))
-	require.Equal(t, full, m.Observe(2*lastsFor+errorsExpireAfter, Sample{Failure: full, Unserved: 1, Silence: lastsFor}))
+	require.Equal(t, full, m.Observe(2*lastsFor+ErrorsExpireAfter, Sample{Failure: full, Unserved: 1, Silence: lastsFor}))
 	require.Equal(t, full, m.Observe(4*lastsFor, Sample{Failure: full, Served: 1, Unserved: 2}))
 	require.True(t, m.Observe(4*lastsFor+time.Second, Sample{Served: 1, Unserved: 3}).IsPartial)
-	require.False(t, m.Observe(4*lastsFor+errorsExpireAfter, Sample{Served: 2, Unserved: 4, Silence: lastsFor}).IsPartial)
+	require.False(t, m.Observe(4*lastsFor+ErrorsExpireAfter, Sample{Served: 2, Unserved: 4, Silence: lastsFor}).IsPartial)
+}
+
+// Rule: O-146.
+func TestErrorsOfOneServerDoNotMakeAnotherStopped(t *testing.T) {
+	var m Monitor
+	refusing := Failure{Cause: "it closes new connections", IsPartial: true, Server: "a:1"}
+	m.Observe(0, Sample{Failure: refusing})
+	require.True(t, m.Observe(lastsFor, Sample{Failure: refusing, Unserved: 1, LastServer: "b:1", Silence: lastsFor}).IsPartial)
+	require.False(t, m.Observe(lastsFor+time.Second, Sample{Failure: refusing, Unserved: 2, LastServer: "a:1", Silence: lastsFor}).IsPartial)
 }

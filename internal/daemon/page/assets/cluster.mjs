@@ -9,8 +9,8 @@ import { useAnswer } from './store.mjs';
 const tones = { up: 'ok', nothing: 'ok', self: 'ok', rescue: 'ok', degraded: 'warn', ask: 'warn', rescuing: 'prog' };
 const labels = { nothing: 'no impact', self: 'cluster failover', ask: 'manual failover', nobody: 'no failover', data: 'no replica' };
 
-export function Cluster({ store, name }) {
-  const { value, error } = useAnswer('clusters', 2000, store.news[name]), c = value?.clusters.find(c => c.shards.includes(name));
+export function Cluster({ store, name, answer: { value, error } }) {
+  const c = value?.clusters.find(c => c.shards.includes(name));
   const problems = useAnswer(c && `clusters/${encodeURIComponent(c.name)}/problems`, 2000, store.news[name]);
   const worst = store.sorted.find(m => m.cluster === c?.name && isProblem(m.is)), isUnsaved = worst?.problems?.some(p => p.code === 'not-saved');
   // A rescue needs the votes of Sentinels that can save.

@@ -13,7 +13,7 @@ export const Problem = ({ master, code, codes, cause, consequences, step }) => h
 export const Outage = ({ text }) => text && html`<p class="outage" role="alert"><${Glyph} shape="square" tone="bad" /> <${Text} text=${text[0].toUpperCase() + text.slice(1)} />.</p>`;
 
 /** The findings that the diagnosis does not cover follow it, warnings first. A cluster's summary has the problems of its shards. */
-export function Problems({ m }) {
+export function Problems({ m, isInSummary }) {
   const others = m.finding_list?.filter(f => !m.problems?.some(p => p.code === f.code)).sort((a, b) => (a.level === 'info') - (b.level === 'info'));
-  return html`${!m.cluster && m.diagnosis?.problems.map(p => html`<${Problem} ...${p} />`)}${others?.map(f => html`<${Finding} ...${f} />`)}`;
+  return html`${!isInSummary && m.diagnosis?.problems.map(p => html`<${Problem} ...${p} />`)}${others?.map(f => html`<${Finding} ...${f} />`)}`;
 }

@@ -41,7 +41,7 @@ const Pong = ({ m, limit }) => html`<${Fact} name="last PONG" more=${limit && `l
 
 const sections = [['', 'Overview'], ['failovers', 'Failovers'], ['explain', 'Explain'], ['events', 'Events'], ['settings', 'Settings']];
 
-function Verdict({ m, detail, sentence, last, part, count, program, isOnly }) {
+function Verdict({ m, detail, sentence, last, part, count, program, isOnly, hasSummary }) {
   const { shape, tone, word } = states[m.is], up = m.state === 'up', commands = commandsFor(m);
   const switched = last?.result === 'switched' && last.to === m.address;
   const now = detail || m, outage = now.diagnosis?.outage;
@@ -50,7 +50,7 @@ function Verdict({ m, detail, sentence, last, part, count, program, isOnly }) {
       ${!isOnly && html`<p class="crumbs"><a href="#/events">All masters</a> / ${m.name}</p>`}
       <h1>${m.name} ${up && !outage && html`<${Chip} shape="disc" tone="ok">Up<//>`} ${m.is === 'ready' ? html`<${Chip} shape="tick" tone="ok">Ready to fail over<//>` : html`<${Chip} shape=${shape} tone=${tone}>${word}<//>`} ${m.is !== 'held' && isHeld(m) && html`<${Chip} ...${states.held}>${states.held.word}<//>`} ${now.problems?.some(p => p.code === 'lost-writes') && html`<${Chip} shape="triangle" tone="bad">Writes may be lost<//>`}</h1>
       <p class="spare ${now.spare_hosts && !now.problems ? 'ok' : 'warn'}">${now.spare_hosts ? plural(now.spare_hosts, 'more host') + ' can fail' : 'No more hosts can fail without a risk of an outage'}</p>
-      <${Outage} text=${outage} /><${Problems} m=${now} />
+      <${Outage} text=${outage} /><${Problems} m=${now} isInSummary=${hasSummary} />
       <p class="say"><b class="mono">${m.address}</b>${!outage && html`: <${Text} text=${sentence} />`}. ${switched && html`It replaced <span class="mono">${last.from}</span> at <${Time} at=${last.ended || last.began} />${last.phases?.writable_us > 0 && html` and was writable after <b>${duration(last.phases.writable_us / 1000)}</b>`}.`}</p>
       </div>
       <div class="cmd">${commands.map(c => html`<${Command} text=${`${program} ${c} ${m.name[0] === '-' ? '-- ' : ''}${shellWord(m.name)}`} />`)}${commands.length > 2 && html`<span class="mute">--coordinated loses no writes</span>`}</div>
@@ -161,6 +161,7 @@ export function Master({ store, name, part, id }) {
   const m = store.masters.get(name), at = 'masters/' + encodeURIComponent(name), news = store.news[name];
   const detail = useAnswer(m && at, 2000, news), explained = useAnswer(m && at + '/explain', 2000, news);
   const history = useAnswer(m && `reports?master=${encodeURIComponent(name)}&limit=${listed}`, 30000, news);
+  const clusters = useAnswer(m?.cluster && 'clusters', 2000, news);
   const reports = history.value?.reports || [], [asked, setAsked] = useState();
   useEffect(() => { if (id) ask('reports/' + encodeURIComponent(id)).then(setAsked, () => setAsked()); }, [id]);
   const here = !!m && !!detail.value;
@@ -170,8 +171,8 @@ export function Master({ store, name, part, id }) {
   const shown = id ? reports.find(r => r.id === id) || (asked?.id === id ? asked : undefined) : drawn;
   const fresh = detail.value ? { ...detail.value, is: stateOf(detail.value), heard: detail.at } : m; // from one reply, so that its parts agree
   return html`
-    ${m.cluster && html`<${Cluster} store=${store} name=${name} />`}
-    <${Verdict} m=${fresh} detail=${detail.value} sentence=${fresh.why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} isOnly=${store.masters.size === 1} />
+    ${m.cluster && html`<${Cluster} store=${store} name=${name} answer=${clusters} />`}
+    <${Verdict} m=${fresh} hasSummary=${!!clusters.value} detail=${detail.value} sentence=${fresh.why} last=${reports.find(r => r.result === 'switched')} part=${part} count=${reports.length} program=${shellWord(store.vitals.program || 'gosentinel')} isOnly=${store.masters.size === 1} />
     <${Servers} detail=${detail.value} error=${detail.error} />
     <${Proxies} all=${detail.value?.proxies} />
     ${shown && html`<${Lanes} report=${shown} us=${store.vitals.address} title=${id ? 'Failover' : 'Last failover'} /><${Choice} report=${shown} />`}
