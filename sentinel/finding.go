@@ -214,8 +214,6 @@ type findings struct {
 	list []toldFinding // the oldest first
 	// syncStuckAt is when a group that is blocked or activating becomes a finding; 0 = it is neither.
 	syncStuckAt time.Duration
-	// outageExplainsUntil is when the proxies' evidence from the master's last outage has expired.
-	outageExplainsUntil time.Duration
 }
 
 type toldFinding struct {
@@ -231,7 +229,6 @@ type toldFinding struct {
 // Rule: G-7.
 func (c *Core) stepFindings(m *master) {
 	c.noteSyncImpairment(m)
-	c.noteOutage(m)
 	if c.now.Mono < m.findings.next {
 		return
 	}

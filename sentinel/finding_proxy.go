@@ -54,9 +54,9 @@ func (c *Core) failsFor(m *master, p ProxyService) bool {
 	if !isFailing(p) {
 		return false
 	}
-	// A proxy has nothing to add to an outage that this Sentinel sees itself, and its evidence outlasts the outage.
-	hasOutage := func(x *master) bool { return c.now.Mono < x.findings.outageExplainsUntil || c.cannotServe(x) }
-	if !p.IsLocal && slices.ContainsFunc(m.family(), hasOutage) {
+	// A proxy has nothing to add to an outage that this Sentinel sees itself.
+	hasOutage := slices.ContainsFunc(m.family(), c.cannotServe) || slices.ContainsFunc(m.family(), c.hasJustSwitched)
+	if hasOutage && !p.IsLocal {
 		return false
 	}
 	// In a cluster, it belongs to the shard whose master does not reply, or else to the first.
@@ -67,11 +67,10 @@ func (c *Core) failsFor(m *master, p ProxyService) bool {
 	return m.leadsFamily()
 }
 
-func (c *Core) noteOutage(m *master) {
-	// An ordinary switchover passes through the other states in which the master cannot serve.
-	if m.sdown {
-		m.findings.outageExplainsUntil = c.now.Mono + service.ErrorsExpireAfter
-	}
+// hasJustSwitched reports whether a proxy's evidence may be about m's former master. A brief SDOWN
+// does not count, because a paused master can cause one repeatedly.
+func (c *Core) hasJustSwitched(m *master) bool {
+	return m.switched.at != never && c.now.Mono < m.switched.at+service.ErrorsExpireAfter
 }
 
 func (c *Core) cannotServe(m *master) bool {

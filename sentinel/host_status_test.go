@@ -82,8 +82,9 @@ func TestProxyFailureBelongsToItsShard(t *testing.T) {
 	require.Empty(t, reporters(ProxyService{}), "the master that is down explains it")
 	require.Equal(t, []string{shards[0].name}, reporters(ProxyService{IsLocal: true}))
 
-	r.c.stepFindings(shards[1])
 	shards[1].sdown = false
+	require.NotEmpty(t, reporters(ProxyService{}), "a master that has recovered explains nothing")
+	shards[1].switched.at = r.c.now.Mono
 	require.Empty(t, reporters(ProxyService{}), "the proxy's evidence is from that outage")
 	r.c.now.Mono += service.ErrorsExpireAfter
 	require.Equal(t, []string{shards[0].name}, reporters(ProxyService{}))
