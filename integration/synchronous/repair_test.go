@@ -72,7 +72,7 @@ func TestMasterCrashDuringARepairKeepsTheData(t *testing.T) {
 	master.Kill()
 
 	// Nothing shows that the rejected command was harmless, so the operator decides.
-	g.awaitCLI(t, 1, "FORCE", "status")
+	g.awaitCLI(t, 1, "failover mm --force", "status")
 	for _, replica := range g.Redis[1:] {
 		require.Equal(t, "1", do(t, replica, "GET", "kept").Str)
 	}
