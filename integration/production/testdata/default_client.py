@@ -92,4 +92,9 @@ for kind in kinds:
     print(f"{kind} {max(b - a for t in times for a, b in zip(t, t[1:])):.2f} s;", end=" ")
 print(f"errors: {sum(c.errors for c in clients)};", end=" ")
 checker = redis.from_url(sys.argv[1])
+try:
+    checker.ping()
+except redis.ConnectionError:
+    # A reloaded HAProxy tries a lost host again, and closes the pending connections when it gives that up.
+    checker.ping()
 print("lost writes:", sum(len(set(c.acknowledged) - checker.smembers(c.key)) for c in clients if c.acknowledged))
