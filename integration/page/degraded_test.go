@@ -129,6 +129,22 @@ func TestWarningsAboutTheSentinel(t *testing.T) {
 	b.calm()
 }
 
+// A healthy group sends no event that would make the dashboard load its masters again.
+//
+// Rule: O-53.
+func TestFailedFirstLoadIsRepeated(t *testing.T) {
+	t.Parallel()
+	fixture.Admit(t)
+	a := newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil)
+	a.denied["/masters"] = "not yet"
+	b := open(t, a, "")
+	b.says("main", "not yet")
+	a.mu.Lock()
+	clear(a.denied)
+	a.mu.Unlock()
+	b.says("h1", "orders")
+}
+
 // Rule: O-50.
 func TestOffersOnlyPossibleFailovers(t *testing.T) {
 	t.Parallel()

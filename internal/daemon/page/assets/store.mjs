@@ -167,7 +167,8 @@ function about(name) {
 
 /** The texts of masters that are not ready contain durations, which no event updates. Synchronous mode and memory also change without events. */
 export async function keepFresh() {
-  if (store.stream === 'live' && !document.hidden && store.sorted.some(m => !m.ready || m.sync || m.resources)) await load();
+  const isOutdated = !store.loaded || store.sorted.some(m => !m.ready || m.sync || m.resources);
+  if (store.stream === 'live' && !document.hidden && isOutdated) await load();
   setTimeout(keepFresh, store.masters.size > 200 ? 10000 : 2000);
 }
 
