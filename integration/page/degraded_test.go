@@ -3,6 +3,7 @@ package page
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -139,6 +140,15 @@ func TestFailedFirstLoadIsRepeated(t *testing.T) {
 	a.denied["/masters"] = "not yet"
 	b := open(t, a, "")
 	b.says("main", "not yet")
+	// Like a Sentinel, keep the stream alive. The dashboard also loads its masters when it reconnects.
+	go func() {
+		for t.Context().Err() == nil {
+			a.mu.Lock()
+			a.send("vitals", a.vitals())
+			a.mu.Unlock()
+			time.Sleep(time.Second)
+		}
+	}()
 	a.mu.Lock()
 	clear(a.denied)
 	a.mu.Unlock()
