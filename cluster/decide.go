@@ -83,6 +83,7 @@ type Lookout struct {
 	Stranded  bool          // it was lost while no majority of masters was up
 	Promising bool          // it is lost, a replica of it could be promoted, and no try has just failed
 	Linked    bool          // a replica in reach still receives from its master
+	Outdated  bool          // no replica is known to have followed the master until it failed
 	Reached   bool          // other nodes do not call its master fail? or fail
 	Silent    bool          // one of its nodes is silent, or may be
 	Answered  bool          // a node in reach has said how the cluster is since the master is down
@@ -282,6 +283,9 @@ func (o *Decider) elect(s *Lookout) Decision {
 		return Decision{Row: 4, Until: o.ReturnedAt + regroup, Because: "other masters have just recovered, and this one may recover too"}
 	case s.Stranded:
 		return Decision{Act: Force, Row: 4, Because: "a majority of the masters is up again"}
+	case hurry && s.Outdated:
+		// A master that returns within the node timeout keeps the writes that its replica lacks.
+		return Decision{Row: 7, Because: "no replica is known to be current, so the Sentinels leave the failover to the cluster"}
 	case hurry:
 		return Decision{Act: Force, Row: 5, Because: "the master is down, and the remaining masters can elect a replica"}
 	}

@@ -32,6 +32,8 @@ func outlook(level Level, shards ...string) *Outlook {
 				s.Unfit, s.Lost = true, true
 			case "replaced":
 				s.Replaced = true
+			case "outdated":
+				s.Outdated = true
 			case "linked":
 				s.Linked = true
 			case "doubtful":
@@ -197,4 +199,13 @@ func TestIfLost(t *testing.T) {
 	require.Equal(t, LossNobody, IfLost(o, nodes, redis3, true).Verdict)
 	require.Equal(t, "cluster-failover is watch", IfLost(o, nodes, redis3, true).Because)
 	require.True(t, LossAsk.Worse(LossRescue))
+}
+
+// Rule: CL-47.
+func TestOutdatedReplicaIsLeftToTheCluster(t *testing.T) {
+	for _, level := range []Level{Crash, Fast} {
+		require.Equal(t, Force, Decide(outlook(level, "dead", "up", "up"), 0).Act)
+		require.Equal(t, Wait, Decide(outlook(level, "dead outdated", "up", "up"), 0).Act)
+	}
+	require.Equal(t, Force, Decide(outlook(Crash, "up unfit outdated", "up", "up"), 0).Act, "the cluster would never act")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/rules/health"
 )
 
 // sight is how we see a node.
@@ -32,6 +33,14 @@ func (c *Core) unproven(i *instance) bool { return !i.sdown && i.link.lastReply 
 // doubtful reports whether a node that is not down may be about to be.
 func (c *Core) doubtful(i *instance) bool {
 	return !i.sdown && (!i.connected() || c.unproven(i) || i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.pingPeriod, i.of.downAfter)/2)
+}
+
+// isCurrent is the evidence on which Sentinels and supervisors act before the cluster does.
+//
+// Rule: CL-47.
+func (r *replica) isCurrent() bool {
+	m := r.of
+	return !r.sdown && health.Replica{Info: &r.info, InfoAt: r.infoAt, MasterOffset: m.copies.last.Offset, MasterServedAt: m.lastResponse()}.IsCurrent()
 }
 
 // unreachableOwner returns the replica that the cluster has promoted in place of m, if it stopped
@@ -95,6 +104,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		}
 		if at.sdown {
 			s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
+			s.Outdated = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
 		}
 		if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
 			s.Reached = n.IsUp()

@@ -98,7 +98,9 @@ func (c *Core) nodeStanding(m *master, addr hostAddr) membership.Standing {
 		isRunning := !r.sdown && r.link.refusals == 0
 		// A replica that has had no link since its start has only what it had saved.
 		hasRestarted := r.reportedOnThisConnection() && !r.info.LinkUp && r.info.LinkDown < 0
-		if isRunning && !hasRestarted {
+		// Waiting for a replica that lacks writes would let the cluster elect it. An INFO from before the failure cannot show that.
+		isOutdated := m.sdown && r.infoSentAt > m.sdownSince && !r.isCurrent()
+		if isRunning && !hasRestarted && !isOutdated {
 			return membership.Overtaken
 		}
 	}

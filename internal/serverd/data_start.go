@@ -61,6 +61,7 @@ func (s *supervisor) chooseData() error {
 		Persistence:       s.config.persistence(),
 		Snapshot:          s.data.record.originOf(s.data.seen, appendOnly),
 		HasAppendOnlyFile: len(appendOnly) > 0,
+		MayServe:          s.mayServeAtStart,
 	}
 	switch found.Decide() {
 	case membership.KeepSnapshot:

@@ -59,6 +59,7 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 		step := node.Next()
 		switch step {
 		case membership.StartNode:
+			s.mayServeAtStart = !node.IsReplaced()
 			return true, nil
 		case membership.StartEmpty:
 			return true, s.setOrphanedAside()

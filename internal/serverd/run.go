@@ -86,6 +86,8 @@ type supervisor struct {
 	clients     map[string]*survey.Asker
 	// startFailure is the zero value while the server has not failed to start.
 	startFailure membership.Condition
+	// mayServeAtStart says that a cluster node is starting while its shard has no other master.
+	mayServeAtStart bool
 	// finalOffset is the text of that condition, or "".
 	finalOffset string
 	// newerRevision is the text of the condition newest-revision, or "".

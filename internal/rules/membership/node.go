@@ -53,36 +53,44 @@ const (
 	AwaitOtherMaster
 )
 
+// count is the number of Sentinels that give one of the standings.
+func (n StartingNode) count(standings ...Standing) int {
+	var ids []string // one Sentinel can have several addresses
+	for _, r := range n.Reports {
+		if slices.Contains(standings, r.Standing) && (r.SentinelID == "" || !slices.Contains(ids, r.SentinelID)) {
+			ids = append(ids, r.SentinelID)
+		}
+	}
+	return len(ids)
+}
+
+func (n StartingNode) majority() int {
+	if groupSize(n.Reports) == 0 {
+		return len(n.Reports)/2 + 1 // no Sentinel has said how many there are
+	}
+	return Majority(n.Reports)
+}
+
+// IsReplaced reports whether another node is the running master, so that this one starts as its replica.
+func (n StartingNode) IsReplaced() bool { return n.count(Replaced) >= n.majority() }
+
 // Next decides whether the node may start.
 //
 // Rule: M-102.
 func (n StartingNode) Next() NodeStep {
-	count := func(standings ...Standing) int {
-		var ids []string // one Sentinel can have several addresses
-		for _, r := range n.Reports {
-			if slices.Contains(standings, r.Standing) && (r.SentinelID == "" || !slices.Contains(ids, r.SentinelID)) {
-				ids = append(ids, r.SentinelID)
-			}
-		}
-		return len(ids)
-	}
-	majority := Majority(n.Reports)
-	if groupSize(n.Reports) == 0 {
-		majority = len(n.Reports)/2 + 1 // no Sentinel has said how many there are
-	}
-	isReplaced := count(Replaced) >= majority
+	isReplaced := n.IsReplaced()
 	switch {
 	case isReplaced && !n.HasTable:
 		return StartEmpty
 	case isReplaced:
 		return StartNode
-	case count(Unmonitored, Replaced, Secondary, Overtaken, Named) < majority:
+	case n.count(Unmonitored, Replaced, Secondary, Overtaken, Named) < n.majority():
 		return AwaitSentinels
-	case n.IsForming && count(Overtaken) == 0:
+	case n.IsForming && n.count(Overtaken) == 0:
 		return StartNode
 	case !n.HasTable || !n.HasData:
 		return AwaitOtherMaster
-	case count(Overtaken) > 0 && n.Waited < maxTakeoverWait:
+	case n.count(Overtaken) > 0 && n.Waited < maxTakeoverWait:
 		return AwaitTakeover
 	}
 	return StartNode

@@ -37,6 +37,8 @@ type Starting struct {
 	Persistence       Persistence
 	Snapshot          Snapshot
 	HasAppendOnlyFile bool
+	// MayServe says that it is a cluster node that may be its shard's master as soon as it has loaded.
+	MayServe bool
 }
 
 // Decide chooses how the server starts.
@@ -50,6 +52,8 @@ func (s Starting) Decide() Start {
 		switch {
 		case !s.HasAppendOnlyFile:
 			return FromSnapshot // the server would ignore the only data and start empty
+		case s.Snapshot == FinalSnapshot && s.MayServe:
+			return AsConfigured // after a start from the snapshot, its writes would reach no file until a rewrite ends
 		case s.Snapshot == FinalSnapshot:
 			return FromSnapshot // it has the same data, and also a replication position
 		case s.Snapshot == OwnSnapshot:

@@ -22,3 +22,11 @@ func TestStartingDecide(t *testing.T) {
 		require.Equal(t, want, found.Decide(), "%+v", found)
 	}
 }
+
+// Rule: M-102.
+func TestNodeThatMayServeLoadsItsAppendOnlyFile(t *testing.T) {
+	s := Starting{Persistence: AppendOnlyFile, Snapshot: FinalSnapshot, HasAppendOnlyFile: true, MayServe: true}
+	require.Equal(t, AsConfigured, s.Decide())
+	s.HasAppendOnlyFile = false
+	require.Equal(t, FromSnapshot, s.Decide(), "the snapshot is the only data")
+}
