@@ -73,25 +73,26 @@ type Outlook struct {
 
 // Lookout is one shard in it.
 type Lookout struct {
-	Name      string
-	Master    Sight
-	Doubtful  bool          // it is up, but owes an answer, or its connection is gone
-	SilentAt  time.Duration // since when it has not answered us, if it is down
-	HeardAt   time.Duration // when its master last answered us, or somebody who takes it for down now
-	OrderedAt time.Duration // when a replica of it was told to take over that has been silent since; 0 = none
-	Lost      bool          // enough Sentinels agree that its master is down
-	Stranded  bool          // it was lost while no majority of masters was up
-	Promising bool          // it is lost, a replica of it could be promoted, and no try has just failed
-	Linked    bool          // a replica in reach still receives from its master
-	Outdated  bool          // no replica is known to have followed the master until it failed
-	Reached   bool          // other nodes do not call its master fail? or fail
-	Silent    bool          // one of its nodes is silent, or may be
-	Answered  bool          // a node in reach has said how the cluster is since the master is down
-	Taken     string        // a node in reach that has taken over, under an epoch that does not prove it yet; "" = none
-	Witness   string        // a node in reach that has said since then that all is well; "" = none
-	Unsafe    string        // why promoting a replica could lose keys that its master still has; "" = no known reason
-	Unfit     bool          // its master has restarted with less data than a replica has; if it is Up, it still votes
-	Replaced  bool          // another node has its master's address, so the cluster may never mark the master as failed
+	Name        string
+	Master      Sight
+	Doubtful    bool          // it is up, but owes an answer, or its connection is gone
+	SilentAt    time.Duration // since when it has not answered us, if it is down
+	HeardAt     time.Duration // when its master last answered us, or somebody who takes it for down now
+	OrderedAt   time.Duration // when a replica of it was told to take over that has been silent since; 0 = none
+	Lost        bool          // enough Sentinels agree that its master is down
+	Stranded    bool          // it was lost while no majority of masters was up
+	Promising   bool          // it is lost, a replica of it could be promoted, and no try has just failed
+	Linked      bool          // a replica in reach still receives from its master
+	NoneCurrent bool          // no replica is known to have followed the master until it failed
+	Reached     bool          // other nodes do not call its master fail? or fail
+	Silent      bool          // one of its nodes is silent, or may be
+	Answered    bool          // a node in reach has said how the cluster is since the master is down
+	Taken       string        // a node in reach that has taken over, under an epoch that does not prove it yet; "" = none
+	Witness     string        // a node in reach that has said since then that all is well; "" = none
+	Unsafe      string        // why promoting a replica could lose keys that its master still has; "" = no known reason
+	Unfit       bool          // its master has restarted with less data than a replica has; if it is Up, it still votes
+	CannotWrite bool          // its master rejects writes because of its disk, and still votes
+	Replaced    bool          // another node has its master's address, so the cluster may never mark the master as failed
 }
 
 // Act is what is to be done for a shard.
@@ -155,11 +156,14 @@ const (
 
 // Rows for failures that the cluster does not detect.
 //
-// Rule: CL-45, CL-46.
+// Rule: CL-45, CL-46, CL-48.
 const (
-	rowUnfit    = 16
-	rowReplaced = 17
+	rowUnfit       = 16
+	rowReplaced    = 17
+	rowCannotWrite = 18
 )
+
+const textCannotWrite = "the master cannot write to its disk"
 
 // Decide says what is to be done for the shard at an index, whose master is lost. To decide for several shards, use a
 // Decider.
@@ -269,6 +273,8 @@ func (o *Decider) elect(s *Lookout) Decision {
 	case !o.Majority() && s.Unfit && s.Master == Up:
 		// A takeover would replace one voter with another, and the cluster would stay down.
 		return Decision{Row: rowUnfit, Because: "the master has restarted with less data, but too few masters are up to elect a replica"}
+	case !o.Majority() && s.CannotWrite:
+		return Decision{Row: rowCannotWrite, Because: textCannotWrite + ", but too few masters are up to elect a replica"}
 	case !o.Majority():
 		return Decision{}
 	// The majority includes masters that may have failed together with this one. An election without their votes
@@ -279,11 +285,15 @@ func (o *Decider) elect(s *Lookout) Decision {
 		return Decision{Act: Force, Row: rowUnfit, Because: "the master has restarted with less data, which the cluster does not detect"}
 	case s.Replaced:
 		return Decision{Act: Force, Row: rowReplaced, Because: "another node has the master's address, so the cluster may never start an election"}
+	case s.CannotWrite && s.NoneCurrent:
+		return Decision{Row: rowCannotWrite, Because: textCannotWrite + ", and no replica is known to have its writes. Repair that disk or the replica"}
+	case s.CannotWrite:
+		return Decision{Act: Force, Row: rowCannotWrite, Because: textCannotWrite + ", which the cluster does not detect"}
 	case s.Stranded && s.Master == Silent && o.Now < o.ReturnedAt+regroup:
 		return Decision{Row: 4, Until: o.ReturnedAt + regroup, Because: "other masters have just recovered, and this one may recover too"}
 	case s.Stranded:
 		return Decision{Act: Force, Row: 4, Because: "a majority of the masters is up again"}
-	case hurry && s.Outdated:
+	case hurry && s.NoneCurrent:
 		// A master that returns within the node timeout keeps the writes that its replica lacks.
 		return Decision{Row: 7, Because: "no replica is known to be current, so the Sentinels leave the failover to the cluster"}
 	case hurry:

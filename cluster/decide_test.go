@@ -33,7 +33,9 @@ func outlook(level Level, shards ...string) *Outlook {
 			case "replaced":
 				s.Replaced = true
 			case "outdated":
-				s.Outdated = true
+				s.NoneCurrent = true
+			case "full":
+				s.CannotWrite, s.Lost = true, true
 			case "linked":
 				s.Linked = true
 			case "doubtful":
@@ -208,4 +210,15 @@ func TestOutdatedReplicaIsLeftToTheCluster(t *testing.T) {
 		require.Equal(t, Wait, Decide(outlook(level, "dead outdated", "up", "up"), 0).Act)
 	}
 	require.Equal(t, Force, Decide(outlook(Crash, "up unfit outdated", "up", "up"), 0).Act, "the cluster would never act")
+}
+
+// Rule: CL-48.
+func TestMasterThatCannotWriteIsReplacedByACurrentReplica(t *testing.T) {
+	require.Equal(t, Force, Decide(outlook(Rescue, "up full", "up", "up"), 0).Act)
+	require.Equal(t, Wait, Decide(outlook(Watch, "up full", "up", "up"), 0).Act)
+	for _, o := range []*Outlook{outlook(Crash, "up full outdated", "up", "up"), outlook(Crash, "up full", "dead", "dead")} {
+		d := Decide(o, 0)
+		require.Equal(t, Wait, d.Act)
+		require.Contains(t, d.Because, "cannot write to its disk")
+	}
 }

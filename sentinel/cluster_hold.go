@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/health"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/replication"
 )
@@ -192,7 +193,9 @@ func (c *Core) slotMismatch(m *master) string {
 // Rule: CL-43.
 func (c *Core) staleReplicas(m *master) string {
 	d, why := c.automaticDecision(m), ""
-	if d.Action == bestcopy.Promote && m.options.WaitForBestCopy.Set {
+	// D-8 times the wait only if it has rejected every replica itself.
+	isWaitOver := d.Basis != bestcopy.Current || c.now.Mono-m.sdownSince >= m.bestCopyWait()
+	if d.Action == bestcopy.Promote && m.options.WaitForBestCopy.Set && isWaitOver {
 		return ""
 	}
 	l := d.Limits
@@ -206,6 +209,9 @@ func (c *Core) staleReplicas(m *master) string {
 			continue // see unpolled
 		}
 		lacks := replication.Reject(replication.Candidate{Priority: 1, LinkDown: x.LinkDown, Offset: x.Offset, Lag: x.Lag, Foreign: x.Foreign, Unsynced: x.Unsynced, Evidence: x.Evidence}, l)
+		if lacks == "" && r.currency() == health.Outdated {
+			lacks = "it fell behind before the master failed"
+		}
 		switch {
 		case lacks == "" && replication.Reject(x, l) == "":
 			return ""

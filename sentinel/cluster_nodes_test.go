@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/replication"
 )
 
 // hears has the core hear what a node says of its cluster, nobody's in particular.
@@ -99,7 +101,8 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 	for _, m := range rc.shards {
 		for _, x := range m.replicas {
 			x.infoAt, x.link.lastOK, x.link.cmd.state = r.c.now.Mono, r.c.now.Mono, connUp
-			x.info.LinkUp, x.info.Offset = true, 10
+			x.role, x.info.LinkUp, x.info.Offset = replication.Replica, true, 10
+			x.info.MasterHost, x.info.MasterPort = m.addr.IP, m.addr.Port
 		}
 	}
 	for _, at := range []string{"10.0.0.4:6379", "Redis4:6379"} {
@@ -109,6 +112,18 @@ func TestNodesCalledByTheirNames(t *testing.T) {
 		require.Len(t, moves, 1, at)
 		require.Equal(t, "10.0.0.4:6379", moves[0].To)
 	}
+
+	// Neither failback nor the advice moves a master to a replica whose files or disk are not in order.
+	m := rc.shards[0]
+	target := m.replicas[0]
+	target.info.RewritingAOF = true
+	require.Len(t, r.c.moves(rc), 1, "a routine rewrite keeps the files current")
+	for _, code := range []string{membership.FilesOutdated, membership.DiskFull, membership.RewriteNeeded} {
+		r.c.recordConditions(m, target.addr, "", map[string]string{code: "why"})
+		require.Empty(t, r.c.moves(rc), code)
+	}
+	r.c.recordConditions(m, target.addr, "", nil)
+	require.Len(t, r.c.moves(rc), 1)
 }
 
 // Who is to be forgotten must be gone: another one may answer at its address by now, and one

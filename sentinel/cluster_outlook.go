@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gosentinel/cluster"
-	"gosentinel/internal/rules/health"
 )
 
 // sight is how we see a node.
@@ -17,7 +16,7 @@ func (c *Core) sight(i *instance) cluster.Sight {
 		return cluster.Up
 	case i.kind == kindMaster && i.of.hasOtherNode():
 		return cluster.Dead
-	case i.kind == kindMaster && c.respondsUnfit(i.of):
+	case i.kind == kindMaster && c.onlyVotes(i.of):
 		return cluster.Up
 	// One refusal is of its process, and holds until the next attempt.
 	case l.cmd.state != connUp && l.refusedAt != never && c.now.Mono-l.refusedAt <= 2*c.params.pingPeriod+tickEvery:
@@ -33,14 +32,6 @@ func (c *Core) unproven(i *instance) bool { return !i.sdown && i.link.lastReply 
 // doubtful reports whether a node that is not down may be about to be.
 func (c *Core) doubtful(i *instance) bool {
 	return !i.sdown && (!i.connected() || c.unproven(i) || i.link.waits && c.now.Mono-i.link.pendingSince > min(c.params.pingPeriod, i.of.downAfter)/2)
-}
-
-// isCurrent is the evidence on which Sentinels and supervisors act before the cluster does.
-//
-// Rule: CL-47.
-func (r *replica) isCurrent() bool {
-	m := r.of
-	return !r.sdown && health.Replica{Info: &r.info, InfoAt: r.infoAt, MasterOffset: m.copies.last.Offset, MasterServedAt: m.lastResponse()}.IsCurrent()
 }
 
 // unreachableOwner returns the replica that the cluster has promoted in place of m, if it stopped
@@ -104,7 +95,8 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		}
 		if at.sdown {
 			s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
-			s.Outdated = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
+			s.CannotWrite = c.respondsWithDiskError(m)
+			s.NoneCurrent = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
 		}
 		if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {
 			s.Reached = n.IsUp()

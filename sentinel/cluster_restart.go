@@ -1,9 +1,19 @@
 package sentinel
 
-// This file recognizes two failures of a shard's master that the cluster does not detect, because a
-// server still responds at its address: the master has lost data, or another node has replaced it.
+// This file recognizes the failures of a shard's master that the cluster does not detect, because a server
+// still responds at its address: the master has lost data or cannot write, or another node has replaced it.
 //
-// Rule: CL-45, CL-46.
+// Rule: CL-45, CL-46, CL-48.
+
+// onlyVotes reports whether m is SDOWN although it still takes part in the cluster's elections.
+func (c *Core) onlyVotes(m *master) bool { return c.respondsUnfit(m) || c.respondsWithDiskError(m) }
+
+// respondsWithDiskError reports whether m is SDOWN because it replies to PING with MISCONF.
+func (c *Core) respondsWithDiskError(m *master) bool {
+	// The error outlasts a second failure. A running server repeats it for the PING of every second.
+	isRecent := c.now.Mono-m.link.errorReplyAt <= 2*c.params.pingPeriod
+	return m.sdown && m.link.rejectsWrites() && m.connected() && isRecent
+}
 
 // respondsUnfit reports whether m is SDOWN for its data alone. The unfit mark outlasts a second failure.
 func (c *Core) respondsUnfit(m *master) bool {

@@ -144,7 +144,7 @@ func (c *Core) clusterState(rc *redisCluster, up int) string {
 		return "down"
 	case up < len(rc.shards) || rc.view.Covered < cluster.Slots:
 		return "degraded"
-	case slices.ContainsFunc(rc.shards, c.respondsUnfit):
+	case slices.ContainsFunc(rc.shards, c.onlyVotes):
 		return "degraded"
 	}
 	switch len(rc.refusingMasters()) {
@@ -331,7 +331,7 @@ func (c *Core) moves(rc *redisCluster) []cluster.Move {
 		for k, r := range m.replicas {
 			// During an upgrade, the master must stay where both nodes can replicate.
 			areCompatible := at.info.Version.CanFollow(r.info.Version) && r.info.Version.CanFollow(at.info.Version)
-			if &r.instance != at && d.eligible(k) && areCompatible {
+			if &r.instance != at && d.eligible(k) && areCompatible && c.isFitForMove(r) {
 				seats = append(seats, cluster.Seat{Node: r.name, Host: c.hostOf(&r.instance), Wanted: isWanted(&r.instance)})
 			}
 		}

@@ -35,6 +35,7 @@ type copyMemory struct {
 	last     replication.Process // the master's state, before any pending restart
 	first    replication.Process // its state when it was first seen after that restart
 	progress bestcopy.Progress
+	servedAt time.Duration // its last PONG as a master that has loaded its data
 	keysAt   time.Duration // when the group last had about the saved number of keys
 	saveAt   time.Duration // when the changed history is written; 0 = it is unchanged
 	saveSeq  Seq           // any write with a higher number includes the change
@@ -85,9 +86,11 @@ type process struct {
 	cannotSave bool
 
 	supervised bool // its supervisor has registered it
-	revision   revisionReport
-	rejections health.Rejections // while it is the master
-	lastBackup int64             // Unix seconds, according to its supervisor; 0 = none
+	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
+	filesOutdatedUntil time.Duration
+	revision           revisionReport
+	rejections         health.Rejections // while it is the master
+	lastBackup         int64             // Unix seconds, according to its supervisor; 0 = none
 }
 
 // startedUnchecked reports whether i's role and data may come from its start options and files

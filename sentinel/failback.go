@@ -105,7 +105,7 @@ func (c *Core) failbackRank(m *master) (rank int) {
 
 func (c *Core) trackReadiness(r *replica) {
 	by, isCertain := c.outranksMaster(r)
-	isReady := by != "" && isCertain && c.mayTakeOver(r) && r.isInSync() && !r.process.fsyncs.Delayed() && !r.process.cannotSave
+	isReady := by != "" && isCertain && c.mayTakeOver(r) && c.isFitForMove(r)
 	switch {
 	case !isReady:
 		r.readiness = readiness{}

@@ -50,14 +50,18 @@ func (c *Core) stepDiskSwitchover(m *master) {
 		return
 	}
 	s.nextAt = c.now.Mono + diskSwitchoverRetry
-	c.prepare(m, 0, failoverRequest{coordinated: true, stalledDisk: true, timeout: selectMax})
+	c.prepare(m, 0, m.diskSwitchoverRequest())
+}
+
+func (m *master) diskSwitchoverRequest() failoverRequest {
+	return failoverRequest{coordinated: true, stalledDisk: true, timeout: selectMax}.adaptedTo(m)
 }
 
 func (m *master) leavesStalledDisk() bool { return m.synchronous() || m.process.supervised }
 
 func (c *Core) wantsDiskSwitchover(m *master) bool {
 	switch {
-	case !m.leavesStalledDisk(), !m.process.fsyncs.Persistent():
+	case !m.leavesStalledDisk(), m.isOnlyWatched(), !m.process.fsyncs.Persistent():
 		return false
 	case m.sdown, m.failover.state != stateNone, m.ballot.Unfinished(m.configEpoch):
 		return false // another election may replace the master
@@ -66,7 +70,8 @@ func (c *Core) wantsDiskSwitchover(m *master) bool {
 	case c.disk.stuck, c.votersWithoutStalledDisks(m) < quorum.Need(m.voters(), m.options.Quorum):
 		return false // a Sentinel that cannot save its vote stops granting leases, and the group would stop
 	}
-	return c.manualDecision(m, &failoverRequest{coordinated: true, stalledDisk: true}).replica() != nil
+	want := m.diskSwitchoverRequest()
+	return c.manualDecision(m, &want).replica() != nil
 }
 
 // votersWithoutStalledDisks assumes that each stalled server shares its disk with one Sentinel.

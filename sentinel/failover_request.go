@@ -1,9 +1,11 @@
 package sentinel
 
 import (
+	"slices"
 	"strings"
 	"time"
 
+	"gosentinel/internal/rules/bestcopy"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
 	"gosentinel/replication"
@@ -14,18 +16,29 @@ import (
 //
 // Rule: G-10.
 type failoverRequest struct {
-	coordinated bool
-	lossless    bool // COORDINATED for a cluster shard: never take over from a master that is down
-	dryRun      bool
-	stalledDisk bool          // this Sentinel made the request, so no client awaits a reply (SY-25)
-	failback    bool          // likewise (G-99)
-	force       bool          // FORCE: accept a loss of data, and promote without votes even where proxies use leases
-	to          hostAddr      // the zero Addr: whichever is best
-	timeout     time.Duration // how long writers may wait; 0 = as is usual
+	coordinated           bool
+	lossless              bool // COORDINATED for a cluster shard: never take over from a master that is down
+	dryRun                bool
+	replacesWorkingMaster bool          // decisionFor sets it for a manual request without FORCE
+	stalledDisk           bool          // this Sentinel made the request, so no client awaits a reply (SY-25)
+	failback              bool          // likewise (G-99)
+	force                 bool          // FORCE: accept a loss of data, and promote without votes even where proxies use leases
+	to                    hostAddr      // the zero Addr: whichever is best
+	timeout               time.Duration // how long writers may wait; 0 = as is usual
 }
 
 // isOwn reports whether this Sentinel has made the request itself.
 func (w *failoverRequest) isOwn() bool { return w.stalledDisk || w.failback }
+
+// adaptedTo replaces a group's FAILOVER with CLUSTER FAILOVER for a shard, whose master then waits for its replica.
+//
+// Rule: CL-40.
+func (w failoverRequest) adaptedTo(m *master) failoverRequest {
+	if m.shard != nil {
+		w.lossless, w.coordinated, w.timeout = w.coordinated, false, 0
+	}
+	return w
+}
 
 const textInProgress = "INPROG Failover already in progress"
 
@@ -100,6 +113,10 @@ func (w *failoverRequest) bars(m *master, r *replica) string {
 		return "the master does not list it as online"
 	case w.stalledDisk && !r.process.fsyncs.Healthy(r.infoAt):
 		return "its disk is not known to be healthy"
+	case w.stalledDisk && w.lossless && !r.isInSync():
+		return "it is not in sync with the master" // a node would pause its writes for seconds
+	case w.replacesWorkingMaster && !m.synchronous() && r.hasOutdatedFiles():
+		return textOutdatedFiles // syncrep has this rule for a synchronous group
 	}
 	return ""
 }
@@ -116,9 +133,7 @@ func (c *Core) failoverCommand(in Request) {
 	if bad == "" && want.force && m.shard != nil {
 		bad = "ERR FORCE is not supported for a cluster shard, whose failover always needs the votes of the other Sentinels"
 	}
-	if m.shard != nil { // its master waits for the replica by itself (CL-40)
-		want.lossless, want.coordinated, want.timeout = want.coordinated, false, 0
-	}
+	want = want.adaptedTo(m)
 	// A replica may have finished its sync since its last INFO, so prepare queries it again.
 	recheck := bad == "" && m.failover.state == stateNone && c.manualDecision(m, &want).Guarded
 	if bad == "" && !want.dryRun && !recheck {
@@ -166,6 +181,8 @@ func (c *Core) refusal(m *master, want *failoverRequest) string {
 		return "NOGOODSLAVE The failover is blocked in synchronous mode: " + c.syncFailoverBlocked(m).String()
 	case d.Guarded:
 		return textNoGoodReplica + ": " + textNotInSync
+	case d.chosen() == nil && slices.ContainsFunc(d.replicas(), func(r bestcopy.Report) bool { return r.Rejection == textOutdatedFiles }):
+		return textNoGoodReplica + ": " + textOutdatedFiles + ". Try again when 'gosentinel ready' succeeds on the replica's host"
 	case d.chosen() == nil || m.shard == nil && m.ofCluster() && c.successor(m) == nil:
 		return textNoGoodReplica
 	}

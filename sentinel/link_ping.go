@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/replication"
 )
 
 // restartClocks makes the ping clocks those of a link just created; the next
@@ -159,6 +160,10 @@ func (c *Core) pong(l *link, v resp.Value) {
 		// LOADING does not end a reboot: until PONG its data may be gone (B-313).
 		if i := l.users[0]; pong && i.kind == kindMaster {
 			i.of.rebooted = false
+			// After a reconnect, only INFO shows whether it has restarted as a replica.
+			if i.reportedOnThisConnection() && i.info.Role == replication.Master {
+				i.of.copies.servedAt = now
+			}
 		}
 		// The usual case, and it may have thousands of users.
 		if l.downs == 0 {

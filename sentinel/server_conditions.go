@@ -62,6 +62,10 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 	monitored := server != nil
 	if monitored {
 		c.recordRevision(server, texts)
+		server.process.filesOutdatedUntil = 0
+		if texts[membership.FilesOutdated] != "" {
+			server.process.filesOutdatedUntil = c.now.Mono + filesReportTTL
+		}
 		m.recordJournal(addr, texts[membership.Journal])
 		server.process.lastBackup, _ = strconv.ParseInt(texts[membership.LastBackup], 10, 64) // 0 if there is none
 	}

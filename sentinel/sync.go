@@ -189,7 +189,7 @@ func (c *Core) syncServers(m *master, since time.Duration) []syncrep.Server {
 		s.Discarded = s.Discarded || s.Info != nil && !r.record.Holds(s.Info, s.Info.ReplID) && !s.Info.Loading
 		s.Stopped = !r.connected() && r.link.refusals > 0
 		s.Incomplete = c.isIncomplete(&r.instance)
-		s.StaleFile = (r.process.doubt.staleFile && r.info.RewritingAOF) || membership.Preparing(&r.info)
+		s.StaleFile = r.hasOutdatedFiles()
 		s.Unwanted = c.candidacy(r) == notPreferred && !r.process.doubt.stayedOut
 		s.Rejecting, s.StoppedGroup = r.isRejecting(), r.process.doubt.rejections.stoppedGroup
 		s.FlushesEarly = r.process.fitness.earlyFlush != ""

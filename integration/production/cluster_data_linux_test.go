@@ -1,31 +1,39 @@
 package production
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/cluster"
+	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
+	"gosentinel/internal/wire/reply"
 )
 
-// slowSnapshots stands in for a large data set. It is the delay for each key, in microseconds.
-const slowSnapshots = "rdb-key-save-delay 900000"
+const (
+	// slowSnapshots stands in for a large data set. It is the delay for each key, in microseconds.
+	slowSnapshots = "rdb-key-save-delay 900000"
+	// With smallBuffers, overflowReplica makes a replica take a full sync.
+	smallBuffers    = "printf 'repl-backlog-size 256kb\\nclient-output-buffer-limit replica 512kb 0 0\\n'"
+	overflowReplica = `EVAL "return redis.call('SET', KEYS[1], string.rep('x', 2000000))" 1 {b}burst`
+)
 
 // Rule: CL-47, M-102.
 func TestInitShardsKeepAMasterThatCrashesDuringAFullSync(t *testing.T) {
 	tier.Nightly(t)
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := initShop(t, server)
-		s.run("printf 'repl-backlog-size 256kb\\nclient-output-buffer-limit replica 512kb 0 0\\n' >>shop/server.conf", applyShop)
+		s.run(smallBuffers+" >>shop/server.conf", applyShop)
 		s.hashTag = "{b}" // of shard 1
 		s.startWriter()
 		s.awaitHealthy()
 		master := s.masterOf(1)
 		s.cli(master, 7001, "CONFIG SET "+slowSnapshots)
-		// This write overflows the replica's buffer.
-		s.cli(master, 7001, `EVAL "return redis.call('SET', KEYS[1], string.rep('x', 2000000))" 1 {b}burst`)
+		s.cli(master, 7001, overflowReplica)
 		require.NoError(t, s.writer.AwaitProgress(400, patience))
 		require.NotContains(t, s.cli(master, 7001, "INFO replication"), "state=online")
 		s.step("crash", func() { master.run("systemctl kill -s KILL gosentinel-server@shop.s1") })
@@ -45,8 +53,10 @@ func TestInitShardsKeepTheWritesAfterARestartOfAllHosts(t *testing.T) {
 	tier.Nightly(t)
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
+		fullSyncs := s.fullSyncs()
 		s.afterReplication("restart", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
 		s.onMembers("gosentinel ready --wait 2m")
+		require.LessOrEqual(t, s.fullSyncs(), fullSyncs, "the replicas continue from their snapshots")
 		require.NotContains(t, s.onMembers("gosentinel status || true"), "lost-writes")
 
 		s.writer.Stop()
@@ -60,4 +70,113 @@ func TestInitShardsKeepTheWritesAfterARestartOfAllHosts(t *testing.T) {
 			each(s.members, (*host).Boot)
 		})
 	})
+}
+
+// replicaOf returns the host of the replica of a shard from 1 to 3.
+func (s *shop) replicaOf(shard int) *host {
+	nodes := s.nodes()
+	k := slices.IndexFunc(nodes, func(n cluster.Node) bool { return !n.Owns() && n.Addr.Port == 7000+shard })
+	return s.hosts[slices.IndexFunc(s.hosts, func(h *host) bool { return h.IP == nodes[k].Addr.IP })]
+}
+
+// Rule: M-73.
+func TestInitShardsMoveNoMasterToOutdatedFiles(t *testing.T) {
+	tier.Nightly(t)
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := newShop(t, server)
+		master, replica := s.masterOf(1), s.replicaOf(1)
+		// Valkey would otherwise reuse the received snapshot, and need no rewrite.
+		s.cli(replica, 7001, "CONFIG SET repl-diskless-load swapdb "+slowSnapshots)
+		s.cli(master, 7001, "CONFIG SET client-output-buffer-limit 'replica 512kb 0 0' repl-backlog-size 256kb")
+		s.cli(master, 7001, overflowReplica)
+		fixture.Until(t, patience, func() error {
+			_, err := s.try("console " + replica.IP + " 'gosentinel ready 2>&1 | grep Warning:.*full.sync || { sleep 1; false; }'")
+			return err
+		})
+		require.Contains(t, replica.run("gosentinel ready --wait 1s 2>&1; echo exit $?"), "exit 4")
+		require.Contains(t, replica.run("! gosentinel failover shop/s1 --yes 2>&1"), "until a rewrite ends")
+		require.Equal(t, master.IP, s.masterOf(1).IP)
+
+		// A new rewrite has the new delay.
+		s.cli(replica, 7001, "CONFIG SET rdb-key-save-delay 0")
+		pid := reply.InfoFields(s.cli(replica, 7001, "INFO server"))["process_id"]
+		replica.run("kill -KILL $(cat /proc/" + pid + "/task/" + pid + "/children)")
+		fixture.Until(t, patience, func() error {
+			_, err := s.try("console " + replica.IP + " 'gosentinel status && gosentinel ready --wait 1s || { sleep 1; false; }'")
+			return err
+		})
+		s.step("switchover", func() { replica.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") })
+		require.Equal(t, replica.IP, s.masterOf(1).IP)
+	})
+}
+
+// Rule: CL-43, CL-47.
+func TestInitShardsTakeNoOutdatedReplicaOver(t *testing.T) {
+	tier.Nightly(t)
+	s := initShop(t, fixture.Programs)
+	s.run(smallBuffers+" >>shop/server.conf", applyShop)
+	s.hashTag = "{b}" // of shard 1
+	s.startWriter()
+	s.awaitHealthy()
+	master, other := s.masterOf(1), s.masterOf(2)
+	s.cli(master, 7001, "CONFIG SET "+slowSnapshots)
+	s.cli(master, 7001, overflowReplica)
+	require.NoError(t, s.writer.AwaitProgress(400, patience))
+	s.step("two masters stay down", func() {
+		master.run(killAndStop("gosentinel-server@shop.s1"))
+		other.run(killAndStop("gosentinel-server@shop.s2"))
+		fixture.Until(t, patience, func() error {
+			_, err := s.try("console " + other.IP + " 'gosentinel status | tr -d \\\\n | grep fell.*behind || { sleep 1; false; }'")
+			return err
+		})
+		master.run("systemctl start --no-block gosentinel-server@shop.s1")
+		other.run("systemctl start --no-block gosentinel-server@shop.s2")
+	})
+	require.Equal(t, master.IP, s.masterOf(1).IP)
+}
+
+func killAndStop(unit string) string {
+	return "systemctl kill -s KILL " + unit + " && systemctl stop " + unit
+}
+
+// Rule: CL-48.
+func TestInitShardsLeaveAFullDisk(t *testing.T) {
+	tier.Nightly(t)
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := initShop(t, server)
+		s.run(applyShop)
+		s.hashTag = "{b}" // of shard 1
+		s.startWriter()
+		s.awaitHealthy()
+		full, replica := s.masterOf(1), s.replicaOf(1)
+		s.step("full disk", func() {
+			full.Disk().Fill()
+			fixture.Until(t, patience, func() error {
+				_, err := s.try("console " + replica.IP + " 'grep -q switch-master.shop/s1 /var/log/gosentinel.log || { sleep 1; false; }'")
+				return err
+			})
+		})
+		require.NotContains(t, replica.run("gosentinel status || true"), "gosentinel failover")
+
+		// The nearest story: the master returns to the host once its disk has room.
+		full.Disk().Free()
+		s.onMembers("gosentinel ready --wait 2m")
+		s.step("failback", func() { full.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") })
+	})
+}
+
+// Rule: D-8.
+func TestAsynchronousGroupKeepsAMasterThatCrashesDuringFullSyncs(t *testing.T) {
+	tier.Nightly(t)
+	s := newSite(t, fixture.Programs)
+	s.run(s.commands("Create the group")[0]+" --async", smallBuffers+" >>mymaster/server.conf", "gosentinel apply mymaster")
+	s.startApplication()
+	require.NoError(t, s.writer.AwaitProgress(200, patience))
+	master := s.master()
+	s.run(master.admin("6379", "CONFIG SET "+slowSnapshots))
+	s.run(master.admin("6379", overflowReplica))
+	require.NoError(t, s.writer.AwaitProgress(800, patience))
+	require.NotContains(t, s.run(master.admin("6379", "INFO replication")), "state=online")
+	s.survive("crash", func() { master.run("systemctl kill -s KILL gosentinel-server@mymaster") })
+	require.Equal(t, master.IP, s.master().IP)
 }

@@ -124,6 +124,9 @@ func (h *Host) Boot() {
 	h.device.Sync() // the first boot has added users, which a real host got long before
 }
 
+// Disk is the device that has the host's /var.
+func (h *Host) Disk() *disk.Disk { return h.device }
+
 // Freeze stops all of the host's processes, so that several hosts can lose power at one moment.
 func (h *Host) Freeze() {
 	require.NoError(h.site.t, os.WriteFile(filepath.Join(h.cgroup, "cgroup.freeze"), []byte("1"), 0o600))

@@ -20,6 +20,7 @@ func (s *supervisor) conditionArguments() (args []string) {
 		s.fullDisk(),
 		{Code: membership.ReloadRejected, Text: s.reloadFailure(), Step: "Correct its files before the next restart"},
 		s.neededRewrite(),
+		{Code: membership.FilesOutdated, Text: s.outdatedFiles()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		s.overdueBackup(),
 		{Code: membership.LastBackup, Text: s.lastBackup()},

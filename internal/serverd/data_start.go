@@ -19,12 +19,16 @@ type dataState struct {
 	record snapshotRecord
 	// notDurable says why a server that started from a snapshot has no current append-only file, or is "".
 	notDurable string
-	seen       stamp        // the snapshot at the previous poll
-	lastInfo   reply.Fields // INFO at the previous poll
-	wasWriting bool         // the previous poll showed a save or a full sync
-	loaded     bool         // the server has loaded its file
-	final      bool         // SHUTDOWN SAVE is the only request to stop that the server has received
-	inUse      bool         // this process has had data or an append-only file
+	// hasResynced says that a full sync has replaced the server's data, but not its append-only file yet.
+	hasResynced bool
+	// hasLinkedPart says that linkTemporaryPart has changed the files that the final snapshot's record describes.
+	hasLinkedPart bool
+	seen          stamp        // the snapshot at the previous poll
+	lastInfo      reply.Fields // INFO at the previous poll
+	wasWriting    bool         // the previous poll showed a save or a full sync
+	loaded        bool         // the server has loaded its file
+	final         bool         // SHUTDOWN SAVE is the only request to stop that the server has received
+	inUse         bool         // this process has had data or an append-only file
 	// leftBehind has the append-only files at the first poll that showed appendonly off, and is nil while it is on.
 	leftBehind *[]stamp
 	// isDamaged says that the stop has found append-only files that may not load.
@@ -44,7 +48,11 @@ func (s *supervisor) chooseData() error {
 	files := s.config.dataFiles()
 	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot), replacedSettings: map[string]string{}}
 	s.removeTemporaryFiles()
-	err := s.setAbandonedAside()
+	err := s.removeTemporaryPart()
+	if err != nil {
+		return err
+	}
+	err = s.setAbandonedAside()
 	if err != nil {
 		return err
 	}
@@ -73,6 +81,15 @@ func (s *supervisor) chooseData() error {
 		unused := files.snapshot + ".unused"
 		s.Log.Info("not loading a leftover snapshot, because persistence is off", "renamed-to", unused)
 		return moveSnapshot(files.snapshot, unused)
+	case membership.ResumeFromSnapshot:
+		err = files.linkTemporaryPart()
+		if err != nil {
+			s.Log.Warn("cannot continue the append-only file after a start from the snapshot; loading that file instead, so the replica needs a full sync", "error", err)
+			return s.removeTemporaryPart()
+		}
+		s.data.hasLinkedPart = true
+		s.rewriter.listFiles(files, true)
+		fallthrough
 	case membership.FromSnapshot:
 		err = s.startFromSnapshot()
 		if err != nil {
@@ -145,8 +162,30 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
 	}
+	s.trackResync(info)
 	s.trackAbandoned(info)
 	return info, nil
+}
+
+// trackResync tells the rewrite that follows a full sync from a routine one, during which the files stay current.
+func (s *supervisor) trackResync(info reply.Fields) {
+	if info["master_sync_in_progress"] == "1" {
+		s.data.hasResynced = s.config.persistence() == membership.AppendOnlyFile
+		return
+	}
+	// A sync can fit between two polls. Since Redis 7.0, the temporary file shows it afterwards.
+	hasTemporaryPart := isRewriting(info) && stampOf(s.data.files.temporaryPart()).exists()
+	s.data.hasResynced = hasTemporaryPart || (s.data.hasResynced && isRewriting(info))
+}
+
+// outdatedFiles says why the server's files would not restore its data after a power cut, or returns "".
+//
+// Rule: M-73.
+func (s *supervisor) outdatedFiles() string {
+	if s.data.notDurable == "" && s.data.hasResynced {
+		return "the server is replacing its append-only file after a full sync"
+	}
+	return s.data.notDurable
 }
 
 // mayHaveWrittenSnapshot reports whether two INFO replies show a save or a full sync.
@@ -205,7 +244,8 @@ func (s *supervisor) removeFinalSnapshot() {
 	}
 	files := s.data.files
 	appendOnly, err := files.appendOnly()
-	if err == nil && s.data.record.originOf(stampOf(files.snapshot), appendOnly) == membership.FinalSnapshot {
+	isFinal := err == nil && s.data.record.originOf(stampOf(files.snapshot), appendOnly) == membership.FinalSnapshot
+	if isFinal || s.data.hasLinkedPart {
 		_ = os.Remove(files.snapshot)
 	}
 }

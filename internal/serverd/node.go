@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"gosentinel/cluster"
 	"gosentinel/internal/rules/advice"
 	"gosentinel/internal/rules/membership"
 	"gosentinel/internal/sys/platform"
@@ -59,7 +60,9 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 		step := node.Next()
 		switch step {
 		case membership.StartNode:
-			s.mayServeAtStart = !node.IsReplaced()
+			table, _, _ := s.config.usableTable() // hasTable has just read it
+			self, _, _ := cluster.ParseSelf(string(table))
+			s.mayServeAtStart = self.Master && !node.IsReplaced()
 			return true, nil
 		case membership.StartEmpty:
 			return true, s.setOrphanedAside()

@@ -60,6 +60,8 @@ func (s *supervisor) checkReadiness(ctx context.Context) string {
 	}
 	if err == nil {
 		s.paceFullSyncs(ctx, info)
+		problem := s.outdatedFiles()
+		s.filesProblem.Store(&problem)
 	}
 	reports := s.registerWithRevision(ctx)
 	// Each role change briefly disconnects the Sentinels, which must not fail a probe.
@@ -108,7 +110,8 @@ func (s *supervisor) routes() http.Handler {
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET /livez", func(w http.ResponseWriter, r *http.Request) { httpserve.Probe(w, r) })
 	routes.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		httpserve.Probe(w, r, httpserve.Check{Name: "member", Problem: *s.notReady.Load()})
+		httpserve.Probe(w, r, httpserve.Check{Name: "member", Problem: *s.notReady.Load()},
+			httpserve.Check{Name: membership.FilesCheck, Problem: *s.filesProblem.Load()})
 	})
 	routes.HandleFunc("GET /config", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

@@ -62,6 +62,7 @@ type supervisor struct {
 	control      controlConnection
 	watchers     []*secretfile.Watcher
 	notReady     atomic.Pointer[string]
+	filesProblem atomic.Pointer[string] // outdatedFiles at the latest poll
 	configStatus atomic.Pointer[ConfigStatus]
 	journal      journaling
 	rewriter     rewriter
@@ -193,6 +194,7 @@ func newSupervisor(o Options) (*supervisor, error) {
 	s.configStatus.Store(&ConfigStatus{})
 	starting := "the server is starting"
 	s.notReady.Store(&starting)
+	s.filesProblem.Store(new(string))
 	err = cmp.Or(s.checkNode(), s.loadPasswords())
 	if err != nil {
 		return s, err

@@ -59,6 +59,8 @@ func (t *table) choose(unfit bool) Decision {
 	switch {
 	case current != None && !t.Manual && t.masterOnlyReplies() && t.allReplicasMissWrites():
 		return t.awaitRunningMaster(current, false, unfit)
+	case current != None && best != Master && t.mayRestartWithMoreData():
+		return t.awaitRestart(current, unfit)
 	case current != None && best == None:
 		return Decision{Action: Promote, Server: current, Basis: Current}
 	case current != None:
@@ -178,6 +180,8 @@ func (t *table) outranks(k, current int) bool {
 	}
 	order, known := t.compareWithTrusted(k, current)
 	switch {
+	case !known && k == Master && t.Servers[current].FellBehind:
+		return t.masterIsWhole() // an append-only file has no position
 	case !known, order < 0:
 		return false
 	case k == Master:

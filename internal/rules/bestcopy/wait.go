@@ -92,6 +92,31 @@ func (t *table) awaitRunningMaster(best int, estimate, unfit bool) Decision {
 	}
 }
 
+// mayRestartWithMoreData reports whether every eligible replica has fallen behind, while Redis Sentinel would
+// still be waiting for the master. Only refused-after and unreachable-after find a master down that early.
+//
+// Rule: D-8.
+func (t *table) mayRestartWithMoreData() bool {
+	switch {
+	case t.Mode != Asynchronous, t.Manual, t.Policy.Wait == 0:
+		return false
+	case t.isVolatile(Master), t.available(Master):
+		return false // it has no file, or its copy has been compared
+	case slices.ContainsFunc(t.where(t.isCurrent), func(k int) bool { return !t.Servers[k].FellBehind }):
+		return false
+	}
+	isLoading := t.Servers[Master].Presence == Present
+	return isLoading || t.Now < t.LastServed+t.DownAfter
+}
+
+func (t *table) awaitRestart(best int, unfit bool) Decision {
+	if t.Servers[Master].Presence == Present {
+		return t.awaitRunningMaster(best, false, unfit)
+	}
+	reason := "every replica fell behind before master " + t.Servers[Master].Name + " failed, and it may restart with its data"
+	return Decision{Action: Wait, Server: best, Basis: BestAvailable, Deadline: t.LastServed + t.DownAfter, Reason: reason}
+}
+
 // mustAwaitMaster applies the rule of allLinksTooOld to a replica whose restart has erased the age of
 // its link. Only this Sentinel's own record can then show that the link was recent.
 func (t *table) mustAwaitMaster(best int) bool {

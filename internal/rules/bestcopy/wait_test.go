@@ -64,3 +64,35 @@ func TestMasterThatRepliesWithAnError(t *testing.T) {
 		}},
 	})
 }
+
+// Rule: D-8.
+func TestReplicasThatFellBehindWaitAsLongAsRedisSentinel(t *testing.T) {
+	crashes := func(then func(*testGroup)) func(*testGroup) {
+		return func(g *testGroup) {
+			g.only(r2)
+			g.usesAOF()
+			g.masterFails()
+			g.DownAfter, g.LastServed = 5*time.Second, g.Now
+			g.Servers[r1].FellBehind, g.Servers[r2].FellBehind = true, true
+			then(g)
+		}
+	}
+	restarts := func(f file) func(*testGroup) {
+		return crashes(func(g *testGroup) { g.startsAsReplica(Master, None, f) })
+	}
+	runDecisions(t, []decisionCase{
+		{"the master may restart", "wait 5s for r1", crashes(func(*testGroup) {})},
+		{"down-after has passed", "promote current r1", crashes(func(g *testGroup) { g.LastServed -= g.DownAfter })},
+		{"one replica has kept up", "promote current r1", crashes(func(g *testGroup) { g.Servers[r1].FellBehind = false })},
+		{"the master has no persistence", "promote current r1", crashes(func(g *testGroup) { g.History.SetVolatile("m", true) })},
+		{"the operator wants no wait", "promote current r1", crashes(func(g *testGroup) { g.Wait = 0 })},
+		{"the master is loading", "wait", crashes(func(g *testGroup) {
+			g.startsAsReplica(Master, None, aof(200, 3))
+			g.info(Master).Loading = true
+			g.LastServed -= time.Minute
+		})},
+		{"the master has loaded its whole file", "promote best m", restarts(aof(1_000_000, 150))},
+		{"the master has loaded a shortened file", "promote current r1", restarts(aof(200, 3))},
+		{"the master has lost its file", "promote current r1", restarts(noFile)},
+	})
+}

@@ -28,6 +28,12 @@ const (
 	DiskFull       = "disk-full"
 )
 
+// FilesOutdated is the code of a server whose files lack its data. Without it, the files are current.
+const FilesOutdated = "files-outdated"
+
+// FilesCheck is the check of a supervisor's /readyz that fails during FilesOutdated.
+const FilesCheck = "files"
+
 // LastBackup is the code of a host that has a scheduled backup. The text is the newest one's Unix time.
 const LastBackup = "last-backup"
 

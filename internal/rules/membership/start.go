@@ -26,10 +26,11 @@ type Start int
 
 // The ways to start.
 const (
-	AsConfigured    Start = iota
-	FromSnapshot          // load it with appendonly no, and then write a new append-only file
-	KeepSnapshot          // give it a name that nothing overwrites
-	DiscardSnapshot       // give it a name that the server does not load
+	AsConfigured       Start = iota
+	FromSnapshot             // load it with appendonly no, and then write a new append-only file
+	ResumeFromSnapshot       // likewise, and continue the previous append-only file until that is written
+	KeepSnapshot             // give it a name that nothing overwrites
+	DiscardSnapshot          // give it a name that the server does not load
 )
 
 // Starting is what the supervisor finds before it starts the server.
@@ -37,7 +38,7 @@ type Starting struct {
 	Persistence       Persistence
 	Snapshot          Snapshot
 	HasAppendOnlyFile bool
-	// MayServe says that it is a cluster node that may be its shard's master as soon as it has loaded.
+	// MayServe says that it is a cluster node that is its shard's master as soon as it has loaded.
 	MayServe bool
 }
 
@@ -53,7 +54,7 @@ func (s Starting) Decide() Start {
 		case !s.HasAppendOnlyFile:
 			return FromSnapshot // the server would ignore the only data and start empty
 		case s.Snapshot == FinalSnapshot && s.MayServe:
-			return AsConfigured // after a start from the snapshot, its writes would reach no file until a rewrite ends
+			return ResumeFromSnapshot // otherwise a power cut during the rewrite would lose all its new writes
 		case s.Snapshot == FinalSnapshot:
 			return FromSnapshot // it has the same data, and also a replication position
 		case s.Snapshot == OwnSnapshot:

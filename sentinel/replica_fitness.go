@@ -1,0 +1,59 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/internal/rules/health"
+	"gosentinel/internal/rules/membership"
+)
+
+// This file has the evidence on whether a replica can replace its master without a loss, in every mode.
+
+// filesReportTTL ends a wait whose supervisor no longer reaches this Sentinel. It registers every
+// second, and can wait 10 s for its server in between.
+const filesReportTTL = 15 * time.Second
+
+const textOutdatedFiles = "its append-only file lacks its data until a rewrite ends"
+
+// currency says whether r has followed its master until that failed.
+//
+// Rule: CL-47.
+func (r *replica) currency() health.Currency {
+	if r.sdown {
+		return health.Unknown
+	}
+	m := r.of
+	return health.Replica{
+		Info: &r.info, InfoAt: r.infoAt, Lags: m.lags(r), MasterOffset: m.copies.last.Offset, MasterServedAt: m.copies.servedAt,
+	}.Currency()
+}
+
+func (r *replica) isCurrent() bool { return r.currency() == health.Current }
+
+// hasOutdatedFiles reports whether r would lose its data in a power cut.
+//
+// Rule: M-73.
+func (r *replica) hasOutdatedFiles() bool {
+	if membership.Preparing(&r.info) {
+		return true // this is known before its supervisor has registered
+	}
+	isReported := r.infoAt < r.process.filesOutdatedUntil
+	// A synchronous group infers it too, because its servers need no supervisor.
+	return r.info.RewritingAOF && (isReported || r.process.doubt.staleFile)
+}
+
+// isFitForMove reports whether the Sentinels may choose r, or recommend it, in place of a working master.
+func (c *Core) isFitForMove(r *replica) bool {
+	if !r.isInSync() || r.hasOutdatedFiles() {
+		return false
+	}
+	if r.process.cannotSave || r.process.fsyncs.Delayed() {
+		return false
+	}
+	// A server that has just restarted on a full disk has not failed a write yet.
+	return !slices.ContainsFunc(r.of.conditions, func(condition serverCondition) bool {
+		isAboutDisk := condition.code == findingDiskFull || condition.code == findingRewriteNeeded
+		return isAboutDisk && condition.addr.Same(r.addr) && c.conditionHolds(r.of, condition)
+	})
+}
