@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/cluster"
+	"gosentinel/integration/disk"
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
@@ -89,10 +90,7 @@ func TestInitShardsMoveNoMasterToOutdatedFiles(t *testing.T) {
 		s.cli(replica, 7001, "CONFIG SET repl-diskless-load swapdb "+slowSnapshots)
 		s.cli(master, 7001, "CONFIG SET client-output-buffer-limit 'replica 512kb 0 0' repl-backlog-size 256kb")
 		s.cli(master, 7001, overflowReplica)
-		fixture.Until(t, patience, func() error {
-			_, err := s.try("console " + replica.IP + " 'gosentinel ready 2>&1 | grep Warning:.*full.sync || { sleep 1; false; }'")
-			return err
-		})
+		s.awaitOn(replica, "gosentinel ready 2>&1 | grep Warning:.*full.sync")
 		require.Contains(t, replica.run("gosentinel ready --wait 1s 2>&1; echo exit $?"), "exit 4")
 		require.Contains(t, replica.run("! gosentinel failover shop/s1 --yes 2>&1"), "until a rewrite ends")
 		require.Equal(t, master.IP, s.masterOf(1).IP)
@@ -101,10 +99,7 @@ func TestInitShardsMoveNoMasterToOutdatedFiles(t *testing.T) {
 		s.cli(replica, 7001, "CONFIG SET rdb-key-save-delay 0")
 		pid := reply.InfoFields(s.cli(replica, 7001, "INFO server"))["process_id"]
 		replica.run("kill -KILL $(cat /proc/" + pid + "/task/" + pid + "/children)")
-		fixture.Until(t, patience, func() error {
-			_, err := s.try("console " + replica.IP + " 'gosentinel status && gosentinel ready --wait 1s || { sleep 1; false; }'")
-			return err
-		})
+		s.awaitOn(replica, "gosentinel status && gosentinel ready --wait 1s")
 		s.step("switchover", func() { replica.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") })
 		require.Equal(t, replica.IP, s.masterOf(1).IP)
 	})
@@ -125,10 +120,7 @@ func TestInitShardsTakeNoOutdatedReplicaOver(t *testing.T) {
 	s.step("two masters stay down", func() {
 		master.run(killAndStop("gosentinel-server@shop.s1"))
 		other.run(killAndStop("gosentinel-server@shop.s2"))
-		fixture.Until(t, patience, func() error {
-			_, err := s.try("console " + other.IP + " 'gosentinel status | tr -d \\\\n | grep fell.*behind || { sleep 1; false; }'")
-			return err
-		})
+		s.awaitOn(other, "gosentinel status | tr -d \\\\n | grep fell.*behind")
 		master.run("systemctl start --no-block gosentinel-server@shop.s1")
 		other.run("systemctl start --no-block gosentinel-server@shop.s2")
 	})
@@ -151,10 +143,7 @@ func TestInitShardsLeaveAFullDisk(t *testing.T) {
 		full, replica := s.masterOf(1), s.replicaOf(1)
 		s.step("full disk", func() {
 			full.Disk().Fill()
-			fixture.Until(t, patience, func() error {
-				_, err := s.try("console " + replica.IP + " 'grep -q switch-master.shop/s1 /var/log/gosentinel.log || { sleep 1; false; }'")
-				return err
-			})
+			s.awaitOn(replica, "grep -q switch-master.shop/s1 /var/log/gosentinel.log")
 		})
 		require.NotContains(t, replica.run("gosentinel status || true"), "gosentinel failover")
 
@@ -162,6 +151,54 @@ func TestInitShardsLeaveAFullDisk(t *testing.T) {
 		full.Disk().Free()
 		s.onMembers("gosentinel ready --wait 2m")
 		s.step("failback", func() { full.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") })
+	})
+}
+
+// Rule: SY-25.
+func TestInitShardsLeaveAStalledDisk(t *testing.T) {
+	tier.Nightly(t)
+	s := initShopAt(newSiteWithDisks(t, fixture.Programs, disk.NewStallable))
+	s.run(applyShop)
+	s.hashTag = "{b}" // of shard 1
+	s.startWriter()
+	s.awaitHealthy()
+	stalled, replica := s.masterOf(1), s.replicaOf(1)
+	s.step("stalled disk", func() {
+		stalled.Disk().Stall()
+		s.awaitOn(replica, "grep -q switch-master.shop/s1 /var/log/gosentinel.log")
+		stalled.Disk().Resume()
+	})
+	require.Contains(t, s.onMembers("cat /var/log/gosentinel.log"), "CLUSTER FAILOVER to "+replica.IP)
+}
+
+// Rule: M-103.
+func TestInitShardsFromTheLastReleaseAndRollback(t *testing.T) {
+	tier.Nightly(t)
+	previous := fixture.Released(t, fixture.Releases[len(fixture.Releases)-1])
+	s := &shop{site: newSite(t, fixture.Programs)}
+	s.members = s.hosts[:3:3]
+	install := func(program string) { each(s.members, func(h *host) { h.installPackage(program) }) }
+	install(previous)
+	s.run(previous+strings.NewReplacer("gosentinel", "", "--shards 6", "--shards 3").Replace(s.commands("Create a cluster")[0]), previous+" apply shop")
+	s.startWriter()
+	install(s.programs.Ours)
+	s.step("upgrade", func() { s.run(applyShop + " --restart") })
+	s.awaitHealthy()
+	// The next start continues the append-only files, which the previous release must load.
+	s.afterReplication("restart", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
+	s.onMembers("gosentinel ready --wait 2m")
+	install(previous)
+	s.step("rollback", func() { s.run(previous + " apply shop --restart") })
+	s.awaitHealthy()
+	s.requireLayout()
+}
+
+// awaitOn repeats a command on a host until it succeeds.
+func (s *shop) awaitOn(h *host, command string) {
+	s.t.Helper()
+	fixture.Until(s.t, patience, func() error {
+		_, err := s.try("console " + h.IP + " '" + command + " || { sleep 1; false; }'")
+		return err
 	})
 }
 

@@ -261,10 +261,13 @@ func TestClusterPauses(t *testing.T) {
 	if *clusterPauses == 0 {
 		t.Skip("pass -cluster-pauses to run this test")
 	}
-	for _, level := range []string{"crash", "watch"} {
+	for _, level := range []string{"crash", "watch", "fast"} {
 		t.Run(level, func(t *testing.T) {
 			t.Parallel()
 			s := initShop(t, fixture.Programs)
+			if level == "fast" {
+				s.run("echo '#gosentinel unreachable-after shop 1s' >>shop/sentinel.conf")
+			}
 			s.run("sed -i '/cluster-failover/s/crash/"+level+"/' shop/sentinel.conf", applyShop)
 			s.hashTag = "{b}" // of shard 1; a write to another would end the pause
 			s.startWriter()
@@ -287,6 +290,16 @@ func TestClusterPauses(t *testing.T) {
 				measure("lost host", victim.CutPower, func() {
 					victim.Boot()
 					failBack()
+				})
+				if level == "watch" {
+					continue // a plain cluster does not recover from the next fault
+				}
+				// The replica's host gets a second master, and the other host's vote is no majority.
+				crowded := s.replicaOf(1)
+				crowded.run("until gosentinel failover shop/s1 --yes; do sleep 1; done")
+				measure("lost host with two masters", crowded.CutPower, func() {
+					crowded.Boot()
+					crowded.run("gosentinel ready --wait 2m && until gosentinel failover shop/s2 --yes; do sleep 1; done")
 				})
 			}
 		})

@@ -28,8 +28,10 @@ type shop struct {
 	hashTag string // if it is set, the writer uses only that shard
 }
 
-func initShop(t *testing.T, programs testbed.Programs) *shop {
-	s := &shop{site: newSite(t, programs)}
+func initShop(t *testing.T, programs testbed.Programs) *shop { return initShopAt(newSite(t, programs)) }
+
+func initShopAt(at *site) *shop {
+	s, t, programs := &shop{site: at}, at.t, at.programs
 	s.members = s.hosts[:3:3]
 	create := strings.Replace(s.commands("Create a cluster")[0], "--shards 6", "--shards 3", 1)
 	if programs.Release.Is("valkey") {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/disk"
 	"gosentinel/integration/fixture"
 	"gosentinel/integration/netns"
 	"gosentinel/integration/systemd"
@@ -41,9 +42,13 @@ type host struct {
 }
 
 func newSite(t *testing.T, programs testbed.Programs) *site {
+	return newSiteWithDisks(t, programs, disk.New)
+}
+
+func newSiteWithDisks(t *testing.T, programs testbed.Programs, newDisk systemd.DiskMaker) *site {
 	netns.Needs(t)
 	s := &site{t: t, bed: fixture.BedOf(t, programs), programs: programs}
-	s.Site = systemd.New(t, s.bed, 4)
+	s.Site = systemd.NewWithDisks(t, s.bed, 4, newDisk)
 	for _, h := range s.Hosts {
 		s.hosts = append(s.hosts, &host{h, s})
 	}

@@ -45,6 +45,14 @@ type Site struct {
 
 // New boots hosts. The administrator works in the directory of bed.
 func New(t *testing.T, bed *testbed.Bed, hosts int) *Site {
+	return NewWithDisks(t, bed, hosts, disk.New)
+}
+
+// DiskMaker is disk.New or disk.NewStallable.
+type DiskMaker func(t testing.TB, dir string, kind disk.FileSystem, megabytes int) *disk.Disk
+
+// NewWithDisks is New with another kind of disk.
+func NewWithDisks(t *testing.T, bed *testbed.Bed, hosts int, newDisk DiskMaker) *Site {
 	netns.Needs(t)
 	_, err := os.Stat("/lib/systemd/systemd")
 	fixture.Needs(t, err == nil, "systemd")
@@ -60,7 +68,7 @@ func New(t *testing.T, bed *testbed.Bed, hosts int) *Site {
 			Host: plugged, site: s, disk: filepath.Join(s.bed.Dir, plugged.IP),
 			cgroup: filepath.Join(cgroup, fmt.Sprintf("gosentinel-%d-%s", os.Getpid(), plugged.IP)),
 		}
-		h.device = disk.New(t, h.disk, disk.Ext4, diskMegabytes)
+		h.device = newDisk(t, h.disk, disk.Ext4, diskMegabytes)
 		t.Cleanup(h.close)
 		h.Install()
 		h.Boot()
