@@ -44,7 +44,7 @@ func (d *Data) awaitJob(c *testbed.Client) error {
 	if !d.draining() {
 		return nil
 	}
-	return d.work(c, "BLMOVE", queueKey, processingKey, "RIGHT", "LEFT", blockSeconds)
+	return d.work(c, "BLMOVE", d.hashTag+queueKey, d.hashTag+processingKey, "RIGHT", "LEFT", blockSeconds)
 }
 
 // Stop waits for the operations in flight. It may be called again.

@@ -38,6 +38,8 @@ type slot struct {
 
 // Data is what the workload has written to one group. Use New.
 type Data struct {
+	hashTag string // begins every key
+
 	mu        sync.Mutex
 	steps     int
 	items     []*item
@@ -49,6 +51,13 @@ type Data struct {
 
 // New returns the data of an empty group.
 func New() *Data { return &Data{slots: map[slot]*item{}, jobs: map[string]*item{}} }
+
+// NewInSlot is New for a Redis Cluster. Every key begins with a hash tag, such as "{a}", and is in database 0.
+func NewInSlot(hashTag string) *Data {
+	d := New()
+	d.hashTag = hashTag
+	return d
+}
 
 // Steps returns the number of operations that have begun.
 func (d *Data) Steps() int {
@@ -64,7 +73,7 @@ func (d *Data) Step(c *testbed.Client) error {
 	if err != nil || !d.draining() {
 		return err
 	}
-	return d.work(c, "LMOVE", queueKey, processingKey, "RIGHT", "LEFT")
+	return d.work(c, "LMOVE", d.hashTag+queueKey, d.hashTag+processingKey, "RIGHT", "LEFT")
 }
 
 // Run calls Step n times.
@@ -107,6 +116,10 @@ func (d *Data) choose(step int) *item {
 		added := d.add(job)
 		d.jobs[added.key] = added
 		return added
+	case setting:
+		if d.hashTag != "" {
+			return d.reuse(slot{profile, 1}) // a cluster has no second database
+		}
 	case lock:
 		return d.add(lock) // a new key, so that no later write keeps it from expiring
 	}
@@ -114,7 +127,7 @@ func (d *Data) choose(step int) *item {
 }
 
 func (d *Data) add(k *kind) *item {
-	added := &item{kind: k, key: fmt.Sprintf("workload:%s:%d", k.name, len(d.items))}
+	added := &item{kind: k, key: fmt.Sprintf("%sworkload:%s:%d", d.hashTag, k.name, len(d.items))}
 	d.items = append(d.items, added)
 	return added
 }

@@ -13,4 +13,7 @@
 // gone. VerifyUpTo does so after a power cut, which may lose the writes after a checkpoint. Data.Holds checks
 // that a server has exactly the data of an earlier checkpoint. LargeDataSet returns the server settings that
 // make a few keys save and load as slowly as gigabytes.
+//
+// [NewInSlot] runs the workload on one shard of a Redis Cluster. [Data.Losses] counts the lost writes and
+// returned deletions, for tests that compare losses instead of forbidding them.
 package workload

@@ -52,6 +52,9 @@ func count(version int) string {
 	return strconv.Itoa(version)
 }
 
+// hashTagOf returns the hash tag with which a key begins, or "".
+func hashTagOf(key string) string { return key[:strings.IndexByte(key, '}')+1] }
+
 func get(key string) commands { return commands{{"GET", key}} }
 
 func transaction(body ...[]string) commands {
@@ -148,13 +151,15 @@ var (
 	job = &kind{
 		name: "job",
 		write: func(key string, version int) commands {
+			tag := hashTagOf(key)
 			if version == finished {
-				return transaction([]string{"LREM", processingKey, "1", key}, []string{"DEL", key})
+				return transaction([]string{"LREM", tag + processingKey, "1", key}, []string{"DEL", key})
 			}
-			return transaction([]string{"SET", key, valueOf(key, version)}, []string{"LPUSH", queueKey, key})
+			return transaction([]string{"SET", key, valueOf(key, version)}, []string{"LPUSH", tag + queueKey, key})
 		},
 		read: func(key string) commands {
-			return commands{{"GET", key}, {"LPOS", queueKey, key, "COUNT", "0"}, {"LPOS", processingKey, key, "COUNT", "0"}}
+			tag := hashTagOf(key)
+			return commands{{"GET", key}, {"LPOS", tag + queueKey, key, "COUNT", "0"}, {"LPOS", tag + processingKey, key, "COUNT", "0"}}
 		},
 		holds: func(key string, version int, replies []string) bool {
 			wanted := 0

@@ -69,6 +69,11 @@ func (d *Data) sentVersion(it *item) int {
 
 // check reads every item. Each must have a version from oldest to newest, which is called after the read.
 func (d *Data) check(c *testbed.Client, oldest Checkpoint, newest func(*item) int) error {
+	return d.readAll(c, func(it *item, replies []string) error { return it.check(replies, oldest[it], newest(it)) })
+}
+
+// readAll calls visit with the replies for each item, until it returns an error.
+func (d *Data) readAll(c *testbed.Client, visit func(it *item, replies []string) error) error {
 	d.mu.Lock()
 	items := slices.Clip(d.items)
 	d.mu.Unlock()
@@ -80,7 +85,7 @@ func (d *Data) check(c *testbed.Client, oldest Checkpoint, newest func(*item) in
 				return err
 			}
 			for k, it := range page {
-				err = it.check(replies[k], oldest[it], newest(it))
+				err = visit(it, replies[k])
 				if err != nil {
 					return err
 				}
