@@ -370,7 +370,7 @@ DIFFERENTIAL :=
 PEER := sentinel
 SIM_SEEDS := 100
 COMMA := ,
-differential: ## compare with each server's own Sentinel under SEEDS=100 random fault sequences, or with PEER=options each option with its absence; SEED=17,49 selects
+differential: ## compare with each server's own Sentinel under SEEDS=100 random fault sequences, with PEER=options each option with its absence, or with PEER=cluster a cluster from init with a plain one; SEED=17,49 selects
 	+@$(MAKE) --no-print-directory differential-$(PEER)
 
 SEED_RANGE = $(or $(SEED),$(FIRST)-$$(( $(FIRST) + $(SEEDS) - 1 ))$(addprefix $(COMMA),$(DISTURBANCES)))
@@ -382,6 +382,12 @@ differential-options: $(PREPARED) ## the second mode of make differential
 	[ -n "$(SEED)" ] || each env $(FEWER_GCS) $(UNCACHED) -flags '-run=^TestOptionIsNoWorse' ./internal/testkit/sim -args -option-seeds $(SIM_SEEDS) -first $(FIRST); \
 	each env $(VERBOSE_INTEGRATION) -flags '-parallel=10 -run=^TestNoWorseThanWithoutOption$$' ./differential \
 		-args -pairs 12 -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential-options" $(DIFFERENTIAL); exit $$failed
+
+differential-cluster: SEEDS := 60
+differential-cluster: $(PREPARED) ## the third mode of make differential; needs root
+	rm -rf bin/differential-cluster
+	$(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) -flags '-run=^TestNoWorseThanPlainCluster$$' ./differential \
+		-args -pairs 6 -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential-cluster" $(DIFFERENTIAL)
 
 differential-sentinel: SEEDS := 100
 differential-sentinel: DISTURBANCES := 101-116

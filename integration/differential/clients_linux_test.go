@@ -227,16 +227,16 @@ func (g *group) startHAProxy() (string, error) {
 	})
 }
 
-func (g *group) stopClients() {
-	for _, c := range g.clients {
+func (b *base) stopClients() {
+	for _, c := range b.clients {
 		if c.Writer != nil {
 			c.Abort()
 		}
 	}
 }
 
-func (g *group) clientsWrite() error {
-	for _, c := range g.clients {
+func (b *base) clientsWrite() error {
+	for _, c := range b.clients {
 		if len(c.AcknowledgedSince(time.Now().Add(-shortestPause))) == 0 {
 			return fmt.Errorf("client %s does not write at %s; its history is:\n%s", c.name, time.Now().Format(logTime), c.history())
 		}

@@ -24,7 +24,7 @@ func initOptions() options {
 // play applies steps to one group, each to the servers that have the roles at that time.
 func play(t *testing.T, g *group, steps []step) {
 	t.Helper()
-	p := pair{groups: []*group{g}}
+	p := pair{sides: []side{g}}
 	for _, s := range steps {
 		require.NoError(t, p.apply(s), "%v", s)
 	}

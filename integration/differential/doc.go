@@ -1,7 +1,8 @@
 // Package differential gives the same seeded faults and operator actions to two groups of real
 // servers, one under gosentinel and one under the server's own Sentinel, the peer. It compares what
-// their clients lose. In a second mode, the peer is gosentinel without one option. It also has
-// regression tests for the faults that such comparisons have found.
+// their clients lose. In a second mode, the peer is gosentinel without one option. In a third, a Redis
+// Cluster from `gosentinel init` is compared with a plain one. The package also has regression tests for the faults that
+// such comparisons have found.
 //
 // The tests run on loopback in a private network namespace, and need ip, nft, gcc and haproxy.
 //
@@ -9,6 +10,7 @@
 //
 //	make differential                                 # the regression tests, then seeds 1 to 116
 //	make differential PEER=options                    # each option against its absence
+//	make differential PEER=cluster                    # a cluster from init against a plain one; needs root
 //	make differential SEED=17,49 DIFFERENTIAL=-keep   # only these seeds, keeping all logs; FIRST and SEEDS give a range
 //	make differential DIFFERENTIAL="-pairs 8 -sentinel $PWD/other"   # less concurrency, another binary
 //
@@ -48,7 +50,7 @@
 //
 // # Disturbances
 //
-// In both modes, seeds 101 to 200, 301 to 400 and so on have a disturbance instead of those actions. The
+// In the first two modes, seeds 101 to 200, 301 to 400 and so on have a disturbance instead of those actions. The
 // remainder of the seed divided by 4 selects it:
 //
 //   - 1: The Sentinels lose their route to all servers four times for about 15 s. Clients and replicas keep theirs.
@@ -87,4 +89,40 @@
 // A fault found in this way gets a test in `integration/differential/regressions_linux_test.go`. CI runs those
 // that take less than a minute, and one short seed. Those for disturbances are in
 // `integration/differential/disturbance_regressions_linux_test.go`, and belong to the nightly tier.
+//
+// # A cluster against a plain one
+//
+// With `PEER=cluster`, both sides have the files of `gosentinel init --shards 3`, on three hosts with a network
+// namespace and an ext4 image each. This needs loop and tun devices and `mkfs.ext4`. One side runs the Sentinels
+// and the supervisors. The peer runs only the servers, with the passwords and replication buffers that a
+// supervisor would add. On both sides, a process that exits restarts after a second, as under systemd.
+//
+// Each shard has one client, which runs package workload at about 20 operations a second. It connects directly
+// to the nodes and follows MOVED, so the proxies are not compared. Seeds 1 to 20 use Redis 7.0, 21 to 40 Redis 8,
+// and 41 to 60 Valkey 9. Each twenty apply five events to the first shard, in four conditions of its replica:
+//
+//	Event                          Current  Lagging  Full sync  Rewrite
+//	The master crashes             1        2        3          4
+//	The master restarts cleanly    5        6        7          8
+//	A power cut                    9        10       11         12
+//	The master's disk is full      13       14       15         16
+//	The master's host is lost      17       18       19         20
+//
+// The condition begins 5 to 6 s before the event. A lagging replica receives no data for 11 s, while its link
+// stays up. A burst of writes causes the full sync, and `rdb-key-save-delay` makes each save of that shard take
+// 8 s. The rewrite takes 20 s, and follows a full sync, so that the replica's file is outdated. Valkey 9.1 has no
+// such rewrite, and gets `BGREWRITEAOF`.
+//
+// A power cut discards unsynced data. It hits the master's host, both hosts of the shard, or all hosts, in turn.
+// A disk stays full for 12 s, and a lost host does not return. Seed 5 restarts all hosts, with the slow saves.
+// Seeds 5 and 8 end with a power cut, which shows whether the restart has left a master with outdated files.
+// A run ends before the Sentinels would move a master back.
+//
+// The margins and the rule for repeats are those of the first mode, and no wait is excused. The first shard's
+// client is compared separately from the other two. A cluster has converged if each shard has a master, and every
+// node on a running host reports `cluster_state:ok` and is that master or replicates from it. A shard without a
+// master counts as an outage, and not as lost writes. The report is in `bin/differential-cluster`.
+//
+// The peer gets one repair: after a power cut, the test removes the zeros at the end of its append-only files.
+// A plain server refuses to start with them, and that outage would hide any outage of gosentinel's.
 package differential

@@ -70,9 +70,7 @@ type offsetClocks struct{ binary, library string }
 type group struct {
 	options
 	testbed.Cluster
-	label   string
-	bed     *testbed.Bed
-	clients []*client
+	base
 
 	// membership protects the lists of Cluster, which clients read while a rollout changes them.
 	membership                   sync.RWMutex
@@ -95,7 +93,7 @@ func newGroup(bed *testbed.Bed, o options) *group {
 	o.downAfter = cmp.Or(o.downAfter, 5*time.Second)
 	o.failoverTimeout = cmp.Or(o.failoverTimeout, time.Minute)
 	bed.Programs.Ours = cmp.Or(o.clocks.binary, bed.Programs.Ours)
-	g := &group{options: o, bed: bed, stopped: map[*testbed.Process]time.Time{}, disks: map[*testbed.Redis]string{}, sentinelPort: bed.Port()}
+	g := &group{options: o, base: base{bed: bed}, stopped: map[*testbed.Process]time.Time{}, disks: map[*testbed.Redis]string{}, sentinelPort: bed.Port()}
 	g.Name = masterName
 	g.addClients()
 	return g
@@ -306,16 +304,18 @@ func (g *group) converged() error {
 	return g.replicatesFrom(master)
 }
 
-// awaitRecovery waits until the group has converged and all clients write. That must last for longer
+func (g *group) awaitRecovery(limit time.Duration) error { return g.awaitStable(limit, g.converged) }
+
+// awaitStable waits until a side has converged and all clients write. That must last for longer
 // than a hello period, because a Sentinel may be about to announce another master.
-func (g *group) awaitRecovery(limit time.Duration) error {
+func (b *base) awaitStable(limit time.Duration, converged func() error) error {
 	const stablePolls = 6
 	return poll(limit, func() error {
 		for range stablePolls {
-			if err := g.clientsWrite(); err != nil {
+			if err := b.clientsWrite(); err != nil {
 				return err
 			}
-			if err := g.converged(); err != nil {
+			if err := converged(); err != nil {
 				return err
 			}
 			time.Sleep(pollPeriod)

@@ -28,9 +28,12 @@ const (
 	viaSentinel route = iota
 	viaHAProxy
 	viaProxy
+	// A cluster's clients follow its redirections. The events aim at one shard, whose pauses would hide those of the others.
+	toTargetShard
+	toOtherShards
 )
 
-var routeNames = [...]string{"Sentinel clients", "HAProxy clients", "proxy clients"}
+var routeNames = [...]string{"Sentinel clients", "HAProxy clients", "proxy clients", "the target shard's client", "the other shards' clients"}
 
 // outcome is the result of one run for one group.
 type outcome struct {
@@ -92,6 +95,10 @@ func (d *damage) add(stored, deleted []string, exists map[string]bool, pauses sp
 			d.returned++
 		}
 	}
+	d.addPauses(pauses)
+}
+
+func (d *damage) addPauses(pauses spans) {
 	if pauses.total() > d.pauses.total() {
 		d.pauses = pauses
 	}

@@ -20,24 +20,62 @@ const (
 	recoveryLimit = 2*failoverTimeout + 5*time.Second
 )
 
-// pair runs a plan on two groups. Both begin each step together, so they have the same load and the same timeline.
+// side is one of the two compared deployments: a group or a cluster.
+type side interface {
+	// setUp returns when the side is healthy and its clients write.
+	setUp() error
+	apply(step) error
+	awaitRecovery(limit time.Duration) error
+	// measure stops the clients, and returns what they have experienced since begin.
+	measure(begin time.Time) (outcome, error)
+	failovers() int
+	// close releases what closing the test bed does not.
+	close() error
+	common() *base
+}
+
+// base is what every side has.
+type base struct {
+	label   string
+	bed     *testbed.Bed
+	clients []*client
+}
+
+func (b *base) common() *base { return b }
+
+// pair runs a plan on two sides. Both begin each step together, so they have the same load and the same timeline.
 type pair struct {
-	groups  []*group
+	sides   []side
 	journal strings.Builder
 }
 
-func (p *pair) both(work func(*group) error) error {
-	errs := make([]error, len(p.groups))
+func (p *pair) both(work func(side) error) error {
+	return concurrently(p.sides, func(s side) error {
+		if err := work(s); err != nil {
+			return fmt.Errorf("%s: %w", s.common().label, err)
+		}
+		return nil
+	})
+}
+
+func concurrently[T any](all []T, work func(T) error) error {
+	errs := make([]error, len(all))
 	var running sync.WaitGroup
-	for k, g := range p.groups {
-		running.Go(func() {
-			if err := work(g); err != nil {
-				errs[k] = fmt.Errorf("%s: %w", g.label, err)
-			}
-		})
+	for k, one := range all {
+		running.Go(func() { errs[k] = work(one) })
 	}
 	running.Wait()
 	return errors.Join(errs...)
+}
+
+// groups returns the sides that are groups.
+func (p *pair) groups() (groups []*group) {
+	for _, s := range p.sides {
+		if g, ok := s.(*group); ok {
+			groups = append(groups, g)
+		}
+	}
+	return groups
 }
 
 func (p *pair) note(event any) {
@@ -65,21 +103,33 @@ func (p plan) groupOptions(diskLibrary string, clocks offsetClocks) (own, peer o
 	return own, peer
 }
 
-func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string, clocks offsetClocks) (result comparison, err error) {
-	own, peer := plan.groupOptions(diskLibrary, clocks)
-	for k, o := range []options{own, peer} {
+// newSide returns gosentinel's side of a plan, or the peer's.
+func (r *runner) newSide(plan plan, bed *testbed.Bed, isPeer bool) side {
+	if plan.isCluster {
+		return newShardedCluster(r.t, bed, plan, isPeer)
+	}
+	own, peer := plan.groupOptions(r.diskLibrary, r.clocks)
+	if isPeer {
+		return newGroup(bed, peer)
+	}
+	return newGroup(bed, own)
+}
+
+func (p *pair) run(plan plan, server testbed.Programs, newSide func(plan, *testbed.Bed, bool) side) (result comparison, err error) {
+	for _, label := range []string{"gosentinel", "peer"} {
 		bed, err := testbed.New(server)
 		if err != nil {
 			return result, err
 		}
-		p.groups = append(p.groups, newGroup(bed, o))
-		p.groups[k].label = []string{"gosentinel", "peer"}[k]
+		s := newSide(plan, bed, label == "peer")
+		s.common().label = label
+		p.sides = append(p.sides, s)
 	}
-	if err := p.both((*group).setUp); err != nil {
+	if err := p.both(side.setUp); err != nil {
 		return result, fmt.Errorf("set-up: %w", err)
 	}
 	begin := time.Now()
-	var needless []int // by group; nil until a step justifies a failover
+	var needless []int // by side; nil until a step justifies a failover
 	for _, s := range plan.steps {
 		if needless == nil && plan.justifiesFailover(s) {
 			needless = p.failovers()
@@ -92,13 +142,16 @@ func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string, clock
 	if plan.has(slowSync) {
 		limit += 3 * fullSyncTime // a snapshot that is in progress, and then one for each replica
 	}
-	if err := p.both(func(g *group) error { return g.awaitRecovery(limit) }); err != nil {
+	if plan.hasLargeShard {
+		limit += 2 * shardSaveTime
+	}
+	if err := p.both(func(s side) error { return s.awaitRecovery(limit) }); err != nil {
 		p.note(err) // the outcome shows it
 	}
 	p.note("measure")
-	outcomes := map[*group]*outcome{p.groups[0]: &result.gosentinel, p.groups[1]: &result.peer}
-	err = p.both(func(g *group) (err error) {
-		*outcomes[g], err = g.measure(begin)
+	outcomes := map[side]*outcome{p.sides[0]: &result.gosentinel, p.sides[1]: &result.peer}
+	err = p.both(func(s side) (err error) {
+		*outcomes[s], err = s.measure(begin)
 		return err
 	})
 	if needless == nil {
@@ -106,18 +159,18 @@ func (p *pair) run(plan plan, server testbed.Programs, diskLibrary string, clock
 	}
 	result.gosentinel.needlessFailovers, result.peer.needlessFailovers = needless[0], needless[1]
 	if plan.option != nil {
-		result.gosentinel.waits = plan.option.statedCost(p.groups[0])
+		result.gosentinel.waits = plan.option.statedCost(p.groups()[0])
 		result.mayLosePartitionedWrites = plan.option.mayLosePartitionedWrites
 	}
 	return result, err
 }
 
-func (p *pair) failovers() []int { return []int{p.groups[0].failovers(), p.groups[1].failovers()} }
+func (p *pair) failovers() []int { return []int{p.sides[0].failovers(), p.sides[1].failovers()} }
 
 func (p *pair) apply(s step) error {
 	p.updateRoles()
 	p.note(s)
-	err := p.both(func(g *group) error { return g.apply(s) })
+	err := p.both(func(one side) error { return one.apply(s) })
 	if err != nil && s.verb == failover {
 		// After other faults, a Sentinel may be down or have no replica to promote.
 		p.note(err)
@@ -130,7 +183,7 @@ func (p *pair) apply(s step) error {
 // would hit the new master of the faster group, and only the dead master of the slower one.
 func (p *pair) updateRoles() {
 	var masters []*testbed.Redis
-	for _, g := range p.groups {
+	for _, g := range p.groups() {
 		master, err := g.announced()
 		if err != nil || !master.Running() {
 			p.dropRemovedRoles()
@@ -138,14 +191,14 @@ func (p *pair) updateRoles() {
 		}
 		masters = append(masters, master)
 	}
-	for k, g := range p.groups {
+	for k, g := range p.groups() {
 		g.assignRoles(masters[k])
 	}
 }
 
 // dropRemovedRoles gives the roles of servers that a rollout has removed to the remaining ones.
 func (p *pair) dropRemovedRoles() {
-	for _, g := range p.groups {
+	for _, g := range p.groups() {
 		if slices.Contains(g.Redis, g.roles[0]) {
 			continue
 		}
@@ -158,22 +211,23 @@ func (p *pair) dropRemovedRoles() {
 }
 
 func (p *pair) close() error {
-	return p.both(func(g *group) error { return errors.Join(g.close(), g.bed.Close()) })
+	return p.both(func(s side) error { return errors.Join(s.close(), s.common().bed.Close()) })
 }
 
-// saveLogs writes one file per group, with the steps and the logs of its clients and processes.
+// saveLogs writes one file per side, with the steps and the logs of its clients and processes.
 func (p *pair) saveLogs(dir, heading string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return p.both(func(g *group) error {
+	return p.both(func(s side) error {
+		b := s.common()
 		parts := []string{heading, p.journal.String()}
-		for _, c := range g.clients {
+		for _, c := range b.clients {
 			if c.Writer != nil {
 				parts = append(parts, "--- "+c.name+"\n"+c.history())
 			}
 		}
-		parts = append(parts, g.bed.Logs(wholeLog))
-		return os.WriteFile(filepath.Join(dir, g.label+".log"), []byte(strings.Join(parts, "")), 0o644)
+		parts = append(parts, b.bed.Logs(wholeLog))
+		return os.WriteFile(filepath.Join(dir, b.label+".log"), []byte(strings.Join(parts, "")), 0o644)
 	})
 }

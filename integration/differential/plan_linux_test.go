@@ -22,6 +22,9 @@ type plan struct {
 	// option is set if the peer is gosentinel without it.
 	option   *comparedOption
 	platform platform
+
+	// isCluster says that both sides are Redis Clusters, and hasLargeShard that their target shard saves slowly.
+	isCluster, hasLargeShard bool
 }
 
 const defaultServer = "default"
@@ -61,6 +64,9 @@ func (p plan) String() string {
 	for _, s := range p.steps {
 		steps = append(steps, s.String())
 	}
+	if p.isCluster {
+		return fmt.Sprintf("cluster server=%s large-shard=%t: %s", p.server, p.hasLargeShard, strings.Join(steps, "; "))
+	}
 	if p.option != nil {
 		return fmt.Sprintf("option=%s server=%s platform=%s: %s", p.option.name, p.server, p.platform, strings.Join(steps, "; "))
 	}
@@ -81,7 +87,7 @@ func (p plan) justifiesFailover(s step) bool {
 	case briefOutage:
 		return p.option != nil && p.option.mayLosePartitionedWrites
 	}
-	return s.target == theMaster || s.target == masterHost || s.target == allServers
+	return s.target == theMaster || s.target == masterHost || s.target == allServers || s.target == shardHosts || s.target == allHosts
 }
 
 // oneOf selects a choice. Repeating a choice makes it more likely.

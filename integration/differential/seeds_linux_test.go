@@ -161,8 +161,8 @@ func (r *runner) decide(seed int) (runs series) {
 func (r *runner) compare(seed, number int) (comparison, error) {
 	var p pair
 	defer func() { assert.NoError(r.t, p.close()) }()
-	result, err := p.run(r.planOf(seed), r.servers[seed], r.diskLibrary, r.clocks)
-	if r.planOf(seed).option == nil {
+	result, err := p.run(r.planOf(seed), r.servers[seed], r.newSide)
+	if plan := r.planOf(seed); plan.option == nil && !plan.isCluster {
 		result.limit = knownLimits[seed]
 	}
 	heading := r.describe(seed, number, result)
