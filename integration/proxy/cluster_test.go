@@ -119,6 +119,26 @@ func TestClusterFailoverWithoutAnError(t *testing.T) {
 	checkCounters(t, d, counters, setter)
 }
 
+// The proxy still counts the old master as unresponsive when its slots move, and must not end its requests.
+//
+// Rule: P-75.
+func TestClusterSwitchoverAfterAStall(t *testing.T) {
+	t.Parallel()
+	nodes, d := sharded(t, "cluster-node-timeout 15000") // no node is suspected, even on a busy machine
+	g, counters, setter := busyCluster(t, d)
+	g.goesOn(10)
+	for i, master := range nodes[:3] {
+		master.Signal(syscall.SIGSTOP)
+		time.Sleep(1250 * time.Millisecond) // the next poll has just timed out
+		must(t)(nodes[i+3].Do("CLUSTER", "FAILOVER"))
+		master.Signal(syscall.SIGCONT)
+		require.NoError(t, testbed.Until(patience, nodes[i+3].IsMaster))
+		g.goesOn(5)
+	}
+	g.end()
+	checkCounters(t, d, counters, setter)
+}
+
 // The slots of all keys that clients work with are moved to another node and back, as redis-cli does it: nobody sees an error.
 //
 // Rule: P-71, P-72.

@@ -4,7 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"gosentinel/internal/proxy/engine"
+	"gosentinel/internal/proxy/slots"
 )
 
 func (h *harness) setLiveness(liveness engine.Liveness, servers ...*server) {
@@ -93,4 +96,70 @@ func TestRetriedHandshakeWaitsForASlowServer(t *testing.T) {
 	writer.expectContains("not responding")
 	retry.proceed()
 	reader.roundTrip(s, "GET a")
+}
+
+// replaceFirst gives the slots of first to a new server, and keeps first as a node without slots.
+func (h *harness) replaceFirst(first, next, second *server, change func(*engine.Node)) {
+	former := h.node(first)
+	former.Standby = true
+	change(&former)
+	h.update(clusterOf([]engine.Node{h.node(next), h.node(second), former}, func(slot int) int { return slot * 2 / slots.Count }))
+}
+
+func unresponsive(n *engine.Node) { n.Liveness = engine.Unresponsive }
+
+// Rule: P-75.
+func TestRequestsLeaveAReplacedNodeThatIsUnresponsive(t *testing.T) {
+	h, first, second := startCluster(t)
+	reader, writer, other := h.connect().send("GET b"), h.connect().send("INCR b"), h.connect().send("INCR a")
+	first.expect("GET b")
+	first.expect("INCR b")
+	slow, next := second.expect("INCR a"), h.newServer()
+	h.replaceFirst(first, next, second, func(*engine.Node) {})
+	h.advance(time.Second) // the poll has yet to time out
+	writer.expectNothing()
+	h.replaceFirst(first, next, second, unresponsive)
+	h.advance(sweepTime)
+	next.expect("GET b").reply(null)
+	reader.expect(null)
+	writer.expect(closed)
+	require.Zero(t, next.count("INCR b"))
+	slow.reply(integer(1))
+	other.expect(integer(1))
+}
+
+// Rule: P-75.
+func TestRequestsStayOnANodeThatIsOnlySlow(t *testing.T) {
+	type story func(h *harness, first, second *server, replyToRead func())
+	for name, tell := range map[string]story{
+		"switchover after a slow command": func(h *harness, first, second *server, replyToRead func()) {
+			h.replaceFirst(first, h.newServer(), second, unresponsive)
+			h.advance(150 * time.Millisecond)
+			replyToRead()
+		},
+		"source of a migration": func(h *harness, first, second *server, _ func()) {
+			nodes := []engine.Node{h.node(first), h.node(second)}
+			unresponsive(&nodes[0])
+			h.update(clusterOf(nodes, func(slot int) int { return min(slot, 1) }))
+		},
+		"target of a migration": func(h *harness, first, second *server, _ func()) {
+			next := h.newServer()
+			h.replaceFirst(first, next, second, func(n *engine.Node) { n.Importing = true })
+			h.replaceFirst(first, next, second, unresponsive)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, first, second := startCluster(t)
+			reader, writer := h.connect().send("GET b"), h.connect().send("INCR b")
+			read, write := first.expect("GET b"), first.expect("INCR b")
+			tell(h, first, second, func() {
+				read.reply(null)
+				reader.expect(null)
+			})
+			h.advance(time.Second)
+			write.reply(moved(slotOfB, second))
+			second.expect("INCR b").reply(integer(1))
+			writer.expect(integer(1))
+		})
+	}
 }

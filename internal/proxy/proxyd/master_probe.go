@@ -1,6 +1,7 @@
 package proxyd
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -87,14 +88,13 @@ func (l *loop) probeMaster(ctx context.Context) {
 // stay open, so they do not show that a master refuses new ones.
 func (l *shards) probeMasters(ctx context.Context) {
 	readiness, now := monitor{tracking: &l.tracking}, time.Now()
+	previous := l.probes
+	l.probes = map[string]*masterProbe{}
 	for _, n := range l.published {
 		if n.Standby {
-			delete(l.probes, n.Name)
 			continue
 		}
-		if l.probes[n.Name] == nil {
-			l.probes[n.Name] = &masterProbe{}
-		}
+		l.probes[n.Name] = cmp.Or(previous[n.Name], &masterProbe{})
 		l.probes[n.Name].advance(now, n.Name, func() error { return readiness.checkServers(ctx, []engine.Node{n}) })
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/proxy/engine"
 	"gosentinel/replication"
 )
 
@@ -42,4 +43,17 @@ func TestANodeOfAnotherCluster(t *testing.T) {
 	says(other, node("b", 2, 2, rest), node("a", 1, 1, half))
 	require.NoError(t, other.err)
 	require.WithinDuration(t, time.Now(), other.heardAt, time.Minute)
+}
+
+// Rule: O-132.
+func TestProbesFollowTheMasters(t *testing.T) {
+	l := newShards(&Settings{}, nil, slog.New(slog.DiscardHandler))
+	l.published = []engine.Node{{Name: "stays"}, {Name: "demoted"}, {Name: "leaves"}}
+	l.probeMasters(t.Context())
+	kept := l.probes["stays"]
+	kept.dueAt = time.Now().Add(time.Hour)
+	l.published = []engine.Node{{Name: "stays"}, {Name: "demoted", Standby: true}}
+	l.probeMasters(t.Context())
+	require.Len(t, l.probes, 1)
+	require.Same(t, kept, l.probes["stays"])
 }
