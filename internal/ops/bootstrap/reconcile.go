@@ -158,6 +158,7 @@ func (d *Directory) conflicts(latest *Source, sources []*Source, wanted hostplan
 // delivery, because a host completes its update even if the connection is lost.
 func (d *Directory) Record(hosts []string) error {
 	d.record.see(d.history)
+	d.record.Moves = moves{}
 	for _, host := range hosts {
 		for _, content := range d.Files[host] {
 			digest := revision.Digest(content)

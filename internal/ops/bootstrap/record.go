@@ -31,6 +31,7 @@ type record struct {
 	Generated []string `json:"generated,omitempty"`
 	// Unfetched are the hosts that init --from could not reach.
 	Unfetched []string `json:"unfetched,omitempty"`
+	Moves     moves    `json:"moves,omitzero"`
 }
 
 func (d *deployment) readRecord() error {

@@ -91,17 +91,35 @@ func (g *Group) placeShards(shards int) error {
 	return g.check()
 }
 
-// rebalance follows a change of the hosts.
-func (g *Group) rebalance() error {
-	if g.Shards == nil {
+// rebalance follows a change of the hosts. All changes before one apply count as one, so that a new host
+// takes only the nodes of the host that it replaces.
+func (d *deployment) rebalance() error {
+	if d.Shards == nil {
 		return nil
 	}
-	err := g.checkCluster(len(g.Shards))
+	err := d.checkCluster(len(d.Shards))
 	if err != nil {
 		return err
 	}
-	g.Shards = g.Shards.Rebalance(g.Hosts)
+	from := d.record.Moves.origin(d.Shards)
+	d.Shards = from.Rebalance(d.Hosts)
+	d.record.Moves = moves{From: from, To: d.Shards}
 	return nil
+}
+
+// moves is a change of the placement that init has made and apply has not begun.
+type moves struct {
+	From placement.Shards `json:"from"`
+	To   placement.Shards `json:"to"`
+}
+
+// origin returns the placement that the hosts have. If a pull or an edit has changed group.json since
+// the moves, its placement counts.
+func (m moves) origin(present placement.Shards) placement.Shards {
+	if slices.EqualFunc(m.To, present, slices.Equal) && len(m.From) == len(present) {
+		return m.From
+	}
+	return present
 }
 
 func (g Group) checkPlacement() error {

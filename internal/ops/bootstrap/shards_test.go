@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/ops/hostplan"
+	"gosentinel/internal/rules/placement"
 )
 
 var shopHosts = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
@@ -98,4 +100,48 @@ func TestRefusedEditsOfACluster(t *testing.T) {
 		_, err = deriveShop(root)
 		require.ErrorContains(t, err, edit[3])
 	}
+}
+
+// Rule: M-100.
+func TestReplacingAHostMovesOnlyItsNodes(t *testing.T) {
+	var root string
+	add := func(host string) {
+		_, err := Add(root, "shop", []string{host}, time.Now())
+		require.NoError(t, err)
+	}
+	remove := func(host string) {
+		_, err := Remove(root, "shop", []string{host}, time.Now())
+		require.NoError(t, err)
+	}
+	apply := func() placement.Shards {
+		dir, err := Open(root)
+		require.NoError(t, err)
+		defer dir.Close()
+		require.NoError(t, dir.Record(nil))
+		return dir.Shards
+	}
+	requireReplaced := func(before placement.Shards, removed, added string) {
+		t.Helper()
+		require.Equal(t, strings.ReplaceAll(fmt.Sprint(before), removed, added), fmt.Sprint(apply()))
+	}
+	root = createShop(t)
+	before := apply()
+	add("10.0.0.4")
+	remove("10.0.0.1")
+	requireReplaced(before, "10.0.0.1", "10.0.0.4")
+
+	add("10.0.0.5")
+	before = apply()
+	remove("10.0.0.2")
+	add("10.0.0.6")
+	requireReplaced(before, "10.0.0.2", "10.0.0.6")
+
+	// An applied change is not undone.
+	add("10.0.0.7")
+	before = apply()
+	remove("10.0.0.3")
+	require.Equal(t, before.Rebalance([]string{"10.0.0.4", "10.0.0.5", "10.0.0.6", "10.0.0.7"}), apply())
+
+	pending, edited := moves{From: placement.Shards{{"a", "b"}}, To: placement.Shards{{"a", "c"}}}, placement.Shards{{"b", "c"}}
+	require.Equal(t, edited, pending.origin(edited))
 }

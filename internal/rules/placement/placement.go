@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -64,7 +65,8 @@ func (s Shards) Rebalance(hosts []string) Shards {
 		for k, host := range own {
 			if !slices.Contains(hosts, host) {
 				others := slices.DeleteFunc(slices.Clone(hosts), func(other string) bool { return slices.Contains(own, other) })
-				own[k] = slices.MinFunc(others, byLoad)
+				// Among equals, a new host comes first, because it is meant to replace this one.
+				own[k] = slices.MinFunc(others, func(a, b string) int { return cmp.Or(byLoad(a, b), len(s.On(a))-len(s.On(b))) })
 			}
 		}
 	}

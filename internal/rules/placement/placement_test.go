@@ -137,3 +137,16 @@ func TestStale(t *testing.T) {
 	nodes := []Node{node(t, 0, table...), node(t, 0, slices.Concat(table[1:], table[:1])...)}
 	require.Equal(t, []string{strings.Repeat("c", 40), strings.Repeat("d", 40)}, Stale(nodes))
 }
+
+// Rule: M-100.
+func TestReplacementTakesTheNodesOfTheRemovedHost(t *testing.T) {
+	for _, count := range []int{3, 4, 5, 6, 7, 16} {
+		for n := 3; n <= min(Copies*count, 9); n++ {
+			s := New(count, hostsUpTo(n))
+			for k, removed := range hostsUpTo(n) {
+				hosts := append(slices.Delete(hostsUpTo(n), k, k+1), "new")
+				require.Equal(t, strings.ReplaceAll(fmt.Sprint(s), removed, "new"), fmt.Sprint(s.Rebalance(hosts)))
+			}
+		}
+	}
+}
