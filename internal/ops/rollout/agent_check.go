@@ -98,6 +98,10 @@ func (h *agent) checkFiles(ctx context.Context, next hostplan.Files) (after setu
 	if err != nil {
 		return after, change, rejection(err)
 	}
+	err = h.checkNodeSettings(ctx, after)
+	if err != nil {
+		return after, change, errors.New(strings.ReplaceAll(err.Error(), dir, h.dir))
+	}
 	if after.server != nil {
 		err = h.asService(next, func(string) (err error) {
 			// If the present files are unusable, the supervisor reports what needs a restart.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"gosentinel/cluster"
 	"gosentinel/internal/ops/hostplan"
 	"gosentinel/internal/wire/syntax"
 )
@@ -117,11 +118,38 @@ func (s setup) serverBind() []string {
 
 func (s setup) serverListeners() (addresses []syntax.Address) {
 	for _, server := range s.servers {
-		port, _ := strconv.Atoi(cmp.Or(server.Value("port"), "6379")) // the trial server has validated both
-		tlsPort, _ := strconv.Atoi(server.Value("tls-port"))
-		addresses = slices.Concat(addresses, bound(s.serverBind(), port, tlsPort), tcpAddresses(server.Probe))
+		ports := []int{server.port("port"), server.port("tls-port"), server.busPort()}
+		addresses = slices.Concat(addresses, bound(s.serverBind(), ports...), tcpAddresses(server.Probe))
 	}
 	return addresses
+}
+
+// port returns the value of a setting, or 0 if the server has no such port.
+func (s server) port(setting string) int {
+	const defaultPort = 6379
+	if setting == "port" && s.Value(setting) == "" {
+		return defaultPort
+	}
+	port, _ := strconv.Atoi(s.Value(setting)) // the trial server validates it
+	return port
+}
+
+func (s server) hasClusterTLS() bool { return strings.EqualFold(s.Value("tls-cluster"), "yes") }
+
+// nodePort returns the port under which the cluster knows a node.
+func (s server) nodePort() int {
+	if s.hasClusterTLS() {
+		return s.port("tls-port")
+	}
+	return s.port("port")
+}
+
+// busPort returns 0 for the server of a group.
+func (s server) busPort() int {
+	if s.Shard == "" {
+		return 0
+	}
+	return cmp.Or(s.port("cluster-port"), s.nodePort()+cluster.BusAbove)
 }
 
 func (s setup) sentinelListeners() []syntax.Address {
