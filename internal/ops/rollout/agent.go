@@ -164,6 +164,8 @@ func (h *agent) dispatch(ctx context.Context, answer *response) (err error) {
 		err = h.forget()
 	case actionFormed:
 		err = h.endFormation()
+	case actionReach:
+		answer.Unreachable = unreachable(h.Host, h.Addresses)
 	default:
 		err = fmt.Errorf("unknown action %q", h.Action)
 	}

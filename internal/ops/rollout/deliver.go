@@ -154,6 +154,11 @@ func (r *run) verify(ctx context.Context) error {
 			r.warn(m.name + ": " + warning)
 		}
 	}
+	// A cluster can form although a port is blocked between two of its hosts.
+	blocked := r.blockedBus()
+	if blocked != "" {
+		r.warn(blocked)
+	}
 	return nil
 }
 

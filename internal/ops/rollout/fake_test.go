@@ -134,8 +134,9 @@ func (h *fakeHost) Verify() ([]string, error)     { return nil, h.respond("verif
 func (h *fakeHost) Forget(r Removal) error        { return h.act("forget " + r.Server + " on") }
 func (h *fakeHost) Close()                        { h.isLocked = false }
 
-func (h *fakeHost) Ask([]Command) ([]Reply, error) { return nil, errors.New("a group has no nodes") }
-func (h *fakeHost) EndFormation() error            { return h.act("end formation on") }
+func (h *fakeHost) Ask([]Command) ([]Reply, error)   { return nil, errors.New("a group has no nodes") }
+func (h *fakeHost) Reach([]string) ([]string, error) { return nil, errors.New("a group has no bus") }
+func (h *fakeHost) EndFormation() error              { return h.act("end formation on") }
 
 func (h *fakeHost) State() (hostplan.State, error) {
 	isReady := h.runs && h.problem == ""

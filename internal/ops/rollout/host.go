@@ -26,6 +26,8 @@ type Host interface {
 	Forget(Removal) error
 	// Ask sends commands to the host's cluster nodes or its Sentinel, and returns one reply for each.
 	Ask([]Command) ([]Reply, error)
+	// Reach opens a TCP connection from the host to each address, and describes those that fail.
+	Reach(addresses []string) (unreachable []string, err error)
 	// EndFormation records that the cluster has been formed.
 	EndFormation() error
 	Close()

@@ -35,6 +35,7 @@ const (
 	actionForget    action = "forget"
 	actionAsk       action = "ask"
 	actionFormed    action = "formed"
+	actionReach     action = "reach"
 )
 
 type request struct {
@@ -49,17 +50,19 @@ type request struct {
 	Removal
 	KeepState bool
 	Commands  []Command `json:",omitempty"`
+	Addresses []string  `json:",omitempty"`
 }
 
 type response struct {
 	Version int
 	// Persistent says that the agent accepts further requests.
-	Persistent bool
-	Error      string
-	Rejected   bool // as ErrRejected
-	Warnings   []string
-	Files      hostplan.Files `json:",omitempty"` // in the first response
-	State      hostplan.State
-	Plan       Plan
-	Replies    []Reply `json:",omitempty"`
+	Persistent  bool
+	Error       string
+	Rejected    bool // as ErrRejected
+	Warnings    []string
+	Files       hostplan.Files `json:",omitempty"` // in the first response
+	State       hostplan.State
+	Plan        Plan
+	Replies     []Reply  `json:",omitempty"`
+	Unreachable []string `json:",omitempty"`
 }

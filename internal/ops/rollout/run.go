@@ -159,7 +159,7 @@ func (r *run) names() (names []string) {
 func (r *run) await(ctx context.Context, obstacle func([]hostplan.State) string) error {
 	const reportPeriod = 10 * time.Second
 	reportedAt := time.Now()
-	return poll(ctx, r.Timeout, func() (string, error) {
+	err := poll(ctx, r.Timeout, func() (string, error) {
 		var group []hostplan.State
 		for _, m := range r.members {
 			state, err := m.State()
@@ -176,12 +176,18 @@ func (r *run) await(ctx context.Context, obstacle func([]hostplan.State) string)
 		}
 		reason := obstacle(group)
 		if reason != "" && time.Since(reportedAt) > reportPeriod {
+			r.Print("Waiting, because " + r.withBlockedBus(reason))
 			reportedAt = time.Now()
-			r.Print("Waiting, because " + reason)
 		}
 		return reason, nil
 	})
+	if errors.Is(err, errTimedOut) {
+		return errors.New(r.withBlockedBus(err.Error()))
+	}
+	return err
 }
+
+var errTimedOut = errors.New("timed out")
 
 // poll repeats check until it fails or returns no reason to wait.
 func poll(ctx context.Context, timeout time.Duration, check func() (string, error)) error {
@@ -193,7 +199,7 @@ func poll(ctx context.Context, timeout time.Duration, check func() (string, erro
 		case err != nil || reason == "":
 			return err
 		case time.Now().After(deadline):
-			return fmt.Errorf("timed out after %s: %s", timeout, reason)
+			return fmt.Errorf("%w after %s: %s", errTimedOut, timeout, reason)
 		}
 		select {
 		case <-ctx.Done():

@@ -91,6 +91,11 @@ func (h *sshHost) Ask(commands []Command) ([]Reply, error) {
 	return answer.Replies, err
 }
 
+func (h *sshHost) Reach(addresses []string) ([]string, error) {
+	answer, err := h.send(request{Action: actionReach, Addresses: addresses})
+	return answer.Unreachable, err
+}
+
 func (h *sshHost) EndFormation() error { return h.do(request{Action: actionFormed}) }
 
 // Close waits for the agent to exit, so that the next run finds the host unlocked.
