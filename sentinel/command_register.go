@@ -114,7 +114,8 @@ func (c *Core) reliance(m *master, addr hostAddr, runID string) membership.Relia
 	record, self := &m.sync.record, m.instanceAt(addr)
 	group := membership.Group{
 		IsMaster: self == m.currentInstance(), IsMember: record.HasProcess(runID), SyncReplicas: record.Replicas,
-		Serving: m.reportedOnThisConnection() && !m.sdown && m.role == replication.Master && m.copies.history.Pending == 0,
+		Serving:         m.reportedOnThisConnection() && !m.sdown && m.role == replication.Master && m.copies.history.Pending == 0,
+		IsShardStopping: m.shard != nil && m.currentInstance().process.isStopping,
 	}
 	if m.wantsSync() && c.syncStatus(m).State != SyncActive {
 		group.Serving = false

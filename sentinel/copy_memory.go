@@ -86,6 +86,7 @@ type process struct {
 	cannotSave bool
 
 	supervised bool // its supervisor has registered it
+	isStopping bool // according to its supervisor
 	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
 	filesOutdatedUntil time.Duration
 	revision           revisionReport

@@ -62,6 +62,7 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 	monitored := server != nil
 	if monitored {
 		c.recordRevision(server, texts)
+		server.process.isStopping = texts[membership.StopRequested] != ""
 		server.process.filesOutdatedUntil = 0
 		if texts[membership.FilesOutdated] != "" {
 			server.process.filesOutdatedUntil = c.now.Mono + filesReportTTL

@@ -1,9 +1,12 @@
 package production
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -71,6 +74,28 @@ func TestInitShardsKeepTheWritesAfterARestartOfAllHosts(t *testing.T) {
 			each(s.members, (*host).Boot)
 		})
 	})
+}
+
+// Rule: M-12.
+func TestInitShardsSaveSlowlyOnlyWhileTheShardServes(t *testing.T) {
+	tier.Nightly(t)
+	s := newShop(t, fixture.Programs)
+	const abandons = "abandoning the final snapshot"
+	slowDown := func(h *host, total time.Duration) {
+		keys, err := strconv.Atoi(strings.TrimSpace(s.cli(h, 7001, "DBSIZE")))
+		require.NoError(t, err)
+		s.cli(h, 7001, fmt.Sprint("CONFIG SET rdb-key-save-delay ", total.Microseconds()/int64(keys)))
+	}
+	master, replica := s.masterOf(1), s.replicaOf(1)
+	slowDown(replica, 5*time.Second)
+	s.step("restart of a replica", func() { replica.run("systemctl restart gosentinel-server@shop.s1") })
+	require.NotContains(t, replica.run("cat /var/log/gosentinel-server.log"), abandons)
+
+	s.awaitHealthy()
+	slowDown(master, time.Hour)
+	slowDown(replica, time.Hour)
+	s.step("restart of all hosts", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
+	require.Equal(t, 2, strings.Count(s.onMembers("cat /var/log/gosentinel-server.log"), abandons))
 }
 
 // replicaOf returns the host of the replica of a shard from 1 to 3.

@@ -21,6 +21,7 @@ func (s *supervisor) conditionArguments() (args []string) {
 		{Code: membership.ReloadRejected, Text: s.reloadFailure(), Step: "Correct its files before the next restart"},
 		s.neededRewrite(),
 		{Code: membership.FilesOutdated, Text: s.outdatedFiles()},
+		{Code: membership.StopRequested, Text: s.stopRequest()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		s.overdueBackup(),
 		{Code: membership.LastBackup, Text: s.lastBackup()},
@@ -40,6 +41,13 @@ func (s *supervisor) conditionArguments() (args []string) {
 }
 
 func withStep(c membership.Condition) string { return advice.Sentences(c.Text, c.Step) }
+
+func (s *supervisor) stopRequest() string {
+	if !s.stopping {
+		return ""
+	}
+	return "is stopping"
+}
 
 func (s *supervisor) lastBackup() string {
 	if s.LastBackup == nil || s.LastBackup() == 0 {

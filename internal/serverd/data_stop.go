@@ -73,6 +73,8 @@ func (s *supervisor) tryFinalSnapshot(running context.Context) error {
 	s.Log.Info("saving a final snapshot")
 	s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot})
 	s.data.final = true
+	hasCompleteFile := !s.data.isDamaged && info["aof_last_bgrewrite_status"] == "ok"
+	s.isSaveOptional.Store(s.config.isNode() && hasCompleteFile && !s.config.savesSnapshots())
 	return s.shutDownSaving(running, info)
 }
 

@@ -70,13 +70,15 @@ type supervisor struct {
 	fullDirectory atomic.Pointer[string]
 	// hasLoaded is set once the server has loaded its data.
 	hasLoaded atomic.Bool
+	// isSaveOptional is set during the final save of a cluster node whose append-only file is complete.
+	isSaveOptional atomic.Bool
 	// mayReload is set once nothing would undo a reload of the user "default".
 	mayReload atomic.Bool
 	// defaultRules are the rules that the user "default" gets once the data is loaded, or nil.
 	defaultRules []string
 
 	// Only the goroutine that runs trackReadiness and then leave uses these. After leave,
-	// announceFinalOffset takes over those that register uses.
+	// followFinalSave takes over those that register uses.
 	data        dataState
 	reloader    reloader
 	runID       string
@@ -212,6 +214,7 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 	go s.keepJournal(running)
 	go s.repairAppendOnly(serving)
 	var workers sync.WaitGroup
+	hasAbandonedSave := false
 	if s.config.isNode() {
 		go s.copyTable(running, s.config.tablePath())
 	}
@@ -224,7 +227,12 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 		if running.Err() == nil {
 			s.leave(leaving)
 			pid := s.data.lastInfo["process_id"]
-			workers.Go(func() { s.announceFinalOffset(running, pid) })
+			workers.Go(func() {
+				if s.followFinalSave(running, pid) {
+					s.Log.Info("abandoning the final snapshot, because the shard is down; the next start loads the append-only file")
+					hasAbandonedSave = server.Kill() == nil
+				}
+			})
 			s.stopWithSnapshot(running)
 		}
 		// A server refuses to stop while it cannot save its data. Killing it is left to the service manager.
@@ -240,6 +248,9 @@ func (s *supervisor) supervise(running context.Context, server *child, signals <
 			exited()
 			workers.Wait()
 			s.recordExit(status)
+			if hasAbandonedSave {
+				return 0
+			}
 			return status
 		case received := <-signals:
 			switch {

@@ -34,6 +34,9 @@ const FilesOutdated = "files-outdated"
 // FilesCheck is the check of a supervisor's /readyz that fails during FilesOutdated.
 const FilesCheck = "files"
 
+// StopRequested is the code of a server whose supervisor has received SIGTERM.
+const StopRequested = "stopping"
+
 // LastBackup is the code of a host that has a scheduled backup. The text is the newest one's Unix time.
 const LastBackup = "last-backup"
 

@@ -31,6 +31,7 @@ type Other struct {
 type Group struct {
 	IsMaster, IsMember bool // the server in question
 	Serving            bool // the master accepts writes
+	IsShardStopping    bool // the master of a cluster's shard has received SIGTERM
 	SyncReplicas       int
 	Others             []Other
 }
@@ -51,6 +52,8 @@ func (g Group) Reliance() Reliance {
 		return Irreplaceable
 	case g.IsMaster, !g.Serving:
 		return ""
+	case g.IsShardStopping:
+		return "" // the master would wait for a replica that is blocked by its final save
 	case confirming >= g.SyncReplicas && (hasSuccessor || len(g.Others) == 0):
 		return Spare
 	case g.IsMember && len(g.Others) >= g.SyncReplicas:
