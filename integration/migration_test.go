@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -141,6 +142,49 @@ func TestFinishMigrationKeepsEveryKey(t *testing.T) {
 			o.sees("No node reports an open slot", finish...)
 		})
 	}
+}
+
+// The target closes the connection, so the source reports only an I/O error.
+//
+// Rule: CL-64.
+func TestFinishMigrationNamesAKeyThatIsTooLarge(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
+		f := &faulty{t: t, bed: fixture.BedOf(t, server), nodeLines: []string{"rdbcompression no", "proto-max-bulk-len 1mb", "client-query-buffer-limit 2mb"}}
+		c := f.openSlot()
+		source, target := c.Shard(0)[0], c.Shard(1)[0]
+		tag := "{" + c.Tag(0) + "}"
+		slot := fmt.Sprint(must(source.Do("CLUSTER", "KEYSLOT", tag)).Int)
+		must(source.Do("CLUSTER", "SETSLOT", slot, "STABLE"))
+		large := tag + "large\n\x1b[2J"
+		for k := range 30 {
+			must(source.Do("RPUSH", large, strings.Repeat("x", 100_000)))
+			must(source.Do("SET", fmt.Sprint(tag, k), "1"))
+		}
+		o := operatorOf(t, f.sentinels[0])
+		o.sees("to "+target.Addr(), "finish-migration", "drx", "--dry-run")
+		finish := []string{"finish-migration", "drx", "--yes"}
+
+		must(target.Do("ACL", "SETUSER", "default", "-config"))
+		o.sees("fits its proto-max-bulk-len", finish...)
+		must(target.Do("ACL", "SETUSER", "default", "+config"))
+		out, err := o.command(finish...).CombinedOutput()
+		require.Error(t, err)
+		text := strings.Join(strings.Fields(string(out)), " ")
+		require.Contains(t, text, fmt.Sprintf("the key %q", large))
+		require.Contains(t, text, "exceeds the target's proto-max-bulk-len")
+		require.NotContains(t, text, "safe to repeat")
+		for _, command := range regexp.MustCompile("CONFIG SET [^`]*").FindAllString(text, -1) {
+			for _, node := range c.Shard(1) {
+				must(node.Do(strings.Fields(command)...))
+			}
+		}
+		out, err = o.command(finish...).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		require.EqualValues(t, 30, must(target.Do("LLEN", large)).Int)
+		require.EqualValues(t, 33, must(target.Do("CLUSTER", "COUNTKEYSINSLOT", slot)).Int)
+	})
 }
 
 // A target can reject keys for some seconds after a failover.

@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/cluster"
 	"gosentinel/internal/survey"
+	"gosentinel/internal/wire/reply"
 )
 
 // This file finishes slot migrations. redis-cli --cluster fix is no substitute: if the target has most of
@@ -27,8 +28,8 @@ type FinishedSlot struct {
 }
 
 const (
-	// migrateBatch is small, because the source serves no client during a MIGRATE.
-	migrateBatch = "10"
+	// migrateBatch is how many keys are listed at a time.
+	migrateBatch = "100"
 	// migrateTimeout expires before replyTimeout, so that the source's error names the cause.
 	migrateTimeout = replyTimeout / 2
 	// recoveryTimeout allows for the 5 s for which a node can stay down after its slots are covered again.
@@ -71,6 +72,9 @@ func (g *Group) FinishMigrations(ctx context.Context, replace bool) (finished []
 		keys, err := g.complete(ctx, completion{c, masters[c.Source], masters[c.Target], replace})
 		if err != nil && ctx.Err() != nil {
 			err = errors.New("interrupted")
+		}
+		if errors.Is(err, errKeyTooLarge) {
+			return nil, fmt.Errorf("cannot finish the migration of slot %d: %w", c.Slot, err)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot finish the migration of slot %d: %w. It is safe to repeat the command", c.Slot, explainLogin(err))
@@ -178,11 +182,14 @@ func (g *Group) emptySlot(ctx context.Context, c completion) (moved int, err err
 			if !c.MovesKeys {
 				return moved, fmt.Errorf("%s still has keys of it, but is no longer its only owner", source.address)
 			}
-			err = c.moveBatch(ctx, database, keys)
-			if err != nil {
-				return moved, err
+			for _, key := range keys {
+				name, _ := key.(string)
+				err = c.moveKey(ctx, database, name)
+				if err != nil {
+					return moved, err
+				}
+				moved++
 			}
-			moved += len(keys)
 			g.Progress(fmt.Sprintf("Slot %d: moved %d keys", c.Slot, moved))
 		}
 	}
@@ -194,24 +201,47 @@ func (m *clusterMaster) askIn(ctx context.Context, database string, command ...s
 	return answers[1].Value, cmp.Or(answers[0].Err, answers[1].Err)
 }
 
-// moveBatch names a key that both ends have. A promoted Redis source lets a client create a key that has already
-// moved, so each copy can have writes that the other lacks.
-func (c completion) moveBatch(ctx context.Context, database string, keys []any) error {
-	err := c.migrate(ctx, database, keys)
-	if !isTargetError(err, "BUSYKEY") {
-		return err
+// moveKey moves one key, because a MIGRATE of several that fails at a large one leaves the others on both ends.
+func (c completion) moveKey(ctx context.Context, database, key string) error {
+	err := c.migrate(ctx, database, key)
+	switch {
+	case err == nil:
+		return nil
+	// A promoted Redis source lets a client create a key that has already moved, so each copy can have writes that the other lacks.
+	case isTargetError(err, "BUSYKEY"):
+		return fmt.Errorf("both %s and %s have the key %q. The target accepts a command for it after ASKING. "+
+			"Delete one copy, or add --replace to discard the target's copy of every such key", c.source.address, c.target.address, key)
+	case !isTargetError(err, "IOERR") && !isTargetError(err, "Protocol error"):
+		return fmt.Errorf("cannot move the key %.100q: %w", key, err)
 	}
-	for _, key := range keys {
-		err = c.migrate(ctx, database, []any{key})
-		if isTargetError(err, "BUSYKEY") {
-			return fmt.Errorf("both %s and %s have the key %q. The target accepts a command for it after ASKING. "+
-				"Delete one copy, or add --replace to discard the target's copy of every such key", c.source.address, c.target.address, key)
+	// The login may lack both permissions. The cause is then unknown.
+	answer, _ := c.source.askIn(ctx, database, "MEMORY", "USAGE", key, "SAMPLES", "0")
+	settings, _ := c.target.settings(ctx)
+	size, _ := answer.(int64)
+	exceeded, commands := exceededLimits(size, settings)
+	if exceeded == "" {
+		return fmt.Errorf("cannot move the key %.100q: %w. Check that the source reaches %s, and that the key fits its proto-max-bulk-len and client-query-buffer-limit",
+			key, err, c.target.address)
+	}
+	return fmt.Errorf("the key %.100q of about %s %w %s. Run %s on %s and its replicas, and then repeat the command",
+		key, Megabytes(size), errKeyTooLarge, exceeded, strings.Join(commands, " and "), c.target.address)
+}
+
+var errKeyTooLarge = errors.New("exceeds the target's")
+
+// exceededLimits names a setting that rejects a key with this memory usage, or "". The commands leave a margin,
+// because the serialized value has another size.
+func exceededLimits(size int64, settings reply.Fields) (exceeded string, commands []string) {
+	for _, name := range []string{"proto-max-bulk-len", "client-query-buffer-limit"} {
+		limit := settings.Number(name)
+		if limit > 0 && limit < size {
+			exceeded = cmp.Or(exceeded, name)
 		}
-		if err != nil {
-			return err
+		if limit > 0 && limit < 2*size {
+			commands = append(commands, fmt.Sprintf("`CONFIG SET %s %d`", name, 2*size))
 		}
 	}
-	return nil
+	return exceeded, commands
 }
 
 // isTargetError looks for a code in the text, because MIGRATE quotes the target's error in its own.
@@ -219,7 +249,7 @@ func isTargetError(err error, code string) bool {
 	return survey.Code(err) != "" && strings.Contains(err.Error(), code)
 }
 
-func (c completion) migrate(ctx context.Context, database string, keys []any) error {
+func (c completion) migrate(ctx context.Context, database, key string) error {
 	m, target := c.source, c.target
 	k := slices.IndexFunc(m.nodes, func(n cluster.Node) bool { return n.ID == target.id })
 	if k < 0 {
@@ -233,11 +263,7 @@ func (c completion) migrate(ctx context.Context, database string, keys []any) er
 	if m.login.User != "" || m.login.Password != "" {
 		command = append(command, "AUTH2", cmp.Or(m.login.User, "default"), m.login.Password)
 	}
-	command = append(command, "KEYS")
-	for _, key := range keys {
-		name, _ := key.(string)
-		command = append(command, name)
-	}
+	command = append(command, "KEYS", key)
 	for deadline := time.Now().Add(recoveryTimeout); ; {
 		_, err := m.askIn(ctx, database, command...)
 		if !isTargetError(err, "CLUSTERDOWN") || time.Now().After(deadline) {
