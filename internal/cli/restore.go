@@ -29,7 +29,8 @@ func (w *world) restore() *cobra.Command {
 			"It accepts an RDB or append-only file, also with gzip, and an appendonlydir.\n" +
 			"With --at, it reads this host's journal instead.\n\n" +
 			"With --keys, it copies only the matching keys, and the group keeps serving.\n" +
-			"A Redis Cluster takes a set or several files, and must be empty without --keys.",
+			"A Redis Cluster takes a set or several files, and must be empty without --keys.\n" +
+			"After apply has recreated a lost shard, it fills only that shard's slots.",
 		Example: "  gosentinel restore mymaster backup.rdb --dry-run\n  gosentinel restore mymaster backup.rdb\n" +
 			"  gosentinel restore mymaster --at 10m --keys 'cart:*'",
 	}

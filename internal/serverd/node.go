@@ -53,6 +53,7 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 	for began := time.Now(); ; {
 		node := membership.StartingNode{IsForming: stampOf(s.FormingFile).exists(), Reports: s.register(context.Background()), Waited: time.Since(began)}
 		node.HasData = s.hasNodeData()
+		node.IsRecreated = s.FormingFile != "" && stampOf(s.FormingFile+"."+filepath.Base(s.Master)).exists()
 		node.HasTable, err = s.config.hasTable()
 		if err != nil {
 			return false, err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -25,20 +26,35 @@ import (
 
 const (
 	nodeDropIn = "apply-node.conf"
-	// formingFile exists from a cluster's first installation until it is formed.
+	// formingFile exists from a cluster's first installation until it is formed. With the suffix ".sN", it
+	// applies only to that shard's node, because an empty node of another shard could erase its replica.
 	formingFile = "forming"
 )
 
 func (h *agent) formingPath() string { return h.path(bootstrap.ConfigRoot, h.work, formingFile) }
 
 func (h *agent) beginFormation() error {
-	if !h.Forming {
+	const text = "version 1\n"
+	files := hostplan.Files{}
+	if h.Forming {
+		files[formingFile] = []byte(text)
+	}
+	for _, shard := range h.Recreated {
+		files[formingFile+"."+shard] = []byte(text)
+	}
+	if len(files) == 0 {
 		return nil
 	}
-	return bootstrap.WriteFiles(h.root, h.work, nil, hostplan.Files{formingFile: []byte("version 1\n")})
+	return bootstrap.WriteFiles(h.root, h.work, nil, files)
 }
 
-func (h *agent) endFormation() error { return h.root.RemoveAll(filepath.Join(h.work, formingFile)) }
+func (h *agent) endFormation() error {
+	paths, err := fs.Glob(h.root.FS(), filepath.Join(h.work, formingFile+"*"))
+	for _, path := range paths {
+		err = errors.Join(err, h.root.RemoveAll(path))
+	}
+	return err
+}
 
 // nodeUnit returns the drop-in that turns an instance of the group's unit into a node, or "".
 func (h *agent) nodeUnit(node server) string {
@@ -110,7 +126,11 @@ func (h *agent) checkNodes(ctx context.Context, p *Plan, before, after setup, st
 	}
 	p.Nodes = map[string]*hostplan.DataChange{}
 	for _, node := range after.servers {
-		if node.HasTable() {
+		_, err := os.Stat(h.formingPath() + "." + node.Shard)
+		switch {
+		case err == nil:
+			p.Recreated = append(p.Recreated, node.Shard) // its table may be that of the empty node
+		case node.HasTable():
 			p.Tables = append(p.Tables, node.Shard)
 		}
 		k := slices.IndexFunc(before.servers, func(present server) bool { return present.Shard == node.Shard })

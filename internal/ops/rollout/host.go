@@ -28,7 +28,7 @@ type Host interface {
 	Ask([]Command) ([]Reply, error)
 	// Reach opens a TCP connection from the host to each address, and describes those that fail.
 	Reach(addresses []string) (unreachable []string, err error)
-	// EndFormation records that the cluster has been formed.
+	// EndFormation records that the cluster has been formed, or its lost shards recreated.
 	EndFormation() error
 	Close()
 }
@@ -52,6 +52,8 @@ type Update struct {
 	Resolve    []string          // the names that Check must be able to resolve
 	// Forming lets the host's empty nodes start.
 	Forming bool `json:",omitempty"`
+	// Recreated lets only the nodes of these shards start empty.
+	Recreated []string `json:",omitempty"`
 }
 
 // Command is for the node of a shard or, without one, for the Sentinel.
@@ -90,6 +92,8 @@ type Plan struct {
 	Nodes map[string]*hostplan.DataChange `json:",omitempty"`
 	// Tables are the shards whose node has a nodes.conf on the host's disk.
 	Tables []string `json:",omitempty"`
+	// Recreated are the shards whose node may start empty, until the formation ends.
+	Recreated []string `json:",omitempty"`
 	// MayForm says that the host has never had the formed cluster.
 	MayForm bool   `json:",omitempty"`
 	Risk    string `json:",omitempty"` // to the host as a whole

@@ -78,9 +78,10 @@ func (r *run) checkShards(context.Context) error {
 	}
 	lost := r.lostShards()
 	if lost != nil && !r.skipsHosts() {
-		return fmt.Errorf("no reachable host has the data of %s, and apply never forms an existing cluster again. Start the hosts or mount their disks. "+
-			"If the data is gone, remove the cluster from all hosts as its guide shows, rename the shards' directories on a separate data disk, "+
-			"run apply, and restore a backup", strings.Join(lost, ", "))
+		err := r.acceptLoss(lost)
+		if err != nil {
+			return err
+		}
 	}
 	if moves || restarts {
 		return r.refuseMigrations()
@@ -255,7 +256,7 @@ func (r *run) joinNodes(ctx context.Context) error {
 			return err
 		}
 		if copying == nil {
-			return r.endFormation()
+			return r.endFormation(ctx)
 		}
 		// Each copy forks a master, and a host has memory for one fork.
 		r.Print("Copying the data to " + copying.String() + "...")
@@ -298,6 +299,9 @@ func (r *run) join(t topology, isForming bool) (copying *nodeSite, reason string
 	}
 	for k, node := range t.sites {
 		progress, command := placement.Join(t.nodes, k, isForming)
+		if progress == placement.LacksMaster && slices.Contains(r.recreated, placement.Name(node.Shard)) {
+			progress, command = placement.Reclaim(t.nodes, k, len(r.dir.Shards))
+		}
 		switch {
 		case node.IsLeaving || progress == placement.Joined:
 			continue
@@ -321,9 +325,13 @@ func (r *run) join(t topology, isForming bool) (copying *nodeSite, reason string
 }
 
 // endFormation also completes a run that was interrupted between two hosts.
-func (r *run) endFormation() error {
+func (r *run) endFormation(ctx context.Context) error {
+	err := r.markLostSlots(ctx)
+	if err != nil {
+		return err
+	}
 	for _, m := range r.members {
-		if !m.plan.MayForm {
+		if !m.plan.MayForm && m.plan.Recreated == nil {
 			continue
 		}
 		err := m.EndFormation()
@@ -332,7 +340,7 @@ func (r *run) endFormation() error {
 		}
 	}
 	for _, m := range r.members {
-		m.plan.MayForm = false
+		m.plan.MayForm, m.plan.Recreated = false, nil
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func runningCluster(t *testing.T) *run {
 	require.NoError(t, err)
 	t.Cleanup(dir.Close)
 	require.NoError(t, dir.Derive(hosts))
-	r := &run{dir: dir}
+	r := &run{dir: dir, Options: Options{Print: func(string) {}}}
 	for _, name := range hosts {
 		m := &member{Host: &nodeHost{files: dir.Files[name]}, name: name, keepsNodes: true}
 		for _, node := range dir.Files[name].Nodes() {
@@ -68,13 +68,20 @@ func TestChangesThatCouldLoseAShardAreRefused(t *testing.T) {
 		change  func(*run)
 		refusal string
 	}{
-		"restart":          {restartWith(Reply{Value: self + "\n"}), ""},
-		"open slot":        {restartWith(Reply{Value: self + " [5->-" + strings.Repeat("b", 40) + "]\n"}), "is migrating slots"},
-		"atomic migration": {restartWith(Reply{Value: "\r\nmem_cluster_slot_export:1664\r\n"}), "is migrating slots"},
-		"denied check":     {restartWith(Reply{Error: "NOPERM"}), "cannot be checked"},
-		"one empty host":   {func(r *run) { wipe(r.members[:1]) }, ""},
-		"two empty hosts":  {func(r *run) { wipe(r.members[:2]) }, "has the data of s1,"},
-		"all disks empty":  {func(r *run) { wipe(r.members) }, "has the data of s1, s2, s3,"},
+		"restart":           {restartWith(Reply{Value: self + "\n"}), ""},
+		"open slot":         {restartWith(Reply{Value: self + " [5->-" + strings.Repeat("b", 40) + "]\n"}), "is migrating slots"},
+		"atomic migration":  {restartWith(Reply{Value: "\r\nmem_cluster_slot_export:1664\r\n"}), "is migrating slots"},
+		"denied check":      {restartWith(Reply{Error: "NOPERM"}), "cannot be checked"},
+		"one empty host":    {func(r *run) { wipe(r.members[:1]) }, ""},
+		"two empty hosts":   {func(r *run) { wipe(r.members[:2]) }, "has the data of s1. Start"},
+		"all disks empty":   {func(r *run) { wipe(r.members) }, "has the data of s1, s2, s3."},
+		"forced":            {func(r *run) { wipe(r.members[:2]); r.Force = true }, ""},
+		"forced, all empty": {func(r *run) { wipe(r.members); r.Force = true }, "remove the cluster"},
+		"forced restart":    {func(r *run) { wipe(r.members[:2]); r.Force, r.members[2].plan.Restarts.Server = true, true }, "would restart"},
+		"forced, in memory": {func(r *run) {
+			wipe(r.members[:2])
+			r.Force, r.members[0].before.Servers = true, []hostplan.ServerState{{Server: first(r).files.Nodes()[0], Ready: true}}
+		}, "still runs"},
 		"move":             {gainNode, ""},
 		"move and restart": {func(r *run) { gainNode(r); r.members[0].plan.Restarts.Sentinel = true }, "both restart and get"},
 		"move and skip":    {func(r *run) { gainNode(r); r.members = r.members[:2] }, "while a host is skipped"},
@@ -91,6 +98,17 @@ func TestChangesThatCouldLoseAShardAreRefused(t *testing.T) {
 		}
 		require.ErrorContains(t, err, c.refusal, name)
 	}
+}
+
+// Rule: M-105.
+func TestOnlyTheNodesOfALostShardStartEmpty(t *testing.T) {
+	r := runningCluster(t)
+	r.Force, r.members[0].plan.Tables, r.members[1].plan.Tables = true, nil, nil
+	require.NoError(t, r.checkShards(t.Context()))
+	for k, want := range [][]string{{"s1"}, {"s1"}, nil} {
+		require.Equal(t, want, r.members[k].plan.Recreated)
+	}
+	require.False(t, r.isForming())
 }
 
 // Rule: M-103.

@@ -184,7 +184,7 @@ func (r *run) update(m *member) Update {
 	if m.keepsNodes {
 		files = files.KeepingNodesOf(present)
 	}
-	return Update{Files: files, Overwrite: r.Overwrite, RestartAll: r.Restart, Restarts: m.plan.Restarts, Forming: r.isForming()}
+	return Update{Files: files, Overwrite: r.Overwrite, RestartAll: r.Restart, Restarts: m.plan.Restarts, Forming: r.isForming(), Recreated: m.plan.Recreated}
 }
 
 // checkHosts has each host validate its files, and shows the plan.

@@ -48,6 +48,8 @@ type run struct {
 	// updated are the members whose update has begun, in that order.
 	updated   []*member
 	hasServed bool // a server has been ready during this run
+	// recreated are the lost shards that this run starts empty.
+	recreated []string
 }
 
 type phase struct {
@@ -107,6 +109,9 @@ func Run(ctx context.Context, dir *bootstrap.Directory, o Options) error {
 		r.warn("skipped hosts keep their previous users and settings, and can become the master; run apply without --skip when they are back")
 	}
 	r.Print("Up to date and ready: " + strings.Join(r.names(), ", "))
+	if r.recreated != nil {
+		r.Print("To fill only the lost slots, run " + r.restoreStep() + ".")
+	}
 	for line := range strings.Lines(clientSteps) {
 		r.Print(strings.TrimSuffix(line, "\n"))
 	}

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"time"
 
-	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/wire/reply"
 )
 
@@ -79,7 +78,7 @@ func (g *Group) BackUpCluster(ctx context.Context, parent string, keep int, maxP
 // unfinishedRestore returns what a set would lack because of one, or "".
 func (g *Group) unfinishedRestore(ctx context.Context) string {
 	_, bySlot := g.clusterOwners()
-	o := bySlot[slots.Of([]byte(fillMarker))]
+	o := bySlot[MarkerSlot]
 	if o == nil {
 		return ""
 	}
@@ -87,7 +86,7 @@ func (g *Group) unfinishedRestore(ctx context.Context) string {
 	if markers != int64(1) {
 		return ""
 	}
-	return "a restore of this cluster has not finished, so the set lacks keys. Repeat that restore, or delete the key " + fillMarker
+	return "a restore of this cluster has not finished, so the set lacks keys. Run or repeat that restore, or delete the key " + fillMarker
 }
 
 // publishSet gives a set its name only when it is complete and on disk.

@@ -5,10 +5,13 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
+	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/survey"
 )
 
@@ -18,14 +21,76 @@ import (
 // Rule: M-89.
 const fillMarker = "__gosentinel__:restore"
 
+// lostEntry is one range in the marker of a cluster whose lost shards have been recreated.
+//
+// Rule: M-105.
+const lostEntry = "version 1 lost %d-%d\n"
+
+// MarkerSlot is the slot whose master accepts the command of MarkLost.
+var MarkerSlot = int(slots.Of([]byte(fillMarker)))
+
+// MarkLost returns the command that makes the next restore fill only some slots, and those marked earlier.
+func MarkLost(lost []cluster.Range) []string {
+	var entries string
+	for _, r := range lost {
+		entries += fmt.Sprintf(lostEntry, r.First, r.Last)
+	}
+	return []string{"APPEND", fillMarker, entries}
+}
+
+// lostSlots returns nil for any other marker.
+func lostSlots(marker string) (lost [][2]int) {
+	for line := range strings.Lines(marker) {
+		var r [2]int
+		_, err := fmt.Sscanf(line, lostEntry, &r[0], &r[1])
+		if err != nil || r[0] < 0 || r[0] > r[1] || r[1] >= cluster.Slots {
+			return nil
+		}
+		if !slices.Contains(lost, r) {
+			lost = append(lost, r)
+		}
+	}
+	return lost
+}
+
 // clusterFill is what the restore of a whole cluster adds to a copy of keys.
 type clusterFill struct {
 	*keyCopy
 	digests   []string
 	libraries map[string]string // the code of functions by name
+	marker    string            // at the start
+}
+
+// prepare limits the restore to the lost slots, if the marker names any. Their masters then get the functions
+// of the other shards, which are newer than the backup's.
+func (f *clusterFill) prepare(ctx context.Context) error {
+	marker, err := f.checkEmpty(ctx)
+	f.marker, _ = marker.(string)
+	f.lost = lostSlots(f.marker)
+	if err != nil || f.lost == nil {
+		return err
+	}
+	for _, o := range f.owners {
+		libraries, err := o.libraries(ctx)
+		if err != nil {
+			return err
+		}
+		maps.Copy(f.libraries, libraries)
+	}
+	f.owners = nil
+	for slot, o := range f.bySlot {
+		if inRanges(f.lost, slot) && !slices.Contains(f.owners, o) {
+			f.owners = append(f.owners, o)
+		}
+	}
+	f.group.Notice("Only the lost slots " + rangesText(f.lost) + " are restored.")
+	return nil
 }
 
 func (f *clusterFill) markerValue() string {
+	if f.lost != nil {
+		return f.marker
+	}
 	slices.Sort(f.digests)
 	return fmt.Sprintf("version 1 sha256 %x", sha256.Sum256([]byte(strings.Join(f.digests, " "))))
 }
@@ -62,6 +127,9 @@ func (s *server) libraries(ctx context.Context) (map[string]string, error) {
 }
 
 func (f *clusterFill) addInput(ctx context.Context, temporary *server, in *Input, notice func(string)) error {
+	if f.lost != nil {
+		return nil
+	}
 	f.digests = append(f.digests, in.digest)
 	libraries, err := temporary.libraries(ctx)
 	for name, code := range libraries {

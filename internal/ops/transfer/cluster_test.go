@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/cluster"
 )
 
 // set writes a set in which both shards have the same file.
@@ -126,6 +128,42 @@ func TestClusterTakesOnlyOneWholeBackup(t *testing.T) {
 	l.refuses("slot 0 has no master", matching("*"), file)
 	l.options.ClusterSeeds, l.replies["MASTER"] = nil, first.entry()
 	l.refuses("single node of a Redis Cluster", matching("*"), file)
+}
+
+// The lost slots are a part of one shard, and the inputs have other shards than the cluster.
+//
+// Rule: M-105.
+func TestClusterTakesOnlyItsLostSlots(t *testing.T) {
+	l := newLab(t)
+	l.startCluster()
+	const library = "#!lua name=shop\nredis.register_function('greet', function() return %d end)"
+	all, first, second := matching(""), l.servers[0], l.servers[1]
+	source := l.start("source")
+	source.do("MSET", "a", "deleted", "c", "deleted", "{b}old", "1", "{b}rewritten", "1")
+	source.do("FUNCTION", "LOAD", fmt.Sprintf(library, 1))
+	snapshot := source.snapshot()
+	second.do("FUNCTION", "LOAD", fmt.Sprintf(library, 2))
+	first.do("SET", "{b}rewritten", "2")
+	for _, input := range []Input{{Path: l.file("dump.rdb", snapshot)}, {Path: l.set("set", snapshot)}} {
+		first.do("DEL", "{b}old")
+		for range 2 { // as by a repeated apply
+			second.do(MarkLost([]cluster.Range{{First: 3000, Last: 3300}})...)
+		}
+		l.file("set/0.rdb", nil) // it has no lost slot, so it is not read
+		l.refuses("choose an earlier one", all, l.aof("SET "+fillMarker+" 1"))
+		first.do("ACL", "SETUSER", "default", "-restore")
+		_, err := l.restoreWith(t.Context(), all, input)
+		require.ErrorContains(t, err, "incomplete")
+		first.do("ACL", "SETUSER", "default", "+restore")
+
+		require.EqualValues(t, 1, l.restores(input.Path, all).Keys)
+		require.ElementsMatch(t, []string{"{b}old", "{b}rewritten"}, append(first.keys(), second.keys()...))
+		require.Equal(t, "2", first.do("GET", "{b}rewritten").Str)
+		require.EqualValues(t, 2, first.do("FCALL", "greet", "0").Int)
+	}
+	for _, marker := range []string{"", "version 1 sha256 0", "version 2 lost 0-1\n", "version 1 lost 0-16384\n"} {
+		require.Nil(t, lostSlots(marker), marker)
+	}
 }
 
 // Rule: M-88.

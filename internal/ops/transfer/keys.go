@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,6 +37,8 @@ type keyCopy struct {
 	owners []*owner
 	// bySlot has the owner of each slot of a cluster, and is nil for a group.
 	bySlot []*owner
+	// lost has the only slots to write, or is nil.
+	lost [][2]int
 	// slotInputs has the input that has keys in each slot.
 	slotInputs [cluster.Slots]*Input
 	group      *Group
@@ -50,6 +53,16 @@ func (c *keyCopy) ownerOf(key string) *owner {
 		return c.owners[0]
 	}
 	return c.bySlot[slots.Of([]byte(key))]
+}
+
+// ignores reports whether a shard file has neither a lost slot nor the marker, which can disqualify its set.
+func (c *keyCopy) ignores(in *Input) bool {
+	if c.lost == nil || in.shard == nil || in.shard.hasSlot(MarkerSlot) {
+		return false
+	}
+	return !slices.ContainsFunc(c.lost, func(lost [2]int) bool {
+		return slices.ContainsFunc(in.shard.Slots, func(r [2]int) bool { return r[0] <= lost[1] && lost[0] <= r[1] })
+	})
 }
 
 // batch is some keys of one database, whose owners are connected to it.
@@ -94,11 +107,11 @@ func (c *keyCopy) admit(ctx context.Context, in *Input, database int, found []st
 	for _, key := range found {
 		slot := int(slots.Of([]byte(key)))
 		if key == fillMarker && c.Pattern == "" {
-			return nil, errors.New("the backup was taken during an unfinished restore, and lacks keys; to restore it anyway, add --keys '*'")
+			return nil, errors.New("the backup was taken during an unfinished restore, and lacks keys; choose an earlier one or, to copy its keys to all shards anyway, add --keys '*'")
 		}
 		// After a migration, a node deletes the keys of its former slots in the background.
 		isStale := in.shard != nil && !in.shard.hasSlot(slot)
-		if isStale || key == fillMarker {
+		if isStale || key == fillMarker || (c.lost != nil && !inRanges(c.lost, slot)) {
 			continue
 		}
 		if c.slotInputs[slot] != nil && c.slotInputs[slot] != in {

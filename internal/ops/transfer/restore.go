@@ -2,7 +2,9 @@ package transfer
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -80,8 +82,9 @@ func unchanged(err error) error { return fmt.Errorf("%w. The data is unchanged",
 
 func (r *restoration) run(ctx context.Context, inputs []*Input, selection Selection) (err error) {
 	var t target = &replacement{restoration: r}
+	keys := &keyRestore{restoration: r, keyCopy: keyCopy{Selection: selection, group: r.Group}}
 	if r.IsCluster() || selection.Pattern != "" {
-		t = &keyRestore{restoration: r, keyCopy: keyCopy{Selection: selection, group: r.Group}}
+		t = keys
 		inputs, err = r.expandSets(inputs, selection.Pattern == "")
 	}
 	defer t.close()
@@ -91,6 +94,10 @@ func (r *restoration) run(ctx context.Context, inputs []*Input, selection Select
 	r.local, err = t.prepare(ctx)
 	if err != nil {
 		return err
+	}
+	inputs = slices.DeleteFunc(inputs, keys.ignores)
+	if len(inputs) == 0 {
+		return errors.New("no file has the lost slots; choose an earlier set")
 	}
 	r.local = r.preferJournalOf(ctx, r.Moment, r.local)
 	confirm := func(ctx context.Context, _ *spool) error {

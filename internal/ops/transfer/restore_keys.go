@@ -41,7 +41,7 @@ func (r *keyRestore) prepare(ctx context.Context) (*localServer, error) {
 	}
 	if r.Pattern == "" {
 		r.fill = &clusterFill{keyCopy: &r.keyCopy, libraries: map[string]string{}}
-		_, err = r.fill.checkEmpty(ctx)
+		err = r.fill.prepare(ctx)
 	}
 	return local, err
 }

@@ -50,8 +50,10 @@ type shardFile struct {
 	SHA256 string   `json:"sha256"`
 }
 
-func (s *shardFile) hasSlot(slot int) bool {
-	return slices.ContainsFunc(s.Slots, func(r [2]int) bool { return r[0] <= slot && slot <= r[1] })
+func (s *shardFile) hasSlot(slot int) bool { return inRanges(s.Slots, slot) }
+
+func inRanges(ranges [][2]int, slot int) bool {
+	return slices.ContainsFunc(ranges, func(r [2]int) bool { return r[0] <= slot && slot <= r[1] })
 }
 
 func rangesText(ranges [][2]int) string {

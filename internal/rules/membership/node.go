@@ -35,8 +35,10 @@ type StartingNode struct {
 	HasTable, HasData bool
 	// IsForming says that the cluster has never served.
 	IsForming bool
-	Waited    time.Duration
-	Reports   []Report
+	// IsRecreated says that no host has the shard's table, and that the operator has accepted the loss of its data.
+	IsRecreated bool
+	Waited      time.Duration
+	Reports     []Report
 }
 
 // NodeStep is what a supervisor does next with a node that it has not started.
@@ -80,7 +82,7 @@ func (n StartingNode) IsReplaced() bool { return n.count(Replaced) >= n.majority
 func (n StartingNode) Next() NodeStep {
 	isReplaced := n.IsReplaced()
 	switch {
-	case isReplaced && !n.HasTable:
+	case (isReplaced || n.IsRecreated) && !n.HasTable:
 		return StartEmpty
 	case isReplaced:
 		return StartNode

@@ -17,19 +17,21 @@ func TestStartOfANode(t *testing.T) {
 		standings [3]Standing
 		want      NodeStep
 	}{
-		"replaced":                  {noData, [3]Standing{Replaced, Replaced, Overtaken}, StartNode},
-		"replaced without a table":  {noTable, [3]Standing{Replaced, Replaced}, StartEmpty},
-		"one says replaced":         {noTable, [3]Standing{Replaced, Secondary, Unmonitored}, AwaitOtherMaster},
-		"one replies":               {complete, [3]Standing{Replaced}, AwaitSentinels},
-		"none replies":              {StartingNode{IsForming: true}, [3]Standing{}, AwaitSentinels},
-		"running replica":           {complete, [3]Standing{Named, Overtaken}, AwaitTakeover},
-		"no takeover":               {late, [3]Standing{Overtaken, Overtaken}, StartNode},
-		"cold start":                {complete, [3]Standing{Named, Named}, StartNode},
-		"cold start without data":   {noData, [3]Standing{Named, Named}, AwaitOtherMaster},
-		"Sentinels without a state": {complete, [3]Standing{Unmonitored, Unmonitored}, StartNode},
-		"empty disks":               {StartingNode{}, [3]Standing{Unmonitored, Unmonitored, Unmonitored}, AwaitOtherMaster},
-		"forming":                   {StartingNode{IsForming: true}, [3]Standing{Unmonitored, Unmonitored}, StartNode},
-		"forming, but serving":      {StartingNode{IsForming: true}, [3]Standing{Overtaken, Overtaken}, AwaitOtherMaster},
+		"replaced":                    {noData, [3]Standing{Replaced, Replaced, Overtaken}, StartNode},
+		"replaced without a table":    {noTable, [3]Standing{Replaced, Replaced}, StartEmpty},
+		"one says replaced":           {noTable, [3]Standing{Replaced, Secondary, Unmonitored}, AwaitOtherMaster},
+		"one replies":                 {complete, [3]Standing{Replaced}, AwaitSentinels},
+		"none replies":                {StartingNode{IsForming: true}, [3]Standing{}, AwaitSentinels},
+		"running replica":             {complete, [3]Standing{Named, Overtaken}, AwaitTakeover},
+		"no takeover":                 {late, [3]Standing{Overtaken, Overtaken}, StartNode},
+		"cold start":                  {complete, [3]Standing{Named, Named}, StartNode},
+		"cold start without data":     {noData, [3]Standing{Named, Named}, AwaitOtherMaster},
+		"Sentinels without a state":   {complete, [3]Standing{Unmonitored, Unmonitored}, StartNode},
+		"empty disks":                 {StartingNode{}, [3]Standing{Unmonitored, Unmonitored, Unmonitored}, AwaitOtherMaster},
+		"forming":                     {StartingNode{IsForming: true}, [3]Standing{Unmonitored, Unmonitored}, StartNode},
+		"recreated":                   {StartingNode{IsRecreated: true}, [3]Standing{Named, Named}, StartEmpty},
+		"recreated, but with a table": {StartingNode{IsRecreated: true, HasTable: true}, [3]Standing{Named, Named}, AwaitOtherMaster},
+		"forming, but serving":        {StartingNode{IsForming: true}, [3]Standing{Overtaken, Overtaken}, AwaitOtherMaster},
 	} {
 		for k, standing := range c.standings {
 			report := Report{Standing: standing}

@@ -21,6 +21,8 @@ type Node struct {
 
 func (n *Node) self() *cluster.Node { return cluster.Self(n.Table) }
 
+func (n *Node) hasRole() bool { return !n.self().Master || n.self().Owns() }
+
 func (n *Node) knows(id string) bool {
 	return slices.ContainsFunc(n.Table, func(other cluster.Node) bool { return other.ID == id && !other.Unknown })
 }
@@ -63,9 +65,10 @@ type Progress uint8
 const (
 	// Joined means that the node is a master with slots, or a replica.
 	Joined Progress = iota
-	// Meets and Replicates mean that the node needs the returned command.
+	// Meets, Replicates and Reclaims mean that the node needs the returned command.
 	Meets
 	Replicates
+	Reclaims
 	// LacksMaster means that it knows no running master of its shard.
 	LacksMaster
 	// Foreign means that it has a role in a cluster, but no other node knows it.
@@ -82,16 +85,15 @@ func Join(nodes []Node, index int, isForming bool) (Progress, []string) {
 		return LacksMaster, nil
 	}
 	other := contact.self()
-	hasRole := !self.Master || self.Owns()
 	isKnown := slices.ContainsFunc(nodes, func(each Node) bool { return each.self().ID != self.ID && each.knows(self.ID) })
 	// A forgotten node would bring back the other forgotten ones, and a master of another cluster could take slots.
-	if hasRole && !isKnown && !isForming && self.ID != other.ID {
+	if n.hasRole() && !isKnown && !isForming && self.ID != other.ID {
 		return Foreign, nil
 	}
 	if !n.knows(other.ID) || !contact.knows(self.ID) {
 		return Meets, []string{"CLUSTER", "MEET", contact.IP, strconv.Itoa(other.Addr.Port), strconv.Itoa(other.BusPort())}
 	}
-	if hasRole {
+	if n.hasRole() {
 		return Joined, nil
 	}
 	// All nodes of a shard have the same port.
@@ -101,6 +103,53 @@ func Join(nodes []Node, index int, isForming bool) (Progress, []string) {
 		}
 	}
 	return LacksMaster, nil
+}
+
+// Reclaim returns the next command that gives a lost master's slots to the empty node at an index. That node
+// must have met the cluster, and the operator must have accepted the loss of its shard.
+//
+// Rule: M-105.
+func Reclaim(nodes []Node, index, shards int) (Progress, []string) {
+	n, contact := &nodes[index], contactAmong(nodes)
+	if !n.IsFirst || contact == nil {
+		return LacksMaster, nil
+	}
+	var vacant []int
+	for shard := range shards {
+		runs := slices.ContainsFunc(nodes, func(each Node) bool { return each.Shard == shard })
+		if !runs {
+			return LacksMaster, nil // its master would look like a lost one
+		}
+		if !slices.ContainsFunc(nodes, func(each Node) bool { return each.Shard == shard && each.hasRole() }) {
+			vacant = append(vacant, shard)
+		}
+	}
+	// The cluster erases a master's port when another node replies there, so the order of the slots pairs them.
+	lost, k := lostMasters(nodes, contact), slices.Index(vacant, n.Shard)
+	if k < 0 || len(lost) != len(vacant) {
+		return LacksMaster, nil
+	}
+	// Every node gives a slot to the claim with the higher epoch, so none has to forget the lost master first.
+	if n.self().Epoch <= lost[k].Epoch {
+		return Reclaims, []string{"CLUSTER", "BUMPEPOCH"}
+	}
+	command := []string{"CLUSTER", "ADDSLOTSRANGE"}
+	for _, r := range lost[k].Slots {
+		command = append(command, strconv.Itoa(r.First), strconv.Itoa(r.Last))
+	}
+	return Reclaims, command
+}
+
+// lostMasters returns the owners in a node's table that neither run nor have a running replica, by their first slot.
+func lostMasters(nodes []Node, contact *Node) (lost []cluster.Node) {
+	for _, listed := range contact.Table {
+		survives := slices.ContainsFunc(nodes, func(n Node) bool { return n.self().ID == listed.ID || n.self().Of == listed.ID })
+		if listed.Owns() && !survives {
+			lost = append(lost, listed)
+		}
+	}
+	slices.SortFunc(lost, func(a, b cluster.Node) int { return a.Slots[0].First - b.Slots[0].First })
+	return lost
 }
 
 // contactAmong returns the master that knows the most nodes, or nil.

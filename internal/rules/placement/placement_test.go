@@ -131,6 +131,35 @@ func TestJoin(t *testing.T) {
 	require.Equal(t, Joined, progress)
 }
 
+// Rule: M-105.
+func TestReclaim(t *testing.T) {
+	// The first and the third shard are lost, and slots have been moved since the cluster was formed.
+	nodes := []Node{
+		node(t, 1, "b 7002 master 6-7", "c 0 master,fail 8-9", "a 0 master,fail 0-5 12"),
+		node(t, 0, "d 7001 master"), node(t, 2, "e 7003 master"), node(t, 2, "f 7003 master"),
+	}
+	nodes[1].IsFirst, nodes[2].IsFirst = true, true
+	next := func(index, shards int) string {
+		_, command := Reclaim(nodes, index, shards)
+		return strings.Join(command, " ")
+	}
+	require.Equal(t, "CLUSTER BUMPEPOCH", next(1, 3))
+	for _, n := range nodes[1:] {
+		n.self().Epoch = 1
+	}
+	require.Equal(t, "CLUSTER ADDSLOTSRANGE 0 5 12 12", next(1, 3))
+	require.Equal(t, "CLUSTER ADDSLOTSRANGE 8 9", next(2, 3))
+	require.Empty(t, next(3, 3), "it becomes the replica")
+	require.Empty(t, next(1, 4), "another shard is down")
+
+	nodes[1].self().Slots = nodes[0].Table[2].Slots
+	require.Empty(t, next(2, 3), "the cluster has yet to learn of the first claim")
+	nodes[0].Table[2].Slots = nil
+	require.Equal(t, "CLUSTER ADDSLOTSRANGE 8 9", next(2, 3))
+	nodes[3].self().Master, nodes[3].self().Of = false, nodes[0].Table[1].ID
+	require.Empty(t, next(2, 3), "a replica has returned with the data")
+}
+
 // Rule: M-103.
 func TestStale(t *testing.T) {
 	table := []string{"a 7001 master 0-5", "b 7001 slave,unlinked", "c 7001 slave,unlinked", "d 7002 master,fail", "e 7002 master,fail 6-9", "f 7002 slave", "0 7002 handshake,unlinked"}

@@ -1,0 +1,105 @@
+package production
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
+)
+
+const (
+	dailyBackup = "systemctl start gosentinel-backup@shop"
+	listSets    = "ls -d /var/lib/gosentinel-backup/shop/shop-*"
+)
+
+// acknowledgeLoss waits until status finds no problem but the lost writes of s1, which a Sentinel reports after a delay.
+func (s *shop) acknowledgeLoss() {
+	s.t.Helper()
+	s.onMembers("timeout 100 sh -c 'until gosentinel status; do gosentinel ack shop/s1; sleep 1; done'")
+}
+
+// The tags {b}, {c} and {a} belong to s1, s2 and s3.
+//
+// Rule: M-105.
+func TestInitShardsRecreateALostShard(t *testing.T) {
+	tier.Nightly(t)
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := initShop(t, server)
+		s.run("sed -i s/KEEP=7/KEEP=1/ shop/backup.env", applyShop)
+		s.awaitHealthy()
+		h := s.members[2]
+		app := func(command string) string { return s.cli(h, 6380, command) }
+		loadFunction := func(reply int) {
+			app(fmt.Sprintf(`FUNCTION LOAD REPLACE $'#!lua name=shop\nredis.register_function("version", function() return %d end)'`, reply))
+		}
+		loadFunction(1)
+		app("MSET {b}old 1 {b}rewritten 1")
+		app("MSET {c}deleted 1 {c}changed 1")
+		app("SET {a}deleted 1")
+		h.run(dailyBackup)
+		good := strings.TrimSpace(h.run(listSets))
+		loadFunction(2)
+		app("DEL {c}deleted {a}deleted")
+		app("MSET {c}changed 2 {c}new 2")
+		s.hashTag = "{c}"
+		s.startWriter()
+		s.writer.Stop()
+
+		for _, lost := range []*host{s.members[1], s.members[0]} {
+			lost.run("systemctl stop gosentinel-server@shop.s1 && rm -r /var/lib/gosentinel-server/shop/s1")
+		}
+		s.fails("data of s1.*add --force.*gosentinel restore shop SET.*No host was changed", applyShop)
+		h.run(dailyBackup)
+		require.Contains(t, h.script("! "+s.commands("Restore a cluster")[0]), "choose an earlier set")
+
+		recreate := s.commands("Recreate a lost shard")[0]
+		s.run(recreate+" >apply.log 2>&1 & until grep -q 'Copying\\|Up to date\\|Error' apply.log; do sleep 0.05; done", "kill -KILL $! || true", "sleep 3")
+		t.Log(s.run("cat apply.log", recreate+" --timeout 60s"))
+		require.Empty(t, s.onMembers("find /etc/gosentinel -name 'forming*'"))
+		app("MSET {b}rewritten 2 {b}new 2 {b}newer 2")
+		h.run(dailyBackup)
+		require.Contains(t, h.script("! "+s.commands("Restore a cluster")[0]), "choose an earlier one")
+
+		require.Contains(t, h.run("gosentinel restore shop "+good+" --yes"), "Restored 1 key")
+		require.Equal(t, "1\n2\n2\n2\n2\n", app("MGET {b}old {b}rewritten {b}new {c}changed {c}new"))
+		require.Equal(t, "0\n", app("EXISTS {c}deleted {a}deleted __gosentinel__:restore"))
+		require.Equal(t, "2\n", app("FCALL version 1 {b}"))
+		require.NoError(t, s.writer.Verify(patience))
+		require.Contains(t, h.script("! gosentinel restore shop "+good+" --yes"), "not empty")
+		s.acknowledgeLoss()
+		s.requireLayout()
+		require.NotContains(t, s.run(applyShop), "Updating")
+
+		s.hashTag = ""
+		s.startWriter()
+		s.afterReplication("crash of the new master", func() { s.masterOf(1).run("systemctl kill -s KILL gosentinel-server@shop.s1") })
+	})
+}
+
+// Each of the two hosts also had a node of another shard, which must not start empty before its replica has taken over.
+//
+// Rule: M-105.
+func TestInitShardsLoseTwoDisks(t *testing.T) {
+	tier.Nightly(t)
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := newShop(t, server)
+		s.members[0].run("until gosentinel failover shop/s1 --yes; do sleep 1; done")
+		s.writer.Stop()
+		s.members[2].run(dailyBackup)
+		saved := s.writer
+		s.hashTag = "{c}"
+		s.startWriter()
+		s.afterReplication("two disks", func() {
+			each(s.members[:2], (*host).CutPower, (*host).Install, (*host).Boot)
+			s.fails("data of s1\\..*No host was changed", applyShop)
+			t.Log(s.run(s.commands("Recreate a lost shard")[0] + " --timeout 60s"))
+			s.members[2].script(s.commands("Restore a cluster")...)
+		})
+		require.NoError(t, saved.Verify(patience))
+		s.acknowledgeLoss()
+	})
+}
