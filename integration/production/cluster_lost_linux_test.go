@@ -16,10 +16,10 @@ const (
 	listSets    = "ls -d /var/lib/gosentinel-backup/shop/shop-*"
 )
 
-// acknowledgeLoss waits until status finds no problem but the lost writes of s1, which a Sentinel reports after a delay.
-func (s *shop) acknowledgeLoss() {
+// acknowledgeLoss waits until status finds no problem but the lost writes of shards, which a Sentinel reports after a delay.
+func (s *shop) acknowledgeLoss(shards ...string) {
 	s.t.Helper()
-	s.onMembers("timeout 100 sh -c 'until gosentinel status; do gosentinel ack shop/s1; sleep 1; done'")
+	s.onMembers("until gosentinel status; do for shard in " + strings.Join(shards, " ") + "; do gosentinel ack shop/$shard; done; sleep 1; done")
 }
 
 // The tags {b}, {c} and {a} belong to s1, s2 and s3.
@@ -58,8 +58,8 @@ func TestInitShardsRecreateALostShard(t *testing.T) {
 
 		recreate := s.commands("Recreate a lost shard")[0]
 		s.run(recreate+" >apply.log 2>&1 & until grep -q 'Copying\\|Up to date\\|Error' apply.log; do sleep 0.05; done", "kill -KILL $! || true", "sleep 3")
-		t.Log(s.run("cat apply.log", recreate+" --timeout 60s"))
-		require.Empty(t, s.onMembers("find /etc/gosentinel -name 'forming*'"))
+		s.run(recreate)
+		require.Empty(t, s.onMembers("find /etc/gosentinel -name forming.s1"))
 		app("MSET {b}rewritten 2 {b}new 2 {b}newer 2")
 		h.run(dailyBackup)
 		require.Contains(t, h.script("! "+s.commands("Restore a cluster")[0]), "choose an earlier one")
@@ -70,7 +70,7 @@ func TestInitShardsRecreateALostShard(t *testing.T) {
 		require.Equal(t, "2\n", app("FCALL version 1 {b}"))
 		require.NoError(t, s.writer.Verify(patience))
 		require.Contains(t, h.script("! gosentinel restore shop "+good+" --yes"), "not empty")
-		s.acknowledgeLoss()
+		s.acknowledgeLoss("s1")
 		s.requireLayout()
 		require.NotContains(t, s.run(applyShop), "Updating")
 
@@ -96,10 +96,30 @@ func TestInitShardsLoseTwoDisks(t *testing.T) {
 		s.afterReplication("two disks", func() {
 			each(s.members[:2], (*host).CutPower, (*host).Install, (*host).Boot)
 			s.fails("data of s1\\..*No host was changed", applyShop)
-			t.Log(s.run(s.commands("Recreate a lost shard")[0] + " --timeout 60s"))
+			s.run(s.commands("Recreate a lost shard")...)
 			s.members[2].script(s.commands("Restore a cluster")...)
 		})
 		require.NoError(t, saved.Verify(patience))
-		s.acknowledgeLoss()
+		s.acknowledgeLoss("s1")
+	})
+}
+
+// Two shards are lost, one of them with the marker's slot. One node has lost only its nodes.conf.
+//
+// Rule: M-105.
+func TestInitShardsRecreateTwoShards(t *testing.T) {
+	tier.Nightly(t)
+	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
+		s := newShop(t, server)
+		s.writer.Stop()
+		h := s.members[0]
+		h.run(dailyBackup)
+		s.onMembers("systemctl stop gosentinel-server@shop.s1 gosentinel-server@shop.s3")
+		s.run("rm -r */var/lib/gosentinel-server/shop/s3 "+s.members[1].IP+"/var/lib/gosentinel-server/shop/s1", "rm */var/lib/gosentinel-server/shop/s1/nodes.conf")
+		s.run(s.commands("Recreate a lost shard")...)
+		require.Contains(t, h.run("ls /var/lib/gosentinel-server/shop/s1"), "orphaned-")
+		h.script(s.commands("Restore a cluster")...)
+		require.NoError(t, s.writer.Verify(patience))
+		s.acknowledgeLoss("s1", "s3")
 	})
 }

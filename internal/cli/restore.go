@@ -117,7 +117,7 @@ func restoreReport(r transfer.Restore) []string {
 	add(r.ExpiredKeys, "The whole input also had %s, which no restore brings back.", "expired key")
 	text = append(text, momentText(r.Provenance)...)
 	if r.Libraries > 0 {
-		text = append(text, fmt.Sprintf("Loaded %d function %s on every shard.", r.Libraries, plural.Form(r.Libraries, "library", "libraries")))
+		text = append(text, fmt.Sprintf("Loaded %d function %s on each restored shard.", r.Libraries, plural.Form(r.Libraries, "library", "libraries")))
 	}
 	if r.AppendOnly != "" {
 		text = append(text, "The replaced append-only files are in "+r.AppendOnly)

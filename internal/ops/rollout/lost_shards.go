@@ -1,7 +1,7 @@
 package rollout
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,27 +49,27 @@ func (r *run) acceptLoss(lost []string) error {
 	return nil
 }
 
-// markLostSlots stores the recreated shards' slots in the cluster. Until restore has filled them, no backup
-// replaces an earlier one.
-func (r *run) markLostSlots(ctx context.Context) error {
-	if !slices.ContainsFunc(r.members, func(m *member) bool { return m.plan.Recreated != nil }) || r.recreated == nil {
-		return nil
+// reclaimSlots gives each recreated shard its slots, and then stores them in the restore marker. That precedes
+// the replicas' full syncs, because a backup without the marker would look complete.
+func (r *run) reclaimSlots(t topology) (reason string, err error) {
+	var lost []cluster.Range
+	for shard, name := range r.dir.ShardNames() {
+		if !slices.Contains(r.recreated, name) {
+			continue
+		}
+		slots, step := placement.Reclaim(t.nodes, shard, len(r.dir.Shards))
+		if step != nil {
+			refusal, err := t.sites[step.Node].send(step.Command)
+			return cmp.Or(refusal, name+" is getting its slots"), err
+		}
+		if slots == nil {
+			return cmp.Or(t.absent, name+" cannot get its slots until another shard has a running master"), nil
+		}
+		lost = append(lost, slots...)
 	}
-	return r.awaitNodes(ctx, func(t topology) (string, error) {
-		var lost []cluster.Range
-		marker := -1
-		for k, node := range t.nodes {
-			self := cluster.Self(node.Table)
-			if slices.Contains(r.recreated, placement.Name(node.Shard)) {
-				lost = append(lost, self.Slots...)
-			}
-			if self.Has(transfer.MarkerSlot) {
-				marker = k
-			}
-		}
-		if marker < 0 || t.absent != "" {
-			return "a shard has no running master", nil
-		}
-		return t.sites[marker].send(transfer.MarkLost(lost))
-	})
+	k := slices.IndexFunc(t.nodes, func(n placement.Node) bool { return cluster.Self(n.Table).Has(transfer.MarkerSlot) })
+	if k < 0 {
+		return "another shard has no running master", nil
+	}
+	return t.sites[k].send(transfer.MarkLost(lost))
 }

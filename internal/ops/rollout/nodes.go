@@ -246,6 +246,12 @@ func (r *run) joinNodes(ctx context.Context) error {
 	if isForming {
 		r.Print("Forming the cluster...")
 	}
+	if r.recreated != nil && slices.ContainsFunc(r.members, func(m *member) bool { return m.plan.Recreated != nil }) {
+		err := r.awaitNodes(ctx, r.reclaimSlots)
+		if err != nil {
+			return err
+		}
+	}
 	for {
 		var copying *nodeSite
 		err := r.awaitNodes(ctx, func(t topology) (reason string, err error) {
@@ -256,7 +262,7 @@ func (r *run) joinNodes(ctx context.Context) error {
 			return err
 		}
 		if copying == nil {
-			return r.endFormation(ctx)
+			return r.endFormation()
 		}
 		// Each copy forks a master, and a host has memory for one fork.
 		r.Print("Copying the data to " + copying.String() + "...")
@@ -299,9 +305,6 @@ func (r *run) join(t topology, isForming bool) (copying *nodeSite, reason string
 	}
 	for k, node := range t.sites {
 		progress, command := placement.Join(t.nodes, k, isForming)
-		if progress == placement.LacksMaster && slices.Contains(r.recreated, placement.Name(node.Shard)) {
-			progress, command = placement.Reclaim(t.nodes, k, len(r.dir.Shards))
-		}
 		switch {
 		case node.IsLeaving || progress == placement.Joined:
 			continue
@@ -325,11 +328,7 @@ func (r *run) join(t topology, isForming bool) (copying *nodeSite, reason string
 }
 
 // endFormation also completes a run that was interrupted between two hosts.
-func (r *run) endFormation(ctx context.Context) error {
-	err := r.markLostSlots(ctx)
-	if err != nil {
-		return err
-	}
+func (r *run) endFormation() error {
 	for _, m := range r.members {
 		if !m.plan.MayForm && m.plan.Recreated == nil {
 			continue

@@ -65,10 +65,9 @@ type Progress uint8
 const (
 	// Joined means that the node is a master with slots, or a replica.
 	Joined Progress = iota
-	// Meets, Replicates and Reclaims mean that the node needs the returned command.
+	// Meets and Replicates mean that the node needs the returned command.
 	Meets
 	Replicates
-	Reclaims
 	// LacksMaster means that it knows no running master of its shard.
 	LacksMaster
 	// Foreign means that it has a role in a cluster, but no other node knows it.
@@ -105,39 +104,53 @@ func Join(nodes []Node, index int, isForming bool) (Progress, []string) {
 	return LacksMaster, nil
 }
 
-// Reclaim returns the next command that gives a lost master's slots to the empty node at an index. That node
-// must have met the cluster, and the operator must have accepted the loss of its shard.
+// Reclaim returns the slots of a recreated shard, or else the next step that gives a lost master's slots to
+// its first node. It returns neither while that must wait. The operator must have accepted the shard's loss.
 //
 // Rule: M-105.
-func Reclaim(nodes []Node, index, shards int) (Progress, []string) {
-	n, contact := &nodes[index], contactAmong(nodes)
-	if !n.IsFirst || contact == nil {
-		return LacksMaster, nil
+func Reclaim(nodes []Node, shard, shards int) ([]cluster.Range, *Step) {
+	owner := slices.IndexFunc(nodes, func(n Node) bool { return n.Shard == shard && n.self().Owns() })
+	if owner >= 0 {
+		return nodes[owner].self().Slots, nil
 	}
-	var vacant []int
-	for shard := range shards {
-		runs := slices.ContainsFunc(nodes, func(each Node) bool { return each.Shard == shard })
-		if !runs {
-			return LacksMaster, nil // its master would look like a lost one
-		}
-		if !slices.ContainsFunc(nodes, func(each Node) bool { return each.Shard == shard && each.hasRole() }) {
-			vacant = append(vacant, shard)
-		}
+	first := slices.IndexFunc(nodes, func(n Node) bool { return n.Shard == shard && n.IsFirst })
+	vacant, contact := vacantShards(nodes, shards), contactAmong(nodes)
+	k := slices.Index(vacant, shard)
+	if first < 0 || k < 0 || contact == nil {
+		return nil, nil
+	}
+	progress, command := Join(nodes, first, false)
+	if progress == Meets {
+		return nil, &Step{first, command}
 	}
 	// The cluster erases a master's port when another node replies there, so the order of the slots pairs them.
-	lost, k := lostMasters(nodes, contact), slices.Index(vacant, n.Shard)
-	if k < 0 || len(lost) != len(vacant) {
-		return LacksMaster, nil
+	lost := lostMasters(nodes, contact)
+	if len(lost) != len(vacant) {
+		return nil, nil
 	}
 	// Every node gives a slot to the claim with the higher epoch, so none has to forget the lost master first.
-	if n.self().Epoch <= lost[k].Epoch {
-		return Reclaims, []string{"CLUSTER", "BUMPEPOCH"}
+	if nodes[first].self().Epoch <= lost[k].Epoch {
+		return nil, &Step{first, []string{"CLUSTER", "BUMPEPOCH"}}
 	}
-	command := []string{"CLUSTER", "ADDSLOTSRANGE"}
+	command = []string{"CLUSTER", "ADDSLOTSRANGE"}
 	for _, r := range lost[k].Slots {
 		command = append(command, strconv.Itoa(r.First), strconv.Itoa(r.Last))
 	}
-	return Reclaims, command
+	return nil, &Step{first, command}
+}
+
+// vacantShards returns the shards whose running nodes are all empty. It returns nil while a shard has no
+// running node, because its master would look like a lost one.
+func vacantShards(nodes []Node, shards int) (vacant []int) {
+	for shard := range shards {
+		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Shard == shard }) {
+			return nil
+		}
+		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Shard == shard && n.hasRole() }) {
+			vacant = append(vacant, shard)
+		}
+	}
+	return vacant
 }
 
 // lostMasters returns the owners in a node's table that neither run nor have a running replica, by their first slot.

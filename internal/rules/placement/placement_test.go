@@ -134,30 +134,31 @@ func TestJoin(t *testing.T) {
 // Rule: M-105.
 func TestReclaim(t *testing.T) {
 	// The first and the third shard are lost, and slots have been moved since the cluster was formed.
+	const intact = "b 7002 master 6-7"
 	nodes := []Node{
-		node(t, 1, "b 7002 master 6-7", "c 0 master,fail 8-9", "a 0 master,fail 0-5 12"),
-		node(t, 0, "d 7001 master"), node(t, 2, "e 7003 master"), node(t, 2, "f 7003 master"),
+		node(t, 1, intact, "c 0 master,fail 8-9", "a 0 master,fail 0-5 12", "d 7001 master", "e 7003 master"),
+		node(t, 0, "d 7001 master"), node(t, 2, "f 7003 master"), node(t, 2, "e 7003 master", intact),
 	}
-	nodes[1].IsFirst, nodes[2].IsFirst = true, true
-	next := func(index, shards int) string {
-		_, command := Reclaim(nodes, index, shards)
-		return strings.Join(command, " ")
-	}
-	require.Equal(t, "CLUSTER BUMPEPOCH", next(1, 3))
-	for _, n := range nodes[1:] {
-		n.self().Epoch = 1
-	}
-	require.Equal(t, "CLUSTER ADDSLOTSRANGE 0 5 12 12", next(1, 3))
-	require.Equal(t, "CLUSTER ADDSLOTSRANGE 8 9", next(2, 3))
-	require.Empty(t, next(3, 3), "it becomes the replica")
-	require.Empty(t, next(1, 4), "another shard is down")
+	nodes[1].IsFirst, nodes[3].IsFirst = true, true
+	next := func(shard, shards int) string { return fmt.Sprint(Reclaim(nodes, shard, shards)) }
+	const waits = "[] <nil>"
+	require.Equal(t, "[] &{1 [CLUSTER MEET ip 7002 17002]}", next(0, 3))
+	nodes[1].Table = node(t, 0, "d 7001 master", intact).Table
+	require.Equal(t, "[] &{1 [CLUSTER BUMPEPOCH]}", next(0, 3))
+	nodes[1].self().Epoch, nodes[3].self().Epoch = 1, 2
+	require.Equal(t, "[] &{1 [CLUSTER ADDSLOTSRANGE 0 5 12 12]}", next(0, 3))
+	require.Equal(t, "[] &{3 [CLUSTER ADDSLOTSRANGE 8 9]}", next(2, 3))
+	require.Equal(t, waits, next(0, 4), "another shard is down")
 
 	nodes[1].self().Slots = nodes[0].Table[2].Slots
-	require.Empty(t, next(2, 3), "the cluster has yet to learn of the first claim")
+	slots, step := Reclaim(nodes, 0, 3)
+	require.Equal(t, nodes[1].self().Slots, slots)
+	require.Nil(t, step)
+	require.Equal(t, waits, next(2, 3), "the cluster has yet to learn of the first claim")
 	nodes[0].Table[2].Slots = nil
-	require.Equal(t, "CLUSTER ADDSLOTSRANGE 8 9", next(2, 3))
-	nodes[3].self().Master, nodes[3].self().Of = false, nodes[0].Table[1].ID
-	require.Empty(t, next(2, 3), "a replica has returned with the data")
+	require.Equal(t, "[] &{3 [CLUSTER ADDSLOTSRANGE 8 9]}", next(2, 3))
+	nodes[2].self().Master, nodes[2].self().Of = false, nodes[0].Table[1].ID
+	require.Equal(t, waits, next(2, 3), "a replica has returned with the data")
 }
 
 // Rule: M-103.
