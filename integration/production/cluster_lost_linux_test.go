@@ -100,7 +100,7 @@ func TestInitShardsLoseTwoDisks(t *testing.T) {
 			s.members[2].script(s.commands("Restore a cluster")...)
 		})
 		require.NoError(t, saved.Verify(patience))
-		s.acknowledgeLoss("s1")
+		s.acknowledgeLoss("s1", "s2") // the Sentinels may not know that the replica of s2 was current
 	})
 }
 

@@ -88,7 +88,7 @@ func (f *clusterFill) prepare(ctx context.Context) error {
 }
 
 func (f *clusterFill) markerValue() string {
-	if f.lost != nil {
+	if lostSlots(f.marker) != nil {
 		return f.marker
 	}
 	slices.Sort(f.digests)
