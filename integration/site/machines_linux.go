@@ -3,11 +3,8 @@ package site
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -89,8 +86,8 @@ func (m *Machines) Stacks(hosts ...*Host) (stacks []*netns.Host) {
 func (m *Machines) PowerOff(hosts ...*Host) time.Time {
 	var pids []int
 	for _, h := range hosts {
-		pids = append(pids, suspendTree(h.Server.PID())...)
-		pids = append(pids, suspendTree(h.Sentinel.PID())...)
+		pids = append(pids, testbed.SuspendTree(h.Server.PID())...)
+		pids = append(pids, testbed.SuspendTree(h.Sentinel.PID())...)
 	}
 	cut := time.Now()
 	for _, h := range hosts {
@@ -118,21 +115,4 @@ func (m *Machines) PowerOn(hosts ...*Host) {
 		h.off = false
 	}
 	m.StartMissing()
-}
-
-// suspendTree stops a process and its descendants, and returns their IDs. A pid of 0 is no process.
-func suspendTree(pid int) []int {
-	if pid == 0 || syscall.Kill(pid, syscall.SIGSTOP) != nil {
-		return nil
-	}
-	pids := []int{pid}
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
-	for _, list := range lists {
-		text, _ := os.ReadFile(list) // the thread can have ended
-		for _, field := range strings.Fields(string(text)) {
-			child, _ := strconv.Atoi(field)
-			pids = append(pids, suspendTree(child)...)
-		}
-	}
-	return pids
 }
