@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -158,8 +159,10 @@ func TestFinishMigrationNamesAKeyThatIsTooLarge(t *testing.T) {
 		slot := fmt.Sprint(must(source.Do("CLUSTER", "KEYSLOT", tag)).Int)
 		must(source.Do("CLUSTER", "SETSLOT", slot, "STABLE"))
 		large := tag + "large\n\x1b[2J"
-		for k := range 30 {
+		for range 30 {
 			must(source.Do("RPUSH", large, strings.Repeat("x", 100_000)))
+		}
+		for k := range 200 {
 			must(source.Do("SET", fmt.Sprint(tag, k), "1"))
 		}
 		o := operatorOf(t, f.sentinels[0])
@@ -183,7 +186,10 @@ func TestFinishMigrationNamesAKeyThatIsTooLarge(t *testing.T) {
 		out, err = o.command(finish...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		require.EqualValues(t, 30, must(target.Do("LLEN", large)).Int)
-		require.EqualValues(t, 33, must(target.Do("CLUSTER", "COUNTKEYSINSLOT", slot)).Int)
+		require.EqualValues(t, 203, must(target.Do("CLUSTER", "COUNTKEYSINSLOT", slot)).Int)
+		calls := regexp.MustCompile(`cmdstat_migrate:calls=(\d+)`).FindStringSubmatch(must(source.Do("INFO", "commandstats")).Str)
+		migrations, _ := strconv.Atoi(calls[1])
+		require.Less(t, migrations, 100, "small keys move in batches")
 	})
 }
 

@@ -28,8 +28,12 @@ type FinishedSlot struct {
 }
 
 const (
-	// migrateBatch is how many keys are listed at a time.
-	migrateBatch = "100"
+	// migrateList is how many keys are listed at a time.
+	migrateList = "100"
+	// migrateBatch is small, because the source serves no client during a MIGRATE.
+	migrateBatch = 10
+	// maxBatchedBytes is half of the lowest size limit that a server accepts, because a serialized value has another size.
+	maxBatchedBytes = 512 << 10
 	// migrateTimeout expires before replyTimeout, so that the source's error names the cause.
 	migrateTimeout = replyTimeout / 2
 	// recoveryTimeout allows for the 5 s for which a node can stay down after its slots are covered again.
@@ -171,7 +175,7 @@ func (g *Group) emptySlot(ctx context.Context, c completion) (moved int, err err
 	for _, number := range source.databases() {
 		database := strconv.Itoa(number)
 		for {
-			answer, err := source.askIn(ctx, database, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(c.Slot), migrateBatch)
+			answer, err := source.askIn(ctx, database, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(c.Slot), migrateList)
 			if err != nil {
 				return moved, err
 			}
@@ -182,13 +186,16 @@ func (g *Group) emptySlot(ctx context.Context, c completion) (moved int, err err
 			if !c.MovesKeys {
 				return moved, fmt.Errorf("%s still has keys of it, but is no longer its only owner", source.address)
 			}
-			for _, key := range keys {
-				name, _ := key.(string)
-				err = c.moveKey(ctx, database, name)
+			names := make([]string, len(keys))
+			for k, key := range keys {
+				names[k], _ = key.(string)
+			}
+			for batch := range slices.Chunk(names, migrateBatch) {
+				err = c.moveBatch(ctx, database, batch)
 				if err != nil {
 					return moved, err
 				}
-				moved++
+				moved += len(batch)
 			}
 			g.Progress(fmt.Sprintf("Slot %d: moved %d keys", c.Slot, moved))
 		}
@@ -201,8 +208,39 @@ func (m *clusterMaster) askIn(ctx context.Context, database string, command ...s
 	return answers[1].Value, cmp.Or(answers[0].Err, answers[1].Err)
 }
 
-// moveKey moves one key, because a MIGRATE of several that fails at a large one leaves the others on both ends.
-func (c completion) moveKey(ctx context.Context, database, key string) error {
+// memoryUsage returns 0 for a key that has expired, and for all keys if the login lacks the permission.
+func (m *clusterMaster) memoryUsage(ctx context.Context, database string, keys []string) (sizes []int64) {
+	commands := [][]string{{"SELECT", database}}
+	for _, key := range keys {
+		commands = append(commands, []string{"MEMORY", "USAGE", key, "SAMPLES", "0"})
+	}
+	for _, answer := range m.client.AskAll(ctx, m.address, commands)[1:] {
+		size, _ := answer.Value.(int64)
+		sizes = append(sizes, size)
+	}
+	return sizes
+}
+
+// moveBatch sends only small keys together, because a MIGRATE that fails at a large key leaves the others on both ends.
+func (c completion) moveBatch(ctx context.Context, database string, keys []string) error {
+	sizes := c.source.memoryUsage(ctx, database, keys)
+	if slices.Min(sizes) > 0 && slices.Max(sizes) <= maxBatchedBytes {
+		err := c.migrate(ctx, database, keys...)
+		if !isTargetError(err, "BUSYKEY") {
+			return err
+		}
+	}
+	for k, key := range keys {
+		err := c.moveKey(ctx, database, key, sizes[k])
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// moveKey names the key and the cause if the target rejects it.
+func (c completion) moveKey(ctx context.Context, database, key string, size int64) error {
 	err := c.migrate(ctx, database, key)
 	switch {
 	case err == nil:
@@ -214,10 +252,7 @@ func (c completion) moveKey(ctx context.Context, database, key string) error {
 	case !isTargetError(err, "IOERR") && !isTargetError(err, "Protocol error"):
 		return fmt.Errorf("cannot move the key %.100q: %w", key, err)
 	}
-	// The login may lack both permissions. The cause is then unknown.
-	answer, _ := c.source.askIn(ctx, database, "MEMORY", "USAGE", key, "SAMPLES", "0")
-	settings, _ := c.target.settings(ctx)
-	size, _ := answer.(int64)
+	settings, _ := c.target.settings(ctx) // without the permission, the cause stays unknown
 	exceeded, commands := exceededLimits(size, settings)
 	if exceeded == "" {
 		return fmt.Errorf("cannot move the key %.100q: %w. Check that the source reaches %s, and that the key fits its proto-max-bulk-len and client-query-buffer-limit",
@@ -249,7 +284,7 @@ func isTargetError(err error, code string) bool {
 	return survey.Code(err) != "" && strings.Contains(err.Error(), code)
 }
 
-func (c completion) migrate(ctx context.Context, database, key string) error {
+func (c completion) migrate(ctx context.Context, database string, keys ...string) error {
 	m, target := c.source, c.target
 	k := slices.IndexFunc(m.nodes, func(n cluster.Node) bool { return n.ID == target.id })
 	if k < 0 {
@@ -263,7 +298,7 @@ func (c completion) migrate(ctx context.Context, database, key string) error {
 	if m.login.User != "" || m.login.Password != "" {
 		command = append(command, "AUTH2", cmp.Or(m.login.User, "default"), m.login.Password)
 	}
-	command = append(command, "KEYS", key)
+	command = append(append(command, "KEYS"), keys...)
 	for deadline := time.Now().Add(recoveryTimeout); ; {
 		_, err := m.askIn(ctx, database, command...)
 		if !isTargetError(err, "CLUSTERDOWN") || time.Now().After(deadline) {
