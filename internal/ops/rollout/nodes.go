@@ -323,6 +323,9 @@ func (r *run) join(t topology, isForming bool) (copying *nodeSite, reason string
 			return &node, "", nil
 		}
 		reason = cmp.Or(refusal, reason, node.String()+" is joining the cluster")
+		if !isForming {
+			break // two empty nodes would raise their epochs above their masters'; see placement.Form
+		}
 	}
 	return nil, cmp.Or(t.absent, reason), nil
 }

@@ -38,19 +38,24 @@ type Step struct {
 	Command []string
 }
 
-// Form returns the commands that give each shard its slots, or none once every shard has them. nodes must
+// Form returns the commands that give each node its epoch and each shard its slots, or none after that. nodes must
 // be all nodes of a cluster that has never served. Otherwise, empty nodes would take the slots of lost ones.
 //
 // Rule: M-103.
 func Form(nodes []Node, shards int) (steps []Step) {
 	for k, n := range nodes {
+		// Empty nodes with equal epochs would raise them above their masters'. Valkey 9 can then ignore that
+		// such a node has become a replica, and deny it every vote. So the masters get the highest epochs.
+		epoch := k + 1
+		if n.IsFirst {
+			epoch += len(nodes)
+		}
+		if len(n.Table) == 1 && n.self().Epoch == 0 {
+			steps = append(steps, Step{k, []string{"CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(epoch)}})
+		}
 		hasSlots := slices.ContainsFunc(nodes, func(other Node) bool { return other.Shard == n.Shard && other.self().Owns() })
 		if !n.IsFirst || hasSlots {
 			continue
-		}
-		// Masters with equal epochs would first have to resolve those collisions.
-		if len(n.Table) == 1 && n.self().Epoch == 0 {
-			steps = append(steps, Step{k, []string{"CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(n.Shard + 1)}})
 		}
 		slots := Slots(n.Shard, shards)
 		steps = append(steps, Step{k, []string{"CLUSTER", "ADDSLOTSRANGE", strconv.Itoa(slots.First), strconv.Itoa(slots.Last)}})

@@ -94,10 +94,10 @@ func TestFormGivesSlotsOnce(t *testing.T) {
 	nodes := []Node{
 		node(t, 0, "a 7001 master"), node(t, 0, "b 7001 master"),
 		node(t, 1, "c 7002 master", "a 7001 master"),
-		node(t, 2, "d 7003 slave"), node(t, 2, "e 7003 master 10922-16383"), // a failover has followed the first attempt
+		node(t, 2, "d 7003 slave", "e 7003 master"), node(t, 2, "e 7003 master 10922-16383", "d 7003 slave"), // a failover has followed the first attempt
 	}
 	nodes[0].IsFirst, nodes[2].IsFirst, nodes[3].IsFirst = true, true, true
-	require.Equal(t, "[{0 [CLUSTER SET-CONFIG-EPOCH 1]} {0 [CLUSTER ADDSLOTSRANGE 0 5460]} {2 [CLUSTER ADDSLOTSRANGE 5461 10921]}]", fmt.Sprint(Form(nodes, 3)))
+	require.Equal(t, "[{0 [CLUSTER SET-CONFIG-EPOCH 6]} {0 [CLUSTER ADDSLOTSRANGE 0 5460]} {1 [CLUSTER SET-CONFIG-EPOCH 2]} {2 [CLUSTER ADDSLOTSRANGE 5461 10921]}]", fmt.Sprint(Form(nodes, 3)))
 	require.False(t, nodes[0].HasOtherSlots(3) || nodes[4].HasOtherSlots(3))
 	require.True(t, nodes[4].HasOtherSlots(6))
 }
