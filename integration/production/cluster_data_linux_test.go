@@ -64,8 +64,9 @@ func TestInitShardsKeepTheWritesAfterARestartOfAllHosts(t *testing.T) {
 		require.NotContains(t, s.onMembers("gosentinel status || true"), "lost-writes")
 
 		s.writer.Stop()
+		slowRewrite := s.saveDelay(s.masterOf(1), 15*time.Second) // it outlasts the writes and the power cut
 		each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown)
-		s.run("for file in */var/config/shop/s1.conf; do echo " + slowSnapshots + " >>$file; done")
+		s.run("for file in */var/config/shop/s1.conf; do echo " + slowRewrite + " >>$file; done")
 		each(s.members, (*host).Boot)
 		s.startWriter()
 		s.afterReplication("power cut", func() {
@@ -81,11 +82,7 @@ func TestInitShardsSaveSlowlyOnlyWhileTheShardServes(t *testing.T) {
 	tier.Nightly(t)
 	s := newShop(t, fixture.Programs)
 	const abandons = "abandoning the final snapshot"
-	slowDown := func(h *host, total time.Duration) {
-		keys, err := strconv.Atoi(strings.TrimSpace(s.cli(h, 7001, "DBSIZE")))
-		require.NoError(t, err)
-		s.cli(h, 7001, fmt.Sprint("CONFIG SET rdb-key-save-delay ", total.Microseconds()/int64(keys)))
-	}
+	slowDown := func(h *host, total time.Duration) { s.cli(h, 7001, "CONFIG SET "+s.saveDelay(h, total)) }
 	master, replica := s.masterOf(1), s.replicaOf(1)
 	slowDown(replica, 5*time.Second)
 	s.step("restart of a replica", func() { replica.run("systemctl restart gosentinel-server@shop.s1") })
@@ -96,6 +93,13 @@ func TestInitShardsSaveSlowlyOnlyWhileTheShardServes(t *testing.T) {
 	slowDown(replica, time.Hour)
 	s.step("restart of all hosts", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
 	require.Equal(t, 2, strings.Count(s.onMembers("cat /var/log/gosentinel-server.log"), abandons))
+}
+
+// saveDelay returns the setting with which a snapshot of shard 1 on a host takes a given time.
+func (s *shop) saveDelay(h *host, total time.Duration) string {
+	keys, err := strconv.Atoi(strings.TrimSpace(s.cli(h, 7001, "DBSIZE")))
+	require.NoError(s.t, err)
+	return fmt.Sprint("rdb-key-save-delay ", total.Microseconds()/int64(keys))
 }
 
 // replicaOf returns the host of the replica of a shard from 1 to 3.
@@ -209,7 +213,6 @@ func TestInitShardsFromTheLastReleaseAndRollback(t *testing.T) {
 	install(s.programs.Ours)
 	s.step("upgrade", func() { s.run(applyShop + " --restart") })
 	s.awaitHealthy()
-	// The next start continues the append-only files, which the previous release must load.
 	s.afterReplication("restart", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
 	s.onMembers("gosentinel ready --wait 2m")
 	install(previous)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 
 	"gosentinel/internal/rules/membership"
@@ -21,14 +22,12 @@ type dataState struct {
 	notDurable string
 	// hasResynced says that a full sync has replaced the server's data, but not its append-only file yet.
 	hasResynced bool
-	// hasLinkedPart says that linkTemporaryPart has changed the files that the final snapshot's record describes.
-	hasLinkedPart bool
-	seen          stamp        // the snapshot at the previous poll
-	lastInfo      reply.Fields // INFO at the previous poll
-	wasWriting    bool         // the previous poll showed a save or a full sync
-	loaded        bool         // the server has loaded its file
-	final         bool         // SHUTDOWN SAVE is the only request to stop that the server has received
-	inUse         bool         // this process has had data or an append-only file
+	seen        stamp        // the snapshot at the previous poll
+	lastInfo    reply.Fields // INFO at the previous poll
+	wasWriting  bool         // the previous poll showed a save or a full sync
+	loaded      bool         // the server has loaded its file
+	final       bool         // SHUTDOWN SAVE is the only request to stop that the server has received
+	inUse       bool         // this process has had data or an append-only file
 	// leftBehind has the append-only files at the first poll that showed appendonly off, and is nil while it is on.
 	leftBehind *[]stamp
 	// isDamaged says that the stop has found append-only files that may not load.
@@ -48,11 +47,9 @@ func (s *supervisor) chooseData() error {
 	files := s.config.dataFiles()
 	s.data = dataState{files: files, record: files.readRecord(), seen: stampOf(files.snapshot), replacedSettings: map[string]string{}}
 	s.removeTemporaryFiles()
-	err := s.removeTemporaryPart()
-	if err != nil {
-		return err
-	}
-	err = s.setAbandonedAside()
+	// No server loads it, and trackResync would take it for a full sync.
+	_ = os.Remove(files.temporaryPart())
+	err := s.setAbandonedAside()
 	if err != nil {
 		return err
 	}
@@ -70,6 +67,7 @@ func (s *supervisor) chooseData() error {
 		Snapshot:          s.data.record.originOf(s.data.seen, appendOnly),
 		HasAppendOnlyFile: len(appendOnly) > 0,
 		MayServe:          s.mayServeAtStart,
+		SnapshotBytes:     s.data.seen.Size,
 	}
 	switch found.Decide() {
 	case membership.KeepSnapshot:
@@ -81,15 +79,6 @@ func (s *supervisor) chooseData() error {
 		unused := files.snapshot + ".unused"
 		s.Log.Info("not loading a leftover snapshot, because persistence is off", "renamed-to", unused)
 		return moveSnapshot(files.snapshot, unused)
-	case membership.ResumeFromSnapshot:
-		err = files.linkTemporaryPart()
-		if err != nil {
-			s.Log.Warn("cannot continue the append-only file after a start from the snapshot; loading that file instead, so the replica needs a full sync", "error", err)
-			return s.removeTemporaryPart()
-		}
-		s.data.hasLinkedPart = true
-		s.rewriter.listFiles(files, true)
-		fallthrough
 	case membership.FromSnapshot:
 		err = s.startFromSnapshot()
 		if err != nil {
@@ -161,10 +150,37 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 	s.followStart(ctx, info)
 	if s.data.notDurable != "" && info["loading"] == "0" {
 		s.data.notDurable = s.enableAppendOnly(ctx, info)
+		s.pauseUntilDurable(ctx, info)
 	}
 	s.trackResync(info)
 	s.trackAbandoned(info)
 	return info, nil
+}
+
+// pauseUntilDurable holds the writes of a cluster node that has started from its snapshot as a master, because
+// no file that a start loads would have them. A group's master is not promoted that early.
+//
+// Rule: M-102.
+func (s *supervisor) pauseUntilDurable(ctx context.Context, info reply.Fields) {
+	if !s.mayServeAtStart {
+		return
+	}
+	// The pause outlasts two missed polls, and expires if the last command is lost.
+	command := []string{"CLIENT", "PAUSE", strconv.FormatInt((3 * slowPoll).Milliseconds(), 10), "WRITE"}
+	if s.data.notDurable == "" || info["role"] != "master" {
+		command = []string{"CLIENT", "UNPAUSE"}
+		s.mayServeAtStart = false
+	}
+	_, err := s.command(ctx, command...)
+	if err != nil {
+		s.Log.Warn("cannot pause writes until the append-only file is complete", "error", err)
+		s.mayServeAtStart = false
+	}
+}
+
+// temporaryPart is where a server appends its writes until its first rewrite ends.
+func (f dataFiles) temporaryPart() string {
+	return filepath.Join(filepath.Dir(f.manifest), "temp-"+filepath.Base(f.single)+".incr")
 }
 
 // trackResync tells the rewrite that follows a full sync from a routine one, during which the files stay current.
@@ -244,8 +260,7 @@ func (s *supervisor) removeFinalSnapshot() {
 	}
 	files := s.data.files
 	appendOnly, err := files.appendOnly()
-	isFinal := err == nil && s.data.record.originOf(stampOf(files.snapshot), appendOnly) == membership.FinalSnapshot
-	if isFinal || s.data.hasLinkedPart {
+	if err == nil && s.data.record.originOf(stampOf(files.snapshot), appendOnly) == membership.FinalSnapshot {
 		_ = os.Remove(files.snapshot)
 	}
 }

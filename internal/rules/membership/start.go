@@ -26,11 +26,10 @@ type Start int
 
 // The ways to start.
 const (
-	AsConfigured       Start = iota
-	FromSnapshot             // load it with appendonly no, and then write a new append-only file
-	ResumeFromSnapshot       // likewise, and continue the previous append-only file until that is written
-	KeepSnapshot             // give it a name that nothing overwrites
-	DiscardSnapshot          // give it a name that the server does not load
+	AsConfigured    Start = iota
+	FromSnapshot          // load it with appendonly no, and then write a new append-only file
+	KeepSnapshot          // give it a name that nothing overwrites
+	DiscardSnapshot       // give it a name that the server does not load
 )
 
 // Starting is what the supervisor finds before it starts the server.
@@ -40,7 +39,13 @@ type Starting struct {
 	HasAppendOnlyFile bool
 	// MayServe says that it is a cluster node that is its shard's master as soon as it has loaded.
 	MayServe bool
+	// SnapshotBytes is the snapshot's size.
+	SnapshotBytes int64
 }
+
+// maxServingSnapshot is about what a server rewrites in one second. A master that starts from its snapshot
+// pauses writes until that ends, and a cluster accepts none in a master's first two seconds anyway.
+const maxServingSnapshot = 32 << 20
 
 // Decide chooses how the server starts.
 //
@@ -53,8 +58,8 @@ func (s Starting) Decide() Start {
 		switch {
 		case !s.HasAppendOnlyFile:
 			return FromSnapshot // the server would ignore the only data and start empty
-		case s.Snapshot == FinalSnapshot && s.MayServe:
-			return ResumeFromSnapshot // otherwise a power cut during the rewrite would lose all its new writes
+		case s.Snapshot == FinalSnapshot && s.MayServe && s.SnapshotBytes > maxServingSnapshot:
+			return AsConfigured // its replica's full sync stops no client
 		case s.Snapshot == FinalSnapshot:
 			return FromSnapshot // it has the same data, and also a replication position
 		case s.Snapshot == OwnSnapshot:

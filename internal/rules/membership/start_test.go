@@ -9,24 +9,29 @@ import (
 // Rule: M-15.
 func TestStartingDecide(t *testing.T) {
 	for found, want := range map[Starting]Start{
-		{AppendOnlyFile, NoSnapshot, false, false}:      AsConfigured,
-		{AppendOnlyFile, UnknownSnapshot, false, false}: FromSnapshot,
-		{AppendOnlyFile, UnknownSnapshot, true, false}:  KeepSnapshot,
-		{AppendOnlyFile, OwnSnapshot, true, false}:      AsConfigured,
-		{AppendOnlyFile, FinalSnapshot, true, false}:    FromSnapshot,
-		{Snapshots, UnknownSnapshot, false, false}:      AsConfigured,
-		{NoPersistence, UnknownSnapshot, false, false}:  KeepSnapshot,
-		{NoPersistence, OwnSnapshot, false, false}:      DiscardSnapshot,
-		{NoPersistence, FinalSnapshot, true, false}:     DiscardSnapshot,
+		{AppendOnlyFile, NoSnapshot, false, false, 0}:      AsConfigured,
+		{AppendOnlyFile, UnknownSnapshot, false, false, 0}: FromSnapshot,
+		{AppendOnlyFile, UnknownSnapshot, true, false, 0}:  KeepSnapshot,
+		{AppendOnlyFile, OwnSnapshot, true, false, 0}:      AsConfigured,
+		{AppendOnlyFile, FinalSnapshot, true, false, 0}:    FromSnapshot,
+		{Snapshots, UnknownSnapshot, false, false, 0}:      AsConfigured,
+		{NoPersistence, UnknownSnapshot, false, false, 0}:  KeepSnapshot,
+		{NoPersistence, OwnSnapshot, false, false, 0}:      DiscardSnapshot,
+		{NoPersistence, FinalSnapshot, true, false, 0}:     DiscardSnapshot,
 	} {
 		require.Equal(t, want, found.Decide(), "%+v", found)
 	}
 }
 
 // Rule: M-102.
-func TestNodeThatMayServeContinuesItsAppendOnlyFile(t *testing.T) {
-	s := Starting{Persistence: AppendOnlyFile, Snapshot: FinalSnapshot, HasAppendOnlyFile: true, MayServe: true}
-	require.Equal(t, ResumeFromSnapshot, s.Decide())
+func TestLargeNodeThatMayServeLoadsItsAppendOnlyFile(t *testing.T) {
+	s := Starting{Persistence: AppendOnlyFile, Snapshot: FinalSnapshot, HasAppendOnlyFile: true, MayServe: true, SnapshotBytes: maxServingSnapshot}
+	require.Equal(t, FromSnapshot, s.Decide())
+	s.SnapshotBytes++
+	require.Equal(t, AsConfigured, s.Decide())
+	s.MayServe = false
+	require.Equal(t, FromSnapshot, s.Decide(), "no client waits for a replica")
+	s.MayServe = true
 	s.HasAppendOnlyFile = false
 	require.Equal(t, FromSnapshot, s.Decide(), "the snapshot is the only data")
 }
