@@ -2,11 +2,13 @@ package production
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
 	"gosentinel/internal/testkit/tier"
 )
@@ -122,4 +124,32 @@ func TestInitShardsRecreateTwoShards(t *testing.T) {
 		require.NoError(t, s.writer.Verify(patience))
 		s.acknowledgeLoss("s1", "s3")
 	})
+}
+
+// The replica starts empty and writes a new nodes.conf before its master's directory is lost too.
+//
+// Rule: M-105.
+func TestInitShardsRecreateAShardThatWasLostInTurn(t *testing.T) {
+	tier.Nightly(t)
+	s := newShop(t, fixture.Programs)
+	s.writer.Stop()
+	s.members[2].run(dailyBackup)
+	const unit, dir = "gosentinel-server@shop.s1", "/var/lib/gosentinel-server/shop/s1"
+	master, replica := s.masterOf(1), s.replicaOf(1)
+
+	// A run with --force was interrupted, and the disks have returned since.
+	master.run("touch /etc/gosentinel/.apply/shop.d/forming.s1")
+	replica.run("touch /etc/gosentinel/.apply/shop.d/forming.s1")
+	refusal, _ := s.try(applyShop)
+	s.onMembers(regexp.MustCompile("rm -f [^`]*").FindString(strings.Join(strings.Fields(refusal), " ")))
+	require.NotContains(t, s.run(applyShop), "recreate")
+
+	for _, h := range []*host{replica, master} {
+		h.run("systemctl stop " + unit + " && rm -r " + dir + " && systemctl start --no-block " + unit)
+		s.awaitOn(replica, "test -s "+dir+"/nodes.conf")
+	}
+	s.fails("data of s1.*add --force", applyShop)
+	s.run(s.commands("Recreate a lost shard")...)
+	s.members[2].script(s.commands("Restore a cluster")...)
+	require.NoError(t, s.writer.Verify(patience))
 }

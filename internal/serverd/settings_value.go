@@ -1,5 +1,11 @@
 package serverd
 
+import (
+	"strings"
+
+	"gosentinel/cluster"
+)
+
 // Value returns the first word of the first of these directives that is set, or "".
 func (s *Settings) Value(names ...string) string { return s.config.value(names...) }
 
@@ -16,4 +22,13 @@ func (s *Settings) Address() string {
 func (s *Settings) HasTable() bool {
 	hasTable, _ := s.config.hasTable() // its supervisor reports a file that cannot be read
 	return hasTable
+}
+
+// HasJoined reports whether a cluster node's table shows that it has had slots or peers. A node that has
+// started empty writes a table too.
+func (s *Settings) HasJoined() bool {
+	table, _, _ := s.config.usableTable() // its supervisor reports a file that cannot be read
+	text, _, _ := strings.Cut(string(table), "vars currentEpoch ")
+	nodes, _ := cluster.ParseNodes(text)
+	return len(nodes) > 1 || (len(nodes) == 1 && nodes[0].Owns())
 }

@@ -130,7 +130,7 @@ func (h *agent) checkNodes(ctx context.Context, p *Plan, before, after setup, st
 		switch {
 		case err == nil:
 			p.Recreated = append(p.Recreated, node.Shard) // its table may be that of the empty node
-		case node.HasTable():
+		case node.HasJoined():
 			p.Tables = append(p.Tables, node.Shard)
 		}
 		k := slices.IndexFunc(before.servers, func(present server) bool { return present.Shard == node.Shard })

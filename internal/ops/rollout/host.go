@@ -90,7 +90,7 @@ type Plan struct {
 
 	// Nodes has a Data for each installed cluster node, by shard.
 	Nodes map[string]*hostplan.DataChange `json:",omitempty"`
-	// Tables are the shards whose node has a nodes.conf on the host's disk.
+	// Tables are the shards whose node has joined the cluster, according to its nodes.conf.
 	Tables []string `json:",omitempty"`
 	// Recreated are the shards whose node may start empty, until the formation ends.
 	Recreated []string `json:",omitempty"`

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gosentinel/cluster"
+	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/transfer"
 	"gosentinel/internal/rules/placement"
 )
@@ -19,6 +20,11 @@ func (r *run) restoreStep() string {
 	return "gosentinel restore " + r.dir.Name + " SET on a host, with the last backup set from before the loss"
 }
 
+// isRecreating reports whether a host has begun, or is due, to recreate a shard.
+func (r *run) isRecreating() bool {
+	return slices.ContainsFunc(r.members, func(m *member) bool { return m.plan.Recreated != nil })
+}
+
 // acceptLoss plans an empty start of the lost shards. It needs Force, because an unmounted disk looks the same.
 func (r *run) acceptLoss(lost []string) error {
 	names := strings.Join(lost, ", ")
@@ -27,6 +33,9 @@ func (r *run) acceptLoss(lost []string) error {
 	case len(lost) == len(r.dir.Shards):
 		return fmt.Errorf("%sremove the cluster from all hosts as its guide shows, rename the shards' directories on a separate data disk, "+
 			"run apply, and restore a backup, because apply never forms an existing cluster again", loss)
+	case !r.Force && r.isRecreating():
+		return fmt.Errorf("an earlier run with --force began to recreate %s; repeat it. If the disks with that data are back instead, "+
+			"run `rm -f %s/.apply/%s.d/%s.s*` on every host", names, bootstrap.ConfigRoot, r.dir.Name, formingFile)
 	case !r.Force:
 		return fmt.Errorf("%sadd --force, which recreates only %s, empty. Then run %s", loss, names, r.restoreStep())
 	}

@@ -246,7 +246,7 @@ func (r *run) joinNodes(ctx context.Context) error {
 	if isForming {
 		r.Print("Forming the cluster...")
 	}
-	if r.recreated != nil && slices.ContainsFunc(r.members, func(m *member) bool { return m.plan.Recreated != nil }) {
+	if r.recreated != nil && r.isRecreating() {
 		err := r.awaitNodes(ctx, r.reclaimSlots)
 		if err != nil {
 			return err
