@@ -85,8 +85,9 @@ type process struct {
 	fsyncs     health.Fsyncs
 	cannotSave bool
 
-	supervised bool // its supervisor has registered it
-	isStopping bool // according to its supervisor
+	supervised    bool // its supervisor has registered it
+	isStopping    bool // according to its supervisor
+	stoppingSince time.Duration
 	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
 	filesOutdatedUntil time.Duration
 	revision           revisionReport
@@ -292,6 +293,7 @@ func (c *Core) observeReplica(r *replica) {
 		Behind:      r.info.ReplID == m.copies.last.ReplID && bestcopy.OffsetIn(r.info.ReplID, &r.info) < m.copies.last.Offset,
 	})
 	r.interruptedAt = farAway
+	r.rememberLag()
 	// The replica may have copied a master that is back without its data. In a restore, the master starts just before it.
 	hasRelinked := r.info.LinkUp && r.record.LinkedSince(c.now.Mono) && (!wasLinked || r.record.SyncedID != synced)
 	hasRestarted := r.process.unchecked && r.process.seenAt == c.now.Mono

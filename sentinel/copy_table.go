@@ -7,7 +7,6 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/rules/bestcopy"
-	"gosentinel/internal/rules/health"
 	"gosentinel/internal/rules/syncrep"
 	"gosentinel/replication"
 )
@@ -47,7 +46,7 @@ func (c *Core) manualDecision(m *master, want *failoverRequest) *decision {
 // that will carry the decision out, or nil for a preview.
 func (c *Core) decisionFor(m *master, want *failoverRequest, request bestcopy.Request, attempt *failover) *decision {
 	asked := *want
-	asked.replacesWorkingMaster = request.Manual && !want.force && !m.sdown && m.role == replication.Master
+	asked.replacesWorkingMaster = request.Manual && !want.force && !m.sdown && m.role == replication.Master && !c.mustMoveNow(m)
 	g := c.group(m, &asked)
 	request.Force = want.force
 	if want.to.Port != 0 {
@@ -145,7 +144,7 @@ func (c *Core) group(m *master, want *failoverRequest) *bestcopy.Group {
 		s.Record, s.Candidate = &r.record, c.candidate(r, want)
 		s.SourceRestarted = s.Follows > bestcopy.Master && r.confSince < m.replicas[s.Follows-1].process.startedAt
 		s.Waited = r.waitedForMaster()
-		s.FellBehind = m.sdown && r.currency() == health.Outdated
+		s.FellBehind = r.hasFallenBehind()
 		s.Owner, s.Followed = c.ownsPlace(m, r), r.wasOurs
 		s.Promoted = mayBePromoted && m.turnedMaster(r)
 		s.Disowned = c.disowns(r)

@@ -76,6 +76,8 @@ type replica struct {
 	instance
 	readiness readiness // for a failback
 
+	outdatedOffset int64 // its offset when it was last found outdated; see hasFallenBehind
+
 	resyncs              health.Resyncs
 	promoted             bool
 	promotionSent        sentPromotion

@@ -14,6 +14,10 @@ import (
 // second, and can wait 10 s for its server in between.
 const filesReportTTL = 15 * time.Second
 
+// maxStopWait is how long a stopping master waits for a replica's files. It is half of the supervisor's default
+// stop timeout, after which a failover would promote the same replica, but lose the writes in flight.
+const maxStopWait = time.Minute
+
 const textOutdatedFiles = "its append-only file lacks its data until a rewrite ends"
 
 // currency says whether r has followed its master until that failed.
@@ -29,6 +33,25 @@ func (r *replica) currency() health.Currency {
 	}.Currency()
 }
 
+// rememberLag keeps the evidence that r is outdated, which a restart of its master or a detachment would erase.
+func (r *replica) rememberLag() {
+	if r.hasFallenBehind() {
+		r.outdatedOffset = r.info.Offset
+	}
+}
+
+// hasFallenBehind reports whether r was outdated when its master failed, and has received nothing since.
+//
+// Rule: CL-47.
+func (r *replica) hasFallenBehind() bool {
+	if r.outdatedOffset != 0 && r.outdatedOffset == r.info.Offset {
+		return true
+	}
+	// A restarted master's replies and offsets say nothing about the time before its failure.
+	servesAgain := r.of.copies.history.Pending != 0
+	return r.of.sdown && !servesAgain && r.currency() == health.Outdated
+}
+
 func (r *replica) isCurrent() bool { return r.currency() == health.Current }
 
 // hasOutdatedFiles reports whether r would lose its data in a power cut.
@@ -41,6 +64,11 @@ func (r *replica) hasOutdatedFiles() bool {
 	isReported := r.infoAt < r.process.filesOutdatedUntil
 	// A synchronous group infers it too, because its servers need no supervisor.
 	return r.info.RewritingAOF && (isReported || r.process.doubt.staleFile)
+}
+
+// mustMoveNow reports whether m's supervisor is stopping it, and has waited long enough for a replica's files.
+func (c *Core) mustMoveNow(m *master) bool {
+	return m.process.isStopping && c.now.Mono >= m.process.stoppingSince+maxStopWait
 }
 
 // isFitForMove reports whether the Sentinels may choose r, or recommend it, in place of a working master.

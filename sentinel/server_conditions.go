@@ -62,6 +62,9 @@ func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts ma
 	monitored := server != nil
 	if monitored {
 		c.recordRevision(server, texts)
+		if !server.process.isStopping {
+			server.process.stoppingSince = c.now.Mono
+		}
 		server.process.isStopping = texts[membership.StopRequested] != ""
 		server.process.filesOutdatedUntil = 0
 		if texts[membership.FilesOutdated] != "" {

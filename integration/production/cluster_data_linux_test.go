@@ -2,6 +2,7 @@ package production
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,10 +58,9 @@ func TestInitShardsKeepTheWritesAfterARestartOfAllHosts(t *testing.T) {
 	tier.Nightly(t)
 	onClusterServers(t, func(t *testing.T, server testbed.Programs) {
 		s := newShop(t, server)
-		fullSyncs := s.fullSyncs()
 		s.afterReplication("restart", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })
 		s.onMembers("gosentinel ready --wait 2m")
-		require.LessOrEqual(t, s.fullSyncs(), fullSyncs, "the replicas continue from their snapshots")
+		require.Equal(t, len(s.nodes()), strings.Count(s.onMembers("cat /var/log/gosentinel-server.log"), "starting from the snapshot"))
 		require.NotContains(t, s.onMembers("gosentinel status || true"), "lost-writes")
 
 		s.writer.Stop()
@@ -132,6 +132,35 @@ func TestInitShardsMoveNoMasterToOutdatedFiles(t *testing.T) {
 		s.step("switchover", func() { replica.run("until gosentinel failover shop/s1 --yes; do sleep 1; done") })
 		require.Equal(t, replica.IP, s.masterOf(1).IP)
 	})
+}
+
+// The replica has more keys than the restarted master, because it has missed their deletion.
+//
+// Rule: CL-47.
+func TestInitShardsKeepAMasterThatHasDeletedKeys(t *testing.T) {
+	tier.Nightly(t)
+	s := initShop(t, fixture.Programs)
+	s.run(applyShop)
+	s.hashTag = "{b}" // of shard 1
+	s.startWriter()
+	s.awaitHealthy()
+	master, replica := s.masterOf(1), s.replicaOf(1)
+	forEachKey := func(call string) {
+		s.cli(master, 7001, `EVAL "for i = 1, 20000 do redis.call(`+call+`) end" 1 {b}old`)
+	}
+	forEachKey("'SET', KEYS[1] .. i, 1")
+	s.awaitOn(replica, "gosentinel ready --wait 1s")
+	port := regexp.MustCompile(` addr=[\d.]+:(\d+)`).FindStringSubmatch(s.cli(master, 7001, "CLIENT LIST TYPE replica"))[1]
+	heal := replica.firewall("tcp dport " + port + " drop")
+	require.NoError(t, s.writer.AwaitProgress(2400, patience)) // over two INFO periods, after which the Sentinels know the lag
+	forEachKey("'DEL', KEYS[1] .. i")
+	s.step("crash", func() {
+		master.run("systemctl kill -s KILL gosentinel-server@shop.s1")
+		heal()
+		s.awaitOn(master, "grep -q reboot.master.shop/s1 /var/log/gosentinel.log")
+		s.awaitHealthy()
+	})
+	require.Equal(t, master.IP, s.masterOf(1).IP)
 }
 
 // Rule: CL-43, CL-47.

@@ -145,7 +145,7 @@ func (s *supervisor) runServer(signals <-chan os.Signal) (status int, err error)
 	s.openJournal()
 	s.permitVectorReplay(context.Background())
 	lines := append(slices.Concat(s.config.bufferDefaults(), s.config.lines), "unixsocket "+syntax.RedisWord(s.control.socket),
-		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof +bgrewriteaof\n")
+		"user "+localUser+" on "+acl.HashRule(s.control.password)+" +info +client|setname +config|get +config|set +acl|setuser +acl|deluser +shutdown +replicaof +bgrewriteaof +client|pause +client|unpause\n")
 	staleSocket := modifiedAt(s.control.socket)
 	log := s.config.newLog()
 	server, err := startChild(s.config.program, s.config.arguments(s.address.Host), strings.Join(lines, "\n"), &log.output)

@@ -43,7 +43,7 @@ type Server struct {
 	RepliesToInfo bool
 	// Waited says that this process was already running while the master was ODOWN, before its restart.
 	Waited bool
-	// FellBehind says that the master, which is down, had kept serving after this replica stopped following it.
+	// FellBehind says that the master had kept serving, until it failed, after this replica stopped following it.
 	FellBehind bool
 	// Persistent says that this process is known to keep an append-only file or snapshots.
 	Persistent bool

@@ -46,6 +46,9 @@ func (t *table) lacks(k, other int) loss {
 	if t.startedEmpty(k, own, theirs) {
 		return t.lacksEverything(other)
 	}
+	if k == Master && t.Servers[other].FellBehind && t.masterIsWhole() {
+		return loss{} // the other server may have more keys only because it has missed their deletion
+	}
 	return t.mayLack(other, own, theirs)
 }
 
