@@ -84,6 +84,7 @@ type Lookout struct {
 	Promising   bool          // it is lost, a replica of it could be promoted, and no try has just failed
 	Linked      bool          // a replica in reach still receives from its master
 	NoneCurrent bool          // no replica is known to have followed the master until it failed
+	NoReplica   bool          // no node that responds is its replica
 	Reached     bool          // other nodes do not call its master fail? or fail
 	Silent      bool          // one of its nodes is silent, or may be
 	Answered    bool          // a node in reach has said how the cluster is since the master is down
@@ -293,6 +294,8 @@ func (o *Decider) elect(s *Lookout) Decision {
 		return Decision{Row: 4, Until: o.ReturnedAt + regroup, Because: "other masters have just recovered, and this one may recover too"}
 	case s.Stranded:
 		return Decision{Act: Force, Row: 4, Because: "a majority of the masters is up again"}
+	case s.NoReplica:
+		return Decision{Row: 7, Because: "no replica responds, so the shard may be down until one of its nodes returns"}
 	case hurry && s.NoneCurrent:
 		// A master that returns within the node timeout keeps the writes that its replica lacks.
 		return Decision{Row: 7, Because: "no replica is known to be current, so the Sentinels leave the failover to the cluster"}

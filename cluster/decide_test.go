@@ -222,3 +222,11 @@ func TestMasterThatCannotWriteIsReplacedByACurrentReplica(t *testing.T) {
 		require.Contains(t, d.Because, "cannot write to its disk")
 	}
 }
+
+// Rule: CL-32.
+func TestNoElectionIsPromisedWithoutAReplica(t *testing.T) {
+	o := outlook(Rescue, "dead", "up", "up")
+	require.Contains(t, Decide(o, 0).Because, "will elect")
+	o.Shards[0].NoReplica = true
+	require.Contains(t, Decide(o, 0).Because, "no replica responds")
+}

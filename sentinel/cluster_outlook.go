@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/cluster"
+	"gosentinel/replication"
 )
 
 // sight is how we see a node.
@@ -96,6 +97,7 @@ func (c *Core) outlook(rc *redisCluster) *cluster.Outlook {
 		if at.sdown {
 			s.Unfit, s.Replaced = c.respondsUnfit(m), m.isReplaced()
 			s.CannotWrite = c.respondsWithDiskError(m)
+			s.NoReplica = !slices.ContainsFunc(m.replicas, func(r *replica) bool { return !r.sdown && r.role == replication.Replica })
 			s.NoneCurrent = !slices.ContainsFunc(m.replicas, (*replica).isCurrent)
 		}
 		if n := rc.nodeAt(m.addr); n != nil && s.Master == cluster.Silent {

@@ -37,8 +37,13 @@ func (h *agent) checkNodeSettings(ctx context.Context, s setup) error {
 	return nil
 }
 
-// wrongAnnouncement returns a setting with which a node would announce a port on which it does not listen.
+// wrongAnnouncement returns a setting with which a node would announce a port on which it does not listen,
+// or an address at which its supervisor does not register it.
 func wrongAnnouncement(node server, isRedis70 bool) (setting, reason string) {
+	announcedIP, ownIP := node.Value("cluster-announce-ip"), node.Value("replica-announce-ip")
+	if announcedIP != "" && ownIP != "" && announcedIP != ownIP {
+		return "cluster-announce-ip", fmt.Sprintf("the node of %s would announce %s, but its replica-announce-ip is %s", node.Shard, announcedIP, ownIP)
+	}
 	// The announced port of the other protocol is unused, except that Redis 7.0 falls back on the plain one.
 	settings := []string{"cluster-announce-port", "cluster-announce-client-port"}
 	if node.hasClusterTLS() {
