@@ -51,6 +51,7 @@ func TestInitShardsRecreateALostShard(t *testing.T) {
 		s.startWriter()
 		s.writer.Stop()
 
+		full := s.masterOf(3)
 		for _, lost := range []*host{s.members[1], s.members[0]} {
 			lost.run("systemctl stop gosentinel-server@shop.s1 && rm -r /var/lib/gosentinel-server/shop/s1")
 		}
@@ -58,6 +59,7 @@ func TestInitShardsRecreateALostShard(t *testing.T) {
 		h.run(dailyBackup)
 		require.Contains(t, h.script("! "+s.commands("Restore a cluster")[0]), "choose an earlier set")
 
+		s.cli(full, 7003, "CONFIG SET maxmemory 1")
 		recreate := s.commands("Recreate a lost shard")[0]
 		s.run(recreate+" >apply.log 2>&1 & until grep -q 'Copying\\|Up to date\\|Error' apply.log; do sleep 0.05; done", "kill -KILL $! || true", "sleep 3")
 		s.run(recreate)
@@ -67,8 +69,9 @@ func TestInitShardsRecreateALostShard(t *testing.T) {
 		require.Contains(t, h.script("! "+s.commands("Restore a cluster")[0]), "choose an earlier one")
 
 		require.Contains(t, h.run("gosentinel restore shop "+good+" --yes"), "Restored 1 key")
+		s.cli(full, 7003, "CONFIG SET maxmemory 0")
 		require.Equal(t, "1\n2\n2\n2\n2\n", app("MGET {b}old {b}rewritten {b}new {c}changed {c}new"))
-		require.Equal(t, "0\n", app("EXISTS {c}deleted {a}deleted __gosentinel__:restore"))
+		require.Equal(t, "0\n", app("EXISTS {c}deleted {a}deleted"))
 		require.Equal(t, "2\n", app("FCALL version 1 {b}"))
 		require.NoError(t, s.writer.Verify(patience))
 		require.Contains(t, h.script("! gosentinel restore shop "+good+" --yes"), "not empty")
@@ -106,7 +109,7 @@ func TestInitShardsLoseTwoDisks(t *testing.T) {
 	})
 }
 
-// Two shards are lost, one of them with the marker's slot. One node has lost only its nodes.conf.
+// Two shards are lost. One node has lost only its nodes.conf.
 //
 // Rule: M-105.
 func TestInitShardsRecreateTwoShards(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/ops/bootstrap"
 	"gosentinel/internal/ops/transfer"
 	"gosentinel/internal/rules/placement"
@@ -58,27 +57,24 @@ func (r *run) acceptLoss(lost []string) error {
 	return nil
 }
 
-// reclaimSlots gives each recreated shard its slots, and then stores them in the restore marker. That precedes
-// the replicas' full syncs, because a backup without the marker would look complete.
+// reclaimSlots gives each recreated shard its slots. It marks the node first, so that no client can fill it
+// and no backup can look complete before it has the marker.
 func (r *run) reclaimSlots(t topology) (reason string, err error) {
-	var lost []cluster.Range
 	for shard, name := range r.dir.ShardNames() {
 		if !slices.Contains(r.recreated, name) {
 			continue
 		}
 		slots, step := placement.Reclaim(t.nodes, shard, len(r.dir.Shards))
 		if step != nil {
-			refusal, err := t.sites[step.Node].send(step.Command)
+			refusal, err := t.sites[step.Node].send(transfer.MarkLost())
+			if refusal == "" && err == nil {
+				refusal, err = t.sites[step.Node].send(step.Command)
+			}
 			return cmp.Or(refusal, name+" is getting its slots"), err
 		}
 		if slots == nil {
 			return cmp.Or(t.absent, name+" cannot get its slots until another shard has a running master"), nil
 		}
-		lost = append(lost, slots...)
 	}
-	k := slices.IndexFunc(t.nodes, func(n placement.Node) bool { return cluster.Self(n.Table).Has(transfer.MarkerSlot) })
-	if k < 0 {
-		return "another shard has no running master", nil
-	}
-	return t.sites[k].send(transfer.MarkLost(lost))
+	return "", nil
 }

@@ -77,8 +77,14 @@ func (g *Group) BackUpCluster(ctx context.Context, parent string, keep int, maxP
 
 // unfinishedRestore returns what a set would lack because of one, or "".
 func (g *Group) unfinishedRestore(ctx context.Context) string {
-	_, bySlot := g.clusterOwners()
-	o := bySlot[MarkerSlot]
+	owners, bySlot := g.clusterOwners()
+	for _, o := range owners {
+		libraries, _ := o.libraries(ctx) // the login may lack that permission
+		if libraries[lostLibrary] != "" {
+			return "the restore of a recreated shard has not finished, so the set lacks keys. Run that restore, or send FUNCTION DELETE " + lostLibrary + " to " + o.address
+		}
+	}
+	o := bySlot[markerSlot]
 	if o == nil {
 		return ""
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"gosentinel/cluster"
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/proxy/slots"
 	"gosentinel/internal/survey"
@@ -21,66 +20,55 @@ import (
 // Rule: M-89.
 const fillMarker = "__gosentinel__:restore"
 
-// lostEntry is one range in the marker of a cluster whose lost shards have been recreated.
+var markerSlot = int(slots.Of([]byte(fillMarker)))
+
+// lostLibrary is a function library that marks a recreated shard until its slots are restored. Like a key, it
+// is replicated and saved in backups, but it cannot be evicted and can be written before the shard has slots.
 //
 // Rule: M-105.
-const lostEntry = "version 1 lost %d-%d\n"
+const lostLibrary = "gosentinel_lost_shard"
 
-// MarkerSlot is the slot whose master accepts the command of MarkLost.
-var MarkerSlot = int(slots.Of([]byte(fillMarker)))
-
-// MarkLost returns the command that makes the next restore fill only some slots, and those marked earlier.
-func MarkLost(lost []cluster.Range) []string {
-	var entries string
-	for _, r := range lost {
-		entries += fmt.Sprintf(lostEntry, r.First, r.Last)
-	}
-	return []string{"APPEND", fillMarker, entries}
+// MarkLost returns the command that makes the next restore fill only the slots of the masters that received it.
+func MarkLost() []string {
+	// A library must register a function. This one returns the marker's version.
+	return []string{"FUNCTION", "LOAD", "REPLACE", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return 1 end)", lostLibrary)}
 }
 
-// lostSlots returns nil for any other marker.
-func lostSlots(marker string) (lost [][2]int) {
-	for line := range strings.Lines(marker) {
-		var r [2]int
-		_, err := fmt.Sscanf(line, lostEntry, &r[0], &r[1])
-		if err != nil || r[0] < 0 || r[0] > r[1] || r[1] >= cluster.Slots {
-			return nil
-		}
-		if !slices.Contains(lost, r) {
-			lost = append(lost, r)
-		}
-	}
-	return lost
-}
+var errUnfinishedBackup = errors.New("the backup was taken during an unfinished restore, and lacks keys; choose an earlier one or, to copy its keys to all shards anyway, add --keys '*'")
 
 // clusterFill is what the restore of a whole cluster adds to a copy of keys.
 type clusterFill struct {
 	*keyCopy
 	digests   []string
 	libraries map[string]string // the code of functions by name
-	marker    string            // at the start
 }
 
-// prepare limits the restore to the lost slots, if the marker names any. Their masters then get the functions
+// prepare limits the restore to the recreated shards, if there are any. Their masters then get the functions
 // of the other shards, which are newer than the backup's.
 func (f *clusterFill) prepare(ctx context.Context) error {
-	marker, err := f.checkEmpty(ctx)
-	f.marker, _ = marker.(string)
-	f.lost = lostSlots(f.marker)
-	if err != nil || f.lost == nil {
-		return err
-	}
+	var recreated []*owner
+	current := map[string]string{}
 	for _, o := range f.owners {
 		libraries, err := o.libraries(ctx)
 		if err != nil {
 			return err
 		}
-		maps.Copy(f.libraries, libraries)
+		if libraries[lostLibrary] != "" {
+			recreated = append(recreated, o)
+		}
+		maps.Copy(current, libraries)
 	}
-	f.owners = nil
-	for slot, o := range f.bySlot {
-		if inRanges(f.lost, slot) && !slices.Contains(f.owners, o) {
-			f.owners = append(f.owners, o)
+	if recreated == nil {
+		_, err := f.checkEmpty(ctx)
+		return err
+	}
+	delete(current, lostLibrary)
+	f.owners, f.libraries = recreated, current
+	for _, s := range f.group.shards {
+		for _, r := range s.node.Slots {
+			if slices.Contains(recreated, f.bySlot[r.First]) {
+				f.lost = append(f.lost, [2]int{r.First, r.Last})
+			}
 		}
 	}
 	f.group.Notice("Only the lost slots " + rangesText(f.lost) + " are restored.")
@@ -88,15 +76,15 @@ func (f *clusterFill) prepare(ctx context.Context) error {
 }
 
 func (f *clusterFill) markerValue() string {
-	if lostSlots(f.marker) != nil {
-		return f.marker
-	}
 	slices.Sort(f.digests)
 	return fmt.Sprintf("version 1 sha256 %x", sha256.Sum256([]byte(strings.Join(f.digests, " "))))
 }
 
 // checkEmpty also accepts an interrupted restore, and returns its marker.
 func (f *clusterFill) checkEmpty(ctx context.Context) (marker any, err error) {
+	if f.lost != nil {
+		return nil, nil
+	}
 	marker, err = f.ownerOf(fillMarker).ask(ctx, "GET", fillMarker)
 	if err != nil || marker != nil {
 		return marker, err
@@ -127,11 +115,14 @@ func (s *server) libraries(ctx context.Context) (map[string]string, error) {
 }
 
 func (f *clusterFill) addInput(ctx context.Context, temporary *server, in *Input, notice func(string)) error {
+	libraries, err := temporary.libraries(ctx)
+	if libraries[lostLibrary] != "" {
+		return errUnfinishedBackup
+	}
 	if f.lost != nil {
-		return nil
+		return err
 	}
 	f.digests = append(f.digests, in.digest)
-	libraries, err := temporary.libraries(ctx)
 	for name, code := range libraries {
 		switch f.libraries[name] {
 		case "", code:
@@ -166,8 +157,10 @@ func (f *clusterFill) check(ctx context.Context) error {
 	return nil
 }
 
-func (f *clusterFill) begin(ctx context.Context) error {
-	err := f.writeMarker(ctx, "SET", fillMarker, f.markerValue())
+func (f *clusterFill) begin(ctx context.Context) (err error) {
+	if f.lost == nil {
+		err = f.ownerOf(fillMarker).writeMarker(ctx, "SET", fillMarker, f.markerValue())
+	}
 	if err != nil {
 		return err
 	}
@@ -182,10 +175,14 @@ func (f *clusterFill) begin(ctx context.Context) error {
 	return nil
 }
 
-func (f *clusterFill) end(ctx context.Context) error { return f.writeMarker(ctx, "DEL", fillMarker) }
+func (f *clusterFill) end(ctx context.Context) error {
+	if f.lost == nil {
+		return f.ownerOf(fillMarker).writeMarker(ctx, "DEL", fillMarker)
+	}
+	return concurrently(f.owners, func(o *owner) error { return o.writeMarker(ctx, "FUNCTION", "DELETE", lostLibrary) })
+}
 
-func (f *clusterFill) writeMarker(ctx context.Context, command ...string) error {
-	o := f.ownerOf(fillMarker)
+func (o *owner) writeMarker(ctx context.Context, command ...string) error {
 	err := o.do(ctx, command...)
 	if err != nil {
 		return err

@@ -11,8 +11,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"gosentinel/cluster"
 )
 
 // set writes a set in which both shards have the same file.
@@ -130,7 +128,7 @@ func TestClusterTakesOnlyOneWholeBackup(t *testing.T) {
 	l.refuses("single node of a Redis Cluster", matching("*"), file)
 }
 
-// The lost slots are a part of one shard, and the inputs have other shards than the cluster.
+// The inputs have other shards than the cluster, and the intact shard is full.
 //
 // Rule: M-105.
 func TestClusterTakesOnlyItsLostSlots(t *testing.T) {
@@ -139,20 +137,24 @@ func TestClusterTakesOnlyItsLostSlots(t *testing.T) {
 	const library = "#!lua name=shop\nredis.register_function('greet', function() return %d end)"
 	all, first, second := matching(""), l.servers[0], l.servers[1]
 	source := l.start("source")
-	source.do("MSET", "a", "deleted", "c", "deleted", "{b}old", "1", "{b}rewritten", "1")
+	source.do("MSET", "a", "deleted", "d", "deleted", "{b}old", "1", "{b}rewritten", "1")
 	source.do("FUNCTION", "LOAD", fmt.Sprintf(library, 1))
 	snapshot := source.snapshot()
 	second.do("FUNCTION", "LOAD", fmt.Sprintf(library, 2))
 	first.do("SET", "{b}rewritten", "2")
+	second.do("CONFIG", "SET", "maxmemory", "1")
 	for _, input := range []Input{{Path: l.file("dump.rdb", snapshot)}, {Path: l.set("set", snapshot)}} {
 		first.do("DEL", "{b}old")
 		for range 2 { // as by a repeated apply
-			second.do(MarkLost([]cluster.Range{{First: 3000, Last: 3300}})...)
+			first.do(MarkLost()...)
 		}
-		l.file("set/0.rdb", nil) // it has no lost slot, so it is not read
+		marked, err := l.backUpCluster(t.TempDir())
+		require.NoError(t, err)
+		require.Contains(t, marked.MayLack, "FUNCTION DELETE "+lostLibrary+" to "+first.Addr())
+		l.refuses("choose an earlier one", all, Input{Path: marked.Directory})
 		l.refuses("choose an earlier one", all, l.aof("SET "+fillMarker+" 1"))
 		first.do("ACL", "SETUSER", "default", "-restore")
-		_, err := l.restoreWith(t.Context(), all, input)
+		_, err = l.restoreWith(t.Context(), all, input)
 		require.ErrorContains(t, err, "incomplete")
 		first.do("ACL", "SETUSER", "default", "+restore")
 
@@ -160,10 +162,26 @@ func TestClusterTakesOnlyItsLostSlots(t *testing.T) {
 		require.ElementsMatch(t, []string{"{b}old", "{b}rewritten"}, append(first.keys(), second.keys()...))
 		require.Equal(t, "2", first.do("GET", "{b}rewritten").Str)
 		require.EqualValues(t, 2, first.do("FCALL", "greet", "0").Int)
+		l.refuses("not empty", all, input)
 	}
-	for _, marker := range []string{"", "version 1 sha256 0", "version 2 lost 0-1\n", "version 1 lost 0-16384\n"} {
-		require.Nil(t, lostSlots(marker), marker)
+}
+
+// A cache has evicted all its keys, and a second shard is lost before the first is restored.
+//
+// Rule: M-105.
+func TestLostShardsStayMarkedInACache(t *testing.T) {
+	l := newLab(t)
+	l.startCluster()
+	for _, master := range l.servers[:2] {
+		master.do(MarkLost()...)
+		master.do("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1")
+		master.do("CONFIG", "SET", "maxmemory", "0")
 	}
+	l.servers[0].do("SET", "{b}new", "1")
+	require.EqualValues(t, 2, l.restores(l.aof("MSET a 1 b 1").Path, matching("")).Keys)
+	b, err := l.backUpCluster(t.TempDir())
+	require.NoError(t, err)
+	require.Empty(t, b.MayLack)
 }
 
 // Rule: M-88.

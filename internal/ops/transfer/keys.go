@@ -57,7 +57,7 @@ func (c *keyCopy) ownerOf(key string) *owner {
 
 // ignores reports whether a shard file has neither a lost slot nor the marker, which can disqualify its set.
 func (c *keyCopy) ignores(in *Input) bool {
-	if c.lost == nil || in.shard == nil || in.shard.hasSlot(MarkerSlot) {
+	if c.lost == nil || in.shard == nil || in.shard.hasSlot(markerSlot) {
 		return false
 	}
 	return !slices.ContainsFunc(c.lost, func(lost [2]int) bool {
@@ -107,7 +107,7 @@ func (c *keyCopy) admit(ctx context.Context, in *Input, database int, found []st
 	for _, key := range found {
 		slot := int(slots.Of([]byte(key)))
 		if key == fillMarker && c.Pattern == "" {
-			return nil, errors.New("the backup was taken during an unfinished restore, and lacks keys; choose an earlier one or, to copy its keys to all shards anyway, add --keys '*'")
+			return nil, errUnfinishedBackup
 		}
 		// After a migration, a node deletes the keys of its former slots in the background.
 		isStale := in.shard != nil && !in.shard.hasSlot(slot)
