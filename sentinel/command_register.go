@@ -47,7 +47,7 @@ func (c *Core) registerCommand(in Request) {
 		role, reason := c.register(m, addr, runID)
 		reply := c.registration(m, role, reason, c.reliance(m, addr, runID))
 		if m.shard != nil {
-			reply.Elems = append(reply.Elems, resp.Str("standing"), resp.Str(string(c.nodeStanding(m, addr))))
+			reply.Elems = append(reply.Elems, resp.Str("standing"), resp.Str(string(c.nodeStanding(m, addr))), resp.Str("master-id"), resp.Str(m.shard.owner))
 		}
 		c.reply(in.ID, reply)
 	}

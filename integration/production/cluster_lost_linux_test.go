@@ -156,3 +156,38 @@ func TestInitShardsRecreateAShardThatWasLostInTurn(t *testing.T) {
 	s.members[2].script(s.commands("Restore a cluster")...)
 	require.NoError(t, s.writer.Verify(patience))
 }
+
+// The disks were only unmounted, and return after the shard has been recreated.
+//
+// Rule: M-105.
+func TestInitShardsKeepOldDisksThatReturn(t *testing.T) {
+	tier.Nightly(t)
+	s := newShop(t, fixture.Programs)
+	s.writer.Stop()
+	const unit, dir = "gosentinel-server@shop.s1", "/var/lib/gosentinel-server/shop/s1"
+	h, hosts := s.members[2], s.members[:2]
+	s.cli(h, 6380, "SET {b}old 1")
+	for _, host := range hosts {
+		host.run("systemctl stop " + unit + " && mv " + dir + " " + dir + ".old")
+	}
+	require.Contains(t, s.run(s.commands("Recreate a lost shard")...), "orphaned-TIME")
+	s.cli(h, 6380, "SET {b}new 1")
+	swap := func(host *host, out, in string) {
+		host.run(fmt.Sprintf("systemctl stop %s && mv %s %[2]s.%s && mv %[2]s.%[4]s %[2]s && systemctl start --no-block %[1]s", unit, dir, out, in))
+	}
+
+	// The second disk returns too early, and hides the only copy of the recreated shard.
+	first, second := s.replicaOf(1), s.masterOf(1)
+	swap(first, "new", "old")
+	s.awaitOn(first, "test -e "+dir+"/orphaned-*/nodes.conf")
+	swap(second, "new", "old")
+	s.awaitOn(second, "gosentinel ready 2>&1 | grep -q recreated")
+	swap(second, "old", "new")
+	s.run(applyShop)
+
+	swap(second, "new", "old")
+	s.awaitOn(second, "test -e "+dir+"/orphaned-*/nodes.conf")
+	s.run(applyShop)
+	second.run("gosentinel restore shop " + dir + "/orphaned-*/appendonlydir --keys \"*\" --yes")
+	require.Equal(t, "1\n1\n", s.cli(h, 6380, "MGET {b}old {b}new"))
+}

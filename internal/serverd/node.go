@@ -54,15 +54,21 @@ func (s *supervisor) awaitSafeStart(signals <-chan os.Signal) (mayStart bool, er
 		node := membership.StartingNode{IsForming: stampOf(s.FormingFile).exists(), Reports: s.register(context.Background()), Waited: time.Since(began)}
 		node.HasData = s.hasNodeData()
 		node.IsRecreated = s.FormingFile != "" && stampOf(s.FormingFile+"."+filepath.Base(s.Master)).exists()
-		node.HasTable, err = s.config.hasTable()
+		table, _, err := s.config.usableTable()
 		if err != nil {
 			return false, err
+		}
+		self, _, _ := cluster.ParseSelf(string(table))
+		node.HasTable = table != nil
+		if self.Owns() || self.Of != "" {
+			for line := range strings.Lines(string(table)) {
+				id, _, _ := strings.Cut(line, " ")
+				node.Known = append(node.Known, id)
+			}
 		}
 		step := node.Next()
 		switch step {
 		case membership.StartNode:
-			table, _, _ := s.config.usableTable() // hasTable has just read it
-			self, _, _ := cluster.ParseSelf(string(table))
 			s.mayServeAtStart = self.Master && !node.IsReplaced()
 			return true, nil
 		case membership.StartEmpty:
@@ -109,6 +115,10 @@ func (s *supervisor) explainWait(step membership.NodeStep, node membership.Start
 }
 
 func (s *supervisor) explainLoss(node membership.StartingNode) membership.Condition {
+	if node.Next() == membership.AwaitNewerFiles {
+		return failedStart("has files from before its shard was recreated, and starts only when the shard has a master",
+			"Start the shard's other node, or put this node's newer directory back")
+	}
 	const waits = ", and starts only when its shard has another master"
 	step := "Start the shard's other node and, if that stays a replica, run " + advice.Gosentinel("failover", s.Master)
 	shortened := s.data.files.shortenedFile()
@@ -134,7 +144,7 @@ func (s *supervisor) setOrphanedAside() error {
 	if err != nil {
 		return fmt.Errorf("cannot set aside the files of a node without a usable %s: %w", s.config.tablePath(), err)
 	}
-	s.Log.Warn("starting empty, because the node's table is missing or damaged; run gosentinel apply to join it to its shard", "moved-to", dir)
+	s.Log.Warn("starting empty, because the node's table is missing, damaged or from before its shard was recreated; run gosentinel apply to join it to its shard", "moved-to", dir)
 	return nil
 }
 

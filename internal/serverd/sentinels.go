@@ -83,7 +83,7 @@ func parseReport(reply any, err error) (membership.Report, []string) {
 		SentinelID: f["id"], Role: membership.Role(f["role"]), Reason: f["reason"],
 		Voters: int(f.Number("voters")), Failover: f["failover"] == "yes", Reliance: membership.Reliance(f["reliance"]),
 		Quorum: int(f.Number("quorum")), Synchronous: f.Number("sync-replicas") > 0, FinalOffset: f.Number(membership.FinalOffset),
-		NewestRevision: f.Number(membership.NewestRevision), Standing: membership.Standing(f["standing"]),
+		NewestRevision: f.Number(membership.NewestRevision), Standing: membership.Standing(f["standing"]), MasterID: f["master-id"],
 	}, peers
 }
 

@@ -53,7 +53,8 @@ func (r *run) acceptLoss(lost []string) error {
 		}
 	}
 	r.recreated = lost
-	r.warn("this run recreates " + names + " without data, because no host has it")
+	r.warn("this run recreates " + names + " without data, because no host has it. " +
+		"If an old disk returns, its node moves the files to orphaned-TIME and does not serve them")
 	return nil
 }
 

@@ -37,8 +37,10 @@ type StartingNode struct {
 	IsForming bool
 	// IsRecreated says that no host has the shard's table, and that the operator has accepted the loss of its data.
 	IsRecreated bool
-	Waited      time.Duration
-	Reports     []Report
+	// Known has the node IDs in its table. It is nil if the node has neither slots nor a master.
+	Known   []string
+	Waited  time.Duration
+	Reports []Report
 }
 
 // NodeStep is what a supervisor does next with a node that it has not started.
@@ -53,6 +55,8 @@ const (
 	AwaitTakeover
 	// AwaitOtherMaster means that it has lost files, and a replica might copy that loss.
 	AwaitOtherMaster
+	// AwaitNewerFiles means that its files predate the shard's recreation, and that the new master does not run.
+	AwaitNewerFiles
 )
 
 // count is the number of Sentinels that give one of the standings.
@@ -76,14 +80,32 @@ func (n StartingNode) majority() int {
 // IsReplaced reports whether another node is the running master, so that this one starts as its replica.
 func (n StartingNode) IsReplaced() bool { return n.count(Replaced) >= n.majority() }
 
+// predatesShard reports whether the node's table lacks its shard's master, as on a disk that returns after the
+// shard was recreated. A Sentinel that has just started names no master, and must not prevent that result.
+//
+// Rule: M-105.
+func (n StartingNode) predatesShard() bool {
+	lead := 0
+	for _, r := range n.Reports {
+		if slices.Contains(n.Known, r.MasterID) {
+			lead--
+		} else if r.MasterID != "" {
+			lead++
+		}
+	}
+	return n.Known != nil && lead > 0
+}
+
 // Next decides whether the node may start.
 //
 // Rule: M-102.
 func (n StartingNode) Next() NodeStep {
 	isReplaced := n.IsReplaced()
 	switch {
-	case (isReplaced || n.IsRecreated) && !n.HasTable:
+	case (isReplaced || n.IsRecreated) && !n.HasTable, isReplaced && n.predatesShard():
 		return StartEmpty
+	case n.predatesShard():
+		return AwaitNewerFiles
 	case isReplaced:
 		return StartNode
 	case n.count(Unmonitored, Replaced, Secondary, Overtaken, Named) < n.majority():

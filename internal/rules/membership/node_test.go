@@ -7,6 +7,33 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// Rule: M-105.
+func TestStartWithFilesFromBeforeARecreation(t *testing.T) {
+	member := []string{"self", "old"}
+	for name, c := range map[string]struct {
+		known    []string
+		standing Standing
+		masters  [3]string
+		want     NodeStep
+	}{
+		"old disk":                   {member, Replaced, [3]string{"new", "new", "new"}, StartEmpty},
+		"restarted Sentinels":        {member, Replaced, [3]string{"", "", "new"}, StartEmpty},
+		"one outdated Sentinel":      {member, Replaced, [3]string{"old", "new", "new"}, StartEmpty},
+		"new master is down":         {member, Secondary, [3]string{"new", "new", "new"}, AwaitNewerFiles},
+		"at the new master's place":  {member, Named, [3]string{"new", "new", "new"}, AwaitNewerFiles},
+		"ordinary restart":           {member, Replaced, [3]string{"old", "old", "old"}, StartNode},
+		"one names a forgotten node": {member, Named, [3]string{"self", "gone", ""}, StartNode},
+		"has not joined":             {nil, Replaced, [3]string{"new", "new", "new"}, StartNode},
+		"Sentinels of 0.7.0":         {member, Replaced, [3]string{}, StartNode},
+	} {
+		node := StartingNode{HasTable: true, HasData: true, Known: c.known}
+		for k, master := range c.masters {
+			node.Reports = append(node.Reports, Report{SentinelID: strconv.Itoa(k), Voters: 3, Standing: c.standing, MasterID: master})
+		}
+		require.Equal(t, c.want, node.Next(), name)
+	}
+}
+
 // Rule: M-102.
 func TestStartOfANode(t *testing.T) {
 	complete, noData, noTable := StartingNode{HasTable: true, HasData: true}, StartingNode{HasTable: true}, StartingNode{HasData: true}

@@ -36,6 +36,7 @@ type Report struct {
 	// NewestRevision is the highest revision of a live server, or 0.
 	NewestRevision int64
 	Standing       Standing // only for a cluster node
+	MasterID       string   // the node ID of its shard's master; "" if unknown, and from release 0.7.0
 }
 
 // groupSize is the least number of Sentinels that the group has. A Sentinel that has just started may
