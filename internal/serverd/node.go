@@ -121,6 +121,9 @@ func (s *supervisor) explainLoss(node membership.StartingNode) membership.Condit
 	}
 	const waits = ", and starts only when its shard has another master"
 	step := "Start the shard's other node and, if that stays a replica, run " + advice.Gosentinel("failover", s.Master)
+	if !node.HasTable {
+		step += ". If both nodes have lost their directories, run gosentinel apply for the next steps"
+	}
 	shortened := s.data.files.shortenedFile()
 	if shortened == "" || !node.HasTable {
 		return failedStart("has lost its data or "+filepath.Base(s.config.tablePath())+waits, step)
