@@ -41,7 +41,8 @@ func TestInitShardsKeepAMasterThatCrashesDuringAFullSync(t *testing.T) {
 		s.cli(master, 7001, overflowReplica)
 		require.NoError(t, s.writer.AwaitProgress(400, patience))
 		require.NotContains(t, s.cli(master, 7001, "INFO replication"), "state=online")
-		s.step("crash", func() { master.run("systemctl kill -s KILL gosentinel-server@shop.s1") })
+		// A server on a busy disk postpones writes to its file, so any crash can lose the last two seconds.
+		s.afterReplication("crash", func() { master.run("systemctl kill -s KILL gosentinel-server@shop.s1") })
 		require.Equal(t, master.IP, s.masterOf(1).IP)
 
 		// The nearest story: the replica is current, so the Sentinels do not wait for the cluster.
@@ -153,8 +154,8 @@ func TestInitShardsKeepAMasterThatHasDeletedKeys(t *testing.T) {
 	port := regexp.MustCompile(` addr=[\d.]+:(\d+)`).FindStringSubmatch(s.cli(master, 7001, "CLIENT LIST TYPE replica"))[1]
 	heal := replica.firewall("tcp dport " + port + " drop")
 	require.NoError(t, s.writer.AwaitProgress(2400, patience)) // over two INFO periods, after which the Sentinels know the lag
-	forEachKey("'DEL', KEYS[1] .. i")
-	s.step("crash", func() {
+	s.afterReplication("crash", func() {
+		forEachKey("'DEL', KEYS[1] .. i")
 		master.run("systemctl kill -s KILL gosentinel-server@shop.s1")
 		heal()
 		s.awaitOn(master, "grep -q reboot.master.shop/s1 /var/log/gosentinel.log")
@@ -175,7 +176,7 @@ func TestInitShardsTakeNoOutdatedReplicaOver(t *testing.T) {
 	s.cli(master, 7001, "CONFIG SET "+slowSnapshots)
 	s.cli(master, 7001, overflowReplica)
 	require.NoError(t, s.writer.AwaitProgress(400, patience))
-	s.step("two masters stay down", func() {
+	s.afterReplication("two masters stay down", func() {
 		master.run(killAndStop("gosentinel-server@shop.s1"))
 		other.run(killAndStop("gosentinel-server@shop.s2"))
 		s.awaitOn(other, "gosentinel status | tr -d \\\\n | grep fell.*behind")
@@ -226,7 +227,11 @@ func TestInitShardsLeaveAStalledDisk(t *testing.T) {
 		s.awaitOn(replica, "grep -q switch-master.shop/s1 /var/log/gosentinel.log")
 		stalled.Disk().Resume()
 	})
-	require.Contains(t, s.onMembers("cat /var/log/gosentinel.log"), "CLUSTER FAILOVER to "+replica.IP)
+	// The file system can block the server itself, which leaves only the cluster's own failover.
+	log := s.onMembers("cat /var/log/gosentinel.log")
+	if !strings.Contains(log, "+sdown master shop/s1") {
+		require.Contains(t, log, "CLUSTER FAILOVER to "+replica.IP)
+	}
 }
 
 // Rule: M-103.

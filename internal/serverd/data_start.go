@@ -22,12 +22,14 @@ type dataState struct {
 	notDurable string
 	// hasResynced says that a full sync has replaced the server's data, but not its append-only file yet.
 	hasResynced bool
-	seen        stamp        // the snapshot at the previous poll
-	lastInfo    reply.Fields // INFO at the previous poll
-	wasWriting  bool         // the previous poll showed a save or a full sync
-	loaded      bool         // the server has loaded its file
-	final       bool         // SHUTDOWN SAVE is the only request to stop that the server has received
-	inUse       bool         // this process has had data or an append-only file
+	// pausesWrites says that pauseUntilDurable is not done yet.
+	pausesWrites bool
+	seen         stamp        // the snapshot at the previous poll
+	lastInfo     reply.Fields // INFO at the previous poll
+	wasWriting   bool         // the previous poll showed a save or a full sync
+	loaded       bool         // the server has loaded its file
+	final        bool         // SHUTDOWN SAVE is the only request to stop that the server has received
+	inUse        bool         // this process has had data or an append-only file
 	// leftBehind has the append-only files at the first poll that showed appendonly off, and is nil while it is on.
 	leftBehind *[]stamp
 	// isDamaged says that the stop has found append-only files that may not load.
@@ -80,6 +82,7 @@ func (s *supervisor) chooseData() error {
 		s.Log.Info("not loading a leftover snapshot, because persistence is off", "renamed-to", unused)
 		return moveSnapshot(files.snapshot, unused)
 	case membership.FromSnapshot:
+		s.data.pausesWrites = found.MayServe && found.HasAppendOnlyFile
 		err = s.startFromSnapshot()
 		if err != nil {
 			return err
@@ -162,19 +165,26 @@ func (s *supervisor) pollData(ctx context.Context) (reply.Fields, error) {
 //
 // Rule: M-102.
 func (s *supervisor) pauseUntilDurable(ctx context.Context, info reply.Fields) {
-	if !s.mayServeAtStart {
+	if !s.data.pausesWrites {
 		return
 	}
-	// The pause outlasts two missed polls, and expires if the last command is lost.
-	command := []string{"CLIENT", "PAUSE", strconv.FormatInt((3 * slowPoll).Milliseconds(), 10), "WRITE"}
 	if s.data.notDurable == "" || info["role"] != "master" {
-		command = []string{"CLIENT", "UNPAUSE"}
-		s.mayServeAtStart = false
+		s.data.pausesWrites = false
+		_, _ = s.command(ctx, "CLIENT", "UNPAUSE") // otherwise the pause expires
+		return
 	}
-	_, err := s.command(ctx, command...)
+	if info["aof_last_bgrewrite_status"] == "err" {
+		// The previous append-only file still has every write, and needs no space for a rewrite.
+		s.Log.Warn("stopping the server, because its first rewrite has failed; the next start loads the append-only file")
+		s.setRecord(snapshotRecord{Snapshot: s.data.record.Snapshot})
+		_, _ = s.command(ctx, "SHUTDOWN", "NOSAVE", "NOW", "FORCE") // a server that exits sends no reply
+		return
+	}
+	// The pause outlasts two missed polls.
+	_, err := s.command(ctx, "CLIENT", "PAUSE", strconv.FormatInt((3*slowPoll).Milliseconds(), 10), "WRITE")
 	if err != nil {
 		s.Log.Warn("cannot pause writes until the append-only file is complete", "error", err)
-		s.mayServeAtStart = false
+		s.data.pausesWrites = false
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -93,7 +94,7 @@ func converse(conn net.Conn, answer Answers) {
 			in = in[n:]
 			replies := []resp.Value{resp.OK}
 			switch args := Texts(v); {
-			case strings.EqualFold(args[0], "client") && !(len(args) > 1 && strings.EqualFold(args[1], "list")):
+			case strings.EqualFold(args[0], "client") && !(len(args) > 1 && slices.Contains([]string{"list", "pause", "unpause"}, strings.ToLower(args[1]))):
 			case strings.EqualFold(args[0], "hello"):
 				replies[0] = resp.Err("ERR unknown command")
 			default:
