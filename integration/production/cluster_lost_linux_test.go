@@ -153,6 +153,9 @@ func TestInitShardsRecreateAShardThatWasLostInTurn(t *testing.T) {
 	}
 	s.fails("data of s1.*add --force", applyShop)
 	s.run(s.commands("Recreate a lost shard")...)
+	s.cli(master, 6380, "FUNCTION FLUSH")
+	markAgain := regexp.MustCompile(`FUNCTION LOAD ".*`).FindString(read(t, "../../docs/guides/cluster.md"))
+	s.cli(s.masterOf(1), 7001, "<<'END'\n"+markAgain+"\nEND")
 	s.members[2].script(s.commands("Restore a cluster")...)
 	require.NoError(t, s.writer.Verify(patience))
 }

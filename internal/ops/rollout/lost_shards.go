@@ -54,7 +54,7 @@ func (r *run) acceptLoss(lost []string) error {
 	}
 	r.recreated = lost
 	r.warn("this run recreates " + names + " without data, because no host has it. " +
-		"If an old disk returns, its node moves the files to orphaned-TIME and does not serve them")
+		"Keep the old disks from being mounted at boot. If one returns while the cluster runs, its node moves the files to orphaned-TIME")
 	return nil
 }
 
