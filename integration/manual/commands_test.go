@@ -40,6 +40,7 @@ var testedElsewhere = regexp.MustCompile(strings.Join([]string{
 	`^redis-cli -h 10\.0\.0\.1 .*CONFIG`,           // sample output of doctor: integration/doctor_test.go
 	`SENTINEL MONITOR`,                             // sentinel.TestMonitor
 	`^gosentinel (backup|restore|import|journal) `, // integration/transfer
+	`^gosentinel apply shop$`,                      // sizing.md: integration/production
 }, "|"))
 
 // The single commands of all other pages succeed against a healthy deployment that has

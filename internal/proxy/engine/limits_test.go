@@ -30,7 +30,13 @@ func TestLargeTransactionReplyIsStreamed(t *testing.T) {
 				h.limitClientBuffer(4 << 20)
 				c := h.connect()
 				send(c)
-				s.expect("EXEC GET b").reply(results)
+				// The client reads only between the server's writes, so each part must fit the limit.
+				call, rest := s.expect("EXEC GET b"), results
+				for ; len(rest) > 1<<20; rest = rest[1<<20:] {
+					call.replyPart(rest[:1<<20])
+					h.settle()
+				}
+				call.reply(rest)
 				c.expect(ok, queued, results)
 				c.roundTrip(s, "GET b")
 			})
