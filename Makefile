@@ -383,11 +383,12 @@ differential-options: $(PREPARED) ## the second mode of make differential
 	each env $(VERBOSE_INTEGRATION) -flags '-parallel=10 -run=^TestNoWorseThanWithoutOption$$' ./differential \
 		-args -pairs 12 -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential-options" $(DIFFERENTIAL); exit $$failed
 
+# A pair has twelve nodes. Six pairs saturate two cores, and the outages then measure the wait for the CPU.
 differential-cluster: SEEDS := 60
 differential-cluster: $(PREPARED) ## the third mode of make differential; needs root
 	rm -rf bin/differential-cluster
 	$(WITH_ALL_SERVERS) $(VERBOSE_INTEGRATION) -flags '-run=^TestNoWorseThanPlainCluster$$' ./differential \
-		-args -pairs 6 -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential-cluster" $(DIFFERENTIAL)
+		-args -pairs 3 -seeds $(SEED_RANGE) -logs "$(CURDIR)/bin/differential-cluster" $(DIFFERENTIAL)
 
 differential-sentinel: SEEDS := 100
 differential-sentinel: DISTURBANCES := 101-116

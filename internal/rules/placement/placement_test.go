@@ -149,6 +149,7 @@ func TestReclaim(t *testing.T) {
 	require.Equal(t, "[] &{1 [CLUSTER ADDSLOTSRANGE 0 5 12 12]}", next(0, 3))
 	require.Equal(t, "[] &{3 [CLUSTER ADDSLOTSRANGE 8 9]}", next(2, 3))
 	require.Equal(t, waits, next(0, 4), "another shard is down")
+	require.Equal(t, waits, fmt.Sprint(Reclaim(nodes[:2], 0, 3)), "the third shard may only be stopped")
 
 	nodes[1].self().Slots = nodes[0].Table[2].Slots
 	slots, step := Reclaim(nodes, 0, 3)
