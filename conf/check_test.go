@@ -196,7 +196,7 @@ func TestCheckForTheRecordedOriginal(t *testing.T) {
 //
 // Rule: C-66.
 func TestActingDirectives(t *testing.T) {
-	page, err := os.ReadFile("../docs/spec/configuration.md")
+	page, err := os.ReadFile("../docs/spec/redis/configuration.md")
 	require.NoError(t, err)
 	row := regexp.MustCompile("(?m)^\\| `([a-z_-]+)`.*\\| ([EPIDX]) \\|")
 	rows := row.FindAllStringSubmatch(string(page), -1)

@@ -88,7 +88,7 @@ func (f *failover) awaitsNode() bool { return f.switchesNode && f.state == state
 // and masters vote for nobody whom they take for a master still. In both cases writes would stand
 // still for five seconds, or be lost.
 //
-// Rule: CL-40. docs/spec/cluster-facts.md, 3.1 and 3.2.
+// Rule: CL-40. docs/spec/redis/cluster-facts.md, 3.1 and 3.2.
 func (c *Core) refuseHandover(m *master, r *replica) string {
 	if r == nil {
 		return ""
@@ -119,7 +119,7 @@ func (c *Core) nodeChanged(i *instance, role replication.Role) {
 // confirmOwners has nodes rise that have taken over under an epoch which is no newer than that of their
 // dead master: others would go on taking that for the owner, for ever. Redis 7.0 elects so by old votes.
 //
-// Rule: CL-35. docs/spec/cluster-facts.md, 3.1.
+// Rule: CL-35. docs/spec/redis/cluster-facts.md, 3.1.
 func (c *Core) confirmOwners(rc *redisCluster) {
 	if rc.proto.options.ClusterFailover == "watch" {
 		return

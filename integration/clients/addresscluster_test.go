@@ -43,7 +43,7 @@ func TestApplicationsBeforeACluster(t *testing.T) {
 		allowed allowed
 	}{
 		{"CLUSTER FAILOVER", func(t testing.TB) {
-			// Not back again: Redis would have all writers wait for five seconds (docs/spec/cluster-facts.md, 3.2).
+			// Not back again: Redis would have all writers wait for five seconds (docs/spec/redis/cluster-facts.md, 3.2).
 			for k := range masters {
 				require.NoError(t, testbed.TakeOver(replicas[k], masters[k], patience))
 				masters[k], replicas[k] = replicas[k], masters[k]

@@ -40,7 +40,7 @@ var (
 	twoSites  = [][]int{{0, 1}, {0, 1}, {1, 0}}
 )
 
-// clusterCuts are those of docs/spec/cluster-facts.md, each with nobody to help, with a person, and with Sentinels.
+// clusterCuts are those of docs/spec/redis/cluster-facts.md, each with nobody to help, with a person, and with Sentinels.
 func clusterCuts() (all []clusterCut) {
 	add := func(cut clusterCut, typed string, command func(*clusterWorld) error, settings ...string) {
 		person, ours := cut, cut

@@ -37,5 +37,5 @@ func TestPagesNameTheEvents(t *testing.T) {
 	for name, level := range sentinel.Events() {
 		events[name] = string(".-*#"[level])
 	}
-	require.Equal(t, events, rows("docs/spec/behaviour.md", "\n### 9.2 "))
+	require.Equal(t, events, rows("docs/spec/redis/behaviour.md", "\n### 9.2 "))
 }
