@@ -118,7 +118,7 @@ func TestVersionFromEverySource(t *testing.T) {
 		return shell(t, clone, `sed -i 's/^const number = .*/const number = "`+number+`"/' internal/daemon/version.go
 			git init -q; git add -A; git commit -qm test; git rev-parse HEAD`, env...)[:12]
 	}
-	const goInstall, makeBuild = `go install ./cmd/redis-sentinel; "$GOBIN/redis-sentinel" version`, `make -s build; bin/redis-sentinel version`
+	const goInstall, makeBuild = `go install ./cmd/gosentinel; "$GOBIN/gosentinel" version`, `make -s build; bin/redis-sentinel version`
 	check := func(dir, build, version, rest string) {
 		t.Helper()
 		require.Contains(t, shell(t, dir, build, env...), "gosentinel "+version+", "+rest)
