@@ -32,7 +32,7 @@ func TestForgedHellosMakeNoVoters(t *testing.T) {
 				if kind == testbed.Original {
 					fixture.NeedsOriginal(t)
 				}
-				c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{kind, kind, kind}})
+				c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: []testbed.Kind{kind, kind, kind}})
 				forge(t, c, tc.stranger)
 			})
 		}

@@ -29,7 +29,7 @@ func TestFreshSentinelsThatHaveMetDoNotWait(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			fixture.NeedsOriginal(t)
-			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: tc.kinds})
+			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: tc.kinds})
 			for k, s := range c.Sentinels {
 				if tc.kinds[k] == o {
 					v, err := s.Do("SENTINEL", "DEBUG", "PUBLISH-PERIOD", "600000")

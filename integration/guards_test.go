@@ -59,7 +59,7 @@ func TestAReusedAddressIsLeftAlone(t *testing.T) {
 			t.Parallel()
 			fixture.NeedsOriginal(t)
 			kinds := []testbed.Kind{kind, kind, kind}
-			a := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: kinds})
+			a := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: kinds})
 			gone := a.Redis[2]
 			gone.Kill()
 			bed := fixture.Bed(t)
@@ -223,7 +223,7 @@ func TestForgedHellosWithoutTheSecret(t *testing.T) {
 			if kind == o {
 				lines = append(lines, "#gosentinel hello-secret only-the-sentinels-know", "#gosentinel hello-auth require")
 			}
-			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: []testbed.Kind{kind, kind, kind}, Lines: lines})
+			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: []testbed.Kind{kind, kind, kind}, Lines: lines})
 			ln, err := net.Listen("tcp", "127.0.0.1:0")
 			require.NoError(t, err)
 			defer ln.Close()

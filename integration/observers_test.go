@@ -22,7 +22,7 @@ import (
 func TestFailoverOfANameThatIsNotUTF8(t *testing.T) {
 	t.Parallel()
 	const name, patience = "caf\xe9", time.Minute
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Name: name, Replicas: 1, Kinds: []testbed.Kind{testbed.Ours}, HTTP: true})
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Name: name, Replicas: 1, Kinds: []testbed.Kind{testbed.Ours}, HTTP: true})
 	s := c.Sentinels[0]
 	serves := func(path, want string) {
 		t.Helper()

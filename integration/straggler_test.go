@@ -76,7 +76,7 @@ func TestTheLeaderDiesWithAStragglerLeft(t *testing.T) {
 	for _, back := range []bool{false, true} {
 		t.Run(fmt.Sprintf("it comes back %v", back), func(t *testing.T) {
 			t.Parallel()
-			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Replicas: 3, FailoverTimeout: 15 * time.Second})
+			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Replicas: 3, FailoverTimeout: 15 * time.Second})
 			old, promoted, straggler := c.Redis[0], c.Redis[1], c.Redis[2]
 			_, err := straggler.Do("CONFIG", "SET", "masterauth", "wrong")
 			require.NoError(t, err)

@@ -52,7 +52,7 @@ func awaitEvent(t *testing.T, c *testbed.Cluster, since time.Time, name string) 
 func TestRefusedSlaveofKeepsClients(t *testing.T) {
 	t.Parallel()
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
-		c := fixture.Cluster(t, fixture.BedOf(t, server), testbed.ClusterOptions{Replicas: 1, Kinds: []testbed.Kind{testbed.Ours}})
+		c := fixture.Cluster(t, fixture.BedOf(t, server), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Replicas: 1, Kinds: []testbed.Kind{testbed.Ours}})
 		old := c.Redis[0]
 		// Redis 6.2 accepts SLAVEOF while it loads, so there an ACL refuses it.
 		lines := "user default on nopass allkeys allchannels +@all -slaveof\n"

@@ -40,7 +40,7 @@ func TestThreeSentinelsFailOver(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{})
+			c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter})
 			for i := range failovers {
 				begin := time.Now()
 				old, err := c.Master()

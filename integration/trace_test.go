@@ -23,7 +23,7 @@ import (
 // Rule: ADR 0003, S2.7, R-12.
 func TestRecordedFailoverReplays(t *testing.T) {
 	t.Parallel()
-	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{Lines: []string{
+	c := fixture.Cluster(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Lines: []string{
 		"#gosentinel trace sentinel.trace",
 		"sentinel auth-pass mm hush-instances",
 	}})

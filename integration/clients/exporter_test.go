@@ -28,7 +28,7 @@ func TestPrometheusExporter(t *testing.T) {
 	t.Parallel()
 	exporter := program(t, "prometheus-redis-exporter")
 	bed := fixture.Bed(t)
-	c := fixture.Cluster(t, bed, testbed.ClusterOptions{})
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter})
 	export := func(name, addr string) string {
 		at := "127.0.0.1:" + strconv.Itoa(bed.Port())
 		start(t, bed, name, exporter, "-redis.addr", "redis://"+addr, "-web.listen-address", at)

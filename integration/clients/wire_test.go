@@ -232,7 +232,7 @@ func (tr *transcript) heard(t *testing.T, frame string) {
 func TestEventsForClients(t *testing.T) {
 	t.Parallel()
 	bed := fixture.Bed(t)
-	c := fixture.Cluster(t, bed, testbed.ClusterOptions{Replicas: 1, Kinds: []testbed.Kind{testbed.Ours}})
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Replicas: 1, Kinds: []testbed.Kind{testbed.Ours}})
 	s, one, two := c.Sentinels[0], c.Redis[0], c.Redis[1]
 	lettuce := listen(t, s, "3", "PSUBSCRIBE", "*")
 	jedis := listen(t, s, "2", "SUBSCRIBE", "+switch-master")

@@ -18,7 +18,7 @@ import (
 // Rule: CL-35, CL-40.
 func TestShardsGoBackAndForth(t *testing.T) {
 	t.Parallel()
-	_, c := start(t, testbed.RedisClusterOptions{NodeTimeout: 2 * time.Second, Kinds: three, SentinelLines: []string{"#gosentinel cluster-failover drx crash"}})
+	_, c := start(t, testbed.RedisClusterOptions{DownAfter: fixture.ShortDownAfter, NodeTimeout: 2 * time.Second, Kinds: three, SentinelLines: []string{"#gosentinel cluster-failover drx crash"}})
 	names := seen(t, c)
 	l := write(t, c)
 	begin := time.Now()

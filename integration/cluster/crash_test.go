@@ -17,7 +17,7 @@ import (
 func TestCrashedMastersAreReplacedAtOnce(t *testing.T) {
 	t.Parallel()
 	const nodeTimeout = 15 * time.Second
-	_, c := start(t, testbed.RedisClusterOptions{NodeTimeout: nodeTimeout, Kinds: three, SentinelLines: []string{"#gosentinel cluster-failover drx crash"}})
+	_, c := start(t, testbed.RedisClusterOptions{DownAfter: fixture.ShortDownAfter, NodeTimeout: nodeTimeout, Kinds: three, SentinelLines: []string{"#gosentinel cluster-failover drx crash"}})
 	seen(t, c)
 	l := write(t, c)
 	for _, names := range [][]string{{"m1"}, {"s1", "m2"}} {

@@ -16,7 +16,7 @@ import (
 // Rule: O-111, O-112, O-113, O-114.
 func TestGroupCommandsOnCluster(t *testing.T) {
 	t.Parallel()
-	_, c := start(t, testbed.RedisClusterOptions{Kinds: []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours}})
+	_, c := start(t, testbed.RedisClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: []testbed.Kind{testbed.Ours, testbed.Ours, testbed.Ours}})
 	names, err := c.Names()
 	require.NoError(t, err)
 	fixture.Until(t, patience, func() error { return c.Sees(names) })

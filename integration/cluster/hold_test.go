@@ -29,7 +29,7 @@ type durable struct {
 }
 
 func startDurable(t *testing.T) durable {
-	_, c := start(t, testbed.RedisClusterOptions{Kinds: three, Lines: []string{"appendonly yes", "cluster-allow-replica-migration no"}})
+	_, c := start(t, testbed.RedisClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: three, Lines: []string{"appendonly yes", "cluster-allow-replica-migration no"}})
 	return durable{c, t, seen(t, c)}
 }
 
@@ -283,7 +283,7 @@ func TestRescueDuringAtomicMigration(t *testing.T) {
 				programs := fixture.Server(t, server)
 				bed := fixture.BedOf(t, programs)
 				fixture.Needs(t, bed.HasNetwork(), "a loopback network")
-				rc, err := bed.RedisCluster(testbed.RedisClusterOptions{Kinds: three})
+				rc, err := bed.RedisCluster(testbed.RedisClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: three})
 				t.Cleanup(rc.Events.Close)
 				require.NoError(t, err)
 				c := durable{rc, t, seen(t, rc)}

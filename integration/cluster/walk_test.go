@@ -29,7 +29,7 @@ const inFlight = 20
 func TestClusterIsRescued(t *testing.T) {
 	tier.Quick(t)
 	t.Parallel()
-	bed, c := start(t, testbed.RedisClusterOptions{Apart: true, Kinds: three})
+	bed, c := start(t, testbed.RedisClusterOptions{DownAfter: fixture.ShortDownAfter, Apart: true, Kinds: three})
 	require.NoError(t, c.Create(bed))
 	seen(t, c)
 	app := application(t, c)

@@ -18,7 +18,7 @@ import (
 func TestRealSentinel(t *testing.T) { // alone: one that is stopped for long judges nothing
 	bed := fixture.Bed(t)
 	// With a lower quorum, the dashboard's Sentinel may learn of the switch before it reaches SDOWN.
-	c := fixture.Cluster(t, bed, testbed.ClusterOptions{HTTP: true, Quorum: 3})
+	c := fixture.Cluster(t, bed, testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, HTTP: true, Quorum: 3})
 	b := visit(t, fmt.Sprintf("http://127.0.0.1:%d", c.HTTP), "")
 	b.says("h1", c.Name)
 	b.says("h1", "Ready to fail over")

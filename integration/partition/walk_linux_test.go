@@ -29,7 +29,7 @@ func loseHosts(t *testing.T, sentinels ...testbed.Kind) {
 	t.Cleanup(net.Close)
 	require.NoError(t, err)
 	bed := fixture.Bed(t)
-	c, err := bed.RedisCluster(testbed.RedisClusterOptions{Apart: true, Places: net.Places(), NodeTimeout: nodeTimeout, Kinds: sentinels})
+	c, err := bed.RedisCluster(testbed.RedisClusterOptions{DownAfter: fixture.ShortDownAfter, Apart: true, Places: net.Places(), NodeTimeout: nodeTimeout, Kinds: sentinels})
 	t.Cleanup(c.Events.Close)
 	require.NoError(t, err)
 	require.NoError(t, c.Create(bed))

@@ -78,7 +78,7 @@ func TestSoak(t *testing.T) {
 		require.NoError(t, bed.Close())
 	}()
 	begin := time.Now()
-	s.c, err = bed.Cluster(testbed.ClusterOptions{FailoverTimeout: 10 * time.Second})
+	s.c, err = bed.Cluster(testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, FailoverTimeout: 10 * time.Second})
 	require.NoError(t, err)
 	clients := startLoad(s.c)
 	defer clients.end()

@@ -78,7 +78,7 @@ func TestSlowDisk(t *testing.T) {
 	fixture.NeedsRedis(t)
 	fail := func(with testbed.Programs) testbed.Takeover {
 		bed := fixture.BedOf(t, with)
-		c, err := bed.Cluster(testbed.ClusterOptions{})
+		c, err := bed.Cluster(testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter})
 		t.Cleanup(c.Events.Close)
 		require.NoError(t, err)
 		<-time.After(quietStart)

@@ -253,7 +253,7 @@ func executedCommands(t *testing.T, server *testbed.Redis) string {
 // Rule: SY-14.
 func TestDiskErrorsAreNamedInsteadOfForce(t *testing.T) {
 	t.Parallel()
-	g := newGroup(t, fixture.Bed(t), testbed.ClusterOptions{Kinds: oneSentinel, Lines: []string{modeOn}})
+	g := newGroup(t, fixture.Bed(t), testbed.ClusterOptions{DownAfter: fixture.ShortDownAfter, Kinds: oneSentinel, Lines: []string{modeOn}})
 	for _, server := range slices.Backward(g.Redis) {
 		// A snapshot cannot be renamed to a directory.
 		snapshot := filepath.Join(filepath.Dir(server.Conf), "dump.rdb")

@@ -15,13 +15,16 @@ type Cluster struct {
 	HTTP      int // the port on loopback at which one of the Sentinels serves it; 0: none does
 }
 
+// LongDownAfter is the default down-after time. A process that a busy machine stalls then causes no failover.
+const LongDownAfter = time.Minute
+
 // ClusterOptions say how a Cluster is made.
 type ClusterOptions struct {
 	Name            string        // default mm
 	Replicas        int           // default 2
 	Kinds           []Kind        // one for each Sentinel; default three of ours
 	Quorum          int           // default a majority
-	DownAfter       time.Duration // default 1 s
+	DownAfter       time.Duration // default LongDownAfter
 	FailoverTimeout time.Duration // default 60 s
 	Lines           []string      // further lines of each sentinel.conf
 	HTTP            bool          // have one of ours serve it
@@ -41,7 +44,7 @@ func (o *ClusterOptions) fill() {
 		o.Quorum = len(o.Kinds)/2 + 1
 	}
 	if o.DownAfter == 0 {
-		o.DownAfter = time.Second
+		o.DownAfter = LongDownAfter
 	}
 	if o.FailoverTimeout == 0 {
 		o.FailoverTimeout = time.Minute

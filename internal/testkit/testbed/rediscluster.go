@@ -69,7 +69,7 @@ type RedisClusterOptions struct {
 	Apart       bool          // the nodes are empty and know nobody: redis-cli is to make the cluster
 
 	Kinds         []Kind        // of the Sentinels, one for each of the first hosts; default none
-	DownAfter     time.Duration // default 1 s
+	DownAfter     time.Duration // default LongDownAfter
 	SentinelLines []string      // further lines of each sentinel.conf
 }
 
@@ -84,7 +84,7 @@ func (o *RedisClusterOptions) fill(b *Bed) {
 		o.NodeTimeout = time.Second
 	}
 	if o.DownAfter == 0 {
-		o.DownAfter = time.Second
+		o.DownAfter = LongDownAfter
 	}
 	hosts := 0
 	for _, shard := range o.Layout {
