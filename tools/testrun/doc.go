@@ -3,7 +3,7 @@
 //	testrun [-tiers quick,slow] [-C MODULE] [-flags 'GO TEST FLAGS'] PACKAGE... [-args TEST FLAGS...]
 //
 // It reads each test's tier from the test's source; see internal/testkit/tier. Without -tiers, it
-// runs whatever `go test` selects. Run it from the root of the repository.
+// runs whatever `go test` selects. It fails if no test runs. Run it from the root of the repository.
 //
 // These environment variables apply:
 //

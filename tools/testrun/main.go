@@ -21,7 +21,10 @@ type options struct {
 	testArgs []string // from -args on
 }
 
-var errTestsFailed = errors.New("tests failed")
+var (
+	errTestsFailed = errors.New("tests failed")
+	errNoTestRan   = errors.New("no test ran: every selected test was skipped, or the selection matches none")
+)
 
 func main() {
 	err := run(os.Args[1:], os.Stdout)
@@ -85,7 +88,14 @@ func run(args []string, out io.Writer) error {
 	if len(r.failures) > 0 {
 		return errTestsFailed
 	}
-	return testErr
+	if testErr != nil {
+		return testErr
+	}
+	// `go test` succeeds if -run names a test that has been renamed, or if every test skips itself.
+	if !r.hasRunATest() {
+		return errNoTestRan
+	}
+	return nil
 }
 
 // selection also enables the selected tiers for the tests and for the commands that repeat them.

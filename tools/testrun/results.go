@@ -146,6 +146,24 @@ func (r *results) requireRun(tests []testID) {
 	}
 }
 
+// hasRunATest reports whether a test without subtests has passed. A parent also passes if all its subtests are skipped.
+func (r *results) hasRunATest() bool {
+	parents := map[testID]bool{}
+	for id := range r.ended {
+		for k, c := range id.name {
+			if c == '/' {
+				parents[testID{id.pkg, id.name[:k]}] = true
+			}
+		}
+	}
+	for id, action := range r.ended {
+		if action == "pass" && id.name != "" && !parents[id] {
+			return true
+		}
+	}
+	return false
+}
+
 // totals counts top-level tests. selected leaves out those of other tiers; nil means all.
 func (r *results) totals(selected []testID) string {
 	count := map[string]int{}

@@ -77,17 +77,19 @@ func TestEachTestRunsInItsTier(t *testing.T) {
 	inModule(t, map[string]string{"a": `
 func TestQuick(t *testing.T) {}
 func TestSlow(t *testing.T) { tier.Slow(t) }
+func TestGate(t *testing.T) { tier.Gate(t) }
 func TestNightly(t *testing.T) { tier.Nightly(t) }
 func TestScaled(t *testing.T) { if tier.Includes(t, tier.SlowTier) { t.Run("more", func(*testing.T) {}) } }`})
 	t.Setenv("GOSENTINEL_TEST_STRICT", "all")
 	for tiers, want := range map[string][]string{
 		"quick":        {"TestQuick", "TestScaled"},
 		"slow":         {"TestSlow", "TestScaled/more", "TestScaled"},
+		"gate":         {"TestGate"},
 		"slow,nightly": {"TestSlow", "TestNightly", "TestScaled/more", "TestScaled"},
 	} {
 		out, err := runTests("-tiers", tiers, "./...")
 		require.NoError(t, err, out)
-		require.Regexp(t, `^ok  \tgosentinel/a\t.*\n[23] passed, 0 failed, 0 skipped\n$`, out)
+		require.Regexp(t, `^ok  \tgosentinel/a\t.*\n[123] passed, 0 failed, 0 skipped\n$`, out)
 		results, err := os.ReadFile("results")
 		require.NoError(t, err)
 		require.Equal(t, want, captures(`(?m)^pass \S+ (\S+) `, string(results)), tiers)
@@ -145,7 +147,7 @@ func TestStrictRunFailsForSkippedTests(t *testing.T) {
 	inModule(t, map[string]string{
 		"lacks": `func TestA(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip("skipped for want of redis-server") }) }`,
 		"skips": `func TestB(t *testing.T) { t.Skip("never runs") }`,
-		"fine":  `func TestC(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip("does not apply") }) }`,
+		"fine":  `func TestC(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip("does not apply") }); t.Run("other", func(*testing.T) {}) }`,
 	})
 	out, err := runTests("-tiers", "quick", "./...")
 	require.NoError(t, err)
@@ -161,4 +163,15 @@ func TestStrictRunFailsForSkippedTests(t *testing.T) {
 	out, err = runTests("-tiers", "quick", "./...")
 	require.ErrorIs(t, err, errTestsFailed)
 	require.Equal(t, []string{"gosentinel/lacks TestA/sub"}, captures(`(?m)^FAILED (.*)`, out))
+}
+
+func TestRunWithoutATestFails(t *testing.T) {
+	inModule(t, map[string]string{"a": `
+func TestRuns(t *testing.T) {}
+func TestSkips(t *testing.T) { t.Skip("needs a flag") }
+func TestSubtestsSkip(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Skip("does not apply") }) }`})
+	for pattern, want := range map[string]error{"TestRuns": nil, "TestRenamed": errNoTestRan, "TestSkips": errNoTestRan, "TestSubtestsSkip": errNoTestRan} {
+		_, err := runTests("-flags", "-run="+pattern, "./a")
+		require.ErrorIs(t, err, want, pattern)
+	}
 }

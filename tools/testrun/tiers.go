@@ -48,8 +48,10 @@ func isTest(function *ast.FuncDecl) bool {
 
 // tiersOf also returns the calls of package tier that it cannot interpret.
 func tiersOf(test *ast.FuncDecl, fallback tier.Tier) (tiers []tier.Tier, unused []*ast.CallExpr) {
-	markers := map[string][]tier.Tier{"Quick": {tier.QuickTier}, "Slow": {tier.SlowTier}, "Nightly": {tier.NightlyTier}, "OnRequest": nil}
-	constants := map[string]tier.Tier{"SlowTier": tier.SlowTier, "NightlyTier": tier.NightlyTier}
+	markers := map[string][]tier.Tier{
+		"Quick": {tier.QuickTier}, "Slow": {tier.SlowTier}, "Gate": {tier.GateTier}, "Nightly": {tier.NightlyTier}, "OnRequest": nil,
+	}
+	constants := map[string]tier.Tier{"SlowTier": tier.SlowTier, "GateTier": tier.GateTier, "NightlyTier": tier.NightlyTier}
 
 	own, further := []tier.Tier{fallback}, []tier.Tier(nil)
 	for _, call := range tierCalls(test) {

@@ -3,6 +3,7 @@
 //	Tier     Run by          Declared with
 //	quick    make test       nothing in the root module; Quick in the other modules
 //	slow     make test-rest  Slow in the root module; nothing in the other modules
+//	gate     make gate       Gate
 //	nightly  make nightly    Nightly
 //
 // A plain `go test` runs the tests that declare nothing, and those that call Quick. The others skip

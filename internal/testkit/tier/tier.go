@@ -17,10 +17,11 @@ type Tier int
 const (
 	QuickTier Tier = iota
 	SlowTier
+	GateTier
 	NightlyTier
 )
 
-func names() []string { return []string{"quick", "slow", "nightly"} }
+func names() []string { return []string{"quick", "slow", "gate", "nightly"} }
 
 func (t Tier) String() string { return names()[t] }
 
@@ -28,7 +29,7 @@ func (t Tier) String() string { return names()[t] }
 func Parse(name string) (Tier, error) {
 	index := slices.Index(names(), name)
 	if index < 0 {
-		return 0, fmt.Errorf("unknown test tier %q: use quick, slow or nightly", name)
+		return 0, fmt.Errorf("unknown test tier %q: use quick, slow, gate or nightly", name)
 	}
 	return Tier(index), nil
 }
@@ -55,6 +56,12 @@ func Quick(testing.TB) {}
 func Slow(t testing.TB) {
 	t.Helper()
 	skipUnless(t, SlowTier)
+}
+
+// Gate moves a test to `make gate`, because it is too long for CI or depends on other projects' programs.
+func Gate(t testing.TB) {
+	t.Helper()
+	skipUnless(t, GateTier)
 }
 
 // Nightly moves a test to `make nightly`.

@@ -19,5 +19,5 @@ func TestVariableEnablesItsTierAndTheEarlierOnes(t *testing.T) {
 		require.Equal(t, want, ran, value)
 	}
 	_, err := Parse("all")
-	require.ErrorContains(t, err, "use quick, slow or nightly")
+	require.ErrorContains(t, err, "use quick, slow, gate or nightly")
 }
