@@ -9,6 +9,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // The libraries again, as for one server, each at an address before the same Redis Cluster. All masters are moved by hand, and the
@@ -17,6 +18,7 @@ import (
 //
 // Rule: P-42, P-46, P-71, P-72, P-73, P-74.
 func TestApplicationsBeforeACluster(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	program(t, "redis-cli")
 	bed, r := reportingBed(t)

@@ -13,8 +13,8 @@
 //
 // In TestTable, a self-managed group serves three paths together, and `apply` delivers a group and a cluster
 // from `init` to hosts with systemd. Applications reach those two as the production guide says: at
-// clients/local-url, through HAProxy with the generated clients/haproxy.cfg. CI runs a sample with each path,
-// and each event except the power cut.
+// clients/local-url, through HAProxy with the generated clients/haproxy.cfg. The gate runs a sample with each
+// path, and each event except the power cut. CI runs only Sidekiq, through the proxy.
 //
 //	make applications                                              # Redis 7.0, Redis 8 and Valkey 9
 //	make applications APPLICATIONS='-applications RQ -events crash'

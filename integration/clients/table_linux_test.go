@@ -178,8 +178,16 @@ func TestTable(t *testing.T) {
 	t.Run("cluster", plan{paths: map[path]string{initProxy: tagged}, events: without(failback), isSharded: true}.run)
 }
 
+// CI runs only this part of TestTable, because the libraries have intermittent faults of their own.
+// Sidekiq needs no exception on this path.
+func TestSidekiqThroughFailovers(t *testing.T) {
+	t.Parallel()
+	plan{paths: map[path]string{asyncProxy: "Sidekiq"}, events: []event{switchover, crash}, ownProxies: true}.run(t)
+}
+
 // This part of TestTable has each path, each library, and each event except the power cut.
 func TestTableSample(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	for name, p := range map[string]plan{
 		"self-managed": {

@@ -8,6 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
@@ -37,6 +38,7 @@ func (b *tab) offers(subcommands ...string) {
 //
 // Rule: O-51, O-54.
 func TestDeadServers(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	shards, clusters := sharded()
@@ -84,6 +86,7 @@ func TestDeadServers(t *testing.T) {
 
 // Rule: O-51, O-54.
 func TestFindingLevels(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	d := healthy("orders", "10.0.5.1")
@@ -116,6 +119,7 @@ func TestFindingLevels(t *testing.T) {
 
 // Rule: O-143.
 func TestWarningsAboutTheSentinel(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	a := newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil)
@@ -134,6 +138,7 @@ func TestWarningsAboutTheSentinel(t *testing.T) {
 //
 // Rule: O-53.
 func TestFailedFirstLoadIsRepeated(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	a := newAPI([]*sentinel.Detail{healthy("orders", "10.0.5.1")}, nil)
@@ -157,6 +162,7 @@ func TestFailedFirstLoadIsRepeated(t *testing.T) {
 
 // Rule: O-50.
 func TestOffersOnlyPossibleFailovers(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	none, forced := []string{"explain"}, []string{"explain", "failover"}

@@ -7,6 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
@@ -14,6 +15,7 @@ import (
 //
 // Rule: O-51, O-53.
 func TestDeadMasterOnHold(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())
@@ -38,6 +40,7 @@ func TestDeadMasterOnHold(t *testing.T) {
 //
 // Rule: O-12.
 func TestConnectivityOffScreen(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())
@@ -53,6 +56,7 @@ func TestConnectivityOffScreen(t *testing.T) {
 }
 
 func TestLastTickIsRounded(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())

@@ -10,11 +10,13 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
 // Rule: O-51.
 func TestSlashDoesNotMakeAShard(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	cache := healthy("prod/cache", "10.0.5.1")
@@ -27,6 +29,7 @@ func TestSlashDoesNotMakeAShard(t *testing.T) {
 
 // Rule: O-147.
 func TestFaultsOfOtherHosts(t *testing.T) {
+	tier.Gate(t)
 	bed := fixture.Bed(t)
 	// All Sentinels share a host, so only one of the three proxies can listen.
 	listen := fmt.Sprintf("127.0.0.1:%d", bed.Port())

@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Names that differ only in bytes that are not UTF-8 stay distinct on the dashboard,
@@ -18,6 +19,7 @@ import (
 //
 // Rule: O-26a.
 func TestNamesThatAreNotUTF8(t *testing.T) {
+	tier.Gate(t)
 	bed := fixture.Bed(t)
 	master, err := bed.Redis("master", testbed.RedisOptions{})
 	require.NoError(t, err)

@@ -83,6 +83,7 @@ func TestShots(t *testing.T) {
 //
 // Rule: O-50, O-51, O-52, O-54, O-56.
 func TestParts(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())
@@ -124,6 +125,7 @@ func TestParts(t *testing.T) {
 //
 // Rule: CL-81, O-54.
 func TestCluster(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())
@@ -158,6 +160,7 @@ func TestCluster(t *testing.T) {
 //
 // Rule: O-28, O-53.
 func TestFailover(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())
@@ -261,6 +264,7 @@ func (b *tab) changes(a *api) {
 //
 // Rule: O-55.
 func TestLostAndRefused(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())

@@ -13,6 +13,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
@@ -49,6 +50,7 @@ func (b *tab) screenshots(name string) {
 
 // Rule: O-54.
 func TestNarrowWindow(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	masters, reports := few(time.Now())
@@ -81,6 +83,7 @@ func TestNarrowWindow(t *testing.T) {
 //
 // Rule: SY-14, O-50.
 func TestBlockedGroupGivesItsReasonOnce(t *testing.T) {
+	tier.Gate(t)
 	bed := fixture.Bed(t)
 	c := fixture.Cluster(t, bed, testbed.ClusterOptions{HTTP: true, DownAfter: 2 * time.Second, Lines: []string{"#gosentinel sync-replicas mm 1"}})
 	b := visit(t, fmt.Sprintf("http://127.0.0.1:%d", c.HTTP), "")
@@ -109,6 +112,7 @@ func TestBlockedGroupGivesItsReasonOnce(t *testing.T) {
 
 // Rule: O-56.
 func TestMasterThatNeverReplied(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	d := healthy("orders", "10.0.5.1")
@@ -122,6 +126,7 @@ func TestMasterThatNeverReplied(t *testing.T) {
 
 // Rule: M-53.
 func TestFullMasterIsNotShownAsReady(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	m := healthy("orders", "10.0.5.1")

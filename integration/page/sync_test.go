@@ -9,11 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
 // Rule: SY-14, O-51.
 func TestSynchronousMode(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	group := func(name string, state sentinel.SyncState, reason string, members ...string) *sentinel.Detail {

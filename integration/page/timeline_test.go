@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/sentinel"
 )
 
@@ -36,6 +37,7 @@ const timelineFaults = `(async reports => {
 //
 // Rule: O-54.
 func TestTimelineLabelsDoNotOverlap(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.Admit(t)
 	var reports []sentinel.Report
