@@ -1,19 +1,26 @@
 package packaging
 
 import (
+	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"gosentinel/internal/testkit/tier"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 )
+
+var reduceCharts = flag.String("reduce-charts", "", "the `directory` of a release's rendered charts, for TestReduceRecordedCharts")
 
 // stableSpecFields are, by kind, the fields that Kubernetes refuses to update or that clients rely on.
 var stableSpecFields = map[string][]string{
@@ -90,16 +97,43 @@ func listAt(x any, keys ...string) []any {
 	return list
 }
 
+// lines returns the facts in the recorded form: a description, a colon and the value as JSON.
+func (f stableFacts) lines(t *testing.T) (lines []string) {
+	for fact, value := range f {
+		text, err := json.Marshal(value)
+		require.NoError(t, err)
+		lines = append(lines, fact+": "+string(text))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// testdata/releases/record runs this to replace the manifests that it has rendered with their stable facts.
+func TestReduceRecordedCharts(t *testing.T) {
+	tier.OnRequest(t)
+	if *reduceCharts == "" {
+		t.Skip("needs -reduce-charts")
+	}
+	paths, err := filepath.Glob(filepath.Join(*reduceCharts, "*/rendered.yaml"))
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
+	for _, path := range paths {
+		manifest, err := os.ReadFile(path)
+		require.NoError(t, err)
+		text := strings.Join(stableFactsOf(t, string(manifest)).lines(t), "\n") + "\n"
+		require.NoError(t, os.WriteFile(filepath.Join(path, "../facts"), []byte(text), 0o644))
+		require.NoError(t, os.Remove(path))
+	}
+}
+
 // Rule: M-30.
 func TestChartUpgradesReleases(t *testing.T) {
-	paths, err := filepath.Glob("../testdata/releases/*/chart/*/rendered.yaml")
+	paths, err := filepath.Glob("../testdata/releases/*/chart/*/facts")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
 		recorded, err := os.ReadFile(path)
 		require.NoError(t, err)
-		want := stableFactsOf(t, string(recorded))
-		require.NotEmpty(t, want)
 		own := filepath.Join(path, "../values.yaml")
 		defaults := filepath.Join(path, "../../values.yaml")
 		// Users keep either only their own values, or an edited copy of the release's values.yaml.
@@ -107,8 +141,12 @@ func TestChartUpgradesReleases(t *testing.T) {
 			out, err := helm(t, "template cache --namespace shop --values "+files, "")
 			require.NoError(t, err, out)
 			got := stableFactsOf(t, out)
-			for fact, value := range want {
-				assert.Equal(t, value, got[fact], "%s, with %s", fact, files)
+			for line := range strings.Lines(string(recorded)) {
+				fact, want, found := strings.Cut(line, ": ")
+				require.True(t, found, "%s: %q", path, line)
+				value, err := json.Marshal(got[fact])
+				require.NoError(t, err)
+				assert.JSONEq(t, want, string(value), "%s, with %s", fact, files)
 			}
 		}
 	}
