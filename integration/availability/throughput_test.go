@@ -30,7 +30,8 @@ listen redis
 `
 
 // BenchmarkTLS compares two synchronous proxies with two HAProxy processes, which wait for no replica.
-// Both have TLS on both sides and use the same servers. A second group runs release 0.4.0, which has
+// Both have TLS on both sides and use the same servers. For writes, further clients of HAProxy end each
+// pipeline with WAIT, which shows what any wait for a replica costs. A second group runs release 0.4.0, which has
 // no journal, and a third this release without its journal.
 func BenchmarkTLS(b *testing.B) {
 	const rounds, turns = 15, 4
@@ -59,9 +60,9 @@ func BenchmarkTLS(b *testing.B) {
 	}
 	plain.Launch()
 	plain.AwaitHealthy()
-	const own, peer, old, withoutJournal = 0, 1, 2, 3
+	const own, peer, old, withoutJournal, withWait = 0, 1, 2, 3, 4
 	subjects := [][]*testbed.Client{
-		own: connectToProxies(b, s), peer: connectAll(b, replicas, theirs),
+		own: connectToProxies(b, s), peer: connectAll(b, replicas, theirs), withWait: connectAll(b, replicas, theirs),
 		old: connectToProxies(b, site.Start(b, oldBed, site.Options{})), withoutJournal: connectToProxies(b, plain),
 	}
 	set, get := []string{"SET", "key", "value"}, []string{"GET", "key"}
@@ -72,20 +73,30 @@ func BenchmarkTLS(b *testing.B) {
 		{[][]string{set}, 1, 150}, {[][]string{get}, 1, 150}, {[][]string{set}, manyClients, 50}, {[][]string{get}, manyClients, 50},
 		{slices.Repeat([][]string{set}, 16), manyClients, 15},
 	} {
-		var toHAProxy, toReleased, sameSettings []float64
+		commands := slices.Repeat([][][]string{load.commands}, len(subjects))
+		isWrite := load.commands[0][0] == "SET"
+		if isWrite {
+			commands[withWait] = append(slices.Clone(load.commands), []string{"WAIT", "1", "0"})
+		}
+		var toHAProxy, toWait, waitToHAProxy, toReleased, sameSettings []float64
 		for range rounds {
 			took := make([]float64, len(subjects))
 			// Short turns in random order expose all subjects to the same drift.
 			for _, turn := range rand.Perm(turns * len(subjects)) {
 				k := turn % len(subjects)
-				took[k] += float64(writers{subjects[k], load.commands}.meanLatency(b, load.clients, load.requests, 0, 0))
+				took[k] += float64(writers{subjects[k], commands[k]}.meanLatency(b, load.clients, load.requests, 0, 0))
 			}
 			toHAProxy = append(toHAProxy, took[peer]/took[own])
+			toWait = append(toWait, took[withWait]/took[own])
+			waitToHAProxy = append(waitToHAProxy, took[peer]/took[withWait])
 			toReleased = append(toReleased, took[old]/took[own])
 			sameSettings = append(sameSettings, took[old]/took[withoutJournal])
 		}
 		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s | %s |\n", load.commands[0][0], load.clients, len(load.commands),
 			spread("%.2f", toHAProxy), spread("%.2f", toReleased), spread("%.2f", sameSettings))
+		if isWrite {
+			fmt.Printf("  the proxies against WAIT: %s; WAIT against HAProxy alone: %s\n", spread("%.2f", toWait), spread("%.2f", waitToHAProxy))
+		}
 	}
 }
 
