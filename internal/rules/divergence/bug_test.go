@@ -38,14 +38,15 @@ func TestUntestedVersions(t *testing.T) {
 func TestManualListsEveryBug(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/limits.md")
 	require.NoError(t, err)
-	want := "| Command | Servers | Affected copies | Effect on the copy | Workaround |\n|---|---|---|---|---|\n"
+	want := "| Command on the master | Servers with the bug | Affected copies of the data | How the copy differs from the master | Workaround |\n|---|---|---|---|---|\n"
+	described := map[Copy]string{LateReplica: "a lagging replica", Replay: "a replayed append-only file"}
 	for _, bug := range Bugs {
 		var servers, copies []string
 		for _, version := range bug.Versions {
 			servers = append(servers, version.String())
 		}
 		for _, kind := range bug.Copies {
-			copies = append(copies, string(kind))
+			copies = append(copies, described[kind])
 		}
 		if slices.Equal(bug.Versions, Tested) {
 			servers = []string{"All"}
