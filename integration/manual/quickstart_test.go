@@ -1,11 +1,14 @@
 package manual
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,66 +16,104 @@ import (
 	"gosentinel/integration/fixture"
 )
 
-var examplePort = regexp.MustCompile(`\b2?63\d\d\b`)
+var (
+	examplePort = regexp.MustCompile(`\b2?63\d\d\b`)
+	anyNumber   = regexp.MustCompile(`\b\d+\b`)
+)
 
-// Every block of the quickstart runs once, in order, and has the result that the page describes.
+// Every command block of the quickstart runs once, in order, and prints the lines that the page shows below it.
 //
 // Rule: O-60.
 func TestQuickstart(t *testing.T) {
 	t.Parallel()
-	const secondPart = "Start the servers, the Sentinel and the proxy"
-	blocks := readGuide(t, "quickstart.md").blocks
-	split := 0
-	for blocks[split].heading != secondPart {
-		split++
-	}
-	for _, part := range []struct {
-		name   string
-		blocks []block
-		want   map[string]string // a pattern for the output of the last block under a heading
-	}{
-		{"three Sentinels", blocks[:split], map[string]string{
-			"Start the Sentinels":      `mymaster +ready`,
-			"Cause a failover":         `^hello\n$`,
-			"Find out why it happened": `(?s)leader.*down-after.*elected`,
-			"Restart the old master":   `master_link_status:up`,
-		}},
-		{"proxy", blocks[split:], map[string]string{"Fail over behind the proxy": `^hello\ntcp_port:6381`}},
-	} {
-		t.Run(part.name, func(t *testing.T) {
-			t.Parallel()
-			bed := fixture.Bed(t)
-			ports := map[string]string{}
-			local := func(text string) string {
-				return examplePort.ReplaceAllStringFunc(text, func(port string) string {
-					if ports[port] == "" {
-						ports[port] = strconv.Itoa(bed.Port())
-					}
-					return ports[port]
-				})
+	bed := fixture.Bed(t)
+	toLocal, toPage := map[string]string{}, map[string]string{}
+	local := func(text string) string {
+		return examplePort.ReplaceAllStringFunc(text, func(port string) string {
+			if toLocal[port] == "" {
+				toLocal[port] = strconv.Itoa(bed.Port())
+				toPage[toLocal[port]] = port
 			}
-			t.Cleanup(func() { logFiles(t, filepath.Join(bed.Dir, "quickstart.*")) })
-			sh := newShell(t, bed)
-			sh.run(local(defaultPort("26379")))
-			outputs := map[string]string{}
-			for _, b := range part.blocks {
-				if b.heading == "Clean up" {
-					t.Run("redis-py example", func(t *testing.T) {
-						fixture.Needs(t, exec.Command("/usr/bin/python3", "-c", "import redis.sentinel").Run() == nil, "python3-redis")
-						example := readGuide(t, "clients.md").block("Sentinel-aware libraries", "python")
-						out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", "-c", local(example)).CombinedOutput()
-						require.NoError(t, err, "%s", out)
-						require.Equal(t, "b'hello'\n", string(out))
-					})
-				}
-				outputs[b.heading] = sh.run(local(b.text))
-			}
-			for heading, pattern := range part.want {
-				require.Regexp(t, local(pattern), outputs[heading], heading)
-			}
-			require.Empty(t, sh.run("jobs -pr"), "the clean-up left processes running")
-			require.Empty(t, sh.run("ls"), "the clean-up left files")
+			return toLocal[port]
 		})
+	}
+	withPagePorts := func(text string) string {
+		return anyNumber.ReplaceAllStringFunc(text, func(n string) string { return cmp.Or(toPage[n], n) })
+	}
+	t.Cleanup(func() { logFiles(t, filepath.Join(bed.Dir, "quickstart.*")) })
+	sh := newShell(t, bed)
+	sh.run(local(defaultPort("26379")))
+
+	var output string
+	outputs := map[string]string{}
+	for _, b := range readGuide(t, "quickstart.md").blocks {
+		if b.language == "text" {
+			requireShownLines(t, b, output)
+			continue
+		}
+		require.Equal(t, "sh", b.language, b.heading)
+		script := local(b.text)
+		switch b.heading {
+		case "Check the group with doctor":
+			script = "status=0; " + strings.TrimSpace(script) + " || status=$?; [ $status = 1 ]"
+		case "Clean up":
+			t.Run("redis-py example", func(t *testing.T) {
+				fixture.Needs(t, exec.Command("/usr/bin/python3", "-c", "import redis.sentinel").Run() == nil, "python3-redis")
+				example := readGuide(t, "clients.md").block("Sentinel-aware libraries", "python")
+				out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", "-c", local(example)).CombinedOutput()
+				require.NoError(t, err, "%s", out)
+				require.Equal(t, "b'hello'\n", string(out))
+			})
+		}
+		output = withPagePorts(sh.run(script))
+		outputs[b.heading] = output
+	}
+	serverPort := regexp.MustCompile(`tcp_port:\d+`)
+	require.NotEqual(t, serverPort.FindString(outputs["Write through the proxy"]), serverPort.FindString(outputs["Kill the master"]),
+		"the proxy still routes to the killed master")
+	require.Empty(t, sh.run("jobs -pr"), "the clean-up left processes running")
+	require.Empty(t, sh.run("ls"), "the clean-up left files")
+}
+
+// variableParts matches what differs between two runs of the quickstart.
+var variableParts = []struct {
+	pattern *regexp.Regexp
+	mask    string
+}{
+	{regexp.MustCompile(`\d{4}-\d\d-\d\dT\S+ \S+`), "TIME, REPORT"},
+	{regexp.MustCompile(`-?\d+(\.\d+)? m?s\b`), "DURATION"},
+	{regexp.MustCompile(`gosentinel \d\S+ +[0-9a-f]{8}`), "VERSION ID"},
+	// Timing and random IDs decide the master, the leader and the number of elections and votes.
+	{regexp.MustCompile(`\b638[0-2]\b`), "SERVER"},
+	{regexp.MustCompile(`(epoch|SERVER) +\d+\b`), "$1 EPOCH"},
+	{regexp.MustCompile(`[23] of 3`), "MOST of 3"},
+	// Some checks apply only to some server versions.
+	{regexp.MustCompile(`\d+ (findings|checks|incomplete)`), "COUNT $1"},
+}
+
+// maskedLines returns the lines of a text without their variable parts and their alignment.
+func maskedLines(text string) (lines []string) {
+	for _, part := range variableParts {
+		text = part.pattern.ReplaceAllString(text, part.mask)
+	}
+	for line := range strings.Lines(text) {
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+	}
+	return lines
+}
+
+// requireShownLines checks that the output has the lines of a block in their order. It may have
+// others between them, such as Bash's report of a killed job.
+func requireShownLines(t *testing.T, shown block, output string) {
+	t.Helper()
+	rest := maskedLines(output)
+	for _, line := range maskedLines(shown.text) {
+		if line == "..." {
+			continue
+		}
+		at := slices.Index(rest, line)
+		require.NotEqual(t, -1, at, "under %q, the page shows the line %q, but the output is:\n%s", shown.heading, line, output)
+		rest = rest[at+1:]
 	}
 }
 
