@@ -56,8 +56,11 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// Every alert links to its entry in the troubleshooting guide, and the guide has no
-// entry for an alert that does not exist.
+// runbookStep matches an instruction to run a command. A link to another section is no step.
+var runbookStep = regexp.MustCompile("\\b[Rr]un `(sudo )?(gosentinel|journalctl|systemctl|redis-cli) [^`]+`")
+
+// Every alert links to its entry in the troubleshooting guide, the entry has a command
+// to run, and the guide has no entry for an alert that does not exist.
 //
 // Rule: O-98.
 func TestAlertsHaveRunbookEntries(t *testing.T) {
@@ -76,6 +79,7 @@ func TestAlertsHaveRunbookEntries(t *testing.T) {
 			alerts[r.Alert] = true
 			require.Equal(t, guide+"#"+strings.ToLower(r.Alert), r.Annotations["runbook"])
 			require.NotEmpty(t, strings.TrimSpace(entries[r.Alert]), "%s has no entry for %s", guide, r.Alert)
+			require.Regexp(t, runbookStep, entries[r.Alert], "the entry for %s in %s names no command to run", r.Alert, guide)
 		}
 	}
 	for name := range entries {
