@@ -183,7 +183,10 @@ func TestSeverity(t *testing.T) {
 	require.False(t, Info.AtLeast(Warning))
 }
 
-// The page has a row for each check, in their order, with the words of the table.
+// findingRow matches a row of the page that has a code, an observation and a step, both as sentences.
+const findingRow = "(?m)^\\| `([a-z-]+)` \\| (.+\\.) \\| .+\\. \\|$"
+
+// The page has a row for each check, in their order, with the words of the table and a step.
 //
 // Rule: O-70.
 func TestPage(t *testing.T) {
@@ -191,19 +194,17 @@ func TestPage(t *testing.T) {
 	require.NoError(t, err)
 	var want, got []string
 	for _, c := range Checks {
-		want = append(want, fmt.Sprintf("| `%s` | %s |", c.ID, c.Means))
+		want = append(want, c.ID+": "+c.Means)
 	}
 	checks, _, _ := strings.Cut(string(page), "\n## Applying a fix\n")
-	for line := range strings.Lines(checks) {
-		if strings.HasPrefix(line, "| `") {
-			got = append(got, strings.TrimSpace(line))
-		}
+	for _, row := range regexp.MustCompile(findingRow).FindAllStringSubmatch(checks, -1) {
+		got = append(got, row[1]+": "+row[2])
 	}
 	require.Equal(t, strings.Join(want, "\n"), strings.Join(got, "\n"))
 }
 
-// The page lists every code of SENTINEL FINDINGS under its level. The core does not
-// export its table of codes, so the test reads it from the source.
+// The page lists every code of SENTINEL FINDINGS under its level, with a step. The core
+// does not export its table of codes, so the test reads it from the source.
 //
 // Rule: G-9.
 func TestPageListsSentinelFindings(t *testing.T) {
@@ -221,6 +222,6 @@ func TestPageListsSentinelFindings(t *testing.T) {
 	_, tables, _ := strings.Cut(string(page), "\n### Warning level\n")
 	warnings, notices, _ := strings.Cut(tables, "\n### Info level\n")
 	for level, table := range map[string]string{"LevelWarning": warnings, "LevelNotice": notices} {
-		require.ElementsMatch(t, matches(`\{"([a-z-]+)", `+level+`\}`, string(source)), matches("(?m)^\\| `([a-z-]+)` ", table), level)
+		require.ElementsMatch(t, matches(`\{"([a-z-]+)", `+level+`\}`, string(source)), matches(findingRow, table), level)
 	}
 }
