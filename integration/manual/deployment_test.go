@@ -170,11 +170,13 @@ func (d *deployment) newMaster(old *host) (master *host) {
 func (h *host) rollBack(hasStateFile, isSecured bool) {
 	h.t.Helper()
 	guide, release := readGuide(h.t, "migration.md"), h.bed.Programs.Release
+	plain := guide.section("Roll back", "sh", 3)
+	save, check, verify := plain[0], plain[1], plain[2]
 	const identity = `redis-cli -p 26379 SENTINEL MYID
 redis-cli -p 26379 SENTINEL MASTER mymaster | grep -A1 -xE 'port|config-epoch|down-after-milliseconds|parallel-syncs'`
 	before := h.run(identity)
 
-	h.run(guide.block("1. Save the state and stop gosentinel", "sh"))
+	h.run(save)
 	h.stopSentinel()
 	target := release.String()
 	if release.Major >= 8 {
@@ -189,10 +191,10 @@ redis-cli -p 26379 SENTINEL MASTER mymaster | grep -A1 -xE 'port|config-epoch|do
 	if isSecured {
 		h.run(guide.section("4. Replace password files", "sh", 2)[0])
 	}
-	h.run(strings.Replace(guide.block("5. Check the file", "sh"), "redis-7.0", target, 1))
+	h.run(strings.Replace(check, "redis-7.0", target, 1))
 	h.startSentinel(h.bed.Programs.Original)
 
 	require.NotContains(h.t, h.run("redis-cli -p 26379 INFO server"), "gosentinel_version")
 	require.Equal(h.t, before, h.run(identity))
-	h.until(guide.block("6. Start Redis Sentinel", "sh"), allUsable)
+	h.until(verify, allUsable)
 }

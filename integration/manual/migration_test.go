@@ -69,7 +69,7 @@ func TestRollbackOfAPasswordFileKeepsTheLogin(t *testing.T) {
 	h.run("redis-cli -p 26379 SENTINEL FLUSHCONFIG")
 	h.stopSentinel()
 
-	check := guide.block("5. Check the file", "sh")
+	check := guide.section("Roll back", "sh", 3)[1]
 	require.Contains(t, h.run("! "+check), "ignores '#gosentinel requirepass-file'")
 	h.run(guide.section("4. Replace password files", "sh", 2)[1])
 	h.run(check)
