@@ -46,7 +46,8 @@ func TestFreshSentinelsThatHaveMetDoNotWait(t *testing.T) {
 			now, err := c.Agree(old, 20*time.Second)
 			require.NoError(t, err)
 			require.Equal(t, c.Best(old).Name, now.Name)
-			require.Len(t, c.Events.Named(begin, "", "+elected-leader"), 1)
+			// A rival that has lost can win the next epoch before it learns of the switch, and then promotes nothing (E-42).
+			require.Len(t, c.Events.Named(begin, "", "+promoted-slave"), 1)
 		})
 	}
 }
