@@ -26,7 +26,7 @@ var variableParts = []struct {
 	pattern *regexp.Regexp
 	mask    string
 }{
-	{regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`), "TIME"},
+	{regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(Z|[+-]\d\d:\d\d)`), "TIME"},
 	{regexp.MustCompile(`\b\d+(\.\d+)? ?(ms|s|min)\b`), "DURATION"},
 	// A failover on a busy machine adds periods to the journal.
 	{regexp.MustCompile(`(?m)(^ +TIME +TIME .*\n)+`), "PERIODS\n"},
@@ -35,7 +35,7 @@ var variableParts = []struct {
 	{regexp.MustCompile(`\b[0-9a-f]{8}\b`), "ID"},
 	{regexp.MustCompile(`(epoch|:6379) +\d+\b( +\d/\d)?`), "$1 EPOCH$2"},
 	// Timing and random IDs decide the leader, the next master and the order of updates.
-	{regexp.MustCompile(`(fail over to|EPOCH, for|Updating) (10\.\S+|itself)`), "$1 ADDRESS"},
+	{regexp.MustCompile(`(fail over to|EPOCH, for|Updating|TIME on) (10\.\S+|itself)`), "$1 ADDRESS"},
 	{regexp.MustCompile(`(?m) *(next master)?$`), ""},
 	{regexp.MustCompile(` +`), " "},
 }
@@ -136,6 +136,7 @@ func TestManualShowsRealOutput(t *testing.T) {
 	s.awaitReady(s.hosts[:3]...)
 	s.showState(example{"README.md", "gosentinel"}, "ready: 1 of 1")
 	s.showState(example{"docs/guides/production.md", "Check the group"}, "ready: 1 of 1")
+	s.showState(example{"docs/guides/troubleshooting.md", "Read the output of doctor"}, "[memory]")
 
 	s.run(s.commands("Change a setting")[0])
 	change := example{"docs/guides/production.md", "Change a setting"}
