@@ -134,6 +134,7 @@ func TestChartUpgradesReleases(t *testing.T) {
 	for _, path := range paths {
 		recorded, err := os.ReadFile(path)
 		require.NoError(t, err)
+		require.NotEmpty(t, recorded, path)
 		own := filepath.Join(path, "../values.yaml")
 		defaults := filepath.Join(path, "../../values.yaml")
 		// Users keep either only their own values, or an edited copy of the release's values.yaml.

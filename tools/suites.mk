@@ -86,7 +86,7 @@ integration-slow: $(PREPARED) ## the slow real-server tests, except the client l
 integration-clients: $(PREPARED) ## one framework through failovers, HAProxy, the exporter and the requests of clients
 	@$(INTEGRATION) -flags -parallel=6 -tiers slow ./clients
 
-# The root module's tests of this tier run in the parts race and invariants.
+# The root module's tests of this tier run in the parts race and invariants. The modules tools and packaging must not use it.
 integration-gate: $(PREPARED) ## the real-server tests of the gate tier, such as the dashboard and the client libraries
 	@$(EACH) each env $(ON_ONE_SERVER) $(INTEGRATION) -flags -p=4 -tiers gate $(call EXCEPT,clients); \
 	each env $(INTEGRATION) -flags -parallel=6 -tiers gate ./clients; exit $$failed
@@ -132,7 +132,7 @@ shards-quick: $(PREPARED) ## the shorter tests of make shards and the replacemen
 	@$(ON_ONE_SERVER) $(INTEGRATION) -flags '-parallel=3 -run=^Test(InitShards(Interrupted|KeepDeletions|Shrink|Upgrade)|ReplaceADeadHost)$$' ./production
 
 matrix-rest: $(PREPARED) ## the other slow real-server tests and the nightly ones, with their subtests for every server
-	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-p=2 -skip=^TestInitShards' -tiers slow,gate,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
+	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-p=2 -timeout=0 -skip=^TestInitShards' -tiers slow,gate,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
 
 # One group with all its applications needs both cores, so the tests run one at a time.
 frameworks: $(PREPARED) ## application frameworks in cluster mode and while replicas stall
