@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"gosentinel/internal/testkit/tier"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -107,6 +109,7 @@ func TestMakeInstall(t *testing.T) {
 //
 // Rule: O-90.
 func TestVersionFromEverySource(t *testing.T) {
+	tier.Gate(t)
 	needs(t, "make", "git")
 	clone, archive, plain := copySource(t), t.TempDir(), t.TempDir()
 	env := []string{

@@ -86,10 +86,11 @@ integration-slow: $(PREPARED) ## the slow real-server tests, except the client l
 integration-clients: $(PREPARED) ## one framework through failovers, HAProxy, the exporter and the requests of clients
 	@$(INTEGRATION) -flags -parallel=6 -tiers slow ./clients
 
-# The root module's tests of this tier run in the parts race and invariants. The modules tools and packaging must not use it.
-integration-gate: $(PREPARED) ## the real-server tests of the gate tier, such as the dashboard and the client libraries
+# The root module's tests of this tier run in the parts race and invariants. No part runs that tier in the module tools.
+integration-gate: $(PREPARED) ## the tests of the gate tier: the dashboard, the client libraries, changes with apply and builds from every source
 	@$(EACH) each env $(ON_ONE_SERVER) $(INTEGRATION) -flags -p=4 -tiers gate $(call EXCEPT,clients); \
-	each env $(INTEGRATION) -flags -parallel=6 -tiers gate ./clients; exit $$failed
+	each env $(INTEGRATION) -flags -parallel=6 -tiers gate ./clients; \
+	each env $(FEWER_GCS) $(UNCACHED) -C packaging -tiers gate ./...; exit $$failed
 
 test-tools: $(PREPARED) ## the tests of the tools, which include the check that the exported names of the releases are kept
 	@$(FEWER_GCS) $(UNCACHED) -C tools -tiers slow ./...

@@ -93,6 +93,7 @@ const showProcesses = "systemctl show -p MainPID gosentinel@mymaster gosentinel-
 
 // Rule: M-50, M-51, M-52, M-54.
 func TestApplyWithoutRestarts(t *testing.T) {
+	tier.Gate(t)
 	s := newGroup(t)
 	processes := s.onAll(showProcesses)
 	require.Regexp(t, `(?s)\+ maxmemory 4gb.*Updating `+s.master().IP+`...\nUp to date`, s.follow("Change a setting"))
@@ -132,6 +133,7 @@ func (s *site) refuses(reason, edit string) {
 
 // Rule: M-51, M-52.
 func TestApplyMistakesAndRestarts(t *testing.T) {
+	tier.Gate(t)
 	s := newGroup(t)
 	last := s.hosts[2]
 	s.task("mistakes", func() {

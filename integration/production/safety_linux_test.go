@@ -23,6 +23,7 @@ func (s *site) fails(reason string, commands ...string) {
 
 // Rule: M-64, M-65.
 func TestChangesThatBreakNewConnectionsAreRolledBack(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
 		s := newSite(t, server)

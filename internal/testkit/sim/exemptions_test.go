@@ -27,7 +27,7 @@ func requireExemptions(t *testing.T, seeds []uint64, results []result, ceilings 
 
 // Rule: I-40, I-60.
 func TestExemptionCounts(t *testing.T) {
-	tier.Slow(t)
+	tier.Gate(t)
 	var seeds []uint64
 	for _, batch := range []struct{ base, runs uint64 }{{0, 100}, {SyncSeeds, 20}, {RestartSeeds, 300}} {
 		for k := range batch.runs {
