@@ -122,6 +122,7 @@ func (c *Core) restoreRole(rc *redisCluster) {
 	}
 	x.moved, x.movedAt = what, now
 	c.logCoded(LevelNotice, Event{Code: LogRoleRestore, Master: m.name, Instance: moves[0].To}, what)
+	c.openReport(m, "failback") // start would give the cause "manual", although no client has asked
 	c.start(m, byHand)
 	m.failover.want = want
 }

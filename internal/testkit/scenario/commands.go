@@ -526,10 +526,17 @@ func (r *runner) explain(c *command) {
 }
 
 func (r *runner) history(c *command) {
-	if n := r.sentinelOf(c, 1); n != nil {
-		for _, report := range n.Reports() {
-			r.out.WriteString(r.short(report.Text()))
+	onlyCauses := c.flag("causes")
+	n := r.sentinelOf(c, 1)
+	if n == nil {
+		return
+	}
+	for _, report := range n.Reports() {
+		if onlyCauses {
+			fmt.Fprintf(&r.out, "%s: %s, cause %s\n", report.Master, report.Result, report.Cause)
+			continue
 		}
+		r.out.WriteString(r.short(report.Text()))
 	}
 }
 

@@ -72,7 +72,7 @@
 //	dump NAME|ADDR|instances|figures|writers|proxies      for a Redis Cluster: slot owners and lost writes
 //	dump copies             how many writes each server holds in memory and on disk
 //	explain NAME MASTER     that Sentinel's explanation of the master's state
-//	history NAME            that Sentinel's failover reports
+//	history NAME [causes]   that Sentinel's failover reports, or only their causes
 //	settle [max=60s]               removes all faults and reports when the Sentinels agree
 //
 // # Output
