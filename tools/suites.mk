@@ -133,7 +133,7 @@ shards-quick: $(PREPARED) ## the shorter tests of make shards and the replacemen
 	@$(ON_ONE_SERVER) $(INTEGRATION) -flags '-parallel=3 -run=^Test(InitShards(Interrupted|KeepDeletions|Shrink|Upgrade)|ReplaceADeadHost)$$' ./production
 
 matrix-rest: $(PREPARED) ## the other slow real-server tests and the nightly ones, with their subtests for every server
-	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-p=2 -timeout=0 -skip=^TestInitShards' -tiers slow,gate,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
+	@$(WITH_ALL_SERVERS) $(INTEGRATION) -flags '-p=2 -timeout=120m -skip=^TestInitShards' -tiers slow,gate,nightly ./production $(call EXCEPT,production clients $(EVERY_SERVER))
 
 # One group with all its applications needs both cores, so the tests run one at a time.
 frameworks: $(PREPARED) ## application frameworks in cluster mode and while replicas stall
