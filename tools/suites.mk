@@ -35,10 +35,10 @@ testrun: ## build bin/testrun, which runs the tests of a tier
 # Each stage of a tier can also run alone, and so depends on these. Within a tier, they run only once.
 PREPARED := $(if $(GOSENTINEL_TEST_FAILURES),,servers build testrun)
 
-# Real-server tests mostly wait, so the stages that only compute use the idle time. The client libraries
-# saturate the CPU and the packaging tests run builds, so these do not overlap with the other real servers.
+# Real-server tests mostly wait, so the stages that only compute use the idle time. The tests in
+# unit-servers and test-packaging do not wait for admission, so they run after the other real servers.
 test-rest: servers build testrun ## the slow tier: lint, longer simulations, packaging and the other real-server tests
-	+@NICE=19 .ci/stages integration-slow unit-servers integration-clients test-packaging --beside lint unit-slow test-tools
+	+@NICE=19 .ci/stages integration-slow unit-servers test-packaging --beside lint unit-slow test-tools
 
 # The gate has fixed seeds and asserts no duration, so a failure is a regression. The exploration has new
 # seeds and timings, and the suites for which the gate has no time. The workflows run each part as a job.
@@ -80,14 +80,14 @@ integration-quick: $(PREPARED) ## the quick real-server tests, on the server on 
 EXCEPT = $$(go list -C integration ./... | grep -vxF "$$(printf 'gosentinel/integration/%s\n' $(1))")
 
 # The packages that take longest start first.
-integration-slow: $(PREPARED) ## the slow real-server tests, except the client libraries
-	@$(ON_ONE_SERVER) $(INTEGRATION) -flags '-p=4 -parallel=16' -tiers slow ./production ./proxy $(call EXCEPT,production proxy clients)
+integration-slow: $(PREPARED) ## the slow real-server tests
+	@$(ON_ONE_SERVER) $(INTEGRATION) -flags '-p=4 -parallel=16' -tiers slow ./production ./proxy $(call EXCEPT,production proxy)
 
-integration-clients: $(PREPARED) ## one framework through failovers, HAProxy, the exporter and the requests of clients
+integration-clients: $(PREPARED) ## only the clients' part of integration-slow: one framework, HAProxy and the exporter
 	@$(INTEGRATION) -flags -parallel=6 -tiers slow ./clients
 
 # The root module's tests of this tier run in the parts race and invariants. No part runs that tier in the module tools.
-integration-gate: $(PREPARED) ## the tests of the gate tier: the dashboard, the client libraries, changes with apply and builds from every source
+integration-gate: $(PREPARED) ## the tests of the gate tier: the dashboard, the client libraries, and the others that are too long for CI
 	@$(EACH) each env $(ON_ONE_SERVER) $(INTEGRATION) -flags -p=4 -tiers gate $(call EXCEPT,clients); \
 	each env $(INTEGRATION) -flags -parallel=6 -tiers gate ./clients; \
 	each env $(FEWER_GCS) $(UNCACHED) -C packaging -tiers gate ./...; exit $$failed

@@ -42,6 +42,7 @@ func degraded(finding string) verdict {
 //
 // Rule: O-140, O-141, M-46.
 func TestEveryViewGivesTheSameVerdict(t *testing.T) {
+	tier.Gate(t)
 	t.Parallel()
 	healthy := verdict{}
 	nothing := func(*observed) {}

@@ -5,7 +5,7 @@
 // says how long nobody could write, which acknowledged writes are gone and how
 // many masters there were at the worst moment.
 //
-// `go test` runs a short part of the schedules; with `-args -all` it runs all
+// `make gate` runs a short part of the schedules; with `-args -all`, `go test` runs all
 // and prints the table, which `make partitions` does.
 //
 // The test program runs itself again in namespaces of its own, as root or, where

@@ -150,6 +150,7 @@ func table(rows []outcome) string {
 //
 // Rule: L-1, L-8, B-432, B-733, W-12, E-57.
 func TestPartitions(t *testing.T) {
+	tier.Gate(t)
 	needs(t)
 	if *all {
 		return // the table has it
