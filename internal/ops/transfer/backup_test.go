@@ -61,6 +61,16 @@ func TestOnlyACurrentBackupPrunes(t *testing.T) {
 	require.Len(t, namesIn(t, dir), 3)
 }
 
+// Redis 7.0 gives a snapshot that begins in the first milliseconds of a second the previous second.
+//
+// Rule: M-48.
+func TestSnapshotAtTheStartOfASecondIsCurrent(t *testing.T) {
+	second := time.Unix(1_800_000_000, 0)
+	require.False(t, predates(second.Unix()-1, second.Add(time.Millisecond)))
+	require.False(t, predates(second.Unix(), second.Add(999*time.Millisecond)))
+	require.True(t, predates(second.Unix()-1, second.Add(500*time.Millisecond)))
+}
+
 // Rule: M-40.
 func TestBackupRefusesBadPathsAndLogins(t *testing.T) {
 	l := newGroup(t, 0)

@@ -94,7 +94,7 @@ func (b *Backup) describeCopy(s *server, copies []*server, cause error) {
 
 // copySnapshot has the server write its own snapshot file, and copies that.
 func (l *localServer) copySnapshot(ctx context.Context, out *snapshotWriter) error {
-	runID, began := l.info["run_id"], time.Now().Unix()
+	runID, began := l.info["run_id"], time.Now()
 	err := inOrder(
 		func() error { return l.awaitNoChild(ctx) },
 		func() error { return l.do(ctx, "BGSAVE") },
@@ -114,12 +114,20 @@ func (l *localServer) copySnapshot(ctx context.Context, out *snapshotWriter) err
 	}
 	defer file.Close()
 	// A tunnel or a container can make another host's server look local, and this file is then unrelated.
-	if datafile.ReadHeader(io.NewSectionReader(file, 0, keptHeadBytes)).Numbers["ctime"] < began {
+	if predates(datafile.ReadHeader(io.NewSectionReader(file, 0, keptHeadBytes)).Numbers["ctime"], began) {
 		return fmt.Errorf("%s is older than the snapshot that %s has just saved; run the command on that server's host, or in its container", file.Name(), l.address)
 	}
 	out.source = l.info
 	_, err = io.Copy(out, file)
 	return err
+}
+
+// predates reports whether a snapshot with the header field ctime, in Unix seconds, was begun before a time.
+func predates(ctime int64, began time.Time) bool {
+	// The server takes ctime from the kernel's coarse clock, which is up to one timer tick behind.
+	// A tick is at most 10 ms, and a virtual machine can deliver it late.
+	const coarseClockLag = 100 * time.Millisecond
+	return ctime < began.Add(-coarseClockLag).Unix()
 }
 
 // awaitNoChild waits until the server neither saves nor rewrites.
