@@ -53,7 +53,14 @@ func TestSwitchoverDisconnectsBlockedClients(t *testing.T) {
 				require.Equal(t, connectionClosed, c.readOrClosed())
 			}
 			require.Equal(t, "1, 1-1", d.connect(t).stepwise("RPUSH jobs job", "XADD events 1-1 f v"))
-			worker.expectNext("[jobs job]")
+			// Without CLIENT UNBLOCK, the proxy needs the master's -UNBLOCKED. Valkey sends that only when
+			// FAILOVER ends, and discards it if the CLIENT KILL of its demotion is already waiting.
+			mayClose := test.appRules == "-@dangerous" && d.bed.Programs.Release.Is("valkey")
+			if reply := worker.readOrClosed(); mayClose && reply == connectionClosed {
+				d.connect(t).expect("[job]", "LRANGE jobs 0 -1")
+			} else {
+				require.Equal(t, "[jobs job]", reply)
+			}
 			reader.expectNext("[[events [[1-1 [f v]]]]]")
 			require.Equal(t, test.disconnectsAll, strings.Contains(d.sentinel.Tail(1<<16), "disconnects all clients"))
 		})
