@@ -11,17 +11,28 @@ type Addr struct {
 	Host string // as configured, announced or reported
 	IP   string // "" while no IP is known
 	Port int    // 0 = do not connect
+	// Alias is the second IP of a dual-stack name, or "". It is neither stored nor sent.
+	Alias string
 }
 
+// WithAlias returns a with a second IP that identifies the same host; "" removes it.
+func (a Addr) WithAlias(ip string) Addr {
+	a.Alias = ip
+	return a
+}
+
+// HasIP reports whether ip is the IP of a or its alias.
+func (a Addr) HasIP(ip string) bool { return ip != "" && (ip == a.IP || ip == a.Alias) }
+
 // Same reports whether two addresses are one: equal ports, and equal IPs or
-// equal host texts in any case.
+// equal host texts in any case. An alias counts as an IP.
 //
-// Rule: B-1122.
+// Rule: B-1122, B-1129.
 func (a Addr) Same(b Addr) bool {
 	if a.Port != b.Port {
 		return false
 	}
-	return a.IP != "" && a.IP == b.IP || strings.EqualFold(a.Host, b.Host)
+	return a.HasIP(b.IP) || b.HasIP(a.IP) || strings.EqualFold(a.Host, b.Host)
 }
 
 // Shown is the host in announced form: the text if host names are announced or

@@ -20,10 +20,10 @@ func TestSame(t *testing.T) {
 		a, b Addr
 		want bool
 	}{
-		{"equal IPs", Addr{"a.example", "10.0.0.1", 1}, Addr{"10.0.0.1", "10.0.0.1", 1}, true},
-		{"equal names in another case", Addr{"A.example", "", 1}, Addr{"a.EXAMPLE", "10.0.0.1", 1}, true},
-		{"other port", Addr{"a", "10.0.0.1", 1}, Addr{"a", "10.0.0.1", 2}, false},
-		{"two names without IP", Addr{"a", "", 1}, Addr{"b", "", 1}, false},
+		{"equal IPs", Addr{"a.example", "10.0.0.1", 1, ""}, Addr{"10.0.0.1", "10.0.0.1", 1, ""}, true},
+		{"equal names in another case", Addr{"A.example", "", 1, ""}, Addr{"a.EXAMPLE", "10.0.0.1", 1, ""}, true},
+		{"other port", Addr{"a", "10.0.0.1", 1, ""}, Addr{"a", "10.0.0.1", 2, ""}, false},
+		{"two names without IP", Addr{"a", "", 1, ""}, Addr{"b", "", 1, ""}, false},
 	} {
 		t.Run(tc.name, func(t *testing.T) { require.Equal(t, tc.want, tc.a.Same(tc.b)) })
 	}
@@ -31,7 +31,7 @@ func TestSame(t *testing.T) {
 
 // Rule: B-1121, R-10.
 func TestShown(t *testing.T) {
-	a := Addr{"a.example", "10.0.0.1", 1}
+	a := Addr{"a.example", "10.0.0.1", 1, ""}
 	require.Equal(t, "10.0.0.1", a.Shown(false))
 	require.Equal(t, "a.example", a.Shown(true))
 	require.Equal(t, "b", Addr{Host: "b"}.Shown(false), "never empty")

@@ -44,7 +44,7 @@ type redisCluster struct {
 	noAnswer      string // why no seed has told of it; "" = somebody has
 
 	called   LinkID // the connection to a seed; 0 = there is none
-	calledIs hostAddr
+	calledIs replication.Addr
 	calledAt time.Duration
 	nextSeed int
 	wokenAt  time.Duration
@@ -106,10 +106,10 @@ type shard struct {
 	// passed is the config epoch under which its slots were known to be owned when we last took another
 	// master for it. Who says later that it owns them under no higher one has not heard of the switch.
 	passed uint64
-	told   hostAddr      // the node that we have last told to take over without a vote, …
-	toldAt time.Duration // … and when; it may have done so though it does not answer
-	held   bool          // there was something to wait for when it was last judged
-	freeAt time.Duration // when that was over
+	told   replication.Addr // the node that we have last told to take over without a vote, …
+	toldAt time.Duration    // … and when; it may have done so though it does not answer
+	held   bool             // there was something to wait for when it was last judged
+	freeAt time.Duration    // when that was over
 
 	importedAt time.Duration // when a replica last reported newly imported keys; never
 	holdLogged bool          // the current hold has been logged
@@ -131,7 +131,7 @@ func (c *Core) addCluster(name string, seeds []conf.Endpoint, options conf.Optio
 	rc := &redisCluster{name: name, seeds: seeds, members: map[nodeAddr]*member{}, viewAt: never, askedAt: never, changedAt: never, lastDownAt: never, calledAt: never, wokenAt: never}
 	rc.tending = tending{calmSince: never, movedAt: never}
 	rc.proto.options = options
-	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, hostAddr{Host: seeds[0].Host, Port: seeds[0].Port})
+	rc.proto.instance = newInstance(c, kindMaster, &rc.proto, replication.Addr{Host: seeds[0].Host, Port: seeds[0].Port})
 	rc.proto.name = name
 	rc.proto.derive()
 	c.clusters = append(c.clusters, rc)
@@ -182,7 +182,7 @@ func (rc *redisCluster) shardOptions() conf.Options {
 
 // member is what the node at an address has said. It is a copy: any number may look at a
 // core at once, and none of them may change it.
-func (rc *redisCluster) member(a hostAddr) member {
+func (rc *redisCluster) member(a replication.Addr) member {
 	if x := rc.members[nodeAddr{a.IP, a.Port}]; x != nil {
 		return *x
 	}
@@ -190,7 +190,7 @@ func (rc *redisCluster) member(a hostAddr) member {
 }
 
 // memberToChange is the same for who has news of that node.
-func (rc *redisCluster) memberToChange(a hostAddr) *member {
+func (rc *redisCluster) memberToChange(a replication.Addr) *member {
 	key := nodeAddr{a.IP, a.Port}
 	x := rc.members[key]
 	if x == nil {
@@ -294,7 +294,7 @@ func (c *Core) callFailed(rc *redisCluster, why string) {
 }
 
 // cannotUse tells why nothing is known from a node.
-func (c *Core) cannotUse(rc *redisCluster, at hostAddr, why string) {
+func (c *Core) cannotUse(rc *redisCluster, at replication.Addr, why string) {
 	who := c.replicaName(at)
 	if rc.view == nil {
 		rc.noAnswer = who + ": " + why
@@ -434,7 +434,7 @@ func (c *Core) hearNodes(rc *redisCluster, i *instance, v resp.Value) {
 	if i != nil {
 		at = i.addr
 	}
-	cluster.Locate(nodes, at.public())
+	cluster.Locate(nodes, at.WithAlias(""))
 	why := ""
 	switch {
 	case v.Kind == resp.Error:

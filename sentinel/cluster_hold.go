@@ -282,8 +282,8 @@ func (c *Core) unpolled(rc *redisCluster, down []*master) string {
 	for _, m := range rc.shards {
 		at := m.addr
 		// The shard has a new master that this Sentinel has not followed yet.
-		if owner := rc.view.Node(m.shard.owner); owner != nil && (m.sdown || m.role == replication.Replica) && m.findReplica(hostAddrOf(owner.Addr)) != nil {
-			at = hostAddrOf(owner.Addr)
+		if owner := rc.view.Node(m.shard.owner); owner != nil && (m.sdown || m.role == replication.Replica) && m.findReplica(owner.Addr) != nil {
+			at = owner.Addr
 		}
 		if rc.member(at).selfAt <= since && (!m.sdown || c.successor(m) != nil) {
 			return c.replicaName(at)

@@ -118,7 +118,7 @@ func TestEpochIsRaisedOnlyAfterTakeoverIsKnown(t *testing.T) {
 	r := clusterOf(t)
 	rc := r.c.clusters[0]
 	r.hears(nodesText(4, 4))
-	rc.raising.taken = []hostAddr{r.c.byName["drx/0"].replicas[0].addr}
+	rc.raising.taken = []replication.Addr{r.c.byName["drx/0"].replicas[0].addr}
 	next := r.c.byName["drx/5461"]
 	next.link.cmd.state = connUp
 	rc.memberToChange(next.addr).state.CurrentEpoch = 3

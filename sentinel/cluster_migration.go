@@ -66,7 +66,7 @@ func (c *Core) interruption(rc *redisCluster, at *instance, open cluster.Migrati
 	var target *instance
 	peer := rc.view.Node(open.Peer)
 	if peer != nil {
-		target = rc.instanceAt(hostAddrOf(peer.Addr))
+		target = rc.instanceAt(peer.Addr)
 	}
 	if target == nil {
 		return "", "" // a new master belongs to no shard until it has a slot

@@ -213,8 +213,8 @@ func (c *Core) orderedNode(i *instance, v resp.Value) {
 //
 // Rule: CL-37.
 type raising struct {
-	taken []hostAddr // those that have taken over by our order, and have not risen
-	todo  []hostAddr
+	taken []replication.Addr // those that have taken over by our order, and have not risen
+	todo  []replication.Addr
 	epoch uint64        // that the last one rose to
 	since time.Duration // when it was told to
 }
@@ -270,7 +270,7 @@ func (c *Core) raiseEpochs(rc *redisCluster) {
 }
 
 // toRaise is who is to rise, in that order.
-func (rc *redisCluster) toRaise(c *Core) (todo []hostAddr) {
+func (rc *redisCluster) toRaise(c *Core) (todo []replication.Addr) {
 	others := 0
 	for _, m := range rc.shards {
 		a := m.current()
@@ -291,7 +291,7 @@ func (rc *redisCluster) toRaise(c *Core) (todo []hostAddr) {
 }
 
 // instanceAt finds a node by its address; nil if it is of no shard.
-func (rc *redisCluster) instanceAt(a hostAddr) (found *instance) {
+func (rc *redisCluster) instanceAt(a replication.Addr) (found *instance) {
 	rc.eachNode(func(i *instance) {
 		if i.addr.Same(a) {
 			found = i

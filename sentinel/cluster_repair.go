@@ -180,8 +180,8 @@ func (c *Core) remedy(rc *redisCluster, i, first *instance) []string {
 		}
 		return command
 	// It dials an address where its master was.
-	case of != nil && in.Role == replication.Replica && !in.LinkUp && !i.reportsToFollow(hostAddrOf(of.Addr)):
-		if at := rc.instanceAt(hostAddrOf(of.Addr)); at != nil && !at.sdown {
+	case of != nil && in.Role == replication.Replica && !in.LinkUp && !i.reportsToFollow(of.Addr):
+		if at := rc.instanceAt(of.Addr); at != nil && !at.sdown {
 			return []string{"CLUSTER", "REPLICATE", n.Of}
 		}
 	}
@@ -235,8 +235,8 @@ func (c *Core) refuseForgetNode(rc *redisCluster, node string, force bool) strin
 		return "ERR Unknown node " + echo(node)
 	}
 	n := rc.view.Node(node)
-	at := rc.instanceAt(hostAddrOf(n.Addr))
-	answers := at != nil && rc.nodeAt(hostAddrOf(n.Addr)) == n && !at.sdown && at.connected()
+	at := rc.instanceAt(n.Addr)
+	answers := at != nil && rc.nodeAt(n.Addr) == n && !at.sdown && at.connected()
 	if answers || at == nil && n.IsUp() && !force {
 		return "ERR Node " + node + " is running and would rejoin the cluster. Stop it or run CLUSTER RESET on it first"
 	}
@@ -249,7 +249,7 @@ func (c *Core) refuseForgetNode(rc *redisCluster, node string, force bool) strin
 	}
 	for k := range rc.view.Nodes {
 		o := &rc.view.Nodes[k]
-		at := rc.instanceAt(hostAddrOf(o.Addr))
+		at := rc.instanceAt(o.Addr)
 		switch {
 		case o.ID == node:
 		case o.Of == node && at != nil && !at.sdown:

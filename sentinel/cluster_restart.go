@@ -40,7 +40,7 @@ func (m *master) ownerHasStayed() bool {
 		return false
 	}
 	addr := view.Node(m.shard.owner).Addr
-	return addr.Port == 0 || hostAddrOf(addr).Same(m.addr)
+	return addr.Port == 0 || addr.Same(m.addr)
 }
 
 // hasOtherNode reports whether this Sentinel has found another node in the place of the shard's owner.

@@ -301,7 +301,7 @@ func TestRemovedWhileANodeIsForgotten(t *testing.T) {
 	r := newShards(t, nil)
 	r.knowSettings()
 	rc := r.c.clusters[0]
-	r.fell(rc.instanceAt(hostAddrOf(rc.view.Node(nodeNumber(1)).Addr)))
+	r.fell(rc.instanceAt(rc.view.Node(nodeNumber(1)).Addr))
 	r.do("sentinel", "cluster", "drx", "FORGET", nodeNumber(1), "FORCE")
 	asked := r.last
 	require.NotNil(t, rc.forgets)

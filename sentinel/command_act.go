@@ -8,6 +8,7 @@ import (
 	"gosentinel/conf"
 	"gosentinel/internal/wire/command"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/replication"
 )
 
 // Errors of SENTINEL MONITOR (K-2.8).
@@ -45,7 +46,7 @@ type pendingMonitor struct {
 
 func (p *pendingMonitor) act(c *Core) {
 	if c.now.Mono >= p.until {
-		c.finishMonitor(p, hostAddr{})
+		c.finishMonitor(p, replication.Addr{})
 	}
 }
 
@@ -96,7 +97,7 @@ func (c *Core) monitor(in Request) {
 
 // monitorAddress is the address of a master to be watched, without its port,
 // or with no IP if its name is being looked up.
-func (c *Core) monitorAddress(host string) (hostAddr, bool) {
+func (c *Core) monitorAddress(host string) (replication.Addr, bool) {
 	addr, ok := c.address(host, 0)
 	if !ok || addr.IP != "" {
 		return addr, ok
@@ -113,7 +114,7 @@ func (c *Core) monitorResolved(in Resolved) {
 		if !equalFold(p.host, in.Host) {
 			continue
 		}
-		var addr hostAddr
+		var addr replication.Addr
 		if len(in.IPs) > 0 {
 			addr.IP = in.IPs[0]
 		}
@@ -125,7 +126,7 @@ func (c *Core) monitorResolved(in Resolved) {
 // could not be resolved.
 //
 // Rule: K-2.8, B-105.
-func (c *Core) finishMonitor(p *pendingMonitor, addr hostAddr) {
+func (c *Core) finishMonitor(p *pendingMonitor, addr replication.Addr) {
 	c.monitors = slices.DeleteFunc(c.monitors, func(o *pendingMonitor) bool { return o == p })
 	c.drop(p)
 	switch {
@@ -219,7 +220,7 @@ func (c *Core) findMaster(host string, port int64) *master {
 	if port < 0 || port > 65535 {
 		return nil
 	}
-	a := hostAddr{Host: host, Port: int(port)}
+	a := replication.Addr{Host: host, Port: int(port)}
 	if ip, ok := conf.CanonicalIP(host); ok {
 		a.IP = ip
 	} else if c.resolveHostnames {

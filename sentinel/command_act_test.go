@@ -90,7 +90,7 @@ func TestMonitorByName(t *testing.T) {
 			"reply +OK or " + notSaved + " *",
 			"# +monitor master mm 10.0.0.9 6379 quorum 2 *",
 		}, told(r.step(Resolved{Host: "db.example", IPs: []string{"10.0.0.9", "10.0.0.8"}})))
-		require.Equal(t, hostAddr{Host: "db.example", IP: "10.0.0.9", Port: 6379}, r.c.byName["mm"].addr)
+		require.Equal(t, replication.Addr{Host: "db.example", IP: "10.0.0.9", Port: 6379}, r.c.byName["mm"].addr)
 		require.Empty(t, r.c.monitors)
 		require.Equal(t, "+OK", r.line("sentinel", "monitor", "m2", "DB.example", "6380", "2"), "a known name needs no lookup")
 	})

@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/replication"
 )
 
 // Replicas and Sentinels that are gone for good are remembered: one that is only out
@@ -162,7 +163,7 @@ func (c *Core) recallReplicas(m *master) {
 }
 
 // addresses are those of the replicas of m, without a server that may be unrelated.
-func (m *master) addresses() (all []hostAddr) {
+func (m *master) addresses() (all []replication.Addr) {
 	for _, r := range m.replicas {
 		if !r.identity.isReused {
 			all = append(all, r.addr)

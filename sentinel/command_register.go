@@ -83,7 +83,7 @@ func (c *Core) registration(m *master, role membership.Role, reason string, reli
 // nodeStanding says what the start of the node at an address would mean for its shard.
 //
 // Rule: M-102.
-func (c *Core) nodeStanding(m *master, addr hostAddr) membership.Standing {
+func (c *Core) nodeStanding(m *master, addr replication.Addr) membership.Standing {
 	current := m.currentInstance()
 	if m.instanceAt(addr) != current {
 		if current.reportedOnThisConnection() && !current.sdown && current.info.Role == replication.Master {
@@ -110,7 +110,7 @@ func (c *Core) nodeStanding(m *master, addr hostAddr) membership.Standing {
 // reliance says whether the group can do without a server.
 //
 // Rule: M-17.
-func (c *Core) reliance(m *master, addr hostAddr, runID string) membership.Reliance {
+func (c *Core) reliance(m *master, addr replication.Addr, runID string) membership.Reliance {
 	record, self := &m.sync.record, m.instanceAt(addr)
 	group := membership.Group{
 		IsMaster: self == m.currentInstance(), IsMember: record.HasProcess(runID), SyncReplicas: record.Replicas,
@@ -133,7 +133,7 @@ func (c *Core) reliance(m *master, addr hostAddr, runID string) membership.Relia
 }
 
 // register returns what the server counts as, and the reason if it is pending.
-func (c *Core) register(m *master, addr hostAddr, runID string) (membership.Role, string) {
+func (c *Core) register(m *master, addr replication.Addr, runID string) (membership.Role, string) {
 	i := m.instanceAt(addr)
 	if i == nil && m.shard != nil {
 		return membership.Pending, "it has not joined its shard; if that lasts, run 'gosentinel apply'"
@@ -188,7 +188,7 @@ func (c *Core) whyPending(i *instance, runID string) string {
 // why it does not count yet. Until then, the server gets no hello and no role change.
 //
 // Rule: M-3.
-func (c *Core) considerApplicant(m *master, addr hostAddr, runID string) string {
+func (c *Core) considerApplicant(m *master, addr replication.Addr, runID string) string {
 	const checking = "the Sentinel is checking it"
 	m.applicants = slices.DeleteFunc(m.applicants, func(g *guide) bool { return g.over && c.now.Mono > g.asked+applicantTTL+selectMax })
 	k := slices.IndexFunc(m.applicants, func(g *guide) bool { return g.addr.Same(addr) })

@@ -8,6 +8,7 @@ import (
 	"gosentinel/internal/wire/escape"
 	"gosentinel/internal/wire/resp"
 	"gosentinel/quorum"
+	"gosentinel/replication"
 )
 
 // printer writes instances as they are at one moment.
@@ -379,7 +380,7 @@ func (c *Core) infoSection(b []byte, now time.Duration) []byte {
 }
 
 // appendAddress writes an address as INFO does: without brackets.
-func appendAddress(b []byte, a hostAddr, hostnames bool) []byte {
+func appendAddress(b []byte, a replication.Addr, hostnames bool) []byte {
 	b = append(append(b, a.Shown(hostnames)...), ':')
 	return strconv.AppendInt(b, int64(a.Port), 10)
 }

@@ -427,7 +427,7 @@ func (c *Core) switchCopies(m *master, promoted *replication.Info) {
 }
 
 // retireProcess returns m's process as it is remembered once the server at addr has replaced it.
-func (m *master) retireProcess(addr hostAddr) process {
+func (m *master) retireProcess(addr replication.Addr) process {
 	p := m.process
 	p.unchecked = p.unchecked || m.copies.history.Pending > 0
 	if !m.addr.Same(addr) {

@@ -37,7 +37,7 @@ func (c *Core) applyDeclared(m *master) {
 }
 
 // declaredAddress starts the lookup of a declared name, and logs one that cannot be used.
-func (c *Core) declaredAddress(m *master, e conf.Endpoint) (hostAddr, bool) {
+func (c *Core) declaredAddress(m *master, e conf.Endpoint) (replication.Addr, bool) {
 	addr, usable := c.address(e.Host, e.Port)
 	if !usable {
 		c.complain(m.link, topicDeclared, e.Host, "declares the host name %s, which has no effect without resolve-hostnames yes", e.Host)
@@ -46,7 +46,7 @@ func (c *Core) declaredAddress(m *master, e conf.Endpoint) (hostAddr, bool) {
 }
 
 // isUndeclared reports whether there is a list, and addr is not in it.
-func (c *Core) isUndeclared(list conf.AddressList, addr hostAddr) bool {
+func (c *Core) isUndeclared(list conf.AddressList, addr replication.Addr) bool {
 	return list != "" && !slices.ContainsFunc(list.Endpoints(), func(e conf.Endpoint) bool {
 		declared, usable := c.addressAsKnown(e.Host, e.Port)
 		mayResolveToIt := declared.IP == "" && isLiteral(addr.Host)

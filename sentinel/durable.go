@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/conf"
+	"gosentinel/replication"
 )
 
 // Durable is the state to write now, and the Seq that it covers. Masters that
@@ -86,6 +87,6 @@ func (c *Core) record(m *master) *conf.Master {
 // endpoint is an address as the file spells it.
 //
 // Rule: C-103, R-10.
-func (c *Core) endpoint(a hostAddr) conf.Endpoint {
+func (c *Core) endpoint(a replication.Addr) conf.Endpoint {
 	return conf.Endpoint{Host: a.Shown(c.announceHostnames), Port: a.Port}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gosentinel/replication"
 )
 
 // sickness gives the DiskSick among effects, in order.
@@ -142,7 +144,7 @@ func TestObserverDoesNotWaitForItsDisk(t *testing.T) {
 	require.Contains(t, told(r.do("sentinel", "get-master-addr-by-name", "mm")), "reply *2\r\n$8\r\n10.0.0.2\r\n$4\r\n7000 *")
 	r.step(Persisted{Seq: r.c.seq})
 
-	own := hostAddr{Host: "10.0.0.2", IP: "10.0.0.2", Port: 7001}
+	own := replication.Addr{Host: "10.0.0.2", IP: "10.0.0.2", Port: 7001}
 	switchOver := func() []Effect {
 		r.c.epoch++
 		m.configEpoch = r.c.epoch

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/replication"
 )
 
 // loaded is a state with every field that the file may hold.
@@ -181,7 +182,7 @@ func TestAddrIndex(t *testing.T) {
 	x.init()
 	at := func(host, ip string, port int) *master {
 		m := &master{}
-		m.addr = hostAddr{Host: host, IP: ip, Port: port}
+		m.addr = replication.Addr{Host: host, IP: ip, Port: port}
 		x.add(m)
 		return m
 	}
@@ -189,7 +190,7 @@ func TestAddrIndex(t *testing.T) {
 	b := at("10.0.0.1", "10.0.0.1", 1)
 	n := at("DB.example", "", 1)
 	find := func(host, ip string, port int) *master {
-		return x.find(hostAddr{Host: host, IP: ip, Port: port})
+		return x.find(replication.Addr{Host: host, IP: ip, Port: port})
 	}
 	require.Same(t, a, find("x", "10.0.0.1", 1))
 	require.Nil(t, find("x", "10.0.0.1", 2))

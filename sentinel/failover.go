@@ -371,7 +371,7 @@ func (c *Core) sendNoOne(m *master) {
 	case f.kind.coordinates():
 		c.askToHandOver(m)
 	default:
-		c.sendOrder(&r.instance, hostAddr{})
+		c.sendOrder(&r.instance, replication.Addr{})
 		f.sentOne = true
 	}
 	f.sentAt, f.polls = c.now.Mono, 0

@@ -194,7 +194,7 @@ func (c *Core) saveHandover(m *master) {
 	f := &m.failover
 	r := f.promoted
 	if f.handing.step != stepPromoting { // that step includes the rewrite
-		c.sendOrder(&r.instance, hostAddr{})
+		c.sendOrder(&r.instance, replication.Addr{})
 	}
 	f.kind, f.handing.saving = byHand, true
 	f.sentOne, f.sentAt = true, c.now.Mono

@@ -79,7 +79,7 @@ func (c *Core) wantsDiskSwitchover(m *master) bool {
 func (c *Core) votersWithoutStalledDisks(m *master) int {
 	voters := c.usable(m)
 	m.eachServer(func(i *instance) {
-		alreadyDown := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sdown && i.addr.hasIP(p.addr.IP) })
+		alreadyDown := slices.ContainsFunc(m.peers, func(p *peer) bool { return p.sdown && i.addr.HasIP(p.addr.IP) })
 		if i.process.fsyncs.Stalled() && !alreadyDown {
 			voters--
 		}
@@ -89,11 +89,11 @@ func (c *Core) votersWithoutStalledDisks(m *master) int {
 
 // diskSwitchoverRank orders the Sentinels by ID, except that those on the master's host come last.
 func (c *Core) diskSwitchoverRank(m *master) (rank int) {
-	if m.addr.hasIP(c.announcedHost()) || c.ownIPs[m.addr.IP] {
+	if m.addr.HasIP(c.announcedHost()) || c.ownIPs[m.addr.IP] {
 		rank = m.voters()
 	}
 	for _, p := range m.peers {
-		if p.runID < c.myID && !p.sdown && !m.addr.hasIP(p.addr.IP) {
+		if p.runID < c.myID && !p.sdown && !m.addr.HasIP(p.addr.IP) {
 			rank++
 		}
 	}

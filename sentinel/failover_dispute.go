@@ -101,7 +101,7 @@ type claim struct {
 func (c *Core) bestClaim(m *master) (best *instance, awaited bool) {
 	var masters, others claim
 	silent := false
-	look := func(addr hostAddr) {
+	look := func(addr replication.Addr) {
 		i, votes := m.instanceAt(addr), m.announcers(addr)
 		switch {
 		case i == nil || !i.connected() || i.infoAt <= m.failover.electedAt:
@@ -138,7 +138,7 @@ func (c *claim) take(i *instance, votes int) {
 }
 
 // announcers is how many voters announce addr with our config epoch.
-func (m *master) announcers(addr hostAddr) int {
+func (m *master) announcers(addr replication.Addr) int {
 	n := 0
 	if addr.Same(m.addr) {
 		n++
@@ -152,7 +152,7 @@ func (m *master) announcers(addr hostAddr) int {
 }
 
 // instanceAt is the master or replica at addr.
-func (m *master) instanceAt(addr hostAddr) *instance {
+func (m *master) instanceAt(addr replication.Addr) *instance {
 	if m.addr.Same(addr) {
 		return &m.instance
 	}

@@ -19,7 +19,7 @@ import (
 type guide struct {
 	place
 	of    *master
-	addr  hostAddr
+	addr  replication.Addr
 	id    LinkID
 	asked time.Duration
 	round int  // how many other IPs of the same name this attempt has tried before
@@ -109,7 +109,7 @@ func (c *Core) upstreamInfo(m *master) *replication.Info {
 // callGuide asks the instance at an address for INFO.
 //
 // Rule: B-113.
-func (c *Core) callGuide(m *master, to hostAddr, round int) {
+func (c *Core) callGuide(m *master, to replication.Addr, round int) {
 	if m.guide != nil {
 		c.dismissGuide(m.guide)
 	}
@@ -117,7 +117,7 @@ func (c *Core) callGuide(m *master, to hostAddr, round int) {
 }
 
 // queryAside sends one INFO to a server that is not monitored, with the credentials of m.
-func (c *Core) queryAside(m *master, to hostAddr, round int) *guide {
+func (c *Core) queryAside(m *master, to replication.Addr, round int) *guide {
 	timeout := selectMax / time.Duration(max(1, c.names.addresses(to.Host)))
 	g := &guide{of: m, addr: to, round: round, id: c.callAside(&m.instance, to, "-cmd", Dial{Timeout: timeout}), asked: c.now.Mono}
 	c.guides[g.id] = g
@@ -130,9 +130,9 @@ func (c *Core) queryAside(m *master, to hostAddr, round int) *guide {
 // i, and gives its id.
 //
 // Rule: B-113.
-func (c *Core) callAside(i *instance, to hostAddr, suffix string, d Dial) LinkID {
+func (c *Core) callAside(i *instance, to replication.Addr, suffix string, d Dial) LinkID {
 	c.lastLink++
-	d.Link, d.Addr = c.lastLink, to.public()
+	d.Link, d.Addr = c.lastLink, to.WithAlias("")
 	c.emitNow(d)
 	if auth := c.credentials(i); auth != nil {
 		c.emitNow(&Send{Link: d.Link, Cmds: [][]string{append([]string{i.of.rename("AUTH")}, auth...)}, Secret: true})

@@ -20,9 +20,9 @@ import (
 
 // order is the change of role that an instance was told.
 type order struct {
-	to      hostAddr // the server to replicate from; the zero value means REPLICAOF NO ONE
-	alone   bool     // not in a transaction
-	unpause bool     // CLIENT UNPAUSE follows once the clients are disconnected (G-24)
+	to      replication.Addr // the server to replicate from; the zero value means REPLICAOF NO ONE
+	alone   bool             // not in a transaction
+	unpause bool             // CLIENT UNPAUSE follows once the clients are disconnected (G-24)
 }
 
 func (o *order) promotes() bool { return o.to.Host == "" }
@@ -37,7 +37,7 @@ func (c *Core) commands(i *instance, o *order) [][]string {
 }
 
 // sendOrder makes i a replica of to, or a master if to is the zero Addr.
-func (c *Core) sendOrder(i *instance, to hostAddr) { c.changeRole(i, order{to: to}) }
+func (c *Core) sendOrder(i *instance, to replication.Addr) { c.changeRole(i, order{to: to}) }
 
 // changeRole sends the first attempt at o. A promotion waits for no write; any
 // other change waits until the configuration that it reveals is on disk.
@@ -89,7 +89,7 @@ func (c *Core) mustLead(i *instance) {
 
 // sendAlone sends SLAVEOF outside a transaction; aloneReply sends the follow-up
 // commands. It reveals nothing that the refused transaction has not revealed.
-func (c *Core) sendAlone(i *instance, to hostAddr) { c.resendAlone(i, order{to: to}) }
+func (c *Core) sendAlone(i *instance, to replication.Addr) { c.resendAlone(i, order{to: to}) }
 
 func (c *Core) resendAlone(i *instance, o order) {
 	o.alone = true
@@ -209,7 +209,7 @@ func (c *Core) promoteAlone(m *master) {
 	// Polls begin anew: they get rarer with time, and the next answer is due in milliseconds (E-52).
 	f.again, f.polls = false, 0
 	r.promotionSent.on = r.link.cmd.id
-	c.sendAlone(&r.instance, hostAddr{})
+	c.sendAlone(&r.instance, replication.Addr{})
 }
 
 // aloneReply takes the reply to a SLAVEOF outside of a transaction.

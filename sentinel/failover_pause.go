@@ -89,7 +89,7 @@ func (c *Core) switchRoles(m *master) {
 	}
 	h.step, f.sentOne, f.sentAt = stepPromoting, true, c.now.Mono
 	// In a transaction, CONFIG REWRITE on a slow disk would delay the confirmation beyond TIMEOUT.
-	c.sendAlone(&r.instance, hostAddr{})
+	c.sendAlone(&r.instance, replication.Addr{})
 }
 
 // undoDemotion makes m a master again after an incomplete switchover without

@@ -19,12 +19,12 @@ type failoverRequest struct {
 	coordinated           bool
 	lossless              bool // COORDINATED for a cluster shard: never take over from a master that is down
 	dryRun                bool
-	replacesWorkingMaster bool          // decisionFor sets it for a manual request without FORCE
-	stalledDisk           bool          // this Sentinel made the request, so no client awaits a reply (SY-25)
-	failback              bool          // likewise (G-99)
-	force                 bool          // FORCE: accept a loss of data, and promote without votes even where proxies use leases
-	to                    hostAddr      // the zero Addr: whichever is best
-	timeout               time.Duration // how long writers may wait; 0 = as is usual
+	replacesWorkingMaster bool             // decisionFor sets it for a manual request without FORCE
+	stalledDisk           bool             // this Sentinel made the request, so no client awaits a reply (SY-25)
+	failback              bool             // likewise (G-99)
+	force                 bool             // FORCE: accept a loss of data, and promote without votes even where proxies use leases
+	to                    replication.Addr // the zero Addr: whichever is best
+	timeout               time.Duration    // how long writers may wait; 0 = as is usual
 }
 
 // isOwn reports whether this Sentinel has made the request itself.
@@ -89,7 +89,7 @@ func (c *Core) readFailoverRequest(words [][]byte) (want failoverRequest, bad st
 			return want, textBadPort
 		}
 		if want.to, ok = c.addressAsKnown(string(host), int(n)); !ok {
-			want.to = hostAddr{Host: string(host), Port: int(n)}
+			want.to = replication.Addr{Host: string(host), Port: int(n)}
 		}
 	}
 	if timeout != nil {

@@ -245,7 +245,7 @@ func (c *Core) restoreMaster(m *master, d *decision) {
 	c.logChoice(m, d)
 	c.logLine(LevelWarning, m.describe(c)+" has the best copy of the data but is a replica without a working master: restoring it as the master")
 	m.reinstated = true
-	c.sendAlone(&m.instance, hostAddr{})
+	c.sendAlone(&m.instance, replication.Addr{})
 	c.mark(m, "ordered", us, "%s has the best copy, and was given the master role", c.replicaName(m.addr))
 	c.event(eventFailoverEnd, &m.instance, "")
 	c.attemptFailed(m, m.timing(c).AttemptPause()) // the outage lasts until the master reports its role

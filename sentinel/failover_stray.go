@@ -174,7 +174,7 @@ func (m *master) serves(r *replica) bool {
 func (m *master) listed(r *replica) *replication.Reported {
 	for k := range m.info.Replicas {
 		rep := &m.info.Replicas[k]
-		if rep.Port == r.addr.Port && (r.addr.hasIP(rep.Host) || equalFold(rep.Host, r.addr.Host)) {
+		if rep.Port == r.addr.Port && (r.addr.HasIP(rep.Host) || equalFold(rep.Host, r.addr.Host)) {
 			return rep
 		}
 	}
@@ -199,7 +199,7 @@ func (c *Core) followsAlias(m *master, r *replica) bool {
 		return true
 	}
 	// Another master's instance may bear that address: one process under two names has one run id.
-	at := hostAddr{Host: r.info.MasterHost, Port: r.info.MasterPort}
+	at := replication.Addr{Host: r.info.MasterHost, Port: r.info.MasterPort}
 	if isLiteral(at.Host) {
 		at.IP = at.Host
 	}
@@ -228,7 +228,7 @@ const formerKept = 8
 // noteFormer remembers an address that the master of m had until now.
 //
 // Rule: R-24.
-func (m *master) noteFormer(a hostAddr) {
+func (m *master) noteFormer(a replication.Addr) {
 	if len(m.former) == formerKept {
 		m.former = append(m.former[:0], m.former[1:]...)
 	}

@@ -34,7 +34,7 @@ func (c *Core) saySwitchHeard(m *master, to endpointText) {
 // failover of ours.
 //
 // Rule: B-731, W-27, E-56.
-func (c *Core) switchMaster(m *master, addr hostAddr, by string) {
+func (c *Core) switchMaster(m *master, addr replication.Addr, by string) {
 	invariant.That(c.byName[m.name] == m, "K-2.9", "switching %s, which is no longer monitored", m.name)
 	c.changeMaster(m)
 	c.noteReplacement(m, addr)
@@ -142,7 +142,7 @@ func (c *Core) becomeMaster(m *master, taken *link, promoted *replication.Info) 
 }
 
 // rebuildReplica makes a new replica object on an existing link.
-func (c *Core) rebuildReplica(m *master, addr hostAddr, l *link) *replica {
+func (c *Core) rebuildReplica(m *master, addr replication.Addr, l *link) *replica {
 	r := c.newReplica(m, addr)
 	c.discard(r.link)
 	c.adopt(&r.instance, l)

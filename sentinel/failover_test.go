@@ -537,9 +537,9 @@ func TestTheLastEffortIsNotForEverybody(t *testing.T) {
 		r.info.Cluster = false
 	}
 	for k := range 2 {
-		p := w.c.newPeer(m, hostAddr{Host: "10.0.0.3", IP: "10.0.0.3", Port: 26379 + k}, peerID(k))
+		p := w.c.newPeer(m, replication.Addr{Host: "10.0.0.3", IP: "10.0.0.3", Port: 26379 + k}, peerID(k))
 		p.heardAt = w.now.Mono
-		p.said.epoch, p.said.addr = m.configEpoch, hostAddr{Host: "10.0.0.7", IP: "10.0.0.7", Port: 6379}
+		p.said.epoch, p.said.addr = m.configEpoch, replication.Addr{Host: "10.0.0.7", IP: "10.0.0.7", Port: 6379}
 	}
 	require.Zero(t, left())
 }

@@ -14,7 +14,7 @@ func (c *Core) findUnmappedServers(m *master, add addFinding) {
 		return
 	}
 	// missingLine returns "" for a server that has an external address.
-	missingLine := func(at hostAddr) string {
+	missingLine := func(at replication.Addr) string {
 		host := at.Shown(c.announceHostnames)
 		_, _, isMapped := external.Map(c.general.ExternalAddresses).Server(host, itoa(at.Port))
 		if isMapped {

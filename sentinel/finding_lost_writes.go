@@ -21,7 +21,7 @@ const linkAgeMargin = 2 * time.Second
 
 // promotionRisk is what a promotion of a server would lose.
 type promotionRisk struct {
-	addr hostAddr
+	addr replication.Addr
 	text string
 }
 
@@ -30,10 +30,10 @@ type lostWrites struct {
 	record lostwrites.Record
 	// stream is that of the latest accepted master process, and server its address.
 	stream lostwrites.Stream
-	server hostAddr
+	server replication.Addr
 	// takeover compares the present master with the one before, which may still return with more.
 	takeover     lostwrites.Takeover
-	formerServer hostAddr
+	formerServer replication.Addr
 	isReported   bool
 	hasReturned  bool // the former server has replicated since, so its files are no evidence
 	// switched is what was known when another server was announced, until that has replied to INFO.
@@ -85,17 +85,17 @@ func isOutdated(r *bestcopy.Report, limits replication.Limits) bool {
 	return r.Candidate.Unsynced || r.Candidate.LinkDown > limits.MaxLinkDown
 }
 
-func (m *master) forgetRisk(addr hostAddr) {
+func (m *master) forgetRisk(addr replication.Addr) {
 	m.copies.risks = slices.DeleteFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
 }
 
-func (m *master) noteRisk(addr hostAddr, text string) {
+func (m *master) noteRisk(addr replication.Addr, text string) {
 	m.forgetRisk(addr)
 	m.copies.risks = append(m.copies.risks, promotionRisk{addr, text})
 }
 
 // noteReplacement runs when the server at addr is about to replace m.
-func (c *Core) noteReplacement(m *master, addr hostAddr) {
+func (c *Core) noteReplacement(m *master, addr replication.Addr) {
 	c.recordRisk(m, addr)
 	var missed time.Duration
 	if r := m.findReplica(addr); r != nil && r.role == replication.Replica {
@@ -106,7 +106,7 @@ func (c *Core) noteReplacement(m *master, addr hostAddr) {
 }
 
 // recordRisk reports what was known against the server at addr, which is becoming the master.
-func (c *Core) recordRisk(m *master, addr hostAddr) {
+func (c *Core) recordRisk(m *master, addr replication.Addr) {
 	k := slices.IndexFunc(m.copies.risks, func(r promotionRisk) bool { return r.addr.Same(addr) })
 	if k < 0 {
 		return
@@ -179,7 +179,7 @@ func (c *Core) reportTakeover(m *master) {
 	c.recordLostWrites(m, w.formerServer, m.addr, event, evidence)
 }
 
-func (c *Core) recordLostWrites(m *master, former, successor hostAddr, event, evidence string) {
+func (c *Core) recordLostWrites(m *master, former, successor replication.Addr, event, evidence string) {
 	// It must replace a record from a peer whose clock is ahead.
 	r := lostwrites.Record{At: max(c.now.Wall, m.lostWrites.record.At+1)}
 	r.Text = fmt.Sprintf("the %s of %s may have lost writes: %s", event, c.replicaName(successor), evidence)

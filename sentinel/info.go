@@ -421,12 +421,12 @@ func (r *replica) unlinked() bool {
 }
 
 // followsAddr reports whether r follows a.
-func (r *replica) followsAddr(a hostAddr) bool { return r.reportsToFollow(a) }
+func (r *replica) followsAddr(a replication.Addr) bool { return r.reportsToFollow(a) }
 
 // reportsToFollow reports whether i last reported to follow a.
-func (i *instance) reportsToFollow(a hostAddr) bool {
+func (i *instance) reportsToFollow(a replication.Addr) bool {
 	in := &i.info
-	return in.MasterPort == a.Port && (a.hasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host))
+	return in.MasterPort == a.Port && (a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host))
 }
 
 // considerRole turns a stray replica back to the master: one that claims to be
@@ -502,7 +502,7 @@ func (c *Core) convertTime(m *master, r *replica) time.Duration {
 // follow sends the transaction that makes r a replica of a.
 //
 // Rule: B-713, E-40.
-func (c *Core) follow(r *replica, a hostAddr) {
+func (c *Core) follow(r *replica, a replication.Addr) {
 	c.sendOrder(&r.instance, a)
 	r.infoPoll.request()
 	c.touch(&r.instance)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/replication"
 )
 
 // This file keeps a new host of a supervised group from looking like a failover. Its Sentinel starts
@@ -35,7 +36,7 @@ func (c *Core) expectsSupervisors(m *master) bool {
 
 // learnMaster replaces the configured address with the first one that a peer announces. It
 // publishes the usual events, because clients and proxies may have been given the old address.
-func (c *Core) learnMaster(m *master, p *peer, addr hostAddr, h helloMessage) {
+func (c *Core) learnMaster(m *master, p *peer, addr replication.Addr, h helloMessage) {
 	c.newConfiguration(m, h.masterConfig)
 	m.addrIsSeed = true // until the switch, so that its events are neither reported nor notified
 	c.event(eventConfigUpdateFrom, &p.instance, "")

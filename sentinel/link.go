@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/internal/rules/reach"
+	"gosentinel/replication"
 )
 
 type connState uint8
@@ -282,7 +283,7 @@ func (c *Core) reopen(l *link, cn *conn) {
 	cn.local, cn.ip, cn.nameConfirmed, cn.authError = "", addr.IP, false, ""
 	// The kernel would deliver a TAKEOVER when a cut ends, long after we gave it up, and old data would win (CL-35).
 	ofShard := l.users[0].kind != kindPeer && l.users[0].of.shard != nil
-	c.emitNow(Dial{Link: cn.id, Addr: addr.public(), Timeout: timeout, PubSub: cn.pubsub, Abortive: ofShard})
+	c.emitNow(Dial{Link: cn.id, Addr: addr.WithAlias(""), Timeout: timeout, PubSub: cn.pubsub, Abortive: ofShard})
 	// Not first when it is up: the commands wait in its queue, which saves a round trip (B-110).
 	c.greet(l, cn)
 	for _, i := range l.users {
@@ -589,6 +590,6 @@ type endpointText struct {
 	port int
 }
 
-func (c *Core) text(a hostAddr) endpointText {
+func (c *Core) text(a replication.Addr) endpointText {
 	return endpointText{a.Shown(c.announceHostnames), a.Port}
 }

@@ -68,13 +68,13 @@ func (n *hostName) otherFamily(ip string) string {
 }
 
 // complete gives an address with a host name the IP and alias that are known for its port.
-func (t *nameTable) complete(a hostAddr) hostAddr {
+func (t *nameTable) complete(a replication.Addr) replication.Addr {
 	n := t.known[strings.ToLower(a.Host)]
 	if n == nil || len(n.ips) == 0 {
 		return a
 	}
 	a.IP = n.ipFor(a.Port)
-	return a.withAlias(n.otherFamily(a.IP))
+	return a.WithAlias(n.otherFamily(a.IP))
 }
 
 // addresses is the number of IPs that are known for a host name.
@@ -87,19 +87,19 @@ func (t *nameTable) addresses(host string) int {
 }
 
 // rotate returns a with the IP whose turn it is in the given round.
-func (t *nameTable) rotate(a hostAddr, round int) hostAddr {
+func (t *nameTable) rotate(a replication.Addr, round int) replication.Addr {
 	n := t.known[strings.ToLower(a.Host)]
 	if n == nil || len(n.ips) == 0 {
 		return a
 	}
-	return hostAddr{Host: a.Host, IP: n.ips[round%len(n.ips)], Port: a.Port}
+	return replication.Addr{Host: a.Host, IP: n.ips[round%len(n.ips)], Port: a.Port}
 }
 
 // noteAddresses updates the alias of i after a lookup, and remembers where i is connected.
 func (c *Core) noteAddresses(i *instance) {
 	i.noteReached()
 	old := i.addr
-	i.addr = old.withAlias(i.boundName.otherFamily(old.IP))
+	i.addr = old.WithAlias(i.boundName.otherFamily(old.IP))
 	if i.addr == old {
 		return
 	}
@@ -173,7 +173,7 @@ func (i *instance) isAnotherServer(ip string) bool {
 
 // nextAttempt returns the address and the timeout with which cn is dialled. The Pub/Sub connection
 // always uses the instance's own IP.
-func (c *Core) nextAttempt(cn *conn, timeout time.Duration) (hostAddr, time.Duration) {
+func (c *Core) nextAttempt(cn *conn, timeout time.Duration) (replication.Addr, time.Duration) {
 	l := cn.link
 	addr, s := l.users[0].addr, &l.search
 	cn.alternative = false
@@ -186,7 +186,7 @@ func (c *Core) nextAttempt(cn *conn, timeout time.Duration) (hostAddr, time.Dura
 	}
 	if s.next > 0 {
 		cn.alternative = true
-		addr = hostAddr{Host: addr.Host, IP: others[s.next-1], Port: addr.Port}
+		addr = replication.Addr{Host: addr.Host, IP: others[s.next-1], Port: addr.Port}
 	}
 	// The first round is quick, so that an unresponsive IP does not cause SDOWN. Later rounds allow
 	// for a slow server, except where its own IP has worked and now refuses.

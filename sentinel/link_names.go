@@ -96,26 +96,26 @@ func (t *nameTable) wake(n *hostName) {
 // IP; its lookup is begun.
 //
 // Rule: B-1120, R-10, R-3.
-func (c *Core) address(host string, port int) (hostAddr, bool) {
+func (c *Core) address(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.lookup)
 }
 
 // addressAsKnown is address for what may not be remembered: no lookup is begun.
-func (c *Core) addressAsKnown(host string, port int) (hostAddr, bool) {
+func (c *Core) addressAsKnown(host string, port int) (replication.Addr, bool) {
 	return c.addressBy(host, port, c.names.ip)
 }
 
-func (c *Core) addressBy(host string, port int, ip func(host string) string) (hostAddr, bool) {
+func (c *Core) addressBy(host string, port int, ip func(host string) string) (replication.Addr, bool) {
 	if port < 0 || port > 65535 || !conf.ValidHost(host) {
-		return hostAddr{}, false
+		return replication.Addr{}, false
 	}
 	if ip, ok := conf.CanonicalIP(host); ok {
-		return hostAddr{Host: host, IP: ip, Port: port}, true
+		return replication.Addr{Host: host, IP: ip, Port: port}, true
 	}
 	if !c.resolveHostnames {
-		return hostAddr{}, false
+		return replication.Addr{}, false
 	}
-	return c.names.complete(hostAddr{Host: host, IP: ip(host), Port: port}), true
+	return c.names.complete(replication.Addr{Host: host, IP: ip(host), Port: port}), true
 }
 
 // lookup is the IP that host last resolved to, "" if none; the mention of a
@@ -281,7 +281,7 @@ func (c *Core) renumber(l *link, ip string) {
 func (c *Core) setIP(l *link, ip string) {
 	for _, i := range l.users {
 		old := i.addr
-		i.addr = old.withAlias(i.boundName.otherFamily(ip))
+		i.addr = old.WithAlias(i.boundName.otherFamily(ip))
 		i.addr.IP = ip
 		switch i.kind {
 		case kindMaster:
@@ -336,7 +336,7 @@ func (c *Core) mergeReplicas(m *master) {
 			keep.addr.Host = named.addr.Host
 			keep.name = c.replicaName(keep.addr)
 			c.bindName(&keep.instance)
-			keep.addr = keep.addr.withAlias(keep.boundName.otherFamily(keep.addr.IP))
+			keep.addr = keep.addr.WithAlias(keep.boundName.otherFamily(keep.addr.IP))
 			keep.noteReached()
 			m.replicas = slices.DeleteFunc(m.replicas, func(x *replica) bool { return x == lose })
 			c.retire(&lose.instance)

@@ -5,6 +5,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/rules/membership"
+	"gosentinel/replication"
 )
 
 // The Helm chart gives each server a Kubernetes Service, whose IP outlives the pod. A failover there
@@ -13,13 +14,13 @@ import (
 // Rule: M-7.
 
 // hasServiceIP reports whether a is the address of such a Service.
-func (m *master) hasServiceIP(a hostAddr) bool {
+func (m *master) hasServiceIP(a replication.Addr) bool {
 	return a.IP != "" && membership.IsServiceName(a.Host) && m.hasSupervisedServer()
 }
 
 // replicaofHost is the host with which i is pointed to a server. A server blocks while it resolves a name.
 // The old master gets the name, because FAILOVER may have connected it by that name already.
-func (c *Core) replicaofHost(i *instance, to hostAddr) string {
+func (c *Core) replicaofHost(i *instance, to replication.Addr) string {
 	if i.kind == kindReplica && i.of.hasServiceIP(to) {
 		return to.IP
 	}
@@ -37,7 +38,7 @@ func (r *replica) followsDeadIP() bool {
 }
 
 // mayBeUnresolvedService reports whether a is an IP, and a declared server's Service has none yet.
-func (c *Core) mayBeUnresolvedService(m *master, a hostAddr) bool {
+func (c *Core) mayBeUnresolvedService(m *master, a replication.Addr) bool {
 	return isLiteral(a.Host) && slices.ContainsFunc(m.options.Servers.Endpoints(), func(e conf.Endpoint) bool {
 		return membership.IsServiceName(e.Host) && c.names.ip(e.Host) == ""
 	})

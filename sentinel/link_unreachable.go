@@ -180,7 +180,7 @@ func (c *Core) earliestUnreachable(m *master) time.Duration {
 func (c *Core) probeHost(m *master) {
 	c.lastLink++
 	c.hostProbes[c.lastLink] = m.link
-	addr := m.addr.public()
+	addr := m.addr.WithAlias("")
 	addr.IP = m.link.cmd.ip
 	c.emitNow(Dial{Link: c.lastLink, Addr: addr, Timeout: c.reachTiming(m).Grace(), Mute: true, Abortive: true, NoTLS: true})
 }

@@ -76,14 +76,14 @@ type master struct {
 	journals   []serverJournal
 	final      finalOffset
 
-	copies        copyMemory // what is known about the group's data (D-2)
-	former        []hostAddr // that it had before, the oldest first
-	forgotten     []hostAddr // replicas that a RESET has removed, until it replies to INFO (G-62)
+	copies        copyMemory         // what is known about the group's data (D-2)
+	former        []replication.Addr // that it had before, the oldest first
+	forgotten     []replication.Addr // replicas that a RESET has removed, until it replies to INFO (G-62)
 	lostWrites    lostWrites
 	unlistedUntil time.Duration // replies show no replicas or peers before this; see listedReplicas
 
 	restUntil    time.Duration // until when we re-point what our last failover has left; never = there is nothing (E-56)
-	restFrom     hostAddr
+	restFrom     replication.Addr
 	handing      replication.FailoverState // of a FAILOVER of its own …
 	handingSince time.Duration             // … since then
 	abortedAt    time.Duration             // when it was told to end one, while it has not said that it has; never = it has
@@ -130,7 +130,7 @@ func (m *master) timing(c *Core) quorum.Timing {
 // replica from the moment its promotion is proven.
 //
 // Rule: B-402.
-func (m *master) current() hostAddr { return m.currentInstance().addr }
+func (m *master) current() replication.Addr { return m.currentInstance().addr }
 
 func (m *master) currentInstance() *instance {
 	if m.failover.promoted != nil && m.failover.state >= stateReconfSlaves {
@@ -172,7 +172,7 @@ func (m *master) derive() {
 	}
 }
 
-func (m *master) findReplica(addr hostAddr) *replica {
+func (m *master) findReplica(addr replication.Addr) *replica {
 	for _, r := range m.replicas {
 		if r.addr.Same(addr) {
 			return r

@@ -17,7 +17,7 @@ import (
 // that removing a master and adding it again forgets none.
 //
 // Rule: K-2.8, E-18, E-21.
-func (c *Core) addMaster(name string, addr hostAddr, options conf.Options, of *shard) *master {
+func (c *Core) addMaster(name string, addr replication.Addr, options conf.Options, of *shard) *master {
 	invariant.That(c.byName[name] == nil, "K-2.8", "%s is already monitored", name)
 	m := &master{
 		shard:          of,
@@ -113,7 +113,7 @@ func (c *Core) load(f *conf.Master, of *shard) error {
 
 // newReplica adds a replica to m. The caller has made sure that m does not
 // have it yet, and announces it.
-func (c *Core) newReplica(m *master, addr hostAddr) *replica {
+func (c *Core) newReplica(m *master, addr replication.Addr) *replica {
 	r := &replica{sentAt: never, demotedAt: never, joinedAt: never, record: replication.NewRecord(c.now.Mono), interruptedAt: farAway}
 	r.instance = newInstance(c, kindReplica, m, addr)
 	r.replica = r
@@ -130,7 +130,7 @@ func (c *Core) newReplica(m *master, addr hostAddr) *replica {
 }
 
 // replicaName is the name of a replica: its address as it is shown.
-func (c *Core) replicaName(a hostAddr) string {
+func (c *Core) replicaName(a replication.Addr) string {
 	return replication.Join(a.Shown(c.announceHostnames), a.Port)
 }
 
@@ -138,7 +138,7 @@ func (c *Core) replicaName(a hostAddr) string {
 // The caller has made sure that m does not have it yet, and announces it.
 //
 // Rule: B-121.
-func (c *Core) newPeer(m *master, addr hostAddr, runID string) *peer {
+func (c *Core) newPeer(m *master, addr replication.Addr, runID string) *peer {
 	invariant.That(runID != c.myID, "E-6", "adding this Sentinel as its own peer")
 	invariant.That(m.findPeer(runID) == nil, "B-430", "peer %s of %s is already known", runID, m.name)
 	p := &peer{
@@ -310,14 +310,14 @@ func (x *addrIndex) add(m *master) {
 		k := addrKey{m.addr.IP, m.addr.Port}
 		x.byIP[k] = append(x.byIP[k], m)
 	}
-	if m.addr.alias != "" {
-		k := addrKey{m.addr.alias, m.addr.Port}
+	if m.addr.Alias != "" {
+		k := addrKey{m.addr.Alias, m.addr.Port}
 		x.byIP[k] = append(x.byIP[k], m)
 	}
 }
 
 // remove takes m out, which was filed under old.
-func (x *addrIndex) remove(m *master, old hostAddr) {
+func (x *addrIndex) remove(m *master, old replication.Addr) {
 	take := func(from map[addrKey][]*master, k addrKey) {
 		rest := slices.DeleteFunc(from[k], func(o *master) bool { return o == m })
 		if len(rest) == 0 {
@@ -330,8 +330,8 @@ func (x *addrIndex) remove(m *master, old hostAddr) {
 	if old.IP != "" {
 		take(x.byIP, addrKey{old.IP, old.Port})
 	}
-	if old.alias != "" {
-		take(x.byIP, addrKey{old.alias, old.Port})
+	if old.Alias != "" {
+		take(x.byIP, addrKey{old.Alias, old.Port})
 	}
 }
 
@@ -339,7 +339,7 @@ func (x *addrIndex) remove(m *master, old hostAddr) {
 // is one that was filed first, by IP before by host text.
 //
 // Rule: B-1122, K-2.3.
-func (x *addrIndex) find(a hostAddr) *master {
+func (x *addrIndex) find(a replication.Addr) *master {
 	if a.IP != "" {
 		if found := x.byIP[addrKey{a.IP, a.Port}]; len(found) > 0 {
 			return found[0]
@@ -348,14 +348,14 @@ func (x *addrIndex) find(a hostAddr) *master {
 	if found := x.byHost[addrKey{strings.ToLower(a.Host), a.Port}]; len(found) > 0 {
 		return found[0]
 	}
-	if found := x.byIP[addrKey{a.alias, a.Port}]; len(found) > 0 {
+	if found := x.byIP[addrKey{a.Alias, a.Port}]; len(found) > 0 {
 		return found[0]
 	}
 	return nil
 }
 
 // all are the masters whose address is the same as a, by IP if it has one: one may be watched under several names.
-func (x *addrIndex) all(a hostAddr) []*master {
+func (x *addrIndex) all(a replication.Addr) []*master {
 	if a.IP != "" {
 		return x.byIP[addrKey{a.IP, a.Port}]
 	}
@@ -363,7 +363,7 @@ func (x *addrIndex) all(a hostAddr) []*master {
 }
 
 // reindex files m anew after its address, old until now, has changed.
-func (c *Core) reindex(m *master, old hostAddr) {
+func (c *Core) reindex(m *master, old replication.Addr) {
 	c.byAddr.remove(m, old)
 	c.byAddr.add(m)
 	invariant.That(c.byAddr.find(m.addr) != nil, "K-2.3", "master %s is not indexed by its address", m.name)

@@ -170,7 +170,7 @@ func (c *Core) overview(m *master) Overview {
 		MaintenanceIneffective: c.inMaintenance(m) && !c.maintenanceEffective(m),
 		SDown:                  m.sdown, ODown: m.odown, Failing: m.failover.state != stateNone, OKSentinels: 1, LeaderEpoch: uint64(m.ballot.Epoch),
 		DownAfterMS: ms(m.options.DownAfter), TimeoutMS: ms(m.options.FailoverTimeout), ParallelSyncs: m.options.ParallelSyncs,
-		RTTMicros: micros(m.link.rtt), Addr: m.current().public(), Voters: m.voters(),
+		RTTMicros: micros(m.link.rtt), Addr: m.current().WithAlias(""), Voters: m.voters(),
 	}
 	if m.shard != nil {
 		o.Cluster = m.familyName()
@@ -269,7 +269,7 @@ func (c *Core) Detail(name string) (Detail, bool) {
 	standings := c.standings(m)
 	for i := range standings {
 		r := m.replicaNamed(standings[i].Replica)
-		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.public()}
+		x := ReplicaDetail{Standing: standings[i], State: r.condition(), LinkUp: r.info.LinkUp, Announced: r.isAnnounced(), Addr: r.addr.WithAlias("")}
 		x.Reachability = c.reachability(&r.instance)
 		x.Resources = r.resources()
 		x.FollowsMaster = r.role == replication.Replica && (r.followsAddr(m.current()) || m.currentInstance() == &m.instance && (m.serves(r) || c.followsAlias(m, r)))

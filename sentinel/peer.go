@@ -7,6 +7,7 @@ import (
 
 	"gosentinel/internal/base/invariant"
 	"gosentinel/quorum"
+	"gosentinel/replication"
 )
 
 // introduce finds the peer that sent h, or makes it known; nil if it cannot be.
@@ -37,7 +38,7 @@ func (c *Core) introduce(m *master, h helloMessage, from *instance) *peer {
 // is refused is looked up or remembered.
 //
 // Rule: B-430, E-6.
-func (c *Core) admit(m *master, h helloMessage, at hostAddr, from *instance) *peer {
+func (c *Core) admit(m *master, h helloMessage, at replication.Addr, from *instance) *peer {
 	var there *peer
 	for _, other := range m.peers {
 		if other.addr.Same(at) {
@@ -127,7 +128,7 @@ type claimed struct {
 // an event and a write.
 //
 // Rule: B-430, E-6, W-28.
-func (c *Core) hearMove(m *master, p *peer, h helloMessage, at hostAddr, from *instance) {
+func (c *Core) hearMove(m *master, p *peer, h helloMessage, at replication.Addr, from *instance) {
 	// Noted even where the move is refused: it may turn out to be the only claim for long enough.
 	if p.claim.host != h.ip || p.claim.port != h.port {
 		p.claim = claimed{h.ip, h.port, c.now.Mono}
@@ -161,7 +162,7 @@ func (c *Core) hearMove(m *master, p *peer, h helloMessage, at hostAddr, from *i
 const moveBurst = 2
 
 // movePeer gives a peer its new address, under every master that knows it.
-func (c *Core) movePeer(m *master, p *peer, addr hostAddr) {
+func (c *Core) movePeer(m *master, p *peer, addr replication.Addr) {
 	// Read before the loop gives all the new address.
 	others, elsewhere := 0, !p.link.users[0].addr.Same(addr)
 	for _, u := range p.link.users {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gosentinel/internal/wire/resp"
+	"gosentinel/replication"
 )
 
 // MAINTENANCE, FORGET and ACK are forwarded to every peer. A peer can refuse them
@@ -39,10 +40,10 @@ type forwarded struct {
 	words   []string      // after SENTINEL, as an operator would type them at the peer
 	expires time.Duration // not retried or reported from then on
 
-	replica  hostAddr // FORGET REPLICA
-	runID    string   // FORGET SENTINEL; for maintenance, the Sentinel that set it
-	stamp    int64    // maintenance: its version
-	switches uint32   // ACK: how many switches the master had had
+	replica  replication.Addr // FORGET REPLICA
+	runID    string           // FORGET SENTINEL; for maintenance, the Sentinel that set it
+	stamp    int64            // maintenance: its version
+	switches uint32           // ACK: how many switches the master had had
 }
 
 // delivery is the state of one forwarded command at one peer.

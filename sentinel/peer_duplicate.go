@@ -6,6 +6,7 @@ import (
 
 	"gosentinel/conf"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/replication"
 )
 
 // A peer entry with this Sentinel's own address raises the majority but can never vote.
@@ -59,7 +60,7 @@ func (p *peer) sameProcess(o *peer) bool {
 }
 
 // announces reports whether a is the address that announce-ip gives this Sentinel.
-func (c *Core) announces(a hostAddr) bool {
+func (c *Core) announces(a replication.Addr) bool {
 	if c.announcedHost() == "" || a.Port != c.helloPort() {
 		return false
 	}

@@ -94,13 +94,13 @@ func (c *Core) mayRelink(m *master, r *replica, repair health.LinkRepair) bool {
 // leavesRelinkToPeer reports whether a peer runs on r's host, and this Sentinel does not. That peer
 // reaches the master over the same path as r, so it knows best whether a new link would work.
 func (c *Core) leavesRelinkToPeer(m *master, r *replica) bool {
-	if r.addr.hasIP(r.link.cmd.local) {
+	if r.addr.HasIP(r.link.cmd.local) {
 		return false
 	}
 	mayReturn := r.linkWatch.Age(c.now.Mono) < peerReturnTime
 	return slices.ContainsFunc(m.peers, func(p *peer) bool {
 		willAct := p.link.isGosentinel && !p.sdown
-		return r.addr.hasIP(p.addr.IP) && (willAct || mayReturn)
+		return r.addr.HasIP(p.addr.IP) && (willAct || mayReturn)
 	})
 }
 

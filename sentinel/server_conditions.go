@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/replication"
 )
 
 // This file turns the conditions that supervisors send with SENTINEL REGISTER into findings.
@@ -23,7 +24,7 @@ const (
 // serverCondition belongs to an address rather than an instance, because a failover replaces
 // instances, and a server that has never started has none.
 type serverCondition struct {
-	addr       hostAddr
+	addr       replication.Addr
 	code       findingCode
 	text, step string // text ends with step
 	reportedAt time.Duration
@@ -49,7 +50,7 @@ func parseConditions(args [][]byte) (texts map[string]string, ok bool) {
 type finalOffset struct{ runID, offset string }
 
 // recordConditions replaces the conditions of the server at addr.
-func (c *Core) recordConditions(m *master, addr hostAddr, runID string, texts map[string]string) {
+func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, texts map[string]string) {
 	if runID == m.runID {
 		m.final = finalOffset{runID, texts[membership.FinalOffset]}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/membership"
+	"gosentinel/replication"
 )
 
 // The server may be outside the synchronous group, and the mode may be off.
@@ -14,7 +15,7 @@ import (
 func TestExplanationNamesEveryServerThatCannotStart(t *testing.T) {
 	w := alone(t, 1)
 	m := w.c.masters[0]
-	server := hostAddr{Host: "10.0.0.9", IP: "10.0.0.9", Port: 6379}
+	server := replication.Addr{Host: "10.0.0.9", IP: "10.0.0.9", Port: 6379}
 	w.c.recordConditions(m, server, "", map[string]string{membership.StartFailed: "cannot load its damaged file"})
 
 	explanation, found := w.c.Explanation(m.name)

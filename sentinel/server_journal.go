@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gosentinel/internal/rules/timeline"
+	"gosentinel/replication"
 )
 
 // This file relays what the supervisors report about their journals. No decision depends on it.
@@ -12,11 +13,11 @@ import (
 
 // serverJournal belongs to an address, so that it outlasts the failover after that host's crash.
 type serverJournal struct {
-	addr    hostAddr
+	addr    replication.Addr
 	summary string
 }
 
-func (m *master) recordJournal(addr hostAddr, summary string) {
+func (m *master) recordJournal(addr replication.Addr, summary string) {
 	m.journals = slices.DeleteFunc(m.journals, func(j serverJournal) bool { return j.addr.Same(addr) || m.instanceAt(j.addr) == nil })
 	if summary != "" {
 		m.journals = append(m.journals, serverJournal{addr, summary})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gosentinel/conf"
+	"gosentinel/replication"
 )
 
 // The candidate and zone-of settings may name a server by a host name while Sentinel knows
@@ -78,7 +79,7 @@ func (c *Core) settingNameResolved(n *hostName, ips []string) {
 }
 
 // isHost reports whether host, a lower-case name or a canonical IP from a setting, is the host of a.
-func (c *Core) isHost(host string, a hostAddr) bool {
+func (c *Core) isHost(host string, a replication.Addr) bool {
 	if host == a.IP || equalFold(host, a.Host) {
 		return true
 	}
@@ -90,14 +91,14 @@ func (c *Core) isHost(host string, a hostAddr) bool {
 }
 
 // isCandidate reports whether a candidate line is about the server at a.
-func (c *Core) isCandidate(p conf.Pair, a hostAddr) bool {
+func (c *Core) isCandidate(p conf.Pair, a replication.Addr) bool {
 	host, port := candidateHost(p)
 	return port == itoa(a.Port) && c.isHost(host, a)
 }
 
 // zoneMatch is how closely the key of a zone-of line matches a: the prefix length of a
 // network, more than any such for a host, and -1 if it does not match.
-func (c *Core) zoneMatch(key string, a hostAddr) int {
+func (c *Core) zoneMatch(key string, a replication.Addr) int {
 	if c.isHost(key, a) {
 		return math.MaxInt
 	}

@@ -75,19 +75,19 @@ func (rc *redisCluster) matchRules(s *cluster.Shard) []func(*master) bool {
 	owner, name := rc.view.Node(s.Owner), rc.name+"/"+rc.label(s)
 	return []func(m *master) bool{
 		// After a start no owner is known, and a node that was of no shard for a moment may have taken over since.
-		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && hostAddrOf(owner.Addr).Same(m.addr) },
+		func(m *master) bool { return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },
 		// The name outranks the saved list of nodes, because replicas may have moved while this Sentinel was down.
 		func(m *master) bool { return m.shard.owner == "" && m.name == name && !rc.ownsAt(m.addr) },
 		func(m *master) bool { return slices.Contains(m.shard.nodes, s.Owner) }, // it has switched
 		func(m *master) bool {
-			return !rc.view.Owns(m.shard.owner) && m.findReplica(hostAddrOf(owner.Addr)) != nil
+			return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil
 		},
 		func(m *master) bool { return rc.continues(s, m) },
 	}
 }
 
 // ownsAt reports whether the node at an address owns slots.
-func (rc *redisCluster) ownsAt(a hostAddr) bool {
+func (rc *redisCluster) ownsAt(a replication.Addr) bool {
 	n := rc.nodeAt(a)
 	return n != nil && rc.view.Owns(n.ID)
 }
@@ -104,7 +104,7 @@ func (rc *redisCluster) continues(s *cluster.Shard, m *master) bool {
 
 // addShard begins to watch a shard.
 func (c *Core) addShard(rc *redisCluster, s *cluster.Shard) *master {
-	at := hostAddrOf(rc.view.Node(s.Owner).Addr)
+	at := rc.view.Node(s.Owner).Addr
 	if len(rc.shards) >= maxShards || at.Port == 0 {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 	}
 	for _, id := range m.shard.nodes {
 		n := rc.view.Node(id)
-		at := hostAddrOf(n.Addr)
+		at := n.Addr
 		if rc.view.At(n.Addr) != n || at.Same(m.addr) || m.findReplica(at) != nil || len(m.replicas) >= maxReplicas {
 			continue
 		}
@@ -154,7 +154,7 @@ func (c *Core) arrangeNodes(m *master, s *cluster.Shard) {
 		c.event(eventSlave, &r.instance, "")
 	}
 	for _, r := range slices.Clone(m.replicas) {
-		if n := rc.view.At(r.addr.public()); n == nil || c.isElsewhere(m, n) {
+		if n := rc.view.At(r.addr.WithAlias("")); n == nil || c.isElsewhere(m, n) {
 			c.removeReplica(m, r)
 			for _, o := range m.replicas {
 				c.touch(&o.instance) // who publishes our hellos may be another
@@ -319,7 +319,7 @@ func (m *master) isPassedBy(n *cluster.Node) bool {
 }
 
 // notePassed notes what is known of the slots of m, which is about to have another address.
-func (c *Core) notePassed(m *master, next hostAddr) {
+func (c *Core) notePassed(m *master, next replication.Addr) {
 	if m.shard == nil || m.shard.of.view == nil {
 		return
 	}
@@ -338,7 +338,7 @@ func (c *Core) notePassed(m *master, next hostAddr) {
 }
 
 // nodeAt is what is known of the node at an address; nil = nothing.
-func (rc *redisCluster) nodeAt(a hostAddr) *cluster.Node {
+func (rc *redisCluster) nodeAt(a replication.Addr) *cluster.Node {
 	if rc.view == nil {
 		return nil
 	}
@@ -346,11 +346,11 @@ func (rc *redisCluster) nodeAt(a hostAddr) *cluster.Node {
 	if id := rc.member(a).id; id != "" {
 		return rc.view.Node(id)
 	}
-	return rc.view.At(a.public())
+	return rc.view.At(a.WithAlias(""))
 }
 
 // replacedAt is since when who answers at an address is of another cluster, or of none; farAway = it is not so.
-func (rc *redisCluster) replacedAt(a hostAddr) time.Duration {
+func (rc *redisCluster) replacedAt(a replication.Addr) time.Duration {
 	if x := rc.members[nodeAddr{a.IP, a.Port}]; x != nil {
 		return x.strangeSince
 	}

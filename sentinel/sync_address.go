@@ -15,20 +15,22 @@ import (
 
 // recordedAddr returns a as the record spells it. The Sentinel that wrote the record may have used
 // the other IP of a dual-stack name.
-func (s *syncState) recordedAddr(a hostAddr) replication.Addr {
-	byIP := s.shareable(a.public())
-	byAlias := s.shareable(replication.Addr{Host: a.Host, IP: a.alias, Port: a.Port})
+func (s *syncState) recordedAddr(a replication.Addr) replication.Addr {
+	byIP := s.shareable(a.WithAlias(""))
+	byAlias := s.shareable(replication.Addr{Host: a.Host, IP: a.Alias, Port: a.Port})
 	if s.record.MemberAt(byIP) < 0 && s.record.MemberAt(byAlias) >= 0 {
 		return byAlias
 	}
 	return byIP
 }
 
-func (s *syncState) isMember(a hostAddr) bool { return s.record.MemberAt(s.recordedAddr(a)) >= 0 }
+func (s *syncState) isMember(a replication.Addr) bool {
+	return s.record.MemberAt(s.recordedAddr(a)) >= 0
+}
 
 // addrOf returns a member's address. A record of 0.3.0 can contain its leader's loopback IP.
-func (s *syncState) addrOf(member syncrep.Member) hostAddr {
-	return hostAddrOf(s.shareable(member.Addr))
+func (s *syncState) addrOf(member syncrep.Member) replication.Addr {
+	return s.shareable(member.Addr)
 }
 
 // shareable removes an IP that means another server on every host. Debian resolves each host's own
@@ -42,7 +44,7 @@ func (s *syncState) shareable(a replication.Addr) replication.Addr {
 
 // spansHosts reports whether any server of m has an IP that is not a loopback address.
 func (m *master) spansHosts() bool {
-	isRemote := func(a hostAddr) bool { return a.IP != "" && !isLoopback(a.IP) }
+	isRemote := func(a replication.Addr) bool { return a.IP != "" && !isLoopback(a.IP) }
 	return isRemote(m.addr) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return isRemote(r.addr) })
 }
 

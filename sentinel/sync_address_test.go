@@ -6,12 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/internal/rules/syncrep"
+	"gosentinel/replication"
 )
 
 // Rule: SY-2.
 func TestOwnLoopbackAddressIdentifiesNoMember(t *testing.T) {
-	own, theirs := hostAddr{Host: "db1", IP: "127.0.1.1", Port: 6379}, hostAddr{Host: "db2", IP: "127.0.1.1", Port: 6379}
-	member := syncrep.Member{Addr: theirs.public()}
+	own, theirs := replication.Addr{Host: "db1", IP: "127.0.1.1", Port: 6379}, replication.Addr{Host: "db2", IP: "127.0.1.1", Port: 6379}
+	member := syncrep.Member{Addr: theirs}
 	s := syncState{spansHosts: true, record: syncrep.Record{Members: []syncrep.Member{member}}}
 	require.Empty(t, s.recordedAddr(own).IP)
 	require.False(t, s.isMember(own))

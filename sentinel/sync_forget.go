@@ -33,14 +33,14 @@ func (m *master) refuseForgetMember(r *replica) string {
 }
 
 // forgetMember has the next record leave out the member at an address.
-func (m *master) forgetMember(addr hostAddr) {
+func (m *master) forgetMember(addr replication.Addr) {
 	s := &m.sync
 	if s.isMember(addr) && !m.isForgotten(addr) {
 		s.forgotten, s.retryAt = append(s.forgotten, s.recordedAddr(addr)), 0
 	}
 }
 
-func (m *master) isForgotten(addr hostAddr) bool {
+func (m *master) isForgotten(addr replication.Addr) bool {
 	return slices.ContainsFunc(m.sync.forgotten, m.sync.recordedAddr(addr).Same)
 }
 
@@ -48,7 +48,7 @@ func (m *master) isForgotten(addr hostAddr) bool {
 // others once no failover needs them.
 func (c *Core) reviewForgotten(m *master) {
 	m.sync.forgotten = slices.DeleteFunc(m.sync.forgotten, func(addr replication.Addr) bool {
-		switch r, member := m.findReplica(hostAddrOf(addr)), m.sync.record.MemberAt(addr); {
+		switch r, member := m.findReplica(addr), m.sync.record.MemberAt(addr); {
 		case member == 0: // another Sentinel has seen it return and promoted it
 			return true
 		case r == nil:
@@ -64,7 +64,7 @@ func (c *Core) reviewForgotten(m *master) {
 		return
 	}
 	for _, addr := range m.sync.forgotten {
-		if r := m.findReplica(hostAddrOf(addr)); r != nil && m.listed(r) == nil {
+		if r := m.findReplica(addr); r != nil && m.listed(r) == nil {
 			c.removeReplica(m, r)
 		}
 	}

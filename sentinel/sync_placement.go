@@ -15,7 +15,7 @@ import (
 
 // serverPriority is a server's last known replica-priority. A master's INFO has none.
 type serverPriority struct {
-	addr     hostAddr
+	addr     replication.Addr
 	priority int
 }
 
@@ -37,7 +37,7 @@ func (r *replica) hasConfiguredPriority() bool {
 	return r.info.Role == replication.Replica && isConfiguredPriority(r.info.Priority)
 }
 
-func (m *master) setPriority(addr hostAddr, priority int) {
+func (m *master) setPriority(addr replication.Addr, priority int) {
 	for k, known := range m.priorities {
 		if known.addr.Same(addr) {
 			m.priorities[k].priority = priority

@@ -214,7 +214,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 		return
 	}
 	f.sync.restoring, f.sync.restoredAt, f.sentOne = true, c.now.Mono, true
-	c.sendAlone(&m.instance, hostAddr{})
+	c.sendAlone(&m.instance, replication.Addr{})
 }
 
 // levelLimit bounds the wait of levelReplicas. It covers a replica that is slow under load, and is

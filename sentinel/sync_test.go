@@ -43,8 +43,8 @@ func TestDurabilityOfUnannouncedMasterIsQueried(t *testing.T) {
 	promoted.info.RunID = "restarted"
 	promoted.info.AOFSize = 1
 	m.sync.record = syncrep.Record{Epoch: 2, Replicas: 1, Members: []syncrep.Member{
-		{Addr: promoted.addr.public(), RunID: "promoted"},
-		{Addr: m.addr.public(), RunID: "former"},
+		{Addr: promoted.addr, RunID: "promoted"},
+		{Addr: m.addr, RunID: "former"},
 	}}
 	c.askDurability(m)
 	require.Equal(t, "restarted", m.sync.askedRunID)

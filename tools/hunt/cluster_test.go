@@ -71,8 +71,8 @@ var clusterDefects = []defect{
 		{"sentinel/cluster_repair.go", "act := c.tends(rc)", "act := len(rc.shards) > 0"},
 	}},
 	{name: "a shard is watched twice when a node that was of none takes it over", rule: "I-6|I-10|I-13", first: inClusters, edits: []edit{
-		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && hostAddrOf(owner.Addr).Same(m.addr) },", `return m.shard.owner == "" && hostAddrOf(owner.Addr).Same(m.addr) },`},
-		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(hostAddrOf(owner.Addr)) != nil", `return m.shard.owner == "" && m.findReplica(hostAddrOf(owner.Addr)) != nil`},
+		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && owner.Addr.Same(m.addr) },", `return m.shard.owner == "" && owner.Addr.Same(m.addr) },`},
+		{"sentinel/shard.go", "return !rc.view.Owns(m.shard.owner) && m.findReplica(owner.Addr) != nil", `return m.shard.owner == "" && m.findReplica(owner.Addr) != nil`},
 		{"sentinel/shard.go", "return rc.continues(s, m) },", "return false },"},
 	}},
 	{name: "rescue ignores open slots", rule: "I-58", first: withHazards, edits: []edit{
