@@ -245,7 +245,6 @@ func TestInitShardsFromTheLastReleaseAndRollback(t *testing.T) {
 	s.run(previous+strings.NewReplacer("gosentinel", "", "--shards 6", "--shards 3").Replace(s.commands("Create a cluster")[0]), previous+" apply shop")
 	s.startWriter()
 	install(s.programs.Ours)
-	s.editForUpgrade("shop")
 	s.step("upgrade", func() { s.run(applyShop + " --restart") })
 	s.awaitHealthy()
 	s.afterReplication("restart", func() { each(s.members, (*host).BeginShutdown, (*host).AwaitShutdown, (*host).Boot) })

@@ -114,3 +114,18 @@ func TestImportStatesOfReleasesOpen(t *testing.T) {
 		require.Equal(t, m.Origin.ReplID, m.ReplID)
 	})
 }
+
+// A restore fills only the shard that an earlier release has recreated, and then removes its marker.
+//
+// Rule: M-105.
+func TestLostShardMarkersOfReleasesOpen(t *testing.T) {
+	eachRecorded(t, "lost-shard.lua", func(t *testing.T, path string) {
+		l := newLab(t)
+		l.startCluster()
+		l.servers[0].do("FUNCTION", "LOAD", readRecorded(t, path))
+		l.servers[0].do("SET", "{b}new", "1")
+		input := l.aof("MSET a 1 b 1").Path
+		require.EqualValues(t, 1, l.restores(input, matching("")).Keys)
+		l.refuses("not empty", matching(""), Input{Path: input})
+	})
+}
