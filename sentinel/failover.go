@@ -47,6 +47,7 @@ type failover struct {
 
 	electedAt time.Duration
 	promoted  *replica
+	awaited   *replica      // the best candidate, until it replies during this selection (E-48)
 	sentAt    time.Duration // when SLAVEOF NO ONE was last sent
 	polls     int           // INFO replies since, + 1
 	retries   int           // promotions that were lost and repeated (E-53)
@@ -106,7 +107,8 @@ func (c *Core) stepFailover(m *master) {
 			c.redialForSelection(r, f.electedAt)
 		}
 		switch {
-		case f.kind.sparesTheMaster() && !f.sentOne && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
+		case c.awaitCandidate(m):
+		case m.mayBeSpared() && m.sdown && c.now.Mono < c.retryEnd(m): // the master may yet reply
 		case m.usesSyncRules():
 			if !c.awaitCatchUp(m) {
 				c.selectSynchronously(m)
@@ -286,14 +288,25 @@ func (c *Core) outOfTime(m *master) {
 // is spared so often within two failover-timeouts, and then replaced.
 const sparedMost = 3
 
-// recovered reports whether the master of an attempt that has changed nothing
-// yet is up again in our own sight.
+// mayBeSpared reports whether the attempt ends if m replies again before the next promotion.
+//
+// Rule: E-34.
+func (m *master) mayBeSpared() bool {
+	f := &m.failover
+	if !f.kind.sparesTheMaster() {
+		return false
+	}
+	// A synchronous failover loses no write, so one that has sent a promotion is completed. In the other
+	// modes, m may have accepted writes throughout. A replica whose promotion arrives late is demoted (B-521).
+	return !f.sentOne || !m.synchronous()
+}
+
+// recovered reports whether the master has replied again while the leader is selecting a replica.
 //
 // Rule: E-34.
 func (c *Core) recovered(m *master) bool {
 	f, e := &m.failover, &m.election
-	// Once SLAVEOF NO ONE was sent, a replica may be a master: giving up would leave two.
-	if f.state != stateSelectSlave || m.sdown || !f.kind.sparesTheMaster() || f.sentOne || c.onlyFollows(m) {
+	if f.state != stateSelectSlave || m.sdown || !m.mayBeSpared() || c.onlyFollows(m) {
 		return false
 	}
 	// Brief outages often end here. Proxies would wait for a second election, so this one confirms the master (SY-8).
@@ -309,9 +322,10 @@ func (c *Core) recovered(m *master) bool {
 // Rule: E-34.
 func (c *Core) spare(m *master) {
 	e := &m.election
-	invariant.That(!m.failover.sentOne, "E-34", "aborting the failover of %s although a replica may already be promoted", m.name)
+	invariant.That(m.failover.promoted == nil, "E-34", "aborting the failover of %s while a replica is being promoted", m.name)
 	c.logCoded(LevelWarning, Event{Code: LogMasterRecovered, Master: m.name}, "Failover of '"+m.name+"' aborted: the master is responding again")
 	c.event(eventFailoverAbortNotElected, &m.instance, "")
+	c.withdrawPromotions(m)
 	c.endAttempt(m)
 	// The span counts from the first of the three, so that a master that flaps is replaced in it.
 	if c.now.Mono > e.sparedAt+m.timing(c).AttemptGap() {

@@ -24,27 +24,38 @@ type masterRetry struct {
 // noteReconnected retries the masters of a replica or peer whose valid reply to PING ends an outage.
 // It must run before that reply resets the clocks of l.
 func (c *Core) noteReconnected(l *link) {
-	// Only a new connection counts, so that a slow member cannot postpone a failover repeatedly.
-	if l.wellAt >= l.cmd.upAt {
-		return
-	}
 	// A connection that was merely reset, as by CLIENT KILL, shows no outage.
 	if l.downs == 0 && l.silence(c) < health.LinkSilence {
 		return
 	}
+	isNewConnection := l.wellAt < l.cmd.upAt
 	for _, i := range l.users {
+		// A slow member must not postpone a failover repeatedly. An old connection therefore counts
+		// only if a leader may be waiting for this reply (E-48).
+		mayBeAwaited := i.kind == kindReplica && i.of.sdown && c.hasActiveLeader(i.of)
+		if !isNewConnection && !mayBeAwaited {
+			continue
+		}
 		if i.kind != kindMaster && c.retryMaster(i.of) && i.kind == kindReplica && i.sdown && i.of.sdown {
 			i.of.retry.replicaBackAt = c.now.Mono
 		}
 	}
 }
 
+// hasActiveLeader reports whether this Sentinel, or the peer that has its vote, is failing m over.
+func (c *Core) hasActiveLeader(m *master) bool {
+	return m.failover.state >= stateSelectSlave || c.awaitsLeader(m)
+}
+
 // retryMaster postpones the failover of a silent master, and reports whether it did. If the master is
 // disconnected, it also connects immediately.
 func (c *Core) retryMaster(m *master) bool {
 	isReplying := m.connected() && c.now.Mono-m.link.lastReply < health.LinkSilence
-	// After the selection, the master's connection may hold its demotion (G-51).
-	if isReplying || m.failover.state > stateSelectSlave {
+	// After the selection, the master's connection may hold its demotion (G-51). An automatic failover
+	// sends that only once the promotion is confirmed.
+	f := &m.failover
+	mayHoldDemotion := f.state > stateWaitPromotion || f.state > stateSelectSlave && !m.mayBeSpared()
+	if isReplying || mayHoldDemotion {
 		return false
 	}
 	// The attempt lasts as long as a selection waits for INFO, which covers TCP, TLS and PING at a round trip of 120 ms.

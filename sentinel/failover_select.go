@@ -197,7 +197,11 @@ func (c *Core) selectServer(m *master) {
 		c.restoreMaster(m, d)
 		return
 	case inTime && (m.awaitsNodeAheadOf(chosen.replica) || c.awaitsNames(m, chosen.replica)):
-	case c.enoughGood(m):
+	case !c.enoughGood(m):
+	case m.failover.needsReplyFrom(chosen.replica):
+		c.queryCandidate(m, chosen.replica)
+		return
+	default:
 		if c.proceed(m) {
 			c.logChoice(m, d)
 			c.choose(m, chosen.replica)
@@ -296,7 +300,7 @@ func (c *Core) selectEnd(m *master) time.Duration {
 
 func (c *Core) selectDue(m *master) time.Duration {
 	f := &m.failover
-	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil, c.retryEnd(m)), c.leadershipDue(m))
+	return min(c.nextOf(c.selectEnd(m), f.someEnd(), c.anyEnd(m), f.electedAt+selectAny, f.learnedUntil, c.retryEnd(m), m.candidateLimit()), c.leadershipDue(m))
 }
 
 // explainRejections logs why no server was selected.

@@ -56,6 +56,9 @@ func (w *wires) promote() *master {
 	w.t.Helper()
 	w.saved()
 	m := w.c.masters[0]
+	if candidate := m.failover.awaited; candidate != nil {
+		w.reply(candidate.addr.Port, "INFO", resp.Str(replicaOf1))
+	}
 	require.Equal(w.t, stateWaitPromotion, m.failover.state)
 	w.reply(m.failover.promoted.addr.Port, "INFO", resp.Str("role:master\r\n"))
 	w.saved()
@@ -72,7 +75,8 @@ func TestActsWaitForTheDisk(t *testing.T) {
 	require.Equal(t, uint64(1), uint64(m.failover.epoch))
 	w.pass(200 * time.Millisecond)
 	require.Equal(t, stateWaitStart, m.failover.state, "the write has not returned")
-	cmds := w.saved()
+	require.NotContains(t, w.saved(), "SLAVEOF NO ONE", "the replica has not replied since the election (E-48)")
+	cmds := w.reply(7000, "INFO", resp.Str(replicaOf1))
 	require.Equal(t, stateWaitPromotion, m.failover.state)
 	require.Contains(t, cmds, "SLAVEOF NO ONE")
 	require.Equal(t, "INFO", cmds[len(cmds)-1], "in the same breath, W-3")
@@ -375,9 +379,9 @@ func TestRecoveredMasterIsSpared(t *testing.T) {
 	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave}), "it is down")
 	m.sdown = false
 	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave, kind: byHand}), "by hand")
-	require.Equal(t, stateSelectSlave, elected(failover{state: stateSelectSlave, sentOne: true}), "one has been promoted")
-	for range sparedMost {
-		require.Equal(t, stateNone, elected(failover{state: stateSelectSlave}))
+	for k := range sparedMost {
+		isRepeatedSelection := k == 0
+		require.Equal(t, stateNone, elected(failover{state: stateSelectSlave, sentOne: isRepeatedSelection}))
 		require.Zero(t, m.election.attempts+m.election.lost+len(m.election.failed))
 		require.Equal(t, never, m.election.pauseUntil)
 	}

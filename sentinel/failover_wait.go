@@ -182,7 +182,18 @@ func (c *Core) selectAgain(m *master) {
 		c.attemptFailed(m, m.timing(c).AttemptPause())
 		return
 	}
+	c.restartSelection(m)
+}
+
+// restartSelection begins another selection in the same attempt. What delayed the previous one may have
+// been a network outage that has now ended, so the master gets a fresh attempt first.
+//
+// Rule: E-49.
+func (c *Core) restartSelection(m *master) {
 	c.enter(m, stateSelectSlave)
+	if m.sdown && m.mayBeSpared() {
+		c.retryMaster(m)
+	}
 	for _, o := range m.replicas {
 		// The first selection did not wait for every replica (E-50).
 		if !c.fresh(m, o) {
@@ -203,7 +214,8 @@ func (c *Core) lockExtension(m *master) time.Duration {
 		return 0
 	}
 	votedAt := m.ballot.CastAt()
-	var extension time.Duration
+	// The leader has probably seen the same reason to retry the master, and selects only afterwards (E-49).
+	extension := max(0, c.retryEnd(m)-votedAt)
 	for _, r := range m.replicas {
 		switch {
 		case r.sdown:
