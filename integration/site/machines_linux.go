@@ -29,6 +29,7 @@ type Machines struct {
 	*Site
 	Network *netns.Network
 	Disks   map[*Host]*disk.Disk
+	DNS     *netns.NameServer // nil without HostNames
 
 	stacks map[*Host]*netns.Host
 }
@@ -70,8 +71,39 @@ func GenerateMachines(t testing.TB, bed *testbed.Bed, o Options, hardware Hardwa
 		m.Disks[h] = disks[k]
 		disks[k].Sync()
 	}
+	if o.HostNames {
+		m.useNameServer(o)
+	}
 	return m
 }
+
+// useNameServer gives each host its own /etc/resolv.conf and /etc/hosts. Only the host's programs see
+// them, because `ip netns exec` creates a mount namespace.
+func (m *Machines) useNameServer(o Options) {
+	names := map[string]*netns.Host{}
+	for k, stack := range m.Network.Hosts {
+		names[o.initAddress(k)] = stack
+	}
+	var err error
+	m.DNS, err = m.Network.NewNameServer(names)
+	require.NoError(m.t, err)
+	m.t.Cleanup(m.DNS.Close)
+	// The PATH of Host.Command has no programs.
+	mount, err := exec.LookPath("mount")
+	require.NoError(m.t, err)
+	const script = `"$1" --bind "$2" /etc/resolv.conf && "$1" --bind "$3" /etc/hosts && shift 3 && exec "$@"`
+	for _, h := range m.Hosts {
+		h.Write("resolv.conf", "nameserver "+m.DNS.IP+"\n")
+		h.Write("hosts", "127.0.0.1 localhost\n")
+		h.wrapper = h.Argv("/bin/sh", "-c", script, "sh", mount, h.Path("resolv.conf"), h.Path("hosts"))
+	}
+}
+
+// NameOf returns the name of a host in a group with HostNames.
+func (m *Machines) NameOf(h *Host) string { return filepath.Base(h.Dir) }
+
+// ResolveOwnNameToLoopback adds the line that Debian's installer writes to /etc/hosts. Call it before Launch.
+func (m *Machines) ResolveOwnNameToLoopback(h *Host) { h.Append("hosts", "127.0.1.1 "+m.NameOf(h)) }
 
 // Stacks returns the hosts as the Network knows them.
 func (m *Machines) Stacks(hosts ...*Host) (stacks []*netns.Host) {

@@ -32,6 +32,9 @@ type Options struct {
 	NoTLS, Async bool
 	Witness      bool     // the last host runs no server
 	ServerLines  []string // appended to server.conf
+	HostNames    bool     // init gets names instead of IPs; only for Machines
+	// DefaultStopTimeout lets a stopping supervisor give up as in production. Otherwise it waits for longer than Patience.
+	DefaultStopTimeout bool
 
 	disks []string // the mount points of Machines
 }
@@ -42,7 +45,8 @@ type Site struct {
 	Witness *Host   // nil if there is none
 	Bed     *testbed.Bed
 
-	t testing.TB
+	t              testing.TB
+	supervisorArgs []string
 }
 
 // Start generates a group, starts it and waits until it is healthy.
@@ -60,6 +64,9 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 		o.IPs = []string{bed.IP(1), bed.IP(2), bed.IP(3)}
 	}
 	s := &Site{Bed: bed, t: t}
+	if !o.DefaultStopTimeout {
+		s.supervisorArgs = []string{"--stop-timeout", "10m"}
+	}
 	root := filepath.Join(bed.Dir, "generated")
 	server, sentinel, proxy := strconv.Itoa(bed.Port()), strconv.Itoa(bed.Port()), strconv.Itoa(bed.Port())
 	// The probe ports are replaced below. These are outside the range of bed.Port, so they equal no other port.
@@ -68,22 +75,22 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 	if o.Async {
 		args = append(args, "--async")
 	}
-	// init refuses a group of loopback addresses.
-	placeholder := func(k int) string { return fmt.Sprint("192.0.2.", k+1) }
 	var addresses []string
 	isWitness := func(k int) bool { return o.Witness && k == len(o.IPs)-1 }
 	for k, ip := range o.IPs {
 		if isWitness(k) {
 			args = append(args, "--witness")
 		}
-		args = append(args, placeholder(k))
-		addresses = append(addresses, placeholder(k), ip)
+		args = append(args, o.initAddress(k))
+		if !o.HostNames {
+			addresses = append(addresses, o.initAddress(k), ip)
+		}
 	}
 	out, err := exec.Command(bed.Programs.Ours, args...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	for k, ip := range o.IPs {
 		h := &Host{
-			site: s, IP: ip, Dir: filepath.Join(root, placeholder(k)), Data: filepath.Join(bed.Dir, fmt.Sprint("data", k)),
+			site: s, IP: ip, Dir: filepath.Join(root, o.initAddress(k)), Data: filepath.Join(bed.Dir, fmt.Sprint("data", k)),
 			ServerAddr: ip + ":" + server, SentinelAddr: ip + ":" + sentinel, ProxyAddr: ip + ":" + proxy,
 		}
 		state := h.Dir
@@ -115,6 +122,15 @@ func Generate(t testing.TB, bed *testbed.Bed, o Options) *Site {
 	return s
 }
 
+// initAddress returns the address under which init knows a host. An IP is a placeholder, because init
+// refuses a group of loopback addresses.
+func (o Options) initAddress(k int) string {
+	if o.HostNames {
+		return fmt.Sprintf("db%d.test", k+1)
+	}
+	return fmt.Sprint("192.0.2.", k+1)
+}
+
 func (h *Host) relocate(replacer *strings.Replacer, files ...string) {
 	for _, file := range files {
 		h.Write(file, replacer.Replace(h.Read(file)))
@@ -133,8 +149,9 @@ func (s *Site) Launch() {
 		var err error
 		h.Sentinel, err = s.Bed.Program(fmt.Sprint("sentinel", k), h.Argv(programs.Ours, h.Path("sentinel.conf"))...)
 		require.NoError(s.t, err)
-		h.Server, err = s.Bed.Program(fmt.Sprint("server", k), h.Argv(programs.Ours, "server", "--profile", h.Path("supervisor.conf"), "--stop-timeout", "10m", "--",
-			programs.Redis, h.Path("server.conf"), "--unixsocket", filepath.Join(s.Bed.Dir, fmt.Sprint(k, ".sock")))...)
+		supervisor := h.Argv(programs.Ours, "server", "--profile", h.Path("supervisor.conf"))
+		server := []string{"--", programs.Redis, h.Path("server.conf"), "--unixsocket", filepath.Join(s.Bed.Dir, fmt.Sprint(k, ".sock"))}
+		h.Server, err = s.Bed.Program(fmt.Sprint("server", k), slices.Concat(supervisor, s.supervisorArgs, server)...)
 		require.NoError(s.t, err)
 	}
 }
