@@ -121,7 +121,7 @@ tests:
   - name: Flapping
     interval: 30s
     input_series:
-      - {series: 'gosentinel_master_failovers_total{job="gosentinel",instance="a",master_name="m",result="switched"}', values: '0 1 1 2 2 3 3 3 3 3 3 4x30'}
+      - {series: 'gosentinel_master_unplanned_failovers_total{job="gosentinel",instance="a",master_name="m"}', values: '0 1 1 2 2 3 3 3 3 3 3 4x30'}
     promql_expr_test:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="Flapping",severity="warning"}', value: 1}]}
@@ -179,7 +179,6 @@ tests:
       - {series: 'gosentinel_save_failing{job="gosentinel",instance="a"}', values: '1x40'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",code="not-saved"}', values: '1x40'}
       - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",code="not-saved"}', values: '1x40'}
-      - {series: 'gosentinel_master_spare_hosts{job="gosentinel",instance="b",master_name="m"}', values: '0x40'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="b",master_name="m",code="proxy-error",address="b:6380"}', values: '1x40'}
       - {series: 'gosentinel_diagnosis{job="gosentinel",instance="b",master_name="m",code="proxy-error",address="b:6380",host="b"}', values: '1x40'}
       - {series: 'gosentinel_diagnosis{job="gosentinel",instance="b",master_name="m",code="proxy-error",address="c:6380",host="c"}', values: '1x40'}
@@ -339,13 +338,13 @@ tests:
   - name: PersistenceFailing
     interval: 30s
     input_series:
-      - {series: 'gosentinel_master_persistence_error{job="gosentinel",instance="a",master_name="m"}', values: '0x9 1x60'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="persistence"}', values: '_x10 1x60'}
     alert_rule_test:
       - {alertname: PersistenceFailing, eval_time: 5m, exp_alerts: []}
       - alertname: PersistenceFailing
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {job: gosentinel, master_name: m, severity: critical}
+          - exp_labels: {job: gosentinel, master_name: m, code: persistence, severity: critical}
             exp_annotations:
               summary: "A server of m cannot write its data files"
               description: "Check the disk space and the log of that server."
@@ -399,8 +398,11 @@ tests:
     interval: 30s
     input_series:
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="new"}', values: '_ 1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="new"}', values: '_ 1x40'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="b",master_name="m",code="new"}', values: '_ 1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="b",master_name="m",code="new"}', values: '_ 1x40'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="out-of-memory"}', values: '_ 1x40'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="out-of-memory"}', values: '_ 1x40'}
     promql_expr_test:
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: []}
       - {expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: [{labels: '{alertname="Degraded",severity="warning"}', value: 1}]}
@@ -409,9 +411,13 @@ tests:
     interval: 30s
     input_series:
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="replica-down",address="x:1"}', values: '1x8 stale'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="replica-down",address="x:1"}', values: '1x8 stale'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="replica-down",address="x:2"}', values: '_x8 1x8 stale'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="replica-down",address="x:2"}', values: '_x8 1x8 stale'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="sync-no-spare",address="x:1"}', values: '1x8 stale'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="sync-no-spare",address="x:1"}', values: '1x8 stale'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="sync-no-spare",address="x:2"}', values: '_x8 1x8 stale'}
+      - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="sync-no-spare",address="x:2"}', values: '_x8 1x8 stale'}
       - {series: 'gosentinel_master_sync_state{job="gosentinel",instance="a",master_name="m",state="active"}', values: '1x40'}
       - {series: 'gosentinel_master_sync_at_risk{job="gosentinel",instance="a",master_name="m"}', values: '1x16 0x20'}
     promql_expr_test:
@@ -441,7 +447,6 @@ tests:
     interval: 30s
     input_series:
       - {series: 'up{job="gosentinel",instance="c"}', values: '0x40'}
-      - {series: 'gosentinel_master_spare_hosts{job="gosentinel",instance="a",master_name="m"}', values: '0x40'}
       - {series: 'gosentinel_diagnosis{job="gosentinel",instance="a",master_name="m",code="peer-down",address="c:26379",host="c"}', values: '1x40'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="peer-down",address="c:26379"}', values: '1x40'}
       - {series: 'gosentinel_problem{job="gosentinel",instance="a",master_name="m",code="replica-down",address="c:6379"}', values: '1x40'}
@@ -456,6 +461,7 @@ tests:
     input_series:
       - {series: 'up{job="renamed",instance="c"}', values: '0x40'}
       - {series: 'gosentinel_problem{job="renamed",instance="a",master_name="m",code="peer-down",address="c:26379"}', values: '1x40'}
+      - {series: 'gosentinel_diagnosis{job="renamed",instance="a",master_name="m",code="peer-down",address="c:26379"}', values: '1x40'}
       - {series: 'redis_sentinel_master_sentinels{job="renamed",instance="a",master_name="m"}', values: '3x40'}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{alertname="Degraded"}', value: 1}]}

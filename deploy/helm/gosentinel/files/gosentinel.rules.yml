@@ -110,15 +110,14 @@ groups:
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#notready"
       - alert: Degraded
-        # Every cause that no other alert reports; Sentinels up to 0.6.0 have only the findings. The address
-        # label gives each replica of a rolling restart its own five minutes. A Sentinel without a majority
-        # sees everything else as down, and one that cannot be scraped raises SentinelDown. Proxies share one
-        # alert, because a fault of the master affects them all.
+        # Every cause that no other alert reports. The address label gives each replica of a rolling restart
+        # its own five minutes. A Sentinel without a majority sees everything else as down, and one that cannot
+        # be scraped raises SentinelDown. Proxies share one alert, because a fault of the master affects them all.
         expr: >-
           max by (job, master_name, code, address) (
-          (gosentinel_diagnosis or (gosentinel_problem unless on (job, instance) gosentinel_master_spare_hosts))
+          gosentinel_diagnosis
           unless on (job, instance, master_name) (gosentinel_master_sentinels_usable < gosentinel_master_sentinels_needed)
-          unless ((gosentinel_diagnosis{code="peer-down"} or gosentinel_problem{code="peer-down"}) and on (job) up{job=~"gosentinel(-[^/]+)?"} == 0 and on (job, master_name)
+          unless (gosentinel_diagnosis{code="peer-down"} and on (job) up{job=~"gosentinel(-[^/]+)?"} == 0 and on (job, master_name)
           count by (job, master_name) (redis_sentinel_master_sentinels) < max by (job, master_name) (redis_sentinel_master_sentinels))
           unless on (job, code) gosentinel_problem{code=~"no-majority|quorum-too-large|no-candidate|held|stale-replica|stale-peer|not-saved|tls-expiry"}
           unless on (job, code) gosentinel_problem{code=~"out-of-memory|memory-nearly-full|persistence|config-outdated"}
@@ -157,11 +156,8 @@ groups:
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#memorynearlyfull"
       - alert: PersistenceFailing
-        # Sentinels up to 0.6.0 have no diagnosis.
         expr: >-
           max by (job, master_name, code, host) (gosentinel_diagnosis{code=~"disk-full|rewrite-needed|persistence"})
-          or on (job, master_name) (max by (job, master_name) (gosentinel_master_persistence_error
-          unless on (job, instance) gosentinel_master_spare_hosts) == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -215,10 +211,9 @@ groups:
           command: *explainMaster
           runbook: "docs/guides/troubleshooting.md#failoverfailed"
       - alert: Flapping
-        # floor removes the fraction that increase adds by extrapolating. Sentinels up to 0.6.0 count only all switches.
+        # floor removes the fraction that increase adds by extrapolating.
         expr: >-
-          max by (job, master_name) (floor(increase(gosentinel_master_unplanned_failovers_total[1h])
-          or on (job, master_name) increase(gosentinel_master_failovers_total{result="switched"}[1h]))) > 3
+          max by (job, master_name) (floor(increase(gosentinel_master_unplanned_failovers_total[1h]))) > 3
         for: 0m
         labels: {severity: warning}
         annotations:
