@@ -44,7 +44,7 @@ var localSettings = strings.Fields(`aclfile announce-ip announce-port bind bind-
 	server_cpulist supervised syslog-ident tls-ca-cert-dir tls-client-key-file-pass tls-key-file-pass tls-port unixsocket unixsocketgroup
 	unixsocketperm gosentinel-external-address gosentinel-external-port gosentinel-history gosentinel-http gosentinel-trace`)
 
-// ownValues return the global `#gosentinel` settings in the syntax that every version reads.
+// ownValues return the global `#gosentinel` settings as SENTINEL SETTINGS shows them.
 var ownValues = map[string]func(s *State) []string{
 	"drain":             func(s *State) []string { return []string{strconv.FormatInt(s.Drain.Milliseconds(), 10)} },
 	ownExternalAddress:  externalAddressLines,

@@ -6,28 +6,17 @@ import (
 )
 
 // Merged returns one config file with the effective configuration and state of a report
-// without errors: includes are expanded and the state file is merged in. Earlier versions
-// of gosentinel and Redis Sentinel can load it. ACL rules for subcommands that the target
-// does not have are left out; the zero target is an earlier version of gosentinel.
+// without errors: includes are expanded and the state file is merged in. ACL rules for
+// subcommands that the target does not have are left out; the zero target keeps them all.
 //
 // Rule: R-23.
 func (r *Report) Merged(target Original) []byte {
 	cfg, state := r.Config, r.Config.State
 	var old []string
-	written := map[string]bool{}
 	for _, p := range r.lines {
 		text := p.text()
 		first, second, _ := firstWords(text)
-		own := append(ownWords(text), "")
 		switch {
-		case ownValues[own[0]] != nil:
-			// Earlier versions do not read units and lists, so the lines are regenerated.
-			if !written[own[0]] {
-				written[own[0]] = true
-				old = append(old, ownLinesOf(own[0], &state)...)
-			}
-		case own[0] == "hello-secret" && len(own) > 2:
-			old = append(old, ownPrefix+" hello-secret "+asWord(own[1]))
 		case state.StateFile != "" && p.file == state.StateFile:
 		case lower(first) == "include", lower(first) == "sentinel" && lower(second) == "state-config-file":
 		default:
@@ -48,16 +37,6 @@ func (r *Report) Merged(target Original) []byte {
 	return Rewrite([]byte(strings.Join(old, "\n")), values, users, withVotes(state))
 }
 
-func ownLinesOf(name string, s *State) (lines []string) {
-	for _, values := range ownValues[name](s) {
-		if name == "trace" || name == "history" {
-			values = asWord(values)
-		}
-		lines = append(lines, ownPrefix+" "+name+" "+values)
-	}
-	return lines
-}
-
 // withVotes writes out what a missing leader-epoch line means, as the core would (E-21).
 func withVotes(s State) State {
 	s.Masters = slices.Clone(s.Masters)
@@ -73,8 +52,8 @@ func withVotes(s State) State {
 // withoutUnknownRules drops the rules for SENTINEL subcommands that the target would reject.
 func withoutUnknownRules(userLine string, target Original) string {
 	words := slices.DeleteFunc(strings.Split(userLine, " "), func(rule string) bool {
-		sub, ok := strings.CutPrefix(strings.TrimLeft(rule, "+-"), "sentinel|")
-		return ok && rule != "sentinel|"+sub && (sub == "settings" || sub == "sync" || ruleUnknownTo(rule)&target != 0)
+		isSubcommand := strings.HasPrefix(rule, "+sentinel|") || strings.HasPrefix(rule, "-sentinel|")
+		return isSubcommand && ruleUnknownTo(rule)&target != 0
 	})
 	return strings.Join(words, " ")
 }

@@ -18,8 +18,7 @@ const (
 const (
 	lostMasterOption  = ownOption + "lost-master"
 	dataHistoryOption = ownOption + "data-history"
-	// lostMasterAutoLine is how a state file says "lost-master auto". Version 0.2.0 rejects that
-	// value, but ignores an unknown name.
+	// lostMasterAutoLine is how a state file says "lost-master auto".
 	lostMasterAutoLine = "lost-master-auto"
 )
 

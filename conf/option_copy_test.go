@@ -89,7 +89,7 @@ func TestInvalidWaitForBestCopy(t *testing.T) {
 	}
 }
 
-// Version 0.2.0 rejects "lost-master auto", so sentinel.conf must never keep that line.
+// "lost-master auto" is the default, so a rewrite of sentinel.conf omits that line.
 //
 // Rule: D-10.
 func TestLostMasterAutoIsNotWritten(t *testing.T) {

@@ -193,8 +193,7 @@ func parseDoor(value string) (d Door, ok bool) {
 // none of ownSettings, as what such a line says is for package proxyd to judge.
 const ownProxy = "proxy"
 
-// ownRefuseWhenIsolated is a second form of the proxy option of that name. It allows a rollback to
-// 0.4.0, which ignores an unknown setting but rejects an unknown proxy option.
+// ownRefuseWhenIsolated is a second form of the proxy option of that name. The files from init use it.
 const ownRefuseWhenIsolated = "refuse-when-isolated"
 
 // ProxyLine is a line `#gosentinel proxy <id> <option> <values>`.

@@ -24,8 +24,8 @@ func mergeConfigCommand() *cobra.Command {
 		Short: "Merge sentinel.conf with its state file, for a rollback",
 		Long: "Prints one config file with the effective settings, the current masters, the\n" +
 			"epochs and the ACL users. Includes are expanded and the state file is merged\n" +
-			"in, so that Redis Sentinel or an earlier gosentinel can start with it. After\n" +
-			"--, give the options that the Sentinel is started with, if any.\n\n" +
+			"in. With --for, Redis Sentinel can start with it. After --, give the options\n" +
+			"that the Sentinel is started with, if any.\n\n" +
 			"It changes no file. The output contains the passwords, except those that are\n" +
 			"read from password files. Stop the Sentinel first, and do not redirect the\n" +
 			"output to FILE itself.\n\n" +
@@ -73,7 +73,7 @@ func mergeConfig(file string, options []string, target string, out, messages io.
 		fmt.Fprintln(messages, line.Text)
 	}
 	for _, f := range cfg.State.SecretFiles {
-		fmt.Fprintf(messages, "WARNING: Redis Sentinel and earlier versions of gosentinel ignore '%s' and would run without that password. "+
+		fmt.Fprintf(messages, "WARNING: Redis Sentinel ignores '%s' and would run without that password. "+
 			"Add the password from %s to the merged file.\n", f, f.Path)
 	}
 	merged := report.Merged(version)

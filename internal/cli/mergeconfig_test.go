@@ -39,7 +39,7 @@ func TestMergeConfig(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out, "\nsentinel monitor m 127.0.0.1 2 2\n")
 	require.Contains(t, out, "\nport 7\n")
-	require.Contains(t, messages, "ignore 'requirepass-file'")
+	require.Contains(t, messages, "ignores 'requirepass-file'")
 	require.NotContains(t, out+messages, "file-secret")
 
 	_, messages, err = run(file, "--for", "redis-6.2")
