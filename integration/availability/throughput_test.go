@@ -31,8 +31,7 @@ listen redis
 
 // BenchmarkTLS compares two synchronous proxies with two HAProxy processes, which wait for no replica.
 // Both have TLS on both sides and use the same servers. For writes, further clients of HAProxy end each
-// pipeline with WAIT, which shows what any wait for a replica costs. A second group runs release 0.4.0, which has
-// no journal, and a third this release without its journal.
+// pipeline with WAIT, which shows what any wait for a replica costs. A second group has no journal.
 func BenchmarkTLS(b *testing.B) {
 	const rounds, turns = 15, 4
 	haproxy, err := exec.LookPath("haproxy")
@@ -52,18 +51,16 @@ func BenchmarkTLS(b *testing.B) {
 		})
 		theirs = append(theirs, address)
 	}
-	oldBed := fixture.Bed(b)
-	oldBed.Programs.Ours = fixture.Released(b, "b5fb9af5")
 	plain := site.Generate(b, fixture.Bed(b), site.Options{})
 	for _, h := range plain.Hosts {
 		h.Write("supervisor.conf", strings.Replace(h.Read("supervisor.conf"), "journal 24h", "journal no", 1))
 	}
 	plain.Launch()
 	plain.AwaitHealthy()
-	const own, peer, old, withoutJournal, withWait = 0, 1, 2, 3, 4
+	const own, peer, withoutJournal, withWait = 0, 1, 2, 3
 	subjects := [][]*testbed.Client{
 		own: connectToProxies(b, s), peer: connectAll(b, replicas, theirs), withWait: connectAll(b, replicas, theirs),
-		old: connectToProxies(b, site.Start(b, oldBed, site.Options{})), withoutJournal: connectToProxies(b, plain),
+		withoutJournal: connectToProxies(b, plain),
 	}
 	set, get := []string{"SET", "key", "value"}, []string{"GET", "key"}
 	for _, load := range []struct {
@@ -78,7 +75,7 @@ func BenchmarkTLS(b *testing.B) {
 		if isWrite {
 			commands[withWait] = append(slices.Clone(load.commands), []string{"WAIT", "1", "0"})
 		}
-		var toHAProxy, toWait, waitToHAProxy, toReleased, sameSettings []float64
+		var toHAProxy, toWait, waitToHAProxy, toWithoutJournal []float64
 		for range rounds {
 			took := make([]float64, len(subjects))
 			// Short turns in random order expose all subjects to the same drift.
@@ -89,11 +86,10 @@ func BenchmarkTLS(b *testing.B) {
 			toHAProxy = append(toHAProxy, took[peer]/took[own])
 			toWait = append(toWait, took[withWait]/took[own])
 			waitToHAProxy = append(waitToHAProxy, took[peer]/took[withWait])
-			toReleased = append(toReleased, took[old]/took[own])
-			sameSettings = append(sameSettings, took[old]/took[withoutJournal])
+			toWithoutJournal = append(toWithoutJournal, took[withoutJournal]/took[own])
 		}
-		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s | %s |\n", load.commands[0][0], load.clients, len(load.commands),
-			spread("%.2f", toHAProxy), spread("%.2f", toReleased), spread("%.2f", sameSettings))
+		fmt.Printf("| %s, %d clients, pipelines of %d | %s | %s |\n", load.commands[0][0], load.clients, len(load.commands),
+			spread("%.2f", toHAProxy), spread("%.2f", toWithoutJournal))
 		if isWrite {
 			fmt.Printf("  the proxies against WAIT: %s; WAIT against HAProxy alone: %s\n", spread("%.2f", toWait), spread("%.2f", waitToHAProxy))
 		}

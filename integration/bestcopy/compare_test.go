@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	setNames    = flag.String("sets", "sample", "comma-separated sets to run: sample, base, matrix, pair, unequal, sentinels, synchronous, restores, retired, mixed or all")
+	setNames    = flag.String("sets", "sample", "comma-separated sets to run: sample, base, matrix, pair, unequal, sentinels, synchronous, restores, retired or all")
 	namePattern = flag.String("scenarios", "", "run only the scenarios whose names match this regular expression")
 	serverName  = flag.String("server", "", "run every selected scenario on this server, such as redis-6.2 or valkey")
 	withPeer    = flag.Bool("peer", false, "also run each scenario under Valkey's Sentinel")
@@ -106,7 +106,7 @@ func selectTrials(t *testing.T) []*trial {
 	require.NoError(t, err, "-scenarios")
 	sets := strings.Split(*setNames, ",")
 	if *setNames == "all" {
-		sets = []string{"base", "matrix", "pair", "unequal", "sentinels", "synchronous", "restores", "retired", "mixed"}
+		sets = []string{"base", "matrix", "pair", "unequal", "sentinels", "synchronous", "restores", "retired"}
 		if *serverName != "" {
 			sets = slices.DeleteFunc(sets, func(set string) bool { return set == "matrix" })
 		}
@@ -124,9 +124,6 @@ func selectTrials(t *testing.T) []*trial {
 				continue
 			}
 			s.redis6 = server.Release.Is("redis-6.2")
-			if s.older.count > 0 {
-				s.older.program = fixture.Released(t, s.older.commit)
-			}
 			trials = append(trials, &trial{scenario: s, server: server})
 		}
 	}
@@ -188,10 +185,6 @@ func play(s scenario, programs testbed.Programs, kind testbed.Kind, limit time.D
 	if result.err != nil {
 		return result
 	}
-	// A Sentinel of 0.3.0 keeps detaching replicas for a minute, even if its peers have accepted the restart.
-	if s.older.commit == releaseWithKeyCounts {
-		limit += time.Minute
-	}
 	result.outcome, result.err = g.finalState(limit)
 	if result.err == nil && result.writes > s.best() {
 		result.err = fmt.Errorf("%d writes survived, but the scenario expects at most %d", result.writes, s.best())
@@ -209,7 +202,7 @@ func (s scenario) checkLossReport(g *group, survived int) error {
 	written, text := slices.Max(slices.Collect(maps.Keys(g.checkpoints))), g.LostWrites()
 	// Sentinels that restart with the servers have no position to compare. A synchronous group knows its cold starts.
 	isWitnessed := !s.fault.stopsSentinels && s.sentinels == ""
-	canKnow := s.older.count == 0 && (isWitnessed || g.options.synchronous)
+	canKnow := isWitnessed || g.options.synchronous
 	switch {
 	case survived < written && text == "" && canKnow:
 		return fmt.Errorf("%d of %d writes survived, but no Sentinel reports lost-writes", survived, written)

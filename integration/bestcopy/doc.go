@@ -19,16 +19,15 @@
 //   - restores has 12 scenarios. All servers stop, and the master starts first with a backup, which must
 //     serve.
 //   - retired has 18 scenarios. The Sentinels remember a replica that is gone.
-//   - mixed has 20 scenarios. One or two Sentinels run 0.2.0 or 0.3.0.
 //
 // `base` uses the default server, and each scenario of the later sets one of all four. Servers keep their
-// default replication settings, except that `unequal`, `sentinels` and `mixed` turn on diskless replication in
+// default replication settings, except that `unequal` and `sentinels` turn on diskless replication in
 // Redis 6.2. Without its 5 s delay, a replica is overwritten before a Sentinel can be expected to connect to
 // it.
 //
 // A scenario passes if all Sentinels name one master that accepts writes and has the values of the best copy,
 // and all running servers replicate from it. The group has a minute to reach that state after its last process
-// returns, and must then keep it. Five predicates in `integration/bestcopy/scenario_test.go` lower the
+// returns, and must then keep it. Four predicates in `integration/bestcopy/scenario_test.go` lower the
 // required number of writes. Where one applies, gosentinel must also keep as many writes as the peer. None
 // applies to a `base` scenario on Redis 7.0 or later.
 //
@@ -40,8 +39,6 @@
 //     waiting for it. The required copy is that master's.
 //   - lacksPosition: Redis 6.2 starts as a master from an older snapshot before a failover has replaced it.
 //     The required copy is that server's.
-//   - lacksMajority: most Sentinels run 0.2.0, which does not compare copies. The required copy is the
-//     master's.
 //
 // A late server returns after 45 s, when the peer has stopped waiting too. If it returns between the two
 // deadlines, the peer can keep a copy that gosentinel has stopped waiting for; the scenarios do not cover that

@@ -61,7 +61,6 @@ type groupOptions struct {
 	failoverTimeout time.Duration
 	monitored       int // index of the server that sentinel.conf names
 	synchronous     bool
-	programs        []string // binaries that replace those of the first Sentinels
 }
 
 // group is a replication group whose processes can be stopped and restarted.
@@ -157,9 +156,6 @@ func (g *group) addSentinels() error {
 		s, err := g.bed.PrepareSentinel(name, testbed.SentinelOptions{Kind: g.options.kind, Lines: lines})
 		if err != nil {
 			return err
-		}
-		if i < len(g.options.programs) {
-			s.Program = g.options.programs[i]
 		}
 		g.Sentinels = append(g.Sentinels, s)
 		g.original[s.Conf], err = os.ReadFile(s.Conf)

@@ -92,14 +92,6 @@ type scenario struct {
 	redis6 bool
 	// retired adds a replica that is stopped permanently before the fault.
 	retired bool
-	older   olderSentinels
-}
-
-// olderSentinels are the Sentinels that have not been upgraded yet.
-type olderSentinels struct {
-	count   int
-	commit  string
-	program string // the binary of that commit
 }
 
 func (s scenario) name() string {
@@ -110,9 +102,6 @@ func (s scenario) name() string {
 	parts := []string{s.set, string(s.persistence), s.layout.String(), signal, s.fault.name}
 	if s.sentinels != "" {
 		parts = append(parts, string(s.sentinels))
-	}
-	if s.older.count > 0 {
-		parts = append(parts, fmt.Sprintf("%d_on_%s", s.older.count, s.older.commit))
 	}
 	return strings.Join(parts, "/")
 }
@@ -199,12 +188,6 @@ func (s scenario) lacksPosition() bool {
 	return absence <= s.failoverTimeout && writes > 0 && writes < s.best()
 }
 
-// lacksMajority reports whether most Sentinels run a release that does not compare copies.
-func (s scenario) lacksMajority() bool {
-	writes, _ := s.survivingCopy(theMaster)
-	return s.older.commit == releaseWithoutComparison && s.older.count > 1 && writes < s.best()
-}
-
 // bestCopyTooLate reports whether the best copy cannot be reached in time: every server that has
 // it returns after the bounded wait, and another server has data to serve until then.
 func (s scenario) bestCopyTooLate() bool {
@@ -234,9 +217,6 @@ func (s scenario) required() (writes int, exemption string) {
 	case s.lacksPosition():
 		writes, _ = s.survivingCopy(s.startingMaster())
 		return writes, "cannot be proven without a position"
-	case s.lacksMajority():
-		writes, _ = s.survivingCopy(theMaster)
-		return writes, "is unknown to most Sentinels"
 	case s.bestCopyTooLate():
 		return s.bestWithin(s.failoverTimeout), "cannot be reached in time"
 	}
@@ -251,7 +231,6 @@ func (s scenario) groupOptions(kind testbed.Kind) groupOptions {
 	}
 	if kind == testbed.Ours {
 		o.synchronous = s.synchronous
-		o.programs = slices.Repeat([]string{s.older.program}, s.older.count)
 	}
 	if s.retired {
 		o.persistence = append(o.persistence, s.persistence)

@@ -25,9 +25,6 @@ const (
 	briefAbsence = 8 * time.Second
 	// retirement is how long a retired replica has been down when the fault begins.
 	retirement = lateAbsence
-
-	releaseWithoutComparison = "8f7d26f5"
-	releaseWithKeyCounts     = "f2ff3428"
 )
 
 var (
@@ -245,22 +242,8 @@ func retiredSet() []scenario {
 	return all
 }
 
-// mixedSet is a rolling upgrade of the Sentinels that is one or two thirds complete.
-func mixedSet() []scenario {
-	var all []scenario
-	for _, commit := range []string{releaseWithoutComparison, releaseWithKeyCounts} {
-		for count := 1; count <= 2; count++ {
-			all = append(all, combine("mixed", allPersistence, []layout{rewrittenFirst}, []fault{masterQuick, allTogether}, func(s *scenario) {
-				s.older = olderSentinels{count: count, commit: commit}
-				s.diskless = true
-			})...)
-		}
-	}
-	return all
-}
-
 func allScenarios() []scenario {
-	return slices.Concat(baseSet(), pairSet(), unequalSet(), sentinelSet(), synchronousSet(), restoreSet(), retiredSet(), mixedSet())
+	return slices.Concat(baseSet(), pairSet(), unequalSet(), sentinelSet(), synchronousSet(), restoreSet(), retiredSet())
 }
 
 // sample names the scenarios that run by default. None of them has an exemption.

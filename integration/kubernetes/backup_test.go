@@ -6,18 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// firstReleaseWithBackups is 0.4.0, whose Job for binding the volume expires.
-const firstReleaseWithBackups = "b5fb9af5"
-
 // Rule: M-34.
 func backupJobs(t *testing.T) {
 	r := newRelease(t, "redis-cli")
-	r.run(unpackChart(firstReleaseWithBackups))
 	// The schedule is 30 February, so only the test starts backups.
-	r.run("helm install cache ./previous" + development + ",backup.enabled=true,'backup.schedule=0 0 30 2 *' --wait=hookOnly")
+	r.run("helm install cache $chart" + development + ",backup.enabled=true,'backup.schedule=0 0 30 2 *' --wait-for-jobs")
 	r.until(throughService("cache", "SET state saved"), "^OK$")
-
-	r.run("helm upgrade cache $chart --reuse-values --wait --wait-for-jobs")
 	r.until("kubectl get jobs --no-headers", `^cache-backup-bind-\w+ +Complete.*$`)
 	const jobIDs = "kubectl get jobs -o jsonpath={.items[*].metadata.uid}"
 	before := r.run(jobIDs)

@@ -98,8 +98,7 @@ func buildImages(t *testing.T) []string {
 	dir := t.TempDir()
 	mustRun(t, "go", "build", "-o", dir, "./writer")
 	last, version := fixture.LastRelease(t)
-	released := "previous=" + fixture.Released(t, previousRelease) + "\n0.4.0=" + fixture.Released(t, firstReleaseWithBackups) +
-		"\n" + version + "=" + fixture.Released(t, last)
+	released := version + "=" + fixture.Released(t, last)
 	mustRun(t, "env", "MODULE_SOURCE="+moduleSource, "RELEASED="+released, "testdata/images", dir, fixture.Programs.Ours, dir+"/writer", "redis:test-7="+fixture.Server(t, "redis-7").Redis,
 		"redis:test-8="+fixture.Server(t, "redis-8").Redis, "valkey:test-9="+fixture.Server(t, "valkey").Redis)
 	archives, err := filepath.Glob(dir + "/*.tar")

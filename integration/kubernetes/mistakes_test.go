@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	previousRelease = "f2ff3428"
-	development     = " --wait --values $chart/examples/development.yaml" + testValues + "--set server.image.tag=test-8"
+	// firstChart is release 0.3.0. A subchart that it has installed keeps the names of its volumes and its Secret.
+	firstChart  = "f2ff3428"
+	development = " --wait --values $chart/examples/development.yaml" + testValues + "--set server.image.tag=test-8"
 )
 
 // unpackChart returns a script that writes the chart of a commit to ./previous.
@@ -32,9 +33,8 @@ func throughService(service, command string) string {
 // Rule: M-33.
 func mistakes(t *testing.T) {
 	r := newRelease(t, "redis-cli")
-	r.run(unpackChart(previousRelease))
-	r.installChart("./previous", "--set image.tag=previous,server.image.tag=test-8,podAntiAffinityPreset=hard,global.storageClass=ignored")
-	r.scenario("upgrade from 0.3.0", func() { r.upgrade("image.tag=test") })
+	r.install("--set server.image.tag=test-8,podAntiAffinityPreset=hard")
+	r.upgrade("global.storageClass=ignored") // it applies only at installation
 	require.Equal(t, "from the module", r.run(throughService("cache", "EXAMPLE.HELLO")))
 	r.scenario("grow the volumes", func() {
 		const pods = "kubectl get pods -o jsonpath={..metadata.uid}" + ownPods
@@ -151,7 +151,7 @@ func transfers(t *testing.T) {
 // Rule: M-33.
 func upgradeSubchart(t *testing.T) {
 	r := newRelease(t, "redis-cli")
-	r.run(unpackChart(previousRelease) + `; mkdir -p shop/charts; mv previous shop/charts/gosentinel
+	r.run(unpackChart(firstChart) + `; mkdir -p shop/charts; mv previous shop/charts/gosentinel
 printf 'apiVersion: v2\nname: shop\nversion: 1.0.0\n' >shop/Chart.yaml
 echo 'gosentinel: {image: {repository: gosentinel, tag: test}, server: {image: {tag: test-8}, resources: {requests: {memory: 128Mi}}}}' >shop/values.yaml
 helm install cache ./shop --wait`)

@@ -152,7 +152,8 @@ func TestRedisSentinelAndThePreviousReleaseKeepTheNewSettings(t *testing.T) {
 	_, err = c.Agree(c.Redis[0], recipePatience)
 	require.NoError(t, err)
 
-	for _, program := range []string{fixture.Released(t, "09980386"), bed.Programs.Original} {
+	last, _ := fixture.LastRelease(t)
+	for _, program := range []string{fixture.Released(t, last), bed.Programs.Original} {
 		require.True(t, first.Stop(recipePatience))
 		first.Program = program
 		require.NoError(t, first.Up())

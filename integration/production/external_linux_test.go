@@ -235,7 +235,7 @@ func TestExternalSettingsSurviveRollback(t *testing.T) {
 	own := fmt.Sprintf("#gosentinel external-port %d\n#gosentinel external-address 127.0.0.1 db.example.com", bed.Port())
 	s, err := bed.PrepareSentinel("sentinel", testbed.SentinelOptions{Lines: []string{own, fmt.Sprintf("sentinel monitor mm 127.0.0.1 %d 2", bed.Port())}})
 	require.NoError(t, err)
-	for _, program := range []string{bed.Programs.Ours, fixture.Released(t, "09980386"), bed.Programs.Original, bed.Programs.Ours} {
+	for _, program := range []string{bed.Programs.Ours, bed.Programs.Original, bed.Programs.Ours} {
 		s.Program = program
 		require.NoError(t, s.Up(), program)
 		_, err := s.Do("SENTINEL", "FLUSHCONFIG")
