@@ -53,7 +53,6 @@ type delivery struct {
 	sentOn  LinkID // the connection on which a reply is outstanding; 0 = none
 	ackedOn LinkID // the connection on which it was acknowledged; 0 = it was not
 	refusal string // why the last reply was no acknowledgement
-	tooOld  bool   // that reply said that the peer has no such command
 	waiter  *ackWaiter
 }
 
@@ -125,12 +124,10 @@ func (c *Core) deliver(p *peer, d *delivery, cmds ...[]string) {
 //
 // Rule: B-440.
 func (c *Core) deliveryReply(l *link, d *delivery, v resp.Value) {
-	d.ackedOn, d.refusal, d.tooOld = 0, "", false
+	d.ackedOn, d.refusal = 0, ""
 	switch {
 	// Already forgotten there, for example by an attempt whose reply was lost.
 	case v.Kind == resp.Error && (v.Str == textNoReplica || v.Str == textNoSentinel):
-	case v.Kind == resp.Error && strings.HasPrefix(v.Str, "ERR unknown subcommand"):
-		d.refusal, d.tooOld = "its gosentinel version does not support the command; upgrade it", true
 	case v.Kind == resp.Error && strings.HasPrefix(v.Str, "NOPERM"):
 		d.refusal = "its ACL refused the command; grant +sentinel|" + strings.ToLower(d.words[0]) + " to the sentinel-user"
 	case v.Kind == resp.Error:
@@ -302,7 +299,7 @@ func (c *Core) findUnacknowledged(m *master, add addFinding) {
 // missing reports whether d, in the given state, may not hold at the peer. A peer that
 // does not implement maintenance needs no OFF.
 func (d *delivery) missing(state ackState) bool {
-	if d.kind == deliverMaintenanceOff && (state == ackUnsupported || d.tooOld) {
+	if d.kind == deliverMaintenanceOff && state == ackUnsupported {
 		return false
 	}
 	return state != ackReceived

@@ -19,13 +19,11 @@ func TestMaintenanceAcknowledgements(t *testing.T) {
 		want   string
 	}{
 		{"same state", []string{"ON", "60"}, status("59990"), "reply +OK"},
-		{"e0ea0c9", []string{"ON", "60"}, resp.Err("ERR unknown subcommand 'MAINTENANCE'. Try SENTINEL HELP."), "version does not support the command"},
 		{"master not monitored", []string{"ON", "60"}, resp.Err(textNoMaster), "it replied: " + textNoMaster},
 		{"newer OFF", []string{"ON", "60"}, status("0"), "newer maintenance setting"},
 		{"newer and shorter", []string{"ON", "60"}, status("10000"), "newer maintenance setting"},
 		{"no status", []string{"ON", "60"}, resp.OK, "not a maintenance status"},
 		{"OFF", []string{"OFF"}, status("0"), "reply +OK"},
-		{"OFF at e0ea0c9", []string{"OFF"}, resp.Err("ERR unknown subcommand 'MAINTENANCE'. Try SENTINEL HELP."), "reply +OK"},
 		{"newer ON", []string{"OFF"}, status("10000"), "newer MAINTENANCE ON"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

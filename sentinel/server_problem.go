@@ -74,7 +74,7 @@ func (h *ServerHealth) Problem(code ProblemCode) *ServerProblem {
 	return &h.Problems[k]
 }
 
-// ServerHealth has the problems of a group's servers. An Overview points to it, and so stays comparable.
+// ServerHealth has the problems of a group's servers.
 type ServerHealth struct {
 	Problems []ServerProblem `json:"problems"`
 }

@@ -88,7 +88,7 @@ func TestUnknownCluster(t *testing.T) {
 		return resp.List(all...)
 	}
 	f.serve(t, "10.0.0.11:26379", map[string][]resp.Value{
-		"ping": {resp.Status("PONG")}, "info": {resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n")}, "sentinel masters": {resp.List()},
+		"ping": {resp.Status("PONG")}, "info": {resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n")}, "sentinel masters": {resp.List()}, "sentinel proxy": {resp.List()},
 		"sentinel clusters": {row("drx")}, "sentinel cluster drx": {row("name", "drx", "state", "unknown")},
 		"sentinel explain drx": {resp.Str("drx: unknown; no node has answered yet\n")}, "sentinel explain drx json": {resp.Str("[]")},
 	})

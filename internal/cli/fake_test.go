@@ -136,7 +136,7 @@ func deployment(t *testing.T) *fakes {
 	}
 	one := map[string][]resp.Value{
 		"ping": {resp.Status("PONG")}, "info": info("redis_version:7.2.4\r\ngosentinel_version:0.2.0"),
-		"sentinel myid": {resp.Str("3e620621aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")},
+		"sentinel myid": {resp.Str("3e620621aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")}, "sentinel proxy": {resp.List()},
 	}
 	two := map[string][]resp.Value{"ping": {resp.Status("PONG")}, "info": info("redis_version:7.0.15"), "sentinel myid": {resp.Str("3f6d589ebbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb")}}
 	var all []resp.Value

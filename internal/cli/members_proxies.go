@@ -47,9 +47,7 @@ func (s *session) addProxies(ctx context.Context, p *picture, reachable []watche
 	for _, w := range reachable {
 		if w.Kind == survey.Ours {
 			proxies, err := s.Ask(ctx, w.Address, "SENTINEL", "PROXY")
-			if listsEmbedded = listsEmbedded || err == nil; survey.Code(err) != "ERR" { // ERR: this version has no proxies
-				embeddedErr = cmp.Or(embeddedErr, err)
-			}
+			listsEmbedded, embeddedErr = listsEmbedded || err == nil, cmp.Or(embeddedErr, err)
 			for _, f := range survey.ListOf(proxies) {
 				if name := p.routedBy(f); name != "" {
 					p.Proxies = append(p.Proxies, endpointsOf(f, name, w.Address)...)

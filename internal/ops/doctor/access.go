@@ -135,7 +135,7 @@ func (l *look) peerAuth() {
 }
 
 // tlsBlocked is the evidence that TLS keeps Sentinels from a node, nil if there is none.
-// An older Sentinel also reports a stalled node as a possible mismatch, so doctor's own connection must confirm it.
+// A Sentinel's report counts only if the node responds to doctor's own connection.
 func (l *look) tlsBlocked(address string) (evidence []string) {
 	responds, mismatch := false, ""
 	see := func(at, refusal, code, own string) {

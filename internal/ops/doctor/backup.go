@@ -23,7 +23,7 @@ func OverdueBackup(group string, age time.Duration) (problem, fix string) {
 		"read `journalctl -u " + unit + "`, and repeat the backup with `systemctl start " + unit + "`"
 }
 
-// backupOverdue also judges this host's files, because its supervisor may be stopped or of an earlier release.
+// backupOverdue also judges this host's files, because its supervisor may be stopped.
 func (l *look) backupOverdue() {
 	seen := map[string]bool{}
 	for _, g := range l.groups {

@@ -36,7 +36,7 @@ func (r *run) blockedBus() string {
 		if addresses == nil {
 			continue
 		}
-		failed, _ := m.Reach(addresses) // 0.7.0 does not know this request
+		failed, _ := m.Reach(addresses) // the next request reports a lost connection
 		if len(failed) > 0 {
 			return fmt.Sprintf("%s cannot connect to the cluster bus at %s; open the bus ports of all shards between the hosts", m.name, failed[0])
 		}

@@ -54,8 +54,6 @@ func readSettings(ctx context.Context, client *admin.Client, m *admin.Member, ma
 	if m.Kind() == survey.Ours {
 		reply, err := client.Ask(ctx, m.Address, "SENTINEL", "SETTINGS")
 		switch survey.Code(err) {
-		case "ERR":
-			all.limited = "older gosentinel"
 		case "NOPERM":
 			all.limited = "this user lacks +sentinel|settings"
 		default:

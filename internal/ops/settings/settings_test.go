@@ -182,7 +182,10 @@ func TestDurationWarningSuggestsSecondsOnlyIfPlausible(t *testing.T) {
 
 // Rule: O-111.
 func TestReadFallsBackToWhatRedisSentinelReports(t *testing.T) {
-	g := fake.Start(t, 2, fake.Replies{"0: sentinel config get *": fake.Pairs("loglevel=debug"), "1: sentinel config get *": resp.Err("NOPERM denied")})
+	g := fake.Start(t, 2, fake.Replies{
+		"0: info": resp.Str("redis_version:7.0.15\r\n"), "0: sentinel config get *": fake.Pairs("loglevel=debug"),
+		"1: sentinel settings": resp.Err("NOPERM denied"), "1: sentinel config get *": resp.Err("NOPERM denied"),
+	})
 	for options, names := range map[string][]string{"loglevel quorum": nil, "quorum": {"m"}} {
 		report, err := Read(t.Context(), g.Client(t), names, false)
 		require.NoError(t, err)

@@ -327,7 +327,7 @@ func (l *loop) forget(s *sentinel) {
 func (l *loop) answer(ctx context.Context, s *sentinel, to asked, v resp.Value) {
 	what := to.what
 	if what == askReport {
-		return // an older Sentinel rejects it
+		return // the proxy does not depend on the reply
 	}
 	// Only the read-only endpoint requires SENTINEL REPLICAS, so existing ACLs may not allow it.
 	if what != askReplicas || l.readOnly {

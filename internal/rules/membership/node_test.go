@@ -24,7 +24,7 @@ func TestStartWithFilesFromBeforeARecreation(t *testing.T) {
 		"ordinary restart":           {member, Replaced, [3]string{"old", "old", "old"}, StartNode},
 		"one names a forgotten node": {member, Named, [3]string{"self", "gone", ""}, StartNode},
 		"has not joined":             {nil, Replaced, [3]string{"new", "new", "new"}, StartNode},
-		"Sentinels of 0.7.0":         {member, Replaced, [3]string{}, StartNode},
+		"the master is unknown":      {member, Replaced, [3]string{}, StartNode},
 	} {
 		node := StartingNode{HasTable: true, HasData: true, Known: c.known}
 		for k, master := range c.masters {

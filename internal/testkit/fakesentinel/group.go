@@ -37,7 +37,8 @@ func Start(t *testing.T, running int, replies ...Replies) *Group {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = network.Close() })
 	g := &Group{Scripted: network, replies: Replies{
-		"ping": resp.Status("PONG"), "info": resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n"), "sentinel master m": Master(""),
+		"ping": resp.Status("PONG"), "sentinel proxy": resp.List(), "sentinel settings": resp.Err("NOPERM denied"),
+		"info": resp.Str("redis_version:7.2.4\r\ngosentinel_version:0.2.0\r\n"), "sentinel master m": Master(""),
 		"sentinel set": resp.OK, "sentinel forget": resp.OK, "sentinel config get *": resp.List(), "sentinel findings": resp.List(),
 	}}
 	for i := range running {
