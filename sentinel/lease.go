@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -146,7 +147,7 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 	if granted < time.Millisecond {
 		return 0, "down"
 	}
-	if old, ok := l.holders[holder]; ok && serial <= old.serial || !ok && len(l.holders) >= maxHolders {
+	if !l.admits(holder, serial, c.now.Mono) {
 		return 0, "limit"
 	}
 	invariant.That(!m.ballot.Unfinished(m.configEpoch), "P-21", "granting a lease on %s while this Sentinel's vote may still elect a leader", m.name)
@@ -160,6 +161,24 @@ func (c *Core) grantLease(m *master, holder string, serial int64, ask time.Durat
 		c.change()
 	}
 	return granted, ""
+}
+
+// admits reports whether a request is newer than its holder's lease, or comes from a new holder for which
+// there is room. It makes room by dropping expired leases, which a proxy that has exited never releases.
+//
+// That also drops their serials. A serial only keeps a late request or release from replacing a newer lease
+// that is still valid. A late request that is granted instead can only postpone a vote.
+//
+// Rule: P-27.
+func (l *leases) admits(holder string, serial int64, now time.Duration) bool {
+	old, isKnown := l.holders[holder]
+	if isKnown {
+		return serial > old.serial
+	}
+	if len(l.holders) >= maxHolders {
+		maps.DeleteFunc(l.holders, func(_ string, held lease) bool { return held.until <= now })
+	}
+	return len(l.holders) < maxHolders
 }
 
 // whyNoLease is why nothing is granted on m; "" = something is.

@@ -93,6 +93,34 @@ func TestWhenALeaseIsGranted(t *testing.T) {
 	granted(0, "vote")
 }
 
+// One proxy keeps renewing, so the leases never all end, while others come and go.
+//
+// Rule: P-27.
+func TestExpiredLeasesMakeRoom(t *testing.T) {
+	r := leased(t)
+	r.lease("stays", 5, 1000)
+	for k := range maxHolders - 1 {
+		r.lease(fmt.Sprint("former", k), 5, 100)
+	}
+	r.advance(99 * time.Millisecond)
+	_, why := r.lease("new", 1, 100)
+	require.Equal(t, "limit", why, "a valid lease is never dropped")
+
+	r.advance(time.Millisecond)
+	granted, _ := r.lease("new", 2, 100)
+	require.EqualValues(t, 100, granted)
+	_, why = r.lease("stays", 4, 100)
+	require.Equal(t, "limit", why, "a valid lease keeps its serial")
+
+	// A dropped holder returns. Neither its late request nor its late release ends its new lease.
+	m := r.c.byName["mm"]
+	r.lease("former0", 4, 100)
+	granted, _ = r.lease("former0", 6, 1000)
+	require.EqualValues(t, 1000, granted)
+	r.ask("sentinel", "lease", "former0", "5", "RELEASE", "mm")
+	require.Equal(t, r.c.now.Mono+time.Second, r.c.leasedUntil(m))
+}
+
 // A vote is cast when the last lease is over, by time or since it was given back.
 //
 // Rule: P-23, P-24, P-27.
