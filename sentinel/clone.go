@@ -3,6 +3,7 @@ package sentinel
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"strconv"
 	"time"
 )
@@ -60,7 +61,18 @@ const maxOwnIPs = 64
 
 // noteOwnIP remembers an address of ours, as a connection has it.
 func (c *Core) noteOwnIP(ip string) {
-	if ip != "" && len(c.ownIPs) < maxOwnIPs {
+	if ip == "" || c.ownIPs[ip] {
+		return
+	}
+	// Temporary IPv6 addresses and DHCP fill the table over time. Hellos carry only the IPs of open connections.
+	if len(c.ownIPs) >= maxOwnIPs {
+		inUse := map[string]bool{}
+		for _, cn := range c.conns { // any order: the result is a set
+			inUse[cn.local] = true
+		}
+		maps.DeleteFunc(c.ownIPs, func(old string, _ bool) bool { return !inUse[old] })
+	}
+	if len(c.ownIPs) < maxOwnIPs {
 		c.ownIPs[ip] = true
 	}
 }

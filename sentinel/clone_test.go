@@ -52,3 +52,23 @@ func TestAnotherProcessWithOurRunIDIsTold(t *testing.T) {
 	require.Empty(t, hello("10.7.7.7", 5000))
 	require.Len(t, hello("10.9.9.9", 26379), 1)
 }
+
+// Rule: B-932.
+func TestOwnIPKeepsChanging(t *testing.T) {
+	boot := around(watched("mm", "10.0.0.1", 6379, 2), 1, 0)
+	boot.Port = 26379
+	w := newWires(t, boot)
+	w.pass(tickEvery)
+	w.up(7000, false) // stays connected from 10.9.9.9
+	isOwn := func(ip string) bool { return w.c.isOurs([]byte(ip), []byte("26379")) }
+	for k := range 2 * maxOwnIPs {
+		ip := fmt.Sprintf("fd00::%x", k+1)
+		w.put(LinkUp{Link: w.to(6379, false), Local: ip})
+		require.True(t, isOwn(ip), ip)
+		require.True(t, isOwn("10.9.9.9"))
+		w.down(6379, false, false)
+		w.pass(time.Second)
+		w.pong(7000)
+	}
+	require.LessOrEqual(t, len(w.c.ownIPs), maxOwnIPs)
+}
