@@ -47,34 +47,23 @@ func (f Finding) IsProblem() bool {
 	return f.Level == FindingWarning
 }
 
-// Problems are the findings for which IsProblem holds. Structs point to them, and so stay comparable.
+// Problems are the findings for which IsProblem holds.
 type Problems []Finding
 
 // ProblemsOf returns nil if none of the findings is a problem.
-func ProblemsOf(findings []Finding) *Problems {
+func ProblemsOf(findings []Finding) Problems {
 	var problems Problems
 	for _, f := range findings {
 		if f.IsProblem() {
 			problems = append(problems, f)
 		}
 	}
-	if problems == nil {
-		return nil
-	}
-	return &problems
+	return problems
 }
 
-// List returns the problems. p may be nil.
-func (p *Problems) List() []Finding {
-	if p == nil {
-		return nil
-	}
-	return *p
-}
-
-// Has reports whether there is a problem with a code. p may be nil.
-func (p *Problems) Has(code string) bool {
-	return slices.ContainsFunc(p.List(), func(f Finding) bool { return f.Code == code })
+// Has reports whether there is a problem with a code.
+func (p Problems) Has(code string) bool {
+	return slices.ContainsFunc(p, func(f Finding) bool { return f.Code == code })
 }
 
 func (c *Core) publicFinding(f finding) Finding {
@@ -100,7 +89,7 @@ func (c *Core) publicFinding(f finding) Finding {
 	return public
 }
 
-func (c *Core) problems(found []finding) *Problems {
+func (c *Core) problems(found []finding) Problems {
 	public := make([]Finding, len(found))
 	for k, f := range found {
 		public[k] = c.publicFinding(f)

@@ -125,7 +125,7 @@ func TestCertificateIsAProblemShortlyBeforeItExpires(t *testing.T) {
 		r.step(Certificate{NotBefore: r.c.now.Wall - ms(tc.age), NotAfter: r.c.now.Wall + ms(tc.left)})
 		problems := r.c.problems(r.c.processFindings())
 		require.Equal(t, tc.want != "", problems.Has("tls-expiry"), tc)
-		for _, f := range problems.List() {
+		for _, f := range problems {
 			require.Contains(t, f.Text, tc.want)
 			require.NotContains(t, f.Text, "gosentinel init")
 		}

@@ -20,7 +20,7 @@ func TestPeersReportTheirOwnProblems(t *testing.T) {
 		return r.line("SENTINEL", "ACK", m.name, hostWord, p.runID, status)
 	}
 	problems := func() (all []string) {
-		for _, f := range r.c.overview(m).Problems.List() {
+		for _, f := range r.c.overview(m).Problems {
 			if slices.Contains([]string{"not-saved", "tls-expiry", "proxy-error"}, f.Code) {
 				all = append(all, f.Code+" "+f.Server)
 			}

@@ -44,7 +44,7 @@ type Overview struct {
 	Resources *ServerResources `json:"resources,omitempty"`
 	Health    *ServerHealth    `json:"health,omitempty"`
 	// Problems is nil if no finding of the master is a problem. It does not affect Ready.
-	Problems *Problems `json:"problems,omitempty"`
+	Problems Problems `json:"problems,omitempty"`
 	// Diagnosis groups the problems by cause. It is nil for a healthy group.
 	Diagnosis *Diagnosis `json:"diagnosis,omitempty"`
 	// SpareHosts is how many more hosts can fail while the group still recovers automatically.
@@ -210,7 +210,7 @@ func (c *Core) overview(m *master) Overview {
 	causes := o
 	if o.Problems.Has(findingKinds[findingHostLoss].name) && m.shard.of.hasDownReplica() {
 		// That replica's shard reports the cause. Only the CLI, which sees all shards, can attach host-loss to it.
-		causes.Problems = ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems.List()), func(f Finding) bool { return f.Code == findingKinds[findingHostLoss].name }))
+		causes.Problems = ProblemsOf(slices.DeleteFunc(slices.Clone(o.Problems), func(f Finding) bool { return f.Code == findingKinds[findingHostLoss].name }))
 	}
 	o.Diagnosis = causes.Diagnose(&Explanation{Service: service, Group: m.familyName(), Deployment: c.advised(m).Deployment, ConnectionErrors: c.connectionErrors(m)})
 	return o

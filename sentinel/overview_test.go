@@ -40,7 +40,7 @@ func TestDetail(t *testing.T) {
 	require.Equal(t, "180000", d.Options["failover-timeout"])
 	require.Equal(t, "30000", d.Options["down-after-milliseconds"])
 	require.Len(t, d.FindingList, len(d.Findings))
-	require.Subset(t, d.FindingList, d.Problems.List())
+	require.Subset(t, d.FindingList, d.Problems)
 	require.NotEmpty(t, d.FindingList)
 	text, err := json.Marshal(d)
 	require.NoError(t, err)

@@ -32,7 +32,7 @@ type Vitals struct {
 	ScriptsQueued  int
 	Simulated      int // flags of SIMULATE-FAILURE
 	Resolve        bool
-	Problems       *Problems // those that belong to no master, or nil
+	Problems       Problems // those that belong to no master, or nil
 	Counts
 }
 

@@ -132,7 +132,7 @@ func TestFullMasterIsNotShownAsReady(t *testing.T) {
 	m := healthy("orders", "10.0.5.1")
 	m.Resources = &sentinel.ServerResources{MemoryBytes: 4 << 30, MaxMemoryBytes: 4 << 30, CommandsPerSecond: 12345, LastBackup: 1e9}
 	m.Health = sentinel.HealthOf([]sentinel.ServerProblem{{Address: m.Address, Code: sentinel.ProblemOutOfMemory, Text: "has reached maxmemory"}})
-	m.Problems = &sentinel.Problems{{Code: "out-of-memory", Text: "has reached maxmemory"}}
+	m.Problems = sentinel.Problems{{Code: "out-of-memory", Text: "has reached maxmemory"}}
 	m.ReplicaList[0].Resources = &sentinel.ServerResources{MemoryBytes: 1e9, Progress: "has loaded 25%"}
 	b := open(t, newAPI([]*sentinel.Detail{m}, nil), "#/m/orders")
 	b.says("h1", "Out of memory")

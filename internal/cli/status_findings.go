@@ -91,8 +91,8 @@ func withFindings(list, more []sentinel.Finding) []sentinel.Finding {
 	return list
 }
 
-func withProblems(problems *sentinel.Problems, more []sentinel.Finding) *sentinel.Problems {
-	return sentinel.ProblemsOf(withFindings(slices.Clone(problems.List()), more))
+func withProblems(problems sentinel.Problems, more []sentinel.Finding) sentinel.Problems {
+	return sentinel.ProblemsOf(withFindings(slices.Clone(problems), more))
 }
 
 // ofUnknownClusters returns the findings about a Sentinel's clusters that have no known shard.
@@ -154,7 +154,7 @@ func (p *picture) findingNotes(shown []standing) []string {
 // problemCodes lists the codes of a master's problems, or returns "".
 func (m *standing) problemCodes() string {
 	var codes []string
-	for _, f := range m.Problems.List() {
+	for _, f := range m.Problems {
 		if !slices.Contains(codes, f.Code) {
 			codes = append(codes, f.Code)
 		}

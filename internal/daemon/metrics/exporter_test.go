@@ -23,7 +23,7 @@ func masterNamed(name string) sentinel.Overview {
 		Failovers: sentinel.FailoverCounts{Switched: 1, LedLast: true, Duration: time.Second, Measured: true},
 		Journal:   sentinel.JournalReach{Oldest: 1, Newest: 2},
 		Diagnosis: &sentinel.Diagnosis{Problems: []diagnosis.Problem{{Code: "host-loss"}, {Code: "host-loss"}}},
-		Problems:  &sentinel.Problems{{Master: name, Code: "host-loss", Text: "one host"}, {Master: name, Code: "host-loss", Text: "another"}},
+		Problems:  sentinel.Problems{{Master: name, Code: "host-loss", Text: "one host"}, {Master: name, Code: "host-loss", Text: "another"}},
 	}
 }
 

@@ -13,9 +13,9 @@ import (
 //
 // Rule: O-140.
 func problemFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.MetricFamily {
-	problems := slices.Clone(v.Problems.List())
+	problems := slices.Clone(v.Problems)
 	for i := range masters {
-		problems = append(problems, masters[i].Problems.List()...)
+		problems = append(problems, masters[i].Problems...)
 	}
 	family := newFamily("gosentinel_problem", "1 for each finding that is a problem.", dto.MetricType_GAUGE, "master_name", "code", "address")
 	seen := map[[3]string]bool{} // findings can differ only in their text
@@ -41,7 +41,7 @@ func diagnosisFamily(v *sentinel.Vitals, masters []sentinel.Overview) *dto.Metri
 			family.add(1, labels[:]...)
 		}
 	}
-	for _, f := range v.Problems.List() {
+	for _, f := range v.Problems {
 		add([4]string{f.Master, f.Code, f.Address, diagnosis.HostOf(f.Server)})
 	}
 	for i := range masters {

@@ -98,7 +98,7 @@ type vitals struct {
 	ScriptsRunning int             `json:"scripts_running"`
 	ScriptsQueued  int             `json:"scripts_queued"`
 
-	Problems *sentinel.Problems `json:"problems,omitempty"`
+	Problems sentinel.Problems `json:"problems,omitempty"`
 }
 
 // installedName returns the executable's file name for the commands that the dashboard
