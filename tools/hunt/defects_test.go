@@ -49,7 +49,7 @@ type defect struct {
 // selectMutants returns the mutants that a value of -mutants names. An empty selection is an error, so that a mistyped
 // name cannot pass.
 func selectMutants(selection string) ([]defect, error) {
-	all := slices.Concat(defects, clusterDefects, syncDefects, bestCopyDefects)
+	all := slices.Concat(defects, outageDefects, clusterDefects, syncDefects, bestCopyDefects)
 	switch selection {
 	case "all":
 		return all, nil
@@ -90,7 +90,7 @@ func TestMutantSelection(t *testing.T) {
 
 // Each edit can be made, whichever defects are looked for.
 func TestEditsFit(t *testing.T) {
-	for _, d := range slices.Concat(defects, clusterDefects, syncDefects, bestCopyDefects) {
+	for _, d := range slices.Concat(defects, outageDefects, clusterDefects, syncDefects, bestCopyDefects) {
 		t.Run(d.name, func(t *testing.T) { overlay(t, d, t.TempDir()) })
 	}
 }
