@@ -48,6 +48,10 @@ type copyMemory struct {
 
 	peerErrorReplyAt time.Duration // when the master last replied to a peer with an error, as far as is known
 
+	// wasImporting says that the master has replicated from outside the group during this maintenance,
+	// and has not been a master since.
+	wasImporting bool
+
 	review
 }
 
@@ -74,6 +78,8 @@ type process struct {
 	wasReplica bool
 	replID     string // in its previous INFO
 	sawOutage  bool   // it has responded while the master was ODOWN
+	// hasGroupData says that its data does not come from a restart that only maintenance has let pass.
+	hasGroupData bool
 
 	persistenceAt      time.Duration // when its save setting was last queried; 0 = never
 	persistenceDenied  bool
@@ -205,6 +211,7 @@ func looksPromoted(in *replication.Info) bool {
 func (c *Core) observeCopy(i *instance) {
 	m, in := i.of, &i.info
 	c.observeProcess(i)
+	c.observeImport(i)
 	if in.Loading {
 		return
 	}
@@ -216,6 +223,7 @@ func (c *Core) observeCopy(i *instance) {
 		c.observeProgress(m, i)
 	}
 	c.checkPersistence(i)
+	c.observeGroupData(i)
 	if i.replica != nil {
 		c.observeDoubts(i.replica)
 		c.observeFormerMaster(i.replica)

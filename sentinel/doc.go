@@ -40,6 +40,7 @@
 //	cluster*.go, shard.go             Redis Cluster
 //	durable*.go                       saved state and the effects that wait for it
 //	command*.go, maintenance.go       SENTINEL commands
+//	maintenance_rejoin.go             servers that restart during maintenance
 //	emit.go, event.go, script.go      events and scripts
 //	explain*.go, finding.go           explanations and findings
 //	report*.go, overview*.go          outage reports and monitoring data

@@ -22,14 +22,14 @@ const switchesKept = conf.MostFailovers
 // heldUntil is till when our own attempt is held back, as things stand; never = by
 // nothing.
 func (c *Core) heldUntil(m *master) time.Duration {
-	return max(m.maintained, c.limitedUntil(m), c.streamingUntil(m), c.clusterHold(m), c.retryEnd(m))
+	return max(c.maintenanceHold(m), c.limitedUntil(m), c.streamingUntil(m), c.clusterHold(m), c.retryEnd(m))
 }
 
 // heldBy says what holds it back, "" for nothing.
 func (c *Core) heldBy(m *master) string {
 	now, limit := c.now.Mono, &m.options.FailoverLimit
 	switch {
-	case c.inMaintenance(m):
+	case c.isHeldByMaintenance(m):
 		return c.maintenanceLeft(m)
 	case now < c.limitedUntil(m):
 		return fmt.Sprintf("failover-limit reached (%s within %d s); run `SENTINEL ACK %s` to resume", plural.Count(limit.Most, "failover"), limit.Within/time.Second, syntax.RedisWord(m.name))

@@ -21,9 +21,7 @@ func (c *Core) vote(m *master, epoch quorum.Epoch, candidate quorum.RunID) {
 	}
 	// Who is no known peer has never answered E-5's question, so it is taken for an original.
 	p := m.findPeer(string(candidate))
-	// A master that is up may be failed over manually. A request is known to be manual only if the
-	// candidate is in maintenance too. A switch that a cluster has made is only followed.
-	if c.inMaintenance(m) && !c.onlyFollows(m) && (m.sdown || p == nil || !p.ackedMaintenance()) {
+	if c.maintenanceRefusesVote(m, p) {
 		return
 	}
 	if !m.mayVoteUnderRecord(p, epoch) {

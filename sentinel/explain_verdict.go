@@ -59,7 +59,7 @@ func (c *Core) verdictOfOutage(m *master) (Verdict, string) {
 	now, usable, need := c.now.Mono, c.usable(m), quorum.Need(m.voters(), m.options.Quorum)
 	b, el := &m.ballot, &m.election
 	switch {
-	case c.inMaintenance(m):
+	case c.isHeldByMaintenance(m):
 		return VerdictMaintenance, down + c.heldBy(m)
 	case c.heldBy(m) != "":
 		return VerdictHeld, down + "failover blocked: " + c.heldBy(m)
@@ -109,7 +109,9 @@ func (c *Core) notReady(m *master) string {
 		return c.unreachable(m)
 	case c.syncImpairment(m) != "":
 		return c.syncImpairment(m)
-	case c.inMaintenance(m), now < c.limitedUntil(m):
+	case c.inMaintenance(m):
+		return c.maintenanceLeft(m)
+	case now < c.limitedUntil(m):
 		return c.heldBy(m)
 	case usable < need:
 		return fmt.Sprintf("%d of %s usable, %d needed", usable, plural.Count(m.voters(), "Sentinel"), need)

@@ -91,6 +91,7 @@ const (
 	findingSlotsMoving
 	findingClock
 	findingProxyError
+	findingUnassigned
 )
 
 // findingKinds are the names of findings, and how much they matter.
@@ -125,6 +126,7 @@ var findingKinds = [...]struct {
 	findingClaimed:         {"claimed", LevelWarning},
 	findingLostMaster:      {"lost-master", LevelWarning},
 	findingHeld:            {"held", LevelWarning},
+	findingUnassigned:      {"unassigned", LevelWarning},
 	findingUnacknowledged:  {"unacknowledged", LevelWarning},
 	findingUnsigned:        {"unsigned", LevelWarning},
 	findingForged:          {"forged", LevelWarning},
@@ -297,6 +299,7 @@ func (c *Core) findings(m *master) (found []finding) {
 		}
 	}
 	c.findUnacknowledged(m, add)
+	c.findUnassigned(m, add)
 	c.findConditions(m, add)
 	c.findOutdatedServers(m, add)
 	c.findMisplacedMaster(m, add)

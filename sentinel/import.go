@@ -10,7 +10,7 @@ import (
 )
 
 // An import or a restore makes the master a replica of another server during maintenance. A Sentinel
-// only reports that, and ignores the hellos that the source replicates.
+// reports that, and ignores the hellos that the source replicates.
 //
 // Rule: M-45.
 
@@ -20,6 +20,20 @@ func (c *Core) isImporting(m *master) bool {
 		return false
 	}
 	return c.sourceOf(&m.instance) == bestcopy.Outside && !membership.Unassigned(&m.info)
+}
+
+// observeImport remembers an import across a restart of the master, which erases it from INFO.
+//
+// Rule: G-101.
+func (c *Core) observeImport(i *instance) {
+	m := i.of
+	switch {
+	case i.kind != kindMaster:
+	case i.info.Role == replication.Master, !c.inMaintenance(m):
+		m.copies.wasImporting = false
+	case c.isImporting(m):
+		m.copies.wasImporting = true
+	}
 }
 
 // isImportedHello reports whether a hello may come from a source's Sentinel that uses the same master name.

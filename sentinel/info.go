@@ -439,8 +439,7 @@ func (c *Core) considerRole(m *master, r *replica) {
 		r.demoting = false
 		c.event(eventConvertToSlave, &r.instance, "")
 	}
-	suspended := c.inMaintenance(m) && !r.info.Detached() // no operator has detached it
-	if c.tilt || c.disk.sick || !r.stray() || c.leavesAlone(r) || suspended || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
+	if c.tilt || c.disk.sick || !r.stray() || c.leavesAlone(r) || c.maintenanceLeaves(m, r) || r.promoted || r.is(&m.instance) || m.failover.state != stateNone || !c.looksSane(m) || !r.connected() || c.isDeaf(m) {
 		return
 	}
 	// Who was told a moment ago cannot have obeyed yet. What is left of a failover has its own slots.

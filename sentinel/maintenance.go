@@ -12,7 +12,8 @@ import (
 )
 
 // Maintenance suspends automatic failover of a master: this Sentinel starts none and
-// votes for none. Each master has one maintenance state, which the Sentinels send to each
+// votes for none, except as in maintenance_rejoin.go.
+// Each master has one maintenance state, which the Sentinels send to each
 // other; the latest stamp wins. It survives restarts and expires automatically. It is
 // effective once the peers that have not acknowledged it are too few to elect a leader.
 //
@@ -190,6 +191,9 @@ func (c *Core) setMaintenance(m *master, said conf.Maintenance, lasts time.Durat
 	c.noteMaintenance(m, said, c.now.Mono+lasts)
 	switch {
 	case lasts > 0:
+		if !was {
+			c.distrustRestartsSince(m, said.Stamp)
+		}
 		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' started for "+strconv.FormatInt(int64(lasts/time.Second), 10)+" s by Sentinel "+shortID(said.By))
 	case was:
 		c.logLine(LevelWarning, "Maintenance of '"+m.familyName()+"' ended")

@@ -277,7 +277,7 @@ func (m *master) stalledReplicas() (stalled []replication.Addr) {
 func (c *Core) needsSyncChange(m *master) bool {
 	s := &m.sync
 	switch {
-	case !m.wantsSync() || m.sdown || c.inMaintenance(m) && c.mayPostponeChange(m):
+	case !m.wantsSync() || m.sdown:
 		return false
 	case m.synchronous() && !m.hasCurrentRecord():
 		return true
@@ -291,13 +291,6 @@ func (c *Core) needsSyncChange(m *master) bool {
 	next := c.proposeRecord(m, servers)
 	// An election pauses the clients, and fails if the remaining members lag.
 	return !next.SameContent(&s.record) && next.Covered(servers, m.checkpoints.Due())
-}
-
-// mayPostponeChange reports whether m's record is usable and no operator has asked for another.
-func (c *Core) mayPostponeChange(m *master) bool {
-	s := &m.sync
-	usable := m.hasCurrentRecord() && !m.replIDChanged() && c.olderMember(m) == nil && m.rejectingMember() == nil
-	return usable && s.target == s.record.Replicas && len(s.forgotten) == 0
 }
 
 // olderMember returns a member replica that cannot follow the master's version, or nil.
@@ -321,10 +314,6 @@ func (m *master) syncInstance(k int) *instance {
 	}
 	return &m.replicas[k-1].instance
 }
-
-// replIDChanged reports whether the master has taken a new replication ID, as it does when its
-// first replica connects. Proxies cannot use it until the record follows.
-func (m *master) replIDChanged() bool { return m.info.ReplID != m.sync.record.ReplID }
 
 // syncChangeTime is when this Sentinel may start an election for another record.
 func (c *Core) syncChangeTime(m *master) time.Duration {

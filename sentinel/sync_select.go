@@ -189,7 +189,7 @@ func (c *Core) promoteMember(m *master, servers []syncrep.Server, late bool) {
 	f := &m.failover
 	d := c.decision(m)
 	f.sync.required, f.sync.bounded, f.sync.replID = d.sync.Required, d.sync.Required >= 0, ""
-	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp {
+	if !c.syncCanPromote(d) || d.sync.Basis == syncrep.CatchingUp || c.maintenanceForbids(m, d) {
 		return
 	}
 	// A reply that is still due can make the risk unnecessary.

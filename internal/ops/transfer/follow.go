@@ -145,7 +145,7 @@ func (g *Group) awaitServers(ctx context.Context, servers []*server, target func
 	return nil
 }
 
-// reattach polls a replica. One that has restarted gets no master from Sentinels in maintenance mode.
+// reattach polls a replica. The Sentinels attach none that has restarted while the master is itself a replica.
 func (g *Group) reattach(ctx context.Context, s *server) {
 	if s == g.master() {
 		return

@@ -22,9 +22,10 @@
 //	        [hello-secret=TEXT] [hello-auth=watch|require]
 //	        [sync-replicas=K]      for a single master named m1: servers restart as replicas of a closed port, and a lost
 //	        acknowledged write breaks SY-5; with 0 the mode is off until SENTINEL SET
-//	        [persistence=none|snapshots|aof] [save-every=1h] [start=rewritten|fixed]
+//	        [persistence=none|snapshots|aof] [save-every=1h] [start=rewritten|fixed|unassigned]
 //	        With persistence=, servers begin with one write and restart from their own files, and I-60 is checked for the
-//	        first master. start=fixed ignores CONFIG REWRITE at a start. master, replica, stray and reuse can override all three.
+//	        first master. start=fixed ignores CONFIG REWRITE at a start, and start=unassigned starts as a replica of a closed port.
+//	        master, replica, stray and reuse can override all three.
 //	sentinel NAME [addr=IP:PORT] [id=HEX40] [auth=PASS] [epoch=N] [announce-ip=IP] [hostnames] [watches=MASTER,...]
 //	master NAME ADDR [quorum= down-after= failover-timeout= parallel-syncs=] [reboot=3s] [notify=PATH]
 //	        [reconfig=PATH] [auth=PASS] [rename=OLD:NEW,...] [host=NAME] [priority=] [offset=] [sync=] [cluster]

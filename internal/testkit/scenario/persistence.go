@@ -12,6 +12,7 @@ type storageOptions struct {
 	persistence sim.Persistence
 	saveEvery   time.Duration
 	fixedStart  bool
+	unassigned  bool
 }
 
 // parseStorage reads the storage options of a command on top of defaults.
@@ -32,11 +33,13 @@ func parseStorage(c *command, defaults storageOptions) storageOptions {
 	switch c.text("start", "") {
 	case "":
 	case "fixed":
-		o.fixedStart = true
+		o.fixedStart, o.unassigned = true, false
 	case "rewritten":
-		o.fixedStart = false
+		o.fixedStart, o.unassigned = false, false
+	case "unassigned":
+		o.fixedStart, o.unassigned = false, true
 	default:
-		c.bad("start must be fixed or rewritten")
+		c.bad("start must be fixed, rewritten or unassigned")
 	}
 	return o
 }
@@ -57,6 +60,7 @@ func (r *runner) serverOptions(c *command, at sim.Addr) sim.InstanceOptions {
 	o.Persistence = storage.persistence
 	o.SaveEvery = storage.saveEvery
 	o.FixedStart = storage.fixedStart
+	o.StartsAsReplica = storage.unassigned
 	return o
 }
 

@@ -177,7 +177,7 @@ func (r *runner) makeWorld() error {
 		w.CheckCopies(r.masters[0].Name, r.masters[0].DownAfter, r.masters[0].FailoverTimeout)
 	}
 	for _, s := range r.instances {
-		s.opt.StartsAsReplica = r.synchronous()
+		s.opt.StartsAsReplica = s.opt.StartsAsReplica || r.synchronous()
 		w.AddInstance(s.opt)
 	}
 	names := make([]string, r.count)

@@ -145,6 +145,9 @@ func (i *Instance) startFromDisk() {
 		i.config.masterHost = i.opt.Master.IP
 		i.config.masterPort = i.opt.Master.Port
 	}
+	if i.opt.StartsAsReplica {
+		i.config.masterHost, i.config.masterPort = noMaster.IP, noMaster.Port
+	}
 	file := i.onDisk()
 	header := i.store.aofHeader || i.store.aofExists && !i.opt.Redis6
 	i.store = &storage{savedAt: i.w.now, aofExists: true, aofHeader: header, aofRewritten: i.store.aofRewritten}

@@ -1,0 +1,190 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/internal/rules/advice"
+	"gosentinel/internal/rules/bestcopy"
+	"gosentinel/internal/rules/membership"
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/replication"
+)
+
+// A supervised server restarts without a role, and only the Sentinels can give it one. This file
+// decides when they do so during maintenance. The proofs are in bestcopy/maintenance.go.
+
+// observeGroupData notes from a loaded server's INFO whether, as a master, it may get replicas during maintenance.
+//
+// Rule: G-100.
+func (c *Core) observeGroupData(i *instance) {
+	m, p := i.of, &i.process
+	isMaster := i.kind == kindMaster && i.info.Role == replication.Master
+	switch {
+	case i.replica != nil && i.info.Role == replication.Replica && i.info.LinkUp && i.info.ReplID == m.info.ReplID:
+		p.hasGroupData = m.process.hasGroupData // it keeps that through a switchover
+	case p.hasGroupData:
+	case !c.inMaintenance(m):
+		p.hasGroupData = isMaster && m.copies.history.Pending == 0
+	default:
+		p.hasGroupData = bestcopy.ContainsAll(c.reportedServers(m), max(m.indexOf(i.replica), bestcopy.Master))
+	}
+}
+
+// distrustRestartsSince is for a Sentinel that learns of maintenance late. It may have accepted a
+// restart that its peers did not protect the data from.
+func (c *Core) distrustRestartsSince(m *master, stamp int64) {
+	began := c.now.Mono - time.Duration(max(c.now.Wall-stamp, 0))*time.Millisecond
+	if m.process.startedAt > began {
+		m.eachInstance(func(i *instance) { i.process.hasGroupData = false })
+	}
+}
+
+// reportedServers returns m and then its replicas, with only what their INFO says.
+func (c *Core) reportedServers(m *master) []bestcopy.Server {
+	servers := []bestcopy.Server{c.row(&m.instance, c.replicaName(m.addr))}
+	for _, r := range m.replicas {
+		servers = append(servers, c.row(&r.instance, r.name))
+	}
+	return servers
+}
+
+// restartedUnassigned reports whether i has had no role since it started. An operator can also point a
+// running server to the placeholder address.
+func (i *instance) restartedUnassigned() bool {
+	switch {
+	case !i.reportedOnThisConnection(), !membership.Unassigned(&i.info):
+		return false
+	case i.replica == nil:
+		return i.process.unchecked
+	case i.replica.followedAs == i.runID:
+		return false
+	}
+	// The former master of a synchronous group has had a link to its supervisor (M-25).
+	return i.info.LinkDown < 0 || i.process.unchecked && i.of.wantsSync()
+}
+
+// lostItsMaster reports whether a restart or a failover, and not an operator, explains that r is stray.
+func (r *replica) lostItsMaster() bool {
+	missedFailover := r.role == replication.Replica && r.joinedAt == never && slices.ContainsFunc(r.of.former, r.followsAddr)
+	return r.restartedUnassigned() || missedFailover
+}
+
+// maintenanceLeaves reports whether maintenance keeps this Sentinel from pointing the stray replica r to m.
+//
+// Rule: G-81, G-100.
+func (c *Core) maintenanceLeaves(m *master, r *replica) bool {
+	switch {
+	case !c.inMaintenance(m), r.info.Detached(): // only Sentinels detach replicas
+		return false
+	case !r.lostItsMaster():
+		return true
+	case !m.reportedOnThisConnection():
+		return true // it may have restarted since its last INFO
+	}
+	return !m.hasDataOf(r)
+}
+
+// hasDataOf reports whether a full sync from m would replace r's data only with the same or newer data.
+func (m *master) hasDataOf(r *replica) bool {
+	switch {
+	case m.synchronous():
+		return m.sync.record.Intact(&syncrep.Server{Info: &m.info})
+	case m.process.hasGroupData:
+		return true
+	case r.record.SyncedID == m.info.ReplID:
+		return true // a restart would have given the master another ID
+	}
+	return bestcopy.Contains(&m.info, &r.info)
+}
+
+// maintenanceHold is until when maintenance holds back an automatic failover of m. A hold that has
+// been lifted ends in the past, and the Sentinels' turns count from then.
+//
+// Rule: G-81, G-101.
+func (c *Core) maintenanceHold(m *master) time.Duration {
+	if c.inMaintenance(m) && m.restartedUnassigned() && c.comebackObstacle(m, c.automaticDecision(m)) == "" {
+		return m.process.seenAt
+	}
+	return m.maintained
+}
+
+func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maintenanceHold(m) }
+
+// comebackObstacle says why d must not be carried out during maintenance, or returns "". m is unassigned.
+func (c *Core) comebackObstacle(m *master, d *decision) string {
+	comeback := bestcopy.Comeback{
+		Servers: c.reportedServers(m), Chosen: bestcopy.None, WasImporting: m.copies.wasImporting,
+		HasGroupID: m.copies.history.Recent(m.info.ReplID),
+	}
+	if d.chosen() != nil {
+		comeback.Chosen = d.Server
+		// A Sentinel that has not seen the master serve cannot rule out an import, and leaves this to its peers.
+		sawMaster := m.copies.last.RunID != ""
+		comeback.IsComplete = sawMaster && (d.sync.Basis == syncrep.Complete || d.sync.Basis == syncrep.DurableMaster)
+	}
+	for _, r := range m.replicas {
+		if r.reportedOnThisConnection() && r.stray() && !r.lostItsMaster() && !r.info.Detached() && !m.mayBePromotedReplica(r) {
+			comeback.Moved = r.name
+		}
+	}
+	return comeback.Obstacle()
+}
+
+// mayBePromotedReplica reports whether an election that ended without a new configuration can explain r's role.
+func (m *master) mayBePromotedReplica(r *replica) bool {
+	return r.role == replication.Master && m.ballot.Unfinished(m.configEpoch)
+}
+
+// maintenanceForbids reports whether a leader must not carry out d. The INFO that it has read since its
+// election can differ from that on which it started, and an election about members can coincide with an import.
+//
+// Rule: G-101.
+func (c *Core) maintenanceForbids(m *master, d *decision) bool {
+	f := &m.failover
+	switch {
+	case !c.inMaintenance(m), f.kind.isManual(), f.sentOne:
+		return false
+	case m.restartedUnassigned():
+		return c.comebackObstacle(m, d) != ""
+	}
+	return f.kind == automatic || m.copies.wasImporting
+}
+
+// maintenanceRefusesVote reports whether the candidate p, which may be nil, gets no vote because of maintenance.
+//
+// Rule: G-81, B-443.
+func (c *Core) maintenanceRefusesVote(m *master, p *peer) bool {
+	switch {
+	case !c.inMaintenance(m), c.onlyFollows(m): // a switch that a cluster has made is only followed
+		return false
+	case p == nil || !p.ackedMaintenance():
+		return true // only a candidate that is in maintenance too obeys its rules
+	case m.restartedUnassigned():
+		return m.copies.wasImporting // the candidate may have restarted and forgotten that
+	}
+	return m.sdown
+}
+
+// findUnassigned reports the servers that maintenance keeps without a role.
+func (c *Core) findUnassigned(m *master, add addFinding) {
+	if !c.inMaintenance(m) {
+		return
+	}
+	end := advice.Gosentinel("maintenance", "off", m.familyName())
+	if m.restartedUnassigned() && c.isHeldByMaintenance(m) {
+		step := "To let the Sentinels select the best copy, run " + end
+		if m.copies.wasImporting {
+			step = "Repeat the interrupted command, or cancel an import with --abort"
+		}
+		name := c.replicaName(m.addr)
+		add(findingUnassigned, &m.instance, "master %s has restarted, and gets no role during maintenance: %s", name, c.comebackObstacle(m, c.automaticDecision(m))).
+			about(name).advise("%s", step)
+	}
+	for _, r := range m.replicas {
+		if c.hasBrokenLink(r) && r.restartedUnassigned() && !m.hasDataOf(r) {
+			add(findingUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: the master may have restarted too, and may lack its data", r.name).
+				advise("Back up that replica if you need its data. To replace it with the master's, run %s", end)
+		}
+	}
+}
