@@ -8,7 +8,7 @@ import (
 
 // downTime is when i is subjectively down as things stand, farAway if it is well.
 //
-// Rule: B-311, D-10, G-52, G-54, CL-3.
+// Rule: B-311, B-413, D-10, G-52, G-54, CL-3.
 func (c *Core) downTime(i *instance) time.Duration {
 	m := i.of
 	at := i.link.silentSince(c) + m.downAfter + 1
@@ -28,7 +28,7 @@ func (c *Core) downTime(i *instance) time.Duration {
 	if m.isUnreachable() {
 		at = min(at, m.link.reach.Since+m.unreachableAfter)
 	}
-	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime())
+	return min(at, m.refusedEnd(), m.syncDownTime(), m.unfitTime(), m.shutdownDownTime())
 }
 
 // downDue is when judgeDown may find i down at the earliest. A PING touches nobody,

@@ -76,6 +76,8 @@ func (c *Core) downCause(m *master) string {
 		return "another node has the master's address"
 	case evidence != "":
 		return evidence
+	case m.shutdownDownTime() <= c.now.Mono && silence <= m.downAfter:
+		return fmt.Sprintf("the master began to shut down %s ago, down-after is %s", Lasting(c.now.Mono-m.link.shutdown.seenAt), Lasting(m.downAfter))
 	case m.link.neverReplied():
 		return "no valid PING reply since monitoring began, down-after is " + Lasting(m.downAfter)
 	case m.syncDownTime() == farAway || silence > m.downAfter:

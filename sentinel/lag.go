@@ -38,6 +38,7 @@ func (c *Core) observeLag(i *instance) {
 		return
 	}
 	m.lagging = false
+	c.observeShutdown(m)
 	if i.role != replication.Master || i.info.Loading {
 		return
 	}

@@ -10,7 +10,8 @@ import (
 // and role changes. The server then appears to hang although it responds to other clients. When a
 // PUBLISH is overdue, the Sentinel therefore probes the server on the Pub/Sub connection. If only the
 // probe gets a reply, it replaces the command connection and suspends its hellos to that server.
-// Peers still receive them directly.
+// Peers still receive them directly. The new connection's INFO shows whether the pause is that of a
+// shutdown, which link_shutdown.go handles.
 //
 // Rule: B-412.
 

@@ -20,6 +20,7 @@ func (c *Core) restartClocks(l *link) {
 	l.pendingStall, l.okStall = c.stalled, c.stalled
 	l.lastPing = never
 	l.reach.Reset(now)
+	l.shutdown = shutdownWait{}
 	c.touch(l)
 }
 
@@ -153,6 +154,7 @@ func (c *Core) pong(l *link, v resp.Value) {
 	case pong || strings.HasPrefix(v.Str, "LOADING") || strings.HasPrefix(v.Str, "MASTERDOWN"):
 		c.watchReplicationLinks(l)
 		c.noteReconnected(l)
+		c.pollShutdown(l)
 		l.smoothRTT(now - l.lastPing)
 		l.lastOK, l.okStall, l.waits, l.wellAt = now, c.stalled, false, now
 		l.failure = linkFailure{}

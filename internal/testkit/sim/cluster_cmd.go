@@ -328,5 +328,5 @@ func (i *Instance) pauseClients(cmd []string) resp.Value {
 
 // holdsWrites reports whether clients that write have to wait.
 func (i *Instance) holdsWrites() bool {
-	return i.handingOver() || i.w.now < i.pausedTill || i.node != nil && i.node.holdsWrites()
+	return i.handingOver() || i.exitsAt != 0 || i.w.now < i.pausedTill || i.node != nil && i.node.holdsWrites()
 }

@@ -84,6 +84,7 @@ type Instance struct {
 	hand       handOver
 	node       *member       // nil if it is no node of a cluster
 	pausedTill time.Duration // CLIENT PAUSE: till when who writes has to wait
+	exitsAt    time.Duration // when a SHUTDOWN stops waiting for the replicas; 0 = there is none
 	parked     []func()      // what waits for the end of a hand-over
 	clients    []*client
 	infoText   string           // cached while nothing changes …
@@ -186,7 +187,7 @@ func (i *Instance) boot() {
 	i.masterHost, i.masterPort = i.config.masterHost, i.config.masterPort
 	i.link = masterLink{downSince: -1, round: i.link.round + 1}
 	i.loadUntil = i.w.now + i.LoadTakes
-	i.Busy, i.pausedTill = false, 0
+	i.Busy, i.pausedTill, i.exitsAt = false, 0, 0
 	i.changed()
 	if i.node != nil {
 		i.node.boot()

@@ -223,7 +223,7 @@ func (i *Instance) renamed(word string) string {
 func known(name string) bool {
 	switch name {
 	case "AUTH", "CLIENT", "PING", "INFO", "SUBSCRIBE", "PUBLISH", "SLAVEOF", "REPLICAOF", "CONFIG", "SCRIPT",
-		"CLUSTER", "REPLCONF", "PSYNC", "ROLE", "SET", "FAILOVER", "MULTI", "EXEC", "DISCARD":
+		"CLUSTER", "REPLCONF", "PSYNC", "ROLE", "SET", "FAILOVER", "MULTI", "EXEC", "DISCARD", "SHUTDOWN":
 		return true
 	}
 	return false
@@ -293,6 +293,8 @@ func (i *Instance) run(cl *client, name string, cmd []string) resp.Value {
 		return i.slaveOfCommand(cmd)
 	case "FAILOVER":
 		return i.failover(cmd)
+	case "SHUTDOWN":
+		return i.shutdownCommand(cmd)
 	case "CONFIG":
 		if len(cmd) > 2 && strings.EqualFold(cmd[1], "GET") {
 			return i.configGet(cmd[2:])

@@ -25,7 +25,7 @@ func (b *infoWriter) flag(key string, on bool) { b.line(key, strconv.Itoa(b2i(on
 // info is the text of INFO, as far as a Sentinel looks at it.
 func (i *Instance) info() string {
 	down, loading := i.masterHost != "" && i.link.state != linkUp, i.w.now < i.loadUntil
-	if i.infoText != "" && !down && i.secondsSince(i.infoAt) == 0 && loading == (i.infoAt < i.loadUntil) {
+	if i.infoText != "" && i.exitsAt == 0 && !down && i.secondsSince(i.infoAt) == 0 && loading == (i.infoAt < i.loadUntil) {
 		return i.infoText
 	}
 	b := make(infoWriter, 0, 1024)
@@ -41,6 +41,9 @@ func (i *Instance) info() string {
 	b.line("run_id", i.runID)
 	b.number("tcp_port", int64(i.addr.Port))
 	b.number("uptime_in_seconds", int64((i.w.now-i.bootedAt)/time.Second))
+	if i.exitsAt != 0 {
+		b.number("shutdown_in_milliseconds", (i.exitsAt - i.w.now).Milliseconds())
+	}
 	if i.opt.Zone != "" {
 		b.line("availability_zone", i.opt.Zone)
 	}

@@ -1,0 +1,74 @@
+package sentinel
+
+import (
+	"slices"
+	"time"
+
+	"gosentinel/replication"
+)
+
+// A master that is told to shut down pauses writes while it waits for lagging replicas, for up to
+// shutdown-timeout. It replies to PING meanwhile, but unlike after CLIENT PAUSE it will not serve again.
+// down-after therefore counts from the start of that wait, which only INFO shows.
+//
+// Rule: B-413.
+
+// shutdownWait follows one such wait. The zero value is none.
+type shutdownWait struct {
+	seenAt time.Duration // the first INFO that showed it
+	endsAt time.Duration // when the master gives up on its replicas
+	// hasSuccessor stays set, so that a promotion, which disconnects that replica, does not end SDOWN.
+	hasSuccessor bool
+}
+
+// observeShutdown takes the INFO of m. The wait outlasts the process, until another INFO ends it.
+func (c *Core) observeShutdown(m *master) {
+	wait := &m.link.shutdown
+	// A cluster gives its replicas the whole wait, and replaces a master by its own timeout.
+	if !m.info.ShuttingDown || m.shard != nil || m.ofCluster() {
+		*wait = shutdownWait{}
+		return
+	}
+	if wait.seenAt == 0 {
+		wait.seenAt = c.now.Mono
+		c.logLine(LevelNotice, m.describe(c)+" is shutting down, and accepts no writes while it waits for a lagging replica")
+	}
+	wait.endsAt = c.now.Mono + m.info.ShutdownIn
+	wait.hasSuccessor = wait.hasSuccessor || slices.ContainsFunc(m.replicas, m.hasFinishedStreamingTo)
+}
+
+// hasFinishedStreamingTo reports whether r may be promoted, and has acknowledged all that m has written.
+func (m *master) hasFinishedStreamingTo(r *replica) bool {
+	listed := m.listed(r)
+	if listed == nil || !listed.Online || r.sdown || r.info.Priority == 0 {
+		return false
+	}
+	for entry, offset := range replication.Acknowledged(m.infoText) {
+		if entry == *listed && offset >= m.info.MasterOffset {
+			return true
+		}
+	}
+	return false
+}
+
+// pollShutdown repeats INFO with each PING during the wait, to see a replica catch up or SHUTDOWN ABORT.
+func (c *Core) pollShutdown(l *link) {
+	if l.shutdown.seenAt != 0 {
+		c.askAnew(l.users[0])
+	}
+}
+
+// shutdownDownTime is when m is SDOWN because of its shutdown, or farAway.
+func (m *master) shutdownDownTime() time.Duration {
+	wait := &m.link.shutdown
+	// A server that refuses INFO cannot report that the wait has ended.
+	if wait.seenAt == 0 || m.infoError {
+		return farAway
+	}
+	at := wait.seenAt + m.downAfter + 1
+	if wait.hasSuccessor {
+		return at
+	}
+	// An earlier promotion would lose the writes that the replicas can still receive.
+	return max(at, wait.endsAt)
+}
