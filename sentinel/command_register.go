@@ -127,6 +127,7 @@ func (c *Core) reliance(m *master, addr replication.Addr, runID string) membersh
 		current := r.reportedOnThisConnection() && !r.sdown && r.info.LinkUp && !m.lags(r)
 		group.Others = append(group.Others, membership.Other{
 			Running: !r.sdown && r.link.refusals == 0, Promotable: c.mayJoin(&r.instance), Confirms: current && record.HasProcess(r.runID),
+			Rewriting: current && c.isReplacingFiles(r),
 		})
 	}
 	return group.Reliance()

@@ -14,10 +14,6 @@ import (
 // second, and can wait 10 s for its server in between.
 const filesReportTTL = 15 * time.Second
 
-// maxStopWait is how long a stopping master waits for a replica's files. It is half of the supervisor's default
-// stop timeout, after which a failover would promote the same replica, but lose the writes in flight.
-const maxStopWait = time.Minute
-
 const textOutdatedFiles = "its append-only file lacks its data until a rewrite ends"
 
 // currency says whether r has followed its master until that failed.
@@ -66,9 +62,14 @@ func (r *replica) hasOutdatedFiles() bool {
 	return r.info.RewritingAOF && (isReported || r.process.doubt.staleFile)
 }
 
+// isReplacingFiles reports whether r has outdated files that waiting will repair.
+func (c *Core) isReplacingFiles(r *replica) bool {
+	return r.hasOutdatedFiles() && !c.cannotWriteFiles(r)
+}
+
 // mustMoveNow reports whether m's supervisor is stopping it, and has waited long enough for a replica's files.
 func (c *Core) mustMoveNow(m *master) bool {
-	return m.process.isStopping && c.now.Mono >= m.process.stoppingSince+maxStopWait
+	return m.process.isStopping && c.now.Mono >= m.process.stoppingSince+membership.FilesWait(m.final.stopTimeout)
 }
 
 // isFitForMove reports whether the Sentinels may choose r, or recommend it, in place of a working master.
@@ -76,11 +77,16 @@ func (c *Core) isFitForMove(r *replica) bool {
 	if !r.isInSync() || r.hasOutdatedFiles() {
 		return false
 	}
-	if r.process.cannotSave || r.process.fsyncs.Delayed() {
-		return false
+	return !r.process.fsyncs.Delayed() && !c.cannotWriteFiles(r)
+}
+
+// cannotWriteFiles reports whether a save or rewrite on r has failed, or would fail.
+func (c *Core) cannotWriteFiles(r *replica) bool {
+	if r.process.cannotSave {
+		return true
 	}
 	// A server that has just restarted on a full disk has not failed a write yet.
-	return !slices.ContainsFunc(r.of.conditions, func(condition serverCondition) bool {
+	return slices.ContainsFunc(r.of.conditions, func(condition serverCondition) bool {
 		isAboutDisk := condition.code == findingDiskFull || condition.code == findingRewriteNeeded
 		return isAboutDisk && condition.addr.Same(r.addr) && c.conditionHolds(r.of, condition)
 	})

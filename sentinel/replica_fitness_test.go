@@ -40,18 +40,33 @@ func TestOutdatedReplicaIsRememberedUntilItReceivesMore(t *testing.T) {
 }
 
 // Rule: M-73.
-func TestStoppingMasterWaitsAMinuteForOutdatedFiles(t *testing.T) {
-	c, m, r := linkedShard(t)
-	r.info.RewritingAOF = true
-	isBarredAfter := func(wait time.Duration, stop string) bool {
-		c.now.Mono += wait
-		r.infoAt = c.now.Mono
-		c.recordConditions(m, r.addr, "", map[string]string{membership.FilesOutdated: "why"})
-		c.recordConditions(m, m.addr, "", map[string]string{membership.StopRequested: stop})
-		return c.manualDecision(m, &failoverRequest{}).replicas()[0].Candidate.Barred == textOutdatedFiles
+func TestStoppingMasterWaitsHalfItsTimeoutForOutdatedFiles(t *testing.T) {
+	// A supervisor of 0.8.0 reports no timeout.
+	for timeout, limit := range map[string]time.Duration{"20000": 10 * time.Second, "600000": time.Minute, "": 10 * time.Second} {
+		c, m, r := linkedShard(t)
+		r.info.RewritingAOF = true
+		isBarredAfter := func(wait time.Duration, stop string) bool {
+			c.now.Mono += wait
+			r.infoAt = c.now.Mono
+			c.recordConditions(m, r.addr, "replica", map[string]string{membership.FilesOutdated: "why"})
+			c.recordConditions(m, m.addr, m.runID, map[string]string{membership.StopRequested: stop, membership.StopTimeout: timeout})
+			return c.manualDecision(m, &failoverRequest{}).replicas()[0].Candidate.Barred == textOutdatedFiles
+		}
+		require.True(t, isBarredAfter(0, ""))
+		require.True(t, isBarredAfter(time.Hour, "is stopping"))
+		require.True(t, isBarredAfter(limit-time.Second, "is stopping"), timeout)
+		require.False(t, isBarredAfter(time.Second, "is stopping"), timeout)
 	}
-	require.True(t, isBarredAfter(0, ""))
-	require.True(t, isBarredAfter(time.Hour, "is stopping"))
-	require.True(t, isBarredAfter(maxStopWait-time.Second, "is stopping"))
-	require.False(t, isBarredAfter(time.Second, "is stopping"))
+}
+
+// Rule: M-73.
+func TestFailingRewriteIsNotAwaited(t *testing.T) {
+	c, m, r := linkedShard(t)
+	r.info.Priority = membership.PreparingPriority
+	require.True(t, c.isReplacingFiles(r))
+	r.process.cannotSave = true
+	require.False(t, c.isReplacingFiles(r))
+	r.process.cannotSave = false
+	c.recordConditions(m, r.addr, "replica", map[string]string{membership.DiskFull: "has a full disk"})
+	require.False(t, c.isReplacingFiles(r))
 }

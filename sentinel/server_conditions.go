@@ -44,15 +44,20 @@ func parseConditions(args [][]byte) (texts map[string]string, ok bool) {
 	return texts, true
 }
 
-// finalOffset is where the replication stream of a stopping master process ends.
+// finalOffset is where the replication stream of a stopping master process ends, and how long its
+// supervisor lets it continue.
 //
-// Rule: M-28.
-type finalOffset struct{ runID, offset string }
+// Rule: M-28, M-73.
+type finalOffset struct {
+	runID, offset string
+	stopTimeout   time.Duration // 0 = not reported
+}
 
 // recordConditions replaces the conditions of the server at addr.
 func (c *Core) recordConditions(m *master, addr replication.Addr, runID string, texts map[string]string) {
 	if runID == m.runID {
-		m.final = finalOffset{runID, texts[membership.FinalOffset]}
+		milliseconds, _ := strconv.ParseInt(texts[membership.StopTimeout], 10, 32) // 0 if there is none
+		m.final = finalOffset{runID, texts[membership.FinalOffset], time.Duration(milliseconds) * time.Millisecond}
 	}
 	m.conditions = slices.DeleteFunc(m.conditions, func(old serverCondition) bool {
 		// A server in a crash loop registers while it loads, which does not show that it can start.

@@ -24,7 +24,7 @@ x-sentinel: &sentinel
 x-server: &server
   <<: *common
   depends_on: [sentinel-1, sentinel-2, sentinel-3]
-  stop_grace_period: 1m
+  stop_grace_period: 10m
   entrypoint: [
     gosentinel, server, --master=mymaster, "--sentinel=sentinel-1,sentinel-2,sentinel-3",
     --pass-file=/run/secrets/password, --requirepass-file=/run/secrets/password, --masterauth-file=/run/secrets/password,

@@ -1,13 +1,19 @@
 package restarts
 
 import (
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/integration/fixture"
+	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 )
 
 // Rule: M-12.
@@ -35,4 +41,74 @@ func TestStoppingServerIsNotPromoted(t *testing.T) {
 	require.Equal(t, "slave", preferred.info()["role"], "the stopping replica was promoted")
 	require.Equal(t, "master", other.info()["role"])
 	require.Equal(t, "0", master.info()["slave_priority"], "the former master could be promoted again")
+}
+
+// The replica's rewrite lasts until the test ends it, and the supervisors have their default stop timeout.
+//
+// Rule: M-12, M-73.
+func TestStoppingMasterIsMovedDespiteALongRewrite(t *testing.T) {
+	tier.Gate(t)
+	t.Parallel()
+	fixture.NeedsRedis(t)
+	for _, syncReplicas := range []string{"0", "1"} {
+		t.Run("sync-replicas "+syncReplicas, func(t *testing.T) {
+			t.Parallel()
+			master, replica := startPair(t, syncReplicas)
+			master.do("EVAL", "for i = 1, 1000 do redis.call('SET', i, i) end", "0")
+			replica.stop()
+			replica.Argv = append(replica.Argv, "--rdb-key-save-delay", "1000000")
+			require.NoError(t, replica.Start())
+			replica.awaitInfo("master_link_status", "up")
+			replica.awaitInfo("aof_rewrite_in_progress", "1")
+
+			master.Signal(syscall.SIGTERM)
+			if syncReplicas != "0" {
+				master.awaitLog("stops when a replica has rewritten")
+				require.False(t, master.Wait(25*time.Second), "the master has stopped without a successor")
+				require.Equal(t, "slave", replica.info()["role"])
+				replica.do("CONFIG", "SET", "rdb-key-save-delay", "0")
+				replica.do("CONFIG", "SET", "appendonly", "no") // this ends the rewrite, and the supervisor repeats it
+			}
+			replica.awaitInfo("role", "master")
+			require.True(t, master.Wait(patience))
+			require.Contains(t, master.Tail(1<<20), "saving a final snapshot")
+			require.Equal(t, "1000", replica.do("GET", "1000"))
+		})
+	}
+}
+
+// startPair starts two supervised servers without --stop-timeout, and Sentinels that fail over only on request.
+func startPair(t *testing.T, syncReplicas string) (master, replica *stored) {
+	bed := fixture.BedOf(t, fixture.Programs)
+	port := bed.Port()
+	pair := []*stored{superviseStored(t, bed, port, "yes"), superviseStored(t, bed, port, "yes")}
+	for _, s := range pair {
+		s.awaitInfo("loading", "0")
+		s.stop()
+		k := slices.Index(s.Argv, "--stop-timeout")
+		s.Argv = slices.Delete(s.Argv, k, k+2)
+		require.NoError(t, s.Start())
+	}
+	ports := []int{port, bed.Port(), bed.Port()}
+	for _, port := range ports {
+		startAsyncSentinel(t, bed, port, pair[0].supervised)
+	}
+	if masterOf(t, []*supervised{pair[0].supervised, pair[1].supervised}) != pair[0].supervised {
+		slices.Reverse(pair)
+	}
+	for _, port := range ports {
+		_, err := testbed.Do(fmt.Sprint("127.0.0.1:", port), "", "SENTINEL", "SET", name, "gosentinel-sync-replicas", syncReplicas)
+		require.NoError(t, err)
+	}
+	return pair[0], pair[1]
+}
+
+func (s *supervised) awaitLog(text string) {
+	s.t.Helper()
+	fixture.Until(s.t, patience, func() error {
+		if !strings.Contains(s.Tail(1<<20), text) {
+			return fmt.Errorf("the supervisor has not logged %q", text)
+		}
+		return nil
+	})
 }

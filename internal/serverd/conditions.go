@@ -22,6 +22,7 @@ func (s *supervisor) conditionArguments() (args []string) {
 		s.neededRewrite(),
 		{Code: membership.FilesOutdated, Text: s.outdatedFiles()},
 		{Code: membership.StopRequested, Text: s.stopRequest()},
+		{Code: membership.StopTimeout, Text: s.reportedStopTimeout()},
 		{Code: membership.FinalOffset, Text: s.finalOffset},
 		s.overdueBackup(),
 		{Code: membership.LastBackup, Text: s.lastBackup()},
@@ -47,6 +48,13 @@ func (s *supervisor) stopRequest() string {
 		return ""
 	}
 	return "is stopping"
+}
+
+func (s *supervisor) reportedStopTimeout() string {
+	if !s.stopping {
+		return ""
+	}
+	return strconv.FormatInt(s.StopTimeout.Milliseconds(), 10)
 }
 
 func (s *supervisor) lastBackup() string {

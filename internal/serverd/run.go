@@ -45,6 +45,8 @@ type Options struct {
 	StopTimeout time.Duration
 	Journal     timeline.Limits // an Age of 0 turns it off
 	Log         *slog.Logger
+	// RewriteWait is for how long after SIGTERM a master that awaits a replica's rewrite restarts StopTimeout.
+	RewriteWait time.Duration
 	// Login returns the current credentials and certificates for the Sentinels.
 	Login func() (survey.Options, error)
 	// LastBackup returns the Unix time of this host's newest scheduled backup, or 0. It may be nil, and must not block.

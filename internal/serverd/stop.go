@@ -17,6 +17,8 @@ const (
 	// moveDoublings is how often that bound doubles. Each call repeats dozens of round trips before it
 	// requests the switchover, so a fixed bound would never be enough on a slow network.
 	moveDoublings = 3
+	// extendStop gives the rest of the stop the whole TimeoutStopSec of the unit. It never shortens systemd's limit.
+	extendStop = "EXTEND_TIMEOUT_USEC=600000000"
 )
 
 // leave returns when the group no longer needs the server, or cannot do without it in time.
@@ -29,9 +31,12 @@ func (s *supervisor) leave(ctx context.Context) {
 	if s.runID == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.StopTimeout)
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, s.RewriteWait+s.StopTimeout)
 	defer cancel()
-	masterAt, followedAt := time.Now(), time.Now()
+	timeout := time.AfterFunc(s.StopTimeout, cancel)
+	defer timeout.Stop()
+	masterAt, followedAt := began, began
 	moving := make(chan struct{}, 1)
 	for round := 0; ctx.Err() == nil; {
 		// In this order, a failover either sees priority 0, or shows in the reports or in the role.
@@ -50,6 +55,12 @@ func (s *supervisor) leave(ctx context.Context) {
 		isNeeded := info.LinkUp && membership.AnyReports(reports, membership.Needed)
 		if isNeeded {
 			s.setReadiness("the server stops when another replica is in sync, because the master needs one")
+		}
+		// Stopping now would stop the group until the rewrite ends. The move then gets a whole timeout.
+		if isMaster && now.Sub(began) < s.RewriteWait && membership.MostReport(reports, membership.AwaitsRewrite) {
+			s.setReadiness("the master keeps serving, and stops when a replica has rewritten its append-only file")
+			timeout.Reset(s.StopTimeout)
+			s.notify(extendStop)
 		}
 		if isMaster || isNeeded {
 			masterAt = now

@@ -3,6 +3,8 @@ package serverd
 import (
 	"context"
 	"log/slog"
+	"net"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -79,4 +81,60 @@ func TestReplicaStopsOnlyWhenTheGroupCanSpareIt(t *testing.T) {
 	h.report("reliance spare", h.sentinels[0])
 	<-left
 	require.NotContains(t, h.log.String(), "without waiting any longer")
+}
+
+// stoppingMaster returns a master whose Sentinels report awaits-rewrite, and that cannot be moved.
+func stoppingMaster(t *testing.T, rewriteWait time.Duration) *host {
+	h := newHost(t)
+	h.options.StopTimeout, h.options.RewriteWait = time.Second, rewriteWait
+	h.options.Move = func(context.Context, string, []string, time.Duration) error { return context.DeadlineExceeded }
+	h.start("")
+	h.runID = "this"
+	h.server.set("INFO", infoReply("slave0:ip=127.0.0.1,port=1,state=online,offset=1,lag=0"))
+	h.report("reliance awaits-rewrite", h.sentinels...)
+	return h
+}
+
+// Rule: M-12, M-73.
+func TestMasterOutlastsItsStopTimeoutDuringAReplicasRewrite(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "n")
+	systemd, err := net.ListenPacket("unixgram", socket)
+	require.NoError(t, err)
+	defer systemd.Close()
+	t.Setenv("NOTIFY_SOCKET", socket)
+	h := stoppingMaster(t, time.Hour)
+	left := make(chan struct{})
+	go func() {
+		defer close(left)
+		h.leave(t.Context())
+	}()
+
+	// Each round extends systemd's timeout once, and these rounds outlast the supervisor's own.
+	require.NoError(t, systemd.SetReadDeadline(time.Now().Add(patience)))
+	message := make([]byte, 1024)
+	for rounds := 0; rounds < int(h.StopTimeout/fastPoll)+3; {
+		n, _, err := systemd.ReadFrom(message)
+		require.NoError(t, err)
+		if string(message[:n]) == extendStop {
+			rounds++
+		}
+	}
+	require.Equal(t, "1000", h.sentinels[0].condition("stop-timeout"))
+	require.NoError(t, systemd.Close())
+	h.report("role master", h.sentinels[1:]...)
+	<-left // one Sentinel is no majority
+}
+
+// Rule: M-12.
+func TestWaitForAReplicasRewriteIsBounded(t *testing.T) {
+	t.Parallel()
+	// An operator's own stop-timeout leaves no such wait.
+	for _, rewriteWait := range []time.Duration{0, 3 * fastPoll} {
+		h := stoppingMaster(t, rewriteWait)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		h.leave(ctx)
+		require.NoError(t, ctx.Err())
+		cancel()
+		require.Contains(t, h.log.String(), "without waiting any longer")
+	}
 }

@@ -37,6 +37,9 @@ const FilesCheck = "files"
 // StopRequested is the code of a server whose supervisor has received SIGTERM.
 const StopRequested = "stopping"
 
+// StopTimeout accompanies StopRequested. The text is the supervisor's stop timeout in milliseconds.
+const StopTimeout = "stop-timeout"
+
 // LastBackup is the code of a host that has a scheduled backup. The text is the newest one's Unix time.
 const LastBackup = "last-backup"
 

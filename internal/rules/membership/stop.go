@@ -15,6 +15,28 @@ const (
 	lingerTime = 2 * stopGrace
 )
 
+// DefaultStopTimeout is the default of the supervisor's --stop-timeout.
+const DefaultStopTimeout = 20 * time.Second
+
+// MaxRewriteWait is how long after SIGTERM a master without a stop timeout of the operator's keeps serving
+// during AwaitsRewrite. It fits into the 10 minutes that every release's systemd unit allows for a stop.
+const MaxRewriteWait = 8 * time.Minute
+
+// maxFilesWait bounds FilesWait, so that a long stop timeout does not delay a move that is possible.
+const maxFilesWait = time.Minute
+
+// FilesWait is how long the stopping master of an asynchronous group or a shard waits for a replica's files
+// before it is moved anyway. After stopTimeout, a failover would promote the same replica, but lose the writes
+// in flight. The other half of that time is left for the move. A stopTimeout of 0 was not reported.
+//
+// Rule: M-73.
+func FilesWait(stopTimeout time.Duration) time.Duration {
+	if stopTimeout <= 0 {
+		stopTimeout = DefaultStopTimeout
+	}
+	return min(stopTimeout/2, maxFilesWait)
+}
+
 // StopStep is what a supervisor does next after SIGTERM.
 type StopStep uint8
 
