@@ -75,6 +75,9 @@ func (m *master) noteOutdatedReplicas(d *decision, publishPeriod time.Duration) 
 // missedBeforeFailure is for how long r is known to have received nothing while its master still replied.
 // A link that a network partition has silenced counts as up until repl-timeout.
 func (r *replica) missedBeforeFailure() time.Duration {
+	if r.hasFinalStream() {
+		return 0
+	}
 	silence := max(r.info.LinkDown, r.info.LastIO, 0)
 	// A master that has restarted was not running for all of that time.
 	silentSince := max(r.infoAt-silence, r.of.process.startedAt)

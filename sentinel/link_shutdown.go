@@ -51,6 +51,13 @@ func (m *master) hasFinishedStreamingTo(r *replica) bool {
 	return false
 }
 
+// hasFinalStream reports whether r's master is shutting down, and r reports all that it has written.
+// Such a master sends nothing more, so the silence of r's link is no sign of a loss.
+func (r *replica) hasFinalStream() bool {
+	m := r.of
+	return m.link.shutdown.seenAt != 0 && r.info.ReplID == m.info.ReplID && r.info.Offset >= m.info.MasterOffset
+}
+
 // pollShutdown repeats INFO with each PING during the wait, to see a replica catch up or SHUTDOWN ABORT.
 func (c *Core) pollShutdown(l *link) {
 	if l.shutdown.seenAt != 0 {
