@@ -16,6 +16,7 @@ import (
 )
 
 // At the level fast, a replica takes over seconds before the other masters suspect the lost one.
+// Requests in flight wait for that suspicion, which takes up to 1.5 times cluster-node-timeout.
 //
 // Rule: P-75.
 func TestRequestsInFlightToALostHost(t *testing.T) {
@@ -56,7 +57,10 @@ func TestRequestsInFlightToALostHost(t *testing.T) {
 			require.Error(t, err, "the outcome of the write is unknown")
 			ended, promotedAt := time.Now(), <-promoted
 			t.Logf("promoted after %d ms, requests ended after %d ms", promotedAt.Sub(begin).Milliseconds(), ended.Sub(begin).Milliseconds())
-			fixture.Measured(t, "the wait after the promotion", max(0, ended.Sub(promotedAt)), 0, 1500*time.Millisecond)
+			if level == "crash" {
+				fixture.Measured(t, "the wait after the promotion", max(0, ended.Sub(promotedAt)), 0, 1500*time.Millisecond)
+			}
+			fixture.Measured(t, "the wait after the loss", ended.Sub(begin), 0, 9*time.Second)
 			require.Equal(t, "0\n", s.cli(s.members[1], 6380, "EXISTS {b}once"))
 		})
 	}

@@ -1,12 +1,14 @@
 package proxy
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -133,6 +136,35 @@ func TestClusterSwitchoverAfterAStall(t *testing.T) {
 		must(t)(nodes[i+3].Do("CLUSTER", "FAILOVER"))
 		master.Signal(syscall.SIGCONT)
 		require.NoError(t, testbed.Until(patience, nodes[i+3].IsMaster))
+		g.goesOn(5)
+	}
+	g.end()
+	checkCounters(t, d, counters, setter)
+}
+
+// A master that runs one slow command after another stays unresponsive after its slots have moved.
+//
+// Rule: P-75.
+func TestClusterSwitchoverDuringSlowCommands(t *testing.T) {
+	tier.Gate(t)
+	nodes, d := sharded(t, "cluster-node-timeout 15000", "enable-debug-command yes")
+	g, counters, setter := busyCluster(t, d)
+	g.goesOn(10)
+	for i, master := range nodes[:3] {
+		must(t)(master.Do("DEBUG", "SLEEP", "0"))
+		ctx, stop := context.WithCancel(t.Context())
+		var slow sync.WaitGroup
+		slow.Go(func() {
+			for ctx.Err() == nil {
+				_, _ = master.Do("DEBUG", "SLEEP", "1.5")
+				time.Sleep(20 * time.Millisecond)
+			}
+		})
+		time.Sleep(1250 * time.Millisecond) // the next poll has just timed out
+		must(t)(nodes[i+3].Do("CLUSTER", "FAILOVER"))
+		require.NoError(t, testbed.Until(patience, nodes[i+3].IsMaster))
+		stop()
+		slow.Wait()
 		g.goesOn(5)
 	}
 	g.end()

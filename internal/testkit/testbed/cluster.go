@@ -27,6 +27,7 @@ type ClusterOptions struct {
 	DownAfter       time.Duration // default LongDownAfter
 	FailoverTimeout time.Duration // default 60 s
 	Lines           []string      // further lines of each sentinel.conf
+	RedisLines      []string      // further lines of each redis.conf
 	HTTP            bool          // have one of ours serve it
 }
 
@@ -58,7 +59,7 @@ func (b *Bed) Cluster(o ClusterOptions) (*Cluster, error) {
 	o.fill()
 	c := &Cluster{Name: o.Name, Events: &Events{}}
 	for i := range 1 + o.Replicas {
-		ro := RedisOptions{Lines: []string{fmt.Sprintf("replica-priority %d", 10*(i+1))}}
+		ro := RedisOptions{Lines: append([]string{fmt.Sprintf("replica-priority %d", 10*(i+1))}, o.RedisLines...)}
 		if i > 0 {
 			ro.Master = c.Redis[0]
 		}
