@@ -49,7 +49,7 @@ func (c *Core) askInfo(i *instance, until time.Duration) {
 		i.infoEarly = 0
 	}
 	i.infoPoll, i.infoAsked = infoPoll{isAwaited: true}, c.now.Mono
-	c.sendNow(&i.link.cmd, pending{is: sendInfo, inst: i}, []string{i.link.word("INFO")})
+	c.sendNow(&i.link.cmd, pending{is: sendInfo, inst: i}, i.infoCommand())
 	if i.replica != nil {
 		i.replica.lag.Query(i.of.head)
 		c.askForAck(i.replica)
@@ -295,6 +295,9 @@ func (c *Core) learn(i *instance) {
 		c.recognise(i.replica)
 	}
 	c.observeCopy(i)
+	if i.kind == kindMaster {
+		c.observeMasterFailures(m)
+	}
 	c.tellNode(i)
 }
 

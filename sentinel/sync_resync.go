@@ -69,6 +69,7 @@ func (c *Core) observeDoubts(r *replica) {
 		return
 	}
 	resynced := in.Syncing || (doubt.offset > 0 && replication.BacklogRestartedAfter(r.infoText, doubt.backlogFrom))
+	c.compareFailures(r, resynced)
 	firstLink := doubt.offset == 0 // a full sync may have ended before this Sentinel was watching
 	doubt.staleFile = (doubt.staleFile || resynced || firstLink) && (in.RewritingAOF || !in.LinkUp)
 	if in.LinkUp {
@@ -101,7 +102,7 @@ func (c *Core) observeDoubts(r *replica) {
 func (c *Core) acceptFullSync(r *replica) {
 	doubt := &r.process.doubt
 	if r.isRejecting() {
-		doubt.rejections.repaired = true
+		doubt.rejections.repairedCount = doubt.rejections.count
 		c.logLine(LevelNotice, r.describe(c)+" has taken a full sync, so it is a valid copy again")
 		c.syncChanged(r.of)
 	}

@@ -37,6 +37,8 @@ type Server struct {
 	Rejecting bool
 	// StoppedGroup says that rejections have stopped the group since its own latest one.
 	StoppedGroup bool
+	// ModuleFailures is the number of its failed module commands. Only NextRepair uses it.
+	ModuleFailures int64
 	// FlushesEarly says that it is known to delete its data before a snapshot has arrived.
 	FlushesEarly bool
 	// Waited says that it has waited long enough for missing members since it loaded its data.

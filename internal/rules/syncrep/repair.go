@@ -64,7 +64,7 @@ func (r *Record) NextRepair(servers []Server) int {
 		if !isUrgent && r.HasProcess(s.Info.RunID) {
 			continue
 		}
-		if next < 0 || repairsBefore(s.Info, servers[next].Info) {
+		if next < 0 || repairsBefore(s, &servers[next]) {
 			next = k
 		}
 	}
@@ -110,8 +110,10 @@ func (s *Server) mayBeReplacingData(master *replication.Info) bool {
 }
 
 // repairsBefore is an order that all Sentinels share. The replica with more rejections is more likely to be misconfigured.
-func repairsBefore(a, b *replication.Info) bool {
-	return cmp.Or(cmp.Compare(a.RejectedCommands, b.RejectedCommands), cmp.Compare(a.RunID, b.RunID)) < 0
+// Failed module commands do not count, because a stream of them would change the order with each poll.
+func repairsBefore(a, b *Server) bool {
+	rejections := func(s *Server) int64 { return max(0, s.Info.RejectedCommands-s.ModuleFailures) }
+	return cmp.Or(cmp.Compare(rejections(a), rejections(b)), cmp.Compare(a.Info.RunID, b.Info.RunID)) < 0
 }
 
 // LeadsRepair reports whether the sender of n is the Sentinel that starts the repair which n names.

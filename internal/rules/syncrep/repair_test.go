@@ -26,6 +26,7 @@ func TestNextRepair(t *testing.T) {
 	}{
 		"all reject":                     {func(*Record, []Server) {}, 1},
 		"the first rejects more":         {func(_ *Record, s []Server) { s[1].Info.RejectedCommands++ }, 2},
+		"the first has a harmless error": {func(_ *Record, s []Server) { s[1].Info.RejectedCommands, s[1].ModuleFailures = 2, 1 }, 1},
 		"none rejects":                   {func(_ *Record, s []Server) { s[1].Rejecting, s[2].Rejecting = false, false }, -1},
 		"enough are clean":               {func(_ *Record, s []Server) { s[1].Rejecting = false }, -1},
 		"too few clean for k = 2":        {func(r *Record, s []Server) { r.Replicas, s[1].Rejecting = 2, false }, 2},
