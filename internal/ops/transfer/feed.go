@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +21,7 @@ import (
 	"gosentinel/internal/data/datafile"
 	"gosentinel/internal/data/standin"
 	"gosentinel/internal/wire/resp"
+	"gosentinel/replication"
 )
 
 // The temporary server receives commands as a replica, which applies them without regard to its own
@@ -129,10 +132,12 @@ func (f *feed) await(t *temporaryServer) error {
 		if err != nil || t.info["loading"] == "1" || t.info.Number("slave_repl_offset") != offset {
 			offset, advancedAt = t.info.Number("slave_repl_offset"), time.Now()
 		}
+		rejected, failed := t.rejections()
 		switch {
-		case t.rejectedCommands() > 0:
-			return f.explainRejection(t)
+		case rejected > 0:
+			return f.explainRejection(t, rejected)
 		case end > 0 && t.isLinked() && offset >= end:
+			f.reportFailures(failed)
 			return errors.Join(t.follow(t.running, ""), t.refresh(t.running))
 		case lost != nil && err == nil:
 			return errors.New("the temporary server cannot load the file: " + t.log.Cause(lost))
@@ -143,7 +148,29 @@ func (f *feed) await(t *temporaryServer) error {
 	}
 }
 
-func (f *feed) explainRejection(t *temporaryServer) error {
+// rejections separates the commands that the server could not execute from the module commands that
+// have returned an error. A module may log a command that has failed, and a server that loads the file continues too.
+func (t *temporaryServer) rejections() (rejected int64, failed replication.ModuleFailures) {
+	if t.rejectedCommands() == 0 {
+		return 0, nil
+	}
+	rejected, failed, err := t.failures(t.running)
+	if err != nil {
+		return t.rejectedCommands(), nil
+	}
+	return rejected - failed.Total(), failed
+}
+
+func (f *feed) reportFailures(failed replication.ModuleFailures) {
+	if len(failed) == 0 {
+		return
+	}
+	f.spool.notice(fmt.Sprintf("Warning: %s of the append-only file failed (%s). Modules also log commands that have failed for their clients. "+
+		"If the file is from a server with other module versions or settings, writes may be missing.",
+		plural.Count(int(failed.Total()), "module command"), strings.Join(slices.Sorted(maps.Keys(failed)), ", ")))
+}
+
+func (f *feed) explainRejection(t *temporaryServer, rejected int64) error {
 	first := "it has logged no reason"
 	// The log arrives through a pipe, and so may lag behind the reply.
 	for deadline := time.Now().Add(time.Second); time.Now().Before(deadline) && sleep(t.running, poll) == nil; {
@@ -154,7 +181,7 @@ func (f *feed) explainRejection(t *temporaryServer) error {
 		}
 	}
 	return fmt.Errorf("the server rejects %s of the append-only file (%s). The file may need more than its %s databases, a later version, or another rename-command",
-		plural.Count(int(t.rejectedCommands()), "command"), first, f.spool.local.config["databases"])
+		plural.Count(int(rejected), "command"), first, f.spool.local.config["databases"])
 }
 
 // standardNames returns a function that undoes the server's rename-command lines. Its append-only files

@@ -135,7 +135,7 @@ func (i *Importer) checkStart(ctx context.Context) (ca *x509.Certificate, local 
 	if err != nil {
 		return nil, nil, err
 	}
-	err = i.checkApplied()
+	err = i.checkApplied(ctx)
 	if !i.options.Replace {
 		err = cmp.Or(err, i.checkHistory())
 	}
@@ -235,7 +235,7 @@ func (i *Importer) catchUp(ctx context.Context) error {
 			}
 			// A source takes a new replication ID for its first replica.
 			now := i.source.position()
-			return position{now.replID, min(now.offset, offset)}, cmp.Or(err, i.checkHistory(), i.checkApplied())
+			return position{now.replID, min(now.offset, offset)}, cmp.Or(err, i.checkHistory(), i.checkApplied(ctx))
 		})
 		if err != nil {
 			return i.disconnect(ctx, err)
@@ -254,7 +254,7 @@ func (i *Importer) Finish(ctx context.Context) error {
 	}
 	complete := i.isComplete()
 	if !complete {
-		err := inOrder(func() error { return i.checkSource(ctx, i.source, i.options) }, i.checkHistory, i.checkApplied)
+		err := inOrder(func() error { return i.checkSource(ctx, i.source, i.options) }, i.checkHistory, func() error { return i.checkApplied(ctx) })
 		if err != nil {
 			return err
 		}
@@ -331,7 +331,7 @@ func (i *Importer) drainSource(ctx context.Context) error {
 			return fmt.Errorf("%s lacks the source's last write: %w", s.address, err)
 		}
 	}
-	err = cmp.Or(i.checkHistory(), i.checkApplied())
+	err = cmp.Or(i.checkHistory(), i.checkApplied(ctx))
 	if err != nil {
 		return err
 	}

@@ -49,11 +49,17 @@ func (i *Importer) checkHistory() error {
 }
 
 // checkApplied finds commands that a replica has skipped, which its offset does not show.
-func (i *Importer) checkApplied() error {
+func (i *Importer) checkApplied(ctx context.Context) error {
 	for _, s := range i.servers {
 		m, isMarked := i.marks[s]
-		rejected := s.rejectedCommands() - m.Rejected
-		if isMarked && rejected > 0 {
+		if !isMarked || s.rejectedCommands() <= m.Rejected {
+			continue
+		}
+		rejected, err := i.skippedCommands(ctx, s, m)
+		if err != nil {
+			return fmt.Errorf("%s has rejected commands of the source, and the error counts cannot be compared: %w", s.address, err)
+		}
+		if rejected > 0 {
 			return fmt.Errorf("%s has rejected %s of the source, such as a SELECT beyond its databases, so the copy is wrong; its log names them. "+
 				"Run the command with --abort, correct the cause, and import again with --replace", s.address, plural.Count(int(rejected), "command"))
 		}
@@ -104,4 +110,19 @@ func (i *Importer) disconnect(ctx context.Context, cause error) error {
 		return errors.Join(cause, err)
 	}
 	return fmt.Errorf("%w. The group has stopped following the source", cause)
+}
+
+// skippedCommands counts the rejections since the import began, except for module commands that have failed on the source too.
+func (i *Importer) skippedCommands(ctx context.Context, s *server, before mark) (int64, error) {
+	rejected, failed, err := s.failures(ctx)
+	if err != nil {
+		return 0, err
+	}
+	rejected, failed = rejected-before.Rejected, failed.Since(before.Failed)
+	if len(failed) == 0 {
+		return rejected, nil
+	}
+	// The source is queried last, so that its counts cover every command that s has received.
+	_, failedOnSource, err := i.source.failures(ctx)
+	return rejected - failed.SharedWith(failedOnSource), err
 }

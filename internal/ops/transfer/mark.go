@@ -36,8 +36,10 @@ type mark struct {
 	// Password is the encrypted masterauth of Own.
 	Password []byte `json:"password,omitempty"`
 	// Rejected is the server's count of rejected commands before the import.
-	Rejected int64  `json:"rejected,omitempty"`
-	Origin   origin `json:"origin,omitzero"`
+	Rejected int64 `json:"rejected,omitempty"`
+	// Failed are its failed module commands before the import.
+	Failed replication.ModuleFailures `json:"failed,omitempty"`
+	Origin origin                     `json:"origin,omitzero"`
 	// Source are the source's settings before it was made to refuse writes.
 	Source []setting `json:"source,omitempty"`
 	// Complete says that every server has the source's last write, under the replication ID ReplID.
@@ -101,9 +103,13 @@ func (g *Group) writeMarks(ctx context.Context, all marks, shared mark) error {
 	for _, s := range g.servers {
 		own, isMarked := all[s]
 		if !isMarked {
-			own.Rejected = s.rejectedCommands()
+			var err error
+			own.Rejected, own.Failed, err = s.failures(ctx)
+			if err != nil {
+				return fmt.Errorf("cannot read the error counts of %s: %w", s.address, err)
+			}
 		}
-		shared.Version, shared.Own, shared.Rejected = markVersion, own.Own, own.Rejected
+		shared.Version, shared.Own, shared.Rejected, shared.Failed = markVersion, own.Own, own.Rejected, own.Failed
 		all[s] = shared
 		text, err := json.Marshal(s.seal(shared))
 		if err == nil {

@@ -12,6 +12,7 @@ import (
 
 	"gosentinel/internal/survey"
 	"gosentinel/internal/wire/reply"
+	"gosentinel/replication"
 )
 
 const (
@@ -80,6 +81,14 @@ func (s *server) probe(ctx context.Context) error {
 
 // rejectedCommands counts the commands of a master or of an append-only file that have failed.
 func (s *server) rejectedCommands() int64 { return s.info.Number("unexpected_error_replies") }
+
+// failures returns rejectedCommands and the failed module commands of one moment. A module may
+// replicate a command that has failed, and rejectedCommands then counts it too.
+func (s *server) failures(ctx context.Context) (rejected int64, failed replication.ModuleFailures, err error) {
+	answer, err := s.ask(ctx, "INFO", "all")
+	text, _ := answer.(string)
+	return reply.InfoFields(text).Number("unexpected_error_replies"), replication.ParseModuleFailures(text), err
+}
 
 func (s *server) settings(ctx context.Context) (reply.Fields, error) {
 	answer, err := s.ask(ctx, "CONFIG", "GET", "*")

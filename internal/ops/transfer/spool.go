@@ -29,6 +29,7 @@ type spool struct {
 	input     *Input
 	local     *localServer
 	progress  func(string)
+	notice    func(string)
 	temporary *temporaryServer // nil unless the data is loaded
 	data, dir *os.File         // the server's directory and the spool's own, both locked
 	file      *os.File
@@ -50,7 +51,7 @@ func (g *Group) newSpool(local *localServer, in *Input) (*spool, error) {
 	}
 	var id [20]byte
 	rand.Read(id[:])
-	s := &spool{input: in, local: local, progress: g.Progress, data: data, replID: hex.EncodeToString(id[:])}
+	s := &spool{input: in, local: local, progress: g.Progress, notice: g.Notice, data: data, replID: hex.EncodeToString(id[:])}
 	s.dir, err = makePartialDir(data.Name())
 	if err != nil {
 		platform.UnlockAndClose(data)
