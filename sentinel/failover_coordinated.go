@@ -261,7 +261,8 @@ func (c *Core) continueHandover(m *master) {
 		c.promoteAlone(m)
 	case !h.accepted || c.now.Mono < h.leadEnd:
 	case h.step == stepPausing && c.awaitsBlockedClients(m):
-	case h.step == stepDemoting, h.step == stepPausing && h.paused && m.failoverEndsPause():
+	case h.step == stepPausing && c.awaitsDNSCheck(m):
+	case h.step == stepDemoting, h.step == stepPausing && h.paused && (m.failoverEndsPause() || c.switchesWithoutDNS(m)):
 		c.switchRoles(m)
 	case h.step == stepPausing:
 		c.sendFailover(m)

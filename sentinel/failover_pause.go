@@ -61,6 +61,7 @@ func (i *instance) awaitsUnpause() bool {
 // FAILOVER's steps itself, in the same order: wait for the replica, demote the
 // master, promote the replica. The master's offset is compared again after its
 // demotion, when it can no longer change, so no acknowledged write is lost.
+// It does the same on any server while DNS fails (M-7).
 //
 // Rule: G-36.
 
@@ -84,7 +85,7 @@ func (c *Core) switchRoles(m *master) {
 			c.giveUpHandover(m, "the replica has disconnected from the master", false)
 			return
 		}
-		c.askMaster(m, stepDemoting, m.rename("SLAVEOF"), as.Host, itoa(as.Port))
+		c.askMaster(m, stepDemoting, m.rename("SLAVEOF"), c.switchoverHost(r, as.Host), itoa(as.Port))
 		return
 	}
 	h.step, f.sentOne, f.sentAt = stepPromoting, true, c.now.Mono
@@ -112,7 +113,8 @@ func (c *Core) undoDemotion(m *master) {
 //
 // Rule: G-36.
 func (c *Core) stranded(m *master) bool {
-	if m.role != replication.Replica || !m.ballot.Unfinished(m.configEpoch) || !m.failoverEndsPause() {
+	mayAvoidFailover := m.failoverEndsPause() || m.boundName != nil && m.mayFollowIPs()
+	if m.role != replication.Replica || !m.ballot.Unfinished(m.configEpoch) || !mayAvoidFailover {
 		return false
 	}
 	return c.automaticDecision(m).InCycle

@@ -26,15 +26,17 @@ const (
 	notSavedFormat = "the Sentinel cannot save its state: %s"
 )
 
-// hostStatus is the part of a Sentinel's own state that concerns one group. It only causes findings.
+// hostStatus is the part of a Sentinel's own state that concerns one group. Except for ServerIPs, it only causes findings.
 type hostStatus struct {
 	NotSaved    string         `json:"not_saved,omitempty"`
 	Certificate Certificate    `json:"certificate,omitzero"` // only if it expires soon
 	Proxies     []ProxyService `json:"proxies,omitempty"`
+
+	ServerIPs map[string]string `json:"server_ips,omitempty"` // by lower-case host name (M-7)
 }
 
 func (h hostStatus) isEmpty() bool {
-	return h.NotSaved == "" && h.Certificate == (Certificate{}) && h.Proxies == nil
+	return h.NotSaved == "" && h.Certificate == (Certificate{}) && h.Proxies == nil && h.ServerIPs == nil
 }
 
 func isFailing(p ProxyService) bool { return p.Cause != "" }
@@ -76,9 +78,10 @@ func (c *Core) ownName(m *master) string {
 
 func (c *Core) ownHost(m *master) string { return cmp.Or(c.announcedHost(), m.link.cmd.local) }
 
-// shareHostStatus sends nothing for a healthy Sentinel without proxies.
+// shareHostStatus sends nothing for a healthy Sentinel without proxies or IPs to share.
 func (c *Core) shareHostStatus(p *peer) {
 	status := c.ownStatus(p.of)
+	status.ServerIPs = c.serverIPs(p.of)
 	canSend := p.connected() && p.link.isGosentinel && !p.mute() && !p.link.full()
 	if !canSend || (status.isEmpty() && !p.host.isShared) {
 		return
@@ -114,8 +117,14 @@ func (c *Core) receiveHostStatus(id ReqID, m *master, runID string, text []byte)
 		return
 	}
 	for _, p := range m.peers {
-		if p.runID == runID {
-			p.host.status, p.host.expiresAt = status, c.now.Mono+hostStatusLasts
+		if p.runID != runID {
+			continue
+		}
+		isFirst := c.now.Mono >= p.host.expiresAt
+		p.host.status, p.host.expiresAt = status, c.now.Mono+hostStatusLasts
+		// The peer has dropped any report that arrived before it had discovered this Sentinel.
+		if isFirst && status.ServerIPs != nil {
+			c.shareHostStatus(p)
 		}
 	}
 	c.reply(id, resp.OK)

@@ -183,6 +183,7 @@ func (c *Core) infoReply(i *instance, v resp.Value, sentAt time.Duration) {
 	}
 	if r := i.replica; r != nil {
 		c.considerRole(i.of, r)
+		c.considerFollowingByIP(i.of, r)
 		c.considerPromotion(i.of, r, sentAt)
 		c.considerSync(i.of, r)
 		c.considerStaleClients(i.of, r)
@@ -412,7 +413,10 @@ func (r *replica) stray() bool {
 	if r.infoAt == never {
 		return false
 	}
-	return r.role == replication.Master || r.role == replication.Replica && !r.followsAddr(r.of.addr) && !r.of.serves(r)
+	if r.role != replication.Replica {
+		return r.role == replication.Master
+	}
+	return !r.followsAddr(r.of.addr) && (!r.of.serves(r) || r.followsDeadIP())
 }
 
 // unlinked reports whether r says that its link to its master is not up; right
@@ -429,7 +433,7 @@ func (r *replica) followsAddr(a replication.Addr) bool { return r.reportsToFollo
 // reportsToFollow reports whether i last reported to follow a.
 func (i *instance) reportsToFollow(a replication.Addr) bool {
 	in := &i.info
-	return in.MasterPort == a.Port && (a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host))
+	return in.MasterPort == a.Port && (a.HasIP(in.MasterHost) || equalFold(in.MasterHost, a.Host) || i.of.peerReachesAt(a, in.MasterHost))
 }
 
 // considerRole turns a stray replica back to the master: one that claims to be

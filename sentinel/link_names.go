@@ -40,7 +40,8 @@ type hostName struct {
 	failed       bool          // that lookup returned no IP …
 	unresponsive bool          // … after lookupPatience or longer
 
-	reached map[int]string // by port: the IP to use instead of the first (B-1128)
+	reached  map[int]string // by port: the IP to use instead of the first (B-1128)
+	formerIP string         // the last IP that the name has lost, unless it has it again (M-7)
 
 	latest      []string  // all IPs of the last successful lookup
 	inSettings  bool      // a candidate or zone-of line uses it
@@ -255,6 +256,7 @@ func (c *Core) unbindName(i *instance) {
 
 // applyIPs records what n resolves to and moves its instances there.
 func (c *Core) applyIPs(n *hostName, ips []string) {
+	hasMoved := n.noteMove(ips)
 	n.setIPs(ips)
 	bearers := slices.Clone(n.instances) // merging may remove some
 	for _, i := range bearers {
@@ -263,7 +265,25 @@ func (c *Core) applyIPs(n *hostName, ips []string) {
 	}
 	for _, i := range bearers {
 		c.mergeReplicas(i.of)
+		if hasMoved && i.kind != kindPeer {
+			c.shareServerIPs(i.of)
+		}
 	}
+}
+
+// noteMove updates formerIP before n gets ips, and reports whether its first IP changes.
+func (n *hostName) noteMove(ips []string) bool {
+	if slices.Contains(ips, n.formerIP) {
+		n.formerIP = ""
+	}
+	if len(n.ips) == 0 {
+		return true
+	}
+	if slices.Contains(ips, n.ips[0]) {
+		return false
+	}
+	n.formerIP = n.ips[0]
+	return true
 }
 
 // renumber gives the instance behind a link its new IP, and lets it be

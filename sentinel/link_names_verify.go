@@ -61,6 +61,10 @@ func (c *Core) recheckName(r *replica) {
 	if n := r.boundName; n != nil && (m.sdown || m.failover.state != stateNone) && n.askedAt < c.freshSince(m) {
 		c.resolveAgain(&r.instance)
 	}
+	// The replica's name may be this host's own, which shows nothing about DNS (M-7).
+	if n := m.boundName; n != nil && m.failover.kind.coordinates() && m.mayFollowIPs() && n.askedAt < c.freshSince(m) {
+		c.resolveAgain(&m.instance)
+	}
 }
 
 // awaitsLookup reports whether i's name may have moved, a lookup is in flight, and none that

@@ -2,7 +2,6 @@ package sentinel
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -102,59 +101,5 @@ func TestNoReconfigurationBeforeTheLookup(t *testing.T) {
 		const order = "SLAVEOF 10.0.0.1 6379"
 		require.NotContains(t, sent, order)
 		require.Equal(t, converted, slices.Contains(w.put(Resolved{Host: "db2", IPs: []string{answer}}), order), answer)
-	}
-}
-
-// Only a supervised group sends a replica the IP of a Service. If the master's Service is created again
-// with another IP, the replica is re-pointed soon after its old connection has ended.
-//
-// Rule: M-7.
-func TestReplicaFollowsServiceIP(t *testing.T) {
-	const service, pod = "db-0.shop.svc.cluster.local", "db-0.db.shop.svc.cluster.local"
-	for _, tc := range []struct {
-		host       string
-		supervised bool
-		want       []string
-	}{
-		{service, true, []string{"SLAVEOF 10.0.0.1 6379", "SLAVEOF 10.0.0.8 6379"}},
-		{service, false, []string{"SLAVEOF " + service + " 6379"}},
-		{pod, true, []string{"SLAVEOF " + pod + " 6379"}},
-		{"db0", true, []string{"SLAVEOF db0 6379"}},
-	} {
-		st := watched("mm", tc.host, 6379, 1)
-		st.ResolveHostnames, st.AnnounceHostnames = true, true
-		st.Masters[0].GuardForeign = false
-		st.Masters[0].Replicas = []conf.Endpoint{{Host: "10.0.0.2", Port: 7000}}
-		w := newWires(t, st)
-		var orders []string
-		replica, listed := "role:master\r\n", ""
-		for _, ip := range []string{"10.0.0.1", "10.0.0.8"} {
-			w.put(Resolved{Host: tc.host, IPs: []string{ip}})
-			w.pass(tickEvery)
-			w.up(6379, false)
-			if ip == "10.0.0.1" {
-				w.up(7000, false)
-			}
-			if strings.Contains(replica, "master_host:10.0.0.1") {
-				replica, listed = strings.Replace(replica, "status:up", "status:down", 1), ""
-			}
-			for range 30 { // seconds, far below failover-timeout
-				w.c.masters[0].replicas[0].process.supervised = tc.supervised
-				sent := w.pass(time.Second)
-				w.put(Resolved{Host: tc.host, IPs: []string{ip}})
-				w.pong(6379)
-				w.pong(7000)
-				sent = append(sent, w.reply(6379, "INFO", resp.Str("role:master\r\nrun_id:"+peerID(0)+"\r\n"+listed))...)
-				sent = append(sent, w.reply(7000, "INFO", resp.Str(replica+"run_id:"+peerID(1)+"\r\n"))...)
-				for _, line := range sent {
-					if words := strings.Fields(line); words[0] == "SLAVEOF" {
-						orders = append(orders, line)
-						replica = "role:slave\r\nmaster_host:" + words[1] + "\r\nmaster_port:6379\r\nmaster_link_status:up\r\n"
-						listed = "slave0:ip=10.0.0.2,port=7000,state=online,offset=0,lag=0\r\n"
-					}
-				}
-			}
-		}
-		require.Equal(t, tc.want, slices.Compact(orders), "%+v", tc)
 	}
 }

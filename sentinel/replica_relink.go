@@ -78,16 +78,22 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 }
 
 func (c *Core) mayRelink(m *master, r *replica, repair health.LinkRepair) bool {
+	if !c.mayTouchLink(m, r) || c.leavesRelinkToPeer(m, r) {
+		return false
+	}
+	return repair == health.CloseLink || c.mayRedial(m, r)
+}
+
+// mayTouchLink reports whether this Sentinel may close the replication link of r.
+func (c *Core) mayTouchLink(m *master, r *replica) bool {
 	if c.tilt || c.disk.sick || c.inMaintenance(m) || c.leavesAlone(r) || !r.connected() {
 		return false
 	}
-	if m.failover.state != stateNone || !c.looksSane(m) || c.leavesRelinkToPeer(m, r) {
-		return false
-	}
-	if repair == health.CloseLink {
-		return true
-	}
-	// SLAVEOF could undo a promotion that this Sentinel has not learned of.
+	return m.failover.state == stateNone && c.looksSane(m)
+}
+
+// mayRedial reports whether it may also send SLAVEOF, which could undo a promotion that it has not learned of.
+func (c *Core) mayRedial(m *master, r *replica) bool {
 	return !c.awaitsLeader(m) && c.confirmed(m) && c.mayRepoint(m, r)
 }
 

@@ -30,6 +30,7 @@
 //   - idle: nothing happens, apart from the condition.
 //   - master-crash, replica-crash, sentinel-crash, master-hang and master-power-cut.
 //   - master-isolated, replica-isolated, link-cut (between the master and one replica) and network-outage (all links).
+//   - switchovers: two planned switchovers, one after the other.
 //   - maintenance-replicas: both replicas restart in turn, in maintenance mode.
 //   - maintenance-master: the same for the master and then another server.
 //   - hasty-restarts: all servers restart in turn without a wait for readiness. A rewrite takes about a

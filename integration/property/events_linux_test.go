@@ -32,6 +32,7 @@ var events = []event{
 	{"network-outage", func(g *group) {
 		g.partition(append(g.links(g.master, g.replicas...), g.links(g.replicas[0], g.replicas[1])...))
 	}},
+	{"switchovers", (*group).switchOverTwice},
 	{"maintenance-replicas", func(g *group) { g.restartInMaintenance(g.replicas...) }},
 	{"maintenance-master", func(g *group) { g.restartInMaintenance(g.master, g.replicas[0]) }},
 	{"hasty-restarts", (*group).restartHastily},
@@ -73,6 +74,23 @@ func (g *group) cutPower() {
 	g.hold(shortFault)
 	g.PowerOn(g.master)
 	g.truth.inject(func(f *faults) { f.serverFrozen[k], f.sentinelDown[k] = false, false })
+}
+
+// switchOverTwice also tests the links that the first switchover leaves behind.
+func (g *group) switchOverTwice() {
+	for range 2 {
+		g.Await(func() error {
+			reply, err := g.master.Do(g.master.SentinelAddr, "admin", "SENTINEL", "FAILOVER", site.Name, "COORDINATED")
+			if err == nil && reply.Str != "OK" {
+				return fmt.Errorf("the switchover was refused: %s", reply.Str)
+			}
+			return err
+		})
+		g.master.AwaitInfo("role", "slave")
+		g.master.AwaitInfo("master_link_status", "up")
+		g.hold(shortFault)
+		g.master, g.replicas = g.Roles()
+	}
 }
 
 func (g *group) links(from *site.Host, to ...*site.Host) (links [][2]int) {

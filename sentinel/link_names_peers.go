@@ -1,0 +1,103 @@
+package sentinel
+
+import (
+	"slices"
+	"strings"
+
+	"gosentinel/internal/rules/syncrep"
+	"gosentinel/replication"
+)
+
+// A name can have a different IP on each host. Debian resolves a host's own name to 127.0.1.1, and a cloud
+// can return a private IP inside its network and a public one outside. The Sentinels therefore share the
+// IPs at which they reach the servers, to choose an IP for a replica and to recognize one in its INFO.
+//
+// Rule: M-7.
+
+// serverIPs returns the IPs that this Sentinel shares, by lower-case host name.
+func (c *Core) serverIPs(m *master) map[string]string {
+	if m.ofCluster() || !c.resolveHostnames || !c.expectsSupervisors(m) && !m.wantsSync() {
+		return nil
+	}
+	var ips map[string]string
+	m.eachInstance(func(i *instance) {
+		isUseful := i.kind != kindPeer && i.boundName != nil && i.addr.IP != "" && !isLoopback(i.addr.IP)
+		if !isUseful || len(ips) == syncrep.MaxMembers {
+			return
+		}
+		if ips == nil {
+			ips = map[string]string{}
+		}
+		ips[i.boundName.host] = i.addr.IP
+	})
+	return ips
+}
+
+// shareServerIPs sends the peers a changed IP before the next periodic report.
+func (c *Core) shareServerIPs(m *master) {
+	if c.serverIPs(m) == nil {
+		return
+	}
+	for _, p := range m.peers {
+		c.shareHostStatus(p)
+	}
+}
+
+// ipOf returns the IP at which p last reported to reach a named server, or "".
+func (p *peer) ipOf(a replication.Addr) string {
+	ips := p.host.status.ServerIPs
+	if len(ips) == 0 {
+		return ""
+	}
+	ip := ips[strings.ToLower(a.Host)]
+	if !isLiteral(ip) || isLoopback(ip) {
+		return ""
+	}
+	// The report is outdated if this Sentinel has seen the name leave that IP, or has another server there.
+	contradicts := func(i *instance) bool {
+		if equalFold(i.addr.Host, a.Host) {
+			return i.boundName != nil && i.boundName.formerIP == ip
+		}
+		return i.addr.Port == a.Port && i.addr.HasIP(ip)
+	}
+	m := p.of
+	if contradicts(&m.instance) || slices.ContainsFunc(m.replicas, func(r *replica) bool { return contradicts(&r.instance) }) {
+		return ""
+	}
+	return ip
+}
+
+// peerReachesAt reports whether a peer has reported ip for the server at a.
+func (m *master) peerReachesAt(a replication.Addr, ip string) bool {
+	return ip != "" && slices.ContainsFunc(m.peers, func(p *peer) bool { return p.ipOf(a) == ip })
+}
+
+func (m *master) peerOnHost(host string) *peer {
+	for _, p := range m.peers {
+		if equalFold(p.addr.Host, host) {
+			return p
+		}
+	}
+	return nil
+}
+
+// routeTo returns the IP at which the server i most likely reaches a named server, or "" if none is known.
+func (i *instance) routeTo(to replication.Addr) string {
+	m := i.of
+	// The Sentinel on the same host resolves the name as i would.
+	local := m.peerOnHost(i.addr.Host)
+	if local != nil && !local.sdown && local.ipOf(to) != "" {
+		return local.ipOf(to)
+	}
+	// A loopback IP would lead a server on another host to itself.
+	if to.IP != "" && (!isLoopback(to.IP) || isLoopback(i.addr.IP)) {
+		return to.IP
+	}
+	for _, p := range m.peers {
+		ip := p.ipOf(to)
+		if ip != "" && !p.sdown {
+			return ip
+		}
+	}
+	return ""
+}
