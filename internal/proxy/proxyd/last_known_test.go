@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -61,4 +62,44 @@ func TestLastKnownAddressBelongsToOneProcess(t *testing.T) {
 		l.sentinels[0].servers.runIDs[name] = "newer"
 		require.Zero(t, route(name, "4", ""), "one Sentinel reports a restart")
 	})
+}
+
+// remoteConn is a connection to a fixed address.
+type remoteConn struct {
+	net.Conn
+	remote string
+}
+
+func (c remoteConn) RemoteAddr() net.Addr {
+	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.remote))
+}
+
+// The master has restarted since DNS failed, so no lookup belongs to its process.
+//
+// Rule: P-10.
+func TestMasterIsFoundAtItsSentinelsIP(t *testing.T) {
+	conn := remoteConn{remote: "10.0.0.1:26379"}
+	for _, tc := range []struct {
+		name     string
+		sentinel sentinel
+		isFound  bool
+	}{
+		{"same host", sentinel{addr: "DB:26379", conn: conn, runID: "a"}, true},
+		{"connected under another address", sentinel{addr: "db:26379", conn: conn, twin: &sentinel{conn: conn, runID: "a"}}, true},
+		{"another host", sentinel{addr: "db2:26379", conn: conn, runID: "a"}, false},
+		{"disconnected", sentinel{addr: "db:26379", runID: "a"}, false},
+		{"not identified", sentinel{addr: "db:26379", conn: conn}, false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			l := &loop{tracking: tracking{resolver: newResolver(nil, slog.New(slog.DiscardHandler))}}
+			l.resolver.lookUp = func(context.Context, string, string) ([]netip.Addr, error) { return nil, errors.New("timeout") }
+			l.sentinels = []*sentinel{&tc.sentinel}
+			l.master = engine.Node{Name: "db:6379", ID: "db:6379#1"}
+			var want netip.AddrPort
+			if tc.isFound {
+				want = netip.MustParseAddrPort("10.0.0.1:6379")
+			}
+			require.Equal(t, want, l.resolveMaster(t.Context(), &l.master))
+		})
+	}
 }

@@ -134,7 +134,7 @@ func (l *loop) identify(n engine.Node) engine.Node {
 }
 
 // resolveMaster returns where to connect for the master. It prefers a lookup from this epoch, and
-// otherwise uses the last known address of the same process.
+// otherwise uses the last known address of the same process, or else that of its host.
 //
 // Rule: P-10.
 func (l *loop) resolveMaster(ctx context.Context, master *engine.Node) netip.AddrPort {
@@ -142,10 +142,30 @@ func (l *loop) resolveMaster(ctx context.Context, master *engine.Node) netip.Add
 		l.masterChangedAt = time.Now()
 	}
 	lastKnown := l.prefetchServers(ctx)[master.Name]
+	if !lastKnown.IsValid() {
+		lastKnown = l.addressOnSentinelHost(master.Name)
+	}
 	if time.Since(l.masterChangedAt) < resolvePatience {
 		lastKnown = netip.AddrPort{}
 	}
 	return l.resolver.resolveOr(ctx, master.Name, master.ID, lastKnown)
+}
+
+// addressOnSentinelHost returns where to connect for a server that has the host name of a connected Sentinel.
+// That Sentinel shows that the host is still there, even if the server has restarted since the last lookup.
+func (l *loop) addressOnSentinelHost(addr string) netip.AddrPort {
+	host, port, _ := net.SplitHostPort(l.resolver.mapped(addr))
+	for _, s := range l.sentinels {
+		sentinelHost, _, _ := net.SplitHostPort(s.addr)
+		isConnected := s.connected() || s.twin != nil && s.twin.connected()
+		if !isConnected || s.conn == nil || !strings.EqualFold(sentinelHost, host) {
+			continue
+		}
+		ip, _, _ := net.SplitHostPort(s.conn.RemoteAddr().String())
+		to, _ := netip.ParseAddrPort(net.JoinHostPort(ip, port)) // invalid if the Sentinel has no IP
+		return to
+	}
+	return netip.AddrPort{}
 }
 
 // prefetchServers returns the last known addresses of the master and its replicas, by announced
