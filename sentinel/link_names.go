@@ -42,6 +42,7 @@ type hostName struct {
 
 	reached  map[int]string // by port: the IP to use instead of the first (B-1128)
 	formerIP string         // the last IP that the name has lost, unless it has it again (M-7)
+	relinked []int          // ports of the masters whose links at formerIP this Sentinel has closed
 
 	latest      []string  // all IPs of the last successful lookup
 	inSettings  bool      // a candidate or zone-of line uses it
@@ -282,7 +283,7 @@ func (n *hostName) noteMove(ips []string) bool {
 	if slices.Contains(ips, n.ips[0]) {
 		return false
 	}
-	n.formerIP = n.ips[0]
+	n.formerIP, n.relinked = n.ips[0], nil
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gosentinel/conf"
+	"gosentinel/internal/rules/syncrep"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -26,6 +27,8 @@ type namedGroup struct {
 	follows string // "" while the replica claims to be a master
 	link    string // "up", "down" or "sync"
 	listed  bool
+	oldLink string // the state of a second link that the master lists for the replica, or ""
+	kills   int    // how often the master was told to close its replication links
 	shared  string // the last report to the peer
 }
 
@@ -59,6 +62,9 @@ func (g *namedGroup) run() (orders []string) {
 				orders = append(orders, words[1])
 				g.follows, g.link, g.listed = words[1], "up", true
 			}
+			if line == "CLIENT KILL TYPE slave" {
+				g.kills++
+			}
 			if strings.HasPrefix(line, "SENTINEL ACK mm HOST") {
 				g.shared = words[5]
 			}
@@ -91,6 +97,9 @@ func (g *namedGroup) replyToAll() (sent []string) {
 	master, replica := "role:master\r\n", "role:master\r\n"
 	if g.listed {
 		master += "slave0:ip=db2,port=7000,state=online,offset=0,lag=0\r\n"
+	}
+	if g.oldLink != "" {
+		master += "slave1:ip=db2,port=7000,state=" + g.oldLink + ",offset=0,lag=0\r\n"
 	}
 	if g.follows != "" {
 		status := map[string]string{"up": "up", "down": "down", "sync": "down\r\nmaster_sync_in_progress:1"}[g.link]
@@ -225,4 +234,36 @@ func TestSwitchoverAvoidsFailingDNS(t *testing.T) {
 	require.True(t, g.c.switchesWithoutDNS(m))
 	require.Equal(t, "10.0.0.2", g.c.switchoverHost(r, "db2"))
 	require.Equal(t, "192.0.2.2", g.c.switchoverHost(r, "192.0.2.2"))
+}
+
+// Rule: M-7.
+func TestLinksAtTheFormerIPAreClosed(t *testing.T) {
+	for _, tc := range []struct {
+		name, ip, oldLink string
+		synchronous       bool
+		want              int
+	}{
+		{"once after a change of IP", "10.0.0.8", "online", true, 1},
+		{"not with the same IP", "10.0.0.1", "online", true, 0},
+		{"not if the master has closed them", "10.0.0.8", "", true, 0},
+		{"not during a full sync", "10.0.0.8", "send_bulk", true, 0},
+		{"not in an asynchronous group", "10.0.0.8", "online", false, 0},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			g := (&namedGroup{master: "db1", ownHost: "db1", supervised: true}).start(t)
+			g.dns = zone("db1", "10.0.0.1")
+			g.run()
+			g.dns["db1"], g.oldLink = tc.ip, tc.oldLink
+			g.run()
+			m := g.c.masters[0]
+			if tc.synchronous {
+				members := []syncrep.Member{{Addr: m.addr, RunID: peerID(1)}, {Addr: m.replicas[0].addr, RunID: peerID(2)}}
+				m.sync.record = syncrep.Record{Replicas: 1, Members: members}
+				m.options.SyncReplicas = 1
+				g.c.touchMaster(m)
+			}
+			g.run()
+			require.Equal(t, tc.want, g.kills)
+		})
+	}
 }

@@ -43,6 +43,7 @@ func (c *Core) watchReplicationLinks(l *link) {
 
 // considerStalledLink runs after each INFO reply of r.
 func (c *Core) considerStalledLink(m *master, r *replica) {
+	c.closeLinksOfFormerIP(m, r)
 	if !r.linkWatch.Active() {
 		return
 	}
@@ -75,6 +76,25 @@ func (c *Core) considerStalledLink(m *master, r *replica) {
 		cmds = [][]string{{m.rename("MULTI")}, replication.Detach(m.rename), follow, {m.rename("EXEC")}}
 	}
 	c.sendGated(&r.link.cmd, pending{is: sendRelink, inst: &r.instance}, cmds...)
+}
+
+// closeLinksOfFormerIP runs after each INFO reply of r. A master whose IP has changed keeps the dead links to
+// its former IP until repl-timeout. It then lists each member twice, so no member can confirm a write (SY-3).
+//
+// Rule: M-7.
+func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
+	n := m.boundName
+	if n == nil || n.formerIP == "" || slices.Contains(n.relinked, m.addr.Port) || m.sync.record.Twin(&m.info) == nil {
+		return
+	}
+	// The command closes the working links too. They reconnect immediately, but a full sync would start over.
+	hasFullSync := slices.ContainsFunc(m.info.Replicas, func(listed replication.Reported) bool { return !listed.Online })
+	if hasFullSync || !m.connected() || !c.mayTouchLink(m, r) {
+		return
+	}
+	n.relinked = append(n.relinked, m.addr.Port)
+	c.logLine(LevelNotice, "Closing the replication links of "+m.describe(c)+", because it still has links at its former IP "+n.formerIP)
+	c.sendGated(&m.link.cmd, pending{is: sendRelink, inst: &m.instance}, []string{m.rename("CLIENT"), "KILL", "TYPE", "slave"})
 }
 
 func (c *Core) mayRelink(m *master, r *replica, repair health.LinkRepair) bool {
