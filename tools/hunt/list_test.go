@@ -308,7 +308,7 @@ var defects = []defect{
 	{name: "maintenance attaches a replica to any master", transcript: "maintenance-master-restarts-empty.txt", shows: `10\.0\.0\.2:6379 memory=0`, edits: []edit{
 		{"sentinel/maintenance_rejoin.go", "return bestcopy.Contains(&m.info, &r.info)", "return true"},
 	}},
-	{name: "a restarted master ends an import", transcript: "maintenance-sync-import.txt", shows: `\+switch-master`, edits: []edit{
+	{name: "a restarted master ends an import", transcript: "maintenance-sync-import.txt", shows: `s \+switch-master m1`, edits: []edit{
 		{"sentinel/import.go", "m.copies.wasImporting = true", "m.copies.wasImporting = false"},
 	}},
 	{name: "failover-limit limits nothing", transcript: "failover-limit.txt", shows: `\+3[4-9]\.\d+s \+switch-master`, edits: []edit{

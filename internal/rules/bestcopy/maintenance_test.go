@@ -35,6 +35,17 @@ func TestContainsNeedsAPosition(t *testing.T) {
 	}
 }
 
+// Rule: G-100.
+func TestContainsAllNeedsEveryServer(t *testing.T) {
+	ahead := Server{Presence: Present, Info: restartedAt("a", 100)}
+	behind := Server{Presence: Present, Info: restartedAt("a", 99)}
+	stopped := Server{Presence: Stopped}
+	require.True(t, ContainsAll([]Server{behind, ahead}, 1))
+	require.False(t, ContainsAll([]Server{behind, ahead}, 0))
+	require.False(t, ContainsAll([]Server{ahead, stopped}, 0))
+	require.False(t, ContainsAll([]Server{ahead, stopped}, 1))
+}
+
 // Rule: G-101.
 func TestComebackNeedsAProof(t *testing.T) {
 	for name, test := range map[string]struct {
