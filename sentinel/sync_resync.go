@@ -148,7 +148,11 @@ func (c *Core) forceFullSync(r *replica, why string) {
 
 // mayForceFullSync reports whether neither a failover nor an operator is changing m's servers.
 func (c *Core) mayForceFullSync(m *master) bool {
-	return m.failover.state == stateNone && !m.sdown && !c.tilt && !c.inMaintenance(m)
+	return c.hasSteadyMaster(m) && !c.inMaintenance(m)
+}
+
+func (c *Core) hasSteadyMaster(m *master) bool {
+	return m.failover.state == stateNone && !m.sdown && !c.tilt
 }
 
 func (c *Core) needsResync(r *replica) bool {
@@ -161,7 +165,8 @@ func (c *Core) needsResync(r *replica) bool {
 	}
 	inSync := in.LinkUp && in.ReplID == m.sync.record.ReplID && !in.RewritingAOF
 	wouldJoin := in.Version.CanFollow(m.process.version) && c.mayJoin(&r.instance) && !m.sync.record.HasProcess(in.RunID)
-	return inSync && wouldJoin && c.mayForceFullSync(m) && !c.leavesAlone(r)
+	// Maintenance is no obstacle: r already follows the record's master, and cannot rejoin without this sync.
+	return inSync && wouldJoin && c.hasSteadyMaster(m) && !c.leavesAlone(r)
 }
 
 // lowerRunIDs counts the responding peers that act before this Sentinel.

@@ -14,6 +14,7 @@ import (
 
 	"gosentinel/integration/fixture"
 	"gosentinel/internal/testkit/testbed"
+	"gosentinel/internal/testkit/tier"
 	"gosentinel/internal/wire/resp"
 )
 
@@ -111,6 +112,17 @@ func TestFailoverWorksAfterAMemberHasStopped(t *testing.T) {
 // Rule: SY-15.
 func TestRollingUpgradeLeavesOutTheOlderServer(t *testing.T) {
 	t.Parallel()
+	upgradeInTurn(t, false)
+}
+
+// Rule: SY-15, G-81.
+func TestUpgradedServerRejoinsDuringMaintenance(t *testing.T) {
+	tier.Gate(t)
+	t.Parallel()
+	upgradeInTurn(t, true)
+}
+
+func upgradeInTurn(t *testing.T, inMaintenance bool) {
 	newer := fixture.Server(t, "redis-8")
 	g := newGroup(t, fixture.BedOf(t, fixture.Server(t, "redis-7.0")), steady)
 	p, older := g.proxy(t), g.Redis[0]
@@ -147,6 +159,9 @@ func TestRollingUpgradeLeavesOutTheOlderServer(t *testing.T) {
 		_, err := older.Do("SAVE")
 		return err
 	})
+	if inMaintenance {
+		do(t, g.Sentinels[0], "SENTINEL", "MAINTENANCE", g.Name, "ON", "3600")
+	}
 	g.Sentinels[0].Kill()
 	require.NoError(t, g.Sentinels[0].Up())
 	upgrade(older)
