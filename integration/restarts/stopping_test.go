@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,7 +41,7 @@ func TestStoppingServerIsNotPromoted(t *testing.T) {
 	require.Equal(t, "0", master.info()["slave_priority"], "the former master could be promoted again")
 }
 
-// The replica's rewrite lasts until the test ends it, and the supervisors have their default stop timeout.
+// The replica's rewrite lasts at least 35 s, and the supervisors have their default stop timeout of 20 s.
 //
 // Rule: M-12, M-73.
 func TestStoppingMasterIsMovedDespiteALongRewrite(t *testing.T) {
@@ -56,21 +54,17 @@ func TestStoppingMasterIsMovedDespiteALongRewrite(t *testing.T) {
 			master, replica := startPair(t, syncReplicas)
 			master.do("EVAL", "for i = 1, 1000 do redis.call('SET', i, i) end", "0")
 			replica.stop()
-			replica.Argv = append(replica.Argv, "--rdb-key-save-delay", "1000000")
+			replica.Argv = append(replica.Argv, "--rdb-key-save-delay", "35000")
 			require.NoError(t, replica.Start())
 			replica.awaitInfo("master_link_status", "up")
 			replica.awaitInfo("aof_rewrite_in_progress", "1")
 
 			master.Signal(syscall.SIGTERM)
-			if syncReplicas != "0" {
-				master.awaitLog("stops when a replica has rewritten")
-				require.False(t, master.Wait(25*time.Second), "the master has stopped without a successor")
-				require.Equal(t, "slave", replica.info()["role"])
-				replica.do("CONFIG", "SET", "rdb-key-save-delay", "0")
-				replica.do("CONFIG", "SET", "appendonly", "no") // this ends the rewrite, and the supervisor repeats it
-			}
 			replica.awaitInfo("role", "master")
+			isRewriting := replica.info()["aof_rewrite_in_progress"] == "1"
+			require.Equal(t, syncReplicas == "0", isRewriting, "only a synchronous master waits for the end of the rewrite")
 			require.True(t, master.Wait(patience))
+			require.NotContains(t, master.Tail(1<<20), "without waiting any longer")
 			require.Contains(t, master.Tail(1<<20), "saving a final snapshot")
 			require.Equal(t, "1000", replica.do("GET", "1000"))
 		})
@@ -101,14 +95,4 @@ func startPair(t *testing.T, syncReplicas string) (master, replica *stored) {
 		require.NoError(t, err)
 	}
 	return pair[0], pair[1]
-}
-
-func (s *supervised) awaitLog(text string) {
-	s.t.Helper()
-	fixture.Until(s.t, patience, func() error {
-		if !strings.Contains(s.Tail(1<<20), text) {
-			return fmt.Errorf("the supervisor has not logged %q", text)
-		}
-		return nil
-	})
 }
