@@ -15,7 +15,7 @@ type Condition struct {
 }
 
 // StepSuffix turns the code of a problem into that of its Step. The problem's own text ends with the
-// step too, because Sentinels up to 0.7.0 ignore this code.
+// step too, as that of a finding does.
 const StepSuffix = "-step"
 
 // The codes of problems, which are also the names of their findings. Their text completes a sentence
