@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"slices"
 	"time"
 
 	"gosentinel/replication"
@@ -17,7 +16,7 @@ import (
 type shutdownWait struct {
 	seenAt time.Duration // the first INFO that showed it
 	endsAt time.Duration // when the master gives up on its replicas
-	// hasSuccessor stays set, so that a promotion, which disconnects that replica, does not end SDOWN.
+	// hasSuccessor stays set during SDOWN, so that a promotion, which disconnects that replica, does not end SDOWN.
 	hasSuccessor bool
 }
 
@@ -34,13 +33,29 @@ func (c *Core) observeShutdown(m *master) {
 		c.logLine(LevelNotice, m.describe(c)+" is shutting down, and accepts no writes while it waits for a lagging replica")
 	}
 	wait.endsAt = c.now.Mono + m.info.ShutdownIn
-	wait.hasSuccessor = wait.hasSuccessor || slices.ContainsFunc(m.replicas, m.hasFinishedStreamingTo)
+	wait.hasSuccessor = wait.hasSuccessor && m.sdown || m.hasOnlyCompleteCandidates()
 }
 
-// hasFinishedStreamingTo reports whether r may be promoted, and has acknowledged all that m has written.
+// hasOnlyCompleteCandidates reports whether a failover would promote a replica that has all of m's writes.
+// One such replica is not enough, because a priority or another preference outranks the offset.
+func (m *master) hasOnlyCompleteCandidates() bool {
+	hasCandidate := false
+	for _, r := range m.replicas {
+		if r.sdown || r.info.Priority == 0 {
+			continue
+		}
+		if !m.hasFinishedStreamingTo(r) {
+			return false
+		}
+		hasCandidate = true
+	}
+	return hasCandidate
+}
+
+// hasFinishedStreamingTo reports whether r has acknowledged all that m has written.
 func (m *master) hasFinishedStreamingTo(r *replica) bool {
 	listed := m.listed(r)
-	if listed == nil || !listed.Online || r.sdown || r.info.Priority == 0 {
+	if listed == nil || !listed.Online {
 		return false
 	}
 	for entry, offset := range replication.Acknowledged(m.infoText) {
