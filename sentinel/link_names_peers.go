@@ -81,23 +81,43 @@ func (m *master) peerOnHost(host string) *peer {
 	return nil
 }
 
-// routeTo returns the IP at which the server i most likely reaches a named server, or "" if none is known.
-func (i *instance) routeTo(to replication.Addr) string {
-	m := i.of
-	// The Sentinel on the same host resolves the name as i would.
-	local := m.peerOnHost(i.addr.Host)
-	if local != nil && !local.sdown && local.ipOf(to) != "" {
-		return local.ipOf(to)
-	}
-	// A loopback IP would lead a server on another host to itself.
-	if to.IP != "" && (!isLoopback(to.IP) || isLoopback(i.addr.IP)) {
+// isLocal reports whether the server i has this Sentinel's host name.
+func (c *Core) isLocal(i *instance) bool { return equalFold(c.announcedHost(), i.addr.Host) }
+
+// knownRoute returns the IP at which the server i reaches a named server, or "" without evidence. The
+// Sentinel on the same host resolves the name as i would.
+func (c *Core) knownRoute(i *instance, to replication.Addr) string {
+	if i.of.hasServiceIP(to) || c.isLocal(i) && i.mayReach(to.IP) {
 		return to.IP
 	}
+	local := i.of.peerOnHost(i.addr.Host)
+	if local == nil || local.sdown {
+		return ""
+	}
+	return local.ipOf(to)
+}
+
+// mayReach is false for a loopback IP that would lead the server i to its own host instead of this Sentinel's.
+func (i *instance) mayReach(ip string) bool {
+	return ip != "" && (!isLoopback(ip) || isLoopback(i.addr.IP))
+}
+
+// likelyRoute returns the best guess where knownRoute has no evidence, or "".
+func (i *instance) likelyRoute(to replication.Addr) string {
+	m := i.of
+	// A host can resolve its own name to a private IP, so the view from a third host comes first.
+	ownView := m.peerOnHost(to.Host)
 	for _, p := range m.peers {
 		ip := p.ipOf(to)
-		if ip != "" && !p.sdown {
+		if ip != "" && !p.sdown && p != ownView {
 			return ip
 		}
 	}
-	return ""
+	if i.mayReach(to.IP) {
+		return to.IP
+	}
+	if ownView == nil || ownView.sdown {
+		return ""
+	}
+	return ownView.ipOf(to)
 }

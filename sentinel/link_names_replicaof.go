@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -60,14 +61,14 @@ func (c *Core) replicaofHost(i *instance, to replication.Addr) string {
 	if i.kind == kindMaster && m.failover.handing.step == stepFailover {
 		return shown
 	}
-	if !c.hasLastingIP(m, to) && !c.dnsFails(m) {
+	if c.dnsFails(m) {
+		return cmp.Or(c.knownRoute(i, to), i.likelyRoute(to), shown)
+	}
+	// While DNS works, the name is safer than a guess. The Sentinel on i's host replaces it later.
+	if !c.hasLastingIP(m, to) {
 		return shown
 	}
-	ip := i.routeTo(to)
-	if ip == "" {
-		return shown
-	}
-	return ip
+	return cmp.Or(c.knownRoute(i, to), shown)
 }
 
 // switchesWithoutDNS reports whether a switchover must avoid FAILOVER, in which the master resolves the
@@ -99,35 +100,47 @@ func (r *replica) followsDeadIP() bool {
 		return false
 	}
 	// A Sentinel that knows only a loopback IP of the master cannot tell which other IP is right.
-	if r.followsAddr(m.addr) || m.followedBy(r) != nil || r.routeTo(m.addr) == "" {
+	if r.followsAddr(m.addr) || m.followedBy(r) != nil || r.likelyRoute(m.addr) == "" {
 		return false
 	}
 	// Both ends can report a link to a withdrawn IP as up until repl-timeout.
-	if in.MasterHost == m.boundName.formerIP && m.serves(r) {
+	if r.followsFormerIP() && m.serves(r) {
 		return true
 	}
 	return !in.LinkUp && !in.Syncing
 }
 
-// considerFollowingByIP gives the master's IP to a replica that has its name, as after FAILOVER or from
-// a Sentinel that knew no IP. It runs after each INFO reply of r.
-func (c *Core) considerFollowingByIP(m *master, r *replica) {
+// followsFormerIP reports whether r follows the IP that this Sentinel has seen the master's name lose.
+func (r *replica) followsFormerIP() bool {
+	n := r.of.boundName
+	return n != nil && n.formerIP != "" && r.info.MasterHost == n.formerIP && r.info.MasterPort == r.of.addr.Port
+}
+
+// needsMasterIP reports whether r follows m, but would do better with the IP that this Sentinel knows.
+func (c *Core) needsMasterIP(m *master, r *replica) bool {
 	in := &r.info
-	hasName := r.role == replication.Replica && !isLiteral(in.MasterHost) && r.followsAddr(m.addr)
-	if !hasName || !m.mayFollowIPs() || in.Syncing || c.now.Mono-r.demotedAt < demoteAgain {
-		return
+	if r.role != replication.Replica || !r.followsAddr(m.addr) || in.Syncing {
+		return false
 	}
-	// Only the Sentinel on the replica's host knows that the IP works from there, so no other Sentinel
-	// closes a working link. A replica that lags could need a full sync afterwards.
-	isLocal := equalFold(c.announcedHost(), r.addr.Host)
-	if in.LinkUp && (!isLocal || !c.hasLastingIP(m, m.addr) || m.lags(r)) {
-		return
+	// Only the Sentinel on the replica's host knows which IP works from there. Another one may have guessed.
+	if isLiteral(in.MasterHost) {
+		return !in.LinkUp && c.isLocal(&r.instance) && !m.addr.HasIP(in.MasterHost)
 	}
-	if !in.LinkUp && !c.dnsFails(m) {
+	if !in.LinkUp {
+		return c.dnsFails(m)
+	}
+	// No other Sentinel closes a working link. A replica that lags could need a full sync afterwards.
+	return c.isLocal(&r.instance) && c.hasLastingIP(m, m.addr) && !m.lags(r)
+}
+
+// considerFollowingByIP gives the master's IP to a replica that has its name, as after FAILOVER or from
+// a Sentinel that knew no IP, or that has an IP which it cannot reach. It runs after each INFO reply of r.
+func (c *Core) considerFollowingByIP(m *master, r *replica) {
+	if m.boundName == nil || !m.mayFollowIPs() || c.now.Mono-r.demotedAt < demoteAgain || !c.needsMasterIP(m, r) {
 		return
 	}
 	ip := c.replicaofHost(&r.instance, m.addr)
-	if !isLiteral(ip) || !c.mayTouchLink(m, r) || !c.mayRedial(m, r) {
+	if !isLiteral(ip) || ip == r.info.MasterHost || !c.mayTouchLink(m, r) || !c.mayRedial(m, r) {
 		return
 	}
 	r.demotedAt = c.now.Mono

@@ -126,14 +126,14 @@ func TestReplicaGetsNameOrIP(t *testing.T) {
 		{"a Service without supervisors", namedGroup{master: service}, "10.0.0.1", service},
 		{"a pod", namedGroup{master: pod, supervised: true}, "10.0.0.1", pod},
 		{"a container", namedGroup{master: "db1", ownHost: "db3", supervised: true}, "10.0.0.1", "db1"},
-		{"this host", namedGroup{master: "db1", ownHost: "db1", supervised: true}, "10.0.0.1", "10.0.0.1"},
-		{"a peer's host", namedGroup{master: "db1", peerHost: "db1", supervised: true}, "10.0.0.1", "10.0.0.1"},
-		{"a host without supervisors", namedGroup{master: "db1", ownHost: "db1"}, "10.0.0.1", "db1"},
-		{"Debian", namedGroup{master: "db1", ownHost: "db1", peerHost: "db3", peerIP: "10.0.0.1", supervised: true}, "127.0.1.1", "10.0.0.1"},
-		{"Debian with a peer of 0.8.0", namedGroup{master: "db1", ownHost: "db1", peerHost: "db3", supervised: true}, "127.0.1.1", "db1"},
-		{"an invalid report", namedGroup{master: "db1", ownHost: "db1", peerHost: "db3", peerIP: "NO", supervised: true}, "127.0.1.1", "db1"},
+		{"no Sentinel on the replica's host", namedGroup{master: "db1", ownHost: "db1", supervised: true}, "10.0.0.1", "db1"},
+		{"this Sentinel on the replica's host", namedGroup{master: "db1", ownHost: "db2", peerHost: "db1", supervised: true}, "10.0.0.1", "10.0.0.1"},
+		{"a host without supervisors", namedGroup{master: "db1", ownHost: "db2", peerHost: "db1"}, "10.0.0.1", "db1"},
+		{"Debian", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", peerIP: "10.0.0.1", supervised: true}, "127.0.1.1", "10.0.0.1"},
+		{"Debian with a peer of 0.8.0", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", supervised: true}, "127.0.1.1", "db1"},
+		{"an invalid report", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", peerIP: "NO", supervised: true}, "127.0.1.1", "db1"},
 		{"another IP on the replica's host", namedGroup{master: "db1", ownHost: "db1", peerHost: "db2", peerIP: "192.0.2.1", supervised: true}, "10.0.0.1", "192.0.2.1"},
-		{"another IP on a third host", namedGroup{master: "db1", ownHost: "db1", peerHost: "db3", peerIP: "192.0.2.1", supervised: true}, "10.0.0.1", "10.0.0.1"},
+		{"another IP on a third host", namedGroup{master: "db1", ownHost: "db1", peerHost: "db3", peerIP: "192.0.2.1", supervised: true}, "10.0.0.1", "db1"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			g := tc.group.start(t)
@@ -161,12 +161,58 @@ func TestReplicaFollowsChangedIP(t *testing.T) {
 				require.Equal(t, []string{"10.0.0.1"}, g.run())
 				require.Contains(t, g.shared, `"`+master+`":"10.0.0.1"`)
 
-				// The peer keeps reporting the old IP.
+				// The peer keeps reporting the old IP, so only a Service's new IP is known to work on its host.
 				g.dns[master], g.link, g.listed = "10.0.0.8", tc.link, tc.listed
-				require.Equal(t, []string{"10.0.0.8"}, g.run())
+				want := "10.0.0.8"
+				if master == "db1" {
+					want = master
+				}
+				require.Equal(t, []string{want}, g.run())
 				require.Contains(t, g.shared, `"`+master+`":"10.0.0.8"`)
 			})
 		}
+	}
+}
+
+// Rule: M-7.
+func TestGuessWithoutDNSAvoidsTheMastersOwnView(t *testing.T) {
+	for name, tc := range map[string]struct{ ownHost, peerHost, ownIP, peerIP string }{
+		"a private IP on this host":       {"db1", "db3", "172.31.1.5", "10.0.0.1"},
+		"a loopback IP on this host":      {"db1", "db3", "127.0.1.1", "10.0.0.1"},
+		"a private IP on the peer's host": {"db3", "db1", "10.0.0.1", "172.31.1.5"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := (&namedGroup{master: "db1", ownHost: tc.ownHost, peerHost: tc.peerHost, peerIP: tc.peerIP, supervised: true}).start(t)
+			g.dns = zone("db1", tc.ownIP)
+			require.Equal(t, []string{"db1"}, g.run())
+			g.dns, g.link, g.listed = nil, "down", false
+			require.Equal(t, []string{"10.0.0.1"}, g.run())
+		})
+	}
+}
+
+// Rule: M-7.
+func TestLocalSentinelCorrectsAnUnreachableIP(t *testing.T) {
+	for link, want := range map[string][]string{"down": {"10.0.0.1"}, "up": nil, "sync": nil} {
+		t.Run(link, func(t *testing.T) {
+			g := (&namedGroup{master: "db1", ownHost: "db2", peerHost: "db1", peerIP: "172.31.1.5", supervised: true}).start(t)
+			g.dns, g.follows, g.link, g.listed = zone("db1", "10.0.0.1"), "172.31.1.5", link, link != "down"
+			require.Equal(t, want, g.run())
+		})
+	}
+}
+
+// Rule: M-7, G-100.
+func TestReplicaFollowsChangedIPDuringMaintenance(t *testing.T) {
+	for follows, want := range map[string][]string{"10.0.0.1": {"10.0.0.8"}, "192.0.2.1": nil} {
+		t.Run(follows, func(t *testing.T) {
+			g := (&namedGroup{master: "db1", ownHost: "db2", peerHost: "db1", supervised: true}).start(t)
+			g.dns = zone("db1", "10.0.0.1")
+			require.Equal(t, []string{"10.0.0.1"}, g.run())
+			g.c.masters[0].maintained = g.c.now.Mono + time.Hour
+			g.dns["db1"], g.follows, g.link, g.listed = "10.0.0.8", follows, "down", false
+			require.Equal(t, want, g.run(), "only an operator can have chosen another IP than the former one")
+		})
 	}
 }
 
@@ -260,6 +306,7 @@ func TestLinksAtTheFormerIPAreClosed(t *testing.T) {
 				members := []syncrep.Member{{Addr: m.addr, RunID: peerID(1)}, {Addr: m.replicas[0].addr, RunID: peerID(2)}}
 				m.sync.record = syncrep.Record{Replicas: 1, Members: members}
 				m.options.SyncReplicas = 1
+				m.maintained = g.c.now.Mono + time.Hour // dead links block writes during maintenance too
 				g.c.touchMaster(m)
 			}
 			g.run()

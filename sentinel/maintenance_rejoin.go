@@ -64,10 +64,10 @@ func (i *instance) restartedUnassigned() bool {
 	return i.info.LinkDown < 0 || i.process.unchecked && i.of.wantsSync()
 }
 
-// lostItsMaster reports whether a restart or a failover, and not an operator, explains that r is stray.
+// lostItsMaster reports whether a restart, a failover or the master's new IP, and not an operator, explains that r is stray.
 func (r *replica) lostItsMaster() bool {
 	missedFailover := r.role == replication.Replica && r.joinedAt == never && slices.ContainsFunc(r.of.former, r.followsAddr)
-	return r.restartedUnassigned() || missedFailover
+	return r.restartedUnassigned() || missedFailover || r.role == replication.Replica && r.followsFormerIP()
 }
 
 // maintenanceLeaves reports whether maintenance keeps this Sentinel from pointing the stray replica r to m.

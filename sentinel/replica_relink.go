@@ -89,7 +89,7 @@ func (c *Core) closeLinksOfFormerIP(m *master, r *replica) {
 	}
 	// The command closes the working links too. They reconnect immediately, but a full sync would start over.
 	hasFullSync := slices.ContainsFunc(m.info.Replicas, func(listed replication.Reported) bool { return !listed.Online })
-	if hasFullSync || !m.connected() || !c.mayTouchLink(m, r) {
+	if hasFullSync || !m.connected() || !c.mayRepairLink(m, r) {
 		return
 	}
 	n.relinked = append(n.relinked, m.addr.Port)
@@ -106,7 +106,12 @@ func (c *Core) mayRelink(m *master, r *replica, repair health.LinkRepair) bool {
 
 // mayTouchLink reports whether this Sentinel may close the replication link of r.
 func (c *Core) mayTouchLink(m *master, r *replica) bool {
-	if c.tilt || c.disk.sick || c.inMaintenance(m) || c.leavesAlone(r) || !r.connected() {
+	return !c.inMaintenance(m) && c.mayRepairLink(m, r)
+}
+
+// mayRepairLink is mayTouchLink for a fault that no work of an operator on the link can explain.
+func (c *Core) mayRepairLink(m *master, r *replica) bool {
+	if c.tilt || c.disk.sick || c.leavesAlone(r) || !r.connected() {
 		return false
 	}
 	return m.failover.state == stateNone && c.looksSane(m)
