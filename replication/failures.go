@@ -27,9 +27,7 @@ func (f *ModuleFailures) read(line string) {
 	if !strings.Contains(name, ".") || len(name) > maxText || len(*f) >= maxModuleCommands {
 		return
 	}
-	_, digits, _ := strings.Cut(fields, ",failed_calls=")
-	digits, _, _ = strings.Cut(digits, ",")
-	count := number(strings.TrimSpace(digits))
+	count := statistic(fields, ",failed_calls=")
 	if count <= 0 {
 		return
 	}
@@ -64,12 +62,57 @@ func (f ModuleFailures) Total() (n int64) {
 	return n
 }
 
-// SharedWith is the number of failures that another server's count of the same command covers.
+// SharedWith is the number of failures that another server's count for the same module covers. The
+// commands may differ, because RediSearch, for example, replicates FT.ADD as FT.SAFEADD.
 func (f ModuleFailures) SharedWith(other ModuleFailures) (n int64) {
-	for name, count := range f {
-		n += min(count, other[name])
+	others := other.byModule()
+	for module, count := range f.byModule() {
+		n += min(count, others[module])
 	}
 	return n
+}
+
+// byModule adds up the failures by the part of the name before the dot.
+func (f ModuleFailures) byModule() map[string]int64 {
+	totals := map[string]int64{}
+	for name, count := range f {
+		module, _, _ := strings.Cut(name, ".")
+		totals[module] += count
+	}
+	return totals
+}
+
+// ExtraErrors is the number of error replies that no command's statistics count. These are unknown
+// commands, and each error after the first in one reply, as BF.MADD sends on a full filter.
+func ExtraErrors(info string) (n int64) {
+	for line := range strings.Lines(info) {
+		name, fields, _ := strings.Cut(line, ":")
+		switch {
+		case name == "total_error_replies":
+			n += number(strings.TrimSpace(fields))
+		case strings.HasPrefix(name, "cmdstat_eval"), strings.HasPrefix(name, "cmdstat_fcall"):
+			// A script that fails with one of its commands shares that command's error.
+			n -= statistic(fields, ",rejected_calls=")
+		case strings.HasPrefix(name, "cmdstat_"):
+			n -= statistic(fields, ",rejected_calls=") + statistic(fields, ",failed_calls=")
+		}
+	}
+	return n
+}
+
+// ErrorsOfCalls is the largest number of errors that some failed module calls can have caused, given the ExtraErrors of the same period.
+func ErrorsOfCalls(calls, extra int64) int64 {
+	if calls == 0 {
+		return 0
+	}
+	return calls + max(0, extra)
+}
+
+// statistic reads one number of a line of commandstats.
+func statistic(fields, label string) int64 {
+	_, digits, _ := strings.Cut(fields, label)
+	digits, _, _ = strings.Cut(digits, ",")
+	return number(strings.TrimSpace(digits))
 }
 
 // CommandsProcessed reads total_commands_processed, which falls only with CONFIG RESETSTAT.

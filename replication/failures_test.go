@@ -22,3 +22,16 @@ func TestParseModuleFailures(t *testing.T) {
 	}
 	require.Len(t, ParseModuleFailures(many.String()), maxModuleCommands)
 }
+
+func TestExtraErrors(t *testing.T) {
+	const info = "total_error_replies:20\r\n# Commandstats\r\n" +
+		"cmdstat_BF.MADD:calls=9,rejected_calls=1,failed_calls=2\r\n" +
+		"cmdstat_incr:calls=9,rejected_calls=0,failed_calls=4,slowlog_count=1\r\n" +
+		"cmdstat_evalsha:calls=9,rejected_calls=1,failed_calls=3\r\n" +
+		"cmdstat_fcall:calls=9,rejected_calls=0,failed_calls=1\r\n" +
+		"errorstat_ERR:count=20\r\n"
+	require.EqualValues(t, 12, ExtraErrors(info))
+	require.EqualValues(t, 14, ErrorsOfCalls(2, 12))
+	require.EqualValues(t, 2, ErrorsOfCalls(2, -1))
+	require.Zero(t, ErrorsOfCalls(0, 12))
+}

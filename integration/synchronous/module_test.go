@@ -15,9 +15,9 @@ import (
 	"gosentinel/internal/testkit/tier"
 )
 
-// filterGroup loads the module of testbed.BuildFilterModule. The first replica, which has the best
-// priority, accepts only one item per command, and the other servers accept two.
-func filterGroup(t *testing.T, server testbed.Programs) (*group, *proxy) {
+// filterGroup loads the module of testbed.BuildFilterModule. The first replica has the best priority.
+// With an argument, it accepts only one item per command, and the other servers accept two.
+func filterGroup(t *testing.T, server testbed.Programs, firstReplicaArgs ...string) (*group, *proxy) {
 	t.Helper()
 	_, err := exec.LookPath("gcc")
 	fixture.Needs(t, err == nil, "gcc")
@@ -25,7 +25,7 @@ func filterGroup(t *testing.T, server testbed.Programs) (*group, *proxy) {
 	require.NoError(t, err)
 	g := newGroup(t, fixture.BedOf(t, server), testbed.ClusterOptions{DownAfter: 3 * time.Second, Lines: []string{modeOn}, RedisLines: []string{"enable-module-command yes"}})
 	do(t, g.Redis[0], "MODULE", "LOAD", module)
-	do(t, g.Redis[1], "MODULE", "LOAD", module, "small")
+	do(t, g.Redis[1], append([]string{"MODULE", "LOAD", module}, firstReplicaArgs...)...)
 	do(t, g.Redis[2], "MODULE", "LOAD", module)
 	g.awaitPolls(t, "# Commandstats")
 	p := g.proxy(t)
@@ -70,6 +70,11 @@ func TestModuleCommandThatFailsEverywhereStopsNothing(t *testing.T) {
 		c, rounds := p.client(t), 0
 		for end := time.Now().Add(2500 * time.Millisecond); time.Now().Before(end); rounds++ { // spans two polls
 			overfill(t, c)
+			_, err := c.Do("FILTER.PUT", "seen", "a", "b", "c")
+			require.ErrorContains(t, err, "is full")
+			do(t, c, "MULTI")
+			do(t, c, "FILTER.MADD", "seen", "a", "b", "c", "d")
+			do(t, c, "EXEC")
 			time.Sleep(20 * time.Millisecond)
 		}
 		g.Redis[0].Kill()
@@ -89,7 +94,7 @@ func TestReplicaOnWhichAModuleCommandFailsAloneIsNotPromoted(t *testing.T) {
 	tier.Gate(t)
 	t.Parallel()
 	fixture.EachServer(t, func(t *testing.T, server testbed.Programs) {
-		g, p := filterGroup(t, server)
+		g, p := filterGroup(t, server, "small")
 		c := p.client(t)
 		overfill(t, c)
 		do(t, c, "FILTER.ADD", "seen", "a", "b")

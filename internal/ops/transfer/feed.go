@@ -44,6 +44,9 @@ type feed struct {
 	listener net.Listener
 	config   []string // for the temporary server
 
+	// hasUnknown says that the file has a command that the local server has not confirmed to know.
+	hasUnknown atomic.Bool
+
 	once sync.Once
 	// end is the final replication offset, and 0 until all commands have been sent.
 	end atomic.Int64
@@ -59,7 +62,8 @@ func (s *spool) startFeed(ctx context.Context) (*feed, error) {
 	}
 	// Valkey applies HPERSIST correctly, and Redis has it from 7.4 on.
 	repairPersist := s.local.info["valkey_version"] == "" && s.local.info["expired_subkeys"] != ""
-	f := &feed{spool: s, replay: datafile.Replay{Rename: s.local.standardNames(ctx), RepairPersist: repairPersist}}
+	f := &feed{spool: s}
+	f.replay = datafile.Replay{Rename: s.local.standardNames(ctx, &f.hasUnknown), RepairPersist: repairPersist}
 	password := rand.Text()
 	f.connected, f.disconnect = context.WithCancelCause(ctx)
 	f.listener, err = standin.Master{Password: password, Sync: f.serve}.Listen()
@@ -132,7 +136,7 @@ func (f *feed) await(t *temporaryServer) error {
 		if err != nil || t.info["loading"] == "1" || t.info.Number("slave_repl_offset") != offset {
 			offset, advancedAt = t.info.Number("slave_repl_offset"), time.Now()
 		}
-		rejected, failed := t.rejections()
+		rejected, failed := f.rejections(t)
 		switch {
 		case rejected > 0:
 			return f.explainRejection(t, rejected)
@@ -150,15 +154,18 @@ func (f *feed) await(t *temporaryServer) error {
 
 // rejections separates the commands that the server could not execute from the module commands that
 // have returned an error. A module may log a command that has failed, and a server that loads the file continues too.
-func (t *temporaryServer) rejections() (rejected int64, failed replication.ModuleFailures) {
+func (f *feed) rejections(t *temporaryServer) (rejected int64, failed replication.ModuleFailures) {
 	if t.rejectedCommands() == 0 {
 		return 0, nil
 	}
-	rejected, failed, err := t.failures(t.running)
+	counts, err := t.failures(t.running)
 	if err != nil {
 		return t.rejectedCommands(), nil
 	}
-	return rejected - failed.Total(), failed
+	if f.hasUnknown.Load() {
+		counts.extra = 0 // they need not be further errors in a module's reply
+	}
+	return counts.rejected - replication.ErrorsOfCalls(counts.failed.Total(), counts.extra), counts.failed
 }
 
 func (f *feed) reportFailures(failed replication.ModuleFailures) {
@@ -185,21 +192,28 @@ func (f *feed) explainRejection(t *temporaryServer, rejected int64) error {
 }
 
 // standardNames returns a function that undoes the server's rename-command lines. Its append-only files
-// have the names that the clients have used.
-func (s *server) standardNames(ctx context.Context) func(name []byte) string {
+// have the names that the clients have used. It sets hasUnknown unless the server knows every name.
+func (s *server) standardNames(ctx context.Context, hasUnknown *atomic.Bool) func(name []byte) string {
 	// A server with modules has about 600 commands, and clients spell each in a few ways.
 	const maxNames, maxNameBytes = 4096, 1024
 	known := map[string]string{}
 	return func(name []byte) string {
 		standard, isKnown := known[string(name)]
-		if isKnown || len(known) >= maxNames || len(name) > maxNameBytes {
+		if isKnown {
 			return standard
+		}
+		if len(known) >= maxNames || len(name) > maxNameBytes {
+			hasUnknown.Store(true)
+			return ""
 		}
 		answer, _ := s.ask(ctx, "COMMAND", "INFO", string(name)) // without a reply, the name stays
 		if entries, _ := answer.([]any); len(entries) == 1 {
 			if entry, _ := entries[0].([]any); len(entry) > 0 {
 				standard, _ = entry[0].(string)
 			}
+		}
+		if standard == "" {
+			hasUnknown.Store(true)
 		}
 		if strings.EqualFold(standard, string(name)) {
 			standard = ""

@@ -11,6 +11,7 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/wire/syntax"
+	"gosentinel/replication"
 )
 
 // This file checks that an import's copy is the data that the operator has confirmed.
@@ -114,15 +115,15 @@ func (i *Importer) disconnect(ctx context.Context, cause error) error {
 
 // skippedCommands counts the rejections since the import began, except for module commands that have failed on the source too.
 func (i *Importer) skippedCommands(ctx context.Context, s *server, before mark) (int64, error) {
-	rejected, failed, err := s.failures(ctx)
+	own, err := s.failures(ctx)
 	if err != nil {
 		return 0, err
 	}
-	rejected, failed = rejected-before.Rejected, failed.Since(before.Failed)
+	rejected, failed := own.rejected-before.Rejected, own.failed.Since(before.Failed)
 	if len(failed) == 0 {
 		return rejected, nil
 	}
 	// The source is queried last, so that its counts cover every command that s has received.
-	_, failedOnSource, err := i.source.failures(ctx)
-	return rejected - failed.SharedWith(failedOnSource), err
+	source, err := i.source.failures(ctx)
+	return rejected - replication.ErrorsOfCalls(failed.SharedWith(source.failed), min(own.extra, source.extra)), err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gosentinel/internal/data/journal"
@@ -88,7 +89,7 @@ func (g *Group) List(ctx context.Context, pattern string, limit int) (Listing, e
 	l.Periods = g.listPeriods(local.address, periods)
 	g.Progress("reading the journal")
 	byCommand := map[string][]journal.Event{}
-	err = reader.Events(ctx, pattern, local.standardNames(ctx), func(e journal.Event) {
+	err = reader.Events(ctx, pattern, local.standardNames(ctx, new(atomic.Bool)), func(e journal.Event) {
 		l.addDeletion(e, limit)
 		events := append(byCommand[e.Command], e)
 		if len(events) > limit {

@@ -103,11 +103,11 @@ func (g *Group) writeMarks(ctx context.Context, all marks, shared mark) error {
 	for _, s := range g.servers {
 		own, isMarked := all[s]
 		if !isMarked {
-			var err error
-			own.Rejected, own.Failed, err = s.failures(ctx)
+			counts, err := s.failures(ctx)
 			if err != nil {
 				return fmt.Errorf("cannot read the error counts of %s: %w", s.address, err)
 			}
+			own.Rejected, own.Failed = counts.rejected, counts.failed
 		}
 		shared.Version, shared.Own, shared.Rejected, shared.Failed = markVersion, own.Own, own.Rejected, own.Failed
 		all[s] = shared

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"io"
 	"os/exec"
 	"testing"
 
@@ -36,9 +37,27 @@ func TestImportComparesFailedModuleCommandsWithTheSource(t *testing.T) {
 	awaitErrors(1)
 	l.imports(source, start)
 
-	old.do("FILTER.ADD", "seen", "a", "b")
+	_, err = old.Do("FILTER.PUT", "seen", "a", "b", "c")
+	require.ErrorContains(t, err, "is full")
 	awaitErrors(2)
+	l.imports(source, start)
+
+	old.do("FILTER.ADD", "seen", "a", "b")
+	awaitErrors(3)
 	l.refusesImport("has rejected 1 command of the source", source, finish)
+}
+
+// Rule: M-43.
+func TestImportAcceptsSeveralErrorsInOneReply(t *testing.T) {
+	module := loadFilter(t)
+	l := newGroup(t, 0, module)
+	old := l.start("old", module)
+	source := Source{Address: old.Addr(), LeaveWritable: true}
+	l.imports(source, start)
+
+	old.do("FILTER.MADD", "seen", "a", "b", "c", "d")
+	l.until(func() bool { return l.master().info().Number("unexpected_error_replies") == 2 })
+	l.imports(source, finish)
 }
 
 // Rule: M-41.
@@ -48,4 +67,32 @@ func TestRestoreReportsFailedModuleCommands(t *testing.T) {
 	l.restores(l.aof("FILTER.ADD seen a b c", "SET k 1").Path, Selection{})
 	require.Equal(t, []string{"k"}, l.master().keys())
 	require.Contains(t, l.output(), "1 module command of the append-only file failed (filter.add)")
+}
+
+// Rule: M-41.
+func TestRestoreAcceptsSeveralErrorsInOneReply(t *testing.T) {
+	l := newGroup(t, 0, loadFilter(t))
+	l.restores(l.aof("FILTER.MADD seen a b c d", "SET k 1").Path, Selection{})
+	require.Equal(t, []string{"k"}, l.master().keys())
+}
+
+// Rule: M-40.
+func TestBackupComparesFailedModuleCommandsWithTheMaster(t *testing.T) {
+	module := loadFilter(t)
+	l := newGroup(t, 1, module, "enable-module-command yes")
+	master, replica := l.master(), l.servers[1]
+	usesServer := func(server node, errors int64) {
+		t.Helper()
+		l.until(func() bool { return replica.info().Number("unexpected_error_replies") == errors })
+		b, err := l.open().BackUp(t.Context(), io.Discard)
+		require.NoError(t, err)
+		require.Equal(t, server.Addr(), b.Server)
+	}
+	_, err := master.Do("FILTER.PUT", "seen", "a", "b", "c")
+	require.ErrorContains(t, err, "is full")
+	usesServer(replica, 1)
+
+	replica.do("MODULE", "UNLOAD", "filter")
+	master.do("FILTER.ADD", "seen", "a")
+	usesServer(master, 2)
 }

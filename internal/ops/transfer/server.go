@@ -82,12 +82,22 @@ func (s *server) probe(ctx context.Context) error {
 // rejectedCommands counts the commands of a master or of an append-only file that have failed.
 func (s *server) rejectedCommands() int64 { return s.info.Number("unexpected_error_replies") }
 
-// failures returns rejectedCommands and the failed module commands of one moment. A module may
-// replicate a command that has failed, and rejectedCommands then counts it too.
-func (s *server) failures(ctx context.Context) (rejected int64, failed replication.ModuleFailures, err error) {
+// errorCounts are a server's counters at one moment. A module may replicate a command that has
+// failed, and rejected then counts it too.
+type errorCounts struct {
+	rejected int64 // see rejectedCommands
+	extra    int64 // see replication.ExtraErrors
+	failed   replication.ModuleFailures
+}
+
+func (s *server) failures(ctx context.Context) (errorCounts, error) {
 	answer, err := s.ask(ctx, "INFO", "all")
 	text, _ := answer.(string)
-	return reply.InfoFields(text).Number("unexpected_error_replies"), replication.ParseModuleFailures(text), err
+	return errorCounts{
+		rejected: reply.InfoFields(text).Number("unexpected_error_replies"),
+		extra:    replication.ExtraErrors(text),
+		failed:   replication.ParseModuleFailures(text),
+	}, err
 }
 
 func (s *server) settings(ctx context.Context) (reply.Fields, error) {

@@ -34,6 +34,7 @@ type counts struct {
 	offset        int64
 	commands      int64 // total_commands_processed
 	rejected      int64 // unexpected_error_replies
+	extra         int64 // see replication.ExtraErrors
 	failed        replication.ModuleFailures
 	hasModules    bool
 	isComplete    bool // the reply has commandstats, or the server has no modules
@@ -57,14 +58,25 @@ func countsOf(in *replication.Info, text string) counts {
 	c.hasModules = strings.Contains(text, "\nmodule:name=")
 	_, stats, hasStats := strings.Cut(text, "# Commandstats")
 	c.failed, c.isComplete = replication.ParseModuleFailures(stats), hasStats || !c.hasModules
+	if hasStats {
+		c.extra = replication.ExtraErrors(text)
+	}
 	return c
 }
 
 // NeedsCommandStats reports whether the server's INFO must include that section.
 func (f *Failures) NeedsCommandStats() bool { return f.latest.hasModules }
 
-// Total is the number of failed module commands in the latest INFO.
-func (f *Failures) Total() int64 { return f.latest.failed.Total() }
+// Total is the number of errors in the latest INFO that failed module commands may have caused.
+func (f *Failures) Total() int64 {
+	return replication.ErrorsOfCalls(f.latest.failed.Total(), f.latest.extra)
+}
+
+// ExplainsEarlierErrors reports whether the latest INFO is the first with commandstats, and has a
+// failed module command for each error. Extra errors do not count, because no witness covers that time.
+func (f *Failures) ExplainsEarlierErrors() bool {
+	return !f.previous.isComplete && f.latest.isComplete && f.latest.rejected <= f.latest.failed.Total()
+}
 
 // Observe takes the server's latest INFO. It reports whether the server has counted an error since
 // the previous one that is not the failure of a module command.
@@ -76,7 +88,7 @@ func (f *Failures) Observe(in *replication.Info, text string) (isUnexplained boo
 	case before.hasModules && before.isComplete && !now.isComplete:
 		return false // the next reply with commandstats covers this one's errors
 	case now.commands < before.commands || now.rejected < before.rejected: // CONFIG RESETSTAT
-		before.rejected, before.failed = 0, nil
+		before.rejected, before.extra, before.failed = 0, 0, nil
 		f.Interrupt()
 		for k := range f.windows {
 			f.windows[k].generation = -1 // no witness has it, so each window begins again
@@ -90,7 +102,7 @@ func (f *Failures) Observe(in *replication.Info, text string) (isUnexplained boo
 		f.Interrupt()
 	}
 	f.learnReads()
-	return now.rejected-before.rejected > f.writesSince(before).Total()
+	return now.rejected-before.rejected > replication.ErrorsOfCalls(f.writesSince(before).Total(), now.extra-before.extra)
 }
 
 // learnReads notes each command that has failed more often than the replication stream has.
@@ -148,7 +160,9 @@ func (f *Failures) exceeds(witness *Failures) bool {
 		w.own, w.isOpen = own, own.offset >= w.witness.offset
 		return false
 	}
-	explained := f.writesSince(w.own).SharedWith(other.failed.Since(w.witness.failed))
+	calls := f.writesSince(w.own).SharedWith(other.failed.Since(w.witness.failed))
+	// An unknown command looks like a second error in one reply, but the witness has not counted it.
+	explained := replication.ErrorsOfCalls(calls, min(own.extra-w.own.extra, other.extra-w.witness.extra))
 	if other.role == replication.Replica {
 		explained = min(explained, other.rejected-w.witness.rejected) // that excludes its own clients
 	}

@@ -15,6 +15,7 @@ import (
 type counted struct {
 	name, role, replID         string
 	offset, rejected, commands int
+	extra                      int // errors that no command's statistics count
 	failed                     map[string]int
 	failures                   Failures
 	isRejecting                bool
@@ -37,6 +38,11 @@ func (s *counted) info(withStats bool) (*replication.Info, string) {
 	s.commands++
 	text := fmt.Sprintf("run_id:%s\r\ntotal_commands_processed:%d\r\nunexpected_error_replies:%d\r\nrole:%s\r\nmaster_replid:%s\r\n"+
 		"slave_repl_offset:%d\r\nmaster_repl_offset:%[6]d\r\nmodule:name=bf,ver=1\r\n", strings.Repeat(s.name, 40), s.commands, s.rejected, s.role, s.replID, s.offset)
+	errors := s.extra
+	for _, n := range s.failed {
+		errors += n
+	}
+	text += fmt.Sprintf("total_error_replies:%d\r\n", errors)
 	if withStats {
 		text += "# Commandstats\r\n"
 		for name, n := range s.failed {
@@ -68,7 +74,20 @@ func fail(command string, servers ...*counted) {
 		s.offset += 10
 		if command != "" {
 			s.failed[command]++
+		} else {
+			s.extra++
 		}
+		if s.role == "slave" {
+			s.rejected++
+		}
+	}
+}
+
+// failTwice executes a replicated command whose reply has two errors.
+func failTwice(command string, servers ...*counted) {
+	fail(command, servers...)
+	for _, s := range servers {
+		s.extra++
 		if s.role == "slave" {
 			s.rejected++
 		}
@@ -88,7 +107,7 @@ func refuse(command string, servers ...*counted) {
 	}
 }
 
-func (s *counted) resetStats() { s.commands, s.rejected, s.failed = 0, 0, map[string]int{} }
+func (s *counted) resetStats() { s.commands, s.rejected, s.extra, s.failed = 0, 0, 0, map[string]int{} }
 
 // Rule: SY-19.
 func TestFailures(t *testing.T) {
@@ -106,7 +125,37 @@ func TestFailures(t *testing.T) {
 			fail("BF.ADD", m, a, b)
 			succeed(m)
 			fail("", a, b)
+			poll(a, b, m)
+		}, "ab"},
+		"all replicas lack a command, and the master crashes": {func(m, a, b *counted) { succeed(m); fail("", a, b); poll(a, b) }, "ab"},
+		"replicated under another name":                       {func(m, a, b *counted) { fail("FT.ADD", m); fail("FT.SAFEADD", a, b); poll(a, m, b) }, ""},
+		"two errors in one reply":                             {func(m, a, b *counted) { failTwice("BF.MADD", m, a, b); poll(a, m, b) }, ""},
+		"two errors, and the master crashes":                  {func(m, a, b *counted) { failTwice("BF.MADD", m, a, b); poll(a, b, a, b) }, ""},
+		"one more item fails on the replicas":                 {func(m, a, b *counted) { fail("BF.MADD", m); failTwice("BF.MADD", a, b); poll(a, b, m) }, "ab"},
+		"two errors, and one replica lacks a command": {func(m, a, b *counted) {
+			failTwice("BF.MADD", m, a, b)
+			succeed(m, b)
+			fail("", a)
 			poll(a, b)
+		}, "a"},
+		"two errors, and all replicas lack a database": {func(m, a, b *counted) {
+			failTwice("BF.MADD", m, a, b)
+			succeed(m)
+			fail("select", a, b)
+			poll(a, b)
+		}, "ab"},
+		"the master's errors are those of other commands": {func(m, a, b *counted) {
+			failTwice("BF.MADD", m, a, b)
+			refuse("incr", m)
+			succeed(m)
+			fail("", a, b)
+			poll(m, a, b)
+		}, "ab"},
+		"the master's clients send unknown commands": {func(m, a, b *counted) {
+			m.extra++
+			succeed(m)
+			fail("BF.ADD", a, b)
+			poll(m, a, b)
 		}, "ab"},
 		"the master's clients fail at SELECT too": {func(m, a, b *counted) {
 			refuse("select", m)
@@ -208,6 +257,23 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+// Rule: SY-19.
+func TestErrorsFromBeforeTheFirstPoll(t *testing.T) {
+	for command, isHarmless := range map[string]bool{"BF.ADD": true, "select": false, "": false} {
+		_, a, _ := countedGroup()
+		fail("BF.ADD", a)
+		fail(command, a)
+		var f Failures
+		f.Observe(a.info(false))
+		require.False(t, f.ExplainsEarlierErrors(), command)
+		f.Observe(a.info(true))
+		require.Equal(t, isHarmless, f.ExplainsEarlierErrors(), command)
+		a.resetStats()
+		f.Observe(a.info(true))
+		require.False(t, f.ExplainsEarlierErrors(), command)
+	}
+}
+
 // Each server executes the same stream at its own pace, and is polled at random times. In half of
 // the runs, one more command fails on replica a. The master then crashes.
 //
@@ -233,6 +299,8 @@ func TestOneLoneFailureInAStreamOfHarmlessOnes(t *testing.T) {
 				continue
 			case k == lone && s != a:
 				succeed(s)
+			case k%3 == 0:
+				failTwice("BF.MADD", s)
 			default:
 				fail([]string{"BF.ADD", "CF.ADD"}[k%2], s)
 			}
