@@ -31,9 +31,16 @@ func (c *Core) observeImport(i *instance) {
 	case i.kind != kindMaster:
 	case i.info.Role == replication.Master, !c.inMaintenance(m):
 		m.copies.wasImporting = false
-	case c.isImporting(m):
+	case c.isImporting(m) && !m.mayFollowItsSupervisor():
 		m.copies.wasImporting = true
 	}
+}
+
+// mayFollowItsSupervisor reports whether m may be getting its backlog after a restart (M-25). That leaves its
+// data and replication ID as they are. An import from the same host counts once its full sync begins.
+func (m *master) mayFollowItsSupervisor() bool {
+	in := &m.info
+	return m.process.unchecked && in.MasterHost == "127.0.0.1" && !in.Syncing && !in.Loading && m.hasGroupID()
 }
 
 // isImportedHello reports whether a hello may come from a source's Sentinel that uses the same master name.

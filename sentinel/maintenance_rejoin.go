@@ -27,7 +27,7 @@ func (c *Core) observeGroupData(i *instance) {
 	case !c.inMaintenance(m):
 		p.hasGroupData = isMaster && m.copies.history.Pending == 0
 	default:
-		p.hasGroupData = bestcopy.ContainsAll(c.reportedServers(m), max(m.indexOf(i.replica), bestcopy.Master))
+		p.hasGroupData = m.copies.history.ContainsAll(c.reportedServers(m), max(m.indexOf(i.replica), bestcopy.Master))
 	}
 }
 
@@ -95,7 +95,7 @@ func (m *master) hasDataOf(r *replica) bool {
 	case r.record.SyncedID == m.info.ReplID:
 		return true // a restart would have given the master another ID
 	}
-	return bestcopy.Contains(&m.info, &r.info)
+	return m.copies.history.Contains(&m.info, &r.info)
 }
 
 // maintenanceHold is until when maintenance holds back an automatic failover of m. A hold that has
@@ -115,7 +115,7 @@ func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maint
 func (c *Core) comebackObstacle(m *master, d *decision) string {
 	comeback := bestcopy.Comeback{
 		Servers: c.reportedServers(m), Chosen: bestcopy.None, WasImporting: m.copies.wasImporting,
-		HasGroupID: m.copies.history.Recent(m.info.ReplID),
+		History: &m.copies.history, Superseded: m.supersededReplicas(), HasGroupID: m.hasGroupID(), Crashed: m.restartedAfterCrash(),
 	}
 	if d.chosen() != nil {
 		comeback.Chosen = d.Server
@@ -129,6 +129,34 @@ func (c *Core) comebackObstacle(m *master, d *decision) string {
 		}
 	}
 	return comeback.Obstacle()
+}
+
+// hasGroupID reports whether m has the group's latest replication ID. The record is saved before the history is.
+func (m *master) hasGroupID() bool {
+	return m.copies.history.Recent(m.info.ReplID) || m.synchronous() && m.info.ReplID == m.sync.record.ReplID
+}
+
+// restartedAfterCrash reports whether m's supervisor has started it from its append-only file, without a
+// clean stop before. Without a supervisor, nothing tells a crash from a restore of that file.
+func (m *master) restartedAfterCrash() bool {
+	p := &m.process
+	return p.supervised && !p.followsCleanStop && m.info.AppendOnly && !m.info.RewritingAOF && !replication.HasRewrittenAOF(m.infoText)
+}
+
+// supersededReplicas returns the rows of the replicas that have no acknowledged write which the members
+// with the record's replication ID lack.
+func (m *master) supersededReplicas() (rows []int) {
+	record := &m.sync.record
+	if !m.synchronous() || bestcopy.OffsetIn(record.ReplID, &m.info) < record.Inherited.Offset {
+		return nil
+	}
+	for k, r := range m.replicas {
+		hasLeft := record.MemberAt(r.addr) < 0
+		if r.info.ReplID != record.ReplID && (hasLeft || r.info.ReplID == record.Inherited.ReplID) {
+			rows = append(rows, k+1)
+		}
+	}
+	return rows
 }
 
 // mayBePromotedReplica reports whether an election that ended without a new configuration can explain r's role.
@@ -172,17 +200,23 @@ func (c *Core) findUnassigned(m *master, add addFinding) {
 		return
 	}
 	end := advice.Gosentinel("maintenance", "off", m.familyName())
+	const repeatImport = "Repeat the import or restore command, or cancel an import with --abort"
 	if m.restartedUnassigned() && c.isHeldByMaintenance(m) {
 		step := "To let the Sentinels select the best copy, run " + end
 		if m.copies.wasImporting {
-			step = "Repeat the interrupted command, or cancel an import with --abort"
+			step = repeatImport
 		}
 		name := c.replicaName(m.addr)
 		add(findingUnassigned, &m.instance, "master %s has restarted, and gets no role during maintenance: %s", name, c.comebackObstacle(m, c.automaticDecision(m))).
 			about(name).advise("%s", step)
 	}
 	for _, r := range m.replicas {
-		if c.hasBrokenLink(r) && r.restartedUnassigned() && !m.hasDataOf(r) {
+		switch {
+		case !c.hasBrokenLink(r), !r.restartedUnassigned(), m.hasDataOf(r):
+		case m.copies.wasImporting:
+			add(findingUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: an import or a restore has not finished", r.name).
+				advise(repeatImport)
+		default:
 			add(findingUnassigned, &r.instance, "replica %s has restarted, and gets no role during maintenance: the master may have restarted too, and may lack its data", r.name).
 				advise("Back up that replica if you need its data. To replace it with the master's, run %s", end)
 		}

@@ -33,6 +33,7 @@
 //   - switchovers: two planned switchovers, one after the other.
 //   - maintenance-replicas: both replicas restart in turn, in maintenance mode.
 //   - maintenance-master: the same for the master and then another server.
+//   - maintenance-all: all servers stop in maintenance mode, the master first, and then start together.
 //   - hasty-restarts: all servers restart in turn without a wait for readiness. A rewrite takes about a
 //     minute, and the master's last save 12 s.
 //   - short-lived-proxies: 1,030 standalone proxies take a lease and are killed. The last ten are processes, and

@@ -35,6 +35,7 @@ var events = []event{
 	{"switchovers", (*group).switchOverTwice},
 	{"maintenance-replicas", func(g *group) { g.restartInMaintenance(g.replicas...) }},
 	{"maintenance-master", func(g *group) { g.restartInMaintenance(g.master, g.replicas[0]) }},
+	{"maintenance-all", (*group).restartAllInMaintenance},
 	{"hasty-restarts", (*group).restartHastily},
 	{"short-lived-proxies", (*group).replaceProxies},
 }
@@ -134,16 +135,37 @@ func (g *group) awaitLink(h *site.Host) {
 }
 
 func (g *group) restartInMaintenance(servers ...*site.Host) {
+	g.inMaintenance(func() {
+		for _, h := range servers {
+			g.restart(h)
+			g.awaitLink(h)
+		}
+	})
+}
+
+// restartAllInMaintenance stops the master first. It switches over, and so keeps an earlier replication ID than the others.
+func (g *group) restartAllInMaintenance() {
+	g.inMaintenance(func() {
+		for _, h := range append([]*site.Host{g.master}, g.replicas...) {
+			require.True(g.t, h.Server.Stop(site.Patience), "%s has not stopped", h.Server.Name)
+		}
+		for _, h := range g.Hosts {
+			require.NoError(g.t, h.Server.Start())
+		}
+		for _, h := range g.Hosts {
+			h.AwaitInfo("loading", "0")
+		}
+	})
+}
+
+func (g *group) inMaintenance(work func()) {
 	command := func(args ...string) {
 		out, err := g.master.Command(args...).CombinedOutput()
 		require.NoError(g.t, err, "%s", out)
 	}
 	g.truth.inject(func(f *faults) { f.maintenance = true })
 	command("maintenance", "on", site.Name, "--for", "30m")
-	for _, h := range servers {
-		g.restart(h)
-		g.awaitLink(h)
-	}
+	work()
 	g.hold(shortFault)
 	command("maintenance", "off", site.Name)
 	g.truth.inject(func(f *faults) { f.maintenance = false })

@@ -28,7 +28,7 @@ var (
 
 const fixedSchedule = "idle+module-errors,master-crash+dns-refused,replica-crash+command-errors,sentinel-crash," +
 	"master-power-cut+dns-silent,master-hang,link-cut+dns-silent,replica-isolated,master-isolated+command-errors,network-outage," +
-	"switchovers+dns-silent,maintenance-replicas,maintenance-master,hasty-restarts,short-lived-proxies,master-crash+module-errors"
+	"switchovers+dns-silent,maintenance-replicas,maintenance-master,maintenance-all,hasty-restarts,short-lived-proxies,master-crash+module-errors"
 
 func TestMain(m *testing.M) { os.Exit(netns.Main(m)) }
 

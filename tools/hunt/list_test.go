@@ -306,9 +306,9 @@ var defects = []defect{
 		{"sentinel/maintenance.go", "if m.options.Maintenance.End > 0 && left > 0 {", "if false {"},
 	}},
 	{name: "maintenance attaches a replica to any master", transcript: "maintenance-master-restarts-empty.txt", shows: `10\.0\.0\.2:6379 memory=0`, edits: []edit{
-		{"sentinel/maintenance_rejoin.go", "return bestcopy.Contains(&m.info, &r.info)", "return true"},
+		{"sentinel/maintenance_rejoin.go", "return m.copies.history.Contains(&m.info, &r.info)", "return true"},
 	}},
-	{name: "a restarted master ends an import", transcript: "maintenance-sync-import.txt", shows: `s \+switch-master m1`, edits: []edit{
+	{name: "a restarted master ends an import", transcript: "maintenance-sync-import-stop.txt", shows: `s \+switch-master m1`, edits: []edit{
 		{"sentinel/import.go", "m.copies.wasImporting = true", "m.copies.wasImporting = false"},
 	}},
 	{name: "failover-limit limits nothing", transcript: "failover-limit.txt", shows: `\+3[4-9]\.\d+s \+switch-master`, edits: []edit{

@@ -1,6 +1,10 @@
 package bestcopy
 
-import "gosentinel/replication"
+import (
+	"slices"
+
+	"gosentinel/replication"
+)
 
 // During maintenance, the Sentinels do not protect the data from a master that has lost it, because an
 // operator may be restoring a backup. They therefore assign roles only where that provably destroys nothing.
@@ -21,15 +25,36 @@ func Contains(holder, other *replication.Info) bool {
 	return offsetOf(holder) >= offsetOf(other)
 }
 
-// ContainsAll reports whether server k provably has the data of every server. One without INFO may have any data.
-func ContainsAll(servers []Server, k int) bool { return firstNotIn(servers, k) == None }
+// Contains is the function of that name, with the replication IDs that holder forgets when it restarts.
+//
+// Rule: G-100.
+func (h *History) Contains(holder, other *replication.Info) bool {
+	if Contains(holder, other) {
+		return true
+	}
+	if holder.Loading || other.Loading || holder.Discarded() {
+		return false
+	}
+	has, needs := h.Locate(holder), h.Locate(other)
+	// A lower offset than its own shows writes that the group's history does not include.
+	isWhole := needs.Placed() && needs.Offset == offsetOf(other)
+	return isWhole && has.Era == needs.Era && has.Offset >= needs.Offset
+}
 
-func firstNotIn(servers []Server, k int) int {
+// ContainsAll reports whether server k provably has the data of every server. One without INFO may have any data.
+func (h *History) ContainsAll(servers []Server, k int) bool {
+	return h.firstNotIn(servers, k, nil) == None
+}
+
+func (h *History) firstNotIn(servers []Server, k int, ignored []int) int {
 	if servers[k].Presence != Present {
 		return k
 	}
 	for other, s := range servers {
-		if s.Presence != Present || !Contains(servers[k].Info, s.Info) {
+		if slices.Contains(ignored, other) {
+			continue
+		}
+		if s.Presence != Present || !h.Contains(servers[k].Info, s.Info) {
 			return other
 		}
 	}
@@ -40,10 +65,15 @@ func firstNotIn(servers []Server, k int) int {
 type Comeback struct {
 	// Servers need only Name, Presence and Info. The master is first.
 	Servers []Server
+	History *History
+	// Superseded are the servers without which a synchronous group has continued under a later replication ID.
+	Superseded []int
 	// Chosen is the server that a failover would promote, or None.
 	Chosen int
 	// IsComplete says that synchronous mode has proved that Chosen has every acknowledged write.
 	IsComplete bool
+	// Crashed says that the master's supervisor has restarted it from its append-only file, without a clean stop.
+	Crashed bool
 	// HasGroupID says that the master has loaded the replication ID that the group last had.
 	HasGroupID bool
 	// WasImporting says that the master was replicating from outside the group before it restarted.
@@ -64,6 +94,9 @@ func (c Comeback) Obstacle() string {
 	if c.Moved != "" {
 		return c.Moved + " has been reconfigured manually"
 	}
+	if c.IsComplete && c.mayOverwriteBackup() {
+		return "it may hold a restored backup, which a failover would overwrite"
+	}
 	if c.IsComplete {
 		return ""
 	}
@@ -76,12 +109,30 @@ func (c Comeback) Obstacle() string {
 	if !c.HasGroupID {
 		return "nothing proves that it has loaded the group's latest data"
 	}
-	other := firstNotIn(c.Servers, Master)
+	other := c.History.firstNotIn(c.Servers, Master, c.Superseded)
 	if other == None && c.Chosen != None {
-		other = firstNotIn(c.Servers, c.Chosen)
+		other = c.History.firstNotIn(c.Servers, c.Chosen, c.Superseded)
 	}
 	if other != None {
 		return "a new master might lack data that " + c.Servers[other].Name + " has"
 	}
 	return ""
+}
+
+// mayOverwriteBackup reports whether an operator may have replaced or deleted the master's files, and
+// the promotion of Chosen would undo that.
+func (c Comeback) mayOverwriteBackup() bool {
+	master, chosen := c.Servers[Master].Info, c.Servers[c.Chosen].Info
+	switch {
+	case c.Chosen == Master:
+		return false // it keeps whatever it has loaded
+	case master.Loading:
+		return true
+	case isBlank(master):
+		return !chosen.Empty
+	case c.Crashed:
+		return false // a restore begins with a clean stop
+	}
+	// A backup is behind the members, comes from another group, or has no position.
+	return !c.HasGroupID || OffsetIn(chosen.ReplID, master) < offsetOf(chosen)
 }
