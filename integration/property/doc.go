@@ -38,6 +38,7 @@
 //     minute, and the master's last save 12 s.
 //   - short-lived-proxies: 1,030 standalone proxies take a lease and are killed. The last ten are processes, and
 //     must serve a client; -real-proxies changes that number. For the others, the test sends the lease request.
+//     A DNS outage ends before the processes start, because they have only the Sentinels' names.
 //
 // The conditions are:
 //

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gosentinel/integration/netns"
 	"gosentinel/integration/site"
 	"gosentinel/internal/testkit/testbed"
 )
@@ -159,15 +160,18 @@ func (g *group) restartAllInMaintenance() {
 }
 
 func (g *group) inMaintenance(work func()) {
+	// gosentinel maintenance would need DNS to reach the other hosts.
 	command := func(args ...string) {
-		out, err := g.master.Command(args...).CombinedOutput()
-		require.NoError(g.t, err, "%s", out)
+		for _, h := range g.Hosts {
+			_, err := h.Do(h.SentinelAddr, "admin", append([]string{"SENTINEL", "MAINTENANCE", site.Name}, args...)...)
+			require.NoError(g.t, err)
+		}
 	}
 	g.truth.inject(func(f *faults) { f.maintenance = true })
-	command("maintenance", "on", site.Name, "--for", "30m")
+	command("ON", "1800")
 	work()
 	g.hold(shortFault)
-	command("maintenance", "off", site.Name)
+	command("OFF")
 	g.truth.inject(func(f *faults) { f.maintenance = false })
 }
 
@@ -197,6 +201,8 @@ func (g *group) restartHastily() {
 func (g *group) replaceProxies() {
 	const formerProxies = 1030 // a Sentinel keeps at most 1,024 lease holders
 	g.requestLeases(formerProxies - *realProxies)
+	// A new process that has only host names cannot reach the Sentinels without DNS.
+	g.DNS.SetMode(netns.DNSWorking)
 	for range *realProxies {
 		if !g.runProxy() {
 			return // the checker reports it
