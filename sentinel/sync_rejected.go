@@ -81,9 +81,6 @@ func (c *Core) observeRejections(r *replica) {
 	default:
 		memory.undated = true
 	}
-	if memory.failures.ExplainsEarlierErrors() {
-		memory.undated = false
-	}
 	// A full sync may have repaired those errors, so a member stays. Any other replica takes one before it joins.
 	if memory.undated && !r.of.sync.record.HasProcess(in.RunID) {
 		c.setIncomplete(&r.instance, true)

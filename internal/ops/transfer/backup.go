@@ -85,7 +85,7 @@ func (g *Group) backUpCurrent(ctx context.Context, out *snapshotWriter, b *Backu
 		required = position{} // it has no replica, and takes a new replication ID for this snapshot
 	}
 	for _, s := range slices.Concat(g.servers[1:], g.servers[:1]) {
-		if s != master && !s.catchesUp(ctx, master, required) {
+		if s != master && !s.catchesUp(ctx, required) {
 			continue
 		}
 		g.Progress("waiting for a snapshot from " + s.address)
@@ -103,23 +103,9 @@ func (g *Group) backUpCurrent(ctx context.Context, out *snapshotWriter, b *Backu
 }
 
 // catchesUp reports whether a replica soon has all data up to a position.
-func (s *server) catchesUp(ctx context.Context, master *server, required position) bool {
-	return s.awaitPosition(ctx, required, health.MaxLag) == nil && s.hasAppliedAll(ctx, master)
-}
-
-// hasAppliedAll reports whether each error of a replica is a module command that has failed on the
-// master too. Extra errors may be unknown commands, so the master serves the backup then.
-func (s *server) hasAppliedAll(ctx context.Context, master *server) bool {
-	if s.rejectedCommands() == 0 {
-		return true
-	}
-	own, err := s.failures(ctx)
-	if err != nil {
-		return false
-	}
-	// The master is queried last, so that its counts cover every command that s has received.
-	other, err := master.failures(ctx)
-	return err == nil && own.rejected <= own.failed.SharedWith(other.failed)
+func (s *server) catchesUp(ctx context.Context, required position) bool {
+	err := s.awaitPosition(ctx, required, health.MaxLag)
+	return err == nil && s.rejectedCommands() == 0
 }
 
 // meter shows how much has been written to it.

@@ -172,7 +172,7 @@ func (g *Group) captureAll(ctx context.Context, dir string, maxPause time.Durati
 func (c *capture) connect(ctx context.Context) error {
 	c.source = c.master
 	for _, replica := range c.replicas {
-		if replica.catchesUp(ctx, c.master, c.master.position()) {
+		if replica.catchesUp(ctx, c.master.position()) {
 			c.source = replica
 			break
 		}

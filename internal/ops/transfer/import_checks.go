@@ -11,7 +11,6 @@ import (
 
 	"gosentinel/internal/base/plural"
 	"gosentinel/internal/wire/syntax"
-	"gosentinel/replication"
 )
 
 // This file checks that an import's copy is the data that the operator has confirmed.
@@ -125,5 +124,6 @@ func (i *Importer) skippedCommands(ctx context.Context, s *server, before mark) 
 	}
 	// The source is queried last, so that its counts cover every command that s has received.
 	source, err := i.source.failures(ctx)
-	return rejected - replication.ErrorsOfCalls(failed.SharedWith(source.failed), min(own.extra, source.extra)), err
+	// Extra errors excuse nothing here, because a source can have commands that the group does not know.
+	return rejected - failed.SharedWith(source.failed), err
 }

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"io"
 	"os/exec"
 	"testing"
 
@@ -48,16 +47,21 @@ func TestImportComparesFailedModuleCommandsWithTheSource(t *testing.T) {
 }
 
 // Rule: M-43.
-func TestImportAcceptsSeveralErrorsInOneReply(t *testing.T) {
+func TestFailedModuleCommandDoesNotHideASkippedCommandFromImport(t *testing.T) {
 	module := loadFilter(t)
 	l := newGroup(t, 0, module)
-	old := l.start("old", module)
+	old := l.start("old", module, "rename-command FLUSHDB wipe")
 	source := Source{Address: old.Addr(), LeaveWritable: true}
+	old.do("SET", "k", "1")
 	l.imports(source, start)
 
-	old.do("FILTER.MADD", "seen", "a", "b", "c", "d")
+	_, err := old.Do("NO-SUCH-COMMAND")
+	require.Error(t, err)
+	_, err = old.Do("FILTER.ADD", "seen", "a", "b", "c")
+	require.ErrorContains(t, err, "is full")
+	old.do("wipe")
 	l.until(func() bool { return l.master().info().Number("unexpected_error_replies") == 2 })
-	l.imports(source, finish)
+	l.refusesImport("has rejected 1 command of the source", source, finish)
 }
 
 // Rule: M-41.
@@ -74,25 +78,4 @@ func TestRestoreAcceptsSeveralErrorsInOneReply(t *testing.T) {
 	l := newGroup(t, 0, loadFilter(t))
 	l.restores(l.aof("FILTER.MADD seen a b c d", "SET k 1").Path, Selection{})
 	require.Equal(t, []string{"k"}, l.master().keys())
-}
-
-// Rule: M-40.
-func TestBackupComparesFailedModuleCommandsWithTheMaster(t *testing.T) {
-	module := loadFilter(t)
-	l := newGroup(t, 1, module, "enable-module-command yes")
-	master, replica := l.master(), l.servers[1]
-	usesServer := func(server node, errors int64) {
-		t.Helper()
-		l.until(func() bool { return replica.info().Number("unexpected_error_replies") == errors })
-		b, err := l.open().BackUp(t.Context(), io.Discard)
-		require.NoError(t, err)
-		require.Equal(t, server.Addr(), b.Server)
-	}
-	_, err := master.Do("FILTER.PUT", "seen", "a", "b", "c")
-	require.ErrorContains(t, err, "is full")
-	usesServer(replica, 1)
-
-	replica.do("MODULE", "UNLOAD", "filter")
-	master.do("FILTER.ADD", "seen", "a")
-	usesServer(master, 2)
 }

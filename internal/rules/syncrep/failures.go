@@ -72,12 +72,6 @@ func (f *Failures) Total() int64 {
 	return replication.ErrorsOfCalls(f.latest.failed.Total(), f.latest.extra)
 }
 
-// ExplainsEarlierErrors reports whether the latest INFO is the first with commandstats, and has a
-// failed module command for each error. Extra errors do not count, because no witness covers that time.
-func (f *Failures) ExplainsEarlierErrors() bool {
-	return !f.previous.isComplete && f.latest.isComplete && f.latest.rejected <= f.latest.failed.Total()
-}
-
 // Observe takes the server's latest INFO. It reports whether the server has counted an error since
 // the previous one that is not the failure of a module command.
 func (f *Failures) Observe(in *replication.Info, text string) (isUnexplained bool) {

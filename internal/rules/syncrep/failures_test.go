@@ -257,23 +257,6 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// Rule: SY-19.
-func TestErrorsFromBeforeTheFirstPoll(t *testing.T) {
-	for command, isHarmless := range map[string]bool{"BF.ADD": true, "select": false, "": false} {
-		_, a, _ := countedGroup()
-		fail("BF.ADD", a)
-		fail(command, a)
-		var f Failures
-		f.Observe(a.info(false))
-		require.False(t, f.ExplainsEarlierErrors(), command)
-		f.Observe(a.info(true))
-		require.Equal(t, isHarmless, f.ExplainsEarlierErrors(), command)
-		a.resetStats()
-		f.Observe(a.info(true))
-		require.False(t, f.ExplainsEarlierErrors(), command)
-	}
-}
-
 // Each server executes the same stream at its own pace, and is polled at random times. In half of
 // the runs, one more command fails on replica a. The master then crashes.
 //
