@@ -94,8 +94,6 @@ type process struct {
 	supervised    bool // its supervisor has registered it
 	isStopping    bool // according to its supervisor
 	stoppingSince time.Duration
-	// followsCleanStop says that the previous process at this address was stopping.
-	followsCleanStop bool
 	// filesOutdatedUntil is when its supervisor's report of outdated files expires; 0 = there is none.
 	filesOutdatedUntil time.Duration
 	revision           revisionReport
@@ -123,7 +121,7 @@ func (c *Core) observeProcess(i *instance) {
 		restarted := p.runID != ""
 		*p = process{
 			runID: in.RunID, version: in.Version, startedAt: now - in.Uptime, seenAt: now, servingSince: now - in.Uptime,
-			unchecked: restarted || i.mayHaveRestarted(), revision: p.revision, followsCleanStop: p.isStopping,
+			unchecked: restarted || i.mayHaveRestarted(), revision: p.revision,
 		}
 		if i.kind == kindMaster && restarted {
 			m.copies.lossText, m.copies.lossAt, m.copies.doubtText = "", 0, ""

@@ -103,11 +103,21 @@ func (m *master) hasDataOf(r *replica) bool {
 //
 // Rule: G-81, G-101.
 func (c *Core) maintenanceHold(m *master) time.Duration {
-	if c.inMaintenance(m) && m.restartedUnassigned() && c.comebackObstacle(m, c.automaticDecision(m)) == "" {
-		return m.process.seenAt
+	if !c.inMaintenance(m) || !m.restartedUnassigned() || c.comebackObstacle(m, c.automaticDecision(m)) != "" {
+		return m.maintained
 	}
-	return m.maintained
+	// The peers may remember an import that this Sentinel forgot when it restarted. They then refuse every vote.
+	if m.election.lost >= refusedElections {
+		return min(m.election.lastAttempt+refusedPause, m.maintained)
+	}
+	return m.process.seenAt
 }
+
+// After refusedElections lost elections in a row during maintenance, a Sentinel waits for refusedPause before each further one.
+const (
+	refusedElections = 3
+	refusedPause     = 30 * time.Second
+)
 
 func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maintenanceHold(m) }
 
@@ -115,7 +125,7 @@ func (c *Core) isHeldByMaintenance(m *master) bool { return c.now.Mono < c.maint
 func (c *Core) comebackObstacle(m *master, d *decision) string {
 	comeback := bestcopy.Comeback{
 		Servers: c.reportedServers(m), Chosen: bestcopy.None, WasImporting: m.copies.wasImporting,
-		History: &m.copies.history, Superseded: m.supersededReplicas(), HasGroupID: m.hasGroupID(), Crashed: m.restartedAfterCrash(),
+		History: &m.copies.history, Superseded: m.supersededReplicas(), HasGroupID: m.hasGroupID(),
 	}
 	if d.chosen() != nil {
 		comeback.Chosen = d.Server
@@ -134,13 +144,6 @@ func (c *Core) comebackObstacle(m *master, d *decision) string {
 // hasGroupID reports whether m has the group's latest replication ID. The record is saved before the history is.
 func (m *master) hasGroupID() bool {
 	return m.copies.history.Recent(m.info.ReplID) || m.synchronous() && m.info.ReplID == m.sync.record.ReplID
-}
-
-// restartedAfterCrash reports whether m's supervisor has started it from its append-only file, without a
-// clean stop before. Without a supervisor, nothing tells a crash from a restore of that file.
-func (m *master) restartedAfterCrash() bool {
-	p := &m.process
-	return p.supervised && !p.followsCleanStop && m.info.AppendOnly && !m.info.RewritingAOF && !replication.HasRewrittenAOF(m.infoText)
 }
 
 // supersededReplicas returns the rows of the replicas that have no acknowledged write which the members
@@ -206,8 +209,12 @@ func (c *Core) findUnassigned(m *master, add addFinding) {
 		if m.copies.wasImporting {
 			step = repeatImport
 		}
+		obstacle := c.comebackObstacle(m, c.automaticDecision(m))
+		if obstacle == "" {
+			obstacle, step = "the other Sentinels refuse their votes, as they do during an unfinished import", "Run "+advice.Gosentinel("status")+" on another host for their reason"
+		}
 		name := c.replicaName(m.addr)
-		add(findingUnassigned, &m.instance, "master %s has restarted, and gets no role during maintenance: %s", name, c.comebackObstacle(m, c.automaticDecision(m))).
+		add(findingUnassigned, &m.instance, "master %s has restarted, and gets no role during maintenance: %s", name, obstacle).
 			about(name).advise("%s", step)
 	}
 	for _, r := range m.replicas {

@@ -80,18 +80,15 @@ func TestServersRejoinDuringMaintenance(t *testing.T) {
 				g.rejoin()
 
 				master, _ = g.Roles()
-				master.Crash()
-				if async { // its file may have writes that no replica has, or lack some
-					g.StartMissing()
-					master.AwaitOutput("nothing proves that it has loaded the group's latest data [unassigned]", "status")
-					master.AwaitOutput("run `gosentinel maintenance off mymaster`", "status")
-					g.endMaintenance()
-					g.rejoin()
-					return
-				}
+				master.Crash() // its file has no position, and may be a restored backup
+				g.StartMissing()
+				master.AwaitOutput("[unassigned]", "status")
+				master.AwaitOutput("run `gosentinel maintenance off mymaster`", "status")
+				g.endMaintenance()
 				g.rejoin()
-				require.NoError(t, app.Verify(patience))
-				master.AwaitOutput(" on ", "maintenance", "status")
+				if !async {
+					require.NoError(t, app.Verify(patience))
+				}
 			})
 		}
 	})

@@ -72,8 +72,6 @@ type Comeback struct {
 	Chosen int
 	// IsComplete says that synchronous mode has proved that Chosen has every acknowledged write.
 	IsComplete bool
-	// Crashed says that the master's supervisor has restarted it from its append-only file, without a clean stop.
-	Crashed bool
 	// HasGroupID says that the master has loaded the replication ID that the group last had.
 	HasGroupID bool
 	// WasImporting says that the master was replicating from outside the group before it restarted.
@@ -130,9 +128,8 @@ func (c Comeback) mayOverwriteBackup() bool {
 		return true
 	case isBlank(master):
 		return !chosen.Empty
-	case c.Crashed:
-		return false // a restore begins with a clean stop
 	}
-	// A backup is behind the members, comes from another group, or has no position.
+	// A backup is behind the members, comes from another group, or has no position. An append-only file
+	// has no position either, so nothing tells a crash from a restore of that file.
 	return !c.HasGroupID || OffsetIn(chosen.ReplID, master) < offsetOf(chosen)
 }

@@ -77,21 +77,20 @@ func TestComebackKeepsARestoredBackup(t *testing.T) {
 	emptyMember := &replication.Info{ReplID: "a", MasterOffset: 100, Empty: true}
 	for name, test := range map[string]struct {
 		master, member *replication.Info
-		crashed, waits bool
+		waits          bool
 	}{
-		"final snapshot":            {restartedAt("a", 100), member, false, false},
-		"older snapshot":            {restartedAt("a", 99), member, false, true},
-		"another group's snapshot":  {restartedAt("x", 900), member, false, true},
-		"backup for an empty group": {restartedAt("x", 900), emptyMember, false, true},
-		"restored append-only file": {restartedAt("x", 0), member, false, true},
-		"crash":                     {restartedAt("x", 0), member, true, false},
-		"loading":                   {&replication.Info{Loading: true}, member, true, true},
-		"deleted files":             {blank, member, true, true},
-		"no data anywhere":          {blank, emptyMember, false, false},
+		"final snapshot":            {restartedAt("a", 100), member, false},
+		"older snapshot":            {restartedAt("a", 99), member, true},
+		"another group's snapshot":  {restartedAt("x", 900), member, true},
+		"backup for an empty group": {restartedAt("x", 900), emptyMember, true},
+		"restored append-only file": {restartedAt("x", 0), member, true},
+		"loading":                   {&replication.Info{Loading: true}, member, true},
+		"deleted files":             {blank, member, true},
+		"no data anywhere":          {blank, emptyMember, false},
 	} {
 		c := Comeback{
 			Servers: []Server{{Info: test.master}, {Info: test.member}}, Chosen: 1,
-			IsComplete: true, Crashed: test.crashed, HasGroupID: test.master.ReplID == "a",
+			IsComplete: true, HasGroupID: test.master.ReplID == "a",
 		}
 		require.Equal(t, test.waits, c.Obstacle() != "", name)
 	}
