@@ -42,7 +42,7 @@ const maxModuleCommands = 1024
 
 // Since returns the failures that followed an earlier count of the same process.
 func (f ModuleFailures) Since(earlier ModuleFailures) (added ModuleFailures) {
-	for name, count := range f {
+	for name, count := range f { // order does not matter
 		if count <= earlier[name] {
 			continue
 		}
@@ -56,7 +56,7 @@ func (f ModuleFailures) Since(earlier ModuleFailures) (added ModuleFailures) {
 
 // Total is the number of failures.
 func (f ModuleFailures) Total() (n int64) {
-	for _, count := range f {
+	for _, count := range f { // order does not matter
 		n += count
 	}
 	return n
@@ -66,7 +66,7 @@ func (f ModuleFailures) Total() (n int64) {
 // commands may differ, because RediSearch, for example, replicates FT.ADD as FT.SAFEADD.
 func (f ModuleFailures) SharedWith(other ModuleFailures) (n int64) {
 	others := other.byModule()
-	for module, count := range f.byModule() {
+	for module, count := range f.byModule() { // order does not matter
 		n += min(count, others[module])
 	}
 	return n
@@ -75,7 +75,7 @@ func (f ModuleFailures) SharedWith(other ModuleFailures) (n int64) {
 // byModule adds up the failures by the part of the name before the dot.
 func (f ModuleFailures) byModule() map[string]int64 {
 	totals := map[string]int64{}
-	for name, count := range f {
+	for name, count := range f { // order does not matter
 		module, _, _ := strings.Cut(name, ".")
 		totals[module] += count
 	}

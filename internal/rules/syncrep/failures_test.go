@@ -109,140 +109,143 @@ func refuse(command string, servers ...*counted) {
 
 func (s *counted) resetStats() { s.commands, s.rejected, s.extra, s.failed = 0, 0, 0, map[string]int{} }
 
+// failureStories name the replicas that must be rejecting after each story.
+var failureStories = map[string]struct {
+	story     func(m, a, b *counted)
+	rejecting string
+}{
+	"fails everywhere":                 {func(m, a, b *counted) { fail("BF.ADD", m, a, b); poll(a, m, b) }, ""},
+	"the master crashes before a poll": {func(m, a, b *counted) { fail("BF.ADD", m, a, b); poll(a, b, a, b) }, ""},
+	"only one replica has received it": {func(m, a, b *counted) { fail("BF.ADD", m, a); poll(a, b, a, b) }, ""},
+	"names differ in case":             {func(m, a, b *counted) { fail("bf.add", m); fail("BF.ADD", a, b); poll(m, a, b) }, ""},
+	"a replica's client fails too":     {func(m, a, b *counted) { fail("BF.ADD", m, a, b); refuse("BF.INFO", a); poll(m, a, b) }, ""},
+	"one replica lacks the module":     {func(m, a, b *counted) { fail("BF.ADD", m, b); fail("", a); poll(a, b, m) }, "a"},
+	"all replicas lack a command": {func(m, a, b *counted) {
+		fail("BF.ADD", m, a, b)
+		succeed(m)
+		fail("", a, b)
+		poll(a, b, m)
+	}, "ab"},
+	"all replicas lack a command, and the master crashes": {func(m, a, b *counted) { succeed(m); fail("", a, b); poll(a, b) }, "ab"},
+	"replicated under another name":                       {func(m, a, b *counted) { fail("FT.ADD", m); fail("FT.SAFEADD", a, b); poll(a, m, b) }, ""},
+	"two errors in one reply":                             {func(m, a, b *counted) { failTwice("BF.MADD", m, a, b); poll(a, m, b) }, ""},
+	"two errors, and the master crashes":                  {func(m, a, b *counted) { failTwice("BF.MADD", m, a, b); poll(a, b, a, b) }, ""},
+	"one more item fails on the replicas":                 {func(m, a, b *counted) { fail("BF.MADD", m); failTwice("BF.MADD", a, b); poll(a, b, m) }, "ab"},
+	"two errors, and one replica lacks a command": {func(m, a, b *counted) {
+		failTwice("BF.MADD", m, a, b)
+		succeed(m, b)
+		fail("", a)
+		poll(a, b)
+	}, "a"},
+	"two errors, and all replicas lack a database": {func(m, a, b *counted) {
+		failTwice("BF.MADD", m, a, b)
+		succeed(m)
+		fail("select", a, b)
+		poll(a, b)
+	}, "ab"},
+	"the master's errors are those of other commands": {func(m, a, b *counted) {
+		failTwice("BF.MADD", m, a, b)
+		refuse("incr", m)
+		succeed(m)
+		fail("", a, b)
+		poll(m, a, b)
+	}, "ab"},
+	"the master's clients send unknown commands": {func(m, a, b *counted) {
+		m.extra++
+		succeed(m)
+		fail("BF.ADD", a, b)
+		poll(m, a, b)
+	}, "ab"},
+	"the master's clients fail at SELECT too": {func(m, a, b *counted) {
+		refuse("select", m)
+		succeed(m)
+		fail("select", a, b)
+		poll(m, a, b)
+	}, "ab"},
+	"fails on one replica, and the master crashes": {func(m, a, b *counted) { succeed(m, b); fail("BF.ADD", a); poll(a, b) }, "a"},
+	"fails on all replicas":                        {func(m, a, b *counted) { succeed(m); fail("BF.ADD", a, b); poll(a, b, m) }, "ab"},
+	"another command fails on the master": {func(m, a, b *counted) {
+		refuse("JSON.GET", m)
+		succeed(m)
+		fail("BF.ADD", a, b)
+		poll(m, a, b)
+	}, "ab"},
+	"the command failed on the master earlier": {func(m, a, b *counted) {
+		refuse("BF.ADD", m)
+		poll(m, a, b)
+		succeed(m)
+		fail("BF.ADD", a, b)
+		poll(m, a, b)
+	}, "ab"},
+	"the master also refuses the command": {func(m, a, b *counted) {
+		refuse("BF.ADD", m)
+		succeed(m, b)
+		fail("BF.ADD", a)
+		poll(m, a, b)
+	}, "a"},
+	"a read fails on every server": {func(m, a, b *counted) {
+		refuse("BF.INFO", m, a, b)
+		succeed(m, b)
+		fail("BF.ADD", a)
+		poll(m, a, b)
+	}, "a"},
+	"a read keeps failing on every server": {func(m, a, b *counted) {
+		refuse("BF.INFO", m, a, b)
+		poll(m, a, b)
+		refuse("BF.INFO", m, a, b)
+		succeed(m)
+		fail("", a, b)
+		poll(m, a, b)
+	}, "ab"},
+	"fails while a restarted replica catches up": {func(m, a, b *counted) {
+		a.name, a.failures = "c", Failures{}
+		succeed(m, b, m, b)
+		poll(m, b)
+		a.failures.Observe(a.info(true))
+		succeed(a)
+		fail("BF.ADD", a)
+		poll(a)
+	}, "c"},
+	"a full sync skips the failure": {func(m, a, b *counted) {
+		fail("BF.ADD", m, a)
+		succeed(b)
+		b.failures.Interrupt()
+		poll(b, a, m, b)
+	}, ""},
+	"the statistics are reset in turn": {func(m, a, b *counted) {
+		for _, s := range []*counted{a, b, m} {
+			fail("BF.ADD", m, a, b)
+			s.resetStats()
+		}
+		fail("BF.ADD", m, a, b)
+		poll(m, a, b, m, a, b)
+	}, ""},
+	"a rejection follows a reset": {func(m, a, b *counted) {
+		fail("BF.ADD", m, a, b)
+		poll(m, a, b)
+		a.resetStats()
+		fail("", a)
+		poll(a)
+	}, "a"},
+	"a reply lacks commandstats": {func(m, a, b *counted) {
+		fail("BF.ADD", m, a, b)
+		a.isRejecting = a.failures.Observe(a.info(false))
+		poll(m, b, a)
+	}, ""},
+	"failures continue across two switchovers": {func(m, a, b *counted) {
+		for _, replID := range []string{"second", "third"} {
+			fail("BF.ADD", m, a, b)
+			m.role, a.role = a.role, m.role
+			m.replID, a.replID, b.replID = replID, replID, replID
+			fail("BF.ADD", m, a, b)
+			poll(b, a, m, b)
+		}
+	}, ""},
+}
+
 // Rule: SY-19.
 func TestFailures(t *testing.T) {
-	for name, c := range map[string]struct {
-		story     func(m, a, b *counted)
-		rejecting string
-	}{
-		"fails everywhere":                 {func(m, a, b *counted) { fail("BF.ADD", m, a, b); poll(a, m, b) }, ""},
-		"the master crashes before a poll": {func(m, a, b *counted) { fail("BF.ADD", m, a, b); poll(a, b, a, b) }, ""},
-		"only one replica has received it": {func(m, a, b *counted) { fail("BF.ADD", m, a); poll(a, b, a, b) }, ""},
-		"names differ in case":             {func(m, a, b *counted) { fail("bf.add", m); fail("BF.ADD", a, b); poll(m, a, b) }, ""},
-		"a replica's client fails too":     {func(m, a, b *counted) { fail("BF.ADD", m, a, b); refuse("BF.INFO", a); poll(m, a, b) }, ""},
-		"one replica lacks the module":     {func(m, a, b *counted) { fail("BF.ADD", m, b); fail("", a); poll(a, b, m) }, "a"},
-		"all replicas lack a command": {func(m, a, b *counted) {
-			fail("BF.ADD", m, a, b)
-			succeed(m)
-			fail("", a, b)
-			poll(a, b, m)
-		}, "ab"},
-		"all replicas lack a command, and the master crashes": {func(m, a, b *counted) { succeed(m); fail("", a, b); poll(a, b) }, "ab"},
-		"replicated under another name":                       {func(m, a, b *counted) { fail("FT.ADD", m); fail("FT.SAFEADD", a, b); poll(a, m, b) }, ""},
-		"two errors in one reply":                             {func(m, a, b *counted) { failTwice("BF.MADD", m, a, b); poll(a, m, b) }, ""},
-		"two errors, and the master crashes":                  {func(m, a, b *counted) { failTwice("BF.MADD", m, a, b); poll(a, b, a, b) }, ""},
-		"one more item fails on the replicas":                 {func(m, a, b *counted) { fail("BF.MADD", m); failTwice("BF.MADD", a, b); poll(a, b, m) }, "ab"},
-		"two errors, and one replica lacks a command": {func(m, a, b *counted) {
-			failTwice("BF.MADD", m, a, b)
-			succeed(m, b)
-			fail("", a)
-			poll(a, b)
-		}, "a"},
-		"two errors, and all replicas lack a database": {func(m, a, b *counted) {
-			failTwice("BF.MADD", m, a, b)
-			succeed(m)
-			fail("select", a, b)
-			poll(a, b)
-		}, "ab"},
-		"the master's errors are those of other commands": {func(m, a, b *counted) {
-			failTwice("BF.MADD", m, a, b)
-			refuse("incr", m)
-			succeed(m)
-			fail("", a, b)
-			poll(m, a, b)
-		}, "ab"},
-		"the master's clients send unknown commands": {func(m, a, b *counted) {
-			m.extra++
-			succeed(m)
-			fail("BF.ADD", a, b)
-			poll(m, a, b)
-		}, "ab"},
-		"the master's clients fail at SELECT too": {func(m, a, b *counted) {
-			refuse("select", m)
-			succeed(m)
-			fail("select", a, b)
-			poll(m, a, b)
-		}, "ab"},
-		"fails on one replica, and the master crashes": {func(m, a, b *counted) { succeed(m, b); fail("BF.ADD", a); poll(a, b) }, "a"},
-		"fails on all replicas":                        {func(m, a, b *counted) { succeed(m); fail("BF.ADD", a, b); poll(a, b, m) }, "ab"},
-		"another command fails on the master": {func(m, a, b *counted) {
-			refuse("JSON.GET", m)
-			succeed(m)
-			fail("BF.ADD", a, b)
-			poll(m, a, b)
-		}, "ab"},
-		"the command failed on the master earlier": {func(m, a, b *counted) {
-			refuse("BF.ADD", m)
-			poll(m, a, b)
-			succeed(m)
-			fail("BF.ADD", a, b)
-			poll(m, a, b)
-		}, "ab"},
-		"the master also refuses the command": {func(m, a, b *counted) {
-			refuse("BF.ADD", m)
-			succeed(m, b)
-			fail("BF.ADD", a)
-			poll(m, a, b)
-		}, "a"},
-		"a read fails on every server": {func(m, a, b *counted) {
-			refuse("BF.INFO", m, a, b)
-			succeed(m, b)
-			fail("BF.ADD", a)
-			poll(m, a, b)
-		}, "a"},
-		"a read keeps failing on every server": {func(m, a, b *counted) {
-			refuse("BF.INFO", m, a, b)
-			poll(m, a, b)
-			refuse("BF.INFO", m, a, b)
-			succeed(m)
-			fail("", a, b)
-			poll(m, a, b)
-		}, "ab"},
-		"fails while a restarted replica catches up": {func(m, a, b *counted) {
-			a.name, a.failures = "c", Failures{}
-			succeed(m, b, m, b)
-			poll(m, b)
-			a.failures.Observe(a.info(true))
-			succeed(a)
-			fail("BF.ADD", a)
-			poll(a)
-		}, "c"},
-		"a full sync skips the failure": {func(m, a, b *counted) {
-			fail("BF.ADD", m, a)
-			succeed(b)
-			b.failures.Interrupt()
-			poll(b, a, m, b)
-		}, ""},
-		"the statistics are reset in turn": {func(m, a, b *counted) {
-			for _, s := range []*counted{a, b, m} {
-				fail("BF.ADD", m, a, b)
-				s.resetStats()
-			}
-			fail("BF.ADD", m, a, b)
-			poll(m, a, b, m, a, b)
-		}, ""},
-		"a rejection follows a reset": {func(m, a, b *counted) {
-			fail("BF.ADD", m, a, b)
-			poll(m, a, b)
-			a.resetStats()
-			fail("", a)
-			poll(a)
-		}, "a"},
-		"a reply lacks commandstats": {func(m, a, b *counted) {
-			fail("BF.ADD", m, a, b)
-			a.isRejecting = a.failures.Observe(a.info(false))
-			poll(m, b, a)
-		}, ""},
-		"failures continue across two switchovers": {func(m, a, b *counted) {
-			for _, replID := range []string{"second", "third"} {
-				fail("BF.ADD", m, a, b)
-				m.role, a.role = a.role, m.role
-				m.replID, a.replID, b.replID = replID, replID, replID
-				fail("BF.ADD", m, a, b)
-				poll(b, a, m, b)
-			}
-		}, ""},
-	} {
+	for name, c := range failureStories {
 		t.Run(name, func(t *testing.T) {
 			m, a, b := countedGroup()
 			c.story(m, a, b)

@@ -29,24 +29,7 @@ func (i *Instance) info() string {
 		return i.infoText
 	}
 	b := make(infoWriter, 0, 1024)
-	b = append(b, "# Server\r\n"...)
-	version := "7.2.4"
-	if i.opt.Redis6 {
-		version = "6.2.14"
-	}
-	b.line("redis_version", version)
-	if i.node != nil {
-		b.line("redis_mode", "cluster")
-	}
-	b.line("run_id", i.runID)
-	b.number("tcp_port", int64(i.addr.Port))
-	b.number("uptime_in_seconds", int64((i.w.now-i.bootedAt)/time.Second))
-	if i.exitsAt != 0 {
-		b.number("shutdown_in_milliseconds", (i.exitsAt - i.w.now).Milliseconds())
-	}
-	if i.opt.Zone != "" {
-		b.line("availability_zone", i.opt.Zone)
-	}
+	i.infoServer(&b)
 	b = append(b, "\r\n# Persistence\r\n"...)
 	b.flag("loading", loading)
 	i.infoStorage(&b)
@@ -92,6 +75,27 @@ func (i *Instance) info() string {
 	}
 	i.infoText, i.infoAt = string(b), i.w.now
 	return i.infoText
+}
+
+func (i *Instance) infoServer(b *infoWriter) {
+	*b = append(*b, "# Server\r\n"...)
+	version := "7.2.4"
+	if i.opt.Redis6 {
+		version = "6.2.14"
+	}
+	b.line("redis_version", version)
+	if i.node != nil {
+		b.line("redis_mode", "cluster")
+	}
+	b.line("run_id", i.runID)
+	b.number("tcp_port", int64(i.addr.Port))
+	b.number("uptime_in_seconds", int64((i.w.now-i.bootedAt)/time.Second))
+	if i.exitsAt != 0 {
+		b.number("shutdown_in_milliseconds", (i.exitsAt - i.w.now).Milliseconds())
+	}
+	if i.opt.Zone != "" {
+		b.line("availability_zone", i.opt.Zone)
+	}
 }
 
 // secondsSince is an age as Redis tells it, by whole seconds of its clock.
