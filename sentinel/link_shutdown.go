@@ -91,6 +91,10 @@ func (m *master) shutdownDownTime() time.Duration {
 	if wait.hasSuccessor {
 		return at
 	}
-	// An earlier promotion would lose the writes that the replicas can still receive.
+	// An earlier promotion would lose the writes that the replicas can still receive. A master that is
+	// demoted just before it exits can also take a full sync, and then refuses to exit during its rewrite.
+	if m.link.refusals == 0 {
+		return farAway
+	}
 	return max(at, wait.endsAt)
 }
