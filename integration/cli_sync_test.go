@@ -42,11 +42,13 @@ func TestSyncModeOnTheCommandLine(t *testing.T) {
 	master, err := c.Master()
 	require.NoError(t, err)
 	lost, survivor := c.Others(master)[0], c.Others(master)[1]
-	// Maintenance mode keeps the stopped member from leaving the group.
+	// Maintenance mode holds back the failover, and no member leaves while the master is down.
 	eventually(first, 0, "maintenance on mm --for 10m", "")
-	lost.Kill()
-	eventually(first, 1, "explain mm", "a failover would be blocked")
 	master.Kill()
+	for _, s := range c.Sentinels {
+		eventually(s, 1, "explain mm", "Connection refused")
+	}
+	lost.Kill()
 	eventually(first, 0, "maintenance off mm", "")
 	eventually(first, 1, "explain mm", "synchronous mode blocks the failover: 2 of 3 members must report their data")
 	eventually(first, 1, "status mm", "blocked k=1 1/3")

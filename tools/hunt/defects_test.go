@@ -70,7 +70,7 @@ func selectMutants(selection string) ([]defect, error) {
 func TestMutantSelection(t *testing.T) {
 	all, err := selectMutants("all")
 	require.NoError(t, err)
-	require.Len(t, all, len(defects)+len(clusterDefects)+len(syncDefects)+len(bestCopyDefects))
+	require.Len(t, all, len(defects)+len(outageDefects)+len(clusterDefects)+len(syncDefects)+len(bestCopyDefects))
 
 	// Each mutant is a build of the core, and detection by random runs depends on the seeds.
 	ci, err := selectMutants("ci")
