@@ -59,6 +59,7 @@ func TestTwoGroupsShareOnePrometheus(t *testing.T) {
 			series = append(series,
 				object{"series": fmt.Sprintf(`up{job=%q,instance="c"}`, name), "values": up},
 				object{"series": fmt.Sprintf(`redis_sentinel_master_sentinels{job=%q,instance="a",master_name="m"}`, name), "values": "3x10"},
+				object{"series": fmt.Sprintf(`gosentinel_problem{job=%q,instance="a",master_name="m",code="peer-down"}`, name), "values": "1x10"},
 				object{"series": fmt.Sprintf(`gosentinel_diagnosis{job=%q,instance="a",master_name="m",code="peer-down"}`, name), "values": "1x10"})
 			alerts = append(alerts, object{"labels": fmt.Sprintf(`{job=%q,alertname=%q}`, name, alert), "value": 1})
 		}
