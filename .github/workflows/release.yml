@@ -29,7 +29,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: make release TAG="$GITHUB_REF_NAME"
         env:
           MAINTAINER: ${{ vars.MAINTAINER }}

@@ -29,7 +29,7 @@ jobs:
     runs-on: ubuntu-latest
     # The same environment as in test.yml, which gives the reasons.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=8g
     timeout-minutes: 150
     strategy:
@@ -42,7 +42,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - run: git config --global --add safe.directory '*' # packages-equal also clones the workspace
       - run: apt-get update -q && apt-get install -q -y --no-install-recommends bzip2
       - uses: mamba-org/setup-micromamba@v2
@@ -70,7 +70,7 @@ jobs:
       - run: sudo git config --system --add safe.directory '*' # the tests run as root
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -16,7 +16,7 @@ jobs:
     # The packaging and network partition tests create namespaces and mounts.
     # They also need a temporary directory that is not on the container's overlay file system.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=8g
     timeout-minutes: 120
     steps:
@@ -25,7 +25,7 @@ jobs:
           fetch-depth: 0 # the compatibility tests build the released commits
       - uses: actions/setup-node@v4
         with:
-          node-version: 22 # the client libraries need a newer one than Debian 12 has
+          node-version: 26 # the client libraries need a newer one than Debian 12 has
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update -q && apt-get install -q -y --no-install-recommends bzip2
       - uses: mamba-org/setup-micromamba@v2
@@ -44,7 +44,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: brew install redis
       - run: make demo
       - run: make unit

@@ -14,7 +14,7 @@
 # and redis-server --sentinel run gosentinel.
 ARG BASE=redis:7.2
 
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

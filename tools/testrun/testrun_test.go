@@ -52,7 +52,7 @@ func TestMisplacedDeclarationIsAnError(t *testing.T) {
 func inModule(t *testing.T, tests map[string]string) {
 	source, err := os.ReadFile("../../internal/testkit/tier/tier.go")
 	require.NoError(t, err)
-	files := map[string]string{"go.mod": "module gosentinel\ngo 1.26\n", "internal/testkit/tier/tier.go": string(source)}
+	files := map[string]string{"go.mod": "module gosentinel\ngo 1.27\n", "internal/testkit/tier/tier.go": string(source)}
 	for dir, text := range tests {
 		files[dir+"/a_test.go"] = "package a\nimport (\"testing\"; \"gosentinel/internal/testkit/tier\")\nvar _ tier.Tier\n" + text
 	}
