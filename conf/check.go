@@ -168,8 +168,7 @@ func (n *notes) suggest(hint string) {
 func (n *notes) fail(l *loader, err error) error {
 	p := l.here
 	q := Problem{File: p.file, Line: p.n, Severity: IsError, Code: codeFile, Message: err.Error()}
-	var fatal *FatalError
-	if errors.As(err, &fatal) {
+	if fatal, ok := errors.AsType[*FatalError](err); ok {
 		q = Problem{File: fatal.File, Line: fatal.Line, Column: fatal.Column, EndColumn: fatal.EndColumn,
 			Severity: IsError, Message: fatal.Message, Code: codeWhole}
 		if fatal.Line > 0 {

@@ -71,8 +71,7 @@ func (c *oracleCase) require(t *testing.T, cfg *Config, err error) {
 		requireFatal(t, err, c.Line, c.Text, c.Message)
 		return
 	case c.Stopped != "":
-		var open *OpenError
-		if errors.As(err, &open) {
+		if _, ok := errors.AsType[*OpenError](err); ok {
 			require.Equal(t, c.Stopped, err.Error())
 			return
 		}

@@ -156,8 +156,7 @@ func (o *initOptions) run(c *cobra.Command, args []string) error {
 		o.group.Name = name
 		steps, err = bootstrap.Create(dir, o.group, hosts, time.Now())
 	}
-	var invalid bootstrap.InputError
-	if errors.As(err, &invalid) {
+	if _, ok := errors.AsType[bootstrap.InputError](err); ok {
 		return &failure{statusUsage, err}
 	}
 	if err != nil {

@@ -72,8 +72,7 @@ func loadUserFile(users *acl.Users, shown, path string) error {
 
 // abortOf ends the start with the log lines of an error of the users.
 func abortOf(err error) error {
-	var lines *acl.LoadError
-	if errors.As(err, &lines) {
+	if lines, ok := errors.AsType[*acl.LoadError](err); ok {
 		return abort(lines.Lines)
 	}
 	return abort{err.Error()}

@@ -121,8 +121,7 @@ var (
 // needsEdit reports whether the text itself is at fault. Any other cause, such as a full disk or a missing
 // certificate, can end while the text stays the same.
 func needsEdit(err error) bool {
-	var exit *trial.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*trial.ExitError](err); ok {
 		return exit.Directive != ""
 	}
 	return errors.Is(err, errRemovesAuthentication)

@@ -62,8 +62,7 @@ func (a *Asker) Listen(ctx context.Context, address string, subscribed func(), h
 
 // plain leaves out of an error of the network the address, which is told already.
 func plain(err error) error {
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return opCause{op}
 	}
 	return err

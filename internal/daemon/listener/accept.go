@@ -35,8 +35,7 @@ const (
 )
 
 func acceptReason(err error) string {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return "accept: " + errnoText(errno)
 	}
 	return err.Error()

@@ -348,8 +348,7 @@ func aclLoad(c *client, _ *command.Command, _ [][]byte) {
 	text, err := readlimit.File(path, acl.MaxFileSize)
 	if err != nil {
 		reason := readlimit.Reason(err).Error()
-		var errno syscall.Errno
-		if errors.As(err, &errno) {
+		if errno, ok := errors.AsType[syscall.Errno](err); ok {
 			reason = errnoText(errno)
 		}
 		c.say(resp.Err("ERR " + acl.OpenText(path, reason)))

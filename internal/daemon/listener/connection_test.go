@@ -59,9 +59,7 @@ func mixed(t *testing.T, w *world) {
 	var wg sync.WaitGroup
 	for seed := range uint64(16) {
 		u, rng := w.dial(), rand.New(rand.NewPCG(seed, 1))
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			for range 40 {
 				var in, want strings.Builder
 				for range 1 + rng.IntN(20) {
@@ -92,7 +90,7 @@ func mixed(t *testing.T, w *world) {
 				}
 				<-sent // what has no reply may still be on its way
 			}
-		}()
+		})
 	}
 	wg.Wait()
 }

@@ -20,9 +20,7 @@ func (s *Server) watchHangups() {
 		return
 	}
 	s.hangups = poll
-	s.wg.Add(1)
-	go func() {
-		defer s.wg.Done()
+	s.wg.Go(func() {
 		for {
 			events, err := poll.Wait()
 			if err != nil { // closed
@@ -30,7 +28,7 @@ func (s *Server) watchHangups() {
 			}
 			s.hungUp(events)
 		}
-	}()
+	})
 }
 
 // watch has a client, which must be listed, told of the end.

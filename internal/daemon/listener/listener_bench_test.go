@@ -52,9 +52,7 @@ func BenchmarkRequests(b *testing.B) {
 			for range conns {
 				conn, err := net.Dial("tcp", w.addr)
 				require.NoError(b, err)
-				wg.Add(1)
-				go func() {
-					defer wg.Done()
+				wg.Go(func() {
 					defer conn.Close()
 					reply := make([]byte, bc.replySize*bc.pipeline)
 					for range rounds {
@@ -67,7 +65,7 @@ func BenchmarkRequests(b *testing.B) {
 							return
 						}
 					}
-				}()
+				})
 			}
 			wg.Wait()
 		})

@@ -139,8 +139,7 @@ func (s *Manager) notify(message string) bool {
 
 // negativeErrno shows an error as libsystemd returns it.
 func negativeErrno(err error) string {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return fmt.Sprintf("-%d", int(errno))
 	}
 	return err.Error()

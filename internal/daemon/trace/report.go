@@ -62,8 +62,7 @@ func Report(w io.Writer, o ReportOptions) error {
 	if err == nil && o.Until != "" && p.Limit == 0 && !r.reached {
 		err = fmt.Errorf("%s: the trace ends before %q", o.Path, o.Until)
 	}
-	var d *Difference
-	if errors.As(err, &d) {
+	if d, ok := errors.AsType[*Difference](err); ok {
 		r.last = d.Moment
 		r.difference(d)
 		o.Dump = true

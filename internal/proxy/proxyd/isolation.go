@@ -184,8 +184,7 @@ func (w *isolationWatch) connect(ctx context.Context, addr string, config *tls.C
 }
 
 func isUnreachable(err error) bool {
-	var lookup *net.DNSError
-	if errors.As(err, &lookup) {
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
 		return !lookup.IsNotFound // a partition can cut off the name server too
 	}
 	timedOut := os.IsTimeout(err) || errors.Is(err, context.DeadlineExceeded)

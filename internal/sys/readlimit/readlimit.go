@@ -64,8 +64,7 @@ func Stream(r io.Reader, limit int64) ([]byte, error) { return readAll(r, 0, lim
 // Reason is the cause of an error of File or Opened, for a message that already
 // names the file.
 func Reason(err error) error {
-	var named *fs.PathError
-	if errors.As(err, &named) {
+	if named, ok := errors.AsType[*fs.PathError](err); ok {
 		return named.Err
 	}
 	return err

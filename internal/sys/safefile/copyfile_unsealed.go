@@ -44,8 +44,7 @@ func (s *Writer) unsealedCopy(path string) ([]byte, error) {
 	case bytes.Equal(file, text):
 		return text, nil
 	case doubt != nil:
-		var refusal untrustedError
-		if errors.As(doubt, &refusal) {
+		if refusal, ok := errors.AsType[untrustedError](doubt); ok {
 			return nil, undecidedCopy(path, errors.New(refusal.cause)) // undecidedCopy has its own remedy
 		}
 		return nil, undecidedCopy(path, doubt)

@@ -237,8 +237,7 @@ func IsUntrusted(err error) bool {
 
 // Reason returns why a file is untrusted and what to do, or the strerror(3) text of any other error.
 func Reason(err error) string {
-	var foreign untrustedError
-	if errors.As(err, &foreign) {
+	if foreign, ok := errors.AsType[untrustedError](err); ok {
 		return foreign.Error()
 	}
 	return strerror.Text(err)

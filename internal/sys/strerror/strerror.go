@@ -9,8 +9,7 @@ import (
 // Text returns the strerror(3) text of the errno that err wraps, or err.Error() if it wraps
 // none.
 func Text(err error) string {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return upperFirst(errno.Error())
 	}
 	return err.Error()

@@ -178,8 +178,7 @@ func (m Mismatch) Wrap(err error) error {
 
 // Of returns the mismatch that Wrap attached to err.
 func Of(err error) Mismatch {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Mismatch
 	}
 	return None
