@@ -35,3 +35,8 @@ func TestExtraErrors(t *testing.T) {
 	require.EqualValues(t, 2, ErrorsOfCalls(2, -1))
 	require.Zero(t, ErrorsOfCalls(0, 12))
 }
+
+func TestInfoWithCommandStats(t *testing.T) {
+	require.Equal(t, []string{"all"}, InfoWithCommandStats(Version{Major: 6, Minor: 2}), "Redis 6.2 rejects two sections")
+	require.Equal(t, []string{"default", "commandstats"}, InfoWithCommandStats(Version{Major: 7}))
+}
